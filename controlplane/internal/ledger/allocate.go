@@ -1,8 +1,6 @@
 package ledger
 
 import (
-	"math"
-
 	"apiproxy.internal/shared/quota"
 )
 
@@ -239,13 +237,18 @@ func (l *Ledger) serve(m *member, r quota.Report, underway int64, part *quota.Pa
 
 // bound caps what a node keeps: while more is held than there is, and where tokens lie
 // that a node got when there were fewer nodes.
+//
+// Of a lowered burst, one half is for the capacity that rates need, and only the other half
+// is divided by what nodes hold. A node that is silent may hold more than all of it; the
+// others would then return everything, and refuse each request.
 func (l *Ledger) bound(m *member, r quota.Report, a *quota.Answer) {
 	if even := l.even(r); r.Level > 2*even {
 		a.Cap = even
 	}
 	if l.free().Capacity < 0 && l.held.Capacity > 0 {
-		most := float64(l.capacity-l.unknown.Capacity) * float64(m.held.Capacity) / float64(l.held.Capacity)
-		a.Cap = max(1, int64(math.Floor(most)))
+		least := min(a.Reserve, l.capacity/int64(2*l.live))
+		more := float64(max(l.capacity/2-l.unknown.Capacity, 0)) * float64(m.held.Capacity) / float64(l.held.Capacity)
+		a.Cap = max(1, least+int64(more))
 		a.Reserve = min(a.Reserve, a.Cap)
 	}
 }
