@@ -161,7 +161,7 @@ func (l *Lease) tidy(now int64, urgent bool) {
 	case l.last.Wait > 0: // who waited for tokens has them
 		keep = 0
 	case l.last.Scarce:
-		keep = min(keep, max(l.need(now, left.Rate), l.bucket.Level(now)-left.Capacity+min(l.last.Reserve, headroom*l.one())))
+		keep = min(keep, max(l.need(now, left.Rate), l.bucket.Level(now)-left.Capacity+l.leastCapacity(left.Rate)))
 	}
 	tokens := l.bucket.Withdraw(now, keep)
 	level := l.bucket.Level(now)
@@ -172,6 +172,13 @@ func (l *Lease) tidy(now int64, urgent bool) {
 	beside := min(l.last.Reserve, quota.Beside(left.Rate))
 	left.Capacity = min(left.Capacity-tokens, max(level+beside, l.last.Reserve))
 	l.giveBack(now, left, tokens)
+}
+
+// leastCapacity is what stays with a rate when tokens are returned: headroom, or what a high
+// rate earns in a quota.Delay. Requests that come together reach the bucket in any order.
+func (l *Lease) leastCapacity(rate int64) int64 {
+	moment, _ := quota.Earned(rate, quota.Delay, 0)
+	return min(l.last.Reserve, max(headroom*l.one(), moment))
 }
 
 // need is how many tokens the node keeps while others need them more: what it uses

@@ -405,3 +405,17 @@ func FuzzLease(f *testing.F) {
 		}
 	})
 }
+
+// A node that returns its tokens for others keeps a capacity that fits its rate.
+func TestScarcityLeavesCapacity(t *testing.T) {
+	for rate, want := range map[int64]int{100: 3, 100_000: 500} {
+		l, f := joined(t)
+		f.answer.Scarce = true
+		l.Apply(ms, f.give(l.Report(ms, false), rate*quota.PerSecond, 1000*quota.Token, 1000*quota.Token))
+		l.bucket.Take(2 * ms)
+		l.Report(50*ms, false)
+		if n := l.admits(second); n != want {
+			t.Errorf("at %d/s: %d requests at once, want %d", rate, n, want)
+		}
+	}
+}

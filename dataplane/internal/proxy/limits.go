@@ -100,12 +100,15 @@ func (p *Proxy) takeAgain(x *exchange, now int64, tried snapshot.Tried) bool {
 
 // take takes one token. Where the limit is so thin that its tokens stay with the
 // leader, it waits for the one that the refusal has asked for.
+//
+// After a refusal the clock is read again: a request that others have overtaken since now
+// finds less in the bucket than there is, and in a small share nothing.
 func (p *Proxy) take(x *exchange, l *snapshot.Limit, now int64) limit.Decision {
 	d := l.Take(now)
 	if d.OK || l.Lease == nil {
 		return d
 	}
-	if ask := l.Lease.Ask(now, quota.Token, d); ask != nil {
+	if ask := l.Lease.Ask(p.Clock(), quota.Token, d); ask != nil {
 		d = p.await(x, ask)
 	}
 	return d

@@ -29,7 +29,7 @@ func TestAdmittedWhenTheTokenCame(t *testing.T) {
 			l.Apply(1000, answer)
 		}()
 		x := new(exchange)
-		d := new(Proxy).take(x, &snapshot.Limit{Bucket: l.Bucket(), Lease: l}, 7)
+		d := proxyAt(7).take(x, &snapshot.Limit{Bucket: l.Bucket(), Lease: l}, 7)
 		if !d.OK || x.admittedAt != 1000 {
 			t.Errorf("ok %v, admitted at %d, want the moment at which the token came", d.OK, x.admittedAt)
 		}
@@ -39,4 +39,29 @@ func TestAdmittedWhenTheTokenCame(t *testing.T) {
 			t.Errorf("%+v counts as the tightest limit", d)
 		}
 	})
+}
+
+// proxyAt is a proxy whose clock stands still.
+func proxyAt(now int64) *Proxy {
+	p := new(Proxy)
+	p.Clock = func() int64 { return now }
+	return p
+}
+
+// A request has read the clock, and then had no processor while a later one was admitted.
+func TestOvertakenRequestIsAdmitted(t *testing.T) {
+	l := lease.New(1, nil)
+	answer := quota.Answer{Term: 1, Nonce: 1, Lease: quota.Second}
+	l.Apply(1, answer)
+	answer.Seq, answer.Granted = 1, quota.Sum{Rate: 1000 * quota.PerSecond, Capacity: 3 * quota.Token}
+	l.Apply(1, answer)
+	const earlier, later = quota.Second / 10, quota.Second / 5
+	for _, row := range []struct {
+		began int64
+		want  bool
+	}{{later, true}, {earlier, true}, {earlier, true}, {earlier, false}} {
+		if d := proxyAt(later).take(new(exchange), &snapshot.Limit{Bucket: l.Bucket(), Lease: l}, row.began); d.OK != row.want {
+			t.Fatalf("a request of %d: admitted %v, want %v", row.began, d.OK, row.want)
+		}
+	}
 }

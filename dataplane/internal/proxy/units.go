@@ -152,7 +152,7 @@ func (p *Proxy) takeWindows(x *exchange, now int64) (ok bool) {
 		x.findPrice()
 	}
 	for i := range x.account.Windows {
-		ask, ok := x.takeWindow(i, now)
+		ask, ok := p.takeWindow(x, i, now)
 		if ask != nil {
 			return p.awaitWindows(x, i, ask, now)
 		}
@@ -165,7 +165,7 @@ func (p *Proxy) takeWindows(x *exchange, now int64) (ok bool) {
 }
 
 // takeWindow charges an attempt to one window. With an ask it may have it in a moment.
-func (x *exchange) takeWindow(i int, now int64) (ask *lease.Ask, ok bool) {
+func (p *Proxy) takeWindow(x *exchange, i int, now int64) (ask *lease.Ask, ok bool) {
 	b, w := &x.bill, x.account.Windows[i]
 	cost := int64(b.price[i])
 	switch left := w.Closure.Left(now); {
@@ -181,7 +181,7 @@ func (x *exchange) takeWindow(i int, now int64) (ask *lease.Ask, ok bool) {
 	}
 	charge, d := w.Part.Take(now, cost)
 	if !d.OK {
-		if ask = w.Part.Ask(now, cost, d); ask != nil {
+		if ask = w.Part.Ask(p.Clock(), cost, d); ask != nil { // not now: see take
 			return ask, false
 		}
 	}
@@ -196,7 +196,7 @@ func (p *Proxy) awaitWindows(x *exchange, first int, ask *lease.Ask, now int64) 
 	var asks [config.MaxWindows]*lease.Ask
 	asks[first], ok = ask, true
 	for i := first + 1; i < len(windows) && ok; i++ {
-		asks[i], ok = x.takeWindow(i, now)
+		asks[i], ok = p.takeWindow(x, i, now)
 		ok = ok || asks[i] != nil
 	}
 	for i, ask := range asks {
