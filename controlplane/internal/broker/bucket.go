@@ -209,7 +209,7 @@ func (k *Bucket) write(ctx context.Context, m *nats.Msg, opts ...jetstream.Publi
 	}
 	ctx, cancel := context.WithTimeout(ctx, answerTimeout)
 	defer cancel()
-	opts = append(opts, jetstream.WithMsgID(rand.Text()))
+	opts = append(opts, jetstream.WithMsgID(rand.Text()), jetstream.WithRetryAttempts(0)) // answered repeats it
 	ack, err := answered(ctx, k, func(ctx context.Context, _ jetstream.Stream) (*jetstream.PubAck, error) {
 		return k.b.js.PublishMsg(ctx, m, opts...)
 	})
@@ -228,16 +228,27 @@ func answered[T any](ctx context.Context, k *Bucket, ask func(context.Context, j
 	if stream == nil {
 		return answer, kv.ErrNotFound
 	}
-	for patience := firstPatience; ; patience *= 2 {
+	for patience := firstPatience; ; {
 		once, cancel := context.WithTimeout(ctx, patience)
 		answer, err = ask(once, stream)
 		cancel()
-		lost := errors.Is(err, context.DeadlineExceeded) || errors.Is(err, jetstream.ErrNoStreamResponse) || hasCode(err, codeInProcess) || hasCode(err, codeNoLeader)
-		if !lost || ctx.Err() != nil || !k.b.Connected() {
+		switch {
+		case errors.Is(err, context.DeadlineExceeded):
+			patience = min(2*patience, answerTimeout)
+		case errors.Is(err, jetstream.ErrNoStreamResponse), hasCode(err, codeInProcess), hasCode(err, codeNoLeader):
+			time.Sleep(notYetPause)
+		default:
+			return answer, err
+		}
+		if ctx.Err() != nil || !k.b.Connected() {
 			return answer, err
 		}
 	}
 }
 
-// firstPatience is how long the first answer may take. It is mostly there in a millisecond.
-const firstPatience = 250 * time.Millisecond
+const (
+	// firstPatience is how long the first answer may take. It is mostly there in a millisecond.
+	firstPatience = 250 * time.Millisecond
+	// notYetPause follows an answer that says "not yet". Such an answer comes at once.
+	notYetPause = 20 * time.Millisecond
+)

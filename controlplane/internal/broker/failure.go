@@ -43,7 +43,7 @@ func failure(doing string, err error) error {
 		ours = kv.ErrFull
 	case is(context.DeadlineExceeded, context.Canceled, nats.ErrTimeout, nats.ErrNoResponders, nats.ErrConnectionClosed,
 		nats.ErrReconnectBufExceeded, nats.ErrDisconnected, nats.ErrConnectionReconnecting, nats.ErrNoServers, jetstream.ErrNoStreamResponse, jetstream.ErrConnectionClosed),
-		code == jetstream.JSErrCodeJetStreamNotEnabled, api != nil && api.Code == 503:
+		code == jetstream.JSErrCodeJetStreamNotEnabled, code == codeInProcess, api != nil && api.Code == 503:
 		ours = kv.ErrUnavailable
 	}
 	if ours == nil {
