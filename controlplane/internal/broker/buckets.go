@@ -71,11 +71,23 @@ func (b *Broker) ensureBuckets(ctx context.Context) error {
 			}
 		}
 		exists := c.Bucket == wire.ControlBucket && !begins && b.clustered() // or the cluster was left just now
-		if err := b.openBucket(ctx, c, exists); err != nil {
+		if err := b.awaitBucket(ctx, c, exists); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// awaitBucket is openBucket, again while the own cluster cannot answer for the bucket: its
+// servers hear of a new one at different times, and an election takes longer than an answer may.
+func (b *Broker) awaitBucket(ctx context.Context, c jetstream.KeyValueConfig, exists bool) error {
+	if !b.clustered() {
+		return b.openBucket(ctx, c, exists)
+	}
+	patience, cancel := b.appear(ctx)
+	defer cancel()
+	_, err := untilKnown(patience, func(context.Context) (bool, error) { return true, b.openBucket(ctx, c, exists) })
+	return err
 }
 
 // openBucket creates a bucket unless it must exist, and keeps its handle.

@@ -142,6 +142,9 @@ func start(ctx context.Context, config *server.Options, auth *authenticator, log
 	if strings.Contains(text, "JetStream") {
 		return nil, fmt.Errorf("broker: %w", &damagedError{text})
 	}
+	if strings.Contains(text, "router port") {
+		return nil, fmt.Errorf("broker: the NATS server does not start: %s; check --cluster-listen", text)
+	}
 	return nil, fmt.Errorf("broker: the NATS server does not start: %s; check --nats-listen, --data-dir and the disk", text)
 }
 
