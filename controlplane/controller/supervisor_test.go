@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"apiproxy.internal/controlplane/internal/kv"
+	"apiproxy.internal/shared/porttest"
 )
 
 func startSupervisor(t *testing.T, o Options) *Supervisor {
@@ -39,12 +40,7 @@ func ask(t *testing.T, s *Supervisor, path string) (code int, text string) {
 
 // A NATS that is away ends no controller: it says what it waits for.
 func TestWaitsForNATS(t *testing.T) {
-	nobody, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	at := nobody.Addr().String()
-	_ = nobody.Close()
+	at := porttest.Addr(t)
 	o := options(t, t.TempDir())
 	o.NATSURL = "nats://" + at
 	s := startSupervisor(t, o)
@@ -79,6 +75,10 @@ func TestSupervisorRefuses(t *testing.T) {
 	for want, change := range map[string]func(*Options){
 		"--listen":      func(o *Options) { o.Listen = used.Addr().String() },
 		"--nats-listen": func(o *Options) { o.NATSListen = used.Addr().String() },
+		"--cluster-listen": func(o *Options) {
+			o.ClusterListen = used.Addr().String()
+			o.ClusterPeers = strings.Join(append(porttest.Addrs(t, 2), o.ClusterListen), ",")
+		},
 	} {
 		o := options(t, t.TempDir())
 		change(&o)

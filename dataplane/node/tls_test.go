@@ -18,6 +18,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"apiproxy.internal/shared/porttest"
 )
 
 // writeCertificate makes a self-signed one and returns it for the client to
@@ -115,22 +117,18 @@ func TestTLS(t *testing.T) {
 
 func TestDiagnose(t *testing.T) {
 	secure := newUpstream(t)
-	nobody, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	_ = nobody.Close()
+	nobody := porttest.Addr(t)
 	yaml := new(text)
 	yaml.set(`providers:
   plain: {upstream: "` + secure.URL + `"}
   tls: {upstream: "` + strings.Replace(secure.URL, "http:", "https:", 1) + `"}
-  gone: {upstream: "http://` + nobody.Addr().String() + `"}
+  gone: {upstream: "http://` + nobody + `"}
   nameless: {upstream: "http://no-such-host.invalid"}
 `)
 	o := DefaultOptions()
 	o.Source = yaml.source
 	var out bytes.Buffer
-	err = Diagnose(context.Background(), o, &out)
+	err := Diagnose(context.Background(), o, &out)
 	if err == nil || !strings.Contains(err.Error(), "3 of 4 providers") {
 		t.Errorf("error: %v", err)
 	}

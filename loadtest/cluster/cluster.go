@@ -35,6 +35,8 @@ type Options struct {
 	// token of the API.
 	ControlListen string
 	Token         string
+	// NATSListen is the address of the controller's NATS; empty = any port on loopback.
+	NATSListen string
 	// Relays put a Relay between each node and NATS, so that a test can cut it off.
 	Relays bool
 	// Control changes the controller's options before it is made; may be nil.

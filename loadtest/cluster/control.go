@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"path/filepath"
@@ -18,7 +19,7 @@ import (
 func (c *Cluster) StartController() error {
 	o := &c.options
 	co := controller.DefaultOptions()
-	co.Listen, co.NATSListen = o.ControlListen, "127.0.0.1:0"
+	co.Listen, co.NATSListen = o.ControlListen, cmp.Or(o.NATSListen, "127.0.0.1:0")
 	co.NATSSecret, co.AdminToken = c.secret, o.Token
 	co.DataDir, co.LogDir = filepath.Join(o.Dir, "controller"), o.LogDir
 	if o.LogDir != "-" {

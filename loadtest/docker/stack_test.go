@@ -7,14 +7,16 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
-	"net"
 	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
+
+	"apiproxy.internal/shared/porttest"
 )
 
 // A stack is a copy of the project, started with ports and a name of its own.
@@ -64,13 +66,7 @@ func newStack(t *testing.T) *stack {
 
 func freePort(t *testing.T) string {
 	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer l.Close()
-	_, port, _ := net.SplitHostPort(l.Addr().String())
-	return port
+	return strconv.Itoa(porttest.Port(t))
 }
 
 func must(t *testing.T, cmd *exec.Cmd) string {

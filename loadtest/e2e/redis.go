@@ -1,11 +1,13 @@
 package e2e
 
 import (
-	"net"
 	"os/exec"
+	"strconv"
 	"strings"
 	"syscall"
 	"testing"
+
+	"apiproxy.internal/shared/porttest"
 )
 
 // Redis is the redis-server of this machine, as a process that a test may freeze, end and
@@ -23,13 +25,7 @@ func StartRedis(t testing.TB) *Redis {
 	if _, err := exec.LookPath("redis-server"); err != nil {
 		Unavailable(t, "redis-server is not installed (Debian: apt-get install redis-server); Redis was not tried")
 	}
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	_, port, _ := net.SplitHostPort(l.Addr().String())
-	_ = l.Close()
-	r := &Redis{Port: port, t: t}
+	r := &Redis{Port: strconv.Itoa(porttest.Port(t)), t: t}
 	r.Start()
 	t.Cleanup(r.Stop)
 	return r

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"net"
 	"os"
 	"path/filepath"
 	"strings"
@@ -15,22 +14,9 @@ import (
 
 	"apiproxy.internal/controlplane/internal/kv"
 	"apiproxy.internal/controlplane/internal/kv/kvtest"
+	"apiproxy.internal/shared/porttest"
 	"apiproxy.internal/shared/wire"
 )
-
-// peers are addresses at which nobody listens yet.
-func peers(t *testing.T, count int) (all []string) {
-	t.Helper()
-	for range count {
-		l, err := net.Listen("tcp", "127.0.0.1:0")
-		if err != nil {
-			t.Fatal(err)
-		}
-		defer func() { _ = l.Close() }()
-		all = append(all, l.Addr().String())
-	}
-	return all
-}
 
 func memberOptions(at []string, i int, dir string) Options {
 	return Options{Listen: "127.0.0.1:0", Secret: secret, DataDir: dir, Cluster: Cluster{Name: "test", Listen: at[i], Peers: at, Secret: "route"}}
@@ -39,18 +25,18 @@ func memberOptions(at []string, i int, dir string) Options {
 // member is the server of one peer, and a broker on it.
 func member(t *testing.T, at []string, i int, dir string) *Broker {
 	o := memberOptions(at, i, dir)
-	o.Log = slog.NewTextHandler(t.Output(), &slog.HandlerOptions{Level: slog.LevelDebug})
+	o.Log = slog.NewTextHandler(t.Output(), nil)
 	var err error
 	if o.Server, err = StartServer(within(t), o); err != nil {
 		t.Error(err)
 		return nil
 	}
+	t.Cleanup(o.Server.Stop)
 	b, err := Open(within(t), o)
 	if err != nil {
 		t.Error(err)
 		return nil
 	}
-	t.Cleanup(o.Server.Stop)
 	t.Cleanup(b.Close)
 	return b
 }
@@ -76,7 +62,7 @@ func testReports(t *testing.T, all []*Broker) {
 // TestCluster: what one server has stored, all have; a lost disk is filled again.
 func TestCluster(t *testing.T) {
 	t.Parallel()
-	at, all, dirs := peers(t, 3), make([]*Broker, 3), make([]string, 3)
+	at, all, dirs := porttest.Addrs(t, 3), make([]*Broker, 3), make([]string, 3)
 	var starts sync.WaitGroup
 	for i := range all {
 		dirs[i] = t.TempDir()
@@ -128,7 +114,7 @@ func TestCluster(t *testing.T) {
 // that leaves has everything. Nobody else can go on then.
 func TestAloneAgain(t *testing.T) {
 	t.Parallel()
-	at, all, dirs := peers(t, 3), make([]*Broker, 3), []string{t.TempDir(), t.TempDir(), t.TempDir()}
+	at, all, dirs := porttest.Addrs(t, 3), make([]*Broker, 3), []string{t.TempDir(), t.TempDir(), t.TempDir()}
 	route := Cluster{Secret: "route"}
 	alone := must(Open(within(t), Options{DataDir: dirs[0]}))
 	history := func(b *Broker) (text string) {
@@ -181,7 +167,7 @@ func TestAloneAgain(t *testing.T) {
 // before that counts. Alone or in the cluster, it goes on with its data.
 func TestKilledWhileTheClusterBegins(t *testing.T) {
 	t.Parallel()
-	at, dir := peers(t, 3), t.TempDir()
+	at, dir := porttest.Addrs(t, 3), t.TempDir()
 	alone := must(Open(within(t), Options{DataDir: dir}))
 	must(alone.Bucket(wire.ConfigBucket).Put(within(t), "k", []byte("1")))
 	alone.Close()
@@ -197,7 +183,7 @@ func TestKilledWhileTheClusterBegins(t *testing.T) {
 		if c.Bucket == wire.ControlBucket {
 			break
 		}
-		if err := first.openBucket(within(t), c, false); err != nil {
+		if err := first.awaitBucket(within(t), c, false); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -227,7 +213,7 @@ func TestClusterDiffers(t *testing.T) {
 		"--cluster-secret-file": func(c *Cluster) { c.Secret = "wrong" },
 		"--cluster-name":        func(c *Cluster) { c.Name = "other" },
 	} {
-		at := peers(t, 3)
+		at := porttest.Addrs(t, 3)
 		start := func(i int, change func(c *Cluster)) *Server {
 			o := memberOptions(at, i, t.TempDir())
 			change(&o.Cluster)

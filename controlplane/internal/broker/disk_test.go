@@ -7,13 +7,14 @@ import (
 	"time"
 
 	"apiproxy.internal/controlplane/internal/kv"
+	"apiproxy.internal/shared/porttest"
 	"apiproxy.internal/shared/wire"
 )
 
 // TestBrokenStore: a store that can write no more is recovered, at the same address,
 // without losing what it has acknowledged.
 func TestBrokenStore(t *testing.T) {
-	s := open(t, Options{Listen: "127.0.0.1:0", Secret: secret})
+	s := open(t, Options{Listen: porttest.Addr(t), Secret: secret})
 	ctx := within(t)
 	cfg := s.Bucket(wire.ConfigBucket)
 	must(cfg.Put(ctx, "k", []byte("v")))

@@ -3,7 +3,6 @@ package broker
 import (
 	"context"
 	"errors"
-	"net"
 	"reflect"
 	"slices"
 	"strings"
@@ -14,6 +13,7 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"apiproxy.internal/controlplane/internal/kv"
+	"apiproxy.internal/shared/porttest"
 	"apiproxy.internal/shared/wire"
 )
 
@@ -224,9 +224,8 @@ func TestLostQuestion(t *testing.T) {
 // its buckets again, and reports are heard.
 func TestServerRestarted(t *testing.T) {
 	opts := exampleOptions(t)
-	opts.Port, opts.StoreDir = server.RANDOM_PORT, t.TempDir()
+	opts.Port, opts.StoreDir = porttest.Port(t), t.TempDir()
 	first := external(t, opts)
-	opts.Port = first.Addr().(*net.TCPAddr).Port
 
 	states, reports := make(chan bool, 100), make(chan string, 100)
 	s := open(t, Options{URL: first.ClientURL(), Secret: controllerSecret, OnState: func(connected bool) { states <- connected }})

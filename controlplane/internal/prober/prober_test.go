@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"apiproxy.internal/controlplane/internal/membership"
+	"apiproxy.internal/shared/porttest"
 )
 
 func TestProbe(t *testing.T) {
@@ -30,11 +31,6 @@ func TestProbe(t *testing.T) {
 	}
 	secure := httptest.NewTLSServer(answer(`{"incarnation":"7"}`))
 	t.Cleanup(secure.Close)
-	closed, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	_ = closed.Close()
 	silent, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
@@ -54,8 +50,8 @@ func TestProbe(t *testing.T) {
 		"a node with TLS":    {secure.Listener.Addr().String(), true, membership.Answered, "7"},
 		"TLS where none is":  {good, true, membership.Unclear, ""},
 		"none where TLS is":  {secure.Listener.Addr().String(), false, membership.Unclear, ""},
-		"nobody":             {closed.Addr().String(), false, membership.NobodyHome, ""},
-		"nobody, TLS":        {closed.Addr().String(), true, membership.NobodyHome, ""},
+		"nobody":             {porttest.Addr(t), false, membership.NobodyHome, ""},
+		"nobody, TLS":        {porttest.Addr(t), true, membership.NobodyHome, ""},
 		"silence":            {silent.Addr().String(), false, membership.Unclear, ""},
 		"something else":     {serve(answer("hello")), false, membership.Unclear, ""},
 		"an older node":      {serve(answer(`{"status":"ok"}`)), false, membership.Unclear, ""},

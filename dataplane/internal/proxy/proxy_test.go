@@ -11,6 +11,7 @@ import (
 
 	"apiproxy.internal/dataplane/internal/outcome"
 	"apiproxy.internal/shared/config"
+	"apiproxy.internal/shared/porttest"
 )
 
 // What the node answers by itself, each as a problem document. None of these
@@ -286,12 +287,7 @@ func TestLastAnswerPasses(t *testing.T) {
 // No answer at all: 502 or 504 by what went wrong.
 func TestUnansweredRequests(t *testing.T) {
 	refused := newRawUpstream(t, loopbackNetwork{}, func(net.Conn) {})
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	closedAddr := l.Addr().String()
-	_ = l.Close()
+	closedAddr := porttest.Addr(t)
 	for _, row := range []struct {
 		name   string
 		serve  func(net.Conn)

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"apiproxy.internal/dataplane/internal/outcome"
+	"apiproxy.internal/shared/porttest"
 )
 
 // exchange sends a line and waits for one, and names how that ended.
@@ -56,12 +57,7 @@ func TestOutcomesOnSockets(t *testing.T) {
 }
 
 func TestConnectionRefused(t *testing.T) {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	addr := l.Addr().String()
-	_ = l.Close()
+	addr := porttest.Addr(t)
 	if got := exchange(newPool(plain, dialTo(addr)), patient); got != outcome.AttemptConnectionRefused {
 		t.Errorf("outcome %s, want connection_refused", got)
 	}

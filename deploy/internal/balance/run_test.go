@@ -25,6 +25,8 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"apiproxy.internal/shared/porttest"
 )
 
 // A stand is a real nginx pair in front of stand-in nodes on 127.0.0.x.
@@ -46,16 +48,6 @@ type fakeNode struct {
 	served   atomic.Int64
 }
 
-func freePort(t *testing.T) int {
-	t.Helper()
-	l, err := net.Listen("tcp", "0.0.0.0:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer l.Close()
-	return l.Addr().(*net.TCPAddr).Port
-}
-
 // start runs the balancer; method is LB_METHOD.
 func start(t *testing.T, method string) *stand {
 	t.Helper()
@@ -66,9 +58,9 @@ func start(t *testing.T, method string) *stand {
 		}
 		t.Skip("SKIP: nginx is not installed")
 	}
-	s := &stand{t: t, port: freePort(t), names: map[string][]netip.Addr{}}
+	s := &stand{t: t, port: porttest.Port(t), names: map[string][]netip.Addr{}}
 	cert, key := certificate(t)
-	front, frontTLS := freePort(t), freePort(t)
+	front, frontTLS := porttest.Port(t), porttest.Port(t)
 	settings := Settings{
 		Nodes: fmt.Sprintf("nodes:%d", s.port), Control: fmt.Sprintf("control:%d", s.port), ByClient: method == "hash",
 		Listen: fmt.Sprintf("127.0.0.1:%d", front), ListenTLS: fmt.Sprintf("127.0.0.1:%d", frontTLS),

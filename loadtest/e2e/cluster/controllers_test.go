@@ -3,20 +3,29 @@ package cluster
 import (
 	"context"
 	"encoding/json"
+	"slices"
 	"strings"
 	"testing"
 
 	"apiproxy.internal/controlplane/controller"
+	"apiproxy.internal/loadtest/e2e"
+	"apiproxy.internal/shared/porttest"
 	"apiproxy.internal/shared/status"
 )
 
-// supervise starts one more controller on an external NATS.
-func supervise(t *testing.T, s *natsServer) *controller.Supervisor {
+// supervised is one of several controllers, and a client for its API.
+type supervised struct {
+	*controller.Supervisor
+	*client
+}
+
+// supervise starts one more controller.
+func supervise(t *testing.T, change func(o *controller.Options)) *supervised {
 	t.Helper()
 	o := controller.DefaultOptions()
-	o.Listen, o.NATSURL, o.AdminToken = "127.0.0.1:0", s.forController, token
-	o.DataDir = t.TempDir()
-	o.LogDir = o.DataDir
+	o.Listen, o.NATSListen, o.AdminToken = porttest.Addr(t), "127.0.0.1:0", token
+	o.DataDir, o.LogDir = t.TempDir(), t.TempDir()
+	change(&o)
 	c, err := controller.NewSupervisor(o)
 	if err != nil {
 		t.Fatal(err)
@@ -25,7 +34,23 @@ func supervise(t *testing.T, s *natsServer) *controller.Supervisor {
 	if err := c.Start(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	return c
+	return &supervised{c, &client{e2e.NewClient(t), func() string { return "http://" + o.Listen }}}
+}
+
+// ready waits until the controller can answer calls.
+func (s *supervised) ready() {
+	s.T.Helper()
+	s.Eventually("a controller is ready", func() bool {
+		a, err := s.Try("GET", s.control()+"/ready", "")
+		return err == nil && a.Status == 200
+	})
+}
+
+func (s *supervised) leads() bool {
+	var doc status.Document
+	a, err := s.Try("GET", s.control()+"/status", "")
+	return err == nil && json.Unmarshal([]byte(a.Body), &doc) == nil &&
+		slices.ContainsFunc(doc.Controllers, func(c status.Controller) bool { return c.Leads && c.Address == s.Addr().String() })
 }
 
 // Of several controllers one leads. Every call works at each, and when the one that leads
@@ -34,12 +59,10 @@ func TestSeveralControllers(t *testing.T) {
 	t.Parallel()
 	s := startNATS(t)
 	b := start(t, 2, highLimits, s.use)
-	first, second := supervise(t, s), supervise(t, s)
-	at := func(c *controller.Supervisor) *client {
-		return &client{b.Cluster.Client, func() string { return "http://" + c.Addr().String() }}
-	}
+	external := func(o *controller.Options) { o.NATSURL = s.forController }
+	first, second := supervise(t, external), supervise(t, external)
 	requests := b.send(60, b.URLs("/zerion/test")...)
-	for i, c := range []*client{at(first), at(second)} {
+	for i, c := range []*supervised{first, second} {
 		if o := c.change("PUT", "/api/v1/limits/global?wait=30s", `{"rate":`+strings.Repeat("9", 5+i)+`}`); o.Applied != 2 {
 			t.Errorf("through controller %d: %+v", i, o)
 		}
@@ -49,16 +72,16 @@ func TestSeveralControllers(t *testing.T) {
 	}
 	b.Eventually("all controllers are listed", func() bool {
 		var doc status.Document
-		return json.Unmarshal([]byte(at(first).api("GET", "/status", "").Body), &doc) == nil && len(doc.Controllers) == 3 && doc.Controllers[0].Leads
+		return json.Unmarshal([]byte(first.api("GET", "/status", "").Body), &doc) == nil && len(doc.Controllers) == 3 && doc.Controllers[0].Leads
 	})
 	if err := b.StopController(context.Background()); err != nil {
 		t.Fatal(err)
 	}
-	at(first).obeyed()
-	at(second).obeyed()
+	first.obeyed()
+	second.obeyed()
 	if err := first.Stop(context.Background()); err != nil {
 		t.Error(err)
 	}
-	at(second).obeyed()
+	second.obeyed()
 	requests.end(t, 50)
 }

@@ -2,79 +2,71 @@ package cluster
 
 import (
 	"context"
-	"net"
+	"slices"
 	"strings"
 	"testing"
 
 	"apiproxy.internal/controlplane/controller"
+	"apiproxy.internal/dataplane/node"
 	"apiproxy.internal/loadtest/cluster"
 	"apiproxy.internal/loadtest/e2e"
+	"apiproxy.internal/shared/config"
+	"apiproxy.internal/shared/porttest"
 )
 
-// peers are addresses for the embedded NATS of several controllers.
-func peers(t *testing.T, count int) (all []string) {
+// peer starts the controller at a position among three whose embedded NATS is one cluster.
+func peer(t *testing.T, at []string, i int, change func(o *controller.Options)) *supervised {
 	t.Helper()
-	for range count {
-		l, err := net.Listen("tcp", "127.0.0.1:0")
-		if err != nil {
-			t.Fatal(err)
-		}
-		defer func() { _ = l.Close() }()
-		all = append(all, l.Addr().String())
-	}
-	return all
+	return supervise(t, func(o *controller.Options) {
+		o.ClusterListen, o.ClusterPeers, o.ClusterSecret = at[i], strings.Join(at, ","), "of-the-routes"
+		change(o)
+	})
 }
 
-// Three controllers with their embedded NATS, started one after the other, are one cluster.
-// Each may end: another one leads, and the nodes find the others though they were told of one.
+// Three controllers with their embedded NATS are one cluster, and any of them may be the first
+// to lead. When that one ends, another one leads, and the nodes find it though they were told
+// of the first only.
 func TestEmbeddedCluster(t *testing.T) {
 	t.Parallel()
-	at := peers(t, 3)
-	member := func(i int) func(o *controller.Options) {
-		return func(o *controller.Options) {
-			o.ClusterListen, o.ClusterPeers, o.ClusterSecret = at[i], strings.Join(at, ","), "of-the-routes"
-		}
+	relay, err := cluster.NewRelay(porttest.Addr(t))
+	if err != nil {
+		t.Fatal(err)
 	}
-	var others [2]*controller.Supervisor
-	b := start(t, 2, highLimits, func(o *cluster.Options) {
-		o.Control = func(o *controller.Options) {
-			member(0)(o)
-			for i := range others {
-				so := *o
-				so.DataDir, so.LogDir = t.TempDir(), t.TempDir()
-				member(i + 1)(&so)
-				c, err := controller.NewSupervisor(so)
-				if err != nil {
-					t.Fatal(err)
-				}
-				t.Cleanup(func() { _ = c.Stop(context.Background()) })
-				others[i] = c
-				go func() {
-					if err := c.Start(context.Background()); err != nil {
-						t.Error(err)
-					}
-				}()
-			}
-		}
+	t.Cleanup(relay.Close)
+	nodes := e2e.Start(t, 2, highLimits, func(o *cluster.Options) {
+		o.Node = func(_ int, o *node.Options) { o.DrainDelay, o.Source, o.NATSURL = 0, nil, "nats://"+relay.Addr() }
 	})
-	of := func(c *controller.Supervisor) *client {
-		return &client{b.Cluster.Client, func() string { return "http://" + c.Addr().String() }}
-	}
-	requests := b.send(60, b.URLs("/zerion/test")...)
-	for i, c := range others {
-		b.Eventually("it follows", func() bool {
-			a, err := b.Try("GET", of(c).control()+"/ready", "")
-			return err == nil && a.Status == 200
+	at, forNodes, all := porttest.Addrs(t, 3), porttest.Addrs(t, 3), make([]*supervised, 3)
+	e2e.Together(3, func(i int) {
+		doc := cluster.ToFake(e2e.Document(t, highLimits), nodes.Provider.Addr())
+		all[i] = peer(t, at, i, func(o *controller.Options) {
+			o.NATSListen = forNodes[i]
+			o.Source = func() (*config.Document, []config.Problem, error) { return doc, nil, nil }
 		})
-		if o := of(c).change("PUT", "/api/v1/limits/global?wait=30s", `{"rate":`+strings.Repeat("9", 5+i)+`}`); o.Applied != 2 {
-			t.Errorf("through controller %d: %+v", i+2, o)
+	})
+	first := -1
+	nodes.Client.Eventually("a controller leads", func() bool {
+		first = slices.IndexFunc(all, (*supervised).leads)
+		return first >= 0
+	})
+	relay.Retarget(forNodes[first])
+	for _, n := range nodes.Nodes {
+		nodes.Client.Eventually("a node has its shares", func() bool { return n.Unready() == "" && n.Settled() })
+	}
+
+	leader, others := all[first], slices.Delete(slices.Clone(all), first, first+1)
+	requests := leader.send(60, nodes.URLs("/zerion/test")...)
+	for i, c := range others {
+		c.ready()
+		if o := c.change("PUT", "/api/v1/limits/global?wait=30s", `{"rate":`+strings.Repeat("9", 5+i)+`}`); o.Applied != 2 {
+			t.Errorf("through %s: %+v", c.Addr(), o)
 		}
 	}
-	if err := b.StopController(context.Background()); err != nil {
+	if err := leader.Stop(context.Background()); err != nil {
 		t.Fatal(err)
 	}
 	for _, c := range others {
-		of(c).obeyed()
+		c.obeyed()
 	}
 	requests.end(t, 50)
 }
@@ -83,35 +75,16 @@ func TestEmbeddedCluster(t *testing.T) {
 func TestEmbeddedClusterOutage(t *testing.T) {
 	e2e.Slow(t)
 	t.Parallel()
-	at, dirs := peers(t, 3), []string{t.TempDir(), t.TempDir(), t.TempDir()}
-	begin := func(i int) *controller.Supervisor {
-		o := controller.DefaultOptions()
-		o.Listen, o.NATSListen, o.AdminToken = "127.0.0.1:0", "127.0.0.1:0", token
-		o.DataDir, o.LogDir = dirs[i], t.TempDir()
-		o.ClusterListen, o.ClusterPeers = at[i], strings.Join(at, ",")
-		s, err := controller.NewSupervisor(o)
-		if err == nil {
-			err = s.Start(context.Background())
-		}
-		if err != nil {
-			t.Fatal(err)
-		}
-		t.Cleanup(func() { _ = s.Stop(context.Background()) })
-		return s
-	}
-	all, ready := make([]*controller.Supervisor, 3), func(s *controller.Supervisor) *client {
-		c := &client{e2e.NewClient(t), func() string { return "http://" + s.Addr().String() }}
-		c.Eventually("a controller is ready", func() bool {
-			a, err := c.Try("GET", c.control()+"/ready", "")
-			return err == nil && a.Status == 200
-		})
-		return c
-	}
-	e2e.Together(3, func(i int) { all[i] = begin(i) })
-	ready(all[2]).change("PUT", "/api/v1/limits/global", `{"rate":4321}`)
+	at, dirs := porttest.Addrs(t, 3), []string{t.TempDir(), t.TempDir(), t.TempDir()}
+	all := make([]*supervised, 3)
+	begin := func(i int) { all[i] = peer(t, at, i, func(o *controller.Options) { o.DataDir = dirs[i] }) }
+	e2e.Together(3, begin)
+	all[2].ready()
+	all[2].change("PUT", "/api/v1/limits/global", `{"rate":4321}`)
 	e2e.Together(3, func(i int) { _ = all[i].Stop(context.Background()) })
-	e2e.Together(2, func(i int) { all[i] = begin(i) })
-	if a := ready(all[0]).api("GET", "/api/v1/limits", ""); !strings.Contains(a.Body, "4321") {
+	e2e.Together(2, begin)
+	all[0].ready()
+	if a := all[0].api("GET", "/api/v1/limits", ""); !strings.Contains(a.Body, "4321") {
 		t.Errorf("the change is lost: %s", a.Body)
 	}
 }

@@ -21,6 +21,7 @@ import (
 
 	"apiproxy.internal/loadtest/cluster"
 	"apiproxy.internal/loadtest/e2e"
+	"apiproxy.internal/shared/porttest"
 )
 
 func TestMain(m *testing.M) { e2e.Main(m) }
@@ -50,7 +51,9 @@ type bench struct {
 // them follow it.
 func start(t testing.TB, nodes int, yaml string, changes ...func(o *cluster.Options)) *bench {
 	t.Helper()
-	controlled := func(o *cluster.Options) { o.ControlListen, o.Token = "127.0.0.1:0", token }
+	controlled := func(o *cluster.Options) { // it may stop, and start again at its addresses
+		o.ControlListen, o.NATSListen, o.Token = porttest.Addr(t), porttest.Addr(t), token
+	}
 	c := e2e.Start(t, nodes, yaml, append([]func(o *cluster.Options){controlled}, changes...)...)
 	return &bench{c, &client{c.Client, func() string { return c.ControlURL() }}}
 }

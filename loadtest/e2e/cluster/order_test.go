@@ -12,6 +12,7 @@ import (
 
 	"apiproxy.internal/loadtest/e2e"
 	"apiproxy.internal/loadtest/process"
+	"apiproxy.internal/shared/porttest"
 	"apiproxy.internal/shared/status"
 )
 
@@ -29,7 +30,7 @@ func TestEveryOrder(t *testing.T) {
 		t.Fatal(err)
 	}
 	for range rounds {
-		dir, routes, clients, apis := t.TempDir(), peers(t, 3), peers(t, 3), peers(t, 3)
+		dir, routes, clients, apis := t.TempDir(), porttest.Addrs(t, 3), porttest.Addrs(t, 3), porttest.Addrs(t, 3)
 		run := func(i int) (*process.Process, error) {
 			env, own := []string{"APIPROXY_NATS_SECRET=shared", "APIPROXY_ADMIN_TOKEN=" + token}, filepath.Join(dir, fmt.Sprint(i))
 			args := []string{"--config", config, "--data-dir", own, "--log-dir", own}

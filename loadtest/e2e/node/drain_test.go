@@ -16,6 +16,7 @@ import (
 	"apiproxy.internal/dataplane/node"
 	"apiproxy.internal/loadtest/cluster"
 	"apiproxy.internal/loadtest/fakeprovider"
+	"apiproxy.internal/shared/porttest"
 )
 
 // A rolling restart behind a balancer that looks at /ready every 50 ms: two nodes,
@@ -26,7 +27,10 @@ import (
 func TestRollingRestartLosesNothing(t *testing.T) {
 	options := make([]node.Options, 2)
 	b := start(t, len(options), openLimits, func(o *cluster.Options) {
-		o.Node = func(i int, o *node.Options) { o.DrainDelay = 500 * time.Millisecond; options[i] = *o }
+		o.Node = func(i int, o *node.Options) {
+			o.Listen, o.DrainDelay = porttest.Addr(t), 500*time.Millisecond
+			options[i] = *o
+		}
 	})
 	// Answers take a while, so that each stop finds requests in flight.
 	b.Fault(fakeprovider.Fault{Latency: "20ms"})
@@ -71,7 +75,6 @@ func (lb *balancer) restart(i int, c *cluster.Cluster, o *node.Options) (inTime 
 		}
 		noticed <- time.Now()
 	}()
-	o.Listen = c.Nodes[i].Addr().String()
 	if err := c.Nodes[i].Stop(context.Background()); err != nil {
 		lb.T.Errorf("stop: %v", err)
 	}

@@ -11,6 +11,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"apiproxy.internal/shared/porttest"
 )
 
 // Certificates that nobody should trust and servers that do not get as far as
@@ -61,9 +63,7 @@ func cutTransport(p *peer) { _ = p.Conn.(*tls.Conn).NetConn().Close() }
 func TestConnect(t *testing.T) {
 	t.Run("refused", func(t *testing.T) {
 		t.Parallel()
-		up := newUpstream(t, nil, (*peer).hang)
-		up.stop()
-		(&fault{get: refused, resend: true}).try(t, nil, up.url(), nil)
+		(&fault{get: refused, resend: true}).try(t, nil, "http://"+porttest.Addr(t), nil)
 	})
 	t.Run("never accepted", func(t *testing.T) {
 		t.Parallel()

@@ -15,6 +15,7 @@ import (
 
 	"apiproxy.internal/dataplane/internal/cache/tier"
 	"apiproxy.internal/dataplane/internal/cache/tier/tiertest"
+	"apiproxy.internal/shared/porttest"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -37,12 +38,7 @@ func startRedis(t *testing.T, args ...string) *redis {
 		}
 		t.Skip("SKIP: ", err)
 	}
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	r := &redis{t: t, port: l.Addr().(*net.TCPAddr).Port, args: args}
-	_ = l.Close()
+	r := &redis{t: t, port: porttest.Port(t), args: args}
 	r.start()
 	t.Cleanup(r.stop)
 	return r
