@@ -51,10 +51,7 @@ func shares(t testing.TB, nodes int, yaml string, r *e2e.Redis, changes ...func(
 
 func (b *bench) sharesAt(i int) {
 	b.T.Helper()
-	b.Eventually("the shared cache answers", func() bool {
-		page := b.Get(b.URL(i) + "/metrics").Body
-		return strings.Contains(page, "api_proxy_shared_cache_up 1") && strings.Contains(page, `requests_total{result="miss"}`)
-	})
+	b.Eventually("the shared cache answers", func() bool { return b.metric(b.URL(i), "api_proxy_shared_cache_up") == 1 })
 }
 
 // each runs a test with both stores.

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"slices"
-	"strings"
 	"sync"
 	"syscall"
 	"testing"
@@ -42,9 +41,7 @@ func TestSharedFaults(t *testing.T) {
 			f.end(b)
 			began := time.Now()
 			for i := range b.Nodes {
-				b.Eventually("the shared cache is back", func() bool {
-					return strings.Contains(b.Get(b.URL(i)+"/metrics").Body, "api_proxy_shared_cache_up 1")
-				})
+				b.sharesAt(i)
 			}
 			back := time.Since(began)
 			t.Logf("%s: %v, back after %v", f.name, during, back.Round(time.Millisecond))
