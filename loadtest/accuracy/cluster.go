@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"apiproxy.internal/loadtest/fakeprovider"
+	"apiproxy.internal/shared/porttest"
 	"apiproxy.internal/shared/status"
 )
 
@@ -59,8 +60,11 @@ type cluster struct {
 	settings
 	provider *fakeprovider.Server
 	control  *process // nil with static
-	config   string
-	runs     int
+
+	addresses []string // of the controller: its API and its NATS
+	release   []func() // of their ports
+	config    string
+	runs      int
 
 	mu    sync.Mutex
 	nodes []*process // all that were started, by number; nil where one was ended
@@ -141,10 +145,14 @@ func (l Limit) yaml() string {
 
 // startController starts it, or starts it again with the same data and addresses.
 func (c *cluster) startController(ctx context.Context) error {
-	listen, nats := "127.0.0.1:0", "127.0.0.1:0"
-	if c.control != nil {
-		listen, nats = c.control.addr, c.control.nats
+	for len(c.addresses) < 2 {
+		port, release, err := porttest.Reserve()
+		if err != nil {
+			return err
+		}
+		c.addresses, c.release = append(c.addresses, "127.0.0.1:"+strconv.Itoa(port)), append(c.release, release)
 	}
+	listen, nats := c.addresses[0], c.addresses[1]
 	dir := filepath.Join(c.dir, "controller")
 	p, err := start(ctx, "controller", filepath.Join(c.bin, "controlplane"),
 		[]string{"APIPROXY_NATS_SECRET=" + natsSecret, "APIPROXY_ADMIN_TOKEN=" + adminToken},
@@ -264,6 +272,7 @@ type usage struct {
 	at       time.Time
 	messages float64 // reports and answers
 	cpu      float64 // seconds
+	of       *process
 }
 
 // usage reads the controller's metrics; zero if there is none to be asked.
@@ -282,7 +291,7 @@ func (c *cluster) usage(ctx context.Context) (u usage) {
 		return u
 	}
 	defer func() { _ = resp.Body.Close() }()
-	u.at = time.Now()
+	u.at, u.of = time.Now(), c.control
 	for lines := bufio.NewScanner(resp.Body); lines.Scan(); {
 		name, value, _ := strings.Cut(lines.Text(), " ")
 		x, _ := strconv.ParseFloat(value, 64)
@@ -300,7 +309,7 @@ func (c *cluster) usage(ctx context.Context) (u usage) {
 // controller was started anew between the two.
 func (u usage) since(before usage) (messages, cores float64) {
 	seconds := u.at.Sub(before.at).Seconds()
-	if before.at.IsZero() || u.at.IsZero() || u.messages < before.messages || seconds <= 0 {
+	if before.at.IsZero() || u.at.IsZero() || u.of != before.of || seconds <= 0 {
 		return 0, 0
 	}
 	return (u.messages - before.messages) / seconds, (u.cpu - before.cpu) / seconds
@@ -319,6 +328,10 @@ func (c *cluster) stop() {
 	http.DefaultClient.CloseIdleConnections()
 	c.provider.Close()
 	_ = os.RemoveAll(c.dir)
+	for _, release := range c.release {
+		release()
+	}
+	c.release = nil
 }
 
 // pause waits for d or for the end of ctx.

@@ -24,7 +24,7 @@ const (
 	flapEvery  = time.Second
 	spikeEvery = time.Second / 2
 	spikeTime  = 50 * time.Millisecond
-	// maxOpen bounds the requests in flight. What would be beyond is not sent and
+	// maxOpen bounds the requests in flight. What would be beyond waits, and is
 	// counted: a figure with many of those says nothing.
 	maxOpen = 4000
 )
@@ -176,8 +176,8 @@ type request struct {
 
 // trace is what the clients saw.
 type trace struct {
-	requests []request // by time
-	unsent   int
+	requests     []request // by time
+	unsent, late int
 }
 
 // drive sends a load and waits for all answers.
@@ -205,8 +205,8 @@ func drive(ctx context.Context, b *balancer, l *load, path string) trace {
 		select {
 		case open <- struct{}{}:
 		default:
-			t.unsent++
-			continue
+			t.late++
+			open <- struct{}{}
 		}
 		flights.Go(func() {
 			r := to.get(path + "?n=" + strconv.Itoa(n))

@@ -25,6 +25,7 @@ type Row struct {
 	Admitted int `json:"admitted"`
 	Failed   int `json:"failed"` // requests without an answer, as of a killed node
 	Unsent   int `json:"unsent"` // that the load generator could not send
+	Late     int `json:"late"`   // that it sent late, because too many were in flight
 
 	Over         float64 `json:"over_admission"`        // tokens beyond rate*T + burst in the worst window, by admission time
 	OverArrival  float64 `json:"over_arrival"`          // the same by arrival time
@@ -133,7 +134,8 @@ func (r *run) judge(row *Row, seen trace) {
 		transit = max(transit, a.NS-a.AdmittedNS)
 	}
 	best := ideal(seen.requests, r.limits)
-	row.Offered, row.Unsent, row.Admitted, row.Ideal = len(seen.requests), seen.unsent, len(admitted), len(best)
+	row.Offered, row.Admitted, row.Ideal = len(seen.requests), len(admitted), len(best)
+	row.Unsent, row.Late = seen.unsent, seen.late
 	for _, q := range seen.requests {
 		if q.status == 0 {
 			row.Failed++

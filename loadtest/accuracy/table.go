@@ -44,6 +44,9 @@ func (r *Row) check() {
 	if r.Unsent > 0 {
 		r.miss("%d requests could not be sent", r.Unsent)
 	}
+	if r.Late > 0 {
+		r.miss("%d requests were sent late", r.Late)
+	}
 	switch {
 	case r.Part == "fleet":
 		if r.ControlCPU > mostFleetCPU {

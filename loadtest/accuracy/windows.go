@@ -99,7 +99,7 @@ func (u *units) measure(ctx context.Context, o Options) (row Row, err error) {
 	row = Row{
 		Part: "windows", Name: u.name, Mode: ModeLeases, Nodes: c.size, Limit: Limit{float64(u.limit) / u.per.Seconds(), float64(u.limit)},
 		Demand: u.demand, Seconds: u.length.Seconds(), LoadMean: loadAverage(),
-		Offered: len(seen.requests), Unsent: seen.unsent, Ideal: u.ideal(seen.requests),
+		Offered: len(seen.requests), Unsent: seen.unsent, Late: seen.late, Ideal: u.ideal(seen.requests),
 	}
 	for _, q := range seen.requests {
 		if q.status == 0 {

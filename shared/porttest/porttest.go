@@ -6,37 +6,28 @@
 package porttest
 
 import (
+	"fmt"
 	"runtime"
 	"strconv"
 	"syscall"
 	"testing"
 )
 
-// Port is a port of all IPv4 addresses that refuses connections while the test has no
-// server there. Until the test ends, Linux gives it only to a listener that asks for it by
-// its number, with SO_REUSEADDR as servers do. On other systems it is only free now.
-func Port(t testing.TB) int {
-	t.Helper()
-	must := func(err error) {
-		t.Helper()
-		if err != nil {
-			t.Fatalf("cannot reserve a port: %v", err)
-		}
-	}
+// Reserve finds a port of all IPv4 addresses that refuses connections while the caller has no
+// server there. Until release is called, once, Linux gives it only to a listener that asks for
+// it by its number, with SO_REUSEADDR as servers do. On other systems it is only free now.
+func Reserve() (port int, release func(), err error) {
 	fd, err := socket()
-	must(err)
-	release := func() { _ = syscall.Close(fd) }
-	if runtime.GOOS == "linux" {
-		t.Cleanup(release)
-	} else {
-		defer release()
+	if err == nil {
+		if port, err = bind(fd); err == nil && runtime.GOOS == "linux" {
+			return port, func() { _ = syscall.Close(fd) }, nil
+		}
+		_ = syscall.Close(fd)
 	}
-	// In this order: the port is chosen among those that nobody has bound, and shared afterwards.
-	must(syscall.Bind(fd, &syscall.SockaddrInet4{}))
-	must(syscall.SetsockoptInt(fd, syscall.SOL_SOCKET, syscall.SO_REUSEADDR, 1))
-	bound, err := syscall.Getsockname(fd)
-	must(err)
-	return bound.(*syscall.SockaddrInet4).Port
+	if err != nil {
+		return 0, nil, fmt.Errorf("cannot reserve a port: %w", err)
+	}
+	return port, func() {}, nil
 }
 
 // socket is one that no child process inherits.
@@ -48,6 +39,29 @@ func socket() (int, error) {
 		syscall.CloseOnExec(fd)
 	}
 	return fd, err
+}
+
+// bind takes a port that nobody has bound, and only then lets others share it.
+func bind(fd int) (port int, err error) {
+	if err := syscall.Bind(fd, &syscall.SockaddrInet4{}); err != nil {
+		return 0, err
+	}
+	bound, err := syscall.Getsockname(fd)
+	if err != nil {
+		return 0, err
+	}
+	return bound.(*syscall.SockaddrInet4).Port, syscall.SetsockoptInt(fd, syscall.SOL_SOCKET, syscall.SO_REUSEADDR, 1)
+}
+
+// Port is reserved until the test ends.
+func Port(t testing.TB) int {
+	t.Helper()
+	port, release, err := Reserve()
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(release)
+	return port
 }
 
 // Addr is host:port of a [Port] on loopback.
