@@ -22,9 +22,13 @@ import (
 func TestMain(m *testing.M) {
 	dir := os.Getenv("FAKE_DOCKER")
 	if dir == "" {
-		// Signals that were ignored where the tests were started, as nohup does, would be
+		// Signals that were ignored where the tests were started, as nohup and & do, would be
 		// ignored by the scripts as well: those that are caught are not.
-		signal.Notify(make(chan os.Signal, 1), syscall.SIGHUP)
+		for _, s := range []os.Signal{syscall.SIGHUP, syscall.SIGINT} {
+			if signal.Ignored(s) {
+				signal.Notify(make(chan os.Signal, 1), s)
+			}
+		}
 		os.Exit(m.Run())
 	}
 	f := &fakeDocker{dir: dir, args: os.Args[1:]}

@@ -52,6 +52,7 @@ func TestUsageTable(t *testing.T) {
 	t.Parallel()
 	const yaml = `
 rate_limit: {}
+circuit_breaker: {failure_threshold: 100000}
 proxy: {cache_ttl: 1h}
 plans:
   p:

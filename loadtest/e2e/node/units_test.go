@@ -13,9 +13,10 @@ import (
 	"apiproxy.internal/shared/config"
 )
 
-// unitsPlan has prices of every kind. Nothing is ever used up.
+// unitsPlan has prices of every kind. Nothing is ever used up, and random failures open no breaker.
 const unitsPlan = `
 rate_limit: {}
+circuit_breaker: {failure_threshold: 100000}
 proxy: {cache_ttl: 10m}
 plans:
   units:
