@@ -47,6 +47,8 @@ var Rules = []Rule{
 		ledger + "/allocate.go", "	if l.raised > l.confirmed {\n", "	if false {\n", ledger, "TestRaisedAfterTheLeadIsLost"},
 	{"A reduction is free only when the node has returned it",
 		ledger + "/allocate.go", "		a.TargetRate = wanted\n", "		a.TargetRate = wanted\n		l.setHeld(m, quota.Holding{Rate: wanted, Capacity: m.held.Capacity})\n", ledger, "TestLowering"},
+	{"When a limit is lowered, a node keeps capacity for its rate, whatever a silent node holds",
+		ledger + "/allocate.go", "least+int64(more))", "0*least+int64(more))", "loadtest/sim", "TestLoweredWhileANodeIsSilent"},
 	{"A leader takes a share from a silent node only if it has renewed its lock after the share ended",
 		ledger + "/ledger.go", "	due := min(now, l.confirmed)\n", "	due := now\n", ledger, "TestOnlyAConfirmedLeaderTakesAway"},
 	{"A leader that has not renewed its lock for 15 s answers nobody",
