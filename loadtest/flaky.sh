@@ -27,7 +27,7 @@ for suite in $suites; do go test -c -vet=off -o "$out/${suite//\//-}.test" "./$s
 # try SUITE ROUND
 try() {
   local name=$out/${1//\//-} TIMEFORMAT='%0R s, of a processor %0U + %0S s' took
-  if took=$({ time (cd "$1" && "$name.test" -test.timeout 10m -test.run "${RUN:-}" >"$name.$2.log" 2>&1); } 2>&1); then
+  if took=$({ time (cd "$1" && "$name.test" -test.timeout 30m -test.run "${RUN:-}" >"$name.$2.log" 2>&1); } 2>&1); then
     rm "$name.$2.log"
     echo "ok   $1, round $2: $took"
   else

@@ -23,7 +23,11 @@ import (
 )
 
 // Nothing outlives a stopped controller, the server of NATS in it included.
-func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+// natsClock is one goroutine for all NATS servers of a process. It stays if a server ends while
+// it makes a stream.
+var natsClock = goleak.IgnoreTopFunction("github.com/nats-io/nats-server/v2/server/ats.Register.func1")
+
+func TestMain(m *testing.M) { goleak.VerifyTestMain(m, natsClock) }
 
 func options(t *testing.T, dir string) Options {
 	t.Helper()

@@ -91,7 +91,7 @@ func TestFailedStartLeavesNothing(t *testing.T) {
 			if err = c.Start(t.Context()); err == nil || !strings.Contains(err.Error(), row.says) {
 				t.Errorf("Start: %v, want an error about %q", err, row.says)
 			}
-			goleak.VerifyNone(t, running)
+			goleak.VerifyNone(t, running, natsClock)
 			if row.says != "version" {
 				startController(t, options(t, dir))
 			}

@@ -23,7 +23,8 @@ const Patience = 60 * time.Second
 // Main runs the tests of a package, for its TestMain, and fails if a goroutine is
 // left when they have ended. Two of fasthttp may be: the cleaner of its workers, which
 // looks every ten seconds whether it may end, and the one that formats the date for
-// the whole process.
+// the whole process. So may the clock of all NATS servers, which stays if one ends while
+// it makes a stream.
 func Main(m *testing.M) { os.Exit(Run(m)) }
 
 // Run is [Main] for a TestMain that has something to undo: it returns the exit code.
@@ -31,6 +32,7 @@ func Run(m interface{ Run() int }) (code int) {
 	defer process.Clean()
 	goleak.VerifyTestMain(m,
 		goleak.Cleanup(func(c int) { code = c }),
+		goleak.IgnoreTopFunction("github.com/nats-io/nats-server/v2/server/ats.Register.func1"),
 		goleak.IgnoreAnyFunction("github.com/valyala/fasthttp.(*workerPool).Start.func2"),
 		goleak.IgnoreAnyFunction("github.com/valyala/fasthttp.updateServerDate.func1"))
 	return code

@@ -1,6 +1,7 @@
 package totals
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"maps"
@@ -17,10 +18,11 @@ import (
 type disk struct {
 	records atomic.Pointer[Records]
 	fails   atomic.Bool
+	kill    func() // the process that uses it
 }
 
 func newDisk() *disk {
-	d := new(disk)
+	d := &disk{kill: func() {}}
 	d.records.Store(new(Records))
 	return d
 }
@@ -34,18 +36,22 @@ func (d *disk) save(r Records) error {
 	return nil
 }
 
-// process is a node that runs until the end of the test, and its window of 1000 units.
+// process is a node that runs until the next one begins, and its window of 1000 units.
 func (d *disk) process(t *testing.T, name string) (spend func(cost int64) bool) {
 	t.Helper()
 	doc, _, err := config.Parse([]byte("plans: {p: {windows: {month: {limit: 1000, per: month}}}}\nproviders: {a: {upstream: 'http://127.0.0.1:1', plan: p}}"))
 	if err != nil {
 		t.Fatal(err)
 	}
+	d.kill()
+	synctest.Wait() // it writes no more
+	ctx, kill := context.WithCancel(t.Context())
+	d.kill = kill
 	began := time.Now()
 	clock := func() int64 { return int64(time.Since(began)) }
 	all := New(Options{Clock: clock, Time: time.Now, Process: name, Saved: *d.records.Load(), Save: d.save})
 	w := lease.NewPeriodWindow(all.Period(clock(), doc.Windows()[0]))
-	go all.Run(t.Context())
+	go all.Run(ctx)
 	return func(cost int64) bool {
 		_, decision := w.Take(clock(), cost*int64(config.Unit))
 		if decision.OK {

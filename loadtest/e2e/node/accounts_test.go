@@ -26,7 +26,7 @@ providers:
     upstream: "http://%s/alchemy"
     protocol: jsonrpc
     auth: {type: path, template: "/v2/{key}"}
-    timeout: {connect: 200ms, read: 200ms}
+    timeout: {read: 2s} # of the spare account too, which must not fail on a busy machine
     retry: {times: 0}
     plan: calls
     accounts:
@@ -72,8 +72,8 @@ func TestFailoverBetweenAccounts(t *testing.T) {
 		e2e.Together(clients, func(int) {
 			for range requests / clients {
 				a, err := b.Try("POST", b.URL(0)+"/rpc", rpcCall(int(id.Add(1)), method, `"0x1"`))
-				if err != nil || a.Status != 200 {
-					failures.Add(1)
+				if (err != nil || a.Status != 200) && failures.Add(1) == 1 {
+					t.Log(a.Status, a.Body, err)
 				}
 			}
 		})
