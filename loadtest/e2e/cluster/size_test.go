@@ -25,9 +25,10 @@ func TestLargestDocument(t *testing.T) {
 	}
 	everywhere := func(o outcome) {
 		t.Helper()
-		if o.Nodes != 2 || o.Applied != 2 {
+		if o.Applied != o.Nodes {
 			t.Fatalf("%+v", o)
 		}
+		b.Converged(2) // the answer leaves out a node that a busy machine has kept from reporting
 	}
 	everywhere(b.change("PUT", "/api/v1/config?wait=60s", limits+"providers:\n"+providers.String(), "If-Match", "*", "Content-Type", "application/yaml"))
 	if size := len(b.api("GET", "/api/v1/config", "").Body); !raceEnabled && size < config.MaxSize*95/100 || size > config.MaxSize {
