@@ -10,6 +10,7 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -193,12 +194,19 @@ func (p *Page) Run(expression string) error {
 // evaluate text, as a poll inside it would.
 func (p *Page) Wait(what, expression string) error {
 	for deadline := time.Now().Add(Patience); time.Now().Before(deadline); {
-		if happened, err := Eval[bool](p, `document.readyState === "complete" && !!(`+expression+")"); err != nil || happened {
+		happened, err := Eval[bool](p, `document.readyState === "complete" && !!(`+expression+")")
+		if happened || err != nil && !isNavigating(err) {
 			return err
 		}
 		<-time.After(50 * time.Millisecond)
 	}
 	return fmt.Errorf("waited in vain for: %s (%s)", what, expression)
+}
+
+// isNavigating reports that the document which was asked is being replaced by the next one.
+func isNavigating(err error) bool {
+	return slices.ContainsFunc([]string{"target navigated", "context was destroyed", "Cannot find context", "Cannot find default execution context"},
+		func(text string) bool { return strings.Contains(err.Error(), text) })
 }
 
 // Text is what an element shows.

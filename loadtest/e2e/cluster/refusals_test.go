@@ -148,8 +148,12 @@ func TestAlchemyRefusesInABatch(t *testing.T) {
 	call := func(id int, method, params string) string {
 		return fmt.Sprintf(`{"jsonrpc":"2.0","id":%d,"method":%q,"params":[%s]}`, id, method, params)
 	}
-	batch := func(calls ...string) string {
-		return a.Send("POST", a.URL(0)+"/alchemy", "["+strings.Join(calls, ",")+"]").Body
+	batch := func(calls ...string) (answer string) {
+		a.Eventually("the leader has lent units in time", func() bool { // the window is thin: a request waits 20 ms for them
+			answer = a.Send("POST", a.URL(0)+"/alchemy", "["+strings.Join(calls, ",")+"]").Body
+			return !strings.Contains(answer, "5000 CU per 10s, is used up")
+		})
+		return answer
 	}
 	expect := func(when string, arrivals int64, units config.Units) {
 		t.Helper()
