@@ -153,6 +153,7 @@ func testAllowed(t *testing.T, s *stage) {
 		}
 		return changes
 	}
+	_ = s.conn.FlushWithContext(ctx) // the changes above have been announced
 	configs, breakers := changed(wire.ChangeSubject(wire.ConfigBucket, wire.ConfigKey)), changed(wire.ChangeSubject(wire.BreakerBucket, "*"))
 	_ = n.FlushWithContext(ctx)
 	seq := must(s.Bucket(wire.ConfigBucket).Put(ctx, wire.ConfigKey, []byte("1")))
