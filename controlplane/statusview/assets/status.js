@@ -206,6 +206,13 @@ function choice(name, value, text) {
   return row;
 }
 
+// askList is null if the form has asked again meanwhile: a late answer must not replace a newer list.
+async function askList(form, url) {
+  const asked = form.asked = ask(url).then((a) => a.json()).catch(() => ({}));
+  const got = await asked;
+  return form.asked === asked ? got : null;
+}
+
 // ---- accounts ----
 async function openAccount(provider, name) {
   const form = open($("account-dialog"), t("Account %s of %s", name, provider), name);
@@ -217,8 +224,9 @@ async function openAccount(provider, name) {
 // listOrders offers what can be done with an account and its keys as they are now.
 async function listOrders(form) {
   const { provider, subject: name } = form.dataset;
-  const { accounts } = await ask("api/v1/accounts").then((a) => a.json()).catch(() => ({}));
-  const account = accounts?.find((a) => a.provider === provider && a.name === name);
+  const got = await askList(form, "api/v1/accounts");
+  if (!got) return true;
+  const account = got.accounts?.find((a) => a.provider === provider && a.name === name);
   if (!account) return false;
   const order = (path, action, subject, before, after) => {
     const row = choice("order", path, action);
@@ -253,7 +261,9 @@ async function openHistory() {
   const form = open($("history-dialog"), t("History"), "");
   $("revisions").replaceChildren();
   try {
-    const { revisions } = await ask("api/v1/config/revisions").then((a) => a.json());
+    const got = await askList(form, "api/v1/config/revisions");
+    if (!got) return;
+    const { revisions } = got;
     form.dataset.subject = revisions[0].revision;
     $("revisions").replaceChildren(...revisions.map((r) =>
       choice("revision", r.revision, r.revision + " · " + r.time.slice(0, 16).replace("T", " ") + " · " + r.author + (r.reason ? ": " + r.reason : ""))));
