@@ -140,7 +140,7 @@ func serve(s *http.Server, listener net.Listener) error {
 // returns when they have or ctx ends; what is left is then cut off.
 func (s *Server) Shutdown(ctx context.Context) error {
 	s.stop()
-	if err := s.http.Shutdown(ctx); err != nil && !errors.Is(err, net.ErrClosed) { // Serve may not have noticed that yet
+	if err := s.http.Shutdown(ctx); err != nil && !errors.Is(err, net.ErrClosed) { // its owner may have closed the listener just before
 		_ = s.http.Close()
 		return err
 	}

@@ -181,7 +181,7 @@ func (p *Proxy) takeWindow(x *exchange, i int, now int64) (ask *lease.Ask, ok bo
 	}
 	charge, d := w.Part.Take(now, cost)
 	if !d.OK {
-		if ask = w.Part.Ask(p.Clock(), cost, d); ask != nil { // not now: see take
+		if ask = w.Part.Ask(p.Clock(), cost, d); ask != nil { // the clock is read again, as in take
 			return ask, false
 		}
 	}
