@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"apiproxy.internal/loadtest/fakeprovider"
+	"apiproxy.internal/shared/explain"
 	"apiproxy.internal/shared/status"
 )
 
@@ -156,5 +157,18 @@ func (b *bench) statuses(path string, want int) {
 		if got := b.Get(url); got.Status != want {
 			b.T.Fatalf("%s: %d %s", url, got.Status, got.Body)
 		}
+	}
+}
+
+// wouldRefuse waits until each node would refuse a request. The controller shows what it has
+// learned before the nodes have heard it; a real request might still reach the provider.
+func (b *bench) wouldRefuse(path string) {
+	b.T.Helper()
+	for _, n := range b.Nodes {
+		b.Eventually(n.ID()+" would refuse "+path, func() bool {
+			var r explain.Request
+			decode(b.T, b.api("POST", explain.Path, fmt.Sprintf(`{"target":%q,"node":%q}`, path, n.ID())).Body, &r)
+			return r.Status == 429
+		})
 	}
 }

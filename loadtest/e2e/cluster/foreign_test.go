@@ -71,6 +71,7 @@ func TestForeignUse(t *testing.T) {
 	if refused := arrived - 2000; refused > clients+2 {
 		t.Errorf("%d requests were sent in vain; no more than %d were under way", refused, clients+2)
 	}
+	b.wouldRefuse("/zerion/test")
 	for i := range 3 {
 		if a := b.Get(b.URL(i) + "/zerion/test"); a.Status != 429 {
 			t.Errorf("node %d: %d %s", i, a.Status, a.Body)

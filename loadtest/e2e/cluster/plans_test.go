@@ -111,6 +111,7 @@ func TestCoinGeckoMonth(t *testing.T) {
 	}
 	b.Get(b.URL(0) + "/coingecko/test")
 	b.Eventually("the month is spent", func() bool { return b.account().State == "spent" })
+	b.wouldRefuse("/coingecko/test")
 	b.statuses("/coingecko/test", 429)
 	if arrived := b.Provider.Stats(fakeprovider.CoinGecko).Arrivals; arrived != 7 {
 		t.Errorf("%d requests reached the provider, want 7", arrived)

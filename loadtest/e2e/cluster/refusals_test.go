@@ -218,6 +218,8 @@ providers:
 	if a := b.patiently(url + "?last"); a.Status != 200 {
 		t.Errorf("%d %s", a.Status, a.Body)
 	}
+	b.Eventually("the day is spent", func() bool { return b.account().State == "spent" })
+	b.wouldRefuse("/zerion/test?more")
 	for i := range b.Nodes {
 		a := b.patiently(b.URL(i) + "/zerion/test?more")
 		if wait, _ := strconv.Atoi(a.Header.Get("Retry-After")); a.Status != 429 || wait <= 3500 || wait > 3600 {
