@@ -195,7 +195,7 @@ func simulated(c sim.Config, row Row) Row {
 
 // faults runs each fault on a cluster of its own.
 func (o Options) faults(ctx context.Context, add func(Row)) error {
-	for _, f := range Faults() {
+	for _, f := range slices.Concat(Faults(), smallBurst()) {
 		f = f.filled()
 		if o.Short && !f.Short || !strings.Contains(f.Name, o.Only) {
 			continue
@@ -244,7 +244,7 @@ func (o Options) fault(ctx context.Context, f Fault) (row Row, err error) {
 	defer c.stop()
 	c.settle(ctx)
 	r := c.newRun(f.Load, f.Demand, f.Length)
-	r.from, r.to, r.steps = f.From, f.To, f.Steps
+	r.from, r.to, r.pause, r.steps = f.From, f.To, f.Pause, f.Steps
 	if f.Within >= 1000 {
 		r.span = longSpan
 	}

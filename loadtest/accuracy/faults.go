@@ -17,6 +17,7 @@ type Fault struct {
 	// Demand as a multiple of the rate, Length of the load.
 	Demand   float64
 	Length   time.Duration
+	Pause    time.Duration // of the load, before a peak
 	From, To time.Duration // the window of Least and Within
 	Least    float64       // utilisation in the window, %
 	Within   float64       // back over 95 % after so many milliseconds; 0 = not promised

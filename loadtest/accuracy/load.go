@@ -17,13 +17,18 @@ import (
 // uniform: all nodes alike. zipf: node i gets 1/i. flapping: each second 80 % of
 // the load jumps to a random fifth of the nodes. bursty: half of it comes as 50 ms
 // spikes on one random node, every half second. shift: half way through the whole
-// load moves from the first half of the nodes to the second.
+// load moves from the first half of the nodes to the second. one: after
+// leadIn the whole load moves to a node that had none. hop: each second it moves to the
+// next node.
 var Loads = []string{"uniform", "zipf", "flapping", "bursty"}
 
 const (
 	flapEvery  = time.Second
 	spikeEvery = time.Second / 2
 	spikeTime  = 50 * time.Millisecond
+	// A load with a pause empties the bucket for leadIn, and comes back so much higher.
+	leadIn     = 3 * time.Second
+	peakFactor = 2.5
 	// maxOpen bounds the requests in flight. What would be beyond waits, and is
 	// counted: a figure with many of those says nothing.
 	maxOpen = 4000
@@ -34,6 +39,7 @@ type load struct {
 	kind   string
 	rate   float64 // requests per second
 	length time.Duration
+	pause  time.Duration // without requests after leadIn; 0 = none
 	random *rand.Rand
 
 	next   time.Duration // of the newest ordinary request
@@ -63,6 +69,9 @@ func (l *load) request() (at time.Duration, spike, ok bool) {
 		l.next += time.Duration(l.random.ExpFloat64() / rate * float64(time.Second))
 		l.held = true
 	}
+	if l.pause > 0 && l.next >= leadIn {
+		l.next, l.rate, l.pause = leadIn+l.pause, l.rate*peakFactor, 0
+	}
 	if l.kind == "bursty" && l.next >= l.spike && len(l.spikes) == 0 {
 		l.target = l.random.IntN(1000)
 		for range int(l.rate / 2 * spikeEvery.Seconds()) {
@@ -81,8 +90,15 @@ func (l *load) request() (at time.Duration, spike, ok bool) {
 
 // pick chooses among so many nodes.
 func (l *load) pick(at time.Duration, spike bool, nodes int) int {
-	if spike {
+	switch {
+	case spike:
 		return l.target * nodes / 1000
+	case l.kind == "hop":
+		return int(at/time.Second) % nodes
+	case l.kind == "one" && at >= leadIn:
+		return nodes - 1
+	case l.kind == "one":
+		return l.random.IntN(nodes - 1)
 	}
 	moved := l.kind == "shift" && at >= l.length/2
 	if nodes != l.nodes || moved != l.moved || l.kind == "flapping" && at >= l.jump {

@@ -67,6 +67,7 @@ type run struct {
 	load   string
 	demand float64 // multiple of the rate
 	length time.Duration
+	pause  time.Duration // of the load
 	from   time.Duration // the window of the fault; to = 0: none
 	to     time.Duration
 	span   int // of recovery
@@ -97,8 +98,9 @@ func (r *run) measure(ctx context.Context) (row Row, err error) {
 	before := r.usage(ctx)
 	happened := make(chan error, 1)
 	go func() { happened <- r.happen(ctx) }()
-	rate := r.demand * r.limit.Rate
-	seen := drive(ctx, &r.balancer, newLoad(r.load, rate, r.length, uint64(r.runs)), "/"+r.provider.String()+"/test")
+	l := newLoad(r.load, r.demand*r.limit.Rate, r.length, uint64(r.runs))
+	l.pause = r.pause
+	seen := drive(ctx, &r.balancer, l, "/"+r.provider.String()+"/test")
 	if err := <-happened; err != nil {
 		return row, err
 	}
