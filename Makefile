@@ -6,7 +6,7 @@ export GOFLAGS += -trimpath
 # Static programs, as in the images: the C library would need 2 MB of memory.
 export CGO_ENABLED := 0
 
-.PHONY: help build run test test-all skips check slow race unit standalone tidy lint flaky fuzz bench sim accuracy accuracy-short bench-cluster mutation rules long upgrade clean rollout dist docker-test docker-ha manifests monitoring load backup
+.PHONY: help build run test test-all skips check slow utilisation race unit standalone tidy lint flaky fuzz bench sim accuracy accuracy-short bench-cluster mutation rules long upgrade clean rollout dist docker-test docker-ha manifests monitoring load backup
 
 help: ## show this list
 	@awk -F ':.*## ' '/^[a-z0-9\/-]+:.*## / {printf "  make %-14s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -23,7 +23,7 @@ run: build ## run three nodes with fake providers: no keys, no network, no Docke
 test: skips check unit ## what a newcomer runs, about five minutes; says what it skips
 	@$(MAKE) --no-print-directory skips
 
-test-all: test slow race fuzz ## all that needs no Docker
+test-all: test slow utilisation race fuzz ## all that needs no Docker
 	@$(MAKE) --no-print-directory skips
 
 skips: ## what this machine lacks, and which tests are left out for it
@@ -53,6 +53,9 @@ SLOW = $$(awk '/^func Test/ { sub(/\(.*/, "", $$2); name = $$2 } /e2e\.Slow\(t\)
 
 slow: ## what make test leaves out or tries in part only: long outages, more random faults, and the scripts of deploy/ ended at each step in each way
 	APIPROXY_SLOW=1 go test -count=1 -run "BrokenOff|RandomFaults|^($(SLOW))$$" ./deploy ./loadtest/sim ./loadtest/e2e/...
+
+utilisation: ## a cluster of processes uses 95 % of its limit; needs the machine for itself, for 15 s
+	go test -count=1 -tags alone -v -run Utilisation ./loadtest/accuracy
 
 # PACKAGES may choose suites, as in PACKAGES=./loadtest/e2e/cluster; see the script for more.
 flaky: ## find tests that fail by chance: each suite ROUNDS (20) times beside two busy loops; takes hours

@@ -62,9 +62,9 @@ func each(t *testing.T, test func(t *testing.T, redis *e2e.Redis)) {
 
 func (b *bench) questions() int64 { return b.Provider.Stats(fakeprovider.CoinGecko).Arrivals }
 
-// 500 requests for one thing at once, at ten nodes, are one question to the provider. On a
-// machine that stands still for longer than a claim holds they are more: then it is tried
-// once more.
+// 500 requests for one thing at once, at ten nodes, are one question to the provider. A claim
+// holds for a second, and so long the nodes wait for the shared cache here. Only a machine
+// that stands still for longer may ask again.
 func TestSharedQuestion(t *testing.T) {
 	each(t, func(t *testing.T, r *e2e.Redis) {
 		b := shares(t, 10, "proxy: {cache_ttl: 60s}", r)
@@ -72,26 +72,22 @@ func TestSharedQuestion(t *testing.T) {
 			b.Eventually("the node has a share of the limit", func() bool { return b.Get(b.URL(i)+fmt.Sprint("/coingecko/test?ready=", i)).Status == 200 })
 		}
 		b.Fault(fakeprovider.Fault{Latency: "200ms"})
-		for try := range 3 {
-			var failed atomic.Int64
-			before := b.questions()
-			e2e.Together(500, func(i int) {
-				a, err := b.Try("GET", b.URL(i%10)+fmt.Sprint("/coingecko/test?once=", try), "")
-				if (err != nil || a.Status != 200) && failed.Add(1) == 1 {
-					t.Log(a.Status, a.Body, err)
-				}
-			})
-			n := b.questions() - before
-			if failed.Load() > 0 {
-				t.Errorf("%d requests failed", failed.Load())
+		var failed atomic.Int64
+		before, begin := b.questions(), time.Now()
+		e2e.Together(500, func(i int) {
+			a, err := b.Try("GET", b.URL(i%10)+"/coingecko/test?once", "")
+			if (err != nil || a.Status != 200) && failed.Add(1) == 1 {
+				t.Error(a.Status, a.Body, err)
 			}
-			if n == 1 {
-				return
+		})
+		for i, a := range b.Provider.Arrivals(fakeprovider.CoinGecko)[before:] {
+			after := time.Unix(0, a.NS).Sub(begin)
+			t.Logf("question %d after %v", i+1, after)
+			if i > 0 && after < time.Second {
+				b.tellShared()
+				t.Fatal("the provider was asked again while the claim held")
 			}
-			t.Logf("%d questions", n)
-			b.tellShared()
 		}
-		t.Error("never one question")
 	})
 }
 
