@@ -83,7 +83,7 @@ func (w *World) receive(l *leader, n *node, r wire.Report) {
 }
 
 // forged makes the leader believe that its cuts have been obeyed already.
-func (w *World) forged(n *node, limits quota.Reports) quota.Reports {
+func (w *World) forged(n *node, limits wire.LimitReports) wire.LimitReports {
 	r := limits[mainLimit]
 	if int64(n.forged.Rate-r.Returned.Rate) > 0 {
 		r.Returned.Rate = n.forged.Rate

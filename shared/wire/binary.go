@@ -29,11 +29,17 @@ func must[T any](mode T, err error) T {
 	return mode
 }
 
+// The first three bits of an item are its major type (RFC 8949 §3.1).
+const (
+	majorShift = 5
+	majorUint  = 0
+	majorText  = 3
+	majorMap   = 5
+	binaryTrue = "\xf5"
+)
+
 // isBinary reports whether data begins as a map of CBOR. JSON never does.
-func isBinary(data []byte) bool {
-	const major, maps = 5, 5
-	return len(data) > 0 && data[0]>>major == maps
-}
+func isBinary(data []byte) bool { return len(data) > 0 && data[0]>>majorShift == majorMap }
 
 func writeBinary(m Message) []byte {
 	data, err := binaryWriter.Marshal(m)

@@ -99,7 +99,7 @@ var goldenBinary = map[string]Message{
 	"report.cbor": &Report{
 		Head: Head{V: Version, Binary: true}, Node: "node-1", Incarnation: "b2", Nonce: 123456789, Epoch: 7, State: "live", Revision: 12,
 		Breakers: []Evidence{{Provider: "zerion", Attempted: true}},
-		Limits: quota.Reports{"global": {
+		Limits: LimitReports{"global": {
 			Term: 7 << 32, Seq: 12, Nonce: 123456789, Received: quota.Sum{Rate: 500, Capacity: 60, Tokens: 7}, Returned: quota.Sum{Tokens: 1},
 			Level: 3, Demand: 4, Now: 5, Urgent: true, Admitted: 9, Refused: 8,
 		}},

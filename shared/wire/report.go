@@ -20,7 +20,7 @@ type Report struct {
 	Revision     uint64              `json:"rev"`               // of the configuration in force; 0 = none published
 	Refused      *Refusal            `json:"refused,omitempty"` // the newest published revision that the node could not apply
 	Breakers     []Evidence          `json:"brk,omitempty"`
-	Limits       quota.Reports       `json:"lim,omitempty"` // by config.SharedLimit.Name
+	Limits       LimitReports        `json:"lim,omitempty"` // by config.SharedLimit.Name
 	HeavyHitters []quota.HeavyHitter `json:"sus,omitempty"` // client addresses that take much
 	// Periods are the windows with a total for each period, by config.Window.Name.
 	Periods  map[string]quota.PeriodReport `json:"per,omitempty"`

@@ -8,6 +8,7 @@ import (
 
 	"apiproxy.internal/dataplane/internal/lease"
 	"apiproxy.internal/shared/quota"
+	"apiproxy.internal/shared/wire"
 )
 
 // Limits are the leases of the cluster's limits that this node has or had, by their
@@ -115,9 +116,9 @@ func (l *Limits) urgentAt(nodes int) int64 {
 
 // report is what the next report says of the limits; urgent is false at a heartbeat.
 // What it hands back is out of the buckets.
-func (l *Limits) report(now int64, urgent bool) quota.Reports {
+func (l *Limits) report(now int64, urgent bool) wire.LimitReports {
 	all := l.all()
-	reports := make(quota.Reports, len(all))
+	reports := make(wire.LimitReports, len(all))
 	for _, n := range all {
 		reports[n.name] = n.x.Report(now, urgent)
 	}
@@ -125,9 +126,9 @@ func (l *Limits) report(now int64, urgent bool) quota.Reports {
 }
 
 // giveBack is the last report: everything unspent goes back.
-func (l *Limits) giveBack(now int64) quota.Reports {
+func (l *Limits) giveBack(now int64) wire.LimitReports {
 	all := l.all()
-	reports := make(quota.Reports, len(all))
+	reports := make(wire.LimitReports, len(all))
 	for _, n := range all {
 		reports[n.name] = n.x.Return(now)
 	}
