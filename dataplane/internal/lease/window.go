@@ -22,6 +22,9 @@ func NewBucketWindow(b *limit.Bucket, l *Lease) *Window { return &Window{bucket:
 // NewPeriodWindow is a window whose total begins anew at each boundary.
 func NewPeriodWindow(p *Period) *Window { return &Window{period: p} }
 
+// IsLocalBucket reports whether the window is a bucket of a node that is on its own.
+func (w *Window) IsLocalBucket() bool { return w.bucket != nil && w.lease == nil }
+
 // maxCost is more than any window has at once.
 const maxCost = quota.MaxTotal + 1
 

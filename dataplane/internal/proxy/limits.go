@@ -19,6 +19,9 @@ import (
 func (p *Proxy) takeFairness(x *exchange) bool {
 	if t := x.snap.PerIP; t != nil {
 		d, ref := t.Take(x.now, x.client)
+		if later, ok := p.outdated(x, d, x.now); ok {
+			d, ref = t.Take(later, x.client)
+		}
 		x.note(d, &x.snap.PerIPPolicy)
 		if !d.OK {
 			return p.refuseLimit(x, outcome.PerIP, d, x.snap.PerIPExhausted)
@@ -100,18 +103,34 @@ func (p *Proxy) takeAgain(x *exchange, now int64, tried snapshot.Tried) bool {
 
 // take takes one token. Where the limit is so thin that its tokens stay with the
 // leader, it waits for the one that the refusal has asked for.
-//
-// After a refusal the clock is read again: a request that others have overtaken since now
-// finds less in the bucket than there is, and in a small share nothing.
 func (p *Proxy) take(x *exchange, l *snapshot.Limit, now int64) limit.Decision {
 	d := l.Take(now)
-	if d.OK || l.Lease == nil {
-		return d
-	}
-	if ask := l.Lease.Ask(p.Clock(), quota.Token, d); ask != nil {
-		d = p.await(x, ask)
+	switch {
+	case d.OK:
+	case l.Lease == nil:
+		if later, ok := p.outdated(x, d, now); ok {
+			d = l.Take(later)
+		}
+	default:
+		if ask := l.Lease.Ask(p.Clock(), quota.Token, d); ask != nil { // not now: see outdated
+			d = p.await(x, ask)
+		}
 	}
 	return d
+}
+
+// outdated reports whether d, which was decided for the moment then, is a refusal whose wait
+// is over. The request is then to be decided for now. One that others have overtaken since it
+// read the clock finds less in a bucket than there is, and in a small bucket nothing.
+func (p *Proxy) outdated(x *exchange, d limit.Decision, then int64) (now int64, ok bool) {
+	if d.OK {
+		return 0, false
+	}
+	if now = p.Clock(); d.RetryAfter > now-then {
+		return 0, false
+	}
+	x.admittedAt = now
+	return now, true
 }
 
 // await waits until the leader has lent what was asked for, as long as there is use in it.

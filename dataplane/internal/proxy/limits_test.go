@@ -3,10 +3,12 @@ package proxy
 import (
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"apiproxy.internal/dataplane/internal/lease"
 	"apiproxy.internal/dataplane/internal/limit"
 	"apiproxy.internal/dataplane/internal/snapshot"
+	"apiproxy.internal/shared/config"
 	"apiproxy.internal/shared/quota"
 )
 
@@ -62,6 +64,34 @@ func TestOvertakenRequestIsAdmitted(t *testing.T) {
 	}{{later, true}, {earlier, true}, {earlier, true}, {earlier, false}} {
 		if d := proxyAt(later).take(new(exchange), &snapshot.Limit{Bucket: l.Bucket(), Lease: l}, row.began); d.OK != row.want {
 			t.Fatalf("a request of %d: admitted %v, want %v", row.began, d.OK, row.want)
+		}
+	}
+}
+
+// The same for the buckets that a node has for itself.
+func TestOvertakenRequestOfAStandaloneNode(t *testing.T) {
+	limits := func(yaml string) func(*config.Document) {
+		parsed, _, err := config.Parse([]byte("providers: {api: {upstream: 'http://127.0.0.1:1'}}\nrate_limit: " + yaml))
+		if err != nil {
+			t.Fatal(err)
+		}
+		return func(doc *config.Document) { doc.RateLimit = parsed.RateLimit }
+	}
+	for name, change := range map[string]func(*config.Document){
+		"per_ip":       limits("{per_ip: {rate: 3, burst: 3}}"),
+		"global":       limits("{global: {rate: 3, burst: 3}}"),
+		"per_provider": limits("{per_provider: {api: {rate: 3, burst: 3}}}"),
+		"window":       withPlan(t, "{windows: {w: {limit: 3, per: 1s, shape: bucket}}}"),
+	} {
+		p := newProxyOn(t, loopbackNetwork{}, replies(nil), change).proxy
+		const earlier, later = int64(time.Minute), int64(2 * time.Minute)
+		p.Clock = func() int64 { return later }
+		for i, began := range []int64{later, earlier, earlier, earlier} {
+			x := new(exchange)
+			x.begin(requestCtx(t, "GET /api/x HTTP/1.1\r\nHost: a\r\n\r\n"), p.Snapshot(), began)
+			if ok := p.prepare(x); ok != (i < 3) || ok && x.admittedAt != later {
+				t.Errorf("%s, request %d: admitted %v, at %d", name, i+1, ok, x.admittedAt)
+			}
 		}
 	}
 }

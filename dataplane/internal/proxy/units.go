@@ -180,8 +180,14 @@ func (p *Proxy) takeWindow(x *exchange, i int, now int64) (ask *lease.Ask, ok bo
 		return nil, true
 	}
 	charge, d := w.Part.Take(now, cost)
-	if !d.OK {
-		if ask = w.Part.Ask(p.Clock(), cost, d); ask != nil { // the clock is read again, as in take
+	switch {
+	case d.OK:
+	case w.Part.IsLocalBucket():
+		if later, ok := p.outdated(x, d, now); ok {
+			charge, d = w.Part.Take(later, cost)
+		}
+	default:
+		if ask = w.Part.Ask(p.Clock(), cost, d); ask != nil { // not now: see outdated
 			return ask, false
 		}
 	}
