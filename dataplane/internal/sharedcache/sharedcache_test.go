@@ -130,8 +130,9 @@ func TestWrites(t *testing.T) {
 		large := string(make([]byte, 1<<20))
 		for range 100 {
 			s.Share(key("c"), entry(large))
+			synctest.Wait() // what the writer has taken counts, too
 		}
-		if stats := s.Stats(); stats.Written != 1 || stats.Dropped < 100-maxWaitingBytes>>20-1 {
+		if stats := s.Stats(); stats.Written != 1 || stats.Dropped != 100-(maxWaitingBytes>>20-1) {
 			t.Errorf("%+v", stats)
 		}
 	})

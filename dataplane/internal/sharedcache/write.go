@@ -27,7 +27,7 @@ const renewEvery = tier.ClaimTime / 4
 // writer has what is to be written.
 type writer struct {
 	queue   chan job
-	waiting atomic.Int64 // bytes of answers in queue
+	waiting atomic.Int64 // bytes of answers in queue, and of those that are being written
 	urgent  chan struct{}
 
 	mu     sync.Mutex
@@ -74,7 +74,7 @@ func (w *writer) overlay(keys []tier.Key, values [][]byte) {
 
 // Share implements turn.Tier: the answer is written soon, unless too much waits.
 func (c *Cache) Share(key tier.Key, e *tier.Entry) {
-	size := int64(len(e.Key) + len(e.Head) + len(e.Body))
+	size := sizeOf(e)
 	if c.writer.waiting.Add(size) <= maxWaitingBytes {
 		select {
 		case c.writer.queue <- job{key: key, entry: e}:
@@ -85,6 +85,8 @@ func (c *Cache) Share(key tier.Key, e *tier.Entry) {
 	c.writer.waiting.Add(-size)
 	c.counts.dropped.Add(1)
 }
+
+func sizeOf(e *tier.Entry) int64 { return int64(len(e.Key) + len(e.Head) + len(e.Body)) }
 
 // Changed implements turn.Tier.
 func (c *Cache) Changed(key tier.Key) {
@@ -183,7 +185,7 @@ func (w *writer) together(first job) []job {
 }
 
 func (c *Cache) writeJobs(ctx context.Context, jobs []job) {
-	records, answers := make([]tier.Record, 0, len(jobs)), uint64(0)
+	records, answers, size := make([]tier.Record, 0, len(jobs)), uint64(0), int64(0)
 	for _, j := range jobs {
 		if j.done != nil {
 			defer close(j.done)
@@ -197,7 +199,7 @@ func (c *Cache) writeJobs(ctx context.Context, jobs []job) {
 			continue
 		}
 		e := j.entry
-		c.writer.waiting.Add(-int64(len(e.Key) + len(e.Head) + len(e.Body)))
+		size += sizeOf(e)
 		keep := min(time.Duration(e.Until-e.Stored), tier.MaxKeep)
 		if keep < time.Millisecond || c.options.Leaks(e.Key) || c.options.Leaks(e.Head) || c.options.Leaks(e.Body) {
 			continue
@@ -210,6 +212,7 @@ func (c *Cache) writeJobs(ctx context.Context, jobs []job) {
 	} else {
 		c.counts.dropped.Add(answers)
 	}
+	c.writer.waiting.Add(-size)
 }
 
 // put writes records, unless the store is given up. Its errors do not give it up: one
