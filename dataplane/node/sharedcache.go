@@ -53,7 +53,7 @@ func (s *shared) gauges() *metrics.SharedCache {
 	}
 	now := c.Stats()
 	g := &metrics.SharedCache{
-		InRedis: c.Kind() == config.SharedRedis, Up: now.IsUp,
+		InRedis: c.Kind() == config.SharedRedis, Up: now.IsUp, AwaitsPurges: c.Purges() == nil,
 		Hits: now.Hits, Misses: now.Misses, Skipped: now.Skipped, Written: now.Written, Dropped: now.Dropped,
 		Errors: make(map[string]uint64, len(now.Errors)),
 	}

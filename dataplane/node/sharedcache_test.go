@@ -4,7 +4,10 @@ import (
 	"testing"
 	"time"
 
+	"apiproxy.internal/dataplane/internal/cache/tier"
 	"apiproxy.internal/dataplane/internal/cache/tier/redistier"
+	"apiproxy.internal/dataplane/internal/cache/tier/tiertest"
+	"apiproxy.internal/dataplane/internal/sharedcache"
 	"apiproxy.internal/shared/config"
 )
 
@@ -78,6 +81,22 @@ func TestWhereTheSharedCacheIs(t *testing.T) {
 		}
 		if doc.Proxy.CacheSize = 0; n.sharedIn(doc).kind != config.SharedOff {
 			t.Errorf("%+v: shared without a cache of the node's own", tc)
+		}
+	}
+}
+
+// A shared cache that answers is not shown as up while the node must not use it.
+func TestSharedCacheAwaitsPurges(t *testing.T) {
+	var s shared
+	c := sharedcache.New(new(tiertest.Memory), sharedcache.Options{
+		Purges: s.purges.Load, Wait: time.Second, Write: time.Second, Clock: func() int64 { return 1 }, Tell: func(bool, error) {},
+	})
+	defer c.Close()
+	s.cache.Store(c)
+	for _, purges := range []*tier.Purges{nil, noPurges} {
+		s.purges.Store(purges)
+		if g := s.gauges(); g.AwaitsPurges != (purges == nil) {
+			t.Errorf("purges %v: %+v", purges, g)
 		}
 	}
 }

@@ -69,7 +69,7 @@ var ownFamilies = []family{
 	{"api_proxy_shared_cache_answers_total", "counter", "Answers of this node for the shared cache, by result: written, or dropped because it is away or slow."},
 	{"api_proxy_shared_cache_errors_total", "counter", "Failed operations on the shared cache, by operation: get, put or claim."},
 	{"api_proxy_shared_cache_requests_total", "counter", "Looks into the shared cache for what this node lacks, by result: hit, miss, or skipped because it does not answer."},
-	{"api_proxy_shared_cache_up", "gauge", "1 while the shared cache answers; absent if none is in use."},
+	{"api_proxy_shared_cache_up", "gauge", "1 while the shared cache answers and the node uses it, which in a cluster begins when the controller has told the purges; absent if none is in use."},
 	{"api_proxy_trace_spans_total", "counter", "Spans of sampled requests, by result: exported, or dropped because the collector is away, slow or refuses them."},
 	{"api_proxy_units_total", "counter", "Units that requests have cost an account in its longest window (charged), that were given back because they cost nothing after all (refunded), and that were not needed because the provider was not asked (saved)."},
 	{"api_proxy_upstream_attempts_total", "counter", "Attempts to reach the upstream, by outcome."},
@@ -106,6 +106,7 @@ type NodeGauges struct {
 // since it is in use.
 type SharedCache struct {
 	InRedis, Up           bool
+	AwaitsPurges          bool // the node does not use it before it knows them
 	Hits, Misses, Skipped uint64
 	Written, Dropped      uint64
 	Errors                map[string]uint64 // by operation
@@ -191,7 +192,7 @@ func (s sampleWriter) node(g NodeGauges) {
 }
 
 func (s sampleWriter) sharedCache(c *SharedCache) {
-	s.one("api_proxy_shared_cache_up", "", oneIf(c.Up))
+	s.one("api_proxy_shared_cache_up", "", oneIf(c.Up && !c.AwaitsPurges))
 	for result, n := range map[string]uint64{"hit": c.Hits, "miss": c.Misses, "skipped": c.Skipped} {
 		s.one("api_proxy_shared_cache_requests_total", label("result", result), float64(n))
 	}
