@@ -242,6 +242,8 @@ providers:
 `
 	b := start(t, 3, yaml, ownSecrets)
 	b.enforce(yaml, nil)
+	// Of three calls a second the leader lends each one, and a repeated call would wait only 20 ms for it.
+	b.api("PATCH", "/api/v1/config?wait=10s", `{"plans":{"etherscan-free":{"windows":{"second":{"limit":"10k"}}}}}`)
 	ask := func(what string) string { return b.patiently(b.URL(0) + "/etherscan/api?action=" + what).Body }
 	arrivals := int64(0)
 	expect := func(what, answer string, more int64) {
