@@ -119,6 +119,7 @@ func TestFollow(t *testing.T) {
 	garbage.Revision, garbage.Config = 7, json.RawMessage(`[]`)
 	for i, bad := range []wire.ConfigEntry{public, garbage} {
 		b.follow(bad)
+		b.follow(public) // one that comes again, or late, counts once
 		if got := b.Status().Config.Revision; got != 5 {
 			t.Errorf("revision %d is in force", got)
 		}

@@ -106,8 +106,11 @@ func (n *Node) follow(e wire.ConfigEntry) {
 		return
 	}
 	if err := n.applyEntry(e); err != nil {
-		n.refused.Store(&wire.Refusal{Revision: e.Revision, Reason: err.Error()})
+		if r := n.refused.Load(); r != nil && r.Revision >= e.Revision {
+			return // it has come both from the watch and from a fetch, or again after a reconnect
+		}
 		n.refusals.Add(1)
+		n.refused.Store(&wire.Refusal{Revision: e.Revision, Reason: err.Error()})
 		n.log.Error("published configuration refused, the old one stays in force", "revision", e.Revision, "error", err.Error())
 		n.urge()
 		return
