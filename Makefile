@@ -95,7 +95,7 @@ sim: ## the cluster's limits in simulated time: tables, then SEEDS (3000) random
 
 # ACCURACY may choose parts, as in ACCURACY='--parts faults --faults kill'; see
 # bin/accuracy --help.
-accuracy: build ## how exactly real clusters of 3 and 10 nodes keep their limits: fourteen minutes on a quiet machine; tables in bin/accuracy.md and .json
+accuracy: build ## how exactly real clusters of 3 and 10 nodes keep their limits: seventeen minutes on a quiet machine; tables in bin/accuracy.md and .json
 	$(BIN)/accuracy --bin $(BIN) --json $(BIN)/accuracy.json --markdown $(BIN)/accuracy.md $(ACCURACY)
 
 accuracy-short: build ## the same in a minute: 3 nodes, a few loads and faults

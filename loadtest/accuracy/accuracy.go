@@ -43,7 +43,7 @@ type Options struct {
 // Parts are what can be measured.
 var Parts = []string{"loads", "static", "gossip", "faults", "windows", "fleet"}
 
-// Full is everything: about fourteen minutes.
+// Full is everything: about seventeen minutes.
 func Full() Options {
 	return Options{Bin: "bin", Parts: Parts, Nodes: []int{3, 10}, Loads: Loads, Demands: []float64{0.5, 1, 2, 10},
 		Limit: Limit{300, 600}, Length: 15 * time.Second, Static: 3 * time.Second, FleetTime: 10 * time.Second, Progress: io.Discard}
