@@ -19,7 +19,7 @@ import (
 func (p *Proxy) takeFairness(x *exchange) bool {
 	if t := x.snap.PerIP; t != nil {
 		d, ref := t.Take(x.now, x.client)
-		if later, ok := p.outdated(x, d, x.now); ok {
+		if later, ok := p.catchUp(x, d, x.now); ok {
 			d, ref = t.Take(later, x.client)
 		}
 		x.note(d, &x.snap.PerIPPolicy)
@@ -108,21 +108,21 @@ func (p *Proxy) take(x *exchange, l *snapshot.Limit, now int64) limit.Decision {
 	switch {
 	case d.OK:
 	case l.Lease == nil:
-		if later, ok := p.outdated(x, d, now); ok {
+		if later, ok := p.catchUp(x, d, now); ok {
 			d = l.Take(later)
 		}
 	default:
-		if ask := l.Lease.Ask(p.Clock(), quota.Token, d); ask != nil { // not now: see outdated
+		if ask := l.Lease.Ask(p.Clock(), quota.Token, d); ask != nil { // the clock is read again, see catchUp
 			d = p.await(x, ask)
 		}
 	}
 	return d
 }
 
-// outdated reports whether d, which was decided for the moment then, is a refusal whose wait
-// is over. The request is then to be decided for now. One that others have overtaken since it
-// read the clock finds less in a bucket than there is, and in a small bucket nothing.
-func (p *Proxy) outdated(x *exchange, d limit.Decision, then int64) (now int64, ok bool) {
+// catchUp moves the request's time of admission to now if d, decided for the moment then, is
+// a refusal whose wait is over. The caller then asks the bucket again. A request that others
+// have overtaken since it read the clock finds less in a bucket than there is.
+func (p *Proxy) catchUp(x *exchange, d limit.Decision, then int64) (now int64, ok bool) {
 	if d.OK {
 		return 0, false
 	}

@@ -183,11 +183,11 @@ func (p *Proxy) takeWindow(x *exchange, i int, now int64) (ask *lease.Ask, ok bo
 	switch {
 	case d.OK:
 	case w.Part.IsLocalBucket():
-		if later, ok := p.outdated(x, d, now); ok {
+		if later, ok := p.catchUp(x, d, now); ok {
 			charge, d = w.Part.Take(later, cost)
 		}
 	default:
-		if ask = w.Part.Ask(p.Clock(), cost, d); ask != nil { // not now: see outdated
+		if ask = w.Part.Ask(p.Clock(), cost, d); ask != nil { // the clock is read again, see catchUp
 			return ask, false
 		}
 	}
