@@ -35,8 +35,8 @@ var faultLimit = Limit{1000, 2000}
 
 const sec = time.Second
 
-// Faults are all of them. The load begins at 0 with a full bucket, which at 2x
-// is empty after 2 s.
+// Faults are those with a burst of two seconds of the rate; smallBurst has the others. The
+// load begins at 0 with a full bucket, which at 2x is empty after 2 s.
 func Faults() []Fault {
 	return []Fault{
 		{Name: "all load moves to the other nodes, 2x", Load: "shift", Length: 10 * sec, From: 5 * sec, To: 6 * sec, Within: 200, Sim: "all load moves to the other nodes, 2x"},
