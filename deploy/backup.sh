@@ -51,7 +51,8 @@ save prometheus-data "$metrics"
 start
 
 file=$folder/api-proxy-$(date -u +%Y%m%dT%H%M%SZ).tar.gz
-(cd "$work" && tar -czf whole ./*.tar)
+echo 1 >"$work/format" # the version that restore.sh checks
+(cd "$work" && tar -czf whole ./format ./*.tar)
 sync "$work/whole" 2>/dev/null || sync
 mv "$work/whole" "$file"
 echo "backup: $file"

@@ -27,6 +27,9 @@ finish() {
 catch
 workplace "$PWD/.restore"
 tar -C "$work" -xzf "$file" || fail "$file cannot be read; it is no backup, or a part of one"
+format=1
+[ ! -f "$work/format" ] || format=$(cat "$work/format")
+[ "$format" = 1 ] || fail "$file has format version $format, and this release reads up to 1; restore it with the release that wrote it"
 for part in config secrets control-plane-data prometheus-data; do
   [ -f "$work/$part.tar" ] || fail "$file has no $part; it is no backup of this stack"
   tar -tf "$work/$part.tar" >/dev/null || fail "$part in $file cannot be read"

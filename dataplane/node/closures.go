@@ -1,7 +1,6 @@
 package node
 
 import (
-	"encoding/json"
 	"errors"
 	"io/fs"
 	"os"
@@ -24,10 +23,7 @@ func (n *Node) closuresPath() string { return filepath.Join(n.options.DataDir, "
 // restoreClosures closes what was closed when the process before ended.
 func (n *Node) restoreClosures() {
 	var saved []wire.StoredClosure
-	data, err := os.ReadFile(n.closuresPath())
-	if err == nil {
-		err = json.Unmarshal(data, &saved)
-	}
+	err := durable.Read(n.closuresPath(), &saved, closuresFormat)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		n.log.Warn("which accounts and keys the providers have closed is not known; they will say it again", "error", err.Error())
 		return
@@ -71,7 +67,7 @@ func (n *Node) saveClosures() {
 			saved[i].Until = time.Now().Add(time.Duration(c.LeftMS) * time.Millisecond).UTC().Round(time.Second)
 		}
 	}
-	text, err := json.Marshal(saved)
+	text, err := durable.Marshal(saved, closuresFormat)
 	if err == nil {
 		err = os.MkdirAll(n.options.DataDir, 0o750)
 	}

@@ -3,7 +3,6 @@ package node
 import (
 	"crypto/hmac"
 	"crypto/sha256"
-	"encoding/json"
 	"errors"
 	"io/fs"
 	"os"
@@ -11,6 +10,7 @@ import (
 	"strings"
 
 	"apiproxy.internal/dataplane/internal/member"
+	"apiproxy.internal/shared/durable"
 	"apiproxy.internal/shared/quota"
 )
 
@@ -28,13 +28,10 @@ func (n *Node) leasePath() string { return filepath.Join(n.options.DataDir, "lea
 // savedLeases are the leases of the process before; none without a file or after the
 // machine was started anew.
 func (n *Node) savedLeases() (saved member.Saved, err error) {
-	data, err := os.ReadFile(n.leasePath())
+	var file leaseFile
+	err = durable.Read(n.leasePath(), &file, leasesFormat)
 	if errors.Is(err, fs.ErrNotExist) {
 		return saved, nil
-	}
-	var file leaseFile
-	if err == nil {
-		err = json.Unmarshal(data, &file)
 	}
 	if boot := bootID(); err != nil || boot == "" || file.Boot != boot {
 		return saved, err
@@ -56,7 +53,7 @@ func shifted(leases map[string]quota.Saved, by int64) map[string]quota.Saved {
 
 // Keep writes the file.
 func (c *cluster) Keep(s member.Saved) bool {
-	text, _ := json.Marshal(leaseFile{bootID(), s.Holder, shifted(s.Leases, c.node.time.Origin())}) // of types that can be encoded
+	text, _ := durable.Marshal(leaseFile{bootID(), s.Holder, shifted(s.Leases, c.node.time.Origin())}, leasesFormat) // of types that can be encoded
 	if err := c.node.writeLeases(text); err != nil {
 		c.node.troubled("cannot keep the leases for a restart; check --data-dir", err)
 		return false

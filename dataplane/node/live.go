@@ -29,6 +29,9 @@ func (n *Node) loadFirst() error {
 	if err == nil {
 		return nil
 	}
+	if errors.Is(err, wire.ErrVersion) {
+		return fmt.Errorf("%s: %w; run the newer release, or move the file away", n.lastPath(), err)
+	}
 	if !errors.Is(err, fs.ErrNotExist) {
 		n.log.Warn("the last configuration cannot be used", "path", n.lastPath(), "error", err.Error())
 	}

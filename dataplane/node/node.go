@@ -96,6 +96,9 @@ func New(o Options) (*Node, error) {
 		retire:      func() {},
 		serveErr:    make(chan error, 3), // one for each port and one from the controller
 	}
+	if err := n.checkFormats(); err != nil {
+		return nil, err
+	}
 	if err := n.openLogs(); err != nil {
 		return nil, err
 	}

@@ -1,7 +1,6 @@
 package node
 
 import (
-	"encoding/json"
 	"errors"
 	"io/fs"
 	"os"
@@ -35,18 +34,15 @@ func (n *Node) keepPeriods() {
 }
 
 func (n *Node) savedPeriods() (saved totals.Records, err error) {
-	data, err := os.ReadFile(n.periodsPath())
+	err = durable.Read(n.periodsPath(), &saved, periodsFormat)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
-	}
-	if err == nil {
-		err = json.Unmarshal(data, &saved)
 	}
 	return saved, err
 }
 
 func (n *Node) writePeriods(r totals.Records) error {
-	text, err := json.Marshal(r)
+	text, err := durable.Marshal(r, periodsFormat)
 	if err != nil {
 		return err
 	}

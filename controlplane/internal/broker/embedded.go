@@ -54,6 +54,9 @@ func StartServer(ctx context.Context, opts Options) (*Server, error) {
 	if opts.DataDir == "" {
 		return nil, errors.New("broker: the embedded server needs a data directory")
 	}
+	if err := checkFormat(opts.DataDir); err != nil {
+		return nil, fmt.Errorf("broker: %w", err)
+	}
 	position, err := opts.Cluster.position(ctx)
 	if err != nil {
 		return nil, fmt.Errorf("broker: %w", err)

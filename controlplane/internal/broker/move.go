@@ -3,7 +3,6 @@ package broker
 import (
 	"context"
 	"crypto/rand"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"os"
@@ -30,6 +29,7 @@ const (
 	ownStore     = "nats"
 	clusterStore = "nats-cluster"
 	memberFile   = "member.json" // in clusterStore
+	memberFormat = 1
 )
 
 // membership is what a server notes of the cluster that it belongs to.
@@ -40,7 +40,7 @@ type membership struct {
 }
 
 func (m *membership) write(dir string) error {
-	text, err := json.Marshal(m)
+	text, err := durable.Marshal(m, memberFormat)
 	if err == nil {
 		err = durable.Write(filepath.Join(dir, memberFile), text, 0o640)
 	}
@@ -50,15 +50,17 @@ func (m *membership) write(dir string) error {
 	return nil
 }
 
+// checkFormat fails if a newer release wrote the member file of a data directory.
+func checkFormat(dataDir string) error {
+	return durable.CheckFormat(filepath.Join(dataDir, clusterStore, memberFile), memberFormat)
+}
+
 // readMembership returns nil where no cluster was noted.
 func readMembership(dir string) (*membership, error) {
-	text, err := os.ReadFile(filepath.Join(dir, memberFile))
+	m := &membership{}
+	err := durable.Read(filepath.Join(dir, memberFile), m, memberFormat)
 	if errors.Is(err, os.ErrNotExist) {
 		return nil, nil
-	}
-	m := &membership{}
-	if err == nil {
-		err = json.Unmarshal(text, m)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("broker: cannot read which cluster this controller belongs to: %w", err)

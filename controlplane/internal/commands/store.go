@@ -1,6 +1,7 @@
 package commands
 
 import (
+	"bytes"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -30,6 +31,8 @@ type store struct {
 	Contexts map[string]Context `json:"contexts"`
 }
 
+const contextsFormat = 1
+
 // openStore reads the file; without one there are no contexts.
 func openStore() (*store, error) {
 	folder, err := os.UserConfigDir()
@@ -47,12 +50,12 @@ func openStore() (*store, error) {
 	if info.Mode().Perm()&0o077 != 0 {
 		return nil, fmt.Errorf("%s can be read by others, and it may hold tokens; run chmod 600 %[1]s", s.path)
 	}
-	text, err := os.ReadFile(s.path)
-	if err != nil {
+	err = durable.Read(s.path, s, contextsFormat)
+	if errors.Is(err, durable.ErrNewerFormat) {
 		return nil, err
 	}
-	if err := json.Unmarshal(text, s); err != nil {
-		return nil, fmt.Errorf("%s cannot be read; correct or remove it: %w", s.path, err)
+	if err != nil {
+		return nil, fmt.Errorf("the file of contexts cannot be read; correct or remove it: %w", err)
 	}
 	return s, nil
 }
@@ -64,11 +67,15 @@ func (s *store) save() error {
 	if err := os.MkdirAll(filepath.Dir(s.path), 0o700); err != nil {
 		return err
 	}
-	text, err := json.MarshalIndent(s, "", "  ")
+	var indented bytes.Buffer
+	text, err := durable.Marshal(s, contextsFormat)
+	if err == nil {
+		err = json.Indent(&indented, text, "", "  ")
+	}
 	if err != nil {
 		return err
 	}
-	return durable.Write(s.path, append(text, '\n'), 0o600)
+	return durable.Write(s.path, append(indented.Bytes(), '\n'), 0o600)
 }
 
 // find returns a context, the current one for no name, or the local controller if none

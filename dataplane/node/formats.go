@@ -1,0 +1,23 @@
+package node
+
+import (
+	"errors"
+
+	"apiproxy.internal/shared/durable"
+)
+
+// Format versions of the files in the data directory.
+const (
+	leasesFormat   = 1
+	periodsFormat  = 1
+	closuresFormat = 1
+)
+
+// checkFormats keeps a node from starting on, and then overwriting, files of a newer release.
+func (n *Node) checkFormats() error {
+	return errors.Join(
+		durable.CheckFormat(n.leasePath(), leasesFormat),
+		durable.CheckFormat(n.periodsPath(), periodsFormat),
+		durable.CheckFormat(n.closuresPath(), closuresFormat),
+	)
+}
