@@ -45,9 +45,13 @@ func (b backend) Update(ctx context.Context, author, reason string, next func(do
 // publish makes a new revision and brings it into force here.
 func (c *Controller) publish(ctx context.Context, change configstore.Change, edit func(document.Published) (*config.Document, error)) (p document.Published, err error) {
 	refused := false
+	var warnings []config.Problem
 	err = c.leading(func() error {
 		p, err = c.store.Publish(ctx, change, func(now document.Published) (*config.Document, error) {
 			doc, err := edit(now)
+			if err == nil {
+				doc, warnings, err = c.admit(ctx, now.Config, doc)
+			}
 			refused = err != nil
 			return doc, err
 		})
@@ -65,7 +69,32 @@ func (c *Controller) publish(ctx context.Context, change configstore.Change, edi
 		return p, err
 	}
 	c.metrics.Publications.WithLabelValues("published").Inc()
+	for _, w := range warnings {
+		c.log.Warn("configuration", "path", w.Path, "problem", w.Message, "remedy", w.Remedy)
+	}
 	return p, nil
+}
+
+// Admit checks a change against the releases of the live nodes.
+func (b backend) Admit(ctx context.Context, current, next *config.Document) (*config.Document, []config.Problem, error) {
+	return b.admit(ctx, current, next)
+}
+
+func (c *Controller) admit(ctx context.Context, current, next *config.Document) (*config.Document, []config.Problem, error) {
+	if current != nil && current.Equal(next) {
+		return next, nil, nil
+	}
+	var nodes map[int][]string
+	settled := true
+	look := func(l *leader.Leader, now time.Time) bool {
+		nodes, settled = l.Schemas(now)
+		return settled
+	}
+	c.ask(func(l *leader.Leader, now time.Time) { look(l, now) })
+	if !settled && document.Narrows(current, next) {
+		c.await(ctx, look)
+	}
+	return document.Admit(current, next, nodes)
 }
 
 // inForce tells the leader and the listeners of a revision, unless they know it.
@@ -132,10 +161,11 @@ func (c *Controller) await(ctx context.Context, look func(*leader.Leader, time.T
 	}
 }
 
-// Applied waits until the nodes that were live when it was published run a
+// Applied waits until the nodes that are live now run a
 // revision or have refused it, and none that is heard holds more of a lowered limit
 // than there is.
 func (b backend) Applied(ctx context.Context, revision uint64) (a httpapi.Applied) {
+	b.ask(func(l *leader.Leader, _ time.Time) { l.Expect(revision) })
 	b.await(ctx, func(l *leader.Leader, now time.Time) (done bool) {
 		underway := l.Lowering()
 		nodes, pending := l.Progress(revision)

@@ -112,7 +112,7 @@ func Check(o Options) (*config.Document, []config.Problem, error) {
 // environmentProblems are what the environment lacks, and what it holds in vain; what
 // is refused is so by Check alone.
 func environmentProblems(doc *config.Document, lookup func(string) (string, bool)) (warnings, refused []config.Problem) {
-	warnings, refused = keyProblems(doc, lookup)
+	warnings = keyProblems(doc, lookup)
 	if _, enabled, problems := redisOptions(lookup); enabled {
 		refused = append(refused, problems...)
 	} else {
@@ -123,15 +123,15 @@ func environmentProblems(doc *config.Document, lookup func(string) (string, bool
 
 // keyProblems are the keys that are missing or unusable here: their providers
 // answer 503.
-func keyProblems(doc *config.Document, lookup func(string) (string, bool)) (warnings, refused []config.Problem) {
-	warnings, refused = doc.SecretProblems(lookup)
+func keyProblems(doc *config.Document, lookup func(string) (string, bool)) []config.Problem {
+	warnings, short := doc.SecretProblems(lookup)
 	for _, c := range doc.Credentials() {
 		told := slices.ContainsFunc(warnings, func(p config.Problem) bool { return strings.HasPrefix(p.Path, c.Path+".") })
 		if _, err := credential.Compile(c.Auth, config.Resolver(lookup)); err != nil && !told {
 			warnings = append(warnings, config.Problem{Path: c.Path, Message: err.Error()})
 		}
 	}
-	return warnings, refused
+	return append(warnings, short...)
 }
 
 // Source reads a configuration: the document, what is odd about it, and who

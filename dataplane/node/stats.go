@@ -7,6 +7,7 @@ import (
 	"apiproxy.internal/dataplane/internal/metrics"
 	"apiproxy.internal/dataplane/internal/outcome"
 	"apiproxy.internal/dataplane/internal/snapshot"
+	"apiproxy.internal/shared/config"
 	"apiproxy.internal/shared/wire"
 )
 
@@ -17,6 +18,7 @@ func (n *Node) stats() *wire.Stats {
 		Address:  n.advertised(),
 		TLS:      n.options.TLSCert != "",
 		Version:  n.options.Version,
+		Schema:   config.SchemaLevel(),
 		Mode:     n.mode(),
 		InFlight: n.proxy.InFlight(),
 		Usage:    n.state.Usage(),

@@ -3,14 +3,11 @@ package process
 import (
 	"cmp"
 	"crypto/rand"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"maps"
 	"os"
 	"os/exec"
 	"path/filepath"
-	"reflect"
 	"regexp"
 	"strings"
 	"sync"
@@ -74,10 +71,7 @@ func StartMachines(dir, deploy, token string, doc *config.Document, program stri
 	if err := m.Provider.Start("127.0.0.1:0"); err != nil {
 		return nil, err
 	}
-	text, err := seed(cluster.ToFake(doc, m.Provider.Addr()))
-	if err != nil {
-		return nil, err
-	}
+	text := cluster.ToFake(doc, m.Provider.Addr()).PublishedJSON() // which older programs read too
 	if err := os.WriteFile(m.configPath(), text, 0o600); err != nil {
 		return nil, err
 	}
@@ -92,19 +86,6 @@ func StartMachines(dir, deploy, token string, doc *config.Document, program stri
 		}
 	}
 	return m, nil
-}
-
-// seed is a configuration without the settings of proxy that have their defaults: an older
-// program may not know them.
-func seed(doc *config.Document) ([]byte, error) {
-	var all, usual map[string]any
-	if err := errors.Join(json.Unmarshal(doc.JSON(), &all), json.Unmarshal(config.Default().JSON(), &usual)); err != nil {
-		return nil, err
-	}
-	own, _ := all["proxy"].(map[string]any)
-	defaults, _ := usual["proxy"].(map[string]any)
-	maps.DeleteFunc(own, func(name string, value any) bool { return reflect.DeepEqual(value, defaults[name]) })
-	return json.Marshal(all)
 }
 
 func (m *Machines) configPath() string { return filepath.Join(m.dir, "config.json") }

@@ -3,6 +3,7 @@ package cli
 import (
 	"errors"
 	"fmt"
+	"io"
 	"net"
 	"net/url"
 	"strconv"
@@ -31,6 +32,16 @@ func CheckListen(flagName, addr string) error {
 
 var errURLs = errors.New("write nats://HOST:4222, several separated by commas; in a name or password write %2F for /, %3A for :, %40 for @ and %20 for a blank")
 
+// WarnEmptyURL warns of an empty entry among the URLs of a flag, which the NATS client skips:
+// it may be a variable that was not set.
+func WarnEmptyURL(w io.Writer, flagName, urls string) {
+	for i, text := range strings.Split(urls, ",") {
+		if urls != "" && strings.TrimSpace(text) == "" {
+			fmt.Fprintf(w, "warning: --%s: URL %d is empty and is ignored; remove the extra comma\n", flagName, i+1)
+		}
+	}
+}
+
 // CheckURLs says how to write the URLs of a flag, separated by commas. It shows none of
 // them: a URL may hold a password.
 func CheckURLs(flagName, urls string) error {
@@ -39,6 +50,9 @@ func CheckURLs(flagName, urls string) error {
 	}
 	for i, text := range strings.Split(urls, ",") {
 		text = strings.TrimSpace(text)
+		if text == "" && strings.Trim(urls, ", \t") != "" {
+			continue // see WarnEmptyURL
+		}
 		if !strings.Contains(text, "://") {
 			text = "nats://" + text
 		}

@@ -21,7 +21,7 @@ func TestCheckListen(t *testing.T) {
 func TestCheckURLs(t *testing.T) {
 	for urls, ok := range map[string]bool{
 		"": true, "nats://a:4222": true, "a:4222, tls://b": true, "nats://user:canary%2F@a:4222": true, "a": true,
-		"nats://user:canary@a:port": false, "a,nats://user:can ary@b": false, "nats://": false, "a,": false, "nats://canary:canary/x@a": false,
+		"nats://user:canary@a:port": false, "a,nats://user:can ary@b": false, "nats://": false, "a,": true, ",": false, "nats://canary:canary/x@a": false,
 	} {
 		if err := CheckURLs("nats-url", urls); (err == nil) != ok || err != nil && strings.Contains(err.Error(), "ary") {
 			t.Errorf("%q: %v", urls, err)

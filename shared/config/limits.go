@@ -116,7 +116,7 @@ func CanonicalLimits(canonical []byte) (*Document, error) {
 		return nil, errors.New("not the canonical form of a document")
 	}
 	doc := new(Document)
-	err := Decode(text.RateLimit, "rate_limit", &doc.RateLimit)
+	err := decodeStored(text.RateLimit, "rate_limit", &doc.RateLimit)
 	if err == nil && bytes.Contains(canonical, []byte(`"plan":"`)) {
 		err = doc.canonicalPlans(canonical)
 	}
@@ -134,12 +134,12 @@ func (d *Document) canonicalPlans(canonical []byte) error {
 		return err
 	}
 	if text.Plans != nil {
-		if err := Decode(text.Plans, "plans", &d.Plans); err != nil {
+		if err := decodeStored(text.Plans, "plans", &d.Plans); err != nil {
 			return err
 		}
 	}
 	if text.Accounts != nil {
-		if err := Decode(text.Accounts, "accounts", &d.Accounts); err != nil {
+		if err := decodeStored(text.Accounts, "accounts", &d.Accounts); err != nil {
 			return err
 		}
 	}
@@ -154,7 +154,7 @@ func (d *Document) canonicalPlans(canonical []byte) error {
 		}
 		p := Provider{Plan: part.Plan}
 		if part.Accounts != nil {
-			if err := Decode(part.Accounts, "providers."+name+".accounts", &p.Accounts); err != nil {
+			if err := decodeStored(part.Accounts, "providers."+name+".accounts", &p.Accounts); err != nil {
 				return err
 			}
 		}

@@ -21,11 +21,11 @@ import (
 // together. Warnings are about documents that are legal and perhaps not meant; they
 // are given in either case. The revision of the text is ignored.
 func Parse(data []byte) (doc *Document, warnings []Problem, err error) {
-	return parseFitting(data, nil)
+	return newReport().parseFitting(data)
 }
 
-func parseFitting(data []byte, lookup func(string) (string, bool)) (doc *Document, warnings []Problem, err error) {
-	if doc, warnings, err = parse(data, submitted, lookup); err == nil {
+func (r *report) parseFitting(data []byte) (doc *Document, warnings []Problem, err error) {
+	if doc, warnings, err = r.parse(data, submitted); err == nil {
 		err = doc.Fits()
 	}
 	if err != nil {
@@ -37,15 +37,15 @@ func parseFitting(data []byte, lookup func(string) (string, bool)) (doc *Documen
 // ParsePublished reads the canonical form of a document that fitted when it was
 // published, perhaps by another version of this program, whose defaults were fewer
 // or more.
-func ParsePublished(data []byte) (*Document, []Problem, error) { return parse(data, published, nil) }
+func ParsePublished(data []byte) (*Document, []Problem, error) {
+	return storedReport().parse(data, published)
+}
 
-func parse(data []byte, most bounds, lookup func(string) (string, bool)) (doc *Document, warnings []Problem, err error) {
+func (r *report) parse(data []byte, most bounds) (doc *Document, warnings []Problem, err error) {
 	tree, p := parseText(data, most)
 	if p != nil {
 		return nil, nil, Problems{*p}
 	}
-	r := newReport()
-	r.lookup = lookup
 	doc = r.document(tree)
 	sortByLine(r.problems)
 	sortByLine(r.warnings)

@@ -57,13 +57,14 @@ func (ps Problems) Is(target error) bool {
 // report collects what is found while a document is read.
 type report struct {
 	problems, warnings Problems
-	lines              map[string]int              // path of each value that is given
-	broken             map[string]bool             // paths whose value could not be read
-	lookup             func(string) (string, bool) // of environment variables; nil = there are none
+	lines              map[string]int                  // path of each value that is given
+	broken             map[string]bool                 // paths whose value could not be read
+	lookup             func(string) (string, bool)     // of environment variables; nil = there are none
+	accepted           func(path string, n *node) bool // whether a value has been published before
 }
 
 func newReport() *report {
-	return &report{lines: map[string]int{}, broken: map[string]bool{}}
+	return &report{lines: map[string]int{}, broken: map[string]bool{}, accepted: func(string, *node) bool { return false }}
 }
 
 // unreadable records a value that has not become part of the document, so that

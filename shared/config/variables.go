@@ -8,7 +8,9 @@ import (
 // ParseFile is Parse for a file: lookup finds environment variables, whose values stand in
 // for ${NAME} and ${NAME:-default}. Keys never come into a document that way.
 func ParseFile(data []byte, lookup func(name string) (string, bool)) (doc *Document, warnings []Problem, err error) {
-	return parseFitting(data, lookup)
+	r := newReport()
+	r.lookup = lookup
+	return r.parseFitting(data)
 }
 
 var (
@@ -25,6 +27,13 @@ const noVariables = "write the value itself; for a key write the name of its var
 // expand is the node with the values of its variables. asText says that it is for a field
 // that takes text; for others the value has the type that it would have in the file.
 func (r *report) expand(path string, n *node, asText bool) (*node, *Problem) {
+	if strings.HasSuffix(path, ".auth.template") && strings.Contains(n.text, keyMark) {
+		r.warn(path, "only {key} is replaced: the $ or the other braces are sent as they are", "remove them, unless the provider expects them")
+		return n, nil
+	}
+	if r.accepted(path, n) {
+		return n, nil
+	}
 	if r.lookup == nil || placeholder.MatchString(variable.ReplaceAllString(n.text, "")) {
 		return nil, &Problem{Message: "variables are not replaced in a document", Remedy: noVariables}
 	}

@@ -72,7 +72,8 @@ type Stats struct {
 	Address   string          `json:"addr"` // host:port of /health and proxied requests
 	TLS       bool            `json:"tls,omitempty"`
 	Version   string          `json:"version"`
-	Mode      string          `json:"mode"` // see package status
+	Schema    int             `json:"schema,omitempty"` // config.SchemaLevel of the node; 0 from the first two releases
+	Mode      string          `json:"mode"`             // see package status
 	InFlight  int64           `json:"inflight"`
 	Passed    float64         `json:"passed"` // requests per second that the fairness limits admitted
 	Providers []ProviderStats `json:"providers,omitempty"`

@@ -58,7 +58,7 @@ func (s *Store) publish(ctx context.Context, now found, doc *config.Document, ch
 	next.Revision = s.next()
 	entry := wire.ConfigEntry{
 		Head: wire.Now(), Revision: next.Revision, Time: s.opts.Now().UTC().Round(0),
-		Author: clean(change.Author), Reason: clean(change.Reason), Config: next.JSON(),
+		Author: clean(change.Author), Reason: clean(change.Reason), Config: next.PublishedJSON(),
 	}
 	value := wire.EncodeAt(wire.ConfigBucket, wire.ConfigKey, entry)
 	if _, err := published(entry); err != nil {

@@ -22,7 +22,7 @@ func Merge(old *config.Document, patch []byte) (merged *config.Document, warning
 	if err != nil {
 		return nil, nil, config.Problems{{Message: strings.TrimPrefix(err.Error(), "the patch: ")}}
 	}
-	return config.Parse(outcome)
+	return old.ParseRevised(outcome)
 }
 
 // MergePatch applies a merge patch (RFC 7396) to a JSON object. It refuses a patch that

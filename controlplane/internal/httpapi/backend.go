@@ -38,10 +38,13 @@ type Configuration interface {
 	// publishes whatever next returns, also if nothing changes by it, under the
 	// next revision, which it writes into a copy of the document, and returns that.
 	Update(ctx context.Context, author, reason string, next func(current document.Published) (*config.Document, error)) (revision uint64, err error)
-	// Applied waits until every node that was live when the revision was published
-	// runs it, or until ctx ends, and says how far they are. A node that runs a
+	// Applied waits until every node that is live now
+	// runs the revision, or until ctx ends, and says how far they are. A node that runs a
 	// newer revision, or that has gone since, does not hold it up.
 	Applied(ctx context.Context, revision uint64) Applied
+	// Admit checks a change against the releases of the live nodes. It returns the document
+	// to publish and warnings, or config.Problems if a node could not read it.
+	Admit(ctx context.Context, current, next *config.Document) (*config.Document, []config.Problem, error)
 	// Advise says what is odd about a document in the cluster as it is now.
 	Advise(doc *config.Document) []config.Problem
 }

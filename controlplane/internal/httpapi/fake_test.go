@@ -125,6 +125,10 @@ func (f *fake) Revision(_ context.Context, n uint64) (document.Published, error)
 	return document.Published{}, fmt.Errorf("%w: revision %d", ErrUnknown, n)
 }
 
+func (f *fake) Admit(_ context.Context, _, next *config.Document) (*config.Document, []config.Problem, error) {
+	return next, nil, nil
+}
+
 func (f *fake) Advise(doc *config.Document) []config.Problem {
 	if l := doc.RateLimit.Global; l != nil && l.Burst == 1 {
 		return []config.Problem{{Path: "rate_limit.global", Message: "is thin"}}

@@ -57,7 +57,11 @@ func (s *Server) publish(ctx context.Context, match tags, edit edit) (*published
 		if err := doc.Fits(); err != nil {
 			return nil, err
 		}
-		warnings = append(slices.Clip(warnings), s.options.Backend.Advise(doc)...)
+		doc, mixed, err := s.options.Backend.Admit(ctx, current.Config, doc)
+		if err != nil {
+			return nil, err
+		}
+		warnings = slices.Concat(warnings, mixed, s.options.Backend.Advise(doc))
 		conditional := match.given && !match.any
 		if !c.change.dryRun && !conditional && doc.Equal(current.Config) {
 			return nil, errUnchanged

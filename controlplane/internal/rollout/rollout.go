@@ -46,6 +46,22 @@ func (r *Rollout) Published(revision uint64, live []string) {
 	}
 }
 
+// Expect adds nodes to those that a revision has to reach, also ones that have not reported yet.
+func (r *Rollout) Expect(revision uint64, live []string) {
+	i := slices.IndexFunc(r.aimed, func(a aim) bool { return a.revision == revision })
+	if i < 0 {
+		return
+	}
+	all := slices.Concat(r.aimed[i].nodes, live)
+	slices.Sort(all)
+	for _, id := range live {
+		if _, known := r.nodes[id]; !known {
+			r.nodes[id] = node{}
+		}
+	}
+	r.aimed[i].nodes = slices.DeleteFunc(slices.Compact(all), func(id string) bool { _, alive := r.nodes[id]; return !alive })
+}
+
 // Newest is the newest published revision; 0 = none.
 func (r *Rollout) Newest() uint64 { return r.newest }
 
@@ -86,6 +102,8 @@ func (r *Rollout) Progress(revision uint64) (nodes int, pending []Pending) {
 		case n.revision >= revision:
 		case n.refused >= revision:
 			pending = append(pending, Pending{id, fmt.Sprintf("it refused revision %d: %s", n.refused, n.reason), n.refused == revision})
+		case n.revision == 0:
+			pending = append(pending, Pending{id, "it has reported no revision yet", false})
 		default:
 			pending = append(pending, Pending{id, fmt.Sprintf("it runs revision %d", n.revision), false})
 		}

@@ -56,3 +56,13 @@ func TestOldRevisionsAreForgotten(t *testing.T) {
 		t.Errorf("%d revisions are kept", len(r.aimed))
 	}
 }
+
+func TestExpectCountsLaterAndUnheardNodes(t *testing.T) {
+	r := New()
+	r.Published(1, []string{"unheard"})
+	r.Report("later", 1, 0, "")
+	r.Expect(1, []string{"later", "unheard"})
+	if nodes, pending := r.Progress(1); nodes != 2 || len(pending) != 1 || pending[0].Node != "unheard" {
+		t.Errorf("%d nodes, pending %v", nodes, pending)
+	}
+}

@@ -59,6 +59,7 @@ func run(args []string, stdout, stderr io.Writer) int {
 		err = errors.Join(cli.CheckListen("listen", o.Listen), cli.CheckListen("admin-listen", o.AdminListen), cli.CheckURLs("nats-url", o.NATSURL))
 	}
 	if err == nil {
+		cli.WarnEmptyURL(stderr, "nats-url", o.NATSURL)
 		o.NATSSecret, err = cli.Secret("nats-secret", *secretFile, os.LookupEnv)
 	}
 	if err == nil {

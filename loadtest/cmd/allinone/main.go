@@ -37,7 +37,7 @@ func run(args []string, stdout, stderr io.Writer) int {
 	tokenFile := fs.String("admin-token-file", "", "`FILE` with the token for changes; without one only this machine may change anything")
 	providers := fs.String("providers", "fake", "`fake|config`: fake providers in this process, or the upstreams and keys of the configuration")
 	fs.StringVar(&o.ProviderListen, "provider-listen", "127.0.0.1:9100", "`ADDR` of the fake providers")
-	fs.StringVar(&o.Dir, "data-dir", "", "`DIR` of what must survive a restart, one folder for the controller and for each node; default: a temporary folder, removed at the end")
+	fs.StringVar(&o.Dir, "data-dir", "", "`DIR` of what must survive a restart, one folder for the controller and for each node; default: ./data if an earlier run has used it, else a temporary folder, removed at the end")
 	fs.StringVar(&o.LogDir, "log-dir", "", "`DIR` of the logs, one folder for each; default: logs in the data folder; - is standard output")
 	drain := fs.Duration("drain-delay", 0, "`TIME` that each node keeps its port open after a stop signal")
 	admitted := fs.Bool("debug-admitted-at", false, "send X-Proxy-Admitted-At upstream, for measuring")
@@ -65,6 +65,10 @@ func run(args []string, stdout, stderr io.Writer) int {
 	o.RealProviders = *providers == "config"
 	o.Log = slog.NewTextHandler(stderr, &slog.HandlerOptions{Level: slog.LevelWarn})
 	o.Node = func(_ int, no *node.Options) { no.DrainDelay, no.DebugAdmittedAt = *drain, *admitted }
+	if info, err := os.Stat(filepath.Join("data", "controller")); o.Dir == "" && err == nil && info.IsDir() {
+		o.Dir = "data"
+		fmt.Fprintln(stderr, "warning: opening ./data of an earlier run; set --data-dir to choose a folder")
+	}
 	if err := serveIn(o, stdout); err != nil {
 		fmt.Fprintln(stderr, "allinone:", err)
 		return 1

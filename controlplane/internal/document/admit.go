@@ -1,0 +1,71 @@
+package document
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"apiproxy.internal/shared/config"
+)
+
+// maxNamed bounds the nodes and the fields in a message.
+const maxNamed = 10
+
+// Admit decides whether next may replace current (nil for none), given the nodes by schema
+// level, 0 for unknown. It returns the document to publish, or config.Problems that name the
+// nodes and the fields that they cannot read.
+func Admit(current, next *config.Document, nodes map[int][]string) (doc *config.Document, warnings []config.Problem, err error) {
+	var refused config.Problems
+	for _, level := range slices.Sorted(maps.Keys(nodes)) {
+		if level == 0 || level >= config.SchemaLevel() {
+			continue
+		}
+		who := "the older release on " + named(nodes[level])
+		if current == nil || readable(current, level) { // what is in force is not taken back
+			var withheld []string
+			next, withheld = next.WithBuiltInsFor(level)
+			for _, path := range withheld {
+				warnings = append(warnings, config.Problem{Path: path, Message: "this built-in setting is left out: " + who + " cannot read it", Remedy: "apply the configuration again after the upgrade"})
+			}
+		}
+		c := next.Compatibility(level)
+		for _, path := range c.Unreadable[:min(len(c.Unreadable), maxNamed)] {
+			refused = append(refused, config.Problem{Path: path, Message: who + " cannot read this", Remedy: "upgrade or stop the older nodes first, or leave this setting out"})
+		}
+		if len(c.Ignored) > 0 {
+			warnings = append(warnings, config.Problem{Message: who + " does not apply the defaults of " + named(c.Ignored), Remedy: "finish the upgrade"})
+		}
+	}
+	if refused != nil {
+		return nil, nil, refused
+	}
+	if len(nodes[0]) > 0 && Narrows(current, next) {
+		warnings = append(warnings, config.Problem{
+			Message: "the release on " + named(nodes[0]) + " is not known yet; an older one refuses this revision",
+			Remedy:  "check the revisions in apiproxy nodes",
+		})
+	}
+	return next, warnings, nil
+}
+
+// Narrows reports whether some release that reads current (nil for none) cannot read next.
+func Narrows(current, next *config.Document) bool {
+	for level := config.SchemaFirst; level < config.SchemaLevel(); level++ {
+		if !readable(next, level) && (current == nil || readable(current, level)) {
+			return true
+		}
+	}
+	return false
+}
+
+func readable(doc *config.Document, level int) bool {
+	return len(doc.Compatibility(level).Unreadable) == 0
+}
+
+func named(names []string) string {
+	if len(names) > maxNamed {
+		return fmt.Sprintf("%s and %d more", named(names[:maxNamed]), len(names)-maxNamed)
+	}
+	return strings.Join(names, ", ")
+}

@@ -1,0 +1,30 @@
+package document
+
+import (
+	"strings"
+	"testing"
+
+	"apiproxy.internal/shared/config"
+)
+
+func TestAdmit(t *testing.T) {
+	plain, newer := config.Default(), config.Default()
+	newer.Proxy.SharedCache = config.SharedRedis
+	for _, c := range []struct {
+		next             *config.Document
+		level            int
+		warning, refusal string
+	}{
+		{plain, 1, "on a does not apply the defaults of proxy.shared_cache", ""},
+		{newer, 1, "", "proxy.shared_cache: the older release on a cannot read this"},
+		{newer, config.SchemaLevel(), "", ""},
+		{newer, 0, "the release on a is not known", ""},
+		{plain, 0, "", ""},
+	} {
+		_, warnings, err := Admit(plain, c.next, map[int][]string{c.level: {"a"}, config.SchemaLevel() + 1: {"b"}})
+		if (err == nil) != (c.refusal == "") || err != nil && !strings.Contains(err.Error(), c.refusal) ||
+			(warnings == nil) != (c.warning == "") || !strings.Contains(config.Problems(warnings).Error(), c.warning) {
+			t.Errorf("level %d: %v, %v; want %q, %q", c.level, warnings, err, c.warning, c.refusal)
+		}
+	}
+}

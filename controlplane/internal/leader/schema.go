@@ -1,0 +1,44 @@
+package leader
+
+import (
+	"time"
+
+	"apiproxy.internal/shared/config"
+)
+
+// reconnectTime is how long nodes may need to find a new leader.
+const reconnectTime = 3 * time.Second
+
+// Schemas returns the nodes that are not gone by their schema level, 0 for those whose level
+// is unknown. Unless settled, some of those are about to report it.
+func (l *Leader) Schemas(now time.Time) (nodes map[int][]string, settled bool) {
+	nodes, settled = map[int][]string{}, true
+	for _, id := range l.live() {
+		level := 0
+		if n := l.nodes[id]; n != nil {
+			level = n.schema(l.epoch)
+			settled = settled && (level > 0 || min(now.Sub(l.began), now.Sub(n.since)) >= reconnectTime)
+		}
+		nodes[level] = append(nodes[level], id)
+	}
+	return nodes, settled
+}
+
+// schema tells the two releases that report no level apart by their encoding: the second
+// switches to binary reports as soon as it has heard this leader.
+func (n *node) schema(epoch uint64) int {
+	switch {
+	case n.stats == nil:
+		return 0
+	case n.stats.Schema > 0:
+		return n.stats.Schema
+	case n.last.Binary, len(n.last.Periods)+len(n.stats.Usage) > 0: // the first has no plans
+		return config.SchemaPlans
+	case n.last.Epoch == epoch:
+		return config.SchemaFirst
+	}
+	return 0
+}
+
+// Expect makes Progress count the nodes that have joined since a revision was published.
+func (l *Leader) Expect(revision uint64) { l.rollout.Expect(revision, l.live()) }

@@ -1,0 +1,46 @@
+package config
+
+import "reflect"
+
+// What was accepted once is read for ever. A rule that rejects what a release has accepted
+// is therefore for new input only: it asks report.accepted first.
+
+// storedReport is for reading a document that has been published.
+func storedReport() *report {
+	r := newReport()
+	r.accepted = func(string, *node) bool { return true }
+	return r
+}
+
+// ParseRevised is Parse for an edited copy of d: the values that it keeps are not new input.
+func (d *Document) ParseRevised(data []byte) (doc *Document, warnings []Problem, err error) {
+	kept := map[string]string{}
+	d.tree().collectTexts("", kept)
+	r := newReport()
+	r.accepted = func(path string, n *node) bool { return n.text != "" && kept[path] == n.text }
+	return r.parseFitting(data)
+}
+
+func (n *node) collectTexts(path string, texts map[string]string) {
+	texts[path] = n.text
+	for i, element := range n.items {
+		element.collectTexts(item(path, i), texts)
+	}
+	for _, f := range n.fields {
+		f.value.collectTexts(child(path, f.key), texts)
+	}
+}
+
+// decodeStored is Decode for a part of a published document.
+func decodeStored(data []byte, path string, target any) error {
+	tree, p := parseText(data, published)
+	if p != nil {
+		return Problems{*p}
+	}
+	r := storedReport()
+	binder{r}.value(path, tree, reflect.ValueOf(target).Elem(), "")
+	if len(r.problems) > 0 {
+		return r.problems
+	}
+	return nil
+}
