@@ -71,6 +71,5 @@ const (
 	codeStoreLimit  jetstream.ErrorCode = 10047
 	codeNoPeers     jetstream.ErrorCode = 10005
 	codeNoLeader    jetstream.ErrorCode = 10008
-	codeOffline     jetstream.ErrorCode = 10118
 	codeInProcess   jetstream.ErrorCode = 10158
 )
