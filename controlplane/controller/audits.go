@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"slices"
 	"strconv"
+	"strings"
 	"sync"
 	"time"
 
@@ -17,23 +18,34 @@ import (
 )
 
 const (
-	maxAudits  = 500  // that are kept
+	maxAudits  = 500  // that are kept in each ring
 	auditQueue = 1000 // that wait for the store
+	noopQueue  = 100  // calls without effect are not queued behind more than these
 )
 
 // audits keeps who has changed what: the keys 0 to maxAudits-1 of a bucket are a ring, and
 // the newest entry takes the place of the oldest. Whoever leads next finds them there.
+// Calls without effect have a ring of their own, so that no number of them displaces a change.
 type audits struct {
 	bucket stored.Bucket
 	log    *slog.Logger
 	queue  chan httpapi.Audit
 
-	place int               // of the next entry; the writer's
-	seqs  [maxAudits]uint64 // of what is at each place; the writer's
+	changes, noops ring // the writer's
 
 	mu     sync.Mutex
 	newest []httpapi.Audit // newest last
 }
+
+// ring is the state of maxAudits keys.
+type ring struct {
+	prefix string
+	place  int               // of the next entry
+	seqs   [maxAudits]uint64 // of what is at each place
+}
+
+// isNoop reports whether a call has certainly changed nothing.
+func isNoop(one httpapi.Audit) bool { return one.Result == "refused" || one.Result == "unchanged" }
 
 // storedAudit is an entry in the bucket.
 type storedAudit struct {
@@ -64,11 +76,15 @@ func (a *audits) look(ctx context.Context) ([]kv.Entry, error) {
 		return nil, err
 	}
 	slices.SortFunc(entries, func(x, y kv.Entry) int { return cmp.Compare(x.Seq, y.Seq) })
-	a.place, a.seqs = 0, [maxAudits]uint64{}
+	a.changes, a.noops = ring{}, ring{prefix: "noop-"}
 	for _, e := range entries {
-		if place, err := strconv.Atoi(e.Key); err == nil && place >= 0 && place < maxAudits {
-			a.seqs[place] = e.Seq
-			a.place = (place + 1) % maxAudits
+		r := &a.changes
+		if strings.HasPrefix(e.Key, a.noops.prefix) {
+			r = &a.noops
+		}
+		if place, err := strconv.Atoi(e.Key[len(r.prefix):]); err == nil && place >= 0 && place < maxAudits {
+			r.seqs[place] = e.Seq
+			r.place = (place + 1) % maxAudits
 		}
 	}
 	return entries, nil
@@ -78,12 +94,23 @@ func (a *audits) keep(one httpapi.Audit) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.newest = append(a.newest, one)
-	a.newest = slices.Delete(a.newest, 0, max(0, len(a.newest)-maxAudits))
+	kept := 0
+	for i := len(a.newest) - 1; i >= 0; i-- {
+		if isNoop(a.newest[i]) != isNoop(one) {
+			continue
+		}
+		if kept++; kept > maxAudits {
+			a.newest = slices.Delete(a.newest, i, i+1)
+		}
+	}
 }
 
 // Add implements httpapi.Audits. The log has what the store lacks.
 func (a *audits) Add(one httpapi.Audit) {
 	a.keep(one)
+	if isNoop(one) && len(a.queue) >= noopQueue {
+		return
+	}
 	select {
 	case a.queue <- one:
 	default:
@@ -128,13 +155,17 @@ func (a *audits) store(ctx context.Context, one httpapi.Audit) {
 }
 
 func (a *audits) try(ctx context.Context, one httpapi.Audit) error {
+	r := &a.changes
+	if isNoop(one) {
+		r = &a.noops
+	}
 	for {
-		key := strconv.Itoa(a.place)
+		key := r.prefix + strconv.Itoa(r.place)
 		value := wire.EncodeAt(a.bucket.Name, key, storedAudit{wire.Now(), one})
-		seq, err := a.bucket.Update(ctx, key, value, a.seqs[a.place])
+		seq, err := a.bucket.Update(ctx, key, value, r.seqs[r.place])
 		if err == nil {
-			a.seqs[a.place] = seq
-			a.place = (a.place + 1) % maxAudits
+			r.seqs[r.place] = seq
+			r.place = (r.place + 1) % maxAudits
 			return nil
 		}
 		if !errors.Is(err, kv.ErrConflict) {

@@ -95,3 +95,33 @@ func TestAuditsWithoutStore(t *testing.T) {
 		end()
 	})
 }
+
+// Calls without effect displace no change: not in memory, in the queue or in the store.
+func TestAuditsSurviveRefusals(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var down atomic.Bool
+		store := &kvtest.Memory{Fail: func(string, string) error {
+			if down.Load() {
+				return kv.ErrUnavailable
+			}
+			return nil
+		}}
+		a, end := auditsIn(t, store)
+		a.Add(httpapi.Audit{Author: "first", Result: "published"})
+		for i := range 3 * auditQueue {
+			down.Store(i > auditQueue)
+			a.Add(httpapi.Audit{Author: "flood", Result: []string{"refused", "unchanged"}[i%2]})
+			synctest.Wait()
+		}
+		a.Add(httpapi.Audit{Author: "last", Result: "done"})
+		down.Store(false)
+		end()
+		next, end := auditsIn(t, store)
+		defer end()
+		for _, got := range [][]string{authors(a), authors(next)} {
+			if len(got) != maxAudits+2 || got[0] != "last" || got[len(got)-1] != "first" {
+				t.Errorf("%d entries, %s to %s", len(got), got[0], got[len(got)-1])
+			}
+		}
+	})
+}
