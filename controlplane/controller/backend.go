@@ -58,6 +58,7 @@ func (b backend) Subscribe(after uint64) (<-chan events.Event, func()) {
 
 // gauges is what a scrape finds.
 func (c *Controller) gauges() (s metrics.State) {
+	writable := c.trouble.Load() == nil && c.broker.DiskError() == nil
 	stores := map[string]int{}
 	if all := c.stores.Load(); all != nil {
 		for _, one := range *all {
@@ -65,7 +66,7 @@ func (c *Controller) gauges() (s metrics.State) {
 		}
 	}
 	c.ask(func(l *leader.Leader, now time.Time) {
-		s = metrics.State{Leader: true, Writable: c.trouble.Load() == nil, Stores: stores, Epoch: l.Epoch(), Revision: l.Revision(), PendingNodes: l.Behind(),
+		s = metrics.State{Leader: true, Writable: writable, Stores: stores, Epoch: l.Epoch(), Revision: l.Revision(), PendingNodes: l.Behind(),
 			Nodes: map[string]int{}, Breakers: map[string]string{}, Limits: map[string]metrics.Limit{}}
 		doc := l.Status(now)
 		for _, n := range doc.Nodes {

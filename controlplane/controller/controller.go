@@ -25,6 +25,7 @@ import (
 type Controller struct {
 	*process
 	incarnation string
+	forwardKey  string    // see peerEntry
 	since       time.Time // it has led, or followed
 
 	broker  *broker.Broker
@@ -70,6 +71,7 @@ func New(o Options) (*Controller, error) {
 // controller is a new controller in this process.
 func (p *process) controller() *Controller {
 	c := &Controller{process: p, incarnation: rand.Text(), since: time.Now().UTC().Truncate(time.Second), inbox: newInbox(), audits: newAudits(p.log), tasks: newTasks(), failed: make(chan error, 3)}
+	c.forwardKey = rand.Text()
 	c.api = sync.OnceValue(c.newAPI)
 	return c
 }
@@ -118,7 +120,7 @@ func (c *Controller) serveAPI() error {
 func (c *Controller) newAPI() *httpapi.Server {
 	return httpapi.New(httpapi.Options{
 		Backend: backend{c}, Page: c.page, Metrics: c.metrics.Handler(),
-		Token: c.options.AdminToken, Tokens: *c.tokens.Load(), Audits: c.audits,
+		Token: c.options.AdminToken, Tokens: *c.tokens.Load(), Audits: c.audits, ForwardKey: c.forwardKey, Disk: c.broker.DiskError,
 		Hosts:   strings.Split(c.options.AllowedHosts, ","),
 		Version: c.options.Version, Log: c.log, Observe: c.metrics.Request,
 	})

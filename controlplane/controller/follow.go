@@ -28,16 +28,29 @@ const (
 	listEvery = 5 * time.Second
 )
 
+// peerEntry is what a controller tells the others of itself. Nodes cannot read it.
+type peerEntry struct {
+	wire.Leader
+	// DiskFailed says that it cannot write to its data directory, and should not lead.
+	DiskFailed bool `json:"disk_failed,omitempty"`
+	// ForwardKey is the secret with which followers sign the callers of forwarded requests.
+	ForwardKey string `json:"forward_key,omitempty"`
+}
+
 // takeLock becomes the leader, as soon as no other controller is: when it has given the
 // lead back, when its process has ended, or when it has not renewed the lead for 15 s.
 func (c *Controller) takeLock(ctx context.Context) error {
 	c.lock = c.broker.Lock(wire.ControlBucket, wire.LeaderKey)
 	var newest uint64 // renewal of the other one
 	var seen, told time.Time
+	var toldFull bool
 	for {
-		err := c.lock.Acquire(ctx, c.leadership(0)) // which epoch is not known yet
-		if !errors.Is(err, kv.ErrConflict) {
-			return err
+		disk := c.broker.DiskError()
+		if disk == nil || !c.hasSuccessor(ctx) {
+			err := c.lock.Acquire(ctx, c.leadership(0)) // which epoch is not known yet
+			if !errors.Is(err, kv.ErrConflict) {
+				return err
+			}
 		}
 		e, other, err := c.leader(ctx)
 		switch {
@@ -47,12 +60,12 @@ func (c *Controller) takeLock(ctx context.Context) error {
 		case e.Seq != newest:
 			newest, seen = e.Seq, time.Now()
 			if c.follows != nil {
-				c.follows(other)
+				c.follows(other, disk)
 			}
-			if seen.Sub(told) >= listEvery && c.announce(ctx) {
-				told = seen
+			if full := disk != nil; (seen.Sub(told) >= listEvery || full != toldFull) && c.announce(ctx) {
+				told, toldFull = seen, full
 			}
-		case time.Since(seen) >= overdue && c.hasEnded(ctx, other):
+		case time.Since(seen) >= overdue && c.hasEnded(ctx, other.Leader):
 			c.log.Warn("the controller that led has ended", "address", other.Controller)
 			if err := c.broker.Bucket(wire.ControlBucket).DeleteAt(ctx, wire.LeaderKey, e.Seq); err != nil && !errors.Is(err, kv.ErrConflict) {
 				return err
@@ -73,6 +86,16 @@ func (c *Controller) announce(ctx context.Context) bool {
 	key := wire.StandbyKey(c.incarnation)
 	_, err := c.broker.Bucket(wire.ControlBucket).Put(ctx, key, wire.EncodeAt(wire.ControlBucket, key, c.self(0)))
 	return err == nil
+}
+
+// hasSuccessor reports whether another controller with a working disk waits to lead. Without
+// one, a leader that cannot store is better than none: it still divides the rate limits.
+func (c *Controller) hasSuccessor(ctx context.Context) bool {
+	entries, _ := c.broker.Bucket(wire.ControlBucket).List(ctx, wire.Standbys)
+	return slices.ContainsFunc(entries, func(e kv.Entry) bool {
+		m, err := wire.DecodeAt[peerEntry](wire.ControlBucket, e.Key, e.Value)
+		return err == nil && !m.DiskFailed && m.Controller != c.advertised()
+	})
 }
 
 // listControllers asks the store for those that wait to lead.
@@ -112,12 +135,12 @@ func (c *Controller) listStores(ctx context.Context) {
 }
 
 // leader is who leads, and the entry that says so. What cannot be read says nothing of it.
-func (c *Controller) leader(ctx context.Context) (kv.Entry, wire.Leader, error) {
+func (c *Controller) leader(ctx context.Context) (kv.Entry, peerEntry, error) {
 	e, err := c.broker.Bucket(wire.ControlBucket).Get(ctx, wire.LeaderKey)
 	if err != nil {
-		return e, wire.Leader{}, err
+		return e, peerEntry{}, err
 	}
-	m, _ := wire.DecodeAt[wire.Leader](wire.ControlBucket, wire.LeaderKey, e.Value)
+	m, _ := wire.DecodeAt[peerEntry](wire.ControlBucket, wire.LeaderKey, e.Value)
 	return e, m, nil
 }
 
@@ -132,12 +155,12 @@ func (c *Controller) hasEnded(ctx context.Context, other wire.Leader) bool {
 }
 
 // self is what this controller says of itself to the others.
-func (c *Controller) self(epoch uint64) wire.Leader {
+func (c *Controller) self(epoch uint64) peerEntry {
 	m := wire.Leader{Head: wire.Now(), Controller: c.advertised(), Incarnation: c.incarnation, Epoch: epoch, Version: c.options.Version, Since: c.since}
 	if pair := c.certificate.current.Load(); pair != nil {
 		m.Certificate = fingerprint(pair.Certificate[0])
 	}
-	return m
+	return peerEntry{Leader: m, DiskFailed: c.broker.DiskError() != nil, ForwardKey: c.forwardKey}
 }
 
 // fingerprint names a certificate.

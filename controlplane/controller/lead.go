@@ -21,6 +21,10 @@ import (
 // waits to lead notices a missing renewal, so a shorter time ends an outage earlier.
 const renewEvery = time.Second / 2
 
+// stepDownAfter is how long a leader's disk must have failed before it hands over. Followers
+// on the same disk have reported theirs by then.
+const stepDownAfter = 3 * renewEvery
+
 // lead takes the leadership and starts the loop. While another controller has it, lead
 // waits.
 func (c *Controller) lead(ctx context.Context) error {
@@ -148,6 +152,7 @@ func (c *Controller) renew() {
 	t := time.NewTicker(renewEvery)
 	defer t.Stop()
 	var listed time.Time // the other controllers
+	diskOK := time.Now()
 	for {
 		tick := false
 		select {
@@ -163,6 +168,12 @@ func (c *Controller) renew() {
 			return
 		}
 		c.troubled(err)
+		if disk := c.broker.DiskError(); disk == nil {
+			diskOK = time.Now()
+		} else if err == nil && time.Since(diskOK) > stepDownAfter && c.hasSuccessor(c.running) {
+			c.failed <- fmt.Errorf("stepped down: %w", disk)
+			return
+		}
 		if err == nil && tick {
 			c.reelect()
 			if c.nats != nil {

@@ -14,7 +14,6 @@ import (
 	"apiproxy.internal/controlplane/internal/events"
 	"apiproxy.internal/controlplane/internal/httpapi"
 	"apiproxy.internal/controlplane/internal/metrics"
-	"apiproxy.internal/shared/wire"
 )
 
 // process is what a control-plane process has, whether its controller leads or not.
@@ -39,7 +38,7 @@ type process struct {
 	patience time.Duration
 	// follows is told who leads, again and again, while a controller waits for that one's
 	// end; nil = nobody is.
-	follows func(leader wire.Leader)
+	follows func(leader peerEntry, disk error)
 }
 
 // newProcess checks the options and opens the log.

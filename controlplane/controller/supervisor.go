@@ -13,7 +13,6 @@ import (
 
 	"apiproxy.internal/controlplane/internal/httpapi"
 	"apiproxy.internal/controlplane/internal/kv"
-	"apiproxy.internal/shared/wire"
 )
 
 // Supervisor keeps a control-plane process going. It runs one controller after the other:
@@ -37,8 +36,8 @@ type Supervisor struct {
 
 // waiting is why no controller leads here.
 type waiting struct {
-	reason string      // empty while another one leads
-	leader wire.Leader // that one
+	reason string    // empty while another one leads and this one could
+	leader peerEntry // that one
 }
 
 const (
@@ -59,7 +58,13 @@ func NewSupervisor(o Options) (*Supervisor, error) {
 	}
 	s := &Supervisor{process: p, ended: make(chan struct{}), begun: make(chan error, 1)}
 	s.waiting.Store(&waiting{reason: "it starts"})
-	p.patience, p.follows = attempt, func(leader wire.Leader) { s.wait(waiting{leader: leader}) }
+	p.patience, p.follows = attempt, func(leader peerEntry, disk error) {
+		w := waiting{leader: leader}
+		if disk != nil {
+			w.reason = disk.Error()
+		}
+		s.wait(w)
+	}
 	s.running, s.cancel = context.WithCancel(context.Background())
 	return s, nil
 }
@@ -194,6 +199,7 @@ func (s *Supervisor) standBy() error {
 	}
 	standby := httpapi.NewStandby(httpapi.StandbyOptions{
 		Leader: s.leader, Reach: s.reach(), Patience: takeover, Metrics: s.metrics.Handler(), Version: s.options.Version, Log: s.log,
+		ForwardKey: func() string { return s.waiting.Load().leader.ForwardKey },
 	})
 	s.serving.Go(func() {
 		if err := standby.Serve(l); err != nil {
@@ -225,7 +231,7 @@ func (s *Supervisor) leader() (at *url.URL, waits string) {
 	if w.leader.Certificate != "" {
 		at.Scheme = "https"
 	}
-	return at, ""
+	return at, w.reason
 }
 
 // reach is the way to the controller that leads. Its certificate is the one that it has

@@ -134,7 +134,10 @@ func Open(ctx context.Context, opts Options) (*Broker, error) {
 	case alone:
 		err = b.leave(ctx)
 	case b.clustered():
-		err = b.server.joined()
+		// A member whose disk is full still follows, and forwards requests.
+		if b.DiskError() == nil || !exists(b.server.opts.DataDir, clusterStore, memberFile) {
+			err = b.server.joined()
+		}
 	}
 	if err != nil {
 		b.Close()

@@ -1,7 +1,12 @@
 package broker
 
 import (
+	"errors"
+	"fmt"
+	"strings"
 	"time"
+
+	"github.com/nats-io/nats-server/v2/server"
 
 	"apiproxy.internal/controlplane/internal/kv"
 )
@@ -18,47 +23,65 @@ const margin = 256 << 10
 
 // checkSpace says kv.ErrFull if a value should not be written now.
 func (s *Server) checkSpace(size int) error {
-	if s.broken.Load() || free(s.opts.DataDir) < int64(2*size+margin) {
+	if s.broken.Load() || !s.current().JetStreamEnabled() || free(s.opts.DataDir) < int64(2*size+margin) {
 		return kv.ErrFull
 	}
 	return nil
 }
 
-// diskFailed is called when the server's log says that a write has failed.
-func (s *Server) diskFailed() {
-	s.broken.Store(true)
-	select {
-	case s.failures <- struct{}{}:
-	default:
+// minFree is the space below which a disk counts as full.
+const minFree = 2 * margin
+
+// DiskError says why this controller cannot write to its data directory; nil if it can.
+func (b *Broker) DiskError() error {
+	if free(b.opts.DataDir) < minFree {
+		return fmt.Errorf("the disk of --data-dir has less than %d KiB free", minFree>>10)
 	}
+	if b.server != nil && b.server.broken.Load() {
+		return errors.New("a write to the disk of --data-dir failed, and the NATS server is being restarted")
+	}
+	return nil
+}
+
+// storeFailure asks the server for a fault that only a restart clears; empty if it has none.
+// Elections and catching up also fail its health check, but pass.
+func storeFailure(s *server.Server) string {
+	if !s.JetStreamEnabled() {
+		return "JetStream has shut down"
+	}
+	for _, e := range s.Healthz(&server.HealthzOptions{Details: true}).Errors {
+		for _, fault := range []string{"write error", "apply error", "no space left"} {
+			if strings.Contains(strings.ToLower(e.Error), fault) {
+				return e.Error
+			}
+		}
+	}
+	return ""
 }
 
 // recoverStore restarts the server when it can write no more and the disk has space.
 func (s *Server) recoverStore() {
-	tick := time.NewTicker(500 * time.Millisecond)
-	defer tick.Stop()
 	for {
 		select {
 		case <-s.closing.Done():
 			return
-		case <-s.failures:
+		case <-time.After(500 * time.Millisecond):
 		}
-		s.log.Error("the disk failed under the store: writes are refused until it has room, then the NATS server is restarted", "data_dir", s.opts.DataDir)
-		for s.broken.Load() {
-			select {
-			case <-s.closing.Done():
-				return
-			case <-tick.C:
+		if !s.broken.Load() {
+			if reason := storeFailure(s.current()); reason != "" {
+				s.broken.Store(true)
+				s.log.Error("the disk failed under the store: writes are refused until it has room, then the NATS server is restarted", "data_dir", s.opts.DataDir, "reason", reason)
 			}
-			if free(s.opts.DataDir) < 2*margin {
-				continue
-			}
-			if err := s.restart(s.closing); err != nil {
-				s.log.Error("the NATS server cannot be restarted yet", "error", err)
-				continue
-			}
-			s.broken.Store(false)
-			s.log.Warn("the NATS server was restarted")
+			continue
 		}
+		if free(s.opts.DataDir) < minFree {
+			continue
+		}
+		if err := s.restart(s.closing); err != nil {
+			s.log.Error("the NATS server cannot be restarted yet", "error", err)
+			continue
+		}
+		s.broken.Store(false)
+		s.log.Warn("the NATS server was restarted")
 	}
 }

@@ -21,7 +21,9 @@ func TestBrokenStore(t *testing.T) {
 	addr := s.Addr()
 	before := s.server.current()
 
-	(&serverLog{log: s.Broker.log, broken: s.server.diskFailed}).Errorf("JetStream stream '%s > %s' critical write error: %v", "$G", "KV_cfg", errors.New("no space left on device"))
+	if err := before.ShutdownJetStream(); err != nil { // as the server does when it runs out of space
+		t.Fatal(err)
+	}
 	if _, err := cfg.Put(ctx, "k", []byte("x")); !errors.Is(err, kv.ErrFull) {
 		t.Fatalf("a write to a broken store: %v", err)
 	}

@@ -34,12 +34,11 @@ type Server struct {
 	mu     sync.Mutex
 	server *server.Server // guarded by mu; restart replaces it
 
-	said     atomic.Pointer[serverLog]
-	broken   atomic.Bool   // it can write no more
-	failures chan struct{} // one is waiting for recoverStore
-	closing  context.Context
-	close    context.CancelFunc
-	tasks    sync.WaitGroup
+	said    atomic.Pointer[serverLog]
+	broken  atomic.Bool // it can write no more
+	closing context.Context
+	close   context.CancelFunc
+	tasks   sync.WaitGroup
 }
 
 // startTime is how long the server may take to start; it reads its store first.
@@ -68,7 +67,7 @@ func StartServer(ctx context.Context, opts Options) (*Server, error) {
 	if err != nil {
 		return nil, fmt.Errorf("broker: %w", err)
 	}
-	s := &Server{opts: opts, position: position, log: slog.New(opts.Log), token: rand.Text(), dir: config.StoreDir, failures: make(chan struct{}, 1)}
+	s := &Server{opts: opts, position: position, log: slog.New(opts.Log), token: rand.Text(), dir: config.StoreDir}
 	s.closing, s.close = context.WithCancel(context.Background())
 	if err := os.MkdirAll(opts.DataDir, 0o750); err != nil {
 		return nil, fmt.Errorf("broker: cannot make the data directory: %w; check --data-dir and its permissions", err)
@@ -77,7 +76,7 @@ func StartServer(ctx context.Context, opts Options) (*Server, error) {
 		return nil, err
 	}
 	s.start = func(ctx context.Context) (*server.Server, error) {
-		said := &serverLog{log: s.log.With("from", "nats"), refused: opts.OnRefused, broken: s.diskFailed}
+		said := &serverLog{log: s.log.With("from", "nats"), refused: opts.OnRefused}
 		s.said.Store(said)
 		return start(ctx, config, &authenticator{secret: opts.Secret, token: s.token, refused: opts.OnRefused}, said)
 	}

@@ -17,7 +17,6 @@ import (
 type serverLog struct {
 	log     *slog.Logger
 	refused func(Refused)
-	broken  func() // the store can write no more
 	strange atomic.Pointer[strange]
 
 	mu     sync.Mutex
@@ -88,9 +87,6 @@ func (l *serverLog) Errorf(format string, v ...any) {
 		return
 	}
 	l.log.Log(context.Background(), level(text, slog.LevelError), "NATS server", "message", short(text))
-	if strings.Contains(text, "critical write error") {
-		l.broken()
-	}
 }
 
 // subject takes the quoted subject from the rest of the server's line.

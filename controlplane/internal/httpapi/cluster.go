@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"cmp"
 	"context"
 	"net/http"
 	"time"
@@ -178,7 +179,7 @@ type healthOutput struct {
 
 func (s *Server) getHealth(context.Context, *struct{}) (*healthOutput, error) {
 	status := "ok"
-	if err := s.options.Backend.Ready(); err != nil {
+	if err := cmp.Or(s.options.Disk(), s.options.Backend.Ready()); err != nil {
 		status = err.Error()
 	}
 	return &healthOutput{http.StatusOK, healthy{status, s.options.Version}}, nil

@@ -18,7 +18,7 @@ const (
 )
 
 // serveEvents streams events (HTML standard, "server-sent events") until the
-// reader goes, is too slow, or the server stops.
+// reader goes, is too slow, loses its token, or the server stops.
 func (s *Server) serveEvents(w http.ResponseWriter, r *http.Request) {
 	stream := eventStream{w, http.NewResponseController(w)}
 	after, _ := strconv.ParseUint(r.Header.Get("Last-Event-ID"), 10, 64)
@@ -45,9 +45,16 @@ func (s *Server) serveEvents(w http.ResponseWriter, r *http.Request) {
 	}
 	heartbeat := time.NewTicker(s.options.Heartbeat)
 	defer heartbeat.Stop()
+	c := callOf(r.Context())
 	for {
+		access := s.access.Load()
+		if !access.permits(c) {
+			_ = stream.write(": the tokens have changed; connect again with a valid one\n\n")
+			return
+		}
 		var err error
 		select {
+		case <-access.replaced:
 		case <-r.Context().Done():
 			return
 		case <-s.stopping.Done():
@@ -60,7 +67,9 @@ func (s *Server) serveEvents(w http.ResponseWriter, r *http.Request) {
 				_ = stream.write(": events were dropped because they were not read in time; connect again\n\n")
 				return
 			}
-			err = stream.event(e)
+			if s.access.Load().permits(c) { // select may prefer an event to the revocation
+				err = stream.event(e)
+			}
 		}
 		if err != nil {
 			return

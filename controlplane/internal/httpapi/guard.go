@@ -98,11 +98,9 @@ func bearer(r *http.Request) (token string, ok bool) {
 // forwarded are the fields by which a proxy says that a request is not its own.
 var forwarded = []string{"Forwarded", "X-Forwarded-For", "X-Real-Ip"}
 
-func (s *Server) authorizeLocal(r *http.Request) *Problem {
-	local := isLoopback(host(r.RemoteAddr))
-	for _, name := range forwarded {
-		local = local && r.Header.Values(name) == nil
-	}
+func (s *Server) authorizeLocal(c *call) *Problem {
+	r := c.request
+	local := isLoopback(c.peer) && !c.proxied
 	// A browser can be led to us under a name that its page's owner chose.
 	if r.Header.Get("Origin") != "" || r.Header.Get("Sec-Fetch-Site") != "" {
 		local = local && isLocalName(r.Host)

@@ -177,7 +177,7 @@ func TestWithoutTokenFromElsewhere(t *testing.T) {
 	} {
 		r, _ := http.NewRequest("PUT", "/", nil)
 		r.RemoteAddr = peer
-		if p := s.api.authorizeLocal(r); (p == nil) != local {
+		if p := s.api.authorizeLocal(&call{request: r, peer: host(r.RemoteAddr), proxied: isProxied(r)}); (p == nil) != local {
 			t.Errorf("peer %q: %v", peer, p)
 		}
 	}

@@ -33,6 +33,12 @@ type Options struct {
 	Hosts   []string // names under which browsers may use the API, beside addresses and private names
 	Version string   // shown by /health and /openapi.json
 
+	// Disk says why the data directory takes no writes; nil = it always does. /health shows it.
+	// /ready does not: reads and nodes are still served.
+	Disk func() error
+	// ForwardKey verifies the callers that followers name; empty = none is believed.
+	ForwardKey string
+
 	Log *slog.Logger // warnings, failures, and a line for each write, refused ones too; nil = nowhere
 
 	// Observe is told of each request when it is answered: a method of the standard
@@ -91,6 +97,9 @@ func New(options Options) *Server {
 	}
 	if options.Observe == nil {
 		options.Observe = func(string, string, int, time.Duration) {}
+	}
+	if options.Disk == nil {
+		options.Disk = func() error { return nil }
 	}
 	if options.Heartbeat <= 0 {
 		options.Heartbeat = 15 * time.Second

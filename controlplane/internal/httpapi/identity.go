@@ -99,8 +99,9 @@ func hashOf(word string) (sum [sha256.Size]byte, err error) {
 
 // access is who may use the API.
 type access struct {
-	named  bool // reading needs a token, too
-	tokens Tokens
+	named    bool // reading needs a token, too
+	tokens   Tokens
+	replaced chan struct{} // closed when other tokens are in force
 }
 
 // SetTokens replaces the named tokens; the single admin token stays. nil = none.
@@ -112,7 +113,15 @@ func (s *Server) SetTokens(named Tokens) {
 	if s.options.Token != "" {
 		all[sha256.Sum256([]byte(s.options.Token))] = Identity{Role: Admin}
 	}
-	s.access.Store(&access{named: len(named) > 0, tokens: all})
+	if old := s.access.Swap(&access{named: len(named) > 0, tokens: all, replaced: make(chan struct{})}); old != nil {
+		close(old.replaced)
+	}
+}
+
+// permits reports whether the token of a running request is still sufficient.
+func (a *access) permits(c *call) bool {
+	secret, _ := secretOf(c.request)
+	return a.tokens[sha256.Sum256([]byte(secret))].Role >= a.need(c)
 }
 
 // need is the role that a request takes.
@@ -140,7 +149,7 @@ func (s *Server) authorize(c *call) *Problem {
 		return nil
 	}
 	if len(access.tokens) == 0 {
-		p := s.authorizeLocal(c.request)
+		p := s.authorizeLocal(c)
 		if p == nil {
 			c.identity = Identity{Role: Admin}
 		}

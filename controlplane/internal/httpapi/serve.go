@@ -23,7 +23,8 @@ type call struct {
 	request *http.Request
 	pattern string // of the route; empty = none
 	body    []byte // of a write
-	peer    string // host of the other end
+	peer    string // host of the other end, or of the caller behind a follower
+	proxied bool   // the peer forwards the request of another
 
 	status  int // of the answer; 0 = none yet
 	problem *Problem
@@ -98,6 +99,9 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 
 // admit finds the route and asks whether the request may take it.
 func (s *Server) admit(c *call) *Problem {
+	if p := s.identifyCaller(c); p != nil {
+		return p
+	}
 	if p := s.route(c); p != nil {
 		return p
 	}

@@ -14,7 +14,7 @@ import (
 	"time"
 )
 
-// StandbyOptions are what a Standby is made of; all are required.
+// StandbyOptions are what a Standby is made of; all but ForwardKey are required.
 type StandbyOptions struct {
 	// Leader is the base URL of the controller that leads; nil = there is none, and waits
 	// says what for.
@@ -25,6 +25,9 @@ type StandbyOptions struct {
 	Metrics  http.Handler // of GET /metrics
 	Version  string
 	Log      *slog.Logger
+
+	// ForwardKey is the leader's Options.ForwardKey; nil = it sees this controller as the caller.
+	ForwardKey func() string
 }
 
 // Standby answers while a controller does not lead: it passes requests on to the one that
@@ -53,6 +56,7 @@ func NewStandby(o StandbyOptions) *Standby {
 		Rewrite: func(r *httputil.ProxyRequest) {
 			r.Out.Host = r.In.Host // which the leader compares with the Origin
 			r.SetXForwarded()
+			r.Out.Header.Set(callerHeader, describeCaller(r.In))
 			r.Out.Header.Set(passedOn, "1")
 		},
 		Transport:     toLeader{o},
@@ -80,12 +84,7 @@ func (t toLeader) RoundTrip(r *http.Request) (*http.Response, error) {
 		var resp *http.Response
 		err := error(errNobody)
 		if leader, _ := t.Leader(); leader != nil {
-			out := r.Clone(r.Context())
-			out.URL.Scheme, out.URL.Host = leader.Scheme, leader.Host
-			if r.Body != nil {
-				out.Body, _ = r.GetBody() // see ServeHTTP
-			}
-			resp, err = t.Reach.RoundTrip(out)
+			resp, err = t.forward(r, leader)
 			if err == nil && resp.Header.Get(passedOn) == "" {
 				return resp, nil
 			}
@@ -94,7 +93,7 @@ func (t toLeader) RoundTrip(r *http.Request) (*http.Response, error) {
 				err = errNobody
 			}
 		}
-		if !unsent(err) && !isRead(r) || time.Now().After(end) {
+		if !unsent(err) && !isRead(r) || !time.Now().Before(end) {
 			return nil, err
 		}
 		select {

@@ -1,0 +1,224 @@
+package cluster
+
+import (
+	"fmt"
+	"net"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"apiproxy.internal/controlplane/controller"
+	"apiproxy.internal/dataplane/node"
+	"apiproxy.internal/loadtest/cluster"
+	"apiproxy.internal/loadtest/e2e"
+	"apiproxy.internal/loadtest/fakeprovider"
+	"apiproxy.internal/loadtest/process"
+	"apiproxy.internal/shared/porttest"
+	"apiproxy.internal/shared/status"
+)
+
+// replica is one of three controller processes with embedded NATS.
+type replica struct {
+	*process.Process
+	*client
+	dataDir string
+}
+
+func (r *replica) gauge(name string) float64 { return r.metric(r.control(), "api_proxy_control_"+name) }
+
+func (r *replica) health() string { return r.Get(r.control() + "/health").Body }
+
+// freeze returns when the process has stopped.
+func (r *replica) freeze() {
+	_ = r.Signal(syscall.SIGSTOP)
+	if _, err := syscall.Wait4(r.PID(), nil, syscall.WUNTRACED, nil); err != nil {
+		r.T.Fatal(err)
+	}
+}
+
+// startReplicas runs three controller processes and two nodes.
+func startReplicas(t *testing.T, yaml string, dataDir func() string) (*e2e.Cluster, []*replica) {
+	t.Helper()
+	peers, nats, apis := porttest.Addrs(t, 3), porttest.Addrs(t, 3), porttest.Addrs(t, 3)
+	nodes := e2e.Start(t, 2, yaml, func(o *cluster.Options) {
+		o.Node = func(_ int, o *node.Options) {
+			o.DrainDelay, o.Source, o.NATSURL = 0, nil, "nats://"+strings.Join(nats, ",nats://")
+		}
+	})
+	seed := filepath.Join(t.TempDir(), "config.json")
+	if err := os.WriteFile(seed, cluster.ToFake(e2e.Document(t, yaml), nodes.Provider.Addr()).JSON(), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	var all []*replica
+	for i := range peers {
+		dir := dataDir()
+		p, err := process.Run("controlplane", []string{"APIPROXY_ADMIN_TOKEN=" + token}, "--config", seed, "--data-dir", dir, "--log-dir", t.TempDir(),
+			"--listen", apis[i], "--nats-listen", nats[i], "--cluster-listen", peers[i], "--cluster-peers", strings.Join(peers, ","))
+		if err != nil {
+			t.Fatal(err)
+		}
+		t.Cleanup(func() {
+			p.Kill()
+			if t.Failed() {
+				t.Logf("controller %s:\n%s", apis[i], p.Output())
+			}
+		})
+		all = append(all, &replica{p, &client{e2e.NewClient(t), func() string { return "http://" + apis[i] }}, dir})
+	}
+	for _, r := range all {
+		r.obeyed()
+	}
+	return nodes, all
+}
+
+// splitLeader waits until one of the replicas leads.
+func splitLeader(all []*replica) (leader *replica, followers []*replica) {
+	i := -1
+	all[0].Eventually("a controller leads", func() bool {
+		i = slices.IndexFunc(all, func(r *replica) bool { return r.gauge("leader") == 1 })
+		return i >= 0
+	})
+	return all[i], slices.Delete(slices.Clone(all), i, i+1)
+}
+
+// mountVolume is a data directory that fillVolume can fill.
+func mountVolume(t *testing.T) string {
+	t.Helper()
+	dir := t.TempDir()
+	if err := syscall.Mount("tmpfs", dir, "tmpfs", 0, "size=16m"); err != nil {
+		e2e.Unavailable(t, "cannot mount a small disk: "+err.Error())
+	}
+	t.Cleanup(func() { _ = syscall.Unmount(dir, syscall.MNT_DETACH) })
+	return dir
+}
+
+func fillVolume(t *testing.T, dir string) (free func()) {
+	t.Helper()
+	ballast := filepath.Join(dir, "ballast")
+	if os.WriteFile(ballast, make([]byte, 17<<20), 0o600) == nil {
+		t.Fatal("the disk is not full")
+	}
+	return func() { _ = os.Remove(ballast) }
+}
+
+// A leader whose disk is full hands over, and counts for the majority again once it has space.
+func TestLeaderWithFullDisk(t *testing.T) {
+	e2e.Slow(t)
+	t.Parallel()
+	nodes, all := startReplicas(t, plan("alchemy", "{limit: 200, per: month}", []int{1}), func() string { return mountVolume(t) })
+	full, others := splitLeader(all)
+	free := fillVolume(t, full.dataDir)
+	began := time.Now()
+	next, rest := splitLeader(others)
+	t.Logf("another controller leads after %v", time.Since(began))
+
+	served, urls := 0, nodes.URLs("/alchemy/bytes/1")
+	spend := func() bool {
+		for _, url := range urls {
+			if next.Send("POST", url, "").Status == 200 {
+				served++
+			}
+		}
+		return served >= 199 // a leader that cannot store its totals loses the 0.2 % that it wrote ahead
+	}
+	e2e.Eventually(t, "the quota is served", spend, func() string { return fmt.Sprint(served) })
+	if spend(); served > 200 {
+		t.Errorf("%d of 200 were served", served)
+	}
+	full.obeyed() // it still forwards
+	if !strings.Contains(full.health(), "disk") || full.gauge("store_writable") != 0 || full.gauge("leader") != 0 {
+		t.Errorf("/health %s, store_writable %v, leader %v", full.health(), full.gauge("store_writable"), full.gauge("leader"))
+	}
+	agree := func() bool {
+		var doc status.Document
+		decode(t, next.api("GET", "/status", "").Body, &doc)
+		return !slices.ContainsFunc(doc.Stores, func(s status.Store) bool { return s.State != status.StoreAgrees })
+	}
+	next.Eventually("the status shows the failed store", func() bool { return !agree() })
+
+	free()
+	full.Eventually("it has recovered", func() bool {
+		return strings.Contains(full.health(), `"ok"`) && full.gauge("store_writable") == 1 && agree()
+	})
+	rest[0].Kill()
+	full.obeyed()
+}
+
+// The only controller has nobody to hand over to: it reports the full disk and stays ready.
+func TestOnlyControllerWithFullDisk(t *testing.T) {
+	t.Parallel()
+	dir := mountVolume(t)
+	c := supervise(t, func(o *controller.Options) { o.DataDir = dir })
+	free := fillVolume(t, dir)
+	const writable = "api_proxy_control_store_writable"
+	if health := c.api("GET", "/health", "").Body; !strings.Contains(health, "disk") || c.metric(c.control(), writable) != 0 {
+		t.Errorf("/health %s, store_writable %v", health, c.metric(c.control(), writable))
+	}
+	c.api("GET", "/ready", "")
+	free()
+	c.Eventually("it has recovered", func() bool { return c.metric(c.control(), writable) == 1 })
+}
+
+// Each controller is frozen in turn, so one of them holds the shared cache at that time.
+func TestSharedCacheFailsOver(t *testing.T) {
+	e2e.Slow(t)
+	t.Parallel()
+	nodes, all := startReplicas(t, highLimits+"proxy: {cache_ttl: 10m, shared_cache_wait: 200ms}", t.TempDir)
+	n := 0
+	shared := func() bool {
+		n++
+		path := fmt.Sprint("/coingecko/test?n=", n)
+		nodes.Client.Get(nodes.URL(0) + path)
+		before := nodes.Provider.Stats(fakeprovider.CoinGecko).Arrivals
+		return nodes.Client.Get(nodes.URL(1)+path).Status == 200 && nodes.Provider.Stats(fakeprovider.CoinGecko).Arrivals == before
+	}
+	for _, r := range all {
+		nodes.Client.Eventually("the nodes share", shared)
+		r.freeze()
+		began := time.Now()
+		nodes.Client.Eventually("the nodes share without one controller", shared)
+		t.Logf("sharing after %v", time.Since(began))
+		_ = r.Signal(syscall.SIGCONT)
+		r.obeyed()
+	}
+}
+
+// A follower gives up on a frozen leader, and does not leave a change in its socket.
+func TestFollowerOfFrozenLeader(t *testing.T) {
+	e2e.Slow(t)
+	t.Parallel()
+	_, all := startReplicas(t, highLimits, t.TempDir)
+	leader, followers := splitLeader(all)
+	f := followers[0]
+	leader.freeze()
+	began := time.Now()
+	calls := [][3]string{{"GET", "/status", ""}, {"PUT", "/api/v1/limits/global", `{"rate":4321}`}}
+	e2e.Together(len(calls), func(i int) {
+		a, err := f.Try(calls[i][0], f.control()+calls[i][1], calls[i][2], "Authorization", "Bearer "+token)
+		t.Logf("%s: %d after %v", calls[i][0], a.Status, time.Since(began))
+		if err != nil || a.Status != 503 {
+			t.Errorf("%s: %d %s %v", calls[i][0], a.Status, a.Body, err)
+		}
+	})
+	_ = leader.Signal(syscall.SIGCONT)
+	f.obeyed()
+}
+
+// Without tokens, a caller on a follower's machine may write, and the audit has its address.
+func TestCallerBehindFollower(t *testing.T) {
+	t.Parallel()
+	s := startNATS(t)
+	open := func(o *controller.Options) { o.NATSURL, o.AdminToken = s.forController, "" }
+	supervise(t, open).ready()
+	f := supervise(t, open)
+	f.Transport.DialContext = (&net.Dialer{LocalAddr: &net.TCPAddr{IP: net.IPv4(127, 0, 0, 9)}}).DialContext
+	f.ready()
+	f.change("PUT", "/api/v1/limits/global", `{"rate":4321}`)
+	f.Eventually("the audit names the caller", func() bool {
+		return strings.Contains(f.api("GET", "/api/v1/audit", "").Body, `"127.0.0.9"`)
+	})
+}
