@@ -107,6 +107,14 @@ groups:
         annotations:
           summary: 'A node does not answer ({{ or $labels.instance $labels.state "none is found" }})'
           runbook: monitoring/runbooks/NodeLost.md
+
+      - alert: ShareWithheld
+        expr: max by (node) (api_proxy_control_withheld_ratio) > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: 'Silent node {{ $labels.node }} holds {{ $value | humanizePercentage }} of a limit. If it no longer runs: apiproxy nodes forget {{ $labels.node }}'
+          runbook: monitoring/runbooks/ShareWithheld.md
       - alert: ControlPlaneLost
         # absent: see above; nodes that are all on their own need no control plane.
         expr: |

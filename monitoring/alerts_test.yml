@@ -124,6 +124,20 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, job: api-proxy, instance: a}
             exp_annotations: {runbook: monitoring/runbooks/NodeLost.md, summary: "A node does not answer (a)"}
+  - name: a silent node holds a share, another one only during a takeover
+    interval: 30s
+    input_series:
+      - {series: 'api_proxy_control_withheld_ratio{node="a"}', values: '0.25x10 0x10'}
+      - {series: 'api_proxy_control_withheld_ratio{node="b"}', values: '0 0 0 0 1 0x15'}
+    alert_rule_test:
+      - eval_time: 2m
+        alertname: ShareWithheld
+        exp_alerts:
+          - exp_labels: {severity: warning, node: a}
+            exp_annotations: {runbook: monitoring/runbooks/ShareWithheld.md, summary: "Silent node a holds 25% of a limit. If it no longer runs: apiproxy nodes forget a"}
+      - eval_time: 8m
+        alertname: ShareWithheld
+        exp_alerts: []
   - name: a node that the control plane misses
     interval: 30s
     input_series:

@@ -68,6 +68,10 @@ func (c *Controller) storedMembers(ctx context.Context) (all []wire.Member, err 
 	if err != nil {
 		return nil, err
 	}
+	since, err := c.boundsSince(ctx)
+	if err != nil {
+		return nil, err
+	}
 	for _, e := range entries {
 		m, err := member(b, e)
 		if errors.Is(err, wire.ErrVersion) {
@@ -78,9 +82,28 @@ func (c *Controller) storedMembers(ctx context.Context) (all []wire.Member, err 
 				return nil, err
 			}
 		}
+		if since == 0 || m.Epoch < since {
+			m.Bounds = nil
+		}
 		all = append(all, m)
 	}
 	return all, nil
+}
+
+// boundsSince is wire.Epoch.BoundsSince; 0 = no stored bounds can be trusted.
+func (c *Controller) boundsSince(ctx context.Context) (uint64, error) {
+	b := c.bucket(wire.ConfigBucket)
+	e, err := b.Get(ctx, wire.EpochKey)
+	if errors.Is(err, kv.ErrNotFound) {
+		return 0, nil
+	}
+	if err != nil {
+		return 0, err
+	}
+	if m, damage := stored.Decode[wire.Epoch](b, e); damage == nil {
+		return m.BoundsSince, nil
+	}
+	return 0, nil // configstore reports the damage
 }
 
 // member reads the entry of a node.
@@ -88,6 +111,9 @@ func member(b stored.Bucket, e kv.Entry) (wire.Member, error) {
 	m, err := stored.Decode[wire.Member](b, e)
 	if err == nil && (m.Node != e.Key || m.Incarnation == "") {
 		err = fmt.Errorf("it is about %.100q in incarnation %.100q", m.Node, m.Incarnation)
+	}
+	if err == nil && m.Bounds != nil && !m.Bounds.Possible() {
+		err = errors.New("its bounds are out of range")
 	}
 	return m, err
 }
@@ -98,6 +124,7 @@ func (c *Controller) restoreMember(ctx context.Context, b stored.Bucket, e kv.En
 	if err != nil {
 		return m, err
 	}
+	m.Bounds = m.Bounds.Outdated()
 	instead := "the entry that was there before"
 	if !ok {
 		instead = "the node may hold a share of the limits, until it is heard or its lease ends"

@@ -7,6 +7,7 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"reflect"
 	"strings"
 	"testing"
 	"time"
@@ -125,17 +126,22 @@ func TestDamagedMember(t *testing.T) {
 		}
 		for _, m := range members {
 			want.Time = m.Time
-			if m.Node == "a" && m != want {
+			if m.Node == "a" && !reflect.DeepEqual(m, want) {
 				t.Errorf("%s: %+v, want %+v", what, m, want)
 			}
 		}
 		told(t, listen, "a")
 		m, err := wire.DecodeAt[wire.Member](wire.MembersBucket, "a", []byte(get(t, c, wire.MembersBucket, "a")))
-		if want.Time = m.Time; err != nil || m != want {
+		if want.Time = m.Time; err != nil || !reflect.DeepEqual(m, want) {
 			t.Errorf("%s: %+v, %v is stored", what, m, err)
 		}
 	}
 	known := wire.Member{Head: wire.Now(), Node: "a", Incarnation: "1", Address: address, Version: "v1", State: status.Live, Epoch: 1}
+	stored, err := wire.DecodeAt[wire.Member](wire.MembersBucket, "a", []byte(before))
+	if err != nil {
+		t.Fatal(err)
+	}
+	known.Bounds = stored.Bounds.Outdated()
 	for what, value := range map[string]string{
 		"garbage": "garbage", "the entry of another": get(t, c, wire.MembersBucket, "b"),
 		"one without a name":        strings.Replace(before, `"key":"members/a",`, "", 1),

@@ -93,6 +93,11 @@ var chineseTexts = map[string]string{
 	"Controllers": "控制面", "leads": "领导", "stands by": "待命", "since %s": "%s开始", "store %s": "存储 %s", "Store not complete": "存储不完整",
 	"has everything": "数据完整", "lacks the last change": "缺少最近一次修改", "lacks the last %s changes": "缺少最近 %s 次修改", "is away": "离线", "cannot be asked": "无法查询",
 
+	// Shares of silent nodes.
+	"Share withheld for a silent node":      "为无响应节点保留的份额",
+	"%s (%s, free in %s)":                   "%s（%s，%s后释放）",
+	"%s holds %s. If it no longer runs: %s": "%s 占用 %s。如果该节点已停止运行：%s",
+
 	// Nodes.
 	"Node": "节点", "State": "状态", "In flight": "处理中", "Cache": "缓存", "Revision": "修订版本", "Mode": "模式", "Address": "地址", "Last seen": "上次报告",
 	"in flight": "处理中", "cache": "缓存", "seen": "上次报告",

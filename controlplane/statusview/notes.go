@@ -54,6 +54,7 @@ func (lang *language) notes(doc *status.Document, names []string) []note {
 	providers(bad, "Credential missing", func(p *status.Provider) bool { return p.Credential == "missing" })
 	nodes(bad, "Node gone", func(n *status.Node) bool { return !here(n) && !n.Left })
 	nodes(bad, "Refusing limited traffic, no lease", func(n *status.Node) bool { return here(n) && n.Mode == status.ClosedMode })
+	found = append(found, lang.withheld(doc)...)
 	found = lang.appendNote(found, warn, "Over the limit", refusing(doc))
 	found = lang.appendNote(found, warn, "Breaker of an account open", accounts(doc, names, (*status.Account).IsOpen))
 	found = lang.appendNote(found, warn, "Account spent", accounts(doc, names, func(a *status.Account) bool { return a.State == status.AccountSpent }))
@@ -72,6 +73,23 @@ func (lang *language) notes(doc *status.Document, names []string) []note {
 		return here(n) && n.Revision != doc.Config.Revision
 	})
 	return lang.appendNote(found, warn, "Store not complete", lang.lacking(doc))
+}
+
+// withheld has a note for each of the first silent nodes that hold a share.
+func (lang *language) withheld(doc *status.Document) (found []note) {
+	shares := make(map[string][]string)
+	for _, w := range doc.Withheld {
+		shares[w.Node] = append(shares[w.Node], lang.say("%s (%s, free in %s)", w.Limit, lang.percent(w.Ratio), lang.wholeSpan(int64(w.EndsInSeconds)*1000)))
+	}
+	for _, n := range doc.Nodes {
+		if len(shares[n.ID]) == 0 || len(found) == maxNames {
+			continue
+		}
+		found = lang.appendNote(found, warn, "Share withheld for a silent node", shares[n.ID])
+		last := &found[len(found)-1]
+		last.Who = lang.say("%s holds %s. If it no longer runs: %s", n.ID, last.Who, "apiproxy nodes forget "+n.ID)
+	}
+	return found
 }
 
 // controllers says what each controller does, and whether each store has everything.

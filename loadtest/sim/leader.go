@@ -18,6 +18,9 @@ type leader struct {
 	core  *control.Leader
 	ahead bool  // a read of the newest revision is under way
 	known int64 // how long the machine has slept, as far as the leader knows
+
+	writes  int            // of members, so far
+	written map[string]int // the newest of them that was stored, by node
 }
 
 // What a leader does.
@@ -44,7 +47,7 @@ func (w *World) leads(l *leader) bool {
 // StartLeader starts a leader that takes over. It needs the store.
 func (w *World) StartLeader() {
 	w.store.epoch++
-	l := &leader{process: process{machine: w.newMachine(), up: true}, w: w, epoch: w.store.epoch}
+	l := &leader{process: process{machine: w.newMachine(), up: true}, w: w, epoch: w.store.epoch, written: map[string]int{}}
 	w.leaders = append(w.leaders, l)
 	l.core = control.NewLeader(l.time(), w.restored(l), l)
 	w.configure(l)
@@ -76,6 +79,9 @@ func (w *World) restored(l *leader) control.Restored {
 
 // receive is a leader that gets a report.
 func (w *World) receive(l *leader, n *node, r wire.Report) {
+	if n.only != nil && n.only != l {
+		return
+	}
 	if w.Broken {
 		r.Limits = w.forged(n, r.Limits)
 	}
@@ -139,13 +145,16 @@ func (l *leader) Answer(id string, a wire.Answer) {
 	l.w.send(&l.process, &n.process, func() { l.w.hear(n, a) })
 }
 
-// WriteMember stores a member. A leader that has lost the lead finds that somebody else
-// has written.
+// WriteMember stores a member. As in a controller, writes keep their order, and a leader
+// that has lost the lead succeeds until a later one has written that entry.
 func (l *leader) WriteMember(m wire.Member) {
+	l.writes++
+	write := l.writes
 	l.w.stores(l, func() {
-		if l.w.store.epoch != l.epoch {
+		if l.w.store.members[m.Node].Epoch > l.epoch || write < l.written[m.Node] {
 			return
 		}
+		l.written[m.Node] = write
 		l.w.store.members[m.Node] = m
 		l.w.handle(&l.process, func() { l.core.MemberStored(l.time(), m) })
 	})
@@ -154,7 +163,7 @@ func (l *leader) WriteMember(m wire.Member) {
 // WriteClosures stores nothing: nodes of the simulation close nothing.
 func (l *leader) WriteClosures(wire.StoredClosures) {}
 
-// DropMember removes a member, likewise.
+// DropMember removes a member, unless the lead is lost.
 func (l *leader) DropMember(id string, _ uint64) {
 	l.w.stores(l, func() {
 		if l.w.store.epoch == l.epoch {

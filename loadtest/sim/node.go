@@ -12,6 +12,8 @@ import (
 // node is a data-plane process: its member, and what a node does for it.
 type node struct {
 	process
+	only *leader // the one leader that its reports reach; nil = all
+
 	w           *World
 	id          string
 	incarnation uint64

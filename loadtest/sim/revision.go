@@ -136,6 +136,9 @@ func (w *World) configure(l *leader) {
 
 // promises are what leaders may have promised by the history.
 func (w *World) promises() control.Promises {
+	if w.store.truncated {
+		return nil
+	}
 	p := control.Promises{}
 	for _, r := range w.store.history {
 		p.Add(r.document(nil, w.Window))

@@ -83,15 +83,16 @@ type World struct {
 
 // store is what is durable.
 type store struct {
-	epoch   uint64
-	members map[string]wire.Member
-	periods map[string]control.StoredPeriod
-	history []*revision // of the configuration
-	breaker *wire.BreakerEntry
-	hold    *wire.Hold
-	purges  []wire.Purge
-	ordered map[string]int64 // when each purge was
-	down    bool             // NATS is there, and what is stored is out of reach
+	epoch     uint64
+	members   map[string]wire.Member
+	periods   map[string]control.StoredPeriod
+	history   []*revision // of the configuration
+	breaker   *wire.BreakerEntry
+	hold      *wire.Hold
+	purges    []wire.Purge
+	ordered   map[string]int64 // when each purge was
+	truncated bool             // the history no longer begins with the first revision
+	down      bool             // NATS is there, and what is stored is out of reach
 }
 
 type event struct {

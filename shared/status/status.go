@@ -23,6 +23,31 @@ type Document struct {
 	// Stores are the servers of the NATS cluster that keep what controllers store; none
 	// where there is one server.
 	Stores []Store `json:"stores,omitempty"`
+	// Withheld are the shares of silent nodes.
+	Withheld []Withheld `json:"withheld,omitempty" doc:"Shares of silent nodes, which the other nodes cannot use."`
+}
+
+// Withheld is the part of a limit that is reserved for a silent node.
+type Withheld struct {
+	Node          string  `json:"node"`
+	Limit         string  `json:"limit"`
+	Rate          float64 `json:"rate" doc:"Requests or units per second, at most."`
+	Ratio         float64 `json:"ratio" doc:"Part of the limit's rate, 0 to 1."`
+	EndsInSeconds float64 `json:"ends_in_seconds" doc:"Time until the node's lease ends and the share is free."`
+}
+
+// WithheldByNode is the largest Ratio of each node that has not left; 0 if it withholds nothing.
+func (d *Document) WithheldByNode() map[string]float64 {
+	all := make(map[string]float64)
+	for _, n := range d.Nodes {
+		if !n.Left {
+			all[n.ID] = 0
+		}
+	}
+	for _, w := range d.Withheld {
+		all[w.Node] = max(all[w.Node], w.Ratio)
+	}
+	return all
 }
 
 // Controller is one control-plane process.

@@ -33,6 +33,9 @@ type Epoch struct {
 	Epoch uint64 `json:"epoch"`
 	// Cluster is the id of the cluster, random and made once: see Answer.
 	Cluster string `json:"cluster,omitempty"`
+	// BoundsSince is the epoch since which every leader has kept Member.Bounds. A release
+	// that does not keep them drops this field when it leads, which invalidates them.
+	BoundsSince uint64 `json:"bounds_since,omitempty"`
 }
 
 // Period is what is reserved of a window whose total begins anew at each boundary, at its
@@ -68,6 +71,47 @@ type Member struct {
 	Time        time.Time `json:"time"`
 	Reason      string    `json:"reason,omitempty"` // how it is known, for Gone; ReasonSilent is no proof
 	Epoch       uint64    `json:"epoch,omitempty"`  // of the leader that wrote it; 0 = of the first release
+	Bounds      *Bounds   `json:"bounds,omitempty"` // nil = not known
+}
+
+// Bounds are the most that a node can hold without a leader. Durations are in
+// nanoseconds from the next change of leader: clocks need not agree on the time of day.
+type Bounds struct {
+	Limits map[string]Bound `json:"limits,omitempty"` // by name; it holds no rate of others
+	// Unknown is for how long the node may also hold any part of any limit.
+	Unknown int64 `json:"unknown,omitempty"`
+	// Silent says that the node has no burst tokens, and gets no lease while this is stored.
+	Silent bool `json:"silent,omitempty"`
+}
+
+// Bound is the most that a node can hold of one limit, in the units of package quota.
+type Bound struct {
+	Rate  int64 `json:"rate"`
+	Usual int64 `json:"usual"` // cost of a request
+	Hold  int64 `json:"hold"`
+}
+
+// Outdated is what remains known if newer bounds may have been lost: the length of the
+// leases, but not the shares. It is nil for nil.
+func (b *Bounds) Outdated() *Bounds {
+	if b == nil {
+		return nil
+	}
+	longest := max(b.Unknown, quota.Fresh)
+	for _, x := range b.Limits {
+		longest = max(longest, x.Hold)
+	}
+	return &Bounds{Unknown: longest}
+}
+
+// Possible reports whether all values are in range.
+func (b *Bounds) Possible() bool {
+	for _, x := range b.Limits {
+		if x.Rate < 0 || x.Rate > quota.MaxRate || x.Usual <= 0 || x.Usual > quota.MaxCapacity || x.Hold < 0 {
+			return false
+		}
+	}
+	return b.Unknown >= 0
 }
 
 // gone is status.Gone; package status imports this one.

@@ -106,6 +106,18 @@ func fit(text string, width, height int) string {
 	return strings.Join(lines[:min(len(lines), height)], "\n")
 }
 
+func drawWithheld(t *table, all []status.Withheld) {
+	if len(all) == 0 {
+		return
+	}
+	t.line("")
+	t.row("SILENT NODE", "LIMIT", "WITHHELD", "FREE IN")
+	for _, w := range all {
+		t.row(w.Node, w.Limit, percent(w.Ratio), age(time.Duration(w.EndsInSeconds)*time.Second))
+	}
+	t.line("If the node no longer runs, free its share: apiproxy nodes forget %s", all[0].Node)
+}
+
 func drawStatus(t *table, doc *status.Document) {
 	live := 0
 	for _, n := range doc.Nodes {
@@ -143,6 +155,7 @@ func drawStatus(t *table, doc *status.Document) {
 	}
 	t.line("")
 	drawNodes(t, doc.Nodes)
+	drawWithheld(t, doc.Withheld)
 	if len(doc.Controllers) == 0 {
 		return
 	}

@@ -36,6 +36,8 @@ func (s *Store) NextEpoch(ctx context.Context, atLeast uint64) (uint64, error) {
 			Head:    wire.Now(),
 			Epoch:   last + 1,
 			Cluster: cmp.Or(s.opts.Cluster, now.Cluster, held.Cluster, strings.ToLower(rand.Text()[:16])),
+
+			BoundsSince: cmp.Or(now.BoundsSince, last+1),
 		}
 		err = s.write(func(c *copied) { c.Epoch, c.Cluster, c.Named = next.Epoch, next.Cluster, true }, func() error {
 			_, err := s.opts.Bucket.Update(ctx, wire.EpochKey, wire.EncodeAt(wire.ConfigBucket, wire.EpochKey, next), seq)

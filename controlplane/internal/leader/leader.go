@@ -64,6 +64,7 @@ type Leader struct {
 	present        int // how many of them are not gone
 	rollout        *rollout.Rollout
 	nodes          map[string]*node
+	storing        map[string]*node            // those whose newest bounds are not in force yet
 	breakers       map[string]*breaker.Machine // by provider
 	places         map[string]int              // the index of each provider in the report at hand
 	limits         map[string]*ledger.Ledger   // by name on the wire
@@ -78,7 +79,10 @@ type Leader struct {
 	later     uint64 // see Outranked
 	confirmed int64  // the newest moment of the clock at which this leader surely led
 	window    int64  // until then nodes that nobody has listed may hold something by earlier leaders' promises; 0 = there are none
-	promised  int64  // until then anybody may whom an earlier leader knew
+	longest   int64  // the longest hold that an earlier leader may have promised
+
+	pastLimits  map[string]bool // of which some node could hold a rate when this leader began
+	pastUnknown bool            // there may be more
 
 	progress uint64          // counts what an operator may wait for; see Loop.Progress
 	lowering map[string]bool // limits of which nodes may still hold too much; see lowered
@@ -106,6 +110,8 @@ type node struct {
 	closures    wire.Generation // the newest decision on closures that it has heard
 	stats       *wire.Stats
 	answered    time.Time
+	past        wire.Bounds // of what earlier leaders promised to it
+	bounds      bounds
 }
 
 // Restored is what a leader finds when it begins.
@@ -143,6 +149,7 @@ func (l *Leader) begin(now time.Time, r Restored) {
 		members:      membership.Members{Keep: r.Keep, MayForget: l.mayForget},
 		rollout:      rollout.New(),
 		nodes:        make(map[string]*node),
+		storing:      make(map[string]*node),
 		breakers:     make(map[string]*breaker.Machine),
 		places:       make(map[string]int),
 		limits:       make(map[string]*ledger.Ledger),
@@ -189,6 +196,7 @@ func (l *Leader) Confirmed(at Moment, now time.Time) {
 		return
 	}
 	l.confirmed = max(l.confirmed, int64(at))
+	l.confirmBounds()
 	for _, b := range l.limits {
 		b.Confirm(l.confirmed)
 		b.Tick(l.clock(now))

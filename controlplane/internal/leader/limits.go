@@ -75,7 +75,11 @@ func (l *Leader) reportLimits(now time.Time, n *node, r *wire.Report) (answers m
 		return nil
 	}
 	l.obeys(n)
-	opening := false
+	if n.bounds.allowed == nil && r.State != status.Gone {
+		l.updateBounds(now, r.Node)
+		return nil
+	}
+	opening, outdated := false, false
 	for name, said := range r.Limits {
 		b := l.limits[name]
 		if b == nil {
@@ -90,8 +94,11 @@ func (l *Leader) reportLimits(now time.Time, n *node, r *wire.Report) (answers m
 		if l.lowering[name] {
 			l.lowered(name)
 		}
-		opening = opening || b.Opening()
+		opening, outdated = opening || b.Opening(), outdated || b.BoundOutdated()
 		l.later = max(l.later, b.Deposed())
+	}
+	if w := n.bounds.written; outdated || !opening && n.heard && w != nil && w.Unknown > 0 {
+		l.updateBounds(now, r.Node)
 	}
 	if opening {
 		l.effects.Renew()

@@ -16,18 +16,17 @@ func (l *Leader) membership(now time.Time, out membership.Outcome) {
 	if len(out.Events) > 0 {
 		l.present = l.members.Present()
 	}
+	for _, e := range out.Events {
+		l.member(now, e)
+	}
 	for _, w := range out.Writes {
-		w.Time, w.Epoch = now.UTC(), l.epoch
-		l.effects.WriteMember(w)
+		l.writeMember(now, w)
 	}
 	for _, id := range out.Deletes {
 		l.forget(id)
 	}
 	for _, p := range out.Probes {
 		l.effects.Probe(p)
-	}
-	for _, e := range out.Events {
-		l.member(now, e)
 	}
 }
 
@@ -59,10 +58,12 @@ func (l *Leader) enter(now time.Time, id, incarnation string) {
 		if before.incarnation == incarnation && !before.dead {
 			return
 		}
-		n.ordinal, n.inherited = before.ordinal+1, before.inherited
+		n.ordinal, n.inherited, n.past = before.ordinal+1, before.inherited, before.past
 		if before.incarnation == incarnation {
 			n.answered = before.answered
 		}
+	} else if l.window != 0 {
+		n.past.Unknown = l.longest
 	}
 	l.nodes[id] = n
 }
@@ -86,6 +87,7 @@ func (l *Leader) MemberStored(now time.Time, m wire.Member) {
 	if n == nil || n.incarnation != m.Incarnation || m.Time.Before(n.since) {
 		return // overtaken by a newer incarnation, or by its death and return
 	}
+	l.boundsStored(now, n, m)
 	who := ledger.Member{ID: m.Node, Incarnation: n.ordinal}
 	switch {
 	case m.State != status.Gone && !n.stored:
@@ -93,8 +95,9 @@ func (l *Leader) MemberStored(now time.Time, m wire.Member) {
 		for _, b := range l.limits {
 			b.Join(who)
 		}
+		l.allow(m.Node, n)
 	case m.State == status.Gone && n.dead && !n.deathStored:
-		n.deathStored, n.inherited = true, false
+		n.deathStored, n.inherited, n.past = true, false, wire.Bounds{}
 		for _, b := range l.limits {
 			b.Dead(l.clock(now), who)
 		}
@@ -102,15 +105,18 @@ func (l *Leader) MemberStored(now time.Time, m wire.Member) {
 	}
 }
 
-// storeAgain repeats the writing of births and deaths that has not succeeded.
+// storeAgain repeats the writing of births, deaths and bounds that has not succeeded.
 func (l *Leader) storeAgain(now time.Time) {
 	for _, m := range l.members.List() {
-		n := l.nodes[m.ID]
-		if n == nil || n.stored && !n.dead || n.deathStored || !n.stored && m.State == status.Gone {
-			continue
+		switch n := l.nodes[m.ID]; {
+		case n == nil || n.deathStored:
+		case !n.stored && m.State == status.Gone:
+			delete(l.storing, m.ID)
+		case n.stored && !n.dead:
+			l.reviewBounds(now, m, n)
+		default:
+			l.writeMember(now, m.Entry())
 		}
-		l.effects.WriteMember(wire.Member{Head: wire.Now(), Node: m.ID, Incarnation: m.Incarnation, Address: m.Address,
-			TLS: m.TLS, Version: m.Version, State: m.State, Reason: m.Reason, Time: now.UTC(), Epoch: l.epoch})
 	}
 }
 
@@ -118,7 +124,7 @@ func (l *Leader) storeAgain(now time.Time) {
 // know: neither by the ledgers of this leader nor by what an earlier one may have
 // promised of limits that are not in force.
 func (l *Leader) mayForget(id string) bool {
-	if n := l.nodes[id]; n != nil && n.inherited && l.confirmed < l.promised {
+	if n := l.nodes[id]; n != nil && n.inherited && l.confirmed < n.pastEnd() {
 		return false
 	}
 	for _, b := range l.limits {
@@ -137,8 +143,9 @@ func (l *Leader) forget(id string) {
 	for _, b := range l.periods.ledgers {
 		b.Forget(id)
 	}
-	l.rollout.Gone(id)
+	l.rollout.Forget(id)
 	delete(l.nodes, id)
+	delete(l.storing, id)
 	l.effects.DropMember(id, l.epoch)
 }
 

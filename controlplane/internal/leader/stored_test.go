@@ -113,7 +113,7 @@ func TestLimitsFollowTheListOfMembers(t *testing.T) {
 	if got := b.report(status.Live); got != (quota.Sum{}) {
 		t.Fatalf("before it was stored the node holds %+v", got)
 	}
-	b.stored()
+	b.admitted()
 	if got := b.report(status.Live); got.Rate == 0 || b.held() == 0 {
 		t.Fatalf("once stored the node holds %+v", got)
 	}
@@ -141,7 +141,7 @@ func TestLimitsFollowTheListOfMembers(t *testing.T) {
 	if got := b.report(status.Live); got != (quota.Sum{}) {
 		t.Errorf("by what was stored of the one before it was given %+v", got)
 	}
-	b.stored()
+	b.admitted()
 	if got := b.report(status.Live); got.Rate == 0 {
 		t.Error("stored again and given nothing")
 	}
@@ -164,7 +164,7 @@ func TestLateNewsOfABirth(t *testing.T) {
 	if got := b.report(status.Live); got != (quota.Sum{}) {
 		t.Errorf("the list may call it dead, and it was given %+v", got)
 	}
-	b.stored()
+	b.admitted()
 	if got := b.report(status.Live); got.Rate == 0 {
 		t.Error("stored again and given nothing")
 	}

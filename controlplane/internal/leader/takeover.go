@@ -6,6 +6,7 @@ import (
 	"apiproxy.internal/controlplane/internal/ledger"
 	"apiproxy.internal/shared/config"
 	"apiproxy.internal/shared/quota"
+	"apiproxy.internal/shared/wire"
 )
 
 // maxHold is the longest hold that a configuration may name.
@@ -57,21 +58,55 @@ func (l *Leader) takeOver(now time.Time) {
 	case r.Epoch == 1:
 		l.window = int64(first)
 	}
-	longest := unknown.hold
+	l.longest = unknown.hold
 	if r.Promises != nil {
-		longest = 0
+		l.longest = quota.Fresh
 		for _, p := range r.Promises {
-			longest = max(longest, p.hold)
+			l.longest = max(l.longest, p.hold)
 		}
 	}
-	l.promised = ledger.Lead + quota.Stretch(longest)
 	l.membership(now, l.members.Seed(r.Members, l.clock(now), now))
-	r.Members = nil
 	for _, m := range l.members.List() {
 		l.enter(now, m.ID, m.Incarnation)
 		n := l.nodes[m.ID]
 		n.stored, n.dead, n.deathStored, n.inherited = !m.Dead(), m.Dead(), m.Dead(), !m.Dead()
 	}
+	for _, m := range r.Members {
+		switch n := l.nodes[m.Node]; {
+		case n == nil:
+		case n.dead:
+			n.past = wire.Bounds{}
+		case m.Bounds == nil:
+			n.past = wire.Bounds{Unknown: l.longest}
+		case r.Lost:
+			n.past = *m.Bounds.Outdated()
+		default:
+			n.past = *m.Bounds
+		}
+	}
+	r.Members = nil
+	l.pastUnknown, l.pastLimits = r.Lost, make(map[string]bool)
+	for _, n := range l.nodes {
+		l.pastUnknown = l.pastUnknown || n.past.Unknown > 0
+		for name := range n.past.Limits {
+			l.pastLimits[name] = true
+		}
+	}
+}
+
+// inheritedBound is what a node may hold of a limit by the promises of earlier leaders.
+func (l *Leader) inheritedBound(n *node, name string) ledger.Inherited {
+	b := ledger.Bound(n.past.Limits[name])
+	if n.past.Unknown > 0 {
+		p, _ := l.promise(name)
+		b = ledger.Unbounded(max(b.Hold, min(n.past.Unknown, p.hold)))
+	}
+	return ledger.Inherited{Bound: b, Silent: n.past.Silent}
+}
+
+// pastEnd is when the last lease ends that an earlier leader may have given to the node.
+func (n *node) pastEnd() int64 {
+	return ledger.Inherited{Bound: ledger.Unbounded(n.past.Outdated().Unknown)}.End()
 }
 
 // promise is what earlier leaders may have promised of a limit; false if there were
@@ -94,9 +129,14 @@ func (l *Leader) newLedger(now time.Time, name string, p quota.Params) *ledger.L
 	t := ledger.Takeover{Epoch: l.epoch, Age: l.clock(now), Missing: l.window}
 	if p, made := l.promise(name); made {
 		t.Hold, t.Highest = p.hold, p.most
+		t.Bounds = make(map[string]ledger.Inherited)
+		if !l.pastUnknown && !l.pastLimits[name] {
+			t.Idle = t.Age - ledger.Inherited{}.End()
+		}
 		for id, n := range l.nodes {
 			if n.inherited {
 				t.Members = append(t.Members, n.listed(id))
+				t.Bounds[id] = l.inheritedBound(n, name)
 			}
 		}
 	} else {
@@ -108,6 +148,7 @@ func (l *Leader) newLedger(now time.Time, name string, p quota.Params) *ledger.L
 			continue
 		}
 		b.Join(n.listed(id))
+		b.Allow(id, ledger.Bound(n.bounds.allowed[name]))
 		if _, named := n.last.Limits[name]; n.heard && !named {
 			b.Nothing(n.listed(id))
 		}
@@ -133,6 +174,13 @@ func (l *Leader) obeys(n *node) {
 		return
 	}
 	n.heard = true
+	held := make(map[string]wire.Bound)
+	for name, said := range n.last.Limits {
+		if b := l.inheritedBound(n, name); b.Rate > 0 && said.Holding().Rate > 0 {
+			held[name] = wire.Bound(b.Bound)
+		}
+	}
+	n.past.Limits, n.past.Unknown = held, 0
 	for name, b := range l.limits {
 		if _, named := n.last.Limits[name]; !named {
 			b.Nothing(n.listed(n.last.Node))

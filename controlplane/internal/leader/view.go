@@ -11,7 +11,7 @@ import (
 
 // Status is the view of the whole cluster.
 func (l *Leader) Status(now time.Time) status.Document {
-	return status.Summarize(status.Cluster{
+	doc := status.Summarize(status.Cluster{
 		Now:      now.UTC().Round(0),
 		Config:   l.origin,
 		Document: l.doc,
@@ -21,6 +21,8 @@ func (l *Leader) Status(now time.Time) status.Document {
 		Closed:   l.Closed(now),
 		Window:   func(w config.Window) (period.Status, bool) { return l.WindowStatus(now, w) },
 	})
+	doc.Withheld = l.withheld(now)
+	return doc
 }
 
 // describeMembers are the nodes and what they said last.

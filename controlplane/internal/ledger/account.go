@@ -5,7 +5,7 @@ import "apiproxy.internal/shared/quota"
 // Report takes a report of a node's incarnation, which has joined, into the node's
 // account, and answers it. Without ok there is nothing to say.
 func (l *Ledger) Report(now int64, id string, incarnation uint64, r quota.Report) (a quota.Answer, ok bool) {
-	r = r.Sane()
+	r, l.outdated = r.Sane(), false
 	m := l.members[id]
 	if m == nil || incarnation != m.incarnation || !l.Leads(now) {
 		return a, false
@@ -58,6 +58,7 @@ func (l *Ledger) promise(now int64, m *member, a quota.Answer) quota.Answer {
 	a.Lease = l.params.Lease()
 	a.Every = l.params.Every()
 	a.Usual = l.params.Usual
+	l.restrict(m, &a)
 	m.endless = l.params.OnDisconnect == quota.Open
 	m.said = now
 	m.promised = max(m.promised, later(now, quota.Stretch(l.params.Reclaim())))
@@ -96,6 +97,7 @@ func (l *Ledger) adopt(m *member, r quota.Report) bool {
 		l.setHeld(m, h)
 	}
 	m.granted, m.returned, m.refunded = r.Received, r.Returned, r.Refunded
+	m.adopted = r.Received
 	m.refused, m.counted = r.Refused, r.Rejected() // who waits now is not known
 	if r.Urgent {
 		m.refused--
@@ -112,6 +114,9 @@ func (l *Ledger) takeBack(m *member, r quota.Report) bool {
 		return false
 	}
 	m.returned = r.Returned
+	if r.Received != m.adopted { // a grant of ours has replaced any earlier leader's lease
+		m.until = m.promised
+	}
 	l.setHeld(m, quota.Holding{Rate: m.held.Rate - p.Rate, Capacity: m.held.Capacity - p.Capacity})
 	l.level += p.Tokens
 	if back := int64(r.Refunded - m.refunded); back > 0 && back <= l.capacity {
@@ -128,7 +133,7 @@ func (l *Ledger) closeAccount(m *member) {
 		m.live = false
 		l.live--
 	}
-	m.term, m.level = 0, 0
+	m.term, m.level, m.wanted = 0, 0, 0
 	l.wants(m, 0, 0)
 }
 

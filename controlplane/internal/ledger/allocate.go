@@ -38,7 +38,7 @@ func (l *Ledger) answer(now int64, m *member, r quota.Report) (quota.Answer, boo
 	a := quota.Answer{Nonce: r.Nonce, TargetRate: m.held.Rate}
 	var part quota.Part
 	wanted, over := l.share(now, m, thin)
-	l.moveRate(m, wanted, &a, &part)
+	l.moveRate(m, l.allowedRate(m, wanted), &a, &part)
 	l.moveCapacity(m, r, &a, &part)
 	l.lend(m, r, unmet, thin, over, &part)
 	l.bound(m, r, &a)

@@ -31,6 +31,11 @@ type Takeover struct {
 	// earlier leader: the durable list, without those that are written down as dead. A
 	// node is on it before it may Join.
 	Members []Member
+	// Bounds are what is stored of them, by id. One without may hold anything for Hold.
+	Bounds map[string]Inherited
+	// Idle is for how long nobody can have used the limit: the pool begins with what it
+	// has earned in that time.
+	Idle int64
 	// Hold is the longest Params.Reclaim that an earlier leader may have used, and
 	// Highest the highest rate and burst; the present ones count anyway.
 	Hold    int64
@@ -65,7 +70,7 @@ type Ledger struct {
 
 	began     int64  // New's now
 	lead      int64  // when the leader began
-	fresh     bool   // Takeover.New: the pool is filled as soon as all of it is free
+	initial   int64  // tokens that the pool gets as soon as all of it is free; see Takeover.New and Idle
 	term      uint64 // the newest given out
 	confirmed int64  // the newest moment at which this leader surely led
 	opened    int64  // when the newest term was given out
@@ -92,7 +97,8 @@ type Ledger struct {
 	demand int64 // sum of members' demand
 	need   int64 // sum of members' need
 
-	refused uint64 // see Refused
+	refused  uint64 // see Refused
+	outdated bool   // see BoundOutdated
 }
 
 // member is the account of one node.
@@ -109,6 +115,11 @@ type member struct {
 	dead        int64  // proof of death came then; 0 = none
 	endless     bool   // it may go on without end when it hears nobody
 	lost        lostShare
+
+	inherited Inherited // what it can hold while it is unheard
+	allowed   Bound     // see Allow
+	wanted    int64     // the rate that it would get without that
+	adopted   quota.Sum // granted, when the account began
 
 	held     quota.Holding // at most
 	granted  quota.Sum
@@ -136,7 +147,7 @@ type member struct {
 func New(now int64, p quota.Params, t Takeover) *Ledger {
 	lead := now - t.Age
 	l := &Ledger{
-		began: now, lead: lead, params: p, rate: p.Rate(), capacity: p.Capacity(), usual: p.One(), fresh: t.New, longest: t.Hold,
+		began: now, lead: lead, params: p, rate: p.Rate(), capacity: p.Capacity(), usual: p.One(), longest: t.Hold,
 		term: t.Epoch << 32, confirmed: lead, at: now,
 		members: make(map[string]*member),
 	}
@@ -145,8 +156,11 @@ func New(now int64, p quota.Params, t Takeover) *Ledger {
 	l.higher = quota.Holding{Rate: max(t.Highest.Rate-l.rate, 0), Capacity: max(t.Highest.Capacity-l.capacity, 0)}
 	for _, member := range t.Members {
 		if l.members[member.ID] == nil {
-			l.inherit(l.add(member))
+			l.inherit(l.add(member), t.Bounds)
 		}
+	}
+	if l.initial, _ = quota.Earned(l.rate, t.Idle, 0); t.New {
+		l.initial = quota.MaxCapacity
 	}
 	if t.Missing > 0 {
 		l.missing = later(lead, t.Missing)
@@ -164,7 +178,7 @@ func later(t, d int64) int64 {
 }
 
 func (l *Ledger) add(x Member) *member {
-	m := &member{id: x.ID, incarnation: x.Incarnation}
+	m := &member{id: x.ID, incarnation: x.Incarnation, allowed: Unbounded(quota.Forever)}
 	l.members[m.id] = m
 	l.order = append(l.order, m)
 	return m
@@ -178,7 +192,7 @@ func (l *Ledger) Join(x Member) {
 	switch {
 	case m == nil:
 		if m = l.add(x); l.missing != 0 {
-			l.inherit(m)
+			l.inherit(m, nil)
 		}
 	case x.Incarnation > m.incarnation:
 		l.closeAccount(m)
@@ -210,7 +224,7 @@ func (l *Ledger) Configure(now int64, p quota.Params) {
 		l.raised = now
 	}
 	for _, m := range l.order { // what was promised stays promised
-		if m.unheard {
+		if m.unheard && !m.inherited.known() {
 			m.endless = m.endless || p.OnDisconnect == quota.Open
 			m.until = max(m.until, later(m.answered, quota.Stretch(p.Reclaim())))
 		}
@@ -301,6 +315,7 @@ func (l *Ledger) Tick(now int64) {
 	for _, m := range l.order {
 		l.review(m, due)
 	}
+	l.narrow()
 }
 
 // review takes back what was due from m.

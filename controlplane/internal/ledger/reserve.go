@@ -6,10 +6,18 @@ import "apiproxy.internal/shared/quota"
 // that nobody has claimed yet.
 
 // inherit counts on it that m holds what an earlier leader promised.
-func (l *Ledger) inherit(m *member) {
-	m.unheard, m.endless = true, l.params.OnDisconnect == quota.Open
+func (l *Ledger) inherit(m *member, bounds map[string]Inherited) {
+	b, stored := bounds[m.id]
+	if !stored {
+		b.Bound = Unbounded(l.longest)
+	}
+	if !b.known() && !b.Silent {
+		b.Hold = max(b.Hold, l.params.Reclaim())
+	}
+	m.inherited = b
+	m.unheard, m.endless = true, b.Rate > 0 && l.params.OnDisconnect == quota.Open
 	m.answered = later(l.lead, Lead) // by that leader, at the latest
-	m.until = later(m.answered, quota.Stretch(max(l.longest, l.params.Reclaim())))
+	m.until = later(l.lead, b.End())
 	l.unheard++
 }
 
@@ -38,8 +46,8 @@ func (l *Ledger) release() {
 	}
 	l.lost = lostShare{since: l.at, held: l.unknown}
 	l.unknown, l.higher = quota.Holding{}, quota.Holding{}
-	if l.fresh {
-		l.fresh, l.level = false, max(l.free().Capacity, 0)
+	if l.initial > 0 {
+		l.initial, l.level = 0, min(l.initial, max(l.free().Capacity, 0))
 	}
 }
 

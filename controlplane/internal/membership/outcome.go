@@ -63,9 +63,12 @@ func (out *Outcome) tell(n *member, kind Kind, reason string) {
 	out.Events = append(out.Events, Event{Kind: kind, Node: n.ID, Incarnation: n.Incarnation, Address: n.Address, Reason: reason})
 }
 
-func (out *Outcome) write(n *member) {
-	out.Writes = append(out.Writes, wire.Member{
+func (out *Outcome) write(n *member) { out.Writes = append(out.Writes, n.Entry()) }
+
+// Entry is the node as it is stored.
+func (n Node) Entry() wire.Member {
+	return wire.Member{
 		Head: wire.Now(), Node: n.ID, Incarnation: n.Incarnation, Address: n.Address, TLS: n.TLS,
 		Version: n.Version, State: n.State, Reason: n.Reason,
-	})
+	}
 }

@@ -26,6 +26,7 @@ var (
 	breakerDesc     = describe("breaker_state", "1 for the state that the cluster's circuit breaker is in, 0 for the others.", "provider", "state")
 	utilisationDesc = describe("limit_utilisation", "Requests admitted per second as a part of the limit's rate, 0 to 1.", "limit")
 	overshootDesc   = describe("limit_overshoot_bound", "Requests beyond rate x T + burst that could be admitted at most; above 0 while a node has not returned its part of a lowered limit, and while a node is disconnected for longer than hold from a limit with on_disconnect: open.", "limit")
+	withheldDesc    = describe("withheld_ratio", "Largest part of any limit that is reserved for a node because it is silent, 0 to 1.", "node")
 	quotaDescs      = [...]*prometheus.Desc{
 		quotaGauge("limit", "Units of a window of an account."),
 		quotaGauge("used", "Units of it that are used, foreign use included."),
@@ -51,7 +52,7 @@ var (
 
 // Describe is prometheus.Collector.
 func (gauges) Describe(ch chan<- *prometheus.Desc) {
-	for _, d := range []*prometheus.Desc{leaderDesc, writableDesc, storesDesc, epochDesc, revisionDesc, pendingDesc, nodesDesc, breakerDesc, utilisationDesc, overshootDesc} {
+	for _, d := range []*prometheus.Desc{leaderDesc, writableDesc, storesDesc, epochDesc, revisionDesc, pendingDesc, nodesDesc, breakerDesc, utilisationDesc, overshootDesc, withheldDesc} {
 		ch <- d
 	}
 	ch <- keyDesc
@@ -85,6 +86,9 @@ func (g gauges) Collect(ch chan<- prometheus.Metric) {
 	for name, l := range s.Limits {
 		send(utilisationDesc, l.Utilisation, name)
 		send(overshootDesc, l.Overshoot, name)
+	}
+	for node, ratio := range s.Withheld {
+		send(withheldDesc, ratio, node)
 	}
 	for _, k := range s.Keys {
 		for _, state := range keyStates {

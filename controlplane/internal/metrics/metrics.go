@@ -47,6 +47,7 @@ type State struct {
 	Limits       map[string]Limit
 	Windows      []Window
 	Keys         []Key
+	Withheld     map[string]float64 // by node, the largest part of a limit
 }
 
 // Key is the state of a key of a provider's account.

@@ -1,0 +1,169 @@
+package leader
+
+import (
+	"maps"
+	"time"
+
+	"apiproxy.internal/controlplane/internal/ledger"
+	"apiproxy.internal/controlplane/internal/membership"
+	"apiproxy.internal/shared/quota"
+	"apiproxy.internal/shared/status"
+	"apiproxy.internal/shared/wire"
+)
+
+// A node's entry in the list of members bounds what the node can hold. A lower bound
+// applies before it is written. A higher one applies once it is stored and the lock was
+// renewed after that: only then is the next leader certain to read it.
+
+const (
+	// maxStoring limits concurrent writes of bounds, which share a queue with breakers.
+	maxStoring = 64
+	// lowerEvery is how often a bound follows a shrinking share or an expiring lease.
+	lowerEvery = 10 * quota.Second
+)
+
+// bounds is the state of one incarnation's entry. Times are on the leader's clock.
+type bounds struct {
+	written   *wire.Bounds // the newest; never modified
+	writtenAt int64
+	loweredAt int64
+	stored    bool
+	storedAt  int64
+	allowed   map[string]wire.Bound // nil = the node gets no lease at all
+}
+
+// writeMember stores an entry with the bounds that its node needs now.
+func (l *Leader) writeMember(now time.Time, m wire.Member) {
+	m.Time, m.Epoch = now.UTC(), l.epoch
+	if n := l.nodes[m.Node]; n != nil && n.dead {
+		n.bounds = bounds{}
+		delete(l.storing, m.Node)
+	} else if n != nil {
+		m.Bounds = l.propose(l.clock(now), m.Node, n)
+	}
+	l.effects.WriteMember(m)
+}
+
+// propose returns the bounds to write, and applies those that are lower.
+func (l *Leader) propose(now int64, id string, n *node) *wire.Bounds {
+	b := &n.bounds
+	b.writtenAt = now
+	if l.storing[id] == n {
+		return b.written // one change at a time, or a slow store would never catch up
+	}
+	next := l.needed(now, id, n)
+	lower := next.Silent || now-b.loweredAt >= lowerEvery
+	if lower {
+		b.loweredAt = now
+	}
+	for name, old := range b.allowed {
+		x := next.Limits[name]
+		if !lower && x.Rate > 0 && old.Rate < quota.MaxRate {
+			x.Rate = max(x.Rate, old.Rate)
+			next.Limits[name] = x
+		}
+		b.allowed[name] = wire.Bound{Rate: min(old.Rate, x.Rate), Usual: min(old.Usual, x.Usual), Hold: min(old.Hold, x.Hold)}
+	}
+	if next.Silent {
+		b.allowed = nil
+	}
+	l.allow(id, n)
+	b.written, b.stored, l.storing[id] = next, false, n
+	return next
+}
+
+// needed covers what this leader and earlier ones have promised to a node.
+func (l *Leader) needed(now int64, id string, n *node) *wire.Bounds {
+	b := &wire.Bounds{Limits: make(map[string]wire.Bound), Silent: l.isSilent(id, n)}
+	left := func(x ledger.Bound) int64 { return ledger.Inherited{Bound: x, Silent: n.past.Silent}.End() - now }
+	if d := left(ledger.Unbounded(n.past.Unknown)); n.past.Unknown > 0 && d > 0 {
+		b.Unknown = max(ledger.HoldFor(d, b.Silent), 1)
+	}
+	for name, x := range n.past.Limits { // a limit that was removed may be put back
+		if d := left(ledger.Bound(x)); l.limits[name] == nil && d > 0 {
+			x.Hold = ledger.HoldFor(d, b.Silent)
+			b.Limits[name] = x
+		}
+	}
+	for name, limit := range l.limits {
+		if x := limit.Bound(now, id, b.Silent); x.Rate > 0 {
+			b.Limits[name] = wire.Bound(x)
+		}
+	}
+	return b
+}
+
+// isSilent reports whether all tokens that any leader lent to a node have expired.
+func (l *Leader) isSilent(id string, n *node) bool {
+	m, _ := l.members.Get(id)
+	switch {
+	case m.State != status.Gone:
+		return false
+	case n.past.Silent && n.last.Nonce == 0:
+		return true
+	}
+	return l.confirmed >= m.Seen+quota.Stretch(quota.Fresh) && (n.heard || l.confirmed >= ledger.Inherited{}.End())
+}
+
+func (l *Leader) allow(id string, n *node) {
+	for name, limit := range l.limits {
+		limit.Allow(id, ledger.Bound(n.bounds.allowed[name]))
+	}
+}
+
+// boundsStored asks for the renewal of the lock that brings stored bounds into force.
+func (l *Leader) boundsStored(now time.Time, n *node, m wire.Member) {
+	if b := &n.bounds; m.Bounds != nil && m.Bounds == b.written && !b.stored {
+		b.stored, b.storedAt = true, l.clock(now)
+		l.effects.Renew()
+	}
+}
+
+// confirmBounds applies the bounds that were stored before the last renewal.
+func (l *Leader) confirmBounds() {
+	for id, n := range l.storing {
+		b := &n.bounds
+		if !b.stored || b.storedAt > l.confirmed {
+			continue
+		}
+		delete(l.storing, id)
+		if !b.written.Silent {
+			b.allowed = maps.Clone(b.written.Limits)
+			l.allow(id, n)
+		}
+	}
+}
+
+// updateBounds rewrites a node's entry, unless the store is busy or unavailable.
+func (l *Leader) updateBounds(now time.Time, id string) {
+	if l.storing[id] != nil || len(l.storing) >= maxStoring || l.later != 0 || l.clock(now)-l.confirmed > quota.Fresh {
+		return
+	}
+	if m, ok := l.members.Get(id); ok && !m.Dead() {
+		l.writeMember(now, m.Entry())
+	}
+}
+
+// reviewBounds repeats a failed write, and lowers bounds that have become too high.
+func (l *Leader) reviewBounds(now time.Time, m membership.Node, n *node) {
+	b, clock := &n.bounds, l.clock(now)
+	switch {
+	case l.storing[m.ID] != nil:
+		if !b.stored && l.confirmed >= b.writtenAt+quota.Second {
+			l.writeMember(now, m.Entry())
+		}
+	case b.written == nil, b.written.Silent != l.isSilent(m.ID, n),
+		clock-b.loweredAt >= lowerEvery && tooHigh(b.written, l.needed(clock, m.ID, n)):
+		l.updateBounds(now, m.ID)
+	}
+}
+
+// tooHigh reports whether lowering the bounds is worth a write.
+func tooHigh(written, needed *wire.Bounds) bool {
+	for name, x := range written.Limits {
+		if y := needed.Limits[name]; y.Rate < x.Rate-x.Rate/4 || y.Hold < x.Hold-x.Hold/20 || y.Usual < x.Usual {
+			return true
+		}
+	}
+	return needed.Unknown < written.Unknown-written.Unknown/20
+}

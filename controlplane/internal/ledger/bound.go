@@ -1,0 +1,153 @@
+package ledger
+
+import "apiproxy.internal/shared/quota"
+
+// Bound is the most that a node keeps of a limit without a leader. It is stored before
+// it is promised, so the next leader withholds only that for a silent node. Tokens need
+// no bound: without a rate they expire after quota.Fresh.
+type Bound struct {
+	Rate  int64 // nano-tokens per second; 0 = the node keeps nothing
+	Usual int64 // usual cost of a request, which sets the capacity kept with the rate
+	Hold  int64 // length of the lease, in nanoseconds
+}
+
+// Unbounded is the bound of a node whose share is unknown.
+func Unbounded(hold int64) Bound {
+	return Bound{Rate: quota.MaxRate, Usual: quota.MaxCapacity / quota.ThinBurst, Hold: hold}
+}
+
+func (b Bound) known() bool { return b.Rate < quota.MaxRate }
+
+func (b Bound) holding() quota.Holding {
+	return quota.Holding{Rate: b.Rate, Capacity: quota.MaxCapacity}.Aged(quota.MaxCapacity, b.Usual)
+}
+
+// Inherited is a bound that an earlier leader stored.
+type Inherited struct {
+	Bound
+	// Silent says that the node's tokens had expired, and that no earlier leader can have
+	// renewed its lease since.
+	Silent bool
+}
+
+// End is when the lease ends, counted from the beginning of this leader.
+func (b Inherited) End() int64 {
+	switch {
+	case !b.Silent:
+		return later(Lead, quota.Stretch(max(b.Hold, quota.Fresh)))
+	case b.Rate == 0:
+		return 0
+	}
+	return quota.Stretch(b.Hold)
+}
+
+// HoldFor is the inverse of Inherited.End: the Hold to store for a lease with that much time left.
+func HoldFor(left int64, silent bool) int64 {
+	if !silent {
+		left -= Lead
+	}
+	return max(left-left/(quota.Drift+1), 0)
+}
+
+// Allow keeps all further promises to a node within a stored bound.
+func (l *Ledger) Allow(id string, b Bound) {
+	if m := l.members[id]; m != nil {
+		m.allowed = b
+	}
+}
+
+// BoundOutdated reports whether the node of the last Report needs a higher bound, or no
+// longer needs any.
+func (l *Ledger) BoundOutdated() bool { return l.outdated }
+
+// allowedRate is the part of the wanted rate that the stored bound covers. The rest stays
+// in the pool, which lends what it earns.
+func (l *Ledger) allowedRate(m *member, wanted int64) int64 {
+	m.wanted = wanted
+	if need := max(wanted, m.held.Rate); need == 0 {
+		l.outdated = m.allowed.Rate > 0
+	} else {
+		l.outdated = need > m.allowed.Rate || l.params.Reclaim() > m.allowed.Hold || l.params.One() > m.allowed.Usual
+	}
+	return min(wanted, max(m.allowed.Rate, m.held.Rate))
+}
+
+// restrict delays a longer lease or a higher usual cost until it is stored.
+func (l *Ledger) restrict(m *member, a *quota.Answer) {
+	if m.allowed.Rate == 0 {
+		return
+	}
+	if m.allowed.Hold < l.params.Reclaim() {
+		a.Lease = m.allowed.Hold
+	}
+	a.Usual = min(a.Usual, m.allowed.Usual)
+}
+
+// Bound is the bound to store for a node. Unless the node is silent it leaves room for a
+// quarter more than its share or an even one, so that steady load causes no writes.
+func (l *Ledger) Bound(now int64, id string, silent bool) Bound {
+	m := l.members[id]
+	if m == nil {
+		return Bound{}
+	}
+	b := Bound{Rate: max(m.held.Rate, m.lost.held.Rate), Usual: l.usual, Hold: HoldFor(m.until-now, silent)}
+	if m.unheard || m.lost.common {
+		b.Rate, b.Usual = m.inherited.Rate, max(b.Usual, m.inherited.Usual)
+	}
+	if !silent {
+		b.Hold = max(b.Hold, l.params.Reclaim())
+		if m.wanted > 0 {
+			share := max(m.wanted, l.rate/int64(l.live))
+			b.Rate = max(b.Rate, min(share+share/4, l.rate))
+		}
+	}
+	if b.Rate == 0 {
+		return Bound{}
+	}
+	return b
+}
+
+// mayHold is the most that an unheard node can use. While an earlier leader may still be
+// lending it tokens from its own pool, that is everything.
+func (l *Ledger) mayHold(m *member) quota.Holding {
+	if !m.inherited.Silent && l.confirmed < later(l.lead, Inherited{}.End()) {
+		return Unbounded(0).holding()
+	}
+	return m.inherited.holding()
+}
+
+// narrow reduces the reserve to the sum of the bounds of the unheard nodes.
+func (l *Ledger) narrow() {
+	if l.unheard == 0 || l.missing != 0 {
+		return
+	}
+	var sum quota.Holding
+	for _, m := range l.order {
+		if !m.unheard {
+			continue
+		}
+		h := l.mayHold(m)
+		sum = quota.Holding{Rate: sum.Rate + h.Rate, Capacity: min(sum.Capacity+h.Capacity, quota.MaxCapacity)}
+		if sum.Rate >= quota.MaxRate {
+			return
+		}
+	}
+	l.unknown = smaller(l.unknown, sum)
+	l.higher = smaller(l.higher, quota.Holding{Rate: sum.Rate - l.unknown.Rate, Capacity: sum.Capacity - l.unknown.Capacity})
+}
+
+func smaller(a, b quota.Holding) quota.Holding {
+	return quota.Holding{Rate: min(a.Rate, b.Rate), Capacity: min(a.Capacity, b.Capacity)}
+}
+
+// Withheld is what other nodes cannot get while this one is silent, and until when.
+func (l *Ledger) Withheld(id string) (h quota.Holding, until int64) {
+	m := l.members[id]
+	switch {
+	case m == nil:
+		return h, 0
+	case m.unheard:
+		return smaller(l.mayHold(m), l.unknown), m.until
+	}
+	return m.held, m.until
+}
