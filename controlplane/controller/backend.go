@@ -69,6 +69,7 @@ func (c *Controller) gauges() (s metrics.State) {
 		s = metrics.State{Leader: true, Writable: writable, Stores: stores, Epoch: l.Epoch(), Revision: l.Revision(), PendingNodes: l.Behind(),
 			Nodes: map[string]int{}, Breakers: map[string]string{}, Limits: map[string]metrics.Limit{}}
 		doc := l.Status(now)
+		s.Withheld = doc.WithheldByNode()
 		for _, n := range doc.Nodes {
 			if n.Left {
 				n.State = metrics.NodeLeft
