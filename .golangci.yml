@@ -1,11 +1,16 @@
 # Linters by choice, each for a reason. The architecture is guarded by the
 # arch_test.go of each module, which also sees indirect imports; depguard repeats
 # the rules that a slip of the fingers breaks, because an editor shows it at once.
-# `make lint` runs this once per module.
+# `make lint` applies this to the files added since 8555a26.
 version: "2"
 
 run:
   tests: true
+  build-tags: [alone, compat, docker, prometheus]
+
+issues:
+  max-issues-per-linter: 0
+  max-same-issues: 0
 
 formatters:
   enable:

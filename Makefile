@@ -6,7 +6,7 @@ export GOFLAGS += -trimpath
 # Static programs, as in the images: the C library would need 2 MB of memory.
 export CGO_ENABLED := 0
 
-.PHONY: help build run test test-all skips check slow utilisation race unit standalone tidy lint flaky fuzz bench sim accuracy accuracy-short bench-cluster mutation rules long upgrade clean rollout dist docker-test docker-ha manifests monitoring load backup
+.PHONY: help build run test test-all skips check slow utilisation race unit standalone tidy lint flaky fuzz bench sim accuracy accuracy-short bench-cluster mutation rules long compat bare upgrade clean rollout dist docker-test docker-ha manifests monitoring load backup
 
 help: ## show this list
 	@awk -F ':.*## ' '/^[a-z0-9\/-]+:.*## / {printf "  make %-14s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -23,6 +23,9 @@ run: build ## run three nodes with fake providers: no keys, no network, no Docke
 test: skips check unit ## what a newcomer runs, about five minutes; says what it skips
 	@$(MAKE) --no-print-directory skips
 
+bare: ## make test as on a fresh Debian machine, then the tests that were skipped there
+	@.ci/bare test
+
 test-all: test slow utilisation race fuzz ## all that needs no Docker
 	@$(MAKE) --no-print-directory skips
 
@@ -35,7 +38,7 @@ skips: ## what this machine lacks, and which tests are left out for it
 # Many tests wait more than they compute, so more of them run at once than there are processors.
 unit: ## all tests
 	@echo "building and running the tests; the first time building takes minutes"
-	go test -count=1 -p $$((2 * $$(getconf _NPROCESSORS_ONLN))) work
+	go test -count=1 -p $$((2 * $$(getconf _NPROCESSORS_ONLN))) $(TESTFLAGS) $(or $(PACKAGES),work)
 
 # Packages in which the detector has nothing to see: their tests start programs or scripts of
 # their own, or do one thing after the other.
@@ -114,15 +117,25 @@ rules: ## write docs/RULES.md anew from loadtest/mutation/rules.go
 long: ## the tests of outages of NATS, kills of the controller, three controllers and the shared cache at full length: 20 s, 20 times, 30 faults, 60 s
 	APIPROXY_LONG=1 APIPROXY_SLOW=1 go test -count=1 -timeout 60m -run 'Outages|Frozen|Kills|Killed|HistoryOfThree|EveryOrder|Periods|SharedLifetimes|SharedFaults' -v ./loadtest/e2e/cluster
 
-upgrade: ## replace controllers of another version, FROM=v1.0.0, by those of this source, under load
-	@[ -n "$(FROM)" ] || { echo "upgrade: say from which tag or commit: make upgrade FROM=v1.0.0"; exit 2; }
-	dir=$$(mktemp -d) && trap 'rm -rf "$$dir"' EXIT && mkdir "$$dir/src" && git archive "$(FROM)" | tar -x -C "$$dir/src" && \
-	go -C "$$dir/src" build -o "$$dir/controlplane" ./controlplane/cmd/controlplane && \
-	APIPROXY_SLOW=1 APIPROXY_UPGRADE_FROM="$$dir/controlplane" go test -count=1 -run 'Upgrade$$' -v ./loadtest/e2e/cluster
+# Tools are built once for each version.
+APIDIFF_VERSION := v0.0.0-20261211212107-2c960c75c82f
+LINTER_VERSION := v2.15.0
+APIDIFF := $(BIN)/apidiff-$(APIDIFF_VERSION)/apidiff
+LINTER := $(BIN)/golangci-lint-$(LINTER_VERSION)/golangci-lint
 
-lint: ## golangci-lint, if it is installed
-	@command -v golangci-lint >/dev/null || { echo "SKIP: golangci-lint is not installed (go install github.com/golangci/golangci-lint/v2/cmd/golangci-lint@latest)"; exit 0; }; \
-	for m in $(MODULES); do echo "lint $$m"; (cd $$m && golangci-lint run --config ../.golangci.yml ./...) || exit 1; done
+$(APIDIFF):
+	GOWORK=off GOBIN="$(CURDIR)/$(@D)" go install golang.org/x/exp/cmd/apidiff@$(APIDIFF_VERSION)
+
+$(LINTER):
+	GOWORK=off GOBIN="$(CURDIR)/$(@D)" nice -n 19 go install github.com/golangci/golangci-lint/v2/cmd/golangci-lint@$(LINTER_VERSION)
+
+compat: $(APIDIFF) ## upgrade each release to this source under load, roll back, and compare interfaces; FROM=COMMIT tries another build
+	APIDIFF="$(CURDIR)/$(APIDIFF)" APIPROXY_UPGRADE_FROM="$(FROM)" go test -count=1 -tags compat -parallel 4 -v $(TESTFLAGS) ./loadtest/compat
+
+upgrade: compat # its former name
+
+lint: $(LINTER) ## golangci-lint on the files added since 8555a26; the first time it is built, in three minutes
+	@nice -n 19 .ci/lint $(LINTER) 8555a26
 
 rollout: ## replace the nodes one after the other, without losing a request
 	@deploy/rollout.sh

@@ -114,9 +114,8 @@ func TestChecksEnd(t *testing.T) {
 		h := newHost(t)
 		h.script(".ci/run")
 		h.script(".ci/stand-ins")
-		for _, name := range []string{"jq", "promtool", "prometheus", "nginx", "redis-server", "openssl", "logrotate", "nats-server", "gcc", "chromium", "shellcheck"} {
-			h.must(os.WriteFile(filepath.Join(filepath.Dir(h.dir), "bin", name), []byte("#!/bin/sh\n"), 0o700))
-		}
+		// Whatever this machine lacks, installing it does nothing.
+		h.must(os.WriteFile(filepath.Join(h.root, ".ci", "install"), []byte("#!/bin/sh\n"), 0o700))
 		reached, finished := h.broken(way, 2, "after", "../.ci/run")
 		if !reached || finished || h.alive("make") {
 			t.Errorf("%s: reached %v, finished %v, make is alive: %v", way, reached, finished, h.alive("make"))
@@ -165,7 +164,7 @@ func TestShellcheck(t *testing.T) {
 		}
 		t.Skip("SKIP: shellcheck is not installed (apt-get install shellcheck)")
 	}
-	for _, script := range []string{"deploy/backup.sh", "deploy/restore.sh", "deploy/rollout.sh", ".ci/run", ".ci/install", ".ci/stand-ins", "loadtest/k6/run.sh", "loadtest/bench/peers.sh"} {
+	for _, script := range []string{"deploy/backup.sh", "deploy/restore.sh", "deploy/rollout.sh", ".ci/run", ".ci/bare", ".ci/lint", ".ci/install", ".ci/stand-ins", "loadtest/k6/run.sh", "loadtest/bench/peers.sh"} {
 		cmd := exec.Command(tool, "-x", "-P", "SCRIPTDIR", "-S", "warning", filepath.Base(script))
 		cmd.Dir = filepath.Join("..", filepath.Dir(script))
 		if out, err := cmd.CombinedOutput(); err != nil {

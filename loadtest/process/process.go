@@ -99,6 +99,11 @@ func Run(program string, env []string, args ...string) (*Process, error) {
 	return start(env, append([]string{filepath.Join(dir, program)}, args...))
 }
 
+// RunFile is [Run] for another program, such as one of an earlier release.
+func RunFile(path string, env []string, args ...string) (*Process, error) {
+	return start(env, append([]string{path}, args...))
+}
+
 // Run is [Run] on a machine of a network.
 func (m *Machine) Run(program string, env []string, args ...string) (*Process, error) {
 	dir, err := build()

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"math/rand/v2"
-	"os"
 	"slices"
 	"sync"
 	"testing"
@@ -83,10 +82,10 @@ func (o *operator) check(t *testing.T) {
 
 // Controllers are replaced one after the other while nodes serve and somebody makes a change
 // every 100 ms: no request fails, no change needs more than one Retry-After, and none is
-// lost. APIPROXY_UPGRADE_FROM may name the controlplane of another build, to begin with.
+// lost.
 func TestUpgrade(t *testing.T) {
 	e2e.Slow(t)
-	m := startMachines(t, highLimits, os.Getenv("APIPROXY_UPGRADE_FROM"))
+	m := startMachines(t, highLimits, "")
 	c := &client{Client: e2e.NewClient(t)}
 	for range 2 {
 		if err := m.AddNode(); err != nil {
@@ -130,7 +129,6 @@ func TestUpgrade(t *testing.T) {
 		c.Eventually("more changes", func() bool { mu.Lock(); defer mu.Unlock(); return len(o.acknowledged) >= enough })
 	}
 	more()
-	m.Program = ""
 	for i, old := range m.Controllers {
 		if err := old.Stop(); err != nil {
 			t.Error(err)

@@ -1,0 +1,163 @@
+//go:build compat
+
+package compat
+
+import (
+	"fmt"
+	"maps"
+	"net/http"
+	"os"
+	"os/exec"
+	"path"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"apiproxy.internal/loadtest/e2e"
+)
+
+// names is a set of things that others may have built on.
+type names map[string]bool
+
+func (all names) missingIn(now names) string {
+	missing := slices.DeleteFunc(slices.Sorted(maps.Keys(all)), func(name string) bool { return now[name] })
+	return strings.Join(missing, "\n")
+}
+
+var flagOrCommand = regexp.MustCompile(`(?m)^  (?:-\w, )?(--[a-z-]+|[a-z]+)|(APIPROXY_[A-Z_]+)`)
+
+func TestFlags(t *testing.T) {
+	eachRelease(t, func(t *testing.T, old *build) {
+		programs, err := os.ReadDir(old.bin)
+		must(t, err)
+		for _, program := range programs {
+			before, now := names{}, names{}
+			for b, all := range map[*build]names{old: before, current: now} {
+				help, err := run(".", b.program(program.Name()), "--help")
+				must(t, err)
+				for _, m := range flagOrCommand.FindAllStringSubmatch(help, -1) {
+					all[m[1]+m[2]] = true
+				}
+			}
+			if missing := before.missingIn(now); missing != "" || len(before) == 0 {
+				t.Errorf("of %d flags, variables and commands, %s has lost:\n%s", len(before), program.Name(), missing)
+			}
+		}
+	})
+}
+
+func TestRoutesFieldsAndMetrics(t *testing.T) {
+	eachRelease(t, func(t *testing.T, old *build) {
+		c := startCluster(t, old, 1, 1, documentFor(old))
+		before := c.interfaces()
+		c = startCluster(t, current, 1, 1, documentFor(old))
+		missing := ""
+		e2e.Eventually(t, "everything that the release shows", func() bool { // some of it follows a node's next report
+			missing = before.missingIn(c.interfaces())
+			return missing == ""
+		}, func() string { return missing })
+		t.Logf("%d routes, parameters, fields, metrics and labels", len(before))
+	})
+}
+
+func (c *cluster) interfaces() names {
+	all, controller, node := names{}, c.controllers[0], c.nodes[0]
+	c.awaitStatus(node.url+"/paid/", http.StatusOK)
+	c.api("PUT", "/limits/global?wait=30s", `{"rate":9000}`)
+	spec := decode[struct {
+		Paths      map[string]any
+		Components struct{ Schemas map[string]any }
+	}](c.t, c.Get(controller.url+"/openapi.json").Body)
+	if len(spec.Paths) == 0 {
+		c.t.Fatal("/openapi.json has no routes")
+	}
+	all.addSpec("", spec.Paths, spec.Components.Schemas)
+	for _, route := range []string{"/health", "/ready", "/status", "/circuit-breaker-stats", "/no-such-provider"} {
+		all.addFields("node "+route, decode[any](c.t, c.Get(node.url+route).Body))
+	}
+	for _, s := range []*server{controller, node} {
+		for series := range e2e.Series(c.t, c.Get(s.url+"/metrics").Body) {
+			metric, labels, _ := strings.Cut(series, "{")
+			all[s.program+" "+metric] = true
+			for _, m := range label.FindAllStringSubmatch(labels, -1) {
+				all[s.program+" "+metric+" "+m[1]] = true
+			}
+		}
+	}
+	return all
+}
+
+var label = regexp.MustCompile(`(\w+)="`)
+
+func (all names) addFields(at string, v any) {
+	all[at] = true
+	switch v := v.(type) {
+	case map[string]any:
+		for name, field := range v {
+			all.addFields(at+"."+name, field)
+		}
+	case []any:
+		for _, element := range v {
+			all.addFields(at, element)
+		}
+	}
+}
+
+// addSpec adds the routes, parameters, statuses, fields, types and enum values of an OpenAPI
+// document. It follows references, because the names of schemas are no promise.
+func (all names) addSpec(at string, v any, schemas map[string]any) {
+	switch v := v.(type) {
+	case string:
+		all[at+" "+v] = true
+	case []any:
+		for _, element := range v {
+			all.addSpec(at, element, schemas)
+		}
+	case map[string]any:
+		all[at] = true
+		for key, value := range v {
+			_, object := value.(map[string]any)
+			switch {
+			case key == "$ref":
+				all.addSpec(at, schemas[path.Base(fmt.Sprint(value))], schemas)
+			case key == "oneOf", key == "anyOf", key == "allOf":
+				all.addSpec(at, value, schemas)
+			case strings.HasSuffix(at, " responses") && key >= "400": // a route may stop failing
+				all.addSpec("errors", value, schemas)
+			case strings.HasPrefix(key, "example"):
+			case object, key == "parameters", key == "name", key == "type", key == "enum":
+				all.addSpec(at+" "+key, value, schemas)
+			}
+		}
+	}
+}
+
+// UPGRADING.md lists what has changed since the first release.
+func TestGoAPI(t *testing.T) {
+	apidiff := os.Getenv("APIDIFF")
+	if apidiff == "" {
+		t.Fatal("APIDIFF does not name the program; run make compat")
+	}
+	for _, old := range releases {
+		if old.first() {
+			continue
+		}
+		for _, module := range []string{"shared", "dataplane", "controlplane", "loadtest"} {
+			t.Run(old.name+"/"+module, func(t *testing.T) {
+				t.Parallel()
+				args := []string{"-m", "-incompatible"}
+				for _, b := range []*build{old, current} {
+					file := filepath.Join(t.TempDir(), "api")
+					_, err := run(filepath.Join(b.source, module), apidiff, "-m", "-w", file, "apiproxy.internal/"+module)
+					must(t, err)
+					args = append(args, file)
+				}
+				if out, err := exec.Command(apidiff, args...).Output(); err != nil || len(out) > 0 {
+					t.Errorf("incompatible changes (%v):\n%s", err, out)
+				}
+			})
+		}
+	}
+}

@@ -1,0 +1,103 @@
+//go:build compat
+
+package compat
+
+import (
+	"bytes"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"testing"
+
+	"apiproxy.internal/shared/config"
+)
+
+// releases are oldest first. A new release is one more line.
+var releases = []*build{
+	{name: "611025b"},
+	{name: "8555a26"},
+}
+
+var current = &build{name: "current", source: "../.."}
+
+// build is the source and the programs of a commit.
+type build struct {
+	name, source, bin string
+	schema            int
+}
+
+func (b *build) program(name string) string { return filepath.Join(b.bin, name) }
+
+// first reports whether the build predates plans, several controllers and apiproxy.
+func (b *build) first() bool { return b.schema == config.SchemaFirst }
+
+func TestMain(m *testing.M) {
+	if commit := os.Getenv("APIPROXY_UPGRADE_FROM"); commit != "" {
+		releases = []*build{{name: commit}}
+	}
+	code := 1
+	dir, err := os.MkdirTemp("", "apiproxy-compat-")
+	for _, b := range append(releases, current) {
+		if err == nil {
+			err = b.compile(filepath.Join(dir, b.name))
+		}
+	}
+	if err == nil {
+		code = m.Run()
+	} else {
+		fmt.Fprintln(os.Stderr, err)
+	}
+	os.RemoveAll(dir)
+	os.Exit(code)
+}
+
+func (b *build) compile(dir string) error {
+	b.bin = filepath.Join(dir, "bin")
+	if err := os.MkdirAll(b.bin, 0o700); err != nil {
+		return err
+	}
+	if b.source == "" {
+		b.source = dir
+		if _, err := run(current.source, "git", "archive", "-o", dir+".tar", b.name); err != nil {
+			return fmt.Errorf("%w\na shallow clone needs git fetch --unshallow", err)
+		}
+		if _, err := run(dir, "tar", "-xf", dir+".tar"); err != nil {
+			return err
+		}
+	}
+	b.schema = config.SchemaFirst
+	if history, err := os.ReadFile(filepath.Join(b.source, "shared/config/schema.txt")); err == nil {
+		b.schema = bytes.Count(history, []byte("\nlevel "))
+	} else if _, err := os.Stat(filepath.Join(b.source, "shared/config/plans.yaml")); err == nil {
+		b.schema = config.SchemaPlans
+	}
+	_, err := run(b.source, "go", "build", "-ldflags=-s", "-o", b.bin, "./controlplane/cmd/...", "./dataplane/cmd/...", "./loadtest/cmd/allinone")
+	return err
+}
+
+func run(dir, program string, args ...string) (string, error) {
+	cmd := exec.Command(program, args...)
+	cmd.Dir = dir
+	out, err := cmd.CombinedOutput()
+	if err != nil {
+		err = fmt.Errorf("%s: %w\n%s", cmd, err, out)
+	}
+	return string(out), err
+}
+
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+func eachRelease(t *testing.T, test func(t *testing.T, old *build)) {
+	for _, old := range releases {
+		t.Run(old.name, func(t *testing.T) {
+			t.Parallel()
+			test(t, old)
+		})
+	}
+}

@@ -1,0 +1,157 @@
+//go:build compat
+
+package compat
+
+import (
+	"fmt"
+	"net/http"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"apiproxy.internal/loadtest/e2e"
+	"apiproxy.internal/loadtest/process"
+	"apiproxy.internal/shared/config"
+	"apiproxy.internal/shared/porttest"
+)
+
+// Each build reads the totals and closures that the other wrote.
+func TestStandaloneData(t *testing.T) {
+	const document = `
+plans:
+  small: {windows: {month: {limit: 20, per: month}}, signals: [{status: 402, means: spent, window: month}]}
+providers:
+  used-0: &provider {upstream: UPSTREAM, cache_mode: "off", plan: small}
+  used-1: *provider
+  used-2: *provider
+  closed-0: *provider
+  closed-1: *provider
+  closed-2: *provider`
+	old := releases[len(releases)-1]
+	if old.first() {
+		t.Skip("its standalone nodes store nothing")
+	}
+	c := startCluster(t, old, 0, 1, document)
+	n := c.nodes[0]
+	var exhausted []string
+	for i, next := range []*build{current, old, current} {
+		used, closed := fmt.Sprint("used-", i), fmt.Sprint("closed-", i)
+		c.awaitStatus(n.url+"/"+used+"/", http.StatusOK)
+		c.Eventually("the month is used up", func() bool {
+			return strings.Contains(c.Get(n.url+"/"+used+"/").Header.Get("RateLimit"), ";r=0;")
+		})
+		c.awaitStatus(n.url+"/"+used+"/", http.StatusTooManyRequests)
+		c.Eventually("the closure is stored", func() bool {
+			c.Get(n.url + "/" + closed + "/spent")
+			text, _ := os.ReadFile(filepath.Join(n.dir, "closures.json"))
+			return strings.Contains(string(text), closed)
+		})
+		exhausted = append(exhausted, used, closed)
+		c.replace(next, n)
+		for _, provider := range exhausted {
+			if r := c.Get(n.url + "/" + provider + "/"); r.Status != http.StatusTooManyRequests {
+				t.Errorf("%s at %s: %d %s", provider, next.name, r.Status, r.Body)
+			}
+		}
+	}
+}
+
+func TestContexts(t *testing.T) {
+	for _, old := range releases {
+		if old.first() {
+			continue
+		}
+		t.Setenv("HOME", t.TempDir())
+		t.Setenv("XDG_CONFIG_HOME", t.TempDir())
+		for name, pair := range map[string][2]*build{"upgrade": {old, current}, "rollback": {current, old}} {
+			_, err := run(".", pair[0].program("apiproxy"), "context", "add", name, "--server", "http://127.0.0.1:1")
+			must(t, err)
+			if out, err := run(".", pair[1].program("apiproxy"), "context"); err != nil || !strings.Contains(out, name) {
+				t.Errorf("%s: %s %v", name, out, err)
+			}
+		}
+	}
+}
+
+func TestAllInOneOpensData(t *testing.T) {
+	t.Chdir(t.TempDir())
+	addr := porttest.Addr(t)
+	c := &cluster{Client: e2e.NewClient(t), t: t, controllers: []*server{{url: "http://" + addr}}}
+	start := func(b *build, args ...string) *process.Process {
+		p, err := process.RunFile(b.program("allinone"), environment,
+			append(args, "--nodes=1", "--listen=127.0.0.1:0", "--provider-listen=127.0.0.1:0", "--control-listen="+addr)...)
+		must(t, err)
+		t.Cleanup(p.Kill)
+		c.awaitStatus("http://"+addr+"/api/v1/config", http.StatusOK)
+		return p
+	}
+	p := start(releases[0], "--data-dir=data")
+	c.api("PUT", "/limits/global", `{"rate":4321}`)
+	must(t, p.Stop())
+	p = start(current)
+	if text := c.api("GET", "/config", ""); !strings.Contains(text, `"rate":4321`) || !strings.Contains(p.Output(), "warning: opening ./data") {
+		t.Errorf("%s\n%s", text, p.Output())
+	}
+}
+
+// The valid documents of a release are still valid, as input and as stored.
+func TestOldDocuments(t *testing.T) {
+	eachRelease(t, func(t *testing.T, old *build) {
+		for name, text := range validDocuments(t, old) {
+			_, _, asInput := config.Parse(text)
+			_, _, asStored := config.ParsePublished(text)
+			if asInput != nil || asStored != nil {
+				t.Errorf("%s: as input: %v; as stored: %v", name, asInput, asStored)
+			}
+		}
+	})
+}
+
+// A release reads exactly the documents that the controller would publish to it.
+func TestNewDocuments(t *testing.T) {
+	eachRelease(t, func(t *testing.T, old *build) {
+		file := filepath.Join(t.TempDir(), "config.json")
+		for name, text := range validDocuments(t, current) {
+			doc, _, err := config.Parse(text)
+			must(t, err)
+			must(t, os.WriteFile(file, doc.PublishedJSON(), 0o600))
+			_, err = run(".", old.program("controlplane"), "--check", "--config", file)
+			if unreadable := doc.Compatibility(old.schema).Unreadable; (err == nil) != (unreadable == nil) {
+				t.Errorf("%s: expected to be unreadable: %v; the release says: %v", name, unreadable, err)
+			}
+		}
+	})
+}
+
+func validDocuments(t *testing.T, b *build) map[string][]byte {
+	files, _ := filepath.Glob(filepath.Join(b.source, "shared/config/testdata/valid/*.yaml"))
+	if len(files) == 0 {
+		t.Fatalf("%s has no documents", b.name)
+	}
+	all := map[string][]byte{}
+	for _, file := range files {
+		text, err := os.ReadFile(file)
+		must(t, err)
+		all[filepath.Base(file)] = text
+	}
+	return all
+}
+
+func TestInputOfTheFirstRelease(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "config.yaml")
+	must(t, os.WriteFile(file, []byte(strings.ReplaceAll(withoutPlan, "UPSTREAM", "http://127.0.0.1:1")), 0o600))
+	t.Setenv("KEY", "short")
+	for program, warnings := range map[string][]string{
+		"dataplane":    {"only {key} is replaced", "URL 2 is empty", "fewer than 6 bytes"},
+		"controlplane": {"only {key} is replaced", "URL 2 is empty"},
+	} {
+		out, err := run(".", current.program(program), "--check", "--config", file, "--nats-url", "nats://127.0.0.1:1,")
+		must(t, err)
+		for _, warning := range warnings {
+			if !strings.Contains(out, warning) {
+				t.Errorf("%s does not warn %q:\n%s", program, warning, out)
+			}
+		}
+	}
+}

@@ -1,0 +1,215 @@
+//go:build compat
+
+package compat
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"os"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"apiproxy.internal/shared/config"
+	"apiproxy.internal/shared/status"
+)
+
+const (
+	common = `
+rate_limit: {global: {rate: 10000}, per_ip: {rate: 10000}, per_provider: {paid: {rate: 1000}}}
+providers:
+  held: {upstream: UPSTREAM}
+  paid:
+    upstream: UPSTREAM
+    cache_mode: "off"`
+	withoutPlan = common + `
+    auth: {type: header, header: X-Key, value_env: KEY, template: "v1${key}"}`
+	withPlan = common + `
+    auth: {type: header, header: X-Key}
+    plan: monthly
+    order: [paused, main]
+    accounts:
+      paused: {keys: [{value_env: PAUSED}]}
+      main: {keys: [{name: leaked, value_env: LEAKED}, {name: second, value_env: KEY}]}
+plans:
+  monthly: {windows: {month: {limit: 1000000, per: month}}}`
+
+	usedBefore = 100_000
+	// lostPerStop is what a leader of 8555a26 may count as used when it stops.
+	lostPerStop = 4000
+)
+
+func documentFor(old *build) string {
+	if old.first() {
+		return withoutPlan
+	}
+	return withPlan
+}
+
+func TestUpgradeAndRollback(t *testing.T) {
+	eachRelease(t, func(t *testing.T, old *build) {
+		for _, controllers := range []int{1, 3} {
+			if controllers == 1 || !old.first() {
+				t.Run(fmt.Sprint(controllers, " controllers"), func(t *testing.T) {
+					t.Parallel()
+					u := &upgrade{cluster: startCluster(t, old, controllers, 3, documentFor(old)), old: old, rates: map[int]int{1: 1000}}
+					u.run()
+				})
+			}
+		}
+	})
+}
+
+// upgrade is a cluster and what it has acknowledged.
+type upgrade struct {
+	*cluster
+	old              *build
+	rates            map[int]int // the provider's limit by revision
+	requests, failed atomic.Int64
+}
+
+func (u *upgrade) run() {
+	u.fill()
+	stop := u.load()
+	defer stop()
+	u.check("before the upgrade")
+
+	u.replace(current, u.controllers...)
+	u.refusesNewFeature()
+	u.check("new controllers")
+	u.setLimit(900) // unchanged: a retry at a new leader confirms the nodes too
+	u.setLimit(800)
+	u.restart(u.nodes[2], u.old, func() { must(u.t, os.RemoveAll(u.nodes[2].dir)) })
+	u.replace(current, u.nodes[0])
+	u.setLimit(1200)
+	u.check("mixed nodes")
+	u.replace(current, u.nodes[1:]...)
+	u.check("upgraded")
+	if feature, known := newFeatures[u.old.schema]; known {
+		u.api("PATCH", "/config?dry_run=true", feature.patch)
+	}
+
+	u.replace(u.old, u.nodes...)
+	u.replace(u.old, u.controllers...)
+	u.check("rolled back")
+	u.setLimit(700)
+	stop()
+	u.t.Logf("%d requests, %d failed", u.requests.Load(), u.failed.Load())
+}
+
+// fill stores one of everything that an operator can store.
+func (u *upgrade) fill() {
+	u.awaitNodes()
+	u.setLimit(900)
+	u.api("POST", "/breakers/held/trip", `{"reason":"held by the test"}`)
+	if !u.old.first() {
+		u.api("POST", "/accounts/paid/paused/pause?wait=30s", `{"reason":"test"}`)
+		u.api("POST", "/accounts/paid/main/keys/leaked/disable?wait=30s", `{"reason":"test"}`)
+		u.api("PUT", "/accounts/paid/main/windows/month/used?wait=30s", fmt.Sprintf(`{"used":%d}`, usedBefore))
+	}
+	for _, n := range u.nodes {
+		u.awaitStatus(n.url+"/paid/paid", http.StatusOK)
+	}
+}
+
+// load sends 20 requests a second to each node in rotation.
+func (u *upgrade) load() (stop func()) {
+	ctx, cancel := context.WithCancel(u.t.Context())
+	var senders sync.WaitGroup
+	for _, n := range u.nodes {
+		senders.Go(func() {
+			for tick := time.Tick(50 * time.Millisecond); ctx.Err() == nil; <-tick {
+				n.inRotation.RLock()
+				response, err := u.Try("GET", n.url+"/paid/paid", "")
+				n.inRotation.RUnlock()
+				u.requests.Add(1)
+				if (err != nil || response.Status != http.StatusOK) && u.failed.Add(1) <= 5 {
+					u.t.Errorf("%s: %d %s %v", n.url, response.Status, response.Body, err)
+				}
+			}
+		})
+	}
+	return func() { cancel(); senders.Wait() }
+}
+
+func (u *upgrade) awaitNodes() {
+	u.Eventually("all nodes are live", func() bool {
+		live := 0
+		for _, n := range decode[struct{ Nodes []status.Node }](u.t, u.api("GET", "/nodes", "")).Nodes {
+			if n.State == status.Live && n.Revision > 0 {
+				live++
+			}
+		}
+		return live == len(u.nodes)
+	})
+}
+
+func (u *upgrade) setLimit(rate int) {
+	u.t.Helper()
+	text := u.api("PUT", "/limits/per_provider/paid?wait=30s", fmt.Sprintf(`{"rate":%d}`, rate))
+	outcome := decode[struct{ Revision, Applied int }](u.t, text)
+	if outcome.Applied != len(u.nodes) {
+		u.t.Fatalf("not every node applied the limit: %s", text)
+	}
+	u.rates[outcome.Revision] = rate
+}
+
+// newFeatures has for a schema level a change that its nodes cannot read.
+var newFeatures = map[int]struct{ field, patch string }{
+	config.SchemaFirst: {"providers.paid.request_fields", `{"providers":{"paid":{"request_fields":{"drop":["X-Private"]}}}}`},
+	config.SchemaPlans: {"providers.paid.auth.template", `{"providers":{"paid":{"auth":{"template":"v1${key}"}}}}`},
+}
+
+func (u *upgrade) refusesNewFeature() {
+	feature, known := newFeatures[u.old.schema]
+	if !known {
+		return
+	}
+	for _, path := range []string{"/config?dry_run=true", "/config"} {
+		r := u.call("PATCH", path, feature.patch)
+		if r.Status/100 != 4 || !strings.Contains(r.Body, feature.field) || !strings.Contains(r.Body, "node-") {
+			u.t.Fatalf("PATCH %s is not refused with node and field: %d %s", path, r.Status, r.Body)
+		}
+	}
+}
+
+// check lets the load run for a while and compares the cluster with what was acknowledged.
+func (u *upgrade) check(stage string) {
+	u.t.Log(stage)
+	u.awaitNodes()
+	enough := u.requests.Load() + 60
+	u.Eventually("more requests", func() bool { return u.requests.Load() >= enough })
+	if got := decode[struct{ Revision int }](u.t, u.api("GET", "/config", "")).Revision; got != len(u.rates) {
+		u.t.Errorf("revision %d is in force, want %d", got, len(u.rates))
+	}
+	for revision, rate := range u.rates {
+		if text := u.api("GET", fmt.Sprint("/config/revisions/", revision), ""); !strings.Contains(text, fmt.Sprintf(`"paid":{"rate":%d,`, rate)) {
+			u.t.Errorf("revision %d lacks the rate %d: %s", revision, rate, text)
+		}
+	}
+	for _, n := range u.nodes {
+		u.awaitStatus(n.url+"/held/", http.StatusServiceUnavailable)
+	}
+	if !u.old.first() {
+		u.checkAccounts()
+	}
+}
+
+func (u *upgrade) checkAccounts() {
+	want := float64(usedBefore + u.sent.Load())
+	// One look: under load, waiting would let a total that was lost grow back.
+	accounts := decode[struct{ Accounts []status.Account }](u.t, u.api("GET", "/accounts", "")).Accounts
+	paused, main := accounts[0], accounts[1]
+	if paused.State != "paused" || main.Keys[0].State != "disabled" {
+		u.t.Errorf("commands are lost: %+v", accounts)
+	}
+	month := main.Windows[0]
+	u.t.Logf("used %.0f, reserved %.0f; the upstream counts %.0f", month.Used, month.Reserved, want)
+	const unreported = 60 // one second of the load
+	if month.Used < want-unreported || month.Used > want+float64(lostPerStop*(len(u.controllers)+1)) {
+		u.t.Errorf("used %.0f, but the upstream counts %.0f", month.Used, want)
+	}
+}
