@@ -78,8 +78,8 @@ func (u *upgrade) run() {
 	u.check("before the upgrade")
 
 	u.replace(current, u.controllers...)
-	u.refusesNewFeature()
 	u.check("new controllers")
+	u.refusesNewFeature()
 	u.setLimit(900) // unchanged: a retry at a new leader confirms the nodes too
 	u.setLimit(800)
 	u.restart(u.nodes[2], u.old, func() { must(u.t, os.RemoveAll(u.nodes[2].dir)) })
