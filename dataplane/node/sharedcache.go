@@ -77,7 +77,10 @@ func (n *Node) useSharedCache(doc *config.Document) {
 		store = redistier.Open(want.redis)
 	case config.SharedNATS:
 		o := n.options
-		nats, err := bus.OpenTier(bus.Options{URL: o.NATSURL, Node: n.id, Secret: o.NATSSecret, TLS: o.NATSTLS})
+		denied := func(remedy string, err error) {
+			n.log.Warn("writes through other nodes do not invalidate this node's cache", "error", err.Error(), "remedy", remedy)
+		}
+		nats, err := bus.OpenTier(bus.Options{URL: o.NATSURL, Node: n.id, Secret: o.NATSSecret, TLS: o.NATSTLS, Trouble: denied})
 		if err != nil {
 			n.log.Warn("the shared cache cannot be used", "error", err.Error())
 			return
@@ -89,9 +92,9 @@ func (n *Node) useSharedCache(doc *config.Document) {
 	n.shared.cache.Store(sharedcache.New(store, sharedcache.Options{
 		Kind: want.kind,
 		Wait: want.wait, Write: max(want.wait, want.redis.Timeout, time.Second), Clock: n.clock,
-		Purges: n.knownPurges,
-		Leaks:  func(text []byte) bool { return n.inForce().Secrets.Leaks(text) },
-		Tell:   func(isUp bool, err error) { n.sharedCacheChanged(want.kind, isUp, err) },
+		Purges: n.knownPurges, Invalidate: n.state.Invalidate,
+		Leaks: func(text []byte) bool { return n.inForce().Secrets.Leaks(text) },
+		Tell:  func(isUp bool, err error) { n.sharedCacheChanged(want.kind, isUp, err) },
 	}))
 }
 

@@ -58,7 +58,7 @@ func same(a, b string) bool {
 // controller's, under its own id. Nobody answers the last ones any more; a node of the
 // release before asks for them, and is not to be refused.
 func mayPublish(node string) []string {
-	allow := []string{wire.ReportSubject(node), "$JS.API.INFO"}
+	allow := []string{wire.ReportSubject(node), wire.InvalidateSubject("*"), "$JS.API.INFO"}
 	for _, bucket := range readBuckets {
 		stream := wire.Stream(bucket)
 		allow = append(allow,
@@ -74,7 +74,7 @@ func mayPublish(node string) []string {
 // maySubscribe is what a node may hear: replies to its own requests, questions and answers to
 // itself, and what has changed.
 func maySubscribe(node string) []string {
-	return append([]string{wire.InboxPrefix(node) + ".>", asked(node)}, heard(node)...)
+	return append([]string{wire.InboxPrefix(node) + ".>", asked(node), wire.InvalidateSubject("*")}, heard(node)...)
 }
 
 func permissions(node string) *server.Permissions {

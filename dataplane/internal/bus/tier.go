@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/nats-io/nats.go"
@@ -22,6 +23,8 @@ import (
 type Tier struct {
 	nc    *nats.Conn
 	inbox string // what the subjects of replies begin with
+
+	denied atomic.Bool // this server does not permit Send; it would log each attempt
 
 	mu    sync.Mutex
 	calls map[uint64]*call
@@ -38,9 +41,19 @@ type call struct {
 }
 
 // OpenTier returns at once; the connection is sought for as long as the Tier lives. Of the
-// options it needs URL, Node, Secret and TLS.
+// options it needs URL, Node, Secret and TLS. Trouble, if set, is told of a missing permission.
 func OpenTier(o Options) (*Tier, error) {
-	o.Connection, o.Trouble = func(bool, string) {}, func(string, error) {} // whoever uses it learns of it, and the other connection tells
+	t, trouble := &Tier{calls: map[uint64]*call{}}, o.Trouble
+	o.Connection = func(connected bool, _ string) {
+		if !connected {
+			t.denied.Store(false)
+		}
+	}
+	o.Trouble = func(_ string, err error) { // of all else whoever uses it learns, and the other connection tells
+		if strings.Contains(err.Error(), wire.InvalidateSubject("")) && !t.denied.Swap(true) && trouble != nil {
+			trouble("let nodes publish and subscribe to "+wire.InvalidateSubject("*")+" as in deploy/nats/users.conf, then restart them", err)
+		}
+	}
 	b := New(o)
 	d := &dialer{}
 	d.Timeout = b.patience
@@ -50,7 +63,7 @@ func OpenTier(o Options) (*Tier, error) {
 	}
 	d.begun.Store(true)
 	_ = nc.ForceReconnect() // now, and not after a pause
-	t := &Tier{nc: nc, inbox: nc.NewInbox() + ".", calls: map[uint64]*call{}}
+	t.nc, t.inbox = nc, nc.NewInbox()+"."
 	if _, err := nc.Subscribe(t.inbox+"*", t.reply); err != nil {
 		nc.Close()
 		return nil, fmt.Errorf("--nats-url: %w", err)
@@ -281,4 +294,24 @@ func (t *Tier) claim(ctx context.Context, key tier.Key, last string) error {
 	}
 	_, err = stored(replies[0])
 	return err
+}
+
+// Listen implements tier.Store.
+func (t *Tier) Listen(id string, receive func([]byte)) {
+	for _, to := range []string{id, tier.AllNodes} {
+		_, _ = t.nc.Subscribe(wire.InvalidateSubject(to), func(m *nats.Msg) { receive(m.Data) }) // fails only after Close
+	}
+}
+
+// Send implements tier.Store.
+func (t *Tier) Send(_ context.Context, to string, messages [][]byte) error {
+	if t.denied.Load() {
+		return nil
+	}
+	for _, m := range messages {
+		if err := t.nc.Publish(wire.InvalidateSubject(to), m); err != nil {
+			return err
+		}
+	}
+	return nil
 }

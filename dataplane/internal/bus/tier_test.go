@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
+	"strings"
 	"testing"
 	"time"
 
@@ -19,7 +20,7 @@ import (
 
 // startNATS runs the nats-server of this machine, with the buckets of the shared cache as
 // the controller makes them.
-func startNATS(t *testing.T) (url string) {
+func startNATS(t *testing.T, flags ...string) (url string) {
 	t.Helper()
 	if _, err := exec.LookPath("nats-server"); err != nil {
 		if os.Getenv("CI") != "" {
@@ -29,6 +30,7 @@ func startNATS(t *testing.T) (url string) {
 	}
 	port := porttest.Port(t)
 	cmd := exec.Command("nats-server", "-a", "127.0.0.1", "-p", fmt.Sprint(port), "-js", "-sd", t.TempDir())
+	cmd.Args = append(cmd.Args, flags...)
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)
 	}
@@ -93,5 +95,37 @@ func TestAtLeast(t *testing.T) {
 		if got := atLeast(version, ownTime); got != want {
 			t.Errorf("%s: %v", version, got)
 		}
+	}
+}
+
+// With permissions that were written for an earlier release the shared cache works, and the
+// operator is told what to add.
+func TestTierWithoutPermissionToInvalidate(t *testing.T) {
+	conf := t.TempDir() + "/nats.conf"
+	users := `no_auth_user: admin
+authorization {users: [{user: admin, password: x}, {user: n, password: x, permissions: {publish: "$JS.>", subscribe: "_INBOX.>"}}]}`
+	if err := os.WriteFile(conf, []byte(users), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	told := make(chan string, 8)
+	s, err := OpenTier(Options{URL: startNATS(t, "-c", conf), Node: "n", Secret: "x", Trouble: func(what string, _ error) { told <- what }})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer s.Close()
+	s.Listen("id", func([]byte) {})
+	select {
+	case what := <-told:
+		if !strings.Contains(what, "cache.invalidate.*") {
+			t.Error(what)
+		}
+	case <-time.After(20 * time.Second):
+		t.Fatal("the missing permission was not reported")
+	}
+	if err := s.Send(t.Context(), tier.AllNodes, [][]byte{{1}}); err != nil || s.nc.Stats().OutMsgs != 0 {
+		t.Errorf("it publishes without permission: %v", err)
+	}
+	if _, err := s.Get(t.Context(), nil); err != nil {
+		t.Error(err)
 	}
 }

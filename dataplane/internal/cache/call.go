@@ -19,7 +19,8 @@ import (
 
 // AppendCalls appends what the keys of all calls of a request begin with.
 func (k *Key) AppendCalls(dst []byte) []byte {
-	return append(AppendResource(dst, k.Provider, k.Target), byte('0'+outcome.MethodPost), 0)
+	dst = append(AppendResource(dst, k.Provider, k.Target), k.Scope...)
+	return append(dst, byte('0'+outcome.MethodPost), 0)
 }
 
 // CallsCacheable reports whether stored responses may answer the calls of a request: not

@@ -17,6 +17,8 @@ type Key struct {
 	// same to the provider: their bytes as it sees them, never decoded, the order of
 	// parameters kept. What the provider's credential adds is in no key.
 	Target []byte
+	// Scope ends the resource; see snapshot.Plan.CacheScope. All scopes have the same length.
+	Scope  string
 	Method outcome.Method
 	Fields []http1.Field // of the request
 	Seen   Filter        // which of them the provider sees; nil if there are none
@@ -35,7 +37,7 @@ type Filter interface{ Passes(name []byte) bool }
 // in lower case. Fields that mean the same in another order merely miss.
 func AppendKey(dst []byte, k *Key) (key []byte, n int) {
 	start := len(dst)
-	dst = AppendResource(dst, k.Provider, k.Target)
+	dst = append(AppendResource(dst, k.Provider, k.Target), k.Scope...)
 	n = len(dst) - start
 	return k.AppendFields(dst), n
 }
@@ -122,7 +124,7 @@ func hidesOthers(f http1.Field) bool {
 	return false
 }
 
-// AppendResource appends the part of a key that names the resource.
+// AppendResource appends the part of a key that names the resource, without Key.Scope.
 func AppendResource(dst []byte, provider string, target []byte) []byte {
 	dst = append(append(dst, provider...), 0)
 	return append(append(dst, target...), 0)

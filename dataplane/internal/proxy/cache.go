@@ -95,10 +95,13 @@ func (p *Proxy) settleCache(x *exchange) bool {
 		return false // nothing is known about the provider; finish lets another one lead
 	case !t.TakesPart():
 		if x.answered {
-			if c := p.sharedCache(); c != nil {
+			c := p.sharedCache()
+			if c != nil {
 				t.UseTier(c, nil)
 			}
-			t.Invalidate(&x.response, x.server.Pool.Target(), x.key.Credential.PathPrefix)
+			if t.Invalidate(&x.response, x.server.Pool.Target(), x.key.Credential.PathPrefix) && c != nil {
+				c.AwaitChanges()
+			}
 		}
 		return false
 	}

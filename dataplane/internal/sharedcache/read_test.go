@@ -42,7 +42,7 @@ func TestReadsTogether(t *testing.T) {
 	test(t, func(t *testing.T, s *stage) {
 		name := func(i int) tier.Key { return key(fmt.Sprint(i)) }
 		for i := range 100 {
-			s.Changed(name(i)) // whose mark is 8 bytes
+			s.Changed(name(i), nil) // whose mark is 8 bytes
 		}
 		time.Sleep(time.Second)
 		var all sync.WaitGroup

@@ -6,6 +6,7 @@ package sharedcache
 
 import (
 	"context"
+	"crypto/rand"
 	"errors"
 	"sync"
 	"sync/atomic"
@@ -31,6 +32,8 @@ type Options struct {
 	// Tell is told each change, and once a minute that the store is still given up; err says
 	// why, which may have changed.
 	Tell func(isUp bool, err error)
+	// Invalidate is told of resources that were written through other nodes; nil = nobody is.
+	Invalidate func(resource []byte)
 }
 
 // How a store is given up and tried again.
@@ -48,6 +51,10 @@ type Cache struct {
 	counts  counts
 	used    atomic.Int64 // when the store answered last; 0 = never yet
 	told    atomic.Int64 // when Options.Tell was called last
+
+	id    string // by which other nodes address this one
+	peers peers
+	acks  chan ack
 
 	reads  reads
 	writer writer
@@ -96,9 +103,15 @@ func New(store tier.Store, o Options) *Cache {
 		breaker: breaker.New(breaker.Config{FailureThreshold: failuresToGiveUp, Timeout: tryEvery}),
 	}
 	c.writer.init()
+	c.peers.init()
+	c.id, c.acks = rand.Text()[:idLength], make(chan ack, maxWaiting)
+	if o.Invalidate != nil {
+		store.Listen(c.id, c.receive)
+	}
 	ctx, stop := context.WithCancel(context.Background())
 	c.stop = stop
 	c.tasks.Go(func() { c.write(ctx) })
+	c.tasks.Go(func() { c.acknowledge(ctx) })
 	return c
 }
 

@@ -169,7 +169,7 @@ func TestChangeWhileTheStoreIsAway(t *testing.T) {
 	test(t, func(t *testing.T, s *stage) {
 		changed := tier.ChangeKey("", []byte("r"))
 		s.store.Fail(tiertest.Away)
-		s.Changed(changed)
+		s.Changed(changed, []byte("r"))
 		time.Sleep(10 * time.Second)
 		s.store.Fail(nil)
 		for !s.Stats().IsUp {

@@ -16,7 +16,7 @@ import (
 // What waits to be written is bounded: more than that is left out.
 const (
 	maxWaiting      = 1024     // answers and ends of claims
-	maxWaitingBytes = 16 << 20 // of answers
+	maxWaitingBytes = 16 << 20 // of answers, and again of notices
 	maxTogether     = 64       // written at once
 	maxChanges      = 10_000   // see writer.changes
 )
@@ -34,8 +34,10 @@ type writer struct {
 	claims map[tier.Key]bool // held by this node
 	// changes of resources that are not written yet. Until then they are in force here:
 	// who has changed something must not get the answer of before.
-	changes map[tier.Key][]byte
-	changed atomic.Bool // there are some
+	changes     map[tier.Key]change
+	changed     atomic.Bool   // there are some
+	noticeBytes int           // in changes
+	round       chan struct{} // closed after the next attempt to write them
 }
 
 // job is an answer to be written, the end of a claim, or a request to be told.
@@ -49,7 +51,8 @@ type job struct {
 
 func (w *writer) init() {
 	w.queue, w.urgent = make(chan job, maxWaiting), make(chan struct{}, 1)
-	w.claims, w.changes = map[tier.Key]bool{}, map[tier.Key][]byte{}
+	w.claims, w.changes = map[tier.Key]bool{}, map[tier.Key]change{}
+	w.round = make(chan struct{})
 }
 
 func (w *writer) hold(key tier.Key) {
@@ -66,7 +69,7 @@ func (w *writer) overlay(keys []tier.Key, values [][]byte) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	for i, key := range keys {
-		if mark := w.changes[key]; mark != nil {
+		if mark := w.changes[key].mark; mark != nil {
 			values[i] = mark
 		}
 	}
@@ -89,20 +92,34 @@ func (c *Cache) Share(key tier.Key, e *tier.Entry) {
 func sizeOf(e *tier.Entry) int64 { return int64(len(e.Key) + len(e.Head) + len(e.Body)) }
 
 // Changed implements turn.Tier.
-func (c *Cache) Changed(key tier.Key) {
+func (c *Cache) Changed(key tier.Key, resource []byte) {
+	notice := c.notice(resource)
 	mark := make([]byte, 8)
 	_, _ = rand.Read(mark)
 	w := &c.writer
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if len(w.changes) >= maxChanges {
-		for old := range w.changes { // the store is away; what others think of that resource ends with its lifetime
-			delete(w.changes, old)
+	w.drop(key)
+	for old := range w.changes {
+		if len(w.changes) < maxChanges && w.noticeBytes < maxWaitingBytes {
 			break
 		}
+		w.drop(old) // the store is away; what others think of that resource ends with its lifetime
 	}
-	w.changes[key] = mark
+	w.changes[key] = change{mark, notice}
+	w.noticeBytes += len(notice)
 	w.changed.Store(true)
+	w.wake()
+}
+
+// drop forgets a change; the caller holds mu.
+func (w *writer) drop(key tier.Key) {
+	w.noticeBytes -= len(w.changes[key].notice)
+	delete(w.changes, key)
+}
+
+// wake has the changes written now.
+func (w *writer) wake() {
 	select {
 	case w.urgent <- struct{}{}:
 	default:
@@ -154,7 +171,12 @@ func (c *Cache) write(ctx context.Context) {
 	c.reach(ctx)
 	renew := time.NewTicker(renewEvery)
 	defer renew.Stop()
-	for {
+	for wasUp := false; ; {
+		isUp := c.isUp(c.options.Clock())
+		if isUp && !wasUp && c.options.Invalidate != nil {
+			c.broadcast(ctx, nil)
+		}
+		wasUp = isUp
 		select {
 		case <-ctx.Done():
 			return
@@ -248,23 +270,29 @@ func (c *Cache) renewClaims(ctx context.Context) {
 
 func (c *Cache) writeChanges(ctx context.Context) {
 	w := &c.writer
-	if !w.changed.Load() {
-		return
-	}
 	w.mu.Lock()
+	defer close(w.round)
+	w.round = make(chan struct{})
+	var notices [][]byte
 	records := make([]tier.Record, 0, len(w.changes))
-	for key, mark := range w.changes {
-		records = append(records, tier.Record{Key: key, Value: mark, Keep: tier.MaxKeep})
+	for key, change := range w.changes {
+		records = append(records, tier.Record{Key: key, Value: change.mark, Keep: tier.MaxKeep})
+		if change.notice != nil {
+			notices = append(notices, change.notice)
+		}
 	}
 	w.mu.Unlock()
 	if !c.put(ctx, records) {
 		return // the next tick tries again
 	}
+	if len(notices) > 0 { // after the marks: else a node would replace its copy with the store's old one
+		c.broadcast(ctx, notices)
+	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	for _, r := range records {
-		if string(w.changes[r.Key]) == string(r.Value) {
-			delete(w.changes, r.Key)
+		if string(w.changes[r.Key].mark) == string(r.Value) {
+			w.drop(r.Key)
 		}
 	}
 	w.changed.Store(len(w.changes) > 0)

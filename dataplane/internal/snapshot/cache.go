@@ -1,10 +1,15 @@
 package snapshot
 
 import (
+	"cmp"
+	"crypto/sha256"
+	"fmt"
+	"slices"
 	"time"
 
 	"apiproxy.internal/dataplane/internal/cache"
 	"apiproxy.internal/dataplane/internal/cache/tier"
+	"apiproxy.internal/dataplane/internal/credential"
 	"apiproxy.internal/dataplane/internal/forward"
 	"apiproxy.internal/dataplane/internal/route"
 	"apiproxy.internal/shared/config"
@@ -101,9 +106,46 @@ func seenTarget(routes *route.Table[*Plan], target string) []byte {
 	return plan.AppendTarget(nil, path, rest, query)
 }
 
-// forget drops the copies of providers that are somewhere else now, or gone.
-func (s *State) forget(moved map[string]bool) {
-	for name := range moved {
-		s.purge(wire.Purge{Provider: name}, nil)
+// cacheScope does not depend on the names or the order of accounts and keys.
+func (p *Plan) cacheScope(prefix string) string {
+	var sources []string
+	add := func(server *Server, key *Key) {
+		c, to := cmp.Or(key.Credential, &credential.Credential{}), server.Pool.Target()
+		sources = append(sources, fmt.Sprintf("%s://%s%s %q %q %q", to.Scheme, to.Host, to.BasePath, c.PathPrefix, c.Query, c.HeaderLine))
+	}
+	if p.Accounts == nil {
+		add(p.Server, p.Key)
+	}
+	for _, a := range p.Accounts {
+		for _, key := range a.Keys {
+			add(a.Server, key)
+		}
+	}
+	slices.Sort(sources)
+	sum := sha256.Sum256(fmt.Appendf(nil, "%q %q", prefix, slices.Compact(sources)))
+	return string(sum[:16])
+}
+
+// forget drops the copies of providers that are gone or have another scope. Writes no longer
+// reach those, so they would be outdated if the old scope came back.
+func (s *State) forget(plans []*Plan) {
+	scopes := make(map[string]string, len(plans))
+	for _, p := range plans {
+		scopes[p.Name] = p.CacheScope
+	}
+	if before := s.scopes.Swap(&scopes); before != nil {
+		for name, scope := range *before {
+			if scopes[name] != scope {
+				s.purge(wire.Purge{Provider: name}, nil)
+			}
+		}
+	}
+}
+
+// Invalidate drops the copies of a resource that was written through another node.
+func (s *State) Invalidate(resource []byte) {
+	if scopes := s.scopes.Load(); scopes != nil {
+		provider, _ := cache.Target(resource)
+		s.cache.Invalidate(append(slices.Clip(resource), (*scopes)[string(provider)]...))
 	}
 }

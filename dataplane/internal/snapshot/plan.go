@@ -43,6 +43,10 @@ type Plan struct {
 	CacheOwner store.Owner
 	RPC        *RPC // nil = the provider does not speak JSON-RPC
 
+	// CacheScope is a hash of what decides, besides the request, which response comes back:
+	// prefix, upstreams and credentials. It is in every cache key.
+	CacheScope string
+
 	Metrics *metrics.Provider
 }
 
@@ -76,6 +80,7 @@ func (s *State) applyProvider(doc *config.Document, name string, servers map[str
 	} else {
 		s.applyAccounts(plan, accounts, &p, servers, now)
 	}
+	plan.CacheScope = plan.cacheScope(p.Prefix)
 	plan.Metrics.Gauges(func() metrics.ProviderGauges {
 		b := plan.Breaker.Stats(s.clock())
 		used := s.cache.Usage(plan.CacheOwner)

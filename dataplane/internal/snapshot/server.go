@@ -44,9 +44,9 @@ func parseTargets(doc *config.Document) (map[string]upstream.Target, error) {
 }
 
 // applyServers brings the servers of the document into force. It also returns the pools
-// that are not used any more, and which providers are somewhere else now.
-func (s *State) applyServers(doc *config.Document, targets map[string]upstream.Target, now int64) (servers map[string]*Server, unused []*upstream.Pool, moved map[string]bool) {
-	servers, moved = make(map[string]*Server, len(targets)), map[string]bool{}
+// that are not used any more.
+func (s *State) applyServers(doc *config.Document, targets map[string]upstream.Target, now int64) (servers map[string]*Server, unused []*upstream.Pool) {
+	servers = make(map[string]*Server, len(targets))
 	for _, u := range doc.Upstreams() {
 		cb := breakerConfig(doc.Breaker(u.Provider))
 		st := s.servers[u.Name]
@@ -58,7 +58,6 @@ func (s *State) applyServers(doc *config.Document, targets map[string]upstream.T
 		if st.pool == nil || st.pool.Target() != targets[u.Name] {
 			if st.pool != nil {
 				unused = append(unused, st.pool)
-				moved[u.Provider] = true
 			}
 			st.pool = upstream.NewPool(targets[u.Name], s.dial)
 		}
@@ -66,7 +65,7 @@ func (s *State) applyServers(doc *config.Document, targets map[string]upstream.T
 		st.pool.SetKeepalive(upstream.Keepalive{Idle: k.Idle, Timeout: time.Duration(k.Timeout)})
 		servers[u.Name] = &Server{Name: u.Name, Breaker: st.breaker, Pool: st.pool}
 	}
-	return servers, unused, moved
+	return servers, unused
 }
 
 // State is that of the breaker, or of the one that lets most through where accounts have

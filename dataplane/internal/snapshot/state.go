@@ -32,6 +32,7 @@ type State struct {
 	clock   func() int64
 	cache   *store.Store
 	routes  atomic.Pointer[route.Table[*Plan]] // those in force; nil = none yet
+	scopes  atomic.Pointer[map[string]string]  // Plan.CacheScope by provider, likewise
 
 	mu       sync.Mutex // one change at a time
 	perIP    *limit.AddrTable
@@ -97,7 +98,7 @@ func (s *State) Apply(doc *config.Document, now int64, publish func(*Snapshot)) 
 	s.applyCache(doc, now)
 	s.applyFairness(snap, doc.RateLimit, now)
 	plans := make(map[string]*Plan, len(doc.Providers))
-	servers, unused, moved := s.applyServers(doc, targets, now)
+	servers, unused := s.applyServers(doc, targets, now)
 	for _, name := range slices.Sorted(maps.Keys(doc.Providers)) {
 		plan := s.applyProvider(doc, name, servers, now)
 		snap.Plans = append(snap.Plans, plan)
@@ -107,11 +108,9 @@ func (s *State) Apply(doc *config.Document, now int64, publish func(*Snapshot)) 
 	snap.Routes = route.New(plans)
 	snap.Secrets = secretsOf(snap.Plans)
 	s.routes.Store(snap.Routes)
-	unused = append(unused, s.retire(doc, targets, moved)...)
+	unused = append(unused, s.retire(doc, targets)...)
 	publish(snap)
-	if len(moved) > 0 {
-		s.forget(moved)
-	}
+	s.forget(snap.Plans)
 	for _, pool := range unused {
 		pool.Close()
 	}
@@ -120,7 +119,7 @@ func (s *State) Apply(doc *config.Document, now int64, publish func(*Snapshot)) 
 
 // retire hides what the document no longer names; its counts and its breaker
 // stay, its copies do not: should it come back, it may be somewhere else.
-func (s *State) retire(doc *config.Document, targets map[string]upstream.Target, moved map[string]bool) []*upstream.Pool {
+func (s *State) retire(doc *config.Document, targets map[string]upstream.Target) []*upstream.Pool {
 	var unused []*upstream.Pool
 	for name, st := range s.servers {
 		if _, ok := targets[name]; ok || st.pool == nil {
@@ -130,7 +129,6 @@ func (s *State) retire(doc *config.Document, targets map[string]upstream.Target,
 		st.pool = nil
 		provider, _, _ := strings.Cut(name, "/")
 		if _, ok := doc.Providers[provider]; !ok {
-			moved[provider] = true
 			s.metrics.Provider(provider).Gauges(nil)
 		}
 	}

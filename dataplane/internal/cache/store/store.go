@@ -45,7 +45,7 @@ type Store struct {
 	purges atomic.Pointer[purges]
 	purged atomic.Uint64 // purges that have ended
 
-	changes [1024]atomic.Uint32 // by the sum of a resource: how often it was invalidated
+	changes [16384]atomic.Uint32 // by the sum of a resource: how often it was invalidated
 
 	changing sync.Mutex // one Resize or Purge at a time
 

@@ -29,9 +29,18 @@ type Store interface {
 	// that was not Free, what lies at the FailureKey: whoever waits for the end of the claim
 	// learns of a failure by the difference.
 	Claim(ctx context.Context, key Key) (before Claim, failure []byte, err error)
+	// Send delivers messages in order to the node with that id, or to AllNodes, which may
+	// include this one. A node that is not connected misses them.
+	Send(ctx context.Context, to string, messages [][]byte) error
+	// Listen receives what is sent to id or to AllNodes. It is called once, before the other
+	// methods; receive must return soon.
+	Listen(id string, receive func(message []byte))
 	// Close ends the connection. What is under way ends with an error.
 	Close()
 }
+
+// AllNodes addresses every node; see Store.Send.
+const AllNodes = "all"
 
 // Record is something to be put.
 type Record struct {

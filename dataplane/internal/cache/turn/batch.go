@@ -85,7 +85,7 @@ func (b *batch) find(t *Turn, now int64) {
 	t.rewritten = cache.AppendPlain(t.rewritten[:0], t.request.Fields)
 	t.upstream = t.rewritten
 	t.parts = cache.Key{
-		Provider: t.plan.Name, Target: t.target, Method: outcome.MethodPost, Fields: t.upstream, Seen: t.plan.RequestFields, Names: t.plan.KeyNames,
+		Provider: t.plan.Name, Target: t.target, Scope: t.plan.CacheScope, Method: outcome.MethodPost, Fields: t.upstream, Seen: t.plan.RequestFields, Names: t.plan.KeyNames,
 	}
 	b.keyHead, b.keyFields = t.parts.AppendCalls(b.keyHead[:0]), t.parts.AppendFields(b.keyFields[:0])
 	b.bodies, t.Stored.Found = b.bodies[:0], true

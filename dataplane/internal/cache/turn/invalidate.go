@@ -13,10 +13,11 @@ import (
 // was none for the cache (RFC 9111 §4.4), and of those that the answer names: what a
 // POST has made is no longer 404. It does so in any mode, because stored responses
 // outlast one in which they are not used. to and keyPath are where the request went
-// and the segments that its key has put in front of the path.
-func (t *Turn) Invalidate(answer *http1.Response, to upstream.Target, keyPath []byte) {
+// and the segments that its key has put in front of the path. It reports whether other
+// nodes may be serving copies until they have heard of it.
+func (t *Turn) Invalidate(answer *http1.Response, to upstream.Target, keyPath []byte) bool {
 	if t.store == nil || !cache.Unsafe(t.request.Method, answer.Status) {
-		return
+		return false
 	}
 	t.nameTarget()
 	t.invalidateTarget()
@@ -25,10 +26,11 @@ func (t *Turn) Invalidate(answer *http1.Response, to upstream.Target, keyPath []
 			t.invalidateTarget()
 		}
 	}
+	return t.plan.Cache.Mode != cache.Off && !t.plan.BodyIsQuestion(t.request.Method)
 }
 
 func (t *Turn) invalidateTarget() {
-	t.key = cache.AppendResource(t.key[:0], t.plan.Name, t.target)
+	t.key = append(cache.AppendResource(t.key[:0], t.plan.Name, t.target), t.plan.CacheScope...)
 	t.resource = len(t.key)
 	t.store.Invalidate(t.key)
 	if !t.plan.BodyIsQuestion(t.request.Method) { // else each call would be told of

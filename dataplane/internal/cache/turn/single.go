@@ -57,7 +57,7 @@ func (s single) take(t *Turn, method outcome.Method, now int64) (found bool) {
 
 func (t *Turn) appendKey(method outcome.Method) {
 	t.parts = cache.Key{
-		Provider: t.plan.Name, Target: t.target, Method: method, Fields: t.request.Fields, Seen: t.plan.RequestFields, Names: t.plan.KeyNames,
+		Provider: t.plan.Name, Target: t.target, Scope: t.plan.CacheScope, Method: method, Fields: t.request.Fields, Seen: t.plan.RequestFields, Names: t.plan.KeyNames,
 	}
 	t.key, t.resource = cache.AppendKey(t.key[:0], &t.parts)
 }

@@ -18,7 +18,7 @@ type Tier interface {
 	// Share gives an entry away, which the tier owns from then on.
 	Share(key tier.Key, e *tier.Entry)
 	// Changed says that all that is stored of a resource is out of date.
-	Changed(key tier.Key)
+	Changed(key tier.Key, resource []byte)
 }
 
 // shared is the part that the nodes' shared cache takes in a turn.
@@ -51,7 +51,7 @@ func (t *Turn) Wanted() []tier.Key {
 	s.wanted = s.wanted[:0]
 	if t.kind != &t.batch {
 		t.appendKey(outcome.MethodGet)
-		s.wanted = append(s.wanted, t.answerKey(), tier.ChangeKey(t.plan.Origin, t.key[:t.resource]))
+		s.wanted = append(s.wanted, t.answerKey(), tier.ChangeKey(t.plan.Origin, t.unscoped()))
 		t.appendKey(t.request.Method)
 		return s.wanted
 	}
@@ -149,9 +149,13 @@ func (t *Turn) share(until int64, body []byte) {
 // date.
 func (t *Turn) changed() {
 	if t.shared.tier != nil {
-		t.shared.tier.Changed(tier.ChangeKey(t.plan.Origin, t.key[:t.resource]))
+		t.shared.tier.Changed(tier.ChangeKey(t.plan.Origin, t.unscoped()), t.unscoped())
 	}
 }
+
+// unscoped is the resource of t.key as all nodes name it: a write with one credential
+// outdates what was read with another.
+func (t *Turn) unscoped() []byte { return t.key[:t.resource-len(t.plan.CacheScope)] }
 
 // parseChange reads a change; 0 is none. One that cannot be read is like no other.
 func parseChange(value []byte) uint64 {

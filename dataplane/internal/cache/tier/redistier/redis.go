@@ -37,6 +37,11 @@ type Store struct {
 	why    atomic.Pointer[error]          // it was not, the last time
 	stop   context.CancelFunc
 	tasks  sync.WaitGroup
+
+	running     context.Context // ends with Close
+	channels    string          // their prefix; it names the database, which Redis ignores for channels
+	reached     chan struct{}   // closed when there is a client
+	subscribing atomic.Bool     // Listen was called, and Redis has not responded yet
 }
 
 var _ tier.Store = (*Store)(nil)
@@ -48,12 +53,13 @@ const reconnect = 250 * time.Millisecond
 // Open returns at once; Redis is sought in the background.
 func Open(o Options) *Store {
 	ctx, stop := context.WithCancel(context.Background())
-	s := &Store{stop: stop}
+	s := &Store{stop: stop, running: ctx, reached: make(chan struct{}), channels: fmt.Sprintf("api-proxy:invalidate:%d:", o.DB)}
 	s.tasks.Go(func() {
 		for ctx.Err() == nil {
 			client, err := rueidis.NewClient(o.library(ctx))
 			if err == nil {
 				s.client.Store(&client)
+				close(s.reached)
 				return
 			}
 			err = fmt.Errorf("%w; check REDIS_HOST, REDIS_PORT, REDIS_PASSWORD and REDIS_TLS", err)
@@ -118,7 +124,7 @@ func (s *Store) Close() {
 var errEarly = errors.New("the node is still connecting to Redis")
 
 func (s *Store) open() (rueidis.Client, error) {
-	if c := s.client.Load(); c != nil {
+	if c := s.client.Load(); c != nil && !s.subscribing.Load() {
 		return *c, nil
 	}
 	if why := s.why.Load(); why != nil {
@@ -204,4 +210,45 @@ func (s *Store) Claim(ctx context.Context, key tier.Key) (before tier.Claim, fai
 		return tier.Free, nil, err
 	}
 	return tier.ParseClaim(values[0]), values[1], nil
+}
+
+// Listen implements tier.Store. The store counts as unreachable until Redis has confirmed or
+// refused the subscription, so that no invalidation of the first responses is missed.
+func (s *Store) Listen(id string, receive func([]byte)) {
+	s.subscribing.Store(true)
+	ctx := rueidis.WithOnSubscriptionHook(s.running, func(rueidis.PubSubSubscription) { s.subscribing.Store(false) })
+	s.tasks.Go(func() {
+		select {
+		case <-ctx.Done():
+		case <-s.reached:
+		}
+		for ctx.Err() == nil {
+			c := *s.client.Load()
+			_ = c.Receive(ctx, c.B().Subscribe().Channel(s.channels+id, s.channels+tier.AllNodes).Build(),
+				func(m rueidis.PubSubMessage) { receive([]byte(m.Message)) })
+			s.subscribing.Store(false)
+			select {
+			case <-ctx.Done():
+			case <-time.After(reconnect):
+			}
+		}
+	})
+}
+
+// Send implements tier.Store.
+func (s *Store) Send(ctx context.Context, to string, messages [][]byte) error {
+	c, err := s.open()
+	if err != nil {
+		return err
+	}
+	commands := make(rueidis.Commands, len(messages))
+	for i, m := range messages {
+		commands[i] = c.B().Publish().Channel(s.channels + to).Message(rueidis.BinaryString(m)).Build()
+	}
+	for _, r := range c.DoMulti(ctx, commands...) {
+		if err := r.Error(); err != nil {
+			return err
+		}
+	}
+	return nil
 }

@@ -19,6 +19,8 @@ type Memory struct {
 	Gets   int // operations so far; read them with Do
 	Puts   int
 	Claims int
+
+	listeners []func(to string, message []byte)
 }
 
 type kept struct {
@@ -152,4 +154,30 @@ func (m *Memory) Age(d time.Duration) {
 		}
 		m.values[k] = kept{v.value, v.until.Add(-d)}
 	}
+}
+
+// Send implements tier.Store.
+func (m *Memory) Send(ctx context.Context, to string, messages [][]byte) error {
+	unlock, err := m.begin(ctx, new(int))
+	if err != nil {
+		return err
+	}
+	defer unlock()
+	for _, message := range messages {
+		for _, receive := range m.listeners {
+			receive(to, message)
+		}
+	}
+	return nil
+}
+
+// Listen implements tier.Store.
+func (m *Memory) Listen(id string, receive func([]byte)) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.listeners = append(m.listeners, func(to string, message []byte) {
+		if to == id || to == tier.AllNodes {
+			receive(message)
+		}
+	})
 }
