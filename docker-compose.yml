@@ -11,7 +11,7 @@ x-build: &build
     VERSION: ${VERSION:-latest}
 
 x-locked: &locked
-  restart: unless-stopped
+  restart: always # "kill -s", as in log rotation, would switch unless-stopped off
   read_only: true
   cap_drop: [ALL]
   security_opt: ["no-new-privileges:true"]
@@ -96,7 +96,7 @@ services:
 
   prometheus:
     image: prom/prometheus:v3.5.0
-    restart: unless-stopped
+    restart: always
     command:
       - --config.file=/etc/prometheus/prometheus.yml
       - --storage.tsdb.path=/prometheus
@@ -110,7 +110,7 @@ services:
 
   grafana:
     image: grafana/grafana:12.1.0
-    restart: unless-stopped
+    restart: always
     environment:
       GF_SECURITY_ADMIN_USER: ${GRAFANA_USER:-admin}
       GF_SECURITY_ADMIN_PASSWORD: ${GRAFANA_PASSWORD:-admin}
@@ -131,7 +131,7 @@ services:
   redis:
     image: redis:7-alpine
     profiles: [redis]
-    restart: unless-stopped
+    restart: always
     # Only containers of this network reach it, so it may be without a password.
     command: [redis-server, --protected-mode, "no", --save, "", --appendonly, "no", --maxmemory, 256mb, --maxmemory-policy, allkeys-lru, --requirepass, "${REDIS_PASSWORD:-}"]
     user: "999:1000"

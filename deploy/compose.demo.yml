@@ -11,7 +11,7 @@ services:
       network: ${BUILD_NETWORK:-default}
       args: {GOPROXY: "${GOPROXY:-}", GOSUMDB: "${GOSUMDB:-}", VERSION: "${VERSION:-latest}"}
     ports: ["127.0.0.1:${FAKEPROVIDER_PORT:-9100}:9100"]
-    restart: unless-stopped
+    restart: always
     read_only: true
     cap_drop: [ALL]
     security_opt: ["no-new-privileges:true"]

@@ -7,7 +7,7 @@ x-cluster: &cluster
 
 x-controller: &controller
   image: api-proxy/controlplane:${VERSION:-latest}
-  restart: unless-stopped
+  restart: always
   read_only: true
   cap_drop: [ALL]
   security_opt: ["no-new-privileges:true"]
@@ -44,7 +44,7 @@ services:
 
   control-lb:
     image: api-proxy/nginx-lb:${VERSION:-latest}
-    restart: unless-stopped
+    restart: always
     read_only: true
     cap_drop: [ALL]
     security_opt: ["no-new-privileges:true"]

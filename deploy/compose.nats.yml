@@ -5,7 +5,7 @@
 # On three machines the same files are used with their addresses in --routes.
 x-nats: &nats
   image: nats:2.15-alpine
-  restart: unless-stopped
+  restart: always
   read_only: true
   cap_drop: [ALL]
   security_opt: ["no-new-privileges:true"]
