@@ -104,6 +104,7 @@ func Requests(node string, keys []string) (all []Message) {
 	all = append(all,
 		Message{Subject: wire.ReportSubject(node), Body: `{"v":1}`},
 		Message{Subject: "$JS.API.INFO"},
+		Message{Subject: wire.InvalidateSubject("all"), Body: `{"v":1}`},
 	)
 	for _, bucket := range []string{wire.AnswersBucket, wire.ClaimsBucket} { // which are the nodes' own
 		key := wire.KeySubject(bucket, "k")
