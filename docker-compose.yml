@@ -97,6 +97,7 @@ services:
   prometheus:
     image: prom/prometheus:v3.5.0
     restart: always
+    stop_signal: SIGTERM # without one, Docker takes the SIGHUP of a reload for a stop
     command:
       - --config.file=/etc/prometheus/prometheus.yml
       - --storage.tsdb.path=/prometheus

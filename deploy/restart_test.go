@@ -4,6 +4,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"strings"
 	"testing"
 )
 
@@ -12,10 +13,15 @@ import (
 func TestSignalsKeepTheRestartPolicy(t *testing.T) {
 	files, _ := filepath.Glob("compose.*.yml")
 	policy, found := regexp.MustCompile(`(?m)^\s*restart: (\S+)`), 0
+	prometheus := regexp.MustCompile(`image: prom/prometheus.*(\n    .*)*`)
 	for _, file := range append(files, "../docker-compose.yml") {
 		text, err := os.ReadFile(file)
 		if err != nil {
 			t.Fatal(err)
+		}
+		// The same happens without a stop signal, which our own images declare.
+		if service := prometheus.FindString(string(text)); service != "" && !strings.Contains(service, "stop_signal:") {
+			t.Errorf("%s: Prometheus is reloaded with SIGHUP and needs a stop_signal", file)
 		}
 		for _, m := range policy.FindAllStringSubmatch(string(text), -1) {
 			if found++; m[1] != "always" {
