@@ -437,6 +437,9 @@ tests:
         alertname: OverAdmission
         exp_alerts: []
       - eval_time: 15m
+        alertname: ShareWithheld
+        exp_alerts: []
+      - eval_time: 15m
         alertname: LogLinesDropped
         exp_alerts: []
       - eval_time: 15m
@@ -495,6 +498,7 @@ tests:
       - {series: 'api_proxy_control_config_pending_nodes', values: '0x60'}
       - {series: 'api_proxy_control_limit_utilisation{limit="zerion"}', values: '0x60'}
       - {series: 'api_proxy_control_limit_overshoot_bound{limit="zerion"}', values: '0x60'}
+      - {series: 'api_proxy_control_withheld_ratio{node="a"}', values: '0x60'}
       - {series: 'api_proxy_control_nats_refused_total{instance="c", reason="login"}', values: '0x60'}
       - {series: 'api_proxy_control_events_total{instance="c", event="store_damaged"}', values: '0x60'}
       - {series: 'process_start_time_seconds{job="control-plane", instance="c"}', values: '0x60'}
@@ -568,6 +572,9 @@ tests:
         exp_alerts: []
       - eval_time: 15m
         alertname: OverAdmission
+        exp_alerts: []
+      - eval_time: 15m
+        alertname: ShareWithheld
         exp_alerts: []
       - eval_time: 15m
         alertname: LogLinesDropped
