@@ -31,6 +31,9 @@ func (b backend) SetUsed(ctx context.Context, name httpapi.WindowName, used conf
 		if !stored {
 			return fmt.Errorf("%w: the nodes are told, but the next controller may not know it", httpapi.ErrUncertain)
 		}
+		if err := b.store.MirrorPeriods(ctx); err != nil {
+			return fmt.Errorf("%w: the store has it, but config.json does not: %w", httpapi.ErrUncertain, err)
+		}
 		b.log.Info("what is used of a window was set", "window", w.Name, "used", used.String(), "author", author)
 		return nil
 	})

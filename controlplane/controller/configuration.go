@@ -104,30 +104,15 @@ func (c *Controller) inForce(p document.Published) {
 		if fresh = p.Revision > l.Revision(); !fresh {
 			return
 		}
-		c.configure(l, now, p)
 		for _, w := range l.Advise(p.Config) {
 			c.log.Warn("configuration", "path", w.Path, "problem", w.Message, "remedy", w.Remedy)
 		}
+		c.configure(l, now, p)
 	})
 	if !fresh {
 		return
 	}
 	c.effects.Event(events.ConfigPublished, events.ConfigPublishedData{Time: p.Time, Revision: p.Revision, Author: p.Author, Reason: p.Reason})
-}
-
-// publishFile publishes a document unless it is in force already.
-func (c *Controller) publishFile(ctx context.Context, doc *config.Document) error {
-	unchanged := errors.New("unchanged")
-	_, err := c.publish(ctx, configstore.Change{Author: "file", Reason: "reload"}, func(now document.Published) (*config.Document, error) {
-		if now.Config != nil && now.Config.Equal(doc) {
-			return nil, unchanged
-		}
-		return doc, nil
-	})
-	if errors.Is(err, unchanged) {
-		return nil
-	}
-	return err
 }
 
 // lookAgain is when a request that waits looks how far the nodes are although nothing

@@ -4,8 +4,6 @@ import (
 	"context"
 	"crypto/rand"
 	"errors"
-	"fmt"
-	"path/filepath"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -17,7 +15,6 @@ import (
 	"apiproxy.internal/controlplane/internal/leader"
 	"apiproxy.internal/controlplane/internal/usage"
 	"apiproxy.internal/shared/status"
-	"apiproxy.internal/shared/wire"
 )
 
 // Controller leads a cluster, once: New wires it, Start opens its port and begins to lead,
@@ -128,40 +125,17 @@ func (c *Controller) newAPI() *httpapi.Server {
 
 // openStore brings the store and its file copy together.
 func (c *Controller) openStore(ctx context.Context) (err error) {
-	c.store, err = configstore.Open(ctx, configstore.Options{
-		Bucket: c.broker.Bucket(wire.ConfigBucket), DataDir: filepath.Clean(c.options.DataDir), Now: time.Now, Log: c.log, OnDamage: c.damaged,
-		Cluster: c.options.ClusterID,
-	})
+	o := c.storeOptions()
+	o.OnDamage = c.damaged
+	c.store, err = configstore.Open(ctx, o)
 	if err != nil {
 		return err
 	}
 	return c.seed(ctx)
 }
 
-// seed publishes the configuration of the source if nothing has been published.
-// Later a source that differs only gets a line in the log.
-func (c *Controller) seed(ctx context.Context) error {
-	doc, warnings, err := c.options.Source()
-	if err != nil {
-		return err
-	}
-	for _, p := range warnings {
-		c.log.Warn("configuration", "path", p.Path, "problem", p.Message, "remedy", p.Remedy)
-	}
-	seeded, differs, err := c.store.Seed(ctx, doc, configstore.Change{Author: "controller", Reason: "first configuration"})
-	switch {
-	case err != nil:
-		return err
-	case seeded:
-		c.log.Info("the first configuration is published")
-	case len(differs) > 0:
-		c.log.Warn("the configuration file differs from what is published and is ignored; SIGHUP publishes it", "differences", fmt.Sprint(differs))
-	}
-	return nil
-}
-
-// Reload publishes the configuration of the source if it differs from what is in
-// force, and reads tokens and certificates again. On an error, which is logged,
+// Reload publishes the configuration of the source if it has changed since it was last
+// read, and reads tokens and certificates again. On an error, which is logged,
 // everything stays as it was.
 func (c *Controller) Reload() error {
 	err := func() error {

@@ -149,10 +149,13 @@ func TestOneControllerPerDirectory(t *testing.T) {
 	}
 }
 
-// The store is lost, a node is not: what is in force is published above the
-// node's revision.
+// The store is lost, a node is not: what an operator has put in force is published above
+// the node's revision.
 func TestRaise(t *testing.T) {
 	c := startController(t, options(t, t.TempDir()))
+	if code, text := call(t, c, "PUT", "/api/v1/limits/global", `{"rate":5}`); code != 200 {
+		t.Fatal(text)
+	}
 	c.repair(func(ctx context.Context) error { return c.raise(ctx, 50) })
 	if got := c.Status().Config.Revision; got != 51 {
 		t.Errorf("revision %d, want 51", got)

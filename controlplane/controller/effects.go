@@ -25,15 +25,16 @@ type effects struct {
 	holds  interface {
 		EndHold(ctx context.Context, provider string, until time.Time) error
 	}
-	hub     *events.Hub
-	metrics *metrics.Metrics
-	log     *slog.Logger
-	prober  *prober.Prober
-	queue   chan func(context.Context)
-	renew   chan struct{}
-	loop    func() *leader.Loop
-	ahead   func(revision uint64)
-	tasks   *tasks
+	closures func(context.Context, wire.StoredClosures) error
+	hub      *events.Hub
+	metrics  *metrics.Metrics
+	log      *slog.Logger
+	prober   *prober.Prober
+	queue    chan func(context.Context)
+	renew    chan struct{}
+	loop     func() *leader.Loop
+	ahead    func(revision uint64)
+	tasks    *tasks
 }
 
 const (
@@ -118,8 +119,7 @@ func (e *effects) WriteMember(m wire.Member) {
 
 func (e *effects) WriteClosures(c wire.StoredClosures) {
 	e.store("closures", wire.ClosuresKey, func(ctx context.Context) error {
-		err := stored.Replace(ctx, e.bucket(wire.ConfigBucket), wire.ClosuresKey, wire.EncodeAt(wire.ConfigBucket, wire.ClosuresKey, c),
-			func(there wire.StoredClosures) bool { return there.Compare(c.Generation) > 0 })
+		err := e.closures(ctx, c)
 		if err == nil {
 			e.loop().Offer(func(l *leader.Leader, _ time.Time) { l.ClosuresStored(c.Generation) })
 		}

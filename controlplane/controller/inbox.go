@@ -1,8 +1,11 @@
 package controller
 
 import (
+	"bytes"
 	"context"
 	"sync"
+
+	"apiproxy.internal/shared/status"
 )
 
 // inbox keeps the newest report of each node until it can be read. A report says
@@ -20,11 +23,18 @@ func newInbox() *inbox {
 	return &inbox{reports: make(map[string][]byte), filled: make(chan struct{}, 1)}
 }
 
+// farewell is put before a node's id, and sorts first. The last report of a process returns its
+// units, so the first one of the next process must not replace it.
+const farewell = " "
+
 // put keeps a report and says whether it took the place of another.
 func (b *inbox) put(node string, data []byte) (replaced bool) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	_, replaced = b.reports[node]
+	before, replaced := b.reports[node]
+	if bytes.Contains(before, []byte(status.Gone)) { // cheaper than decoding, and a false match does no harm
+		b.reports[farewell+node], replaced = before, false
+	}
 	b.reports[node] = data
 	select {
 	case b.filled <- struct{}{}:

@@ -49,3 +49,13 @@ func TestInboxWakes(t *testing.T) {
 	}
 	nodes.Wait()
 }
+
+func TestInboxKeepsFarewell(t *testing.T) {
+	b := newInbox()
+	for _, state := range []string{"draining", "gone", "live", "live"} {
+		b.put("a", []byte(state))
+	}
+	if got := fmt.Sprintf("%s", b.take(t.Context())); got != "map[ a:gone a:live]" {
+		t.Error(got)
+	}
+}

@@ -5,6 +5,9 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
+	"maps"
+	"slices"
+	"strings"
 	"time"
 
 	"apiproxy.internal/controlplane/internal/broker"
@@ -31,7 +34,7 @@ func (c *Controller) lead(ctx context.Context) error {
 	if err := c.connect(ctx); err != nil {
 		return err
 	}
-	if err := c.takeLock(ctx); err != nil {
+	if err := c.follow(ctx); err != nil {
 		return err
 	}
 	c.started.add(c.releaseLock)
@@ -54,7 +57,7 @@ func (c *Controller) lead(ctx context.Context) error {
 		return err
 	}
 	c.effects = &effects{
-		broker: c.broker, holds: c.store, hub: c.hub, metrics: c.metrics, log: c.log,
+		broker: c.broker, holds: c.store, closures: c.store.SetClosures, hub: c.hub, metrics: c.metrics, log: c.log,
 		prober: prober.New(probeTime), queue: make(chan func(context.Context), maxQueue), renew: make(chan struct{}, 1), loop: c.loop.Load, ahead: c.ahead, tasks: c.tasks,
 	}
 	c.started.add(c.tasks.stop)
@@ -73,6 +76,8 @@ func (c *Controller) lead(ctx context.Context) error {
 	c.begin(c.read)
 	c.begin(c.renew)
 	c.begin(c.keepUsage)
+	c.begin(func() { c.mirror(c.running, wire.PeriodsBucket, c.store.MirrorPeriods) })
+	c.started.add(c.flushPeriods)
 	c.begin(func() { c.audits.write(c.running) })
 	c.log.Info("leading", "epoch", r.Epoch, "revision", current.Revision)
 	return nil
@@ -90,7 +95,7 @@ func (c *Controller) restore(ctx context.Context, above uint64) (r leader.Restor
 	if r.Breakers, err = c.storedBreakers(ctx); err != nil {
 		return r, err
 	}
-	if r.Closures, err = c.storedClosures(ctx); err != nil {
+	if r.Closures, err = c.store.Closures(ctx); err != nil {
 		return r, err
 	}
 	above = max(above, r.Closures.Epoch)
@@ -300,13 +305,13 @@ func (c *Controller) read() {
 				continue
 			}
 			reports[node] = r
-			if r.Stats != nil && r.Node == node {
+			if r.Stats != nil && r.Node == strings.TrimPrefix(node, farewell) {
 				c.usage.Report(time.Now(), r.Incarnation, r.Stats.Usage)
 			}
 		}
 		c.ask(func(l *leader.Leader, now time.Time) {
-			for node, r := range reports {
-				l.Report(now, node, r)
+			for _, node := range slices.Sorted(maps.Keys(reports)) {
+				l.Report(now, strings.TrimPrefix(node, farewell), reports[node])
 			}
 		})
 		time.Sleep(min(time.Duration(len(waiting))*readPause, longestPause))

@@ -27,6 +27,7 @@ type process struct {
 	certificate certificate
 	tokens      atomic.Pointer[httpapi.Tokens] // never nil
 	refusals    refusals
+	lastSeed    atomic.Pointer[seedFile] // never nil
 
 	nats    *broker.Server             // the embedded one; nil before it is needed
 	main    net.Listener               // the port of the API; see serve
@@ -46,11 +47,12 @@ func newProcess(o Options) (*process, error) {
 	if err := o.validate(); err != nil {
 		return nil, err
 	}
-	if _, _, err := o.Source(); err != nil {
+	doc, _, err := o.Source()
+	if err != nil {
 		return nil, err
 	}
 	p := &process{options: o, patience: startTime, hub: events.New(uint64(time.Now().UnixMilli()))}
-	if err := p.loadFiles(); err != nil {
+	if err := errors.Join(p.loadFiles(), p.loadSeed(doc)); err != nil {
 		return nil, err
 	}
 	file, err := openLog(o.LogDir)

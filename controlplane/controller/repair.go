@@ -2,10 +2,16 @@ package controller
 
 import (
 	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"apiproxy.internal/controlplane/internal/httpapi"
+	"apiproxy.internal/controlplane/internal/leader"
+	"apiproxy.internal/shared/wire"
 )
 
-// ahead publishes what is in force again, above a revision that a node has and
-// the store has lost: else that node would take it for an old one.
+// ahead deals with a revision that a node has and the store has lost.
 // Mostly it is only faster than this controller, which is about to hear of its own
 // publication.
 func (c *Controller) ahead(revision uint64) {
@@ -18,14 +24,87 @@ func (c *Controller) ahead(revision uint64) {
 	})
 }
 
+// raised is the reason of a revision that has won over the nodes'.
+const raised = "a node ran a higher revision"
+
+// recoveryTime is how long after a controller has published by itself a node's configuration
+// may replace that. At other times no node can change the configuration.
+const recoveryTime = time.Hour
+
+// raise ends a disagreement with the nodes. What an operator has published or restored wins,
+// and is published again above theirs. A seed or a file copy yields to what they ran before.
 func (c *Controller) raise(ctx context.Context, revision uint64) error {
-	if p, err := c.store.Current(ctx); err != nil || p.Revision >= revision {
+	p, err := c.store.Current(ctx)
+	if err != nil {
 		return err
 	}
-	c.log.Error("a node runs a revision that the store does not know; what is in force is published again above it", "revision", revision)
+	nodes := backend{c}.listening()
+	c.ask(func(l *leader.Leader, _ time.Time) {
+		nodes = slices.DeleteFunc(nodes, func(id string) bool { return l.Revision() != p.Revision || !l.Diverged(id) })
+	})
+	if len(nodes) == 0 && p.Revision >= revision {
+		return nil
+	}
 	c.store.AtLeast(revision)
-	_, _, err := c.store.Raise(ctx, "a node ran a higher revision")
+	if p.Author == wire.ControllerAuthor && p.Reason != raised {
+		node, running := c.newestRunning(ctx, nodes)
+		restored := running != nil && running.Config.Time.After(p.Time) // from a backup
+		switch {
+		case running != nil && !restored && time.Since(p.Time) < recoveryTime:
+			if err = c.recoverFrom(ctx, p.Revision, node, running); err != nil {
+				c.pause(retryEvery)
+			}
+			return err
+		case !restored && p.Revision == 1:
+			c.log.Error("nodes run a configuration that the store has lost, and keep it; publish the right one with apiproxy config apply: a node has it as config in its applied.json", "nodes", nodes)
+			c.pause(5 * retryEvery)
+			return nil
+		}
+	}
+	c.log.Error("a node runs a revision that the store does not know; what is in force is published again above it", "revision", revision)
+	c.store.AtLeast(p.Revision + 1) // the node's may have the same number
+	_, _, err = c.store.Raise(ctx, raised)
 	return err
+}
+
+// pause keeps each report of a node from causing another attempt.
+func (c *Controller) pause(d time.Duration) {
+	select {
+	case <-time.After(d):
+	case <-c.running.Done():
+	}
+}
+
+// newestRunning asks nodes what they run. It is nil if none says it, as older releases do not.
+func (c *Controller) newestRunning(ctx context.Context, nodes []string) (from string, newest *wire.Running) {
+	for _, node := range nodes {
+		response, err := backend{c}.askNode(ctx, node, wire.Explain{Head: wire.Now(), Running: true})
+		if r := response.Running; err == nil && r != nil && (newest == nil || r.Config.Revision > newest.Config.Revision) {
+			from, newest = node, r
+		}
+	}
+	return from, newest
+}
+
+// recoverFrom publishes what a node runs, with the holds that it knows.
+func (c *Controller) recoverFrom(ctx context.Context, over uint64, node string, running *wire.Running) error {
+	c.log.Warn("the store has lost the configuration that the nodes run; recovering it", "node", node, "revision", running.Config.Revision)
+	if err := c.store.Recover(ctx, over, node, running.Config); err != nil {
+		return err
+	}
+	p, err := c.store.Current(ctx)
+	if err != nil {
+		return err
+	}
+	c.inForce(p)
+	for provider, h := range running.Holds {
+		if left := time.Until(h.Until); h.Until.IsZero() || left > 0 {
+			if _, err := (backend{c}).Trip(ctx, provider, left, h.Author, h.Reason); err != nil && !errors.Is(err, httpapi.ErrUnknown) {
+				return err
+			}
+		}
+	}
+	return nil
 }
 
 // repair has the store repaired and brings into force what came of it.

@@ -39,26 +39,6 @@ func (c *Controller) storedBreakers(ctx context.Context) (map[string]wire.Breake
 	return all, nil
 }
 
-// storedClosures are the windows, keys and accounts that are closed. Where they cannot be
-// used, those before them count; the nodes report what they know beside.
-func (c *Controller) storedClosures(ctx context.Context) (m wire.StoredClosures, err error) {
-	b := c.bucket(wire.ConfigBucket)
-	e, err := b.Get(ctx, wire.ClosuresKey)
-	if errors.Is(err, kv.ErrNotFound) {
-		return m, nil
-	}
-	if err != nil {
-		return m, err
-	}
-	m, err = stored.Decode[wire.StoredClosures](b, e)
-	if err == nil {
-		return m, nil
-	}
-	m, _, before := stored.Before(ctx, b, e.Key, stored.Decode[wire.StoredClosures])
-	c.tellDamage(b.Name, e.Key, err, "what was closed before, and what the nodes know")
-	return m, before
-}
-
 // storedMembers is the list of members. Where an entry cannot be used, the one before
 // it is put back. If there is none, somebody who is not known any more may hold a
 // share: then the node counts as one that was heard a moment ago.

@@ -35,7 +35,7 @@ func (b backend) Suspend(ctx context.Context, h httpapi.Holder, out bool, s http
 			return stored
 		})
 		if !stored {
-			return fmt.Errorf("%w: the nodes are told, but the next controller may not know it", httpapi.ErrUncertain)
+			return fmt.Errorf("%w: the store has not confirmed it; it takes effect if it does, so look at the state or repeat the command", httpapi.ErrUncertain)
 		}
 		return nil
 	})
@@ -65,9 +65,9 @@ func (b backend) closureOf(h httpapi.Holder) (string, error) {
 	case !found:
 		return "", fmt.Errorf("%w: no provider with a plan has this account", httpapi.ErrUnknown)
 	case h.Key == "":
-		return "account/" + account.Name, nil
+		return wire.AccountClosure(account.Name), nil
 	case !slices.ContainsFunc(account.Keys, func(k config.AccountKey) bool { return k.Name == h.Key }):
 		return "", fmt.Errorf("%w: the account has no key of this name", httpapi.ErrUnknown)
 	}
-	return "key/" + account.Name + "/" + h.Key, nil
+	return wire.KeyClosure(account.Name, h.Key), nil
 }

@@ -12,8 +12,8 @@ import (
 	"apiproxy.internal/shared/wire"
 )
 
-// A node that is on its own remembers over a restart which windows and keys of accounts
-// providers have closed. In a cluster the leader does.
+// A node remembers over a restart what providers and operators have closed: it may have to
+// start without a controller.
 
 // lastingClosure is how long a closure must last to be written down.
 const lastingClosure = time.Minute
@@ -43,12 +43,11 @@ func (n *Node) restoreClosures() {
 
 // saveClosures writes down what is closed, if something else is than the last time.
 func (n *Node) saveClosures() {
-	if n.clustered() {
-		return
-	}
+	n.saving.Lock()
+	defer n.saving.Unlock()
 	var all []wire.Closure
 	for _, c := range n.state.Closures().All(n.clock()) {
-		if c.LeftMS < 0 || c.LeftMS >= lastingClosure.Milliseconds() {
+		if c.IsCommand() || c.LeftMS < 0 || c.LeftMS >= lastingClosure.Milliseconds() {
 			all = append(all, c)
 		}
 	}
@@ -56,7 +55,7 @@ func (n *Node) saveClosures() {
 		return
 	}
 	for _, c := range all {
-		if !slices.ContainsFunc(n.closed, func(known wire.Closure) bool { return known.Name == c.Name }) {
+		if !n.clustered() && !slices.ContainsFunc(n.closed, func(known wire.Closure) bool { return known.Name == c.Name }) {
 			n.log.Warn("not used for now, because of an answer of the provider", "what", c.Name, "reason", c.Reason, "seconds", max(c.LeftMS/1000, 0))
 		}
 	}
@@ -64,7 +63,7 @@ func (n *Node) saveClosures() {
 	for i, c := range all {
 		saved[i].Closure = c
 		if c.LeftMS > 0 {
-			saved[i].Until = time.Now().Add(time.Duration(c.LeftMS) * time.Millisecond).UTC().Round(time.Second)
+			saved[i].Until = time.Now().Add(time.Duration(c.LeftMS) * time.Millisecond).UTC().Round(time.Millisecond)
 		}
 	}
 	text, err := durable.Marshal(saved, closuresFormat)
@@ -88,7 +87,7 @@ func sameClosures(now, before []wire.Closure) bool {
 		return false
 	}
 	for i := range now {
-		if now[i].Name != before[i].Name || now[i].LeftMS > before[i].LeftMS || (now[i].LeftMS < 0) != (before[i].LeftMS < 0) {
+		if now[i].Name != before[i].Name || !now[i].Since.Equal(before[i].Since) || now[i].LeftMS > before[i].LeftMS || (now[i].LeftMS < 0) != (before[i].LeftMS < 0) {
 			return false
 		}
 	}

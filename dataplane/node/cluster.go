@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -33,7 +34,8 @@ type cluster struct {
 	tasks    sync.WaitGroup
 	ending   context.Context // of the tasks
 	fetching atomic.Bool
-	rejected bool // of the loop alone
+	rejected bool                 // of the loop alone
+	holds    map[string]wire.Hold // as saved; of the loop alone
 }
 
 // newCluster makes a node's part in its cluster. It does nothing before start.
@@ -49,7 +51,15 @@ func newCluster(n *Node) *cluster {
 	c.bus = bus.New(bus.Options{
 		URL: n.options.NATSURL, Node: n.id, Secret: n.options.NATSSecret, TLS: n.options.NATSTLS,
 		Answer: func(a wire.Answer) {
-			c.loop.Tell(func(m *member.Member, now int64) { m.Hear(now, a) })
+			c.loop.Tell(func(m *member.Member, now int64) {
+				m.Hear(now, a)
+				if slices.ContainsFunc(a.Closures, wire.Closure.IsCommand) {
+					n.saveClosures() // before the next report confirms them
+				}
+				if len(a.Breakers) > 0 {
+					c.saveHolds()
+				}
+			})
 			n.joinCluster(a.Cluster)
 		},
 		Config:     n.follow,
@@ -66,6 +76,7 @@ func (c *cluster) start() error {
 	if err := c.bus.Connect(); err != nil {
 		return err
 	}
+	c.resume()
 	c.tasks.Go(func() { c.loop.Run(c.ending) })
 	return nil
 }
@@ -76,6 +87,7 @@ func (c *cluster) leave() {
 	c.tasks.Wait()
 	c.member.Leave(c.node.clock())
 	c.bus.Close()
+	c.saveUnits()
 }
 
 // urge asks for a report now rather than at the next heartbeat. It never blocks.
@@ -103,6 +115,7 @@ func (c *cluster) impose(provider string, e wire.BreakerEntry) {
 	if t := c.member.Breakers.Impose(c.node.clock(), provider, e); t.Changed() {
 		c.BreakerChanged(provider, t)
 	}
+	c.loop.Tell(func(*member.Member, int64) { c.saveHolds() })
 }
 
 // What follows are the member's effects.
@@ -110,7 +123,8 @@ func (c *cluster) impose(provider string, e wire.BreakerEntry) {
 func (c *cluster) Report(r wire.Report) bool { return c.bus.Report(r) == nil }
 
 func (c *cluster) Self() member.Self {
-	self := member.Self{State: status.Live, Revision: c.node.revision(), Refused: c.node.refused.Load()}
+	p := c.node.inForce()
+	self := member.Self{State: status.Live, Revision: p.Document.Revision, Inventory: p.inventory, Refused: c.node.refused.Load()}
 	if c.node.isLeaving() {
 		self.State = status.Draining
 	}

@@ -59,7 +59,6 @@ func TestLastKnownGood(t *testing.T) {
 		{"nothing at all", "", false, 0, 503, ""},
 		{"damaged", good[:len(good)/2], true, 0, 200, "the last configuration cannot be used"},
 		{"damaged, nothing given", "\x00", false, 0, 503, "the last configuration cannot be used"},
-		{"of a newer program", strings.Replace(good, `"v":1`, `"v":9`, 1), false, 0, 503, "newer version"},
 		{"with a setting that is unknown", strings.Replace(good, `"config":{`, `"config":{"proxi":{},`, 1), true, 0, 200, "proxi"},
 	} {
 		t.Run(row.name, func(t *testing.T) {

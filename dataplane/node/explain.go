@@ -15,6 +15,10 @@ import (
 // explain answers a controller that asks about requests.
 func (n *Node) explain(q wire.Explain) wire.Explained {
 	a := wire.Explained{Head: wire.Now()}
+	if q.Running {
+		a.Running = n.running()
+		return a
+	}
 	if q.Preview == nil {
 		a.Requests = n.proxy.Explain(q.RequestID)
 		return a

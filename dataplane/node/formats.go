@@ -11,6 +11,7 @@ const (
 	leasesFormat   = 1
 	periodsFormat  = 1
 	closuresFormat = 1
+	resumeFormat   = 1
 )
 
 // checkFormats keeps a node from starting on, and then overwriting, files of a newer release.
@@ -19,5 +20,6 @@ func (n *Node) checkFormats() error {
 		durable.CheckFormat(n.leasePath(), leasesFormat),
 		durable.CheckFormat(n.periodsPath(), periodsFormat),
 		durable.CheckFormat(n.closuresPath(), closuresFormat),
+		durable.CheckFormat(n.resumePath(), resumeFormat),
 	)
 }

@@ -93,6 +93,9 @@ func (n *Node) stop(ctx context.Context) error {
 	n.retire()
 	n.housekeeper.Wait()
 	n.saveClosures()
+	if n.totals != nil {
+		n.totals.Close()
+	}
 	n.shared.close()
 	n.traces.close()
 	n.state.Close()

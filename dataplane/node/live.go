@@ -87,7 +87,7 @@ func (n *Node) applyEntry(e wire.ConfigEntry) error {
 		return err
 	}
 	doc.Revision = e.Revision
-	return n.apply(doc, warnings, published{at: e.Time, author: e.Author})
+	return n.apply(doc, warnings, published{at: e.Time, author: e.Author, entry: &e})
 }
 
 // loadAgain applies what is in force once more, with the keys and certificates

@@ -61,7 +61,9 @@ type Node struct {
 	retire      context.CancelFunc // ends the housekeeper
 	serveErr    chan error
 
-	closed []wire.Closure // as written down; of the housekeeper
+	saving  sync.Mutex
+	closed  []wire.Closure // as written down; guarded by saving
+	imports []quota.Import // what a clustered node used while it was standalone
 
 	stopOnce sync.Once
 	stopErr  error
@@ -72,6 +74,9 @@ type published struct {
 	*snapshot.Snapshot
 	at     time.Time
 	author string
+
+	entry     *wire.ConfigEntry // nil = no controller has published it
+	inventory *wire.Inventory
 }
 
 // New wires a node and compiles its configuration, but opens no port. On an
@@ -109,10 +114,11 @@ func New(o Options) (*Node, error) {
 		n.cluster = newCluster(n)
 		m := n.cluster.member
 		n.state.Join(snapshot.Cluster{Limits: m.Limits, Periods: m.Periods, Breakers: m.Breakers, Addresses: m.Addresses, Closures: m.Closures})
+		n.exportPeriods()
 	} else {
 		n.keepPeriods()
-		n.restoreClosures()
 	}
+	n.restoreClosures()
 	n.outOfUse = n.state.Closures().Get(wire.NodeClosure(id))
 	n.proxy = proxy.New(proxy.Options{
 		NodeID:         id,

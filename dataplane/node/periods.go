@@ -2,13 +2,16 @@ package node
 
 import (
 	"errors"
+	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
 	"time"
 
 	"apiproxy.internal/dataplane/internal/totals"
+	"apiproxy.internal/shared/config"
 	"apiproxy.internal/shared/durable"
+	"apiproxy.internal/shared/period"
 )
 
 func (n *Node) periodsPath() string { return filepath.Join(n.options.DataDir, "periods.json") }
@@ -50,4 +53,34 @@ func (n *Node) writePeriods(r totals.Records) error {
 		return err
 	}
 	return durable.Write(n.periodsPath(), text, 0o640)
+}
+
+// exportPeriods prepares for the leader what the node has used while it was standalone.
+func (n *Node) exportPeriods() {
+	saved, err := n.savedPeriods()
+	if err != nil {
+		n.log.Error("what this node used while it was standalone is unknown; correct the totals with apiproxy accounts used", "error", err.Error())
+	}
+	n.imports = period.Export(time.Now(), n.id, saved)
+}
+
+// totalsProblems warns of this node's own totals that do not continue in doc.
+func (n *Node) totalsProblems(doc *config.Document) (all []config.Problem) {
+	if n.totals != nil {
+		for _, g := range n.totals.Gaps(doc) {
+			all = append(all, config.Problem{Path: "providers", Message: g.Message(),
+				Remedy: "if it is the same quota, go back, then change the names and the variable or file of the key in separate reloads"})
+		}
+	}
+	if len(n.imports) == 0 {
+		return all
+	}
+	book := period.NewBook("")
+	book.Configure(time.Now(), doc)
+	for _, lost := range book.Import(time.Now(), n.imports) {
+		all = append(all, config.Problem{Path: "providers",
+			Message: fmt.Sprintf("this node used %s units of %s while it was standalone, and no account of the cluster has that name or key", config.Units(lost.Used), lost.Owner.Window),
+			Remedy:  "if one is the same quota, add them to its total: apiproxy accounts used ACCOUNT WINDOW UNITS"})
+	}
+	return all
 }

@@ -12,6 +12,7 @@ import (
 	"apiproxy.internal/dataplane/internal/credential"
 	"apiproxy.internal/dataplane/internal/snapshot"
 	"apiproxy.internal/shared/config"
+	"apiproxy.internal/shared/wire"
 )
 
 // Reload reads the keys and the TLS files again and, in a node that is on its
@@ -51,8 +52,10 @@ func (n *Node) apply(doc *config.Document, warnings []config.Problem, origin pub
 	if err != nil {
 		return err
 	}
+	warnings = slices.Concat(warnings, n.totalsProblems(doc))
 	err = n.state.Apply(doc, n.clock(), func(s *snapshot.Snapshot) {
 		origin.Snapshot = s
+		origin.inventory = &wire.Inventory{Revision: doc.Revision, Published: origin.at.UTC(), Secrets: s.SecretIDs(), Imports: n.imports}
 		n.current.Store(&origin)
 	})
 	if err != nil {

@@ -26,7 +26,7 @@ func (n *Node) stats() *wire.Stats {
 	for _, p := range pub.Plans {
 		m := p.Metrics.Stats()
 		s.Passed += m.PerSecond(m.Recent.Passed)
-		one := providerStats(p.Name, m, n.state.Cache().Usage(p.CacheOwner), p.Credential != nil)
+		one := providerStats(p.Name, m, n.state.Cache().Usage(p.CacheOwner), p.HasKey(n.clock()))
 		one.Open = p.Breaker.Stats(n.clock()).State == outcome.Open
 		one.UnusedKeys = unusedKeys(p.Accounts, n.clock())
 		s.Providers = append(s.Providers, one)

@@ -39,6 +39,11 @@ func (n *Node) Status() status.Document {
 	for _, closed := range n.state.Closures().All(now) {
 		c.Closed[closed.Name] = wire.StoredClosure{Closure: closed}
 	}
+	for key, id := range pub.SecretIDs() {
+		if by, disabled := c.Closed[wire.SecretClosure(id)]; disabled {
+			c.Closed[key] = by
+		}
+	}
 	windows := n.windows(pub.Plans, c.Now)
 	c.Window = func(w config.Window) (period.Status, bool) {
 		s, known := windows[w.Name]

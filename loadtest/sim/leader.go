@@ -66,7 +66,7 @@ func (w *World) restored(l *leader) control.Restored {
 			r.Members = append(r.Members, m)
 		}
 	}
-	r.Purges = w.store.purges
+	r.Purges, r.Closures = w.store.purges, w.store.closures
 	r.Breakers, r.Holds = map[string]wire.BreakerEntry{}, map[string]wire.Hold{}
 	if w.store.breaker != nil {
 		r.Breakers[providerName] = *w.store.breaker
@@ -160,8 +160,15 @@ func (l *leader) WriteMember(m wire.Member) {
 	})
 }
 
-// WriteClosures stores nothing: nodes of the simulation close nothing.
-func (l *leader) WriteClosures(wire.StoredClosures) {}
+// WriteClosures stores them, unless a later leader has.
+func (l *leader) WriteClosures(c wire.StoredClosures) {
+	l.w.stores(l, func() {
+		if l.w.store.closures.Compare(c.Generation) <= 0 {
+			l.w.store.closures = c
+			l.w.handle(&l.process, func() { l.core.ClosuresStored(c.Generation) })
+		}
+	})
+}
 
 // DropMember removes a member, unless the lead is lost.
 func (l *leader) DropMember(id string, _ uint64) {

@@ -89,6 +89,7 @@ type store struct {
 	history   []*revision // of the configuration
 	breaker   *wire.BreakerEntry
 	hold      *wire.Hold
+	closures  wire.StoredClosures
 	purges    []wire.Purge
 	ordered   map[string]int64 // when each purge was
 	truncated bool             // the history no longer begins with the first revision

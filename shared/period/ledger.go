@@ -12,11 +12,17 @@ type Ledger struct {
 	params Params
 	looked time.Time // when the calendar was asked last
 	open   bool      // see Open
+	closed bool      // see Close
+
+	retired bool      // no window in force has this name
+	related []*Ledger // all that count for its account's window, itself included; see carry
+	carried carried
 
 	period  quota.PeriodRecord // all but what is reserved and written
 	others  int64              // what others have reserved in it
 	mine    int64              // what this ledger has
 	free    int64              // of that, what nobody has
+	claimed int64              // what a clean stop had left spare
 	writing writing
 	pace    pace
 
@@ -55,8 +61,11 @@ type account struct {
 //
 // The store may be older than what the nodes know. So nothing is handed out before Open.
 func New(p Params, writer string, found quota.PeriodRecord, seq uint64) *Ledger {
+	if found.Ownership == nil && found.Counted == 0 { // older releases did not tell the sources apart
+		found.Counted = max(found.Foreign, 0)
+	}
 	return &Ledger{
-		params: p, period: found, others: found.Reserved, writing: writing{writer: writer, seq: seq, reserved: found.Reserved, foreign: found.Foreign, end: found.End},
+		params: p, period: found, others: found.Reserved, writing: writing{writer: writer, seq: seq, reserved: found.Reserved, foreign: found.Foreign, end: found.End, ownership: found.Ownership},
 		accounts: make(map[string]*account),
 	}
 }
@@ -65,6 +74,15 @@ func New(p Params, writer string, found quota.PeriodRecord, seq uint64) *Ledger 
 // have.
 func (l *Ledger) Open() { l.open = true }
 
+// Close stops handing out, for good. Write then leaves what is free to the next ledger.
+func (l *Ledger) Close() { l.closed = true }
+
+// Flushed reports whether a closed ledger has nothing more to write.
+func (l *Ledger) Flushed() bool { return !l.writing.busy && l.free == 0 }
+
+// Reserved is what all ledgers are known to have reserved in the period.
+func (l *Ledger) Reserved() int64 { return l.others + l.mine }
+
 // Configure changes the parameters.
 func (l *Ledger) Configure(p Params) { l.params, l.looked = p, time.Time{} }
 
@@ -72,7 +90,11 @@ func (l *Ledger) Configure(p Params) { l.params, l.looked = p, time.Time{} }
 // what it was given just before the boundary may have come too late.
 func (l *Ledger) begin(number int64) {
 	l.pace.past += l.used()
-	l.period = quota.PeriodRecord{Number: number}
+	l.period = quota.PeriodRecord{Number: number, Ownership: l.period.Ownership}
+	if o := l.period.Ownership; o != nil {
+		l.assign(o.Owner, nil)
+	}
+	l.claimed = 0
 	l.told, l.next, l.marks = told{}, told{}, [len(l.marks)]mark{}
 	l.others, l.mine, l.free, l.held, l.owed = 0, 0, 0, 0, 0
 	l.writing.reserved, l.writing.foreign, l.writing.end = 0, 0, time.Time{}
@@ -98,7 +120,7 @@ func (l *Ledger) Report(now time.Time, node string, incarnation uint64, obeys bo
 // given and has not received is free again.
 func (l *Ledger) Leave(now time.Time, node string, incarnation uint64, obeys bool, r quota.PeriodReport) {
 	a := l.hear(now, node, incarnation, obeys, r)
-	if !obeys || r.Number != l.period.Number {
+	if !obeys || r.Number > l.period.Number {
 		return
 	}
 	lost := a.granted - a.received
@@ -111,7 +133,7 @@ func (l *Ledger) Leave(now time.Time, node string, incarnation uint64, obeys boo
 func (l *Ledger) hear(now time.Time, node string, incarnation uint64, obeys bool, r quota.PeriodReport) *account {
 	r = r.Sane()
 	if !obeys {
-		l.repair(r)
+		l.Repair(now, r)
 	}
 	l.advance(now)
 	a := l.accounts[node]
@@ -146,23 +168,31 @@ func (l *Ledger) hear(now time.Time, node string, incarnation uint64, obeys bool
 	return a
 }
 
-// repair takes in what a node knows from earlier leaders: the store may have been lost, or
+// Repair takes in what a node knows from earlier leaders: the store may have been lost, or
 // replaced by an older one.
-func (l *Ledger) repair(r quota.PeriodReport) {
+func (l *Ledger) Repair(now time.Time, r quota.PeriodReport) {
+	r = r.Sane()
 	if r.Number > l.period.Number {
 		l.begin(r.Number)
 		l.looked = time.Time{}
 	}
 	if r.Number == l.period.Number && r.Total > l.others {
-		l.pace.correct(r.Total - l.others)
-		l.others, l.period.Foreign = r.Total, r.Foreign
+		l.carry(now) // the node's figure includes it
+		before := l.used()
+		l.others, l.period.Foreign = r.Total+l.claimed, r.Foreign
+		l.period.Spare, l.claimed = 0, 0 // a later leader had claimed it
+		if l.period.Carried > 0 {        // the node may know this name from before a rename
+			l.period.Foreign += max(before-l.used(), 0)
+		}
+		l.period.Counted = min(l.period.Counted, max(l.period.Foreign-l.period.Carried, 0))
+		l.pace.correct(l.used() - before)
 	}
 }
 
 // takeBack accounts for what a node has returned. Whatever comes twice, or from before,
 // changes nothing.
 func (l *Ledger) takeBack(a *account, r quota.PeriodReport) {
-	if back := r.Returned - a.returned; back > 0 && r.Returned <= a.granted {
+	if back := r.Returned - a.returned; back > 0 && r.Returned <= a.granted+l.Reserved() { // it may be from before a restart of either
 		a.returned = r.Returned
 		l.free += back
 	}

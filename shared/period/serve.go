@@ -13,7 +13,7 @@ func (l *Ledger) rest() int64 { return l.params.Limit - l.period.Foreign - l.oth
 // spendable is what may be handed out of what is free: all of it, unless the limit was
 // lowered.
 func (l *Ledger) spendable() int64 {
-	if !l.open {
+	if !l.open || l.closed {
 		return 0
 	}
 	return max(min(l.free, l.free+l.rest()), 0)
@@ -115,7 +115,7 @@ const mostPiece = quota.MaxCapacity / quota.Token * unit / 10
 // of it by demand. 0 where that would be no more than a few requests, and when the total
 // is nearly spent: then everything is where all can ask for it.
 func (l *Ledger) piece(a *account) int64 {
-	if a.heard.IsZero() || l.rest() < 2*l.most() {
+	if a.heard.IsZero() || l.retired || l.rest() < 2*l.most() {
 		return 0
 	}
 	part := 1 / float64(4*l.live)
@@ -151,11 +151,11 @@ func (l *Ledger) answer(now time.Time, a *account) (quota.PeriodAnswer, bool) {
 	piece := l.piece(a)
 	x := quota.PeriodAnswer{
 		Number: l.period.Number, Granted: a.granted, Left: int64(l.period.End.Sub(a.heard)), Keep: piece + piece/2,
-		Rest:  max(l.rest()+l.free+l.held-max(a.has, 0), 0),
+		Rest:  max(l.rest()+l.free+l.period.Spare+l.carried.held+l.held-max(a.has, 0), 0),
 		Total: l.others + l.mine, Usual: l.params.Usual, Foreign: l.period.Foreign,
 	}
 	t := &a.told
-	news := x.Granted != t.Granted || x.Number != t.Number || x.Foreign != t.Foreign || x.Keep < t.Keep/2 || x.Keep > 2*t.Keep ||
+	news := x.Granted != t.Granted || x.Number != t.Number || x.Foreign != t.Foreign && !l.retired || x.Keep < t.Keep/2 || x.Keep > 2*t.Keep ||
 		x.Rest > t.Rest && t.Rest < l.params.Limit/10 || // what it refuses by itself it may have now
 		slices.ContainsFunc(a.waits, func(r *request) bool { return r.cost > x.Rest+max(a.has, 0) }) || // and may refuse
 		a.received != a.granted && now.Sub(a.answered) > lost

@@ -22,12 +22,12 @@ func (l *Ledger) used() int64 { return l.spent() + l.period.Foreign }
 // Status is the window at now.
 func (l *Ledger) Status(now time.Time) Status {
 	l.advance(now)
-	used := l.used()
-	pace := l.pace.perSecond(now, used, counts(l.length(now)))
+	used := l.used() - l.carried.held
+	pace := l.pace.perSecond(now, l.used(), counts(l.length(now)))
 	return Status{
 		Number: l.period.Number, End: l.period.End, Limit: l.params.Limit,
 		Used:    used,
-		Foreign: l.period.Foreign, Unspent: l.free + l.held, Free: l.free,
+		Foreign: l.period.Foreign - l.period.Carried + l.carried.foreign, Unspent: l.free + l.held + l.carried.held, Free: l.free,
 		Forecast: forecast(now, l.params.Limit-used, pace, l.period.End),
 	}
 }

@@ -15,7 +15,8 @@ import (
 //     the answer. This corrects the window at once, and never too much.
 //   - At most so much is foreign as is counted beyond all that we have spent, if we had spent
 //     nothing else for some time before the request: then everything is counted. Only this
-//     gives something back within a period.
+//     gives something back within a period, and only what counters have added before: the
+//     provider's figure may lag, or describe a larger quota than our budget.
 
 // told is what an answer has told that is not evaluated yet.
 type told struct {
@@ -45,7 +46,7 @@ type mark struct {
 
 // spent is what nodes have spent in the period, with what they owe and what was lost in
 // crashes.
-func (l *Ledger) spent() int64 { return l.others + l.mine - l.free - l.held + l.owed }
+func (l *Ledger) spent() int64 { return l.others + l.mine - l.free - l.period.Spare - l.held + l.owed }
 
 // remember keeps what was spent in the last seconds.
 func (l *Ledger) remember(now time.Time) {
@@ -87,9 +88,10 @@ func (l *Ledger) evaluate(now time.Time) {
 	t.by = nil
 	least, before := t.count.Used-l.spent(), l.period.Foreign
 	if most := least + t.count.Cost; l.quiet(t) && most < l.period.Foreign {
-		l.period.Foreign = most
+		l.period.Foreign = max(most, before-max(l.period.Counted+l.carried.counted, 0))
 	}
 	l.period.Foreign = max(l.period.Foreign, least)
+	l.period.Counted += l.period.Foreign - before
 	if !l.counted { // when that was used is not known
 		l.pace.correct(l.period.Foreign - before)
 		l.counted = true

@@ -96,11 +96,11 @@ func TestTold(t *testing.T) {
 	b.want("less, and nothing else was spent for a while", 170, 20) // its own cost may not be counted yet
 	b.after(time.Second)
 	b.told(100, 10, 0)
-	b.want("the provider counts less than we do", 110, -40)
+	b.want("the provider counts less than we do", 150, 0)
 	b.after(time.Second)
 	b.spend(30)
 	b.told(100, 10, 0)
-	b.want("less, just after a request", 140, -40)
+	b.want("less, just after a request", 180, 0)
 	b.now = b.now.Add(15 * time.Hour)
 	b.report(nil)
 	b.want("the next day", 0, 0)

@@ -9,14 +9,17 @@ import (
 // writing is what the ledger knows of the store.
 type writing struct {
 	writer string
-	seq    uint64 // of the record that is there
-	count  uint64 // writes so far
-	amount int64  // that the write under way reserves
-	busy   bool   // there is one
+	seq    uint64           // of the record that is there
+	count  uint64           // writes so far
+	amount int64            // that the write under way reserves
+	busy   bool             // there is one
+	claim  int64            // the spare units that it claims
+	sent   *quota.Ownership // that it stores
 
 	// What the store has of the period.
 	reserved, foreign int64
 	end               time.Time
+	ownership         *quota.Ownership
 	wrote             time.Time // when the last write began
 }
 
@@ -29,16 +32,16 @@ const noteEvery = time.Second
 func (l *Ledger) Write(now time.Time) (r quota.PeriodRecord, seq uint64, ok bool) {
 	l.advance(now)
 	w := &l.writing
-	if w.busy || !l.open {
+	if w.busy || !l.closed && (!l.open || l.awaitsPredecessors()) {
 		return r, 0, false
 	}
-	amount := l.serve()
-	if unspent := l.free + l.held; amount > 0 || unspent < l.most()/2 {
-		amount = max(amount, l.most()-unspent)
+	amount := l.wanted()
+	told := l.period.Foreign != w.foreign && !l.retired || !l.period.Told.IsZero() && !l.period.End.Equal(w.end)
+	news := l.others+l.mine > w.reserved || l.period.Ownership != w.ownership || told && now.Sub(w.wrote).Abs() >= noteEvery
+	if w.claim = l.period.Spare; l.closed {
+		news = news || told || l.free > 0
+		l.period.Spare, l.free, w.claim = l.period.Spare+l.free, 0, 0
 	}
-	amount = max(min(amount, l.rest()), 0)
-	told := l.period.Foreign != w.foreign || !l.period.Told.IsZero() && !l.period.End.Equal(w.end)
-	news := l.others+l.mine > w.reserved || told && now.Sub(w.wrote).Abs() >= noteEvery
 	if amount == 0 && !news {
 		return r, 0, false
 	}
@@ -46,7 +49,21 @@ func (l *Ledger) Write(now time.Time) (r quota.PeriodRecord, seq uint64, ok bool
 	w.busy, w.amount, w.wrote = true, amount, now
 	r = l.period
 	r.Reserved, r.Writer, r.Write = l.others+l.mine+amount, w.writer, w.count
+	r.Spare, w.sent = r.Spare-w.claim, r.Ownership
 	return r, w.seq, true
+}
+
+// wanted is how much the next write should reserve.
+func (l *Ledger) wanted() int64 {
+	if l.closed {
+		return 0
+	}
+	amount := l.serve()
+	if unspent := l.free + l.held; !l.retired && (amount > 0 || unspent < l.most()/2) {
+		amount = max(amount, l.most()-unspent)
+	}
+	// A claim raises the total, by which nodes show a restored record's spare units to be gone.
+	return max(min(amount-l.period.Spare, l.rest()), min(l.period.Spare, 1))
 }
 
 // Stored says what the store has, after a write was tried: whatever became of it.
@@ -57,16 +74,23 @@ func (l *Ledger) Stored(now time.Time, found quota.PeriodRecord, seq uint64) {
 	w.busy, w.seq = false, seq
 	if found.Number > l.period.Number {
 		l.begin(found.Number)
+		found.Ownership = l.period.Ownership
 		l.period = found
 	}
 	if found.Number == l.period.Number {
 		if ours {
+			claimed := min(w.claim, l.period.Spare) // Repair may have voided it
 			l.mine += w.amount
-			l.free += w.amount
+			l.free += w.amount + claimed
+			l.claimed += claimed
+			w.ownership = w.sent
+		}
+		if l.period.Spare = 0; found.Reserved >= l.others+l.mine {
+			l.period.Spare = found.Spare
 		}
 		l.others = max(l.others, found.Reserved-l.mine)
-		if l.period.Foreign == w.foreign {
-			l.period.Foreign = found.Foreign
+		if l.period.Foreign == w.foreign && !ours {
+			l.period.Foreign, l.period.Carried, l.period.Counted = found.Foreign, found.Carried, found.Counted
 		}
 		if l.period.Told.IsZero() && !found.Told.IsZero() {
 			l.period.End, l.period.Told = found.End, found.Told
@@ -75,6 +99,7 @@ func (l *Ledger) Stored(now time.Time, found quota.PeriodRecord, seq uint64) {
 	} else { // of a period that is over, or there is none
 		w.reserved, w.foreign, w.end = 0, 0, time.Time{}
 	}
+	l.carry(now)
 	l.serve()
 }
 
@@ -82,7 +107,8 @@ func (l *Ledger) Stored(now time.Time, found quota.PeriodRecord, seq uint64) {
 // used at any time before, and says nothing of the pace.
 func (l *Ledger) SetUsed(now time.Time, used int64) {
 	l.advance(now)
-	more := used - l.used()
+	more := used - l.used() + l.carried.held
+	l.period.Counted = -l.carried.counted // no counter takes an operator's figure back
 	l.period.Foreign += more
 	l.pace.correct(more)
 	l.writing.wrote = time.Time{} // somebody waits

@@ -21,6 +21,15 @@ type PeriodRecord struct {
 	Foreign  int64     `json:"foreign,omitempty"` // used by others, by the provider's word; below 0 if it counts less than was spent
 	Writer   string    `json:"writer"`            // the process that wrote it
 	Write    uint64    `json:"write"`             // and its number there
+
+	// Spare is the part of Reserved that a clean stop left unspent. The next write claims it.
+	Spare int64 `json:"spare,omitempty"`
+	// Carried and Counted are parts of Foreign, so that releases without them keep the total:
+	// what the account used under other names, and what the provider's counters have added.
+	Carried int64 `json:"carried,omitempty"`
+	Counted int64 `json:"counted,omitempty"`
+	// Ownership is nil in records of releases that knew totals by name only. It is immutable.
+	Ownership *Ownership `json:"ownership,omitempty"`
 }
 
 // PeriodReport is what a node says about such a window. Sums are about one period and one

@@ -1,11 +1,11 @@
 package status
 
 import (
-	"strings"
 	"time"
 
 	"apiproxy.internal/shared/config"
 	"apiproxy.internal/shared/period"
+	"apiproxy.internal/shared/wire"
 )
 
 // Account is whose quota the requests to a provider use. Amounts are in the plan's unit.
@@ -64,7 +64,7 @@ func describeAccounts(c Cluster, provider string, unused map[string]bool) []Acco
 	for _, r := range c.Document.ProviderAccounts(provider) {
 		a := Account{Name: r.Label, Plan: r.Plan, Unit: r.Rules.Unit, State: AccountNoKey}
 		for _, k := range r.Keys {
-			key := describeKey(c, "key/"+r.Name+"/"+k.Name, unused[r.Label+"/"+k.Name])
+			key := describeKey(c, wire.KeyClosure(r.Name, k.Name), unused[r.Label+"/"+k.Name])
 			key.Name = k.Name
 			a.Keys = append(a.Keys, key)
 			if key.State == KeyOK {
@@ -83,7 +83,7 @@ func describeAccounts(c Cluster, provider string, unused map[string]bool) []Acco
 				a.State = AccountSpent
 			}
 		}
-		if _, paused := c.Closed["account/"+r.Name]; paused {
+		if _, paused := c.Closed[wire.AccountClosure(r.Name)]; paused {
 			a.State = AccountPaused
 		}
 		if r.Upstream != "" {
@@ -105,7 +105,7 @@ func describeKey(c Cluster, name string, unused bool) Key {
 		return Key{State: KeyOK}
 	}
 	for of, by := range c.Closed {
-		if strings.HasPrefix(of, name+"/") {
+		if by.Name = of; by.RejectedKey() == name {
 			return Key{State: KeyRejected, Since: moment(by.Since), Reason: by.Reason}
 		}
 	}

@@ -1,12 +1,16 @@
 package wire
 
-import "time"
+import (
+	"strings"
+	"time"
+)
 
 // Closure says until when something is not used: an account at a provider, one of its windows,
 // one of its keys, or a node.
 //
 // Names begin with the kind: window/ACCOUNT/WINDOW, key/ACCOUNT/KEY/SECRET, where the last
-// part changes with the secret, account/ACCOUNT, and node/ID.
+// part changes with the secret, account/ACCOUNT, and node/ID. An operator's command on a key
+// is key/ACCOUNT/KEY until the leader knows its secret, and secret/ID from then on.
 type Closure struct {
 	Name string `json:"n"`
 	// Generation numbers what leaders have decided on closures, over all names; it is zero
@@ -17,13 +21,16 @@ type Closure struct {
 	LeftMS int64     `json:"left,omitempty"`
 	Reason string    `json:"why,omitempty"`
 	Author string    `json:"by,omitempty"`   // the operator who ordered it; empty = an answer of the provider
-	Since  time.Time `json:"since,omitzero"` // for people
+	Since  time.Time `json:"since,omitzero"` // orders the commands on one name
+	// Secrets are the ids, separated by commas, of the disabled secrets that have this key's
+	// name at present. The closure then only mirrors theirs, for /status and older nodes.
+	Secrets string `json:"secrets,omitempty"`
 }
 
 // ClosureReport is what a node says of closures.
 type ClosureReport struct {
 	Generation           // of the newest decision that the node has heard
-	New        []Closure `json:"new,omitempty"` // by answers of providers, that the leader may not know
+	New        []Closure `json:"new,omitempty"` // that the leader may not know
 }
 
 // StoredClosures are all that last, and those that were opened before their time, at
@@ -42,3 +49,26 @@ type StoredClosure struct {
 
 // NodeClosure is the name of that of a node.
 func NodeClosure(id string) string { return "node/" + id }
+
+// AccountClosure is the name under which an account is paused.
+func AccountClosure(account string) string { return "account/" + account }
+
+// KeyClosure is the name under which a key of an account is disabled.
+func KeyClosure(account, key string) string { return "key/" + account + "/" + key }
+
+// SecretClosure is the name under which a secret is disabled, whatever key has it.
+func SecretClosure(id string) string { return "secret/" + id }
+
+// RejectionClosure is the name under which a provider has rejected one secret of a KeyClosure.
+func RejectionClosure(key, fingerprint string) string { return key + "/" + fingerprint }
+
+// IsCommand reports whether an operator, not a provider's response, is behind the closure.
+func (c Closure) IsCommand() bool { return c.Author != "" }
+
+// RejectedKey is the KeyClosure of a RejectionClosure, and empty for all others.
+func (c Closure) RejectedKey() string {
+	if c.IsCommand() || !strings.HasPrefix(c.Name, "key/") {
+		return ""
+	}
+	return c.Name[:strings.LastIndexByte(c.Name, '/')]
+}

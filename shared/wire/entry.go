@@ -17,6 +17,9 @@ type ConfigEntry struct {
 	Config   json.RawMessage `json:"config"` // the document, in its canonical form
 }
 
+// ControllerAuthor is the Author of revisions that no operator asked for: the seed, and repairs.
+const ControllerAuthor = "controller"
+
 // Hold is an operator's order to a breaker, at HoldKey. It survives every
 // restart.
 type Hold struct {

@@ -8,6 +8,7 @@ type Explain struct {
 	Head
 	RequestID string            `json:"id,omitempty"`
 	Preview   *explain.Question `json:"preview,omitempty"` // nil = RequestID is asked for
+	Running   bool              `json:"running,omitempty"` // requests Explained.Running instead
 }
 
 // Explained is the node's answer.
@@ -15,4 +16,5 @@ type Explained struct {
 	Head
 	Requests []explain.Request `json:"requests,omitempty"` // without words; the newest first
 	Wrong    string            `json:"wrong,omitempty"`    // with the question; empty = nothing
+	Running  *Running          `json:"running,omitempty"`
 }

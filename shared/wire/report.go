@@ -27,6 +27,10 @@ type Report struct {
 	Purged   []Purged                      `json:"purged,omitempty"` // the last one done, and those of the last seconds before it
 	Closures *ClosureReport                `json:"cls,omitempty"`    // nil = none was ever heard of
 	Stats    *Stats                        `json:"stats,omitempty"`  // about once a second, and in the first report
+	// Keeping says that the node has heard Answer.Stopping.
+	Keeping bool `json:"keeping,omitempty"`
+	// Inventory comes with Stats, and in each report until the leader has read a changed one.
+	Inventory *Inventory `json:"inv,omitempty"`
 }
 
 // Refusal is why a node did not apply a revision.
@@ -62,6 +66,8 @@ type Answer struct {
 	Cluster string `json:"cluster,omitempty"`
 	// AsksUsage names the one node that asks providers what accounts have used.
 	AsksUsage bool `json:"usage,omitempty"`
+	// Stopping says that this leader takes no more units of periods back.
+	Stopping bool `json:"stopping,omitempty"`
 	// Rejected says why the node may not take part; empty if it may.
 	Rejected string `json:"rejected,omitempty"`
 }

@@ -162,6 +162,15 @@ func (k *Bucket) List(ctx context.Context, pattern string) (all []kv.Entry, err 
 	return all, nil
 }
 
+// Changed is when the bucket was last written; the zero time if never.
+func (k *Bucket) Changed(ctx context.Context) (time.Time, error) {
+	stream, err := k.b.js.Stream(ctx, wire.Stream(k.name))
+	if err != nil {
+		return time.Time{}, k.failure("read", ">", err)
+	}
+	return stream.CachedInfo().State.LastTime, nil
+}
+
 // readsAtOnce is how many keys of a list are read at the same time.
 const readsAtOnce = 16
 

@@ -5,6 +5,7 @@ package closures
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -23,6 +24,7 @@ const (
 	mostOpened = 1000
 	// mostClosed bounds what nodes may report.
 	mostClosed = 10_000
+	maxName    = 256
 )
 
 // Closures are those of a cluster. Not safe for simultaneous use.
@@ -30,6 +32,9 @@ type Closures struct {
 	decided wire.Generation // the newest decision
 	epoch   uint64
 	all     map[string]closed
+
+	pending []closed        // commands that are not stored yet, oldest first
+	applied wire.Generation // the newest command in force
 }
 
 type closed struct {
@@ -42,7 +47,8 @@ func (c *closed) isOver(now time.Time) bool {
 	return !c.opened && !c.until.IsZero() && !now.Before(c.until)
 }
 
-// New begins an epoch at now with what earlier leaders have stored.
+// New begins an epoch at now with what earlier leaders have stored. All of it is numbered
+// again, so that nodes hear it even if the store is older than they are.
 func New(now time.Time, epoch uint64, stored wire.StoredClosures) *Closures {
 	s := &Closures{decided: stored.Generation, epoch: epoch, all: make(map[string]closed, len(stored.Closures))}
 	for _, c := range stored.Closures {
@@ -50,6 +56,7 @@ func New(now time.Time, epoch uint64, stored wire.StoredClosures) *Closures {
 		if x.LeftMS = 0; !c.Until.IsZero() {
 			x.until = now.Add(max(c.Until.Sub(now), 0))
 		}
+		x.Generation = s.next()
 		s.all[c.Name] = x
 	}
 	return s
@@ -64,32 +71,24 @@ func (s *Closures) next() wire.Generation {
 	return s.decided
 }
 
-// Close closes something until a time, zero = until somebody opens it, by the order of an
-// operator. It replaces what was decided before.
-func (s *Closures) Close(now time.Time, name string, until time.Time, author, reason string) {
-	s.put(now, wire.Closure{Name: name, Author: author, Reason: reason}, until)
-}
-
 func (s *Closures) put(now time.Time, c wire.Closure, until time.Time) {
-	c.Generation, c.Since = s.next(), now.UTC().Round(0)
+	c.Generation, c.Since, c.LeftMS = s.next(), cmp.Or(c.Since, now.UTC().Round(0)), 0
 	if !until.IsZero() {
 		until = now.Add(until.Sub(now)) // a step of the wall clock moves nothing
 	}
 	s.all[c.Name] = closed{Closure: c, until: until}
 }
 
-// Open opens something, and all that its name begins the name of.
-func (s *Closures) Open(now time.Time, name, author, reason string) {
-	names := []string{name}
-	for other := range s.all {
-		if strings.HasPrefix(other, name+"/") {
-			names = append(names, other)
+// expire removes what is over. A command stays as opened: it may have replaced a longer one,
+// which a disconnected node still obeys.
+func (s *Closures) expire(now time.Time) {
+	for name, c := range s.all {
+		if c.isOver(now) && c.IsCommand() {
+			s.all[name] = closed{Closure: c.Closure, opened: true}
+		} else if c.isOver(now) {
+			delete(s.all, name)
 		}
 	}
-	for _, name := range names {
-		s.all[name] = closed{Closure: wire.Closure{Name: name, Generation: s.next(), Author: author, Reason: reason, Since: now.UTC().Round(0)}, opened: true}
-	}
-	s.forget()
 }
 
 // forget drops the oldest of those that were opened, where there are too many.
@@ -100,7 +99,7 @@ func (s *Closures) forget() {
 			opened = append(opened, c)
 		}
 	}
-	slices.SortFunc(opened, func(a, b closed) int { return b.Compare(a.Generation) })
+	slices.SortFunc(opened, func(a, b closed) int { return cmp.Or(b.Since.Compare(a.Since), b.Compare(a.Generation)) })
 	for _, c := range opened[min(mostOpened, len(opened)):] {
 		delete(s.all, c.Name)
 	}
@@ -108,6 +107,9 @@ func (s *Closures) forget() {
 
 // Report takes in what a node reports. changed says that other nodes do not know it yet;
 // some of that lasts, and is worth storing. Names that known refuses are ignored.
+//
+// A command that the store has lost comes back this way. A node can only prolong what is
+// closed: it never undoes a command.
 func (s *Closures) Report(now time.Time, r *wire.ClosureReport, known func(name string) bool) (changed bool, lasts []wire.StoredClosure) {
 	for _, c := range r.New {
 		before, exists := s.all[c.Name]
@@ -116,16 +118,18 @@ func (s *Closures) Report(now time.Time, r *wire.ClosureReport, known func(name 
 			until = now.Add(time.Duration(min(c.LeftMS, maxMS)) * time.Millisecond)
 		}
 		switch {
-		case c.LeftMS == 0, !known(c.Name), !exists && len(s.all) >= mostClosed:
+		case c.LeftMS == 0, !c.IsCommand() && !known(c.Name), len(c.Name) > maxName, !exists && len(s.all) >= mostClosed:
 			continue
-		case exists && before.opened && before.Compare(r.Generation) > 0:
+		case c.IsCommand() && exists && !c.Since.After(before.Since):
+			continue
+		case !c.IsCommand() && exists && before.opened && before.Compare(r.Generation) > 0:
 			continue // the node has not heard that it was opened
 		case exists && !before.opened && before.lastsAs(until):
 			continue
 		}
-		s.put(now, wire.Closure{Name: c.Name, Reason: shorten(c.Reason)}, until)
+		s.put(now, wire.Closure{Name: c.Name, Reason: shorten(c.Reason), Author: shorten(c.Author), Since: c.Since}, until)
 		changed = true
-		if until.IsZero() || until.Sub(now) >= lasting {
+		if c.IsCommand() || until.IsZero() || until.Sub(now) >= lasting {
 			lasts = append(lasts, wire.StoredClosure{Closure: s.all[c.Name].Closure, Until: until})
 		}
 	}
@@ -135,7 +139,7 @@ func (s *Closures) Report(now time.Time, r *wire.ClosureReport, known func(name 
 // maxMS is a year: more than any provider says.
 const maxMS = int64(365 * 24 * time.Hour / time.Millisecond)
 
-func shorten(reason string) string { return reason[:min(len(reason), 100)] }
+func shorten(reason string) string { return strings.ToValidUTF8(reason[:min(len(reason), 100)], "") }
 
 func (c *closed) lastsAs(until time.Time) bool {
 	return c.until.IsZero() || !until.IsZero() && until.Sub(c.until) <= slack
@@ -146,11 +150,9 @@ func (s *Closures) Since(now time.Time, heard wire.Generation) (news []wire.Clos
 	if s.decided.Compare(heard) <= 0 {
 		return nil
 	}
-	for name, c := range s.all {
-		switch {
-		case c.isOver(now):
-			delete(s.all, name)
-		case c.Compare(heard) > 0:
+	s.expire(now)
+	for _, c := range s.all {
+		if c.Compare(heard) > 0 {
 			news = append(news, c.describe(now))
 		}
 	}
@@ -183,11 +185,16 @@ func (s *Closures) Closed(now time.Time) map[string]wire.StoredClosure {
 	return all
 }
 
-// Stored is what a later leader needs.
+// Stored is what a later leader needs, with the commands that wait for the store.
 func (s *Closures) Stored(now time.Time) wire.StoredClosures {
 	out := wire.StoredClosures{Head: wire.Now(), Generation: s.decided}
-	for _, c := range s.all {
-		if c.isOver(now) || !c.opened && c.Author == "" && !c.until.IsZero() && c.until.Sub(now) < lasting {
+	s.expire(now)
+	all := maps.Clone(s.all)
+	for _, c := range s.pending {
+		all[c.Name] = c
+	}
+	for _, c := range all {
+		if !c.opened && !c.IsCommand() && !c.until.IsZero() && c.until.Sub(now) < lasting {
 			continue
 		}
 		d := wire.StoredClosure{Closure: c.describe(now)}

@@ -72,10 +72,12 @@ func TestOpen(t *testing.T) {
 	before := s.Decided()
 	s.Close(noon, "key/a/1", time.Time{}, "ann", "leaked")
 	s.Close(noon, "key/a/10", at(60), "ann", "")
+	s.Commit(s.Decided())
 	if closed := s.Closed(noon); len(closed) != 3 || closed["key/a/1"].Author != "ann" || !closed["key/a/10"].Until.Equal(at(60)) {
 		t.Errorf("%+v", closed)
 	}
 	s.Open(at(1), "key/a/1", "bob", "")
+	s.Commit(s.Decided())
 	if news := s.news(at(1), before); news != "key/a/1/f00=0 key/a/10=59000 key/a/1=0" {
 		t.Errorf("told %q", news)
 	}
@@ -99,11 +101,13 @@ func TestStored(t *testing.T) {
 	if news := next.news(at(1), wire.Generation{}); news != "account/a=4000 account/b=0 long=99000" {
 		t.Errorf("the next leader tells %q", news)
 	}
-	if news := next.news(at(1), last); news != "" {
-		t.Errorf("a node that knows it is told %q", news)
+	if news := next.news(at(1), last); news != "account/a=4000 account/b=0 long=99000" {
+		t.Errorf("a node that may know more than the store is told %q", news)
 	}
+	last = next.Decided()
 	next.Close(at(2), "account/c", time.Time{}, "ann", "")
-	if news := next.news(at(2), last); news != "account/c=-1" || next.Decided() != (wire.Generation{Epoch: 4, Gen: 1}) {
+	next.Commit(next.Decided())
+	if news := next.news(at(2), last); news != "account/c=-1" || next.Decided().Epoch != 4 {
 		t.Errorf("%q after %+v", news, next.Decided())
 	}
 }
@@ -113,6 +117,7 @@ func TestBounds(t *testing.T) {
 	for i := range mostOpened + 100 {
 		s.Open(noon, fmt.Sprint("opened", i), "", "")
 	}
+	s.Commit(s.Decided())
 	var many []wire.Closure
 	for i := range mostClosed {
 		many = append(many, wire.Closure{Name: fmt.Sprint("closed", i), LeftMS: -1, Reason: strings.Repeat("x", 1000)})

@@ -15,6 +15,7 @@ import (
 
 	"apiproxy.internal/shared/config"
 	"apiproxy.internal/shared/durable"
+	"apiproxy.internal/shared/quota"
 	"apiproxy.internal/shared/wire"
 )
 
@@ -26,6 +27,9 @@ type copied struct {
 	Cluster string               `json:"cluster,omitempty"`
 	Holds   map[string]wire.Hold `json:"holds,omitempty"` // by provider
 	Named   bool                 `json:"named,omitempty"` // see Store.Named
+
+	Closures wire.StoredClosures           `json:"closures,omitzero"`
+	Periods  map[string]quota.PeriodRecord `json:"periods,omitempty"` // by window; replaced, never changed
 }
 
 func (c copied) document() (*config.Document, error) {
@@ -60,7 +64,7 @@ func openCopy(dir string, now func() time.Time, log *slog.Logger) (*copyFile, er
 		}
 	}
 	// What is beside the configuration can be in order, and outlives the store too.
-	c.state = copied{Epoch: c.state.Epoch, Cluster: c.state.Cluster, Holds: c.state.Holds, Named: c.state.Named}
+	c.state.ConfigEntry = wire.ConfigEntry{}
 	aside := c.path + ".damaged-" + now().UTC().Format("20060102T150405.000000000Z")
 	if err := os.Rename(c.path, aside); err != nil {
 		return nil, fmt.Errorf("configstore: cannot move the damaged file copy aside: %w", err)

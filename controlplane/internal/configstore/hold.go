@@ -146,37 +146,6 @@ func (s *Store) restoreHolds(ctx context.Context) error {
 	return nil
 }
 
-// Copy brings the file copy up to what the bucket has, where that can be used. Call it
-// when a revision is seen that this store did not publish; a failure is logged.
-func (s *Store) Copy(ctx context.Context) {
-	s.writing.Lock()
-	defer s.writing.Unlock()
-	err := func() error {
-		e, err := s.opts.Bucket.Get(ctx, wire.ConfigKey)
-		if err != nil {
-			return err
-		}
-		entry, err := stored.Decode[wire.ConfigEntry](s.bucket(), e)
-		if err != nil {
-			return err
-		}
-		_, unusable := published(entry)
-		holds, err := s.Holds(ctx)
-		if err != nil {
-			return err
-		}
-		return s.write(func(c *copied) {
-			c.Holds = holds
-			if unusable == nil && entry.Revision > c.Revision {
-				c.ConfigEntry = entry
-			}
-		}, func() error { return nil })
-	}()
-	if err != nil {
-		s.opts.Log.Error("the file copy of the configuration is not up to date", "error", err)
-	}
-}
-
 // unknown says what a write without an answer means.
 func unknown(doing string, err error) error {
 	if err == nil {

@@ -104,7 +104,7 @@ func (s *Store) wasWritten(value []byte, cause error) error {
 // that AtLeast has heard of. If it is that already, or there is none, Raise does
 // nothing and returns false.
 func (s *Store) Raise(ctx context.Context, reason string) (document.Published, bool, error) {
-	p, err := s.Publish(ctx, Change{Author: "controller", Reason: reason, again: true}, func(now document.Published) (*config.Document, error) {
+	p, err := s.Publish(ctx, Change{Author: wire.ControllerAuthor, Reason: reason, again: true}, func(now document.Published) (*config.Document, error) {
 		if now.Revision == 0 || now.Revision+1 == s.next() {
 			return nil, errEnough
 		}
@@ -114,6 +114,24 @@ func (s *Store) Raise(ctx context.Context, reason string) (document.Published, b
 		return p, false, nil
 	}
 	return p, err == nil, err
+}
+
+// Recover publishes what a node runs in place of the revision over, unless that is not the
+// current one any more.
+func (s *Store) Recover(ctx context.Context, over uint64, node string, entry wire.ConfigEntry) error {
+	running, err := published(entry)
+	if err != nil {
+		return err
+	}
+	s.AtLeast(entry.Revision)
+	change := Change{Author: wire.ControllerAuthor, Reason: fmt.Sprintf("recovered revision %d from node %s", entry.Revision, node), again: true}
+	_, err = s.Publish(ctx, change, func(now document.Published) (*config.Document, error) {
+		if now.Revision != over {
+			return nil, kv.ErrConflict
+		}
+		return running.Config, nil
+	})
+	return err
 }
 
 var errEnough = errors.New("nothing to do")

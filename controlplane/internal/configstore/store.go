@@ -1,5 +1,5 @@
 // Package configstore keeps the configuration: published by compare-and-set, with
-// its history, operators' holds on breakers, purges of the cache and the leaders'
+// its history, operators' commands, purges of the cache and the leaders'
 // epoch beside it.
 //
 // The bucket is the truth. A copy of what it must not lose is the file config.json
@@ -29,9 +29,10 @@ import (
 	"apiproxy.internal/shared/wire"
 )
 
-// Options of a Store; all but Log and OnDamage are required.
+// Options of a Store; all but Periods, Log and OnDamage are required.
 type Options struct {
 	Bucket  kv.Bucket        // wire.ConfigBucket
+	Periods kv.Bucket        // wire.PeriodsBucket
 	DataDir string           // of the file copy
 	Now     func() time.Time // for the dates that people read
 	Log     *slog.Logger
@@ -92,6 +93,19 @@ type Store struct {
 // is no message. A message of a newer version is an error, and untouched; so is a
 // document with settings that this program does not know, which is told as damage.
 func Open(ctx context.Context, opts Options) (*Store, error) {
+	s, err := Follow(opts)
+	if err != nil {
+		return nil, err
+	}
+	if err := s.lookForNames(ctx); err != nil {
+		return nil, err
+	}
+	return s, s.Reconcile(ctx)
+}
+
+// Follow reads the file copy and repairs nothing: it is for Mirror at a controller that does
+// not lead.
+func Follow(opts Options) (*Store, error) {
 	if opts.Log == nil {
 		opts.Log = slog.New(slog.DiscardHandler)
 	}
@@ -104,10 +118,7 @@ func Open(ctx context.Context, opts Options) (*Store, error) {
 		return nil, err
 	}
 	s.seen(s.copy.state.Revision)
-	if err := s.lookForNames(ctx); err != nil {
-		return nil, err
-	}
-	return s, s.Reconcile(ctx)
+	return s, nil
 }
 
 // Reconcile repairs the bucket from the file copy, or the other way round, as Open
@@ -121,7 +132,7 @@ func (s *Store) Reconcile(ctx context.Context) error {
 		s.Copy(ctx)
 		return nil
 	}
-	if err := s.restoreHolds(ctx); err != nil {
+	if err := errors.Join(s.restoreHolds(ctx), s.restoreClosures(ctx), s.restorePeriods(ctx)); err != nil {
 		return err
 	}
 	if found.Revision == 0 {
@@ -129,7 +140,7 @@ func (s *Store) Reconcile(ctx context.Context) error {
 	}
 	s.opts.Log.Error("the configuration in the store is lost or damaged and is published again",
 		"revision", found.Revision, "revision_in_file_copy", s.copy.held().Revision, "damage", found.damage)
-	_, err = s.Publish(ctx, Change{Author: "controller", Reason: fmt.Sprintf("restored from revision %d", found.Revision), again: true, repair: true},
+	_, err = s.Publish(ctx, Change{Author: wire.ControllerAuthor, Reason: fmt.Sprintf("restored from revision %d", found.Revision), again: true, repair: true},
 		func(now document.Published) (*config.Document, error) { return now.Config, nil })
 	return err
 }

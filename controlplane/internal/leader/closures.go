@@ -1,6 +1,7 @@
 package leader
 
 import (
+	"cmp"
 	"strings"
 	"time"
 
@@ -25,13 +26,14 @@ func (l *Leader) reportClosures(now time.Time, n *node, r *wire.Report) {
 	}
 	changed, lasts := l.closures.Report(now, said, l.mayReport)
 	if len(lasts) > 0 {
-		l.effects.WriteClosures(l.closures.Stored(now))
+		l.bindKeys(now)
+		l.storeClosures(now)
 	}
 	for _, c := range lasts {
-		name := c.Name
-		if strings.HasPrefix(name, "key/") {
-			name = name[:strings.LastIndexByte(name, '/')] // without the fingerprint
+		if c.IsCommand() {
+			continue // announced when it was given
 		}
+		name := cmp.Or(c.RejectedKey(), c.Name)
 		l.effects.Event(events.AccountClosed, events.AccountData{Time: now.UTC(), Name: name, Until: c.Until.UTC(), Reason: c.Reason})
 	}
 	if changed {
@@ -42,24 +44,22 @@ func (l *Leader) reportClosures(now time.Time, n *node, r *wire.Report) {
 // mayReport reports whether a provider's answer can close something of that name: a window,
 // or a key with its fingerprint.
 func (l *Leader) mayReport(name string) bool {
-	parts := strings.Split(name, "/")
-	if parts[0] == "key" && len(parts) > 3 {
-		return l.closable[strings.Join(parts[:len(parts)-1], "/")]
+	if key := (wire.Closure{Name: name}).RejectedKey(); key != "" {
+		return l.closable[key]
 	}
-	return parts[0] == "window" && l.closable[name]
+	return l.closable[name]
 }
 
-// configureClosures notes which windows, keys and accounts there are.
+// configureClosures notes which windows and keys there are.
 func (l *Leader) configureClosures() {
 	l.closable = map[string]bool{}
 	for provider := range l.doc.Providers {
 		for _, a := range l.doc.ProviderAccounts(provider) {
-			l.closable["account/"+a.Name] = true
 			for _, w := range a.Windows {
 				l.closable[w.Name] = true
 			}
 			for _, key := range a.Keys {
-				l.closable["key/"+a.Name+"/"+key.Name] = true
+				l.closable[wire.KeyClosure(a.Name, key.Name)] = true
 			}
 		}
 	}
@@ -80,7 +80,7 @@ func (l *Leader) Account(provider, label string) (a config.ResolvedAccount, foun
 
 // Close takes an account, a key or a node out of use by the order of an operator, zero = until
 // Open. Open brings it back, with all that answers of the provider have closed of it. Both
-// return the decision, for ClosuresStored and ClosuresPending.
+// return the decision, for AreClosuresStored and ClosuresPending. It takes effect once stored.
 func (l *Leader) Close(now time.Time, name string, until time.Time, author, reason string) wire.Generation {
 	l.closures.Close(now, name, until, author, reason)
 	return l.ordered(now, events.AccountClosed, events.AccountData{Name: name, Until: until.UTC(), Author: author, Reason: reason})
@@ -97,15 +97,23 @@ func (l *Leader) ordered(now time.Time, event string, data events.AccountData) w
 		data.Time = now.UTC()
 		l.effects.Event(event, data)
 	}
-	l.effects.WriteClosures(l.closures.Stored(now))
-	l.tellAll(now)
+	l.bindKeys(now)
+	l.storeClosures(now)
 	return l.closures.Decided()
+}
+
+func (l *Leader) storeClosures(now time.Time) {
+	l.closuresDue = l.closures.Decided()
+	l.effects.WriteClosures(l.closures.Stored(now))
 }
 
 // ClosuresStored says that all decisions up to one are stored.
 func (l *Leader) ClosuresStored(g wire.Generation) {
 	if g.Compare(l.closuresStored) > 0 {
 		l.closuresStored = g
+		if l.closures.Commit(g) {
+			l.tellAll(l.ticked)
+		}
 		l.progress++
 	}
 }
@@ -115,6 +123,9 @@ func (l *Leader) AreClosuresStored(g wire.Generation) bool { return l.closuresSt
 
 // ClosuresPending are the live nodes that have not heard of a decision.
 func (l *Leader) ClosuresPending(g wire.Generation) (pending []string) {
+	if g != (wire.Generation{}) && l.closures.Applied().Compare(g) > 0 {
+		g = l.closures.Applied()
+	}
 	for _, id := range l.live() {
 		if n := l.nodes[id]; n == nil || n.closures.Compare(g) < 0 {
 			pending = append(pending, id)

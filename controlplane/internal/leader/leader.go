@@ -73,8 +73,9 @@ type Leader struct {
 	addresses      *ledger.Addresses // nil = there is no limit per address
 	purges         []wire.Purge      // as stored
 	closures       *closures.Closures
-	closable       map[string]bool // names of windows, keys and accounts in force
+	closable       map[string]bool // names of windows and keys in force
 	closuresStored wire.Generation
+	closuresDue    wire.Generation // the newest that was handed to the store
 
 	later     uint64 // see Outranked
 	confirmed int64  // the newest moment of the clock at which this leader surely led
@@ -109,6 +110,7 @@ type node struct {
 	last        wire.Report
 	closures    wire.Generation // the newest decision on closures that it has heard
 	stats       *wire.Stats
+	inventory   *wire.Inventory
 	answered    time.Time
 	past        wire.Bounds // of what earlier leaders promised to it
 	bounds      bounds
@@ -156,7 +158,7 @@ func (l *Leader) begin(now time.Time, r Restored) {
 		lowering:     make(map[string]bool),
 		progress:     l.progress + 1, // who waits looks again
 		refusing:     make(map[string]refusing),
-		periods:      periods{ledgers: make(map[string]*period.Ledger), corrections: make(map[string]correction), warned: make(map[string]int64)},
+		periods:      newPeriods(r),
 		purges:       r.Purges,
 		closures:     closures.New(now, r.Epoch, r.Closures),
 		disconnected: l.disconnected,
@@ -269,8 +271,11 @@ func (l *Leader) Tick(now time.Time) {
 		if l.addresses != nil {
 			l.addresses.Tick(l.clock(now))
 		}
-		for _, b := range l.periods.ledgers {
-			b.Tick(l.wall(now))
+		for _, name := range l.periods.book.Names() {
+			l.periods.book.Ledger(name).Tick(l.wall(now))
+		}
+		if !l.AreClosuresStored(l.closuresDue) && l.ticks%(4*ticksPerSecond) == 0 { // a write may take 3 s
+			l.storeClosures(now)
 		}
 		l.chooseAsker()
 		l.exhausted(now)
@@ -296,10 +301,15 @@ func (l *Leader) Configure(now time.Time, doc *config.Document, origin status.Co
 	if origin.Revision <= l.origin.Revision {
 		return
 	}
+	var moves []period.Move
+	if origin.Author != wire.ControllerAuthor { // a recovered configuration renames nothing
+		moves = period.Moves(l.doc, doc)
+	}
 	l.doc, l.origin = doc, origin
 	l.rollout.Published(origin.Revision, l.live())
 	l.configureBreakers(now)
 	l.configureLimits(now)
 	l.configurePeriods(now)
 	l.configureClosures()
+	l.followAccounts(now, moves)
 }

@@ -193,6 +193,7 @@ func (l *Leader) Shares(now time.Time) map[string]map[string]status.Share {
 
 // Advise warns of limits that are too thin to be spread over the nodes there are.
 func (l *Leader) Advise(doc *config.Document) (all []config.Problem) {
+	all = l.adviseAccounts(doc)
 	for _, limit := range doc.RateLimit.Shared() {
 		if thin, why := quota.Thin(params(limit.Limit), len(l.live())); thin {
 			all = append(all, config.Problem{

@@ -140,8 +140,8 @@ func (l *Leader) forget(id string) {
 	for _, b := range l.limits {
 		b.Forget(id)
 	}
-	for _, b := range l.periods.ledgers {
-		b.Forget(id)
+	for _, name := range l.periods.book.Names() {
+		l.periods.book.Ledger(name).Forget(id)
 	}
 	l.rollout.Forget(id)
 	delete(l.nodes, id)

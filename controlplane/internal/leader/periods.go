@@ -1,7 +1,6 @@
 package leader
 
 import (
-	"maps"
 	"slices"
 	"time"
 
@@ -21,12 +20,47 @@ type StoredPeriod struct {
 
 // periods are the windows of accounts whose total begins anew at each boundary.
 type periods struct {
-	ledgers     map[string]*period.Ledger // by name on the wire
-	names       []string                  // of them, in order: a run of the simulator has to repeat
-	open        bool                      // see openPeriods
-	corrections map[string]correction     // by window, while somebody may wait for SetUsed
+	book        *period.Book
+	stopping    bool                  // see Stop
+	open        bool                  // see openPeriods
+	corrections map[string]correction // by window, while somebody may wait for SetUsed
 	warnings    []warning
 	warned      map[string]int64 // the number of the period in which there was a warning, by window
+}
+
+func newPeriods(r Restored) periods {
+	p := periods{book: period.NewBook(r.Writer), corrections: make(map[string]correction), warned: make(map[string]int64)}
+	for name, found := range r.Periods {
+		p.book.Restore(name, found.Record, found.Seq)
+	}
+	return p
+}
+
+// Stop begins a clean stop: no more units are handed out, nodes are told to keep theirs, and
+// those that nobody has are stored for the next leader.
+func (l *Leader) Stop(now time.Time) {
+	l.periods.stopping = true
+	for _, name := range l.periods.book.Names() {
+		l.periods.book.Ledger(name).Close()
+	}
+	l.tellAll(now)
+	l.provide(now)
+}
+
+// Flushed reports whether all that Stop has to store is stored, and all live nodes have said
+// that they return nothing more.
+func (l *Leader) Flushed(now time.Time) bool {
+	names := l.periods.book.Names()
+	if len(names) == 0 || !l.Leads(now) {
+		return true
+	}
+	for _, m := range l.members.List() {
+		heard := m.State == status.Live || m.State == status.Draining
+		if n := l.nodes[m.ID]; heard && n != nil && n.inventory != nil && !n.last.Keeping { // older nodes have neither
+			return false
+		}
+	}
+	return !slices.ContainsFunc(names, func(name string) bool { return !l.periods.book.Ledger(name).Flushed() })
 }
 
 // warning is what to tell once so much of a window is used, in thousandths of a unit.
@@ -47,6 +81,7 @@ func (l *Leader) wall(now time.Time) time.Time {
 // as it is, so that putting it back refills nothing.
 func (l *Leader) configurePeriods(now time.Time) {
 	l.periods.warnings = nil
+	var added []string
 	for _, w := range l.doc.Windows() {
 		if w.Kind != config.Period {
 			continue
@@ -54,18 +89,18 @@ func (l *Leader) configurePeriods(now time.Time) {
 		if w.Warn > 0 {
 			l.periods.warnings = append(l.periods.warnings, warning{w, int64(w.Limit) / 100 * int64(w.Warn)})
 		}
-		if b := l.periods.ledgers[w.Name]; b != nil {
-			b.Configure(period.Of(w))
-			continue
+		if l.periods.book.Ledger(w.Name) == nil {
+			added = append(added, w.Name)
 		}
-		found := l.restored.Periods[w.Name]
-		b := period.New(period.Of(w), l.restored.Writer, found.Record, found.Seq)
-		if l.periods.open {
-			b.Open()
-		}
-		l.periods.ledgers[w.Name] = b
 	}
-	l.periods.names = slices.Sorted(maps.Keys(l.periods.ledgers))
+	l.periods.book.Configure(l.wall(now), l.doc)
+	for _, name := range added { // nodes may have run it before the store was lost
+		for _, id := range l.live() {
+			if n := l.nodes[id]; n != nil {
+				l.periods.book.Ledger(name).Repair(l.wall(now), n.last.Periods[name])
+			}
+		}
+	}
 	l.provide(now)
 }
 
@@ -73,7 +108,7 @@ func (l *Leader) configurePeriods(now time.Time) {
 func (l *Leader) warn(now time.Time) {
 	for _, x := range l.periods.warnings {
 		name := x.window.Name
-		s := l.periods.ledgers[name].Status(l.wall(now))
+		s := l.periods.book.Ledger(name).Status(l.wall(now))
 		if l.periods.open && s.Used >= x.used && l.periods.warned[name] != s.Number {
 			l.periods.warned[name] = s.Number
 			l.effects.Event(events.QuotaWarning, events.QuotaWarningData{
@@ -98,9 +133,7 @@ func (l *Leader) openPeriods(now time.Time) {
 		}
 	}
 	l.periods.open = true
-	for _, b := range l.periods.ledgers {
-		b.Open()
-	}
+	l.periods.book.Open()
 }
 
 // reportPeriods takes in what a report says of the totals and returns what there is to
@@ -110,14 +143,21 @@ func (l *Leader) reportPeriods(now time.Time, n *node, r *wire.Report) (answers 
 		return nil
 	}
 	l.openPeriods(now)
-	for _, name := range l.periods.names {
+	for _, name := range l.periods.book.Names() {
 		said, ok := r.Periods[name]
 		if !ok {
 			continue
 		}
-		b := l.periods.ledgers[name]
+		b := l.periods.book.Ledger(name)
+		if r.Epoch == 0 && said.Total <= b.Reserved() {
+			said.Total = 0 // from before the node's restart, so it may be this leader's own figure
+		}
 		if r.State == status.Gone {
-			b.Leave(l.wall(now), r.Node, n.ordinal, r.Epoch == l.epoch, said)
+			if r.Epoch < l.epoch { // it has received nothing from this leader
+				b.Repair(l.wall(now), said)
+				said.Received, said.Returned = 0, 0
+			}
+			b.Leave(l.wall(now), r.Node, n.ordinal, r.Epoch <= l.epoch, said)
 			continue
 		}
 		a, ok := b.Report(l.wall(now), r.Node, n.ordinal, r.Epoch == l.epoch, said)
@@ -139,8 +179,11 @@ func (l *Leader) provide(now time.Time) {
 	if !l.Leads(now) {
 		return
 	}
-	for _, name := range l.periods.names {
-		b := l.periods.ledgers[name]
+	if l.periods.stopping {
+		l.progress++
+	}
+	for _, name := range l.periods.book.Names() {
+		b := l.periods.book.Ledger(name)
 		if r, seq, ok := b.Write(l.wall(now)); ok {
 			l.effects.WritePeriod(name, r, seq)
 		}
@@ -158,7 +201,7 @@ func (l *Leader) provide(now time.Time) {
 
 // PeriodStored says what the store has of a window, after WritePeriod.
 func (l *Leader) PeriodStored(now time.Time, window string, found StoredPeriod) {
-	if b := l.periods.ledgers[window]; b != nil {
+	if b := l.periods.book.Ledger(window); b != nil {
 		b.Stored(l.wall(now), found.Record, found.Seq)
 		l.corrected(window)
 		l.provide(now)
@@ -168,7 +211,7 @@ func (l *Leader) PeriodStored(now time.Time, window string, found StoredPeriod) 
 // WindowStatus is a window of an account at now; false if it is in no document that this
 // leader knows. That of a bucket has no End, and Used says how far it is from full.
 func (l *Leader) WindowStatus(now time.Time, w config.Window) (s period.Status, ok bool) {
-	if b := l.periods.ledgers[w.Name]; b != nil {
+	if b := l.periods.book.Ledger(w.Name); b != nil {
 		return b.Status(l.wall(now)), true
 	}
 	b := l.limits[w.Name]
@@ -195,7 +238,7 @@ func (l *Leader) Window(provider, account, window string) (w config.Window, ok b
 // SetUsed takes an operator's word for how much is used of a window, in thousandths of a
 // unit. It reports false if there is no such window. Correction says when that is done.
 func (l *Leader) SetUsed(now time.Time, window string, used int64, author, reason string) bool {
-	b := l.periods.ledgers[window]
+	b := l.periods.book.Ledger(window)
 	if b == nil {
 		return false
 	}
@@ -217,7 +260,7 @@ type correction struct {
 // Correction reports whether the store has what SetUsed was told, and which live nodes do
 // not know it yet.
 func (l *Leader) Correction(window string) (stored bool, pending []string) {
-	b, c := l.periods.ledgers[window], l.periods.corrections[window]
+	b, c := l.periods.book.Ledger(window), l.periods.corrections[window]
 	if b == nil {
 		return true, nil
 	}

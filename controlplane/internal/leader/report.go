@@ -44,6 +44,7 @@ func (l *Leader) Report(now time.Time, from string, r wire.Report) {
 	}
 	l.applied(now, r)
 	l.reportBreakers(now, &r)
+	l.reportInventory(now, n, &r)
 	l.reportClosures(now, n, &r)
 	l.answer(now, n, limitAnswers{l.reportLimits(now, n, &r), l.reportAddresses(now, &r), l.reportPeriods(now, n, &r)}, false)
 	l.provide(now)
@@ -97,6 +98,7 @@ func (l *Leader) answer(now time.Time, n *node, t limitAnswers, must bool) {
 		Periods:     t.periods,
 		Cluster:     l.restored.Cluster,
 		AsksUsage:   n.last.Node == l.asker,
+		Stopping:    l.periods.stopping,
 		Purges:      l.untold(&n.last),
 		Closures:    l.closures.Since(now, n.closures),
 	}

@@ -73,7 +73,7 @@ func TestLeavingNodeLosesNothing(t *testing.T) {
 	s.report("a", "1", func(r *wire.Report) {
 		r.State, r.Periods = status.Gone, map[string]quota.PeriodReport{month: {Number: number}}
 	})
-	if x := s.Leader.periods.ledgers[month].Status(s.wall(s.now)); x.Used != 0 || x.Free != x.Unspent {
+	if x := s.Leader.periods.book.Ledger(month).Status(s.wall(s.now)); x.Used != 0 || x.Free != x.Unspent {
 		t.Errorf("%+v", x)
 	}
 }
@@ -99,5 +99,5 @@ func TestTotalsOfAnOlderStore(t *testing.T) {
 }
 
 func (s *stage) periodsOf(window string) int64 {
-	return s.Leader.periods.ledgers[window].Status(s.wall(s.now)).Number
+	return s.Leader.periods.book.Ledger(window).Status(s.wall(s.now)).Number
 }

@@ -6,6 +6,7 @@
 package closure
 
 import (
+	"cmp"
 	"maps"
 	"math"
 	"slices"
@@ -27,8 +28,10 @@ type Closure struct {
 
 	// Guarded by the mutex of the set:
 	reason   string
-	news     bool  // the leader may not know it
-	reported int64 // the first report that has the news; 0 = none yet
+	author   string    // of the command that has closed it; empty = a provider's response
+	since    time.Time // of the newest command
+	news     bool      // the leader may not know it
+	reported int64     // the first report that has the news; 0 = none yet
 }
 
 // Set has all closures by name. They outlive the configuration. Safe for simultaneous use.
@@ -86,7 +89,7 @@ func (c *Closure) Close(now, until int64, reason string) {
 	}
 	c.set.mu.Lock()
 	c.until.Store(max(until, c.until.Load()))
-	c.reason, c.news, c.reported = reason, true, 0
+	c.reason, c.author, c.news, c.reported = reason, "", true, 0
 	c.set.mu.Unlock()
 	c.set.notify()
 }
@@ -108,7 +111,11 @@ func (s *Set) Report(now int64) (r wire.ClosureReport) {
 }
 
 func (c *Closure) describe(now int64) wire.Closure {
-	return wire.Closure{Name: c.name, LeftMS: leftMS(c.Left(now)), Reason: c.reason}
+	d := wire.Closure{Name: c.name, LeftMS: leftMS(c.Left(now)), Reason: c.reason, Author: c.author}
+	if d.IsCommand() {
+		d.Since = c.since
+	}
+	return d
 }
 
 // All are those that are closed, by name.
@@ -159,7 +166,8 @@ func (s *Set) Answered(now, sent int64, decided []wire.Closure) {
 		}
 	}
 	heard := s.heard
-	for _, d := range decided {
+	// Closings come first: a key that is bound to its secret must not be open in between.
+	for _, d := range slices.SortedStableFunc(slices.Values(decided), func(a, b wire.Closure) int { return cmp.Compare(endOf(now, b), endOf(now, a)) }) {
 		if d.Compare(heard) <= 0 {
 			continue
 		}
@@ -170,18 +178,33 @@ func (s *Set) Answered(now, sent int64, decided []wire.Closure) {
 	}
 }
 
-// apply takes in what somebody else has decided. Only an order to open makes it shorter.
+// apply takes in what somebody else has decided. Only a command makes it shorter.
 func (c *Closure) apply(now int64, d wire.Closure) {
-	c.reason = d.Reason
+	until, before := endOf(now, d), c.until.Load()
 	switch {
-	case d.LeftMS == 0:
-		c.news = false
-		c.until.Store(0)
-	case d.LeftMS < 0 || d.LeftMS > maxMS:
-		c.until.Store(Forever)
+	case !d.IsCommand() && until != 0:
+		until = max(until, before)
+	case d.IsCommand() && d.Since.Equal(c.since) && d.LeftMS == 0 && c.author == "":
+		return // repeated by a new leader, and the provider has closed it since
+	case c.author != "" && c.since.After(d.Since) && before > until:
+		c.news, c.reported = true, 0 // the leader's store has lost this command
+		return
 	default:
-		c.until.Store(max(c.until.Load(), now+d.LeftMS*int64(time.Millisecond)))
+		c.news, c.since = false, d.Since
 	}
+	c.reason, c.author = d.Reason, d.Author
+	c.until.Store(until)
+}
+
+// endOf is until when a decision closes its name here.
+func endOf(now int64, d wire.Closure) int64 {
+	switch {
+	case d.LeftMS == 0, d.Secrets != "":
+		return 0
+	case d.LeftMS < 0 || d.LeftMS > maxMS:
+		return Forever
+	}
+	return now + d.LeftMS*int64(time.Millisecond)
 }
 
 // maxMS is more than any provider says, and can be added to the clock.

@@ -49,6 +49,16 @@ func (c *Credential) Fingerprint() string {
 	return hex.EncodeToString(h.Sum(nil)[:4])
 }
 
+// SecretID identifies the secret however it is sent: 64 bits of a hash. It is empty without one.
+func (c *Credential) SecretID() string {
+	if c == nil || len(c.secrets) == 0 {
+		return ""
+	}
+	secret := strings.Join(c.secrets[:min(len(c.secrets), 2)], "\x00") // a value, or a user and a password
+	sum := sha256.Sum256([]byte("api-proxy secret id\x00" + strings.TrimSuffix(secret, "\x00")))
+	return hex.EncodeToString(sum[:8])
+}
+
 const hidden = "credential(hidden)"
 
 // String hides the secret.

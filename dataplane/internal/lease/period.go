@@ -29,6 +29,7 @@ type Period struct {
 	asked    int64 // the newest urgent report
 	late     bool  // the newest answer came after the boundary of which it told
 	leaving  bool
+	keeping  bool // see Keep
 	demand   demand
 	queue    queue
 
@@ -157,7 +158,7 @@ func (p *Period) Report(now int64, urgent bool) quota.PeriodReport {
 	} else {
 		p.demand.sample(now, p.spent+taken, float64(quota.Costs{Usual: p.answer.Usual * micro}.One()))
 	}
-	if p.leaving || now-p.answered < quota.Fresh || p.alone {
+	if !p.keeping && (p.leaving || now-p.answered < quota.Fresh || p.alone) {
 		back := x.bucket.Withdraw(now, p.answer.Keep*micro) / micro
 		p.returned += back
 		p.elsewhere.Add(back)
@@ -181,7 +182,7 @@ func (p *Period) Report(now int64, urgent bool) quota.PeriodReport {
 func (p *Period) Follow() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.received, p.returned = 0, 0
+	p.received, p.returned, p.keeping = 0, 0, false
 }
 
 // Apply takes in an answer to the report that was sent at nonce. Answers that come twice

@@ -2,6 +2,7 @@ package member
 
 import (
 	"sync"
+	"time"
 
 	"apiproxy.internal/dataplane/internal/breaker"
 	"apiproxy.internal/shared/wire"
@@ -92,4 +93,33 @@ func (b *Breakers) evidence(now int64) []wire.Evidence {
 		}
 	}
 	return all
+}
+
+// Holds are the operators' holds that the node knows, by provider.
+func (b *Breakers) Holds() map[string]wire.Hold {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	all := map[string]wire.Hold{}
+	for provider, e := range b.told {
+		if f := e.Forced; f != nil {
+			all[provider] = wire.Hold{Head: wire.Now(), State: f.State, Reason: f.Reason, Author: f.Author, Until: f.Until}
+		}
+	}
+	return all
+}
+
+// Resume imposes the Holds of the process before, in a generation that any leader's replaces.
+func (b *Breakers) Resume(now int64, timeOfDay time.Time, holds map[string]wire.Hold) {
+	for provider, h := range holds {
+		e := wire.BreakerEntry{
+			Generation: wire.Generation{Gen: 1}, State: wire.BreakerOpen, Cause: wire.CauseTrip,
+			Forced: &wire.Forced{State: h.State, Reason: h.Reason, Author: h.Author, Until: h.Until},
+		}
+		if !h.Until.IsZero() {
+			if e.RetryMS = h.Until.Sub(timeOfDay).Milliseconds(); e.RetryMS <= 0 {
+				continue
+			}
+		}
+		b.Impose(now, provider, e)
+	}
 }

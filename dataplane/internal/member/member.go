@@ -50,9 +50,10 @@ type Effects interface {
 
 // Self is what a node says of itself in each report.
 type Self struct {
-	State    string // status.Live or status.Draining
-	Revision uint64 // of the configuration in force; 0 = none published
-	Refused  *wire.Refusal
+	State     string // status.Live or status.Draining
+	Revision  uint64 // of the configuration in force; 0 = none published
+	Refused   *wire.Refusal
+	Inventory *wire.Inventory // the same pointer while nothing changes
 }
 
 // The loop's times, in nanoseconds. The heartbeat is quota.Tick.
@@ -91,6 +92,11 @@ type Member struct {
 	sent    int64         // the last report
 	statsAt int64         // the next Stats
 	binary  int64         // until then reports are binary
+
+	inventory   *wire.Inventory // as last reported
+	inventoryAt int64           // the first report that had it
+	cutOff      bool            // the connection to NATS was lost
+	keeping     bool            // the leader stops; see wire.Answer.Stopping
 
 	purges purges
 	kept   kept
@@ -177,6 +183,13 @@ func (m *Member) report(now int64, low bool) {
 	self := m.effects.Self()
 	r := m.draft(now, self.State)
 	r.Revision, r.Refused = self.Revision, self.Refused
+	if self.Inventory != m.inventory {
+		m.inventory, m.inventoryAt = self.Inventory, now
+	}
+	if r.Stats != nil || m.heard.Load() < m.inventoryAt {
+		r.Inventory = m.inventory
+	}
+	r.Keeping = m.keeping
 	r.Limits = m.Limits.report(now, !tick && low)
 	r.Periods = m.Periods.report(func(p *lease.Period) quota.PeriodReport { return p.Report(now, !tick && low) })
 	if tick {
@@ -220,6 +233,9 @@ func (m *Member) Leave(now int64) {
 	r := m.draft(now, status.Gone)
 	r.Revision, r.Refused = self.Revision, self.Refused
 	r.Limits = m.Limits.giveBack(now)
+	if !m.Led(now) || m.cutOff {
+		m.Periods.keep()
+	}
 	r.Periods = m.Periods.report(func(p *lease.Period) quota.PeriodReport { return p.Return(now) })
 	m.send(r)
 }
@@ -243,6 +259,12 @@ func (m *Member) Hear(now int64, a wire.Answer) {
 		m.Urge() // a leader grants nothing before it hears that the node obeys it
 		m.Periods.follow()
 		m.Closures.Follow()
+		m.inventory, m.keeping = nil, false
+	}
+	if a.Stopping && !m.keeping {
+		m.keeping = true
+		m.Periods.keep()
+		m.Urge()
 	}
 	m.epoch, m.nodes = a.Epoch, a.Nodes
 	m.asks.Store(a.AsksUsage)

@@ -72,3 +72,29 @@ func (p *Periods) apply(now, nonce int64, answers map[string]quota.PeriodAnswer)
 		}
 	}
 }
+
+func (p *Periods) keep() {
+	for _, n := range p.all() {
+		n.x.Keep()
+	}
+}
+
+// Unspent takes out what Leave has not returned, for the next process.
+func (p *Periods) Unspent(now int64) map[string]lease.Unspent {
+	all := map[string]lease.Unspent{}
+	for _, n := range p.all() {
+		if u := n.x.Unspent(now); u.Number != 0 && u.Left > 0 {
+			all[n.name] = u
+		}
+	}
+	return all
+}
+
+// Resume takes up what was Unspent so long ago. That may be done only once.
+func (p *Periods) Resume(now, ago int64, all map[string]lease.Unspent) {
+	for name, u := range all {
+		if u.Left -= ago; u.Left > 0 {
+			p.Period(now, config.Window{Name: name}).Resume(now, u)
+		}
+	}
+}

@@ -105,7 +105,7 @@ func (m *Member) settle() {
 }
 
 // Connected says whether there is a connection to NATS.
-func (m *Member) Connected(connected bool) { m.past.connected = connected }
+func (m *Member) Connected(connected bool) { m.past.connected, m.cutOff = connected, !connected }
 
 // resume looks, when it is time, whether to go on with the leases of the process
 // before. While nobody leads, the list of members says whether they were given to

@@ -128,6 +128,9 @@ func (p *Proxy) route(x *exchange) bool {
 	if plan.Credential == nil {
 		return p.refuse(x, refusalNoKey)
 	}
+	if !plan.HasKey(x.now) {
+		return p.refuse(x, refusalKeysClosed)
+	}
 	if x.paysForCalls() && x.isCoded() {
 		return p.refuse(x, refusalCoded)
 	}

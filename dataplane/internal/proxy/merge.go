@@ -163,7 +163,7 @@ func (p *Proxy) refreshNow(x *exchange) {
 // refreshOnce sends the request. A streamed answer is left to be read and closed.
 func (p *Proxy) refreshOnce(x *exchange) (s *stream) {
 	defer p.end(x)
-	if !p.admit(x) || x.plan == nil || x.plan.Credential == nil || !x.turn.Begin(p.Cache, x.plan, x.question()) {
+	if !p.admit(x) || x.plan == nil || !x.plan.HasKey(p.Clock()) || !x.turn.Begin(p.Cache, x.plan, x.question()) {
 		return nil
 	}
 	x.turn.Refresh(x.now)

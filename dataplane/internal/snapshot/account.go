@@ -13,6 +13,7 @@ import (
 	"apiproxy.internal/dataplane/internal/signal"
 	"apiproxy.internal/dataplane/internal/tally"
 	"apiproxy.internal/shared/config"
+	"apiproxy.internal/shared/wire"
 )
 
 // Account is whose quota the requests to a provider use, and what they cost by its plan.
@@ -61,15 +62,15 @@ func (s *State) applyAccounts(plan *Plan, accounts []config.ResolvedAccount, p *
 			Counters: signal.CompileCounters(r.Rules),
 			Units:    plan.Metrics.Units(r.Label),
 			Tally:    s.tallies.Of(plan.Name, r.Name, r.Plan),
-			paused:   s.closures.Get("account/" + r.Name),
+			paused:   s.closures.Get(wire.AccountClosure(r.Name)),
 		}
 		if r.Upstream != "" {
 			a.Server, own = servers[r.Name], true
 		}
 		for _, key := range r.Keys {
 			k := s.newKey(key.Name, key.Auth, p)
-			name := "key/" + r.Name + "/" + key.Name
-			k.rejected, k.disabled = s.closures.Get(name+"/"+k.Credential.Fingerprint()), s.closures.Get(name)
+			k.closureName = wire.KeyClosure(r.Name, key.Name)
+			k.rejected, k.disabled = s.closures.Get(wire.RejectionClosure(k.closureName, k.Credential.Fingerprint())), s.closures.Get(k.closureName)
 			a.Keys = append(a.Keys, k)
 			if plan.Key == nil || plan.Credential == nil && k.Credential != nil {
 				plan.Key = k

@@ -8,6 +8,7 @@ import (
 	"apiproxy.internal/dataplane/internal/forward"
 	"apiproxy.internal/shared/config"
 	"apiproxy.internal/shared/status"
+	"apiproxy.internal/shared/wire"
 )
 
 // Key is one secret, ready to be sent.
@@ -20,7 +21,9 @@ type Key struct {
 	// Of a key of an account: rejected is closed by the provider's answers, and another
 	// secret has another one; disabled is closed by operators.
 	rejected, disabled *closure.Closure
-	suspect            atomic.Uint64 // the request for which the provider has refused the key; 0 = none
+	secret             *closure.Closure // closed by operators, for all keys that have this secret
+	closureName        string           // that of disabled
+	suspect            atomic.Uint64    // the request for which the provider has refused the key; 0 = none
 }
 
 // Refused says that the provider has refused the key for a request, of which a hash is given.
@@ -44,13 +47,33 @@ func (k *Key) Accepted() {
 
 // Usable reports whether requests may be sent with the key.
 func (k *Key) Usable(now int64) bool {
-	return k.Credential != nil && k.rejected.Left(now) == 0 && k.disabled.Left(now) == 0
+	return k.Credential != nil && k.rejected.Left(now) == 0 && !k.Disabled(now)
+}
+
+// Disabled reports whether an operator has taken the key or its secret out of use.
+func (k *Key) Disabled(now int64) bool {
+	return k.disabled != nil && k.disabled.Left(now) > 0 || k.secret.Left(now) > 0
+}
+
+// SecretIDs are those of the accounts' keys, by wire.KeyClosure.
+func (s *Snapshot) SecretIDs() map[string]string {
+	all := map[string]string{}
+	for _, p := range s.Plans {
+		for _, a := range p.Accounts {
+			for _, k := range a.Keys {
+				if id := k.Credential.SecretID(); id != "" {
+					all[k.closureName] = id
+				}
+			}
+		}
+	}
+	return all
 }
 
 // State is one of the states of a key in package status.
 func (k *Key) State(now int64) string {
 	switch {
-	case k.disabled.Left(now) > 0:
+	case k.Disabled(now):
 		return status.KeyDisabled
 	case k.Credential == nil:
 		return status.KeyMissing
@@ -63,8 +86,14 @@ func (k *Key) State(now int64) string {
 func (s *State) newKey(name string, auth config.Auth, p *config.Provider) *Key {
 	k := &Key{Name: name}
 	k.Credential, k.CredentialError = credential.Compile(auth, config.Resolver(s.lookup))
+	k.secret = s.closures.Get(wire.SecretClosure(k.Credential.SecretID()))
 	if k.Credential != nil {
 		k.RequestFields = forward.RequestFilter(fieldRules(p.RequestFields), k.Credential, p.RequestIDHeader)
 	}
 	return k
+}
+
+// HasKey reports whether the provider has a key. Those of accounts are chosen for each attempt.
+func (p *Plan) HasKey(now int64) bool {
+	return p.Credential != nil && (p.Accounts != nil || !p.Disabled(now))
 }

@@ -176,12 +176,11 @@ func (m *month) rotate(step int) {
 // replaced, and another program that uses the same account. The provider tells in each answer
 // what it has counted. What is shown as used is that, to the unit.
 //
-// In the second run leaders start again, too. What one had reserved counts as used then, a
-// five-hundredth of the month at most, until the provider's answers say otherwise. After that
-// it is at most the cost of a request too many: an answer may not include its own.
+// In the second run leaders restart cleanly, which loses nothing. In the third they crash. What
+// one had reserved, a five-hundredth of the month at most, may have been spent and stays used.
 func TestMonth(t *testing.T) {
 	const unit, dearest, reserved = int64(config.Unit), 220 * int64(config.Unit), int64(monthLimit) / 500
-	for seed := range uint64(2) {
+	for seed := range uint64(3) {
 		random := rand.New(rand.NewPCG(seed, 1))
 		m := &month{t: t, keys: []string{"first"}, valid: []string{"first"}, byKey: map[string]int64{}}
 		m.lead()
@@ -190,15 +189,20 @@ func TestMonth(t *testing.T) {
 			n.boot()
 			m.nodes = append(m.nodes, n)
 		}
-		var foreign, led, steps int64
+		var foreign, most, steps int64
 		for end := int64(30*24*time.Hour - time.Hour); m.now < end; {
 			m.now += random.Int64N(int64(30 * time.Minute))
 			m.talk()
 			switch random.IntN(60) {
 			case 0:
+				if seed == 1 {
+					m.ledger.Close()
+					m.talk()
+				} else if seed == 2 {
+					most += reserved
+				}
 				if seed > 0 {
 					m.lead()
-					led = m.now
 				}
 			case 1: // it returns what it has
 				n := m.nodes[random.IntN(len(m.nodes))]
@@ -220,13 +224,6 @@ func TestMonth(t *testing.T) {
 			m.talk()
 			m.now += int64(time.Second)
 			m.talk()
-			most := int64(0)
-			if led > 0 {
-				most = dearest
-			}
-			if led > 0 && m.now-led < int64(24*time.Hour) {
-				most += reserved
-			}
 			if over := m.ledger.Status(m.wall()).Used - m.counted; over < 0 || over > most {
 				t.Fatalf("seed %d, %v: %d more than the provider has counted are shown as used, want at most %d", seed, m.wall(), over, most)
 			}
@@ -236,7 +233,7 @@ func TestMonth(t *testing.T) {
 			ours += used
 		}
 		t.Logf("seed %d: %d leaders, %d keys, %d units of ours and %d of others", seed, m.leaders, len(m.byKey), ours/unit, foreign/unit)
-		if ours+foreign != m.counted || m.counted > int64(monthLimit)+dearest || m.counted < int64(monthLimit)-1000*unit || len(m.byKey) < 5 {
+		if ours+foreign != m.counted || m.counted > int64(monthLimit)+dearest || m.counted < int64(monthLimit)-1000*unit-most || len(m.byKey) < 5 {
 			t.Errorf("seed %d: %d of %d units are used at the end of the month, with %d keys", seed, m.counted/unit, monthLimit/config.Unit, len(m.byKey))
 		}
 	}

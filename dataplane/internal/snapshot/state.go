@@ -17,6 +17,7 @@ import (
 	"apiproxy.internal/dataplane/internal/retry"
 	"apiproxy.internal/dataplane/internal/route"
 	"apiproxy.internal/dataplane/internal/tally"
+	"apiproxy.internal/dataplane/internal/totals"
 	"apiproxy.internal/dataplane/internal/upstream"
 	"apiproxy.internal/shared/config"
 	"apiproxy.internal/shared/wire"
@@ -44,6 +45,8 @@ type State struct {
 
 	cluster *Cluster // nil = the node is on its own
 	periods Periods
+	totals  *totals.Totals   // nil in a cluster
+	doc     *config.Document // in force
 }
 
 // Cluster has the limits and breakers that a node shares with others. They outlive a
@@ -95,6 +98,7 @@ func (s *State) Apply(doc *config.Document, now int64, publish func(*Snapshot)) 
 	}
 	// Nothing below can fail.
 	snap := newSnapshot(doc)
+	s.followAccounts(doc, now)
 	s.applyCache(doc, now)
 	s.applyFairness(snap, doc.RateLimit, now)
 	plans := make(map[string]*Plan, len(doc.Providers))

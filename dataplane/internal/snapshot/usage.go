@@ -54,7 +54,7 @@ func (s *State) AskUsage(u *Usage) error {
 	if key == nil {
 		key = u.account.key(begin, nil)
 	}
-	if key == nil || key.Credential == nil {
+	if key == nil || key.Credential == nil || key.Disabled(begin) {
 		return errNoKey
 	}
 	answer, err := usageprobe.Ask(&usageprobe.Question{Target: u.target, Query: u.query, Credential: key.Credential, Filter: key.RequestFields}, s.dial)

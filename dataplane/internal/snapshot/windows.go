@@ -1,9 +1,13 @@
 package snapshot
 
 import (
+	"maps"
+
 	"apiproxy.internal/dataplane/internal/lease"
 	"apiproxy.internal/dataplane/internal/limit"
+	"apiproxy.internal/dataplane/internal/totals"
 	"apiproxy.internal/shared/config"
+	"apiproxy.internal/shared/period"
 )
 
 // Periods have what requests take from of the windows whose total begins anew at each
@@ -14,7 +18,26 @@ type Periods interface {
 
 // KeepPeriods says who keeps such windows while the node is on its own. It comes before the
 // first Apply. Without it they have nothing, and refuse all.
-func (s *State) KeepPeriods(p Periods) { s.periods = p }
+func (s *State) KeepPeriods(t *totals.Totals) { s.periods, s.totals = t, t }
+
+// followAccounts keeps what is used with accounts whose names change. In a cluster the leader
+// does that.
+func (s *State) followAccounts(doc *config.Document, now int64) {
+	if s.totals == nil {
+		return
+	}
+	s.totals.Configure(doc)
+	moves, before := period.Moves(s.doc, doc), maps.Clone(s.buckets)
+	for _, m := range moves {
+		delete(s.buckets, m.From.Window)
+	}
+	for _, m := range moves {
+		if b, merged := before[m.From.Window], s.buckets[m.To.Window]; b != nil && (merged == nil || b.Level(now) < merged.Level(now)) {
+			s.buckets[m.To.Window] = b
+		}
+	}
+	s.doc = doc
+}
 
 type noPeriods struct{}
 

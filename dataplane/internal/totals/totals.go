@@ -34,13 +34,9 @@ type Totals struct {
 	Options
 	signal chan struct{} // a part runs low, or a request waits
 
-	mu      sync.Mutex
-	windows map[string]*window
-}
-
-type window struct {
-	ledger *period.Ledger
-	part   *lease.Period
+	mu    sync.Mutex
+	book  *period.Book
+	parts map[string]*lease.Period
 }
 
 // New makes the totals; they hand nothing out before Run.
@@ -49,7 +45,42 @@ func New(o Options) *Totals {
 	if o.Saved == nil {
 		o.Saved = make(Records)
 	}
-	return &Totals{Options: o, signal: make(chan struct{}, 1), windows: make(map[string]*window)}
+	t := &Totals{Options: o, signal: make(chan struct{}, 1), book: period.NewBook(o.Process), parts: make(map[string]*lease.Period)}
+	for name, r := range o.Saved {
+		t.book.Restore(name, r, 0)
+	}
+	t.book.Open()
+	return t
+}
+
+// Gaps lists the totals that Configure could not follow into doc.
+func (t *Totals) Gaps(doc *config.Document) []period.Gap {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.exchangeAll()
+	return t.book.Gaps(t.Time(), doc)
+}
+
+// Configure makes the totals follow their accounts into doc. It comes before Period.
+func (t *Totals) Configure(doc *config.Document) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.exchangeAll()
+	t.book.Configure(t.Time(), doc)
+	t.exchangeAll()
+}
+
+// Close stores what is unspent for the next process. It comes after the last request.
+func (t *Totals) Close() {
+	t.mu.Lock()
+	for name, part := range t.parts {
+		t.book.Ledger(name).Leave(t.Time(), "", 0, true, part.Return(t.Clock()))
+	}
+	for _, name := range t.book.Names() {
+		t.book.Ledger(name).Close()
+	}
+	t.mu.Unlock()
+	t.provide()
 }
 
 // Period is what requests take from of a window, which is brought into force. A window
@@ -57,22 +88,16 @@ func New(o Options) *Totals {
 func (t *Totals) Period(now int64, w config.Window) *lease.Period {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	x := t.windows[w.Name]
-	if x == nil {
-		x = &window{
-			ledger: period.New(period.Of(w), t.Process, t.Saved[w.Name], 0),
-			part:   lease.NewPeriod(now, t.signal, true),
-		}
-		x.ledger.Open()
-		t.windows[w.Name] = x
+	t.book.Add(w)
+	if t.parts[w.Name] == nil {
+		t.parts[w.Name] = lease.NewPeriod(now, t.signal, true)
 	}
-	x.ledger.Configure(period.Of(w))
-	t.exchange(x)
+	t.exchange(w.Name)
 	select {
 	case t.signal <- struct{}{}:
 	default:
 	}
-	return x.part
+	return t.parts[w.Name]
 }
 
 // again is after what time a Save is tried again that has failed.
@@ -100,10 +125,10 @@ func (t *Totals) Run(ctx context.Context) {
 func (t *Totals) Status() map[string]period.Status {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	all := make(map[string]period.Status, len(t.windows))
-	for name, x := range t.windows {
-		t.exchange(x)
-		all[name] = x.ledger.Status(t.Time())
+	all := make(map[string]period.Status, len(t.parts))
+	t.exchangeAll()
+	for name := range t.parts {
+		all[name] = t.book.Ledger(name).Status(t.Time())
 	}
 	return all
 }
@@ -113,13 +138,11 @@ func (t *Totals) Status() map[string]period.Status {
 func (t *Totals) provide() bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	for _, x := range t.windows {
-		t.exchange(x)
-	}
+	t.exchangeAll()
 	for {
 		due := make(Records)
-		for name, x := range t.windows {
-			if r, _, ok := x.ledger.Write(t.Time()); ok {
+		for _, name := range t.book.Names() {
+			if r, _, ok := t.book.Ledger(name).Write(t.Time()); ok {
 				due[name] = r
 			}
 		}
@@ -133,10 +156,10 @@ func (t *Totals) provide() bool {
 			t.Saved = all
 		}
 		for name := range due {
-			x, now := t.windows[name], t.Clock()
-			x.ledger.Stored(t.Time(), t.Saved[name], 0)
-			if a, ok := x.ledger.Answer(t.Time(), "", 0); ok {
-				x.part.Apply(now, now, a)
+			ledger, now := t.book.Ledger(name), t.Clock()
+			ledger.Stored(t.Time(), t.Saved[name], 0)
+			if a, ok := ledger.Answer(t.Time(), "", 0); ok {
+				t.parts[name].Apply(now, now, a)
 			}
 		}
 		if err != nil {
@@ -146,9 +169,18 @@ func (t *Totals) provide() bool {
 }
 
 // exchange lets a part say what it needs, and hear what there is.
-func (t *Totals) exchange(x *window) {
-	now := t.Clock()
-	if a, ok := x.ledger.Report(t.Time(), "", 0, true, x.part.Report(now, false)); ok {
-		x.part.Apply(now, now, a)
+func (t *Totals) exchange(name string) {
+	part, now := t.parts[name], t.Clock()
+	if part == nil {
+		return // a name from before this process
+	}
+	if a, ok := t.book.Ledger(name).Report(t.Time(), "", 0, true, part.Report(now, false)); ok {
+		part.Apply(now, now, a)
+	}
+}
+
+func (t *Totals) exchangeAll() {
+	for _, name := range t.book.Names() {
+		t.exchange(name)
 	}
 }

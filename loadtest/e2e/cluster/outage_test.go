@@ -155,8 +155,8 @@ func TestKilledNodeComesBackAlone(t *testing.T) {
 	c.settled(f, 1)
 }
 
-// The store is lost, file copy and all: the controller begins anew, above the
-// revision that the nodes have, so that they follow it.
+// The store is lost, file copy and all: the controller recovers what the nodes run, and
+// its seed does not replace that.
 func TestStoreLost(t *testing.T) {
 	b := start(t, 2, highLimits, relays)
 	var last uint64
@@ -173,8 +173,8 @@ func TestStoreLost(t *testing.T) {
 	b.Converged(2)
 	for i, n := range b.Nodes {
 		doc := n.Status()
-		if doc.Config.Revision <= last || doc.Limits.Global.Rate != 1e6 {
-			t.Errorf("node %d: revision %d with a limit of %v, want more than %d and the limit of the file", i, doc.Config.Revision, doc.Limits.Global.Rate, last)
+		if doc.Config.Revision <= last || doc.Limits.Global.Rate != 900000 {
+			t.Errorf("node %d: revision %d with a limit of %v, want more than %d and the limit that was in force", i, doc.Config.Revision, doc.Limits.Global.Rate, last)
 		}
 	}
 }

@@ -7,6 +7,7 @@ import (
 
 	"apiproxy.internal/dataplane/node"
 	"apiproxy.internal/loadtest/cluster"
+	"apiproxy.internal/loadtest/e2e"
 	"apiproxy.internal/loadtest/fakeprovider"
 )
 
@@ -61,7 +62,10 @@ type suspension struct {
 // answered, nor after a controller and a node were started anew, until it is brought back.
 func TestSuspendedAccounts(t *testing.T) {
 	t.Parallel()
-	b := start(t, 3, twoAccounts, spareKey, relays)
+	b := start(t, 3, twoAccounts, ownKeys, relays)
+	if err := b.Provider.Enforce(e2e.Document(t, twoAccounts), ownKey, true); err != nil {
+		t.Fatal(err)
+	}
 	const main, spare = "main main main", "spare spare spare"
 	order := func(what string) {
 		t.Helper()

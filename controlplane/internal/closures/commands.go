@@ -1,0 +1,116 @@
+package closures
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"apiproxy.internal/shared/wire"
+)
+
+// An operator's command is stored before it takes effect: Close and Open only propose it,
+// Stored includes it, and Commit applies it.
+
+// Close proposes to close something until a time, zero = until somebody opens it. That
+// replaces what was decided before, also if it lasted longer.
+func (s *Closures) Close(now time.Time, name string, until time.Time, author, reason string) {
+	s.propose(now, closed{Closure: wire.Closure{Name: name, Author: author, Reason: reason}, until: until})
+}
+
+// Open proposes to open something; for a key, also its disabled and rejected secrets.
+func (s *Closures) Open(now time.Time, name, author, reason string) {
+	names := []string{name}
+	if ids := s.latest(name).Secrets; ids != "" {
+		for id := range strings.SplitSeq(ids, ",") {
+			names = append(names, wire.SecretClosure(id))
+		}
+	}
+	for _, other := range s.all {
+		if other.RejectedKey() == name {
+			names = append(names, other.Name)
+		}
+	}
+	for _, name := range names {
+		s.propose(now, closed{Closure: wire.Closure{Name: name, Author: author, Reason: reason}, opened: true})
+	}
+}
+
+func (s *Closures) propose(now time.Time, c closed) {
+	c.Generation, c.Author, c.Since = s.next(), cmp.Or(c.Author, "operator"), now.UTC().Round(0)
+	if before := s.latest(c.Name).Since; !c.Since.After(before) { // clocks of leaders differ
+		c.Since = before.Add(time.Nanosecond)
+	}
+	if !c.until.IsZero() {
+		c.until = now.Add(c.until.Sub(now))
+	}
+	s.pending = append(s.pending, c)
+}
+
+// latest is what holds for a name once all commands are stored.
+func (s *Closures) latest(name string) closed {
+	for _, c := range slices.Backward(s.pending) {
+		if c.Name == name {
+			return c
+		}
+	}
+	if c, ok := s.all[name]; ok {
+		return c
+	}
+	return closed{opened: true}
+}
+
+func (c *closed) holds(now time.Time) bool { return !c.opened && !c.isOver(now) }
+
+// Commit applies the commands that a stored generation includes, and reports whether there
+// were any.
+func (s *Closures) Commit(stored wire.Generation) (changed bool) {
+	for len(s.pending) > 0 && s.pending[0].Compare(stored) <= 0 {
+		c := s.pending[0]
+		c.Generation = s.next() // nodes may have heard later decisions meanwhile
+		s.all[c.Name], s.applied, s.pending, changed = c, c.Generation, s.pending[1:], true
+	}
+	s.forget()
+	return changed
+}
+
+// Applied is the decision that a node has heard if it obeys all commands in force.
+func (s *Closures) Applied() wire.Generation { return s.applied }
+
+// Bind ties commands on a key to the secrets that nodes have for it, and keeps the closure of
+// the key's name a mirror of theirs.
+func (s *Closures) Bind(now time.Time, key string, secrets []string) {
+	named := s.latest(key)
+	mirror := closed{Closure: named.Closure, opened: true}
+	var disabled []string
+	for _, id := range secrets {
+		if named.holds(now) && named.Secrets == "" {
+			s.Close(now, wire.SecretClosure(id), named.until, named.Author, named.Reason)
+		}
+		if c := s.latest(wire.SecretClosure(id)); c.holds(now) {
+			mirror, disabled = c, append(disabled, id)
+		}
+	}
+	mirror.Name, mirror.Secrets = key, strings.Join(disabled, ",")
+	if mirror.holds(now) != named.holds(now) || !mirror.opened && (mirror.Secrets != named.Secrets || !mirror.until.Equal(named.until)) {
+		s.propose(now, mirror)
+	}
+}
+
+// Rename moves closures to the names that their accounts and windows have now. The new names
+// are closed at once: the configuration that has them is stored already.
+func (s *Closures) Rename(now time.Time, names map[string]string) {
+	var moved []closed
+	for _, from := range slices.Sorted(maps.Keys(names)) {
+		if c := s.latest(from); c.holds(now) {
+			moved = append(moved, c)
+			s.Open(now, from, c.Author, "renamed")
+		}
+	}
+	for _, c := range moved {
+		c.Name, c.Since = names[c.Name], time.Time{}
+		s.pending = slices.DeleteFunc(s.pending, func(p closed) bool { return p.Name == c.Name }) // names were swapped
+		s.put(now, c.Closure, c.until)
+	}
+}

@@ -1,0 +1,121 @@
+package leader
+
+import (
+	"fmt"
+	"maps"
+	"path"
+	"slices"
+	"time"
+
+	"apiproxy.internal/shared/config"
+	"apiproxy.internal/shared/period"
+	"apiproxy.internal/shared/wire"
+)
+
+// reportInventory takes in which secrets a node has, and what it used while it was standalone.
+func (l *Leader) reportInventory(now time.Time, n *node, r *wire.Report) {
+	before, inventory := n.inventory, r.Inventory
+	if inventory == nil {
+		return
+	}
+	n.inventory = inventory
+	if l.Diverged(r.Node) {
+		l.effects.Ahead(inventory.Revision)
+		return
+	}
+	if len(inventory.Imports) > 0 {
+		l.periods.book.Import(l.wall(now), inventory.Imports)
+	}
+	if before == nil || before.Revision != inventory.Revision || !maps.Equal(before.Secrets, inventory.Secrets) {
+		l.followAccounts(now, nil)
+	}
+}
+
+// Diverged reports whether a node runs a revision that this leader's store never had.
+func (l *Leader) Diverged(id string) bool {
+	n := l.nodes[id]
+	if n == nil {
+		return false
+	}
+	return n.last.Revision > l.origin.Revision ||
+		n.inventory != nil && n.inventory.Revision == l.origin.Revision && !n.inventory.Published.Equal(l.origin.UpdatedAt)
+}
+
+// bindKeys ties the commands on keys to the secrets that nodes have under their names.
+func (l *Leader) bindKeys(now time.Time) {
+	secrets := map[string][]string{}
+	for _, id := range l.live() {
+		n := l.nodes[id]
+		if n == nil || n.inventory == nil || n.inventory.Revision != l.origin.Revision || l.Diverged(id) {
+			continue // its names may mean other keys
+		}
+		for key, secret := range n.inventory.Secrets {
+			if l.closable[key] && !slices.Contains(secrets[key], secret) {
+				secrets[key] = append(secrets[key], secret)
+			}
+		}
+	}
+	for _, key := range slices.Sorted(maps.Keys(secrets)) {
+		slices.Sort(secrets[key])
+		l.closures.Bind(now, key, secrets[key])
+	}
+}
+
+// followAccounts keeps closures and short windows with accounts and keys whose names changed.
+func (l *Leader) followAccounts(now time.Time, moves []period.Move) {
+	names, spent := map[string]string{}, map[string]int64{}
+	for _, m := range moves {
+		names[m.From.Window] = m.To.Window
+		if m.From.Account != m.To.Account {
+			names[wire.AccountClosure(m.From.Account)] = wire.AccountClosure(m.To.Account)
+		}
+		if b := l.limits[m.From.Window]; b != nil && !m.To.Period {
+			spent[m.To.Window] += b.Spent(l.clock(now))
+		}
+	}
+	for name, tokens := range spent {
+		l.limits[name].Spend(l.clock(now), tokens)
+	}
+	before := l.closures.Decided()
+	l.closures.Rename(now, names)
+	l.bindKeys(now)
+	if l.closures.Decided() != before {
+		l.storeClosures(now)
+	}
+}
+
+// adviseAccounts warns of totals and holds that would not follow a change.
+func (l *Leader) adviseAccounts(doc *config.Document) (all []config.Problem) {
+	for _, g := range l.periods.book.Gaps(l.wall(l.ticked), doc) {
+		provider, label := accountLabel(doc, g.To.Account)
+		all = append(all, config.Problem{
+			Path: "providers." + provider, Message: g.Message(),
+			Remedy: fmt.Sprintf("if it is the same quota, carry the total over: apiproxy accounts used %s/%s %s %s", provider, label, path.Base(g.To.Window), g.Used),
+		})
+	}
+	breakers := l.Breakers(l.ticked)
+	for _, u := range doc.Upstreams() {
+		delete(breakers, u.Name)
+	}
+	for _, name := range slices.Sorted(maps.Keys(breakers)) {
+		if breakers[name].Forced != nil {
+			all = append(all, config.Problem{
+				Path: "providers", Message: "the breaker of " + name + " is held open, and the hold applies to that name only",
+				Remedy: "if it was renamed, hold it again: apiproxy breaker trip NAME",
+			})
+		}
+	}
+	return all
+}
+
+// accountLabel is how the API addresses an account.
+func accountLabel(doc *config.Document, name string) (provider, label string) {
+	for _, provider := range slices.Sorted(maps.Keys(doc.Providers)) {
+		for _, a := range doc.ProviderAccounts(provider) {
+			if a.Name == name {
+				return provider, a.Label
+			}
+		}
+	}
+	return "", ""
+}

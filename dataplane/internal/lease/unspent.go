@@ -1,0 +1,43 @@
+package lease
+
+import (
+	"apiproxy.internal/dataplane/internal/limit"
+	"apiproxy.internal/shared/quota"
+)
+
+// Unspent is a part of a period that a node takes over a clean restart because no leader
+// could take it back.
+type Unspent struct {
+	Number int64 `json:"period"`
+	Level  int64 `json:"level"`
+	Left   int64 `json:"left"` // nanoseconds until the boundary
+	// As last heard; see quota.PeriodAnswer.
+	Rest    int64 `json:"rest"`
+	Total   int64 `json:"total"`
+	Foreign int64 `json:"foreign"`
+}
+
+// Keep stops returning units until Follow: nobody would receive them.
+func (p *Period) Keep() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.keeping = true
+}
+
+// Unspent is what is left after Return.
+func (p *Period) Unspent(now int64) Unspent {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	x := p.piece.Load()
+	return Unspent{x.number, x.bucket.Withdraw(now, 0) / micro, x.end.Load() - now, p.elsewhere.Load(), p.total, p.answer.Foreign}
+}
+
+// Resume gives a new part what the process before has left.
+func (p *Period) Resume(now int64, u Unspent) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.begin(now, u.Number, now+u.Left)
+	p.total, p.answer.Foreign = u.Total, u.Foreign
+	p.elsewhere.Store(u.Rest)
+	p.piece.Load().bucket.Reshape(now, limit.Share{Capacity: quota.MaxCapacity}, min(max(u.Level, 0), quota.MaxCapacity/micro)*micro)
+}

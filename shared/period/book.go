@@ -1,0 +1,270 @@
+package period
+
+import (
+	"fmt"
+	"maps"
+	"path"
+	"slices"
+	"time"
+
+	"apiproxy.internal/shared/config"
+	"apiproxy.internal/shared/quota"
+)
+
+// Book has the ledgers of all windows, and makes totals follow their accounts through
+// changes of the configuration. Not safe for simultaneous use.
+type Book struct {
+	writer  string
+	open    bool
+	ledgers map[string]*Ledger
+	names   []string
+	owners  []quota.Owner // of the windows in force
+}
+
+// NewBook makes an empty book; see New for writer.
+func NewBook(writer string) *Book { return &Book{writer: writer, ledgers: map[string]*Ledger{}} }
+
+// Restore adds a stored record. It comes before Open and Configure.
+func (b *Book) Restore(window string, found quota.PeriodRecord, seq uint64) {
+	b.ledgers[window] = New(Params{}, b.writer, found, seq)
+}
+
+// Ledger is that of a name in Names, else nil.
+func (b *Book) Ledger(window string) *Ledger {
+	if l := b.ledgers[window]; l != nil && l.params.Rule != nil {
+		return l
+	}
+	return nil
+}
+
+// Names are those that nodes may use, in a fixed order with former names first.
+func (b *Book) Names() []string { return b.names }
+
+// Open opens all ledgers, later ones too.
+func (b *Book) Open() {
+	b.open = true
+	for _, l := range b.ledgers {
+		l.Open()
+	}
+}
+
+// Add brings one window into force, by its name alone.
+func (b *Book) Add(w config.Window) *Ledger {
+	if b.Ledger(w.Name) == nil {
+		b.names = append(b.names, w.Name)
+	}
+	if b.ledgers[w.Name] == nil {
+		b.Restore(w.Name, quota.PeriodRecord{}, 0)
+	}
+	l := b.ledgers[w.Name]
+	l.Configure(Of(w))
+	l.open, l.retired = b.open, false
+	return l
+}
+
+func periodOwners(doc *config.Document) []quota.Owner {
+	return slices.DeleteFunc(Owners(doc), func(o quota.Owner) bool { return !o.Period })
+}
+
+// Configure brings a document into force. A window that it leaves out keeps its ledger, so
+// that putting it back refills nothing.
+func (b *Book) Configure(now time.Time, doc *config.Document) {
+	for _, l := range b.ledgers {
+		l.retired = true
+	}
+	for _, w := range doc.Windows() {
+		if w.Kind == config.Period {
+			b.Add(w)
+		}
+	}
+	b.owners = periodOwners(doc)
+	b.reassign(now)
+	for _, o := range b.owners {
+		l := b.ledgers[o.Window]
+		switch before := l.period.Ownership; {
+		case before == nil:
+			l.assign(o, nil)
+		case before.Owner.Window != o.Window:
+			l.handOver(o)
+		}
+	}
+	b.relate(now)
+}
+
+// claims lists the ledgers that still matter, and in their order the owners that each names.
+func (b *Book) claims(now time.Time) (ledgers []*Ledger, owners []quota.Owner) {
+	for _, name := range slices.Sorted(maps.Keys(b.ledgers)) {
+		l := b.ledgers[name]
+		o := l.period.Ownership
+		if o == nil || l.params.Rule == nil && !now.Before(l.period.End) {
+			continue
+		}
+		ledgers, owners = append(ledgers, l), append(owners, o.Owner)
+		for _, p := range o.Portions {
+			owners = append(owners, p.Owner)
+		}
+	}
+	return ledgers, owners
+}
+
+// reassign replaces each owner by its successor.
+func (b *Book) reassign(now time.Time) {
+	ledgers, owners := b.claims(now)
+	next := Successors(owners, b.owners)
+	for j := range b.owners {
+		o := &b.owners[j]
+		if o.Lineage = o.Window + "/" + o.Keys[0]; slices.Contains(next, j) {
+			o.Lineage = owners[slices.Index(next, j)].Lineage
+		}
+	}
+	for i, j := range next {
+		if j >= 0 {
+			owners[i] = b.owners[j]
+		} else if l := b.ledgers[owners[i].Window]; l != nil && !l.retired {
+			owners[i].Window = ""
+		}
+	}
+	for _, l := range ledgers {
+		parts := slices.Clone(l.period.Ownership.Portions)
+		for i := range parts {
+			parts[i].Owner = owners[1+i]
+		}
+		l.assign(owners[0], parts)
+		owners = owners[1+len(parts):]
+	}
+}
+
+// relate connects the ledgers that count for the same window.
+func (b *Book) relate(now time.Time) {
+	ledgers, _ := b.claims(now)
+	groups := map[string][]*Ledger{}
+	for _, l := range ledgers {
+		o := l.period.Ownership
+		groups[o.Owner.Window] = append(groups[o.Owner.Window], l)
+		for _, p := range o.Portions {
+			groups[p.Owner.Window] = slices.Compact(append(groups[p.Owner.Window], l))
+		}
+	}
+	delete(groups, "")
+	for _, l := range ledgers {
+		window := l.period.Ownership.Owner.Window
+		l.related = groups[window]
+		if next := b.ledgers[window]; l.retired && next != nil && !next.retired {
+			l.Configure(next.params) // for nodes that still run the earlier configuration
+		}
+	}
+	b.names = slices.DeleteFunc(slices.Sorted(maps.Keys(b.ledgers)), func(name string) bool {
+		return b.Ledger(name) == nil || !b.ledgers[name].retired
+	})
+	for _, o := range b.owners {
+		b.names = append(b.names, o.Window)
+	}
+}
+
+// maxPortions bounds the imports of one window.
+const maxPortions = 100
+
+// Import adds what a node used while it was standalone. Repeating it changes nothing. It
+// returns the imports that fit no window.
+func (b *Book) Import(now time.Time, all []quota.Import) (unknown []quota.Import) {
+	owners := make([]quota.Owner, len(all))
+	for i := range all {
+		owners[i] = all[i].Owner
+	}
+	for i, j := range Successors(owners, b.owners) {
+		p := all[i].Portion
+		if p.Source == "" || !now.Before(all[i].End) {
+			continue
+		}
+		if p.Used = min(max(p.Used, 0), quota.MaxTotal) - b.imported(now, p.Source); p.Used <= 0 {
+			continue
+		}
+		if j < 0 || len(b.ledgers[b.owners[j].Window].period.Ownership.Portions) >= maxPortions {
+			unknown = append(unknown, all[i])
+			continue
+		}
+		p.Owner = b.owners[j]
+		l := b.ledgers[p.Owner.Window]
+		l.advance(now)
+		l.assign(p.Owner, append(slices.Clone(l.period.Ownership.Portions), p))
+	}
+	return unknown
+}
+
+func (b *Book) imported(now time.Time, source string) (used int64) {
+	for _, l := range b.ledgers {
+		if l.period.Ownership == nil || !now.Before(l.period.End) {
+			continue
+		}
+		for _, p := range l.period.Ownership.Portions {
+			if p.Source == source {
+				used += p.Used
+			}
+		}
+	}
+	return used
+}
+
+// Export turns the records of a standalone node into imports.
+func Export(now time.Time, node string, records map[string]quota.PeriodRecord) (all []quota.Import) {
+	for _, name := range slices.Sorted(maps.Keys(records)) {
+		r := records[name]
+		if r.Ownership == nil {
+			r.Ownership, r.Counted = &quota.Ownership{Owner: quota.Owner{Window: name, Period: true}}, max(r.Foreign, 0)
+		}
+		// What the provider has counted for others may be the cluster's own usage.
+		own := quota.Portion{Owner: r.Ownership.Owner, Used: New(Params{}, "", r, 0).own() - r.Counted}
+		for i, p := range append([]quota.Portion{own}, r.Ownership.Portions...) {
+			if p.Used > 0 && now.Before(r.End) {
+				p.Source = fmt.Sprintf("%s/%s/%d", node, name, i)
+				all = append(all, quota.Import{Portion: p, End: r.End})
+			}
+		}
+	}
+	return all
+}
+
+// Gap is a new window that begins at 0 although it may continue one that was used.
+type Gap struct {
+	Move
+	Used config.Units
+}
+
+// Message describes the gap to an operator.
+func (g Gap) Message() string {
+	return fmt.Sprintf("the window %s of account %s begins at 0: nothing shows whether it continues the window %s of account %s, of which %s units are used",
+		path.Base(g.To.Window), g.To.Account, path.Base(g.From.Window), g.From.Account, g.Used)
+}
+
+// Gaps lists the totals that Configure could not follow into doc.
+func (b *Book) Gaps(now time.Time, doc *config.Document) (gaps []Gap) {
+	_, before := b.claims(now)
+	after := periodOwners(doc)
+	continued, kept := make([]bool, len(after)), map[string]bool{}
+	for i, j := range Successors(before, after) {
+		if j >= 0 {
+			continued[j], kept[before[i].Window] = true, true
+		}
+	}
+	for j, to := range after {
+		if l := b.ledgers[to.Window]; continued[j] || l != nil && l.period.Ownership == nil {
+			continue
+		}
+		best := Gap{}
+		for _, from := range before {
+			l := b.ledgers[from.Window]
+			if l == nil || l.retired || l.used() <= 0 {
+				continue
+			}
+			lost := !kept[from.Window] && (sameSpan(from, to) || from.Account == to.Account)
+			split := sameSpan(from, to) && overlap(from.Keys, to.Keys)
+			if (lost || split) && (best.Used == 0 || similarity(from, to) > similarity(best.From, to)) {
+				best = Gap{Move{from, to}, config.Units(l.used())}
+			}
+		}
+		if best.Used > 0 {
+			gaps = append(gaps, best)
+		}
+	}
+	return gaps
+}

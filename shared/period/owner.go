@@ -1,0 +1,152 @@
+package period
+
+import (
+	"cmp"
+	"crypto/sha256"
+	"encoding/hex"
+	"maps"
+	"path"
+	"slices"
+	"strings"
+
+	"apiproxy.internal/shared/config"
+	"apiproxy.internal/shared/quota"
+)
+
+// maxTraits bounds each list of an Owner, which is stored with every reservation.
+const maxTraits = 32
+
+// Owners describes all windows of a document, buckets too, ordered by name.
+func Owners(doc *config.Document) []quota.Owner {
+	all := map[string]quota.Owner{}
+	for _, provider := range slices.Sorted(maps.Keys(doc.Providers)) {
+		for _, a := range doc.ProviderAccounts(provider) {
+			upstream := cmp.Or(a.Upstream, doc.Providers[provider].Upstream)
+			for _, w := range a.Windows {
+				o := all[w.Name]
+				o.Window, o.Account, o.Limit = w.Name, a.Name, int64(w.Limit)
+				o.Period, o.Length = w.Kind == config.Period, int64(a.Rules.Windows[w.Of].Per.Length())
+				o.Providers, o.Upstreams = withTrait(o.Providers, provider), withTrait(o.Upstreams, upstream)
+				for _, key := range a.Keys {
+					o.Keys = withTrait(o.Keys, cmp.Or(keySource(key.Auth), upstream)) // without a key the quota is the upstream's
+				}
+				all[w.Name] = o
+			}
+		}
+	}
+	return slices.SortedFunc(maps.Values(all), func(a, b quota.Owner) int { return cmp.Compare(a.Window, b.Window) })
+}
+
+// keySource says where a key is read from. Controllers do not have the key itself.
+func keySource(a config.Auth) string {
+	var parts []string
+	for _, ref := range []*config.SecretRef{a.Value, a.Username, a.Password} {
+		if ref != nil {
+			parts = append(parts, ref.Env, ref.File)
+		}
+	}
+	return strings.Join(parts, "\x00")
+}
+
+// withTrait adds a hash of text: the name of a variable may be a secret pasted by mistake.
+func withTrait(list []string, text string) []string {
+	sum := sha256.Sum256([]byte(text))
+	if hash := hex.EncodeToString(sum[:6]); len(list) < maxTraits && !slices.Contains(list, hash) {
+		return append(list, hash)
+	}
+	return list
+}
+
+func overlap(a, b []string) bool {
+	return slices.ContainsFunc(a, func(x string) bool { return slices.Contains(b, x) })
+}
+
+func sameSpan(a, b quota.Owner) bool { return a.Period == b.Period && a.Length == b.Length }
+
+// Successors finds for each earlier window the index of the one that continues it, or -1.
+// Keys decide before names, so that totals survive renames and swaps; names decide when the
+// keys were replaced. Several windows may merge into one.
+func Successors(before, after []quota.Owner) []int {
+	s := succession{before: before, after: after, next: slices.Repeat([]int{-1}, len(before)), from: make([][]quota.Owner, len(after))}
+	named := make(map[string]int, len(after))
+	for j, o := range after {
+		named[o.Window] = j
+	}
+	for i, o := range before {
+		if j, ok := named[o.Window]; ok && overlap(o.Keys, after[j].Keys) {
+			s.link(i, j)
+		}
+	}
+	s.linkBest(func(o quota.Owner, j int) bool {
+		// Providers may share a key and have quotas of their own: removing one changes no other.
+		return overlap(o.Keys, after[j].Keys) && (s.from[j] == nil || overlap(o.Providers, after[j].Providers))
+	})
+	for i, o := range before {
+		if j, ok := named[o.Window]; ok && s.next[i] < 0 && (s.from[j] == nil || s.from[j][0].Window == o.Window && s.from[j][0].Lineage == o.Lineage) {
+			s.link(i, j)
+		}
+	}
+	s.linkBest(func(o quota.Owner, j int) bool {
+		return o.Window != "" && o.Account == after[j].Account && s.from[j] == nil
+	})
+	return s.next
+}
+
+type succession struct {
+	before, after []quota.Owner
+	next          []int           // by index in before
+	from          [][]quota.Owner // by index in after
+}
+
+func (s *succession) link(i, j int) { s.next[i], s.from[j] = j, append(s.from[j], s.before[i]) }
+
+// linkBest links the remaining windows to those that fit, the most similar pairs first.
+func (s *succession) linkBest(fits func(o quota.Owner, j int) bool) {
+	type pair struct{ i, j, score int }
+	var pairs []pair
+	for i, o := range s.before {
+		if s.next[i] >= 0 {
+			continue
+		}
+		for j, candidate := range s.after {
+			if sameSpan(o, candidate) && fits(o, j) {
+				pairs = append(pairs, pair{i, j, similarity(o, candidate)})
+			}
+		}
+	}
+	slices.SortStableFunc(pairs, func(a, b pair) int { return b.score - a.score })
+	for _, p := range pairs {
+		o := s.before[p.i]
+		// Two windows of one account have counted the same requests.
+		twice := slices.ContainsFunc(s.from[p.j], func(x quota.Owner) bool { return x.Account == o.Account && x.Window != o.Window })
+		if s.next[p.i] < 0 && !twice {
+			s.link(p.i, p.j)
+		}
+	}
+}
+
+func similarity(a, b quota.Owner) (score int) {
+	for _, same := range []bool{overlap(a.Providers, b.Providers), overlap(a.Upstreams, b.Upstreams), path.Base(a.Window) == path.Base(b.Window), a.Limit == b.Limit} {
+		if score *= 2; same {
+			score++
+		}
+	}
+	return score
+}
+
+// Move is a window that continues under another name.
+type Move struct{ From, To quota.Owner }
+
+// Moves lists the windows that a change renames or merges. before may be nil.
+func Moves(before, after *config.Document) (moves []Move) {
+	if before == nil {
+		return nil
+	}
+	from, to := Owners(before), Owners(after)
+	for i, j := range Successors(from, to) {
+		if j >= 0 && from[i].Window != to[j].Window {
+			moves = append(moves, Move{from[i], to[j]})
+		}
+	}
+	return moves
+}
