@@ -22,6 +22,7 @@ type UsageRow struct {
 	Charged  json.Number `json:"charged"`
 	Refused  json.Number `json:"refused"`
 	Saved    json.Number `json:"saved"`
+	Rule     string      `json:"rule,omitempty"` // by cost: what the rule matches
 }
 
 // Usage is by day, provider, account or cost; the dates are written 2026-12-31, and empty

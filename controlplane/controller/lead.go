@@ -16,6 +16,7 @@ import (
 	"apiproxy.internal/controlplane/internal/kv"
 	"apiproxy.internal/controlplane/internal/leader"
 	"apiproxy.internal/controlplane/internal/prober"
+	"apiproxy.internal/controlplane/internal/usage"
 	"apiproxy.internal/shared/status"
 	"apiproxy.internal/shared/wire"
 )
@@ -46,14 +47,15 @@ func (c *Controller) lead(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if err := c.openUsage(ctx, r.Members); err != nil {
-		return err
-	}
 	if err := c.audits.open(ctx, c.bucket(wire.AuditsBucket)); err != nil {
 		return err
 	}
 	current, err := c.store.Current(ctx)
 	if err != nil {
+		return err
+	}
+	rules := usage.RulesOf(current.Config)
+	if err := c.openUsage(ctx, r.Members, rules); err != nil {
 		return err
 	}
 	c.effects = &effects{
@@ -75,7 +77,7 @@ func (c *Controller) lead(ctx context.Context) error {
 	}
 	c.begin(c.read)
 	c.begin(c.renew)
-	c.begin(c.keepUsage)
+	c.begin(func() { c.keepUsage(rules) })
 	c.begin(func() { c.mirror(c.running, wire.PeriodsBucket, c.store.MirrorPeriods) })
 	c.started.add(c.flushPeriods)
 	c.begin(func() { c.audits.write(c.running) })
@@ -320,6 +322,7 @@ func (c *Controller) read() {
 
 func (c *Controller) configure(l *leader.Leader, now time.Time, p document.Published) {
 	c.broker.SizeCache(int64(p.Config.Proxy.SharedCacheSize))
+	c.usage.Configure(usage.RulesOf(p.Config))
 	l.Configure(now, p.Config, status.Config{Revision: p.Revision, UpdatedAt: p.Time, Author: p.Author})
 }
 

@@ -18,7 +18,7 @@ import (
 const usageEvery = 5 * time.Second
 
 // openUsage continues the day.
-func (c *Controller) openUsage(ctx context.Context, members []wire.Member) error {
+func (c *Controller) openUsage(ctx context.Context, members []wire.Member, rules usage.Rules) error {
 	now, b := time.Now(), c.bucket(wire.DaysBucket)
 	var day wire.Day
 	e, err := b.Get(ctx, usage.Date(now))
@@ -32,6 +32,7 @@ func (c *Controller) openUsage(ctx context.Context, members []wire.Member) error
 	for _, m := range members {
 		known = append(known, m.Incarnation)
 	}
+	rules.Name(day.Usage)
 	c.usage = usage.New(now, day, known)
 	return nil
 }
@@ -48,7 +49,10 @@ func (c *Controller) day(ctx context.Context, b stored.Bucket, e kv.Entry) (wire
 }
 
 // keepUsage stores the usage of accounts again and again, and at the end.
-func (c *Controller) keepUsage() {
+func (c *Controller) keepUsage(first usage.Rules) {
+	if err := c.nameRules(c.running, first); err != nil && c.running.Err() == nil {
+		c.log.Warn("usage of an older release stays without the names of cost rules; the next leader retries", "error", err.Error())
+	}
 	t := time.NewTicker(usageEvery)
 	defer t.Stop()
 	var epoch uint64
@@ -84,6 +88,20 @@ func (c *Controller) storeUsage(ctx context.Context, epoch uint64) {
 		}
 		done(date)
 	}
+}
+
+// nameRules migrates days that know cost rules by index only, before an edit moves the rules.
+func (c *Controller) nameRules(ctx context.Context, rules usage.Rules) error {
+	b := c.bucket(wire.DaysBucket)
+	all, err := b.List(ctx, ">")
+	for _, e := range all {
+		if day, unreadable := stored.Decode[wire.Day](b, e); unreadable == nil && rules.Name(day.Usage) {
+			if _, err := b.Update(ctx, e.Key, wire.EncodeAt(b.Name, e.Key, day), e.Seq); err != nil {
+				return err
+			}
+		}
+	}
+	return err
 }
 
 // dropDays deletes what is older than usage.Days.
@@ -124,5 +142,5 @@ func (b backend) Usage(ctx context.Context, by, from, to string) ([]usage.Row, e
 			days[date] = recent
 		}
 	}
-	return usage.Table(by, days), nil
+	return usage.Table(by, days, b.usage.Rules()), nil
 }

@@ -8,6 +8,8 @@ type Usage struct {
 	Plan     string `json:"plan"`
 	Rule     int    `json:"r"` // its index in the plan's costs; config.MaxCosts = none
 	Amounts
+	// Name is that of the rule, by config.Plan.RuleNames; empty for none, and from older releases.
+	Name string `json:"name,omitempty"`
 }
 
 // Amounts are requests, and thousandths of a unit in the longest window.

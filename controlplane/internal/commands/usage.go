@@ -43,9 +43,13 @@ other ones up to 400 days ago. Saved is what the cache has answered.`,
 			}
 			return a.show(answer.Text, func(t *table) {
 				t.line("From %s to %s, UTC", answer.Value.From, answer.Value.To)
-				t.row(strings.ToUpper(by), "REQUESTS", "CHARGED", "REFUSED", "SAVED")
+				head := []string{strings.ToUpper(by), "REQUESTS", "CHARGED", "REFUSED", "SAVED"}
+				if by == "cost" {
+					head = append(head, "RULE")
+				}
+				t.row(head...)
 				for _, r := range answer.Value.Rows {
-					t.row(cells(r)...)
+					t.row(append(cells(r), r.Rule)[:len(head)]...)
 				}
 			})
 		},

@@ -23,6 +23,7 @@ const maxRows = 5000
 type Ledger struct {
 	mu    sync.Mutex
 	days  map[string]*day // by date: the newest, and those that are not stored
+	rules Rules
 	seen  map[string]*counted
 	known map[string]bool // processes that were counted by the leader before
 }
@@ -30,6 +31,7 @@ type Ledger struct {
 type row struct {
 	provider, account, plan string
 	rule                    int
+	name                    string
 }
 
 type day struct {
@@ -61,12 +63,12 @@ func New(now time.Time, stored wire.Day, known []string) *Ledger {
 func rowsOf(all []wire.Usage) map[row]wire.Amounts {
 	rows := make(map[row]wire.Amounts, len(all))
 	for _, u := range all {
-		rows[rowOf(u)] = u.Amounts
+		rows[rowOf(u)] = rows[rowOf(u)].Plus(u.Amounts)
 	}
 	return rows
 }
 
-func rowOf(u wire.Usage) row { return row{u.Provider, u.Account, u.Plan, u.Rule} }
+func rowOf(u wire.Usage) row { return row{u.Provider, u.Account, u.Plan, u.Rule, u.Name} }
 
 func (l *Ledger) day(date string) *day {
 	d := l.days[date]
@@ -91,12 +93,17 @@ func (l *Ledger) Report(now time.Time, incarnation string, usage []wire.Usage) {
 	c.at = now
 	for _, u := range usage {
 		key := rowOf(u)
+		unnamed := row{u.Provider, u.Account, u.Plan, u.Rule, ""}
+		if before, ok := c.rows[unnamed]; ok && u.Name != "" { // as an older leader stored it
+			c.rows[key] = before
+			delete(c.rows, unnamed)
+		}
 		more := u.Amounts.Beyond(c.rows[key])
 		if more == (wire.Amounts{}) {
 			continue
 		}
 		c.rows[key] = c.rows[key].Plus(more)
-		if !again {
+		if key.name = l.rules.name(u); !again {
 			l.day(Date(now)).add(key, more)
 		}
 	}
@@ -104,7 +111,7 @@ func (l *Ledger) Report(now time.Time, incarnation string, usage []wire.Usage) {
 
 func (d *day) add(key row, more wire.Amounts) {
 	if _, found := d.rows[key]; !found && len(d.rows) >= maxRows {
-		key.rule = config.MaxCosts
+		key.rule, key.name = config.MaxCosts, ""
 	}
 	d.rows[key] = d.rows[key].Plus(more)
 	d.changes++
@@ -161,10 +168,10 @@ func (l *Ledger) Recent() map[string][]wire.Usage {
 func list(rows map[row]wire.Amounts) []wire.Usage {
 	all := make([]wire.Usage, 0, len(rows))
 	for key, amounts := range rows {
-		all = append(all, wire.Usage{Provider: key.provider, Account: key.account, Plan: key.plan, Rule: key.rule, Amounts: amounts})
+		all = append(all, wire.Usage{Provider: key.provider, Account: key.account, Plan: key.plan, Rule: key.rule, Name: key.name, Amounts: amounts})
 	}
 	slices.SortFunc(all, func(a, b wire.Usage) int {
-		return cmp.Or(cmp.Compare(a.Provider, b.Provider), cmp.Compare(a.Account, b.Account), cmp.Compare(a.Plan, b.Plan), a.Rule-b.Rule)
+		return cmp.Or(cmp.Compare(a.Provider, b.Provider), cmp.Compare(a.Account, b.Account), cmp.Compare(a.Plan, b.Plan), a.Rule-b.Rule, cmp.Compare(a.Name, b.Name))
 	})
 	return all
 }

@@ -67,7 +67,7 @@ func TestSum(t *testing.T) {
 			want = want.Plus(counted[node])
 		}
 		store()
-		got := Table(ByAccount, usage)
+		got := Table(ByAccount, usage, nil)
 		if want == (wire.Amounts{}) {
 			return
 		}
@@ -87,7 +87,7 @@ func TestTable(t *testing.T) {
 		"2026-01-31": {{Provider: "eth", Account: "spare", Plan: "free", Rule: config.MaxCosts, Amounts: wire.Amounts{Requests: 2, Refused: 500, Saved: 1}}},
 	}
 	row := func(key string, requests int64, charged, refused, saved config.Units) Row {
-		return Row{key, requests, charged, refused, saved}
+		return Row{key, requests, charged, refused, saved, ""}
 	}
 	for by, want := range map[string][]Row{
 		ByDay:      {row("2026-01-31", 2, 0, 500, 1), row("2026-02-01", 2, 52_000, 0, 0)},
@@ -95,7 +95,7 @@ func TestTable(t *testing.T) {
 		ByAccount:  {row("main", 2, 52_000, 0, 0), row("spare", 2, 0, 500, 1)},
 		ByCost:     {row("free/2", 1, 26_000, 0, 0), row("free/10", 1, 26_000, 0, 0), row("free/none", 2, 0, 500, 1)},
 	} {
-		if got := Table(by, days); !reflect.DeepEqual(got, want) {
+		if got := Table(by, days, nil); !reflect.DeepEqual(got, want) {
 			t.Errorf("by %s: %+v, want %+v", by, got, want)
 		}
 	}

@@ -61,7 +61,7 @@ func (s *State) applyAccounts(plan *Plan, accounts []config.ResolvedAccount, p *
 			Signals:  signal.Compile(r.Rules),
 			Counters: signal.CompileCounters(r.Rules),
 			Units:    plan.Metrics.Units(r.Label),
-			Tally:    s.tallies.Of(plan.Name, r.Name, r.Plan),
+			Tally:    s.tallies.Of(plan.Name, r.Name, r.Plan, r.Rules.RuleNames()),
 			paused:   s.closures.Get(wire.AccountClosure(r.Name)),
 		}
 		if r.Upstream != "" {

@@ -3,6 +3,7 @@
 package tally
 
 import (
+	"slices"
 	"sync"
 	"sync/atomic"
 
@@ -21,19 +22,20 @@ type Book struct {
 // Safe for simultaneous use.
 type Tally struct {
 	provider, account, plan string
+	names                   []string // of the rules
 	rules                   [price.NoRule + 1]struct{ requests, charged, refused, saved atomic.Int64 }
 }
 
 // Of is the tally of an account, the same one for the same names for ever.
-func (b *Book) Of(provider, account, plan string) *Tally {
+func (b *Book) Of(provider, account, plan string, rules []string) *Tally {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	for _, t := range b.all {
-		if t.provider == provider && t.account == account && t.plan == plan {
+		if t.provider == provider && t.account == account && t.plan == plan && slices.Equal(t.names, rules) {
 			return t
 		}
 	}
-	t := &Tally{provider: provider, account: account, plan: plan}
+	t := &Tally{provider: provider, account: account, plan: plan, names: rules}
 	b.all = append(b.all, t)
 	return t
 }
@@ -71,15 +73,22 @@ func (t *Tally) Close(parts *price.Parts, refused, saved config.Units) {
 func (b *Book) Usage() (all []wire.Usage) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
+	places := map[wire.Usage]int{} // tallies of two versions of a plan may have a rule in common
 	for _, t := range b.all {
 		for rule := range t.rules {
 			r := &t.rules[rule]
-			u := wire.Usage{Provider: t.provider, Account: t.account, Plan: t.plan, Rule: rule, Amounts: wire.Amounts{
-				Requests: r.requests.Load(), Charged: r.charged.Load(), Refused: r.refused.Load(), Saved: r.saved.Load(),
-			}}
-			if u.Amounts != (wire.Amounts{}) {
-				all = append(all, u)
+			amounts := wire.Amounts{Requests: r.requests.Load(), Charged: r.charged.Load(), Refused: r.refused.Load(), Saved: r.saved.Load()}
+			if amounts == (wire.Amounts{}) {
+				continue
 			}
+			u := wire.Usage{Provider: t.provider, Account: t.account, Plan: t.plan, Rule: rule}
+			if rule < len(t.names) {
+				u.Name = t.names[rule]
+			}
+			if _, listed := places[u]; !listed {
+				places[u], all = len(all), append(all, u)
+			}
+			all[places[u]].Amounts = all[places[u]].Plus(amounts)
 		}
 	}
 	return all

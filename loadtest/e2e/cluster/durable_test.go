@@ -310,3 +310,26 @@ func TestFollowerRecoversAlone(t *testing.T) {
 		t.Errorf("%+v", a)
 	}
 }
+
+func TestUsageFollowsCostRule(t *testing.T) {
+	t.Parallel()
+	k := startKeyed(t, "30M", soleKey)
+	for _, step := range []struct{ costs, path, want string }{
+		{`{"path":"/a","cost":2}`, "/up/a", "[{p/0 /a 4}]"},
+		{`{"path":"/b","cost":5},{"path":"/a","cost":2}`, "/up/b", "[{p/0 /b 10} {p/1 /a 4}]"},
+		{`{"path":"/a","cost":3}`, "/up/a", "[{p/0 /a 10} {p/removed//b /b 10}]"},
+	} {
+		k.change("PATCH", "/api/v1/config?wait=20s", `{"plans":{"p":{"costs":[`+step.costs+`]}}}`)
+		k.statuses(step.path, 200)
+		k.Eventually(step.want, func() bool {
+			var usage struct {
+				Rows []struct {
+					Key, Rule string
+					Charged   int
+				}
+			}
+			decode(t, k.api("GET", "/api/v1/usage?by=cost", "").Body, &usage)
+			return fmt.Sprint(usage.Rows) == step.want
+		})
+	}
+}

@@ -1,0 +1,27 @@
+package controller
+
+import (
+	"slices"
+	"testing"
+	"time"
+
+	"apiproxy.internal/controlplane/internal/usage"
+	"apiproxy.internal/shared/wire"
+)
+
+func TestStoredDaysGetRuleNames(t *testing.T) {
+	c := startController(t, options(t, t.TempDir()))
+	date := usage.Date(time.Now().AddDate(0, 0, -2))
+	old := wire.Day{Head: wire.Now(), Usage: []wire.Usage{{Plan: "p", Rule: 0, Amounts: wire.Amounts{Requests: 7}}}}
+	if _, err := c.bucket(wire.DaysBucket).Put(t.Context(), date, wire.EncodeAt(wire.DaysBucket, date, old)); err != nil {
+		t.Fatal(err)
+	}
+	if err := c.nameRules(t.Context(), usage.Rules{"p": {"eth_call"}}); err != nil {
+		t.Fatal(err)
+	}
+	c.usage.Configure(usage.Rules{"p": {"eth_chainId", "eth_call"}})
+	rows, err := backend{c}.Usage(t.Context(), usage.ByCost, date, date)
+	if err != nil || !slices.Equal(rows, []usage.Row{{Key: "p/1", Rule: "eth_call", Requests: 7}}) {
+		t.Errorf("%+v, %v", rows, err)
+	}
+}

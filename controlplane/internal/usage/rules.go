@@ -1,0 +1,66 @@
+package usage
+
+import (
+	"slices"
+
+	"apiproxy.internal/shared/config"
+	"apiproxy.internal/shared/wire"
+)
+
+// Rules are the names of the cost rules, by plan.
+type Rules map[string][]string
+
+// RulesOf lists those of a document.
+func RulesOf(doc *config.Document) Rules {
+	rules := make(Rules, len(doc.Plans))
+	for name, plan := range doc.Plans {
+		rules[name] = plan.RuleNames()
+	}
+	return rules
+}
+
+// name is that of a row's rule. Older releases stored and report only its index.
+func (r Rules) name(u wire.Usage) string {
+	if names := r[u.Plan]; u.Name == "" && u.Rule >= 0 && u.Rule < len(names) {
+		return names[u.Rule]
+	}
+	return u.Name
+}
+
+// Name gives rows their names, and reports whether any lacked one.
+func (r Rules) Name(all []wire.Usage) (changed bool) {
+	for i, u := range all {
+		all[i].Name = r.name(u)
+		changed = changed || all[i].Name != u.Name
+	}
+	return changed
+}
+
+// removed is the index of a rule whose place another one has.
+const removed = config.MaxCosts + 1
+
+// index is where a row's rule is now.
+func (r Rules) index(u wire.Usage) int {
+	names, name := r[u.Plan], r.name(u)
+	if i := slices.Index(names, name); i >= 0 {
+		return i
+	}
+	if name != "" && u.Rule < len(names) {
+		return removed
+	}
+	return u.Rule
+}
+
+// Configure says which rules are in force.
+func (l *Ledger) Configure(rules Rules) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.rules = rules
+}
+
+// Rules are those in force.
+func (l *Ledger) Rules() Rules {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.rules
+}
