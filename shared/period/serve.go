@@ -19,8 +19,9 @@ func (l *Ledger) spendable() int64 {
 	return max(min(l.free, l.free+l.rest()), 0)
 }
 
-// most is how much may be reserved and unspent, beside what requests wait for.
-func (l *Ledger) most() int64 { return l.params.Limit / ahead }
+// most is how much may be reserved and unspent, beside what requests wait for. It is in whole
+// units: a fraction that a crash loses would cost a small window a whole request.
+func (l *Ledger) most() int64 { return l.params.Limit / ahead / unit * unit }
 
 // request is one that waits at a node for what it costs.
 type request struct {
