@@ -79,8 +79,12 @@ func (d *deployment) start(controllers, nodes int) {
 				continue
 			}
 			if s.Kill(); d.t.Failed() {
-				out := s.Output()
-				d.t.Logf("end of the log of %s:\n%s", s.name, out[max(len(out)-4000, 0):])
+				lines := strings.Split(s.Output(), "\n")
+				lines = lines[max(len(lines)-40, 0):]
+				for i, line := range lines {
+					lines[i] = line[:min(len(line), 300)]
+				}
+				d.t.Logf("end of the log of %s:\n%s", s.name, strings.Join(lines, "\n"))
 			}
 		}
 	})

@@ -1,0 +1,141 @@
+//go:build linux
+
+package model
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"apiproxy.internal/shared/status"
+)
+
+// judge runs when no fault is active: the API shows what was acknowledged, every node does
+// what the API shows, and the totals are what the provider has counted.
+func (r *run) judge() {
+	r.t.Helper()
+	r.converge()
+	r.expect("the API shows the model", r.shown)
+	r.oracle.inForce(r.rate)
+	for _, n := range healthy(r.nodes) {
+		for _, p := range []string{keyed, metered, rated} {
+			r.expect(n.name+" serves "+p, func(status.Document) error { return r.serves(n, p) })
+		}
+		r.oracle.heard(n.name, r.state)
+	}
+	r.expect("the whole budget is served", func(doc status.Document) error {
+		if w := r.total(doc, capped); w.Used < w.Limit {
+			return fmt.Errorf("%+v", w)
+		}
+		return nil
+	})
+	r.load.Lock()
+	defer r.load.Unlock()
+	r.expect("the totals are exact", r.totals())
+	r.crashed = false
+	r.note("  ok: %+v, lost %v", r.state, r.lost)
+}
+
+// expect waits for a check of the status to pass. A violation ends the test at once.
+func (r *run) expect(what string, check func(status.Document) error) {
+	r.t.Helper()
+	r.eventually(what, func() error {
+		r.must(r.oracle.verdict())
+		doc, err := r.status(r.controllers[0])
+		if err != nil {
+			return err
+		}
+		return check(doc)
+	})
+}
+
+func (r *run) mainAccount(doc status.Document, provider string) status.Account {
+	for _, a := range doc.Providers[r.provider(provider)].Accounts {
+		if a.Name == r.account() {
+			return a
+		}
+	}
+	return status.Account{}
+}
+
+func (r *run) total(doc status.Document, provider string) status.Window {
+	for _, w := range r.mainAccount(doc, provider).Windows {
+		if w.Name == r.month() {
+			return w
+		}
+	}
+	return status.Window{}
+}
+
+func (r *run) shown(doc status.Document) error {
+	account, limit := r.mainAccount(doc, keyed), doc.Providers[rated].Limit
+	if limit == nil || limit.OvershootBound > 0 {
+		return fmt.Errorf("the rate limit is not in force: %+v", limit)
+	}
+	got := state{settings: r.settings, paused: account.State == status.AccountPaused}
+	got.rate, got.budget = int(limit.Rate), int(r.total(doc, capped).Limit)
+	for _, k := range account.Keys {
+		if k.State == status.KeyDisabled {
+			got.disabled += strings.ToUpper(k.Name)
+		}
+	}
+	if got != r.state {
+		return fmt.Errorf("%+v, want %+v", got, r.state)
+	}
+	nodes, err := r.controllers[0].api.Nodes(r.t.Context())
+	shares := 0.0
+	for _, n := range nodes.Value.Nodes {
+		shares += n.Shares["per_provider/"+rated].Rate
+	}
+	if shares > limit.Rate+1e-9 {
+		return fmt.Errorf("nodes hold %v/s of %v/s", shares, limit.Rate)
+	}
+	return err
+}
+
+// serves checks that a node serves a provider, and keyed with the first usable key.
+func (r *run) serves(n *server, provider string) error {
+	response, err := r.request(n, provider)
+	if err != nil || response.Status != 200 {
+		return errors.Join(err, fmt.Errorf("%d %s", response.Status, response.Body))
+	}
+	want := strings.ToUpper(provider)
+	if provider == keyed {
+		want = keys[slices.IndexFunc(keys, r.usable)]
+	}
+	if got := response.Header.Get(keyEcho); got != want {
+		return fmt.Errorf("it sends key %q, want %s", got, want)
+	}
+	return nil
+}
+
+// totals compares the API with the provider's count while the load rests. Only a crash may
+// cost units: 0.2 % of the total, or one request of each caller. Nothing may refund any.
+func (r *run) totals() func(status.Document) error {
+	const steady = 10 // readings, so that every node has reported
+	var last map[string]int
+	same := 0
+	return func(doc status.Document) error {
+		lost := map[string]int{}
+		for _, p := range []string{metered, capped} {
+			w, count := r.total(doc, p), r.oracle.count(strings.ToUpper(p))
+			least, most := r.lost[p], r.lost[p]
+			if r.crashed {
+				least, most = 0, most+int(w.Limit)/500+len(r.nodes)
+			}
+			if lost[p] = int(w.Used) - count; lost[p] < least || lost[p] > most {
+				return fmt.Errorf("%s: the provider counts %d, the API shows %v used and %v reserved; %d to %d may be lost", p, count, w.Used, w.Reserved, least, most)
+			}
+		}
+		if same++; !maps.Equal(lost, last) {
+			last, same = lost, 0
+		}
+		if r.crashed && same < steady {
+			return fmt.Errorf("the loss still changes: %v", lost)
+		}
+		r.lost = lost
+		return nil
+	}
+}

@@ -1,0 +1,162 @@
+//go:build linux
+
+package model
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"os"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"apiproxy.internal/loadtest/e2e"
+)
+
+// quickSeeds is how many consecutive seeds share one shuffled list of all events and actions.
+const quickSeeds = 4
+
+// step is an event and what an operator does before and during it.
+type step struct {
+	event
+	before, during action
+}
+
+func shuffled[T any](r *rand.Rand, all []T) []T {
+	all = slices.Clone(all)
+	r.Shuffle(len(all), func(i, j int) { all[i], all[j] = all[j], all[i] })
+	return all
+}
+
+// round has every event once, and every action at least once.
+func round(r *rand.Rand) (steps []step) {
+	before, during := shuffled(r, actions), shuffled(r, actions)
+	for i, e := range shuffled(r, events) {
+		steps = append(steps, step{e, before[i%len(before)], during[i%len(during)]})
+	}
+	return steps
+}
+
+func plan(seed uint64, long bool) []step {
+	if long {
+		r := rand.New(rand.NewPCG(seed, 1))
+		return slices.Concat(round(r), round(r), round(r))
+	}
+	all, part := round(rand.New(rand.NewPCG(seed/quickSeeds, 2))), int(seed%quickSeeds)
+	return all[part*len(all)/quickSeeds : (part+1)*len(all)/quickSeeds]
+}
+
+func TestQuickSeedsCoverEverything(t *testing.T) {
+	seen := map[string]bool{}
+	for seed := range uint64(quickSeeds) {
+		for _, s := range plan(seed, false) {
+			seen[s.name], seen[s.before.name] = true, true
+		}
+	}
+	if want := len(events) + len(actions); len(seen) != want {
+		t.Errorf("%d of %d events and actions: %v", len(seen), want, seen)
+	}
+}
+
+func TestModel(t *testing.T) {
+	e2e.Slow(t)
+	t.Parallel()
+	first, count, long := uint64(0), quickSeeds, os.Getenv("APIPROXY_LONG") != ""
+	if long {
+		first, count = uint64(rand.Uint32()), 1
+	}
+	if text := os.Getenv("APIPROXY_MODEL_SEED"); text != "" {
+		seed, err := strconv.ParseUint(text, 10, 64)
+		if err != nil {
+			t.Fatalf("APIPROXY_MODEL_SEED: %v", err)
+		}
+		first, count = seed, 1
+	}
+	e2e.Together(count, func(i int) { // runs mostly wait, so all go at once however few cores there are
+		seed := first + uint64(i)
+		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) { newRun(t, seed).play(plan(seed, long)) })
+	})
+}
+
+// run is a deployment under load, and the model of it.
+type run struct {
+	*deployment
+	state
+	seed   uint64
+	random *rand.Rand
+	oracle *oracle
+	steps  []string
+	load   sync.RWMutex // each request of the load holds it for reading
+
+	crashed bool           // since the last judgement
+	lost    map[string]int // units that crashes have cost, by provider
+}
+
+func newRun(t *testing.T, seed uint64) *run {
+	r := &run{seed: seed, random: rand.New(rand.NewPCG(seed, 3)), lost: map[string]int{}}
+	r.settings = settings{rate: 10, budget: 20}
+	r.oracle = newOracle(t, r.settings)
+	var env []string
+	for _, key := range keys {
+		env = append(env, key+"="+secretPrefix+key)
+	}
+	r.deployment = newDeployment(t, r.document(r.oracle.url), env)
+	return r
+}
+
+func (r *run) note(format string, args ...any) {
+	r.steps = append(r.steps, time.Now().UTC().Format("15:04:05.000 ")+fmt.Sprintf(format, args...))
+}
+
+func (r *run) play(steps []step) {
+	defer func() {
+		r.t.Logf("steps of APIPROXY_MODEL_SEED=%d APIPROXY_LONG=%s:\n%s", r.seed, os.Getenv("APIPROXY_LONG"), strings.Join(r.steps, "\n"))
+	}()
+	if slices.ContainsFunc(steps, func(s step) bool { return s.name == fullDisk }) {
+		for _, c := range r.controllers {
+			mountDisk(r.t, c.dir)
+		}
+	}
+	var callers sync.WaitGroup
+	r.t.Cleanup(callers.Wait) // after the processes are killed: a caller may wait for a frozen one
+	r.start(max(steps[0].controllers, 1), 3)
+	for _, n := range r.nodes {
+		callers.Go(func() { r.call(n) })
+	}
+	r.disableKey() // so that every event has a command to lose
+	r.judge()
+	for _, s := range steps {
+		r.resize(s.controllers)
+		r.act(s.before)
+		r.judge()
+		r.note("EVENT %s (%d controllers)", s.name, r.size)
+		r.crashed = s.crash
+		s.do(r, func() { r.act(s.during) })
+		r.judge()
+	}
+}
+
+func (r *run) act(a action) {
+	r.note("%s", a.name)
+	a.do(r)
+}
+
+func (r *run) request(n *server, provider string) (e2e.Answer, error) {
+	return r.http.Try("GET", fmt.Sprintf("http://%s/%s/test?node=%s&began=%d", n.address, provider, n.name, time.Now().UnixNano()), "")
+}
+
+// call sends load to a node's address until the test ends, whether or not the node runs.
+func (r *run) call(n *server) {
+	tick := time.NewTicker(100 * time.Millisecond)
+	defer tick.Stop()
+	for ; r.t.Context().Err() == nil; <-tick.C {
+		r.load.RLock()
+		for _, p := range providers {
+			_, _ = r.request(n, p) // the oracle judges what arrives
+		}
+		r.load.RUnlock()
+	}
+}

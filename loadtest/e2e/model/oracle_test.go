@@ -1,0 +1,151 @@
+//go:build linux
+
+package model
+
+import (
+	"errors"
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"apiproxy.internal/loadtest/e2e"
+	"apiproxy.internal/loadtest/fakeprovider"
+)
+
+const (
+	keyHeader = "x-cg-pro-api-key"
+	// keyEcho tells the caller which key its request carried.
+	keyEcho = "X-Model-Key"
+)
+
+// oracle judges what arrives at the fake provider. Like a provider, it knows keys but none
+// of the names in the configuration. Times are Unix nanoseconds.
+type oracle struct {
+	url      string
+	provider *fakeprovider.Server
+
+	mu        sync.Mutex
+	admitted  map[string][]int64 // by key
+	forbidden map[use]int64      // for requests that began after this
+	budget    int
+	rates     []rateSince
+	violation error // the first
+}
+
+type use struct{ node, key string }
+
+type rateSince struct {
+	rate  int
+	since int64
+}
+
+func newOracle(t *testing.T, s settings) *oracle {
+	o := &oracle{
+		provider: fakeprovider.New(fakeprovider.Options{}),
+		admitted: map[string][]int64{}, forbidden: map[use]int64{}, budget: s.budget, rates: []rateSince{{rate: s.rate}},
+	}
+	server := httptest.NewServer(o)
+	t.Cleanup(server.Close)
+	t.Cleanup(o.provider.Close)
+	o.url = server.URL
+	// The provider accepts only keys of accounts, so for it rated has a plan, too.
+	doc := e2e.Document(t, strings.Replace(s.document(o.url), "prefix: /rated/,", "prefix: /rated/, plan: wide,", 1))
+	if err := o.provider.Enforce(doc, func(key string) (string, bool) { return secretPrefix + key, true }, false); err != nil {
+		t.Fatal(err)
+	}
+	return o
+}
+
+func (o *oracle) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	u := use{r.URL.Query().Get("node"), strings.TrimPrefix(r.Header.Get(keyHeader), secretPrefix)}
+	began, badQuery := strconv.ParseInt(r.URL.Query().Get("began"), 10, 64)
+	admitted, badHeader := strconv.ParseInt(r.Header.Get("X-Proxy-Admitted-At"), 10, 64)
+	o.mu.Lock()
+	o.admitted[u.key] = append(o.admitted[u.key], admitted)
+	switch since, forbidden := o.forbidden[u]; {
+	case o.violation != nil:
+	case forbidden && began > since:
+		o.violation = fmt.Errorf("%s sent key %s %v after it had heard that it must not", u.node, u.key, time.Duration(began-since))
+	case len(o.admitted["CAPPED"]) > o.budget:
+		o.violation = fmt.Errorf("%s exceeded the budget of %d", u.node, o.budget)
+	default:
+		o.violation = errors.Join(badQuery, badHeader)
+	}
+	o.mu.Unlock()
+	w.Header().Set(keyEcho, u.key)
+	o.provider.Handler().ServeHTTP(w, r)
+}
+
+// permit allows what a state allows, before the operator asks for it.
+func (o *oracle) permit(s state) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.budget = max(o.budget, s.budget)
+	if s.rate > o.rates[len(o.rates)-1].rate {
+		o.rates = append(o.rates, rateSince{s.rate, time.Now().UnixNano()})
+	}
+	for u := range o.forbidden {
+		if s.usable(u.key) {
+			delete(o.forbidden, u)
+		}
+	}
+}
+
+// heard holds a node to the pauses and disabled keys of a state, across restarts too.
+func (o *oracle) heard(node string, s state) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	for _, key := range keys {
+		if u := (use{node, key}); !s.usable(key) && o.forbidden[u] == 0 {
+			o.forbidden[u] = time.Now().UnixNano()
+		}
+	}
+}
+
+// inForce holds the cluster to a rate from now on.
+func (o *oracle) inForce(rate int) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.rates = append(o.rates, rateSince{rate, time.Now().UnixNano()})
+}
+
+func (o *oracle) count(key string) int {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	return len(o.admitted[key])
+}
+
+// verdict is a violation so far, if there was one.
+func (o *oracle) verdict() error {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	for _, u := range o.provider.Usage(true) {
+		for _, w := range u.Windows {
+			if w.Window == "second" && w.Over() > 0 {
+				return fmt.Errorf("%s used %v of %v in a second", u.Account, w.Most, w.Limit)
+			}
+		}
+	}
+	// On a clock that runs at the rate in force, the limit is one request a second.
+	var stamps []int64
+	for _, at := range o.admitted["RATED"] {
+		earned, first := int64(0), o.admitted["RATED"][0]-int64(time.Hour)
+		for _, r := range slices.Backward(o.rates) {
+			if since := max(r.since, first); at > since {
+				earned, at = earned+(at-since)*int64(r.rate), since
+			}
+		}
+		stamps = append(stamps, earned)
+	}
+	const rounding = 0.01 // each process converts its own clock to the time of day
+	if excess, _, _ := fakeprovider.Excess(stamps, 1, ratedBurst); excess > rounding {
+		return fmt.Errorf("%.2f requests beyond the rate limit", excess)
+	}
+	return o.violation
+}

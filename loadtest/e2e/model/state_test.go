@@ -1,0 +1,75 @@
+//go:build linux
+
+package model
+
+import (
+	"fmt"
+	"strings"
+	"time"
+)
+
+// The providers. Each is judged for something else.
+const (
+	keyed   = "keyed"   // pauses and disabled keys; it has no period, so it works without a leader
+	metered = "metered" // a large total that must stay exact, and a thin window
+	capped  = "capped"  // a small total that the load uses up
+	rated   = "rated"   // a rate limit that the load exceeds
+)
+
+var providers = []string{keyed, metered, capped, rated}
+
+// keys are the variables of the secrets: A and B of keyed's first account, C of its second.
+var keys = []string{"A", "B", "C", "METERED", "CAPPED", "RATED"}
+
+const (
+	secretPrefix = "secret-of-key-"
+	ratedBurst   = 24
+)
+
+// settings is what operators edit.
+type settings struct {
+	rate   int // of rated, per second
+	budget int // of capped, per month; never lowered
+	// How often each kind of name has changed.
+	providers, accounts, windows int
+}
+
+func (s settings) provider(name string) string { return fmt.Sprint(name, s.providers) }
+func (s settings) account() string             { return fmt.Sprint("main", s.accounts) }
+func (s settings) month() string               { return fmt.Sprint("month", s.windows) }
+
+// renewalDay is far from today, so that no period ends during a run.
+var renewalDay = (time.Now().UTC().Day()+13)%28 + 1
+
+func (s settings) document(upstream string) string {
+	return strings.NewReplacer(
+		"$RATE", fmt.Sprint(s.rate), "$BURST", fmt.Sprint(ratedBurst), "$BUDGET", fmt.Sprint(s.budget),
+		"$N", s.provider(""), "$MAIN", s.account(), "$MONTH", s.month(), "$DAY", fmt.Sprint(renewalDay),
+		"$UPSTREAM", fmt.Sprintf("upstream: %q, retry: {times: 0}", upstream+"/coingecko"),
+		"$AUTH", "type: header, header: "+keyHeader,
+	).Replace(`
+rate_limit: {per_provider: {rated: {rate: $RATE, burst: $BURST}}}
+plans:
+  wide: {windows: {second: {limit: 1000, per: 1s, shape: bucket}}}
+  large: {windows: {$MONTH: {limit: 1M, per: month}, second: {limit: 10, per: 1s, shape: rolling}}}
+  small: {windows: {$MONTH: {limit: $BUDGET, per: month}}}
+providers:
+  keyed$N: {prefix: /keyed/, $UPSTREAM, auth: {$AUTH}, plan: wide, order: [$MAIN, spare], accounts: {
+    $MAIN: {keys: [{name: a, value_env: A}, {name: b, value_env: B}]}, spare: {keys: [{name: c, value_env: C}]}}}
+  metered$N: {prefix: /metered/, $UPSTREAM, auth: {$AUTH}, plan: large, accounts: {$MAIN: {renews: {day: $DAY}, keys: [{value_env: METERED}]}}}
+  capped$N: {prefix: /capped/, $UPSTREAM, auth: {$AUTH}, plan: small, accounts: {$MAIN: {renews: {day: $DAY}, keys: [{value_env: CAPPED}]}}}
+  rated: {prefix: /rated/, $UPSTREAM, auth: {$AUTH, value_env: RATED}}
+`)
+}
+
+// state is everything that the API has acknowledged.
+type state struct {
+	settings
+	paused   bool   // keyed's first account
+	disabled string // key A or B; empty = none
+}
+
+// usable reports whether a key may be sent.
+func (s state) usable(key string) bool {
+	return key != s.disabled && !(s.paused && (key == "A" || key == "B"))
+}
