@@ -214,3 +214,20 @@ func TestCountersNeverRefill(t *testing.T) {
 	b.l.SetUsed(b.now, 40*unit)
 	b.want("lowered by an operator", 40, -60)
 }
+
+func TestCrashAfterRenamesLosesOneReserve(t *testing.T) {
+	s := newShelf()
+	var doc *config.Document
+	for _, words := range []string{"p/a=X", "p/b=X", "p/c=X", "p/d=X"} {
+		doc = layout(t, words)
+		s.Configure(s.now, doc)
+		s.write(-1)
+	}
+	if !s.spend("window/p/a/month", 1) {
+		t.Error("a node that still runs the first name is not served")
+	}
+	s.start(doc)
+	if got, want := s.totals(doc)[0], int64(1+1000/ahead); got != want {
+		t.Errorf("%d units are used, want %d", got, want)
+	}
+}

@@ -1,6 +1,7 @@
 package period
 
 import (
+	"slices"
 	"time"
 
 	"apiproxy.internal/shared/quota"
@@ -38,7 +39,7 @@ func (l *Ledger) Write(now time.Time) (r quota.PeriodRecord, seq uint64, ok bool
 	amount := l.wanted()
 	told := l.period.Foreign != w.foreign && !l.retired || !l.period.Told.IsZero() && !l.period.End.Equal(w.end)
 	news := l.others+l.mine > w.reserved || l.period.Ownership != w.ownership || told && now.Sub(w.wrote).Abs() >= noteEvery
-	if w.claim = l.period.Spare; l.closed {
+	if w.claim = l.period.Spare; l.closed || l.dormant() {
 		news = news || told || l.free > 0
 		l.period.Spare, l.free, w.claim = l.period.Spare+l.free, 0, 0
 	}
@@ -53,12 +54,21 @@ func (l *Ledger) Write(now time.Time) (r quota.PeriodRecord, seq uint64, ok bool
 	return r, w.seq, true
 }
 
+// dormant reports whether no request waits under a former name. Its free units are then stored
+// as spare, or a crash would lose a reserve for each name that the window ever had.
+func (l *Ledger) dormant() bool {
+	return l.retired && !slices.ContainsFunc(l.waiting, func(r *request) bool { return !r.served })
+}
+
 // wanted is how much the next write should reserve.
 func (l *Ledger) wanted() int64 {
 	if l.closed {
 		return 0
 	}
 	amount := l.serve()
+	if l.dormant() {
+		return 0
+	}
 	if unspent := l.free + l.held; !l.retired && (amount > 0 || unspent < l.most()/2) {
 		amount = max(amount, l.most()-unspent)
 	}
