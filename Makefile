@@ -116,6 +116,7 @@ rules: ## write docs/RULES.md anew from loadtest/mutation/rules.go
 
 long: ## the tests of outages of NATS, kills of the controller, three controllers and the shared cache at full length: 20 s, 20 times, 30 faults, 60 s
 	APIPROXY_LONG=1 APIPROXY_SLOW=1 go test -count=1 -timeout 60m -run 'Outages|Frozen|Kills|Killed|HistoryOfThree|EveryOrder|Periods|SharedLifetimes|SharedFaults' -v ./loadtest/e2e/cluster
+	APIPROXY_LONG=1 APIPROXY_SLOW=1 go test -count=1 -timeout 60m -run TestModel -v ./loadtest/e2e/model
 
 # Tools are built once for each version.
 APIDIFF_VERSION := v0.0.0-20261211212107-2c960c75c82f
