@@ -27,6 +27,9 @@ type Closure struct {
 	Secrets string `json:"secrets,omitempty"`
 }
 
+// ReasonRenamed is the Reason for opening a name whose closure has moved to another name.
+const ReasonRenamed = "renamed"
+
 // ClosureReport is what a node says of closures.
 type ClosureReport struct {
 	Generation           // of the newest decision that the node has heard

@@ -105,7 +105,7 @@ func (s *Closures) Rename(now time.Time, names map[string]string) {
 	for _, from := range slices.Sorted(maps.Keys(names)) {
 		if c := s.latest(from); c.holds(now) {
 			moved = append(moved, c)
-			s.Open(now, from, c.Author, "renamed")
+			s.Open(now, from, c.Author, wire.ReasonRenamed)
 		}
 	}
 	for _, c := range moved {

@@ -26,6 +26,8 @@ type Closure struct {
 	name  string
 	until atomic.Int64 // 0 = it is open
 
+	bridged atomic.Int64 // see PauseLeft
+
 	// Guarded by the mutex of the set:
 	reason   string
 	author   string    // of the command that has closed it; empty = a provider's response
@@ -41,6 +43,9 @@ type Set struct {
 	mu       sync.Mutex
 	closures map[string]*Closure
 	heard    wire.Generation // the newest decision of a leader
+
+	revision uint64 // see Configure
+	accounts map[string]*Closure
 }
 
 // NewSet makes an empty set. notify is called when there is something to report or to store;
@@ -191,6 +196,9 @@ func (c *Closure) apply(now int64, d wire.Closure) {
 		return
 	default:
 		c.news, c.since = false, d.Since
+	}
+	if until == 0 && before != 0 && d.Reason == wire.ReasonRenamed {
+		c.bridged.Store(before)
 	}
 	c.reason, c.author = d.Reason, d.Author
 	c.until.Store(until)

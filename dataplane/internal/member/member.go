@@ -281,6 +281,7 @@ func (m *Member) Hear(now int64, a wire.Answer) {
 	}
 	m.Addresses.apply(now, a.Balances)
 	m.Closures.Answered(now, a.Nonce, a.Closures)
+	m.Closures.LeaderRuns(a.Revision)
 	if m.Limits.apply(now, a.Limits) {
 		m.Urge()
 	}

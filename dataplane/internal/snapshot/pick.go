@@ -38,7 +38,7 @@ func (p *Plan) Pick(now int64, tried *Tried, anyServer bool) (*Account, *Key) {
 	best, most := -1, int64(-1)
 	var key *Key
 	for i, a := range p.Accounts {
-		if tried.has(i) || a.paused.Left(now) > 0 || !anyServer && p.servers != nil && a.Server.Breaker.State(now) == outcome.Open {
+		if tried.has(i) || a.paused.PauseLeft(now) > 0 || !anyServer && p.servers != nil && a.Server.Breaker.State(now) == outcome.Open {
 			continue
 		}
 		k := a.key(now, tried.Key)
@@ -74,7 +74,7 @@ func (a *Account) key(now int64, other *Key) *Key {
 }
 
 // IsPaused reports whether an operator has taken the account out of use.
-func (a *Account) IsPaused(now int64) bool { return a.paused.Left(now) > 0 }
+func (a *Account) IsPaused(now int64) bool { return a.paused.PauseLeft(now) > 0 }
 
 // Paused is how long all accounts that have keys are paused; 0 = one is not, or none has a
 // key.
@@ -82,7 +82,7 @@ func (p *Plan) Paused(now int64) int64 {
 	least, found := int64(closure.Forever), false
 	for _, a := range p.Accounts {
 		if a.key(now, nil) != nil {
-			least, found = min(least, a.paused.Left(now)), true
+			least, found = min(least, a.paused.PauseLeft(now)), true
 		}
 	}
 	if !found {
@@ -101,7 +101,7 @@ func (p *Plan) Stretch(now int64) int64 {
 		return 0
 	}
 	for _, a := range p.Accounts {
-		if a.key(now, nil) != nil && a.paused.Left(now) == 0 && a.least(now, true) >= int64(p.stretch.Below)*1e4 {
+		if a.key(now, nil) != nil && a.paused.PauseLeft(now) == 0 && a.least(now, true) >= int64(p.stretch.Below)*1e4 {
 			return 0
 		}
 	}

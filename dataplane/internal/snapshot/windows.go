@@ -8,6 +8,7 @@ import (
 	"apiproxy.internal/dataplane/internal/totals"
 	"apiproxy.internal/shared/config"
 	"apiproxy.internal/shared/period"
+	"apiproxy.internal/shared/wire"
 )
 
 // Periods have what requests take from of the windows whose total begins anew at each
@@ -23,11 +24,13 @@ func (s *State) KeepPeriods(t *totals.Totals) { s.periods, s.totals = t, t }
 // followAccounts keeps what is used with accounts whose names change. In a cluster the leader
 // does that.
 func (s *State) followAccounts(doc *config.Document, now int64) {
-	if s.totals == nil {
+	moves := period.Moves(s.doc, doc)
+	if s.doc = doc; s.totals == nil {
+		s.bridgePauses(doc, moves)
 		return
 	}
 	s.totals.Configure(doc)
-	moves, before := period.Moves(s.doc, doc), maps.Clone(s.buckets)
+	before := maps.Clone(s.buckets)
 	for _, m := range moves {
 		delete(s.buckets, m.From.Window)
 	}
@@ -36,7 +39,21 @@ func (s *State) followAccounts(doc *config.Document, now int64) {
 			s.buckets[m.To.Window] = b
 		}
 	}
-	s.doc = doc
+}
+
+// bridgePauses keeps renamed accounts paused until the leader has moved their pauses.
+func (s *State) bridgePauses(doc *config.Document, moves []period.Move) {
+	accounts := map[string][]string{}
+	for provider := range doc.Providers {
+		for _, a := range doc.ProviderAccounts(provider) {
+			accounts[wire.AccountClosure(a.Name)] = nil
+		}
+	}
+	for _, m := range moves {
+		name := wire.AccountClosure(m.To.Account)
+		accounts[name] = append(accounts[name], wire.AccountClosure(m.From.Account))
+	}
+	s.closures.Configure(doc.Revision, accounts)
 }
 
 type noPeriods struct{}
