@@ -33,6 +33,9 @@ func (n *Node) restoreClosures() {
 		if !c.Until.IsZero() {
 			c.LeftMS = time.Until(c.Until).Milliseconds()
 		}
+		if !c.TrialAt.IsZero() {
+			c.TrialMS = max(time.Until(c.TrialAt).Milliseconds(), 1)
+		}
 		if c.LeftMS != 0 && (c.Until.IsZero() || c.LeftMS > 0) {
 			all = append(all, c.Closure)
 		}
@@ -61,10 +64,7 @@ func (n *Node) saveClosures() {
 	}
 	saved := make([]wire.StoredClosure, len(all))
 	for i, c := range all {
-		saved[i].Closure = c
-		if c.LeftMS > 0 {
-			saved[i].Until = time.Now().Add(time.Duration(c.LeftMS) * time.Millisecond).UTC().Round(time.Millisecond)
-		}
+		saved[i] = dated(c, time.Now())
 	}
 	text, err := durable.Marshal(saved, closuresFormat)
 	if err == nil {
@@ -80,6 +80,17 @@ func (n *Node) saveClosures() {
 	n.closed = all
 }
 
+// dated gives a closure times of day for its durations.
+func dated(c wire.Closure, now time.Time) wire.StoredClosure {
+	after := func(ms int64) (at time.Time) {
+		if ms > 0 {
+			at = now.Add(time.Duration(ms) * time.Millisecond).UTC().Round(time.Millisecond)
+		}
+		return at
+	}
+	return wire.StoredClosure{Closure: c, Until: after(c.LeftMS), TrialAt: after(c.TrialMS)}
+}
+
 // sameClosures compares two lists of which the second is older: what was closed goes on for
 // a shorter time.
 func sameClosures(now, before []wire.Closure) bool {
@@ -87,7 +98,7 @@ func sameClosures(now, before []wire.Closure) bool {
 		return false
 	}
 	for i := range now {
-		if now[i].Name != before[i].Name || !now[i].Since.Equal(before[i].Since) || now[i].LeftMS > before[i].LeftMS || (now[i].LeftMS < 0) != (before[i].LeftMS < 0) {
+		if now[i].Name != before[i].Name || !now[i].Since.Equal(before[i].Since) || now[i].LeftMS > before[i].LeftMS || now[i].TrialMS > before[i].TrialMS || (now[i].LeftMS < 0) != (before[i].LeftMS < 0) {
 			return false
 		}
 	}

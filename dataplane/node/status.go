@@ -37,7 +37,7 @@ func (n *Node) Status() status.Document {
 		Closed:   make(map[string]wire.StoredClosure),
 	}
 	for _, closed := range n.state.Closures().All(now) {
-		c.Closed[closed.Name] = wire.StoredClosure{Closure: closed}
+		c.Closed[closed.Name] = dated(closed, c.Now)
 	}
 	for key, id := range pub.SecretIDs() {
 		if by, disabled := c.Closed[wire.SecretClosure(id)]; disabled {

@@ -26,8 +26,9 @@ type Ledger struct {
 	writing writing
 	pace    pace
 
-	told    told     // is evaluated
-	next    told     // the highest count that came since
+	told    told // is evaluated
+	next    told // the highest count that came since
+	trial   trial
 	counted bool     // the provider has told what it has counted
 	marks   [12]mark // newest first
 

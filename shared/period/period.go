@@ -54,6 +54,7 @@ const lookEvery = time.Second
 // still to come, by now, has begun by the clock of an earlier leader, and lasts until the
 // end after that. Only a clock that was wrong by a whole period makes two of one.
 func (l *Ledger) advance(now time.Time) {
+	defer l.reviewTrial(now)
 	defer l.carry(now)
 	known := !l.period.End.IsZero() // else there is none, or it is one of which a node knows the number
 	ended := known && !now.Before(l.period.End)

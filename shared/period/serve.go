@@ -8,7 +8,9 @@ import (
 )
 
 // rest is what nobody has reserved yet; below 0 if the limit was lowered.
-func (l *Ledger) rest() int64 { return l.params.Limit - l.period.Foreign - l.others - l.mine }
+func (l *Ledger) rest() int64 {
+	return l.params.Limit + l.trial.allowance - l.period.Foreign - l.others - l.mine
+}
 
 // spendable is what may be handed out of what is free: all of it, unless the limit was
 // lowered.

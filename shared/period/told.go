@@ -87,11 +87,13 @@ func (l *Ledger) evaluate(now time.Time) {
 	}
 	t.by = nil
 	least, before := t.count.Used-l.spent(), l.period.Foreign
-	if most := least + t.count.Cost; l.quiet(t) && most < l.period.Foreign {
+	if most := least + t.count.Cost; (l.quiet(t) || l.trial.count > 0) && most < l.period.Foreign {
 		l.period.Foreign = max(most, before-max(l.period.Counted+l.carried.counted, 0))
 	}
 	l.period.Foreign = max(l.period.Foreign, least)
 	l.period.Counted += l.period.Foreign - before
+	l.trial.probed = t.count.Probe
+	l.reviewTrial(now)
 	if !l.counted { // when that was used is not known
 		l.pace.correct(l.period.Foreign - before)
 		l.counted = true

@@ -50,10 +50,11 @@ type PeriodReport struct {
 
 // PeriodCount is what an answer of a provider tells of such a window.
 type PeriodCount struct {
-	Used int64 `json:"u"`           // by all who use the account
-	Cost int64 `json:"c,omitempty"` // of the request that was answered
-	Sent int64 `json:"s"`           // nanoseconds from sending that to this report
-	Left int64 `json:"h,omitempty"` // nanoseconds until the next boundary; 0 = it is not told
+	Used  int64 `json:"u"`           // by all who use the account
+	Cost  int64 `json:"c,omitempty"` // of the request that was answered
+	Sent  int64 `json:"s"`           // nanoseconds from sending that to this report
+	Left  int64 `json:"h,omitempty"` // nanoseconds until the next boundary; 0 = it is not told
+	Probe bool  `json:"p,omitempty"` // a usage probe has told it
 }
 
 // PeriodAnswer is what the leader says about it.

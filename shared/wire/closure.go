@@ -25,6 +25,10 @@ type Closure struct {
 	// Secrets are the ids, separated by commas, of the disabled secrets that have this key's
 	// name at present. The closure then only mirrors theirs, for /status and older nodes.
 	Secrets string `json:"secrets,omitempty"`
+	// TrialMS is the time until the next trial, at least 1; 0 = there is none, or the sender's
+	// release has no trials. Trier is the incarnation that may send one now.
+	TrialMS int64  `json:"trial,omitempty"`
+	Trier   string `json:"trier,omitempty"`
 }
 
 // ReasonRenamed is the Reason for opening a name whose closure has moved to another name.
@@ -33,7 +37,8 @@ const ReasonRenamed = "renamed"
 // ClosureReport is what a node says of closures.
 type ClosureReport struct {
 	Generation           // of the newest decision that the node has heard
-	New        []Closure `json:"new,omitempty"` // that the leader may not know
+	New        []Closure `json:"new,omitempty"`    // that the leader may not know; also those that a trial has opened
+	Claims     []string  `json:"claims,omitempty"` // names for which a request waits to be the trial
 }
 
 // StoredClosures are all that last, and those that were opened before their time, at
@@ -47,7 +52,8 @@ type StoredClosures struct {
 // StoredClosure is a Closure with its end in the place of the time that is left.
 type StoredClosure struct {
 	Closure
-	Until time.Time `json:"until,omitzero"` // zero = until somebody opens it
+	Until   time.Time `json:"until,omitzero"`    // zero = until somebody opens it
+	TrialAt time.Time `json:"trial_at,omitzero"` // in the place of TrialMS
 }
 
 // NodeClosure is the name of that of a node.

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"apiproxy.internal/shared/quota"
 	"apiproxy.internal/shared/wire"
 )
 
@@ -41,6 +42,8 @@ type closed struct {
 	wire.Closure           // LeftMS is 0
 	until        time.Time // zero = until somebody opens it
 	opened       bool      // before its time
+	trialAt      time.Time // of what a provider has closed
+	trials       int
 }
 
 func (c *closed) isOver(now time.Time) bool {
@@ -56,6 +59,7 @@ func New(now time.Time, epoch uint64, stored wire.StoredClosures) *Closures {
 		if x.LeftMS = 0; !c.Until.IsZero() {
 			x.until = now.Add(max(c.Until.Sub(now), 0))
 		}
+		x.trialAt, x.Trier = now.Add(min(max(c.TrialAt.Sub(now), 0), quota.MaxRetryAfter)), ""
 		x.Generation = s.next()
 		s.all[c.Name] = x
 	}
@@ -76,7 +80,14 @@ func (s *Closures) put(now time.Time, c wire.Closure, until time.Time) {
 	if !until.IsZero() {
 		until = now.Add(until.Sub(now)) // a step of the wall clock moves nothing
 	}
-	s.all[c.Name] = closed{Closure: c, until: until}
+	next := closed{Closure: c, until: until, trialAt: now.Add(quota.FirstTrial)}
+	if before, ok := s.all[c.Name]; ok && before.holds(now) {
+		next.trialAt, next.trials = before.trialAt, before.trials
+	}
+	if at := trialTime(now, c); at.After(next.trialAt) {
+		next.trialAt = at
+	}
+	s.all[c.Name] = next
 }
 
 // expire removes what is over. A command stays as opened: it may have replaced a longer one,
@@ -125,9 +136,12 @@ func (s *Closures) Report(now time.Time, r *wire.ClosureReport, known func(name 
 		case !c.IsCommand() && exists && before.opened && before.Compare(r.Generation) > 0:
 			continue // the node has not heard that it was opened
 		case exists && !before.opened && before.lastsAs(until):
-			continue
+			if before.IsCommand() || c.TrialMS <= 1 || trialTime(now, c).Sub(before.trialAt) <= time.Second {
+				continue
+			}
+			until = before.until // only the trial is postponed
 		}
-		s.put(now, wire.Closure{Name: c.Name, Reason: shorten(c.Reason), Author: shorten(c.Author), Since: c.Since}, until)
+		s.put(now, wire.Closure{Name: c.Name, Reason: shorten(c.Reason), Author: shorten(c.Author), Since: c.Since, TrialMS: c.TrialMS}, until)
 		changed = true
 		if c.IsCommand() || until.IsZero() || until.Sub(now) >= lasting {
 			lasts = append(lasts, wire.StoredClosure{Closure: s.all[c.Name].Closure, Until: until})
@@ -161,12 +175,23 @@ func (s *Closures) Since(now time.Time, heard wire.Generation) (news []wire.Clos
 
 func (c *closed) describe(now time.Time) wire.Closure {
 	d := c.Closure
+	if d.TrialMS = 0; c.halfOpen(now) {
+		d.TrialMS = max(c.trialAt.Sub(now).Milliseconds()+1, 1)
+	}
 	switch {
 	case c.opened:
 	case c.until.IsZero():
 		d.LeftMS = -1
 	default:
 		d.LeftMS = max(int64((c.until.Sub(now)+time.Millisecond-1)/time.Millisecond), 1)
+	}
+	return d
+}
+
+func (c *closed) stored(now time.Time) wire.StoredClosure {
+	d := wire.StoredClosure{Closure: c.describe(now), Until: c.until.UTC().Round(0)}
+	if c.halfOpen(now) {
+		d.TrialAt = c.trialAt.UTC().Round(0)
 	}
 	return d
 }
@@ -179,7 +204,7 @@ func (s *Closures) Closed(now time.Time) map[string]wire.StoredClosure {
 	all := map[string]wire.StoredClosure{}
 	for name, c := range s.all {
 		if !c.opened && !c.isOver(now) {
-			all[name] = wire.StoredClosure{Closure: c.describe(now), Until: c.until.UTC().Round(0)}
+			all[name] = c.stored(now)
 		}
 	}
 	return all
@@ -197,11 +222,7 @@ func (s *Closures) Stored(now time.Time) wire.StoredClosures {
 		if !c.opened && !c.IsCommand() && !c.until.IsZero() && c.until.Sub(now) < lasting {
 			continue
 		}
-		d := wire.StoredClosure{Closure: c.describe(now)}
-		if !c.until.IsZero() {
-			d.Until = c.until.UTC().Round(0)
-		}
-		out.Closures = append(out.Closures, d)
+		out.Closures = append(out.Closures, c.stored(now))
 	}
 	slices.SortFunc(out.Closures, func(a, b wire.StoredClosure) int { return cmp.Compare(a.Name, b.Name) })
 	return out

@@ -2,6 +2,7 @@ package leader
 
 import (
 	"cmp"
+	"path"
 	"strings"
 	"time"
 
@@ -21,7 +22,7 @@ func (l *Leader) reportClosures(now time.Time, n *node, r *wire.Report) {
 		n.closures = said.Generation
 		l.progress++
 	}
-	if len(said.New) == 0 || l.doc == nil {
+	if len(said.New)+len(said.Claims) == 0 || l.doc == nil {
 		return
 	}
 	changed, lasts := l.closures.Report(now, said, l.mayReport)
@@ -36,8 +37,64 @@ func (l *Leader) reportClosures(now time.Time, n *node, r *wire.Report) {
 		name := cmp.Or(c.RejectedKey(), c.Name)
 		l.effects.Event(events.AccountClosed, events.AccountData{Time: now.UTC(), Name: name, Until: c.Until.UTC(), Reason: c.Reason})
 	}
-	if changed {
+	for _, c := range said.New {
+		if c.LeftMS == 0 {
+			l.reopen(now, c.Name, "the provider serves it again")
+		}
+	}
+	if l.closures.Claim(now, r.Incarnation, said.Claims) || changed {
 		l.tellAll(now)
+	}
+}
+
+// reopen ends what a provider has closed.
+func (l *Leader) reopen(now time.Time, name, reason string) {
+	if l.closures.Reopen(now, name) {
+		l.effects.Event(events.AccountOpened, events.AccountData{Time: now.UTC(), Name: cmp.Or(wire.Closure{Name: name}.RejectedKey(), name), Reason: reason})
+		l.storeClosures(now)
+		l.tellAll(now)
+	}
+}
+
+// reopenWindow also lets a request through that the provider's counters would keep out.
+func (l *Leader) reopenWindow(now time.Time, name, reason string) {
+	l.reopen(now, name, reason)
+	if b := l.periods.book.Ledger(name); b != nil {
+		b.TryNow(l.wall(now))
+	}
+}
+
+// reopenRaised opens the windows whose limit is higher than in the document before.
+func (l *Leader) reopenRaised(now time.Time, before *config.Document) {
+	if before == nil {
+		return
+	}
+	limits := map[string]config.Units{}
+	for _, w := range before.Windows() {
+		limits[w.Name] = w.Limit
+	}
+	for _, w := range l.doc.Windows() {
+		if limit, known := limits[w.Name]; known && w.Limit > limit {
+			l.reopenWindow(now, w.Name, "the limit was raised")
+		}
+	}
+}
+
+// reopenAccount opens the windows and keys that a provider has closed of an account, given by
+// the name of its pause.
+func (l *Leader) reopenAccount(now time.Time, pause string) {
+	if l.doc == nil {
+		return
+	}
+	for _, w := range l.doc.Windows() {
+		if wire.AccountClosure(w.Account) == pause {
+			l.reopenWindow(now, w.Name, "resumed")
+		}
+	}
+	for name, c := range l.Closed(now) {
+		if key, ok := strings.CutPrefix(c.RejectedKey(), "key/"); ok && wire.AccountClosure(path.Dir(key)) == pause {
+			l.reopen(now, name, "resumed")
+		}
 	}
 }
 
@@ -88,6 +145,7 @@ func (l *Leader) Close(now time.Time, name string, until time.Time, author, reas
 
 // Open is the opposite of Close.
 func (l *Leader) Open(now time.Time, name, author, reason string) wire.Generation {
+	l.reopenAccount(now, name)
 	l.closures.Open(now, name, author, reason)
 	return l.ordered(now, events.AccountOpened, events.AccountData{Name: name, Author: author, Reason: reason})
 }

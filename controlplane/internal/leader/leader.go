@@ -305,6 +305,7 @@ func (l *Leader) Configure(now time.Time, doc *config.Document, origin status.Co
 	if origin.Author != wire.ControllerAuthor { // a recovered configuration renames nothing
 		moves = period.Moves(l.doc, doc)
 	}
+	before := l.doc
 	l.doc, l.origin = doc, origin
 	l.rollout.Published(origin.Revision, l.live())
 	l.configureBreakers(now)
@@ -312,4 +313,5 @@ func (l *Leader) Configure(now time.Time, doc *config.Document, origin status.Co
 	l.configurePeriods(now)
 	l.configureClosures()
 	l.followAccounts(now, moves)
+	l.reopenRaised(now, before)
 }

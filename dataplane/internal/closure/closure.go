@@ -14,6 +14,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"apiproxy.internal/shared/quota"
 	"apiproxy.internal/shared/wire"
 )
 
@@ -22,9 +23,10 @@ const Forever = math.MaxInt64
 
 // Closure is one thing that can be closed. Safe for simultaneous use.
 type Closure struct {
-	set   *Set
-	name  string
-	until atomic.Int64 // 0 = it is open
+	set      *Set
+	name     string
+	until    atomic.Int64 // 0 = it is open
+	closedAt atomic.Int64 // the latest response or decision that said so
 
 	bridged atomic.Int64 // see PauseLeft
 
@@ -32,13 +34,16 @@ type Closure struct {
 	reason   string
 	author   string    // of the command that has closed it; empty = a provider's response
 	since    time.Time // of the newest command
-	news     bool      // the leader may not know it
-	reported int64     // the first report that has the news; 0 = none yet
+	trial    trial
+	news     bool  // the leader may not know it
+	reported int64 // the first report that has the news; 0 = none yet
 }
 
 // Set has all closures by name. They outlive the configuration. Safe for simultaneous use.
 type Set struct {
-	notify func()
+	notify      func()
+	incarnation string // see Join
+	led         func(now int64) bool
 
 	mu       sync.Mutex
 	closures map[string]*Closure
@@ -51,7 +56,7 @@ type Set struct {
 // NewSet makes an empty set. notify is called when there is something to report or to store;
 // it must return at once.
 func NewSet(notify func()) *Set {
-	return &Set{notify: notify, closures: make(map[string]*Closure)}
+	return &Set{notify: notify, led: func(int64) bool { return false }, closures: make(map[string]*Closure)}
 }
 
 // Get is the closure of that name, made at its first use.
@@ -89,10 +94,24 @@ const slack = int64(100 * time.Millisecond)
 // Close closes it until a time, by an answer of the provider. What is closed for longer
 // stays so.
 func (c *Closure) Close(now, until int64, reason string) {
-	if before := c.until.Load(); until <= now || before > now && until-slack <= before {
+	c.CloseStated(now, until, 0, reason)
+}
+
+// CloseStated is Close with the wait that the provider has stated, which delays the next trial.
+func (c *Closure) CloseStated(now, until int64, stated time.Duration, reason string) {
+	if until <= now {
 		return
 	}
 	c.set.mu.Lock()
+	c.closedAt.Store(max(now, c.closedAt.Load()))
+	before := c.until.Load()
+	if before <= now {
+		c.trial.reset(now + int64(quota.FirstTrial))
+	}
+	if postponed := c.trial.postpone(now, stated); !postponed && before > now && until-slack <= before {
+		c.set.mu.Unlock()
+		return
+	}
 	c.until.Store(max(until, c.until.Load()))
 	c.reason, c.author, c.news, c.reported = reason, "", true, 0
 	c.set.mu.Unlock()
@@ -105,7 +124,10 @@ func (s *Set) Report(now int64) (r wire.ClosureReport) {
 	defer s.mu.Unlock()
 	r.Generation = s.heard
 	for _, c := range s.closures {
-		if c.news && c.Left(now) > 0 {
+		if c.trial.claim != nil {
+			r.Claims = append(r.Claims, c.name)
+		}
+		if c.news && (c.Left(now) > 0 || c.IsOpen()) {
 			r.New = append(r.New, c.describe(now))
 			if c.reported == 0 {
 				c.reported = now
@@ -119,6 +141,8 @@ func (c *Closure) describe(now int64) wire.Closure {
 	d := wire.Closure{Name: c.name, LeftMS: leftMS(c.Left(now)), Reason: c.reason, Author: c.author}
 	if d.IsCommand() {
 		d.Since = c.since
+	} else if d.LeftMS != 0 {
+		d.TrialMS = max(leftMS(c.trial.at-now), 1)
 	}
 	return d
 }
@@ -141,6 +165,7 @@ func (s *Set) Restore(now int64, all []wire.Closure) {
 	defer s.mu.Unlock()
 	for _, d := range all {
 		s.get(d.Name).apply(now, d)
+		s.get(d.Name).trial.shared = false
 	}
 }
 
@@ -188,6 +213,10 @@ func (c *Closure) apply(now int64, d wire.Closure) {
 	until, before := endOf(now, d), c.until.Load()
 	switch {
 	case !d.IsCommand() && until != 0:
+		if c.news && before == 0 {
+			return // a trial has succeeded here, and the leader will hear of it
+		}
+		c.hearTrial(now, d, before <= now)
 		until = max(until, before)
 	case d.IsCommand() && d.Since.Equal(c.since) && d.LeftMS == 0 && c.author == "":
 		return // repeated by a new leader, and the provider has closed it since
@@ -196,6 +225,7 @@ func (c *Closure) apply(now int64, d wire.Closure) {
 		return
 	default:
 		c.news, c.since = false, d.Since
+		defer c.trial.reset(Forever) // wakes a request, which must see the new state
 	}
 	if until == 0 && before != 0 && d.Reason == wire.ReasonRenamed {
 		c.bridged.Store(before)
@@ -224,6 +254,6 @@ func (s *Set) Follow() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, c := range s.closures {
-		c.news, c.reported = c.until.Load() != 0, 0
+		c.news, c.reported, c.trial.shared = c.news || c.until.Load() != 0, 0, false
 	}
 }

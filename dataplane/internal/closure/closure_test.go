@@ -46,7 +46,7 @@ func TestClose(t *testing.T) {
 func TestReport(t *testing.T) {
 	s := NewSet(func() {})
 	s.Get("a").Close(1, 10*second, "spent")
-	if r := s.Report(5); len(r.New) != 1 || r.New[0] != (wire.Closure{Name: "a", LeftMS: 10_000, Reason: "spent"}) {
+	if r := s.Report(5); len(r.New) != 1 || r.New[0] != (wire.Closure{Name: "a", LeftMS: 10_000, Reason: "spent", TrialMS: 5000}) {
 		t.Errorf("reports %+v", r)
 	}
 	s.Get("b").Close(4, Forever, "bad_key") // by a request that read the clock before the report

@@ -10,6 +10,7 @@ type Told struct {
 	Cost  int64 // of that request, in thousandths of a unit, as is Used
 	Used  int64 // by all who use the account
 	Left  int64 // until the window begins anew, in nanoseconds; 0 = it is not told
+	Probe bool  // it is the response to a usage probe
 }
 
 // tellEvery is how often what answers tell is worth reading.
@@ -44,7 +45,7 @@ func (p *Period) count(now, number int64) *quota.PeriodCount {
 	if p.toldAt == 0 || p.toldOf != number {
 		return nil
 	}
-	c := &quota.PeriodCount{Used: t.Used, Cost: t.Cost, Sent: now - t.Begin}
+	c := &quota.PeriodCount{Used: t.Used, Cost: t.Cost, Sent: now - t.Begin, Probe: t.Probe}
 	if t.Left > 0 {
 		c.Left = max(t.Left-(now-p.toldAt), 1)
 	}

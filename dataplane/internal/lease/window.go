@@ -84,6 +84,11 @@ func (w *Window) Left(now, asked int64) int64 {
 	return left + left/quota.Drift // the node takes its own part to end early
 }
 
+// ResetSince reports whether a new period has begun after a time.
+func (w *Window) ResetSince(then int64) bool {
+	return w.period != nil && w.period.piece.Load().began > then
+}
+
 // Ended reports whether a refusal comes from hearing no leader rather than from having
 // used the window up.
 func (w *Window) Ended(now, cost int64) bool {

@@ -123,6 +123,7 @@ func New(now int64, o Options, e Effects) *Member {
 	m.Breakers = &Breakers{notify: m.Urge, told: make(map[string]wire.BreakerEntry)}
 	m.Addresses = newAddresses(o.AddrKey)
 	m.Closures = closure.NewSet(m.Urge)
+	m.Closures.Join(o.Incarnation, m.Led)
 	m.kept.Saved = o.Saved
 	m.past = newPast(now, o.Saved)
 	return m

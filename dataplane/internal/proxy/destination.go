@@ -27,7 +27,7 @@ func (p *Proxy) takeAccount(x *exchange, now int64, tried snapshot.Tried) bool {
 	x.bill.refused = accountRefusal{}
 	for a, key := x.plan.Pick(now, &tried, false); a != nil; a, key = x.plan.Pick(now, &tried, false) {
 		x.useAccount(a, key)
-		if p.takeWindows(x, now) {
+		if p.takeWindows(x, now) && p.takeTrials(x, now) {
 			return true
 		}
 		x.tight = tight
@@ -38,7 +38,7 @@ func (p *Proxy) takeAccount(x *exchange, now int64, tried snapshot.Tried) bool {
 			if !by.opensLaterThan(a.Server, now) {
 				continue
 			}
-			if x.useAccount(a, key); p.takeWindows(x, now) {
+			if x.useAccount(a, key); p.takeWindows(x, now) && p.takeTrials(x, now) {
 				return true
 			}
 			x.tight = tight

@@ -1,6 +1,7 @@
 package proxy
 
 import (
+	"slices"
 	"time"
 
 	"apiproxy.internal/dataplane/internal/cache/decision"
@@ -85,7 +86,7 @@ func (x *exchange) describeAccount(a *snapshot.Account, now int64) explain.Accou
 	for _, w := range a.Windows {
 		_, has := w.Part.Take(now, 0)
 		said := explain.Limit{Name: w.Of, Left: has.Remaining}
-		if closed := w.Closure.Left(now); closed > 0 {
+		if closed := w.Blocks(now, x.bill.price[slices.Index(a.Windows, w)]); closed > 0 {
 			said.Closed, said.Left, said.Wait = true, 0, seconds(closed)
 		}
 		switch by := &x.bill.refused; {

@@ -8,9 +8,9 @@ import (
 	"apiproxy.internal/dataplane/internal/cache"
 	"apiproxy.internal/dataplane/internal/cache/decision"
 	"apiproxy.internal/dataplane/internal/downstream"
-	"apiproxy.internal/dataplane/internal/http1"
 	"apiproxy.internal/dataplane/internal/outcome"
 	"apiproxy.internal/dataplane/internal/retry"
+	"apiproxy.internal/dataplane/internal/signal"
 	"apiproxy.internal/dataplane/internal/snapshot"
 )
 
@@ -137,12 +137,7 @@ func (x *exchange) retryAfter() time.Duration {
 	if !x.answered {
 		return 0
 	}
-	value, ok := http1.Get(x.response.Fields, "retry-after")
-	if !ok {
-		return 0
-	}
-	after, _ := retry.ParseRetryAfter(value, cache.Date(x.response.Fields, time.Now()))
-	return after
+	return signal.RetryAfter(x.response.Fields, cache.Date(x.response.Fields, time.Now()))
 }
 
 // clientTurn is the time if there is a deadline that clientDone has to move.

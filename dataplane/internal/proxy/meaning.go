@@ -77,9 +77,10 @@ func (x *exchange) hear(s *signal.Signal, a *signal.Answer, begin, now int64) {
 	if len(s.Windows) == 0 {
 		return
 	}
-	wait := s.Wait(a, cache.Date(a.Fields, time.Now()))
+	date := cache.Date(a.Fields, time.Now())
+	wait, stated := s.Wait(a, date), s.Stated(a, date)
 	for _, i := range s.Windows {
-		left := x.account.Windows[i].CloseFor(wait, begin, now, s.Means.String())
+		left := x.account.Windows[i].CloseFor(wait, stated, begin, now, s.Means.String())
 		x.told.wait = max(x.told.wait, time.Duration(left))
 	}
 }
@@ -99,7 +100,7 @@ func (x *exchange) readCounters(begin, now int64) {
 			x.account.Units.Ignore()
 		}
 		if spent {
-			w.CloseFor(r.Reset, begin, now, signal.Spent.String())
+			w.CloseFor(r.Reset, x.retryAfter(), begin, now, signal.Spent.String())
 		}
 		if r.Remaining >= 0 {
 			used := max(r.Limit, w.Limit) - r.Remaining // a lower limit than ours counts as used

@@ -34,6 +34,7 @@ func (x *exchange) settleWindows(sent bool, now int64) {
 		due = x.due()
 	}
 	b.settle(now, due)
+	x.endTrials(sent, &due)
 	b.charged += due[0]
 	x.account.Units.Charge(int64(due[0]), int64(b.price[0]-due[0]))
 	x.account.Tally.Charge(&b.parts, due[0])

@@ -23,8 +23,10 @@ type bill struct {
 	price   price.Prices  // of what the provider is sent
 	parts   price.Parts   // and the rules that it is by
 
-	open  bool // taken is for an attempt that is not settled yet
-	taken [config.MaxWindows]lease.Charge
+	open   bool // taken is for an attempt that is not settled yet
+	taken  [config.MaxWindows]lease.Charge
+	trials trials
+	sentAt int64
 
 	refused accountRefusal
 	charged config.Units // by all attempts, in the longest window
@@ -168,8 +170,8 @@ func (p *Proxy) takeWindows(x *exchange, now int64) (ok bool) {
 func (p *Proxy) takeWindow(x *exchange, i int, now int64) (ask *lease.Ask, ok bool) {
 	b, w := &x.bill, x.account.Windows[i]
 	cost := int64(b.price[i])
-	switch left := w.Closure.Left(now); {
-	case left > 0:
+	switch left := w.Blocks(now, b.price[i]); {
+	case left > 0 && b.trials[i] == nil:
 		x.refuseClosed(w, left)
 		return nil, false
 	case b.price[i] > w.Most:

@@ -25,6 +25,21 @@ func (s *Signal) Wait(a *Answer, now time.Time) time.Duration {
 	return s.instead
 }
 
+// Stated is the wait that the response itself names; 0 = none.
+func (s *Signal) Stated(a *Answer, now time.Time) time.Duration {
+	if d, ok := s.told(a, now); ok {
+		return d
+	}
+	return RetryAfter(a.Fields, now)
+}
+
+// RetryAfter is the wait in that field of a response; 0 = none.
+func RetryAfter(fields []http1.Field, now time.Time) time.Duration {
+	value, _ := http1.Get(fields, "retry-after")
+	d, _ := retry.ParseRetryAfter(value, now)
+	return max(d, 0)
+}
+
 func (s *Signal) told(a *Answer, now time.Time) (time.Duration, bool) {
 	var value []byte
 	switch u := s.until; {

@@ -13,6 +13,7 @@ import (
 	"apiproxy.internal/dataplane/internal/signal"
 	"apiproxy.internal/dataplane/internal/tally"
 	"apiproxy.internal/shared/config"
+	"apiproxy.internal/shared/quota"
 	"apiproxy.internal/shared/wire"
 )
 
@@ -108,4 +109,17 @@ func (s *State) applyWindow(w config.Window, plan *config.Plan, now int64) *Wind
 		Closed:     of + " is closed: the provider has refused requests for it",
 		TooDear:    fmt.Sprintf("the request costs more than %s can ever pay at once, which is %s %s; a JSON-RPC batch may be sent in parts", of, w.Most, plan.Unit),
 	}
+}
+
+// Blocks is for how long the provider has closed the window to a request of that cost; 0 if it
+// is open, or the request could be its trial. Only one that costs units proves anything.
+func (w *Window) Blocks(now int64, cost config.Units) int64 {
+	left := w.Closure.Left(now)
+	if left >= int64(quota.FirstTrial) && w.Part.ResetSince(w.Closure.SpentAt()) {
+		w.Closure.Reopen(now)
+	}
+	if left == 0 || cost > 0 && w.Closure.Admits(now) {
+		return 0
+	}
+	return w.Closure.Left(now)
 }

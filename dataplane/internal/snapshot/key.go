@@ -35,8 +35,12 @@ func (k *Key) Refused(now int64, request uint64) {
 	}
 }
 
-// Reject takes the key out of use, until an operator enables it or its secret changes.
+// Reject takes the key out of use, until a trial succeeds, an operator enables it or its secret
+// changes.
 func (k *Key) Reject(now int64) { k.rejected.Close(now, closure.Forever, "bad_key") }
+
+// Rejection is what Reject closes.
+func (k *Key) Rejection() *closure.Closure { return k.rejected }
 
 // Accepted says that the provider has taken the key.
 func (k *Key) Accepted() {

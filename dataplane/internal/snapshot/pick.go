@@ -63,12 +63,20 @@ func (p *Plan) Pick(now int64, tried *Tried, anyServer bool) (*Account, *Key) {
 // HasServers reports whether accounts have servers of their own.
 func (p *Plan) HasServers() bool { return p.servers != nil }
 
-// key is the first that can be used and is not another one; nil = none.
+// key is the first that can be used or tried and is not another one; nil = none.
 func (a *Account) key(now int64, other *Key) *Key {
 	for _, k := range a.Keys {
-		if k != other && k.Usable(now) {
+		if k != other && k.Credential != nil && !k.Disabled(now) && k.rejected.Admits(now) {
 			return k
 		}
+	}
+	return nil
+}
+
+// UsableKey is the first key that needs no trial and is not another one; nil = none.
+func (a *Account) UsableKey(now int64, other *Key) *Key {
+	if i := slices.IndexFunc(a.Keys, func(k *Key) bool { return k != other && k.Usable(now) }); i >= 0 {
+		return a.Keys[i]
 	}
 	return nil
 }
@@ -126,7 +134,7 @@ func (a *Account) least(now int64, periods bool) int64 {
 // share this node knows its own part only; before it has one the window counts as full, as
 // one does of which nothing is known yet.
 func (w *Window) left(now int64) int64 {
-	if w.Closure.Left(now) > 0 {
+	if w.Blocks(now, w.Usual) > 0 {
 		return 0
 	}
 	_, d := w.Part.Take(now, 0)

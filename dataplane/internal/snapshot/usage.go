@@ -52,7 +52,7 @@ var (
 func (s *State) AskUsage(u *Usage) error {
 	begin, key := s.clock(), u.key
 	if key == nil {
-		key = u.account.key(begin, nil)
+		key = u.account.UsableKey(begin, nil)
 	}
 	if key == nil || key.Credential == nil || key.Disabled(begin) {
 		return errNoKey
@@ -71,7 +71,7 @@ func (u *Usage) hear(begin, now int64, a usageprobe.Answer) bool {
 		said := signal.Answer{Status: a.Status, Fields: a.Fields, Body: a.Body}
 		if s := m.Match(&said); s != nil && s.Means == signal.Spent {
 			for _, i := range s.Windows {
-				u.account.Windows[i].CloseFor(s.Wait(&said, time.Now()), begin, now, s.Means.String())
+				u.account.Windows[i].CloseFor(s.Wait(&said, time.Now()), s.Stated(&said, time.Now()), begin, now, s.Means.String())
 			}
 			return true
 		}
@@ -86,19 +86,23 @@ func (u *Usage) hear(begin, now int64, a usageprobe.Answer) bool {
 	if r.Limit > 0 {
 		r.Used += max(u.window.Limit-r.Limit, 0) // a lower limit than ours counts as used
 	}
-	u.window.Part.Tell(now, lease.Told{Begin: begin, Used: int64(r.Used)})
+	u.window.Part.Tell(now, lease.Told{Begin: begin, Used: int64(r.Used), Probe: true})
+	if r.Used+u.window.Usual <= u.window.Limit && u.window.Closure.SpentAt() < begin {
+		u.window.Closure.Reopen(begin)
+	}
 	return true
 }
 
 // CloseFor closes the window by an answer to a request that was sent at begin: for as long as
 // the provider has said or, if that is 0, until its boundary. Without one a second has to do.
-func (w *Window) CloseFor(told time.Duration, begin, now int64, why string) (left int64) {
+// No trial is sent within stated.
+func (w *Window) CloseFor(told, stated time.Duration, begin, now int64, why string) (left int64) {
 	if left = int64(told); left == 0 {
 		left = w.Part.Left(now, begin)
 	}
 	if left == 0 {
 		left = int64(time.Second)
 	}
-	w.Closure.Close(now, now+left, why)
+	w.Closure.CloseStated(now, now+left, stated, why)
 	return left
 }

@@ -105,11 +105,14 @@ const again = time.Second
 
 // Run hands out until ctx ends.
 func (t *Totals) Run(ctx context.Context) {
+	tick := time.NewTicker(time.Second) // for trials and boundaries of windows that refuse everything
+	defer tick.Stop()
 	for {
 		select {
 		case <-ctx.Done():
 			return
 		case <-t.signal:
+		case <-tick.C:
 		}
 		for !t.provide() {
 			select {

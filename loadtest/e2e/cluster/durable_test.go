@@ -116,7 +116,7 @@ func (k *keyed) must(errs ...error) {
 
 func (k *keyed) restartNodes() {
 	k.T.Helper()
-	k.client.Transport.CloseIdleConnections()
+	k.Transport.CloseIdleConnections()
 	for i, n := range k.Nodes {
 		k.must(n.Stop(context.Background()), k.RestartNode(i))
 	}

@@ -1,0 +1,18 @@
+package quota
+
+import "time"
+
+// What a provider's response has closed is half-open: one real request, a trial, checks it again.
+const (
+	// FirstTrial is the time until the first trial. Shorter closures simply expire.
+	FirstTrial = 5 * time.Second
+	// MaxTrialInterval is the longest time between two trials.
+	MaxTrialInterval = 5 * time.Minute
+	// MaxRetryAfter is how long a wait that the provider states can delay a trial.
+	MaxRetryAfter = time.Hour
+)
+
+// TrialInterval is the time until the next trial after so many.
+func TrialInterval(trials int) time.Duration {
+	return min(FirstTrial<<min(trials, 10), MaxTrialInterval)
+}
