@@ -26,6 +26,9 @@ type KeyRules struct {
 // document says.
 var neverPassed = append([]string{"authorization", "cookie", "expect", "via"}, reservedHeaders...)
 
+// maxLinks bounds the work for each response.
+const maxLinks = 8
+
 func (r *report) fields(path string, p *Provider) {
 	r.fieldRules(child(path, "request_fields"), p.RequestFields)
 	r.fieldRules(child(path, "response_fields"), p.ResponseFields)
@@ -36,6 +39,12 @@ func (r *report) fields(path string, p *Provider) {
 		if p.CacheMode != CacheDefault {
 			r.warn(at, "has no effect with this cache_mode", "remove it")
 		}
+	}
+	if len(p.Links) > maxLinks {
+		r.refuse(child(path, "links"), "has more than "+strconv.Itoa(maxLinks)+" paths", "keep those that clients follow")
+	}
+	for i, link := range p.Links {
+		r.jsonPath(item(child(path, "links"), i), link)
 	}
 	at, name := child(path, "request_id_header"), strings.ToLower(p.RequestIDHeader)
 	switch {

@@ -9,6 +9,12 @@ const (
 	CacheOff     = "off"
 )
 
+// The values of Provider.CacheIgnore.
+const (
+	IgnoreMustRevalidate = "must-revalidate" // also proxy-revalidate, and s-maxage as far as it implies that
+	IgnoreSetCookie      = "set-cookie"
+)
+
 // Provider is one third-party API.
 type Provider struct {
 	// Prefix is the path that leads to the provider; after Parse it begins and
@@ -41,6 +47,10 @@ type Provider struct {
 	// CacheKey changes which header fields tell requests apart to the cache, where an
 	// answer does not say so itself; nil = the built-in list.
 	CacheKey *KeyRules `json:"cache_key,omitempty"`
+	// CacheIgnore names what the cache disregards in the provider's responses.
+	CacheIgnore []string `json:"cache_ignore,omitempty" oneof:"must-revalidate set-cookie"`
+	// Links are paths in JSON responses whose upstream URLs are rewritten to lead to the proxy.
+	Links []string `json:"links,omitempty"`
 	// RequestFields and ResponseFields are exceptions from which header fields pass
 	// to the provider and from it; nil = none.
 	RequestFields  *FieldRules `json:"request_fields,omitempty"`
