@@ -43,10 +43,13 @@ const (
 	probeTime = time.Second     // for a node to say who it is
 )
 
-// work stores what is queued until ctx ends, and then what is left.
+// work stores what is queued until ctx ends, and then what is left, within storeTime in all.
 func (e *effects) work(ctx context.Context) {
+	writing, end := context.WithCancel(context.WithoutCancel(ctx))
+	defer end()
+	defer context.AfterFunc(ctx, func() { time.AfterFunc(storeTime, end) })()
 	one := func(f func(context.Context)) {
-		bounded, cancel := context.WithTimeout(context.WithoutCancel(ctx), storeTime)
+		bounded, cancel := context.WithTimeout(writing, storeTime)
 		defer cancel()
 		f(bounded)
 	}

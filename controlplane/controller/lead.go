@@ -78,7 +78,7 @@ func (c *Controller) lead(ctx context.Context) error {
 	c.begin(c.read)
 	c.begin(c.renew)
 	c.begin(func() { c.keepUsage(rules) })
-	c.begin(func() { c.mirror(c.running, wire.PeriodsBucket, c.store.MirrorPeriods) })
+	c.begin(func() { c.mirror(c.running, wire.PeriodsBucket, c.syncPeriods) })
 	c.started.add(c.flushPeriods)
 	c.begin(func() { c.audits.write(c.running) })
 	c.log.Info("leading", "epoch", r.Epoch, "revision", current.Revision)

@@ -23,6 +23,9 @@ func (c *Controller) storeOptions() configstore.Options {
 // follow keeps the file copy up to date until this controller has the lock.
 func (c *Controller) follow(ctx context.Context) error {
 	store, err := configstore.Follow(c.storeOptions())
+	if err == nil {
+		err = c.returnCredits(ctx)
+	}
 	if err != nil {
 		return err
 	}

@@ -34,22 +34,6 @@ func (c *Controller) storedPeriods(ctx context.Context) (map[string]leader.Store
 	return all, nil
 }
 
-// flushTime bounds what a stop waits for the store and the nodes.
-const flushTime = 2 * time.Second
-
-// flushPeriods leaves the units that nobody has spent to the next leader.
-func (c *Controller) flushPeriods(ctx context.Context) error {
-	if (backend{c}).Ready() != nil {
-		return nil
-	}
-	ctx, cancel := context.WithTimeout(ctx, flushTime)
-	defer cancel()
-	c.ask((*leader.Leader).Stop)
-	c.await(ctx, (*leader.Leader).Flushed)
-	_ = c.store.MirrorPeriods(ctx) // the store has them
-	return nil
-}
-
 // storePeriod writes a record in place of the one at a sequence, and returns what the
 // store has then: it asks until it knows, or ctx ends.
 func storePeriod(ctx context.Context, b stored.Bucket, window string, r quota.PeriodRecord, seq uint64) (leader.StoredPeriod, error) {

@@ -63,11 +63,11 @@ func (b backend) closureOf(h httpapi.Holder) (string, error) {
 	b.ask(func(l *leader.Leader, _ time.Time) { account, found = l.Account(h.Provider, h.Account) })
 	switch {
 	case !found:
-		return "", fmt.Errorf("%w: no provider with a plan has this account", httpapi.ErrUnknown)
+		return "", fmt.Errorf("%w: no provider with a plan has the account %.80q; apiproxy accounts lists them", httpapi.ErrUnknown, h.Provider+"/"+h.Account)
 	case h.Key == "":
 		return wire.AccountClosure(account.Name), nil
 	case !slices.ContainsFunc(account.Keys, func(k config.AccountKey) bool { return k.Name == h.Key }):
-		return "", fmt.Errorf("%w: the account has no key of this name", httpapi.ErrUnknown)
+		return "", fmt.Errorf("%w: the account has no key of this name; apiproxy keys lists them", httpapi.ErrUnknown)
 	}
 	return wire.KeyClosure(account.Name, h.Key), nil
 }

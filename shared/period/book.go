@@ -84,6 +84,7 @@ func (b *Book) Configure(now time.Time, doc *config.Document) {
 		switch before := l.period.Ownership; {
 		case before == nil:
 			l.assign(o, nil)
+			l.unattributed = max(l.period.Foreign, 0)
 		case before.Owner.Window != o.Window:
 			l.handOver(o)
 		}

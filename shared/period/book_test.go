@@ -231,3 +231,41 @@ func TestCrashAfterRenamesLosesOneReserve(t *testing.T) {
 		t.Errorf("%d units are used, want %d", got, want)
 	}
 }
+
+func TestRollbackAfterRenameCountsOnce(t *testing.T) {
+	s, doc := newShelf(), layout(t, "p/b=X")
+	s.Configure(s.now, layout(t, "p/a=X"))
+	s.spend("window/p/a/month", 30)
+	s.Configure(s.now, doc)
+	s.spend("window/p/b/month", 10)
+	s.stop()
+	r := s.store["window/p/b/month"]
+	s.store["window/p/b/month"] = quota.PeriodRecord{Number: r.Number, End: r.End, Reserved: r.Reserved, Foreign: r.Foreign} // as a release rewrites it
+	if s.start(doc); s.totals(doc)[0] != 40+r.Spare/unit {
+		t.Errorf("used %v, want 40 and the %d spare units", s.totals(doc), r.Spare/unit)
+	}
+}
+
+func TestCreditIsReturnedOnce(t *testing.T) {
+	const window = "window/p/a/month"
+	for _, landed := range []bool{false, true} {
+		s := newShelf()
+		s.Configure(s.now, layout(t, "p/a=X"))
+		s.spend(window, 30)
+		s.write(-1)
+		l, history := s.Ledger(window), []quota.PeriodRecord{s.store[window]}
+		l.Close()
+		if r, _, _ := l.Write(s.now); landed { // but is never confirmed
+			history = append(history, r)
+		}
+		credit, due := l.Credit()
+		for range 2 {
+			if r, ok := credit.Apply(history); ok && due {
+				history = append(history, r)
+			}
+		}
+		if r := history[len(history)-1]; r.Reserved-r.Spare != 30*unit {
+			t.Errorf("the last write landed: %t; %+v", landed, r)
+		}
+	}
+}

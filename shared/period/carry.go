@@ -55,9 +55,12 @@ func (l *Ledger) carry(now time.Time) {
 		}
 	}
 	more := total - l.used()
-	l.period.Foreign += more
+	known := min(max(more, 0), l.unattributed) // after a rollback
+	l.unattributed = 0
+	l.period.Counted -= known
+	l.period.Foreign += more - known
 	l.period.Carried += more
-	l.pace.correct(more)
+	l.pace.correct(more - known)
 }
 
 // awaitsPredecessors reports whether a former name is not yet stored as this window's. That

@@ -14,17 +14,19 @@ type Ledger struct {
 	open   bool      // see Open
 	closed bool      // see Close
 
-	retired bool      // no window in force has this name
-	related []*Ledger // all that count for its account's window, itself included; see carry
-	carried carried
+	retired      bool      // no window in force has this name
+	related      []*Ledger // all that count for its account's window, itself included; see carry
+	carried      carried
+	unattributed int64 // foreign use in a record of an older release, which may be what was carried
 
-	period  quota.PeriodRecord // all but what is reserved and written
-	others  int64              // what others have reserved in it
-	mine    int64              // what this ledger has
-	free    int64              // of that, what nobody has
-	claimed int64              // what a clean stop had left spare
-	writing writing
-	pace    pace
+	period   quota.PeriodRecord // all but what is reserved and written
+	others   int64              // what others have reserved in it
+	mine     int64              // what this ledger has
+	free     int64              // of that, what nobody has
+	released int64              // what this one has left spare
+	claimed  int64              // what a clean stop had left spare
+	writing  writing
+	pace     pace
 
 	told    told // is evaluated
 	next    told // the highest count that came since
@@ -95,7 +97,7 @@ func (l *Ledger) begin(number int64) {
 	if o := l.period.Ownership; o != nil {
 		l.assign(o.Owner, nil)
 	}
-	l.claimed = 0
+	l.claimed, l.released, l.unattributed = 0, 0, 0
 	l.told, l.next, l.marks = told{}, told{}, [len(l.marks)]mark{}
 	l.others, l.mine, l.free, l.held, l.owed = 0, 0, 0, 0, 0
 	l.writing.reserved, l.writing.foreign, l.writing.end = 0, 0, time.Time{}

@@ -48,6 +48,42 @@ func keySource(a config.Auth) string {
 	return strings.Join(parts, "\x00")
 }
 
+// KeyMoves maps each key that a change renames or removes, as ACCOUNT/KEY, to its new name. A
+// removed key is listed, with an empty name, only if another known key takes its place.
+func KeyMoves(before, after *config.Document) map[string]string {
+	if before == nil {
+		return nil
+	}
+	from, to := keySources(before), keySources(after)
+	arrived := map[string]string{} // by source
+	for _, name := range slices.Sorted(maps.Keys(to)) {
+		if to[name] != from[name] {
+			arrived[to[name]] = name
+		}
+	}
+	moves := map[string]string{}
+	for name, source := range from {
+		if source != to[name] && (arrived[source] != "" || slices.Contains(slices.Collect(maps.Values(from)), to[name])) {
+			moves[name] = arrived[source]
+		}
+	}
+	return moves
+}
+
+func keySources(doc *config.Document) map[string]string {
+	all := map[string]string{}
+	for provider := range doc.Providers {
+		for _, a := range doc.ProviderAccounts(provider) {
+			for _, key := range a.Keys {
+				if source := keySource(key.Auth); source != "" {
+					all[a.Name+"/"+key.Name] = source
+				}
+			}
+		}
+	}
+	return all
+}
+
 // withTrait adds a hash of text: the name of a variable may be a secret pasted by mistake.
 func withTrait(list []string, text string) []string {
 	sum := sha256.Sum256([]byte(text))

@@ -9,13 +9,14 @@ import (
 
 // writing is what the ledger knows of the store.
 type writing struct {
-	writer string
-	seq    uint64           // of the record that is there
-	count  uint64           // writes so far
-	amount int64            // that the write under way reserves
-	busy   bool             // there is one
-	claim  int64            // the spare units that it claims
-	sent   *quota.Ownership // that it stores
+	writer    string
+	seq       uint64           // of the record that is there
+	count     uint64           // writes so far
+	amount    int64            // that the write under way reserves
+	busy      bool             // there is one
+	contested bool             // another ledger may have claimed what this one has released
+	claim     int64            // the spare units that it claims
+	sent      *quota.Ownership // that it stores
 
 	// What the store has of the period.
 	reserved, foreign int64
@@ -41,6 +42,7 @@ func (l *Ledger) Write(now time.Time) (r quota.PeriodRecord, seq uint64, ok bool
 	news := l.others+l.mine > w.reserved || l.period.Ownership != w.ownership || told && now.Sub(w.wrote).Abs() >= noteEvery
 	if w.claim = l.period.Spare; l.closed || l.dormant() {
 		news = news || told || l.free > 0
+		l.released += l.free
 		l.period.Spare, l.free, w.claim = l.period.Spare+l.free, 0, 0
 	}
 	if amount == 0 && !news {
@@ -81,6 +83,7 @@ func (l *Ledger) Stored(now time.Time, found quota.PeriodRecord, seq uint64) {
 	l.advance(now)
 	w := &l.writing
 	ours := w.busy && found.Writer == w.writer && found.Write == w.count
+	w.contested = w.contested || l.released > 0 && found.Writer != w.writer
 	w.busy, w.seq = false, seq
 	if found.Number > l.period.Number {
 		l.begin(found.Number)
@@ -93,6 +96,7 @@ func (l *Ledger) Stored(now time.Time, found quota.PeriodRecord, seq uint64) {
 			l.mine += w.amount
 			l.free += w.amount + claimed
 			l.claimed += claimed
+			l.released = max(l.released-claimed, 0)
 			w.ownership = w.sent
 		}
 		if l.period.Spare = 0; found.Reserved >= l.others+l.mine {

@@ -115,7 +115,7 @@ func describeKey(c Cluster, name string, unused bool) Key {
 func describeWindow(w config.Window, s period.Status) Window {
 	out := Window{Name: w.Of, Limit: units(int64(w.Limit)), Used: units(s.Used), Foreign: units(s.Foreign), ResetsAt: moment(s.End), Forecast: moment(s.Forecast)}
 	if w.Kind == config.Period {
-		out.Reserved = units(s.Unspent)
+		out.Reserved = units(min(s.Unspent, max(int64(w.Limit)-s.Used, 0)))
 	}
 	return out
 }

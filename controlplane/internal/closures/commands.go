@@ -98,18 +98,20 @@ func (s *Closures) Bind(now time.Time, key string, secrets []string) {
 	}
 }
 
-// Rename moves closures to the names that their accounts and windows have now. The new names
-// are closed at once: the configuration that has them is stored already.
+// Rename moves closures to the names that their accounts, keys and windows have now; empty
+// means removed. The new names are closed at once: the configuration that has them is stored already.
 func (s *Closures) Rename(now time.Time, names map[string]string) {
 	var moved []closed
 	for _, from := range slices.Sorted(maps.Keys(names)) {
 		if c := s.latest(from); c.holds(now) {
 			moved = append(moved, c)
-			s.Open(now, from, c.Author, wire.ReasonRenamed)
+			s.propose(now, closed{Closure: wire.Closure{Name: from, Author: c.Author, Reason: wire.ReasonRenamed}, opened: true})
 		}
 	}
 	for _, c := range moved {
-		c.Name, c.Since = names[c.Name], time.Time{}
+		if c.Name, c.Since = names[c.Name], (time.Time{}); c.Name == "" {
+			continue
+		}
 		s.pending = slices.DeleteFunc(s.pending, func(p closed) bool { return p.Name == c.Name }) // names were swapped
 		s.put(now, c.Closure, c.until)
 	}

@@ -86,6 +86,9 @@ func (a *app) suspend(order, what, short, long string, holder func(string) clien
 	cmd := &cobra.Command{
 		Use: order + " " + what, Short: short, Long: long, Args: words(1, 1),
 		RunE: func(cmd *cobra.Command, args []string) error {
+			if ttl < 0 {
+				return misuse(negativeTTL, ttl)
+			}
 			h := holder(args[0])
 			if h == (client.Holder{}) {
 				return misuse("%q names no key; %s", args[0], long)
@@ -113,6 +116,8 @@ func (a *app) suspend(order, what, short, long string, holder func(string) clien
 	a.because(cmd)
 	return cmd
 }
+
+const negativeTTL = "--for %v is negative; give a time such as 10m, or leave it out for no end"
 
 // showHeard tells what was done and, if that was waited for, which nodes do not know it.
 func (a *app) showHeard(text []byte, done string, wait time.Duration, pending []string) error {

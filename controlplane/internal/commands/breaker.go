@@ -43,6 +43,9 @@ func (a *app) order(order, short string, ttl *time.Duration) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: order + " PROVIDER", Short: short, Args: words(1, 1), ValidArgsFunction: a.completeUpstream,
 		RunE: func(cmd *cobra.Command, args []string) error {
+			if *ttl < 0 {
+				return misuse(negativeTTL, *ttl)
+			}
 			c, err := a.connect()
 			if err != nil {
 				return err

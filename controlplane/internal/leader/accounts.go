@@ -44,7 +44,11 @@ func (l *Leader) Diverged(id string) bool {
 // bindKeys ties the commands on keys to the secrets that nodes have under their names.
 func (l *Leader) bindKeys(now time.Time) {
 	secrets := map[string][]string{}
-	for _, id := range l.live() {
+	ids := l.live()
+	if len(ids) == 0 { // then what stopped nodes had
+		ids = slices.Collect(maps.Keys(l.nodes))
+	}
+	for _, id := range ids {
 		n := l.nodes[id]
 		if n == nil || n.inventory == nil || n.inventory.Revision != l.origin.Revision || l.Diverged(id) {
 			continue // its names may mean other keys
@@ -61,10 +65,20 @@ func (l *Leader) bindKeys(now time.Time) {
 	}
 }
 
-// followAccounts keeps closures and short windows with accounts and keys whose names changed.
-func (l *Leader) followAccounts(now time.Time, moves []period.Move) {
+// followAccounts keeps closures and short windows with accounts and keys whose names differ
+// from those in an earlier document, which may be nil.
+func (l *Leader) followAccounts(now time.Time, earlier *config.Document) {
 	names, spent := map[string]string{}, map[string]int64{}
-	for _, m := range moves {
+	for from, to := range period.KeyMoves(earlier, l.doc) { // for commands that no node has bound to a secret yet
+		if to != "" {
+			to = wire.KeyClosure(path.Dir(to), path.Base(to))
+		}
+		names[wire.KeyClosure(path.Dir(from), path.Base(from))] = to
+	}
+	for _, m := range period.Moves(earlier, l.doc) {
+		if l.closable[m.From.Window] {
+			l.periods.reused[m.From.Window] = l.origin.Revision
+		}
 		names[m.From.Window] = m.To.Window
 		if m.From.Account != m.To.Account {
 			names[wire.AccountClosure(m.From.Account)] = wire.AccountClosure(m.To.Account)

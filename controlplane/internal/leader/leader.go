@@ -13,7 +13,6 @@ import (
 	"apiproxy.internal/controlplane/internal/membership"
 	"apiproxy.internal/controlplane/internal/rollout"
 	"apiproxy.internal/shared/config"
-	"apiproxy.internal/shared/period"
 	"apiproxy.internal/shared/quota"
 	"apiproxy.internal/shared/status"
 	"apiproxy.internal/shared/wire"
@@ -301,10 +300,6 @@ func (l *Leader) Configure(now time.Time, doc *config.Document, origin status.Co
 	if origin.Revision <= l.origin.Revision {
 		return
 	}
-	var moves []period.Move
-	if origin.Author != wire.ControllerAuthor { // a recovered configuration renames nothing
-		moves = period.Moves(l.doc, doc)
-	}
 	before := l.doc
 	l.doc, l.origin = doc, origin
 	l.rollout.Published(origin.Revision, l.live())
@@ -312,6 +307,10 @@ func (l *Leader) Configure(now time.Time, doc *config.Document, origin status.Co
 	l.configureLimits(now)
 	l.configurePeriods(now)
 	l.configureClosures()
-	l.followAccounts(now, moves)
+	if origin.Author != wire.ControllerAuthor { // a recovered configuration renames nothing
+		l.followAccounts(now, before)
+	} else {
+		l.followAccounts(now, nil)
+	}
 	l.reopenRaised(now, before)
 }

@@ -21,6 +21,9 @@ type StoredPeriod struct {
 // periods are the windows of accounts whose total begins anew at each boundary.
 type periods struct {
 	book        *period.Book
+	reused      map[string]uint64     // the revision from which a name is another account's
+	aheadOf     uint64                // the revision in force when a node was last seen with a newer one
+	aheadAt     time.Time             // since when
 	stopping    bool                  // see Stop
 	open        bool                  // see openPeriods
 	corrections map[string]correction // by window, while somebody may wait for SetUsed
@@ -29,7 +32,7 @@ type periods struct {
 }
 
 func newPeriods(r Restored) periods {
-	p := periods{book: period.NewBook(r.Writer), corrections: make(map[string]correction), warned: make(map[string]int64)}
+	p := periods{reused: make(map[string]uint64), book: period.NewBook(r.Writer), corrections: make(map[string]correction), warned: make(map[string]int64)}
 	for name, found := range r.Periods {
 		p.book.Restore(name, found.Record, found.Seq)
 	}
@@ -61,6 +64,27 @@ func (l *Leader) Flushed(now time.Time) bool {
 		}
 	}
 	return !slices.ContainsFunc(names, func(name string) bool { return !l.periods.book.Ledger(name).Flushed() })
+}
+
+// HasPeriods reports whether there are totals to keep.
+func (l *Leader) HasPeriods() bool { return len(l.periods.book.Names()) > 0 }
+
+// Credits are what Stop could not store, by window.
+func (l *Leader) Credits() map[string]period.Credit {
+	all := map[string]period.Credit{}
+	for _, name := range l.periods.book.Names() {
+		if c, ok := l.periods.book.Ledger(name).Credit(); ok {
+			all[name] = c
+		}
+	}
+	return all
+}
+
+// PeriodChanged takes in a record that another controller may have credited.
+func (l *Leader) PeriodChanged(now time.Time, window string, found StoredPeriod) {
+	if b := l.periods.book.Ledger(window); b != nil && b.Behind(found.Seq) {
+		l.PeriodStored(now, window, found)
+	}
 }
 
 // warning is what to tell once so much of a window is used, in thousandths of a unit.
@@ -142,10 +166,19 @@ func (l *Leader) reportPeriods(now time.Time, n *node, r *wire.Report) (answers 
 	if len(r.Periods) == 0 || !l.Leads(now) {
 		return nil
 	}
+	if r.Revision > l.origin.Revision && r.Epoch == l.epoch && r.State != status.Gone {
+		// The revision may reuse a name, and arrives here in a moment.
+		if l.periods.aheadOf != l.origin.Revision {
+			l.periods.aheadOf, l.periods.aheadAt = l.origin.Revision, now
+		}
+		if now.Sub(l.periods.aheadAt) < time.Second/4 {
+			return nil
+		}
+	}
 	l.openPeriods(now)
 	for _, name := range l.periods.book.Names() {
 		said, ok := r.Periods[name]
-		if !ok {
+		if !ok || r.Revision < l.periods.reused[name] {
 			continue
 		}
 		b := l.periods.book.Ledger(name)

@@ -21,8 +21,8 @@ type trials [config.MaxWindows + 1]*closure.Closure
 func (p *Proxy) takeTrials(x *exchange, now int64) bool {
 	t := &x.bill.trials
 	for i, w := range x.account.Windows {
-		if left := w.Closure.Left(now); left > 0 && !p.claim(w.Closure, &t[i]) {
-			x.refuseClosed(w, left)
+		if left := w.Closure.Left(now); w.Reassigned.Load() || left > 0 && !p.claim(w.Closure, &t[i]) {
+			x.refuseClosed(w, max(left, 1))
 			t.unclaim()
 			return x.bill.giveBack(now)
 		}

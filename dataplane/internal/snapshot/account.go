@@ -3,6 +3,7 @@ package snapshot
 import (
 	"fmt"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"apiproxy.internal/dataplane/internal/closure"
@@ -36,8 +37,10 @@ type Account struct {
 // Window is a limit of an account in units over a time.
 type Window struct {
 	config.Window
-	Part       *lease.Window // what this node may spend of it
-	Closure    *closure.Closure
+	Part    *lease.Window // what this node may spend of it
+	Closure *closure.Closure
+	// Reassigned says that a later configuration has given Part to another account.
+	Reassigned *atomic.Bool
 	Policy     limit.Policy
 	PolicyName string
 	// What a caller is told whom the window refuses: it is used up, the provider has closed
@@ -99,7 +102,11 @@ func (s *State) applyWindow(w config.Window, plan *config.Plan, now int64) *Wind
 	}
 	policy := w.Account + "/" + w.Of
 	of := fmt.Sprintf("the window %s of account %s", w.Of, w.Account)
+	if s.reassigned[w.Name] == nil {
+		s.reassigned[w.Name] = new(atomic.Bool)
+	}
 	return &Window{
+		Reassigned: s.reassigned[w.Name],
 		Window:     w,
 		Part:       s.window(w, now),
 		Closure:    s.closures.Get(w.Name),

@@ -35,13 +35,14 @@ type State struct {
 	routes  atomic.Pointer[route.Table[*Plan]] // those in force; nil = none yet
 	scopes  atomic.Pointer[map[string]string]  // Plan.CacheScope by provider, likewise
 
-	mu       sync.Mutex // one change at a time
-	perIP    *limit.AddrTable
-	buckets  map[string]*limit.Bucket // of the shared limits by name, while the node is on its own
-	servers  map[string]*serverState  // by config.Upstream.Name
-	budgets  map[string]*retry.Budget // by provider
-	closures *closure.Set             // of windows, keys and accounts
-	tallies  tally.Book
+	mu         sync.Mutex // one change at a time
+	perIP      *limit.AddrTable
+	buckets    map[string]*limit.Bucket // of the shared limits by name, while the node is on its own
+	servers    map[string]*serverState  // by config.Upstream.Name
+	budgets    map[string]*retry.Budget // by provider
+	closures   *closure.Set             // of windows, keys and accounts
+	reassigned map[string]*atomic.Bool  // see Window.Reassigned
+	tallies    tally.Book
 
 	cluster *Cluster // nil = the node is on its own
 	periods Periods
@@ -64,12 +65,13 @@ type Cluster struct {
 func NewState(m *metrics.Node, dial upstream.DialFunc, lookup func(string) (string, bool), clock func() int64) *State {
 	return &State{
 		metrics: m, dial: dial, lookup: lookup, clock: clock,
-		cache:    store.New(0, 0, store.Memory{Alloc: offheap.Alloc, Free: offheap.Free}),
-		buckets:  make(map[string]*limit.Bucket),
-		servers:  make(map[string]*serverState),
-		budgets:  make(map[string]*retry.Budget),
-		closures: closure.NewSet(func() {}),
-		periods:  noPeriods{},
+		cache:      store.New(0, 0, store.Memory{Alloc: offheap.Alloc, Free: offheap.Free}),
+		buckets:    make(map[string]*limit.Bucket),
+		servers:    make(map[string]*serverState),
+		budgets:    make(map[string]*retry.Budget),
+		closures:   closure.NewSet(func() {}),
+		reassigned: make(map[string]*atomic.Bool),
+		periods:    noPeriods{},
 	}
 }
 

@@ -2,6 +2,7 @@ package snapshot
 
 import (
 	"maps"
+	"slices"
 
 	"apiproxy.internal/dataplane/internal/lease"
 	"apiproxy.internal/dataplane/internal/limit"
@@ -25,6 +26,12 @@ func (s *State) KeepPeriods(t *totals.Totals) { s.periods, s.totals = t, t }
 // does that.
 func (s *State) followAccounts(doc *config.Document, now int64) {
 	moves := period.Moves(s.doc, doc)
+	for _, w := range doc.Windows() {
+		if slices.ContainsFunc(moves, func(m period.Move) bool { return m.From.Window == w.Name }) {
+			s.reassigned[w.Name].Store(true)
+			delete(s.reassigned, w.Name)
+		}
+	}
 	if s.doc = doc; s.totals == nil {
 		s.bridgePauses(doc, moves)
 		return

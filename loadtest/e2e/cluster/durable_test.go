@@ -13,6 +13,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"apiproxy.internal/controlplane/controller"
@@ -332,4 +333,66 @@ func TestUsageFollowsCostRule(t *testing.T) {
 			return fmt.Sprint(usage.Rows) == step.want
 		})
 	}
+}
+
+func TestKeyIsDisabledWithoutNodes(t *testing.T) {
+	t.Parallel()
+	k := startKeyed(t, "30M", "accounts: {main: {keys: [{value_env: X}, {value_env: Y}]}}")
+	k.must(k.Nodes[0].Stop(t.Context()), k.Nodes[1].Stop(t.Context()), k.StopController(t.Context()), k.StartController())
+	k.api("POST", "/api/v1/accounts/up/main/keys/1/disable", "{}")
+	k.put("", "accounts: {main: {keys: [{value_env: Z}, {value_env: X}, {value_env: Y}]}}")
+	k.restartNodes()
+	k.Converged(2)
+	k.shows("main:ok:0:ok,disabled,ok")
+	k.sends("a new key in front", "Z")
+}
+
+func TestSwapsUnderLoad(t *testing.T) {
+	t.Parallel()
+	layouts := []string{"accounts: {a: {keys: [{value_env: X}]}, b: {keys: [{value_env: Y}]}}", "accounts: {a: {keys: [{value_env: Y}]}, b: {keys: [{value_env: X}]}}"}
+	k := startKeyed(t, "100", layouts[0])
+	var sent [2]atomic.Int64
+	send := func(node int) {
+		if a, err := k.Try("GET", k.URL(node)+"/up/x", ""); err == nil && a.Status == 200 {
+			sent[a.Body[0]-'X'].Add(1)
+		}
+	}
+	for swap := range 10 {
+		e2e.Together(3, func(i int) {
+			if i == 2 {
+				k.put("wait=20s", layouts[(swap+1)%2])
+				return
+			}
+			for range 6 {
+				send(i)
+			}
+		})
+	}
+	k.Eventually("both are spent", func() bool {
+		send(0)
+		a := k.Controller.Status().Providers["up"].Accounts
+		return a[0].State == "spent" && a[1].State == "spent"
+	})
+	const inFlight = 2 * 10 // a unit at each node may count for both accounts at each swap
+	if x, y := sent[0].Load(), sent[1].Load(); x > 100 || y > 100 || x+y < 200-2*inFlight {
+		t.Errorf("%d and %d of 100 each are sent", x, y)
+	}
+}
+
+func TestLastControllerToStopLosesNothing(t *testing.T) {
+	e2e.Slow(t)
+	t.Parallel()
+	at, dirs, all := porttest.Addrs(t, 3), []string{t.TempDir(), t.TempDir(), t.TempDir()}, make([]*supervised, 3)
+	begin := func(i int) { all[i] = peer(t, at, i, func(o *controller.Options) { o.DataDir = dirs[i] }) }
+	e2e.Together(3, begin)
+	all[0].ready()
+	all[0].api("PUT", "/api/v1/config", monthly, "Content-Type", "application/yaml", "If-Match", "*")
+	all[0].Eventually("units are reserved", func() bool { return all[0].account().Windows[0].Reserved > 0 })
+	leader := slices.IndexFunc(all, (*supervised).leads)
+	for i := range 3 {
+		all[(leader+1+i)%3].Stop(context.Background())
+	}
+	e2e.Together(3, begin)
+	all[0].ready()
+	all[0].Eventually("nothing is used", func() bool { return all[0].account().Windows[0].Used == 0 })
 }
