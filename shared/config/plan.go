@@ -101,6 +101,8 @@ type Counter struct {
 	Reset     string `json:"reset,omitempty"`
 	// Format is how Reset is written.
 	Format string `json:"format,omitempty" oneof:"seconds ms epoch epoch_ms iso http_date datetime duration hms ietf"`
+	// When is a header that says which quota the fields describe; nil = always this window.
+	When *JSONMatch `json:"when,omitempty"`
 }
 
 // What an answer means; docs/configuration.md has what follows from each.
@@ -125,6 +127,29 @@ type Signal struct {
 	// Until is where the answer says for how long; Else holds where it does not.
 	Until *Until   `json:"until,omitempty"`
 	Else  Duration `json:"else,omitempty" range:"1ms..24h"`
+	// All are further conditions that must fit; with one of Unless the signal does not hold.
+	All    *[]Condition `json:"all,omitempty"`
+	Unless *[]Condition `json:"unless,omitempty"`
+}
+
+// Condition fits a response if all its parts do; they are those of a Signal.
+type Condition struct {
+	Status int        `json:"status,omitempty" range:"100..999"`
+	JSON   *JSONMatch `json:"json,omitempty"`
+	Text   *TextMatch `json:"text,omitempty"`
+	Header *JSONMatch `json:"header,omitempty"`
+}
+
+// Conditions are those that must all fit, the signal's own first, and those that exclude it.
+func (s *Signal) Conditions() (all, unless []Condition) {
+	all = []Condition{{s.Status, s.JSON, s.Text, s.Header}}
+	if s.All != nil {
+		all = append(all, *s.All...)
+	}
+	if s.Unless != nil {
+		unless = *s.Unless
+	}
+	return all, unless
 }
 
 // TextMatch compares text with words: it is one of Is, has one of Has in it, or fits

@@ -53,6 +53,9 @@ func (r *report) plans(doc *Document) {
 		r.planWord(path, name)
 		r.plan(path, doc.Plans[name])
 	}
+	for _, name := range doc.providerNames() {
+		r.providerSignals(child(child("providers", name), "signals"), doc.Providers[name].Signals)
+	}
 }
 
 func (r *report) plan(path string, p *Plan) {
@@ -225,6 +228,10 @@ func (r *report) counters(path string, p *Plan) {
 				r.header(child(at, f.name), f.header)
 			}
 		}
+		if c.When != nil {
+			r.match(child(at, "when"), &c.When.TextMatch)
+			r.header(child(child(at, "when"), "at"), c.When.At)
+		}
 		if c.Reset != "" && c.Format == "" {
 			r.refuse(child(at, "format"), "is missing, reset needs it", "write how the provider tells the time: seconds, epoch, iso, ...")
 		}
@@ -232,24 +239,17 @@ func (r *report) counters(path string, p *Plan) {
 }
 
 func (r *report) signal(path string, s *Signal, p *Plan) {
-	if s.Status == 0 && s.JSON == nil && s.Text == nil && s.Header == nil {
+	all, unless := s.Conditions()
+	if len(all) == 1 && all[0] == (Condition{}) {
 		r.refuse(path, "has no condition", "write at least one of status, json, text and header")
 	}
 	if !r.given(child(path, "means")) {
 		r.refuse(child(path, "means"), "is missing", "write what such an answer means: slow_down, spent, bad_key, not_in_plan, pending or failure")
 		return
 	}
-	if s.JSON != nil {
-		r.match(child(path, "json"), &s.JSON.TextMatch)
-		r.jsonPath(child(child(path, "json"), "at"), s.JSON.At)
-	}
-	if s.Text != nil {
-		r.match(child(path, "text"), s.Text)
-	}
-	if s.Header != nil {
-		r.match(child(path, "header"), &s.Header.TextMatch)
-		r.header(child(child(path, "header"), "at"), s.Header.At)
-	}
+	r.condition(path, all[0])
+	r.conditions(child(path, "all"), all[1:])
+	r.conditions(child(path, "unless"), unless)
 	if s.Window != "" {
 		r.windowNamed(child(path, "window"), s.Window, p)
 	}

@@ -61,6 +61,8 @@ type Provider struct {
 	// Protocol is ProtocolHTTP unless JSONRPC is to hold, which is nil otherwise.
 	Protocol string   `json:"protocol" oneof:"http jsonrpc"`
 	JSONRPC  *JSONRPC `json:"jsonrpc,omitempty"`
+	// Signals say what responses mean, with or without a plan, and before those of a plan.
+	Signals []Signal `json:"signals,omitempty"`
 }
 
 // StretchTTL says when units are short, and what follows.

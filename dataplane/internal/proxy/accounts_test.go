@@ -286,7 +286,7 @@ func TestRefusedRequestsGoOn(t *testing.T) {
 		{"spent, within a success", post, map[string]string{"a": says(200, "", `{"error":"quota"}`)}, 200, "a c c"},
 		{"all spent", post, map[string]string{"a": spent, "c": tooFast}, 429, "a c"},
 		{"a bad key", post, map[string]string{"a": badKey}, 200, "a b b"},
-		{"two bad keys", post, map[string]string{"a": badKey, "b": badKey}, 401, "a b a b"},
+		{"two bad keys", post, map[string]string{"a": badKey, "b": badKey}, 200, "a b c c"},
 		{"a bad key, then a failure", request("GET /api/x"), map[string]string{"a": badKey, "b": errorReply}, 503, "a b b a b b"},
 		{"streamed", long, map[string]string{"a": tooFast}, 429, "a c"},
 	} {

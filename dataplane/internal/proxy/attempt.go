@@ -35,9 +35,9 @@ func (p *Proxy) attempt(x *exchange, begin int64) {
 	}
 	end := p.Clock()
 	x.tried = append(x.tried, x.tellAttempt(begin, end))
+	x.understand(begin, end)
 	if x.account != nil {
 		x.bill.sentAt = begin
-		x.understand(begin, end)
 		x.judgeKey(end)
 	}
 	x.settleWindows(sent, end)

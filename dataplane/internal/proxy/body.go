@@ -95,7 +95,16 @@ func (x *exchange) bufferAnswer(most int) error {
 			body = make([]byte, 0, all)
 		}
 	}
-	body, err := readUpTo(&x.answer, body, all)
+	var from io.Reader = &x.answer
+	if x.response.Body != http1.Fixed && x.response.Status < 300 && !x.plan.BodyIsQuestion(x.method) {
+		x.flowing = flowingBody{x: x}
+		from = &x.flowing
+	}
+	body, err := readUpTo(from, body, all)
+	if errors.Is(err, errPaused) {
+		x.prefix = body
+		return nil
+	}
 	if err != nil {
 		return err
 	}

@@ -65,7 +65,7 @@ func (p *Proxy) moveOn(x *exchange) bool {
 	switch {
 	case x.told.means.Refused():
 		return p.leaveAccount(x)
-	case !x.plan.HasServers(), !retry.Retryable(outcome.MethodGet, x.result), x.result.RequestWritten && !x.isRepeatable(), downstream.Gone(x.ctx.Conn()):
+	case !x.plan.HasServers(), !x.told.garbled && !retry.Retryable(outcome.MethodGet, x.result), x.result.RequestWritten && !x.isRepeatable(), downstream.Gone(x.ctx.Conn()):
 		return false
 	}
 	return p.leaveServer(x, p.Clock())
@@ -81,11 +81,7 @@ func (p *Proxy) leaveAccount(x *exchange) bool {
 		x.left.AddAccount(x.plan, x.account)
 		return p.takeNext(x, p.Clock(), x.left) || p.waitForAccount(x)
 	}
-	if x.left.Key != nil {
-		return false // another key was tried already
-	}
-	x.left.Key = x.key
-	return p.takeNext(x, p.Clock(), x.left)
+	return x.left.Keys.Add(x.key) && p.takeNext(x, p.Clock(), x.left)
 }
 
 // longestWait is how long a request waits for its account to open.
@@ -103,7 +99,7 @@ func (p *Proxy) waitForAccount(x *exchange) bool {
 		if wait > left || !p.pause(x, min(wait+policy.Backoff(x.retries+1, rand.Uint64()), left)+time.Millisecond) {
 			return false
 		}
-		if p.takeNext(x, p.Clock(), snapshot.Tried{Key: x.left.Key}) {
+		if p.takeNext(x, p.Clock(), snapshot.Tried{Keys: x.left.Keys}) {
 			x.retries++
 			return true
 		}

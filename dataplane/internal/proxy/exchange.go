@@ -114,7 +114,8 @@ type attempt struct {
 	response http1.Response
 	answered bool // a complete response head is in response
 	answer   http1.Body
-	buffered bool    // the answer is in memory, however it was framed
+	buffered bool // the answer is in memory, however it was framed
+	flowing  flowingBody
 	prefix   []byte  // of an answer that is streamed: what was read of it already
 	stream   *stream // set while the answer is streamed
 }

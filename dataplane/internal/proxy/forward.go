@@ -120,7 +120,7 @@ func (p *Proxy) another(x *exchange) (time.Duration, bool) {
 	if !x.turn.Flight.Retry() {
 		return 0, false
 	}
-	if !p.takeAgain(x, now, snapshot.Tried{Key: x.left.Key}) {
+	if !p.takeAgain(x, now, snapshot.Tried{Keys: x.left.Keys}) {
 		return 0, false
 	}
 	if x.budgetedAt, x.budgeted = plan.Budget.TryRetry(now); !x.budgeted {

@@ -17,8 +17,11 @@ func (x *exchange) judgeKey(now int64) {
 	case x.told.means == signal.BadKey:
 		x.key.Refused(now, x.hash())
 	case x.result.Outcome == outcome.AttemptSuccess:
-		if x.key.Accepted(); x.left.Key != nil {
-			x.left.Key.Reject(now)
+		x.key.Accepted()
+		for _, refused := range x.left.Keys {
+			if refused != nil && x.response.Status < 400 {
+				refused.Reject(now)
+			}
 		}
 	}
 }

@@ -1,6 +1,7 @@
 package proxy
 
 import (
+	"bytes"
 	"time"
 
 	"apiproxy.internal/dataplane/internal/cache"
@@ -13,15 +14,43 @@ import (
 
 // told is what the plan of the account says of an answer.
 type told struct {
-	means signal.Meaning
-	part  bool          // only some calls of a batch are meant; the others have their answers
-	wait  time.Duration // for how long the account is closed at least; 0 = it is not
+	means   signal.Meaning
+	part    bool          // only some calls of a batch are meant; the others have their answers
+	garbled bool          // a JSON-RPC call got no JSON-RPC response: another upstream may have one
+	wait    time.Duration // for how long the account is closed at least; 0 = it is not
+}
+
+func (x *exchange) signals() *signal.Matcher {
+	if x.account != nil {
+		return x.account.Signals
+	}
+	return x.plan.Signals
+}
+
+// isOddForCall reports whether the head of a response to a JSON-RPC call leaves open whether the
+// provider has failed.
+func (x *exchange) isOddForCall() bool {
+	if !x.plan.BodyIsQuestion(x.method) {
+		return false
+	}
+	kind, _ := http1.Get(x.response.Fields, "content-type")
+	return x.response.Status == 500 || x.response.Status == 200 && bytes.HasPrefix(kind, []byte("text/html"))
+}
+
+// judgeCall decides that by the body. An error for the call is no outage, whatever its status.
+func (x *exchange) judgeCall(a *signal.Answer) {
+	switch proper := signal.IsCallError(a); {
+	case proper && a.Status == 500:
+		x.told.means = signal.NotInPlan
+	case !proper && (a.Status == 500 || signal.IsMarkup(a)):
+		x.told.means, x.told.garbled = signal.Failure, true
+	}
 }
 
 // looksForMeaning reports whether the answer whose head has come is worth holding.
 func (x *exchange) looksForMeaning() bool {
-	m := x.account.Signals
-	return m != nil && m.Looks(x.response.Status, x.response.Fields)
+	m := x.signals()
+	return x.isOddForCall() || m != nil && m.Looks(x.response.Status, x.response.Fields)
 }
 
 // understand finds out what the answer to an attempt that began at a time means by the plan,
@@ -30,21 +59,26 @@ func (x *exchange) understand(begin, now int64) {
 	if !x.answered {
 		return
 	}
-	x.readCounters(begin, now)
-	m := x.account.Signals
-	if m == nil || !m.Concerns(x.response.Status) {
+	if x.account != nil {
+		x.readCounters(begin, now)
+	}
+	m, odd := x.signals(), x.isOddForCall()
+	if !odd && (m == nil || !m.Concerns(x.response.Status)) {
 		return
 	}
 	a := signal.Answer{Status: x.response.Status, Fields: x.response.Fields, Asked: signal.Asked{
-		Path: x.rest, Query: x.query, Fields: x.fields, Body: x.body, Partly: x.bodyStream != nil || cache.Encoded(x.fields),
+		Path: x.rest, Query: x.query, Fields: x.fields, Body: x.body,
 	}}
-	if x.response.Body != http1.NoBody && !x.mustStream() {
+	if a.Body = x.prefix; x.response.Body != http1.NoBody && !x.mustStream() {
 		a.Body = x.ctx.Response.Body()
 	}
-	if !x.bill.calls.IsBatch() || !x.understandCalls(a, begin, now) {
+	if m != nil && (!x.bill.calls.IsBatch() || !x.understandCalls(a, begin, now)) {
 		if s := m.Match(&a); s != nil {
 			x.hear(s, &a, begin, now)
 		}
+	}
+	if odd && x.told.means == signal.None {
+		x.judgeCall(&a)
 	}
 	switch {
 	case x.told.part || x.told.means == signal.None:

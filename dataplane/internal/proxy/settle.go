@@ -87,7 +87,7 @@ func (x *exchange) dueByCode(answer []byte) price.Prices {
 // somebody reads it; 0 = none.
 func (x *exchange) inspects() int {
 	most := x.turn.Inspects(&x.response)
-	if x.account == nil || most >= maxBatchAnswer {
+	if most >= maxBatchAnswer {
 		return most
 	}
 	reads := x.readsCodes() && !cache.IsEventStream(x.response.Fields) && !cache.Encoded(x.response.Fields)

@@ -28,7 +28,7 @@ func (p *Proxy) takeTrials(x *exchange, now int64) bool {
 		}
 	}
 	if c := x.key.Rejection(); c.Left(now) > 0 && !p.claim(c, &t[config.MaxWindows]) {
-		key := x.account.UsableKey(now, x.left.Key)
+		key := x.account.UsableKey(now, &x.left.Keys)
 		if key == nil {
 			t.unclaim()
 			return x.bill.giveBack(now)

@@ -13,8 +13,7 @@ import (
 type Asked struct {
 	Path, Query []byte
 	Fields      []http1.Field
-	Body        []byte
-	Partly      bool // there is more of the body, or it is compressed
+	Body        []byte // as it was sent; of a long one the beginning at most
 }
 
 var nothing = &Asked{}
@@ -34,7 +33,11 @@ func (a *Asked) has(words glob.Pattern) bool {
 }
 
 func (a *Asked) says(word []byte) bool {
-	if a.Partly || contains(a.Path, word) || contains(a.Query, word) || contains(a.Body, word) {
+	body := a.Body
+	if coding, coded := http1.Get(a.Fields, "content-encoding"); coded {
+		body = decode(coding, body)
+	}
+	if contains(a.Path, word) || contains(a.Query, word) || contains(body, word) {
 		return true
 	}
 	for _, f := range a.Fields {

@@ -1,8 +1,13 @@
 package signal
 
 import (
+	"bufio"
 	"bytes"
+	"compress/flate"
+	"compress/zlib"
+	"encoding/binary"
 	"io"
+	"strings"
 	"sync"
 
 	"github.com/klauspost/compress/gzip"
@@ -57,9 +62,23 @@ func (b brotli) Reset(r io.Reader) error {
 	return nil
 }
 
+// deflate reads the zlib format, and the bare one that some servers send (RFC 9110 §8.4.1.2).
+type deflate struct{ io.Reader }
+
+func (d *deflate) Reset(r io.Reader) (err error) {
+	buffered := bufio.NewReader(r)
+	if head, _ := buffered.Peek(2); len(head) == 2 && head[0]&0x0f == 8 && binary.BigEndian.Uint16(head)%31 == 0 {
+		d.Reader, err = zlib.NewReader(buffered)
+		return err
+	}
+	d.Reader = flate.NewReader(buffered)
+	return nil
+}
+
 var decoders = map[string]*sync.Pool{
-	"gzip": {New: func() any { return new(gzip.Reader) }},
-	"br":   {New: func() any { return brotli{brrr.NewReader(nil)} }},
+	"gzip":    {New: func() any { return new(gzip.Reader) }},
+	"deflate": {New: func() any { return new(deflate) }},
+	"br":      {New: func() any { return brotli{brrr.NewReader(nil)} }},
 	"zstd": {New: func() any {
 		d, _ := zstd.NewReader(nil, zstd.WithDecoderConcurrency(1), zstd.WithDecoderLowmem(true)) // the options are valid
 		return d
@@ -68,7 +87,10 @@ var decoders = map[string]*sync.Pool{
 
 // decode is a body without its coding; nil if that is not known, or the body too long.
 func decode(coding, body []byte) []byte {
-	known := decoders[string(bytes.ToLower(coding))]
+	if http1.EqualFold(coding, "identity") {
+		return body
+	}
+	known := decoders[strings.TrimPrefix(strings.ToLower(string(coding)), "x-")]
 	if known == nil {
 		return nil
 	}

@@ -18,6 +18,10 @@ type Counter struct {
 	name                    string
 	limit, remaining, reset string // fields, in lower case; empty = none
 	format                  string
+	when                    *condition
+	// below is the limit of a window that is no period. What is left of one is outdated when it
+	// arrives, and matters only if the provider has a lower limit.
+	below config.Units
 }
 
 // Reading is what an answer tells about a window.
@@ -27,16 +31,19 @@ type Reading struct {
 	Unreadable       bool          // it says something in another format than the plan
 }
 
-// CompileCounters prepares those of a plan that are about periods: what is left of a bucket
-// is old by the time when the answer is here.
+// CompileCounters prepares those of a plan.
 func CompileCounters(plan *config.Plan) (all []Counter) {
 	for _, c := range plan.Counters {
-		if w := plan.Windows[c.Window]; w.Kind() == config.ShapePeriod {
-			all = append(all, Counter{
-				Window: slices.Index(plan.WindowNames(), c.Window), name: c.Window, format: c.Format,
-				limit: strings.ToLower(c.Limit), remaining: strings.ToLower(c.Remaining), reset: strings.ToLower(c.Reset),
-			})
+		one := Counter{
+			Window: slices.Index(plan.WindowNames(), c.Window), name: c.Window, format: c.Format, when: compileAt(c.When),
+			limit: strings.ToLower(c.Limit), remaining: strings.ToLower(c.Remaining), reset: strings.ToLower(c.Reset),
 		}
+		if w := plan.Windows[c.Window]; w.Kind() != config.ShapePeriod {
+			if one.below = w.Limit; c.Limit == "" {
+				continue
+			}
+		}
+		all = append(all, one)
 	}
 	return all
 }
@@ -45,6 +52,19 @@ func CompileCounters(plan *config.Plan) (all []Counter) {
 // meant for each answer.
 func (c *Counter) Tells(fields []http1.Field) (told, spent bool) {
 	value, told := http1.Get(fields, c.remaining)
+	if told && c.when != nil {
+		quota, named := http1.Get(fields, c.when.field)
+		if !named || !c.when.fits(quota, nothing) {
+			return false, false
+		}
+	}
+	if c.below > 0 {
+		if spent = string(value) == "0"; spent {
+			limit := c.Read(fields, time.Time{}).Limit
+			spent = limit > 0 && limit < c.below
+		}
+		return spent, spent
+	}
 	return told, string(value) == "0" || told && c.format == "ietf" && c.Read(fields, time.Time{}).Remaining == 0
 }
 

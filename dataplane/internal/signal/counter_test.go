@@ -15,9 +15,9 @@ func TestCounters(t *testing.T) {
 		fields []string
 		want   string // by window: limit, remaining, reset, and ! where nothing is left
 	}{
-		{"zerion-developer", []string{"RateLimit-Org-Day-Limit: 2000", "RateLimit-Org-Day-Remaining: 0", "RateLimit-Org-Day-Reset: 3600"}, "day 2000 0 1h0m0s!, month -0.001 -0.001 0s"},
-		{"zerion-developer", []string{"ratelimit-org-month-remaining: 59999", "RateLimit-Org-Second-Remaining: 0"}, "day -0.001 -0.001 0s, month -0.001 59999 0s"},
-		{"zerion-developer", []string{"ratelimit-org-month-remaining: -5", "ratelimit-org-day-remaining: many"}, "day -0.001 -0.001 0s, month -0.001 -0.001 0s"},
+		{"zerion-developer", []string{"RateLimit-Org-Day-Limit: 2000", "RateLimit-Org-Day-Remaining: 0", "RateLimit-Org-Day-Reset: 3600"}, "second -0.001 -0.001 0s, day 2000 0 1h0m0s!, month -0.001 -0.001 0s"},
+		{"zerion-developer", []string{"ratelimit-org-month-remaining: 59999", "RateLimit-Org-Second-Remaining: 0"}, "second -0.001 0 0s, day -0.001 -0.001 0s, month -0.001 59999 0s"},
+		{"zerion-developer", []string{"ratelimit-org-month-remaining: -5", "ratelimit-org-day-remaining: many"}, "second -0.001 -0.001 0s, day -0.001 -0.001 0s, month -0.001 -0.001 0s"},
 		{"coingecko-demo", []string{"x-ratelimit-limit: 30", "x-ratelimit-remaining: 12.5", "x-ratelimit-reset: 2025-07-25 14:54:00 +0000"}, "minute 30 12.5 40s"},
 		{"coingecko-demo", []string{"x-ratelimit-remaining: 0", "x-ratelimit-reset: 40"}, "minute -0.001 0 0s!"},
 		{"p", []string{`RateLimit: "hour";r=7;t=60, "day";r=0;t=50`}, "day -0.001 0 50s!"},

@@ -48,12 +48,10 @@ type Signal struct {
 	// Windows are those that are closed, by their place in config.ResolvedAccount.Windows.
 	Windows []int
 
-	status  int // 0 = any
-	header  *condition
-	json    *condition
-	text    *condition
-	until   *config.Until
-	instead time.Duration // see config.Signal.Else
+	status      int // 0 = any
+	all, unless []clause
+	until       *config.Until
+	instead     time.Duration // see config.Signal.Else
 }
 
 // MaxBody is how long a body may be that is looked into, in bytes as it is sent.
@@ -68,26 +66,23 @@ type Matcher struct {
 	marks [][]byte
 }
 
-// Compile prepares the signals of a plan; nil if it has none.
-func Compile(plan *config.Plan) *Matcher {
-	if len(plan.Signals) == 0 {
+// Compile prepares the signals of a plan, behind those of its provider; nil if there are none.
+func Compile(plan *config.Plan, first ...config.Signal) *Matcher {
+	signals := slices.Concat(first, plan.Signals)
+	if len(signals) == 0 {
 		return nil
 	}
 	m := &Matcher{}
-	for i := range plan.Signals {
-		s := &plan.Signals[i]
+	for i := range signals {
+		s := &signals[i]
+		all, unless := s.Conditions()
 		m.signals = append(m.signals, Signal{
 			Means: Meaning(slices.Index(meanings[:], s.Means)), Windows: windows(plan, s), status: s.Status,
-			header: compileAt(s.Header), json: compileAt(s.JSON), text: compileText(s.Text),
+			all: m.compile(all), unless: m.compile(unless),
 			until: s.Until, instead: time.Duration(s.Else),
 		})
 		for status := range m.statuses {
 			m.statuses[status] = m.statuses[status] || s.Status == 0 || s.Status == status
-		}
-		if c := m.signals[i].json; c != nil {
-			if mark := []byte(`"` + c.path[0] + `"`); !slices.ContainsFunc(m.marks, func(known []byte) bool { return string(known) == string(mark) }) {
-				m.marks = append(m.marks, mark)
-			}
 		}
 	}
 	return m
@@ -141,10 +136,10 @@ func (m *Matcher) Looks(status int, fields []http1.Field) bool {
 		if s.status != 0 && s.status != status {
 			continue
 		}
-		if s.json != nil || s.text != nil || s.until != nil && s.until.JSON != "" {
+		if slices.ContainsFunc(s.all, clause.readsBody) || slices.ContainsFunc(s.unless, clause.readsBody) || s.until != nil && s.until.JSON != "" {
 			return !cache.IsEventStream(fields)
 		}
-		if s.header == nil {
+		if len(s.all)+len(s.unless) == 1 && s.all[0].header == nil {
 			return false // this one holds
 		}
 	}
@@ -166,17 +161,7 @@ func (m *Matcher) Match(a *Answer) *Signal {
 
 func (m *Matcher) match(a *Answer, b *body) *Signal {
 	for i := range m.signals {
-		s := &m.signals[i]
-		if s.status != 0 && s.status != a.Status || s.header != nil && !s.header.fitsField(a) {
-			continue
-		}
-		if s.json == nil && s.text == nil {
-			return s
-		}
-		if !b.read {
-			b.open(a, m.marks)
-		}
-		if (s.json == nil || b.marked && s.json.fitsJSON(b.text, &a.Asked)) && (s.text == nil || b.plain && s.text.fits(b.text, &a.Asked)) {
+		if s := &m.signals[i]; m.holds(s, a, b) {
 			return s
 		}
 	}

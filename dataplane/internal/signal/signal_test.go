@@ -166,7 +166,7 @@ func TestEchoes(t *testing.T) {
 		"in the body":             {Asked{Body: []byte(`{"method":"App is inactive"}`)}, answer, "", "-"},
 		"in the body, escaped":    {Asked{Body: []byte(`{"method":"\u0041pp is \u0069nactive"}`)}, answer, "", "-"},
 		"in the body, twice":      {Asked{Body: []byte(`{"p":"{\"m\":\"\\u0041pp%20is inactive\"}"}`)}, answer, "", "-"},
-		"who knows":               {Asked{Partly: true}, answer, "", "-"},
+		"compressed":              {Asked{Fields: fields("Content-Encoding: gzip"), Body: compressed("gzip", answer)}, answer, "", "-"},
 		"escaped in the answer":   {Asked{Body: []byte(`App is inactive`)}, `{"error":{"message":"\u0041pp is inactive"}}`, "", "-"},
 		"a pattern":               {Asked{Path: []byte("/key%20x%20is%20bad")}, "key x is bad", "", "-"},
 		"half of a pattern":       {Asked{Path: []byte("/key%20x")}, "key x is bad", "", "bad_key"},
@@ -331,7 +331,7 @@ func FuzzMatch(f *testing.F) {
 				t.Fatalf("waits %v", d)
 			}
 		}
-		a.Asked.Partly = true
+		a.Asked.Body = []byte("quota a b")
 		if s := m.Match(a); s != nil && s.Means != SlowDown {
 			t.Fatalf("%q is believed, which may be an echo", body)
 		}

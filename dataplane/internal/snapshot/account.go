@@ -62,7 +62,7 @@ func (s *State) applyAccounts(plan *Plan, accounts []config.ResolvedAccount, p *
 			Server:   plan.Server,
 			Prices:   price.Compile(r.Rules),
 			Terms:    price.NewTerms(r.Rules),
-			Signals:  signal.Compile(r.Rules),
+			Signals:  signal.Compile(r.Rules, p.Signals...),
 			Counters: signal.CompileCounters(r.Rules),
 			Units:    plan.Metrics.Units(r.Label),
 			Tally:    s.tallies.Of(plan.Name, r.Name, r.Plan, r.Rules.RuleNames()),

@@ -12,8 +12,22 @@ import (
 // Tried is what a request has tried in vain. The zero value is nothing.
 type Tried struct {
 	accounts [2]uint64 // by their place in Plan.Accounts, of which there are at most 128
-	Key      *Key
+	Keys     RefusedKeys
 }
+
+// RefusedKeys are those that the provider has refused for one request, which tries no more.
+type RefusedKeys [8]*Key
+
+// Add reports whether the request may try another key.
+func (r *RefusedKeys) Add(k *Key) bool {
+	i := slices.Index(r[:], nil)
+	if i >= 0 {
+		r[i] = k
+	}
+	return i >= 0 && i < len(r)-1
+}
+
+func (r *RefusedKeys) has(k *Key) bool { return r != nil && slices.Contains(r[:], k) }
 
 func (t *Tried) add(i int) { t.accounts[i/64] |= 1 << (i % 64) }
 
@@ -41,7 +55,7 @@ func (p *Plan) Pick(now int64, tried *Tried, anyServer bool) (*Account, *Key) {
 		if tried.has(i) || a.paused.PauseLeft(now) > 0 || !anyServer && p.servers != nil && a.Server.Breaker.State(now) == outcome.Open {
 			continue
 		}
-		k := a.key(now, tried.Key)
+		k := a.key(now, &tried.Keys)
 		if k == nil {
 			continue
 		}
@@ -64,9 +78,9 @@ func (p *Plan) Pick(now int64, tried *Tried, anyServer bool) (*Account, *Key) {
 func (p *Plan) HasServers() bool { return p.servers != nil }
 
 // key is the first that can be used or tried and is not another one; nil = none.
-func (a *Account) key(now int64, other *Key) *Key {
+func (a *Account) key(now int64, other *RefusedKeys) *Key {
 	for _, k := range a.Keys {
-		if k != other && k.Credential != nil && !k.Disabled(now) && k.rejected.Admits(now) {
+		if !other.has(k) && k.Credential != nil && !k.Disabled(now) && k.rejected.Admits(now) {
 			return k
 		}
 	}
@@ -74,8 +88,8 @@ func (a *Account) key(now int64, other *Key) *Key {
 }
 
 // UsableKey is the first key that needs no trial and is not another one; nil = none.
-func (a *Account) UsableKey(now int64, other *Key) *Key {
-	if i := slices.IndexFunc(a.Keys, func(k *Key) bool { return k != other && k.Usable(now) }); i >= 0 {
+func (a *Account) UsableKey(now int64, other *RefusedKeys) *Key {
+	if i := slices.IndexFunc(a.Keys, func(k *Key) bool { return !other.has(k) && k.Usable(now) }); i >= 0 {
 		return a.Keys[i]
 	}
 	return nil

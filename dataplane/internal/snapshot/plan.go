@@ -3,6 +3,8 @@ package snapshot
 import (
 	"time"
 
+	"apiproxy.internal/dataplane/internal/signal"
+
 	"apiproxy.internal/dataplane/internal/breaker"
 	"apiproxy.internal/dataplane/internal/cache"
 	"apiproxy.internal/dataplane/internal/cache/store"
@@ -26,6 +28,8 @@ type Plan struct {
 	Accounts []*Account // in the order of in_order; nil = the provider has no plan
 	MostLeft bool       // the one that has most left comes first, whatever the order
 	servers  []*Server  // of the accounts; nil = the provider's own alone
+
+	Signals *signal.Matcher // of a provider without accounts; nil = none
 
 	ShowAccount bool // callers are told which account has served them
 	stretch     config.StretchTTL
@@ -77,6 +81,7 @@ func (s *State) applyProvider(doc *config.Document, name string, servers map[str
 	plan.applyFields(&p)
 	if accounts := doc.ProviderAccounts(name); accounts == nil {
 		plan.Key = s.newKey("", p.Auth, &p)
+		plan.Signals = signal.Compile(&config.Plan{}, p.Signals...)
 	} else {
 		s.applyAccounts(plan, accounts, &p, servers, now)
 	}

@@ -2,6 +2,7 @@ package upstream
 
 import (
 	"bufio"
+	"errors"
 	"net"
 	"os"
 	"sync/atomic"
@@ -82,6 +83,17 @@ func (c *Conn) begin(t Timeouts, limit time.Time) {
 // SetLimit moves the end of the exchange, as Get's limit has it. It belongs to the
 // goroutine that uses the connection.
 func (c *Conn) SetLimit(limit time.Time) { c.limit = limit }
+
+// Pauses reports whether the next n bytes take longer than d. They can be read all the same.
+func (c *Conn) Pauses(n int, d time.Duration) bool {
+	if c.R.Buffered() >= n {
+		return false
+	}
+	defer c.SetLimit(c.limit)
+	c.SetLimit(time.Now().Add(d))
+	_, err := c.R.Peek(n)
+	return errors.Is(err, os.ErrDeadlineExceeded)
+}
 
 // Write implements io.Writer. The send timeout holds for each piece of a long
 // write, so that an upstream that takes it slowly is not taken for a silent one.
