@@ -23,7 +23,7 @@ var cores = map[string][]string{
 	"limit":   nil,
 	"breaker": {"apiproxy.internal/shared/wire"}, // the words of the leader are plain values
 	"lease":   {internal + "limit", "apiproxy.internal/shared/quota"},
-	"closure": {"apiproxy.internal/shared/wire"},
+	"closure": {"apiproxy.internal/shared/quota", "apiproxy.internal/shared/wire"},
 	"member": {internal + "lease", internal + "breaker", internal + "limit", internal + "closure",
 		"apiproxy.internal/shared/quota", "apiproxy.internal/shared/wire", "apiproxy.internal/shared/config", "apiproxy.internal/shared/status"},
 	"recent":     {internal + "limit", "apiproxy.internal/shared/explain"},

@@ -121,7 +121,7 @@ func readProblem(t *testing.T, resp *http.Response, body string) (p problem) {
 // A window that has too little refuses, and no other one, nor any limit, has lost anything.
 func TestWindowRefuses(t *testing.T) {
 	b := newBench(t, replies(nil, okReply), func(doc *config.Document) {
-		withPlan(t, `{unit: 'C"U', windows: {month: {limit: 100, per: month}, day: {limit: 25, per: day}}, costs: [{path: "*", cost: 10}]}`)(doc)
+		withPlan(t, `{unit: 'C"U', windows: {month: {limit: 1M, per: month}, day: {limit: 25, per: day}}, costs: [{path: "*", cost: 10}]}`)(doc)
 		rate, _ := config.ParseRate("1/d")
 		l := func() *config.Limit { return &config.Limit{Rate: rate, Burst: 100} }
 		doc.RateLimit = config.RateLimit{Global: l(), PerProvider: map[string]*config.Limit{"api": l()}}
@@ -138,7 +138,7 @@ func TestWindowRefuses(t *testing.T) {
 		!strings.Contains(p.Detail, `the window day of account api/default, 25 C"U per day, is used up; wait `) {
 		t.Errorf("%d %s", resp.StatusCode, body)
 	}
-	if left := b.left(); !reflect.DeepEqual(left, []int64{80, 5}) {
+	if left := b.left(); !reflect.DeepEqual(left, []int64{999_980, 5}) {
 		t.Errorf("%v are left", left)
 	}
 	for name, l := range map[string]int64{
