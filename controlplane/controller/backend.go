@@ -80,6 +80,9 @@ func (c *Controller) gauges() (s metrics.State) {
 			s.Breakers[name] = p.State
 			for i := range p.Accounts {
 				a := &p.Accounts[i]
+				if a.Breaker != nil {
+					s.Breakers[name+"/"+a.Name] = a.Breaker.State
+				}
 				s.Windows = append(s.Windows, quotas(doc.GeneratedAt, name, a)...)
 				for _, k := range a.Keys {
 					s.Keys = append(s.Keys, metrics.Key{Provider: name, Account: a.Name, Key: k.Name, State: k.State})
@@ -106,7 +109,7 @@ func quotas(now time.Time, provider string, a *status.Account) (all []metrics.Wi
 	for _, w := range a.Windows {
 		all = append(all, metrics.Window{
 			Provider: provider, Account: a.Name, Window: w.Name,
-			Limit: w.Limit, Used: w.Used, Foreign: w.Foreign, ResetsIn: until(w.ResetsAt), Forecast: until(w.Forecast),
+			Limit: w.Limit, Used: w.Used, Foreign: w.Foreign, ResetsIn: until(w.ResetsAt), Forecast: until(w.Forecast), Closed: w.Closed != nil,
 		})
 	}
 	return all

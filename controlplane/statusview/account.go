@@ -57,7 +57,18 @@ func (lang *language) keyText(now time.Time, k *status.Key) string {
 	if k.Since != nil {
 		text = lang.join(text, lang.ago(now, *k.Since))
 	}
-	return lang.join(text, k.Reason)
+	return lang.closedText(now, lang.join(text, k.Reason), k.Closed)
+}
+
+// closedText appends the provider's words and the next trial; c may be nil.
+func (lang *language) closedText(now time.Time, text string, c *status.Closed) string {
+	if c == nil {
+		return text
+	}
+	if c.TrialAt != nil {
+		text = lang.join(text, lang.say("tried again from %s", lang.when(now, *c.TrialAt)))
+	}
+	return lang.join(text, c.Message)
 }
 
 func (lang *language) newWindowView(now time.Time, unit string, w status.Window) windowView {
@@ -74,6 +85,8 @@ func (lang *language) newWindowView(now time.Time, unit string, w status.Window)
 		v.More = lang.join(v.More, lang.say("%s of it used by others", lang.amount(w.Foreign)))
 	}
 	switch {
+	case w.Closed != nil:
+		v.Level, v.Text = bad, lang.closedText(now, lang.join(v.Text, lang.say("closed by the provider")), w.Closed)
 	case w.ResetsAt == nil:
 	case w.Forecast == nil:
 		renews := "renews on %s"

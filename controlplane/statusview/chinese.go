@@ -39,6 +39,11 @@ var chineseTexts = map[string]string{
 	"Breaker of an account open":         "账户的熔断器打开",
 	"Account spent":                      "账户额度用完",
 	"Account without a key":              "账户没有密钥",
+	"No account can serve":               "没有可用的账户",
+	"Account throttled":                  "账户被供应商限流",
+	"Quota runs out early":               "配额将提前用完",
+	"closed by the provider":             "已被供应商关闭",
+	"tried again from %s":                "%s 起重试",
 	"Key rejected":                       "密钥被供应商拒绝",
 	"Breaker open on single nodes":       "个别节点的熔断器打开",
 	"Many attempts fail":                 "失败较多",
@@ -106,7 +111,7 @@ var chineseTexts = map[string]string{
 	"open": "打开", "closed": "关闭", "half open": "半开",
 	"suspect": "没有响应", "gone": "离线", "draining": "排空中",
 	"leased": "使用份额", "holding": "沿用份额", "standalone": "独立运行",
-	"ok": "正常", "missing": "缺失", "unknown": "未知", "paused": "已停用", "spent": "已用完", "no key": "没有密钥", "disabled": "已停用", "rejected": "被拒绝",
+	"ok": "正常", "missing": "缺失", "unknown": "未知", "paused": "已停用", "spent": "已用完", "throttled": "被限流", "no key": "没有密钥", "disabled": "已停用", "rejected": "被拒绝",
 
 	// Numbers of things, and times.
 	"%s nodes": "%s 个节点", "%s accounts": "%s 个账户", "%s failures": " %s 次失败",

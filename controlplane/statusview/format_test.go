@@ -85,7 +85,7 @@ func TestNumbers(t *testing.T) {
 func TestNotes(t *testing.T) {
 	p := troubled()
 	want := []string{
-		"bad Breaker open: zerion", "bad Credential missing: alchemy", "bad Node gone: node-2",
+		"bad Breaker open: zerion", "bad Credential missing: alchemy", "bad No account can serve: alchemy", "bad Node gone: node-2",
 		"bad Refusing limited traffic, no lease: node-3", "warn Over the limit: alchemy", "warn Breaker of an account open: alchemy/elsewhere",
 		"warn Account spent: alchemy/main", "warn Account without a key: alchemy/spare", "warn Key rejected: alchemy/spare/b", "warn Breaker half open: coingecko",
 		"warn Node silent: node-3", "warn Node draining: node-4",

@@ -1,7 +1,9 @@
 package statusview
 
 import (
+	"slices"
 	"strings"
+	"time"
 
 	"apiproxy.internal/shared/status"
 )
@@ -15,12 +17,28 @@ func (lang *language) health(p *status.Provider) (level, text string) {
 	switch {
 	case p.State != "closed":
 		return "", lang.say("breaker %s", lang.state(p.State))
+	case isUnserved(p) && p.Accounts[0].State == status.AccountOK:
+		return bad, lang.say("breaker %s", lang.state("open"))
+	case isUnserved(p):
+		return bad, lang.state(p.Accounts[0].State)
 	case len(p.OpenOn) > 0:
 		return warn, lang.say("breaker open on %s", lang.plural(len(p.OpenOn), "node"))
 	case p.SuccessRatio < healthy:
 		return warn, lang.say("failing")
 	}
 	return ok, lang.say("healthy")
+}
+
+// isUnserved reports whether the provider has accounts, and none of them takes requests.
+func isUnserved(p *status.Provider) bool {
+	return len(p.Accounts) > 0 && !slices.ContainsFunc(p.Accounts, func(a status.Account) bool { return a.State == status.AccountOK && !a.IsOpen() })
+}
+
+// runsOut reports whether a day or month will be spent within a week, and before it resets.
+func runsOut(now time.Time, a *status.Account) bool {
+	return a.State == status.AccountOK && slices.ContainsFunc(a.Windows, func(w status.Window) bool {
+		return w.Forecast != nil && w.Forecast.Sub(now) < 7*24*time.Hour && w.ResetsAt != nil && w.ResetsAt.Sub(now) > time.Minute
+	})
 }
 
 // refusals tells what we refused of a provider's requests, and why; empty if nothing.

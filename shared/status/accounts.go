@@ -1,6 +1,7 @@
 package status
 
 import (
+	"slices"
 	"time"
 
 	"apiproxy.internal/shared/config"
@@ -13,7 +14,7 @@ type Account struct {
 	Name    string   `json:"name" doc:"Among the provider's accounts."`
 	Plan    string   `json:"plan"`
 	Unit    string   `json:"unit" doc:"What the plan counts, a word for people."`
-	State   string   `json:"state" enum:"ok,paused,spent,no_key" doc:"paused: by an operator. spent: a window has less left than most requests cost, or the provider says that it is used up, until it begins anew. no_key: none of its keys can be used at all nodes."`
+	State   string   `json:"state" enum:"ok,paused,spent,no_key,throttled" doc:"paused: by an operator. throttled: the provider has closed a short window. spent: a window has less left than most requests cost, or the provider says that it is used up, until it begins anew. no_key: none of its keys can be used at all nodes."`
 	Windows []Window `json:"windows" nullable:"false" doc:"The longest first."`
 	Keys    []Key    `json:"keys" nullable:"false" doc:"In the order in which they are used."`
 	Breaker *Breaker `json:"breaker" doc:"Of an account that has an upstream of its own; else null."`
@@ -24,10 +25,11 @@ func (a *Account) IsOpen() bool { return a.Breaker != nil && a.Breaker.State == 
 
 // The states of an account.
 const (
-	AccountOK     = "ok"
-	AccountPaused = "paused"
-	AccountSpent  = "spent"
-	AccountNoKey  = "no_key"
+	AccountOK        = "ok"
+	AccountPaused    = "paused"
+	AccountSpent     = "spent"
+	AccountThrottled = "throttled"
+	AccountNoKey     = "no_key"
 )
 
 // Window is a limit of an account in units over a time.
@@ -39,6 +41,23 @@ type Window struct {
 	Reserved float64    `json:"reserved" doc:"Handed out to nodes, or about to be, and not used. It is not in used."`
 	ResetsAt *time.Time `json:"resets_at" doc:"When the window begins anew; null if it earns all the time."`
 	Forecast *time.Time `json:"forecast_at" doc:"When it will be spent at the pace of the last day, or of the last hour for windows of up to a day; null if not before resets_at."`
+	Closed   *Closed    `json:"closed,omitempty" doc:"While a response of the provider keeps the window closed."`
+}
+
+// Closed says why a provider's response has closed a window or a key, and for how long.
+type Closed struct {
+	Reason  string     `json:"reason" doc:"slow_down, spent or bad_key."`
+	Message string     `json:"message,omitempty" doc:"The provider's own words."`
+	Until   *time.Time `json:"until" doc:"null: until a trial succeeds."`
+	TrialAt *time.Time `json:"trial_at" doc:"From then on one request checks it again; null if it ends earlier."`
+}
+
+func describeClosed(c wire.StoredClosure) *Closed {
+	d := &Closed{Reason: c.Reason, Message: c.Message, Until: moment(c.Until)}
+	if c.Until.IsZero() || c.TrialAt.Before(c.Until) {
+		d.TrialAt = moment(c.TrialAt)
+	}
+	return d
 }
 
 // Key is a key of an account, by its name.
@@ -47,6 +66,7 @@ type Key struct {
 	State  string     `json:"state" enum:"ok,missing,disabled,rejected" doc:"missing: a node does not have it. disabled: by an operator. rejected: the provider does not accept it."`
 	Since  *time.Time `json:"since" doc:"null if that is not known."`
 	Reason string     `json:"reason"`
+	Closed *Closed    `json:"closed,omitempty" doc:"Of a rejected key."`
 }
 
 // The states of a key.
@@ -77,11 +97,17 @@ func describeAccounts(c Cluster, provider string, unused map[string]bool) []Acco
 				known, _ = c.Window(w)
 			}
 			a.Windows = append(a.Windows, describeWindow(w, known))
-			_, closed := c.Closed[w.Name]
+			by, closed := c.Closed[w.Name]
+			if closed {
+				a.Windows[len(a.Windows)-1].Closed = describeClosed(by)
+			}
 			spent := !known.End.IsZero() && known.Limit-known.Used < int64(w.Usual)
 			if a.State == AccountOK && (spent || closed && w.Kind == config.Period) {
 				a.State = AccountSpent
 			}
+		}
+		if a.State == AccountOK && slices.ContainsFunc(a.Windows, func(w Window) bool { return w.Closed != nil }) {
+			a.State = AccountThrottled
 		}
 		if _, paused := c.Closed[wire.AccountClosure(r.Name)]; paused {
 			a.State = AccountPaused
@@ -106,7 +132,7 @@ func describeKey(c Cluster, name string, unused bool) Key {
 	}
 	for of, by := range c.Closed {
 		if by.Name = of; by.RejectedKey() == name {
-			return Key{State: KeyRejected, Since: moment(by.Since), Reason: by.Reason}
+			return Key{State: KeyRejected, Since: moment(by.Since), Reason: by.Reason, Closed: describeClosed(by)}
 		}
 	}
 	return Key{State: KeyMissing}

@@ -29,6 +29,7 @@ type Closure struct {
 	// release has no trials. Trier is the incarnation that may send one now.
 	TrialMS int64  `json:"trial,omitempty"`
 	Trier   string `json:"trier,omitempty"`
+	Message string `json:"says,omitempty"` // the provider's own words, without secrets
 }
 
 // ReasonRenamed is the Reason for opening a name whose closure has moved to another name.

@@ -141,7 +141,7 @@ func (s *Closures) Report(now time.Time, r *wire.ClosureReport, known func(name 
 			}
 			until = before.until // only the trial is postponed
 		}
-		s.put(now, wire.Closure{Name: c.Name, Reason: shorten(c.Reason), Author: shorten(c.Author), Since: c.Since, TrialMS: c.TrialMS}, until)
+		s.put(now, wire.Closure{Name: c.Name, Reason: shorten(c.Reason), Author: shorten(c.Author), Since: c.Since, TrialMS: c.TrialMS, Message: strings.ToValidUTF8(c.Message[:min(len(c.Message), maxName)], "")}, until)
 		changed = true
 		if c.IsCommand() || until.IsZero() || until.Sub(now) >= lasting {
 			lasts = append(lasts, wire.StoredClosure{Closure: s.all[c.Name].Closure, Until: until})

@@ -167,6 +167,9 @@ func drawAccounts(t *table, accounts []client.Account) {
 			if w.Limit > 0 {
 				used += ", " + percent(w.Used/w.Limit)
 			}
+			if w.Closed != nil {
+				used += ", closed by the provider"
+			}
 			t.row(name, state, w.Name, used, units(w.Limit)+" "+a.Unit, moment(w.ResetsAt), moment(w.Forecast))
 			name, state = "", ""
 		}

@@ -33,6 +33,7 @@ var (
 		quotaGauge("foreign", "Units of it that others than this cluster have used."),
 		quotaGauge("resets_in_seconds", "Time until the window begins anew; absent if it earns its units all the time."),
 		quotaGauge("forecast_seconds", "Time until the window is spent at the pace of the last day, or hour for windows of up to a day; absent if it lasts until it begins anew."),
+		quotaGauge("closed", "1 while a response of the provider keeps the window closed."),
 	}
 )
 
@@ -96,7 +97,7 @@ func (g gauges) Collect(ch chan<- prometheus.Metric) {
 		}
 	}
 	for _, w := range s.Windows {
-		for i, value := range []*float64{&w.Limit, &w.Used, &w.Foreign, w.ResetsIn, w.Forecast} {
+		for i, value := range []*float64{&w.Limit, &w.Used, &w.Foreign, w.ResetsIn, w.Forecast, new(oneIf(w.Closed))} {
 			if value != nil {
 				send(quotaDescs[i], *value, w.Provider, w.Account, w.Window)
 			}

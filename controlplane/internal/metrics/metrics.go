@@ -58,6 +58,7 @@ type Window struct {
 	Provider, Account, Window string
 	Limit, Used, Foreign      float64
 	ResetsIn, Forecast        *float64 // nil = never, or not before that
+	Closed                    bool
 }
 
 // Limit is how much of a cluster-wide limit is used.

@@ -32,6 +32,7 @@ type Closure struct {
 
 	// Guarded by the mutex of the set:
 	reason   string
+	message  string
 	author   string    // of the command that has closed it; empty = a provider's response
 	since    time.Time // of the newest command
 	trial    trial
@@ -118,6 +119,23 @@ func (c *Closure) CloseStated(now, until int64, stated time.Duration, reason str
 	c.set.notify()
 }
 
+// Quote notes the provider's words for the Close that follows.
+func (c *Closure) Quote(message string) {
+	c.set.mu.Lock()
+	defer c.set.mu.Unlock()
+	c.message = message
+}
+
+// Explain appends the provider's words, if there are any, to a text.
+func (c *Closure) Explain(text string) string {
+	c.set.mu.Lock()
+	defer c.set.mu.Unlock()
+	if c.message == "" {
+		return text
+	}
+	return text + " (the provider says: " + c.message + ")"
+}
+
 // Report is what a node says to the leader at now.
 func (s *Set) Report(now int64) (r wire.ClosureReport) {
 	s.mu.Lock()
@@ -138,7 +156,7 @@ func (s *Set) Report(now int64) (r wire.ClosureReport) {
 }
 
 func (c *Closure) describe(now int64) wire.Closure {
-	d := wire.Closure{Name: c.name, LeftMS: leftMS(c.Left(now)), Reason: c.reason, Author: c.author}
+	d := wire.Closure{Name: c.name, LeftMS: leftMS(c.Left(now)), Reason: c.reason, Author: c.author, Message: c.message}
 	if d.IsCommand() {
 		d.Since = c.since
 	} else if d.LeftMS != 0 {
@@ -230,7 +248,7 @@ func (c *Closure) apply(now int64, d wire.Closure) {
 	if until == 0 && before != 0 && d.Reason == wire.ReasonRenamed {
 		c.bridged.Store(before)
 	}
-	c.reason, c.author = d.Reason, d.Author
+	c.reason, c.author, c.message = d.Reason, d.Author, d.Message
 	c.until.Store(until)
 }
 

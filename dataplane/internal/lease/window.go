@@ -95,7 +95,16 @@ func (w *Window) Ended(now, cost int64) bool {
 	if w.period != nil {
 		return !w.period.Spent(now, cost)
 	}
-	return w.bucket.Ended(now)
+	return w.bucket.Ended(now) || w.lease.Stranded(now)
+}
+
+// Stranded reports whether all tokens are with a leader that is not heard. l may be nil.
+func (l *Lease) Stranded(now int64) bool {
+	if l == nil {
+		return false
+	}
+	s := l.Status(now)
+	return s.Thin && s.Mode != Leased
 }
 
 // Charge is what a request has taken from a window. The zero value is nothing.

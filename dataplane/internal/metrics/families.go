@@ -3,6 +3,7 @@ package metrics
 import (
 	"fmt"
 	"io"
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -79,8 +80,9 @@ var ownFamilies = []family{
 type ProviderGauges struct {
 	ActiveConnections int64 // to the upstream, in use
 	BreakerState      outcome.BreakerState
-	BreakerFailures   int64 // consecutive
-	HalfOpenSlots     int64 // probes in flight
+	AccountBreakers   map[string]outcome.BreakerState // of accounts with their own upstream, by PROVIDER/ACCOUNT
+	BreakerFailures   int64                           // consecutive
+	HalfOpenSlots     int64                           // probes in flight
 	CacheEntries      int64
 	CacheBytes        int64
 }
@@ -219,6 +221,9 @@ func (s sampleWriter) provider(labels string, g ProviderGauges, l latency.Snapsh
 	s.one("api_proxy_cache_bytes", labels, float64(g.CacheBytes))
 	for state := range outcome.BreakerStates {
 		s.one("api_proxy_circuit_breaker_state", labels+","+label("state", state.String()), oneIf(state == g.BreakerState))
+		for _, name := range slices.Sorted(maps.Keys(g.AccountBreakers)) {
+			s.one("api_proxy_circuit_breaker_state", label("provider", name)+","+label("state", state.String()), oneIf(state == g.AccountBreakers[name]))
+		}
 	}
 	s.one("api_proxy_latency_avg_ms", labels, l.MeanMillis())
 	s.one("api_proxy_latency_p50_ms", labels, l.Quantile(0.50))

@@ -129,7 +129,7 @@ func (p *Proxy) route(x *exchange) bool {
 		return p.refuse(x, refusalNoKey)
 	}
 	if !plan.HasKey(x.now) {
-		return p.refuse(x, refusalKeysClosed)
+		return p.refuseNoKey(x)
 	}
 	if x.paysForCalls() && x.isCoded() {
 		return p.refuse(x, refusalCoded)

@@ -5,6 +5,7 @@ import (
 	"compress/flate"
 	"compress/gzip"
 	"compress/zlib"
+	"encoding/json"
 	"fmt"
 	"io"
 	"net"
@@ -130,6 +131,33 @@ func TestGarbledReadsFailOver(t *testing.T) {
 			main: {keys: [{value_env: KEY_A}]}, spare: {upstream: "http://SPARE", keys: [{value_env: KEY_C}]}}`, replies(nil, okReply)))
 		if resp, _ := b.do(post(call("1", row.method))); resp.Header.Get("X-Provider-Account") != row.account {
 			t.Errorf("%s, %q: served by %q, want %s", row.method, row.response, resp.Header.Get("X-Provider-Account"), row.account)
+		}
+	}
+}
+
+func TestRefusalsForStockClients(t *testing.T) {
+	one := call("1", "eth_chainId")
+	for _, row := range []struct{ body, wait, code, retry string }{
+		{one, "3600", "-32005", "false"},
+		{batch(one), "3600", `"rate_limit"`, "false"},
+		{one, "30", `"rate_limit"`, ""},
+	} {
+		b := newRPCBench(t, withPlan(t, talkingPlan))
+		b.script.Store(new(func(string) string {
+			return says(429, "Retry-After: "+row.wait, `{"error":{"message":"canary-key-1234 is\ntoo fast"}}`)
+		}))
+		for range 2 { // the second is refused without asking
+			resp, body := b.do(post(row.body))
+			var p struct {
+				Error struct {
+					Code    json.RawMessage
+					Message string
+				}
+			}
+			if err := json.Unmarshal([]byte(body), &p); err != nil || string(p.Error.Code) != row.code || resp.Header.Get("X-Should-Retry") != row.retry ||
+				!strings.Contains(p.Error.Message, "is too fast") || strings.Contains(body, "canary") {
+				t.Errorf("%+v: %v %s", row, resp.Header, body)
+			}
 		}
 	}
 }

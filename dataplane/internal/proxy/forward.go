@@ -68,8 +68,11 @@ func (p *Proxy) refuseOpen(x *exchange, wait time.Duration) {
 	if p.fallBack(x, decision.NoPermit) {
 		return
 	}
-	p.refuse(x, refusal{status: 503, kind: outcome.CircuitBreaker, retryAfter: int64(wait),
-		detail: "the provider fails and its circuit breaker is open; wait for Retry-After"})
+	detail := "the provider fails and its circuit breaker is open; wait for Retry-After"
+	if x.server.Breaker.Stats(p.Clock()).Forced != nil {
+		detail = "the provider's circuit breaker is open because an operator holds it; apiproxy breaker says who and why"
+	}
+	p.refuse(x, refusal{status: 503, kind: outcome.CircuitBreaker, retryAfter: int64(wait), detail: detail})
 }
 
 // isCutOff reports whether the node has cut its requests off.

@@ -198,14 +198,14 @@ func (x *exchange) noteRoom(d limit.Decision, policy *limit.Policy, room int64) 
 // refuseShared says so if the refusal comes from having no part of a limit rather
 // than from having used it up.
 func (p *Proxy) refuseShared(x *exchange, scope outcome.LimitScope, l *snapshot.Limit, d limit.Decision) bool {
-	if l.Ended(p.Clock()) {
+	if now := p.Clock(); l.Ended(now) || l.Lease.Stranded(now) {
 		d.RetryAfter = int64(time.Second) // a controller that is heard gives one at once
 		return p.refuseLimit(x, scope, d, noLease)
 	}
 	return p.refuseLimit(x, scope, d, l.Exhausted)
 }
 
-const noLease = "no_lease: this node has no share of the limit: it has not been given one yet, or has not heard the controller for too long"
+const noLease = "no_lease: this node has no share of the limit: the controller is unavailable, or has not given it one yet"
 
 func (p *Proxy) refuseLimit(x *exchange, scope outcome.LimitScope, d limit.Decision, why string) bool {
 	x.refusedBy = scope

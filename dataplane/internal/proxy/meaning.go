@@ -108,12 +108,17 @@ func (x *exchange) hear(s *signal.Signal, a *signal.Answer, begin, now int64) {
 	if t := &x.told; t.means == signal.None || !t.means.Refused() && s.Means.Refused() {
 		t.means = s.Means
 	}
-	if len(s.Windows) == 0 {
+	if !s.Means.Refused() {
 		return
+	}
+	message := signal.Message(a, x.snap.Secrets.Hide)
+	if s.Means == signal.BadKey {
+		x.key.Rejection().Quote(message)
 	}
 	date := cache.Date(a.Fields, time.Now())
 	wait, stated := s.Wait(a, date), s.Stated(a, date)
 	for _, i := range s.Windows {
+		x.account.Windows[i].Closure.Quote(message)
 		left := x.account.Windows[i].CloseFor(wait, stated, begin, now, s.Means.String())
 		x.told.wait = max(x.told.wait, time.Duration(left))
 	}
@@ -134,6 +139,7 @@ func (x *exchange) readCounters(begin, now int64) {
 			x.account.Units.Ignore()
 		}
 		if spent {
+			w.Closure.Quote("")
 			w.CloseFor(r.Reset, x.retryAfter(), begin, now, signal.Spent.String())
 		}
 		if r.Remaining >= 0 {

@@ -1,6 +1,7 @@
 package proxy
 
 import (
+	"bytes"
 	"math/rand/v2"
 	"strconv"
 	"time"
@@ -49,9 +50,16 @@ var (
 	refusalLeft       = refusal{status: 499, kind: outcome.ClientGone, detail: "the client left before the provider answered", close: true}
 	refusalNoProvider = refusal{status: 404, kind: outcome.NotFound, detail: "no provider has a prefix that matches this path"}
 	refusalNoKey      = refusal{status: 503, kind: outcome.CredentialMissing, detail: "this node has no key for the provider; its log and --check say what to set"}
-	refusalKeysClosed = refusal{status: 503, kind: outcome.CredentialMissing, detail: "all keys of the provider are disabled by an operator, or were refused by the provider; apiproxy keys says which"}
 	refusalForbidden  = refusal{status: 403, kind: outcome.Forbidden, detail: "the client address is not in proxy.allowed_ips"}
 )
+
+func (p *Proxy) refuseNoKey(x *exchange) bool {
+	return p.refuse(x, refusal{status: 503, kind: outcome.CredentialMissing, detail: x.plan.NoKey(p.Clock())})
+}
+
+// longWait is the wait in seconds beyond which SDKs are told not to retry: some would sleep
+// through all of it.
+const longWait = 60
 
 // refuse writes a problem document (RFC 9457) in place of an upstream answer.
 // It returns false, so that a stage can end with it.
@@ -72,6 +80,9 @@ func (p *Proxy) refuse(x *exchange, r refusal) bool {
 		wait = limit.RetryAfterSeconds(r.retryAfter, jitter)
 		x.scratch = strconv.AppendInt(x.scratch[:0], wait, 10)
 		h.SetBytesV("Retry-After", x.scratch)
+	}
+	if wait > longWait {
+		h.Set("X-Should-Retry", "false")
 	}
 	if r.close {
 		ctx.SetConnectionClose()
@@ -106,12 +117,21 @@ func appendProblem(dst []byte, x *exchange, r refusal, wait int64) []byte {
 	dst = append(dst, `,"status":`...)
 	dst = strconv.AppendInt(dst, int64(r.status), 10)
 	dst = append(dst, `,"detail":`...)
+	detail := len(dst)
 	dst = logfile.AppendString(dst, r.detail)
 	if r.tellWait {
 		dst = append(dst[:len(dst)-1], "; wait "...)
 		dst = append(strconv.AppendInt(dst, wait, 10), ` s"`...)
 	}
-	dst = append(dst, `,"error_type":"`...)
+	message := dst[detail:]
+	dst = append(dst, `,"error":{"code":`...) // where SDKs look
+	if wait > longWait && x.isSingleCall() {
+		dst = append(dst, "-32005"...) // limit exceeded (EIP-1474); only with a number viem ignores Retry-After
+	} else {
+		dst = logfile.AppendString(dst, r.kind.String())
+	}
+	dst = append(append(dst, `,"message":`...), message...)
+	dst = append(dst, `},"error_type":"`...)
 	dst = append(dst, r.kind.String()...)
 	dst = append(dst, `","provider":`...)
 	dst = logfile.AppendString(dst, x.provider())
@@ -126,6 +146,11 @@ func appendProblem(dst []byte, x *exchange, r refusal, wait int64) []byte {
 		dst = strconv.AppendInt(dst, wait, 10)
 	}
 	return append(dst, "}\n"...)
+}
+
+// isSingleCall reports whether the body was read and is one JSON-RPC call.
+func (x *exchange) isSingleCall() bool {
+	return x.plan != nil && x.plan.BodyIsQuestion(x.method) && len(x.body) > 0 && bytes.HasPrefix(bytes.TrimSpace(x.bodyBuf), []byte("{"))
 }
 
 // ownHeaders adds what every proxied answer carries.

@@ -39,6 +39,7 @@ type accountRefusal struct {
 	tooDear bool             // it can never pay for the request
 	ended   bool             // the node hears no leader
 	closed  bool             // by the provider's word
+	cost    config.Units     // in that window
 	tight   tight            // with the time until it opens
 }
 
@@ -229,7 +230,7 @@ func (p *Proxy) awaitWindows(x *exchange, first int, ask *lease.Ask, now int64) 
 func (x *exchange) noteWindow(w *snapshot.Window, d limit.Decision, cost, now int64) bool {
 	x.noteRoom(d, &w.Policy, d.Remaining*int64(config.Unit)/cost)
 	if !d.OK {
-		x.bill.refuse(accountRefusal{window: w, ended: w.Part.Ended(now, cost), tight: x.tight})
+		x.bill.refuse(accountRefusal{window: w, cost: config.Units(cost), ended: w.Part.Ended(now, cost), tight: x.tight})
 	}
 	return d.OK
 }
@@ -256,9 +257,12 @@ func (p *Proxy) refuseUnpaid(x *exchange, uploading bool) bool {
 	r.detail, r.retryAfter, r.policy, r.close = by.window.Exhausted, by.tight.tightest.RetryAfter, by.window.PolicyName, uploading
 	switch {
 	case by.closed:
-		r.detail = by.window.Closed
+		r.detail = by.window.Closure.Explain(by.window.Closed)
 	case by.ended:
 		r.detail, r.retryAfter = noLease, int64(time.Second)
+	default:
+		resets := time.Now().Add(time.Duration(by.window.Part.Status(p.Clock()).Left))
+		r.detail = by.window.Refusal(by.cost, by.tight.tightest.Remaining, resets)
 	}
 	return p.refuse(x, r)
 }
@@ -267,7 +271,7 @@ func (p *Proxy) refuseUnpaid(x *exchange, uploading bool) bool {
 func (p *Proxy) refuseIdle(x *exchange) bool {
 	left := x.plan.Paused(p.Clock())
 	if left == 0 {
-		return p.refuse(x, refusalKeysClosed) // without any key it would not be here
+		return p.refuseNoKey(x) // without any key it would not be here
 	}
 	p.returnFairness(x)
 	x.findPrice() // for the record

@@ -135,7 +135,7 @@ func TestWindowRefuses(t *testing.T) {
 	p := readProblem(t, resp, body)
 	if resp.StatusCode != 429 || p.Type != quotaExceeded || p.ErrorType != "rate_limit" || p.Limit != "window" ||
 		!reflect.DeepEqual(p.Policies, []string{"api/default/day"}) || p.RetryAfter < 1 || resp.Header.Get("Retry-After") == "" ||
-		!strings.Contains(p.Detail, `the window day of account api/default, 25 C"U per day, is used up; wait `) {
+		!strings.Contains(p.Detail, `the window day of account api/default, 25 C"U per day, is used up: the request costs 10, 5 left, resets on `) {
 		t.Errorf("%d %s", resp.StatusCode, body)
 	}
 	if left := b.left(); !reflect.DeepEqual(left, []int64{999_980, 5}) {

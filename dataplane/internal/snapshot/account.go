@@ -130,3 +130,12 @@ func (w *Window) Blocks(now int64, cost config.Units) int64 {
 	}
 	return w.Closure.Left(now)
 }
+
+// Refusal tells a caller why the window cannot pay cost with so many whole units left.
+func (w *Window) Refusal(cost config.Units, left int64, resets time.Time) string {
+	if w.Kind != config.Period {
+		return w.Exhausted
+	}
+	when := resets.UTC().Round(time.Second).Format("on 2 January at 15:04 UTC")
+	return fmt.Sprintf("%s: the request costs %s, %d left, resets %s", w.Exhausted, cost, left, when)
+}

@@ -101,3 +101,15 @@ func (s *State) newKey(name string, auth config.Auth, p *config.Provider) *Key {
 func (p *Plan) HasKey(now int64) bool {
 	return p.Credential != nil && (p.Accounts != nil || !p.Disabled(now))
 }
+
+// NoKey tells a caller why none of the provider's keys is used.
+func (p *Plan) NoKey(now int64) string {
+	for _, a := range p.Accounts {
+		for _, k := range a.Keys {
+			if k.State(now) == status.KeyRejected {
+				return k.rejected.Explain("the provider has rejected its key") + "; it is tried again within minutes, and apiproxy keys says which it is"
+			}
+		}
+	}
+	return "all keys of the provider are disabled by an operator; apiproxy keys says why"
+}

@@ -3,6 +3,7 @@ package snapshot
 import (
 	"time"
 
+	"apiproxy.internal/dataplane/internal/outcome"
 	"apiproxy.internal/dataplane/internal/signal"
 
 	"apiproxy.internal/dataplane/internal/breaker"
@@ -89,7 +90,14 @@ func (s *State) applyProvider(doc *config.Document, name string, servers map[str
 	plan.Metrics.Gauges(func() metrics.ProviderGauges {
 		b := plan.Breaker.Stats(s.clock())
 		used := s.cache.Usage(plan.CacheOwner)
+		own := map[string]outcome.BreakerState{}
+		for _, server := range plan.servers {
+			if server != plan.Server {
+				own[server.Name] = server.Breaker.State(s.clock())
+			}
+		}
 		return metrics.ProviderGauges{
+			AccountBreakers:   own,
 			ActiveConnections: plan.Pool.Active(),
 			BreakerState:      b.State,
 			BreakerFailures:   int64(b.Failures),

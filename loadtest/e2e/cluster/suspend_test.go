@@ -133,6 +133,10 @@ func TestBreakerOfAccount(t *testing.T) {
 	if n := own.Stats(fakeprovider.Alchemy).Arrivals; n > 40 {
 		t.Errorf("%d requests were sent to an upstream that fails", n)
 	}
+	const open = `breaker_state{provider="alchemy/main",state="open"}`
+	for base, series := range map[string]string{b.URL(0): "api_proxy_circuit_" + open, b.ControlURL(): "api_proxy_control_" + open} {
+		b.Eventually(series, func() bool { b.served(); return b.metric(base, series) == 1 })
+	}
 	own.ClearFaults()
 	b.Eventually("the main account serves again", func() bool { return b.served() == main })
 }
