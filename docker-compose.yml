@@ -66,6 +66,9 @@ services:
     build: {<<: *build, target: controlplane}
     environment:
       APIPROXY_CONFIG: /etc/api-proxy/config.yaml
+      ZERION_PLAN: ${ZERION_PLAN:-}
+      COINGECKO_PLAN: ${COINGECKO_PLAN:-}
+      ALCHEMY_PLAN: ${ALCHEMY_PLAN:-}
       APIPROXY_NATS_LISTEN: 0.0.0.0:4222
       APIPROXY_NATS_SECRET_FILE: /secrets/nats-secret
       APIPROXY_ADMIN_TOKEN_FILE: /secrets/admin-token

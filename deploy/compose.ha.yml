@@ -14,7 +14,10 @@ x-controller: &controller
   tmpfs: [/tmp]
   environment:
     <<: *cluster
-    APIPROXY_CONFIG: /etc/api-proxy/config.yaml
+    APIPROXY_CONFIG: /etc/api-proxy/${HA_CONFIG:-config.yaml} # with compose.demo.yml: HA_CONFIG=demo.yaml in .env
+    ZERION_PLAN: ${ZERION_PLAN:-}
+    COINGECKO_PLAN: ${COINGECKO_PLAN:-}
+    ALCHEMY_PLAN: ${ALCHEMY_PLAN:-}
     APIPROXY_NATS_LISTEN: 0.0.0.0:4222
     APIPROXY_NATS_SECRET_FILE: /secrets/nats-secret
     APIPROXY_ADMIN_TOKEN_FILE: /secrets/admin-token

@@ -132,7 +132,7 @@ func FileSource(path string) Source {
 }
 
 // presets is the source of a controller without a configuration of its own.
-func presets() (*config.Document, []config.Problem, error) { return config.Default(), nil, nil }
+func presets() (*config.Document, []config.Problem, error) { return config.DefaultFor(os.LookupEnv) }
 
 // ConfigSchema is the JSON Schema of a configuration.
 func ConfigSchema() string { return string(httpapi.ConfigSchema()) }

@@ -158,7 +158,8 @@ func FileSource(path string) Source {
 
 // presets is the source of a node without a configuration of its own.
 func presets() (*config.Document, []config.Problem, string, error) {
-	return config.Default(), nil, "presets", nil
+	doc, warnings, err := config.DefaultFor(os.LookupEnv)
+	return doc, warnings, "presets", err
 }
 
 // onlyLocalUpstreams keeps a measuring aid away from real providers.

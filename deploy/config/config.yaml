@@ -21,22 +21,12 @@ proxy:
   trusted_proxies: [127.0.0.0/8, 10.0.0.0/8, 172.16.0.0/12, 192.168.0.0/16, "::1/128", "fc00::/7"]
   # Who may use the proxy; empty is everyone: [10.0.0.0/8, 192.168.0.0/16]
   allowed_ips: []
+# A preset has the host, the key's variable, the protocol and the cache rules; those named
+# after a plan also have its quota. Any field beside it overrides it.
 providers:
   zerion:
-    prefix: /zerion/
-    upstream: https://api.zerion.io
-    auth: {type: basic, username_env: ZERION_API_KEY}
-    timeout: {connect: 5s, send: 10s, read: 30s}
-    retry: {times: 2, delay: 100ms}
+    preset: ${ZERION_PLAN:-zerion} # or zerion-developer
   coingecko:
-    prefix: /coingecko/
-    upstream: https://pro-api.coingecko.com
-    auth: {type: header, header: x-cg-pro-api-key, value_env: COINGECKO_API_KEY}
-    timeout: {connect: 5s, send: 10s, read: 30s}
-    retry: {times: 2, delay: 100ms}
+    preset: ${COINGECKO_PLAN:-coingecko} # or coingecko-demo, coingecko-pro
   alchemy:
-    prefix: /alchemy/
-    upstream: https://eth-mainnet.g.alchemy.com
-    auth: {type: path, template: "/v2/{key}", value_env: ALCHEMY_API_KEY}
-    timeout: {connect: 5s, send: 10s, read: 30s}
-    retry: {times: 1, delay: 50ms}
+    preset: ${ALCHEMY_PLAN:-alchemy} # or alchemy-free

@@ -32,6 +32,8 @@ type Auth struct {
 	Template string `json:"template"`
 	// PassAuthorization lets the client's own Authorization through; only for none.
 	PassAuthorization bool `json:"pass_authorization"`
+	// KeyAfter are path prefixes, such as "/nft/v3", that the key follows instead of Template.
+	KeyAfter *[]string `json:"key_after"`
 }
 
 // AuthText is an Auth as the document has it.
@@ -42,6 +44,8 @@ type AuthText struct {
 	Param             string `json:"param,omitempty"`
 	Template          string `json:"template,omitempty"`
 	PassAuthorization bool   `json:"pass_authorization,omitempty"`
+
+	KeyAfter *[]string `json:"key_after,omitempty"`
 }
 
 // KeyText is a Key as the document has it.
@@ -72,7 +76,7 @@ func secretText(username, password, value *SecretRef) SecretText {
 
 // MarshalJSON writes the references as the document has them.
 func (a Auth) MarshalJSON() ([]byte, error) {
-	return encode(AuthText{a.Type, secretText(a.Username, a.Password, a.Value), a.Header, a.Param, a.Template, a.PassAuthorization})
+	return encode(AuthText{a.Type, secretText(a.Username, a.Password, a.Value), a.Header, a.Param, a.Template, a.PassAuthorization, a.KeyAfter})
 }
 
 // MarshalJSON writes the references as the document has them.
@@ -107,7 +111,7 @@ var authShapes = map[string]struct{ needs, may []string }{
 	AuthBasic:  {[]string{"username_env"}, []string{"password_env"}},
 	AuthHeader: {[]string{"header", "value_env"}, []string{"template"}},
 	AuthQuery:  {[]string{"param", "value_env"}, nil},
-	AuthPath:   {[]string{"template", "value_env"}, nil},
+	AuthPath:   {[]string{"template", "value_env"}, []string{"key_after"}},
 }
 
 // auth checks how a credential is sent and, with secrets, also the credential itself.
@@ -143,6 +147,7 @@ func (r *report) authShape(path string, a *Auth, secrets, others bool) {
 	}
 	for name, set := range map[string]bool{
 		"header": a.Header != "", "param": a.Param != "", "template": a.Template != "", "pass_authorization": a.PassAuthorization,
+		"key_after": a.KeyAfter != nil,
 	} {
 		if set {
 			present[name] = name
@@ -219,6 +224,13 @@ func (r *report) authParam(path string, a *Auth) {
 }
 
 func (r *report) authTemplate(path string, a *Auth) {
+	if a.KeyAfter != nil {
+		for i, prefix := range *a.KeyAfter {
+			if message := checkPath(prefix); message != "" {
+				r.refuse(item(child(path, "key_after"), i), message, pathRemedy)
+			}
+		}
+	}
 	at := child(path, "template")
 	if a.Template == "" {
 		return // reported as missing

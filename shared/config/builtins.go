@@ -5,22 +5,28 @@ import (
 	"slices"
 )
 
-// WithBuiltInsFor returns the document without those fields of its unmodified built-in plans
-// and default providers that a schema level does not have, and their paths. The operator did
-// not write them, so they must not block a change during an upgrade.
+// WithBuiltInsFor returns the document without those settings from the catalog that a schema
+// level does not have, and their paths. The operator did not write them, so they must not
+// block a change during an upgrade.
 func (d *Document) WithBuiltInsFor(level int) (doc *Document, withheld []string) {
 	return currentSchema().withBuiltInsFor(d, level)
 }
 
 func (s schema) withBuiltInsFor(d *Document, level int) (doc *Document, withheld []string) {
-	tree, presets := d.tree(), Default().Providers
+	tree, presets := d.tree(), presetTrees()
 	s.omitDefaults("", tree, func(string) {})
 	for _, section := range tree.fields {
 		for _, f := range section.value.fields {
-			unmodified := section.key == "plans" && reflect.DeepEqual(d.Plans[f.key], builtInPlan(f.key)) ||
-				section.key == "providers" && reflect.DeepEqual(d.Providers[f.key], presets[f.key])
-			if unmodified && s.since(section.key) <= level {
-				withheld = append(withheld, s.withhold(child(section.key, f.key), section.key+".*", f.value, level)...)
+			var originals []*node
+			switch {
+			case s.since(section.key) > level:
+			case section.key == "plans" && reflect.DeepEqual(d.Plans[f.key], builtInPlan(f.key)):
+				originals = []*node{treeOf(builtInPlan(f.key))}
+			case section.key == "providers":
+				originals = presets[d.Providers[f.key].Auth.method()]
+			}
+			for _, original := range originals {
+				withheld = append(withheld, s.withhold(child(section.key, f.key), section.key+".*", f.value, original, level)...)
 			}
 		}
 	}
@@ -34,15 +40,44 @@ func (s schema) withBuiltInsFor(d *Document, level int) (doc *Document, withheld
 	return doc, withheld
 }
 
-// withhold leaves lists alone: a rule without one of its conditions is another rule.
-func (s schema) withhold(path, pattern string, n *node, level int) (paths []string) {
+// presetTrees groups the presets by how they send the key. A document does not record its
+// presets, and that is what overrides of host, secret and timeouts leave as it is.
+func presetTrees() map[Auth][]*node {
+	trees := map[Auth][]*node{}
+	for _, name := range Catalog() {
+		p := presetProvider(name)
+		p.Plan = "" // a quota is never left out
+		trees[p.Auth.method()] = append(trees[p.Auth.method()], treeOf(p))
+	}
+	return trees
+}
+
+func (a Auth) method() Auth {
+	return Auth{Type: a.Type, Header: a.Header, Param: a.Param, Template: a.Template}
+}
+
+// withhold removes from n what a level cannot read and original has too. Of a list it removes
+// whole items: a rule without one of its conditions is another rule.
+func (s schema) withhold(path, pattern string, n, original *node, level int) (paths []string) {
+	var kept []*node
+	for i, element := range n.items {
+		if s.unreadable("", pattern, element, level) != nil && slices.ContainsFunc(original.items, element.equal) {
+			paths = append(paths, item(path, i))
+		} else {
+			kept = append(kept, element)
+		}
+	}
+	n.items = kept
 	n.fields = slices.DeleteFunc(n.fields, func(f field) bool {
-		at := s.below(pattern, f.key)
-		if s.since(at) > level {
+		at, stock := s.below(pattern, f.key), original.get(f.key)
+		switch {
+		case stock == nil:
+		case s.since(at) <= level:
+			paths = append(paths, s.withhold(child(path, f.key), at, f.value, stock, level)...)
+		case f.value.equal(stock):
 			paths = append(paths, child(path, f.key))
 			return true
 		}
-		paths = append(paths, s.withhold(child(path, f.key), at, f.value, level)...)
 		return false
 	})
 	return paths

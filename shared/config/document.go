@@ -85,9 +85,9 @@ func Default() *Document {
 			WriteTimeout:   Duration(60 * time.Second),
 		},
 		Providers: map[string]Provider{
-			"zerion":    zerion(),
-			"coingecko": coingecko(),
-			"alchemy":   alchemy(),
+			"zerion":    presetProvider("zerion"),
+			"coingecko": presetProvider("coingecko"),
+			"alchemy":   presetProvider("alchemy"),
 		},
 	}
 }

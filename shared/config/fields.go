@@ -40,6 +40,11 @@ func (r *report) fields(path string, p *Provider) {
 			r.warn(at, "has no effect with this cache_mode", "remove it")
 		}
 	}
+	for i, pattern := range p.CacheBypass {
+		if !strings.HasPrefix(pattern, "/") && !strings.Contains(pattern, "=") || strings.ContainsAny(pattern, "?&") {
+			r.refuse(item(child(path, "cache_bypass"), i), "is neither a path nor one query parameter", `write "/jobs/*" or "tag=pending"`)
+		}
+	}
 	if len(p.Links) > maxLinks {
 		r.refuse(child(path, "links"), "has more than "+strconv.Itoa(maxLinks)+" paths", "keep those that clients follow")
 	}

@@ -114,6 +114,8 @@ func (r *report) document(tree *node) *Document {
 	}
 	if tree.has("providers") {
 		doc.Providers = map[string]Provider{}
+	} else {
+		r.defaultProviders(doc)
 	}
 	if tree.kind == kindNull {
 		// What a full disk or a slip with ">" leaves behind must not bring the
@@ -121,7 +123,7 @@ func (r *report) document(tree *node) *Document {
 		r.refuse("", "the document is empty", "write {} for the defaults, or name no document")
 		return doc
 	}
-	binder{r}.value("", tree, reflect.ValueOf(doc).Elem(), "")
+	binder{r}.value("", r.expandPresets(tree), reflect.ValueOf(doc).Elem(), "")
 	if !tree.has("rate_limit") {
 		maps.DeleteFunc(doc.RateLimit.PerProvider, func(name string, _ *Limit) bool {
 			_, exists := doc.Providers[name]
@@ -130,6 +132,7 @@ func (r *report) document(tree *node) *Document {
 	}
 	r.complete(doc)
 	r.plans(doc)
+	r.hints(doc)
 	doc.keepPlans()
 	r.validate(doc)
 	if len(r.problems) == 0 {

@@ -130,6 +130,8 @@ type Signal struct {
 	// All are further conditions that must fit; with one of Unless the signal does not hold.
 	All    *[]Condition `json:"all,omitempty"`
 	Unless *[]Condition `json:"unless,omitempty"`
+	// Hint says what to do about such a response, in its header X-Proxy-Hint and in the log.
+	Hint string `json:"hint,omitempty"`
 }
 
 // Condition fits a response if all its parts do; they are those of a Signal.

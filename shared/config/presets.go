@@ -1,34 +1,11 @@
 package config
 
-import (
-	_ "embed"
-	"reflect"
-	"sync"
-)
+import "reflect"
 
-// BuiltInPlans is the text of the plans that are built in, a document by itself, with
-// the source of each number.
-//
-//go:embed plans.yaml
-var BuiltInPlans string
-
-// builtIn are they, as text was read: each document gets plans of its own.
-var builtIn = sync.OnceValue(func() map[string]*node {
-	tree, p := parseText([]byte(BuiltInPlans), submitted)
-	if p != nil {
-		panic(p) // the tests read it too
-	}
-	plans := map[string]*node{}
-	for _, f := range tree.fields[0].value.fields {
-		plans[f.key] = f.value
-	}
-	return plans
-})
-
-func builtInNames() []string { return sortedKeys(builtIn()) }
+func builtInNames() []string { return sortedKeys(catalog().plans) }
 
 func builtInPlan(name string) *Plan {
-	text := builtIn()[name]
+	text := catalog().plans[name]
 	if text == nil {
 		return nil
 	}

@@ -17,6 +17,9 @@ const (
 
 // Provider is one third-party API.
 type Provider struct {
+	// Preset names the entry of the Catalog that supplies the fields not given. It is input
+	// only: Parse writes those fields out and leaves it empty.
+	Preset string `json:"preset,omitempty" bind:"-"`
 	// Prefix is the path that leads to the provider; after Parse it begins and
 	// ends with "/". Prefixes may nest; the longest one that matches wins.
 	Prefix string `json:"prefix"`
@@ -49,6 +52,9 @@ type Provider struct {
 	CacheKey *KeyRules `json:"cache_key,omitempty"`
 	// CacheIgnore names what the cache disregards in the provider's responses.
 	CacheIgnore []string `json:"cache_ignore,omitempty" oneof:"must-revalidate set-cookie"`
+	// CacheBypass are patterns of requests that are never cached or merged: of the path if they
+	// begin with "/", else of one query parameter.
+	CacheBypass []string `json:"cache_bypass,omitempty"`
 	// Links are paths in JSON responses whose upstream URLs are rewritten to lead to the proxy.
 	Links []string `json:"links,omitempty"`
 	// RequestFields and ResponseFields are exceptions from which header fields pass
@@ -118,29 +124,3 @@ func defaultProvider() Provider {
 
 // presetVariables hold the keys of the presets. These names cannot be secrets.
 var presetVariables = []string{"ZERION_API_KEY", "COINGECKO_API_KEY", "ALCHEMY_API_KEY"}
-
-func zerion() Provider {
-	p := defaultProvider()
-	p.Prefix = "/zerion/"
-	p.Upstream = "https://api.zerion.io"
-	p.Auth = Auth{Type: AuthBasic, Username: &SecretRef{Env: presetVariables[0]}}
-	return p
-}
-
-func coingecko() Provider {
-	p := defaultProvider()
-	p.Prefix = "/coingecko/"
-	p.Upstream = "https://pro-api.coingecko.com"
-	p.Auth = Auth{Type: AuthHeader, Header: "x-cg-pro-api-key", Value: &SecretRef{Env: presetVariables[1]}}
-	return p
-}
-
-func alchemy() Provider {
-	p := defaultProvider()
-	p.Prefix = "/alchemy/"
-	p.Upstream = "https://eth-mainnet.g.alchemy.com"
-	p.Auth = Auth{Type: AuthPath, Template: "/v2/{key}", Value: &SecretRef{Env: presetVariables[2]}}
-	p.Retry = Retry{Times: 1, Delay: Duration(50 * time.Millisecond)}
-	p.Protocol, p.JSONRPC = ProtocolJSONRPC, defaultJSONRPC()
-	return p
-}

@@ -18,7 +18,7 @@ func Merge(old *config.Document, patch []byte) (merged *config.Document, warning
 	if err != nil {
 		return nil, nil, err
 	}
-	outcome, err := MergePatch(old.JSON(), patch)
+	outcome, err := MergePatch(old.PatchBase(patch), patch)
 	if err != nil {
 		return nil, nil, config.Problems{{Message: strings.TrimPrefix(err.Error(), "the patch: ")}}
 	}

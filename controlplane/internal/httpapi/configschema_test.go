@@ -59,7 +59,7 @@ func TestConfigSchema(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		doc, _, err := config.Parse(text)
+		doc, _, err := config.ParseFile(text, func(string) (string, bool) { return "", false })
 		if err != nil {
 			continue // an expected outcome beside the documents
 		}

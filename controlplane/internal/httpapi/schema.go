@@ -136,8 +136,12 @@ func complete(schema *huma.Schema, t reflect.Type) {
 }
 
 func bounds(property *huma.Schema, tag reflect.StructTag) {
+	choice := property
+	if property.Items != nil {
+		choice = property.Items
+	}
 	for word := range strings.FieldsSeq(tag.Get("oneof")) {
-		property.Enum = append(property.Enum, word)
+		choice.Enum = append(choice.Enum, word)
 	}
 	low, high, ok := strings.Cut(tag.Get("range"), "..")
 	if !ok {

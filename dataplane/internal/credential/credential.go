@@ -4,6 +4,7 @@
 package credential
 
 import (
+	"bytes"
 	"crypto/sha256"
 	"encoding/base64"
 	"encoding/hex"
@@ -34,6 +35,19 @@ type Credential struct {
 	PassAuthorization bool
 
 	secrets []string // for NewMask
+
+	keyAfter [][]byte // path prefixes, each with its last slash
+	segment  string   // the key as it follows one of them
+}
+
+// AppendPath appends the caller's path with the key in its place, if it has one there.
+func (c *Credential) AppendPath(dst, path []byte) []byte {
+	for _, prefix := range c.keyAfter {
+		if bytes.HasPrefix(path, prefix) {
+			return append(append(append(dst, prefix...), c.segment...), path[len(prefix)-1:]...)
+		}
+	}
+	return append(append(dst, c.PathPrefix...), path...)
 }
 
 // Fingerprint tells one secret from another, and nothing else of it: 32 bits of a hash.
@@ -163,8 +177,15 @@ func compilePath(a config.Auth, resolve Resolver) (*Credential, error) {
 		return nil, errors.New("the key is a dot segment, which a path would lose")
 	}
 	prefix := strings.Replace(a.Template, "{key}", url.PathEscape(key), 1)
-	return &Credential{
+	c := &Credential{
 		PathPrefix: []byte(strings.TrimSuffix(prefix, "/")),
 		secrets:    []string{key},
-	}, nil
+		segment:    url.PathEscape(key),
+	}
+	if a.KeyAfter != nil {
+		for _, after := range *a.KeyAfter {
+			c.keyAfter = append(c.keyAfter, []byte(strings.TrimSuffix(after, "/")+"/"))
+		}
+	}
+	return c, nil
 }

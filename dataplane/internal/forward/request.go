@@ -70,8 +70,7 @@ func AppendHead(dst []byte, r *Request) []byte {
 func appendTarget(dst []byte, r *Request) []byte {
 	start := len(dst)
 	dst = append(dst, r.BasePath...)
-	dst = append(dst, r.Credential.PathPrefix...)
-	dst = append(dst, r.Path...)
+	dst = r.Credential.AppendPath(dst, r.Path)
 	if len(dst) == start {
 		dst = append(dst, '/')
 	}

@@ -23,6 +23,11 @@ func TestExamples(t *testing.T) {
 		want   string // what it means; then what counters tell: window, limit, remaining (below 0 = nothing), reset
 	}{
 		"etherscan": {
+			{200, "", `{"status":"0","message":"NOTOK","result":"Max rate limit reached"}`, "slow_down second 1s"},
+			{200, "", `{"status":"0","message":"NOTOK","result":"Pending in queue"}`, "pending"},
+			{200, "", `{"status":"0","message":"Query Timeout occured. Please select a smaller result dataset","result":null}`, "pending"},
+			{200, "", `{"jsonrpc":"2.0","id":1,"error":{"code":-32000,"message":"header not found"}}`, "pending"},
+			{200, "", `{"status":"0","message":"No transactions found","result":[]}`, "-"},
 			{200, "", `{"status":"1","message":"OK","result":"40891626854930000000000"}`, "-"},
 			{200, "", `{"status":"0","message":"NOTOK","result":"Max calls per sec rate limit reached (3/sec)"}`, "slow_down second 1s"},
 			{200, "", `{"status":"0","message":"NOTOK","result":"Max daily rate limit reached. 100000 (100%) of 100000 day/limit"}`, "spent day"},
@@ -35,6 +40,8 @@ func TestExamples(t *testing.T) {
 			{429, "", `{"jsonrpc":"2.0","id":1,"error":{"code":-32005,"message":"project ID request rate exceeded"}}`, "slow_down second 1s"},
 		},
 		"quicknode": {
+			{200, "", `{"id":1,"error":{"code":-32003,"message":"transaction rejected"}}`, "-"},
+			{403, "", `custom trace not found in allowed custom traces`, "not_in_plan"},
 			{200, "", `{"jsonrpc":"2.0","error":{"code":-32007,"message":"15/second request limit reached"}}`, "slow_down second"},
 			{429, "x-ratelimit-reset: 43288", `{"error":{"code":-32003,"message":"daily request limit reached"}}`, "spent month"},
 			{200, "", `{"id":1,"error":{"code":-32003,"message":"daily request limit reached"}}`, "spent month"},
@@ -62,6 +69,9 @@ func TestExamples(t *testing.T) {
 			{200, "", `{"status":{"error_code":0},"data":{}}`, "-"},
 		},
 		"openai": {
+			{401, "", `{"error":{"code":"mismatched_organization"}}`, "-"},
+			{401, "", `{"error":{"message":"Missing scopes: api.model.read","code":null}}`, "-"},
+			{429, "", `{"error":{"message":"Request too large for gpt-4o","type":"tokens","code":"rate_limit_exceeded"}}`, "not_in_plan"},
 			{429, "x-ratelimit-reset-tokens: 6m0s", `{"error":{"type":"tokens","code":"rate_limit_exceeded"}}`, "slow_down minute 6m0s"},
 			{429, "", `{"error":{"type":"insufficient_quota","code":"insufficient_quota"}}`, "spent day 1h0m0s"},
 			{401, "", `{"error":{"code":"invalid_api_key"}}`, "bad_key"},
@@ -77,23 +87,28 @@ func TestExamples(t *testing.T) {
 			{400, "", `{"type":"error","error":{"message":"max_tokens: field required"}}`, "-"},
 		},
 		"github": {
-			{403, "x-ratelimit-remaining: 0|x-ratelimit-reset: 1772361000", `{"message":"API rate limit exceeded for user ID 1."}`, "spent hour 30m0s"},
+			{403, "x-ratelimit-resource: search|x-ratelimit-remaining: 0", `{}`, "-"},
+			{200, "x-ratelimit-resource: search|x-ratelimit-limit: 30|x-ratelimit-remaining: 29", `{}`, "-"},
+			{403, "x-ratelimit-resource: core|x-ratelimit-remaining: 0|x-ratelimit-reset: 1772361000", `{"message":"API rate limit exceeded for user ID 1."}`, "spent hour 30m0s"},
 			{403, "x-ratelimit-remaining: 4000|retry-after: 60", `{"message":"You have exceeded a secondary rate limit."}`, "slow_down second 1m0s"},
 			{403, "x-ratelimit-remaining: 4000", `{"message":"Resource not accessible by personal access token"}`, "-"},
 			{401, "", `{"message":"Bad credentials"}`, "bad_key"},
-			{200, "x-ratelimit-limit: 5000|x-ratelimit-remaining: 4999|x-ratelimit-reset: 1772361000", `{}`, "- hour 5000 4999 30m0s"},
+			{200, "x-ratelimit-resource: core|x-ratelimit-limit: 5000|x-ratelimit-remaining: 4999|x-ratelimit-reset: 1772361000", `{}`, "- hour 5000 4999 30m0s"},
 		},
 		"stripe": {
+			{429, "", `{"error":{"code":"lock_timeout"}}`, "not_in_plan"},
 			{429, "Stripe-Rate-Limited-Reason: global-rate", ``, "slow_down second 1s"},
 			{429, "Stripe-Rate-Limited-Reason: resource-specific", ``, "not_in_plan"},
 			{401, "", ``, "bad_key"},
 		},
 		"cloudflare": {
+			{403, "", `{"errors":[{"code":9109,"message":"Unauthorized to access requested resource"}]}`, "-"},
 			{429, "", ``, "slow_down five-minutes 5m0s"},
 			{200, `Ratelimit: "default";r=50;t=30`, `{"success":true}`, "- five-minutes -0.001 50 30s"},
 			{403, "", `{"success":false,"errors":[{"code":9109,"message":"Invalid access token"}]}`, "bad_key"},
 		},
 		"google-maps": {
+			{200, "", `{"error_message":"This API project is not authorized to use this API.","status":"REQUEST_DENIED"}`, "not_in_plan"},
 			{200, "", `{"results":[],"status":"OK"}`, "-"},
 			{200, "", `{"results":[],"status":"OVER_QUERY_LIMIT"}`, "slow_down minute 1s"},
 			{200, "", `{"results":[],"status":"OVER_DAILY_LIMIT"}`, "spent day"},

@@ -1,23 +1,4 @@
-# Anthropic: 529 is an overload of the provider. A spent budget is told with status 400 and
-# a date in the text, or as 429 without retry-after.
-plans:
-  anthropic-tier-1:
-    unit: requests
-    windows:
-      minute: {limit: 50, per: minute}
-      month: {limit: 1M, per: month}
-    counters:
-      - {window: minute, limit: anthropic-ratelimit-requests-limit, remaining: anthropic-ratelimit-requests-remaining, reset: anthropic-ratelimit-requests-reset, format: iso}
-    signals:
-      - {status: 400, json: {at: error.message, has: [specified API usage limits, credit balance is too low]}, means: spent, window: month, else: 1h}
-      - {status: 429, header: {at: retry-after, matches: "*"}, means: slow_down, window: minute, until: {header: retry-after}, else: 60s}
-      - {status: 429, means: spent, window: month, else: 1h}
-      - {status: 529, means: failure}
-      - {status: 401, means: bad_key}
+# The key is in ANTHROPIC_API_KEY. `dataplane --print-plans` shows the plan and its sources.
 providers:
   anthropic:
-    prefix: /anthropic/
-    upstream: https://api.anthropic.com
-    auth: {type: header, header: x-api-key, value_env: ANTHROPIC_API_KEY}
-    timeout: {read: 5m}
-    plan: anthropic-tier-1
+    preset: anthropic-tier-1

@@ -1,0 +1,131 @@
+presets:
+  alchemy:
+    upstream: https://eth-mainnet.g.alchemy.com
+    auth: {type: path, template: "/v2/{key}", key_after: [/nft/v3, /nft/v2], value_env: ALCHEMY_API_KEY}
+    protocol: jsonrpc
+    retry: {times: 1, delay: 50ms}
+  alchemy-free: {preset: alchemy, plan: alchemy-free}
+plans:
+  # Source, read 2026-12-25: github.com/alchemyplatform/docs, compute-unit-costs.mdx (055b393) and
+  # error-reference.mdx (8224118); alchemy.com/docs/reference/throughput.
+  # A plan has at most 100 rules, so Solana, Bitcoin,
+  # Starknet and wallet methods of 10 or 15 CU are charged 20. The signer API is not priced.
+  alchemy-free:
+    unit: CU
+    windows:
+      throughput: {limit: 5000, per: 10s} # a token bucket for the account: 500 CU a second
+      month: {limit: 30M, per: month, warn: 80%}
+    costs:
+      - {rpc: eth_call, cost: 26}
+      - {rpc: eth_getLogs, cost: 60}
+      - {rpc: eth_getFilterLogs, cost: 60}
+      - {rpc: eth_getAccountInfo, cost: 60}
+      - {rpc: net_version, cost: 0}
+      - {rpc: net_listening, cost: 0}
+      - {rpc: "*_chainId", cost: 0}
+      - {rpc: "*_syncing", cost: 0}
+      - {rpc: eth_protocolVersion, cost: 0}
+      - {rpc: eth_blockNumber, cost: 10}
+      - {rpc: eth_accounts, cost: 10}
+      - {rpc: "eth_*subscribe", cost: 10}
+      - {rpc: eth_uninstallFilter, cost: 10}
+      - {rpc: eth_feeHistory, cost: 10}
+      - {rpc: eth_baseFee, cost: 10}
+      - {rpc: eth_blobBaseFee, cost: 10}
+      - {rpc: "*_maxPriorityFeePerGas", cost: 10}
+      - {rpc: eth_createAccessList, cost: 10}
+      - {rpc: alchemy_getTokenMetadata, cost: 10}
+      - {rpc: "eth_sendRawTransaction*", cost: 40, throughput: 250}
+      - {rpc: eth_getBlockReceipts, cost: 20, throughput: 500}
+      - {rpc: eth_simulateV1, cost: 40}
+      - {rpc: eth_callBundle, cost: 40}
+      - {rpc: "*trace_transaction", cost: 40}
+      - {rpc: trace_rawTransaction, cost: 40}
+      - {rpc: "*trace_call", cost: 40}
+      - {rpc: "*trace_filter", cost: 40}
+      - {rpc: arbtrace_callMany, cost: 80}
+      - {rpc: trace_callMany, cost: 80, throughput: 3000}
+      - {rpc: "*trace_replay*", cost: 80, throughput: 3000}
+      - {rpc: "debug_*", cost: 40, throughput: 1000}
+      - {rpc: alchemy_getAssetTransfers, cost: 120}
+      - {rpc: alchemy_getTransactionReceipts, cost: 250}
+      - {rpc: "alchemy_simulate*", cost: 2500}
+      # Bundler, gas manager, wallets
+      - {rpc: eth_sendUserOperation, header: x-alchemy-policy-id, cost: 3000, throughput: 100}
+      - {rpc: eth_sendUserOperation, cost: 1000, throughput: 100}
+      - {rpc: eth_estimateUserOperationGas, cost: 500, throughput: 50}
+      - {rpc: "eth_getUserOperation*", cost: 20, throughput: 17}
+      - {rpc: eth_supportedEntryPoints, cost: 10, throughput: 5}
+      - {rpc: alchemy_requestGasAndPaymasterAndData, cost: 1250, throughput: 125}
+      - {rpc: "alchemy_request*", cost: 1000, throughput: 100}
+      - {rpc: wallet_prepareCalls, cost: 1750, throughput: 50}
+      - {rpc: wallet_sendPreparedCalls, cost: 3000, throughput: 100}
+      - {rpc: "wallet_*Account", cost: 50}
+      - {rpc: wallet_createSession, cost: 50}
+      - {rpc: wallet_getAssets, cost: 200}
+      - {rpc: "wallet_getCrossChainStatus*", cost: 40}
+      - {rpc: "wallet_requestQuote*", cost: 800}
+      # Polygon, zkSync, Starknet, Stellar
+      - {rpc: "bor_*", cost: 10}
+      - {rpc: "zkevm_estimate*", cost: 40}
+      - {rpc: "zks_send*", cost: 20}
+      - {rpc: "zk*", cost: 10}
+      - {rpc: "starknet_add*", cost: 160}
+      - {rpc: starknet_traceBlockTransactions, cost: 80}
+      - {rpc: getLedgers, cost: 50}
+      - {rpc: getTransactions, cost: 50}
+      # Solana
+      - {rpc: getSignaturesForAddress, cost: 40}
+      - {rpc: getFirstAvailableBlock, cost: 40}
+      - {rpc: getTransaction, cost: 40}
+      - {rpc: getBlock, cost: 40}
+      - {rpc: getInflationReward, cost: 40}
+      - {rpc: getSupply, cost: 160}
+      - {rpc: getLargestAccounts, cost: 3000}
+      - {rpc: getAsset, cost: 80, throughput: 200}
+      - {rpc: "*Assets*", cost: 480, throughput: 200}
+      - {rpc: getAssetProofs, cost: 480, throughput: 200}
+      - {rpc: "getAsset*", cost: 160, throughput: 200}
+      - {rpc: getNftEditions, cost: 160, throughput: 200}
+      - {rpc: getTokenAccounts, cost: 160, throughput: 200}
+      - {rpc: "get*Compress*", cost: 120, throughput: 100}
+      - {rpc: "getIndexer*", cost: 120, throughput: 100}
+      - {rpc: getLatestNonVotingSignatures, cost: 120, throughput: 100}
+      - {rpc: "getMultipleNewAddressProofs*", cost: 120, throughput: 100}
+      - {rpc: "getValidityProof*", cost: 1200, throughput: 500}
+      # NFT
+      - {path: "*/getNFTMetadata", cost: 80, throughput: 10}
+      - {path: "*/getNFTsForOwner", cost: 480, throughput: 100}
+      - {path: "*/getNFTs", cost: 480, throughput: 100}
+      - {path: "*/get*MetadataBatch", cost: 480, throughput: 100}
+      - {path: "*/getContractMetadata", cost: 160, throughput: 10}
+      - {path: "*/getNFTSales", cost: 160, throughput: 10}
+      - {path: "*/getCollectionMetadata", cost: 240, throughput: 10}
+      - {path: "*/getContractsForOwner", cost: 320, throughput: 100}
+      - {path: "*/getCollectionsForOwner", cost: 360, throughput: 100}
+      - {path: "*/getNFTsForCo*", cost: 600, throughput: 50}
+      - {path: "*/getOwnersForCo*", cost: 480, throughput: 20}
+      - {path: "*/searchContractMetadata", cost: 480, throughput: 50}
+      - {path: "*/getSpamContracts", cost: 480, throughput: 10}
+      - {path: "*/invalidateContract", cost: 80}
+      - {path: "*/refreshNftMetadata", cost: 40, throughput: 10}
+      - {path: "*/reportSpam", cost: 0, throughput: 10}
+      - {path: "/nft/*", cost: 80, throughput: 10}
+      # Portfolio and prices, at api.g.alchemy.com
+      - {path: "*/nfts/contracts/by-address", cost: 600}
+      - {path: "*/assets/tokens/by-address", cost: 360}
+      - {path: "*/tokens/balances/by-address", cost: 200}
+      - {path: "*/tokens/*", cost: 40}
+      - {path: "*/by-address", cost: 1000}
+      - {path: "*", cost: 20}
+    charge: # 429, 403 and unknown methods cost nothing, any other answer the full price
+      throughput: {except: [429, 403, -32601]}
+      month: {except: [429, 403, -32601]}
+    signals:
+      # The documents have 403 for a spent month, users also see 429: only the text tells.
+      - {json: {at: error.message, has: Monthly capacity limit exceeded}, means: spent, window: month}
+      - {json: {at: error.message, has: [Must be authenticated!, Invalid access key, App is inactive]}, means: bad_key}
+      - {json: {at: error.message, has: is not enabled for this app}, means: not_in_plan} # a network that is switched off
+      # The short limit, also for calls of a batch, whose status is always 200. Retry-After is often absent.
+      - {status: 429, means: slow_down, window: throughput, until: {header: retry-after}, else: 1s}
+      - {json: {at: error.code, is: 429}, means: slow_down, window: throughput, until: {header: retry-after}, else: 1s}

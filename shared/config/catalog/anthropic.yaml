@@ -1,0 +1,23 @@
+presets:
+  anthropic-tier-1:
+    upstream: https://api.anthropic.com
+    auth: {type: header, header: x-api-key, value_env: ANTHROPIC_API_KEY}
+    timeout: {read: 5m}
+    plan: anthropic-tier-1
+    cache_mode: rfc9111 # callers poll objects that change
+plans:
+  # Source, as of 2026-11-28: Anthropic's "Rate limits" and "Errors"; not confirmed since.
+  # Tokens are not counted. The month stands for the spend limit, which is not in requests.
+  anthropic-tier-1:
+    unit: requests
+    windows:
+      minute: {limit: 50, per: minute}
+      month: {limit: 1M, per: month}
+    counters:
+      - {window: minute, limit: anthropic-ratelimit-requests-limit, remaining: anthropic-ratelimit-requests-remaining, reset: anthropic-ratelimit-requests-reset, format: iso}
+    signals:
+      - {status: 400, json: {at: error.message, has: [specified API usage limits, credit balance is too low]}, means: spent, window: month, else: 1h}
+      - {status: 429, header: {at: retry-after, matches: "*"}, means: slow_down, window: minute, until: {header: retry-after}, else: 60s}
+      - {status: 429, means: spent, window: month, else: 1h}
+      - {status: 529, means: failure}
+      - {status: 401, means: bad_key}

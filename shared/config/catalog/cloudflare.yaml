@@ -1,0 +1,18 @@
+presets:
+  cloudflare-api:
+    upstream: https://api.cloudflare.com/client/v4
+    auth: {type: header, header: Authorization, template: "Bearer {key}", value_env: CLOUDFLARE_API_TOKEN}
+    plan: cloudflare-api
+    cache_mode: rfc9111 # callers poll objects that change
+plans:
+  # Source, read 2026-12-25: github.com/cloudflare/cloudflare-docs, api-rate-limits.mdx.
+  # The error codes are not in it: 9109 and 10000 also mean that a token lacks one permission.
+  cloudflare-api:
+    unit: requests
+    windows:
+      five-minutes: {limit: 1200, per: 5m}
+    counters:
+      - {window: five-minutes, remaining: ratelimit, reset: ratelimit, format: ietf}
+    signals:
+      - {status: 429, means: slow_down, window: five-minutes, until: {header: retry-after}, else: 5m}
+      - {status: 403, json: {at: errors.0.message, is: Invalid access token}, means: bad_key}

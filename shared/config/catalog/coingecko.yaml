@@ -1,0 +1,51 @@
+presets:
+  coingecko:
+    upstream: https://pro-api.coingecko.com
+    auth: {type: header, header: x-cg-pro-api-key, value_env: COINGECKO_API_KEY}
+    cache_ignore: [must-revalidate, set-cookie]
+    signals: # The key stays in use, so that every caller sees the reason.
+      - status: 400
+        json: {at: status.error_code, is: [10010, 10011]}
+        means: not_in_plan
+        hint: &host "the key is for CoinGecko's other host: set COINGECKO_PLAN (the provider's preset) to coingecko-demo for a Demo key, or to coingecko-pro for a paid one"
+      - {status: 400, json: {at: error_code, is: [10010, 10011]}, means: not_in_plan, hint: *host}
+      - {status: 400, json: {at: error.status.error_code, is: [10010, 10011]}, means: not_in_plan, hint: *host}
+  coingecko-pro: {preset: coingecko, plan: coingecko-pro}
+  coingecko-demo:
+    preset: coingecko
+    upstream: https://api.coingecko.com
+    auth: {header: x-cg-demo-api-key}
+    plan: coingecko-demo
+plans:
+  # Source, read 2026-12-25: docs.coingecko.com/docs/errors-and-rate-limits. Monthly credits and
+  # the paid rate are as of 2026-11-28. From users' reports only: the counters, codes 10006
+  # and 10012, and the three places of a code.
+  coingecko-demo:
+    unit: credits
+    windows:
+      minute: {limit: 100, per: minute}
+      month: {limit: 10k, per: month, warn: 80%}
+    charge: {month: {only: [200]}} # the minute counts every response
+    counters: &coingecko-counters
+      - {window: minute, limit: x-ratelimit-limit, remaining: x-ratelimit-remaining, reset: x-ratelimit-reset, format: datetime}
+    signals: &coingecko-signals
+      - {json: {at: status.error_code, is: 10006}, means: spent, window: month}
+      - {json: {at: error_code, is: 10006}, means: spent, window: month}
+      - {json: {at: error.status.error_code, is: 10006}, means: spent, window: month}
+      # No key, or one for the other host.
+      - {json: {at: status.error_code, is: [10002, 10010, 10011]}, means: bad_key}
+      - {json: {at: error_code, is: [10002, 10010, 10011]}, means: bad_key}
+      - {json: {at: error.status.error_code, is: [10002, 10010, 10011]}, means: bad_key}
+      # A paid endpoint, or history beyond 365 days.
+      - {json: {at: status.error_code, is: [10005, 10012]}, means: not_in_plan}
+      - {json: {at: error_code, is: [10005, 10012]}, means: not_in_plan}
+      - {json: {at: error.status.error_code, is: [10005, 10012]}, means: not_in_plan}
+      - {status: 429, means: slow_down, window: minute, until: {header: x-ratelimit-reset, format: datetime}}
+  coingecko-pro: # Basic, the smallest paid plan
+    unit: credits
+    windows:
+      minute: {limit: 250, per: minute}
+      month: {limit: 100k, per: month, warn: 80%}
+    charge: {month: {only: [200]}}
+    counters: *coingecko-counters
+    signals: *coingecko-signals

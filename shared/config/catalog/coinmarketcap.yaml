@@ -1,0 +1,25 @@
+presets:
+  coinmarketcap-basic:
+    upstream: https://pro-api.coinmarketcap.com
+    auth: {type: header, header: X-CMC_PRO_API_KEY, value_env: COINMARKETCAP_API_KEY}
+    plan: coinmarketcap-basic
+plans:
+  # Source, read 2026-12-25: coinmarketcap.com/api/documentation/guides/errors-and-rate-limits.
+  # The price list was not reachable; others report 15,000 credits. A call is charged 1 credit,
+  # though large pages and extra currencies cost more.
+  coinmarketcap-basic:
+    unit: credits
+    windows:
+      minute: {limit: 30, per: minute}
+      month: {limit: 10k, per: month, warn: 80%}
+    costs: [{path: /v1/key/info, cost: 0, minute: 1}]
+    charge: {month: {only: [200]}}
+    signals:
+      - {status: 429, json: {at: status.error_code, is: 1008}, means: slow_down, window: minute}
+      - {status: 429, json: {at: status.error_code, is: 1009}, means: spent, window: month, else: 24h} # the day
+      - {status: 429, json: {at: status.error_code, is: 1010}, means: spent, window: month}
+      - {status: 401, json: {at: status.error_code, is: [1001, 1002]}, means: bad_key}
+      - {status: 402, json: {at: status.error_code, is: [1003, 1004]}, means: bad_key}
+      - {status: 403, json: {at: status.error_code, is: 1007}, means: bad_key}
+      - {status: 403, json: {at: status.error_code, is: 1006}, means: not_in_plan}
+      - {status: 429, means: slow_down, window: minute}

@@ -1,0 +1,23 @@
+presets:
+  etherscan-free:
+    upstream: https://api.etherscan.io/v2/api
+    auth: {type: query, param: apikey, value_env: ETHERSCAN_API_KEY}
+    # Nonces, the chain's head, and what callers poll until it changes.
+    cache_bypass: [tag=pending, tag=latest, action=eth_blockNumber, action=eth_gasPrice, "action=eth_getTransaction*", action=eth_sendRawTransaction, "action=check*", module=transaction, module=getapilimit]
+    plan: etherscan-free
+plans:
+  # Source, read 2026-12-25: docs.etherscan.io/resources/rate-limits and common-error-messages.
+  # The limits are for all keys of an account.
+  etherscan-free:
+    unit: calls
+    windows:
+      second: {limit: 3, per: 1s, shape: rolling} # 5 until 2025
+      day: {limit: 100k, per: day, warn: 80%}
+    signals: # errors have status 200
+      - {json: {at: result, has: [Max calls per sec rate limit reached, Max rate limit reached]}, means: slow_down, window: second, else: 1s}
+      - {json: {at: result, has: Max daily rate limit reached}, means: spent, window: day}
+      - {json: {at: result, has: Invalid API Key}, means: bad_key}
+      - {json: {at: result, has: not supported for this chain}, means: not_in_plan}
+      # Other errors concern one request, and must not be cached.
+      - {json: {at: message, matches: ["NOTOK*", "Query Timeout*"]}, means: pending}
+      - {json: {at: error.code, matches: "*"}, means: pending}

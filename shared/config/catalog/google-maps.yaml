@@ -1,0 +1,19 @@
+presets:
+  google-maps:
+    upstream: https://maps.googleapis.com/maps/api
+    auth: {type: query, param: key, value_env: GOOGLE_MAPS_API_KEY}
+    plan: google-maps
+plans:
+  # Source, as of 2026-11-28: the status codes of Google's web services; not confirmed since.
+  # Errors have status 200.
+  google-maps:
+    unit: requests
+    windows:
+      minute: {limit: 3000, per: minute}
+      day: {limit: 10k, per: day, warn: 80%} # the limit that you have set in the console
+    signals:
+      - {json: {at: status, is: OVER_QUERY_LIMIT}, means: slow_down, window: minute, else: 1s}
+      - {json: {at: status, is: OVER_DAILY_LIMIT}, means: spent, window: day}
+      - {json: {at: error_message, has: [API key is invalid, API key is expired]}, means: bad_key}
+      - {json: {at: status, is: REQUEST_DENIED}, means: not_in_plan} # one API is not enabled
+      - {json: {at: status, is: [UNKNOWN_ERROR, INVALID_REQUEST]}, means: pending} # also a page token that is not valid yet

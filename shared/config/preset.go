@@ -1,0 +1,86 @@
+package config
+
+import (
+	"reflect"
+	"slices"
+	"strings"
+)
+
+// expandPresets writes out the providers' presets. That happens at input, so a published
+// document does not depend on the catalog of the release that reads it.
+func (r *report) expandPresets(tree *node) *node {
+	providers := tree.get("providers")
+	if providers == nil {
+		return tree
+	}
+	expanded := *providers
+	expanded.fields = slices.Clone(providers.fields)
+	for i, f := range providers.fields {
+		name := f.value.get("preset")
+		if name == nil {
+			continue
+		}
+		path := child("providers", f.key)
+		if preset := r.preset(child(path, "preset"), f.key, name); preset != nil {
+			expanded.fields[i].value = overlay(fitAuth(preset, f.value).onLine(name.line), f.value)
+		} else {
+			r.broken[path] = true // or all that the preset has would be reported as missing
+		}
+	}
+	return tree.with("providers", &expanded)
+}
+
+// preset finds the entry that n names, or reports why there is none.
+func (r *report) preset(path, provider string, n *node) *node {
+	var name string
+	binder{r}.value(path, n, reflect.ValueOf(&name).Elem(), "")
+	if preset := catalog().presets[name]; preset != nil {
+		return preset
+	}
+	message := "there is no such preset" // without the name: it may be a misplaced key
+	if parts := variable.FindStringSubmatch(n.text); parts != nil {
+		message = parts[1] + " does not name a preset"
+	}
+	known := slices.DeleteFunc(Catalog(), func(s string) bool { return !strings.HasPrefix(s, provider) })
+	if len(known) == 0 {
+		known = Catalog()
+	}
+	r.refuse(path, message, "use one of: "+strings.Join(known, " "))
+	return nil
+}
+
+// fitAuth removes from a preset's auth what would contradict the provider's own fields.
+func fitAuth(preset, own *node) *node {
+	auth, given := preset.get("auth"), own.get("auth")
+	if t := given.get("type"); t != nil && t.text != auth.get("type").text {
+		return preset.without("auth")
+	}
+	for _, secret := range []string{"username", "value"} {
+		if own.has("accounts") || given.get(secret+"_file") != nil {
+			auth = auth.without(secret + "_env")
+		}
+	}
+	return preset.with("auth", auth)
+}
+
+// PatchBase is the JSON to which a merge patch, itself JSON, is applied. A provider for which
+// the patch names a preset lacks its plan and that preset's fields, which would override it.
+func (d *Document) PatchBase(patch []byte) []byte {
+	changes, p := parseText(patch, submitted)
+	if p != nil || !changes.has("providers") {
+		return d.JSON()
+	}
+	tree := d.tree()
+	for _, f := range tree.get("providers").fields {
+		name := changes.get("providers").get(f.key).get("preset")
+		if name == nil {
+			continue
+		}
+		preset, auth := catalog().presets[name.text], f.value.get("auth")
+		f.value.fields = slices.DeleteFunc(f.value.fields, func(f field) bool { return f.key == "plan" || preset.get(f.key) != nil })
+		if auth.get("type").equal(preset.get("auth").get("type")) { // the key stays where it is
+			*f.value = *f.value.with("auth", auth.without("header", "param", "template", "key_after"))
+		}
+	}
+	return tree.appendJSON(nil)
+}
