@@ -35,6 +35,8 @@ type Rules struct {
 	PassAuthorization bool
 	// Stretch is the highest that Directives.Stretch will be.
 	Stretch int64
+	// IgnoreMustRevalidate and IgnoreSetCookie are the operator's overrides in cache_ignore.
+	IgnoreMustRevalidate, IgnoreSetCookie bool
 }
 
 // absent marks a directive that was not sent.

@@ -60,7 +60,7 @@ func (r *Rules) Storable(w *Directives, a *Answer) (Meta, Reason) {
 		WhileRevalidate: second * max(c.whileRevalidate, 0),
 		IfError:         absent,
 		NoCache:         c.noCache,
-		MustRevalidate:  c.mustRevalidate || c.sMaxAge != absent,
+		MustRevalidate:  !r.IgnoreMustRevalidate && (c.mustRevalidate || c.sMaxAge != absent),
 		Immutable:       c.immutable,
 		ForEveryone:     c.forEveryone() && !names(a.Fields, "authorization"),
 	}
@@ -104,7 +104,7 @@ func (r *Rules) forbidden(w *Directives, a *Answer, c *control) Reason {
 	case w.Private && !c.forEveryone(),
 		r.KnowsCaller(w) && names(a.Fields, "authorization"):
 		return NotShared
-	case !c.public && has(a.Fields, "set-cookie"):
+	case !r.IgnoreSetCookie && !c.public && has(a.Fields, "set-cookie"):
 		return SetsCookie
 	case variesByAll(a.Fields):
 		return VariesByAll

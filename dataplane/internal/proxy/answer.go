@@ -13,6 +13,7 @@ import (
 // answer writes what the last attempt came to.
 func (p *Proxy) answer(x *exchange) {
 	x.destination = x.asked // whatever was chosen since
+	x.relinkBody()
 	if p.settleCache(x) {
 		return
 	}
@@ -63,7 +64,10 @@ func (p *Proxy) passOn(x *exchange) {
 	case x.mustStream():
 		p.startStream(x)
 	default:
-		x.bytesOut = x.response.Length
+		if x.mayHaveLinks() {
+			x.ctx.Response.SwapBody(x.absoluteLinks(x.ctx.Response.SwapBody(nil)))
+		}
+		x.bytesOut = int64(len(x.ctx.Response.Body()))
 		p.dropConn(x)
 	}
 }
@@ -97,10 +101,7 @@ func (x *exchange) clientFields() []http1.Field {
 		if x.snap.Secrets.Leaks(f.Name) {
 			continue
 		}
-		value := f.Value
-		if forward.IsLocation(f.Name) {
-			value = forward.Location(value, x.routed(), x.server.Pool.Target().BasePath, x.key.Credential.PathPrefix)
-		}
+		value := x.relinkField(f)
 		if x.snap.Secrets.Leaks(value) {
 			value = x.snap.Secrets.Hide(value)
 		}

@@ -234,6 +234,8 @@ func (x *exchange) receive() error {
 	switch {
 	case x.response.Body == http1.NoBody:
 		return nil
+	case x.mayHaveLinks():
+		return x.bufferAnswer(maxLinkedBody)
 	case x.inspects() > 0:
 		return x.bufferAnswer(x.inspects())
 	case x.mustStream():

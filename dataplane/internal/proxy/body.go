@@ -96,7 +96,7 @@ func (x *exchange) bufferAnswer(most int) error {
 		}
 	}
 	var from io.Reader = &x.answer
-	if x.response.Body != http1.Fixed && x.response.Status < 300 && !x.plan.BodyIsQuestion(x.method) {
+	if x.response.Body != http1.Fixed && x.response.Status < 300 && !x.plan.BodyIsQuestion(x.method) && !x.mayHaveLinks() {
 		x.flowing = flowingBody{x: x}
 		from = &x.flowing
 	}
@@ -113,7 +113,10 @@ func (x *exchange) bufferAnswer(most int) error {
 		return nil
 	}
 	x.ctx.Response.SwapBody(body)
-	x.response.Body, x.response.Length, x.buffered = http1.Fixed, int64(len(body)), true
+	x.response.Length, x.buffered = int64(len(body)), true
+	if x.response.Body != http1.UntilClose { // which may have been cut, and must not be stored
+		x.response.Body = http1.Fixed
+	}
 	return nil
 }
 

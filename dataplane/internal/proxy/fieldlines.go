@@ -6,6 +6,7 @@ import (
 
 	"github.com/valyala/fasthttp"
 
+	"apiproxy.internal/dataplane/internal/forward"
 	"apiproxy.internal/dataplane/internal/http1"
 )
 
@@ -34,7 +35,11 @@ func (x *exchange) writeFields(status int, fields []http1.Field, only func(name 
 		}
 		dated = dated || http1.EqualFold(name, "date")
 		lines = append(append(lines, '\r', '\n'), name...)
-		lines = append(append(lines, ':', ' '), value...)
+		if lines = append(lines, ':', ' '); http1.EqualFold(name, "link") {
+			lines = forward.AppendLink(lines, value, x.appendAbsolute)
+		} else {
+			lines = append(lines, value...)
+		}
 	}
 	if !dated {
 		lines = fasthttp.AppendHTTPDate(append(lines, "\r\nDate: "...), time.Now())

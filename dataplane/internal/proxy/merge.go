@@ -105,7 +105,7 @@ func (p *Proxy) passShared(x *exchange, s *turn.Shared) {
 	x.passStatus(s.Status)
 	x.writeFields(s.Status, s.Fields, everyField)
 	p.ownHeaders(x)
-	x.ctx.Response.SwapBody(x.turn.AppendShared(x.ctx.Response.SwapBody(nil)[:0], s))
+	x.ctx.Response.SwapBody(x.absoluteLinks(x.turn.AppendShared(x.ctx.Response.SwapBody(nil)[:0], s)))
 	if x.bytesOut = int64(len(x.ctx.Response.Body())); x.method == outcome.MethodHead {
 		x.bytesOut = 0
 	}

@@ -35,7 +35,7 @@ func (a *Asked) has(words glob.Pattern) bool {
 func (a *Asked) says(word []byte) bool {
 	body := a.Body
 	if coding, coded := http1.Get(a.Fields, "content-encoding"); coded {
-		body = decode(coding, body)
+		body = Decode(coding, body, maxPlain)
 	}
 	if contains(a.Path, word) || contains(a.Query, word) || contains(body, word) {
 		return true

@@ -36,7 +36,7 @@ func (b *body) open(a *Answer, marks [][]byte) {
 	}
 	b.text = a.Body
 	if coding, coded := http1.Get(a.Fields, "content-encoding"); coded {
-		b.text = decode(coding, a.Body)
+		b.text = Decode(coding, a.Body, maxPlain)
 	}
 	if start := bytes.TrimSpace(b.text); len(start) == 0 || start[0] != '{' && start[0] != '[' {
 		b.plain = len(start) > 0
@@ -85,8 +85,8 @@ var decoders = map[string]*sync.Pool{
 	}},
 }
 
-// decode is a body without its coding; nil if that is not known, or the body too long.
-func decode(coding, body []byte) []byte {
+// Decode is a body without its coding; nil if that is not known, or the body longer than limit.
+func Decode(coding, body []byte, limit int) []byte {
 	if http1.EqualFold(coding, "identity") {
 		return body
 	}
@@ -99,8 +99,8 @@ func decode(coding, body []byte) []byte {
 	if d.Reset(bytes.NewReader(body)) != nil {
 		return nil
 	}
-	text, err := io.ReadAll(io.LimitReader(d, maxPlain+1))
-	if err != nil || len(text) > maxPlain {
+	text, err := io.ReadAll(io.LimitReader(d, int64(limit)+1))
+	if err != nil || len(text) > limit {
 		return nil
 	}
 	return text

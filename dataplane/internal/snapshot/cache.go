@@ -121,6 +121,9 @@ func (p *Plan) cacheScope(prefix string) string {
 			add(a.Server, key)
 		}
 	}
+	for _, path := range p.Links { // they change the stored body
+		sources = append(sources, fmt.Sprintf("%q", path))
+	}
 	slices.Sort(sources)
 	sum := sha256.Sum256(fmt.Appendf(nil, "%q %q", prefix, slices.Compact(sources)))
 	return string(sum[:16])

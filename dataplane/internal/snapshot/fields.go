@@ -1,6 +1,9 @@
 package snapshot
 
 import (
+	"slices"
+	"strings"
+
 	"apiproxy.internal/dataplane/internal/cache"
 	"apiproxy.internal/dataplane/internal/credential"
 	"apiproxy.internal/dataplane/internal/forward"
@@ -14,6 +17,11 @@ func (p *Plan) applyFields(c *config.Provider) {
 		p.KeyNames = cache.NewNames(k.Ignore, k.Add)
 	}
 	p.AnswerFields = forward.AnswerFilter(fieldRules(c.ResponseFields))
+	p.Cache.IgnoreMustRevalidate = slices.Contains(c.CacheIgnore, config.IgnoreMustRevalidate)
+	p.Cache.IgnoreSetCookie = slices.Contains(c.CacheIgnore, config.IgnoreSetCookie) || !p.AnswerFields.Passes([]byte("Set-Cookie"))
+	for _, path := range slices.Compact(slices.Sorted(slices.Values(c.Links))) {
+		p.Links = append(p.Links, strings.Split(path, "."))
+	}
 }
 
 func fieldRules(r *config.FieldRules) forward.Rules {

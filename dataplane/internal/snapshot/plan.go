@@ -43,6 +43,8 @@ type Plan struct {
 	AnswerFields *forward.Filter
 	IDHeader     string // the field in which the provider gets the request's id; empty = none
 
+	Links [][]string // JSON paths of URLs that are rewritten to lead to the proxy
+
 	Cache      cache.Rules
 	KeyNames   *cache.Names // nil = the built-in list
 	CacheOwner store.Owner

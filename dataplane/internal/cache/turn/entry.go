@@ -35,6 +35,9 @@ func (t *Turn) storable() []http1.Field {
 		if http1.EqualFold(f.Name, "age") || !t.plan.AnswerFields.Keeps(f.Name) || t.kind == &t.batch && cache.IsOfBytes(f.Name) {
 			continue
 		}
+		if t.plan.Cache.IgnoreSetCookie && http1.EqualFold(f.Name, "set-cookie") {
+			continue
+		}
 		fields = append(fields, f)
 	}
 	t.entry.fields = fields

@@ -1,0 +1,42 @@
+package proxy
+
+import (
+	"testing"
+	"time"
+
+	"apiproxy.internal/shared/config"
+)
+
+func TestCacheIgnore(t *testing.T) {
+	const cdn = "max-age=30, public, must-revalidate, s-maxage=60"
+	both := []string{config.IgnoreMustRevalidate, config.IgnoreSetCookie}
+	for name, row := range map[string]struct {
+		ignore, drop []string
+		control      string
+		hit, stale   bool
+	}{
+		"default":        {nil, nil, "max-age=60", false, false},
+		"cookie ignored": {both[1:], nil, "max-age=60", true, true},
+		"cookie dropped": {nil, []string{"Set-Cookie"}, "max-age=60", true, true},
+		"revalidated":    {both[1:], nil, cdn, true, false},
+		"both":           {both, nil, cdn, true, true},
+		"private":        {both, nil, "private, max-age=60", false, false},
+	} {
+		b := newCachedBench(t, func(doc *config.Document) {
+			api := doc.Providers["api"]
+			api.CacheIgnore, api.ResponseFields = row.ignore, &config.FieldRules{Drop: row.drop}
+			doc.Providers["api"] = api
+		})
+		b.answer(reply("200 OK", "{}", "Cache-Control: "+row.control, "Set-Cookie: bot=1"))
+		b.get("/api/x")
+		b.answer(errorReply)
+		b.skip(45 * time.Second)
+		if resp, _ := b.get("/api/x"); (b.asked.Load() == 1) != row.hit || resp.Header.Get("Set-Cookie") != "" {
+			t.Errorf("%s: want hit %t and no cookie, got %v", name, row.hit, resp.Header)
+		}
+		b.skip(45 * time.Second)
+		if resp, _ := b.get("/api/x"); (resp.Header.Get("X-Degraded") == "cache") != row.stale {
+			t.Errorf("%s: want stale %t, got %v", name, row.stale, resp.Header)
+		}
+	}
+}

@@ -1,0 +1,106 @@
+package proxy
+
+import (
+	"bytes"
+	"encoding/json"
+	"slices"
+
+	"apiproxy.internal/dataplane/internal/forward"
+	"apiproxy.internal/dataplane/internal/http1"
+	"apiproxy.internal/dataplane/internal/jsonrpc"
+	"apiproxy.internal/dataplane/internal/signal"
+)
+
+// Links are rewritten in two steps. When a response arrives they become paths at the proxy,
+// and only that form is stored or shared. When it is written, each caller's own origin is put
+// in front, because many clients follow only absolute URLs.
+
+// maxLinkedBody is the largest body in which links are rewritten, in bytes after decoding.
+const maxLinkedBody = 8 << 20
+
+// proxyPath is the first step for one URL.
+func (x *exchange) proxyPath(ref []byte) []byte {
+	to := x.server.Pool.Target()
+	m := forward.Mount{Prefix: x.routed(), Scheme: to.Scheme, Host: to.Host, BasePath: to.BasePath, Credential: x.key.Credential}
+	return m.Path(ref)
+}
+
+// relinkField is the first step for a header field.
+func (x *exchange) relinkField(f http1.Field) []byte {
+	switch {
+	case forward.IsLocation(f.Name):
+		return x.proxyPath(f.Value)
+	case http1.EqualFold(f.Name, "link"):
+		return forward.AppendLink(nil, f.Value, func(dst, ref []byte) []byte { return append(dst, x.proxyPath(ref)...) })
+	}
+	return f.Value
+}
+
+// mayHaveLinks reports whether the response is a whole JSON document of a provider with links.
+func (x *exchange) mayHaveLinks() bool {
+	if len(x.plan.Links) == 0 || x.response.Status == 206 || x.response.Body == http1.NoBody {
+		return false
+	}
+	media, _ := http1.Get(x.response.Fields, "content-type")
+	media, _, _ = bytes.Cut(media, []byte(";"))
+	return http1.EqualFold(bytes.TrimSpace(media[bytes.LastIndexAny(media, "/+")+1:]), "json")
+}
+
+// relinkBody is the first step for the body. One without links stays as it came, compressed or not.
+func (x *exchange) relinkBody() {
+	if !x.answered || !x.mayHaveLinks() || x.mustStream() {
+		return
+	}
+	body, changed := x.ctx.Response.Body(), false
+	if coding, ok := http1.Get(x.response.Fields, "content-encoding"); ok {
+		body = signal.Decode(coding, body, maxLinkedBody)
+	}
+	for _, path := range x.plan.Links {
+		var ref string
+		value := jsonrpc.At(body, path)
+		if json.Unmarshal(value, &ref) != nil {
+			continue
+		}
+		if link := string(x.snap.Secrets.Hide(x.proxyPath([]byte(ref)))); link != ref {
+			at := cap(body) - cap(value)
+			body, changed = slices.Replace(body, at, at+len(value), quoteLink(link)...), true
+		}
+	}
+	if changed {
+		x.ctx.Response.SwapBody(body)
+		x.response.Length, x.passing = int64(len(body)), x.passing[:0]
+		x.response.Fields = slices.DeleteFunc(x.response.Fields, func(f http1.Field) bool { return http1.MatchesAny(ofOriginalBytes, f.Name) })
+	}
+}
+
+// ofOriginalBytes are the fields that do not hold for a rewritten body. Validators still do.
+var ofOriginalBytes = []string{"content-encoding", "accept-ranges", "content-md5", "digest", "content-digest", "repr-digest"}
+
+func quoteLink(link string) []byte {
+	var quoted bytes.Buffer
+	e := json.NewEncoder(&quoted)
+	e.SetEscapeHTML(false)
+	_ = e.Encode(link) // a string always encodes
+	return bytes.TrimSpace(quoted.Bytes())
+}
+
+// appendAbsolute is the second step for one URL.
+func (x *exchange) appendAbsolute(dst, ref []byte) []byte {
+	if forward.IsUnder(ref, x.routed()) {
+		dst = forward.AppendOrigin(dst, x.fields, x.ctx.IsTLS())
+	}
+	return append(dst, ref...)
+}
+
+// absoluteLinks is the second step for a body, which must be this request's own copy.
+func (x *exchange) absoluteLinks(body []byte) []byte {
+	for _, path := range x.plan.Links {
+		if value := jsonrpc.At(body, path); len(value) > 2 && value[0] == '"' {
+			ref := value[1 : len(value)-1]
+			at := cap(body) - cap(ref)
+			x.scratch = x.appendAbsolute(x.scratch[:0], ref)
+			body = slices.Replace(body, at, at+len(ref), x.scratch...)
+		}
+	}
+	return body
+}
