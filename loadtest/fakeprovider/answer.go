@@ -25,6 +25,7 @@ type answer struct {
 	doomed   bool  // the connection ends with RST when the handler returns
 	idle     bool  // the connection had been idle: it served a request before
 	bill     bill
+	tier     string // of the provider, see Subscribe
 	now      func() int64
 }
 

@@ -48,7 +48,9 @@ func unauthorized(a *answer, p Provider) {
 	switch p {
 	case Zerion:
 		a.Header().Set("WWW-Authenticate", `Basic realm="Zerion API"`)
-		fail(a, p, http.StatusUnauthorized, "The API key is missing or invalid")
+		writeJSON(a, http.StatusUnauthorized, object{"errors": []object{{"title": "Unauthorized Error", "detail": "The API key is invalid"}}})
+	case Alchemy:
+		writeJSON(a, http.StatusUnauthorized, rpcFailure(nil, rpcInvalidRequest, "Must be authenticated!"))
 	case CoinGecko:
 		writeJSON(a, http.StatusUnauthorized, object{"status": object{
 			"error_code": 10002, "error_message": "API Key Missing or invalid: send it in the header x-cg-pro-api-key",

@@ -9,9 +9,10 @@ import (
 )
 
 const (
-	coinGeckoHeader = "X-Cg-Pro-Api-Key" // canonical form
-	etherscanParam  = "apikey"
-	masked          = "***"
+	coinGeckoHeader     = "X-Cg-Pro-Api-Key" // canonical form
+	coinGeckoDemoHeader = "X-Cg-Demo-Api-Key"
+	etherscanParam      = "apikey"
+	masked              = "***"
 )
 
 // credentials are the keys that the providers expect. Immutable.
@@ -67,7 +68,7 @@ func presented(t target, r *http.Request) (key string, ok bool) {
 		user, password, ok := r.BasicAuth()
 		return user, ok && len(r.Header["Authorization"]) == 1 && password == ""
 	case CoinGecko:
-		values := r.Header[coinGeckoHeader]
+		values := slices.Concat(r.Header[coinGeckoHeader], r.Header[coinGeckoDemoHeader])
 		return strings.Join(values, ""), len(values) == 1
 	case Etherscan:
 		values := r.URL.Query()[etherscanParam]
@@ -139,6 +140,7 @@ func (c *credentials) leaks(t target, r *http.Request) (leaks leakSet) {
 			if len(values) > 1 {
 				leaks.add(name)
 			}
+		case name == coinGeckoDemoHeader && t.provider == CoinGecko:
 		case name == "Connection":
 			if !isPersistence(values) {
 				leaks.add(name)

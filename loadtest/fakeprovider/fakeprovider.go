@@ -187,6 +187,8 @@ func (s *Server) serve(w http.ResponseWriter, r *http.Request) {
 	defer book.end()
 
 	a := &answer{ResponseWriter: w, book: book, seq: seq, cutAfter: -1, now: s.now, idle: conn.requests.Add(1) > 1}
+	a.tier = s.accounts.Load().tiers[t.provider]
+	tierHeaders(a.Header(), t.provider, a.tier)
 	switch {
 	case authorized && !s.charge(a, r, t, key, admitted), s.inflict(a, r, t):
 	default:
@@ -213,7 +215,7 @@ func (s *Server) respond(a *answer, r *http.Request, t target, authorized bool) 
 	switch {
 	case !authorized:
 		unauthorized(a, t.provider)
-	case s.generic(a, r, t), serveAPI(a, r, t):
+	case serveTier(a, r, t, a.tier), s.generic(a, r, t), serveAPI(a, r, t):
 	default:
 		fail(a, t.provider, http.StatusNotFound, "no such path")
 	}

@@ -108,7 +108,7 @@ func (s *Server) headerPairs(r *http.Request) [][2]string {
 	for name, values := range r.Header {
 		for _, value := range values {
 			switch name {
-			case "Authorization", "Proxy-Authorization", "Cookie", coinGeckoHeader:
+			case "Authorization", "Proxy-Authorization", "Cookie", coinGeckoHeader, coinGeckoDemoHeader:
 				value = masked
 			}
 			pairs = append(pairs, [2]string{s.mask(name), s.mask(value)})

@@ -71,7 +71,7 @@ func serveRPC(a *answer, r *http.Request) {
 	}
 	var batch []json.RawMessage
 	if bytes.TrimLeft(body, " \t\r\n")[0] != '[' {
-		writeRPC(a, callRPC(body))
+		writeRPC(a, callRPC(body, a.tier))
 		return
 	}
 	if err := json.Unmarshal(body, &batch); err != nil || len(batch) == 0 {
@@ -80,7 +80,7 @@ func serveRPC(a *answer, r *http.Request) {
 	}
 	var responses []*rpcResponse
 	for i, call := range batch {
-		response := callRPC(call)
+		response := callRPC(call, a.tier)
 		if full := a.bill.refusedCall(i); full != nil && response != nil {
 			response.Result, response.Error = nil, rpcTooMany(*full)
 		}
@@ -106,13 +106,16 @@ func writeRPC(a *answer, response *rpcResponse) {
 }
 
 // callRPC answers one call; nil for a notification.
-func callRPC(raw json.RawMessage) *rpcResponse {
+func callRPC(raw json.RawMessage, tier string) *rpcResponse {
 	var call rpcRequest
 	if err := json.Unmarshal(raw, &call); err != nil || call.Method == "" {
 		return rpcFailure(call.ID, rpcInvalidRequest, "Invalid request: an object with a method is needed")
 	}
 	if call.ID == nil {
 		return nil
+	}
+	if result, ok := tierResults[call.Method]; ok && tier != "" {
+		return &rpcResponse{ID: call.ID, Result: result}
 	}
 	switch call.Method {
 	case "eth_blockNumber":

@@ -34,6 +34,8 @@ type holder struct {
 type accounts struct {
 	all  []*account
 	keys map[secret]holder
+
+	tiers [numProviders]string // see Subscribe
 }
 
 // Enforce makes the providers count units by the plans of a document, for the accounts

@@ -65,6 +65,9 @@ func locate(r *http.Request) target {
 		t.key, t.path, _ = strings.Cut(rest, "/")
 		t.path = "/" + t.path
 		t.recorded = maskSegment(t.recorded, keySegment)
+	} else if rest, ok := strings.CutPrefix(t.path, "/nft/v3/"); ok {
+		t.key, rest, _ = strings.Cut(rest, "/")
+		t.path, t.recorded = "/nft/v3/"+rest, maskSegment(t.recorded, keySegment+1)
 	}
 	return t
 }
@@ -85,7 +88,7 @@ func infer(r *http.Request) Provider {
 	switch {
 	case path == "/api", path == "/v2/api":
 		return Etherscan
-	case strings.HasPrefix(path, "/v2/"):
+	case strings.HasPrefix(path, "/v2/"), strings.HasPrefix(path, "/nft/v3/"):
 		return Alchemy
 	case r.Header[coinGeckoHeader] != nil, strings.HasPrefix(path, "/api/v3/"):
 		return CoinGecko

@@ -22,12 +22,12 @@ func tooMany(a *answer, p Provider, w spent) {
 	switch p {
 	case Zerion: // the same for all windows: only the counters say which
 		writeJSON(a, http.StatusTooManyRequests, object{"errors": []object{{
-			"title": "Too many requests", "detail": "You have exceeded the rate limit of your plan",
+			"title": "Too many requests", "detail": "Your request had been throttled",
 		}}})
 	case CoinGecko:
 		code, message := http.StatusTooManyRequests, "You've exceeded the Rate Limit. Please visit https://www.coingecko.com/en/api/pricing to subscribe to our API plans for higher rate limits."
 		if w.long {
-			code, message = 10006, "You've reached the monthly API credit limit of your plan."
+			code, message = 10006, "You've reached "+w.limit+" calls limit."
 		} else {
 			a.Header().Set("X-Ratelimit-Limit", w.limit)
 			a.Header().Set("X-Ratelimit-Remaining", "0")

@@ -28,6 +28,9 @@ and counts what really arrived. It is for tests: it checks keys but keeps no sec
   --etherscan-key KEY   (APIPROXY_ETHERSCAN_KEY, ETHERSCAN_API_KEY; default ` + fakeprovider.DemoEtherscanKey + `)
   --config FILE         a configuration of API Proxy (APIPROXY_CONFIG): count units by its plans,
                         and refuse what they do not pay for. The keys are those of its accounts.
+  --tiers LIST          instead, the limits, prices, headers and errors of real tiers, separated
+                        by commas: zerion-developer, zerion-demo, coingecko-demo, coingecko-basic,
+                        alchemy-free
 
 As an upstream, use http://ADDR for every provider, or http://ADDR/zerion,
 /coingecko, /alchemy, /etherscan. Every provider also has /test /get /status/{code}
@@ -61,6 +64,7 @@ func run(ctx context.Context, args []string, getenv func(string) string, stdout,
 	alchemy := flags.String("alchemy-key", "", "")
 	etherscan := flags.String("etherscan-key", "", "")
 	document := flags.String("config", "", "")
+	tiers := flags.String("tiers", "", "")
 	switch err := flags.Parse(args); {
 	case errors.Is(err, flag.ErrHelp):
 		_, err = io.WriteString(stdout, usage)
@@ -79,7 +83,11 @@ func run(ctx context.Context, args []string, getenv func(string) string, stdout,
 		Logf:         func(format string, args ...any) { fmt.Fprintf(stderr, format+"\n", args...) },
 	})
 	defer server.Close()
-	if file := cmp.Or(*document, getenv("APIPROXY_CONFIG")); file != "" {
+	if *tiers != "" {
+		if err := server.Subscribe(true, strings.Split(*tiers, ",")...); err != nil {
+			return err
+		}
+	} else if file := cmp.Or(*document, getenv("APIPROXY_CONFIG")); file != "" {
 		if err := enforce(server, file, getenv); err != nil {
 			return fmt.Errorf("%s: %w", file, err)
 		}
