@@ -25,6 +25,9 @@ func (b binder) value(path string, n *node, v reflect.Value, tag reflect.StructT
 		}
 		n = expanded
 	}
+	if n = b.respell(path, n, v.Addr().Interface()); n == nil {
+		return
+	}
 	if p, scalar := readScalar(v.Addr().Interface(), n); p != nil {
 		b.unreadable(path, p)
 		return

@@ -137,6 +137,7 @@ func (r *report) document(tree *node) *Document {
 	r.validate(doc)
 	if len(r.problems) == 0 {
 		r.sameSecrets(doc)
+		r.costsOfProviders(doc)
 	}
 	return doc
 }

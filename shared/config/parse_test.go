@@ -225,7 +225,6 @@ func TestHostileDocuments(t *testing.T) {
 		"a complex key":         "? {a: b}\n: c\n",
 		"an unknown anchor":     "a: *b\n",
 		"an alias as a key":     "server: &a {}\n*a : {}\n",
-		"an empty second part":  "server: {}\n---\n",
 		"a late syntax error":   "server: {}\n...\n]\n",
 		"a custom tag":          "server: !x {}\n",
 		"a non-specific tag":    "proxy: {cache_ttl: ! 5s}\n",

@@ -184,16 +184,9 @@ func (r *report) costs(path string, p *Plan) {
 		if name, _, _ := strings.Cut(c.Header, ":"); c.Header != "" && !isFieldPattern(name) {
 			r.refuse(child(at, "header"), "is not the name of a header", `write "x-name", or "x-name: value" with * for any text`)
 		}
-		if slices.ContainsFunc(p.Costs[:i], c.coveredBy) {
-			r.warn(at, "is never reached: a rule before it matches everything", "write it before that")
-		}
+		r.reachable(at, p.Costs[:i], c.Patterns())
 		r.dear(at, c, p)
 	}
-}
-
-// coveredBy reports whether a rule fits every request, or every call if c is for calls.
-func (c *Cost) coveredBy(rule Cost) bool {
-	return strings.Trim(rule.RPC+rule.HTTPMethod+rule.Path+rule.Query, "*") == "" && rule.Header == "" && (rule.RPC == "" || c.RPC != "")
 }
 
 // dear warns of a price that no window has.

@@ -54,7 +54,7 @@ func TestRateKeepsItsType(t *testing.T) {
 			t.Errorf("%s: %s, want %s", written, got, want)
 		}
 	}
-	for _, written := range []string{`"300"`, `"0.5"`, `""`, `"NaN"`, "true", "[]", "{}"} {
+	for _, written := range []string{`"0,5"`, `""`, `"NaN"`, "true", "[]", "{}"} {
 		refusal(t, document("rate_limit.global.rate", written))
 	}
 }
@@ -98,14 +98,14 @@ func TestRateIsExact(t *testing.T) {
 func TestDuration(t *testing.T) {
 	for text, want := range map[string]string{
 		"5s": "5s", "100ms": "100ms", "60s": "1m", "1h30m": "1h30m", "600s": "10m", "24h": "24h", "1m10s": "1m10s", "1h0m5s": "1h0m5s",
-		"1.5s": "1.5s", "1h10m": "1h10m", "20m": "20m", "1500us": "1.5ms", "0.5h": "30m",
+		"1.5s": "1.5s", "1h10m": "1h10m", "20m": "20m", "1500us": "1.5ms", "0.5h": "30m", "1d": "24h",
 	} {
 		doc := mustParse(t, fmt.Sprintf("proxy: {cache_ttl: %s}", text))
 		if got := doc.Proxy.CacheTTL.String(); got != want {
 			t.Errorf("%s: %s, want %s", text, got, want)
 		}
 	}
-	for _, text := range []string{"5", "0", "5.5", `""`, "5 s", "5S", "s", "5sec", "1d", "-5s", "9999999999h", "true", "2001-01-01", "1:30", "[5s]"} {
+	for _, text := range []string{"5", "0", "5.5", `""`, "5 s", "5S", "s", "5sec", "-5s", "9999999999h", "true", "2001-01-01", "1:30", "[5s]"} {
 		refusal(t, fmt.Sprintf("proxy: {cache_ttl: %s}", text))
 	}
 	rapid.Check(t, func(t *rapid.T) {

@@ -12,7 +12,7 @@ import (
 )
 
 // The plain scalars of the YAML 1.2.2 core schema (§10.3.2). Everything else is
-// text: off, yes, 1_000, 1:30, 2001-01-01, and << too. The library is used for
+// text: off, yes, 1_000, 1:30, 2001-01-01. The library is used for
 // syntax alone, because its own idea of a scalar still has traits of YAML 1.1.
 var (
 	yamlNull    = regexp.MustCompile(`^(null|Null|NULL|~|)$`)
@@ -39,7 +39,12 @@ func parseYAML(data []byte, most bounds) (*node, *Problem) {
 	} else if err != nil {
 		return nil, yamlSyntax(err)
 	}
-	if err := loader.Load(&second); err == nil {
+	err = loader.Load(&second)
+	for err == nil && len(second.Content) == 1 && isOmitted(second.Content[0]) { // after a trailing ---
+		second = yaml.Node{}
+		err = loader.Load(&second)
+	}
+	if err == nil {
 		return nil, &Problem{Message: "several YAML documents in one file", Remedy: "keep one document; remove the --- lines", Line: second.Line}
 	} else if err != io.EOF {
 		return nil, yamlSyntax(err)
@@ -114,6 +119,7 @@ func (r *yamlReader) list(n *node, y *yaml.Node, depth int) *Problem {
 
 func (r *yamlReader) object(n *node, y *yaml.Node, depth int) *Problem {
 	n.kind = kindObject
+	var merged []*node
 	for i := 0; i+1 < len(y.Content); i += 2 {
 		key := y.Content[i]
 		if key.Kind != yaml.ScalarNode {
@@ -123,7 +129,44 @@ func (r *yamlReader) object(n *node, y *yaml.Node, depth int) *Problem {
 		if p != nil {
 			return p
 		}
-		n.fields = append(n.fields, field{key.Value, key.Line, value})
+		switch {
+		case key.Value == "<<" && key.Style == 0 && value.kind == kindList:
+			merged = append(merged, value.items...)
+		case key.Value == "<<" && key.Style == 0:
+			merged = append(merged, value)
+		case y.Style&yaml.FlowStyle != 0 && isOmitted(y.Content[i+1]) && len(n.fields) > 0 && isNumeric(key.Value) && isNumeric(n.fields[len(n.fields)-1].value.text):
+			// To YAML {cost: 3,000} is a cost of 3 and a field named 000.
+			number := n.fields[len(n.fields)-1].value
+			number.kind, number.text = kindString, number.text+","+key.Value
+		default:
+			n.fields = append(n.fields, field{key.Value, key.Line, value})
+		}
+	}
+	return n.merge(merged)
+}
+
+func isOmitted(y *yaml.Node) bool { return y.Kind == yaml.ScalarNode && y.Value == "" && y.Style == 0 }
+
+func isNumeric(text string) bool { return text != "" && text[0] >= '0' && text[0] <= '9' }
+
+// merge adds the fields of the objects after "<<" that n lacks; of several the first wins.
+func (n *node) merge(objects []*node) *Problem {
+	if objects == nil {
+		return nil
+	}
+	has := make(map[string]bool, len(n.fields))
+	for _, f := range n.fields {
+		has[f.key] = true
+	}
+	for _, o := range objects {
+		if o.kind != kindObject {
+			return &Problem{Message: "<< merges objects only", Remedy: "write <<: *name, or a list of such aliases", Line: n.line}
+		}
+		for _, f := range o.fields {
+			if !has[f.key] {
+				has[f.key], n.fields = true, append(n.fields, f)
+			}
+		}
 	}
 	return nil
 }

@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -95,7 +96,22 @@ and 100/h, per minute or hour. Without --burst, the burst is the rate of one sec
 			})
 		},
 	}
-	cmd.Flags().Int64Var(&burst, "burst", 0, "`N` requests at once; default: the rate of one second")
+	cmd.Flags().Var((*decimal)(&burst), "burst", "`N` requests at once; default: the rate of one second")
 	p.flags(a, cmd)
 	return cmd
+}
+
+// decimal is a flag for a whole number. The library's own reads 010 as octal.
+type decimal int64
+
+func (d *decimal) String() string { return strconv.FormatInt(int64(*d), 10) }
+func (*decimal) Type() string     { return "int" }
+
+func (d *decimal) Set(text string) error {
+	n, err := strconv.ParseInt(strings.ReplaceAll(text, "_", ""), 10, 64)
+	if err != nil {
+		n, err = strconv.ParseInt(text, 0, 64) // with a prefix, such as 0x
+	}
+	*d = decimal(n)
+	return err
 }

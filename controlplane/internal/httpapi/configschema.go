@@ -25,6 +25,7 @@ func ConfigSchema() []byte {
 			schema.Properties[field] = orVariable(orNull(property))
 		}
 	}
+	schemas.SchemaFromRef(root.Ref).Extensions = map[string]any{"patternProperties": map[string]bool{`^(x-|\$schema$)`: true}}
 	schemas.Map()[variable] = &huma.Schema{
 		Type: huma.TypeString, Pattern: `\$\{[A-Za-z_]`,
 		Description: "In a file: the value of an environment variable, ${NAME} or ${NAME:-default}.",

@@ -57,11 +57,11 @@ func ReadTokens(text string) (Tokens, error) {
 			continue
 		}
 		bad := func(why string) { errs = append(errs, fmt.Errorf("line %d %s", number, why)) }
-		if len(words) != 3 {
+		if len(words) < 3 || len(words) > 3 && !strings.HasPrefix(words[3], "#") {
 			bad("does not have a name, a role and a token")
 			continue
 		}
-		role := slices.Index(roleNames[:], words[1])
+		role := slices.Index(roleNames[:], strings.ToLower(words[1]))
 		sum, err := hashOf(words[2])
 		_, twice := tokens[sum]
 		switch {

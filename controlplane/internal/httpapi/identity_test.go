@@ -3,6 +3,7 @@ package httpapi
 import (
 	"crypto/sha256"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"testing"
@@ -151,5 +152,12 @@ func TestReadTokens(t *testing.T) {
 		if _, err := ReadTokens(text); err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "canary") {
 			t.Errorf("%q: %v, want %s", text, err, want)
 		}
+	}
+}
+
+func TestTokensAsTyped(t *testing.T) {
+	got, err := ReadTokens("ann Admin #123456789abcdef # on call\n")
+	if want, _ := ReadTokens("ann admin #123456789abcdef"); err != nil || len(got) != 1 || !maps.Equal(got, want) {
+		t.Errorf("%v, %v", got, err)
 	}
 }

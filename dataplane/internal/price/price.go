@@ -57,7 +57,7 @@ func Compile(plan *config.Plan) *Matcher {
 	windows := plan.WindowNames()
 	m := &Matcher{batch: same(plan.BatchExtra, windows)}
 	for i := range plan.Costs[:min(len(plan.Costs), ruleSetSize)] {
-		c := &plan.Costs[i]
+		c := plan.Costs[i].Patterns()
 		var prices Prices
 		for w, name := range windows[:min(len(windows), len(prices))] {
 			prices[w] = c.In(name)
@@ -106,6 +106,9 @@ type Request struct {
 // "/" on; query has no "?". Nothing of the arguments is kept.
 func (m *Matcher) Request(method, path, query []byte, fields []http1.Field) Request {
 	r := Request{m, m.always}
+	if bytes.IndexByte(path, '%') >= 0 || len(path) > 1 && path[len(path)-1] == '/' {
+		path = config.AppendPricedPath(make([]byte, 0, 256), path) // on the stack, unless it is longer
+	}
 	have := glob.Pairs(path)
 	for i := glob.Next(m.pathPairs, 0, have); i < len(m.http); i = glob.Next(m.pathPairs, i+1, have) {
 		if m.http[i].holds(method, path, query, fields) {

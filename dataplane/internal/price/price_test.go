@@ -45,7 +45,7 @@ func TestPrice(t *testing.T) {
 		{"GET /", nil, "1 1"},
 		{"POST /nft/v3", nil, "2 2"},
 		{"GET /nft/v3", nil, "1 1"},
-		{"POST /nft/v3/", nil, "1 1"},
+		{"POST /nft/v3/a/", nil, "1 1"},
 		{"GET /nft/a/b/owners", nil, "3 0.125"},
 		{"GET /nft/owners", nil, "1 1"},
 		{"GET /nft/x?days=max", nil, "4 4"},

@@ -50,6 +50,11 @@ func (t *Terms) Due(p Prices, status int) Prices {
 	return p
 }
 
+// HasActual reports whether responses name the price in a window.
+func (t *Terms) HasActual(window int) bool {
+	return t.actual != "" && (t.window < 0 || t.window == window)
+}
+
 // maxActual is the greatest price that an answer may name, in units.
 const maxActual = 1e9
 

@@ -122,3 +122,20 @@ func TestNewPeriodReopens(t *testing.T) {
 	}
 	t.Error("the window stays closed")
 }
+
+func TestOnePathHasOnePrice(t *testing.T) {
+	b := newBench(t, replies(nil, okReply), withPlan(t, `{windows: {month: {limit: 100, per: month}}, costs: [{http_method: get, path: "/münzen/a/\n", cost: 10}]}`))
+	for _, path := range []string{"/m%C3%BCnzen/a", "/m%c3%bcnzen/%61/", "/m%C3%BCnzen/ab"} {
+		b.get("/api" + path)
+	}
+	b.awaitLeft("two that match, and another", 79)
+}
+
+func TestActualCostStops(t *testing.T) {
+	b := newBench(t, replies(nil, says(200, "X-Cost: 10", "")), withPlan(t, `{windows: {month: {limit: 100, per: month}}, costs: [{path: "*", cost: 0}], actual: {header: x-cost}}`))
+	for i := range 12 {
+		if resp, body := b.get("/api/x"); (resp.StatusCode == 200) != (i < 10) {
+			t.Errorf("request %d: %d %s", i, resp.StatusCode, body)
+		}
+	}
+}

@@ -167,19 +167,27 @@ func (p *Proxy) takeWindows(x *exchange, now int64) (ok bool) {
 	return true
 }
 
+// deposit is what an attempt takes from a window in advance. One whose cost only the response
+// tells takes the least amount, so that it stops when the window is spent.
+func (x *exchange) deposit(window int) int64 {
+	if x.bill.price[window] == 0 && x.account.Terms.HasActual(window) {
+		return 1
+	}
+	return int64(x.bill.price[window])
+}
+
 // takeWindow charges an attempt to one window. With an ask it may have it in a moment.
 func (p *Proxy) takeWindow(x *exchange, i int, now int64) (ask *lease.Ask, ok bool) {
 	b, w := &x.bill, x.account.Windows[i]
-	cost := int64(b.price[i])
-	switch left := w.Blocks(now, b.price[i]); {
+	cost := x.deposit(i)
+	switch left := w.Blocks(now, config.Units(cost)); {
 	case left > 0 && b.trials[i] == nil:
 		x.refuseClosed(w, left)
 		return nil, false
 	case b.price[i] > w.Most:
 		b.refuse(accountRefusal{window: w, tooDear: true})
 		return nil, false
-	case cost == 0: // it may turn out to cost something, see price.Terms.Actual
-		b.taken[i], _ = w.Part.Take(now, 0)
+	case cost == 0:
 		return nil, true
 	}
 	charge, d := w.Part.Take(now, cost)
@@ -213,7 +221,7 @@ func (p *Proxy) awaitWindows(x *exchange, first int, ask *lease.Ask, now int64) 
 		case ask == nil:
 			continue
 		case ok:
-			ok = x.noteWindow(windows[i], p.await(x, ask), int64(b.price[i]), now)
+			ok = x.noteWindow(windows[i], p.await(x, ask), x.deposit(i), now)
 		default:
 			ask.End()
 		}

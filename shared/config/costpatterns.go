@@ -1,0 +1,94 @@
+package config
+
+import (
+	"cmp"
+	"encoding/hex"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// Patterns is the rule as it is compared: without surrounding blanks, the method in capitals,
+// and the path as AppendPricedPath makes that of a request.
+func (c Cost) Patterns() Cost {
+	for _, text := range []*string{&c.RPC, &c.HTTPMethod, &c.Path, &c.Query, &c.Header} {
+		*text = cmp.Or(strings.TrimSpace(*text), *text)
+	}
+	c.HTTPMethod, c.Path = strings.ToUpper(c.HTTPMethod), string(AppendPricedPath(nil, []byte(c.Path)))
+	return c
+}
+
+// AppendPricedPath appends a path without percent-encoding and trailing slashes, so that one
+// path has one price.
+func AppendPricedPath(dst, path []byte) []byte {
+	begin := len(dst)
+	for i := 0; i < len(path); i++ {
+		c := [1]byte{path[i]}
+		if c[0] == '%' && i+2 < len(path) {
+			if n, _ := hex.Decode(c[:], path[i+1:i+3]); n == 1 {
+				i += 2
+			}
+		}
+		dst = append(dst, c[0])
+	}
+	for len(dst) > begin+1 && dst[len(dst)-1] == '/' {
+		dst = dst[:len(dst)-1]
+	}
+	return dst
+}
+
+var pathParameter = regexp.MustCompile(`\{[^/]*\}|<[^/]*>|/:\w+`)
+
+// reachable warns of a rule that no request can get its price from.
+func (r *report) reachable(path string, before []Cost, c Cost) {
+	if pathParameter.MatchString(c.Path) {
+		r.warn(child(path, "path"), "has a placeholder, which is compared as it is", "write * for any text, such as /coins/*")
+	}
+	if strings.ContainsAny(c.HTTPMethod+c.RPC, ",| ") {
+		r.warn(path, "names several methods, which are compared as one", "write a rule for each")
+	}
+	if i := slices.IndexFunc(before, func(rule Cost) bool { return rule.Patterns().covers(c) }); i >= 0 {
+		r.warn(path, "is never reached: costs["+strconv.Itoa(i)+"] matches all its requests", "write it before that")
+	}
+}
+
+// covers reports whether c fits every request that a later rule fits.
+func (c Cost) covers(later Cost) bool {
+	return (c.RPC == "" || later.RPC != "") && includes(c.RPC, later.RPC) && includes(c.HTTPMethod, later.HTTPMethod) &&
+		includes(c.Path, cmp.Or(later.Path, "/*")) && includes(c.Query, later.Query) && (c.Header == "" || c.Header == later.Header)
+}
+
+// includes matches one pattern against another, whose stars only a star matches.
+func includes(pattern, other string) bool {
+	parts := strings.Split(cmp.Or(pattern, "*"), "*")
+	rest, ok := strings.CutPrefix(other, parts[0])
+	if len(parts) == 1 || !ok {
+		return ok && rest == ""
+	}
+	for _, part := range parts[1 : len(parts)-1] {
+		if _, rest, ok = strings.Cut(rest, part); !ok {
+			return false
+		}
+	}
+	return strings.HasSuffix(rest, parts[len(parts)-1])
+}
+
+// costsOfProviders warns of rules that cannot match at a provider that uses their plan.
+func (r *report) costsOfProviders(doc *Document) {
+	for _, name := range doc.providerNames() {
+		p, at, seen := doc.Providers[name], child("providers", name), map[string]bool{}
+		for _, a := range doc.ProviderAccounts(name) {
+			if seen[a.Plan] {
+				continue
+			}
+			seen[a.Plan] = true
+			if p.Protocol != ProtocolJSONRPC && slices.ContainsFunc(a.Rules.Costs, func(c Cost) bool { return c.RPC != "" }) {
+				r.warn(at, "the rpc rules of the plan "+a.Plan+" never match here", "set protocol: jsonrpc if this provider speaks JSON-RPC")
+			}
+			if i := slices.IndexFunc(a.Rules.Costs, func(c Cost) bool { return p.Prefix != "/" && strings.HasPrefix(c.Path, p.Prefix) }); i >= 0 {
+				r.warn(child(item(child(child("plans", a.Plan), "costs"), i), "path"), "begins with the prefix of the provider "+name, "write only what follows the prefix")
+			}
+		}
+	}
+}
