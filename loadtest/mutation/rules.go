@@ -193,6 +193,8 @@ var Rules = []Rule{
 		"dataplane/internal/signal/clause.go", " || c.json != nil && isExecutionError(b.text)", "", nodeProxy, "TestWhatCountsAsEvidence"},
 	{"Spare units of a restored record are not claimed twice",
 		"shared/period/write.go", "min(l.period.Spare, 1))", "0)", "shared/period", "TestRestoredSpareIsNotClaimedTwice"},
+	{"No response takes a provider of the catalog away",
+		"dataplane/internal/closure/trial.go", "c.trial.permit || now >= c.trial.at", "c.trial.permit", nodeProxy, "TestNoResponseTakesProviderAway"},
 	{"A period begins once if its clock reading exists twice, the first time",
 		calendar + "/calendar.go", "if change.IsZero() || at < change.Unix() {", "if change.IsZero() {", calendar, "TestPeriod"},
 	{"In a month without the day of renewal, the last day is that day",
