@@ -19,7 +19,9 @@ type Mount struct {
 func (m *Mount) Path(ref []byte) []byte {
 	path, absolute := m.cutOrigin(ref)
 	rest, ok := cutPath(path, []byte(m.BasePath))
-	if ok && absolute {
+	if keyless, found := m.Credential.CutKeyAfter(rest); found {
+		path = append([]byte(m.BasePath), keyless...)
+	} else if ok && absolute {
 		_, ok = cutPath(rest, m.Credential.PathPrefix)
 	}
 	if !ok || !IsUnder(path, nil) {

@@ -5,11 +5,16 @@ import (
 
 	"apiproxy.internal/dataplane/internal/credential"
 	"apiproxy.internal/dataplane/internal/http1"
+	"apiproxy.internal/shared/config"
 )
 
 func TestMountPath(t *testing.T) {
 	query := &credential.Credential{StripParam: "key", Query: []byte("key=secret")}
-	path := &credential.Credential{PathPrefix: []byte("/v2/secret")}
+	path, err := credential.Compile(config.Auth{Type: config.AuthPath, Template: "/v2/{key}", KeyAfter: &[]string{"/nft/v3"}, Value: &config.SecretRef{Env: "KEY"}},
+		func(config.SecretRef) (string, error) { return "secret", nil })
+	if err != nil {
+		t.Fatal(err)
+	}
 	for _, row := range []struct {
 		scheme, base string
 		key          *credential.Credential
@@ -21,6 +26,7 @@ func TestMountPath(t *testing.T) {
 		{"https", "", query, "http://up.test", "/x/"},
 		{"https", "", query, "//up.test/a", "/x/a"},
 		{"https", "/b", path, "https://up.test/b/v2/secret/a", "/x/a"},
+		{"https", "/b", path, "https://up.test/b/nft/v3/secret/a", "/x/nft/v3/a"},
 		{"https", "", path, "https://up.test/docs", ""},
 		{"https", "/b", query, "https://up.test/bb", ""},
 		{"http", "", query, "https://up.test/a", ""},

@@ -47,6 +47,7 @@ type Plan struct {
 
 	Cache      cache.Rules
 	KeyNames   *cache.Names // nil = the built-in list
+	Bypass     Bypass
 	CacheOwner store.Owner
 	RPC        *RPC // nil = the provider does not speak JSON-RPC
 
@@ -77,6 +78,7 @@ func (s *State) applyProvider(doc *config.Document, name string, servers map[str
 		},
 		Total:      time.Duration(p.Timeout.Total),
 		Cache:      cacheRules(doc, &p),
+		Bypass:     compileBypass(p.CacheBypass),
 		CacheOwner: s.cache.Owner(name),
 		Metrics:    s.metrics.Provider(name),
 	}
