@@ -14,15 +14,15 @@ plans:
     windows: {second: {limit: 1, per: 1s}, day: {limit: 300, per: day}}
     counters: [*second, *day]
 
-  # docs.coingecko.com: every response counts for the minute, only 200 costs a credit.
+  # docs.coingecko.com: every response counts for the clock minute, only 200 costs a credit.
   # Some editions of the price list give Demo 30 a minute.
   fake-coingecko-demo:
     unit: units
-    windows: {minute: {limit: 100, per: 60s}, month: {limit: 10000, per: month}}
+    windows: {minute: {limit: 100, per: minute}, month: {limit: 10000, per: month}}
     charge: {month: {only: [200]}}
   fake-coingecko-basic:
     unit: units
-    windows: {minute: {limit: 250, per: 60s}, month: {limit: 100000, per: month}}
+    windows: {minute: {limit: 250, per: minute}, month: {limit: 100000, per: month}}
     charge: {month: {only: [200]}}
 
   # github.com/alchemyplatform/docs: compute-unit-costs.mdx, throughput.mdx (the bucket) and
