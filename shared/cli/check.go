@@ -19,6 +19,9 @@ func PrintCheck(out io.Writer, doc *config.Document, warnings []config.Problem, 
 		return 1
 	}
 	if doc != nil {
+		for _, name := range doc.OutdatedPlans() {
+			fmt.Fprintf(out, "notice: plans.%s: the catalog has a newer version (remove this copy from the file, or run apiproxy config adopt %[1]s)\n", name)
+		}
 		for _, plan := range doc.Explain() {
 			fmt.Fprintln(out, "plan", plan)
 		}
