@@ -323,6 +323,7 @@ func (c *Controller) read() {
 func (c *Controller) configure(l *leader.Leader, now time.Time, p document.Published) {
 	c.broker.SizeCache(int64(p.Config.Proxy.SharedCacheSize))
 	c.usage.Configure(usage.RulesOf(p.Config))
+	c.page.configure(p.Config)
 	l.Configure(now, p.Config, status.Config{Revision: p.Revision, UpdatedAt: p.Time, Author: p.Author})
 }
 

@@ -9,6 +9,7 @@ import (
 
 	"apiproxy.internal/controlplane/internal/events"
 	"apiproxy.internal/controlplane/statusview"
+	"apiproxy.internal/shared/config"
 	"apiproxy.internal/shared/status"
 )
 
@@ -18,6 +19,14 @@ type page struct {
 
 	mu       sync.Mutex
 	recorder statusview.Recorder
+	outdated []string // plans
+}
+
+func (p *page) configure(doc *config.Document) {
+	outdated := doc.OutdatedPlans()
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.outdated = outdated
 }
 
 func newPage(hub *events.Hub) *page { return &page{hub: hub} }
@@ -41,10 +50,10 @@ func (p *page) record(ctx context.Context, source func() status.Document) {
 
 func (p *page) Render(w io.Writer, doc status.Document, languages string) error {
 	p.mu.Lock()
-	history := p.recorder.History()
+	history, outdated := p.recorder.History(), p.outdated
 	p.mu.Unlock()
 	return statusview.Render(w, statusview.Page{
-		Status: doc, History: history, Events: p.hub.Newest(statusview.MaxEvents), Languages: languages,
+		Status: doc, History: history, Events: p.hub.Newest(statusview.MaxEvents), Languages: languages, OutdatedPlans: outdated,
 	})
 }
 

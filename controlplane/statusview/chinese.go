@@ -44,6 +44,8 @@ var chineseTexts = map[string]string{
 	"Quota runs out early":               "配额将提前用完",
 	"closed by the provider":             "已被供应商关闭",
 	"tried again from %s":                "%s 起重试",
+	"Newer version of a plan":            "套餐有新版本",
+	"%s. To adopt it: %s":                "%s。采用新版本：%s",
 	"Key rejected":                       "密钥被供应商拒绝",
 	"Breaker open on single nodes":       "个别节点的熔断器打开",
 	"Many attempts fail":                 "失败较多",

@@ -6,6 +6,7 @@ import (
 	"math"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"apiproxy.internal/shared/status"
@@ -96,6 +97,10 @@ func (lang *language) newView(p Page) view {
 		NodeCount: lang.plural(len(doc.Nodes), "node"),
 	}
 	v.Controllers = lang.controllers(doc)
+	if len(p.OutdatedPlans) > 0 {
+		who := lang.say("%s. To adopt it: %s", strings.Join(p.OutdatedPlans, ", "), "apiproxy config adopt")
+		v.Notes = append(v.Notes, note{warn, lang.say("Newer version of a plan"), who})
+	}
 	v.Level, v.Headline = lang.headline(v.Notes)
 	for _, name := range names {
 		pv := lang.newProviderView(doc.GeneratedAt, name, doc.Providers[name])
