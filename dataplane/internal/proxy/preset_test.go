@@ -32,3 +32,27 @@ func TestKeyFollowsItsPrefix(t *testing.T) {
 		}
 	}
 }
+
+func TestPresetsDoNotCacheWhatCallersPoll(t *testing.T) {
+	const result = `{"status":"1","message":"OK","result":"1"}`
+	for _, row := range []struct {
+		preset, target, body string
+		stored               bool
+	}{
+		{"etherscan-free", "?module=contract&action=getabi", result, true},
+		{"etherscan-free", "?module=contract&action=getabi", `{"status":"0","message":"NOTOK","result":"Not verified"}`, false},
+		{"etherscan-free", "?module=proxy&action=eth_getCode", `{"jsonrpc":"2.0","id":1,"error":{"code":-32000,"message":"header not found"}}`, false},
+		{"etherscan-free", "?module=proxy&action=eth_getTransactionCount&tag=pending", `{"jsonrpc":"2.0","id":1,"result":"0x1"}`, false},
+		{"openai-tier-1", "batches/1", `{"status":"in_progress"}`, false},
+		{"zerion, cache_bypass: ['/jobs/*']", "jobs/1", result, false},
+		{"zerion, cache_bypass: ['/jobs/*']", "chains", result, true},
+	} {
+		b := newCachedBench(t, withPreset(t, row.preset))
+		b.answer(strings.Replace(says(200, "", row.body), "Cache-Control: max-age=60\r\n", "", 1))
+		_, body := b.get("/api/" + row.target)
+		b.proxyIdle()
+		if stored := b.state.Cache().Total().Entries > 0; body != row.body || stored != row.stored {
+			t.Errorf("%s %s: stored %v: %s", row.preset, row.target, stored, body)
+		}
+	}
+}

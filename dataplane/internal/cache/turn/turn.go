@@ -117,7 +117,7 @@ func (t *Turn) TakesPart() bool { return t.kind != nil }
 func (t *Turn) Begin(s *store.Store, plan *snapshot.Plan, r Request) bool {
 	t.store, t.plan, t.request, t.upstream = s, plan, r, r.Fields
 	t.Status.Why = decision.Bypass
-	if s == nil || plan.Cache.Mode == cache.Off || forward.HidesAll(r.Fields) {
+	if s == nil || plan.Cache.Mode == cache.Off || forward.HidesAll(r.Fields) || plan.Bypass.Matches(r.Rest, r.Query) {
 		return false
 	}
 	var k kind = single{}
