@@ -77,16 +77,17 @@ linters:
             - "**/dataplane/internal/limit/**"
             - "**/dataplane/internal/breaker/**"
             - "**/dataplane/internal/clock/**"
-            - "**/dataplane/internal/retry/**"
-            - "**/dataplane/internal/window/**"
+            - "**/dataplane/internal/upstream/retry/**"
+            - "**/dataplane/internal/upstream/window/**"
             - "**/dataplane/internal/route/**"
-            - "**/dataplane/internal/clientaddr/**"
+            - "**/dataplane/internal/downstream/clientaddr/**"
             - "**/dataplane/internal/http1/**"
-            - "**/dataplane/internal/forward/**"
-            - "**/dataplane/internal/credential/**"
+            - "**/dataplane/internal/upstream/forward/**"
+            - "**/dataplane/internal/upstream/credential/**"
             - "**/controlplane/internal/breaker/**"
             - "**/dataplane/internal/cache/**"
-            - "**/dataplane/internal/jsonrpc/**"
+            - "!**/dataplane/internal/cache/sharedcache/**"
+            - "**/dataplane/internal/protocol/jsonrpc/**"
             - "!$test"
           deny:
             - {pkg: os, desc: a core does no input or output}
@@ -94,14 +95,14 @@ linters:
             - {pkg: net/http, desc: a core does no input or output}
             - {pkg: log, desc: a core returns what happened; the edge logs it}
         metrics-library:
-          files: ["**/dataplane/**", "!**/dataplane/internal/metrics/**"]
+          files: ["**/dataplane/**", "!**/dataplane/internal/telemetry/metrics/**"]
           deny:
-            - {pkg: github.com/VictoriaMetrics, desc: only internal/metrics knows the metrics library}
-            - {pkg: github.com/prometheus, desc: only internal/metrics knows the metrics library}
+            - {pkg: github.com/VictoriaMetrics, desc: only telemetry/metrics knows the metrics library}
+            - {pkg: github.com/prometheus, desc: only telemetry/metrics knows the metrics library}
         nats-node:
-          files: ["**/dataplane/**", "!**/dataplane/internal/bus/**"]
+          files: ["**/dataplane/**", "!**/dataplane/internal/member/bus/**"]
           deny:
-            - {pkg: github.com/nats-io, desc: only internal/bus knows the NATS library}
+            - {pkg: github.com/nats-io, desc: only member/bus knows the NATS library}
         nats-controller:
           files: ["**/controlplane/**", "!**/controlplane/internal/broker/**"]
           deny:
@@ -179,10 +180,10 @@ linters:
       # loops at the edge have a clock and may wait.
       - linters: [forbidigo]
         text: the time is an argument
-        path-except: internal/(limit|lease|clock|breaker|retry|meter|route|clientaddr|http1|forward|credential|cache|jsonrpc|ledger|membership|rollout)/
+        path-except: internal/(\w+/)?(limit|lease|clock|breaker|retry|meter|route|clientaddr|http1|forward|credential|cache|jsonrpc|ledger|membership|rollout)/
       - linters: [forbidigo]
         text: the time is an argument
-        path: _test\.go$
+        path: _test\.go$|/sharedcache/
       - linters: [forbidigo]
         text: a test waits
         path-except: _test\.go$

@@ -88,7 +88,7 @@ fuzz: ## run every fuzz target FUZZTIME (3000x)
 	done
 
 bench: ## what a decision and a request cost, on one and two cores, what a node's report costs the leader, and a table beside nginx
-	go test -run '^$$' -bench . -benchmem -cpu 1,2 ./dataplane/internal/proxy ./dataplane/internal/price ./dataplane/internal/limit ./dataplane/internal/breaker ./dataplane/internal/cache/...
+	go test -run '^$$' -bench . -benchmem -cpu 1,2 ./dataplane/internal/proxy ./dataplane/internal/protocol/price ./dataplane/internal/limit ./dataplane/internal/breaker ./dataplane/internal/cache/...
 	go test -run '^$$' -bench . -benchmem ./controlplane/internal/ledger ./controlplane/internal/leader
 	loadtest/bench/peers.sh
 

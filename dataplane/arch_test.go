@@ -20,28 +20,28 @@ const (
 // cores are the pure stages of the request path, each with what it may import
 // beside the standard library and outcome.
 var cores = map[string][]string{
-	"limit":   nil,
-	"breaker": {"apiproxy.internal/shared/wire"}, // the words of the leader are plain values
-	"lease":   {internal + "limit", "apiproxy.internal/shared/quota"},
-	"closure": {"apiproxy.internal/shared/quota", "apiproxy.internal/shared/wire"},
-	"member": {internal + "lease", internal + "breaker", internal + "limit", internal + "closure",
+	"limit":             nil,
+	"breaker":           {"apiproxy.internal/shared/wire"}, // the words of the leader are plain values
+	"lease":             {internal + "limit", "apiproxy.internal/shared/quota"},
+	"admission/closure": {"apiproxy.internal/shared/quota", "apiproxy.internal/shared/wire"},
+	"member": {internal + "lease", internal + "breaker", internal + "limit", internal + "admission/closure",
 		"apiproxy.internal/shared/quota", "apiproxy.internal/shared/wire", "apiproxy.internal/shared/config", "apiproxy.internal/shared/status"},
-	"recent":     {internal + "limit", "apiproxy.internal/shared/explain"},
-	"window":     nil,
-	"clock":      nil, // the machine's clocks are arguments, too
-	"route":      nil,
-	"http1":      nil,
-	"retry":      {internal + "window"},
-	"clientaddr": {internal + "http1"},
+	"telemetry/recent":      {internal + "limit", "apiproxy.internal/shared/explain"},
+	"upstream/window":       nil,
+	"clock":                 nil, // the machine's clocks are arguments, too
+	"route":                 nil,
+	"http1":                 nil,
+	"upstream/retry":        {internal + "upstream/window"},
+	"downstream/clientaddr": {internal + "http1"},
 
-	"tracecontext": {internal + "http1"},
-	"forward":      {internal + "http1", internal + "credential"},
-	"credential":   {"apiproxy.internal/shared/config", "apiproxy.internal/shared/plain"},
+	"telemetry/tracecontext": {internal + "http1"},
+	"upstream/forward":       {internal + "http1", internal + "upstream/credential"},
+	"upstream/credential":    {"apiproxy.internal/shared/config", "apiproxy.internal/shared/plain"},
 
-	"jsonrpc": nil,
-	"glob":    nil,
-	"price":   {internal + "glob", internal + "http1", "apiproxy.internal/shared/config"},
-	"signal": {internal + "glob", internal + "http1", internal + "cache", internal + "jsonrpc", internal + "retry", "apiproxy.internal/shared/config",
+	"protocol/jsonrpc": nil,
+	"protocol/glob":    nil,
+	"protocol/price":   {internal + "protocol/glob", internal + "http1", "apiproxy.internal/shared/config"},
+	"protocol/signal": {internal + "protocol/glob", internal + "http1", internal + "cache", internal + "protocol/jsonrpc", internal + "upstream/retry", "apiproxy.internal/shared/config",
 		"github.com/klauspost/compress/...", "github.com/molecule-man/go-brrr"}, // functions of bytes
 	"cache":          {internal + "http1"},
 	"cache/decision": {internal + "cache"},
@@ -83,22 +83,22 @@ func TestImports(t *testing.T) {
 			Because:  "outcome is the leaf that every stage shares; whatever it imports, all of them do",
 		},
 		{
-			Packages: []string{internal + "offheap"},
+			Packages: []string{internal + "cache/offheap"},
 			Forbid:   []string{"..."}, Allow: []string{"syscall"},
 			Because: "memory of the system is handed to the store by whoever wires it; the store itself stays pure",
 		},
 		{
-			Packages: []string{module + "..."}, Except: []string{internal + "metrics"},
+			Packages: []string{module + "..."}, Except: []string{internal + "telemetry/metrics"},
 			Forbid:  []string{metrics, "github.com/prometheus/..."},
 			Because: "one place to change the metrics library; the others report plain values",
 		},
 		{
-			Packages: []string{module + "..."}, Except: []string{internal + "bus"},
+			Packages: []string{module + "..."}, Except: []string{internal + "member/bus"},
 			Forbid:  []string{nats},
 			Because: "one place to change the NATS library; the others exchange messages of shared/wire",
 		},
 		{
-			Packages: []string{module + "..."}, Except: []string{internal + "tracing"},
+			Packages: []string{module + "..."}, Except: []string{internal + "telemetry/tracing"},
 			Forbid:  []string{otel, "google.golang.org/protobuf/..."},
 			Because: "one place to change the SDK of OpenTelemetry; the others hand over records of requests",
 		},

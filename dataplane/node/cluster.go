@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"apiproxy.internal/dataplane/internal/breaker"
-	"apiproxy.internal/dataplane/internal/bus"
 	"apiproxy.internal/dataplane/internal/member"
+	"apiproxy.internal/dataplane/internal/member/bus"
 	"apiproxy.internal/shared/status"
 	"apiproxy.internal/shared/wire"
 )

@@ -7,8 +7,8 @@ import (
 	"path/filepath"
 	"time"
 
-	"apiproxy.internal/dataplane/internal/credential"
-	"apiproxy.internal/dataplane/internal/logfile"
+	"apiproxy.internal/dataplane/internal/telemetry/logfile"
+	"apiproxy.internal/dataplane/internal/upstream/credential"
 )
 
 // logPatience bounds the wait for a disk that does not take the last log lines.

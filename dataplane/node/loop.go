@@ -5,7 +5,7 @@ import (
 	"path/filepath"
 	"strings"
 
-	"apiproxy.internal/dataplane/internal/forward"
+	"apiproxy.internal/dataplane/internal/upstream/forward"
 )
 
 // clusterID is the id in the Via fields of this node until its controller says

@@ -8,7 +8,7 @@ import (
 	"path/filepath"
 	"time"
 
-	"apiproxy.internal/dataplane/internal/totals"
+	"apiproxy.internal/dataplane/internal/admission/totals"
 	"apiproxy.internal/shared/config"
 	"apiproxy.internal/shared/durable"
 	"apiproxy.internal/shared/period"

@@ -9,8 +9,8 @@ import (
 	"strings"
 	"time"
 
-	"apiproxy.internal/dataplane/internal/credential"
 	"apiproxy.internal/dataplane/internal/snapshot"
+	"apiproxy.internal/dataplane/internal/upstream/credential"
 	"apiproxy.internal/shared/config"
 	"apiproxy.internal/shared/wire"
 )

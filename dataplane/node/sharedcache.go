@@ -8,11 +8,11 @@ import (
 	"sync/atomic"
 	"time"
 
-	"apiproxy.internal/dataplane/internal/bus"
+	"apiproxy.internal/dataplane/internal/cache/sharedcache"
 	"apiproxy.internal/dataplane/internal/cache/tier"
 	"apiproxy.internal/dataplane/internal/cache/tier/redistier"
-	"apiproxy.internal/dataplane/internal/metrics"
-	"apiproxy.internal/dataplane/internal/sharedcache"
+	"apiproxy.internal/dataplane/internal/member/bus"
+	"apiproxy.internal/dataplane/internal/telemetry/metrics"
 	"apiproxy.internal/shared/config"
 	"apiproxy.internal/shared/wire"
 )

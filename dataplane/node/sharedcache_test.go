@@ -4,10 +4,10 @@ import (
 	"testing"
 	"time"
 
+	"apiproxy.internal/dataplane/internal/cache/sharedcache"
 	"apiproxy.internal/dataplane/internal/cache/tier"
 	"apiproxy.internal/dataplane/internal/cache/tier/redistier"
 	"apiproxy.internal/dataplane/internal/cache/tier/tiertest"
-	"apiproxy.internal/dataplane/internal/sharedcache"
 	"apiproxy.internal/shared/config"
 )
 

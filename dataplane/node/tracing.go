@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"sync/atomic"
 
-	"apiproxy.internal/dataplane/internal/tracing"
+	"apiproxy.internal/dataplane/internal/telemetry/tracing"
 	"apiproxy.internal/shared/config"
 )
 

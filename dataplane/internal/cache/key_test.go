@@ -8,10 +8,10 @@ import (
 
 	"pgregory.net/rapid"
 
-	"apiproxy.internal/dataplane/internal/credential"
-	"apiproxy.internal/dataplane/internal/forward"
 	"apiproxy.internal/dataplane/internal/http1"
 	"apiproxy.internal/dataplane/internal/outcome"
+	"apiproxy.internal/dataplane/internal/upstream/credential"
+	"apiproxy.internal/dataplane/internal/upstream/forward"
 	"apiproxy.internal/shared/config"
 )
 

@@ -5,9 +5,9 @@ import (
 	"testing"
 	"time"
 
-	"apiproxy.internal/dataplane/internal/forward"
 	"apiproxy.internal/dataplane/internal/http1"
 	"apiproxy.internal/dataplane/internal/outcome"
+	"apiproxy.internal/dataplane/internal/upstream/forward"
 )
 
 // Tests whose name begins with TestRFC hold one requirement each;

@@ -10,8 +10,8 @@ package member
 import (
 	"sync/atomic"
 
+	"apiproxy.internal/dataplane/internal/admission/closure"
 	"apiproxy.internal/dataplane/internal/breaker"
-	"apiproxy.internal/dataplane/internal/closure"
 	"apiproxy.internal/dataplane/internal/lease"
 	"apiproxy.internal/shared/quota"
 	"apiproxy.internal/shared/status"

@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"apiproxy.internal/dataplane/internal/closure"
+	"apiproxy.internal/dataplane/internal/admission/closure"
 	"apiproxy.internal/shared/config"
 )
 

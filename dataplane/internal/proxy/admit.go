@@ -11,10 +11,10 @@ import (
 
 	"github.com/valyala/fasthttp"
 
-	"apiproxy.internal/dataplane/internal/clientaddr"
-	"apiproxy.internal/dataplane/internal/forward"
+	"apiproxy.internal/dataplane/internal/downstream/clientaddr"
 	"apiproxy.internal/dataplane/internal/http1"
 	"apiproxy.internal/dataplane/internal/route"
+	"apiproxy.internal/dataplane/internal/upstream/forward"
 )
 
 // Bounds of a request's head, in bytes.

@@ -6,9 +6,9 @@ import (
 
 	"apiproxy.internal/dataplane/internal/downstream"
 	"apiproxy.internal/dataplane/internal/outcome"
-	"apiproxy.internal/dataplane/internal/retry"
-	"apiproxy.internal/dataplane/internal/signal"
+	"apiproxy.internal/dataplane/internal/protocol/signal"
 	"apiproxy.internal/dataplane/internal/snapshot"
+	"apiproxy.internal/dataplane/internal/upstream/retry"
 )
 
 // destination is where the request goes. Where there are several accounts it is

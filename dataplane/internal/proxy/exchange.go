@@ -12,10 +12,10 @@ import (
 	"apiproxy.internal/dataplane/internal/http1"
 	"apiproxy.internal/dataplane/internal/limit"
 	"apiproxy.internal/dataplane/internal/outcome"
-	"apiproxy.internal/dataplane/internal/record"
-	"apiproxy.internal/dataplane/internal/retry"
 	"apiproxy.internal/dataplane/internal/snapshot"
+	"apiproxy.internal/dataplane/internal/telemetry/record"
 	"apiproxy.internal/dataplane/internal/upstream"
+	"apiproxy.internal/dataplane/internal/upstream/retry"
 )
 
 // exchange is one request and its answer with all their state, in parts that are

@@ -8,8 +8,8 @@ import (
 	"apiproxy.internal/dataplane/internal/lease"
 	"apiproxy.internal/dataplane/internal/limit"
 	"apiproxy.internal/dataplane/internal/outcome"
-	"apiproxy.internal/dataplane/internal/record"
 	"apiproxy.internal/dataplane/internal/snapshot"
+	"apiproxy.internal/dataplane/internal/telemetry/record"
 	"apiproxy.internal/shared/config"
 	"apiproxy.internal/shared/explain"
 )

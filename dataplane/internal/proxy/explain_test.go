@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"apiproxy.internal/dataplane/internal/outcome"
-	"apiproxy.internal/dataplane/internal/record"
+	"apiproxy.internal/dataplane/internal/telemetry/record"
 	"apiproxy.internal/shared/config"
 	"apiproxy.internal/shared/explain"
 )

@@ -9,9 +9,9 @@ import (
 	"apiproxy.internal/dataplane/internal/cache/decision"
 	"apiproxy.internal/dataplane/internal/downstream"
 	"apiproxy.internal/dataplane/internal/outcome"
-	"apiproxy.internal/dataplane/internal/retry"
-	"apiproxy.internal/dataplane/internal/signal"
+	"apiproxy.internal/dataplane/internal/protocol/signal"
 	"apiproxy.internal/dataplane/internal/snapshot"
+	"apiproxy.internal/dataplane/internal/upstream/retry"
 )
 
 // forward sends the request, again if that is allowed and useful, and writes

@@ -4,7 +4,7 @@ import (
 	"hash/maphash"
 
 	"apiproxy.internal/dataplane/internal/outcome"
-	"apiproxy.internal/dataplane/internal/signal"
+	"apiproxy.internal/dataplane/internal/protocol/signal"
 )
 
 var requestSeed = maphash.MakeSeed()

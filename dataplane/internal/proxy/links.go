@@ -5,10 +5,10 @@ import (
 	"encoding/json"
 	"slices"
 
-	"apiproxy.internal/dataplane/internal/forward"
 	"apiproxy.internal/dataplane/internal/http1"
-	"apiproxy.internal/dataplane/internal/jsonrpc"
-	"apiproxy.internal/dataplane/internal/signal"
+	"apiproxy.internal/dataplane/internal/protocol/jsonrpc"
+	"apiproxy.internal/dataplane/internal/protocol/signal"
+	"apiproxy.internal/dataplane/internal/upstream/forward"
 )
 
 // Links are rewritten in two steps. When a response arrives they become paths at the proxy,

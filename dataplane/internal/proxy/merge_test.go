@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"apiproxy.internal/dataplane/internal/cache/decision"
-	"apiproxy.internal/dataplane/internal/metrics"
+	"apiproxy.internal/dataplane/internal/telemetry/metrics"
 	"apiproxy.internal/shared/config"
 )
 

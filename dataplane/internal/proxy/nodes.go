@@ -6,12 +6,12 @@ import (
 
 	"apiproxy.internal/dataplane/internal/cache"
 	"apiproxy.internal/dataplane/internal/cache/decision"
+	"apiproxy.internal/dataplane/internal/cache/sharedcache"
 	"apiproxy.internal/dataplane/internal/cache/tier"
 	"apiproxy.internal/dataplane/internal/cache/turn"
 	"apiproxy.internal/dataplane/internal/downstream"
 	"apiproxy.internal/dataplane/internal/outcome"
-	"apiproxy.internal/dataplane/internal/retry"
-	"apiproxy.internal/dataplane/internal/sharedcache"
+	"apiproxy.internal/dataplane/internal/upstream/retry"
 )
 
 // claim is the right to ask the provider on behalf of all nodes.

@@ -13,9 +13,9 @@ import (
 	"time"
 
 	"apiproxy.internal/dataplane/internal/cache"
+	"apiproxy.internal/dataplane/internal/cache/sharedcache"
 	"apiproxy.internal/dataplane/internal/cache/tier"
 	"apiproxy.internal/dataplane/internal/cache/tier/tiertest"
-	"apiproxy.internal/dataplane/internal/sharedcache"
 	"apiproxy.internal/shared/config"
 	"apiproxy.internal/shared/wire"
 )

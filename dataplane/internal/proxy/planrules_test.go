@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"apiproxy.internal/dataplane/internal/closure"
+	"apiproxy.internal/dataplane/internal/admission/closure"
 )
 
 // awaitLeft waits until the longest window has so many units.

@@ -15,8 +15,8 @@ import (
 
 	"apiproxy.internal/dataplane/internal/cache/decision"
 	"apiproxy.internal/dataplane/internal/outcome"
-	"apiproxy.internal/dataplane/internal/price"
-	"apiproxy.internal/dataplane/internal/record"
+	"apiproxy.internal/dataplane/internal/protocol/price"
+	"apiproxy.internal/dataplane/internal/telemetry/record"
 	"apiproxy.internal/shared/explain"
 )
 

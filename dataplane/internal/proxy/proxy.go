@@ -12,14 +12,14 @@ import (
 
 	"apiproxy.internal/dataplane/internal/breaker"
 	"apiproxy.internal/dataplane/internal/cache/coalesce"
+	"apiproxy.internal/dataplane/internal/cache/sharedcache"
 	"apiproxy.internal/dataplane/internal/cache/store"
 	"apiproxy.internal/dataplane/internal/cache/turn"
-	"apiproxy.internal/dataplane/internal/metrics"
 	"apiproxy.internal/dataplane/internal/outcome"
-	"apiproxy.internal/dataplane/internal/recent"
-	"apiproxy.internal/dataplane/internal/sharedcache"
 	"apiproxy.internal/dataplane/internal/snapshot"
-	"apiproxy.internal/dataplane/internal/tracing"
+	"apiproxy.internal/dataplane/internal/telemetry/metrics"
+	"apiproxy.internal/dataplane/internal/telemetry/recent"
+	"apiproxy.internal/dataplane/internal/telemetry/tracing"
 )
 
 // Options are what a Proxy works with. All functions must be safe for

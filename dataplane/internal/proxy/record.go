@@ -8,9 +8,9 @@ import (
 	"github.com/valyala/fasthttp"
 
 	"apiproxy.internal/dataplane/internal/downstream"
-	"apiproxy.internal/dataplane/internal/metrics"
 	"apiproxy.internal/dataplane/internal/outcome"
-	"apiproxy.internal/dataplane/internal/record"
+	"apiproxy.internal/dataplane/internal/telemetry/metrics"
+	"apiproxy.internal/dataplane/internal/telemetry/record"
 	"apiproxy.internal/shared/config"
 )
 

@@ -10,8 +10,8 @@ import (
 
 	"apiproxy.internal/dataplane/internal/downstream"
 	"apiproxy.internal/dataplane/internal/limit"
-	"apiproxy.internal/dataplane/internal/logfile"
 	"apiproxy.internal/dataplane/internal/outcome"
+	"apiproxy.internal/dataplane/internal/telemetry/logfile"
 )
 
 // refusal is an answer that the node makes itself.

@@ -6,8 +6,8 @@ import (
 
 	"apiproxy.internal/dataplane/internal/cache"
 	"apiproxy.internal/dataplane/internal/cache/decision"
-	"apiproxy.internal/dataplane/internal/metrics"
 	"apiproxy.internal/dataplane/internal/outcome"
+	"apiproxy.internal/dataplane/internal/telemetry/metrics"
 )
 
 // serveStored writes the stored response, or as much of it as the request wants.

@@ -4,9 +4,9 @@ import (
 	"math/rand/v2"
 
 	"apiproxy.internal/dataplane/internal/limit"
-	"apiproxy.internal/dataplane/internal/record"
-	"apiproxy.internal/dataplane/internal/tracecontext"
-	"apiproxy.internal/dataplane/internal/tracing"
+	"apiproxy.internal/dataplane/internal/telemetry/record"
+	"apiproxy.internal/dataplane/internal/telemetry/tracecontext"
+	"apiproxy.internal/dataplane/internal/telemetry/tracing"
 )
 
 // traced is the request's part in a trace.

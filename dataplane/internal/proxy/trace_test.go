@@ -8,8 +8,8 @@ import (
 	"testing"
 
 	"apiproxy.internal/dataplane/internal/limit"
-	"apiproxy.internal/dataplane/internal/record"
-	"apiproxy.internal/dataplane/internal/tracing"
+	"apiproxy.internal/dataplane/internal/telemetry/record"
+	"apiproxy.internal/dataplane/internal/telemetry/tracing"
 	"apiproxy.internal/shared/config"
 )
 

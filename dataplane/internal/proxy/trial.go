@@ -3,9 +3,9 @@ package proxy
 import (
 	"time"
 
-	"apiproxy.internal/dataplane/internal/closure"
+	"apiproxy.internal/dataplane/internal/admission/closure"
 	"apiproxy.internal/dataplane/internal/outcome"
-	"apiproxy.internal/dataplane/internal/price"
+	"apiproxy.internal/dataplane/internal/protocol/price"
 	"apiproxy.internal/shared/config"
 )
 

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"apiproxy.internal/dataplane/internal/closure"
+	"apiproxy.internal/dataplane/internal/admission/closure"
 	"apiproxy.internal/shared/config"
 	"apiproxy.internal/shared/wire"
 )

@@ -4,7 +4,7 @@ import (
 	"bytes"
 	"strings"
 
-	"apiproxy.internal/dataplane/internal/glob"
+	"apiproxy.internal/dataplane/internal/protocol/glob"
 )
 
 // Bypass is a provider's cache_bypass: the requests in which the cache takes no part.

@@ -9,9 +9,9 @@ import (
 
 	"apiproxy.internal/dataplane/internal/cache"
 	"apiproxy.internal/dataplane/internal/cache/tier"
-	"apiproxy.internal/dataplane/internal/credential"
-	"apiproxy.internal/dataplane/internal/forward"
 	"apiproxy.internal/dataplane/internal/route"
+	"apiproxy.internal/dataplane/internal/upstream/credential"
+	"apiproxy.internal/dataplane/internal/upstream/forward"
 	"apiproxy.internal/shared/config"
 	"apiproxy.internal/shared/wire"
 )

@@ -5,8 +5,8 @@ import (
 	"strings"
 
 	"apiproxy.internal/dataplane/internal/cache"
-	"apiproxy.internal/dataplane/internal/credential"
-	"apiproxy.internal/dataplane/internal/forward"
+	"apiproxy.internal/dataplane/internal/upstream/credential"
+	"apiproxy.internal/dataplane/internal/upstream/forward"
 	"apiproxy.internal/shared/config"
 )
 

@@ -3,9 +3,9 @@ package snapshot
 import (
 	"sync/atomic"
 
-	"apiproxy.internal/dataplane/internal/closure"
-	"apiproxy.internal/dataplane/internal/credential"
-	"apiproxy.internal/dataplane/internal/forward"
+	"apiproxy.internal/dataplane/internal/admission/closure"
+	"apiproxy.internal/dataplane/internal/upstream/credential"
+	"apiproxy.internal/dataplane/internal/upstream/forward"
 	"apiproxy.internal/shared/config"
 	"apiproxy.internal/shared/status"
 	"apiproxy.internal/shared/wire"

@@ -3,7 +3,7 @@ package snapshot
 import (
 	"slices"
 
-	"apiproxy.internal/dataplane/internal/closure"
+	"apiproxy.internal/dataplane/internal/admission/closure"
 	"apiproxy.internal/dataplane/internal/outcome"
 	"apiproxy.internal/shared/config"
 	"apiproxy.internal/shared/quota"

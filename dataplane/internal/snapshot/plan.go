@@ -4,15 +4,15 @@ import (
 	"time"
 
 	"apiproxy.internal/dataplane/internal/outcome"
-	"apiproxy.internal/dataplane/internal/signal"
+	"apiproxy.internal/dataplane/internal/protocol/signal"
 
 	"apiproxy.internal/dataplane/internal/breaker"
 	"apiproxy.internal/dataplane/internal/cache"
 	"apiproxy.internal/dataplane/internal/cache/store"
-	"apiproxy.internal/dataplane/internal/forward"
-	"apiproxy.internal/dataplane/internal/metrics"
-	"apiproxy.internal/dataplane/internal/retry"
+	"apiproxy.internal/dataplane/internal/telemetry/metrics"
 	"apiproxy.internal/dataplane/internal/upstream"
+	"apiproxy.internal/dataplane/internal/upstream/forward"
+	"apiproxy.internal/dataplane/internal/upstream/retry"
 	"apiproxy.internal/shared/config"
 )
 

@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"apiproxy.internal/dataplane/internal/jsonrpc"
+	"apiproxy.internal/dataplane/internal/protocol/jsonrpc"
 )
 
 // The preset of Alchemy speaks JSON-RPC; a provider may have ways of its own.

@@ -6,11 +6,11 @@ package snapshot
 import (
 	"net/netip"
 
-	"apiproxy.internal/dataplane/internal/clientaddr"
-	"apiproxy.internal/dataplane/internal/credential"
+	"apiproxy.internal/dataplane/internal/downstream/clientaddr"
 	"apiproxy.internal/dataplane/internal/lease"
 	"apiproxy.internal/dataplane/internal/limit"
 	"apiproxy.internal/dataplane/internal/route"
+	"apiproxy.internal/dataplane/internal/upstream/credential"
 	"apiproxy.internal/shared/config"
 )
 

@@ -7,10 +7,10 @@ import (
 	"strings"
 	"time"
 
+	"apiproxy.internal/dataplane/internal/admission/usageprobe"
 	"apiproxy.internal/dataplane/internal/lease"
-	"apiproxy.internal/dataplane/internal/signal"
+	"apiproxy.internal/dataplane/internal/protocol/signal"
 	"apiproxy.internal/dataplane/internal/upstream"
-	"apiproxy.internal/dataplane/internal/usageprobe"
 	"apiproxy.internal/shared/config"
 )
 

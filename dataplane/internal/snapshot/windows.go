@@ -4,9 +4,9 @@ import (
 	"maps"
 	"slices"
 
+	"apiproxy.internal/dataplane/internal/admission/totals"
 	"apiproxy.internal/dataplane/internal/lease"
 	"apiproxy.internal/dataplane/internal/limit"
-	"apiproxy.internal/dataplane/internal/totals"
 	"apiproxy.internal/shared/config"
 	"apiproxy.internal/shared/period"
 	"apiproxy.internal/shared/wire"

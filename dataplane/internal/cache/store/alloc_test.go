@@ -12,7 +12,7 @@ import (
 	"strings"
 	"testing"
 
-	"apiproxy.internal/dataplane/internal/offheap"
+	"apiproxy.internal/dataplane/internal/cache/offheap"
 )
 
 func TestAllocations(t *testing.T) {

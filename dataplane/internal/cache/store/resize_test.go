@@ -8,7 +8,7 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"apiproxy.internal/dataplane/internal/offheap"
+	"apiproxy.internal/dataplane/internal/cache/offheap"
 )
 
 // whileMoving is memory that calls f in the middle of each Resize: one shard has

@@ -3,8 +3,8 @@ package turn
 import (
 	"apiproxy.internal/dataplane/internal/cache"
 	"apiproxy.internal/dataplane/internal/cache/decision"
-	"apiproxy.internal/dataplane/internal/jsonrpc"
 	"apiproxy.internal/dataplane/internal/outcome"
+	"apiproxy.internal/dataplane/internal/protocol/jsonrpc"
 )
 
 // batch is the turn of a body that is made of JSON-RPC calls. Each call has a key and

@@ -9,12 +9,12 @@ import (
 	"testing"
 
 	"apiproxy.internal/dataplane/internal/cache"
-	"apiproxy.internal/dataplane/internal/forward"
 	"apiproxy.internal/dataplane/internal/http1"
-	"apiproxy.internal/dataplane/internal/metrics"
 	"apiproxy.internal/dataplane/internal/outcome"
 	"apiproxy.internal/dataplane/internal/route"
 	"apiproxy.internal/dataplane/internal/snapshot"
+	"apiproxy.internal/dataplane/internal/telemetry/metrics"
+	"apiproxy.internal/dataplane/internal/upstream/forward"
 	"apiproxy.internal/shared/config"
 )
 

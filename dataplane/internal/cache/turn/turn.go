@@ -16,10 +16,10 @@ import (
 	"apiproxy.internal/dataplane/internal/cache/coalesce"
 	"apiproxy.internal/dataplane/internal/cache/decision"
 	"apiproxy.internal/dataplane/internal/cache/store"
-	"apiproxy.internal/dataplane/internal/forward"
 	"apiproxy.internal/dataplane/internal/http1"
 	"apiproxy.internal/dataplane/internal/outcome"
 	"apiproxy.internal/dataplane/internal/snapshot"
+	"apiproxy.internal/dataplane/internal/upstream/forward"
 )
 
 // Request is what the cache needs to know of a request. Its slices must stay as

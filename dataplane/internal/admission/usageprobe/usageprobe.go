@@ -1,0 +1,77 @@
+// Package usageprobe asks a provider what an account has used, at the place where it tells that.
+package usageprobe
+
+import (
+	"bytes"
+	"context"
+	"strconv"
+	"strings"
+	"time"
+
+	"apiproxy.internal/dataplane/internal/http1"
+	"apiproxy.internal/dataplane/internal/protocol/jsonrpc"
+	"apiproxy.internal/dataplane/internal/upstream"
+	"apiproxy.internal/dataplane/internal/upstream/client"
+	"apiproxy.internal/dataplane/internal/upstream/credential"
+	"apiproxy.internal/dataplane/internal/upstream/forward"
+	"apiproxy.internal/shared/config"
+)
+
+// Question is what is sent.
+type Question struct {
+	Target     upstream.Target
+	Query      string
+	Credential *credential.Credential
+	Filter     *forward.Filter // made for the same credential
+}
+
+var (
+	get      = []byte("GET")
+	wantJSON = []http1.Field{{Name: []byte("Accept"), Value: []byte("application/json")}, {Name: []byte("Accept-Encoding"), Value: []byte("identity")}}
+)
+
+// Answer is what the provider says.
+type Answer = client.Answer
+
+// Ask sends a question. It takes 10 s at most.
+func Ask(q *Question, dial upstream.DialFunc) (Answer, error) {
+	r := forward.Request{Method: get, Host: q.Target.Host, BasePath: q.Target.BasePath, Fields: wantJSON, BodyLength: forward.NoBody, Credential: q.Credential, Filter: q.Filter}
+	if q.Query != "" {
+		r.Query = []byte(q.Query)
+	}
+	return client.Do(context.Background(), q.Target, dial, forward.AppendHead(nil, &r))
+}
+
+// Reading is what an answer tells.
+type Reading struct {
+	Used, Limit config.Units // Limit is 0 if it is not told
+	AsOf        time.Time    // when that was counted; zero = it is not told
+}
+
+// Read finds what is asked for in an answer. It is false if the answer does not say what is
+// used.
+func Read(body []byte, u *config.Usage) (r Reading, ok bool) {
+	at := func(path string) string {
+		if path == "" {
+			return ""
+		}
+		return string(bytes.Trim(jsonrpc.At(body, strings.Split(path, ".")), `"`))
+	}
+	if r.Used, ok = units(at(u.Used)); !ok {
+		return r, false
+	}
+	r.Limit, _ = units(at(u.Limit))
+	r.AsOf, _ = time.Parse(time.RFC3339, at(u.AsOf))
+	return r, true
+}
+
+// maxUnits is the highest total that a window can have.
+const maxUnits = 1e12
+
+func units(text string) (config.Units, bool) {
+	n, err := strconv.ParseFloat(text, 64)
+	if err != nil || !(n >= 0 && n <= maxUnits) {
+		return 0, false
+	}
+	return config.Units(n * float64(config.Unit)), true
+}

@@ -1,0 +1,185 @@
+// Package price says what requests cost by a provider's plan: the first of its rules
+// that fits a request or, in JSON-RPC, one of its calls has the price.
+//
+// A Matcher is immutable and safe for simultaneous use. Only Compile allocates.
+package price
+
+import (
+	"bytes"
+	"math/bits"
+	"strings"
+
+	"apiproxy.internal/dataplane/internal/http1"
+	"apiproxy.internal/dataplane/internal/protocol/glob"
+	"apiproxy.internal/shared/config"
+)
+
+// Prices are what a request costs in each window of an account, in the order of
+// config.ResolvedAccount.Windows.
+type Prices [config.MaxWindows]config.Units
+
+// Plus is the price of both.
+func (p Prices) Plus(q Prices) Prices {
+	for w := range p {
+		p[w] += q[w]
+	}
+	return p
+}
+
+// Matcher has the compiled rules of a plan.
+type Matcher struct {
+	prices []Prices // by rule; one more for what fits none
+	batch  Prices
+
+	// What rules want of the HTTP request. The pairs are apart because all of them are
+	// looked at, and most conditions are not.
+	http      []condition
+	pathPairs []uint64
+	always    ruleSet // rules that want nothing of it
+
+	// What rules want of a call's method; one that wants nothing fits any.
+	methods     []glob.Pattern
+	methodPairs []uint64
+	calls       ruleSet // rules for calls alone
+}
+
+// condition is what a rule wants of the HTTP request: all that is set.
+type condition struct {
+	rule                int
+	method, path, query glob.Pattern
+	header              []string // one pattern of a name in lower case
+	value               glob.Pattern
+}
+
+// Compile prepares the rules of a plan. Those beyond the 128th are ignored; package
+// config allows fewer.
+func Compile(plan *config.Plan) *Matcher {
+	windows := plan.WindowNames()
+	m := &Matcher{batch: same(plan.BatchExtra, windows)}
+	for i := range plan.Costs[:min(len(plan.Costs), ruleSetSize)] {
+		c := plan.Costs[i].Patterns()
+		var prices Prices
+		for w, name := range windows[:min(len(windows), len(prices))] {
+			prices[w] = c.In(name)
+		}
+		m.prices = append(m.prices, prices)
+		method := glob.Compile(c.RPC)
+		m.methods = append(m.methods, method)
+		m.methodPairs = append(m.methodPairs, method.Pairs())
+		if c.RPC != "" {
+			m.calls.add(i)
+		}
+		if c.HTTPMethod+c.Path+c.Query+c.Header == "" {
+			m.always.add(i)
+			continue
+		}
+		cond := condition{rule: i, method: glob.Compile(c.HTTPMethod), path: glob.Compile(c.Path), query: glob.Compile(c.Query)}
+		if c.Header != "" {
+			name, value, _ := strings.Cut(c.Header, ":")
+			cond.header, cond.value = []string{strings.ToLower(name)}, glob.Compile(strings.TrimSpace(value))
+		}
+		m.http = append(m.http, cond)
+		m.pathPairs = append(m.pathPairs, cond.path.Pairs())
+	}
+	m.prices = append(m.prices, same(config.Unit, windows))
+	return m
+}
+
+func same(price config.Units, windows []string) (p Prices) {
+	for w := range windows[:min(len(windows), len(p))] {
+		p[w] = price
+	}
+	return p
+}
+
+// BatchExtra is what a JSON-RPC batch costs beside its calls.
+func (m *Matcher) BatchExtra() Prices { return m.batch }
+
+// Request is a request whose price is asked, or that of its calls. The zero value has
+// none.
+type Request struct {
+	m    *Matcher
+	fits ruleSet // as far as the HTTP request is concerned
+}
+
+// Request looks at an HTTP request. path is what follows the provider's prefix, from
+// "/" on; query has no "?". Nothing of the arguments is kept.
+func (m *Matcher) Request(method, path, query []byte, fields []http1.Field) Request {
+	r := Request{m, m.always}
+	if bytes.IndexByte(path, '%') >= 0 || len(path) > 1 && path[len(path)-1] == '/' {
+		path = config.AppendPricedPath(make([]byte, 0, 256), path) // on the stack, unless it is longer
+	}
+	have := glob.Pairs(path)
+	for i := glob.Next(m.pathPairs, 0, have); i < len(m.http); i = glob.Next(m.pathPairs, i+1, have) {
+		if m.http[i].holds(method, path, query, fields) {
+			r.fits.add(m.http[i].rule)
+		}
+	}
+	return r
+}
+
+func (c *condition) holds(method, path, query []byte, fields []http1.Field) bool {
+	return c.path.Matches(path) && c.method.Matches(method) && c.hasParameter(query) && c.hasField(fields)
+}
+
+// hasParameter compares the whole query and each parameter.
+func (c *condition) hasParameter(query []byte) bool {
+	fits := c.query.Matches(query)
+	for more := !fits; more && !fits; {
+		var parameter []byte
+		parameter, query, more = bytes.Cut(query, []byte{'&'})
+		fits = c.query.Matches(parameter)
+	}
+	return fits
+}
+
+func (c *condition) hasField(fields []http1.Field) bool {
+	if c.header == nil {
+		return true
+	}
+	for _, f := range fields {
+		if http1.MatchesAny(c.header, f.Name) && c.value.Matches(f.Value) {
+			return true
+		}
+	}
+	return false
+}
+
+// NoRule is in place of a rule's index where none fits.
+const NoRule = config.MaxCosts
+
+// Price is that of a request without calls, and the index of its rule.
+func (r Request) Price() (p Prices, rule int) {
+	without := ruleSet{r.fits[0] &^ r.m.calls[0], r.fits[1] &^ r.m.calls[1]}
+	if rule = without.first(); rule < len(r.m.methods) {
+		return r.m.prices[rule], rule
+	}
+	return r.m.prices[len(r.m.methods)], NoRule
+}
+
+// Call is the price of one JSON-RPC call of the request, and its rule likewise.
+func (r Request) Call(method []byte) (p Prices, rule int) {
+	have := glob.Pairs(method)
+	for i := glob.Next(r.m.methodPairs, 0, have); i < len(r.m.methods); i = glob.Next(r.m.methodPairs, i+1, have) {
+		if r.fits.has(i) && r.m.methods[i].Matches(method) {
+			return r.m.prices[i], i
+		}
+	}
+	return r.m.prices[len(r.m.methods)], NoRule
+}
+
+// ruleSet has a bit for each rule.
+type ruleSet [2]uint64
+
+const ruleSetSize = 128
+
+func (s *ruleSet) add(i int)      { s[i/64] |= 1 << (i % 64) }
+func (s *ruleSet) has(i int) bool { return s[i/64]>>(i%64)&1 != 0 }
+
+// first is the first rule of the set; ruleSetSize if it is empty.
+func (s *ruleSet) first() int {
+	if s[0] != 0 {
+		return bits.TrailingZeros64(s[0])
+	}
+	return 64 + bits.TrailingZeros64(s[1])
+}
