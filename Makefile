@@ -6,7 +6,7 @@ export GOFLAGS += -trimpath
 # Static programs, as in the images: the C library would need 2 MB of memory.
 export CGO_ENABLED := 0
 
-.PHONY: help build run test test-all skips check slow utilisation race unit standalone tidy lint flaky fuzz bench sim accuracy accuracy-short bench-cluster mutation rules long compat bare upgrade clean rollout dist docker-test docker-ha manifests monitoring load backup
+.PHONY: help build run test test-all skips check slow utilisation race unit standalone tidy lint flaky fuzz bench sim accuracy accuracy-short bench-cluster mutation rules long compat bare upgrade clean rollout dist docker-test docker-ha manifests clients monitoring load backup
 
 help: ## show this list
 	@awk -F ':.*## ' '/^[a-z0-9\/-]+:.*## / {printf "  make %-14s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -75,7 +75,7 @@ standalone: ## build and tidy each module without the workspace: the planes must
 		GOWORK=off go -C $$m build ./... && GOWORK=off go -C $$m mod tidy -diff || exit 1; done
 
 tidy: ## tidy all go.mod files
-	@for m in $(MODULES) deploy/k8s/check deploy/release; do GOWORK=off go -C $$m mod tidy || exit 1; done
+	@for m in $(MODULES) deploy/k8s/check deploy/release loadtest/clients; do GOWORK=off go -C $$m mod tidy || exit 1; done
 	go work sync
 
 # A count, not a time: a fuzzing process that is stopped by the clock sometimes
@@ -146,6 +146,10 @@ dist: ## build what a release consists of into dist/: programs, a Debian package
 
 manifests: ## build the Kubernetes overlays and decode them strictly, offline
 	GOWORK=off go -C deploy/k8s/check vet ./... && GOWORK=off go -C deploy/k8s/check test -count=1 ./...
+
+# Nearly all of its time is compiling the libraries; vet would analyse them too, and make lint has it.
+clients: ## go-ethereum, openai-go and go-github through a node, compared with direct calls
+	GOWORK=off nice -n 19 go -C loadtest/clients test -vet=off -count=1 -timeout 3m ./...
 
 monitoring: ## a real Prometheus asks every query of dashboard and alerts under load
 	go vet -tags prometheus ./loadtest/monitoring

@@ -117,6 +117,9 @@ func TestShippedConfigurations(t *testing.T) {
 				"pagination": (*shipped).pagination, "request errors": (*shipped).requestErrors,
 			} {
 				t.Run(fmt.Sprintf("%s/plans=%t/%s", name, plans, scenario), func(t *testing.T) {
+					if name != "compose" {
+						e2e.Slow(t)
+					}
 					t.Parallel()
 					run(startShipped(t, file, plans))
 				})
