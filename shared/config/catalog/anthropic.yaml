@@ -6,12 +6,12 @@ presets:
     plan: anthropic-tier-1
     cache_mode: rfc9111 # callers poll objects that change
 plans:
-  # Source, as of 2026-11-28: Anthropic's "Rate limits" and "Errors"; not confirmed since.
+  # Source, read 2026-12-25: third parties' summaries; Anthropic's own pages were not reachable.
   # Tokens are not counted. The month stands for the spend limit, which is not in requests.
   anthropic-tier-1:
     unit: requests
     windows:
-      minute: {limit: 50, per: minute}
+      minute: {limit: 50, per: minute} # reportedly a token bucket; as a period it follows the counter
       month: {limit: 1M, per: month}
     counters:
       - {window: minute, limit: anthropic-ratelimit-requests-limit, remaining: anthropic-ratelimit-requests-remaining, reset: anthropic-ratelimit-requests-reset, format: iso}

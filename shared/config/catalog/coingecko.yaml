@@ -32,7 +32,7 @@ plans:
       - {json: {at: status.error_code, is: 10006}, means: spent, window: month}
       - {json: {at: error_code, is: 10006}, means: spent, window: month}
       - {json: {at: error.status.error_code, is: 10006}, means: spent, window: month}
-      # No key, or one for the other host.
+      # No key, or one for the other host, where no preset reports that first.
       - {json: {at: status.error_code, is: [10002, 10010, 10011]}, means: bad_key}
       - {json: {at: error_code, is: [10002, 10010, 10011]}, means: bad_key}
       - {json: {at: error.status.error_code, is: [10002, 10010, 10011]}, means: bad_key}

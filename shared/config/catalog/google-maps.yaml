@@ -4,8 +4,8 @@ presets:
     auth: {type: query, param: key, value_env: GOOGLE_MAPS_API_KEY}
     plan: google-maps
 plans:
-  # Source, as of 2026-11-28: the status codes of Google's web services; not confirmed since.
-  # Errors have status 200.
+  # Source, read 2026-12-25: copies of Google's reference of status codes. The limits and the
+  # texts of error_message were not confirmed. Errors have status 200.
   google-maps:
     unit: requests
     windows:
