@@ -57,6 +57,7 @@ func (p *Proxy) passOn(x *exchange) {
 	x.passStatus(x.response.Status)
 	x.writeFields(x.status, x.clientFields(), everyField)
 	p.ownHeaders(x)
+	p.passHint(x)
 	switch {
 	case x.response.Body == http1.NoBody:
 		x.ctx.Response.ResetBody() // an earlier attempt may have left one

@@ -2,6 +2,7 @@ package proxy
 
 import (
 	"bytes"
+	"errors"
 	"time"
 
 	"apiproxy.internal/dataplane/internal/cache"
@@ -15,6 +16,7 @@ import (
 // told is what the plan of the account says of an answer.
 type told struct {
 	means   signal.Meaning
+	hint    string
 	part    bool          // only some calls of a batch are meant; the others have their answers
 	garbled bool          // a JSON-RPC call got no JSON-RPC response: another upstream may have one
 	wait    time.Duration // for how long the account is closed at least; 0 = it is not
@@ -106,6 +108,7 @@ func (x *exchange) understandCalls(a signal.Answer, begin, now int64) bool {
 // hear draws the conclusions of a signal. Of several the first that refuses counts.
 func (x *exchange) hear(s *signal.Signal, a *signal.Answer, begin, now int64) {
 	if t := &x.told; t.means == signal.None || !t.means.Refused() && s.Means.Refused() {
+		t.hint = s.Hint
 		t.means = s.Means
 	}
 	if !s.Means.Refused() {
@@ -146,6 +149,14 @@ func (x *exchange) readCounters(begin, now int64) {
 			used := max(r.Limit, w.Limit) - r.Remaining // a lower limit than ours counts as used
 			w.Part.Tell(now, lease.Told{Begin: begin, Cost: int64(x.bill.price[c.Window]), Used: int64(max(used, 0)), Left: int64(r.Reset)})
 		}
+	}
+}
+
+// passHint tells the caller and the log what the signal says to do.
+func (p *Proxy) passHint(x *exchange) {
+	if hint := x.told.hint; hint != "" {
+		x.ctx.Response.Header.Set("X-Proxy-Hint", hint)
+		p.UpstreamFailed(x.plan.Name, x.result.Outcome, errors.New(hint), x.requestID, x.traceID())
 	}
 }
 

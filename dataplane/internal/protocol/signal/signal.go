@@ -47,6 +47,7 @@ type Signal struct {
 	Means Meaning
 	// Windows are those that are closed, by their place in config.ResolvedAccount.Windows.
 	Windows []int
+	Hint    string
 
 	status      int // 0 = any
 	all, unless []clause
@@ -79,7 +80,7 @@ func Compile(plan *config.Plan, first ...config.Signal) *Matcher {
 		m.signals = append(m.signals, Signal{
 			Means: Meaning(slices.Index(meanings[:], s.Means)), Windows: windows(plan, s), status: s.Status,
 			all: m.compile(all), unless: m.compile(unless),
-			until: s.Until, instead: time.Duration(s.Else),
+			until: s.Until, instead: time.Duration(s.Else), Hint: s.Hint,
 		})
 		for status := range m.statuses {
 			m.statuses[status] = m.statuses[status] || s.Status == 0 || s.Status == status
