@@ -25,7 +25,7 @@ var cores = map[string][]string{
 	"ledger":     {shared + "quota"},
 	"membership": {shared + "status", shared + "wire"},
 	"rollout":    nil,
-	"closures":   {shared + "wire"},
+	"closures":   {shared + "wire", shared + "quota"},
 	"usage":      {shared + "config", shared + "wire"},
 	"stored":     {internal + "kv", shared + "wire"},
 }

@@ -38,10 +38,11 @@ type Controller struct {
 	stores      atomic.Pointer[[]status.Store]      // likewise
 	trouble     atomic.Pointer[string]              // why the lead cannot be renewed; nil = it can
 
-	orders   sync.Mutex // operators' orders to breakers and caches, one at a time
-	raising  atomic.Bool
-	lock     *broker.Lock
-	renewing sync.Mutex // the lock's one user at a time
+	orders       sync.Mutex // operators' orders to breakers and caches, one at a time
+	accommodated [2]uint64  // the revision and schema level that accommodate has seen last
+	raising      atomic.Bool
+	lock         *broker.Lock
+	renewing     sync.Mutex // the lock's one user at a time
 	*tasks
 	failed chan error
 

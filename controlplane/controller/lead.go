@@ -183,6 +183,7 @@ func (c *Controller) renew() {
 		}
 		if err == nil && tick {
 			c.reelect()
+			c.accommodate()
 			if c.nats != nil {
 				c.nats.GiveAway()
 			}

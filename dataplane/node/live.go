@@ -45,7 +45,7 @@ func (n *Node) loadFirst() error {
 
 // unconfigured is what a node looks like from outside before it has a
 // configuration.
-var unconfigured = &published{Snapshot: &snapshot.Snapshot{Document: &config.Document{Server: config.Default().Server}}}
+var unconfigured = &published{Snapshot: &snapshot.Snapshot{Document: &config.Document{Server: config.DefaultServer()}}}
 
 // inForce is the configuration in force, never nil.
 func (n *Node) inForce() *published {

@@ -213,3 +213,12 @@ func (u *upgrade) checkAccounts() {
 		u.t.Errorf("used %.0f, but the upstream counts %.0f", month.Used, want)
 	}
 }
+
+// The seed has settings of the catalog that the releases lack.
+func TestOldNodeJoinsNewCluster(t *testing.T) {
+	eachRelease(t, func(t *testing.T, old *build) {
+		c := startCluster(t, current, 1, 1, "providers: {zerion: {preset: zerion, upstream: UPSTREAM, auth: {username_env: KEY}}}")
+		c.restart(c.nodes[0], old, func() { must(t, os.RemoveAll(c.nodes[0].dir)) })
+		c.awaitStatus(c.nodes[0].url+"/zerion/x", http.StatusOK)
+	})
+}

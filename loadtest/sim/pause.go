@@ -32,9 +32,12 @@ func Paused(nodes int, p quota.Params, load string, pause int64) Config {
 var PausedLimits = []quota.Params{{Num: 200, Den: 1, Burst: 200}, {Num: 300, Den: 1, Burst: 600}, {Num: 1000, Den: 1, Burst: 2000}}
 
 // Peak is how much of the peak is admitted, in per cent of what one central bucket admits:
-// the mean of five runs, and what was broken first.
+// the mean of several runs, and what was broken first.
 func Peak(nodes int, p quota.Params, load string, pause int64) (used float64, first string) {
-	const seeds = 5
+	seeds := 5.0
+	if load == "one" && nodes >= 10 { // these runs differ by several per cent
+		seeds = 20
+	}
 	for seed := range uint64(seeds) {
 		c := Paused(nodes, p, load, pause)
 		c.Seed = seed + 1

@@ -72,7 +72,7 @@ func presetProvider(name string) Provider {
 // defaultProviders reads the default providers as input: validation asks which fields were given.
 func (r *report) defaultProviders(doc *Document) {
 	providers := &node{kind: kindObject}
-	for name := range doc.Providers {
+	for name := range defaultSettings().RateLimit.PerProvider {
 		providers = providers.with(name, catalog().presets[name].onLine(0))
 	}
 	binder{r}.value("providers", providers, reflect.ValueOf(&doc.Providers).Elem(), "")

@@ -46,6 +46,18 @@ type Document struct {
 // Default is the guide's configuration with its three providers: what an empty
 // file means. Each call returns a fresh copy.
 func Default() *Document {
+	doc := defaultSettings()
+	for name := range doc.RateLimit.PerProvider {
+		doc.Providers[name] = presetProvider(name)
+	}
+	return doc
+}
+
+// DefaultServer is Default().Server. It does not read the catalog, which takes memory.
+func DefaultServer() Server { return defaultSettings().Server }
+
+// defaultSettings is Default without its providers.
+func defaultSettings() *Document {
 	return &Document{
 		RateLimit: RateLimit{
 			Global: limit(1000, 2000),
@@ -84,11 +96,7 @@ func Default() *Document {
 			IdleTimeout:    Duration(75 * time.Second),
 			WriteTimeout:   Duration(60 * time.Second),
 		},
-		Providers: map[string]Provider{
-			"zerion":    presetProvider("zerion"),
-			"coingecko": presetProvider("coingecko"),
-			"alchemy":   presetProvider("alchemy"),
-		},
+		Providers: map[string]Provider{},
 	}
 }
 

@@ -108,13 +108,11 @@ func notText(data []byte) int {
 }
 
 func (r *report) document(tree *node) *Document {
-	doc := Default()
+	doc := defaultSettings()
 	if tree.has("rate_limit") {
 		doc.RateLimit = RateLimit{}
 	}
-	if tree.has("providers") {
-		doc.Providers = map[string]Provider{}
-	} else {
+	if !tree.has("providers") {
 		r.defaultProviders(doc)
 	}
 	if tree.kind == kindNull {

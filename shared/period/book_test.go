@@ -185,7 +185,10 @@ func TestRestoredSpareIsNotClaimedTwice(t *testing.T) {
 	s, doc := newShelf(), layout(t, "p/a=X")
 	s.Configure(s.now, doc)
 	s.spend(window, 998)
-	s.stop()
+	s.write(-1) // reserves the rest
+	if s.stop(); s.store[window].Spare != 2*unit {
+		t.Fatalf("%+v", s.store[window])
+	}
 	backup := maps.Clone(s.store)
 	if s.start(doc); !s.spend(window, 2) {
 		t.Fatal("the spare units are not served")

@@ -1,6 +1,7 @@
 package leader
 
 import (
+	"cmp"
 	"time"
 
 	"apiproxy.internal/shared/config"
@@ -42,3 +43,19 @@ func (n *node) schema(epoch uint64) int {
 
 // Expect makes Progress count the nodes that have joined since a revision was published.
 func (l *Leader) Expect(revision uint64) { l.rollout.Expect(revision, l.live()) }
+
+// RefusingSchema is the lowest level of the older live nodes that have refused the revision in
+// force. It is 0 if there is none, or while another node's configuration may replace it.
+func (l *Leader) RefusingSchema() (lowest int) {
+	for _, id := range l.live() {
+		if l.Diverged(id) {
+			return 0
+		}
+		if n := l.nodes[id]; n != nil && n.last.Refused != nil && n.last.Refused.Revision == l.origin.Revision {
+			if level := n.schema(l.epoch); level > 0 && level < cmp.Or(lowest, config.SchemaLevel()) {
+				lowest = level
+			}
+		}
+	}
+	return lowest
+}

@@ -36,6 +36,7 @@ func TestTrialSchedule(t *testing.T) {
 func TestCommandIsNeverTried(t *testing.T) {
 	s := NewSet(func() {})
 	s.Restore(0, []wire.Closure{{Name: "k", LeftMS: -1, Author: "ann"}})
+	s.Get("k").Unclaim() // by a trial that began before the command
 	if s.Get("k").Reopen(second); trialTimes(s.Get("k"), 7200) != nil {
 		t.Error("a request has passed")
 	}
