@@ -108,9 +108,9 @@ linters:
           deny:
             - {pkg: github.com/nats-io, desc: only internal/broker knows the NATS library}
         fasthttp:
-          files: ["**/dataplane/**", "!**/dataplane/internal/proxy/**", "!**/dataplane/node/**"]
+          files: ["**/dataplane/**", "!**/dataplane/internal/downstream/fast/**", "!**/dataplane/internal/proxy/*_test.go", "!**/dataplane/node/**"]
           deny:
-            - {pkg: github.com/valyala/fasthttp, desc: proxy is the request path and node wires the server; the stages take bytes}
+            - {pkg: github.com/valyala/fasthttp, desc: downstream/fast adapts it and node wires the server; the stages take bytes}
 
     errcheck:
       exclude-functions:

@@ -1,6 +1,8 @@
 package dataplane_test
 
 import (
+	"os"
+	"slices"
 	"testing"
 
 	"apiproxy.internal/shared/archtest"
@@ -38,16 +40,55 @@ var cores = map[string][]string{
 	"upstream/forward":       {internal + "http1", internal + "upstream/credential"},
 	"upstream/credential":    {"apiproxy.internal/shared/config", "apiproxy.internal/shared/plain"},
 
+	"protocol":         {internal + "protocol/...", internal + "http1", "apiproxy.internal/shared/config"},
 	"protocol/jsonrpc": nil,
 	"protocol/glob":    nil,
 	"protocol/price":   {internal + "protocol/glob", internal + "http1", "apiproxy.internal/shared/config"},
-	"protocol/signal": {internal + "protocol/glob", internal + "http1", internal + "cache", internal + "protocol/jsonrpc", internal + "upstream/retry", "apiproxy.internal/shared/config",
+	"protocol/signal": {internal + "protocol/glob", internal + "http1", internal + "protocol/jsonrpc", internal + "upstream/retry", "apiproxy.internal/shared/config",
 		"github.com/klauspost/compress/...", "github.com/molecule-man/go-brrr"}, // functions of bytes
 	"cache":          {internal + "http1"},
 	"cache/decision": {internal + "cache"},
 	"cache/store":    nil,
 	"cache/coalesce": nil,
 	"cache/tier":     {"github.com/klauspost/compress/s2"}, // a function of bytes
+}
+
+// layers are the folders of internal from the top down. Each imports only from layers below its own.
+var layers = [][]string{
+	{"proxy"},
+	{"snapshot"},
+	{"member"},
+	{"admission", "cache"},
+	{"protocol", "telemetry"},
+	{"upstream", "downstream"},
+	{"lease", "breaker"},
+	{"http1", "limit", "route", "outcome", "socket", "clock"},
+}
+
+func TestImportsPointDown(t *testing.T) {
+	var rules []archtest.Rule
+	for i, layer := range layers {
+		for _, folder := range layer {
+			allowed := []string{internal + folder + "/..."}
+			for _, below := range slices.Concat(layers[i+1:]...) {
+				allowed = append(allowed, internal+below+"/...")
+			}
+			rules = append(rules, archtest.Rule{
+				Packages: allowed[:1], Forbid: []string{module + "..."}, Allow: allowed,
+				Because: "a folder is understood with those below it alone",
+			})
+		}
+	}
+	archtest.Imports(t, rules)
+	folders, err := os.ReadDir("internal")
+	if err != nil || len(folders) != len(rules) {
+		t.Errorf("internal has %d folders (%v), and %d have a layer", len(folders), err, len(rules))
+	}
+}
+
+func TestAdmissionNeverWaits(t *testing.T) {
+	archtest.NoCall(t, []string{internal + "admission"}, "time", []string{"Sleep", "After", "NewTimer"},
+		"it returns Pending, and the request path has the one wait")
 }
 
 func TestImports(t *testing.T) {
@@ -113,9 +154,9 @@ func TestImports(t *testing.T) {
 			Because: "one place to change the Redis library. It is rueidis: of go-redis, as well kept, 16 requests at a time take 20 µs of processor time each, of this 12, because they share connections",
 		},
 		{
-			Packages: []string{module + "..."}, Except: []string{internal + "proxy", module + "node"},
+			Packages: []string{module + "..."}, Except: []string{internal + "downstream/fast", module + "node"},
 			Forbid:  []string{fasthttp},
-			Because: "proxy is the request path and node wires the server; the stages between take bytes, so that they can be tested and fuzzed without one",
+			Because: "one adapter makes sessions of its requests and node wires the server; the stages take bytes, so that they can be tested and fuzzed without one",
 		},
 	})
 }
@@ -145,7 +186,7 @@ func TestCoresArePure(t *testing.T) {
 
 // The clock is an argument: only so can a test be exact about time.
 func TestCoresTakeTheTime(t *testing.T) {
-	packages := []string{internal + "cache/turn"} // no core, because it works with a snapshot's plans
+	packages := []string{internal + "cache/turn"} // no core, because it knows upstream targets
 	for core := range cores {
 		if core != "member" {
 			packages = append(packages, internal+core)

@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"apiproxy.internal/dataplane/internal/admission"
 	"apiproxy.internal/dataplane/internal/admission/closure"
 	"apiproxy.internal/dataplane/internal/admission/totals"
 	"apiproxy.internal/dataplane/internal/breaker"
@@ -241,7 +242,7 @@ func (n *Node) gauges() metrics.NodeGauges {
 
 // limitGauge is what the node may spend of a limit: all of it when it is on its
 // own, else its lease.
-func (n *Node) limitGauge(l *snapshot.Limit) metrics.LimitGauge {
+func (n *Node) limitGauge(l *admission.Limit) metrics.LimitGauge {
 	g := metrics.LimitGauge{Limit: l.Scope, Of: l.Of, Share: l.Limit.Rate.Float(), Tokens: float64(l.Peek(n.clock()).Remaining)}
 	if l.Lease != nil {
 		s := l.Lease.Status(n.clock())

@@ -7,6 +7,7 @@ import (
 
 	"github.com/valyala/fasthttp"
 
+	"apiproxy.internal/dataplane/internal/downstream/fast"
 	"apiproxy.internal/dataplane/internal/http1"
 	"apiproxy.internal/dataplane/internal/route"
 	"apiproxy.internal/shared/explain"
@@ -19,7 +20,7 @@ func (n *Node) handle(ctx *fasthttp.RequestCtx) {
 		n.answer(ctx, serve)
 		return
 	}
-	n.proxy.Handle(ctx)
+	fast.Serve(ctx, n.proxy)
 }
 
 // handleAdmin serves the admin port, which proxies nothing.
@@ -91,7 +92,7 @@ func strict(h *fasthttp.RequestHeader) error {
 // questions about requests. After a body the connection ends, because where that ended is
 // fasthttp's word.
 func (n *Node) answer(ctx *fasthttp.RequestCtx, serve fasthttp.RequestHandler) {
-	ctx.Response.Reset() // the answer gets fasthttp's Date again, see proxy.Configure
+	ctx.Response.Reset() // the answer gets fasthttp's Date again, see fast.Configure
 	header := &ctx.Request.Header
 	if length := header.ContentLength(); length != 0 && length != -2 {
 		defer ctx.SetConnectionClose()

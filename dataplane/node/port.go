@@ -10,6 +10,7 @@ import (
 	"github.com/valyala/fasthttp"
 
 	"apiproxy.internal/dataplane/internal/downstream"
+	"apiproxy.internal/dataplane/internal/downstream/fast"
 	"apiproxy.internal/dataplane/internal/socket"
 	"apiproxy.internal/shared/config"
 )
@@ -54,7 +55,7 @@ func (n *Node) serve(l net.Listener, certificate *tls.Config, equip func(*fastht
 		Concurrency: maxConcurrency,
 		Logger:      serverLog{n.log},
 	}
-	n.proxy.Configure(p.server)
+	fast.Configure(p.server, n.proxy)
 	equip(p.server)
 	l = &capped{Listener: l, conns: p.conns, limits: n.limits, log: n.log, refuse: func(c net.Conn) {
 		n.refuseConn(c, certificate == nil)

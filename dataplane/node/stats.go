@@ -3,9 +3,9 @@ package node
 import (
 	"net"
 
+	"apiproxy.internal/dataplane/internal/admission"
 	"apiproxy.internal/dataplane/internal/cache/store"
 	"apiproxy.internal/dataplane/internal/outcome"
-	"apiproxy.internal/dataplane/internal/snapshot"
 	"apiproxy.internal/dataplane/internal/telemetry/metrics"
 	"apiproxy.internal/shared/config"
 	"apiproxy.internal/shared/wire"
@@ -37,7 +37,7 @@ func (n *Node) stats() *wire.Stats {
 	return s
 }
 
-func unusedKeys(accounts []*snapshot.Account, now int64) (names []string) {
+func unusedKeys(accounts []*admission.Account, now int64) (names []string) {
 	for _, a := range accounts {
 		for _, k := range a.Keys {
 			if !k.Usable(now) {

@@ -3,6 +3,7 @@ package node
 import (
 	"time"
 
+	"apiproxy.internal/dataplane/internal/admission"
 	"apiproxy.internal/dataplane/internal/breaker"
 	"apiproxy.internal/dataplane/internal/outcome"
 	"apiproxy.internal/dataplane/internal/snapshot"
@@ -80,7 +81,7 @@ func (n *Node) windows(plans []*snapshot.Plan, now time.Time) map[string]period.
 }
 
 // partStatus is what the part of this node says of a window.
-func partStatus(w *snapshot.Window, now time.Time, clock int64) period.Status {
+func partStatus(w *admission.Window, now time.Time, clock int64) period.Status {
 	part, limit := w.Part.Status(clock), int64(w.Limit)
 	s := period.Status{Limit: limit, Unspent: part.Level, Foreign: part.Foreign}
 	switch {

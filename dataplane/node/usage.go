@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"apiproxy.internal/dataplane/internal/snapshot"
+	"apiproxy.internal/dataplane/internal/admission"
 )
 
 // readUsage asks providers what accounts have used, as often as the configuration says. In a
@@ -35,7 +35,7 @@ func (n *Node) readUsage(ctx context.Context) {
 }
 
 // usages are those of all accounts, one for each that several providers share.
-func (n *Node) usages() (all []*snapshot.Usage) {
+func (n *Node) usages() (all []*admission.Usage) {
 	current := n.current.Load()
 	if current == nil {
 		return nil

@@ -90,11 +90,3 @@ var acceptEncoding, identity = []byte("Accept-Encoding"), []byte("identity")
 // Encoded reports whether the body below these fields is not what it seems (RFC
 // 9110 §8.4).
 func Encoded(fields []http1.Field) bool { return has(fields, "content-encoding") }
-
-// IsEventStream reports whether the answer with these fields is one that goes on for
-// as long as somebody listens.
-func IsEventStream(fields []http1.Field) bool {
-	value, _ := http1.Get(fields, "content-type")
-	const name = "text/event-stream"
-	return len(value) >= len(name) && http1.EqualFold(value[:len(name)], name)
-}

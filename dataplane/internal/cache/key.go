@@ -17,7 +17,7 @@ type Key struct {
 	// same to the provider: their bytes as it sees them, never decoded, the order of
 	// parameters kept. What the provider's credential adds is in no key.
 	Target []byte
-	// Scope ends the resource; see snapshot.Plan.CacheScope. All scopes have the same length.
+	// Scope ends the resource; see turn.Rules.CacheScope. All scopes have the same length.
 	Scope  string
 	Method outcome.Method
 	Fields []http1.Field // of the request

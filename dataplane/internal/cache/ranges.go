@@ -98,8 +98,8 @@ func (w *Directives) rangeHolds(stored []http1.Field) bool {
 	if !ok {
 		return false
 	}
-	at, ok := ParseDate(date)
-	since, valid := ParseDate(modified)
+	at, ok := http1.ParseDate(date)
+	since, valid := http1.ParseDate(modified)
 	return ok && valid && at.Sub(since) >= 60*1e9
 }
 

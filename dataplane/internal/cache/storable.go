@@ -153,7 +153,7 @@ func (c *control) lifetime(a *Answer) (int64, bool) {
 	if !ok {
 		return 0, false
 	}
-	expires, valid := ParseDate(value)
+	expires, valid := http1.ParseDate(value)
 	if !valid {
 		return 0, true // "0" above all: expired already (§5.3)
 	}
@@ -172,7 +172,7 @@ func (a *Answer) initialAge() int64 {
 	return max(corrected, span(a.Date.Sub(a.date())))
 }
 
-func (a *Answer) date() time.Time { return Date(a.dated(), a.Date) }
+func (a *Answer) date() time.Time { return http1.Date(a.dated(), a.Date) }
 
 func (a *Answer) dated() []http1.Field {
 	if a.Dated != nil {

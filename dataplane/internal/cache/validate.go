@@ -22,7 +22,7 @@ func (w *Directives) NotModified(status int, stored []http1.Field) bool {
 	if w.modifiedSince == nil || status != 200 {
 		return false
 	}
-	since, ok := ParseDate(w.modifiedSince)
+	since, ok := http1.ParseDate(w.modifiedSince)
 	if !ok {
 		return false // §13.1.3: ignored
 	}
@@ -30,7 +30,7 @@ func (w *Directives) NotModified(status int, stored []http1.Field) bool {
 	if !ok {
 		return false
 	}
-	modified, ok := ParseDate(value)
+	modified, ok := http1.ParseDate(value)
 	return ok && !modified.After(since)
 }
 

@@ -261,3 +261,21 @@ func hexDigit(c byte) int {
 	}
 	return -1
 }
+
+// ReadUpTo reads to the end of r, or until n bytes are there.
+func ReadUpTo(r io.Reader, dst []byte, n int) ([]byte, error) {
+	for len(dst) < n {
+		if len(dst) == cap(dst) {
+			dst = append(dst, 0)[:len(dst)]
+		}
+		m, err := r.Read(dst[len(dst):min(cap(dst), n)])
+		dst = dst[:len(dst)+m]
+		if err == io.EOF {
+			break
+		}
+		if err != nil {
+			return dst, err
+		}
+	}
+	return dst, nil
+}

@@ -178,3 +178,11 @@ func trimEnd(b []byte) []byte {
 	}
 	return b
 }
+
+// IsEventStream reports whether the answer with these fields is one that goes on for
+// as long as somebody listens.
+func IsEventStream(fields []Field) bool {
+	value, _ := Get(fields, "content-type")
+	const name = "text/event-stream"
+	return len(value) >= len(name) && EqualFold(value[:len(name)], name)
+}

@@ -4,12 +4,8 @@ import (
 	"bytes"
 	"errors"
 	"math/rand/v2"
-	"net"
-	"net/netip"
 	"strconv"
 	"strings"
-
-	"github.com/valyala/fasthttp"
 
 	"apiproxy.internal/dataplane/internal/downstream/clientaddr"
 	"apiproxy.internal/dataplane/internal/http1"
@@ -29,33 +25,32 @@ var errLongMethod = errors.New("the method is longer than 32 bytes")
 // admit checks what every request must fulfil before it is looked at: validity,
 // size, and the node's cap of requests in flight.
 func (p *Proxy) admit(x *exchange) bool {
-	header := &x.ctx.Request.Header
 	x.requestID = appendNewID(x.idBuf[:0])
 	if x.snap == nil {
 		return p.refuse(x, refusalNoConfig)
 	}
-	if len(header.RequestURI()) > maxTarget {
+	if len(x.raw.Target) > maxTarget {
 		return p.refuse(x, refusalLongTarget)
 	}
-	if len(header.RawHeaders()) > maxFields {
+	if len(x.raw.Section) > maxFields {
 		return p.refuse(x, refusalLongHead)
 	}
-	if err := x.parse(header); err != nil {
+	if err := x.parse(); err != nil {
 		r := refusalBadRequest
 		if r.detail = strings.TrimPrefix(err.Error(), "http1: "); errors.Is(err, http1.ErrTooMany) {
-			r.status = fasthttp.StatusRequestHeaderFieldsTooLarge
+			r.status = 431
 		}
 		return p.refuse(x, r)
 	}
 	p.joinTrace(x)
 	// A refusal from here on is counted where the request was going.
-	if x.plan, x.rest, _ = x.snap.Routes.Match(x.path); x.plan != nil {
-		x.destination = firstDestination(x.plan)
+	if x.plan, x.request.Path, _ = x.snap.Routes.Match(x.path); x.plan != nil {
+		x.Destination, x.request.Calls = x.plan.First(), x.plan.BodyIsQuestion(x.method)
 	}
 	if r := p.unsupported(x); r != nil {
 		return p.refuse(x, *r)
 	}
-	if length := header.ContentLength(); length != chunkedBody && int64(length) > x.snap.MaxBody {
+	if x.raw.Length > x.snap.MaxBody {
 		return p.refuse(x, refusalLargeBody)
 	}
 	if x.inFlight > x.snap.MaxInFlight {
@@ -66,35 +61,34 @@ func (p *Proxy) admit(x *exchange) bool {
 
 // parse reads the target and the fields from the raw bytes, so that what was
 // checked is what is forwarded.
-func (x *exchange) parse(header *fasthttp.RequestHeader) (err error) {
-	x.client = peerAddr(x.ctx.RemoteAddr())
-	if len(header.Method()) > maxMethod {
+func (x *exchange) parse() (err error) {
+	if len(x.raw.Method) > maxMethod {
 		return errLongMethod
 	}
-	if x.fields, err = http1.ParseFields(x.fields[:0], header.RawHeaders()); err != nil {
+	if x.request.Fields, err = http1.ParseFields(x.request.Fields[:0], x.raw.Section); err != nil {
 		return err
 	}
-	if err = http1.CheckRequest(header.Protocol(), x.fields); err != nil {
+	if err = http1.CheckRequest(x.raw.Protocol, x.request.Fields); err != nil {
 		return err
 	}
-	x.client = clientaddr.Derive(x.client, x.snap.Trusted, x.fields)
-	if id, ok := http1.Get(x.fields, "x-request-id"); ok && validID(id) && !x.snap.Secrets.Leaks(id) {
+	x.client = clientaddr.Derive(x.client, x.snap.Trusted, x.request.Fields)
+	if id, ok := http1.Get(x.request.Fields, "x-request-id"); ok && validID(id) && !x.snap.Secrets.Leaks(id) {
 		x.requestID = append(x.idBuf[:0], id...)
 	}
 	x.idBuf = x.requestID
-	host, _ := http1.Get(x.fields, "host")
-	x.path, x.query, err = route.Split(route.OriginForm(header.RequestURI(), host, x.ctx.IsTLS()))
+	host, _ := http1.Get(x.request.Fields, "host")
+	x.path, x.request.Query, err = route.Split(route.OriginForm(x.raw.Target, host, x.raw.TLS))
 	return err
 }
 
 // unsupported finds what is well-formed but not served. A loop is found here, before
 // the caller's Via is dropped.
 func (p *Proxy) unsupported(x *exchange) *refusal {
-	if header := &x.ctx.Request.Header; header.IsConnect() || header.IsTrace() {
+	if m := x.raw.Method; string(m) == "CONNECT" || string(m) == "TRACE" {
 		return &refusalMethod
 	}
-	for i := range x.fields {
-		switch name, value := x.fields[i].Name, x.fields[i].Value; {
+	for i := range x.request.Fields {
+		switch name, value := x.request.Fields[i].Name, x.request.Fields[i].Value; {
 		case http1.EqualFold(name, "upgrade"):
 			// An offer that is not taken up (RFC 9110 §7.8), but for the one of a client
 			// that can do nothing with any other answer.
@@ -137,15 +131,6 @@ func (p *Proxy) route(x *exchange) bool {
 	return true
 }
 
-// peerAddr is the address at the other end of the connection; invalid for one
-// that is not TCP, as in tests.
-func peerAddr(a net.Addr) netip.Addr {
-	if tcp, ok := a.(*net.TCPAddr); ok {
-		return tcp.AddrPort().Addr()
-	}
-	return netip.Addr{}
-}
-
 // validID accepts `[A-Za-z0-9_-]{1,64}`.
 func validID(id []byte) bool {
 	if len(id) == 0 || len(id) > 64 {
@@ -171,6 +156,17 @@ func appendNewID(dst []byte) []byte {
 
 // userAgent is for the log only.
 func (x *exchange) userAgent() []byte {
-	v, _ := http1.Get(x.fields, "user-agent")
+	v, _ := http1.Get(x.request.Fields, "user-agent")
 	return bytes.TrimSpace(v)
+}
+
+// paysForCalls reports whether the price of the request depends on its body.
+func (x *exchange) paysForCalls() bool {
+	return x.Account != nil && x.request.Calls
+}
+
+// isCoded reports whether the body is compressed: nobody sees how many calls are in it.
+func (x *exchange) isCoded() bool {
+	coding, coded := http1.Get(x.request.Fields, "content-encoding")
+	return coded && !http1.EqualFold(coding, "identity")
 }

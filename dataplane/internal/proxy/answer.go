@@ -2,9 +2,9 @@ package proxy
 
 import (
 	"bytes"
+	"errors"
 
-	"github.com/valyala/fasthttp"
-
+	"apiproxy.internal/dataplane/internal/cache/turn"
 	"apiproxy.internal/dataplane/internal/http1"
 	"apiproxy.internal/dataplane/internal/outcome"
 	"apiproxy.internal/dataplane/internal/upstream/forward"
@@ -12,26 +12,20 @@ import (
 
 // answer writes what the last attempt came to.
 func (p *Proxy) answer(x *exchange) {
-	x.destination = x.asked // whatever was chosen since
 	x.relinkBody()
 	if p.settleCache(x) {
 		return
 	}
 	switch {
-	case x.failedBody == errUnpaid:
-		p.dropConn(x)
-		p.refuseUnpaid(x, true)
 	case x.failedBody != nil:
-		p.dropConn(x)
-		p.refuse(x, bodyRefusal(x.failedBody))
+		p.refuseBody(x)
 	case x.exhausted:
-		p.dropConn(x)
 		p.refuse(x, refusalShort)
 	case !x.answered:
-		p.dropConn(x)
 		p.refuse(x, p.unanswered(x.result.Outcome))
 	case x.isForQuota():
-		p.refuseForAccount(x)
+		x.ticket.RefusedBy(p.Clock(), x.Account)
+		p.refuseQuota(x)
 	default:
 		p.passOn(x)
 	}
@@ -45,31 +39,25 @@ func (p *Proxy) unanswered(o outcome.AttemptOutcome) refusal {
 	case o == outcome.AttemptCanceled:
 		return refusalLeft
 	}
-	r := refusal{status: fasthttp.StatusBadGateway, kind: kindOf[o], detail: "the provider gave no usable answer"}
+	r := refusal{status: 502, kind: kindOf[o], detail: "the provider gave no usable answer"}
 	if o == outcome.AttemptTimeout {
-		r.status, r.detail = fasthttp.StatusGatewayTimeout, "the provider did not answer in time"
+		r.status, r.detail = 504, "the provider did not answer in time"
 	}
 	return r
 }
 
 // passOn hands the upstream's answer to the client.
 func (p *Proxy) passOn(x *exchange) {
-	x.passStatus(x.response.Status)
+	x.passStatus(x.stream.Head.Status)
 	x.writeFields(x.status, x.clientFields(), everyField)
-	p.ownHeaders(x)
 	p.passHint(x)
 	switch {
-	case x.response.Body == http1.NoBody:
-		x.ctx.Response.ResetBody() // an earlier attempt may have left one
-		p.dropConn(x)
 	case x.mustStream():
 		p.startStream(x)
+	case x.mayHaveLinks():
+		p.respond(x, x.absoluteLinks(x.stream.Held))
 	default:
-		if x.mayHaveLinks() {
-			x.ctx.Response.SwapBody(x.absoluteLinks(x.ctx.Response.SwapBody(nil)))
-		}
-		x.bytesOut = int64(len(x.ctx.Response.Body()))
-		p.dropConn(x)
+		p.respond(x, x.stream.Held)
 	}
 }
 
@@ -81,7 +69,6 @@ func (x *exchange) passStatus(status int) {
 	case status >= 400:
 		x.kind = outcome.Upstream4xx
 	}
-	x.ctx.SetStatusCode(status)
 }
 
 // clientFields are the answer's fields as they go to a client, and into the cache.
@@ -89,10 +76,10 @@ func (x *exchange) clientFields() []http1.Field {
 	if len(x.passing) > 0 {
 		return x.passing
 	}
-	fields := x.response.Fields
+	fields := x.stream.Head.Fields
 	named := forward.NamesFields(fields)
 	for _, f := range fields {
-		if http1.EqualFold(f.Name, "content-length") && x.response.Body == http1.NoBody {
+		if http1.EqualFold(f.Name, "content-length") && x.stream.Head.Body == http1.NoBody {
 			x.passing = append(x.passing, f) // of the body that HEAD or 304 leaves out
 			continue
 		}
@@ -113,5 +100,19 @@ func (x *exchange) clientFields() []http1.Field {
 
 // routed is the provider's prefix as the client wrote it, without a slash at the end.
 func (x *exchange) routed() []byte {
-	return bytes.TrimSuffix(x.path[:len(x.path)-len(x.rest)], []byte{'/'})
+	return bytes.TrimSuffix(x.path[:len(x.path)-len(x.request.Path)], []byte{'/'})
+}
+
+// passHint tells the caller and the log what the signal says to do.
+func (p *Proxy) passHint(x *exchange) {
+	if hint := x.Meter.Hint; hint != "" {
+		x.reply.Add("X-Proxy-Hint", hint)
+		p.UpstreamFailed(x.plan.Name, x.result.Outcome, errors.New(hint), x.requestID, x.traceID())
+	}
+}
+
+// isForQuota reports whether the answer is a refusal for the account's quota, which no caller
+// gets: one within a success is passed as it came.
+func (x *exchange) isForQuota() bool {
+	return x.forCache() == turn.Limited && x.stream.Head.Status/100 != 2
 }

@@ -6,6 +6,7 @@ import (
 	"io"
 	"net"
 	"syscall"
+	"time"
 
 	"apiproxy.internal/dataplane/internal/http1"
 	"apiproxy.internal/dataplane/internal/outcome"
@@ -33,114 +34,55 @@ func (p *Proxy) readBody(x *exchange) bool {
 		x.expectation = continued // and the client is told to go on
 		return false
 	}
-	err := x.readBody()
-	if x.plan.BodyIsQuestion(x.method) {
+	err := p.bufferBody(x)
+	if x.request.Calls {
 		x.waited = p.Clock() // cache and provider's limit are asked now
 	}
 	if err == nil {
 		return true
 	}
-	x.returnAttempt() // the caller has used up his own share all the same
-	return p.refuse(x, bodyRefusal(err))
+	return p.refuseBody(x) // the caller has used up his own share all the same
 }
 
-func (x *exchange) readBody() error {
-	source := x.ctx.RequestBodyStream()
-	length := x.ctx.Request.Header.ContentLength()
+func (p *Proxy) bufferBody(x *exchange) error {
+	source, length := x.session.Body(), x.raw.Length
 	if source == nil || length == 0 {
 		if length == 0 && (x.method == outcome.MethodPost || x.method == outcome.MethodPut || x.method == outcome.MethodPatch) {
 			x.bodyLength = 0 // RFC 9110 §8.6: these announce even an empty body
 		}
 		return nil
 	}
-	if length == chunkedBody {
-		length = -1
-	}
-	x.source = clientBody{x: x, r: source, left: x.snap.MaxBody, announced: int64(length)}
+	x.source = clientBody{p: p, x: x, r: source, left: x.snap.MaxBody, announced: length}
 	counted := &x.source
 	if length < 0 {
 		counted.chunks.ResetRequest(bufio.NewReader(source))
 		counted.r = &counted.chunks
 	}
-	if x.plan.BodyIsQuestion(x.method) {
+	if x.request.Calls {
 		counted.most = x.plan.RPC.MaxBatch
 	}
 	if length > maxBuffered && !x.paysForCalls() {
-		x.bodyStream, x.bodyLength = counted, int64(length)
+		x.request.Streamed, x.bodyLength = true, length
 		return nil
 	}
-	held, err := readUpTo(counted, x.bodyBuf[:0], maxBuffered+1)
+	held, err := http1.ReadUpTo(counted, x.bodyBuf[:0], maxBuffered+1)
 	x.bodyBuf = held
 	if err != nil {
 		return err
 	}
-	x.body = held
+	x.request.Body = held
 	if len(held) > maxBuffered {
-		x.bodyStream, x.bodyLength = counted, int64(length)
+		x.request.Streamed, x.bodyLength = true, length
 		return nil
 	}
 	x.bodyLength = int64(len(held))
 	return nil
 }
 
-// bufferAnswer takes an answer into memory however it is framed, if it has at most most
-// bytes. A longer one is left to be streamed, behind what was read of it.
-func (x *exchange) bufferAnswer(most int) error {
-	if x.response.Body == http1.Fixed && x.response.Length > int64(most) {
-		return nil
-	}
-	body, all := x.ctx.Response.SwapBody(nil)[:0], most+1
-	if x.response.Body == http1.Fixed {
-		if all = int(x.response.Length); cap(body) < all {
-			body = make([]byte, 0, all)
-		}
-	}
-	var from io.Reader = &x.answer
-	if x.response.Body != http1.Fixed && x.response.Status < 300 && !x.plan.BodyIsQuestion(x.method) && !x.mayHaveLinks() {
-		x.flowing = flowingBody{x: x}
-		from = &x.flowing
-	}
-	body, err := readUpTo(from, body, all)
-	if errors.Is(err, errPaused) {
-		x.prefix = body
-		return nil
-	}
-	if err != nil {
-		return err
-	}
-	if len(body) > most {
-		x.prefix = body
-		return nil
-	}
-	x.ctx.Response.SwapBody(body)
-	x.response.Length, x.buffered = int64(len(body)), true
-	if x.response.Body != http1.UntilClose { // which may have been cut, and must not be stored
-		x.response.Body = http1.Fixed
-	}
-	return nil
-}
-
-// readUpTo reads to the end of r, or until n bytes are there.
-func readUpTo(r io.Reader, dst []byte, n int) ([]byte, error) {
-	for len(dst) < n {
-		if len(dst) == cap(dst) {
-			dst = append(dst, 0)[:len(dst)]
-		}
-		m, err := r.Read(dst[len(dst):min(cap(dst), n)])
-		dst = dst[:len(dst)+m]
-		if err == io.EOF {
-			break
-		}
-		if err != nil {
-			return dst, err
-		}
-	}
-	return dst, nil
-}
-
 // clientBody reads the client's body, counts it, holds it to the size limit and
 // remembers a failure, which is then the client's and not the upstream's.
 type clientBody struct {
+	p         *Proxy
 	x         *exchange
 	r         io.Reader
 	left      int64 // to the size limit
@@ -162,6 +104,9 @@ func (b *clientBody) Read(p []byte) (int, error) {
 	if b.most > 0 && b.calls.Add(p[:n]) > b.most {
 		n, err = 0, errBatchTooLong
 	}
+	if b.x.request.Streamed && !b.p.payForMore(b.x, p[:n]) {
+		n, err = 0, errUnpaid
+	}
 	if err == io.EOF && b.x.bodyIn < b.announced {
 		err = io.ErrUnexpectedEOF
 	}
@@ -169,6 +114,23 @@ func (b *clientBody) Read(p []byte) (int, error) {
 		b.x.failedBody = err
 	}
 	return n, err
+}
+
+// refuseBody answers a request whose body has failed.
+func (p *Proxy) refuseBody(x *exchange) bool {
+	if x.failedBody == errUnpaid {
+		return p.refuseQuota(x)
+	}
+	return p.refuse(x, bodyRefusal(x.failedBody))
+}
+
+// BodyLimits implements downstream.Handler.
+func (p *Proxy) BodyLimits() (size int64, timeout time.Duration, ok bool) {
+	snap := p.Snapshot()
+	if snap == nil {
+		return 0, 0, false
+	}
+	return snap.MaxBody, time.Duration(snap.Document.Server.BodyTimeout), true
 }
 
 func bodyRefusal(err error) refusal {

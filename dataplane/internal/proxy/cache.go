@@ -5,9 +5,11 @@ import (
 
 	"apiproxy.internal/dataplane/internal/cache/decision"
 	"apiproxy.internal/dataplane/internal/cache/turn"
+	"apiproxy.internal/dataplane/internal/downstream"
 	"apiproxy.internal/dataplane/internal/http1"
 	"apiproxy.internal/dataplane/internal/outcome"
 	"apiproxy.internal/dataplane/internal/protocol/jsonrpc"
+	"apiproxy.internal/dataplane/internal/protocol/signal"
 )
 
 var (
@@ -20,8 +22,11 @@ var (
 // askCache answers a request from the cache if it can. Otherwise the request goes
 // on, perhaps after it has waited for another one's answer.
 func (p *Proxy) askCache(x *exchange) bool {
+	if x.mode == forRefresh {
+		return p.needsRefresh(x)
+	}
 	t := &x.turn
-	x.noteLookup()
+	p.noteLookup(x)
 	step, takesPart := p.lookUp(x)
 	switch {
 	case !takesPart:
@@ -43,7 +48,7 @@ func (p *Proxy) askCache(x *exchange) bool {
 		return false
 	}
 	if body := t.Ask(); body != nil {
-		x.body, x.bodyLength = body, int64(len(body))
+		x.request.Body, x.bodyLength = body, int64(len(body))
 	}
 	return true
 }
@@ -52,7 +57,7 @@ func (p *Proxy) askCache(x *exchange) bool {
 // takes no part.
 func (p *Proxy) lookUp(x *exchange) (step decision.Step, takesPart bool) {
 	t := &x.turn
-	if !t.Begin(p.Cache, x.plan, x.question()) {
+	if !t.Begin(p.Cache, &x.plan.Rules, x.question()) {
 		return decision.Forward, false
 	}
 	now := max(x.now, x.waited)
@@ -64,12 +69,12 @@ func (p *Proxy) lookUp(x *exchange) (step decision.Step, takesPart bool) {
 
 // question is the request as the cache sees it.
 func (x *exchange) question() turn.Request {
-	length := x.ctx.Request.Header.ContentLength()
+	length := x.raw.Length
 	r := turn.Request{
-		Method: x.method, Path: x.path, Rest: x.rest, Query: x.query, Fields: x.fields, HasBody: length != 0 && length != noBody,
+		Method: x.method, Path: x.path, Rest: x.request.Path, Query: x.request.Query, Fields: x.request.Fields, HasBody: length != 0 && length != downstream.NoBody,
 	}
-	if x.bodyStream == nil {
-		r.Body = x.body
+	if !x.request.Streamed {
+		r.Body = x.request.Body
 	}
 	return r
 }
@@ -80,8 +85,6 @@ func (p *Proxy) fallBack(x *exchange, cause decision.Cause) bool {
 	if step == decision.Refuse {
 		return false
 	}
-	p.concludeStream(x, outcome.AttemptSuccess) // the provider's answer is not passed on
-	p.dropConn(x)
 	p.serveStored(x, step)
 	return true
 }
@@ -99,7 +102,7 @@ func (p *Proxy) settleCache(x *exchange) bool {
 			if c != nil {
 				t.UseTier(c, nil)
 			}
-			if t.Invalidate(&x.response, x.server.Pool.Target(), x.key.Credential.PathPrefix) && c != nil {
+			if t.Invalidate(&x.stream.Head, x.Server.Pool.Target(), x.Key.Credential.PathPrefix) && c != nil {
 				c.AwaitChanges()
 			}
 		}
@@ -107,7 +110,6 @@ func (p *Proxy) settleCache(x *exchange) bool {
 	}
 	switch t.Settle(x.settled(), p.Clock()) {
 	case turn.Confirmed:
-		p.dropConn(x)
 		p.serveStored(x, decision.Forward)
 		return true
 	case turn.Failed:
@@ -125,15 +127,15 @@ func (p *Proxy) settleCache(x *exchange) bool {
 
 // settled is what the last attempt came to, as the cache sees it.
 func (x *exchange) settled() turn.Answer {
-	a := turn.Answer{Outcome: x.result.Outcome, Asked: x.admittedAt, Received: time.Now()}
+	a := turn.Answer{Outcome: x.result.Outcome, Asked: x.ticket.At, Received: time.Now()}
 	if x.answered {
-		a.Means = x.told.forCache()
-		a.Head, a.Fields, a.Streamed = &x.response, x.clientFields(), x.mustStream()
-		if outcome.StatusOf(x.response.Status).Failure {
+		a.Means = x.forCache()
+		a.Head, a.Fields, a.Streamed = &x.stream.Head, x.clientFields(), x.mustStream()
+		if outcome.StatusOf(x.stream.Head.Status).Failure {
 			a.RetryAfter = x.retryAfter()
 		}
-		if !a.Streamed && x.response.Body != http1.NoBody {
-			a.Body = x.ctx.Response.Body()
+		if !a.Streamed && x.stream.Head.Body != http1.NoBody {
+			a.Body = x.stream.Held
 		}
 	}
 	return a
@@ -144,19 +146,30 @@ func (x *exchange) settled() turn.Answer {
 // impossible.
 func (p *Proxy) joinAnswer(x *exchange) bool {
 	if x.turn.Joins() {
-		x.ctx.Response.SwapBody(x.turn.Join(&x.response, x.ctx.Response.SwapBody(nil)))
-		x.buffered, x.passing = true, x.passing[:0]
+		x.stream.Held = x.turn.Join(&x.stream.Head, x.stream.Held)
+		x.stream.Whole, x.passing = true, x.passing[:0]
 		return false
 	}
 	if x.turn.PassesAsItCame() {
 		return false
 	}
-	x.turn.Status.FwdStatus = x.response.Status
+	x.turn.Status.FwdStatus = x.stream.Head.Status
 	p.UpstreamFailed(x.plan.Name, outcome.AttemptConnectionBroken, jsonrpc.ErrAnswer, x.requestID, x.traceID())
-	p.concludeStream(x, outcome.AttemptSuccess) // what was left to be streamed is left for good
 	if !p.fallBack(x, decision.Failed) {
-		p.dropConn(x)
 		p.refuse(x, refusalUnjoinable)
 	}
 	return true
+}
+
+// forCache is what the answer means for stored responses.
+func (x *exchange) forCache() turn.Verdict {
+	switch t := &x.Meter; {
+	case t.Part, t.Means == signal.None:
+		return turn.Pass
+	case t.Means == signal.Failure:
+		return turn.Failed
+	case t.Means == signal.SlowDown, t.Means == signal.Spent:
+		return turn.Limited
+	}
+	return turn.Passing
 }

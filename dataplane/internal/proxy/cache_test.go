@@ -17,6 +17,7 @@ import (
 	"apiproxy.internal/dataplane/internal/cache/decision"
 	"apiproxy.internal/dataplane/internal/cache/tier"
 	"apiproxy.internal/dataplane/internal/cache/tier/tiertest"
+	"apiproxy.internal/dataplane/internal/downstream/fast"
 	"apiproxy.internal/shared/config"
 	"apiproxy.internal/shared/wire"
 )
@@ -395,16 +396,17 @@ func TestLateComersFindTheCopy(t *testing.T) {
 			b := newRPCBench(t, nil)
 			head, body, _ := strings.Cut(raw, "\r\n\r\n")
 			x := new(exchange)
-			x.begin(requestCtx(t, head+"\r\n\r\n"), b.proxy.Snapshot(), b.proxy.Clock())
-			x.body = []byte(body)
-			if !b.proxy.admit(x) || !x.turn.Begin(b.proxy.Cache, x.plan, x.question()) {
+			ctx := requestCtx(t, head+"\r\n\r\n")
+			x.begin(fast.Session(ctx), b.proxy.Snapshot(), b.proxy.Clock())
+			x.request.Body = []byte(body)
+			if !b.proxy.admit(x) || !x.turn.Begin(b.proxy.Cache, &x.plan.Rules, x.question()) {
 				t.Fatal("not for the cache")
 			}
 			x.ended = b.proxy.flights.Ended()
 			x.turn.Look(x.now)
 			_, want := b.do(raw)
-			if b.proxy.merge(x) || x.turn.Status.Step != decision.Fresh || string(x.ctx.Response.Body()) != want {
-				t.Errorf("%+v %s, want %s", x.turn.Status, x.ctx.Response.Body(), want)
+			if b.proxy.merge(x) || x.turn.Status.Step != decision.Fresh || string(ctx.Response.Body()) != want {
+				t.Errorf("%+v %s, want %s", x.turn.Status, ctx.Response.Body(), want)
 			}
 			if n := b.proxy.flights.Flights(); n != 0 {
 				t.Errorf("%d flights left", n)

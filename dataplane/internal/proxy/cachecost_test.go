@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"apiproxy.internal/dataplane/internal/cache/decision"
+	"apiproxy.internal/dataplane/internal/downstream/fast"
 )
 
 // hitBench is a bench with one stored answer, the exchange of a request for it,
@@ -15,7 +16,7 @@ func hitBench(t testing.TB) func() {
 	ctx := requestCtx(t, typicalHead+"\r\n")
 	x := new(exchange)
 	return func() {
-		x.begin(ctx, b.proxy.Snapshot(), b.proxy.Clock())
+		x.begin(fast.Session(ctx), b.proxy.Snapshot(), b.proxy.Clock())
 		if b.proxy.prepare(x) || x.turn.Status.Step != decision.Fresh {
 			t.Fatal("no hit")
 		}

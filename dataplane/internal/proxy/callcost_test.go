@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"apiproxy.internal/dataplane/internal/cache/decision"
+	"apiproxy.internal/dataplane/internal/downstream/fast"
 	"apiproxy.internal/shared/config"
 )
 
@@ -17,8 +18,8 @@ func callHitBench(t testing.TB, body string) func() {
 	ctx := requestCtx(t, strings.TrimSuffix(post(body), body))
 	x := new(exchange)
 	return func() {
-		x.begin(ctx, b.proxy.Snapshot(), b.proxy.Clock())
-		x.body = append(x.bodyBuf, body...)
+		x.begin(fast.Session(ctx), b.proxy.Snapshot(), b.proxy.Clock())
+		x.request.Body = append(x.bodyBuf, body...)
 		if !b.proxy.admit(x) || !b.proxy.route(x) || !b.proxy.takeFairness(x) {
 			t.Fatal("refused")
 		}
@@ -26,7 +27,7 @@ func callHitBench(t testing.TB, body string) func() {
 		if b.proxy.askCache(x) || x.turn.Status.Step != decision.Fresh {
 			t.Fatal("no hit")
 		}
-		x.bodyBuf = x.body
+		x.bodyBuf = x.request.Body
 		x.clear()
 		ctx.Response.Reset()
 	}

@@ -17,6 +17,7 @@ import (
 
 	"github.com/valyala/fasthttp"
 
+	"apiproxy.internal/dataplane/internal/downstream/fast"
 	"apiproxy.internal/shared/config"
 	"apiproxy.internal/shared/quota"
 )
@@ -126,7 +127,7 @@ func recovers(t *testing.T, preset string, entry *config.Document, script []stri
 		var ctx fasthttp.RequestCtx
 		ctx.Init(&fasthttp.Request{}, nil, nil)
 		ctx.Request.Read(bufio.NewReader(strings.NewReader(request(fmt.Sprint("GET /api/", sent)))))
-		b.proxy.Handle(&ctx)
+		fast.Serve(&ctx, b.proxy)
 		return ctx.Response.StatusCode() == 200, string(ctx.Response.Body())
 	}
 	for arrived.Load() < int64(len(script)) && sent < 100 {

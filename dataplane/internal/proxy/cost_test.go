@@ -18,7 +18,9 @@ import (
 	"github.com/valyala/fasthttp"
 	"github.com/valyala/fasthttp/fasthttputil"
 
+	"apiproxy.internal/dataplane/internal/admission"
 	"apiproxy.internal/dataplane/internal/breaker"
+	"apiproxy.internal/dataplane/internal/downstream/fast"
 	"apiproxy.internal/dataplane/internal/http1"
 	"apiproxy.internal/shared/config"
 )
@@ -46,7 +48,7 @@ const typicalHead = "GET /api/v1/wallets/0x42b9df65b219b3dd36ff330a4dd8f327a6ada
 // decide runs all decisions of a request: admission, routing, the client's
 // address, three limits, the breaker.
 func (p *Proxy) decide(x *exchange, ctx *fasthttp.RequestCtx) {
-	x.begin(ctx, p.Snapshot(), p.Clock())
+	x.begin(fast.Session(ctx), p.Snapshot(), p.Clock())
 	if !p.prepare(x) {
 		panic("refused")
 	}
@@ -55,6 +57,7 @@ func (p *Proxy) decide(x *exchange, ctx *fasthttp.RequestCtx) {
 		panic("breaker open")
 	}
 	x.plan.Breaker.Done(x.now, permit, breaker.Success)
+	p.close(x, x.attempt)
 	x.clear()
 }
 
@@ -103,9 +106,8 @@ func TestSmallRequestAllocations(t *testing.T) {
 		b := newBench(t, fixedUpstream(jsonReply), change)
 		c := dialClient(t, b)
 		c.roundTrip(t)
-		const most = 2
-		if n := testing.AllocsPerRun(2000, func() { c.roundTrip(t) }); n > most {
-			t.Errorf("%s: a small proxied request allocates %v times, want at most %d", name, n, most)
+		if n := testing.AllocsPerRun(2000, func() { c.roundTrip(t) }); n != 0 {
+			t.Errorf("%s: a small proxied request allocates %v times, want 0", name, n)
 		}
 	}
 }
@@ -142,9 +144,9 @@ func TestStackOfAConnection(t *testing.T) {
 
 // Each piece costs system calls on both sides.
 func TestLongAnswersPassInLargePieces(t *testing.T) {
-	x := &exchange{}
-	x.response.Body, x.response.Length = http1.Fixed, 1<<20
-	x.answer.Reset(bufio.NewReader(bytes.NewReader(make([]byte, 1<<20))), &x.response)
+	x := &exchange{attempt: new(attempt)}
+	x.stream.Head.Body, x.stream.Head.Length = http1.Fixed, 1<<20
+	x.stream.Body.Reset(bufio.NewReader(bytes.NewReader(make([]byte, 1<<20))), &x.stream.Head)
 	pieces := pieceCounter(0)
 	if n, err := (&stream{x: x}).WriteTo(&pieces); n != 1<<20 || err != nil {
 		t.Fatalf("%d bytes, %v", n, err)
@@ -215,13 +217,14 @@ func benchmarkDecision(bb *testing.B, change func(*config.Document)) {
 	bb.ReportAllocs()
 	bb.RunParallel(func(pb *testing.PB) {
 		x := new(exchange)
-		x.begin(requestCtx(bb, typicalHead+"\r\n"), b.snap, 0)
+		x.begin(fast.Session(requestCtx(bb, typicalHead+"\r\n")), b.snap, 0)
 		if !b.proxy.admit(x) {
 			bb.Error("refused")
 		}
 		for i := rand.IntN(len(addrs)); pb.Next(); i++ {
 			x.client, x.now = addrs[i*7919%len(addrs)], b.proxy.Clock()
-			x.tightPolicy = nil
+			x.ticket.Settle(x.now, x.now, &x.Reservation, admission.Sent)
+			x.ticket.Reset()
 			if !b.proxy.route(x) || !b.proxy.takeFairness(x) || !b.proxy.takeProvider(x) {
 				bb.Error("refused")
 			}
@@ -239,7 +242,7 @@ func BenchmarkAdmit(bb *testing.B) {
 	ctx := requestCtx(bb, typicalHead+"X-Forwarded-For: 203.0.113.9, 127.0.0.1\r\n\r\n")
 	bb.ReportAllocs()
 	for bb.Loop() {
-		x.begin(ctx, b.snap, 0)
+		x.begin(fast.Session(ctx), b.snap, 0)
 		b.proxy.admit(x)
 		x.clear()
 	}

@@ -1,41 +1,39 @@
 package proxy
 
 import (
-	"io"
 	"net/netip"
 	"time"
 
-	"github.com/valyala/fasthttp"
-
-	"apiproxy.internal/dataplane/internal/breaker"
+	"apiproxy.internal/dataplane/internal/admission"
 	"apiproxy.internal/dataplane/internal/cache/turn"
+	"apiproxy.internal/dataplane/internal/downstream"
 	"apiproxy.internal/dataplane/internal/http1"
-	"apiproxy.internal/dataplane/internal/limit"
 	"apiproxy.internal/dataplane/internal/outcome"
+	"apiproxy.internal/dataplane/internal/protocol"
 	"apiproxy.internal/dataplane/internal/snapshot"
 	"apiproxy.internal/dataplane/internal/telemetry/record"
-	"apiproxy.internal/dataplane/internal/upstream"
-	"apiproxy.internal/dataplane/internal/upstream/retry"
 )
 
 // exchange is one request and its answer with all their state, in parts that are
-// named after the stage that fills them. Pooled; its slices point into fasthttp's
+// named after the stage that fills them. Pooled; its slices point into the session's
 // request or into its own buffers and are valid until the answer has been written.
 type exchange struct {
-	ctx        *fasthttp.RequestCtx
-	snap       *snapshot.Snapshot
-	plan       *snapshot.Plan // nil until routed
-	now        int64          // the clock at admission
-	inFlight   int64          // this request included
-	background bool           // asks for the cache's sake; no client waits
+	session   downstream.Session
+	mode      mode
+	snap      *snapshot.Snapshot
+	plan      *snapshot.Plan // nil until routed
+	now       int64          // the clock at admission
+	inFlight  int64          // this request included
+	departure departure      // see left
 
 	admitted
-	destination
-	charges
-	bill bill
+	ticket admission.Ticket
 	lookup
 	upload
-	attempt
+	*attempt          // the last one that was made, or the first one to come
+	next     *attempt // see upcoming
+	forwarded
+	reply downstream.Head
 	recorded
 	traced
 
@@ -44,39 +42,23 @@ type exchange struct {
 	traceText                     [32]byte
 }
 
-// admitted is the head of the request.
+// mode is for whom the stages run.
+type mode uint8
+
+const (
+	forCaller  mode = iota
+	forRefresh      // for the cache's sake; no client waits
+	forPreview      // nothing is sent or recorded, and what is taken goes back
+)
+
+// admitted is the request.
 type admitted struct {
+	raw       downstream.Request
+	request   protocol.Request
 	method    outcome.Method
-	token     []byte // the method as it came
 	path      []byte // with the prefix
-	rest      []byte // what follows the prefix
-	query     []byte
-	fields    []http1.Field
 	requestID []byte
 	client    netip.Addr
-}
-
-// charges is what the limits have taken.
-type charges struct {
-	perIPRef  limit.Ref
-	tookPerIP bool
-	took      [outcome.LimitScopes]*snapshot.Limit // before the cache is asked; nil = nothing
-	tight
-	fair tight // what it was before the provider's limit and windows were asked
-
-	admittedAt int64 // the clock when the last of the limits let it pass
-	charged    bool  // the attempt to come is, to the provider's limit; see also bill
-	budgeted   bool  // and to the retry budget, at budgetedAt
-	budgetedAt int64
-	retries    int
-	left       snapshot.Tried // what is not tried again at once
-}
-
-// tight is the limit with the least room so far.
-type tight struct {
-	tightest    limit.Decision
-	tightPolicy *limit.Policy // nil = no limit was asked
-	room        int64         // for so many requests like this one
 }
 
 // lookup is the cache's part.
@@ -90,34 +72,20 @@ type lookup struct {
 	failure []byte
 }
 
-// upload is the body: whole in memory, or a stream with what was read of it already.
+// upload is how the request body arrives.
 type upload struct {
 	expectation
 	source     clientBody
-	body       []byte
-	bodyStream io.Reader
 	bodyLength int64 // as forward.Request has it
 	bodyIn     int64 // bytes received from the client
 	failedBody error // what went wrong while it was read
 }
 
-// attempt is the current one, with the answer.
-type attempt struct {
-	asked     destination
-	deadline  time.Time // of all attempts, moved by what the client takes; zero = none
-	conn      *upstream.Conn
-	permit    breaker.Permit
-	result    retry.Result
-	exhausted bool // the node could not open a connection, for want of its own
-
-	told     told // what the plan says of the answer
-	response http1.Response
-	answered bool // a complete response head is in response
-	answer   http1.Body
-	buffered bool // the answer is in memory, however it was framed
-	flowing  flowingBody
-	prefix   []byte  // of an answer that is streamed: what was read of it already
-	stream   *stream // set while the answer is streamed
+// forwarded is what all attempts have in common.
+type forwarded struct {
+	deadline  time.Time // moved by what the client takes; zero = none
+	retries   int
+	streaming bool // the response body ends the request, not the handler
 }
 
 // recorded is what the record tells.
@@ -135,32 +103,37 @@ type recorded struct {
 // maxReused bounds the buffers that a recycled exchange keeps, in bytes.
 const maxReused = 128 << 10
 
-func (x *exchange) begin(ctx *fasthttp.RequestCtx, snap *snapshot.Snapshot, now int64) {
-	x.ctx, x.snap, x.now = ctx, snap, now
-	x.bodyLength = noBody
-	x.token = ctx.Method()
-	x.method = outcome.ParseMethod(x.token)
-	ctx.Response.Header.DisableNormalizing() // names go out as they came
+func (x *exchange) begin(s downstream.Session, snap *snapshot.Snapshot, now int64) {
+	x.session, x.snap, x.now = s, snap, now
+	s.Request(&x.raw)
+	x.client, x.bodyLength = x.raw.Peer, noBody
+	x.request.Method, x.method = x.raw.Method, outcome.ParseMethod(x.raw.Method)
+	if x.attempt == nil {
+		x.attempt = new(attempt)
+	}
 }
 
 // clear forgets the request and keeps the buffers. Zero values are written in place; any
 // other value of a part would be made on the stack first, see TestStackOfAConnection.
 func (x *exchange) clear() {
-	clear(x.fields)
-	fields, response, tried, verdicts := x.fields[:0], x.response, x.tried[:0], x.verdicts[:0]
+	clear(x.request.Fields)
+	fields, tried := x.request.Fields[:0], x.tried[:0]
 	clear(x.passing[:cap(x.passing)])
 	x.turn.Clear()
-	x.ctx, x.snap, x.plan, x.now, x.inFlight, x.background = nil, nil, nil, 0, 0, false
+	x.session, x.mode, x.snap, x.plan, x.departure = nil, forCaller, nil, nil, nil
 	x.admitted = admitted{}
-	x.destination = destination{}
-	x.charges = charges{}
-	x.bill.clear()
+	x.ticket.Reset()
 	x.ended, x.waited, x.claim, x.awaits, x.failure = 0, 0, claim{}, false, nil
 	x.upload = upload{}
-	x.attempt = attempt{}
+	x.reset()
+	if x.next != nil {
+		x.next.reset()
+	}
+	x.forwarded = forwarded{}
+	x.reply.Begin(0)
 	x.recorded = recorded{}
 	x.traced = traced{}
-	x.fields, x.response, x.tried, x.verdicts = fields, response, tried, verdicts
+	x.request.Fields, x.tried = fields, tried
 	x.passing, x.idBuf = x.passing[:0], x.idBuf[:0]
 	x.head, x.scratch, x.bodyBuf = reuse(x.head), reuse(x.scratch), reuse(x.bodyBuf)
 }

@@ -1,8 +1,6 @@
 package proxy
 
-import (
-	"github.com/valyala/fasthttp"
-)
+import "apiproxy.internal/dataplane/internal/downstream"
 
 // expectation is where a request stands whose client waits for "100 Continue".
 type expectation uint8
@@ -13,59 +11,34 @@ const (
 	continued                  // they have
 )
 
-// expect decides on a request that waits for "100 Continue" before it sends its
-// body (RFC 9110 §10.1.1): the result is the status to answer with, so a body
-// that would be refused is never asked for. What was decided is left for Handle.
-func (p *Proxy) expect(ctx *fasthttp.RequestCtx) int {
-	x := p.begin(ctx)
+// Expect decides on a request that waits for "100 Continue" before it sends its
+// body (RFC 9110 §10.1.1), so a body that would be refused is never asked for.
+func (p *Proxy) Expect(s downstream.Session) downstream.Expected {
+	x := p.begin(s, forCaller)
 	x.expectation = expectsBody
 	p.guarded(x, p.prepare)
 	if x.expectation != continued {
 		p.finish(x)
-		return ctx.Response.StatusCode()
+		return nil
 	}
-	ctx.SetUserValue(expectedKey, &expected{p, x})
-	return fasthttp.StatusContinue
+	return expected{p, x}
 }
 
-const expectedKey = "expected"
-
-// expected is an accepted exchange whose body has been asked for. fasthttp
-// closes it when it forgets the request: a client that sends no body after all
-// has cost the provider nothing, and is answered and recorded all the same.
+// expected is an accepted exchange whose body has been asked for. A client that sends no body
+// after all has cost the provider nothing, and is answered and recorded all the same.
 type expected struct {
 	p *Proxy
-	x *exchange // nil once taken up
+	x *exchange
 }
 
-func (e *expected) Close() error {
-	if x := e.take(); x != nil {
-		x.returnAttempt()
-		e.p.refuse(x, refusalSlowBody)
-		e.p.finish(x)
-	}
-	return nil
+func (e expected) Serve() { e.p.serve(e.x) }
+
+func (e expected) Abandon() {
+	e.p.refuse(e.x, refusalSlowBody)
+	e.p.finish(e.x)
 }
 
-func (e *expected) take() *exchange {
-	x := e.x
-	e.x = nil
-	return x
-}
-
-// resume takes up the exchange that expect left, or begins one.
-func (p *Proxy) resume(ctx *fasthttp.RequestCtx) *exchange {
-	if ctx.Request.MayContinue() {
-		if e, ok := ctx.UserValue(expectedKey).(*expected); ok {
-			if x := e.take(); x != nil {
-				return x
-			}
-		}
-	}
-	return p.begin(ctx)
-}
-
-// guarded runs a stage outside Handle's own guard.
+// guarded runs a stage outside serve's own guard.
 func (p *Proxy) guarded(x *exchange, stage func(*exchange) bool) (ok bool) {
 	defer func() {
 		if v := recover(); v != nil {

@@ -1,14 +1,12 @@
 package proxy
 
 import (
-	"slices"
 	"time"
 
-	"apiproxy.internal/dataplane/internal/cache/decision"
+	"apiproxy.internal/dataplane/internal/admission"
 	"apiproxy.internal/dataplane/internal/lease"
 	"apiproxy.internal/dataplane/internal/limit"
 	"apiproxy.internal/dataplane/internal/outcome"
-	"apiproxy.internal/dataplane/internal/snapshot"
 	"apiproxy.internal/dataplane/internal/telemetry/record"
 	"apiproxy.internal/shared/config"
 	"apiproxy.internal/shared/explain"
@@ -45,24 +43,24 @@ func brief(path []byte) string { return string(path[:min(len(path), 256)]) }
 
 // describeState adds what the limits, accounts and the breaker hold at now.
 func (p *Proxy) describeState(x *exchange, r *explain.Request, now int64) {
-	add := func(scope outcome.LimitScope, name string, d limit.Decision) {
-		r.Limits = append(r.Limits, explain.Limit{Name: name, Verdict: x.verdict(scope), Left: d.Remaining, Wait: seconds(d.RetryAfter)})
+	add := func(q *admission.Quota, name string, d limit.Decision) {
+		r.Limits = append(r.Limits, explain.Limit{Name: name, Verdict: x.verdict(q), Left: d.Remaining, Wait: seconds(d.RetryAfter)})
 	}
 	if t := x.snap.PerIP; t != nil {
-		add(outcome.PerIP, outcome.PerIP.String(), t.Peek(now, x.client))
+		add(&x.snap.PerIPQuota, outcome.PerIP.String(), t.Peek(now, x.client))
 	}
 	if l := x.snap.Global; l != nil {
-		add(outcome.Global, outcome.Global.String(), l.Peek(now))
+		add(&l.Quota, outcome.Global.String(), l.Peek(now))
 	}
 	if l := x.plan.Limit; l != nil {
-		add(outcome.PerProvider, x.plan.Name, l.Peek(now))
+		add(&l.Quota, x.plan.Name, l.Peek(now))
 	}
 	for _, a := range x.plan.Accounts {
-		if len(r.Accounts) < maxExplained && (x.attempts == 0 || a == x.account) {
+		if len(r.Accounts) < maxExplained && (x.attempts == 0 || a == x.Account) {
 			r.Accounts = append(r.Accounts, x.describeAccount(a, now))
 		}
 	}
-	b := x.server.Breaker.Stats(now)
+	b := x.Server.Breaker.Stats(now)
 	r.Breaker = explain.Breaker{State: b.State.String(), Failures: b.Failures}
 	if b.RetryAt != 0 {
 		r.Breaker.Wait = seconds(b.RetryAt - now)
@@ -78,22 +76,19 @@ func (p *Proxy) describeState(x *exchange, r *explain.Request, now int64) {
 // maxExplained is how many accounts and attempts are described.
 const maxExplained = 8
 
-func (x *exchange) describeAccount(a *snapshot.Account, now int64) explain.Account {
+func (x *exchange) describeAccount(a *admission.Account, now int64) explain.Account {
 	d := explain.Account{Name: a.Name, Paused: a.IsPaused(now)}
 	for _, k := range a.Keys {
 		d.Keys = append(d.Keys, explain.Key{Name: k.Name, State: k.State(now)})
 	}
-	for _, w := range a.Windows {
+	for i, w := range a.Windows {
 		_, has := w.Part.Take(now, 0)
 		said := explain.Limit{Name: w.Of, Left: has.Remaining}
-		if closed := w.Blocks(now, x.bill.price[slices.Index(a.Windows, w)]); closed > 0 {
+		if closed := w.Blocks(now, x.Meter.Price[i]); closed > 0 {
 			said.Closed, said.Left, said.Wait = true, 0, seconds(closed)
 		}
-		switch by := &x.bill.refused; {
-		case by.window == w && x.refusedBy == outcome.Window:
-			said.Verdict, said.Wait = explain.Refused, seconds(by.tight.tightest.RetryAfter)
-		case a == x.account:
-			said.Verdict = x.verdict(outcome.Window)
+		if said.Verdict = x.verdict(&w.Quota); said.Verdict == explain.Refused {
+			said.Wait = seconds(x.ticket.Said(&w.Quota).RetryAfter)
 		}
 		d.Windows = append(d.Windows, said)
 	}
@@ -102,23 +97,16 @@ func (x *exchange) describeAccount(a *snapshot.Account, now int64) explain.Accou
 
 // verdict is what a limit has said; empty if it was not asked, or the request did not use
 // what it gave.
-func (x *exchange) verdict(scope outcome.LimitScope) string {
-	step := x.turn.Status.Step
-	switch {
-	case scope == x.refusedBy:
+func (x *exchange) verdict(q *admission.Quota) string {
+	switch d := x.ticket.Said(q); {
+	case d == nil:
+		return ""
+	case !d.OK:
 		return explain.Refused
-	case x.refusedBy != outcome.NoLimit:
-		if scope < x.refusedBy {
-			return explain.Passed
-		}
-	case scope <= outcome.Global:
-		if x.tightPolicy != nil {
-			return explain.Passed
-		}
-	case x.attempts > 0, x.kind == outcome.None && step != decision.Merged && !step.FromStore():
-		return explain.Passed
+	case q.Scope > outcome.Global && x.attempts == 0 && x.status != 0 && x.refusedBy == outcome.NoLimit:
+		return "" // a later stage has answered
 	}
-	return ""
+	return explain.Passed
 }
 
 // seconds are those of a wait; 0 for one without end.

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"apiproxy.internal/dataplane/internal/downstream/fast"
 	"apiproxy.internal/dataplane/internal/outcome"
 	"apiproxy.internal/dataplane/internal/telemetry/record"
 	"apiproxy.internal/shared/config"
@@ -151,11 +152,11 @@ func TestPreviewOfWhatIsNoRequest(t *testing.T) {
 func BenchmarkExplain(bb *testing.B) {
 	b := newBench(bb, fixedUpstream(jsonReply), func(doc *config.Document) { limited(doc); withPlan(bb, generousPlan)(doc) })
 	x := new(exchange)
-	x.begin(requestCtx(bb, typicalHead+"\r\n"), b.snap, 0)
+	x.begin(fast.Session(requestCtx(bb, typicalHead+"\r\n")), b.snap, 0)
 	if !b.proxy.prepare(x) {
 		bb.Fatal("refused")
 	}
-	entry := record.Entry{Node: "node-1", RequestID: x.requestID, Method: x.token, Path: x.path, Client: x.client}
+	entry := record.Entry{Node: "node-1", RequestID: x.requestID, Method: x.request.Method, Path: x.path, Client: x.client}
 	bb.ReportAllocs()
 	for bb.Loop() {
 		b.proxy.recent.Add(outcome.RateLimit, b.proxy.explain(x, &entry))

@@ -106,3 +106,20 @@ func TestMissingDate(t *testing.T) {
 		}
 	}
 }
+
+// fasthttp adds no field of its own to a refusal, wherever that is made.
+func TestRefusalsHaveEachFieldOnce(t *testing.T) {
+	b := newBench(t, replies(nil, okReply), func(doc *config.Document) { doc.Server.BodyTimeout = config.Duration(time.Millisecond) })
+	for raw, status := range map[string]int{
+		"nonsense\r\n\r\n":      400,
+		request("GET /nowhere"): 404,
+		request("PUT /nowhere", "Content-Length: 5", "Expect: 100-continue"): 404,
+		request("PUT /api/x", "Content-Length: 5", "Expect: 100-continue"):   408,
+		request("PUT /api/x", "Content-Length: 5"):                           408,
+	} {
+		resp, _ := b.do(raw)
+		if h := resp.Header; resp.StatusCode != status || len(h["Date"]) != 1 || len(h["Content-Type"]) != 1 || len(h["X-Proxy-Request-Id"]) != 1 {
+			t.Errorf("%q: %d %v", raw, resp.StatusCode, h)
+		}
+	}
+}

@@ -21,6 +21,7 @@ import (
 	"apiproxy.internal/dataplane/internal/cache/sharedcache"
 	"apiproxy.internal/dataplane/internal/clock"
 	"apiproxy.internal/dataplane/internal/downstream"
+	"apiproxy.internal/dataplane/internal/downstream/fast"
 	"apiproxy.internal/dataplane/internal/outcome"
 	"apiproxy.internal/dataplane/internal/snapshot"
 	"apiproxy.internal/dataplane/internal/telemetry/metrics"
@@ -73,7 +74,7 @@ func newBenchOn(t testing.TB, on network, serve func(net.Conn), change func(*con
 	return b
 }
 
-// newProxyOn is a bench without a listener: what is asked of it goes to Handle.
+// newProxyOn is a bench without a listener: what is asked of it goes to Serve.
 func newProxyOn(t testing.TB, on network, serve func(net.Conn), change func(*config.Document)) *bench {
 	t.Helper()
 	b := &bench{t: t, network: on, upstream: newRawUpstream(t, on, serve)}
@@ -130,8 +131,8 @@ func newProxyOn(t testing.TB, on network, serve func(net.Conn), change func(*con
 }
 
 func (b *bench) listen() {
-	server := &fasthttp.Server{Handler: b.proxy.Handle}
-	b.proxy.Configure(server)
+	server := new(fasthttp.Server)
+	fast.Configure(server, b.proxy)
 	l, err := b.network.listen()
 	if err != nil {
 		b.t.Fatal(err)

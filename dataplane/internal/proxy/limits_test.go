@@ -1,10 +1,14 @@
 package proxy
 
 import (
+	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
 
+	"apiproxy.internal/dataplane/internal/admission"
+	"apiproxy.internal/dataplane/internal/downstream"
+	"apiproxy.internal/dataplane/internal/downstream/fast"
 	"apiproxy.internal/dataplane/internal/lease"
 	"apiproxy.internal/dataplane/internal/limit"
 	"apiproxy.internal/dataplane/internal/snapshot"
@@ -30,24 +34,25 @@ func TestAdmittedWhenTheTokenCame(t *testing.T) {
 			answer.Nonce = 1000
 			l.Apply(1000, answer)
 		}()
-		x := new(exchange)
-		d := proxyAt(7).take(x, &snapshot.Limit{Bucket: l.Bucket(), Lease: l}, 7)
-		if !d.OK || x.admittedAt != 1000 {
-			t.Errorf("ok %v, admitted at %d, want the moment at which the token came", d.OK, x.admittedAt)
+		x, ok := takeAt(7, l, 7)
+		if !ok || x.ticket.At != 1000 {
+			t.Errorf("ok %v, admitted at %d, want the moment at which the token came", ok, x.ticket.At)
 		}
-		var known, thin limit.Policy
-		x.note(limit.Decision{OK: true, Remaining: 100}, &known)
-		if x.note(d, &thin); x.tightPolicy != &known {
+		if d := x.ticket.Tightest(); d.Quota != &x.snap.PerIPQuota {
 			t.Errorf("%+v counts as the tightest limit", d)
 		}
 	})
 }
 
-// proxyAt is a proxy whose clock stands still.
-func proxyAt(now int64) *Proxy {
-	p := new(Proxy)
-	p.Clock = func() int64 { return now }
-	return p
+// takeAt asks per_ip, which has room, and a global limit with that lease, while the clock stands still.
+func takeAt(now int64, l *lease.Lease, began int64) (*exchange, bool) {
+	p, x := new(Proxy), new(exchange)
+	p.Clock, p.Draining = func() int64 { return now }, func() bool { return false }
+	x.begin(new(downstream.Memory), &snapshot.Snapshot{Fairness: admission.Fairness{
+		PerIP:  limit.NewAddrTable(0, limit.Params{Num: 1, Den: 1, Burst: 101}, 64, 1),
+		Global: &admission.Limit{Quota: admission.Quota{Part: lease.NewBucketWindow(l.Bucket(), l)}},
+	}}, began)
+	return x, p.takeFairness(x)
 }
 
 // A request has read the clock, and then had no processor while a later one was admitted.
@@ -62,8 +67,8 @@ func TestOvertakenRequestIsAdmitted(t *testing.T) {
 		began int64
 		want  bool
 	}{{later, true}, {earlier, true}, {earlier, true}, {earlier, false}} {
-		if d := proxyAt(later).take(new(exchange), &snapshot.Limit{Bucket: l.Bucket(), Lease: l}, row.began); d.OK != row.want {
-			t.Fatalf("a request of %d: admitted %v, want %v", row.began, d.OK, row.want)
+		if _, ok := takeAt(later, l, row.began); ok != row.want {
+			t.Fatalf("a request of %d: admitted %v, want %v", row.began, ok, row.want)
 		}
 	}
 }
@@ -88,10 +93,26 @@ func TestOvertakenRequestOfAStandaloneNode(t *testing.T) {
 		p.Clock = func() int64 { return later }
 		for i, began := range []int64{later, earlier, earlier, earlier} {
 			x := new(exchange)
-			x.begin(requestCtx(t, "GET /api/x HTTP/1.1\r\nHost: a\r\n\r\n"), p.Snapshot(), began)
-			if ok := p.prepare(x); ok != (i < 3) || ok && x.admittedAt != later {
-				t.Errorf("%s, request %d: admitted %v, at %d", name, i+1, ok, x.admittedAt)
+			x.begin(fast.Session(requestCtx(t, "GET /api/x HTTP/1.1\r\nHost: a\r\n\r\n")), p.Snapshot(), began)
+			if ok := p.prepare(x); ok != (i < 3) || ok && x.ticket.At != later {
+				t.Errorf("%s, request %d: admitted %v, at %d", name, i+1, ok, x.ticket.At)
 			}
 		}
+	}
+}
+
+func TestOverPlanGivesBackFairness(t *testing.T) {
+	b := newBench(t, replies(nil, okReply), func(doc *config.Document) {
+		withPlan(t, `{windows: {day: {limit: 10, per: day}}, costs: [{path: /huge, cost: 11}]}`)(doc)
+		one := config.Limit{Rate: mustRate(t, "1/h"), Burst: 1}
+		doc.RateLimit = config.RateLimit{Global: &one, PerIP: &config.IPLimit{Limit: one, IPv6Prefix: 64}}
+	})
+	var got []int
+	for _, path := range []string{"/api/huge", "/api/huge", "/api/x", "/api/x"} {
+		resp, _ := b.get(path)
+		got = append(got, resp.StatusCode)
+	}
+	if want := []int{422, 422, 200, 429}; !slices.Equal(got, want) {
+		t.Errorf("got %v, want %v", got, want)
 	}
 }

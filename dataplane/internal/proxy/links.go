@@ -20,8 +20,8 @@ const maxLinkedBody = 8 << 20
 
 // proxyPath is the first step for one URL.
 func (x *exchange) proxyPath(ref []byte) []byte {
-	to := x.server.Pool.Target()
-	m := forward.Mount{Prefix: x.routed(), Scheme: to.Scheme, Host: to.Host, BasePath: to.BasePath, Credential: x.key.Credential}
+	to := x.Server.Pool.Target()
+	m := forward.Mount{Prefix: x.routed(), Scheme: to.Scheme, Host: to.Host, BasePath: to.BasePath, Credential: x.Key.Credential}
 	return m.Path(ref)
 }
 
@@ -38,10 +38,10 @@ func (x *exchange) relinkField(f http1.Field) []byte {
 
 // mayHaveLinks reports whether the response is a whole JSON document of a provider with links.
 func (x *exchange) mayHaveLinks() bool {
-	if len(x.plan.Links) == 0 || x.response.Status == 206 || x.response.Body == http1.NoBody {
+	if len(x.plan.Links) == 0 || x.stream.Head.Status == 206 || x.stream.Head.Body == http1.NoBody {
 		return false
 	}
-	media, _ := http1.Get(x.response.Fields, "content-type")
+	media, _ := http1.Get(x.stream.Head.Fields, "content-type")
 	media, _, _ = bytes.Cut(media, []byte(";"))
 	return http1.EqualFold(bytes.TrimSpace(media[bytes.LastIndexAny(media, "/+")+1:]), "json")
 }
@@ -51,8 +51,8 @@ func (x *exchange) relinkBody() {
 	if !x.answered || !x.mayHaveLinks() || x.mustStream() {
 		return
 	}
-	body, changed := x.ctx.Response.Body(), false
-	if coding, ok := http1.Get(x.response.Fields, "content-encoding"); ok {
+	body, changed := x.stream.Held, false
+	if coding, ok := http1.Get(x.stream.Head.Fields, "content-encoding"); ok {
 		body = signal.Decode(coding, body, maxLinkedBody)
 	}
 	for _, path := range x.plan.Links {
@@ -67,9 +67,9 @@ func (x *exchange) relinkBody() {
 		}
 	}
 	if changed {
-		x.ctx.Response.SwapBody(body)
-		x.response.Length, x.passing = int64(len(body)), x.passing[:0]
-		x.response.Fields = slices.DeleteFunc(x.response.Fields, func(f http1.Field) bool { return http1.MatchesAny(ofOriginalBytes, f.Name) })
+		x.stream.Held = body
+		x.stream.Head.Length, x.passing = int64(len(body)), x.passing[:0]
+		x.stream.Head.Fields = slices.DeleteFunc(x.stream.Head.Fields, func(f http1.Field) bool { return http1.MatchesAny(ofOriginalBytes, f.Name) })
 	}
 }
 
@@ -87,7 +87,7 @@ func quoteLink(link string) []byte {
 // appendAbsolute is the second step for one URL.
 func (x *exchange) appendAbsolute(dst, ref []byte) []byte {
 	if forward.IsUnder(ref, x.routed()) {
-		dst = forward.AppendOrigin(dst, x.fields, x.ctx.IsTLS())
+		dst = forward.AppendOrigin(dst, x.request.Fields, x.raw.TLS)
 	}
 	return append(dst, ref...)
 }

@@ -12,6 +12,7 @@ import (
 
 	"apiproxy.internal/dataplane/internal/cache/decision"
 	"apiproxy.internal/dataplane/internal/cache/tier/tiertest"
+	"apiproxy.internal/dataplane/internal/downstream/fast"
 	"apiproxy.internal/shared/config"
 	"apiproxy.internal/shared/wire"
 )
@@ -123,7 +124,7 @@ func TestHitWithLinksAllocatesNothing(t *testing.T) {
 	b.checkPage("http://first.test")
 	ctx, x := requestCtx(t, "GET /api/items HTTP/1.1\r\nHost: second.test\r\n\r\n"), new(exchange)
 	if n := testing.AllocsPerRun(200, func() {
-		x.begin(ctx, b.proxy.Snapshot(), b.proxy.Clock())
+		x.begin(fast.Session(ctx), b.proxy.Snapshot(), b.proxy.Clock())
 		if b.proxy.prepare(x) || x.turn.Status.Step != decision.Fresh {
 			t.Fatal("no hit")
 		}

@@ -3,8 +3,6 @@ package proxy
 import (
 	"time"
 
-	"github.com/valyala/fasthttp"
-
 	"apiproxy.internal/dataplane/internal/cache"
 	"apiproxy.internal/dataplane/internal/cache/coalesce"
 	"apiproxy.internal/dataplane/internal/cache/decision"
@@ -19,7 +17,7 @@ import (
 // if this one has to ask the provider itself.
 func (p *Proxy) merge(x *exchange) bool {
 	t := &x.turn
-	if !t.Mergeable() {
+	if !t.Mergeable() || x.mode == forPreview {
 		return true
 	}
 	if p.flights.Lead(&t.Flight, t.Key()) {
@@ -31,10 +29,7 @@ func (p *Proxy) merge(x *exchange) bool {
 	}
 	timer := time.NewTimer(patience(x.plan))
 	defer timer.Stop()
-	left := make(departure)
-	downstream.Watch(x.ctx.Conn(), left)
-	how, result := p.flights.Wait(&t.Flight, t.Key(), left, timer.C)
-	downstream.Unwatch(x.ctx.Conn())
+	how, result := p.flights.Wait(&t.Flight, t.Key(), x.left(), timer.C)
 	now := p.Clock()
 	switch how {
 	case coalesce.Lead:
@@ -54,8 +49,8 @@ func (p *Proxy) merge(x *exchange) bool {
 		p.passFailure(x, &result)
 		return false
 	case coalesce.GaveUp:
-		if left.happened() {
-			return p.refuse(x, refusalLeft)
+		if x.left().happened() || p.isCutOff() {
+			return p.refuse(x, p.unanswered(outcome.AttemptCanceled))
 		}
 		if !p.fallBack(x, decision.Failed) {
 			p.refuse(x, p.unanswered(outcome.AttemptTimeout))
@@ -104,11 +99,7 @@ func (p *Proxy) passShared(x *exchange, s *turn.Shared) {
 	}
 	x.passStatus(s.Status)
 	x.writeFields(s.Status, s.Fields, everyField)
-	p.ownHeaders(x)
-	x.ctx.Response.SwapBody(x.absoluteLinks(x.turn.AppendShared(x.ctx.Response.SwapBody(nil)[:0], s)))
-	if x.bytesOut = int64(len(x.ctx.Response.Body())); x.method == outcome.MethodHead {
-		x.bytesOut = 0
-	}
+	p.respond(x, x.absoluteLinks(x.turn.AppendShared(x.session.Buffer(), s)))
 }
 
 // streamPatience is how long those who wait are kept from asking themselves while
@@ -133,26 +124,28 @@ func (x *exchange) boundWaiting() {
 // somebody does already. It is paid for like any other request to the provider,
 // and is neither logged nor counted as one of a client.
 func (p *Proxy) refresh(x *exchange) {
+	if x.mode == forPreview {
+		return
+	}
 	var lead coalesce.Ticket[turn.Shared]
 	if !p.flights.Lead(&lead, x.turn.Key()) {
 		return
 	}
 	defer func() { lead.Abandon() }() // should anything panic before it is handed on
-	ctx := new(fasthttp.RequestCtx)
-	ctx.Init(&x.ctx.Request, x.ctx.RemoteAddr(), nil)
-	y := p.begin(ctx)
-	y.background = true
+	s := downstream.Repeat(x.raw)
+	y := p.begin(s, forRefresh)
 	y.turn.Flight, lead = lead, coalesce.Ticket[turn.Shared]{}
-	go p.refreshNow(y)
+	go p.refreshNow(y, s)
 }
 
-func (p *Proxy) refreshNow(x *exchange) {
-	s := p.refreshOnce(x)
+func (p *Proxy) refreshNow(x *exchange, session *downstream.Memory) {
+	p.serve(x)
+	s := session.Streamed
 	if s == nil {
 		return
 	}
 	buf := make([]byte, 4<<10)
-	for s.x.turn.IsCollecting() { // until it is stored, or will not be
+	for x.turn.IsCollecting() { // until it is stored, or will not be
 		if _, err := s.Read(buf); err != nil {
 			break
 		}
@@ -160,23 +153,17 @@ func (p *Proxy) refreshNow(x *exchange) {
 	_ = s.CloseWithError(nil)
 }
 
-// refreshOnce sends the request. A streamed answer is left to be read and closed.
-func (p *Proxy) refreshOnce(x *exchange) (s *stream) {
-	defer p.end(x)
-	if !p.admit(x) || x.plan == nil || !x.plan.HasKey(p.Clock()) || !x.turn.Begin(p.Cache, x.plan, x.question()) {
-		return nil
+// needsRefresh is the cache's stage of a refresh.
+func (p *Proxy) needsRefresh(x *exchange) bool {
+	if !x.turn.Begin(p.Cache, &x.plan.Rules, x.question()) {
+		return false
 	}
 	x.turn.Refresh(x.now)
 	if p.isAskedFor(x) {
-		return nil
+		return false
 	}
 	x.turn.Ask()
-	if !p.takeAttempt(x, x.now, snapshot.Tried{}) {
-		return nil
-	}
-	x.admittedAt = x.now
-	p.forward(x)
-	return x.stream
+	return true
 }
 
 // patience is how long a request waits for another one's answer: as long as it
@@ -186,19 +173,4 @@ func patience(plan *snapshot.Plan) time.Duration {
 		return plan.Total
 	}
 	return plan.Timeouts.Connect + plan.Timeouts.Send + plan.Timeouts.Read
-}
-
-// departure tells that the client has left; it is a downstream.Canceler.
-type departure chan struct{}
-
-// Cancel implements downstream.Canceler. It is called once at most.
-func (d departure) Cancel() { close(d) }
-
-func (d departure) happened() bool {
-	select {
-	case <-d:
-		return true
-	default:
-		return false
-	}
 }

@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"github.com/valyala/fasthttp"
+
+	"apiproxy.internal/dataplane/internal/downstream/fast"
 )
 
 // modelClient is a connection, whose request and answer are used again and again.
@@ -51,7 +53,7 @@ func (c *modelClient) visit(v *visit) (status int) {
 		floor[i] = c.floor[i].Load()
 	}
 	began := time.Now()
-	c.proxy.Handle(c.ctx)
+	fast.Serve(c.ctx, c.proxy)
 	if took, bound := time.Since(began), c.bound(c.ctx); took > bound {
 		c.rt.Errorf("%s %d took %v, the bound is %v", v.what, c.ctx.Response.StatusCode(), took, bound)
 	}
@@ -66,7 +68,7 @@ func (c *modelClient) visit(v *visit) (status int) {
 // it might wait for its own, and then for that.
 func (m *model) bound(ctx *fasthttp.RequestCtx) time.Duration {
 	wait := patience(m.plan)
-	if strings.Contains(string(ctx.Response.Header.Peek("Cache-Status")), "collapsed") {
+	if strings.Contains(field(&ctx.Response, "Cache-Status"), "collapsed") {
 		return wait
 	}
 	own := m.total
@@ -161,18 +163,18 @@ func (c *modelClient) check(v *visit, floor [modelResources]int64, text string) 
 			prefix += v.agent
 		}
 		if !strings.HasPrefix(token, prefix) {
-			c.rt.Errorf("%s: %.80q has another one's answer %.80q, %s", v.what, prefix, text, resp.Header.Peek("Cache-Status"))
+			c.rt.Errorf("%s: %.80q has another one's answer %.80q, %s", v.what, prefix, text, field(resp, "Cache-Status"))
 		}
 		tokens = []string{token[strings.LastIndexByte(token, '-')+1:]}
 	}
 	for _, token := range tokens[:want] {
 		if version, err := strconv.ParseInt(token, 10, 64); err != nil || version < floor[resource] {
-			c.rt.Errorf("%s %d: version %q, but %d was acknowledged before: %.200q, %s", v.what, resp.StatusCode(), token, floor[resource], text, resp.Header.Peek("Cache-Status"))
+			c.rt.Errorf("%s %d: version %q, but %d was acknowledged before: %.200q, %s", v.what, resp.StatusCode(), token, floor[resource], text, field(resp, "Cache-Status"))
 		}
 	}
 }
 
-// field is one of the provider's, which writeFields hides from fasthttp.
+// field is one of those that the session hides from fasthttp.
 func field(resp *fasthttp.Response, name string) string {
 	for line := range strings.SplitSeq(string(resp.Header.StatusMessage()), "\r\n") {
 		if value, found := strings.CutPrefix(line, name+": "); found {

@@ -9,7 +9,6 @@ import (
 	"apiproxy.internal/dataplane/internal/cache/sharedcache"
 	"apiproxy.internal/dataplane/internal/cache/tier"
 	"apiproxy.internal/dataplane/internal/cache/turn"
-	"apiproxy.internal/dataplane/internal/downstream"
 	"apiproxy.internal/dataplane/internal/outcome"
 	"apiproxy.internal/dataplane/internal/upstream/retry"
 )
@@ -33,7 +32,7 @@ const (
 // would for one of this node. It returns true if this request has to ask.
 func (p *Proxy) askNodes(x *exchange) bool {
 	c := p.sharedCache()
-	if c == nil {
+	if c == nil || x.mode == forPreview {
 		return true
 	}
 	x.turn.UseTier(c, c.Purges())
@@ -101,23 +100,14 @@ func (p *Proxy) lookShared(x *exchange, c *sharedcache.Cache, patience *sharedca
 // as merged requests do. It returns true if this request has to ask.
 func (p *Proxy) awaitNode(x *exchange, c *sharedcache.Cache) bool {
 	before := x.failure
-	over := time.NewTimer(patience(x.plan))
-	defer over.Stop()
-	left := make(departure)
-	downstream.Watch(x.ctx.Conn(), left)
-	defer downstream.Unwatch(x.ctx.Conn())
 	begin := time.Now()
-	pause := time.NewTimer(firstLook)
-	defer pause.Stop()
 	for x.awaits {
-		select {
-		case <-left:
-			return p.refuse(x, refusalLeft)
-		case <-p.CutOff:
-			return p.refuse(x, refusalStopped)
-		case <-over.C: // whoever claims and never answers costs time, but no request
+		waited := time.Since(begin)
+		if !p.wait(x, nil, min(max(waited/4, firstLook), lastLook, patience(x.plan)-waited)) {
+			return p.refuse(x, p.unanswered(outcome.AttemptCanceled))
+		}
+		if time.Since(begin) >= patience(x.plan) { // whoever claims and never answers costs time, but no request
 			return !p.fallBack(x, decision.Failed)
-		case <-pause.C:
 		}
 		if p.lookAndClaim(x, c) {
 			return !p.serveFound(x, decision.Merged)
@@ -128,7 +118,6 @@ func (p *Proxy) awaitNode(x *exchange, c *sharedcache.Cache) bool {
 			p.passFailure(x, &result)
 			return false
 		}
-		pause.Reset(min(max(time.Since(begin)/4, firstLook), lastLook))
 	}
 	return true
 }
@@ -181,7 +170,7 @@ func failedSince(before, failure []byte) (f tier.Failure, ok bool) {
 // fails, too, or should not be, all are answered with it. A provider that does not answer
 // this node may answer others.
 func (x *exchange) failClaim() {
-	if x.claim.from == nil || !x.answered || !outcome.StatusOf(x.response.Status).Failure {
+	if x.claim.from == nil || !x.answered || !outcome.StatusOf(x.stream.Head.Status).Failure {
 		return
 	}
 	after := x.retryAfter()
@@ -189,7 +178,7 @@ func (x *exchange) failClaim() {
 		x.claim.from.End(x.claim.key, tier.Failed)
 		return
 	}
-	x.claim.from.Fail(x.claim.key, tier.Failure{Status: x.response.Status, RetryAfter: after, At: time.Now().UnixNano()})
+	x.claim.from.Fail(x.claim.key, tier.Failure{Status: x.stream.Head.Status, RetryAfter: after, At: time.Now().UnixNano()})
 }
 
 // endClaim tells the other nodes how the question ended. An answer that is stored is there

@@ -1,20 +1,20 @@
 // Package proxy is the request path of a node, told once: serve is a straight
-// line over the stages, in the order of docs/DESIGN.md. It is where fasthttp meets
-// the pure stages and decides nothing that a stage can decide.
+// line over the stages, in the order of docs/DESIGN.md. This file is the life of a
+// request from Serve to finish; it decides nothing that a stage can decide.
 package proxy
 
 import (
 	"runtime/debug"
 	"sync"
 	"sync/atomic"
-
-	"github.com/valyala/fasthttp"
+	"time"
 
 	"apiproxy.internal/dataplane/internal/breaker"
 	"apiproxy.internal/dataplane/internal/cache/coalesce"
 	"apiproxy.internal/dataplane/internal/cache/sharedcache"
 	"apiproxy.internal/dataplane/internal/cache/store"
 	"apiproxy.internal/dataplane/internal/cache/turn"
+	"apiproxy.internal/dataplane/internal/downstream"
 	"apiproxy.internal/dataplane/internal/outcome"
 	"apiproxy.internal/dataplane/internal/snapshot"
 	"apiproxy.internal/dataplane/internal/telemetry/metrics"
@@ -64,22 +64,28 @@ type Proxy struct {
 func New(o Options) *Proxy {
 	p := &Proxy{Options: o, none: o.Metrics.Provider(metrics.NoProvider), recent: recent.New(o.Clock())}
 	p.exchanges.New = func() any { return new(exchange) }
+	p.flights.Stop = o.CutOff
 	return p
 }
 
 // InFlight is the number of requests being served, streams included.
 func (p *Proxy) InFlight() int64 { return p.inFlight.Load() }
 
-// Handle serves one request. However it ends, it is recorded exactly once: here
+// Serve serves one request. However it ends, it is recorded exactly once: here
 // or, for a streamed answer, at the end of the stream.
-func (p *Proxy) Handle(ctx *fasthttp.RequestCtx) {
-	x := p.resume(ctx)
-	defer p.end(x)
-	p.serve(x)
+func (p *Proxy) Serve(s downstream.Session) { p.serve(p.begin(s, forCaller)) }
+
+// begin takes the one reading of the clock that the fairness limits share.
+func (p *Proxy) begin(s downstream.Session, m mode) *exchange {
+	x := p.exchanges.Get().(*exchange)
+	x.begin(s, p.Snapshot(), p.Clock())
+	x.mode, x.inFlight = m, p.inFlight.Add(1)
+	return x
 }
 
 // serve is the path of a request.
 func (p *Proxy) serve(x *exchange) {
+	defer p.end(x)
 	if p.prepare(x) {
 		p.forward(x) // per attempt: breaker, credential, send
 	}
@@ -87,7 +93,7 @@ func (p *Proxy) serve(x *exchange) {
 
 // prepare runs all stages before the first attempt. One that returns false has written
 // the answer. If the client waits for "100 Continue" the body comes only after a first
-// run has returned, and the second one begins where it is read: see expect.
+// run has returned, and the second one begins where it is read: see Expect.
 func (p *Proxy) prepare(x *exchange) bool {
 	continued := x.expectation == continued
 	if !continued && !(p.admit(x) && // validity, size, caps
@@ -95,19 +101,27 @@ func (p *Proxy) prepare(x *exchange) bool {
 		p.takeFairness(x)) { // per_ip, global
 		return false
 	}
-	if x.plan.BodyIsQuestion(x.method) {
+	if x.request.Calls {
 		return p.readBody(x) && p.askCache(x) && p.takeProvider(x)
 	}
 	// A stored or merged answer costs no quota, and what is refused no upload.
 	return (continued || p.askCache(x) && p.takeProvider(x)) && p.readBody(x)
 }
 
-// begin takes the one reading of the clock that the fairness limits share.
-func (p *Proxy) begin(ctx *fasthttp.RequestCtx) *exchange {
-	x := p.exchanges.Get().(*exchange)
-	x.begin(ctx, p.Snapshot(), p.Clock())
-	x.inFlight = p.inFlight.Add(1)
-	return x
+// forward sends the request, again if that is allowed and useful, and writes
+// the answer. Each attempt has its reservation before it comes here.
+func (p *Proxy) forward(x *exchange) {
+	if x.plan.Total > 0 {
+		x.deadline = time.Now().Add(x.plan.Total)
+	}
+	x.plan.Budget.Request(x.now)
+	for p.passBreaker(x) {
+		p.try(x)
+		if !p.another(x) {
+			p.answer(x)
+			return
+		}
+	}
 }
 
 // end runs when the handler returns, panic or not.
@@ -115,38 +129,35 @@ func (p *Proxy) end(x *exchange) {
 	if v := recover(); v != nil {
 		p.panicked(x, v)
 	}
-	if x.stream == nil {
+	if !x.streaming {
 		p.finish(x)
 	}
 }
 
 // panicked turns a bug into one failed request.
 func (p *Proxy) panicked(x *exchange, v any) {
-	if x.stream != nil {
-		x.stream.x, x.stream = nil, nil // refuse closes it, which must not end the request twice
-	}
 	p.tellPanic(x, v)
 	p.refuse(x, refusalInternal)
 }
 
-// tellPanic gives back what the attempt holds. The log gets the stack.
+// tellPanic logs the stack, and keeps the bug from counting against the provider.
 func (p *Proxy) tellPanic(x *exchange, v any) {
 	p.Panicked(string(x.requestID), string(x.traceID()), v, debug.Stack())
-	x.answered = false // what reads the answer may be what has failed: the price is that of the request
-	if x.conn != nil && x.conn.Wrote() {
-		x.settleWindows(true, p.Clock())
-	} else {
-		x.returnAttempt()
-	}
-	p.dropConn(x)
-	p.releasePermit(x, breaker.Released, p.Clock())
+	p.releasePermit(x.attempt, breaker.Released, p.Clock())
 }
 
-// finish records the request, frees its slot and recycles its exchange.
+// finish releases all that the request holds, records it and recycles its exchange.
 func (p *Proxy) finish(x *exchange) {
+	p.close(x, x.attempt)
+	if x.next != nil {
+		p.close(x, x.next)
+	}
+	if x.departure != nil {
+		x.watch(nil)
+	}
 	x.turn.Flight.Abandon() // unless it has ended: whoever waits for this one goes on
 	x.endClaim()
-	if !x.background {
+	if x.mode == forCaller {
 		p.record(x)
 	}
 	p.inFlight.Add(-1)

@@ -1,12 +1,10 @@
 package proxy
 
 import (
-	"errors"
 	"net"
 	"time"
 
-	"github.com/valyala/fasthttp"
-
+	"apiproxy.internal/dataplane/internal/cache/decision"
 	"apiproxy.internal/dataplane/internal/downstream"
 	"apiproxy.internal/dataplane/internal/outcome"
 	"apiproxy.internal/dataplane/internal/telemetry/metrics"
@@ -28,7 +26,7 @@ func (p *Proxy) record(x *exchange) {
 		Latency: latency,
 		Error:   x.kind,
 		Limit:   x.refusedBy,
-		Passed:  x.tookFairness(),
+		Passed:  x.ticket.Admitted(),
 
 		Forwarded: x.attempts > 0,
 
@@ -43,7 +41,7 @@ func (p *Proxy) record(x *exchange) {
 		TraceID:         x.traceID(),
 		Node:            p.NodeID,
 		Provider:        x.provider(),
-		Method:          x.hide(x.token),
+		Method:          x.hide(x.request.Method),
 		Path:            x.hide(x.path),
 		Status:          x.status,
 		Latency:         latency,
@@ -58,17 +56,17 @@ func (p *Proxy) record(x *exchange) {
 		Limit:           x.refusedBy,
 		Error:           x.kind,
 	}
-	if x.account != nil {
-		entry.Account, entry.Units = x.account.Name, int64(x.bill.charged)
+	if x.Account != nil {
+		entry.Account, entry.Units = x.Account.Name, int64(x.ticket.Charged)
 		if x.attempts > 0 {
-			entry.Key = x.key.Name
+			entry.Key = x.Key.Name
 		}
 		saved, refused := x.saved(), config.Units(0)
 		if x.refusedBy == outcome.Window {
-			refused = x.bill.price[0]
+			refused = x.Meter.Price[0]
 		}
-		x.account.Units.Save(int64(saved))
-		x.account.Tally.Close(&x.bill.parts, refused, saved)
+		x.Account.Units.Save(int64(saved))
+		x.Account.Tally.Close(&x.Meter.Parts, refused, saved)
 	}
 	x.scratch = record.Append(x.scratch[:0], entry)
 	p.AccessLog(x.scratch)
@@ -80,14 +78,29 @@ func (p *Proxy) record(x *exchange) {
 	}
 }
 
+// saved is the price of what the provider did not have to be asked, in the longest window.
+func (x *exchange) saved() config.Units {
+	step, asked := x.turn.Status.Step, config.Units(0)
+	switch {
+	case x.attempts == 0 && (step.FromStore() || step == decision.Merged):
+	case x.attempts > 0 && x.request.Calls && x.turn.Status.Why == decision.Partial:
+		asked = x.Meter.Price[0]
+	default:
+		return 0
+	}
+	x.request.Body = x.bodyBuf // the client's own
+	x.Meter.Estimate(&x.Account.Tariff, &x.request)
+	return x.Meter.Price[0] - asked
+}
+
 // tellAttempt is the record of the attempt that is just over.
 func (x *exchange) tellAttempt(begin, end int64) record.Attempt {
-	a := record.Attempt{Begin: begin, End: end, Server: x.server.Name, Outcome: x.result.Outcome}
+	a := record.Attempt{Begin: begin, End: end, Server: x.Server.Name, Outcome: x.result.Outcome}
 	if x.answered {
-		a.Status = x.response.Status
+		a.Status = x.stream.Head.Status
 	}
-	if x.account != nil {
-		a.Account, a.Key = x.account.Name, x.key.Name
+	if x.Account != nil {
+		a.Account, a.Key = x.Account.Name, x.Key.Name
 	}
 	return a
 }
@@ -100,46 +113,29 @@ func (x *exchange) hide(text []byte) []byte {
 	return x.snap.Secrets.Hide(text)
 }
 
-// parseError answers a request that fasthttp could not read. That bypasses the
-// handler, so it is fed into the same counters and the same log here.
-func (p *Proxy) parseError(ctx *fasthttp.RequestCtx, err error) {
-	if ctx.Response.StatusCode() != fasthttp.StatusOK {
-		return // it was answered when its body did not come, see expected
-	}
-	x := p.begin(ctx)
+// Reject implements downstream.Handler, with the same counters and log as for any request.
+func (p *Proxy) Reject(s downstream.Session, fault downstream.Fault) {
+	x := p.begin(s, forCaller)
 	x.requestID = appendNewID(x.idBuf[:0])
 	x.idBuf = x.requestID
-	x.client = peerAddr(ctx.RemoteAddr())
-	x.token, x.method = nil, outcome.MethodOther // fasthttp says GET for what it could not read
-	r := refusalBadRequest
-	var (
-		small   *fasthttp.ErrSmallBuffer
-		netFail net.Error
-	)
-	switch {
-	case errors.As(err, &small):
-		r = refusalLongHead
-		if downstream.LongLine(ctx.Conn(), readBuffer) {
-			r = refusalLongTarget
-		}
-	case errors.As(err, &netFail) && netFail.Timeout():
-		r = refusalSlowBody
-	case errors.Is(err, fasthttp.ErrBodyTooLarge):
-		r = refusalLargeBody
-	case downstream.SpeaksHTTP2(ctx.Conn()):
-		r = refusalHTTP2
-		downstream.Linger(ctx.Conn()) // its frames are on their way
-	}
-	p.refuse(x, r)
+	x.request.Method, x.method = nil, outcome.MethodOther // a server says GET for what it could not read
+	p.refuse(x, refusalOf[fault])
 	p.finish(x)
+}
+
+var refusalOf = [...]refusal{
+	downstream.Malformed:  refusalBadRequest,
+	downstream.LongTarget: refusalLongTarget,
+	downstream.LongHead:   refusalLongHead,
+	downstream.LargeBody:  refusalLargeBody,
+	downstream.TooSlow:    refusalSlowBody,
+	downstream.HTTP2:      refusalHTTP2,
 }
 
 // RecordRefused records a connection that got the answer 503, with that request
 // id, before a request was read from it.
 func (p *Proxy) RecordRefused(peer net.Addr, requestID string) {
-	x := p.exchanges.Get().(*exchange)
-	p.inFlight.Add(1) // finish takes it back
-	x.now, x.client = p.Clock(), peerAddr(peer)
+	x := p.begin(&downstream.Memory{Head: downstream.Request{Peer: downstream.PeerAddr(peer)}}, forCaller)
 	x.idBuf = append(x.idBuf[:0], requestID...)
 	x.requestID = x.idBuf
 	x.status, x.kind = refusalOverload.status, refusalOverload.kind

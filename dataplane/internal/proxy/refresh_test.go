@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"apiproxy.internal/dataplane/internal/downstream/fast"
 	"apiproxy.internal/shared/config"
 )
 
@@ -23,7 +24,7 @@ func TestRefusedRefreshesLeaveNoFlight(t *testing.T) {
 		all.Go(func() {
 			ctx := requestCtx(t, request("GET /api/x"))
 			for range rounds {
-				c.proxy.Handle(ctx)
+				fast.Serve(ctx, c.proxy)
 				if body := string(ctx.Response.Body()); body != "old" {
 					t.Errorf("%d %s", ctx.Response.StatusCode(), body)
 				}

@@ -6,9 +6,7 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/valyala/fasthttp"
-
-	"apiproxy.internal/dataplane/internal/downstream"
+	"apiproxy.internal/dataplane/internal/downstream/fast"
 	"apiproxy.internal/dataplane/internal/limit"
 	"apiproxy.internal/dataplane/internal/outcome"
 	"apiproxy.internal/dataplane/internal/telemetry/logfile"
@@ -65,12 +63,9 @@ const longWait = 60
 // It returns false, so that a stage can end with it.
 func (p *Proxy) refuse(x *exchange, r refusal) bool {
 	x.status, x.kind, x.detail = r.status, r.kind, r.detail
-	ctx := x.ctx
-	ctx.Response.Reset()
-	ctx.SetStatusCode(r.status)
-	h := &ctx.Response.Header
-	h.DisableNormalizing()
-	h.SetContentType("application/problem+json")
+	h := &x.reply
+	h.Begin(r.status)
+	h.Add("Content-Type", "application/problem+json")
 	wait := int64(0)
 	if r.retryAfter > 0 {
 		jitter := rand.Uint32()
@@ -78,25 +73,13 @@ func (p *Proxy) refuse(x *exchange, r refusal) bool {
 			jitter = 0 // a tenth of a month is too much
 		}
 		wait = limit.RetryAfterSeconds(r.retryAfter, jitter)
-		x.scratch = strconv.AppendInt(x.scratch[:0], wait, 10)
-		h.SetBytesV("Retry-After", x.scratch)
+		h.Lines = strconv.AppendInt(h.Name("Retry-After"), wait, 10)
 	}
 	if wait > longWait {
-		h.Set("X-Should-Retry", "false")
+		h.Add("X-Should-Retry", "false")
 	}
-	if r.close {
-		ctx.SetConnectionClose()
-		if ctx.Request.Header.ContentLength() != 0 { // there may be a body on its way
-			downstream.Linger(ctx.Conn())
-		}
-	}
-	p.ownHeaders(x)
-	x.scratch = appendProblem(x.scratch[:0], x, r, wait)
-	ctx.Response.SetBody(x.scratch)
-	x.bytesOut = int64(len(x.scratch))
-	if ctx.IsHead() {
-		x.bytesOut = 0
-	}
+	h.Close, h.Linger = r.close, r.close && x.raw.Length != 0 // there may be a body on its way
+	p.respond(x, appendProblem(x.session.Buffer(), x, r, wait))
 	return false
 }
 
@@ -113,7 +96,7 @@ func appendProblem(dst []byte, x *exchange, r refusal, wait int64) []byte {
 		dst = append(dst, '"')
 	}
 	dst = append(dst, `,"title":`...)
-	dst = logfile.AppendString(dst, fasthttp.StatusMessage(r.status))
+	dst = logfile.AppendString(dst, fast.StatusText(r.status))
 	dst = append(dst, `,"status":`...)
 	dst = strconv.AppendInt(dst, int64(r.status), 10)
 	dst = append(dst, `,"detail":`...)
@@ -150,28 +133,7 @@ func appendProblem(dst []byte, x *exchange, r refusal, wait int64) []byte {
 
 // isSingleCall reports whether the body was read and is one JSON-RPC call.
 func (x *exchange) isSingleCall() bool {
-	return x.plan != nil && x.plan.BodyIsQuestion(x.method) && len(x.body) > 0 && bytes.HasPrefix(bytes.TrimSpace(x.bodyBuf), []byte("{"))
-}
-
-// ownHeaders adds what every proxied answer carries.
-func (p *Proxy) ownHeaders(x *exchange) {
-	h := &x.ctx.Response.Header
-	h.SetBytesV("X-Proxy-Request-ID", x.requestID)
-	if x.plan != nil {
-		h.Set("X-Provider", x.plan.Name)
-		if x.plan.ShowAccount && x.attempts > 0 {
-			h.Set("X-Provider-Account", x.account.Name)
-		}
-		x.scratch = x.cacheHeader()
-		h.AddBytesV("Cache-Status", x.scratch)
-		h.Set("Via", p.Via())
-	}
-	x.appendRateLimit(h)
-	// Where a chunked body ended fasthttp does not know.
-	chunked := x.ctx.Request.Header.ContentLength() == chunkedBody
-	if chunked || p.Draining() {
-		x.ctx.SetConnectionClose()
-	}
+	return x.request.Calls && len(x.request.Body) > 0 && bytes.HasPrefix(bytes.TrimSpace(x.bodyBuf), []byte("{"))
 }
 
 // cacheStatus says that no cache took part (RFC 9211 §2.2).

@@ -11,6 +11,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"apiproxy.internal/dataplane/internal/downstream/fast"
 	"apiproxy.internal/shared/config"
 )
 
@@ -78,7 +79,7 @@ func TestRestedConnections(t *testing.T) {
 			for n := range 2 {
 				ctx := requestCtx(t, fmt.Sprintf("%s /api/x HTTP/1.1\r\nHost: proxy\r\nContent-Length: %d\r\n\r\n", tc.method, len(tc.body)))
 				ctx.Request.SetBodyStream(strings.NewReader(tc.body), len(tc.body))
-				if b.proxy.Handle(ctx); ctx.Response.StatusCode() != 200 {
+				if fast.Serve(ctx, b.proxy); ctx.Response.StatusCode() != 200 {
 					t.Errorf("%s %s, answer %d: %s", tc.method, tc.body, n+1, &ctx.Response)
 				}
 				time.Sleep(tc.idle) // virtual

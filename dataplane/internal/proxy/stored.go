@@ -25,9 +25,7 @@ func (p *Proxy) serveStored(x *exchange, step decision.Step) {
 	if step.Degraded() != "" {
 		x.kind = outcome.DegradedCache
 	}
-	ctx := x.ctx
-	ctx.Response.ResetBody() // an attempt may have left one
-	h := &ctx.Response.Header
+	h := &x.reply
 	status, body, only := stored.Meta.Status, stored.Body, everyField
 	if t.Directives.NotModified(status, stored.Fields) {
 		status, body, only = 304, nil, cache.In304
@@ -35,45 +33,37 @@ func (p *Proxy) serveStored(x *exchange, step decision.Step) {
 	part, first, end := t.Directives.Cut(status, stored.Fields, int64(len(body)))
 	if part != cache.Whole {
 		x.scratch = cache.AppendContentRange(x.scratch[:0], first, end, int64(len(body)))
-		h.SetBytesV("Content-Range", x.scratch)
 		if status, body = 206, body[first:end]; part == cache.Unsatisfiable {
 			status = 416
 		}
 	}
 	x.writeFields(status, stored.Fields, only)
+	if part != cache.Whole {
+		h.Lines = append(h.Name("Content-Range"), x.scratch...)
+	}
 	x.setSeconds("Age", stored.Evaluation.Age)
 	x.setSeconds("X-Cache-Age", stored.Evaluation.Kept)
 	if x.kind == outcome.DegradedCache {
-		h.Set("X-Degraded", "cache")
+		h.Add("X-Degraded", "cache")
 	}
-	ctx.SetStatusCode(status)
 	x.status = status
-	p.ownHeaders(x)
-	x.bytesOut = int64(len(body))
-	if x.method == outcome.MethodHead {
-		x.bytesOut = 0
-		if len(body) == 0 { // what is stored of a HEAD: its Content-Length is a field
-			return
-		}
-	}
 	if len(body) == len(stored.Body) {
-		stored.Body = ctx.Response.SwapBody(stored.Body)
+		stored.Body = p.respond(x, stored.Body)
 		return
 	}
-	ctx.Response.SetBody(body)
+	p.respond(x, append(x.session.Buffer(), body...))
 }
 
 func (x *exchange) setSeconds(name string, ns int64) {
-	x.scratch = strconv.AppendInt(x.scratch[:0], ns/int64(time.Second), 10)
-	x.ctx.Response.Header.SetBytesV(name, x.scratch)
+	x.reply.Lines = strconv.AppendInt(x.reply.Name(name), ns/int64(time.Second), 10)
 }
 
-// cacheHeader is the value of Cache-Status.
-func (x *exchange) cacheHeader() []byte {
+// appendCacheStatus appends the value of Cache-Status.
+func (x *exchange) appendCacheStatus(dst []byte) []byte {
 	if x.turn.Status == (decision.Status{}) {
-		return append(x.scratch[:0], cacheStatus...) // refused before the cache was asked
+		return append(dst, cacheStatus...) // refused before the cache was asked
 	}
-	return x.turn.Status.Append(x.scratch[:0])
+	return x.turn.Status.Append(dst)
 }
 
 // cacheWord is the access log's word for the part of the cache.

@@ -3,7 +3,6 @@ package proxy
 import (
 	"math/rand/v2"
 
-	"apiproxy.internal/dataplane/internal/limit"
 	"apiproxy.internal/dataplane/internal/telemetry/record"
 	"apiproxy.internal/dataplane/internal/telemetry/tracecontext"
 	"apiproxy.internal/dataplane/internal/telemetry/tracing"
@@ -13,15 +12,13 @@ import (
 type traced struct {
 	caller   tracecontext.Context // the span that has caused the request; zero = none
 	span     tracecontext.Context // of the request, sampled if it is recorded; zero = the node traces nothing
-	clock    func() int64         // the node's
-	verdicts []record.Verdict     // if it is recorded
-	lookedUp int64                // when the cache was, the same
+	lookedUp int64                // when the cache was, if it is recorded
 }
 
 // joinTrace continues the caller's trace, or begins one. Whether it is sampled only the
 // operator's own callers may decide: others could have all their requests recorded.
 func (p *Proxy) joinTrace(x *exchange) {
-	if c, ok := tracecontext.Read(x.fields); ok {
+	if c, ok := tracecontext.Read(x.request.Fields); ok {
 		x.caller = c
 	}
 	t := p.tracer()
@@ -36,7 +33,6 @@ func (p *Proxy) joinTrace(x *exchange) {
 	if !x.caller.IsValid() || !x.snap.Trusted.Contains(x.client) {
 		x.span.Sampled = t.Samples(rand.Uint64())
 	}
-	x.clock = p.Clock
 }
 
 func (p *Proxy) tracer() *tracing.Tracer {
@@ -57,21 +53,10 @@ func (x *exchange) traceID() []byte {
 	return nil
 }
 
-// noteVerdict keeps what a limit says for the span.
-func (x *exchange) noteVerdict(d limit.Decision, policy *limit.Policy, room int64) {
-	if x.span.Sampled {
-		x.addVerdict(d, policy, room)
-	}
-}
-
-func (x *exchange) addVerdict(d limit.Decision, policy *limit.Policy, room int64) {
-	x.verdicts = append(x.verdicts, record.Verdict{At: x.clock(), Limit: policy.Name(), Passed: d.OK, Remaining: room})
-}
-
 // noteLookup keeps when the cache was asked.
-func (x *exchange) noteLookup() {
+func (p *Proxy) noteLookup(x *exchange) {
 	if x.span.Sampled {
-		x.lookedUp = x.clock()
+		x.lookedUp = p.Clock()
 	}
 }
 
@@ -83,7 +68,11 @@ func (p *Proxy) trace(x *exchange, entry *record.Entry) {
 	}
 	r := tracing.Request{
 		Entry: *entry, Span: x.span, Parent: x.caller, Epoch: p.Epoch, Method: x.method,
-		Asked: x.lookedUp, Verdicts: x.verdicts, Attempts: x.tried,
+		Asked: x.lookedUp, Attempts: x.tried,
+	}
+	r.Verdicts = make([]record.Verdict, len(x.ticket.Decisions))
+	for i, d := range x.ticket.Decisions {
+		r.Verdicts[i] = record.Verdict{At: d.At, Limit: d.Quota.Policy.Name(), Passed: d.OK, Remaining: d.Room}
 	}
 	if x.plan != nil {
 		r.Route = x.snap.Document.Providers[x.plan.Name].Prefix

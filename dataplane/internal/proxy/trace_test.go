@@ -7,7 +7,8 @@ import (
 	"strings"
 	"testing"
 
-	"apiproxy.internal/dataplane/internal/limit"
+	"apiproxy.internal/dataplane/internal/admission"
+	"apiproxy.internal/dataplane/internal/downstream/fast"
 	"apiproxy.internal/dataplane/internal/telemetry/record"
 	"apiproxy.internal/dataplane/internal/telemetry/tracing"
 	"apiproxy.internal/shared/config"
@@ -100,21 +101,18 @@ func TestNoTraceForProviders(t *testing.T) {
 // untraced is all that tracing does for a request while it is off.
 func (p *Proxy) untraced(x *exchange, entry *record.Entry) {
 	p.joinTrace(x)
-	x.noteLookup()
-	for range 3 {
-		x.noteVerdict(limit.Decision{}, nil, 0)
-	}
+	p.noteLookup(x)
 	x.exemplar()
 	entry.TraceID = x.traceID()
 	p.trace(x, entry)
-	x.traced = traced{verdicts: x.verdicts[:0]}
+	x.traced = traced{}
 }
 
 func untracedRequest(tb testing.TB) (*Proxy, *exchange) {
 	b := newBench(tb, fixedUpstream(jsonReply), limited)
 	b.proxy.Tracer = func() *tracing.Tracer { return nil }
 	x := new(exchange)
-	x.begin(requestCtx(tb, typicalHead+"X-Forwarded-For: 203.0.113.9, 127.0.0.1\r\n\r\n"), b.snap, 0)
+	x.begin(fast.Session(requestCtx(tb, typicalHead+"X-Forwarded-For: 203.0.113.9, 127.0.0.1\r\n\r\n")), b.snap, 0)
 	b.proxy.admit(x)
 	return b.proxy, x
 }
@@ -145,8 +143,8 @@ func BenchmarkTraced(b *testing.B) {
 	b.ReportAllocs()
 	for b.Loop() {
 		p.joinTrace(x)
-		x.noteVerdict(limit.Decision{}, &x.snap.PerIPPolicy, 0)
+		x.ticket.Decisions = append(x.ticket.Decisions[:0], admission.Decision{Quota: &x.snap.PerIPQuota})
 		p.trace(x, &record.Entry{RequestID: x.requestID, Provider: "api", Cache: "miss"})
-		x.traced = traced{verdicts: x.verdicts[:0]}
+		x.traced = traced{}
 	}
 }

@@ -6,95 +6,68 @@ import (
 	"sync/atomic"
 	"time"
 
-	"apiproxy.internal/dataplane/internal/admission/closure"
-	"apiproxy.internal/dataplane/internal/admission/tally"
-	"apiproxy.internal/dataplane/internal/lease"
+	"apiproxy.internal/dataplane/internal/admission"
 	"apiproxy.internal/dataplane/internal/limit"
+	"apiproxy.internal/dataplane/internal/outcome"
+	"apiproxy.internal/dataplane/internal/protocol"
 	"apiproxy.internal/dataplane/internal/protocol/price"
 	"apiproxy.internal/dataplane/internal/protocol/signal"
-	"apiproxy.internal/dataplane/internal/telemetry/metrics"
+	"apiproxy.internal/dataplane/internal/upstream"
+	"apiproxy.internal/dataplane/internal/upstream/forward"
 	"apiproxy.internal/shared/config"
-	"apiproxy.internal/shared/quota"
 	"apiproxy.internal/shared/wire"
 )
 
-// Account is whose quota the requests to a provider use, and what they cost by its plan.
-type Account struct {
-	Name     string // among the provider's accounts
-	Server   *Server
-	Keys     []*Key    // in the order in which they are used
-	Windows  []*Window // the longest first, as in price.Prices
-	Prices   *price.Matcher
-	Terms    *price.Terms
-	Signals  *signal.Matcher // nil = the plan has none
-	Counters []signal.Counter
-	Units    *metrics.Units
-	Tally    *tally.Tally
-	Usage    *Usage           // nil = the provider is not asked for it
-	paused   *closure.Closure // by operators
-}
-
-// Window is a limit of an account in units over a time.
-type Window struct {
-	config.Window
-	Part    *lease.Window // what this node may spend of it
-	Closure *closure.Closure
-	// Reassigned says that a later configuration has given Part to another account.
-	Reassigned *atomic.Bool
-	Policy     limit.Policy
-	PolicyName string
-	// What a caller is told whom the window refuses: it is used up, the provider has closed
-	// it, or it can never pay that.
-	Exhausted, Closed, TooDear string
-}
-
 // applyAccounts brings the accounts of a provider into force.
-func (s *State) applyAccounts(plan *Plan, accounts []config.ResolvedAccount, p *config.Provider, servers map[string]*Server, now int64) {
+func (s *State) applyAccounts(plan *Plan, accounts []config.ResolvedAccount, p *config.Provider, servers map[string]*upstream.Server, now int64) {
 	plan.MostLeft, plan.ShowAccount = p.Pick == config.PickMostLeft, p.ShowAccount
 	if p.StretchTTL != nil {
-		plan.stretch = *p.StretchTTL
+		plan.StretchTTL = *p.StretchTTL
 	}
 	own := false
 	for i := range accounts {
 		r := &accounts[i]
-		a := &Account{
-			Name:     r.Label,
-			Server:   plan.Server,
-			Prices:   price.Compile(r.Rules),
-			Terms:    price.NewTerms(r.Rules),
-			Signals:  signal.Compile(r.Rules, p.Signals...),
-			Counters: signal.CompileCounters(r.Rules),
-			Units:    plan.Metrics.Units(r.Label),
-			Tally:    s.tallies.Of(plan.Name, r.Name, r.Plan, r.Rules.RuleNames()),
-			paused:   s.closures.Get(wire.AccountClosure(r.Name)),
+		a := &admission.Account{
+			Name:   r.Label,
+			Server: plan.Server,
+			Tariff: protocol.Tariff{
+				Prices:   price.Compile(r.Rules),
+				Terms:    price.NewTerms(r.Rules),
+				Signals:  signal.Compile(r.Rules, p.Signals...),
+				Counters: signal.CompileCounters(r.Rules),
+			},
+			Units: plan.Metrics.Units(r.Label),
+			Tally: s.tallies.Of(plan.Name, r.Name, r.Plan, r.Rules.RuleNames()),
+			Pause: s.closures.Get(wire.AccountClosure(r.Name)),
 		}
 		if r.Upstream != "" {
 			a.Server, own = servers[r.Name], true
 		}
 		for _, key := range r.Keys {
 			k := s.newKey(key.Name, key.Auth, p)
-			k.closureName = wire.KeyClosure(r.Name, key.Name)
-			k.rejected, k.disabled = s.closures.Get(wire.RejectionClosure(k.closureName, k.Credential.Fingerprint())), s.closures.Get(k.closureName)
+			k.Assign(r.Name, s.closures)
 			a.Keys = append(a.Keys, k)
-			if plan.Key == nil || plan.Credential == nil && k.Credential != nil {
+			if plan.Key == nil || plan.Key.Credential == nil && k.Credential != nil {
 				plan.Key = k
 			}
 		}
 		for _, w := range r.Windows {
 			a.Windows = append(a.Windows, s.applyWindow(w, r.Rules, now))
 		}
-		s.applyUsage(a, r, p)
+		if a.Usage = admission.NewUsage(a, r); a.Usage != nil && r.Usage.Auth != nil {
+			a.Usage.Key = s.newKey("usage", *r.Usage.Auth, p)
+		}
 		plan.Accounts = append(plan.Accounts, a)
-		if !slices.Contains(plan.servers, a.Server) {
-			plan.servers = append(plan.servers, a.Server)
+		if !slices.Contains(plan.Servers, a.Server) {
+			plan.Servers = append(plan.Servers, a.Server)
 		}
 	}
 	if !own {
-		plan.servers = nil
+		plan.Servers = nil
 	}
 }
 
-func (s *State) applyWindow(w config.Window, plan *config.Plan, now int64) *Window {
+func (s *State) applyWindow(w config.Window, plan *config.Plan, now int64) *admission.Window {
 	per := plan.Windows[w.Of].Per
 	length := per.Length()
 	if length == 0 {
@@ -105,37 +78,41 @@ func (s *State) applyWindow(w config.Window, plan *config.Plan, now int64) *Wind
 	if s.reassigned[w.Name] == nil {
 		s.reassigned[w.Name] = new(atomic.Bool)
 	}
-	return &Window{
+	return &admission.Window{
 		Reassigned: s.reassigned[w.Name],
 		Window:     w,
-		Part:       s.window(w, now),
 		Closure:    s.closures.Get(w.Name),
-		Policy:     limit.NewQuota(policy, int64(w.Limit/config.Unit), length, plan.Unit),
+		Quota: admission.Quota{
+			Scope:     outcome.Window,
+			Part:      s.window(w, now),
+			Policy:    limit.NewQuota(policy, int64(w.Limit/config.Unit), length, plan.Unit),
+			Exhausted: fmt.Sprintf("%s, %s %s per %s, is used up", of, w.Limit, plan.Unit, per),
+		},
 		PolicyName: policy,
-		Exhausted:  fmt.Sprintf("%s, %s %s per %s, is used up", of, w.Limit, plan.Unit, per),
 		Closed:     of + " is closed: the provider has refused requests for it",
 		TooDear:    fmt.Sprintf("the request costs more than %s can ever pay at once, which is %s %s; a JSON-RPC batch may be sent in parts", of, w.Most, plan.Unit),
 	}
 }
 
-// Blocks is for how long the provider has closed the window to a request of that cost; 0 if it
-// is open, or the request could be its trial. Only one that costs units proves anything.
-func (w *Window) Blocks(now int64, cost config.Units) int64 {
-	left := w.Closure.Left(now)
-	if left >= int64(quota.FirstTrial) && w.Part.ResetSince(w.Closure.SpentAt()) {
-		w.Closure.Reopen(now)
+func (s *State) newKey(name string, auth config.Auth, p *config.Provider) *admission.Key {
+	k := admission.NewKey(name, auth, config.Resolver(s.lookup), s.closures)
+	if k.Credential != nil {
+		k.RequestFields = forward.RequestFilter(fieldRules(p.RequestFields), k.Credential, p.RequestIDHeader)
 	}
-	if left == 0 || cost > 0 && w.Closure.Admits(now) {
-		return 0
-	}
-	return w.Closure.Left(now)
+	return k
 }
 
-// Refusal tells a caller why the window cannot pay cost with so many whole units left.
-func (w *Window) Refusal(cost config.Units, left int64, resets time.Time) string {
-	if w.Kind != config.Period {
-		return w.Exhausted
+// SecretIDs are those of the accounts' keys, by wire.KeyClosure.
+func (s *Snapshot) SecretIDs() map[string]string {
+	all := map[string]string{}
+	for _, p := range s.Plans {
+		for _, a := range p.Accounts {
+			for _, k := range a.Keys {
+				if id := k.Credential.SecretID(); id != "" {
+					all[k.ClosureName] = id
+				}
+			}
+		}
 	}
-	when := resets.UTC().Round(time.Second).Format("on 2 January at 15:04 UTC")
-	return fmt.Sprintf("%s: the request costs %s, %d left, resets %s", w.Exhausted, cost, left, when)
+	return all
 }

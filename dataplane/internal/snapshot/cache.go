@@ -7,11 +7,12 @@ import (
 	"slices"
 	"time"
 
+	"apiproxy.internal/dataplane/internal/admission"
 	"apiproxy.internal/dataplane/internal/cache"
 	"apiproxy.internal/dataplane/internal/cache/tier"
 	"apiproxy.internal/dataplane/internal/route"
+	"apiproxy.internal/dataplane/internal/upstream"
 	"apiproxy.internal/dataplane/internal/upstream/credential"
-	"apiproxy.internal/dataplane/internal/upstream/forward"
 	"apiproxy.internal/shared/config"
 	"apiproxy.internal/shared/wire"
 )
@@ -59,17 +60,6 @@ var cacheModes = map[string]cache.Mode{
 	config.CacheOff:     cache.Off,
 }
 
-// AppendTarget appends a target in the form that it has in the keys of the cache:
-// two have the same if and only if the provider sees the same of them. rest is what
-// follows the provider's prefix, as Routes.Match has it. The plan has its credential.
-func (p *Plan) AppendTarget(dst, path, rest, query []byte) []byte {
-	dst = append(dst, path...)
-	if len(rest) == 0 && path[len(path)-1] != '/' {
-		dst = append(dst, '/') // the prefix alone, with or without its last slash
-	}
-	return forward.AppendQuery(dst, query, p.Credential)
-}
-
 // Purge forgets what a purge is meant for and returns how many copies that were.
 func (s *State) Purge(p wire.Purge) int {
 	return s.purge(p, seenTarget(s.routes.Load(), p.Exact))
@@ -109,7 +99,7 @@ func seenTarget(routes *route.Table[*Plan], target string) []byte {
 // cacheScope does not depend on the names or the order of accounts and keys.
 func (p *Plan) cacheScope(prefix string) string {
 	var sources []string
-	add := func(server *Server, key *Key) {
+	add := func(server *upstream.Server, key *admission.Key) {
 		c, to := cmp.Or(key.Credential, &credential.Credential{}), server.Pool.Target()
 		sources = append(sources, fmt.Sprintf("%s://%s%s %q %q %q", to.Scheme, to.Host, to.BasePath, c.PathPrefix, c.Query, c.HeaderLine))
 	}

@@ -39,8 +39,8 @@ func secretsOf(plans []*Plan) *credential.Mask {
 			for _, key := range a.Keys {
 				all = append(all, key.Credential)
 			}
-			if a.Usage != nil && a.Usage.key != nil {
-				all = append(all, a.Usage.key.Credential)
+			if a.Usage != nil && a.Usage.Key != nil {
+				all = append(all, a.Usage.Key.Credential)
 			}
 		}
 	}

@@ -5,20 +5,12 @@ import (
 	"fmt"
 	"strings"
 
+	"apiproxy.internal/dataplane/internal/admission"
 	"apiproxy.internal/dataplane/internal/lease"
 	"apiproxy.internal/dataplane/internal/limit"
+	"apiproxy.internal/dataplane/internal/outcome"
 	"apiproxy.internal/shared/config"
 )
-
-// Limit is a limit as the request path takes from it: a bucket of the node's own
-// or, in a cluster, the bucket of its lease.
-type Limit struct {
-	config.SharedLimit
-	*limit.Bucket
-	Policy    limit.Policy
-	Exhausted string       // what a caller is told whom it refuses
-	Lease     *lease.Lease // nil when the node is on its own
-}
 
 // applyFairness brings the limit per client address into force.
 func (s *State) applyFairness(snap *Snapshot, limits config.RateLimit, now int64) {
@@ -29,8 +21,8 @@ func (s *State) applyFairness(snap *Snapshot, limits config.RateLimit, now int64
 		} else {
 			s.perIP.Configure(now, params, l.IPv6Prefix)
 		}
-		snap.PerIP, snap.PerIPPolicy = s.perIP, limit.NewPolicy("per_ip", params)
-		snap.PerIPExhausted = exhausted("per_ip", &l.Limit)
+		snap.PerIP = s.perIP
+		snap.PerIPQuota = admission.Quota{Scope: outcome.PerIP, Policy: limit.NewPolicy("per_ip", params), Exhausted: exhausted("per_ip", &l.Limit)}
 	}
 	if s.cluster != nil {
 		s.cluster.Addresses.Configure(limits.PerIP, s.perIP)
@@ -40,7 +32,7 @@ func (s *State) applyFairness(snap *Snapshot, limits config.RateLimit, now int64
 
 // applyLimits brings the limits that nodes share into force.
 func (s *State) applyLimits(snap *Snapshot, limits config.RateLimit, now int64) {
-	place := map[string]**Limit{config.GlobalLimit: &snap.Global}
+	place := map[string]**admission.Limit{config.GlobalLimit: &snap.Global}
 	for _, plan := range snap.Plans {
 		place[config.ProviderLimit(plan.Name)] = &plan.Limit
 	}
@@ -52,10 +44,17 @@ func (s *State) applyLimits(snap *Snapshot, limits config.RateLimit, now int64) 
 	}
 }
 
-func (s *State) applyLimit(c config.SharedLimit, now int64) *Limit {
+func (s *State) applyLimit(c config.SharedLimit, now int64) *admission.Limit {
 	params := limitParams(c.Limit.Rate, c.Limit.Burst)
-	l := &Limit{SharedLimit: c, Policy: limit.NewPolicy(cmp.Or(c.Of, c.Name), params), Exhausted: exhausted(c.Name, c.Limit)}
+	l := &admission.Limit{SharedLimit: c}
 	l.Bucket, l.Lease = s.bucket(c.Name, params, now)
+	l.Quota = admission.Quota{
+		Scope: outcome.PerProvider, Part: lease.NewBucketWindow(l.Bucket, l.Lease),
+		Policy: limit.NewPolicy(cmp.Or(c.Of, c.Name), params), Exhausted: exhausted(c.Name, c.Limit),
+	}
+	if c.Name == config.GlobalLimit {
+		l.Quota.Scope = outcome.Global
+	}
 	return l
 }
 

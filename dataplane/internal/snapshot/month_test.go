@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"apiproxy.internal/dataplane/internal/admission"
 	"apiproxy.internal/dataplane/internal/lease"
 	"apiproxy.internal/dataplane/internal/member"
 	"apiproxy.internal/shared/config"
@@ -132,7 +133,7 @@ func (m *month) hear(n *monthNode) {
 
 // request is one of a caller. It reports false if the account has no units for it.
 func (n *monthNode) request(cost int64) bool {
-	account, key := n.snap.Plans[0].Pick(n.now, &Tried{}, false)
+	account, key := n.snap.Plans[0].Pick(n.now, &admission.Tried{}, false)
 	if key == nil || !slices.Contains(n.valid, key.Name) {
 		n.t.Fatalf("%v: node %s uses the key %v, the provider knows %v", n.wall(), n.id, key, n.valid)
 	}

@@ -6,18 +6,9 @@ import (
 	"time"
 
 	"apiproxy.internal/dataplane/internal/breaker"
-	"apiproxy.internal/dataplane/internal/outcome"
 	"apiproxy.internal/dataplane/internal/upstream"
 	"apiproxy.internal/shared/config"
 )
-
-// Server is a place to which requests to a provider go: the provider's own, or that of one
-// of its accounts.
-type Server struct {
-	Name    string // see config.Upstream
-	Breaker *breaker.Breaker
-	Pool    *upstream.Pool
-}
 
 // serverState is what outlives a configuration of a server. pool is nil while no document
 // names it.
@@ -45,8 +36,8 @@ func parseTargets(doc *config.Document) (map[string]upstream.Target, error) {
 
 // applyServers brings the servers of the document into force. It also returns the pools
 // that are not used any more.
-func (s *State) applyServers(doc *config.Document, targets map[string]upstream.Target, now int64) (servers map[string]*Server, unused []*upstream.Pool) {
-	servers = make(map[string]*Server, len(targets))
+func (s *State) applyServers(doc *config.Document, targets map[string]upstream.Target, now int64) (servers map[string]*upstream.Server, unused []*upstream.Pool) {
+	servers = make(map[string]*upstream.Server, len(targets))
 	for _, u := range doc.Upstreams() {
 		cb := breakerConfig(doc.Breaker(u.Provider))
 		st := s.servers[u.Name]
@@ -63,25 +54,7 @@ func (s *State) applyServers(doc *config.Document, targets map[string]upstream.T
 		}
 		k := doc.Providers[u.Provider].Keepalive
 		st.pool.SetKeepalive(upstream.Keepalive{Idle: k.Idle, Timeout: time.Duration(k.Timeout)})
-		servers[u.Name] = &Server{Name: u.Name, Breaker: st.breaker, Pool: st.pool}
+		servers[u.Name] = &upstream.Server{Name: u.Name, Breaker: st.breaker, Pool: st.pool}
 	}
 	return servers, unused
-}
-
-// State is that of the breaker, or of the one that lets most through where accounts have
-// servers of their own.
-func (p *Plan) State(now int64) outcome.BreakerState {
-	if p.servers == nil {
-		return p.Breaker.State(now)
-	}
-	best := outcome.Open
-	for _, server := range p.servers {
-		switch state := server.Breaker.State(now); state {
-		case outcome.Closed:
-			return outcome.Closed
-		case outcome.HalfOpen:
-			best = outcome.HalfOpen
-		}
-	}
-	return best
 }

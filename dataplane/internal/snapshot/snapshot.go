@@ -6,9 +6,8 @@ package snapshot
 import (
 	"net/netip"
 
+	"apiproxy.internal/dataplane/internal/admission"
 	"apiproxy.internal/dataplane/internal/downstream/clientaddr"
-	"apiproxy.internal/dataplane/internal/lease"
-	"apiproxy.internal/dataplane/internal/limit"
 	"apiproxy.internal/dataplane/internal/route"
 	"apiproxy.internal/dataplane/internal/upstream/credential"
 	"apiproxy.internal/shared/config"
@@ -19,14 +18,10 @@ import (
 type Snapshot struct {
 	Document *config.Document
 	Routes   *route.Table[*Plan]
-	Plans    []*Plan  // by name
-	Limits   []*Limit // those of config.RateLimit.Shared, in its order
+	Plans    []*Plan            // by name
+	Limits   []*admission.Limit // those of config.RateLimit.Shared, in its order
 
-	PerIP          *limit.AddrTable // nil = unlimited
-	PerIPPolicy    limit.Policy
-	PerIPExhausted string              // what a caller is told whom it refuses
-	HeavyHitters   *lease.HeavyHitters // notes what addresses take; nil = the node is on its own
-	Global         *Limit              // of Limits; nil = unlimited
+	admission.Fairness
 
 	Secrets *credential.Mask // finds the keys of all providers
 

@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"apiproxy.internal/dataplane/internal/admission"
 	"apiproxy.internal/dataplane/internal/admission/closure"
 	"apiproxy.internal/dataplane/internal/admission/tally"
 	"apiproxy.internal/dataplane/internal/admission/totals"
@@ -164,3 +165,6 @@ func (s *State) Sweep(now time.Time) {
 		}
 	}
 }
+
+// AskUsage asks a provider what an account has used, and corrects its window.
+func (s *State) AskUsage(u *admission.Usage) error { return u.Ask(s.clock, s.dial) }

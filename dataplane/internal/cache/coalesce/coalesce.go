@@ -35,6 +35,8 @@ const maxFailures = 2
 // Group holds the flights that are under way. The zero value is ready for use.
 // Safe for simultaneous use.
 type Group[T any] struct {
+	Stop <-chan struct{} // closed when all who wait must give up; nil = never
+
 	ended   atomic.Uint64
 	mu      sync.Mutex
 	flights map[string]*flight[T]
@@ -104,6 +106,8 @@ func (g *Group[T]) Wait(t *Ticket[T], key []byte, gone <-chan struct{}, deadline
 	case <-f.lead:
 		return f.takeOver(t, gone, deadline), result
 	case <-gone:
+		return f.leave(false), result
+	case <-g.Stop:
 		return f.leave(false), result
 	case <-deadline:
 		return f.leave(true), result

@@ -94,7 +94,7 @@ const (
 // most, however it is framed, because it is taken apart; 0 = none.
 func (t *Turn) Inspects(head *http1.Response) int {
 	switch {
-	case t.kind != &t.batch || cache.IsEventStream(head.Fields) || cache.Encoded(head.Fields):
+	case t.kind != &t.batch || http1.IsEventStream(head.Fields) || cache.Encoded(head.Fields):
 		return 0
 	case t.batch.calls.IsArray:
 		return maxAnswer

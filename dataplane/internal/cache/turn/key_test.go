@@ -2,27 +2,27 @@ package turn
 
 import (
 	"bytes"
-	"context"
 	"fmt"
-	"net"
 	"strings"
 	"testing"
 
 	"apiproxy.internal/dataplane/internal/cache"
+	"apiproxy.internal/dataplane/internal/cache/store"
 	"apiproxy.internal/dataplane/internal/http1"
 	"apiproxy.internal/dataplane/internal/outcome"
 	"apiproxy.internal/dataplane/internal/route"
-	"apiproxy.internal/dataplane/internal/snapshot"
-	"apiproxy.internal/dataplane/internal/telemetry/metrics"
 	"apiproxy.internal/dataplane/internal/upstream/forward"
 	"apiproxy.internal/shared/config"
 )
 
 // node is what a node has of one configuration.
 type node struct {
-	*snapshot.Snapshot
-	state *snapshot.State
+	Routes *route.Table[*Rules]
+	store  *store.Store
 }
+
+// Compile is set by the external test package, which may import snapshot.
+var Compile func(testing.TB, *config.Document) (*Rules, *store.Store)
 
 // nodes have a provider of JSON-RPC for each place of a credential, every other one with
 // keys in which Vary alone counts.
@@ -41,14 +41,8 @@ func nodes(tb testing.TB) (all []node) {
 			Prefix:    "/api/", Upstream: "http://api.test", Auth: auth, Timeout: doc.Providers["zerion"].Timeout,
 			Protocol: config.ProtocolJSONRPC, JSONRPC: doc.Providers["alchemy"].JSONRPC,
 		}}
-		dial := func(context.Context, string, string) (net.Conn, error) { return nil, net.ErrClosed }
-		n := node{state: snapshot.NewState(metrics.New(metrics.Info{}), dial,
-			func(string) (string, bool) { return "canary-key-1234", true }, func() int64 { return 1 })}
-		if err := n.state.Apply(doc, 0, func(s *snapshot.Snapshot) { n.Snapshot = s }); err != nil {
-			tb.Fatal(err)
-		}
-		tb.Cleanup(n.state.Close)
-		all = append(all, n)
+		rules, s := Compile(tb, doc)
+		all = append(all, node{route.New(map[string]*Rules{"/api/": rules}), s})
 	}
 	return all
 }
@@ -84,7 +78,7 @@ func (n node) name(t *Turn, raw string) (names named, ok bool) {
 	}
 	r := Request{Method: outcome.ParseMethod([]byte(method)), Path: path, Rest: rest, Query: query, Fields: fields, HasBody: body != "", Body: []byte(body)}
 	note := func() { names.keys = append(names.keys, fmt.Sprintf("%q %d", t.key, t.resource)) }
-	if t.Begin(n.state.Cache(), plan, r) {
+	if t.Begin(n.store, plan, r) {
 		t.Look(1)
 		note()
 		if t.kind == &t.batch {

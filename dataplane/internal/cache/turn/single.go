@@ -110,7 +110,7 @@ func (t *Turn) storeAnswer(now int64) {
 	a.Length = head.Length
 	a.Complete = head.Body != http1.UntilClose // whose end cannot be told from a failure
 	m, reason := t.plan.Cache.Storable(&t.Directives, &a)
-	if reason == cache.Stored && cache.IsEventStream(head.Fields) {
+	if reason == cache.Stored && http1.IsEventStream(head.Fields) {
 		reason = cache.EventStream
 	}
 	if t.Status.Unstored = reason; reason != cache.Stored {

@@ -18,7 +18,6 @@ import (
 	"apiproxy.internal/dataplane/internal/cache/store"
 	"apiproxy.internal/dataplane/internal/http1"
 	"apiproxy.internal/dataplane/internal/outcome"
-	"apiproxy.internal/dataplane/internal/snapshot"
 	"apiproxy.internal/dataplane/internal/upstream/forward"
 )
 
@@ -26,7 +25,7 @@ import (
 // they are until Clear.
 type Request struct {
 	Method            outcome.Method
-	Path, Rest, Query []byte // see snapshot.Plan.AppendTarget
+	Path, Rest, Query []byte // see Rules.AppendTarget
 	Fields            []http1.Field
 	HasBody           bool
 	Body              []byte // complete, or nil; only JSON-RPC calls are looked for in it
@@ -41,7 +40,7 @@ type Turn struct {
 	shared    shared
 	batch     batch
 	entry     entry
-	target    []byte        // see snapshot.Plan.AppendTarget
+	target    []byte        // see Rules.AppendTarget
 	key       []byte        // made of parts: for requests that ask the same
 	rewritten []http1.Field // buffer of upstream
 }
@@ -56,7 +55,7 @@ type of struct {
 
 	kind    kind         // nil: the cache has no part in the request
 	store   *store.Store // nil: nothing is cached
-	plan    *snapshot.Plan
+	plan    *Rules
 	request Request
 
 	// The store as it was before the provider was asked: an answer is not stored
@@ -114,7 +113,7 @@ func (t *Turn) TakesPart() bool { return t.kind != nil }
 
 // Begin decides whether the cache takes part in the request at all. With a nil store
 // it does not.
-func (t *Turn) Begin(s *store.Store, plan *snapshot.Plan, r Request) bool {
+func (t *Turn) Begin(s *store.Store, plan *Rules, r Request) bool {
 	t.store, t.plan, t.request, t.upstream = s, plan, r, r.Fields
 	t.Status.Why = decision.Bypass
 	if s == nil || plan.Cache.Mode == cache.Off || forward.HidesAll(r.Fields) || plan.Bypass.Matches(r.Rest, r.Query) {

@@ -14,7 +14,6 @@ import (
 	"github.com/klauspost/compress/zstd"
 	"github.com/molecule-man/go-brrr"
 
-	"apiproxy.internal/dataplane/internal/cache"
 	"apiproxy.internal/dataplane/internal/http1"
 )
 
@@ -31,7 +30,7 @@ type body struct {
 
 func (b *body) open(a *Answer, marks [][]byte) {
 	b.read = true
-	if len(a.Body) == 0 || cache.IsEventStream(a.Fields) {
+	if len(a.Body) == 0 || http1.IsEventStream(a.Fields) {
 		return
 	}
 	b.text = a.Body

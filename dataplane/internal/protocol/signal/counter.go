@@ -6,7 +6,6 @@ import (
 	"strings"
 	"time"
 
-	"apiproxy.internal/dataplane/internal/cache"
 	"apiproxy.internal/dataplane/internal/http1"
 	"apiproxy.internal/shared/config"
 )
@@ -88,7 +87,7 @@ func (c *Counter) Read(fields []http1.Field, received time.Time) Reading {
 	r.Limit, r.Remaining = units(value(c.limit)), units(value(c.remaining))
 	r.Unreadable = r.Remaining < 0 && value(c.remaining) != "" || r.Limit < 0 && value(c.limit) != ""
 	if text := value(c.reset); text != "" {
-		now := cache.Date(fields, received)
+		now := http1.Date(fields, received)
 		r.Reset, _ = Left(c.format, text, now)
 		_, readable := parse(c.format, text, now)
 		r.Unreadable = r.Unreadable || !readable

@@ -10,7 +10,6 @@ import (
 	"slices"
 	"time"
 
-	"apiproxy.internal/dataplane/internal/cache"
 	"apiproxy.internal/dataplane/internal/http1"
 	"apiproxy.internal/dataplane/internal/protocol/jsonrpc"
 	"apiproxy.internal/shared/config"
@@ -138,7 +137,7 @@ func (m *Matcher) Looks(status int, fields []http1.Field) bool {
 			continue
 		}
 		if slices.ContainsFunc(s.all, clause.readsBody) || slices.ContainsFunc(s.unless, clause.readsBody) || s.until != nil && s.until.JSON != "" {
-			return !cache.IsEventStream(fields)
+			return !http1.IsEventStream(fields)
 		}
 		if len(s.all)+len(s.unless) == 1 && s.all[0].header == nil {
 			return false // this one holds

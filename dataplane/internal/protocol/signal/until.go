@@ -7,7 +7,6 @@ import (
 	"strings"
 	"time"
 
-	"apiproxy.internal/dataplane/internal/cache"
 	"apiproxy.internal/dataplane/internal/http1"
 	"apiproxy.internal/dataplane/internal/protocol/jsonrpc"
 	"apiproxy.internal/dataplane/internal/upstream/retry"
@@ -90,7 +89,7 @@ func parse(format, value string, now time.Time) (time.Duration, bool) {
 		}
 		return date("2006-01-02 15:04:05 -0700", value, now)
 	case "http_date":
-		at, ok := cache.ParseDate([]byte(value))
+		at, ok := http1.ParseDate([]byte(value))
 		return at.Sub(now), ok
 	case "duration":
 		d, err := time.ParseDuration(value)

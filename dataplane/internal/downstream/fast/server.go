@@ -1,10 +1,12 @@
-package proxy
+// Package fast adapts fasthttp's server to downstream.Session and downstream.Handler.
+package fast
 
 import (
 	"math"
-	"time"
 
 	"github.com/valyala/fasthttp"
+
+	"apiproxy.internal/dataplane/internal/downstream"
 )
 
 // readBuffer holds a request's whole head, in bytes: 64 KiB and room for the
@@ -13,11 +15,13 @@ const readBuffer = 68 << 10
 
 // writeBuffer holds a piece of an answer with the head or the chunk's frame around it,
 // in bytes, so that they are sent with one system call.
-const writeBuffer = pieceSize + 2<<10
+const writeBuffer = downstream.PieceSize + 2<<10
 
 // Configure sets what the request path needs of a server that serves it; addresses,
 // idle and header timeouts and caps are left to the caller.
-func (p *Proxy) Configure(s *fasthttp.Server) {
+func Configure(s *fasthttp.Server, h downstream.Handler) {
+	p := hooks{h}
+	s.Handler = func(ctx *fasthttp.RequestCtx) { Serve(ctx, h) }
 	s.ErrorHandler = p.parseError
 	s.ExpectHandler = p.expect
 	s.HeaderReceived = p.headReceived
@@ -32,7 +36,7 @@ func (p *Proxy) Configure(s *fasthttp.Server) {
 
 	s.NoDefaultServerHeader = true
 	s.NoDefaultContentType = true
-	s.NoDefaultDate = true // until Response.Reset; see writeFields
+	s.NoDefaultDate = true // until Response.Reset; see writeHead
 	s.LazyRequestTime = true
 	// An idle connection keeps no write buffer. Besides, each answer is sent as soon as
 	// it is complete: otherwise fasthttp keeps it back while the client's next request
@@ -51,8 +55,8 @@ const chunkedBody = math.MaxInt
 // a time of its own; one that is declared too large is not waited for: fasthttp
 // leaves a body alone only if it seems to wait for "100 Continue", so that is
 // what it is told, and expect refuses it.
-func (p *Proxy) headReceived(h *fasthttp.RequestHeader) fasthttp.RequestConfig {
-	snap := p.Snapshot()
+func (p hooks) headReceived(h *fasthttp.RequestHeader) fasthttp.RequestConfig {
+	most, timeout, known := p.BodyLimits()
 	switch h.ContentLength() {
 	case -1:
 		h.SetContentLength(chunkedBody)
@@ -60,11 +64,11 @@ func (p *Proxy) headReceived(h *fasthttp.RequestHeader) fasthttp.RequestConfig {
 		h.SetContentLength(chunkedBody - 1) // as much too large
 	}
 	length := int64(h.ContentLength())
-	if snap == nil || length == 0 || length == noBody {
+	if !known || length == 0 || length == downstream.NoBody {
 		return fasthttp.RequestConfig{}
 	}
-	if length > snap.MaxBody && length != chunkedBody {
+	if length > most && length != chunkedBody {
 		h.Set("Expect", "100-continue")
 	}
-	return fasthttp.RequestConfig{ReadTimeout: time.Duration(snap.Document.Server.BodyTimeout)}
+	return fasthttp.RequestConfig{ReadTimeout: timeout}
 }

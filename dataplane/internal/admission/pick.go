@@ -1,17 +1,18 @@
-package snapshot
+package admission
 
 import (
 	"slices"
 
 	"apiproxy.internal/dataplane/internal/admission/closure"
 	"apiproxy.internal/dataplane/internal/outcome"
+	"apiproxy.internal/dataplane/internal/upstream"
 	"apiproxy.internal/shared/config"
 	"apiproxy.internal/shared/quota"
 )
 
 // Tried is what a request has tried in vain. The zero value is nothing.
 type Tried struct {
-	accounts [2]uint64 // by their place in Plan.Accounts, of which there are at most 128
+	accounts [2]uint64 // by their place in Provider.Accounts, of which there are at most 128
 	Keys     RefusedKeys
 }
 
@@ -34,10 +35,10 @@ func (t *Tried) add(i int) { t.accounts[i/64] |= 1 << (i % 64) }
 func (t *Tried) has(i int) bool { return t.accounts[i/64]>>(i%64)&1 != 0 }
 
 // AddAccount adds an account of the plan.
-func (t *Tried) AddAccount(p *Plan, a *Account) { t.add(slices.Index(p.Accounts, a)) }
+func (t *Tried) AddAccount(p *Provider, a *Account) { t.add(slices.Index(p.Accounts, a)) }
 
 // AddServer adds the accounts of the plan that use a server.
-func (t *Tried) AddServer(p *Plan, server *Server) {
+func (t *Tried) AddServer(p *Provider, server *upstream.Server) {
 	for i, a := range p.Accounts {
 		if a.Server == server {
 			t.add(i)
@@ -48,11 +49,11 @@ func (t *Tried) AddServer(p *Plan, server *Server) {
 // Pick is the account that a request should use next, with its key, and adds it to those that
 // the request has tried; nil = there is no other one. An account is left out that is paused,
 // has no key, or whose breaker is open; with anyServer the breakers do not matter.
-func (p *Plan) Pick(now int64, tried *Tried, anyServer bool) (*Account, *Key) {
+func (p *Provider) Pick(now int64, tried *Tried, anyServer bool) (*Account, *Key) {
 	best, most := -1, int64(-1)
 	var key *Key
 	for i, a := range p.Accounts {
-		if tried.has(i) || a.paused.PauseLeft(now) > 0 || !anyServer && p.servers != nil && a.Server.Breaker.State(now) == outcome.Open {
+		if tried.has(i) || a.Pause.PauseLeft(now) > 0 || !anyServer && p.Servers != nil && a.Server.Breaker.State(now) == outcome.Open {
 			continue
 		}
 		k := a.key(now, &tried.Keys)
@@ -75,7 +76,7 @@ func (p *Plan) Pick(now int64, tried *Tried, anyServer bool) (*Account, *Key) {
 }
 
 // HasServers reports whether accounts have servers of their own.
-func (p *Plan) HasServers() bool { return p.servers != nil }
+func (p *Provider) HasServers() bool { return p.Servers != nil }
 
 // key is the first that can be used or tried and is not another one; nil = none.
 func (a *Account) key(now int64, other *RefusedKeys) *Key {
@@ -96,15 +97,15 @@ func (a *Account) UsableKey(now int64, other *RefusedKeys) *Key {
 }
 
 // IsPaused reports whether an operator has taken the account out of use.
-func (a *Account) IsPaused(now int64) bool { return a.paused.PauseLeft(now) > 0 }
+func (a *Account) IsPaused(now int64) bool { return a.Pause.PauseLeft(now) > 0 }
 
 // Paused is how long all accounts that have keys are paused; 0 = one is not, or none has a
 // key.
-func (p *Plan) Paused(now int64) int64 {
+func (p *Provider) Paused(now int64) int64 {
 	least, found := int64(closure.Forever), false
 	for _, a := range p.Accounts {
 		if a.key(now, nil) != nil {
-			least, found = min(least, a.paused.PauseLeft(now)), true
+			least, found = min(least, a.Pause.PauseLeft(now)), true
 		}
 	}
 	if !found {
@@ -118,16 +119,16 @@ const whole = 1e6
 
 // Stretch is how many times as long stored responses stay fresh at now; 0 = no longer than
 // usual. Only periods count: other windows soon have units again.
-func (p *Plan) Stretch(now int64) int64 {
-	if p.stretch.Times == 0 {
+func (p *Provider) Stretch(now int64) int64 {
+	if p.StretchTTL.Times == 0 {
 		return 0
 	}
 	for _, a := range p.Accounts {
-		if a.key(now, nil) != nil && a.paused.PauseLeft(now) == 0 && a.least(now, true) >= int64(p.stretch.Below)*1e4 {
+		if a.key(now, nil) != nil && a.Pause.PauseLeft(now) == 0 && a.least(now, true) >= int64(p.StretchTTL.Below)*1e4 {
 			return 0
 		}
 	}
-	return int64(p.stretch.Times)
+	return int64(p.StretchTTL.Times)
 }
 
 // left is what the tightest window has, in millionths of its limit.
@@ -160,4 +161,13 @@ func (w *Window) left(now int64) int64 {
 		return whole
 	}
 	return int64(float64(have) / float64(full) * whole)
+}
+
+// First is the destination for a request that has not been charged yet.
+func (p *Provider) First() Destination {
+	w := Destination{Server: p.Server, Key: p.Key}
+	if p.Accounts != nil {
+		w.Account = p.Accounts[0]
+	}
+	return w
 }

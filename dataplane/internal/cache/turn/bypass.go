@@ -1,4 +1,4 @@
-package snapshot
+package turn
 
 import (
 	"bytes"
@@ -10,7 +10,8 @@ import (
 // Bypass is a provider's cache_bypass: the requests in which the cache takes no part.
 type Bypass struct{ paths, parameters []glob.Pattern }
 
-func compileBypass(patterns []string) (b Bypass) {
+// CompileBypass takes patterns of paths, which begin with a slash, and of query parameters.
+func CompileBypass(patterns []string) (b Bypass) {
 	for _, pattern := range patterns {
 		if strings.HasPrefix(pattern, "/") {
 			b.paths = append(b.paths, glob.Compile(pattern))

@@ -1,4 +1,4 @@
-package snapshot
+package admission
 
 import (
 	"errors"
@@ -22,23 +22,21 @@ type Usage struct {
 	window  *Window
 	target  upstream.Target
 	query   string
-	key     *Key // nil = as the account's requests
+	Key     *Key // nil = as the account's requests
 }
 
-func (s *State) applyUsage(a *Account, r *config.ResolvedAccount, p *config.Provider) {
+// NewUsage is nil for an account whose provider is not asked.
+func NewUsage(a *Account, r *config.ResolvedAccount) *Usage {
 	if r.Usage == nil {
-		return
+		return nil
 	}
 	url, query, _ := strings.Cut(r.Usage.URL, "?")
 	target, err := upstream.ParseTarget(url)
 	i := slices.IndexFunc(a.Windows, func(w *Window) bool { return w.Of == r.Usage.Window })
 	if err != nil || i < 0 {
-		return // the configuration was checked
+		return nil // the configuration was checked
 	}
-	a.Usage = &Usage{Usage: *r.Usage, Name: r.Name, account: a, window: a.Windows[i], target: target, query: query}
-	if r.Usage.Auth != nil {
-		a.Usage.key = s.newKey("usage", *r.Usage.Auth, p)
-	}
+	return &Usage{Usage: *r.Usage, Name: r.Name, account: a, window: a.Windows[i], target: target, query: query}
 }
 
 // errNoKey is told where there is no key to ask with, errNotTold where the answer does not
@@ -48,17 +46,17 @@ var (
 	errNotTold = errors.New("the answer does not tell it; check usage.used of the account")
 )
 
-// AskUsage asks a provider what an account has used, and corrects its window.
-func (s *State) AskUsage(u *Usage) error {
-	begin, key := s.clock(), u.key
+// Ask asks a provider what an account has used, and corrects its window.
+func (u *Usage) Ask(clock func() int64, dial upstream.DialFunc) error {
+	begin, key := clock(), u.Key
 	if key == nil {
 		key = u.account.UsableKey(begin, nil)
 	}
 	if key == nil || key.Credential == nil || key.Disabled(begin) {
 		return errNoKey
 	}
-	answer, err := usageprobe.Ask(&usageprobe.Question{Target: u.target, Query: u.query, Credential: key.Credential, Filter: key.RequestFields}, s.dial)
-	if err == nil && !u.hear(begin, s.clock(), answer) {
+	answer, err := usageprobe.Ask(&usageprobe.Question{Target: u.target, Query: u.query, Credential: key.Credential, Filter: key.RequestFields}, dial)
+	if err == nil && !u.hear(begin, clock(), answer) {
 		err = fmt.Errorf("status %d: %w", answer.Status, errNotTold)
 	}
 	return err
@@ -91,18 +89,4 @@ func (u *Usage) hear(begin, now int64, a usageprobe.Answer) bool {
 		u.window.Closure.Reopen(begin)
 	}
 	return true
-}
-
-// CloseFor closes the window by an answer to a request that was sent at begin: for as long as
-// the provider has said or, if that is 0, until its boundary. Without one a second has to do.
-// No trial is sent within stated.
-func (w *Window) CloseFor(told, stated time.Duration, begin, now int64, why string) (left int64) {
-	if left = int64(told); left == 0 {
-		left = w.Part.Left(now, begin)
-	}
-	if left == 0 {
-		left = int64(time.Second)
-	}
-	w.Closure.CloseStated(now, now+left, stated, why)
-	return left
 }

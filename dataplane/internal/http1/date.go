@@ -1,10 +1,6 @@
-package cache
+package http1
 
-import (
-	"time"
-
-	"apiproxy.internal/dataplane/internal/http1"
-)
+import "time"
 
 // The forms of an HTTP-date (RFC 9110 §5.6.7) without their " GMT"; the third one,
 // time.ANSIC, has none.
@@ -17,7 +13,7 @@ const (
 // that fits is tried, because a layout that does not costs an allocation.
 func ParseDate(value []byte) (time.Time, bool) {
 	layout := time.ANSIC
-	if n := len(value) - len(" GMT"); n > 0 && http1.EqualFold(value[n:], " gmt") {
+	if n := len(value) - len(" GMT"); n > 0 && EqualFold(value[n:], " gmt") {
 		if value, layout = value[:n], rfc850; n == len(fixdate) {
 			layout = fixdate
 		}
@@ -28,8 +24,8 @@ func ParseDate(value []byte) (time.Time, bool) {
 
 // Date is when an answer was made by its origin's clock, or when it was received if
 // it does not say (RFC 9110 §6.6.1).
-func Date(answer []http1.Field, received time.Time) time.Time {
-	if value, ok := http1.Get(answer, "date"); ok {
+func Date(answer []Field, received time.Time) time.Time {
+	if value, ok := Get(answer, "date"); ok {
 		if date, valid := ParseDate(value); valid {
 			return date
 		}

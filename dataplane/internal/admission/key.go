@@ -1,4 +1,4 @@
-package snapshot
+package admission
 
 import (
 	"sync/atomic"
@@ -18,12 +18,27 @@ type Key struct {
 	CredentialError error                  // says what to set
 	RequestFields   *forward.Filter        // what goes to the provider with it; nil while the secret is missing
 
+	ClosureName string // under which operators disable a key of an account
+
 	// Of a key of an account: rejected is closed by the provider's answers, and another
 	// secret has another one; disabled is closed by operators.
 	rejected, disabled *closure.Closure
 	secret             *closure.Closure // closed by operators, for all keys that have this secret
-	closureName        string           // that of disabled
 	suspect            atomic.Uint64    // the request for which the provider has refused the key; 0 = none
+}
+
+// NewKey makes a key that operators can disable by its secret.
+func NewKey(name string, auth config.Auth, resolve func(config.SecretRef) (string, error), closures *closure.Set) *Key {
+	k := &Key{Name: name}
+	k.Credential, k.CredentialError = credential.Compile(auth, resolve)
+	k.secret = closures.Get(wire.SecretClosure(k.Credential.SecretID()))
+	return k
+}
+
+// Assign makes it a key of an account, which can also be rejected, or disabled by its name.
+func (k *Key) Assign(account string, closures *closure.Set) {
+	k.ClosureName = wire.KeyClosure(account, k.Name)
+	k.rejected, k.disabled = closures.Get(wire.RejectionClosure(k.ClosureName, k.Credential.Fingerprint())), closures.Get(k.ClosureName)
 }
 
 // Refused says that the provider has refused the key for a request, of which a hash is given.
@@ -38,9 +53,6 @@ func (k *Key) Refused(now int64, request uint64) {
 // Reject takes the key out of use, until a trial succeeds, an operator enables it or its secret
 // changes.
 func (k *Key) Reject(now int64) { k.rejected.Close(now, closure.Forever, "bad_key") }
-
-// Rejection is what Reject closes.
-func (k *Key) Rejection() *closure.Closure { return k.rejected }
 
 // Accepted says that the provider has taken the key.
 func (k *Key) Accepted() {
@@ -59,21 +71,6 @@ func (k *Key) Disabled(now int64) bool {
 	return k.disabled != nil && k.disabled.Left(now) > 0 || k.secret.Left(now) > 0
 }
 
-// SecretIDs are those of the accounts' keys, by wire.KeyClosure.
-func (s *Snapshot) SecretIDs() map[string]string {
-	all := map[string]string{}
-	for _, p := range s.Plans {
-		for _, a := range p.Accounts {
-			for _, k := range a.Keys {
-				if id := k.Credential.SecretID(); id != "" {
-					all[k.closureName] = id
-				}
-			}
-		}
-	}
-	return all
-}
-
 // State is one of the states of a key in package status.
 func (k *Key) State(now int64) string {
 	switch {
@@ -87,23 +84,13 @@ func (k *Key) State(now int64) string {
 	return status.KeyOK
 }
 
-func (s *State) newKey(name string, auth config.Auth, p *config.Provider) *Key {
-	k := &Key{Name: name}
-	k.Credential, k.CredentialError = credential.Compile(auth, config.Resolver(s.lookup))
-	k.secret = s.closures.Get(wire.SecretClosure(k.Credential.SecretID()))
-	if k.Credential != nil {
-		k.RequestFields = forward.RequestFilter(fieldRules(p.RequestFields), k.Credential, p.RequestIDHeader)
-	}
-	return k
-}
-
 // HasKey reports whether the provider has a key. Those of accounts are chosen for each attempt.
-func (p *Plan) HasKey(now int64) bool {
+func (p *Provider) HasKey(now int64) bool {
 	return p.Credential != nil && (p.Accounts != nil || !p.Disabled(now))
 }
 
 // NoKey tells a caller why none of the provider's keys is used.
-func (p *Plan) NoKey(now int64) string {
+func (p *Provider) NoKey(now int64) string {
 	for _, a := range p.Accounts {
 		for _, k := range a.Keys {
 			if k.State(now) == status.KeyRejected {

@@ -1,0 +1,338 @@
+// Package admission charges requests to limits and plan windows. This file is the life of a unit
+// of quota: Admit once for a request, then Reserve and Settle for each attempt.
+//
+// These calls never block and write no response. One that needs the leader returns Pending: the
+// caller waits as Ticket.Wait says and, however that ends, repeats the call.
+package admission
+
+import (
+	"cmp"
+	"net/netip"
+	"time"
+
+	"apiproxy.internal/dataplane/internal/lease"
+	"apiproxy.internal/dataplane/internal/limit"
+	"apiproxy.internal/dataplane/internal/protocol"
+	"apiproxy.internal/dataplane/internal/protocol/price"
+	"apiproxy.internal/dataplane/internal/upstream"
+	"apiproxy.internal/dataplane/internal/upstream/retry"
+	"apiproxy.internal/shared/config"
+)
+
+// Verdict is the result of a call that takes quota.
+type Verdict uint8
+
+// The verdicts.
+const (
+	Granted Verdict = iota
+	Pending         // see Ticket.Wait
+	Refused         // see Ticket.Refusal
+)
+
+// Destination is where an attempt goes.
+type Destination struct {
+	Server  *upstream.Server
+	Account *Account // nil = the provider has no plan
+	Key     *Key
+}
+
+// Reservation is all that one attempt has taken, until Settle.
+type Reservation struct {
+	Destination
+	Meter     protocol.Meter
+	ClosedFor time.Duration // for how long the response has closed the account at least
+
+	limit   hold
+	windows [config.MaxWindows]hold
+	paid    bool // all windows have granted it
+	trials  trials
+	budget  *retry.Budget // that it has a retry from, since retryAt; nil = none
+	retryAt int64
+}
+
+// hold is what was taken from one quota, or is asked of the leader.
+type hold struct {
+	charge lease.Charge
+	ask    *lease.Ask
+}
+
+// search is how far a Pending Reserve has come.
+type search struct {
+	begun     bool
+	before    Destination
+	tried     Tried
+	first     bool // nothing was left out
+	anyServer bool // accounts whose breaker is open are considered
+	picked    bool // the reservation's account is being asked
+}
+
+// Admit charges a request to per_ip and global.
+func (t *Ticket) Admit(now int64, f *Fairness, client netip.Addr) Verdict {
+	if f.PerIP != nil && t.perIP == nil {
+		d, ref := f.PerIP.Take(now, client)
+		if t.overtaken(now, d) {
+			d, ref = f.PerIP.Take(t.At, client)
+		}
+		if t.decide(&f.PerIPQuota, d, config.Unit); !d.OK {
+			return t.refuse(Exhausted, nil, config.Unit)
+		}
+		t.perIP, t.perIPRef = f.PerIP, ref
+		if f.HeavyHitters != nil {
+			f.HeavyHitters.Note(client, ref)
+		}
+	}
+	return t.takeLimit(now, &t.global, f.Global)
+}
+
+// Reserve charges an attempt to the provider's limit and to the first account that can pay for
+// it, or to nothing. Keys in t.Left are never used; with elsewhere its accounts are not either.
+func (t *Ticket) Reserve(now int64, r *Reservation, p *Provider, q *protocol.Request, elsewhere bool) Verdict {
+	s := &t.search
+	if !s.begun {
+		t.round++
+		t.Refusal = Refusal{}
+		if r.Server == nil {
+			r.Destination = p.First()
+		}
+		if s.begun, s.before, s.tried.Keys = true, r.Destination, t.Left.Keys; elsewhere {
+			s.tried = t.Left
+		}
+		s.first = s.tried == Tried{}
+	}
+	v := t.takeLimit(now, &r.limit, p.Limit)
+	if p.Accounts == nil {
+		r.Meter.Estimate(&p.Tariff, q)
+	} else if v == Granted {
+		v = t.takeAccount(now, r, p, q)
+	}
+	switch v {
+	case Pending:
+		return v
+	case Granted:
+		t.At, t.granted = max(t.At, now), t.round
+	case Refused:
+		t.Settle(now, now, r, Unused)
+	}
+	*s = search{}
+	return v
+}
+
+// takeAccount goes through the accounts. If none pays, the destination stays as it was.
+func (t *Ticket) takeAccount(now int64, r *Reservation, p *Provider, q *protocol.Request) Verdict {
+	s := &t.search
+	for ; s.picked || t.pick(now, r, p, q); s.picked = false {
+		s.picked = true
+		if v := t.takeWindows(now, r); v != Refused {
+			return v
+		}
+	}
+	if r.Destination = s.before; t.Refusal.Window == nil {
+		t.Refusal.Cause = NoAccount
+	}
+	r.Meter.Estimate(&r.Account.Tariff, q) // for the count of refused units
+	return Refused
+}
+
+// pick directs r to the next account. Those behind an open breaker come last, and only so that
+// the breaker refuses in place of a window that opens later.
+func (t *Ticket) pick(now int64, r *Reservation, p *Provider, q *protocol.Request) bool {
+	for s := &t.search; ; {
+		switch a, key := p.Pick(now, &s.tried, s.anyServer); {
+		case a == nil && s.first && !s.anyServer:
+			s.anyServer = true
+		case a == nil:
+			return false
+		case !s.anyServer || t.Refusal.opensLaterThan(a.Server, now):
+			r.Destination = Destination{a.Server, a, key}
+			r.Meter.Estimate(&a.Tariff, q)
+			return true
+		}
+	}
+}
+
+// Extend charges a granted reservation again after its meter's price has risen: all of it, or nothing.
+func (t *Ticket) Extend(now int64, r *Reservation) Verdict {
+	if r.paid {
+		t.settleWindows(now, r, &price.Prices{})
+		t.dropWindows()
+		t.Refusal = Refusal{}
+	}
+	return t.takeWindows(now, r)
+}
+
+// takeWindows charges all windows of the account, or none. Those that need the leader ask together.
+func (t *Ticket) takeWindows(now int64, r *Reservation) (v Verdict) {
+	for i := 0; i < len(r.Account.Windows) && v != Refused; i++ {
+		v = max(v, t.takeWindow(now, r, i))
+	}
+	if v == Granted && t.search.begun { // an attempt that is being sent keeps its key
+		v = t.takeTrials(now, r)
+	}
+	if r.paid = v == Granted; v == Refused {
+		t.settleWindows(now, r, &price.Prices{})
+		t.unclaim(r)
+		t.dropWindows()
+	}
+	return v
+}
+
+func (t *Ticket) takeWindow(now int64, r *Reservation, i int) Verdict {
+	w, h, cost := r.Account.Windows[i], &r.windows[i], r.Meter.Deposit(i)
+	if *h == (hold{}) {
+		switch left := w.Blocks(now, cost); {
+		case left > 0 && r.trials[i] == nil:
+			return t.refuseClosed(w, left)
+		case r.Meter.Price[i] > w.Most:
+			return t.refuse(OverPlan, w, cost)
+		case cost == 0:
+			return Granted
+		}
+	}
+	return t.take(now, h, &w.Quota, w, cost)
+}
+
+func (t *Ticket) takeLimit(now int64, h *hold, l *Limit) Verdict {
+	if l == nil {
+		return Granted
+	}
+	return t.take(now, h, &l.Quota, nil, config.Unit)
+}
+
+// take is the one place where a quota is charged. w is nil for a request limit.
+func (t *Ticket) take(now int64, h *hold, q *Quota, w *Window, cost config.Units) Verdict {
+	var d limit.Decision
+	switch {
+	case *h == hold{}:
+		h.charge, d = q.Part.Take(now, int64(cost))
+		if q.Part.IsLocalBucket() && t.overtaken(now, d) {
+			h.charge, d = q.Part.Take(t.At, int64(cost))
+		} else if !d.OK {
+			h.ask = q.Part.Ask(t.Clock(), int64(cost), d) // the clock is read again, see overtaken
+		}
+	case h.ask == nil:
+		return Granted // before the wait
+	case h.ask == t.awaited:
+		ask := h.ask
+		if d = t.endAsk(h); d.OK {
+			t.At = max(t.At, ask.At())
+		}
+	}
+	if h.ask != nil {
+		t.awaited = cmp.Or(t.awaited, h.ask)
+		return Pending
+	}
+	switch t.decide(q, d, cost); {
+	case d.OK:
+		return Granted
+	case q.Part.Ended(t.Clock(), int64(cost)):
+		return t.refuse(NoLease, w, cost)
+	}
+	return t.refuse(Exhausted, w, cost)
+}
+
+// overtaken moves t.At to the present if d, decided for the moment then, is a refusal whose wait
+// is over. A request that others have overtaken since it read the clock finds less in a bucket
+// than there is, and has to ask again.
+func (t *Ticket) overtaken(then int64, d limit.Decision) bool {
+	if d.OK {
+		return false
+	}
+	now := t.Clock()
+	if d.RetryAfter > now-then {
+		return false
+	}
+	t.At = now
+	return true
+}
+
+// Wait is what to wait for after Pending, and for how long at most.
+func (t *Ticket) Wait() (ready <-chan struct{}, patience time.Duration) {
+	if t.awaited != nil {
+		return t.awaited.Done(), time.Duration(t.awaited.Patience())
+	}
+	return t.claim.decided, trialPatience
+}
+
+func (t *Ticket) endAsk(h *hold) limit.Decision {
+	d := h.ask.End()
+	if t.awaited == h.ask {
+		t.awaited = nil
+	}
+	*h = hold{charge: h.ask.Charge()}
+	return d
+}
+
+// TakeRetry charges the attempt to a retry budget.
+func (r *Reservation) TakeRetry(now int64, b *retry.Budget) (ok bool) {
+	if r.retryAt, ok = b.TryRetry(now); ok {
+		r.budget = b
+	}
+	return ok
+}
+
+// Use is how far an attempt has come.
+type Use uint8
+
+// The uses of a reservation.
+const (
+	Unused Use = iota // the provider was not contacted: everything goes back
+	Unsent            // no byte was sent: units go back, but it counts as an attempt
+	Cut               // the request body broke off
+	Sent
+)
+
+// Settle ends the reservation of an attempt that began at a time: it learns from the response that
+// the meter has, keeps what is due and gives back the rest. After it Unused changes nothing.
+func (t *Ticket) Settle(begin, now int64, r *Reservation, use Use) {
+	served := use != Unused && t.learn(begin, now, r)
+	if r.Account != nil {
+		var due price.Prices
+		if r.paid && use >= Cut {
+			due = r.Meter.Due(use == Cut)
+			r.trials.end(begin, served, &due)
+		}
+		if r.paid && !t.DryRun {
+			t.Charged += due[0]
+			r.Account.Units.Charge(int64(due[0]), int64(r.Meter.Price[0]-due[0]))
+			r.Account.Tally.Charge(&r.Meter.Parts, due[0])
+		}
+		t.settleWindows(now, r, &due)
+		t.unclaim(r)
+	}
+	if use == Unused {
+		if t.settle(now, &r.limit, 0); r.budget != nil {
+			r.budget.Return(r.retryAt)
+		}
+	}
+	r.limit, r.budget = hold{}, nil
+}
+
+func (t *Ticket) settleWindows(now int64, r *Reservation, due *price.Prices) {
+	for i := range r.Account.Windows {
+		t.settle(now, &r.windows[i], due[i])
+	}
+	r.paid = false
+}
+
+func (t *Ticket) settle(now int64, h *hold, due config.Units) {
+	if h.ask != nil {
+		t.endAsk(h)
+	}
+	h.charge.Settle(now, int64(due))
+	*h = hold{}
+}
+
+// Refund gives back what Admit took.
+func (t *Ticket) Refund() {
+	if t.perIP != nil {
+		t.perIP.Refund(t.perIPRef)
+	}
+	t.perIP = nil
+	t.settle(t.At, &t.global, 0)
+}
+
+// Reset prepares a settled reservation for another attempt.
+func (r *Reservation) Reset() {
+	r.Destination, r.ClosedFor = Destination{}, 0
+	r.Meter.Reset()
+}

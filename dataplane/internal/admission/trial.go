@@ -1,0 +1,96 @@
+package admission
+
+import (
+	"time"
+
+	"apiproxy.internal/dataplane/internal/admission/closure"
+	"apiproxy.internal/dataplane/internal/protocol/price"
+	"apiproxy.internal/shared/config"
+)
+
+// trialPatience is how long a request waits to hear whether it is the cluster's trial.
+const trialPatience = 500 * time.Millisecond
+
+// trials are the closures that an attempt passes: those of its windows by their index, then its
+// key's.
+type trials [config.MaxWindows + 1]*closure.Closure
+
+// claim is a trial that the leader has to decide on.
+type claim struct {
+	of      *closure.Closure // nil = there is none
+	index   int              // in trials
+	decided <-chan struct{}
+}
+
+// takeTrials lets an attempt that is paid for pass what the provider has closed, unless another
+// request is the trial.
+func (t *Ticket) takeTrials(now int64, r *Reservation) Verdict {
+	lost := t.endClaim(r)
+	for i, w := range r.Account.Windows {
+		v := Refused
+		if !w.Reassigned.Load() && w.Closure != lost {
+			v = t.pass(now, r, i, w.Closure)
+		}
+		if v == Refused {
+			t.refuseClosed(w, max(w.Closure.Left(now), 1))
+		}
+		if v != Granted {
+			return v
+		}
+	}
+	if c := r.Key.rejected; c != lost {
+		if v := t.pass(now, r, config.MaxWindows, c); v != Refused {
+			return v
+		}
+	}
+	if r.Key = r.Account.UsableKey(now, &t.Left.Keys); r.Key == nil {
+		return Refused
+	}
+	return Granted
+}
+
+func (t *Ticket) pass(now int64, r *Reservation, i int, c *closure.Closure) Verdict {
+	if r.trials[i] != nil || c.Left(now) == 0 {
+		return Granted
+	}
+	switch ok, decided := c.Claim(t.Clock()); {
+	case decided != nil:
+		t.claim = claim{c, i, decided}
+		return Pending
+	case !ok:
+		return Refused
+	}
+	r.trials[i] = c
+	return Granted
+}
+
+// endClaim takes the leader's decision, and returns the closure if the trial went to another request.
+func (t *Ticket) endClaim(r *Reservation) (lost *closure.Closure) {
+	c := t.claim
+	if t.claim = (claim{}); c.of != nil && c.of.EndClaim(t.Clock()) {
+		r.trials[c.index] = c.of
+		return nil
+	}
+	return c.of
+}
+
+// unclaim leaves trials that were not sent to the next request.
+func (t *Ticket) unclaim(r *Reservation) {
+	t.endClaim(r)
+	for _, c := range r.trials {
+		if c != nil {
+			c.Unclaim()
+		}
+	}
+	r.trials = trials{}
+}
+
+// end opens what a served attempt has passed: a window only if it cost units there.
+func (t *trials) end(sentAt int64, served bool, due *price.Prices) {
+	for i, c := range t {
+		if c != nil && served && (i == config.MaxWindows || due[i] > 0) {
+			c.Reopen(sentAt)
+		}
+	}
+	*t = trials{}
+}

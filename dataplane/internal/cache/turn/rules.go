@@ -1,0 +1,56 @@
+package turn
+
+import (
+	"time"
+
+	"apiproxy.internal/dataplane/internal/cache"
+	"apiproxy.internal/dataplane/internal/cache/store"
+	"apiproxy.internal/dataplane/internal/outcome"
+	"apiproxy.internal/dataplane/internal/protocol/jsonrpc"
+	"apiproxy.internal/dataplane/internal/upstream/credential"
+	"apiproxy.internal/dataplane/internal/upstream/forward"
+)
+
+// Rules is what the cache needs to know of a provider. Immutable.
+type Rules struct {
+	Name   string
+	Origin string // where the provider is: scheme, host and base path
+
+	Credential    *credential.Credential // its first that is not missing; nil = all are
+	RequestFields *forward.Filter
+	AnswerFields  *forward.Filter
+
+	Cache      cache.Rules
+	KeyNames   *cache.Names // nil = the built-in list
+	Bypass     Bypass
+	CacheOwner store.Owner
+	RPC        *RPC // nil = the provider does not speak JSON-RPC
+
+	// CacheScope is a hash of what decides, besides the request, which response comes back:
+	// prefix, upstreams and credentials. It is in every cache key.
+	CacheScope string
+}
+
+// RPC is how the calls of a provider that speaks JSON-RPC are treated. Immutable.
+type RPC struct {
+	Methods  *jsonrpc.Methods
+	TTL      [jsonrpc.Classes]time.Duration // for which a result holds
+	MaxBatch int                            // calls of one request
+}
+
+// BodyIsQuestion reports whether only the body of a request with that method says what
+// it asks: JSON-RPC calls come by POST, those that read too.
+func (p *Rules) BodyIsQuestion(m outcome.Method) bool {
+	return p.RPC != nil && m == outcome.MethodPost
+}
+
+// AppendTarget appends a target in the form that it has in the keys of the cache:
+// two have the same if and only if the provider sees the same of them. rest is what
+// follows the provider's prefix, as Routes.Match has it. The plan has its credential.
+func (p *Rules) AppendTarget(dst, path, rest, query []byte) []byte {
+	dst = append(dst, path...)
+	if len(rest) == 0 && path[len(path)-1] != '/' {
+		dst = append(dst, '/') // the prefix alone, with or without its last slash
+	}
+	return forward.AppendQuery(dst, query, p.Credential)
+}

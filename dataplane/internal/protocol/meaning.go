@@ -1,0 +1,90 @@
+package protocol
+
+import (
+	"bytes"
+	"time"
+
+	"apiproxy.internal/dataplane/internal/http1"
+	"apiproxy.internal/dataplane/internal/outcome"
+	"apiproxy.internal/dataplane/internal/protocol/signal"
+)
+
+// Meaning is what the plan says of a response.
+type Meaning struct {
+	Means   signal.Meaning
+	Hint    string // for the caller and the log
+	Part    bool   // only some calls of a batch are meant; the others have their results
+	Garbled bool   // a JSON-RPC call got no JSON-RPC response: another upstream may have one
+}
+
+// Interpret finds the Meaning of the response, and reports each signal that refuses.
+func (m *Meter) Interpret(refused func(*signal.Signal, *signal.Answer)) {
+	a, signals, q := &m.response, m.tariff.Signals, m.request
+	odd := m.isOddForCall(a.Status, a.Fields)
+	if !odd && (signals == nil || !signals.Concerns(a.Status)) {
+		return
+	}
+	a.Asked = signal.Asked{Path: q.Path, Query: q.Query, Fields: q.Fields, Body: q.Body}
+	if signals != nil && (!m.calls.IsBatch() || !m.interpretCalls(refused)) {
+		if s := signals.Match(a); s != nil && m.note(s) {
+			refused(s, a)
+		}
+	}
+	if odd && m.Means == signal.None {
+		m.judgeCall(a)
+	}
+}
+
+// interpretCalls judges each call of a batch. It reports false if the response has none.
+func (m *Meter) interpretCalls(refused func(*signal.Signal, *signal.Answer)) bool {
+	a, n := m.response, 0
+	calls := m.tariff.Signals.MatchCalls(&a, func(s *signal.Signal, call *signal.Answer) {
+		if m.note(s) {
+			n++
+			refused(s, call)
+		}
+	})
+	m.Part = n < calls
+	return calls > 0
+}
+
+// note reports whether a signal refuses. Of several the first that does counts.
+func (m *Meter) note(s *signal.Signal) bool {
+	if m.Means == signal.None || !m.Means.Refused() && s.Means.Refused() {
+		m.Means, m.Hint = s.Means, s.Hint
+	}
+	return s.Means.Refused()
+}
+
+// Failed reports whether the response is a failure of the provider.
+func (m *Meter) Failed() bool {
+	if m.Part || m.Means == signal.None {
+		return outcome.StatusOf(m.response.Status).Failure
+	}
+	return m.Means == signal.Failure // whatever the status
+}
+
+// RetryAfter is how long the response, received at now, asks to wait; 0 if it does not.
+func (m *Meter) RetryAfter(now time.Time) time.Duration {
+	return signal.RetryAfter(m.response.Fields, http1.Date(m.response.Fields, now))
+}
+
+// isOddForCall reports whether the head of a response to a JSON-RPC call leaves open whether the
+// provider has failed.
+func (m *Meter) isOddForCall(status int, fields []http1.Field) bool {
+	if !m.request.Calls {
+		return false
+	}
+	kind, _ := http1.Get(fields, "content-type")
+	return status == 500 || status == 200 && bytes.HasPrefix(kind, []byte("text/html"))
+}
+
+// judgeCall decides that by the body. An error for the call is no outage, whatever its status.
+func (m *Meter) judgeCall(a *signal.Answer) {
+	switch proper := signal.IsCallError(a); {
+	case proper && a.Status == 500:
+		m.Means = signal.NotInPlan
+	case !proper && (a.Status == 500 || signal.IsMarkup(a)):
+		m.Means, m.Garbled = signal.Failure, true
+	}
+}

@@ -1,0 +1,208 @@
+// Package protocol reads requests and responses as a provider's plan does: what they cost and
+// what they mean. It does no I/O and charges nothing.
+package protocol
+
+import (
+	"bytes"
+	"hash/maphash"
+
+	"apiproxy.internal/dataplane/internal/http1"
+	"apiproxy.internal/dataplane/internal/protocol/jsonrpc"
+	"apiproxy.internal/dataplane/internal/protocol/price"
+	"apiproxy.internal/dataplane/internal/protocol/signal"
+	"apiproxy.internal/shared/config"
+)
+
+// Tariff is a plan's rules for prices and responses, compiled.
+type Tariff struct {
+	Prices   *price.Matcher // nil = there is no plan
+	Terms    *price.Terms
+	Signals  *signal.Matcher // nil = none
+	Counters []signal.Counter
+}
+
+// Request is a request as the provider gets it.
+type Request struct {
+	Method   []byte // as it came
+	Path     []byte // what follows the prefix
+	Query    []byte
+	Fields   []http1.Field
+	Body     []byte
+	Streamed bool // Body is only the beginning, so the request cannot be sent twice
+	Calls    bool // the body holds JSON-RPC calls
+}
+
+var requestSeed = maphash.MakeSeed()
+
+// Hash tells requests apart by what they ask.
+func (q *Request) Hash() uint64 {
+	var h maphash.Hash
+	h.SetSeed(requestSeed)
+	for _, part := range [][]byte{q.Method, q.Path, q.Query, q.Body} {
+		_, _ = h.Write(part)
+		_ = h.WriteByte(0)
+	}
+	return h.Sum64()
+}
+
+// Meter follows one attempt: Estimate before it, Sent for each further piece of the request
+// body, Head and Received for the response, then Interpret and Due.
+type Meter struct {
+	Price price.Prices // of what the provider is sent
+	Parts price.Parts  // and the rules that it is by
+	Meaning
+
+	tariff   *Tariff
+	request  *Request
+	pricing  price.Request // has the prices of JSON-RPC calls
+	calls    jsonrpc.Names
+	response signal.Answer // Status 0 = there is none
+	whole    bool          // all of its body was seen
+}
+
+// Reset forgets the attempt and keeps the buffers.
+func (m *Meter) Reset() {
+	m.Price, m.Parts, m.Meaning = price.Prices{}, price.Parts{}, Meaning{}
+	m.tariff, m.request, m.pricing = nil, nil, price.Request{}
+	m.calls.Reset()
+	m.Discard()
+}
+
+var rootPath = []byte{'/'}
+
+// Estimate prices a request, which must stay valid for as long as the meter is used.
+func (m *Meter) Estimate(t *Tariff, q *Request) {
+	if m.tariff, m.request = t, q; t.Prices == nil {
+		return
+	}
+	path := q.Path
+	if len(path) == 0 {
+		path = rootPath
+	}
+	m.pricing, m.Price, m.Parts = t.Prices.Request(q.Method, path, q.Query, q.Fields), price.Prices{}, price.Parts{}
+	if !q.Calls {
+		m.add(m.pricing.Price())
+		return
+	}
+	m.calls.Reset()
+	m.Sent(q.Body)
+	switch {
+	case !m.calls.Found() && !q.Streamed:
+		m.add(m.pricing.Call(nil)) // it is something to the provider, too
+	case m.calls.IsBatch():
+		m.Price = m.Price.Plus(t.Prices.BatchExtra())
+	}
+}
+
+// Sent prices the next piece of the request body, and reports whether Price has risen.
+func (m *Meter) Sent(piece []byte) bool {
+	if !m.pricesCalls() {
+		return false
+	}
+	before := m.Price
+	for method, rest, found := m.calls.Next(piece); found; method, rest, found = m.calls.Next(rest) {
+		m.add(m.pricing.Call(method))
+	}
+	return m.Price != before
+}
+
+func (m *Meter) add(p price.Prices, rule int) {
+	m.Parts.Add(p[0], rule)
+	m.Price = m.Price.Plus(p)
+}
+
+func (m *Meter) pricesCalls() bool { return m.tariff.Prices != nil && m.request.Calls }
+
+// Deposit is what an attempt takes from a window in advance. One whose cost only the response
+// tells takes the least amount, so that it stops when the window is spent.
+func (m *Meter) Deposit(window int) config.Units {
+	if m.Price[window] == 0 && m.tariff.Terms.HasActual(window) {
+		return 1
+	}
+	return m.Price[window]
+}
+
+// ReadsCodes reports whether the cost of JSON-RPC calls depends on their responses.
+func (m *Meter) ReadsCodes() bool { return m.pricesCalls() && !m.tariff.Terms.AnyAnswer() }
+
+// How much of a response body the meter reads, in bytes.
+const (
+	maxError = 64 << 10 // longer than any error
+	maxBatch = 8 << 20
+)
+
+// Head is how many bytes of the body Received needs at most.
+func (m *Meter) Head(r *http1.Response) int {
+	reads := m.ReadsCodes() && !http1.IsEventStream(r.Fields)
+	if reads {
+		_, encoded := http1.Get(r.Fields, "content-encoding")
+		reads = !encoded
+	}
+	switch s := m.tariff.Signals; {
+	case reads && m.calls.IsBatch():
+		return maxBatch
+	case reads, m.isOddForCall(r.Status, r.Fields), s != nil && s.Looks(r.Status, r.Fields):
+		return maxError
+	}
+	return 0
+}
+
+// Received takes the response with its whole body, or the beginning of it.
+func (m *Meter) Received(r *http1.Response, body []byte, whole bool) {
+	m.response.Status, m.response.Fields, m.response.Body, m.whole = r.Status, r.Fields, body, whole
+}
+
+// Request is the one that was estimated.
+func (m *Meter) Request() *Request { return m.request }
+
+// Discard forgets the response: the attempt then costs its estimate.
+func (m *Meter) Discard() { m.response = signal.Answer{} }
+
+// Response is what Received took; the status is 0 without one.
+func (m *Meter) Response() (status int, fields []http1.Field) {
+	return m.response.Status, m.response.Fields
+}
+
+// Due is what the provider takes. Calls whose body was cut off cost nothing: they are not executed.
+func (m *Meter) Due(cut bool) price.Prices {
+	terms, r := m.tariff.Terms, &m.response
+	switch {
+	case cut && m.request.Calls:
+		return price.Prices{}
+	case r.Status == 0:
+		return m.Price
+	}
+	actual, named := terms.Actual(m.Price, r.Fields)
+	if named || r.Status != 200 || !m.ReadsCodes() || !m.whole {
+		return terms.Due(actual, r.Status)
+	}
+	return m.dueByCode(r.Body)
+}
+
+var errorName = []byte(`"error"`)
+
+// dueByCode is what the calls cost whose answers came with status 200: each has a code of
+// its own. A batch that cannot be taken apart costs all of it.
+func (m *Meter) dueByCode(answer []byte) price.Prices {
+	terms := m.tariff.Terms
+	if !bytes.Contains(answer, errorName) {
+		return terms.Due(m.Price, 200)
+	}
+	var batch jsonrpc.Batch
+	if !m.calls.IsBatch() || batch.Parse(m.request.Body) != nil {
+		return terms.Due(m.Price, jsonrpc.Code(answer))
+	}
+	for i := range batch.Calls {
+		batch.Calls[i].Asked = true
+	}
+	answers := make([]jsonrpc.Answer, len(batch.Calls))
+	if refused, err := batch.ParseAnswer(answer, answers); refused || err != nil {
+		return terms.Due(m.Price, jsonrpc.Code(answer))
+	}
+	due := terms.Due(m.tariff.Prices.BatchExtra(), 200)
+	for i := range batch.Calls {
+		cost, _ := m.pricing.Call(batch.Calls[i].Method)
+		due = due.Plus(terms.Due(cost, answers[i].Code()))
+	}
+	return due
+}

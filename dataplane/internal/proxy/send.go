@@ -1,0 +1,183 @@
+package proxy
+
+import (
+	"time"
+
+	"apiproxy.internal/dataplane/internal/cache"
+	"apiproxy.internal/dataplane/internal/http1"
+	"apiproxy.internal/dataplane/internal/outcome"
+	"apiproxy.internal/dataplane/internal/upstream"
+	"apiproxy.internal/dataplane/internal/upstream/forward"
+	"apiproxy.internal/dataplane/internal/upstream/retry"
+)
+
+// lastWord is how long an upstream that stopped taking a request may take to say
+// why: its answer is mostly there already.
+const lastWord = 250 * time.Millisecond
+
+// once runs one exchange with the upstream: connect, send, receive.
+func (p *Proxy) once(x *exchange, fresh bool) (res retry.Result, answered bool) {
+	res.Phase = retry.PhaseConnect
+	conn, err := x.connect(fresh)
+	if err != nil {
+		res.Outcome = p.failed(x, err, false)
+		return res, false
+	}
+	x.stream.Open(conn)
+	x.watch(conn) // a client that leaves need not be waited for
+	res.Phase = retry.PhaseSend
+	sendErr := p.send(x)
+	res.RequestWritten = conn.Wrote()
+	if x.failedBody != nil {
+		res.Outcome = outcome.AttemptCanceled
+		return res, false
+	}
+	// An upstream may answer and close before it has taken the whole body; its
+	// answer counts for more than the broken send.
+	if sendErr != nil && !x.request.Streamed {
+		res.Outcome = p.failed(x, sendErr, true)
+		return res, false
+	}
+	if sendErr != nil {
+		err = x.receiveLastWord(sendErr)
+	} else {
+		res.Phase = retry.PhaseRead
+		err = x.receive()
+	}
+	if err != nil {
+		res.Outcome = p.failed(x, err, true)
+		return res, false
+	}
+	res.Status = x.stream.Head.Status
+	if outcome.StatusOf(res.Status).Failure {
+		res.Outcome = outcome.AttemptStatus5xx
+	}
+	return res, true
+}
+
+// connect gives a request that must not be sent twice no connection that the upstream
+// may be closing.
+func (x *exchange) connect(fresh bool) (*upstream.Conn, error) {
+	pool := x.Server.Pool
+	conn, err := pool.Get(x.plan.Timeouts, x.deadline, fresh)
+	if err == nil && conn.Rested() && !x.isRepeatable() {
+		conn.Release(false)
+		return pool.Get(x.plan.Timeouts, x.deadline, true)
+	}
+	return conn, err
+}
+
+// worthResending tells the upstream's closing of an idle connection, which
+// crossed our request on its way, from a real failure: no byte came back on a
+// connection that had served before. It is not held against the upstream.
+func (x *exchange) worthResending() bool {
+	c := x.stream.Conn
+	return c != nil && c.Reused() && !c.Received() && x.result.Outcome == outcome.AttemptConnectionBroken && x.isRepeatable()
+}
+
+// isRepeatable reports whether the provider may be sent the request twice.
+func (x *exchange) isRepeatable() bool {
+	return !x.request.Streamed && (x.method.Idempotent() || x.onlyReads())
+}
+
+// onlyReads reports whether the body asks for JSON-RPC calls that change nothing.
+func (x *exchange) onlyReads() bool {
+	return x.request.Calls && !cache.Encoded(x.request.Fields) && x.plan.RPC.Methods.OnlyRead(x.request.Body)
+}
+
+// failed names the error of an attempt and tells the operator of it.
+func (p *Proxy) failed(x *exchange, err error, connected bool) outcome.AttemptOutcome {
+	ended := upstream.Classify(err, connected)
+	x.exhausted = !connected && upstream.IsShortage(err)
+	if x.exhausted || ended != outcome.AttemptCanceled {
+		p.UpstreamFailed(x.Server.Name, ended, err, x.requestID, x.traceID())
+	}
+	return ended
+}
+
+// makeHead makes x.head the head of the upstream request.
+func (p *Proxy) makeHead(x *exchange) {
+	if x.Meter.ReadsCodes() {
+		x.turn.AskPlain()
+	}
+	r := &forward.Request{
+		Method:     x.request.Method,
+		Host:       x.Server.Pool.Target().Host,
+		BasePath:   x.Server.Pool.Target().BasePath,
+		Path:       x.request.Path,
+		Query:      x.request.Query,
+		Fields:     x.turn.Upstream(),
+		BodyLength: x.bodyLength,
+		Credential: x.Key.Credential,
+		Filter:     x.Key.RequestFields,
+		IDHeader:   x.plan.IDHeader,
+		RequestID:  x.requestID,
+		Via:        p.Via(),
+	}
+	if x.span.IsValid() {
+		r.TraceParent, r.NewTrace = x.span.Child(x.attempts).Append(x.scratch[:0]), !x.caller.IsValid()
+		x.scratch = r.TraceParent
+	}
+	if p.AdmittedAt {
+		r.AdmittedAt = p.Epoch + x.ticket.At
+	}
+	x.head = forward.AppendHead(x.head[:0], r)
+}
+
+// send writes the head and the body; a small request is a single write.
+func (p *Proxy) send(x *exchange) error {
+	p.makeHead(x)
+	if !x.request.Streamed {
+		x.head = append(x.head, x.request.Body...)
+		_, err := x.stream.Conn.Ask(x.head)
+		return err
+	}
+	if _, err := x.stream.Conn.Write(x.head); err != nil {
+		return err
+	}
+	if cap(x.bodyBuf) < 4<<10 {
+		x.bodyBuf = make([]byte, 16<<10)
+	}
+	return x.stream.SendBody(x.request.Body, &x.source, x.bodyLength < 0, x.bodyBuf[:cap(x.bodyBuf)])
+}
+
+// receive reads the head of the answer, and a small body into memory, so
+// that an answer cut short is noticed while another attempt is still possible.
+func (x *exchange) receive() error {
+	for x.stream.Head.Status = 0; x.stream.Head.Status < 200; x.passInterim() {
+		if err := x.stream.Receive(x.method == outcome.MethodHead); err != nil {
+			return err
+		}
+	}
+	if x.stream.Whole {
+		return nil
+	}
+	if x.mayHaveLinks() {
+		return x.stream.Hold(x.session.Buffer(), maxLinkedBody, false)
+	}
+	head := &x.stream.Head
+	most := max(x.turn.Inspects(head), x.Meter.Head(head))
+	if head.Body == http1.Fixed && !http1.IsEventStream(head.Fields) {
+		most = max(most, maxBuffered)
+	}
+	if most == 0 || head.Body == http1.Fixed && head.Length > int64(most) {
+		return nil
+	}
+	return x.stream.Hold(x.session.Buffer(), most, head.Status < 300 && !x.request.Calls)
+}
+
+// receiveLastWord reads the answer of an upstream that took the request only in
+// part. Without one the error is that of sending.
+func (x *exchange) receiveLastWord(sendErr error) error {
+	limit := time.Now().Add(lastWord)
+	if !x.deadline.IsZero() && x.deadline.Before(limit) {
+		limit = x.deadline
+	}
+	x.stream.Conn.SetLimit(limit)
+	if x.receive() != nil {
+		return sendErr
+	}
+	x.stream.Conn.SetLimit(x.deadline)
+	x.stream.Head.KeepAlive = false
+	return nil
+}

@@ -1,0 +1,11 @@
+package upstream
+
+import "apiproxy.internal/dataplane/internal/breaker"
+
+// Server is a place to which requests to a provider go: the provider's own, or that of one
+// of its accounts.
+type Server struct {
+	Name    string // see config.Upstream
+	Breaker *breaker.Breaker
+	Pool    *Pool
+}

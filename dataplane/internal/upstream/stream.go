@@ -1,0 +1,135 @@
+package upstream
+
+import (
+	"errors"
+	"io"
+	"slices"
+	"strconv"
+	"time"
+
+	"apiproxy.internal/dataplane/internal/http1"
+)
+
+// Stream is one request and its response on a connection. What was received stays valid after Close.
+type Stream struct {
+	Conn  *Conn // nil = closed
+	Head  http1.Response
+	Body  http1.Body
+	Held  []byte // what Hold has read of the body, and Read has not returned yet
+	Whole bool   // Held is all of it
+
+	flowing flowingBody
+}
+
+// Open begins an exchange on c, which the stream then owns. With nil it only forgets the last one.
+func (s *Stream) Open(c *Conn) {
+	s.Close()
+	s.Conn, s.Body, s.Held, s.Whole = c, http1.Body{}, nil, false
+}
+
+// SendBody writes a streamed body behind its head: first, then the rest in pieces of buf's size.
+// first may lie in buf.
+func (s *Stream) SendBody(first []byte, rest io.Reader, chunked bool, buf []byte) error {
+	var frame []byte
+	var ended error
+	for piece := first; ; {
+		if len(piece) > 0 {
+			if chunked { // RFC 9112 §7.1
+				frame = append(strconv.AppendInt(frame[:0], int64(len(piece)), 16), '\r', '\n')
+				frame = append(append(frame, piece...), '\r', '\n')
+				piece = frame
+			}
+			if _, err := s.Conn.Write(piece); err != nil {
+				return err
+			}
+		}
+		switch {
+		case ended == io.EOF && chunked:
+			_, err := s.Conn.Write([]byte("0\r\n\r\n"))
+			return err
+		case ended == io.EOF:
+			return nil
+		case ended != nil:
+			return ended
+		}
+		n, err := rest.Read(buf)
+		piece, ended = buf[:n], err
+	}
+}
+
+// Receive reads the next head, interim or final. toHead says that the request's method was HEAD.
+func (s *Stream) Receive(toHead bool) error {
+	err := s.Head.Read(s.Conn.R, toHead)
+	if err == nil && s.Head.Status >= 200 {
+		s.Body.Reset(s.Conn.R, &s.Head)
+		s.Whole = s.Head.Body == http1.NoBody
+	}
+	return err
+}
+
+// Hold reads the body into buf however it is framed, if it has at most most bytes. A longer one is
+// left to Read, and with untilPause also one of unknown length that pauses.
+func (s *Stream) Hold(buf []byte, most int, untilPause bool) (err error) {
+	from, all := io.Reader(&s.Body), most+1
+	if s.Head.Body == http1.Fixed {
+		if s.Head.Length > int64(most) {
+			return nil
+		}
+		all = int(s.Head.Length)
+		buf = slices.Grow(buf, all)
+	} else if untilPause {
+		s.flowing = flowingBody{s: s}
+		from = &s.flowing
+	}
+	s.Held, err = http1.ReadUpTo(from, buf, all)
+	if errors.Is(err, errPaused) {
+		return nil
+	}
+	if err != nil || len(s.Held) > most {
+		return err
+	}
+	s.Head.Length, s.Whole = int64(len(s.Held)), true
+	if s.Head.Body != http1.UntilClose { // which may have been cut, and must not be stored
+		s.Head.Body = http1.Fixed
+	}
+	return nil
+}
+
+// Read returns what is held of the body, then the rest.
+func (s *Stream) Read(b []byte) (int, error) {
+	if len(s.Held) == 0 {
+		return s.Body.Read(b)
+	}
+	n := copy(b, s.Held)
+	s.Held = s.Held[n:]
+	return n, nil
+}
+
+// Close releases the connection, which serves again only if the response was read to its end.
+func (s *Stream) Close() {
+	if s.Conn != nil {
+		s.Conn.Release(s.Body.Done() && s.Head.KeepAlive)
+		s.Conn = nil
+	}
+}
+
+// streamPause is the silence after which a success of unknown length counts as a stream. An
+// error comes in one piece, and a stream must not wait for signals to be looked for.
+const streamPause = 50 * time.Millisecond
+
+var errPaused = errors.New("the response is a stream")
+
+// flowingBody reads a response until its first pause.
+type flowingBody struct {
+	s     *Stream
+	begun bool
+}
+
+func (f *flowingBody) Read(p []byte) (int, error) {
+	const pastChunkEnd = len("\r\n") + 1
+	if f.begun && !f.s.Body.Done() && f.s.Conn.Pauses(pastChunkEnd, streamPause) {
+		return 0, errPaused
+	}
+	f.begun = true
+	return f.s.Body.Read(p)
+}
