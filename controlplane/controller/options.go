@@ -144,5 +144,8 @@ func Check(o Options) (*config.Document, []config.Problem, error) {
 	if err := o.validate(); err != nil {
 		return nil, nil, err
 	}
+	if _, err := readTokens(o.TokensFile); err != nil {
+		return nil, nil, err
+	}
 	return o.Source()
 }

@@ -45,8 +45,11 @@ func (r *report) reachable(path string, before []Cost, c Cost) {
 	if pathParameter.MatchString(c.Path) {
 		r.warn(child(path, "path"), "has a placeholder, which is compared as it is", "write * for any text, such as /coins/*")
 	}
-	if strings.ContainsAny(c.HTTPMethod+c.RPC, ",| ") {
+	if strings.ContainsAny(c.RPC, ",| ") {
 		r.warn(path, "names several methods, which are compared as one", "write a rule for each")
+	}
+	if known := strings.Fields("GET HEAD POST PUT PATCH DELETE OPTIONS QUERY"); !slices.ContainsFunc(known, func(m string) bool { return includes(c.HTTPMethod, m) }) {
+		r.warn(child(path, "http_method"), "is no common method", "check it against "+strings.Join(known, ", "))
 	}
 	if i := slices.IndexFunc(before, func(rule Cost) bool { return rule.Patterns().covers(c) }); i >= 0 {
 		r.warn(path, "is never reached: costs["+strconv.Itoa(i)+"] matches all its requests", "write it before that")

@@ -41,6 +41,9 @@ func (r *report) fields(path string, p *Provider) {
 		}
 	}
 	for i, pattern := range p.CacheBypass {
+		if pathParameter.MatchString(pattern) || p.Prefix != "/" && strings.HasPrefix(pattern, p.Prefix) {
+			r.warn(item(child(path, "cache_bypass"), i), "has a placeholder or the provider's prefix", "write only what follows the prefix, with * for any text")
+		}
 		if !strings.HasPrefix(pattern, "/") && !strings.Contains(pattern, "=") || strings.ContainsAny(pattern, "?&") {
 			r.refuse(item(child(path, "cache_bypass"), i), "is neither a path nor one query parameter", `write "/jobs/*" or "tag=pending"`)
 		}

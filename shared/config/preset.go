@@ -34,14 +34,16 @@ func (r *report) expandPresets(tree *node) *node {
 func (r *report) preset(path, provider string, n *node) *node {
 	var name string
 	binder{r}.value(path, n, reflect.ValueOf(&name).Elem(), "")
-	if preset := catalog().presets[name]; preset != nil {
+	// ALCHEMY_PLAN chooses a plan: another provider's entry would change the host and the key.
+	foreign := strings.HasPrefix(n.text, "${"+strings.ToUpper(provider)+"_PLAN") && catalog().presets[provider] != nil && !strings.HasPrefix(name, provider)
+	if preset := catalog().presets[name]; preset != nil && !foreign {
 		return preset
 	}
 	message := "there is no such preset" // without the name: it may be a misplaced key
 	if parts := variable.FindStringSubmatch(n.text); parts != nil {
-		message = parts[1] + " does not name a preset"
+		message = parts[1] + " does not name a preset of this provider"
 	}
-	known := slices.DeleteFunc(Catalog(), func(s string) bool { return !strings.HasPrefix(s, provider) })
+	known := slices.DeleteFunc(Catalog(), func(s string) bool { return !strings.HasPrefix(s+"-", provider+"-") })
 	if len(known) == 0 {
 		known = Catalog()
 	}
@@ -52,7 +54,9 @@ func (r *report) preset(path, provider string, n *node) *node {
 // fitAuth removes from a preset's auth what would contradict the provider's own fields.
 func fitAuth(preset, own *node) *node {
 	auth, given := preset.get("auth"), own.get("auth")
-	if t := given.get("type"); t != nil && t.text != auth.get("type").text {
+	if t := given.get("type"); t != nil && strings.EqualFold(t.text, "bearer") && auth.has("value_env") {
+		auth = auth.without("header", "param", "template", "key_after")
+	} else if t != nil && t.text != auth.get("type").text {
 		return preset.without("auth")
 	}
 	for _, secret := range []string{"username", "value"} {

@@ -39,6 +39,9 @@ func TestNothingIsMisreadSilently(t *testing.T) {
 		withWindow(day, "{path: /x, cost: 0,500}"):                                              "separates no thousands",
 		withWindow("limit: 100.000, per: day", ""):                                              "write 100000",
 		withWindow("limit: 30m, per: day", ""):                                                  "is not an amount",
+		withWindow(day, "{http_method: GTE, cost: 2}"):                                          "no common method",
+		`providers: {a: {preset: zerion, cache_bypass: ["/jobs/{id}"]}}`:                        "placeholder",
+		"providers: {a: {preset: coingecko-free}}":                                              "coingecko-demo",
 		"rate_limit: {global: {rate: 10000/month}}":                                             "per: month",
 		withWindow(day, `{path: "/coins/{id}", cost: 2}`):                                       "placeholder",
 		withWindow(day, "{path: /up/coins, cost: 2}"):                                           "begins with the prefix",
@@ -48,5 +51,14 @@ func TestNothingIsMisreadSilently(t *testing.T) {
 		if _, warnings, err := Parse([]byte(text)); !strings.Contains(fmt.Sprint(warnings, err), want) {
 			t.Errorf("%s: %v, %v; want %q", text, warnings, err, want)
 		}
+	}
+}
+
+func TestPlanVariableNamesItsProvider(t *testing.T) {
+	_, _, err := DefaultFor(func(name string) (string, bool) {
+		return map[string]string{"COINGECKO_PLAN": "alchemy-free"}[name], true
+	})
+	if err == nil || !strings.Contains(err.Error(), "COINGECKO_PLAN") {
+		t.Error(err)
 	}
 }

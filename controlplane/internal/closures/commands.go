@@ -3,6 +3,7 @@ package closures
 import (
 	"cmp"
 	"maps"
+	"path"
 	"slices"
 	"strings"
 	"time"
@@ -101,6 +102,12 @@ func (s *Closures) Bind(now time.Time, key string, secrets []string) {
 // Rename moves closures to the names that their accounts, keys and windows have now; empty
 // means removed. The new names are closed at once: the configuration that has them is stored already.
 func (s *Closures) Rename(now time.Time, names map[string]string) {
+	names = maps.Clone(names)
+	for name, c := range s.all {
+		if to := names[c.RejectedKey()]; to != "" {
+			names[name] = wire.RejectionClosure(to, path.Base(name))
+		}
+	}
 	var moved []closed
 	for _, from := range slices.Sorted(maps.Keys(names)) {
 		if c := s.latest(from); c.holds(now) {
@@ -109,10 +116,11 @@ func (s *Closures) Rename(now time.Time, names map[string]string) {
 		}
 	}
 	for _, c := range moved {
-		if c.Name, c.Since = names[c.Name], (time.Time{}); c.Name == "" {
+		if c.Name = names[c.Name]; c.Name == "" {
 			continue
 		}
 		s.pending = slices.DeleteFunc(s.pending, func(p closed) bool { return p.Name == c.Name }) // names were swapped
-		s.put(now, c.Closure, c.until)
+		c.Generation, c.Since, c.Trier = s.next(), now.UTC().Round(0), ""
+		s.all[c.Name] = c
 	}
 }

@@ -77,3 +77,13 @@ func TestBind(t *testing.T) {
 		t.Errorf("enabled, and closed: %s", got)
 	}
 }
+
+func TestRejectionFollowsRename(t *testing.T) {
+	s := New(noon, 1, wire.StoredClosures{})
+	s.Report(noon, report(wire.Generation{}, wire.Closure{Name: "key/a/1/f00", LeftMS: -1}), anything)
+	s.Claim(at(5), "node", []string{"key/a/1/f00"})
+	s.Rename(at(6), map[string]string{"key/a/1": "key/b/1"})
+	if got := s.closedNames(at(6)); got != "key/b/1/f00" || !s.Closed(at(6))[got].TrialAt.Equal(at(15)) {
+		t.Errorf("%+v", s.Closed(at(6)))
+	}
+}

@@ -168,7 +168,7 @@ func drawAccounts(t *table, accounts []client.Account) {
 				used += ", " + percent(w.Used/w.Limit)
 			}
 			if w.Closed != nil {
-				used += ", closed by the provider"
+				used += ", closed by the provider" + closedWords(w.Closed)
 			}
 			t.row(name, state, w.Name, used, units(w.Limit)+" "+a.Unit, moment(w.ResetsAt), moment(w.Forecast))
 			name, state = "", ""
@@ -180,7 +180,7 @@ func drawKeys(t *table, accounts []client.Account) {
 	t.row("KEY", "STATE", "SINCE", "REASON")
 	for _, a := range accounts {
 		for _, k := range a.Keys {
-			t.row(a.Provider+"/"+a.Name+"/"+k.Name, k.State, moment(k.Since), k.Reason)
+			t.row(a.Provider+"/"+a.Name+"/"+k.Name, k.State, moment(k.Since), k.Reason+closedWords(k.Closed))
 		}
 	}
 }
@@ -212,4 +212,14 @@ func numberOrText(word string) any {
 		return json.Number(word)
 	}
 	return word
+}
+
+func closedWords(c *status.Closed) (words string) {
+	if c != nil && c.TrialAt != nil {
+		words = ", next trial " + moment(c.TrialAt)
+	}
+	if c != nil && c.Message != "" {
+		words += ": " + c.Message
+	}
+	return words
 }

@@ -60,6 +60,9 @@ func (a *app) showOutcome(answer client.Answer[client.Outcome], changes []client
 	return a.show(answer.Text, func(t *table) {
 		for _, c := range changes {
 			t.line("%s: %s -> %s", c.Path, value(c.Old), value(c.New))
+			for _, line := range changedRules(c.Old, c.New) {
+				t.line("  %s", line)
+			}
 		}
 		switch {
 		case o.Unchanged:

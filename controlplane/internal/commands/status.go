@@ -147,6 +147,9 @@ func drawStatus(t *table, doc *status.Document) {
 		if len(p.OpenOn) > 0 {
 			breaker += ", open on " + strings.Join(p.OpenOn, " ")
 		}
+		if p.Credential == "ok" && len(p.Accounts) > 0 && !slices.ContainsFunc(p.Accounts, func(a status.Account) bool { return a.State != status.AccountNoKey }) {
+			p.Credential = "none usable"
+		}
 		t.row(name, breaker, perSecond(p.RequestsPerSecond), success, p50, p99, hits, p.Credential)
 	}
 	if accounts := accountsOf(doc); len(accounts) > 0 {
