@@ -4,6 +4,7 @@
 # Only the ratios count: absolute numbers depend on the machine and on what else it does.
 #
 #   loadtest/bench/peers.sh [rounds] [seconds]        (default 5 rounds of 2 s, 3 minutes)
+#   BEFORE=COMMIT loadtest/bench/peers.sh             (also the node of that commit, 5 minutes)
 #
 # Needs Linux with two cores, openssl, Debian's packages nginx-light and wrk (installed if
 # missing and root), and Go. Everything listens on loopback. Proxies are pinned to one
@@ -32,8 +33,14 @@ trap 'exit 130' INT
 trap 'exit 143' TERM
 
 go build -o "$dir/dataplane" ./dataplane/cmd/dataplane
+nodes=(19183)
+if [ -n "${BEFORE:-}" ]; then
+  git archive --prefix=source/ "$BEFORE" | tar -x -C "$dir"
+  go -C "$dir/source" build -o "$dir/before" ./dataplane/cmd/dataplane
+  nodes+=(19187)
+fi
 
-# Ports: 19180 and 19186 the backend, plain and with TLS; 19183 the node; the others nginx.
+# Ports: 19180 and 19186 the backend, plain and with TLS; 19183 and 19187 nodes; the others nginx.
 openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:prime256v1 -nodes -days 2 -subj /CN=bench \
   -addext subjectAltName=IP:127.0.0.1 -keyout "$dir/key.pem" -out "$dir/cert.pem" 2>/dev/null
 body=$(head -c 562 /dev/zero | tr '\0' x)
@@ -90,7 +97,8 @@ start backend $load_core nginx -c "$dir/backend.conf"
 for name in plain full cache tls; do start $name $proxy_core nginx -c "$dir/$name.conf"; done
 export SSL_CERT_FILE="$dir/cert.pem" BENCH_KEY=secret-key GOMAXPROCS=1
 start node $proxy_core "$dir/dataplane" --config "$dir/node.yaml" --listen 127.0.0.1:19183 --data-dir "$dir/data" --log-dir "$dir/logs"
-for port in $(seq 19180 19186); do
+[ -z "${BEFORE:-}" ] || start before $proxy_core "$dir/before" --config "$dir/node.yaml" --listen 127.0.0.1:19187 --data-dir "$dir/data0" --log-dir "$dir/logs0"
+for port in $(seq 19180 19186) "${nodes[@]}"; do
   for _ in $(seq 100); do (exec 3<>/dev/tcp/127.0.0.1/"$port") 2>/dev/null && break; sleep 0.05; done
 done
 
@@ -125,6 +133,7 @@ memory() { # process, URL -> MB with 1,000 clients, each of which asks about onc
 }
 theirs_memory=$(memory plain 19181/t)
 ours_memory=$(memory node 19183/api/t) # before there is a cache
+old_memory=${BEFORE:+$(memory before 19187/api/t)}
 
 rows=( # target; what; of nginx: process, URL; of the node: URL; script
   '1.15|passed on / nginx|plain|19181/t|19183/api/t|'
@@ -134,8 +143,10 @@ rows=( # target; what; of nginx: process, URL; of the node: URL; script
   '1.00|https provider / nginx|tls|19185/t|19183/tls/t|'
 )
 echo "filling the node's cache" >&2
-while grep -q . <<<"$(curl -s 127.0.0.1:19183/metrics | awk '/^api_proxy_cache_evictions_total/ {s+=$2} END {if (s == 0) print "not full"}')"; do
-  load -c$connections -d2s -s "$dir/fresh.lua" http://127.0.0.1:19183/cached/
+for port in "${nodes[@]}"; do
+  while grep -q . <<<"$(curl -s "127.0.0.1:$port/metrics" | awk '/^api_proxy_cache_evictions_total/ {s+=$2} END {if (s == 0) print "not full"}')"; do
+    load -c$connections -d2s -s "$dir/fresh.lua" "http://127.0.0.1:$port/cached/"
+  done
 done
 for round in $(seq 0 "$rounds"); do
   if [ "$round" = 1 ]; then rm "$dir"/row* "$dir"/latency; fi # round 0 warms up
@@ -144,28 +155,31 @@ for round in $(seq 0 "$rounds"); do
     IFS='|' read -r _ _ name theirs ours script <<<"${rows[i]}"
     a=$(cost "$name" "$theirs" "$script")
     b=$(cost node "$ours" "$script")
-    echo "$a $b" >> "$dir/row$i"
+    c=${BEFORE:+$(cost before "${ours/19183/19187}" "$script")}
+    echo "$a $b $c" >> "$dir/row$i"
   done
   direct=$(latency 19180/t)
   a=$(latency 19181/t)
   b=$(latency 19183/api/t)
-  echo "$direct $a $b" >> "$dir/latency"
+  c=${BEFORE:+$(latency 19187/api/t)}
+  echo "$direct $a $b $c" >> "$dir/latency"
 done
 
 # Whatever else the machine does adds to a figure, so the least of all rounds is the best.
 least() { awk -v c="$1" '!n++ || $c < m {m = $c} END {print m}' "$2"; }
-line() { printf '%-42s %10s %10s %7s %8s\n' "$@"; }
+line() { printf '%-42s %10s %10s %7s %8s %10s\n' "$@"; }
 ratio() { awk "BEGIN {printf \"%.2f\", $1 / $2}"; }
-line '' nginx node ratio target
+line '' nginx node ratio target "${BEFORE:+before}"
 for i in "${!rows[@]}"; do
   IFS='|' read -r target what _ <<<"${rows[i]}"
   theirs=$(least 1 "$dir/row$i") ours=$(least 2 "$dir/row$i")
-  line "$what" "$theirs µs" "$ours µs" "$(ratio "$ours" "$theirs")" "<= $target"
+  line "$what" "$theirs µs" "$ours µs" "$(ratio "$ours" "$theirs")" "<= $target" "${BEFORE:+$(least 3 "$dir/row$i") µs}"
 done
 for p in '50 1 1.1' '99 2 1.3'; do
   read -r percentile column target <<<"$p"
   direct=$(least "$column" "$dir/latency")
   theirs=$(($(least $((column + 2)) "$dir/latency") - direct)) ours=$(($(least $((column + 4)) "$dir/latency") - direct))
-  line "added latency at 1,000/s, ${percentile}th percentile" "$theirs µs" "$ours µs" "$(ratio "$ours" "$theirs")" "<= $target"
+  line "added latency at 1,000/s, ${percentile}th percentile" "$theirs µs" "$ours µs" "$(ratio "$ours" "$theirs")" "<= $target" \
+    "${BEFORE:+$(($(least $((column + 6)) "$dir/latency") - direct)) µs}"
 done
-line 'memory with 1,000 connections' "$theirs_memory MB" "$ours_memory MB" '' '<= 28 MB'
+line 'memory with 1,000 connections' "$theirs_memory MB" "$ours_memory MB" '' '<= 28 MB' "${BEFORE:+$old_memory MB}"
