@@ -1,0 +1,77 @@
+package admission
+
+import (
+	"sync/atomic"
+	"testing"
+
+	"apiproxy.internal/dataplane/internal/admission/closure"
+	"apiproxy.internal/dataplane/internal/lease"
+	"apiproxy.internal/dataplane/internal/limit"
+	"apiproxy.internal/dataplane/internal/outcome"
+	"apiproxy.internal/dataplane/internal/protocol"
+	"apiproxy.internal/dataplane/internal/protocol/price"
+	"apiproxy.internal/shared/config"
+	"apiproxy.internal/shared/quota"
+)
+
+// thinProvider has a limit of 5 requests, and two windows whose units stay with the leader until
+// it lends one.
+func thinProvider(t *testing.T) (p *Provider, lend []func()) {
+	doc, _, err := config.Parse([]byte(`plans: {p: {windows: {a: {limit: 9, per: 1s}, b: {limit: 9, per: 2s}}}}`))
+	if err != nil {
+		t.Fatal(err)
+	}
+	plan, closures := doc.Plans["p"], closure.NewSet(func() {})
+	key := NewKey("k", config.Auth{Type: config.AuthNone}, nil, closures)
+	key.Assign("main", closures)
+	a := &Account{Keys: []*Key{key}, Pause: closures.Get("main"), Tariff: protocol.Tariff{Prices: price.Compile(plan), Terms: price.NewTerms(plan)}}
+	for name := range plan.Windows {
+		l := lease.New(1, make(chan struct{}, 1))
+		grant := quota.Answer{Term: 1, Nonce: 1, Lease: quota.Second, Wait: quota.Second}
+		for ; grant.Seq < 2; grant.Seq++ {
+			l.Apply(1, grant)
+		}
+		grant.Granted = quota.Sum{Capacity: quota.Token, Tokens: quota.Token}
+		lend = append(lend, func() { l.Apply(1, grant) })
+		a.Windows = append(a.Windows, &Window{
+			Window: config.Window{Most: config.Unit}, Closure: closures.Get(name), Reassigned: new(atomic.Bool),
+			Quota: Quota{Scope: outcome.Window, Part: lease.NewBucketWindow(l.Bucket(), l)},
+		})
+	}
+	bucket := limit.NewBucket(1, limit.Params{Num: 1, Den: 1, Burst: 5})
+	return &Provider{Accounts: []*Account{a}, Limit: &Limit{Bucket: bucket, Quota: Quota{Part: lease.NewBucketWindow(bucket, nil)}}}, lend
+}
+
+// However often Reserve is repeated, it charges everything once, or nothing.
+func TestPendingReservation(t *testing.T) {
+	for _, row := range []struct {
+		lent []int
+		want Verdict
+		left [3]int64 // of the limit and the windows
+	}{
+		{[]int{0, 1}, Granted, [3]int64{4, 0, 0}},
+		{[]int{0}, Refused, [3]int64{5, 1, 0}},
+		{[]int{1}, Refused, [3]int64{5, 0, 1}},
+		{nil, Refused, [3]int64{5, 0, 0}},
+	} {
+		p, lend := thinProvider(t)
+		ticket, r, q := Ticket{Options: Options{Clock: func() int64 { return 1 }}}, new(Reservation), new(protocol.Request)
+		v := ticket.Reserve(1, r, p, q, false)
+		if v != Pending {
+			t.Fatalf("verdict %d before the leader has lent anything", v)
+		}
+		for _, i := range row.lent {
+			lend[i]()
+		}
+		for waits := 0; v == Pending && waits < len(lend); waits++ {
+			v = ticket.Reserve(1, r, p, q, false)
+		}
+		left := [3]int64{p.Limit.Peek(1).Remaining}
+		for i, w := range p.Accounts[0].Windows {
+			left[i+1] = w.Part.Status(1).Level / int64(config.Unit)
+		}
+		if v != row.want || left != row.left {
+			t.Errorf("lent %v: verdict %d with %v left, want %d with %v", row.lent, v, left, row.want, row.left)
+		}
+	}
+}

@@ -1,0 +1,27 @@
+package proxy
+
+import (
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"apiproxy.internal/dataplane/internal/downstream"
+)
+
+func TestWhatEndsAWait(t *testing.T) {
+	for cause, goesOn := range map[string]bool{"ready": true, "deadline": true, "disconnect": false, "shutdown": false} {
+		synctest.Test(t, func(t *testing.T) {
+			ready, cutOff, begin := make(chan struct{}), make(chan struct{}), time.Now()
+			p, x := &Proxy{Options: Options{CutOff: cutOff}}, new(exchange)
+			x.begin(new(downstream.Memory), nil, 0)
+			if event := map[string]chan struct{}{"ready": ready, "disconnect": x.left(), "shutdown": cutOff}[cause]; event != nil {
+				time.AfterFunc(time.Second, func() { close(event) })
+			} else {
+				x.deadline = begin.Add(time.Second)
+			}
+			if got := p.wait(x, ready, time.Hour); got != goesOn || time.Since(begin) != time.Second {
+				t.Errorf("%s: goes on %v after %v, want %v after 1s", cause, got, time.Since(begin), goesOn)
+			}
+		})
+	}
+}
