@@ -75,6 +75,13 @@ func (p *Provider) Pick(now int64, tried *Tried, anyServer bool) (*Account, *Key
 	return p.Accounts[best], key
 }
 
+// HasSpare reports whether an account other than used is open and has units left.
+func (p *Provider) HasSpare(now int64, used *Account) bool {
+	return slices.ContainsFunc(p.Accounts, func(a *Account) bool {
+		return a != used && !a.IsPaused(now) && a.key(now, nil) != nil && a.least(now, true) > 0
+	})
+}
+
 // HasServers reports whether accounts have servers of their own.
 func (p *Provider) HasServers() bool { return p.Servers != nil }
 

@@ -297,6 +297,9 @@ func TestRefusedRequestsGoOn(t *testing.T) {
 		if policy := resp.Header.Get("RateLimit-Policy"); resp.StatusCode == 200 && !strings.Contains(policy, resp.Header.Get("X-Provider-Account")) {
 			t.Errorf("%s: the fields tell of %s", row.name, policy)
 		}
+		if wait := resp.Header.Get("Retry-After"); row.request == long && wait != "1" {
+			t.Errorf("%s: Retry-After %s although the spare account has room", row.name, wait)
+		}
 		b.do(row.request)
 		if resp.StatusCode != row.status || strings.Join(asked, " ") != row.asked {
 			t.Errorf("%s: %d, asked with %v; want %d, %s: %s", row.name, resp.StatusCode, asked, row.status, row.asked, body)

@@ -77,6 +77,10 @@ func (p *Proxy) refuseQuota(x *exchange) bool {
 		r = refusal{status: 422, kind: outcome.OverPlan, detail: w.TooDear}
 	case admission.Closed:
 		r.detail = w.Closure.Explain(w.Closed)
+		if x.attempts > 0 && x.request.Streamed && x.plan.HasSpare(p.Clock(), x.Account) {
+			r.detail += "; another account has room, but the body is too large to replay: send the request again"
+			r.retryAfter = int64(time.Second)
+		}
 	case admission.NoLease:
 		r.detail, r.retryAfter = noLease, int64(time.Second) // a controller that is heard gives one at once
 	case admission.Exhausted:

@@ -89,7 +89,7 @@ func (s *State) applyWindow(w config.Window, plan *config.Plan, now int64) *admi
 			Exhausted: fmt.Sprintf("%s, %s %s per %s, is used up", of, w.Limit, plan.Unit, per),
 		},
 		PolicyName: policy,
-		Closed:     of + " is closed: the provider has refused requests for it",
+		Closed:     of + " is closed: the provider reports that it is exhausted",
 		TooDear:    fmt.Sprintf("the request costs more than %s can ever pay at once, which is %s %s; a JSON-RPC batch may be sent in parts", of, w.Most, plan.Unit),
 	}
 }
