@@ -46,7 +46,7 @@ func (p *Plan) explain(renews Renews) string {
 	for _, name := range windows {
 		w := p.Windows[name]
 		gives = append(gives, amount(w.Limit)+" "+p.Unit+" "+w.over(renews))
-		if w.Kind() == ShapeRolling {
+		if w.Burst > 0 {
 			bursts = append(bursts, name+": at most "+amount(p.burst(name))+" at once")
 		}
 	}

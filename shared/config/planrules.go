@@ -194,8 +194,8 @@ func (r *report) dear(path string, c *Cost, p *Plan) {
 	for _, name := range sortedKeys(p.Windows) {
 		w := p.Windows[name]
 		price, most := c.In(name), w.Limit
-		if w.Kind() == ShapeRolling {
-			most = p.burst(name)
+		if w.Burst > 0 {
+			most = w.Burst
 		}
 		if most > 0 && price > most {
 			r.warn(path, "costs "+price.String()+" of "+name+", which gives at most "+most.String()+" at once: such requests are always refused", "correct the price, or raise the window's limit or burst")

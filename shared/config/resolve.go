@@ -55,15 +55,20 @@ type Window struct {
 	Of      string // its name in the plan
 	Kind    WindowKind
 	Limit   Units
-	// Most is the highest price that can ever pass: the limit or, of a rolling window,
-	// its burst.
+	// Most is the highest price that can ever pass: the limit or, of a rolling window with
+	// a burst, that.
 	Most Units
 	Warn Percent
 	// Usual is what requests usually cost, and Dearest what the dearest costs that can
 	// pass: how to divide the window. They say nothing about what is in it.
 	Usual, Dearest Units
 
-	// Of buckets, which hold Most and earn Num units in Den seconds, in lowest terms.
+	// Sliding is the length of a rolling window without a burst. It is the bucket below only
+	// while nodes of a release without sliding windows take part.
+	Sliding Duration
+
+	// Of buckets, which hold Burst and earn Num units in Den seconds, in lowest terms.
+	Burst        Units
 	Num, Den     uint64
 	OnDisconnect string
 	Hold         Duration
@@ -236,8 +241,14 @@ func (p *Plan) window(account, name string, renews Renews) Window {
 			w.Calendar.Day, w.Calendar.At = renews.Day, time.Duration(renews.At.Time)
 		}
 	case ShapeRolling:
-		w.Most = p.burst(name)
-		earned -= w.Most
+		w.Burst = p.burst(name)
+		if earned -= w.Burst; c.Burst > 0 {
+			w.Most = w.Burst
+		} else {
+			w.Sliding = Duration(c.Per.Length())
+		}
+	default:
+		w.Burst = c.Limit
 	}
 	w.Usual, w.Dearest = p.usual(name, w.Most)
 	if w.Kind == Bucket {
@@ -272,7 +283,7 @@ func (p *Plan) usual(window string, most Units) (middle, highest Units) {
 	return prices[len(prices)/2], prices[len(prices)-1]
 }
 
-// burst is how much of a rolling window may be used at once, by default a fifth of its
+// burst is how much of a rolling window may be used at once while it is a bucket, by default a fifth of its
 // limit, and as much as the dearest rule wants, up to nine tenths: the rest is earned.
 func (p *Plan) burst(window string) Units {
 	w := p.Windows[window]

@@ -41,7 +41,7 @@ func TestWindows(t *testing.T) {
 		}
 		got := fmt.Sprintf("period of %s from %s", w.Limit, w.Calendar.Period(now).Begin.Format("2006-01-02 15:04"))
 		if w.Kind == Bucket {
-			got = fmt.Sprintf("bucket %s, %d in %d s", w.Most, w.Num, w.Den)
+			got = fmt.Sprintf("bucket %s, %d in %d s", w.Burst, w.Num, w.Den)
 		}
 		if line, listed := want[w.Name]; listed && got != line {
 			t.Errorf("%s: %s, want %s", w.Name, got, line)
@@ -176,7 +176,7 @@ plans:
 	want := []string{
 		"alchemy-free: 5,000 CU in 10 s, 30,000,000 CU a month from the 15th 00:00 UTC; eth_call costs 26, eth_getLogs costs 60, eth_getFilterLogs costs 60, and so on (alchemy/main, alchemy/spare)",
 		"own: 500 units in 1.5s, 1 units in 5 min, 1 units an hour, 1 units in 2 h, 1 units a week from monday 00:00 UTC; GET /a costs 0.1 (no account)",
-		"zerion-developer: 10 requests in 1 s, 2,000 requests a day from 00:00 Asia/Tokyo, 60,000 requests a month from the 22nd 06:00 Asia/Tokyo; second: at most 2 at once (alchemy/other)",
+		"zerion-developer: 10 requests in 1 s, 2,000 requests a day from 00:00 Asia/Tokyo, 60,000 requests a month from the 22nd 06:00 Asia/Tokyo (alchemy/other)",
 	}
 	if got := doc.Explain(); !slices.Equal(got, want) {
 		t.Errorf("got:\n%s\nwant:\n%s", strings.Join(got, "\n"), strings.Join(want, "\n"))

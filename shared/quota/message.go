@@ -29,6 +29,17 @@ type Report struct {
 
 	// Refunded is all that was given back when the room for it was handed back already.
 	Refunded uint64 `json:"k,omitempty"`
+
+	// Pools says that the node knows standby shares and sliding windows.
+	Pools bool `json:"p,omitempty"`
+	// As in the newest answer. Stamp is -1 if that answer was of an earlier term.
+	Stamp   int64 `json:"t,omitempty"`
+	Standby int64 `json:"s,omitempty"`
+	Window  int64 `json:"y,omitempty"`
+
+	Backlog int64 `json:"z,omitempty"` // what all waiting requests cost
+	Patient bool  `json:"j,omitempty"` // they wait for their turn, and none overtakes another
+	Next    int64 `json:"h,omitempty"` // nanoseconds until a slot becomes free; 0 = none is taken
 }
 
 // Rejected is how many requests were refused in the end.
@@ -45,6 +56,8 @@ func (r Report) Sane() Report {
 	r.Now = clamp(r.Now, MaxDemand)
 	r.Owed = clamp(r.Owed, MaxCapacity)
 	r.Waits = r.Waits[:min(len(r.Waits), MaxWaits)]
+	r.Standby, r.Backlog = clamp(r.Standby, MaxCapacity), clamp(r.Backlog, MaxCapacity)
+	r.Window, r.Next = clamp(r.Window, maxWindow), clamp(r.Next, maxWindow)
 	return r
 }
 
@@ -73,7 +86,24 @@ type Answer struct {
 	Wait  int64 `json:"p,omitempty"` // how long a refused request may wait for the next answer; 0 = not at all
 	Every int64 `json:"v,omitempty"` // the whole limit's time for one token: the longest wait worth telling
 	Usual int64 `json:"c,omitempty"` // see Costs
+
+	// A Stamp, the leader's clock, makes the node's share a standby share: the pool may use it
+	// until StandbyAfter from then, once a report has repeated the stamp.
+	Stamp   int64 `json:"t,omitempty"`
+	Standby int64 `json:"b,omitempty"` // the capacity that the node has after that silence
+	Life    int64 `json:"f,omitempty"` // from Nonce on, the node may use what is lent to it
+	Window  int64 `json:"x,omitempty"` // see Params
+
+	// What a waiting request can expect. It decides only whether waiting is worthwhile.
+	Pace    int64 `json:"a,omitempty"` // the rate that is left for all nodes with patient requests
+	Spare   int64 `json:"i,omitempty"` // micro-tokens that are free elsewhere
+	Next    int64 `json:"j,omitempty"` // nanoseconds until a slot becomes free elsewhere
+	Rivals  int64 `json:"y,omitempty"` // other nodes with patient requests
+	Backlog int64 `json:"z,omitempty"` // and what those cost
 }
+
+// maxWindow is longer than any sliding window.
+const maxWindow = 3600 * Second
 
 // Sane is the answer with all that is not bookkeeping put into its range.
 func (a Answer) Sane() Answer {
@@ -85,6 +115,9 @@ func (a Answer) Sane() Answer {
 	a.Wait = clamp(a.Wait, Second)
 	a.Every = clamp(a.Every, math.MaxInt64)
 	a.Usual = clamp(a.Usual, MaxCapacity/ThinBurst)
+	a.Standby, a.Life, a.Window = clamp(a.Standby, MaxCapacity), clamp(a.Life, StandbyAfter), clamp(a.Window, maxWindow)
+	a.Pace, a.Spare, a.Next = clamp(a.Pace, MaxRate), clamp(a.Spare, MaxCapacity), clamp(a.Next, maxWindow)
+	a.Rivals, a.Backlog = clamp(a.Rivals, math.MaxInt16), clamp(a.Backlog, MaxCapacity)
 	return a
 }
 
@@ -93,6 +126,9 @@ func (a Answer) Sane() Answer {
 type Saved struct {
 	Holding
 	Until int64 `json:"u"` // on the machine's boot clock where it is stored, on the node's in its process
+	// Of a standby share: see Answer.
+	Standby int64 `json:"s,omitempty"`
+	Window  int64 `json:"y,omitempty"`
 }
 
 func clamp(x, most int64) int64 { return min(max(x, 0), most) }

@@ -51,6 +51,9 @@ const (
 	// that it answers, and how long a node without an answer keeps tokens that
 	// it could not earn again by itself soon (see Holding.Aged).
 	Fresh = 2 * Second
+	// StandbyAfter is the silence after which a node uses its standby share, counted from when
+	// it received the last answer.
+	StandbyAfter = Second
 	// Drift is by how much the clocks of two machines may differ in speed, as a
 	// divisor: 1/1000.
 	Drift = 1000
@@ -150,4 +153,17 @@ func Earned(rate, elapsed, rest int64) (tokens, left int64) {
 	}
 	quo, rem := bits.Div64(hi, lo, unit)
 	return int64(min(quo, MaxCapacity)), int64(rem)
+}
+
+// TimeFor is how long a rate takes to earn so many micro-tokens; Forever if it does not.
+func TimeFor(tokens, rate int64) int64 {
+	if tokens <= 0 {
+		return 0
+	}
+	hi, lo := bits.Mul64(uint64(tokens), Second*PerSecond/Token)
+	if rate <= 0 || hi >= uint64(rate) {
+		return Forever
+	}
+	quo, _ := bits.Div64(hi, lo, uint64(rate))
+	return int64(min(quo, uint64(Forever-1))) + 1
 }

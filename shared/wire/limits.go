@@ -74,6 +74,16 @@ func (s *scanner) report() (r quota.Report) {
 			r.Owed = s.amount()
 		case 'k':
 			r.Refunded = s.count()
+		case 'p':
+			r.Pools = s.expect(string(s.take(1)) == binaryTrue)
+		case 't':
+			r.Stamp = s.amount()
+		case 's':
+			r.Standby = s.amount()
+		case 'y':
+			r.Window = s.amount()
+		case 'h':
+			r.Next = s.amount()
 		default:
 			s.unusual = true
 		}

@@ -3,37 +3,73 @@ package lease
 import (
 	"container/list"
 	"sync"
+	"sync/atomic"
 
 	"apiproxy.internal/dataplane/internal/limit"
 	"apiproxy.internal/shared/quota"
 )
 
-// Ask is a request that was refused and waits for what the leader may lend. Whoever
-// waits first is served first. Its user waits for Done, for Patience at most, and then
-// calls End in any case.
-type Ask struct {
-	queue    *queue
-	place    *list.Element
-	cost     int64 // micro-tokens
-	patience int64
-	done     chan struct{}
-	decision limit.Decision
-	from     *limit.Bucket // that it was served from; nil = it was not
-	at       int64         // and when
+// Turn is a request's place in queues, on the node's clock.
+type Turn struct {
+	Arrived int64 // earlier requests are served first
+	// Deadline is until when the request is patient: it waits for its turn, and no later one
+	// overtakes it. With 0 it waits only for a round trip to the leader.
+	Deadline int64
 }
 
-// Done is closed when the request has what it wants, or can never get it.
+// Ask is a request that was refused and waits. Its user calls Poll until the wait is over, and
+// then End in any case.
+type Ask struct {
+	queue    *queue
+	place    *list.Element // nil = it has left the queue
+	cost     int64         // micro-tokens
+	arrived  int64
+	began    int64
+	until    int64
+	patient  bool
+	done     chan struct{}
+	decision limit.Decision
+	charge   Charge
+	at       int64 // when it was served
+}
+
+// Done is closed when the request has what it wants, or can never get it. For a patient
+// request it also delivers when Poll has to be called early.
 func (a *Ask) Done() <-chan struct{} { return a.done }
 
 // Patience is how long there is use in waiting, in nanoseconds.
-func (a *Ask) Patience() int64 { return a.patience }
+func (a *Ask) Patience() int64 { return a.until - a.began }
+
+// Poll serves what is due, and returns for how long to wait for Done before the next Poll;
+// 0 = the wait is over. Only the first of a queue wakes up by the clock.
+func (a *Ask) Poll(now int64) (wait int64) {
+	q := a.queue
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	if a.place != nil && a.place == q.asks.Front() {
+		q.serveLocked(now)
+	}
+	if a.place == nil || now >= a.until {
+		return 0
+	}
+	if wait = a.until - now; a.place == q.asks.Front() {
+		wait = min(wait, max(q.source.due(now, a.cost), 1))
+	}
+	return wait
+}
 
 // End ends the waiting and says what came of it: the request has what it wants, perhaps
 // since this moment, or it is refused.
 func (a *Ask) End() limit.Decision {
-	a.queue.mu.Lock()
-	defer a.queue.mu.Unlock()
-	a.queue.asks.Remove(a.place)
+	q := a.queue
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	if a.place != nil {
+		first := a.place == q.asks.Front()
+		if q.remove(a); first {
+			q.wakeLocked()
+		}
+	}
 	return a.decision
 }
 
@@ -41,60 +77,131 @@ func (a *Ask) End() limit.Decision {
 func (a *Ask) At() int64 { return a.at }
 
 // Charge is what the request has taken, after End.
-func (a *Ask) Charge() Charge {
-	if a.from == nil {
-		return Charge{}
-	}
-	return Charge{a.from, a.cost / micro}
+func (a *Ask) Charge() Charge { return a.charge }
+
+// source is what a queue serves from. Amounts are micro-tokens.
+type source interface {
+	level(now int64) int64
+	grant(now, cost int64) (Charge, limit.Decision)
+	// due is the time until the level reaches cost without the leader; limit.Never if it does not.
+	due(now, cost int64) int64
 }
 
-// queue are the requests that wait for tokens of a bucket. Safe for simultaneous use.
+// queue are the requests that wait for a source. Safe for simultaneous use.
 type queue struct {
+	source  source
+	patient atomic.Int32 // how many of the asks are
+
 	mu     sync.Mutex
-	asks   list.List // of *Ask
+	asks   list.List // of *Ask, by arrival
+	cost   int64     // of all
 	news   bool      // somebody came since waits
 	served uint64    // so far
-	// describe makes a decision of the bucket one of the whole window, if that is another.
-	describe func(now, cost int64, d limit.Decision) limit.Decision
 }
 
-// enter lets a request wait that the bucket has refused by d. It is served at once if
-// tokens have come since.
-func (q *queue) enter(now int64, b *limit.Bucket, cost int64, d limit.Decision, patience int64) *Ask {
-	a := &Ask{queue: q, cost: cost, patience: patience, done: make(chan struct{}), decision: d}
+// enter lets a request wait until a time that the source has refused by d. It is served at once
+// if tokens have come since.
+func (q *queue) enter(now, cost int64, d limit.Decision, t Turn, until int64) *Ask {
+	a := &Ask{queue: q, cost: cost, arrived: t.Arrived, began: now, until: until, patient: t.Deadline != 0, done: make(chan struct{}, 1), decision: d}
 	q.mu.Lock()
-	a.place = q.asks.PushBack(a)
-	q.news = true
-	q.mu.Unlock()
-	if b.Level(now) >= cost {
-		q.serve(now, b)
+	defer q.mu.Unlock()
+	if before, _ := q.before(t.Arrived); before == nil {
+		a.place = q.asks.PushFront(a)
+	} else {
+		a.place = q.asks.InsertAfter(a, before)
 	}
+	if a.patient {
+		q.patient.Add(1)
+	}
+	q.cost += cost
+	q.news = true
+	q.serveLocked(now)
 	return a
 }
 
-// serve gives those who wait what they want, as far as there is enough: see quota.Serve.
-func (q *queue) serve(now int64, b *limit.Bucket) {
+// before is the last request that arrived no later, and what all up to it cost.
+func (q *queue) before(arrived int64) (last *list.Element, cost int64) {
+	for last, cost = q.asks.Back(), q.cost; last != nil && askAt(last).arrived > arrived; last = last.Prev() {
+		cost -= askAt(last).cost
+	}
+	return last, cost
+}
+
+func askAt(e *list.Element) *Ask {
+	a, _ := e.Value.(*Ask)
+	return a
+}
+
+// ahead is what the requests cost that are served before one that arrived then.
+func (q *queue) ahead(arrived int64) int64 {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	if q.asks.Len() == 0 {
+	_, cost := q.before(arrived)
+	return cost
+}
+
+func (q *queue) remove(a *Ask) {
+	q.asks.Remove(a.place)
+	a.place = nil
+	if q.cost -= a.cost; a.patient {
+		q.patient.Add(-1)
+	}
+}
+
+// serve is for when the source has changed.
+func (q *queue) serve(now int64) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	q.serveLocked(now)
+	q.wakeLocked()
+}
+
+// serveLocked gives those who wait what they want, as far as there is enough: see quota.Serve.
+// Nobody overtakes while a request is patient, or cheap ones would starve an expensive one.
+func (q *queue) serveLocked(now int64) {
+	first := q.asks.Front()
+	if first == nil {
 		return
 	}
-	level := b.Level(now)
-	for e := q.asks.Front(); e != nil; {
-		a, place := e.Value.(*Ask), e
-		e = e.Next()
-		if a.cost > level {
-			continue
-		}
-		if d := b.TakeAmount(now, a.cost); d.OK { // nobody else was faster
+	level := q.source.level(now)
+	for e := first; e != nil && level > 0; {
+		a := askAt(e)
+		if e = e.Next(); a.cost <= level && q.grant(now, a) {
 			level -= a.cost
-			if q.describe != nil {
-				d = q.describe(now, a.cost/micro, d)
-			}
-			a.decision, a.from, a.at = d, b, now
-			q.asks.Remove(place)
-			q.served++
-			close(a.done)
+		} else if q.patient.Load() > 0 {
+			break
+		}
+	}
+	if q.asks.Front() != first {
+		q.wakeLocked()
+	}
+}
+
+func (q *queue) grant(now int64, a *Ask) bool {
+	c, d := q.source.grant(now, a.cost)
+	if d.OK { // nobody else was faster
+		a.decision, a.charge, a.at = d, c, now
+		q.remove(a)
+		q.served++
+		close(a.done)
+	}
+	return d.OK
+}
+
+// wake has the first request look again.
+func (q *queue) wake() {
+	if q.patient.Load() > 0 {
+		q.mu.Lock()
+		defer q.mu.Unlock()
+		q.wakeLocked()
+	}
+}
+
+func (q *queue) wakeLocked() {
+	if e := q.asks.Front(); e != nil && q.patient.Load() > 0 {
+		select {
+		case askAt(e).done <- struct{}{}:
+		default:
 		}
 	}
 }
@@ -106,15 +213,14 @@ func (q *queue) waited() uint64 {
 	return q.served + uint64(q.asks.Len())
 }
 
-// refuse ends the waiting of those who want more than that.
-func (q *queue) refuse(most int64) {
+// refuse ends the waiting of those who want more than that, unless they can wait for the reset.
+func (q *queue) refuse(most, reset int64) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	for e := q.asks.Front(); e != nil; {
-		a, place := e.Value.(*Ask), e
-		e = e.Next()
-		if a.cost > most {
-			q.asks.Remove(place)
+		a := askAt(e)
+		if e = e.Next(); a.cost > most && (!a.patient || a.until < reset) {
+			q.remove(a)
 			close(a.done)
 		}
 	}
@@ -127,14 +233,21 @@ func (q *queue) waiting() (some, news bool) {
 	return q.asks.Len() > 0, q.asks.Len() > 0 && q.news
 }
 
-// waits are the costs of those who wait.
+// waits are the costs of the first who wait.
 func (q *queue) waits() []int64 {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	q.news = q.asks.Len() > quota.MaxWaits
+	q.news = q.asks.Len() > quota.MaxWaits && q.patient.Load() == 0
 	var costs []int64
 	for e := q.asks.Front(); e != nil && len(costs) < quota.MaxWaits; e = e.Next() {
-		costs = append(costs, e.Value.(*Ask).cost)
+		costs = append(costs, askAt(e).cost)
 	}
 	return costs
+}
+
+// backlog is what all who wait cost, and whether one of them is patient.
+func (q *queue) backlog() (cost int64, patient bool) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	return q.cost, q.patient.Load() > 0
 }

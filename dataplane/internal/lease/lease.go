@@ -14,6 +14,7 @@ package lease
 import (
 	"math"
 	"sync"
+	"sync/atomic"
 
 	"apiproxy.internal/dataplane/internal/limit"
 	"apiproxy.internal/shared/quota"
@@ -51,7 +52,8 @@ const (
 
 // Lease is the lease of one limit. All methods may be called at the same time.
 type Lease struct {
-	bucket *limit.Bucket
+	supply
+	spare atomic.Int64 // see quota.Answer
 
 	mu       sync.Mutex
 	start    int64 // nonces before it are not of this lease
@@ -69,18 +71,15 @@ type Lease struct {
 	waiting  bool  // for its answer
 	leaving  bool
 	demand   demand
-	queue    queue
+	standby  standby
 }
 
 // New returns a lease that holds nothing and refuses all. Its bucket signals
 // lowWater when the node should look at UrgentAt.
 func New(now int64, lowWater chan<- struct{}) *Lease {
-	return &Lease{
-		bucket: limit.NewShare(now, lowWater),
-		start:  now,
-		asked:  math.MinInt64 / 2,
-		demand: demand{at: now, active: math.MinInt64 / 2},
-	}
+	l := &Lease{start: now, asked: math.MinInt64 / 2, demand: demand{at: now, active: math.MinInt64 / 2}}
+	l.bucket, l.queue.source = limit.NewShare(now, lowWater), &l.supply
+	return l
 }
 
 // Bucket is what requests take from. It is the same for the life of the lease.
@@ -90,13 +89,18 @@ func (l *Lease) Bucket() *limit.Bucket { return l.bucket }
 // because the bucket has run low; math.MaxInt64 while it has not. scarce is the least time
 // since the last report, of any kind, while the pool has little to give anyway.
 func (l *Lease) UrgentAt(scarce int64) int64 {
-	if !l.bucket.BelowLowWater() {
+	low := l.bucket.BelowLowWater()
+	if !low && !l.sliding() {
 		return math.MaxInt64
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	gap := int64(0)
 	switch {
+	case l.standby.active:
+		return math.MaxInt64
+	case !low: // borrowed slots go back as soon as they are free
+		return max(l.slots.surplusAt(l.asked), l.asked+quota.Delay)
 	case l.last.Wait > 0:
 		gap = waitGap
 	case l.last.Scarce:
@@ -114,7 +118,7 @@ func (l *Lease) Report(now int64, urgent bool) quota.Report {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.expire(now)
-	taken, refused := l.bucket.Counts()
+	taken, refused := l.counts(now)
 	count := taken + l.bucket.Missed()
 	lately := max(l.demand.fast, l.demand.rate(now, count))
 	if !urgent {
@@ -123,13 +127,16 @@ func (l *Lease) Report(now int64, urgent bool) quota.Report {
 		l.asked, l.waiting = now, true
 	}
 	l.refunded += uint64(l.bucket.TakeExcess(now)) // before what does not fit is lost
-	l.tidy(now, urgent)
+	if l.queue.serve(now); l.pooled() {
+		l.tidyPooled(now, urgent)
+	} else {
+		l.tidy(now, urgent)
+	}
 	l.bucket.ResetLowWater()
 	l.reports++
 	r := quota.Report{
 		Term: l.last.Term, Seq: l.reports, Nonce: now,
 		Received: l.received, Returned: l.returned,
-		Level:    l.bucket.Level(now),
 		Demand:   whole(l.demand.slow),
 		Now:      whole(lately),
 		Urgent:   urgent,
@@ -137,11 +144,29 @@ func (l *Lease) Report(now int64, urgent bool) quota.Report {
 		Refused:  refused,
 		Waited:   l.queue.waited(),
 		Refunded: l.refunded,
+		Pools:    true,
+		Stamp:    l.last.Stamp, Standby: l.last.Standby, Window: l.last.Window,
 	}
-	if l.last.Usual != 0 {
-		r.Waits, r.Owed = l.queue.waits(), max(-l.bucket.Balance(now), 0)
+	balance := l.bucket.Balance(now)
+	if l.sliding() {
+		balance, r.Next, _ = l.slots.state(now)
+	}
+	r.Level = max(balance, 0)
+	if l.namesCosts() {
+		r.Waits, r.Owed = l.queue.waits(), max(-balance, 0)
+		r.Backlog, r.Patient = l.queue.backlog()
+	}
+	if r.Patient { // a queue is demand too, but for no more than the whole rate
+		r.Demand = max(r.Demand, min(r.Demand+2*min(r.Backlog, quota.MaxDemand), l.last.Pace/1000))
+		r.Now = max(r.Now, r.Demand)
 	}
 	return r
+}
+
+// namesCosts reports whether the leader lends by the costs of waiting requests. Otherwise it
+// goes by the count of refusals.
+func (l *Lease) namesCosts() bool {
+	return l.last.Usual != 0 || l.pooled() || l.last.Pace > 0 && l.queue.patient.Load() > 0
 }
 
 // one is the usual cost of a request.
@@ -160,6 +185,7 @@ func (l *Lease) tidy(now int64, urgent bool) {
 	case urgent, !heard:
 	case l.last.Wait > 0: // who waited for tokens has them
 		keep = 0
+	case l.queue.patient.Load() > 0: // they are saved up for the first in the queue
 	case l.last.Scarce:
 		keep = min(keep, max(l.need(now, left.Rate), l.bucket.Level(now)-left.Capacity+l.leastCapacity(left.Rate)))
 	}
@@ -207,6 +233,12 @@ func (l *Lease) giveBack(now int64, left quota.Holding, tokens int64) {
 }
 
 func (l *Lease) reshape(now int64, add int64) {
+	if l.pooled() {
+		l.reshapePooled(now, add)
+		return
+	}
+	l.slots.shape(now, 0, 0, 0)
+	l.slots.window.Store(0)
 	l.refunded += uint64(l.bucket.TakeExcess(now))
 	low := l.last.Low
 	if l.last.Wait == 0 {
@@ -230,6 +262,9 @@ func (l *Lease) Apply(now int64, a quota.Answer) (report bool) {
 	case a.Term > l.last.Term:
 		first := l.last
 		first.Term, first.Seq = a.Term, 0
+		if l.pooled() {
+			first.Stamp = -1
+		}
 		l.last = first
 		if a.Drop {
 			l.drop(now)
@@ -240,20 +275,23 @@ func (l *Lease) Apply(now int64, a quota.Answer) (report bool) {
 			return false
 		}
 		lower, first := a.Low != l.last.Low, l.last.Seq == 0
+		pooled := l.pooled() || a.Stamp != 0
 		l.last = a
+		l.spare.Store(a.Spare)
+		l.standby = standby{from: now + quota.StandbyAfter, lent: a.Nonce + a.Life}
 		l.received = a.Granted
 		l.held.Rate += p.Rate
 		l.held.Capacity += p.Capacity
-		if p != (quota.Part{}) || lower {
+		if p != (quota.Part{}) || lower || pooled {
 			l.reshape(now, p.Tokens)
-		}
-		if p.Tokens > 0 {
-			l.queue.serve(now, l.bucket)
 		}
 		waiting, _ := l.queue.waiting()
 		report = a.Now || first && waiting // the leader has not been told yet what those want
 	}
 	l.renew(a)
+	l.slots.lend(l.standby.lent) // borrowed slots are for those who wait now
+	l.queue.serve(now)
+	l.slots.lend(math.MinInt64)
 	return report
 }
 
@@ -285,8 +323,11 @@ func (l *Lease) expire(now int64) {
 		return
 	}
 	if !l.aged && now >= l.renewed+quota.Fresh-early {
-		l.shrink(now, l.held.Aged(l.last.Reserve, l.one()))
+		l.shrink(now, l.kept())
 		l.aged = true
+	}
+	if l.pooled() && !l.standby.active && now >= l.standby.from {
+		l.standBy(now)
 	}
 	if now >= l.until {
 		l.drop(now)
@@ -294,20 +335,38 @@ func (l *Lease) expire(now int64) {
 	l.end()
 }
 
+// kept is what remains of the holding without a leader.
+func (l *Lease) kept() quota.Holding {
+	if l.pooled() {
+		return quota.Holding{Rate: l.held.Rate, Capacity: min(l.held.Capacity, l.last.Standby)}
+	}
+	return l.held.Aged(l.last.Reserve, l.one())
+}
+
 // end tells the bucket when its tokens die, after it was reshaped.
 func (l *Lease) end() {
 	end := l.until
-	if !l.aged {
+	switch l.slots.end(end); {
+	case l.sliding(), l.standby.active:
+	case l.pooled():
+		end = min(end, l.standby.lent)
+	case !l.aged:
 		end = min(end, l.renewed+quota.Fresh)
 	}
 	l.bucket.End(end)
 }
 
-func (l *Lease) drop(now int64) { l.shrink(now, quota.Holding{}) }
+func (l *Lease) drop(now int64) {
+	if l.last.Standby > 0 {
+		l.last.Standby = 0
+		l.reshape(now, 0)
+	}
+	l.shrink(now, quota.Holding{})
+}
 
 // shrink returns all beyond left, and tokens beyond its capacity.
 func (l *Lease) shrink(now int64, left quota.Holding) {
-	l.giveBack(now, left, l.bucket.Withdraw(now, left.Capacity))
+	l.giveBack(now, left, l.withdraw(now, max(left.Capacity, l.restored())))
 }
 
 // Return is the last report: everything unspent goes back, and nothing is taken
@@ -321,28 +380,4 @@ func (l *Lease) Return(now int64) quota.Report {
 	r := l.Report(now, false)
 	r.Last = true
 	return r
-}
-
-// Ask lets a request wait that the bucket has refused by d. It wants so many
-// micro-tokens. nil says that there is no use in waiting: it is refused.
-func (l *Lease) Ask(now, cost int64, d limit.Decision) *Ask {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.expire(now) // a tick that is late does not refuse what the node may still spend
-	patience := l.last.Wait
-	switch {
-	case patience > 0:
-	case l.last.Seq == 0: // a limit that is new here: the first share is on its way, if there is a leader
-		patience = l.start + unheard - now
-	case l.last.Lends && now-l.renewed < unheard:
-		patience = 4 * quota.Delay
-	}
-	if patience <= 0 && l.bucket.Level(now) < cost {
-		return nil
-	}
-	a := l.queue.enter(now, l.bucket, cost, d, patience)
-	if l.last.Usual != 0 {
-		l.bucket.SignalLowWater() // the report that the refusal has caused may have left without this cost
-	}
-	return a
 }

@@ -57,7 +57,7 @@ func NewPeriod(now int64, lowWater chan<- struct{}, alone bool) *Period {
 		answered: math.MinInt64 / 2, asked: math.MinInt64 / 2,
 		demand: demand{at: now, active: math.MinInt64 / 2},
 	}
-	p.queue.describe = p.describe
+	p.queue.source = p
 	p.begin(now, 0, now)
 	return p
 }
@@ -84,11 +84,30 @@ func (x *piece) finish(end int64) {
 }
 
 // take takes from what the node has.
-func (p *Period) take(now, cost int64) (*limit.Bucket, limit.Decision) {
-	x := p.piece.Load()
-	d := x.bucket.TakeAmount(now, cost*micro)
-	return x.bucket, p.describe(now, cost, d)
+func (p *Period) take(now, cost int64) (Charge, limit.Decision) {
+	if cost > 0 && p.queue.patient.Load() > 0 {
+		return Charge{}, p.describe(now, cost, p.piece.Load().bucket.Refuse(now, cost*micro))
+	}
+	return p.grant(now, cost*micro)
 }
+
+func (p *Period) grant(now, tokens int64) (Charge, limit.Decision) {
+	b := p.piece.Load().bucket
+	d := p.describe(now, tokens/micro, b.TakeAmount(now, tokens))
+	if !d.OK {
+		return Charge{}, d
+	}
+	return Charge{bucket: b, queue: &p.queue, cost: tokens / micro}, d
+}
+
+func (p *Period) level(now int64) int64 {
+	if b := p.piece.Load().bucket; !b.Ended(now) {
+		return b.Level(now)
+	}
+	return 0
+}
+
+func (*Period) due(_, _ int64) int64 { return limit.Never }
 
 // describe makes what the piece has answered the answer of the window.
 func (p *Period) describe(now, cost int64, d limit.Decision) limit.Decision {
@@ -119,12 +138,26 @@ const patience = quota.Second / 2
 
 // Ask lets a request wait that was refused by d: see Lease.Ask.
 func (p *Period) Ask(now, cost int64, d limit.Decision) *Ask {
+	return p.Queue(now, cost, d, Turn{Arrived: now})
+}
+
+// estimate is Window.Estimate.
+func (p *Period) estimate(now, cost, arrived int64) int64 {
+	if p.Spent(now, cost+p.queue.ahead(arrived)/micro) {
+		return quota.Stretch(p.piece.Load().end.Load() - now)
+	}
+	return 0
+}
+
+// Queue is Window.Queue.
+func (p *Period) Queue(now, cost int64, d limit.Decision, t Turn) *Ask {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.Spent(now, cost) || !p.alone && now-p.answered >= quota.Fresh {
+	if t.Deadline == 0 && (p.Spent(now, cost) || !p.alone && now-p.answered >= quota.Fresh) ||
+		t.Deadline != 0 && p.estimate(now, cost, t.Arrived) > t.Deadline-now {
 		return nil
 	}
-	a := p.queue.enter(now, p.piece.Load().bucket, cost*micro, d, patience)
+	a := p.queue.enter(now, cost*micro, d, t, max(t.Deadline, now+patience))
 	select {
 	case p.lowWater <- struct{}{}:
 	default: // it is signalled already
@@ -212,10 +245,10 @@ func (p *Period) Apply(now, nonce int64, a quota.PeriodAnswer) {
 	if add := a.Granted - p.received; add > 0 {
 		p.received = a.Granted
 		x.bucket.Reshape(now, limit.Share{Capacity: quota.MaxCapacity, Low: p.answer.Keep / 2 * micro}, add*micro)
-		p.queue.serve(now, x.bucket)
+		p.queue.serve(now)
 	}
 	if now < end {
-		p.queue.refuse(p.answer.Rest*micro + x.bucket.Level(now))
+		p.queue.refuse(p.answer.Rest*micro+x.bucket.Level(now), end)
 	}
 }
 

@@ -17,6 +17,12 @@ func (l *Lease) Save() quota.Saved {
 	if !l.leased {
 		return quota.Saved{}
 	}
+	if l.pooled() {
+		if l.last.Standby == 0 {
+			return quota.Saved{}
+		}
+		return quota.Saved{Holding: quota.Holding{Rate: l.held.Rate}, Until: l.until, Standby: l.last.Standby, Window: l.last.Window}
+	}
 	return quota.Saved{
 		Holding: quota.Holding{Rate: l.held.Rate, Capacity: min(l.held.Capacity, l.one())},
 		Until:   l.until,
@@ -25,7 +31,7 @@ func (l *Lease) Save() quota.Saved {
 
 // Less reports whether a is not covered by what was kept as b.
 func Less(a, b quota.Saved) bool {
-	return a.Rate < b.Rate || a.Capacity < b.Capacity || a.Until < b.Until
+	return a.Rate < b.Rate || a.Capacity < b.Capacity || a.Until < b.Until || a.Standby < b.Standby || a.Window != b.Window
 }
 
 // Restore lets a new lease go on at a saved rate, with no token in hand. It does
@@ -42,6 +48,10 @@ func (l *Lease) Restore(now int64, s quota.Saved) {
 	l.held = s.Holding
 	l.received = l.received.Plus(quota.Part{Holding: s.Holding})
 	l.last.TargetRate, l.last.Reserve = s.Rate, s.Capacity
+	if s.Standby > 0 { // the pool may still be using the share of the process before
+		l.last.Stamp, l.last.Standby, l.last.Window = -1, min(s.Standby, quota.MaxCapacity), s.Window
+		l.standby.from = l.start + quota.StandbyAfter
+	}
 	l.reshape(now, 0)
 	l.end()
 }
@@ -69,6 +79,8 @@ type Status struct {
 	Left     int64         // nanoseconds until the lease ends; limit.Never
 	Open     bool          // it goes on without end and may exceed the limit
 	Thin     bool          // its tokens stay with the leader
+	Standby  int64         // the capacity that it has without a leader, if it is thin or sliding
+	Pooled   bool          // its rate earns in the leader's pool
 	Term     uint64        // of the leader's accounts, and all that went in and out
 	Received quota.Sum
 	Returned quota.Sum
@@ -82,7 +94,7 @@ func (l *Lease) Status(now int64) Status {
 		Demand: whole(l.demand.slow), Silent: limit.Never,
 		Thin: l.last.Wait > 0, Term: l.last.Term, Received: l.received, Returned: l.returned,
 	}
-	s.Admitted, s.Refused = l.bucket.Counts()
+	s.Admitted, s.Refused = l.counts(now)
 	if !l.leased {
 		return s
 	}
@@ -91,16 +103,21 @@ func (l *Lease) Status(now int64) Status {
 	if l.until != quota.Forever {
 		s.Left = max(l.until-now, 0)
 	}
-	s.Held = l.held
+	s.Held, s.Standby, s.Pooled = l.held, l.last.Standby, l.pooled() && !l.standby.active
 	switch {
 	case s.Left == 0:
-		s.Mode, s.Held = Closed, quota.Holding{}
+		s.Mode, s.Held, s.Standby = Closed, quota.Holding{}, 0
+	case l.standby.active:
+		s.Mode, s.Held.Capacity = Holding, s.Standby
+		s.Open = l.until == quota.Forever
 	case l.aged || s.Silent >= quota.Fresh:
-		s.Mode, s.Held = Holding, l.held.Aged(l.last.Reserve, l.one())
+		s.Mode, s.Held = Holding, l.kept()
 		s.Open = l.until == quota.Forever
 	default:
 		s.Mode = Leased
 	}
-	s.Level = min(l.bucket.Level(now), s.Held.Capacity)
+	if !s.Pooled || !l.bucket.Ended(now) {
+		s.Level = min(l.level(now), s.Held.Capacity)
+	}
 	return s
 }

@@ -8,53 +8,112 @@ import (
 )
 
 // Window is one window of an account at a provider, as requests take from it: a bucket of
-// units, or the total of a period. Costs are in thousandths of a unit. All methods may be
-// called at the same time.
+// units, a sliding window, or the total of a period. Costs are in thousandths of a unit. All
+// methods may be called at the same time.
 type Window struct {
-	bucket *limit.Bucket // nil for a period
-	lease  *Lease        // of the bucket; nil when the node is on its own
+	supply *supply // nil for a period
+	lease  *Lease  // of the supply; nil when the node is on its own
 	period *Period
 }
 
-// NewBucketWindow is a window that is a bucket. l is its lease in a cluster, else nil.
-func NewBucketWindow(b *limit.Bucket, l *Lease) *Window { return &Window{bucket: b, lease: l} }
+// NewBucketWindow is a window without periods. l is its lease in a cluster, else nil.
+func NewBucketWindow(b *limit.Bucket, l *Lease) *Window {
+	if l != nil {
+		return &Window{supply: &l.supply, lease: l}
+	}
+	s := &supply{bucket: b}
+	s.queue.source, s.slots.until = s, limit.Never
+	return &Window{supply: s}
+}
 
 // NewPeriodWindow is a window whose total begins anew at each boundary.
 func NewPeriodWindow(p *Period) *Window { return &Window{period: p} }
 
+// Bucket is that of a window without periods.
+func (w *Window) Bucket() *limit.Bucket { return w.supply.bucket }
+
+// Configure changes the window of a node that is on its own: a bucket or, with a length, a
+// sliding window of p.Burst units. Nothing is refilled.
+func (w *Window) Configure(now int64, p limit.Params, length int64) {
+	s, spent := w.supply, int64(0)
+	switch {
+	case length > 0 && !s.sliding():
+		if taken, _ := s.bucket.Counts(); taken > 0 {
+			spent = p.Burst*quota.Token - s.bucket.Level(now)
+		}
+		fallthrough
+	case length > 0:
+		s.bucket.Configure(now, limit.Params{})
+		s.slots.resize(now, p.Burst*quota.Token, length, spent)
+	default:
+		s.bucket.Configure(now, p)
+		s.slots.window.Store(0)
+	}
+	s.queue.serve(now)
+}
+
 // IsLocalBucket reports whether the window is a bucket of a node that is on its own.
-func (w *Window) IsLocalBucket() bool { return w.bucket != nil && w.lease == nil }
+func (w *Window) IsLocalBucket() bool { return w.supply != nil && w.lease == nil }
 
 // maxCost is more than any window has at once.
 const maxCost = quota.MaxTotal + 1
 
-// Take takes what a request costs, or nothing and says when to come back. Remaining is in
-// whole units: of a bucket what this node has, of a period what there is for all.
-func (w *Window) Take(now, cost int64) (Charge, limit.Decision) {
+// Take takes what a request costs, or nothing and says when to come back. It refuses while
+// patient requests wait. Remaining is in whole units: of a bucket what this node has, of
+// other windows what there is for all.
+func (w *Window) Take(now, cost int64) (c Charge, d limit.Decision) {
 	cost = min(max(cost, 0), maxCost)
-	b, d := w.bucket, limit.Decision{}
 	if w.period != nil {
-		b, d = w.period.take(now, cost)
-	} else {
-		d = b.TakeAmount(now, cost*micro)
+		return w.period.take(now, cost)
 	}
-	if !d.OK {
-		return Charge{}, d
+	s := w.supply
+	c, d = s.take(now, cost*micro)
+	if w.lease != nil && s.sliding() {
+		if d.Remaining += w.lease.spare.Load() / quota.Token; d.OK && cost*micro <= d.Remaining*quota.Token {
+			d.RetryAfter = 0
+		}
 	}
-	return Charge{b, cost}, d
+	if !d.OK && (s.sliding() || s.queue.patient.Load() > 0) {
+		d.Remaining, d.RetryAfter = 0, max(w.Estimate(now, cost, now), 1)
+	}
+	return c, d
 }
 
-// Ask lets a request wait that Take has refused by d. nil says that there is no use in
-// waiting: it is refused.
-func (w *Window) Ask(now, cost int64, d limit.Decision) *Ask {
+// Estimate is the time until the turn of a request that arrived at a time, in nanoseconds;
+// limit.Never if nothing says that it comes. When in doubt it is too short.
+func (w *Window) Estimate(now, cost, arrived int64) int64 {
+	cost = min(max(cost, 0), maxCost)
+	if w.period != nil {
+		return w.period.estimate(now, cost, arrived)
+	}
+	ahead := min(w.supply.queue.ahead(arrived), quota.MaxCapacity)
+	if w.lease == nil {
+		return w.supply.estimate(now, cost*micro, ahead)
+	}
+	w.lease.mu.Lock()
+	defer w.lease.mu.Unlock()
+	w.lease.expire(now)
+	return w.lease.turn(now, cost*micro, ahead)
+}
+
+// Queue lets a request wait that Take has refused by d. nil says that its turn cannot come in
+// time: it is refused.
+func (w *Window) Queue(now, cost int64, d limit.Decision, t Turn) *Ask {
 	cost = min(max(cost, 0), maxCost)
 	switch {
 	case w.period != nil:
-		return w.period.Ask(now, cost, d)
+		return w.period.Queue(now, cost, d, t)
 	case w.lease != nil:
-		return w.lease.Ask(now, cost*micro, d)
+		return w.lease.Queue(now, cost*micro, d, t)
+	case w.Estimate(now, cost, t.Arrived) > max(t.Deadline-now, 0):
+		return nil
 	}
-	return nil
+	return w.supply.queue.enter(now, cost*micro, d, t, max(t.Deadline, now))
+}
+
+// Ask is Queue for a request that has just arrived and is not patient.
+func (w *Window) Ask(now, cost int64, d limit.Decision) *Ask {
+	return w.Queue(now, cost, d, Turn{Arrived: now})
 }
 
 // Lease is that of a bucket in a cluster; else nil.
@@ -65,7 +124,7 @@ func (w *Window) Status(now int64) PeriodStatus {
 	if w.period != nil {
 		return w.period.Status(now)
 	}
-	return PeriodStatus{Level: w.bucket.Level(now) / micro}
+	return PeriodStatus{Level: w.supply.level(now) / micro}
 }
 
 // Left is the time until the window gives its whole limit anew, for somebody who was told at
@@ -95,35 +154,53 @@ func (w *Window) Ended(now, cost int64) bool {
 	if w.period != nil {
 		return !w.period.Spent(now, cost)
 	}
-	return w.bucket.Ended(now) || w.lease.Stranded(now)
+	return w.supply.bucket.Ended(now) || w.lease.Stranded(now)
 }
 
-// Stranded reports whether all tokens are with a leader that is not heard. l may be nil.
+// Stranded reports whether all tokens are with a leader that is not heard, and the node has no
+// standby share. l may be nil.
 func (l *Lease) Stranded(now int64) bool {
 	if l == nil {
 		return false
 	}
 	s := l.Status(now)
-	return s.Thin && s.Mode != Leased
+	return s.Thin && s.Mode != Leased && s.Standby == 0
 }
 
 // Charge is what a request has taken from a window. The zero value is nothing.
 type Charge struct {
 	bucket *limit.Bucket // of one period: what is settled after its end changes no other
+	slots  *slots        // in place of a bucket
+	queue  *queue        // of those who may have what is given back
 	cost   int64
+	free   int64 // when the slots are free again; 0 = the request is not written yet
+}
+
+// Written says that the request was written to the upstream. Slots of a sliding window stay
+// taken until then, or until Settle, and for one window more.
+func (c *Charge) Written(now int64) {
+	if c.slots != nil {
+		c.free = c.slots.settle(now, c.free, c.cost*micro, c.cost*micro, true)
+	}
 }
 
 // Settle makes the request cost that much in the end. What it took too much is given
 // back; what it took too little is owed, and paid by what the window gets next.
 func (c *Charge) Settle(now, cost int64) {
-	if c.bucket == nil {
-		return
-	}
 	switch cost = min(max(cost, 0), maxCost); {
+	case c.slots != nil:
+		if c.free == 0 || cost != c.cost {
+			c.free = c.slots.settle(now, c.free, c.cost*micro, cost*micro, false)
+		}
+	case c.bucket == nil:
+		return
 	case cost < c.cost:
 		c.bucket.RefundAmount((c.cost - cost) * micro)
 	case cost > c.cost:
 		c.bucket.Owe(now, (cost-c.cost)*micro)
+	}
+	if cost < c.cost {
+		c.queue.wake()
 	}
 	c.cost = cost
 }

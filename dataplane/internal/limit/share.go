@@ -182,3 +182,27 @@ func (b *Bucket) refuse(e *epoch, level, amount int64, rest uint64, ended bool) 
 	d.RetryAfter = min(d.RetryAfter, b.retryAfter.Load())
 	return d
 }
+
+// Refuse counts a request that may not take although there may be enough.
+func (b *Bucket) Refuse(now, amount int64) Decision {
+	e := b.epoch.Load()
+	_, rest := e.read(now)
+	return b.refuse(e, 0, amount, rest, false)
+}
+
+// Due is the time until the bucket has paid for a request after others that cost ahead, in
+// micro-tokens; Never if it will not.
+func (b *Bucket) Due(now, amount, ahead int64) int64 {
+	for !b.Ended(now) {
+		e := b.epoch.Load()
+		earned, rest := e.read(now)
+		if e.cost(amount) > e.burst {
+			break
+		}
+		if spent := e.spent.Load(); spent != sealed {
+			return e.wait(e.cost(amount)+e.cost(ahead)-e.level(earned, spent), rest)
+		}
+		runtime.Gosched()
+	}
+	return Never
+}

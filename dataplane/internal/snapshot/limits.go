@@ -47,9 +47,10 @@ func (s *State) applyLimits(snap *Snapshot, limits config.RateLimit, now int64) 
 func (s *State) applyLimit(c config.SharedLimit, now int64) *admission.Limit {
 	params := limitParams(c.Limit.Rate, c.Limit.Burst)
 	l := &admission.Limit{SharedLimit: c}
-	l.Bucket, l.Lease = s.bucket(c.Name, params, now)
+	part := s.part(c.Name, params, 0, now)
+	l.Bucket, l.Lease = part.Bucket(), part.Lease()
 	l.Quota = admission.Quota{
-		Scope: outcome.PerProvider, Part: lease.NewBucketWindow(l.Bucket, l.Lease),
+		Scope: outcome.PerProvider, Part: part,
 		Policy: limit.NewPolicy(cmp.Or(c.Of, c.Name), params), Exhausted: exhausted(c.Name, c.Limit),
 	}
 	if c.Name == config.GlobalLimit {
@@ -58,19 +59,20 @@ func (s *State) applyLimit(c config.SharedLimit, now int64) *admission.Limit {
 	return l
 }
 
-// bucket is the one of a shared limit, in a cluster that of the limit's lease.
-func (s *State) bucket(name string, params limit.Params, now int64) (*limit.Bucket, *lease.Lease) {
+// part is what requests take from of a shared limit, in a cluster by the limit's lease. sliding
+// is the length of a sliding window, else 0.
+func (s *State) part(name string, params limit.Params, sliding, now int64) *lease.Window {
 	if s.cluster != nil {
 		l := s.cluster.Limits.Lease(now, name)
-		return l.Bucket(), l
+		return lease.NewBucketWindow(l.Bucket(), l)
 	}
-	b := s.buckets[name]
-	if b == nil {
-		b = limit.NewBucket(now, params)
-		s.buckets[name] = b
+	w := s.buckets[name]
+	if w == nil {
+		w = lease.NewBucketWindow(limit.NewBucket(now, params), nil)
+		s.buckets[name] = w
 	}
-	b.Configure(now, params)
-	return b, nil
+	w.Configure(now, params, sliding)
+	return w
 }
 
 // exhausted says which limit is used up, and its value.

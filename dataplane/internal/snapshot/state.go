@@ -14,6 +14,7 @@ import (
 	"apiproxy.internal/dataplane/internal/admission/totals"
 	"apiproxy.internal/dataplane/internal/cache/offheap"
 	"apiproxy.internal/dataplane/internal/cache/store"
+	"apiproxy.internal/dataplane/internal/lease"
 	"apiproxy.internal/dataplane/internal/limit"
 	"apiproxy.internal/dataplane/internal/member"
 	"apiproxy.internal/dataplane/internal/route"
@@ -38,7 +39,7 @@ type State struct {
 
 	mu         sync.Mutex // one change at a time
 	perIP      *limit.AddrTable
-	buckets    map[string]*limit.Bucket // of the shared limits by name, while the node is on its own
+	buckets    map[string]*lease.Window // of the shared limits by name, while the node is on its own
 	servers    map[string]*serverState  // by config.Upstream.Name
 	budgets    map[string]*retry.Budget // by provider
 	closures   *closure.Set             // of windows, keys and accounts
@@ -67,7 +68,7 @@ func NewState(m *metrics.Node, dial upstream.DialFunc, lookup func(string) (stri
 	return &State{
 		metrics: m, dial: dial, lookup: lookup, clock: clock,
 		cache:      store.New(0, 0, store.Memory{Alloc: offheap.Alloc, Free: offheap.Free}),
-		buckets:    make(map[string]*limit.Bucket),
+		buckets:    make(map[string]*lease.Window),
 		servers:    make(map[string]*serverState),
 		budgets:    make(map[string]*retry.Budget),
 		closures:   closure.NewSet(func() {}),

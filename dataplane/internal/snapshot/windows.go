@@ -42,7 +42,7 @@ func (s *State) followAccounts(doc *config.Document, now int64) {
 		delete(s.buckets, m.From.Window)
 	}
 	for _, m := range moves {
-		if b, merged := before[m.From.Window], s.buckets[m.To.Window]; b != nil && (merged == nil || b.Level(now) < merged.Level(now)) {
+		if b, merged := before[m.From.Window], s.buckets[m.To.Window]; b != nil && (merged == nil || b.Status(now).Level < merged.Status(now).Level) {
 			s.buckets[m.To.Window] = b
 		}
 	}
@@ -74,5 +74,5 @@ func (s *State) window(w config.Window, now int64) *lease.Window {
 	if w.Kind == config.Period {
 		return lease.NewPeriodWindow(s.periods.Period(now, w))
 	}
-	return lease.NewBucketWindow(s.bucket(w.Name, limit.Params{Num: w.Num, Den: w.Den, Burst: int64(w.Most / config.Unit)}, now))
+	return s.part(w.Name, limit.Params{Num: w.Num, Den: w.Den, Burst: int64(w.Most / config.Unit)}, int64(w.Sliding), now)
 }
