@@ -30,7 +30,8 @@ func calm() Page {
 	provider := func(rps float64) status.Provider {
 		return status.Provider{State: "closed", Breaker: status.Breaker{State: "closed"}, Limit: limit(300, 500, 480, rps, 0),
 			RequestsPerSecond: rps, AttemptsPerSecond: rps, SuccessRatio: 0.9987, LatencyMS: status.Latency{Avg: 15.2, P50: 12, P95: 48, P99: 1210},
-			Cache: status.Cache{HitRatio: 0.42, Entries: 1234, Bytes: 3565158, Evictions: 5678}, RetriesPerSecond: 0.25, Credential: "ok"}
+			Cache: status.Cache{HitRatio: 0.42, Entries: 1234, Bytes: 3565158, Evictions: 5678}, RetriesPerSecond: 0.25,
+			Waiting: 12, WaitedMS: status.Latency{Avg: 800, P50: 700, P95: 1900, P99: 2400}, Credential: "ok"}
 	}
 	node := func(id string) status.Node {
 		return status.Node{ID: id, Incarnation: "c0ffee", State: status.Live, Address: "192.0.2.1:8080", Version: "v1.2.0", Revision: 7,

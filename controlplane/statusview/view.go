@@ -55,6 +55,7 @@ type providerView struct {
 	State, StateWord string
 	Level            string // of what the word says; empty = that of the state
 	Refused          string // what we refused, and why
+	Waiting          string // how many wait for quota, and how long
 	Detail           string // what the breaker is about to do
 	Hold             string // who holds it, why, until when
 	Requests         string
@@ -179,7 +180,7 @@ func (lang *language) newLimitView(name, title, path string, l *status.Limit) li
 
 func (lang *language) newProviderView(now time.Time, name string, p status.Provider) providerView {
 	v := providerView{
-		Name: name, State: p.State, Refused: lang.refusals(p.Refused),
+		Name: name, State: p.State, Refused: lang.refusals(p.Refused), Waiting: lang.waiting(&p),
 		Detail: lang.breakerDetail(now, &p), Hold: lang.holdText(now, p.Breaker.Forced),
 		Requests: lang.perSecond(p.RequestsPerSecond), Success: lang.percent(p.SuccessRatio),
 		Avg: lang.millis(p.LatencyMS.Avg), P50: lang.millis(p.LatencyMS.P50), P95: lang.millis(p.LatencyMS.P95), P99: lang.millis(p.LatencyMS.P99),
@@ -197,6 +198,18 @@ func (lang *language) newProviderView(now time.Time, name string, p status.Provi
 		v.CredentialLevel = bad
 	}
 	return v
+}
+
+// waiting is empty unless requests wait for quota, or did in the last minute.
+func (lang *language) waiting(p *status.Provider) string {
+	if p.Waiting == 0 && p.WaitedMS.P99 == 0 {
+		return ""
+	}
+	text := lang.say("Waiting for quota: %s", lang.count(p.Waiting))
+	if p.WaitedMS.P99 > 0 {
+		text = lang.join(text, lang.say("mean wait %s, p95 %s", lang.millis(p.WaitedMS.Avg), lang.millis(p.WaitedMS.P95)))
+	}
+	return text
 }
 
 func (lang *language) entries(c *status.Cache) string {

@@ -71,6 +71,8 @@ func providerStats(name string, m metrics.Stats, cached store.Usage, credential 
 		CacheBytes:       cached.Bytes,
 		CacheEvictions:   cached.Evictions,
 		Latency:          m.Forwarded,
+		Waiting:          m.Waiting,
+		Waited:           m.Waited,
 		Credential:       credential,
 	}
 }

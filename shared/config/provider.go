@@ -38,6 +38,8 @@ type Provider struct {
 	ShowAccount bool    `json:"show_account,omitempty"`
 	Timeout     Timeout `json:"timeout"`
 	Retry       Retry   `json:"retry"`
+	// MaxWait is how long a request may wait for the provider's quota; 0 = it is refused at once.
+	MaxWait Duration `json:"max_wait,omitempty" range:"0s..5m"`
 	// Keepalive bounds the idle connections of a node to the upstream.
 	Keepalive Keepalive `json:"keepalive"`
 	// The overrides are nil where the document's own value holds.

@@ -113,6 +113,8 @@ func (s *sums) add(p *wire.ProviderStats) {
 	s.RejectedProvider += p.RejectedProvider
 	s.RejectedWindow += p.RejectedWindow
 	s.Latency.Merge(&p.Latency)
+	s.Waiting += p.Waiting
+	s.Waited.Merge(&p.Waited)
 	s.missing = s.missing || !p.Credential
 	for _, key := range p.UnusedKeys {
 		if s.unusedKeys == nil {
@@ -173,6 +175,8 @@ func describeProvider(c Cluster, name string, s *sums) Provider {
 			Window: round(s.RejectedWindow), Breaker: round(s.Stopped),
 		},
 		LatencyMS:        percentiles(&s.Latency),
+		Waiting:          s.Waiting,
+		WaitedMS:         percentiles(&s.Waited),
 		Cache:            s.cache(),
 		RetriesPerSecond: round(s.Retries),
 		Credential:       "ok",

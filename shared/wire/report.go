@@ -112,6 +112,9 @@ type ProviderStats struct {
 	Credential     bool             `json:"cred"`              // the node has the key, or one of several
 	Open           bool             `json:"open,omitempty"`    // the breaker is open on this node
 	UnusedKeys     []string         `json:"nokey,omitempty"`   // ACCOUNT/KEY of those that the node does not have, or that are closed
+
+	Waiting int64            `json:"waiting,omitempty"` // requests that wait for quota now
+	Waited  latency.Snapshot `json:"waited,omitzero"`   // waits for quota that ended in the last minute
 }
 
 // NamedEntry is a BreakerEntry outside its bucket.

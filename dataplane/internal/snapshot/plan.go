@@ -25,6 +25,7 @@ type Plan struct {
 	Budget   *retry.Budget
 	Timeouts upstream.Timeouts
 	Total    time.Duration // of a whole request; 0 = no bound
+	MaxWait  time.Duration // for quota; 0 = a request is refused at once
 
 	IDHeader string // the field in which the provider gets the request's id; empty = none
 
@@ -57,6 +58,7 @@ func (s *State) applyProvider(doc *config.Document, name string, servers map[str
 			Read:    time.Duration(p.Timeout.Read),
 		},
 		Total:   time.Duration(p.Timeout.Total),
+		MaxWait: time.Duration(p.MaxWait),
 		Metrics: s.metrics.Provider(name),
 	}
 	plan.RPC = rpcRules(&p, plan.Cache.TTL)

@@ -1,6 +1,7 @@
 presets:
   anthropic-tier-1:
     upstream: https://api.anthropic.com
+    max_wait: 5s
     auth: {type: header, header: x-api-key, value_env: ANTHROPIC_API_KEY}
     timeout: {read: 5m}
     plan: anthropic-tier-1

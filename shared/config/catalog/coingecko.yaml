@@ -10,10 +10,11 @@ presets:
         hint: &host "the key is for CoinGecko's other host: set COINGECKO_PLAN (the provider's preset) to coingecko-demo for a Demo key, or to coingecko-pro for a paid one"
       - {status: 400, json: {at: error_code, is: [10010, 10011]}, means: not_in_plan, hint: *host}
       - {status: 400, json: {at: error.status.error_code, is: [10010, 10011]}, means: not_in_plan, hint: *host}
-  coingecko-pro: {preset: coingecko, plan: coingecko-pro}
+  coingecko-pro: {preset: coingecko, plan: coingecko-pro, max_wait: 5s}
   coingecko-demo:
     preset: coingecko
     upstream: https://api.coingecko.com
+    max_wait: 5s
     auth: {header: x-cg-demo-api-key}
     plan: coingecko-demo
 plans:

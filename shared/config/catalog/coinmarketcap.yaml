@@ -1,6 +1,7 @@
 presets:
   coinmarketcap-basic:
     upstream: https://pro-api.coinmarketcap.com
+    max_wait: 5s
     auth: {type: header, header: X-CMC_PRO_API_KEY, value_env: COINMARKETCAP_API_KEY}
     plan: coinmarketcap-basic
 plans:

@@ -1,6 +1,7 @@
 presets:
   etherscan-free:
     upstream: https://api.etherscan.io/v2/api
+    max_wait: 5s
     auth: {type: query, param: apikey, value_env: ETHERSCAN_API_KEY}
     # Nonces, the chain's head, and what callers poll until it changes.
     cache_bypass: [tag=pending, tag=latest, action=eth_blockNumber, action=eth_gasPrice, "action=eth_getTransaction*", action=eth_sendRawTransaction, "action=check*", module=transaction, module=getapilimit]

@@ -1,6 +1,7 @@
 presets:
   github-token:
     upstream: https://api.github.com
+    max_wait: 5s
     auth: {type: header, header: Authorization, template: "Bearer {key}", value_env: GITHUB_TOKEN}
     plan: github-token
 plans:

@@ -1,6 +1,7 @@
 presets:
   google-maps:
     upstream: https://maps.googleapis.com/maps/api
+    max_wait: 5s
     auth: {type: query, param: key, value_env: GOOGLE_MAPS_API_KEY}
     plan: google-maps
 plans:

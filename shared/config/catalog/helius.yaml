@@ -1,6 +1,7 @@
 presets:
   helius-free:
     upstream: https://mainnet.helius-rpc.com
+    max_wait: 5s
     protocol: jsonrpc
     auth: {type: query, param: api-key, value_env: HELIUS_API_KEY}
     plan: helius-free

@@ -1,6 +1,7 @@
 presets:
   infura-core:
     upstream: https://mainnet.infura.io
+    max_wait: 5s
     protocol: jsonrpc
     auth: {type: path, template: "/v3/{key}", value_env: INFURA_API_KEY}
     plan: infura-core

@@ -1,6 +1,7 @@
 presets:
   moralis-free:
     upstream: https://deep-index.moralis.io/api/v2.2
+    max_wait: 5s
     auth: {type: header, header: X-API-Key, value_env: MORALIS_API_KEY}
     plan: moralis-free
 plans:

@@ -1,6 +1,7 @@
 presets:
   quicknode:
     upstream: https://your-endpoint.quiknode.pro
+    max_wait: 5s
     protocol: jsonrpc
     auth: {type: path, template: "/{key}", value_env: QUICKNODE_TOKEN}
     plan: quicknode

@@ -1,6 +1,7 @@
 presets:
   stripe-live:
     upstream: https://api.stripe.com
+    max_wait: 5s
     auth: {type: header, header: Authorization, template: "Bearer {key}", value_env: STRIPE_SECRET_KEY}
     plan: stripe-live
     cache_mode: rfc9111 # callers poll objects that change

@@ -6,7 +6,7 @@ presets:
     links: [links.self, links.next, links.prev]
     signals:
       - {status: 503, header: {at: retry-after, matches: "*"}, means: pending} # a new wallet is being prepared
-  zerion-developer: {preset: zerion, plan: zerion-developer}
+  zerion-developer: {preset: zerion, plan: zerion-developer, max_wait: 5s}
 plans:
   # Source, read 2026-12-25: developers.zerion.io/error-handling, which does not list the 503.
   # Limits and headers are from "Rate Limits" as of 2026-11-28. Some free keys have lower

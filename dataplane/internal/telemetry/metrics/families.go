@@ -46,7 +46,7 @@ var ownFamilies = []family{
 	{"api_proxy_coordination_mode", "gauge", "1 for the mode in which the node uses its shares of the cluster's limits, 0 for the others."},
 	{"api_proxy_counters_ignored_total", "counter", "Answers whose counters are not in the format that the plan names, and were ignored."},
 	{"api_proxy_degraded_responses_total", "counter", "Stored responses served instead of an answer of the provider, by reason."},
-	{"api_proxy_latency", "histogram", "Time from a request to the end of its answer, milliseconds."},
+	{"api_proxy_latency", "histogram", "Time from a request to the end of its answer, without its wait for quota, milliseconds."},
 	{"api_proxy_latency_avg_ms", "gauge", "Mean latency of the last minute, milliseconds; 0 without requests."},
 	{"api_proxy_latency_p50_ms", "gauge", "Median latency of the last minute, milliseconds; 0 without requests."},
 	{"api_proxy_latency_p95_ms", "gauge", "95th percentile of the latency of the last minute, milliseconds; 0 without requests."},
@@ -74,6 +74,8 @@ var ownFamilies = []family{
 	{"api_proxy_trace_spans_total", "counter", "Spans of sampled requests, by result: exported, or dropped because the collector is away, slow or refuses them."},
 	{"api_proxy_units_total", "counter", "Units that requests have cost an account in its longest window (charged), that were given back because they cost nothing after all (refunded), and that were not needed because the provider was not asked (saved)."},
 	{"api_proxy_upstream_attempts_total", "counter", "Attempts to reach the upstream, by outcome."},
+	{"api_proxy_wait", "histogram", "Time that requests waited for the provider's quota, milliseconds; only those that waited."},
+	{"api_proxy_waiting_requests", "gauge", "Requests that wait for the provider's quota, merged ones included."},
 }
 
 // ProviderGauges is the state of a provider at a scrape.
@@ -145,10 +147,11 @@ func (n *Node) writeOwn(w io.Writer) {
 	}
 	for _, p := range n.sorted() {
 		s.histogram("api_proxy_latency", p.labels, p.latency.Snapshot())
+		s.histogram("api_proxy_wait", p.labels, p.waited.Snapshot())
 		s.units(p)
 		if state := p.gauges.Load(); state != nil {
-			recent, _ := p.recentLatencies()
-			s.provider(p.labels, (*state)(), recent)
+			s.provider(p.labels, (*state)(), p.recentLatencies().all)
+			s.one("api_proxy_waiting_requests", p.labels, float64(p.waiting.Load()))
 		}
 	}
 }

@@ -56,8 +56,9 @@ func (d Degraded) String() string { return degradedNames[d] }
 // Observation is what the metrics keep of one finished request.
 type Observation struct {
 	Method   outcome.Method
-	Status   int // any number; one outside 100..999 is counted as "other"
-	Latency  time.Duration
+	Status   int           // any number; one outside 100..999 is counted as "other"
+	Latency  time.Duration // without Waited
+	Waited   time.Duration // for the provider's quota
 	Error    outcome.ErrorType
 	Limit    outcome.LimitScope // the limit that refused the request
 	Degraded Degraded
@@ -98,7 +99,9 @@ type Provider struct {
 	latency     latency.Histogram
 	exemplars   exemplars         // of latency
 	forwarded   latency.Histogram // the part of latency that the provider has a part in
-	passed      atomic.Uint64     // for Counts only
+	waited      latency.Histogram // of requests that waited for quota
+	waiting     atomic.Int64
+	passed      atomic.Uint64 // for Counts only
 
 	gauges  atomic.Pointer[func() ProviderGauges]
 	history *history
@@ -153,6 +156,9 @@ func (p *Provider) Observe(o Observation) {
 	if o.Forwarded {
 		p.forwarded.Observe(o.Latency)
 	}
+	if o.Waited > 0 {
+		p.waited.Observe(o.Waited)
+	}
 	if o.Passed {
 		p.passed.Add(1)
 	}
@@ -190,11 +196,14 @@ func (p *Provider) Attempt(outcome outcome.AttemptOutcome) { p.attempts.inc(outc
 // Retry counts one attempt after the first of a request.
 func (p *Provider) Retry() { p.retries.Inc() }
 
+// Waiting changes the number of requests that wait for the provider's quota.
+func (p *Provider) Waiting(by int64) { p.waiting.Add(by) }
+
 // Stats copies the counters, the counts of the last seconds and the latencies
 // of the last minute.
 func (p *Provider) Stats() Stats {
-	s := Stats{Total: p.counts()}
-	s.Latency, s.Forwarded = p.recentLatencies()
+	l := p.recentLatencies()
+	s := Stats{Total: p.counts(), Latency: l.all, Forwarded: l.forwarded, Waited: l.waited, Waiting: p.waiting.Load()}
 	s.Recent, s.Window = p.history.recent()
 	return s
 }
@@ -223,14 +232,15 @@ func (p *Provider) counts() Counts {
 }
 
 // recentLatencies are the latencies of the last minute.
-func (p *Provider) recentLatencies() (all, forwarded latency.Snapshot) {
+func (p *Provider) recentLatencies() latencies {
 	base := p.history.latencyBase()
 	s := p.latencies()
 	s.all.Subtract(&base.all)
 	s.forwarded.Subtract(&base.forwarded)
-	return s.all, s.forwarded
+	s.waited.Subtract(&base.waited)
+	return s
 }
 
 func (p *Provider) latencies() latencies {
-	return latencies{p.latency.Snapshot(), p.forwarded.Snapshot()}
+	return latencies{p.latency.Snapshot(), p.forwarded.Snapshot(), p.waited.Snapshot()}
 }

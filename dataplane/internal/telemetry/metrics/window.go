@@ -54,6 +54,8 @@ type Stats struct {
 	Window    time.Duration    // up to the last Tick: 10 s, less while the history is shorter
 	Latency   latency.Snapshot // of the last minute
 	Forwarded latency.Snapshot // of these, the requests that were sent to the provider
+	Waited    latency.Snapshot // waits for quota that ended in the last minute
+	Waiting   int64            // requests that wait for quota now
 }
 
 // PerSecond is the rate at which n events of Recent came; 0 before the first
@@ -72,7 +74,7 @@ type history struct {
 	latency ring[latencies] // one every latencyEvery ticks
 }
 
-type latencies struct{ all, forwarded latency.Snapshot }
+type latencies struct{ all, forwarded, waited latency.Snapshot }
 
 type sample struct {
 	at int64

@@ -24,8 +24,9 @@ type Entry struct {
 	Status          int
 	Latency         time.Duration
 	UpstreamLatency time.Duration
-	BytesIn         int64 // of the request body
-	BytesOut        int64 // of the response body
+	Waited          time.Duration // for the provider's quota
+	BytesIn         int64         // of the request body
+	BytesOut        int64         // of the response body
 	Client          netip.Addr
 	UserAgent       []byte
 	Cache           string // hit, miss, stale, merged, bypass or empty
@@ -65,6 +66,8 @@ func Append(dst []byte, e *Entry) []byte {
 	dst = appendMillis(dst, e.Latency)
 	dst = append(dst, `,"upstream_latency_ms":`...)
 	dst = appendMillis(dst, e.UpstreamLatency)
+	dst = append(dst, `,"waited_ms":`...)
+	dst = appendMillis(dst, e.Waited)
 	dst = append(dst, `,"bytes_in":`...)
 	dst = strconv.AppendInt(dst, e.BytesIn, 10)
 	dst = append(dst, `,"bytes_out":`...)

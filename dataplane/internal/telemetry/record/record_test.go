@@ -12,7 +12,7 @@ import (
 )
 
 // keys are the fields of a line, in their order.
-var keys = strings.Fields(`time request_id trace_id node provider method path status latency_ms upstream_latency_ms
+var keys = strings.Fields(`time request_id trace_id node provider method path status latency_ms upstream_latency_ms waited_ms
 	bytes_in bytes_out client_ip user_agent cache degraded attempts limit error_type`)
 
 var full = Entry{
@@ -26,6 +26,7 @@ var full = Entry{
 	Status:          200,
 	Latency:         12_345_678,
 	UpstreamLatency: 12 * time.Millisecond,
+	Waited:          250 * time.Microsecond,
 	BytesIn:         1,
 	BytesOut:        1 << 40,
 	Client:          netip.MustParseAddr("192.0.2.1"),
@@ -43,12 +44,12 @@ func TestLine(t *testing.T) {
 		want  string
 	}{
 		"everything": {full, `{"time":"2026-03-04T05:06:07.891234Z","request_id":"req-1","trace_id":"4bf92f3577b34da6a3ce929d0e0e4736","node":"node-1","provider":"zerion","method":"GET",` +
-			`"path":"/zerion/v1/a%2Fb","status":200,"latency_ms":12.345,"upstream_latency_ms":12.000,"bytes_in":1,"bytes_out":1099511627776,` +
+			`"path":"/zerion/v1/a%2Fb","status":200,"latency_ms":12.345,"upstream_latency_ms":12.000,"waited_ms":0.250,"bytes_in":1,"bytes_out":1099511627776,` +
 			`"client_ip":"192.0.2.1","user_agent":"curl/8 \"quoted\"","cache":"stale","degraded":"circuit_breaker","attempts":3,` +
 			`"limit":"per_ip","error_type":"degraded_cache"}`},
 		// Nothing is left out: whoever reads the log finds every key in every line.
 		"nothing": {Entry{}, `{"time":"0001-01-01T00:00:00.000000Z","request_id":"","trace_id":"","node":"","provider":"","method":"",` +
-			`"path":"","status":0,"latency_ms":0.000,"upstream_latency_ms":0.000,"bytes_in":0,"bytes_out":0,` +
+			`"path":"","status":0,"latency_ms":0.000,"upstream_latency_ms":0.000,"waited_ms":0.000,"bytes_in":0,"bytes_out":0,` +
 			`"client_ip":"","user_agent":"","cache":"","degraded":"","attempts":0,` +
 			`"limit":"","error_type":""}`},
 	} {
