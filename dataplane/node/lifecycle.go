@@ -66,7 +66,7 @@ var ErrCutOff = errors.New("requests were cut off")
 
 // Stop drains the node: it is not ready any more and asks its clients to leave,
 // waits DrainDelay for the balancer to notice, closes the listener and the idle
-// connections, lets requests in flight finish for at most DrainTimeout, and
+// connections, ends waits for quota, lets requests in flight finish for at most DrainTimeout, and
 // closes everything. The end of ctx makes it hurry. Idempotent; the error says
 // that requests were cut off or log lines lost.
 func (n *Node) Stop(ctx context.Context) error {
@@ -83,6 +83,7 @@ func (n *Node) stop(ctx context.Context) error {
 	if main, admin := n.ports(); main != nil {
 		n.log.Info("draining", "in_flight", n.proxy.InFlight())
 		wait(ctx, n.options.DrainDelay)
+		close(n.stopping)
 		err = n.drain(ctx, main, admin)
 		if n.cluster != nil {
 			n.cluster.leave()

@@ -58,6 +58,7 @@ type Node struct {
 	draining    atomic.Bool
 	outOfUse    *closure.Closure // by an operator's order
 	cutOff      chan struct{}    // closed when requests in flight must end
+	stopping    chan struct{}    // closed when waits for quota must end
 	housekeeper sync.WaitGroup
 	retire      context.CancelFunc // ends the housekeeper
 	serveErr    chan error
@@ -99,6 +100,7 @@ func New(o Options) (*Node, error) {
 		metrics:     metrics.New(metrics.Info{Version: o.Version, NodeID: id}),
 		upstreams:   newConns(),
 		cutOff:      make(chan struct{}),
+		stopping:    make(chan struct{}),
 		retire:      func() {},
 		serveErr:    make(chan error, 3), // one for each port and one from the controller
 	}
@@ -136,6 +138,7 @@ func New(o Options) (*Node, error) {
 		Panicked:       n.panicked,
 		Draining:       n.isLeaving,
 		CutOff:         n.cutOff,
+		Stopping:       n.stopping,
 		Via:            func() string { return *n.via.Load() },
 		AdmittedAt:     o.DebugAdmittedAt,
 	})

@@ -95,7 +95,7 @@ export function change(method, path, body) {
 // borrow changes a limit, such as 'global', for as long as a script runs; the value
 // is what giveBack puts in force again. Both need CONTROL and TOKEN.
 export function borrow(limit, to) {
-  const before = http.get(control + '/api/v1/limits', quiet).json()[limit];
+  const before = limit.split('/').reduce((all, name) => all[name], http.get(control + '/api/v1/limits', quiet).json());
   set({ limit: limit, to: to });
   return { limit: limit, to: { rate: before.rate, burst: before.burst } };
 }

@@ -54,6 +54,8 @@ type Request struct {
 	Detail    string  `json:"detail,omitempty" doc:"What the caller was told, if the answer is the proxy's own."`
 	Limit     string  `json:"limit,omitempty" doc:"The kind of the limit that refused the request, as in the access log."`
 	Latency   float64 `json:"latency_ms"`
+	Waited    float64 `json:"waited_ms,omitempty" doc:"How long it waited for the provider's quota, or would wait."`
+	Waiting   int64   `json:"waiting,omitempty" doc:"Other requests that wait for the provider's quota on this node."`
 	Attempts  int     `json:"attempts" doc:"How often it was sent to the provider."`
 	Tries     []Try   `json:"tries,omitempty" doc:"The last 8 attempts, the newest last."`
 	Account   string  `json:"account,omitempty" doc:"Whose quota it has used, or would use."`
@@ -90,12 +92,13 @@ type Said struct {
 const (
 	Passed  = "passed"
 	Refused = "refused"
+	Delayed = "delayed" // the request would wait for it
 )
 
 // Limit is a limit or a window when the request ended.
 type Limit struct {
 	Name    string  `json:"name" example:"per_ip"`
-	Verdict string  `json:"verdict" enum:"passed,refused," doc:"Empty: it was not asked, or the request did not use it in the end."`
+	Verdict string  `json:"verdict" enum:"passed,refused,delayed," doc:"Empty: it was not asked, or the request did not use it in the end."`
 	Left    int64   `json:"left" doc:"Requests or units that there were on this node; of a day or a month, on all nodes."`
 	Wait    float64 `json:"wait_s,omitempty" doc:"Seconds until there is one again."`
 	Closed  bool    `json:"closed,omitempty" doc:"The provider has said that it is used up."`

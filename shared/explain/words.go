@@ -26,6 +26,7 @@ func (r *Request) Words() {
 			r.say("window "+a.Windows[j].Name+" of "+a.Name, a.Windows[j].words(r, ""))
 		}
 	}
+	r.say("queue", r.queue())
 	r.say("breaker", r.Breaker.words())
 	r.say("provider", r.sent())
 }
@@ -79,6 +80,8 @@ func (r *Request) cause() string {
 		return cmp.Or(r.unusable(), r.Detail)
 	case r.Detail != "":
 		return r.Detail
+	case r.Status == 0 && r.Waited > 0:
+		return "it would wait about " + wait(r.Waited/1e3) + " for quota, and then be sent to the provider"
 	case r.Status == 0:
 		return "nothing is in its way: it would be sent to the provider"
 	case r.Cache.Answer == "merged":
@@ -107,6 +110,17 @@ func (r *Request) unusable() string {
 		all = append(all, r.Accounts[i].Name+" "+r.Accounts[i].words(r))
 	}
 	return "no account of the provider can be used: " + strings.Join(all, "; ")
+}
+
+func (r *Request) queue() string {
+	var parts []string
+	if r.Waited > 0 {
+		parts = append(parts, r.did("held it for ", "would hold it for about ")+wait(r.Waited/1e3))
+	}
+	if r.Waiting > 0 {
+		parts = append(parts, fmt.Sprintf("%d waiting on this node", r.Waiting))
+	}
+	return strings.Join(parts, "; ")
 }
 
 func (r *Request) sent() string {
@@ -148,6 +162,8 @@ func (l *Limit) words(r *Request, where string) string {
 		return "is closed for " + wait(l.Wait) + ": the provider has said that it is used up"
 	case l.Verdict == Passed:
 		return r.did("let it pass; ", "would let it pass; ") + text
+	case l.Verdict == Delayed:
+		return "would make it wait; " + text
 	case l.Verdict == Refused:
 		return r.did("refused it; ", "would refuse it; ") + text
 	}

@@ -65,13 +65,13 @@ func (w *Window) Refusal(cost config.Units, left int64, resets time.Time) string
 // CloseFor closes the window by an answer to a request that was sent at begin: for as long as
 // the provider has said or, if that is 0, until its boundary. Without one a second has to do.
 // No trial is sent within stated.
-func (w *Window) CloseFor(told, stated time.Duration, begin, now int64, why string) (left int64) {
-	if left = int64(told); left == 0 {
+func (w *Window) CloseFor(told, stated time.Duration, begin, now int64, why string) {
+	left := int64(told)
+	if left == 0 {
 		left = w.Part.Left(now, begin)
 	}
 	if left == 0 {
 		left = int64(time.Second)
 	}
 	w.Closure.CloseStated(now, now+left, stated, why)
-	return left
 }

@@ -8,7 +8,6 @@ package admission
 import (
 	"cmp"
 	"net/netip"
-	"time"
 
 	"apiproxy.internal/dataplane/internal/lease"
 	"apiproxy.internal/dataplane/internal/limit"
@@ -39,8 +38,7 @@ type Destination struct {
 // Reservation is all that one attempt has taken, until Settle.
 type Reservation struct {
 	Destination
-	Meter     protocol.Meter
-	ClosedFor time.Duration // for how long the response has closed the account at least
+	Meter protocol.Meter
 
 	limit   hold
 	windows [config.MaxWindows]hold
@@ -89,6 +87,7 @@ func (t *Ticket) Admit(now int64, f *Fairness, client netip.Addr) Verdict {
 func (t *Ticket) Reserve(now int64, r *Reservation, p *Provider, q *protocol.Request, elsewhere bool) Verdict {
 	s := &t.search
 	if !s.begun {
+		t.endQueue()
 		t.round++
 		t.Refusal = Refusal{}
 		if r.Server == nil {
@@ -114,6 +113,7 @@ func (t *Ticket) Reserve(now int64, r *Reservation, p *Provider, q *protocol.Req
 		t.Settle(now, now, r, Unused)
 	}
 	*s = search{}
+	t.LeaveQueue(now)
 	return v
 }
 
@@ -202,12 +202,15 @@ func (t *Ticket) takeLimit(now int64, h *hold, l *Limit) Verdict {
 func (t *Ticket) take(now int64, h *hold, q *Quota, w *Window, cost config.Units) Verdict {
 	var d limit.Decision
 	switch {
+	case *h == hold{} && t.place.quota == q && t.place.cost == cost:
+		*h, d, t.place = t.place.hold, t.place.decision, place{}
 	case *h == hold{}:
 		h.charge, d = q.Part.Take(now, int64(cost))
 		if q.Part.IsLocalBucket() && t.overtaken(now, d) {
 			h.charge, d = q.Part.Take(t.At, int64(cost))
-		} else if !d.OK {
-			h.ask = q.Part.Ask(t.Clock(), int64(cost), d) // the clock is read again, see overtaken
+		}
+		if !d.OK {
+			h.ask = t.ask(q, cost, d)
 		}
 	case h.ask == nil:
 		return Granted // before the wait
@@ -245,14 +248,6 @@ func (t *Ticket) overtaken(then int64, d limit.Decision) bool {
 	return true
 }
 
-// Wait is what to wait for after Pending, and for how long at most.
-func (t *Ticket) Wait() (ready <-chan struct{}, patience time.Duration) {
-	if t.awaited != nil {
-		return t.awaited.Done(), time.Duration(t.awaited.Patience())
-	}
-	return t.claim.decided, trialPatience
-}
-
 func (t *Ticket) endAsk(h *hold) limit.Decision {
 	d := h.ask.End()
 	if t.awaited == h.ask {
@@ -260,6 +255,13 @@ func (t *Ticket) endAsk(h *hold) limit.Decision {
 	}
 	*h = hold{charge: h.ask.Charge()}
 	return d
+}
+
+// Written says that the request has been written to the upstream.
+func (r *Reservation) Written(now int64) {
+	for i := range r.Account.Windows {
+		r.windows[i].charge.Written(now)
+	}
 }
 
 // TakeRetry charges the attempt to a retry budget.
@@ -333,6 +335,6 @@ func (t *Ticket) Refund() {
 
 // Reset prepares a settled reservation for another attempt.
 func (r *Reservation) Reset() {
-	r.Destination, r.ClosedFor = Destination{}, 0
+	r.Destination = Destination{}
 	r.Meter.Reset()
 }

@@ -1,8 +1,6 @@
 package admission
 
 import (
-	"time"
-
 	"apiproxy.internal/dataplane/internal/http1"
 	"apiproxy.internal/dataplane/internal/lease"
 	"apiproxy.internal/dataplane/internal/protocol/signal"
@@ -36,8 +34,7 @@ func (t *Ticket) obey(begin, now int64, r *Reservation, s *signal.Signal, a *sig
 	wait, stated := s.Wait(a, date), s.Stated(a, date)
 	for _, i := range s.Windows {
 		r.Account.Windows[i].Closure.Quote(message)
-		left := r.Account.Windows[i].CloseFor(wait, stated, begin, now, s.Means.String())
-		r.ClosedFor = max(r.ClosedFor, time.Duration(left))
+		r.Account.Windows[i].CloseFor(wait, stated, begin, now, s.Means.String())
 	}
 }
 

@@ -21,6 +21,8 @@ type Ticket struct {
 	Left      Tried        // what has failed for this request
 	At        int64        // when the last quota let it pass
 	Charged   config.Units // by all attempts, in the longest window
+	// KeepsPlace lets later attempts of the request pass requests that arrived after it.
+	KeepsPlace bool
 
 	perIP    *limit.AddrTable // nil = nothing is taken
 	perIPRef limit.Ref
@@ -32,6 +34,7 @@ type Ticket struct {
 	search  search
 	awaited *lease.Ask
 	claim   claim
+	place   place
 }
 
 // Options are set before a ticket's first use.
@@ -41,6 +44,8 @@ type Options struct {
 	Secrets *credential.Mask // hidden in what is quoted of responses
 	Timed   bool             // decisions note their time
 	DryRun  bool             // usage is not counted
+
+	Arrived int64 // the request's place in queues
 }
 
 // Decision is what one quota has said.
@@ -73,16 +78,11 @@ type Refusal struct {
 	Cost     config.Units
 }
 
-// OpensAfter is how long to wait until the window opens, if that is known.
-func (r *Refusal) OpensAfter() (time.Duration, bool) {
-	return time.Duration(r.RetryAfter), r.Window != nil && r.Cause != OverPlan && r.Cause != NoLease
-}
-
 // opensLaterThan reports whether a request should rather wait for the breaker of a server.
 func (r *Refusal) opensLaterThan(s *upstream.Server, now int64) bool {
-	wait, known := r.OpensAfter()
+	known := r.Window != nil && r.Cause != OverPlan && r.Cause != NoLease
 	probes := s.Breaker.Stats(now).RetryAt
-	return !known || probes != 0 && probes < now+int64(wait)
+	return !known || probes != 0 && probes < now+r.RetryAfter
 }
 
 func (t *Ticket) decide(q *Quota, d limit.Decision, cost config.Units) {

@@ -81,6 +81,13 @@ func (c *conn) SetReadDeadline(t time.Time) error {
 	return nil
 }
 
+// Postpone moves the read deadline of c, a connection of a Listener or of Secure.
+func Postpone(c net.Conn, d time.Duration) {
+	if own := ownConn(c); own != nil && !own.readWant.IsZero() {
+		own.readWant = own.readWant.Add(d)
+	}
+}
+
 // SetDeadline sets both deadlines, the reading one for the reads to come.
 func (c *conn) SetDeadline(t time.Time) error {
 	c.readWant = t

@@ -3,6 +3,7 @@ package downstream
 import (
 	"bytes"
 	"io"
+	"time"
 )
 
 // Memory is a Session without a caller, for previews and refreshes. It discards the response.
@@ -41,3 +42,6 @@ func (m *Memory) Watch(Canceler) {}
 
 // Gone implements Session.
 func (m *Memory) Gone() bool { return false }
+
+// Postpone implements Session.
+func (m *Memory) Postpone(time.Duration) {}

@@ -26,6 +26,8 @@ type Session interface {
 	Watch(Canceler)
 	// Gone reports whether the caller has left.
 	Gone() bool
+	// Postpone gives the caller that much more time to send the body.
+	Postpone(time.Duration)
 }
 
 // Lengths of a body that are no number of bytes.

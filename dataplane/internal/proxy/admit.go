@@ -119,6 +119,9 @@ func (p *Proxy) route(x *exchange) bool {
 	if !x.snap.Allows(x.client) {
 		return p.refuse(x, refusalForbidden)
 	}
+	if !x.readMaxWait() {
+		return p.refuse(x, refusalMaxWait)
+	}
 	if plan.Credential == nil {
 		return p.refuse(x, refusalNoKey)
 	}

@@ -28,6 +28,7 @@ type exchange struct {
 
 	admitted
 	ticket admission.Ticket
+	queue  queueing
 	lookup
 	upload
 	*attempt          // the last one that was made, or the first one to come
@@ -123,6 +124,7 @@ func (x *exchange) clear() {
 	x.session, x.mode, x.snap, x.plan, x.departure = nil, forCaller, nil, nil, nil
 	x.admitted = admitted{}
 	x.ticket.Reset()
+	x.queue = queueing{}
 	x.ended, x.waited, x.claim, x.awaits, x.failure = 0, 0, claim{}, false, nil
 	x.upload = upload{}
 	x.reset()

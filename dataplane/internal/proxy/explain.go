@@ -22,7 +22,7 @@ func (p *Proxy) explain(x *exchange, e *record.Entry) *explain.Request {
 		Node: e.Node, Time: e.Time.UTC(), RequestID: string(e.RequestID),
 		Method: string(e.Method), Path: brief(e.Path), Client: lease.Mask(e.Client), Provider: e.Provider,
 		Status: e.Status, ErrorType: e.Error.String(), Detail: x.detail, Limit: e.Limit.String(),
-		Latency: float64(e.Latency.Microseconds()) / 1e3, Attempts: e.Attempts,
+		Latency: float64(e.Latency.Microseconds()) / 1e3, Waited: float64(x.queue.spent.Microseconds()) / 1e3, Attempts: e.Attempts,
 		Account: e.Account, Key: e.Key, Units: float64(e.Units) / float64(config.Unit),
 		Cache: explain.Cache{
 			Answer: x.turn.Status.Word(), Why: x.turn.Status.Why.String(), Degraded: e.Degraded,
@@ -46,6 +46,7 @@ func (p *Proxy) describeState(x *exchange, r *explain.Request, now int64) {
 	add := func(q *admission.Quota, name string, d limit.Decision) {
 		r.Limits = append(r.Limits, explain.Limit{Name: name, Verdict: x.verdict(q), Left: d.Remaining, Wait: seconds(d.RetryAfter)})
 	}
+	r.Waiting = p.room.waiting(x.plan.Name)
 	if t := x.snap.PerIP; t != nil {
 		add(&x.snap.PerIPQuota, outcome.PerIP.String(), t.Peek(now, x.client))
 	}
@@ -87,7 +88,7 @@ func (x *exchange) describeAccount(a *admission.Account, now int64) explain.Acco
 		if closed := w.Blocks(now, x.Meter.Price[i]); closed > 0 {
 			said.Closed, said.Left, said.Wait = true, 0, seconds(closed)
 		}
-		if said.Verdict = x.verdict(&w.Quota); said.Verdict == explain.Refused {
+		if said.Verdict = x.verdict(&w.Quota); said.Verdict == explain.Refused || said.Verdict == explain.Delayed {
 			said.Wait = seconds(x.ticket.Said(&w.Quota).RetryAfter)
 		}
 		d.Windows = append(d.Windows, said)
@@ -101,6 +102,8 @@ func (x *exchange) verdict(q *admission.Quota) string {
 	switch d := x.ticket.Said(q); {
 	case d == nil:
 		return ""
+	case !d.OK && x.status == 0 && x.queue.spent > 0:
+		return explain.Delayed
 	case !d.OK:
 		return explain.Refused
 	case q.Scope > outcome.Global && x.attempts == 0 && x.status != 0 && x.refusedBy == outcome.NoLimit:

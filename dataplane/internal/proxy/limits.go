@@ -4,7 +4,6 @@ import (
 	"time"
 
 	"apiproxy.internal/dataplane/internal/admission"
-	"apiproxy.internal/dataplane/internal/cache/decision"
 	"apiproxy.internal/dataplane/internal/outcome"
 )
 
@@ -12,6 +11,7 @@ import (
 func (p *Proxy) takeFairness(x *exchange) bool {
 	x.ticket.Options = admission.Options{
 		Clock: p.Clock, Time: time.Now, Secrets: x.snap.Secrets, Timed: x.span.Sampled, DryRun: x.mode == forPreview,
+		Arrived: x.now,
 	}
 	return x.mode == forRefresh || // the request that caused it has paid
 		p.granted(x, func() admission.Verdict { return x.ticket.Admit(x.now, &x.snap.Fairness, x.client) }) ||
@@ -20,13 +20,8 @@ func (p *Proxy) takeFairness(x *exchange) bool {
 
 // takeProvider reserves the first attempt.
 func (p *Proxy) takeProvider(x *exchange) bool {
-	if p.reserve(x, max(x.now, x.waited), false) {
-		return true
-	}
-	if x.ticket.Refusal.Cause != admission.OverPlan && p.fallBack(x, decision.NoQuota) {
-		return false
-	}
-	return p.refuseQuota(x)
+	x.ticket.KeepsPlace = x.plan.MaxWait > 0
+	return p.reserve(x, max(x.now, x.waited), false) || p.queueFirst(x)
 }
 
 // reserve charges the upcoming attempt; elsewhere leaves out the accounts that have failed.
@@ -49,10 +44,22 @@ func (p *Proxy) payForMore(x *exchange, piece []byte) bool {
 func (p *Proxy) granted(x *exchange, take func() admission.Verdict) bool {
 	v := take()
 	for ; v == admission.Pending; v = take() {
-		ready, patience := x.ticket.Wait()
-		p.wait(x, ready, patience)
+		p.awaitTicket(x)
 	}
 	return v == admission.Granted
+}
+
+// awaitTicket waits as the ticket says; the result is that of wait.
+func (p *Proxy) awaitTicket(x *exchange) bool {
+	for {
+		ready, patience, again := x.ticket.Wait()
+		if patience > 0 && !p.wait(x, ready, patience) {
+			return false
+		}
+		if patience <= 0 || !again || !x.hasTime(0) {
+			return true
+		}
+	}
 }
 
 const noLease = "no_lease: this node has no share of the limit: the controller is unavailable, or has not given it one yet"
@@ -87,6 +94,9 @@ func (p *Proxy) refuseQuota(x *exchange) bool {
 		if w != nil {
 			r.detail = w.Refusal(by.Cost, by.Remaining, time.Now().Add(time.Duration(w.Part.Status(p.Clock()).Left)))
 		}
+	}
+	if x.queue.denial == roomFull {
+		r.detail += "; the queue of waiting requests is full"
 	}
 	x.ticket.Refund()
 	r.close = x.failedBody != nil // the rest of it is still on its way

@@ -27,9 +27,7 @@ func (p *Proxy) merge(x *exchange) bool {
 		// Somebody is trying the provider, which may take as long as it fails to answer.
 		return !p.fallBack(x, decision.NoPermit)
 	}
-	timer := time.NewTimer(patience(x.plan))
-	defer timer.Stop()
-	how, result := p.flights.Wait(&t.Flight, t.Key(), x.left(), timer.C)
+	how, result := p.follow(x)
 	now := p.Clock()
 	switch how {
 	case coalesce.Lead:
@@ -59,6 +57,29 @@ func (p *Proxy) merge(x *exchange) bool {
 	}
 	x.waited = now // the provider's limit is asked now
 	return true
+}
+
+// follow waits for the request that leads. While that one waits for quota, this one does too,
+// within its own max wait and the bounds of the room; beyond them it is Alone. Its patience with
+// the provider begins when the leader's wait ends.
+func (p *Proxy) follow(x *exchange) (coalesce.Outcome, turn.Shared) {
+	timer, delayed := time.NewTimer(patience(x.plan)), false
+	defer timer.Stop()
+	defer p.leaveRoom(x)
+	how, result := p.flights.Wait(&x.turn.Flight, x.turn.Key(), x.left(), timer.C, func(until int64) bool {
+		p.leaveRoom(x)
+		if delayed = until != 0; !delayed {
+			timer.Reset(patience(x.plan))
+			return true
+		}
+		left := x.waitLeft(x.plan.MaxWait)
+		timer.Reset(left)
+		return left > 0 && until-p.Clock() <= int64(left) && p.enterRoom(x)
+	})
+	if how == coalesce.GaveUp && delayed && !x.left().happened() && !p.isCutOff() {
+		how = coalesce.Alone
+	}
+	return how, result
 }
 
 // cameLate looks again if a flight has ended since, whose answer is stored now,

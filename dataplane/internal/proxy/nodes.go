@@ -122,6 +122,33 @@ func (p *Proxy) awaitNode(x *exchange, c *sharedcache.Cache) bool {
 	return true
 }
 
+// releaseClaim comes before a wait for quota. Equal requests at other nodes then decide by their
+// own quota and max wait, and whichever has its turn first claims again.
+func (x *exchange) releaseClaim() {
+	if x.claim.from != nil {
+		x.claim.from.End(x.claim.key, tier.Ended)
+		x.claim = claim{}
+	}
+}
+
+// claimAgain follows such a wait. If another node was faster, the reservation goes back, and the
+// request gets that node's response or is reserved once more.
+func (p *Proxy) claimAgain(x *exchange) (reserved, responded bool) {
+	c := p.sharedCache()
+	if c == nil {
+		return true, false
+	}
+	found := p.lookAndClaim(x, c)
+	if reserved = !found && !x.awaits; !reserved {
+		p.close(x, x.attempt)
+		if found && p.serveFound(x, decision.Merged) || x.awaits && !p.awaitNode(x, c) {
+			return false, true
+		}
+	}
+	x.turn.Ask() // the stored response may be another one by now
+	return reserved || p.reserve(x, p.Clock(), false), false
+}
+
 // serveFound answers with what the shared cache had, which is this node's own by now. A
 // fresh response is so in the way that was asked for.
 func (p *Proxy) serveFound(x *exchange, fresh decision.Step) bool {

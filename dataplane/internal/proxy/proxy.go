@@ -42,6 +42,7 @@ type Options struct {
 	Panicked       func(requestID, traceID string, value any, stack []byte)
 	Draining       func() bool     // every answer then asks the client to leave
 	CutOff         <-chan struct{} // closed when what is in flight must end; nil = never
+	Stopping       <-chan struct{} // closed when waits for quota must end; nil = never
 
 	// Via is the entry by which this cluster knows its own requests, see forward.Via.
 	Via func() string
@@ -57,6 +58,7 @@ type Proxy struct {
 	inFlight  atomic.Int64
 	exchanges sync.Pool
 	flights   coalesce.Group[turn.Shared] // by cache key
+	room      room
 	recent    *recent.Requests
 }
 
@@ -157,6 +159,7 @@ func (p *Proxy) finish(x *exchange) {
 	}
 	x.turn.Flight.Abandon() // unless it has ended: whoever waits for this one goes on
 	x.endClaim()
+	p.leaveRoom(x) // after a panic
 	if x.mode == forCaller {
 		p.record(x)
 	}

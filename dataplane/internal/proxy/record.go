@@ -23,7 +23,8 @@ func (p *Proxy) record(x *exchange) {
 	counters.Observe(metrics.Observation{
 		Method:  x.method,
 		Status:  x.status,
-		Latency: latency,
+		Latency: latency - x.queue.spent,
+		Waited:  x.queue.spent,
 		Error:   x.kind,
 		Limit:   x.refusedBy,
 		Passed:  x.ticket.Admitted(),
@@ -46,6 +47,7 @@ func (p *Proxy) record(x *exchange) {
 		Status:          x.status,
 		Latency:         latency,
 		UpstreamLatency: time.Duration(x.upstream),
+		Waited:          x.queue.spent,
 		BytesIn:         x.bodyIn,
 		BytesOut:        x.bytesOut,
 		Client:          x.client,

@@ -1,6 +1,7 @@
 package proxy
 
 import (
+	"cmp"
 	"math/rand/v2"
 	"time"
 
@@ -35,15 +36,20 @@ func (p *Proxy) another(x *exchange) bool {
 
 // pause charges the retry budget and waits before a retry. It reports false if there will be none.
 func (p *Proxy) pause(x *exchange, d time.Duration) bool {
-	if !x.answered || x.stream.Body.Done() { // else there is more of the answer in hand to come
-		p.close(x, x.attempt)
-	}
+	p.closeIfComplete(x)
 	next := x.upcoming()
 	if x.hasTime(d) && next.TakeRetry(p.Clock(), x.plan.Budget) && (d == 0 || p.wait(x, nil, d) && !x.session.Gone()) {
 		return true
 	}
 	p.close(x, next)
 	return false
+}
+
+// closeIfComplete closes the last attempt before a wait, unless more of its response is to come.
+func (p *Proxy) closeIfComplete(x *exchange) {
+	if x.attempts > 0 && (!x.answered || x.stream.Body.Done()) {
+		p.close(x, x.attempt)
+	}
 }
 
 // moveOn charges another attempt after one that is over: with another account or key if this
@@ -64,34 +70,38 @@ func (p *Proxy) leaveAccount(x *exchange) bool {
 	if x.Meter.Part || !x.result.BodyReplayable || x.mustStream() && !x.isForQuota() || x.session.Gone() {
 		return false
 	}
-	if x.Meter.Means != signal.BadKey {
-		x.ticket.Left.AddAccount(&x.plan.Provider, x.Account)
-		return p.takeNext(x, true) || p.waitForAccount(x)
+	if x.Meter.Means == signal.BadKey {
+		return x.ticket.Left.Keys.Add(x.Key) && p.takeNext(x)
 	}
-	return x.ticket.Left.Keys.Add(x.Key) && p.takeNext(x, true)
+	x.ticket.Left.AddAccount(&x.plan.Provider, x.Account)
+	if x.Meter.Means == signal.SlowDown && x.retries < x.plan.Retry.Times {
+		return x.hasTime(0) && (p.reserve(x, p.Clock(), true) || p.retryAfterSlowDown(x))
+	}
+	return p.takeNext(x)
 }
 
-// longestWait is how long a request waits for its account to open.
-const longestWait = 2 * time.Second
+// slowDownWait stands in for max_wait after slow_down, where a provider has none.
+const slowDownWait = 2 * time.Second
 
-// waitForAccount lets a request wait whose only account was asked too fast. It waits again if
-// what other nodes were told has closed the account for a moment longer.
-func (p *Proxy) waitForAccount(x *exchange) bool {
-	policy, latest := &x.plan.Retry, p.Clock()+int64(longestWait)
-	if x.Meter.Means != signal.SlowDown || x.retries >= policy.Times {
+// retryAfterSlowDown reserves a retry with the account whose turn comes first, which may be the
+// one that was asked too fast.
+func (p *Proxy) retryAfterSlowDown(x *exchange) bool {
+	patience := x.waitLeft(cmp.Or(x.plan.MaxWait, slowDownWait))
+	if x.plan.MaxWait == 0 && !x.deadline.IsZero() {
+		patience = min(patience, time.Until(x.deadline))
+	}
+	// The budget is asked before the wait too, so that nobody waits for it in vain. A refused
+	// reservation gives the retry back.
+	next := x.upcoming()
+	if !next.TakeRetry(p.Clock(), x.plan.Budget) {
 		return false
 	}
-	for wait, opens := x.ClosedFor, true; opens; wait, opens = x.ticket.Refusal.OpensAfter() {
-		left := time.Duration(latest - p.Clock())
-		if wait > left || !p.pause(x, min(wait+policy.Backoff(x.retries+1, rand.Uint64()), left)+time.Millisecond) {
-			return false
-		}
-		if p.takeNext(x, false) {
-			x.retries++
-			return true
-		}
+	if !p.reserve(x, p.Clock(), false) && (!p.awaitQuota(x, false, patience) || !next.TakeRetry(p.Clock(), x.plan.Budget)) {
+		p.close(x, next)
+		return false
 	}
-	return false
+	x.retries++
+	return true
 }
 
 // leaveServer charges an attempt to an account that has another server than the one that
@@ -101,12 +111,12 @@ func (p *Proxy) leaveServer(x *exchange, s *upstream.Server) bool {
 		return false
 	}
 	x.ticket.Left.AddServer(&x.plan.Provider, s)
-	return p.takeNext(x, true)
+	return p.takeNext(x)
 }
 
-// takeNext reserves an attempt that is made at once.
-func (p *Proxy) takeNext(x *exchange, elsewhere bool) bool {
-	return x.hasTime(0) && p.reserve(x, p.Clock(), elsewhere)
+// takeNext reserves an attempt with an account that has not failed, after a wait if need be.
+func (p *Proxy) takeNext(x *exchange) bool {
+	return x.hasTime(0) && (p.reserve(x, p.Clock(), true) || p.awaitQuota(x, true, x.waitLeft(x.plan.MaxWait)))
 }
 
 // retryAfter is how long the provider's response asks to wait; 0 if it does not.

@@ -27,7 +27,9 @@ func (p *Proxy) once(x *exchange, fresh bool) (res retry.Result, answered bool) 
 	x.watch(conn) // a client that leaves need not be waited for
 	res.Phase = retry.PhaseSend
 	sendErr := p.send(x)
-	res.RequestWritten = conn.Wrote()
+	if res.RequestWritten = conn.Wrote(); res.RequestWritten && x.Account != nil {
+		x.Written(p.Clock())
+	}
 	if x.failedBody != nil {
 		res.Outcome = outcome.AttemptCanceled
 		return res, false
@@ -129,7 +131,11 @@ func (p *Proxy) send(x *exchange) error {
 	p.makeHead(x)
 	if !x.request.Streamed {
 		x.head = append(x.head, x.request.Body...)
-		_, err := x.stream.Conn.Ask(x.head)
+		if x.Account == nil {
+			_, err := x.stream.Conn.Ask(x.head)
+			return err
+		}
+		_, err := x.stream.Conn.Write(x.head) // Ask would return only with the response
 		return err
 	}
 	if _, err := x.stream.Conn.Write(x.head); err != nil {

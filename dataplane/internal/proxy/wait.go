@@ -8,7 +8,7 @@ import (
 
 // wait is how a request waits: until ready is closed, for d at most, and not beyond its deadline.
 // It reports false if there is no use in going on: the client has left, or the node has cut its
-// requests off.
+// requests off or, for one that waits for quota, is stopping.
 func (p *Proxy) wait(x *exchange, ready <-chan struct{}, d time.Duration) bool {
 	if !x.deadline.IsZero() {
 		d = min(d, time.Until(x.deadline))
@@ -18,7 +18,13 @@ func (p *Proxy) wait(x *exchange, ready <-chan struct{}, d time.Duration) bool {
 	if c := x.stream.Conn; c != nil {
 		defer x.watch(c)
 	}
+	var stopping <-chan struct{}
+	if x.queue.size > 0 {
+		stopping = p.Stopping
+	}
 	select {
+	case <-stopping:
+		return false
 	case <-ready:
 	case <-timer.C:
 	case <-x.left():
@@ -56,19 +62,14 @@ type departure chan struct{}
 // Cancel implements downstream.Canceler. It is called once at most.
 func (d departure) Cancel() { close(d) }
 
-func (d departure) happened() bool {
-	select {
-	case <-d:
-		return true
-	default:
-		return false
-	}
-}
+func (d departure) happened() bool { return isClosed(d) }
 
 // isCutOff reports whether the node has cut its requests off.
-func (p *Proxy) isCutOff() bool {
+func (p *Proxy) isCutOff() bool { return isClosed(p.CutOff) }
+
+func isClosed(c <-chan struct{}) bool {
 	select {
-	case <-p.CutOff:
+	case <-c:
 		return true
 	default:
 		return false

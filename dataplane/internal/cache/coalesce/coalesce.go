@@ -62,6 +62,8 @@ type flight[T any] struct {
 	sealed   bool
 	lead     chan struct{} // one token: whoever takes it leads
 	done     chan struct{} // closed once outcome and result stand; nil = nobody has waited
+	until    int64         // see Ticket.Delay
+	changed  chan struct{} // closed when until changes; nil = nobody listens
 	outcome  Outcome
 	result   T
 }
@@ -94,24 +96,48 @@ func (g *Group[T]) beginLocked(t *Ticket[T], key []byte) {
 //
 // Nobody joins a flight any more for which somebody waited in vain until his
 // deadline: should its leader be lost, the next one asks anew.
-func (g *Group[T]) Wait(t *Ticket[T], key []byte, gone <-chan struct{}, deadline <-chan time.Time) (o Outcome, result T) {
+//
+// delayed, if not nil, hears of each Ticket.Delay, also of one before the call, and may move the
+// deadline. If it returns false the outcome is GaveUp.
+func (g *Group[T]) Wait(t *Ticket[T], key []byte, gone <-chan struct{}, deadline <-chan time.Time, delayed func(until int64) (stays bool)) (o Outcome, result T) {
 	t.Abandon()
 	f := g.join(t, key)
 	if f == nil {
 		return Lead, result
 	}
-	select {
-	case <-f.done:
-		return f.outcome, f.result
-	case <-f.lead:
-		return f.takeOver(t, gone, deadline), result
-	case <-gone:
-		return f.leave(false), result
-	case <-g.Stop:
-		return f.leave(false), result
-	case <-deadline:
-		return f.leave(true), result
+	for heard := int64(0); ; {
+		until, changed := f.delay()
+		if until != heard && delayed != nil && !delayed(until) {
+			return f.leave(false), result
+		}
+		heard = until
+		select {
+		case <-changed:
+		case <-f.done:
+			return f.outcome, f.result
+		case <-f.lead:
+			return f.takeOver(t, gone, deadline), result
+		case <-gone:
+			return f.leave(false), result
+		case <-g.Stop:
+			return f.leave(false), result
+		case <-deadline:
+			until, _ = f.delay()
+			if until == heard || delayed == nil || !delayed(until) {
+				return f.leave(until == 0), result // a leader that is delayed is not lost
+			}
+			heard = until
+		}
 	}
+}
+
+func (f *flight[T]) delay() (until int64, changed <-chan struct{}) {
+	f.group.mu.Lock()
+	defer f.group.mu.Unlock()
+	if f.changed == nil {
+		f.changed = make(chan struct{})
+	}
+	return f.until, f.changed
 }
 
 // join lets the caller wait for a flight; without one t leads, and there is none

@@ -23,7 +23,7 @@ func crowd(g *Group[int], n int, patience time.Duration, lead func(*Ticket[int])
 			var t Ticket[int]
 			defer t.Abandon()
 			if !g.Lead(&t, question) {
-				o, _ := g.Wait(&t, question, nil, time.After(patience))
+				o, _ := g.Wait(&t, question, nil, time.After(patience), nil)
 				outcomes[o].Add(1)
 				if o != Lead {
 					return
@@ -245,7 +245,7 @@ func TestTheLeadPassesWhoIsGone(t *testing.T) {
 		g.Lead(&leader, question)
 		f := waiter(&g)
 		leader.Abandon()
-		if o, _ := g.Wait(&ticket, question, left, nil); o != GaveUp {
+		if o, _ := g.Wait(&ticket, question, left, nil, nil); o != GaveUp {
 			t.Fatalf("outcome %d of one whose client has left", o)
 		}
 		<-f.lead
@@ -268,10 +268,10 @@ func TestLostLeader(t *testing.T) {
 		g.Lead(&lost, question)
 		told := make(chan Outcome, 1)
 		go func() {
-			o, _ := g.Wait(new(Ticket[int]), question, nil, time.After(time.Hour))
+			o, _ := g.Wait(new(Ticket[int]), question, nil, time.After(time.Hour), nil)
 			told <- o
 		}()
-		if o, _ := g.Wait(new(Ticket[int]), question, nil, time.After(time.Second)); o != GaveUp {
+		if o, _ := g.Wait(new(Ticket[int]), question, nil, time.After(time.Second), nil); o != GaveUp {
 			t.Errorf("outcome %d", o)
 		}
 		var next Ticket[int]
@@ -301,7 +301,7 @@ func TestOneLeadATicket(t *testing.T) {
 	if !g.Lead(&a, []byte("third")) || g.Flights() != 2 {
 		t.Errorf("%d flights", g.Flights())
 	}
-	if o, _ := g.Wait(&a, []byte("third"), nil, nil); o != Lead {
+	if o, _ := g.Wait(&a, []byte("third"), nil, nil, nil); o != Lead {
 		t.Errorf("waits for itself: outcome %d", o)
 	}
 }

@@ -85,7 +85,7 @@ func (m *model) visit(v *visit) {
 		bound = min(bound, v.leaves)
 	}
 	since := time.Now()
-	o, result := m.group.Wait(&t, []byte(v.key), gone, time.After(v.patience))
+	o, result := m.group.Wait(&t, []byte(v.key), gone, time.After(v.patience), nil)
 	if waited := time.Since(since); waited > bound {
 		m.rt.Errorf("waited for %v, the bound is %v", waited, bound)
 	}
@@ -150,7 +150,7 @@ func (m *model) mayBegin(key string) {
 	if m.lost == 0 {
 		m.rt.Errorf("%q is left without a leader", key)
 	}
-	if o, _ := m.group.Wait(&t, []byte(key), nil, time.After(time.Second)); o != GaveUp || !m.group.Lead(&t, []byte(key)) {
+	if o, _ := m.group.Wait(&t, []byte(key), nil, time.After(time.Second), nil); o != GaveUp || !m.group.Lead(&t, []byte(key)) {
 		m.rt.Errorf("%q is lost for ever after outcome %d", key, o)
 	}
 }

@@ -80,6 +80,21 @@ func (t *Ticket[T]) Retry() bool {
 	return true
 }
 
+// Delay tells those who wait that the request will be sent at about until, on the caller's
+// clock; 0 ends the delay. A leader ends its delay before it ends its lead.
+func (t *Ticket[T]) Delay(until int64) {
+	f := t.leads()
+	if f == nil {
+		return
+	}
+	defer f.group.mu.Unlock()
+	if f.until != until && f.changed != nil {
+		close(f.changed)
+		f.changed = nil
+	}
+	f.until = until
+}
+
 // IsWaitedFor reports whether somebody waits for this leader.
 func (t *Ticket[T]) IsWaitedFor() bool {
 	f := t.leads()

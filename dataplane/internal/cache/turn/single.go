@@ -70,6 +70,7 @@ func (single) evaluate(t *Turn, now int64) {
 // if it has any. In the background the client's are of no use to anybody.
 func (single) ask(t *Turn) (body []byte) {
 	s := &t.Stored
+	t.upstream = t.request.Fields
 	t.validating = s.Found && s.Meta.Status == 200 && t.request.Method == outcome.MethodGet &&
 		(t.background || !t.Directives.Ranged) && cache.HasValidator(s.Fields)
 	var validators []http1.Field

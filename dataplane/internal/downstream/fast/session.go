@@ -47,6 +47,7 @@ func (s session) Body() io.Reader             { return s.ctx.RequestBodyStream()
 func (s session) Buffer() []byte              { return s.ctx.Response.SwapBody(nil)[:0] }
 func (s session) Watch(c downstream.Canceler) { downstream.Watch(s.ctx.Conn(), c) }
 func (s session) Gone() bool                  { return downstream.Gone(s.ctx.Conn()) }
+func (s session) Postpone(d time.Duration)    { downstream.Postpone(s.ctx.Conn(), d) }
 
 // Inform writes past fasthttp, which has sent all earlier responses, see Configure.
 func (s session) Inform(h *downstream.Head) {
