@@ -16,11 +16,11 @@ import (
 //go:embed tiers.yaml
 var tierPlans string
 
-var tierNames = []string{"zerion-developer", "zerion-demo", "coingecko-demo", "coingecko-basic", "alchemy-free"}
+var tierNames = []string{"zerion-developer", "zerion-demo", "coingecko-demo", "coingecko-basic", "alchemy-free", "etherscan-free"}
 
 // Subscribe is Enforce with the providers' own published tiers, one for each provider at most:
-// zerion-developer, zerion-demo, coingecko-demo, coingecko-basic, alchemy-free. Those providers
-// then also send their CDN's headers and have the endpoints and errors of serveTier.
+// zerion-developer, zerion-demo, coingecko-demo, coingecko-basic, alchemy-free, etherscan-free.
+// Those providers then also send their CDN's headers and have the endpoints and errors of serveTier.
 func (s *Server) Subscribe(refuse bool, tiers ...string) error {
 	lines, keys := []string{tierPlans}, map[string]string{}
 	var chosen [numProviders]string
@@ -53,7 +53,7 @@ func (s *Server) Subscribe(refuse bool, tiers ...string) error {
 
 // tierHeaders sets what every response of a subscribed provider has.
 func tierHeaders(h http.Header, p Provider, tier string) {
-	if tier == "" || p == Alchemy {
+	if tier == "" || p == Alchemy || p == Etherscan {
 		return
 	}
 	h.Set("Server", "cloudflare")

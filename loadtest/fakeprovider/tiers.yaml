@@ -43,4 +43,9 @@ plans:
       - {rpc: eth_estimateUserOperationGas, cost: 500, throughput: 50}
       - {rpc: alchemy_requestGasAndPaymasterAndData, cost: 1250, throughput: 125}
       - {path: /nft/v3/getNFTsForOwner, cost: 480, throughput: 100}
+
+  # docs.etherscan.io, "Rate limits".
+  fake-etherscan-free:
+    unit: units
+    windows: {second: {limit: 3, per: 1s, shape: rolling}, day: {limit: 100000, per: day}}
 providers:
