@@ -96,9 +96,9 @@ SEEDS ?= 3000
 sim: ## the cluster's limits in simulated time: tables, then SEEDS (3000) random runs with faults
 	go run ./loadtest/cmd/sim -seeds $(SEEDS)
 
-# ACCURACY may choose parts, as in ACCURACY='--parts faults --faults kill'; see
-# bin/accuracy --help.
-accuracy: build ## how exactly real clusters of 3 and 10 nodes keep their limits: seventeen minutes on a quiet machine; tables in bin/accuracy.md and .json
+# ACCURACY may choose parts, as in ACCURACY='--parts faults --faults kill' or
+# ACCURACY='--parts plans --hold 1m'; see bin/accuracy --help.
+accuracy: build ## how exactly real clusters of 1 to 10 nodes keep and use their limits and plans: half an hour on a quiet machine; tables in bin/accuracy.md and .json
 	$(BIN)/accuracy --bin $(BIN) --json $(BIN)/accuracy.json --markdown $(BIN)/accuracy.md $(ACCURACY)
 
 accuracy-short: build ## the same in a minute: 3 nodes, a few loads and faults

@@ -37,16 +37,18 @@ type Options struct {
 	FleetTime time.Duration
 	Short     bool   // a few loads, and of the faults the short ones, all with Nodes[0]
 	Only      string // faults whose name contains it
+	Plans     PlanOptions
 	Progress  io.Writer
 }
 
 // Parts are what can be measured.
-var Parts = []string{"loads", "static", "gossip", "faults", "windows", "fleet"}
+var Parts = []string{"loads", "static", "gossip", "faults", "windows", "fleet", "plans"}
 
-// Full is everything: about seventeen minutes.
+// Full is everything: about half an hour.
 func Full() Options {
 	return Options{Bin: "bin", Parts: Parts, Nodes: []int{3, 10}, Loads: Loads, Demands: []float64{0.5, 1, 2, 10},
-		Limit: Limit{300, 600}, Length: 15 * time.Second, Static: 3 * time.Second, FleetTime: 10 * time.Second, Progress: io.Discard}
+		Limit: Limit{300, 600}, Length: 15 * time.Second, Static: 3 * time.Second, FleetTime: 10 * time.Second, Progress: io.Discard,
+		Plans: PlanOptions{Nodes: []int{1, 3, 10}, Length: 2 * time.Minute, Hold: 10 * time.Minute, Seed: 1}}
 }
 
 // Shortest is a run of half a minute: three nodes, a few loads and faults.
@@ -64,6 +66,12 @@ func Run(ctx context.Context, o Options) (rows []Row, err error) {
 		fmt.Fprintln(o.Progress, r.line())
 	}
 	has := func(part string) bool { return slices.Contains(o.Parts, part) }
+	var planned []*planRun
+	if has("plans") { // chosen first, so that a bad filter is reported at once
+		if planned, err = o.Plans.choose(); err != nil {
+			return nil, err
+		}
+	}
 	for _, nodes := range o.Nodes {
 		if has("loads") {
 			if err := o.loads(ctx, nodes, false, add); err != nil {
@@ -103,7 +111,8 @@ func Run(ctx context.Context, o Options) (rows []Row, err error) {
 			add(r)
 		}
 	}
-	return rows, nil
+	err = o.plans(ctx, planned, add)
+	return rows, err
 }
 
 // loads runs all loads on one cluster.

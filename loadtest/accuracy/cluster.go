@@ -3,6 +3,7 @@ package accuracy
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -44,6 +45,10 @@ type settings struct {
 	static   bool  // no controller: each node has its part of the limit for ever
 	extra    string
 	plan     string // that the providers count by; "" = they have none
+
+	text       string   // the whole configuration; "" = made of the fields above
+	env        []string // further variables of the nodes
+	controller string   // its program; "" = the one in bin
 }
 
 const (
@@ -81,7 +86,7 @@ func startCluster(ctx context.Context, s settings) (*cluster, error) {
 		return nil, err
 	}
 	c.config = filepath.Join(dir, "config.yaml")
-	if err := os.WriteFile(c.config, []byte(c.document()), 0o600); err != nil {
+	if err := os.WriteFile(c.config, []byte(cmp.Or(s.text, c.document())), 0o600); err != nil {
 		return nil, err
 	}
 	if !s.static {
@@ -154,7 +159,7 @@ func (c *cluster) startController(ctx context.Context) error {
 	}
 	listen, nats := c.addresses[0], c.addresses[1]
 	dir := filepath.Join(c.dir, "controller")
-	p, err := start(ctx, "controller", filepath.Join(c.bin, "controlplane"),
+	p, err := start(ctx, "controller", cmp.Or(c.controller, filepath.Join(c.bin, "controlplane")),
 		[]string{"APIPROXY_NATS_SECRET=" + natsSecret, "APIPROXY_ADMIN_TOKEN=" + adminToken},
 		"--config", c.config, "--listen", listen, "--nats-listen", nats, "--data-dir", dir, "--log-dir", dir)
 	if err == nil {
@@ -181,10 +186,10 @@ func (c *cluster) startNode(ctx context.Context, i int) error {
 	if !c.static {
 		args = append(args, "--nats-url", "nats://"+c.control.nats)
 	}
-	p, err := start(ctx, id, filepath.Join(c.bin, "dataplane"), []string{
+	p, err := start(ctx, id, filepath.Join(c.bin, "dataplane"), append([]string{
 		"APIPROXY_NATS_SECRET=" + natsSecret, "ZERION_API_KEY=" + fakeprovider.DemoZerionKey,
 		"COINGECKO_API_KEY=" + fakeprovider.DemoCoinGeckoKey, "ALCHEMY_API_KEY=" + fakeprovider.DemoAlchemyKey,
-	}, args...)
+	}, c.env...), args...)
 	if err != nil {
 		return err
 	}

@@ -110,6 +110,25 @@ func signalNode(i int, s syscall.Signal) func(context.Context, *run) error {
 	return func(_ context.Context, r *run) error { r.node(i).signal(s); return nil }
 }
 
+// freezeNode stops a node for d. It keeps its share, since the leader cannot tell it from one
+// that is cut off and still admits. So the ideal has only the others' shares meanwhile.
+func freezeNode(i int, d time.Duration) func(context.Context, *run) error {
+	return func(ctx context.Context, r *run) error {
+		r.node(i).signal(syscall.SIGSTOP)
+		from := time.Now().UnixNano()
+		pause(ctx, d)
+		r.node(i).signal(syscall.SIGCONT)
+		r.usable = withoutOne(r.limit, r.size, from, time.Now().UnixNano())
+		return nil
+	}
+}
+
+// withoutOne is a limit that lacks the share of one of so many nodes in from..to.
+func withoutOne(l Limit, nodes int, from, to int64) []limitAt {
+	part := float64(nodes-1) / float64(nodes)
+	return []limitAt{{l, 0}, {Limit{l.Rate * part, l.Burst * part}, from}, {l, to}}
+}
+
 func signalController(s syscall.Signal) func(context.Context, *run) error {
 	return func(_ context.Context, r *run) error { r.control.signal(s); return nil }
 }

@@ -6,10 +6,13 @@ import (
 	"slices"
 	"sort"
 	"strconv"
+	"strings"
 	"sync"
 	"time"
 
 	"github.com/valyala/fasthttp"
+
+	"apiproxy.internal/loadtest/fakeprovider"
 )
 
 // Loads are how requests arrive: a Poisson process over the nodes.
@@ -40,6 +43,7 @@ type load struct {
 	rate   float64 // requests per second
 	length time.Duration
 	pause  time.Duration // without requests after leadIn; 0 = none
+	calls  int           // so many at once, instead of a rate
 	random *rand.Rand
 
 	next   time.Duration // of the newest ordinary request
@@ -61,6 +65,10 @@ func newLoad(kind string, rate float64, length time.Duration, seed uint64) *load
 
 // request is when the next one comes, and whether it belongs to a spike.
 func (l *load) request() (at time.Duration, spike, ok bool) {
+	if l.rate == 0 {
+		l.calls--
+		return 0, false, l.calls >= 0
+	}
 	rate := l.rate
 	if l.kind == "bursty" {
 		rate /= 2
@@ -132,6 +140,7 @@ func (l *load) weigh(nodes int) {
 
 // client speaks to one node.
 type client struct {
+	node    int // its place in the balancer when it was added
 	process *process
 	http    *fasthttp.HostClient
 }
@@ -146,7 +155,7 @@ type balancer struct {
 func (b *balancer) add(p *process) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.clients = append(b.clients, &client{p, &fasthttp.HostClient{
+	b.clients = append(b.clients, &client{len(b.clients), p, &fasthttp.HostClient{
 		Addr: p.addr, MaxConns: maxOpen, ReadTimeout: 15 * time.Second, WriteTimeout: 15 * time.Second,
 		MaxIdemponentCallAttempts: 1, NoDefaultUserAgentHeader: true, DisablePathNormalizing: true,
 	}})
@@ -188,6 +197,8 @@ type request struct {
 	n      int   // its number
 	at     int64 // unix nanoseconds
 	status int   // 0 = no answer
+	node   int
+	took   time.Duration
 }
 
 // trace is what the clients saw.
@@ -197,7 +208,7 @@ type trace struct {
 }
 
 // drive sends a load and waits for all answers.
-func drive(ctx context.Context, b *balancer, l *load, path string) trace {
+func drive(ctx context.Context, b *balancer, l *load, what call) trace {
 	var (
 		t       trace
 		mu      sync.Mutex
@@ -225,7 +236,7 @@ func drive(ctx context.Context, b *balancer, l *load, path string) trace {
 			open <- struct{}{}
 		}
 		flights.Go(func() {
-			r := to.get(path + "?n=" + strconv.Itoa(n))
+			r := to.send(what, n)
 			r.n = n
 			<-open
 			mu.Lock()
@@ -238,15 +249,36 @@ func drive(ctx context.Context, b *balancer, l *load, path string) trace {
 	return t
 }
 
-// get asks a node once.
-func (c *client) get(path string) request {
+// call is a kind of request. Its number replaces {n}, so that no two are equal.
+type call struct {
+	target  string
+	body    string // JSON that is posted; "" = a GET
+	maxWait string // X-Proxy-Max-Wait; "" = none
+}
+
+// testCall is the request that every fake provider serves.
+func testCall(p fakeprovider.Provider) call { return call{target: "/" + p.String() + "/test?n={n}"} }
+
+// send asks a node once.
+func (c *client) send(what call, n int) request {
 	req, resp := fasthttp.AcquireRequest(), fasthttp.AcquireResponse()
 	defer fasthttp.ReleaseRequest(req)
 	defer fasthttp.ReleaseResponse(resp)
-	req.SetRequestURI("http://" + c.process.addr + path)
-	r := request{at: time.Now().UnixNano()}
+	number := strconv.Itoa(n)
+	req.SetRequestURI("http://" + c.process.addr + strings.ReplaceAll(what.target, "{n}", number))
+	if what.body != "" {
+		req.Header.SetMethod(fasthttp.MethodPost)
+		req.Header.SetContentType("application/json")
+		req.SetBodyString(strings.ReplaceAll(what.body, "{n}", number))
+	}
+	if what.maxWait != "" {
+		req.Header.Set("X-Proxy-Max-Wait", what.maxWait)
+	}
+	begin := time.Now()
+	r := request{at: begin.UnixNano(), node: c.node}
 	if err := c.http.Do(req, resp); err == nil {
 		r.status = resp.StatusCode()
 	}
+	r.took = time.Since(begin)
 	return r
 }

@@ -10,7 +10,7 @@ import (
 
 // Row is one run and what it showed. A figure that does not apply is absent.
 type Row struct {
-	Part     string  `json:"part"` // loads, faults, windows, fleet
+	Part     string  `json:"part"` // loads, faults, windows, fleet, plans
 	Name     string  `json:"name"`
 	Mode     string  `json:"mode"` // see the Mode constants
 	Nodes    int     `json:"nodes"`
@@ -39,6 +39,15 @@ type Row struct {
 	Targets      string  `json:"targets,omitempty"`     // what is promised
 	Missed       string  `json:"missed,omitempty"`      // what was not kept
 	Note         string  `json:"note,omitempty"`
+
+	// Of plans, Ideal and Admitted are requests that were served, and Over is requests too.
+	ID           string  `json:"id,omitempty"` // of PlanRows
+	Plan         string  `json:"plan,omitempty"`
+	Split        int     `json:"ideal_split,omitempty"`       // that a fixed split over the nodes would serve
+	Slowest      float64 `json:"slowest_seconds,omitempty"`   // of one request; of calls at once, until the last response
+	WaitingBytes float64 `json:"bytes_per_request,omitempty"` // resident, with its connection
+	WaitingCPU   float64 `json:"waiting_cpu,omitempty"`       // cores of the node while requests only wait
+	IdleCPU      float64 `json:"idle_cpu,omitempty"`          // the same without requests
 }
 
 // How the limit was kept in a row.
@@ -63,6 +72,7 @@ type run struct {
 	balancer balancer
 	provider fakeprovider.Provider
 	limits   []limitAt
+	usable   []limitAt // what the nodes that are not frozen can hold; nil = limits
 
 	load   string
 	demand float64 // multiple of the rate
@@ -100,7 +110,7 @@ func (r *run) measure(ctx context.Context) (row Row, err error) {
 	go func() { happened <- r.happen(ctx) }()
 	l := newLoad(r.load, r.demand*r.limit.Rate, r.length, uint64(r.runs))
 	l.pause = r.pause
-	seen := drive(ctx, &r.balancer, l, "/"+r.provider.String()+"/test")
+	seen := drive(ctx, &r.balancer, l, testCall(r.provider))
 	if err := <-happened; err != nil {
 		return row, err
 	}
@@ -156,6 +166,9 @@ func (r *run) judge(row *Row, seen trace) {
 	}
 	if r.to > 0 {
 		begin := r.begin.UnixNano()
+		if r.usable != nil {
+			best = ideal(seen.requests, r.usable)
+		}
 		row.During, row.Back = recovery(admitted, best, begin+int64(r.from), begin+int64(r.to), r.span)
 	}
 }

@@ -18,7 +18,7 @@ func smallBurst() []Fault {
 		{Name: "load of 0.8x begins 0.1 s before controller SIGSTOP", Demand: 0.8,
 			Steps: []step{{sec / 10, signalController(syscall.SIGSTOP)}, {leadIn + 6*sec, signalController(syscall.SIGCONT)}}},
 		{Name: "node kill -9", Least: 95, Steps: []step{{leadIn, killNode(2)}}},
-		{Name: "node SIGSTOP 2 s", Least: 93, Steps: []step{{leadIn, signalNode(2, syscall.SIGSTOP)}, {leadIn + 2*sec, signalNode(2, syscall.SIGCONT)}}},
+		{Name: "node SIGSTOP 2 s, against the shares of the others", Steps: []step{{leadIn, freezeNode(2, 2*sec)}}},
 	}
 	for _, load := range []string{"uniform", "one"} {
 		for _, pause := range []time.Duration{sec / 2, sec, 13 * sec / 10, 2 * sec} {

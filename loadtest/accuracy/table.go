@@ -86,6 +86,9 @@ func (r *Row) miss(format string, args ...any) {
 
 // line is a row for those who watch.
 func (r *Row) line() string {
+	if r.Part == "plans" {
+		return r.planLine()
+	}
 	s := fmt.Sprintf("N=%-3d %-60s %-26s over %.2f (by arrival %.1f, bound %.1f) used %.2f %%, false %.3f %%",
 		r.Nodes, r.title(), r.Mode, r.Over, r.OverArrival, r.ArrivalBound, r.Utilisation, r.FalseRejects)
 	if r.Part == "faults" {
@@ -118,6 +121,7 @@ func WriteMarkdown(out io.Writer, rows []Row) error {
 			columns(&b, r.cells()...)
 		}
 	}
+	writePlans(&b, rows)
 	_, err := io.WriteString(out, b.String())
 	return err
 }

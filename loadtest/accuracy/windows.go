@@ -92,7 +92,7 @@ func (u *units) measure(ctx context.Context, o Options) (row Row, err error) {
 	r := c.newRun("zipf", u.demand, u.length)
 	defer r.balancer.close()
 	before := c.usage(ctx)
-	seen := drive(ctx, &r.balancer, newLoad(r.load, u.rate(), u.length, 1), "/"+r.provider.String()+"/test")
+	seen := drive(ctx, &r.balancer, newLoad(r.load, u.rate(), u.length, 1), testCall(r.provider))
 	if err := ctx.Err(); err != nil {
 		return row, err
 	}

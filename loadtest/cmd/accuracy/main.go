@@ -30,11 +30,16 @@ func run() error {
 	bin := flag.String("bin", o.Bin, "`DIR` with the programs controlplane and dataplane")
 	dir := flag.String("dir", "", "`DIR` for data and logs; default: a temporary one")
 	parts := flag.String("parts", "", "which of "+strings.Join(accuracy.Parts, ",")+"; default: all")
-	nodes := flag.String("nodes", "", "numbers of nodes under the loads; default: 3,10")
+	nodes := flag.String("nodes", "", "numbers of nodes under the loads and plans; default: 3,10, and 1,3,10 for plans")
 	loads := flag.String("loads", "", "which of "+strings.Join(accuracy.Loads, ",")+"; default: all")
 	demands := flag.String("demands", "", "multiples of the rate; default: 0.5,1,2,10")
 	faults := flag.String("faults", "", "only the faults whose name contains `TEXT`")
-	length := flag.Duration("length", 0, "of each load at 2x and more, half of it below; default 12s")
+	length := flag.Duration("length", 0, "of each load at 2x and more, a third of it below; default 15s. Of plans: of each load, half of it for an outage; default 2m")
+	plans := flag.String("plans", "", "which of "+strings.Join(accuracy.PlanNames(), ",")+"; default: all")
+	planRows := flag.String("rows", "", "which rows of plans: "+strings.Join(accuracy.PlanRows(), ",")+"; default: all")
+	hold := flag.Duration("hold", o.Plans.Hold, "the windows' hold in the row killed-hold, which lasts as long")
+	seed := flag.Uint64("seed", o.Plans.Seed, "of the arrivals of plans")
+	upgradeTo := flag.String("upgrade-to", "", "`FILE` of the controller that takes over in the row upgrade; default: the same program")
 	jsonTo := flag.String("json", "", "`FILE` for the rows as JSON")
 	markdownTo := flag.String("markdown", "", "`FILE` for the tables; default: standard output")
 	flag.Parse()
@@ -43,12 +48,18 @@ func run() error {
 	}
 	o.Bin, o.Dir, o.Only, o.Progress = *bin, *dir, *faults, os.Stderr
 	if *length > 0 {
-		o.Length, o.Static = *length, *length
+		o.Length, o.Static, o.Plans.Length = *length, *length, *length
 	}
+	o.Plans.Hold, o.Plans.Seed, o.Plans.UpgradeTo = *hold, *seed, *upgradeTo
+	list(*plans, &o.Plans.Names)
+	list(*planRows, &o.Plans.Rows)
 	list(*parts, &o.Parts)
 	list(*loads, &o.Loads)
 	if err := numbers(*nodes, &o.Nodes, strconv.Atoi); err != nil {
 		return fmt.Errorf("--nodes: %w", err)
+	}
+	if *nodes != "" {
+		o.Plans.Nodes = o.Nodes
 	}
 	if err := numbers(*demands, &o.Demands, func(s string) (float64, error) { return strconv.ParseFloat(s, 64) }); err != nil {
 		return fmt.Errorf("--demands: %w", err)
