@@ -79,7 +79,7 @@ func (p *Proxy) awaitQuota(x *exchange, elsewhere bool, patience time.Duration) 
 	}
 	deadline := p.Clock() + int64(patience)
 	defer p.endQueueing(x, x.deadline, x.clientTurn())
-	x.deadline = time.Time{}
+	x.deadline, x.queue.denial = time.Time{}, notDenied
 	for range maxTurns {
 		o := p.takePlace(x, elsewhere, deadline)
 		switch {
@@ -140,7 +140,7 @@ func (p *Proxy) awaitTurn(x *exchange, o *admission.Obstacle, deadline int64) (g
 		goesOn = p.awaitTicket(x)
 	}
 	switch {
-	case x.left().happened() || x.session.Gone():
+	case x.departure.happened() || x.session.Gone():
 		x.queue.denial = callerLeft
 	case !goesOn:
 		x.queue.denial = nodeStops

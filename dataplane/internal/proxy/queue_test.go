@@ -62,7 +62,7 @@ func TestBatchOf500(t *testing.T) {
 		inBubble(t, name, func(t *testing.T) {
 			q := newQueueBench(t, doc)
 			q.script(func(string, int) string {
-				time.Sleep(time.Second)
+				time.Sleep(time.Second) // virtual
 				return okReply
 			})
 			for i := range 500 {
@@ -115,7 +115,7 @@ func TestCheapRequestsDoNotStarveAnExpensiveOne(t *testing.T) {
 		expensive := q.start("/api/big2")
 		for i := range 20 {
 			q.start(numbered("/api/", i), []string{noWait, "X-Proxy-Max-Wait: 5"}[i%2])
-			time.Sleep(100 * time.Millisecond)
+			time.Sleep(100 * time.Millisecond) // virtual
 		}
 		expensive.want(t, 200, 1)
 		if got := q.paths(); !strings.HasPrefix(got, "/big1 /big2 /1 /3 /5 ") {
@@ -135,7 +135,7 @@ func TestNobodyWaitsForASpentMonth(t *testing.T) {
 			if c.want(t, 429, 0, "default/month"); c.retryAfter() < 30*24*time.Hour {
 				t.Errorf("Retry-After: %v", c.retryAfter())
 			}
-			time.Sleep(2 * time.Second)
+			time.Sleep(2 * time.Second) // virtual
 		}
 	})
 }
@@ -203,7 +203,7 @@ func TestSlowDownIsWaitedFor(t *testing.T) {
 			all := []*caller{q.start("/api/0", row.field)}
 			for i := 1; i < 4 && row.settings == "max_wait: 5s"; i++ { // these find the window closed
 				all = append(all, q.start(numbered("/api/", i), row.field))
-				time.Sleep(time.Millisecond)
+				time.Sleep(time.Millisecond) // virtual
 			}
 			for _, c := range all {
 				c.want(t, row.status, row.seconds)
@@ -219,7 +219,7 @@ func TestDegradedOnlyIfTheTurnIsTooLate(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		q := newQueueBench(t, onePerSecond("max_wait: 5s, cache_ttl: 10s")+"proxy: {serve_stale_when_limited: true}")
 		q.start("/api/x")
-		time.Sleep(11 * time.Second)
+		time.Sleep(11 * time.Second) // virtual
 		q.start("/api/other")
 		patient := q.start("/api/x")
 		q.start("/api/x", "X-Proxy-Max-Wait: 500ms").want(t, 200, 0, "X-Degraded: cache")
@@ -250,7 +250,7 @@ func TestEqualRequestsTakeOnePlace(t *testing.T) {
 		q := newQueueBench(t, onePerSecond("max_wait: 5s"))
 		q.start("/api/first")
 		leader, second, third := q.start("/api/x"), q.start("/api/x"), q.start("/api/x")
-		time.Sleep(500 * time.Millisecond)
+		time.Sleep(500 * time.Millisecond) // virtual
 		leader.leave(true)
 		second.want(t, 200, 1)
 		third.want(t, 200, 1)
@@ -283,10 +283,10 @@ func TestEqualRequestsWaitAtSeveralNodes(t *testing.T) {
 		a.share(t, store)
 		b.share(t, store)
 		a.start("/api/a").want(t, 200, 0)
-		time.Sleep(500 * time.Millisecond)
+		time.Sleep(500 * time.Millisecond) // virtual
 		b.start("/api/b").want(t, 200, 0)
 		first := a.start("/api/x")
-		time.Sleep(10 * time.Millisecond)
+		time.Sleep(10 * time.Millisecond) // virtual
 		b.start("/api/x", noWait).want(t, 429, 0)
 		second := b.start("/api/x")
 		first.want(t, 200, 0.5)
@@ -375,7 +375,7 @@ func TestRefreshDoesNotWait(t *testing.T) {
 			return reply("200 OK", "{}", "Cache-Control: max-age=1, stale-while-revalidate=60")
 		})
 		q.start("/api/x")
-		time.Sleep(2 * time.Second)
+		time.Sleep(2 * time.Second) // virtual
 		q.start("/api/other")
 		q.start("/api/x").want(t, 200, 0)
 		if n := q.proxy.InFlight(); n != 0 {
@@ -431,7 +431,7 @@ func TestWaitingAgainstAnIdealQueue(t *testing.T) {
 			var all []*caller
 			ideal, free := 0, -time.Second
 			for i := range 150 {
-				time.Sleep(time.Duration(random.ExpFloat64() * float64(gap) / load))
+				time.Sleep(time.Duration(random.ExpFloat64() * float64(gap) / load)) // virtual
 				now := time.Since(q.begin)
 				if free = max(free, now-time.Second+gap); free-now <= 2*time.Second {
 					ideal, free = ideal+1, free+gap

@@ -126,7 +126,7 @@ type caller struct {
 func (q *queueBench) start(target string, fields ...string) *caller {
 	c := q.launch(&explain.Question{Target: target, Fields: fields})
 	synctest.Wait()
-	time.Sleep(time.Microsecond) // the next one arrives later
+	time.Sleep(time.Microsecond) // virtual; the next one arrives later
 	return c
 }
 
