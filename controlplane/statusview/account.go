@@ -84,6 +84,9 @@ func (lang *language) newWindowView(now time.Time, unit string, w status.Window)
 	if w.Foreign > 0 {
 		v.More = lang.join(v.More, lang.say("%s of it used by others", lang.amount(w.Foreign)))
 	}
+	if w.Standby > 0 {
+		v.More = lang.join(v.More, lang.say("%s usable without a controller", lang.amount(w.Standby)))
+	}
 	switch {
 	case w.Closed != nil:
 		v.Level, v.Text = bad, lang.closedText(now, lang.join(v.Text, lang.say("closed by the provider")), w.Closed)

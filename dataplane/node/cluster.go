@@ -46,7 +46,10 @@ func newCluster(n *Node) *cluster {
 	}
 	c := &cluster{node: n}
 	c.ending, c.stop = context.WithCancel(context.Background())
-	c.member = member.New(n.clock(), member.Options{Node: n.id, Incarnation: n.incarnation, AddrKey: addrKey(n.options.NATSSecret), Saved: saved}, c)
+	c.member = member.New(n.clock(), member.Options{
+		Node: n.id, Incarnation: n.incarnation, AddrKey: addrKey(n.options.NATSSecret),
+		Saved: saved, Draws: n.savedDraws(), WriteDraws: n.writeDraws,
+	}, c)
 	c.loop = member.NewLoop(c.member, n.time)
 	c.bus = bus.New(bus.Options{
 		URL: n.options.NATSURL, Node: n.id, Secret: n.options.NATSSecret, TLS: n.options.NATSTLS,

@@ -12,6 +12,7 @@ const (
 	periodsFormat  = 1
 	closuresFormat = 1
 	resumeFormat   = 1
+	standbyFormat  = 1
 )
 
 // checkFormats keeps a node from starting on, and then overwriting, files of a newer release.
@@ -21,5 +22,6 @@ func (n *Node) checkFormats() error {
 		durable.CheckFormat(n.periodsPath(), periodsFormat),
 		durable.CheckFormat(n.closuresPath(), closuresFormat),
 		durable.CheckFormat(n.resumePath(), resumeFormat),
+		durable.CheckFormat(n.standbyPath(), standbyFormat),
 	)
 }

@@ -15,6 +15,7 @@ type (
 	Effects       = member.Effects
 	Self          = member.Self
 	Saved         = member.Saved
+	DrawFile      = member.DrawFile
 	Loop          = member.Loop
 )
 

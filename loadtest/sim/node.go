@@ -21,6 +21,7 @@ type node struct {
 	member      *data.Member
 	timer       int           // the number of the newest: only that one counts
 	disk        diskLeases    // outlives the process, as does conf
+	draws       data.DrawFile // likewise
 	conf        *revision     // that it runs
 	main        string        // conf.main
 	lease       *data.Lease   // of that; nil = requests are not limited
@@ -85,7 +86,9 @@ func (w *World) boot(n *node) {
 	saved := data.Saved{Holder: n.disk.Holder, Leases: shifted(n.disk.Leases, -n.clock.Origin())}
 	n.disk.unsure = len(saved.Leases) > 0
 	// Heartbeats of different nodes come at different moments.
-	n.member = data.NewMember(n.time()-w.random.Int64N(quota.Tick), data.MemberOptions{Node: n.id, Incarnation: n.name(), Saved: saved}, n)
+	n.member = data.NewMember(n.time()-w.random.Int64N(quota.Tick), data.MemberOptions{
+		Node: n.id, Incarnation: n.name(), Saved: saved, Draws: n.draws.Shifted(-n.clock.Origin()), WriteDraws: n.writeDraws,
+	}, n)
 	n.main, n.lease, n.window, n.breaker = "", nil, nil, nil
 	w.run(n, n.conf)
 	w.connect(n)
@@ -112,6 +115,7 @@ func (w *World) advance(n *node) {
 		default:
 		}
 		next := n.member.Advance(n.time())
+		w.served(n) // by a step of a standby share
 		w.excuse(n)
 		n.wake(next - n.time())
 	})
@@ -236,6 +240,11 @@ func (n *node) Keep(s data.Saved) bool {
 		Saved:  data.Saved{Holder: s.Holder, Leases: shifted(s.Leases, n.clock.Origin())},
 		unsure: n.disk.unsure && s.Holder == n.disk.Holder,
 	}
+	return true
+}
+
+func (n *node) writeDraws(f data.DrawFile) bool {
+	n.draws = f.Shifted(n.clock.Origin())
 	return true
 }
 

@@ -27,7 +27,10 @@ func RandomWindow(seed uint64) Config {
 	for range 1 + r.IntN(20) {
 		x.Costs = append(x.Costs, int64(math.Pow(dearest, r.Float64())))
 	}
-	x.Limit = min(x.Limit, int64(20_000*x.mean())) // as many requests as in other runs
+	x.Limit = min(x.Limit, int64(20_000*x.mean()))       // as many requests as in other runs
+	if x.Shape == config.ShapePeriod && r.IntN(2) == 0 { // standby shares expire within the run
+		x.Hold = int64(1+r.IntN(5)) * second
+	}
 	c := random(seed, x)
 	c.NoPark = false // most windows have nothing for those who do not wait
 	return c

@@ -36,7 +36,7 @@ func TestSilentNodeAndNewLeader(t *testing.T) {
 		least  float64 // per cent of what one central bucket admits
 	}{
 		"a thin limit":                   {thin, nil, []Fault{takeover(at)}, at + fenced, 95},
-		"a rolling window":               {thin, &Window{10, second, config.ShapeRolling, []int64{1}}, []Fault{takeover(at)}, at + fenced, 95},
+		"a rolling window":               {thin, &Window{Limit: 10, Per: second, Shape: config.ShapeRolling, Costs: []int64{1}}, []Fault{takeover(at)}, at + fenced, 95},
 		"no pause if silence was stored": {thin, nil, []Fault{takeover(at + 13*second)}, at + 14*second, 95},
 		"nor at the next takeover":       {thin, nil, []Fault{takeover(at), takeover(at + 20*second)}, at + 21*second, 95},
 		"only its share is withheld":     {wide, nil, []Fault{takeover(at)}, at + fenced, 60},

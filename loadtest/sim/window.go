@@ -15,6 +15,9 @@ type Window struct {
 	Per   int64 // nanoseconds, whole milliseconds
 	Shape string
 	Costs []int64 // what requests cost, in units, each as often as the others
+
+	Hold         int64 // 0 = the default, as is an empty OnDisconnect
+	OnDisconnect string
 }
 
 // windowName is its name on the wire, and windowProvider the provider's.
@@ -29,7 +32,14 @@ func (x *Window) configure(doc *config.Document) {
 	for i, cost := range x.Costs {
 		costs += fmt.Sprintf("{rpc: m%d, cost: %d}, ", i, cost)
 	}
-	text := fmt.Sprintf("%s: {windows: {units: {limit: %d, per: %s, shape: %s}}, costs: [%s]}", windowProvider, x.Limit, time.Duration(x.Per), x.Shape, costs)
+	settings := "shape: " + x.Shape
+	if x.Hold > 0 {
+		settings += ", hold: " + time.Duration(x.Hold).String()
+	}
+	if x.OnDisconnect != "" {
+		settings += ", on_disconnect: " + x.OnDisconnect
+	}
+	text := fmt.Sprintf("%s: {windows: {units: {limit: %d, per: %s, %s}}, costs: [%s]}", windowProvider, x.Limit, time.Duration(x.Per), settings, costs)
 	if err := config.Decode([]byte(text), "plans", &doc.Plans); err != nil {
 		panic("sim: " + err.Error())
 	}

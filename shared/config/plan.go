@@ -43,7 +43,7 @@ type PlanWindow struct {
 	// At is when periods begin that do not begin at midnight or on a Monday; not for
 	// months, which begin when their account renews.
 	At ClockTime `json:"at,omitzero"`
-	// OnDisconnect and Hold are as those of a Limit; periods have only what they hold.
+	// OnDisconnect and Hold are as those of a Limit; a period is never open.
 	OnDisconnect string   `json:"on_disconnect,omitempty" oneof:"share closed open"`
 	Hold         Duration `json:"hold,omitempty" range:"1ms..24h"`
 }

@@ -150,11 +150,8 @@ func (r *report) period(path string, w PlanWindow) {
 	case w.At.Weekday > 0 && w.Per.Length() != 7*24*time.Hour:
 		r.refuse(child(path, "at"), "only a week begins on a day of the week", "write the time alone")
 	}
-	switch {
-	case w.OnDisconnect == DisconnectOpen:
+	if w.OnDisconnect == DisconnectOpen {
 		r.refuse(child(path, "on_disconnect"), "a period is never open: what is beyond its limit is refused or costs money", "remove it")
-	case w.OnDisconnect != "" || w.Hold != 0:
-		r.warn(path, "on_disconnect and hold say nothing about periods: a node spends what it holds", "remove them")
 	}
 }
 

@@ -68,10 +68,13 @@ type Window struct {
 	Sliding Duration
 
 	// Of buckets, which hold Burst and earn Num units in Den seconds, in lowest terms.
-	Burst        Units
-	Num, Den     uint64
+	Burst    Units
+	Num, Den uint64
+
 	OnDisconnect string
 	Hold         Duration
+	// Standby is the most of a period that all nodes together may spend without a leader.
+	Standby Units
 
 	// Calendar says when periods begin.
 	Calendar calendar.Rule
@@ -149,6 +152,7 @@ func (d *Document) resolve(provider string, p *Provider, label string, a *Accoun
 	for _, name := range r.Rules.WindowNames() {
 		r.Windows = append(r.Windows, r.Rules.window(r.Name, name, r.renews))
 	}
+	planStandby(r.Rules, r.Windows)
 	for _, i := range a.keyOrder() {
 		r.Keys = append(r.Keys, AccountKey{a.Keys[i].Name, a.Keys[i].auth(sent), item(child(r.path, "keys"), i)})
 	}

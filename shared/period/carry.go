@@ -17,6 +17,7 @@ type carried struct {
 	held    int64 // by nodes that still run the earlier configuration
 	foreign int64
 	counted int64 // see quota.PeriodRecord
+	standby promised
 }
 
 // own is what the present owner has used under this name.
@@ -39,8 +40,12 @@ func (l *Ledger) carry(now time.Time) {
 	l.carried = carried{}
 	for _, other := range l.related {
 		p := &other.period
-		if other != l && (!now.Before(p.End) || !l.period.Begun.IsZero() && p.Number < l.period.Number) {
-			continue // its period is over
+		over := other != l && (!now.Before(p.End) || !l.period.Begun.IsZero() && p.Number < l.period.Number)
+		if other != l && p.Ownership.Owner.Window == window {
+			l.carried.standby.add(other.standby.promised, over)
+		}
+		if over {
+			continue
 		}
 		if other != l && p.Ownership.Owner.Window == window {
 			total += other.own() + other.held
@@ -93,6 +98,6 @@ func (l *Ledger) handOver(to quota.Owner) {
 	l.period.Counted = 0
 	l.assign(to, append(slices.Clone(from.Portions),
 		quota.Portion{Owner: from.Owner, Used: l.own()},
-		quota.Portion{Owner: from.Owner, Used: l.held, Source: "held"}, // nodes may spend it on either key
+		quota.Portion{Owner: from.Owner, Used: l.held + l.standby.silent, Source: "held"}, // nodes may spend it on either key
 	))
 }

@@ -19,6 +19,9 @@ type Credit struct {
 // has written meanwhile and may have claimed a part.
 func (l *Ledger) Credit() (Credit, bool) {
 	c := Credit{l.writing.writer, l.period.Number, l.Reserved() - l.free - l.released}
+	if l.writing.busy {
+		c.Committed += l.writing.drawn
+	}
 	return c, l.closed && !l.writing.contested && (!l.Flushed() || l.period.Spare < l.released)
 }
 

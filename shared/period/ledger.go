@@ -27,6 +27,7 @@ type Ledger struct {
 	claimed  int64              // what a clean stop had left spare
 	writing  writing
 	pace     pace
+	standby  standby
 
 	told    told // is evaluated
 	next    told // the highest count that came since
@@ -57,6 +58,7 @@ type account struct {
 	waits       []*request
 	told        quota.PeriodAnswer
 	answered    time.Time
+	holder      *holder // nil = it takes no promises
 }
 
 // New begins with what the store has of the window, at a sequence of the store; the zero
@@ -67,10 +69,13 @@ func New(p Params, writer string, found quota.PeriodRecord, seq uint64) *Ledger 
 	if found.Ownership == nil && found.Counted == 0 { // older releases did not tell the sources apart
 		found.Counted = max(found.Foreign, 0)
 	}
-	return &Ledger{
+	l := &Ledger{
 		params: p, period: found, others: found.Reserved, writing: writing{writer: writer, seq: seq, reserved: found.Reserved, foreign: found.Foreign, end: found.End, ownership: found.Ownership},
 		accounts: make(map[string]*account),
 	}
+	l.period.Promises = nil
+	l.standby.load(found, found.Number)
+	return l
 }
 
 // Open says that those nodes were heard that can be: from now on there is something to
@@ -97,6 +102,7 @@ func (l *Ledger) begin(number int64) {
 	if o := l.period.Ownership; o != nil {
 		l.assign(o.Owner, nil)
 	}
+	l.standby.roll()
 	l.claimed, l.released, l.unattributed = 0, 0, 0
 	l.told, l.next, l.marks = told{}, told{}, [len(l.marks)]mark{}
 	l.others, l.mine, l.free, l.held, l.owed = 0, 0, 0, 0, 0
@@ -126,6 +132,9 @@ func (l *Ledger) Leave(now time.Time, node string, incarnation uint64, obeys boo
 	if !obeys || r.Number > l.period.Number {
 		return
 	}
+	if h := a.holder; h != nil && r.Standby != nil && r.Standby.Stamp == h.echo {
+		l.release(h)
+	}
 	lost := a.granted - a.received
 	a.granted -= lost
 	l.free += lost
@@ -139,6 +148,10 @@ func (l *Ledger) hear(now time.Time, node string, incarnation uint64, obeys bool
 		l.Repair(now, r)
 	}
 	l.advance(now)
+	if r.Standby != nil && r.Number > l.period.Number { // on standby it passed a boundary that has moved since
+		l.Repair(now, r)
+		l.advance(now)
+	}
 	a := l.accounts[node]
 	if a == nil || a.incarnation != incarnation {
 		l.Forget(node)
@@ -154,6 +167,7 @@ func (l *Ledger) hear(now time.Time, node string, incarnation uint64, obeys bool
 		l.held += max(a.has, 0)
 	}
 	a.heard = now
+	l.hearPromise(now, a, obeys, r)
 	if r.Number != l.period.Number {
 		r.Level, r.Owed, r.Foreign = 0, 0, 0
 	} else if obeys {
@@ -195,7 +209,7 @@ func (l *Ledger) Repair(now time.Time, r quota.PeriodReport) {
 // takeBack accounts for what a node has returned. Whatever comes twice, or from before,
 // changes nothing.
 func (l *Ledger) takeBack(a *account, r quota.PeriodReport) {
-	if back := r.Returned - a.returned; back > 0 && r.Returned <= a.granted+l.Reserved() { // it may be from before a restart of either
+	if back := r.Returned - a.returned; back > 0 && r.Returned <= a.granted+l.Reserved()+l.standby.uncounted { // it may be from before a restart of either
 		a.returned = r.Returned
 		l.free += back
 	}

@@ -81,7 +81,7 @@ func TestWaste(t *testing.T) {
 			record, seq = r2, seq+1
 			l.Stored(now, record, seq)
 			a, _ := l.Answer(now, n.id, 0)
-			n.hear(heard{0, a})
+			n.hear(now, heard{0, now, a})
 			n.level, n.waits, spent = n.level-cost, nil, spent+cost
 		}
 	}

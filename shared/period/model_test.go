@@ -28,12 +28,14 @@ type model struct {
 	leaders []*office
 	nodes   []*part
 	spent   map[int64]int64 // by period
+	drawn   int64           // on standby
 }
 
 // office is a leader with the write that it has begun.
 type office struct {
 	*Ledger
 	dead  bool
+	began time.Time
 	skew  time.Duration // of its time of day
 	write *quota.PeriodRecord
 	at    uint64 // the sequence that it replaces
@@ -52,10 +54,12 @@ type part struct {
 	total       int64
 	waits       []int64
 	answers     []heard // on their way
+	share       share
 }
 
 type heard struct {
 	epoch int
+	asked time.Time // no earlier than the report
 	quota.PeriodAnswer
 }
 
@@ -65,16 +69,21 @@ func newModel(t *rapid.T) *model {
 		Usual: rapid.SampledFrom([]int64{0, 1, 26_000, 250_000}).Draw(t, "usual"),
 		Rule:  minutes,
 	}
+	p.Standby = p.Limit / rapid.SampledFrom([]int64{1, 1, 4}).Draw(t, "part on standby")
+	p.Hold = int64(rapid.SampledFrom([]time.Duration{3 * time.Second, 70 * time.Second, 10 * time.Minute}).Draw(t, "hold"))
 	m := &model{now: time.Unix(1_700_000_000, 0), params: p, highest: p.Limit, spent: map[int64]int64{}}
 	for _, id := range []string{"a", "b", "c"} {
-		m.nodes = append(m.nodes, &part{id: id})
+		m.nodes = append(m.nodes, &part{id: id, share: share{holder: "first"}})
+	}
+	if rapid.Bool().Draw(t, "one takes no promises") {
+		m.nodes[2].share.holder = ""
 	}
 	return m
 }
 
 // lead begins a leader, which hears all nodes before it gives anything.
 func (m *model) lead(skew time.Duration) {
-	l := &office{Ledger: New(m.params, string(rune('A'+len(m.leaders))), m.record, m.seq), skew: skew}
+	l := &office{Ledger: New(m.params, string(rune('A'+len(m.leaders))), m.record, m.seq), skew: skew, began: m.now}
 	m.leaders = append(m.leaders, l)
 	for _, n := range m.nodes {
 		m.report(n, len(m.leaders)-1)
@@ -88,8 +97,8 @@ func (l *office) time(m *model) time.Time { return m.now.Add(l.skew) }
 func (m *model) report(n *part, leader int) {
 	l := m.leaders[leader]
 	obeys := n.epoch == leader+1
-	if a, ok := l.Report(l.time(m), n.id, n.incarnation, obeys, n.say(obeys)); ok {
-		n.answers = append(n.answers, heard{leader + 1, a})
+	if a, ok := l.Report(l.time(m), n.id, n.incarnation, obeys, n.say(m.now, obeys)); ok {
+		n.answers = append(n.answers, heard{leader + 1, m.now, a})
 	}
 }
 
@@ -98,17 +107,17 @@ func (m *model) leave(n *part, leader int) {
 	l := m.leaders[leader]
 	obeys := n.epoch == leader+1
 	n.answer.Keep, n.waits = 0, nil
-	l.Leave(l.time(m), n.id, n.incarnation, obeys, n.say(obeys))
-	*n = part{id: n.id, incarnation: n.incarnation + 1}
+	l.Leave(l.time(m), n.id, n.incarnation, obeys, n.say(m.now, obeys))
+	m.restart(n, true)
 }
 
-func (n *part) say(obeys bool) quota.PeriodReport {
+func (n *part) say(now time.Time, obeys bool) quota.PeriodReport {
 	if surplus := n.level - n.answer.Keep; surplus > 0 && obeys {
 		n.level, n.returned = n.level-surplus, n.returned+surplus
 	}
 	return quota.PeriodReport{
 		Number: n.number, Received: n.received, Returned: n.returned, Level: max(n.level, 0), Owed: max(-n.level, 0),
-		Demand: n.answer.Usual, Waits: slices.Clone(n.waits), Total: n.total, Foreign: n.answer.Foreign,
+		Demand: n.answer.Usual, Waits: slices.Clone(n.waits), Total: n.total, Foreign: n.answer.Foreign, Standby: n.share.say(now),
 	}
 }
 
@@ -118,25 +127,31 @@ func (m *model) news(leader int) {
 	for _, id := range l.News() {
 		for _, n := range m.nodes {
 			if a, ok := l.Answer(l.time(m), n.id, n.incarnation); ok && n.id == id {
-				n.answers = append(n.answers, heard{leader + 1, a})
+				n.answers = append(n.answers, heard{leader + 1, m.now, a})
 			}
 		}
 	}
 }
 
-func (n *part) hear(a heard) {
+func (n *part) begin(number int64) {
+	n.number, n.level, n.received, n.returned, n.total = number, 0, 0, 0, 0
+	n.share.roll()
+}
+
+func (n *part) hear(now time.Time, a heard) {
 	if a.epoch < n.epoch {
 		return
 	}
 	if a.epoch > n.epoch {
-		n.epoch, n.received, n.returned = a.epoch, 0, 0
+		n.epoch, n.received, n.returned, n.share.stamp = a.epoch, 0, 0, 0
 	}
 	if a.Number < n.number {
 		return
 	}
 	if a.Number > n.number {
-		n.number, n.level, n.received, n.returned, n.total = a.Number, 0, 0, 0, 0
+		n.begin(a.Number)
 	}
+	n.share.hear(now, a)
 	n.answer, n.total = a.PeriodAnswer, max(n.total, a.Total)
 	if add := a.Granted - n.received; add > 0 {
 		n.received, n.level = a.Granted, n.level+add
@@ -193,7 +208,7 @@ func (m *model) goWell(t *rapid.T, leader int, nodes []*part, cost int64) {
 		m.news(leader)
 		for _, n := range nodes {
 			for _, a := range n.answers {
-				n.hear(a)
+				n.hear(m.now, a)
 			}
 			n.answers = nil
 			m.spend(n)
@@ -225,11 +240,19 @@ func (m *model) check(t *rapid.T) {
 
 // Whatever becomes of messages, writes, leaders, nodes and clocks: no unit is spent twice.
 // And where nodes do not forget, nor does it matter if the store is lost.
-func TestNeverMoreThanTheLimit(t *testing.T) { rapid.Check(t, neverMore) }
+func TestNeverMoreThanTheLimit(t *testing.T) {
+	drew := false
+	rapid.Check(t, func(t *rapid.T) { drew = runModel(t).drawn > 0 || drew })
+	if !drew {
+		t.Error("no node drew from a standby share: the runs say nothing about them")
+	}
+}
 
 func FuzzNeverMoreThanTheLimit(f *testing.F) { f.Fuzz(rapid.MakeFuzz(neverMore)) }
 
-func neverMore(t *rapid.T) {
+func neverMore(t *rapid.T) { runModel(t) }
+
+func runModel(t *rapid.T) *model {
 	m := newModel(t)
 	stored := []quota.PeriodRecord{{}} // what the store had
 	forgetful := rapid.Bool().Draw(t, "nodes restart, and the store lasts")
@@ -244,10 +267,7 @@ func neverMore(t *rapid.T) {
 	}
 	actions := map[string]func(*rapid.T){
 		"time": func(t *rapid.T) {
-			m.now = m.now.Add(time.Duration(rapid.Int64Range(0, int64(20*time.Second)).Draw(t, "time")))
-			for _, l := range m.leaders {
-				l.Tick(l.time(m))
-			}
+			m.pass(time.Duration(rapid.Int64Range(0, int64(20*time.Second)).Draw(t, "time")))
 		},
 		"request": func(t *rapid.T) { m.request(node(t), rapid.Int64Range(1, m.highest/3+1).Draw(t, "cost")) },
 		"report":  func(t *rapid.T) { m.report(node(t), leader(t)) },
@@ -258,7 +278,7 @@ func neverMore(t *rapid.T) {
 				return
 			}
 			i := rapid.IntRange(0, len(n.answers)-1).Draw(t, "which")
-			n.hear(n.answers[i])
+			n.hear(m.now, n.answers[i])
 			if rapid.Bool().Draw(t, "once") {
 				n.answers = slices.Delete(n.answers, i, i+1)
 			}
@@ -291,11 +311,15 @@ func neverMore(t *rapid.T) {
 			}
 		},
 	}
+	maps.Copy(actions, m.standbyActions(node, leader))
 	if forgetful {
 		actions["node leaves"] = func(t *rapid.T) { m.leave(node(t), leader(t)) }
 		actions["node restarts"] = func(t *rapid.T) {
 			n := node(t)
-			*n = part{id: n.id, incarnation: n.incarnation + 1}
+			m.restart(n, rapid.Bool().Draw(t, "with its disk"))
+			if l := m.leaders[leader(t)]; rapid.Bool().Draw(t, "proven") {
+				l.Dead(l.time(m), n.id)
+			}
 		}
 	} else {
 		actions["the store is lost"] = func(t *rapid.T) {
@@ -314,4 +338,5 @@ func neverMore(t *rapid.T) {
 		actions[rapid.SampledFrom(names).Draw(t, "action")](t)
 		m.check(t)
 	}
+	return m
 }

@@ -7,7 +7,8 @@
 // reserved it before, by a compare-and-set on the record in the store that has succeeded
 // and is on the disk. Each unit is thus reserved once, by one process, and it is handed to
 // one node. No clock, epoch or lease is needed for that. What a process has when it dies
-// is lost until the next boundary: see ahead for how much that can be.
+// is lost until the next boundary: see ahead for how much that can be. What nodes may draw
+// without a leader is withheld in the same record: see standby.go.
 package period
 
 import (
@@ -22,11 +23,13 @@ type Params struct {
 	Limit int64 // thousandths of a unit, 0..quota.MaxTotal
 	Usual int64 // what most requests cost; 0 = a unit
 	Rule  Rule
+	// Standby is the most that all nodes together are promised, each for Hold nanoseconds.
+	Standby, Hold int64
 }
 
 // Of are the parameters of a window of an account.
 func Of(w config.Window) Params {
-	return Params{Limit: int64(w.Limit), Usual: int64(w.Usual), Rule: func(now time.Time) (int64, time.Time) {
+	return Params{Limit: int64(w.Limit), Usual: int64(w.Usual), Standby: int64(w.Standby), Hold: int64(w.Hold), Rule: func(now time.Time) (int64, time.Time) {
 		p := w.Calendar.Period(now)
 		return p.Number, p.End
 	}}
@@ -64,6 +67,10 @@ func (l *Ledger) advance(now time.Time) {
 	l.looked = now
 	number, end := l.params.Rule(now)
 	before := l.period
+	if ended && !before.Told.IsZero() { // by its beginning, so that nodes on standby can know the number
+		length := l.length(now)
+		number, _ = l.params.Rule(before.End.Add(now.Sub(before.End) / length * length))
+	}
 	if ended || !known && number > l.period.Number {
 		l.begin(max(number, l.period.Number+1))
 	}

@@ -7,10 +7,13 @@ import (
 	"apiproxy.internal/shared/quota"
 )
 
-// rest is what nobody has reserved yet; below 0 if the limit was lowered.
+// rest is what nobody has reserved or drawn yet; below 0 if the limit was lowered.
 func (l *Ledger) rest() int64 {
-	return l.params.Limit + l.trial.allowance - l.period.Foreign - l.others - l.mine
+	return l.params.Limit + l.trial.allowance - l.period.Foreign - l.others - l.mine - l.standby.uncounted
 }
+
+// reachable is the rest without the promises that cannot be recalled.
+func (l *Ledger) reachable() int64 { return l.rest() - l.standby.silent - l.carried.standby.silent }
 
 // spendable is what may be handed out of what is free: all of it, unless the limit was
 // lowered.
@@ -18,7 +21,7 @@ func (l *Ledger) spendable() int64 {
 	if !l.open || l.closed {
 		return 0
 	}
-	return max(min(l.free, l.free+l.rest()), 0)
+	return max(min(l.free, l.free+l.rest()-l.standby.withheld-l.carried.standby.withheld), 0)
 }
 
 // most is how much may be reserved and unspent, beside what requests wait for. It is in whole
@@ -76,7 +79,7 @@ func leave(all []*request) {
 // free. It returns how much has to be reserved for them.
 func (l *Ledger) serve() (missing int64) {
 	l.waiting = slices.DeleteFunc(l.waiting, func(r *request) bool { return r.gone })
-	free, rest := l.spendable(), max(l.rest(), 0)
+	free, rest := l.spendable(), max(l.reachable(), 0)
 	for _, r := range l.waiting {
 		switch {
 		case r.served:
@@ -91,6 +94,7 @@ func (l *Ledger) serve() (missing int64) {
 			free = 0
 		}
 	}
+	l.standby.missing = missing
 	return missing
 }
 
@@ -118,7 +122,7 @@ const mostPiece = quota.MaxCapacity / quota.Token * unit / 10
 // of it by demand. 0 where that would be no more than a few requests, and when the total
 // is nearly spent: then everything is where all can ask for it.
 func (l *Ledger) piece(a *account) int64 {
-	if a.heard.IsZero() || l.retired || l.rest() < 2*l.most() {
+	if a.heard.IsZero() || l.retired || l.reachable() < 2*l.most() {
 		return 0
 	}
 	part := 1 / float64(4*l.live)
@@ -132,16 +136,13 @@ func (l *Ledger) piece(a *account) int64 {
 	return piece - piece%unit
 }
 
-func (l *Ledger) usual() int64 {
-	if l.params.Usual <= 0 {
-		return unit
-	}
-	return l.params.Usual
-}
+func (l *Ledger) usual() int64 { return l.params.usual() }
 
 const (
 	// answerEvery is how often a node hears of a window where nothing happens.
 	answerEvery = 500 * time.Millisecond
+	// renewEvery is the same for a node with a promise, which begins standby after four of them.
+	renewEvery = answerEvery / 2
 	// lost is when an answer that handed something over was lost.
 	lost = 4 * quota.Delay
 )
@@ -154,7 +155,7 @@ func (l *Ledger) answer(now time.Time, a *account) (quota.PeriodAnswer, bool) {
 	piece := l.piece(a)
 	x := quota.PeriodAnswer{
 		Number: l.period.Number, Granted: a.granted, Left: int64(l.period.End.Sub(a.heard)), Keep: piece + piece/2,
-		Rest:  max(l.rest()+l.free+l.period.Spare+l.carried.held+l.held-max(a.has, 0), 0),
+		Rest:  max(l.reachable()+a.holder.stranded()+l.free+l.period.Spare+l.carried.held+l.held-max(a.has, 0), 0),
 		Total: l.others + l.mine, Usual: l.params.Usual, Foreign: l.period.Foreign,
 	}
 	t := &a.told
@@ -162,8 +163,23 @@ func (l *Ledger) answer(now time.Time, a *account) (quota.PeriodAnswer, bool) {
 		x.Rest > t.Rest && t.Rest < l.params.Limit/10 || // what it refuses by itself it may have now
 		slices.ContainsFunc(a.waits, func(r *request) bool { return r.cost > x.Rest+max(a.has, 0) }) || // and may refuse
 		a.received != a.granted && now.Sub(a.answered) > lost
-	if !news && now.Sub(a.answered) < answerEvery {
+	every, stamped := answerEvery, false
+	var promise quota.PromiseAnswer
+	if h := a.holder; h != nil {
+		var urgent bool
+		promise, stamped, urgent = l.promise(now, h)
+		if news = news || urgent; h.stored.Hold > 0 {
+			every = renewEvery
+		}
+	}
+	if !news && now.Sub(a.answered).Abs() < every {
 		return x, false
+	}
+	if a.holder != nil {
+		x.Standby = new(promise)
+	}
+	if stamped {
+		l.stampAnswer(now, a.holder, x.Standby)
 	}
 	a.told, a.answered = x, now
 	return x, true

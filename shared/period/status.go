@@ -11,6 +11,7 @@ type Status struct {
 	Foreign int64 // of that, what others used
 	Unspent int64 // reserved: free, or at nodes that are heard
 	Free    int64
+	Standby int64 // not reserved: what nodes may draw without a leader
 	// Forecast is when all will be spent at the pace of the last day, or of the last hour
 	// for windows of up to a day. Zero = not before End.
 	Forecast time.Time
@@ -28,6 +29,7 @@ func (l *Ledger) Status(now time.Time) Status {
 		Number: l.period.Number, End: l.period.End, Limit: l.params.Limit,
 		Used:    used,
 		Foreign: l.period.Foreign - l.period.Carried + l.carried.foreign, Unspent: l.free + l.held + l.carried.held, Free: l.free,
+		Standby:  l.standby.withheld + l.carried.standby.withheld,
 		Forecast: forecast(now, l.params.Limit-used, pace, l.period.End),
 	}
 }

@@ -46,7 +46,9 @@ type mark struct {
 
 // spent is what nodes have spent in the period, with what they owe and what was lost in
 // crashes.
-func (l *Ledger) spent() int64 { return l.others + l.mine - l.free - l.period.Spare - l.held + l.owed }
+func (l *Ledger) spent() int64 {
+	return l.others + l.mine + l.standby.uncounted - l.free - l.period.Spare - l.held + l.owed
+}
 
 // remember keeps what was spent in the last seconds.
 func (l *Ledger) remember(now time.Time) {

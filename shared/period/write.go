@@ -13,6 +13,8 @@ type writing struct {
 	seq       uint64           // of the record that is there
 	count     uint64           // writes so far
 	amount    int64            // that the write under way reserves
+	drawn     int64            // and the draws that it counts
+	since     time.Time        // when the first write began that has not succeeded; zero = none
 	busy      bool             // there is one
 	contested bool             // another ledger may have claimed what this one has released
 	claim     int64            // the spare units that it claims
@@ -37,7 +39,7 @@ func (l *Ledger) Write(now time.Time) (r quota.PeriodRecord, seq uint64, ok bool
 	if w.busy || !l.closed && (!l.open || l.awaitsPredecessors()) {
 		return r, 0, false
 	}
-	amount := l.wanted()
+	amount, s := l.wanted(), &l.standby
 	told := l.period.Foreign != w.foreign && !l.retired || !l.period.Told.IsZero() && !l.period.End.Equal(w.end)
 	news := l.others+l.mine > w.reserved || l.period.Ownership != w.ownership || told && now.Sub(w.wrote).Abs() >= noteEvery
 	if w.claim = l.period.Spare; l.closed || l.dormant() {
@@ -45,13 +47,22 @@ func (l *Ledger) Write(now time.Time) (r quota.PeriodRecord, seq uint64, ok bool
 		l.released += l.free
 		l.period.Spare, l.free, w.claim = l.period.Spare+l.free, 0, 0
 	}
-	if amount == 0 && !news {
+	if amount == 0 && !news && !s.recalling && w.since.IsZero() && now.Sub(s.planned).Abs() < planEvery {
 		return r, 0, false
 	}
-	w.count++
-	w.busy, w.amount, w.wrote = true, amount, now
+	plan := l.planPromises(now, amount)
+	// A claim raises the total, by which nodes show a restored record's spare units to be gone.
+	if amount = max(plan.amount, min(w.claim, 1)); amount == 0 && !news && !plan.due {
+		w.since = time.Time{}
+		return r, 0, false
+	}
+	if w.count++; w.since.IsZero() {
+		w.since = now
+	}
+	w.busy, w.amount, w.drawn, w.wrote = true, amount, s.uncounted, now
 	r = l.period
-	r.Reserved, r.Writer, r.Write = l.others+l.mine+amount, w.writer, w.count
+	r.Reserved, r.Writer, r.Write = l.others+l.mine+amount+w.drawn, w.writer, w.count
+	r.Promises = l.beginWrite(plan)
 	r.Spare, w.sent = r.Spare-w.claim, r.Ownership
 	return r, w.seq, true
 }
@@ -74,8 +85,7 @@ func (l *Ledger) wanted() int64 {
 	if unspent := l.free + l.held; !l.retired && (amount > 0 || unspent < l.most()/2) {
 		amount = max(amount, l.most()-unspent)
 	}
-	// A claim raises the total, by which nodes show a restored record's spare units to be gone.
-	return max(min(amount-l.period.Spare, l.rest()), min(l.period.Spare, 1))
+	return max(min(amount-l.period.Spare, l.reachable()), min(l.period.Spare, 1))
 }
 
 // Stored says what the store has, after a write was tried: whatever became of it.
@@ -84,16 +94,23 @@ func (l *Ledger) Stored(now time.Time, found quota.PeriodRecord, seq uint64) {
 	w := &l.writing
 	ours := w.busy && found.Writer == w.writer && found.Write == w.count
 	w.contested = w.contested || l.released > 0 && found.Writer != w.writer
-	w.busy, w.seq = false, seq
+	foreign := seq != w.seq && found.Writer != w.writer
+	// Without entries it may be from a release that drops them.
+	outdated := !ours && (found.Promises == nil || w.reserved > 0 && (found.Number < l.period.Number || found.Number == l.period.Number && found.Reserved < w.reserved))
+	if w.busy, w.seq = false, seq; ours || foreign {
+		w.since = time.Time{}
+	}
 	if found.Number > l.period.Number {
 		l.begin(found.Number)
 		found.Ownership = l.period.Ownership
 		l.period = found
+		l.period.Promises = nil
 	}
+	l.storedPromises(found, ours, foreign, outdated)
 	if found.Number == l.period.Number {
 		if ours {
 			claimed := min(w.claim, l.period.Spare) // Repair may have voided it
-			l.mine += w.amount
+			l.mine += w.amount + w.drawn
 			l.free += w.amount + claimed
 			l.claimed += claimed
 			l.released = max(l.released-claimed, 0)
@@ -121,6 +138,9 @@ func (l *Ledger) Stored(now time.Time, found quota.PeriodRecord, seq uint64) {
 // used at any time before, and says nothing of the pace.
 func (l *Ledger) SetUsed(now time.Time, used int64) {
 	l.advance(now)
+	if l.open {
+		l.reviewHolders(now, true) // the figure includes whatever was drawn from expired promises
+	}
 	more := used - l.used() + l.carried.held
 	l.period.Counted = -l.carried.counted // no counter takes an operator's figure back
 	l.period.Foreign += more

@@ -30,6 +30,8 @@ type PeriodRecord struct {
 	Counted int64 `json:"counted,omitempty"`
 	// Ownership is nil in records of releases that knew totals by name only. It is immutable.
 	Ownership *Ownership `json:"ownership,omitempty"`
+	// Promises are withheld beside Reserved; nil = there are none. They are immutable.
+	Promises *[]PromiseEntry `json:"promises,omitempty"`
 }
 
 // PeriodReport is what a node says about such a window. Sums are about one period and one
@@ -46,6 +48,8 @@ type PeriodReport struct {
 	Foreign  int64   `json:"f,omitempty"` // the newest PeriodAnswer.Foreign of the period
 	// Count is what an answer of the provider has told since the last report; nil = nothing.
 	Count *PeriodCount `json:"n,omitempty"`
+	// Standby is nil if the node cannot record draws.
+	Standby *PromiseReport `json:"s,omitempty"`
 }
 
 // PeriodCount is what an answer of a provider tells of such a window.
@@ -67,6 +71,8 @@ type PeriodAnswer struct {
 	Total   int64 `json:"t,omitempty"` // what is reserved in the store, this node's part included
 	Usual   int64 `json:"c,omitempty"` // what a request costs mostly
 	Foreign int64 `json:"f,omitempty"` // see PeriodRecord
+	// Standby is the response to PeriodReport.Standby.
+	Standby *PromiseAnswer `json:"s,omitempty"`
 }
 
 // Sane is the report with everything in its range.

@@ -39,6 +39,7 @@ type Window struct {
 	Used     float64    `json:"used" doc:"Of a window that earns all the time: what it has to earn until it is full."`
 	Foreign  float64    `json:"foreign" doc:"The part of used that this cluster did not use, by the word of an operator; below 0 if it is said to be less than the cluster has counted."`
 	Reserved float64    `json:"reserved" doc:"Handed out to nodes, or about to be, and not used. It is not in used."`
+	Standby  float64    `json:"standby,omitempty" doc:"Of a period: what nodes may still spend without a controller. It is in neither used nor reserved."`
 	ResetsAt *time.Time `json:"resets_at" doc:"When the window begins anew; null if it earns all the time."`
 	Forecast *time.Time `json:"forecast_at" doc:"When it will be spent at the pace of the last day, or of the last hour for windows of up to a day; null if not before resets_at."`
 	Closed   *Closed    `json:"closed,omitempty" doc:"While a response of the provider keeps the window closed."`
@@ -142,6 +143,7 @@ func describeWindow(w config.Window, s period.Status) Window {
 	out := Window{Name: w.Of, Limit: units(int64(w.Limit)), Used: units(s.Used), Foreign: units(s.Foreign), ResetsAt: moment(s.End), Forecast: moment(s.Forecast)}
 	if w.Kind == config.Period {
 		out.Reserved = units(min(s.Unspent, max(int64(w.Limit)-s.Used, 0)))
+		out.Standby = units(min(s.Standby, max(int64(w.Limit)-s.Used, 0)))
 	}
 	return out
 }

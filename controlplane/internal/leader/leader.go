@@ -270,9 +270,7 @@ func (l *Leader) Tick(now time.Time) {
 		if l.addresses != nil {
 			l.addresses.Tick(l.clock(now))
 		}
-		for _, name := range l.periods.book.Names() {
-			l.periods.book.Ledger(name).Tick(l.wall(now))
-		}
+		l.tickPeriods(now)
 		if !l.AreClosuresStored(l.closuresDue) && l.ticks%(4*ticksPerSecond) == 0 { // a write may take 3 s
 			l.storeClosures(now)
 		}

@@ -74,6 +74,9 @@ func (l *Leader) dead(now time.Time, id string) {
 	for name, b := range l.breakers {
 		l.breaker(now, name, b.Dead(now, id))
 	}
+	for _, name := range l.periods.book.Names() {
+		l.periods.book.Ledger(name).Dead(l.wall(now), id)
+	}
 	if n := l.nodes[id]; n != nil {
 		n.dead = true
 	}

@@ -5,6 +5,8 @@ import (
 	"time"
 
 	"apiproxy.internal/controlplane/internal/events"
+	"apiproxy.internal/controlplane/internal/ledger"
+	"apiproxy.internal/controlplane/internal/membership"
 	"apiproxy.internal/shared/config"
 	"apiproxy.internal/shared/period"
 	"apiproxy.internal/shared/quota"
@@ -142,6 +144,21 @@ func (l *Leader) warn(now time.Time) {
 	}
 }
 
+// Promises of an earlier leader are withheld for as long as it may have led.
+const _ = uint(period.Lead - time.Duration(ledger.Lead))
+
+// tickPeriods does what the time brings to the totals, once a second.
+func (l *Leader) tickPeriods(now time.Time) {
+	for _, name := range l.periods.book.Names() {
+		b := l.periods.book.Ledger(name)
+		b.Tick(l.wall(now))
+		b.Expect(func(id string) bool {
+			m, listed := l.members.Get(id)
+			return listed && m.Reason != membership.ReasonConfirmed
+		})
+	}
+}
+
 // hear is how long a new leader waits at most for what all members know of the totals.
 const hear = time.Second
 
@@ -189,10 +206,15 @@ func (l *Leader) reportPeriods(now time.Time, n *node, r *wire.Report) (answers 
 			if r.Epoch < l.epoch { // it has received nothing from this leader
 				b.Repair(l.wall(now), said)
 				said.Received, said.Returned = 0, 0
+				if said.Standby != nil {
+					unconfirmed := *said.Standby
+					unconfirmed.Stamp, said.Standby = 0, &unconfirmed
+				}
 			}
 			b.Leave(l.wall(now), r.Node, n.ordinal, r.Epoch <= l.epoch, said)
 			continue
 		}
+		b.Draining(r.Node, r.State == status.Draining)
 		a, ok := b.Report(l.wall(now), r.Node, n.ordinal, r.Epoch == l.epoch, said)
 		l.corrected(name)
 		if !ok {

@@ -15,6 +15,7 @@ import (
 type Period struct {
 	lowWater  chan<- struct{}
 	alone     bool
+	started   int64
 	piece     atomic.Pointer[piece]
 	elsewhere atomic.Int64 // what the node may still get in this period, beside the piece
 	listens   atomic.Int64 // from then on answers of the provider are worth reading
@@ -32,6 +33,7 @@ type Period struct {
 	keeping  bool // see Keep
 	demand   demand
 	queue    queue
+	draws    draws
 
 	told   Told
 	toldAt int64 // 0 = it is reported
@@ -53,7 +55,7 @@ const micro = quota.Token / 1000
 // node should look at UrgentAt. alone says that who hands over is in the same process.
 func NewPeriod(now int64, lowWater chan<- struct{}, alone bool) *Period {
 	p := &Period{
-		lowWater: lowWater, alone: alone,
+		lowWater: lowWater, alone: alone, started: now,
 		answered: math.MinInt64 / 2, asked: math.MinInt64 / 2,
 		demand: demand{at: now, active: math.MinInt64 / 2},
 	}
@@ -75,6 +77,7 @@ func (p *Period) begin(now, number, end int64) {
 	x := &piece{number: number, began: began, bucket: limit.NewShare(now, p.lowWater)}
 	x.finish(end)
 	p.received, p.returned, p.total = 0, 0, 0
+	p.draws.roll()
 	p.piece.Store(x)
 }
 
@@ -143,18 +146,29 @@ func (p *Period) Ask(now, cost int64, d limit.Decision) *Ask {
 
 // estimate is Window.Estimate.
 func (p *Period) estimate(now, cost, arrived int64) int64 {
-	if p.Spent(now, cost+p.queue.ahead(arrived)/micro) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.turn(now, cost, p.queue.ahead(arrived)/micro)
+}
+
+// turn is the time until a request is served that has so much ahead of it.
+func (p *Period) turn(now, cost, ahead int64) int64 {
+	switch {
+	case p.Spent(now, cost+ahead):
 		return quota.Stretch(p.piece.Load().end.Load() - now)
+	case p.alone || now-max(p.answered, p.started) < failover: // a leader is there, or expected
+		return 0
 	}
-	return 0
+	return p.standbyTurn(now, cost, ahead)
 }
 
 // Queue is Window.Queue.
 func (p *Period) Queue(now, cost int64, d limit.Decision, t Turn) *Ask {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if t.Deadline == 0 && (p.Spent(now, cost) || !p.alone && now-p.answered >= quota.Fresh) ||
-		t.Deadline != 0 && p.estimate(now, cost, t.Arrived) > t.Deadline-now {
+	ahead, unled := p.queue.ahead(t.Arrived)/micro, !p.alone && now-p.answered >= quota.Fresh
+	if t.Deadline == 0 && (p.Spent(now, cost) || unled && p.standbyTurn(now, cost, ahead) > patience) ||
+		t.Deadline != 0 && p.turn(now, cost, ahead) > max(t.Deadline-now, 0) {
 		return nil
 	}
 	a := p.queue.enter(now, cost*micro, d, t, max(t.Deadline, now+patience))
@@ -172,7 +186,7 @@ func (p *Period) UrgentAt() int64 {
 	x := p.piece.Load()
 	waiting, news := p.queue.waiting()
 	switch {
-	case news, waiting && p.late: // the next period may begin at any moment
+	case news, p.draws.confirm, waiting && p.late: // the next period may begin at any moment
 		return p.asked + waitGap
 	case waiting, p.answer.Keep > 0 && x.bucket.BelowLowWater():
 		return p.asked + retryGap
@@ -191,7 +205,7 @@ func (p *Period) Report(now int64, urgent bool) quota.PeriodReport {
 	} else {
 		p.demand.sample(now, p.spent+taken, float64(quota.Costs{Usual: p.answer.Usual * micro}.One()))
 	}
-	if !p.keeping && (p.leaving || now-p.answered < quota.Fresh || p.alone) {
+	if !p.keeping && !p.draws.standby(now) && (p.leaving || now-p.answered < quota.Fresh || p.alone) {
 		back := x.bucket.Withdraw(now, p.answer.Keep*micro) / micro
 		p.returned += back
 		p.elsewhere.Add(back)
@@ -207,6 +221,7 @@ func (p *Period) Report(now int64, urgent bool) quota.PeriodReport {
 		Level: max(balance, 0), Owed: max(-balance, 0),
 		Demand: whole(max(p.demand.fast, p.demand.slow)) / micro,
 		Waits:  waits, Total: p.total, Foreign: p.answer.Foreign, Count: p.count(now, x.number),
+		Standby: p.draws.report(now),
 	}
 }
 
@@ -215,7 +230,7 @@ func (p *Period) Report(now int64, urgent bool) quota.PeriodReport {
 func (p *Period) Follow() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.received, p.returned, p.keeping = 0, 0, false
+	p.received, p.returned, p.keeping, p.draws.stamp = 0, 0, false, 0
 }
 
 // Apply takes in an answer to the report that was sent at nonce. Answers that come twice
@@ -242,6 +257,7 @@ func (p *Period) Apply(now, nonce int64, a quota.PeriodAnswer) {
 		p.late = now >= end
 	}
 	p.total = max(p.total, a.Total)
+	p.applyPromise(now, nonce, end, a)
 	if add := a.Granted - p.received; add > 0 {
 		p.received = a.Granted
 		x.bucket.Reshape(now, limit.Share{Capacity: quota.MaxCapacity, Low: p.answer.Keep / 2 * micro}, add*micro)
@@ -275,5 +291,5 @@ func (p *Period) Status(now int64) PeriodStatus {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	x := p.piece.Load()
-	return PeriodStatus{Number: x.number, Level: x.bucket.Level(now) / micro, Rest: p.elsewhere.Load(), Left: max(p.answered+p.answer.Left-now, 0), Foreign: p.answer.Foreign}
+	return PeriodStatus{Number: x.number, Level: x.bucket.Level(now) / micro, Rest: p.elsewhere.Load(), Left: max(p.answered+p.answer.Left-now, x.end.Load()-now, 0), Foreign: p.answer.Foreign}
 }

@@ -36,7 +36,14 @@ func (p *Period) Unspent(now int64) Unspent {
 func (p *Period) Resume(now int64, u Unspent) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.begin(now, u.Number, now+u.Left)
+	switch x := p.piece.Load(); {
+	case u.Number < x.number:
+		return
+	case u.Number == x.number: // see Restore
+		x.finish(now + u.Left)
+	default:
+		p.begin(now, u.Number, now+u.Left)
+	}
 	p.total, p.answer.Foreign = u.Total, u.Foreign
 	p.elsewhere.Store(u.Rest)
 	p.piece.Load().bucket.Reshape(now, limit.Share{Capacity: quota.MaxCapacity}, min(max(u.Level, 0), quota.MaxCapacity/micro)*micro)

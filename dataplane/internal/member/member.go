@@ -101,6 +101,7 @@ type Member struct {
 	purges purges
 	kept   kept
 	past   past
+	draws  drawFile
 }
 
 // Options are what a Member is made with.
@@ -108,7 +109,11 @@ type Options struct {
 	Node        string // id
 	Incarnation string // new for each process
 	AddrKey     [16]byte
-	Saved       Saved // of the process before
+	Saved       Saved    // of the process before
+	Draws       DrawFile // likewise
+	// WriteDraws replaces that file and waits for the disk; false = it has failed. Without it
+	// the node gets no standby shares of periods.
+	WriteDraws func(DrawFile) bool
 }
 
 // New makes the member of a process that starts at now.
@@ -126,6 +131,7 @@ func New(now int64, o Options, e Effects) *Member {
 	m.Closures.Join(o.Incarnation, m.Led)
 	m.kept.Saved = o.Saved
 	m.past = newPast(now, o.Saved)
+	m.restoreDraws(now, o)
 	return m
 }
 
@@ -159,6 +165,7 @@ func (m *Member) AsksUsage(now int64) bool { return m.asks.Load() && m.Led(now) 
 // Signal delivers or the member was told something.
 func (m *Member) Advance(now int64) (next int64) {
 	m.resume(now)
+	m.draw(now)
 	urgentAt := min(m.Limits.urgentAt(m.nodes), m.Periods.urgentAt())
 	due := min(m.tickAt, urgentAt)
 	if m.urgent.Load() {
@@ -229,6 +236,7 @@ func (m *Member) send(r wire.Report) {
 // Leave, in case that the report is lost.
 func (m *Member) Leave(now int64) {
 	m.forget() // before the leader may give it away
+	m.draw(now)
 	self := m.effects.Self()
 	m.statsAt = now // the last requests are in there
 	r := m.draft(now, status.Gone)

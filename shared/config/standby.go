@@ -1,0 +1,31 @@
+package config
+
+import (
+	"cmp"
+	"time"
+)
+
+// planStandby sets how much of each period all nodes together may be promised for an outage of
+// the leader. A node that vanishes with its disk forfeits its part, so a long period offers only
+// what the account's other windows could admit during hold, and a quarter of its limit at most.
+func planStandby(p *Plan, windows []Window) {
+	length := func(w *Window) float64 {
+		return float64(cmp.Or(p.Windows[w.Of].Per.Length(), 28*24*time.Hour))
+	}
+	for i := range windows {
+		w := &windows[i]
+		if w.Kind != Period || w.OnDisconnect == DisconnectClosed {
+			continue
+		}
+		limit, hold := float64(w.Limit), float64(w.Hold)
+		most := limit / 4
+		for j := range windows {
+			if other := &windows[j]; j != i {
+				requests := float64(other.Limit) / float64(other.Usual) * (hold/length(other) + 2) // partial periods at both ends
+				most = min(most, requests*float64(w.Usual))
+			}
+		}
+		// Twice the even pace, with room for requests that spread unevenly over the nodes.
+		w.Standby = Units(min(max(most, 3*limit*hold/length(w)), limit))
+	}
+}
