@@ -38,8 +38,8 @@ type place struct {
 }
 
 // Obstacles lists, after a refused Reserve, the accounts whose turn can come within patience
-// nanoseconds, the earliest first. It corrects the refusal if another quota would refuse for
-// longer than the one that was asked first.
+// nanoseconds, the earliest first. It corrects the refusal if another quota, or a queue
+// that has formed since, would refuse for longer.
 func (t *Ticket) Obstacles(now, patience int64, r *Reservation, p *Provider, q *protocol.Request, elsewhere bool) (all []Obstacle) {
 	if p.State(now) == outcome.Open {
 		return nil
@@ -119,7 +119,7 @@ func (t *Ticket) refusedBy(q *Quota) *Decision {
 
 // blame makes an obstacle the refusal, if the caller would come back too early otherwise.
 func (t *Ticket) blame(now int64, o *Obstacle) {
-	if !o.Known || t.Refusal.Quota == o.quota || t.Refusal.Quota == nil || o.Wait <= t.Refusal.RetryAfter {
+	if !o.Known || t.Refusal.Quota == nil || o.Wait <= t.Refusal.RetryAfter {
 		return
 	}
 	t.Refusal = Refusal{}
