@@ -84,6 +84,9 @@ func (lang *language) newWindowView(now time.Time, unit string, w status.Window)
 	if w.Foreign > 0 {
 		v.More = lang.join(v.More, lang.say("%s of it used by others", lang.amount(w.Foreign)))
 	}
+	if w.NoStandby > 0 {
+		v.More = lang.join(v.More, lang.say("too small for %s without a controller", lang.plural(w.NoStandby, "node")))
+	}
 	if w.Standby > 0 {
 		v.More = lang.join(v.More, lang.say("%s usable without a controller", lang.amount(w.Standby)))
 	}

@@ -94,8 +94,9 @@ var chineseTexts = map[string]string{
 	// Accounts.
 	"Account": "账户", "Account %s": "账户 %s", "Change…": "修改…", "Key %s: %s": "密钥 %s：%s",
 	"%s of the %s": "%[2]s：已用 %[1]s", "%s of it used by others": "其中 %s 由其他程序使用",
-	"%s usable without a controller": "没有控制面时可用 %s",
-	"renews at %s":                   "%s 重置", "renews on %s": "%s重置", "lasts until %s": "预计用到 %s", "spent until %s": "已用完，%s 重置",
+	"too small for %s without a controller": "额度太小，没有控制面时 %s不可用",
+	"%s usable without a controller":        "没有控制面时可用 %s",
+	"renews at %s":                          "%s 重置", "renews on %s": "%s重置", "lasts until %s": "预计用到 %s", "spent until %s": "已用完，%s 重置",
 	"month": "本月", "day": "今日", "week": "本周", "hour": "本小时", "minute": "本分钟", "throughput": "吞吐量",
 
 	// Controllers and what they store.

@@ -23,6 +23,7 @@ type (
 type (
 	Lease          = lease.Lease
 	Ask            = lease.Ask
+	Turn           = lease.Turn
 	Period         = lease.Period
 	Window         = lease.Window
 	Bucket         = limit.Bucket

@@ -51,6 +51,7 @@ type meter struct {
 	excused quota.Holding // that much more may be used; see World.excuse
 	ideal   bucket
 	bound   bucket
+	sliding slidingMeter // in place of both, of a sliding window
 	worst   int64
 	bins    []int // admitted in each 20 ms
 	idealIn []int
@@ -116,9 +117,7 @@ func (m *meter) pardon(h quota.Holding) {
 
 func (m *meter) offer(units int64) {
 	m.w.result.Offered += int(units)
-	m.ideal.accrue(m.w.now)
-	if m.ideal.level >= units*quota.Token {
-		m.ideal.level -= units * quota.Token
+	if m.idealTakes(units * quota.Token) {
 		m.w.result.Ideal += int(units)
 		m.idealIn[m.w.now/bin] += int(units)
 	}
@@ -127,10 +126,8 @@ func (m *meter) offer(units int64) {
 func (m *meter) admit(units int64) {
 	m.w.result.Admitted += int(units)
 	m.bins[m.w.now/bin] += int(units)
-	m.bound.accrue(m.w.now)
-	m.bound.level -= units * quota.Token // below 0 it IS the excess of the worst window
-	if -m.bound.level > m.worst {
-		m.worst = -m.bound.level
+	if excess := m.excess(units * quota.Token); excess > m.worst {
+		m.worst = excess
 		if m.worst > m.slack() {
 			m.w.fail("window", "%s: %d micro-tokens too many", m.name, m.worst)
 		}
@@ -172,7 +169,9 @@ func (m *meter) check() {
 		}
 		s := n.member.Limits.Lease(n.look(), m.name).Status(n.look())
 		held[n.id] = quotaState{n.member.Epoch(), n.left, s.Term, s.Received, s.Returned}
-		rate += s.Held.Rate
+		if !s.Pooled {
+			rate += s.Held.Rate
+		}
 		tokens += s.Level
 	}
 	settled := false
@@ -185,7 +184,7 @@ func (m *meter) check() {
 			continue
 		}
 		if l == w.newest() {
-			settled = s.Pool.Rate >= 0 && s.Pool.Capacity >= 0 && s.Unheard == 0
+			settled = s.Pool.Rate >= 0 && s.Pool.Capacity >= 0 && s.Overshoot == 0 && s.Unheard == 0
 		}
 		heard := l == w.newest() // a deposed leader's pool is lost when no node goes by its accounts
 		for _, a := range s.Accounts {
@@ -195,11 +194,18 @@ func (m *meter) check() {
 			}
 			heard = true
 			down, back := a.Granted.Minus(n.received), n.returned.Minus(a.Returned)
-			tokens += max(down.Tokens, 0) + max(back.Tokens, 0)
-			rate += max(down.Rate, 0) + max(back.Rate, 0)
+			if !a.Sublet && a.Standby > 0 { // tokens whose room an owner has taken back are void on arrival
+				down.Tokens, back.Tokens = down.Tokens-max(a.Standby-n.received.Minus(n.returned).Capacity, 0), 0
+			}
+			if s.Pool.Capacity >= 0 || s.Overshoot > 0 {
+				tokens += max(down.Tokens, 0) + max(back.Tokens, 0)
+			}
+			if !a.Sublet {
+				rate += max(down.Rate, 0) + max(back.Rate, 0)
+			}
 		}
 		if heard && (l == w.newest() || !s.Waits) {
-			rate += max(s.Pool.Rate, 0)
+			rate += s.Earning
 			tokens += s.Level
 		}
 	}

@@ -180,6 +180,9 @@ func RestoreRevision(i int) func(*World) {
 
 // Recover ends all faults: the network is whole, and a leader leads.
 func Recover(w *World) {
+	for _, n := range w.nodes {
+		n.deaf = false
+	}
 	w.store.down = false
 	Cut(-1, false)(w)
 	Slow(-1, 0, 0)(w)

@@ -85,7 +85,7 @@ func (w *World) receive(l *leader, n *node, r wire.Report) {
 	if w.Broken {
 		r.Limits = w.forged(n, r.Limits)
 	}
-	l.core.Report(l.time(), n.id, r)
+	l.core.Report(l.time(), n.id, w.asRelease(n, r))
 }
 
 // forged makes the leader believe that its cuts have been obeyed already.

@@ -8,6 +8,7 @@ type process struct {
 	up      bool
 	cut     bool  // from the network
 	mute    bool  // what it sends is lost, it hears all
+	deaf    bool  // what it is sent is lost, all hear it
 	slow    int64 // what it sends takes up to that much longer, 7/8 of it at least
 	late    int64 // and what it hears
 	stopped int64 // until then, as by SIGSTOP
@@ -71,7 +72,7 @@ func (w *World) send(from, to *process, do func()) {
 		if w.Late > 0 && w.random.Float64() < w.Late {
 			d += w.random.Int64N(5 * second)
 		}
-		if from.cut || from.mute || to.cut {
+		if from.cut || from.mute || to.cut || to.deaf {
 			continue
 		}
 		w.after(d, func() {

@@ -33,7 +33,7 @@ type node struct {
 	reading     bool  // the configuration
 	balanced    bool  // the balancer sends requests to it
 	oldest      int64 // when the oldest response was stored that it has; 0 = none
-	asks        []waiting
+	asks        []*waiting
 	plain       *baseline
 	forged      quota.Sum // see World.Broken
 	said        quota.Report

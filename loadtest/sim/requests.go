@@ -32,7 +32,17 @@ func (w *World) request(i int, cost int64) {
 // waiting is a request that waits for tokens.
 type waiting struct {
 	*data.Ask
-	cost int64
+	cost  int64
+	timer int // the number of the newest: only that one counts
+}
+
+// turn is the place of a request that arrives now.
+func (w *World) turn(n *node) data.Turn {
+	t := data.Turn{Arrived: n.time()}
+	if w.MaxWait > 0 && !w.isOlder(n) {
+		t.Deadline = t.Arrived + w.MaxWait
+	}
+	return t
 }
 
 func (w *World) take(n *node, cost int64) {
@@ -44,51 +54,61 @@ func (w *World) take(n *node, cost int64) {
 		return // it is not limited, and not counted
 	}
 	units := cost * int64(config.Unit)
-	if _, d := n.window.Take(n.time(), units); d.OK {
+	if c, d := n.window.Take(n.time(), units); d.OK {
+		c.Written(n.time())
 		w.admit(n, cost)
-	} else if ask := n.window.Ask(n.time(), units, d); ask == nil {
+	} else if ask := n.window.Queue(n.time(), units, d, w.turn(n)); ask == nil {
 		w.refuse(cost)
 	} else if w.NoPark {
 		ask.End()
 	} else {
-		w.wait(n, waiting{ask, cost})
+		w.wait(n, &waiting{Ask: ask, cost: cost})
 	}
 	w.signalled(n)
 }
 
 // wait lets a request wait for tokens.
-func (w *World) wait(n *node, ask waiting) {
-	inc := n.incarnation
+func (w *World) wait(n *node, ask *waiting) {
 	n.asks = append(n.asks, ask)
+	w.poll(n, ask)
 	w.served(n) // tokens may have come since it was refused
-	w.after(ask.Patience(), func() {
-		if n.incarnation != inc || !slices.Contains(n.asks, ask) {
-			return
-		}
-		w.handle(&n.process, func() { w.served(n) }) // at the last moment, perhaps
-		if slices.Contains(n.asks, ask) {
-			n.asks = slices.DeleteFunc(n.asks, func(a waiting) bool { return a == ask })
-			ask.End()
-			w.refuse(ask.cost)
-		}
-	})
 }
 
-// served looks who has got what he waited for, or has to wait no longer.
+// poll ends a wait that is over, or sets its timer.
+func (w *World) poll(n *node, ask *waiting) {
+	ask.timer++
+	if d, timer := ask.Poll(n.time()), ask.timer; d > 0 {
+		w.after(d+1, func() {
+			w.handle(&n.process, func() {
+				if ask.timer == timer && slices.Contains(n.asks, ask) {
+					w.poll(n, ask)
+					w.served(n)
+					w.signalled(n)
+				}
+			})
+		})
+		return
+	}
+	n.asks = slices.DeleteFunc(n.asks, func(a *waiting) bool { return a == ask })
+	if !ask.End().OK {
+		w.refuse(ask.cost)
+		return
+	}
+	c := ask.Charge()
+	c.Written(n.time())
+	w.admit(n, ask.cost)
+}
+
+// served looks who has got what he waited for, has to wait no longer, or is the first now.
 func (w *World) served(n *node) {
-	n.asks = slices.DeleteFunc(n.asks, func(ask waiting) bool {
+	for i := 0; i < len(n.asks); i++ {
 		select {
-		case <-ask.Done():
+		case <-n.asks[i].Done():
+			w.poll(n, n.asks[i])
+			i = -1
 		default:
-			return false
 		}
-		if ask.End().OK {
-			w.admit(n, ask.cost)
-		} else {
-			w.refuse(ask.cost)
-		}
-		return true
-	})
+	}
 }
 
 func (w *World) refuse(cost int64) {

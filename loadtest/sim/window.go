@@ -67,7 +67,8 @@ func (x *Window) mean() float64 {
 
 // windowParams are those of a window that is a bucket.
 func windowParams(w config.Window) quota.Params {
-	return quota.Params{Num: w.Num, Den: w.Den, Burst: int64(w.Burst / config.Unit), Hold: int64(w.Hold), OnDisconnect: quota.OnDisconnect(w.OnDisconnect)}
+	return quota.Params{Num: w.Num, Den: w.Den, Burst: int64(w.Burst / config.Unit), Hold: int64(w.Hold), OnDisconnect: quota.OnDisconnect(w.OnDisconnect),
+		Window: int64(w.Sliding), Slots: int64(w.Most / config.Unit)}
 }
 
 // perSecond is how many requests come in a second at a demand of 1.

@@ -38,6 +38,8 @@ type Config struct {
 	Encoded           bool    // messages go through their encoding, as on the wire
 	Drift             bool    // clocks run up to 1/2000 too fast or too slow
 	NoPark            bool    // refused requests never wait
+	MaxWait           int64   // for how long they wait for their turn
+	Older             int     // so many nodes, the first ones, begin as release 8555a26
 	Broken            bool    // the leader frees a cut when it asks for it: the negative control
 	CheckEvery        int64   // 0 = never
 	Faults            []Fault
@@ -79,6 +81,7 @@ type World struct {
 	names    []string          // the same, in order
 	total    *total            // of Config.Window, if that has periods
 	provider provider
+	upgraded map[string]bool // see Config.Older; false = it was rolled back
 }
 
 // store is what is durable.

@@ -17,6 +17,20 @@ func StandbyShare(w config.Window, nodes int) int64 {
 	return p.split(p.pool(p.Limit), nodes)
 }
 
+// WithoutStandby is how many of so many nodes serve nothing of a window, of any kind, while no
+// leader is available, because it is too small to give each one usual request.
+func WithoutStandby(w config.Window, nodes int) int {
+	switch {
+	case nodes == 0 || w.OnDisconnect == config.DisconnectClosed:
+		return 0
+	case w.Kind != config.Period:
+		return nodes - quota.Owners(int64(w.Most), max(int64(w.Usual), 1), nodes)
+	case StandbyShare(w, nodes) == 0:
+		return nodes
+	}
+	return 0
+}
+
 // pool is how much of what is left may be promised. The remainder serves requests without a recall.
 func (p Params) pool(left int64) int64 { return max(min(p.Standby, left-left/16), 0) }
 

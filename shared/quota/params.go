@@ -28,6 +28,10 @@ type Params struct {
 	OnDisconnect OnDisconnect // "" is Share
 	Hold         int64        // nanoseconds; 0 is DefaultHold
 	Costs
+	// Window is the length of a sliding window of Slots tokens, in nanoseconds; 0 = a bucket.
+	// Its rate only says who owns which part. It and Burst are the bucket that stands in for
+	// the window while nodes take part that know none.
+	Window, Slots int64
 }
 
 // Rate is the rate in nano-tokens per second, rounded down: of one token a day
@@ -44,8 +48,19 @@ func (p Params) Rate() int64 {
 	return int64(min(quo, MaxRate))
 }
 
-// Capacity is the burst in micro-tokens.
-func (p Params) Capacity() int64 { return clamp(p.Burst, MaxCapacity/Token) * Token }
+// Capacity is the burst, or the slots, in micro-tokens.
+func (p Params) Capacity() int64 {
+	if p.Window > 0 && p.Slots > 0 {
+		return min(p.Slots, MaxCapacity/Token) * Token
+	}
+	return clamp(p.Burst, MaxCapacity/Token) * Token
+}
+
+// Owners is how many of so many nodes get a standby share of a thin limit: as many as its
+// capacity has a usual request for.
+func Owners(capacity, usual int64, nodes int) int {
+	return int(max(min(int64(nodes), capacity/usual), 1))
+}
 
 // Lease is how long a node may use what it holds, from its last answered report.
 func (p Params) Lease() int64 {
@@ -80,7 +95,7 @@ func (p Params) Every() int64 {
 // and why. In pieces it would leave fractions of tokens everywhere, so its
 // tokens stay with the leader, whole, and a node asks for each when it is
 // needed: a request waits for one round trip instead of being refused wrongly.
-// Nothing is admitted while the leader is away.
+// Without a leader nodes use their standby shares.
 func Thin(p Params, nodes int) (thin bool, why string) {
 	rate, burst, n := p.Rate(), p.Capacity(), int64(max(nodes, 1))
 	if !p.IsThin(rate, burst, nodes) {

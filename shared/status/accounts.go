@@ -34,15 +34,16 @@ const (
 
 // Window is a limit of an account in units over a time.
 type Window struct {
-	Name     string     `json:"name"`
-	Limit    float64    `json:"limit"`
-	Used     float64    `json:"used" doc:"Of a window that earns all the time: what it has to earn until it is full."`
-	Foreign  float64    `json:"foreign" doc:"The part of used that this cluster did not use, by the word of an operator; below 0 if it is said to be less than the cluster has counted."`
-	Reserved float64    `json:"reserved" doc:"Handed out to nodes, or about to be, and not used. It is not in used."`
-	Standby  float64    `json:"standby,omitempty" doc:"Of a period: what nodes may still spend without a controller. It is in neither used nor reserved."`
-	ResetsAt *time.Time `json:"resets_at" doc:"When the window begins anew; null if it earns all the time."`
-	Forecast *time.Time `json:"forecast_at" doc:"When it will be spent at the pace of the last day, or of the last hour for windows of up to a day; null if not before resets_at."`
-	Closed   *Closed    `json:"closed,omitempty" doc:"While a response of the provider keeps the window closed."`
+	Name      string     `json:"name"`
+	Limit     float64    `json:"limit"`
+	Used      float64    `json:"used" doc:"Of a window that earns all the time: what it has to earn until it is full."`
+	Foreign   float64    `json:"foreign" doc:"The part of used that this cluster did not use, by the word of an operator; below 0 if it is said to be less than the cluster has counted."`
+	Reserved  float64    `json:"reserved" doc:"Handed out to nodes, or about to be, and not used. It is not in used."`
+	Standby   float64    `json:"standby,omitempty" doc:"Of a period: what nodes may still spend without a controller. It is in neither used nor reserved."`
+	NoStandby int        `json:"nodes_without_standby,omitempty" doc:"How many nodes refuse all requests without a controller, because the window is too small to give each one."`
+	ResetsAt  *time.Time `json:"resets_at" doc:"When the window begins anew; null if it earns all the time."`
+	Forecast  *time.Time `json:"forecast_at" doc:"When it will be spent at the pace of the last day, or of the last hour for windows of up to a day; null if not before resets_at."`
+	Closed    *Closed    `json:"closed,omitempty" doc:"While a response of the provider keeps the window closed."`
 }
 
 // Closed says why a provider's response has closed a window or a key, and for how long.
@@ -81,7 +82,12 @@ const (
 // describeAccounts are the accounts of a provider. unused are the keys that a node does not
 // use, as ACCOUNT/KEY.
 func describeAccounts(c Cluster, provider string, unused map[string]bool) []Account {
-	all := []Account{}
+	all, nodes := []Account{}, 0
+	for i := range c.Members {
+		if c.Window != nil && c.Members[i].State != Gone {
+			nodes++
+		}
+	}
 	for _, r := range c.Document.ProviderAccounts(provider) {
 		a := Account{Name: r.Label, Plan: r.Plan, Unit: r.Rules.Unit, State: AccountNoKey}
 		for _, k := range r.Keys {
@@ -98,6 +104,7 @@ func describeAccounts(c Cluster, provider string, unused map[string]bool) []Acco
 				known, _ = c.Window(w)
 			}
 			a.Windows = append(a.Windows, describeWindow(w, known))
+			a.Windows[len(a.Windows)-1].NoStandby = period.WithoutStandby(w, nodes)
 			by, closed := c.Closed[w.Name]
 			if closed {
 				a.Windows[len(a.Windows)-1].Closed = describeClosed(by)

@@ -92,6 +92,8 @@ type Bound struct {
 	Rate  int64 `json:"rate"`
 	Usual int64 `json:"usual"` // cost of a request
 	Hold  int64 `json:"hold"`
+	// Standby is the capacity of a standby share. Usual is 0 if the node has no other.
+	Standby int64 `json:"standby,omitempty"`
 }
 
 // Outdated is what remains known if newer bounds may have been lost: the length of the
@@ -110,7 +112,7 @@ func (b *Bounds) Outdated() *Bounds {
 // Possible reports whether all values are in range.
 func (b *Bounds) Possible() bool {
 	for _, x := range b.Limits {
-		if x.Rate < 0 || x.Rate > quota.MaxRate || x.Usual <= 0 || x.Usual > quota.MaxCapacity || x.Hold < 0 {
+		if x.Rate < 0 || x.Rate > quota.MaxRate || x.Usual < 0 || x.Standby < 0 || x.Standby > quota.MaxCapacity || x.Usual > quota.MaxCapacity || x.Hold < 0 {
 			return false
 		}
 	}

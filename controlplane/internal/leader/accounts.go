@@ -75,7 +75,8 @@ func (l *Leader) followAccounts(now time.Time, earlier *config.Document) {
 		}
 		names[wire.KeyClosure(path.Dir(from), path.Base(from))] = to
 	}
-	for _, m := range period.Moves(earlier, l.doc) {
+	moves := period.Moves(earlier, l.doc)
+	for _, m := range moves {
 		if l.closable[m.From.Window] {
 			l.periods.reused[m.From.Window] = l.origin.Revision
 		}
@@ -83,7 +84,12 @@ func (l *Leader) followAccounts(now time.Time, earlier *config.Document) {
 		if m.From.Account != m.To.Account {
 			names[wire.AccountClosure(m.From.Account)] = wire.AccountClosure(m.To.Account)
 		}
-		if b := l.limits[m.From.Window]; b != nil && !m.To.Period {
+		switch b := l.limits[m.From.Window]; {
+		case b == nil || m.To.Period:
+		case !l.closable[m.From.Window] && isRename(m, moves, earlier):
+			l.renamed[m.From.Window] = l.origin.Revision
+			l.limits[m.To.Window].Succeed(l.clock(now), b)
+		default:
 			spent[m.To.Window] += b.Spent(l.clock(now))
 		}
 	}
@@ -96,6 +102,12 @@ func (l *Leader) followAccounts(now time.Time, earlier *config.Document) {
 	if l.closures.Decided() != before {
 		l.storeClosures(now)
 	}
+}
+
+// isRename reports whether a window moves to a name that no other has or had.
+func isRename(m period.Move, all []period.Move, earlier *config.Document) bool {
+	return !slices.ContainsFunc(all, func(x period.Move) bool { return x.To.Window == m.To.Window && x.From.Window != m.From.Window }) &&
+		!slices.ContainsFunc(earlier.Windows(), func(w config.Window) bool { return w.Name == m.To.Window })
 }
 
 // adviseAccounts warns of totals and holds that would not follow a change.

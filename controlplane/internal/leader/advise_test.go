@@ -2,6 +2,7 @@ package leader
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
@@ -9,7 +10,7 @@ import (
 )
 
 // Who sets a limit that cannot be spread over the nodes is told so, and by which
-// numbers; what is not told of can be used while the controller is away.
+// numbers.
 func TestAdvise(t *testing.T) {
 	s := lead(t, Restored{})
 	for i := range 10 {
@@ -29,8 +30,31 @@ func TestAdvise(t *testing.T) {
 			if len(all) > 0 {
 				t.Errorf("burst %d: %+v", burst, all)
 			}
-		case len(all) != 1 || all[0].Path != "rate_limit.per_provider.up" || all[0].Message != want || !strings.Contains(all[0].Remedy, "none is admitted while the controller is away"):
+		case len(all) != 1 || all[0].Path != "rate_limit.per_provider.up" || all[0].Message != want || !strings.Contains(all[0].Remedy, "without a controller each node keeps an equal part"):
 			t.Errorf("burst %d: %+v, want %q", burst, all, want)
+		}
+	}
+}
+
+func TestAdviseOfWindowsWithoutStandby(t *testing.T) {
+	s := lead(t, Restored{})
+	for i := range 10 {
+		s.report(fmt.Sprintf("node-%d", i), "x", nil)
+	}
+	for window, want := range map[string]string{
+		"{limit: 3, per: 1s, shape: rolling}":                        "without a controller 7 of them refuse all",
+		"{limit: 5, per: minute}":                                    "without a controller 10 of them refuse all",
+		"{limit: 3, per: 1s, shape: rolling, on_disconnect: closed}": "",
+		"{limit: 10, per: 1s, shape: rolling}":                       "",
+		"{limit: 100, per: minute}":                                  "",
+	} {
+		doc, _, err := config.Parse([]byte("plans: {p: {windows: {w: " + window + "}}}\nproviders: {up: {upstream: 'http://127.0.0.1:1', plan: p}}"))
+		if err != nil {
+			t.Fatal(err)
+		}
+		all := slices.DeleteFunc(s.Advise(doc), func(p config.Problem) bool { return p.Path != "providers.up" })
+		if (len(all) == 0) != (want == "") || want != "" && !strings.HasSuffix(all[0].Message, want) {
+			t.Errorf("%s: %+v, want %q", window, all, want)
 		}
 	}
 }

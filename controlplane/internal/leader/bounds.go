@@ -59,10 +59,10 @@ func (l *Leader) propose(now int64, id string, n *node) *wire.Bounds {
 	for name, old := range b.allowed {
 		x := next.Limits[name]
 		if !lower && x.Rate > 0 && old.Rate < quota.MaxRate {
-			x.Rate = max(x.Rate, old.Rate)
+			x.Rate, x.Standby = max(x.Rate, old.Rate), max(x.Standby, old.Standby)
 			next.Limits[name] = x
 		}
-		b.allowed[name] = wire.Bound{Rate: min(old.Rate, x.Rate), Usual: min(old.Usual, x.Usual), Hold: min(old.Hold, x.Hold)}
+		b.allowed[name] = wire.Bound{Rate: min(old.Rate, x.Rate), Usual: min(old.Usual, x.Usual), Hold: min(old.Hold, x.Hold), Standby: min(old.Standby, x.Standby)}
 	}
 	if next.Silent {
 		b.allowed = nil
@@ -161,7 +161,7 @@ func (l *Leader) reviewBounds(now time.Time, m membership.Node, n *node) {
 // tooHigh reports whether lowering the bounds is worth a write.
 func tooHigh(written, needed *wire.Bounds) bool {
 	for name, x := range written.Limits {
-		if y := needed.Limits[name]; y.Rate < x.Rate-x.Rate/4 || y.Hold < x.Hold-x.Hold/20 || y.Usual < x.Usual {
+		if y := needed.Limits[name]; y.Rate < x.Rate-x.Rate/4 || y.Hold < x.Hold-x.Hold/20 || y.Usual < x.Usual || y.Standby < x.Standby-x.Standby/4 {
 			return true
 		}
 	}

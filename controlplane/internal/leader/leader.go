@@ -68,6 +68,7 @@ type Leader struct {
 	places         map[string]int              // the index of each provider in the report at hand
 	limits         map[string]*ledger.Ledger   // by name on the wire
 	refusing       map[string]refusing         // by the same
+	renamed        map[string]uint64           // the revision since which a name is a former one
 	periods        periods
 	addresses      *ledger.Addresses // nil = there is no limit per address
 	purges         []wire.Purge      // as stored
@@ -157,6 +158,7 @@ func (l *Leader) begin(now time.Time, r Restored) {
 		lowering:     make(map[string]bool),
 		progress:     l.progress + 1, // who waits looks again
 		refusing:     make(map[string]refusing),
+		renamed:      make(map[string]uint64),
 		periods:      newPeriods(r),
 		purges:       r.Purges,
 		closures:     closures.New(now, r.Epoch, r.Closures),

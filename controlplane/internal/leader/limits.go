@@ -1,11 +1,14 @@
 package leader
 
 import (
+	"fmt"
+	"slices"
 	"time"
 
 	"apiproxy.internal/controlplane/internal/events"
 	"apiproxy.internal/controlplane/internal/ledger"
 	"apiproxy.internal/shared/config"
+	"apiproxy.internal/shared/period"
 	"apiproxy.internal/shared/quota"
 	"apiproxy.internal/shared/status"
 	"apiproxy.internal/shared/wire"
@@ -24,6 +27,8 @@ func (l *Leader) configureLimits(now time.Time) {
 	renew := false
 	for name, c := range limitsOf(l.doc) {
 		if b := l.limits[name]; b != nil {
+			delete(l.renamed, name)
+			b.Resume(l.clock(now))
 			b.Configure(l.clock(now), c)
 			if b.Lowering() {
 				l.lowering[name] = true
@@ -49,7 +54,8 @@ func limitsOf(doc *config.Document) map[string]quota.Params {
 		if w.Kind == config.Bucket {
 			limits[w.Name] = quota.Params{
 				Num: w.Num, Den: w.Den, Burst: int64(w.Burst / config.Unit), OnDisconnect: quota.OnDisconnect(w.OnDisconnect), Hold: int64(w.Hold),
-				Costs: quota.Costs{Usual: max(micro(w.Usual), 1), Dearest: micro(w.Dearest)},
+				Costs:  quota.Costs{Usual: max(micro(w.Usual), 1), Dearest: micro(w.Dearest)},
+				Window: int64(w.Sliding), Slots: int64(w.Most / config.Unit),
 			}
 		}
 	}
@@ -79,11 +85,14 @@ func (l *Leader) reportLimits(now time.Time, n *node, r *wire.Report) (answers m
 		l.updateBounds(now, r.Node)
 		return nil
 	}
-	opening, outdated := false, false
+	opening, outdated, news := false, false, []string(nil)
 	for name, said := range r.Limits {
 		b := l.limits[name]
 		if b == nil {
 			continue
+		}
+		if revision, former := l.renamed[name]; former && r.Revision >= revision {
+			b.Moved(r.Node)
 		}
 		if a, ok := b.Report(l.clock(now), r.Node, n.ordinal, said); ok {
 			if answers == nil {
@@ -91,12 +100,16 @@ func (l *Leader) reportLimits(now time.Time, n *node, r *wire.Report) (answers m
 			}
 			answers[name] = a
 		}
+		if b.HasNews() {
+			news = append(news, name)
+		}
 		if l.lowering[name] {
 			l.lowered(name)
 		}
 		opening, outdated = opening || b.Opening(), outdated || b.BoundOutdated()
 		l.later = max(l.later, b.Deposed())
 	}
+	l.tellNews(now, news)
 	if w := n.bounds.written; outdated || !opening && n.heard && w != nil && w.Unknown > 0 {
 		l.updateBounds(now, r.Node)
 	}
@@ -104,6 +117,16 @@ func (l *Leader) reportLimits(now time.Time, n *node, r *wire.Report) (answers m
 		l.effects.Renew()
 	}
 	return answers
+}
+
+// tellNews sends other nodes what a report has changed for them of these limits.
+func (l *Leader) tellNews(now time.Time, names []string) {
+	slices.Sort(names) // a simulation has to repeat
+	for _, name := range names {
+		l.limits[name].News(l.clock(now), func(id string, a quota.Answer) {
+			l.answer(now, l.nodes[id], limitAnswers{limits: map[string]quota.Answer{name: a}}, false)
+		})
+	}
 }
 
 // Lowering reports whether nodes that are heard still hold more of a limit than
@@ -185,21 +208,36 @@ func (l *Leader) Shares(now time.Time) map[string]map[string]status.Share {
 			if all[a.ID] == nil {
 				all[a.ID] = make(map[string]status.Share)
 			}
-			all[a.ID][name] = status.Share{Rate: float64(a.Held.Rate) / quota.PerSecond, Burst: a.Held.Capacity / quota.Token}
+			all[a.ID][name] = status.Share{Rate: float64(a.Held.Rate) / quota.PerSecond, Burst: max(a.Held.Capacity, a.Standby) / quota.Token}
 		}
 	}
 	return all
 }
 
-// Advise warns of limits that are too thin to be spread over the nodes there are.
+// Advise warns of limits and windows that are too small to be spread over the nodes there are.
 func (l *Leader) Advise(doc *config.Document) (all []config.Problem) {
-	all = l.adviseAccounts(doc)
+	all, nodes := l.adviseAccounts(doc), len(l.live())
 	for _, limit := range doc.RateLimit.Shared() {
-		if thin, why := quota.Thin(params(limit.Limit), len(l.live())); thin {
+		p := params(limit.Limit)
+		if thin, why := quota.Thin(p, nodes); thin {
+			without := "each node keeps an equal part"
+			if n := nodes - quota.Owners(p.Capacity(), p.One(), nodes); n > 0 || p.OnDisconnect == quota.Closed {
+				without = "some nodes admit nothing"
+			}
 			all = append(all, config.Problem{
 				Path:    limit.Path(),
 				Message: "is thin for this many nodes: " + why,
-				Remedy:  "its tokens stay with the controller: a request may wait for one round trip, and none is admitted while the controller is away; raise the burst to spread it",
+				Remedy:  "its tokens stay with the controller: a request waits for one round trip, and without a controller " + without + "; raise the burst to spread it",
+			})
+		}
+	}
+	for _, w := range doc.Windows() {
+		if n := period.WithoutStandby(w, nodes); n > 0 {
+			provider, _ := accountLabel(doc, w.Account)
+			all = append(all, config.Problem{
+				Path:    "providers." + provider,
+				Message: fmt.Sprintf("the window %s of account %s is too small to give each of %d nodes one request: without a controller %d of them refuse all", w.Of, w.Account, nodes, n),
+				Remedy:  "run three controllers, or fewer nodes",
 			})
 		}
 	}

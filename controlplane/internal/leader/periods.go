@@ -276,7 +276,7 @@ func (l *Leader) WindowStatus(now time.Time, w config.Window) (s period.Status, 
 	x := b.Status(l.clock(now))
 	s.Limit, s.Free = int64(w.Limit), x.Level/micro(1)
 	s.Unspent = s.Free + x.InHand/micro(1)
-	s.Used = int64(float64(w.Limit) * max(1-float64(s.Unspent)/float64(max(w.Most, 1)), 0))
+	s.Used = int64(float64(w.Limit) * max(1-float64(s.Unspent)/float64(max(x.Capacity/micro(1), 1)), 0))
 	return s, true
 }
 

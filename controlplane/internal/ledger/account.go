@@ -77,24 +77,32 @@ func (l *Ledger) adopt(m *member, r quota.Report) bool {
 		return false
 	}
 	switch {
+	case !l.adoptShape(m, r):
+		m.term, m.drop = 0, true
+		return false
 	case m.unheard:
 		if h.Rate > quota.MaxRate-l.held.Rate || h.Capacity > quota.MaxCapacity-l.held.Capacity {
 			return false
 		}
 		found(h.Rate, &l.unknown.Rate, &l.higher.Rate)
-		found(h.Capacity, &l.unknown.Capacity, &l.higher.Capacity)
 		l.setHeld(m, h)
+		l.setStandby(m, r.Standby, 0, r.Stamp != 0)
+		found(m.firm(), &l.unknown.Capacity, &l.higher.Capacity) // what it has borrowed is another's
+		if m.pooled && l.at < later(l.lead, Inherited{}.End()) {
+			l.overlap = l.at + quota.Stretch(quota.StandbyAfter)
+		}
 		l.heard(m)
 		// It takes tokens from our answers alone now. But its lease may run from an
 		// answer of the leader before, to a later report than the one that we answered
 		// first: its end stays what that leader may have promised, if that is later.
 		m.answered, m.until = m.said, max(m.until, m.promised)
 		l.spill() // it may hold more than was reserved, if the limit was higher
-	case h.Rate > m.held.Rate || h.Capacity > m.held.Capacity:
+	case h.Rate > m.held.Rate || h.Capacity > m.held.Capacity || r.Standby > m.standby.capacity:
 		m.term, m.drop = 0, true // more than is reserved for it: it was not dead, or a clock is broken
 		return false
 	default:
 		l.setHeld(m, h)
+		l.setStandby(m, r.Standby, 0, r.Stamp != 0)
 	}
 	m.granted, m.returned, m.refunded = r.Received, r.Returned, r.Refunded
 	m.adopted = r.Received
@@ -103,7 +111,9 @@ func (l *Ledger) adopt(m *member, r quota.Report) bool {
 		m.refused--
 	}
 	m.live, m.aged, m.drop, m.lost = true, false, false, lostShare{}
+	m.capable, m.told, m.raised = r.Pools, quota.Answer{}, 0
 	l.live++
+	l.recount()
 	return true
 }
 
@@ -114,6 +124,10 @@ func (l *Ledger) takeBack(m *member, r quota.Report) bool {
 		return false
 	}
 	m.returned = r.Returned
+	if m.restores() { // the node may have filled their room again
+		p.Tokens = 0
+	}
+	l.confirmStandby(m, r)
 	if r.Received != m.adopted { // a grant of ours has replaced any earlier leader's lease
 		m.until = m.promised
 	}
@@ -132,8 +146,11 @@ func (l *Ledger) closeAccount(m *member) {
 	if m.live {
 		m.live = false
 		l.live--
+		l.recount()
 	}
-	m.term, m.level, m.wanted = 0, 0, 0
+	m.term, m.wanted = 0, 0
+	l.note(0, m, quota.Report{})
+	l.dequeue(m)
 	l.wants(m, 0, 0)
 }
 

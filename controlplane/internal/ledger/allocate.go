@@ -24,21 +24,46 @@ func accrued(rate, d int64) int64 {
 
 // answer divides what is free and tells the node its part.
 func (l *Ledger) answer(now int64, m *member, r quota.Report) (quota.Answer, bool) {
-	if l.raised > l.confirmed {
-		return quota.Answer{}, false // for a moment: a later leader may be giving away what is new
+	l.note(now, m, r)
+	switching := l.successor == nil && l.switching(now)
+	if l.raised > l.confirmed || l.overlaps(now) {
+		return quota.Answer{}, false // for a moment: another leader may be giving away the same
 	}
 	unmet := min(max(int64(r.Refused-m.refused), 0), quota.MaxCapacity/quota.Token)
-	m.level, m.admitted, m.refused = r.Level, r.Admitted, r.Refused
+	m.admitted, m.refused = r.Admitted, r.Refused
 	if rejected := r.Rejected(); !r.Urgent && rejected > m.counted { // an urgent one may leave before the refused request begins to wait
 		l.refused += rejected - m.counted
 		m.counted = rejected
 	}
 	l.wants(m, r.Demand, m.need)
-	thin := l.params.IsThin(l.rate, l.capacity, l.live)
+	switch {
+	case l.successor != nil && !m.moved: // it goes on with what it has, as without a leader
+		if now-m.said < quota.Fresh/4 {
+			return quota.Answer{}, false
+		}
+		return l.promise(now, m, quota.Answer{Nonce: r.Nonce}), true
+	case l.successor != nil, switching, l.params.Window > 0 && !m.capable:
+		return l.drain(now, m, r)
+	case l.pools(m):
+		return l.answerPooled(now, m, r)
+	case l.sublet.Capacity > 0: // what it got would outlast the loan
+		return quota.Answer{}, false
+	}
+	return l.answerPlain(now, m, r, unmet)
+}
+
+// answerPlain is for a node that uses its share itself.
+func (l *Ledger) answerPlain(now int64, m *member, r quota.Report, unmet int64) (quota.Answer, bool) {
+	thin, pooled := l.isThin(), m.pooled || m.told.Stamp != 0 || r.Stamp != 0
+	if pooled {
+		m.told = quota.Answer{}
+		l.setStandby(m, 0, 0, false)
+		l.dequeue(m)
+	}
 	a := quota.Answer{Nonce: r.Nonce, TargetRate: m.held.Rate}
 	var part quota.Part
 	wanted, over := l.share(now, m, thin)
-	l.moveRate(m, l.allowedRate(m, wanted), &a, &part)
+	l.moveRate(m, l.allowedRate(m, wanted), false, &a, &part)
 	l.moveCapacity(m, r, &a, &part)
 	l.lend(m, r, unmet, thin, over, &part)
 	l.bound(m, r, &a)
@@ -52,13 +77,14 @@ func (l *Ledger) answer(now int64, m *member, r quota.Report) (quota.Answer, boo
 	}
 	toReturn := a.TargetRate < m.held.Rate-l.rate/50
 	lost := r.Received != m.granted && now-m.said > 4*quota.Delay
-	if part == (quota.Part{}) && !r.Urgent && !lost && a.TargetRate == m.held.Rate &&
+	if part == (quota.Part{}) && !r.Urgent && !r.Patient && !pooled && !lost && a.TargetRate == m.held.Rate &&
 		a.Cap == 0 && !m.over && a.Scarce == m.scarce && now-m.said < quota.Fresh/4 {
 		return a, false
 	}
 	m.over, m.scarce = a.Cap > 0, a.Scarce
 	m.granted = m.granted.Plus(part)
 	m.answer++
+	l.outlook(m, &a)
 	a.Seq, a.Granted, a.Now = m.answer, m.granted, toReturn
 	return l.promise(now, m, a), true
 }
@@ -137,10 +163,10 @@ func (l *Ledger) refill(rate int64) int64 {
 }
 
 // moveRate asks for the rate above wanted, or gives what is missing and free.
-func (l *Ledger) moveRate(m *member, wanted int64, a *quota.Answer, part *quota.Part) {
+func (l *Ledger) moveRate(m *member, wanted int64, exact bool, a *quota.Answer, part *quota.Part) {
 	free := l.free().Rate
 	slack := max(wanted/50, l.rate/int64(500*l.live))
-	if free < 0 {
+	if free < 0 || exact {
 		slack = 0
 	}
 	switch {
@@ -157,6 +183,9 @@ func (l *Ledger) moveRate(m *member, wanted int64, a *quota.Answer, part *quota.
 // that no longer fit in the pool.
 func (l *Ledger) moveCapacity(m *member, r quota.Report, a *quota.Answer, part *quota.Part) {
 	a.Reserve = l.reserveFor(a.TargetRate)
+	if r.Patient && len(r.Waits) > 0 && a.Reserve > 0 { // room to save up for it
+		a.Reserve = max(a.Reserve, min(r.Waits[0], l.capacity))
+	}
 	missing, free := a.Reserve-m.held.Capacity, l.free().Capacity
 	if missing > a.Reserve/10 && free > 0 {
 		l.give(m, part, min(missing, free), 0)
@@ -242,7 +271,7 @@ func (l *Ledger) serve(m *member, r quota.Report, underway int64, part *quota.Pa
 // is divided by what nodes hold. A node that is silent may hold more than all of it; the
 // others would then return everything, and refuse each request.
 func (l *Ledger) bound(m *member, r quota.Report, a *quota.Answer) {
-	if even := l.even(r); r.Level > 2*even {
+	if even := l.even(r); r.Level > 2*even && !r.Patient {
 		a.Cap = even
 	}
 	if l.free().Capacity < 0 && l.held.Capacity > 0 {

@@ -6,20 +6,25 @@ import "apiproxy.internal/shared/quota"
 // it is promised, so the next leader withholds only that for a silent node. Tokens need
 // no bound: without a rate they expire after quota.Fresh.
 type Bound struct {
-	Rate  int64 // nano-tokens per second; 0 = the node keeps nothing
-	Usual int64 // usual cost of a request, which sets the capacity kept with the rate
-	Hold  int64 // length of the lease, in nanoseconds
+	Rate    int64 // nano-tokens per second; 0 = the node keeps nothing
+	Usual   int64 // usual cost of a request, which sets the capacity kept with the rate; 0 = only Standby does
+	Hold    int64 // length of the lease, in nanoseconds
+	Standby int64 // the capacity of a standby share
 }
 
 // Unbounded is the bound of a node whose share is unknown.
 func Unbounded(hold int64) Bound {
-	return Bound{Rate: quota.MaxRate, Usual: quota.MaxCapacity / quota.ThinBurst, Hold: hold}
+	return Bound{Rate: quota.MaxRate, Usual: quota.MaxCapacity / quota.ThinBurst, Hold: hold, Standby: quota.MaxCapacity}
 }
 
 func (b Bound) known() bool { return b.Rate < quota.MaxRate }
 
 func (b Bound) holding() quota.Holding {
-	return quota.Holding{Rate: b.Rate, Capacity: quota.MaxCapacity}.Aged(quota.MaxCapacity, b.Usual)
+	h := quota.Holding{Rate: b.Rate, Capacity: b.Standby}
+	if b.Usual > 0 {
+		h.Capacity = max(h.Capacity, quota.Holding{Rate: b.Rate, Capacity: quota.MaxCapacity}.Aged(quota.MaxCapacity, b.Usual).Capacity)
+	}
+	return h
 }
 
 // Inherited is a bound that an earlier leader stored.
@@ -67,10 +72,17 @@ func (l *Ledger) allowedRate(m *member, wanted int64) int64 {
 	if need := max(wanted, m.held.Rate); need == 0 {
 		l.outdated = m.allowed.Rate > 0
 	} else {
-		l.outdated = need > m.allowed.Rate || l.params.Reclaim() > m.allowed.Hold || l.params.One() > m.allowed.Usual
+		l.outdated = need > m.allowed.Rate || l.params.Reclaim() > m.allowed.Hold ||
+			l.needsUsual(m) && l.params.One() > m.allowed.Usual || l.standbyFor(wanted, l.capacity) > m.allowed.Standby
+	}
+	if l.needsUsual(m) && m.allowed.Usual == 0 {
+		return min(wanted, m.held.Rate)
 	}
 	return min(wanted, max(m.allowed.Rate, m.held.Rate))
 }
+
+// needsUsual reports whether a node may keep the capacity that goes with an ordinary share.
+func (l *Ledger) needsUsual(m *member) bool { return !l.isPooled() || !m.pooled && m.held.Rate > 0 }
 
 // restrict delays a longer lease or a higher usual cost until it is stored.
 func (l *Ledger) restrict(m *member, a *quota.Answer) {
@@ -80,7 +92,9 @@ func (l *Ledger) restrict(m *member, a *quota.Answer) {
 	if m.allowed.Hold < l.params.Reclaim() {
 		a.Lease = m.allowed.Hold
 	}
-	a.Usual = min(a.Usual, m.allowed.Usual)
+	if a.Stamp == 0 && m.allowed.Usual > 0 {
+		a.Usual = min(a.Usual, m.allowed.Usual)
+	}
 }
 
 // Bound is the bound to store for a node. Unless the node is silent it leaves room for a
@@ -90,15 +104,22 @@ func (l *Ledger) Bound(now int64, id string, silent bool) Bound {
 	if m == nil {
 		return Bound{}
 	}
-	b := Bound{Rate: max(m.held.Rate, m.lost.held.Rate), Usual: l.usual, Hold: HoldFor(m.until-now, silent)}
+	b := Bound{Rate: max(m.held.Rate, m.lost.held.Rate), Hold: HoldFor(m.until-now, silent), Standby: m.standby.capacity}
+	if l.needsUsual(m) {
+		b.Usual = l.usual
+	}
 	if m.unheard || m.lost.common {
-		b.Rate, b.Usual = m.inherited.Rate, max(b.Usual, m.inherited.Usual)
+		b.Rate, b.Usual, b.Standby = m.inherited.Rate, m.inherited.Usual, m.inherited.Standby
 	}
 	if !silent {
 		b.Hold = max(b.Hold, l.params.Reclaim())
 		if m.wanted > 0 {
 			share := max(m.wanted, l.rate/int64(l.live))
-			b.Rate = max(b.Rate, min(share+share/4, l.rate))
+			if !l.isThin() { // equal parts do not follow the load
+				share += share / 4
+			}
+			b.Rate = max(b.Rate, min(share, l.rate))
+			b.Standby = max(b.Standby, l.standbyFor(b.Rate, l.capacity))
 		}
 	}
 	if b.Rate == 0 {
@@ -149,5 +170,5 @@ func (l *Ledger) Withheld(id string) (h quota.Holding, until int64) {
 	case m.unheard:
 		return smaller(l.mayHold(m), l.unknown), m.until
 	}
-	return m.held, m.until
+	return quota.Holding{Rate: m.held.Rate, Capacity: max(m.held.Capacity, m.standby.capacity)}, m.until
 }

@@ -10,6 +10,7 @@
 package ledger
 
 import (
+	"cmp"
 	"slices"
 
 	"apiproxy.internal/shared/quota"
@@ -64,9 +65,10 @@ type Member struct {
 
 // Ledger has the accounts of one limit.
 type Ledger struct {
-	params   quota.Params
-	rate     int64 // of the limit
-	capacity int64
+	configured quota.Params
+	params     quota.Params // in force; see switching
+	rate       int64        // of the limit
+	capacity   int64
 
 	began     int64  // New's now
 	lead      int64  // when the leader began
@@ -89,11 +91,25 @@ type Ledger struct {
 	longest int64         // what an earlier leader may have promised
 	usual   int64         // the highest usual cost of a request that nodes were told
 	live    int           // members with an account
+	older   int           // those that hold something, or may, and know no standby shares
+	silent  int64         // the capacity of those without an account
+	sums
 
 	level int64 // tokens in the pool
 	rest  int64 // of the last Earned
 	at    int64 // the pool has earned up to here
 
+	cooling   quota.Uses // the pool's taken slots
+	turns     []*member  // see serveTurns
+	news      []*member
+	recalling bool
+	expensive int64 // until then the limit is thin
+
+	formers   []*Ledger // see Succeed
+	successor *Ledger
+
+	inHand int64 // sum of members' level
+	queued load
 	demand int64 // sum of members' demand
 	need   int64 // sum of members' need
 
@@ -115,6 +131,9 @@ type member struct {
 	dead        int64  // proof of death came then; 0 = none
 	endless     bool   // it may go on without end when it hears nobody
 	lost        lostShare
+	moved       bool // see Moved
+	standby
+	waiting
 
 	inherited Inherited // what it can hold while it is unheard
 	allowed   Bound     // see Allow
@@ -147,9 +166,9 @@ type member struct {
 func New(now int64, p quota.Params, t Takeover) *Ledger {
 	lead := now - t.Age
 	l := &Ledger{
-		began: now, lead: lead, params: p, rate: p.Rate(), capacity: p.Capacity(), usual: p.One(), longest: t.Hold,
+		began: now, lead: lead, configured: p, params: p, rate: p.Rate(), capacity: p.Capacity(), usual: p.One(), longest: t.Hold,
 		term: t.Epoch << 32, confirmed: lead, at: now,
-		members: make(map[string]*member),
+		members: make(map[string]*member), sums: sums{horizon: quota.Forever},
 	}
 	l.unknown = quota.Holding{Rate: l.rate, Capacity: l.capacity}
 	l.top = l.unknown
@@ -180,7 +199,9 @@ func later(t, d int64) int64 {
 func (l *Ledger) add(x Member) *member {
 	m := &member{id: x.ID, incarnation: x.Incarnation, allowed: Unbounded(quota.Forever)}
 	l.members[m.id] = m
-	l.order = append(l.order, m)
+	// By id, so that every leader gives the few standby shares of a small limit to the same nodes.
+	i, _ := slices.BinarySearchFunc(l.order, m.id, func(x *member, id string) int { return cmp.Compare(x.id, id) })
+	l.order = slices.Insert(l.order, i, m)
 	return m
 }
 
@@ -220,6 +241,20 @@ func (l *Ledger) Leads(now int64) bool {
 // report and an answer, or when their lease ends.
 func (l *Ledger) Configure(now int64, p quota.Params) {
 	l.accrue(now)
+	if l.configured = p; l.params.Window == 0 {
+		p.Window = 0
+	}
+	if p.Window != l.params.Window {
+		return // see switching
+	}
+	if p.Window > 0 { // slots that the window never had are unused
+		l.level += max(p.Capacity()-l.top.Capacity-l.higher.Capacity, 0)
+	}
+	l.setParams(now, p)
+	l.spill()
+}
+
+func (l *Ledger) setParams(now int64, p quota.Params) {
 	if p.Rate() > l.rate || p.Capacity() > l.capacity {
 		l.raised = now
 	}
@@ -233,42 +268,6 @@ func (l *Ledger) Configure(now int64, p quota.Params) {
 	l.usual = max(l.usual, p.One())
 	reserve(l.rate, &l.top.Rate, &l.higher.Rate, &l.unknown.Rate)
 	reserve(l.capacity, &l.top.Capacity, &l.higher.Capacity, &l.unknown.Capacity)
-	l.spill()
-}
-
-// free is what nobody holds. Below 0 in both parts while a lowered limit is
-// still held.
-func (l *Ledger) free() quota.Holding {
-	return quota.Holding{
-		Rate:     l.rate - l.held.Rate - l.unknown.Rate,
-		Capacity: l.capacity - l.held.Capacity - l.unknown.Capacity,
-	}
-}
-
-// accrue accrues tokens in the pool up to now.
-func (l *Ledger) accrue(now int64) {
-	if now <= l.at {
-		return
-	}
-	var earned int64
-	earned, l.rest = quota.Earned(l.free().Rate, now-l.at, l.rest)
-	l.at = now
-	l.level += earned
-	l.spill()
-}
-
-// spill drops the tokens that do not fit in the pool.
-func (l *Ledger) spill() {
-	if most := max(l.free().Capacity, 0); l.level >= most {
-		l.level, l.rest = most, 0
-	}
-}
-
-// setHeld sets what m can be holding at most.
-func (l *Ledger) setHeld(m *member, h quota.Holding) {
-	l.held.Rate += h.Rate - m.held.Rate
-	l.held.Capacity += h.Capacity - m.held.Capacity
-	m.held = h
 }
 
 // Dead says that a node's incarnation is proven dead, or was deleted by an
@@ -296,6 +295,7 @@ func (l *Ledger) Forget(id string) {
 	if m == nil || !l.Free(id) {
 		return
 	}
+	l.setStandby(m, 0, 0, false)
 	delete(l.members, id)
 	l.order = slices.DeleteFunc(l.order, func(x *member) bool { return x == m })
 }
@@ -316,6 +316,9 @@ func (l *Ledger) Tick(now int64) {
 		l.review(m, due)
 	}
 	l.narrow()
+	l.formers = slices.DeleteFunc(l.formers, func(x *Ledger) bool {
+		return x.held == quota.Holding{} && x.unknown == quota.Holding{} && x.level == 0
+	})
 }
 
 // review takes back what was due from m.
@@ -328,8 +331,17 @@ func (l *Ledger) review(m *member, due int64) {
 		l.lose(m, due)
 		l.forfeit(m, quota.Holding{})
 	case !m.aged && !m.unheard && due >= later(m.answered, quota.Stretch(quota.Fresh)):
-		l.forfeit(m, m.held.Aged(quota.ThinBurst*l.usual, l.usual))
+		l.forfeit(m, l.kept(m))
 	}
+}
+
+// kept is what a node can be holding that has had no answer for quota.Fresh.
+func (l *Ledger) kept(m *member) quota.Holding {
+	own := min(m.held.Capacity, m.standby.capacity)
+	if !m.pooled {
+		own = max(own, m.held.Aged(quota.ThinBurst*l.usual, l.usual).Capacity)
+	}
+	return quota.Holding{Rate: m.held.Rate, Capacity: own}
 }
 
 func (l *Ledger) forfeit(m *member, left quota.Holding) {
@@ -337,7 +349,13 @@ func (l *Ledger) forfeit(m *member, left quota.Holding) {
 		l.closeAccount(m)
 	}
 	m.aged = true
-	l.setHeld(m, left)
+	if left.Rate == 0 && m.standby.capacity > 0 {
+		l.setStandby(m, 0, 0, m.pooled)
+	}
+	if left != m.held {
+		l.setHeld(m, left)
+		l.recount()
+	}
 	if m.unheard && left == (quota.Holding{}) {
 		l.heard(m)
 	}

@@ -6,6 +6,9 @@ import "apiproxy.internal/shared/quota"
 type Status struct {
 	Pool      quota.Holding // what nobody holds; below 0 while a lowered limit is still held
 	Level     int64         // micro-tokens in the pool
+	Earning   int64         // the rate at which it earns them
+	Capacity  int64         // of the limit
+	Window    int64         // see quota.Params; as in force
 	Held      quota.Holding // by all nodes, at most
 	Unknown   quota.Holding // reserved after a takeover
 	InHand    int64         // micro-tokens at the nodes by their last reports
@@ -26,6 +29,8 @@ type Account struct {
 	Incarnation       uint64
 	Live              bool
 	Held              quota.Holding
+	Standby           int64 // capacity
+	Sublet            bool  // its rate earns in the pool
 	Granted, Returned quota.Sum
 	Term              uint64
 	Level             int64 // micro-tokens, by its last report
@@ -34,15 +39,21 @@ type Account struct {
 	Silent            int64 // nanoseconds since the last answer
 }
 
-// Status is the accounts at now. It does not change them.
+// Status is the accounts at now.
 func (l *Ledger) Status(now int64) Status {
+	if now >= l.horizon || l.params.Window > 0 {
+		l.accrue(now)
+	}
 	s := Status{
+		Capacity: l.capacity, Window: l.params.Window,
 		Pool: l.free(), Level: l.level, Held: l.held, Unknown: l.unknown,
 		Demand: l.demand, Live: l.live, Unheard: l.unheard,
 		Accounts: make([]Account, 0, len(l.order)),
 	}
 	s.Waits = l.raised > l.confirmed
-	s.Thin = l.params.IsThin(l.rate, l.capacity, l.live)
+	if s.Thin = l.isThin(); !l.overlaps(now) {
+		s.Earning = max(l.earning(), 0)
+	}
 	for _, m := range l.order {
 		s.InHand += m.level
 		s.Admitted += m.admitted
@@ -50,10 +61,10 @@ func (l *Ledger) Status(now int64) Status {
 		s.Accounts = append(s.Accounts, Account{
 			ID: m.id, Incarnation: m.incarnation, Live: m.live, Held: m.held, Granted: m.granted, Returned: m.returned,
 			Term: m.term, Level: m.level, Demand: m.demand, Admitted: m.admitted, Refused: m.refused,
-			Silent: now - m.said,
+			Silent: now - m.said, Standby: m.standby.capacity, Sublet: m.sublet != 0,
 		})
 	}
-	s.Overshoot = (max(-s.Pool.Capacity, 0) + l.overAdmission(now) + quota.Token - 1) / quota.Token
+	s.Overshoot = (max(l.firm+l.unknown.Capacity-l.capacity, 0) + l.overAdmission(now) + quota.Token - 1) / quota.Token
 	return s
 }
 
@@ -69,7 +80,7 @@ func (l *Ledger) Lowering() bool {
 	for _, m := range l.order {
 		if m.live {
 			held.Rate += m.held.Rate
-			held.Capacity += m.held.Capacity
+			held.Capacity += m.firm()
 		}
 	}
 	return held.Rate > l.rate || held.Capacity > l.capacity

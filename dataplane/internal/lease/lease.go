@@ -276,6 +276,8 @@ func (l *Lease) Apply(now int64, a quota.Answer) (report bool) {
 		}
 		lower, first := a.Low != l.last.Low, l.last.Seq == 0
 		pooled := l.pooled() || a.Stamp != 0
+		// A grant that was under way is for the very capacity that the node has taken back.
+		p.Tokens = max(p.Tokens-max(l.restored()-l.held.Capacity, 0), 0)
 		l.last = a
 		l.spare.Store(a.Spare)
 		l.standby = standby{from: now + quota.StandbyAfter, lent: a.Nonce + a.Life}

@@ -52,7 +52,6 @@ func (l *Lease) reshapePooled(now, add int64) {
 	if l.slots.window.Swap(l.last.Window) == 0 {
 		l.bucket.Reshape(now, limit.Share{}, 0)
 	}
-	l.slots.shape(now, share.Capacity-add, own, 0) // what was restored goes back with its uses
 	l.slots.shape(now, share.Capacity, own, 0)
 }
 

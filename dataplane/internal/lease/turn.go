@@ -44,7 +44,7 @@ func (l *Lease) roundTrip(now int64) int64 {
 		return l.last.Wait
 	case l.last.Seq == 0: // a limit that is new here: the first share is on its way, if there is a leader
 		return l.start + unheard - now
-	case l.last.Lends && now-l.renewed < unheard:
+	case l.last.Lends && now-l.renewed < quota.Fresh/4+unheard: // an idle node is answered that rarely
 		return 4 * quota.Delay
 	}
 	return 0
@@ -81,6 +81,6 @@ func (l *Lease) shared(now, cost, ahead int64) int64 {
 		next = elsewhere
 	}
 	perWindow, _ := quota.Earned(a.Pace, a.Window, 0)
-	rounds := min((missing-1)/(perWindow+1), quota.Second)
+	rounds := min((missing-1)/max(perWindow+1, cost), quota.Second)
 	return next + min(rounds, (limit.Never-next)/(a.Window+quota.Margin))*(a.Window+quota.Margin)
 }

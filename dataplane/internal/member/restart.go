@@ -44,6 +44,9 @@ func (m *Member) keep(now int64) {
 	}
 	for name, s := range leases {
 		s.Rate -= s.Rate / margin
+		if s.Window > 0 { // slots follow demand too
+			s.Standby -= s.Standby / margin / quota.Token * quota.Token
+		}
 		leases[name] = s
 	}
 	holder := m.kept.Holder

@@ -30,6 +30,7 @@ func main() {
 		sim.WriteThin(os.Stdout)
 	}
 	broken := random("", *from, *seeds, sim.Random)
+	broken += random(" of standby shares", *from, *seeds, sim.RandomStandby)
 	if broken += random(" of windows with units", *from, *seeds, sim.RandomWindow); broken > 0 {
 		os.Exit(1)
 	}

@@ -1,0 +1,137 @@
+package ledger
+
+import "apiproxy.internal/shared/quota"
+
+// In a sliding window a token is a free slot, and capacity without a token is a taken one. Nothing
+// is earned. Only free slots are granted; any other capacity that reaches the pool counts as just
+// used.
+
+// cool brings the pool's slots into line with its capacity.
+func (l *Ledger) cool(room int64) {
+	l.level += l.cooling.Expire(l.at)
+	gap := room - l.level - l.cooling.Total()
+	if gap >= 0 {
+		l.cooling.Add(quota.FreeAt(l.at, l.params.Window), gap)
+		return
+	}
+	free := min(-gap, l.level)
+	l.level -= free
+	l.cooling.Cut(-gap - free)
+}
+
+// recall decides how many slots each node may keep. m has just reported.
+func (l *Ledger) recall(m *member) {
+	if l.params.Window == 0 {
+		m.reserve = 0
+		return
+	}
+	if m.reserve = m.promise; len(l.turns) > 0 || l.recalling {
+		l.recallAll()
+	}
+	if len(l.turns) == 0 && !m.restores() {
+		l.grant(m, min(m.promise-m.held.Capacity, l.level))
+	}
+}
+
+// recallAll asks for free slots first, and for patient requests also for those that become free.
+// A request that costs more than its node owns takes from every node.
+func (l *Ledger) recallAll() {
+	short, patient, large := -l.level, false, (*member)(nil)
+	for _, m := range l.turns {
+		short, patient = min(short+m.short, l.capacity), patient || m.patient
+		if m.patient && large == nil && len(m.waits) > 0 && m.waits[0] > m.promise && m.waits[0] <= l.reach() {
+			large = m
+		}
+	}
+	l.recalling = len(l.turns) > 0
+	for _, m := range l.order {
+		if m.reserve = m.promise; large != nil && m != large {
+			m.reserve = int64(float64(m.promise) * (1 - float64(large.waits[0])/float64(l.capacity)))
+		}
+		short -= l.take(m, min(m.has, short))
+	}
+	for _, m := range l.order {
+		if patient {
+			short -= l.take(m, short)
+		}
+		if m.live && m.reserve != m.told.Reserve {
+			l.announce(m)
+		}
+	}
+}
+
+// take lowers the reserve of a node without waiting requests, and returns by how much.
+func (l *Ledger) take(m *member, most int64) int64 {
+	has := min(m.reserve, m.held.Capacity)
+	if most = min(most, has); most <= 0 || m.wants() || !m.live || l.at-m.heard > absent {
+		return 0
+	}
+	m.reserve = has - most
+	return most
+}
+
+// nextSlot is the time until a slot becomes free elsewhere; 0 if none is taken.
+func (l *Ledger) nextSlot(now int64, m *member) int64 {
+	next := l.cooling.When(1)
+	for _, x := range l.order {
+		if x != m && x.nextAt != 0 && now-x.heard <= absent {
+			next = min(next, x.nextAt)
+		}
+	}
+	if next == quota.Forever {
+		return 0
+	}
+	return max(next-now, 1)
+}
+
+// A sliding window is a bucket while nodes take part that know none. The two are never held at
+// once: the leader drains one before it hands out the other.
+
+// switching reports whether the limit is being drained for another shape, and completes that.
+func (l *Ledger) switching(now int64) bool {
+	want, was := l.configured.Window, l.params.Window
+	if l.older > 0 {
+		want = 0
+	}
+	if want == was || l.silent > 0 || l.unknown != (quota.Holding{}) {
+		return false
+	}
+	if l.held != (quota.Holding{}) || l.firm > 0 || l.cooling.Total() > 0 {
+		return true
+	}
+	l.shape(now, want)
+	if was == 0 { // what the bucket would have earned is certainly unused
+		const steps = 32
+		step, _ := quota.Earned(l.rate, want/steps, 0)
+		for i := range int64(steps) {
+			l.cooling.Add(now+(i+1)*want/steps, min(step, l.free().Capacity-l.level-l.cooling.Total()))
+		}
+	}
+	l.spill()
+	return l.raised > l.confirmed
+}
+
+// shape makes the limit a sliding window of that length or, with 0, a bucket.
+func (l *Ledger) shape(now, window int64) {
+	p := l.configured
+	p.Window, l.cooling = window, quota.Uses{}
+	l.setParams(now, p)
+}
+
+// adoptShape learns the shape in force from what a node holds after a takeover. It reports
+// false if that contradicts what others hold.
+func (l *Ledger) adoptShape(m *member, r quota.Report) bool {
+	holds := r.Holding() != quota.Holding{} || r.Standby > 0
+	older := !r.Pools && r.Received != quota.Sum{}
+	switch {
+	case r.Window == l.params.Window, !holds && !older:
+	case !m.unheard || l.held != (quota.Holding{}):
+		return !holds
+	default:
+		l.level = 0
+		if l.shape(l.at, r.Window); holds {
+			l.unknown.Capacity, l.top.Capacity = min(l.unknown.Capacity, l.capacity), l.capacity
+		}
+	}
+	return true
+}

@@ -1,0 +1,100 @@
+package lease
+
+import (
+	"math/rand/v2"
+	"testing"
+
+	"apiproxy.internal/dataplane/internal/limit"
+	"apiproxy.internal/shared/quota"
+)
+
+func slidingWindow(units, length int64) *Window {
+	p := limit.Params{Num: 1, Den: 1, Burst: units}
+	w := NewBucketWindow(limit.NewBucket(0, p), nil)
+	w.Configure(0, p, length)
+	return w
+}
+
+// A request that waits for a TLS handshake reaches the provider late.
+func TestSlotIsFreeOneWindowAfterTheWrite(t *testing.T) {
+	w := slidingWindow(1, quota.Second)
+	c, _ := w.Take(0, 1000)
+	if _, d := w.Take(5*quota.Second, 1000); d.OK {
+		t.Fatal("a slot is free although its request is not written")
+	}
+	c.Written(5 * quota.Second)
+	c.Settle(9*quota.Second, 1000)
+	_, d := w.Take(6*quota.Second, 1000)
+	if d.OK || d.RetryAfter < quota.Margin || d.RetryAfter > quota.Margin+2*ms {
+		t.Fatalf("one window after the write: %+v", d)
+	}
+	if _, d := w.Take(6*quota.Second+d.RetryAfter, 1000); !d.OK {
+		t.Fatalf("at Retry-After: %+v", d)
+	}
+}
+
+// Against a list of all requests: never over, and refused only within the margin.
+func TestSlidingWindowAgainstAList(t *testing.T) {
+	for seed := range uint64(20) {
+		r := rand.New(rand.NewPCG(seed, 1))
+		units := 1 + r.Int64N(50)
+		w, used := slidingWindow(units, quota.Second), map[int64]int64{}
+		sum := func(since int64) (all int64) {
+			for at, cost := range used {
+				if at > since {
+					all += cost
+				}
+			}
+			return all
+		}
+		for now := ms; now < 10*quota.Second; now += 1 + r.Int64N(40*ms) {
+			cost := 1 + r.Int64N(3000)
+			c, d := w.Take(now, cost)
+			if d.OK && sum(now-quota.Second-quota.Margin)+cost > units*1000 || !d.OK && sum(now-quota.Second-quota.Margin-2*ms)+cost <= units*1000 {
+				t.Fatalf("seed %d at %d: %+v", seed, now, d)
+			}
+			if d.OK {
+				used[now] = []int64{0, cost / 2, cost, cost}[r.IntN(4)]
+				c.Written(now)
+				c.Settle(now, used[now])
+			}
+		}
+	}
+}
+
+func TestChangingTheShapeRefillsNothing(t *testing.T) {
+	p := limit.Params{Num: 1, Den: 1, Burst: 10}
+	w := NewBucketWindow(limit.NewBucket(0, p), nil)
+	w.Take(0, 8000)
+	w.Configure(0, p, quota.Second)
+	if level := w.Status(0).Level; level != 2000 {
+		t.Errorf("%d after the change to a sliding window", level)
+	}
+	w.Take(0, 2000)
+	w.Configure(0, p, 0)
+	if level := w.Status(0).Level; level != 0 {
+		t.Errorf("%d after the change to a bucket", level)
+	}
+}
+
+// Only the first of a queue has a timer, and a cheap request does not overtake it.
+func TestPatientRequestsAreServedInOrder(t *testing.T) {
+	w := NewBucketWindow(limit.NewBucket(0, limit.Params{Num: 10, Den: 1, Burst: 10}), nil)
+	w.Take(0, 10_000)
+	queue := func(cost, arrived int64) *Ask {
+		return w.Queue(ms, cost, limit.Decision{}, Turn{Arrived: arrived, Deadline: 2 * quota.Second})
+	}
+	cheap, expensive := queue(1000, ms), queue(10_000, 0)
+	if queue(10_000, ms) != nil {
+		t.Error("a request waits whose turn comes after 2.1 s")
+	}
+	if first, second := expensive.Poll(ms), cheap.Poll(ms); first != quota.Second-ms || second != 2*quota.Second-ms {
+		t.Errorf("timers of %d and %d", first, second)
+	}
+	if _, d := w.Take(500*ms, 1000); d.OK || d.RetryAfter != 700*ms {
+		t.Errorf("a later request: %+v", d)
+	}
+	if expensive.Poll(quota.Second) != 0 || !expensive.End().OK || !served(cheap) || cheap.Poll(quota.Second) != 100*ms {
+		t.Error("the turn does not pass from the first to the second")
+	}
+}
