@@ -35,8 +35,7 @@ type PlanWindow struct {
 	Per   Per   `json:"per"`
 	// Shape is empty for what follows from Per; see Kind.
 	Shape string `json:"shape,omitempty" oneof:"bucket rolling period"`
-	// Burst is how much of a rolling window's limit may be used at once; 0 = a fifth,
-	// and as much as the dearest call costs.
+	// Burst is how much of a rolling window's limit may be used at once; 0 = all of it.
 	Burst Units `json:"burst,omitempty" range:"1..1000G"`
 	// Warn is from which use on there is a warning; 0 = none.
 	Warn Percent `json:"warn,omitempty"`

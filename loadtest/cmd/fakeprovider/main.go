@@ -29,7 +29,7 @@ and counts what really arrived. It is for tests: it checks keys but keeps no sec
   --config FILE         a configuration of API Proxy (APIPROXY_CONFIG): count units by its plans,
                         and refuse what they do not pay for. The keys are those of its accounts.
   --tiers LIST          instead, the limits, prices, headers and errors of real tiers, separated
-                        by commas: zerion-developer, zerion-demo, coingecko-demo, coingecko-basic,
+                        by commas: zerion-developer, etherscan-free, zerion-demo, coingecko-demo, coingecko-basic,
                         alchemy-free
 
 As an upstream, use http://ADDR for every provider, or http://ADDR/zerion,
