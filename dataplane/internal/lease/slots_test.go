@@ -98,3 +98,15 @@ func TestPatientRequestsAreServedInOrder(t *testing.T) {
 		t.Error("the turn does not pass from the first to the second")
 	}
 }
+
+// The pool may have lent them until the last moment.
+func TestSlotsComeBackAsJustUsed(t *testing.T) {
+	l, f := joined(t)
+	f.answer.Stamp, f.answer.Window, f.answer.Standby, f.answer.Reserve = 1, quota.Second, 3*quota.Token, 3*quota.Token
+	l.Apply(0, f.give(l.Report(0, false), quota.PerSecond, quota.Token, quota.Token))
+	for _, row := range []struct{ at, want int64 }{{ms, 1}, {quota.StandbyAfter, 1}, {quota.StandbyAfter + quota.Second, 1}, {quota.StandbyAfter + 1100*ms, 3}} {
+		if l.Report(row.at, false); l.level(row.at) != row.want*quota.Token {
+			t.Errorf("at %d ms %d are free, want %d", row.at/ms, l.level(row.at)/quota.Token, row.want)
+		}
+	}
+}
