@@ -12,6 +12,7 @@ type process struct {
 	slow    int64 // what it sends takes up to that much longer, 7/8 of it at least
 	late    int64 // and what it hears
 	stopped int64 // until then, as by SIGSTOP
+	arrives int64 // its last message
 	pending []func()
 }
 
@@ -75,6 +76,7 @@ func (w *World) send(from, to *process, do func()) {
 		if from.cut || from.mute || to.cut || to.deaf {
 			continue
 		}
+		from.arrives = max(from.arrives, w.now+d)
 		w.after(d, func() {
 			if !to.cut {
 				w.handle(to, do)

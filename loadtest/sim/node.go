@@ -281,7 +281,7 @@ func (w *World) excuse(n *node) {
 		s := n.member.Limits.Lease(n.time(), name).Status(n.look())
 		if s.Term == 0 && s.Held != (quota.Holding{}) {
 			n.disk.unsure = false
-			w.meters[name].pardon(s.Held)
+			w.meters[name].pardon(quota.Holding{Rate: s.Held.Rate, Capacity: max(s.Held.Capacity, s.Standby)})
 		}
 	}
 }

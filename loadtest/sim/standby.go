@@ -68,7 +68,8 @@ func Release(i int, present bool) func(*World) {
 			w.upgraded = map[string]bool{}
 		}
 		KillNode(i, false)(w)
-		w.after(second/2, func() {
+		// A report that comes seconds after the next process began would prove that both run.
+		w.at(max(w.now+second/2, n.arrives), func() {
 			if !n.up {
 				w.upgraded[n.id] = present
 				maps.DeleteFunc(n.disk.Leases, func(_ string, s quota.Saved) bool { return s.Standby > 0 && !present }) // it has no capacity there

@@ -26,6 +26,8 @@ type Ask struct {
 	arrived  int64
 	began    int64
 	until    int64
+	grace    int64 // so much longer while the leader has not responded to it
+	told     int64 // the first report that named it; 0 = none
 	patient  bool
 	done     chan struct{}
 	decision limit.Decision
@@ -49,10 +51,13 @@ func (a *Ask) Poll(now int64) (wait int64) {
 	if a.place != nil && a.place == q.asks.Front() {
 		q.serveLocked(now)
 	}
-	if a.place == nil || now >= a.until {
+	if wait = a.until - now; wait <= 0 {
+		wait += a.grace
+	}
+	if a.place == nil || wait <= 0 {
 		return 0
 	}
-	if wait = a.until - now; a.place == q.asks.Front() {
+	if a.place == q.asks.Front() {
 		wait = min(wait, max(q.source.due(now, a.cost), 1))
 	}
 	return wait
@@ -101,8 +106,8 @@ type queue struct {
 
 // enter lets a request wait until a time that the source has refused by d. It is served at once
 // if tokens have come since.
-func (q *queue) enter(now, cost int64, d limit.Decision, t Turn, until int64) *Ask {
-	a := &Ask{queue: q, cost: cost, arrived: t.Arrived, began: now, until: until, patient: t.Deadline != 0, done: make(chan struct{}, 1), decision: d}
+func (q *queue) enter(now, cost int64, d limit.Decision, t Turn, until, grace int64) *Ask {
+	a := &Ask{queue: q, cost: cost, arrived: t.Arrived, began: now, until: until, grace: grace, patient: t.Deadline != 0, done: make(chan struct{}, 1), decision: d}
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	if before, _ := q.before(t.Arrived); before == nil {
@@ -220,6 +225,33 @@ func (q *queue) refuse(most, reset int64) {
 	for e := q.asks.Front(); e != nil; {
 		a := askAt(e)
 		if e = e.Next(); a.cost > most && (!a.patient || a.until < reset) {
+			q.remove(a)
+			close(a.done)
+		}
+	}
+}
+
+// named notes which requests the report that is sent now names.
+func (q *queue) named(now int64) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	for e, n := q.asks.Front(), 0; e != nil && n < quota.MaxWaits; e, n = e.Next(), n+1 {
+		if a := askAt(e); a.told == 0 {
+			a.told = now
+		}
+	}
+}
+
+// responded ends the grace of the requests that a report has named.
+func (q *queue) responded(now, report int64) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	for e, n := q.asks.Front(), 0; e != nil && n < quota.MaxWaits; n++ {
+		a := askAt(e)
+		if e = e.Next(); a.grace == 0 || a.told == 0 || a.told > report {
+			continue
+		}
+		if a.grace = 0; now >= a.until {
 			q.remove(a)
 			close(a.done)
 		}

@@ -153,6 +153,7 @@ func (l *Lease) Report(now int64, urgent bool) quota.Report {
 	}
 	r.Level = max(balance, 0)
 	if l.namesCosts() {
+		l.queue.named(now)
 		r.Waits, r.Owed = l.queue.waits(), max(-balance, 0)
 		r.Backlog, r.Patient = l.queue.backlog()
 	}
@@ -294,6 +295,7 @@ func (l *Lease) Apply(now int64, a quota.Answer) (report bool) {
 	l.slots.lend(l.standby.lent) // borrowed slots are for those who wait now
 	l.queue.serve(now)
 	l.slots.lend(math.MinInt64)
+	l.queue.responded(now, a.Nonce)
 	return report
 }
 

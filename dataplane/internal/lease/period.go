@@ -171,7 +171,7 @@ func (p *Period) Queue(now, cost int64, d limit.Decision, t Turn) *Ask {
 		t.Deadline != 0 && p.turn(now, cost, ahead) > max(t.Deadline-now, 0) {
 		return nil
 	}
-	a := p.queue.enter(now, cost*micro, d, t, max(t.Deadline, now+patience))
+	a := p.queue.enter(now, cost*micro, d, t, max(t.Deadline, now+patience), 0)
 	select {
 	case p.lowWater <- struct{}{}:
 	default: // it is signalled already

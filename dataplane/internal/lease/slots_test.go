@@ -110,3 +110,19 @@ func TestSlotsComeBackAsJustUsed(t *testing.T) {
 		}
 	}
 }
+
+func TestRequestWaitsForASlowLeader(t *testing.T) {
+	for _, tokens := range []int64{0, quota.Token} {
+		l, f := thin(t, quota.Token)
+		f.answer.Stamp, f.answer.Life = 1, quota.Second
+		l.Apply(ms, f.give(l.Report(ms, false), 0, 0, 0))
+		a := l.ask(t, 2*ms, 1)
+		r := l.Report(3*ms, true)
+		if a.Poll(100*ms) == 0 {
+			t.Fatal("it is refused before the leader has responded")
+		}
+		if l.Apply(100*ms, f.give(r, 0, tokens, tokens)); !served(a) || a.End().OK != (tokens > 0) {
+			t.Errorf("a response with %d micro-tokens does not decide it", tokens)
+		}
+	}
+}

@@ -28,7 +28,11 @@ func (l *Lease) Queue(now, cost int64, d limit.Decision, t Turn) *Ask {
 	} else if patience <= 0 && l.level(now) < cost {
 		return nil
 	}
-	a := l.queue.enter(now, cost, d, t, now+patience)
+	grace := int64(0)
+	if l.pooled() && !l.standby.active && t.Deadline == 0 { // a slow leader is no reason to refuse
+		grace = max(unheard-patience, 0)
+	}
+	a := l.queue.enter(now, cost, d, t, now+patience, grace)
 	if l.namesCosts() {
 		l.bucket.SignalLowWater() // the report that the refusal has caused may have left without this cost
 	}

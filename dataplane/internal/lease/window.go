@@ -108,7 +108,7 @@ func (w *Window) Queue(now, cost int64, d limit.Decision, t Turn) *Ask {
 	case w.Estimate(now, cost, t.Arrived) > max(t.Deadline-now, 0):
 		return nil
 	}
-	return w.supply.queue.enter(now, cost*micro, d, t, max(t.Deadline, now))
+	return w.supply.queue.enter(now, cost*micro, d, t, max(t.Deadline, now), 0)
 }
 
 // Ask is Queue for a request that has just arrived and is not patient.
