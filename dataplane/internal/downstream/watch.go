@@ -14,7 +14,7 @@ type Canceler interface{ Cancel() }
 type watch struct {
 	mu    sync.Mutex // guards the two below
 	what  Canceler   // nil = nothing
-	swept bool       // seen by a sweep before
+	swept int        // by how many sweeps it was seen
 }
 
 // Watch makes c, a connection of a Listener or of Secure, tell what when its
@@ -22,7 +22,7 @@ type watch struct {
 func Watch(c net.Conn, what Canceler) {
 	if own := ownConn(c); own != nil {
 		own.watch.mu.Lock()
-		own.watch.what, own.watch.swept = what, false
+		own.watch.what, own.watch.swept = what, 0
 		own.watch.mu.Unlock()
 	}
 }
@@ -55,18 +55,22 @@ func (l *Listener) Sweep() {
 	}
 	l.mu.Unlock()
 	for _, c := range open {
-		c.watch.sweep(c)
+		c.watch.sweep(c, 1+len(open)/sweepSockets)
 	}
 }
 
-func (w *watch) sweep(c *conn) {
+// sweepSockets bounds the system calls of a sweep: beyond so many connections each is looked at
+// less often.
+const sweepSockets = 2000
+
+func (w *watch) sweep(c *conn, every int) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if w.what != nil && w.swept && c.gone() {
+	if w.what != nil && w.swept > 0 && w.swept%every == 0 && c.gone() {
 		w.what.Cancel()
 		w.what = nil
 	}
-	w.swept = true
+	w.swept++
 }
 
 // gone looks at the state of the socket. What the client sent before it left, a

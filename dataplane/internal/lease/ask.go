@@ -277,6 +277,16 @@ func (q *queue) waits() []int64 {
 	return costs
 }
 
+// first is what the first request costs, and whether none may overtake it.
+func (q *queue) first() (cost int64, patient bool) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	if q.patient.Load() == 0 {
+		return 0, false
+	}
+	return askAt(q.asks.Front()).cost, true
+}
+
 // backlog is what all who wait cost, and whether one of them is patient.
 func (q *queue) backlog() (cost int64, patient bool) {
 	q.mu.Lock()

@@ -186,12 +186,21 @@ func (p *Period) UrgentAt() int64 {
 	x := p.piece.Load()
 	waiting, news := p.queue.waiting()
 	switch {
+	case waiting && !p.draws.confirm && p.awaitsReset(p.asked):
+		return x.end.Load()
 	case news, p.draws.confirm, waiting && p.late: // the next period may begin at any moment
 		return p.asked + waitGap
 	case waiting, p.answer.Keep > 0 && x.bucket.BelowLowWater():
 		return p.asked + retryGap
 	}
 	return math.MaxInt64
+}
+
+// awaitsReset reports whether the queue stands still until the boundary. The leader need not
+// hear of it until then.
+func (p *Period) awaitsReset(now int64) bool {
+	cost, patient := p.queue.first()
+	return patient && p.Spent(now, cost/micro)
 }
 
 // Report is the next report. What it returns is out of the bucket.
@@ -212,7 +221,10 @@ func (p *Period) Report(now int64, urgent bool) quota.PeriodReport {
 	}
 	x.bucket.ResetLowWater()
 	balance := x.bucket.Balance(now) / micro
-	waits := p.queue.waits()
+	var waits []int64
+	if !p.awaitsReset(now) {
+		waits = p.queue.waits()
+	}
 	for i := range waits {
 		waits[i] /= micro
 	}
