@@ -73,7 +73,7 @@ func Compile(plan *config.Plan) *Matcher {
 			m.always.add(i)
 			continue
 		}
-		cond := condition{rule: i, method: glob.Compile(c.HTTPMethod), path: glob.Compile(c.Path), query: glob.Compile(c.Query)}
+		cond := condition{rule: i, method: glob.Compile(c.HTTPMethod), path: glob.Compile(string(mergeSlashes([]byte(c.Path)))), query: glob.Compile(c.Query)}
 		if c.Header != "" {
 			name, value, _ := strings.Cut(c.Header, ":")
 			cond.header, cond.value = []string{strings.ToLower(name)}, glob.Compile(strings.TrimSpace(value))
@@ -106,8 +106,8 @@ type Request struct {
 // "/" on; query has no "?". Nothing of the arguments is kept.
 func (m *Matcher) Request(method, path, query []byte, fields []http1.Field) Request {
 	r := Request{m, m.always}
-	if bytes.IndexByte(path, '%') >= 0 || len(path) > 1 && path[len(path)-1] == '/' {
-		path = config.AppendPricedPath(make([]byte, 0, 256), path) // on the stack, unless it is longer
+	if bytes.IndexByte(path, '%') >= 0 || len(path) > 1 && path[len(path)-1] == '/' || bytes.Contains(path, []byte("//")) {
+		path = mergeSlashes(config.AppendPricedPath(make([]byte, 0, 256), path)) // on the stack, unless it is longer
 	}
 	have := glob.Pairs(path)
 	for i := glob.Next(m.pathPairs, 0, have); i < len(m.http); i = glob.Next(m.pathPairs, i+1, have) {
@@ -116,6 +116,17 @@ func (m *Matcher) Request(method, path, query []byte, fields []http1.Field) Requ
 		}
 	}
 	return r
+}
+
+// mergeSlashes makes one slash of several, in place, as most servers do before they route.
+func mergeSlashes(path []byte) []byte {
+	merged := path[:0]
+	for _, c := range path {
+		if c != '/' || len(merged) == 0 || merged[len(merged)-1] != '/' {
+			merged = append(merged, c)
+		}
+	}
+	return merged
 }
 
 func (c *condition) holds(method, path, query []byte, fields []http1.Field) bool {
