@@ -5,6 +5,7 @@ import (
 	"math/rand/v2"
 	"slices"
 
+	data "apiproxy.internal/dataplane/simapi"
 	"apiproxy.internal/shared/config"
 	"apiproxy.internal/shared/quota"
 	"apiproxy.internal/shared/wire"
@@ -23,6 +24,26 @@ func RandomStandby(seed uint64) Config {
 	for range r.IntN(3) {
 		x.Costs = append(x.Costs, 1+r.Int64N(x.Limit))
 	}
+	return withStandbyFaults(r, seed, x)
+}
+
+// RandomStandbyPeriod is RandomStandby for a period, with several boundaries in the run or none.
+func RandomStandbyPeriod(seed uint64) Config {
+	r := rand.New(rand.NewPCG(seed, 8))
+	x := &Window{
+		Limit: []int64{10, 30, 100, 600, 5000}[r.IntN(5)],
+		Per:   []int64{2, 3, 5, 20}[r.IntN(4)] * second,
+		Hold:  r.Int64N(2) * (1 + r.Int64N(5)) * second,
+		Shape: config.ShapePeriod,
+		Costs: []int64{1},
+	}
+	for range r.IntN(3) {
+		x.Costs = append(x.Costs, 1+r.Int64N(x.Limit/5))
+	}
+	return withStandbyFaults(r, seed, x)
+}
+
+func withStandbyFaults(r *rand.Rand, seed uint64, x *Window) Config {
 	c := random(seed, x)
 	c.NoPark, c.Provider, c.MaxWait = false, nil, r.Int64N(2)*r.Int64N(3*second)
 	c.Faults = slices.Clip(c.Faults)
@@ -73,7 +94,13 @@ func Release(i int, present bool) func(*World) {
 			if !n.up {
 				w.upgraded[n.id] = present
 				maps.DeleteFunc(n.disk.Leases, func(_ string, s quota.Saved) bool { return s.Standby > 0 && !present }) // it has no capacity there
-				RestartNode(i)(w)
+				file := n.draws
+				if !present { // it neither reads nor writes that file
+					n.draws = data.DrawFile{Holder: n.id}
+				}
+				if RestartNode(i)(w); !present {
+					n.draws = file
+				}
 			}
 		})
 	}
@@ -101,6 +128,17 @@ func (w *World) asRelease(n *node, r wire.Report) wire.Report {
 			said.Pools, said.Backlog = false, 0
 		}
 		r.Limits[name] = said
+	}
+	if r.Incarnation != n.name() {
+		return r
+	}
+	r.Periods = maps.Clone(r.Periods)
+	for name, said := range r.Periods {
+		if said.Standby != nil && said.Standby.Stamp != 0 {
+			w.fail("release", "%s of 8555a26 was given a standby share of %s", n.id, name)
+		}
+		said.Standby, said.Carried, said.Corrected = nil, 0, 0
+		r.Periods[name] = said
 	}
 	return r
 }

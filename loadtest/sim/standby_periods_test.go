@@ -179,3 +179,31 @@ func TestStandbyShareAtTheEndOfANode(t *testing.T) {
 		})
 	}
 }
+
+// `make sim` runs thousands.
+func TestRandomFaultsOfStandbyPeriods(t *testing.T) {
+	skipUnderRace(t)
+	admitted, ideal := 0, 0
+	for seed := range randomRuns(20) {
+		r := Run(RandomStandbyPeriod(seed))
+		if r.First != "" {
+			t.Errorf("seed %d: %s", seed, r.First)
+		}
+		admitted, ideal = admitted+r.Admitted, ideal+r.Ideal
+	}
+	if admitted < ideal*2/3 {
+		t.Errorf("%d of %d were admitted", admitted, ideal)
+	}
+}
+
+func TestOlderNodeHasNoStandbyShareOfAPeriod(t *testing.T) {
+	w := periodWorld(2, Window{Limit: 100, Per: minute})
+	Release(0, false)(w)
+	w.runTo(w.now + 3*second)
+	KillLeader(w)
+	w.runTo(w.now + 2*second)
+	if older, present := w.exhaust(0), w.exhaust(1); older > 0 || present == 0 {
+		t.Errorf("the older node served %d, the other %d", older, present)
+	}
+	w.neverOver(t)
+}

@@ -31,6 +31,7 @@ func main() {
 	}
 	broken := random("", *from, *seeds, sim.Random)
 	broken += random(" of standby shares", *from, *seeds, sim.RandomStandby)
+	broken += random(" of standby shares of periods", *from, *seeds, sim.RandomStandbyPeriod)
 	if broken += random(" of windows with units", *from, *seeds, sim.RandomWindow); broken > 0 {
 		os.Exit(1)
 	}
