@@ -59,6 +59,9 @@ func (w *Window) Refusal(cost config.Units, left int64, resets time.Time) string
 		return w.Exhausted
 	}
 	when := resets.UTC().Round(time.Second).Format("on 2 January at 15:04 UTC")
+	if cost <= 1 { // the smallest amount also stands for a price that only the response tells
+		return fmt.Sprintf("%s: %d left, resets %s", w.Exhausted, left, when)
+	}
 	return fmt.Sprintf("%s: the request costs %s, %d left, resets %s", w.Exhausted, cost, left, when)
 }
 
