@@ -108,10 +108,32 @@ func (b *Book) claims(now time.Time) (ledgers []*Ledger, owners []quota.Owner) {
 	return ledgers, owners
 }
 
+// successors is Successors for the claims. An account that has none continues under a former
+// name that returns, as when an earlier configuration is restored.
+func (b *Book) successors(before, after []quota.Owner) []int {
+	next := Successors(before, after)
+	for j, to := range after {
+		l := b.ledgers[to.Window]
+		if l == nil || l.period.Ownership == nil {
+			continue
+		}
+		o := l.period.Ownership.Owner
+		if i := slices.Index(next, j); i >= 0 && before[i].Lineage != o.Lineage { // the name is another account's
+			continue
+		}
+		for i, from := range before {
+			if next[i] < 0 && from.Window == o.Window && from.Lineage == o.Lineage && sameSpan(from, to) {
+				next[i] = j
+			}
+		}
+	}
+	return next
+}
+
 // reassign replaces each owner by its successor.
 func (b *Book) reassign(now time.Time) {
 	ledgers, owners := b.claims(now)
-	next := Successors(owners, b.owners)
+	next := b.successors(owners, b.owners)
 	for j := range b.owners {
 		o := &b.owners[j]
 		if o.Lineage = o.Window + "/" + o.Keys[0]; slices.Contains(next, j) {
@@ -168,6 +190,14 @@ const maxPortions = 100
 // Import adds what a node used while it was standalone. Repeating it changes nothing. It
 // returns the imports that fit no window.
 func (b *Book) Import(now time.Time, all []quota.Import) (unknown []quota.Import) {
+	return b.addImports(now, all, false)
+}
+
+// Reimport is Import for what an earlier leader had. After a lost store that is also part of
+// what nodes report.
+func (b *Book) Reimport(now time.Time, all []quota.Import) { b.addImports(now, all, true) }
+
+func (b *Book) addImports(now time.Time, all []quota.Import, again bool) (unknown []quota.Import) {
 	owners := make([]quota.Owner, len(all))
 	for i := range all {
 		owners[i] = all[i].Owner
@@ -188,6 +218,9 @@ func (b *Book) Import(now time.Time, all []quota.Import) (unknown []quota.Import
 		l := b.ledgers[p.Owner.Window]
 		l.advance(now)
 		l.assign(p.Owner, append(slices.Clone(l.period.Ownership.Portions), p))
+		if again {
+			l.addRecovered(now, -min(p.Used, l.unexplained(now)))
+		}
 	}
 	return unknown
 }
@@ -242,7 +275,7 @@ func (b *Book) Gaps(now time.Time, doc *config.Document) (gaps []Gap) {
 	_, before := b.claims(now)
 	after := periodOwners(doc)
 	continued, kept := make([]bool, len(after)), map[string]bool{}
-	for i, j := range Successors(before, after) {
+	for i, j := range b.successors(before, after) {
 		if j >= 0 {
 			continued[j], kept[before[i].Window] = true, true
 		}
@@ -258,7 +291,8 @@ func (b *Book) Gaps(now time.Time, doc *config.Document) (gaps []Gap) {
 				continue
 			}
 			lost := !kept[from.Window] && (sameSpan(from, to) || from.Account == to.Account)
-			split := sameSpan(from, to) && overlap(from.Keys, to.Keys)
+			firstKey := path.Base(from.Lineage) // it may have been replaced since
+			split := sameSpan(from, to) && (overlap(from.Keys, to.Keys) || slices.Contains(to.Keys, firstKey))
 			if (lost || split) && (best.Used == 0 || similarity(from, to) > similarity(best.From, to)) {
 				best = Gap{Move{from, to}, config.Units(l.used())}
 			}

@@ -119,6 +119,8 @@ func TestTotalsFollowAccounts(t *testing.T) {
 		{"p/a=X q/a=X > p/a=X", []int64{100}, 0},
 		{"p/a=X q/a=X > p/b=X q/b=X", []int64{100, 200}, 0},
 		{"p/a=X q/a=Y > q/a=Y > q/a=Y r/b=X", []int64{200, 100}, 0},
+		{"p/a=X > p/b=X > p/b=Y > p/a=X", []int64{100}, 0},
+		{"p/a=X > p/b=X > p/b=Y > p/a=X p/b=Y", []int64{0, 100}, 1},
 		{"p/a=X > p/b=Y", []int64{0}, 1},
 		{"p/a=X > p/a=X:c", []int64{0}, 1},
 		{"p/a=X,Y > p/a=X p/b=Y", []int64{100, 0}, 1},

@@ -14,6 +14,8 @@ type Ledger struct {
 	open   bool      // see Open
 	closed bool      // see Close
 
+	unstored bool // the store had no record of this period
+
 	retired      bool      // no window in force has this name
 	related      []*Ledger // all that count for its account's window, itself included; see carry
 	carried      carried
@@ -71,7 +73,7 @@ func New(p Params, writer string, found quota.PeriodRecord, seq uint64) *Ledger 
 	}
 	l := &Ledger{
 		params: p, period: found, others: found.Reserved, writing: writing{writer: writer, seq: seq, reserved: found.Reserved, foreign: found.Foreign, end: found.End, ownership: found.Ownership},
-		accounts: make(map[string]*account),
+		accounts: make(map[string]*account), unstored: found.Number == 0,
 	}
 	l.period.Promises = nil
 	l.standby.load(found, found.Number)
@@ -103,7 +105,7 @@ func (l *Ledger) begin(number int64) {
 		l.assign(o.Owner, nil)
 	}
 	l.standby.roll()
-	l.claimed, l.released, l.unattributed = 0, 0, 0
+	l.claimed, l.released, l.unattributed, l.unstored = 0, 0, 0, true
 	l.told, l.next, l.marks = told{}, told{}, [len(l.marks)]mark{}
 	l.others, l.mine, l.free, l.held, l.owed = 0, 0, 0, 0, 0
 	l.writing.reserved, l.writing.foreign, l.writing.end = 0, 0, time.Time{}
@@ -183,27 +185,6 @@ func (l *Ledger) hear(now time.Time, node string, incarnation uint64, obeys bool
 		l.evaluate(now)
 	}
 	return a
-}
-
-// Repair takes in what a node knows from earlier leaders: the store may have been lost, or
-// replaced by an older one.
-func (l *Ledger) Repair(now time.Time, r quota.PeriodReport) {
-	r = r.Sane()
-	if r.Number > l.period.Number {
-		l.begin(r.Number)
-		l.looked = time.Time{}
-	}
-	if r.Number == l.period.Number && r.Total > l.others {
-		l.carry(now) // the node's figure includes it
-		before := l.used()
-		l.others, l.period.Foreign = r.Total+l.claimed, r.Foreign
-		l.period.Spare, l.claimed = 0, 0 // a later leader had claimed it
-		if l.period.Carried > 0 {        // the node may know this name from before a rename
-			l.period.Foreign += max(before-l.used(), 0)
-		}
-		l.period.Counted = min(l.period.Counted, max(l.period.Foreign-l.period.Carried, 0))
-		l.pace.correct(l.used() - before)
-	}
 }
 
 // takeBack accounts for what a node has returned. Whatever comes twice, or from before,

@@ -122,6 +122,7 @@ func (l *Ledger) Stored(now time.Time, found quota.PeriodRecord, seq uint64) {
 		l.others = max(l.others, found.Reserved-l.mine)
 		if l.period.Foreign == w.foreign && !ours {
 			l.period.Foreign, l.period.Carried, l.period.Counted = found.Foreign, found.Carried, found.Counted
+			l.period.Corrected = found.Corrected
 		}
 		if l.period.Told.IsZero() && !found.Told.IsZero() {
 			l.period.End, l.period.Told = found.End, found.Told
@@ -144,6 +145,7 @@ func (l *Ledger) SetUsed(now time.Time, used int64) {
 	more := used - l.used() + l.carried.held
 	l.period.Counted = -l.carried.counted // no counter takes an operator's figure back
 	l.period.Foreign += more
+	l.period.Corrected = max(l.period.Corrected+1, now.UnixMilli())
 	l.pace.correct(more)
 	l.writing.wrote = time.Time{} // somebody waits
 }

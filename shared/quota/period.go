@@ -28,6 +28,8 @@ type PeriodRecord struct {
 	// what the account used under other names, and what the provider's counters have added.
 	Carried int64 `json:"carried,omitempty"`
 	Counted int64 `json:"counted,omitempty"`
+	// Corrected orders the operators' corrections, which reserve nothing; 0 = there was none.
+	Corrected int64 `json:"corrected,omitempty"`
 	// Ownership is nil in records of releases that knew totals by name only. It is immutable.
 	Ownership *Ownership `json:"ownership,omitempty"`
 	// Promises are withheld beside Reserved; nil = there are none. They are immutable.
@@ -46,6 +48,9 @@ type PeriodReport struct {
 	Waits    []int64 `json:"w,omitempty"` // the costs of requests that wait, first come first
 	Total    int64   `json:"t,omitempty"` // the highest PeriodAnswer.Total of the period
 	Foreign  int64   `json:"f,omitempty"` // the newest PeriodAnswer.Foreign of the period
+	// Carried and Corrected came with Foreign.
+	Carried   int64 `json:"a,omitempty"`
+	Corrected int64 `json:"v,omitempty"`
 	// Count is what an answer of the provider has told since the last report; nil = nothing.
 	Count *PeriodCount `json:"n,omitempty"`
 	// Standby is nil if the node cannot record draws.
@@ -71,6 +76,9 @@ type PeriodAnswer struct {
 	Total   int64 `json:"t,omitempty"` // what is reserved in the store, this node's part included
 	Usual   int64 `json:"c,omitempty"` // what a request costs mostly
 	Foreign int64 `json:"f,omitempty"` // see PeriodRecord
+	// Carried and Corrected are only kept by the node, for a leader whose store has lost them.
+	Carried   int64 `json:"a,omitempty"`
+	Corrected int64 `json:"v,omitempty"`
 	// Standby is the response to PeriodReport.Standby.
 	Standby *PromiseAnswer `json:"s,omitempty"`
 }
@@ -82,6 +90,7 @@ func (r PeriodReport) Sane() PeriodReport {
 		*x = clamp(*x, MaxTotal)
 	}
 	r.Foreign = min(max(r.Foreign, -MaxTotal), MaxTotal)
+	r.Carried, r.Corrected = min(max(r.Carried, -MaxTotal), MaxTotal), clamp(r.Corrected, Forever)
 	r.Waits = r.Waits[:min(len(r.Waits), MaxWaits)]
 	if r.Count != nil {
 		c := *r.Count

@@ -14,6 +14,11 @@ import (
 
 // reportInventory takes in which secrets a node has, and what it used while it was standalone.
 func (l *Leader) reportInventory(now time.Time, n *node, r *wire.Report) {
+	for _, said := range r.Periods {
+		if said.Carried != 0 && r.Epoch != l.epoch {
+			l.periods.rejoined[r.Node] = true
+		}
+	}
 	before, inventory := n.inventory, r.Inventory
 	if inventory == nil {
 		return
@@ -23,7 +28,11 @@ func (l *Leader) reportInventory(now time.Time, n *node, r *wire.Report) {
 		l.effects.Ahead(inventory.Revision)
 		return
 	}
-	if len(inventory.Imports) > 0 {
+	switch {
+	case len(inventory.Imports) == 0:
+	case l.periods.rejoined[r.Node]:
+		l.periods.book.Reimport(l.wall(now), inventory.Imports)
+	default:
 		l.periods.book.Import(l.wall(now), inventory.Imports)
 	}
 	if before == nil || before.Revision != inventory.Revision || !maps.Equal(before.Secrets, inventory.Secrets) {

@@ -24,6 +24,7 @@ type StoredPeriod struct {
 type periods struct {
 	book        *period.Book
 	reused      map[string]uint64     // the revision from which a name is another account's
+	rejoined    map[string]bool       // nodes to which an earlier leader had confirmed carried usage
 	aheadOf     uint64                // the revision in force when a node was last seen with a newer one
 	aheadAt     time.Time             // since when
 	stopping    bool                  // see Stop
@@ -35,6 +36,7 @@ type periods struct {
 
 func newPeriods(r Restored) periods {
 	p := periods{reused: make(map[string]uint64), book: period.NewBook(r.Writer), corrections: make(map[string]correction), warned: make(map[string]int64)}
+	p.rejoined = make(map[string]bool)
 	for name, found := range r.Periods {
 		p.book.Restore(name, found.Record, found.Seq)
 	}

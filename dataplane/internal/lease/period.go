@@ -233,7 +233,7 @@ func (p *Period) Report(now int64, urgent bool) quota.PeriodReport {
 		Level: max(balance, 0), Owed: max(-balance, 0),
 		Demand: whole(max(p.demand.fast, p.demand.slow)) / micro,
 		Waits:  waits, Total: p.total, Foreign: p.answer.Foreign, Count: p.count(now, x.number),
-		Standby: p.draws.report(now),
+		Carried: p.answer.Carried, Corrected: p.answer.Corrected, Standby: p.draws.report(now),
 	}
 }
 
@@ -276,7 +276,18 @@ func (p *Period) Apply(now, nonce int64, a quota.PeriodAnswer) {
 		p.queue.serve(now)
 	}
 	if now < end {
+		p.redescribe(now)
 		p.queue.refuse(p.answer.Rest*micro+x.bucket.Level(now), end)
+	}
+}
+
+// redescribe updates the refusals of waiting requests, which date from before the leader's response.
+func (p *Period) redescribe(now int64) {
+	p.queue.mu.Lock()
+	defer p.queue.mu.Unlock()
+	for e := p.queue.asks.Front(); e != nil; e = e.Next() {
+		a := askAt(e)
+		a.decision = p.describe(now, a.cost/micro, a.decision)
 	}
 }
 

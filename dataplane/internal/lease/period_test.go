@@ -390,3 +390,32 @@ func FuzzPeriods(f *testing.F) {
 	f.Add(uint64(1))
 	f.Fuzz(func(t *testing.T, seed uint64) { runPeriods(t, seed, true) })
 }
+
+// A request that waited is refused by the leader's newest figures, not by those at its arrival.
+func TestRefusalAfterWaitingIsCurrent(t *testing.T) {
+	o := newOffice(t, 2000)
+	o.exchange(false)
+	o.ledger.SetUsed(midnight, 2000)
+	w := NewPeriodWindow(o.node)
+	_, before := w.Take(o.now, 1000)
+	ask := w.Ask(o.now, 1000, before)
+	o.exchange(true)
+	if d := ask.End(); before.Remaining != 2 || d.OK || d.Remaining != 0 || d.RetryAfter < 9*second {
+		t.Errorf("before %+v, after %+v", before, d)
+	}
+}
+
+func TestCorrectionSurvivesARestartAndALostStore(t *testing.T) {
+	o := newOffice(t, 100_000)
+	o.spend(14_000)
+	o.ledger.SetUsed(midnight, 90_000)
+	o.exchange(false)
+	next := NewPeriod(o.now, nil, false)
+	next.Resume(o.now, o.node.Unspent(o.now))
+	l := newOffice(t, 100_000).ledger
+	l.Repair(midnight, quota.PeriodReport{Number: o.record.Number, Total: o.record.Reserved, Foreign: 80_000})
+	l.Repair(midnight, next.Report(o.now, false))
+	if s := l.Status(midnight); s.Used != 90_000 {
+		t.Errorf("%+v", s)
+	}
+}

@@ -12,9 +12,11 @@ type Unspent struct {
 	Level  int64 `json:"level"`
 	Left   int64 `json:"left"` // nanoseconds until the boundary
 	// As last heard; see quota.PeriodAnswer.
-	Rest    int64 `json:"rest"`
-	Total   int64 `json:"total"`
-	Foreign int64 `json:"foreign"`
+	Rest      int64 `json:"rest"`
+	Total     int64 `json:"total"`
+	Foreign   int64 `json:"foreign"`
+	Carried   int64 `json:"carried,omitempty"`
+	Corrected int64 `json:"corrected,omitempty"`
 }
 
 // Keep stops returning units until Follow: nobody would receive them.
@@ -29,7 +31,7 @@ func (p *Period) Unspent(now int64) Unspent {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	x := p.piece.Load()
-	return Unspent{x.number, x.bucket.Withdraw(now, 0) / micro, x.end.Load() - now, p.elsewhere.Load(), p.total, p.answer.Foreign}
+	return Unspent{x.number, x.bucket.Withdraw(now, 0) / micro, x.end.Load() - now, p.elsewhere.Load(), p.total, p.answer.Foreign, p.answer.Carried, p.answer.Corrected}
 }
 
 // Resume gives a new part what the process before has left.
@@ -44,7 +46,7 @@ func (p *Period) Resume(now int64, u Unspent) {
 	default:
 		p.begin(now, u.Number, now+u.Left)
 	}
-	p.total, p.answer.Foreign = u.Total, u.Foreign
+	p.total, p.answer.Foreign, p.answer.Carried, p.answer.Corrected = u.Total, u.Foreign, u.Carried, u.Corrected
 	p.elsewhere.Store(u.Rest)
 	p.piece.Load().bucket.Reshape(now, limit.Share{Capacity: quota.MaxCapacity}, min(max(u.Level, 0), quota.MaxCapacity/micro)*micro)
 }
