@@ -212,8 +212,8 @@ func TestSavedLeases(t *testing.T) {
 			if err := b.Stop(context.Background()); err != nil {
 				t.Error(err)
 			}
-			if _, err := os.Stat(b.leasePath()); row.file != "" && !errors.Is(err, os.ErrNotExist) {
-				t.Errorf("after a stop, which hands all back, the file is there: %v", err)
+			if _, err := os.Stat(b.leasePath()); row.mode != status.ClosedMode && errors.Is(err, os.ErrNotExist) {
+				t.Error("after a stop without a leader the next process has no lease")
 			}
 		})
 	}

@@ -13,6 +13,7 @@ const (
 	closuresFormat = 1
 	resumeFormat   = 1
 	standbyFormat  = 1
+	slotsFormat    = 1
 )
 
 // checkFormats keeps a node from starting on, and then overwriting, files of a newer release.
@@ -23,5 +24,6 @@ func (n *Node) checkFormats() error {
 		durable.CheckFormat(n.closuresPath(), closuresFormat),
 		durable.CheckFormat(n.resumePath(), resumeFormat),
 		durable.CheckFormat(n.standbyPath(), standbyFormat),
+		durable.CheckFormat(n.slotsPath(), slotsFormat),
 	)
 }

@@ -96,6 +96,7 @@ func (n *Node) stop(ctx context.Context) error {
 	n.saveClosures()
 	if n.totals != nil {
 		n.totals.Close()
+		n.saveSlots()
 	}
 	n.shared.close()
 	n.traces.close()

@@ -49,6 +49,7 @@ type Node struct {
 	traces      traces
 	via         atomic.Pointer[string]       // the entry of Options.ClusterID, see package forward
 	cluster     *cluster                     // nil: the node is on its own
+	usesSlots   bool                         // slots.json says that the node runs; guarded by reloading
 	totals      *totals.Totals               // of periods; nil in a cluster
 	refused     atomic.Pointer[wire.Refusal] // of a published configuration; nil = none
 	refusals    atomic.Uint64

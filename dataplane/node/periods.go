@@ -34,6 +34,7 @@ func (n *Node) keepPeriods() {
 		},
 	})
 	n.state.KeepPeriods(n.totals)
+	n.resumeSlots()
 }
 
 func (n *Node) savedPeriods() (saved totals.Records, err error) {

@@ -53,6 +53,7 @@ func (n *Node) apply(doc *config.Document, warnings []config.Problem, origin pub
 		return err
 	}
 	warnings = slices.Concat(warnings, n.totalsProblems(doc))
+	n.noteSlots(doc)
 	err = n.state.Apply(doc, n.clock(), func(s *snapshot.Snapshot) {
 		origin.Snapshot = s
 		origin.inventory = &wire.Inventory{Revision: doc.Revision, Published: origin.at.UTC(), Secrets: s.SecretIDs(), Imports: n.imports}

@@ -30,8 +30,8 @@ func leaving(t *testing.T, o *Options) {
 	}
 }
 
-// A node that is started again and finds no leader goes on with what it had. What
-// is kept for the next start goes when it stops as it should.
+// A node that is started again and finds no leader goes on with what it had. It
+// keeps that for the next start, because no leader can take it back.
 func TestResumesWithoutLeader(t *testing.T) {
 	up := newUpstream(t)
 	b := start(t, func(o *Options) {
@@ -47,7 +47,7 @@ func TestResumesWithoutLeader(t *testing.T) {
 	if err := b.Stop(t.Context()); err != nil {
 		t.Error(err)
 	}
-	if _, err := os.Stat(b.leasePath()); !errors.Is(err, fs.ErrNotExist) {
-		t.Errorf("the file of leases after the stop: %v, want none", err)
+	if _, err := os.Stat(b.leasePath()); errors.Is(err, fs.ErrNotExist) {
+		t.Error("the next process has no lease to go on with")
 	}
 }

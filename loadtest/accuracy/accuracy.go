@@ -111,7 +111,12 @@ func Run(ctx context.Context, o Options) (rows []Row, err error) {
 			add(r)
 		}
 	}
-	err = o.plans(ctx, planned, add)
+	// One size at a time: all clusters together are too much for two cores.
+	for len(planned) > 0 && err == nil {
+		size := planned[0].nodes
+		err = o.plans(ctx, slices.DeleteFunc(slices.Clone(planned), func(r *planRun) bool { return r.nodes != size }), add)
+		planned = slices.DeleteFunc(planned, func(r *planRun) bool { return r.nodes == size })
+	}
 	return rows, err
 }
 

@@ -182,3 +182,42 @@ func TestRandomFaultsOfStandbyShares(t *testing.T) {
 		t.Errorf("%d of %d were admitted", admitted, ideal)
 	}
 }
+
+func TestCleanRestartDuringAnOutageKeepsTheShare(t *testing.T) {
+	eachShape(t, []int64{3, 100}, func(t *testing.T, c Config) {
+		w := started(c)
+		KillLeader(w)
+		w.runTo(w.now + 3*second)
+		DrainNode(0)(w)
+		w.runTo(w.now + second)
+		RestartNode(0)(w)
+		w.runTo(w.now + 3*second)
+		if job(w, 0, 1, 1, second) != 1 || w.result.First != "" {
+			t.Errorf("it is not served; %s", w.result.First)
+		}
+	})
+}
+
+func TestBurstLeavesStandbySharesEqual(t *testing.T) {
+	c := plan(60, config.ShapeRolling)
+	c.Window.Per = 60 * second
+	w := started(c)
+	job(w, 0, 6, 1, second)
+	KillLeader(w)
+	w.runTo(w.now + 2*second)
+	if got := job(w, 1, 30, 1, second); got != 20 {
+		t.Errorf("another node serves %d of its 20", got)
+	}
+}
+
+func TestRollbackClosesASlidingWindowForOneLength(t *testing.T) {
+	c := plan(120, config.ShapeRolling)
+	c.Window.Per = 10 * second
+	w := started(c)
+	job(w, 1, 60, 1, second)
+	Release(0, false)(w)
+	w.runTo(w.now + 12*second)
+	if got := job(w, 0, 2, 1, second); got != 2 || w.result.First != "" {
+		t.Errorf("%d served; %s", got, w.result.First)
+	}
+}

@@ -113,6 +113,13 @@ func (l *Ledger) isThin() bool {
 	return l.params.IsThin(l.rate, l.capacity, l.live) || l.at < l.expensive && l.live > 1
 }
 
+// equalParts reports whether standby shares are equal. Only a fast sliding window follows demand,
+// to spare its requests the round trip; for others a fair part in an outage counts for more.
+func (l *Ledger) equalParts() bool {
+	const fast = 100 * quota.PerSecond
+	return l.isThin() || l.params.Window > 0 && l.pace() <= fast
+}
+
 // pools reports whether a node's next answer has a stamp. One without makes borrowed capacity
 // last, so first no capacity may be on loan from an owner.
 func (l *Ledger) pools(m *member) bool {
@@ -135,14 +142,14 @@ func (l *Ledger) standbyRate(now int64, m *member) int64 {
 		return wanted
 	case l.params.Window == 0 && (l.older > 0 || l.params.OnDisconnect == quota.Closed):
 		return 0
-	case l.isThin():
+	case l.equalParts():
 		if owners := int64(quota.Owners(l.capacity, one, l.live)); int64(m.rank) < owners {
 			return l.rate / owners
 		}
 		return 0
 	}
 	whole, live := float64(l.pace())/1000/headroom, float64(l.live)
-	least := min(float64(one)/float64(max(l.capacity, 1)), 1/live)
+	least := min(max(float64(one)/float64(max(l.capacity, 1)), quarter/live), 1/live)
 	rest, all, part := 1-least*live, float64(l.demand)/whole, float64(m.demand)/whole
 	if all > rest {
 		return int64(float64(l.rate) * (least + rest*part/all))
@@ -175,7 +182,7 @@ func (l *Ledger) answerPooled(now int64, m *member, r quota.Report) (quota.Answe
 	} else {
 		most = max(most, min(m.allowed.Standby, most+l.capacity-l.firm-l.unknown.Capacity-l.former().Capacity))
 	}
-	l.moveRate(m, rate, l.isThin(), &a, &part)
+	l.moveRate(m, rate, l.equalParts(), &a, &part)
 	m.granted = m.granted.Plus(part)
 	m.target, m.promise = a.TargetRate, l.standbyFor(a.TargetRate, most)
 	l.setStandby(m, max(m.standby.capacity, m.promise), m.sublet, m.pooled)
@@ -196,7 +203,7 @@ func (l *Ledger) tellPooled(now int64, m *member, must bool) (quota.Answer, bool
 		Window: l.params.Window, Wait: 4 * quota.Delay,
 	}
 	l.outlook(m, &a)
-	a.Now = m.sublet == 0 || a.Standby < t.Standby || a.Reserve < t.Reserve || a.TargetRate < min(m.held.Rate, t.TargetRate)
+	a.Now = t.Stamp == 0 || a.Standby < t.Standby || a.Reserve < t.Reserve || a.TargetRate < min(m.held.Rate, t.TargetRate)
 	if a.Window == 0 && a.Granted.Tokens != t.Granted.Tokens && l.free().Capacity-l.level < accrued(l.rate/1000, quota.Tick) {
 		a.Now = true // a full pool earns nothing until the capacity is back
 	}

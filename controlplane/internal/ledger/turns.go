@@ -174,6 +174,9 @@ func (l *Ledger) outlook(m *member, a *quota.Answer) {
 	if !m.patient {
 		others -= m.demand
 	}
+	if l.params.Window > 0 {
+		others = 0 // their slots show in Spare and Next
+	}
 	whole := l.pace()
 	a.Pace = max(whole-min(max(others, 0), quota.MaxDemand)*1000, whole/2, whole/int64(max(l.live, 1))*(rivals.nodes+1))
 	a.Spare, a.Rivals, a.Backlog = l.level+l.inHand-m.level, rivals.nodes, rivals.backlog

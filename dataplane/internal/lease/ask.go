@@ -231,6 +231,20 @@ func (q *queue) refuse(most, reset int64) {
 	}
 }
 
+// prune ends the waiting of the last requests, as far as their turn cannot come in time.
+func (q *queue) prune(now int64, turn func(cost, ahead int64) int64) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	for e := q.asks.Back(); e != nil; e = q.asks.Back() {
+		a := askAt(e)
+		if !a.patient || turn(a.cost, q.cost-a.cost) <= a.until-now {
+			return
+		}
+		q.remove(a)
+		close(a.done)
+	}
+}
+
 // named notes which requests the report that is sent now names.
 func (q *queue) named(now int64) {
 	q.mu.Lock()

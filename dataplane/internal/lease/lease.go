@@ -53,7 +53,8 @@ const (
 // Lease is the lease of one limit. All methods may be called at the same time.
 type Lease struct {
 	supply
-	spare atomic.Int64 // see quota.Answer
+	spare     atomic.Int64           // see quota.Answer
+	successor atomic.Pointer[Window] // see HandOver
 
 	mu       sync.Mutex
 	start    int64 // nonces before it are not of this lease
@@ -296,6 +297,9 @@ func (l *Lease) Apply(now int64, a quota.Answer) (report bool) {
 	l.queue.serve(now)
 	l.slots.lend(math.MinInt64)
 	l.queue.responded(now, a.Nonce)
+	if l.sliding() && a.Rivals > 0 { // they were not known when the queue formed
+		l.queue.prune(now, func(cost, ahead int64) int64 { return l.turn(now, cost, min(ahead, quota.MaxCapacity)) })
+	}
 	return report
 }
 

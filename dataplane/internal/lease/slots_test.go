@@ -126,3 +126,23 @@ func TestRequestWaitsForASlowLeader(t *testing.T) {
 		}
 	}
 }
+
+func TestRenamedWindowTakesItsRequestsAlong(t *testing.T) {
+	former, _ := thin(t, quota.Token)
+	next, f := thin(t, quota.Token)
+	w := NewBucketWindow(former.bucket, former)
+	a := w.Queue(ms, 1000, limit.Decision{}, Turn{Arrived: ms, Deadline: quota.Second})
+	next.Apply(ms, f.give(next.Report(ms, true), 0, quota.Token, quota.Token))
+	if former.HandOver(next); a.Poll(ms) != 0 || a.End().OK {
+		t.Error("it goes on waiting under the former name")
+	}
+	if _, d := w.Take(ms, 1000); !d.OK {
+		t.Errorf("the new name does not serve it: %+v", d)
+	}
+}
+
+func TestRefusalBeforeTheFirstShareAsksForAShortWait(t *testing.T) {
+	if d := New(0, nil).ask(t, ms, 1).End(); d.RetryAfter > quota.Second {
+		t.Errorf("%+v", d)
+	}
+}

@@ -28,6 +28,9 @@ func (l *Lease) Queue(now, cost int64, d limit.Decision, t Turn) *Ask {
 	} else if patience <= 0 && l.level(now) < cost {
 		return nil
 	}
+	if l.last.Seq == 0 { // the bucket knew of no share yet
+		d.RetryAfter = min(d.RetryAfter, quota.Second)
+	}
 	grace := int64(0)
 	if l.pooled() && !l.standby.active && t.Deadline == 0 { // a slow leader is no reason to refuse
 		grace = max(unheard-patience, 0)

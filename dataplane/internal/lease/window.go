@@ -47,9 +47,60 @@ func (w *Window) Configure(now int64, p limit.Params, length int64) {
 		s.slots.resize(now, p.Burst*quota.Token, length, spent)
 	default:
 		s.bucket.Configure(now, p)
+		if taken := w.Taken(now); taken.Units > 0 {
+			s.bucket.Owe(now, taken.Units*micro)
+		}
 		s.slots.window.Store(0)
 	}
 	s.queue.serve(now)
+}
+
+// Taken are slots of a sliding window, in thousandths of a unit, and the time until the last is free.
+type Taken struct {
+	Units int64 `json:"units"`
+	Left  int64 `json:"left"`
+}
+
+// Taken is zero unless the window is a sliding one.
+func (w *Window) Taken(now int64) Taken {
+	s := &w.supply.slots
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if !w.supply.sliding() || s.busy(now) == 0 {
+		return Taken{}
+	}
+	return Taken{s.busy(now) / micro, min(s.uses.When(s.busy(now)), quota.FreeAt(now, s.window.Load())) - now}
+}
+
+// Occupy takes slots that an earlier process has used.
+func (w *Window) Occupy(now int64, t Taken) {
+	s := &w.supply.slots
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.uses.Add(min(now+t.Left, quota.FreeAt(now, s.window.Load())), min(t.Units, maxCost)*micro)
+}
+
+// HandOver sends the requests of a renamed window, also those that wait, to the lease of its new
+// name. With nil the lease serves them itself.
+func (l *Lease) HandOver(to *Lease) {
+	if to == nil {
+		l.successor.Store(nil)
+		return
+	}
+	l.successor.Store(NewBucketWindow(nil, to))
+	l.queue.refuse(-1, limit.Never)
+}
+
+// current is the window under its newest name.
+func (w *Window) current() *Window {
+	for w.lease != nil {
+		next := w.lease.successor.Load()
+		if next == nil {
+			break
+		}
+		w = next
+	}
+	return w
 }
 
 // IsLocalBucket reports whether the window is a bucket of a node that is on its own.
@@ -66,6 +117,7 @@ func (w *Window) Take(now, cost int64) (c Charge, d limit.Decision) {
 	if w.period != nil {
 		return w.period.take(now, cost)
 	}
+	w = w.current()
 	s := w.supply
 	c, d = s.take(now, cost*micro)
 	if w.lease != nil && s.sliding() {
@@ -86,6 +138,7 @@ func (w *Window) Estimate(now, cost, arrived int64) int64 {
 	if w.period != nil {
 		return w.period.estimate(now, cost, arrived)
 	}
+	w = w.current()
 	ahead := min(w.supply.queue.ahead(arrived), quota.MaxCapacity)
 	if w.lease == nil {
 		return w.supply.estimate(now, cost*micro, ahead)
@@ -104,7 +157,7 @@ func (w *Window) Queue(now, cost int64, d limit.Decision, t Turn) *Ask {
 	case w.period != nil:
 		return w.period.Queue(now, cost, d, t)
 	case w.lease != nil:
-		return w.lease.Queue(now, cost*micro, d, t)
+		return w.current().lease.Queue(now, cost*micro, d, t)
 	case w.Estimate(now, cost, t.Arrived) > max(t.Deadline-now, 0):
 		return nil
 	}
@@ -154,7 +207,13 @@ func (w *Window) Ended(now, cost int64) bool {
 	if w.period != nil {
 		return !w.period.Spent(now, cost)
 	}
+	w = w.current()
 	return w.supply.bucket.Ended(now) || w.lease.Stranded(now)
+}
+
+// OnItsShare reports whether the node has only its own part of the window, for want of a leader.
+func (w *Window) OnItsShare(now int64) bool {
+	return w.lease != nil && w.lease.Status(now).Mode == Holding
 }
 
 // Stranded reports whether all tokens are with a leader that is not heard, and the node has no

@@ -235,14 +235,17 @@ func (m *Member) send(r wire.Report) {
 // Leave says goodbye and gives back what is not spent. Nothing may follow but another
 // Leave, in case that the report is lost.
 func (m *Member) Leave(now int64) {
-	m.forget() // before the leader may give it away
+	led := m.Led(now) && !m.cutOff
+	if led {
+		m.forget() // before the leader may give it away
+	}
 	m.draw(now)
 	self := m.effects.Self()
 	m.statsAt = now // the last requests are in there
 	r := m.draft(now, status.Gone)
 	r.Revision, r.Refused = self.Revision, self.Refused
-	r.Limits = m.Limits.giveBack(now)
-	if !m.Led(now) || m.cutOff {
+	if r.Limits = m.Limits.giveBack(now); !led {
+		r.Limits = nil // the next process goes on with them, unless the list of members says that this one is dead
 		m.Periods.keep()
 	}
 	r.Periods = m.Periods.report(func(p *lease.Period) quota.PeriodReport { return p.Return(now) })

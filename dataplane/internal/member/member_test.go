@@ -225,6 +225,8 @@ func TestLeave(t *testing.T) {
 	b := newBench(t, Saved{})
 	b.Limits.Lease(start, "global")
 	b.after(quota.Tick)
+	b.Hear(b.now, b.answer())
+	b.expect("a response", "fetch")
 	b.Leave(b.now)
 	b.expect("leaving", "forget")
 	if r := b.reports[len(b.reports)-1]; r.State != status.Gone || !r.Limits["global"].Last {

@@ -94,6 +94,9 @@ func (p *Proxy) refuseQuota(x *exchange) bool {
 		if w != nil {
 			r.detail = w.Refusal(by.Cost, by.Remaining, time.Now().Add(time.Duration(w.Part.Status(p.Clock()).Left)))
 		}
+		if by.Quota.Part != nil && by.Quota.Part.OnItsShare(p.Clock()) {
+			r.detail += " at this node, which has only its own share while the controller is unavailable"
+		}
 	}
 	if x.queue.denial == roomFull {
 		r.detail += "; the queue of waiting requests is full"

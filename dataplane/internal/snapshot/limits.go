@@ -64,12 +64,14 @@ func (s *State) applyLimit(c config.SharedLimit, now int64) *admission.Limit {
 func (s *State) part(name string, params limit.Params, sliding, now int64) *lease.Window {
 	if s.cluster != nil {
 		l := s.cluster.Limits.Lease(now, name)
+		l.HandOver(nil)
 		return lease.NewBucketWindow(l.Bucket(), l)
 	}
 	w := s.buckets[name]
 	if w == nil {
 		w = lease.NewBucketWindow(limit.NewBucket(now, params), nil)
 		s.buckets[name] = w
+		defer s.past.restore(now, name, w, params.Burst, sliding)
 	}
 	w.Configure(now, params, sliding)
 	return w

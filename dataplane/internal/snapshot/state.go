@@ -39,6 +39,7 @@ type State struct {
 
 	mu         sync.Mutex // one change at a time
 	perIP      *limit.AddrTable
+	past       PastSlots
 	buckets    map[string]*lease.Window // of the shared limits by name, while the node is on its own
 	servers    map[string]*serverState  // by config.Upstream.Name
 	budgets    map[string]*retry.Budget // by provider

@@ -34,6 +34,7 @@ func (s *State) followAccounts(doc *config.Document, now int64) {
 	}
 	if s.doc = doc; s.totals == nil {
 		s.bridgePauses(doc, moves)
+		s.handOver(moves, now)
 		return
 	}
 	s.totals.Configure(doc)
@@ -46,6 +47,51 @@ func (s *State) followAccounts(doc *config.Document, now int64) {
 			s.buckets[m.To.Window] = b
 		}
 	}
+}
+
+// handOver sends requests that began under a window's former name to the new one. For a name that is
+// still in force, part undoes it.
+func (s *State) handOver(moves []period.Move, now int64) {
+	for _, m := range moves {
+		if s.cluster != nil && !m.From.Period {
+			to := s.cluster.Limits.Lease(now, m.To.Window)
+			to.HandOver(nil)
+			s.cluster.Limits.Lease(now, m.From.Window).HandOver(to)
+		}
+	}
+}
+
+// PastSlots is what the process before had taken of the sliding windows of a standalone node.
+type PastSlots struct {
+	At      int64 // when it ended
+	Unknown bool  // it may have taken all
+	Taken   map[string]lease.Taken
+}
+
+// ResumeSlots comes before the first Apply.
+func (s *State) ResumeSlots(past PastSlots) { s.past = past }
+
+func (p *PastSlots) restore(now int64, name string, w *lease.Window, units, length int64) {
+	taken := p.Taken[name]
+	if p.Unknown {
+		taken = lease.Taken{Units: units * int64(config.Unit), Left: length}
+	}
+	if taken.Left -= now - p.At; length > 0 && taken.Left > 0 {
+		w.Occupy(now, taken)
+	}
+}
+
+// TakenSlots is what is taken of each sliding window of a standalone node.
+func (s *State) TakenSlots(now int64) map[string]lease.Taken {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	all := map[string]lease.Taken{}
+	for name, w := range s.buckets {
+		if t := w.Taken(now); t.Units > 0 {
+			all[name] = t
+		}
+	}
+	return all
 }
 
 // bridgePauses keeps renamed accounts paused until the leader has moved their pauses.
