@@ -108,10 +108,11 @@ type Ledger struct {
 	formers   []*Ledger // see Succeed
 	successor *Ledger
 
-	inHand int64 // sum of members' level
-	queued load
-	demand int64 // sum of members' demand
-	need   int64 // sum of members' need
+	inHand   int64 // sum of members' level
+	underway int64 // and of their underway
+	queued   load
+	demand   int64 // sum of members' demand
+	need     int64 // sum of members' need
 
 	refused  uint64 // see Refused
 	outdated bool   // see BoundOutdated

@@ -10,11 +10,12 @@ import (
 
 // waiting is what a node has said of its requests.
 type waiting struct {
-	heard   int64 // when its newest report came
-	nonce   int64 // of that report
-	nextAt  int64 // when it has a free slot again; 0 = none is taken
-	queued  load  // zero unless requests are patient
-	patient bool
+	heard    int64 // when its newest report came
+	nonce    int64 // of that report
+	nextAt   int64 // when it has a free slot again; 0 = none is taken
+	queued   load  // zero unless requests are patient
+	patient  bool
+	underway int64 // tokens granted that it has not reported yet
 
 	waits []int64 // the costs that nothing was granted for yet
 	has   int64   // what it has towards them, or to spare; below 0 a debt
@@ -33,7 +34,11 @@ func (a load) plus(b load, sign int64) load {
 
 // note takes in the figures of a report; a zero one for a node that is not heard any more.
 func (l *Ledger) note(now int64, m *member, r quota.Report) {
-	l.inHand += r.Level - m.level
+	underway := int64(0)
+	if m.live {
+		underway = max(min(m.granted.Minus(r.Received).Tokens, l.capacity), 0)
+	}
+	l.inHand, l.underway, m.underway = l.inHand+r.Level-m.level, l.underway+underway-m.underway, underway
 	l.queued = l.queued.plus(m.queued, -1)
 	m.level, m.heard, m.nonce, m.patient, m.queued, m.nextAt = r.Level, now, r.Nonce, r.Patient, load{}, 0
 	if r.Next > 0 {
@@ -50,8 +55,7 @@ func (l *Ledger) note(now int64, m *member, r quota.Report) {
 
 // enqueue notes what a node's requests lack. It keeps its place if it has one.
 func (l *Ledger) enqueue(m *member, r quota.Report) {
-	underway := max(min(m.granted.Minus(r.Received).Tokens, l.capacity), 0)
-	m.has, m.waits = r.Level+underway-r.Owed, m.waits[:0]
+	m.has, m.waits = r.Level+m.underway-r.Owed, m.waits[:0]
 	m.short = max(r.Backlog-m.has, 0)
 	for _, cost := range r.Waits {
 		if cost = min(max(cost, 0), quota.MaxCapacity); cost <= m.has && (!m.patient || len(m.waits) == 0) {
@@ -131,6 +135,7 @@ func (l *Ledger) grant(m *member, tokens int64) {
 	l.give(m, &part, tokens, tokens)
 	m.granted = m.granted.Plus(part)
 	m.has, m.short = m.has+tokens, max(m.short-tokens, 0)
+	m.underway, l.underway = m.underway+tokens, l.underway+tokens
 	l.announce(m)
 }
 
@@ -180,4 +185,5 @@ func (l *Ledger) outlook(m *member, a *quota.Answer) {
 	whole := l.pace()
 	a.Pace = max(whole-min(max(others, 0), quota.MaxDemand)*1000, whole/2, whole/int64(max(l.live, 1))*(rivals.nodes+1))
 	a.Spare, a.Rivals, a.Backlog = l.level+l.inHand-m.level, rivals.nodes, rivals.backlog
+	a.Spare += l.underway - m.underway
 }

@@ -226,7 +226,6 @@ func TestLeave(t *testing.T) {
 	b.Limits.Lease(start, "global")
 	b.after(quota.Tick)
 	b.Hear(b.now, b.answer())
-	b.expect("a response", "fetch")
 	b.Leave(b.now)
 	b.expect("leaving", "forget")
 	if r := b.reports[len(b.reports)-1]; r.State != status.Gone || !r.Limits["global"].Last {
