@@ -12,6 +12,12 @@ const (
 	ProtocolJSONRPC = "jsonrpc" // JSON-RPC 2.0 in POST requests: the cache looks into the bodies
 )
 
+// The values of JSONRPC.Chain.
+const (
+	ChainEVM  = "evm"
+	chainNone = "none" // input only: it overrides a preset, and Parse leaves the field empty
+)
+
 // JSONRPC is how the calls of a provider that speaks JSON-RPC are cached.
 type JSONRPC struct {
 	// CacheMethods are the read-only methods whose results are stored and whose
@@ -22,6 +28,9 @@ type JSONRPC struct {
 	LatestTTL Duration `json:"latest_ttl" range:"1ms..24h"`
 	// MaxBatch is how many calls one request may hold.
 	MaxBatch int `json:"max_batch" range:"1..10000"`
+	// Chain is the kind of blockchain whose head and finality decide how long results are
+	// cached; empty = none.
+	Chain string `json:"chain,omitempty" oneof:"evm none"`
 }
 
 // defaultJSONRPC has the methods of Ethereum nodes that only read. Nonces

@@ -155,6 +155,9 @@ func (r *report) complete(doc *Document) {
 		if p.Protocol == ProtocolJSONRPC && p.JSONRPC == nil {
 			p.JSONRPC = defaultJSONRPC()
 		}
+		if p.JSONRPC != nil && p.JSONRPC.Chain == chainNone {
+			p.JSONRPC.Chain = ""
+		}
 		if len(p.Accounts) > 0 && p.Pick == "" {
 			p.Pick = PickInOrder
 		}

@@ -22,6 +22,9 @@ func (r *report) expandPresets(tree *node) *node {
 		}
 		path := child("providers", f.key)
 		if preset := r.preset(child(path, "preset"), f.key, name); preset != nil {
+			if protocol := f.value.get("protocol"); protocol != nil && protocol.text == ProtocolHTTP {
+				preset = preset.without("jsonrpc")
+			}
 			expanded.fields[i].value = overlay(fitAuth(preset, f.value).onLine(name.line), f.value)
 		} else {
 			r.broken[path] = true // or all that the preset has would be reported as missing
@@ -81,7 +84,11 @@ func (d *Document) PatchBase(patch []byte) []byte {
 			continue
 		}
 		preset, auth := catalog().presets[name.text], f.value.get("auth")
+		rpc := f.value.get("jsonrpc")
 		f.value.fields = slices.DeleteFunc(f.value.fields, func(f field) bool { return f.key == "plan" || preset.get(f.key) != nil })
+		if rpc != nil && preset.get("jsonrpc") != nil { // presets set only the chain
+			*f.value = *f.value.with("jsonrpc", rpc.without("chain"))
+		}
 		if auth.get("type").equal(preset.get("auth").get("type")) { // the key stays where it is
 			*f.value = *f.value.with("auth", auth.without("header", "param", "template", "key_after"))
 		}

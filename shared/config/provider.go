@@ -38,6 +38,8 @@ type Provider struct {
 	ShowAccount bool    `json:"show_account,omitempty"`
 	Timeout     Timeout `json:"timeout"`
 	Retry       Retry   `json:"retry"`
+	// Hedge sends a slow read a second time; nil = never.
+	Hedge *Hedge `json:"hedge,omitempty"`
 	// MaxWait is how long a request may wait for the provider's quota; 0 = it is refused at once.
 	MaxWait Duration `json:"max_wait,omitempty" range:"0s..5m"`
 	// Keepalive bounds the idle connections of a node to the upstream.
@@ -99,6 +101,12 @@ type Retry struct {
 	Times int `json:"times" range:"0..10"`
 	// Delay is the wait before the first of them; it doubles each time.
 	Delay Duration `json:"delay" range:"1ms..24h"`
+}
+
+// Hedge is when a second attempt runs beside the first.
+type Hedge struct {
+	// After is how long the first attempt may go without a response.
+	After Duration `json:"after" range:"1ms..1m"`
 }
 
 // Keepalive says which connections are kept while no request uses them.

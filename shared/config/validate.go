@@ -34,6 +34,17 @@ func (r *report) provider(name string, p *Provider, prefixes map[string]string) 
 	r.jsonrpc(child(path, "jsonrpc"), p)
 	r.fields(path, p)
 	r.stretch(child(path, "stretch_ttl"), p)
+	r.hedge(child(path, "hedge"), p)
+}
+
+func (r *report) hedge(path string, p *Provider) {
+	switch after := child(path, "after"); {
+	case p.Hedge == nil:
+	case !r.given(after):
+		r.refuse(after, "is missing", "write a time that few responses take, such as {after: 200ms}")
+	case p.Hedge.After >= p.Timeout.Read, p.Timeout.Total > 0 && p.Hedge.After >= p.Timeout.Total:
+		r.warn(after, "has no effect: the first attempt times out before", "make it shorter than timeout.read and timeout.total")
+	}
 }
 
 func (r *report) providerName(path, name string) {

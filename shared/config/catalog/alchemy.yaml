@@ -4,7 +4,7 @@ presets:
     auth: {type: path, template: "/v2/{key}", key_after: [/nft/v3, /nft/v2], value_env: ALCHEMY_API_KEY}
     protocol: jsonrpc
     retry: {times: 1, delay: 50ms}
-  alchemy-free: {preset: alchemy, plan: alchemy-free, max_wait: 5s}
+  alchemy-free: {preset: alchemy, plan: alchemy-free, max_wait: 5s, jsonrpc: {chain: evm}}
 plans:
   # Source, read 2026-12-25: github.com/alchemyplatform/docs, compute-unit-costs.mdx (055b393) and
   # error-reference.mdx (8224118); alchemy.com/docs/reference/throughput.

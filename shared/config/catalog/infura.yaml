@@ -3,6 +3,7 @@ presets:
     upstream: https://mainnet.infura.io
     max_wait: 5s
     protocol: jsonrpc
+    jsonrpc: {chain: evm}
     auth: {type: path, template: "/v3/{key}", value_env: INFURA_API_KEY}
     plan: infura-core
 plans:

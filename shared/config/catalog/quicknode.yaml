@@ -3,6 +3,7 @@ presets:
     upstream: https://your-endpoint.quiknode.pro
     max_wait: 5s
     protocol: jsonrpc
+    jsonrpc: {chain: evm}
     auth: {type: path, template: "/{key}", value_env: QUICKNODE_TOKEN}
     plan: quicknode
 plans:
