@@ -48,6 +48,7 @@ func newCluster(n *Node) *cluster {
 	c.ending, c.stop = context.WithCancel(context.Background())
 	c.member = member.New(n.clock(), member.Options{
 		Node: n.id, Incarnation: n.incarnation, AddrKey: addrKey(n.options.NATSSecret),
+		Busy:  func() bool { return n.proxy.InFlight() > 0 },
 		Saved: saved, Draws: n.savedDraws(), WriteDraws: n.writeDraws,
 	}, c)
 	c.loop = member.NewLoop(c.member, n.time)

@@ -20,6 +20,9 @@ func (n *Node) handle(ctx *fasthttp.RequestCtx) {
 		n.answer(ctx, serve)
 		return
 	}
+	if n.cluster != nil {
+		n.cluster.member.Touch()
+	}
 	fast.Serve(ctx, n.proxy)
 }
 

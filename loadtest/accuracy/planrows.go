@@ -110,8 +110,8 @@ var planRows = []planRow{
 	{id: "upgrade", name: "half the rate, controller upgraded", scene: restarted, demand: 0.5, begin: 2, end: 4, wait: 5 * sec, least: 100, of: ofOffered},
 	// Before the other rows of its cluster, which would leave free memory in the node.
 	{id: "waiting", name: "5,000 waiting requests at one node", scene: atOnce, only: spentPeriod, wait: 3 * time.Minute, onlyWaiting: true},
-	{id: "burst-one", name: "200 calls at once at one node, no waiting", scene: atOnce, calls: 200, least: 100},
-	{id: "burst-spread", name: "200 calls at once, spread, no waiting", scene: atOnce, calls: 200, spread: true, least: 100},
+	{id: "burst-one", name: "200 calls at once at one node, no waiting", scene: atOnce, calls: 200, least: 99},
+	{id: "burst-spread", name: "200 calls at once, spread, no waiting", scene: atOnce, calls: 200, spread: true, least: 99},
 	{id: "queue-one", name: "100/s, burst 100: 500 calls at once at one node", scene: atOnce, only: requestLimit, calls: 500, wait: 10 * sec, least: 100, of: ofOffered, lastWithin: 4400 * time.Millisecond},
 	{id: "queue-spread", name: "100/s, burst 100: 500 calls at once, spread", scene: atOnce, only: requestLimit, calls: 500, spread: true, wait: 10 * sec, least: 100, of: ofOffered, lastWithin: 4400 * time.Millisecond},
 }

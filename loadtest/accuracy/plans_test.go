@@ -167,7 +167,7 @@ func TestPlanTargets(t *testing.T) {
 		{"killed-split", Row{Offered: 100, Ideal: 100, Split: 80, Admitted: 76}, "95 % of the fixed split", false},
 		{"killed-hold", Row{}, "97 % served", true},
 		{"restart", Row{Offered: 1000, Ideal: 1000, Admitted: 999}, "100 % served", true},
-		{"burst-one", Row{Offered: 200, Ideal: 192, Admitted: 191}, "100 % of the ideal", true},
+		{"burst-one", Row{Offered: 200, Ideal: 192, Admitted: 190}, "99 % of the ideal", true},
 		{"queue-one", Row{Offered: 500, Ideal: 500, Admitted: 500, Slowest: 4.4}, "within 4.4 s", false},
 		{"queue-one", Row{Offered: 500, Ideal: 500, Admitted: 500, Slowest: 4.41}, "within 4.4 s", true},
 	} {

@@ -87,6 +87,7 @@ func (w *World) boot(n *node) {
 	n.disk.unsure = len(saved.Leases) > 0
 	// Heartbeats of different nodes come at different moments.
 	n.member = data.NewMember(n.time()-w.random.Int64N(quota.Tick), data.MemberOptions{
+		Busy: func() bool { return len(n.asks) > 0 },
 		Node: n.id, Incarnation: n.name(), Saved: saved, Draws: n.draws.Shifted(-n.clock.Origin()), WriteDraws: n.writeDraws,
 	}, n)
 	n.main, n.lease, n.window, n.breaker = "", nil, nil, nil

@@ -50,7 +50,7 @@ func (w *World) take(n *node, cost int64) {
 		w.takePlain(n)
 		return
 	}
-	if n.window == nil {
+	if n.member.Touch(); n.window == nil {
 		return // it is not limited, and not counted
 	}
 	units := cost * int64(config.Unit)

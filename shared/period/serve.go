@@ -142,7 +142,7 @@ const (
 	// answerEvery is how often a node hears of a window where nothing happens.
 	answerEvery = 500 * time.Millisecond
 	// renewEvery is the same for a node with a promise, which begins standby after four of them.
-	renewEvery = answerEvery / 2
+	renewEvery = quota.RenewStandby
 	// lost is when an answer that handed something over was lost.
 	lost = 4 * quota.Delay
 )

@@ -208,7 +208,7 @@ func (l *Ledger) tellPooled(now int64, m *member, must bool) (quota.Answer, bool
 		a.Now = true // a full pool earns nothing until the capacity is back
 	}
 	news := a.Granted != t.Granted || a.Standby != t.Standby || a.Reserve != t.Reserve || a.Window != t.Window || a.Window > 0 && a.Spare > 0 && t.Spare == 0
-	if !must && !a.Now && !news && now-m.said < quota.StandbyAfter/4 {
+	if !must && !a.Now && !news && now-m.said < quota.RenewStandby {
 		return a, false
 	}
 	if a.Window > 0 {

@@ -80,7 +80,7 @@ func (l *Ledger) dequeue(m *member) {
 }
 
 // absent is the silence after which a node is sent nothing that it has not asked for.
-const absent = 4 * quota.Tick
+const absent = quota.IdleTick + 2*quota.Tick
 
 // serveTurns lends what the pool has. A patient request that it cannot pay yet keeps the turn, so
 // that the pool saves up for it.

@@ -65,7 +65,7 @@ func TestFieldsOfCalls(t *testing.T) {
 	if got := DropValidators(split(t, "ETag: x|A: 1|Last-Modified: y|digest: z|Content-Type: t|Content-MD5: 1")); len(got) != 2 || string(got[0].Name) != "A" || string(got[1].Name) != "Content-Type" {
 		t.Errorf("%q", got)
 	}
-	if got := AppendPlain(nil, split(t, "accept-encoding: gzip|A: 1|Accept-Encoding: br")); len(got) != 2 || string(got[0].Name) != "A" || string(got[1].Value) != "identity" {
+	if got := AppendPlain(nil, split(t, "accept-encoding: gzip|A: 1|Accept-Encoding: br")); len(got) != 2 || string(got[0].Name) != "A" || string(got[1].Value) != "gzip" {
 		t.Errorf("%q", got)
 	}
 }

@@ -98,19 +98,23 @@ type Member struct {
 	cutOff      bool            // the connection to NATS was lost
 	keeping     bool            // the leader stops; see wire.Answer.Stopping
 
-	purges purges
-	kept   kept
-	past   past
-	draws  drawFile
+	activity activity
+	purges   purges
+	kept     kept
+	past     past
+	draws    drawFile
 }
 
 // Options are what a Member is made with.
 type Options struct {
 	Node        string // id
 	Incarnation string // new for each process
-	AddrKey     [16]byte
-	Saved       Saved    // of the process before
-	Draws       DrawFile // likewise
+	// Busy reports whether requests are in flight. With it the member reports less often while
+	// there are none, and every request has to call Touch.
+	Busy    func() bool
+	AddrKey [16]byte
+	Saved   Saved    // of the process before
+	Draws   DrawFile // likewise
 	// WriteDraws replaces that file and waits for the disk; false = it has failed. Without it
 	// the node gets no standby shares of periods.
 	WriteDraws func(DrawFile) bool
@@ -123,6 +127,7 @@ func New(now int64, o Options, e Effects) *Member {
 		signal: make(chan struct{}, 1),
 		tickAt: now + quota.Tick, sent: now - reportGap, statsAt: now,
 	}
+	m.activity.busy, m.activity.since = o.Busy, now
 	m.Limits = &Limits{lowWater: m.signal, saved: o.Saved.Leases}
 	m.Periods = &Periods{lowWater: m.signal}
 	m.Breakers = &Breakers{notify: m.Urge, told: make(map[string]wire.BreakerEntry)}
@@ -183,7 +188,9 @@ func (m *Member) Advance(now int64) (next int64) {
 func (m *Member) report(now int64, low bool) {
 	tick := now >= m.tickAt
 	if tick {
-		m.tickAt = max(m.tickAt+quota.Tick, now+reportGap)
+		m.tickAt = max(m.tickAt+m.activity.heartbeat(now), now+reportGap)
+	} else if m.activity.state.Load() == touched {
+		m.tickAt = min(m.tickAt, now+quota.Tick)
 	}
 	m.sent = now
 	m.urgent.Store(false) // what is urgent from here on may be missing in this one

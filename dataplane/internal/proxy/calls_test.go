@@ -15,7 +15,7 @@ import (
 func TestCallsAreStored(t *testing.T) {
 	b := newRPCBench(t, nil)
 	b.want(post(call("1", "eth_chainId")), 200, result("1", "eth_chainId"), miss+"; stored", 1)
-	if b.sent() != call("1", "eth_chainId") || !strings.Contains(*b.last.Load(), "Accept-Encoding: identity\r\n") {
+	if b.sent() != call("1", "eth_chainId") || !strings.Contains(*b.last.Load(), "Accept-Encoding: gzip\r\n") {
 		t.Errorf("sent %q", *b.last.Load())
 	}
 	resp := b.want(post(call(`"x"`, "eth_chainId")), 200, result(`"x"`, "eth_chainId"), hit+"; ttl=60", 1)

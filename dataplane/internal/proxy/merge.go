@@ -120,6 +120,10 @@ func (p *Proxy) passShared(x *exchange, s *turn.Shared) {
 	}
 	x.passStatus(s.Status)
 	x.writeFields(s.Status, s.Fields, everyField)
+	if pieces := x.turn.SharedPieces(s); pieces != nil {
+		p.respondHeld(x, pieces...)
+		return
+	}
 	p.respond(x, x.absoluteLinks(x.turn.AppendShared(x.session.Buffer(), s)))
 }
 

@@ -15,6 +15,7 @@ import (
 	"apiproxy.internal/dataplane/internal/cache/store"
 	"apiproxy.internal/dataplane/internal/cache/turn"
 	"apiproxy.internal/dataplane/internal/downstream"
+	"apiproxy.internal/dataplane/internal/limit"
 	"apiproxy.internal/dataplane/internal/outcome"
 	"apiproxy.internal/dataplane/internal/snapshot"
 	"apiproxy.internal/dataplane/internal/telemetry/metrics"
@@ -56,6 +57,7 @@ type Proxy struct {
 	Options
 	none      *metrics.Provider // counts requests to no provider
 	inFlight  atomic.Int64
+	memory    limit.Memory
 	exchanges sync.Pool
 	flights   coalesce.Group[turn.Shared] // by cache key
 	room      room
@@ -65,7 +67,12 @@ type Proxy struct {
 // New makes a Proxy.
 func New(o Options) *Proxy {
 	p := &Proxy{Options: o, none: o.Metrics.Provider(metrics.NoProvider), recent: recent.New(o.Clock())}
-	p.exchanges.New = func() any { return new(exchange) }
+	p.memory.Size = responseMemory
+	p.exchanges.New = func() any {
+		x := new(exchange)
+		x.turn.Memory.Of = &p.memory
+		return x
+	}
 	p.flights.Stop = o.CutOff
 	return p
 }

@@ -56,6 +56,10 @@ func (p *Proxy) ownHeaders(x *exchange) {
 
 // respond completes the reply with a body, which the session keeps in exchange for spare.
 func (p *Proxy) respond(x *exchange, body []byte) (spare []byte) {
+	if x.turn.Memory.Counts() && len(body) > maxBuffered && x.method != outcome.MethodHead {
+		p.respondHeld(x, body)
+		return nil
+	}
 	p.ownHeaders(x)
 	if x.method != outcome.MethodHead {
 		x.bytesOut = int64(len(body))

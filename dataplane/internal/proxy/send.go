@@ -4,7 +4,6 @@ import (
 	"time"
 
 	"apiproxy.internal/dataplane/internal/cache"
-	"apiproxy.internal/dataplane/internal/http1"
 	"apiproxy.internal/dataplane/internal/outcome"
 	"apiproxy.internal/dataplane/internal/upstream"
 	"apiproxy.internal/dataplane/internal/upstream/forward"
@@ -145,31 +144,6 @@ func (p *Proxy) send(x *exchange) error {
 		x.bodyBuf = make([]byte, 16<<10)
 	}
 	return x.stream.SendBody(x.request.Body, &x.source, x.bodyLength < 0, x.bodyBuf[:cap(x.bodyBuf)])
-}
-
-// receive reads the head of the answer, and a small body into memory, so
-// that an answer cut short is noticed while another attempt is still possible.
-func (x *exchange) receive() error {
-	for x.stream.Head.Status = 0; x.stream.Head.Status < 200; x.passInterim() {
-		if err := x.stream.Receive(x.method == outcome.MethodHead); err != nil {
-			return err
-		}
-	}
-	if x.stream.Whole {
-		return nil
-	}
-	if x.mayHaveLinks() {
-		return x.stream.Hold(x.session.Buffer(), maxLinkedBody, false)
-	}
-	head := &x.stream.Head
-	most := max(x.turn.Inspects(head), x.Meter.Head(head))
-	if head.Body == http1.Fixed && !http1.IsEventStream(head.Fields) {
-		most = max(most, maxBuffered)
-	}
-	if most == 0 || head.Body == http1.Fixed && head.Length > int64(most) {
-		return nil
-	}
-	return x.stream.Hold(x.session.Buffer(), most, head.Status < 300 && !x.request.Calls)
 }
 
 // receiveLastWord reads the answer of an upstream that took the request only in

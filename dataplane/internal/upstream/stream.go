@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"apiproxy.internal/dataplane/internal/http1"
+	"apiproxy.internal/dataplane/internal/limit"
 )
 
 // Stream is one request and its response on a connection. What was received stays valid after Close.
@@ -18,13 +19,15 @@ type Stream struct {
 	Held  []byte // what Hold has read of the body, and Read has not returned yet
 	Whole bool   // Held is all of it
 
-	flowing flowingBody
+	flowing  flowingBody
+	claimed  claimedBody
+	inflated io.Reader // in place of Body; see Inflate
 }
 
 // Open begins an exchange on c, which the stream then owns. With nil it only forgets the last one.
 func (s *Stream) Open(c *Conn) {
 	s.Close()
-	s.Conn, s.Body, s.Held, s.Whole = c, http1.Body{}, nil, false
+	s.Conn, s.Body, s.Held, s.Whole, s.inflated = c, http1.Body{}, nil, false, nil
 }
 
 // SendBody writes a streamed body behind its head: first, then the rest in pieces of buf's size.
@@ -68,18 +71,22 @@ func (s *Stream) Receive(toHead bool) error {
 }
 
 // Hold reads the body into buf however it is framed, if it has at most most bytes. A longer one is
-// left to Read, and with untilPause also one of unknown length that pauses.
-func (s *Stream) Hold(buf []byte, most int, untilPause bool) (err error) {
+// left to Read, and with untilPause also one of unknown length that pauses, and one for which claim gets no memory.
+func (s *Stream) Hold(buf []byte, most int, untilPause bool, claim *limit.Claim) (err error) {
 	from, all := io.Reader(&s.Body), most+1
 	if s.Head.Body == http1.Fixed {
-		if s.Head.Length > int64(most) {
+		if s.Head.Length > int64(most) || !claim.Take(int(s.Head.Length)) {
 			return nil
 		}
 		all = int(s.Head.Length)
 		buf = slices.Grow(buf, all)
-	} else if untilPause {
-		s.flowing = flowingBody{s: s}
-		from = &s.flowing
+	} else {
+		if untilPause {
+			s.flowing = flowingBody{s: s}
+			from = &s.flowing
+		}
+		s.claimed = claimedBody{from, claim}
+		from = &s.claimed
 	}
 	s.Held, err = http1.ReadUpTo(from, buf, all)
 	if errors.Is(err, errPaused) {
@@ -97,6 +104,9 @@ func (s *Stream) Hold(buf []byte, most int, untilPause bool) (err error) {
 
 // Read returns what is held of the body, then the rest.
 func (s *Stream) Read(b []byte) (int, error) {
+	if len(s.Held) == 0 && s.inflated != nil {
+		return s.inflated.Read(b)
+	}
 	if len(s.Held) == 0 {
 		return s.Body.Read(b)
 	}

@@ -47,6 +47,8 @@ type Store struct {
 
 	changes [16384]atomic.Uint32 // by the sum of a resource: how often it was invalidated
 
+	large doorkeeper
+
 	changing sync.Mutex // one Resize or Purge at a time
 
 	naming sync.Mutex

@@ -97,10 +97,10 @@ func (t *Turn) Inspects(head *http1.Response) int {
 	case t.kind != &t.batch || http1.IsEventStream(head.Fields) || cache.Encoded(head.Fields):
 		return 0
 	case t.batch.calls.IsArray:
-		return maxAnswer
+		return t.maxHeld()
 	}
 	// The answer to a single call is of use only if it is small enough to be stored or shared.
-	return int(min(maxAnswer, max(t.plan.Cache.MaxBody, maxShared)+maxEnvelope))
+	return int(max(t.plan.Cache.MaxBody, maxShared) + maxEnvelope)
 }
 
 // read finds the answer of each call that was asked.
@@ -173,7 +173,7 @@ func (b *batch) storeResults(t *Turn, a *cache.Answer, class jsonrpc.Class) {
 		}
 		b.appendKey(t, i)
 		t.Forward() // one resource for each call, and nothing invalidates it
-		t.put(answer.Result, nil)
+		t.putResult(answer.Result)
 	}
 }
 

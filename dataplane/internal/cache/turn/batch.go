@@ -114,7 +114,10 @@ func (b *batch) findResult(t *Turn, i int, now int64) (found bool) {
 		return false
 	}
 	meta, _, ok := cache.ParseHead(b.head)
-	if !ok || len(b.bodies) > maxAnswer {
+	if ok {
+		b.bodies, ok = t.unpack(b.bodies, start)
+	}
+	if !ok || len(b.bodies) > t.maxHeld() {
 		b.bodies = b.bodies[:start]
 		return false
 	}
@@ -168,7 +171,7 @@ func (b *batch) ask(t *Turn) (body []byte) {
 	} else {
 		t.Status.Why = decision.Partial
 	}
-	b.request = b.calls.AppendRequest(b.request[:0])
+	b.request, t.Memory.Needed = b.calls.AppendRequest(b.request[:0]), true
 	return b.request
 }
 

@@ -68,7 +68,7 @@ func (t *Turn) Collect(piece []byte) {
 	if !e.collecting {
 		return
 	}
-	if int64(len(e.body)+len(piece)) > t.plan.Cache.MaxBody {
+	if int64(len(e.body)+len(piece)) > t.plan.Cache.MaxBody || !t.Memory.Take(len(piece)) {
 		e.collecting, e.body = false, e.body[:0]
 		t.Flight.ReleaseWaiters()
 		return

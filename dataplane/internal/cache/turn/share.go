@@ -20,11 +20,12 @@ type Shared struct {
 	Fields     []http1.Field
 	Body       []byte
 	Call       jsonrpc.Answer // the answer to a JSON-RPC call, with the leader's id
+	Result     []byte         // in place of Call, if that has nothing but a large result
 	RetryAfter time.Duration  // as the provider has it
 }
 
 // HasAnswer reports whether those who waited are given more than a status.
-func (s *Shared) HasAnswer() bool { return s.Body != nil || s.Call.Raw != nil }
+func (s *Shared) HasAnswer() bool { return s.Body != nil || s.Call.Raw != nil || s.Result != nil }
 
 // AppendShared appends the body of a shared answer as this request is given it.
 func (t *Turn) AppendShared(dst []byte, s *Shared) []byte {
@@ -53,7 +54,12 @@ func (t *Turn) shareStored() {
 // shareCall copies the answer to a call that could have been stored, but is an error
 // or too short-lived: its fields are those of a stored response.
 func (t *Turn) shareCall() Shared {
-	s := Shared{Status: t.answer.Head.Status, Call: t.batch.answers[0].Clone()}
+	s := Shared{Status: t.answer.Head.Status}
+	if a := &t.batch.answers[0]; a.Plain() && len(a.Result) >= large {
+		s.Result = bytes.Clone(a.Result)
+	} else {
+		s.Call = a.Clone()
+	}
 	for _, f := range t.storable() {
 		s.Fields = append(s.Fields, cloneField(f))
 	}

@@ -17,6 +17,7 @@ import (
 	"apiproxy.internal/dataplane/internal/cache/decision"
 	"apiproxy.internal/dataplane/internal/cache/store"
 	"apiproxy.internal/dataplane/internal/http1"
+	"apiproxy.internal/dataplane/internal/limit"
 	"apiproxy.internal/dataplane/internal/outcome"
 	"apiproxy.internal/dataplane/internal/upstream/forward"
 )
@@ -36,6 +37,7 @@ type Request struct {
 type Turn struct {
 	of // what Clear forgets; the rest has buffers
 
+	Memory    limit.Claim // of all that the request holds of large responses
 	Stored    Stored
 	shared    shared
 	batch     batch
@@ -67,6 +69,7 @@ type of struct {
 	resource int  // bytes of key that name the resource
 	varies   bool // something is stored, for other values of what Vary names
 
+	asksPlain  bool          // see AskPlain
 	background bool          // no client waits for the answer
 	validating bool          // the provider is asked whether the stored response still holds
 	upstream   []http1.Field // the request's fields as the provider is sent them
@@ -189,12 +192,12 @@ func (t *Turn) Refresh(now int64) {
 // place of the client's; nil = the client's.
 func (t *Turn) Ask() (body []byte) { return t.kind.ask(t) }
 
-// AskPlain has the provider answer without a content coding, for somebody who reads the
+// AskPlain has the provider answer in a coding that the node can undo, for somebody who reads the
 // answer, even if the cache takes no part. It comes after Begin.
 func (t *Turn) AskPlain() {
 	if !t.TakesPart() {
 		t.rewritten = cache.AppendPlain(t.rewritten[:0], t.request.Fields)
-		t.upstream = t.rewritten
+		t.upstream, t.asksPlain = t.rewritten, true
 	}
 }
 
@@ -243,6 +246,8 @@ const maxReused = 128 << 10
 func (t *Turn) Clear() {
 	clear(t.Stored.Fields[:cap(t.Stored.Fields)])
 	clear(t.rewritten[:cap(t.rewritten)])
+	t.Memory.Release()
+	t.Memory.Needed = false
 	t.of = of{}
 	t.Stored = Stored{Fields: t.Stored.Fields[:0], Body: reuse(t.Stored.Body), head: reuse(t.Stored.head)}
 	t.shared = shared{wanted: t.shared.wanted[:0], calls: t.shared.calls[:0]}

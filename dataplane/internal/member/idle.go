@@ -1,0 +1,41 @@
+package member
+
+import (
+	"sync/atomic"
+
+	"apiproxy.internal/shared/quota"
+)
+
+// idleAfter is the time without requests after which a node reports every quota.IdleTick.
+const idleAfter = 5 * quota.Second
+
+// The states of activity.
+const (
+	touched int32 = iota // a request has begun since the last heartbeat
+	quiet
+	idle
+)
+
+type activity struct {
+	state atomic.Int32
+	busy  func() bool // see Options
+	since int64       // the last heartbeat with requests
+}
+
+// Touch says that a request begins. Safe for simultaneous use.
+func (m *Member) Touch() {
+	if s := &m.activity.state; s.Load() != touched && s.Swap(touched) == idle {
+		m.Urge()
+	}
+}
+
+// heartbeat is the time from the one at now until the next.
+func (a *activity) heartbeat(now int64) int64 {
+	if a.busy == nil || a.state.CompareAndSwap(touched, quiet) || a.busy() {
+		a.since = now
+	}
+	if now-a.since >= idleAfter && (a.state.CompareAndSwap(quiet, idle) || a.state.Load() == idle) {
+		return quota.IdleTick
+	}
+	return quota.Tick
+}

@@ -1,0 +1,113 @@
+package proxy
+
+import (
+	"bytes"
+	"compress/gzip"
+	"fmt"
+	"io"
+	"net/http"
+	"strconv"
+	"strings"
+	"testing"
+
+	"apiproxy.internal/shared/config"
+)
+
+func gzipped(text string) string {
+	var packed bytes.Buffer
+	z := gzip.NewWriter(&packed)
+	_, _ = io.WriteString(z, text)
+	_ = z.Close()
+	return packed.String()
+}
+
+// decoded is a body as a client reads it.
+func decoded(resp *http.Response, body string) string {
+	if resp.Header.Get("Content-Encoding") == "" {
+		return body
+	}
+	z, err := gzip.NewReader(strings.NewReader(body))
+	if err != nil {
+		return err.Error()
+	}
+	plain, _ := io.ReadAll(z)
+	return string(plain)
+}
+
+func largeResult(id string, size int) string {
+	var text strings.Builder
+	for i := 0; text.Len() < size; i++ {
+		fmt.Fprintf(&text, "%064x", i*i)
+	}
+	return `{"jsonrpc":"2.0","id":` + id + `,"result":"` + text.String() + `"}`
+}
+
+func storesUpTo(size config.ByteSize) func(*config.Document) {
+	return func(doc *config.Document) { doc.Proxy.CacheMaxBodySize = size }
+}
+
+func TestCompressedResults(t *testing.T) {
+	const accepts = "Accept-Encoding: br, gzip"
+	for name, row := range map[string]struct {
+		size   int
+		memory int64
+		field  string
+		coding string
+		asked  int64
+	}{
+		"small":                          {100, responseMemory, accepts, "", 1},
+		"stored":                         {900 << 10, responseMemory, accepts, "", 1},
+		"too large: passed on":           {3 << 20, responseMemory, accepts, "gzip", 2},
+		"just too large":                 {1100 << 10, responseMemory, accepts, "gzip", 2},
+		"too large: inflated on the way": {3 << 20, responseMemory, "Accept-Encoding: gzip;q=0", "", 2},
+		"no memory: passed on":           {900 << 10, 1000, accepts, "gzip", 2},
+		"no memory: inflated on the way": {900 << 10, 1000, "Accept: */*", "", 2},
+	} {
+		t.Run(name, func(t *testing.T) {
+			b, want := newRPCBench(t, storesUpTo(1<<20)), largeResult("1", row.size)
+			b.proxy.memory.Size = row.memory
+			b.script.Store(new(func(string) string { return reply("200 OK", gzipped(want), jsonType, "Content-Encoding: gzip") }))
+			for range 2 {
+				resp, body := b.do(post(call("1", "eth_chainId"), row.field))
+				if resp.Header.Get("Content-Encoding") != row.coding || decoded(resp, body) != want {
+					t.Fatalf("%d %v, %d bytes", resp.StatusCode, resp.Header, len(body))
+				}
+			}
+			b.proxyIdle()
+			if stored := b.proxy.Cache.Total().Bytes; b.asked.Load() != row.asked || stored > int64(row.size/4+1000) || b.proxy.memory.Used() != 0 {
+				t.Errorf("%d upstream requests, %d bytes stored, %d still claimed", b.asked.Load(), stored, b.proxy.memory.Used())
+			}
+		})
+	}
+}
+
+func TestDamagedGzipIsNoResult(t *testing.T) {
+	whole := gzipped(largeResult("1", 100<<10))
+	for _, body := range []string{whole[:len(whole)/2], whole[:len(whole)-8] + "12345678", "plain", ""} {
+		b := newRPCBench(t, nil)
+		b.script.Store(new(func(string) string { return reply("200 OK", body, jsonType, "Content-Encoding: gzip") }))
+		if resp, _ := b.do(post(call("1", "eth_chainId"))); resp.StatusCode != http.StatusBadGateway || b.proxy.Cache.Total().Entries != 0 {
+			t.Errorf("%d bytes: status %d", len(body), resp.StatusCode)
+		}
+	}
+}
+
+// The limit is above the 8 MiB that bound a batch otherwise.
+func TestLargeResultsAreMerged(t *testing.T) {
+	const size = 9 << 20
+	b, release := newRPCBench(t, storesUpTo(16<<20)), make(chan struct{})
+	whole := largeResult("0", size)
+	b.script.Store(new(func(string) string {
+		<-release
+		return reply("200 OK", whole, jsonType)
+	}))
+	b.crowdOf(4, release, func(int) string { return post(call("0", "eth_chainId")) }, func(_ int, _ *http.Response, body string) {
+		if body != whole {
+			t.Errorf("%d bytes: %.80s", len(body), body)
+		}
+	})
+	id := strconv.Itoa(size)
+	if _, body := b.do(post(batch(call(id, "eth_chainId")))); body != batch(strings.Replace(whole, "0,", id+",", 1)) || b.asked.Load() != 1 {
+		t.Errorf("%d upstream requests; from the cache %.80s", b.asked.Load(), body)
+	}
+}

@@ -1,0 +1,84 @@
+package proxy
+
+import (
+	"net"
+
+	"apiproxy.internal/dataplane/internal/cache"
+	"apiproxy.internal/dataplane/internal/http1"
+	"apiproxy.internal/dataplane/internal/outcome"
+)
+
+// responseMemory bounds what all requests of a node hold of large responses, in bytes. Beyond it
+// they stream through.
+const responseMemory = 256 << 20
+
+// receive reads the head of the answer, and a small body into memory, so
+// that an answer cut short is noticed while another attempt is still possible.
+func (x *exchange) receive() error {
+	for x.stream.Head.Status = 0; x.stream.Head.Status < 200; x.passInterim() {
+		if err := x.stream.Receive(x.method == outcome.MethodHead); err != nil {
+			return err
+		}
+	}
+	if x.stream.Whole {
+		return nil
+	}
+	if x.request.Calls && x.turn.AskedForGzip() && x.stream.IsGzip() {
+		return x.inflate()
+	}
+	if x.mayHaveLinks() {
+		return x.stream.Hold(x.session.Buffer(), maxLinkedBody, false, nil)
+	}
+	head := &x.stream.Head
+	most := max(x.turn.Inspects(head), x.Meter.Head(head))
+	if head.Body == http1.Fixed && !http1.IsEventStream(head.Fields) {
+		most = max(most, maxBuffered)
+	}
+	if most == 0 || head.Body == http1.Fixed && head.Length > int64(most) {
+		return nil
+	}
+	return x.stream.Hold(x.session.Buffer(), most, head.Status < 300 && !x.request.Calls, &x.turn.Memory)
+}
+
+// inflate undoes the coding that the node has asked for. What is too large to be of use to the
+// node goes on compressed to a caller who accepts that.
+func (x *exchange) inflate() error {
+	head := x.stream.PlainHead()
+	most := max(x.turn.Inspects(&head), x.Meter.Head(&head))
+	if !http1.IsEventStream(head.Fields) {
+		most = max(most, maxBuffered)
+	}
+	mayPass := cache.AcceptsGzip(x.request.Fields) && !x.turn.Memory.Needed
+	return x.stream.Inflate(head, x.session.Buffer(), most, mayPass, &x.turn.Memory)
+}
+
+// respondHeld is respond for a body in pieces. The request, and so its claim on the node's memory,
+// lasts until they are written.
+func (p *Proxy) respondHeld(x *exchange, pieces ...[]byte) {
+	p.ownHeaders(x)
+	p.close(x, x.attempt)
+	for _, piece := range pieces {
+		x.bytesOut += int64(len(piece))
+	}
+	x.session.Stream(&x.reply, x.bytesOut, &heldBody{pieces, p, x})
+	x.streaming = true
+}
+
+// heldBody is a downstream.Body that is in memory.
+type heldBody struct {
+	net.Buffers
+	p *Proxy
+	x *exchange
+}
+
+func (b *heldBody) CloseWithError(failed error) (err error) {
+	if x := b.x; x != nil {
+		s := stream{p: b.p}
+		defer s.guard(x, &err)
+		if b.x = nil; failed != nil {
+			x.kind = outcome.ClientGone
+		}
+		b.p.finish(x)
+	}
+	return nil
+}

@@ -1,0 +1,126 @@
+package upstream
+
+import (
+	"bytes"
+	"errors"
+	"io"
+	"slices"
+	"sync"
+
+	"github.com/klauspost/compress/gzip"
+
+	"apiproxy.internal/dataplane/internal/http1"
+	"apiproxy.internal/dataplane/internal/limit"
+)
+
+// IsGzip reports whether the body has that coding, and no other.
+func (s *Stream) IsGzip() bool {
+	codings, gzipped := 0, false
+	for _, f := range s.Head.Fields {
+		if http1.EqualFold(f.Name, "content-encoding") {
+			codings, gzipped = codings+1, http1.EqualFold(f.Value, "gzip") || http1.EqualFold(f.Value, "x-gzip")
+		}
+	}
+	return codings == 1 && gzipped && s.Head.Body != http1.NoBody
+}
+
+// PlainHead is the head of a gzip response as it would be without the coding.
+func (s *Stream) PlainHead() http1.Response {
+	head := s.Head
+	head.Fields = slices.DeleteFunc(slices.Clone(head.Fields), func(f http1.Field) bool {
+		return slices.ContainsFunc(ofCodedBytes, func(name string) bool { return http1.EqualFold(f.Name, name) })
+	})
+	head.Body, head.Length = http1.Chunked, 0
+	return head
+}
+
+var ofCodedBytes = []string{"content-encoding", "content-length", "etag", "content-md5", "digest", "content-digest", "repr-digest"}
+
+var inflaters = sync.Pool{New: func() any { return new(gzip.Reader) }}
+
+// sample is how much is inflated to see whether the rest is worth it.
+const sample = 32 << 10
+
+// Inflate is Hold for a gzip response: the stream becomes the plain one with that head. A body of
+// more than most bytes is inflated as it is read or, with mayPass, left as it came.
+func (s *Stream) Inflate(head http1.Response, buf []byte, most int, mayPass bool, claim *limit.Claim) error {
+	if most > 0 {
+		if err := s.Hold(nil, most, false, claim); err != nil {
+			return err
+		}
+	}
+	if mayPass && !s.Whole {
+		return nil
+	}
+	packed := bytes.NewReader(s.Held)
+	from := io.Reader(packed)
+	if !s.Whole {
+		from = io.MultiReader(packed, &s.Body)
+	}
+	z, _ := inflaters.Get().(*gzip.Reader)
+	if err := z.Reset(from); err != nil {
+		return unexpected(err)
+	}
+	plain, whole, err := inflate(z, buf, most, claim, func(sampled int) (expected int, ok bool) {
+		if s.Whole {
+			expected = sampled * len(s.Held) / max(len(s.Held)-packed.Len(), 1)
+		}
+		return expected, !mayPass || expected/2 <= most
+	})
+	if whole || mayPass || err != nil {
+		inflaters.Put(z)
+	}
+	switch {
+	case err != nil:
+		return unexpected(err)
+	case whole:
+		head.Body, head.Length = http1.Fixed, int64(len(plain))
+	case mayPass:
+		return nil
+	default:
+		s.inflated = z
+	}
+	s.Head, s.Held, s.Whole = head, plain, whole
+	return nil
+}
+
+// inflate reads up to most bytes, unless a sample shows that there are far more.
+func inflate(z io.Reader, buf []byte, most int, claim *limit.Claim, project func(sampled int) (expected int, ok bool)) (plain []byte, whole bool, err error) {
+	if most < sample {
+		return buf, false, nil
+	}
+	if plain, err = http1.ReadUpTo(z, buf, sample); err != nil || len(plain) < sample {
+		return plain, true, err
+	}
+	expected, ok := project(len(plain))
+	if !ok {
+		return plain, false, nil
+	}
+	plain = slices.Grow(plain, min(expected+expected/8, most))
+	plain, err = http1.ReadUpTo(&claimedBody{z, claim}, plain, most+1)
+	if errors.Is(err, errPaused) {
+		return plain, false, nil
+	}
+	return plain, len(plain) <= most, err
+}
+
+func unexpected(err error) error {
+	if errors.Is(err, io.EOF) {
+		return io.ErrUnexpectedEOF
+	}
+	return err
+}
+
+// claimedBody reads a body of unknown length for as long as the node has memory for it.
+type claimedBody struct {
+	from  io.Reader
+	claim *limit.Claim
+}
+
+func (c *claimedBody) Read(p []byte) (int, error) {
+	n, err := c.from.Read(p)
+	if !c.claim.Take(n) && err == nil {
+		err = errPaused
+	}
+	return n, err
+}
