@@ -21,12 +21,22 @@ import (
 // a request's head, a call's parameters and an answer's head.
 const maxStoredHead = 192 << 10
 
+// maxChainResult is the largest result of a chain that is stored unless the provider has a
+// cache_max_body_size: the receipts of a block take megabytes.
+const maxChainResult = 16 << 20
+
+func followsChain(p *config.Provider) bool {
+	return p.JSONRPC != nil && p.JSONRPC.Chain == config.ChainEVM
+}
+
 // applyCache gives the cache its size.
 func (s *State) applyCache(doc *config.Document, now int64) {
 	largest := doc.Proxy.CacheMaxBodySize
 	for _, p := range doc.Providers {
 		if p.CacheMaxBodySize != nil {
 			largest = max(largest, *p.CacheMaxBodySize)
+		} else if followsChain(&p) {
+			largest = max(largest, maxChainResult/4) // compressed
 		}
 	}
 	s.cache.Resize(int64(doc.Proxy.CacheSize), int64(largest)+maxStoredHead, now)
@@ -44,6 +54,8 @@ func cacheRules(doc *config.Document, p *config.Provider) cache.Rules {
 	}
 	if p.CacheMaxBodySize != nil {
 		r.MaxBody = int64(*p.CacheMaxBodySize)
+	} else if followsChain(p) {
+		r.MaxBody = max(r.MaxBody, maxChainResult)
 	}
 	if p.StretchTTL != nil {
 		r.Stretch = int64(p.StretchTTL.Times)
