@@ -2,6 +2,7 @@ package proxy
 
 import (
 	"bytes"
+	"slices"
 	"time"
 
 	"apiproxy.internal/dataplane/internal/cache"
@@ -59,7 +60,7 @@ func (p *Proxy) sharedCache() *sharedcache.Cache {
 
 // lookAndClaim looks once, and reports whether there is something that answers the request.
 // If not, it claims the question: then the claim is x's, or another node's (x.awaits), or
-// everybody is alone.
+// everybody is alone. Traffic that is never requested twice does neither.
 func (p *Proxy) lookAndClaim(x *exchange, c *sharedcache.Cache) (found bool) {
 	t := &x.turn
 	patience := c.Patience()
@@ -68,27 +69,37 @@ func (p *Proxy) lookAndClaim(x *exchange, c *sharedcache.Cache) (found bool) {
 	if len(wanted) == 0 {
 		return false
 	}
-	if found = p.lookShared(x, c, &patience, wanted); found || !t.MayClaim() || x.plan.State(p.Clock()) != outcome.Closed {
+	answer, class, closed := wanted[0], t.ReuseClass(), x.plan.State(p.Clock()) == outcome.Closed
+	if t.Stored.Found {
+		c.Reused(class)
+	} else if closed && !t.Directives.OnlyIfCached && c.Skip(class, answer) {
+		t.UseTier(sharedcache.Deferred{Cache: c}, c.Purges())
+		return false
+	}
+	if found = p.lookShared(x, c, &patience, wanted, class); found || !t.MayClaim() || x.plan.State(p.Clock()) != outcome.Closed {
 		return found
 	}
-	answer := wanted[0]
 	before, failure := c.Claim(&patience, answer)
 	x.failure = failure
 	switch {
 	case before.IsMine():
 		x.claim = claim{c, answer, before == tier.Failed}
 		// The answer may have come between the look and the claim.
-		return before == tier.Ended && p.lookShared(x, c, &patience, wanted)
+		return before == tier.Ended && p.lookShared(x, c, &patience, wanted, class)
 	case before == tier.Asking:
 		x.awaits = true
+		c.Reused(class)
 	}
 	return false
 }
 
-func (p *Proxy) lookShared(x *exchange, c *sharedcache.Cache, patience *sharedcache.Patience, wanted []tier.Key) (found bool) {
+func (p *Proxy) lookShared(x *exchange, c *sharedcache.Cache, patience *sharedcache.Patience, wanted []tier.Key, class tier.Class) (found bool) {
 	values := c.Get(patience, wanted)
 	if values == nil {
 		return false
+	}
+	if slices.ContainsFunc(values, func(v []byte) bool { return v != nil }) {
+		c.Reused(class)
 	}
 	now := p.Clock()
 	found = x.turn.Take(values, now, time.Now()) && x.turn.Arrive(x.plan.State(now)) != decision.Forward

@@ -14,6 +14,7 @@ const (
 	kindNotice = 'n' // the payload is a resource: drop your copies
 	kindSync   = 's' // a sequence number: confirm that you have handled all before it
 	kindAck    = 'a' // that confirmation
+	kindReuse  = 'r' // a tier.Class whose keys are requested more than once
 )
 
 // An id is the beginning of a rand.Text.
@@ -57,6 +58,9 @@ func (c *Cache) receive(m []byte) {
 	case len(payload) != 8 || strings.Trim(from, idAlphabet) != "": // the id becomes part of a subject
 	case kind == kindAck:
 		c.peers.heard(from, binary.BigEndian.Uint64(payload))
+	case kind == kindReuse:
+		c.reuse.Heard(tier.Class(binary.BigEndian.Uint64(payload)))
+		c.writer.wakeDeferred()
 	case kind == kindSync:
 		c.peers.heard(from, 0)
 		select {

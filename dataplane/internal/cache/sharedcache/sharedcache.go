@@ -56,6 +56,7 @@ type Cache struct {
 	peers peers
 	acks  chan ack
 
+	reuse  tier.Reuse
 	reads  reads
 	writer writer
 	stop   context.CancelFunc

@@ -30,6 +30,9 @@ type writer struct {
 	waiting atomic.Int64 // bytes of answers in queue, and of those that are being written
 	urgent  chan struct{}
 
+	deferred chan job      // responses that nobody waits for; they count in waiting
+	due      chan struct{} // has them written now
+
 	mu     sync.Mutex
 	claims map[tier.Key]bool // held by this node
 	// changes of resources that are not written yet. Until then they are in force here:
@@ -51,6 +54,7 @@ type job struct {
 
 func (w *writer) init() {
 	w.queue, w.urgent = make(chan job, maxWaiting), make(chan struct{}, 1)
+	w.deferred, w.due = make(chan job, maxWaiting), make(chan struct{}, 1)
 	w.claims, w.changes = map[tier.Key]bool{}, map[tier.Key]change{}
 	w.round = make(chan struct{})
 }
@@ -76,11 +80,13 @@ func (w *writer) overlay(keys []tier.Key, values [][]byte) {
 }
 
 // Share implements turn.Tier: the answer is written soon, unless too much waits.
-func (c *Cache) Share(key tier.Key, e *tier.Entry) {
+func (c *Cache) Share(key tier.Key, e *tier.Entry) { c.enqueue(c.writer.queue, key, e) }
+
+func (c *Cache) enqueue(queue chan<- job, key tier.Key, e *tier.Entry) {
 	size := sizeOf(e)
 	if c.writer.waiting.Add(size) <= maxWaitingBytes {
 		select {
-		case c.writer.queue <- job{key: key, entry: e}:
+		case queue <- job{key: key, entry: e}:
 			return
 		default:
 		}
@@ -184,10 +190,13 @@ func (c *Cache) write(ctx context.Context) {
 			c.writeJobs(ctx, c.writer.together(first))
 		case <-c.writer.urgent:
 			c.writeChanges(ctx)
+		case <-c.writer.due:
+			c.writeDeferred(ctx)
 		case <-renew.C:
 			c.try(ctx)
 			c.renewClaims(ctx)
 			c.writeChanges(ctx)
+			c.writeDeferred(ctx)
 		}
 	}
 }
@@ -210,6 +219,7 @@ func (c *Cache) writeJobs(ctx context.Context, jobs []job) {
 	records, answers, size := make([]tier.Record, 0, len(jobs)), uint64(0), int64(0)
 	for _, j := range jobs {
 		if j.done != nil {
+			c.writeDeferred(ctx)
 			defer close(j.done)
 			continue
 		}

@@ -201,16 +201,18 @@ func (t *Tier) Put(ctx context.Context, records []tier.Record) error {
 		if len(messages) == 0 {
 			continue
 		}
-		replies, err := t.ask(ctx, messages)
+		// A stream stores in order, so one acknowledgement stands for all.
+		last := len(messages) - 1
+		for i := 0; i < last && t.nc.IsConnected(); i++ {
+			if err := t.nc.PublishMsg(&messages[i]); err != nil {
+				return err
+			}
+		}
+		replies, err := t.ask(ctx, messages[last:])
 		if err != nil {
 			return err
 		}
-		for _, m := range replies {
-			if _, e := stored(m); e != nil {
-				err = e
-			}
-		}
-		if err != nil {
+		if _, err := stored(replies[0]); err != nil {
 			return err
 		}
 	}

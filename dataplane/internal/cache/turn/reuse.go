@@ -1,0 +1,16 @@
+package turn
+
+import "apiproxy.internal/dataplane/internal/cache/tier"
+
+// ReuseClass is the class of what Wanted has just returned. That of a batch depends on which
+// kinds of calls it lacks, not on their order or number.
+func (t *Turn) ReuseClass() (class tier.Class) {
+	if t.kind != &t.batch {
+		return tier.ClassOf(t.plan.Name, t.target)
+	}
+	for _, i := range t.shared.calls {
+		call := &t.batch.calls.Calls[i]
+		class |= tier.ClassOf(t.plan.Name, call.Method, call.Params)
+	}
+	return class
+}

@@ -1,0 +1,42 @@
+package cluster
+
+import (
+	"fmt"
+	"testing"
+
+	"apiproxy.internal/loadtest/e2e"
+)
+
+// Nodes stop looking up traffic that is requested once. Other traffic of the provider is
+// shared meanwhile, and a second pass through another node finds the first one's responses.
+func TestSharedAfterUniqueTraffic(t *testing.T) {
+	each(t, func(t *testing.T, r *e2e.Redis) {
+		b := shares(t, 2, "proxy: {cache_ttl: 10m}", r)
+		const keys = 2000
+		pass := func(node int, name string, from, to int) (requests int64) {
+			before := b.questions()
+			e2e.Together(8, func(worker int) {
+				for i := from + worker; i < to; i += 8 {
+					url := fmt.Sprintf("%s/coingecko/test?%s=%d", b.URL(node), name, i)
+					b.Eventually("the request is served", func() bool { return b.Get(url).Status == 200 })
+				}
+			})
+			return b.questions() - before
+		}
+		if n := pass(0, "scan", 0, keys); n != keys {
+			t.Errorf("%d requests for %d keys", n, keys)
+		}
+		if n := b.metric(b.URL(0), `api_proxy_shared_cache_requests_total{result="miss"}`); n == 0 || n > keys/2 {
+			t.Errorf("%v lookups for %d unique keys", n, keys)
+		}
+		b.Eventually("all is written", func() bool {
+			return b.metric(b.URL(0), `api_proxy_shared_cache_answers_total{result="written"}`) == keys
+		})
+		if n := pass(1, "hot", 0, 100) + pass(0, "hot", 0, 100); n > 102 {
+			t.Errorf("%d requests for 100 keys of another class", n)
+		}
+		if n := pass(1, "scan", 0, keys); n > keys*2/100 {
+			t.Errorf("the second pass made %d requests", n)
+		}
+	})
+}
