@@ -6,7 +6,7 @@ export GOFLAGS += -trimpath
 # Static programs, as in the images: the C library would need 2 MB of memory.
 export CGO_ENABLED := 0
 
-.PHONY: help build run test test-all skips check slow utilisation race unit standalone tidy lint flaky fuzz bench sim accuracy accuracy-short bench-cluster mutation rules long compat bare upgrade clean rollout dist docker-test docker-ha manifests clients monitoring load backup
+.PHONY: help build run test test-all skips check slow utilisation race unit standalone tidy lint flaky fuzz bench sim accuracy accuracy-short efficiency bench-cluster mutation rules long compat bare upgrade clean rollout dist docker-test docker-ha manifests clients monitoring load backup
 
 help: ## show this list
 	@awk -F ':.*## ' '/^[a-z0-9\/-]+:.*## / {printf "  make %-14s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -103,6 +103,11 @@ accuracy: build ## how exactly real clusters of 1 to 10 nodes keep and use their
 
 accuracy-short: build ## the same in a minute: 3 nodes, a few loads and faults
 	$(BIN)/accuracy --bin $(BIN) --short $(ACCURACY)
+
+# EFFICIENCY may choose parts and another chain, as in
+# EFFICIENCY='--parts bill --block-time 250ms --finality 0'; see bin/efficiency --help.
+efficiency: build ## what JSON-RPC traffic costs in units, bytes, latency and CPU, each beside its target: five minutes
+	$(BIN)/efficiency --bin $(BIN) $(EFFICIENCY)
 
 bench-cluster: ## how soon a change, a purge and an open breaker are everywhere, 300 times on ten nodes; needs an idle machine
 	@uptime

@@ -1,0 +1,94 @@
+package accuracy
+
+import (
+	"cmp"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"apiproxy.internal/loadtest/fakeprovider/evm"
+)
+
+// DefaultMix is a wallet backend with indexers: calls per second, except for the number of
+// followers. It is an assumption, not a recording.
+const DefaultMix = "heads=6,balances=20,prices=8,receipts=4,logs=2,backfill=2,followers=3"
+
+// parseMix applies changes to DefaultMix.
+func parseMix(changes string) (map[string]float64, error) {
+	mix := map[string]float64{}
+	for i, list := range []string{DefaultMix, changes} {
+		for _, item := range strings.FieldsFunc(list, func(r rune) bool { return r == ',' }) {
+			name, text, _ := strings.Cut(item, "=")
+			_, known := mix[name]
+			x, err := strconv.ParseFloat(text, 64)
+			if valid := err == nil && x >= 0 && x <= 1000; !valid || i > 0 && !known {
+				return nil, fmt.Errorf("--mix: cannot use %q; write numbers from 0 to 1000 as in %s", item, DefaultMix)
+			}
+			mix[name] = x
+		}
+	}
+	return mix, nil
+}
+
+// timedCall is a call at a time after the head has reached some height.
+type timedCall struct {
+	at   time.Duration
+	node int
+	evm.Call
+}
+
+const billTransactions = 120
+
+// schedule is the calls of a mix, beginning when the head reaches first.
+func (e *Efficiency) schedule(mix map[string]float64, first int64) (calls []timedCall) {
+	random := rand.New(rand.NewPCG(e.Seed, 29))
+	add := func(at time.Duration, c evm.Call) {
+		if at < e.Length {
+			calls = append(calls, timedCall{at, random.IntN(1 << 20), c})
+		}
+	}
+	// stream adds Poisson arrivals; k is a rank of popularity below keys.
+	stream := func(name string, keys uint64, next func(k, head int64) evm.Call) {
+		popular := rand.NewZipf(random, 1.3, 2, keys-1)
+		for s := random.ExpFloat64() / mix[name]; s < e.Length.Seconds(); s += random.ExpFloat64() / mix[name] {
+			at := time.Duration(s * float64(time.Second))
+			add(at, next(int64(popular.Uint64()), first+int64(at/e.BlockTime)))
+		}
+	}
+	logs := func(from, to int64) evm.Call {
+		return rpcCall("eth_getLogs", `{"fromBlock":"%#x","toBlock":"%#x"}`, from, to)
+	}
+	stream("heads", 4, func(k, _ int64) evm.Call {
+		if k > 1 {
+			return rpcCall("eth_getBlockByNumber", `"latest",false`)
+		}
+		return rpcCall("eth_blockNumber", "")
+	})
+	stream("balances", 500, func(k, _ int64) evm.Call { return rpcCall("eth_getBalance", `"0x%040x","latest"`, k) })
+	stream("prices", 12, func(k, _ int64) evm.Call {
+		return rpcCall("eth_call", `{"to":"0x%040x","data":"0xfeaf968c"},"latest"`, k)
+	})
+	stream("receipts", 30, func(k, head int64) evm.Call { // of recent blocks, which may yet be replaced
+		return rpcCall("eth_getTransactionReceipt", "%q", evm.TransactionHash(head-k, random.IntN(3)))
+	})
+	stream("logs", 80, func(k, _ int64) evm.Call { return logs(archived+50*k, archived+50*k+49) })
+	var scanned int64
+	stream("backfill", 2, func(_, _ int64) evm.Call { // 40 blocks, over and over
+		scanned++
+		return blockReceipts(archived - scanned%40)
+	})
+	for follower := range int64(mix["followers"]) { // each stays one block further behind
+		for i := range int64(e.Length / e.BlockTime) {
+			at := time.Duration((float64(i) + 0.1 + 0.8*random.Float64()) * float64(e.BlockTime))
+			number := first + i - follower
+			add(at, rpcCall("eth_getBlockByNumber", `"%#x",true`, number))
+			add(at, blockReceipts(number))
+			add(at, logs(number, number))
+		}
+	}
+	slices.SortStableFunc(calls, func(a, b timedCall) int { return cmp.Compare(a.at, b.at) })
+	return calls
+}

@@ -1,0 +1,53 @@
+// Command efficiency measures what JSON-RPC traffic costs through a cluster of processes, and
+// prints each figure beside its target: make efficiency.
+package main
+
+import (
+	"context"
+	"flag"
+	"fmt"
+	"os"
+	"os/signal"
+	"strconv"
+	"strings"
+	"syscall"
+	"time"
+
+	"apiproxy.internal/loadtest/accuracy"
+)
+
+func main() {
+	if err := run(); err != nil {
+		fmt.Fprintln(os.Stderr, "efficiency:", err)
+		os.Exit(1)
+	}
+}
+
+func run() error {
+	var e accuracy.Efficiency
+	flag.StringVar(&e.Bin, "bin", "bin", "`DIR` with the programs controlplane and dataplane")
+	flag.StringVar(&e.Dir, "dir", "", "`DIR` for data and logs; default: a temporary one")
+	parts := flag.String("parts", strings.Join(accuracy.EfficiencyParts, ","), "the workloads to run")
+	flag.StringVar(&e.Chain, "chain", "evm", "the provider's jsonrpc.chain; empty leaves it out")
+	flag.DurationVar(&e.Hedge, "hedge", 40*time.Millisecond, "tail: the provider's hedge.after; 0 leaves it out")
+	nodes := flag.String("nodes", "1,3", "bill: numbers of nodes")
+	flag.DurationVar(&e.Length, "length", time.Minute, "bill: duration of each run")
+	flag.DurationVar(&e.BlockTime, "block-time", 2*time.Second, "bill: time between blocks")
+	flag.DurationVar(&e.LatestTTL, "latest-ttl", 500*time.Millisecond, "bill: the provider's jsonrpc.latest_ttl")
+	flag.Int64Var(&e.ReorgEvery, "reorg-every", 7, "bill: blocks between reorganisations; 0 = none")
+	flag.Int64Var(&e.Finality, "finality", 16, "bill: depth of the finalized block; 0 = the chain has no such tag")
+	flag.StringVar(&e.Mix, "mix", "", "bill: changes to "+accuracy.DefaultMix+" (calls per second, and the number of followers)")
+	flag.Uint64Var(&e.Seed, "seed", 1, "of the calls in bill and the latencies in tail")
+	flag.Parse()
+	e.Parts = strings.Split(*parts, ",")
+	for text := range strings.SplitSeq(*nodes, ",") {
+		n, err := strconv.Atoi(text)
+		if err != nil {
+			return fmt.Errorf("--nodes: %q is not a number", text)
+		}
+		e.Nodes = append(e.Nodes, n)
+	}
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	defer stop()
+	return e.Run(ctx, os.Stdout)
+}
