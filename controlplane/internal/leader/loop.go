@@ -8,6 +8,10 @@ import (
 
 const tickEvery = 20 * time.Millisecond
 
+// While all nodes are idle, with fewer than idleWorks messages a second each, the loop wakes
+// once for idleSteps ticks.
+const idleWorks, idleSteps = 8, 5
+
 // Loop gives a Leader its one goroutine. Safe for simultaneous use.
 type Loop struct {
 	leader *Leader
@@ -42,14 +46,24 @@ func (l *Loop) run(ctx context.Context) {
 	defer close(l.ended)
 	tick := time.NewTicker(tickEvery)
 	defer tick.Stop()
-	for {
+	for works, steps := 0, 1; ; {
 		select {
 		case <-ctx.Done():
 			return
 		case f := <-l.work:
 			f(l.leader, l.now())
+			works++
 		case <-tick.C:
-			l.leader.Tick(l.now())
+			for range steps {
+				l.leader.Tick(l.now())
+			}
+			if l.leader.ticks%ticksPerSecond < steps {
+				if steps = 1; l.leader.present > 0 && works < idleWorks*(l.leader.present+1) {
+					steps = idleSteps
+				}
+				tick.Reset(time.Duration(steps) * tickEvery)
+				works = 0
+			}
 		}
 		if l.leader.progress != l.told {
 			l.told = l.leader.progress

@@ -28,6 +28,8 @@ const (
 	// margin is the part of a rate that is not kept, so that the small cuts of
 	// every day need no writing.
 	margin = 10
+	// keptEnds is the same for the end of a lease.
+	keptEnds = 50
 )
 
 // keep has the leases stored before a report leaves that hands back what the stored
@@ -53,7 +55,12 @@ func (m *Member) keep(now int64) {
 	if m.epoch > 0 {
 		holder = m.incarnation
 	}
-	same := maps.Equal(leases, m.kept.Leases) && (holder == m.kept.Holder || len(leases) == 0)
+	same := maps.EqualFunc(leases, m.kept.Leases, func(s, kept quota.Saved) bool {
+		if s.Until-kept.Until < (s.Until-now)/keptEnds { // a slightly later end is not worth a write
+			s.Until = kept.Until
+		}
+		return s == kept
+	}) && (holder == m.kept.Holder || len(leases) == 0)
 	if !less && same {
 		return
 	}

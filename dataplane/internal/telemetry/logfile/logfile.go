@@ -33,6 +33,7 @@ type Writer struct {
 	path        string // empty: not a file that Reopen could open
 	maxBuffered int
 	dropped     atomic.Uint64
+	first       chan struct{} // a line waits; an idle writer has no timer
 	wake        chan struct{} // the buffer fills up: do not wait for the timer
 	quit        chan struct{}
 	done        chan struct{}
@@ -97,6 +98,7 @@ func start(path string, file io.WriteCloser, o Options) *Writer {
 		path:        path,
 		maxBuffered: o.MaxBuffered,
 		wake:        make(chan struct{}, 1),
+		first:       make(chan struct{}, 1),
 		quit:        make(chan struct{}),
 		done:        make(chan struct{}),
 		file:        file,
@@ -116,6 +118,12 @@ func (w *Writer) Write(line []byte) (int, error) {
 	if w.closed || len(w.active)+len(line)+1 > w.maxBuffered {
 		w.dropped.Add(1)
 		return len(line), nil
+	}
+	if len(w.active) == 0 {
+		select {
+		case w.first <- struct{}{}:
+		default:
+		}
 	}
 	w.active = append(w.active, line...)
 	if !ended {
@@ -203,12 +211,17 @@ func (w *Writer) run(flushEvery time.Duration) {
 	defer ticker.Stop()
 	for {
 		select {
+		case <-w.first:
+			ticker.Reset(flushEvery)
+			continue
 		case <-ticker.C:
 		case <-w.wake:
 		case <-w.quit:
 			return
 		}
-		w.Flush()
+		if w.Flush(); w.Err() == nil { // else the rest of a torn line may be waiting
+			ticker.Stop()
+		}
 	}
 }
 
