@@ -19,7 +19,7 @@ func (p *Proxy) another(x *exchange) bool {
 	if plan.Accounts != nil && p.moveOn(x) {
 		return true
 	}
-	if x.retries >= plan.Retry.Times || !retry.Retryable(x.method, x.result) || x.session.Gone() {
+	if x.retries >= plan.Retry.Times || !x.isRetryable() || x.session.Gone() {
 		return false
 	}
 	now := p.Clock()
@@ -32,6 +32,11 @@ func (p *Proxy) another(x *exchange) bool {
 	}
 	x.retries++
 	return p.reserve(x, now, false) && p.pause(x, pause)
+}
+
+// isRetryable reports whether the last attempt may be repeated. Calls that only read count as a GET.
+func (x *exchange) isRetryable() bool {
+	return retry.Retryable(x.method, x.result) || retry.Retryable(outcome.MethodGet, x.result) && x.onlyReads()
 }
 
 // pause charges the retry budget and waits before a retry. It reports false if there will be none.

@@ -79,9 +79,8 @@ func TestOperatorsCallWalk(t *testing.T) {
 	want("["+chain(`"a"`)+","+balance(`"a"`)+"]", 200, both, "hit; ttl=", 2)
 	want(rpcCall(8, "x", ""), 200, failed, "fwd=method", 3)
 	b.Fault(fakeprovider.Fault{Provider: "alchemy", ErrorRate: 1, Status: 503})
-	want("["+chain(1)+","+price(2)+"]", 503, "", "fwd=partial", 4)
-	want(price(1), 503, "", "fwd=miss", 5)
-	want(price(1), 503, "", "fwd=miss", 6) // opens the breaker
+	want("["+chain(1)+","+price(2)+"]", 503, "", "fwd=partial", 5) // with the preset's one retry
+	want(price(1), 503, "", "fwd=miss", 6)                         // opens the breaker
 	want("["+chain(`"a"`)+","+balance(`"a"`)+"]", 200, both, "detail=circuit_breaker", 6)
 	want(price(1), 503, "", "", 6)
 	series := b.series()
