@@ -109,6 +109,10 @@ type Hedge struct {
 	After Duration `json:"after" range:"1ms..1m"`
 }
 
+// DefaultIdle is the default of Keepalive.Idle. Stored documents spell it out, so this value,
+// unlike any other, lets the pool grow with recent concurrency.
+const DefaultIdle = 64
+
 // Keepalive says which connections are kept while no request uses them.
 type Keepalive struct {
 	// Idle is how many; 0 closes each one after its request.
@@ -126,7 +130,7 @@ func defaultProvider() Provider {
 			Read:    Duration(30 * time.Second),
 		},
 		Retry:     Retry{Times: 2, Delay: Duration(100 * time.Millisecond)},
-		Keepalive: Keepalive{Idle: 64, Timeout: Duration(2 * time.Minute)},
+		Keepalive: Keepalive{Idle: DefaultIdle, Timeout: Duration(2 * time.Minute)},
 		CacheMode: CacheDefault,
 		Protocol:  ProtocolHTTP,
 	}

@@ -53,7 +53,7 @@ func (s *State) applyServers(doc *config.Document, targets map[string]upstream.T
 			st.pool = upstream.NewPool(targets[u.Name], s.dial)
 		}
 		k := doc.Providers[u.Provider].Keepalive
-		st.pool.SetKeepalive(upstream.Keepalive{Idle: k.Idle, Timeout: time.Duration(k.Timeout)})
+		st.pool.SetKeepalive(upstream.Keepalive{Idle: k.Idle, Timeout: time.Duration(k.Timeout), Elastic: k.Idle == config.DefaultIdle})
 		servers[u.Name] = &upstream.Server{Name: u.Name, Breaker: st.breaker, Pool: st.pool}
 	}
 	return servers, unused

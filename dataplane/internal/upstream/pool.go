@@ -25,12 +25,35 @@ const (
 	// hardly any upstream closes one so soon.
 	recent     = 10 * time.Second
 	bufferSize = 4 << 10
+
+	// An elastic pool keeps up to maxElastic idle connections, and those beyond Keepalive.Idle
+	// for surplusTimeout at most.
+	maxElastic     = 4096
+	surplusTimeout = 2 * time.Minute
 )
 
 // Keepalive bounds the idle connections of a pool.
 type Keepalive struct {
 	Idle    int           // how many
 	Timeout time.Duration // for how long each
+	// Elastic keeps more than Idle after a burst. The most recently used connection is taken
+	// first, so those that recent concurrency does not need expire.
+	Elastic bool
+}
+
+func (k Keepalive) capacity() int {
+	if k.Elastic {
+		return max(k.Idle, maxElastic)
+	}
+	return k.Idle
+}
+
+// timeout is that of the oldest of so many idle connections.
+func (k Keepalive) timeout(idle int) time.Duration {
+	if idle > k.Idle {
+		return min(k.Timeout, surplusTimeout)
+	}
+	return k.Timeout
 }
 
 // DialFunc opens a transport connection; net.Dialer.DialContext is one.
@@ -218,7 +241,7 @@ func (p *Pool) release(c *Conn, reusable bool) {
 func (p *Pool) park(c *Conn, age time.Duration) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.closed || len(p.idle) >= p.keep.Idle {
+	if p.closed || len(p.idle) >= p.keep.capacity() {
 		return false
 	}
 	c.idleFrom = age
@@ -230,8 +253,8 @@ func (p *Pool) park(c *Conn, age time.Duration) bool {
 // that are too many. The node calls it every second.
 func (p *Pool) Sweep(now time.Time) {
 	p.mu.Lock()
-	n := max(0, len(p.idle)-p.keep.Idle)
-	for n < len(p.idle) && now.Sub(p.idle[n].born)-p.idle[n].idleFrom > p.keep.Timeout {
+	n := max(0, len(p.idle)-p.keep.capacity())
+	for n < len(p.idle) && now.Sub(p.idle[n].born)-p.idle[n].idleFrom > p.keep.timeout(len(p.idle)-n) {
 		n++
 	}
 	old := slices.Clone(p.idle[:n])
