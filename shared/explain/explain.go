@@ -57,6 +57,7 @@ type Request struct {
 	Waited    float64 `json:"waited_ms,omitempty" doc:"How long it waited for the provider's quota, or would wait."`
 	Waiting   int64   `json:"waiting,omitempty" doc:"Other requests that wait for the provider's quota on this node."`
 	Attempts  int     `json:"attempts" doc:"How often it was sent to the provider."`
+	Hedge     string  `json:"hedge,omitempty" doc:"won, lost or skipped, if a hedge was due."`
 	Tries     []Try   `json:"tries,omitempty" doc:"The last 8 attempts, the newest last."`
 	Account   string  `json:"account,omitempty" doc:"Whose quota it has used, or would use."`
 	Key       string  `json:"key,omitempty" doc:"Of the account, by its name."`
@@ -80,6 +81,7 @@ type Try struct {
 	Status  int     `json:"status" doc:"Of the provider's answer; 0 if none came."`
 	Outcome string  `json:"outcome" doc:"As in the metric api_proxy_upstream_attempts_total." example:"timeout"`
 	Latency float64 `json:"latency_ms"`
+	Hedge   bool    `json:"hedge,omitempty" doc:"It ran beside the attempt before it."`
 }
 
 // Said is what one part of the proxy has to say of a request.

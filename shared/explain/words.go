@@ -135,6 +135,9 @@ func (r *Request) sent() string {
 	if ends != nil {
 		how = ": " + strings.Join(ends, ", then ")
 	}
+	if r.Hedge != "" {
+		how += "; hedge " + r.Hedge
+	}
 	switch r.Attempts {
 	case 0:
 		return ""
@@ -148,6 +151,9 @@ func (t *Try) words() string {
 	end := strings.ReplaceAll(t.Outcome, "_", " ")
 	if t.Status != 0 {
 		end = fmt.Sprint("status ", t.Status)
+	}
+	if t.Hedge {
+		end = "as a hedge " + end
 	}
 	return end + " after " + wait(t.Latency/1e3)
 }

@@ -138,6 +138,18 @@ func (p *Provider) Stretch(now int64) int64 {
 	return int64(p.StretchTTL.Times)
 }
 
+// IsPastWarn reports whether a period of any account is used as far as its plan warns of.
+func (p *Provider) IsPastWarn(now int64) bool {
+	for _, a := range p.Accounts {
+		for _, w := range a.Windows {
+			if w.Kind == config.Period && w.Warn > 0 && whole-w.left(now) >= int64(w.Warn)*1e4 {
+				return true
+			}
+		}
+	}
+	return false
+}
+
 // left is what the tightest window has, in millionths of its limit.
 func (a *Account) left(now int64) int64 { return a.least(now, false) }
 

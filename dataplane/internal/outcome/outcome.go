@@ -94,6 +94,23 @@ var attemptOutcomeNames = [AttemptOutcomes]string{
 // String is the word of logs and labels.
 func (a AttemptOutcome) String() string { return attemptOutcomeNames[a] }
 
+// Hedge is what came of a request's hedge.
+type Hedge uint8
+
+// The results of hedging.
+const (
+	NoHedge      Hedge = iota // none was due
+	HedgeWon                  // its result was used
+	HedgeLost                 // that of the first attempt was
+	HedgeSkipped              // it was due, but quota, retry budget or breaker did not allow it
+	Hedges                    // how many there are
+)
+
+var hedgeNames = [Hedges]string{"", "won", "lost", "skipped"}
+
+// String is the word of logs and labels; empty for NoHedge.
+func (h Hedge) String() string { return hedgeNames[h] }
+
 // Method is a request method reduced to the set that labels may hold.
 type Method uint8
 

@@ -15,6 +15,7 @@ type attempt struct {
 	permit breaker.Permit
 	stream upstream.Stream
 
+	number    int // among those of the request, from 1
 	began     int64
 	result    retry.Result
 	running   bool // it is being sent, and not settled yet
@@ -57,7 +58,7 @@ func (p *Proxy) close(x *exchange, a *attempt) {
 func (a *attempt) reset() {
 	a.Reset()
 	a.stream.Open(nil)
-	a.result, a.answered, a.exhausted = retry.Result{}, false, false
+	a.number, a.result, a.answered, a.exhausted = 0, retry.Result{}, false, false
 }
 
 // try makes the upcoming attempt and leaves the result in x: the head of the
@@ -70,7 +71,11 @@ func (p *Proxy) try(x *exchange) {
 		x.plan.Metrics.Retry()
 	}
 	x.attempts++
-	x.running = true
+	x.number, x.running = x.attempts, true
+	if x.mayHedge() {
+		p.race(x)
+		return
+	}
 	x.result, x.answered = p.once(x, false)
 	sent := x.result.RequestWritten
 	if x.worthResending() {

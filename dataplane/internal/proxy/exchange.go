@@ -96,6 +96,7 @@ type recorded struct {
 	detail    string // what the caller is told, if the answer is ours
 	refusedBy outcome.LimitScope
 	attempts  int
+	hedge     outcome.Hedge
 	tried     []record.Attempt // those that are over
 	upstream  int64            // nanoseconds spent in attempts
 	bytesOut  int64

@@ -23,14 +23,14 @@ func (p *Proxy) explain(x *exchange, e *record.Entry) *explain.Request {
 		Method: string(e.Method), Path: brief(e.Path), Client: lease.Mask(e.Client), Provider: e.Provider,
 		Status: e.Status, ErrorType: e.Error.String(), Detail: x.detail, Limit: e.Limit.String(),
 		Latency: float64(e.Latency.Microseconds()) / 1e3, Waited: float64(x.queue.spent.Microseconds()) / 1e3, Attempts: e.Attempts,
-		Account: e.Account, Key: e.Key, Units: float64(e.Units) / float64(config.Unit),
+		Hedge: e.Hedge.String(), Account: e.Account, Key: e.Key, Units: float64(e.Units) / float64(config.Unit),
 		Cache: explain.Cache{
 			Answer: x.turn.Status.Word(), Why: x.turn.Status.Why.String(), Degraded: e.Degraded,
 			Age: x.turn.Stored.Evaluation.Kept / int64(time.Second),
 		},
 	}
 	for _, a := range x.tried[max(0, len(x.tried)-maxExplained):] {
-		r.Tries = append(r.Tries, explain.Try{Account: a.Account, Key: a.Key, Status: a.Status, Outcome: a.Outcome.String(), Latency: float64(a.End-a.Begin) / 1e6})
+		r.Tries = append(r.Tries, explain.Try{Account: a.Account, Key: a.Key, Status: a.Status, Outcome: a.Outcome.String(), Latency: float64(a.End-a.Begin) / 1e6, Hedge: a.Hedge})
 	}
 	if x.plan != nil {
 		p.describeState(x, r, p.Clock())

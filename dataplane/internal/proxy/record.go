@@ -28,6 +28,7 @@ func (p *Proxy) record(x *exchange) {
 		Error:   x.kind,
 		Limit:   x.refusedBy,
 		Passed:  x.ticket.Admitted(),
+		Hedge:   x.hedge,
 
 		Forwarded: x.attempts > 0,
 
@@ -55,6 +56,7 @@ func (p *Proxy) record(x *exchange) {
 		Cache:           x.cacheWord(),
 		Degraded:        x.turn.Status.Step.Degraded(),
 		Attempts:        x.attempts,
+		Hedge:           x.hedge,
 		Limit:           x.refusedBy,
 		Error:           x.kind,
 	}

@@ -26,9 +26,7 @@ func (p *Proxy) once(x *exchange, fresh bool) (res retry.Result, answered bool) 
 	x.watch(conn) // a client that leaves need not be waited for
 	res.Phase = retry.PhaseSend
 	sendErr := p.send(x)
-	if res.RequestWritten = conn.Wrote(); res.RequestWritten && x.Account != nil {
-		x.Written(p.Clock())
-	}
+	res.RequestWritten = p.noteWritten(x)
 	if x.failedBody != nil {
 		res.Outcome = outcome.AttemptCanceled
 		return res, false
@@ -49,11 +47,24 @@ func (p *Proxy) once(x *exchange, fresh bool) (res retry.Result, answered bool) 
 		res.Outcome = p.failed(x, err, true)
 		return res, false
 	}
+	x.noteStatus(&res)
+	return res, true
+}
+
+// noteWritten tells the reservation whether any of the request was sent, and returns that.
+func (p *Proxy) noteWritten(x *exchange) bool {
+	wrote := x.stream.Conn.Wrote()
+	if wrote && x.Account != nil {
+		x.Written(p.Clock())
+	}
+	return wrote
+}
+
+func (x *exchange) noteStatus(res *retry.Result) {
 	res.Status = x.stream.Head.Status
 	if outcome.StatusOf(res.Status).Failure {
 		res.Outcome = outcome.AttemptStatus5xx
 	}
-	return res, true
 }
 
 // connect gives a request that must not be sent twice no connection that the upstream
@@ -116,7 +127,7 @@ func (p *Proxy) makeHead(x *exchange) {
 		Via:        p.Via(),
 	}
 	if x.span.IsValid() {
-		r.TraceParent, r.NewTrace = x.span.Child(x.attempts).Append(x.scratch[:0]), !x.caller.IsValid()
+		r.TraceParent, r.NewTrace = x.span.Child(x.number).Append(x.scratch[:0]), !x.caller.IsValid()
 		x.scratch = r.TraceParent
 	}
 	if p.AdmittedAt {
@@ -130,7 +141,7 @@ func (p *Proxy) send(x *exchange) error {
 	p.makeHead(x)
 	if !x.request.Streamed {
 		x.head = append(x.head, x.request.Body...)
-		if x.Account == nil {
+		if x.Account == nil && x.plan.HedgeAfter == 0 {
 			_, err := x.stream.Conn.Ask(x.head)
 			return err
 		}

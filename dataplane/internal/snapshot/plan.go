@@ -27,6 +27,8 @@ type Plan struct {
 	Total    time.Duration // of a whole request; 0 = no bound
 	MaxWait  time.Duration // for quota; 0 = a request is refused at once
 
+	HedgeAfter time.Duration // 0 = no request is hedged
+
 	IDHeader string // the field in which the provider gets the request's id; empty = none
 
 	Links [][]string // JSON paths of URLs that are rewritten to lead to the proxy
@@ -62,6 +64,9 @@ func (s *State) applyProvider(doc *config.Document, name string, servers map[str
 		Metrics: s.metrics.Provider(name),
 	}
 	plan.RPC = rpcRules(&p, plan.Cache.TTL)
+	if p.Hedge != nil {
+		plan.HedgeAfter = time.Duration(p.Hedge.After)
+	}
 	plan.applyFields(&p)
 	if accounts := doc.ProviderAccounts(name); accounts == nil {
 		plan.Key = s.newKey("", p.Auth, &p)

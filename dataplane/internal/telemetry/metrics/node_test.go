@@ -40,6 +40,7 @@ var promised = map[string]string{
 	"api_proxy_cache_misses_total":              "counter",
 	"api_proxy_degraded_responses_total":        "counter",
 	"api_proxy_rate_limited_total":              "counter",
+	"api_proxy_hedges_total":                    "counter",
 	"api_proxy_retries_total":                   "counter",
 	"api_proxy_upstream_attempts_total":         "counter",
 	"api_proxy_limit_share":                     "gauge",

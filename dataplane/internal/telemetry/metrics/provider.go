@@ -61,6 +61,7 @@ type Observation struct {
 	Waited   time.Duration // for the provider's quota
 	Error    outcome.ErrorType
 	Limit    outcome.LimitScope // the limit that refused the request
+	Hedge    outcome.Hedge
 	Degraded Degraded
 	Cache    Cache
 	Passed   bool     // the fairness limits were charged for it
@@ -93,6 +94,7 @@ type Provider struct {
 	rateLimited counters[outcome.LimitScope]
 	attempts    counters[outcome.AttemptOutcome]
 	retries     *vm.Counter
+	hedges      counters[outcome.Hedge]
 	cacheHits   counters[Cache]
 	cacheMisses *vm.Counter
 	degraded    counters[Degraded]
@@ -126,6 +128,7 @@ func newProvider(set *vm.Set, name string, now int64) *Provider {
 		rateLimited: newCounters(set, outcome.LimitScopes, "api_proxy_rate_limited_total", labels, "limit"),
 		attempts:    newCounters(set, outcome.AttemptOutcomes, "api_proxy_upstream_attempts_total", labels, "outcome"),
 		retries:     single("api_proxy_retries_total"),
+		hedges:      newCounters(set, outcome.Hedges, "api_proxy_hedges_total", labels, "result"),
 		cacheHits:   newCounters(set, CacheMiss, "api_proxy_cache_hits_total", labels, "cache_type"),
 		cacheMisses: single("api_proxy_cache_misses_total"),
 		degraded:    newCounters(set, degradeds, "api_proxy_degraded_responses_total", labels, "reason"),
@@ -163,6 +166,7 @@ func (p *Provider) Observe(o Observation) {
 		p.passed.Add(1)
 	}
 	p.errors.inc(o.Error)
+	p.hedges.inc(o.Hedge)
 	p.rateLimited.inc(o.Limit)
 	p.cacheHits.inc(o.Cache)
 	if o.Cache == CacheMiss {

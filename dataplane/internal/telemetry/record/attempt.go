@@ -11,4 +11,5 @@ type Attempt struct {
 	Key        string // of the account, by name
 	Status     int    // of the answer; 0 = none came
 	Outcome    outcome.AttemptOutcome
+	Hedge      bool // it ran beside the attempt before it
 }

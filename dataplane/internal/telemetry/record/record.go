@@ -32,6 +32,7 @@ type Entry struct {
 	Cache           string // hit, miss, stale, merged, bypass or empty
 	Degraded        string // circuit_breaker, upstream_error, quota or empty
 	Attempts        int
+	Hedge           outcome.Hedge
 	Limit           outcome.LimitScope
 	Error           outcome.ErrorType
 	Account         string // of the provider; empty = it has no plan
@@ -84,6 +85,9 @@ func Append(dst []byte, e *Entry) []byte {
 	dst = logfile.AppendString(dst, e.Degraded)
 	dst = append(dst, `,"attempts":`...)
 	dst = strconv.AppendInt(dst, int64(e.Attempts), 10)
+	if e.Hedge != outcome.NoHedge {
+		dst = append(append(append(dst, `,"hedge":"`...), e.Hedge.String()...), '"')
+	}
 	dst = append(dst, `,"limit":"`...)
 	dst = append(dst, e.Limit.String()...)
 	dst = append(dst, `","error_type":"`...)

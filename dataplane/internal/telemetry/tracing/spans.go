@@ -116,6 +116,9 @@ func (t *Tracer) attempt(ctx context.Context, r *Request, method string, i int) 
 	if i > 0 {
 		list = append(list, attribute.Int("http.request.resend_count", i))
 	}
+	if a.Hedge {
+		list = append(list, attribute.Bool("api_proxy.hedge", true))
+	}
 	if a.Status != 0 {
 		list = append(list, attribute.Int("http.response.status_code", a.Status))
 	}

@@ -1,0 +1,251 @@
+package proxy
+
+import (
+	"slices"
+	"sync"
+	"time"
+
+	"apiproxy.internal/dataplane/internal/outcome"
+	"apiproxy.internal/dataplane/internal/upstream"
+	"apiproxy.internal/dataplane/internal/upstream/retry"
+)
+
+// doubtPatience is how long an error or null of the first attempt waits for the hedge. Without a
+// hedge the caller would have it already.
+const doubtPatience = 2 * time.Second
+
+// race runs an attempt and its hedge. Other goroutines only wait, for a connection or for the first
+// byte of a response. The request's own goroutine does all else, for one attempt at a time.
+type race struct {
+	p *Proxy
+	x *exchange
+
+	first, hedge runner
+	best         *runner // of those that have ended
+
+	events  chan event
+	early   *event // came while the hedge was being reserved
+	over    chan struct{}
+	readers sync.WaitGroup
+}
+
+// runner is an attempt in a race.
+type runner struct {
+	*attempt       // nil = not started
+	admitted int64 // see Ticket.At
+	sent     bool  // on any connection
+	merit    merit
+}
+
+func (a *runner) isPending() bool { return a.attempt != nil && a.running }
+
+// event is the end of a runner's wait.
+type event struct {
+	runner   *runner
+	conn     *upstream.Conn // set if it waited for one, and got it
+	err      error
+	panicked any
+}
+
+// race is try for a request that may be hedged. The better attempt is the last one afterwards.
+func (p *Proxy) race(x *exchange) {
+	r := &race{p: p, x: x, events: make(chan event), over: make(chan struct{})}
+	defer r.stop() // after a panic too, before finish releases the connections
+	spent := x.upstream
+	r.start(&r.first, x.attempt)
+	r.run()
+	r.decide()
+	x.upstream = spent + p.Clock() - r.first.began
+}
+
+// run returns when there is a good response, or nothing more to wait for.
+func (r *race) run() {
+	timer := time.NewTimer(r.x.plan.HedgeAfter)
+	defer timer.Stop()
+	for r.first.isPending() || r.hedge.isPending() {
+		select {
+		case e := <-r.events:
+			if !r.advance(e) {
+				continue
+			}
+			if r.best.merit == good || e.runner.result.Outcome == outcome.AttemptCanceled && r.x.session.Gone() {
+				return
+			}
+			if e.runner == &r.first && r.first.merit == doubtful {
+				timer.Reset(doubtPatience)
+			}
+		case <-timer.C:
+			if r.x.hedge != outcome.NoHedge {
+				return
+			}
+			r.startHedge()
+		case <-r.x.left():
+			return
+		case <-r.p.CutOff:
+			return
+		}
+	}
+}
+
+func (r *race) startHedge() {
+	x := r.x
+	if x.hedge = outcome.HedgeSkipped; !r.reserveHedge() {
+		if r.early != nil {
+			r.advance(*r.early)
+		}
+		return
+	}
+	x.hedge = outcome.HedgeLost
+	x.plan.Metrics.Retry()
+	x.attempts++
+	x.next.number, x.next.running = x.attempts, true
+	r.start(&r.hedge, x.next)
+}
+
+func (r *race) start(a *runner, reserved *attempt) {
+	a.attempt, a.admitted = reserved, r.x.ticket.At
+	r.connect(a, false)
+}
+
+// connect gets a connection in the background. One that comes too late goes to the pool.
+func (r *race) connect(a *runner, fresh bool) {
+	a.result = retry.Result{Phase: retry.PhaseConnect}
+	pool, timeouts, deadline := a.Server.Pool, r.x.plan.Timeouts, r.x.deadline
+	go r.await(a, func() (*upstream.Conn, error) { return pool.Get(timeouts, deadline, fresh) })
+}
+
+// await reports the end of a wait. It may outlast the request, and touches nothing of it.
+func (r *race) await(a *runner, wait func() (*upstream.Conn, error)) {
+	e := event{runner: a}
+	defer func() {
+		e.panicked = recover()
+		select {
+		case r.events <- e:
+		case <-r.over:
+			if e.conn != nil {
+				e.conn.Release(true)
+			}
+		}
+	}()
+	e.conn, e.err = wait()
+}
+
+// focus makes a runner the attempt that the stages work on.
+func (r *race) focus(a *runner) {
+	x := r.x
+	if x.attempt != a.attempt {
+		x.attempt, x.next = x.next, x.attempt
+	}
+	x.ticket.At = a.admitted
+}
+
+// advance takes a runner to its next wait or, with the result true, to its end.
+func (r *race) advance(e event) (ended bool) {
+	if e.panicked != nil {
+		panic(e.panicked)
+	}
+	p, x, a, err := r.p, r.x, e.runner, e.err
+	r.focus(a)
+	switch {
+	case e.conn != nil:
+		if err = r.send(a, e.conn); err == nil {
+			return false
+		}
+	case err == nil:
+		err = r.receive()
+	}
+	if a.answered = err == nil; a.answered {
+		x.noteStatus(&a.result)
+	} else {
+		a.result.Outcome = p.failed(x, err, a.stream.Conn != nil)
+	}
+	if x.worthResending() {
+		x.watch(nil)
+		a.stream.Close()
+		r.connect(a, true)
+		return false
+	}
+	p.settle(x, a.sent)
+	if a.merit = good; r.hedge.attempt != nil {
+		a.merit = x.merit()
+	}
+	if r.best == nil || a.merit > r.best.merit || a.merit == r.best.merit && a == &r.first {
+		r.best = a
+	}
+	return true
+}
+
+func (r *race) send(a *runner, conn *upstream.Conn) error {
+	x := r.x
+	a.stream.Open(conn)
+	x.watch(conn)
+	a.result.Phase = retry.PhaseSend
+	err := r.p.send(x)
+	a.result.RequestWritten = r.p.noteWritten(x)
+	a.sent = a.sent || a.result.RequestWritten
+	if x.watch(nil); err != nil {
+		return err
+	}
+	a.result.Phase = retry.PhaseRead
+	r.readers.Go(func() {
+		r.await(a, func() (*upstream.Conn, error) {
+			_, err := conn.R.Peek(1)
+			return nil, err
+		})
+	})
+	return nil
+}
+
+func (r *race) receive() error {
+	x := r.x
+	x.watch(x.stream.Conn)
+	if err := x.receive(); err != nil || r.hedge.attempt == nil || !x.request.Calls {
+		return err
+	}
+	return x.holdCalls(maxBuffered) // for merit; errors are short
+}
+
+// stop cancels what is pending, and waits until no other goroutine reads a connection.
+func (r *race) stop() {
+	if isClosed(r.over) {
+		return
+	}
+	close(r.over)
+	for _, a := range []*runner{&r.first, &r.hedge} {
+		if a.isPending() && a.stream.Conn != nil {
+			a.stream.Conn.Cancel()
+		}
+	}
+	r.readers.Wait()
+}
+
+// decide settles what is pending as cancelled, and closes the loser. A request that was sent costs
+// its price: the provider works on it all the same.
+func (r *race) decide() {
+	p, x := r.p, r.x
+	r.stop()
+	winner, loser := &r.first, &r.hedge
+	if r.best == loser && (loser.merit == good || !winner.isPending()) {
+		winner, loser, x.hedge = loser, winner, outcome.HedgeWon
+	}
+	for _, a := range []*runner{&r.first, &r.hedge} {
+		if a.isPending() {
+			r.focus(a)
+			a.result.Outcome = outcome.AttemptCanceled
+			p.settle(x, a.sent)
+		}
+	}
+	r.focus(winner)
+	if loser.attempt != nil {
+		p.close(x, loser.attempt)
+		loser.reset()
+		both := x.tried[len(x.tried)-2:]
+		if both[0].Begin > both[1].Begin {
+			slices.Reverse(both)
+		}
+		both[1].Hedge = true
+	}
+	if c := winner.stream.Conn; c != nil {
+		x.watch(c)
+	}
+}
