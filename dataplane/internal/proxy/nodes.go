@@ -73,7 +73,7 @@ func (p *Proxy) lookAndClaim(x *exchange, c *sharedcache.Cache) (found bool) {
 	if t.Stored.Found {
 		c.Reused(class)
 	} else if closed && !t.Directives.OnlyIfCached && c.Skip(class, answer) {
-		t.UseTier(sharedcache.Deferred{Cache: c}, c.Purges())
+		t.UseTier(c.Defer(class, t.Resource()), c.Purges())
 		return false
 	}
 	if found = p.lookShared(x, c, &patience, wanted, class); found || !t.MayClaim() || x.plan.State(p.Clock()) != outcome.Closed {

@@ -12,7 +12,7 @@ import (
 func TestSharedAfterUniqueTraffic(t *testing.T) {
 	each(t, func(t *testing.T, r *e2e.Redis) {
 		b := shares(t, 2, "proxy: {cache_ttl: 10m}", r)
-		const keys = 2000
+		const keys = 1200
 		pass := func(node int, name string, from, to int) (requests int64) {
 			before := b.questions()
 			e2e.Together(8, func(worker int) {
@@ -29,13 +29,16 @@ func TestSharedAfterUniqueTraffic(t *testing.T) {
 		if n := b.metric(b.URL(0), `api_proxy_shared_cache_requests_total{result="miss"}`); n == 0 || n > keys/2 {
 			t.Errorf("%v lookups for %d unique keys", n, keys)
 		}
-		b.Eventually("all is written", func() bool {
-			return b.metric(b.URL(0), `api_proxy_shared_cache_answers_total{result="written"}`) == keys
-		})
+		const written = `api_proxy_shared_cache_answers_total{result="written"}`
+		if n := b.metric(b.URL(0), written); n > keys/2 {
+			t.Errorf("%v writes for %d unique keys", n, keys)
+		}
 		if n := pass(1, "hot", 0, 100) + pass(0, "hot", 0, 100); n > 102 {
 			t.Errorf("%d requests for 100 keys of another class", n)
 		}
-		if n := pass(1, "scan", 0, keys); n > keys*2/100 {
+		n := pass(1, "scan", 0, 100) // the first hit has the other node write the rest
+		b.Eventually("all is written", func() bool { return b.metric(b.URL(0), written) >= keys })
+		if n += pass(1, "scan", 100, keys); n > keys*2/100 {
 			t.Errorf("the second pass made %d requests", n)
 		}
 	})

@@ -54,15 +54,19 @@ func (c *Cache) receive(m []byte) {
 	switch kind, from, payload := m[0], string(m[1:1+idLength]), m[1+idLength:]; {
 	case from == c.id: // Redis echoes
 	case kind == kindNotice:
+		c.backlog.changed(payload)
 		c.options.Invalidate(payload)
 	case len(payload) != 8 || strings.Trim(from, idAlphabet) != "": // the id becomes part of a subject
 	case kind == kindAck:
 		c.peers.heard(from, binary.BigEndian.Uint64(payload))
 	case kind == kindReuse:
-		c.reuse.Heard(tier.Class(binary.BigEndian.Uint64(payload)))
-		c.writer.wakeDeferred()
+		class := tier.Class(binary.BigEndian.Uint64(payload))
+		c.reuse.Heard(class)
+		c.backlog.release(class)
 	case kind == kindSync:
-		c.peers.heard(from, 0)
+		if isNew := c.peers.heard(from, 0); isNew {
+			c.backlog.releaseAll()
+		}
 		select {
 		case c.acks <- ack{from, c.message(kindAck, payload)}:
 		default: // the sender stops waiting by itself

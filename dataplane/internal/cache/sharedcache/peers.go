@@ -22,16 +22,18 @@ type peers struct {
 func (p *peers) init() { p.confirmed, p.progress = map[string]uint64{}, make(chan struct{}) }
 
 // heard notes a message of a node. A new node owes no confirmation of earlier broadcasts.
-func (p *peers) heard(id string, confirms uint64) {
+func (p *peers) heard(id string, confirms uint64) (isNew bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if before, known := p.confirmed[id]; known {
+	before, known := p.confirmed[id]
+	if known {
 		p.confirmed[id] = max(before, confirms)
 	} else if len(p.confirmed) < maxPeers {
 		p.confirmed[id] = p.sequence.Load()
 	}
 	close(p.progress)
 	p.progress = make(chan struct{})
+	return !known
 }
 
 // await waits until all have confirmed the last broadcast. Those that have not when ctx ends

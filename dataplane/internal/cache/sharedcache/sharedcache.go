@@ -34,6 +34,9 @@ type Options struct {
 	Tell func(isUp bool, err error)
 	// Invalidate is told of resources that were written through other nodes; nil = nobody is.
 	Invalidate func(resource []byte)
+	// Backlog delays the writes of unique traffic. Nodes that hear of no purges go without: they
+	// would bring old responses back into a store that the operator has emptied.
+	Backlog bool
 }
 
 // How a store is given up and tried again.
@@ -56,11 +59,12 @@ type Cache struct {
 	peers peers
 	acks  chan ack
 
-	reuse  tier.Reuse
-	reads  reads
-	writer writer
-	stop   context.CancelFunc
-	tasks  sync.WaitGroup
+	reuse   tier.Reuse
+	backlog backlog
+	reads   reads
+	writer  writer
+	stop    context.CancelFunc
+	tasks   sync.WaitGroup
 }
 
 // Operation is what the store is asked for.
@@ -105,6 +109,7 @@ func New(store tier.Store, o Options) *Cache {
 	}
 	c.writer.init()
 	c.peers.init()
+	c.backlog.init()
 	c.id, c.acks = rand.Text()[:idLength], make(chan ack, maxWaiting)
 	if o.Invalidate != nil {
 		store.Listen(c.id, c.receive)

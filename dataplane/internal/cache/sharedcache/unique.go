@@ -3,12 +3,13 @@ package sharedcache
 import (
 	"context"
 	"encoding/binary"
+	"time"
 
 	"apiproxy.internal/dataplane/internal/cache/tier"
 )
 
 // Skip reports whether a miss belongs to traffic that nobody requests twice. It then needs
-// neither lookup nor claim, and its response goes to Deferred.
+// neither lookup nor claim, and its response goes to Defer.
 func (c *Cache) Skip(class tier.Class, key tier.Key) bool {
 	return c.reuse.Skip(class, key, c.options.Clock())
 }
@@ -18,44 +19,41 @@ func (c *Cache) Reused(class tier.Class) {
 	if !c.reuse.Seen(class) {
 		return
 	}
-	c.writer.wakeDeferred()
+	c.backlog.release(class)
 	select {
 	case c.acks <- ack{tier.AllNodes, c.message(kindReuse, binary.BigEndian.AppendUint64(nil, uint64(class)))}:
 	default: // the others notice it by their own samples
 	}
 }
 
-// Deferred is a Cache that writes responses in batches, within renewEvery. They are written
-// at all so that a second pass over the same keys, or a new node, still finds them.
-type Deferred struct{ *Cache }
-
-// maxDeferredBytes is how much may wait before a batch is written early.
-const maxDeferredBytes = 1 << 20
-
-// Share implements turn.Tier.
-func (d Deferred) Share(key tier.Key, e *tier.Entry) {
-	w := &d.writer
-	d.enqueue(w.deferred, key, e)
-	if len(w.deferred) >= maxTogether || w.waiting.Load() >= maxDeferredBytes {
-		w.wakeDeferred()
-	}
+// Deferred is the Cache for a request that skipped it.
+type Deferred struct {
+	*Cache
+	class   tier.Class
+	version version
 }
 
-func (w *writer) wakeDeferred() {
-	select {
-	case w.due <- struct{}{}:
-	default:
-	}
+// Defer comes before the upstream request. resource is named as for Changed.
+func (c *Cache) Defer(class tier.Class, resource []byte) *Deferred {
+	return &Deferred{c, class, c.backlog.version(resource)}
 }
 
-// writeDeferred writes what waits now; later arrivals must not keep claims from being renewed.
-func (c *Cache) writeDeferred(ctx context.Context) {
-	queue := c.writer.deferred
-	if n := len(queue); n > 0 {
-		jobs := make([]job, n)
-		for i := range jobs {
-			jobs[i] = <-queue
-		}
-		c.writeJobs(ctx, jobs)
+// Share implements turn.Tier: the response stays in the backlog until another node may want it.
+func (d *Deferred) Share(key tier.Key, e *tier.Entry) {
+	if !d.options.Backlog || !d.reuse.Unique(d.class) {
+		d.Cache.Share(key, e)
+		return
 	}
+	d.backlog.hold(held{key, e, d.class, d.version})
+}
+
+// writeBacklog writes one batch, so that claims are renewed in between, and reports whether
+// there may be more.
+func (c *Cache) writeBacklog(ctx context.Context) bool {
+	jobs := c.backlog.take(time.Now().UnixNano())
+	for _, j := range jobs {
+		c.writer.waiting.Add(sizeOf(j.entry))
+	}
+	c.writeJobs(ctx, jobs)
+	return len(jobs) > 0
 }

@@ -30,9 +30,6 @@ type writer struct {
 	waiting atomic.Int64 // bytes of answers in queue, and of those that are being written
 	urgent  chan struct{}
 
-	deferred chan job      // responses that nobody waits for; they count in waiting
-	due      chan struct{} // has them written now
-
 	mu     sync.Mutex
 	claims map[tier.Key]bool // held by this node
 	// changes of resources that are not written yet. Until then they are in force here:
@@ -54,7 +51,6 @@ type job struct {
 
 func (w *writer) init() {
 	w.queue, w.urgent = make(chan job, maxWaiting), make(chan struct{}, 1)
-	w.deferred, w.due = make(chan job, maxWaiting), make(chan struct{}, 1)
 	w.claims, w.changes = map[tier.Key]bool{}, map[tier.Key]change{}
 	w.round = make(chan struct{})
 }
@@ -80,13 +76,11 @@ func (w *writer) overlay(keys []tier.Key, values [][]byte) {
 }
 
 // Share implements turn.Tier: the answer is written soon, unless too much waits.
-func (c *Cache) Share(key tier.Key, e *tier.Entry) { c.enqueue(c.writer.queue, key, e) }
-
-func (c *Cache) enqueue(queue chan<- job, key tier.Key, e *tier.Entry) {
+func (c *Cache) Share(key tier.Key, e *tier.Entry) {
 	size := sizeOf(e)
 	if c.writer.waiting.Add(size) <= maxWaitingBytes {
 		select {
-		case queue <- job{key: key, entry: e}:
+		case c.writer.queue <- job{key: key, entry: e}:
 			return
 		default:
 		}
@@ -99,6 +93,7 @@ func sizeOf(e *tier.Entry) int64 { return int64(len(e.Key) + len(e.Head) + len(e
 
 // Changed implements turn.Tier.
 func (c *Cache) Changed(key tier.Key, resource []byte) {
+	c.backlog.changed(resource)
 	notice := c.notice(resource)
 	mark := make([]byte, 8)
 	_, _ = rand.Read(mark)
@@ -182,6 +177,9 @@ func (c *Cache) write(ctx context.Context) {
 		if isUp && !wasUp && c.options.Invalidate != nil {
 			c.broadcast(ctx, nil)
 		}
+		if !isUp {
+			c.backlog.discard() // notices of writes may be missed
+		}
 		wasUp = isUp
 		select {
 		case <-ctx.Done():
@@ -190,13 +188,14 @@ func (c *Cache) write(ctx context.Context) {
 			c.writeJobs(ctx, c.writer.together(first))
 		case <-c.writer.urgent:
 			c.writeChanges(ctx)
-		case <-c.writer.due:
-			c.writeDeferred(ctx)
+		case <-c.backlog.due:
+			if c.writeBacklog(ctx) {
+				c.backlog.wake()
+			}
 		case <-renew.C:
 			c.try(ctx)
 			c.renewClaims(ctx)
 			c.writeChanges(ctx)
-			c.writeDeferred(ctx)
 		}
 	}
 }
@@ -219,7 +218,10 @@ func (c *Cache) writeJobs(ctx context.Context, jobs []job) {
 	records, answers, size := make([]tier.Record, 0, len(jobs)), uint64(0), int64(0)
 	for _, j := range jobs {
 		if j.done != nil {
-			c.writeDeferred(ctx)
+			c.backlog.releaseAll()
+			for more := true; more; {
+				more = c.writeBacklog(ctx)
+			}
 			defer close(j.done)
 			continue
 		}

@@ -55,7 +55,7 @@ const (
 	sampleEvery = 32
 	// A miss after such a pause is looked up anyway: slow traffic has no CPU time to save.
 	slowGap = int64(100 * time.Millisecond)
-	// The node that only writes sees no hits, so every announceEvery-th is reported to all.
+	// The node that only writes sees no hits, so the first and every announceEvery-th are reported to all.
 	announceEvery = 64
 	maxClasses    = 4096
 )
@@ -104,7 +104,7 @@ func (r *Reuse) Seen(c Class) (announce bool) {
 	defer r.mu.Unlock()
 	h := r.of(c)
 	h.reuses++
-	announce = h.credit == 0 || h.reuses%announceEvery == 0
+	announce = h.credit <= trialMisses || h.reuses%announceEvery == 0
 	h.credit = reusedMisses
 	return announce
 }
@@ -114,4 +114,11 @@ func (r *Reuse) Heard(c Class) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.of(c).credit = reusedMisses
+}
+
+// Unique reports whether the class is being skipped.
+func (r *Reuse) Unique(c Class) bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.of(c).credit == 0
 }

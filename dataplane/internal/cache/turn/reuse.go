@@ -14,3 +14,6 @@ func (t *Turn) ReuseClass() (class tier.Class) {
 	}
 	return class
 }
+
+// Resource names what Wanted has just returned, as Tier.Changed does.
+func (t *Turn) Resource() []byte { return t.unscoped() }
