@@ -43,6 +43,7 @@ var cores = map[string][]string{
 	"protocol":         {internal + "protocol/...", internal + "http1", "apiproxy.internal/shared/config"},
 	"protocol/jsonrpc": nil,
 	"protocol/glob":    nil,
+	"protocol/filter":  {internal + "protocol/jsonrpc"},
 	"protocol/price":   {internal + "protocol/glob", internal + "http1", "apiproxy.internal/shared/config"},
 	"protocol/signal": {internal + "protocol/glob", internal + "http1", internal + "protocol/jsonrpc", internal + "upstream/retry", "apiproxy.internal/shared/config",
 		"github.com/klauspost/compress/...", "github.com/molecule-man/go-brrr"}, // functions of bytes

@@ -8,6 +8,7 @@ import (
 	"apiproxy.internal/dataplane/internal/admission/closure"
 	"apiproxy.internal/dataplane/internal/admission/tally"
 	"apiproxy.internal/dataplane/internal/protocol"
+	"apiproxy.internal/dataplane/internal/protocol/filter"
 	"apiproxy.internal/dataplane/internal/telemetry/metrics"
 	"apiproxy.internal/dataplane/internal/upstream"
 	"apiproxy.internal/shared/config"
@@ -18,8 +19,9 @@ import (
 type Account struct {
 	Name    string // among the provider's accounts
 	Server  *upstream.Server
-	Keys    []*Key    // in the order in which they are used
-	Windows []*Window // the longest first, as in price.Prices
+	Home    filter.Home // of the filters that it makes
+	Keys    []*Key      // in the order in which they are used
+	Windows []*Window   // the longest first, as in price.Prices
 	protocol.Tariff
 	Units *metrics.Units
 	Tally *tally.Tally

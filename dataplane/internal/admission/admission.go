@@ -97,6 +97,7 @@ func (t *Ticket) Reserve(now int64, r *Reservation, p *Provider, q *protocol.Req
 			s.tried = t.Left
 		}
 		s.first = s.tried == Tried{}
+		t.pin.restrict(&s.tried)
 	}
 	v := t.takeLimit(now, &r.limit, p.Limit)
 	if p.Accounts == nil {

@@ -12,8 +12,9 @@ import (
 
 // Tried is what a request has tried in vain. The zero value is nothing.
 type Tried struct {
-	accounts [2]uint64 // by their place in Provider.Accounts, of which there are at most 128
-	Keys     RefusedKeys
+	accounts  [2]uint64 // by their place in Provider.Accounts, of which there are at most 128
+	Keys      RefusedKeys
+	preferred *Account // is picked before all others
 }
 
 // RefusedKeys are those that the provider has refused for one request, which tries no more.
@@ -60,11 +61,15 @@ func (p *Provider) Pick(now int64, tried *Tried, anyServer bool) (*Account, *Key
 		if k == nil {
 			continue
 		}
-		if !p.MostLeft {
+		if a == tried.preferred || tried.preferred == nil && !p.MostLeft {
 			best, key = i, k
 			break
 		}
-		if left := a.left(now); left > most {
+		left := int64(0)
+		if p.MostLeft {
+			left = a.left(now)
+		}
+		if left > most {
 			best, most, key = i, left, k
 		}
 	}

@@ -56,6 +56,7 @@ func (t *Ticket) Obstacles(now, patience int64, r *Reservation, p *Provider, q *
 	if elsewhere {
 		tried = t.Left
 	}
+	t.pin.restrict(&tried)
 	for a, key := p.Pick(now, &tried, false); a != nil; a, key = p.Pick(now, &tried, false) {
 		r.Meter.Estimate(&a.Tariff, q)
 		if o, ok := t.slowest(now, patience, ofLimit, a, &r.Meter); ok {

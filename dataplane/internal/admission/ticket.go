@@ -31,6 +31,7 @@ type Ticket struct {
 	round   int32 // counts the reservations; 0 during Admit
 	granted int32 // the round that the response tells of
 	denied  bool
+	pin     pin
 	search  search
 	awaited *lease.Ask
 	claim   claim

@@ -50,6 +50,7 @@ const (
 	forCaller  mode = iota
 	forRefresh      // for the cache's sake; no client waits
 	forPreview      // nothing is sent or recorded, and what is taken goes back
+	forPart         // for some calls of a caller's batch, see serveParts
 )
 
 // admitted is the request.
@@ -86,6 +87,7 @@ type upload struct {
 type forwarded struct {
 	deadline  time.Time // moved by what the client takes; zero = none
 	retries   int
+	tags      bool // the request makes filters whose ids have to name the upstream
 	streaming bool // the response body ends the request, not the handler
 }
 

@@ -13,7 +13,7 @@ func (p *Proxy) takeFairness(x *exchange) bool {
 		Clock: p.Clock, Time: time.Now, Secrets: x.snap.Secrets, Timed: x.span.Sampled, DryRun: x.mode == forPreview,
 		Arrived: x.now,
 	}
-	return x.mode == forRefresh || // the request that caused it has paid
+	return x.mode == forRefresh || x.mode == forPart || // the request that caused it has paid
 		p.granted(x, func() admission.Verdict { return x.ticket.Admit(x.now, &x.snap.Fairness, x.client) }) ||
 		p.refuseQuota(x)
 }
@@ -76,6 +76,10 @@ func (p *Proxy) refuseQuota(x *exchange) bool {
 	}
 	switch w := by.Window; by.Cause {
 	case admission.NoAccount:
+		if x.ticket.IsPinned() {
+			x.refusedBy, r.detail, r.retryAfter = outcome.Window, filterUnavailable, int64(time.Second)
+			break
+		}
 		if r.retryAfter = x.plan.Paused(p.Clock()); r.retryAfter == 0 {
 			return p.refuseNoKey(x) // without any key it would not be here
 		}

@@ -111,7 +111,7 @@ func (p *Proxy) prepare(x *exchange) bool {
 		return false
 	}
 	if x.request.Calls {
-		return p.readBody(x) && p.askCache(x) && p.takeProvider(x)
+		return p.readBody(x) && p.routeFilters(x) && p.askCache(x) && p.takeProvider(x)
 	}
 	// A stored or merged answer costs no quota, and what is refused no upload.
 	return (continued || p.askCache(x) && p.takeProvider(x)) && p.readBody(x)
@@ -127,6 +127,7 @@ func (p *Proxy) forward(x *exchange) {
 	for p.passBreaker(x) {
 		p.try(x)
 		if !p.another(x) {
+			x.tagFilters()
 			p.answer(x)
 			return
 		}
@@ -169,6 +170,8 @@ func (p *Proxy) finish(x *exchange) {
 	p.leaveRoom(x) // after a panic
 	if x.mode == forCaller {
 		p.record(x)
+	} else if s, ok := x.session.(*part); ok {
+		s.whole.absorb(x)
 	}
 	p.inFlight.Add(-1)
 	x.clear()

@@ -138,7 +138,11 @@ func (q *queueBench) launch(request *explain.Question) *caller {
 	c, begin := &caller{Memory: *s, done: make(chan struct{})}, time.Now()
 	q.callers.Go(func() {
 		defer close(c.done)
-		q.proxy.Serve(c)
+		if q.proxy.Serve(c); c.Streamed != nil {
+			body, err := io.ReadAll(c.Streamed)
+			c.body = string(body)
+			_ = c.Streamed.CloseWithError(err)
+		}
 		c.took = time.Since(begin)
 	})
 	return c
@@ -147,6 +151,11 @@ func (q *queueBench) launch(request *explain.Question) *caller {
 func (c *caller) Reply(h *downstream.Head, body []byte) []byte {
 	c.status, c.fields, c.body = h.Status, string(h.Lines)+"\r\n", string(body)
 	return nil
+}
+
+func (c *caller) Stream(h *downstream.Head, _ int64, body downstream.Body) {
+	c.Reply(h, nil)
+	c.Streamed = body
 }
 
 func (c *caller) Watch(what downstream.Canceler) {

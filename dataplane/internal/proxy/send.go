@@ -41,7 +41,9 @@ func (p *Proxy) once(x *exchange, fresh bool) (res retry.Result, answered bool) 
 		err = x.receiveLastWord(sendErr)
 	} else {
 		res.Phase = retry.PhaseRead
-		err = x.receive()
+		if err = x.receive(); err == nil && x.tags {
+			err = x.holdCalls(maxEdited)
+		}
 	}
 	if err != nil {
 		res.Outcome = p.failed(x, err, true)
@@ -109,7 +111,7 @@ func (p *Proxy) failed(x *exchange, err error, connected bool) outcome.AttemptOu
 
 // makeHead makes x.head the head of the upstream request.
 func (p *Proxy) makeHead(x *exchange) {
-	if x.Meter.ReadsCodes() {
+	if x.Meter.ReadsCodes() || x.tags {
 		x.turn.AskPlain()
 	}
 	r := &forward.Request{

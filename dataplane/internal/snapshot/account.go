@@ -1,6 +1,7 @@
 package snapshot
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"sync/atomic"
@@ -10,6 +11,7 @@ import (
 	"apiproxy.internal/dataplane/internal/limit"
 	"apiproxy.internal/dataplane/internal/outcome"
 	"apiproxy.internal/dataplane/internal/protocol"
+	"apiproxy.internal/dataplane/internal/protocol/filter"
 	"apiproxy.internal/dataplane/internal/protocol/price"
 	"apiproxy.internal/dataplane/internal/protocol/signal"
 	"apiproxy.internal/dataplane/internal/upstream"
@@ -30,6 +32,7 @@ func (s *State) applyAccounts(plan *Plan, accounts []config.ResolvedAccount, p *
 		a := &admission.Account{
 			Name:   r.Label,
 			Server: plan.Server,
+			Home:   filterHome(p, r),
 			Tariff: protocol.Tariff{
 				Prices:   price.Compile(r.Rules),
 				Terms:    price.NewTerms(r.Rules),
@@ -65,6 +68,16 @@ func (s *State) applyAccounts(plan *Plan, accounts []config.ResolvedAccount, p *
 	if !own {
 		plan.Servers = nil
 	}
+}
+
+// filterHome survives renaming and reordering: it tells accounts apart by where their first key is
+// read from, never by the secret.
+func filterHome(p *config.Provider, r *config.ResolvedAccount) filter.Home {
+	account, auth := r.Name, r.Keys[0].Auth
+	if ref := cmp.Or(auth.Value, auth.Username); ref != nil {
+		account = ref.Env + ref.File
+	}
+	return filter.NewHome(cmp.Or(r.Upstream, p.Upstream), account)
 }
 
 func (s *State) applyWindow(w config.Window, plan *config.Plan, now int64) *admission.Window {

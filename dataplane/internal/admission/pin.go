@@ -1,0 +1,41 @@
+package admission
+
+import (
+	"slices"
+
+	"apiproxy.internal/dataplane/internal/protocol/filter"
+)
+
+// pin keeps a request with one upstream. The zero value allows all accounts.
+type pin struct {
+	excluded  [2]uint64 // see Tried
+	preferred *Account
+}
+
+// Serves reports whether an account has the upstream of a filter.
+func (p *Provider) Serves(h filter.Home) bool {
+	return slices.ContainsFunc(p.Accounts, func(a *Account) bool { return a.Home.SameUpstream(h) })
+}
+
+// Pin keeps all attempts at the upstream of a filter. The account that made it comes first,
+// because some providers keep filters by key.
+func (t *Ticket) Pin(p *Provider, h filter.Home) {
+	var others Tried
+	for i, a := range p.Accounts {
+		if !a.Home.SameUpstream(h) {
+			others.add(i)
+		} else if a.Home == h && t.pin.preferred == nil {
+			t.pin.preferred = a
+		}
+	}
+	t.pin.excluded = others.accounts
+}
+
+// IsPinned reports whether Pin has left out an account.
+func (t *Ticket) IsPinned() bool { return t.pin.excluded != [2]uint64{} }
+
+func (p *pin) restrict(t *Tried) {
+	t.accounts[0] |= p.excluded[0]
+	t.accounts[1] |= p.excluded[1]
+	t.preferred = p.preferred
+}

@@ -1,0 +1,56 @@
+package proxy
+
+import (
+	"slices"
+
+	"apiproxy.internal/dataplane/internal/http1"
+	"apiproxy.internal/dataplane/internal/protocol/filter"
+	"apiproxy.internal/dataplane/internal/protocol/jsonrpc"
+)
+
+// maxEdited bounds a response in which filter ids are tagged, or that is joined of parts, in bytes.
+const maxEdited = 8 << 20
+
+const filterUnavailable = "the accounts at the upstream that made the filter are paused or have no usable key; wait, or create the filter again"
+
+// routeFilters keeps calls that use a filter with the upstream that made it. It returns false if
+// it has served a batch that needs several.
+func (p *Proxy) routeFilters(x *exchange) bool {
+	if x.plan.Accounts == nil || x.request.Streamed || !filter.MayOccur(x.request.Body) {
+		return true
+	}
+	var b jsonrpc.Batch
+	if b.Parse(x.request.Body) != nil {
+		return true
+	}
+	var homes []filter.Home
+	for i := range b.Calls {
+		x.tags = x.tags || len(x.plan.Accounts) > 1 && filter.Creates(&b.Calls[i])
+		if h, ok := filter.HomeOf(&b.Calls[i]); ok && x.plan.Serves(h) && !slices.Contains(homes, h) {
+			homes = append(homes, h)
+		}
+	}
+	x.turn.Memory.Needed = x.tags || len(homes) > 1
+	if len(homes) > 1 && x.mode == forCaller {
+		p.serveParts(x, &b, homes)
+		return false
+	}
+	if homes != nil {
+		x.ticket.Pin(&x.plan.Provider, homes[0])
+		x.bodyBuf = filter.Untag(x.request.Body, b.Calls, x.plan.Serves)
+		x.request.Body, x.bodyLength = x.bodyBuf, int64(len(x.bodyBuf))
+	}
+	return true
+}
+
+// tagFilters adds the account's home to the ids of the filters that it has made.
+func (x *exchange) tagFilters() {
+	if !x.tags || !x.answered {
+		return
+	}
+	if body := filter.Tag(x.request.Body, x.plainBody(maxEdited), x.Account.Home); body != nil {
+		head := &x.stream.Head
+		x.stream.Held, head.Length = body, int64(len(body))
+		head.Fields = slices.DeleteFunc(head.Fields, func(f http1.Field) bool { return http1.MatchesAny(ofOriginalBytes, f.Name) })
+	}
+}
