@@ -189,6 +189,25 @@ func TestRetryFollowsAFailedHedge(t *testing.T) {
 	})
 }
 
+func TestHedgeIsCountedAndExplained(t *testing.T) {
+	inBubble(t, "", func(t *testing.T) {
+		q := newQueueBench(t, hedgedDoc(""))
+		q.play(t, delayed{3, errorReply}, delayed{0, reply("502 Bad Gateway", "")})
+		q.start("/api/x", "X-Request-ID: slow").want(t, 503, 3)
+		found := q.proxy.Explain("slow")
+		if len(found) != 1 || found[0].Hedge != "lost" || len(found[0].Tries) != 2 {
+			t.Fatalf("%+v", found)
+		}
+		if first, hedge := found[0].Tries[0], found[0].Tries[1]; first.Hedge || first.Status != 503 || !hedge.Hedge || hedge.Status != 502 {
+			t.Errorf("in the order of their start: %+v, %+v", first, hedge)
+		}
+		var page strings.Builder
+		if q.metrics.WritePrometheus(&page); !strings.Contains(page.String(), `api_proxy_hedges_total{provider="api",result="lost"} 1`) {
+			t.Error("the hedge is not counted")
+		}
+	})
+}
+
 func TestCallerLeavesAHedgedRequest(t *testing.T) {
 	inBubble(t, "", func(t *testing.T) {
 		q := newQueueBench(t, hedgedDoc(""))
