@@ -149,7 +149,7 @@ func (r *run) freeze(act func(), all ...*server) {
 	r.stillServed()
 	for _, s := range all {
 		r.must(s.Signal(syscall.SIGCONT))
-		s.faulty = false
+		s.faulty, r.thawed = false, true
 	}
 }
 

@@ -112,7 +112,8 @@ func (r *run) serves(n *server, provider string) error {
 }
 
 // totals compares the API with the provider's count while the load rests. Only a crash may
-// cost units: 0.2 % of the total, or one request of each caller. Nothing may refund any.
+// cost units: 0.2 % of the total, or one request of each caller. Nothing may refund any, but
+// a process that was frozen may hand in its unspent units late.
 func (r *run) totals() func(status.Document) error {
 	const steady = 10 // readings, so that every node has reported
 	var last map[string]int
@@ -121,7 +122,7 @@ func (r *run) totals() func(status.Document) error {
 		lost := map[string]int{}
 		for _, p := range []string{metered, capped} {
 			w, count := r.total(doc, p), r.oracle.count(strings.ToUpper(p))
-			least, most := r.lost[p], r.lost[p]
+			least, most := r.gone[p], r.lost[p]
 			if r.crashed {
 				least, most = 0, most+int(w.Limit)/500+len(r.nodes)
 			}
@@ -135,7 +136,9 @@ func (r *run) totals() func(status.Document) error {
 		if r.crashed && same < steady {
 			return fmt.Errorf("the loss still changes: %v", lost)
 		}
-		r.lost = lost
+		if r.lost = lost; !r.thawed || r.crashed && r.gone[metered] > lost[metered] {
+			r.gone = lost
+		}
 		return nil
 	}
 }

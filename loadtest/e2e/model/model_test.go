@@ -93,6 +93,8 @@ type run struct {
 
 	crashed bool           // since the last judgement
 	lost    map[string]int // units that crashes have cost, by provider
+	gone    map[string]int // of those, what was lost before any process was frozen
+	thawed  bool
 }
 
 func newRun(t *testing.T, seed uint64) *run {

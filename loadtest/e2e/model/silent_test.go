@@ -63,16 +63,20 @@ providers:
 
 	doc, err := d.status(leader)
 	d.must(err)
-	if w := doc.Withheld; len(w) != 1 || w[0].Node != "node-1" || w[0].Limit != "global" || w[0].Rate > 90 || w[0].EndsInSeconds > 616 {
+	w := doc.Withheld
+	if len(w) != 2 || w[0].Node != "node-1" || w[0].Limit != "global" || w[0].Rate > 90 || w[0].EndsInSeconds > 616 {
 		t.Fatalf("withheld: %+v", w)
+	}
+	if w[1].Node != "node-1" || w[1].Limit != "window/zerion/default/second" || w[1].Ratio > 0.34 {
+		t.Errorf("its standby share: %+v", w[1])
 	}
 	page, err := d.http.Try("GET", "http://"+leader.address+"/status", "", "Accept", "text/html")
 	if err != nil || !strings.Contains(page.Body, "apiproxy nodes forget node-1") {
 		t.Errorf("the page does not name the command; %v", err)
 	}
 	series := e2e.Series(t, d.http.Get("http://"+leader.address+"/metrics").Body)
-	if got := series[`api_proxy_control_withheld_ratio{node="node-1"}`]; got != doc.Withheld[0].Ratio {
-		t.Errorf("the metric is %v, want %v", got, doc.Withheld[0].Ratio)
+	if got := series[`api_proxy_control_withheld_ratio{node="node-1"}`]; got != w[1].Ratio {
+		t.Errorf("the metric is %v, want %v", got, w[1].Ratio)
 	}
 	_, err = leader.api.Forget(t.Context(), "node-1", "frozen for good")
 	d.must(err)
