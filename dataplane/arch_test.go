@@ -26,7 +26,7 @@ var cores = map[string][]string{
 	"breaker":           {"apiproxy.internal/shared/wire"}, // the words of the leader are plain values
 	"lease":             {internal + "limit", "apiproxy.internal/shared/quota"},
 	"admission/closure": {"apiproxy.internal/shared/quota", "apiproxy.internal/shared/wire"},
-	"member": {internal + "lease", internal + "breaker", internal + "limit", internal + "admission/closure",
+	"member": {internal + "lease", internal + "breaker", internal + "limit", internal + "admission/closure", internal + "protocol/chain",
 		"apiproxy.internal/shared/quota", "apiproxy.internal/shared/wire", "apiproxy.internal/shared/config", "apiproxy.internal/shared/status"},
 	"telemetry/recent":      {internal + "limit", "apiproxy.internal/shared/explain"},
 	"upstream/window":       nil,
@@ -42,6 +42,7 @@ var cores = map[string][]string{
 
 	"protocol":         {internal + "protocol/...", internal + "http1", "apiproxy.internal/shared/config"},
 	"protocol/jsonrpc": nil,
+	"protocol/chain":   {internal + "protocol/jsonrpc", "apiproxy.internal/shared/wire"},
 	"protocol/glob":    nil,
 	"protocol/filter":  {internal + "protocol/jsonrpc"},
 	"protocol/price":   {internal + "protocol/glob", internal + "http1", "apiproxy.internal/shared/config"},

@@ -50,6 +50,7 @@ func (n *Node) Start() error {
 	n.retire = retire
 	n.housekeeper.Go(func() { n.housekeep(ctx) })
 	n.housekeeper.Go(func() { n.readUsage(ctx) })
+	n.housekeeper.Go(func() { n.followChains(ctx) })
 	if n.totals != nil {
 		n.housekeeper.Go(func() { n.totals.Run(ctx) })
 	}

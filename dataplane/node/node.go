@@ -117,7 +117,7 @@ func New(o Options) (*Node, error) {
 	if n.clustered() {
 		n.cluster = newCluster(n)
 		m := n.cluster.member
-		n.state.Join(snapshot.Cluster{Limits: m.Limits, Periods: m.Periods, Breakers: m.Breakers, Addresses: m.Addresses, Closures: m.Closures})
+		n.state.Join(snapshot.Cluster{Limits: m.Limits, Periods: m.Periods, Breakers: m.Breakers, Addresses: m.Addresses, Closures: m.Closures, Chains: m.Chains})
 		n.exportPeriods()
 	} else {
 		n.keepPeriods()

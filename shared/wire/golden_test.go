@@ -55,6 +55,14 @@ var golden = map[string]Message{
 		Periods: map[string]quota.PeriodReport{"window/zerion/main/day": {Number: 1_772_323_200, Received: 40_000, Total: 120_000,
 			Count: &quota.PeriodCount{Used: 95_000, Cost: 1000, Sent: 80_000_000, Left: 3_600_000_000_000}}},
 	},
+	"report_chains.json": &Report{
+		Head: Now(), Node: "node-1", Incarnation: "b2", Nonce: 123456789, Epoch: 7, State: "live", Revision: 12,
+		Chains: []ChainNews{{Chain: 9, Seen: Block{101, 7}, IsHead: true}, {Chain: 9, Lineage: []Block{{100, 6}, {101, 7}}, Final: 37, Age: 20_000_000}}, Polls: []uint64{9},
+	},
+	"answer_chains.json": &Answer{
+		Head: Now(), Incarnation: "b2", Nonce: 123456789, Epoch: 7, Revision: 12, Nodes: 3,
+		Chains: []ChainNews{{Chain: 9, Seen: Block{101, 7}}}, Pollers: []Poller{{Chain: 9, You: true}},
+	},
 	"answer_asks_usage.json": &Answer{Head: Now(), Incarnation: "b2", Nonce: 123456789, Epoch: 7, Revision: 12, Nodes: 3, AsksUsage: true},
 	"answer_closures.json": &Answer{
 		Head: Now(), Incarnation: "b2", Nonce: 123456789, Epoch: 7, Revision: 12, Nodes: 3,

@@ -31,6 +31,9 @@ type Report struct {
 	Keeping bool `json:"keeping,omitempty"`
 	// Inventory comes with Stats, and in each report until the leader has read a changed one.
 	Inventory *Inventory `json:"inv,omitempty"`
+	// Chains is for the other nodes; Polls names the chains that this node would gain from polling.
+	Chains []ChainNews `json:"chains,omitempty"`
+	Polls  []uint64    `json:"polls,omitempty"`
 }
 
 // Refusal is why a node did not apply a revision.
@@ -66,6 +69,9 @@ type Answer struct {
 	Cluster string `json:"cluster,omitempty"`
 	// AsksUsage names the one node that asks providers what accounts have used.
 	AsksUsage bool `json:"usage,omitempty"`
+	// Chains is what another node has just reported; Pollers replies to Report.Polls.
+	Chains  []ChainNews `json:"chains,omitempty"`
+	Pollers []Poller    `json:"pollers,omitempty"`
 	// Stopping says that this leader takes no more units of periods back.
 	Stopping bool `json:"stopping,omitempty"`
 	// Rejected says why the node may not take part; empty if it may.

@@ -46,7 +46,8 @@ func (l *Leader) Report(now time.Time, from string, r wire.Report) {
 	l.reportBreakers(now, &r)
 	l.reportInventory(now, n, &r)
 	l.reportClosures(now, n, &r)
-	l.answer(now, n, limitAnswers{l.reportLimits(now, n, &r), l.reportAddresses(now, &r), l.reportPeriods(now, n, &r)}, false)
+	l.answer(now, n, limitAnswers{l.reportLimits(now, n, &r), l.reportAddresses(now, &r), l.reportPeriods(now, n, &r), nil, l.choosePollers(now, &r)}, len(r.Polls) > 0)
+	l.relayChains(now, &r)
 	l.provide(now)
 }
 
@@ -74,11 +75,13 @@ func (l *Leader) applied(now time.Time, r wire.Report) {
 	l.effects.Event(events.ConfigApplied, events.ConfigAppliedData{Time: now.UTC(), Node: r.Node, Revision: r.Revision, Refused: refused.Revision, Reason: refused.Reason})
 }
 
-// limitAnswers is what a report is told of the limits.
+// limitAnswers is what a report is told of the limits, and of chains.
 type limitAnswers struct {
 	limits   map[string]quota.Answer
 	balances []quota.Balance
 	periods  map[string]quota.PeriodAnswer
+	chains   []wire.ChainNews
+	pollers  []wire.Poller
 }
 
 // answerEvery is how often a node hears of the leader when there is nothing to
@@ -96,6 +99,8 @@ func (l *Leader) answer(now time.Time, n *node, t limitAnswers, must bool) {
 		Limits:      t.limits,
 		Balances:    t.balances,
 		Periods:     t.periods,
+		Chains:      t.chains,
+		Pollers:     t.pollers,
 		Cluster:     l.restored.Cluster,
 		AsksUsage:   n.last.Node == l.asker,
 		Stopping:    l.periods.stopping,

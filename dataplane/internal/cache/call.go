@@ -27,6 +27,9 @@ func (k *Key) AppendCalls(dst []byte) []byte {
 // if it asks for a part or has a precondition, which mean nothing here.
 func (w *Directives) CallsCacheable() bool { return !w.Guarded && !w.Conditional && !w.Ranged }
 
+// TakesStored reports whether the caller accepts a result of any age within its lifetime.
+func (w *Directives) TakesStored() bool { return !w.NoCache && !w.NoStore && w.maxAge == absent }
+
 // StorableCall is Storable for the result of a call that holds for ttl: the
 // fields may shorten that but not lengthen it, for they speak of the whole answer,
 // which may have the results of many calls. It is not asked about in the

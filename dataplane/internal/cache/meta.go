@@ -23,7 +23,19 @@ type Meta struct {
 	// ForEveryone says that requests with an Authorization that the provider
 	// sees may be answered too (§3.5).
 	ForEveryone bool
+
+	Stamp Stamp
 }
+
+// Stamp ties the result of a call to a block, see package chain; zero = none.
+type Stamp [4]uint64
+
+// stampMark begins a stamp in a head. Releases without stamps read it as a field that is too long,
+// and so do not adopt an entry whose lifetime they would overrate.
+const (
+	stampMark = "\xff\xff\xff\xff\xff\x0f"
+	stampSize = len(stampMark) + 8*len(Stamp{})
+)
 
 // metaSize is the length of a Meta in a stored head, in bytes.
 const metaSize = 44
@@ -36,6 +48,7 @@ const (
 	flagMustRevalidate
 	flagImmutable
 	flagForEveryone
+	flagStamp
 )
 
 // AppendHead appends what is stored before the body: the meta data and the fields as
@@ -51,11 +64,18 @@ func AppendHead(dst []byte, m *Meta, fields []http1.Field) []byte {
 	set(flagMustRevalidate, m.MustRevalidate)
 	set(flagImmutable, m.Immutable)
 	set(flagForEveryone, m.ForEveryone)
+	set(flagStamp, m.Stamp != Stamp{})
 	little := binary.LittleEndian
 	dst = little.AppendUint16(dst, uint16(m.Status))
 	dst = little.AppendUint16(dst, flags)
 	for _, n := range [...]int64{m.Stored, m.InitialAge, m.Lifetime, m.WhileRevalidate, m.IfError} {
 		dst = little.AppendUint64(dst, uint64(n))
+	}
+	if flags&flagStamp != 0 {
+		dst = append(dst, stampMark...)
+		for _, n := range m.Stamp {
+			dst = little.AppendUint64(dst, n)
+		}
 	}
 	for _, f := range fields {
 		// With lengths, because lines would have to be parsed anew at every hit.
@@ -99,7 +119,16 @@ func ParseHead(head []byte) (m Meta, block []byte, ok bool) {
 		Immutable:      flags&flagImmutable != 0,
 		ForEveryone:    flags&flagForEveryone != 0,
 	}
-	return m, head[metaSize:], true
+	if block = head[metaSize:]; flags&flagStamp == 0 {
+		return m, block, true
+	}
+	if len(block) < stampSize {
+		return m, nil, false
+	}
+	for i := range m.Stamp {
+		m.Stamp[i] = little.Uint64(block[len(stampMark)+8*i:])
+	}
+	return m, block[stampSize:], true
 }
 
 // StoredAt is Meta.Stored of a head; of two responses that would do the later one is

@@ -13,6 +13,7 @@ import (
 	"apiproxy.internal/dataplane/internal/admission/closure"
 	"apiproxy.internal/dataplane/internal/breaker"
 	"apiproxy.internal/dataplane/internal/lease"
+	"apiproxy.internal/dataplane/internal/protocol/chain"
 	"apiproxy.internal/shared/quota"
 	"apiproxy.internal/shared/status"
 	"apiproxy.internal/shared/wire"
@@ -76,6 +77,7 @@ type Member struct {
 	Breakers  *Breakers
 	Addresses *Addresses
 	Closures  *closure.Set
+	Chains    *chain.Set
 
 	effects     Effects
 	node        string
@@ -134,6 +136,7 @@ func New(now int64, o Options, e Effects) *Member {
 	m.Addresses = newAddresses(o.AddrKey)
 	m.Closures = closure.NewSet(m.Urge)
 	m.Closures.Join(o.Incarnation, m.Led)
+	m.Chains = chain.NewSet(m.Urge)
 	m.kept.Saved = o.Saved
 	m.past = newPast(now, o.Saved)
 	m.restoreDraws(now, o)
@@ -205,6 +208,7 @@ func (m *Member) report(now int64, low bool) {
 		r.Inventory = m.inventory
 	}
 	r.Keeping = m.keeping
+	r.Chains, r.Polls = m.Chains.Report(now)
 	r.Limits = m.Limits.report(now, !tick && low)
 	r.Periods = m.Periods.report(func(p *lease.Period) quota.PeriodReport { return p.Report(now, !tick && low) })
 	if tick {
@@ -300,6 +304,7 @@ func (m *Member) Hear(now int64, a wire.Answer) {
 	}
 	m.Addresses.apply(now, a.Balances)
 	m.Closures.Answered(now, a.Nonce, a.Closures)
+	m.Chains.Hear(now, a.Nonce, a.Chains, a.Pollers)
 	m.Closures.LeaderRuns(a.Revision)
 	if m.Limits.apply(now, a.Limits) {
 		m.Urge()

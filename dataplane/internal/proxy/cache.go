@@ -47,10 +47,15 @@ func (p *Proxy) askCache(x *exchange) bool {
 	if !p.merge(x) || !p.askNodes(x) {
 		return false
 	}
-	if body := t.Ask(); body != nil {
+	x.ask()
+	return true
+}
+
+// ask makes the body what the provider is asked. A batch may be decided more than once.
+func (x *exchange) ask() {
+	if body := x.turn.Ask(); body != nil {
 		x.request.Body, x.bodyLength = body, int64(len(body))
 	}
-	return true
 }
 
 // lookUp finds what is stored for the request and what that is good for, unless the cache
@@ -107,6 +112,8 @@ func (p *Proxy) settleCache(x *exchange) bool {
 			}
 		}
 		return false
+	case t.IsPinned() && p.sendUnpinned(x):
+		return true
 	}
 	switch t.Settle(x.settled(), p.Clock()) {
 	case turn.Confirmed:
@@ -129,7 +136,7 @@ func (p *Proxy) settleCache(x *exchange) bool {
 func (x *exchange) settled() turn.Answer {
 	a := turn.Answer{Outcome: x.result.Outcome, Asked: x.ticket.At, Received: time.Now()}
 	if x.answered {
-		a.Means = x.forCache()
+		a.Means, a.Upstream = x.forCache(), x.Server.Name
 		a.Head, a.Fields, a.Streamed = &x.stream.Head, x.clientFields(), x.mustStream()
 		if outcome.StatusOf(x.stream.Head.Status).Failure {
 			a.RetryAfter = x.retryAfter()

@@ -110,7 +110,7 @@ func TestCopiesOfABatchAreBounded(t *testing.T) {
 func TestLifetimesOfResults(t *testing.T) {
 	for what, holds := range map[string]time.Duration{
 		"eth_chainId":                             60 * time.Second,
-		`eth_getBlockByNumber ["0x10",true]`:      60 * time.Second,
+		`eth_getBlockByNumber ["0x10",true]`:      2 * time.Second, // the head is unknown
 		`eth_getBlockByHash ["0xab",false]`:       60 * time.Second,
 		"eth_blockNumber":                         2 * time.Second,
 		`eth_call [{"to":"0x1"},"latest"]`:        2 * time.Second,

@@ -156,7 +156,7 @@ func (p *Proxy) claimAgain(x *exchange) (reserved, responded bool) {
 			return false, true
 		}
 	}
-	x.turn.Ask() // the stored response may be another one by now
+	x.ask() // the stored response may be another one by now
 	return reserved || p.reserve(x, p.Clock(), false), false
 }
 

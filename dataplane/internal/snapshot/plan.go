@@ -63,7 +63,7 @@ func (s *State) applyProvider(doc *config.Document, name string, servers map[str
 		MaxWait: time.Duration(p.MaxWait),
 		Metrics: s.metrics.Provider(name),
 	}
-	plan.RPC = rpcRules(&p, plan.Cache.TTL)
+	plan.RPC = rpcRules(&p, plan.Cache.TTL, s.chains)
 	if p.Hedge != nil {
 		plan.HedgeAfter = time.Duration(p.Hedge.After)
 	}

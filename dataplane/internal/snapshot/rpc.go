@@ -4,17 +4,21 @@ import (
 	"time"
 
 	"apiproxy.internal/dataplane/internal/cache/turn"
+	"apiproxy.internal/dataplane/internal/protocol/chain"
 	"apiproxy.internal/dataplane/internal/protocol/jsonrpc"
 	"apiproxy.internal/shared/config"
 )
 
+// Chains are the block chains behind providers that speak JSON-RPC.
+func (s *State) Chains() *chain.Set { return s.chains }
+
 // rpcRules is nil for a provider that does not speak JSON-RPC. fixed is its
 // cache_ttl.
-func rpcRules(p *config.Provider, fixed time.Duration) *turn.RPC {
+func rpcRules(p *config.Provider, fixed time.Duration, chains *chain.Set) *turn.RPC {
 	if p.Protocol != config.ProtocolJSONRPC || p.JSONRPC == nil {
 		return nil
 	}
-	r := &turn.RPC{Methods: jsonrpc.NewMethods(p.JSONRPC.CacheMethods), MaxBatch: p.JSONRPC.MaxBatch}
+	r := &turn.RPC{Methods: jsonrpc.NewMethods(p.JSONRPC.CacheMethods), MaxBatch: p.JSONRPC.MaxBatch, Chains: chains, EVM: p.JSONRPC.Chain == config.ChainEVM}
 	r.TTL[jsonrpc.Fixed] = fixed
 	r.TTL[jsonrpc.Latest] = time.Duration(p.JSONRPC.LatestTTL)
 	return r

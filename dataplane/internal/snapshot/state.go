@@ -17,6 +17,7 @@ import (
 	"apiproxy.internal/dataplane/internal/lease"
 	"apiproxy.internal/dataplane/internal/limit"
 	"apiproxy.internal/dataplane/internal/member"
+	"apiproxy.internal/dataplane/internal/protocol/chain"
 	"apiproxy.internal/dataplane/internal/route"
 	"apiproxy.internal/dataplane/internal/telemetry/metrics"
 	"apiproxy.internal/dataplane/internal/upstream"
@@ -34,6 +35,7 @@ type State struct {
 	lookup  func(string) (string, bool)
 	clock   func() int64
 	cache   *store.Store
+	chains  *chain.Set
 	routes  atomic.Pointer[route.Table[*Plan]] // those in force; nil = none yet
 	scopes  atomic.Pointer[map[string]string]  // Plan.CacheScope by provider, likewise
 
@@ -61,6 +63,7 @@ type Cluster struct {
 	Breakers  *member.Breakers
 	Addresses *member.Addresses
 	Closures  *closure.Set
+	Chains    *chain.Set
 }
 
 // NewState makes an empty state. dial opens upstream connections, lookup finds
@@ -69,6 +72,7 @@ func NewState(m *metrics.Node, dial upstream.DialFunc, lookup func(string) (stri
 	return &State{
 		metrics: m, dial: dial, lookup: lookup, clock: clock,
 		cache:      store.New(0, 0, store.Memory{Alloc: offheap.Alloc, Free: offheap.Free}),
+		chains:     chain.NewSet(nil),
 		buckets:    make(map[string]*lease.Window),
 		servers:    make(map[string]*serverState),
 		budgets:    make(map[string]*retry.Budget),
@@ -80,7 +84,9 @@ func NewState(m *metrics.Node, dial upstream.DialFunc, lookup func(string) (stri
 
 // Join lets the state take limits and breakers from the cluster's in place of its own.
 // It comes before the first Apply.
-func (s *State) Join(c Cluster) { s.cluster, s.periods, s.closures = &c, c.Periods, c.Closures }
+func (s *State) Join(c Cluster) {
+	s.cluster, s.periods, s.closures, s.chains = &c, c.Periods, c.Closures, c.Chains
+}
 
 // Closures are those of windows, keys and accounts.
 func (s *State) Closures() *closure.Set { return s.closures }

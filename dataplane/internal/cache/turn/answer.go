@@ -22,6 +22,7 @@ type Answer struct {
 	// Passing for one that is neither whatever its status, and is not stored.
 	Means Verdict
 
+	Upstream string    // the name of the server
 	Asked    int64     // when the request was charged to the provider's limit
 	Received time.Time // the wall clock now
 }
@@ -112,7 +113,8 @@ func (b *batch) read(t *Turn) {
 		return
 	}
 	refused, err := b.calls.ParseAnswer(a.Body, b.answers)
-	if b.refused = refused; refused || err != nil {
+	if refused || err != nil {
+		b.refused = refused && (a.Head.Status < 500 || jsonrpc.Anonymous(a.Body))
 		return
 	}
 	b.fits = true
@@ -147,6 +149,7 @@ func (b *batch) settle(t *Turn, now int64) (confirmed bool) {
 	a := t.answer.received(now)
 	a.Complete = true
 	if a.Status == 200 {
+		b.observe(t, now)
 		b.storeResults(t, &a, jsonrpc.Latest)
 		b.storeResults(t, &a, jsonrpc.Fixed)
 	}
@@ -161,14 +164,16 @@ func (b *batch) settle(t *Turn, now int64) (confirmed bool) {
 
 // storeResults stores the results of one class.
 func (b *batch) storeResults(t *Turn, a *cache.Answer, class jsonrpc.Class) {
-	m, reason := t.plan.Cache.StorableCall(&t.Directives, a, t.plan.RPC.TTL[class])
+	m, reason := t.plan.Cache.StorableCall(&t.Directives, a, t.plan.RPC.longest(class))
 	if t.Status.Unstored = reason; reason != cache.Stored {
 		return
 	}
-	t.write(&m, a, t.storable())
 	for i := range b.results {
 		answer, call := &b.answers[i], &b.calls.Calls[i]
 		if !call.Asked || b.results[i].class != class || !answer.Plain() || int64(len(answer.Result)) > t.plan.Cache.MaxBody || !t.plan.RPC.Methods.Storable(call, answer.Result) {
+			continue
+		}
+		if !b.stamp(t, i, m, a) {
 			continue
 		}
 		b.appendKey(t, i)
@@ -192,13 +197,20 @@ func (b *batch) shareBody(t *Turn, s *Shared) {
 
 // Joins reports whether the answer that was settled is joined with what is stored, or
 // has to be put into the form in which the caller asked: see Join.
-func (t *Turn) Joins() bool { return t.kind == &t.batch && t.batch.fits && t.batch.calls.IsArray }
+func (t *Turn) Joins() bool {
+	b := &t.batch
+	return t.kind == b && b.calls.IsArray && (b.fits || b.refused && b.calls.Own && !jsonrpc.Anonymous(t.answer.Body))
+}
 
 // Join puts the answers of provider and store together, in the order of the calls. It
 // returns the new body, changes head accordingly, and takes the old body over.
 func (t *Turn) Join(head *http1.Response, body []byte) (joined []byte) {
 	b := &t.batch
-	joined, b.joined = b.calls.AppendAnswers(b.joined[:0], b.answers), body
+	if b.refused {
+		joined, b.joined = b.calls.AppendRefusal(b.joined[:0], body), body
+	} else {
+		joined, b.joined = b.calls.AppendAnswers(b.joined[:0], b.answers), body
+	}
 	head.Fields = cache.DropValidators(head.Fields)
 	if head.Status/100 == 2 {
 		head.Status = 200 // 204 is what notifications alone are answered with

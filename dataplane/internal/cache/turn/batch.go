@@ -18,6 +18,9 @@ type batch struct {
 	fits    bool // the provider's answer has one for each call, and they are in answers
 	refused bool // it refuses all of them
 
+	following
+	flight []byte // see flightKey
+
 	keyHead, keyFields []byte // what all keys begin and end with
 	head               []byte // of the result that is being read
 	bodies             []byte // of the stored results
@@ -32,6 +35,11 @@ type result struct {
 	meta       cache.Meta
 	evaluation cache.Evaluation
 	start, end int // in batch.bodies
+
+	subject  jsonrpc.Subject
+	evidence jsonrpc.Evidence // of the provider's result
+	doubtful bool             // that must not be stored
+	counted  bool             // towards what polls save
 }
 
 const (
@@ -56,6 +64,7 @@ func (b *batch) clear() {
 	*b = batch{
 		calls: jsonrpc.Batch{Calls: b.calls.Calls[:0]}, results: b.results[:0], answers: b.answers[:0],
 		keyHead: reuse(b.keyHead), keyFields: reuse(b.keyFields), head: reuse(b.head), bodies: reuse(b.bodies), request: reuse(b.request), joined: reuse(b.joined),
+		flight: reuse(b.flight),
 	}
 }
 
@@ -88,6 +97,7 @@ func (b *batch) find(t *Turn, now int64) {
 		Provider: t.plan.Name, Target: t.target, Scope: t.plan.CacheScope, Method: outcome.MethodPost, Fields: t.upstream, Seen: t.plan.RequestFields, Names: t.plan.KeyNames,
 	}
 	b.keyHead, b.keyFields = t.parts.AppendCalls(b.keyHead[:0]), t.parts.AppendFields(b.keyFields[:0])
+	b.follow(t, now)
 	b.bodies, t.Stored.Found = b.bodies[:0], true
 	first := true
 	for i := range b.results {
@@ -141,7 +151,7 @@ func (b *batch) evaluate(t *Turn, now int64) {
 		if !r.found {
 			continue
 		}
-		r.evaluation = t.plan.Cache.Evaluate(&r.meta, &t.Directives, now)
+		r.evaluation = b.judge(t, r, now)
 		if first {
 			t.Stored.Evaluation, first = r.evaluation, false
 		} else {
@@ -165,10 +175,18 @@ func (b *batch) ask(t *Turn) (body []byte) {
 		for i := range b.calls.Calls {
 			b.calls.Calls[i].Asked = true
 		}
-		if !b.calls.IsArray || b.calls.Distinct() {
-			return nil
+		if b.pin(t); !b.calls.IsArray || b.calls.Distinct() {
+			if b.calls.Own = false; !b.pinned && len(b.request) == 0 {
+				return nil
+			}
+			if !b.pinned {
+				return t.request.Body // in place of what was made before
+			}
+			b.request = b.calls.AppendCalls(b.request[:0])
+			return b.request
 		}
 	} else {
+		b.pin(t)
 		t.Status.Why = decision.Partial
 	}
 	b.request, t.Memory.Needed = b.calls.AppendRequest(b.request[:0]), true

@@ -6,6 +6,7 @@ import (
 	"apiproxy.internal/dataplane/internal/cache"
 	"apiproxy.internal/dataplane/internal/cache/store"
 	"apiproxy.internal/dataplane/internal/outcome"
+	"apiproxy.internal/dataplane/internal/protocol/chain"
 	"apiproxy.internal/dataplane/internal/protocol/jsonrpc"
 	"apiproxy.internal/dataplane/internal/upstream/credential"
 	"apiproxy.internal/dataplane/internal/upstream/forward"
@@ -36,6 +37,8 @@ type RPC struct {
 	Methods  *jsonrpc.Methods
 	TTL      [jsonrpc.Classes]time.Duration // for which a result holds
 	MaxBatch int                            // calls of one request
+	Chains   *chain.Set                     // the node's
+	EVM      bool                           // heads and finality are polled
 }
 
 // BodyIsQuestion reports whether only the body of a request with that method says what

@@ -116,6 +116,7 @@ func (t *Turn) adopt(value []byte, has bool, newest, now int64, wall time.Time) 
 	if e.Stored > at+maxSkew || until < now || has && newest >= stored || !cache.Adopt(e.Head, stored, t.mayBeStored) {
 		return false
 	}
+	t.batch.adopted(e.Head, now)
 	return t.store.Put(store.Key{Bytes: e.Key, Group: e.Resource}, &store.Entry{
 		Owner: t.plan.CacheOwner, Head: e.Head, Body: e.Body, Until: until, Generation: t.generation, Changes: t.changes,
 	}, now)

@@ -205,7 +205,12 @@ func (t *Turn) AskPlain() {
 func (t *Turn) Upstream() []http1.Field { return t.upstream }
 
 // Key is under what requests for the same thing wait for each other.
-func (t *Turn) Key() []byte { return t.key }
+func (t *Turn) Key() []byte {
+	if t.kind == &t.batch {
+		return t.batch.flightKey(t)
+	}
+	return t.key
+}
 
 // Mergeable reports whether the request may wait for the answer to another one. A
 // batch may not: its calls would wait for as many others, each with an end of its

@@ -3,6 +3,7 @@ package jsonrpc
 import (
 	"bytes"
 	"errors"
+	"slices"
 	"strconv"
 )
 
@@ -53,7 +54,7 @@ func (a *Answer) Clone() Answer { return Answer{Raw: bytes.Clone(a.Raw)} }
 // answers at their places; there is one for each call, and those are empty. ids
 // that are not of a call, or come twice, are ErrAnswer; so is a call that is left
 // without an answer. A provider that refuses a batch as a whole answers with one
-// error without an id: refused is true then, and no answer is filled in. Calls
+// error, see isRefusal: refused is true then, and no answer is filled in. Calls
 // that are all notifications fit whatever comes.
 func (b *Batch) ParseAnswer(body []byte, answers []Answer) (refused bool, err error) {
 	expected := b.Expected()
@@ -78,6 +79,8 @@ func (b *Batch) ParseAnswer(body []byte, answers []Answer) (refused bool, err er
 		return false, err
 	case v[0] != '[' || !b.IsArray:
 		return false, ErrAnswer
+	case b.isRefusal(v, expected):
+		return true, nil
 	}
 	next := 0 // most providers answer in order
 	for list := inner(v); ; expected-- {
@@ -94,6 +97,43 @@ func (b *Batch) ParseAnswer(body []byte, answers []Answer) (refused bool, err er
 		return false, ErrAnswer
 	}
 	return false, nil
+}
+
+// isRefusal reports whether an array holds nothing but an error for the whole batch: its id is
+// null, or that of the first of several calls.
+func (b *Batch) isRefusal(array []byte, expected int) bool {
+	one, rest, ok := element(inner(array))
+	if !ok || len(skipSpace(rest)) > 0 {
+		return false
+	}
+	if refusal := lookup(one, "error"); len(refusal) == 0 || refusal[0] != '{' {
+		return false
+	}
+	if Anonymous(one) {
+		return true
+	}
+	place, ok := b.find(lookup(one, "id"), 0)
+	return ok && expected > 1 && place == slices.IndexFunc(b.Calls, func(c Call) bool { return c.Asked && c.ID != nil })
+}
+
+// AppendRefusal appends a response that ParseAnswer has found to be a refusal. In place of an id
+// of ours it has that of the caller's first call, as if the whole batch had been sent.
+func (b *Batch) AppendRefusal(dst, body []byte) []byte {
+	one := parameter(bytes.TrimSpace(body), 1)
+	if one == nil || Anonymous(one) {
+		return append(dst, body...)
+	}
+	first := &b.Calls[slices.IndexFunc(b.Calls, func(c Call) bool { return c.ID != nil })]
+	return append(first.AppendAnswer(append(dst, '['), &Answer{Raw: one}), ']')
+}
+
+// Result is the result in the response to a single call; nil if there is none.
+func Result(body []byte) []byte {
+	v, _, err := value(body)
+	if err != nil {
+		return nil
+	}
+	return lookup(v, "result")
 }
 
 // Expected is how many answers the provider owes to the calls that are Asked: one

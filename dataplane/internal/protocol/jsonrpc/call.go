@@ -25,6 +25,7 @@ type Call struct {
 	Method []byte // without its quotes; it holds no escapes
 	Params []byte // as written; nil if there are none
 	Asked  bool   // the provider is asked; whoever decides that sets it
+	Pin    uint64 // if not 0, the provider is asked for this block in place of "latest"
 }
 
 // Batch is the content of one request body.
@@ -143,6 +144,11 @@ func (b *Batch) Distinct() bool {
 // our own: the answers find their way back whatever ids the caller chose.
 func (b *Batch) AppendRequest(dst []byte) []byte {
 	b.Own = true
+	return b.AppendCalls(dst)
+}
+
+// AppendCalls is AppendRequest with the caller's ids, unless Own is set.
+func (b *Batch) AppendCalls(dst []byte) []byte {
 	if b.IsArray {
 		dst = append(dst, '[')
 	}
@@ -155,7 +161,7 @@ func (b *Batch) AppendRequest(dst []byte) []byte {
 			dst = append(dst, ',')
 		}
 		first = false
-		dst = c.appendAs(dst, place)
+		dst = c.appendAs(dst, place, b.Own)
 	}
 	if b.IsArray {
 		dst = append(dst, ']')
@@ -163,14 +169,18 @@ func (b *Batch) AppendRequest(dst []byte) []byte {
 	return dst
 }
 
-// appendAs appends the call with its place as id; a notification stays one.
-func (c *Call) appendAs(dst []byte, place int) []byte {
+// appendAs appends the call with its place as id if own; a notification stays one.
+func (c *Call) appendAs(dst []byte, place int, own bool) []byte {
 	dst = append(dst, `{"jsonrpc":"2.0",`...)
-	if c.ID != nil {
+	if c.ID != nil && own {
 		dst = append(strconv.AppendInt(append(dst, `"id":`...), int64(place), 10), ',')
+	} else if c.ID != nil {
+		dst = append(append(append(dst, `"id":`...), c.ID...), ',')
 	}
 	dst = append(append(append(dst, `"method":"`...), c.Method...), '"')
-	if c.Params != nil {
+	if c.Pin != 0 {
+		dst = c.appendPinned(append(dst, `,"params":`...))
+	} else if c.Params != nil {
 		dst = append(append(dst, `,"params":`...), c.Params...)
 	}
 	return append(dst, '}')

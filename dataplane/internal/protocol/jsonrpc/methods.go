@@ -20,9 +20,8 @@ type rule struct {
 	mined bool  // only a result that has its place in a block is stored
 }
 
-// rules are the read-only methods of Ethereum nodes whose parameters we know. A
-// number may be that of a block which a reorganisation replaces: such a result
-// is wrong for cache_ttl at most.
+// rules are the read-only methods of Ethereum nodes whose parameters we know. The
+// class is the most that a result holds; package chain cuts that short near the head.
 var rules = map[string]rule{
 	"eth_chainId":        {class: Fixed},
 	"net_version":        {class: Fixed},

@@ -1,0 +1,49 @@
+package leader
+
+import (
+	"maps"
+	"slices"
+	"time"
+
+	"apiproxy.internal/shared/status"
+	"apiproxy.internal/shared/wire"
+)
+
+// pollerTerm is how long a node stays the poller of a chain after it last asked to be. Nodes ask
+// twice a second. Nothing is stored: two pollers during a takeover only cost a poll.
+const pollerTerm = 1200 * time.Millisecond
+
+type poller struct {
+	node  string
+	until time.Time
+}
+
+// choosePollers gives each chain to the first node that asks to poll it, for as long as it asks.
+func (l *Leader) choosePollers(now time.Time, r *wire.Report) (told []wire.Poller) {
+	if len(r.Polls) == 0 {
+		return nil
+	}
+	maps.DeleteFunc(l.pollers, func(_ uint64, p poller) bool { return !now.Before(p.until) })
+	for _, id := range r.Polls[:min(len(r.Polls), wire.MaxChains)] {
+		p, taken := l.pollers[id]
+		you := !taken || p.node == r.Node
+		if you && (taken || len(l.pollers) < wire.MaxChains) {
+			l.pollers[id] = poller{r.Node, now.Add(pollerTerm)}
+		}
+		told = append(told, wire.Poller{Chain: id, You: you})
+	}
+	return told
+}
+
+// relayChains passes what a node has learned about chains to the others at once.
+func (l *Leader) relayChains(now time.Time, r *wire.Report) {
+	if len(r.Chains) == 0 {
+		return
+	}
+	news := r.Chains[:min(len(r.Chains), wire.MaxChainNews)]
+	for _, id := range slices.Sorted(maps.Keys(l.nodes)) {
+		if n := l.nodes[id]; id != r.Node && !n.dead && n.last.Epoch == l.epoch && n.last.State != status.Gone {
+			l.answer(now, n, limitAnswers{chains: news}, true)
+		}
+	}
+}

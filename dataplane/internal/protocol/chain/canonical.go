@@ -1,0 +1,113 @@
+package chain
+
+import (
+	"cmp"
+	"slices"
+
+	"apiproxy.internal/shared/wire"
+)
+
+const (
+	// finalDepth is how far below the head blocks count as final without a "finalized" tag.
+	finalDepth = 1024
+	// maxBlocks bounds the canonical blocks that are remembered. A result whose anchor is
+	// forgotten is requested once more.
+	maxBlocks = 8192
+	// hurriedPolls is after how many polls in a row with a new head "latest" is not pinned:
+	// blocks come faster than polls, so that it would be older and save nothing.
+	hurriedPolls = 3
+)
+
+// canonical is what polls have confirmed.
+type canonical struct {
+	blocks      []wire.Block // the last polled head and ancestors of it, ascending, with gaps
+	confirmedAt int64        // when that head was requested
+	polledAt    int64        // the same, but it outlasts doubts
+	final       uint64
+	firstFinal  uint64 // as of the first poll, at firstAt
+	firstAt     int64
+	hurried     int
+	pinFailed   bool
+}
+
+func (c *canonical) tip() wire.Block {
+	if len(c.blocks) == 0 {
+		return wire.Block{}
+	}
+	return c.blocks[len(c.blocks)-1]
+}
+
+func (c *canonical) place(n uint64) int {
+	i, _ := slices.BinarySearchFunc(c.blocks, n, func(b wire.Block, n uint64) int { return cmp.Compare(b.Number, n) })
+	return i
+}
+
+// anchor is the lowest canonical block at or above n; zero if there is none.
+func (c *canonical) anchor(n uint64) wire.Block {
+	if i := c.place(n); i < len(c.blocks) {
+		return c.blocks[i]
+	}
+	return wire.Block{}
+}
+
+func (c *canonical) dropFrom(n uint64) { c.blocks = c.blocks[:c.place(n)] }
+
+// wasFinal vouches for the results that were stored just before the first poll, which they caused.
+func (c *canonical) wasFinal(n uint64, stored int64) bool {
+	return n != 0 && n+nearHead <= min(c.firstFinal, c.final) && stored > c.firstAt-2*second
+}
+
+// confirm takes in a poll whose head was requested at that instant, and reports whether it counts.
+func (c *Chain) confirm(now, asked int64, lineage []wire.Block, final uint64) bool {
+	before, tip := c.tip(), lineage[len(lineage)-1]
+	if asked < c.polledAt || asked < c.forkedAt && !slices.Contains(lineage, c.head) {
+		return false // overtaken
+	}
+	for _, b := range lineage {
+		if c.conflicts(b) {
+			c.sight(now, b, false)
+		}
+	}
+	if !c.sight(now, tip, true) {
+		return false
+	}
+	c.link(lineage)
+	switch {
+	case tip == before, asked-c.polledAt > 3*c.interval():
+		c.hurried = 0
+	default:
+		c.hurried++
+	}
+	if c.final = min(final, tip.Number); c.polledAt == never {
+		c.firstFinal, c.firstAt = c.final, asked
+	}
+	c.confirmedAt, c.polledAt, c.pinFailed = asked, asked, false
+	c.neededUntil, c.failures = never, 0
+	return true
+}
+
+// link keeps the blocks that are ancestors of the lineage, or final, and appends the rest of it.
+func (c *Chain) link(lineage []wire.Block) {
+	keep, rest := c.place(min(c.final+1, lineage[0].Number)), lineage
+	for i, b := range lineage {
+		if c.anchor(b.Number) == b {
+			keep, rest = c.place(b.Number)+1, lineage[i+1:]
+		}
+	}
+	if keep < len(c.blocks) {
+		c.forks++
+	}
+	if c.blocks = append(c.blocks[:keep], rest...); len(c.blocks) > maxBlocks {
+		c.blocks = slices.Delete(c.blocks, 0, maxBlocks/8)
+	}
+}
+
+// isLineage checks what another node has sent.
+func isLineage(blocks []wire.Block) bool {
+	for i, b := range blocks {
+		if b.Hash == 0 || i > 0 && b.Number <= blocks[i-1].Number {
+			return false
+		}
+	}
+	return len(blocks) > 0 && len(blocks) <= wire.MaxLineage
+}

@@ -1,0 +1,155 @@
+package chain
+
+import (
+	"math/rand/v2"
+	"strconv"
+	"testing"
+
+	"apiproxy.internal/dataplane/internal/protocol/jsonrpc"
+	"apiproxy.internal/shared/wire"
+)
+
+const ttl = 2 * second
+
+var evm = Settings{Provider: "p", LatestTTL: ttl, CacheTTL: minute, EVM: true}
+
+// world is a chain with reorganisations.
+type world struct {
+	now      int64
+	hashes   []uint64         // by number
+	replaced map[uint64]int64 // when a block left the chain, by hash
+	outdated map[uint64]int64 // when it ceased to be the head
+	last     uint64
+	tagged   bool
+	requests int
+}
+
+func (w *world) head() uint64 { return uint64(len(w.hashes) - 1) }
+
+// grow replaces depth blocks by depth+more.
+func (w *world) grow(depth, more int) {
+	w.outdated[w.last] = w.now
+	for _, hash := range w.hashes[len(w.hashes)-depth:] {
+		w.replaced[hash] = w.now
+	}
+	w.hashes = w.hashes[:len(w.hashes)-depth]
+	for range depth + more {
+		w.last++
+		w.hashes = append(w.hashes, w.last)
+	}
+}
+
+func (w *world) block(n uint64) jsonrpc.Evidence {
+	if n > w.head() {
+		return jsonrpc.Evidence{}
+	}
+	return jsonrpc.Evidence{Number: n, Hash: w.hashes[n], Parent: w.hashes[n-1]}
+}
+
+func (w *world) source(_, _, block string) (jsonrpc.Evidence, bool) {
+	w.requests++
+	n, _ := strconv.ParseUint(block, 0, 64)
+	switch {
+	case block == "latest":
+		n = w.head()
+	case block == "finalized" && !w.tagged:
+		return jsonrpc.Evidence{}, true
+	case block == "finalized":
+		n = w.head() - 32
+	}
+	return w.block(n), true
+}
+
+// Three nodes with one store, a leader that loses messages, and results with and without a hash:
+// nothing is served later than latest_ttl after it ceased to be true, and much outlives latest_ttl.
+func TestNoResultOutlivesItsBlock(t *testing.T) {
+	type entry struct {
+		stamp  Stamp
+		stored int64
+		hash   uint64
+	}
+	for seed := range uint64(24) {
+		r := rand.New(rand.NewPCG(seed, 0))
+		w := &world{now: minute, hashes: []uint64{0}, replaced: map[uint64]int64{}, outdated: map[uint64]int64{}, tagged: seed%2 == 0}
+		w.grow(0, 2000)
+		blockTime := []int{5, 40, 240}[seed%3] // in steps of 50 ms
+		sets := []*Set{NewSet(func() {}), NewSet(func() {}), NewSet(func() {})}
+		store, outlived := map[uint64]entry{}, 0
+		for step := range 6000 {
+			if w.now += second / 20; step%blockTime == 0 {
+				w.grow(0, 1)
+			} else if r.IntN(400) == 0 {
+				w.grow(1+r.IntN(4), r.IntN(2))
+			}
+			exchange(w, sets, r)
+
+			c := sets[r.IntN(len(sets))].Use(w.now, 1, []byte("/p"), evm)
+			n, s, ended := uint64(0), jsonrpc.Subject{About: jsonrpc.Newest, Pinnable: true}, w.outdated
+			if r.IntN(3) > 0 {
+				n = w.head() - uint64(r.IntN(20))
+				s, ended = jsonrpc.Subject{About: jsonrpc.Numbered, Number: n}, w.replaced
+			}
+			if e, ok := store[n]; ok {
+				if life := c.Life(w.now, e.stamp, e.stored, true); !life.Ended && w.now-e.stored < life.Span {
+					if at, ok := ended[e.hash]; ok && w.now-at > ttl {
+						t.Fatalf("seed %d, step %d: %+v is served %d ms after its block", seed, step, e, (w.now-at)/1e6)
+					}
+					if w.now-e.stored > ttl {
+						outlived++
+					}
+					continue
+				}
+			}
+			v, e, hash := c.View(), jsonrpc.Evidence{}, w.last
+			pinned := n == 0 && w.now < v.PinUntil && v.Head.Number <= w.head()
+			switch {
+			case pinned:
+				hash = w.hashes[v.Head.Number]
+			case n != 0:
+				if hash = w.hashes[n]; n%2 == 0 {
+					e = w.block(n)
+				}
+			}
+			plausible := c.Observe(w.now, v, "u", s, e)
+			if stamp, ok := c.Stamp(w.now, v, "u", s, e, pinned); ok && plausible {
+				store[n] = entry{stamp, w.now, hash}
+			}
+		}
+		if blockTime > 5 && outlived < 1500 {
+			t.Errorf("seed %d: only %d results outlived latest_ttl", seed, outlived)
+		}
+		if blockTime == 240 && w.requests > 300 {
+			t.Errorf("seed %d: %d requests for polls in 300 s", seed, w.requests)
+		}
+	}
+}
+
+// exchange runs the polls that are due, and is a leader that makes the first node the poller.
+func exchange(w *world, sets []*Set, r *rand.Rand) {
+	for i, s := range sets {
+		due, _ := s.Due(w.now)
+		for _, c := range due {
+			c.Poll(func() int64 { return w.now }, w.source)
+		}
+		news, claims := s.Report(w.now)
+		for _, id := range claims {
+			s.Hear(w.now, w.now, nil, []wire.Poller{{Chain: id, You: i == 0}})
+		}
+		for _, other := range sets {
+			if other != s && r.IntN(20) > 0 {
+				other.Hear(w.now, w.now, news, nil)
+			}
+		}
+	}
+}
+
+func TestSetIsBounded(t *testing.T) {
+	s := NewSet(func() {})
+	for i := range 2 * wire.MaxChains {
+		c := s.Use(int64(i), uint64(i), []byte("/p"), evm)
+		c.Observe(int64(i), c.View(), "u", jsonrpc.Subject{About: jsonrpc.Newest, IsHead: true}, jsonrpc.Evidence{Number: 5})
+	}
+	if news, _ := s.Report(second); len(s.chains) != wire.MaxChains || s.chains[0] != nil || len(news) != wire.MaxChainNews {
+		t.Errorf("%d chains, %d news", len(s.chains), len(news))
+	}
+}

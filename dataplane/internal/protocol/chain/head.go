@@ -1,0 +1,205 @@
+// Package chain is what a node knows of the block chains behind JSON-RPC providers: the head, as
+// passing responses name it, and with `chain: evm` the canonical blocks and finality, as polls
+// confirm them. From that it says for how long a result holds. Whatever is unknown or disputed
+// holds for latest_ttl at most.
+//
+// Pure: instants and spans are nanoseconds of the node's clock. Safe for simultaneous use.
+package chain
+
+import (
+	"math"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"apiproxy.internal/dataplane/internal/protocol/jsonrpc"
+	"apiproxy.internal/shared/wire"
+)
+
+const (
+	second = int64(time.Second)
+	minute = int64(time.Minute)
+	never  = math.MinInt64 / 2
+
+	// nearHead is how many blocks below the head a reorganisation is expected to reach.
+	nearHead = 64
+	// fastestBlock bounds the growth of a chain: a greater jump needs a second response.
+	fastestBlock = second / 20
+	// headHold is how long a head that no response repeats outranks lower ones.
+	headHold = 5 * second
+)
+
+// Settings are a provider's.
+type Settings struct {
+	Provider  string
+	LatestTTL int64
+	CacheTTL  int64
+	EVM       bool
+}
+
+// Chain is the chain behind one target of a provider.
+type Chain struct {
+	set  *Set
+	id   uint64
+	used atomic.Int64
+
+	mu       sync.Mutex
+	settings Settings
+	target   string // as a client writes it; empty if only other nodes have used the chain
+
+	head     wire.Block // the highest block that was named lately
+	headAt   int64
+	stated   uint64 // the last number that was named as the newest; 0 = none
+	statedAt int64
+	lowest   uint64 // the lowest such number of the last minute, stated at lowestAt
+	lowestAt int64
+	passed   uint64 // the highest number below the head that was named since it rose
+	ends     uint64 // counts what ends results at "latest" although the head stays
+	endedAt  int64
+	suspect  uint64                   // an implausible number that waits for a second response
+	seen     [2 * nearHead]wire.Block // by number, to notice replacements
+	forks    uint64                   // counts what cast doubt on recent blocks
+	forkedAt int64
+	lagging  map[string]int64 // until when, by upstream
+
+	canonical
+	polling
+}
+
+// View is the chain as it was before a request was sent.
+type View struct {
+	Head wire.Block
+	// PinUntil is until when "latest" may be requested as the number of Head.
+	PinUntil int64
+
+	tip, final, forks, ends uint64
+}
+
+// View is for a request that is about to be sent.
+func (c *Chain) View() View {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.view()
+}
+
+func (c *Chain) view() View {
+	v := View{Head: c.head, PinUntil: never, tip: c.tip().Number, final: c.final, forks: c.forks, ends: c.ends}
+	if c.settings.EVM && c.head == c.tip() && c.hurried < hurriedPolls && !c.pinFailed {
+		v.PinUntil = c.confirmedAt + c.settings.LatestTTL
+	}
+	return v
+}
+
+// Observe learns from a result of an upstream, which was requested at v. It reports false if the
+// result must not be stored: it is provisional, or its height is implausible.
+func (c *Chain) Observe(now int64, v View, upstream string, s jsonrpc.Subject, e jsonrpc.Evidence) bool {
+	if e.Provisional || s.About == jsonrpc.Pending || s.About == jsonrpc.Numbered && e.Number > s.Number {
+		return false
+	}
+	if e.Number == 0 {
+		return true
+	}
+	if s.About == jsonrpc.Hashed { // the block need not be canonical
+		e.Hash, e.Parent = 0, 0
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	before, stated, ends := c.head, c.stated, c.ends
+	b := wire.Block{Number: e.Number, Hash: e.Hash}
+	if parent := (wire.Block{Number: e.Number - 1, Hash: e.Parent}); c.conflicts(parent) {
+		c.sight(now, parent, false)
+		c.set.tell(wire.ChainNews{Chain: c.id, Seen: parent})
+	}
+	ok := c.sight(now, b, s.IsHead)
+	if c.head != before && b.Number >= before.Number || c.stated != stated || c.ends != ends {
+		c.set.tell(wire.ChainNews{Chain: c.id, Seen: b, IsHead: s.IsHead})
+	}
+	switch {
+	case b.Number >= c.head.Number:
+		delete(c.lagging, upstream)
+	case s.IsHead && b.Number < v.Head.Number:
+		c.lagging[upstream] = now + headHold
+	}
+	return ok
+}
+
+// sight moves the head for a block that was named, and reports whether it is plausible.
+func (c *Chain) sight(now int64, b wire.Block, isHead bool) bool {
+	if !c.plausible(now, b.Number, isHead) {
+		c.doubt(now) // it may be true
+		return false
+	}
+	if c.conflicts(b) {
+		c.doubt(now)
+		c.dropFrom(b.Number)
+		c.head = b
+	}
+	switch {
+	case b.Number > c.head.Number:
+		c.passed, c.head = c.head.Number, b
+		c.wake(now)
+	case b.Number == c.head.Number:
+		if b.Hash != 0 {
+			c.head = b
+		}
+	case now-c.headAt > headHold && (isHead || b.Number >= c.stated || now-c.statedAt > minute):
+		c.head = b // the higher one was wrong, or the chain was reset
+	case b.Number > c.passed && c.passed != 0 && !isHead && c.head != c.tip():
+		c.passed = b.Number
+		c.end(now) // if the head is wrong, this is the newest block
+	}
+	if isHead && (b.Number <= c.lowest || now-c.lowestAt > minute) {
+		c.lowest, c.lowestAt = b.Number, now
+	}
+	if b.Number == c.head.Number {
+		if c.headAt = now; isHead {
+			c.stated, c.statedAt = b.Number, now
+		}
+	}
+	if b.Hash != 0 && b.Number+uint64(len(c.seen)) > c.head.Number {
+		c.seen[b.Number%uint64(len(c.seen))] = b
+	}
+	return true
+}
+
+// plausible accepts what the chain can have grown to, and a jump that two responses agree on.
+func (c *Chain) plausible(now int64, n uint64, isHead bool) bool {
+	if c.stated == 0 || n <= c.stated+nearHead+uint64(max(now-c.statedAt, 0)/fastestBlock) {
+		if isHead {
+			c.suspect = 0
+		}
+		return true
+	}
+	if c.suspect != 0 && n >= c.suspect && n <= c.suspect+finalDepth {
+		return true
+	}
+	c.suspect = n
+	return false
+}
+
+// conflicts reports whether another hash is known at the number of b.
+func (c *Chain) conflicts(b wire.Block) bool {
+	known := c.seen[b.Number%uint64(len(c.seen))]
+	if known.Number != b.Number || known.Hash == 0 {
+		known = c.anchor(b.Number)
+	}
+	return b.Hash != 0 && known.Hash != 0 && known.Number == b.Number && known != b
+}
+
+// isDeep reports whether a block is so far below every head that was stated lately.
+func (c *Chain) isDeep(n, depth uint64) bool { return n+depth <= min(c.stated, c.lowest) }
+
+// end ends the results at "latest".
+func (c *Chain) end(now int64) {
+	c.ends++
+	c.endedAt = now
+}
+
+// doubt ends the results near the head, until a poll confirms their blocks.
+func (c *Chain) doubt(now int64) {
+	c.end(now)
+	c.forks++
+	c.forkedAt, c.confirmedAt = now, never
+	clear(c.seen[:])
+	c.wake(now)
+}
