@@ -49,11 +49,12 @@ providers:
   eth: {upstream: "https://%[3]s", auth: {type: none}, protocol: jsonrpc, plan: metered, %[4]s}
 `
 
-// ours is a controller with nodes; proxy and provider are settings in YAML's flow style.
+// ours is a controller with nodes, or a standalone node if there are 0; proxy and provider are
+// settings in YAML's flow style.
 func (e *Efficiency) ours(nodes int, proxy string, provider ...string) front {
 	return func(ctx context.Context, r *rig) error {
 		c, err := startCluster(ctx, settings{
-			bin: e.Bin, dir: r.dir, size: nodes, env: []string{"SSL_CERT_FILE=" + filepath.Join(r.dir, "ca.pem")},
+			bin: e.Bin, dir: r.dir, size: max(nodes, 1), static: nodes == 0, env: []string{"SSL_CERT_FILE=" + filepath.Join(r.dir, "ca.pem")},
 			text: fmt.Sprintf(rigConfig, openIP.yaml(), proxy, r.upstream, strings.Join(provider, ", ")),
 		})
 		if c != nil {
@@ -62,7 +63,9 @@ func (e *Efficiency) ours(nodes int, proxy string, provider ...string) front {
 		if err != nil {
 			return err
 		}
-		r.processes = append([]*process{c.control}, c.nodes...)
+		if r.processes = c.nodes; c.control != nil {
+			r.processes = append([]*process{c.control}, c.nodes...)
+		}
 		for _, n := range c.nodes {
 			r.urls = append(r.urls, "http://"+n.addr+"/eth/")
 		}

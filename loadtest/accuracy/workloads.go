@@ -158,13 +158,13 @@ func (e *Efficiency) cpu(ctx context.Context) error {
 	return nil
 }
 
-// large compares misses of 1 MB with nginx. They are stored only with jsonrpc.chain.
+// large compares misses of 1 MB at a standalone node with nginx. They are stored only with jsonrpc.chain.
 func (e *Efficiency) large(ctx context.Context) error {
 	if _, err := exec.LookPath("nginx"); err != nil {
 		fmt.Fprintln(e.out, "| large | | | skipped | nginx is not installed |")
 		return nil
 	}
-	costs, err := e.costs(ctx, cpuLoad{n: 40, open: 4, receipts: 1e6}, nginxFront, e.ours(1, ""), e.ours(1, "", e.chainSetting()))
+	costs, err := e.costs(ctx, cpuLoad{n: 60, open: 4, receipts: 1e6}, nginxFront, e.ours(0, ""), e.ours(0, "", e.chainSetting()))
 	if err != nil {
 		return err
 	}
