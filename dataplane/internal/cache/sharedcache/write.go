@@ -235,7 +235,7 @@ func (c *Cache) writeJobs(ctx context.Context, jobs []job) {
 		e := j.entry
 		size += sizeOf(e)
 		keep := min(time.Duration(e.Until-e.Stored), tier.MaxKeep)
-		if keep < time.Millisecond || c.options.Leaks(e.Key) || c.options.Leaks(e.Head) || c.options.Leaks(e.Body) {
+		if keep < time.Millisecond || c.options.Leaks(e.Key) || c.options.Leaks(e.Head) || c.options.Leaks(e.Body) || c.leaksPacked(e.Body) {
 			continue
 		}
 		answers++
