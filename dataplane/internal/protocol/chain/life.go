@@ -60,7 +60,7 @@ func (c *Chain) stampBlock(now int64, v View, s jsonrpc.Subject, e jsonrpc.Evide
 	n := max(s.Number, e.Number)
 	stamp := Stamp{Kind: Recent, Number: n}
 	deep := c.isDeep(n, nearHead)
-	if c.settings.EVM && c.polledAt == never {
+	if c.settings.EVM && c.polledAt == never && e.Hash != 0 { // a real block: finality will keep it
 		c.needFinality(now)
 	}
 	switch {
