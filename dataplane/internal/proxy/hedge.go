@@ -22,8 +22,8 @@ func (r *race) reserveHedge() bool {
 	if p.room.waiting(x.plan.Name) > 0 || x.plan.IsPastWarn(now) || x.plan.State(now) != outcome.Closed || x.session.Gone() {
 		return false
 	}
-	failed := x.ticket.Left
-	defer func() { x.ticket.Left = failed }()
+	failed, refusal := x.ticket.Left, x.ticket.Refusal
+	defer func() { x.ticket.Left, x.ticket.Refusal = failed, refusal }()
 	for _, s := range x.plan.Servers {
 		if s.Breaker.State(now) != outcome.Closed {
 			x.ticket.Left.AddServer(&x.plan.Provider, s)
@@ -35,7 +35,8 @@ func (r *race) reserveHedge() bool {
 	if x.ticket.Left = unhealthy; !reserved {
 		reserved = r.reserve(a)
 	}
-	if a.began = p.Clock(); reserved && a.TakeRetry(a.began, x.plan.Budget) {
+	wanted := r.early == nil && !x.left().happened()
+	if a.began = p.Clock(); reserved && wanted && a.TakeRetry(a.began, x.plan.Budget) {
 		if _, ok := p.acquire(x, a); ok {
 			return true
 		}
@@ -44,12 +45,12 @@ func (r *race) reserveHedge() bool {
 	return false
 }
 
-// reserve is Proxy.reserve, but gives up as soon as the first attempt makes progress.
+// reserve is Proxy.reserve, but stops waiting as soon as the first attempt makes progress.
 func (r *race) reserve(a *attempt) bool {
 	x, now := r.x, r.p.Clock()
 	for {
 		if v := x.ticket.Reserve(now, &a.Reservation, &x.plan.Provider, &x.request, true); v != admission.Pending {
-			return v == admission.Granted && r.early == nil && !x.left().happened()
+			return v == admission.Granted
 		}
 		r.awaitTicket()
 	}
