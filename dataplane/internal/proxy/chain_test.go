@@ -24,21 +24,36 @@ type chainBench struct {
 	polls   int
 }
 
-func newChainBench(t *testing.T, kind string) *chainBench {
+func newChainBench(t *testing.T, kind string, changes ...func(*config.Document)) *chainBench {
 	b := &chainBench{head: 5000, branch: map[uint64]int{}}
-	b.rpcBench = newRPCBench(t, func(doc *config.Document) { doc.Providers["api"].JSONRPC.Chain = kind })
-	b.script.Store(new(func(request string) string {
-		var c struct {
-			ID     json.RawMessage
-			Method string
-			Params []any
+	b.rpcBench = newRPCBench(t, func(doc *config.Document) {
+		doc.Providers["api"].JSONRPC.Chain = kind
+		for _, change := range changes {
+			change(doc)
 		}
-		_ = json.Unmarshal([]byte(bodyOf(request)), &c)
-		b.mu.Lock()
-		defer b.mu.Unlock()
-		return reply("200 OK", fmt.Sprintf(`{"jsonrpc":"2.0","id":%s,%s}`, c.ID, b.respond(c.Method, c.Params)), jsonType)
-	}))
+	})
+	b.script.Store(new(func(request string) string { return reply("200 OK", b.serve([]byte(bodyOf(request))), jsonType) }))
 	return b
+}
+
+func (b *chainBench) serve(body []byte) string {
+	var calls []json.RawMessage
+	if json.Unmarshal(body, &calls) == nil {
+		var responses []string
+		for _, c := range calls {
+			responses = append(responses, b.serve(c))
+		}
+		return batch(responses...)
+	}
+	var c struct {
+		ID     json.RawMessage
+		Method string
+		Params []any
+	}
+	_ = json.Unmarshal(body, &c)
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return fmt.Sprintf(`{"jsonrpc":"2.0","id":%s,%s}`, c.ID, b.respond(c.Method, c.Params))
 }
 
 func (b *chainBench) hash(n uint64) string { return fmt.Sprintf(`"0x%x%063x"`, b.branch[n], n) }
@@ -243,6 +258,61 @@ func TestLatestIsPinnedWhileConfirmed(t *testing.T) {
 	if b.pass(5*time.Minute, nil); b.asked.Load() != asked {
 		t.Errorf("%d requests while idle", b.asked.Load()-asked)
 	}
+}
+
+// With the caller's ids or the node's, pinned or sent again, a batch gets the provider's response.
+func TestPinnedBatches(t *testing.T) {
+	for _, lacks := range []bool{false, true} {
+		for _, calls := range [][]string{
+			{call("1", `eth_call [{"to":"0x1"},"latest"]`), call("2", blockAt(4000))},
+			{call("1", `eth_call [{"to":"0x1"},"latest"]`), call("1", blockAt(4000))},
+			{call(`"a"`, readLatest), call(`"b"`, `eth_call [{"to":"0x1"},"latest"]`)},
+		} {
+			b := newChainBench(t, config.ChainEVM)
+			b.busy(8 * time.Second)
+			b.change(func() { b.lacks = lacks })
+			_, got := b.do(post(batch(calls...)))
+			if want := b.serve([]byte(batch(calls...))); got != want || strings.Contains(b.sent(), "latest") != lacks {
+				t.Errorf("got %s, want %s; sent %s", got, want, b.sent())
+			}
+		}
+	}
+}
+
+func TestPollsAreCharged(t *testing.T) {
+	b := newChainBench(t, config.ChainEVM, withPlan(t, `{windows: {throughput: {limit: 1M, per: 10s}}, costs: [{path: "*", cost: 20}]}`))
+	b.busy(10 * time.Second)
+	b.proxyIdle()
+	var charged int64
+	for _, u := range b.state.Usage() {
+		charged += u.Charged
+	}
+	if want := b.asked.Load() * 20 * int64(config.Unit); b.polls == 0 || charged != want {
+		t.Errorf("%d polls; usage shows %d, want %d", b.polls, charged, want)
+	}
+}
+
+// A read after a receipt does not wait for an equal one that was sent before the block.
+func TestReadInFlightIsOvertaken(t *testing.T) {
+	b := newChainBench(t, "")
+	b.expect("eth_blockNumber", false)
+	held, release, done := make(chan struct{}), make(chan struct{}), make(chan struct{})
+	works := *b.script.Load()
+	b.script.Store(new(func(request string) string {
+		response := works(request)
+		b.script.Store(&works)
+		close(held)
+		<-release
+		return response
+	}))
+	go func() { defer close(done); b.read(readLatest) }()
+	<-held
+	b.change(func() { b.head++ })
+	b.expect(receiptIn(5001), false)
+	b.expect(readLatest, false)
+	close(release)
+	<-done
+	b.expect(readLatest, true)
 }
 
 func TestUnconfirmedPinExpires(t *testing.T) {
