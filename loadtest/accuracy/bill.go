@@ -59,7 +59,8 @@ func (e *Efficiency) billOf(ctx context.Context, nodes int, mix map[string]float
 	e.row(name+"units against the ideal", units/float64(v.units), 1.2, "%.0f against %d; %d calls", units, v.units, len(calls))
 	e.row(name+"MB from the provider against the ideal", size/float64(v.bytes), 1.2, "%.1f against %.1f MB", size/1e6, float64(v.bytes)/1e6)
 	e.row(name+"results from replaced blocks, older than latest_ttl", float64(v.replaced), 0, "a fork every %d blocks of %v", e.ReorgEvery, e.BlockTime)
-	e.row(name+"latest results older than latest_ttl", float64(v.outdated), 0, "latest_ttl %v; oldest of all results %v", e.LatestTTL, v.oldest.Round(time.Millisecond))
+	e.row(name+"latest results older than latest_ttl", float64(v.outdated), 0, "latest_ttl %v; oldest of all results %v; %d of a replacement block that was never the head",
+		e.LatestTTL, v.oldest.Round(time.Millisecond), v.neverHead)
 	e.row(name+"failed or wrong", float64(v.failed), 0, "%s", v.failure)
 	return nil
 }
@@ -69,6 +70,7 @@ func (e *Efficiency) billOf(ctx context.Context, nodes int, mix map[string]float
 type billVerdict struct {
 	units, bytes               int64
 	replaced, outdated, failed int
+	neverHead                  int
 	oldest                     time.Duration
 	failure                    string // the last one
 }
@@ -87,6 +89,13 @@ func judgeBill(chain evm.Chain, ttl time.Duration, calls []timedCall, seen []obs
 			continue
 		}
 		age, known := ageOf(chain, c.Call, o)
+		if !known { // perhaps of a replacement block, which is on the chain but was never its head
+			canonical := chain
+			canonical.ReorgEvery = 0
+			if age, known = ageOf(canonical, c.Call, o); known {
+				v.neverHead++
+			}
+		}
 		v.oldest = max(v.oldest, age)
 		switch {
 		case !known:

@@ -29,8 +29,11 @@ func TestBillJudgesResults(t *testing.T) {
 		result, _ := chain.Result(c.call, evm.FirstHead+c.from)
 		calls, seen = append(calls, timedCall{Call: c.call}), append(seen, observed{at, at, sha256.Sum256(result), nil})
 	}
+	latest, at := rpcCall("eth_getBalance", `"0x1","latest"`), chain.Start.Add(1200*time.Millisecond)
+	replacement, _ := chain.Result(rpcCall("eth_getBalance", `"0x1","%#x"`, evm.FirstHead), evm.FirstHead+1)
+	calls, seen = append(calls, timedCall{Call: latest}), append(seen, observed{at, at, sha256.Sum256(replacement), nil})
 	v := judgeBill(chain, 500*time.Millisecond, calls, seen)
-	if v.units != 2*10+2*20 || v.outdated != 1 || v.replaced != 1 || v.failed != 1 || v.oldest != 2*time.Second {
+	if v.units != 2*10+3*20 || v.neverHead != 1 || v.outdated != 1 || v.replaced != 1 || v.failed != 1 || v.oldest != 2*time.Second {
 		t.Errorf("%+v", v)
 	}
 }
