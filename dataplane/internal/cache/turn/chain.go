@@ -139,6 +139,9 @@ func (b *batch) observe(t *Turn, now int64) {
 		if r.subject.About != jsonrpc.Constant && call.Asked && b.answers[i].Result != nil {
 			r.evidence = call.Evidence(b.answers[i].Result)
 			r.doubtful = !b.chain.Observe(now, b.view, t.answer.Upstream, r.subject, r.evidence)
+			if r.subject.IsHead && b.view.Head.Number == 0 { // the first head does not end its own batch
+				b.view.Head = wire.Block{Number: r.evidence.Number, Hash: r.evidence.Hash}
+			}
 		}
 	}
 }
