@@ -72,11 +72,13 @@ func (c *Chain) confirm(now, asked int64, lineage []wire.Block, final uint64) bo
 		return false
 	}
 	c.link(lineage)
-	switch {
-	case tip == before, asked-c.polledAt > 3*c.interval():
-		c.hurried = 0
-	default:
+	switch elapsed, grown := asked-c.polledAt, int64(tip.Number-before.Number); {
+	case before.Number != 0 && grown > 1 && elapsed/grown < c.interval():
+		c.hurried = hurriedPolls
+	case tip != before && elapsed <= 3*c.interval():
 		c.hurried++
+	case elapsed >= c.interval()/2: // a head that outlasts an early poll proves nothing
+		c.hurried = 0
 	}
 	if c.final = min(final, tip.Number); c.polledAt == never {
 		c.firstFinal, c.firstAt = c.final, asked
