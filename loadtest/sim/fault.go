@@ -97,7 +97,9 @@ func KillNode(i int, proof bool) func(*World) {
 // and nothing says that they are not its own.
 func RestartNode(i int) func(*World) {
 	return func(w *World) {
-		if n := w.nodes[i%len(w.nodes)]; !n.up {
+		if n := w.nodes[i%len(w.nodes)]; !n.up && n.arrives > w.now+second/2 {
+			w.at(n.arrives, func() { RestartNode(i)(w) }) // so late a report would prove that both processes run
+		} else if !n.up {
 			w.boot(n)
 			n.balanced = true
 		}
