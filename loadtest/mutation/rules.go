@@ -5,6 +5,7 @@ const (
 	nodeLease     = "dataplane/internal/lease"
 	nodeBreaker   = "dataplane/internal/breaker"
 	nodeLimit     = "dataplane/internal/limit"
+	nodeChain     = "dataplane/internal/protocol/chain"
 	nodeProxy     = "dataplane/internal/proxy"
 	nodeAdmission = "dataplane/internal/admission"
 	nodeMember    = "dataplane/internal/member"
@@ -242,4 +243,16 @@ var Rules = []Rule{
 		calendar + "/calendar.go", "min(max(r.Day, 1), last)", "max(r.Day, 1)+0*last", calendar, "TestPeriod"},
 	{"A built-in plan that a document uses is written into it",
 		"shared/config/parse.go", "	doc.keepPlans()\n", "", "shared/config", "TestBuiltInPlans"},
+	{"A pinned result lives only while its head is confirmed",
+		nodeChain + "/life.go", "max(c.confirmedAt+ttl-stored, 0)", "Forever", nodeChain, "TestNoResultOutlivesItsBlock"},
+	{"A recent result lives only while its block is canonical",
+		nodeChain + "/life.go", " && c.anchor(s.Anchor.Number) == s.Anchor", "", nodeChain, "TestNoResultOutlivesItsBlock"},
+	{"A newer block ends the results at latest",
+		nodeChain + "/life.go", "s.Anchor != c.head || ", "", nodeProxy, "TestNewerBlockEndsLatest"},
+	{"Results of a lagging upstream are not stored",
+		nodeChain + "/life.go", "lags && now < until", "lags && now < until && false", nodeProxy, "TestLaggingUpstreamIsNotStored"},
+	{"One implausible height does not move the head",
+		nodeChain + "/head.go", "if !c.plausible(now, b.Number, isHead) {", "if false {", nodeProxy, "TestWrongHeightDoesNotPoison"},
+	{"A reset of the chain ends final results",
+		nodeChain + "/life.go", "if stored < c.resetAt {", "if false {", nodeChain, "TestResetEndsFinalResults"},
 }

@@ -16,7 +16,7 @@ var (
 	refusalNotCached = refusal{status: 504, kind: outcome.NotFound, detail: "the request asks for a stored answer only, and there is none that may be used"}
 
 	refusalUnjoinable = refusal{status: 502, kind: outcome.ConnectionBroken,
-		detail: "the provider's answer to the batch cannot be taken apart: an id is wrong, missing or there twice, or it is compressed, larger than 8 MiB or no JSON; a batch whose ids differ is passed on as a whole with Cache-Control: no-cache"}
+		detail: "the provider's answer to the batch cannot be taken apart: an id is wrong, missing or there twice, or it is too large, in an unknown encoding or no JSON; a batch whose ids differ is passed on as a whole with Cache-Control: no-cache"}
 )
 
 // askCache answers a request from the cache if it can. Otherwise the request goes
@@ -112,7 +112,7 @@ func (p *Proxy) settleCache(x *exchange) bool {
 			}
 		}
 		return false
-	case t.IsPinned() && p.sendUnpinned(x):
+	case t.IsRewritten() && p.resend(x):
 		return true
 	}
 	switch t.Settle(x.settled(), p.Clock()) {

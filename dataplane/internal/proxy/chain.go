@@ -11,10 +11,10 @@ import (
 	"apiproxy.internal/shared/explain"
 )
 
-// sendUnpinned sends a request again as it came, if asking for the head by its number has failed.
+// resend sends a request again as it came, if the rewritten one got no usable response.
 // It returns true if it has written the response.
-func (p *Proxy) sendUnpinned(x *exchange) bool {
-	body := x.turn.Unpin(x.settled())
+func (p *Proxy) resend(x *exchange) bool {
+	body := x.turn.Resend(x.settled())
 	if body == nil {
 		return false
 	}

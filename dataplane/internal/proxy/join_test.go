@@ -157,8 +157,6 @@ func TestAnswersThatCannotBeJoined(t *testing.T) {
 		"no array":       {reply("200 OK", good), 502, "*"},
 		"compressed":     {reply("200 OK", "\x1f\x8b", "Content-Encoding: br"), 502, "*"},
 		"compressed 429": {reply("429 Too Many Requests", "\x1f\x8b", "Content-Encoding: br"), 502, "*"},
-		"events":         {reply("200 OK", "data: x", "Content-Type: text/event-stream"), 502, "*"},
-		"huge":           {reply("200 OK", strings.Repeat("x", maxAnswer+1)), 502, "*"},
 		"429":            {reply("429 Too Many Requests", "slow down"), 429, "slow down"},
 		"429 as JSON":    {reply("429 Too Many Requests", `{"error":"slow"}`), 429, `{"error":"slow"}`},
 		"429 for each": {reply("429 Too Many Requests", batch(`{"id":0,"error":{"code":1}}`, `{"id":2,"error":{"code":2}}`)), 429,

@@ -111,3 +111,29 @@ func TestLargeResultsAreMerged(t *testing.T) {
 		t.Errorf("%d upstream requests; from the cache %.80s", b.asked.Load(), body)
 	}
 }
+
+// A stored result must not turn a batch that the provider serves into a failure.
+func TestStreamedRestIsSentAsAWholeBatch(t *testing.T) {
+	for name, response := range map[string]string{
+		"events": reply("200 OK", "data: x", "Content-Type: text/event-stream"),
+		"huge":   reply("200 OK", strings.Repeat("x", maxAnswer+1)),
+	} {
+		t.Run(name, func(t *testing.T) {
+			b := newRPCBench(t, func(*config.Document) {})
+			b.want(post(call("1", "eth_chainId")), 200, "*", miss, 1)
+			reads := batch(call(`"a"`, "eth_gasPrice"), call(`"b"`, "eth_chainId"))
+			b.script.Store(new(func(request string) string {
+				if bodyOf(request) == reads {
+					return reply("200 OK", "whole")
+				}
+				return response
+			}))
+			b.want(post(reads), 200, "whole", "api-proxy; fwd=partial", 3)
+			b.want(post(batch(call(`"a"`, "eth_sendRawTransaction"), call(`"b"`, "eth_chainId"))), 502, "*", "api-proxy; fwd=partial", 4)
+			b.proxyIdle()
+			if plan := b.snap.Plans[0]; plan.Pool.Active() != 0 || plan.Breaker.Stats(0).SlotsInUse != 0 {
+				t.Errorf("%d connections, %d permits after all", plan.Pool.Active(), plan.Breaker.Stats(0).SlotsInUse)
+			}
+		})
+	}
+}

@@ -1,6 +1,8 @@
 package turn
 
 import (
+	"slices"
+
 	"apiproxy.internal/dataplane/internal/cache"
 	"apiproxy.internal/dataplane/internal/cache/decision"
 	"apiproxy.internal/dataplane/internal/outcome"
@@ -17,6 +19,7 @@ type batch struct {
 
 	fits    bool // the provider's answer has one for each call, and they are in answers
 	refused bool // it refuses all of them
+	whole   bool // stored results are not used, because the rest was too large to be joined
 
 	following
 	flight []byte // see flightKey
@@ -167,7 +170,7 @@ func (b *batch) ask(t *Turn) (body []byte) {
 	some, all := false, true
 	for i := range b.results {
 		r := &b.results[i]
-		ask := !r.found || r.evaluation.Use > cache.Stretched
+		ask := b.whole || !r.found || r.evaluation.Use > cache.Stretched
 		b.calls.Calls[i].Asked = ask
 		some, all = some || ask, all && ask
 	}
@@ -192,6 +195,24 @@ func (b *batch) ask(t *Turn) (body []byte) {
 	b.request, t.Memory.Needed = b.calls.AppendRequest(b.request[:0]), true
 	return b.request
 }
+
+// Resend comes before Settle. It returns the body to send instead, if the response is of no use
+// only because of what the node changed in the request; otherwise nil.
+func (t *Turn) Resend(a Answer) (body []byte) {
+	b := &t.batch
+	if b.pinned {
+		body = b.unpin(t, a)
+	}
+	reads := !slices.ContainsFunc(b.results, func(r result) bool { return r.class == jsonrpc.Never })
+	if body == nil && b.calls.Own && a.Streamed && a.status() == 200 && reads && b.calls.Distinct() {
+		b.whole = true
+		body = b.ask(t)
+	}
+	return body
+}
+
+// IsRewritten reports whether the provider got other calls than the caller's.
+func (t *Turn) IsRewritten() bool { return t.kind == &t.batch && (t.batch.pinned || t.batch.calls.Own) }
 
 // respond joins the stored results.
 func (b *batch) respond(t *Turn) {

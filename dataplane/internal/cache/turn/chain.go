@@ -101,16 +101,12 @@ func (b *batch) pin(t *Turn) {
 	}
 }
 
-// IsPinned reports whether the provider was asked for a number in place of "latest".
-func (t *Turn) IsPinned() bool { return t.kind == &t.batch && t.batch.pinned }
-
 // reverted is the error code of a call that was executed.
 const reverted = 3
 
-// Unpin comes before Settle for a pinned request. If the response does not stand for "latest", as
-// when the backend lacks the block, it returns the body to send instead; otherwise nil.
-func (t *Turn) Unpin(a Answer) (body []byte) {
-	b := &t.batch
+// unpin returns the body to send instead if the response does not stand for "latest", as when the
+// backend lacks the block; otherwise nil.
+func (b *batch) unpin(t *Turn, a Answer) (body []byte) {
 	if a.Head == nil || a.Means == Limited || a.status() == 429 {
 		return nil
 	}

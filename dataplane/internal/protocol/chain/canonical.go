@@ -71,6 +71,9 @@ func (c *Chain) confirm(now, asked int64, lineage []wire.Block, final uint64) bo
 	if !c.sight(now, tip, true) {
 		return false
 	}
+	if c.resetAt == now { // it may be that of the chain before
+		final = 0
+	}
 	c.link(lineage)
 	switch elapsed, grown := asked-c.polledAt, int64(tip.Number-before.Number); {
 	case before.Number != 0 && grown > 1 && elapsed/grown < c.interval():

@@ -153,3 +153,61 @@ func TestSetIsBounded(t *testing.T) {
 		t.Errorf("%d chains, %d news", len(s.chains), len(news))
 	}
 }
+
+// stampOf passes a result through a chain.
+func stampOf(c *Chain, now int64, upstream string, s jsonrpc.Subject, e jsonrpc.Evidence) (Stamp, bool) {
+	v := c.View()
+	plausible := c.Observe(now, v, upstream, s, e)
+	stamp, ok := c.Stamp(now, v, upstream, s, e, false)
+	return stamp, ok && plausible
+}
+
+func polled(blocks int) (*world, *Chain) {
+	w := &world{now: minute, hashes: []uint64{0}, replaced: map[uint64]int64{}, outdated: map[uint64]int64{}, tagged: true}
+	w.grow(0, blocks)
+	c := NewSet(func() {}).Use(w.now, 1, []byte("/p"), evm)
+	c.Poll(func() int64 { return w.now }, w.source)
+	return w, c
+}
+
+var height = jsonrpc.Subject{About: jsonrpc.Newest, IsHead: true}
+
+func TestFailoverTargetMustProveItsHeight(t *testing.T) {
+	for name, s := range map[string]jsonrpc.Subject{
+		"logs":   {About: jsonrpc.Numbered, Number: 1500, IsList: true},
+		"latest": {About: jsonrpc.Newest},
+	} {
+		w, c := polled(2000)
+		stampOf(c, w.now, "a", height, jsonrpc.Evidence{Number: 2000})
+		if _, ok := stampOf(c, w.now, "a", s, jsonrpc.Evidence{}); !ok {
+			t.Errorf("%s: not stored from the only upstream", name)
+		}
+		if _, ok := stampOf(c, w.now, "b", s, jsonrpc.Evidence{}); ok {
+			t.Errorf("%s: stored from an upstream of unknown height", name)
+		}
+		stampOf(c, w.now, "b", height, jsonrpc.Evidence{Number: 2000})
+		if _, ok := stampOf(c, w.now, "b", s, jsonrpc.Evidence{}); !ok {
+			t.Errorf("%s: not stored from an upstream at the head", name)
+		}
+	}
+}
+
+func TestResetEndsFinalResults(t *testing.T) {
+	w, c := polled(2000)
+	block := jsonrpc.Subject{About: jsonrpc.Numbered, Number: 50}
+	stored := w.now
+	stamp, _ := stampOf(c, stored, "u", block, w.block(50))
+	if life := c.Life(w.now, stamp, stored, false); life.Span != Forever {
+		t.Fatalf("a final block: %+v", life)
+	}
+	w.grow(2000, -1940)
+	w.now += 2 * headHold
+	c.Poll(func() int64 { return w.now }, w.source)
+	if life := c.Life(w.now, stamp, stored, false); !life.Replaced {
+		t.Errorf("a block of the chain before: %+v", life)
+	}
+	w.now += second
+	if stamp, ok := stampOf(c, w.now, "u", block, w.block(50)); !ok || c.Life(w.now, stamp, w.now, false).Span != ttl {
+		t.Errorf("a recent block of the new chain: %+v, stored: %v", stamp, ok)
+	}
+}

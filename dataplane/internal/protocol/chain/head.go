@@ -60,7 +60,9 @@ type Chain struct {
 	seen     [2 * nearHead]wire.Block // by number, to notice replacements
 	forks    uint64                   // counts what cast doubt on recent blocks
 	forkedAt int64
-	lagging  map[string]int64 // until when, by upstream
+	resetAt  int64             // when a final block was last seen gone
+	lagging  map[string]int64  // until when, by upstream
+	named    map[string]uint64 // the highest block that each upstream has named; 0 = none yet
 
 	canonical
 	polling
@@ -96,14 +98,14 @@ func (c *Chain) Observe(now int64, v View, upstream string, s jsonrpc.Subject, e
 	if e.Provisional || s.About == jsonrpc.Pending || s.About == jsonrpc.Numbered && e.Number > s.Number {
 		return false
 	}
-	if e.Number == 0 {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.named[upstream] = max(c.named[upstream], e.Number); e.Number == 0 {
 		return true
 	}
 	if s.About == jsonrpc.Hashed { // the block need not be canonical
 		e.Hash, e.Parent = 0, 0
 	}
-	c.mu.Lock()
-	defer c.mu.Unlock()
 	before, stated, ends := c.head, c.stated, c.ends
 	b := wire.Block{Number: e.Number, Hash: e.Hash}
 	if parent := (wire.Block{Number: e.Number - 1, Hash: e.Parent}); c.conflicts(parent) {
@@ -131,6 +133,9 @@ func (c *Chain) sight(now int64, b wire.Block, isHead bool) bool {
 	}
 	if c.conflicts(b) {
 		c.doubt(now)
+		if b.Number <= c.final {
+			c.reset(now)
+		}
 		c.dropFrom(b.Number)
 		c.head = b
 	}
@@ -144,6 +149,9 @@ func (c *Chain) sight(now int64, b wire.Block, isHead bool) bool {
 		}
 	case now-c.headAt > headHold && (isHead || b.Number >= c.stated || now-c.statedAt > minute):
 		c.head = b // the higher one was wrong, or the chain was reset
+		if isHead && b.Number < c.final {
+			c.reset(now)
+		}
 	case b.Number > c.passed && c.passed != 0 && !isHead && c.head != c.tip():
 		c.passed = b.Number
 		c.end(now) // if the head is wrong, this is the newest block
@@ -202,4 +210,19 @@ func (c *Chain) doubt(now int64) {
 	c.forkedAt, c.confirmedAt = now, never
 	clear(c.seen[:])
 	c.wake(now)
+}
+
+// reset forgets a chain that has lost a final block, as a development chain does when it restarts.
+func (c *Chain) reset(now int64) {
+	c.doubt(now)
+	c.canonical = canonical{confirmedAt: never, polledAt: never}
+	c.resetAt, c.finalAt = now, never
+	for upstream := range c.named {
+		c.named[upstream] = 0
+	}
+}
+
+// unproven reports whether an upstream is one of several, and has not shown that it has block n.
+func (c *Chain) unproven(upstream string, n uint64) bool {
+	return len(c.named) > 1 && c.named[upstream] < n
 }

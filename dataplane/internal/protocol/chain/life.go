@@ -44,13 +44,16 @@ func (c *Chain) Stamp(now int64, v View, upstream string, s jsonrpc.Subject, e j
 	case s.IsHead && e.Number != 0:
 		return Stamp{Kind: Latest, Anchor: c.head}, e.Number == c.head.Number
 	case s.About == jsonrpc.Newest:
-		return Stamp{Kind: Latest, Anchor: v.Head}, v.Head == c.head && v.ends == c.ends
+		unknown := c.unproven(upstream, 1) && now-c.headAt <= headHold // a failover target may be far behind
+		return Stamp{Kind: Latest, Anchor: v.Head}, v.Head == c.head && v.ends == c.ends && !unknown
 	case s.About == jsonrpc.Hashed && c.settings.EVM && e.Number != 0 && e.Number <= v.final:
 		return Stamp{Kind: Final, Number: e.Number}, true
 	case s.About == jsonrpc.Hashed && s.IsList && e.Number == 0:
 		return Stamp{Kind: Recent}, true
 	case s.About == jsonrpc.Hashed:
 		return Stamp{Kind: Fixed}, true
+	case s.IsList && c.isDeep(s.Number, nearHead) && c.unproven(upstream, s.Number): // it may be cut short
+		return Stamp{}, false
 	}
 	return c.stampBlock(now, v, s, e)
 }
@@ -96,6 +99,9 @@ type Life struct {
 func (c *Chain) Life(now int64, s Stamp, stored int64, repeated bool) Life {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	if stored < c.resetAt {
+		return Life{Ended: true, Replaced: true}
+	}
 	ttl := c.settings.LatestTTL
 	repeated = repeated && c.settings.EVM && now-stored >= ttl
 	switch s.Kind {

@@ -64,7 +64,8 @@ func (s *Set) add(id uint64) *Chain {
 		delete(s.chains, oldest.id)
 	}
 	c := &Chain{
-		set: s, id: id, headAt: never, forkedAt: never, endedAt: never, lowestAt: never, lagging: make(map[string]int64),
+		set: s, id: id, headAt: never, forkedAt: never, endedAt: never, lowestAt: never, resetAt: never,
+		lagging: make(map[string]int64), named: make(map[string]uint64),
 		canonical: canonical{confirmedAt: never, polledAt: never},
 		polling:   polling{claimedAt: never, triedAt: never, finalAt: never},
 	}
