@@ -60,7 +60,7 @@ var Rules = []Rule{
 	{"A proof of death counts only for the incarnation that it names",
 		ledger + "/ledger.go", "x.Incarnation >= m.incarnation && m.dead == 0", "m.dead == 0", ledger, "TestProofNamesAnIncarnation"},
 	{"A node that reports more than its account allows must return everything",
-		ledger + "/account.go", "	case h.Rate > m.held.Rate || h.Capacity > m.held.Capacity || r.Standby > m.standby.capacity:\n", "	case false:\n", ledger, "TestNotDead"},
+		ledger + "/account.go", "	case h.Rate > m.held.Rate || h.Capacity > m.held.Capacity || r.Standby > m.reclaimable:\n", "	case false:\n", ledger, "TestNotDead"},
 	{"A new leader grants nothing that an unheard member may hold",
 		ledger + "/ledger.go", "	l.unknown = quota.Holding{Rate: l.rate, Capacity: l.capacity}\n", "	l.unknown = quota.Holding{}\n", ledger, "TestTakeover"},
 	{"A node gets no rate beyond its stored bound",

@@ -97,7 +97,7 @@ func (l *Ledger) adopt(m *member, r quota.Report) bool {
 		// first: its end stays what that leader may have promised, if that is later.
 		m.answered, m.until = m.said, max(m.until, m.promised)
 		l.spill() // it may hold more than was reserved, if the limit was higher
-	case h.Rate > m.held.Rate || h.Capacity > m.held.Capacity || r.Standby > m.standby.capacity:
+	case h.Rate > m.held.Rate || h.Capacity > m.held.Capacity || r.Standby > m.reclaimable:
 		m.term, m.drop = 0, true // more than is reserved for it: it was not dead, or a clock is broken
 		return false
 	default:

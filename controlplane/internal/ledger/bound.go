@@ -104,7 +104,7 @@ func (l *Ledger) Bound(now int64, id string, silent bool) Bound {
 	if m == nil {
 		return Bound{}
 	}
-	b := Bound{Rate: max(m.held.Rate, m.lost.held.Rate), Hold: HoldFor(m.until-now, silent), Standby: m.standby.capacity}
+	b := Bound{Rate: max(m.held.Rate, m.lost.held.Rate), Hold: HoldFor(m.until-now, silent), Standby: m.reclaimable}
 	if l.needsUsual(m) {
 		b.Usual = l.usual
 	}
@@ -170,5 +170,5 @@ func (l *Ledger) Withheld(id string) (h quota.Holding, until int64) {
 	case m.unheard:
 		return smaller(l.mayHold(m), l.unknown), m.until
 	}
-	return quota.Holding{Rate: m.held.Rate, Capacity: max(m.held.Capacity, m.standby.capacity)}, m.until
+	return quota.Holding{Rate: m.held.Rate, Capacity: max(m.held.Capacity, m.reclaimable)}, m.until
 }

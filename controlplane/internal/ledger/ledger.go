@@ -338,7 +338,7 @@ func (l *Ledger) review(m *member, due int64) {
 
 // kept is what a node can be holding that has had no answer for quota.Fresh.
 func (l *Ledger) kept(m *member) quota.Holding {
-	own := min(m.held.Capacity, m.standby.capacity)
+	own := min(m.held.Capacity, m.reclaimable)
 	if !m.pooled {
 		own = max(own, m.held.Aged(quota.ThinBurst*l.usual, l.usual).Capacity)
 	}
@@ -350,7 +350,7 @@ func (l *Ledger) forfeit(m *member, left quota.Holding) {
 		l.closeAccount(m)
 	}
 	m.aged = true
-	if left.Rate == 0 && m.standby.capacity > 0 {
+	if left.Rate == 0 && m.reclaimable > 0 {
 		l.setStandby(m, 0, 0, m.pooled)
 	}
 	if left != m.held {

@@ -77,7 +77,7 @@ func (l *Ledger) recount() {
 		if m.rank = rank; m.live {
 			rank++
 		} else if holds {
-			l.silent += max(m.held.Capacity, m.standby.capacity, 1)
+			l.silent += max(m.held.Capacity, m.reclaimable, 1)
 		}
 	}
 }

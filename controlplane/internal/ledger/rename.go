@@ -57,7 +57,7 @@ func (l *Ledger) lent() (sum int64) {
 	}
 	for _, m := range l.order {
 		if m.sublet != 0 {
-			sum += max(m.standby.capacity-m.held.Capacity, 0)
+			sum += max(m.reclaimable-m.held.Capacity, 0)
 		}
 	}
 	return sum

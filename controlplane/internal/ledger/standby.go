@@ -8,11 +8,11 @@ import "apiproxy.internal/shared/quota"
 
 // standby is a node's standby share.
 type standby struct {
-	capable  bool  // the node knows standby shares
-	pooled   bool  // it has confirmed a stamp, so what it borrows ends by Answer.Life
-	capacity int64 // the most that it may take back
-	sublet   int64 // until then it takes nothing back; 0 = it may have done so
-	rank     int   // among the live nodes
+	capable     bool  // the node knows standby shares
+	pooled      bool  // it has confirmed a stamp, so what it borrows ends by Answer.Life
+	reclaimable int64 // the most capacity that it may take back
+	sublet      int64 // until then it takes nothing back; 0 = it may have done so
+	rank        int   // among the live nodes
 
 	told   quota.Answer // the newest; zero after an answer without a stamp
 	first  int64        // the first stamp since then
@@ -31,13 +31,13 @@ type sums struct {
 
 func (m *member) firm() int64 {
 	if m.pooled {
-		return m.standby.capacity
+		return m.reclaimable
 	}
-	return max(m.held.Capacity, m.standby.capacity)
+	return max(m.held.Capacity, m.reclaimable)
 }
 
 // restores reports whether the node may be using its standby share.
-func (m *member) restores() bool { return m.sublet == 0 && m.standby.capacity > 0 }
+func (m *member) restores() bool { return m.sublet == 0 && m.reclaimable > 0 }
 
 // count adds a member to the sums, or with -1 takes it out.
 func (l *Ledger) count(m *member, sign int64) {
@@ -45,16 +45,16 @@ func (l *Ledger) count(m *member, sign int64) {
 	l.held.Capacity += sign * m.held.Capacity
 	l.firm += sign * m.firm()
 	if m.sublet == 0 {
-		l.restored += sign * max(m.standby.capacity-m.held.Capacity, 0)
+		l.restored += sign * max(m.reclaimable-m.held.Capacity, 0)
 		return
 	}
 	l.sublet.Rate += sign * m.held.Rate
-	l.sublet.Capacity += sign * m.standby.capacity
+	l.sublet.Capacity += sign * m.reclaimable
 }
 
 func (l *Ledger) setStandby(m *member, capacity, sublet int64, pooled bool) {
 	l.count(m, -1)
-	m.standby.capacity, m.sublet, m.pooled = capacity, sublet, pooled
+	m.reclaimable, m.sublet, m.pooled = capacity, sublet, pooled
 	l.count(m, 1)
 	if sublet != 0 {
 		l.horizon = min(l.horizon, sublet)
@@ -68,7 +68,7 @@ func (l *Ledger) endSublets(now int64) {
 		if m.sublet > now {
 			l.horizon = min(l.horizon, m.sublet)
 		} else if m.sublet != 0 {
-			l.setStandby(m, m.standby.capacity, 0, m.pooled)
+			l.setStandby(m, m.reclaimable, 0, m.pooled)
 		}
 	}
 }
@@ -95,7 +95,7 @@ func (l *Ledger) confirmStandby(m *member, r quota.Report) {
 	if r.Stamp < max(m.first, 1) || r.Stamp > m.told.Stamp {
 		return
 	}
-	capacity, until := m.standby.capacity, r.Stamp+quota.StandbyAfter-quota.StandbyAfter/quota.Drift
+	capacity, until := m.reclaimable, r.Stamp+quota.StandbyAfter-quota.StandbyAfter/quota.Drift
 	if r.Stamp >= m.raised {
 		capacity = min(capacity, r.Standby)
 	}
@@ -126,7 +126,7 @@ func (l *Ledger) pools(m *member) bool {
 	switch {
 	case !m.capable:
 		return false
-	case l.isPooled(), m.standby.capacity > 0:
+	case l.isPooled(), m.reclaimable > 0:
 		return true
 	}
 	return m.pooled && (l.sublet.Capacity > 0 || m.held.Capacity > 0 && l.free().Capacity < 0 || m.held.Rate > 0 && m.allowed.Usual == 0)
@@ -176,7 +176,7 @@ func (l *Ledger) standbyFor(rate, most int64) int64 {
 // answerPooled moves the node's standby share, and serves all who wait.
 func (l *Ledger) answerPooled(now int64, m *member, r quota.Report) (quota.Answer, bool) {
 	a, part := quota.Answer{TargetRate: m.held.Rate}, quota.Part{}
-	rate, most := l.allowedRate(m, l.standbyRate(now, m)), m.standby.capacity
+	rate, most := l.allowedRate(m, l.standbyRate(now, m)), m.reclaimable
 	if m.sublet == 0 { // more would leave the pool until the node confirms a stamp
 		rate = min(rate, m.held.Rate)
 	} else {
@@ -185,7 +185,7 @@ func (l *Ledger) answerPooled(now int64, m *member, r quota.Report) (quota.Answe
 	l.moveRate(m, rate, l.equalParts(), &a, &part)
 	m.granted = m.granted.Plus(part)
 	m.target, m.promise = a.TargetRate, l.standbyFor(a.TargetRate, most)
-	l.setStandby(m, max(m.standby.capacity, m.promise), m.sublet, m.pooled)
+	l.setStandby(m, max(m.reclaimable, m.promise), m.sublet, m.pooled)
 	l.enqueue(m, r)
 	if l.serveTurns(now); l.params.Window == 0 && !m.patient && m.wants() {
 		l.dequeue(m) // they have given up before the next report of any node

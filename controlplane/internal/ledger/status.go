@@ -61,7 +61,7 @@ func (l *Ledger) Status(now int64) Status {
 		s.Accounts = append(s.Accounts, Account{
 			ID: m.id, Incarnation: m.incarnation, Live: m.live, Held: m.held, Granted: m.granted, Returned: m.returned,
 			Term: m.term, Level: m.level, Demand: m.demand, Admitted: m.admitted, Refused: m.refused,
-			Silent: now - m.said, Standby: m.standby.capacity, Sublet: m.sublet != 0,
+			Silent: now - m.said, Standby: m.reclaimable, Sublet: m.sublet != 0,
 		})
 	}
 	s.Overshoot = (max(l.firm+l.unknown.Capacity-l.capacity, 0) + l.overAdmission(now) + quota.Token - 1) / quota.Token
