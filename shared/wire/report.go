@@ -34,6 +34,8 @@ type Report struct {
 	// Chains is for the other nodes; Polls names the chains that this node would gain from polling.
 	Chains []ChainNews `json:"chains,omitempty"`
 	Polls  []uint64    `json:"polls,omitempty"`
+	// Wake says that the node has requests, and may need what idle nodes hold.
+	Wake bool `json:"wake,omitempty"`
 }
 
 // Refusal is why a node did not apply a revision.
@@ -72,6 +74,8 @@ type Answer struct {
 	// Chains is what another node has just reported; Pollers replies to Report.Polls.
 	Chains  []ChainNews `json:"chains,omitempty"`
 	Pollers []Poller    `json:"pollers,omitempty"`
+	// Wake is another node's Report.Wake.
+	Wake bool `json:"wake,omitempty"`
 	// Stopping says that this leader takes no more units of periods back.
 	Stopping bool `json:"stopping,omitempty"`
 	// Rejected says why the node may not take part; empty if it may.

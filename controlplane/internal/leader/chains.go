@@ -35,15 +35,15 @@ func (l *Leader) choosePollers(now time.Time, r *wire.Report) (told []wire.Polle
 	return told
 }
 
-// relayChains passes what a node has learned about chains to the others at once.
-func (l *Leader) relayChains(now time.Time, r *wire.Report) {
-	if len(r.Chains) == 0 {
+// relay passes a node's news about chains, and its Wake, to the others at once.
+func (l *Leader) relay(now time.Time, r *wire.Report) {
+	if len(r.Chains) == 0 && !r.Wake {
 		return
 	}
 	news := r.Chains[:min(len(r.Chains), wire.MaxChainNews)]
 	for _, id := range slices.Sorted(maps.Keys(l.nodes)) {
 		if n := l.nodes[id]; id != r.Node && !n.dead && n.last.Epoch == l.epoch && n.last.State != status.Gone {
-			l.answer(now, n, limitAnswers{chains: news}, true)
+			l.answer(now, n, limitAnswers{chains: news, wake: r.Wake}, true)
 		}
 	}
 }

@@ -46,8 +46,8 @@ func (l *Leader) Report(now time.Time, from string, r wire.Report) {
 	l.reportBreakers(now, &r)
 	l.reportInventory(now, n, &r)
 	l.reportClosures(now, n, &r)
-	l.answer(now, n, limitAnswers{l.reportLimits(now, n, &r), l.reportAddresses(now, &r), l.reportPeriods(now, n, &r), nil, l.choosePollers(now, &r)}, len(r.Polls) > 0)
-	l.relayChains(now, &r)
+	l.answer(now, n, limitAnswers{l.reportLimits(now, n, &r), l.reportAddresses(now, &r), l.reportPeriods(now, n, &r), nil, l.choosePollers(now, &r), false}, len(r.Polls) > 0)
+	l.relay(now, &r)
 	l.provide(now)
 }
 
@@ -82,6 +82,7 @@ type limitAnswers struct {
 	periods  map[string]quota.PeriodAnswer
 	chains   []wire.ChainNews
 	pollers  []wire.Poller
+	wake     bool
 }
 
 // answerEvery is how often a node hears of the leader when there is nothing to
@@ -101,6 +102,7 @@ func (l *Leader) answer(now time.Time, n *node, t limitAnswers, must bool) {
 		Periods:     t.periods,
 		Chains:      t.chains,
 		Pollers:     t.pollers,
+		Wake:        t.wake,
 		Cluster:     l.restored.Cluster,
 		AsksUsage:   n.last.Node == l.asker,
 		Stopping:    l.periods.stopping,

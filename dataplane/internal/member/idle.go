@@ -6,7 +6,8 @@ import (
 	"apiproxy.internal/shared/quota"
 )
 
-// idleAfter is the time without requests after which a node reports every quota.IdleTick.
+// idleAfter is the time without requests in the cluster after which a node reports every
+// quota.IdleTick.
 const idleAfter = 5 * quota.Second
 
 // The states of activity.
@@ -20,6 +21,7 @@ type activity struct {
 	state atomic.Int32
 	busy  func() bool // see Options
 	since int64       // the last heartbeat with requests
+	woken int64       // the last Wake, of this node or another
 }
 
 // Touch says that a request begins. Safe for simultaneous use.
@@ -34,8 +36,26 @@ func (a *activity) heartbeat(now int64) int64 {
 	if a.busy == nil || a.state.CompareAndSwap(touched, quiet) || a.busy() {
 		a.since = now
 	}
-	if now-a.since >= idleAfter && (a.state.CompareAndSwap(quiet, idle) || a.state.Load() == idle) {
+	if now-max(a.since, a.woken) >= idleAfter && (a.state.CompareAndSwap(quiet, idle) || a.state.Load() == idle) {
 		return quota.IdleTick
 	}
 	return quota.Tick
+}
+
+// wakes reports whether the report at now keeps the other nodes at the full rate of reports: they
+// return tokens only as fast as they report.
+func (a *activity) wakes(now int64) bool {
+	if a.busy == nil || a.state.Load() != touched || now-a.woken < idleAfter/2 {
+		return false
+	}
+	a.woken = now
+	return true
+}
+
+// wake takes in another node's Wake.
+func (m *Member) wake(now int64) {
+	if m.activity.woken = now; m.activity.state.CompareAndSwap(idle, quiet) {
+		m.tickAt = now
+		m.Urge()
+	}
 }

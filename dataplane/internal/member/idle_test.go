@@ -1,9 +1,11 @@
 package member
 
 import (
+	"slices"
 	"testing"
 
 	"apiproxy.internal/shared/quota"
+	"apiproxy.internal/shared/wire"
 )
 
 func TestIdleNodeReportsLessOften(t *testing.T) {
@@ -25,5 +27,24 @@ func TestIdleNodeReportsLessOften(t *testing.T) {
 	b.Touch()
 	if n := reports(0); n < 20 {
 		t.Errorf("%d reports in the second after a request", n)
+	}
+}
+
+func TestRequestsWakeOtherNodes(t *testing.T) {
+	b := newBench(t, Saved{})
+	b.activity.busy = func() bool { return false }
+	b.after(2 * idleAfter)
+	b.Touch()
+	before := len(b.reports)
+	b.after(quota.Tick)
+	if !b.reports[before].Wake {
+		t.Error("the first report after a request wakes nobody")
+	}
+	b.after(2 * idleAfter)
+	before = len(b.reports)
+	b.wake(b.now)
+	b.after(quota.StandbyAfter)
+	if sent := b.reports[before:]; len(sent) < 20 || slices.ContainsFunc(sent, func(r wire.Report) bool { return r.Wake }) {
+		t.Errorf("a woken node sends %d reports in a second, or wakes others", len(sent))
 	}
 }

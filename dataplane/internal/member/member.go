@@ -189,7 +189,7 @@ func (m *Member) Advance(now int64) (next int64) {
 // report sends one, at a heartbeat or in between; low says that a lease has run low,
 // which makes it more than an early heartbeat.
 func (m *Member) report(now int64, low bool) {
-	tick := now >= m.tickAt
+	tick, wakes := now >= m.tickAt, m.activity.wakes(now)
 	if tick {
 		m.tickAt = max(m.tickAt+m.activity.heartbeat(now), now+reportGap)
 	} else if m.activity.state.Load() == touched {
@@ -207,7 +207,7 @@ func (m *Member) report(now int64, low bool) {
 	if r.Stats != nil || m.heard.Load() < m.inventoryAt {
 		r.Inventory = m.inventory
 	}
-	r.Keeping = m.keeping
+	r.Keeping, r.Wake = m.keeping, wakes
 	r.Chains, r.Polls = m.Chains.Report(now)
 	r.Limits = m.Limits.report(now, !tick && low)
 	r.Periods = m.Periods.report(func(p *lease.Period) quota.PeriodReport { return p.Report(now, !tick && low) })
@@ -305,6 +305,9 @@ func (m *Member) Hear(now int64, a wire.Answer) {
 	m.Addresses.apply(now, a.Balances)
 	m.Closures.Answered(now, a.Nonce, a.Closures)
 	m.Chains.Hear(now, a.Nonce, a.Chains, a.Pollers)
+	if a.Wake {
+		m.wake(now)
+	}
 	m.Closures.LeaderRuns(a.Revision)
 	if m.Limits.apply(now, a.Limits) {
 		m.Urge()
