@@ -38,8 +38,9 @@ var ofCodedBytes = []string{"content-encoding", "content-length", "etag", "conte
 
 var inflaters = sync.Pool{New: func() any { return new(gzip.Reader) }}
 
-// sample is how much is inflated to see whether the rest is worth it.
-const sample = 32 << 10
+// sample is how much is inflated to see whether the rest is worth it. The decoder reads ahead, so
+// a smaller one underestimates the size by half.
+const sample = 64 << 10
 
 // Inflate is Hold for a gzip response: the stream becomes the plain one with that head. A body of
 // more than most bytes is inflated as it is read or, with mayPass, left as it came.
