@@ -106,7 +106,8 @@ func (b *Batch) isRefusal(array []byte, expected int) bool {
 	if !ok || len(skipSpace(rest)) > 0 {
 		return false
 	}
-	if refusal := lookup(one, "error"); len(refusal) == 0 || refusal[0] != '{' {
+	refusal := lookup(one, "error")
+	if len(refusal) == 0 || refusal[0] != '{' || string(lookup(refusal, "code")) == "3" { // a revert is about its call alone
 		return false
 	}
 	if Anonymous(one) {
