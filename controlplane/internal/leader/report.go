@@ -46,7 +46,10 @@ func (l *Leader) Report(now time.Time, from string, r wire.Report) {
 	l.reportBreakers(now, &r)
 	l.reportInventory(now, n, &r)
 	l.reportClosures(now, n, &r)
-	l.answer(now, n, limitAnswers{l.reportLimits(now, n, &r), l.reportAddresses(now, &r), l.reportPeriods(now, n, &r), nil, l.choosePollers(now, &r), false}, len(r.Polls) > 0)
+	l.answer(now, n, limitAnswers{
+		limits: l.reportLimits(now, n, &r), balances: l.reportAddresses(now, &r), periods: l.reportPeriods(now, n, &r),
+		pollers: l.choosePollers(now, &r),
+	}, len(r.Polls) > 0)
 	l.relay(now, &r)
 	l.provide(now)
 }
@@ -75,7 +78,7 @@ func (l *Leader) applied(now time.Time, r wire.Report) {
 	l.effects.Event(events.ConfigApplied, events.ConfigAppliedData{Time: now.UTC(), Node: r.Node, Revision: r.Revision, Refused: refused.Revision, Reason: refused.Reason})
 }
 
-// limitAnswers is what a report is told of the limits, and of chains.
+// limitAnswers is what a report is told of the limits, and what other nodes relay.
 type limitAnswers struct {
 	limits   map[string]quota.Answer
 	balances []quota.Balance

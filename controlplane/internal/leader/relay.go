@@ -1,0 +1,23 @@
+package leader
+
+import (
+	"maps"
+	"slices"
+	"time"
+
+	"apiproxy.internal/shared/status"
+	"apiproxy.internal/shared/wire"
+)
+
+// relay passes a node's news about chains, and its Wake, to the others at once.
+func (l *Leader) relay(now time.Time, r *wire.Report) {
+	if len(r.Chains) == 0 && !r.Wake {
+		return
+	}
+	news := r.Chains[:min(len(r.Chains), wire.MaxChainNews)]
+	for _, id := range slices.Sorted(maps.Keys(l.nodes)) {
+		if n := l.nodes[id]; id != r.Node && !n.dead && n.last.Epoch == l.epoch && n.last.State != status.Gone {
+			l.answer(now, n, limitAnswers{chains: news, wake: r.Wake}, true)
+		}
+	}
+}
