@@ -183,17 +183,11 @@ func TestStandbyShareAtTheEndOfANode(t *testing.T) {
 // `make sim` runs thousands.
 func TestRandomFaultsOfStandbyPeriods(t *testing.T) {
 	skipUnderRace(t)
-	admitted, ideal := 0, 0
+	var seeds []uint64
 	for seed := range randomRuns(20) {
-		r := Run(RandomStandbyPeriod(seed))
-		if r.First != "" {
-			t.Errorf("seed %d: %s", seed, r.First)
-		}
-		admitted, ideal = admitted+r.Admitted, ideal+r.Ideal
+		seeds = append(seeds, seed)
 	}
-	if admitted < ideal*2/3 {
-		t.Errorf("%d of %d were admitted", admitted, ideal)
-	}
+	neverOverStillServed(t, seeds, RandomStandbyPeriod)
 }
 
 func TestOlderNodeHasNoStandbyShareOfAPeriod(t *testing.T) {

@@ -170,9 +170,14 @@ func TestRandomFaultsOfStandbyShares(t *testing.T) {
 	for seed := range randomRuns(60) {
 		seeds = append(seeds, seed)
 	}
+	neverOverStillServed(t, seeds, RandomStandby)
+}
+
+func neverOverStillServed(t *testing.T, seeds []uint64, random func(seed uint64) Config) {
+	t.Helper()
 	admitted, ideal := 0, 0
 	for _, seed := range seeds {
-		r := Run(RandomStandby(seed))
+		r := Run(random(seed))
 		if r.First != "" {
 			t.Errorf("seed %d: %s", seed, r.First)
 		}
