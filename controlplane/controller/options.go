@@ -147,5 +147,9 @@ func Check(o Options) (*config.Document, []config.Problem, error) {
 	if _, err := readTokens(o.TokensFile); err != nil {
 		return nil, nil, err
 	}
-	return o.Source()
+	doc, warnings, err := o.Source()
+	if err != nil {
+		return nil, warnings, err
+	}
+	return doc, append(warnings, adviseWebhooks(doc)...), nil
 }

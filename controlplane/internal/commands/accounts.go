@@ -127,7 +127,7 @@ func (a *app) suspend(order, what, short, long string, holder func(string) clien
 		},
 	}
 	if order != client.Resume && order != client.Enable {
-		cmd.Flags().DurationVar(&ttl, "for", 0, "`TIME` that it holds; default: until another order")
+		cmd.Flags().Var((*duration)(&ttl), "for", "`TIME` that it holds; default: until another order")
 	}
 	waitFlag(cmd, &wait)
 	a.because(cmd)

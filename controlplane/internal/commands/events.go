@@ -36,7 +36,7 @@ func (a *app) events() *cobra.Command {
 		},
 	}
 	cmd.Flags().BoolVarP(&follow, "follow", "f", false, "go on with what happens, until Ctrl-C")
-	cmd.Flags().DurationVar(&since, "since", 0, "only those of the last `TIME`, such as 10m")
+	cmd.Flags().Var((*duration)(&since), "since", "only those of the last `TIME`, such as 10m")
 	return cmd
 }
 

@@ -118,6 +118,19 @@ func drawWithheld(t *table, all []status.Withheld) {
 	t.line("If the node no longer runs, free its share: apiproxy nodes forget %s", all[0].Node)
 }
 
+// drawOpen lists the providers that have WebSockets, or requests that wait for quota.
+func drawOpen(t *table, all map[string]status.Provider) {
+	names := slices.DeleteFunc(slices.Sorted(maps.Keys(all)), func(name string) bool { return all[name].WebSockets+all[name].Waiting == 0 })
+	if len(names) == 0 {
+		return
+	}
+	t.line("")
+	t.row("PROVIDER", "WEBSOCKETS", "WAITING FOR QUOTA")
+	for _, name := range names {
+		t.row(name, strconv.FormatInt(all[name].WebSockets, 10), strconv.FormatInt(all[name].Waiting, 10))
+	}
+}
+
 func drawStatus(t *table, doc *status.Document) {
 	live := 0
 	for _, n := range doc.Nodes {
@@ -152,6 +165,7 @@ func drawStatus(t *table, doc *status.Document) {
 		}
 		t.row(name, breaker, perSecond(p.RequestsPerSecond), success, p50, p99, hits, p.Credential)
 	}
+	drawOpen(t, doc.Providers)
 	if accounts := accountsOf(doc); len(accounts) > 0 {
 		t.line("")
 		drawAccounts(t, accounts)
