@@ -102,7 +102,7 @@ func partStatus(w *admission.Window, now time.Time, clock int64) period.Status {
 			s.Used = int64(float64(limit) * (1 - float64(part.Level)/float64(full)))
 		}
 	case part.Number != 0: // the leader has told of it
-		s.Used = limit - part.Rest - part.Level
+		s.Used, s.Unspent = max(limit-part.Rest-part.Level-part.Estimates, 0), part.Level+part.Estimates
 		s.End = now.Add(time.Duration(part.Left)).Round(time.Second)
 	}
 	return s

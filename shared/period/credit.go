@@ -22,7 +22,7 @@ func (l *Ledger) Credit() (Credit, bool) {
 	if l.writing.busy {
 		c.Committed += l.writing.drawn
 	}
-	return c, l.closed && !l.writing.contested && (!l.Flushed() || l.period.Spare < l.released)
+	return c, l.closed && !l.writing.contested && (!l.Flushed() || l.writing.spare < l.released)
 }
 
 // Apply is the record to store after the newest of a history, which is oldest first. The

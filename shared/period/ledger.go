@@ -25,8 +25,8 @@ type Ledger struct {
 	others   int64              // what others have reserved in it
 	mine     int64              // what this ledger has
 	free     int64              // of that, what nobody has
-	released int64              // what this one has left spare
-	claimed  int64              // what a clean stop had left spare
+	released int64              // the spare units that are this ledger's: all, after a write of its own
+	claimed  int64              // the spare units that it has taken over from others
 	writing  writing
 	pace     pace
 	standby  standby
@@ -42,6 +42,7 @@ type Ledger struct {
 	held     int64      // sum of accounts' has, where it is above 0
 	owed     int64      // and where it is below
 	demand   int64      // sum of their demand
+	pending  int64      // and of their estimates
 	live     int        // how many are heard
 	users    int        // of those, how many are not idle
 	news     []string   // see News
@@ -58,6 +59,7 @@ type account struct {
 	foreign     int64 // what the node knows of foreign use
 	has         int64 // what it can still spend, with what is under way; below 0 = it owes that
 	demand      int64
+	estimates   int64 // of its requests in flight
 	waits       []*request
 	told        quota.PeriodAnswer
 	answered    time.Time
@@ -75,7 +77,7 @@ func New(p Params, writer string, found quota.PeriodRecord, seq uint64) *Ledger 
 		found.Counted = max(found.Foreign, 0)
 	}
 	l := &Ledger{
-		params: p, period: found, others: found.Reserved, writing: writing{writer: writer, seq: seq, reserved: found.Reserved, foreign: found.Foreign, end: found.End, ownership: found.Ownership},
+		params: p, period: found, others: found.Reserved, writing: writing{writer: writer, seq: seq, reserved: found.Reserved, foreign: found.Foreign, spare: found.Spare, end: found.End, ownership: found.Ownership},
 		accounts: make(map[string]*account), unstored: found.Number == 0,
 	}
 	l.period.Promises = nil
@@ -110,10 +112,10 @@ func (l *Ledger) begin(number int64) {
 	l.standby.roll()
 	l.claimed, l.released, l.unattributed, l.unstored = 0, 0, 0, true
 	l.told, l.next, l.marks = told{}, told{}, [len(l.marks)]mark{}
-	l.others, l.mine, l.free, l.held, l.owed = 0, 0, 0, 0, 0
-	l.writing.reserved, l.writing.foreign, l.writing.end = 0, 0, time.Time{}
+	l.others, l.mine, l.free, l.held, l.owed, l.pending = 0, 0, 0, 0, 0, 0
+	l.writing.reserved, l.writing.foreign, l.writing.spare, l.writing.end = 0, 0, 0, time.Time{}
 	for _, a := range l.accounts {
-		a.granted, a.returned, a.received, a.has = 0, 0, 0, 0
+		a.granted, a.returned, a.received, a.has, a.estimates = 0, 0, 0, 0, 0
 	}
 	for _, r := range l.waiting {
 		r.served = false
@@ -175,12 +177,13 @@ func (l *Ledger) hear(now time.Time, node string, incarnation uint64, obeys bool
 	l.setUser(a, !r.Idle)
 	l.hearPromise(now, a, obeys, r)
 	if r.Number != l.period.Number {
-		r.Level, r.Owed, r.Foreign = 0, 0, 0
+		r.Level, r.Owed, r.Foreign, r.Estimates = 0, 0, 0, 0
 	} else if obeys {
 		l.takeBack(a, r)
 	}
 	l.demand += r.Demand - a.demand
-	a.demand, a.foreign = r.Demand, r.Foreign
+	l.pending += r.Estimates - a.estimates
+	a.demand, a.foreign, a.estimates = r.Demand, r.Foreign, r.Estimates
 	l.hold(a, r.Level-r.Owed+a.granted-a.received)
 	l.wait(a, r.Waits, r.Owed)
 	l.evaluate(now)
@@ -235,6 +238,7 @@ func (l *Ledger) lose(a *account) {
 	l.wait(a, nil, 0)
 	l.live--
 	l.demand -= a.demand
+	l.pending, a.estimates = l.pending-a.estimates, 0
 	l.held -= max(a.has, 0)
 }
 

@@ -49,6 +49,7 @@ type part struct {
 	answer      quota.PeriodAnswer
 	number      int64
 	level       int64
+	paid        int64
 	received    int64
 	returned    int64
 	total       int64
@@ -134,7 +135,7 @@ func (m *model) news(leader int) {
 }
 
 func (n *part) begin(number int64) {
-	n.number, n.level, n.received, n.returned, n.total = number, 0, 0, 0, 0
+	n.number, n.level, n.paid, n.received, n.returned, n.total = number, 0, 0, 0, 0, 0
 	n.share.roll()
 }
 
@@ -172,8 +173,16 @@ func (m *model) spend(n *part) {
 		}
 		n.level -= cost
 		m.spent[n.number] += cost
+		n.paid += cost
 		return true
 	})
+}
+
+// refund gives back a part of what the node has paid in this period.
+func (m *model) refund(n *part, sixteenths int64) {
+	back := n.paid / 16 * sixteenths
+	n.paid, n.level = n.paid-back, n.level+back
+	m.spent[n.number] -= back
 }
 
 // store lets a leader try the write that it has begun, and tells it what the store has,
@@ -270,6 +279,7 @@ func runModel(t *rapid.T) *model {
 			m.pass(time.Duration(rapid.Int64Range(0, int64(20*time.Second)).Draw(t, "time")))
 		},
 		"request": func(t *rapid.T) { m.request(node(t), rapid.Int64Range(1, m.highest/3+1).Draw(t, "cost")) },
+		"refund":  func(t *rapid.T) { m.refund(node(t), rapid.Int64Range(1, 16).Draw(t, "sixteenths")) },
 		"report":  func(t *rapid.T) { m.report(node(t), leader(t)) },
 		"news":    func(t *rapid.T) { m.news(leader(t)) },
 		"answer": func(t *rapid.T) {

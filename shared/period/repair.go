@@ -28,8 +28,8 @@ func (l *Ledger) Repair(now time.Time, r quota.PeriodReport) {
 	}
 	before, p := l.used(), &l.period
 	if r.Total > l.others {
-		l.others = r.Total + l.claimed
-		p.Spare, l.claimed = 0, 0 // a later leader had claimed it
+		l.others = r.Total + max(l.claimed-min(l.released, p.Spare), 0)
+		p.Spare, l.claimed, l.released = 0, 0, 0 // a later leader had claimed it
 	}
 	if l.related == nil { // no other name counts for it
 		r.Carried = p.Carried

@@ -79,7 +79,7 @@ func leave(all []*request) {
 // free. It returns how much has to be reserved for them.
 func (l *Ledger) serve() (missing int64) {
 	l.waiting = slices.DeleteFunc(l.waiting, func(r *request) bool { return r.gone })
-	free, rest := l.spendable(), max(l.reachable(), 0)
+	free, rest := l.spendable(), max(l.reachable(), 0)+l.period.Spare
 	for _, r := range l.waiting {
 		switch {
 		case r.served:
@@ -122,7 +122,7 @@ const mostPiece = quota.MaxCapacity / quota.Token * unit / 10
 // of it by demand. 0 where that would be no more than a few requests, and when the total
 // is nearly spent: then everything is where all can ask for it.
 func (l *Ledger) piece(a *account) int64 {
-	if !a.user || l.retired || l.reachable() < 2*l.most() {
+	if !a.user || l.retired || l.reachable()+l.period.Spare < 2*l.most() {
 		return 0
 	}
 	part := 1 / float64(4*l.users)
@@ -157,7 +157,7 @@ func (l *Ledger) answer(now time.Time, a *account) (quota.PeriodAnswer, bool) {
 		Number: l.period.Number, Granted: a.granted, Left: int64(l.period.End.Sub(a.heard)), Keep: piece + piece/2,
 		Rest:  max(l.reachable()+a.holder.stranded()+l.free+l.period.Spare+l.carried.held+l.held-max(a.has, 0), 0),
 		Total: l.others + l.mine, Usual: l.params.Usual, Foreign: l.period.Foreign,
-		Carried: l.period.Carried, Corrected: l.period.Corrected,
+		Carried: l.period.Carried, Corrected: l.period.Corrected, Estimates: l.pending - a.estimates,
 	}
 	t := &a.told
 	news := x.Granted != t.Granted || x.Number != t.Number || x.Foreign != t.Foreign && !l.retired || x.Keep < t.Keep/2 || x.Keep > 2*t.Keep ||

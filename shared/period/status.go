@@ -9,7 +9,7 @@ type Status struct {
 	Limit   int64
 	Used    int64 // in this period: ours, with what was lost in crashes, and foreign use
 	Foreign int64 // of that, what others used
-	Unspent int64 // reserved: free, or at nodes that are heard
+	Unspent int64 // reserved: free, at nodes that are heard, or estimated for requests in flight
 	Free    int64
 	Standby int64 // not reserved: what nodes may draw without a leader
 	// Forecast is when all will be spent at the pace of the last day, or of the last hour
@@ -23,12 +23,13 @@ func (l *Ledger) used() int64 { return l.spent() + l.period.Foreign }
 // Status is the window at now.
 func (l *Ledger) Status(now time.Time) Status {
 	l.advance(now)
-	used := l.used() - l.carried.held
-	pace := l.pace.perSecond(now, l.used(), counts(l.length(now)))
+	pending := min(l.pending, max(l.used()-l.carried.held, 0)) // an operator may have lowered the total
+	used := l.used() - l.carried.held - pending
+	pace := l.pace.perSecond(now, l.used()-pending, counts(l.length(now)))
 	return Status{
 		Number: l.period.Number, End: l.period.End, Limit: l.params.Limit,
 		Used:    used,
-		Foreign: l.period.Foreign - l.period.Carried + l.carried.foreign, Unspent: l.free + l.held + l.carried.held, Free: l.free,
+		Foreign: l.period.Foreign - l.period.Carried + l.carried.foreign, Unspent: l.free + l.held + l.carried.held + pending, Free: l.free,
 		Standby:  l.standby.withheld + l.carried.standby.withheld,
 		Forecast: forecast(now, l.params.Limit-used, pace, l.period.End),
 	}

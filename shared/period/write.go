@@ -22,6 +22,7 @@ type writing struct {
 
 	// What the store has of the period.
 	reserved, foreign int64
+	spare             int64
 	end               time.Time
 	ownership         *quota.Ownership
 	wrote             time.Time // when the last write began
@@ -39,15 +40,17 @@ func (l *Ledger) Write(now time.Time) (r quota.PeriodRecord, seq uint64, ok bool
 	if w.busy || !l.closed && (!l.open || l.awaitsPredecessors()) {
 		return r, 0, false
 	}
-	amount, s := l.wanted(), &l.standby
+	need, s := l.wanted(), &l.standby
 	told := l.period.Foreign != w.foreign && !l.retired || !l.period.Told.IsZero() && !l.period.End.Equal(w.end)
 	news := l.others+l.mine > w.reserved || l.period.Ownership != w.ownership && !l.isBlank() || told && now.Sub(w.wrote).Abs() >= noteEvery
-	if w.claim = l.period.Spare; l.closed || l.dormant() {
-		news = news || told || l.free > 0
-		l.released += l.free
-		l.period.Spare, l.free, w.claim = l.period.Spare+l.free, 0, 0
+	surplus := l.surplus(now, need)
+	l.free, l.released, l.period.Spare = l.free-surplus, l.released+surplus, l.period.Spare+surplus
+	news = news || surplus > 0 || told && (l.closed || l.dormant()) || l.period.Spare != w.spare && !l.closed
+	if w.claim = 0; need > 0 { // what exceeds the limit has to be free, and stay so: see spendable
+		w.claim = min(l.period.Spare, need+max(l.standby.withheld+l.carried.standby.withheld-l.rest(), 0))
 	}
-	if amount == 0 && !news && !s.recalling && w.since.IsZero() && now.Sub(s.planned).Abs() < planEvery {
+	amount := max(min(need-w.claim, l.reachable()), 0)
+	if amount+w.claim == 0 && !news && !s.recalling && w.since.IsZero() && now.Sub(s.planned).Abs() < planEvery {
 		return r, 0, false
 	}
 	plan := l.planPromises(now, amount)
@@ -73,7 +76,20 @@ func (l *Ledger) dormant() bool {
 	return l.IsIdle() || l.retired && !slices.ContainsFunc(l.waiting, func(r *request) bool { return !r.served })
 }
 
-// wanted is how much the next write should reserve.
+// surplus is how many free units to store as spare. Refunded estimates can be far more than a
+// crash may lose; they stay for a moment, to save a write if requests follow.
+func (l *Ledger) surplus(now time.Time, need int64) int64 {
+	if l.closed || l.dormant() {
+		return l.free
+	}
+	surplus := l.spendable() - max(l.most()-l.held, 0)
+	if need > 0 || surplus < unit || now.Sub(l.writing.wrote).Abs() < noteEvery {
+		return 0
+	}
+	return surplus
+}
+
+// wanted is how much the next write should add to what is free.
 func (l *Ledger) wanted() int64 {
 	if l.closed {
 		return 0
@@ -85,7 +101,7 @@ func (l *Ledger) wanted() int64 {
 	if unspent := l.free + l.held; !l.retired && (amount > 0 || unspent < l.most()/2) {
 		amount = max(amount, l.most()-unspent)
 	}
-	return max(min(amount-l.period.Spare, l.reachable()), min(l.period.Spare, 1))
+	return amount
 }
 
 // Stored says what the store has, after a write was tried: whatever became of it.
@@ -93,10 +109,14 @@ func (l *Ledger) Stored(now time.Time, found quota.PeriodRecord, seq uint64) {
 	l.advance(now)
 	w := &l.writing
 	ours := w.busy && found.Writer == w.writer && found.Write == w.count
-	w.contested = w.contested || l.released > 0 && found.Writer != w.writer
+	w.contested = !ours && (w.contested || l.released > 0 && found.Writer != w.writer)
 	foreign := seq != w.seq && found.Writer != w.writer
+	if foreign {
+		l.released = 0
+	}
 	// Without entries it may be from a release that drops them.
 	outdated := !ours && (found.Promises == nil || w.reserved > 0 && (found.Number < l.period.Number || found.Number == l.period.Number && found.Reserved < w.reserved))
+	unchanged := seq == w.seq && !ours
 	if w.busy, w.seq = false, seq; ours || foreign {
 		w.since = time.Time{}
 	}
@@ -112,11 +132,13 @@ func (l *Ledger) Stored(now time.Time, found quota.PeriodRecord, seq uint64) {
 			claimed := min(w.claim, l.period.Spare) // Repair may have voided it
 			l.mine += w.amount + w.drawn
 			l.free += w.amount + claimed
-			l.claimed += claimed
-			l.released = max(l.released-claimed, 0)
+			l.claimed += max(l.period.Spare-l.released, 0)
+			l.released = l.period.Spare - claimed
 			w.ownership = w.sent
 		}
-		if l.period.Spare = 0; found.Reserved >= l.others+l.mine {
+		if found.Reserved < l.others+l.mine {
+			l.period.Spare = 0
+		} else if !unchanged { // else the next write has what this one has released
 			l.period.Spare = found.Spare
 		}
 		l.others = max(l.others, found.Reserved-l.mine)
@@ -127,9 +149,9 @@ func (l *Ledger) Stored(now time.Time, found quota.PeriodRecord, seq uint64) {
 		if l.period.Told.IsZero() && !found.Told.IsZero() {
 			l.period.End, l.period.Told = found.End, found.Told
 		}
-		w.reserved, w.foreign, w.end = found.Reserved, found.Foreign, found.End
+		w.reserved, w.foreign, w.spare, w.end = found.Reserved, found.Foreign, found.Spare, found.End
 	} else { // of a period that is over, or there is none
-		w.reserved, w.foreign, w.end = 0, 0, time.Time{}
+		w.reserved, w.foreign, w.spare, w.end = 0, 0, 0, time.Time{}
 	}
 	l.carry(now)
 	l.serve()

@@ -22,7 +22,7 @@ type PeriodRecord struct {
 	Writer   string    `json:"writer"`            // the process that wrote it
 	Write    uint64    `json:"write"`             // and its number there
 
-	// Spare is the part of Reserved that a clean stop left unspent. The next write claims it.
+	// Spare is the part of Reserved that is unspent and nobody's. A write claims what it needs.
 	Spare int64 `json:"spare,omitempty"`
 	// Carried and Counted are parts of Foreign, so that releases without them keep the total:
 	// what the account used under other names, and what the provider's counters have added.
@@ -59,6 +59,8 @@ type PeriodReport struct {
 	Idle bool `json:"i,omitempty"`
 	// Recap says that the figures are an earlier leader's, although the node obeys this one.
 	Recap bool `json:"r,omitempty"`
+	// Estimates is what requests in flight have taken and may give back.
+	Estimates int64 `json:"e,omitempty"`
 }
 
 // PeriodCount is what an answer of a provider tells of such a window.
@@ -85,12 +87,14 @@ type PeriodAnswer struct {
 	Corrected int64 `json:"v,omitempty"`
 	// Standby is the response to PeriodReport.Standby.
 	Standby *PromiseAnswer `json:"s,omitempty"`
+	// Estimates is the sum of the other nodes' PeriodReport.Estimates.
+	Estimates int64 `json:"e,omitempty"`
 }
 
 // Sane is the report with everything in its range.
 func (r PeriodReport) Sane() PeriodReport {
 	r.Number = clamp(r.Number, Forever)
-	for _, x := range []*int64{&r.Received, &r.Returned, &r.Level, &r.Owed, &r.Demand, &r.Total} {
+	for _, x := range []*int64{&r.Received, &r.Returned, &r.Level, &r.Owed, &r.Demand, &r.Total, &r.Estimates} {
 		*x = clamp(*x, MaxTotal)
 	}
 	r.Foreign = min(max(r.Foreign, -MaxTotal), MaxTotal)
@@ -107,7 +111,7 @@ func (r PeriodReport) Sane() PeriodReport {
 // Sane is the answer with everything in its range.
 func (a PeriodAnswer) Sane() PeriodAnswer {
 	a.Number, a.Left = clamp(a.Number, Forever), clamp(a.Left, Forever)
-	for _, x := range []*int64{&a.Granted, &a.Keep, &a.Rest, &a.Total, &a.Usual} {
+	for _, x := range []*int64{&a.Granted, &a.Keep, &a.Rest, &a.Total, &a.Usual, &a.Estimates} {
 		*x = clamp(*x, MaxTotal)
 	}
 	a.Foreign = min(max(a.Foreign, -MaxTotal), MaxTotal)

@@ -18,6 +18,9 @@ const (
 // of what there is instead.
 func (w *Window) deposit(now int64, m *protocol.Meter, i int) config.Units {
 	cost := m.Deposit(i)
+	if m.Measures() && cost > m.Least(i) {
+		w.Part.ExpectRefunds()
+	}
 	if w.Most > nodeCapacity {
 		cost = min(cost, max(maxDeposit, m.Least(i)))
 	}

@@ -276,13 +276,14 @@ func (q *queue) waited() uint64 {
 	return q.served + uint64(q.asks.Len())
 }
 
-// refuse ends the waiting of those who want more than that, unless they can wait for the reset.
-func (q *queue) refuse(most, reset int64) {
+// refuse ends the waiting of those who want more than that, unless they can wait for refunds
+// or for the reset.
+func (q *queue) refuse(most, refunds, reset int64) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	for e := q.asks.Front(); e != nil; {
 		a := askAt(e)
-		if e = e.Next(); a.cost > most && (!a.patient || a.until < reset) {
+		if e = e.Next(); a.cost > most && (!a.patient || a.until < reset && a.cost-refunds > most) {
 			q.remove(a)
 			close(a.done)
 		}

@@ -143,7 +143,8 @@ func (p *Period) revive(now int64) {
 	p.outdated.Store(true)
 }
 
-// reviewUse reports whether the part is idle. A debt that can be paid keeps it in use.
+// reviewUse reports whether the part is idle. A debt that can be paid keeps it in use, as does an
+// estimate that is not settled.
 func (p *Period) reviewUse(now int64) (idle bool) {
 	a := &p.queue.activity
 	if a.roster == nil {
@@ -151,7 +152,7 @@ func (p *Period) reviewUse(now int64) (idle bool) {
 	}
 	waiting, _ := p.queue.waiting()
 	owes := p.piece.Load().bucket.Balance(now) < 0 && p.elsewhere.Load() > 0
-	if a.review(now, waiting || owes, p.alone || a.isLed(now)); a.isIdle() {
+	if a.review(now, waiting || owes || p.piece.Load().estimates.Load() > 0, p.alone || a.isLed(now)); a.isIdle() {
 		p.answer.Keep = 0
 	}
 	return a.isIdle()

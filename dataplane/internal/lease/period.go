@@ -20,6 +20,8 @@ type Period struct {
 	elsewhere atomic.Int64 // what the node may still get in this period, beside the piece
 	listens   atomic.Int64 // from then on answers of the provider are worth reading
 	outdated  atomic.Bool  // the part was idle, and the leader has not responded since
+	refunds   atomic.Bool  // see Window.ExpectRefunds
+	pending   atomic.Int64 // estimates of requests in flight at other nodes
 
 	mu       sync.Mutex
 	answer   quota.PeriodAnswer // newest
@@ -49,6 +51,8 @@ type piece struct {
 	began  int64         // when the node heard of it; math.MinInt64 if it may be older
 	bucket *limit.Bucket // of micro-units, which earns nothing
 	end    atomic.Int64
+	// estimates are the charges that are not settled yet, if refunds are expected.
+	estimates atomic.Int64
 }
 
 // micro is how many micro-tokens a thousandth of a unit is: a token is a unit.
@@ -81,6 +85,7 @@ func (p *Period) begin(now, number, end int64) {
 	x.finish(end)
 	p.received, p.returned, p.total = 0, 0, 0
 	p.draws.roll()
+	p.pending.Store(0)
 	p.piece.Store(x)
 }
 
@@ -98,12 +103,17 @@ func (p *Period) take(now, cost int64) (Charge, limit.Decision) {
 }
 
 func (p *Period) grant(now, tokens int64) (Charge, limit.Decision) {
-	b := p.piece.Load().bucket
-	d := p.describe(now, tokens/micro, b.TakeAmount(now, tokens))
+	x := p.piece.Load()
+	d := x.bucket.TakeAmount(now, tokens)
 	if !d.OK {
-		return Charge{}, d
+		return Charge{}, p.describe(now, tokens/micro, d)
 	}
-	return Charge{bucket: b, queue: &p.queue, cost: tokens / micro}, d
+	c := Charge{bucket: x.bucket, queue: &p.queue, cost: tokens / micro}
+	if c.cost > 0 && p.refunds.Load() {
+		c.estimates = &x.estimates
+		x.estimates.Add(c.cost)
+	}
+	return c, p.describe(now, c.cost, d)
 }
 
 func (p *Period) level(now int64) int64 {
@@ -123,9 +133,9 @@ func (p *Period) describe(now, cost int64, d limit.Decision) limit.Decision {
 	d.Reset, d.RetryAfter = left+left/quota.Drift, 0
 	switch {
 	case d.OK && cost <= d.Remaining*1000: // the same again
-	case p.Spent(now, cost):
+	case p.needsReset(now, cost):
 		d.RetryAfter = d.Reset
-	case !d.OK:
+	case !d.OK, p.Spent(now, cost):
 		d.RetryAfter = quota.Second
 	}
 	return d
@@ -136,6 +146,12 @@ func (p *Period) Spent(now, cost int64) bool {
 	x := p.piece.Load()
 	return now < x.end.Load() && !p.outdated.Load() && cost > p.elsewhere.Load()+x.bucket.Level(now)/micro
 }
+
+// estimates is what requests in flight at all nodes may give back.
+func (p *Period) estimates() int64 { return p.pending.Load() + p.piece.Load().estimates.Load() }
+
+// needsReset is Spent even if all estimates are refunded.
+func (p *Period) needsReset(now, cost int64) bool { return p.Spent(now, cost-p.estimates()) }
 
 // patience is how long a request waits for units. It is a few milliseconds mostly. But
 // what is handed out has to be on a disk before, and some disks are slow at times: rather
@@ -157,7 +173,7 @@ func (p *Period) estimate(now, cost, arrived int64) int64 {
 // turn is the time until a request is served that has so much ahead of it.
 func (p *Period) turn(now, cost, ahead int64) int64 {
 	switch {
-	case p.Spent(now, cost+ahead):
+	case p.needsReset(now, cost+ahead):
 		return quota.Stretch(p.piece.Load().end.Load() - now)
 	case p.alone || now-max(p.answered, p.expected, p.started) < failover: // a leader is there, or expected
 		return 0
@@ -207,7 +223,7 @@ func (p *Period) UrgentAt() int64 {
 // hear of it until then.
 func (p *Period) awaitsReset(now int64) bool {
 	cost, patient := p.queue.first()
-	return patient && p.Spent(now, cost/micro)
+	return patient && p.needsReset(now, cost/micro)
 }
 
 // Report is the next report. What it returns is out of the bucket.
@@ -241,7 +257,7 @@ func (p *Period) Report(now int64, urgent bool) quota.PeriodReport {
 		Demand: whole(max(p.demand.fast, p.demand.slow)) / micro,
 		Waits:  waits, Total: p.total, Foreign: p.answer.Foreign, Count: p.count(now, x.number),
 		Carried: p.answer.Carried, Corrected: p.answer.Corrected, Standby: p.draws.report(now),
-		Idle: idle, Recap: p.recap,
+		Idle: idle, Recap: p.recap, Estimates: x.estimates.Load(),
 	}
 }
 
@@ -274,6 +290,7 @@ func (p *Period) Apply(now, nonce int64, a quota.PeriodAnswer) {
 	if nonce >= p.answered {
 		p.answered, p.answer = nonce, a
 		p.elsewhere.Store(a.Rest)
+		p.pending.Store(a.Estimates)
 		p.outdated.Store(false)
 		x.finish(end)
 		p.late = now >= end
@@ -287,7 +304,7 @@ func (p *Period) Apply(now, nonce int64, a quota.PeriodAnswer) {
 	}
 	if now < end {
 		p.redescribe(now)
-		p.queue.refuse(p.answer.Rest*micro+x.bucket.Level(now), end)
+		p.queue.refuse(p.answer.Rest*micro+x.bucket.Level(now), min(p.estimates(), quota.MaxCapacity/micro)*micro, end)
 	}
 }
 
@@ -317,6 +334,8 @@ type PeriodStatus struct {
 	Rest    int64 // what there is for the node beside, by the newest answer
 	Left    int64 // nanoseconds until the boundary
 	Foreign int64 // see quota.PeriodRecord
+	// Estimates are what requests in flight at all nodes have taken and may give back.
+	Estimates int64
 }
 
 // Status is the part at now. It changes nothing.
@@ -324,5 +343,5 @@ func (p *Period) Status(now int64) PeriodStatus {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	x := p.piece.Load()
-	return PeriodStatus{Number: x.number, Level: x.bucket.Level(now) / micro, Rest: p.elsewhere.Load(), Left: max(p.answered+p.answer.Left-now, x.end.Load()-now, 0), Foreign: p.answer.Foreign}
+	return PeriodStatus{Number: x.number, Level: x.bucket.Level(now) / micro, Rest: p.elsewhere.Load(), Left: max(p.answered+p.answer.Left-now, x.end.Load()-now, 0), Foreign: p.answer.Foreign, Estimates: p.estimates()}
 }

@@ -2,6 +2,7 @@ package lease
 
 import (
 	"math"
+	"sync/atomic"
 
 	"apiproxy.internal/dataplane/internal/limit"
 	"apiproxy.internal/shared/quota"
@@ -89,7 +90,7 @@ func (l *Lease) HandOver(to *Lease) {
 		return
 	}
 	l.successor.Store(NewBucketWindow(nil, to))
-	l.queue.refuse(-1, limit.Never)
+	l.queue.refuse(-1, 0, limit.Never)
 }
 
 // current is the window under its newest name.
@@ -106,6 +107,13 @@ func (w *Window) current() *Window {
 
 // IsLocalBucket reports whether the window is a bucket of a node that is on its own.
 func (w *Window) IsLocalBucket() bool { return w.supply != nil && w.lease == nil }
+
+// ExpectRefunds says that costs are estimates. A period that only they exhaust is not spent.
+func (w *Window) ExpectRefunds() {
+	if p := w.period; p != nil && !p.refunds.Load() {
+		p.refunds.Store(true)
+	}
+}
 
 // maxCost is more than any window has at once.
 const maxCost = quota.MaxTotal + 1
@@ -255,6 +263,8 @@ type Charge struct {
 	lane   *lane         // whose pace was charged; nil = none
 	cost   int64
 	free   int64 // when the slots are free again; 0 = the request is not written yet
+	// estimates has the cost until it is settled; nil = it is no estimate.
+	estimates *atomic.Int64
 }
 
 // Written says that the request was written to the upstream. Slots of a sliding window stay
@@ -279,6 +289,10 @@ func (c *Charge) Settle(now, cost int64) {
 		c.bucket.RefundAmount((c.cost - cost) * micro)
 	case cost > c.cost:
 		c.bucket.Owe(now, (cost-c.cost)*micro)
+	}
+	if c.estimates != nil {
+		c.estimates.Add(-c.cost)
+		c.estimates = nil
 	}
 	if c.lane != nil && cost != c.cost {
 		c.lane.refund((c.cost - cost) * micro)

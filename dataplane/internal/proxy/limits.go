@@ -5,6 +5,7 @@ import (
 
 	"apiproxy.internal/dataplane/internal/admission"
 	"apiproxy.internal/dataplane/internal/outcome"
+	"apiproxy.internal/shared/config"
 )
 
 // takeFairness asks the limits that hold whatever the provider, before the cache is asked.
@@ -99,7 +100,10 @@ func (p *Proxy) refuseQuota(x *exchange) bool {
 		r.detail, r.retryAfter = noLease, int64(time.Second) // a controller that is heard gives one at once
 	case admission.Exhausted:
 		if w != nil {
-			r.detail = w.Refusal(by.Cost, by.Remaining, time.Now().Add(time.Duration(w.Part.Status(p.Clock()).Left)))
+			s := w.Part.Status(p.Clock())
+			if r.detail = w.Refusal(by.Cost, by.Remaining, time.Now().Add(time.Duration(s.Left))); s.Estimates > 0 {
+				r.detail += "; requests in flight have reserved " + config.Units(s.Estimates).String() + " and return what they do not use"
+			}
 		}
 		if x.ticket.Yields() {
 			r.detail += "; this caller has had its share, and the rest is for callers with a higher priority or less traffic"
