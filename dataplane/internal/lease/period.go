@@ -110,7 +110,7 @@ func (p *Period) grant(now, tokens int64) (Charge, limit.Decision) {
 	}
 	c := Charge{bucket: x.bucket, queue: &p.queue, cost: tokens / micro}
 	if c.cost > 0 && p.refunds.Load() {
-		c.estimates = &x.estimates
+		c.free = unsettled
 		x.estimates.Add(c.cost)
 	}
 	return c, p.describe(now, c.cost, d)
@@ -145,6 +145,13 @@ func (p *Period) describe(now, cost int64, d limit.Decision) limit.Decision {
 func (p *Period) Spent(now, cost int64) bool {
 	x := p.piece.Load()
 	return now < x.end.Load() && !p.outdated.Load() && cost > p.elsewhere.Load()+x.bucket.Level(now)/micro
+}
+
+func (c *Charge) settleEstimate() {
+	if x := c.queue.source.(*Period).piece.Load(); x.bucket == c.bucket { // else its period is over
+		x.estimates.Add(-c.cost)
+	}
+	c.free = 0
 }
 
 // estimates is what requests in flight at all nodes may give back.

@@ -2,7 +2,6 @@ package lease
 
 import (
 	"math"
-	"sync/atomic"
 
 	"apiproxy.internal/dataplane/internal/limit"
 	"apiproxy.internal/shared/quota"
@@ -263,9 +262,11 @@ type Charge struct {
 	lane   *lane         // whose pace was charged; nil = none
 	cost   int64
 	free   int64 // when the slots are free again; 0 = the request is not written yet
-	// estimates has the cost until it is settled; nil = it is no estimate.
-	estimates *atomic.Int64
 }
+
+// unsettled as Charge.free marks an estimate in a period. A field of its own would double the stack
+// of each connection.
+const unsettled = -1
 
 // Written says that the request was written to the upstream. Slots of a sliding window stay
 // taken until then, or until Settle, and for one window more.
@@ -290,9 +291,8 @@ func (c *Charge) Settle(now, cost int64) {
 	case cost > c.cost:
 		c.bucket.Owe(now, (cost-c.cost)*micro)
 	}
-	if c.estimates != nil {
-		c.estimates.Add(-c.cost)
-		c.estimates = nil
+	if c.free == unsettled {
+		c.settleEstimate()
 	}
 	if c.lane != nil && cost != c.cost {
 		c.lane.refund((c.cost - cost) * micro)
