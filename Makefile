@@ -40,9 +40,11 @@ skips: ## what this machine lacks, and which tests are left out for it
 	@[ "$$(id -u)" = 0 ] || echo "SKIP: not root; the tests with a full disk are left out"
 
 # Many tests wait more than they compute, so more of them run at once than there are processors.
+# The longest suites begin first, or they would end alone.
+LONGEST := ./loadtest/sim ./loadtest/e2e/process ./loadtest/e2e/cluster
 unit: ## all tests
-	@echo "building and running the tests; the first time building takes minutes"
-	go test -count=1 -p $$((2 * $$(getconf _NPROCESSORS_ONLN))) $(TESTFLAGS) $(or $(PACKAGES),work)
+	@echo "building and running the tests; the first results take a minute or two, and the first build minutes more"
+	go test -count=1 -p $$((2 * $$(getconf _NPROCESSORS_ONLN))) $(TESTFLAGS) $(or $(PACKAGES),$(LONGEST) work)
 
 # Packages in which the detector has nothing to see: their tests start programs or scripts of
 # their own, or do one thing after the other.
