@@ -19,7 +19,7 @@ func (b backend) SetUsed(ctx context.Context, name httpapi.WindowName, used conf
 		return nil, fmt.Errorf("%w: no budget has this caller, provider and window; apiproxy budgets shows those that there are", httpapi.ErrUnknown)
 	}
 	if !found {
-		return nil, fmt.Errorf("%w: no account has this window; /api/v1/accounts shows those that there are", httpapi.ErrUnknown)
+		return nil, fmt.Errorf("%w: no such provider, account and window; apiproxy accounts or /api/v1/accounts shows those that there are", httpapi.ErrUnknown)
 	}
 	if w.Kind != config.Period {
 		return nil, fmt.Errorf("%w: the window %s earns its units all the time; only one that begins anew has a sum that can be set", httpapi.ErrConflict, w.Of)

@@ -84,8 +84,8 @@ func (c *Controller) seed(ctx context.Context) error {
 	case len(differs) == 0:
 		last = c.describeSeed(doc)
 	case last == c.describeSeed(doc):
-		c.log.Warn("the configuration file differs from what is published and is ignored; apiproxy config apply publishes it", "differences", fmt.Sprint(differs),
-			"caution", "that undoes changes made at run time; try --dry-run first")
+		c.log.Warn("the configuration file differs from what is published and is ignored; apiproxy config apply publishes it",
+			"caution", "that undoes changes made at run time; try --dry-run first", "differences", fmt.Sprint(differs))
 	default:
 		c.log.Warn("the configuration file differs from what is published and is ignored; SIGHUP publishes it", "differences", fmt.Sprint(differs))
 	}

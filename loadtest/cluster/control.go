@@ -3,8 +3,10 @@ package cluster
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"path/filepath"
+	"strings"
 	"time"
 
 	"apiproxy.internal/controlplane/controller"
@@ -44,6 +46,9 @@ func (c *Cluster) StartController() error {
 		return err
 	}
 	if err := started.Start(context.Background()); err != nil {
+		if strings.HasPrefix(err.Error(), "--listen ") { // here that flag is the nodes'
+			return fmt.Errorf("--control-listen %s: %w; stop what uses the port or choose another address", co.Listen, errors.Unwrap(err))
+		}
 		return err
 	}
 	c.Controller = started

@@ -172,6 +172,18 @@ func (a *app) showAccounts(cmd *cobra.Command, draw func(*table, []client.Accoun
 	})
 }
 
+// usedWords also names what is reserved of a period, if estimates in flight make that matter.
+func usedWords(w *status.Window) string {
+	if w.Limit <= 0 {
+		return units(w.Used)
+	}
+	used := units(w.Used) + ", " + percent(w.Used/w.Limit)
+	if w.ResetsAt != nil && w.Reserved >= w.Limit/20 {
+		used += ", " + units(w.Reserved) + " reserved"
+	}
+	return used
+}
+
 func drawAccounts(t *table, accounts []client.Account) {
 	t.row("ACCOUNT", "STATE", "WINDOW", "USED", "LIMIT", "BEGINS ANEW", "SPENT BY")
 	for _, a := range accounts {
@@ -180,10 +192,7 @@ func drawAccounts(t *table, accounts []client.Account) {
 			state = "breaker open"
 		}
 		for _, w := range a.Windows {
-			used := units(w.Used)
-			if w.Limit > 0 {
-				used += ", " + percent(w.Used/w.Limit)
-			}
+			used := usedWords(&w)
 			if w.Closed != nil {
 				used += ", closed by the provider" + closedWords(w.Closed)
 			}

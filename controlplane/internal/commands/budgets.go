@@ -92,7 +92,7 @@ func drawBudgetWindows(t *table, budgets []status.Budget) {
 			if !w.Enforced {
 				limit += ", not enforced"
 			}
-			t.row(name, w.Name, units(w.Used)+", "+percent(w.Used/w.Limit), limit, moment(w.ResetsAt), moment(w.Forecast))
+			t.row(name, w.Name, usedWords(&w.Window), limit, moment(w.ResetsAt), moment(w.Forecast))
 			name = ""
 		}
 	}

@@ -174,7 +174,7 @@ func judge(p *config.Provider, cheap probe, r *http.Response, text []byte) verdi
 func judgeRefusal(p *config.Provider, errorType string) (problem, advice string) {
 	switch errorType {
 	case "credential_missing":
-		return "key", "the node has no usable key; set " + cmp.Or(keyPlace(p), "the accounts' keys") + " where it starts, and see apiproxy keys"
+		return "key", "the node's key is missing, disabled or rejected; see apiproxy keys, and set " + cmp.Or(keyPlace(p), "the accounts' keys") + " where it starts"
 	case "timeout", "connection_refused", "connect_failure", "connection_broken", "ssl_error", "loop":
 		return "host", "the node gets no response from " + p.Upstream + "; check upstream, and run dataplane --diagnose there"
 	case "rate_limit", "over_plan":

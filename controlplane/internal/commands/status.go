@@ -220,8 +220,10 @@ func breakerWords(b status.Breaker) string {
 		return state
 	}
 	state += ", held by " + b.Forced.Author
-	if !b.Forced.Until.IsZero() {
-		state += " until " + b.Forced.Until.Local().Format("15:04:05")
+	if until := b.Forced.Until; time.Until(until) > 12*time.Hour {
+		state += " until " + moment(&until)
+	} else if !until.IsZero() {
+		state += " until " + until.Local().Format("15:04:05")
 	}
 	return state
 }

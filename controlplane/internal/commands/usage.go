@@ -1,6 +1,7 @@
 package commands
 
 import (
+	"cmp"
 	"slices"
 	"strconv"
 	"strings"
@@ -88,6 +89,13 @@ func usageTable(t *table, by string, rows []client.UsageRow) {
 	}
 	if by == "cost" {
 		head = append(head, "RULE")
+	}
+	if by == "caller" { // who spent most comes first
+		slices.SortStableFunc(rows, func(a, b client.UsageRow) int {
+			x, _ := a.Charged.Float64()
+			y, _ := b.Charged.Float64()
+			return cmp.Or(cmp.Compare(a.Unit, b.Unit), cmp.Compare(y, x))
+		})
 	}
 	t.row(head...)
 	for _, r := range rows {

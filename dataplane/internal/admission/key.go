@@ -91,12 +91,16 @@ func (p *Provider) HasKey(now int64) bool {
 
 // NoKey tells a caller why none of the provider's keys is used.
 func (p *Provider) NoKey(now int64) string {
+	why := "all keys of the provider are disabled by an operator; apiproxy keys says why"
 	for _, a := range p.Accounts {
 		for _, k := range a.Keys {
-			if k.State(now) == status.KeyRejected {
+			switch k.State(now) {
+			case status.KeyMissing:
+				why = "the keys of the provider are disabled by an operator or missing at this node; apiproxy keys says which"
+			case status.KeyRejected:
 				return k.rejected.Explain("the provider has rejected its key") + "; it is tried again within minutes, and apiproxy keys says which it is"
 			}
 		}
 	}
-	return "all keys of the provider are disabled by an operator; apiproxy keys says why"
+	return why
 }
