@@ -69,6 +69,7 @@ type Lease struct {
 	until    int64 // the end of the lease
 	aged     bool  // held.Aged since renewed
 	asked    int64 // the newest urgent report
+	changed  int64 // when a thin limit last went to another leader, or on standby; see handover
 	waiting  bool  // for its answer
 	leaving  bool
 	demand   demand
@@ -78,7 +79,7 @@ type Lease struct {
 // New returns a lease that holds nothing and refuses all. Its bucket signals
 // lowWater when the node should look at UrgentAt.
 func New(now int64, lowWater chan<- struct{}) *Lease {
-	l := &Lease{start: now, asked: math.MinInt64 / 2, demand: demand{at: now, active: math.MinInt64 / 2}}
+	l := &Lease{start: now, asked: math.MinInt64 / 2, changed: math.MinInt64 / 2, demand: demand{at: now, active: math.MinInt64 / 2}}
 	l.bucket, l.queue.source = limit.NewShare(now, lowWater), &l.supply
 	return l
 }
@@ -268,6 +269,9 @@ func (l *Lease) Apply(now int64, a quota.Answer) (report bool) {
 		first.Term, first.Seq = a.Term, 0
 		if l.pooled() {
 			first.Stamp = -1
+			if a.Term>>32 != l.last.Term>>32 && l.last.Term != 0 && !l.sliding() {
+				l.changed = now
+			}
 		}
 		l.last = first
 		if a.Drop {
@@ -298,7 +302,9 @@ func (l *Lease) Apply(now int64, a quota.Answer) (report bool) {
 	l.slots.lend(l.standby.lent) // borrowed slots are for those who wait now
 	l.queue.serve(now)
 	l.slots.lend(math.MinInt64)
-	l.queue.responded(now, a.Nonce)
+	if now >= l.changed+handover {
+		l.queue.responded(now, a.Nonce)
+	}
 	if l.sliding() && a.Rivals > 0 { // they were not known when the queue formed
 		l.queue.prune(now, func(cost, ahead int64) int64 { return l.turn(now, cost, min(ahead, quota.MaxCapacity)) })
 	}

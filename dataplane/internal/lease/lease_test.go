@@ -282,8 +282,8 @@ func TestLeaseRestored(t *testing.T) {
 	if n := next.admits(3*second + 99*ms); n != 0 {
 		t.Errorf("admitted %d after 99 ms", n)
 	}
-	if n := next.admits(30 * second); n != 1 {
-		t.Errorf("admitted %d, want the one that there is capacity for", n)
+	if n := next.admits(30 * second); n != quota.ThinBurst {
+		t.Errorf("admitted %d, want as many as without the restart", n)
 	}
 	if s := next.Status(4 * second); s.Mode != Holding {
 		t.Errorf("%+v", s)

@@ -6,7 +6,7 @@ import (
 )
 
 // Save is what the next incarnation may go on with when it finds no leader: the
-// rate, capacity for one request at most, and the end. When it has become less than
+// rate, the capacity that it would keep itself, and the end. When it has become less than
 // what was kept last, it has to be kept before a report leaves that returns the
 // difference; a plain write is enough, because a saved lease is worth
 // nothing after the machine has crashed too. Its clock began anew then, so keep
@@ -23,10 +23,7 @@ func (l *Lease) Save() quota.Saved {
 		}
 		return quota.Saved{Holding: quota.Holding{Rate: l.held.Rate}, Until: l.until, Standby: l.last.Standby, Window: l.last.Window}
 	}
-	return quota.Saved{
-		Holding: quota.Holding{Rate: l.held.Rate, Capacity: min(l.held.Capacity, l.one())},
-		Until:   l.until,
-	}
+	return quota.Saved{Holding: l.kept(), Until: l.until}
 }
 
 // Less reports whether a is not covered by what was kept as b.

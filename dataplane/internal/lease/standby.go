@@ -27,7 +27,9 @@ func (l *Lease) restored() int64 {
 // comes back as an empty bucket, or as slots that were just used.
 func (l *Lease) standBy(now int64) {
 	l.shrink(now, l.kept())
-	l.standby.active = true
+	if l.standby.active = true; !l.sliding() {
+		l.changed = now
+	}
 	if l.spare.Store(0); l.sliding() {
 		l.slots.shape(now, l.last.Standby, l.last.Standby, l.last.Standby-l.held.Capacity)
 	}

@@ -8,6 +8,10 @@ import (
 // failover is for how long after its last answer a leader is expected back.
 const failover = 15 * quota.Second
 
+// handover is how long requests wait for a thin limit whose tokens are gone with the leader: the
+// next leader's pool begins empty, as does a standby share.
+const handover = quota.Second
+
 // Ask is Queue for a request that has just arrived and is not patient.
 func (l *Lease) Ask(now, cost int64, d limit.Decision) *Ask {
 	return l.Queue(now, cost, d, Turn{Arrived: now})
@@ -19,7 +23,10 @@ func (l *Lease) Queue(now, cost int64, d limit.Decision, t Turn) *Ask {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.expire(now) // a tick that is late does not refuse what the node may still spend
-	patience := l.roundTrip(now)
+	patience, slow := l.roundTrip(now), int64(unheard)
+	if l.pooled() && !l.sliding() && quota.TimeFor(cost+l.queue.ahead(t.Arrived), l.last.Pace) <= handover {
+		patience, slow = max(patience, l.changed+handover-now), quota.StandbyAfter+handover
+	}
 	if t.Deadline != 0 || l.sliding() || l.queue.patient.Load() > 0 {
 		patience = max(patience, t.Deadline-now, 0)
 		if l.turn(now, cost, min(l.queue.ahead(t.Arrived), quota.MaxCapacity)) > patience {
@@ -33,7 +40,7 @@ func (l *Lease) Queue(now, cost int64, d limit.Decision, t Turn) *Ask {
 	}
 	grace := int64(0)
 	if l.pooled() && !l.standby.active && t.Deadline == 0 { // a slow leader is no reason to refuse
-		grace = max(unheard-patience, 0)
+		grace = max(slow-patience, 0)
 	}
 	a := l.queue.enter(now, cost, d, t, now+patience, grace)
 	if l.namesCosts() {

@@ -46,6 +46,7 @@ func (m *Member) keep(now int64) {
 	}
 	for name, s := range leases {
 		s.Rate -= s.Rate / margin
+		s.Capacity -= s.Capacity / margin / quota.Token * quota.Token
 		if s.Window > 0 { // slots follow demand too
 			s.Standby -= s.Standby / margin / quota.Token * quota.Token
 		}
