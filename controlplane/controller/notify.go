@@ -80,7 +80,10 @@ func (n *notifier) observe() {
 			n.doc, n.watch = doc, notify.NewWatch(doc)
 		}
 		alerts = n.watch.Alerts(notify.Cluster{
-			Window: func(w config.Window) (period.Status, bool) { return l.WindowStatus(now, w) },
+			Window: func(w config.Window) (period.Status, bool) {
+				s, known := l.WindowStatus(now, w)
+				return s, known && l.KnowsTotals(now)
+			},
 			Closed: l.Closed(now), Breakers: l.Breakers(now),
 		})
 	})

@@ -15,6 +15,7 @@ import (
 // carried is what an account has under the other names.
 type carried struct {
 	held    int64 // by nodes that still run the earlier configuration
+	pending int64 // see Ledger
 	foreign int64
 	counted int64 // see quota.PeriodRecord
 	standby promised
@@ -50,6 +51,7 @@ func (l *Ledger) carry(now time.Time) {
 		if other != l && p.Ownership.Owner.Window == window {
 			total += other.own() + other.held
 			l.carried.held += other.held
+			l.carried.pending += other.pending
 			l.carried.foreign += p.Foreign - p.Carried
 			l.carried.counted += p.Counted
 		}

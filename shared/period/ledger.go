@@ -42,7 +42,8 @@ type Ledger struct {
 	held     int64      // sum of accounts' has, where it is above 0
 	owed     int64      // and where it is below
 	demand   int64      // sum of their demand
-	pending  int64      // and of their estimates
+	pending  int64      // sum of all accounts' estimates
+	lastCost int64      // of a request that had to wait
 	live     int        // how many are heard
 	users    int        // of those, how many are not idle
 	news     []string   // see News
@@ -59,7 +60,8 @@ type account struct {
 	foreign     int64 // what the node knows of foreign use
 	has         int64 // what it can still spend, with what is under way; below 0 = it owes that
 	demand      int64
-	estimates   int64 // of its requests in flight
+	estimates   int64     // of its requests in flight
+	reported    time.Time // heard, also when it is silent
 	waits       []*request
 	told        quota.PeriodAnswer
 	answered    time.Time
@@ -173,7 +175,7 @@ func (l *Ledger) hear(now time.Time, node string, incarnation uint64, obeys bool
 		l.demand += a.demand
 		l.held += max(a.has, 0)
 	}
-	a.heard = now
+	a.heard, a.reported = now, now
 	l.setUser(a, !r.Idle)
 	l.hearPromise(now, a, obeys, r)
 	if r.Number != l.period.Number {
@@ -182,8 +184,8 @@ func (l *Ledger) hear(now time.Time, node string, incarnation uint64, obeys bool
 		l.takeBack(a, r)
 	}
 	l.demand += r.Demand - a.demand
-	l.pending += r.Estimates - a.estimates
-	a.demand, a.foreign, a.estimates = r.Demand, r.Foreign, r.Estimates
+	a.demand, a.foreign = r.Demand, r.Foreign
+	l.setEstimates(a, r.Estimates)
 	l.hold(a, r.Level-r.Owed+a.granted-a.received)
 	l.wait(a, r.Waits, r.Owed)
 	l.evaluate(now)
@@ -199,7 +201,7 @@ func (l *Ledger) hear(now time.Time, node string, incarnation uint64, obeys bool
 func (l *Ledger) takeBack(a *account, r quota.PeriodReport) {
 	if back := r.Returned - a.returned; back > 0 && r.Returned <= a.granted+l.Reserved()+l.standby.uncounted { // it may be from before a restart of either
 		a.returned = r.Returned
-		l.free += back
+		l.free += min(back, quota.MaxTotal)
 	}
 	if r.Received <= a.granted {
 		a.received = max(a.received, r.Received)
@@ -213,6 +215,14 @@ func (l *Ledger) hold(a *account, has int64) {
 	a.has = has
 }
 
+func (l *Ledger) setEstimates(a *account, sum int64) {
+	l.pending, a.estimates = l.pending+sum-a.estimates, sum
+}
+
+// stalled is after what silence a node's estimates count as used. Earlier, a pause would set off
+// warnings, and each is given only once in a period.
+const stalled = time.Minute
+
 // silence is after what time without a report a node does not count any more. What it has
 // is still its own.
 const silence = 2 * time.Second
@@ -223,6 +233,9 @@ func (l *Ledger) Tick(now time.Time) {
 	for _, a := range l.accounts {
 		if now.Sub(a.heard) > silence {
 			l.lose(a)
+		}
+		if now.Sub(a.reported) > stalled {
+			l.setEstimates(a, 0)
 		}
 	}
 	l.evaluate(now)
@@ -238,7 +251,6 @@ func (l *Ledger) lose(a *account) {
 	l.wait(a, nil, 0)
 	l.live--
 	l.demand -= a.demand
-	l.pending, a.estimates = l.pending-a.estimates, 0
 	l.held -= max(a.has, 0)
 }
 
@@ -246,6 +258,7 @@ func (l *Ledger) lose(a *account) {
 func (l *Ledger) Forget(node string) {
 	if a := l.accounts[node]; a != nil {
 		l.lose(a)
+		l.setEstimates(a, 0)
 		l.owed -= max(-a.has, 0)
 		delete(l.accounts, node)
 	}

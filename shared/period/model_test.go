@@ -53,6 +53,7 @@ type part struct {
 	received    int64
 	returned    int64
 	total       int64
+	spare       int64
 	waits       []int64
 	answers     []heard // on their way
 	share       share
@@ -118,7 +119,7 @@ func (n *part) say(now time.Time, obeys bool) quota.PeriodReport {
 	}
 	return quota.PeriodReport{
 		Number: n.number, Received: n.received, Returned: n.returned, Level: max(n.level, 0), Owed: max(-n.level, 0),
-		Demand: n.answer.Usual, Waits: slices.Clone(n.waits), Total: n.total, Foreign: n.answer.Foreign, Standby: n.share.say(now),
+		Demand: n.answer.Usual, Waits: slices.Clone(n.waits), Total: n.total, Spare: n.spare, Foreign: n.answer.Foreign, Standby: n.share.say(now),
 	}
 }
 
@@ -135,7 +136,7 @@ func (m *model) news(leader int) {
 }
 
 func (n *part) begin(number int64) {
-	n.number, n.level, n.paid, n.received, n.returned, n.total = number, 0, 0, 0, 0, 0
+	n.number, n.level, n.paid, n.received, n.returned, n.total, n.spare = number, 0, 0, 0, 0, 0, 0
 	n.share.roll()
 }
 
@@ -153,7 +154,9 @@ func (n *part) hear(now time.Time, a heard) {
 		n.begin(a.Number)
 	}
 	n.share.hear(now, a)
-	n.answer, n.total = a.PeriodAnswer, max(n.total, a.Total)
+	if n.answer = a.PeriodAnswer; a.Total > n.total || a.Total == n.total && a.Spare > n.spare {
+		n.total, n.spare = a.Total, a.Spare
+	}
 	if add := a.Granted - n.received; add > 0 {
 		n.received, n.level = a.Granted, n.level+add
 	}

@@ -30,6 +30,9 @@ func (l *Ledger) Repair(now time.Time, r quota.PeriodReport) {
 	if r.Total > l.others {
 		l.others = r.Total + max(l.claimed-min(l.released, p.Spare), 0)
 		p.Spare, l.claimed, l.released = 0, 0, 0 // a later leader had claimed it
+		if l.writing.count == 0 {                // else this one's totals are of another history
+			p.Spare = min(r.Spare, r.Total)
+		}
 	}
 	if l.related == nil { // no other name counts for it
 		r.Carried = p.Carried

@@ -85,7 +85,9 @@ func (l *Ledger) serve() (missing int64) {
 		case r.served:
 		case r.cost <= free:
 			free -= r.cost
-			r.served = true
+			if r.served = true; !r.debt {
+				l.lastCost = r.cost
+			}
 			l.grant(r.account, r.cost)
 		case r.cost-free <= rest, r.debt:
 			more := min(r.cost-free, rest)
@@ -157,7 +159,8 @@ func (l *Ledger) answer(now time.Time, a *account) (quota.PeriodAnswer, bool) {
 		Number: l.period.Number, Granted: a.granted, Left: int64(l.period.End.Sub(a.heard)), Keep: piece + piece/2,
 		Rest:  max(l.reachable()+a.holder.stranded()+l.free+l.period.Spare+l.carried.held+l.held-max(a.has, 0), 0),
 		Total: l.others + l.mine, Usual: l.params.Usual, Foreign: l.period.Foreign,
-		Carried: l.period.Carried, Corrected: l.period.Corrected, Estimates: l.pending - a.estimates,
+		Carried: l.period.Carried, Corrected: l.period.Corrected,
+		Estimates: l.pending + l.carried.pending - a.estimates, Spare: l.period.Spare,
 	}
 	t := &a.told
 	news := x.Granted != t.Granted || x.Number != t.Number || x.Foreign != t.Foreign && !l.retired || x.Keep < t.Keep/2 || x.Keep > 2*t.Keep ||

@@ -11,6 +11,8 @@ type Status struct {
 	Foreign int64 // of that, what others used
 	Unspent int64 // reserved: free, at nodes that are heard, or estimated for requests in flight
 	Free    int64
+	// Needed is the least rest that still serves requests like the last one; 0 = unknown.
+	Needed  int64
 	Standby int64 // not reserved: what nodes may draw without a leader
 	// Forecast is when all will be spent at the pace of the last day, or of the last hour
 	// for windows of up to a day. Zero = not before End.
@@ -23,13 +25,14 @@ func (l *Ledger) used() int64 { return l.spent() + l.period.Foreign }
 // Status is the window at now.
 func (l *Ledger) Status(now time.Time) Status {
 	l.advance(now)
-	pending := min(l.pending, max(l.used()-l.carried.held, 0)) // an operator may have lowered the total
+	pending := min(l.pending+l.carried.pending, max(l.used()-l.carried.held, 0)) // an operator may have lowered the total
 	used := l.used() - l.carried.held - pending
 	pace := l.pace.perSecond(now, l.used()-pending, counts(l.length(now)))
 	return Status{
 		Number: l.period.Number, End: l.period.End, Limit: l.params.Limit,
 		Used:    used,
 		Foreign: l.period.Foreign - l.period.Carried + l.carried.foreign, Unspent: l.free + l.held + l.carried.held + pending, Free: l.free,
+		Needed:   min(l.lastCost, l.params.Limit/100),
 		Standby:  l.standby.withheld + l.carried.standby.withheld,
 		Forecast: forecast(now, l.params.Limit-used, pace, l.period.End),
 	}

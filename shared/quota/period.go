@@ -10,6 +10,13 @@ import "time"
 // MaxTotal is the highest total of a period.
 const MaxTotal = 1_000_000_000_000_000
 
+const (
+	// maxSum bounds the sums of handovers. They exceed any total, as refunds move back and forth.
+	maxSum = 1000 * MaxTotal
+	// maxReserved leaves room for the thousandths that claims of spare units add.
+	maxReserved = 2 * MaxTotal
+)
+
 // PeriodRecord is what is stored of a window: one record for each, about the period that
 // goes on. It is replaced by compare-and-set only.
 type PeriodRecord struct {
@@ -61,6 +68,8 @@ type PeriodReport struct {
 	Recap bool `json:"r,omitempty"`
 	// Estimates is what requests in flight have taken and may give back.
 	Estimates int64 `json:"e,omitempty"`
+	// Spare came with Total.
+	Spare int64 `json:"u,omitempty"`
 }
 
 // PeriodCount is what an answer of a provider tells of such a window.
@@ -89,12 +98,15 @@ type PeriodAnswer struct {
 	Standby *PromiseAnswer `json:"s,omitempty"`
 	// Estimates is the sum of the other nodes' PeriodReport.Estimates.
 	Estimates int64 `json:"e,omitempty"`
+	// Spare is the part of Total that nobody gets unless Total grows. The node keeps it like Carried.
+	Spare int64 `json:"u,omitempty"`
 }
 
 // Sane is the report with everything in its range.
 func (r PeriodReport) Sane() PeriodReport {
 	r.Number = clamp(r.Number, Forever)
-	for _, x := range []*int64{&r.Received, &r.Returned, &r.Level, &r.Owed, &r.Demand, &r.Total, &r.Estimates} {
+	r.Received, r.Returned, r.Total = clamp(r.Received, maxSum), clamp(r.Returned, maxSum), clamp(r.Total, maxReserved)
+	for _, x := range []*int64{&r.Level, &r.Owed, &r.Demand, &r.Estimates, &r.Spare} {
 		*x = clamp(*x, MaxTotal)
 	}
 	r.Foreign = min(max(r.Foreign, -MaxTotal), MaxTotal)
@@ -111,7 +123,8 @@ func (r PeriodReport) Sane() PeriodReport {
 // Sane is the answer with everything in its range.
 func (a PeriodAnswer) Sane() PeriodAnswer {
 	a.Number, a.Left = clamp(a.Number, Forever), clamp(a.Left, Forever)
-	for _, x := range []*int64{&a.Granted, &a.Keep, &a.Rest, &a.Total, &a.Usual, &a.Estimates} {
+	a.Granted, a.Total = clamp(a.Granted, maxSum), clamp(a.Total, maxReserved)
+	for _, x := range []*int64{&a.Keep, &a.Rest, &a.Usual, &a.Estimates, &a.Spare} {
 		*x = clamp(*x, MaxTotal)
 	}
 	a.Foreign = min(max(a.Foreign, -MaxTotal), MaxTotal)

@@ -170,6 +170,10 @@ func (l *Leader) tickPeriods(now time.Time) {
 // hear is how long a new leader waits at most for what all members know of the totals.
 const hear = time.Second
 
+// KnowsTotals reports whether nodes have had time to say what they hold, which counts as used
+// until then.
+func (l *Leader) KnowsTotals(now time.Time) bool { return l.periods.open || now.Sub(l.began) >= hear }
+
 // openPeriods lets totals be given out when all who may know more than the store have
 // said what they know, or cannot be heard.
 func (l *Leader) openPeriods(now time.Time) {

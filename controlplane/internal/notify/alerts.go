@@ -118,7 +118,7 @@ func (x *watched) alerts(all []Alert, s period.Status, closed bool) []Alert {
 	case length > 0 && length <= time.Minute: // using it up is no news
 	case closed:
 		add(config.EventSpent, 0, "is spent, says the provider")
-	case s.Used > 0 && s.Limit-s.Used < int64(x.Usual):
+	case s.Used > 0 && s.Limit-s.Used < max(int64(x.Usual), s.Needed):
 		add(config.EventSpent, 0, "is spent")
 	case !s.Forecast.IsZero():
 		add(config.EventForecast, 0, "will be spent on "+moment(s.Forecast)+" at the present pace")

@@ -54,6 +54,11 @@ func TestAlerts(t *testing.T) {
 		x.Closed = map[string]wire.StoredClosure{name: {Closure: c}}
 		return x
 	}
+	needing := func(units int64) Cluster {
+		return Cluster{Window: func(w config.Window) (period.Status, bool) {
+			return period.Status{End: reset, Limit: int64(w.Limit), Used: 995_000, Needed: units * 1000}, w.Caller == ""
+		}}
+	}
 	broken := using(0, time.Time{})
 	broken.Breakers = map[string]status.Breaker{"api": {State: "half_open"}, "other": {State: "closed"}}
 	for name, c := range map[string]struct {
@@ -65,6 +70,8 @@ func TestAlerts(t *testing.T) {
 		"budget":      {using(600, time.Time{}), "job threshold 30, threshold 50"},
 		"forecast":    {using(100, begin), "forecast 0"},
 		"all":         {using(1000, begin), "job threshold 30, threshold 50, threshold 80, threshold 100, spent 0"},
+		"enough left": {needing(5), "threshold 50, threshold 80"},
+		"too little":  {needing(6), "threshold 50, threshold 80, spent 0"},
 		"by provider": {closed("window/api/default/month", wire.Closure{Reason: "spent"}), "spent 0"},
 		"slow down":   {closed("window/api/default/minute", wire.Closure{Reason: "slow_down"}), ""},
 		"rejected":    {closed("key/api/default/1/abc", wire.Closure{Reason: "bad_key", Message: "<!here>"}), "key_out 0"},

@@ -123,6 +123,7 @@ type source interface {
 type queue struct {
 	source   source
 	patient  atomic.Int32 // how many of the asks are
+	refunds  atomic.Bool  // see Window.ExpectRefunds
 	lanes    lanes
 	activity activity
 
@@ -224,6 +225,7 @@ func (q *queue) serve(now int64) {
 
 // serveLocked gives those who wait what they want, as far as there is enough: see quota.Serve.
 // Nobody overtakes while a request is patient, or cheap ones would starve an expensive one.
+// One that waits for refunds, which may never come, holds up nobody.
 func (q *queue) serveLocked(now int64) {
 	first := q.asks.Front()
 	if first == nil {
@@ -234,7 +236,7 @@ func (q *queue) serveLocked(now int64) {
 		a := askAt(e)
 		if e = e.Next(); a.cost <= level && q.grant(now, a) {
 			level -= a.cost
-		} else if q.patient.Load() > 0 {
+		} else if q.patient.Load() > 0 && !q.refunds.Load() {
 			break
 		}
 	}

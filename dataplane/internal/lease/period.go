@@ -20,7 +20,6 @@ type Period struct {
 	elsewhere atomic.Int64 // what the node may still get in this period, beside the piece
 	listens   atomic.Int64 // from then on answers of the provider are worth reading
 	outdated  atomic.Bool  // the part was idle, and the leader has not responded since
-	refunds   atomic.Bool  // see Window.ExpectRefunds
 	pending   atomic.Int64 // estimates of requests in flight at other nodes
 
 	mu       sync.Mutex
@@ -28,6 +27,7 @@ type Period struct {
 	received int64              // from this leader in this period, as is returned
 	returned int64
 	total    int64 // highest of this period
+	unspent  int64 // the part of total that was spare
 	spent    int64 // in periods that are over
 	answered int64 // the newest report that was answered
 	expected int64 // likewise of any window, when the part ceased to be idle
@@ -83,7 +83,7 @@ func (p *Period) begin(now, number, end int64) {
 	}
 	x := &piece{number: number, began: began, bucket: limit.NewShare(now, p.lowWater)}
 	x.finish(end)
-	p.received, p.returned, p.total = 0, 0, 0
+	p.received, p.returned, p.total, p.unspent = 0, 0, 0, 0
 	p.draws.roll()
 	p.pending.Store(0)
 	p.piece.Store(x)
@@ -109,7 +109,7 @@ func (p *Period) grant(now, tokens int64) (Charge, limit.Decision) {
 		return Charge{}, p.describe(now, tokens/micro, d)
 	}
 	c := Charge{bucket: x.bucket, queue: &p.queue, cost: tokens / micro}
-	if c.cost > 0 && p.refunds.Load() {
+	if c.cost > 0 && p.queue.refunds.Load() {
 		c.free = unsettled
 		x.estimates.Add(c.cost)
 	}
@@ -160,6 +160,16 @@ func (p *Period) estimates() int64 { return p.pending.Load() + p.piece.Load().es
 // needsReset is Spent even if all estimates are refunded.
 func (p *Period) needsReset(now, cost int64) bool { return p.Spent(now, cost-p.estimates()) }
 
+// isContended reports whether a refusal may be due to patient requests, with a leader to serve them.
+func (p *Period) isContended(now int64) bool {
+	if p.queue.patient.Load() == 0 {
+		return false
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.alone || now-p.answered < quota.StandbyAfter
+}
+
 // patience is how long a request waits for units. It is a few milliseconds mostly. But
 // what is handed out has to be on a disk before, and some disks are slow at times: rather
 // late than refused.
@@ -179,8 +189,12 @@ func (p *Period) estimate(now, cost, arrived int64) int64 {
 
 // turn is the time until a request is served that has so much ahead of it.
 func (p *Period) turn(now, cost, ahead int64) int64 {
+	needed := cost + ahead
+	if p.queue.refunds.Load() { // those ahead may give theirs back too
+		needed = cost
+	}
 	switch {
-	case p.needsReset(now, cost+ahead):
+	case p.needsReset(now, needed):
 		return quota.Stretch(p.piece.Load().end.Load() - now)
 	case p.alone || now-max(p.answered, p.expected, p.started) < failover: // a leader is there, or expected
 		return 0
@@ -262,7 +276,7 @@ func (p *Period) Report(now int64, urgent bool) quota.PeriodReport {
 		Number: x.number, Received: p.received, Returned: p.returned,
 		Level: max(balance, 0), Owed: max(-balance, 0),
 		Demand: whole(max(p.demand.fast, p.demand.slow)) / micro,
-		Waits:  waits, Total: p.total, Foreign: p.answer.Foreign, Count: p.count(now, x.number),
+		Waits:  waits, Total: p.total, Spare: p.unspent, Foreign: p.answer.Foreign, Count: p.count(now, x.number),
 		Carried: p.answer.Carried, Corrected: p.answer.Corrected, Standby: p.draws.report(now),
 		Idle: idle, Recap: p.recap, Estimates: x.estimates.Load(),
 	}
@@ -302,11 +316,13 @@ func (p *Period) Apply(now, nonce int64, a quota.PeriodAnswer) {
 		x.finish(end)
 		p.late = now >= end
 	}
-	p.total, p.recap = max(p.total, a.Total), false
+	if p.recap = false; a.Total > p.total || a.Total == p.total && a.Spare > p.unspent {
+		p.total, p.unspent = a.Total, a.Spare
+	}
 	p.applyPromise(now, nonce, end, a)
 	if add := a.Granted - p.received; add > 0 {
 		p.received = a.Granted
-		x.bucket.Reshape(now, limit.Share{Capacity: quota.MaxCapacity, Low: p.answer.Keep / 2 * micro}, add*micro)
+		x.bucket.Reshape(now, limit.Share{Capacity: quota.MaxCapacity, Low: p.answer.Keep / 2 * micro}, min(add, quota.MaxTotal)*micro)
 		p.queue.serve(now)
 	}
 	if now < end {

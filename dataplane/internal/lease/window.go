@@ -109,8 +109,8 @@ func (w *Window) IsLocalBucket() bool { return w.supply != nil && w.lease == nil
 
 // ExpectRefunds says that costs are estimates. A period that only they exhaust is not spent.
 func (w *Window) ExpectRefunds() {
-	if p := w.period; p != nil && !p.refunds.Load() {
-		p.refunds.Store(true)
+	if p := w.period; p != nil && !p.queue.refunds.Load() {
+		p.queue.refunds.Store(true)
 	}
 }
 
@@ -233,7 +233,7 @@ func (w *Window) ResetSince(then int64) bool {
 // used the window up.
 func (w *Window) Ended(now, cost int64) bool {
 	if w.period != nil {
-		return !w.period.Spent(now, cost) && !w.IsPaced()
+		return !w.period.Spent(now, cost) && !w.IsPaced() && !w.period.isContended(now)
 	}
 	w = w.current()
 	return w.supply.bucket.Ended(now) || w.lease.Stranded(now)

@@ -104,6 +104,9 @@ func (p *Proxy) refuseQuota(x *exchange) bool {
 			if r.detail = w.Refusal(by.Cost, by.Remaining, time.Now().Add(time.Duration(s.Left))); s.Estimates > 0 {
 				r.detail += "; requests in flight have reserved " + config.Units(s.Estimates).String() + " and return what they do not use"
 			}
+			if w.Kind == config.Period && by.Remaining > int64(by.Cost/config.Unit) && !x.ticket.Yields() {
+				r.detail += "; other requests are waiting for the rest"
+			}
 		}
 		if x.ticket.Yields() {
 			r.detail += "; this caller has had its share, and the rest is for callers with a higher priority or less traffic"

@@ -74,17 +74,19 @@ func TestEstimateInFlightIsNotSpent(t *testing.T) {
 			return a.Status == 429 && a.Header.Get("Retry-After") == "1" && strings.Contains(a.Body, "requests in flight have reserved 900")
 		}, func() string { return a.Body })
 	}
-	requests.Go(func() { serve(0, "/fast", 500) })
-	requests.Go(func() { serve(1, "/fast", 500) })
-	shows("both wait", func(p status.Provider, _ status.Window) bool { return p.Waiting == 2 })
+	for _, node := range []int{0, 1, 1, 1} { // together they exceed the limit
+		requests.Go(func() { serve(node, "/fast", 400) })
+	}
+	shows("all wait", func(p status.Provider, _ status.Window) bool { return p.Waiting == 4 })
+	serve(1, "/fast", 100) // it fits, and passes them
 	release()
 	requests.Wait()
 
-	shows("what was stated is used", func(_ status.Provider, w status.Window) bool { return w.Used == 300 })
+	shows("what was stated is used", func(_ status.Provider, w status.Window) bool { return w.Used == 600 })
 	for node := range 2 {
 		b.Cluster.Client.Eventually("what exceeds the rest waits for the reset", func() bool {
-			return send(node, "/fast", 701, "0").Header.Get("X-Should-Retry") == "false"
+			return send(node, "/fast", 401, "0").Header.Get("X-Should-Retry") == "false"
 		})
 	}
-	serve(1, "/fast", 700)
+	serve(1, "/fast", 400)
 }
