@@ -147,19 +147,6 @@ func (p *Period) Spent(now, cost int64) bool {
 	return now < x.end.Load() && !p.outdated.Load() && cost > p.elsewhere.Load()+x.bucket.Level(now)/micro
 }
 
-func (c *Charge) settleEstimate() {
-	if x := c.queue.source.(*Period).piece.Load(); x.bucket == c.bucket { // else its period is over
-		x.estimates.Add(-c.cost)
-	}
-	c.free = 0
-}
-
-// estimates is what requests in flight at all nodes may give back.
-func (p *Period) estimates() int64 { return p.pending.Load() + p.piece.Load().estimates.Load() }
-
-// needsReset is Spent even if all estimates are refunded.
-func (p *Period) needsReset(now, cost int64) bool { return p.Spent(now, cost-p.estimates()) }
-
 // isContended reports whether a refusal may be due to patient requests, with a leader to serve them.
 func (p *Period) isContended(now int64) bool {
 	if p.queue.patient.Load() == 0 {

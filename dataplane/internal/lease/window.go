@@ -107,13 +107,6 @@ func (w *Window) current() *Window {
 // IsLocalBucket reports whether the window is a bucket of a node that is on its own.
 func (w *Window) IsLocalBucket() bool { return w.supply != nil && w.lease == nil }
 
-// ExpectRefunds says that costs are estimates. A period that only they exhaust is not spent.
-func (w *Window) ExpectRefunds() {
-	if p := w.period; p != nil && !p.queue.refunds.Load() {
-		p.queue.refunds.Store(true)
-	}
-}
-
 // maxCost is more than any window has at once.
 const maxCost = quota.MaxTotal + 1
 
@@ -263,10 +256,6 @@ type Charge struct {
 	cost   int64
 	free   int64 // when the slots are free again; 0 = the request is not written yet
 }
-
-// unsettled as Charge.free marks an estimate in a period. A field of its own would double the stack
-// of each connection.
-const unsettled = -1
 
 // Written says that the request was written to the upstream. Slots of a sliding window stay
 // taken until then, or until Settle, and for one window more.
