@@ -170,7 +170,7 @@ monitoring: ## a real Prometheus asks every query of dashboard and alerts under 
 	go test -count=1 -tags prometheus ./loadtest/monitoring
 
 bin/k6: ## build k6 into bin/
-	GOWORK=off GOBIN="$(CURDIR)/$(BIN)" go install go.k6.io/k6@v1.8.1
+	GOWORK=off GOBIN="$(CURDIR)/$(BIN)" nice -n 19 go install go.k6.io/k6@v1.8.1
 
 load: build bin/k6 ## smoke and load with k6 against an all-in-one of its own
 	@loadtest/k6/run.sh smoke load
