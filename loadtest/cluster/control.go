@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net"
 	"path/filepath"
 	"strings"
 	"time"
@@ -46,8 +47,10 @@ func (c *Cluster) StartController() error {
 		return err
 	}
 	if err := started.Start(context.Background()); err != nil {
-		if strings.HasPrefix(err.Error(), "--listen ") { // here that flag is the nodes'
-			return fmt.Errorf("--control-listen %s: %w; stop what uses the port or choose another address", co.Listen, errors.Unwrap(err))
+		// The controller names --listen, which here is the nodes' flag.
+		_, port, _ := net.SplitHostPort(co.Listen)
+		if op, ok := errors.AsType[*net.OpError](err); ok && op.Op == "listen" && strings.HasSuffix(fmt.Sprint(op.Addr), ":"+port) {
+			return fmt.Errorf("--control-listen %s: %w; stop what uses the port or choose another address", co.Listen, op)
 		}
 		return err
 	}
