@@ -180,19 +180,13 @@ func (s *stack) stopControl() {
 func (s *stack) awaitShares(l *load) {
 	token := strings.TrimSpace(s.compose("exec", "-T", "control-plane", "ops", "print", "/secrets/admin-token"))
 	s.eventually("each node has its share", func() bool {
-		req, _ := http.NewRequest(http.MethodGet, "http://"+s.control+"/api/v1/nodes", nil)
-		req.Header.Set("Authorization", "Bearer "+token)
-		resp, err := http.DefaultClient.Do(req)
-		if err != nil {
-			return false
-		}
-		defer resp.Body.Close()
+		_, body := get("http://"+s.control+"/api/v1/nodes", "Authorization", "Bearer "+token)
 		var got struct {
 			Nodes []struct {
 				Shares map[string]struct{ Rate float64 }
 			}
 		}
-		if json.NewDecoder(resp.Body).Decode(&got) != nil {
+		if json.Unmarshal([]byte(body), &got) != nil {
 			return false
 		}
 		covered := 0
