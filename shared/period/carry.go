@@ -14,11 +14,11 @@ import (
 
 // carried is what an account has under the other names.
 type carried struct {
-	held    int64 // by nodes that still run the earlier configuration
-	pending int64 // see Ledger
-	foreign int64
-	counted int64 // see quota.PeriodRecord
-	standby promised
+	held      int64 // by nodes that still run the earlier configuration
+	estimates int64 // see Ledger
+	foreign   int64
+	counted   int64 // see quota.PeriodRecord
+	standby   promised
 }
 
 // own is what the present owner has used under this name.
@@ -51,7 +51,7 @@ func (l *Ledger) carry(now time.Time) {
 		if other != l && p.Ownership.Owner.Window == window {
 			total += other.own() + other.held
 			l.carried.held += other.held
-			l.carried.pending += other.pending
+			l.carried.estimates += other.estimates
 			l.carried.foreign += p.Foreign - p.Carried
 			l.carried.counted += p.Counted
 		}

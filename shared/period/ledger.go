@@ -37,16 +37,16 @@ type Ledger struct {
 	counted bool     // the provider has told what it has counted
 	marks   [12]mark // newest first
 
-	accounts map[string]*account
-	waiting  []*request // first come first
-	held     int64      // sum of accounts' has, where it is above 0
-	owed     int64      // and where it is below
-	demand   int64      // sum of their demand
-	pending  int64      // sum of all accounts' estimates
-	lastCost int64      // of a request that had to wait
-	live     int        // how many are heard
-	users    int        // of those, how many are not idle
-	news     []string   // see News
+	accounts  map[string]*account
+	waiting   []*request // first come first
+	held      int64      // sum of accounts' has, where it is above 0
+	owed      int64      // and where it is below
+	demand    int64      // sum of their demand
+	estimates int64      // sum of all accounts' estimates
+	lastCost  int64      // of a request that had to wait
+	live      int        // how many are heard
+	users     int        // of those, how many are not idle
+	news      []string   // see News
 }
 
 // account is what a node has, in one incarnation.
@@ -114,7 +114,7 @@ func (l *Ledger) begin(number int64) {
 	l.standby.roll()
 	l.claimed, l.released, l.unattributed, l.unstored = 0, 0, 0, true
 	l.told, l.next, l.marks = told{}, told{}, [len(l.marks)]mark{}
-	l.others, l.mine, l.free, l.held, l.owed, l.pending = 0, 0, 0, 0, 0, 0
+	l.others, l.mine, l.free, l.held, l.owed, l.estimates = 0, 0, 0, 0, 0, 0
 	l.writing.reserved, l.writing.foreign, l.writing.spare, l.writing.end = 0, 0, 0, time.Time{}
 	for _, a := range l.accounts {
 		a.granted, a.returned, a.received, a.has, a.estimates = 0, 0, 0, 0, 0
@@ -216,7 +216,7 @@ func (l *Ledger) hold(a *account, has int64) {
 }
 
 func (l *Ledger) setEstimates(a *account, sum int64) {
-	l.pending, a.estimates = l.pending+sum-a.estimates, sum
+	l.estimates, a.estimates = l.estimates+sum-a.estimates, sum
 }
 
 // stalled is after what silence a node's estimates count as used. Earlier, a pause would set off

@@ -160,7 +160,7 @@ func (l *Ledger) answer(now time.Time, a *account) (quota.PeriodAnswer, bool) {
 		Rest:  max(l.reachable()+a.holder.stranded()+l.free+l.period.Spare+l.carried.held+l.held-max(a.has, 0), 0),
 		Total: l.others + l.mine, Usual: l.params.Usual, Foreign: l.period.Foreign,
 		Carried: l.period.Carried, Corrected: l.period.Corrected,
-		Estimates: l.pending + l.carried.pending - a.estimates, Spare: l.period.Spare,
+		Estimates: l.estimates + l.carried.estimates - a.estimates, Spare: l.period.Spare,
 	}
 	t := &a.told
 	news := x.Granted != t.Granted || x.Number != t.Number || x.Foreign != t.Foreign && !l.retired || x.Keep < t.Keep/2 || x.Keep > 2*t.Keep ||

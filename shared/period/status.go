@@ -25,13 +25,13 @@ func (l *Ledger) used() int64 { return l.spent() + l.period.Foreign }
 // Status is the window at now.
 func (l *Ledger) Status(now time.Time) Status {
 	l.advance(now)
-	pending := min(l.pending+l.carried.pending, max(l.used()-l.carried.held, 0)) // an operator may have lowered the total
-	used := l.used() - l.carried.held - pending
-	pace := l.pace.perSecond(now, l.used()-pending, counts(l.length(now)))
+	estimates := min(l.estimates+l.carried.estimates, max(l.used()-l.carried.held, 0)) // an operator may have lowered the total
+	used := l.used() - l.carried.held - estimates
+	pace := l.pace.perSecond(now, l.used()-estimates, counts(l.length(now)))
 	return Status{
 		Number: l.period.Number, End: l.period.End, Limit: l.params.Limit,
 		Used:    used,
-		Foreign: l.period.Foreign - l.period.Carried + l.carried.foreign, Unspent: l.free + l.held + l.carried.held + pending, Free: l.free,
+		Foreign: l.period.Foreign - l.period.Carried + l.carried.foreign, Unspent: l.free + l.held + l.carried.held + estimates, Free: l.free,
 		Needed:   min(l.lastCost, l.params.Limit/100),
 		Standby:  l.standby.withheld + l.carried.standby.withheld,
 		Forecast: forecast(now, l.params.Limit-used, pace, l.period.End),

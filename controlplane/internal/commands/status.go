@@ -118,8 +118,8 @@ func drawWithheld(t *table, all []status.Withheld) {
 	t.line("If the node no longer runs, free its share: apiproxy nodes forget %s", all[0].Node)
 }
 
-// drawOpen lists the providers that have WebSockets, or requests that wait for quota.
-func drawOpen(t *table, all map[string]status.Provider) {
+// drawSocketsAndQueues lists the providers that have WebSockets, or requests that wait for quota.
+func drawSocketsAndQueues(t *table, all map[string]status.Provider) {
 	names := slices.DeleteFunc(slices.Sorted(maps.Keys(all)), func(name string) bool { return all[name].WebSockets+all[name].Waiting == 0 })
 	if len(names) == 0 {
 		return
@@ -165,7 +165,7 @@ func drawStatus(t *table, doc *status.Document) {
 		}
 		t.row(name, breaker, perSecond(p.RequestsPerSecond), success, p50, p99, hits, p.Credential)
 	}
-	drawOpen(t, doc.Providers)
+	drawSocketsAndQueues(t, doc.Providers)
 	if accounts := accountsOf(doc); len(accounts) > 0 {
 		t.line("")
 		drawAccounts(t, accounts)

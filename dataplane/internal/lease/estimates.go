@@ -21,7 +21,7 @@ func (c *Charge) settleEstimate() {
 }
 
 // estimates is what requests in flight at all nodes may give back.
-func (p *Period) estimates() int64 { return p.pending.Load() + p.piece.Load().estimates.Load() }
+func (p *Period) estimates() int64 { return p.theirEstimates.Load() + p.piece.Load().estimates.Load() }
 
 // needsReset is Spent even if all estimates are refunded.
 func (p *Period) needsReset(now, cost int64) bool { return p.Spent(now, cost-p.estimates()) }

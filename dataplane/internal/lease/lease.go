@@ -56,30 +56,30 @@ type Lease struct {
 	spare     atomic.Int64           // see quota.Answer
 	successor atomic.Pointer[Window] // see HandOver
 
-	mu       sync.Mutex
-	start    int64 // nonces before it are not of this lease
-	held     quota.Holding
-	received quota.Sum
-	returned quota.Sum
-	refunded uint64       // see quota.Report
-	last     quota.Answer // newest in force
-	reports  uint64
-	leased   bool  // an answer or a saved lease was applied
-	renewed  int64 // the newest report that was answered
-	until    int64 // the end of the lease
-	aged     bool  // held.Aged since renewed
-	asked    int64 // the newest urgent report
-	changed  int64 // when a thin limit last went to another leader, or on standby; see handover
-	waiting  bool  // for its answer
-	leaving  bool
-	demand   demand
-	standby  standby
+	mu         sync.Mutex
+	start      int64 // nonces before it are not of this lease
+	held       quota.Holding
+	received   quota.Sum
+	returned   quota.Sum
+	refunded   uint64       // see quota.Report
+	last       quota.Answer // newest in force
+	reports    uint64
+	leased     bool  // an answer or a saved lease was applied
+	renewed    int64 // the newest report that was answered
+	until      int64 // the end of the lease
+	aged       bool  // held.Aged since renewed
+	asked      int64 // the newest urgent report
+	handoverAt int64 // when a thin limit last went to another leader, or on standby; see handover
+	waiting    bool  // for its answer
+	leaving    bool
+	demand     demand
+	standby    standby
 }
 
 // New returns a lease that holds nothing and refuses all. Its bucket signals
 // lowWater when the node should look at UrgentAt.
 func New(now int64, lowWater chan<- struct{}) *Lease {
-	l := &Lease{start: now, asked: math.MinInt64 / 2, changed: math.MinInt64 / 2, demand: demand{at: now, active: math.MinInt64 / 2}}
+	l := &Lease{start: now, asked: math.MinInt64 / 2, handoverAt: math.MinInt64 / 2, demand: demand{at: now, active: math.MinInt64 / 2}}
 	l.bucket, l.queue.source = limit.NewShare(now, lowWater), &l.supply
 	return l
 }
@@ -270,7 +270,7 @@ func (l *Lease) Apply(now int64, a quota.Answer) (report bool) {
 		if l.pooled() {
 			first.Stamp = -1
 			if a.Term>>32 != l.last.Term>>32 && l.last.Term != 0 && !l.sliding() {
-				l.changed = now
+				l.handoverAt = now
 			}
 		}
 		l.last = first
@@ -302,7 +302,7 @@ func (l *Lease) Apply(now int64, a quota.Answer) (report bool) {
 	l.slots.lend(l.standby.lent) // borrowed slots are for those who wait now
 	l.queue.serve(now)
 	l.slots.lend(math.MinInt64)
-	if now >= l.changed+handover {
+	if now >= l.handoverAt+handover {
 		l.queue.responded(now, a.Nonce)
 	}
 	if l.sliding() && a.Rivals > 0 { // they were not known when the queue formed

@@ -13,32 +13,32 @@ import (
 // leader has handed over is the node's own until the boundary, and dies there. Amounts
 // are in thousandths of a unit. All methods may be called at the same time.
 type Period struct {
-	lowWater  chan<- struct{}
-	alone     bool
-	started   int64
-	piece     atomic.Pointer[piece]
-	elsewhere atomic.Int64 // what the node may still get in this period, beside the piece
-	listens   atomic.Int64 // from then on answers of the provider are worth reading
-	outdated  atomic.Bool  // the part was idle, and the leader has not responded since
-	pending   atomic.Int64 // estimates of requests in flight at other nodes
+	lowWater       chan<- struct{}
+	alone          bool
+	started        int64
+	piece          atomic.Pointer[piece]
+	elsewhere      atomic.Int64 // what the node may still get in this period, beside the piece
+	listens        atomic.Int64 // from then on answers of the provider are worth reading
+	outdated       atomic.Bool  // the part was idle, and the leader has not responded since
+	theirEstimates atomic.Int64 // estimates of requests in flight at other nodes
 
-	mu       sync.Mutex
-	answer   quota.PeriodAnswer // newest
-	received int64              // from this leader in this period, as is returned
-	returned int64
-	total    int64 // highest of this period
-	unspent  int64 // the part of total that was spare
-	spent    int64 // in periods that are over
-	answered int64 // the newest report that was answered
-	expected int64 // likewise of any window, when the part ceased to be idle
-	recap    bool  // see quota.PeriodReport
-	asked    int64 // the newest urgent report
-	late     bool  // the newest answer came after the boundary of which it told
-	leaving  bool
-	keeping  bool // see Keep
-	demand   demand
-	queue    queue
-	draws    draws
+	mu           sync.Mutex
+	answer       quota.PeriodAnswer // newest
+	received     int64              // from this leader in this period, as is returned
+	returned     int64
+	total        int64 // highest of this period
+	spareOfTotal int64 // see quota.PeriodAnswer.Spare
+	spent        int64 // in periods that are over
+	answered     int64 // the newest report that was answered
+	expected     int64 // likewise of any window, when the part ceased to be idle
+	recap        bool  // see quota.PeriodReport
+	asked        int64 // the newest urgent report
+	late         bool  // the newest answer came after the boundary of which it told
+	leaving      bool
+	keeping      bool // see Keep
+	demand       demand
+	queue        queue
+	draws        draws
 
 	told   Told
 	toldAt int64 // 0 = it is reported
@@ -83,9 +83,9 @@ func (p *Period) begin(now, number, end int64) {
 	}
 	x := &piece{number: number, began: began, bucket: limit.NewShare(now, p.lowWater)}
 	x.finish(end)
-	p.received, p.returned, p.total, p.unspent = 0, 0, 0, 0
+	p.received, p.returned, p.total, p.spareOfTotal = 0, 0, 0, 0
 	p.draws.roll()
-	p.pending.Store(0)
+	p.theirEstimates.Store(0)
 	p.piece.Store(x)
 }
 
@@ -263,7 +263,7 @@ func (p *Period) Report(now int64, urgent bool) quota.PeriodReport {
 		Number: x.number, Received: p.received, Returned: p.returned,
 		Level: max(balance, 0), Owed: max(-balance, 0),
 		Demand: whole(max(p.demand.fast, p.demand.slow)) / micro,
-		Waits:  waits, Total: p.total, Spare: p.unspent, Foreign: p.answer.Foreign, Count: p.count(now, x.number),
+		Waits:  waits, Total: p.total, Spare: p.spareOfTotal, Foreign: p.answer.Foreign, Count: p.count(now, x.number),
 		Carried: p.answer.Carried, Corrected: p.answer.Corrected, Standby: p.draws.report(now),
 		Idle: idle, Recap: p.recap, Estimates: x.estimates.Load(),
 	}
@@ -298,13 +298,13 @@ func (p *Period) Apply(now, nonce int64, a quota.PeriodAnswer) {
 	if nonce >= p.answered {
 		p.answered, p.answer = nonce, a
 		p.elsewhere.Store(a.Rest)
-		p.pending.Store(a.Estimates)
+		p.theirEstimates.Store(a.Estimates)
 		p.outdated.Store(false)
 		x.finish(end)
 		p.late = now >= end
 	}
-	if p.recap = false; a.Total > p.total || a.Total == p.total && a.Spare > p.unspent {
-		p.total, p.unspent = a.Total, a.Spare
+	if p.recap = false; a.Total > p.total || a.Total == p.total && a.Spare > p.spareOfTotal {
+		p.total, p.spareOfTotal = a.Total, a.Spare
 	}
 	p.applyPromise(now, nonce, end, a)
 	if add := a.Granted - p.received; add > 0 {

@@ -28,7 +28,7 @@ func (l *Lease) restored() int64 {
 func (l *Lease) standBy(now int64) {
 	l.shrink(now, l.kept())
 	if l.standby.active = true; !l.sliding() {
-		l.changed = now
+		l.handoverAt = now
 	}
 	if l.spare.Store(0); l.sliding() {
 		l.slots.shape(now, l.last.Standby, l.last.Standby, l.last.Standby-l.held.Capacity)

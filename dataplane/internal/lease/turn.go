@@ -25,7 +25,7 @@ func (l *Lease) Queue(now, cost int64, d limit.Decision, t Turn) *Ask {
 	l.expire(now) // a tick that is late does not refuse what the node may still spend
 	patience, slow := l.roundTrip(now), int64(unheard)
 	if l.pooled() && !l.sliding() && quota.TimeFor(cost+l.queue.ahead(t.Arrived), l.last.Pace) <= handover {
-		patience, slow = max(patience, l.changed+handover-now), quota.StandbyAfter+handover
+		patience, slow = max(patience, l.handoverAt+handover-now), quota.StandbyAfter+handover
 	}
 	if t.Deadline != 0 || l.sliding() || l.queue.patient.Load() > 0 {
 		patience = max(patience, t.Deadline-now, 0)

@@ -48,7 +48,7 @@ func (p *Period) Resume(now int64, u Unspent) {
 	default:
 		p.begin(now, u.Number, now+u.Left)
 	}
-	p.total, p.unspent, p.answer.Foreign, p.answer.Carried, p.answer.Corrected = u.Total, 0, u.Foreign, u.Carried, u.Corrected
+	p.total, p.answer.Foreign, p.answer.Carried, p.answer.Corrected = u.Total, u.Foreign, u.Carried, u.Corrected
 	p.elsewhere.Store(u.Rest)
 	p.piece.Load().bucket.Reshape(now, limit.Share{Capacity: quota.MaxCapacity}, min(max(u.Level, 0), quota.MaxCapacity/micro)*micro)
 }
