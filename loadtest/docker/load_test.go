@@ -93,9 +93,7 @@ func (l *load) one(conn net.Conn, r *bufio.Reader, i int, once bool) (keep bool,
 	// No two requests are the same: none is answered from a cache.
 	text := fmt.Sprintf("GET /coingecko/test?n=%d.%d HTTP/1.1\r\nHost: %s\r\n%s\r\n", l.began, i, l.addr, head)
 	method := http.MethodGet
-	// Half are POSTs, by the golden ratio. In strict alternation, a balancer that skips one of three
-	// nodes for a moment sends all GETs to one of the others, which is beyond its share.
-	if uint32(i)*2654435769 < 1<<31 {
+	if i%2 == 0 {
 		l.posts.Add(1)
 		method = http.MethodPost
 		body := fmt.Sprintf(`{"jsonrpc":"2.0","id":1,"method":"eth_getBalance","params":["%d.%d","latest"]}`, l.began, i)

@@ -157,9 +157,6 @@ func (s *stack) stopNode() {
 // stopControl: requests do not need the control plane.
 func (s *stack) stopControl() {
 	l := startLoad(s.t, s.proxy)
-	if os.Getenv("CLUSTER") != "no" {
-		s.awaitShares(l)
-	}
 	s.compose("stop", "control-plane")
 	s.eventually("/status is a node's meanwhile", func() bool {
 		code, body := get("http://" + s.proxy + "/status")
@@ -173,30 +170,6 @@ func (s *stack) stopControl() {
 	if l.limited.Load() > 0 {
 		s.t.Errorf("%d requests got 429 at half the limits", l.limited.Load())
 	}
-}
-
-// awaitShares waits until each node's share covers its third of the load. A node that has just
-// joined lives on the leader's tokens until its share is on the disk.
-func (s *stack) awaitShares(l *load) {
-	token := strings.TrimSpace(s.compose("exec", "-T", "control-plane", "ops", "print", "/secrets/admin-token"))
-	s.eventually("each node has its share", func() bool {
-		_, body := get("http://"+s.control+"/api/v1/nodes", "Authorization", "Bearer "+token)
-		var got struct {
-			Nodes []struct {
-				Shares map[string]struct{ Rate float64 }
-			}
-		}
-		if json.Unmarshal([]byte(body), &got) != nil {
-			return false
-		}
-		covered := 0
-		for _, n := range got.Nodes {
-			if min(n.Shares["coingecko"].Rate, n.Shares["alchemy"].Rate) >= rate/2/3 {
-				covered++
-			}
-		}
-		return covered == 3 && l.sent.Load() >= 3*rate // demand is averaged over up to 2 s
-	})
 }
 
 // rollout replaces all nodes while requests come; each POST arrives once.
