@@ -163,6 +163,8 @@ var Rules = []Rule{
 		nodeTurn + "/tier.go", " || !t.shared.purges.Spare(e.Purge, e.Key)", "", nodeProxy, "TestNodesAndPurges"},
 	{"A change through one node counts for what others have stored",
 		nodeTurn + "/tier.go", "		t.shared.change != 0 && e.Change != t.shared.change ||", "		", nodeProxy, "TestNodesHearOfChanges"},
+	{"A request waits for the shared cache no longer than shared_cache_wait, even while the client reconnects",
+		"dataplane/internal/cache/sharedcache/bound.go", "	case <-ctx.Done():\n		var none T", "	case <-context.WithoutCancel(ctx).Done():\n		var none T", "dataplane/internal/cache/sharedcache", "TestStoreThatIgnoresTheDeadline"},
 	{"An answer that contains a provider's key is not shared",
 		"dataplane/internal/cache/sharedcache/write.go", " || c.options.Leaks(e.Body)", "", nodeProxy, "TestNoKeyIsShared"},
 

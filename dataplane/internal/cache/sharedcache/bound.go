@@ -51,3 +51,22 @@ func (c *Cache) bound(p *Patience) (ctx context.Context, end func()) {
 		cancel()
 	}
 }
+
+// within returns the result of op, or an error when ctx ends first. op may go on: the clients
+// of NATS and Redis both ignore ctx while they reconnect. The breaker bounds how many do.
+func within[T any](ctx context.Context, op func() (T, error)) (T, error) {
+	var result T
+	done := make(chan error, 1)
+	go func() {
+		var err error
+		result, err = op()
+		done <- err
+	}()
+	select {
+	case err := <-done:
+		return result, err
+	case <-ctx.Done():
+		var none T
+		return none, ctx.Err()
+	}
+}

@@ -19,10 +19,15 @@ type read struct {
 	patience Patience // of the request that began it
 	keys     []tier.Key
 	claims   []tier.Key
-	won      []bool        // by the place in claims
-	values   [][]byte      // nil: the store cannot be asked
-	taken    Patience      // what it took
-	done     chan struct{} // closed when values and taken stand
+	lookup
+	taken Patience      // what it took
+	done  chan struct{} // closed when lookup and taken stand
+}
+
+// lookup is the store's response to a read.
+type lookup struct {
+	values [][]byte // nil: the store cannot be asked
+	won    []bool   // by the place in claims
 }
 
 // maxKeys bounds how many keys are read together: large answers must not keep many others
@@ -100,7 +105,10 @@ func (c *Cache) read(r *read) {
 	left := r.patience
 	bounded, end := c.bound(&left)
 	c.tried(c.options.Clock(), Get, func() (err error) {
-		r.values, r.won, err = c.store.GetAndClaim(bounded, r.keys, r.claims)
+		r.lookup, err = within(bounded, func() (l lookup, err error) {
+			l.values, l.won, err = c.store.GetAndClaim(bounded, r.keys, r.claims)
+			return l, err
+		})
 		return err
 	})
 	end()

@@ -144,10 +144,17 @@ func (c *Cache) Claim(p *Patience, answer tier.Key) (before tier.Claim, failure 
 	}
 	bounded, end := c.bound(p)
 	defer end()
-	c.tried(c.options.Clock(), ClaimKey, func() (err error) {
-		found, why, err := c.store.Claim(bounded, tier.ClaimKey(answer))
+	type state struct {
+		claim   tier.Claim
+		failure []byte
+	}
+	c.tried(c.options.Clock(), ClaimKey, func() error {
+		found, err := within(bounded, func() (s state, err error) {
+			s.claim, s.failure, err = c.store.Claim(bounded, tier.ClaimKey(answer))
+			return s, err
+		})
 		if err == nil {
-			before, failure = found, why
+			before, failure = found.claim, found.failure
 		}
 		return err
 	})

@@ -78,6 +78,29 @@ func TestStoreThatHangs(t *testing.T) {
 	})
 }
 
+// A client library that is reconnecting ignores ctx. Requests do not wait for it.
+func TestStoreThatIgnoresTheDeadline(t *testing.T) {
+	test(t, func(t *testing.T, s *stage) {
+		reconnected := make(chan struct{})
+		s.store.Fail(func(context.Context) error { <-reconnected; return nil })
+		time.AfterFunc(2*time.Second, func() { close(reconnected) })
+		begin := time.Now()
+		for range 100 {
+			if s.get(key("x")) != nil || s.claim(key("x")) != tier.Alone {
+				t.Fatalf("a response after %v", time.Since(begin))
+			}
+		}
+		if took := time.Since(begin); took != failuresToGiveUp*20*time.Millisecond {
+			t.Errorf("100 requests waited %v", took)
+		}
+		// A claim that was granted too late is not renewed.
+		time.Sleep(2*time.Second + 2*tier.ClaimTime)
+		if got := s.claim(key("x")); got != tier.Free {
+			t.Errorf("%q after the store is back", got)
+		}
+	})
+}
+
 // However slow a store is, a request waits for all that it asks together no longer than it
 // may.
 func TestStoreThatIsSlow(t *testing.T) {

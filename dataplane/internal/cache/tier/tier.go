@@ -16,7 +16,8 @@ import (
 )
 
 // Store is the memory that the nodes share: NATS or Redis. Its methods are safe for
-// simultaneous use and return when ctx ends at the latest.
+// simultaneous use. They return when ctx ends, or later if a connection attempt or a blocked
+// write holds up their client library, so no request may call them on its own goroutine.
 type Store interface {
 	// Get reads what lies at the keys, in their order; nil where there is nothing. The
 	// values are the caller's. Without keys it finds out whether the store is there.
