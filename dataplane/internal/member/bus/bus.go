@@ -5,6 +5,7 @@
 package bus
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
@@ -42,6 +43,8 @@ type Options struct {
 	Secret string // password; empty = none
 	TLS    *tls.Config
 
+	patience time.Duration // for an attempt to connect; 0 = dialTimeout
+
 	Answer  func(wire.Answer)
 	Config  func(wire.ConfigEntry)
 	Breaker func(provider string, e wire.BreakerEntry)
@@ -59,16 +62,15 @@ type Options struct {
 // that all its functions take, for two seconds if nobody answers, and the leases
 // of a node must not miss their ticks meanwhile.
 type Bus struct {
-	options  Options
-	patience time.Duration // for an attempt to connect
-	nc       *nats.Conn
-	js       jetstream.JetStream
-	up       atomic.Bool            // there is a connection
-	local    atomic.Pointer[string] // our end of the newest one, host:port
-	reports  chan []byte            // the newest one that is not sent yet
-	lost     atomic.Bool            // one could not be sent
-	stop     context.CancelFunc
-	tasks    sync.WaitGroup
+	options Options
+	nc      *nats.Conn
+	js      jetstream.JetStream
+	up      atomic.Bool            // there is a connection
+	local   atomic.Pointer[string] // our end of the newest one, host:port
+	reports chan []byte            // the newest one that is not sent yet
+	lost    atomic.Bool            // one could not be sent
+	stop    context.CancelFunc
+	tasks   sync.WaitGroup
 
 	mu      sync.Mutex
 	renewed chan struct{} // closed when there is a new connection; guarded by mu
@@ -78,18 +80,18 @@ type Bus struct {
 
 // New makes a bus that does not connect yet.
 func New(o Options) *Bus {
-	return &Bus{options: o, patience: dialTimeout, reports: make(chan []byte, 1), renewed: make(chan struct{})}
+	o.patience = cmp.Or(o.patience, dialTimeout)
+	return &Bus{options: o, reports: make(chan []byte, 1), renewed: make(chan struct{})}
 }
 
 // Connect starts to seek the connection and returns at once; the error is for
 // options that can never work. It is called once, before any other method.
 func (b *Bus) Connect() error {
-	d := &dialer{Dialer: net.Dialer{Timeout: b.patience}}
+	d := &dialer{Dialer: net.Dialer{Timeout: b.options.patience}}
 	nc, err := nats.Connect(b.options.URL, append(b.natsOptions(), nats.SetCustomDialer(d))...)
 	if err != nil {
 		return fmt.Errorf("--nats-url: %w", err)
 	}
-	d.begun.Store(true)
 	b.nc = nc
 	if b.js, err = jetstream.New(nc); err == nil {
 		err = b.listen()
@@ -98,6 +100,7 @@ func (b *Bus) Connect() error {
 		nc.Close()
 		return fmt.Errorf("--nats-url: %w", err)
 	}
+	d.begun.Store(true) // not before: subscribing would wait for the attempt
 	ctx, stop := context.WithCancel(context.Background())
 	b.stop = stop
 	b.tasks.Go(func() { b.send(ctx) })
@@ -138,7 +141,7 @@ func (b *Bus) natsOptions() []nats.Option {
 		nats.IgnoreAuthErrorAbort(), // a secret may be corrected at the other end
 		nats.PingInterval(pingEvery),
 		nats.MaxPingsOutstanding(pingsMissed),
-		nats.Timeout(b.patience),
+		nats.Timeout(o.patience),
 		nats.FlusherTimeout(writeTimeout),
 		nats.NoEcho(),
 		nats.SkipHostLookup(), // the dialer does it, in its time

@@ -41,28 +41,52 @@ func (h *heard) options(url string) Options {
 	}
 }
 
-// Connect returns before anybody has answered, and Close ends all.
-func TestConnectDoesNotWait(t *testing.T) {
-	l, err := net.Listen("tcp", "127.0.0.1:0") // accepts, and says nothing
+// testPatience is how long anything may take on a loaded machine.
+const testPatience = 20 * time.Second
+
+// silentServer accepts connections and sends no greeting. Its URL names it twice, so that the
+// library makes its first attempt without a pause. greet fails the test if that attempt was
+// given up, which shows that the caller has waited for it.
+func silentServer(t *testing.T) (url string, greet func()) {
+	t.Helper()
+	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer func() { _ = l.Close() }()
-	begin := time.Now()
-	b := New((&heard{}).options("nats://" + l.Addr().String() + ",nats://127.0.0.1:1"))
-	if err := b.Connect(); err != nil {
-		t.Fatal(err)
+	t.Cleanup(func() { _ = l.Close() })
+	return "nats://a@" + l.Addr().String() + ",nats://b@" + l.Addr().String(), func() {
+		t.Helper()
+		conn, err := l.Accept()
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer func() { _, _ = l.Close(), conn.Close() }()
+		_ = conn.SetDeadline(time.Now().Add(testPatience)) // the library does not close what it gave up
+		_, _ = conn.Write([]byte("INFO {\"proto\":1}\r\n"))
+		if line, err := bufio.NewReader(conn).ReadString(' '); line != "CONNECT " {
+			t.Fatalf("the first attempt was given up meanwhile: %q, %v", line, err)
+		}
 	}
-	if took := time.Since(begin); took >= dialTimeout {
-		t.Errorf("it waited for %v", took)
+}
+
+// Connect returns while the first attempt is under way. It is repeated because the fault was a race.
+func TestConnectDoesNotWait(t *testing.T) {
+	for range 50 {
+		url, greet := silentServer(t)
+		b := New((&heard{}).options(url))
+		b.options.patience = testPatience
+		if err := b.Connect(); err != nil {
+			t.Fatal(err)
+		}
+		if b.Connected() || b.LocalIP() != "" {
+			t.Error("connected with nobody")
+		}
+		if err := b.Report(wire.Report{Head: wire.Now()}); err == nil {
+			t.Error("a report was kept for later")
+		}
+		greet()
+		b.Close()
 	}
-	if b.Connected() || b.LocalIP() != "" {
-		t.Error("connected with nobody")
-	}
-	if err := b.Report(wire.Report{Head: wire.Now()}); err == nil {
-		t.Error("a report was kept for later")
-	}
-	b.Close()
 }
 
 // While the library waits for a server that accepts and says nothing, whoever
@@ -74,7 +98,7 @@ func TestReportDoesNotWait(t *testing.T) {
 	}
 	defer func() { _ = l.Close() }()
 	b := New((&heard{}).options("nats://" + l.Addr().String()))
-	b.patience = time.Minute
+	b.options.patience = time.Minute
 	if err := b.Connect(); err != nil {
 		t.Fatal(err)
 	}

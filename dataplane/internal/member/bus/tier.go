@@ -23,6 +23,7 @@ import (
 type Tier struct {
 	nc    *nats.Conn
 	inbox string // what the subjects of replies begin with
+	dial  func() // starts connecting; subscribing after it would wait for the attempt
 
 	denied atomic.Bool // this server does not permit Send; it would log each attempt
 
@@ -40,7 +41,7 @@ type call struct {
 	done    chan struct{} // closed when none is missing
 }
 
-// OpenTier returns at once; the connection is sought for as long as the Tier lives. Of the
+// OpenTier returns at once; the connection is sought from the first use until Close. Of the
 // options it needs URL, Node, Secret and TLS. Trouble, if set, is told of a missing permission.
 func OpenTier(o Options) (*Tier, error) {
 	t, trouble := &Tier{calls: map[uint64]*call{}}, o.Trouble
@@ -56,13 +57,15 @@ func OpenTier(o Options) (*Tier, error) {
 	}
 	b := New(o)
 	d := &dialer{}
-	d.Timeout = b.patience
+	d.Timeout = b.options.patience
 	nc, err := nats.Connect(o.URL, append(b.natsOptions(), nats.SetCustomDialer(d), nats.Name("cache "+o.Node))...)
 	if err != nil {
 		return nil, fmt.Errorf("--nats-url: %w", err)
 	}
-	d.begun.Store(true)
-	_ = nc.ForceReconnect() // now, and not after a pause
+	t.dial = sync.OnceFunc(func() {
+		_ = nc.ForceReconnect() // now, and not after a pause
+		d.begun.Store(true)
+	})
 	t.nc, t.inbox = nc, nc.NewInbox()+"."
 	if _, err := nc.Subscribe(t.inbox+"*", t.reply); err != nil {
 		nc.Close()
@@ -95,7 +98,7 @@ var errNoConnection = errors.New("there is no connection to NATS")
 
 // ask sends requests together and waits for all replies.
 func (t *Tier) ask(ctx context.Context, requests []nats.Msg) ([]*nats.Msg, error) {
-	if !t.nc.IsConnected() {
+	if t.dial(); !t.nc.IsConnected() {
 		return nil, errNoConnection
 	}
 	c := &call{replies: make([]*nats.Msg, len(requests)), missing: len(requests), done: make(chan struct{})}
@@ -319,6 +322,7 @@ func (t *Tier) Listen(id string, receive func([]byte)) {
 	for _, to := range []string{id, tier.AllNodes} {
 		_, _ = t.nc.Subscribe(wire.InvalidateSubject(to), func(m *nats.Msg) { receive(m.Data) }) // fails only after Close
 	}
+	t.dial()
 }
 
 // Send implements tier.Store.

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
+	"runtime"
 	"strings"
 	"testing"
 	"time"
@@ -88,6 +89,21 @@ func TestTierContract(t *testing.T) {
 			}
 		}
 	})
+}
+
+// A node opens its shared cache while it starts, which a silent NATS must not delay.
+func TestOpenTierDoesNotWait(t *testing.T) {
+	for range 50 {
+		url, greet := silentServer(t)
+		s, err := OpenTier(Options{URL: url, Node: "n", patience: testPatience})
+		if err != nil {
+			t.Fatal(err)
+		}
+		runtime.Gosched() // lets the library begin an attempt, if it may
+		s.Listen("id", func([]byte) {})
+		greet()
+		s.Close()
+	}
 }
 
 func TestAtLeast(t *testing.T) {
