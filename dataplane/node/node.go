@@ -58,6 +58,7 @@ type Node struct {
 	mu          sync.Mutex // guards the two below
 	main, admin *port      // nil before Start; admin is nil if main serves all
 	draining    atomic.Bool
+	hadShares   atomic.Bool      // see expectsLeases
 	outOfUse    *closure.Closure // by an operator's order
 	cutOff      chan struct{}    // closed when requests in flight must end
 	stopping    chan struct{}    // closed when waits for quota must end

@@ -39,13 +39,16 @@ const (
 )
 
 // expectsLeases reports whether requests would be refused only because the node is
-// so young.
+// so young. Once it has had its shares, losing the leader does not make it unready.
 func (n *Node) expectsLeases() bool {
 	now, patience := n.clock(), leasePatience
 	if n.cluster != nil && n.cluster.member.Led(now) {
 		patience = ledPatience
 	}
-	return now < int64(patience) && !n.Settled()
+	if now < int64(ledPatience) && n.Settled() {
+		n.hadShares.Store(true)
+	}
+	return now < int64(patience) && !n.hadShares.Load()
 }
 
 // Settled reports whether the node has room for a token of each limit in force, but for

@@ -1,14 +1,47 @@
 package node
 
 import (
+	"sync/atomic"
 	"testing"
 	"time"
 
+	"apiproxy.internal/dataplane/internal/clock"
 	"apiproxy.internal/shared/config"
 	"apiproxy.internal/shared/quota"
 	"apiproxy.internal/shared/status"
 	"apiproxy.internal/shared/wire"
 )
+
+// A young node that has its shares stays ready when the leader falls silent: a load balancer
+// would send its requests to nodes whose shares cannot grow.
+func TestReadyAfterTheLeaderIsLost(t *testing.T) {
+	var now atomic.Int64
+	frozen := clock.Source{Read: func() (wall, mono int64) { return now.Load(), now.Load() }, Boot: now.Load}
+	b := start(t, func(o *Options) { o.NATSURL, o.clocks = noNATS, frozen })
+	b.follow(entry(t, 5, b.upstream, "rate_limit: {global: {rate: 1000}}\n"))
+	hear := func(limits map[string]quota.Answer) {
+		b.hear(wire.Answer{Incarnation: b.incarnation, Epoch: 1, Nonce: b.clock(), Nodes: 1, Revision: 5, Limits: limits})
+	}
+	now.Add(int64(100 * time.Millisecond))
+	if b.Unready() == "" {
+		t.Error("ready without a share")
+	}
+	for seq := range uint64(2) {
+		hear(map[string]quota.Answer{config.GlobalLimit: {
+			Term: 1, Seq: seq, Nonce: b.clock(), Lease: 600 * quota.Second, TargetRate: quota.PerSecond, Reserve: quota.Token,
+			Granted: quota.Sum{Rate: quota.PerSecond * seq, Capacity: quota.Token * seq},
+		}})
+	}
+	for step := range 40 {
+		if step == 5 {
+			hear(nil) // an idle lease is renewed less often than the leader is heard
+		}
+		if why := b.Unready(); why != "" {
+			t.Fatalf("after %v: %s", time.Duration(b.clock()), why)
+		}
+		now.Add(int64(100 * time.Millisecond))
+	}
+}
 
 // Only limits of the configuration in force count for how the node stands: nobody
 // answers for one that was taken out, so its lease ends. Put back, it counts again.
