@@ -152,6 +152,7 @@ func (l *Ledger) closeAccount(m *member) {
 	l.note(0, m, quota.Report{})
 	l.dequeue(m)
 	l.wants(m, 0, 0)
+	l.expect(m, 0)
 }
 
 // leave ends the account of a node that has returned everything and accepts nothing more.

@@ -36,6 +36,7 @@ func (l *Ledger) answer(now int64, m *member, r quota.Report) (quota.Answer, boo
 		m.counted = rejected
 	}
 	l.wants(m, r.Demand, m.need)
+	l.expect(m, l.belowAverage(now, m))
 	switch {
 	case l.successor != nil && !m.moved: // it goes on with what it has, as without a leader
 		if now-m.said < quota.Fresh/4 {
@@ -62,7 +63,7 @@ func (l *Ledger) answerPlain(now int64, m *member, r quota.Report, unmet int64) 
 	}
 	a := quota.Answer{Nonce: r.Nonce, TargetRate: m.held.Rate}
 	var part quota.Part
-	wanted, over := l.share(now, m, thin)
+	wanted, over := l.share(m, thin)
 	l.moveRate(m, l.allowedRate(m, wanted), false, &a, &part)
 	l.moveCapacity(m, r, &a, &part)
 	l.lend(m, r, unmet, thin, over, &part)
@@ -91,18 +92,16 @@ func (l *Ledger) answerPlain(now int64, m *member, r quota.Report, unmet int64) 
 
 // share is the rate that m shall have: its demand and an even part of what nobody
 // wants, or its part in proportion when all together want more than there is.
-// While there is enough, one that came lately counts as an average one: requests
-// are about to be sent to it, and the leader may fall silent before they come.
-func (l *Ledger) share(now int64, m *member, thin bool) (wanted int64, over bool) {
+// Of what nobody wants, newcomers first get their expected demand: requests
+// are about to be sent to them, and the leader may fall silent before they come.
+func (l *Ledger) share(m *member, thin bool) (wanted int64, over bool) {
 	rate := float64(l.rate)
 	all := headroom*float64(l.demand)*1000 + base*rate
-	floor := base*rate + l.spare(max(rate-all, 0))
+	rest := max(rate-all, 0)
+	ahead := min(headroom*float64(l.expected)*1000, rest)
+	floor := base*rate + l.spare(rest-ahead)
 	over = all > rate
-	demand := m.demand
-	if !over && l.isNew(now, m) {
-		demand = max(demand, l.demand/int64(l.live))
-	}
-	x := headroom*float64(demand)*1000 + floor/float64(l.live)
+	x := headroom*float64(m.demand)*1000 + ahead*float64(m.expected)/float64(max(l.expected, 1)) + floor/float64(l.live)
 	if over {
 		x *= rate / all
 	}
@@ -132,11 +131,14 @@ func (l *Ledger) isScarce() bool {
 	return l.level < least && l.need > l.level
 }
 
-// isNew reports whether m came lately to others that are known. Where all are new,
-// after a leader began, there is no average to go by; one that was cut off and is
-// back is not new.
-func (l *Ledger) isNew(now int64, m *member) bool {
-	return now-m.came < warmUp && m.came-l.began >= warmUp
+// belowAverage is what m's demand lacks to the average, if m came lately to others that
+// are known. Where all are new, after a leader began, there is no average to go by; one
+// that was cut off and is back is not new.
+func (l *Ledger) belowAverage(now int64, m *member) int64 {
+	if now-m.came >= warmUp || m.came-l.began < warmUp {
+		return 0
+	}
+	return max(l.demand/int64(l.live)-m.demand, 0)
 }
 
 // reserveFor is the capacity that goes with a rate: refill, or a few tokens if that is

@@ -113,6 +113,7 @@ type Ledger struct {
 	queued   load
 	demand   int64 // sum of members' demand
 	need     int64 // sum of members' need
+	expected int64 // sum of members' expected
 
 	refused  uint64 // see Refused
 	outdated bool   // see BoundOutdated
@@ -154,6 +155,7 @@ type member struct {
 	until    int64  // promised, or what an earlier leader may have promised
 
 	demand, need      int64
+	expected          int64 // what a newcomer's demand lacks to the average
 	admitted, refused uint64
 	counted           uint64 // of its refusals, all that are in Ledger.refused or older
 	level             int64
@@ -366,4 +368,9 @@ func (l *Ledger) wants(m *member, demand, need int64) {
 	l.demand += demand - m.demand
 	l.need += need - m.need
 	m.demand, m.need = demand, need
+}
+
+func (l *Ledger) expect(m *member, demand int64) {
+	l.expected += demand - m.expected
+	m.expected = demand
 }

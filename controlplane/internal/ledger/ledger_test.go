@@ -54,7 +54,7 @@ func join(l *Ledger, id string, now, demand int64) *node {
 func (l *Ledger) mustBalance(t *testing.T) {
 	t.Helper()
 	var held quota.Holding
-	var demand, need int64
+	var demand, need, expected int64
 	live, unheard := 0, 0
 	for _, m := range l.order {
 		if !m.held.Possible() {
@@ -64,6 +64,7 @@ func (l *Ledger) mustBalance(t *testing.T) {
 		held.Capacity += m.held.Capacity
 		demand += m.demand
 		need += m.need
+		expected += m.expected
 		if m.live {
 			live++
 		}
@@ -74,6 +75,9 @@ func (l *Ledger) mustBalance(t *testing.T) {
 	if held != l.held || demand != l.demand || need != l.need || live != l.live || unheard != l.unheard {
 		t.Fatalf("running sums are off: %+v %d %d %d %d, want %+v %d %d %d %d",
 			l.held, l.demand, l.need, l.live, l.unheard, held, demand, need, live, unheard)
+	}
+	if expected != l.expected {
+		t.Fatalf("the sum of expected demand is %d, want %d", l.expected, expected)
 	}
 	if l.level < 0 || l.level > max(l.free().Capacity, 0) {
 		t.Fatalf("level %d in a pool for %d", l.level, l.free().Capacity)

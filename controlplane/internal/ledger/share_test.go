@@ -43,6 +43,40 @@ func TestNewcomersGetAnAverageShare(t *testing.T) {
 	}
 }
 
+// While the pool is full, the others hold all the spare rate. They make room for a newcomer's
+// average share, keep what their own demand needs, and get the rest back if no requests come.
+func TestNewcomersGetTheSpareRate(t *testing.T) {
+	for _, row := range []struct {
+		old, added  int
+		demand      int64    // of each old node
+		first, then [2]int64 // a newcomer's rate
+	}{
+		{2, 1, 250, [2]int64{260, 290}, [2]int64{145, 170}},
+		{2, 3, 250, [2]int64{125, 150}, [2]int64{85, 105}},
+		{2, 1, 450, [2]int64{35, 60}, [2]int64{10, 25}},
+	} {
+		l := New(0, thousand, Takeover{Epoch: 1, New: true})
+		nodes, now := unused(t, l, row.old, row.demand), 5*second
+		for i := range row.added {
+			nodes = append(nodes, join(l, "new"+strconv.Itoa(i), now, 0))
+		}
+		for _, phase := range []struct {
+			until int64
+			want  [2]int64
+		}{{now + second/2, row.first}, {now + warmUp + second, row.then}} {
+			for ; now < phase.until; now += 50 * ms {
+				idle(t, l, now, nodes)
+			}
+			for i, n := range nodes {
+				x := n.report.Holding().Rate / quota.PerSecond
+				if i < row.old && x < row.demand || i >= row.old && (x < phase.want[0] || x > phase.want[1]) {
+					t.Errorf("%+v: node %s has %d a second at %d ms", row, n.id, x, now/ms)
+				}
+			}
+		}
+	}
+}
+
 // Every node has its share of a small limit, with a capacity of a few tokens: less
 // would be of no use when the leader falls silent. While nobody wants much, all of it
 // is divided, for so slow a demand is not well known.
@@ -85,17 +119,23 @@ func unused(t *testing.T, l *Ledger, count int, demand int64) (nodes []*node) {
 		nodes = append(nodes, join(l, strconv.Itoa(i), 0, demand))
 	}
 	for now := int64(0); now < 5*second; now += 50 * ms {
-		for _, n := range nodes {
-			if over := n.report.Holding().Capacity - n.reserve; over > 0 {
-				n.report.Returned = n.report.Returned.Plus(quota.Part{Holding: quota.Holding{Capacity: over}, Tokens: over})
-			}
-			n.report.Level = n.report.Holding().Capacity
-			l.Confirm(now)
-			n.say(l, now)
-		}
-		l.mustBalance(t)
+		idle(t, l, now, nodes)
 	}
 	return nodes
+}
+
+// idle has each node report a full bucket.
+func idle(t *testing.T, l *Ledger, now int64, nodes []*node) {
+	t.Helper()
+	for _, n := range nodes {
+		if over := n.report.Holding().Capacity - n.reserve; over > 0 {
+			n.report.Returned = n.report.Returned.Plus(quota.Part{Holding: quota.Holding{Capacity: over}, Tokens: over})
+		}
+		n.report.Level = n.report.Holding().Capacity
+		l.Confirm(now)
+		n.say(l, now)
+	}
+	l.mustBalance(t)
 }
 
 // A pool that cannot lend each node a token asks for what they do not need, however

@@ -134,11 +134,11 @@ func (l *Ledger) pools(m *member) bool {
 
 // standbyRate is the rate that m shall own. Of a thin limit as many nodes get an equal part as
 // can get a whole request; a larger sliding window follows demand.
-func (l *Ledger) standbyRate(now int64, m *member) int64 {
+func (l *Ledger) standbyRate(m *member) int64 {
 	one := l.params.One()
 	switch {
 	case !l.isPooled():
-		wanted, _ := l.share(now, m, false)
+		wanted, _ := l.share(m, false)
 		return wanted
 	case l.params.Window == 0 && (l.older > 0 || l.params.OnDisconnect == quota.Closed):
 		return 0
@@ -176,7 +176,7 @@ func (l *Ledger) standbyFor(rate, most int64) int64 {
 // answerPooled moves the node's standby share, and serves all who wait.
 func (l *Ledger) answerPooled(now int64, m *member, r quota.Report) (quota.Answer, bool) {
 	a, part := quota.Answer{TargetRate: m.held.Rate}, quota.Part{}
-	rate, most := l.allowedRate(m, l.standbyRate(now, m)), m.reclaimable
+	rate, most := l.allowedRate(m, l.standbyRate(m)), m.reclaimable
 	if m.sublet == 0 { // more would leave the pool until the node confirms a stamp
 		rate = min(rate, m.held.Rate)
 	} else {
