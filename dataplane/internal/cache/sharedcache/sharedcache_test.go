@@ -93,6 +93,11 @@ func TestStoreThatIgnoresTheDeadline(t *testing.T) {
 		if took := time.Since(begin); took != failuresToGiveUp*20*time.Millisecond {
 			t.Errorf("100 requests waited %v", took)
 		}
+		// Nor does a node that stops, while the store is being tried.
+		time.Sleep(time.Second)
+		if s.Flush(t.Context()); time.Since(begin) >= 2*time.Second {
+			t.Error("Flush waited for the store")
+		}
 		// A claim that was granted too late is not renewed.
 		time.Sleep(2*time.Second + 2*tier.ClaimTime)
 		if got := s.claim(key("x")); got != tier.Free {

@@ -365,6 +365,6 @@ func (c *Cache) ping(ctx context.Context) error {
 	bounded, end := c.bound(&patience)
 	defer end()
 	defer context.AfterFunc(ctx, end)()
-	_, err := c.store.Get(bounded, nil)
+	_, err := within(bounded, func() ([][]byte, error) { return c.store.Get(bounded, nil) })
 	return err
 }

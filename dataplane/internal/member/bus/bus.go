@@ -10,7 +10,6 @@ import (
 	"crypto/tls"
 	"errors"
 	"fmt"
-	"net"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -19,7 +18,6 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
-	"apiproxy.internal/dataplane/internal/socket"
 	"apiproxy.internal/shared/wire"
 )
 
@@ -63,6 +61,7 @@ type Options struct {
 // of a node must not miss their ticks meanwhile.
 type Bus struct {
 	options Options
+	dialer  *dialer
 	nc      *nats.Conn
 	js      jetstream.JetStream
 	up      atomic.Bool            // there is a connection
@@ -81,14 +80,13 @@ type Bus struct {
 // New makes a bus that does not connect yet.
 func New(o Options) *Bus {
 	o.patience = cmp.Or(o.patience, dialTimeout)
-	return &Bus{options: o, reports: make(chan []byte, 1), renewed: make(chan struct{})}
+	return &Bus{options: o, dialer: newDialer(o.patience), reports: make(chan []byte, 1), renewed: make(chan struct{})}
 }
 
 // Connect starts to seek the connection and returns at once; the error is for
 // options that can never work. It is called once, before any other method.
 func (b *Bus) Connect() error {
-	d := &dialer{Dialer: net.Dialer{Timeout: b.options.patience}}
-	nc, err := nats.Connect(b.options.URL, append(b.natsOptions(), nats.SetCustomDialer(d))...)
+	nc, err := nats.Connect(b.options.URL, b.natsOptions()...)
 	if err != nil {
 		return fmt.Errorf("--nats-url: %w", err)
 	}
@@ -100,34 +98,13 @@ func (b *Bus) Connect() error {
 		nc.Close()
 		return fmt.Errorf("--nats-url: %w", err)
 	}
-	d.begun.Store(true) // not before: subscribing would wait for the attempt
+	b.dialer.begun.Store(true) // not before: subscribing would wait for the attempt
 	ctx, stop := context.WithCancel(context.Background())
 	b.stop = stop
 	b.tasks.Go(func() { b.send(ctx) })
 	b.tasks.Go(func() { b.follow(ctx) })
 	return nil
 }
-
-// dialer refuses whatever is asked of it before it has begun. The library would
-// else wait in its first attempt, for each address, for a server that does not
-// answer; later ones it makes in the background.
-type dialer struct {
-	net.Dialer
-	begun atomic.Bool
-}
-
-func (d *dialer) Dial(network, address string) (net.Conn, error) {
-	if !d.begun.Load() {
-		return nil, errTooEarly
-	}
-	c, err := d.Dialer.Dial(network, address)
-	if err != nil {
-		return nil, err
-	}
-	return socket.New(c), nil
-}
-
-var errTooEarly = errors.New("the node is still starting")
 
 func (b *Bus) natsOptions() []nats.Option {
 	o := b.options
@@ -144,6 +121,7 @@ func (b *Bus) natsOptions() []nats.Option {
 		nats.Timeout(o.patience),
 		nats.FlusherTimeout(writeTimeout),
 		nats.NoEcho(),
+		nats.SetCustomDialer(b.dialer),
 		nats.SkipHostLookup(), // the dialer does it, in its time
 		nats.CustomInboxPrefix(wire.InboxPrefix(o.Node)),
 		nats.ConnectHandler(b.connected),
@@ -153,7 +131,7 @@ func (b *Bus) natsOptions() []nats.Option {
 			o.Connection(false, reason(err))
 		}),
 		nats.ReconnectErrHandler(func(_ *nats.Conn, err error) {
-			if !errors.Is(err, errTooEarly) {
+			if !errors.Is(err, errTooEarly) && b.dialer.ctx.Err() == nil {
 				o.Trouble("cannot connect to NATS", plain(err))
 			}
 		}),
@@ -248,11 +226,19 @@ func (b *Bus) send(ctx context.Context) {
 // Close sends what is under way and ends the connection.
 func (b *Bus) Close() {
 	b.stop()
+	b.abortAttempt()
 	b.tasks.Wait()
 	if b.up.Load() { // else it would wait for a connection
 		_ = b.nc.FlushTimeout(writeTimeout)
 	}
 	b.nc.Close()
+}
+
+// abortAttempt ends the attempts to connect, if there is no connection to flush.
+func (b *Bus) abortAttempt() {
+	if !b.up.Load() {
+		b.dialer.abort()
+	}
 }
 
 // plain is an error of the library without the URL, which may hold a password.

@@ -89,6 +89,43 @@ func TestConnectDoesNotWait(t *testing.T) {
 	}
 }
 
+// A node that stops does not wait for an attempt to connect, which here would take an hour.
+func TestCloseDoesNotWait(t *testing.T) {
+	for name, open := range map[string]func(Options) (func(), error){
+		"bus": func(o Options) (func(), error) { b := New(o); return b.Close, b.Connect() },
+		"tier": func(o Options) (func(), error) {
+			s, err := OpenTier(o)
+			if err == nil {
+				s.Listen("id", func([]byte) {})
+			}
+			return s.Close, err
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			l, err := net.Listen("tcp", "127.0.0.1:0")
+			if err != nil {
+				t.Fatal(err)
+			}
+			defer func() { _ = l.Close() }()
+			o := (&heard{}).options("nats://" + l.Addr().String())
+			o.patience = time.Hour
+			closeIt, err := open(o)
+			if err != nil {
+				t.Fatal(err)
+			}
+			conn, err := l.Accept()
+			if err != nil {
+				t.Fatal(err)
+			}
+			release := time.AfterFunc(testPatience, func() { _, _ = l.Close(), conn.Close() })
+			if closeIt(); !release.Stop() {
+				t.Error("it waited until the server closed the connection")
+			}
+			_ = conn.Close()
+		})
+	}
+}
+
 // While the library waits for a server that accepts and says nothing, whoever
 // reports does not: a node's leases ended because their ticks came too late.
 func TestReportDoesNotWait(t *testing.T) {

@@ -24,6 +24,7 @@ type Tier struct {
 	nc    *nats.Conn
 	inbox string // what the subjects of replies begin with
 	dial  func() // starts connecting; subscribing after it would wait for the attempt
+	abort func() // ends an attempt, which Close would wait for
 
 	denied atomic.Bool // this server does not permit Send; it would log each attempt
 
@@ -56,17 +57,15 @@ func OpenTier(o Options) (*Tier, error) {
 		}
 	}
 	b := New(o)
-	d := &dialer{}
-	d.Timeout = b.options.patience
-	nc, err := nats.Connect(o.URL, append(b.natsOptions(), nats.SetCustomDialer(d), nats.Name("cache "+o.Node))...)
+	nc, err := nats.Connect(o.URL, append(b.natsOptions(), nats.Name("cache "+o.Node))...)
 	if err != nil {
 		return nil, fmt.Errorf("--nats-url: %w", err)
 	}
 	t.dial = sync.OnceFunc(func() {
 		_ = nc.ForceReconnect() // now, and not after a pause
-		d.begun.Store(true)
+		b.dialer.begun.Store(true)
 	})
-	t.nc, t.inbox = nc, nc.NewInbox()+"."
+	t.nc, t.inbox, t.abort = nc, nc.NewInbox()+".", b.abortAttempt
 	if _, err := nc.Subscribe(t.inbox+"*", t.reply); err != nil {
 		nc.Close()
 		return nil, fmt.Errorf("--nats-url: %w", err)
@@ -75,7 +74,10 @@ func OpenTier(o Options) (*Tier, error) {
 }
 
 // Close implements tier.Store.
-func (t *Tier) Close() { t.nc.Close() }
+func (t *Tier) Close() {
+	t.abort()
+	t.nc.Close()
+}
 
 // reply takes the reply to request i of call n from the subject "...n-i".
 func (t *Tier) reply(m *nats.Msg) {

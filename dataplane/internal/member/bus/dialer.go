@@ -1,0 +1,43 @@
+package bus
+
+import (
+	"context"
+	"errors"
+	"net"
+	"sync/atomic"
+	"time"
+
+	"apiproxy.internal/dataplane/internal/socket"
+)
+
+// dialer keeps a node's start and stop from waiting for a server that does not respond: during
+// an attempt the library holds a lock that all its functions take. Attempts fail at once
+// before begun is set, and after abort.
+type dialer struct {
+	timeout time.Duration
+	begun   atomic.Bool
+	ctx     context.Context
+	abort   context.CancelFunc // also closes the newest connection
+	detach  func() bool        // that connection from abort; the library makes one attempt at a time
+}
+
+func newDialer(timeout time.Duration) *dialer {
+	ctx, abort := context.WithCancel(context.Background())
+	return &dialer{timeout: timeout, ctx: ctx, abort: abort, detach: func() bool { return false }}
+}
+
+var errTooEarly = errors.New("the node is still starting")
+
+// Dial implements nats.CustomDialer.
+func (d *dialer) Dial(network, address string) (net.Conn, error) {
+	if !d.begun.Load() {
+		return nil, errTooEarly
+	}
+	c, err := (&net.Dialer{Timeout: d.timeout}).DialContext(d.ctx, network, address)
+	if err != nil {
+		return nil, err
+	}
+	d.detach()
+	d.detach = context.AfterFunc(d.ctx, func() { _ = c.Close() })
+	return socket.New(c), nil
+}
