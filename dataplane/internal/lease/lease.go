@@ -356,6 +356,9 @@ func (l *Lease) kept() quota.Holding {
 	if l.pooled() {
 		return quota.Holding{Rate: l.held.Rate, Capacity: min(l.held.Capacity, l.last.Standby)}
 	}
+	if l.aged { // a restored holding was aged by a rate and a usual cost that are not saved
+		return l.held
+	}
 	return l.held.Aged(l.last.Reserve, l.one())
 }
 

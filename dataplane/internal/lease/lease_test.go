@@ -298,6 +298,20 @@ func TestLeaseRestored(t *testing.T) {
 	}
 }
 
+// A restored lease shows, and saves again, all the capacity that its bucket has. That can exceed what
+// goes with the saved rate, which is reduced, or with the usual cost, which is not saved.
+func TestRestoredCapacity(t *testing.T) {
+	saved := quota.Saved{Holding: quota.Holding{Rate: 10 * quota.PerSecond, Capacity: 60 * quota.Token}, Until: 600 * second}
+	l := New(second, nil)
+	l.Restore(second, saved)
+	if s := l.Status(30 * second); s.Held != saved.Holding || s.Level != saved.Capacity || l.Save() != saved {
+		t.Errorf("shows %+v and saves %+v", s, l.Save())
+	}
+	if n := l.admits(30 * second); n != 60 {
+		t.Errorf("admitted %d", n)
+	}
+}
+
 // A lease of the process before ends when others have it, and all of it is told as
 // handed back.
 func TestRevoke(t *testing.T) {
