@@ -24,7 +24,8 @@ func TestSignalsKeepTheRestartPolicy(t *testing.T) {
 			t.Errorf("%s: Prometheus is reloaded with SIGHUP and needs a stop_signal", file)
 		}
 		for _, m := range policy.FindAllStringSubmatch(string(text), -1) {
-			if found++; m[1] != "always" {
+			found++
+			if m[1] != "always" {
 				t.Errorf("%s has restart: %s, want always", file, m[1])
 			}
 		}

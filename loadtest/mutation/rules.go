@@ -24,7 +24,7 @@ var Rules = []Rule{
 	{"A silent node's lease is counted from the moment at which it sent its newest answered report",
 		nodeLease + "/lease.go", "l.until = a.Nonce + a.Lease", "l.until = a.Nonce + a.Lease + quota.Second", nodeLease, "TestLeaseRunsFromTheReport"},
 	{"A caller that wants more than its part of a contended limit is paced",
-		nodeLease + "/lane.go", "if q.divideAlone(now); !l.is(paced) {", "if q.divideAlone(now); true {", nodeLease, "TestStandaloneCallers"},
+		nodeLease + "/lane.go", "q.divideAlone(now)\n\tif !l.is(paced) {", "q.divideAlone(now)\n\tif true {", nodeLease, "TestStandaloneCallers"},
 	{"A stream is charged what it states when its body ends",
 		nodeProxy + "/stream.go", "if x.measured {", "if false {", nodeProxy, "TestCostsFromTheBody"},
 	{"When a lease has ended, the node returns what is left of it",

@@ -105,7 +105,8 @@ func (d *Document) tokenProblems(lookup func(string) (string, bool)) (warnings, 
 					warnings = append(warnings, *p)
 					continue
 				}
-				if hash = sha256.Sum256([]byte(value)); len(value) < MinSecret {
+				hash = sha256.Sum256([]byte(value))
+				if len(value) < MinSecret {
 					refused = append(refused, shortSecret(path))
 				}
 			}

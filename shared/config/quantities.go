@@ -51,7 +51,8 @@ func (r *report) quantities(path string, p *Plan) {
 		if len(q.At) == 0 && !r.broken[child(at, "at")] {
 			r.refuse(child(at, "at"), "is missing", "write where responses state it, such as [usage.total_tokens]")
 		}
-		if r.bodyPaths(child(at, "at"), q.At); q.Estimate != nil {
+		r.bodyPaths(child(at, "at"), q.At)
+		if q.Estimate != nil {
 			r.bodyPaths(child(child(at, "estimate"), "request"), q.Estimate.Request)
 		}
 		if !slices.ContainsFunc(p.Costs, func(c Cost) bool { _, used := c.CostPer[name]; return used }) {
@@ -89,7 +90,8 @@ func (r *report) bodyPaths(path string, all []string) {
 
 func (r *report) bodyPath(path, text string) {
 	names := strings.Split(text, ".")
-	if r.jsonPath(path, text); len(names) > maxPathDepth || slices.ContainsFunc(names, func(name string) bool { return len(name) > maxPathName }) {
+	r.jsonPath(path, text)
+	if len(names) > maxPathDepth || slices.ContainsFunc(names, func(name string) bool { return len(name) > maxPathName }) {
 		r.refuse(path, "is too long", "use up to 8 names of up to 64 bytes")
 	}
 }

@@ -32,7 +32,8 @@ func TestSchemaHistory(t *testing.T) {
 	for line := range strings.Lines(schemaHistory) {
 		pattern, rest, _ := strings.Cut(strings.TrimSpace(line), " ")
 		if pattern == "level" {
-			if level++; rest != fmt.Sprint(level) {
+			level++
+			if rest != fmt.Sprint(level) {
 				t.Errorf("level %s stands in the place of level %d", rest, level)
 			}
 		} else if pattern != "#" && s[pattern] == nil {

@@ -136,7 +136,8 @@ func (b *Book) reassign(now time.Time) {
 	next := b.successors(owners, b.owners)
 	for j := range b.owners {
 		o := &b.owners[j]
-		if o.Lineage = o.Window + "/" + o.Keys[0]; slices.Contains(next, j) {
+		o.Lineage = o.Window + "/" + o.Keys[0]
+		if slices.Contains(next, j) {
 			o.Lineage = owners[slices.Index(next, j)].Lineage
 		}
 	}
@@ -207,7 +208,8 @@ func (b *Book) addImports(now time.Time, all []quota.Import, again bool) (unknow
 		if p.Source == "" || !now.Before(all[i].End) {
 			continue
 		}
-		if p.Used = min(max(p.Used, 0), quota.MaxTotal) - b.imported(now, p.Source); p.Used <= 0 {
+		p.Used = min(max(p.Used, 0), quota.MaxTotal) - b.imported(now, p.Source)
+		if p.Used <= 0 {
 			continue
 		}
 		if j < 0 || len(b.ledgers[b.owners[j].Window].period.Ownership.Portions) >= maxPortions {

@@ -140,7 +140,8 @@ func TestTotalsFollowAccounts(t *testing.T) {
 					s.stop()
 					s.start(doc)
 				}
-				if s.Configure(s.now, doc); mode > 1 {
+				s.Configure(s.now, doc)
+				if mode > 1 {
 					s.write(mode - 2)
 					s.start(doc)
 					lost += 6 // 0.2 % of up to three names
@@ -188,17 +189,20 @@ func TestRestoredSpareIsNotClaimedTwice(t *testing.T) {
 	s.Configure(s.now, doc)
 	s.spend(window, 998)
 	s.write(-1) // reserves the rest
-	if s.stop(); s.store[window].Spare != 2*unit {
+	s.stop()
+	if s.store[window].Spare != 2*unit {
 		t.Fatalf("%+v", s.store[window])
 	}
 	backup := maps.Clone(s.store)
-	if s.start(doc); !s.spend(window, 2) {
+	s.start(doc)
+	if !s.spend(window, 2) {
 		t.Fatal("the spare units are not served")
 	}
 	known := quota.PeriodReport{Number: s.store[window].Number, Total: s.store[window].Reserved}
 	s.store = backup
 	s.start(doc)
-	if s.Ledger(window).Repair(s.now, known); s.spend(window, 1) {
+	s.Ledger(window).Repair(s.now, known)
+	if s.spend(window, 1) {
 		t.Error("the spare units are served again")
 	}
 }
@@ -246,7 +250,8 @@ func TestRollbackAfterRenameCountsOnce(t *testing.T) {
 	s.stop()
 	r := s.store["window/p/b/month"]
 	s.store["window/p/b/month"] = quota.PeriodRecord{Number: r.Number, End: r.End, Reserved: r.Reserved, Foreign: r.Foreign} // as a release rewrites it
-	if s.start(doc); s.totals(doc)[0] != 40+r.Spare/unit {
+	s.start(doc)
+	if s.totals(doc)[0] != 40+r.Spare/unit {
 		t.Errorf("used %v, want 40 and the %d spare units", s.totals(doc), r.Spare/unit)
 	}
 }

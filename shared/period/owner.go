@@ -192,7 +192,8 @@ func (s *succession) linkBest(fits func(o quota.Owner, j int) bool) {
 
 func similarity(a, b quota.Owner) (score int) {
 	for _, same := range []bool{overlap(a.Providers, b.Providers), overlap(a.Upstreams, b.Upstreams), path.Base(a.Window) == path.Base(b.Window), a.Limit == b.Limit} {
-		if score *= 2; same {
+		score *= 2
+		if same {
 			score++
 		}
 	}

@@ -105,7 +105,8 @@ func (l *Ledger) expired(now time.Time, h *holder) bool {
 // recall has smaller promises sent at once while a reservation waits for them.
 func (l *Ledger) recall(now time.Time, blocked bool) {
 	s := &l.standby
-	if s.recalling = blocked; now.Sub(s.recalled).Abs() < time.Duration(quota.Delay) || !blocked && l.carried.standby.missing == 0 {
+	s.recalling = blocked
+	if now.Sub(s.recalled).Abs() < time.Duration(quota.Delay) || !blocked && l.carried.standby.missing == 0 {
 		return
 	}
 	s.recalled = now

@@ -80,7 +80,8 @@ func TestTotalsSurviveALostStore(t *testing.T) {
 			}
 			known, doc := s.heard(), docs[len(docs)-1]
 			clear(s.store)
-			if s.start(doc); mode >= 3 && len(row.want) == 1 { // a swap is told by the last layout only
+			s.start(doc)
+			if mode >= 3 && len(row.want) == 1 { // a swap is told by the last layout only
 				s.start(docs[0])
 				s.repair(known)
 				s.Configure(s.now, doc)
@@ -116,7 +117,8 @@ func TestImportCountsOnceAfterALostStore(t *testing.T) {
 		s.spend("window/p/a/month", 4)
 		known := s.heard()
 		clear(s.store)
-		if s.start(doc); importFirst {
+		s.start(doc)
+		if importFirst {
 			s.Reimport(s.now, usage("first", 10))
 		}
 		s.repair(known)

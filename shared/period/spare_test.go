@@ -23,7 +23,8 @@ func TestCrashKeepsRefunds(t *testing.T) {
 			before := m.sum()
 			estimate := rapid.Int64Range(1, (limit-before-4*limit/ahead)/unit).Draw(t, "estimate") * unit
 			m.leaders[0].News() // the model loses responses when several nodes have news
-			if m.goWell(t, 0, []*part{n}, estimate); m.sum() != before+estimate {
+			m.goWell(t, 0, []*part{n}, estimate)
+			if m.sum() != before+estimate {
 				t.Fatalf("an estimate of %d is refused with %d used", estimate, before)
 			}
 			n.paid = estimate
@@ -114,13 +115,15 @@ func TestRefundsMoveBackAndForthBeyondTheLimit(t *testing.T) {
 		m.lead(0)
 		estimate := 16 * rapid.Int64Range(limit/64, limit/32).Draw(t, "sixteenth")
 		for range 10 {
-			if m.goWell(t, 0, m.nodes, estimate); m.sum() != estimate {
+			m.goWell(t, 0, m.nodes, estimate)
+			if m.sum() != estimate {
 				t.Fatalf("refused after %d were granted", n.received)
 			}
 			m.refund(n, 16)
 			m.exchange(0, n)
 		}
-		if m.leave(n, 0); m.leaders[0].Status(m.now).Used != 0 {
+		m.leave(n, 0)
+		if m.leaders[0].Status(m.now).Used != 0 {
 			t.Fatalf("%+v", m.leaders[0].Status(m.now))
 		}
 	})

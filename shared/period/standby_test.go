@@ -102,7 +102,8 @@ func TestDeposedLeaderCannotLowerAPromise(t *testing.T) {
 		b.answers = nil
 		for range 4 {
 			m.pass(renewEvery)
-			if m.exchange(1, a); written {
+			m.exchange(1, a)
+			if written {
 				m.store(m.leaders[1], true, true)
 			}
 		}
@@ -133,7 +134,8 @@ func TestPromiseUnderAFormerName(t *testing.T) {
 	said := quota.PeriodReport{Standby: &quota.PromiseReport{Holder: "1"}}
 	for range 3 {
 		a, _ := s.Ledger(before.Windows()[0].Name).Report(s.now, "cut off", 1, true, said)
-		if said.Number = a.Number; a.Standby != nil {
+		said.Number = a.Number
+		if a.Standby != nil {
 			said.Standby.Stamp = a.Standby.Stamp
 		}
 		s.write(-1)

@@ -30,7 +30,8 @@ func TestCountersAreTriedAgain(t *testing.T) {
 	if !slices.Equal(at, []int{5, 15, 35}) {
 		t.Errorf("trials at %v", at)
 	}
-	if b.l.TryNow(b.now); !b.served() {
+	b.l.TryNow(b.now)
+	if !b.served() {
 		t.Fatal("no trial on request")
 	}
 	b.told(13, 1, 0)
@@ -45,7 +46,8 @@ func TestNoTrialBeyondOwnLimit(t *testing.T) {
 	} {
 		b := newBench(t)
 		spend(b)
-		if b.after(time.Minute); b.served() {
+		b.after(time.Minute)
+		if b.served() {
 			t.Errorf("spent by %s, and served", name)
 		}
 	}

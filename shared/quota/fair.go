@@ -230,7 +230,8 @@ func (d *Divider) divide(now int64, spare float64, left int64) {
 		budget += float64(d.shape.Rate) - modest
 	}
 	fill(greedy, max(budget, 0), func(c *competitor, level float64, exhausted bool) {
-		if c.pace(true, level); exhausted {
+		c.pace(true, level)
+		if exhausted {
 			d.floor = max(d.floor, c.rank)
 		}
 	})
@@ -251,7 +252,8 @@ func (d *Divider) competitors(now int64) (all []*competitor, queued float64) {
 				d.flows--
 				continue
 			}
-			if f.fade(now, span); !heard {
+			f.fade(now, span)
+			if !heard {
 				f.backlog = 0
 			}
 			c := byName[name]
@@ -295,7 +297,8 @@ func fill(all []*competitor, amount float64, tell func(c *competitor, level floa
 // pace spreads a caller's rate over its nodes as its demand is.
 func (c *competitor) pace(paced bool, rate float64) {
 	for _, f := range c.flows {
-		if f.paced, f.rate = paced, rate; rate > 0 && c.demand > 0 {
+		f.paced, f.rate = paced, rate
+		if rate > 0 && c.demand > 0 {
 			f.rate *= f.usage / c.demand
 		}
 	}

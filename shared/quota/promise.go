@@ -74,7 +74,8 @@ func (r PromiseReport) Sane() PromiseReport {
 func (t PromiseTerms) Sane() PromiseTerms {
 	t.Promise, t.Step, t.Limit = t.Promise.Sane(), clamp(t.Step, MaxTotal), clamp(t.Limit, MaxTotal)
 	t.First, t.Seconds = clamp(t.First, Forever), clamp(t.Seconds, maxSpan)
-	if t.Count = clamp(t.Count, maxSpan/max(t.Seconds, 1)); t.Seconds == 0 {
+	t.Count = clamp(t.Count, maxSpan/max(t.Seconds, 1))
+	if t.Seconds == 0 {
 		t.Count = 0
 	}
 	return t

@@ -86,7 +86,8 @@ func (u *Uses) Cut(amount int64) {
 // When is the time by which an amount has become free; Forever if less is taken.
 func (u *Uses) When(amount int64) int64 {
 	for _, e := range u.entries {
-		if amount -= e.amount; amount <= 0 {
+		amount -= e.amount
+		if amount <= 0 {
 			return e.free
 		}
 	}

@@ -75,13 +75,17 @@ func (t *Ticket) Admit(now int64, f *Fairness, client netip.Addr) Verdict {
 		if t.overtaken(now, d) {
 			d, ref = f.PerIP.Take(t.At, client)
 		}
-		if t.decide(&f.PerIPQuota, d, config.Unit); !d.OK && !f.PerIPQuota.Unenforced {
+		t.decide(&f.PerIPQuota, d, config.Unit)
+		if !d.OK && !f.PerIPQuota.Unenforced {
 			return t.refuse(Exhausted, nil, config.Unit)
 		}
 		if !d.OK {
 			t.waive(&f.PerIPQuota)
-		} else if t.perIP, t.perIPRef = f.PerIP, ref; f.HeavyHitters != nil {
-			f.HeavyHitters.Note(client, ref)
+		} else {
+			t.perIP, t.perIPRef = f.PerIP, ref
+			if f.HeavyHitters != nil {
+				f.HeavyHitters.Note(client, ref)
+			}
 		}
 	}
 	return t.takeLimit(now, &t.global, f.Global)
@@ -98,7 +102,8 @@ func (t *Ticket) Reserve(now int64, r *Reservation, p *Provider, q *protocol.Req
 		if r.Server == nil {
 			r.Destination = p.First()
 		}
-		if s.begun, s.before, s.tried.Keys = true, r.Destination, t.Left.Keys; elsewhere {
+		s.begun, s.before, s.tried.Keys = true, r.Destination, t.Left.Keys
+		if elsewhere {
 			s.tried = t.Left
 		}
 		s.first = s.tried == Tried{}
@@ -106,7 +111,8 @@ func (t *Ticket) Reserve(now int64, r *Reservation, p *Provider, q *protocol.Req
 	}
 	v := t.takeLimit(now, &r.limit, p.Limit)
 	if p.Accounts == nil {
-		if r.Meter.Estimate(&p.Tariff, q); v == Granted && t.Budget != nil {
+		r.Meter.Estimate(&p.Tariff, q)
+		if v == Granted && t.Budget != nil {
 			v = t.takeWindows(now, r)
 		}
 	} else if v == Granted {
@@ -134,7 +140,8 @@ func (t *Ticket) takeAccount(now int64, r *Reservation, p *Provider, q *protocol
 			return v
 		}
 	}
-	if r.Destination = s.before; t.Refusal.Window == nil {
+	r.Destination = s.before
+	if t.Refusal.Window == nil {
 		t.Refusal.Cause = NoAccount
 	}
 	r.Meter.Estimate(&r.Account.Tariff, q) // for the count of refused units
@@ -180,7 +187,8 @@ func (t *Ticket) takeWindows(now int64, r *Reservation) (v Verdict) {
 	if v == Granted && t.search.begun && r.Account != nil { // an attempt that is being sent keeps its key
 		v = t.takeTrials(now, r)
 	}
-	if r.paid = v == Granted; v == Refused {
+	r.paid = v == Granted
+	if v == Refused {
 		t.settleWindows(now, r, &price.Prices{})
 		t.unclaim(r)
 		t.dropWindows()
@@ -237,7 +245,8 @@ func (t *Ticket) take(now int64, h *hold, q *Quota, w *Window, cost config.Units
 		return Granted // before the wait
 	case h.ask == t.awaited:
 		ask := h.ask
-		if d = t.endAsk(h); d.OK {
+		d = t.endAsk(h)
+		if d.OK {
 			t.At = max(t.At, ask.At())
 		}
 	}
@@ -251,7 +260,8 @@ func (t *Ticket) take(now int64, h *hold, q *Quota, w *Window, cost config.Units
 
 // conclude notes a quota's decision. It is apart from take to keep that one's stack frame small.
 func (t *Ticket) conclude(q *Quota, w *Window, d limit.Decision, cost config.Units) Verdict {
-	switch t.decide(q, d, cost); {
+	t.decide(q, d, cost)
+	switch {
 	case d.OK:
 		return Granted
 	case q.Unenforced:
@@ -298,7 +308,8 @@ func (r *Reservation) Written(now int64) {
 
 // TakeRetry charges the attempt to a retry budget.
 func (r *Reservation) TakeRetry(now int64, b *retry.Budget) (ok bool) {
-	if r.retryAt, ok = b.TryRetry(now); ok {
+	r.retryAt, ok = b.TryRetry(now)
+	if ok {
 		r.budget = b
 	}
 	return ok
@@ -336,7 +347,8 @@ func (t *Ticket) Settle(begin, now int64, r *Reservation, use Use) {
 		t.settleRequest(now, r, use)
 	}
 	if use == Unused {
-		if t.settle(now, &r.limit, 0); r.budget != nil {
+		t.settle(now, &r.limit, 0)
+		if r.budget != nil {
 			r.budget.Return(r.retryAt)
 		}
 	}

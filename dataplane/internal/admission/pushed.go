@@ -20,7 +20,8 @@ func (t *Ticket) ReservePushed(now int64, r *Reservation) Verdict {
 			v = max(v, t.takeWindow(now, r, i))
 		}
 	}
-	if r.paid = v == Granted; v == Refused {
+	r.paid = v == Granted
+	if v == Refused {
 		t.Settle(now, now, r, Unused)
 	}
 	return v

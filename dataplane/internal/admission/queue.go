@@ -155,7 +155,8 @@ func (t *Ticket) endQueue() {
 	if t.place.ask == nil {
 		return
 	}
-	if t.place.decision = t.endAsk(&t.place.hold); !t.place.decision.OK {
+	t.place.decision = t.endAsk(&t.place.hold)
+	if !t.place.decision.OK {
 		t.place = place{}
 	}
 }
@@ -189,7 +190,8 @@ func (t *Ticket) Wait() (ready <-chan struct{}, patience time.Duration, again bo
 
 // Direct sets the destination of an attempt that is not reserved, and its price there.
 func (r *Reservation) Direct(to Destination, q *protocol.Request) {
-	if r.Destination = to; to.Account != nil {
+	r.Destination = to
+	if to.Account != nil {
 		r.Meter.Estimate(&to.Account.Tariff, q)
 	}
 }

@@ -43,7 +43,8 @@ func (t *Ticket) takeTrials(now int64, r *Reservation) Verdict {
 			return v
 		}
 	}
-	if r.Key = r.Account.UsableKey(now, &t.Left.Keys); r.Key == nil {
+	r.Key = r.Account.UsableKey(now, &t.Left.Keys)
+	if r.Key == nil {
 		return Refused
 	}
 	return Granted
@@ -67,7 +68,8 @@ func (t *Ticket) pass(now int64, r *Reservation, i int, c *closure.Closure) Verd
 // endClaim takes the leader's decision, and returns the closure if the trial went to another request.
 func (t *Ticket) endClaim(r *Reservation) (lost *closure.Closure) {
 	c := t.claim
-	if t.claim = (claim{}); c.of != nil && c.of.EndClaim(t.Clock()) {
+	t.claim = (claim{})
+	if c.of != nil && c.of.EndClaim(t.Clock()) {
 		r.trials[c.index] = c.of
 		return nil
 	}

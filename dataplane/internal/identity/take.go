@@ -102,7 +102,8 @@ func (s *Search[C]) takeAuthorization(value []byte) bool {
 	if !ok {
 		return s.take(value, false)
 	}
-	if rest = bytes.TrimLeft(rest, " "); !http1.EqualFold(scheme, "basic") {
+	rest = bytes.TrimLeft(rest, " ")
+	if !http1.EqualFold(scheme, "basic") {
 		return s.take(rest, false)
 	}
 	s.plain, _ = base64.RawStdEncoding.AppendDecode(s.plain[:0], bytes.TrimRight(rest, "=")) // as far as it is valid

@@ -85,7 +85,8 @@ func (d *draws) report(now int64) *quota.PromiseReport {
 		return nil
 	}
 	r := &quota.PromiseReport{Holder: d.holder, Drawn: d.drawn, Counted: d.counted}
-	if d.confirm = false; !d.standby(now) && !d.continuable {
+	d.confirm = false
+	if !d.standby(now) && !d.continuable {
 		r.Stamp = d.stamp
 	}
 	if r.Stamp != 0 || now < d.promise.Until {
@@ -163,7 +164,8 @@ func (p *Period) Restore(now int64, saved Draws) {
 	p.queue.activity.wakeLocked(now)
 	p.outdated.Store(false)
 	h, end := saved.Promise, now
-	if h.PromiseTerms = h.Sane(); h.Hold > 0 {
+	h.PromiseTerms = h.Sane()
+	if h.Hold > 0 {
 		_, end, _ = h.span(saved.Number)
 	}
 	p.begin(now, saved.Number, end)

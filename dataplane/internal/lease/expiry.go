@@ -36,7 +36,8 @@ func (l *Lease) kept() quota.Holding {
 // end tells the bucket when its tokens die, after it was reshaped.
 func (l *Lease) end() {
 	end := l.until
-	switch l.slots.end(end); {
+	l.slots.end(end)
+	switch {
 	case l.sliding(), l.standby.active:
 	case l.pooled():
 		end = min(end, l.standby.lent)

@@ -152,7 +152,8 @@ func (p *Period) reviewUse(now int64) (idle bool) {
 	}
 	waiting, _ := p.queue.waiting()
 	owes := p.piece.Load().bucket.Balance(now) < 0 && p.elsewhere.Load() > 0
-	if a.review(now, waiting || owes || p.piece.Load().estimates.Load() > 0, p.alone || a.isLed(now)); a.isIdle() {
+	a.review(now, waiting || owes || p.piece.Load().estimates.Load() > 0, p.alone || a.isLed(now))
+	if a.isIdle() {
 		p.answer.Keep = 0
 	}
 	return a.isIdle()

@@ -84,7 +84,8 @@ func (l *lane) pass(now, cost int64) bool {
 func (l *lane) take(now, cost int64) (c Charge, d limit.Decision) {
 	q, w := l.queue, &l.window
 	l.offered.Add(cost * micro)
-	if q.divideAlone(now); !l.is(paced) {
+	q.divideAlone(now)
+	if !l.is(paced) {
 		return w.take(now, cost)
 	}
 	q.mu.Lock()
@@ -95,7 +96,8 @@ func (l *lane) take(now, cost int64) (c Charge, d limit.Decision) {
 		d.OK, d.Remaining, d.RetryAfter = false, 0, max(w.Estimate(now, cost, now), quota.Tick)
 		return c, d
 	}
-	if c, d = w.take(now, cost); d.OK {
+	c, d = w.take(now, cost)
+	if d.OK {
 		c.lane = l
 	} else {
 		l.refund(cost * micro)
@@ -106,7 +108,8 @@ func (l *lane) take(now, cost int64) (c Charge, d limit.Decision) {
 // enter is Window.Queue.
 func (l *lane) enter(now, cost int64, d limit.Decision, t Turn) (a *Ask) {
 	patient := t.Deadline != 0
-	if t.Arrived = l.place(t.Arrived); l.window.current() == &l.window { // else the limit was renamed just now
+	t.Arrived = l.place(t.Arrived)
+	if l.window.current() == &l.window { // else the limit was renamed just now
 		t.lane = l
 	}
 	if !patient && l.is(preferred) {
@@ -135,7 +138,8 @@ func (l *lane) estimate(now int64) int64 {
 	}
 	l.queue.mu.Lock()
 	defer l.queue.mu.Unlock()
-	if l.due(now); l.queue.lanes.shape.Resets {
+	l.due(now)
+	if l.queue.lanes.shape.Resets {
 		return 0
 	}
 	rate := max(l.rate, float64(l.queue.lanes.shape.Rate)/quota.Second)
@@ -161,7 +165,8 @@ func (l *lane) release(now int64) {
 	for e := first; e != nil && (!l.is(paced) || l.due(now) == 0); e = l.held.Front() {
 		a := askAt(e)
 		l.queue.unlink(a)
-		if l.queue.link(a); l.is(paced) {
+		l.queue.link(a)
+		if l.is(paced) {
 			l.credit, a.paced = l.credit-float64(a.cost), true
 		}
 	}
@@ -180,11 +185,13 @@ func (l *lane) configure(now int64, d quota.Division) {
 	case !listed && l.Rank >= d.Floor:
 		next = preferred
 	}
-	if l.due(now); l.standing.Swap(next) != paced && next == paced {
+	l.due(now)
+	if l.standing.Swap(next) != paced && next == paced {
 		l.credit = 0
 		for e := l.queue.asks.Front(); e != nil; { // a backlog from before would delay all others
 			a := askAt(e)
-			if e = e.Next(); a.lane == l && a.patient {
+			e = e.Next()
+			if a.lane == l && a.patient {
 				l.queue.unlink(a)
 				l.hold(a)
 			}
@@ -192,7 +199,8 @@ func (l *lane) configure(now int64, d quota.Division) {
 	}
 	l.rate = float64(max(rate, 0)) / quota.Second
 	l.most = max(l.rate*float64(d.Burst), float64(2*l.queue.lanes.shape.Usual))
-	if l.release(now); l.held.Len() > 0 {
+	l.release(now)
+	if l.held.Len() > 0 {
 		askAt(l.held.Front()).wake()
 	}
 }

@@ -43,7 +43,8 @@ func compete(callers []Caller, perSecond []float64, maxWait int64) (offered, ser
 				}
 			}
 			if counts {
-				if offered[i]++; d.OK {
+				offered[i]++
+				if d.OK {
 					served[i]++
 				}
 			}

@@ -105,7 +105,8 @@ func TestSlotsComeBackAsJustUsed(t *testing.T) {
 	f.answer.Stamp, f.answer.Window, f.answer.Standby, f.answer.Reserve = 1, quota.Second, 3*quota.Token, 3*quota.Token
 	l.Apply(0, f.give(l.Report(0, false), quota.PerSecond, quota.Token, quota.Token))
 	for _, row := range []struct{ at, want int64 }{{ms, 1}, {quota.StandbyAfter, 1}, {quota.StandbyAfter + quota.Second, 1}, {quota.StandbyAfter + 1100*ms, 3}} {
-		if l.Report(row.at, false); l.level(row.at) != row.want*quota.Token {
+		l.Report(row.at, false)
+		if l.level(row.at) != row.want*quota.Token {
 			t.Errorf("at %d ms %d are free, want %d", row.at/ms, l.level(row.at)/quota.Token, row.want)
 		}
 	}
@@ -121,7 +122,8 @@ func TestRequestWaitsForASlowLeader(t *testing.T) {
 		if a.Poll(100*ms) == 0 {
 			t.Fatal("it is refused before the leader has responded")
 		}
-		if l.Apply(100*ms, f.give(r, 0, tokens, tokens)); !served(a) || a.End().OK != (tokens > 0) {
+		l.Apply(100*ms, f.give(r, 0, tokens, tokens))
+		if !served(a) || a.End().OK != (tokens > 0) {
 			t.Errorf("a response with %d micro-tokens does not decide it", tokens)
 		}
 	}
@@ -133,7 +135,8 @@ func TestRenamedWindowTakesItsRequestsAlong(t *testing.T) {
 	w := NewBucketWindow(former.bucket, former)
 	a := w.Queue(ms, 1000, limit.Decision{}, Turn{Arrived: ms, Deadline: quota.Second})
 	next.Apply(ms, f.give(next.Report(ms, true), 0, quota.Token, quota.Token))
-	if former.HandOver(next); a.Poll(ms) != 0 || a.End().OK {
+	former.HandOver(next)
+	if a.Poll(ms) != 0 || a.End().OK {
 		t.Error("it goes on waiting under the former name")
 	}
 	if _, d := w.Take(ms, 1000); !d.OK {

@@ -53,7 +53,8 @@ func (s *Sockets) Take(provider string, most int, waiting bool) (again <-chan st
 	defer s.mu.Unlock()
 	c := s.of(provider)
 	if most == 0 || c.Open < most && (s.urge == nil || c.Open < c.Share) {
-		if c.Open++; waiting {
+		c.Open++
+		if waiting {
 			c.Want--
 		}
 		return nil, false

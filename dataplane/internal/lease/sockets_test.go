@@ -46,11 +46,13 @@ func TestSocketsKeepToTheirShare(t *testing.T) {
 				s.Release("a")
 			case action == 4 && !standalone: // responses overtake each other
 				nonce, share := step-rng.Int64N(20), rng.IntN(most+3)
-				if s.Apply(nonce, map[string]quota.SocketShare{"a": {Share: share}}); nonce > want.Stamp {
+				s.Apply(nonce, map[string]quota.SocketShare{"a": {Share: share}})
+				if nonce > want.Stamp {
 					want.Stamp, want.Share = nonce, share
 				}
 			}
-			if want.Want = len(waiting); s.Report()["a"] != want {
+			want.Want = len(waiting)
+			if s.Report()["a"] != want {
 				t.Fatalf("seed %d: reported %+v, want %+v", seed, s.Report(), want)
 			}
 			for _, again := range waiting {

@@ -27,10 +27,12 @@ func (l *Lease) restored() int64 {
 // comes back as an empty bucket, or as slots that were just used.
 func (l *Lease) standBy(now int64) {
 	l.shrink(now, l.kept())
-	if l.standby.active = true; !l.sliding() {
+	l.standby.active = true
+	if !l.sliding() {
 		l.handoverAt = now
 	}
-	if l.spare.Store(0); l.sliding() {
+	l.spare.Store(0)
+	if l.sliding() {
 		l.slots.shape(now, l.last.Standby, l.last.Standby, l.last.Standby-l.held.Capacity)
 	}
 	l.reshape(now, 0)

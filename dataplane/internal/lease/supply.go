@@ -25,8 +25,11 @@ func (s *supply) grant(now, cost int64) (Charge, limit.Decision) {
 	var d limit.Decision
 	if !s.sliding() {
 		c.bucket, d = s.bucket, s.bucket.TakeAmount(now, cost)
-	} else if c.slots, d = &s.slots, s.slots.take(now, cost); !d.OK {
-		s.bucket.Refuse(now, cost)
+	} else {
+		c.slots, d = &s.slots, s.slots.take(now, cost)
+		if !d.OK {
+			s.bucket.Refuse(now, cost)
+		}
 	}
 	if !d.OK {
 		return Charge{}, d

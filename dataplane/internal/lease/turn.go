@@ -90,7 +90,8 @@ func (l *Lease) shared(now, cost, ahead int64) int64 {
 		return max(quota.TimeFor(missing-l.bucket.Balance(now), a.Pace)-since, 0)
 	}
 	level, next, _ := l.slots.state(now)
-	if missing -= level; missing <= 0 {
+	missing -= level
+	if missing <= 0 {
 		return 0
 	}
 	if elsewhere := max(a.Next-since, 0); next == 0 || a.Next > 0 && elsewhere < next {

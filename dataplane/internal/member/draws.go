@@ -75,7 +75,8 @@ func (m *Member) writeDraws(now int64, parts []named[*lease.Period]) {
 			file.Windows[n.name] = d
 		}
 	}
-	if f.failed = !f.write(file); f.failed {
+	f.failed = !f.write(file)
+	if f.failed {
 		f.retryAt = now + quota.Second
 		return
 	}

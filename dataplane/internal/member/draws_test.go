@@ -72,7 +72,8 @@ func TestDrawsOnlyDuringStandby(t *testing.T) {
 	for silence, want := range map[int64]int{quota.StandbyAfter - 1: 0, quota.StandbyAfter: 20, 59 * second: 20, 60 * second: 0} {
 		b := newDrawBench(t, start, DrawFile{})
 		b.promise(1, 20)
-		if b.after(silence); len(b.file.Windows) > 0 && want == 0 || b.file.Windows[day].Drawn > 0 {
+		b.after(silence)
+		if len(b.file.Windows) > 0 && want == 0 || b.file.Windows[day].Drawn > 0 {
 			t.Errorf("after %d ms the file of an idle node has %+v", silence/ms, b.file)
 		}
 		if got := b.serves(30); got != want {
@@ -97,19 +98,23 @@ func TestDrawsWithAFailingDisk(t *testing.T) {
 	b := newDrawBench(t, start, DrawFile{})
 	b.promise(1, 20)
 	b.after(5 * second)
-	if b.full = true; b.serves(1) > 0 {
+	b.full = true
+	if b.serves(1) > 0 {
 		t.Error("served without a record")
 	}
-	if b.promise(2, 10); b.said().Standby.Stamp != 0 {
+	b.promise(2, 10)
+	if b.said().Standby.Stamp != 0 {
 		t.Error("confirmed a smaller promise than the file has")
 	}
 	b.full = false
 	b.after(second / 2)
 	b.promise(3, 10)
-	if b.after(second / 2); b.said().Standby.Stamp != 3 || len(b.file.Windows) > 0 {
+	b.after(second / 2)
+	if b.said().Standby.Stamp != 3 || len(b.file.Windows) > 0 {
 		t.Errorf("the disk works again, and has %+v", b.file)
 	}
-	if b.after(second); b.serves(30) != 10 {
+	b.after(second)
+	if b.serves(30) != 10 {
 		t.Error("want the smaller promise served")
 	}
 }
@@ -124,7 +129,8 @@ func TestEarlierReleaseCountsDrawsAsADebt(t *testing.T) {
 	if r := b.said(); served != 6 || r.Owed != 6*unit || r.Level+r.Returned != 0 {
 		t.Errorf("served %d, and reported %+v", served, r)
 	}
-	if b.after(5 * second); b.serves(1) > 0 {
+	b.after(5 * second)
+	if b.serves(1) > 0 {
 		t.Error("drew from a promise that this leader does not withhold")
 	}
 }

@@ -54,7 +54,8 @@ func (a *activity) wakes(now int64) bool {
 
 // wake takes in another node's Wake.
 func (m *Member) wake(now int64) {
-	if m.activity.woken = now; m.activity.state.CompareAndSwap(idle, quiet) {
+	m.activity.woken = now
+	if m.activity.state.CompareAndSwap(idle, quiet) {
 		m.tickAt = now
 		m.Urge()
 	}

@@ -17,12 +17,15 @@ func LimitShape(p quota.Params) quota.Shape {
 func WindowShape(w config.Window) quota.Shape {
 	const micro = quota.Token / int64(config.Unit)
 	s := quota.Shape{Capacity: min(int64(w.Most)*micro, quota.MaxCapacity), Usual: int64(w.Usual) * micro, Window: int64(w.Sliding)}
-	if s.Resets = w.Kind == config.Period; s.Resets {
-		if s.Window = int64(w.Calendar.Length); s.Window == 0 || s.Window > int64(time.Minute) {
+	s.Resets = w.Kind == config.Period
+	if s.Resets {
+		s.Window = int64(w.Calendar.Length)
+		if s.Window == 0 || s.Window > int64(time.Minute) {
 			return quota.Shape{}
 		}
 	}
-	if s.Rate = (quota.Params{Num: w.Num, Den: w.Den}).Rate() / 1000; s.Window > 0 {
+	s.Rate = (quota.Params{Num: w.Num, Den: w.Den}).Rate() / 1000
+	if s.Window > 0 {
 		s.Rate = int64(float64(s.Capacity) * quota.Second / float64(s.Window))
 	}
 	return s

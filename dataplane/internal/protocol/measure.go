@@ -47,14 +47,16 @@ func (m *Meter) Least(window int) config.Units {
 func (m *Meter) gaugeResponse(r *http1.Response, body []byte, whole bool) {
 	coding, coded := http1.Get(r.Fields, "content-encoding")
 	m.readable, m.complete = !coded || http1.EqualFold(coding, "identity"), whole
-	if m.gauge.Respond(http1.IsEventStream(r.Fields)); whole {
+	m.gauge.Respond(http1.IsEventStream(r.Fields))
+	if whole {
 		m.Streamed(body, true)
 	}
 }
 
 // Streamed takes the response body in pieces, from its beginning, if Received did not have all of it.
 func (m *Meter) Streamed(piece []byte, last bool) {
-	if m.complete = last; m.readable {
+	m.complete = last
+	if m.readable {
 		m.gauge.Received(piece)
 	}
 }

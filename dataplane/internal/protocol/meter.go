@@ -75,7 +75,8 @@ var rootPath = []byte{'/'}
 
 // Estimate prices a request, which must stay valid for as long as the meter is used.
 func (m *Meter) Estimate(t *Tariff, q *Request) {
-	if m.tariff, m.request, m.gauges = t, q, false; t.Prices == nil {
+	m.tariff, m.request, m.gauges = t, q, false
+	if t.Prices == nil {
 		return
 	}
 	path := q.Path

@@ -96,7 +96,8 @@ func TestUnenforcedQuotasOnlyCount(t *testing.T) {
 			q := newQueueBench(t, unplanned+doc)
 			for i := range 3 {
 				c := q.start(numbered("/api/", i), asShop)
-				if c.want(t, 200, 0); strings.Contains(c.fields, "RateLimit") {
+				c.want(t, 200, 0)
+				if strings.Contains(c.fields, "RateLimit") {
 					t.Errorf("the caller is told to slow down: %s", c.fields)
 				}
 			}
@@ -111,7 +112,8 @@ func TestOneCallersWaitIsNotAnothers(t *testing.T) {
 	for _, shared := range []bool{false, true} {
 		inBubble(t, "budget", func(t *testing.T) {
 			q := newQueueBench(t, "providers: {api: {UP, max_wait: 5s}}\n"+twoCallers(budgetOf("limit: 1, per: 2s"), ""))
-			if q.script(cacheable); shared {
+			q.script(cacheable)
+			if shared {
 				q.share(t, new(tiertest.Memory))
 			}
 			q.start("/api/first", asShop).want(t, 200, 0)
@@ -131,7 +133,8 @@ func TestOneCallersWaitIsNotAnothers(t *testing.T) {
 		high := []*caller{q.start("/api/same", asOther), q.start("/api/same", asOther)}
 		<-low.done
 		for _, c := range high {
-			if <-c.done; c.status != 200 || c.took > 2*time.Second || low.took < 4*time.Second {
+			<-c.done
+			if c.status != 200 || c.took > 2*time.Second || low.took < 4*time.Second {
 				t.Errorf("high: %d after %v, low after %v", c.status, c.took, low.took)
 			}
 		}

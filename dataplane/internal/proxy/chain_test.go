@@ -255,7 +255,8 @@ func TestLatestIsPinnedWhileConfirmed(t *testing.T) {
 	b.busy(10 * time.Second)
 	b.pass(5*time.Second, nil)
 	asked := b.asked.Load()
-	if b.pass(5*time.Minute, nil); b.asked.Load() != asked {
+	b.pass(5*time.Minute, nil)
+	if b.asked.Load() != asked {
 		t.Errorf("%d requests while idle", b.asked.Load()-asked)
 	}
 }

@@ -129,7 +129,8 @@ func TestLargePartsOfABatch(t *testing.T) {
 				return reply("200 OK", `[{"jsonrpc":"2.0","id":1,"result":["`+strings.Repeat("x", size)+`"]}]`, jsonType)
 			})
 			q.post(batch(poll("1", a), poll("2", b))).want(t, 200, 0, `"id":1,"result":["a"]`, want)
-			if q.proxyIdle(); q.proxy.memory.Used() != 0 {
+			q.proxyIdle()
+			if q.proxy.memory.Used() != 0 {
 				t.Errorf("%d bytes stay claimed", q.proxy.memory.Used())
 			}
 		})

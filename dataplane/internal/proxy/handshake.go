@@ -157,7 +157,8 @@ func (p *Proxy) takeSocket(x *exchange) *refusal {
 func (p *Proxy) tryHandshake(x *exchange) {
 	x.Meter.MakeFree()
 	connected, err := p.shakeHands(x)
-	if x.answered = err == nil; x.answered {
+	x.answered = err == nil
+	if x.answered {
 		x.noteStatus(&x.result)
 	} else {
 		x.result.Outcome = p.failed(x, err, connected)
@@ -177,7 +178,8 @@ func (p *Proxy) shakeHands(x *exchange) (connected bool, err error) {
 	p.makeHandshake(x)
 	x.result.Phase = retry.PhaseSend
 	_, err = conn.Write(x.head)
-	if x.result.RequestWritten = conn.Wrote(); err != nil {
+	x.result.RequestWritten = conn.Wrote()
+	if err != nil {
 		return true, err
 	}
 	x.result.Phase = retry.PhaseRead

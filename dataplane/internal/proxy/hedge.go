@@ -32,11 +32,13 @@ func (r *race) reserveHedge() bool {
 	unhealthy := x.ticket.Left
 	x.ticket.Left.AddServer(&x.plan.Provider, x.Server)
 	reserved := x.plan.HasServers() && r.reserve(a)
-	if x.ticket.Left = unhealthy; !reserved {
+	x.ticket.Left = unhealthy
+	if !reserved {
 		reserved = r.reserve(a)
 	}
 	wanted := r.early == nil && !x.left().happened()
-	if a.began = p.Clock(); reserved && wanted && a.TakeRetry(a.began, x.plan.Budget) {
+	a.began = p.Clock()
+	if reserved && wanted && a.TakeRetry(a.began, x.plan.Budget) {
 		if _, ok := p.acquire(x, a); ok {
 			return true
 		}
@@ -59,7 +61,8 @@ func (r *race) reserve(a *attempt) bool {
 func (r *race) awaitTicket() {
 	for again := true; again && r.early == nil; {
 		ready, patience, more := r.x.ticket.Wait()
-		if again = more; patience <= 0 {
+		again = more
+		if patience <= 0 {
 			return
 		}
 		select {

@@ -202,7 +202,8 @@ func TestHedgeIsCountedAndExplained(t *testing.T) {
 			t.Errorf("in the order of their start: %+v, %+v", first, hedge)
 		}
 		var page strings.Builder
-		if q.metrics.WritePrometheus(&page); !strings.Contains(page.String(), `api_proxy_hedges_total{provider="api",result="lost"} 1`) {
+		q.metrics.WritePrometheus(&page)
+		if !strings.Contains(page.String(), `api_proxy_hedges_total{provider="api",result="lost"} 1`) {
 			t.Error("the hedge is not counted")
 		}
 	})

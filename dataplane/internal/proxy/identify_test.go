@@ -144,7 +144,8 @@ func TestWhatReachesAProviderThatPassesAuthorization(t *testing.T) {
 		b := newBench(t, replies(&heads, okReply), func(doc *config.Document) {
 			api := doc.Providers["api"]
 			api.Auth = config.Auth{Type: config.AuthNone, PassAuthorization: true}
-			if doc.Providers["api"] = api; c.callers {
+			doc.Providers["api"] = api
+			if c.callers {
 				withCallers(doc)
 			}
 		})

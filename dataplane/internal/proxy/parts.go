@@ -102,7 +102,8 @@ func (s *part) drain(most int) {
 	var err error
 	for piece := make([]byte, maxBuffered); err == nil && len(s.response) < most; {
 		var n int
-		if n, err = s.streamed.Read(piece); !s.whole.turn.Memory.Take(n) {
+		n, err = s.streamed.Read(piece)
+		if !s.whole.turn.Memory.Take(n) {
 			break
 		}
 		s.response = append(s.response, piece[:n]...)

@@ -132,7 +132,8 @@ func TestNobodyWaitsForASpentMonth(t *testing.T) {
 		q.start("/api/1").want(t, 200, 0)
 		for range 2 {
 			c := q.start("/api/2")
-			if c.want(t, 429, 0, "default/month"); c.retryAfter() < 30*24*time.Hour {
+			c.want(t, 429, 0, "default/month")
+			if c.retryAfter() < 30*24*time.Hour {
 				t.Errorf("Retry-After: %v", c.retryAfter())
 			}
 			time.Sleep(2 * time.Second) // virtual
@@ -223,7 +224,8 @@ func TestDegradedOnlyIfTheTurnIsTooLate(t *testing.T) {
 		q.start("/api/other")
 		patient := q.start("/api/x")
 		q.start("/api/x", "X-Proxy-Max-Wait: 500ms").want(t, 200, 0, "X-Degraded: cache")
-		if patient.want(t, 200, 1); strings.Contains(patient.fields, "X-Degraded") {
+		patient.want(t, 200, 1)
+		if strings.Contains(patient.fields, "X-Degraded") {
 			t.Errorf("degraded although its turn came: %s", patient.fields)
 		}
 	})
@@ -433,7 +435,8 @@ func TestWaitingAgainstAnIdealQueue(t *testing.T) {
 			for i := range 150 {
 				time.Sleep(time.Duration(random.ExpFloat64() * float64(gap) / load)) // virtual
 				now := time.Since(q.begin)
-				if free = max(free, now-time.Second+gap); free-now <= 2*time.Second {
+				free = max(free, now-time.Second+gap)
+				if free-now <= 2*time.Second {
 					ideal, free = ideal+1, free+gap
 				}
 				all = append(all, q.start(numbered("/api/", i)))

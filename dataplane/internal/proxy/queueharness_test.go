@@ -138,7 +138,8 @@ func (q *queueBench) launch(request *explain.Question) *caller {
 	c, begin := &caller{Memory: *s, done: make(chan struct{})}, time.Now()
 	q.callers.Go(func() {
 		defer close(c.done)
-		if q.proxy.Serve(c); c.Streamed != nil {
+		q.proxy.Serve(c)
+		if c.Streamed != nil {
 			body, err := io.ReadAll(c.Streamed)
 			c.body = string(body)
 			_ = c.Streamed.CloseWithError(err)
@@ -174,7 +175,8 @@ func (c *caller) Gone() bool {
 func (c *caller) leave(noticed bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.gone = true; noticed && c.watched != nil {
+	c.gone = true
+	if noticed && c.watched != nil {
 		c.watched.Cancel()
 		c.watched = nil
 	}

@@ -89,7 +89,8 @@ func (r *race) run() {
 
 func (r *race) startHedge() {
 	x := r.x
-	if x.hedge = outcome.HedgeSkipped; !r.reserveHedge() {
+	x.hedge = outcome.HedgeSkipped
+	if !r.reserveHedge() {
 		if r.early != nil {
 			r.advance(*r.early)
 		}
@@ -154,7 +155,8 @@ func (r *race) advance(e event) (ended bool) {
 	case err == nil:
 		err = r.receive()
 	}
-	if a.answered = err == nil; a.answered {
+	a.answered = err == nil
+	if a.answered {
 		x.noteStatus(&a.result)
 	} else {
 		a.result.Outcome = p.failed(x, err, a.stream.Conn != nil)
@@ -166,7 +168,8 @@ func (r *race) advance(e event) (ended bool) {
 		return false
 	}
 	p.settle(x, a.sent)
-	if a.merit = good; r.hedge.attempt != nil {
+	a.merit = good
+	if r.hedge.attempt != nil {
 		a.merit = x.merit()
 	}
 	if r.best == nil || a.merit > r.best.merit || a.merit == r.best.merit && a == &r.first {
@@ -183,7 +186,8 @@ func (r *race) send(a *runner, conn *upstream.Conn) error {
 	err := r.p.send(x)
 	a.result.RequestWritten = r.p.noteWritten(x)
 	a.sent = a.sent || a.result.RequestWritten
-	if x.watch(nil); err != nil {
+	x.watch(nil)
+	if err != nil {
 		return err
 	}
 	a.result.Phase = retry.PhaseRead

@@ -81,7 +81,8 @@ func (b *heldBody) CloseWithError(failed error) (err error) {
 	if x := b.x; x != nil {
 		s := stream{p: b.p}
 		defer s.guard(x, &err)
-		if b.x = nil; failed != nil {
+		b.x = nil
+		if failed != nil {
 			x.kind = outcome.ClientGone
 		}
 		b.p.finish(x)

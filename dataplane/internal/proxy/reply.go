@@ -26,7 +26,8 @@ func (x *exchange) writeFields(status int, fields []http1.Field, only func(name 
 		}
 		h.Dated = h.Dated || http1.EqualFold(name, "date")
 		lines = append(append(lines, '\r', '\n'), name...)
-		if lines = append(lines, ':', ' '); http1.EqualFold(name, "link") && status >= 200 {
+		lines = append(lines, ':', ' ')
+		if http1.EqualFold(name, "link") && status >= 200 {
 			lines = forward.AppendLink(lines, value, x.appendAbsolute)
 		} else {
 			lines = append(lines, value...)

@@ -47,7 +47,8 @@ func (r *room) leave(provider string, bytes int64) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.all = r.all.plus(-1, -bytes)
-	if r.byProvider[provider] = r.byProvider[provider].plus(-1, -bytes); r.byProvider[provider].requests == 0 {
+	r.byProvider[provider] = r.byProvider[provider].plus(-1, -bytes)
+	if r.byProvider[provider].requests == 0 {
 		delete(r.byProvider, provider)
 	}
 }

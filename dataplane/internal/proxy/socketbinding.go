@@ -143,7 +143,8 @@ func (c *callSession) Watch(what downstream.Canceler) {
 	if c.unwatch != nil {
 		c.unwatch()
 	}
-	if c.unwatch = nil; what != nil {
+	c.unwatch = nil
+	if what != nil {
 		c.unwatch = context.AfterFunc(c.s.closing, what.Cancel)
 	}
 }

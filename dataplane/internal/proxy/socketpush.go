@@ -60,7 +60,8 @@ func (s *socket) awaitUnits(x *exchange, v admission.Verdict) {
 		if by.Cause == admission.NoLease {
 			wait = pushPatience / 20
 		}
-		if wait = max(wait, time.Millisecond); by.Cause == admission.OverPlan || wait > left || !p.wait(x, nil, wait) {
+		wait = max(wait, time.Millisecond)
+		if by.Cause == admission.OverPlan || wait > left || !p.wait(x, nil, wait) {
 			s.stop(spentEnding(by))
 			x.ticket.Owe(p.Clock(), &x.Reservation)
 			return
@@ -70,7 +71,8 @@ func (s *socket) awaitUnits(x *exchange, v admission.Verdict) {
 
 func spentEnding(by *admission.Refusal) *ending {
 	e := ownEnding(websocket.Policy, outcome.RateLimit, by.Window.Exhausted)
-	switch e.limit = by.Window.Scope; by.Cause {
+	e.limit = by.Window.Scope
+	switch by.Cause {
 	case admission.NoLease:
 		e.code, e.reason = websocket.TryLater, noLease
 	case admission.Closed:

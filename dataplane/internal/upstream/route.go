@@ -67,7 +67,8 @@ func (r *Route) readProxy(e *config.EgressProxy, lookup func(string) (string, bo
 			lower, _ := lookup(strings.ToLower(name))
 			return plaintext.Trim(cmp.Or(upper, lower))
 		}
-		if text, r.noProxy = either("HTTPS_PROXY"), either("NO_PROXY"); text == "" {
+		text, r.noProxy = either("HTTPS_PROXY"), either("NO_PROXY")
+		if text == "" {
 			return nil
 		}
 		if !strings.Contains(text, "://") {
@@ -130,7 +131,8 @@ func readPEM(path string) (string, error) {
 
 func (r *Route) trust(c *tls.Config) error {
 	if r.ca != "" {
-		if c.RootCAs = x509.NewCertPool(); !c.RootCAs.AppendCertsFromPEM([]byte(r.ca)) {
+		c.RootCAs = x509.NewCertPool()
+		if !c.RootCAs.AppendCertsFromPEM([]byte(r.ca)) {
 			return errors.New("ca_file holds no certificate in PEM")
 		}
 	}

@@ -51,14 +51,16 @@ func (c *Closure) hearTrial(now int64, d wire.Closure, wasOpen bool) {
 		c.closedAt.Store(now)
 		t.reset(now + int64(quota.FirstTrial))
 	}
-	if t.shared = d.TrialMS > 0; !t.shared {
+	t.shared = d.TrialMS > 0
+	if !t.shared {
 		return
 	}
 	at := now + min(d.TrialMS, quota.MaxRetryAfter.Milliseconds())*int64(time.Millisecond)
 	if !c.news || at > t.at { // else the leader does not know the latest Retry-After
 		t.at = at
 	}
-	if t.permit = d.Trier != "" && d.Trier == c.set.incarnation; d.Trier != "" {
+	t.permit = d.Trier != "" && d.Trier == c.set.incarnation
+	if d.Trier != "" {
 		t.count++
 	}
 	t.wake()

@@ -37,7 +37,8 @@ func TestCommandIsNeverTried(t *testing.T) {
 	s := NewSet(func() {})
 	s.Restore(0, []wire.Closure{{Name: "k", LeftMS: -1, Author: "ann"}})
 	s.Get("k").Unclaim() // by a trial that began before the command
-	if s.Get("k").Reopen(second); trialTimes(s.Get("k"), 7200) != nil {
+	s.Get("k").Reopen(second)
+	if trialTimes(s.Get("k"), 7200) != nil {
 		t.Error("a request has passed")
 	}
 }
@@ -46,7 +47,8 @@ func TestOnlyLaterSuccessReopens(t *testing.T) {
 	s := NewSet(func() {})
 	c := s.Get("w")
 	c.Close(10, Forever, "spent")
-	if c.Reopen(9); c.IsOpen() {
+	c.Reopen(9)
+	if c.IsOpen() {
 		t.Error("opened by a request from before the refusal")
 	}
 	c.Reopen(11)

@@ -59,7 +59,8 @@ func (b *backlog) hold(h held) {
 	b.classes[h.class]++
 	for b.bytes += h.size(); b.bytes > maxBacklogBytes && len(b.kept) > 0; {
 		oldest := b.pop(&b.kept)
-		if b.classes[oldest.class]--; b.classes[oldest.class] == 0 {
+		b.classes[oldest.class]--
+		if b.classes[oldest.class] == 0 {
 			delete(b.classes, oldest.class)
 		}
 	}

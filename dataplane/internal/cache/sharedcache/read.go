@@ -59,10 +59,12 @@ func (c *Cache) GetAndClaim(p *Patience, keys []tier.Key, claim bool) (values []
 	} else {
 		<-r.done
 	}
-	if *p -= r.taken; r.values == nil {
+	*p -= r.taken
+	if r.values == nil {
 		return nil, false
 	}
-	if won = claim && r.won[place]; won {
+	won = claim && r.won[place]
+	if won {
 		c.writer.hold(claims[0])
 	}
 	values = r.values[first : first+len(keys) : first+len(keys)]
@@ -82,7 +84,8 @@ func (c *Cache) Learn(class tier.Class, found bool) { c.reuse.Looked(class, foun
 func (q *reads) join(p Patience, keys []tier.Key, claims ...tier.Key) (r *read, first, place int, begins bool) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	if r = q.next; r == nil || r.patience > p || len(r.keys)+len(keys) > maxKeys {
+	r = q.next
+	if r == nil || r.patience > p || len(r.keys)+len(keys) > maxKeys {
 		r, begins = &read{patience: p, done: make(chan struct{})}, true
 		q.next = r
 	}

@@ -31,7 +31,8 @@ func TestReadsAreJoined(t *testing.T) {
 	}
 	q.end(two) // which is not the newest any more
 	three, _, _, begins := q.join(parts, nil)
-	if q.end(three); begins {
+	q.end(three)
+	if begins {
 		t.Error("the end of an older one counts")
 	}
 	if _, _, _, begins := q.join(parts, keys); !begins {

@@ -33,7 +33,8 @@ func TestBackfillLeavesHotEntries(t *testing.T) {
 			}
 		}
 	}
-	if put("old2990", 35_000, 300*second); !has("old2990", 300*second) {
+	put("old2990", 35_000, 300*second)
+	if !has("old2990", 300*second) {
 		t.Error("a large entry that is asked for twice is not stored")
 	}
 }

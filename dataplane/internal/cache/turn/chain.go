@@ -23,7 +23,8 @@ type following struct {
 
 // follow finds the chain behind the request's target, once. One provider may serve several.
 func (b *batch) follow(t *Turn, now int64) {
-	if b.lookedAt = now; b.chain != nil {
+	b.lookedAt = now
+	if b.chain != nil {
 		return
 	}
 	needed := false
@@ -88,14 +89,16 @@ func (b *batch) adopted(head []byte, now int64) {
 // pin has the calls that read state at "latest" ask for the confirmed head by its number. A caller
 // who refuses stored results gets the provider's own "latest".
 func (b *batch) pin(t *Turn) {
-	if b.pinned = false; b.chain == nil {
+	b.pinned = false
+	if b.chain == nil {
 		return
 	}
 	b.view = b.chain.View()
 	may := !b.unpinned && b.lookedAt < b.view.PinUntil && t.Directives.TakesStored()
 	for i := range b.results {
 		call, r := &b.calls.Calls[i], &b.results[i]
-		if call.Pin = 0; may && call.Asked && r.subject.Pinnable && r.class != jsonrpc.Never {
+		call.Pin = 0
+		if may && call.Asked && r.subject.Pinnable && r.class != jsonrpc.Never {
 			call.Pin, b.pinned = b.view.Head.Number, true
 		}
 	}

@@ -37,7 +37,8 @@ func describe(h *fasthttp.RequestHeader, r *downstream.Request) {
 }
 
 func (s session) Request(r *downstream.Request) {
-	if describe(&s.ctx.Request.Header, r); r.Length == chunkedBody {
+	describe(&s.ctx.Request.Header, r)
+	if r.Length == chunkedBody {
 		r.Length = downstream.Chunked
 	}
 	r.Peer, r.TLS = downstream.PeerAddr(s.ctx.RemoteAddr()), s.ctx.IsTLS()

@@ -83,7 +83,8 @@ func (c *Chain) confirm(now, asked int64, lineage []wire.Block, final uint64) bo
 	case elapsed >= c.interval()/2: // a head that outlasts an early poll proves nothing
 		c.hurried = 0
 	}
-	if c.final = min(final, tip.Number); c.polledAt == never {
+	c.final = min(final, tip.Number)
+	if c.polledAt == never {
 		c.firstFinal, c.firstAt = c.final, asked
 	}
 	c.confirmedAt, c.polledAt, c.pinFailed = asked, asked, false
@@ -102,7 +103,8 @@ func (c *Chain) link(lineage []wire.Block) {
 	if keep < len(c.blocks) {
 		c.forks++
 	}
-	if c.blocks = append(c.blocks[:keep], rest...); len(c.blocks) > maxBlocks {
+	c.blocks = append(c.blocks[:keep], rest...)
+	if len(c.blocks) > maxBlocks {
 		c.blocks = slices.Delete(c.blocks, 0, maxBlocks/8)
 	}
 }

@@ -76,7 +76,8 @@ func TestNoResultOutlivesItsBlock(t *testing.T) {
 		sets := []*Set{NewSet(func() {}), NewSet(func() {}), NewSet(func() {})}
 		store, outlived := map[uint64]entry{}, 0
 		for step := range 6000 {
-			if w.now += second / 20; step%blockTime == 0 {
+			w.now += second / 20
+			if step%blockTime == 0 {
 				w.grow(0, 1)
 			} else if r.IntN(400) == 0 {
 				w.grow(1+r.IntN(4), r.IntN(2))
@@ -106,7 +107,8 @@ func TestNoResultOutlivesItsBlock(t *testing.T) {
 			case pinned:
 				hash = w.hashes[v.Head.Number]
 			case n != 0:
-				if hash = w.hashes[n]; n%2 == 0 {
+				hash = w.hashes[n]
+				if n%2 == 0 {
 					e = w.block(n)
 				}
 			}

@@ -101,7 +101,8 @@ func (c *Chain) Observe(now int64, v View, upstream string, s jsonrpc.Subject, e
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.named[upstream] = max(c.named[upstream], e.Number); e.Number == 0 {
+	c.named[upstream] = max(c.named[upstream], e.Number)
+	if e.Number == 0 {
 		return true
 	}
 	if s.About == jsonrpc.Hashed { // the block need not be canonical
@@ -161,7 +162,8 @@ func (c *Chain) sight(now int64, b wire.Block, isHead bool) bool {
 		c.lowest, c.lowestAt = b.Number, now
 	}
 	if b.Number == c.head.Number {
-		if c.headAt = now; isHead {
+		c.headAt = now
+		if isHead {
 			c.stated, c.statedAt = b.Number, now
 		}
 	}

@@ -63,7 +63,8 @@ func (c *Chain) gainLatest(now int64) {
 }
 
 func (c *Chain) gainBlock(now int64, n uint64) {
-	if c.gain(now); n > c.final && now-c.polledAt > finalEvery {
+	c.gain(now)
+	if n > c.final && now-c.polledAt > finalEvery {
 		c.needFinality(now)
 	}
 }

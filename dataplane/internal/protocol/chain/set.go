@@ -33,7 +33,8 @@ func (s *Set) Use(now int64, id uint64, target []byte, settings Settings) *Chain
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.requests++
-	if c.settings = settings; c.target == "" {
+	c.settings = settings
+	if c.target == "" {
 		c.target = string(target)
 	}
 	return c
@@ -159,7 +160,8 @@ func (s *Set) Hear(now, reported int64, news []wire.ChainNews, pollers []wire.Po
 	for _, p := range pollers {
 		c := s.chain(now, p.Chain)
 		c.mu.Lock()
-		if c.yieldUntil = now + yieldFor; p.You {
+		c.yieldUntil = now + yieldFor
+		if p.You {
 			c.yieldUntil = now
 			s.signal()
 		}

@@ -18,11 +18,13 @@ var lineEnd = []byte{'\n'}
 func (e *Events) Next(piece []byte) (data, rest []byte, ended bool) {
 	for len(piece) > 0 {
 		c, afterCR := piece[0], e.afterCR
-		switch e.afterCR = c == '\r'; {
+		e.afterCR = c == '\r'
+		switch {
 		case c == '\n' && afterCR:
 		case c == '\n' || c == '\r':
 			blank, isData := e.column == 0 && !e.other, e.column == len(dataField)
-			if e.column, e.other = 0, false; blank {
+			e.column, e.other = 0, false
+			if blank {
 				return nil, piece[1:], true
 			} else if isData {
 				return lineEnd, piece[1:], false

@@ -101,7 +101,8 @@ func (s *Scanner) Next(p *Paths, piece []byte) (v Value, rest []byte, found bool
 			for n < len(piece) && piece[n] > ' ' && piece[n] != ',' && piece[n] != '}' && piece[n] != ']' {
 				n++
 			}
-			if s.keep(piece[:n]); n < len(piece) {
+			s.keep(piece[:n])
+			if n < len(piece) {
 				v, s.token = Value{Path: s.member, Text: s.kept()}, none
 				found, s.member = string(v.Text) != "null", 0
 			}
@@ -173,7 +174,8 @@ func (s *Scanner) stringEnd(piece []byte) (n int, ended bool) {
 			slashes++
 		}
 		escaped := (slashes%2 == 1) != (s.escaped && end-slashes == n)
-		if s.escaped = escaped && i < 0; i < 0 || !escaped {
+		s.escaped = escaped && i < 0
+		if i < 0 || !escaped {
 			return end, i >= 0
 		}
 		n = end + 1
@@ -186,7 +188,8 @@ func (s *Scanner) endString(p *Paths) (v Value, found bool) {
 	if was != ignored {
 		v = Value{s.member, s.unescaped(), true}
 	}
-	if s.member = 0; was == key {
+	s.member = 0
+	if was == key {
 		s.wantKey = false
 		n := &p.nodes[s.open[s.depth-1]]
 		for i, name := range n.names {

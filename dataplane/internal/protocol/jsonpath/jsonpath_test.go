@@ -34,7 +34,8 @@ func scan(events bool, pieces ...[]byte) (all []string) {
 		}
 		for events && len(piece) > 0 {
 			data, rest, ended := e.Next(piece)
-			if feed(data); ended {
+			feed(data)
+			if ended {
 				s.Reset()
 			}
 			piece = rest

@@ -138,7 +138,8 @@ func Header(result []byte) Evidence {
 }
 
 func evidence(number, hash []byte) (e Evidence) {
-	if e.Hash = digest(hash); hash != nil && e.Hash == 0 {
+	e.Hash = digest(hash)
+	if hash != nil && e.Hash == 0 {
 		return Evidence{Provisional: true}
 	}
 	e.Number, _ = quantity(number)
@@ -189,7 +190,8 @@ func (c *Call) appendPinned(dst []byte) []byte {
 		if !ok {
 			return append(dst, ']')
 		}
-		if list = rest; place > 1 {
+		list = rest
+		if place > 1 {
 			dst = append(dst, ',')
 		}
 		if place == block {

@@ -60,7 +60,8 @@ func compileBodies(plan *config.Plan) *bodies {
 			b.rates[i].per[q] = c.CostPer[name]
 		}
 		for w, name := range plan.WindowNames() {
-			if b.rates[i].windows[w] = c.IsMeasured(name); c.IsMeasured(name) {
+			b.rates[i].windows[w] = c.IsMeasured(name)
+			if c.IsMeasured(name) {
 				b.measured.add(i)
 			}
 		}
@@ -121,7 +122,8 @@ func (g *Gauge) Begin(r Request, length int64) { *g = Gauge{request: r, length: 
 // Sent takes the next piece of the request body, and returns the estimate and its rule.
 func (g *Gauge) Sent(piece []byte) (estimate Prices, rule int) {
 	r, b := &g.request, g.request.m.bodies
-	if g.sent += int64(len(piece)); b.request.IsEmpty() {
+	g.sent += int64(len(piece))
+	if b.request.IsEmpty() {
 		piece = nil
 	}
 	for v, rest, found := g.scanner.Next(&b.request, piece); found; v, rest, found = g.scanner.Next(&b.request, rest) {
@@ -185,7 +187,8 @@ func (g *Gauge) Received(piece []byte) {
 	}
 	for len(piece) > 0 {
 		data, rest, ended := g.events.Next(piece)
-		if g.scan(data); ended {
+		g.scan(data)
+		if ended {
 			g.scanner.Reset()
 		}
 		piece = rest

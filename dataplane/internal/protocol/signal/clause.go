@@ -20,7 +20,8 @@ func (c clause) readsBody() bool { return c.json != nil || c.text != nil }
 func (m *Matcher) compile(conditions []config.Condition) (all []clause) {
 	for _, c := range conditions {
 		one := clause{c.Status, compileAt(c.Header), compileAt(c.JSON), compileText(c.Text)}
-		if all = append(all, one); one.json == nil {
+		all = append(all, one)
+		if one.json == nil {
 			continue
 		}
 		mark := []byte(`"` + one.json.path[0] + `"`)

@@ -60,11 +60,13 @@ func (r *Reader) Next(most int) (m Message, ok bool, err *Violation) {
 		case !op.IsControl() && length > uint64(max(most-len(r.partial.Payload), 0)):
 			return Message{}, false, ErrTooBig
 		}
-		if r.need = header + int(length); len(b) < r.need {
+		r.need = header + int(length)
+		if len(b) < r.need {
 			return Message{}, false, nil
 		}
 		payload := b[header:r.need:r.need]
-		if r.next += r.need; r.FromClient {
+		r.next += r.need
+		if r.FromClient {
 			Mask(payload, [4]byte(b[header-4:header]))
 		}
 		if final && op != Continuation {
@@ -142,7 +144,8 @@ func (r *Reader) Fill(src io.Reader) error {
 		r.buf = append(r.buf[:0], rest...)
 	}
 	n, err := src.Read(r.buf[len(r.buf):size])
-	if r.buf, r.next = r.buf[:len(r.buf)+n], 0; n > 0 {
+	r.buf, r.next = r.buf[:len(r.buf)+n], 0
+	if n > 0 {
 		return nil // an error comes again
 	}
 	return err

@@ -128,7 +128,8 @@ func ours(r *Reader, src io.Reader, most int) (events []event, end string, relay
 			end = map[int]string{ProtocolError: endMalformed, TooBig: endTooBig}[violation.Code]
 		case ok:
 			events = append(events, event{m.Opcode, string(m.Payload)})
-			if w.Send(m); m.Opcode == Close {
+			w.Send(m)
+			if m.Opcode == Close {
 				end = endClosed
 			}
 		case r.Fill(src) != nil:
@@ -190,7 +191,8 @@ func traffic(rng *rand.Rand, fromClient bool, sizes ...int) (stream []byte) {
 	for range 1 + rng.IntN(4) {
 		for op, final := Text+Opcode(rng.IntN(2)), false; !final; op = Continuation {
 			final = rng.IntN(2) == 0
-			if add(op, final, filled(sizes[rng.IntN(len(sizes))]+rng.IntN(3))); rng.IntN(3) == 0 {
+			add(op, final, filled(sizes[rng.IntN(len(sizes))]+rng.IntN(3)))
+			if rng.IntN(3) == 0 {
 				add(Ping+Opcode(rng.IntN(2)), true, filled(rng.IntN(2)*maxControl))
 			}
 		}

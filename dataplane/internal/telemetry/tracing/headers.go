@@ -39,7 +39,8 @@ func ReadHeaders(lookup func(string) (string, bool)) (Headers, error) {
 
 func headerLine(entry string) (string, error) {
 	name, encoded, found := strings.Cut(entry, "=")
-	if name = strings.TrimSpace(name); !found || name == "" || !http1.IsToken([]byte(name)) {
+	name = strings.TrimSpace(name)
+	if !found || name == "" || !http1.IsToken([]byte(name)) {
 		return "", errors.New("write name=value, and a comma in a value as %2C")
 	}
 	switch strings.ToLower(name) {

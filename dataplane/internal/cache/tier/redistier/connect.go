@@ -200,7 +200,8 @@ func (o Options) dial(ctx context.Context, d *net.Dialer, address string) (net.C
 	if err != nil {
 		return nil, err
 	}
-	if dialled = socket.New(dialled); !o.TLS {
+	dialled = socket.New(dialled)
+	if !o.TLS {
 		return dialled, nil
 	}
 	secure := tls.Client(dialled, &tls.Config{ServerName: o.serverName(address), MinVersion: tls.VersionTLS12})
