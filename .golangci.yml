@@ -86,7 +86,7 @@ linters:
             - "**/dataplane/internal/http1/**"
             - "**/dataplane/internal/upstream/forward/**"
             - "**/dataplane/internal/upstream/credential/**"
-            - "**/controlplane/internal/breaker/**"
+            - "**/controlplane/internal/leader/breaker/**"
             - "**/dataplane/internal/cache/**"
             - "!**/dataplane/internal/cache/sharedcache/**"
             - "!**/dataplane/internal/cache/tier/redistier/**"
@@ -198,7 +198,7 @@ linters:
       # Jitter, request ids and lots need not be hard to guess.
       - linters: [gosec]
         text: G404
-        path: (internal/proxy|controlplane/internal/breaker|loadtest/sim|loadtest/accuracy)/
+        path: (internal/proxy|controlplane/internal/leader/breaker|loadtest/sim|loadtest/accuracy)/
       # Packages lab are lists of names that are explained where they come from.
       - linters: [revive]
         text: exported

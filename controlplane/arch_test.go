@@ -18,17 +18,17 @@ const (
 // cores are the pure packages, each with what it may import beside the standard
 // library.
 var cores = map[string][]string{
-	"breaker":    {shared + "wire"},
-	"document":   {shared + "config"},
-	"events":     nil,
-	"kv":         nil,
-	"ledger":     {shared + "quota"},
-	"membership": {shared + "status", shared + "wire"},
-	"notify":     {shared + "config", shared + "period", shared + "status", shared + "wire"},
-	"rollout":    nil,
-	"closures":   {shared + "wire", shared + "quota"},
-	"usage":      {shared + "calendar", shared + "config", shared + "status", shared + "wire"},
-	"stored":     {internal + "kv", shared + "wire"},
+	"leader/breaker":  {shared + "wire"},
+	"document":        {shared + "config"},
+	"events":          nil,
+	"kv":              nil,
+	"ledger":          {shared + "quota"},
+	"membership":      {shared + "status", shared + "wire"},
+	"notify":          {shared + "config", shared + "period", shared + "status", shared + "wire"},
+	"leader/rollout":  nil,
+	"leader/closures": {shared + "wire", shared + "quota"},
+	"usage":           {shared + "calendar", shared + "config", shared + "status", shared + "wire"},
+	"store/stored":    {internal + "kv", shared + "wire"},
 }
 
 func TestImports(t *testing.T) {
@@ -74,8 +74,8 @@ func TestImports(t *testing.T) {
 			Because: "one place to change the library that describes the API",
 		},
 		{
-			Packages: []string{internal + "configstore"},
-			Forbid:   []string{"..."}, Allow: []string{"std", internal + "document", internal + "kv", internal + "stored", shared + "..."},
+			Packages: []string{internal + "store/configstore"},
+			Forbid:   []string{"..."}, Allow: []string{"std", internal + "document", internal + "kv", internal + "store/stored", shared + "..."},
 			Because: "the configuration service is tried over any bucket, without NATS and HTTP",
 		},
 		{

@@ -5,9 +5,9 @@ import (
 	"errors"
 	"time"
 
-	"apiproxy.internal/controlplane/internal/configstore"
 	"apiproxy.internal/controlplane/internal/document"
 	"apiproxy.internal/controlplane/internal/leader"
+	"apiproxy.internal/controlplane/internal/store/configstore"
 	"apiproxy.internal/shared/config"
 )
 

@@ -13,7 +13,7 @@ import (
 
 	"apiproxy.internal/controlplane/internal/httpapi"
 	"apiproxy.internal/controlplane/internal/kv"
-	"apiproxy.internal/controlplane/internal/stored"
+	"apiproxy.internal/controlplane/internal/store/stored"
 	"apiproxy.internal/shared/wire"
 )
 

@@ -6,12 +6,12 @@ import (
 	"strings"
 	"time"
 
-	"apiproxy.internal/controlplane/internal/configstore"
 	"apiproxy.internal/controlplane/internal/events"
 	"apiproxy.internal/controlplane/internal/httpapi"
 	"apiproxy.internal/controlplane/internal/kv"
 	"apiproxy.internal/controlplane/internal/leader"
 	"apiproxy.internal/controlplane/internal/metrics"
+	"apiproxy.internal/controlplane/internal/store/configstore"
 	"apiproxy.internal/shared/config"
 	"apiproxy.internal/shared/status"
 )

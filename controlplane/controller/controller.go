@@ -10,9 +10,9 @@ import (
 	"time"
 
 	"apiproxy.internal/controlplane/internal/broker"
-	"apiproxy.internal/controlplane/internal/configstore"
 	"apiproxy.internal/controlplane/internal/httpapi"
 	"apiproxy.internal/controlplane/internal/leader"
+	"apiproxy.internal/controlplane/internal/store/configstore"
 	"apiproxy.internal/controlplane/internal/usage"
 	"apiproxy.internal/shared/status"
 )

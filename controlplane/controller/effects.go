@@ -13,7 +13,7 @@ import (
 	"apiproxy.internal/controlplane/internal/membership"
 	"apiproxy.internal/controlplane/internal/metrics"
 	"apiproxy.internal/controlplane/internal/prober"
-	"apiproxy.internal/controlplane/internal/stored"
+	"apiproxy.internal/controlplane/internal/store/stored"
 	"apiproxy.internal/shared/quota"
 	"apiproxy.internal/shared/wire"
 )

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"apiproxy.internal/controlplane/internal/leader"
-	"apiproxy.internal/controlplane/internal/stored"
+	"apiproxy.internal/controlplane/internal/store/stored"
 	"apiproxy.internal/shared/durable"
 	"apiproxy.internal/shared/period"
 	"apiproxy.internal/shared/quota"

@@ -6,7 +6,7 @@ import (
 	"sync"
 	"time"
 
-	"apiproxy.internal/controlplane/internal/configstore"
+	"apiproxy.internal/controlplane/internal/store/configstore"
 	"apiproxy.internal/shared/wire"
 )
 

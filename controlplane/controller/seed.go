@@ -11,9 +11,9 @@ import (
 	"path/filepath"
 	"slices"
 
-	"apiproxy.internal/controlplane/internal/configstore"
 	"apiproxy.internal/controlplane/internal/document"
 	"apiproxy.internal/controlplane/internal/httpapi"
+	"apiproxy.internal/controlplane/internal/store/configstore"
 	"apiproxy.internal/shared/config"
 	"apiproxy.internal/shared/durable"
 	"apiproxy.internal/shared/wire"

@@ -6,10 +6,10 @@ import (
 	"fmt"
 	"time"
 
-	"apiproxy.internal/controlplane/internal/configstore"
 	"apiproxy.internal/controlplane/internal/events"
 	"apiproxy.internal/controlplane/internal/kv"
-	"apiproxy.internal/controlplane/internal/stored"
+	"apiproxy.internal/controlplane/internal/store/configstore"
+	"apiproxy.internal/controlplane/internal/store/stored"
 	"apiproxy.internal/shared/status"
 	"apiproxy.internal/shared/wire"
 )

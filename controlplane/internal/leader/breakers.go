@@ -3,8 +3,8 @@ package leader
 import (
 	"time"
 
-	"apiproxy.internal/controlplane/internal/breaker"
 	"apiproxy.internal/controlplane/internal/events"
+	"apiproxy.internal/controlplane/internal/leader/breaker"
 	"apiproxy.internal/shared/config"
 	"apiproxy.internal/shared/status"
 	"apiproxy.internal/shared/wire"

@@ -7,11 +7,11 @@ package leader
 import (
 	"time"
 
-	"apiproxy.internal/controlplane/internal/breaker"
-	"apiproxy.internal/controlplane/internal/closures"
+	"apiproxy.internal/controlplane/internal/leader/breaker"
+	"apiproxy.internal/controlplane/internal/leader/closures"
+	"apiproxy.internal/controlplane/internal/leader/rollout"
 	"apiproxy.internal/controlplane/internal/ledger"
 	"apiproxy.internal/controlplane/internal/membership"
-	"apiproxy.internal/controlplane/internal/rollout"
 	"apiproxy.internal/shared/config"
 	"apiproxy.internal/shared/quota"
 	"apiproxy.internal/shared/status"

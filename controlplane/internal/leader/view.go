@@ -3,7 +3,7 @@ package leader
 import (
 	"time"
 
-	"apiproxy.internal/controlplane/internal/rollout"
+	"apiproxy.internal/controlplane/internal/leader/rollout"
 	"apiproxy.internal/shared/config"
 	"apiproxy.internal/shared/period"
 	"apiproxy.internal/shared/status"

@@ -10,9 +10,9 @@ import (
 	"syscall"
 	"testing"
 
-	"apiproxy.internal/controlplane/internal/configstore"
 	"apiproxy.internal/controlplane/internal/document"
 	"apiproxy.internal/controlplane/internal/kv"
+	"apiproxy.internal/controlplane/internal/store/configstore"
 	"apiproxy.internal/controlplane/linearizability"
 	"apiproxy.internal/shared/config"
 	"apiproxy.internal/shared/wire"

@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"apiproxy.internal/controlplane/internal/kv/kvtest"
-	"apiproxy.internal/controlplane/internal/stored"
+	"apiproxy.internal/controlplane/internal/store/stored"
 	"apiproxy.internal/shared/wire"
 )
 

@@ -24,7 +24,7 @@ import (
 
 	"apiproxy.internal/controlplane/internal/document"
 	"apiproxy.internal/controlplane/internal/kv"
-	"apiproxy.internal/controlplane/internal/stored"
+	"apiproxy.internal/controlplane/internal/store/stored"
 	"apiproxy.internal/shared/config"
 	"apiproxy.internal/shared/wire"
 )

@@ -8,7 +8,7 @@ import (
 	"maps"
 
 	"apiproxy.internal/controlplane/internal/kv"
-	"apiproxy.internal/controlplane/internal/stored"
+	"apiproxy.internal/controlplane/internal/store/stored"
 	"apiproxy.internal/shared/quota"
 	"apiproxy.internal/shared/wire"
 )

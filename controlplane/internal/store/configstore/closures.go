@@ -6,7 +6,7 @@ import (
 	"fmt"
 
 	"apiproxy.internal/controlplane/internal/kv"
-	"apiproxy.internal/controlplane/internal/stored"
+	"apiproxy.internal/controlplane/internal/store/stored"
 	"apiproxy.internal/shared/wire"
 )
 

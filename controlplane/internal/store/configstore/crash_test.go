@@ -22,8 +22,8 @@ import (
 	"time"
 
 	"apiproxy.internal/controlplane/internal/broker"
-	"apiproxy.internal/controlplane/internal/configstore"
 	"apiproxy.internal/controlplane/internal/document"
+	"apiproxy.internal/controlplane/internal/store/configstore"
 	"apiproxy.internal/controlplane/linearizability"
 	"apiproxy.internal/shared/config"
 	"apiproxy.internal/shared/wire"

@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"apiproxy.internal/controlplane/internal/kv"
-	"apiproxy.internal/controlplane/internal/stored"
+	"apiproxy.internal/controlplane/internal/store/stored"
 	"apiproxy.internal/shared/wire"
 )
 
