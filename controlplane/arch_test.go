@@ -74,6 +74,26 @@ func TestImports(t *testing.T) {
 			Because: "one place to change the library that describes the API",
 		},
 		{
+			Packages: []string{module + "..."}, Except: []string{internal + "store/..."},
+			Forbid:  []string{internal + "store/stored"},
+			Because: "only the store decodes its entries and decides what a damaged one means",
+		},
+		{
+			Packages: []string{internal + "store/..."},
+			Forbid:   []string{nats, prometheus, internal + "backend", module + "controller"}, Deep: true,
+			Because: "the store is tested over buckets in memory, and reports damage to a hook",
+		},
+		{
+			Packages: []string{module + "..."}, Except: []string{module + "controller"},
+			Forbid:  []string{internal + "backend"},
+			Because: "the API sees only its interface, and the controller attaches the implementation",
+		},
+		{
+			Packages: []string{module + "..."}, Except: []string{internal + "leader"},
+			Forbid: []string{internal + "leader/..."}, Allow: []string{internal + "leader"},
+			Because: "breakers, closures and rollouts change only in the leader's loop",
+		},
+		{
 			Packages: []string{internal + "store/configstore"},
 			Forbid:   []string{"..."}, Allow: []string{"std", internal + "document", internal + "kv", internal + "store/stored", shared + "..."},
 			Because: "the configuration service is tried over any bucket, without NATS and HTTP",

@@ -26,7 +26,7 @@ func (c *Controller) accommodate() {
 	defer cancel()
 	needed := errors.New("the operator has asked for settings that the node cannot read")
 	change := configstore.Change{Author: "compatibility", Reason: "built-in settings are left out for an older node"}
-	_, err := c.publish(ctx, change, func(now document.Published) (*config.Document, error) {
+	_, err := c.backend.Publish(ctx, change, func(now document.Published) (*config.Document, error) {
 		doc, withheld := now.Config.WithBuiltInsFor(level)
 		if len(withheld) == 0 || len(doc.Compatibility(level).Unreadable) > 0 {
 			return nil, needed

@@ -9,9 +9,12 @@ import (
 	"sync/atomic"
 	"time"
 
+	"apiproxy.internal/controlplane/internal/backend"
 	"apiproxy.internal/controlplane/internal/broker"
 	"apiproxy.internal/controlplane/internal/httpapi"
+	"apiproxy.internal/controlplane/internal/kv"
 	"apiproxy.internal/controlplane/internal/leader"
+	"apiproxy.internal/controlplane/internal/store"
 	"apiproxy.internal/controlplane/internal/store/configstore"
 	"apiproxy.internal/controlplane/internal/usage"
 	"apiproxy.internal/shared/status"
@@ -26,20 +29,20 @@ type Controller struct {
 	since       time.Time // it has led, or followed
 
 	broker  *broker.Broker
-	store   *configstore.Store
+	store   *store.Store
 	effects *effects
 	loop    atomic.Pointer[leader.Loop] // nil before Start
 	inbox   *inbox
 	usage   *usage.Ledger
-	audits  *audits
+	audits  *store.Audits
+	backend backend.Backend        // attached when this controller begins to lead
 	api     func() *httpapi.Server // made when it is first asked for
 
 	controllers atomic.Pointer[[]status.Controller] // on an external NATS; nil = not known yet
 	stores      atomic.Pointer[[]status.Store]      // likewise
 	trouble     atomic.Pointer[string]              // why the lead cannot be renewed; nil = it can
 
-	orders       sync.Mutex // operators' orders to breakers and caches, one at a time
-	accommodated [2]uint64  // the revision and schema level that accommodate has seen last
+	accommodated [2]uint64 // the revision and schema level that accommodate has seen last
 	raising      atomic.Bool
 	lock         *broker.Lock
 	renewing     sync.Mutex // the lock's one user at a time
@@ -68,7 +71,7 @@ func New(o Options) (*Controller, error) {
 
 // controller is a new controller in this process.
 func (p *process) controller() *Controller {
-	c := &Controller{process: p, incarnation: rand.Text(), since: time.Now().UTC().Truncate(time.Second), inbox: newInbox(), audits: newAudits(p.log), tasks: newTasks(), failed: make(chan error, 3)}
+	c := &Controller{process: p, incarnation: rand.Text(), since: time.Now().UTC().Truncate(time.Second), inbox: newInbox(), audits: store.NewAudits(p.log), tasks: newTasks(), failed: make(chan error, 3)}
 	c.forwardKey = rand.Text()
 	c.api = sync.OnceValue(c.newAPI)
 	return c
@@ -117,7 +120,7 @@ func (c *Controller) serveAPI() error {
 
 func (c *Controller) newAPI() *httpapi.Server {
 	return httpapi.New(httpapi.Options{
-		Backend: backend{c}, Page: c.page, Metrics: c.metrics.Handler(),
+		Backend: &c.backend, Page: c.page, Metrics: c.metrics.Handler(),
 		Token: c.options.AdminToken, Tokens: *c.tokens.Load(), Audits: c.audits, ForwardKey: c.forwardKey, Disk: c.broker.DiskError,
 		Hosts:   strings.Split(c.options.AllowedHosts, ","),
 		Version: c.options.Version, Log: c.log, Observe: c.metrics.Request,
@@ -125,13 +128,15 @@ func (c *Controller) newAPI() *httpapi.Server {
 }
 
 // openStore brings the store and its file copy together.
-func (c *Controller) openStore(ctx context.Context) (err error) {
+func (c *Controller) openStore(ctx context.Context) error {
 	o := c.storeOptions()
 	o.OnDamage = c.damaged
-	c.store, err = configstore.Open(ctx, o)
+	config, err := configstore.Open(ctx, o)
 	if err != nil {
 		return err
 	}
+	buckets := func(name string) kv.Bucket { return c.broker.Bucket(name) }
+	c.store = store.New(config, buckets, c.log, c.announceDamage)
 	return c.seed(ctx)
 }
 

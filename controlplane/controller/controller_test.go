@@ -15,9 +15,6 @@ import (
 
 	"go.uber.org/goleak"
 
-	"apiproxy.internal/controlplane/internal/httpapi"
-	"apiproxy.internal/controlplane/internal/kv"
-	"apiproxy.internal/controlplane/internal/store/configstore"
 	"apiproxy.internal/shared/config"
 	"apiproxy.internal/shared/status"
 )
@@ -223,27 +220,5 @@ func TestNewErrors(t *testing.T) {
 		if _, err := New(o); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: %v", want, err)
 		}
-	}
-}
-
-// The API has a word for each error of the store.
-func TestForeseen(t *testing.T) {
-	for err, want := range map[error]error{
-		configstore.ErrFull:       httpapi.ErrFull,
-		kv.ErrTooLarge:            httpapi.ErrTooLarge,
-		configstore.ErrUnknown:    httpapi.ErrUncertain,
-		kv.ErrUnavailable:         httpapi.ErrUnavailable,
-		configstore.ErrNone:       httpapi.ErrUnavailable,
-		configstore.ErrNoRevision: httpapi.ErrUnknown,
-	} {
-		if got := foreseen(fmt.Errorf("more: %w", err)); !errors.Is(got, want) || !errors.Is(got, err) {
-			t.Errorf("%v became %v", err, got)
-		}
-	}
-	if foreseen(nil) != nil {
-		t.Error("an error out of nothing")
-	}
-	if other := errors.New("other"); foreseen(other) != other {
-		t.Error("an unforeseen error changed")
 	}
 }

@@ -13,7 +13,7 @@ import (
 	"apiproxy.internal/controlplane/internal/membership"
 	"apiproxy.internal/controlplane/internal/metrics"
 	"apiproxy.internal/controlplane/internal/prober"
-	"apiproxy.internal/controlplane/internal/store/stored"
+	"apiproxy.internal/controlplane/internal/store"
 	"apiproxy.internal/shared/quota"
 	"apiproxy.internal/shared/wire"
 )
@@ -22,28 +22,25 @@ import (
 // what is stored goes through a queue, in order, so that a slow store never
 // holds up the leader.
 type effects struct {
-	broker *broker.Broker
-	holds  interface {
-		EndHold(ctx context.Context, provider string, until time.Time) error
-	}
-	closures func(context.Context, wire.StoredClosures) error
-	hub      *events.Hub
-	metrics  *metrics.Metrics
-	log      *slog.Logger
-	prober   *prober.Prober
-	queue    chan func(context.Context)
-	renew    chan struct{}
-	loop     func() *leader.Loop
-	ahead    func(revision uint64)
-	tasks    *tasks
+	broker  *broker.Broker
+	storage *store.Store
+	hub     *events.Hub
+	metrics *metrics.Metrics
+	log     *slog.Logger
+	prober  *prober.Prober
+	queue   chan func(context.Context)
+	renew   chan struct{}
+	loop    func() *leader.Loop
+	ahead   func(revision uint64)
+	tasks   *tasks
 
 	periodStored atomic.Bool // see expectsPeriods
 }
 
 const (
 	maxQueue  = 1024
-	storeTime = 3 * time.Second // for one write
-	probeTime = time.Second     // for a node to say who it is
+	storeTime = store.Timeout // for one write
+	probeTime = time.Second   // for a node to say who it is
 )
 
 // work stores what is queued until ctx ends, and then what is left, within storeTime in all.
@@ -78,7 +75,7 @@ func (e *effects) work(ctx context.Context) {
 func (e *effects) store(what, key string, write func(context.Context) error) {
 	f := func(ctx context.Context) {
 		err := write(ctx)
-		if errors.Is(err, stored.ErrLater) {
+		if errors.Is(err, store.ErrLater) {
 			e.Renew() // which shows that the lead is lost, and ends this controller
 		}
 		if err != nil {
@@ -97,25 +94,19 @@ func (e *effects) Answer(node string, a wire.Answer) {
 	_ = e.broker.Answer(node, wire.Encode(a)) // the next report is answered anyway
 }
 
-// bucket is one of the leader's, who has named all that it keeps.
-func (e *effects) bucket(name string) stored.Bucket {
-	return stored.Bucket{Bucket: e.broker.Bucket(name), Name: name, Named: true}
-}
-
 func (e *effects) WriteBreaker(provider string, entry wire.BreakerEntry) {
 	e.store("breaker", provider, func(ctx context.Context) error {
-		return stored.Replace(ctx, e.bucket(wire.BreakerBucket), provider, wire.EncodeAt(wire.BreakerBucket, provider, entry),
-			func(there wire.BreakerEntry) bool { return there.Compare(entry.Generation) > 0 })
+		return e.storage.WriteBreaker(ctx, provider, entry)
 	})
 }
 
 func (e *effects) EndHold(provider string, until time.Time) {
-	e.store("end of a hold", provider, func(ctx context.Context) error { return e.holds.EndHold(ctx, provider, until) })
+	e.store("end of a hold", provider, func(ctx context.Context) error { return e.storage.EndHold(ctx, provider, until) })
 }
 
 func (e *effects) WriteMember(m wire.Member) {
 	e.store("member", m.Node, func(ctx context.Context) error {
-		if err := stored.Replace(ctx, e.bucket(wire.MembersBucket), m.Node, wire.EncodeAt(wire.MembersBucket, m.Node, m), laterThan(m.Epoch)); err != nil {
+		if err := e.storage.WriteMember(ctx, m); err != nil {
 			return err
 		}
 		e.loop().Offer(func(l *leader.Leader, now time.Time) { l.MemberStored(now, m) })
@@ -125,7 +116,7 @@ func (e *effects) WriteMember(m wire.Member) {
 
 func (e *effects) WriteClosures(c wire.StoredClosures) {
 	e.store("closures", wire.ClosuresKey, func(ctx context.Context) error {
-		err := e.closures(ctx, c)
+		err := e.storage.SetClosures(ctx, c)
 		if err == nil {
 			e.loop().Offer(func(l *leader.Leader, _ time.Time) { l.ClosuresStored(c.Generation) })
 		}
@@ -135,7 +126,7 @@ func (e *effects) WriteClosures(c wire.StoredClosures) {
 
 func (e *effects) DropMember(node string, epoch uint64) {
 	e.store("end of a member", node, func(ctx context.Context) error {
-		return stored.Drop(ctx, e.bucket(wire.MembersBucket), node, laterThan(epoch))
+		return e.storage.DropMember(ctx, node, epoch)
 	})
 }
 
@@ -143,17 +134,13 @@ func (e *effects) DropMember(node string, epoch uint64) {
 // window at a time.
 func (e *effects) WritePeriod(window string, r quota.PeriodRecord, seq uint64) {
 	e.tasks.begin(func() {
-		found, err := storePeriod(e.tasks.running, e.bucket(wire.PeriodsBucket), window, r, seq)
+		found, err := e.storage.WritePeriod(e.tasks.running, window, r, seq)
 		if err != nil {
 			return // the controller stops
 		}
 		e.periodStored.Store(true)
 		e.loop().Do(e.tasks.running, func(l *leader.Leader, now time.Time) { l.PeriodStored(now, window, found) })
 	})
-}
-
-func laterThan(epoch uint64) func(wire.Member) bool {
-	return func(there wire.Member) bool { return there.Epoch > epoch }
 }
 
 // Renew asks for a renewal of the leadership now.

@@ -2,34 +2,22 @@ package controller
 
 import (
 	"context"
-	"errors"
-	"os"
-	"path/filepath"
 	"time"
 
 	"apiproxy.internal/controlplane/internal/leader"
-	"apiproxy.internal/controlplane/internal/store/stored"
-	"apiproxy.internal/shared/durable"
+	"apiproxy.internal/controlplane/internal/store"
 	"apiproxy.internal/shared/period"
-	"apiproxy.internal/shared/quota"
-	"apiproxy.internal/shared/wire"
 )
 
-const (
-	// flushTime bounds what a stop waits for the store and the nodes.
-	flushTime     = 2 * time.Second
-	creditsFormat = 1
-)
-
-func (p *process) creditsPath() string { return filepath.Join(p.options.DataDir, "credits.json") }
+// flushTime bounds what a stop waits for the store and the nodes.
+const flushTime = 2 * time.Second
 
 // flushPeriods leaves the units that nobody has spent to the next leader: in the store or, if
 // that has no majority any more, in a file for the next start.
 func (c *Controller) flushPeriods(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, flushTime)
 	defer cancel()
-	c.ask((*leader.Leader).Stop)
-	c.await(ctx, (*leader.Leader).Flushed)
+	c.backend.Drain(ctx)
 	var credits map[string]period.Credit
 	windows := false
 	c.ask(func(l *leader.Leader, _ time.Time) { credits, windows = l.Credits(), l.HasPeriods() })
@@ -39,48 +27,16 @@ func (c *Controller) flushPeriods(ctx context.Context) error {
 		}
 		return nil
 	}
-	text, err := durable.Marshal(credits, creditsFormat)
-	if err == nil {
-		err = durable.Write(c.creditsPath(), text, 0o640)
-	}
-	if err != nil {
+	if err := store.SaveCredits(c.options.DataDir, credits); err != nil {
 		c.log.Warn("up to 0.2 % of each period is lost: neither the store nor --data-dir can be written", "error", err.Error())
 	}
-	return nil
-}
-
-// returnCredits stores what flushPeriods has left in the file. Repeating it does no harm.
-func (c *Controller) returnCredits(ctx context.Context) error {
-	var credits map[string]period.Credit
-	if err := durable.Read(c.creditsPath(), &credits, creditsFormat); errors.Is(err, durable.ErrNewerFormat) {
-		return err
-	}
-	b := stored.Bucket{Bucket: c.broker.Bucket(wire.PeriodsBucket), Name: wire.PeriodsBucket, Named: true}
-	for window, credit := range credits {
-		entries, err := b.History(ctx, window)
-		if err != nil {
-			return err
-		}
-		history := make([]quota.PeriodRecord, len(entries))
-		for i, e := range entries {
-			m, _ := stored.Decode[wire.Period](b, e) // one that cannot be read voids the credit
-			history[i] = m.PeriodRecord
-		}
-		if r, ok := credit.Apply(history); ok {
-			value := wire.EncodeAt(b.Name, window, wire.Period{Head: wire.Now(), PeriodRecord: r})
-			if _, err := b.Update(ctx, window, value, entries[len(entries)-1].Seq); err != nil {
-				return err
-			}
-		}
-	}
-	_ = os.Remove(c.creditsPath())
 	return nil
 }
 
 // syncPeriods copies the totals to the file, and tells the leader of others' credits.
 func (c *Controller) syncPeriods(ctx context.Context) error {
 	if c.options.several() {
-		all, err := c.storedPeriods(ctx)
+		all, err := c.store.Periods(ctx)
 		if err != nil {
 			return err
 		}

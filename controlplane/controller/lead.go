@@ -2,7 +2,6 @@ package controller
 
 import (
 	"context"
-	"crypto/rand"
 	"errors"
 	"fmt"
 	"maps"
@@ -10,9 +9,9 @@ import (
 	"strings"
 	"time"
 
+	"apiproxy.internal/controlplane/internal/backend"
 	"apiproxy.internal/controlplane/internal/broker"
 	"apiproxy.internal/controlplane/internal/document"
-	"apiproxy.internal/controlplane/internal/httpapi"
 	"apiproxy.internal/controlplane/internal/kv"
 	"apiproxy.internal/controlplane/internal/leader"
 	"apiproxy.internal/controlplane/internal/prober"
@@ -43,11 +42,11 @@ func (c *Controller) lead(ctx context.Context) error {
 	if err := c.openStore(ctx); err != nil { // not before: who led until now wrote to the end
 		return err
 	}
-	r, err := c.restore(ctx, 0)
+	r, err := c.store.Restore(ctx, 0)
 	if err != nil {
 		return err
 	}
-	if err := c.audits.open(ctx, c.bucket(wire.AuditsBucket)); err != nil {
+	if err := c.store.OpenAudits(ctx, c.audits); err != nil {
 		return err
 	}
 	current, err := c.store.Current(ctx)
@@ -55,13 +54,19 @@ func (c *Controller) lead(ctx context.Context) error {
 		return err
 	}
 	rules := usage.RulesOf(current.Config)
-	if err := c.openUsage(ctx, r.Members, rules); err != nil {
+	c.usage, err = c.store.OpenUsage(ctx, r.Members, rules)
+	if err != nil {
 		return err
 	}
 	c.effects = &effects{
-		broker: c.broker, holds: c.store, closures: c.store.SetClosures, hub: c.hub, metrics: c.metrics, log: c.log,
+		broker: c.broker, storage: c.store, hub: c.hub, metrics: c.metrics, log: c.log,
 		prober: prober.New(probeTime), queue: make(chan func(context.Context), maxQueue), renew: make(chan struct{}, 1), loop: c.loop.Load, ahead: c.ahead, tasks: c.tasks,
 	}
+	c.backend.Attach(backend.Parts{
+		Running: c.running, Broker: c.broker, Store: c.store, Usage: c.usage, Hub: c.hub, Metrics: c.metrics, Log: c.log,
+		Loop: c.loop.Load, Confirm: c.confirm, Configure: c.configure, Event: c.effects.Event,
+		Status: c.Status, Trouble: c.trouble.Load, Stores: c.stores.Load,
+	})
 	c.started.add(c.tasks.stop)
 	c.begin(func() { c.effects.work(c.running) })
 	loop := leader.Run(leader.New(time.Now(), r, c.effects))
@@ -81,66 +86,9 @@ func (c *Controller) lead(ctx context.Context) error {
 	c.begin(func() { c.keepUsage(rules) })
 	c.begin(func() { c.mirror(c.running, wire.PeriodsBucket, c.syncPeriods, c.expectsPeriods) })
 	c.started.add(c.flushPeriods)
-	c.begin(func() { c.audits.write(c.running) })
+	c.begin(func() { c.audits.Write(c.running) })
 	c.log.Info("leading", "epoch", r.Epoch, "revision", current.Revision)
 	return nil
-}
-
-// restore reads what earlier leaders left, and begins an epoch above all that it names
-// and above another that is known.
-func (c *Controller) restore(ctx context.Context, above uint64) (r leader.Restored, err error) {
-	if r.Holds, err = c.store.Holds(ctx); err != nil {
-		return r, err
-	}
-	if r.Purges, err = c.store.Purges(ctx); err != nil {
-		return r, err
-	}
-	if r.Breakers, err = c.storedBreakers(ctx); err != nil {
-		return r, err
-	}
-	if r.Closures, err = c.store.Closures(ctx); err != nil {
-		return r, err
-	}
-	above = max(above, r.Closures.Epoch)
-	if r.Members, err = c.storedMembers(ctx); err != nil {
-		return r, err
-	}
-	if r.Periods, err = c.storedPeriods(ctx); err != nil {
-		return r, err
-	}
-	r.Writer = rand.Text()
-	for _, m := range r.Members {
-		above = max(above, m.Epoch)
-	}
-	for _, b := range r.Breakers {
-		above = max(above, b.Epoch)
-	}
-	if r.Promises, err = c.promises(ctx); err != nil {
-		return r, err
-	}
-	if r.Lost, err = c.store.Lost(ctx); err != nil {
-		return r, err
-	}
-	if err = c.store.NameAll(ctx, c.bucket(wire.MembersBucket), c.bucket(wire.BreakerBucket)); err != nil {
-		return r, err
-	}
-	r.Epoch, err = c.store.NextEpoch(ctx, above)
-	r.Cluster = c.store.Cluster()
-	return r, err
-}
-
-// promises are what leaders may have promised by the history of the configuration; nil
-// where it does not reach back to the first revision, or cannot be read.
-func (c *Controller) promises(ctx context.Context) (leader.Promises, error) {
-	past, known, err := c.store.PastLimits(ctx)
-	if err != nil || !known {
-		return nil, err
-	}
-	all := leader.Promises{}
-	for _, doc := range past {
-		all.Add(doc)
-	}
-	return all, nil
 }
 
 // releaseLock lets another controller lead at once, not only when the lock has expired.
@@ -226,7 +174,7 @@ func (c *Controller) reelect() {
 	defer cancel()
 	c.renewing.Lock()
 	defer c.renewing.Unlock()
-	r, err := c.restore(ctx, other)
+	r, err := c.store.Restore(ctx, other)
 	if err == nil { // the epoch is written down; nobody may have taken the lead meanwhile
 		err = c.lock.Renew(ctx, c.leadership(r.Epoch))
 	}
@@ -236,23 +184,6 @@ func (c *Controller) reelect() {
 	}
 	c.log.Warn("nodes obey an epoch that the store does not know: it was lost or is older than they are; leading again above it", "reported", other, "epoch", r.Epoch)
 	c.ask(func(l *leader.Leader, now time.Time) { l.Again(now, r) })
-}
-
-// leading does what an operator has ordered, if this controller surely leads before and
-// after it: what is stored while another one leads, that one may never read.
-func (c *Controller) leading(do func() error) error {
-	if err := c.confirm(c.running); errors.Is(err, kv.ErrConflict) {
-		return httpapi.ErrDeposed
-	} else if err != nil {
-		return foreseen(err)
-	}
-	if err := do(); err != nil {
-		return err
-	}
-	if err := c.confirm(c.running); err != nil {
-		return fmt.Errorf("%w: another controller may have taken the lead", httpapi.ErrUncertain)
-	}
-	return nil
 }
 
 // confirm renews the leadership once, and begins to lead again where the bucket

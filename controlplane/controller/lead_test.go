@@ -74,7 +74,7 @@ func TestEpochAboveWhatIsStored(t *testing.T) {
 		if _, err := c.broker.Bucket(row.bucket).Put(ctx, "n", row.value); err != nil {
 			t.Fatal(err)
 		}
-		if r, err := c.restore(ctx, 0); err != nil || r.Epoch != row.epoch {
+		if r, err := c.store.Restore(ctx, 0); err != nil || r.Epoch != row.epoch {
 			t.Errorf("with an entry in %s: epoch %d %v, want %d", row.bucket, r.Epoch, err, row.epoch)
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"apiproxy.internal/controlplane/internal/store"
 	"apiproxy.internal/controlplane/internal/store/configstore"
 	"apiproxy.internal/shared/wire"
 )
@@ -22,9 +23,9 @@ func (c *Controller) storeOptions() configstore.Options {
 
 // follow keeps the file copy up to date until this controller has the lock.
 func (c *Controller) follow(ctx context.Context) error {
-	store, err := configstore.Follow(c.storeOptions())
+	config, err := configstore.Follow(c.storeOptions())
 	if err == nil {
-		err = c.returnCredits(ctx)
+		err = store.ReturnCredits(ctx, c.options.DataDir, c.broker.Bucket(wire.PeriodsBucket))
 	}
 	if err != nil {
 		return err
@@ -33,8 +34,8 @@ func (c *Controller) follow(ctx context.Context) error {
 	defer mirrors.Wait()
 	following, stop := context.WithCancel(ctx)
 	defer stop()
-	mirrors.Go(func() { c.mirror(following, wire.ConfigBucket, store.Mirror, always) })
-	mirrors.Go(func() { c.mirror(following, wire.PeriodsBucket, store.MirrorPeriods, always) })
+	mirrors.Go(func() { c.mirror(following, wire.ConfigBucket, config.Mirror, always) })
+	mirrors.Go(func() { c.mirror(following, wire.PeriodsBucket, config.MirrorPeriods, always) })
 	return c.takeLock(ctx)
 }
 
@@ -60,7 +61,9 @@ func (c *Controller) mirror(ctx context.Context, bucket string, update func(cont
 			continue
 		}
 		settled = time.Time{}
-		changed, err := within(ctx, c.broker.Bucket(bucket).Changed)
+		bounded, cancel := context.WithTimeout(ctx, storeTime)
+		changed, err := c.broker.Bucket(bucket).Changed(bounded)
+		cancel()
 		if err != nil {
 			continue // an unavailable store is reported elsewhere
 		}

@@ -2,23 +2,18 @@ package controller
 
 import (
 	"context"
-	"crypto/rand"
 	"errors"
-	"fmt"
 	"os"
 	"slices"
 	"sync"
 	"time"
 
-	"apiproxy.internal/controlplane/internal/httpapi"
-	"apiproxy.internal/controlplane/internal/kv"
 	"apiproxy.internal/controlplane/internal/leader"
 	"apiproxy.internal/controlplane/internal/notify"
 	"apiproxy.internal/controlplane/internal/notify/webhook"
-	"apiproxy.internal/controlplane/internal/store/stored"
+	"apiproxy.internal/controlplane/internal/store"
 	"apiproxy.internal/shared/config"
 	"apiproxy.internal/shared/period"
-	"apiproxy.internal/shared/wire"
 )
 
 // notifier posts to webhooks while this controller leads.
@@ -100,16 +95,7 @@ func (n *notifier) observe() {
 func (n *notifier) load() bool {
 	ctx, cancel := context.WithTimeout(n.running, storeTime)
 	defer cancel()
-	b := n.bucket(wire.ConfigBucket)
-	var found wire.Outbox
-	e, err := b.Get(ctx, wire.OutboxKey)
-	if err == nil {
-		if found, err = stored.Decode[wire.Outbox](b, e); err != nil {
-			n.tellDamage(b.Name, e.Key, err, "the notifications that were stored before")
-			found, _, err = stored.Before(ctx, b, e.Key, stored.Decode[wire.Outbox])
-		}
-	}
-	if err == nil || errors.Is(err, kv.ErrNotFound) {
+	if found, err := n.store.Outbox(ctx); err == nil {
 		n.outbox = notify.NewOutbox(found)
 	}
 	return n.outbox != nil
@@ -123,11 +109,9 @@ func (n *notifier) save(ctx context.Context) bool {
 	}
 	ctx, cancel := context.WithTimeout(ctx, storeTime)
 	defer cancel()
-	b, o := n.bucket(wire.ConfigBucket), n.outbox.Stored()
-	o.Head, o.Epoch = wire.Now(), n.epoch
-	err := stored.Replace(ctx, b, wire.OutboxKey, wire.EncodeAt(b.Name, wire.OutboxKey, o), func(there wire.Outbox) bool { return there.Epoch > n.epoch })
+	err := n.store.WriteOutbox(ctx, n.outbox.Stored(), n.epoch)
 	n.outbox.Changed = err != nil
-	return !errors.Is(err, stored.ErrLater)
+	return !errors.Is(err, store.ErrLater)
 }
 
 func (n *notifier) post(ctx context.Context) {
@@ -146,34 +130,5 @@ func (n *notifier) done(d delivery) {
 	}
 	n.metrics.Notifications.WithLabelValues("failed").Inc()
 	index := slices.IndexFunc(n.doc.Notify, func(w config.Webhook) bool { return *w.URL == *d.hook.URL })
-	n.log.Warn("a notification was not delivered and is tried again", "webhook", webhookPath(index), "id", d.id, "error", d.err.Error())
-}
-
-func webhookPath(i int) string { return fmt.Sprintf("notify[%d]", i) }
-
-// adviseWebhooks warns of URLs that this controller does not have.
-func adviseWebhooks(doc *config.Document) (all []config.Problem) {
-	for i, hook := range doc.Notify {
-		if _, err := webhook.URL(hook, os.LookupEnv); err != nil {
-			all = append(all, config.Problem{Path: webhookPath(i), Message: err.Error(), Remedy: "give the URL to every controller, then run apiproxy notify test"})
-		}
-	}
-	return all
-}
-
-// TestWebhooks posts one message to each webhook.
-func (b backend) TestWebhooks(ctx context.Context, hooks []config.Webhook) []httpapi.Delivery {
-	all := make([]httpapi.Delivery, len(hooks))
-	message := wire.Notification{ID: rand.Text(), Event: "test", Time: time.Now().UTC().Truncate(time.Second), Text: "API Proxy can post to this webhook."}
-	var posts sync.WaitGroup
-	for i, hook := range hooks {
-		posts.Go(func() {
-			all[i] = httpapi.Delivery{Webhook: webhookPath(i), Delivered: true}
-			if err := webhook.Post(ctx, hook, os.LookupEnv, message); err != nil {
-				all[i].Delivered, all[i].Error = false, err.Error()
-			}
-		})
-	}
-	posts.Wait()
-	return all
+	n.log.Warn("a notification was not delivered and is tried again", "webhook", webhook.Path(index), "id", d.id, "error", d.err.Error())
 }

@@ -11,6 +11,7 @@ import (
 	"os"
 
 	"apiproxy.internal/controlplane/internal/httpapi"
+	"apiproxy.internal/controlplane/internal/notify/webhook"
 	"apiproxy.internal/shared/config"
 	"apiproxy.internal/shared/plain"
 	"apiproxy.internal/shared/wire"
@@ -151,5 +152,5 @@ func Check(o Options) (*config.Document, []config.Problem, error) {
 	if err != nil {
 		return nil, warnings, err
 	}
-	return doc, append(warnings, adviseWebhooks(doc)...), nil
+	return doc, append(warnings, webhook.Advise(doc, os.LookupEnv)...), nil
 }

@@ -12,7 +12,7 @@ import (
 // its deletion is still to be done.
 func TestHoldAfterAHold(t *testing.T) {
 	c := startController(t, options(t, t.TempDir()))
-	api := backend{c}
+	api := &c.backend
 	ctx := context.Background()
 	release := make(chan struct{})
 	c.effects.queue <- func(context.Context) { <-release } // the store is slow

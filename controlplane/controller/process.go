@@ -62,7 +62,7 @@ func newProcess(o Options) (*process, error) {
 	p.logFile, p.log = file, newLogger(file, o.Log)
 	p.metrics = metrics.New(o.Version, func() (s metrics.State) {
 		if c := p.active.Load(); c != nil {
-			return c.gauges()
+			return c.backend.Gauges()
 		}
 		if w := p.waiting.Load(); w != nil {
 			s.Writable = w.reason == "" // another one leads

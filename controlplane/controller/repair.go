@@ -38,7 +38,7 @@ func (c *Controller) raise(ctx context.Context, revision uint64) error {
 	if err != nil {
 		return err
 	}
-	nodes := backend{c}.listening()
+	nodes := c.backend.Listening()
 	c.ask(func(l *leader.Leader, _ time.Time) {
 		nodes = slices.DeleteFunc(nodes, func(id string) bool { return l.Revision() != p.Revision || !l.Diverged(id) })
 	})
@@ -78,7 +78,7 @@ func (c *Controller) pause(d time.Duration) {
 // newestRunning asks nodes what they run. It is nil if none says it, as older releases do not.
 func (c *Controller) newestRunning(ctx context.Context, nodes []string) (from string, newest *wire.Running) {
 	for _, node := range nodes {
-		response, err := backend{c}.askNode(ctx, node, wire.Explain{Head: wire.Now(), Running: true})
+		response, err := c.backend.AskNode(ctx, node, wire.Explain{Head: wire.Now(), Running: true})
 		if r := response.Running; err == nil && r != nil && (newest == nil || r.Config.Revision > newest.Config.Revision) {
 			from, newest = node, r
 		}
@@ -96,10 +96,10 @@ func (c *Controller) recoverFrom(ctx context.Context, over uint64, node string, 
 	if err != nil {
 		return err
 	}
-	c.inForce(p)
+	c.backend.InForce(p)
 	for provider, h := range running.Holds {
 		if left := time.Until(h.Until); h.Until.IsZero() || left > 0 {
-			if _, err := (backend{c}).Trip(ctx, provider, left, h.Author, h.Reason); err != nil && !errors.Is(err, httpapi.ErrUnknown) {
+			if _, err := c.backend.Trip(ctx, provider, left, h.Author, h.Reason); err != nil && !errors.Is(err, httpapi.ErrUnknown) {
 				return err
 			}
 		}
@@ -120,5 +120,5 @@ func (c *Controller) repair(repair func(context.Context) error) {
 		c.log.Error("the configuration cannot be read", "error", err.Error())
 		return
 	}
-	c.inForce(p)
+	c.backend.InForce(p)
 }

@@ -107,7 +107,7 @@ func (c *Controller) publishFile(ctx context.Context, doc *config.Document) erro
 	}
 	unchanged := errors.New("unchanged")
 	var removed []string
-	p, err := c.publish(ctx, configstore.Change{Author: fileAuthor, Reason: "reload"}, func(now document.Published) (*config.Document, error) {
+	p, err := c.backend.Publish(ctx, configstore.Change{Author: fileAuthor, Reason: "reload"}, func(now document.Published) (*config.Document, error) {
 		if now.Config != nil && now.Config.Equal(doc) {
 			return nil, unchanged
 		}

@@ -14,6 +14,7 @@ import (
 
 	"apiproxy.internal/controlplane/internal/events"
 	"apiproxy.internal/controlplane/internal/leader"
+	"apiproxy.internal/controlplane/internal/store"
 	"apiproxy.internal/shared/status"
 	"apiproxy.internal/shared/wire"
 )
@@ -120,7 +121,7 @@ func TestDamagedMember(t *testing.T) {
 	defer cancel()
 	check := func(what string, want wire.Member) {
 		t.Helper()
-		members, err := c.storedMembers(ctx)
+		members, err := c.store.Members(ctx)
 		if err != nil || len(members) != 2 {
 			t.Fatalf("%s: %+v, %v", what, members, err)
 		}
@@ -153,13 +154,13 @@ func TestDamagedMember(t *testing.T) {
 	for range 20 {
 		put(t, c, wire.MembersBucket, "a", "garbage")
 	}
-	check("more garbage than history", wire.Member{Head: wire.Now(), Node: "a", Incarnation: unknownIncarnation, State: status.Live})
+	check("more garbage than history", wire.Member{Head: wire.Now(), Node: "a", Incarnation: store.UnknownIncarnation, State: status.Live})
 	put(t, c, wire.MembersBucket, "a", `{"v":2}`)
-	if _, err := c.storedMembers(ctx); err == nil {
+	if _, err := c.store.Members(ctx); err == nil {
 		t.Error("an entry of a newer program is passed over")
 	}
 	put(t, c, wire.BreakerBucket, "zerion", "garbage")
-	if all, err := c.storedBreakers(ctx); err != nil || len(all) != 0 {
+	if all, err := c.store.Breakers(ctx); err != nil || len(all) != 0 {
 		t.Errorf("%+v, %v", all, err)
 	}
 	told(t, listen, "zerion")
@@ -187,7 +188,7 @@ func TestLostStore(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, lost := range []bool{true, false} {
-		if r, err := c.restore(ctx, 0); err != nil || r.Lost != lost {
+		if r, err := c.store.Restore(ctx, 0); err != nil || r.Lost != lost {
 			t.Errorf("epoch %d: lost %v, %v; want %v", r.Epoch, r.Lost, err, lost)
 		}
 	}

@@ -39,7 +39,7 @@ func TestUsageOverAChangeOfMonth(t *testing.T) {
 		total int64 // that the node has counted since its start
 	}{{began.Add(-2 * time.Second), 10_000}, {began.Add(-time.Millisecond), 11_500}, {began, 15_500}, {began.Add(time.Minute), 20_000}} {
 		c.usage.Report(step.at, "node", []wire.Usage{{Provider: "p", Account: "p/main", Plan: "plan", Amounts: wire.Amounts{Charged: step.total}}})
-		c.storeUsage(t.Context(), 1)
+		c.store.WriteUsage(t.Context(), c.usage, 1)
 		c.usage.Forget(step.at)
 	}
 	for _, row := range []struct {

@@ -81,3 +81,16 @@ func describe(err error) string {
 	}
 	return "the connection to the webhook failed"
 }
+
+// Path is the place of a webhook in the configuration. It names one without showing its URL.
+func Path(i int) string { return fmt.Sprintf("notify[%d]", i) }
+
+// Advise warns of URLs that this controller does not have.
+func Advise(doc *config.Document, lookup func(string) (string, bool)) (all []config.Problem) {
+	for i, hook := range doc.Notify {
+		if _, err := URL(hook, lookup); err != nil {
+			all = append(all, config.Problem{Path: Path(i), Message: err.Error(), Remedy: "give the URL to every controller, then run apiproxy notify test"})
+		}
+	}
+	return all
+}

@@ -1,4 +1,4 @@
-package controller
+package backend
 
 import (
 	"errors"
@@ -16,11 +16,8 @@ import (
 	"apiproxy.internal/shared/status"
 )
 
-// backend is what the API is a window on.
-type backend struct{ *Controller }
-
 // Nodes are the nodes and their shares.
-func (b backend) Nodes() (all []httpapi.Node) {
+func (b *Backend) Nodes() (all []httpapi.Node) {
 	b.ask(func(l *leader.Leader, now time.Time) {
 		shares := l.Shares(now)
 		for _, n := range l.Status(now).Nodes {
@@ -35,37 +32,37 @@ func (b backend) Nodes() (all []httpapi.Node) {
 }
 
 // Breakers are the breakers of all providers.
-func (b backend) Breakers() (all map[string]status.Breaker) {
+func (b *Backend) Breakers() (all map[string]status.Breaker) {
 	b.ask(func(l *leader.Leader, now time.Time) { all = l.Breakers(now) })
 	return all
 }
 
 // Ready is nil if the controller can do its work.
-func (b backend) Ready() error {
+func (b *Backend) Ready() error {
 	if !b.broker.Connected() {
 		return errors.New("there is no connection to NATS")
 	}
-	if reason := b.trouble.Load(); reason != nil {
+	if reason := b.trouble(); reason != nil {
 		return errors.New(*reason)
 	}
 	return nil
 }
 
 // Subscribe delivers events.
-func (b backend) Subscribe(after uint64) (<-chan events.Event, func()) {
+func (b *Backend) Subscribe(after uint64) (<-chan events.Event, func()) {
 	return b.hub.Subscribe(after)
 }
 
-// gauges is what a scrape finds.
-func (c *Controller) gauges() (s metrics.State) {
-	writable := c.trouble.Load() == nil && c.broker.DiskError() == nil
+// Gauges is what a scrape finds.
+func (b *Backend) Gauges() (s metrics.State) {
+	writable := b.trouble() == nil && b.broker.DiskError() == nil
 	stores := map[string]int{}
-	if all := c.stores.Load(); all != nil {
+	if all := b.stores(); all != nil {
 		for _, one := range *all {
 			stores[one.State]++
 		}
 	}
-	c.ask(func(l *leader.Leader, now time.Time) {
+	b.ask(func(l *leader.Leader, now time.Time) {
 		s = metrics.State{Leader: true, Writable: writable, Stores: stores, Epoch: l.Epoch(), Revision: l.Revision(), PendingNodes: l.Behind(),
 			Nodes: map[string]int{}, Breakers: map[string]string{}, Limits: map[string]metrics.Limit{}}
 		doc := l.Status(now)

@@ -1,9 +1,10 @@
-package controller
+package backend
 
 import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
 	"time"
 
 	"apiproxy.internal/controlplane/internal/document"
@@ -11,6 +12,7 @@ import (
 	"apiproxy.internal/controlplane/internal/httpapi"
 	"apiproxy.internal/controlplane/internal/kv"
 	"apiproxy.internal/controlplane/internal/leader"
+	"apiproxy.internal/controlplane/internal/notify/webhook"
 	"apiproxy.internal/controlplane/internal/store/configstore"
 	"apiproxy.internal/shared/config"
 )
@@ -18,7 +20,7 @@ import (
 // Current is the configuration in force, with every change that was acknowledged before the
 // call: this controller leads still, so nobody else has published. Where the store cannot say
 // that, the answer is a copy and says so.
-func (b backend) Current(ctx context.Context) (p document.Published, err error) {
+func (b *Backend) Current(ctx context.Context) (p document.Published, err error) {
 	if err = b.Ready(); err == nil {
 		err = b.confirm(ctx)
 	}
@@ -37,82 +39,60 @@ func (b backend) Current(ctx context.Context) (p document.Published, err error) 
 }
 
 // Update publishes what next makes of the configuration in force.
-func (b backend) Update(ctx context.Context, author, reason string, next func(document.Published) (*config.Document, error)) (uint64, error) {
-	p, err := b.publish(ctx, configstore.Change{Author: author, Reason: reason}, next)
+func (b *Backend) Update(ctx context.Context, author, reason string, next func(document.Published) (*config.Document, error)) (uint64, error) {
+	p, err := b.Publish(ctx, configstore.Change{Author: author, Reason: reason}, next)
 	return p.Revision, foreseen(err)
 }
 
-// publish makes a new revision and brings it into force here.
-func (c *Controller) publish(ctx context.Context, change configstore.Change, edit func(document.Published) (*config.Document, error)) (p document.Published, err error) {
+// Publish makes a new revision and brings it into force here.
+func (b *Backend) Publish(ctx context.Context, change configstore.Change, edit func(document.Published) (*config.Document, error)) (p document.Published, err error) {
 	refused := false
 	var warnings []config.Problem
-	err = c.leading(func() error {
-		p, err = c.store.Publish(ctx, change, func(now document.Published) (*config.Document, error) {
+	err = b.leading(func() error {
+		p, err = b.store.Publish(ctx, change, func(now document.Published) (*config.Document, error) {
 			doc, err := edit(now)
 			if err == nil {
-				doc, warnings, err = c.admit(ctx, now.Config, doc)
+				doc, warnings, err = b.Admit(ctx, now.Config, doc)
 			}
 			refused = err != nil
 			return doc, err
 		})
 		if err == nil {
-			c.inForce(p)
+			b.InForce(p)
 		}
 		return err
 	})
 	switch {
 	case refused:
-		c.metrics.Publications.WithLabelValues("refused").Inc()
+		b.metrics.Publications.WithLabelValues("refused").Inc()
 		return p, err
 	case err != nil:
-		c.metrics.Publications.WithLabelValues("failed").Inc()
+		b.metrics.Publications.WithLabelValues("failed").Inc()
 		return p, err
 	}
-	c.metrics.Publications.WithLabelValues("published").Inc()
+	b.metrics.Publications.WithLabelValues("published").Inc()
 	for _, w := range warnings {
-		c.log.Warn("configuration", "path", w.Path, "problem", w.Message, "remedy", w.Remedy)
+		b.log.Warn("configuration", "path", w.Path, "problem", w.Message, "remedy", w.Remedy)
 	}
 	return p, nil
 }
 
-// Admit checks a change against the releases of the live nodes.
-func (b backend) Admit(ctx context.Context, current, next *config.Document) (*config.Document, []config.Problem, error) {
-	return b.admit(ctx, current, next)
-}
-
-func (c *Controller) admit(ctx context.Context, current, next *config.Document) (*config.Document, []config.Problem, error) {
-	if current != nil && current.Equal(next) {
-		return next, nil, nil
-	}
-	var nodes map[int][]string
-	settled := true
-	look := func(l *leader.Leader, now time.Time) bool {
-		nodes, settled = l.Schemas(now)
-		return settled
-	}
-	c.ask(func(l *leader.Leader, now time.Time) { look(l, now) })
-	if !settled && document.Narrows(current, next) {
-		c.await(ctx, look)
-	}
-	return document.Admit(current, next, nodes)
-}
-
-// inForce tells the leader and the listeners of a revision, unless they know it.
-func (c *Controller) inForce(p document.Published) {
+// InForce tells the leader and the listeners of a revision, unless they know it.
+func (b *Backend) InForce(p document.Published) {
 	fresh := false
-	c.ask(func(l *leader.Leader, now time.Time) {
+	b.ask(func(l *leader.Leader, now time.Time) {
 		if fresh = p.Revision > l.Revision(); !fresh {
 			return
 		}
 		for _, w := range l.Advise(p.Config) {
-			c.log.Warn("configuration", "path", w.Path, "problem", w.Message, "remedy", w.Remedy)
+			b.log.Warn("configuration", "path", w.Path, "problem", w.Message, "remedy", w.Remedy)
 		}
-		c.configure(l, now, p)
+		b.configure(l, now, p)
 	})
 	if !fresh {
 		return
 	}
-	c.effects.Event(events.ConfigPublished, events.ConfigPublishedData{Time: p.Time, Revision: p.Revision, Author: p.Author, Reason: p.Reason})
+	b.event(events.ConfigPublished, events.ConfigPublishedData{Time: p.Time, Revision: p.Revision, Author: p.Author, Reason: p.Reason})
 }
 
 // lookAgain is when a request that waits looks how far the nodes are although nothing
@@ -121,8 +101,8 @@ const lookAgain = time.Second
 
 // await looks at the leader, now and whenever there is progress, until look is done or
 // the controller stops; at the end of ctx it looks once more.
-func (c *Controller) await(ctx context.Context, look func(*leader.Leader, time.Time) (done bool)) {
-	loop := c.loop.Load()
+func (b *Backend) await(ctx context.Context, look func(*leader.Leader, time.Time) (done bool)) {
+	loop := b.loop()
 	if loop == nil {
 		return
 	}
@@ -131,7 +111,7 @@ func (c *Controller) await(ctx context.Context, look func(*leader.Leader, time.T
 	for last := false; ; {
 		progress := loop.Progress() // before the look, so that none is missed
 		done := false
-		led := c.ask(func(l *leader.Leader, now time.Time) { done = look(l, now) })
+		led := b.ask(func(l *leader.Leader, now time.Time) { done = look(l, now) })
 		if done || last || !led {
 			return
 		}
@@ -140,7 +120,7 @@ func (c *Controller) await(ctx context.Context, look func(*leader.Leader, time.T
 		case <-t.C:
 		case <-ctx.Done():
 			last = true
-		case <-c.running.Done():
+		case <-b.running.Done():
 			return
 		}
 	}
@@ -149,7 +129,7 @@ func (c *Controller) await(ctx context.Context, look func(*leader.Leader, time.T
 // Applied waits until the nodes that are live now run a
 // revision or have refused it, and none that is heard holds more of a lowered limit
 // than there is.
-func (b backend) Applied(ctx context.Context, revision uint64) (a httpapi.Applied) {
+func (b *Backend) Applied(ctx context.Context, revision uint64) (a httpapi.Applied) {
 	b.ask(func(l *leader.Leader, _ time.Time) { l.Expect(revision) })
 	b.await(ctx, func(l *leader.Leader, now time.Time) (done bool) {
 		underway := l.Lowering()
@@ -165,19 +145,19 @@ func (b backend) Applied(ctx context.Context, revision uint64) (a httpapi.Applie
 }
 
 // Revisions are the last 64, newest first.
-func (b backend) Revisions(ctx context.Context) ([]document.Published, error) {
+func (b *Backend) Revisions(ctx context.Context) ([]document.Published, error) {
 	all, err := b.store.History(ctx)
 	return all, foreseen(err)
 }
 
 // Revision is one of them.
-func (b backend) Revision(ctx context.Context, n uint64) (document.Published, error) {
+func (b *Backend) Revision(ctx context.Context, n uint64) (document.Published, error) {
 	p, err := b.store.Revision(ctx, n)
 	return p, foreseen(err)
 }
 
 // Advise warns of limits that are too thin for the nodes there are.
-func (b backend) Advise(doc *config.Document) (all []config.Problem) {
+func (b *Backend) Advise(doc *config.Document) (all []config.Problem) {
 	b.ask(func(l *leader.Leader, _ time.Time) { all = l.Advise(doc) })
-	return append(all, adviseWebhooks(doc)...)
+	return append(all, webhook.Advise(doc, os.LookupEnv)...)
 }

@@ -1,9 +1,8 @@
-package controller
+package backend
 
 import (
 	"context"
 	"fmt"
-	"path"
 	"slices"
 	"time"
 
@@ -14,7 +13,7 @@ import (
 )
 
 // Suspend takes an account, a key, a node, a caller or a token out of use, or brings it back.
-func (b backend) Suspend(ctx context.Context, h httpapi.Holder, out bool, s httpapi.Suspension) (heard func(context.Context) []string, err error) {
+func (b *Backend) Suspend(ctx context.Context, h httpapi.Holder, out bool, s httpapi.Suspension) (heard func(context.Context) []string, err error) {
 	b.orders.Lock()
 	defer b.orders.Unlock()
 	command, err := b.commandOn(h, out, s)
@@ -44,45 +43,21 @@ func (b backend) Suspend(ctx context.Context, h httpapi.Holder, out bool, s http
 }
 
 // commandOn is what the leader has to do for Suspend.
-func (b backend) commandOn(h httpapi.Holder, out bool, s httpapi.Suspension) (func(*leader.Leader, time.Time) wire.Generation, error) {
-	if h.Caller == "" {
-		name, err := b.closureOf(h)
-		return func(l *leader.Leader, now time.Time) wire.Generation {
-			if out {
-				return l.Close(now, name, s.Until, s.Author, s.Reason)
-			}
-			return l.Open(now, name, s.Author, s.Reason)
-		}, err
+func (b *Backend) commandOn(h httpapi.Holder, out bool, s httpapi.Suspension) (func(*leader.Leader, time.Time) wire.Generation, error) {
+	if h.Caller != "" {
+		return b.commandOnCaller(h, out, s)
 	}
-	shown, known := path.Join(h.Caller, h.Token), false
-	if !b.ask(func(l *leader.Leader, _ time.Time) { known = l.CallerClosures(h.Caller, h.Token) != nil }) {
-		return nil, httpapi.ErrDeposed
-	}
-	if !known {
-		return nil, fmt.Errorf("%w: no caller or token has this name; apiproxy callers list shows them", httpapi.ErrUnknown)
-	}
+	name, err := b.closureOf(h)
 	return func(l *leader.Leader, now time.Time) wire.Generation {
-		names := l.CallerClosures(h.Caller, h.Token)
 		if out {
-			return l.DisableCaller(now, shown, names, s.Until, s.Author, s.Reason)
+			return l.Close(now, name, s.Until, s.Author, s.Reason)
 		}
-		return l.EnableCaller(now, shown, names, s.Author, s.Reason)
-	}, nil
-}
-
-// DisabledCallers are the commands on callers and tokens that are in force.
-func (b backend) DisabledCallers() map[string]httpapi.Suspension {
-	all := map[string]httpapi.Suspension{}
-	b.ask(func(l *leader.Leader, now time.Time) {
-		for name, c := range l.DisabledCallers(now) {
-			all[name] = httpapi.Suspension{Author: c.Author, Reason: c.Reason, Until: c.Until}
-		}
-	})
-	return all
+		return l.Open(now, name, s.Author, s.Reason)
+	}, err
 }
 
 // closureOf is under which name the nodes know what can be taken out of use.
-func (b backend) closureOf(h httpapi.Holder) (string, error) {
+func (b *Backend) closureOf(h httpapi.Holder) (string, error) {
 	if h.Node != "" {
 		known := false
 		b.ask(func(l *leader.Leader, _ time.Time) { known = l.HasNode(h.Node) })

@@ -1,4 +1,4 @@
-package controller
+package backend
 
 import (
 	"context"
@@ -34,12 +34,9 @@ func (idle) WriteClosures(wire.StoredClosures)              {}
 // nothing meanwhile.
 func TestAwait(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := &Controller{}
-		c.tasks = newTasks()
 		loop := leader.Run(leader.New(time.Now(), leader.Restored{Epoch: 1}, idle{}))
 		defer loop.Stop()
-		defer c.cancel()
-		c.loop.Store(loop)
+		c := &Backend{running: t.Context(), loop: func() *leader.Loop { return loop }}
 		var nonce int64
 		says := func(change func(r *wire.Report)) {
 			nonce++

@@ -1,4 +1,4 @@
-package controller
+package store
 
 import (
 	"reflect"
@@ -10,10 +10,10 @@ import (
 )
 
 func TestOnlyCurrentBoundsAreTrusted(t *testing.T) {
-	c := startController(t, options(t, t.TempDir()))
+	s := newTestStore(t)
 	want := func(when string, bounds *wire.Bounds) {
 		t.Helper()
-		all, err := c.storedMembers(t.Context())
+		all, err := s.Members(t.Context())
 		if err != nil || len(all) != 1 {
 			t.Fatalf("%s: %+v, %v", when, all, err)
 		}
@@ -24,11 +24,11 @@ func TestOnlyCurrentBoundsAreTrusted(t *testing.T) {
 	write := func(rate int64) *wire.Bounds {
 		m := wire.Member{Head: wire.Now(), Node: "a", Incarnation: "1", State: status.Live, Epoch: 1,
 			Bounds: &wire.Bounds{Limits: map[string]wire.Bound{"global": {Rate: rate, Usual: quota.Token, Hold: quota.DefaultHold}}}}
-		put(t, c, wire.MembersBucket, "a", string(wire.EncodeAt(wire.MembersBucket, "a", m)))
+		s.put(t, wire.MembersBucket, "a", wire.EncodeAt(wire.MembersBucket, "a", m))
 		return m.Bounds
 	}
 	nextEpoch := func() {
-		if _, err := c.store.NextEpoch(t.Context(), 0); err != nil {
+		if _, err := s.NextEpoch(t.Context(), 0); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -40,7 +40,7 @@ func TestOnlyCurrentBoundsAreTrusted(t *testing.T) {
 	want("after damage", &wire.Bounds{Unknown: quota.DefaultHold})
 
 	// A release grants shares without rewriting the entry.
-	put(t, c, wire.ConfigBucket, wire.EpochKey, string(wire.EncodeAt(wire.ConfigBucket, wire.EpochKey, wire.Epoch{Head: wire.Now(), Epoch: 3})))
+	s.put(t, wire.ConfigBucket, wire.EpochKey, wire.EncodeAt(wire.ConfigBucket, wire.EpochKey, wire.Epoch{Head: wire.Now(), Epoch: 3}))
 	want("after a rollback", nil)
 	nextEpoch()
 	want("one leader later", nil)

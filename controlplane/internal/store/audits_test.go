@@ -1,4 +1,4 @@
-package controller
+package store
 
 import (
 	"context"
@@ -16,19 +16,19 @@ import (
 	"apiproxy.internal/shared/wire"
 )
 
-func auditsIn(t *testing.T, store *kvtest.Memory) (a *audits, end func()) {
+func auditsIn(t *testing.T, store *kvtest.Memory) (a *Audits, end func()) {
 	t.Helper()
-	a = newAudits(slog.New(slog.DiscardHandler))
+	a = NewAudits(slog.New(slog.DiscardHandler))
 	if err := a.open(t.Context(), stored.Bucket{Bucket: store, Name: wire.AuditsBucket, Named: true}); err != nil {
 		t.Fatal(err)
 	}
 	ctx, cancel := context.WithCancel(t.Context())
 	done := make(chan struct{})
-	go func() { defer close(done); a.write(ctx) }()
+	go func() { defer close(done); a.Write(ctx) }()
 	return a, func() { cancel(); <-done }
 }
 
-func authors(a *audits) (names []string) {
+func authors(a *Audits) (names []string) {
 	for _, one := range a.Newest() {
 		names = append(names, one.Author)
 	}

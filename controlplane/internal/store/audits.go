@@ -1,4 +1,4 @@
-package controller
+package store
 
 import (
 	"cmp"
@@ -23,10 +23,10 @@ const (
 	noopQueue  = 100  // calls without effect are not queued behind more than these
 )
 
-// audits keeps who has changed what: the keys 0 to maxAudits-1 of a bucket are a ring, and
+// Audits keeps who has changed what: the keys 0 to maxAudits-1 of a bucket are a ring, and
 // the newest entry takes the place of the oldest. Whoever leads next finds them there.
 // Calls without effect have a ring of their own, so that no number of them displaces a change.
-type audits struct {
+type Audits struct {
 	bucket stored.Bucket
 	log    *slog.Logger
 	queue  chan httpapi.Audit
@@ -53,12 +53,13 @@ type storedAudit struct {
 	httpapi.Audit
 }
 
-func newAudits(log *slog.Logger) *audits {
-	return &audits{log: log, queue: make(chan httpapi.Audit, auditQueue)}
+// NewAudits returns an empty list, which Store.OpenAudits fills.
+func NewAudits(log *slog.Logger) *Audits {
+	return &Audits{log: log, queue: make(chan httpapi.Audit, auditQueue)}
 }
 
-// open reads what earlier leaders have kept. Call it before write.
-func (a *audits) open(ctx context.Context, bucket stored.Bucket) error {
+// open reads what earlier leaders have kept. Call it before Write.
+func (a *Audits) open(ctx context.Context, bucket stored.Bucket) error {
 	a.bucket = bucket
 	entries, err := a.look(ctx)
 	for _, e := range entries {
@@ -70,7 +71,7 @@ func (a *audits) open(ctx context.Context, bucket stored.Bucket) error {
 }
 
 // look finds the place of the next entry, and returns all that is there, oldest first.
-func (a *audits) look(ctx context.Context) ([]kv.Entry, error) {
+func (a *Audits) look(ctx context.Context) ([]kv.Entry, error) {
 	entries, err := a.bucket.List(ctx, ">")
 	if err != nil {
 		return nil, err
@@ -90,7 +91,7 @@ func (a *audits) look(ctx context.Context) ([]kv.Entry, error) {
 	return entries, nil
 }
 
-func (a *audits) keep(one httpapi.Audit) {
+func (a *Audits) keep(one httpapi.Audit) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.newest = append(a.newest, one)
@@ -106,7 +107,7 @@ func (a *audits) keep(one httpapi.Audit) {
 }
 
 // Add implements httpapi.Audits. The log has what the store lacks.
-func (a *audits) Add(one httpapi.Audit) {
+func (a *Audits) Add(one httpapi.Audit) {
 	a.keep(one)
 	if isNoop(one) && len(a.queue) >= noopQueue {
 		return
@@ -118,11 +119,11 @@ func (a *audits) Add(one httpapi.Audit) {
 	}
 }
 
-// write stores what is added until running ends; what is left then gets storeTime in all.
-func (a *audits) write(running context.Context) {
+// Write stores what is added until running ends; what is left then gets Timeout in all.
+func (a *Audits) Write(running context.Context) {
 	ctx, cancel := context.WithCancel(context.WithoutCancel(running))
 	defer cancel()
-	defer context.AfterFunc(running, func() { time.AfterFunc(storeTime, cancel) })()
+	defer context.AfterFunc(running, func() { time.AfterFunc(Timeout, cancel) })()
 	for {
 		select {
 		case one := <-a.queue:
@@ -137,7 +138,7 @@ func (a *audits) write(running context.Context) {
 }
 
 // store stores one entry, as often as it takes until ctx ends.
-func (a *audits) store(ctx context.Context, one httpapi.Audit) {
+func (a *Audits) store(ctx context.Context, one httpapi.Audit) {
 	for failed := false; ; failed = true {
 		_, err := within(ctx, func(ctx context.Context) (any, error) { return nil, a.try(ctx, one) })
 		if err == nil {
@@ -154,7 +155,7 @@ func (a *audits) store(ctx context.Context, one httpapi.Audit) {
 	}
 }
 
-func (a *audits) try(ctx context.Context, one httpapi.Audit) error {
+func (a *Audits) try(ctx context.Context, one httpapi.Audit) error {
 	r := &a.changes
 	if isNoop(one) {
 		r = &a.noops
@@ -179,7 +180,7 @@ func (a *audits) try(ctx context.Context, one httpapi.Audit) error {
 }
 
 // Newest implements httpapi.Audits.
-func (a *audits) Newest() []httpapi.Audit {
+func (a *Audits) Newest() []httpapi.Audit {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	all := slices.Clone(a.newest)

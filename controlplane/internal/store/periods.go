@@ -1,4 +1,4 @@
-package controller
+package store
 
 import (
 	"context"
@@ -12,31 +12,29 @@ import (
 	"apiproxy.internal/shared/wire"
 )
 
-// storedPeriods is what was reserved of totals, by window. Where a record cannot be used,
+// Periods is what was reserved of totals, by window. Where a record cannot be used,
 // the one before it counts: the nodes know what was reserved since.
-func (c *Controller) storedPeriods(ctx context.Context) (map[string]leader.StoredPeriod, error) {
-	b := c.bucket(wire.PeriodsBucket)
+func (s *Store) Periods(ctx context.Context) (map[string]leader.StoredPeriod, error) {
+	b := s.bucket(wire.PeriodsBucket)
 	entries, err := b.List(ctx, ">")
 	if err != nil {
 		return nil, err
 	}
 	all := make(map[string]leader.StoredPeriod, len(entries))
 	for _, e := range entries {
-		m, err := stored.Decode[wire.Period](b, e)
+		m, _, err := Load(ctx, s, b, e, stored.Decode[wire.Period], Fallback{Earlier: "the record that was there before, and what the nodes know"})
 		if err != nil {
-			c.tellDamage(b.Name, e.Key, err, "the record that was there before, and what the nodes know")
-			if m, _, err = stored.Before(ctx, b, e.Key, stored.Decode[wire.Period]); err != nil {
-				return nil, err
-			}
+			return nil, err
 		}
 		all[e.Key] = leader.StoredPeriod{Record: m.PeriodRecord, Seq: e.Seq}
 	}
 	return all, nil
 }
 
-// storePeriod writes a record in place of the one at a sequence, and returns what the
+// WritePeriod writes a record in place of the one at a sequence, and returns what the
 // store has then: it asks until it knows, or ctx ends.
-func storePeriod(ctx context.Context, b stored.Bucket, window string, r quota.PeriodRecord, seq uint64) (leader.StoredPeriod, error) {
+func (s *Store) WritePeriod(ctx context.Context, window string, r quota.PeriodRecord, seq uint64) (leader.StoredPeriod, error) {
+	b := s.named(wire.PeriodsBucket)
 	value := wire.EncodeAt(b.Name, window, wire.Period{Head: wire.Now(), PeriodRecord: r})
 	next, err := within(ctx, func(ctx context.Context) (uint64, error) { return b.Update(ctx, window, value, seq) })
 	if err == nil {
@@ -68,7 +66,7 @@ const storeAgain = 100 * time.Millisecond
 
 // within bounds one call of the store.
 func within[T any](ctx context.Context, call func(context.Context) (T, error)) (T, error) {
-	ctx, cancel := context.WithTimeout(ctx, storeTime)
+	ctx, cancel := context.WithTimeout(ctx, Timeout)
 	defer cancel()
 	return call(ctx)
 }

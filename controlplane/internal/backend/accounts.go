@@ -1,4 +1,4 @@
-package controller
+package backend
 
 import (
 	"context"
@@ -11,7 +11,7 @@ import (
 )
 
 // SetUsed takes an operator's word for what is used of a window.
-func (b backend) SetUsed(ctx context.Context, name httpapi.WindowName, used config.Units, author, reason string) (heard func(context.Context) []string, err error) {
+func (b *Backend) SetUsed(ctx context.Context, name httpapi.WindowName, used config.Units, author, reason string) (heard func(context.Context) []string, err error) {
 	b.orders.Lock()
 	defer b.orders.Unlock()
 	w, found := b.window(name)
@@ -49,7 +49,7 @@ func (b backend) SetUsed(ctx context.Context, name httpapi.WindowName, used conf
 	}, err
 }
 
-func (b backend) window(name httpapi.WindowName) (w config.Window, found bool) {
+func (b *Backend) window(name httpapi.WindowName) (w config.Window, found bool) {
 	b.ask(func(l *leader.Leader, _ time.Time) {
 		if name.Caller != "" {
 			w, found = l.BudgetWindow(name.Caller, name.Provider, name.Window)

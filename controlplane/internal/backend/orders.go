@@ -1,4 +1,4 @@
-package controller
+package backend
 
 import (
 	"context"
@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"apiproxy.internal/controlplane/internal/httpapi"
+	"apiproxy.internal/controlplane/internal/kv"
 	"apiproxy.internal/controlplane/internal/leader"
 	"apiproxy.internal/shared/config"
 	"apiproxy.internal/shared/status"
@@ -16,7 +17,7 @@ import (
 )
 
 // ConfirmDeath takes an operator's word that a node is dead.
-func (b backend) ConfirmDeath(_ context.Context, node, _, _ string) (err error) {
+func (b *Backend) ConfirmDeath(_ context.Context, node, _, _ string) (err error) {
 	err = b.leading(func() (err error) {
 		b.ask(func(l *leader.Leader, now time.Time) { err = l.Confirm(now, node) })
 		return err
@@ -33,7 +34,7 @@ func (b backend) ConfirmDeath(_ context.Context, node, _, _ string) (err error) 
 }
 
 // Trip holds a breaker open.
-func (b backend) Trip(ctx context.Context, provider string, ttl time.Duration, author, reason string) (status.Breaker, error) {
+func (b *Backend) Trip(ctx context.Context, provider string, ttl time.Duration, author, reason string) (status.Breaker, error) {
 	hold := wire.Hold{State: wire.BreakerOpen, Author: author, Reason: reason}
 	if ttl > 0 {
 		hold.Until = time.Now().Add(ttl).UTC().Round(0)
@@ -43,19 +44,19 @@ func (b backend) Trip(ctx context.Context, provider string, ttl time.Duration, a
 }
 
 // Reset closes a breaker.
-func (b backend) Reset(ctx context.Context, provider, author, reason string) (status.Breaker, error) {
+func (b *Backend) Reset(ctx context.Context, provider, author, reason string) (status.Breaker, error) {
 	return b.order(provider, leader.Order{Do: leader.Reset, Author: author, Reason: reason},
 		func() error { return b.store.DropHold(ctx, provider) })
 }
 
 // Auto ends the hold on a breaker.
-func (b backend) Auto(ctx context.Context, provider, author, reason string) (status.Breaker, error) {
+func (b *Backend) Auto(ctx context.Context, provider, author, reason string) (status.Breaker, error) {
 	return b.order(provider, leader.Order{Do: leader.Auto, Author: author, Reason: reason},
 		func() error { return b.store.DropHold(ctx, provider) })
 }
 
 // order stores what an order must leave behind, then carries it out.
-func (b backend) order(provider string, o leader.Order, store func() error) (out status.Breaker, err error) {
+func (b *Backend) order(provider string, o leader.Order, store func() error) (out status.Breaker, err error) {
 	b.orders.Lock()
 	defer b.orders.Unlock()
 	all := b.Breakers()
@@ -78,7 +79,7 @@ func (b backend) order(provider string, o leader.Order, store func() error) (out
 }
 
 // Purge stores a purge and tells the nodes of it.
-func (b backend) Purge(ctx context.Context, p httpapi.Purge, author, reason string) (id string, err error) {
+func (b *Backend) Purge(ctx context.Context, p httpapi.Purge, author, reason string) (id string, err error) {
 	b.orders.Lock()
 	defer b.orders.Unlock()
 	err = b.leading(func() error {
@@ -97,7 +98,7 @@ func (b backend) Purge(ctx context.Context, p httpapi.Purge, author, reason stri
 }
 
 // Purged waits until all nodes that are heard have done a purge.
-func (b backend) Purged(ctx context.Context, id string) (p httpapi.Purged) {
+func (b *Backend) Purged(ctx context.Context, id string) (p httpapi.Purged) {
 	entries := map[string]int{} // nodes tell it for a while only
 	b.await(ctx, func(l *leader.Leader, now time.Time) (done bool) {
 		p, done = httpapi.Purged{}, true
@@ -120,4 +121,21 @@ func (b backend) Purged(ctx context.Context, id string) (p httpapi.Purged) {
 	}
 	b.metrics.Purges.WithLabelValues(result).Inc()
 	return p
+}
+
+// leading does what an operator has ordered, if this controller surely leads before and
+// after it: what is stored while another one leads, that one may never read.
+func (b *Backend) leading(do func() error) error {
+	if err := b.confirm(b.running); errors.Is(err, kv.ErrConflict) {
+		return httpapi.ErrDeposed
+	} else if err != nil {
+		return foreseen(err)
+	}
+	if err := do(); err != nil {
+		return err
+	}
+	if err := b.confirm(b.running); err != nil {
+		return fmt.Errorf("%w: another controller may have taken the lead", httpapi.ErrUncertain)
+	}
+	return nil
 }

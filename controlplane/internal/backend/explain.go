@@ -1,4 +1,4 @@
-package controller
+package backend
 
 import (
 	"cmp"
@@ -19,12 +19,12 @@ import (
 const askTime = time.Second
 
 // Explain asks all nodes for the requests with an id.
-func (b backend) Explain(ctx context.Context, requestID string) (found []explain.Request, silent []string) {
+func (b *Backend) Explain(ctx context.Context, requestID string) (found []explain.Request, silent []string) {
 	var mu sync.Mutex
 	var asked sync.WaitGroup
-	for _, node := range b.listening() {
+	for _, node := range b.Listening() {
 		asked.Go(func() {
-			answer, err := b.askNode(ctx, node, wire.Explain{Head: wire.Now(), RequestID: requestID})
+			answer, err := b.AskNode(ctx, node, wire.Explain{Head: wire.Now(), RequestID: requestID})
 			mu.Lock()
 			defer mu.Unlock()
 			if err != nil {
@@ -43,8 +43,8 @@ func (b backend) Explain(ctx context.Context, requestID string) (found []explain
 }
 
 // Preview asks a node how a request would be answered.
-func (b backend) Preview(ctx context.Context, q explain.Question) (r explain.Request, err error) {
-	nodes := b.listening()
+func (b *Backend) Preview(ctx context.Context, q explain.Question) (r explain.Request, err error) {
+	nodes := b.Listening()
 	if q.Node != "" && !slices.Contains(nodes, q.Node) {
 		return r, fmt.Errorf("%w: no node %.64q is there; /api/v1/nodes lists them", httpapi.ErrUnknown, q.Node)
 	}
@@ -52,7 +52,7 @@ func (b backend) Preview(ctx context.Context, q explain.Question) (r explain.Req
 		return r, fmt.Errorf("%w: no node is there that could be asked", httpapi.ErrConflict)
 	}
 	node := cmp.Or(q.Node, nodes[0])
-	answer, err := b.askNode(ctx, node, wire.Explain{Head: wire.Now(), Preview: &q})
+	answer, err := b.AskNode(ctx, node, wire.Explain{Head: wire.Now(), Preview: &q})
 	switch {
 	case err != nil:
 		return r, fmt.Errorf("%w: the node %s does not answer: %w", httpapi.ErrConflict, node, err)
@@ -66,8 +66,8 @@ func (b backend) Preview(ctx context.Context, q explain.Question) (r explain.Req
 	return r, nil
 }
 
-// listening are the nodes that are there, by id.
-func (b backend) listening() (ids []string) {
+// Listening are the nodes that are there, by id.
+func (b *Backend) Listening() (ids []string) {
 	for _, n := range b.Status().Nodes {
 		if n.State != status.Gone {
 			ids = append(ids, n.ID)
@@ -76,7 +76,8 @@ func (b backend) listening() (ids []string) {
 	return ids
 }
 
-func (b backend) askNode(ctx context.Context, node string, question wire.Explain) (answer wire.Explained, err error) {
+// AskNode sends a request to a node and waits up to askTime for its response.
+func (b *Backend) AskNode(ctx context.Context, node string, question wire.Explain) (answer wire.Explained, err error) {
 	ctx, cancel := context.WithTimeout(ctx, askTime)
 	defer cancel()
 	data, err := b.broker.Ask(ctx, node, wire.Encode(question))

@@ -1,0 +1,40 @@
+package backend
+
+import (
+	"fmt"
+	"path"
+	"time"
+
+	"apiproxy.internal/controlplane/internal/httpapi"
+	"apiproxy.internal/controlplane/internal/leader"
+	"apiproxy.internal/shared/wire"
+)
+
+// DisabledCallers are the commands on callers and tokens that are in force.
+func (b *Backend) DisabledCallers() map[string]httpapi.Suspension {
+	all := map[string]httpapi.Suspension{}
+	b.ask(func(l *leader.Leader, now time.Time) {
+		for name, c := range l.DisabledCallers(now) {
+			all[name] = httpapi.Suspension{Author: c.Author, Reason: c.Reason, Until: c.Until}
+		}
+	})
+	return all
+}
+
+// commandOnCaller is what the leader has to do to disable or enable a caller or a token.
+func (b *Backend) commandOnCaller(h httpapi.Holder, out bool, s httpapi.Suspension) (func(*leader.Leader, time.Time) wire.Generation, error) {
+	shown, known := path.Join(h.Caller, h.Token), false
+	if !b.ask(func(l *leader.Leader, _ time.Time) { known = l.CallerClosures(h.Caller, h.Token) != nil }) {
+		return nil, httpapi.ErrDeposed
+	}
+	if !known {
+		return nil, fmt.Errorf("%w: no caller or token has this name; apiproxy callers list shows them", httpapi.ErrUnknown)
+	}
+	return func(l *leader.Leader, now time.Time) wire.Generation {
+		names := l.CallerClosures(h.Caller, h.Token)
+		if out {
+			return l.DisableCaller(now, shown, names, s.Until, s.Author, s.Reason)
+		}
+		return l.EnableCaller(now, shown, names, s.Author, s.Reason)
+	}, nil
+}

@@ -1,0 +1,58 @@
+package store
+
+import (
+	"context"
+	"errors"
+	"os"
+	"path/filepath"
+
+	"apiproxy.internal/controlplane/internal/kv"
+	"apiproxy.internal/controlplane/internal/store/stored"
+	"apiproxy.internal/shared/durable"
+	"apiproxy.internal/shared/period"
+	"apiproxy.internal/shared/quota"
+	"apiproxy.internal/shared/wire"
+)
+
+const creditsFormat = 1
+
+func creditsPath(dataDir string) string { return filepath.Join(dataDir, "credits.json") }
+
+// SaveCredits notes the unspent units of periods in the data directory, for a leader that stops
+// while the store has no majority.
+func SaveCredits(dataDir string, credits map[string]period.Credit) error {
+	text, err := durable.Marshal(credits, creditsFormat)
+	if err != nil {
+		return err
+	}
+	return durable.Write(creditsPath(dataDir), text, 0o640)
+}
+
+// ReturnCredits moves what SaveCredits has noted into the bucket of the periods. It needs no
+// lock, and repeating it does no harm.
+func ReturnCredits(ctx context.Context, dataDir string, periods kv.Bucket) error {
+	var credits map[string]period.Credit
+	if err := durable.Read(creditsPath(dataDir), &credits, creditsFormat); errors.Is(err, durable.ErrNewerFormat) {
+		return err
+	}
+	b := stored.Bucket{Bucket: periods, Name: wire.PeriodsBucket, Named: true}
+	for window, credit := range credits {
+		entries, err := b.History(ctx, window)
+		if err != nil {
+			return err
+		}
+		history := make([]quota.PeriodRecord, len(entries))
+		for i, e := range entries {
+			m, _ := stored.Decode[wire.Period](b, e) // one that cannot be read voids the credit
+			history[i] = m.PeriodRecord
+		}
+		if r, ok := credit.Apply(history); ok {
+			value := wire.EncodeAt(b.Name, window, wire.Period{Head: wire.Now(), PeriodRecord: r})
+			if _, err := b.Update(ctx, window, value, entries[len(entries)-1].Seq); err != nil {
+				return err
+			}
+		}
+	}
+	_ = os.Remove(creditsPath(dataDir))
+	return nil
+}

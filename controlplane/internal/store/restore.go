@@ -1,0 +1,87 @@
+package store
+
+import (
+	"context"
+	"crypto/rand"
+
+	"apiproxy.internal/controlplane/internal/leader"
+	"apiproxy.internal/controlplane/internal/store/stored"
+	"apiproxy.internal/shared/wire"
+)
+
+// Restore reads what earlier leaders left, and begins an epoch above all that it names
+// and above another that is known.
+func (s *Store) Restore(ctx context.Context, above uint64) (r leader.Restored, err error) {
+	if r.Holds, err = s.Holds(ctx); err != nil {
+		return r, err
+	}
+	if r.Purges, err = s.Purges(ctx); err != nil {
+		return r, err
+	}
+	if r.Breakers, err = s.Breakers(ctx); err != nil {
+		return r, err
+	}
+	if r.Closures, err = s.Closures(ctx); err != nil {
+		return r, err
+	}
+	above = max(above, r.Closures.Epoch)
+	if r.Members, err = s.Members(ctx); err != nil {
+		return r, err
+	}
+	if r.Periods, err = s.Periods(ctx); err != nil {
+		return r, err
+	}
+	r.Writer = rand.Text()
+	for _, m := range r.Members {
+		above = max(above, m.Epoch)
+	}
+	for _, b := range r.Breakers {
+		above = max(above, b.Epoch)
+	}
+	if r.Promises, err = s.promises(ctx); err != nil {
+		return r, err
+	}
+	if r.Lost, err = s.Lost(ctx); err != nil {
+		return r, err
+	}
+	if err = s.NameAll(ctx, s.bucket(wire.MembersBucket), s.bucket(wire.BreakerBucket)); err != nil {
+		return r, err
+	}
+	r.Epoch, err = s.NextEpoch(ctx, above)
+	r.Cluster = s.Cluster()
+	return r, err
+}
+
+// promises are what leaders may have promised by the history of the configuration; nil
+// where it does not reach back to the first revision, or cannot be read.
+func (s *Store) promises(ctx context.Context) (leader.Promises, error) {
+	past, known, err := s.PastLimits(ctx)
+	if err != nil || !known {
+		return nil, err
+	}
+	all := leader.Promises{}
+	for _, doc := range past {
+		all.Add(doc)
+	}
+	return all, nil
+}
+
+// Breakers are the entries of the breakers, by provider. One that cannot be used
+// is left out: the nodes remember the newest entry, and the leader writes that again.
+func (s *Store) Breakers(ctx context.Context) (map[string]wire.BreakerEntry, error) {
+	b := s.bucket(wire.BreakerBucket)
+	entries, err := b.List(ctx, ">")
+	if err != nil {
+		return nil, err
+	}
+	all := make(map[string]wire.BreakerEntry, len(entries))
+	for _, e := range entries {
+		m, err := stored.Decode[wire.BreakerEntry](b, e)
+		if err != nil {
+			s.ReportDamage(b.Name, e.Key, err, "what the nodes know of this breaker")
+			continue
+		}
+		all[e.Key] = m
+	}
+	return all, nil
+}
