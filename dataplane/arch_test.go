@@ -60,7 +60,7 @@ var cores = map[string][]string{
 
 // layers are the folders of internal from the top down. Each imports only from layers below its own.
 var layers = [][]string{
-	{"proxy"},
+	{"proxy", "datadir"},
 	{"snapshot"},
 	{"member"},
 	{"admission", "cache"},
@@ -122,6 +122,11 @@ func TestImports(t *testing.T) {
 			Packages: []string{module + "..."}, Except: []string{module + "simapi"},
 			Forbid:  []string{module + "simapi"},
 			Because: "simapi opens the cores to simulations, not to programs",
+		},
+		{
+			Packages: []string{module + "..."}, Except: []string{internal + "datadir"},
+			Forbid:  []string{"apiproxy.internal/shared/durable"},
+			Because: "each stored file has a row in the table of datadir, which says what its damage means",
 		},
 		{
 			Packages: []string{outcomes},

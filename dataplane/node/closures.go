@@ -1,14 +1,9 @@
 package node
 
 import (
-	"errors"
-	"io/fs"
-	"os"
-	"path/filepath"
 	"slices"
 	"time"
 
-	"apiproxy.internal/shared/durable"
 	"apiproxy.internal/shared/wire"
 )
 
@@ -18,18 +13,10 @@ import (
 // lastingClosure is how long a closure must last to be written down.
 const lastingClosure = time.Minute
 
-func (n *Node) closuresPath() string { return filepath.Join(n.options.DataDir, "closures.json") }
-
 // restoreClosures closes what was closed when the process before ended.
 func (n *Node) restoreClosures() {
-	var saved []wire.StoredClosure
-	err := durable.Read(n.closuresPath(), &saved, closuresFormat)
-	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		n.log.Warn("which accounts and keys the providers have closed is not known; they will say it again", "error", err.Error())
-		return
-	}
 	var all []wire.Closure
-	for _, c := range saved {
+	for _, c := range n.dir.Closures() {
 		if !c.Until.IsZero() {
 			c.LeftMS = time.Until(c.Until).Milliseconds()
 		}
@@ -66,18 +53,9 @@ func (n *Node) saveClosures() {
 	for i, c := range all {
 		saved[i] = dated(c, time.Now())
 	}
-	text, err := durable.Marshal(saved, closuresFormat)
-	if err == nil {
-		err = os.MkdirAll(n.options.DataDir, 0o750)
+	if n.dir.SaveClosures(saved) == nil {
+		n.closed = all
 	}
-	if err == nil {
-		err = durable.Write(n.closuresPath(), text, 0o640)
-	}
-	if err != nil {
-		n.troubled("cannot write down which accounts and keys are closed; check --data-dir", err)
-		return
-	}
-	n.closed = all
 }
 
 // dated gives a closure times of day for its durations.

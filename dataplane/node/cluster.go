@@ -2,6 +2,8 @@ package node
 
 import (
 	"context"
+	"crypto/hmac"
+	"crypto/sha256"
 	"errors"
 	"fmt"
 	"slices"
@@ -40,16 +42,14 @@ type cluster struct {
 
 // newCluster makes a node's part in its cluster. It does nothing before start.
 func newCluster(n *Node) *cluster {
-	saved, err := n.savedLeases()
-	if err != nil {
-		n.log.Warn("the leases of the last run cannot be used", "error", err.Error())
-	}
+	origin := n.time.Origin()
 	c := &cluster{node: n}
 	c.ending, c.stop = context.WithCancel(context.Background())
 	c.member = member.New(n.clock(), member.Options{
 		Node: n.id, Incarnation: n.incarnation, AddrKey: addrKey(n.options.NATSSecret),
 		Busy:  func() bool { return n.proxy.InFlight() > 0 },
-		Saved: saved, Draws: n.savedDraws(), WriteDraws: n.writeDraws,
+		Saved: n.dir.Leases(origin), Draws: n.dir.Standby(origin),
+		WriteDraws: func(f member.DrawFile) bool { return n.dir.SaveStandby(f, n.time.Origin()) == nil },
 	}, c)
 	c.loop = member.NewLoop(c.member, n.time)
 	c.bus = bus.New(bus.Options{
@@ -73,6 +73,15 @@ func newCluster(n *Node) *cluster {
 		Trouble:    n.troubled,
 	})
 	return c
+}
+
+// addrKey is the key of client addresses on the wire. All nodes share the secret,
+// and nobody learns it from a hash.
+func addrKey(secret string) (key [16]byte) {
+	mac := hmac.New(sha256.New, []byte(secret))
+	mac.Write([]byte("client addresses"))
+	copy(key[:], mac.Sum(nil))
+	return key
 }
 
 // start joins the cluster. It does not wait for it.
@@ -125,6 +134,12 @@ func (c *cluster) impose(provider string, e wire.BreakerEntry) {
 // What follows are the member's effects.
 
 func (c *cluster) Report(r wire.Report) bool { return c.bus.Report(r) == nil }
+
+func (c *cluster) Keep(s member.Saved) bool {
+	return c.node.dir.SaveLeases(s, c.node.time.Origin()) == nil
+}
+
+func (c *cluster) Forget() { c.node.dir.RemoveLeases() }
 
 func (c *cluster) Self() member.Self {
 	p := c.node.inForce()

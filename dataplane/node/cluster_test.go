@@ -99,7 +99,7 @@ func TestFollow(t *testing.T) {
 		t.Errorf("%+v", doc.Config)
 	}
 	kept := func() uint64 {
-		data, err := os.ReadFile(b.lastPath())
+		data, err := os.ReadFile(b.dataFile("applied.json"))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -164,7 +164,7 @@ func TestSavedLeases(t *testing.T) {
 		t.Skip("SKIP: this system has no boot id; leases are not kept")
 	}
 	saved := func(boot string, until int64) string {
-		data, err := json.Marshal(leaseFile{boot, "", map[string]quota.Saved{
+		data, err := json.Marshal(map[string]any{"boot": boot, "leases": map[string]quota.Saved{
 			config.GlobalLimit: {Holding: quota.Holding{Rate: 50 * quota.PerSecond, Capacity: quota.Token}, Until: until}}})
 		if err != nil {
 			t.Fatal(err)
@@ -212,7 +212,7 @@ func TestSavedLeases(t *testing.T) {
 			if err := b.Stop(context.Background()); err != nil {
 				t.Error(err)
 			}
-			if _, err := os.Stat(b.leasePath()); row.mode != status.ClosedMode && errors.Is(err, os.ErrNotExist) {
+			if _, err := os.Stat(b.dataFile("leases.json")); row.mode != status.ClosedMode && errors.Is(err, os.ErrNotExist) {
 				t.Error("after a stop without a leader the next process has no lease")
 			}
 		})

@@ -214,3 +214,12 @@ func (b *bench) logFile(name string) string {
 	}
 	return string(data)
 }
+
+// dataFile is the path of a file in the node's data directory.
+func (b *bench) dataFile(name string) string { return filepath.Join(b.options.DataDir, name) }
+
+// bootID is empty on a system that has none.
+func bootID() string {
+	id, _ := os.ReadFile("/proc/sys/kernel/random/boot_id")
+	return strings.TrimSpace(string(id))
+}

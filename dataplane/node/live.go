@@ -1,12 +1,6 @@
 package node
 
 import (
-	"errors"
-	"fmt"
-	"io/fs"
-	"os"
-	"path/filepath"
-
 	"apiproxy.internal/dataplane/internal/snapshot"
 	"apiproxy.internal/shared/config"
 	"apiproxy.internal/shared/wire"
@@ -25,15 +19,8 @@ func (n *Node) loadFirst() error {
 	if !n.clustered() {
 		return n.load()
 	}
-	err := n.loadLast()
-	if err == nil {
-		return nil
-	}
-	if errors.Is(err, wire.ErrVersion) {
-		return fmt.Errorf("%s: %w; run the newer release, or move the file away", n.lastPath(), err)
-	}
-	if !errors.Is(err, fs.ErrNotExist) {
-		n.log.Warn("the last configuration cannot be used", "path", n.lastPath(), "error", err.Error())
+	if applied, err := n.dir.Applied(n.applyEntry); applied || err != nil {
+		return err
 	}
 	if n.options.Source != nil {
 		return n.load()
@@ -53,28 +40,6 @@ func (n *Node) inForce() *published {
 		return p
 	}
 	return unconfigured
-}
-
-func (n *Node) lastPath() string { return filepath.Join(n.options.DataDir, "applied.json") }
-
-// earlierPath is where earlier builds had it. A controller in the same folder has its own
-// copy of the configuration there, which reads the same.
-func (n *Node) earlierPath() string { return filepath.Join(n.options.DataDir, "config.json") }
-
-// loadLast puts the last known good configuration in force.
-func (n *Node) loadLast() error {
-	data, err := os.ReadFile(n.lastPath())
-	if errors.Is(err, fs.ErrNotExist) {
-		data, err = os.ReadFile(n.earlierPath())
-	}
-	if err != nil {
-		return err
-	}
-	entry, err := wire.Decode[wire.ConfigEntry](data)
-	if err != nil {
-		return err
-	}
-	return n.applyEntry(entry)
 }
 
 // applyEntry compiles a published configuration completely, then swaps.
@@ -120,9 +85,6 @@ func (n *Node) follow(e wire.ConfigEntry) {
 	}
 	n.refused.Store(nil)
 	n.log.Info("configuration applied", "revision", e.Revision, "author", e.Author)
-	defer n.urge() // whoever hears of it may rely on it that a restart keeps it
-	if err := keep(n.options.DataDir, n.lastPath(), string(wire.Encode(e))); err != nil {
-		n.log.Error("cannot keep the configuration for a restart without the controller; check --data-dir",
-			"error", fmt.Sprint(err))
-	}
+	_ = n.dir.SaveApplied(e)
+	n.urge() // whoever hears of it may rely on it that a restart keeps it
 }

@@ -1,13 +1,6 @@
 package node
 
-import (
-	"os"
-	"path/filepath"
-	"strings"
-
-	"apiproxy.internal/dataplane/internal/upstream/forward"
-	"apiproxy.internal/shared/wire"
-)
+import "apiproxy.internal/dataplane/internal/upstream/forward"
 
 // clusterID is the id in the Via fields of this node until its controller says
 // another: the configured one, or one that is made once and kept in the data folder.
@@ -15,23 +8,7 @@ func (n *Node) clusterID() string {
 	if n.options.ClusterID != "" {
 		return n.options.ClusterID
 	}
-	text, _ := os.ReadFile(n.clusterPath())
-	if id := strings.TrimSpace(string(text)); wire.ValidNode(id) {
-		return id
-	}
-	id := randomHex(8)
-	n.keepCluster(id)
-	return id
-}
-
-func (n *Node) clusterPath() string { return filepath.Join(n.options.DataDir, "cluster-id") }
-
-// keepCluster keeps an id for the next start. A node that cannot finds its loops all
-// the same: its id has to be its own, not the one of yesterday.
-func (n *Node) keepCluster(id string) {
-	if err := keep(n.options.DataDir, n.clusterPath(), id+"\n"); err != nil {
-		n.log.Warn("cannot keep the cluster's id; check --data-dir", "error", err.Error())
-	}
+	return n.dir.ClusterID()
 }
 
 // joinCluster takes up the id that the controller tells, if it does.
@@ -41,5 +18,5 @@ func (n *Node) joinCluster(id string) {
 		return
 	}
 	n.via.Store(&entry)
-	n.keepCluster(id)
+	n.dir.SaveClusterID(id)
 }

@@ -66,7 +66,7 @@ func TestClusterID(t *testing.T) {
 	if set.joinCluster("other"); *set.via.Load() != "1.1 api-proxy-set" {
 		t.Errorf("%q, but --cluster-id is set", *set.via.Load())
 	}
-	if err := os.WriteFile(b.clusterPath(), []byte("a b\n"), 0o600); err != nil {
+	if err := os.WriteFile(b.dataFile("cluster-id"), []byte("a b\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	if id := b.clusterID(); !wire.ValidNode(id) || id == "told" {

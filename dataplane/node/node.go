@@ -2,6 +2,8 @@ package node
 
 import (
 	"context"
+	"crypto/rand"
+	"encoding/hex"
 	"fmt"
 	"log/slog"
 	"net"
@@ -14,6 +16,7 @@ import (
 	"apiproxy.internal/dataplane/internal/admission/totals"
 	"apiproxy.internal/dataplane/internal/breaker"
 	"apiproxy.internal/dataplane/internal/clock"
+	"apiproxy.internal/dataplane/internal/datadir"
 	"apiproxy.internal/dataplane/internal/lease"
 	"apiproxy.internal/dataplane/internal/proxy"
 	"apiproxy.internal/dataplane/internal/snapshot"
@@ -28,6 +31,7 @@ import (
 // drains it. All methods are safe for simultaneous use.
 type Node struct {
 	options     Options
+	dir         *datadir.Dir
 	id          string
 	incarnation string
 	started     time.Time
@@ -91,12 +95,17 @@ func New(o Options) (*Node, error) {
 	if err := o.validate(); err != nil {
 		return nil, err
 	}
-	id, err := identify(o.NodeID, o.DataDir)
+	dir, err := datadir.Open(o.DataDir)
+	if err != nil {
+		return nil, err
+	}
+	id, err := dir.NodeID(o.NodeID)
 	if err != nil {
 		return nil, err
 	}
 	n := &Node{
 		options:     o,
+		dir:         dir,
 		id:          id,
 		incarnation: randomHex(8),
 		started:     time.Now(),
@@ -108,12 +117,10 @@ func New(o Options) (*Node, error) {
 		retire:      func() {},
 		serveErr:    make(chan error, 3), // one for each port and one from the controller
 	}
-	if err := n.checkFormats(); err != nil {
-		return nil, err
-	}
 	if err := n.openLogs(); err != nil {
 		return nil, err
 	}
+	dir.Observe(n.logDiskProblem)
 	entry := forward.Via(n.clusterID())
 	n.via.Store(&entry)
 	n.state = snapshot.NewState(n.metrics, n.upstreams.dialer(o.Dial), o.Lookup, n.clock)
@@ -145,6 +152,7 @@ func New(o Options) (*Node, error) {
 		AccessLog:      func(line []byte) { _, _ = n.accessLog.Write(line) },
 		BreakerChanged: n.breakerChanged,
 		UpstreamFailed: n.upstreamFailed,
+		DiskRefusal:    n.diskRefusal,
 		Panicked:       n.panicked,
 		Draining:       n.isLeaving,
 		CutOff:         n.cutOff,
@@ -156,6 +164,7 @@ func New(o Options) (*Node, error) {
 		_ = n.closeLogs(logPatience)
 		return nil, err
 	}
+	n.warnUnknownTotals()
 	n.metrics.Gauges(n.gauges)
 	return n, nil
 }
@@ -210,6 +219,7 @@ func (n *Node) housekeep(ctx context.Context) {
 			n.sweepClients()
 			n.sweepSockets()
 			n.saveClosures()
+			n.reviewLostTotals()
 			n.tellLost(lost.since(n.logDropped()))
 		}
 	}
@@ -240,6 +250,8 @@ func (n *Node) gauges() metrics.NodeGauges {
 		ConfigRefused:  n.refusals.Load(),
 		LogDropped:     n.logDropped(),
 		InFlight:       n.proxy.InFlight(),
+		DiskErrors:     n.dir.ProblemCounts(),
+		UnknownTotals:  len(n.unknownTotals()),
 	}
 	g.SharedCache, g.Chains = n.shared.gauges(), n.chainGauges(snap.Plans)
 	g.SpansExported, g.SpansDropped = n.traces.counts.Exported.Load(), n.traces.counts.Dropped.Load()
@@ -263,4 +275,11 @@ func (n *Node) limitGauge(l *admission.Limit) metrics.LimitGauge {
 		g.Share, g.Tokens = float64(s.Held.Rate)/quota.PerSecond, float64(s.Level)/quota.Token
 	}
 	return g
+}
+
+// randomHex is n random bytes in hex.
+func randomHex(n int) string {
+	b := make([]byte, n)
+	_, _ = rand.Read(b) // never fails (crypto/rand)
+	return hex.EncodeToString(b)
 }

@@ -1,47 +1,35 @@
 package node
 
 import (
-	"errors"
-	"io/fs"
 	"maps"
-	"path/filepath"
 	"time"
 
-	"apiproxy.internal/dataplane/internal/lease"
-	"apiproxy.internal/shared/durable"
+	"apiproxy.internal/dataplane/internal/datadir"
 	"apiproxy.internal/shared/wire"
 )
 
-// resumeFile is what a clustered node needs after a restart, also of its machine, if no
-// controller is available.
-type resumeFile struct {
-	Holds map[string]wire.Hold `json:"holds,omitempty"`
-	// Units are written by a clean stop, at the time Stopped, and removed before they are used.
-	Units   map[string]lease.Unspent `json:"units,omitempty"`
-	Stopped time.Time                `json:"stopped,omitzero"`
-}
-
-func (n *Node) resumePath() string { return filepath.Join(n.options.DataDir, "resume.json") }
-
-// resume takes up the holds and units of the process before.
+// resume takes up the breaker holds and unspent units of the previous process.
 func (c *cluster) resume() {
-	var file resumeFile
-	if err := durable.Read(c.node.resumePath(), &file, resumeFormat); err != nil {
-		if !errors.Is(err, fs.ErrNotExist) {
-			c.node.log.Warn("breaker holds are unknown until a controller is available", "error", err.Error())
-		}
+	saved := c.node.dir.Resume()
+	c.holds = saved.Holds
+	c.member.Breakers.Resume(c.node.clock(), time.Now(), saved.Holds)
+	if len(saved.Units) == 0 {
 		return
 	}
-	c.holds = file.Holds
-	c.member.Breakers.Resume(c.node.clock(), time.Now(), file.Holds)
-	if len(file.Units) > 0 && c.writeResume(resumeFile{Holds: file.Holds}) {
-		c.member.Periods.Resume(c.node.clock(), max(int64(time.Since(file.Stopped)), 0), file.Units)
+	// The units leave the file first, or a crash would let the next process spend them again.
+	if err := c.node.dir.SaveResume(datadir.Resume{Holds: saved.Holds}); err != nil {
+		return
 	}
+	c.member.Periods.Resume(c.node.clock(), max(int64(time.Since(saved.Stopped)), 0), saved.Units)
 }
 
 // saveHolds runs in the member's loop, so that a hold is on disk before it is confirmed.
 func (c *cluster) saveHolds() {
-	if holds := c.member.Breakers.Holds(); !maps.Equal(holds, c.holds) && c.writeResume(resumeFile{Holds: holds}) {
+	holds := c.member.Breakers.Holds()
+	if maps.Equal(holds, c.holds) {
+		return
+	}
+	if err := c.node.dir.SaveResume(datadir.Resume{Holds: holds}); err == nil {
 		c.holds = holds
 	}
 }
@@ -50,19 +38,8 @@ func (c *cluster) saveHolds() {
 func (c *cluster) saveUnits() {
 	c.saveHolds()
 	if units := c.member.Periods.Unspent(c.node.clock()); len(units) > 0 {
-		c.writeResume(resumeFile{Holds: c.holds, Units: units, Stopped: time.Now().UTC()})
+		_ = c.node.dir.SaveResume(datadir.Resume{Holds: c.holds, Units: units, Stopped: time.Now().UTC()})
 	}
-}
-
-func (c *cluster) writeResume(file resumeFile) bool {
-	text, err := durable.Marshal(file, resumeFormat)
-	if err == nil {
-		err = keep(c.node.options.DataDir, c.node.resumePath(), string(text))
-	}
-	if err != nil {
-		c.node.troubled("cannot save breaker holds and unspent units for a restart; check --data-dir", err)
-	}
-	return err == nil
 }
 
 // running is what a controller can recover from this node; nil without a published revision.

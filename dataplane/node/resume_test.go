@@ -20,14 +20,11 @@ func leaving(t *testing.T, o *Options) {
 		t.Skip("this system has no boot id, and keeps no leases")
 	}
 	saved := quota.Saved{Holding: quota.Holding{Rate: 100 * quota.PerSecond, Capacity: quota.Token}, Until: bootClock() + 600*quota.Second}
-	text, err := json.Marshal(leaseFile{boot, "", map[string]quota.Saved{"global": saved}})
+	text, err := json.Marshal(map[string]any{"boot": boot, "leases": map[string]quota.Saved{"global": saved}})
 	if err != nil {
 		t.Fatal(err)
 	}
-	n := &Node{options: *o}
-	if err := os.WriteFile(n.leasePath(), text, 0o600); err != nil {
-		t.Fatal(err)
-	}
+	put(t, o.DataDir, "leases.json", string(text))
 }
 
 // A node that is started again and finds no leader goes on with what it had. It
@@ -47,7 +44,7 @@ func TestResumesWithoutLeader(t *testing.T) {
 	if err := b.Stop(t.Context()); err != nil {
 		t.Error(err)
 	}
-	if _, err := os.Stat(b.leasePath()); errors.Is(err, fs.ErrNotExist) {
+	if _, err := os.Stat(b.dataFile("leases.json")); errors.Is(err, fs.ErrNotExist) {
 		t.Error("the next process has no lease to go on with")
 	}
 }

@@ -1,62 +1,41 @@
 package node
 
 import (
-	"errors"
-	"io/fs"
-	"path/filepath"
 	"slices"
 	"time"
 
-	"apiproxy.internal/dataplane/internal/lease"
+	"apiproxy.internal/dataplane/internal/datadir"
 	"apiproxy.internal/dataplane/internal/snapshot"
 	"apiproxy.internal/shared/config"
-	"apiproxy.internal/shared/durable"
 )
-
-// slotsFile keeps a restart of a standalone node from refilling its sliding windows.
-type slotsFile struct {
-	// Stopped is zero while the node runs: after a crash any slot may just have been used.
-	Stopped time.Time              `json:"stopped,omitzero"`
-	Taken   map[string]lease.Taken `json:"taken,omitempty"`
-}
-
-func (n *Node) slotsPath() string { return filepath.Join(n.options.DataDir, "slots.json") }
 
 // resumeSlots comes before the first configuration.
 func (n *Node) resumeSlots() {
-	var file slotsFile
-	if err := durable.Read(n.slotsPath(), &file, slotsFormat); errors.Is(err, fs.ErrNotExist) {
+	saved, found := n.dir.Slots()
+	if !found {
 		return
 	}
-	past := snapshot.PastSlots{At: n.clock(), Unknown: file.Stopped.IsZero(), Taken: file.Taken}
+	past := snapshot.PastSlots{At: n.clock(), Unknown: saved.Stopped.IsZero(), Taken: saved.Taken}
 	if !past.Unknown {
-		past.At -= int64(min(max(time.Since(file.Stopped), 0), time.Hour))
+		past.At -= int64(min(max(time.Since(saved.Stopped), 0), time.Hour))
 	}
 	n.state.ResumeSlots(past)
-	n.usesSlots = n.writeSlots(slotsFile{})
+	n.markSlotsInUse()
 }
 
 // noteSlots comes before a configuration is in force.
 func (n *Node) noteSlots(doc *config.Document) {
 	if n.totals != nil && !n.usesSlots && slices.ContainsFunc(doc.Windows(), func(w config.Window) bool { return w.Sliding > 0 }) {
-		n.usesSlots = n.writeSlots(slotsFile{})
+		n.markSlotsInUse()
 	}
 }
+
+// markSlotsInUse writes the file as a crash should leave it.
+func (n *Node) markSlotsInUse() { n.usesSlots = n.dir.SaveSlots(datadir.Slots{}) == nil }
 
 // saveSlots comes after the last request.
 func (n *Node) saveSlots() {
 	if n.usesSlots {
-		n.writeSlots(slotsFile{Stopped: time.Now().UTC(), Taken: n.state.TakenSlots(n.clock())})
+		_ = n.dir.SaveSlots(datadir.Slots{Stopped: time.Now().UTC(), Taken: n.state.TakenSlots(n.clock())})
 	}
-}
-
-func (n *Node) writeSlots(file slotsFile) bool {
-	text, err := durable.Marshal(file, slotsFormat)
-	if err == nil {
-		err = keep(n.options.DataDir, n.slotsPath(), string(text))
-	}
-	if err != nil {
-		n.troubled("cannot save what is used of rolling windows; a restart will refill them; check --data-dir", err)
-	}
-	return err == nil
 }

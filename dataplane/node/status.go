@@ -46,6 +46,9 @@ func (n *Node) Status() status.Document {
 		}
 	}
 	windows := n.windows(pub.Snapshot, c.Now)
+	for _, name := range n.unknownTotals() {
+		c.Closed[name] = wire.StoredClosure{Closure: wire.Closure{Name: name, Reason: "total_unknown", Message: totalUnknown}, Until: windows[name].End}
+	}
 	c.Window = func(w config.Window) (period.Status, bool) {
 		s, known := windows[w.Name]
 		return s, known

@@ -48,7 +48,7 @@ type Window struct {
 
 // Closed says why a provider's response has closed a window or a key, and for how long.
 type Closed struct {
-	Reason  string     `json:"reason" doc:"slow_down, spent or bad_key."`
+	Reason  string     `json:"reason" doc:"slow_down, spent or bad_key; total_unknown on a standalone node whose periods.json was damaged."`
 	Message string     `json:"message,omitempty" doc:"The provider's own words."`
 	Until   *time.Time `json:"until" doc:"null: until a trial succeeds."`
 	TrialAt *time.Time `json:"trial_at" doc:"From then on one request checks it again; null if it ends earlier."`

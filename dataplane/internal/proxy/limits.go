@@ -118,6 +118,9 @@ func (p *Proxy) refuseQuota(x *exchange) bool {
 	if x.queue.denial == roomFull {
 		r.detail += "; the queue of waiting requests is full"
 	}
+	if byDisk, ok := p.refusalByDisk(by); ok {
+		r, x.refusedBy = byDisk, outcome.NoLimit
+	}
 	x.ticket.Refund()
 	r.close = x.failedBody != nil // the rest of it is still on its way
 	return p.refuse(x, r)

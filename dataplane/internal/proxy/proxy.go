@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"apiproxy.internal/dataplane/internal/admission"
 	"apiproxy.internal/dataplane/internal/breaker"
 	"apiproxy.internal/dataplane/internal/cache/coalesce"
 	"apiproxy.internal/dataplane/internal/cache/sharedcache"
@@ -48,6 +49,9 @@ type Options struct {
 
 	Sockets *lease.Sockets // holds WebSockets to max_connections
 	Touch   func()         // tells the cluster of a message on one
+
+	// DiskRefusal says whether a disk, and not the quota, is the cause of a refusal; nil = it never is.
+	DiskRefusal func(*admission.Refusal) DiskRefusal
 
 	// Via is the entry by which this cluster knows its own requests, see forward.Via.
 	Via func() string

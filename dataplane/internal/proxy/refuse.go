@@ -20,6 +20,7 @@ type refusal struct {
 	tellWait   bool   // the detail ends with the wait
 	retryAfter int64  // nanoseconds; 0 = the header is not sent
 	policy     string // of the account's window that is used up; empty = it is no such refusal
+	exactWait  bool   // retryAfter gets no jitter
 	close      bool   // the connection cannot be trusted to be in step
 }
 
@@ -72,7 +73,7 @@ func (p *Proxy) refuse(x *exchange, r refusal) bool {
 	wait := int64(0)
 	if r.retryAfter > 0 {
 		jitter := rand.Uint32()
-		if r.policy != "" {
+		if r.policy != "" || r.exactWait {
 			jitter = 0 // a tenth of a month is too much
 		}
 		wait = limit.RetryAfterSeconds(r.retryAfter, jitter)

@@ -74,7 +74,7 @@ func (s *socket) admitCall(b *binding, body []byte, ids [][]byte, batch bool) *e
 	s.down.to.Send(websocket.Message{Opcode: websocket.Text, Payload: x.callErrors(ids, batch)})
 	if by := &x.ticket.Refusal; x.refusedBy != outcome.NoLimit && by.Window != nil && by.Window.Kind == config.Period &&
 		(by.Cause == admission.Closed || by.Cause == admission.Exhausted && by.Remaining == 0) {
-		s.stop(spentEnding(by))
+		s.stop(s.p.spentEnding(by))
 	}
 	return nil
 }

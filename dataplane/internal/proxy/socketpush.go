@@ -62,14 +62,17 @@ func (s *socket) awaitUnits(x *exchange, v admission.Verdict) {
 		}
 		wait = max(wait, time.Millisecond)
 		if by.Cause == admission.OverPlan || wait > left || !p.wait(x, nil, wait) {
-			s.stop(spentEnding(by))
+			s.stop(p.spentEnding(by))
 			x.ticket.Owe(p.Clock(), &x.Reservation)
 			return
 		}
 	}
 }
 
-func spentEnding(by *admission.Refusal) *ending {
+func (p *Proxy) spentEnding(by *admission.Refusal) *ending {
+	if r, ok := p.refusalByDisk(by); ok {
+		return ownEnding(websocket.TryLater, r.kind, r.detail)
+	}
 	e := ownEnding(websocket.Policy, outcome.RateLimit, by.Window.Exhausted)
 	e.limit = by.Window.Scope
 	switch by.Cause {

@@ -7,6 +7,7 @@ import (
 	"context"
 	"maps"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"apiproxy.internal/dataplane/internal/lease"
@@ -33,6 +34,7 @@ type Options struct {
 type Totals struct {
 	Options
 	signal chan struct{} // a part runs low, or a request waits
+	lostAt atomic.Int64  // see SetLostAt, in seconds since 1970; 0 = nothing was lost
 
 	mu     sync.Mutex
 	book   *period.Book
@@ -180,6 +182,9 @@ func (t *Totals) exchange(name string) {
 	part, now := t.parts[name], t.Clock()
 	if part == nil || part.IsAsleep() {
 		return // a name from before this process, or an idle budget
+	}
+	if t.withholdUnknown(name, now) {
+		return
 	}
 	ledger, said := t.book.Ledger(name), part.Report(now, false)
 	if a, ok := ledger.Report(t.Time(), "", 0, true, said); ok {

@@ -52,6 +52,7 @@ var ownFamilies = []family{
 	{"api_proxy_coordination_mode", "gauge", "1 for the mode in which the node uses its shares of the cluster's limits, 0 for the others."},
 	{"api_proxy_counters_ignored_total", "counter", "Answers whose counters are not in the format that the plan names, and were ignored."},
 	{"api_proxy_degraded_responses_total", "counter", "Stored responses served instead of an answer of the provider, by reason."},
+	{"api_proxy_disk_errors_total", "counter", "Files of the data directory that could not be written or read, by cause: full, read_only, failing or damaged."},
 	{"api_proxy_latency", "histogram", "Time from a request to the end of its answer, without its wait for quota, milliseconds."},
 	{"api_proxy_latency_avg_ms", "gauge", "Mean latency of the last minute, milliseconds; 0 without requests."},
 	{"api_proxy_latency_p50_ms", "gauge", "Median latency of the last minute, milliseconds; 0 without requests."},
@@ -81,6 +82,7 @@ var ownFamilies = []family{
 	{"api_proxy_shared_cache_up", "gauge", "1 while the shared cache answers and the node uses it, which in a cluster begins when the controller has told the purges; absent if none is in use."},
 	{"api_proxy_trace_spans_total", "counter", "Spans of sampled requests, by result: exported, or dropped because the collector is away, slow or refuses them."},
 	{"api_proxy_units_total", "counter", "Units that requests have cost an account in its longest window (charged), that were given back because they cost nothing after all (refunded), and that were not needed because the provider was not asked (saved)."},
+	{"api_proxy_unknown_totals", "gauge", "Periods of a standalone node that refuse requests because periods.json was damaged."},
 	{"api_proxy_upstream_attempts_total", "counter", "Attempts to reach the upstream, by outcome."},
 	{"api_proxy_wait", "histogram", "Time that requests waited for the provider's quota, milliseconds; only those that waited."},
 	{"api_proxy_waiting_requests", "gauge", "Requests that wait for the provider's quota, merged ones included."},
@@ -115,6 +117,9 @@ type NodeGauges struct {
 	SharedCache    *SharedCache // nil = none in use
 	SpansExported  uint64       // since the start
 	SpansDropped   uint64       // the same
+
+	DiskErrors    map[string]uint64 // since the start, by cause
+	UnknownTotals int               // periods whose totals were lost
 }
 
 // SharedCache is the state of the cache that the nodes share. What is counted is counted
@@ -203,6 +208,10 @@ func (s sampleWriter) node(g NodeGauges) {
 	s.one("api_proxy_cache_purged_total", "", float64(g.CachePurged))
 	s.one("api_proxy_trace_spans_total", label("result", "exported"), float64(g.SpansExported))
 	s.one("api_proxy_trace_spans_total", label("result", "dropped"), float64(g.SpansDropped))
+	s.one("api_proxy_unknown_totals", "", float64(g.UnknownTotals))
+	for cause, n := range g.DiskErrors {
+		s.one("api_proxy_disk_errors_total", label("cause", cause), float64(n))
+	}
 	for _, mode := range modes {
 		s.one("api_proxy_coordination_mode", label("mode", mode), oneIf(mode == g.Mode))
 	}

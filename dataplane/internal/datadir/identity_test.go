@@ -1,4 +1,4 @@
-package node
+package datadir
 
 import (
 	"os"
@@ -8,6 +8,14 @@ import (
 
 	"apiproxy.internal/shared/wire"
 )
+
+func identify(configured, dir string) (string, error) {
+	d, err := Open(dir)
+	if err != nil {
+		return "", err
+	}
+	return d.NodeID(configured)
+}
 
 func TestIdentityIsKept(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "made", "when", "missing")
@@ -32,8 +40,9 @@ func TestIdentityErrors(t *testing.T) {
 		if err := os.WriteFile(filepath.Join(dir, "node-id"), []byte(text), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		if _, err := identify("", dir); err == nil || !strings.Contains(err.Error(), "delete it or set --node-id") {
-			t.Errorf("%s: %v", name, err)
+		id, err := identify("", dir)
+		if again, _ := identify("", dir); err != nil || !wire.ValidNode(id) || again != id {
+			t.Errorf("%s: a damaged id is replaced by %q (%v), and then by %q", name, id, err, again)
 		}
 	}
 	unreadable := t.TempDir()
@@ -51,19 +60,5 @@ func TestIdentityErrors(t *testing.T) {
 	}
 	if _, err := os.Stat("node-id"); err == nil {
 		t.Error("an id was left in the working folder")
-	}
-}
-
-func TestNodeID(t *testing.T) {
-	for given, want := range map[string]string{
-		"node_1-A": "node_1-A", "a.example.com": "a-example-com", strings.Repeat("a", 64): strings.Repeat("a", 64),
-		"a b": "", "ä": "", "a/b": "", "a\n": "", strings.Repeat("a", 65): "",
-	} {
-		o := DefaultOptions()
-		o.NodeID = given
-		err := o.validate()
-		if want == "" && (err == nil || !strings.Contains(err.Error(), "--node-id")) || want != "" && (err != nil || o.NodeID != want) {
-			t.Errorf("%q: %q %v", given, o.NodeID, err)
-		}
 	}
 }

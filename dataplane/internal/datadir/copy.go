@@ -1,0 +1,87 @@
+package datadir
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"hash/crc32"
+
+	"apiproxy.internal/shared/durable"
+)
+
+// A second copy must never be older than its file, or it would give back spent units. So it has
+// the name under which every release prepares the next version of the file, NAME.new. Any write,
+// also by a release that knows no copies, destroys the copy before it replaces the file. The new
+// copy is written afterwards, and before save returns and anything is spent.
+
+// secondCopy is the content of NAME.new between two writes.
+type secondCopy struct {
+	Checksum uint32          `json:"crc32"` // of Content; it also tells a copy from an unfinished write
+	Content  json.RawMessage `json:"content"`
+}
+
+func (d *Dir) copyPathOf(f *file) string { return d.pathOf(f) + ".new" }
+
+func writeCopy[T any](d *Dir, f *file, value T) error {
+	content, err := json.Marshal(value)
+	if err != nil {
+		return err
+	}
+	data, err := durable.Marshal(secondCopy{crc32.ChecksumIEEE(content), content}, f.version)
+	if err != nil {
+		return err
+	}
+	_, err = durable.Prepare(d.pathOf(f), data, fileMode)
+	return err
+}
+
+// readCopy reports false if there is no intact copy.
+func readCopy[T any](d *Dir, f *file) (value T, ok bool) {
+	second, err := read[secondCopy](d.copyPathOf(f), f.version)
+	if err != nil || crc32.ChecksumIEEE(second.Content) != second.Checksum {
+		return value, false
+	}
+	return value, json.Unmarshal(second.Content, &value) == nil
+}
+
+// reconcile takes the result of reading a file, and returns what counts. An intact copy wins,
+// because only the copy has a checksum. Whichever of the two is wrong or missing is written again.
+func reconcile[T any](d *Dir, f *file, found T, readErr error) (T, error) {
+	second, ok := readCopy[T](d, f)
+	if !ok {
+		if readErr == nil {
+			_ = d.noteWrite(f, writeCopy(d, f, found)) // the file alone is enough to go on
+		}
+		return found, readErr
+	}
+	if readErr == nil && isSameJSON(found, second) {
+		return found, nil
+	}
+	if readErr == nil {
+		readErr = errors.New("it differs from its second copy")
+	}
+	d.report(Problem{File: f.name, Cause: Damaged, Err: readErr, Consequence: fmt.Sprintf(
+		"nothing is lost, the node continues from the second copy; to replace the file on purpose, also delete %s", d.copyPathOf(f))})
+	_ = d.noteWrite(f, repair(d, f, second)) // the copy alone is enough to go on
+	return second, nil
+}
+
+func isSameJSON[T any](a, b T) bool {
+	first, firstErr := json.Marshal(a)
+	second, secondErr := json.Marshal(b)
+	return firstErr == nil && secondErr == nil && bytes.Equal(first, second)
+}
+
+// repair writes the file without touching the copy, which is the only good one until then.
+func repair[T any](d *Dir, f *file, value T) error {
+	data, err := durable.Marshal(value, f.version)
+	if err != nil {
+		return err
+	}
+	unfinished, err := durable.Prepare(d.pathOf(f)+".repair", data, fileMode)
+	if err != nil {
+		return err
+	}
+	return durable.Commit(unfinished, d.pathOf(f))
+}

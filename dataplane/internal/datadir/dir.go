@@ -1,0 +1,110 @@
+package datadir
+
+import (
+	"errors"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"sync"
+	"time"
+
+	"apiproxy.internal/shared/durable"
+)
+
+const (
+	dirMode  = 0o750
+	fileMode = 0o640
+)
+
+// Dir is a node's data directory. It is safe for simultaneous use, but each file must have one
+// writer at a time.
+//
+// Its methods report every problem to the function given to Observe, so callers need not log the
+// errors that they get.
+type Dir struct {
+	path string
+
+	mu        sync.Mutex
+	observer  func(Problem)
+	early     []Problem       // those from before Observe
+	counts    [causes]uint64  // of all problems so far
+	lastWrite map[*file]error // nil or absent if the last write succeeded
+	// periodsDamagedAt is set from when periods.json is found damaged until it is set aside.
+	periodsDamagedAt time.Time
+}
+
+// Open changes nothing on the disk. It fails if a newer release wrote a file, because this release
+// would overwrite it.
+func Open(path string) (*Dir, error) {
+	d := &Dir{path: path, lastWrite: map[*file]error{}}
+	var errs []error
+	for _, f := range files {
+		if f.version > 0 {
+			errs = append(errs, durable.CheckFormat(d.pathOf(f), f.version))
+		}
+	}
+	return d, errors.Join(errs...)
+}
+
+func (d *Dir) pathOf(f *file) string { return filepath.Join(d.path, f.name) }
+
+// load reads a JSON file. On an error the value is zero. The error is fs.ErrNotExist if the file
+// was never written, and any other means damage.
+func load[T any](d *Dir, f *file) (T, error) {
+	value, err := read[T](d.pathOf(f), f.version)
+	if f.safety == copied {
+		value, err = reconcile(d, f, value, err)
+	}
+	if isDamage(err) {
+		d.reportDamage(f, err)
+	}
+	return value, err
+}
+
+// validator is a file's type that accepts fewer values than JSON does.
+type validator interface{ validate() error }
+
+func read[T any](path string, version int) (T, error) {
+	var value, zero T
+	if err := durable.Read(path, &value, version); err != nil {
+		return zero, err
+	}
+	if v, ok := any(value).(validator); ok {
+		if err := v.validate(); err != nil {
+			return zero, &fs.PathError{Op: "read", Path: path, Err: err}
+		}
+	}
+	return value, nil
+}
+
+func isDamage(err error) bool { return err != nil && !errors.Is(err, fs.ErrNotExist) }
+
+// save replaces a JSON file. After an error the file has either the old value or the new one.
+func save[T any](d *Dir, f *file, value T) error {
+	data, err := durable.Marshal(value, f.version)
+	if err == nil {
+		err = d.write(f, data)
+	}
+	if err == nil && f.safety == copied {
+		err = writeCopy(d, f, value)
+	}
+	return d.noteWrite(f, err)
+}
+
+// saveBytes is save for a file with an encoding of its own.
+func (d *Dir) saveBytes(f *file, data []byte) error { return d.noteWrite(f, d.write(f, data)) }
+
+func (d *Dir) write(f *file, data []byte) error {
+	if err := os.MkdirAll(d.path, dirMode); err != nil {
+		return err
+	}
+	path := d.pathOf(f)
+	if f.safety >= synced {
+		return durable.Write(path, data, fileMode)
+	}
+	unfinished := path + ".new"
+	if err := os.WriteFile(unfinished, data, fileMode); err != nil {
+		return err
+	}
+	return os.Rename(unfinished, path)
+}

@@ -1,0 +1,38 @@
+package datadir
+
+import (
+	"apiproxy.internal/dataplane/internal/lease"
+	"apiproxy.internal/dataplane/internal/member"
+)
+
+// standbyRecord is what the node has spent of its standby shares of periods. Its times are of the
+// machine's boot clock, as in leaseFile.
+type standbyRecord struct {
+	Boot    string                 `json:"boot"`
+	Holder  string                 `json:"holder"`
+	Windows map[string]lease.Draws `json:"windows,omitempty"`
+}
+
+// Standby is the record of the previous process, on a clock that began at origin of the boot
+// clock. After a reboot its promises have no valid times, and only the amounts remain.
+func (d *Dir) Standby(origin int64) member.DrawFile {
+	record, err := load[standbyRecord](d, standbyFile)
+	if err != nil {
+		return member.DrawFile{}
+	}
+	if boot := bootID(); boot == "" || record.Boot != boot {
+		for name, window := range record.Windows {
+			window.Promise = lease.HeldPromise{}
+			record.Windows[name] = window
+		}
+	}
+	return member.DrawFile{Holder: record.Holder, Windows: record.Windows}.Shifted(-origin)
+}
+
+// SaveStandby replaces the record.
+func (d *Dir) SaveStandby(f member.DrawFile, origin int64) error {
+	return save(d, standbyFile, standbyRecord{bootID(), f.Holder, f.Shifted(origin).Windows})
+}
+
+// StandbyFailure says why the last SaveStandby failed; it is empty if that succeeded.
+func (d *Dir) StandbyFailure() string { return d.writeFailure(standbyFile) }
