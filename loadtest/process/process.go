@@ -10,7 +10,6 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
-	"slices"
 	"sync"
 	"syscall"
 	"time"
@@ -24,37 +23,15 @@ var build = sync.OnceValues(func() (dir string, err error) {
 	if dir, err = os.MkdirTemp("", "apiproxy-programs-"); err != nil {
 		return "", err
 	}
-	command := exec.Command("go", "build", "-o", dir+string(filepath.Separator),
+	command := exec.Command("go", "build", "-ldflags=-s", "-o", dir+string(filepath.Separator),
 		"apiproxy.internal/controlplane/cmd/controlplane", "apiproxy.internal/dataplane/cmd/dataplane")
 	command.Env = append(os.Environ(), "CGO_ENABLED=0") // as for the images; the C library would need 2 MB
 	built = dir
 	if out, err := command.CombinedOutput(); err != nil {
 		return dir, fmt.Errorf("build the programs: %w\n%s", err, out)
 	}
-	return dir, rewrite(filepath.Join(dir, "dataplane"))
+	return dir, nil
 })
-
-// rewrite writes a program again, page by page, so that its resident memory is the same in
-// each run. Linux may cache what the linker wrote in pieces of 2 MB, if it has some free, and
-// then counts a whole piece for a process that reads one page of it.
-func rewrite(path string) error {
-	program, err := os.ReadFile(path)
-	if err != nil {
-		return err
-	}
-	syscall.ForkLock.RLock() // a child that has the file open for writing would keep it from being run
-	defer syscall.ForkLock.RUnlock()
-	file, err := os.Create(path)
-	if err != nil {
-		return err
-	}
-	for page := range slices.Chunk(program, os.Getpagesize()) {
-		if _, err = file.Write(page); err != nil {
-			break
-		}
-	}
-	return errors.Join(err, file.Close())
-}
 
 var built string
 

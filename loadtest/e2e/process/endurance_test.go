@@ -106,15 +106,18 @@ func (p *program) metrics() map[string]float64 {
 }
 
 // rss is the resident memory in bytes.
-func (p *program) rss() int {
+func (p *program) rss() int { return p.memory("VmRSS") }
+
+// memory is a figure of the process's status in bytes.
+func (p *program) memory(name string) int {
 	p.T.Helper()
 	text, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", p.PID()))
 	if err != nil {
 		p.T.Fatal(err)
 	}
-	m := regexp.MustCompile(`VmRSS:\s*(\d+) kB`).FindSubmatch(text)
+	m := regexp.MustCompile(name + `:\s*(\d+) kB`).FindSubmatch(text)
 	if m == nil {
-		p.T.Fatalf("no VmRSS in %s", text)
+		p.T.Fatalf("no %s in %s", name, text)
 	}
 	kb, err := strconv.Atoi(string(m[1]))
 	if err != nil {

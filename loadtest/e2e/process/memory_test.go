@@ -6,6 +6,7 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"os"
 	"strconv"
 	"testing"
 	"time"
@@ -68,24 +69,39 @@ func stranger(dst []byte, i int) []byte {
 		method, prefix, i%100_000, i%100_000, i>>16, i>>8&0xff, i&0xff)
 }
 
-// A thousand callers that keep their connections open and idle. At rest, most of the memory is
-// the program: each type that slices.SortFunc sorts adds about 40 KB, so rare paths use package sort.
+// A thousand callers that keep their connections open and idle. Only anonymous memory is bounded:
+// how many pages of the program are resident depends on the kernel's page cache.
 func TestIdleConnections(t *testing.T) {
 	const conns = 1000
 	p := run(t, `
 rate_limit: {per_ip: {rate: 1/h, burst: 10000}}
 providers: {up: {upstream: "http://`+startSink(t)+`"}}
 `, "-")
-	before := p.rss()
+	before := p.memory("RssAnon")
 	for range conns {
 		c := p.dial()
 		t.Cleanup(func() { _ = c.Close() })
 		one(t, c)
 	}
-	after := p.rss()
-	t.Logf("RSS %.1f MB at rest, %.1f MB with %d idle connections: %.1f KB each", mb(before), mb(after), conns, float64(after-before)/1e3/conns)
-	if before > 15e6 || after > 40e6 {
-		t.Error("want at most 15 MB at rest and 40 MB with the connections")
+	after := p.memory("RssAnon")
+	t.Logf("anonymous memory: %.1f MB at rest, %.1f MB with %d idle connections, %.1f KB each; RSS %.1f MB",
+		mb(before), mb(after), conns, float64(after-before)/1e3/conns, mb(p.rss()))
+	if before > 3.5e6 || after > 27e6 {
+		t.Error("want at most 3.5 MB at rest and 27 MB with the connections")
+	}
+}
+
+// The pages of the program are most of an idle node's resident memory.
+func TestSizeOfTheNode(t *testing.T) {
+	const released = 15_605_922 // bytes of f43711ad for linux/amd64, built as here with Go 1.26
+	p := run(t, `providers: {up: {upstream: "http://127.0.0.1:1"}}`, "-")
+	file, err := os.Stat(fmt.Sprintf("/proc/%d/exe", p.PID()))
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Logf("the program has %d bytes", file.Size())
+	if file.Size() > released*5/4 {
+		t.Errorf("want at most a quarter more than %d", released)
 	}
 }
 
