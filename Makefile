@@ -145,7 +145,7 @@ $(LINTER):
 	GOWORK=off GOBIN="$(CURDIR)/$(@D)" nice -n 19 go install github.com/golangci/golangci-lint/v2/cmd/golangci-lint@$(LINTER_VERSION)
 
 compat: $(APIDIFF) ## upgrade each release to this source under load, roll back, and compare interfaces; FROM=COMMIT tries another build
-	APIDIFF="$(CURDIR)/$(APIDIFF)" APIPROXY_UPGRADE_FROM="$(FROM)" go test -count=1 -tags compat -parallel 4 -v $(TESTFLAGS) ./loadtest/compat
+	APIDIFF="$(CURDIR)/$(APIDIFF)" APIPROXY_UPGRADE_FROM="$(FROM)" go test -count=1 -tags compat -parallel 8 -v $(TESTFLAGS) ./loadtest/compat
 
 upgrade: compat # its former name
 

@@ -20,9 +20,13 @@ import (
 )
 
 var environment = []string{"APIPROXY_NATS_SECRET=secret-of-the-compat-tests", "APIPROXY_ADMIN_TOKEN=" + token,
-	"KEY=key-in-use", "LEAKED=key-leaked", "PAUSED=key-paused"}
+	"KEY=key-in-use", "LEAKED=key-leaked", "PAUSED=key-paused", "JOB=" + jobToken, "BARRED=" + barredToken}
 
-const token = "token-of-the-compat-tests"
+const (
+	token       = "token-of-the-compat-tests"
+	jobToken    = "token-of-the-caller-with-a-budget"
+	barredToken = "token-of-the-disabled-caller"
+)
 
 // cluster is controllers and nodes of any builds, and an upstream. Without controllers its
 // nodes are standalone.

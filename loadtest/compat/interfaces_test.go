@@ -65,6 +65,7 @@ func TestRoutesFieldsAndMetrics(t *testing.T) {
 func (c *cluster) interfaces() names {
 	all, controller, node := names{}, c.controllers[0], c.nodes[0]
 	c.awaitStatus(node.url+"/paid/", http.StatusOK)
+	c.awaitStatus(node.url+"/paid/?proxy_token="+jobToken, http.StatusOK)
 	c.api("PUT", "/limits/global?wait=30s", `{"rate":9000}`)
 	spec := decode[struct {
 		Paths      map[string]any
@@ -134,30 +135,30 @@ func (all names) addSpec(at string, v any, schemas map[string]any) {
 	}
 }
 
-// UPGRADING.md lists what has changed since the first release.
+// UPGRADING.md lists what has changed since the first release. The test compiles much, so it
+// does not run beside those that expect every request to be served.
 func TestGoAPI(t *testing.T) {
 	apidiff := os.Getenv("APIDIFF")
 	if apidiff == "" {
 		t.Fatal("APIDIFF does not name the program; run make compat")
 	}
-	for _, old := range releases {
-		if old.first() {
-			continue
-		}
-		for _, module := range []string{"shared", "dataplane", "controlplane", "loadtest"} {
-			t.Run(old.name+"/"+module, func(t *testing.T) {
-				t.Parallel()
-				args := []string{"-m", "-incompatible"}
-				for _, b := range []*build{old, current} {
-					file := filepath.Join(t.TempDir(), "api")
-					_, err := run(filepath.Join(b.source, module), apidiff, "-m", "-w", file, "apiproxy.internal/"+module)
-					must(t, err)
-					args = append(args, file)
+	export := func(t *testing.T, b *build, module string) (file string) {
+		file = filepath.Join(t.TempDir(), "api")
+		_, err := run(filepath.Join(b.source, module), apidiff, "-m", "-w", file, "apiproxy.internal/"+module)
+		must(t, err)
+		return file
+	}
+	for _, module := range []string{"shared", "dataplane", "controlplane", "loadtest"} {
+		t.Run(module, func(t *testing.T) {
+			now := export(t, current, module)
+			eachRelease(t, func(t *testing.T, old *build) {
+				if old.first() {
+					t.Skip("UPGRADING.md lists the changes")
 				}
-				if out, err := exec.Command(apidiff, args...).Output(); err != nil || len(out) > 0 {
+				if out, err := exec.Command(apidiff, "-m", "-incompatible", export(t, old, module), now).Output(); err != nil || len(out) > 0 {
 					t.Errorf("incompatible changes (%v):\n%s", err, out)
 				}
 			})
-		}
+		})
 	}
 }

@@ -4,10 +4,13 @@ package compat
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
+	"sync"
 	"testing"
 
 	"apiproxy.internal/shared/config"
@@ -17,6 +20,7 @@ import (
 var releases = []*build{
 	{name: "611025b"},
 	{name: "8555a26"},
+	{name: "f43711ad"},
 }
 
 var current = &build{name: "current", source: "../.."}
@@ -32,16 +36,20 @@ func (b *build) program(name string) string { return filepath.Join(b.bin, name) 
 // first reports whether the build predates plans, several controllers and apiproxy.
 func (b *build) first() bool { return b.schema == config.SchemaFirst }
 
+// schemaCallers is the schema level of f43711ad.
+const schemaCallers = 11
+
+// hasCallers reports whether the build has callers, standby shares, slots and versions of files.
+func (b *build) hasCallers() bool { return b.schema >= schemaCallers }
+
 func TestMain(m *testing.M) {
 	if commit := os.Getenv("APIPROXY_UPGRADE_FROM"); commit != "" {
 		releases = []*build{{name: commit}}
 	}
 	code := 1
 	dir, err := os.MkdirTemp("", "apiproxy-compat-")
-	for _, b := range append(releases, current) {
-		if err == nil {
-			err = b.compile(filepath.Join(dir, b.name))
-		}
+	if err == nil {
+		err = compileAll(dir)
 	}
 	if err == nil {
 		code = m.Run()
@@ -50,6 +58,17 @@ func TestMain(m *testing.M) {
 	}
 	os.RemoveAll(dir)
 	os.Exit(code)
+}
+
+func compileAll(dir string) error {
+	builds := slices.Concat(releases, []*build{current})
+	errs := make([]error, len(builds))
+	var all sync.WaitGroup
+	for i, b := range builds {
+		all.Go(func() { errs[i] = b.compile(filepath.Join(dir, b.name)) })
+	}
+	all.Wait()
+	return errors.Join(errs...)
 }
 
 func (b *build) compile(dir string) error {
@@ -93,7 +112,9 @@ func must(t *testing.T, err error) {
 	}
 }
 
+// eachRelease runs a test for all releases side by side, and beside the other tests.
 func eachRelease(t *testing.T, test func(t *testing.T, old *build)) {
+	t.Parallel()
 	for _, old := range releases {
 		t.Run(old.name, func(t *testing.T) {
 			t.Parallel()

@@ -14,10 +14,13 @@ import (
 	"apiproxy.internal/loadtest/process"
 	"apiproxy.internal/shared/config"
 	"apiproxy.internal/shared/porttest"
+	"apiproxy.internal/shared/status"
 )
 
 // Each build reads the totals and closures that the other wrote.
-func TestStandaloneData(t *testing.T) {
+func TestStandaloneData(t *testing.T) { eachRelease(t, standaloneData) }
+
+func standaloneData(t *testing.T, old *build) {
 	const document = `
 plans:
   small: {windows: {month: {limit: 20, per: month}}, signals: [{status: 402, means: spent, window: month}]}
@@ -28,13 +31,11 @@ providers:
   closed-0: *provider
   closed-1: *provider
   closed-2: *provider`
-	old := releases[len(releases)-1]
 	if old.first() {
 		t.Skip("its standalone nodes store nothing")
 	}
 	c := startCluster(t, old, 0, 1, document)
 	n := c.nodes[0]
-	var exhausted []string
 	for i, next := range []*build{current, old, current} {
 		used, closed := fmt.Sprint("used-", i), fmt.Sprint("closed-", i)
 		c.awaitStatus(n.url+"/"+used+"/", http.StatusOK)
@@ -47,13 +48,27 @@ providers:
 			text, _ := os.ReadFile(filepath.Join(n.dir, "closures.json"))
 			return strings.Contains(string(text), closed)
 		})
-		exhausted = append(exhausted, used, closed)
 		c.replace(next, n)
-		for _, provider := range exhausted {
-			if r := c.Get(n.url + "/" + provider + "/"); r.Status != http.StatusTooManyRequests {
-				t.Errorf("%s at %s: %d %s", provider, next.name, r.Status, r.Body)
+		for j := range i + 1 {
+			if r := c.Get(fmt.Sprint(n.url, "/used-", j, "/")); r.Status != http.StatusTooManyRequests {
+				t.Errorf("used-%d at %s: %d %s", j, next.name, r.Status, r.Body)
 			}
+			c.expectClosed(n, fmt.Sprint("closed-", j))
 		}
+	}
+}
+
+// expectClosed checks that a node has kept a closure. After five seconds it sends one request as
+// a trial, so only the second one must be refused.
+func (c *cluster) expectClosed(n *server, provider string) {
+	c.t.Helper()
+	doc := decode[status.Document](c.t, c.Get(n.url+"/status?format=json").Body)
+	if state := doc.Providers[provider].Accounts[0].State; state != "spent" {
+		c.t.Errorf("the closure of %s is lost: its account is %s", provider, state)
+	}
+	c.Get(n.url + "/" + provider + "/spent")
+	if r := c.Get(n.url + "/" + provider + "/"); r.Status != http.StatusTooManyRequests {
+		c.t.Errorf("%s: %d %s", provider, r.Status, r.Body)
 	}
 }
 

@@ -36,8 +36,13 @@ providers:
       main: {keys: [{name: leaked, value_env: LEAKED}, {name: second, value_env: KEY}]}
 plans:
   monthly: {windows: {month: {limit: 1000000, per: month}}}`
+	withCallers = withPlan + `
+callers:
+  job: {tokens: [{value_env: JOB}], budgets: {paid: {month: {limit: 5000, per: month}}}}
+  barred: {tokens: [{value_env: BARRED}]}`
 
 	usedBefore = 100_000
+	usedByJob  = 1234
 	// lostPerStop is what a leader of 8555a26 may count as used when it stops.
 	lostPerStop = 4000
 )
@@ -45,6 +50,9 @@ plans:
 func documentFor(old *build) string {
 	if old.first() {
 		return withoutPlan
+	}
+	if old.hasCallers() {
+		return withCallers
 	}
 	return withPlan
 }
@@ -109,6 +117,10 @@ func (u *upgrade) fill() {
 		u.api("POST", "/accounts/paid/paused/pause?wait=30s", `{"reason":"test"}`)
 		u.api("POST", "/accounts/paid/main/keys/leaked/disable?wait=30s", `{"reason":"test"}`)
 		u.api("PUT", "/accounts/paid/main/windows/month/used?wait=30s", fmt.Sprintf(`{"used":%d}`, usedBefore))
+	}
+	if u.old.hasCallers() {
+		u.api("POST", "/callers/barred/disable?wait=30s", `{"reason":"test"}`)
+		u.api("PUT", "/budgets/job/paid/windows/month/used?wait=30s", fmt.Sprintf(`{"used":%d}`, usedByJob))
 	}
 	for _, n := range u.nodes {
 		u.awaitStatus(n.url+"/paid/paid", http.StatusOK)
@@ -195,6 +207,23 @@ func (u *upgrade) check(stage string) {
 	}
 	if !u.old.first() {
 		u.checkAccounts()
+	}
+	if u.old.hasCallers() {
+		u.checkCallers()
+	}
+}
+
+func (u *upgrade) checkCallers() {
+	for _, n := range u.nodes {
+		url := n.url + "/paid/?proxy_token=" + barredToken
+		u.awaitStatus(url, http.StatusUnauthorized)
+		if r := u.Get(url); !strings.Contains(r.Body, "an operator") {
+			u.t.Errorf("the caller is not refused as disabled: %d %s", r.Status, r.Body)
+		}
+	}
+	budgets := decode[struct{ Budgets []status.Budget }](u.t, u.api("GET", "/budgets", "")).Budgets
+	if len(budgets) != 1 || budgets[0].Windows[0].Used != usedByJob {
+		u.t.Errorf("want one budget with %d used: %+v", usedByJob, budgets)
 	}
 }
 
