@@ -12,24 +12,29 @@ import (
 )
 
 // Book has the ledgers of all windows, and makes totals follow their accounts through
-// changes of the configuration. Not safe for simultaneous use.
+// changes of the configuration. It is not safe for concurrent use.
 type Book struct {
-	writer  string
-	open    bool
+	// writer names this process in the records that it writes.
+	writer string
+	// open is true once Open was called.
+	open bool
+	// ledgers has every window that was restored or configured, by name. None is ever removed.
 	ledgers map[string]*Ledger
-	names   []string
-	owners  []quota.Owner // of the windows in force
+	// names lists the ledgers that have parameters, and so can serve nodes. See Names.
+	names []string
+	// owners describes the periods of the configuration in force, ordered by name.
+	owners []quota.Owner
 }
 
 // NewBook makes an empty book; see New for writer.
 func NewBook(writer string) *Book { return &Book{writer: writer, ledgers: map[string]*Ledger{}} }
 
-// Restore adds a stored record. It comes before Open and Configure.
+// Restore adds a stored record. Call it before Open and Configure.
 func (b *Book) Restore(window string, found quota.PeriodRecord, seq uint64) {
 	b.ledgers[window] = New(Params{}, b.writer, found, seq)
 }
 
-// Ledger is that of a name in Names, else nil.
+// Ledger returns the ledger of a window, or nil if Names does not list it.
 func (b *Book) Ledger(window string) *Ledger {
 	if l := b.ledgers[window]; l != nil && l.params.Rule != nil {
 		return l
@@ -37,10 +42,10 @@ func (b *Book) Ledger(window string) *Ledger {
 	return nil
 }
 
-// Names are those that nodes may use, in a fixed order with former names first.
+// Names lists the windows that nodes may use. The order is fixed, with former names first.
 func (b *Book) Names() []string { return b.names }
 
-// Open opens all ledgers, later ones too.
+// Open opens all ledgers, including those that are added later.
 func (b *Book) Open() {
 	b.open = true
 	for _, l := range b.ledgers {
@@ -48,7 +53,7 @@ func (b *Book) Open() {
 	}
 }
 
-// Add brings one window into force, by its name alone.
+// Add brings one window into force. Unlike Configure, it does not look for a former name.
 func (b *Book) Add(w config.Window) *Ledger {
 	if b.Ledger(w.Name) == nil {
 		b.names = append(b.names, w.Name)
@@ -92,8 +97,9 @@ func (b *Book) Configure(now time.Time, doc *config.Document) {
 	b.relate(now)
 }
 
-// claims lists the ledgers that still matter, and in their order the owners that each names.
-func (b *Book) claims(now time.Time) (ledgers []*Ledger, owners []quota.Owner) {
+// recordedOwners lists the ledgers that still matter, and the owners that their records name. For
+// each ledger in turn, owners has its own owner and then those of its portions.
+func (b *Book) recordedOwners(now time.Time) (ledgers []*Ledger, owners []quota.Owner) {
 	for _, name := range slices.Sorted(maps.Keys(b.ledgers)) {
 		l := b.ledgers[name]
 		o := l.period.Ownership
@@ -108,8 +114,8 @@ func (b *Book) claims(now time.Time) (ledgers []*Ledger, owners []quota.Owner) {
 	return ledgers, owners
 }
 
-// successors is Successors for the claims. An account that has none continues under a former
-// name that returns, as when an earlier configuration is restored.
+// successors is Successors for the recorded owners. In addition, an account without a successor
+// continues under a former name if that name returns, as when an earlier configuration is restored.
 func (b *Book) successors(before, after []quota.Owner) []int {
 	next := Successors(before, after)
 	for j, to := range after {
@@ -118,11 +124,11 @@ func (b *Book) successors(before, after []quota.Owner) []int {
 			continue
 		}
 		o := l.period.Ownership.Owner
-		if i := slices.Index(next, j); i >= 0 && before[i].Lineage != o.Lineage { // the name is another account's
+		if i := slices.Index(next, j); i >= 0 && before[i].Lineage != o.Lineage { // The name belongs to another account.
 			continue
 		}
 		for i, from := range before {
-			if next[i] < 0 && from.Window == o.Window && from.Lineage == o.Lineage && sameSpan(from, to) {
+			if next[i] < 0 && from.Window == o.Window && from.Lineage == o.Lineage && sameKindAndLength(from, to) {
 				next[i] = j
 			}
 		}
@@ -132,7 +138,7 @@ func (b *Book) successors(before, after []quota.Owner) []int {
 
 // reassign replaces each owner by its successor.
 func (b *Book) reassign(now time.Time) {
-	ledgers, owners := b.claims(now)
+	ledgers, owners := b.recordedOwners(now)
 	next := b.successors(owners, b.owners)
 	for j := range b.owners {
 		o := &b.owners[j]
@@ -160,7 +166,7 @@ func (b *Book) reassign(now time.Time) {
 
 // relate connects the ledgers that count for the same window.
 func (b *Book) relate(now time.Time) {
-	ledgers, _ := b.claims(now)
+	ledgers, _ := b.recordedOwners(now)
 	groups := map[string][]*Ledger{}
 	for _, l := range ledgers {
 		o := l.period.Ownership
@@ -174,7 +180,7 @@ func (b *Book) relate(now time.Time) {
 		window := l.period.Ownership.Owner.Window
 		l.related = groups[window]
 		if next := b.ledgers[window]; l.retired && next != nil && !next.retired {
-			l.Configure(next.params) // for nodes that still run the earlier configuration
+			l.Configure(next.params) // Some nodes may still run the earlier configuration.
 		}
 	}
 	b.names = slices.DeleteFunc(slices.Sorted(maps.Keys(b.ledgers)), func(name string) bool {
@@ -188,17 +194,17 @@ func (b *Book) relate(now time.Time) {
 // maxPortions bounds the imports of one window.
 const maxPortions = 100
 
-// Import adds what a node used while it was standalone. Repeating it changes nothing. It
-// returns the imports that fit no window.
+// Import adds what a node used while it was standalone. Repeating it changes nothing. It returns
+// the imports that match no window.
 func (b *Book) Import(now time.Time, all []quota.Import) (unknown []quota.Import) {
 	return b.addImports(now, all, false)
 }
 
-// Reimport is Import for what an earlier leader had. After a lost store that is also part of
-// what nodes report.
+// Reimport is Import for the imports that an earlier leader had accepted. After a lost store, the
+// totals that nodes report include them already, so they are not counted again.
 func (b *Book) Reimport(now time.Time, all []quota.Import) { b.addImports(now, all, true) }
 
-func (b *Book) addImports(now time.Time, all []quota.Import, again bool) (unknown []quota.Import) {
+func (b *Book) addImports(now time.Time, all []quota.Import, reimport bool) (unknown []quota.Import) {
 	owners := make([]quota.Owner, len(all))
 	for i := range all {
 		owners[i] = all[i].Owner
@@ -220,8 +226,8 @@ func (b *Book) addImports(now time.Time, all []quota.Import, again bool) (unknow
 		l := b.ledgers[p.Owner.Window]
 		l.advance(now)
 		l.assign(p.Owner, append(slices.Clone(l.period.Ownership.Portions), p))
-		if again {
-			l.addRecovered(now, -min(p.Used, l.unexplained(now)))
+		if reimport {
+			l.addRecovered(now, -min(p.Used, l.recoveredUsage(now)))
 		}
 	}
 	return unknown
@@ -249,7 +255,7 @@ func Export(now time.Time, node string, records map[string]quota.PeriodRecord) (
 			r.Ownership, r.Counted = &quota.Ownership{Owner: quota.Owner{Window: name, Period: true}}, max(r.Foreign, 0)
 		}
 		// What the provider has counted for others may be the cluster's own usage.
-		own := quota.Portion{Owner: r.Ownership.Owner, Used: New(Params{}, "", r, 0).own() - r.Counted}
+		own := quota.Portion{Owner: r.Ownership.Owner, Used: New(Params{}, "", r, 0).ownUsage() - r.Counted}
 		for i, p := range append([]quota.Portion{own}, r.Ownership.Portions...) {
 			if p.Used > 0 && now.Before(r.End) {
 				p.Source = fmt.Sprintf("%s/%s/%d", node, name, i)
@@ -278,9 +284,10 @@ func describe(o quota.Owner) string {
 	return "the window " + path.Base(o.Window) + " of account " + o.Account
 }
 
-// Gaps lists the totals that Configure could not follow into doc.
+// Gaps lists the windows of doc that would begin at 0, although they may continue a window that was
+// used.
 func (b *Book) Gaps(now time.Time, doc *config.Document) (gaps []Gap) {
-	_, before := b.claims(now)
+	_, before := b.recordedOwners(now)
 	after := periodOwners(doc)
 	continued, kept := make([]bool, len(after)), map[string]bool{}
 	for i, j := range b.successors(before, after) {
@@ -298,9 +305,9 @@ func (b *Book) Gaps(now time.Time, doc *config.Document) (gaps []Gap) {
 			if l == nil || l.retired || l.used() <= 0 || config.IsBudget(from.Window) != config.IsBudget(to.Window) {
 				continue
 			}
-			lost := !kept[from.Window] && (sameSpan(from, to) || from.Account == to.Account)
-			firstKey := path.Base(from.Lineage) // it may have been replaced since
-			split := sameSpan(from, to) && (overlap(from.Keys, to.Keys) || slices.Contains(to.Keys, firstKey))
+			lost := !kept[from.Window] && (sameKindAndLength(from, to) || from.Account == to.Account)
+			firstKey := path.Base(from.Lineage) // This key may have been replaced since.
+			split := sameKindAndLength(from, to) && (overlap(from.Keys, to.Keys) || slices.Contains(to.Keys, firstKey))
 			if (lost || split) && (best.Used == 0 || similarity(from, to) > similarity(best.From, to)) {
 				best = Gap{Move{from, to}, config.Units(l.used())}
 			}

@@ -12,17 +12,23 @@ import (
 // sum over all names that it had in the period. The sum is derived, and nothing is ever moved
 // between records, so a crash in the middle of a rename can neither lose nor double it.
 
-// carried is what an account has under the other names.
+// carried sums what an account has under its other names in the current period. Ledger.carry
+// recomputes it from the related ledgers.
 type carried struct {
-	held      int64 // by nodes that still run the earlier configuration
-	estimates int64 // see Ledger
-	foreign   int64
-	counted   int64 // see quota.PeriodRecord
-	standby   promised
+	// held is the unspent units at nodes that still run an earlier configuration.
+	held int64
+	// estimates is what requests in flight have taken and may give back.
+	estimates int64
+	// foreign is the foreign use, without what those ledgers have carried over themselves.
+	foreign int64
+	// counted is what the provider's counters have added. See quota.PeriodRecord.
+	counted int64
+	// standby is what nodes were promised.
+	standby promiseTotals
 }
 
-// own is what the present owner has used under this name.
-func (l *Ledger) own() int64 {
+// ownUsage is what the present owner has used under this name.
+func (l *Ledger) ownUsage() int64 {
 	used := l.used() - l.period.Carried
 	for _, p := range l.period.Ownership.Portions {
 		if p.Source == "" {
@@ -37,19 +43,19 @@ func (l *Ledger) carry(now time.Time) {
 	if l.related == nil {
 		return
 	}
-	window, total := l.period.Ownership.Owner.Window, l.own()
+	window, total := l.period.Ownership.Owner.Window, l.ownUsage()
 	l.carried = carried{}
 	for _, other := range l.related {
 		p := &other.period
 		over := other != l && (!now.Before(p.End) || !l.period.Begun.IsZero() && p.Number < l.period.Number)
 		if other != l && p.Ownership.Owner.Window == window {
-			l.carried.standby.add(other.standby.promised, over)
+			l.carried.standby.add(other.standby.promiseTotals, over)
 		}
 		if over {
 			continue
 		}
 		if other != l && p.Ownership.Owner.Window == window {
-			total += other.own() + other.held
+			total += other.ownUsage() + other.held
 			l.carried.held += other.held
 			l.carried.estimates += other.estimates
 			l.carried.foreign += p.Foreign - p.Carried
@@ -62,7 +68,7 @@ func (l *Ledger) carry(now time.Time) {
 		}
 	}
 	more := total - l.used()
-	known := min(max(more, 0), l.unattributed) // after a rollback
+	known := min(max(more, 0), l.unattributed) // An older release may have stored this part as foreign use.
 	l.unattributed = 0
 	l.period.Counted -= known
 	l.period.Foreign += more - known
@@ -70,15 +76,17 @@ func (l *Ledger) carry(now time.Time) {
 	l.pace.correct(more - known)
 }
 
-// awaitsPredecessors reports whether a former name is not yet stored as this window's. That
-// comes first: afterwards this window does not look new, and would not be found as successor.
+// awaitsPredecessors reports whether the record of a former name does not yet say that it belongs
+// to this window. That has to be stored first: once this window has a record of its own, it no
+// longer looks new, and a later leader would not recognize it as the successor.
 func (l *Ledger) awaitsPredecessors() bool {
 	return !l.retired && slices.ContainsFunc(l.related, func(other *Ledger) bool {
 		return other.retired && other.params.Rule != nil && other.period.Ownership != other.writing.ownership
 	})
 }
 
-// assign replaces the ownership, if it differs.
+// assign sets the ledger's owner and portions, and merges portions of the same source and owner. It
+// keeps the old pointer if nothing has changed, because Write compares pointers to find a change.
 func (l *Ledger) assign(owner quota.Owner, parts []quota.Portion) {
 	next := &quota.Ownership{Owner: owner}
 	for _, p := range parts {
@@ -94,12 +102,13 @@ func (l *Ledger) assign(owner quota.Owner, parts []quota.Portion) {
 	}
 }
 
-// handOver gives the ledger's name to another account.
+// handOver gives the ledger's name to another account. What was used so far stays with the previous
+// account, as a portion.
 func (l *Ledger) handOver(to quota.Owner) {
 	from := l.period.Ownership
 	l.period.Counted = 0
 	l.assign(to, append(slices.Clone(from.Portions),
-		quota.Portion{Owner: from.Owner, Used: l.own()},
-		quota.Portion{Owner: from.Owner, Used: l.held + l.standby.silent, Source: "held"}, // nodes may spend it on either key
+		quota.Portion{Owner: from.Owner, Used: l.ownUsage()},
+		quota.Portion{Owner: from.Owner, Used: l.held + l.standby.silent, Source: "held"}, // Nodes may spend these units with either account's key.
 	))
 }

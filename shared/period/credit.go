@@ -6,17 +6,20 @@ import (
 	"apiproxy.internal/shared/quota"
 )
 
-// Credit lets a ledger that stopped without a store, as the last of three controllers does,
-// return its free units later.
+// Credit is a note of the free units that a ledger could not return when it stopped, because the
+// store was unavailable. That happens to the last of three controllers. The controller keeps the
+// note on its own disk, and adds the units to the record's Spare when the store is back.
 type Credit struct {
+	// Writer names the process of the ledger, as in quota.PeriodRecord.
 	Writer string `json:"writer"`
-	Number int64  `json:"period"`
+	// Number is the period in which the credit is valid.
+	Number int64 `json:"period"`
 	// Committed is the part of the reserved sum that was spent or is held by others.
 	Committed int64 `json:"committed"`
 }
 
-// Credit is that of a closed ledger; false if the store has everything, or if another ledger
-// has written meanwhile and may have claimed a part.
+// Credit returns the credit of a closed ledger. It reports false if the store already has all free
+// units, or if another ledger has written meanwhile and may have claimed some of them.
 func (l *Ledger) Credit() (Credit, bool) {
 	c := Credit{l.writing.writer, l.period.Number, l.Reserved() - l.free - l.released}
 	if l.writing.busy {
@@ -25,9 +28,10 @@ func (l *Ledger) Credit() (Credit, bool) {
 	return c, l.closed && !l.writing.contested && (!l.Flushed() || l.writing.spare < l.released)
 }
 
-// Apply is the record to store after the newest of a history, which is oldest first. The
-// writer's last record shows which of its unconfirmed writes took effect. It reports false if
-// that is not in the history any more, or nothing is due.
+// Apply returns the record that follows the newest one of a history and includes the credit. The
+// history is ordered oldest first. The writer's last record in it shows which of its unconfirmed
+// writes took effect. Apply reports false if that record is no longer in the history, if the credit
+// was applied before, or if it amounts to nothing.
 func (c Credit) Apply(history []quota.PeriodRecord) (next quota.PeriodRecord, ok bool) {
 	applied := c.Writer + "/credit"
 	for _, r := range slices.Backward(history) {
@@ -44,5 +48,6 @@ func (c Credit) Apply(history []quota.PeriodRecord) (next quota.PeriodRecord, ok
 	return next, false
 }
 
-// Behind reports whether a record at that sequence is news that no write under way will bring.
+// Behind reports whether the store's record at that sequence is newer than the one that the ledger
+// knows, while no write is in progress whose result would bring it.
 func (l *Ledger) Behind(seq uint64) bool { return !l.writing.busy && seq > l.writing.seq }

@@ -2,7 +2,8 @@ package period
 
 import "apiproxy.internal/shared/quota"
 
-// setUser notes whether a node is heard and has requests for the window.
+// setUser records whether a node uses the window, which means that it reports and has requests for
+// it.
 func (l *Ledger) setUser(a *account, uses bool) {
 	if uses && !a.user {
 		l.users++
@@ -13,7 +14,7 @@ func (l *Ledger) setUser(a *account, uses bool) {
 	a.asleep = a.asleep && !uses
 }
 
-// IsIdle reports whether the window is a budget's that no node uses.
+// IsIdle reports whether the window belongs to a budget and no node uses it.
 func (l *Ledger) IsIdle() bool { return l.params.Sparse && l.users == 0 }
 
 // isBlank reports whether an idle window has never been used, and needs no record.
@@ -21,16 +22,16 @@ func (l *Ledger) isBlank() bool {
 	return l.IsIdle() && !l.retired && l.unstored && l.writing.count == 0 && l.used() == 0
 }
 
-// Dismiss reports, after Report, whether the node may leave the window out of its reports: it
-// is idle there, and has neither units nor a promise.
+// Dismiss reports whether the node may leave the window out of its reports, because it has no
+// requests for it and holds neither units nor a promise. Call it after Report.
 func (l *Ledger) Dismiss(node string, r quota.PeriodReport) bool {
 	a := l.accounts[node]
 	if !r.Idle || !l.open || a == nil || a.has > 0 || a.granted != a.received {
 		return false
 	}
-	if h := a.holder; h != nil && r.Standby != nil {
-		promised := upper(upper(h.stored, h.sending), upper(h.claimed, h.offered))
-		if upper(promised, r.Standby.Promise) != (quota.Promise{}) || r.Standby.Drawn > r.Standby.Counted {
+	if share := a.share; share != nil && r.Standby != nil {
+		promised := maxPromise(maxPromise(share.stored, share.writing), maxPromise(share.unrecorded, share.sent))
+		if maxPromise(promised, r.Standby.Promise) != (quota.Promise{}) || r.Standby.Drawn > r.Standby.Counted {
 			return false
 		}
 	}

@@ -29,7 +29,7 @@ type Ledger struct {
 	claimed  int64              // the spare units that it has taken over from others
 	writing  writing
 	pace     pace
-	standby  standby
+	standby  standbyState
 
 	told    told // is evaluated
 	next    told // the highest count that came since
@@ -65,9 +65,9 @@ type account struct {
 	waits       []*request
 	told        quota.PeriodAnswer
 	answered    time.Time
-	user        bool    // see setUser
-	asleep      bool    // see Dismiss
-	holder      *holder // nil = it takes no promises
+	user        bool          // see setUser
+	asleep      bool          // see Dismiss
+	share       *standbyShare // nil = it takes no promises
 }
 
 // New begins with what the store has of the window, at a sequence of the store; the zero
@@ -111,7 +111,7 @@ func (l *Ledger) begin(number int64) {
 	if o := l.period.Ownership; o != nil {
 		l.assign(o.Owner, nil)
 	}
-	l.standby.roll()
+	l.standby.beginPeriod()
 	l.claimed, l.released, l.unattributed, l.unstored = 0, 0, 0, true
 	l.told, l.next, l.marks = told{}, told{}, [len(l.marks)]mark{}
 	l.others, l.mine, l.free, l.held, l.owed, l.estimates = 0, 0, 0, 0, 0, 0
@@ -141,8 +141,8 @@ func (l *Ledger) Leave(now time.Time, node string, incarnation uint64, obeys boo
 	if !obeys || r.Number > l.period.Number {
 		return
 	}
-	if h := a.holder; h != nil && r.Standby != nil && r.Standby.Stamp == h.echo {
-		l.release(h)
+	if h := a.share; h != nil && r.Standby != nil && r.Standby.Stamp == h.confirmedStamp {
+		l.endShare(h)
 	}
 	lost := a.granted - a.received
 	a.granted -= lost
@@ -177,7 +177,7 @@ func (l *Ledger) hear(now time.Time, node string, incarnation uint64, obeys bool
 	}
 	a.heard, a.reported = now, now
 	l.setUser(a, !r.Idle)
-	l.hearPromise(now, a, obeys, r)
+	l.applyPromiseReport(now, a, obeys, r)
 	if r.Number != l.period.Number {
 		r.Level, r.Owed, r.Foreign, r.Estimates = 0, 0, 0, 0
 	} else if obeys {

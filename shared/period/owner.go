@@ -14,8 +14,8 @@ import (
 	"apiproxy.internal/shared/quota"
 )
 
-// maxTraits bounds each list of an Owner, which is stored with every reservation.
-const maxTraits = 32
+// maxHashes bounds each list of an Owner, which is stored with every reservation.
+const maxHashes = 32
 
 // Owners describes all windows of a document, buckets too, ordered by name.
 func Owners(doc *config.Document) []quota.Owner {
@@ -27,9 +27,9 @@ func Owners(doc *config.Document) []quota.Owner {
 				o := all[w.Name]
 				o.Window, o.Account, o.Limit = w.Name, a.Name, int64(w.Limit)
 				o.Period, o.Length = w.Kind == config.Period, int64(a.Rules.Windows[w.Of].Per.Length())
-				o.Providers, o.Upstreams = withTrait(o.Providers, provider), withTrait(o.Upstreams, upstream)
+				o.Providers, o.Upstreams = withHash(o.Providers, provider), withHash(o.Upstreams, upstream)
 				for _, key := range a.Keys {
-					o.Keys = withTrait(o.Keys, cmp.Or(keySource(key.Auth), upstream)) // without a key the quota is the upstream's
+					o.Keys = withHash(o.Keys, cmp.Or(keySource(key.Auth), upstream)) // Without a key, the upstream identifies the quota.
 				}
 				all[w.Name] = o
 			}
@@ -51,9 +51,9 @@ func budgetOwner(doc *config.Document, w config.Window, rules *config.Plan) quot
 	c, upstream := doc.Callers[w.Caller], doc.Providers[w.Provider].Upstream
 	o := quota.Owner{
 		Window: w.Name, Account: path.Dir(w.Name), Limit: int64(w.Limit), Period: w.Kind == config.Period, Length: int64(rules.Windows[w.Of].Per.Length()),
-		Providers: withTrait(nil, w.Provider), Upstreams: withTrait(nil, upstream),
+		Providers: withHash(nil, w.Provider), Upstreams: withHash(nil, upstream),
 	}
-	add := func(identity string) { o.Keys = withTrait(o.Keys, "caller\x00"+identity+"\x00"+upstream) }
+	add := func(identity string) { o.Keys = withHash(o.Keys, "caller\x00"+identity+"\x00"+upstream) }
 	for _, t := range c.Tokens {
 		add(t.SHA256 + keySource(config.Auth{Value: t.Value}))
 	}
@@ -84,7 +84,7 @@ func KeyMoves(before, after *config.Document) map[string]string {
 		return nil
 	}
 	from, to := keySources(before), keySources(after)
-	arrived := map[string]string{} // by source
+	arrived := map[string]string{} // It maps the source of a key to its new name.
 	for _, name := range slices.Sorted(maps.Keys(to)) {
 		if to[name] != from[name] {
 			arrived[to[name]] = name
@@ -113,10 +113,11 @@ func keySources(doc *config.Document) map[string]string {
 	return all
 }
 
-// withTrait adds a hash of text: the name of a variable may be a secret pasted by mistake.
-func withTrait(list []string, text string) []string {
+// withHash adds a hash of text to the list. The text itself is not stored, because the name of a
+// variable may be a secret that was pasted by mistake.
+func withHash(list []string, text string) []string {
 	sum := sha256.Sum256([]byte(text))
-	if hash := hex.EncodeToString(sum[:6]); len(list) < maxTraits && !slices.Contains(list, hash) {
+	if hash := hex.EncodeToString(sum[:6]); len(list) < maxHashes && !slices.Contains(list, hash) {
 		return append(list, hash)
 	}
 	return list
@@ -126,7 +127,7 @@ func overlap(a, b []string) bool {
 	return slices.ContainsFunc(a, func(x string) bool { return slices.Contains(b, x) })
 }
 
-func sameSpan(a, b quota.Owner) bool { return a.Period == b.Period && a.Length == b.Length }
+func sameKindAndLength(a, b quota.Owner) bool { return a.Period == b.Period && a.Length == b.Length }
 
 // Successors finds for each earlier window the index of the one that continues it, or -1.
 // Keys decide before names, so that totals survive renames and swaps; names decide when the
@@ -157,10 +158,13 @@ func Successors(before, after []quota.Owner) []int {
 	return s.next
 }
 
+// succession is the state of Successors. next[i] == j exactly if from[j] contains before[i].
 type succession struct {
 	before, after []quota.Owner
-	next          []int           // by index in before
-	from          [][]quota.Owner // by index in after
+	// next has the index of the successor of each window in before, or -1.
+	next []int
+	// from has the predecessors of each window in after.
+	from [][]quota.Owner
 }
 
 func (s *succession) link(i, j int) { s.next[i], s.from[j] = j, append(s.from[j], s.before[i]) }
@@ -174,7 +178,7 @@ func (s *succession) linkBest(fits func(o quota.Owner, j int) bool) {
 			continue
 		}
 		for j, candidate := range s.after {
-			if sameSpan(o, candidate) && fits(o, j) {
+			if sameKindAndLength(o, candidate) && fits(o, j) {
 				pairs = append(pairs, pair{i, j, similarity(o, candidate)})
 			}
 		}

@@ -7,12 +7,13 @@ import (
 	"apiproxy.internal/shared/quota"
 )
 
-// recovered is the Source of what nodes know an account to have used elsewhere, beyond what the
-// records show. A negative portion cancels what the records have come to show as well.
+// recovered is the Source of a portion that only nodes have reported: usage under the account's
+// other names that no record shows. When a record comes to show it too, a negative portion cancels
+// the duplicate.
 const recovered = "recovered"
 
-// Repair takes in what a node knows from earlier leaders: the store may have been lost, or
-// replaced by an older one.
+// Repair raises the ledger's totals to what a node has learned from earlier leaders. That matters
+// if the store was lost, or restored from an older backup.
 func (l *Ledger) Repair(now time.Time, r quota.PeriodReport) {
 	r = r.Sane()
 	if r.Number > l.period.Number {
@@ -22,19 +23,19 @@ func (l *Ledger) Repair(now time.Time, r quota.PeriodReport) {
 	if r.Number != l.period.Number {
 		return
 	}
-	l.carry(now) // the node's figure includes it
-	if !l.knowsLess(r) {
+	l.carry(now) // The node's figure includes the other names too.
+	if !l.isOlderThan(r) {
 		return
 	}
 	before, p := l.used(), &l.period
 	if r.Total > l.others {
 		l.others = r.Total + max(l.claimed-min(l.released, p.Spare), 0)
-		p.Spare, l.claimed, l.released = 0, 0, 0 // a later leader had claimed it
-		if l.writing.count == 0 {                // else this one's totals are of another history
+		p.Spare, l.claimed, l.released = 0, 0, 0 // A later leader had claimed the spare units.
+		if l.writing.count == 0 {                // After a write of this ledger, the node's Spare belongs to another history.
 			p.Spare = min(r.Spare, r.Total)
 		}
 	}
-	if l.related == nil { // no other name counts for it
+	if l.related == nil { // The window has no other names.
 		r.Carried = p.Carried
 	}
 	more := r.Foreign - r.Carried - (p.Foreign - p.Carried)
@@ -46,8 +47,8 @@ func (l *Ledger) Repair(now time.Time, r quota.PeriodReport) {
 	l.addRecovered(now, max(r.Carried-p.Carried, before+min(more, 0)-l.used()))
 }
 
-// knowsLess reports whether a node's figures of this period are newer than the ledger's.
-func (l *Ledger) knowsLess(r quota.PeriodReport) bool {
+// isOlderThan reports whether a node's figures for this period are newer than the ledger's.
+func (l *Ledger) isOlderThan(r quota.PeriodReport) bool {
 	if r.Total > l.others || r.Corrected > l.period.Corrected {
 		return true
 	}
@@ -64,8 +65,8 @@ func (l *Ledger) addRecovered(now time.Time, used int64) {
 	}
 }
 
-// unexplained is how much of the account's total only nodes have reported.
-func (l *Ledger) unexplained(now time.Time) (used int64) {
+// recoveredUsage is how much of the account's total only nodes have reported.
+func (l *Ledger) recoveredUsage(now time.Time) (used int64) {
 	for _, other := range l.related {
 		for _, p := range other.period.Ownership.Portions {
 			if p.Source == recovered && p.Owner.Window == l.period.Ownership.Owner.Window && now.Before(other.period.End) {

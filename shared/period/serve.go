@@ -96,7 +96,7 @@ func (l *Ledger) serve() (missing int64) {
 			free = 0
 		}
 	}
-	l.standby.missing = missing
+	l.standby.shortfall = missing
 	return missing
 }
 
@@ -157,7 +157,7 @@ func (l *Ledger) answer(now time.Time, a *account) (quota.PeriodAnswer, bool) {
 	piece := l.piece(a)
 	x := quota.PeriodAnswer{
 		Number: l.period.Number, Granted: a.granted, Left: int64(l.period.End.Sub(a.heard)), Keep: piece + piece/2,
-		Rest:  max(l.reachable()+a.holder.stranded()+l.free+l.period.Spare+l.carried.held+l.held-max(a.has, 0), 0),
+		Rest:  max(l.reachable()+a.share.unrecallable()+l.free+l.period.Spare+l.carried.held+l.held-max(a.has, 0), 0),
 		Total: l.others + l.mine, Usual: l.params.Usual, Foreign: l.period.Foreign,
 		Carried: l.period.Carried, Corrected: l.period.Corrected,
 		Estimates: l.estimates + l.carried.estimates - a.estimates, Spare: l.period.Spare,
@@ -169,9 +169,9 @@ func (l *Ledger) answer(now time.Time, a *account) (quota.PeriodAnswer, bool) {
 		a.received != a.granted && now.Sub(a.answered) > lost
 	every, stamped := answerEvery, false
 	var promise quota.PromiseAnswer
-	if h := a.holder; h != nil {
+	if h := a.share; h != nil {
 		var urgent bool
-		promise, stamped, urgent = l.promise(now, h)
+		promise, stamped, urgent = l.promiseResponse(now, h)
 		if news = news || urgent; h.stored.Hold > 0 {
 			every = renewEvery
 		}
@@ -179,11 +179,11 @@ func (l *Ledger) answer(now time.Time, a *account) (quota.PeriodAnswer, bool) {
 	if !news && now.Sub(a.answered).Abs() < every {
 		return x, false
 	}
-	if a.holder != nil {
+	if a.share != nil {
 		x.Standby = new(promise)
 	}
 	if stamped {
-		l.stampAnswer(now, a.holder, x.Standby)
+		l.stampResponse(now, a.share, x.Standby)
 	}
 	a.told, a.answered = x, now
 	return x, true

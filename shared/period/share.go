@@ -7,18 +7,20 @@ import (
 	"apiproxy.internal/shared/quota"
 )
 
-// maxHolders bounds the promises of a window, which are stored with every reservation.
-const maxHolders = 256
+// maxStandbyShares bounds the promises of a window, because every write of the record stores them
+// all.
+const maxStandbyShares = 256
 
-// StandbyShare is what each of so many nodes is promised at the beginning of a period, in
-// thousandths of a unit. It is 0 if that would not pay for one usual request.
+// StandbyShare is what each node is promised at the beginning of a period, in thousandths of a
+// unit, if there are that many nodes. It is 0 if that would not pay for one usual request.
 func StandbyShare(w config.Window, nodes int) int64 {
 	p := Of(w)
-	return p.split(p.pool(p.Limit), nodes)
+	return p.split(p.promisable(p.Limit), nodes)
 }
 
-// WithoutStandby is how many of so many nodes serve nothing of a window, of any kind, while no
-// leader is available, because it is too small to give each one usual request.
+// WithoutStandby is the number of nodes, out of the given number, that get no standby share of a
+// window because the window is too small to give each node one usual request. The window may be of
+// any kind.
 func WithoutStandby(w config.Window, nodes int) int {
 	switch {
 	case nodes == 0 || w.OnDisconnect == config.DisconnectClosed:
@@ -31,12 +33,13 @@ func WithoutStandby(w config.Window, nodes int) int {
 	return 0
 }
 
-// pool is how much of what is left may be promised. The remainder serves requests without a recall.
-func (p Params) pool(left int64) int64 { return max(min(p.Standby, left-left/16), 0) }
+// promisable is how much of what is left may be promised. A sixteenth is kept back, so that
+// requests can be served without recalling a promise.
+func (p Params) promisable(left int64) int64 { return max(min(p.Standby, left-left/16), 0) }
 
-// split is one node's part of a pool, in whole usual requests.
-func (p Params) split(pool int64, nodes int) int64 {
-	share := pool / int64(min(max(nodes, 1), maxHolders))
+// split is one node's equal part of a total, rounded down to whole usual requests.
+func (p Params) split(total int64, nodes int) int64 {
+	share := total / int64(min(max(nodes, 1), maxStandbyShares))
 	return share - share%p.usual()
 }
 
@@ -47,36 +50,37 @@ func (p Params) usual() int64 {
 	return p.Usual
 }
 
-// pools are what the live nodes together should be promised, of this period and of coming ones.
-func (l *Ledger) pools(now time.Time) (current, next int64) {
+// targetTotals is what the live nodes together should be promised, of the current period and of
+// each later one.
+func (l *Ledger) targetTotals(now time.Time) (current, next int64) {
 	if l.retired {
 		return 0, 0
 	}
 	s, c := &l.standby, &l.carried.standby
-	current = l.params.pool(l.reachable() - (c.withheld - c.silent) - s.missing - c.missing - 2*l.most())
-	// Next is withheld of a period that begins before any leader knows what became of the node,
-	// so it is promised only when hold can reach that far.
+	current = l.params.promisable(l.reachable() - (c.withheld - c.silent) - s.shortfall - c.shortfall - 2*l.most())
+	// A promise for later periods is withheld from them before any leader knows what became of
+	// the node. So it is made only when the boundary is near enough to fall within Hold.
 	if l.period.End.Sub(now) <= time.Duration(l.params.Hold)+time.Minute {
-		next = l.params.pool(l.params.Limit - s.silentNext - c.next)
+		next = l.params.promisable(l.params.Limit - s.silentNext - c.withheldNext)
 	}
 	return current, next
 }
 
-// target is the promise that a holder should have.
-func (l *Ledger) target(now time.Time, h *holder) quota.Promise {
-	if l.retired || l.params.Standby == 0 || h.draining {
+// target is the promise that a node should have.
+func (l *Ledger) target(now time.Time, share *standbyShare) quota.Promise {
+	if l.retired || l.params.Standby == 0 || share.draining {
 		return quota.Promise{}
 	}
-	current, next := l.pools(now)
-	live := l.standby.live
-	return quota.Promise{Ceiling: h.drawn + l.params.split(current, live), Next: l.params.split(next, live), Hold: l.params.Hold}
+	current, next := l.targetTotals(now)
+	live := l.standby.liveShares
+	return quota.Promise{Ceiling: share.reserved + l.params.split(current, live), Next: l.params.split(next, live), Hold: l.params.Hold}
 }
 
-// terms adds to a promise the step of draws, and the numbers that advance will give to the coming
-// periods.
+// terms adds to a promise what the node needs in order to use it without a leader: how much to
+// reserve at a time, and the numbers that advance will give to the coming periods.
 func (l *Ledger) terms(p quota.Promise) *quota.PromiseTerms {
 	t := &quota.PromiseTerms{Promise: p, Limit: l.params.Limit}
-	t.Step = min(l.most()/int64(max(l.standby.live, 1))/unit*unit, mostPiece)
+	t.Step = min(l.most()/int64(max(l.standby.liveShares, 1))/unit*unit, mostPiece)
 	if p.Next == 0 {
 		return t
 	}
@@ -86,22 +90,22 @@ func (l *Ledger) terms(p quota.Promise) *quota.PromiseTerms {
 	t.First, t.Seconds, t.Count = max(number, l.period.Number+1), int64(length/time.Second), 1
 	more := int64(time.Duration(p.Hold) / length)
 	last, end := l.params.Rule(begin.Add(time.Duration(more) * length))
-	if last == t.First+more*t.Seconds && end.Unix() == last+t.Seconds { // else clocks are changed in between
+	if last == t.First+more*t.Seconds && end.Unix() == last+t.Seconds { // Otherwise the clocks change in between, and the periods differ in length.
 		t.Count += more
 	}
 	return t
 }
 
-func lower(a, b quota.Promise) quota.Promise {
+func minPromise(a, b quota.Promise) quota.Promise {
 	return quota.Promise{Ceiling: min(a.Ceiling, b.Ceiling), Next: min(a.Next, b.Next), Hold: min(a.Hold, b.Hold)}
 }
 
-func upper(a, b quota.Promise) quota.Promise {
+func maxPromise(a, b quota.Promise) quota.Promise {
 	return quota.Promise{Ceiling: max(a.Ceiling, b.Ceiling), Next: max(a.Next, b.Next), Hold: max(a.Hold, b.Hold)}
 }
 
-// rolled is a promise as it stands in a later period.
-func rolled(p quota.Promise) quota.Promise {
+// inLaterPeriod is what a promise amounts to once a boundary has passed.
+func inLaterPeriod(p quota.Promise) quota.Promise {
 	p.Ceiling = p.Next
 	return p
 }

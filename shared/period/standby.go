@@ -7,290 +7,418 @@ import (
 	"apiproxy.internal/shared/quota"
 )
 
-// The record withholds of the period whatever a node may draw without a leader. A ledger
+// This file is the leader's side of standby shares. A standby share is a part of a period that a
+// node may spend while it hears no leader. The leader grants it as a promise (quota.Promise), and
+// the stored record withholds that amount from all other nodes. To use the promise, the node
+// reserves units from it in a file on its own disk, and reports the sum when a leader is back.
 //
-//   - promises no more than the record withholds, and only after a write of its own that began
-//     when the node already obeyed it: from then on an earlier leader's compare-and-set fails;
-//   - withholds less only when the node has confirmed an answer that was sent after the ledger
-//     last saw another writer's record.
+// Two rules keep the record ahead of what the nodes may spend, even while two leaders are running:
+//
+//   - A ledger promises no more than the record withholds. It promises nothing until it has
+//     completed a write that began when the node was already following it. That write fences out
+//     earlier leaders: their compare-and-set fails, so they cannot lower the node's entry.
+//   - A ledger withholds less only when the node has confirmed a response that was sent after the
+//     ledger last saw a record of another writer.
+//
+// A stamp is a number that grows with each response. A node confirms a response by repeating its
+// stamp in a report.
 
-// Lead is how long a leader may go on promising after another has taken over.
+// Lead is how long a deposed leader may go on making promises after another has taken over.
 const Lead = 15 * time.Second
 
-// promised is what the holders of a window have together.
-type promised struct {
-	withheld, next     int64 // of this period and not drawn; of each coming one
-	silent, silentNext int64 // of that, what cannot be recalled
-	missing            int64 // what waiting requests lack
+// promiseTotals are sums over the standby shares of a window, in thousandths of a unit.
+type promiseTotals struct {
+	// withheld is what the nodes may still reserve of the current period. withheldNext is what
+	// they may reserve of each later period.
+	withheld, withheldNext int64
+	// silent and silentNext are the parts of those two sums that belong to silent nodes. The
+	// leader cannot recall them, because a silent node may be spending them.
+	silent, silentNext int64
+	// shortfall is what the next write has to reserve for waiting requests. Ledger.serve sets it.
+	shortfall int64
 }
 
-// add counts the promises of another name, whose period may be over.
-func (p *promised) add(other promised, over bool) {
+// add adds the totals of a ledger that counts for the same window under another name. If that
+// ledger's period is over, its promises for later periods are the ones that apply now.
+func (p *promiseTotals) add(other promiseTotals, over bool) {
 	if over {
-		other.withheld, other.silent, other.missing = other.next, other.silentNext, 0
+		other.withheld = other.withheldNext
+		other.silent = other.silentNext
+		other.shortfall = 0
 	}
-	p.withheld, p.silent, p.missing = p.withheld+other.withheld, p.silent+other.silent, p.missing+other.missing
-	p.next, p.silentNext = p.next+other.next, p.silentNext+other.silentNext
+	p.withheld += other.withheld
+	p.withheldNext += other.withheldNext
+	p.silent += other.silent
+	p.silentNext += other.silentNext
+	p.shortfall += other.shortfall
 }
 
-// standby is what a ledger knows of promises.
-type standby struct {
-	promised
-	holders   []*holder
-	uncounted int64     // drawn, and not yet in the reserved sum
-	live      int       // holders that can be recalled from
-	stamp     int64     // the newest
-	other     time.Time // when another writer was last known to lead; zero = just now
-	planned   time.Time // zero = something has changed since
-	recalling bool      // a reservation waits for confirmations
-	recalled  time.Time
+// standbyState is what a ledger knows about the standby shares of its window.
+//
+// The totals (except shortfall), uncounted and liveShares are derived from shares. Code that
+// changes a share in a way that affects them calls updateTotals afterwards.
+type standbyState struct {
+	promiseTotals
+	// shares has at most one element for each pair of a node and a file.
+	shares []*standbyShare
+	// uncounted is what nodes have reserved from their shares and the record's Reserved does not
+	// include yet. The next write adds it.
+	uncounted int64
+	// liveShares is the number of shares that are not ended, silent or draining. New promises are
+	// divided evenly among them.
+	liveShares int
+	// lastStamp is the newest stamp that this ledger has sent to any node.
+	lastStamp int64
+	// otherWriterAt is when another leader was last known to be active: when this ledger began,
+	// or last found a record of another writer. Zero means just now; reviewShares sets the time.
+	otherWriterAt time.Time
+	// plannedAt is when planPromises last ran. It is zero if a share has changed since.
+	plannedAt time.Time
+	// recalling is true while a write cannot reserve all that it should, because the units are
+	// promised to nodes that have not confirmed a smaller promise yet.
+	recalling bool
+	// recalledAt is when the nodes were last asked for that confirmation.
+	recalledAt time.Time
 }
 
-// holder is the file in which a node records its draws.
-type holder struct {
-	node, name string
-	account    *account // of its newest process; nil = none was heard
+// standbyShare is the leader's view of one node's standby share. The share belongs to the file in
+// which the node records what it reserves, and not to the process. A restarted node therefore
+// continues its share, and a node that has lost its file gets a new one.
+//
+// The store, the leader and the node learn of a change at different times, so there are five
+// versions of the promise. The following always holds. Promises are compared field by field.
+//
+//  1. The ledger withholds the largest of stored, writing and unrecorded, less what the node has
+//     reserved already. Whether or not the write in progress succeeds, no unit that the node may
+//     use is handed to another node.
+//  2. A promise is sent only while fenced is true. At that moment sent <= stored, and if a write
+//     is in progress also sent <= writing. The disk is thus always ahead of the node.
+//  3. The node holds at most upperBound(). Once it has confirmed the last response that raised its
+//     promise, that is min(confirmed, stored), because all later responses carry the same promise
+//     or a smaller one. Until then it is max(stored, unrecorded).
+//  4. A write never lowers the entry below upperBound(), except by parts that the node cannot use
+//     any more. To take units back, the leader therefore lowers sent first, then the node lowers
+//     confirmed, and only then do writing and stored follow. To give more, the order is writing,
+//     stored, sent, confirmed.
+//  5. unrecorded is cleared as soon as the store returns a record that covers it.
+//  6. counted <= reserved. Within a period both only grow, and at a boundary both return to 0.
+type standbyShare struct {
+	// node and fileID identify the share. fileID is quota.PromiseReport.Holder.
+	node, fileID string
+	// account belongs to the newest process that has reported with this file. It is nil if the
+	// share is known only from the record.
+	account *account
 
-	stored  quota.Promise // what the record withholds
-	sending quota.Promise // and will after the write under way
-	claimed quota.Promise // what the node may have although the record does not show it
-	said    quota.Promise // by its newest report
-	offered quota.Promise // the newest that was sent
-	drawn   int64
-	counted int64 // the part of drawn that is in the reserved sum
-	told    int64 // counted, as last sent
+	// stored is the node's entry in the record that the store last returned.
+	stored quota.Promise
+	// writing is the node's entry in the write in progress. It is zero between writes.
+	writing quota.Promise
+	// unrecorded is a promise that the node may hold although the record does not show it: the
+	// store was lost or rolled back, or an older release has dropped the entry. The next write
+	// puts it back.
+	unrecorded quota.Promise
+	// confirmed is the promise that the node held when it reported confirmedStamp.
+	confirmed quota.Promise
+	// sent is the newest promise that this ledger has sent to the node's current process.
+	sent quota.Promise
 
-	first  int64 // the first stamp since another writer was seen; 0 = none
-	raised int64 // no promise has grown after this stamp; 0 = none was sent
-	echo   int64 // the newest stamp that the node has confirmed
+	// reserved is what the node is known to have reserved from its share in this period. It also
+	// includes the rest of a promise that reviewShares has written off.
+	reserved int64
+	// counted is the part of reserved that the record's Reserved includes.
+	counted int64
+	// countedSent is the value of counted in the last stamped response.
+	countedSent int64
 
-	fencing, fenced bool // a write that allows promises is under way; has succeeded
-	ended           bool // its process has ended, and left no promise to the next
-	silent          bool
-	draining        bool      // see Draining
-	abandoned       bool      // its node is not expected back with this file
-	seen, renewed   time.Time // the last confirmation, and the last promise
+	// firstStamp is the first stamp that the node was sent since the ledger last saw another
+	// writer's record. It is 0 if none was sent.
+	firstStamp int64
+	// raisedStamp is the stamp of the last response that raised the promise, or that carried the
+	// first one. It is 0 if no promise was sent, or none since a write did not succeed.
+	raisedStamp int64
+	// confirmedStamp is the newest stamp that the node has repeated in a report.
+	confirmedStamp int64
+
+	// fencing is true while a write is in progress that began when the node was following this
+	// ledger. fenced is true once such a write has succeeded, and until a write does not succeed
+	// or another writer's record appears.
+	fencing, fenced bool
+	// ended is true if the node's process has ended and left no promise in its file.
+	ended bool
+	// silent is true if the node has confirmed nothing for 2 s, or if its current process has not
+	// reported with this file. The node may then be using its share.
+	silent bool
+	// draining is true while the node should have no promise. See Ledger.Draining.
+	draining bool
+	// abandoned is true if the node is not expected to return with this file. See Ledger.Expect.
+	abandoned bool
+	// confirmedAt is when the node last confirmed a stamp, or had none to confirm. Silence is
+	// measured from it. promisedAt is when the node was last sent a promise or reported an
+	// unrecorded one. Expiry is measured from it.
+	confirmedAt, promisedAt time.Time
 }
 
-// current reports whether the node is known to obey this ledger rather than another writer.
-func (h *holder) current() bool { return h.first != 0 && h.echo >= h.first }
+// followsThisLedger reports whether the node has confirmed a response that was sent after the
+// ledger last saw another writer's record.
+func (share *standbyShare) followsThisLedger() bool {
+	return share.firstStamp != 0 && share.confirmedStamp >= share.firstStamp
+}
 
-// bound is the most that the node may have.
-func (h *holder) bound() quota.Promise {
+// upperBound is the largest promise that the node may hold.
+func (share *standbyShare) upperBound() quota.Promise {
 	switch {
-	case h.ended:
+	case share.ended:
 		return quota.Promise{}
-	case h.raised != 0 && h.echo >= h.raised: // promises that are under way are smaller
-		return lower(h.said, h.stored)
+	case share.raisedStamp != 0 && share.confirmedStamp >= share.raisedStamp: // No response that is still in transit has a larger promise.
+		return minPromise(share.confirmed, share.stored)
 	}
-	return upper(h.stored, h.claimed)
+	return maxPromise(share.stored, share.unrecorded)
 }
 
-// stranded is what a silent holder can draw itself, though no other node can have it. h may be nil.
-func (h *holder) stranded() int64 {
-	if h == nil || !h.silent || h.ended {
+// unrecallable is what a silent node may still reserve from its share. It is available to that
+// node, but to no other. share may be nil.
+func (share *standbyShare) unrecallable() int64 {
+	if share == nil || !share.silent || share.ended {
 		return 0
 	}
-	return max(h.stored.Ceiling-h.drawn, 0)
+	return max(share.stored.Ceiling-share.reserved, 0)
 }
 
-func (s *standby) find(node, name string) *holder {
-	for _, h := range s.holders {
-		if h.node == node && h.name == name {
-			return h
+func (s *standbyState) findOrAdd(node, fileID string) *standbyShare {
+	for _, share := range s.shares {
+		if share.node == node && share.fileID == fileID {
+			return share
 		}
 	}
-	h := &holder{node: node, name: name}
-	s.holders = append(s.holders, h)
-	return h
+	share := &standbyShare{node: node, fileID: fileID}
+	s.shares = append(s.shares, share)
+	return share
 }
 
-// sum brings the sums up to date, and has the next Write look at the holders.
-func (s *standby) sum() {
-	s.promised, s.uncounted, s.live, s.planned = promised{missing: s.missing}, 0, 0, time.Time{}
-	for _, h := range s.holders {
-		p := upper(upper(h.stored, h.sending), h.claimed)
-		left := max(p.Ceiling-h.drawn, 0)
-		s.withheld, s.next, s.uncounted = s.withheld+left, s.next+p.Next, s.uncounted+h.drawn-h.counted
+// updateTotals recomputes what is derived from the shares, and makes the next Write plan the
+// promises again.
+func (s *standbyState) updateTotals() {
+	s.promiseTotals = promiseTotals{shortfall: s.shortfall}
+	s.uncounted, s.liveShares = 0, 0
+	s.plannedAt = time.Time{}
+	for _, share := range s.shares {
+		p := maxPromise(maxPromise(share.stored, share.writing), share.unrecorded)
+		left := max(p.Ceiling-share.reserved, 0)
+		s.withheld += left
+		s.withheldNext += p.Next
+		s.uncounted += share.reserved - share.counted
 		switch {
-		case h.ended:
-		case h.silent:
-			s.silent, s.silentNext = s.silent+left, s.silentNext+p.Next
-		case !h.draining:
-			s.live++
+		case share.ended:
+		case share.silent:
+			s.silent += left
+			s.silentNext += p.Next
+		case !share.draining:
+			s.liveShares++
 		}
 	}
 }
 
-// roll begins a later period.
-func (s *standby) roll() {
-	for _, h := range s.holders {
-		h.stored, h.sending, h.claimed = rolled(h.stored), rolled(h.sending), rolled(h.claimed)
-		h.said, h.offered = rolled(h.said), rolled(h.offered)
-		h.drawn, h.counted = 0, 0
+// beginPeriod moves all shares to a later period, in which nothing is reserved yet.
+func (s *standbyState) beginPeriod() {
+	for _, share := range s.shares {
+		share.stored = inLaterPeriod(share.stored)
+		share.writing = inLaterPeriod(share.writing)
+		share.unrecorded = inLaterPeriod(share.unrecorded)
+		share.confirmed = inLaterPeriod(share.confirmed)
+		share.sent = inLaterPeriod(share.sent)
+		share.reserved, share.counted = 0, 0
 	}
-	s.sum()
+	s.updateTotals()
 }
 
-// load takes in the entries of a record, which is of this period or an earlier one.
-func (s *standby) load(r quota.PeriodRecord, number int64) {
-	for _, h := range s.holders {
-		h.stored, h.sending = quota.Promise{}, quota.Promise{}
+// load replaces the stored promises by the entries of a record. number is the current period; the
+// record is of that period or an earlier one.
+func (s *standbyState) load(r quota.PeriodRecord, number int64) {
+	for _, share := range s.shares {
+		share.stored, share.writing = quota.Promise{}, quota.Promise{}
 	}
 	if r.Promises != nil {
 		for _, e := range *r.Promises {
 			if r.Number < number {
-				e.Promise, e.Drawn = rolled(e.Promise), 0
+				e.Promise, e.Drawn = inLaterPeriod(e.Promise), 0
 			}
-			h := s.find(e.Node, e.Holder)
-			h.stored, h.counted = e.Sane(), max(h.counted, min(e.Drawn, quota.MaxTotal))
-			h.drawn = max(h.drawn, h.counted)
+			share := s.findOrAdd(e.Node, e.Holder)
+			share.stored = e.Sane()
+			share.counted = max(share.counted, min(e.Drawn, quota.MaxTotal))
+			share.reserved = max(share.reserved, share.counted)
 		}
 	}
-	for _, h := range s.holders {
-		if upper(h.stored, h.claimed) == h.stored {
-			h.claimed = quota.Promise{}
+	for _, share := range s.shares {
+		if maxPromise(share.stored, share.unrecorded) == share.stored {
+			share.unrecorded = quota.Promise{}
 		}
 	}
-	s.sum()
+	s.updateTotals()
 }
 
-// hearPromise takes in what a report says of the node's standby share.
-func (l *Ledger) hearPromise(now time.Time, a *account, obeys bool, report quota.PeriodReport) {
+// applyPromiseReport applies what a report says about the node's standby share. obeys is true if
+// the node follows this ledger's leader.
+func (l *Ledger) applyPromiseReport(now time.Time, a *account, obeys bool, report quota.PeriodReport) {
 	s := &l.standby
 	if report.Standby == nil {
 		return
 	}
 	r := report.Standby.Sane()
 	if report.Number < l.period.Number {
-		r.Promise, r.Drawn, r.Counted = rolled(r.Promise), 0, 0
+		r.Promise, r.Drawn, r.Counted = inLaterPeriod(r.Promise), 0, 0
 	}
-	h, changed := a.holder, false
-	if h == nil {
-		h, changed = s.find(a.node, r.Holder), true
-		*h = holder{node: h.node, name: h.name, account: a, seen: now, renewed: h.renewed,
-			stored: h.stored, sending: h.sending, claimed: h.claimed, drawn: h.drawn, counted: h.counted}
-		a.holder = h
+	share, changed := a.share, false
+	if share == nil {
+		// This is the first report of a process. What was exchanged with the previous process is
+		// forgotten, but what the record withholds and the file has reserved remains.
+		share = s.findOrAdd(a.node, r.Holder)
+		changed = true
+		*share = standbyShare{node: share.node, fileID: share.fileID, account: a, confirmedAt: now, promisedAt: share.promisedAt,
+			stored: share.stored, writing: share.writing, unrecorded: share.unrecorded, reserved: share.reserved, counted: share.counted}
+		a.share = share
 	}
-	if r.Drawn > h.drawn || r.Counted > h.counted {
-		h.drawn, h.counted, changed = max(h.drawn, r.Drawn), max(h.counted, r.Counted), true
+	if r.Drawn > share.reserved || r.Counted > share.counted {
+		share.reserved = max(share.reserved, r.Drawn)
+		share.counted = max(share.counted, r.Counted)
+		changed = true
 	}
-	if known := upper(h.stored, h.claimed); h.raised == 0 && upper(known, r.Promise) != known { // the store has lost it
-		h.claimed, h.renewed, changed = upper(h.claimed, r.Promise), now, true
+	if known := maxPromise(share.stored, share.unrecorded); share.raisedStamp == 0 && maxPromise(known, r.Promise) != known {
+		// The node holds more than the record shows, so the store has lost a write.
+		share.unrecorded = maxPromise(share.unrecorded, r.Promise)
+		share.promisedAt = now
+		changed = true
 	}
-	if obeys && r.Stamp > h.echo && r.Stamp <= s.stamp {
-		changed = changed || h.silent || !h.current() || h.draining && r.Promise != h.said
-		h.echo, h.said, h.seen, h.silent = r.Stamp, r.Promise, now, false
+	if obeys && r.Stamp > share.confirmedStamp && r.Stamp <= s.lastStamp {
+		changed = changed || share.silent || !share.followsThisLedger() || share.draining && r.Promise != share.confirmed
+		share.confirmedStamp = r.Stamp
+		share.confirmed = r.Promise
+		share.confirmedAt = now
+		share.silent = false
 	} else if !l.open {
-		h.seen = now
+		share.confirmedAt = now
 	}
 	if changed {
-		s.sum()
+		s.updateTotals()
 	}
 }
 
-// Draining says whether a node is out of service. Its promise is recalled then, so that it forfeits
-// nothing if it stops when no leader can hear its goodbye.
+// Draining says whether a node is going out of service. Its promise is then recalled, so that no
+// units are lost if it stops while no leader can receive its last report.
 func (l *Ledger) Draining(node string, draining bool) {
-	if a := l.accounts[node]; a != nil && a.holder != nil && a.holder.draining != draining {
-		a.holder.draining = draining
-		l.standby.sum()
+	if a := l.accounts[node]; a != nil && a.share != nil && a.share.draining != draining {
+		a.share.draining = draining
+		l.standby.updateTotals()
 	}
 }
 
-// Dead says that the death of a node's process is proven. If that is before it could have begun
-// to draw, its promise is free.
+// Dead says that a node's process is proven to have ended. A node uses its promise only after
+// quota.StandbyAfter without a response. If it died sooner, it has reserved nothing more, and its
+// promise is free for other nodes.
 func (l *Ledger) Dead(now time.Time, node string) {
 	a := l.accounts[node]
-	if a == nil || a.holder == nil {
+	if a == nil || a.share == nil {
 		return
 	}
-	if since := now.UnixNano() - a.holder.echo; since >= 0 && quota.Stretch(since) < quota.StandbyAfter {
-		l.release(a.holder)
+	if since := now.UnixNano() - a.share.confirmedStamp; since >= 0 && quota.Stretch(since) < quota.StandbyAfter {
+		l.endShare(a.share)
 	}
 }
 
-func (l *Ledger) release(h *holder) {
-	if h.current() {
-		h.ended = true
-		l.standby.sum()
+// endShare frees the promise of a process that has ended. It does nothing if the node may have held
+// a promise from another leader.
+func (l *Ledger) endShare(share *standbyShare) {
+	if share.followsThisLedger() {
+		share.ended = true
+		l.standby.updateTotals()
 	}
 }
 
-// Expect says which nodes may come back. What the others were promised counts as used once
-// their promises have expired, as does that of a node that is back without its file.
+// Expect says which nodes may come back. What the other nodes were promised counts as used once
+// their promises have expired. The same holds for a node that has come back without its file.
 func (l *Ledger) Expect(expected func(node string) bool) {
-	for _, h := range l.standby.holders {
-		a := l.accounts[h.node]
-		h.abandoned = !expected(h.node) || a != nil && a.holder != h
+	for _, share := range l.standby.shares {
+		a := l.accounts[share.node]
+		share.abandoned = !expected(share.node) || a != nil && a.share != share
 	}
 }
 
-// stuck is after what time without a successful write the nodes are left to their promises.
-const stuck = 250 * time.Millisecond
+// storeTimeout is how long writes may hang or fail before responses lose their stamps. Nodes then
+// begin to use their standby shares, as they do without a leader.
+const storeTimeout = 250 * time.Millisecond
 
-// promise is the standby part of an answer, without its stamp, and whether it cannot wait.
-func (l *Ledger) promise(now time.Time, h *holder) (x quota.PromiseAnswer, stamped, news bool) {
-	x.Counted = h.counted
-	if since := l.writing.since; l.closed || h.ended || !since.IsZero() && now.Sub(since) > stuck {
-		h.seen = now // it has nothing to confirm
-		return x, false, false
+// promiseResponse builds the standby part of a response. stamped says that stampResponse has to
+// complete it if it is sent. urgent says that it should be sent now, and not with the next regular
+// response.
+func (l *Ledger) promiseResponse(now time.Time, share *standbyShare) (response quota.PromiseAnswer, stamped, urgent bool) {
+	response.Counted = share.counted
+	if since := l.writing.since; l.closed || share.ended || !since.IsZero() && now.Sub(since) > storeTimeout {
+		share.confirmedAt = now // A node that gets no stamp cannot confirm one, so it is not silent.
+		return response, false, false
 	}
-	news = h.first == 0 || h.counted != h.told
-	if !h.fenced {
-		return x, true, news
+	urgent = share.firstStamp == 0 || share.counted != share.countedSent
+	if !share.fenced {
+		return response, true, urgent
 	}
-	p := lower(l.target(now, h), h.stored)
+	p := minPromise(l.target(now, share), share.stored)
 	if l.writing.busy {
-		p = lower(p, h.sending)
+		p = minPromise(p, share.writing)
 	}
-	x.Terms = &quota.PromiseTerms{Promise: p}
-	x.Recall = (h.draining || l.standby.recalling || l.carried.standby.missing > 0) && p.Ceiling < h.bound().Ceiling
-	recall := x.Recall && (p.Ceiling < h.offered.Ceiling || now.Sub(h.account.answered) > lost)
-	return x, true, news || recall || h.raised == 0 || p.Ceiling-h.drawn > 2*(h.offered.Ceiling-h.drawn) && p.Ceiling > h.drawn
+	response.Terms = &quota.PromiseTerms{Promise: p}
+	response.Recall = (share.draining || l.standby.recalling || l.carried.standby.shortfall > 0) && p.Ceiling < share.upperBound().Ceiling
+	recall := response.Recall && (p.Ceiling < share.sent.Ceiling || now.Sub(share.account.answered) > lost)
+	doubled := p.Ceiling-share.reserved > 2*(share.sent.Ceiling-share.reserved) && p.Ceiling > share.reserved
+	return response, true, urgent || recall || share.raisedStamp == 0 || doubled
 }
 
-// stampAnswer completes an answer that is sent.
-func (l *Ledger) stampAnswer(now time.Time, h *holder, x *quota.PromiseAnswer) {
+// stampResponse completes a response that is about to be sent, and records what it contains.
+func (l *Ledger) stampResponse(now time.Time, share *standbyShare, response *quota.PromiseAnswer) {
 	s := &l.standby
-	s.stamp = max(s.stamp+1, now.UnixNano())
-	x.Stamp, h.told = s.stamp, x.Counted
-	if h.first == 0 {
-		h.first = s.stamp
+	s.lastStamp = max(s.lastStamp+1, now.UnixNano())
+	response.Stamp = s.lastStamp
+	share.countedSent = response.Counted
+	if share.firstStamp == 0 {
+		share.firstStamp = s.lastStamp
 	}
-	if x.Terms == nil {
+	if response.Terms == nil {
 		return
 	}
-	p := x.Terms.Promise
-	if h.raised == 0 || upper(p, h.offered) != h.offered {
-		h.raised = s.stamp
+	p := response.Terms.Promise
+	if share.raisedStamp == 0 || maxPromise(p, share.sent) != share.sent {
+		share.raisedStamp = s.lastStamp
 	}
-	x.Terms, h.offered, h.renewed = l.terms(p), p, now
+	response.Terms = l.terms(p)
+	share.sent = p
+	share.promisedAt = now
 }
 
-// storedPromises takes in the record that the store has after a write was tried.
-func (l *Ledger) storedPromises(found quota.PeriodRecord, ours, foreign, outdated bool) {
+// applyStoredPromises applies the record that the store holds after a write was tried. ours says
+// that the record is the one that this ledger wrote, and otherWriter that another process has
+// written a new one. outdated says that the record may lack promises that nodes still hold.
+func (l *Ledger) applyStoredPromises(found quota.PeriodRecord, ours, otherWriter, outdated bool) {
 	s := &l.standby
-	for _, h := range s.holders {
+	for _, share := range s.shares {
 		if outdated {
-			h.claimed = upper(h.claimed, h.stored)
+			share.unrecorded = maxPromise(share.unrecorded, share.stored)
 		}
-		h.fenced, h.fencing = ours && (h.fenced || h.fencing), false
-		if !ours { // the write may still land, with smaller entries
-			h.raised = 0
+		share.fenced = ours && (share.fenced || share.fencing)
+		share.fencing = false
+		if !ours { // The write may still take effect, with smaller entries.
+			share.raisedStamp = 0
 		}
-		if foreign {
-			h.first, h.ended = 0, false
+		if otherWriter {
+			share.firstStamp, share.ended = 0, false
 		}
 	}
-	if foreign {
-		s.other = time.Time{}
+	if otherWriter {
+		s.otherWriterAt = time.Time{}
 	}
 	s.load(found, l.period.Number)
-	s.holders = slices.DeleteFunc(s.holders, func(h *holder) bool {
-		return h.abandoned && h.stored == quota.Promise{} && h.claimed == quota.Promise{} && h.drawn == h.counted && l.accounts[h.node].lacks(h)
+	s.shares = slices.DeleteFunc(s.shares, func(share *standbyShare) bool {
+		empty := share.stored == quota.Promise{} && share.unrecorded == quota.Promise{} && share.reserved == share.counted
+		return share.abandoned && empty && l.accounts[share.node].lacksShare(share)
 	})
-	s.sum()
+	s.updateTotals()
 }
 
-func (a *account) lacks(h *holder) bool { return a == nil || a.holder != h }
+// lacksShare reports whether the node's current process does not use the share. a may be nil.
+func (a *account) lacksShare(share *standbyShare) bool { return a == nil || a.share != share }

@@ -25,7 +25,7 @@ func promisedModel(t *testing.T) (m *model, a, b *part) {
 	return m, a, b
 }
 
-// exchange is one report of a node, and all answers to it.
+// exchange is one report of a node, and all responses to it.
 func (m *model) exchange(leader int, n *part) {
 	m.report(n, leader)
 	m.news(leader)
@@ -47,7 +47,7 @@ func (m *model) settle(leader int, nodes ...*part) {
 	}
 }
 
-// spendAll has one node ask a leader for everything, and another draw everything.
+// spendAll has one node ask a leader for everything, and another reserve its whole standby share.
 func (m *model) spendAll(t *testing.T, leader int, led, cut *part) {
 	t.Helper()
 	for range standbyLimit / (5 * unit) {
@@ -146,7 +146,7 @@ func TestPromiseUnderAFormerName(t *testing.T) {
 	}
 }
 
-// An operator's figure includes what a vanished node may have drawn, so that is not added later.
+// An operator's figure includes what a vanished node may have reserved, so that is not added later.
 func TestCorrectionEndsExpiredPromises(t *testing.T) {
 	m, a, b := promisedModel(t)
 	m.params.Rule = func(time.Time) (int64, time.Time) { return a.number, time.Unix(a.number+86_400, 0) }

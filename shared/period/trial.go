@@ -6,14 +6,24 @@ import (
 	"apiproxy.internal/shared/quota"
 )
 
-// trial keeps a window half-open that is spent only by a provider's counters. One response may
-// be wrong, and without another request nothing would ever correct it.
+// trial lets one request through from time to time when only the provider's counters say that the
+// window is spent, as a half-open circuit breaker does. A response may be wrong, and without
+// another request nothing would ever correct it.
+//
+// A trial is either scheduled (at is set) or waits for its request (allowance is above 0).
 type trial struct {
-	at        time.Time // of the next one; zero = none is scheduled
-	count     int
-	allowance int64 // what may be spent beyond the counters' figure; our own count keeps the limit
-	spent     int64 // when the allowance was given
-	probed    bool  // a usage probe has told the figure, and will tell it again for free
+	// at is when the next trial is due. It is zero if none is scheduled.
+	at time.Time
+	// count is the number of trials so far. The interval between them grows with it.
+	count int
+	// allowance is what may be spent beyond the provider's figure. The cluster's own count still
+	// stays within the limit.
+	allowance int64
+	// spent is Ledger.spent at the time when the allowance was given.
+	spent int64
+	// probed is true if the figure came from a usage probe. The next probe corrects it at no
+	// cost, so no trial is needed.
+	probed bool
 }
 
 // reviewTrial schedules trials, and frees the cost of one request when one is due.
@@ -23,7 +33,7 @@ func (l *Ledger) reviewTrial(now time.Time) {
 	switch {
 	case missing <= 0, missing > l.period.Counted+l.carried.counted, t.probed, l.retired:
 		*t = trial{probed: t.probed}
-	case t.allowance > 0 && l.spent() <= t.spent: // no request has come yet
+	case t.allowance > 0 && l.spent() <= t.spent: // No request has used the allowance yet.
 		t.allowance = missing
 	case t.at.IsZero():
 		t.at, t.allowance = now.Add(quota.TrialInterval(t.count)), 0

@@ -50,7 +50,7 @@ func (l *Ledger) Write(now time.Time) (r quota.PeriodRecord, seq uint64, ok bool
 		w.claim = min(l.period.Spare, need+max(l.standby.withheld+l.carried.standby.withheld-l.rest(), 0))
 	}
 	amount := max(min(need-w.claim, l.reachable()), 0)
-	if amount+w.claim == 0 && !news && !s.recalling && w.since.IsZero() && now.Sub(s.planned).Abs() < planEvery {
+	if amount+w.claim == 0 && !news && !s.recalling && w.since.IsZero() && now.Sub(s.plannedAt).Abs() < planEvery {
 		return r, 0, false
 	}
 	plan := l.planPromises(now, amount)
@@ -126,7 +126,7 @@ func (l *Ledger) Stored(now time.Time, found quota.PeriodRecord, seq uint64) {
 		l.period = found
 		l.period.Promises = nil
 	}
-	l.storedPromises(found, ours, foreign, outdated)
+	l.applyStoredPromises(found, ours, foreign, outdated)
 	if found.Number == l.period.Number {
 		if ours {
 			claimed := min(w.claim, l.period.Spare) // Repair may have voided it
@@ -162,7 +162,7 @@ func (l *Ledger) Stored(now time.Time, found quota.PeriodRecord, seq uint64) {
 func (l *Ledger) SetUsed(now time.Time, used int64) {
 	l.advance(now)
 	if l.open {
-		l.reviewHolders(now, true) // the figure includes whatever was drawn from expired promises
+		l.reviewShares(now, true) // the figure includes whatever was drawn from expired promises
 	}
 	more := used - l.used() + l.carried.held
 	l.period.Counted = -l.carried.counted // no counter takes an operator's figure back

@@ -20,67 +20,97 @@ const (
 	Unpaced = -1
 )
 
-// Shape describes a limit to a Divider.
+// Shape describes a limit to a Divider. Amounts are in micro-tokens.
 type Shape struct {
-	Rate     int64 `json:"r"`           // micro-tokens per second, on average
-	Capacity int64 `json:"c"`           // micro-tokens
-	Usual    int64 `json:"u"`           // the cost of a request
-	Window   int64 `json:"w,omitempty"` // the length of a sliding window or a period; 0 = a bucket
-	Resets   bool  `json:"p,omitempty"` // it is a period
+	// Rate is what the limit allows per second, on average.
+	Rate int64 `json:"r"`
+	// Capacity is the most that the limit allows at once.
+	Capacity int64 `json:"c"`
+	// Usual is the cost of a typical request.
+	Usual int64 `json:"u"`
+	// Window is the length of a sliding window or a period. It is 0 for a bucket.
+	Window int64 `json:"w,omitempty"`
+	// Resets is true for a period.
+	Resets bool `json:"p,omitempty"`
 }
 
 // Flow is one caller's demand at one node, in micro-tokens.
 type Flow struct {
-	Caller  string `json:"c"`
-	Rank    int    `json:"k,omitempty"` // a higher one is served first
-	Offered int64  `json:"o,omitempty"` // since the last report
-	Backlog int64  `json:"b,omitempty"` // waiting
+	Caller string `json:"c"`
+	// Rank is the caller's priority. A higher rank is served first.
+	Rank int `json:"k,omitempty"`
+	// Offered is the cost of the caller's requests since the last report, served or not.
+	Offered int64 `json:"o,omitempty"`
+	// Backlog is the cost of its waiting requests.
+	Backlog int64 `json:"b,omitempty"`
 }
 
-// Contention is what a node reports of a limit that refuses, there or elsewhere.
+// Contention is what a node reports about a limit that refuses requests, at this node or another.
 type Contention struct {
-	Shape    Shape  `json:"s"`
-	Flows    []Flow `json:"f,omitempty"`
-	Refusing bool   `json:"x,omitempty"` // since the last report
-	Queued   int64  `json:"q,omitempty"` // the cost of waiting requests that are not held back
+	Shape Shape  `json:"s"`
+	Flows []Flow `json:"f,omitempty"`
+	// Refusing is true if the node has refused or delayed a request since the last report.
+	Refusing bool `json:"x,omitempty"`
+	// Queued is the cost of the requests that wait for the limit itself, and not for their
+	// caller's pace.
+	Queued int64 `json:"q,omitempty"`
 }
 
-// Division tells a node whom to pace. The zero value ends all pacing.
+// Division tells a node which callers to pace. The zero value ends all pacing.
 type Division struct {
+	// Active is true while callers compete.
 	Active bool `json:"a,omitempty"`
-	// Rates are in micro-tokens per second at that node. Other callers go first, unless their
-	// rank is below Floor: nothing is left for those.
+	// Rates has the rate of each paced caller at this node, in micro-tokens per second.
 	Rates map[string]int64 `json:"r,omitempty"`
-	Floor int              `json:"f,omitempty"`
-	Burst int64            `json:"b,omitempty"` // for how long a paced caller may save up
+	// Floor is the lowest rank for which anything is left. A caller that Rates does not list is
+	// served first if it has at least that rank, and gets nothing otherwise.
+	Floor int `json:"f,omitempty"`
+	// Burst is for how many nanoseconds a paced caller may save up its rate.
+	Burst int64 `json:"b,omitempty"`
 }
 
 // Divider shares one limit among callers: by rank, and within a rank max-min fairly. The zero
-// value is ready. Not safe for simultaneous use.
+// value is ready. It is not safe for concurrent use.
 type Divider struct {
-	shape   Shape
-	nodes   map[string]*nodeFlows
-	flows   int
-	until   int64 // the end of the contention
-	divided int64 // the time of the last division
-	floor   int
+	// shape is the limit as the newest report describes it.
+	shape Shape
+	nodes map[string]*nodeFlows
+	// flows is the number of flows in all nodes. It is at most MaxFlows.
+	flows int
+	// contendedUntil is when pacing ends, unless a node reports another refusal.
+	contendedUntil int64
+	// dividedAt is when the rates were last computed. Report moves it back to have them computed
+	// again at once.
+	dividedAt int64
+	// floor is Division.Floor as of that time.
+	floor int
 }
 
+// nodeFlows is what one node has reported.
 type nodeFlows struct {
-	heard, queued int64
-	flows         map[string]*flow
+	// reportedAt is the time of its newest report, and queued is that report's Contention.Queued.
+	reportedAt, queued int64
+	// flows are keyed by the name of the caller.
+	flows map[string]*flow
 }
 
+// flow is the Divider's estimate of one caller's demand at one node, and its decision about it.
 type flow struct {
-	rank        int
-	demand      float64 // micro-tokens per second, as of at
-	backlog     float64
-	at, active  int64
-	paced       bool
-	rate, usage float64 // usage is demand with backlog
+	rank int
+	// demand is a moving average in micro-tokens per second, as of demandAt.
+	demand float64
+	// backlog is the cost of the caller's waiting requests.
+	backlog float64
+	// reportedAt is when a report last listed the caller.
+	demandAt, reportedAt int64
+	// paced is true if the caller is held to rate at this node.
+	paced bool
+	// usage is demand plus the backlog spread over the averaging time. A caller's rate is divided
+	// among its nodes in proportion to it.
+	rate, usage float64
 }
 
-// competitor is the flows of one caller.
+// competitor is one caller with its flows at all nodes. demand is the sum of their usage.
 type competitor struct {
 	name   string
 	rank   int
@@ -88,65 +118,67 @@ type competitor struct {
 	flows  []*flow
 }
 
-// time is how long the limit takes for so many usual requests, in seconds within bounds.
-func (s Shape) time(requests, least, most float64) float64 {
-	return min(max(requests*float64(s.Usual)/float64(s.Rate), least), most)
+// secondsFor is how long the limit takes to serve that many usual requests, kept within the given
+// bounds.
+func (s Shape) secondsFor(requests, atLeast, atMost float64) float64 {
+	return min(max(requests*float64(s.Usual)/float64(s.Rate), atLeast), atMost)
 }
 
-// span is over how many seconds demand is averaged. What is given away of a period because the
-// estimate has dipped does not come back, so there it is longer.
-func (s Shape) span() float64 {
+// averagingTime is the number of seconds over which demand is averaged. It is longer for a period,
+// where units that go to other callers during a dip in the estimate do not come back.
+func (s Shape) averagingTime() float64 {
 	if s.Resets {
-		return max(float64(s.Window)/Second/2, s.time(50, 0.5, 60))
+		return max(float64(s.Window)/Second/2, s.secondsFor(50, 0.5, 60))
 	}
-	return s.time(50, 0.5, 60)
+	return s.secondsFor(50, 0.5, 60)
 }
 
-// settle is in how many seconds a surplus is handed out. Slots come back as they were taken, so
-// those of a sliding window are spread over it.
-func (s Shape) settle(left int64) float64 {
-	t := s.time(2, 0.25, 10)
+// correctionTime is the number of seconds over which a surplus is handed out. left is the rest of a
+// period, in nanoseconds. The slots of a sliding window become free in the pattern in which they
+// were taken, so there the surplus is spread over at least half the window.
+func (s Shape) correctionTime(left int64) float64 {
+	t := s.secondsFor(2, 0.25, 10)
 	if s.Resets {
 		return max(min(t, float64(left)/Second/2), float64(Tick)/Second)
 	}
 	return max(t, float64(s.Window)/Second/2)
 }
 
-// reserve is what is kept free for callers that want so much together and are not paced.
-// Without one the limit itself would refuse those that are, and not evenly.
+// reserve is what is kept free for the callers that are not paced, whose total demand is given.
+// Without a reserve the limit itself would refuse requests, and would not do so fairly.
 func (s Shape) reserve(demand float64, left int64, nodes int) float64 {
-	one, capacity := float64(s.Usual), float64(s.Capacity)
+	usual, capacity := float64(s.Usual), float64(s.Capacity)
 	if s.Resets {
 		rest := float64(left) / Second
 		if demand == 0 {
 			return 0
 		}
-		return demand*rest + 3*math.Sqrt(demand*rest*one) + one*min(rest/s.settle(Forever), 1)
+		return demand*rest + 3*math.Sqrt(demand*rest*usual) + usual*min(rest/s.correctionTime(Forever), 1)
 	}
-	most := capacity / 2
-	if s.Window > 0 { // a free slot is a lost one
-		most = capacity / 20
+	atMost := capacity / 2
+	if s.Window > 0 { // A slot that stays free is capacity lost for good.
+		atMost = capacity / 20
 	}
-	inHand := 2*one*float64(nodes) + float64(s.Rate)*(Tick+2*Delay)/Second
-	return min(inHand+3*math.Sqrt(demand*s.settle(left)*one), most)
+	atNodes := 2*usual*float64(nodes) + float64(s.Rate)*(Tick+2*Delay)/Second
+	return min(atNodes+3*math.Sqrt(demand*s.correctionTime(left)*usual), atMost)
 }
 
 // Contended reports whether the limit has refused lately.
-func (d *Divider) Contended(now int64) bool { return now < d.until }
+func (d *Divider) Contended(now int64) bool { return now < d.contendedUntil }
 
-// Idle reports whether the Divider remembers nothing of use.
-func (d *Divider) Idle(now int64) bool { return now > d.until+Remember }
+// Idle reports whether the Divider has nothing left that is worth keeping.
+func (d *Divider) Idle(now int64) bool { return now > d.contendedUntil+Remember }
 
-// Report takes in what a node says.
+// Report applies a node's report.
 func (d *Divider) Report(now int64, node string, c Contention) {
 	s := c.Shape
 	d.shape = Shape{max(clamp(s.Rate, MaxDemand), 1), clamp(s.Capacity, MaxCapacity), max(clamp(s.Usual, MaxCapacity), 1), clamp(s.Window, maxWindow), s.Resets}
-	span := d.shape.span()
+	span := d.shape.averagingTime()
 	if c.Refusing {
 		if !d.Contended(now) {
-			d.divided = now - Tick
+			d.dividedAt = now - Tick
 		}
-		d.until = now + int64(max(2, span/4)*Second)
+		d.contendedUntil = now + int64(max(2, span/4)*Second)
 	}
 	if d.nodes == nil {
 		d.nodes = map[string]*nodeFlows{}
@@ -156,40 +188,42 @@ func (d *Divider) Report(now int64, node string, c Contention) {
 		n = &nodeFlows{flows: map[string]*flow{}}
 		d.nodes[node] = n
 	}
-	n.heard, n.queued = now, clamp(c.Queued, MaxCapacity)
+	n.reportedAt, n.queued = now, clamp(c.Queued, MaxCapacity)
 	for _, f := range n.flows {
 		f.backlog = 0
 	}
-	for _, said := range c.Flows {
-		f := n.flows[said.Caller]
+	for _, reported := range c.Flows {
+		f := n.flows[reported.Caller]
 		if f == nil && d.flows < MaxFlows {
-			f = &flow{at: now}
-			n.flows[said.Caller], d.flows, d.divided = f, d.flows+1, now-Tick
+			f = &flow{demandAt: now}
+			n.flows[reported.Caller] = f
+			d.flows++
+			d.dividedAt = now - Tick
 		}
 		if f != nil {
-			f.fade(now, span)
+			f.decay(now, span)
 			// The bound lets the estimate fall soon after a flood has stopped.
-			f.demand = min(f.demand+float64(max(said.Offered, 0))/span, 2*float64(d.shape.Rate))
-			f.rank, f.backlog, f.active = said.Rank, float64(clamp(said.Backlog, MaxCapacity)), now
+			f.demand = min(f.demand+float64(max(reported.Offered, 0))/span, 2*float64(d.shape.Rate))
+			f.rank, f.backlog, f.reportedAt = reported.Rank, float64(clamp(reported.Backlog, MaxCapacity)), now
 		}
 	}
 }
 
-func (f *flow) fade(now int64, span float64) {
-	f.demand *= math.Exp(-float64(max(now-f.at, 0)) / Second / span)
-	f.at = now
+func (f *flow) decay(now int64, span float64) {
+	f.demand *= math.Exp(-float64(max(now-f.demandAt, 0)) / Second / span)
+	f.demandAt = now
 }
 
-// Division is what a node has to do. spare is what can be taken in the whole cluster, and left
-// the rest of a period.
+// Division returns the pacing that a node has to apply. spare is what can be taken now in the whole
+// cluster. left is the time until a period resets.
 func (d *Divider) Division(now int64, node string, spare, left int64) Division {
 	if !d.Contended(now) {
 		return Division{}
 	}
-	if now-d.divided >= Tick/2 {
+	if now-d.dividedAt >= Tick/2 {
 		d.divide(now, float64(spare), left)
 	}
-	x := Division{Active: true, Floor: d.floor, Burst: int64(d.shape.settle(left) * Second)}
+	x := Division{Active: true, Floor: d.floor, Burst: int64(d.shape.correctionTime(left) * Second)}
 	if n := d.nodes[node]; n != nil {
 		for name, f := range n.flows {
 			if f.paced {
@@ -205,31 +239,31 @@ func (d *Divider) Division(now int64, node string, spare, left int64) Division {
 
 func (d *Divider) divide(now int64, spare float64, left int64) {
 	all, queued := d.competitors(now)
-	d.divided, d.floor = now, math.MinInt8
-	var modest float64
-	var greedy []*competitor
-	fill(all, float64(d.shape.Rate), func(c *competitor, level float64, _ bool) {
+	d.dividedAt, d.floor = now, math.MinInt8
+	var unpacedDemand float64
+	var toPace []*competitor
+	divideFairly(all, float64(d.shape.Rate), func(c *competitor, level float64, _ bool) {
 		if c.demand <= level && level > 0 {
-			modest += max(c.demand, 1)
+			unpacedDemand += max(c.demand, 1)
 			c.pace(false, 0)
 		} else {
-			greedy = append(greedy, c)
+			toPace = append(toPace, c)
 		}
 	})
-	if len(all) == 1 && len(greedy) == 1 {
+	if len(all) == 1 && len(toPace) == 1 {
 		d.floor = all[0].rank
 		all[0].pace(true, Unpaced)
 		return
 	}
-	settle := d.shape.settle(left)
-	if d.shape.Resets && len(greedy) > 1 { // else the fastest one has spent the period before the others come
-		settle = max(settle, 0.9*float64(left)/Second)
+	seconds := d.shape.correctionTime(left)
+	if d.shape.Resets && len(toPace) > 1 { // Otherwise the fastest caller spends the period before the others come.
+		seconds = max(seconds, 0.9*float64(left)/Second)
 	}
-	budget := (spare - queued - d.shape.reserve(modest, left, len(d.nodes))) / settle
+	budget := (spare - queued - d.shape.reserve(unpacedDemand, left, len(d.nodes))) / seconds
 	if !d.shape.Resets {
-		budget += float64(d.shape.Rate) - modest
+		budget += float64(d.shape.Rate) - unpacedDemand
 	}
-	fill(greedy, max(budget, 0), func(c *competitor, level float64, exhausted bool) {
+	divideFairly(toPace, max(budget, 0), func(c *competitor, level float64, exhausted bool) {
 		c.pace(true, level)
 		if exhausted {
 			d.floor = max(d.floor, c.rank)
@@ -237,23 +271,24 @@ func (d *Divider) divide(now int64, spare float64, left int64) {
 	})
 }
 
-// competitors lists the callers by rank, and then the smallest first. It forgets those that are idle.
+// competitors lists the callers by falling rank, and within a rank by rising demand. It forgets
+// those that are idle. queued is the sum of Contention.Queued over the nodes that still report.
 func (d *Divider) competitors(now int64) (all []*competitor, queued float64) {
-	byName, span := map[string]*competitor{}, d.shape.span()
-	for _, id := range slices.Sorted(maps.Keys(d.nodes)) { // sums have to repeat in a simulation
+	byName, span := map[string]*competitor{}, d.shape.averagingTime()
+	for _, id := range slices.Sorted(maps.Keys(d.nodes)) { // A fixed order makes the sums reproducible in simulations.
 		n := d.nodes[id]
-		heard := now-n.heard < StandbyAfter
-		if heard {
+		live := now-n.reportedAt < StandbyAfter
+		if live {
 			queued += float64(n.queued)
 		}
 		for name, f := range n.flows {
-			if now-f.active > Remember {
+			if now-f.reportedAt > Remember {
 				delete(n.flows, name)
 				d.flows--
 				continue
 			}
-			f.fade(now, span)
-			if !heard {
+			f.decay(now, span)
+			if !live {
 				f.backlog = 0
 			}
 			c := byName[name]
@@ -264,7 +299,7 @@ func (d *Divider) competitors(now int64) (all []*competitor, queued float64) {
 			f.usage = f.demand + f.backlog/span
 			c.demand, c.flows = c.demand+f.usage, append(c.flows, f)
 		}
-		if len(n.flows) == 0 && !heard {
+		if len(n.flows) == 0 && !live {
 			delete(d.nodes, id)
 		}
 	}
@@ -274,9 +309,10 @@ func (d *Divider) competitors(now int64) (all []*competitor, queued float64) {
 	return all, queued
 }
 
-// fill divides an amount among sorted competitors, and tells each the most that one of its rank
-// may have, and whether that rank takes all that is left.
-func fill(all []*competitor, amount float64, tell func(c *competitor, level float64, exhausted bool)) {
+// divideFairly divides an amount among competitors in the order of Divider.competitors. It calls
+// assign for each with the most that a caller of its rank may have, and with whether that rank
+// takes all that is left.
+func divideFairly(all []*competitor, amount float64, assign func(c *competitor, level float64, exhausted bool)) {
 	for len(all) > 0 {
 		n := slices.IndexFunc(all, func(c *competitor) bool { return c.rank != all[0].rank })
 		if n < 0 {
@@ -288,13 +324,13 @@ func fill(all []*competitor, amount float64, tell func(c *competitor, level floa
 			amount -= min(c.demand, level)
 		}
 		for _, c := range all[:n] {
-			tell(c, level, amount <= 0)
+			assign(c, level, amount <= 0)
 		}
 		all = all[n:]
 	}
 }
 
-// pace spreads a caller's rate over its nodes as its demand is.
+// pace divides a caller's rate among its nodes in proportion to its demand there.
 func (c *competitor) pace(paced bool, rate float64) {
 	for _, f := range c.flows {
 		f.paced, f.rate = paced, rate

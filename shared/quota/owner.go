@@ -4,26 +4,34 @@ import "time"
 
 // Owner describes a window of an account well enough to recognize it after a rename.
 type Owner struct {
-	// Lineage stays the same through renames and key rotations; empty = not assigned.
+	// Lineage is an identifier that stays the same through renames and key rotations. It is
+	// empty until one is assigned.
 	Lineage string `json:"lineage,omitempty"`
-	Window  string `json:"window"` // its latest name on the wire; empty = another account has that name now
+	// Window is the latest name of the window in messages. It is empty if another account has
+	// that name now.
+	Window  string `json:"window"`
 	Account string `json:"account"`
-	Period  bool   `json:"period,omitempty"` // it resets at boundaries
-	Length  int64  `json:"length,omitempty"` // in nanoseconds; 0 = a month
-	Limit   int64  `json:"limit"`
-	// Hashes of the variables and files that hold its keys, and of who uses it where.
+	// Period is true if the window resets at boundaries.
+	Period bool `json:"period,omitempty"`
+	// Length is in nanoseconds. It is 0 for a month.
+	Length int64 `json:"length,omitempty"`
+	Limit  int64 `json:"limit"`
+	// Keys has hashes of the names of the variables and files that hold the account's keys.
+	// Providers and Upstreams have hashes of the providers that use it, and of their addresses.
 	Keys      []string `json:"keys"`
 	Providers []string `json:"providers"`
 	Upstreams []string `json:"upstreams"`
 }
 
-// Ownership says whose usage a PeriodRecord counts: the Owner's, except for the Portions.
+// Ownership says which account the usage in a PeriodRecord counts for. All of it counts for the
+// Owner, except for the Portions.
 type Ownership struct {
 	Owner    Owner     `json:"owner"`
 	Portions []Portion `json:"portions,omitempty"`
 }
 
-// Portion is a fixed amount that counts for an owner until the record's period ends.
+// Portion is a fixed amount of usage that counts for an owner until the record's period ends. An
+// example is what an account had used before its name was given to another account.
 type Portion struct {
 	Owner Owner `json:"owner"`
 	Used  int64 `json:"used"`

@@ -1,58 +1,84 @@
 package quota
 
-// A standby share of a period is a promise that the leader stores before it makes it: "if you
-// hear nothing from me for StandbyAfter, you may draw this much". docs/internals/limit-model.md has the argument.
+// A node's standby share of a period takes the form of a promise, which the leader stores before
+// it sends it: "if you get no response from me for StandbyAfter, you may spend this much". The node
+// reserves units from the promise in a file on its own disk before it spends them. The names in this
+// file call those units "drawn". docs/internals/limit-model.md explains why the limit holds.
+//
+// Amounts are in thousandths of a unit.
 
-// Promise bounds what a node may draw without a leader.
+// Promise bounds what a node may reserve for itself while it has no leader.
 type Promise struct {
-	Ceiling int64 `json:"ceiling,omitempty"` // for the sum of all its draws in this period
-	Next    int64 `json:"next,omitempty"`    // the same for each coming period
-	Hold    int64 `json:"hold,omitempty"`    // nanoseconds from the report that was answered
+	// Ceiling bounds the sum of all that the node reserves in the current period, including what
+	// it has reserved already.
+	Ceiling int64 `json:"ceiling,omitempty"`
+	// Next is the ceiling for each later period.
+	Next int64 `json:"next,omitempty"`
+	// Hold is how long the promise is valid, in nanoseconds from when the node sent the report
+	// that the leader responded to.
+	Hold int64 `json:"hold,omitempty"`
 }
 
 // PromiseEntry is what a PeriodRecord withholds for one node.
 type PromiseEntry struct {
-	Node   string `json:"node"`
-	Holder string `json:"holder"` // see PromiseReport
+	Node string `json:"node"`
+	// Holder identifies the node's file. See PromiseReport.
+	Holder string `json:"holder"`
 	Promise
-	Drawn int64 `json:"drawn,omitempty"` // is part of PeriodRecord.Reserved
+	// Drawn is what the node has reserved from the promise, as far as PeriodRecord.Reserved
+	// includes it. Ceiling less Drawn is still withheld.
+	Drawn int64 `json:"drawn,omitempty"`
 }
 
-// PromiseReport is what a node says about its standby share, in the period of its report.
+// PromiseReport is what a node reports about its standby share, for the period of its report.
 type PromiseReport struct {
-	// Holder names the file in which the node records its draws.
+	// Holder identifies the file in which the node records what it reserves. It stays the same
+	// across restarts, and changes if the file is lost.
 	Holder string `json:"i"`
-	// Stamp is that of the newest answer; 0 while a later process could continue the promise.
-	Stamp   int64   `json:"s,omitempty"`
+	// Stamp repeats the newest PromiseAnswer.Stamp, which confirms that response. It is 0 while
+	// the node uses its share, or its file may hold a promise that a later process could use.
+	Stamp int64 `json:"s,omitempty"`
+	// Promise is the promise that the node holds.
 	Promise Promise `json:"p,omitzero"`
-	Drawn   int64   `json:"d,omitempty"`
-	Counted int64   `json:"c,omitempty"` // the highest PromiseAnswer.Counted
+	// Drawn is the sum that the node has reserved from its promises in this period.
+	Drawn int64 `json:"d,omitempty"`
+	// Counted is the highest PromiseAnswer.Counted that the node has received. It is at most Drawn.
+	Counted int64 `json:"c,omitempty"`
 }
 
-// PromiseAnswer is the leader's part. Leaders of releases without standby shares send none.
+// PromiseAnswer is the leader's response to a PromiseReport. Leaders of releases without standby
+// shares send none.
 type PromiseAnswer struct {
-	// Stamp grows with each answer of a leader, and postpones standby. It is 0 while the leader
-	// cannot reserve anything.
-	Stamp   int64 `json:"s,omitempty"`
-	Counted int64 `json:"c,omitempty"` // the part of the node's draws that PeriodAnswer.Total includes
-	// Terms replace the node's; nil = it keeps those that it has, and they are not renewed.
-	Terms  *PromiseTerms `json:"t,omitempty"`
-	Recall bool          `json:"r,omitempty"` // requests wait for the node's confirmation
+	// Stamp is a number that grows with each response of a leader. A new stamp keeps the node
+	// from using its share for another StandbyAfter. It is 0 while the leader cannot reserve
+	// anything, so that the node falls back on its share.
+	Stamp int64 `json:"s,omitempty"`
+	// Counted is the part of PromiseReport.Drawn that PeriodAnswer.Total includes.
+	Counted int64 `json:"c,omitempty"`
+	// Terms replace the node's promise. If they are nil, the node keeps its promise, which is
+	// not renewed.
+	Terms *PromiseTerms `json:"t,omitempty"`
+	// Recall asks the node to confirm this response at once, because the leader wants promised
+	// units back.
+	Recall bool `json:"r,omitempty"`
 }
 
-// PromiseTerms are a promise with what a node needs to use it on its own.
+// PromiseTerms are a promise together with what a node needs to use it without a leader.
 type PromiseTerms struct {
 	Promise
-	Step  int64 `json:"step,omitempty"` // the most to have in hand, unless waiting requests cost more
+	// Step is how much the node reserves at a time, beyond the cost of its waiting requests.
+	Step int64 `json:"step,omitempty"`
+	// Limit is the limit of the whole window.
 	Limit int64 `json:"limit,omitempty"`
-	// Next is for Count periods of Seconds each. Their numbers are First, First+Seconds and so on.
+	// Next applies to Count periods that last Seconds each. Their numbers are First, First+Seconds
+	// and so on.
 	First   int64 `json:"first,omitempty"`
 	Seconds int64 `json:"seconds,omitempty"`
 	Count   int64 `json:"count,omitempty"`
 }
 
 const (
-	maxHolder = 64
+	maxFileID = 64
 	// maxSpan, in seconds, is more than any period or hold, and keeps their products in range.
 	maxSpan = 2 * 366 * 24 * 60 * 60
 )
@@ -64,7 +90,7 @@ func (p Promise) Sane() Promise {
 
 // Sane is the report with everything in its range.
 func (r PromiseReport) Sane() PromiseReport {
-	r.Holder, r.Promise = r.Holder[:min(len(r.Holder), maxHolder)], r.Promise.Sane()
+	r.Holder, r.Promise = r.Holder[:min(len(r.Holder), maxFileID)], r.Promise.Sane()
 	r.Drawn = clamp(r.Drawn, MaxTotal)
 	r.Counted = clamp(r.Counted, r.Drawn)
 	return r

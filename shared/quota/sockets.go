@@ -3,12 +3,16 @@ package quota
 // MaxSockets bounds every number of sockets.
 const MaxSockets = 1_000_000
 
-// SocketReport is what a node says of its WebSockets to one provider.
+// SocketReport is what a node reports about its WebSockets to one provider.
 type SocketReport struct {
-	Open  int   `json:"open,omitempty"`  // handshakes included
-	Want  int   `json:"want,omitempty"`  // handshakes that wait for a larger share
-	Share int   `json:"share,omitempty"` // the node opens none beyond it
-	Stamp int64 `json:"stamp,omitempty"` // the nonce of the report whose response set Share
+	// Open counts the open sockets, including handshakes in progress.
+	Open int `json:"open,omitempty"`
+	// Want counts the handshakes that wait for a larger share.
+	Want int `json:"want,omitempty"`
+	// Share is the node's limit. It opens no socket beyond it.
+	Share int `json:"share,omitempty"`
+	// Stamp is the nonce of the report whose response set Share.
+	Stamp int64 `json:"stamp,omitempty"`
 }
 
 // Sane is r within its bounds.
@@ -19,8 +23,9 @@ func (r SocketReport) Sane() SocketReport {
 	return r
 }
 
-// SocketShare is a node's part of a provider's max_connections, until it is told another.
+// SocketShare is a node's part of a provider's max_connections, until the leader sends another.
 type SocketShare struct {
-	Share int  `json:"share,omitempty"`
-	Full  bool `json:"full,omitempty"` // the cluster has no room for all that the node wants
+	Share int `json:"share,omitempty"`
+	// Full is true if the cluster has no room for all the sockets that the node wants.
+	Full bool `json:"full,omitempty"`
 }

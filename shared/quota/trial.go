@@ -2,7 +2,8 @@ package quota
 
 import "time"
 
-// What a provider's response has closed is half-open: one real request, a trial, checks it again.
+// A window or key that a provider's response has closed is checked again from time to time by one
+// real request, a trial, as in a half-open circuit breaker.
 const (
 	// FirstTrial is the time until the first trial. Shorter closures simply expire.
 	FirstTrial = 5 * time.Second
@@ -12,7 +13,7 @@ const (
 	MaxRetryAfter = time.Hour
 )
 
-// TrialInterval is the time until the next trial after so many.
+// TrialInterval is the time until the next trial after that many trials.
 func TrialInterval(trials int) time.Duration {
 	return min(FirstTrial<<min(trials, 10), MaxTrialInterval)
 }

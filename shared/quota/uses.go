@@ -24,8 +24,10 @@ func FreeAt(now, window int64) int64 {
 // Uses are the taken slots of a sliding window, in micro-tokens, by when they become free. The
 // zero value is empty.
 type Uses struct {
-	entries []use // by time
-	total   int64
+	// entries are ordered by the time at which they become free, and no two have the same time.
+	entries []use
+	// total is the sum of their amounts.
+	total int64
 }
 
 type use struct{ free, amount int64 }
@@ -37,7 +39,7 @@ func (u *Uses) find(free int64) (int, bool) {
 	return slices.BinarySearchFunc(u.entries, free, func(e use, free int64) int { return cmp.Compare(e.free, free) })
 }
 
-// Add takes an amount until a time.
+// Add marks an amount as taken until the time free.
 func (u *Uses) Add(free, amount int64) {
 	if amount <= 0 {
 		return
@@ -71,7 +73,8 @@ func (u *Uses) Expire(now int64) (freed int64) {
 	return freed
 }
 
-// Cut removes an amount that somebody else accounts for from now on, the latest first.
+// Cut removes an amount that the leader accounts for from now on. It begins with the slots that
+// become free last.
 func (u *Uses) Cut(amount int64) {
 	for amount > 0 && len(u.entries) > 0 {
 		last := &u.entries[len(u.entries)-1]
@@ -83,7 +86,7 @@ func (u *Uses) Cut(amount int64) {
 	}
 }
 
-// When is the time by which an amount has become free; Forever if less is taken.
+// When is the time by which an amount has become free. It is Forever if less than that is taken.
 func (u *Uses) When(amount int64) int64 {
 	for _, e := range u.entries {
 		amount -= e.amount
