@@ -75,10 +75,10 @@ func newModel(t *rapid.T) *model {
 	p.Hold = int64(rapid.SampledFrom([]time.Duration{3 * time.Second, 70 * time.Second, 10 * time.Minute}).Draw(t, "hold"))
 	m := &model{now: time.Unix(1_700_000_000, 0), params: p, highest: p.Limit, spent: map[int64]int64{}}
 	for _, id := range []string{"a", "b", "c"} {
-		m.nodes = append(m.nodes, &part{id: id, share: share{holder: "first"}})
+		m.nodes = append(m.nodes, &part{id: id, share: share{fileID: "first"}})
 	}
 	if rapid.Bool().Draw(t, "one takes no promises") {
-		m.nodes[2].share.holder = ""
+		m.nodes[2].share.fileID = ""
 	}
 	return m
 }

@@ -11,21 +11,21 @@ import (
 
 // share is a node's standby share as package lease keeps it, in short.
 type share struct {
-	holder         string
-	terms          quota.PromiseTerms
-	drawn, counted int64
-	stamp          int64
-	from, until    time.Time
-	boundary       time.Time // of the period in which the terms were given
+	fileID            string
+	terms             quota.PromiseTerms
+	reserved, counted int64
+	stamp             int64
+	from, until       time.Time
+	boundary          time.Time // of the period in which the terms were given
 }
 
 func (s *share) standby(now time.Time) bool { return s.terms.Hold > 0 && !now.Before(s.from) }
 
 func (s *share) say(now time.Time) *quota.PromiseReport {
-	if s.holder == "" {
+	if s.fileID == "" {
 		return nil
 	}
-	r := &quota.PromiseReport{Holder: s.holder, Drawn: s.drawn, Counted: s.counted}
+	r := &quota.PromiseReport{Holder: s.fileID, Drawn: s.reserved, Counted: s.counted}
 	if !s.standby(now) {
 		r.Stamp = s.stamp
 	}
@@ -35,7 +35,7 @@ func (s *share) say(now time.Time) *quota.PromiseReport {
 	return r
 }
 
-func (s *share) roll() { s.terms.Ceiling, s.drawn, s.counted = s.terms.Next, 0, 0 }
+func (s *share) roll() { s.terms.Ceiling, s.reserved, s.counted = s.terms.Next, 0, 0 }
 
 func (s *share) hear(now time.Time, a heard) {
 	x := a.Standby
@@ -43,7 +43,7 @@ func (s *share) hear(now time.Time, a heard) {
 		return
 	}
 	s.counted = max(s.counted, x.Counted)
-	s.drawn = max(s.drawn, s.counted)
+	s.reserved = max(s.reserved, s.counted)
 	if x.Stamp <= s.stamp {
 		return
 	}
@@ -55,8 +55,8 @@ func (s *share) hear(now time.Time, a heard) {
 	}
 }
 
-// draw lets a node on standby spend a part of what it may, in sixteenths.
-func (m *model) draw(n *part, sixteenths int64) {
+// reserveFromStandby lets a node on standby spend a part of what it may, in sixteenths.
+func (m *model) reserveFromStandby(n *part, sixteenths int64) {
 	s := &n.share
 	if !s.standby(m.now) || !m.now.Before(s.until) {
 		return
@@ -67,8 +67,8 @@ func (m *model) draw(n *part, sixteenths int64) {
 			n.begin(number)
 		}
 	}
-	step := max(s.terms.Ceiling-s.drawn, 0) * sixteenths / 16
-	s.drawn, n.level = s.drawn+step, n.level+step
+	step := max(s.terms.Ceiling-s.reserved, 0) * sixteenths / 16
+	s.reserved, n.level = s.reserved+step, n.level+step
 	m.drawn += step
 	m.request(n, step-step/8)
 }
@@ -78,16 +78,16 @@ func (m *model) restart(n *part, disk bool) {
 	before := *n
 	*n = part{id: n.id, incarnation: n.incarnation + 1}
 	switch s := before.share; {
-	case s.holder == "":
+	case s.fileID == "":
 	case !disk:
-		n.share.holder = strconv.FormatUint(n.incarnation, 10)
+		n.share.fileID = strconv.FormatUint(n.incarnation, 10)
 	case s.standby(m.now):
 		s.stamp = 0
 		n.number, n.share = before.number, s
-	case s.drawn > s.counted:
-		n.number, n.share = before.number, share{holder: s.holder, drawn: s.drawn, counted: s.counted}
+	case s.reserved > s.counted:
+		n.number, n.share = before.number, share{fileID: s.fileID, reserved: s.reserved, counted: s.counted}
 	default:
-		n.share.holder = s.holder
+		n.share.fileID = s.fileID
 	}
 }
 
@@ -95,11 +95,11 @@ func (m *model) restart(n *part, disk bool) {
 func (m *model) standbyActions(node func(*rapid.T) *part, leader func(*rapid.T) int) map[string]func(*rapid.T) {
 	return map[string]func(*rapid.T){
 		"a second": func(*rapid.T) { m.pass(time.Second) },
-		"draw":     func(t *rapid.T) { m.draw(node(t), rapid.Int64Range(1, 16).Draw(t, "sixteenths")) },
+		"draw":     func(t *rapid.T) { m.reserveFromStandby(node(t), rapid.Int64Range(1, 16).Draw(t, "sixteenths")) },
 		"all draw": func(*rapid.T) {
 			m.pass(time.Second)
 			for _, n := range m.nodes {
-				m.draw(n, 16)
+				m.reserveFromStandby(n, 16)
 			}
 		},
 		"promises settle": func(t *rapid.T) {

@@ -12,7 +12,7 @@ const standbyLimit = 160 * unit
 // promisedModel has one leader, and two nodes with 75 units each of a minute of 160.
 func promisedModel(t *testing.T) (m *model, a, b *part) {
 	t.Helper()
-	a, b = &part{id: "a", share: share{holder: "1"}}, &part{id: "b", share: share{holder: "1"}}
+	a, b = &part{id: "a", share: share{fileID: "1"}}, &part{id: "b", share: share{fileID: "1"}}
 	m = &model{
 		now: time.Unix(1_800_000_000, 0), nodes: []*part{a, b}, spent: map[int64]int64{},
 		params: Params{Limit: standbyLimit, Standby: standbyLimit, Hold: int64(10 * time.Minute), Rule: minutes},
@@ -54,7 +54,7 @@ func (m *model) spendAll(t *testing.T, leader int, led, cut *part) {
 		m.request(led, 5*unit)
 	}
 	m.settle(leader, led)
-	m.draw(cut, 16)
+	m.reserveFromStandby(cut, 16)
 	m.request(cut, cut.level)
 	if spent := m.spent[led.number]; spent > standbyLimit || spent <= standbyLimit-5*unit {
 		t.Errorf("%d of %d were spent", spent, standbyLimit)
@@ -114,15 +114,15 @@ func TestDeposedLeaderCannotLowerAPromise(t *testing.T) {
 
 // A node on standby gives a coming period the number that a leader gives it, whenever that one starts.
 func TestNumbersOfComingPeriods(t *testing.T) {
-	for _, told := range []time.Duration{0, 65 * time.Second} {
+	for _, resetIn := range []time.Duration{0, 65 * time.Second} {
 		for _, outage := range []time.Duration{70 * time.Second, 117 * time.Second, 5 * time.Minute} {
 			m, a, _ := promisedModel(t)
-			m.leaders[0].renew(m.now, told)
+			m.leaders[0].renew(m.now, resetIn)
 			m.settle(0, a)
 			m.pass(outage)
-			m.draw(a, 1)
-			if l := New(m.params, "late", m.record, m.seq); l.Status(m.now).Number != a.number || a.share.drawn == 0 {
-				t.Errorf("told %v, after %v: the node is in period %d, the leader in %d", told, outage, a.number, l.period.Number)
+			m.reserveFromStandby(a, 1)
+			if l := New(m.params, "late", m.record, m.seq); l.Status(m.now).Number != a.number || a.share.reserved == 0 {
+				t.Errorf("reset in %v, after %v: the node is in period %d, the leader in %d", resetIn, outage, a.number, l.period.Number)
 			}
 		}
 	}
@@ -131,12 +131,12 @@ func TestNumbersOfComingPeriods(t *testing.T) {
 func TestPromiseUnderAFormerName(t *testing.T) {
 	s, before, after := newShelf(), layout(t, "p/a=X"), layout(t, "p/b=X")
 	s.Configure(s.now, before)
-	said := quota.PeriodReport{Standby: &quota.PromiseReport{Holder: "1"}}
+	report := quota.PeriodReport{Standby: &quota.PromiseReport{Holder: "1"}}
 	for range 3 {
-		a, _ := s.Ledger(before.Windows()[0].Name).Report(s.now, "cut off", 1, true, said)
-		said.Number = a.Number
+		a, _ := s.Ledger(before.Windows()[0].Name).Report(s.now, "cut off", 1, true, report)
+		report.Number = a.Number
 		if a.Standby != nil {
-			said.Standby.Stamp = a.Standby.Stamp
+			report.Standby.Stamp = a.Standby.Stamp
 		}
 		s.write(-1)
 	}

@@ -15,36 +15,45 @@ import (
 	"apiproxy.internal/shared/quota"
 )
 
-// Account is whose quota the requests to a provider use, and what they cost by its plan.
+// Account is a contract with a provider. Requests use its quota, at the prices of its plan.
 type Account struct {
-	Name    string // among the provider's accounts
-	Server  *upstream.Server
-	Home    filter.Home // of the filters that it makes
-	Keys    []*Key      // in the order in which they are used
-	Windows []*Window   // the longest first, as in price.Prices
+	// Name is unique among the provider's accounts.
+	Name   string
+	Server *upstream.Server
+	// Home identifies the account in the JSON-RPC filters that are created through it.
+	Home filter.Home
+	// Keys are in the order in which they are used.
+	Keys []*Key
+	// Windows has the longest window first, in the same order as price.Prices.
+	Windows []*Window
 	protocol.Tariff
-	Pushed *protocol.Pushed // nil = such messages are free
+	// Pushed prices the messages that the provider pushes on a WebSocket. It is nil if they are free.
+	Pushed *protocol.Pushed
 	Units  *metrics.Units
 	Tally  *tally.Tally
-	Usage  *Usage           // nil = the provider is not asked for it
-	Pause  *closure.Closure // by operators
+	// Usage asks the provider what the account has used. It is nil if the plan has no such probe.
+	Usage *Usage
+	// Pause is closed while an operator has paused the account.
+	Pause *closure.Closure
 }
 
-// Window is a limit of an account or a budget in units over a time.
+// Window is a limit of an account or a budget, in units over a time.
 type Window struct {
 	config.Window
 	Quota
-	Closure *closure.Closure // nil for a budget
-	// Reassigned says that a later configuration has given Part to another account.
+	// Closure is closed while the provider says that the window is spent. It is nil for a budget.
+	Closure *closure.Closure
+	// Reassigned is true once a later configuration has given Part to another account.
 	Reassigned *atomic.Bool
 	PolicyName string
-	// What a caller is told whom the window refuses: the provider has closed it,
-	// or it can never pay that.
-	Closed, TooDear string
+	// Closed is the message for a caller while the provider has closed the window. TooExpensive
+	// is the message for a request that costs more than the window can ever pay.
+	Closed, TooExpensive string
 }
 
-// Blocks is for how long the provider has closed the window to a request of that cost; 0 if it
-// is open, or the request could be its trial. Only one that costs units proves anything.
+// Blocks returns for how long the provider has closed the window to a request of that cost. It
+// returns 0 if the window is open, or if the request could be its trial. A free request cannot be
+// the trial, because it proves nothing about the quota.
 func (w *Window) Blocks(now int64, cost config.Units) int64 {
 	left := w.Closure.Left(now)
 	if left >= int64(quota.FirstTrial) && w.Part.ResetSince(w.Closure.SpentAt()) {
@@ -56,28 +65,28 @@ func (w *Window) Blocks(now int64, cost config.Units) int64 {
 	return w.Closure.Left(now)
 }
 
-// Refusal tells a caller why the window cannot pay cost with so many whole units left.
+// Refusal is the message for a caller whose request the window cannot pay. left is in whole units.
 func (w *Window) Refusal(cost config.Units, left int64, resets time.Time) string {
 	if w.Kind != config.Period {
 		return w.Exhausted
 	}
 	when := resets.UTC().Round(time.Second).Format("on 2 January at 15:04 UTC")
-	if cost <= 1 { // the smallest amount also stands for a price that only the response tells
+	if cost <= 1 { // The smallest amount also stands for a price that only the response will state.
 		return fmt.Sprintf("%s: %d left, resets %s", w.Exhausted, left, when)
 	}
 	return fmt.Sprintf("%s: the request costs %s, %d left, resets %s", w.Exhausted, cost, left, when)
 }
 
-// CloseFor closes the window by an answer to a request that was sent at begin: for as long as
-// the provider has said or, if that is 0, until its boundary. Without one a second has to do.
-// No trial is sent within stated.
-func (w *Window) CloseFor(told, stated time.Duration, begin, now int64, why string) {
-	left := int64(told)
+// CloseFor closes the window because of the response to a request that was sent at begin. It stays
+// closed for wait or, if that is 0, until its boundary, or for a second if it has none. No trial is
+// sent within retryAfter.
+func (w *Window) CloseFor(wait, retryAfter time.Duration, begin, now int64, reason string) {
+	left := int64(wait)
 	if left == 0 {
 		left = w.Part.Left(now, begin)
 	}
 	if left == 0 {
 		left = int64(time.Second)
 	}
-	w.Closure.CloseStated(now, now+left, stated, why)
+	w.Closure.CloseStated(now, now+left, retryAfter, reason)
 }

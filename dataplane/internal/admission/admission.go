@@ -25,47 +25,70 @@ type Verdict uint8
 // The verdicts.
 const (
 	Granted Verdict = iota
-	Pending         // see Ticket.Wait
-	Refused         // see Ticket.Refusal
+	Pending         // The request has to wait. See Ticket.Wait.
+	Refused         // Ticket.Refusal says why.
 )
 
 // Destination is where an attempt goes.
 type Destination struct {
 	Server  *upstream.Server
-	Account *Account // nil = the provider has no plan
+	Account *Account // It is nil if the provider has no plan.
 	Key     *Key
 }
 
-// Reservation is all that one attempt has taken, until Settle.
+// Reservation is all that one attempt has taken from quotas, from Reserve until Settle.
+//
+// Windows are charged all or nothing. While Reserve is Pending, some holds have a charge and others
+// wait. When it returns Granted, paid is true and no hold waits. When it returns Refused, all
+// charges have been given back.
 type Reservation struct {
 	Destination
+	// Meter computes what the attempt costs, before and after the response.
 	Meter protocol.Meter
 
-	limit   hold
-	windows [config.MaxWindows]hold
-	caller  [config.MaxBudgetWindows]hold // of Options.Budget
-	paid    bool                          // all windows have granted it
-	heard   bool                          // see Hear
-	trials  trials
-	budget  *retry.Budget // that it has a retry from, since retryAt; nil = none
-	retryAt int64
+	// limit is the hold on the provider's request limit.
+	limit hold
+	// windows are the holds on Account.Windows, and budgetWindows those on Options.Budget, by index.
+	windows       [config.MaxWindows]hold
+	budgetWindows [config.MaxBudgetWindows]hold
+	// paid is true from when all windows have granted the attempt until they are settled.
+	paid bool
+	// learned is true if LearnEarly has applied the response, so that Settle must not do it again.
+	learned bool
+	// trials are the closed windows and the rejected key that this attempt is allowed to test.
+	trials trials
+	// retryBudget is the budget from which the attempt took a retry at retryAt. It is nil if the
+	// attempt took none.
+	retryBudget *retry.Budget
+	retryAt     int64
 }
 
-// hold is what was taken from one quota, or is asked of the leader.
+// hold is a request's state at one quota. In the zero value the quota has not been charged. At most
+// one of the fields is set.
 type hold struct {
+	// charge is what the request has taken.
 	charge lease.Charge
-	ask    *lease.Ask
-	waived bool // the quota has refused, and is not enforced
+	// ask is the request's place in the quota's queue while it waits.
+	ask *lease.Ask
+	// waived is true if the quota has refused the request but is not enforced.
+	waived bool
 }
 
-// search is how far a Pending Reserve has come.
+// search records how far Reserve has come in its search for an account, so that it can continue
+// after Pending. It is zero between reservations.
 type search struct {
-	begun     bool
-	before    Destination
-	tried     Tried
-	first     bool // nothing was left out
-	anyServer bool // accounts whose breaker is open are considered
-	picked    bool // the reservation's account is being asked
+	// begun is true from the first call of Reserve until it returns Granted or Refused.
+	begun bool
+	// before is the destination to go back to if no account pays.
+	before Destination
+	// tried has the accounts and keys that are not to be picked again.
+	tried Tried
+	// first is true if no earlier failure excluded an account or a key when the search began.
+	first bool
+	// anyServer is true in the second pass, which includes accounts whose breaker is open.
+	anyServer bool
+	// picked is true while the windows of the reservation's account are being charged.
+	picked bool
 }
 
 // Admit charges a request to per_ip and global.
@@ -91,8 +114,9 @@ func (t *Ticket) Admit(now int64, f *Fairness, client netip.Addr) Verdict {
 	return t.takeLimit(now, &t.global, f.Global)
 }
 
-// Reserve charges an attempt to the provider's limit and to the first account that can pay for
-// it, or to nothing. Keys in t.Left are never used; with elsewhere its accounts are not either.
+// Reserve charges an attempt to the provider's limit and to the first account that can pay for it.
+// If it refuses, nothing stays charged. It never uses the keys in t.Failed, and if elsewhere is
+// true it does not use the accounts in t.Failed either.
 func (t *Ticket) Reserve(now int64, r *Reservation, p *Provider, q *protocol.Request, elsewhere bool) Verdict {
 	s := &t.search
 	if !s.begun {
@@ -102,9 +126,11 @@ func (t *Ticket) Reserve(now int64, r *Reservation, p *Provider, q *protocol.Req
 		if r.Server == nil {
 			r.Destination = p.First()
 		}
-		s.begun, s.before, s.tried.Keys = true, r.Destination, t.Left.Keys
+		s.begun = true
+		s.before = r.Destination
+		s.tried.Keys = t.Failed.Keys
 		if elsewhere {
-			s.tried = t.Left
+			s.tried = t.Failed
 		}
 		s.first = s.tried == Tried{}
 		t.pin.restrict(&s.tried)
@@ -131,7 +157,7 @@ func (t *Ticket) Reserve(now int64, r *Reservation, p *Provider, q *protocol.Req
 	return v
 }
 
-// takeAccount goes through the accounts. If none pays, the destination stays as it was.
+// takeAccount tries the accounts in turn. If none can pay, the destination stays as it was.
 func (t *Ticket) takeAccount(now int64, r *Reservation, p *Provider, q *protocol.Request) Verdict {
 	s := &t.search
 	for ; s.picked || t.pick(now, r, p, q); s.picked = false {
@@ -144,12 +170,13 @@ func (t *Ticket) takeAccount(now int64, r *Reservation, p *Provider, q *protocol
 	if t.Refusal.Window == nil {
 		t.Refusal.Cause = NoAccount
 	}
-	r.Meter.Estimate(&r.Account.Tariff, q) // for the count of refused units
+	r.Meter.Estimate(&r.Account.Tariff, q) // Refused units are counted at this price.
 	return Refused
 }
 
-// pick directs r to the next account. Those behind an open breaker come last, and only so that
-// the breaker refuses in place of a window that opens later.
+// pick directs r to the next account. Accounts behind an open breaker come last. They are picked
+// only if the breaker may let requests through before the refusing window does, so that the caller
+// gets the refusal with the shorter wait.
 func (t *Ticket) pick(now int64, r *Reservation, p *Provider, q *protocol.Request) bool {
 	for s := &t.search; ; {
 		switch a, key := p.Pick(now, &s.tried, s.anyServer); {
@@ -175,8 +202,8 @@ func (t *Ticket) Extend(now int64, r *Reservation) Verdict {
 	return t.takeWindows(now, r)
 }
 
-// takeWindows charges all windows of the caller's budget and of the account, or none. Those that
-// need the leader ask together.
+// takeWindows charges all windows of the caller's budget and of the account, or none. Windows that
+// need more units from the leader wait for them at the same time.
 func (t *Ticket) takeWindows(now int64, r *Reservation) (v Verdict) {
 	if t.Budget != nil {
 		v = t.takeBudget(now, r)
@@ -184,7 +211,7 @@ func (t *Ticket) takeWindows(now int64, r *Reservation) (v Verdict) {
 	for i := 0; i < len(r.accountWindows()) && v != Refused; i++ {
 		v = max(v, t.takeWindow(now, r, i))
 	}
-	if v == Granted && t.search.begun && r.Account != nil { // an attempt that is being sent keeps its key
+	if v == Granted && t.search.begun && r.Account != nil { // An attempt that is being sent keeps its key.
 		v = t.takeTrials(now, r)
 	}
 	r.paid = v == Granted
@@ -231,8 +258,8 @@ func (t *Ticket) take(now int64, h *hold, q *Quota, w *Window, cost config.Units
 	var d limit.Decision
 	part := t.part(q)
 	switch {
-	case *h == hold{} && t.place.quota == q && t.place.cost == cost:
-		*h, d, t.place = t.place.hold, t.place.decision, place{}
+	case *h == hold{} && t.queued.quota == q && t.queued.cost == cost:
+		*h, d, t.queued = t.queued.hold, t.queued.decision, queueEntry{}
 	case *h == hold{}:
 		h.charge, d = part.Take(now, int64(cost))
 		if q.Part.IsLocalBucket() && t.overtaken(now, d) {
@@ -242,7 +269,7 @@ func (t *Ticket) take(now int64, h *hold, q *Quota, w *Window, cost config.Units
 			h.ask = t.ask(part, cost, d)
 		}
 	case h.ask == nil:
-		return Granted // before the wait
+		return Granted // This quota was charged before the request waited for another.
 	case h.ask == t.awaited:
 		ask := h.ask
 		d = t.endAsk(h)
@@ -258,7 +285,8 @@ func (t *Ticket) take(now int64, h *hold, q *Quota, w *Window, cost config.Units
 	return t.conclude(q, w, d, cost)
 }
 
-// conclude notes a quota's decision. It is apart from take to keep that one's stack frame small.
+// conclude records a quota's decision. It is separate from take to keep the stack frame of take
+// small.
 func (t *Ticket) conclude(q *Quota, w *Window, d limit.Decision, cost config.Units) Verdict {
 	t.decide(q, d, cost)
 	switch {
@@ -272,9 +300,10 @@ func (t *Ticket) conclude(q *Quota, w *Window, d limit.Decision, cost config.Uni
 	return t.refuse(Exhausted, w, cost)
 }
 
-// overtaken moves t.At to the present if d, decided for the moment then, is a refusal whose wait
-// is over. A request that others have overtaken since it read the clock finds less in a bucket
-// than there is, and has to ask again.
+// overtaken reports whether a refusal that was decided for the time then is already out of date,
+// and if so moves t.At to the present. That happens when other requests have used the bucket since
+// this one read the clock. The bucket then shows fewer tokens than it has, and the request has to
+// try again.
 func (t *Ticket) overtaken(then int64, d limit.Decision) bool {
 	if d.OK {
 		return false
@@ -301,8 +330,8 @@ func (r *Reservation) Written(now int64) {
 	for i := range r.accountWindows() {
 		r.windows[i].charge.Written(now)
 	}
-	for i := range r.caller {
-		r.caller[i].charge.Written(now)
+	for i := range r.budgetWindows {
+		r.budgetWindows[i].charge.Written(now)
 	}
 }
 
@@ -310,7 +339,7 @@ func (r *Reservation) Written(now int64) {
 func (r *Reservation) TakeRetry(now int64, b *retry.Budget) (ok bool) {
 	r.retryAt, ok = b.TryRetry(now)
 	if ok {
-		r.budget = b
+		r.retryBudget = b
 	}
 	return ok
 }
@@ -320,16 +349,17 @@ type Use uint8
 
 // The uses of a reservation.
 const (
-	Unused Use = iota // the provider was not contacted: everything goes back
-	Unsent            // no byte was sent: units go back, but it counts as an attempt
-	Cut               // the request body broke off
+	Unused Use = iota // The provider was not contacted, so everything is given back.
+	Unsent            // No byte was sent. Units are given back, but the attempt counts for the request limit.
+	Cut               // The request body broke off.
 	Sent
 )
 
-// Settle ends the reservation of an attempt that began at a time: it learns from the response that
-// the meter has, keeps what is due and gives back the rest. After it Unused changes nothing.
+// Settle ends the reservation of an attempt that began at the given time. It applies what the
+// response in r.Meter says about the account, keeps what the attempt has cost, and gives back the
+// rest. Another call with Unused changes nothing.
 func (t *Ticket) Settle(begin, now int64, r *Reservation, use Use) {
-	served := use != Unused && !r.heard && t.learn(begin, now, r)
+	served := use != Unused && !r.learned && t.learn(begin, now, r)
 	if r.Account != nil {
 		var due price.Prices
 		if r.paid && use >= Cut {
@@ -337,7 +367,8 @@ func (t *Ticket) Settle(begin, now int64, r *Reservation, use Use) {
 			r.trials.end(begin, served, &due)
 		}
 		if r.paid && !t.DryRun {
-			t.Charged, t.Estimated = t.Charged+due[0], t.Estimated || r.Meter.Estimated && due[0] > 0
+			t.Charged += due[0]
+			t.Estimated = t.Estimated || r.Meter.Estimated && due[0] > 0
 			r.Account.Units.Charge(int64(due[0]), int64(r.Meter.Price[0]-due[0]))
 			r.Account.Tally.For(t.callerName()).Charge(&r.Meter.Parts, due[0])
 		}
@@ -348,11 +379,11 @@ func (t *Ticket) Settle(begin, now int64, r *Reservation, use Use) {
 	}
 	if use == Unused {
 		t.settle(now, &r.limit, 0)
-		if r.budget != nil {
-			r.budget.Return(r.retryAt)
+		if r.retryBudget != nil {
+			r.retryBudget.Return(r.retryAt)
 		}
 	}
-	r.limit, r.budget, r.heard = hold{}, nil, false
+	r.limit, r.retryBudget, r.learned = hold{}, nil, false
 }
 
 // settleRequest settles a budget at a provider without a plan.
@@ -366,7 +397,7 @@ func (t *Ticket) settleRequest(now int64, r *Reservation, use Use) {
 
 func (t *Ticket) settleWindows(now int64, r *Reservation, due *price.Prices) {
 	for i := range t.Budget {
-		t.settle(now, &r.caller[i], due[0])
+		t.settle(now, &r.budgetWindows[i], due[0])
 	}
 	for i := range r.accountWindows() {
 		t.settle(now, &r.windows[i], due[i])

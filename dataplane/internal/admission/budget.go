@@ -6,8 +6,9 @@ import (
 	"apiproxy.internal/shared/config"
 )
 
-// budgetCost is what an attempt costs its caller at least, and what a window of the budget takes in
-// advance: by the price in the account's longest window, or one request if m is nil.
+// budgetCost returns the least that an attempt can cost its caller, and what a window of the budget
+// takes in advance. Both follow the price in the account's longest window. If m is nil, an attempt
+// costs one unit.
 func budgetCost(now int64, w *Window, m *protocol.Meter) (least, deposit config.Units) {
 	if m == nil {
 		return config.Unit, config.Unit
@@ -26,14 +27,15 @@ func (t *Ticket) takeBudget(now int64, r *Reservation) (v Verdict) {
 		if least, cost := budgetCost(now, w, m); least > w.Most && !w.Quota.Unenforced {
 			v = t.refuse(OverPlan, w, cost)
 		} else if cost > 0 {
-			v = max(v, t.take(now, &r.caller[i], &w.Quota, w, cost))
+			v = max(v, t.take(now, &r.budgetWindows[i], &w.Quota, w, cost))
 		}
 	}
 	return v
 }
 
-// slowestOfBudget is the longer of o and the budget's windows; false if the budget can never pay.
-func (t *Ticket) slowestOfBudget(now, patience int64, o Obstacle, m *protocol.Meter) (Obstacle, bool) {
+// slowestOfBudget returns the obstacle with the longest wait among o and the budget's windows. It
+// reports false if the budget can never pay.
+func (t *Ticket) slowestOfBudget(now, maxWait int64, o Obstacle, m *protocol.Meter) (Obstacle, bool) {
 	for _, w := range t.Budget {
 		least, cost := budgetCost(now, w, m)
 		if w.Quota.Unenforced || cost == 0 {
@@ -42,7 +44,7 @@ func (t *Ticket) slowestOfBudget(now, patience int64, o Obstacle, m *protocol.Me
 		if least > w.Most {
 			return o, false
 		}
-		if next := t.obstacle(now, patience, &w.Quota, w, cost); next.Wait > o.Wait {
+		if next := t.obstacle(now, maxWait, &w.Quota, w, cost); next.Wait > o.Wait {
 			o = next
 		}
 	}

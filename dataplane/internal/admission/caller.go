@@ -5,7 +5,8 @@ import "apiproxy.internal/dataplane/internal/lease"
 // Caller is who sends a request, as far as quotas need to know.
 type Caller struct {
 	lease.Caller
-	Budgets map[string][]*Window // by provider, the longest first
+	// Budgets has the windows of the caller's budget at each provider, the longest first.
+	Budgets map[string][]*Window
 }
 
 // part is a quota as the request's caller uses it.
@@ -16,7 +17,8 @@ func (t *Ticket) part(q *Quota) *lease.Window {
 	return q.Part.For(&t.Caller.Caller)
 }
 
-// Yields reports whether the refusal leaves what there is to other callers.
+// Yields reports whether the request was refused because its caller is paced, so that other callers
+// get the quota.
 func (t *Ticket) Yields() bool {
 	q := t.Refusal.Quota
 	return q != nil && q.Part != nil && t.part(q).IsPaced()

@@ -13,9 +13,9 @@ const (
 	maxDeposit   = nodeCapacity / 100
 )
 
-// deposit is what an attempt takes from the window in advance, at the meter's price in window i. An
-// estimate that the window could never pay must not make the request impossible: it takes half
-// of what there is instead.
+// deposit is what an attempt takes from the window in advance, at the meter's price for window i.
+// If an estimate is more than the window could ever pay, the attempt takes half of what the window
+// has instead, so that a high estimate alone does not make the request impossible.
 func (w *Window) deposit(now int64, m *protocol.Meter, i int) config.Units {
 	cost := m.Deposit(i)
 	if m.Measures() && cost > m.Least(i) {
@@ -38,10 +38,10 @@ func (w *Window) half(now int64) config.Units {
 	return config.Units(d.Remaining) * config.Unit / 2
 }
 
-// Hear is the first half of Settle, for an attempt whose cost is known only when its response
-// body ends.
-func (t *Ticket) Hear(begin, now int64, r *Reservation) {
+// LearnEarly applies what the head of a response says about the account. It is the first half of
+// Settle, for an attempt whose cost is known only when the response body ends.
+func (t *Ticket) LearnEarly(begin, now int64, r *Reservation) {
 	r.trials.end(begin, t.learn(begin, now, r), &r.Meter.Price)
 	t.unclaim(r)
-	r.heard = true
+	r.learned = true
 }

@@ -11,20 +11,29 @@ import (
 	"apiproxy.internal/shared/wire"
 )
 
-// Key is one secret, ready to be sent.
+// Key is one secret, ready to be sent. It is usable while it has a Credential and none of its three
+// closures is closed.
 type Key struct {
-	Name            string                 // among those of its account
-	Credential      *credential.Credential // nil while the secret is missing
-	CredentialError error                  // says what to set
-	RequestFields   *forward.Filter        // what goes to the provider with it; nil while the secret is missing
+	// Name is unique among the keys of the account.
+	Name string
+	// Credential is nil while the secret is missing. CredentialError then says what to set.
+	Credential      *credential.Credential
+	CredentialError error
+	// RequestFields selects the header fields that go to the provider with this key. It is nil
+	// while the secret is missing.
+	RequestFields *forward.Filter
 
-	ClosureName string // under which operators disable a key of an account
+	// ClosureName is the name under which operators disable a key of an account.
+	ClosureName string
 
-	// Of a key of an account: rejected is closed by the provider's answers, and another
-	// secret has another one; disabled is closed by operators.
+	// rejected is closed when the provider rejects the key; a new secret gets a new closure.
+	// disabled is closed by operators. Both are nil unless the key belongs to an account.
 	rejected, disabled *closure.Closure
-	secret             *closure.Closure // closed by operators, for all keys that have this secret
-	suspect            atomic.Uint64    // the request for which the provider has refused the key; 0 = none
+	// secret is closed by operators, for all keys that have this secret.
+	secret *closure.Closure
+	// suspect is the hash of the last request for which the provider refused the key. It is 0 if
+	// the provider has accepted the key since.
+	suspect atomic.Uint64
 }
 
 // NewKey makes a key that operators can disable by its secret.
@@ -41,9 +50,9 @@ func (k *Key) Assign(account string, closures *closure.Set) {
 	k.rejected, k.disabled = closures.Get(wire.RejectionClosure(k.ClosureName, k.Credential.Fingerprint())), closures.Get(k.ClosureName)
 }
 
-// Refused says that the provider has refused the key for a request, of which a hash is given.
-// The key is not used any more if another request was refused, too: of one alone the provider
-// may mean something that the caller has sent.
+// Refused records that the provider has refused the key for the request with the given hash. The
+// key is rejected only after two different requests were refused, because a single refusal may be
+// due to something that the caller has sent.
 func (k *Key) Refused(now int64, request uint64) {
 	if before := k.suspect.Swap(request | 1); before != 0 && before != request|1 {
 		k.Reject(now)
@@ -54,7 +63,7 @@ func (k *Key) Refused(now int64, request uint64) {
 // changes.
 func (k *Key) Reject(now int64) { k.rejected.Close(now, closure.Forever, "bad_key") }
 
-// Accepted says that the provider has taken the key.
+// Accepted records that the provider has accepted the key.
 func (k *Key) Accepted() {
 	if k.suspect.Load() != 0 {
 		k.suspect.Store(0)

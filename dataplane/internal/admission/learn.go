@@ -15,17 +15,17 @@ func (t *Ticket) learn(begin, now int64, r *Reservation) (served bool) {
 		return false
 	}
 	if r.Account == nil {
-		m.Interpret(func(*signal.Signal, *signal.Answer) {}) // there is nothing to close
+		m.Interpret(func(*signal.Signal, *signal.Answer) {}) // There is nothing to close.
 		return false
 	}
 	t.readCounters(begin, now, r, fields)
-	m.Interpret(func(s *signal.Signal, a *signal.Answer) { t.obey(begin, now, r, s, a) })
-	t.judgeKey(now, r, status)
+	m.Interpret(func(s *signal.Signal, a *signal.Answer) { t.applySignal(begin, now, r, s, a) })
+	t.checkKey(now, r, status)
 	return status < 400 && !m.Failed() && !m.Means.Refused()
 }
 
-// obey closes what a refusing signal says is closed.
-func (t *Ticket) obey(begin, now int64, r *Reservation, s *signal.Signal, a *signal.Answer) {
+// applySignal closes the windows that a matching signal names, and keeps the provider's message.
+func (t *Ticket) applySignal(begin, now int64, r *Reservation, s *signal.Signal, a *signal.Answer) {
 	message := signal.Message(a, t.Secrets.Hide)
 	if s.Means == signal.BadKey {
 		r.Key.rejected.Quote(message)
@@ -38,41 +38,41 @@ func (t *Ticket) obey(begin, now int64, r *Reservation, s *signal.Signal, a *sig
 	}
 }
 
-// readCounters takes in what the answer tells of the account's windows. Mostly that is only
-// looked at for a window of which nothing is left, which is closed at once.
+// readCounters applies what the response's headers say about the account's windows. A window with
+// nothing left is closed at once. Other counts are read only as often as the window asks for them.
 func (t *Ticket) readCounters(begin, now int64, r *Reservation, fields []http1.Field) {
 	for i := range r.Account.Counters {
 		c := &r.Account.Counters[i]
 		w := r.Account.Windows[c.Window]
-		told, spent := c.Tells(fields)
-		if !told || !spent && !w.Part.Listens(now) {
+		present, spent := c.Tells(fields)
+		if !present || !spent && !w.Part.Listens(now) {
 			continue
 		}
-		said := c.Read(fields, t.Time())
-		if said.Unreadable {
+		counter := c.Read(fields, t.Time())
+		if counter.Unreadable {
 			r.Account.Units.Ignore()
 		}
 		if spent {
 			w.Closure.Quote("")
-			w.CloseFor(said.Reset, r.Meter.RetryAfter(t.Time()), begin, now, signal.Spent.String())
+			w.CloseFor(counter.Reset, r.Meter.RetryAfter(t.Time()), begin, now, signal.Spent.String())
 		}
-		if said.Remaining >= 0 {
-			used := max(said.Limit, w.Limit) - said.Remaining // a lower limit than ours counts as used
-			w.Part.Tell(now, lease.Told{Begin: begin, Cost: int64(r.Meter.Price[c.Window]), Used: int64(max(used, 0)), Left: int64(said.Reset)})
+		if counter.Remaining >= 0 {
+			used := max(counter.Limit, w.Limit) - counter.Remaining // If the provider's limit is lower than ours, the difference counts as used.
+			w.Part.Tell(now, lease.Told{Begin: begin, Cost: int64(r.Meter.Price[c.Window]), Used: int64(max(used, 0)), Left: int64(counter.Reset)})
 		}
 	}
 }
 
-// judgeKey draws conclusions on the account's key from the answer. A refusal is believed when
-// another key is taken for the same request, or when another request is refused, too.
-func (t *Ticket) judgeKey(now int64, r *Reservation, status int) {
+// checkKey decides from the response whether a key is bad. A refused key is rejected when the
+// provider accepts another key for the same request, or also refuses it for another request.
+func (t *Ticket) checkKey(now int64, r *Reservation, status int) {
 	switch {
 	case r.Meter.Part:
 	case r.Meter.Means == signal.BadKey:
 		r.Key.Refused(now, r.Meter.Request().Hash())
 	case !r.Meter.Failed():
 		r.Key.Accepted()
-		for _, refused := range t.Left.Keys {
+		for _, refused := range t.Failed.Keys {
 			if refused != nil && status < 400 {
 				refused.Reject(now)
 			}

@@ -12,10 +12,10 @@ import (
 // Quota is anything that a request is charged to: a request limit or a window of an account or a budget.
 type Quota struct {
 	Scope      outcome.LimitScope
-	Part       *lease.Window // what this node may spend of it; nil for per_ip
+	Part       *lease.Window // This is what the node may spend of it. It is nil for per_ip.
 	Policy     limit.Policy
-	Exhausted  string // what a caller is told whom it refuses
-	Unenforced bool   // requests that it refuses pass, see Ticket.Waived
+	Exhausted  string // This is the message for a caller that it refuses.
+	Unenforced bool   // Requests that it refuses pass anyway. See Ticket.Waived.
 }
 
 // Limit is a quota in which every request costs one unit: a bucket of the node's own
@@ -37,20 +37,27 @@ type Fairness struct {
 
 // Provider has what attempts at one provider are charged to, and where they can go.
 type Provider struct {
-	Limit *Limit // nil = unlimited
+	// Limit is the provider's request limit, or nil if it has none.
+	Limit *Limit
 
-	*upstream.Server // the provider's own
-	*Key             // its only one, or the first that is not missing
-	protocol.Tariff  // of a provider without accounts: signals at most
+	// Server is the provider's own upstream.
+	*upstream.Server
+	// Key is the provider's only key, or the first one that is not missing.
+	*Key
+	// Tariff applies if the provider has no accounts. It has no prices then, only signals.
+	protocol.Tariff
 
-	Accounts   []*Account         // in the order of in_order; nil = the provider has no plan
-	MostLeft   bool               // the one that has most left comes first, whatever the order
-	Servers    []*upstream.Server // of the accounts; nil = the provider's own alone
+	// Accounts are in the order in which in_order uses them. They are nil if the provider has no plan.
+	Accounts []*Account
+	// MostLeft picks the account with the most quota left, whatever the order.
+	MostLeft bool
+	// Servers are the upstreams of the accounts. They are nil if all use the provider's own.
+	Servers    []*upstream.Server
 	StretchTTL config.StretchTTL
 }
 
-// State is that of the breaker, or of the one that lets most through where accounts have
-// servers of their own.
+// State is the state of the provider's breaker. If accounts have servers of their own, it is the
+// state of the breaker that lets the most through.
 func (p *Provider) State(now int64) outcome.BreakerState {
 	if p.Servers == nil {
 		return p.Breaker.State(now)

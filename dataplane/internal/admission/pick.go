@@ -10,17 +10,21 @@ import (
 	"apiproxy.internal/shared/quota"
 )
 
-// Tried is what a request has tried in vain. The zero value is nothing.
+// Tried is the set of accounts and keys that a request has tried without success. The zero value
+// is empty.
 type Tried struct {
-	accounts  [2]uint64 // by their place in Provider.Accounts, of which there are at most 128
-	Keys      RefusedKeys
-	preferred *Account // is picked before all others
+	// accounts has one bit for each index in Provider.Accounts, of which there are at most 128.
+	accounts [2]uint64
+	Keys     RefusedKeys
+	// preferred is picked before all other accounts. It may be nil.
+	preferred *Account
 }
 
-// RefusedKeys are those that the provider has refused for one request, which tries no more.
+// RefusedKeys are the keys that the provider has refused for one request. The request does not try
+// them again.
 type RefusedKeys [8]*Key
 
-// Add reports whether the request may try another key.
+// Add adds a key, and reports whether the request may try another one.
 func (r *RefusedKeys) Add(k *Key) bool {
 	i := slices.Index(r[:], nil)
 	if i >= 0 {
@@ -47,11 +51,11 @@ func (t *Tried) AddServer(p *Provider, server *upstream.Server) {
 	}
 }
 
-// Pick is the account that a request should use next, with its key, and adds it to those that
-// the request has tried; nil = there is no other one. An account is left out that is paused,
-// has no key, or whose breaker is open; with anyServer the breakers do not matter.
+// Pick returns the account and the key that a request should use next, and adds the account to
+// tried. It returns nil if none is left. It skips accounts that are paused or have no key and,
+// unless anyServer is true, those whose breaker is open.
 func (p *Provider) Pick(now int64, tried *Tried, anyServer bool) (*Account, *Key) {
-	best, most := -1, int64(-1)
+	best, mostLeft := -1, int64(-1)
 	var key *Key
 	for i, a := range p.Accounts {
 		if tried.has(i) || a.Pause.PauseLeft(now) > 0 || !anyServer && p.Servers != nil && a.Server.Breaker.State(now) == outcome.Open {
@@ -69,8 +73,8 @@ func (p *Provider) Pick(now int64, tried *Tried, anyServer bool) (*Account, *Key
 		if p.MostLeft {
 			left = a.left(now)
 		}
-		if left > most {
-			best, most, key = i, left, k
+		if left > mostLeft {
+			best, mostLeft, key = i, left, k
 		}
 	}
 	if best < 0 {
@@ -83,14 +87,15 @@ func (p *Provider) Pick(now int64, tried *Tried, anyServer bool) (*Account, *Key
 // HasSpare reports whether an account other than used is open and has units left.
 func (p *Provider) HasSpare(now int64, used *Account) bool {
 	return slices.ContainsFunc(p.Accounts, func(a *Account) bool {
-		return a != used && !a.IsPaused(now) && a.key(now, nil) != nil && a.least(now, true) > 0
+		return a != used && !a.IsPaused(now) && a.key(now, nil) != nil && a.leastLeft(now, true) > 0
 	})
 }
 
 // HasServers reports whether accounts have servers of their own.
 func (p *Provider) HasServers() bool { return p.Servers != nil }
 
-// key is the first that can be used or tried and is not another one; nil = none.
+// key returns the first key outside other that is usable or due for a trial, or nil if there is
+// none.
 func (a *Account) key(now int64, other *RefusedKeys) *Key {
 	for _, k := range a.Keys {
 		if !other.has(k) && k.Credential != nil && !k.Disabled(now) && k.rejected.Admits(now) {
@@ -100,7 +105,8 @@ func (a *Account) key(now int64, other *RefusedKeys) *Key {
 	return nil
 }
 
-// UsableKey is the first key that needs no trial and is not another one; nil = none.
+// UsableKey returns the first key outside other that is usable without a trial, or nil if there is
+// none.
 func (a *Account) UsableKey(now int64, other *RefusedKeys) *Key {
 	if i := slices.IndexFunc(a.Keys, func(k *Key) bool { return !other.has(k) && k.Usable(now) }); i >= 0 {
 		return a.Keys[i]
@@ -111,8 +117,8 @@ func (a *Account) UsableKey(now int64, other *RefusedKeys) *Key {
 // IsPaused reports whether an operator has taken the account out of use.
 func (a *Account) IsPaused(now int64) bool { return a.Pause.PauseLeft(now) > 0 }
 
-// Paused is how long all accounts that have keys are paused; 0 = one is not, or none has a
-// key.
+// Paused is the time until one of the accounts that have a key is no longer paused. It is 0 if one
+// is not paused now, or if none has a key.
 func (p *Provider) Paused(now int64) int64 {
 	least, found := int64(closure.Forever), false
 	for _, a := range p.Accounts {
@@ -126,28 +132,28 @@ func (p *Provider) Paused(now int64) int64 {
 	return least
 }
 
-// whole is a full window, for left.
-const whole = 1e6
+// fullWindow is what left returns for a window of which nothing is used.
+const fullWindow = 1e6
 
-// Stretch is how many times as long stored responses stay fresh at now; 0 = no longer than
-// usual. Only periods count: other windows soon have units again.
+// Stretch is the factor by which cached responses stay fresh for longer because quota is low, or 0
+// if it is not. Only periods count, because other windows soon have units again.
 func (p *Provider) Stretch(now int64) int64 {
 	if p.StretchTTL.Times == 0 {
 		return 0
 	}
 	for _, a := range p.Accounts {
-		if a.key(now, nil) != nil && a.Pause.PauseLeft(now) == 0 && a.least(now, true) >= int64(p.StretchTTL.Below)*1e4 {
+		if a.key(now, nil) != nil && a.Pause.PauseLeft(now) == 0 && a.leastLeft(now, true) >= int64(p.StretchTTL.Below)*1e4 {
 			return 0
 		}
 	}
 	return int64(p.StretchTTL.Times)
 }
 
-// IsPastWarn reports whether a period of any account is used as far as its plan warns of.
+// IsPastWarn reports whether a period of any account has reached its plan's warning threshold.
 func (p *Provider) IsPastWarn(now int64) bool {
 	for _, a := range p.Accounts {
 		for _, w := range a.Windows {
-			if w.Kind == config.Period && w.Warn > 0 && whole-w.left(now) >= int64(w.Warn)*1e4 {
+			if w.Kind == config.Period && w.Warn > 0 && fullWindow-w.left(now) >= int64(w.Warn)*1e4 {
 				return true
 			}
 		}
@@ -156,11 +162,11 @@ func (p *Provider) IsPastWarn(now int64) bool {
 }
 
 // left is what the tightest window has, in millionths of its limit.
-func (a *Account) left(now int64) int64 { return a.least(now, false) }
+func (a *Account) left(now int64) int64 { return a.leastLeft(now, false) }
 
-// least is left, of periods alone if so wanted.
-func (a *Account) least(now int64, periods bool) int64 {
-	least := int64(whole)
+// leastLeft is the smallest value of left among the account's windows, or among its periods only.
+func (a *Account) leastLeft(now int64, periods bool) int64 {
+	least := int64(fullWindow)
 	for _, w := range a.Windows {
 		if !periods || w.Kind == config.Period {
 			least = min(least, w.left(now))
@@ -169,9 +175,9 @@ func (a *Account) least(now int64, periods bool) int64 {
 	return least
 }
 
-// left is what the window has at now, in millionths of its limit. Of a bucket that nodes
-// share this node knows its own part only; before it has one the window counts as full, as
-// one does of which nothing is known yet.
+// left is what the window has at now, in millionths of its limit. For a bucket that nodes share, it
+// describes this node's share. A window counts as full while the node has no share of it or knows
+// nothing about it.
 func (w *Window) left(now int64) int64 {
 	if w.Blocks(now, w.Usual) > 0 {
 		return 0
@@ -182,9 +188,9 @@ func (w *Window) left(now int64) int64 {
 		full = l.Status(now).Held.Capacity / (quota.Token / int64(config.Unit))
 	}
 	if full <= 0 || have == 0 && w.Kind == config.Period && w.Part.Status(now).Number == 0 {
-		return whole
+		return fullWindow
 	}
-	return int64(float64(have) / float64(full) * whole)
+	return int64(float64(have) / float64(full) * fullWindow)
 }
 
 // First is the destination for a request that has not been charged yet.

@@ -8,7 +8,8 @@ import (
 
 // pin keeps a request with one upstream. The zero value allows all accounts.
 type pin struct {
-	excluded  [2]uint64 // see Tried
+	// excluded and preferred have the meaning of accounts and preferred in Tried.
+	excluded  [2]uint64
 	preferred *Account
 }
 

@@ -31,7 +31,7 @@ func (t *Ticket) ReservePushed(now int64, r *Reservation) Verdict {
 // a debt of the windows.
 func (t *Ticket) Owe(now int64, r *Reservation) {
 	for i, w := range t.Budget {
-		r.caller[i].charge, _ = w.Part.Take(now, 0)
+		r.budgetWindows[i].charge, _ = w.Part.Take(now, 0)
 	}
 	for i, w := range r.Account.Windows {
 		r.windows[i].charge, _ = w.Part.Take(now, 0)

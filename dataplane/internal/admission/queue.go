@@ -16,66 +16,73 @@ import (
 // tokens taken now and used seconds later would reach the provider together. The steps are
 // Obstacles, Queue, Wait, and Reserve again, which checks everything and uses what the wait gave.
 
-// Obstacle is the slowest quota between a request and one account.
+// Obstacle is the quota for which a request would wait longest at one account.
 type Obstacle struct {
 	Destination
-	Wait  int64 // nanoseconds until the request's turn
-	Known bool  // false: only the leader knows, and Wait is all the time that the request has
+	// Wait is the time until the request's turn, in nanoseconds.
+	Wait int64
+	// Known is false if only the leader knows the wait. Wait is then all the time that the request has.
+	Known bool
 	// Closed says that the provider has closed the window. There is no queue until it opens.
 	Closed bool
 
-	quota  *Quota
-	window *Window // nil for the provider's limit
+	quota *Quota
+	// window is nil if the quota is the provider's request limit.
+	window *Window
 	cost   config.Units
 }
 
-// place is a request's place in the queue of a quota, and then what it got there.
-type place struct {
+// queueEntry is a request's place in the queue of a quota. While the request waits, hold has the
+// ask. If it is served, hold has the charge and decision the result, until Reserve uses them or
+// LeaveQueue gives them back.
+type queueEntry struct {
 	hold
-	quota    *Quota // nil = the request has none
+	// quota is nil if the request is in no queue.
+	quota    *Quota
 	cost     config.Units
 	decision limit.Decision
 }
 
-// Obstacles lists, after a refused Reserve, the accounts whose turn can come within patience
-// nanoseconds, the earliest first. It corrects the refusal if another quota, or a queue
-// that has formed since, would refuse for longer.
-func (t *Ticket) Obstacles(now, patience int64, r *Reservation, p *Provider, q *protocol.Request, elsewhere bool) (all []Obstacle) {
+// Obstacles lists, after a refused Reserve, the accounts whose turn can come within maxWait
+// nanoseconds, the earliest first. It corrects the refusal if another quota, or a queue that has
+// formed since, would refuse for longer.
+func (t *Ticket) Obstacles(now, maxWait int64, r *Reservation, p *Provider, q *protocol.Request, elsewhere bool) (all []Obstacle) {
 	if p.State(now) == outcome.Open {
 		return nil
 	}
 	var ofLimit Obstacle
 	if p.Limit != nil && !p.Limit.Quota.Unenforced {
-		ofLimit = t.obstacle(now, patience, &p.Limit.Quota, nil, config.Unit)
+		ofLimit = t.obstacle(now, maxWait, &p.Limit.Quota, nil, config.Unit)
 	}
 	if p.Accounts == nil {
-		o, _ := t.slowestOfBudget(now, patience, ofLimit, nil)
+		o, _ := t.slowestOfBudget(now, maxWait, ofLimit, nil)
 		o.Destination = p.First()
 		all = []Obstacle{o}
 	}
-	tried := Tried{Keys: t.Left.Keys}
+	tried := Tried{Keys: t.Failed.Keys}
 	if elsewhere {
-		tried = t.Left
+		tried = t.Failed
 	}
 	t.pin.restrict(&tried)
 	for a, key := p.Pick(now, &tried, false); a != nil; a, key = p.Pick(now, &tried, false) {
 		r.Meter.Estimate(&a.Tariff, q)
-		if o, ok := t.slowest(now, patience, ofLimit, a, &r.Meter); ok {
+		if o, ok := t.slowest(now, maxWait, ofLimit, a, &r.Meter); ok {
 			o.Destination = Destination{a.Server, a, key}
 			all = append(all, o)
 		}
 	}
 	r.Direct(r.Destination, q)
-	all = slices.DeleteFunc(all, func(o Obstacle) bool { return o.Wait == 0 }) // time does not help
+	all = slices.DeleteFunc(all, func(o Obstacle) bool { return o.Wait == 0 }) // Waiting does not help these.
 	slices.SortStableFunc(all, func(a, b Obstacle) int { return cmp.Compare(a.Wait, b.Wait) })
 	if len(all) > 0 {
-		t.blame(now, &all[0])
+		t.reportObstacle(now, &all[0])
 	}
-	return slices.DeleteFunc(all, func(o Obstacle) bool { return o.Wait > patience })
+	return slices.DeleteFunc(all, func(o Obstacle) bool { return o.Wait > maxWait })
 }
 
-// slowest is the longer of o, the account's windows and the budget; false if one can never pay.
-func (t *Ticket) slowest(now, patience int64, o Obstacle, a *Account, m *protocol.Meter) (Obstacle, bool) {
+// slowest returns the obstacle with the longest wait among o, the account's windows and the budget.
+// It reports false if one of them can never pay.
+func (t *Ticket) slowest(now, maxWait int64, o Obstacle, a *Account, m *protocol.Meter) (Obstacle, bool) {
 	for i, w := range a.Windows {
 		if m.Least(i) > w.Most || w.Reassigned.Load() {
 			return o, false
@@ -88,21 +95,21 @@ func (t *Ticket) slowest(now, patience int64, o Obstacle, a *Account, m *protoco
 		if cost == 0 {
 			continue
 		}
-		if next := t.obstacle(now, patience, &w.Quota, w, cost); next.Wait > o.Wait && (next.Known || left == 0) {
+		if next := t.obstacle(now, maxWait, &w.Quota, w, cost); next.Wait > o.Wait && (next.Known || left == 0) {
 			o = next
 		}
 	}
-	return t.slowestOfBudget(now, patience, o, m)
+	return t.slowestOfBudget(now, maxWait, o, m)
 }
 
-func (t *Ticket) obstacle(now, patience int64, q *Quota, w *Window, cost config.Units) Obstacle {
+func (t *Ticket) obstacle(now, maxWait int64, q *Quota, w *Window, cost config.Units) Obstacle {
 	o := Obstacle{Wait: t.part(q).Estimate(now, int64(cost), t.Arrived), quota: q, window: w, cost: cost}
 	o.Known = o.Wait < limit.Never && !t.part(q).Ended(now, int64(cost))
 	switch refused := t.refusedBy(q) != nil; {
 	case o.Known && refused:
 		o.Wait = max(o.Wait, 1)
 	case refused:
-		o.Wait = max(patience, 1)
+		o.Wait = max(maxWait, 1)
 	case !o.Known:
 		o.Wait = 0
 	}
@@ -119,8 +126,9 @@ func (t *Ticket) refusedBy(q *Quota) *Decision {
 	return nil
 }
 
-// blame makes an obstacle the refusal, if the caller would come back too early otherwise.
-func (t *Ticket) blame(now int64, o *Obstacle) {
+// reportObstacle makes an obstacle the refusal if its wait is longer. Otherwise the caller would
+// come back too early.
+func (t *Ticket) reportObstacle(now int64, o *Obstacle) {
 	if !o.Known || t.Refusal.Quota == nil || o.Wait <= t.Refusal.RetryAfter {
 		return
 	}
@@ -139,53 +147,54 @@ func (t *Ticket) blame(now int64, o *Obstacle) {
 // before the deadline. Wait follows, and then Reserve or LeaveQueue.
 func (t *Ticket) Queue(now int64, o *Obstacle, deadline int64) bool {
 	d := limit.Decision{RetryAfter: o.Wait}
-	if said := t.refusedBy(o.quota); said != nil {
-		d = said.Decision
+	if refusal := t.refusedBy(o.quota); refusal != nil {
+		d = refusal.Decision
 	}
 	ask := t.part(o.quota).Queue(now, int64(o.cost), d, lease.Turn{Arrived: t.Arrived, Deadline: deadline})
 	if ask == nil {
 		return false
 	}
-	t.place, t.awaited, t.KeepsPlace = place{hold: hold{ask: ask}, quota: o.quota, cost: o.cost}, ask, true
+	t.queued, t.awaited, t.KeepsPlace = queueEntry{hold: hold{ask: ask}, quota: o.quota, cost: o.cost}, ask, true
 	return true
 }
 
 // endQueue ends the wait. What it gave is kept for take.
 func (t *Ticket) endQueue() {
-	if t.place.ask == nil {
+	if t.queued.ask == nil {
 		return
 	}
-	t.place.decision = t.endAsk(&t.place.hold)
-	if !t.place.decision.OK {
-		t.place = place{}
+	t.queued.decision = t.endAsk(&t.queued.hold)
+	if !t.queued.decision.OK {
+		t.queued = queueEntry{}
 	}
 }
 
 // LeaveQueue gives up the place, or gives back what it got and Reserve has not used.
 func (t *Ticket) LeaveQueue(now int64) {
-	if t.place.quota != nil {
-		t.settle(now, &t.place.hold, 0)
-		t.place = place{}
+	if t.queued.quota != nil {
+		t.settle(now, &t.queued.hold, 0)
+		t.queued = queueEntry{}
 	}
 }
 
-// ask begins the short wait of a request that Take has refused; nil = there is none. Without its
-// place, a request that has had its turn at one quota would start again at the end of the next.
+// ask begins the short wait of a request that Take has refused, or returns nil if waiting is of no
+// use. A request that has had its turn at one quota keeps its arrival time, so that it does not
+// start again at the end of the next queue.
 func (t *Ticket) ask(part *lease.Window, cost config.Units, d limit.Decision) *lease.Ask {
-	now := t.Clock() // read again, see overtaken
+	now := t.Clock() // The clock is read again for the reason that overtaken gives.
 	if !t.KeepsPlace || t.round <= 1 && t.granted == 0 {
 		return part.Ask(now, int64(cost), d)
 	}
 	return part.Queue(now, int64(cost), d, lease.Turn{Arrived: t.Arrived})
 }
 
-// Wait is what to wait for after Pending or Queue, and for how long at most; 0 = the wait is
-// over. With again, Wait has to be called once more after that.
-func (t *Ticket) Wait() (ready <-chan struct{}, patience time.Duration, again bool) {
+// Wait returns what to wait for after Pending or Queue, and for how long at most. A maxWait of 0
+// means that the wait is over. If again is true, call Wait once more after waiting.
+func (t *Ticket) Wait() (ready <-chan struct{}, maxWait time.Duration, again bool) {
 	if t.awaited != nil {
 		return t.awaited.Done(), time.Duration(t.awaited.Poll(t.Clock())), true
 	}
-	return t.claim.decided, trialPatience, false
+	return t.claim.decided, trialWait, false
 }
 
 // Direct sets the destination of an attempt that is not reserved, and its price there.

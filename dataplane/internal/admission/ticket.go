@@ -13,54 +13,84 @@ import (
 	"apiproxy.internal/shared/config"
 )
 
-// Ticket is one request's dealings with all quotas. It belongs to the request's goroutine.
+// Ticket is the state of one request at all quotas, across all of its attempts. What a single
+// attempt has taken is in a Reservation. Only the request's goroutine uses a Ticket.
 type Ticket struct {
 	Options
-	Decisions []Decision         // in the order in which they were made
-	Refusal   Refusal            // of the last call that returned Refused
-	Left      Tried              // what has failed for this request
-	At        int64              // when the last quota let it pass
-	Charged   config.Units       // by all attempts, in the longest window
-	Waived    outcome.LimitScope // an unenforced quota that would have refused the request
-	Estimated bool               // a response has not stated what it costs
+	// Decisions lists what the quotas have decided, oldest first.
+	Decisions []Decision
+	// Refusal explains the last call that returned Refused.
+	Refusal Refusal
+	// Failed has the accounts and keys that have failed for this request.
+	Failed Tried
+	// At is when the last quota let the request pass.
+	At int64
+	// Charged is what all attempts have cost, in the account's longest window.
+	Charged config.Units
+	// Waived names an unenforced quota that would have refused the request.
+	Waived outcome.LimitScope
+	// Estimated is true if Charged includes an estimate, because a response did not state its cost.
+	Estimated bool
 	// KeepsPlace lets later attempts of the request pass requests that arrived after it.
 	KeepsPlace bool
 
-	perIP    *limit.AddrTable // nil = nothing is taken
+	// perIP and perIPRef identify the token that Admit took from per_ip. perIP is nil if it took none.
+	perIP    *limit.AddrTable
 	perIPRef limit.Ref
-	global   hold
+	// global is the hold on the global limit.
+	global hold
 
-	round   int32 // counts the reservations; 0 during Admit
-	granted int32 // the round that the response tells of
-	denied  bool
-	pin     pin
-	search  search
+	// round counts the reservations. It is 0 during Admit.
+	round int32
+	// granted is the round whose decisions the response to the caller describes. It is at most round.
+	granted int32
+	// denied is true if the caller gets the refusal. See Deny.
+	denied bool
+	// pin restricts the accounts that the request may use.
+	pin pin
+	// search is the progress of a Reserve that is Pending.
+	search search
+	// awaited is the queue entry that Wait waits for. If it is nil, Wait waits for claim.
 	awaited *lease.Ask
-	claim   claim
-	place   place
+	// claim is the trial for which the request awaits the leader's decision.
+	claim claim
+	// queued is the place that Queue took, and later what the request got there.
+	queued queueEntry
 }
 
 // Options are set before a ticket's first use.
 type Options struct {
-	Clock   func() int64
-	Time    func() time.Time // the wall clock, for dates in responses
-	Secrets *credential.Mask // hidden in what is quoted of responses
-	Timed   bool             // decisions note their time
-	DryRun  bool             // usage is not counted
+	// Clock is the node's clock, in nanoseconds.
+	Clock func() int64
+	// Time is the wall clock. It is used for dates in responses.
+	Time func() time.Time
+	// Secrets are hidden in text that is quoted from responses.
+	Secrets *credential.Mask
+	// Timed makes each decision record its time.
+	Timed bool
+	// DryRun keeps the request out of the usage statistics.
+	DryRun bool
 
-	Arrived int64     // the request's place in queues
-	Caller  *Caller   // nil = the configuration has no callers
-	Budget  []*Window // the caller's at the provider
+	// Arrived is when the request arrived. It decides the request's place in queues.
+	Arrived int64
+	// Caller is nil if the configuration has no callers.
+	Caller *Caller
+	// Budget has the windows of the caller's budget at the provider.
+	Budget []*Window
 }
 
-// Decision is what one quota has said.
+// Decision is what one quota has decided about the request.
 type Decision struct {
 	limit.Decision
-	Quota   *Quota
-	Room    int64 // for so many requests like this one
-	At      int64 // see Options.Timed
-	round   int32
-	dropped bool // the account was not used
+	Quota *Quota
+	// Room is the number of requests of the same cost that the quota could still pay.
+	Room int64
+	// At is the time of the decision, if Options.Timed is set.
+	At int64
+	// round is Ticket.round at that time.
+	round int32
+	// dropped is true if the charge was given back, as when another window of the account refused.
+	dropped bool
 }
 
 // Cause is why quota was refused.
@@ -69,17 +99,18 @@ type Cause uint8
 // The causes.
 const (
 	Exhausted Cause = iota
-	NoLease         // the node has no share, and hears no leader
-	Closed          // by the provider
-	OverPlan        // the window can never pay that much
-	NoAccount       // all are paused or have no key
+	NoLease         // The node has no share and no leader.
+	Closed          // The provider has closed the window.
+	OverPlan        // The window can never pay that much.
+	NoAccount       // All accounts are paused or have no key.
 )
 
-// Refusal names the limit that has refused or, of all accounts, the window that opens first.
+// Refusal names the limit that has refused the request. If windows of several accounts have, it
+// names the one that opens first.
 type Refusal struct {
-	Decision // zero for OverPlan and NoAccount
+	Decision // It is zero for OverPlan and NoAccount.
 	Cause    Cause
-	Window   *Window // nil for a request limit
+	Window   *Window // It is nil for a request limit.
 	Cost     config.Units
 }
 
@@ -125,12 +156,12 @@ func (t *Ticket) RefusedBy(now int64, a *Account) {
 			t.refuseClosed(w, left)
 		}
 	}
-	if by := &t.Refusal; by.Window == nil || by.Cause == OverPlan { // it has opened meanwhile
+	if by := &t.Refusal; by.Window == nil || by.Cause == OverPlan { // The window has opened meanwhile.
 		t.refuseClosed(a.Windows[len(a.Windows)-1], int64(time.Second))
 	}
 }
 
-// dropWindows marks the decisions of the account that was asked last.
+// dropWindows marks the decisions of the account that was tried last as dropped.
 func (t *Ticket) dropWindows() {
 	for i := len(t.Decisions) - 1; i >= 0; i-- {
 		d := &t.Decisions[i]
@@ -151,7 +182,8 @@ func (t *Ticket) counts(d *Decision) bool {
 	return !d.dropped && (d.round == 0 || d.round == t.granted)
 }
 
-// Tightest is the decision that has refused or leaves the least room; nil = no quota was asked.
+// Tightest is the decision that has refused the request or leaves the least room. It is nil if no
+// quota has decided.
 func (t *Ticket) Tightest() (tightest *Decision) {
 	if t.denied && t.Refusal.Quota != nil {
 		return &t.Refusal.Decision
@@ -161,7 +193,7 @@ func (t *Ticket) Tightest() (tightest *Decision) {
 		d := &t.Decisions[i]
 		room := d.Room
 		if d.Remaining == 0 && d.RetryAfter == limit.Never {
-			room = math.MaxInt64 // a thin limit: the leader has its tokens, and only it knows how many
+			room = math.MaxInt64 // The limit is thin, so only the leader knows how many tokens it has.
 		}
 		if t.counts(d) && !d.Quota.Unenforced && (tightest == nil || room < least) {
 			tightest, least = d, room
@@ -170,8 +202,9 @@ func (t *Ticket) Tightest() (tightest *Decision) {
 	return tightest
 }
 
-// Said is a quota's last decision; nil if it was not asked, or what it granted was not used.
-func (t *Ticket) Said(q *Quota) *Decision {
+// LastDecision is a quota's last decision. It is nil if the quota has made none, or if what it
+// granted was not used.
+func (t *Ticket) LastDecision(q *Quota) *Decision {
 	for i := len(t.Decisions) - 1; i >= 0; i-- {
 		if d := &t.Decisions[i]; d.Quota == q && (t.counts(d) || !d.OK && (t.denied || t.granted == 0 || d.round == t.granted)) {
 			return d

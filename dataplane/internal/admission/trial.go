@@ -8,17 +8,21 @@ import (
 	"apiproxy.internal/shared/config"
 )
 
-// trialPatience is how long a request waits to hear whether it is the cluster's trial.
-const trialPatience = 500 * time.Millisecond
+// trialWait is how long a request waits for the leader to decide whether it is the trial.
+const trialWait = 500 * time.Millisecond
 
-// trials are the closures that an attempt passes: those of its windows by their index, then its
-// key's.
+// trials are the closures that an attempt is allowed to test. Those of its windows have the
+// window's index, and that of its key comes last.
 type trials [config.MaxWindows + 1]*closure.Closure
 
-// claim is a trial that the leader has to decide on.
+// claim is a request's application to be the trial of a closure. The leader decides on it, so that
+// only one request in the cluster is sent.
 type claim struct {
-	of      *closure.Closure // nil = there is none
-	index   int              // in trials
+	// of is the closure, or nil if there is no claim.
+	of *closure.Closure
+	// index is the closure's index in trials.
+	index int
+	// decided is closed when the leader has decided.
 	decided <-chan struct{}
 }
 
@@ -43,7 +47,7 @@ func (t *Ticket) takeTrials(now int64, r *Reservation) Verdict {
 			return v
 		}
 	}
-	r.Key = r.Account.UsableKey(now, &t.Left.Keys)
+	r.Key = r.Account.UsableKey(now, &t.Failed.Keys)
 	if r.Key == nil {
 		return Refused
 	}
@@ -87,7 +91,8 @@ func (t *Ticket) unclaim(r *Reservation) {
 	r.trials = trials{}
 }
 
-// end opens what a served attempt has passed: a window only if it cost units there.
+// end reopens the closures that a served attempt has tested. A window is reopened only if the
+// attempt cost units in it.
 func (t *trials) end(sentAt int64, served bool, due *price.Prices) {
 	for i, c := range t {
 		if c != nil && served && (i == config.MaxWindows || due[i] > 0) {

@@ -16,7 +16,7 @@ type Turn struct {
 	// overtakes it. With 0 it waits only for a round trip to the leader.
 	Deadline int64
 
-	lane *lane // nil = callers do not compete
+	pacer *pacer // nil = callers do not compete
 }
 
 // Ask is a request that was refused and waits. Its user calls Poll until the wait is over, and
@@ -31,9 +31,9 @@ type Ask struct {
 	grace    int64 // so much longer while the leader has not responded to it
 	told     int64 // the first report that named it; 0 = none
 	patient  bool
-	lane     *lane
-	held     bool // place is in the lane, not in the queue
-	paced    bool // the lane has been charged for it
+	pacer    *pacer
+	held     bool // place is in the pacer, not in the queue
+	paced    bool // the pacer has been charged for it
 	done     chan struct{}
 	decision limit.Decision
 	charge   Charge
@@ -51,11 +51,11 @@ func (a *Ask) Patience() int64 { return a.until - a.began }
 // 0 = the wait is over. Only the first of a queue wakes up by the clock.
 func (a *Ask) Poll(now int64) (wait int64) {
 	q := a.queue
-	q.divideAlone(now)
+	q.divideIfStandalone(now)
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	if a.isFirstHeld() {
-		a.lane.release(now)
+		a.pacer.release(now)
 		q.serveLocked(now)
 	} else if a.place != nil && a.place == q.asks.Front() {
 		q.serveLocked(now)
@@ -69,12 +69,12 @@ func (a *Ask) Poll(now int64) (wait int64) {
 	if a.place == q.asks.Front() {
 		wait = min(wait, max(q.source.due(now, a.cost), 1))
 	} else if a.isFirstHeld() {
-		wait = min(wait, max(a.lane.due(now), 1), quota.Tick) // a standalone node divides only when polled
+		wait = min(wait, max(a.pacer.due(now), 1), quota.Tick) // a standalone node divides only when polled
 	}
 	return wait
 }
 
-func (a *Ask) isFirstHeld() bool { return a.held && a.place == a.lane.held.Front() }
+func (a *Ask) isFirstHeld() bool { return a.held && a.place == a.pacer.held.Front() }
 
 func (a *Ask) wake() {
 	select {
@@ -93,12 +93,12 @@ func (a *Ask) End() limit.Decision {
 		first, firstHeld := a.place == q.asks.Front(), a.isFirstHeld()
 		if q.remove(a); first {
 			q.wakeLocked()
-		} else if firstHeld && a.lane.held.Len() > 0 {
-			askAt(a.lane.held.Front()).wake()
+		} else if firstHeld && a.pacer.held.Len() > 0 {
+			askAt(a.pacer.held.Front()).wake()
 		}
 	}
-	if !a.decision.OK && a.lane != nil {
-		q.lanes.refusing.Store(true)
+	if !a.decision.OK && a.pacer != nil {
+		q.callers.refusing.Store(true)
 	}
 	return a.decision
 }
@@ -124,7 +124,7 @@ type queue struct {
 	source   source
 	patient  atomic.Int32 // how many of the asks are
 	refunds  atomic.Bool  // see Window.ExpectRefunds
-	lanes    lanes
+	callers  competingCallers
 	activity activity
 
 	mu     sync.Mutex
@@ -137,15 +137,15 @@ type queue struct {
 // enter lets a request wait until a time that the source has refused by d. It is served at once
 // if tokens have come since.
 func (q *queue) enter(now, cost int64, d limit.Decision, t Turn, until, grace int64) *Ask {
-	a := &Ask{queue: q, cost: cost, arrived: t.Arrived, began: now, until: until, grace: grace, patient: t.Deadline != 0, lane: t.lane, done: make(chan struct{}, 1), decision: d}
+	a := &Ask{queue: q, cost: cost, arrived: t.Arrived, began: now, until: until, grace: grace, patient: t.Deadline != 0, pacer: t.pacer, done: make(chan struct{}, 1), decision: d}
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	if a.lane != nil {
-		a.lane.backlog += cost
+	if a.pacer != nil {
+		a.pacer.backlog += cost
 	}
-	if a.lane.is(paced) {
-		if a.paced = a.lane.pass(now, cost); !a.paced {
-			a.lane.hold(a)
+	if a.pacer.is(paced) {
+		if a.paced = a.pacer.tryCharge(now, cost); !a.paced {
+			a.pacer.hold(a)
 			return a
 		}
 	}
@@ -170,15 +170,15 @@ func (q *queue) link(a *Ask) {
 	}
 	q.cost += a.cost
 	q.news = true
-	if a.lane != nil && a.place == q.asks.Front() {
+	if a.pacer != nil && a.place == q.asks.Front() {
 		a.wake()
 	}
 }
 
 func (q *queue) unlink(a *Ask) {
 	if a.held {
-		a.lane.held.Remove(a.place)
-		a.lane.heldCost -= a.cost
+		a.pacer.held.Remove(a.place)
+		a.pacer.heldCost -= a.cost
 	} else {
 		q.asks.Remove(a.place)
 		if q.cost -= a.cost; a.patient {
@@ -205,13 +205,13 @@ func (q *queue) ahead(arrived int64) int64 {
 }
 
 func (q *queue) remove(a *Ask) {
-	if q.unlink(a); a.lane != nil {
-		a.lane.backlog -= a.cost
+	if q.unlink(a); a.pacer != nil {
+		a.pacer.backlog -= a.cost
 	}
 	if a.paced && a.decision.OK {
-		a.charge.lane = a.lane
+		a.charge.pacer = a.pacer
 	} else if a.paced {
-		a.lane.credit += float64(a.cost)
+		a.pacer.credit += float64(a.cost)
 	}
 }
 

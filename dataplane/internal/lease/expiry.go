@@ -4,49 +4,52 @@ import "apiproxy.internal/shared/quota"
 
 // Without responses from a leader, a lease loses its burst tokens and then ends.
 
-// expire does what is due when no answer has come for long.
+// expire applies the effects of the leader's silence that are due at now.
 func (l *Lease) expire(now int64) {
 	if !l.leased {
 		return
 	}
 	if !l.aged && now >= l.renewed+quota.Fresh-early {
-		l.shrink(now, l.kept())
+		l.shrink(now, l.keptWithoutLeader())
 		l.aged = true
 	}
-	if l.pooled() && !l.standby.active && now >= l.standby.from {
-		l.standBy(now)
+	if l.pooled() && !l.standby.active && now >= l.standby.beginsAt {
+		l.beginStandby(now)
 	}
 	if now >= l.until {
 		l.drop(now)
 	}
-	l.end()
+	l.updateExpiry()
 }
 
-// kept is what remains of the holding without a leader.
-func (l *Lease) kept() quota.Holding {
+// keptWithoutLeader is the part of the node's share that it may go on using without a leader.
+func (l *Lease) keptWithoutLeader() quota.Holding {
 	if l.pooled() {
 		return quota.Holding{Rate: l.held.Rate, Capacity: min(l.held.Capacity, l.last.Standby)}
 	}
-	if l.aged { // a restored holding was aged by a rate and a usual cost that are not saved
+	if l.aged {
+		// Reducing a restored share again would need a rate and a usual cost that are not saved.
 		return l.held
 	}
 	return l.held.Aged(l.last.Reserve, l.one())
 }
 
-// end tells the bucket when its tokens die, after it was reshaped.
-func (l *Lease) end() {
+// updateExpiry tells the bucket and the slots until when they may be used. Call it after the lease
+// or the bucket has changed.
+func (l *Lease) updateExpiry() {
 	end := l.until
-	l.slots.end(end)
+	l.slots.setExpiry(end)
 	switch {
 	case l.sliding(), l.standby.active:
 	case l.pooled():
-		end = min(end, l.standby.lent)
+		end = min(end, l.standby.loanEnd)
 	case !l.aged:
 		end = min(end, l.renewed+quota.Fresh)
 	}
 	l.bucket.End(end)
 }
 
+// drop returns the whole share, including the standby share.
 func (l *Lease) drop(now int64) {
 	if l.last.Standby > 0 {
 		l.last.Standby = 0
@@ -55,7 +58,7 @@ func (l *Lease) drop(now int64) {
 	l.shrink(now, quota.Holding{})
 }
 
-// shrink returns all beyond left, and tokens beyond its capacity.
+// shrink reduces the share to left. It returns the rest, and the tokens that no longer fit.
 func (l *Lease) shrink(now int64, left quota.Holding) {
-	l.giveBack(now, left, l.withdraw(now, max(left.Capacity, l.restored())))
+	l.giveBack(now, left, l.withdraw(now, max(left.Capacity, l.reclaimedCapacity())))
 }

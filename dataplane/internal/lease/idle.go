@@ -8,34 +8,49 @@ import (
 	"apiproxy.internal/shared/quota"
 )
 
-// Most budgets are idle, so their leases and parts are sparse: they are left out of reports until
-// a request uses them. After IdleAfter without one they return everything, and once the leader
-// confirms that they are left out again.
+// Most budgets are idle, so reports leave out their Leases and Periods until a request uses them.
+// Such a Lease or Period is called sparse. After IdleAfter without a request it returns all that it
+// holds. Once the leader has confirmed that, reports leave it out again.
 
 // IdleAfter is how long a node keeps its share of a budget that no request uses.
 const IdleAfter = 60 * quota.Second
 
-// Roster is shared by the sparse leases and parts of a node.
+// Roster is the state that all sparse Leases and Periods of a node share.
 type Roster struct {
-	Changes atomic.Uint64 // counts how often one has entered or left the reports
-	Heard   atomic.Int64  // the newest report that a leader has responded to; 0 = none
+	// Changes counts how often one of them has entered or left the reports.
+	Changes atomic.Uint64
+	// Heard is when the newest report was sent that a leader has responded to, or 0 if there is none.
+	Heard atomic.Int64
 }
 
-// The states of an activity. One that is not sparse is always used.
+// These are the states of an activity. It goes through them in this order, and a request moves it
+// back to used from any of them. An activity that is not sparse always stays in used.
 const (
+	// used means that a request has come since the last report.
 	used int32 = iota
+	// unused means that none has come, but the share is kept.
 	unused
-	returning // until the leader confirms it
+	// returning means that the share was given up, and reports say so until the leader confirms it.
+	returning
+	// asleep means that reports leave the budget out. A new leader can move a Period back to
+	// returning; see reportToNewLeader.
 	asleep
 )
 
-// activity is whether requests use a lease or a part. Its owner's mutex guards all but state.
+// activity tracks whether requests use a Lease or a Period, which is called its owner.
 type activity struct {
-	state  atomic.Int32
-	roster *Roster // nil = not sparse
-	owner  *sync.Mutex
-	revive func(now int64) // prepares the owner for requests, under its mutex
-	since  int64           // the last report that found it used, or when it began returning
+	// state is read by requests without a lock. Whenever it leaves or returns to asleep,
+	// roster.Changes grows.
+	state atomic.Int32
+	// roster is nil unless the owner is sparse.
+	roster *Roster
+	// owner is the owner's mutex. It guards since, and every change of state except those between
+	// used and unused.
+	owner *sync.Mutex
+	// revive prepares the owner for requests after it was idle. It is called with the mutex held.
+	revive func(now int64)
+	// since is the time of the last report that found the owner in use, or when returning began.
+	since int64
 }
 
 func (a *activity) makeSparse(r *Roster, owner *sync.Mutex, revive func(int64)) {
@@ -43,7 +58,7 @@ func (a *activity) makeSparse(r *Roster, owner *sync.Mutex, revive func(int64)) 
 	a.state.Store(asleep)
 }
 
-// use is called by requests.
+// use records that a request uses the owner, and wakes it if it was idle.
 func (a *activity) use(now int64) {
 	if a.state.Load() != used {
 		a.wake(now)
@@ -68,14 +83,15 @@ func (a *activity) wakeLocked(now int64) {
 	}
 }
 
-// review comes before each report, and reports whether returning begins. Without a leader it
-// never does: the share is needed then.
-func (a *activity) review(now int64, busy, led bool) bool {
+// review advances the state before each report, and reports whether returning begins. busy keeps
+// the owner in use even without new requests. Returning never begins without a leader, because the
+// node needs its share then.
+func (a *activity) review(now int64, busy, hasLeader bool) bool {
 	switch {
 	case a.roster == nil:
 		return false
 	case a.state.CompareAndSwap(used, unused), busy && a.state.Load() == unused:
-	case now-a.since >= IdleAfter && led && a.state.CompareAndSwap(unused, returning):
+	case now-a.since >= IdleAfter && hasLeader && a.state.CompareAndSwap(unused, returning):
 		a.since = now
 		return true
 	default:
@@ -87,29 +103,29 @@ func (a *activity) review(now int64, busy, led bool) bool {
 
 func (a *activity) isIdle() bool { return a.state.Load() >= returning }
 
-func (a *activity) isLed(now int64) bool {
+func (a *activity) hasLeader(now int64) bool {
 	return a.roster != nil && now-a.roster.Heard.Load() < quota.Fresh
 }
 
-// sleep takes the leader's confirmation of the report that was sent at nonce.
+// sleep applies the leader's confirmation of the report that was sent at nonce.
 func (a *activity) sleep(nonce int64) {
 	if nonce >= a.since && a.state.CompareAndSwap(returning, asleep) {
 		a.roster.Changes.Add(1)
 	}
 }
 
-// Sparse makes a new lease one of a budget.
+// Sparse makes reports leave a new lease out while it is idle. It is used for budgets.
 func (l *Lease) Sparse(r *Roster) { l.queue.activity.makeSparse(r, &l.mu, l.revive) }
 
-// revive begins like a new lease. Responses to earlier reports are void: the leader may have closed
-// the account since.
+// revive resets the lease to the state of a new one. Responses to earlier reports are ignored from
+// then on, because the leader may have forgotten the lease since.
 func (l *Lease) revive(now int64) {
 	l.start, l.leased, l.waiting = now, false, false
 	l.last, l.standby = quota.Answer{Term: l.last.Term}, standby{}
 	l.demand.at = now
 	l.spare.Store(0)
 	l.reshape(now, 0)
-	l.bucket.Reshape(now, limit.Share{Low: 1}, 0) // a refusal causes a report
+	l.bucket.Reshape(now, limit.Share{Low: 1}, 0) // The first refusal then triggers a report.
 }
 
 // reviewUse returns everything once the lease is idle.
@@ -118,7 +134,7 @@ func (l *Lease) reviewUse(now int64) {
 	if a.roster == nil {
 		return
 	}
-	if waiting, _ := l.queue.waiting(); a.review(now, waiting, a.isLed(now)) {
+	if waiting, _ := l.queue.waiting(); a.review(now, waiting, a.hasLeader(now)) {
 		l.drop(now)
 		l.until = now
 	}
@@ -127,24 +143,25 @@ func (l *Lease) reviewUse(now int64) {
 // IsAsleep reports whether the lease is left out of reports.
 func (l *Lease) IsAsleep() bool { return l.queue.activity.state.Load() == asleep }
 
-// Sleep takes in that the leader has closed the account after the report that was sent at nonce.
+// Sleep leaves the lease out of later reports. The leader has confirmed that the node held nothing
+// when it sent the report at nonce.
 func (l *Lease) Sleep(nonce int64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.queue.activity.sleep(nonce)
 }
 
-// Sparse makes a new part one of a budget.
+// Sparse makes reports leave a new Period out while it is idle. It is used for budgets.
 func (p *Period) Sparse(r *Roster) { p.queue.activity.makeSparse(r, &p.mu, p.revive) }
 
-// revive lets requests wait for the leader, although it has not spoken of this part for long.
+// revive lets requests wait for the leader, although the last response about this Period is old.
 func (p *Period) revive(now int64) {
 	p.expected, p.demand.at = p.queue.activity.roster.Heard.Load(), now
 	p.outdated.Store(true)
 }
 
-// reviewUse reports whether the part is idle. A debt that can be paid keeps it in use, as does an
-// estimate that is not settled.
+// reviewUse reports whether the Period is idle. A debt that can still be paid keeps it in use, and
+// so does an estimate that is not settled.
 func (p *Period) reviewUse(now int64) (idle bool) {
 	a := &p.queue.activity
 	if a.roster == nil {
@@ -152,16 +169,16 @@ func (p *Period) reviewUse(now int64) (idle bool) {
 	}
 	waiting, _ := p.queue.waiting()
 	owes := p.piece.Load().bucket.Balance(now) < 0 && p.elsewhere.Load() > 0
-	a.review(now, waiting || owes || p.piece.Load().estimates.Load() > 0, p.alone || a.isLed(now))
+	a.review(now, waiting || owes || p.piece.Load().estimates.Load() > 0, p.alone || a.hasLeader(now))
 	if a.isIdle() {
 		p.answer.Keep = 0
 	}
 	return a.isIdle()
 }
 
-// recall puts a sleeping part back into the reports, if it knows something that a new leader's
-// store may have lost.
-func (p *Period) recall() {
+// reportToNewLeader puts a sleeping Period back into the reports if it knows totals that the new
+// leader's store may have lost.
+func (p *Period) reportToNewLeader() {
 	a := &p.queue.activity
 	if a.state.Load() != asleep {
 		return
@@ -173,10 +190,11 @@ func (p *Period) recall() {
 	}
 }
 
-// IsAsleep reports whether the part is left out of reports.
+// IsAsleep reports whether the Period is left out of reports.
 func (p *Period) IsAsleep() bool { return p.queue.activity.state.Load() == asleep }
 
-// Sleep takes in that the leader needs nothing more after the report that was sent at nonce.
+// Sleep leaves the Period out of later reports. The leader has confirmed that the node held nothing
+// when it sent the report at nonce.
 func (p *Period) Sleep(nonce int64) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

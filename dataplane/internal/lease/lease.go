@@ -52,7 +52,7 @@ const (
 
 // Lease is the lease of one limit. All methods may be called at the same time.
 type Lease struct {
-	supply
+	limiter
 	spare     atomic.Int64           // see quota.Answer
 	successor atomic.Pointer[Window] // see HandOver
 
@@ -69,7 +69,7 @@ type Lease struct {
 	until      int64 // the end of the lease
 	aged       bool  // held.Aged since renewed
 	asked      int64 // the newest urgent report
-	handoverAt int64 // when a thin limit last went to another leader, or on standby; see handover
+	handoverAt int64 // when a thin limit last went to another leader, or on standby; see handoverWait
 	waiting    bool  // for its answer
 	leaving    bool
 	demand     demand
@@ -80,7 +80,7 @@ type Lease struct {
 // lowWater when the node should look at UrgentAt.
 func New(now int64, lowWater chan<- struct{}) *Lease {
 	l := &Lease{start: now, asked: math.MinInt64 / 2, handoverAt: math.MinInt64 / 2, demand: demand{at: now, active: math.MinInt64 / 2}}
-	l.bucket, l.queue.source = limit.NewShare(now, lowWater), &l.supply
+	l.bucket, l.queue.source = limit.NewShare(now, lowWater), &l.limiter
 	return l
 }
 
@@ -242,7 +242,7 @@ func (l *Lease) reshape(now int64, add int64) {
 		l.reshapePooled(now, add)
 		return
 	}
-	l.slots.shape(now, 0, 0, 0)
+	l.slots.setSize(now, 0, 0, 0)
 	l.slots.window.Store(0)
 	l.refunded += uint64(l.bucket.TakeExcess(now))
 	low := l.last.Low
@@ -285,10 +285,10 @@ func (l *Lease) Apply(now int64, a quota.Answer) (report bool) {
 		lower, first := a.Low != l.last.Low, l.last.Seq == 0
 		pooled := l.pooled() || a.Stamp != 0
 		// A grant that was under way is for the very capacity that the node has taken back.
-		p.Tokens = max(p.Tokens-max(l.restored()-l.held.Capacity, 0), 0)
+		p.Tokens = max(p.Tokens-max(l.reclaimedCapacity()-l.held.Capacity, 0), 0)
 		l.last = a
 		l.spare.Store(a.Spare)
-		l.standby = standby{from: now + quota.StandbyAfter, lent: a.Nonce + a.Life}
+		l.standby = standby{beginsAt: now + quota.StandbyAfter, loanEnd: a.Nonce + a.Life}
 		l.received = a.Granted
 		l.held.Rate += p.Rate
 		l.held.Capacity += p.Capacity
@@ -299,14 +299,14 @@ func (l *Lease) Apply(now int64, a quota.Answer) (report bool) {
 		report = a.Now || first && waiting // the leader has not been told yet what those want
 	}
 	l.renew(a)
-	l.slots.lend(l.standby.lent) // borrowed slots are for those who wait now
+	l.slots.setLoanEnd(l.standby.loanEnd) // borrowed slots are for those who wait now
 	l.queue.serve(now)
-	l.slots.lend(math.MinInt64)
-	if now >= l.handoverAt+handover {
+	l.slots.setLoanEnd(math.MinInt64)
+	if now >= l.handoverAt+handoverWait {
 		l.queue.responded(now, a.Nonce)
 	}
 	if l.sliding() && a.Rivals > 0 { // they were not known when the queue formed
-		l.queue.prune(now, func(cost, ahead int64) int64 { return l.turn(now, cost, min(ahead, quota.MaxCapacity)) })
+		l.queue.prune(now, func(cost, ahead int64) int64 { return l.waitTime(now, cost, min(ahead, quota.MaxCapacity)) })
 	}
 	return report
 }
@@ -330,7 +330,7 @@ func (l *Lease) renew(a quota.Answer) {
 		every = limit.Never
 	}
 	l.bucket.TellAtMost(every)
-	l.end()
+	l.updateExpiry()
 }
 
 // Return is the last report: everything unspent goes back, and nothing is taken

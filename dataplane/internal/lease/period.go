@@ -38,7 +38,7 @@ type Period struct {
 	keeping      bool // see Keep
 	demand       demand
 	queue        queue
-	draws        draws
+	standby      periodStandby
 
 	told   Told
 	toldAt int64 // 0 = it is reported
@@ -84,7 +84,7 @@ func (p *Period) begin(now, number, end int64) {
 	x := &piece{number: number, began: began, bucket: limit.NewShare(now, p.lowWater)}
 	x.finish(end)
 	p.received, p.returned, p.total, p.spareOfTotal = 0, 0, 0, 0
-	p.draws.roll()
+	p.standby.beginPeriod()
 	p.theirEstimates.Store(0)
 	p.piece.Store(x)
 }
@@ -183,10 +183,10 @@ func (p *Period) turn(now, cost, ahead int64) int64 {
 	switch {
 	case p.needsReset(now, needed):
 		return quota.Stretch(p.piece.Load().end.Load() - now)
-	case p.alone || now-max(p.answered, p.expected, p.started) < failover: // a leader is there, or expected
+	case p.alone || now-max(p.answered, p.expected, p.started) < failoverTime: // a leader is there, or expected
 		return 0
 	}
-	return p.standbyTurn(now, cost, ahead)
+	return p.standbyWaitTime(now, cost, ahead)
 }
 
 // Queue is Window.Queue.
@@ -194,12 +194,12 @@ func (p *Period) Queue(now, cost int64, d limit.Decision, t Turn) *Ask {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	ahead, unled := p.queue.ahead(t.Arrived)/micro, !p.alone && now-max(p.answered, p.expected) >= quota.Fresh
-	if t.Deadline == 0 && (p.Spent(now, cost) || unled && p.standbyTurn(now, cost, ahead) > patience) ||
+	if t.Deadline == 0 && (p.Spent(now, cost) || unled && p.standbyWaitTime(now, cost, ahead) > patience) ||
 		t.Deadline != 0 && p.turn(now, cost, ahead) > max(t.Deadline-now, 0) {
 		return nil
 	}
 	until := max(t.Deadline, now+patience)
-	if turn := p.standbyTurn(now, cost, ahead); !unled && turn <= quota.StandbyAfter { // the leader may have died just now
+	if turn := p.standbyWaitTime(now, cost, ahead); !unled && turn <= quota.StandbyAfter { // the leader may have died just now
 		until = max(until, now+turn+patience/2)
 	}
 	a := p.queue.enter(now, cost*micro, d, t, until, 0)
@@ -217,9 +217,9 @@ func (p *Period) UrgentAt() int64 {
 	x := p.piece.Load()
 	waiting, news := p.queue.waiting()
 	switch {
-	case waiting && !p.draws.confirm && p.awaitsReset(p.asked):
+	case waiting && !p.standby.mustConfirm && p.awaitsReset(p.asked):
 		return x.end.Load()
-	case news, p.draws.confirm, waiting && p.late: // the next period may begin at any moment
+	case news, p.standby.mustConfirm, waiting && p.late: // the next period may begin at any moment
 		return p.asked + waitGap
 	case waiting, p.answer.Keep > 0 && x.bucket.BelowLowWater():
 		return p.asked + retryGap
@@ -245,7 +245,7 @@ func (p *Period) Report(now int64, urgent bool) quota.PeriodReport {
 	} else {
 		p.demand.sample(now, p.spent+taken, float64(quota.Costs{Usual: p.answer.Usual * micro}.One()))
 	}
-	if !p.keeping && !p.draws.standby(now) && (p.leaving || now-p.answered < quota.Fresh || p.alone) {
+	if !p.keeping && !p.standby.hasBegun(now) && (p.leaving || now-p.answered < quota.Fresh || p.alone) {
 		back := x.bucket.Withdraw(now, p.answer.Keep*micro) / micro
 		p.returned += back
 		p.elsewhere.Add(back)
@@ -264,7 +264,7 @@ func (p *Period) Report(now int64, urgent bool) quota.PeriodReport {
 		Level: max(balance, 0), Owed: max(-balance, 0),
 		Demand: whole(max(p.demand.fast, p.demand.slow)) / micro,
 		Waits:  waits, Total: p.total, Spare: p.spareOfTotal, Foreign: p.answer.Foreign, Count: p.count(now, x.number),
-		Carried: p.answer.Carried, Corrected: p.answer.Corrected, Standby: p.draws.report(now),
+		Carried: p.answer.Carried, Corrected: p.answer.Corrected, Standby: p.standby.report(now),
 		Idle: idle, Recap: p.recap, Estimates: x.estimates.Load(),
 	}
 }
@@ -274,8 +274,8 @@ func (p *Period) Report(now int64, urgent bool) quota.PeriodReport {
 func (p *Period) Follow() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.received, p.returned, p.keeping, p.draws.stamp = 0, 0, false, 0
-	p.recall()
+	p.received, p.returned, p.keeping, p.standby.stamp = 0, 0, false, 0
+	p.reportToNewLeader()
 }
 
 // Apply takes in an answer to the report that was sent at nonce. Answers that come twice

@@ -23,7 +23,7 @@ func (l *Lease) Save() quota.Saved {
 		}
 		return quota.Saved{Holding: quota.Holding{Rate: l.held.Rate}, Until: l.until, Standby: l.last.Standby, Window: l.last.Window}
 	}
-	return quota.Saved{Holding: l.kept(), Until: l.until}
+	return quota.Saved{Holding: l.keptWithoutLeader(), Until: l.until}
 }
 
 // Less reports whether a is not covered by what was kept as b.
@@ -48,10 +48,10 @@ func (l *Lease) Restore(now int64, s quota.Saved) {
 	l.last.TargetRate, l.last.Reserve = s.Rate, s.Capacity
 	if s.Standby > 0 { // the pool may still be using the share of the process before
 		l.last.Stamp, l.last.Standby, l.last.Window = -1, min(s.Standby, quota.MaxCapacity), s.Window
-		l.standby.from = l.start + quota.StandbyAfter
+		l.standby.beginsAt = l.start + quota.StandbyAfter
 	}
 	l.reshape(now, 0)
-	l.end()
+	l.updateExpiry()
 }
 
 // Revoke ends a lease that was restored and that nobody has answered since: its
@@ -109,7 +109,7 @@ func (l *Lease) Status(now int64) Status {
 		s.Mode, s.Held.Capacity = Holding, s.Standby
 		s.Open = l.until == quota.Forever
 	case l.aged || s.Silent >= quota.Fresh:
-		s.Mode, s.Held = Holding, l.kept()
+		s.Mode, s.Held = Holding, l.keptWithoutLeader()
 		s.Open = l.until == quota.Forever
 	default:
 		s.Mode = Leased

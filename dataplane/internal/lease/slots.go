@@ -8,20 +8,32 @@ import (
 	"apiproxy.internal/shared/quota"
 )
 
-// slots is a node's part of a sliding window. A unit is a slot: taken when a request is admitted,
-// and free again one window and quota.Margin after the request was written. Amounts are
-// micro-tokens. Safe for simultaneous use.
+// slots is a node's part of a sliding window. Each unit is a slot. A slot is taken when a request
+// is admitted, and is free again one window and quota.Margin after the request was written to the
+// upstream. Amounts are micro-tokens. It is safe for concurrent use.
+//
+// A taken slot is counted either in pending or in uses, and busy is their sum. A request is
+// admitted only if busy then stays within usable. busy can still exceed usable, when a request
+// costs more than it took or the node's part shrinks. Nothing is admitted until it has fallen.
 type slots struct {
-	window atomic.Int64 // nanoseconds; 0 = the limit is a bucket at present
+	// window is the length in nanoseconds. It is 0 while the limit is a token bucket.
+	window atomic.Int64
 
-	mu      sync.Mutex
-	size    int64 // at this node
-	own     int64 // no more of them are taken, except before lent
-	lent    int64
-	until   int64 // from then on none is
-	pending int64 // taken by requests that are not written yet
-	uses    quota.Uses
-	taken   int64 // so far, and not refunded
+	mu sync.Mutex
+	// size is the number of slots at this node, including borrowed ones.
+	size int64
+	// own is the number that the node may use at any time. It may use the others only before
+	// loanEnd.
+	own     int64
+	loanEnd int64
+	// expiry is when the lease ends. From then on no slot can be taken.
+	expiry int64
+	// pending is the slots of requests that are not written yet, so their time has not begun.
+	pending int64
+	// uses has the slots of written requests, by the time at which they become free.
+	uses quota.Uses
+	// taken is the sum of all that was ever taken and not refunded.
+	taken int64
 }
 
 func (s *slots) busy(now int64) int64 {
@@ -31,15 +43,15 @@ func (s *slots) busy(now int64) int64 {
 
 func (s *slots) usable(now int64) int64 {
 	switch {
-	case now >= s.until:
+	case now >= s.expiry:
 		return 0
-	case now < s.lent:
+	case now < s.loanEnd:
 		return s.size
 	}
 	return min(s.size, s.own)
 }
 
-// level is what can be taken; below 0 if more is taken than may be.
+// level is the number of free slots. It is negative if more are taken than the node may use.
 func (s *slots) level(now int64) int64 {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -59,7 +71,9 @@ func (s *slots) take(now, cost int64) limit.Decision {
 	level := max(s.usable(now)-s.busy(now), 0)
 	d := limit.Decision{OK: cost <= level}
 	if d.OK {
-		s.pending, s.taken, level = s.pending+cost, s.taken+cost, level-cost
+		s.pending += cost
+		s.taken += cost
+		level -= cost
 	}
 	d.Remaining, d.RetryAfter = level/quota.Token, s.dueLocked(now, cost)
 	if s.pending+s.uses.Total() > 0 {
@@ -68,8 +82,8 @@ func (s *slots) take(now, cost int64) limit.Decision {
 	return d
 }
 
-// due is the time until these slots have served requests of that cost in all, each as early as
-// possible.
+// due is the time until these slots can have paid for the given total cost, if each is taken as
+// soon as it is free.
 func (s *slots) due(now, cost int64) int64 {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -92,27 +106,29 @@ func (s *slots) dueLocked(now, cost int64) int64 {
 	return rounds*cycle + wait
 }
 
-// settle replaces what a request has taken: pending if free is 0, else until then. It returns
-// when the new cost is free, if the request counts as written at now.
-func (s *slots) settle(now, free, was, cost int64, rewritten bool) int64 {
+// settle replaces the oldCost that a request has taken by cost, and returns when the new slots
+// become free. freeAt is when the old ones would, or 0 if they are pending. The time starts at now
+// if they are pending, if rewritten says that the request has just been written, or if it costs
+// more than before.
+func (s *slots) settle(now, freeAt, oldCost, cost int64, rewritten bool) int64 {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.taken += cost - was
-	if free == 0 {
-		s.pending -= was
+	s.taken += cost - oldCost
+	if freeAt == 0 {
+		s.pending -= oldCost
 	} else {
-		s.uses.Remove(free, was)
+		s.uses.Remove(freeAt, oldCost)
 	}
-	if free == 0 || rewritten || cost > was {
-		free = quota.FreeAt(now, s.window.Load())
+	if freeAt == 0 || rewritten || cost > oldCost {
+		freeAt = quota.FreeAt(now, s.window.Load())
 	}
-	s.uses.Add(free, cost)
-	return free
+	s.uses.Add(freeAt, cost)
+	return freeAt
 }
 
-// shape sets how many slots there are. Those that leave are accounted for by the leader from
-// now on; of those that come, unknown count as just used.
-func (s *slots) shape(now, size, own, unknown int64) {
+// setSize sets the number of slots. The leader accounts for removed slots from now on. unknown is
+// the number of added slots whose last use is not known; they count as just used.
+func (s *slots) setSize(now, size, own, unknown int64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.uses.Cut(s.size - size)
@@ -120,7 +136,7 @@ func (s *slots) shape(now, size, own, unknown int64) {
 	s.size, s.own = size, own
 }
 
-// resize is shape for a node that has the whole window.
+// resize is setSize for a standalone node, which has the whole window.
 func (s *slots) resize(now, size, window, spent int64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -152,19 +168,20 @@ func (s *slots) surplusAt(now int64) int64 {
 	return s.uses.When(busy - s.size + 1)
 }
 
-func (s *slots) lend(until int64) {
+func (s *slots) setLoanEnd(until int64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.lent = until
+	s.loanEnd = until
 }
 
-func (s *slots) end(until int64) {
+func (s *slots) setExpiry(until int64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.until = until
+	s.expiry = until
 }
 
-// state is what is free, or below 0 owed; the time until more is free; and all that was taken.
+// state returns the number of free slots (negative for a debt), the time until another becomes
+// free, and the sum of all that was taken.
 func (s *slots) state(now int64) (balance, next, taken int64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -6,25 +6,35 @@ import (
 	"apiproxy.internal/shared/quota"
 )
 
-// Sockets counts a node's WebSockets by provider, and holds them to its shares of
-// max_connections. Safe for simultaneous use.
+// Sockets counts a node's WebSockets by provider, and holds them to the node's shares of
+// max_connections. It is safe for concurrent use.
 type Sockets struct {
-	urge func() // asks for a report; nil = the node is standalone and has the whole limit
+	// requestReport asks for a report to the leader. It is nil on a standalone node, which has
+	// the whole limit.
+	requestReport func()
 
-	mu  sync.Mutex
+	mu sync.Mutex
+	// all is keyed by provider.
 	all map[string]*socketCount
 }
 
+// socketCount is the state for one provider. Open can exceed Share, because a smaller share closes
+// no socket.
 type socketCount struct {
 	quota.SocketReport
-	full    bool
-	changed chan struct{} // closed when there may be room; nil = nobody waits
+	// full is true if the leader has said that the cluster has no room for the waiting handshakes.
+	full bool
+	// changed is closed when there may be room. It is nil if no handshake has asked for it since.
+	changed chan struct{}
 }
 
-// NewSockets has no shares yet. urge must not block; it is nil for a standalone node.
-func NewSockets(urge func()) *Sockets { return &Sockets{urge: urge, all: map[string]*socketCount{}} }
+// NewSockets returns counts without any shares. requestReport must not block, and is nil on a
+// standalone node.
+func NewSockets(requestReport func()) *Sockets {
+	return &Sockets{requestReport: requestReport, all: map[string]*socketCount{}}
+}
 
-func (s *Sockets) of(provider string) *socketCount {
+func (s *Sockets) count(provider string) *socketCount {
 	if s.all[provider] == nil {
 		s.all[provider] = new(socketCount)
 	}
@@ -38,21 +48,22 @@ func (c *socketCount) wake() {
 	}
 }
 
-func (s *Sockets) tell() {
-	if s.urge != nil {
-		s.urge()
+func (s *Sockets) reportSoon() {
+	if s.requestReport != nil {
+		s.requestReport()
 	}
 }
 
-// Take counts one more socket and returns nil, or returns a channel that is closed when it is
-// worth asking again. most is max_connections, or 0. waiting says that the handshake has been
-// refused before: it counts as demand until Take succeeds or GiveUp is called. full says that
-// only the end of a socket can make room.
-func (s *Sockets) Take(provider string, most int, waiting bool) (again <-chan struct{}, full bool) {
+// Take counts one more socket and returns nil. If there is no room, it returns a channel that is
+// closed when it is worth trying again. The handshake then counts as demand until Take succeeds or
+// GiveUp is called, and passes waiting as true in later calls.
+//
+// maxConnections is 0 if there is no limit. full says that only the end of a socket can make room.
+func (s *Sockets) Take(provider string, maxConnections int, waiting bool) (again <-chan struct{}, full bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	c := s.of(provider)
-	if most == 0 || c.Open < most && (s.urge == nil || c.Open < c.Share) {
+	c := s.count(provider)
+	if maxConnections == 0 || c.Open < maxConnections && (s.requestReport == nil || c.Open < c.Share) {
 		c.Open++
 		if waiting {
 			c.Want--
@@ -61,60 +72,61 @@ func (s *Sockets) Take(provider string, most int, waiting bool) (again <-chan st
 	}
 	if !waiting {
 		c.Want++
-		c.full = c.full && c.Want > 1 // else it is old news
-		s.tell()
+		c.full = c.full && c.Want > 1 // For the first handshake that waits, full is out of date.
+		s.reportSoon()
 	}
 	if c.changed == nil {
 		c.changed = make(chan struct{})
 	}
-	return c.changed, c.full || c.Open >= most
+	return c.changed, c.full || c.Open >= maxConnections
 }
 
 // GiveUp ends the wait of a handshake.
 func (s *Sockets) GiveUp(provider string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.of(provider).Want--
+	s.count(provider).Want--
 }
 
-// Release ends what Take has counted.
+// Release counts one socket less.
 func (s *Sockets) Release(provider string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	c := s.of(provider)
+	c := s.count(provider)
 	c.Open--
 	c.wake()
 }
 
-// Report is for the next report; nil if there is nothing to say.
-func (s *Sockets) Report() (said map[string]quota.SocketReport) {
+// Report returns the counts for the next report, or nil if all are zero.
+func (s *Sockets) Report() (reports map[string]quota.SocketReport) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for provider, c := range s.all {
 		if c.SocketReport == (quota.SocketReport{}) {
 			continue
 		}
-		if said == nil {
-			said = map[string]quota.SocketReport{}
+		if reports == nil {
+			reports = map[string]quota.SocketReport{}
 		}
-		said[provider] = c.SocketReport
+		reports[provider] = c.SocketReport
 	}
-	return said
+	return reports
 }
 
-// Apply takes in the response to the report that was sent at nonce, unless a later one came first.
+// Apply applies the response to the report that was sent at nonce, unless the response to a later
+// report has arrived first.
 func (s *Sockets) Apply(nonce int64, shares map[string]quota.SocketShare) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for provider, told := range shares {
-		c := s.of(provider)
+	for provider, share := range shares {
+		c := s.count(provider)
 		if nonce <= c.Stamp {
 			continue
 		}
-		if told.Share < c.Share {
-			s.tell() // another node may be waiting for the difference
+		if share.Share < c.Share {
+			s.reportSoon() // Another node may be waiting for the difference.
 		}
-		c.Share, c.full, c.Stamp = told.Share, told.Full, nonce
+		c.Share, c.full, c.Stamp = share.Share, share.Full, nonce
 		c.wake()
 	}
 }

@@ -5,50 +5,58 @@ import (
 	"apiproxy.internal/shared/quota"
 )
 
-// standby is the state of a share that the leader's pool may use while the node hears the
-// leader: that of a thin limit, or of a sliding window. See docs/internals/limit-model.md.
+// standby is the state of the standby share of a thin limit or a sliding window. While the node
+// gets responses, the leader's pool uses the share, and the node borrows from the pool. When the
+// responses stop, the node takes the share back. The two never use it at the same time;
+// docs/internals/limit-model.md explains why. Each new response replaces all three fields.
 type standby struct {
-	from   int64 // without another answer the node uses the share itself from then on
-	lent   int64 // what the node has borrowed ends then
+	// beginsAt is when the node takes its share back, unless another response arrives first.
+	beginsAt int64
+	// loanEnd is when the tokens or slots that the node has borrowed expire.
+	loanEnd int64
+	// active is true once the node has taken its share back.
 	active bool
 }
 
+// pooled reports whether the limit is thin or a sliding window. The leader's pool then lends to the
+// node as it needs.
 func (l *Lease) pooled() bool { return l.last.Stamp != 0 }
 
-// restored is the capacity that the node has taken back from the pool, its own included.
-func (l *Lease) restored() int64 {
+// reclaimedCapacity is the capacity of the standby share while the node uses it, and 0 otherwise.
+func (l *Lease) reclaimedCapacity() int64 {
 	if l.standby.active {
 		return l.last.Standby
 	}
 	return 0
 }
 
-// standBy takes the share back. What was lent to the pool may have been used until now, so it
-// comes back as an empty bucket, or as slots that were just used.
-func (l *Lease) standBy(now int64) {
-	l.shrink(now, l.kept())
+// beginStandby takes the share back from the pool. The pool may have used it until now, so it comes
+// back as an empty bucket, or as slots that were just used.
+func (l *Lease) beginStandby(now int64) {
+	l.shrink(now, l.keptWithoutLeader())
 	l.standby.active = true
 	if !l.sliding() {
 		l.handoverAt = now
 	}
 	l.spare.Store(0)
 	if l.sliding() {
-		l.slots.shape(now, l.last.Standby, l.last.Standby, l.last.Standby-l.held.Capacity)
+		l.slots.setSize(now, l.last.Standby, l.last.Standby, l.last.Standby-l.held.Capacity)
 	}
 	l.reshape(now, 0)
 	l.queue.wake()
 }
 
-// reshapePooled makes the supply what the node holds. Slots are always granted free.
+// reshapePooled sets the bucket or the slots to what the node holds, and adds the granted tokens.
+// Granted slots are always free.
 func (l *Lease) reshapePooled(now, add int64) {
 	l.refunded += uint64(l.bucket.TakeExcess(now))
-	share := limit.Share{Capacity: max(l.held.Capacity, l.restored())}
+	share := limit.Share{Capacity: max(l.held.Capacity, l.reclaimedCapacity())}
 	own := min(l.last.Reserve, l.last.Standby)
 	if l.standby.active {
 		share.Rate, own = l.held.Rate, l.last.Standby
 	}
 	if l.last.Window == 0 {
-		l.slots.shape(now, 0, 0, 0)
+		l.slots.setSize(now, 0, 0, 0)
 		l.slots.window.Store(0)
 		l.bucket.Reshape(now, share, add)
 		return
@@ -56,10 +64,11 @@ func (l *Lease) reshapePooled(now, add int64) {
 	if l.slots.window.Swap(l.last.Window) == 0 {
 		l.bucket.Reshape(now, limit.Share{}, 0)
 	}
-	l.slots.shape(now, share.Capacity, own, 0)
+	l.slots.setSize(now, share.Capacity, own, 0)
 }
 
-// tidyPooled returns what was borrowed and is free, and what the leader has asked for.
+// tidyPooled returns borrowed tokens or slots that are free, and the rate that the leader has asked
+// for.
 func (l *Lease) tidyPooled(now int64, urgent bool) {
 	if l.standby.active {
 		return
@@ -71,7 +80,7 @@ func (l *Lease) tidyPooled(now int64, urgent bool) {
 		tokens = l.slots.withdraw(now, min(l.last.Reserve, l.last.Standby))
 		left.Capacity = l.held.Capacity - tokens
 		l.last.Spare = l.spare.Add(tokens)
-	case urgent: // they may be a part of what a request waits for
+	case urgent: // The tokens may be a part of what a request waits for.
 		left.Capacity = l.bucket.Level(now)
 	default:
 		tokens = l.bucket.Withdraw(now, 0)

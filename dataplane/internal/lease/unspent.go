@@ -5,13 +5,16 @@ import (
 	"apiproxy.internal/shared/quota"
 )
 
-// Unspent is a part of a period that a node takes over a clean restart because no leader
-// could take it back.
+// Unspent is the units of a period that a node keeps across a clean restart, because no leader
+// was there to take them back. Amounts are in thousandths of a unit.
 type Unspent struct {
+	// Number identifies the period.
 	Number int64 `json:"period"`
-	Level  int64 `json:"level"`
-	Left   int64 `json:"left"` // nanoseconds until the boundary
-	// As last heard; see quota.PeriodAnswer.
+	// Level is the units that the node holds.
+	Level int64 `json:"level"`
+	// Left is the time until the boundary, in nanoseconds.
+	Left int64 `json:"left"`
+	// The remaining fields are the leader's last figures. See quota.PeriodAnswer.
 	Rest      int64 `json:"rest"`
 	Total     int64 `json:"total"`
 	Foreign   int64 `json:"foreign"`
@@ -19,14 +22,14 @@ type Unspent struct {
 	Corrected int64 `json:"corrected,omitempty"`
 }
 
-// Keep stops returning units until Follow: nobody would receive them.
+// Keep stops returning units until Follow is called, because no leader would receive them.
 func (p *Period) Keep() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.keeping = true
 }
 
-// Unspent is what is left after Return.
+// Unspent removes and returns the units that are left after Return.
 func (p *Period) Unspent(now int64) Unspent {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -34,7 +37,7 @@ func (p *Period) Unspent(now int64) Unspent {
 	return Unspent{x.number, x.bucket.Withdraw(now, 0) / micro, x.end.Load() - now, p.elsewhere.Load(), p.total, p.answer.Foreign, p.answer.Carried, p.answer.Corrected}
 }
 
-// Resume gives a new part what the process before has left.
+// Resume gives a new Period the units that the previous process has left.
 func (p *Period) Resume(now int64, u Unspent) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -43,7 +46,7 @@ func (p *Period) Resume(now int64, u Unspent) {
 	switch x := p.piece.Load(); {
 	case u.Number < x.number:
 		return
-	case u.Number == x.number: // see Restore
+	case u.Number == x.number: // Restore has begun this period already.
 		x.finish(now + u.Left)
 	default:
 		p.begin(now, u.Number, now+u.Left)

@@ -11,32 +11,32 @@ import (
 // units, a sliding window, or the total of a period. Costs are in thousandths of a unit. All
 // methods may be called at the same time.
 type Window struct {
-	supply *supply // nil for a period
-	lease  *Lease  // of the supply; nil when the node is on its own
-	period *Period
-	lane   *lane // see For
+	limiter *limiter // nil for a period
+	lease   *Lease   // of the limiter; nil when the node is on its own
+	period  *Period
+	pacer   *pacer // see For
 }
 
 // NewBucketWindow is a window without periods. l is its lease in a cluster, else nil.
 func NewBucketWindow(b *limit.Bucket, l *Lease) *Window {
 	if l != nil {
-		return &Window{supply: &l.supply, lease: l}
+		return &Window{limiter: &l.limiter, lease: l}
 	}
-	s := &supply{bucket: b}
-	s.queue.source, s.slots.until = s, limit.Never
-	return &Window{supply: s}
+	s := &limiter{bucket: b}
+	s.queue.source, s.slots.expiry = s, limit.Never
+	return &Window{limiter: s}
 }
 
 // NewPeriodWindow is a window whose total begins anew at each boundary.
 func NewPeriodWindow(p *Period) *Window { return &Window{period: p} }
 
 // Bucket is that of a window without periods.
-func (w *Window) Bucket() *limit.Bucket { return w.supply.bucket }
+func (w *Window) Bucket() *limit.Bucket { return w.limiter.bucket }
 
 // Configure changes the window of a node that is on its own: a bucket or, with a length, a
 // sliding window of p.Burst units. Nothing is refilled.
 func (w *Window) Configure(now int64, p limit.Params, length int64) {
-	s, spent := w.supply, int64(0)
+	s, spent := w.limiter, int64(0)
 	switch {
 	case length > 0 && !s.sliding():
 		if taken, _ := s.bucket.Counts(); taken > 0 {
@@ -64,10 +64,10 @@ type Taken struct {
 
 // Taken is zero unless the window is a sliding one.
 func (w *Window) Taken(now int64) Taken {
-	s := &w.supply.slots
+	s := &w.limiter.slots
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if !w.supply.sliding() || s.busy(now) == 0 {
+	if !w.limiter.sliding() || s.busy(now) == 0 {
 		return Taken{}
 	}
 	return Taken{s.busy(now) / micro, min(s.uses.When(s.busy(now)), quota.FreeAt(now, s.window.Load())) - now}
@@ -75,7 +75,7 @@ func (w *Window) Taken(now int64) Taken {
 
 // Occupy takes slots that an earlier process has used.
 func (w *Window) Occupy(now int64, t Taken) {
-	s := &w.supply.slots
+	s := &w.limiter.slots
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.uses.Add(min(now+t.Left, quota.FreeAt(now, s.window.Load())), min(t.Units, maxCost)*micro)
@@ -105,7 +105,7 @@ func (w *Window) current() *Window {
 }
 
 // IsLocalBucket reports whether the window is a bucket of a node that is on its own.
-func (w *Window) IsLocalBucket() bool { return w.supply != nil && w.lease == nil }
+func (w *Window) IsLocalBucket() bool { return w.limiter != nil && w.lease == nil }
 
 // maxCost is more than any window has at once.
 const maxCost = quota.MaxTotal + 1
@@ -115,8 +115,8 @@ const maxCost = quota.MaxTotal + 1
 // other windows what there is for all.
 func (w *Window) Take(now, cost int64) (c Charge, d limit.Decision) {
 	if cost = min(max(cost, 0), maxCost); cost > 0 {
-		if w.current().queue().activity.use(now); w.lane != nil {
-			return w.lane.take(now, cost)
+		if w.current().queue().activity.use(now); w.pacer != nil {
+			return w.pacer.take(now, cost)
 		}
 	}
 	return w.take(now, cost)
@@ -126,9 +126,9 @@ func (w *Window) take(now, cost int64) (c Charge, d limit.Decision) {
 	if w.period != nil {
 		return w.period.take(now, cost)
 	}
-	arrived := w.lane.place(now)
+	arrived := w.pacer.queuePosition(now)
 	w = w.current()
-	s := w.supply
+	s := w.limiter
 	c, d = s.take(now, cost*micro)
 	if w.lease != nil && s.sliding() {
 		if d.Remaining += w.lease.spare.Load() / quota.Token; d.OK && cost*micro <= d.Remaining*quota.Token {
@@ -145,7 +145,7 @@ func (w *Window) take(now, cost int64) (c Charge, d limit.Decision) {
 // limit.Never if nothing says that it comes. When in doubt it is too short.
 func (w *Window) Estimate(now, cost, arrived int64) int64 {
 	w.current().queue().activity.use(now)
-	return max(w.estimate(now, min(max(cost, 0), maxCost), w.lane.place(arrived)), w.lane.estimate(now))
+	return max(w.estimate(now, min(max(cost, 0), maxCost), w.pacer.queuePosition(arrived)), w.pacer.estimate(now))
 }
 
 func (w *Window) estimate(now, cost, arrived int64) int64 {
@@ -153,22 +153,22 @@ func (w *Window) estimate(now, cost, arrived int64) int64 {
 		return w.period.estimate(now, cost, arrived)
 	}
 	w = w.current()
-	ahead := min(w.supply.queue.ahead(arrived), quota.MaxCapacity)
+	ahead := min(w.limiter.queue.ahead(arrived), quota.MaxCapacity)
 	if w.lease == nil {
-		return w.supply.estimate(now, cost*micro, ahead)
+		return w.limiter.estimate(now, cost*micro, ahead)
 	}
 	w.lease.mu.Lock()
 	defer w.lease.mu.Unlock()
 	w.lease.expire(now)
-	return w.lease.turn(now, cost*micro, ahead)
+	return w.lease.waitTime(now, cost*micro, ahead)
 }
 
 // Queue lets a request wait that Take has refused by d. nil says that its turn cannot come in
 // time: it is refused.
 func (w *Window) Queue(now, cost int64, d limit.Decision, t Turn) *Ask {
 	cost = min(max(cost, 0), maxCost)
-	if w.lane != nil {
-		return w.lane.enter(now, cost, d, t)
+	if w.pacer != nil {
+		return w.pacer.enter(now, cost, d, t)
 	}
 	return w.enter(now, cost, d, t)
 }
@@ -182,7 +182,7 @@ func (w *Window) enter(now, cost int64, d limit.Decision, t Turn) *Ask {
 	case w.estimate(now, cost, t.Arrived) > max(t.Deadline-now, 0):
 		return nil
 	}
-	return w.supply.queue.enter(now, cost*micro, d, t, max(t.Deadline, now), 0)
+	return w.limiter.queue.enter(now, cost*micro, d, t, max(t.Deadline, now), 0)
 }
 
 // Ask is Queue for a request that has just arrived and is not patient.
@@ -198,7 +198,7 @@ func (w *Window) Status(now int64) PeriodStatus {
 	if w.period != nil {
 		return w.period.Status(now)
 	}
-	return PeriodStatus{Level: w.supply.level(now) / micro}
+	return PeriodStatus{Level: w.limiter.level(now) / micro}
 }
 
 // Left is the time until the window gives its whole limit anew, for somebody who was told at
@@ -229,7 +229,7 @@ func (w *Window) Ended(now, cost int64) bool {
 		return !w.period.Spent(now, cost) && !w.IsPaced() && !w.period.isContended(now)
 	}
 	w = w.current()
-	return w.supply.bucket.Ended(now) || w.lease.Stranded(now)
+	return w.limiter.bucket.Ended(now) || w.lease.Stranded(now)
 }
 
 // OnItsShare reports whether the node has only its own part of the window, for want of a leader.
@@ -252,7 +252,7 @@ type Charge struct {
 	bucket *limit.Bucket // of one period: what is settled after its end changes no other
 	slots  *slots        // in place of a bucket
 	queue  *queue        // of those who may have what is given back
-	lane   *lane         // whose pace was charged; nil = none
+	pacer  *pacer        // whose pace was charged; nil = none
 	cost   int64
 	free   int64 // when the slots are free again; 0 = the request is not written yet
 }
@@ -283,8 +283,8 @@ func (c *Charge) Settle(now, cost int64) {
 	if c.free == unsettled {
 		c.settleEstimate()
 	}
-	if c.lane != nil && cost != c.cost {
-		c.lane.refund((c.cost - cost) * micro)
+	if c.pacer != nil && cost != c.cost {
+		c.pacer.refund((c.cost - cost) * micro)
 	}
 	if cost != c.cost { // the request may have outlasted IdleAfter
 		c.queue.activity.use(now)

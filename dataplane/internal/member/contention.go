@@ -13,16 +13,16 @@ func (m *Member) contention(now int64) map[string]quota.Contention {
 	return addContention(now, addContention(now, nil, m.Limits.awake()), m.Periods.awake())
 }
 
-func addContention[T contested](now int64, said map[string]quota.Contention, all []named[T]) map[string]quota.Contention {
+func addContention[T contested](now int64, reports map[string]quota.Contention, all []named[T]) map[string]quota.Contention {
 	for _, n := range all {
 		if c, ok := n.x.Contention(now); ok {
-			if said == nil {
-				said = map[string]quota.Contention{}
+			if reports == nil {
+				reports = map[string]quota.Contention{}
 			}
-			said[n.name] = c
+			reports[n.name] = c
 		}
 	}
-	return said
+	return reports
 }
 
 func divide[T contested](now int64, divisions map[string]quota.Division, all []named[T]) {

@@ -12,16 +12,21 @@ const idleAfter = 5 * quota.Second
 
 // The states of activity.
 const (
-	touched int32 = iota // a request has begun since the last heartbeat
-	quiet
-	idle
+	touched int32 = iota // A request has begun since the last heartbeat.
+	quiet                // None has, but the node still reports at the full rate.
+	idle                 // The node reports every quota.IdleTick.
 )
 
+// activity decides how often the node reports: less often while the whole cluster has no requests.
 type activity struct {
+	// state is touched, quiet or idle. Requests set it to touched without a lock.
 	state atomic.Int32
-	busy  func() bool // see Options
-	since int64       // the last heartbeat with requests
-	woken int64       // the last Wake, of this node or another
+	// busy is Options.Busy. If it is nil, the node always reports at the full rate.
+	busy func() bool
+	// busyAt is the time of the last heartbeat that found requests.
+	busyAt int64
+	// wokenAt is when this node or another last asked the cluster for the full rate of reports.
+	wokenAt int64
 }
 
 // Touch says that a request begins. Safe for simultaneous use.
@@ -31,30 +36,30 @@ func (m *Member) Touch() {
 	}
 }
 
-// heartbeat is the time from the one at now until the next.
+// heartbeat records a heartbeat at now, and returns the time until the next one.
 func (a *activity) heartbeat(now int64) int64 {
 	if a.busy == nil || a.state.CompareAndSwap(touched, quiet) || a.busy() {
-		a.since = now
+		a.busyAt = now
 	}
-	if now-max(a.since, a.woken) >= idleAfter && (a.state.CompareAndSwap(quiet, idle) || a.state.Load() == idle) {
+	if now-max(a.busyAt, a.wokenAt) >= idleAfter && (a.state.CompareAndSwap(quiet, idle) || a.state.Load() == idle) {
 		return quota.IdleTick
 	}
 	return quota.Tick
 }
 
-// wakes reports whether the report at now keeps the other nodes at the full rate of reports: they
-// return tokens only as fast as they report.
+// wakes reports whether the report at now should ask the other nodes to report at the full rate.
+// They return tokens only as fast as they report.
 func (a *activity) wakes(now int64) bool {
-	if a.busy == nil || a.state.Load() != touched || now-a.woken < idleAfter/2 {
+	if a.busy == nil || a.state.Load() != touched || now-a.wokenAt < idleAfter/2 {
 		return false
 	}
-	a.woken = now
+	a.wokenAt = now
 	return true
 }
 
-// wake takes in another node's Wake.
+// wake returns to the full rate of reports, because another node has requests.
 func (m *Member) wake(now int64) {
-	m.activity.woken = now
+	m.activity.wokenAt = now
 	if m.activity.state.CompareAndSwap(idle, quiet) {
 		m.tickAt = now
 		m.Urge()

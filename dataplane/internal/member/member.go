@@ -101,11 +101,11 @@ type Member struct {
 	cutOff      bool            // the connection to NATS was lost
 	keeping     bool            // the leader stops; see wire.Answer.Stopping
 
-	activity activity
-	purges   purges
-	kept     kept
-	past     past
-	draws    drawFile
+	activity    activity
+	purges      purges
+	kept        kept
+	past        past
+	standbyFile standbyFile
 }
 
 // Options are what a Member is made with.
@@ -130,7 +130,7 @@ func New(now int64, o Options, e Effects) *Member {
 		signal: make(chan struct{}, 1),
 		tickAt: now + quota.Tick, sent: now - reportGap, statsAt: now,
 	}
-	m.activity.busy, m.activity.since = o.Busy, now
+	m.activity.busy, m.activity.busyAt = o.Busy, now
 	m.Limits = &Limits{lowWater: m.signal, roster: &m.roster, saved: o.Saved.Leases}
 	m.Periods = &Periods{lowWater: m.signal, roster: &m.roster}
 	m.Breakers = &Breakers{notify: m.Urge, told: make(map[string]wire.BreakerEntry)}
@@ -141,7 +141,7 @@ func New(now int64, o Options, e Effects) *Member {
 	m.Sockets = lease.NewSockets(m.Urge)
 	m.kept.Saved = o.Saved
 	m.past = newPast(now, o.Saved)
-	m.restoreDraws(now, o)
+	m.restoreStandby(now, o)
 	return m
 }
 
@@ -175,7 +175,7 @@ func (m *Member) AsksUsage(now int64) bool { return m.asks.Load() && m.Led(now) 
 // Signal delivers or the member was told something.
 func (m *Member) Advance(now int64) (next int64) {
 	m.resume(now)
-	m.draw(now)
+	m.reserveFromStandby(now)
 	urgentAt := min(m.Limits.urgentAt(m.nodes), m.Periods.urgentAt())
 	due := min(m.tickAt, urgentAt)
 	if m.urgent.Load() {
@@ -254,7 +254,7 @@ func (m *Member) Leave(now int64) {
 	if led {
 		m.forget() // before the leader may give it away
 	}
-	m.draw(now)
+	m.reserveFromStandby(now)
 	self := m.effects.Self()
 	m.statsAt = now // the last requests are in there
 	r := m.draft(now, status.Gone)

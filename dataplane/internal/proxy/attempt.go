@@ -112,7 +112,7 @@ func (p *Proxy) settle(x *exchange, sent bool) {
 		x.Meter.Received(&x.stream.Head, x.stream.Held, x.stream.Whole)
 	}
 	if x.measured = x.answered && x.mustStream() && x.Meter.Measures() && x.stream.Head.Status < 300; x.measured {
-		x.ticket.Hear(x.began, end, &x.Reservation)
+		x.ticket.LearnEarly(x.began, end, &x.Reservation)
 	} else {
 		x.ticket.Settle(x.began, end, &x.Reservation, use)
 	}

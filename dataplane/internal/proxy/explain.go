@@ -58,8 +58,8 @@ func (p *Proxy) describeState(x *exchange, r *explain.Request, now int64) {
 	}
 	for _, w := range x.ticket.Budget {
 		_, d := w.Part.Take(now, 0)
-		if d.RetryAfter = 0; x.verdict(&w.Quota) != "" && !x.ticket.Said(&w.Quota).OK {
-			d.RetryAfter = x.ticket.Said(&w.Quota).RetryAfter
+		if d.RetryAfter = 0; x.verdict(&w.Quota) != "" && !x.ticket.LastDecision(&w.Quota).OK {
+			d.RetryAfter = x.ticket.LastDecision(&w.Quota).RetryAfter
 		}
 		add(&w.Quota, w.Name, d)
 	}
@@ -96,7 +96,7 @@ func (x *exchange) describeAccount(a *admission.Account, now int64) explain.Acco
 			said.Closed, said.Left, said.Wait = true, 0, seconds(closed)
 		}
 		if said.Verdict = x.verdict(&w.Quota); said.Verdict == explain.Refused || said.Verdict == explain.Delayed {
-			said.Wait = seconds(x.ticket.Said(&w.Quota).RetryAfter)
+			said.Wait = seconds(x.ticket.LastDecision(&w.Quota).RetryAfter)
 		}
 		d.Windows = append(d.Windows, said)
 	}
@@ -106,7 +106,7 @@ func (x *exchange) describeAccount(a *admission.Account, now int64) explain.Acco
 // verdict is what a limit has said; empty if it was not asked, or the request did not use
 // what it gave.
 func (x *exchange) verdict(q *admission.Quota) string {
-	switch d := x.ticket.Said(q); {
+	switch d := x.ticket.LastDecision(q); {
 	case d == nil:
 		return ""
 	case !d.OK && q.Unenforced:

@@ -22,17 +22,17 @@ func (r *race) reserveHedge() bool {
 	if p.room.waiting(x.plan.Name) > 0 || x.plan.IsPastWarn(now) || x.plan.State(now) != outcome.Closed || x.session.Gone() {
 		return false
 	}
-	failed, refusal := x.ticket.Left, x.ticket.Refusal
-	defer func() { x.ticket.Left, x.ticket.Refusal = failed, refusal }()
+	failed, refusal := x.ticket.Failed, x.ticket.Refusal
+	defer func() { x.ticket.Failed, x.ticket.Refusal = failed, refusal }()
 	for _, s := range x.plan.Servers {
 		if s.Breaker.State(now) != outcome.Closed {
-			x.ticket.Left.AddServer(&x.plan.Provider, s)
+			x.ticket.Failed.AddServer(&x.plan.Provider, s)
 		}
 	}
-	unhealthy := x.ticket.Left
-	x.ticket.Left.AddServer(&x.plan.Provider, x.Server)
+	unhealthy := x.ticket.Failed
+	x.ticket.Failed.AddServer(&x.plan.Provider, x.Server)
 	reserved := x.plan.HasServers() && r.reserve(a)
-	x.ticket.Left = unhealthy
+	x.ticket.Failed = unhealthy
 	if !reserved {
 		reserved = r.reserve(a)
 	}

@@ -89,7 +89,7 @@ func (p *Proxy) refuseQuota(x *exchange) bool {
 		}
 		x.refusedBy, r.detail, r.policy = outcome.Window, "the provider's accounts are paused by an operator", x.Account.Name
 	case admission.OverPlan:
-		r = refusal{status: 422, kind: outcome.OverPlan, detail: w.TooDear}
+		r = refusal{status: 422, kind: outcome.OverPlan, detail: w.TooExpensive}
 	case admission.Closed:
 		r.detail = w.Closure.Explain(w.Closed)
 		if x.attempts > 0 && x.request.Streamed && x.plan.HasSpare(p.Clock(), x.Account) {

@@ -76,9 +76,9 @@ func (p *Proxy) leaveAccount(x *exchange) bool {
 		return false
 	}
 	if x.Meter.Means == signal.BadKey {
-		return x.ticket.Left.Keys.Add(x.Key) && p.takeNext(x)
+		return x.ticket.Failed.Keys.Add(x.Key) && p.takeNext(x)
 	}
-	x.ticket.Left.AddAccount(&x.plan.Provider, x.Account)
+	x.ticket.Failed.AddAccount(&x.plan.Provider, x.Account)
 	if x.Meter.Means == signal.SlowDown && x.retries < x.plan.Retry.Times {
 		return x.hasTime(0) && (p.reserve(x, p.Clock(), true) || p.retryAfterSlowDown(x))
 	}
@@ -115,7 +115,7 @@ func (p *Proxy) leaveServer(x *exchange, s *upstream.Server) bool {
 	if !x.plan.HasServers() {
 		return false
 	}
-	x.ticket.Left.AddServer(&x.plan.Provider, s)
+	x.ticket.Failed.AddServer(&x.plan.Provider, s)
 	return p.takeNext(x)
 }
 

@@ -110,9 +110,9 @@ func (s *State) applyWindow(w config.Window, plan *config.Plan, now int64) *admi
 			Policy:     limit.NewQuota(policy, int64(w.Limit/config.Unit), length, plan.Unit),
 			Exhausted:  fmt.Sprintf("%s, %s %s per %s, is used up", of, w.Limit, plan.Unit, per),
 		},
-		PolicyName: policy,
-		Closed:     of + " is closed: the provider reports that it is exhausted",
-		TooDear:    fmt.Sprintf("the request costs more than %s can ever pay at once, which is %s %s; a JSON-RPC batch may be sent in parts", of, w.Most, plan.Unit),
+		PolicyName:   policy,
+		Closed:       of + " is closed: the provider reports that it is exhausted",
+		TooExpensive: fmt.Sprintf("the request costs more than %s can ever pay at once, which is %s %s; a JSON-RPC batch may be sent in parts", of, w.Most, plan.Unit),
 	}
 }
 

@@ -236,7 +236,7 @@ func (c *Closure) apply(now int64, d wire.Closure) {
 		if c.news && before == 0 {
 			return // a trial has succeeded here, and the leader will hear of it
 		}
-		c.hearTrial(now, d, before <= now)
+		c.applyTrialSchedule(now, d, before <= now)
 		until = max(until, before)
 	case d.IsCommand() && d.Since.Equal(c.since) && d.LeftMS == 0 && c.author == "":
 		return // repeated by a new leader, and the provider has closed it since

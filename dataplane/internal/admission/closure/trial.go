@@ -7,13 +7,20 @@ import (
 	"apiproxy.internal/shared/wire"
 )
 
-// trial is when one request may pass a closure to see whether the provider still means it.
+// trial schedules the one request that may pass a closure, to test whether the provider still
+// refuses. The mutex of the Set guards it.
 type trial struct {
-	at     int64
-	count  int
-	shared bool          // a leader schedules the trials of all nodes
-	permit bool          // this node may send one
-	claim  chan struct{} // closed when the leader has decided on a request that waits; nil = none does
+	// at is when the next trial is due.
+	at int64
+	// count is the number of trials so far. The interval between them grows with it.
+	count int
+	// shared is true if a leader schedules the trials for all nodes.
+	shared bool
+	// permit is true if this node may send a trial without asking.
+	permit bool
+	// claim is not nil while a request waits for the leader's decision, and is closed when that
+	// arrives. Only one request waits at a time.
+	claim chan struct{}
 }
 
 func (t *trial) reset(at int64) {
@@ -28,24 +35,24 @@ func (t *trial) wake() {
 	}
 }
 
-func (t *trial) postpone(now int64, stated time.Duration) bool {
-	at := now + int64(min(stated, quota.MaxRetryAfter))
-	if stated <= 0 || at <= t.at {
+func (t *trial) postpone(now int64, retryAfter time.Duration) bool {
+	at := now + int64(min(retryAfter, quota.MaxRetryAfter))
+	if retryAfter <= 0 || at <= t.at {
 		return false
 	}
-	news := at-slack > t.at
+	changed := at-slack > t.at
 	t.at, t.permit = at, false
-	return news
+	return changed
 }
 
-// Join lets a leader schedule the trials while led says that one is heard. It comes before all
-// other calls.
-func (s *Set) Join(incarnation string, led func(now int64) bool) {
-	s.incarnation, s.led = incarnation, led
+// Join lets a leader schedule the trials while hasLeader reports true. Call it before all other
+// methods.
+func (s *Set) Join(incarnation string, hasLeader func(now int64) bool) {
+	s.incarnation, s.led = incarnation, hasLeader
 }
 
-// hearTrial takes in the leader's schedule. One of an older release has none.
-func (c *Closure) hearTrial(now int64, d wire.Closure, wasOpen bool) {
+// applyTrialSchedule applies the leader's schedule. A leader of an older release sends none.
+func (c *Closure) applyTrialSchedule(now int64, d wire.Closure, wasOpen bool) {
 	t := &c.trial
 	if wasOpen {
 		c.closedAt.Store(now)
@@ -56,7 +63,7 @@ func (c *Closure) hearTrial(now int64, d wire.Closure, wasOpen bool) {
 		return
 	}
 	at := now + min(d.TrialMS, quota.MaxRetryAfter.Milliseconds())*int64(time.Millisecond)
-	if !c.news || at > t.at { // else the leader does not know the latest Retry-After
+	if !c.news || at > t.at { // Otherwise the leader does not know the latest Retry-After.
 		t.at = at
 	}
 	t.permit = d.Trier != "" && d.Trier == c.set.incarnation
@@ -128,8 +135,8 @@ func (c *Closure) SpentAt() int64 {
 	return c.closedAt.Load()
 }
 
-// Reopen opens, on all nodes, what a provider has closed, unless it has said so again since the
-// request that shows otherwise was sent.
+// Reopen opens a closure of the provider on all nodes, after a request that was sent at the given
+// time has succeeded. It does nothing if the provider has refused again since that time.
 func (c *Closure) Reopen(sent int64) {
 	c.set.mu.Lock()
 	defer c.set.mu.Unlock()

@@ -7,15 +7,19 @@ import (
 	"apiproxy.internal/shared/wire"
 )
 
-// quiet is how long a leader hears an unchanged share before reports leave it out. A leader
+// idleAfter is for how long a share is reported unchanged before reports leave it out. A leader
 // stores usage every five seconds.
-const quiet = int64(20 * time.Second)
+const idleAfter = int64(20 * time.Second)
 
-// series is what reports say of a share: its use since it was last idle.
+// series is what reports say about one caller's share: its usage since it was last idle, which is
+// last less base.
 type series struct {
-	id         uint64 // 0 = idle
+	// id tells the leader one series from the next. It is 0 while the share is idle.
+	id uint64
+	// base is the share's total when the series began, and last is its total in the newest report.
 	base, last wire.Amounts
-	since      int64 // unchanged, and heard
+	// since is the time from which the total has been unchanged while a leader got the reports.
+	since int64
 }
 
 func (c *counts) load() wire.Amounts {
@@ -26,8 +30,8 @@ func (c *counts) load() wire.Amounts {
 func (b *Book) Usage() []wire.Usage { return b.read(func(*Share, wire.Amounts) {}) }
 
 // Report is Usage, and the part that active callers other than config.Anonymous have in it.
-// led says that a leader hears this node.
-func (b *Book) Report(now int64, led bool) (usage, callers []wire.Usage) {
+// hasLeader says that a leader receives this node's reports.
+func (b *Book) Report(now int64, hasLeader bool) (usage, callers []wire.Usage) {
 	usage = b.read(func(s *Share, total wire.Amounts) {
 		sent := &s.sent
 		switch {
@@ -38,9 +42,9 @@ func (b *Book) Report(now int64, led bool) (usage, callers []wire.Usage) {
 				sent.id, sent.base = b.series, sent.last
 			}
 			sent.last, sent.since = total, now
-		case !led:
+		case !hasLeader:
 			sent.since = now
-		case now-sent.since > quiet:
+		case now-sent.since > idleAfter:
 			sent.id = 0
 		}
 		if t := s.tally; sent.id != 0 {

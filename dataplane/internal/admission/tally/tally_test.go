@@ -30,18 +30,18 @@ func TestIdleCallersLeaveReports(t *testing.T) {
 	b, tally := thousandCallers()
 	use(tally, "")
 	b.Report(0, true)
-	if _, callers := b.Report(2*quiet, false); len(callers) != 1000 {
+	if _, callers := b.Report(2*idleAfter, false); len(callers) != 1000 {
 		t.Errorf("%d callers are reported while no leader has heard of them, want 1000", len(callers))
 	}
 	for i := range 50 {
 		use(tally, "caller-"+strconv.Itoa(i))
 	}
-	if usage, callers := b.Report(4*quiet, true); len(callers) != 50 || callers[0].Requests != 2 || len(usage) != 1 || usage[0].Requests != 1051 {
+	if usage, callers := b.Report(4*idleAfter, true); len(callers) != 50 || callers[0].Requests != 2 || len(usage) != 1 || usage[0].Requests != 1051 {
 		t.Errorf("%d callers, want 50; in all %+v", len(callers), usage)
 	}
 	use(tally, "caller-999")
 	want := wire.Usage{Provider: "p", Account: "p/main", Plan: "plan", Caller: "caller-999", Series: 1001, Amounts: wire.Amounts{Requests: 1, Charged: 26_000}}
-	if _, callers := b.Report(6*quiet, true); len(callers) != 1 || callers[0] != want {
+	if _, callers := b.Report(6*idleAfter, true); len(callers) != 1 || callers[0] != want {
 		t.Errorf("after idling: %+v, want %+v", callers, want)
 	}
 }

@@ -17,14 +17,14 @@ func contestedWindow() *Window {
 }
 
 // compete runs ten seconds in steps of a millisecond, and counts what is served from the second one on.
-func compete(callers []Caller, perSecond []float64, maxWait int64) (offered, served []int) {
+func compete(callers []Caller, perSecond []float64, maxWait int64) (requested, served []int) {
 	type waiter struct {
 		*Ask
 		caller int
 		counts bool
 	}
 	w, random := contestedWindow(), rand.New(rand.NewPCG(1, 1))
-	offered, served = make([]int, len(callers)), make([]int, len(callers))
+	requested, served = make([]int, len(callers)), make([]int, len(callers))
 	var waiting []waiter
 	for now := int64(1); now < 11*quota.Second; now += quota.Second / 1000 {
 		counts := now > quota.Second
@@ -43,7 +43,7 @@ func compete(callers []Caller, perSecond []float64, maxWait int64) (offered, ser
 				}
 			}
 			if counts {
-				offered[i]++
+				requested[i]++
 				if d.OK {
 					served[i]++
 				}
@@ -57,14 +57,14 @@ func compete(callers []Caller, perSecond []float64, maxWait int64) (offered, ser
 			return over
 		})
 	}
-	return offered, served
+	return requested, served
 }
 
 func TestStandaloneCallers(t *testing.T) {
 	for _, maxWait := range []int64{0, quota.Second / 5} {
-		offered, served := compete([]Caller{{"batch", -1}, {"web", 1}}, []float64{1000, 20}, maxWait)
-		if all := served[0] + served[1]; served[1] != offered[1] || all < 880 || all > 1000 {
-			t.Errorf("by priority, waiting %d: %v of %v", maxWait, served, offered)
+		requested, served := compete([]Caller{{"batch", -1}, {"web", 1}}, []float64{1000, 20}, maxWait)
+		if all := served[0] + served[1]; served[1] != requested[1] || all < 880 || all > 1000 {
+			t.Errorf("by priority, waiting %d: %v of %v", maxWait, served, requested)
 		}
 		_, served = compete([]Caller{{"a", 0}, {"b", 0}}, []float64{1000, 150}, maxWait)
 		if all := served[0] + served[1]; served[1]*100 < all*45 || served[1]*100 > all*55 || all < 880 {

@@ -14,16 +14,16 @@ const (
 	day  = "window/p/default/day"
 )
 
-// drawBench is a member with one period and a file of draws.
-type drawBench struct {
+// standbyBench is a member with one period and a standby file.
+type standbyBench struct {
 	*bench
 	window *lease.Window
 	file   DrawFile
 }
 
-func newDrawBench(t *testing.T, now int64, file DrawFile) *drawBench {
+func newDrawBench(t *testing.T, now int64, file DrawFile) *standbyBench {
 	t.Helper()
-	b := &drawBench{bench: &bench{t: t, now: now}, file: file}
+	b := &standbyBench{bench: &bench{t: t, now: now}, file: file}
 	b.Member = New(now, Options{Node: "n1", Incarnation: "i2", Draws: file, WriteDraws: func(f DrawFile) bool {
 		if !b.full {
 			b.file = f
@@ -35,19 +35,19 @@ func newDrawBench(t *testing.T, now int64, file DrawFile) *drawBench {
 	return b
 }
 
-func (b *drawBench) respond(epoch uint64, standby *quota.PromiseAnswer) {
+func (b *standbyBench) respond(epoch uint64, standby *quota.PromiseAnswer) {
 	a := quota.PeriodAnswer{Number: 7, Left: 3600 * second, Rest: 1000 * unit, Standby: standby}
 	b.Hear(b.now, wire.Answer{Incarnation: "i2", Epoch: epoch, Nonce: b.now, Periods: map[string]quota.PeriodAnswer{day: a}})
 }
 
 // promise gives the node so many units for a minute, in steps of four.
-func (b *drawBench) promise(stamp, units int64) {
+func (b *standbyBench) promise(stamp, units int64) {
 	terms := quota.PromiseTerms{Promise: quota.Promise{Ceiling: units * unit, Hold: 60 * second}, Step: 4 * unit, Limit: 1000 * unit}
 	b.respond(1, &quota.PromiseAnswer{Stamp: stamp, Terms: &terms})
 }
 
 // serves says how many of so many requests are served at once.
-func (b *drawBench) serves(requests int) (served int) {
+func (b *standbyBench) serves(requests int) (served int) {
 	for range requests {
 		_, d := b.window.Take(b.now, unit)
 		if !d.OK {
@@ -63,7 +63,7 @@ func (b *drawBench) serves(requests int) (served int) {
 	return served
 }
 
-func (b *drawBench) said() quota.PeriodReport {
+func (b *standbyBench) lastReport() quota.PeriodReport {
 	b.after(quota.Tick)
 	return b.reports[len(b.reports)-1].Periods[day]
 }
@@ -93,7 +93,7 @@ func TestCrashLosesOneStep(t *testing.T) {
 	}
 }
 
-// Nothing is drawn that is not on the disk, and nothing is confirmed while the disk has more.
+// Nothing is reserved that is not on the disk, and nothing is confirmed while the disk has more.
 func TestDrawsWithAFailingDisk(t *testing.T) {
 	b := newDrawBench(t, start, DrawFile{})
 	b.promise(1, 20)
@@ -103,14 +103,14 @@ func TestDrawsWithAFailingDisk(t *testing.T) {
 		t.Error("served without a record")
 	}
 	b.promise(2, 10)
-	if b.said().Standby.Stamp != 0 {
+	if b.lastReport().Standby.Stamp != 0 {
 		t.Error("confirmed a smaller promise than the file has")
 	}
 	b.full = false
 	b.after(second / 2)
 	b.promise(3, 10)
 	b.after(second / 2)
-	if b.said().Standby.Stamp != 3 || len(b.file.Windows) > 0 {
+	if b.lastReport().Standby.Stamp != 3 || len(b.file.Windows) > 0 {
 		t.Errorf("the disk works again, and has %+v", b.file)
 	}
 	b.after(second)
@@ -126,7 +126,7 @@ func TestEarlierReleaseCountsDrawsAsADebt(t *testing.T) {
 	served := b.serves(6)
 	b.respond(2, nil)
 	b.respond(2, nil)
-	if r := b.said(); served != 6 || r.Owed != 6*unit || r.Level+r.Returned != 0 {
+	if r := b.lastReport(); served != 6 || r.Owed != 6*unit || r.Level+r.Returned != 0 {
 		t.Errorf("served %d, and reported %+v", served, r)
 	}
 	b.after(5 * second)

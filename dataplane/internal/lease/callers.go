@@ -1,0 +1,206 @@
+package lease
+
+import (
+	"maps"
+	"sync/atomic"
+
+	"apiproxy.internal/shared/quota"
+)
+
+// competingCallers are the callers of one limit at this node. The node reports their demand, and
+// a quota.Divider decides which of them to pace. The Divider normally runs in the leader. The
+// queue's lock guards the fields that are not atomic.
+type competingCallers struct {
+	// byCaller has a pacer for each caller that was active recently. Requests read the map without
+	// a lock, so it is replaced and never changed. It is nil if callers do not compete.
+	byCaller atomic.Pointer[map[Caller]*pacer]
+	// refusing is true if a request was refused or had to wait since the last report.
+	refusing atomic.Bool
+	// standalone is true if no reports go to a leader. Requests then run the Divider themselves,
+	// the next time at nextDivision.
+	standalone   atomic.Bool
+	nextDivision atomic.Int64
+
+	// shape describes the whole limit.
+	shape quota.Shape
+	// division has been in force since dividedAt. Every pacer in byCaller is configured by it.
+	division  quota.Division
+	dividedAt int64
+	// localDivider takes the place of the leader's while the node has no leader.
+	localDivider quota.Divider
+}
+
+// Compete makes callers compete for the window, which shape describes. It does nothing if the shape
+// has no rate. Callers use the window through For.
+func (w *Window) Compete(shape quota.Shape) {
+	if shape.Rate == 0 {
+		return
+	}
+	q := w.queue()
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	q.callers.shape = shape
+	q.callers.standalone.Store(w.IsLocalBucket() || w.period != nil && w.period.alone)
+	q.callers.byCaller.CompareAndSwap(nil, &map[Caller]*pacer{})
+}
+
+func (w *Window) queue() *queue {
+	if w.period != nil {
+		return &w.period.queue
+	}
+	return &w.limiter.queue
+}
+
+// For returns the window as one caller uses it, with that caller's pacing in front. c may be nil.
+func (w *Window) For(c *Caller) *Window {
+	if c == nil {
+		return w
+	}
+	w = w.current()
+	q := w.queue()
+	all := q.callers.byCaller.Load()
+	if all == nil {
+		return w
+	}
+	if p := (*all)[*c]; p != nil {
+		return &p.window
+	}
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	more := maps.Clone(*q.callers.byCaller.Load())
+	if more[*c] == nil {
+		p := &pacer{Caller: *c, queue: q, window: *w, creditAt: q.callers.dividedAt, activeAt: -1}
+		p.window.pacer = p
+		more[*c] = p
+		p.configure(p.creditAt, q.callers.division)
+		q.callers.byCaller.Store(&more)
+	}
+	return &more[*c].window
+}
+
+// IsPaced reports whether the caller that was given to For wants more than its fair part, and is
+// held to a rate.
+func (w *Window) IsPaced() bool { return w.pacer.is(paced) }
+
+// contention returns what the next report says about the callers, or false if they do not compete
+// now. It resets their counts of demand, and forgets idle callers.
+func (q *queue) contention(now int64) (c quota.Contention, ok bool) {
+	l := &q.callers
+	all := *l.byCaller.Load()
+	c = quota.Contention{Shape: l.shape, Refusing: l.refusing.Swap(false), Queued: q.cost}
+	ok = c.Refusing || l.division.Active
+	var idle []Caller
+	for _, p := range all {
+		demand := p.demand.Swap(0)
+		active := demand > 0 || p.backlog > 0 || p.activeAt < 0
+		if active {
+			p.activeAt = now
+		} else if now-p.activeAt > quota.Remember {
+			idle = append(idle, p.Caller)
+			continue
+		}
+		if ok && (active || !p.reported) {
+			c.Flows = append(c.Flows, quota.Flow{Caller: p.Name, Rank: p.Rank, Offered: demand, Backlog: p.backlog})
+		}
+		p.reported = ok
+		c.Refusing = c.Refusing || p.heldCost > 0
+	}
+	if idle != nil {
+		fewer := maps.Clone(all)
+		for _, caller := range idle {
+			fewer[caller].configure(now, quota.Division{}) // A request may still refer to the pacer.
+			delete(fewer, caller)
+		}
+		l.byCaller.Store(&fewer)
+	}
+	return c, ok
+}
+
+// setDivision applies a division to all callers. The queue's lock must be held.
+func (q *queue) setDivision(now int64, d quota.Division) {
+	q.callers.division, q.callers.dividedAt = d, now
+	for _, p := range *q.callers.byCaller.Load() {
+		p.configure(now, d)
+	}
+	q.serveLocked(now)
+	q.wakeLocked()
+}
+
+// divideLocally divides what this node has among its callers, without a leader.
+func (q *queue) divideLocally(now int64, c quota.Contention) {
+	spare, left := q.source.spare(now)
+	q.callers.localDivider.Report(now, "", c)
+	q.setDivision(now, q.callers.localDivider.Division(now, "", spare, left))
+}
+
+// divideIfStandalone divides the limit on a standalone node, at most twice per tick. In a cluster,
+// the reports and their responses do that.
+func (q *queue) divideIfStandalone(now int64) {
+	l := &q.callers
+	if next := l.nextDivision.Load(); !l.standalone.Load() || now < next || !l.nextDivision.CompareAndSwap(next, now+quota.Tick/2) {
+		return
+	}
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	if c, ok := q.contention(now); ok {
+		q.divideLocally(now, c)
+	}
+}
+
+// reportContention returns the contention to report to the leader. own is the node's share while
+// the leader is silent, and zero otherwise. The node divides that share itself. Without a share it
+// stops pacing once the last division is too old.
+func (q *queue) reportContention(now int64, own quota.Holding) (quota.Contention, bool) {
+	if q.callers.byCaller.Load() == nil {
+		return quota.Contention{}, false
+	}
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	c, ok := q.contention(now)
+	switch part := c; {
+	case ok && own.Rate > 0:
+		part.Shape.Rate, part.Shape.Capacity = own.Rate/1000, own.Capacity
+		q.divideLocally(now, part)
+	case q.callers.division.Active && now-q.callers.dividedAt > quota.StandbyAfter+quota.Tick:
+		q.setDivision(now, quota.Division{})
+	}
+	return c, ok
+}
+
+// applyDivision applies a division that the leader has sent.
+func (q *queue) applyDivision(now int64, d quota.Division) {
+	if q.callers.byCaller.Load() != nil {
+		q.mu.Lock()
+		defer q.mu.Unlock()
+		q.setDivision(now, d)
+	}
+}
+
+// Contention returns what the next report says about competing callers, or false if there is
+// nothing to report.
+func (l *Lease) Contention(now int64) (quota.Contention, bool) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	var own quota.Holding
+	if now-l.renewed > quota.StandbyAfter {
+		own = quota.Holding{Rate: l.held.Rate, Capacity: max(l.held.Capacity, l.reclaimedCapacity())}
+	}
+	return l.queue.reportContention(now, own)
+}
+
+// Divide brings the leader's division into force.
+func (l *Lease) Divide(now int64, d quota.Division) { l.queue.applyDivision(now, d) }
+
+// Contention is Lease.Contention.
+func (p *Period) Contention(now int64) (quota.Contention, bool) {
+	return p.queue.reportContention(now, quota.Holding{})
+}
+
+// Divide is Lease.Divide.
+func (p *Period) Divide(now int64, d quota.Division) { p.queue.applyDivision(now, d) }
+
+func (l *limiter) spare(now int64) (amount, left int64) { return l.level(now), 0 }
+
+func (p *Period) spare(now int64) (amount, left int64) {
+	return p.level(now) + min(p.elsewhere.Load()*micro, quota.MaxCapacity), max(p.piece.Load().end.Load()-now, 0)
+}

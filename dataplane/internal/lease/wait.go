@@ -1,0 +1,108 @@
+package lease
+
+import (
+	"apiproxy.internal/dataplane/internal/limit"
+	"apiproxy.internal/shared/quota"
+)
+
+// failoverTime is for how long after the leader's last response the node expects a new leader.
+const failoverTime = 15 * quota.Second
+
+// handoverWait is how long requests wait for a thin limit whose tokens were lost with the leader.
+// The next leader's pool begins empty, and so does a standby share.
+const handoverWait = quota.Second
+
+// Ask is Queue for a request that has just arrived and has no deadline. It waits only for a round
+// trip to the leader.
+func (l *Lease) Ask(now, cost int64, d limit.Decision) *Ask {
+	return l.Queue(now, cost, d, Turn{Arrived: now})
+}
+
+// Queue lets a request wait that the limiter has refused with d. The cost is in micro-tokens. Queue
+// returns nil if waiting is of no use, and the request is then refused.
+func (l *Lease) Queue(now, cost int64, d limit.Decision, t Turn) *Ask {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.expire(now) // A late tick must not cause a refusal of what the node may still spend.
+	maxWait, slowLeaderWait := l.loanWait(now), int64(unheard)
+	if l.pooled() && !l.sliding() && quota.TimeFor(cost+l.queue.ahead(t.Arrived), l.last.Pace) <= handoverWait {
+		maxWait, slowLeaderWait = max(maxWait, l.handoverAt+handoverWait-now), quota.StandbyAfter+handoverWait
+	}
+	if t.Deadline != 0 || l.sliding() || l.queue.patient.Load() > 0 {
+		maxWait = max(maxWait, t.Deadline-now, 0)
+		if l.waitTime(now, cost, min(l.queue.ahead(t.Arrived), quota.MaxCapacity)) > maxWait {
+			return nil
+		}
+	} else if maxWait <= 0 && l.level(now) < cost {
+		return nil
+	}
+	if l.last.Seq == 0 { // The bucket had no share yet from which to compute a wait.
+		d.RetryAfter = min(d.RetryAfter, quota.Second)
+	}
+	grace := int64(0)
+	if l.pooled() && !l.standby.active && t.Deadline == 0 { // A slow leader is no reason to refuse.
+		grace = max(slowLeaderWait-maxWait, 0)
+	}
+	a := l.queue.enter(now, cost, d, t, now+maxWait, grace)
+	if l.namesCosts() {
+		l.bucket.SignalLowWater() // the report that the refusal has caused may have left without this cost
+	}
+	return a
+}
+
+// loanWait is how long a request without a deadline waits for tokens that the leader may lend.
+func (l *Lease) loanWait(now int64) int64 {
+	switch {
+	case l.standby.active:
+		return 0
+	case l.last.Wait > 0:
+		return l.last.Wait
+	case l.last.Seq == 0 && l.queue.activity.hasLeader(now):
+		// The lease belongs to a budget that was idle. The leader renews its lock before it grants.
+		return l.start + patience - now
+	case l.last.Seq == 0:
+		// The limit is new at this node. If there is a leader, the first share is on its way.
+		return l.start + unheard - now
+	case l.last.Lends && now-l.renewed < quota.Fresh/4+unheard:
+		// The leader responds this rarely to an idle node, so the silence is no sign of failure.
+		return 4 * quota.Delay
+	}
+	return 0
+}
+
+// waitTime estimates the time until a request is served. ahead is the cost of the requests before
+// it in the queue.
+func (l *Lease) waitTime(now, cost, ahead int64) int64 {
+	own, silent := l.estimate(now, cost, ahead), now-l.start
+	if l.leased {
+		silent = now - l.renewed
+	}
+	switch {
+	case l.last.Pace > 0 && silent < quota.StandbyAfter+quota.Tick && !l.standby.active:
+		return min(own, l.clusterWaitTime(now, cost, ahead))
+	case own == limit.Never && silent < failoverTime && !l.leaving && (l.last.Seq == 0 || l.last.Every != limit.Never):
+		return 0 // Only a leader can serve the request, and one is expected.
+	}
+	return own
+}
+
+// clusterWaitTime is waitTime by the leader's last figures for the whole limit. Nodes with waiting
+// requests take turns, so each of the others gets as much in the meantime as this node does.
+func (l *Lease) clusterWaitTime(now, cost, ahead int64) int64 {
+	last, since := &l.last, now-l.renewed
+	missing := cost + ahead + min(int64(min(float64(last.Rivals)*float64(cost+ahead), quota.MaxCapacity)), last.Backlog) - last.Spare
+	if !l.sliding() {
+		return max(quota.TimeFor(missing-l.bucket.Balance(now), last.Pace)-since, 0)
+	}
+	level, next, _ := l.slots.state(now)
+	missing -= level
+	if missing <= 0 {
+		return 0
+	}
+	if elsewhere := max(last.Next-since, 0); next == 0 || last.Next > 0 && elsewhere < next {
+		next = elsewhere
+	}
+	perWindow, _ := quota.Earned(last.Pace, last.Window, 0)
+	rounds := min((missing-1)/max(perWindow+1, cost), quota.Second)
+	return next + min(rounds, (limit.Never-next)/(last.Window+quota.Margin))*(last.Window+quota.Margin)
+}
