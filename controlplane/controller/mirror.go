@@ -25,7 +25,7 @@ func (c *Controller) storeOptions() configstore.Options {
 func (c *Controller) follow(ctx context.Context) error {
 	config, err := configstore.Follow(c.storeOptions())
 	if err == nil {
-		err = store.ReturnCredits(ctx, c.options.DataDir, c.broker.Bucket(wire.PeriodsBucket))
+		err = store.ReturnCredits(ctx, c.options.DataDir, c.broker.Bucket(wire.PeriodsBucket), c.log)
 	}
 	if err != nil {
 		return err

@@ -24,10 +24,10 @@ func (c *Controller) another(value []byte) bool {
 	return false
 }
 
-// damaged tells of an entry of the configuration's bucket that cannot be used, and
+// damaged tells of an entry that configstore cannot use, and
 // repairs the configuration itself.
 func (c *Controller) damaged(d configstore.Damage) {
-	c.announceDamage(wire.ConfigBucket, d.Key, d.Problem, d.Instead)
+	c.announceDamage(d.Bucket, d.Key, d.Problem, d.Instead)
 	if d.Key == wire.ConfigKey && c.loop.Load() != nil {
 		c.begin(func() { c.repair(c.store.Reconcile) })
 	}

@@ -3,6 +3,7 @@ package store
 import (
 	"context"
 	"errors"
+	"log/slog"
 	"os"
 	"path/filepath"
 
@@ -30,10 +31,16 @@ func SaveCredits(dataDir string, credits map[string]period.Credit) error {
 
 // ReturnCredits moves what SaveCredits has noted into the bucket of the periods. It needs no
 // lock, and repeating it does no harm.
-func ReturnCredits(ctx context.Context, dataDir string, periods kv.Bucket) error {
+func ReturnCredits(ctx context.Context, dataDir string, periods kv.Bucket, log *slog.Logger) error {
 	var credits map[string]period.Credit
-	if err := durable.Read(creditsPath(dataDir), &credits, creditsFormat); errors.Is(err, durable.ErrNewerFormat) {
+	err := durable.Read(creditsPath(dataDir), &credits, creditsFormat)
+	if errors.Is(err, durable.ErrNewerFormat) {
 		return err
+	}
+	if err != nil && !errors.Is(err, os.ErrNotExist) {
+		// A credit that was decoded only in part would return units that are spent.
+		credits = nil
+		log.Warn("up to 0.2 % of each period is lost: the note of unspent units cannot be read", "error", err.Error())
 	}
 	b := stored.Bucket{Bucket: periods, Name: wire.PeriodsBucket, Named: true}
 	for window, credit := range credits {

@@ -108,13 +108,57 @@ func (s *Store) MirrorPeriods(ctx context.Context) error {
 }
 
 // restorePeriods puts the totals of the file copy into a bucket that has older ones, or none.
+// NATS keeps each bucket in files of its own, so this one can lose data while the others do not.
 func (s *Store) restorePeriods(ctx context.Context) error {
-	for window, r := range s.copy.held().Periods {
-		value := wire.EncodeAt(wire.PeriodsBucket, window, wire.Period{Head: wire.Now(), PeriodRecord: r})
-		err := stored.Replace(ctx, s.periods(), window, value, func(there wire.Period) bool { return !isLater(r, there.PeriodRecord) })
-		if err != nil && !errors.Is(err, stored.ErrLater) {
+	copies := s.copy.held().Periods
+	if len(copies) == 0 {
+		return nil
+	}
+	entries, err := s.periods().List(ctx, ">")
+	if err != nil {
+		return fmt.Errorf("configstore: cannot read the totals: %w", err)
+	}
+	newest := make(map[string]kv.Entry, len(entries))
+	for _, e := range entries {
+		newest[e.Key] = e
+	}
+	for window, r := range copies {
+		if err := s.restorePeriod(ctx, window, r, newest[window]); err != nil {
 			return fmt.Errorf("configstore: cannot restore the total of %s: %w", window, err)
 		}
+	}
+	return nil
+}
+
+// restorePeriod replaces the entry e by r, if r is later than the last readable record of the
+// window. The zero entry stands for a missing one.
+func (s *Store) restorePeriod(ctx context.Context, window string, r quota.PeriodRecord, e kv.Entry) error {
+	b := s.periods()
+	there, problem := stored.Decode[wire.Period](b, e)
+	damaged := e.Seq != 0 && problem != nil
+	if damaged {
+		var err error
+		there, _, err = stored.Before(ctx, b, window, stored.Decode[wire.Period])
+		if err != nil {
+			return err
+		}
+	}
+	// An operator's correction reserves nothing, so isLater cannot see it.
+	corrected := there.Number == r.Number && there.Corrected > r.Corrected
+	if corrected || !isLater(r, there.PeriodRecord) {
+		return nil
+	}
+	value := wire.EncodeAt(b.Name, window, wire.Period{Head: wire.Now(), PeriodRecord: r})
+	_, err := b.Update(ctx, window, value, e.Seq)
+	if errors.Is(err, kv.ErrConflict) {
+		return nil // a leader has just written it, and the nodes tell that leader what is missing
+	}
+	if err != nil {
+		return err
+	}
+	s.opts.Log.Error("the store had lost spent units; the total is restored from config.json", "window", window)
+	if damaged {
+		s.opts.OnDamage(Damage{Bucket: b.Name, Key: window, Problem: problem, Instead: "the total in the file copy, and what the nodes know"})
 	}
 	return nil
 }

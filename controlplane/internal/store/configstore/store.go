@@ -47,7 +47,8 @@ type Options struct {
 // Damage is an entry that cannot be used: it cannot be read, belongs elsewhere, or is
 // missing.
 type Damage struct {
-	Key     string // in wire.ConfigBucket
+	Bucket  string
+	Key     string
 	Problem error
 	Instead string // what is used in its place
 }
@@ -130,7 +131,7 @@ func (s *Store) Reconcile(ctx context.Context) error {
 	}
 	if found.Revision > 0 && (found.damage == nil || errors.Is(found.damage, errInvalid)) {
 		s.Copy(ctx)
-		return nil
+		return s.restorePeriods(ctx)
 	}
 	if err := errors.Join(s.restoreHolds(ctx), s.restoreClosures(ctx), s.restorePeriods(ctx)); err != nil {
 		return err
@@ -336,6 +337,6 @@ func (s *Store) tell(key string, seq uint64, problem error, instead string) {
 	s.mu.Unlock()
 	if news {
 		s.opts.Log.Error("an entry of the store cannot be used", "bucket", wire.ConfigBucket, "key", key, "problem", problem, "used_instead", instead)
-		s.opts.OnDamage(Damage{Key: key, Problem: problem, Instead: instead})
+		s.opts.OnDamage(Damage{Bucket: wire.ConfigBucket, Key: key, Problem: problem, Instead: instead})
 	}
 }
