@@ -29,7 +29,8 @@ func TestNewsOfReplacedReportsAreKept(t *testing.T) {
 			t.Fatal(err)
 		}
 		b.recoverNews("a", &got)
-		if want = want[len(want)-maxNews:]; !reflect.DeepEqual(got.Chains, want) || len(b.news) != 0 {
+		want = want[len(want)-maxNews:]
+		if !reflect.DeepEqual(got.Chains, want) || len(b.news) != 0 {
 			t.Errorf("binary %v: got %v, want %v; %d nodes are left", binary, got.Chains, want, len(b.news))
 		}
 	}

@@ -54,7 +54,10 @@ func (c *Controller) notify() {
 		}
 	}
 	defer time.AfterFunc(time.Second, cancel).Stop()
-	go func() { n.posts.Wait(); close(n.results) }()
+	go func() {
+		n.posts.Wait()
+		close(n.results)
+	}()
 	for d := range n.results {
 		n.done(d)
 	}
@@ -68,10 +71,12 @@ func (n *notifier) observe() {
 	var leads bool
 	n.ask(func(l *leader.Leader, now time.Time) {
 		doc := l.Document()
-		if leads = l.Leads(now) && doc != nil && (len(doc.Notify) > 0 || n.outbox != nil); !leads {
+		leads = l.Leads(now) && doc != nil && (len(doc.Notify) > 0 || n.outbox != nil)
+		if !leads {
 			return
 		}
-		if n.epoch = l.Epoch(); doc != n.doc {
+		n.epoch = l.Epoch()
+		if doc != n.doc {
 			n.doc, n.watch = doc, notify.NewWatch(doc)
 		}
 		alerts = n.watch.Alerts(notify.Cluster{

@@ -111,7 +111,8 @@ func (c *Controller) publishFile(ctx context.Context, doc *config.Document) erro
 		if now.Config != nil && now.Config.Equal(doc) {
 			return nil, unchanged
 		}
-		if removed = removedCallers(now.Config, doc); len(removed) > 0 && len(doc.Callers) == 0 {
+		removed = removedCallers(now.Config, doc)
+		if len(removed) > 0 && len(doc.Callers) == 0 {
 			return nil, errNoCallers
 		}
 		return doc, nil

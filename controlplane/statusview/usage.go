@@ -64,7 +64,8 @@ func (lang *language) newMonthView(doc *status.Document, m *Month) monthView {
 	if w := limitOf(doc, m); w != nil {
 		window := lang.newWindowView(doc.GeneratedAt, m.Unit, *w)
 		v.Level, v.Outlook, v.Limit = window.Level, window.Text, lang.amount(w.Limit)
-		if more = min(more, max(w.Limit-w.Used, 0)); w.Forecast != nil {
+		more = min(more, max(w.Limit-w.Used, 0))
+		if w.Forecast != nil {
 			more = max(w.Limit-w.Used, 0)
 		}
 		v.Left, v.Expected = burnDown(doc.GeneratedAt, m, w, more)
@@ -99,7 +100,8 @@ func (lang *language) newFigure(m *Month, name string, units float64) figure {
 	f := figure{Name: lang.say(name), Amount: lang.amount(units) + " " + m.Unit}
 	if m.Price != nil {
 		money, _ := m.Price.Of(1000).Float64() // of one unit
-		if money *= units; money > 0 && money < 0.01 {
+		money *= units
+		if money > 0 && money < 0.01 {
 			f.Money = "<" + nbsp + "0.01 " + m.Price.Currency
 		} else {
 			f.Money = lang.fixed(money, 2) + " " + m.Price.Currency

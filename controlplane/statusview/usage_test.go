@@ -42,7 +42,8 @@ func TestManyProviders(t *testing.T) {
 		p.Status.Providers[fmt.Sprintf("p%03d", i)] = status.Provider{State: "closed", SuccessRatio: 1, Credential: "ok"}
 	}
 	page := render(t, p)
-	if t.Logf("%d bytes", len(page)); len(page) > 250_000 || !strings.Contains(page, `<li class="card" data-key="zz-broken">`) {
+	t.Logf("%d bytes", len(page))
+	if len(page) > 250_000 || !strings.Contains(page, `<li class="card" data-key="zz-broken">`) {
 		t.Errorf("the page has %d bytes, or lacks the provider that fails", len(page))
 	}
 	p.Filter = " P99"

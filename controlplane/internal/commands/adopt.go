@@ -30,7 +30,8 @@ func (a *app) adopt() *cobra.Command {
 			if len(names) == 0 {
 				names = doc.OutdatedPlans()
 			}
-			if doc, err = doc.AdoptPlans(names); err != nil {
+			doc, err = doc.AdoptPlans(names)
+			if err != nil {
 				return err
 			}
 			return a.publish(p, func(ch client.Change) (client.Answer[client.Outcome], error) {

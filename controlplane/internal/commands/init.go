@@ -71,7 +71,8 @@ func (a *app) writeFirstConfig(preset, file, upstream string) error {
 	if _, _, err := config.Parse([]byte(text)); err != nil {
 		return misuse("--upstream: %w", err)
 	}
-	if file, err = filepath.Abs(file); err != nil {
+	file, err = filepath.Abs(file)
+	if err != nil {
 		return err
 	}
 	data := strings.TrimSuffix(file, filepath.Ext(file)) + "-data"

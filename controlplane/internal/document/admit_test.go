@@ -46,7 +46,8 @@ func TestCatalogSettingsWaitForOlderNodes(t *testing.T) {
 		if err != nil || !readable(doc, config.SchemaPlans) || doc.Providers["web"].Plan != next.Providers["web"].Plan || doc.Equal(next) != (len(warnings) == 0) {
 			t.Errorf("%s: %v %v", name, warnings, err)
 		}
-		if doc, _, err = Admit(doc, next, map[int][]string{config.SchemaLevel(): {"a"}}); err != nil || !doc.Equal(next) {
+		doc, _, err = Admit(doc, next, map[int][]string{config.SchemaLevel(): {"a"}})
+		if err != nil || !doc.Equal(next) {
 			t.Errorf("%s is not whole after the upgrade: %v", name, err)
 		}
 	}

@@ -100,13 +100,18 @@ func TestNoLeaseWhileStoredAsSilent(t *testing.T) {
 		t.Fatalf("stored: %+v", b)
 	}
 	leases := 0
-	count := func() { report(); leases += len(s.last("a").Limits) }
+	count := func() {
+		report()
+		leases += len(s.last("a").Limits)
+	}
 	s.stores = false
-	if s.pass(3*time.Second, count); leases > 0 {
+	s.pass(3*time.Second, count)
+	if leases > 0 {
 		t.Error("the lease was renewed")
 	}
 	s.stores = true
-	if s.pass(time.Second, count); leases == 0 {
+	s.pass(time.Second, count)
+	if leases == 0 {
 		t.Error("no lease after the node's return was stored")
 	}
 }

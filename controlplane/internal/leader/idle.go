@@ -44,7 +44,8 @@ func (l *Leader) sweepPeriods(now time.Time) {
 // dismiss lists the idle budgets that a node may leave out from now on, after its report was taken in.
 func (l *Leader) dismiss(now time.Time, n *node, r *wire.Report) []string {
 	names := l.periods.dismissed
-	if l.periods.dismissed = nil; l.doc == nil || !n.heard || !l.Leads(now) || l.Diverged(r.Node) {
+	l.periods.dismissed = nil
+	if l.doc == nil || !n.heard || !l.Leads(now) || l.Diverged(r.Node) {
 		return nil
 	}
 	for name, said := range r.Limits {

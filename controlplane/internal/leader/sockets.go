@@ -48,7 +48,8 @@ func (l *Leader) reportSockets(now time.Time, n *node, r *wire.Report) (told map
 		c := l.countSockets(now, n, provider)
 		next := c.divide(limit, said, r.State == status.Live)
 		// The next leader waits only for the nodes that are stored.
-		if next.Share = min(next.Share, max(limit-c.bound, 0)); c.unknown || !n.stored {
+		next.Share = min(next.Share, max(limit-c.bound, 0))
+		if c.unknown || !n.stored {
 			next.Share = min(next.Share, was.share)
 		}
 		if next.Share != was.share {
@@ -57,7 +58,8 @@ func (l *Leader) reportSockets(now time.Time, n *node, r *wire.Report) (told map
 		if n.sockets == nil {
 			n.sockets = map[string]socketShare{}
 		}
-		if n.sockets[provider] = was; confirmed && said.Want == 0 {
+		n.sockets[provider] = was
+		if confirmed && said.Want == 0 {
 			continue
 		}
 		if told == nil {
@@ -89,7 +91,8 @@ func (l *Leader) countSockets(now time.Time, self *node, provider string) socket
 			c.ahead += said.Want
 		}
 		if n.last.State == status.Live {
-			if c.peers++; first {
+			c.peers++
+			if first {
 				c.rank++
 			}
 		}

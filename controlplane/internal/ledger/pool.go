@@ -38,7 +38,8 @@ func (l *Ledger) advance(now int64) {
 			earned, l.rest = quota.Earned(l.earning(), to-l.at, l.rest)
 			l.level += earned
 		}
-		if l.at = to; to >= l.horizon {
+		l.at = to
+		if to >= l.horizon {
 			l.endSublets(to)
 		}
 		l.spill()
@@ -51,7 +52,8 @@ func (l *Ledger) spill() {
 	if l.overlaps(l.at) {
 		room = 0
 	}
-	if l.inheritTokens(room); l.params.Window > 0 && l.successor == nil {
+	l.inheritTokens(room)
+	if l.params.Window > 0 && l.successor == nil {
 		l.cool(room)
 	} else if l.level >= room {
 		l.level, l.rest = room, 0
@@ -74,7 +76,8 @@ func (l *Ledger) recount() {
 		if !m.capable && (m.live || holds) {
 			l.older++
 		}
-		if m.rank = rank; m.live {
+		m.rank = rank
+		if m.live {
 			rank++
 		} else if holds {
 			l.silent += max(m.held.Capacity, m.reclaimable, 1)

@@ -25,7 +25,8 @@ func (l *Ledger) recall(m *member) {
 		m.reserve = 0
 		return
 	}
-	if m.reserve = m.promise; len(l.turns) > 0 || l.recalling {
+	m.reserve = m.promise
+	if len(l.turns) > 0 || l.recalling {
 		l.recallAll()
 	}
 	if len(l.turns) == 0 && !m.restores() {
@@ -45,7 +46,8 @@ func (l *Ledger) recallAll() {
 	}
 	l.recalling = len(l.turns) > 0
 	for _, m := range l.order {
-		if m.reserve = m.promise; large != nil && m != large {
+		m.reserve = m.promise
+		if large != nil && m != large {
 			m.reserve = int64(float64(m.promise) * (1 - float64(large.waits[0])/float64(l.capacity)))
 		}
 		short -= l.take(m, min(m.has, short))
@@ -63,7 +65,8 @@ func (l *Ledger) recallAll() {
 // take lowers the reserve of a node without waiting requests, and returns by how much.
 func (l *Ledger) take(m *member, most int64) int64 {
 	has := min(m.reserve, m.held.Capacity)
-	if most = min(most, has); most <= 0 || m.wants() || !m.live || l.at-m.heard > absent {
+	most = min(most, has)
+	if most <= 0 || m.wants() || !m.live || l.at-m.heard > absent {
 		return 0
 	}
 	m.reserve = has - most
@@ -129,7 +132,8 @@ func (l *Ledger) adoptShape(m *member, r quota.Report) bool {
 		return !holds
 	default:
 		l.level = 0
-		if l.shape(l.at, r.Window); holds {
+		l.shape(l.at, r.Window)
+		if holds {
 			l.unknown.Capacity, l.top.Capacity = min(l.unknown.Capacity, l.capacity), l.capacity
 		}
 	}

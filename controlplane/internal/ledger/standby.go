@@ -187,7 +187,8 @@ func (l *Ledger) answerPooled(now int64, m *member, r quota.Report) (quota.Answe
 	m.target, m.promise = a.TargetRate, l.standbyFor(a.TargetRate, most)
 	l.setStandby(m, max(m.reclaimable, m.promise), m.sublet, m.pooled)
 	l.enqueue(m, r)
-	if l.serveTurns(now); l.params.Window == 0 && !m.patient && m.wants() {
+	l.serveTurns(now)
+	if l.params.Window == 0 && !m.patient && m.wants() {
 		l.dequeue(m) // they have given up before the next report of any node
 	}
 	l.recall(m)
@@ -215,7 +216,8 @@ func (l *Ledger) tellPooled(now int64, m *member, must bool) (quota.Answer, bool
 		a.Wait += quota.Tick // another node's next report may have a free slot
 		a.Next = l.nextSlot(now, m)
 	}
-	if a.Stamp = max(now, t.Stamp+1); t.Stamp == 0 {
+	a.Stamp = max(now, t.Stamp+1)
+	if t.Stamp == 0 {
 		m.first = a.Stamp
 	}
 	if a.Standby > t.Standby {

@@ -58,7 +58,8 @@ func (l *Ledger) enqueue(m *member, r quota.Report) {
 	m.has, m.waits = r.Level+m.underway-r.Owed, m.waits[:0]
 	m.short = max(r.Backlog-m.has, 0)
 	for _, cost := range r.Waits {
-		if cost = min(max(cost, 0), quota.MaxCapacity); cost <= m.has && (!m.patient || len(m.waits) == 0) {
+		cost = min(max(cost, 0), quota.MaxCapacity)
+		if cost <= m.has && (!m.patient || len(m.waits) == 0) {
 			m.has -= cost
 		} else {
 			m.waits = append(m.waits, cost)
@@ -98,7 +99,8 @@ func (l *Ledger) serveTurns(now int64) {
 		default:
 			skipped++
 		}
-		if l.turns = l.turns[1:]; m.wants() {
+		l.turns = l.turns[1:]
+		if m.wants() {
 			l.turns = append(l.turns, m)
 		}
 	}

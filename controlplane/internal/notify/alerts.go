@@ -66,7 +66,8 @@ func NewWatch(doc *config.Document) *Watch {
 
 func (w *Watch) add(windows []config.Window, about wire.Notification, subject string) {
 	for _, x := range windows {
-		if about.Window, about.Limit = x.Of, units(int64(x.Limit)); x.Kind == config.Period {
+		about.Window, about.Limit = x.Of, units(int64(x.Limit))
+		if x.Kind == config.Period {
 			w.windows = append(w.windows, watched{x, x.Thresholds(), about, fmt.Sprintf(subject, x.Of)})
 		}
 	}
@@ -92,7 +93,8 @@ func (w *Watch) Alerts(c Cluster) (all []Alert) {
 	for _, name := range slices.Sorted(maps.Keys(c.Breakers)) {
 		if b := c.Breakers[name]; b.State != wire.BreakerClosed { // failed probes are the same outage
 			n, why := wire.Notification{Event: config.EventBreakerOpen}, "the upstream fails"
-			if n.Provider, n.Account, _ = strings.Cut(name, "/"); b.Forced != nil {
+			n.Provider, n.Account, _ = strings.Cut(name, "/")
+			if b.Forced != nil {
 				why = "an operator holds it"
 			}
 			n.Text = fmt.Sprintf("The circuit breaker of %s is open: %s.", name, why)

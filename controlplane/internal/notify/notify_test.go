@@ -131,11 +131,13 @@ func TestOnlyUnconfirmedIsRepeated(t *testing.T) {
 	}
 	o = takeOver(t, o)
 	o.Observe(later.Add(time.Hour), doc.Notify, nil) // an operator has corrected the total
-	if o.Observe(later.Add(2*time.Hour), doc.Notify, alerts); drain(o, later, all) != nil || o.Changed {
+	o.Observe(later.Add(2*time.Hour), doc.Notify, alerts)
+	if drain(o, later, all) != nil || o.Changed {
 		t.Error("a threshold is posted twice in a period")
 	}
 	lost := NewOutbox(wire.Outbox{})
-	if lost.Observe(later, doc.Notify, alerts); !slices.Equal(drain(lost, later, all), ids) {
+	lost.Observe(later, doc.Notify, alerts)
+	if !slices.Equal(drain(lost, later, all), ids) {
 		t.Error("ids differ after a lost store")
 	}
 }
@@ -179,7 +181,8 @@ func TestOutboxIsBounded(t *testing.T) {
 	if expired := o.Observe(begin.Add(GiveUp+time.Second), hooks[:1], alerts); len(expired) != MaxPending {
 		t.Errorf("%d are given up", len(expired))
 	}
-	if o.Observe(begin, nil, alerts); len(o.Stored().Webhooks) != 0 {
+	o.Observe(begin, nil, alerts)
+	if len(o.Stored().Webhooks) != 0 {
 		t.Error("the queue of a removed webhook stays")
 	}
 }

@@ -21,7 +21,8 @@ func (s *Store) OpenUsage(ctx context.Context, members []wire.Member, rules usag
 	if err == nil {
 		day, err = s.day(ctx, b, e)
 	} else if errors.Is(err, kv.ErrNotFound) { // nothing is stored of today: nodes go on from yesterday's counts
-		if e, err = b.Get(ctx, usage.Date(now.Add(-24*time.Hour))); err == nil {
+		e, err = b.Get(ctx, usage.Date(now.Add(-24*time.Hour)))
+		if err == nil {
 			day, err = s.day(ctx, b, e)
 			day.Usage, day.Callers = nil, nil
 		}

@@ -31,7 +31,8 @@ func (s *Store) Members(ctx context.Context) (all []wire.Member, err error) {
 			return nil, fmt.Errorf("the member %s: %w", e.Key, err)
 		}
 		if err != nil {
-			if m, err = s.restoreMember(ctx, b, e); err != nil {
+			m, err = s.restoreMember(ctx, b, e)
+			if err != nil {
 				return nil, err
 			}
 		}

@@ -12,23 +12,29 @@ import (
 // Restore reads what earlier leaders left, and begins an epoch above all that it names
 // and above another that is known.
 func (s *Store) Restore(ctx context.Context, above uint64) (r leader.Restored, err error) {
-	if r.Holds, err = s.Holds(ctx); err != nil {
+	r.Holds, err = s.Holds(ctx)
+	if err != nil {
 		return r, err
 	}
-	if r.Purges, err = s.Purges(ctx); err != nil {
+	r.Purges, err = s.Purges(ctx)
+	if err != nil {
 		return r, err
 	}
-	if r.Breakers, err = s.Breakers(ctx); err != nil {
+	r.Breakers, err = s.Breakers(ctx)
+	if err != nil {
 		return r, err
 	}
-	if r.Closures, err = s.Closures(ctx); err != nil {
+	r.Closures, err = s.Closures(ctx)
+	if err != nil {
 		return r, err
 	}
 	above = max(above, r.Closures.Epoch)
-	if r.Members, err = s.Members(ctx); err != nil {
+	r.Members, err = s.Members(ctx)
+	if err != nil {
 		return r, err
 	}
-	if r.Periods, err = s.Periods(ctx); err != nil {
+	r.Periods, err = s.Periods(ctx)
+	if err != nil {
 		return r, err
 	}
 	r.Writer = rand.Text()
@@ -38,10 +44,12 @@ func (s *Store) Restore(ctx context.Context, above uint64) (r leader.Restored, e
 	for _, b := range r.Breakers {
 		above = max(above, b.Epoch)
 	}
-	if r.Promises, err = s.promises(ctx); err != nil {
+	r.Promises, err = s.promises(ctx)
+	if err != nil {
 		return r, err
 	}
-	if r.Lost, err = s.Lost(ctx); err != nil {
+	r.Lost, err = s.Lost(ctx)
+	if err != nil {
 		return r, err
 	}
 	if err = s.NameAll(ctx, s.bucket(wire.MembersBucket), s.bucket(wire.BreakerBucket)); err != nil {

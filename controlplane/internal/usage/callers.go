@@ -47,7 +47,8 @@ func byCaller(d wire.Day) []wire.Usage {
 	}
 	for _, u := range d.Callers {
 		key := row{provider: u.Provider, account: u.Account, plan: u.Plan, caller: config.Anonymous}
-		if rest[key] = rest[key].Beyond(u.Amounts); rest[key] == (wire.Amounts{}) {
+		rest[key] = rest[key].Beyond(u.Amounts)
+		if rest[key] == (wire.Amounts{}) {
 			delete(rest, key)
 		}
 	}

@@ -46,7 +46,8 @@ func TestCallersSurviveTakeovers(t *testing.T) {
 			report()
 			if days, done := l.Changed(); len(days) > 0 {
 				text, err := json.Marshal(days[Date(noon)])
-				if stored = (wire.Day{}); err != nil || json.Unmarshal(text, &stored) != nil {
+				stored = (wire.Day{})
+				if err != nil || json.Unmarshal(text, &stored) != nil {
 					t.Fatal(err)
 				}
 				done(Date(noon))
@@ -56,11 +57,13 @@ func TestCallersSurviveTakeovers(t *testing.T) {
 			sum := total.Amounts
 			total = used("p", "", 1)
 			total.Amounts = total.Plus(sum)
-			if want[caller]++; caller == config.Anonymous {
+			want[caller]++
+			if caller == config.Anonymous {
 				return
 			}
 			u := used("p", caller, 1)
-			if u.Amounts, u.Series = u.Plus(active[caller].Amounts), active[caller].Series; u.Series == 0 {
+			u.Amounts, u.Series = u.Plus(active[caller].Amounts), active[caller].Series
+			if u.Series == 0 {
 				series++
 				u.Series = series
 			}
@@ -70,10 +73,13 @@ func TestCallersSurviveTakeovers(t *testing.T) {
 		store()
 		names := rapid.SampledFrom([]string{"x", "y", config.Anonymous})
 		t.Repeat(map[string]func(*rapid.T){
-			"use":      func(t *rapid.T) { use(names.Draw(t, "caller")) },
-			"report":   func(*rapid.T) { report() },
-			"store":    func(*rapid.T) { store() },
-			"idle":     func(t *rapid.T) { store(); delete(active, names.Draw(t, "caller")) },
+			"use":    func(t *rapid.T) { use(names.Draw(t, "caller")) },
+			"report": func(*rapid.T) { report() },
+			"store":  func(*rapid.T) { store() },
+			"idle": func(t *rapid.T) {
+				store()
+				delete(active, names.Draw(t, "caller"))
+			},
 			"takeover": func(*rapid.T) { l = New(noon, stored, []string{"a"}) },
 		})
 		store()
@@ -109,7 +115,8 @@ func TestStoredDayHasASizeLimit(t *testing.T) {
 	}
 	var requests int64
 	for _, r := range Table(Query{By: ByCaller, To: "9"}, days, &config.Document{}) {
-		if requests += r.Requests; r.Key == config.Anonymous {
+		requests += r.Requests
+		if r.Key == config.Anonymous {
 			t.Errorf("named callers became %+v", r)
 		}
 	}

@@ -116,7 +116,8 @@ func (s *Closures) Rename(now time.Time, names map[string]string) {
 		}
 	}
 	for _, c := range moved {
-		if c.Name = names[c.Name]; c.Name == "" {
+		c.Name = names[c.Name]
+		if c.Name == "" {
 			continue
 		}
 		s.pending = slices.DeleteFunc(s.pending, func(p closed) bool { return p.Name == c.Name }) // names were swapped
@@ -129,7 +130,8 @@ func (s *Closures) Rename(now time.Time, names map[string]string) {
 func (s *Closures) Commanded(now time.Time, prefix string) (names []string) {
 	for _, c := range slices.AppendSeq(slices.Clone(s.pending), maps.Values(s.all)) {
 		if name, ok := strings.CutPrefix(c.Name, prefix); ok {
-			if c = s.latest(c.Name); c.holds(now) {
+			c = s.latest(c.Name)
+			if c.holds(now) {
 				names = append(names, name)
 			}
 		}
@@ -140,7 +142,10 @@ func (s *Closures) Commanded(now time.Time, prefix string) (names []string) {
 
 // Spread proposes to close all the names that are open, if one of them is closed, and for as long.
 func (s *Closures) Spread(now time.Time, names []string) {
-	holds := func(name string) bool { c := s.latest(name); return c.holds(now) }
+	holds := func(name string) bool {
+		c := s.latest(name)
+		return c.holds(now)
+	}
 	first := slices.IndexFunc(names, holds)
 	if first < 0 {
 		return

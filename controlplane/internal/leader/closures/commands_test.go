@@ -69,7 +69,8 @@ func TestBind(t *testing.T) {
 		t.Errorf("closed: %s", got)
 	}
 	before := s.Decided()
-	if s.Bind(noon, "key/a/2", []string{"leaked"}); s.Decided() != before {
+	s.Bind(noon, "key/a/2", []string{"leaked"})
+	if s.Decided() != before {
 		t.Error("binding again is a new decision")
 	}
 	s.Open(noon, "key/a/2", "ann", "")

@@ -29,7 +29,8 @@ func (s *Store) Closures(ctx context.Context) (wire.StoredClosures, error) {
 		return m, nil
 	}
 	s.tell(e.Key, e.Seq, problem, "what was closed before, and what the nodes know")
-	if m, _, err = stored.Before(ctx, s.bucket(), e.Key, stored.Decode[wire.StoredClosures]); held.Compare(m.Generation) > 0 {
+	m, _, err = stored.Before(ctx, s.bucket(), e.Key, stored.Decode[wire.StoredClosures])
+	if held.Compare(m.Generation) > 0 {
 		m = held
 	}
 	return m, err
