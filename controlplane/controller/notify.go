@@ -17,16 +17,21 @@ import (
 )
 
 // notifier posts to webhooks while this controller leads.
+// Only the goroutine of notify uses its fields; each post sends one delivery to results.
 type notifier struct {
 	*Controller
-	outbox  *notify.Outbox // nil = it has not been read yet
-	doc     *config.Document
-	watch   *notify.Watch
+	// outbox is nil until it has been read from the store. Then doc and watch are set too.
+	outbox *notify.Outbox
+	// doc is the configuration that observe saw last, and watch is always built from it.
+	doc   *config.Document
+	watch *notify.Watch
+	// epoch is the leader's at that time. It keeps save from replacing a later leader's outbox.
 	epoch   uint64
 	results chan delivery
 	posts   sync.WaitGroup
 }
 
+// delivery is the result of one post.
 type delivery struct {
 	hook config.Webhook
 	id   string

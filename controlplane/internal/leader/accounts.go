@@ -15,8 +15,8 @@ import (
 
 // reportInventory takes in which secrets a node has, and what it used while it was standalone.
 func (l *Leader) reportInventory(now time.Time, n *node, r *wire.Report) {
-	for _, said := range r.Periods {
-		if said.Carried != 0 && r.Epoch != l.epoch {
+	for _, reported := range r.Periods {
+		if reported.Carried != 0 && r.Epoch != l.epoch {
 			l.periods.rejoined[r.Node] = true
 		}
 	}

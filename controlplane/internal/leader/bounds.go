@@ -23,13 +23,24 @@ const (
 )
 
 // bounds is the state of one incarnation's entry. Times are on the leader's clock.
+//
+// A change passes three steps: propose sets written, boundsStored sets stored, and confirmBounds
+// copies written to allowed. The node is in Leader.storing from the first step to the last, and
+// written does not change meanwhile. allowed never exceeds written, so whichever entry the next
+// leader reads covers all that this one promises.
 type bounds struct {
-	written   *wire.Bounds // the newest; never modified
+	// written is the newest value that was handed to the store. It is replaced, never modified.
+	written *wire.Bounds
+	// writtenAt is when the last write of it began, which decides when a failed one is repeated.
 	writtenAt int64
+	// loweredAt is when the bounds last had a chance to fall; see lowerEvery.
 	loweredAt int64
-	stored    bool
-	storedAt  int64
-	allowed   map[string]wire.Bound // nil = the node gets no lease at all
+	// stored says that the store has confirmed written, which it did at storedAt.
+	stored   bool
+	storedAt int64
+	// allowed is what the ledgers may promise, by limit. It is nil until the first bounds are
+	// confirmed and while written is silent; the node then gets no lease at all.
+	allowed map[string]wire.Bound
 }
 
 // writeMember stores an entry with the bounds that its node needs now.

@@ -11,13 +11,14 @@ import (
 // twice a second. Nothing is stored: two pollers during a takeover only cost a poll.
 const pollerTerm = 1200 * time.Millisecond
 
+// poller is the node that polls a chain. No other is chosen before until.
 type poller struct {
 	node  string
 	until time.Time
 }
 
 // choosePollers gives each chain to the first node that asks to poll it, for as long as it asks.
-func (l *Leader) choosePollers(now time.Time, r *wire.Report) (told []wire.Poller) {
+func (l *Leader) choosePollers(now time.Time, r *wire.Report) (assigned []wire.Poller) {
 	if len(r.Polls) == 0 {
 		return nil
 	}
@@ -28,7 +29,7 @@ func (l *Leader) choosePollers(now time.Time, r *wire.Report) (told []wire.Polle
 		if you && (taken || len(l.pollers) < wire.MaxChains) {
 			l.pollers[id] = poller{r.Node, now.Add(pollerTerm)}
 		}
-		told = append(told, wire.Poller{Chain: id, You: you})
+		assigned = append(assigned, wire.Poller{Chain: id, You: you})
 	}
-	return told
+	return assigned
 }

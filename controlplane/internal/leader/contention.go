@@ -20,7 +20,7 @@ func (l *Leader) reportContention(now time.Time, r *wire.Report) (divisions map[
 		}
 	}
 	for name, d := range l.dividers {
-		if _, said := r.Contention[name]; said || d.Contended(at) {
+		if _, reported := r.Contention[name]; reported || d.Contended(at) {
 			if divisions == nil {
 				divisions = map[string]quota.Division{}
 			}

@@ -48,13 +48,13 @@ func (l *Leader) dismiss(now time.Time, n *node, r *wire.Report) []string {
 	if l.doc == nil || !n.heard || !l.Leads(now) || l.Diverged(r.Node) {
 		return nil
 	}
-	for name, said := range r.Limits {
-		if b := l.limits[name]; said.Last && (b == nil || b.Free(r.Node)) {
+	for name, reported := range r.Limits {
+		if b := l.limits[name]; reported.Last && (b == nil || b.Free(r.Node)) {
 			names = append(names, name)
 		}
 	}
-	for name, said := range r.Periods {
-		if said.Idle && l.periods.open && l.periods.book.Ledger(name) == nil { // the budget was removed
+	for name, reported := range r.Periods {
+		if reported.Idle && l.periods.open && l.periods.book.Ledger(name) == nil { // the budget was removed
 			names = append(names, name)
 		}
 	}

@@ -13,40 +13,50 @@ import (
 // longer may exceed the limit by its share. Nothing is stored: nodes report what they hold.
 const socketHold = time.Minute
 
-// socketShare is what a node was last told of one provider.
+// socketShare is a node's part of one provider's max_connections. share never exceeds most, and
+// they are equal once the node has confirmed share.
 type socketShare struct {
+	// share is the newest that was sent to the node, or that it has confirmed.
 	share int
-	most  int   // the largest share that it may still be acting on
-	since int64 // the nonce of the first report whose response had share
+	// most is the largest share that the node may still be acting on.
+	most int
+	// since is the nonce of the first report whose response had share.
+	since int64
 }
 
-// socketCensus is what the other nodes have of one provider's sockets.
+// socketCensus is what the nodes other than the reporting one have of one provider's sockets.
+// taken never exceeds bound, ahead never exceeds want, and rank never exceeds peers.
 type socketCensus struct {
-	bound   int  // the most that they can have open without a larger share
-	unknown bool // some may hold more, by an earlier leader's word
-	taken   int  // open at those that report, and the bound of the silent
-	want    int
-	ahead   int // the part of want that is served first
-	peers   int // that get a part of the spare room
-	rank    int // of the reporting node among them
+	// bound is the most that they can have open without a larger share.
+	bound int
+	// unknown says that some may hold more, which an earlier leader has granted.
+	unknown bool
+	// taken is the open sockets of those that report, plus the bounds of the silent ones.
+	taken int
+	// want is how many more those that report ask for. Of that, ahead comes from nodes with a
+	// lower id, which are served first.
+	want, ahead int
+	// peers is how many of them get a part of the spare room, and rank how many of those have a
+	// lower id.
+	peers, rank int
 }
 
 // reportSockets returns the node's shares of max_connections that it has to hear. A share is raised
 // only by what no other node can be using, so the shares never add up to more than the limit.
-func (l *Leader) reportSockets(now time.Time, n *node, r *wire.Report) (told map[string]quota.SocketShare) {
+func (l *Leader) reportSockets(now time.Time, n *node, r *wire.Report) (shares map[string]quota.SocketShare) {
 	n.reported = now
 	if r.Epoch != l.epoch {
 		return nil
 	}
 	for provider, limit := range l.socketLimits {
-		said := r.Sockets[provider].Sane()
+		reported := r.Sockets[provider].Sane()
 		was, known := n.sockets[provider]
-		confirmed := !known || said.Stamp >= was.since && said.Share == was.share
+		confirmed := !known || reported.Stamp >= was.since && reported.Share == was.share
 		if confirmed {
-			was.share, was.most = said.Share, said.Share
+			was.share, was.most = reported.Share, reported.Share
 		}
 		c := l.countSockets(now, n, provider)
-		next := c.divide(limit, said, r.State == status.Live)
+		next := c.divide(limit, reported, r.State == status.Live)
 		// The next leader waits only for the nodes that are stored.
 		next.Share = min(next.Share, max(limit-c.bound, 0))
 		if c.unknown || !n.stored {
@@ -59,15 +69,15 @@ func (l *Leader) reportSockets(now time.Time, n *node, r *wire.Report) (told map
 			n.sockets = map[string]socketShare{}
 		}
 		n.sockets[provider] = was
-		if confirmed && said.Want == 0 {
+		if confirmed && reported.Want == 0 {
 			continue
 		}
-		if told == nil {
-			told = map[string]quota.SocketShare{}
+		if shares == nil {
+			shares = map[string]quota.SocketShare{}
 		}
-		told[provider] = next
+		shares[provider] = next
 	}
-	return told
+	return shares
 }
 
 func (l *Leader) countSockets(now time.Time, self *node, provider string) socketCensus {
@@ -77,18 +87,18 @@ func (l *Leader) countSockets(now time.Time, self *node, provider string) socket
 		if n == self || n.dead || silent > socketHold {
 			continue
 		}
-		said := n.last.Sockets[provider].Sane()
-		bound := max(said.Open, said.Share, n.sockets[provider].most)
+		reported := n.last.Sockets[provider].Sane()
+		bound := max(reported.Open, reported.Share, n.sockets[provider].most)
 		c.bound += bound
 		c.unknown = c.unknown || n.inherited && n.last.Epoch != l.epoch
 		if silent > time.Duration(quota.Fresh) {
 			c.taken += bound
 			continue
 		}
-		c.taken, c.want = c.taken+said.Open, c.want+said.Want
+		c.taken, c.want = c.taken+reported.Open, c.want+reported.Want
 		first := id < self.last.Node
 		if first {
-			c.ahead += said.Want
+			c.ahead += reported.Want
 		}
 		if n.last.State == status.Live {
 			c.peers++
@@ -102,14 +112,14 @@ func (l *Leader) countSockets(now time.Time, self *node, provider string) socket
 
 // divide gives a node its open sockets, then what it wants, then an equal part of the rest: with
 // that it opens sockets without asking, also while there is no leader.
-func (c *socketCensus) divide(limit int, said quota.SocketReport, live bool) quota.SocketShare {
-	free := limit - c.taken - said.Open
-	given := min(said.Want, max(free-c.ahead, 0))
-	share := max(said.Open+min(free, 0), 0) + given
-	if spare := free - c.want - said.Want; spare > 0 && live {
+func (c *socketCensus) divide(limit int, reported quota.SocketReport, live bool) quota.SocketShare {
+	free := limit - c.taken - reported.Open
+	given := min(reported.Want, max(free-c.ahead, 0))
+	share := max(reported.Open+min(free, 0), 0) + given
+	if spare := free - c.want - reported.Want; spare > 0 && live {
 		share += (spare + c.peers - c.rank) / (c.peers + 1)
 	}
-	return quota.SocketShare{Share: share, Full: given < said.Want}
+	return quota.SocketShare{Share: share, Full: given < reported.Want}
 }
 
 func (l *Leader) configureSockets() {

@@ -29,8 +29,8 @@ func (n *socketNode) hear(a wire.Answer) {
 		return
 	}
 	n.epoch = a.Epoch
-	if told, ok := a.Sockets["up"]; ok && a.Nonce > n.Stamp {
-		n.Share, n.Stamp = told.Share, a.Nonce
+	if sent, ok := a.Sockets["up"]; ok && a.Nonce > n.Stamp {
+		n.Share, n.Stamp = sent.Share, a.Nonce
 	}
 }
 

@@ -87,16 +87,16 @@ func (l *Ledger) adopt(m *member, r quota.Report) bool {
 		found(h.Rate, &l.unknown.Rate, &l.higher.Rate)
 		l.setHeld(m, h)
 		l.setStandby(m, r.Standby, 0, r.Stamp != 0)
-		found(m.firm(), &l.unknown.Capacity, &l.higher.Capacity) // what it has borrowed is another's
+		found(m.guaranteed(), &l.unknown.Capacity, &l.higher.Capacity) // what it has borrowed is another's
 		if m.pooled && l.at < later(l.lead, Inherited{}.End()) {
-			l.overlap = l.at + quota.Stretch(quota.StandbyAfter)
+			l.overlapUntil = l.at + quota.Stretch(quota.StandbyAfter)
 		}
 		l.heard(m)
 		// It takes tokens from our answers alone now. But its lease may run from an
 		// answer of the leader before, to a later report than the one that we answered
 		// first: its end stays what that leader may have promised, if that is later.
 		m.answered, m.until = m.said, max(m.until, m.promised)
-		l.spill() // it may hold more than was reserved, if the limit was higher
+		l.dropOverflow() // it may hold more than was reserved, if the limit was higher
 	case h.Rate > m.held.Rate || h.Capacity > m.held.Capacity || r.Standby > m.reclaimable:
 		m.term, m.drop = 0, true // more than is reserved for it: it was not dead, or a clock is broken
 		return false
@@ -111,7 +111,7 @@ func (l *Ledger) adopt(m *member, r quota.Report) bool {
 		m.refused--
 	}
 	m.live, m.aged, m.drop, m.lost = true, false, false, lostShare{}
-	m.capable, m.told, m.raised = r.Pools, quota.Answer{}, 0
+	m.supportsStandby, m.lastSent, m.raisedStamp = r.Pools, quota.Answer{}, 0
 	l.live++
 	l.recount()
 	return true
@@ -124,7 +124,7 @@ func (l *Ledger) takeBack(m *member, r quota.Report) bool {
 		return false
 	}
 	m.returned = r.Returned
-	if m.restores() { // the node may have filled their room again
+	if m.mayUseStandby() { // the node may have filled their room again
 		p.Tokens = 0
 	}
 	l.confirmStandby(m, r)
@@ -137,7 +137,7 @@ func (l *Ledger) takeBack(m *member, r quota.Report) bool {
 		l.level += back
 	}
 	m.refunded = r.Refunded
-	l.spill()
+	l.dropOverflow()
 	return true
 }
 
@@ -149,7 +149,7 @@ func (l *Ledger) closeAccount(m *member) {
 		l.recount()
 	}
 	m.term, m.wanted = 0, 0
-	l.note(0, m, quota.Report{})
+	l.recordReport(0, m, quota.Report{})
 	l.dequeue(m)
 	l.wants(m, 0, 0)
 	l.expect(m, 0)

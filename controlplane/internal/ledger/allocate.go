@@ -24,7 +24,7 @@ func accrued(rate, d int64) int64 {
 
 // answer divides what is free and tells the node its part.
 func (l *Ledger) answer(now int64, m *member, r quota.Report) (quota.Answer, bool) {
-	l.note(now, m, r)
+	l.recordReport(now, m, r)
 	switching := l.successor == nil && l.switching(now)
 	if l.raised > l.confirmed || l.overlaps(now) {
 		return quota.Answer{}, false // for a moment: another leader may be giving away the same
@@ -43,11 +43,11 @@ func (l *Ledger) answer(now int64, m *member, r quota.Report) (quota.Answer, boo
 			return quota.Answer{}, false
 		}
 		return l.promise(now, m, quota.Answer{Nonce: r.Nonce}), true
-	case l.successor != nil, switching, l.params.Window > 0 && !m.capable:
+	case l.successor != nil, switching, l.params.Window > 0 && !m.supportsStandby:
 		return l.drain(now, m, r)
-	case l.pools(m):
-		return l.answerPooled(now, m, r)
-	case l.sublet.Capacity > 0: // what it got would outlast the loan
+	case l.usesStamps(m):
+		return l.respondPooled(now, m, r)
+	case l.lent.Capacity > 0: // what it got would outlast the loan
 		return quota.Answer{}, false
 	}
 	return l.answerPlain(now, m, r, unmet)
@@ -55,9 +55,9 @@ func (l *Ledger) answer(now int64, m *member, r quota.Report) (quota.Answer, boo
 
 // answerPlain is for a node that uses its share itself.
 func (l *Ledger) answerPlain(now int64, m *member, r quota.Report, unmet int64) (quota.Answer, bool) {
-	thin, pooled := l.isThin(), m.pooled || m.told.Stamp != 0 || r.Stamp != 0
+	thin, pooled := l.isThin(), m.pooled || m.lastSent.Stamp != 0 || r.Stamp != 0
 	if pooled {
-		m.told = quota.Answer{}
+		m.lastSent = quota.Answer{}
 		l.setStandby(m, 0, 0, false)
 		l.dequeue(m)
 	}
@@ -85,7 +85,7 @@ func (l *Ledger) answerPlain(now int64, m *member, r quota.Report, unmet int64) 
 	m.over, m.scarce = a.Cap > 0, a.Scarce
 	m.granted = m.granted.Plus(part)
 	m.answer++
-	l.outlook(m, &a)
+	l.addWaitEstimate(m, &a)
 	a.Seq, a.Granted, a.Now = m.answer, m.granted, toReturn
 	return l.promise(now, m, a), true
 }

@@ -6,10 +6,15 @@ import "apiproxy.internal/shared/quota"
 // it is promised, so the next leader withholds only that for a silent node. Tokens need
 // no bound: without a rate they expire after quota.Fresh.
 type Bound struct {
-	Rate    int64 // nano-tokens per second; 0 = the node keeps nothing
-	Usual   int64 // usual cost of a request, which sets the capacity kept with the rate; 0 = only Standby does
-	Hold    int64 // length of the lease, in nanoseconds
-	Standby int64 // the capacity of a standby share
+	// Rate is in nano-tokens per second. With 0 the node keeps nothing.
+	Rate int64
+	// Usual is the usual cost of a request, which sets the capacity that is kept with the rate.
+	// With 0 the node keeps only Standby.
+	Usual int64
+	// Hold is the length of the lease, in nanoseconds.
+	Hold int64
+	// Standby is the capacity of a standby share, in micro-tokens.
+	Standby int64
 }
 
 // Unbounded is the bound of a node whose share is unknown.

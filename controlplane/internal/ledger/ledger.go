@@ -110,7 +110,7 @@ type Ledger struct {
 
 	inHand   int64 // sum of members' level
 	underway int64 // and of their underway
-	queued   load
+	queued   waitingLoad
 	demand   int64 // sum of members' demand
 	need     int64 // sum of members' need
 	expected int64 // sum of members' expected
@@ -135,7 +135,7 @@ type member struct {
 	lost        lostShare
 	moved       bool // see Moved
 	standby
-	waiting
+	requests
 
 	inherited Inherited // what it can hold while it is unheard
 	allowed   Bound     // see Allow
@@ -171,7 +171,7 @@ func New(now int64, p quota.Params, t Takeover) *Ledger {
 	l := &Ledger{
 		began: now, lead: lead, configured: p, params: p, rate: p.Rate(), capacity: p.Capacity(), usual: p.One(), longest: t.Hold,
 		term: t.Epoch << 32, confirmed: lead, at: now,
-		members: make(map[string]*member), sums: sums{horizon: quota.Forever},
+		members: make(map[string]*member), sums: sums{firstLoanEnd: quota.Forever},
 	}
 	l.unknown = quota.Holding{Rate: l.rate, Capacity: l.capacity}
 	l.top = l.unknown
@@ -254,7 +254,7 @@ func (l *Ledger) Configure(now int64, p quota.Params) {
 		l.level += max(p.Capacity()-l.top.Capacity-l.higher.Capacity, 0)
 	}
 	l.setParams(now, p)
-	l.spill()
+	l.dropOverflow()
 }
 
 func (l *Ledger) setParams(now int64, p quota.Params) {

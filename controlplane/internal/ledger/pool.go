@@ -8,7 +8,7 @@ func (l *Ledger) free() quota.Holding {
 	former := l.former()
 	return quota.Holding{
 		Rate:     l.rate - l.held.Rate - l.unknown.Rate - former.Rate,
-		Capacity: l.capacity - l.held.Capacity - l.restored - l.unknown.Capacity - former.Capacity,
+		Capacity: l.capacity - l.held.Capacity - l.reclaimed - l.unknown.Capacity - former.Capacity,
 	}
 }
 
@@ -17,7 +17,7 @@ func (l *Ledger) earning() int64 {
 	if l.params.Window > 0 || l.successor != nil {
 		return 0
 	}
-	return l.free().Rate + l.sublet.Rate
+	return l.free().Rate + l.lent.Rate
 }
 
 // accrue accrues tokens in the pool up to now. It comes before any change of the accounts.
@@ -30,31 +30,31 @@ func (l *Ledger) accrue(now int64) {
 
 func (l *Ledger) advance(now int64) {
 	for l.at < now {
-		to := min(now, max(l.horizon, l.at))
+		to := min(now, max(l.firstLoanEnd, l.at))
 		if l.overlaps(l.at) {
-			to = min(to, l.overlap)
+			to = min(to, l.overlapUntil)
 		} else {
 			var earned int64
 			earned, l.rest = quota.Earned(l.earning(), to-l.at, l.rest)
 			l.level += earned
 		}
 		l.at = to
-		if to >= l.horizon {
-			l.endSublets(to)
+		if to >= l.firstLoanEnd {
+			l.endLoans(to)
 		}
-		l.spill()
+		l.dropOverflow()
 	}
 }
 
-// spill drops the tokens that do not fit in the pool.
-func (l *Ledger) spill() {
+// dropOverflow drops the tokens that do not fit in the pool.
+func (l *Ledger) dropOverflow() {
 	room := max(l.free().Capacity, 0)
 	if l.overlaps(l.at) {
 		room = 0
 	}
 	l.inheritTokens(room)
 	if l.params.Window > 0 && l.successor == nil {
-		l.cool(room)
+		l.balanceSlots(room)
 	} else if l.level >= room {
 		l.level, l.rest = room, 0
 	}
@@ -73,7 +73,7 @@ func (l *Ledger) recount() {
 	rank := 0
 	for _, m := range l.order {
 		holds := m.held != quota.Holding{}
-		if !m.capable && (m.live || holds) {
+		if !m.supportsStandby && (m.live || holds) {
 			l.older++
 		}
 		m.rank = rank

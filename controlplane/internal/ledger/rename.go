@@ -19,7 +19,7 @@ func (l *Ledger) Succeed(now int64, former *Ledger) {
 	for _, x := range l.formers {
 		x.successor = l
 	}
-	l.spill()
+	l.dropOverflow()
 }
 
 // Resume says that the ledger's name is in force, also if it was a former one.
@@ -45,18 +45,18 @@ func (l *Ledger) Moved(id string) {
 func (l *Ledger) former() (sum quota.Holding) {
 	for _, x := range l.formers {
 		sum.Rate += min(x.held.Rate+x.unknown.Rate, l.rate)
-		sum.Capacity += min(x.held.Capacity+x.restored+x.lent()+x.unknown.Capacity, l.capacity)
+		sum.Capacity += min(x.held.Capacity+x.reclaimed+x.lentCapacity()+x.unknown.Capacity, l.capacity)
 	}
 	return sum
 }
 
-// lent is the capacity of standby shares that is in the pool.
-func (l *Ledger) lent() (sum int64) {
-	if l.sublet.Capacity == 0 {
+// lentCapacity is the capacity of standby shares that is in the pool.
+func (l *Ledger) lentCapacity() (sum int64) {
+	if l.lent.Capacity == 0 {
 		return 0
 	}
 	for _, m := range l.order {
-		if m.sublet != 0 {
+		if m.lentUntil != 0 {
 			sum += max(m.reclaimable-m.held.Capacity, 0)
 		}
 	}
@@ -72,7 +72,7 @@ func (l *Ledger) inheritTokens(room int64) {
 		if x.params.Window == l.params.Window {
 			l.level += tokens
 		}
-		x.level = min(x.level-tokens, x.lent())
+		x.level = min(x.level-tokens, x.lentCapacity())
 	}
 }
 

@@ -6,8 +6,8 @@ import (
 	"apiproxy.internal/shared/quota"
 )
 
-// holder has a node take all that a new ledger gives it, and returns its next report.
-func holder(l *Ledger, now int64) quota.Report {
+// takeAll has a node take all that a new ledger gives it, and returns its next report.
+func takeAll(l *Ledger, now int64) quota.Report {
 	l.Join(Member{"a", 1})
 	r := quota.Report{Pools: true}
 	for range 6 {
@@ -25,7 +25,7 @@ func TestRenamedWindowGetsOnlyWhatTheFormerReturns(t *testing.T) {
 	const now = quota.Second
 	p := quota.Params{Num: 8, Den: 1, Burst: 2, Window: quota.Second, Slots: 10}
 	former, next := New(now, p, Takeover{Epoch: 1, New: true}), New(now, p, Takeover{Epoch: 1, New: true})
-	r := holder(former, now)
+	r := takeAll(former, now)
 	if r.Received.Tokens != 10*quota.Token {
 		t.Fatalf("the node has %+v", r.Received)
 	}

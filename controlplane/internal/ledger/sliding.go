@@ -6,8 +6,8 @@ import "apiproxy.internal/shared/quota"
 // is earned. Only free slots are granted; any other capacity that reaches the pool counts as just
 // used.
 
-// cool brings the pool's slots into line with its capacity.
-func (l *Ledger) cool(room int64) {
+// balanceSlots brings the pool's slots into line with its capacity.
+func (l *Ledger) balanceSlots(room int64) {
 	l.level += l.cooling.Expire(l.at)
 	gap := room - l.level - l.cooling.Total()
 	if gap >= 0 {
@@ -22,54 +22,56 @@ func (l *Ledger) cool(room int64) {
 // recall decides how many slots each node may keep. m has just reported.
 func (l *Ledger) recall(m *member) {
 	if l.params.Window == 0 {
-		m.reserve = 0
+		m.nextReserve = 0
 		return
 	}
-	m.reserve = m.promise
+	m.nextReserve = m.nextStandby
 	if len(l.turns) > 0 || l.recalling {
 		l.recallAll()
 	}
-	if len(l.turns) == 0 && !m.restores() {
-		l.grant(m, min(m.promise-m.held.Capacity, l.level))
+	if len(l.turns) == 0 && !m.mayUseStandby() {
+		l.grant(m, min(m.nextStandby-m.held.Capacity, l.level))
 	}
 }
 
-// recallAll asks for free slots first, and for patient requests also for those that become free.
-// A request that costs more than its node owns takes from every node.
+// recallAll asks for free slots first, and if requests wait for quota also for those that become
+// free. A request that costs more than its node owns takes from every node.
 func (l *Ledger) recallAll() {
-	short, patient, large := -l.level, false, (*member)(nil)
+	shortfall, anyWaiting := -l.level, false
+	var large *member
 	for _, m := range l.turns {
-		short, patient = min(short+m.short, l.capacity), patient || m.patient
-		if m.patient && large == nil && len(m.waits) > 0 && m.waits[0] > m.promise && m.waits[0] <= l.reach() {
+		shortfall = min(shortfall+m.shortfall, l.capacity)
+		anyWaiting = anyWaiting || m.waiting
+		if m.waiting && large == nil && len(m.unpaid) > 0 && m.unpaid[0] > m.nextStandby && m.unpaid[0] <= l.largestServable() {
 			large = m
 		}
 	}
 	l.recalling = len(l.turns) > 0
 	for _, m := range l.order {
-		m.reserve = m.promise
+		m.nextReserve = m.nextStandby
 		if large != nil && m != large {
-			m.reserve = int64(float64(m.promise) * (1 - float64(large.waits[0])/float64(l.capacity)))
+			m.nextReserve = int64(float64(m.nextStandby) * (1 - float64(large.unpaid[0])/float64(l.capacity)))
 		}
-		short -= l.take(m, min(m.has, short))
+		shortfall -= l.lowerReserve(m, min(m.balance, shortfall))
 	}
 	for _, m := range l.order {
-		if patient {
-			short -= l.take(m, short)
+		if anyWaiting {
+			shortfall -= l.lowerReserve(m, shortfall)
 		}
-		if m.live && m.reserve != m.told.Reserve {
-			l.announce(m)
+		if m.live && m.nextReserve != m.lastSent.Reserve {
+			l.markForResponse(m)
 		}
 	}
 }
 
-// take lowers the reserve of a node without waiting requests, and returns by how much.
-func (l *Ledger) take(m *member, most int64) int64 {
-	has := min(m.reserve, m.held.Capacity)
+// lowerReserve lowers the reserve of a node without waiting requests, and returns by how much.
+func (l *Ledger) lowerReserve(m *member, most int64) int64 {
+	has := min(m.nextReserve, m.held.Capacity)
 	most = min(most, has)
-	if most <= 0 || m.wants() || !m.live || l.at-m.heard > absent {
+	if most <= 0 || m.lacksTokens() || !m.live || l.at-m.heard > absentAfter {
 		return 0
 	}
-	m.reserve = has - most
+	m.nextReserve = has - most
 	return most
 }
 
@@ -77,7 +79,7 @@ func (l *Ledger) take(m *member, most int64) int64 {
 func (l *Ledger) nextSlot(now int64, m *member) int64 {
 	next := l.cooling.When(1)
 	for _, x := range l.order {
-		if x != m && x.nextAt != 0 && now-x.heard <= absent {
+		if x != m && x.nextAt != 0 && now-x.heard <= absentAfter {
 			next = min(next, x.nextAt)
 		}
 	}
@@ -99,7 +101,7 @@ func (l *Ledger) switching(now int64) bool {
 	if want == was || l.silent > 0 || l.unknown != (quota.Holding{}) {
 		return false
 	}
-	if l.held != (quota.Holding{}) || l.firm > 0 || l.cooling.Total() > 0 {
+	if l.held != (quota.Holding{}) || l.guaranteed > 0 || l.cooling.Total() > 0 {
 		return true
 	}
 	l.shape(now, want)
@@ -110,7 +112,7 @@ func (l *Ledger) switching(now int64) bool {
 			l.cooling.Add(now+(i+1)*want/steps, min(step, l.free().Capacity-l.level-l.cooling.Total()))
 		}
 	}
-	l.spill()
+	l.dropOverflow()
 	return l.raised > l.confirmed
 }
 

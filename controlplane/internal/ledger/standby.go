@@ -6,109 +6,135 @@ import "apiproxy.internal/shared/quota"
 // with it that part of the capacity, but the pool may use both for as long as the node is
 // known to hear this leader. See docs/internals/limit-model.md.
 
-// standby is a node's standby share.
+// standby is the state of a node's standby share. Capacities are in micro-tokens, and times are
+// on the leader's clock. A stamp is such a time in a response; the node repeats it in its reports
+// to prove that it hears this leader.
+//
+// Only setStandby changes pooled, reclaimable and lentUntil, so that the sums stay exact.
+// reclaimable rises before a response promises more. While the account lasts, it falls only when
+// the node repeats a stamp of at least raisedStamp. So it covers every promise that the node may
+// still act on.
 type standby struct {
-	capable     bool  // the node knows standby shares
-	pooled      bool  // it has confirmed a stamp, so what it borrows ends by Answer.Life
-	reclaimable int64 // the most capacity that it may take back
-	sublet      int64 // until then it takes nothing back; 0 = it may have done so
-	rank        int   // among the live nodes
+	// supportsStandby says that the node's release has standby shares.
+	supportsStandby bool
+	// pooled says that the node has confirmed a stamp, so what it borrows ends by Answer.Life.
+	pooled bool
+	// reclaimable is the most capacity that the node may take back when it hears no leader.
+	reclaimable int64
+	// lentUntil is the time until which the node leaves its share to the pool. With 0 the pool
+	// must not use the share, because the node may have taken it back.
+	lentUntil int64
+	// rank is the node's place among the live nodes, by id.
+	rank int
 
-	told   quota.Answer // the newest; zero after an answer without a stamp
-	first  int64        // the first stamp since then
-	raised int64        // the newest stamp that promised more capacity
+	// lastSent is the newest response, if it had a stamp. It is zero at the start of an account
+	// and after a response without one.
+	lastSent quota.Answer
+	// firstStamp is the first stamp since lastSent was zero. Stamps rise from there to
+	// lastSent.Stamp, and a report that repeats any other proves nothing.
+	firstStamp int64
+	// raisedStamp is the newest stamp that promised more capacity than the one before it.
+	raisedStamp int64
 }
 
-// sums are what the standby shares of all nodes add up to.
+// sums are what the standby shares of all nodes add up to. count keeps lent, reclaimed and
+// guaranteed equal to the sums over the members, each of which is in lent or in reclaimed.
 type sums struct {
-	sublet   quota.Holding // that the pool may use
-	restored int64         // the capacity that nodes may have taken back, beyond what they hold
-	firm     int64         // the capacity that nodes can keep whatever happens to the leader
-	horizon  int64         // no sublet ends earlier
-	reviewed int64         // when horizon was exact
-	overlap  int64         // until then an earlier leader's pool may be using shares
+	// lent is the rate and reclaimable capacity of the members whose lentUntil is set. The pool
+	// may use it.
+	lent quota.Holding
+	// reclaimed is the capacity that the other members may have taken back, beyond what they hold.
+	reclaimed int64
+	// guaranteed is the capacity that nodes can keep whatever happens to the leader.
+	guaranteed int64
+	// firstLoanEnd is never later than any lentUntil that is set. At loansCheckedAt it was
+	// exactly the earliest; renewals since may have left it too early.
+	firstLoanEnd, loansCheckedAt int64
+	// overlapUntil is the time until which an earlier leader's pool may be using the shares too.
+	overlapUntil int64
 }
 
-func (m *member) firm() int64 {
+// guaranteed is the capacity that the node can keep without a leader.
+func (m *member) guaranteed() int64 {
 	if m.pooled {
 		return m.reclaimable
 	}
 	return max(m.held.Capacity, m.reclaimable)
 }
 
-// restores reports whether the node may be using its standby share.
-func (m *member) restores() bool { return m.sublet == 0 && m.reclaimable > 0 }
+// mayUseStandby reports whether the node may be using its standby share.
+func (m *member) mayUseStandby() bool { return m.lentUntil == 0 && m.reclaimable > 0 }
 
 // count adds a member to the sums, or with -1 takes it out.
 func (l *Ledger) count(m *member, sign int64) {
 	l.held.Rate += sign * m.held.Rate
 	l.held.Capacity += sign * m.held.Capacity
-	l.firm += sign * m.firm()
-	if m.sublet == 0 {
-		l.restored += sign * max(m.reclaimable-m.held.Capacity, 0)
+	l.guaranteed += sign * m.guaranteed()
+	if m.lentUntil == 0 {
+		l.reclaimed += sign * max(m.reclaimable-m.held.Capacity, 0)
 		return
 	}
-	l.sublet.Rate += sign * m.held.Rate
-	l.sublet.Capacity += sign * m.reclaimable
+	l.lent.Rate += sign * m.held.Rate
+	l.lent.Capacity += sign * m.reclaimable
 }
 
-func (l *Ledger) setStandby(m *member, capacity, sublet int64, pooled bool) {
+func (l *Ledger) setStandby(m *member, capacity, lentUntil int64, pooled bool) {
 	l.count(m, -1)
-	m.reclaimable, m.sublet, m.pooled = capacity, sublet, pooled
+	m.reclaimable, m.lentUntil, m.pooled = capacity, lentUntil, pooled
 	l.count(m, 1)
-	if sublet != 0 {
-		l.horizon = min(l.horizon, sublet)
+	if lentUntil != 0 {
+		l.firstLoanEnd = min(l.firstLoanEnd, lentUntil)
 	}
 }
 
-// endSublets ends those that are due, and finds the next.
-func (l *Ledger) endSublets(now int64) {
-	l.horizon, l.reviewed = quota.Forever, now
+// endLoans ends the loans to the pool that are due, and finds the next.
+func (l *Ledger) endLoans(now int64) {
+	l.firstLoanEnd, l.loansCheckedAt = quota.Forever, now
 	for _, m := range l.order {
-		if m.sublet > now {
-			l.horizon = min(l.horizon, m.sublet)
-		} else if m.sublet != 0 {
+		if m.lentUntil > now {
+			l.firstLoanEnd = min(l.firstLoanEnd, m.lentUntil)
+		} else if m.lentUntil != 0 {
 			l.setStandby(m, m.reclaimable, 0, m.pooled)
 		}
 	}
 }
 
-// life is for how long borrowed capacity may be used: until its owner may take it back.
-func (l *Ledger) life(now int64) int64 {
-	if l.horizon-now < quota.StandbyAfter/2 && now-l.reviewed > quota.Delay {
-		l.endSublets(now)
+// loanLifetime is for how long borrowed capacity may be used: until its owner may take it back.
+func (l *Ledger) loanLifetime(now int64) int64 {
+	if l.firstLoanEnd-now < quota.StandbyAfter/2 && now-l.loansCheckedAt > quota.Delay {
+		l.endLoans(now)
 	}
 	if l.free().Capacity < 0 {
 		return 0
 	}
-	return min(l.horizon-now, quota.StandbyAfter)
+	return min(l.firstLoanEnd-now, quota.StandbyAfter)
 }
 
 // overlaps reports whether an earlier leader may be lending shares that this one has adopted, to
 // nodes that still obey it.
 func (l *Ledger) overlaps(now int64) bool {
-	return now < l.overlap && (l.unheard > 0 || l.missing != 0)
+	return now < l.overlapUntil && (l.unheard > 0 || l.missing != 0)
 }
 
 // confirmStandby takes in the stamp that a node repeats.
 func (l *Ledger) confirmStandby(m *member, r quota.Report) {
-	if r.Stamp < max(m.first, 1) || r.Stamp > m.told.Stamp {
+	if r.Stamp < max(m.firstStamp, 1) || r.Stamp > m.lastSent.Stamp {
 		return
 	}
 	capacity, until := m.reclaimable, r.Stamp+quota.StandbyAfter-quota.StandbyAfter/quota.Drift
-	if r.Stamp >= m.raised {
+	if r.Stamp >= m.raisedStamp {
 		capacity = min(capacity, r.Standby)
 	}
 	if until <= l.at {
 		until = 0
 	}
-	l.setStandby(m, capacity, max(m.sublet, until), true)
+	l.setStandby(m, capacity, max(m.lentUntil, until), true)
 }
 
 // isPooled reports whether the limit is one with standby shares.
 func (l *Ledger) isPooled() bool { return l.params.Window > 0 || l.isThin() }
 
-// isThin also holds while a patient request costs more than a node's part of the burst.
+// isThin also holds while a request that waits for quota costs more than a node's part of the burst.
 func (l *Ledger) isThin() bool {
 	return l.params.IsThin(l.rate, l.capacity, l.live) || l.at < l.expensive && l.live > 1
 }
@@ -117,19 +143,19 @@ func (l *Ledger) isThin() bool {
 // to spare its requests the round trip; for others a fair part in an outage counts for more.
 func (l *Ledger) equalParts() bool {
 	const fast = 100 * quota.PerSecond
-	return l.isThin() || l.params.Window > 0 && l.pace() <= fast
+	return l.isThin() || l.params.Window > 0 && l.wholeRate() <= fast
 }
 
-// pools reports whether a node's next answer has a stamp. One without makes borrowed capacity
+// usesStamps reports whether a node's next response has a stamp. One without makes borrowed capacity
 // last, so first no capacity may be on loan from an owner.
-func (l *Ledger) pools(m *member) bool {
+func (l *Ledger) usesStamps(m *member) bool {
 	switch {
-	case !m.capable:
+	case !m.supportsStandby:
 		return false
 	case l.isPooled(), m.reclaimable > 0:
 		return true
 	}
-	return m.pooled && (l.sublet.Capacity > 0 || m.held.Capacity > 0 && l.free().Capacity < 0 || m.held.Rate > 0 && m.allowed.Usual == 0)
+	return m.pooled && (l.lent.Capacity > 0 || m.held.Capacity > 0 && l.free().Capacity < 0 || m.held.Rate > 0 && m.allowed.Usual == 0)
 }
 
 // standbyRate is the rate that m shall own. Of a thin limit as many nodes get an equal part as
@@ -148,7 +174,7 @@ func (l *Ledger) standbyRate(m *member) int64 {
 		}
 		return 0
 	}
-	whole, live := float64(l.pace())/1000/headroom, float64(l.live)
+	whole, live := float64(l.wholeRate())/1000/headroom, float64(l.live)
 	least := min(max(float64(one)/float64(max(l.capacity, 1)), quarter/live), 1/live)
 	rest, all, part := 1-least*live, float64(l.demand)/whole, float64(m.demand)/whole
 	if all > rest {
@@ -173,59 +199,59 @@ func (l *Ledger) standbyFor(rate, most int64) int64 {
 	return max(capacity-capacity%step, 0)
 }
 
-// answerPooled moves the node's standby share, and serves all who wait.
-func (l *Ledger) answerPooled(now int64, m *member, r quota.Report) (quota.Answer, bool) {
+// respondPooled moves the node's standby share, and serves all who wait.
+func (l *Ledger) respondPooled(now int64, m *member, r quota.Report) (quota.Answer, bool) {
 	a, part := quota.Answer{TargetRate: m.held.Rate}, quota.Part{}
 	rate, most := l.allowedRate(m, l.standbyRate(m)), m.reclaimable
-	if m.sublet == 0 { // more would leave the pool until the node confirms a stamp
+	if m.lentUntil == 0 { // more would leave the pool until the node confirms a stamp
 		rate = min(rate, m.held.Rate)
 	} else {
-		most = max(most, min(m.allowed.Standby, most+l.capacity-l.firm-l.unknown.Capacity-l.former().Capacity))
+		most = max(most, min(m.allowed.Standby, most+l.capacity-l.guaranteed-l.unknown.Capacity-l.former().Capacity))
 	}
 	l.moveRate(m, rate, l.equalParts(), &a, &part)
 	m.granted = m.granted.Plus(part)
-	m.target, m.promise = a.TargetRate, l.standbyFor(a.TargetRate, most)
-	l.setStandby(m, max(m.reclaimable, m.promise), m.sublet, m.pooled)
+	m.nextRate, m.nextStandby = a.TargetRate, l.standbyFor(a.TargetRate, most)
+	l.setStandby(m, max(m.reclaimable, m.nextStandby), m.lentUntil, m.pooled)
 	l.enqueue(m, r)
 	l.serveTurns(now)
-	if l.params.Window == 0 && !m.patient && m.wants() {
+	if l.params.Window == 0 && !m.waiting && m.lacksTokens() {
 		l.dequeue(m) // they have given up before the next report of any node
 	}
 	l.recall(m)
 	lost := r.Received != m.granted && now-m.said > 4*quota.Delay
-	return l.tellPooled(now, m, r.Urgent || r.Patient || lost)
+	return l.pooledResponse(now, m, r.Urgent || r.Patient || lost)
 }
 
-// tellPooled is the next answer with a stamp; false if the node has nothing to learn.
-func (l *Ledger) tellPooled(now int64, m *member, must bool) (quota.Answer, bool) {
-	t := m.told
+// pooledResponse is the next response with a stamp; false if the node has nothing to learn.
+func (l *Ledger) pooledResponse(now int64, m *member, must bool) (quota.Answer, bool) {
+	last := m.lastSent
 	a := quota.Answer{
-		Nonce: m.nonce, Granted: m.granted, TargetRate: m.target, Reserve: m.reserve, Standby: m.promise,
+		Nonce: m.nonce, Granted: m.granted, TargetRate: m.nextRate, Reserve: m.nextReserve, Standby: m.nextStandby,
 		Window: l.params.Window, Wait: 4 * quota.Delay,
 	}
-	l.outlook(m, &a)
-	a.Now = t.Stamp == 0 || a.Standby < t.Standby || a.Reserve < t.Reserve || a.TargetRate < min(m.held.Rate, t.TargetRate)
-	if a.Window == 0 && a.Granted.Tokens != t.Granted.Tokens && l.free().Capacity-l.level < accrued(l.rate/1000, quota.Tick) {
+	l.addWaitEstimate(m, &a)
+	a.Now = last.Stamp == 0 || a.Standby < last.Standby || a.Reserve < last.Reserve || a.TargetRate < min(m.held.Rate, last.TargetRate)
+	if a.Window == 0 && a.Granted.Tokens != last.Granted.Tokens && l.free().Capacity-l.level < accrued(l.rate/1000, quota.Tick) {
 		a.Now = true // a full pool earns nothing until the capacity is back
 	}
-	news := a.Granted != t.Granted || a.Standby != t.Standby || a.Reserve != t.Reserve || a.Window != t.Window || a.Window > 0 && a.Spare > 0 && t.Spare == 0
-	if !must && !a.Now && !news && now-m.said < quota.RenewStandby {
+	changed := a.Granted != last.Granted || a.Standby != last.Standby || a.Reserve != last.Reserve || a.Window != last.Window || a.Window > 0 && a.Spare > 0 && last.Spare == 0
+	if !must && !a.Now && !changed && now-m.said < quota.RenewStandby {
 		return a, false
 	}
 	if a.Window > 0 {
 		a.Wait += quota.Tick // another node's next report may have a free slot
 		a.Next = l.nextSlot(now, m)
 	}
-	a.Stamp = max(now, t.Stamp+1)
-	if t.Stamp == 0 {
-		m.first = a.Stamp
+	a.Stamp = max(now, last.Stamp+1)
+	if last.Stamp == 0 {
+		m.firstStamp = a.Stamp
 	}
-	if a.Standby > t.Standby {
-		m.raised = a.Stamp
+	if a.Standby > last.Standby {
+		m.raisedStamp = a.Stamp
 	}
 	m.answer++
-	a.Seq, a.Life = m.answer, l.life(now)
-	m.told, m.news = a, false
+	a.Seq, a.Life = m.answer, l.loanLifetime(now)
+	m.lastSent, m.needsResponse = a, false
 	return l.promise(now, m, a), true
 }
 
@@ -233,9 +259,9 @@ func (l *Ledger) tellPooled(now int64, m *member, must bool) (quota.Answer, bool
 func (l *Ledger) drain(now int64, m *member, r quota.Report) (quota.Answer, bool) {
 	l.allowedRate(m, 0)
 	l.dequeue(m)
-	if m.capable && (m.pooled || m.told.Stamp != 0 || l.params.Window > 0) {
-		m.target, m.promise, m.reserve = 0, 0, 0
-		a, ok := l.tellPooled(now, m, r.Urgent)
+	if m.supportsStandby && (m.pooled || m.lastSent.Stamp != 0 || l.params.Window > 0) {
+		m.nextRate, m.nextStandby, m.nextReserve = 0, 0, 0
+		a, ok := l.pooledResponse(now, m, r.Urgent)
 		a.Wait = max(a.Wait, drainWait)
 		return a, ok
 	}
@@ -244,7 +270,7 @@ func (l *Ledger) drain(now int64, m *member, r quota.Report) (quota.Answer, bool
 		return quota.Answer{}, false
 	}
 	m.answer++
-	m.over = true // so that the next answer is sent
+	m.over = true // so that the next response is sent
 	return l.promise(now, m, quota.Answer{Seq: m.answer, Nonce: r.Nonce, Granted: m.granted, Cap: 1, Wait: drainWait, Now: holds}), true
 }
 

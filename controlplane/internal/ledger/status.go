@@ -41,7 +41,7 @@ type Account struct {
 
 // Status is the accounts at now.
 func (l *Ledger) Status(now int64) Status {
-	if now >= l.horizon || l.params.Window > 0 {
+	if now >= l.firstLoanEnd || l.params.Window > 0 {
 		l.accrue(now)
 	}
 	s := Status{
@@ -61,10 +61,10 @@ func (l *Ledger) Status(now int64) Status {
 		s.Accounts = append(s.Accounts, Account{
 			ID: m.id, Incarnation: m.incarnation, Live: m.live, Held: m.held, Granted: m.granted, Returned: m.returned,
 			Term: m.term, Level: m.level, Demand: m.demand, Admitted: m.admitted, Refused: m.refused,
-			Silent: now - m.said, Standby: m.reclaimable, Sublet: m.sublet != 0,
+			Silent: now - m.said, Standby: m.reclaimable, Sublet: m.lentUntil != 0,
 		})
 	}
-	s.Overshoot = (max(l.firm+l.unknown.Capacity-l.capacity, 0) + l.overAdmission(now) + quota.Token - 1) / quota.Token
+	s.Overshoot = (max(l.guaranteed+l.unknown.Capacity-l.capacity, 0) + l.overAdmission(now) + quota.Token - 1) / quota.Token
 	return s
 }
 
@@ -83,7 +83,7 @@ func (l *Ledger) Lowering() bool {
 	for _, m := range l.order {
 		if m.live {
 			held.Rate += m.held.Rate
-			held.Capacity += m.firm()
+			held.Capacity += m.guaranteed()
 		}
 	}
 	return held.Rate > l.rate || held.Capacity > l.capacity

@@ -8,44 +8,63 @@ import (
 
 // Nodes with waiting requests take turns at the pool, one request each, so that none starves.
 
-// waiting is what a node has said of its requests.
-type waiting struct {
-	heard    int64 // when its newest report came
-	nonce    int64 // of that report
-	nextAt   int64 // when it has a free slot again; 0 = none is taken
-	queued   load  // zero unless requests are patient
-	patient  bool
-	underway int64 // tokens granted that it has not reported yet
+// requests is what the leader knows of a node's requests that lack tokens, and what it will send
+// the node next. Amounts are in micro-tokens, and times are on the leader's clock.
+//
+// Ledger.underway and Ledger.queued are always the sums of these fields over all members. A
+// member is in Ledger.turns at most once, and in Ledger.news whenever needsResponse is set.
+type requests struct {
+	// heard is when the node's newest report arrived, and nonce identifies that report.
+	heard, nonce int64
+	// nextAt is when the node has a free slot again. It is 0 if no slot is taken.
+	nextAt int64
+	// waiting says that the node's requests wait for quota in order, so none may overtake
+	// another. Other requests wait only for a round trip, and any of them may be served first.
+	waiting bool
+	// queued is the node's part of Ledger.queued. It is zero unless waiting is set.
+	queued waitingLoad
+	// underway is the tokens that were granted and that the node has not reported as received.
+	underway int64
 
-	waits []int64 // the costs that nothing was granted for yet
-	has   int64   // what it has towards them, or to spare; below 0 a debt
-	short int64   // what all of its requests lack
+	// unpaid lists the costs of the reported requests that no tokens cover yet, oldest first.
+	unpaid []int64
+	// balance is what the node has towards them, including underway. Below 0 it is a debt.
+	balance int64
+	// shortfall is what all of its requests lack, also those that the report had no room to
+	// list. It is never negative.
+	shortfall int64
 
-	target, promise, reserve int64 // for its next answer: TargetRate, Standby and Reserve
-	news                     bool  // see News
+	// These become TargetRate, Standby and Reserve of the next response with a stamp.
+	nextRate, nextStandby, nextReserve int64
+	// needsResponse says that the node's grant or reserve has changed since that last response.
+	needsResponse bool
 }
 
-// load adds up the nodes with patient requests.
-type load struct{ nodes, demand, backlog int64 }
+// waitingLoad adds up the nodes whose requests wait for quota: their number, their demand in
+// micro-tokens per second, and the cost of those requests.
+type waitingLoad struct{ nodes, demand, backlog int64 }
 
-func (a load) plus(b load, sign int64) load {
-	return load{a.nodes + sign*b.nodes, a.demand + sign*b.demand, a.backlog + sign*b.backlog}
+func (a waitingLoad) plus(b waitingLoad, sign int64) waitingLoad {
+	return waitingLoad{a.nodes + sign*b.nodes, a.demand + sign*b.demand, a.backlog + sign*b.backlog}
 }
 
-// note takes in the figures of a report; a zero one for a node that is not heard any more.
-func (l *Ledger) note(now int64, m *member, r quota.Report) {
+// recordReport takes in the figures of a report; a zero one for a node that is not heard any more.
+func (l *Ledger) recordReport(now int64, m *member, r quota.Report) {
 	underway := int64(0)
 	if m.live {
 		underway = max(min(m.granted.Minus(r.Received).Tokens, l.capacity), 0)
 	}
-	l.inHand, l.underway, m.underway = l.inHand+r.Level-m.level, l.underway+underway-m.underway, underway
+	l.inHand += r.Level - m.level
+	l.underway += underway - m.underway
 	l.queued = l.queued.plus(m.queued, -1)
-	m.level, m.heard, m.nonce, m.patient, m.queued, m.nextAt = r.Level, now, r.Nonce, r.Patient, load{}, 0
+	m.level, m.underway = r.Level, underway
+	m.heard, m.nonce = now, r.Nonce
+	m.waiting, m.queued, m.nextAt = r.Patient, waitingLoad{}, 0
 	if r.Next > 0 {
 		m.nextAt = now + r.Next
 	}
 	if r.Patient {
-		m.queued = load{1, r.Demand, r.Backlog}
+		m.queued = waitingLoad{1, r.Demand, r.Backlog}
 		l.queued = l.queued.plus(m.queued, 1)
 		if len(r.Waits) > 0 && r.Waits[0] > l.capacity/4 && r.Waits[0] > l.params.Dearest {
 			l.expensive = now + quota.Fresh
@@ -55,80 +74,83 @@ func (l *Ledger) note(now int64, m *member, r quota.Report) {
 
 // enqueue notes what a node's requests lack. It keeps its place if it has one.
 func (l *Ledger) enqueue(m *member, r quota.Report) {
-	m.has, m.waits = r.Level+m.underway-r.Owed, m.waits[:0]
-	m.short = max(r.Backlog-m.has, 0)
+	m.balance, m.unpaid = r.Level+m.underway-r.Owed, m.unpaid[:0]
+	m.shortfall = max(r.Backlog-m.balance, 0)
 	for _, cost := range r.Waits {
 		cost = min(max(cost, 0), quota.MaxCapacity)
-		if cost <= m.has && (!m.patient || len(m.waits) == 0) {
-			m.has -= cost
+		if cost <= m.balance && (!m.waiting || len(m.unpaid) == 0) {
+			m.balance -= cost
 		} else {
-			m.waits = append(m.waits, cost)
+			m.unpaid = append(m.unpaid, cost)
 		}
 	}
 	switch i := slices.Index(l.turns, m); {
-	case i < 0 && m.wants():
+	case i < 0 && m.lacksTokens():
 		l.turns = append(l.turns, m)
-	case i >= 0 && !m.wants():
+	case i >= 0 && !m.lacksTokens():
 		l.turns = slices.Delete(l.turns, i, i+1)
 	}
 }
 
-func (m *member) wants() bool { return len(m.waits) > 0 || m.has < 0 }
+// lacksTokens reports whether the node has an unpaid request or a debt.
+func (m *member) lacksTokens() bool { return len(m.unpaid) > 0 || m.balance < 0 }
 
 func (l *Ledger) dequeue(m *member) {
-	m.waits, m.has, m.short = m.waits[:0], 0, 0
+	m.unpaid, m.balance, m.shortfall = m.unpaid[:0], 0, 0
 	l.turns = slices.DeleteFunc(l.turns, func(x *member) bool { return x == m })
 }
 
-// absent is the silence after which a node is sent nothing that it has not asked for.
-const absent = quota.IdleTick + 2*quota.Tick
+// absentAfter is the silence after which a node is sent nothing that it has not asked for.
+const absentAfter = quota.IdleTick + 2*quota.Tick
 
-// serveTurns lends what the pool has. A patient request that it cannot pay yet keeps the turn, so
-// that the pool saves up for it.
+// serveTurns lends what the pool has. A request that waits for quota keeps the turn until it can be
+// paid, so that the pool saves up for it.
 func (l *Ledger) serveTurns(now int64) {
 	for skipped := 0; skipped < len(l.turns); {
 		m := l.turns[0]
 		switch {
-		case now-m.heard > absent, m.restores():
+		case now-m.heard > absentAfter, m.mayUseStandby():
 			l.dequeue(m)
 			continue
 		case l.serveOne(m):
 			skipped = 0
-		case m.patient && len(m.waits) > 0 && m.waits[0] <= l.reach():
+		case m.waiting && len(m.unpaid) > 0 && m.unpaid[0] <= l.largestServable():
 			return
 		default:
 			skipped++
 		}
 		l.turns = l.turns[1:]
-		if m.wants() {
+		if m.lacksTokens() {
 			l.turns = append(l.turns, m)
 		}
 	}
 }
 
-// reach is the most that one request can get while silent nodes keep what they have.
-func (l *Ledger) reach() int64 { return l.capacity - l.unknown.Capacity - l.silent }
+// largestServable is the most that one request can get while silent nodes keep what they have.
+func (l *Ledger) largestServable() int64 { return l.capacity - l.unknown.Capacity - l.silent }
 
 // serveOne pays a node's debt, or its first request that the pool has enough for.
 func (l *Ledger) serveOne(m *member) bool {
-	if m.has < 0 {
-		owed := min(-m.has, l.level)
+	if m.balance < 0 {
+		owed := min(-m.balance, l.level)
 		l.grant(m, owed)
 		return owed > 0
 	}
-	for i, cost := range m.waits {
-		if cost-m.has <= l.level {
-			l.grant(m, max(cost-m.has, 0))
-			m.has, m.waits = m.has-cost, slices.Delete(m.waits, i, i+1)
+	for i, cost := range m.unpaid {
+		if cost-m.balance <= l.level {
+			l.grant(m, max(cost-m.balance, 0))
+			m.balance -= cost
+			m.unpaid = slices.Delete(m.unpaid, i, i+1)
 			return true
 		}
-		if m.patient {
+		if m.waiting {
 			break
 		}
 	}
 	return false
 }
 
+// grant moves tokens, with the capacity for them, from the pool to a node.
 func (l *Ledger) grant(m *member, tokens int64) {
 	if tokens <= 0 {
 		return
@@ -136,56 +158,59 @@ func (l *Ledger) grant(m *member, tokens int64) {
 	var part quota.Part
 	l.give(m, &part, tokens, tokens)
 	m.granted = m.granted.Plus(part)
-	m.has, m.short = m.has+tokens, max(m.short-tokens, 0)
-	m.underway, l.underway = m.underway+tokens, l.underway+tokens
-	l.announce(m)
+	m.balance += tokens
+	m.shortfall = max(m.shortfall-tokens, 0)
+	m.underway += tokens
+	l.underway += tokens
+	l.markForResponse(m)
 }
 
-func (l *Ledger) announce(m *member) {
-	if !m.news {
-		m.news, l.news = true, append(l.news, m)
+func (l *Ledger) markForResponse(m *member) {
+	if !m.needsResponse {
+		m.needsResponse = true
+		l.news = append(l.news, m)
 	}
 }
 
-// HasNews reports whether News may have something to tell.
+// HasNews reports whether News may have a response to send.
 func (l *Ledger) HasNews() bool { return len(l.news) > 0 }
 
-// News calls tell for the nodes that were given something, or asked for it, because of another
+// News calls send for the nodes that were given something, or asked for it, because of another
 // node's report.
-func (l *Ledger) News(now int64, tell func(id string, a quota.Answer)) {
+func (l *Ledger) News(now int64, send func(id string, a quota.Answer)) {
 	for _, m := range l.news {
-		if m.news && m.live && m.told.Stamp != 0 && now-m.heard <= absent && l.Leads(now) {
-			if a, ok := l.tellPooled(now, m, false); ok {
-				tell(m.id, a)
+		if m.needsResponse && m.live && m.lastSent.Stamp != 0 && now-m.heard <= absentAfter && l.Leads(now) {
+			if a, ok := l.pooledResponse(now, m, false); ok {
+				send(m.id, a)
 			}
 		}
-		m.news = false
+		m.needsResponse = false
 	}
 	l.news = l.news[:0]
 }
 
-// pace is the whole rate, in nano-tokens per second.
-func (l *Ledger) pace() int64 {
+// wholeRate is the whole rate, in nano-tokens per second.
+func (l *Ledger) wholeRate() int64 {
 	if w := l.params.Window; w > 0 {
 		return int64(min(float64(l.capacity)*1000*quota.Second/float64(w), quota.MaxRate))
 	}
 	return l.rate
 }
 
-// outlook tells a node what its waiting requests can expect.
-func (l *Ledger) outlook(m *member, a *quota.Answer) {
-	if !m.capable {
+// addWaitEstimate gives a response the figures from which a node estimates how long its requests wait.
+func (l *Ledger) addWaitEstimate(m *member, a *quota.Answer) {
+	if !m.supportsStandby {
 		return
 	}
-	rivals, others := l.queued.plus(m.queued, -1), l.demand-l.queued.demand
-	if !m.patient {
-		others -= m.demand
+	otherWaiting, otherDemand := l.queued.plus(m.queued, -1), l.demand-l.queued.demand
+	if !m.waiting {
+		otherDemand -= m.demand
 	}
 	if l.params.Window > 0 {
-		others = 0 // their slots show in Spare and Next
+		otherDemand = 0 // their slots show in Spare and Next
 	}
-	whole := l.pace()
-	a.Pace = max(whole-min(max(others, 0), quota.MaxDemand)*1000, whole/2, whole/int64(max(l.live, 1))*(rivals.nodes+1))
-	a.Spare, a.Rivals, a.Backlog = l.level+l.inHand-m.level, rivals.nodes, rivals.backlog
+	whole := l.wholeRate()
+	a.Pace = max(whole-min(max(otherDemand, 0), quota.MaxDemand)*1000, whole/2, whole/int64(max(l.live, 1))*(otherWaiting.nodes+1))
+	a.Spare, a.Rivals, a.Backlog = l.level+l.inHand-m.level, otherWaiting.nodes, otherWaiting.backlog
 	a.Spare += l.underway - m.underway
 }

@@ -26,12 +26,17 @@ const (
 
 // Outbox queues notifications for each webhook. Not safe for simultaneous use.
 type Outbox struct {
+	// queues holds the stored state, by Name. After Observe it has exactly the configured webhooks.
 	queues map[string]*wire.WebhookQueue
-	tries  map[string]try
+	// tries has an entry for a webhook from Next until a delivery is confirmed. It is not stored,
+	// so a new leader tries at once.
+	tries map[string]try
 	// Changed says that the outbox has to be stored. Whoever stores it resets that.
 	Changed bool
 }
 
+// try is the state of the deliveries to one webhook. None begins while one is running or before
+// next. backoff is the pause after the last failure, and doubles up to maxBackoff.
 type try struct {
 	next    time.Time
 	backoff time.Duration

@@ -22,12 +22,12 @@ func TestCommandIsStoredFirst(t *testing.T) {
 	stored := s.Stored(noon)
 	s.Report(noon, report(wire.Generation{}, wire.Closure{Name: "w", LeftMS: 5}), anything)
 	if news := s.news(noon, wire.Generation{}); news != "w=5" || len(stored.Closures) != 1 {
-		t.Fatalf("before the write nodes are told %q, and the store gets %+v", news, stored)
+		t.Fatalf("before the write nodes are sent %q, and the store gets %+v", news, stored)
 	}
 	heard := s.Decided()
 	s.Commit(stored.Generation)
 	if news := s.news(noon, heard); news != "account/a=-1" {
-		t.Errorf("after the write nodes are told %q", news)
+		t.Errorf("after the write nodes are sent %q", news)
 	}
 }
 
