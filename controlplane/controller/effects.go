@@ -35,6 +35,7 @@ type effects struct {
 	tasks   *tasks
 
 	periodStored atomic.Bool // see expectsPeriods
+	diskFailed   atomic.Bool // see wire.Answer
 }
 
 const (
@@ -91,6 +92,7 @@ func (e *effects) store(what, key string, write func(context.Context) error) {
 
 func (e *effects) Answer(node string, a wire.Answer) {
 	e.metrics.Answers.Inc()
+	a.DiskFailed = e.diskFailed.Load()
 	_ = e.broker.Answer(node, wire.Encode(a)) // the next report is answered anyway
 }
 

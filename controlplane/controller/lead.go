@@ -118,6 +118,7 @@ func (c *Controller) renew() {
 			tick = true
 		case <-c.effects.renew:
 		}
+		c.effects.diskFailed.Store(c.broker.DiskError() != nil)
 		err := c.confirm(c.running)
 		if errors.Is(err, kv.ErrConflict) {
 			c.failed <- errors.New("another controller has taken the lead")

@@ -38,6 +38,8 @@ type cluster struct {
 	fetching atomic.Bool
 	rejected bool                 // of the loop alone
 	holds    map[string]wire.Hold // as saved; of the loop alone
+
+	leaderDiskFailed atomic.Bool // by the last response of a leader
 }
 
 // newCluster makes a node's part in its cluster. It does nothing before start.
@@ -65,6 +67,7 @@ func newCluster(n *Node) *cluster {
 				}
 			})
 			n.joinCluster(a.Cluster)
+			c.leaderDiskFailed.Store(a.DiskFailed)
 		},
 		Config:     n.follow,
 		Breaker:    c.impose,

@@ -46,6 +46,9 @@ func (n *Node) diskRefusal(by *admission.Refusal) proxy.DiskRefusal {
 func (n *Node) whyUnitsAreNotRecorded(cause admission.Cause) string {
 	const rule = "; the quota is not used up, but units are recorded before they are spent"
 	if n.cluster != nil {
+		if n.cluster.leaderDiskFailed.Load() {
+			return "the controller cannot write because its disk is full or read-only" + rule
+		}
 		if failure := n.dir.StandbyFailure(); failure != "" && !n.cluster.member.Led(n.clock()) {
 			return "the controller is unavailable, and " + failure + rule
 		}

@@ -88,6 +88,8 @@ type Answer struct {
 	Wake bool `json:"wake,omitempty"`
 	// Stopping says that this leader takes no more units of periods back.
 	Stopping bool `json:"stopping,omitempty"`
+	// DiskFailed says that the leader's disk is full or failing, so that it reserves no units of periods.
+	DiskFailed bool `json:"disk,omitempty"`
 	// Rejected says why the node may not take part; empty if it may.
 	Rejected string `json:"rejected,omitempty"`
 }
