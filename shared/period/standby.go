@@ -8,7 +8,7 @@ import (
 )
 
 // This file is the leader's side of standby shares. A standby share is a part of a period that a
-// node may spend while it hears no leader. The leader grants it as a promise (quota.Promise), and
+// node may spend while it has no leader. The leader grants it as a promise (quota.Promise), and
 // the stored record withholds that amount from all other nodes. To use the promise, the node
 // reserves units from it in a file on its own disk, and reports the sum when a leader is back.
 //

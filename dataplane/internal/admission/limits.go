@@ -24,15 +24,15 @@ type Limit struct {
 	config.SharedLimit
 	Quota Quota
 	*limit.Bucket
-	Lease *lease.Lease // nil when the node is on its own
+	Lease *lease.Lease // It is nil on a standalone node.
 }
 
 // Fairness has the limits that hold whatever the provider.
 type Fairness struct {
-	PerIP        *limit.AddrTable // nil = unlimited
+	PerIP        *limit.AddrTable // It is nil if there is no such limit.
 	PerIPQuota   Quota
-	HeavyHitters *lease.HeavyHitters // notes what addresses take; nil = the node is on its own
-	Global       *Limit              // nil = unlimited
+	HeavyHitters *lease.HeavyHitters // It tracks the busiest addresses, and is nil on a standalone node.
+	Global       *Limit              // It is nil if there is no such limit.
 }
 
 // Provider has what attempts at one provider are charged to, and where they can go.

@@ -45,7 +45,8 @@ func (l *Lease) Queue(now, cost int64, d limit.Decision, t Turn) *Ask {
 	}
 	a := l.queue.enter(now, cost, d, t, now+maxWait, grace)
 	if l.namesCosts() {
-		l.bucket.SignalLowWater() // the report that the refusal has caused may have left without this cost
+		// The refusal has triggered a report, but that may have been sent without this cost.
+		l.bucket.SignalLowWater()
 	}
 	return a
 }

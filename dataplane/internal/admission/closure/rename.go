@@ -23,7 +23,7 @@ func (s *Set) Configure(revision uint64, accounts map[string][]string) {
 	for name, before := range accounts {
 		c := s.get(name)
 		if inForce[name] == nil {
-			c.bridged.Store(0) // of an account that had this name earlier
+			c.bridged.Store(0) // The pause belonged to an account that had this name earlier.
 		}
 		for _, from := range before {
 			c.bridged.Store(max(c.bridged.Load(), s.get(from).until.Load(), s.get(from).bridged.Load()))

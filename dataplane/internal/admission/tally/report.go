@@ -58,7 +58,7 @@ func (b *Book) Report(now int64, hasLeader bool) (usage, callers []wire.Usage) {
 func (b *Book) read(each func(s *Share, total wire.Amounts)) (all []wire.Usage) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	places := map[wire.Usage]int{} // tallies of two versions of a plan may have a rule in common
+	places := map[wire.Usage]int{} // Tallies of two versions of a plan may have a rule in common.
 	for _, s := range b.shares {
 		t, total := s.tally, wire.Amounts{}
 		for rule := range s.rules {

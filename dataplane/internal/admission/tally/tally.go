@@ -13,30 +13,38 @@ import (
 	"apiproxy.internal/shared/config"
 )
 
-// Book has the tallies of a node since its start. Safe for simultaneous use.
+// Book has the tallies of a node since its start. It is safe for concurrent use.
 type Book struct {
-	mu     sync.Mutex
-	all    []*Tally
-	shares []*Share // in the order of their first use
-	series uint64   // the last one given out
+	mu sync.Mutex
+	// all only grows: a tally outlives the configuration that made it.
+	all []*Tally
+	// shares has the shares of all tallies, in the order of their first use.
+	shares []*Share
+	// series is the id of the newest series.
+	series uint64
 }
 
-// Tally is about an account as one provider uses it. Amounts are in the longest window.
-// Safe for simultaneous use.
+// Tally counts the usage of one account through one provider. Amounts are in the units of the
+// account's longest window. It is safe for concurrent use.
 type Tally struct {
 	book                          *Book
 	provider, account, plan, unit string
-	names                         []string                          // of the rules
-	callers                       atomic.Pointer[map[string]*Share] // replaced, never changed
+	// names are the names of the plan's rules.
+	names []string
+	// callers is read without a lock, so the map is replaced and never changed.
+	callers atomic.Pointer[map[string]*Share]
 }
 
 // Share is one caller's part of a tally.
 type Share struct {
-	tally   *Tally
-	caller  string
-	rules   []counts // the last one stands for none
+	tally  *Tally
+	caller string
+	// rules has the counts of each rule in tally.names, and one more for requests that match none.
+	rules []counts
+	// limited counts the requests that a limit has refused.
 	limited atomic.Int64
-	sent    series // guarded by the book
+	// sent is what reports have said about the share. The book's mutex guards it.
+	sent series
 }
 
 type counts struct{ requests, charged, refused, saved atomic.Int64 }
