@@ -11,9 +11,9 @@ const (
 	nodeMember    = "dataplane/internal/member"
 	nodeTurn      = "dataplane/internal/cache/turn"
 	ledger        = "controlplane/internal/ledger"
-	leaderBreaker = "controlplane/internal/breaker"
+	leaderBreaker = "controlplane/internal/leader/breaker"
 	leader        = "controlplane/internal/leader"
-	configstore   = "controlplane/internal/configstore"
+	configstore   = "controlplane/internal/store/configstore"
 	calendar      = "shared/calendar"
 )
 
@@ -90,7 +90,7 @@ var Rules = []Rule{
 	{"A renamed window gets only what nodes have returned under the former name",
 		ledger + "/pool.go", " - former.Capacity,", ",", ledger, "TestRenamedWindowGetsOnlyWhatTheFormerReturns"},
 	{"The pool saves up for a waiting request whose turn it is",
-		ledger + "/turns.go", "case m.patient && len(m.waits) > 0 && m.waits[0] <= l.reach():", "case false:", "loadtest/sim", "TestNobodyStarvesBesideAQueue"},
+		ledger + "/turns.go", "case m.waiting && len(m.unpaid) > 0 && m.unpaid[0] <= l.largestServable():", "case false:", "loadtest/sim", "TestNobodyStarvesBesideAQueue"},
 	{"A leader promises units of a period only after a write of its own",
 		"shared/period/standby.go", "\tif !share.fenced {\n\t\treturn response, true, urgent\n\t}\n", "", "shared/period", "TestDeposedLeaderCannotLowerAPromise"},
 	{"Only a node that died within 1 s of its last confirmed response has reserved nothing from its standby share",
@@ -196,7 +196,7 @@ var Rules = []Rule{
 	{"One request alone takes no key out of use",
 		nodeAdmission + "/key.go", "before != 0 && before != request|1", "before != 0", nodeProxy, "TestBadKeys"},
 	{"What an operator has opened is not closed again by a node that has not heard of it",
-		"controlplane/internal/closures/closures.go", "exists && before.opened && before.Compare(r.Generation) > 0", "false", "controlplane/internal/closures", "TestOpen"},
+		"controlplane/internal/leader/closures/closures.go", "exists && before.opened && before.Compare(r.Generation) > 0", "false", "controlplane/internal/leader/closures", "TestOpen"},
 	{"Text in an answer is not believed if it also stands in the request",
 		"dataplane/internal/protocol/signal/condition.go", " && !asked.has(p)", "", "dataplane/internal/protocol/signal", "TestEchoes"},
 	{"What an answer says of an account is no failure of its provider",
