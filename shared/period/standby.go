@@ -100,7 +100,8 @@ type standbyState struct {
 //     any more. To take units back, the leader therefore lowers sent first, then the node lowers
 //     confirmed, and only then do writing and stored follow. To give more, the order is writing,
 //     stored, sent, confirmed.
-//  5. unrecorded is cleared as soon as the store returns a record that covers it.
+//  5. unrecorded is cleared as soon as the store returns a record that covers it. Before that, it
+//     is lowered with the entry of each write.
 //  6. counted <= reserved. Within a period both only grow, and at a boundary both return to 0.
 type standbyShare struct {
 	// node and fileID identify the share. fileID is quota.PromiseReport.Holder.
