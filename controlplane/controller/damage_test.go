@@ -61,7 +61,7 @@ func spentDataDir(t *testing.T, day time.Time) string {
 	for _, cost := range []int64{2 * int64(config.Unit), 3 * int64(config.Unit)} {
 		before := spent
 		spent += cost
-		await(t, "the units are reserved", func() bool {
+		await(t, "the units are granted", func() bool {
 			nonce++
 			asks := quota.PeriodReport{Number: monthOf(c).Number, Received: before, Waits: []int64{cost}}
 			c.ask(func(l *leader.Leader, now time.Time) {
@@ -73,7 +73,8 @@ func spentDataDir(t *testing.T, day time.Time) string {
 			})
 			all, err := c.store.Periods(t.Context())
 			record.PeriodRecord = all[paidMonth].Record
-			return err == nil && record.Reserved >= spent
+			s := monthOf(c) // the store has the units before the node is granted them
+			return err == nil && record.Reserved >= spent && s.Unspent-s.Free == cost
 		})
 	}
 	c.usage.Report(day, "1", []wire.Usage{{Provider: "paid", Account: "paid/default", Plan: "small", Amounts: wire.Amounts{Charged: fiveUnits}}})
