@@ -1,10 +1,11 @@
 // Package e2e is the harness of the end-to-end tests, which are in the folders
 // below it: it starts nodes and clusters in the test's process, speaks HTTP with
-// them, and waits for what has to happen. Programs are started by package process.
+// them, and waits for what has to happen. Programs are started by package rig.
 package e2e
 
 import (
 	"bytes"
+	"context"
 	"os"
 	"strconv"
 	"strings"
@@ -14,11 +15,11 @@ import (
 
 	"go.uber.org/goleak"
 
-	"apiproxy.internal/loadtest/process"
+	"apiproxy.internal/loadtest/internal/rig"
 )
 
 // Patience is how long anything that has to happen may take on a loaded machine.
-const Patience = 60 * time.Second
+const Patience = rig.Patience
 
 // Main runs the tests of a package, for its TestMain, and fails if a goroutine is
 // left when they have ended. Two of fasthttp may be: the cleaner of its workers, which
@@ -29,7 +30,7 @@ func Main(m *testing.M) { os.Exit(Run(m)) }
 
 // Run is [Main] for a TestMain that has something to undo: it returns the exit code.
 func Run(m interface{ Run() int }) (code int) {
-	defer process.Clean()
+	defer rig.Clean()
 	goleak.VerifyTestMain(m,
 		goleak.Cleanup(func(c int) { code = c }),
 		goleak.IgnoreTopFunction("github.com/nats-io/nats-server/v2/server/ats.Register.func1"),
@@ -42,11 +43,8 @@ func Run(m interface{ Run() int }) (code int) {
 // what it waited for and the last state, which may be nil.
 func Eventually(t testing.TB, what string, ok func() bool, state func() string) {
 	t.Helper()
-	for deadline := time.Now().Add(Patience); time.Now().Before(deadline); {
-		if ok() {
-			return
-		}
-		<-time.After(5 * time.Millisecond)
+	if rig.Poll(context.Background(), Patience, 5*time.Millisecond, ok) {
+		return
 	}
 	last := ""
 	if state != nil {

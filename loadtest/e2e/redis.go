@@ -7,6 +7,7 @@ import (
 	"syscall"
 	"testing"
 
+	"apiproxy.internal/loadtest/internal/rig"
 	"apiproxy.internal/shared/porttest"
 )
 
@@ -15,8 +16,8 @@ import (
 type Redis struct {
 	Port string // of 127.0.0.1
 
-	t   testing.TB
-	cmd *exec.Cmd
+	t       testing.TB
+	process *rig.Process
 }
 
 // StartRedis runs an empty one until the end of the test.
@@ -34,21 +35,19 @@ func StartRedis(t testing.TB) *Redis {
 // Start runs it, empty.
 func (r *Redis) Start() {
 	r.t.Helper()
-	r.cmd = exec.Command("redis-server", "--port", r.Port, "--bind", "127.0.0.1", "--save", "", "--appendonly", "no", "--dir", r.t.TempDir())
-	if err := r.cmd.Start(); err != nil {
+	var err error
+	r.process, err = rig.Run("redis-server", nil, "--port", r.Port, "--bind", "127.0.0.1", "--save", "", "--appendonly", "no", "--dir", r.t.TempDir())
+	if err != nil {
 		r.t.Fatal(err)
 	}
 	Eventually(r.t, "redis-server answers", func() bool { return strings.Contains(r.Do("ping"), "PONG") }, nil)
 }
 
 // Stop ends it at once. Idempotent.
-func (r *Redis) Stop() {
-	_ = r.cmd.Process.Kill()
-	_ = r.cmd.Wait()
-}
+func (r *Redis) Stop() { r.process.Kill() }
 
 // Signal sends a signal.
-func (r *Redis) Signal(s syscall.Signal) { _ = r.cmd.Process.Signal(s) }
+func (r *Redis) Signal(s syscall.Signal) { _ = r.process.Signal(s) }
 
 // Do sends a command and returns what redis-cli says.
 func (r *Redis) Do(command ...string) string {

@@ -4,18 +4,17 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
-	"os"
-	"path/filepath"
-	"regexp"
+	"strings"
 
 	"apiproxy.internal/loadtest/cluster"
 	"apiproxy.internal/loadtest/fakeprovider"
+	"apiproxy.internal/loadtest/internal/rig"
 	"apiproxy.internal/shared/config"
 )
 
 // Fleet is a controller and nodes as processes, and the fake providers in this
-// one. The nodes reach NATS through a relay, so the controller may come back at
-// other ports. Not safe for simultaneous use.
+// one. The nodes reach NATS through a relay.
+// Not safe for simultaneous use.
 type Fleet struct {
 	Controller *Process
 	Nodes      []*Process
@@ -24,20 +23,16 @@ type Fleet struct {
 	ControlURL string
 	NodeURLs   []string
 
-	dir, token, secret string
+	servers *rig.Cluster
 }
 
-var (
-	controllerStarted = regexp.MustCompile(`msg="controller started".* address=(\S+)`)
-	natsStarted       = regexp.MustCompile(`msg="controller started".* nats="embedded at (\S+?)"`)
-	nodeStarted       = regexp.MustCompile(`msg="node started".* address=(\S+)`)
-)
+var nodeFlags = []string{"--drain-timeout", "5s", "--debug-admitted-at"}
 
 // StartFleet starts a controller with a document, whose presets it leads to the
 // fake providers, and nodes. dir keeps all data and logs. On an error nothing is
 // left running.
 func StartFleet(dir, token string, nodes int, doc *config.Document) (_ *Fleet, err error) {
-	f := &Fleet{dir: dir, token: token, secret: rand.Text(), Provider: fakeprovider.New(fakeprovider.Options{})}
+	f := &Fleet{Provider: fakeprovider.New(fakeprovider.Options{})}
 	if err := f.Provider.Start("127.0.0.1:0"); err != nil {
 		return nil, err
 	}
@@ -46,10 +41,17 @@ func StartFleet(dir, token string, nodes int, doc *config.Document) (_ *Fleet, e
 			err = errors.Join(err, f.Stop())
 		}
 	}()
-	doc = cluster.ToFake(doc, f.Provider.Addr())
-	if err := os.WriteFile(f.configPath(), doc.JSON(), 0o600); err != nil {
+	f.servers, err = rig.New(rig.Options{
+		Dir: dir, Seed: cluster.ToFake(doc, f.Provider.Addr()).JSON(), Token: token, Secret: rand.Text(),
+		NodeEnv: rig.DemoKeys(), NodeFlags: nodeFlags,
+	}, 1, 0)
+	if err != nil {
 		return nil, err
 	}
+	if f.Relay, err = cluster.NewRelay(strings.TrimPrefix(f.servers.NATSURL(), "nats://")); err != nil {
+		return nil, err
+	}
+	f.servers.NodeNATS, f.ControlURL = "nats://"+f.Relay.Addr(), f.servers.Controllers[0].URL()
 	if err := f.StartController(); err != nil {
 		return nil, err
 	}
@@ -61,32 +63,13 @@ func StartFleet(dir, token string, nodes int, doc *config.Document) (_ *Fleet, e
 	return f, nil
 }
 
-func (f *Fleet) configPath() string { return filepath.Join(f.dir, "config.json") }
-
 // StartController starts the controller, for the first time or again.
 func (f *Fleet) StartController() error {
-	dir := filepath.Join(f.dir, "controller")
-	p, err := Run("controlplane", []string{"APIPROXY_NATS_SECRET=" + f.secret, "APIPROXY_ADMIN_TOKEN=" + f.token},
-		"--config", f.configPath(), "--listen", "127.0.0.1:0", "--nats-listen", "127.0.0.1:0", "--data-dir", dir, "--log-dir", dir)
-	if err != nil {
-		return err
+	p, err := startServer(f.servers.Controllers[0])
+	if err == nil {
+		f.Controller = p
 	}
-	f.Controller = p
-	address, err := p.Find(controllerStarted)
-	if err != nil {
-		return err
-	}
-	nats, err := p.Find(natsStarted)
-	if err != nil {
-		return err
-	}
-	f.ControlURL = "http://" + address
-	if f.Relay == nil {
-		f.Relay, err = cluster.NewRelay(nats)
-		return err
-	}
-	f.Relay.Retarget(nats)
-	return nil
+	return err
 }
 
 // AddNode starts one more node.
@@ -106,33 +89,24 @@ func (f *Fleet) RestartNode(i int) (err error) {
 
 // Node starts a process that takes itself for node i.
 func (f *Fleet) Node(i int, flags ...string) (p *Process, url string, err error) {
-	id := fmt.Sprint("node-", i+1)
-	dir := filepath.Join(f.dir, id)
-	p, err = Run("dataplane", []string{
-		"APIPROXY_NATS_SECRET=" + f.secret, "ZERION_API_KEY=" + fakeprovider.DemoZerionKey,
-		"COINGECKO_API_KEY=" + fakeprovider.DemoCoinGeckoKey, "ALCHEMY_API_KEY=" + fakeprovider.DemoAlchemyKey,
-	}, append([]string{"--node-id", id, "--listen", "127.0.0.1:0", "--nats-url", "nats://" + f.Relay.Addr(),
-		"--data-dir", dir, "--log-dir", dir, "--drain-delay", "0s", "--drain-timeout", "5s", "--debug-admitted-at"}, flags...)...)
+	s, err := f.servers.NewNode(fmt.Sprint("node-", i+1))
 	if err != nil {
 		return nil, "", err
 	}
-	address, err := p.Find(nodeStarted)
-	if err != nil {
-		p.Kill()
+	s.Flags = flags
+	if p, err = startServer(s); err != nil {
 		return nil, "", err
 	}
-	return p, "http://" + address, nil
+	return p, s.URL(), nil
 }
 
 // Stop ends everything that still runs. Idempotent; the error is for an end that
 // was not clean.
 func (f *Fleet) Stop() error {
 	var errs []error
-	for _, p := range f.Nodes {
-		errs = append(errs, p.Stop())
-	}
-	if f.Controller != nil {
-		errs = append(errs, f.Controller.Stop())
+	if f.servers != nil {
+		errs = append(errs, f.servers.Stop())
+		f.servers.Close()
 	}
 	if f.Relay != nil {
 		f.Relay.Close()

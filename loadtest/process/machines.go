@@ -1,19 +1,16 @@
 package process
 
 import (
-	"cmp"
 	"crypto/rand"
 	"errors"
 	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
-	"regexp"
 	"strings"
-	"sync"
 
 	"apiproxy.internal/loadtest/cluster"
 	"apiproxy.internal/loadtest/fakeprovider"
+	"apiproxy.internal/loadtest/internal/rig"
 	"apiproxy.internal/shared/config"
 )
 
@@ -29,24 +26,16 @@ type Machines struct {
 	Provider    *fakeprovider.Server
 	Program     string // of the controllers; empty = the one of this source
 
-	dir, deploy, token   string
+	servers              *rig.Cluster
+	dir, deploy          string
 	ofNode, ofController string // passwords of NATS
 }
 
 // natsServer is the release of NATS that is in the controller, as a program.
-var natsServer = sync.OnceValues(func() (path string, err error) {
-	dir, err := build()
-	if err != nil {
-		return "", err
-	}
-	path = filepath.Join(dir, "nats-server")
-	command := exec.Command("go", "build", "-o", path, "github.com/nats-io/nats-server/v2")
-	command.Env = append(os.Environ(), "CGO_ENABLED=0")
-	if out, err := command.CombinedOutput(); err != nil {
-		return "", fmt.Errorf("build nats-server: %w\n%s", err, out)
-	}
-	return path, nil
-})
+func natsServer() (path string, err error) {
+	dir, err := rig.CurrentBin("github.com/nats-io/nats-server/v2")
+	return filepath.Join(dir, "nats-server"), err
+}
 
 // StartMachines starts everything but nodes. dir keeps all data and logs, deploy is the folder
 // of this repository with that name, whose configuration the servers of NATS get. doc is what
@@ -61,7 +50,7 @@ func StartMachines(dir, deploy, token string, doc *config.Document, program stri
 	m := &Machines{
 		Network: n, NATS: make([]*Process, 3), Controllers: make([]*Process, 3),
 		Program: program, Provider: fakeprovider.New(fakeprovider.Options{}),
-		dir: dir, deploy: deploy, token: token, ofNode: "n" + rand.Text(), ofController: "c" + rand.Text(),
+		dir: dir, deploy: deploy, ofNode: "n" + rand.Text(), ofController: "c" + rand.Text(),
 	}
 	defer func() {
 		if err != nil {
@@ -72,7 +61,11 @@ func StartMachines(dir, deploy, token string, doc *config.Document, program stri
 		return nil, err
 	}
 	text := cluster.ToFake(doc, m.Provider.Addr()).PublishedJSON() // which older programs read too
-	if err := os.WriteFile(m.configPath(), text, 0o600); err != nil {
+	m.servers, err = rig.New(rig.Options{
+		Dir: dir, Seed: text, Token: token, NodeEnv: rig.DemoKeys(), NodeFlags: nodeFlags,
+		ControllerNATS: m.NATSURL(), NodeNATS: m.urls("nats", "node", m.ofNode, 4222),
+	}, len(n.Machines), 0)
+	if err != nil {
 		return nil, err
 	}
 	for i := range n.Machines {
@@ -87,8 +80,6 @@ func StartMachines(dir, deploy, token string, doc *config.Document, program stri
 	}
 	return m, nil
 }
-
-func (m *Machines) configPath() string { return filepath.Join(m.dir, "config.json") }
 
 // StartNATS starts the server of machine i, for the first time or again.
 func (m *Machines) StartNATS(i int) error {
@@ -125,21 +116,12 @@ func (m *Machines) urls(scheme, user, password string, port int) string {
 	return strings.Join(all, ",")
 }
 
-var portOpen = regexp.MustCompile(`msg="(controller started|another controller leads|this controller waits)`)
-
 // StartController starts the controller of machine i, for the first time or again, and waits
 // until it answers.
 func (m *Machines) StartController(i int) (err error) {
-	dir := filepath.Join(m.dir, fmt.Sprint("controller-", i+1))
-	run := m.Machines[i].RunFile
-	if m.Program == "" {
-		run = m.Machines[i].Run
-	}
-	m.Controllers[i], err = run(cmp.Or(m.Program, "controlplane"), []string{"APIPROXY_ADMIN_TOKEN=" + m.token}, "--config", m.configPath(),
-		"--listen", m.Machines[i].Address+":8090", "--nats-url", m.NATSURL(), "--data-dir", dir, "--log-dir", dir)
-	if err == nil {
-		_, err = m.Controllers[i].Find(portOpen)
-	}
+	s := m.servers.Controllers[i]
+	s.Addr, s.Program, s.Wrapper = m.Machines[i].Address+":8090", m.Program, m.Machines[i].wrapper()
+	m.Controllers[i], err = startServer(s)
 	return err
 }
 
@@ -151,18 +133,10 @@ func (m *Machines) NATSURL() string { return m.urls("nats", "controller", m.ofCo
 
 // AddNode starts one more node, on this machine.
 func (m *Machines) AddNode() error {
-	id := fmt.Sprint("node-", len(m.Nodes)+1)
-	dir := filepath.Join(m.dir, id)
-	p, err := Run("dataplane", []string{
-		"ZERION_API_KEY=" + fakeprovider.DemoZerionKey, "COINGECKO_API_KEY=" + fakeprovider.DemoCoinGeckoKey, "ALCHEMY_API_KEY=" + fakeprovider.DemoAlchemyKey,
-	}, "--node-id", id, "--listen", "127.0.0.1:0", "--nats-url", m.urls("nats", "node", m.ofNode, 4222),
-		"--data-dir", dir, "--log-dir", dir, "--drain-delay", "0s", "--drain-timeout", "5s", "--debug-admitted-at")
-	if err != nil {
-		return err
+	s, err := m.servers.AddNode()
+	if err == nil {
+		m.Nodes, m.NodeURLs = append(m.Nodes, &Process{s.Process}), append(m.NodeURLs, s.URL())
 	}
-	m.Nodes = append(m.Nodes, p)
-	address, err := p.Find(nodeStarted)
-	m.NodeURLs = append(m.NodeURLs, "http://"+address)
 	return err
 }
 
@@ -175,6 +149,9 @@ func (m *Machines) Stop() error {
 				errs = append(errs, p.Stop())
 			}
 		}
+	}
+	if m.servers != nil {
+		m.servers.Close()
 	}
 	m.Provider.Close()
 	m.Close()

@@ -1,0 +1,82 @@
+package rig
+
+import (
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"testing"
+	"time"
+
+	"go.uber.org/goleak"
+)
+
+func TestMain(m *testing.M) {
+	goleak.VerifyTestMain(m, goleak.Cleanup(func(code int) {
+		Clean()
+		os.Exit(code)
+	}))
+}
+
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+func eventually(t *testing.T, what string, ok func() bool) {
+	t.Helper()
+	if !Poll(t.Context(), Patience, 5*time.Millisecond, ok) {
+		t.Fatalf("waited in vain for: %s", what)
+	}
+}
+
+// withUpstream has a seed whose provider "up" responds with 200.
+func withUpstream(t *testing.T) Options {
+	upstream := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
+	t.Cleanup(upstream.Close)
+	return Options{
+		Seed:  fmt.Appendf(nil, "providers: {up: {upstream: %q}}", upstream.URL),
+		Token: "token-of-the-rig-tests", Secret: "secret-of-the-rig-tests",
+	}
+}
+
+func get(s *Server, target string) Response {
+	return NewConnections(s.Addr, 1).Send("GET", target, "", "Connection", "close")
+}
+
+func awaitServing(t *testing.T, s *Server) {
+	t.Helper()
+	eventually(t, s.Name+" serves", func() bool { return get(s, "/up/x").Status == http.StatusOK })
+}
+
+func TestServersKeepAddressAndData(t *testing.T) {
+	t.Parallel()
+	for _, controllers := range []int{0, 1, 3} {
+		t.Run(fmt.Sprint(controllers, " controllers"), func(t *testing.T) {
+			t.Parallel()
+			c := NewForTest(t, withUpstream(t), controllers, 1)
+			n := c.Nodes[0]
+			n.OwnID = true
+			must(t, c.Start())
+			awaitServing(t, n)
+			if controllers > 0 {
+				must(t, c.AwaitNodes(t.Context(), 1))
+			}
+			id := n.ID()
+			n.Kill()
+			must(t, n.Start())
+			awaitServing(t, n)
+			if n.ID() != id {
+				t.Errorf("the node was %s, and is %s now", id, n.ID())
+			}
+			c.Close()
+			for _, s := range append(c.Controllers, n) {
+				if s.Running() {
+					t.Errorf("%s outlives its cluster", s.Name)
+				}
+			}
+		})
+	}
+}

@@ -1,0 +1,50 @@
+package rig
+
+import (
+	"slices"
+	"strings"
+	"testing"
+)
+
+// NewForTest is [New] in a directory of the test. At the end of the test all servers are killed,
+// and if it has failed it shows the end of what each of their processes said.
+func NewForTest(t testing.TB, o Options, controllers, nodes int) *Cluster {
+	t.Helper()
+	o.Dir = t.TempDir()
+	c, err := New(o, controllers, nodes)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() {
+		c.Close()
+		if !t.Failed() {
+			return
+		}
+		for _, s := range slices.Concat(c.Controllers, c.Nodes) {
+			for i, p := range s.processes {
+				t.Logf("%s at %s, process %d, %s:\n%s", s.Name, s.Addr, i+1, p.cmd.Path, lastLines(p.Output()))
+			}
+		}
+	})
+	return c
+}
+
+// StartForTest is [NewForTest] and [Cluster.Start].
+func StartForTest(t testing.TB, o Options, controllers, nodes int) *Cluster {
+	t.Helper()
+	c := NewForTest(t, o, controllers, nodes)
+	if err := c.Start(); err != nil {
+		t.Fatal(err)
+	}
+	return c
+}
+
+func lastLines(text string) string {
+	const count, width = 40, 300
+	lines := strings.Split(text, "\n")
+	lines = lines[max(len(lines)-count, 0):]
+	for i, line := range lines {
+		lines[i] = line[:min(len(line), width)]
+	}
+	return strings.Join(lines, "\n")
+}
