@@ -5,18 +5,13 @@
 package process
 
 import (
-	"fmt"
 	"net"
-	"os"
-	"path/filepath"
-	"regexp"
-	"strconv"
 	"testing"
 	"time"
 
 	"apiproxy.internal/loadtest/e2e"
 	"apiproxy.internal/loadtest/fakeprovider"
-	"apiproxy.internal/loadtest/process"
+	"apiproxy.internal/loadtest/internal/rig"
 )
 
 func TestMain(m *testing.M) { e2e.Main(m) }
@@ -37,7 +32,7 @@ func startProvider(t *testing.T) *fakeprovider.Server {
 
 // program is a running node.
 type program struct {
-	*process.Process
+	*rig.Process
 	*e2e.Client
 	addr string // of its only port
 }
@@ -52,19 +47,13 @@ func run(t *testing.T, config, logDir string, flags ...string) *program {
 // runIn is run with more environment variables.
 func runIn(t *testing.T, environment map[string]string, config, logDir string, flags ...string) *program {
 	t.Helper()
-	dir := t.TempDir()
-	configFile := filepath.Join(dir, "config.yaml")
-	if err := os.WriteFile(configFile, []byte(config), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	all := []string{"ZERION_API_KEY=" + fakeprovider.DemoZerionKey, "COINGECKO_API_KEY=" + fakeprovider.DemoCoinGeckoKey}
+	o := rig.Options{Seed: []byte(config), NodeEnv: rig.DemoKeys(), NodeFlags: append([]string{"--drain-timeout", "1s", "--log-dir", logDir}, flags...)}
 	for name, value := range environment {
-		all = append(all, name+"="+value)
+		o.NodeEnv = append(o.NodeEnv, name+"="+value)
 	}
-	p, err := process.Run("dataplane", all,
-		append([]string{"--config", configFile, "--listen", "127.0.0.1:0",
-			"--drain-delay", "0s", "--drain-timeout", "1s", "--data-dir", dir, "--log-dir", logDir}, flags...)...)
-	if err != nil {
+	p := rig.NewForTest(t, o, 0, 1).Nodes[0]
+	p.OwnID = true // several may share a Redis
+	if err := p.Start(); err != nil {
 		t.Fatal(err)
 	}
 	c := e2e.NewClient(t)
@@ -75,11 +64,7 @@ func runIn(t *testing.T, environment map[string]string, config, logDir string, f
 			t.Error(err)
 		}
 	})
-	addr, err := p.Find(regexp.MustCompile(`msg="node started".* address=(\S+)`))
-	if err != nil {
-		t.Fatal(err)
-	}
-	return &program{p, c, addr}
+	return &program{p.Process, c, p.Addr}
 }
 
 func (p *program) dial() net.Conn {
@@ -106,24 +91,15 @@ func (p *program) metrics() map[string]float64 {
 }
 
 // rss is the resident memory in bytes.
-func (p *program) rss() int { return p.memory("VmRSS") }
+func (p *program) rss() int { return int(p.resources().Resident) }
 
-// memory is a figure of the process's status in bytes.
-func (p *program) memory(name string) int {
+func (p *program) resources() rig.Resources {
 	p.T.Helper()
-	text, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", p.PID()))
+	r, err := rig.ReadResources(p.PID())
 	if err != nil {
 		p.T.Fatal(err)
 	}
-	m := regexp.MustCompile(name + `:\s*(\d+) kB`).FindSubmatch(text)
-	if m == nil {
-		p.T.Fatalf("no %s in %s", name, text)
-	}
-	kb, err := strconv.Atoi(string(m[1]))
-	if err != nil {
-		p.T.Fatal(err)
-	}
-	return kb << 10
+	return r
 }
 
 func mb(bytes int) float64 { return float64(bytes) / 1e6 }

@@ -5,7 +5,6 @@ import (
 	"bytes"
 	"compress/gzip"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -110,18 +109,19 @@ func TestLogrotate(t *testing.T) {
 		})
 	}
 	l.after(t, perSecond/2)
-	l.stop()
+	results := l.Stop()
+	failed := results.Without(http.StatusOK)
 
 	var log []byte
 	var files int
 	p.Eventually("the last lines", func() bool {
 		log, files = readLogs(t, access+"*")
-		return countLines(log) >= l.answered()
+		return countLines(log) >= len(results)-len(failed)
 	})
 	checkLines(t, log)
-	t.Logf("%v; %d lines in %d files", l, countLines(log), files)
-	if countLines(log) != l.statuses[http.StatusOK] || len(l.failed) > 0 || files != rotations+1 {
-		t.Errorf("want as many lines as answers, in %d files; failures: %v", rotations+1, errors.Join(l.failed...))
+	t.Logf("%v; %d lines in %d files", results, countLines(log), files)
+	if countLines(log) != len(results) || len(failed) > 0 || files != rotations+1 {
+		t.Errorf("want as many lines as answers, in %d files; failures: %v", rotations+1, failed.First())
 	}
 	if n := p.metrics()["api_proxy_log_dropped_total"]; n != 0 {
 		t.Errorf("%v lines were dropped", n)

@@ -77,13 +77,13 @@ func TestIdleConnections(t *testing.T) {
 rate_limit: {per_ip: {rate: 1/h, burst: 10000}}
 providers: {up: {upstream: "http://`+startSink(t)+`"}}
 `, "-")
-	before := p.memory("RssAnon")
+	before := int(p.resources().Anonymous)
 	for range conns {
 		c := p.dial()
 		t.Cleanup(func() { _ = c.Close() })
 		one(t, c)
 	}
-	after := p.memory("RssAnon")
+	after := int(p.resources().Anonymous)
 	t.Logf("anonymous memory: %.1f MB at rest, %.1f MB with %d idle connections, %.1f KB each; RSS %.1f MB",
 		mb(before), mb(after), conns, float64(after-before)/1e3/conns, mb(p.rss()))
 	if before > 3.5e6 || after > 27e6 {

@@ -2,17 +2,15 @@ package process
 
 import (
 	"crypto/tls"
-	"encoding/pem"
 	"fmt"
 	"io"
 	"net"
 	"net/http/httptest"
-	"os"
-	"path/filepath"
 	"testing"
 
 	"apiproxy.internal/loadtest/e2e"
 	"apiproxy.internal/loadtest/fakeprovider"
+	"apiproxy.internal/loadtest/internal/rig"
 )
 
 // With REDIS_TLS nodes share their cache in a Redis whose certificate the system trusts, and
@@ -20,8 +18,8 @@ import (
 func TestRedisWithTLS(t *testing.T) {
 	redis, provider, relay := e2e.StartRedis(t), startProvider(t), httptest.NewTLSServer(nil)
 	t.Cleanup(relay.Close)
-	trusted := filepath.Join(t.TempDir(), "trusted.pem")
-	if err := os.WriteFile(trusted, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: relay.Certificate().Raw}), 0o600); err != nil {
+	trusted, err := rig.WriteTrusted(t.TempDir(), relay.Certificate().Raw)
+	if err != nil {
 		t.Fatal(err)
 	}
 	l, err := tls.Listen("tcp", "127.0.0.1:0", &tls.Config{Certificates: relay.TLS.Certificates})

@@ -1,7 +1,6 @@
 package process
 
 import (
-	"errors"
 	"fmt"
 	"net/http"
 	"strings"
@@ -47,7 +46,7 @@ providers:
 		p.reload()
 		l.after(t, perSecond/100)
 	}
-	l.stop()
+	results := l.Stop()
 
 	var admitted []int64
 	conns := map[uint32]bool{}
@@ -56,11 +55,11 @@ providers:
 		conns[a.Conn] = true
 	}
 	excess, _, _ := fakeprovider.Excess(admitted, rate, burst)
-	t.Logf("%d reloads: %v; worst window %.2f below rate*T+burst; %d upstream connections", reloads, l, -excess, len(conns))
-	if len(l.failed) > 0 || l.statuses[http.StatusOK]+l.statuses[http.StatusTooManyRequests] != l.answered() {
-		t.Errorf("want only 200 and 429; failures: %v", errors.Join(l.failed...))
+	t.Logf("%d reloads: %v; worst window %.2f below rate*T+burst; %d upstream connections", reloads, results, -excess, len(conns))
+	if failed := results.Without(http.StatusOK, http.StatusTooManyRequests); len(failed) > 0 {
+		t.Errorf("want only 200 and 429; failures: %v", failed.First())
 	}
-	if l.statuses[http.StatusTooManyRequests] == 0 || len(admitted) != l.statuses[http.StatusOK] {
+	if len(results.With(http.StatusTooManyRequests)) == 0 || len(admitted) != len(results.With(http.StatusOK)) {
 		t.Errorf("%d arrived; want as many as got 200, and some refused", len(admitted))
 	}
 	if excess > 1e-3 {

@@ -2,9 +2,6 @@ package process
 
 import (
 	"fmt"
-	"os"
-	"path/filepath"
-	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -47,7 +44,7 @@ providers: {coingecko: {upstream: "http://%s/coingecko", auth: {type: header, he
 		}
 		nodes := make([]*program, n)
 		for i, p := range f.Nodes {
-			nodes[i] = &program{p, e2e.NewClient(t), strings.TrimPrefix(f.NodeURLs[i], "http://")}
+			nodes[i] = &program{p.Process, e2e.NewClient(t), strings.TrimPrefix(f.NodeURLs[i], "http://")}
 			nodes[i].State = p.Output
 		}
 		t.Cleanup(func() {
@@ -95,28 +92,6 @@ func killClaimer(t *testing.T, nodes []*program, provider *fakeprovider.Server) 
 	}
 }
 
-// processorTime is what a program has used so far, to the nanosecond.
-func (p *program) processorTime() (used time.Duration) {
-	p.T.Helper()
-	threads, err := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/schedstat", p.PID()))
-	if err != nil {
-		p.T.Fatal(err)
-	}
-	for _, name := range threads {
-		text, err := os.ReadFile(name)
-		if err != nil {
-			p.T.Fatal(err)
-		}
-		first, _, _ := strings.Cut(string(text), " ")
-		ns, err := strconv.ParseInt(first, 10, 64)
-		if err != nil {
-			p.T.Fatal(err)
-		}
-		used += time.Duration(ns)
-	}
-	return used
-}
-
 // What one node has asked another one finds, also of many keys. The log has what that costs
 // in processor time, compared with a hit in the node's own cache: each some keys long, in
 // turns, so that what else the machine does weighs the same on all.
@@ -125,7 +100,7 @@ func TestSharedHits(t *testing.T) { sharing(t, 2, compareHits) }
 func compareHits(t *testing.T, nodes []*program, provider *fakeprovider.Server) {
 	const keys, turn = 10_000, 500
 	ask := func(node *program, first int) time.Duration {
-		before := node.processorTime()
+		before := node.resources().CPU
 		e2e.Together(workers, func(worker int) {
 			for i := first + worker; i < first+turn; i += workers {
 				// 429 is of a limit whose share took too long to come, on a busy machine.
@@ -135,7 +110,7 @@ func compareHits(t *testing.T, nodes []*program, provider *fakeprovider.Server) 
 				}
 			}
 		})
-		return node.processorTime() - before
+		return node.resources().CPU - before
 	}
 	var miss, shared, own time.Duration
 	for first := 0; first < keys; first += turn {

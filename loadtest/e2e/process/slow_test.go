@@ -46,7 +46,7 @@ providers:
 `, t.TempDir())
 	alone := p.load(perSecond, "/zerion/test")
 	alone.after(t, 3*perSecond)
-	alone.stop()
+	usual := alone.Stop()
 
 	l := p.load(perSecond, "/zerion/test")
 	end := make(chan struct{}) // of patience
@@ -68,16 +68,16 @@ providers:
 	wg.Wait()
 	elapsed := time.Since(begin)
 	l.after(t, perSecond)
-	l.stop()
-	t.Logf("without slow clients: %v", alone)
-	t.Logf("with %d of them, gone after %v: %v", slow, elapsed.Round(100*time.Millisecond), l)
+	results := l.Stop()
+	t.Logf("without slow clients: %v", usual)
+	t.Logf("with %d of them, gone after %v: %v", slow, elapsed.Round(100*time.Millisecond), results)
 	for kind, d := range drips {
 		if got, want := int(cut[kind].Load()), (slow+len(drips)-1-kind)/len(drips); got != want {
 			t.Errorf("slow %s: %d of %d were cut off", d.name, got, want)
 		}
 	}
-	if bad := l.answered() + len(l.failed) - l.statuses[http.StatusOK]; bad*1000 > l.answered() {
-		t.Errorf("%d of %d requests of others failed: %v", bad, l.answered(), errors.Join(l.failed...))
+	if bad := results.Without(http.StatusOK); len(bad)*1000 > len(results)-len(bad) {
+		t.Errorf("%d of %d requests of others failed: %v", len(bad), len(results), bad.First())
 	}
 }
 
