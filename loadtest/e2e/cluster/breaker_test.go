@@ -90,7 +90,7 @@ func TestSickNode(t *testing.T) {
 		}
 	})
 	requests := b.send(100, b.URLs("/zerion/test")[1:]...)
-	b.Eventually("the others are busy", func() bool { return requests.sent.Load() > 20 })
+	b.Eventually("the others are busy", func() bool { return requests.Completed() > 20 })
 	sick.Store(true)
 	for i := range 5 {
 		if a := b.Get(b.URL(0) + "/zerion/test"); a.Status != 502 {
@@ -100,8 +100,8 @@ func TestSickNode(t *testing.T) {
 	if got := b.state(0, "zerion"); got != "open" {
 		t.Errorf("the sick node's own breaker is %s", got)
 	}
-	seen := requests.sent.Load()
-	b.Eventually("more traffic", func() bool { return requests.sent.Load() > seen+50 })
+	seen := requests.Completed()
+	b.Eventually("more traffic", func() bool { return requests.Completed() > seen+50 })
 	if got := b.Controller.Status().Providers["zerion"]; got.State != closed || got.Failures < 5 {
 		t.Errorf("the cluster's breaker is %s after %d failures, want closed after 5", got.State, got.Failures)
 	}

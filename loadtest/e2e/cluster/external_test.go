@@ -15,6 +15,7 @@ import (
 	"apiproxy.internal/dataplane/node"
 	"apiproxy.internal/loadtest/cluster"
 	"apiproxy.internal/loadtest/e2e"
+	"apiproxy.internal/loadtest/internal/rig"
 )
 
 // natsServer is Debian's nats-server, which is older than the embedded one, with the
@@ -22,7 +23,7 @@ import (
 type natsServer struct {
 	forNodes, forController string
 	passwords               []string
-	cmd                     *exec.Cmd
+	process                 *rig.Process
 }
 
 func startNATS(t *testing.T) *natsServer {
@@ -42,27 +43,20 @@ func startNATS(t *testing.T) *natsServer {
 	if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	log, err := os.Create(filepath.Join(dir, "nats.log"))
+	s := &natsServer{passwords: []string{ofNode, ofController}}
+	s.process, err = rig.Run(program, []string{"NATS_NODE_PASSWORD=" + ofNode, "NATS_CONTROLLER_PASSWORD=" + ofController}, "-c", file)
 	if err != nil {
 		t.Fatal(err)
 	}
-	s := &natsServer{passwords: []string{ofNode, ofController}, cmd: exec.Command(program, "-c", file)}
-	s.cmd.Env = append(os.Environ(), "NATS_NODE_PASSWORD="+ofNode, "NATS_CONTROLLER_PASSWORD="+ofController)
-	s.cmd.Stdout, s.cmd.Stderr = log, log
-	if err := s.cmd.Start(); err != nil {
-		t.Fatal(err)
-	}
 	t.Cleanup(func() {
-		_ = s.cmd.Process.Kill()
-		_ = s.cmd.Wait()
-		if text, _ := os.ReadFile(log.Name()); t.Failed() {
+		s.process.Kill()
+		if text := s.process.Output(); t.Failed() {
 			t.Logf("nats-server:\n%s", text[max(0, len(text)-5000):])
 		}
-		_ = log.Close()
 	})
 	e2e.Eventually(t, "nats-server listens", func() bool {
 		var ports struct{ NATS []string }
-		text, err := os.ReadFile(filepath.Join(dir, fmt.Sprintf("nats-server_%d.ports", s.cmd.Process.Pid)))
+		text, err := os.ReadFile(filepath.Join(dir, fmt.Sprintf("nats-server_%d.ports", s.process.PID())))
 		if err != nil || json.Unmarshal(text, &ports) != nil || len(ports.NATS) == 0 {
 			return false
 		}
@@ -98,14 +92,14 @@ func TestExternalNATS(t *testing.T) {
 		t.Errorf("%+v", r)
 	}
 
-	if err := s.cmd.Process.Signal(syscall.SIGSTOP); err != nil {
+	if err := s.process.Signal(syscall.SIGSTOP); err != nil {
 		t.Fatal(err)
 	}
 	b.Eventually("the controller notices", func() bool {
 		a, err := b.Try("GET", b.ControlURL()+"/ready", "")
 		return err == nil && a.Status == 503
 	})
-	if err := s.cmd.Process.Signal(syscall.SIGCONT); err != nil {
+	if err := s.process.Signal(syscall.SIGCONT); err != nil {
 		t.Fatal(err)
 	}
 	b.Converged(3)

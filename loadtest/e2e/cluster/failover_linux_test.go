@@ -16,14 +16,13 @@ import (
 	"apiproxy.internal/loadtest/cluster"
 	"apiproxy.internal/loadtest/e2e"
 	"apiproxy.internal/loadtest/fakeprovider"
-	"apiproxy.internal/loadtest/process"
-	"apiproxy.internal/shared/porttest"
+	"apiproxy.internal/loadtest/internal/rig"
 	"apiproxy.internal/shared/status"
 )
 
 // replica is one of three controller processes with embedded NATS.
 type replica struct {
-	*process.Process
+	*rig.Process
 	*client
 	dataDir string
 }
@@ -43,31 +42,22 @@ func (r *replica) freeze() {
 // startReplicas runs three controller processes and two nodes.
 func startReplicas(t *testing.T, yaml string, dataDir func() string) (*e2e.Cluster, []*replica) {
 	t.Helper()
-	peers, nats, apis := porttest.Addrs(t, 3), porttest.Addrs(t, 3), porttest.Addrs(t, 3)
+	controllers := rig.NewForTest(t, rig.Options{Token: token}, 3, 0)
 	nodes := e2e.Start(t, 2, yaml, func(o *cluster.Options) {
 		o.Node = func(_ int, o *node.Options) {
-			o.DrainDelay, o.Source, o.NATSURL = 0, nil, "nats://"+strings.Join(nats, ",nats://")
+			o.DrainDelay, o.Source, o.NATSURL = 0, nil, controllers.NATSURL()
 		}
 	})
-	seed := filepath.Join(t.TempDir(), "config.json")
-	if err := os.WriteFile(seed, cluster.ToFake(e2e.Document(t, yaml), nodes.Provider.Addr()).JSON(), 0o600); err != nil {
+	if err := controllers.SetSeed(cluster.ToFake(e2e.Document(t, yaml), nodes.Provider.Addr()).JSON()); err != nil {
 		t.Fatal(err)
 	}
 	var all []*replica
-	for i := range peers {
-		dir := dataDir()
-		p, err := process.Run("controlplane", []string{"APIPROXY_ADMIN_TOKEN=" + token}, "--config", seed, "--data-dir", dir, "--log-dir", t.TempDir(),
-			"--listen", apis[i], "--nats-listen", nats[i], "--cluster-listen", peers[i], "--cluster-peers", strings.Join(peers, ","))
-		if err != nil {
+	for _, s := range controllers.Controllers {
+		s.Dir = dataDir()
+		if err := s.Launch(); err != nil {
 			t.Fatal(err)
 		}
-		t.Cleanup(func() {
-			p.Kill()
-			if t.Failed() {
-				t.Logf("controller %s:\n%s", apis[i], p.Output())
-			}
-		})
-		all = append(all, &replica{p, &client{e2e.NewClient(t), func() string { return "http://" + apis[i] }}, dir})
+		all = append(all, &replica{s.Process, &client{e2e.NewClient(t), s.URL}, s.Dir})
 	}
 	for _, r := range all {
 		r.obeyed()

@@ -13,14 +13,12 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
-	"slices"
-	"sync"
-	"sync/atomic"
 	"testing"
 	"time"
 
 	"apiproxy.internal/loadtest/cluster"
 	"apiproxy.internal/loadtest/e2e"
+	"apiproxy.internal/loadtest/internal/rig"
 	"apiproxy.internal/shared/porttest"
 )
 
@@ -138,11 +136,8 @@ func (c *client) metric(base, series string) float64 {
 
 // traffic sends requests to all nodes, evenly and without end, until it is ended.
 type traffic struct {
-	sent   atomic.Int64
-	mu     sync.Mutex
-	failed map[string]int // by node, status and error
-	stop   chan struct{}
-	done   sync.WaitGroup
+	*rig.Traffic
+	accepted []int // statuses
 }
 
 // send begins traffic of about rate requests per second over urls.
@@ -152,46 +147,30 @@ func (c *client) send(rate int, urls ...string) *traffic {
 
 // sendAccepting is send where other answers are no failures either.
 func (c *client) sendAccepting(statuses []int, rate int, urls ...string) *traffic {
-	tr := &traffic{failed: map[string]int{}, stop: make(chan struct{})}
 	const senders = 4
-	for s := range senders {
-		tr.done.Go(func() {
-			tick := time.NewTicker(time.Second * senders / time.Duration(rate))
-			defer tick.Stop()
-			for i := s; ; i++ {
-				select {
-				case <-tr.stop:
-					return
-				case <-tick.C:
-				}
-				url := urls[i%len(urls)]
-				a, err := c.Try("GET", url, "")
-				tr.sent.Add(1)
-				if err != nil || !slices.Contains(statuses, a.Status) {
-					tr.mu.Lock()
-					tr.failed[fmt.Sprintf("%s: %d %s %v", url, a.Status, a.Body, err)]++
-					tr.mu.Unlock()
-				}
-			}
-		})
-	}
-	return tr
+	return &traffic{accepted: statuses, Traffic: rig.Load{
+		Schedule: rig.Rate(rate), MaxOpen: senders, MaxDelay: time.Second * senders / time.Duration(rate),
+		Send: func(r rig.Request) rig.Response { return c.request("GET", urls[r.Number%len(urls)]) },
+	}.Start(c.T.Context())}
+}
+
+// request is one of a load.
+func (c *client) request(method, url string) rig.Response {
+	a, err := c.Try(method, url, "")
+	return rig.Response{Status: a.Status, Body: a.Body, Err: err}
 }
 
 // end stops the traffic when there was enough of it, and fails the test if a request
 // failed. A fast machine is through with a test before much was sent.
 func (tr *traffic) end(t testing.TB, atLeast int64) {
 	t.Helper()
-	for deadline := time.Now().Add(e2e.Patience); tr.sent.Load() < atLeast && time.Now().Before(deadline); {
-		<-time.After(5 * time.Millisecond)
+	rig.Poll(t.Context(), e2e.Patience, 5*time.Millisecond, func() bool { return int64(tr.Completed()) >= atLeast })
+	results := tr.Stop()
+	if failed := results.Without(tr.accepted...); len(failed) > 0 {
+		t.Errorf("%d requests failed:\n%s", len(failed), failed.First())
 	}
-	close(tr.stop)
-	tr.done.Wait()
-	for what, n := range tr.failed {
-		t.Errorf("%d times: %s", n, what)
-	}
-	t.Logf("%d requests", tr.sent.Load())
-	if n := tr.sent.Load(); n < atLeast {
+	t.Logf("%d requests", len(results))
+	if n := int64(len(results)); n < atLeast {
 		t.Errorf("only %d requests were sent, want %d at least", n, atLeast)
 	}
 }

@@ -1,18 +1,13 @@
 package cluster
 
 import (
-	"fmt"
 	"math/rand/v2"
-	"os"
-	"path/filepath"
 	"slices"
-	"strings"
 	"testing"
 	"time"
 
 	"apiproxy.internal/loadtest/e2e"
-	"apiproxy.internal/loadtest/process"
-	"apiproxy.internal/shared/porttest"
+	"apiproxy.internal/loadtest/internal/rig"
 	"apiproxy.internal/shared/status"
 )
 
@@ -25,35 +20,20 @@ func TestEveryOrder(t *testing.T) {
 	if long() {
 		rounds = 20
 	}
-	config := filepath.Join(t.TempDir(), "config.json")
-	if err := os.WriteFile(config, e2e.Document(t, highLimits).JSON(), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	o := rig.Options{Seed: e2e.Document(t, highLimits).JSON(), SeedNodes: true, Token: token, Secret: "shared"}
 	for range rounds {
-		dir, routes, clients, apis := t.TempDir(), porttest.Addrs(t, 3), porttest.Addrs(t, 3), porttest.Addrs(t, 3)
-		run := func(i int) (*process.Process, error) {
-			env, own := []string{"APIPROXY_NATS_SECRET=shared", "APIPROXY_ADMIN_TOKEN=" + token}, filepath.Join(dir, fmt.Sprint(i))
-			args := []string{"--config", config, "--data-dir", own, "--log-dir", own}
-			if i >= len(apis) {
-				return process.Run("dataplane", env[:1], append(args, "--node-id", fmt.Sprint("node-", i), "--listen", "127.0.0.1:0", "--drain-delay", "0s", "--nats-url", strings.Join(clients, ","))...)
-			}
-			return process.Run("controlplane", env, append(args, "--listen", apis[i], "--nats-listen", clients[i],
-				"--cluster-listen", routes[i], "--cluster-peers", strings.Join(routes, ","))...)
+		c := rig.NewForTest(t, o, 3, 2)
+		all := slices.Concat(c.Controllers, c.Nodes)
+		var apis []string
+		for _, s := range c.Controllers {
+			apis = append(apis, s.Addr)
 		}
-		order := rand.Perm(len(apis) + 2)
-		all := make([]*process.Process, len(order))
+		order := rand.Perm(len(all))
 		for _, i := range order {
 			<-time.After(rand.N(time.Second)) // the pause is what is tried
-			var err error
-			if all[i], err = run(i); err != nil {
+			if err := all[i].Launch(); err != nil {
 				t.Fatal(err)
 			}
-			t.Cleanup(func() {
-				if t.Failed() {
-					t.Logf("program %d:\n%s", i, all[i].Output())
-				}
-				_ = all[i].Stop()
-			})
 		}
 		began := time.Now()
 		at := func(i int) *client { return &client{e2e.NewClient(t), func() string { return "http://" + apis[i] }} }

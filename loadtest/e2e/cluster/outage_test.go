@@ -39,7 +39,7 @@ func TestOutages(t *testing.T) {
 			t.Parallel()
 			b := start(t, 3, highLimits, relays)
 			requests := b.send(100, b.URLs("/zerion/test")...)
-			b.Eventually("traffic", func() bool { return requests.sent.Load() > 20 })
+			b.Eventually("traffic", func() bool { return requests.Completed() > 20 })
 			if err := row.begin(b); err != nil {
 				t.Fatal(err)
 			}
@@ -80,7 +80,7 @@ func TestFrozenController(t *testing.T) {
 	t.Parallel()
 	f, c := startFleet(t, 3, highLimits)
 	requests := c.send(60, urls(f, "/zerion/test")...)
-	c.Eventually("traffic", func() bool { return requests.sent.Load() > 20 })
+	c.Eventually("traffic", func() bool { return requests.Completed() > 20 })
 	if err := f.Controller.Signal(syscall.SIGSTOP); err != nil {
 		t.Fatal(err)
 	}
@@ -140,7 +140,7 @@ func TestKilledNodeComesBackAlone(t *testing.T) {
 	t.Parallel()
 	f, c := startFleet(t, 1, highLimits)
 	requests := c.send(60, urls(f, "/zerion/test")...)
-	c.Eventually("a lease that can be kept", func() bool { return requests.sent.Load() > 150 })
+	c.Eventually("a lease that can be kept", func() bool { return requests.Completed() > 150 })
 	requests.end(t, 100)
 	f.Relay.Cut()
 	f.Nodes[0].Kill()

@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"context"
 	"fmt"
 	"math/rand/v2"
 	"slices"
@@ -14,6 +15,7 @@ import (
 	"apiproxy.internal/loadtest/e2e"
 	"apiproxy.internal/loadtest/fakeprovider"
 	"apiproxy.internal/loadtest/fakeprovider/meter"
+	"apiproxy.internal/loadtest/internal/rig"
 	"apiproxy.internal/loadtest/process"
 	"apiproxy.internal/shared/config"
 )
@@ -63,22 +65,21 @@ type spending struct {
 // client sends the next one when it has its answer and pause has passed, twice that at most.
 func (c *client) spend(clients int, pause time.Duration, until time.Time, costs []int, urls []string) (trace []spending) {
 	var mu sync.Mutex
-	e2e.Together(clients, func(i int) {
-		rng := rand.New(rand.NewPCG(uint64(i), uint64(until.Unix())))
-		for time.Now().Before(until) {
-			s := spending{begin: time.Now(), cost: costs[rng.IntN(len(costs))]}
-			a, err := c.Try("POST", fmt.Sprintf("%s/bytes/%d", urls[rng.IntN(1+rng.IntN(len(urls)))], s.cost), "")
-			if s.end, s.status = time.Now(), a.Status; err != nil {
-				s.status = 0 // the node is dead
-			}
-			mu.Lock()
-			trace = append(trace, s)
-			mu.Unlock()
-			if pause > 0 {
-				<-time.After(time.Duration(rng.Int64N(2 * int64(pause))))
-			}
+	ctx, cancel := context.WithDeadline(c.T.Context(), until)
+	defer cancel()
+	rig.Load{Schedule: rig.Every(0, 1), MaxOpen: clients, Send: func(r rig.Request) rig.Response {
+		rng := rand.New(rand.NewPCG(uint64(r.Number), uint64(until.Unix())))
+		s := spending{begin: time.Now(), cost: costs[rng.IntN(len(costs))]}
+		response := c.request("POST", fmt.Sprintf("%s/bytes/%d", urls[rng.IntN(1+rng.IntN(len(urls)))], s.cost))
+		if s.end, s.status = time.Now(), response.Status; response.Err != nil {
+			s.status = 0 // the node is dead
 		}
-	})
+		mu.Lock()
+		trace = append(trace, s)
+		mu.Unlock()
+		rig.Sleep(ctx, time.Duration(rng.Float64()*2*float64(pause)))
+		return response
+	}}.Run(ctx)
 	slices.SortFunc(trace, func(a, b spending) int { return a.begin.Compare(b.begin) })
 	return trace
 }

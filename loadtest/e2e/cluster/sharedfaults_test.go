@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"slices"
-	"sync"
 	"syscall"
 	"testing"
 	"time"
@@ -14,6 +13,7 @@ import (
 
 	"apiproxy.internal/loadtest/cluster"
 	"apiproxy.internal/loadtest/e2e"
+	"apiproxy.internal/loadtest/internal/rig"
 	"apiproxy.internal/shared/config"
 	"apiproxy.internal/shared/wire"
 )
@@ -45,8 +45,8 @@ func TestSharedFaults(t *testing.T) {
 			}
 			back := time.Since(began)
 			t.Logf("%s: %v, back after %v", f.name, during, back.Round(time.Millisecond))
-			if during.failed > 0 || usual.failed > 0 {
-				t.Errorf("%s: %d requests failed", f.name, during.failed)
+			if failed := slices.Concat(usual, during).Without(200); len(failed) > 0 {
+				t.Errorf("%s: %d requests failed:\n%s", f.name, len(failed), failed.First())
 			}
 		}
 	}
@@ -95,40 +95,10 @@ func TestSharedFaults(t *testing.T) {
 	})
 }
 
-// measured is how requests went.
-type measured struct {
-	requests, failed int
-	p50, p99, most   time.Duration
-}
-
-func (m measured) String() string {
-	return fmt.Sprintf("%d requests, %d failed, p50 %v, p99 %v, at most %v", m.requests, m.failed,
-		m.p50.Round(10*time.Microsecond), m.p99.Round(10*time.Microsecond), m.most.Round(10*time.Microsecond))
-}
-
 // load sends 300 requests a second for so long, of which most need the shared cache.
-func (b *bench) load(duration time.Duration) (m measured) {
-	b.T.Helper()
-	var all sync.WaitGroup
-	var mu sync.Mutex
-	var took []time.Duration
-	tick := time.NewTicker(time.Second / 300)
-	defer tick.Stop()
-	for begin := time.Now(); time.Since(begin) < duration; <-tick.C {
-		url := fmt.Sprintf("%s/coingecko/test?key=%d", b.URL(rand.IntN(len(b.Nodes))), rand.IntN(200))
-		all.Go(func() {
-			sent := time.Now()
-			a, err := b.Try("GET", url, "")
-			mu.Lock()
-			defer mu.Unlock()
-			took = append(took, time.Since(sent))
-			if err != nil || a.Status != 200 {
-				m.failed++
-			}
-		})
-	}
-	all.Wait()
-	slices.Sort(took)
-	m.requests, m.p50, m.p99, m.most = len(took), took[len(took)/2], took[len(took)*99/100], took[len(took)-1]
-	return m
+func (b *bench) load(duration time.Duration) rig.Results {
+	const rate = 300
+	return rig.Load{Schedule: rig.Rate(rate), Count: int(rate * duration.Seconds()), Send: func(rig.Request) rig.Response {
+		return b.request("GET", fmt.Sprintf("%s/coingecko/test?key=%d", b.URL(rand.IntN(len(b.Nodes))), rand.IntN(200)))
+	}}.Run(b.T.Context())
 }
