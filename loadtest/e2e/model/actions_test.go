@@ -46,7 +46,7 @@ func (r *run) operate(call func(*client.Client) error) {
 	r.oracle.permit(r.state)
 	all := healthy(r.controllers)
 	c := all[r.random.IntN(len(all))]
-	r.eventually(c.name+" acknowledges", func() error {
+	r.eventually(c.Name+" acknowledges", func() error {
 		err := call(c.api)
 		if refusal, ok := errors.AsType[*client.Error](err); ok && refusal.Status < 500 {
 			r.t.Fatal(err)
@@ -98,7 +98,7 @@ func (r *run) suspend(holder client.Holder, command string, ttl time.Duration) {
 			return err
 		}
 		for _, n := range nodes.Value.Nodes {
-			runs := slices.ContainsFunc(healthy(r.nodes), func(s *server) bool { return s.name == n.ID })
+			runs := slices.ContainsFunc(healthy(r.nodes), func(s *server) bool { return s.Name == n.ID })
 			if runs && n.State == status.Live && !slices.Contains(response.Value.Pending, n.ID) {
 				r.oracle.heard(n.ID, r.state)
 			}
@@ -157,6 +157,6 @@ func (r *run) hangUp() {
 // reachable waits until each healthy controller has got far enough to handle signals.
 func (r *run) reachable() {
 	for _, c := range healthy(r.controllers) {
-		r.eventually(c.name+" responds", func() error { _, err := r.status(c); return err })
+		r.eventually(c.Name+" responds", func() error { _, err := r.status(c); return err })
 	}
 }

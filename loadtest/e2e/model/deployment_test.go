@@ -3,9 +3,6 @@ package model
 import (
 	"context"
 	"fmt"
-	"os"
-	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -13,81 +10,54 @@ import (
 
 	"apiproxy.internal/controlplane/client"
 	"apiproxy.internal/loadtest/e2e"
-	"apiproxy.internal/loadtest/process"
-	"apiproxy.internal/shared/porttest"
+	"apiproxy.internal/loadtest/internal/rig"
 	"apiproxy.internal/shared/status"
 )
 
 func TestMain(m *testing.M) { e2e.Main(m) }
 
-const (
-	adminToken = "admin-token-of-the-model-test"
-	natsSecret = "APIPROXY_NATS_SECRET=nats-secret-of-the-model-test"
-)
+const adminToken = "admin-token-of-the-model-test"
 
-// server is a controller or a node. It keeps its address and data across restarts.
+// server is a controller or a node.
 type server struct {
-	*process.Process
-	name, address, dir string
-	faulty             bool           // frozen, or its disk is full
-	api                *client.Client // of a controller
+	*rig.Server
+	faulty bool           // frozen, or its disk is full
+	api    *client.Client // of a controller
 }
 
-func (s *server) running() bool { return s.Process != nil && !s.Ended() }
-func (s *server) healthy() bool { return s.running() && !s.faulty }
+func (s *server) healthy() bool { return s.Running() && !s.faulty }
 
 // deployment is one or three controllers with embedded NATS, and up to four nodes.
 type deployment struct {
-	t            *testing.T
-	http         *e2e.Client
-	seedFile     string
-	keys         []string // environment of the nodes
-	nats, routes []string
-	size         int // controllers in use
-	controllers  []*server
-	nodes        []*server
+	t           *testing.T
+	http        *e2e.Client
+	cluster     *rig.Cluster
+	size        int // controllers in use
+	controllers []*server
+	nodes       []*server
 }
 
+// newDeployment gives the nodes keys as their environment.
 func newDeployment(t *testing.T, document string, keys []string) *deployment {
-	dir := t.TempDir()
-	d := &deployment{
-		t: t, http: e2e.NewClient(t), seedFile: filepath.Join(dir, "seed.yaml"), keys: keys,
-		nats: porttest.Addrs(t, 3), routes: porttest.Addrs(t, 3),
-	}
-	d.must(os.WriteFile(d.seedFile, []byte(document), 0o600))
-	newServer := func(kind string, i int) *server {
-		name := fmt.Sprint(kind, "-", i+1)
-		return &server{name: name, address: porttest.Addr(t), dir: filepath.Join(dir, name)}
-	}
-	for i := range 3 {
-		c := newServer("controller", i)
-		api, err := client.New(client.Options{URL: "http://" + c.address, Token: adminToken})
+	d := &deployment{t: t, http: e2e.NewClient(t)}
+	d.cluster = rig.NewForTest(t, rig.Options{
+		Seed: []byte(document), Token: adminToken, Secret: "nats-secret-of-the-model-test",
+		ControllerEnv: []string{"APIPROXY_CLUSTER_SECRET=route-secret-of-the-model-test"},
+		NodeEnv:       keys, NodeFlags: []string{"--debug-admitted-at"},
+	}, 3, 4)
+	for _, s := range d.cluster.Controllers {
+		api, err := client.New(client.Options{URL: s.URL(), Token: adminToken})
 		d.must(err)
 		t.Cleanup(api.Close)
-		c.api, d.controllers = api, append(d.controllers, c)
+		d.controllers = append(d.controllers, &server{Server: s, api: api})
 	}
-	for i := range 4 {
-		d.nodes = append(d.nodes, newServer("node", i))
+	for _, s := range d.cluster.Nodes {
+		d.nodes = append(d.nodes, &server{Server: s})
 	}
 	return d
 }
 
 func (d *deployment) start(controllers, nodes int) {
-	d.t.Cleanup(func() {
-		for _, s := range slices.Concat(d.nodes, d.controllers) {
-			if s.Process == nil {
-				continue
-			}
-			if s.Kill(); d.t.Failed() {
-				lines := strings.Split(s.Output(), "\n")
-				lines = lines[max(len(lines)-40, 0):]
-				for i, line := range lines {
-					lines[i] = line[:min(len(line), 300)]
-				}
-				d.t.Logf("end of the log of %s:\n%s", s.name, strings.Join(lines, "\n"))
-			}
-		}
-	})
 	d.size = controllers
 	d.startControllers()
 	d.leader()
@@ -107,44 +77,27 @@ func (d *deployment) must(err error) {
 // eventually waits until check passes, and otherwise fails with its last error.
 func (d *deployment) eventually(what string, check func() error) {
 	d.t.Helper()
-	tick := time.NewTicker(50 * time.Millisecond)
-	defer tick.Stop()
 	var err error
-	e2e.Eventually(d.t, what, func() bool {
-		if err = check(); err != nil {
-			<-tick.C
-		}
+	passed := rig.Poll(d.t.Context(), rig.Patience, 50*time.Millisecond, func() bool {
+		err = check()
 		return err == nil
-	}, func() string { return err.Error() })
+	})
+	if !passed {
+		d.t.Fatalf("waited in vain for: %s; the last state:\n%v", what, err)
+	}
 }
 
 // startControllers starts those in use that do not run.
 func (d *deployment) startControllers() {
-	for i, c := range d.controllers[:d.size] {
-		if c.running() {
-			continue
+	d.cluster.Alone = d.size == 1
+	for _, c := range d.controllers[:d.size] {
+		if !c.Running() {
+			d.must(c.Launch())
 		}
-		args := []string{"--config", d.seedFile, "--listen", c.address, "--nats-listen", d.nats[i], "--data-dir", c.dir, "--log-dir", c.dir + "-logs"}
-		if d.size > 1 {
-			args = append(args, "--cluster-listen", d.routes[i], "--cluster-peers", strings.Join(d.routes, ","))
-		}
-		p, err := process.Run("controlplane", []string{natsSecret, "APIPROXY_CLUSTER_SECRET=route-secret-of-the-model-test", "APIPROXY_ADMIN_TOKEN=" + adminToken}, args...)
-		d.must(err)
-		c.Process = p
 	}
 }
 
-var nodeStarted = regexp.MustCompile(`msg="(node started)"`)
-
-func (d *deployment) startNode(n *server) {
-	p, err := process.Run("dataplane", append([]string{natsSecret}, d.keys...),
-		"--node-id", n.name, "--listen", n.address, "--nats-url", "nats://"+strings.Join(d.nats, ",nats://"),
-		"--data-dir", n.dir, "--log-dir", n.dir+"-logs", "--drain-delay", "0s", "--debug-admitted-at")
-	d.must(err)
-	n.Process = p
-	_, err = p.Find(nodeStarted)
-	d.must(err)
-}
+func (d *deployment) startNode(n *server) { d.must(n.Start()) }
 
 func healthy(all []*server) []*server {
 	return slices.DeleteFunc(slices.Clone(all), func(s *server) bool { return !s.healthy() })
@@ -162,7 +115,7 @@ func (d *deployment) leader() (leader *server) {
 	d.t.Helper()
 	d.eventually("a leader", func() error {
 		for _, leader = range healthy(d.controllers) {
-			page, _ := d.http.Try("GET", "http://"+leader.address+"/metrics", "")
+			page, _ := d.http.Try("GET", "http://"+leader.Addr+"/metrics", "")
 			if strings.Contains(page.Body, "\napi_proxy_control_leader 1\n") && strings.Contains(page.Body, "\napi_proxy_control_store_writable 1\n") {
 				return nil
 			}
@@ -179,7 +132,7 @@ func (d *deployment) converge() {
 		var doc status.Document
 		for _, c := range d.controllers[:d.size] {
 			if doc, err = d.status(c); err != nil {
-				return fmt.Errorf("%s: %w", c.name, err)
+				return fmt.Errorf("%s: %w", c.Name, err)
 			}
 		}
 		if d.size > 1 && (len(doc.Stores) != d.size || slices.ContainsFunc(doc.Stores, func(s status.Store) bool { return s.State != status.StoreAgrees })) {
@@ -187,9 +140,9 @@ func (d *deployment) converge() {
 		}
 		for _, n := range healthy(d.nodes) {
 			if !slices.ContainsFunc(doc.Nodes, func(x status.Node) bool {
-				return x.ID == n.name && x.State == status.Live && x.Mode == status.Leased && x.Revision == doc.Config.Revision
+				return x.ID == n.Name && x.State == status.Live && x.Mode == status.Leased && x.Revision == doc.Config.Revision
 			}) {
-				return fmt.Errorf("%s at revision %d: %+v", n.name, doc.Config.Revision, doc.Nodes)
+				return fmt.Errorf("%s at revision %d: %+v", n.Name, doc.Config.Revision, doc.Nodes)
 			}
 		}
 		return nil

@@ -46,24 +46,24 @@ func (r *run) stop(s *server) { r.must(s.Stop()) }
 // destroy kills a server and empties its data directory, which may be a mount point.
 func (r *run) destroy(s *server) {
 	s.Kill()
-	entries, err := os.ReadDir(s.dir)
+	entries, err := os.ReadDir(s.Dir)
 	r.must(err)
 	for _, e := range entries {
-		r.must(os.RemoveAll(filepath.Join(s.dir, e.Name())))
+		r.must(os.RemoveAll(filepath.Join(s.Dir, e.Name())))
 	}
 }
 
 func (r *run) anyNode() *server {
 	all := healthy(r.nodes)
 	n := all[r.random.IntN(len(all))]
-	r.note("  %s", n.name)
+	r.note("  %s", n.Name)
 	return n
 }
 
 // stillServed checks that the healthy nodes serve paid traffic while a fault lasts.
 func (r *run) stillServed() {
 	for _, n := range healthy(r.nodes) {
-		r.eventually(n.name+" serves during the fault", func() error { return r.serves(n, metered) })
+		r.eventually(n.Name+" serves during the fault", func() error { return r.serves(n, metered) })
 	}
 }
 
@@ -87,7 +87,7 @@ func (r *run) withoutLeader(end func(*server), act func()) {
 
 func (r *run) replaceNode(act func()) {
 	old := r.anyNode()
-	r.startNode(r.nodes[slices.IndexFunc(r.nodes, func(n *server) bool { return !n.running() })])
+	r.startNode(r.nodes[slices.IndexFunc(r.nodes, func(n *server) bool { return !n.Running() })])
 	act()
 	r.stop(old)
 }
@@ -112,11 +112,11 @@ func (r *run) resize(size int) {
 func (r *run) restoreBackup(act func()) {
 	c, backup := r.controllers[0], r.t.TempDir()
 	r.stop(c)
-	r.must(os.CopyFS(backup, os.DirFS(c.dir)))
+	r.must(os.CopyFS(backup, os.DirFS(c.Dir)))
 	r.startControllers()
 	r.stillServed()
 	r.destroy(c)
-	r.must(os.CopyFS(c.dir, os.DirFS(backup)))
+	r.must(os.CopyFS(c.Dir, os.DirFS(backup)))
 	r.startControllers()
 	act()
 }
@@ -156,7 +156,7 @@ func (r *run) freeze(act func(), all ...*server) {
 func (r *run) loseStore(act func()) {
 	c := r.controllers[0]
 	c.Kill()
-	r.must(os.RemoveAll(filepath.Join(c.dir, "nats")))
+	r.must(os.RemoveAll(filepath.Join(c.Dir, "nats")))
 	r.startControllers()
 	act()
 }
@@ -167,7 +167,7 @@ func (r *run) loseMajority(act func()) {
 	r.destroy(r.controllers[1])
 	r.destroy(r.controllers[2])
 	left.Kill()
-	r.must(os.RemoveAll(filepath.Join(left.dir, "nats-cluster")))
+	r.must(os.RemoveAll(filepath.Join(left.Dir, "nats-cluster")))
 	r.size = 1
 	r.startControllers()
 	act()
@@ -175,7 +175,7 @@ func (r *run) loseMajority(act func()) {
 
 func (r *run) fillDisk(act func()) {
 	c := r.leader()
-	ballast := filepath.Join(c.dir, "ballast")
+	ballast := filepath.Join(c.Dir, "ballast")
 	if err := os.WriteFile(ballast, make([]byte, diskSize), 0o600); !errors.Is(err, syscall.ENOSPC) {
 		r.t.Fatalf("the disk is not full: %v", err)
 	}

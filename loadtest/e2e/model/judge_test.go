@@ -21,10 +21,10 @@ func (r *run) judge() {
 	r.oracle.inForce(r.rate)
 	for _, n := range healthy(r.nodes) {
 		for _, p := range []string{keyed, metered, rated} {
-			r.expect(n.name+" serves "+p, func(status.Document) error { return r.serves(n, p) })
+			r.expect(n.Name+" serves "+p, func(status.Document) error { return r.serves(n, p) })
 		}
-		r.expect(n.name+" tells the guests apart", func(status.Document) error { return r.servesGuests(n) })
-		r.oracle.heard(n.name, r.state)
+		r.expect(n.Name+" tells the guests apart", func(status.Document) error { return r.servesGuests(n) })
+		r.oracle.heard(n.Name, r.state)
 	}
 	r.expect("the whole budget is served", func(doc status.Document) error {
 		for _, name := range []string{capped, job} {

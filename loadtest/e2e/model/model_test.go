@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"apiproxy.internal/loadtest/e2e"
+	"apiproxy.internal/loadtest/internal/rig"
 )
 
 // quickSeeds is how many consecutive seeds share one shuffled list of all events and actions.
@@ -119,16 +120,16 @@ func (r *run) play(steps []step) {
 	}()
 	if slices.ContainsFunc(steps, func(s step) bool { return s.name == fullDisk }) {
 		for _, c := range r.controllers {
-			mountDisk(r.t, c.dir)
+			mountDisk(r.t, c.Dir)
 		}
 	}
-	var callers sync.WaitGroup
-	r.t.Cleanup(callers.Wait) // after the processes are killed: a caller may wait for a frozen one
 	r.start(max(steps[0].controllers, 1), 3)
 	for _, n := range r.nodes {
-		callers.Go(func() { r.call(n) })
+		traffic := r.call(n)
+		r.t.Cleanup(func() { traffic.Stop() })
 	}
-	r.disableKey() // so that every event has a command to lose
+	r.t.Cleanup(r.cluster.Close) // It runs first, because a request may wait for a frozen node.
+	r.disableKey()               // so that every event has a command to lose
 	r.disableGuest()
 	r.judge()
 	for _, s := range steps {
@@ -152,22 +153,22 @@ func (r *run) request(n *server, provider string) (e2e.Answer, error) {
 }
 
 func (r *run) requestAs(caller string, n *server, provider string) (e2e.Answer, error) {
-	return r.http.Try("GET", fmt.Sprintf("http://%s/%s/test?node=%s&caller=%s&proxy_token=%s&began=%d", n.address, provider, n.name, caller, tokenOf(caller), time.Now().UnixNano()), "")
+	return r.http.Try("GET", fmt.Sprintf("http://%s/%s/test?node=%s&caller=%s&proxy_token=%s&began=%d", n.Addr, provider, n.Name, caller, tokenOf(caller), time.Now().UnixNano()), "")
 }
 
 // call sends load to a node's address until the test ends, whether or not the node runs.
-func (r *run) call(n *server) {
-	tick := time.NewTicker(100 * time.Millisecond)
-	defer tick.Stop()
-	for ; r.t.Context().Err() == nil; <-tick.C {
+func (r *run) call(n *server) *rig.Traffic {
+	const interval = 100 * time.Millisecond
+	return rig.Load{Schedule: rig.Every(interval, 1), MaxOpen: 1, MaxDelay: interval, Send: func(rig.Request) rig.Response {
 		r.load.RLock()
+		defer r.load.RUnlock()
 		for _, p := range providers {
-			_, _ = r.request(n, p) // the oracle judges what arrives
+			_, _ = r.request(n, p)
 		}
 		for _, guest := range guests {
 			_, _ = r.requestAs(guest, n, keyed)
 		}
 		_, _ = r.requestAs(job, n, keyed)
-		r.load.RUnlock()
-	}
+		return rig.Response{} // The oracle judges what arrives.
+	}}.Start(r.t.Context())
 }

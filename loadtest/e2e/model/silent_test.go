@@ -39,7 +39,7 @@ providers:
 	served := func(when string) {
 		for i := range 6 {
 			d.eventually("a response "+when, func() error {
-				if r := d.http.Get(fmt.Sprintf("http://%s/zerion/test?at=%d", d.nodes[1+i%2].address, time.Now().UnixNano())); r.Status != 200 {
+				if r := d.http.Get(fmt.Sprintf("http://%s/zerion/test?at=%d", d.nodes[1+i%2].Addr, time.Now().UnixNano())); r.Status != 200 {
 					return fmt.Errorf("%d %s", r.Status, r.Body)
 				}
 				return nil
@@ -70,11 +70,11 @@ providers:
 	if w[1].Node != "node-1" || w[1].Limit != "window/zerion/default/second" || w[1].Ratio > 0.34 {
 		t.Errorf("its standby share: %+v", w[1])
 	}
-	page, err := d.http.Try("GET", "http://"+leader.address+"/status", "", "Accept", "text/html")
+	page, err := d.http.Try("GET", "http://"+leader.Addr+"/status", "", "Accept", "text/html")
 	if err != nil || !strings.Contains(page.Body, "apiproxy nodes forget node-1") {
 		t.Errorf("the page does not name the command; %v", err)
 	}
-	series := e2e.Series(t, d.http.Get("http://"+leader.address+"/metrics").Body)
+	series := e2e.Series(t, d.http.Get("http://"+leader.Addr+"/metrics").Body)
 	if got := series[`api_proxy_control_withheld_ratio{node="node-1"}`]; got != w[1].Ratio {
 		t.Errorf("the metric is %v, want %v", got, w[1].Ratio)
 	}
