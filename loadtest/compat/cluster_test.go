@@ -7,20 +7,17 @@ import (
 	"fmt"
 	"net/http"
 	"net/http/httptest"
-	"os"
-	"path/filepath"
 	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
 
 	"apiproxy.internal/loadtest/e2e"
-	"apiproxy.internal/loadtest/process"
-	"apiproxy.internal/shared/porttest"
+	"apiproxy.internal/loadtest/internal/rig"
 )
 
-var environment = []string{"APIPROXY_NATS_SECRET=secret-of-the-compat-tests", "APIPROXY_ADMIN_TOKEN=" + token,
-	"KEY=key-in-use", "LEAKED=key-leaked", "PAUSED=key-paused", "JOB=" + jobToken, "BARRED=" + barredToken}
+// environment has the secrets that the documents name.
+var environment = []string{"KEY=key-in-use", "LEAKED=key-leaked", "PAUSED=key-paused", "JOB=" + jobToken, "BARRED=" + barredToken}
 
 const (
 	token       = "token-of-the-compat-tests"
@@ -37,12 +34,11 @@ type cluster struct {
 	sent               atomic.Int64 // requests to /paid at the upstream
 }
 
-// server keeps its address and data when its program is replaced.
+// server is a controller or a node whose program is replaced.
 type server struct {
-	program, url, dir string
-	args              []string
-	process           *process.Process
-	inRotation        sync.RWMutex // the load holds it for each request
+	*rig.Server
+	program    string
+	inRotation sync.RWMutex // the load holds it for each request
 }
 
 // startCluster starts a build with a document, in which UPSTREAM stands for the upstream.
@@ -50,29 +46,21 @@ func startCluster(t *testing.T, b *build, controllers, nodes int, document strin
 	c := &cluster{Client: e2e.NewClient(t), t: t}
 	upstream := httptest.NewServer(http.HandlerFunc(c.upstream))
 	t.Cleanup(upstream.Close)
-	file := filepath.Join(t.TempDir(), "config.yaml")
-	must(t, os.WriteFile(file, []byte(strings.ReplaceAll(document, "UPSTREAM", upstream.URL)), 0o600))
-
-	nats, peers := porttest.Addrs(t, controllers), porttest.Addrs(t, controllers)
-	for i := range controllers {
-		args := []string{"--config", file, "--nats-listen", nats[i]}
-		if controllers > 1 {
-			args = append(args, "--cluster-listen", peers[i], "--cluster-peers", strings.Join(peers, ","))
-		}
-		c.controllers = append(c.controllers, c.add(b, "controlplane", args...))
+	servers := rig.StartForTest(t, rig.Options{
+		Bin: b.bin, Seed: []byte(strings.ReplaceAll(document, "UPSTREAM", upstream.URL)),
+		Token: token, Secret: "secret-of-the-compat-tests", ControllerEnv: environment, NodeEnv: environment,
+	}, controllers, 0)
+	for _, s := range servers.Controllers {
+		c.controllers = append(c.controllers, &server{Server: s, program: "controlplane"})
+		c.awaitStatus(s.URL()+"/ready", http.StatusOK)
 	}
-	for _, s := range c.controllers {
-		c.awaitStatus(s.url+"/ready", http.StatusOK)
-	}
-	source := "--config=" + file
-	if controllers > 0 {
-		source = "--nats-url=nats://" + strings.Join(nats, ",nats://")
-	}
-	for i := range nodes {
-		c.nodes = append(c.nodes, c.add(b, "dataplane", source, "--node-id", fmt.Sprint("node-", i+1), "--drain-delay", "0s"))
+	for range nodes {
+		s, err := servers.AddNode()
+		must(t, err)
+		c.nodes = append(c.nodes, &server{Server: s, program: "dataplane"})
 	}
 	for _, s := range c.nodes {
-		c.awaitStatus(s.url+"/ready", http.StatusOK)
+		c.awaitStatus(s.URL()+"/ready", http.StatusOK)
 	}
 	return c
 }
@@ -89,25 +77,6 @@ func (c *cluster) upstream(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-func (c *cluster) add(b *build, program string, args ...string) *server {
-	addr, dir := porttest.Addr(c.t), c.t.TempDir()
-	s := &server{program: program, url: "http://" + addr, dir: dir, args: append(args, "--listen", addr, "--data-dir", dir, "--log-dir", dir)}
-	c.start(s, b)
-	return s
-}
-
-func (c *cluster) start(s *server, b *build) {
-	p, err := process.RunFile(b.program(s.program), environment, s.args...)
-	must(c.t, err)
-	s.process = p
-	c.t.Cleanup(func() {
-		p.Kill()
-		if out := p.Output(); c.t.Failed() {
-			c.t.Logf("%s of %s at %s:\n%s", s.program, b.name, s.url, out[max(0, len(out)-2000):])
-		}
-	})
-}
-
 // replace restarts servers with a build, one after the other. As behind a balancer, a node
 // gets no requests from its stop until it is ready.
 func (c *cluster) replace(b *build, servers ...*server) {
@@ -120,10 +89,11 @@ func (c *cluster) restart(s *server, b *build, whileStopped func()) {
 	s.inRotation.Lock()
 	defer s.inRotation.Unlock()
 	c.Transport.CloseIdleConnections()
-	must(c.t, s.process.Stop())
+	must(c.t, s.Stop())
 	whileStopped()
-	c.start(s, b)
-	c.awaitStatus(s.url+"/ready", http.StatusOK)
+	s.Program = b.program(s.program)
+	must(c.t, s.Launch())
+	c.awaitStatus(s.URL()+"/ready", http.StatusOK)
 }
 
 func (c *cluster) awaitStatus(url string, status int) {
@@ -140,7 +110,7 @@ func (c *cluster) call(method, path, body string) (response e2e.Answer) {
 	c.t.Helper()
 	c.Eventually("a leader", func() bool {
 		var err error
-		response, err = c.Try(method, c.controllers[0].url+"/api/v1"+path, body, "Authorization", "Bearer "+token)
+		response, err = c.Try(method, c.controllers[0].URL()+"/api/v1"+path, body, "Authorization", "Bearer "+token)
 		must(c.t, err)
 		return response.Status != http.StatusServiceUnavailable
 	})

@@ -64,22 +64,22 @@ func TestRoutesFieldsAndMetrics(t *testing.T) {
 
 func (c *cluster) interfaces() names {
 	all, controller, node := names{}, c.controllers[0], c.nodes[0]
-	c.awaitStatus(node.url+"/paid/", http.StatusOK)
-	c.awaitStatus(node.url+"/paid/?proxy_token="+jobToken, http.StatusOK)
+	c.awaitStatus(node.URL()+"/paid/", http.StatusOK)
+	c.awaitStatus(node.URL()+"/paid/?proxy_token="+jobToken, http.StatusOK)
 	c.api("PUT", "/limits/global?wait=30s", `{"rate":9000}`)
 	spec := decode[struct {
 		Paths      map[string]any
 		Components struct{ Schemas map[string]any }
-	}](c.t, c.Get(controller.url+"/openapi.json").Body)
+	}](c.t, c.Get(controller.URL()+"/openapi.json").Body)
 	if len(spec.Paths) == 0 {
 		c.t.Fatal("/openapi.json has no routes")
 	}
 	all.addSpec("", spec.Paths, spec.Components.Schemas)
 	for _, route := range []string{"/health", "/ready", "/status", "/circuit-breaker-stats", "/no-such-provider"} {
-		all.addFields("node "+route, decode[any](c.t, c.Get(node.url+route).Body))
+		all.addFields("node "+route, decode[any](c.t, c.Get(node.URL()+route).Body))
 	}
 	for _, s := range []*server{controller, node} {
-		for series := range e2e.Series(c.t, c.Get(s.url+"/metrics").Body) {
+		for series := range e2e.Series(c.t, c.Get(s.URL()+"/metrics").Body) {
 			metric, labels, _ := strings.Cut(series, "{")
 			all[s.program+" "+metric] = true
 			for _, m := range label.FindAllStringSubmatch(labels, -1) {

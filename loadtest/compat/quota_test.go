@@ -62,7 +62,7 @@ callers:
 	eachDirection(t, func(t *testing.T, from, to *build) {
 		c := startCluster(t, from, 0, 1, document)
 		n := c.nodes[0]
-		urls := []string{n.url + "/sliding/", n.url + "/budgeted/?proxy_token=" + jobToken}
+		urls := []string{n.URL() + "/sliding/", n.URL() + "/budgeted/?proxy_token=" + jobToken}
 		for _, url := range urls {
 			c.spend(url, 3)
 		}
@@ -91,18 +91,18 @@ providers:
 	eachDirection(t, func(t *testing.T, from, to *build) {
 		c := startCluster(t, from, 1, 1, document)
 		controller, n := c.controllers[0], c.nodes[0]
-		url := n.url + "/paid/paid"
+		url := n.URL() + "/paid/paid"
 		month := func() status.Window {
 			return decode[struct{ Accounts []status.Account }](t, c.api("GET", "/accounts", "")).Accounts[0].Windows[0]
 		}
 		c.Eventually("the share is stored", func() bool { return month().Standby == share })
 		responses := func() float64 {
-			return e2e.Series(t, c.Get(controller.url+"/metrics").Body)["api_proxy_control_answers_total"]
+			return e2e.Series(t, c.Get(controller.URL()+"/metrics").Body)["api_proxy_control_answers_total"]
 		}
 		enough := responses() + 5
 		c.Eventually("the leader has told the node", func() bool { return responses() >= enough })
 
-		controller.process.Kill()
+		controller.Kill()
 		c.spend(url, share/2)
 		c.replace(to, n)
 		c.spend(url, share/2)
@@ -124,8 +124,8 @@ providers:
 func (c *cluster) checkFileVersions(from, to *build, s *server, names ...string) {
 	c.t.Helper()
 	var first, second map[string]string
-	c.restart(s, from, func() { first = fileVersions(c.t, s.dir) })
-	c.restart(s, to, func() { second = fileVersions(c.t, s.dir) })
+	c.restart(s, from, func() { first = fileVersions(c.t, s.Dir) })
+	c.restart(s, to, func() { second = fileVersions(c.t, s.Dir) })
 	for _, name := range names {
 		if first[name] == "" || second[name] == "" {
 			c.t.Errorf("%s has no version: %v and %v", name, first, second)

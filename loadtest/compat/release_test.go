@@ -13,6 +13,7 @@ import (
 	"sync"
 	"testing"
 
+	"apiproxy.internal/loadtest/internal/rig"
 	"apiproxy.internal/shared/config"
 )
 
@@ -91,8 +92,7 @@ func (b *build) compile(dir string) error {
 	} else if _, err := os.Stat(filepath.Join(b.source, "shared/config/plans.yaml")); err == nil {
 		b.schema = config.SchemaPlans
 	}
-	_, err := run(b.source, "go", "build", "-ldflags=-s", "-o", b.bin, "./controlplane/cmd/...", "./dataplane/cmd/...", "./loadtest/cmd/allinone")
-	return err
+	return rig.Compile(b.source, b.bin, "./controlplane/cmd/...", "./dataplane/cmd/...", "./loadtest/cmd/allinone")
 }
 
 func run(dir, program string, args ...string) (string, error) {

@@ -11,7 +11,7 @@ import (
 	"testing"
 
 	"apiproxy.internal/loadtest/e2e"
-	"apiproxy.internal/loadtest/process"
+	"apiproxy.internal/loadtest/internal/rig"
 	"apiproxy.internal/shared/config"
 	"apiproxy.internal/shared/porttest"
 	"apiproxy.internal/shared/status"
@@ -38,19 +38,19 @@ providers:
 	n := c.nodes[0]
 	for i, next := range []*build{current, old, current} {
 		used, closed := fmt.Sprint("used-", i), fmt.Sprint("closed-", i)
-		c.awaitStatus(n.url+"/"+used+"/", http.StatusOK)
+		c.awaitStatus(n.URL()+"/"+used+"/", http.StatusOK)
 		c.Eventually("the month is used up", func() bool {
-			return strings.Contains(c.Get(n.url+"/"+used+"/").Header.Get("RateLimit"), ";r=0;")
+			return strings.Contains(c.Get(n.URL()+"/"+used+"/").Header.Get("RateLimit"), ";r=0;")
 		})
-		c.awaitStatus(n.url+"/"+used+"/", http.StatusTooManyRequests)
+		c.awaitStatus(n.URL()+"/"+used+"/", http.StatusTooManyRequests)
 		c.Eventually("the closure is stored", func() bool {
-			c.Get(n.url + "/" + closed + "/spent")
-			text, _ := os.ReadFile(filepath.Join(n.dir, "closures.json"))
+			c.Get(n.URL() + "/" + closed + "/spent")
+			text, _ := os.ReadFile(filepath.Join(n.Dir, "closures.json"))
 			return strings.Contains(string(text), closed)
 		})
 		c.replace(next, n)
 		for j := range i + 1 {
-			if r := c.Get(fmt.Sprint(n.url, "/used-", j, "/")); r.Status != http.StatusTooManyRequests {
+			if r := c.Get(fmt.Sprint(n.URL(), "/used-", j, "/")); r.Status != http.StatusTooManyRequests {
 				t.Errorf("used-%d at %s: %d %s", j, next.name, r.Status, r.Body)
 			}
 			c.expectClosed(n, fmt.Sprint("closed-", j))
@@ -62,12 +62,12 @@ providers:
 // a trial, so only the second one must be refused.
 func (c *cluster) expectClosed(n *server, provider string) {
 	c.t.Helper()
-	doc := decode[status.Document](c.t, c.Get(n.url+"/status?format=json").Body)
+	doc := decode[status.Document](c.t, c.Get(n.URL()+"/status?format=json").Body)
 	if state := doc.Providers[provider].Accounts[0].State; state != "spent" {
 		c.t.Errorf("the closure of %s is lost: its account is %s", provider, state)
 	}
-	c.Get(n.url + "/" + provider + "/spent")
-	if r := c.Get(n.url + "/" + provider + "/"); r.Status != http.StatusTooManyRequests {
+	c.Get(n.URL() + "/" + provider + "/spent")
+	if r := c.Get(n.URL() + "/" + provider + "/"); r.Status != http.StatusTooManyRequests {
 		c.t.Errorf("%s: %d %s", provider, r.Status, r.Body)
 	}
 }
@@ -92,9 +92,9 @@ func TestContexts(t *testing.T) {
 func TestAllInOneOpensData(t *testing.T) {
 	t.Chdir(t.TempDir())
 	addr := porttest.Addr(t)
-	c := &cluster{Client: e2e.NewClient(t), t: t, controllers: []*server{{url: "http://" + addr}}}
-	start := func(b *build, args ...string) *process.Process {
-		p, err := process.RunFile(b.program("allinone"), environment,
+	c := &cluster{Client: e2e.NewClient(t), t: t, controllers: []*server{{Server: &rig.Server{Addr: addr}}}}
+	start := func(b *build, args ...string) *rig.Process {
+		p, err := rig.Run(b.program("allinone"), []string{"APIPROXY_ADMIN_TOKEN=" + token},
 			append(args, "--nodes=1", "--listen=127.0.0.1:0", "--provider-listen=127.0.0.1:0", "--control-listen="+addr)...)
 		must(t, err)
 		t.Cleanup(p.Kill)

@@ -3,16 +3,15 @@
 package compat
 
 import (
-	"context"
 	"fmt"
 	"net/http"
 	"os"
 	"strings"
-	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
 
+	"apiproxy.internal/loadtest/internal/rig"
 	"apiproxy.internal/shared/config"
 	"apiproxy.internal/shared/status"
 )
@@ -74,9 +73,9 @@ func TestUpgradeAndRollback(t *testing.T) {
 // upgrade is a cluster and what it has acknowledged.
 type upgrade struct {
 	*cluster
-	old              *build
-	rates            map[int]int // the provider's limit by revision
-	requests, failed atomic.Int64
+	old      *build
+	rates    map[int]int // the provider's limit by revision
+	requests atomic.Int64
 }
 
 func (u *upgrade) run() {
@@ -90,7 +89,7 @@ func (u *upgrade) run() {
 	u.refusesNewFeature()
 	u.setLimit(900) // unchanged: a retry at a new leader confirms the nodes too
 	u.setLimit(800)
-	u.restart(u.nodes[2], u.old, func() { must(u.t, os.RemoveAll(u.nodes[2].dir)) })
+	u.restart(u.nodes[2], u.old, func() { must(u.t, os.RemoveAll(u.nodes[2].Dir)) })
 	u.replace(current, u.nodes[0])
 	u.setLimit(1200)
 	u.check("mixed nodes")
@@ -104,8 +103,6 @@ func (u *upgrade) run() {
 	u.replace(u.old, u.controllers...)
 	u.check("rolled back")
 	u.setLimit(700)
-	stop()
-	u.t.Logf("%d requests, %d failed", u.requests.Load(), u.failed.Load())
 }
 
 // fill stores one of everything that an operator can store.
@@ -123,28 +120,32 @@ func (u *upgrade) fill() {
 		u.api("PUT", "/budgets/job/paid/windows/month/used?wait=30s", fmt.Sprintf(`{"used":%d}`, usedByJob))
 	}
 	for _, n := range u.nodes {
-		u.awaitStatus(n.url+"/paid/paid", http.StatusOK)
+		u.awaitStatus(n.URL()+"/paid/paid", http.StatusOK)
 	}
 }
 
-// load sends 20 requests a second to each node in rotation.
+// load sends 20 requests a second to each node in rotation. Each must be served, which stop checks.
 func (u *upgrade) load() (stop func()) {
-	ctx, cancel := context.WithCancel(u.t.Context())
-	var senders sync.WaitGroup
+	const interval = 50 * time.Millisecond
+	var all []*rig.Traffic
 	for _, n := range u.nodes {
-		senders.Go(func() {
-			for tick := time.Tick(50 * time.Millisecond); ctx.Err() == nil; <-tick {
-				n.inRotation.RLock()
-				response, err := u.Try("GET", n.url+"/paid/paid", "")
-				n.inRotation.RUnlock()
-				u.requests.Add(1)
-				if (err != nil || response.Status != http.StatusOK) && u.failed.Add(1) <= 5 {
-					u.t.Errorf("%s: %d %s %v", n.url, response.Status, response.Body, err)
-				}
-			}
-		})
+		all = append(all, rig.Load{Schedule: rig.Every(interval, 1), MaxOpen: 1, MaxDelay: interval, Send: func(rig.Request) rig.Response {
+			n.inRotation.RLock()
+			defer n.inRotation.RUnlock()
+			defer u.requests.Add(1)
+			response, err := u.Try("GET", n.URL()+"/paid/paid", "")
+			return rig.Response{Status: response.Status, Body: response.Body, Err: err}
+		}}.Start(u.t.Context()))
 	}
-	return func() { cancel(); senders.Wait() }
+	return func() {
+		for i, traffic := range all {
+			results := traffic.Stop()
+			u.t.Logf("%s: %v", u.nodes[i].Name, results)
+			if failed := results.Without(http.StatusOK); len(failed) > 0 {
+				u.t.Errorf("%d requests to %s failed:\n%s", len(failed), u.nodes[i].Name, failed.First())
+			}
+		}
+	}
 }
 
 func (u *upgrade) awaitNodes() {
@@ -203,7 +204,7 @@ func (u *upgrade) check(stage string) {
 		}
 	}
 	for _, n := range u.nodes {
-		u.awaitStatus(n.url+"/held/", http.StatusServiceUnavailable)
+		u.awaitStatus(n.URL()+"/held/", http.StatusServiceUnavailable)
 	}
 	if !u.old.first() {
 		u.checkAccounts()
@@ -215,7 +216,7 @@ func (u *upgrade) check(stage string) {
 
 func (u *upgrade) checkCallers() {
 	for _, n := range u.nodes {
-		url := n.url + "/paid/?proxy_token=" + barredToken
+		url := n.URL() + "/paid/?proxy_token=" + barredToken
 		u.awaitStatus(url, http.StatusUnauthorized)
 		if r := u.Get(url); !strings.Contains(r.Body, "an operator") {
 			u.t.Errorf("the caller is not refused as disabled: %d %s", r.Status, r.Body)
@@ -247,7 +248,7 @@ func (u *upgrade) checkAccounts() {
 func TestOldNodeJoinsNewCluster(t *testing.T) {
 	eachRelease(t, func(t *testing.T, old *build) {
 		c := startCluster(t, current, 1, 1, "providers: {zerion: {preset: zerion, upstream: UPSTREAM, auth: {username_env: KEY}}}")
-		c.restart(c.nodes[0], old, func() { must(t, os.RemoveAll(c.nodes[0].dir)) })
-		c.awaitStatus(c.nodes[0].url+"/zerion/x", http.StatusOK)
+		c.restart(c.nodes[0], old, func() { must(t, os.RemoveAll(c.nodes[0].Dir)) })
+		c.awaitStatus(c.nodes[0].URL()+"/zerion/x", http.StatusOK)
 	})
 }
