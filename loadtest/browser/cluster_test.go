@@ -5,8 +5,8 @@ import (
 	"os"
 	"strings"
 	"testing"
-	"time"
 
+	"apiproxy.internal/loadtest/internal/rig"
 	"apiproxy.internal/loadtest/process"
 	"apiproxy.internal/shared/config"
 )
@@ -53,10 +53,11 @@ func TestRealCluster(t *testing.T) {
 	// On a loaded machine two seconds may be short: then the form says so, and once
 	// more is no change.
 	result := ""
-	for deadline := time.Now().Add(Patience); time.Now().Before(deadline) && result != "Applied on 3 of 3 nodes, revision 2."; {
+	rig.Poll(t.Context(), Patience, 0, func() bool {
 		result, err = p.ChangeLimit("zerion", "250", "400", by)
 		must(t, err)
-	}
+		return result == "Applied on 3 of 3 nodes, revision 2."
+	})
 	if result != "Applied on 3 of 3 nodes, revision 2." {
 		t.Errorf("the form says %q", result)
 	}

@@ -3,13 +3,12 @@ package browser
 import (
 	"os"
 	"path/filepath"
-	"regexp"
 	"testing"
 
 	"github.com/chromedp/cdproto/fetch"
 	"github.com/chromedp/chromedp"
 
-	"apiproxy.internal/loadtest/process"
+	"apiproxy.internal/loadtest/internal/rig"
 )
 
 // Where people have tokens of their own, the browser asks for name and token once. The
@@ -20,11 +19,11 @@ func TestLogin(t *testing.T) {
 	dir := t.TempDir()
 	tokens := filepath.Join(dir, "tokens")
 	must(t, os.WriteFile(tokens, []byte("anna admin anna-0123456789abcdef\n"), 0o600))
-	c, err := process.Run("controlplane", nil, "--tokens-file", tokens, "--listen", "127.0.0.1:0", "--nats-listen", "127.0.0.1:0", "--data-dir", dir, "--log-dir", dir)
-	must(t, err)
+	c := rig.NewForTest(t, rig.Options{}, 1, 0).Controllers[0]
+	c.Flags = []string{"--tokens-file", tokens}
+	must(t, c.Start())
 	t.Cleanup(func() { must(t, c.Stop()) })
-	address, err := c.Find(regexp.MustCompile(`msg="controller started".* address=(\S+)`))
-	must(t, err)
+	address := c.Addr
 
 	p, err := b.Open("about:blank", Screen{})
 	must(t, err)

@@ -14,6 +14,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"apiproxy.internal/loadtest/internal/rig"
 )
 
 // The stages build on one another: one stack, changed like an operator would
@@ -167,8 +169,8 @@ func (s *stack) stopControl() {
 	s.compose("restart", "control-plane")
 	s.eventually("the control plane is back", func() bool { code, _ := get("http://" + s.control + "/health"); return code == 200 })
 	l.end(0)
-	if l.limited.Load() > 0 {
-		s.t.Errorf("%d requests got 429 at half the limits", l.limited.Load())
+	if l.limited > 0 {
+		s.t.Errorf("%d requests got 429 at half the limits", l.limited)
 	}
 }
 
@@ -178,12 +180,10 @@ func (s *stack) rollout() {
 	l := startLoad(s.t, s.proxy)
 	s.env = append(s.env, "BUILD=no")
 	s.t.Log(s.run("make", "rollout"))
-	for enough := time.Now().Add(time.Minute); l.sent.Load() < 6000 && time.Now().Before(enough); {
-		<-time.After(100 * time.Millisecond)
-	}
+	rig.Poll(s.t.Context(), time.Minute, 100*time.Millisecond, func() bool { return l.Completed() >= 6000 })
 	l.end(6000)
-	if arrived := s.arrivals("alchemy") - before; arrived != l.posts.Load()-l.limitedPosts.Load() {
-		s.t.Errorf("%d POSTs were sent, %d of them answered 429, %d arrived at the provider", l.posts.Load(), l.limitedPosts.Load(), arrived)
+	if arrived := s.arrivals("alchemy") - before; arrived != l.posts-l.limitedPosts {
+		s.t.Errorf("%d POSTs were sent, %d of them answered 429, %d arrived at the provider", l.posts, l.limitedPosts, arrived)
 	}
 	for _, node := range s.nodes() {
 		for _, gone := range old {
@@ -215,7 +215,7 @@ func (s *stack) limitsHold() {
 	if float64(arrived) > allowed || float64(arrived) < 0.7*limit*seconds {
 		s.t.Errorf("%d arrived, want at most %.0f and not much less", arrived, allowed)
 	}
-	if l.limited.Load() == 0 {
+	if l.limited == 0 {
 		s.t.Error("nothing was refused; the limit was not tried")
 	}
 }

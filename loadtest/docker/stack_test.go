@@ -4,6 +4,7 @@ package docker
 
 import (
 	"bytes"
+	"context"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -16,6 +17,7 @@ import (
 	"testing"
 	"time"
 
+	"apiproxy.internal/loadtest/internal/rig"
 	"apiproxy.internal/shared/porttest"
 )
 
@@ -132,13 +134,9 @@ func get(url string, header ...string) (int, string) {
 
 func (s *stack) eventually(what string, ok func() bool) {
 	s.t.Helper()
-	for deadline := time.Now().Add(90 * time.Second); time.Now().Before(deadline); {
-		if ok() {
-			return
-		}
-		<-time.After(100 * time.Millisecond)
+	if !rig.Poll(context.Background(), 90*time.Second, 100*time.Millisecond, ok) {
+		s.t.Fatalf("waited in vain: %s", what)
 	}
-	s.t.Fatalf("waited in vain: %s", what)
 }
 
 // answering waits until n different nodes answer through the balancer.

@@ -10,7 +10,6 @@ import (
 	"net/http"
 	"net/url"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"regexp"
 	"strings"
@@ -18,6 +17,7 @@ import (
 	"time"
 
 	"apiproxy.internal/loadtest/cluster"
+	"apiproxy.internal/loadtest/internal/rig"
 	"apiproxy.internal/shared/porttest"
 )
 
@@ -43,16 +43,11 @@ func TestQueriesHaveAnswers(t *testing.T) {
 		expr := comparison.ReplaceAllString(q.expr, "")
 		expr = strings.ReplaceAll(expr, `unless on (instance) api_proxy_coordination_mode{mode="standalone"}`, "")
 		var last string
-		for deadline := time.Now().Add(60 * time.Second); ; {
-			var ok bool
-			if ok, last = answered(t, base, expr); ok {
-				break
-			}
-			if time.Now().After(deadline) {
-				t.Errorf("%s: no data: %s: %s", q.from, expr, last)
-				break
-			}
-			<-time.After(250 * time.Millisecond)
+		if !rig.Poll(ctx, rig.Patience, 250*time.Millisecond, func() (ok bool) {
+			ok, last = answered(t, base, expr)
+			return ok
+		}) {
+			t.Errorf("%s: no data: %s: %s", q.from, expr, last)
 		}
 	}
 }
@@ -73,23 +68,19 @@ func answered(t *testing.T, base, expr string) (bool, string) {
 // provider fails, and somebody looks at the API.
 func traffic(ctx context.Context, c *cluster.Cluster) {
 	paths := []string{"/zerion/test", "/coingecko/test", "/alchemy/status/503", "/zerion/status/404", "/nobody"}
-	ticker := time.NewTicker(10 * time.Millisecond)
-	defer ticker.Stop()
-	for i := 0; ctx.Err() == nil; i++ {
-		url := c.URL(i%2) + paths[i%len(paths)]
-		if i%50 == 0 {
+	rig.Load{Schedule: rig.Rate(100), MaxOpen: 1, MaxDelay: 10 * time.Millisecond, Send: func(r rig.Request) rig.Response {
+		url := c.URL(r.Number%2) + paths[r.Number%len(paths)]
+		if r.Number%50 == 0 {
 			url = c.ControlURL() + "/api/v1/limits"
 		}
-		req, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
+		resp, err := http.Get(url)
 		if err != nil {
-			return
+			return rig.Response{Err: err}
 		}
-		if resp, err := http.DefaultClient.Do(req); err == nil {
-			_, _ = io.Copy(io.Discard, resp.Body)
-			resp.Body.Close()
-		}
-		<-ticker.C
-	}
+		defer resp.Body.Close()
+		_, err = io.Copy(io.Discard, resp.Body)
+		return rig.Response{Status: resp.StatusCode, Err: err}
+	}}.Run(ctx)
 }
 
 // startPrometheus scrapes nodes and controllers, given by their base URLs, with files of
@@ -110,31 +101,23 @@ scrape_configs:
 		t.Fatal(err)
 	}
 	addr := porttest.Addr(t)
-	log, err := os.Create(filepath.Join(dir, "log"))
+	p, err := rig.Run(program, nil, "--config.file="+file, "--storage.tsdb.path="+dir+"/data", "--web.listen-address="+addr)
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer log.Close()
-	cmd := exec.Command(program, "--config.file="+file, "--storage.tsdb.path="+dir+"/data", "--web.listen-address="+addr)
-	cmd.Stdout, cmd.Stderr = log, log
-	if err := cmd.Start(); err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { _ = cmd.Process.Kill(); _ = cmd.Wait() })
+	t.Cleanup(p.Kill)
 	base = "http://" + addr
-	for deadline := time.Now().Add(60 * time.Second); ; {
-		if resp, err := http.Get(base + "/-/ready"); err == nil {
-			resp.Body.Close()
-			if resp.StatusCode == http.StatusOK {
-				return base
-			}
+	if !rig.Poll(t.Context(), rig.Patience, 50*time.Millisecond, func() bool {
+		resp, err := http.Get(base + "/-/ready")
+		if err != nil {
+			return false
 		}
-		if time.Now().After(deadline) {
-			text, _ := os.ReadFile(filepath.Join(dir, "log"))
-			t.Fatalf("Prometheus does not start:\n%s", text)
-		}
-		<-time.After(50 * time.Millisecond)
+		resp.Body.Close()
+		return resp.StatusCode == http.StatusOK
+	}) {
+		t.Fatalf("Prometheus does not start:\n%s", p.Output())
 	}
+	return base
 }
 
 func hosts(bases []string) string {

@@ -16,6 +16,7 @@ import (
 	"apiproxy.internal/dataplane/node"
 	"apiproxy.internal/loadtest/cluster"
 	"apiproxy.internal/loadtest/fakeprovider"
+	"apiproxy.internal/loadtest/internal/rig"
 	"apiproxy.internal/shared/config"
 )
 
@@ -127,7 +128,8 @@ func impatient(t *testing.T) string {
 // wanted.
 func await(t *testing.T, base, otherwise string, fulfilled func(firing map[string]string) bool) {
 	t.Helper()
-	for deadline := time.Now().Add(time.Minute); ; {
+	var firing map[string]string
+	if !rig.Poll(t.Context(), rig.Patience, 200*time.Millisecond, func() bool {
 		var answer struct {
 			Data struct {
 				Alerts []struct {
@@ -139,18 +141,14 @@ func await(t *testing.T, base, otherwise string, fulfilled func(firing map[strin
 		if err := json.Unmarshal([]byte(get(t, base+"/api/v1/alerts")), &answer); err != nil {
 			t.Fatal(err)
 		}
-		firing := map[string]string{}
+		firing = map[string]string{}
 		for _, a := range answer.Data.Alerts {
 			if a.State == "firing" {
 				firing[a.Labels["alertname"]] = a.Labels["provider"] + "/" + a.Labels["account"]
 			}
 		}
-		if fulfilled(firing) {
-			return
-		}
-		if time.Now().After(deadline) {
-			t.Fatalf("%s; these do: %v", otherwise, firing)
-		}
-		<-time.After(200 * time.Millisecond)
+		return fulfilled(firing)
+	}) {
+		t.Fatalf("%s; these do: %v", otherwise, firing)
 	}
 }

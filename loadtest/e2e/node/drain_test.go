@@ -16,6 +16,7 @@ import (
 	"apiproxy.internal/dataplane/node"
 	"apiproxy.internal/loadtest/cluster"
 	"apiproxy.internal/loadtest/fakeprovider"
+	"apiproxy.internal/loadtest/internal/rig"
 	"apiproxy.internal/shared/porttest"
 )
 
@@ -100,9 +101,6 @@ type balancer struct {
 	sent        atomic.Int64
 	stopPolling context.CancelFunc
 	polling     sync.WaitGroup
-
-	mu     sync.Mutex
-	failed []string
 }
 
 type backend struct {
@@ -193,30 +191,18 @@ func (lb *balancer) await(i int, ready bool) {
 // waits for the last ones.
 func (lb *balancer) load(perSecond int) (stop func() (sent int64, failed []string)) {
 	lb.sent.Store(0)
-	lb.failed = nil
-	done := make(chan struct{})
-	var all sync.WaitGroup
-	all.Go(func() {
-		begin := time.Now()
-		for i := 0; ; i++ {
-			select {
-			case <-time.After(time.Until(begin.Add(time.Duration(i) * time.Second / time.Duration(perSecond)))):
-				all.Go(func() { lb.one(i) })
-			case <-done:
-				return
-			}
+	traffic := rig.Load{Schedule: rig.Rate(perSecond), Send: func(r rig.Request) rig.Response { return lb.one(r.Number) }}.Start(lb.T.Context())
+	return func() (sent int64, failed []string) {
+		for _, r := range traffic.Stop().Without(http.StatusOK) {
+			failed = append(failed, r.String())
 		}
-	})
-	return func() (int64, []string) {
-		close(done)
-		all.Wait()
-		return lb.sent.Load(), lb.failed
+		return lb.sent.Load(), failed
 	}
 }
 
 // one sends the nth request: GET and POST by turns, every third on a new
 // connection.
-func (lb *balancer) one(n int) {
+func (lb *balancer) one(n int) rig.Response {
 	method, path, body := "GET", "/zerion/test", ""
 	if n%2 == 1 {
 		method, path = "POST", "/alchemy"
@@ -226,11 +212,10 @@ func (lb *balancer) one(n int) {
 	defer b.done()
 	lb.sent.Add(1)
 	resp, err := b.roundTrip(method, path, body, n%3 == 0)
-	if err != nil || resp.StatusCode != http.StatusOK {
-		lb.mu.Lock()
-		defer lb.mu.Unlock()
-		lb.failed = append(lb.failed, fmt.Sprintf("request %d, %s to %s: %v %v", n, method, b.addr, resp, err))
+	if err != nil {
+		return rig.Response{Err: fmt.Errorf("%s to %s: %w", method, b.addr, err)}
 	}
+	return rig.Response{Status: resp.StatusCode}
 }
 
 // pick takes the nodes in turn and passes over those that are out; with none it

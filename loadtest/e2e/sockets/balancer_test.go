@@ -10,7 +10,7 @@ import (
 	"github.com/valyala/fasthttp/websocket"
 
 	"apiproxy.internal/loadtest/e2e"
-	"apiproxy.internal/loadtest/process"
+	"apiproxy.internal/loadtest/internal/rig"
 	"apiproxy.internal/shared/porttest"
 )
 
@@ -21,11 +21,9 @@ func (s *stand) balance(nginx string) string {
 	s.t.Cleanup(func() { _ = os.RemoveAll(dir) })
 	s.check(os.Chmod(dir, 0o755)) // nginx's workers are another user
 	ops, addr := filepath.Join(dir, "ops"), porttest.Addr(s.t)
-	if out, err := exec.Command("go", "build", "-o", ops, "apiproxy.internal/deploy/cmd/ops").CombinedOutput(); err != nil {
-		s.t.Fatalf("%v: %s", err, out)
-	}
+	s.check(rig.Compile(".", dir, "apiproxy.internal/deploy/cmd/ops"))
 	node := strings.TrimPrefix(s.URL(0), "http://")
-	p, err := process.RunFile(ops, []string{"LB_NODES=" + node, "LB_CONTROL=" + node, "LB_LISTEN=" + addr, "LB_DIR=" + dir, "LB_NGINX=" + nginx}, "balance")
+	p, err := rig.Run(ops, []string{"LB_NODES=" + node, "LB_CONTROL=" + node, "LB_LISTEN=" + addr, "LB_DIR=" + dir, "LB_NGINX=" + nginx}, "balance")
 	s.check(err)
 	s.t.Cleanup(func() { s.check(p.Stop()) })
 	e2e.Eventually(s.t, "the balancer reaches the node", func() bool {

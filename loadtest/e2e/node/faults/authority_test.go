@@ -7,13 +7,13 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"crypto/x509/pkix"
-	"encoding/pem"
 	"fmt"
 	"math/big"
 	"net"
 	"os"
-	"path/filepath"
 	"time"
+
+	"apiproxy.internal/loadtest/internal/rig"
 )
 
 // authority signs the certificates that a node trusts here.
@@ -35,8 +35,8 @@ func withAuthority(run func() int) int {
 	}, true)
 	authority.key = key
 	authority.cert, _ = x509.ParseCertificate(der)
-	file := filepath.Join(dir, "roots.pem")
-	if err := os.WriteFile(file, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der}), 0o600); err != nil {
+	file, err := rig.WriteTrusted(dir, der)
+	if err != nil {
 		fmt.Fprintln(os.Stderr, err)
 		return 1
 	}

@@ -17,6 +17,7 @@ import (
 
 	"apiproxy.internal/dataplane/node"
 	"apiproxy.internal/loadtest/e2e"
+	"apiproxy.internal/loadtest/internal/rig"
 	"apiproxy.internal/shared/config"
 )
 
@@ -110,14 +111,9 @@ func (b *bench) get(path string) answer {
 // eventually polls until ok.
 func eventually(t *testing.T, what string, ok func() bool) {
 	t.Helper()
-	tick := time.NewTicker(2 * time.Millisecond)
-	defer tick.Stop()
-	for deadline := time.Now().Add(8 * time.Second); time.Now().Before(deadline); <-tick.C {
-		if ok() {
-			return
-		}
+	if !rig.Poll(context.Background(), 8*time.Second, 2*time.Millisecond, ok) {
+		t.Errorf("waited in vain for: %s", what)
 	}
-	t.Errorf("waited in vain for: %s", what)
 }
 
 // line is what these tests read of an access log line.

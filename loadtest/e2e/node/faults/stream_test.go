@@ -9,10 +9,11 @@ import (
 	"net/http"
 	"os"
 	"runtime/debug"
-	"strconv"
 	"strings"
 	"testing"
 	"time"
+
+	"apiproxy.internal/loadtest/internal/rig"
 )
 
 // streaming runs a node with one provider without a key.
@@ -39,18 +40,11 @@ func chunk(of string) []byte {
 // client.
 func resident(t *testing.T) int64 {
 	t.Helper()
-	data, err := os.ReadFile("/proc/self/status")
+	r, err := rig.ReadResources(os.Getpid())
 	if err != nil {
 		t.Skip("SKIP: no /proc/self/status here: ", err)
 	}
-	for text := range strings.Lines(string(data)) {
-		if fields := strings.Fields(text); len(fields) == 3 && fields[0] == "VmRSS:" {
-			kb, _ := strconv.ParseInt(fields[1], 10, 64)
-			return kb << 10
-		}
-	}
-	t.Fatal("no VmRSS")
-	return 0
+	return r.Resident
 }
 
 // growth reads the memory while a stream runs.

@@ -6,13 +6,13 @@ import (
 	"io"
 	"net"
 	"os"
-	"regexp"
 	"runtime/debug"
-	"strconv"
 	"strings"
 	"sync"
 	"testing"
 	"time"
+
+	"apiproxy.internal/loadtest/internal/rig"
 )
 
 // More requests at once than max_in_flight: the surplus is told to come back,
@@ -231,14 +231,9 @@ func TestSlowReaders(t *testing.T) {
 // clients together.
 func resident(tb testing.TB) int64 {
 	tb.Helper()
-	data, err := os.ReadFile("/proc/self/status")
+	r, err := rig.ReadResources(os.Getpid())
 	if err != nil {
 		tb.Skipf("SKIP: resident memory is read from /proc/self/status: %v", err)
 	}
-	m := regexp.MustCompile(`VmRSS:\s+(\d+) kB`).FindSubmatch(data)
-	if m == nil {
-		tb.Fatal("no VmRSS in /proc/self/status")
-	}
-	kb, _ := strconv.ParseInt(string(m[1]), 10, 64)
-	return kb << 10
+	return r.Resident
 }
