@@ -4,21 +4,19 @@ import (
 	"context"
 	"math"
 	"os"
-	"os/exec"
-	"path/filepath"
 	"strings"
 	"testing"
 	"time"
 
 	"go.uber.org/goleak"
+
+	"apiproxy.internal/loadtest/internal/rig"
 )
 
 // Goroutines of fasthttp look after names, the date and each client's idle
-// connections, of which the last end some time after those; one of ours starts
-// processes for as long as this one lives.
+// connections, of which the last end some time after those.
 func TestMain(m *testing.M) {
 	goleak.VerifyTestMain(m,
-		goleak.IgnoreAnyFunction("apiproxy.internal/loadtest/accuracy.onOneThread"),
 		goleak.IgnoreAnyFunction("github.com/valyala/fasthttp.(*HostClient).connsCleaner"),
 		goleak.IgnoreAnyFunction("github.com/valyala/fasthttp.(*TCPDialer).tcpAddrsClean"),
 		goleak.IgnoreAnyFunction("github.com/valyala/fasthttp.updateServerDate.func1"))
@@ -63,11 +61,8 @@ func measured(t *testing.T, parts ...string) []Row {
 // build makes the two programs.
 func build(t *testing.T) string {
 	dir := t.TempDir()
-	for _, program := range []string{"dataplane", "controlplane"} {
-		cmd := exec.Command("go", "build", "-o", filepath.Join(dir, program), "apiproxy.internal/"+program+"/cmd/"+program)
-		if out, err := cmd.CombinedOutput(); err != nil {
-			t.Fatalf("%s: %v\n%s", program, err, out)
-		}
+	if err := rig.Compile(".", dir, rig.NodePackage, rig.ControllerPackage); err != nil {
+		t.Fatal(err)
 	}
 	return dir
 }
@@ -126,16 +121,12 @@ func TestLoadsArriveAsDescribed(t *testing.T) {
 		l := newLoad(kind, 1000, 20*time.Second, 1)
 		var hits [10]int
 		n, last := 0, time.Duration(0)
-		for {
-			at, spike, ok := l.request()
-			if !ok {
-				break
-			}
+		for r := range l.schedule(func() int { return 10 }) {
+			at, i := r.At, r.Node
 			if at < last {
 				t.Fatalf("%s: %v after %v", kind, at, last)
 			}
 			last = at
-			i := l.pick(at, spike, 10)
 			if kind == "shift" && (i < 5) != (at < 10*time.Second) {
 				t.Fatalf("shift: node %d at %v", i, at)
 			}
@@ -180,9 +171,10 @@ func TestPeakComesAfterThePause(t *testing.T) {
 	l := newLoad(f.Load, 600, f.Length, 1)
 	l.pause = f.Pause
 	n := 0
-	for at, _, ok := l.request(); ok; at, _, ok = l.request() {
+	for r := range l.schedule(func() int { return 3 }) {
+		at := r.At
 		after := at >= leadIn
-		if after && at < leadIn+f.Pause || after != (l.pick(at, false, 3) == 2) {
+		if after && at < leadIn+f.Pause || after != (r.Node == 2) {
 			t.Fatalf("a request at %v is in the pause, or goes to the wrong node", at)
 		}
 		if after {

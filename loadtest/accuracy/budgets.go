@@ -6,14 +6,13 @@ import (
 	"fmt"
 	"io"
 	"net/http"
-	"os"
 	"strconv"
 	"strings"
-	"sync"
 	"sync/atomic"
 	"time"
 
 	"apiproxy.internal/loadtest/fakeprovider"
+	"apiproxy.internal/loadtest/internal/rig"
 	"apiproxy.internal/shared/config"
 )
 
@@ -65,7 +64,7 @@ func (r *budgetRun) close() {
 
 // send returns the status; 0 = there is no response.
 func (r *budgetRun) send(ctx context.Context, node, caller int, path string) int {
-	req, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+r.node(node).addr+"/api"+path, http.NoBody)
+	req, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+r.node(node).Addr+"/api"+path, http.NoBody)
 	if err != nil {
 		return 0
 	}
@@ -109,35 +108,33 @@ func (o Options) budgets(ctx context.Context, add func(Row)) error {
 
 // killedBudget kills and restarts a node, the leader and another node while the budget is spent.
 func (o Options) killedBudget(ctx context.Context, row *Row) error {
-	const limit, clients, nodes = 1000, 200, 3
+	const limit, clients, nodes, length = 1000, 200, 3, 2 * time.Minute
 	r, err := o.startBudgets(ctx, nodes, 1, fmt.Sprintf("month: {limit: %d, per: month}", limit))
 	if err != nil {
 		return err
 	}
 	defer r.close()
-	load, end := context.WithTimeout(ctx, 2*time.Minute)
-	var all sync.WaitGroup
-	defer all.Wait()
+	load, end := context.WithTimeout(ctx, length)
+	traffic := rig.Load{Schedule: rig.Rate(clients), MaxOpen: clients, Send: func(q rig.Request) rig.Response {
+		delay := 1000 + 5*(q.Number%clients) // A response takes 1 to 2 s, so that the budget outlasts the faults.
+		return rig.Response{Status: r.send(load, q.Number%nodes, 0, "/delay/"+strconv.Itoa(delay))}
+	}}.Start(load)
+	defer traffic.Stop()
 	defer end()
-	for i := range clients {
-		all.Go(func() { // a response takes 1 to 2 s, so that the budget outlasts the faults
-			pause(load, time.Duration(i)*sec/clients)
-			for load.Err() == nil {
-				if r.send(load, i%nodes, 0, "/delay/"+strconv.Itoa(1000+5*i)) != http.StatusOK {
-					pause(load, time.Duration(100+i)*time.Millisecond)
-				}
-			}
-		})
+	restart := func(i int) error {
+		r.node(i).Kill()
+		return r.node(i).Start()
 	}
-	restart := func(i int) error { r.node(i).kill(); return r.startNode(ctx, i) }
 	for i, fault := range []func() error{
 		func() error { return restart(0) },
-		func() error { r.control.kill(); pause(ctx, 2*sec); return r.startController(ctx) },
+		func() error {
+			r.control.Kill()
+			pause(ctx, 2*sec)
+			return r.control.Start()
+		},
 		func() error { return restart(1) },
 	} {
-		for load.Err() == nil && r.arrived() < []int{250, 450, 850}[i] {
-			pause(load, 5*time.Millisecond)
-		}
+		rig.Poll(load, length, 5*time.Millisecond, func() bool { return r.arrived() >= []int{250, 450, 850}[i] })
 		row.Note += fmt.Sprintf("kill at %d; ", r.arrived())
 		if err := errors.Join(load.Err(), fault()); err != nil {
 			return err
@@ -205,32 +202,22 @@ func (o Options) manyBudgets(ctx context.Context, row *Row, windows string) erro
 // steady has each active caller send five requests a second, to all nodes in turn. It returns
 // how many bytes the controller has read for each message.
 func (r *budgetRun) steady(ctx context.Context, row *Row, nodes, active int, length time.Duration) float64 {
-	const gap = sec / 5
+	rate := 5 * active
 	before, read := r.usage(ctx), r.bytesRead()
-	var all sync.WaitGroup
-	var offered atomic.Int64
-	for caller := range active {
-		all.Go(func() {
-			for i := 0; i < int(length/gap) && ctx.Err() == nil; i++ {
-				pause(ctx, time.Until(before.at.Add(time.Duration(i)*gap+time.Duration(caller)*gap/time.Duration(active))))
-				offered.Add(1)
-				r.send(ctx, (caller+i)%nodes, caller, "/bytes/1")
-			}
-		})
-	}
-	all.Wait()
+	results := rig.Load{Schedule: rig.Rate(rate), Count: rate * int(length/sec), MaxOpen: active, Send: func(q rig.Request) rig.Response {
+		caller, round := q.Number%active, q.Number/active
+		return rig.Response{Status: r.send(ctx, (caller+round)%nodes, caller, "/bytes/1")}
+	}}.Run(ctx)
 	after := r.usage(ctx)
-	row.Offered += int(offered.Load())
+	row.Offered += len(results)
 	row.Messages, row.ControlCPU = after.since(before)
 	return (r.bytesRead() - read) / max(after.messages-before.messages, 1)
 }
 
 // bytesRead is by the controller's process so far; 0 where the system does not tell it.
-func (r *budgetRun) bytesRead() (n float64) {
-	if text, err := os.ReadFile(fmt.Sprintf("/proc/%d/io", r.control.cmd.Process.Pid)); err == nil {
-		_, _ = fmt.Sscanf(string(text), "rchar: %g", &n)
-	}
-	return n
+func (r *budgetRun) bytesRead() float64 {
+	used, _ := rig.ReadResources(r.control.PID())
+	return float64(used.BytesRead)
 }
 
 func (r *Row) budgetLine() string {

@@ -10,15 +10,13 @@ import (
 	"fmt"
 	"net/http"
 	"os"
-	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
-	"sync"
 	"time"
 
 	"apiproxy.internal/loadtest/fakeprovider"
-	"apiproxy.internal/shared/porttest"
-	"apiproxy.internal/shared/status"
+	"apiproxy.internal/loadtest/internal/rig"
 )
 
 // Limit is a token bucket for the whole cluster.
@@ -46,9 +44,8 @@ type settings struct {
 	extra    string
 	plan     string // that the providers count by; "" = they have none
 
-	text       string   // the whole configuration; "" = made of the fields above
-	env        []string // further variables of the nodes
-	controller string   // its program; "" = the one in bin
+	text string   // the whole configuration; "" = made of the fields above
+	env  []string // further variables of the nodes
 }
 
 const (
@@ -64,15 +61,9 @@ var providers = [...]fakeprovider.Provider{fakeprovider.Zerion, fakeprovider.Coi
 type cluster struct {
 	settings
 	provider *fakeprovider.Server
-	control  *process // nil with static
-
-	addresses []string // of the controller: its API and its NATS
-	release   []func() // of their ports
-	config    string
-	runs      int
-
-	mu    sync.Mutex
-	nodes []*process // all that were started, by number; nil where one was ended
+	servers  *rig.Cluster
+	control  *rig.Server // nil with static
+	runs     int
 }
 
 func startCluster(ctx context.Context, s settings) (*cluster, error) {
@@ -82,26 +73,37 @@ func startCluster(ctx context.Context, s settings) (*cluster, error) {
 		return nil, err
 	}
 	c.dir = dir
+	if err := c.start(ctx); err != nil {
+		c.stop()
+		if errors.Is(err, os.ErrNotExist) {
+			err = fmt.Errorf("%w; run make build first", err)
+		}
+		return nil, err
+	}
+	return c, nil
+}
+
+func (c *cluster) start(ctx context.Context) (err error) {
 	if err := c.provider.Start("127.0.0.1:0"); err != nil {
-		return nil, err
+		return err
 	}
-	c.config = filepath.Join(dir, "config.yaml")
-	if err := os.WriteFile(c.config, []byte(cmp.Or(s.text, c.document())), 0o600); err != nil {
-		return nil, err
+	controllers := 1
+	if c.static {
+		controllers = 0
 	}
-	if !s.static {
-		if err := c.startController(ctx); err != nil {
-			c.stop()
-			return nil, err
-		}
+	c.servers, err = rig.New(rig.Options{
+		Dir: c.dir, Bin: c.bin, Seed: []byte(cmp.Or(c.text, c.document())), SeedNodes: true, Token: adminToken, Secret: natsSecret,
+		ControllerEnv: os.Environ(), NodeEnv: slices.Concat(os.Environ(), rig.DemoKeys(), c.env),
+		NodeFlags: []string{"--drain-delay", "200ms", "--debug-admitted-at"},
+	}, controllers, c.size)
+	if err != nil {
+		return err
 	}
-	for range s.size {
-		if err := c.addNode(ctx); err != nil {
-			c.stop()
-			return nil, err
-		}
+	if err := c.servers.Start(); err != nil || c.static {
+		return err
 	}
-	return c, c.ready(ctx, s.size)
+	c.control = c.servers.Controllers[0]
+	return c.servers.AwaitNodes(ctx, c.size)
 }
 
 // document is the configuration: one limit that is measured, all others open.
@@ -148,97 +150,11 @@ func (l Limit) yaml() string {
 	return "{rate: " + number(l.Rate) + ", burst: " + number(float64(int64(l.Burst))) + "}"
 }
 
-// startController starts it, or starts it again with the same data and addresses.
-func (c *cluster) startController(ctx context.Context) error {
-	for len(c.addresses) < 2 {
-		port, release, err := porttest.Reserve()
-		if err != nil {
-			return err
-		}
-		c.addresses, c.release = append(c.addresses, "127.0.0.1:"+strconv.Itoa(port)), append(c.release, release)
-	}
-	listen, nats := c.addresses[0], c.addresses[1]
-	dir := filepath.Join(c.dir, "controller")
-	p, err := start(ctx, "controller", cmp.Or(c.controller, filepath.Join(c.bin, "controlplane")),
-		[]string{"APIPROXY_NATS_SECRET=" + natsSecret, "APIPROXY_ADMIN_TOKEN=" + adminToken},
-		"--config", c.config, "--listen", listen, "--nats-listen", nats, "--data-dir", dir, "--log-dir", dir)
-	if err == nil {
-		c.control = p
-	}
-	return err
-}
-
-// addNode starts one more node.
-func (c *cluster) addNode(ctx context.Context) error {
-	c.mu.Lock()
-	i := len(c.nodes)
-	c.nodes = append(c.nodes, nil)
-	c.mu.Unlock()
-	return c.startNode(ctx, i)
-}
-
-// startNode starts node i, for the first time or again.
-func (c *cluster) startNode(ctx context.Context, i int) error {
-	id := "node-" + strconv.Itoa(i+1)
-	dir := filepath.Join(c.dir, id)
-	args := []string{"--config", c.config, "--node-id", id, "--listen", "127.0.0.1:0", "--data-dir", dir, "--log-dir", dir,
-		"--drain-delay", "200ms", "--debug-admitted-at"}
-	if !c.static {
-		args = append(args, "--nats-url", "nats://"+c.control.nats)
-	}
-	p, err := start(ctx, id, filepath.Join(c.bin, "dataplane"), append([]string{
-		"APIPROXY_NATS_SECRET=" + natsSecret, "ZERION_API_KEY=" + fakeprovider.DemoZerionKey,
-		"COINGECKO_API_KEY=" + fakeprovider.DemoCoinGeckoKey, "ALCHEMY_API_KEY=" + fakeprovider.DemoAlchemyKey,
-	}, c.env...), args...)
-	if err != nil {
-		return err
-	}
-	c.mu.Lock()
-	c.nodes[i] = p
-	c.mu.Unlock()
-	return nil
-}
-
 // node is node i, which must be there.
-func (c *cluster) node(i int) *process {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	return c.nodes[i]
-}
-
-// ready waits until that many nodes serve and have their part of the limits.
-func (c *cluster) ready(ctx context.Context, nodes int) error {
-	if c.static {
-		return nil
-	}
-	ctx, cancel := context.WithTimeout(ctx, 30*time.Second)
-	defer cancel()
-	for {
-		doc, err := c.status(ctx)
-		n := 0
-		for _, node := range doc.Nodes {
-			if node.State == status.Live && node.Mode == status.Leased && node.Revision == doc.Config.Revision {
-				n++
-			}
-		}
-		if n == nodes {
-			return nil
-		}
-		select {
-		case <-ctx.Done():
-			return fmt.Errorf("the controller does not see %d nodes with their leases but %+v: %w", nodes, doc.Nodes, errors.Join(ctx.Err(), err))
-		case <-time.After(20 * time.Millisecond):
-		}
-	}
-}
+func (c *cluster) node(i int) *rig.Server { return c.servers.Nodes[i] }
 
 // settle waits until nobody holds more than its part of a full bucket.
 func (c *cluster) settle(ctx context.Context) { pause(ctx, 700*time.Millisecond) }
-
-func (c *cluster) status(ctx context.Context) (doc status.Document, err error) {
-	err = c.call(ctx, "GET", "/status?format=json", nil, &doc)
-	return doc, err
-}
 
 // change sets a provider's limit and returns when every node runs it.
 func (c *cluster) change(ctx context.Context, p fakeprovider.Provider, l Limit) error {
@@ -256,7 +172,7 @@ func (c *cluster) call(ctx context.Context, method, path string, body, into any)
 	if err != nil {
 		return err
 	}
-	req, err := http.NewRequestWithContext(ctx, method, "http://"+c.control.addr+path, bytes.NewReader(text))
+	req, err := http.NewRequestWithContext(ctx, method, "http://"+c.control.Addr+path, bytes.NewReader(text))
 	if err != nil {
 		return err
 	}
@@ -277,7 +193,7 @@ type usage struct {
 	at       time.Time
 	messages float64 // reports and answers
 	cpu      float64 // seconds
-	of       *process
+	of       *rig.Process
 }
 
 // usage reads the controller's metrics; zero if there is none to be asked.
@@ -287,7 +203,7 @@ func (c *cluster) usage(ctx context.Context) (u usage) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
 	defer cancel()
-	req, err := http.NewRequestWithContext(ctx, "GET", "http://"+c.control.addr+"/metrics", nil)
+	req, err := http.NewRequestWithContext(ctx, "GET", "http://"+c.control.Addr+"/metrics", nil)
 	if err != nil {
 		return u
 	}
@@ -296,7 +212,7 @@ func (c *cluster) usage(ctx context.Context) (u usage) {
 		return u
 	}
 	defer func() { _ = resp.Body.Close() }()
-	u.at, u.of = time.Now(), c.control
+	u.at, u.of = time.Now(), c.control.Process
 	for lines := bufio.NewScanner(resp.Body); lines.Scan(); {
 		name, value, _ := strings.Cut(lines.Text(), " ")
 		x, _ := strconv.ParseFloat(value, 64)
@@ -322,27 +238,13 @@ func (u usage) since(before usage) (messages, cores float64) {
 
 // stop ends everything that was started.
 func (c *cluster) stop() {
-	c.mu.Lock()
-	all := append([]*process{c.control}, c.nodes...)
-	c.mu.Unlock()
-	for _, p := range all {
-		if p != nil {
-			p.kill()
-		}
+	if c.servers != nil {
+		c.servers.Close()
 	}
 	http.DefaultClient.CloseIdleConnections()
 	c.provider.Close()
 	_ = os.RemoveAll(c.dir)
-	for _, release := range c.release {
-		release()
-	}
-	c.release = nil
 }
 
 // pause waits for d or for the end of ctx.
-func pause(ctx context.Context, d time.Duration) {
-	select {
-	case <-ctx.Done():
-	case <-time.After(d):
-	}
-}
+func pause(ctx context.Context, d time.Duration) { rig.Sleep(ctx, d) }

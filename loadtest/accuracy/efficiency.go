@@ -2,110 +2,22 @@ package accuracy
 
 import (
 	"context"
-	"errors"
-	"fmt"
 	"io"
-	"slices"
-	"strings"
-	"time"
 
-	"apiproxy.internal/loadtest/fakeprovider/evm"
+	"apiproxy.internal/loadtest/internal/efficiency"
 )
 
 // EfficiencyParts are the workloads of Efficiency.
-var EfficiencyParts = []string{"bill", "merge", "flaky", "tail", "bursts", "cpu", "large", "idle", "sockets", "events"}
+var EfficiencyParts = efficiency.Parts
 
-// Efficiency measures what JSON-RPC traffic costs in units, bytes, latency and CPU time.
-type Efficiency struct {
-	Bin, Dir string
-	Parts    []string
-	Chain    string        // the provider's jsonrpc.chain; "" = not set
-	Hedge    time.Duration // its hedge.after in tail; 0 = not set
+// DefaultMix is the calls of the workload bill: a wallet backend with indexers.
+const DefaultMix = efficiency.DefaultMix
 
-	// The rest describes bill.
-	Nodes                []int
-	Length               time.Duration
-	BlockTime, LatestTTL time.Duration
-	ReorgEvery, Finality int64  // see evm.Chain
-	Mix                  string // changes to DefaultMix
-	Seed                 uint64
-
-	out    io.Writer
-	missed int
-}
+// Efficiency measures what JSON-RPC traffic costs in units, bytes, latency and CPU time. It is
+// here for programs that use the released name; make efficiency does not.
+type Efficiency efficiency.Efficiency
 
 // Run prints a Markdown table, row by row. It fails if a target is missed.
 func (e *Efficiency) Run(ctx context.Context, out io.Writer) error {
-	parts := map[string]func(context.Context) error{
-		"bill": e.bill, "merge": e.merge, "flaky": e.flaky, "tail": e.tail, "bursts": e.bursts, "cpu": e.cpu, "large": e.large, "idle": e.idle,
-		"sockets": e.sockets, "events": e.events,
-	}
-	if err := e.check(); err != nil {
-		return err
-	}
-	e.out = out
-	fmt.Fprint(out, "| figure | result | at most | | note |\n|---|---|---|---|---|\n")
-	var failures []error
-	for _, name := range e.Parts {
-		if err := parts[name](ctx); err != nil {
-			failures = append(failures, fmt.Errorf("%s: %w", name, err))
-		}
-		if ctx.Err() != nil {
-			return ctx.Err()
-		}
-	}
-	if e.missed > 0 {
-		failures = append(failures, fmt.Errorf("missed targets: %d", e.missed))
-	}
-	return errors.Join(failures...)
-}
-
-func (e *Efficiency) check() error {
-	for _, name := range e.Parts {
-		if !slices.Contains(EfficiencyParts, name) {
-			return fmt.Errorf("--parts: unknown part %q; choose from %s", name, strings.Join(EfficiencyParts, ","))
-		}
-	}
-	switch {
-	case e.BlockTime < 50*time.Millisecond || e.Length < e.BlockTime || e.Length > time.Hour:
-		return errors.New("--block-time must be at least 50ms, and --length between that and 1h")
-	case e.ReorgEvery != 0 && e.ReorgEvery < 3:
-		return errors.New("--reorg-every must be 0 or at least 3")
-	case e.Finality != 0 && (e.Finality < 2 || e.Finality > 10_000):
-		return errors.New("--finality must be 0, or from 2 to 10000")
-	case slices.ContainsFunc(e.Nodes, func(n int) bool { return n < 1 || n > 10 }):
-		return errors.New("--nodes must be from 1 to 10")
-	}
-	_, err := parseMix(e.Mix)
-	return err
-}
-
-// row prints a figure beside its target.
-func (e *Efficiency) row(name string, result, most float64, note string, args ...any) {
-	verdict := "met"
-	if met := result <= most; !met { // also if it is not a number
-		verdict = "MISSED"
-		e.missed++
-	}
-	fmt.Fprintf(e.out, "| %s | %.4g | %g | %s | %s |\n", name, result, most, verdict, fmt.Sprintf(note, args...))
-}
-
-// chainSetting is the provider's setting for e.Chain.
-func (e *Efficiency) chainSetting(more ...string) string {
-	if e.Chain != "" {
-		more = append(more, "chain: "+e.Chain)
-	}
-	return "jsonrpc: {" + strings.Join(more, ", ") + "}"
-}
-
-// steadyProvider has Ethereum's block time, no forks, and about so many bytes of receipts in a block.
-func steadyProvider(receipts int, behave func(n int64) (time.Duration, bool)) *evm.Provider {
-	return &evm.Provider{
-		Chain:  evm.Chain{Start: time.Now(), BlockTime: 12 * time.Second, Finality: 64, Transactions: max(1, receipts/evm.ReceiptBytes)},
-		Behave: behave,
-	}
-}
-
-func takes(latency time.Duration) func(int64) (time.Duration, bool) {
-	return func(int64) (time.Duration, bool) { return latency, false }
+	return (*efficiency.Efficiency)(e).Run(ctx, out)
 }

@@ -90,15 +90,15 @@ func (f Fault) filled() Fault {
 func killNode(i int) func(context.Context, *run) error {
 	return func(_ context.Context, r *run) error {
 		p := r.node(i)
-		p.kill()
+		p.Kill()
 		r.balancer.remove(p)
 		return nil
 	}
 }
 
 func restartNode(i int) func(context.Context, *run) error {
-	return func(ctx context.Context, r *run) error {
-		if err := r.startNode(ctx, i); err != nil {
+	return func(_ context.Context, r *run) error {
+		if err := r.node(i).Start(); err != nil {
 			return err
 		}
 		r.balancer.add(r.node(i))
@@ -107,17 +107,17 @@ func restartNode(i int) func(context.Context, *run) error {
 }
 
 func signalNode(i int, s syscall.Signal) func(context.Context, *run) error {
-	return func(_ context.Context, r *run) error { r.node(i).signal(s); return nil }
+	return func(_ context.Context, r *run) error { return r.node(i).Signal(s) }
 }
 
 // freezeNode stops a node for d. It keeps its share, since the leader cannot tell it from one
 // that is cut off and still admits. So the ideal has only the others' shares meanwhile.
 func freezeNode(i int, d time.Duration) func(context.Context, *run) error {
 	return func(ctx context.Context, r *run) error {
-		r.node(i).signal(syscall.SIGSTOP)
+		_ = r.node(i).Signal(syscall.SIGSTOP)
 		from := time.Now().UnixNano()
 		pause(ctx, d)
-		r.node(i).signal(syscall.SIGCONT)
+		_ = r.node(i).Signal(syscall.SIGCONT)
 		r.usable = withoutOne(r.limit, r.size, from, time.Now().UnixNano())
 		return nil
 	}
@@ -130,29 +130,30 @@ func withoutOne(l Limit, nodes int, from, to int64) []limitAt {
 }
 
 func signalController(s syscall.Signal) func(context.Context, *run) error {
-	return func(_ context.Context, r *run) error { r.control.signal(s); return nil }
+	return func(_ context.Context, r *run) error { return r.control.Signal(s) }
 }
 
-func killController(_ context.Context, r *run) error { r.control.kill(); return nil }
+func killController(_ context.Context, r *run) error { r.control.Kill(); return nil }
 
-func restartController(ctx context.Context, r *run) error { return r.startController(ctx) }
+func restartController(_ context.Context, r *run) error { return r.control.Start() }
 
 // scale starts or drains nodes until there are n.
 func scale(n int) func(context.Context, *run) error {
-	return func(ctx context.Context, r *run) error {
-		for len(r.nodes) < n {
-			if err := r.addNode(ctx); err != nil {
+	return func(_ context.Context, r *run) error {
+		for len(r.servers.Nodes) < n {
+			p, err := r.servers.AddNode()
+			if err != nil {
 				return err
 			}
-			r.balancer.add(r.node(len(r.nodes) - 1))
+			r.balancer.add(p)
 		}
-		for i := len(r.nodes) - 1; i >= n; i-- {
+		for i := len(r.servers.Nodes) - 1; i >= n; i-- {
 			p := r.node(i)
 			r.balancer.remove(p)
-			p.signal(syscall.SIGTERM)
+			_ = p.Signal(syscall.SIGTERM)
 		}
-		for i := len(r.nodes) - 1; i >= n; i-- {
-			r.node(i).terminate(10 * sec)
+		for i := len(r.servers.Nodes) - 1; i >= n; i-- {
+			_ = r.node(i).Stop() // how it ends is not measured
 		}
 		return nil
 	}

@@ -5,8 +5,6 @@ import (
 	"crypto/rand"
 	"fmt"
 	mathrand "math/rand/v2"
-	"os"
-	"path/filepath"
 	"strconv"
 	"strings"
 	"sync"
@@ -16,7 +14,6 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"apiproxy.internal/dataplane/simapi"
-	"apiproxy.internal/loadtest/fakeprovider"
 	"apiproxy.internal/shared/config"
 	"apiproxy.internal/shared/status"
 	"apiproxy.internal/shared/wire"
@@ -77,7 +74,7 @@ func newFleetNode(i int, at string) (n *fleetNode, err error) {
 		}
 		n.buckets = append(n.buckets, n.member.Limits.Lease(n.Now(), name).Bucket())
 	}
-	n.conn, err = nats.Connect("nats://"+at, nats.UserInfo(n.id, natsSecret), nats.CustomInboxPrefix(wire.InboxPrefix(n.id)),
+	n.conn, err = nats.Connect(at, nats.UserInfo(n.id, natsSecret), nats.CustomInboxPrefix(wire.InboxPrefix(n.id)),
 		nats.RetryOnFailedConnect(true), nats.MaxReconnects(-1), nats.ReconnectWait(50*time.Millisecond))
 	if err == nil {
 		_, err = n.conn.Subscribe(wire.AnswerSubject(n.id), n.answer)
@@ -153,20 +150,11 @@ func (n *fleetNode) take(i int, b *simapi.Bucket, measured bool) {
 
 // measureFleet runs a controller with the fleet.
 func measureFleet(ctx context.Context, o Options, demand float64) (row Row, err error) {
-	dir, err := os.MkdirTemp(o.Dir, "fleet-")
+	c, err := startCluster(ctx, settings{bin: o.Bin, dir: o.Dir, text: fleetConfig()})
 	if err != nil {
 		return row, err
 	}
-	defer func() { _ = os.RemoveAll(dir) }()
-	c := &cluster{settings: settings{bin: o.Bin}, provider: fakeprovider.New(fakeprovider.Options{})}
-	c.dir, c.config = dir, filepath.Join(dir, "config.yaml")
-	if err := os.WriteFile(c.config, []byte(fleetConfig()), 0o600); err != nil {
-		return row, err
-	}
 	defer c.stop()
-	if err := c.startController(ctx); err != nil {
-		return row, err
-	}
 	running, end := context.WithCancel(ctx)
 	var nodes []*fleetNode
 	var loops sync.WaitGroup
@@ -179,7 +167,7 @@ func measureFleet(ctx context.Context, o Options, demand float64) (row Row, err 
 		}
 	}()
 	for i := range fleetNodes {
-		n, err := newFleetNode(i, c.control.nats)
+		n, err := newFleetNode(i, c.servers.NATSURL())
 		if err != nil {
 			return row, err
 		}

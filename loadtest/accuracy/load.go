@@ -2,9 +2,9 @@ package accuracy
 
 import (
 	"context"
+	"errors"
 	"math/rand/v2"
 	"slices"
-	"sort"
 	"strconv"
 	"strings"
 	"sync"
@@ -13,6 +13,8 @@ import (
 	"github.com/valyala/fasthttp"
 
 	"apiproxy.internal/loadtest/fakeprovider"
+	"apiproxy.internal/loadtest/internal/arrival"
+	"apiproxy.internal/loadtest/internal/rig"
 )
 
 // Loads are how requests arrive: a Poisson process over the nodes.
@@ -26,11 +28,8 @@ import (
 var Loads = []string{"uniform", "zipf", "flapping", "bursty"}
 
 const (
-	flapEvery  = time.Second
-	spikeEvery = time.Second / 2
-	spikeTime  = 50 * time.Millisecond
 	// A load with a pause empties the bucket for leadIn, and comes back so much higher.
-	leadIn     = 3 * time.Second
+	leadIn     = time.Duration(arrival.LeadIn)
 	peakFactor = 2.5
 	// maxOpen bounds the requests in flight. What would be beyond waits, and is
 	// counted: a figure with many of those says nothing.
@@ -45,103 +44,38 @@ type load struct {
 	pause  time.Duration // without requests after leadIn; 0 = none
 	calls  int           // so many at once, instead of a rate
 	random *rand.Rand
-
-	next   time.Duration // of the newest ordinary request
-	held   bool          // it was not given out yet
-	jump   time.Duration
-	spike  time.Duration
-	spikes []time.Duration
-	target int // of the spike, in thousandths of the nodes
-
-	nodes   int
-	hot     []int
-	moved   bool
-	weights []float64 // cumulative
 }
 
 func newLoad(kind string, rate float64, length time.Duration, seed uint64) *load {
-	return &load{kind: kind, rate: rate, length: length, random: rand.New(rand.NewPCG(seed, 5)), jump: flapEvery, spike: spikeEvery}
+	return &load{kind: kind, rate: rate, length: length, random: rand.New(rand.NewPCG(seed, 5))}
 }
 
-// request is when the next one comes, and whether it belongs to a spike.
-func (l *load) request() (at time.Duration, spike, ok bool) {
-	if l.rate == 0 {
-		l.calls--
-		return 0, false, l.calls >= 0
-	}
-	rate := l.rate
-	if l.kind == "bursty" {
-		rate /= 2
-	}
-	if !l.held {
-		l.next += time.Duration(l.random.ExpFloat64() / rate * float64(time.Second))
-		l.held = true
-	}
-	if l.pause > 0 && l.next >= leadIn {
-		l.next, l.rate, l.pause = leadIn+l.pause, l.rate*peakFactor, 0
-	}
-	if l.kind == "bursty" && l.next >= l.spike && len(l.spikes) == 0 {
-		l.target = l.random.IntN(1000)
-		for range int(l.rate / 2 * spikeEvery.Seconds()) {
-			l.spikes = append(l.spikes, l.spike+time.Duration(l.random.Int64N(int64(spikeTime))))
+// schedule spreads the requests over as many nodes as there are at each of them.
+func (l *load) schedule(nodes func() int) rig.Schedule {
+	return func(yield func(rig.Request) bool) {
+		if l.rate == 0 {
+			for range l.calls {
+				if !yield(rig.Request{Node: int(l.random.Float64() * float64(nodes()))}) {
+					return
+				}
+			}
+			return
 		}
-		slices.Sort(l.spikes)
-		l.spike += spikeEvery
-	}
-	if len(l.spikes) > 0 && l.spikes[0] <= l.next {
-		at, l.spikes = l.spikes[0], l.spikes[1:]
-		return at, true, at < l.length
-	}
-	l.held = false
-	return l.next, false, l.next < l.length
-}
-
-// pick chooses among so many nodes.
-func (l *load) pick(at time.Duration, spike bool, nodes int) int {
-	switch {
-	case spike:
-		return l.target * nodes / 1000
-	case l.kind == "hop":
-		return int(at/time.Second) % nodes
-	case l.kind == "one" && at >= leadIn:
-		return nodes - 1
-	case l.kind == "one":
-		return l.random.IntN(nodes - 1)
-	}
-	moved := l.kind == "shift" && at >= l.length/2
-	if nodes != l.nodes || moved != l.moved || l.kind == "flapping" && at >= l.jump {
-		if l.kind == "flapping" && at >= l.jump {
-			l.hot = l.random.Perm(nodes)[:max(nodes/5, 1)]
-			l.jump += flapEvery
+		arrivals := arrival.New(arrival.Pattern{
+			Load: simName(l.kind), Rate: l.rate, Demand: 1, Peak: peakFactor, Length: int64(l.length), Pause: int64(l.pause),
+		}, l.random, nodes)
+		for {
+			at, node, ok := arrivals.Next()
+			if !ok || !yield(rig.Request{At: time.Duration(at), Node: node}) {
+				return
+			}
 		}
-		l.moved = moved
-		l.weigh(nodes)
-	}
-	return sort.SearchFloat64s(l.weights, l.random.Float64()*l.weights[nodes-1])
-}
-
-func (l *load) weigh(nodes int) {
-	l.nodes, l.weights = nodes, make([]float64, nodes)
-	sum := 0.0
-	for i := range l.weights {
-		x := 1.0
-		switch {
-		case l.kind == "zipf":
-			x = 1 / float64(i+1)
-		case slices.Contains(l.hot, i):
-			x += 4 * float64(nodes) / float64(len(l.hot))
-		case l.kind == "shift" && (i < nodes/2) == l.moved:
-			x = 0
-		}
-		sum += x
-		l.weights[i] = sum
 	}
 }
 
 // client speaks to one node.
 type client struct {
-	node    int // its place in the balancer when it was added
-	process *process
+	process *rig.Server
 	http    *fasthttp.HostClient
 }
 
@@ -152,16 +86,16 @@ type balancer struct {
 	clients []*client
 }
 
-func (b *balancer) add(p *process) {
+func (b *balancer) add(p *rig.Server) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.clients = append(b.clients, &client{len(b.clients), p, &fasthttp.HostClient{
-		Addr: p.addr, MaxConns: maxOpen, ReadTimeout: 15 * time.Second, WriteTimeout: 15 * time.Second,
+	b.clients = append(b.clients, &client{p, &fasthttp.HostClient{
+		Addr: p.Addr, MaxConns: maxOpen, ReadTimeout: 15 * time.Second, WriteTimeout: 15 * time.Second,
 		MaxIdemponentCallAttempts: 1, NoDefaultUserAgentHeader: true, DisablePathNormalizing: true,
 	}})
 }
 
-func (b *balancer) remove(p *process) {
+func (b *balancer) remove(p *rig.Server) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.clients = slices.DeleteFunc(b.clients, func(c *client) bool {
@@ -182,14 +116,21 @@ func (b *balancer) close() {
 	}
 }
 
-// choose gives the load the nodes there are now.
-func (b *balancer) choose(l *load, at time.Duration, spike bool) *client {
+// size is how many nodes there are now.
+func (b *balancer) size() int {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return len(b.clients)
+}
+
+// choose is a node of the load, or another one if that was just removed; nil if there is none.
+func (b *balancer) choose(node int) *client {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if len(b.clients) == 0 {
 		return nil
 	}
-	return b.clients[l.pick(at, spike, len(b.clients))]
+	return b.clients[node%len(b.clients)]
 }
 
 // request is one that was sent.
@@ -207,45 +148,26 @@ type trace struct {
 	unsent, late int
 }
 
+var errNoNode = errors.New("the balancer has no node")
+
 // drive sends a load and waits for all answers.
-func drive(ctx context.Context, b *balancer, l *load, what call) trace {
-	var (
-		t       trace
-		mu      sync.Mutex
-		flights sync.WaitGroup
-		open    = make(chan struct{}, maxOpen)
-	)
-	begin := time.Now()
-	for n := 0; ctx.Err() == nil; n++ {
-		at, spike, ok := l.request()
-		if !ok {
-			break
+func drive(ctx context.Context, b *balancer, l *load, what call) (t trace) {
+	results := rig.Load{Schedule: l.schedule(b.size), MaxOpen: maxOpen, Send: func(r rig.Request) rig.Response {
+		if to := b.choose(r.Node); to != nil {
+			return to.send(what, r.Number)
 		}
-		if wait := at - time.Since(begin); wait > 0 {
-			pause(ctx, wait)
-		}
-		to := b.choose(l, at, spike)
-		if to == nil {
+		return rig.Response{Err: errNoNode}
+	}}.Run(ctx)
+	for _, r := range results {
+		if errors.Is(r.Err, errNoNode) {
 			t.unsent++
 			continue
 		}
-		select {
-		case open <- struct{}{}:
-		default:
+		if r.Queued {
 			t.late++
-			open <- struct{}{}
 		}
-		flights.Go(func() {
-			r := to.send(what, n)
-			r.n = n
-			<-open
-			mu.Lock()
-			t.requests = append(t.requests, r)
-			mu.Unlock()
-		})
+		t.requests = append(t.requests, request{n: r.Number, at: r.Sent.UnixNano(), status: r.Status, node: r.Node, took: r.Took})
 	}
-	flights.Wait()
-	slices.SortFunc(t.requests, func(a, b request) int { return int(a.at - b.at) })
 	return t
 }
 
@@ -260,12 +182,12 @@ type call struct {
 func testCall(p fakeprovider.Provider) call { return call{target: "/" + p.String() + "/test?n={n}"} }
 
 // send asks a node once.
-func (c *client) send(what call, n int) request {
+func (c *client) send(what call, n int) rig.Response {
 	req, resp := fasthttp.AcquireRequest(), fasthttp.AcquireResponse()
 	defer fasthttp.ReleaseRequest(req)
 	defer fasthttp.ReleaseResponse(resp)
 	number := strconv.Itoa(n)
-	req.SetRequestURI("http://" + c.process.addr + strings.ReplaceAll(what.target, "{n}", number))
+	req.SetRequestURI("http://" + c.process.Addr + strings.ReplaceAll(what.target, "{n}", number))
 	if what.body != "" {
 		req.Header.SetMethod(fasthttp.MethodPost)
 		req.Header.SetContentType("application/json")
@@ -274,11 +196,8 @@ func (c *client) send(what call, n int) request {
 	if what.maxWait != "" {
 		req.Header.Set("X-Proxy-Max-Wait", what.maxWait)
 	}
-	begin := time.Now()
-	r := request{at: begin.UnixNano(), node: c.node}
-	if err := c.http.Do(req, resp); err == nil {
-		r.status = resp.StatusCode()
+	if err := c.http.Do(req, resp); err != nil {
+		return rig.Response{Err: err}
 	}
-	r.took = time.Since(begin)
-	return r
+	return rig.Response{Status: resp.StatusCode()}
 }

@@ -197,21 +197,21 @@ func (c *planCluster) happen(ctx context.Context, o PlanOptions, begin time.Time
 	switch c.scene {
 	case killed:
 		until(2)
-		c.control.kill()
+		c.control.Kill()
 	case restarted:
 		until(1)
-		c.control.kill()
-		if err := c.startController(ctx); err != nil {
+		c.control.Kill()
+		if err := c.control.Start(); err != nil {
 			return err
 		}
 		until(3)
-		c.control.terminate(10 * sec)
-		c.controller = o.UpgradeTo
-		if err := c.startController(ctx); err != nil {
+		_ = c.control.Stop() // How it ends is not measured.
+		c.control.Program = o.UpgradeTo
+		if err := c.control.Start(); err != nil {
 			return err
 		}
 		until(4)
-		return c.ready(ctx, c.nodes)
+		return c.servers.AwaitNodes(ctx, c.nodes)
 	}
 	return nil
 }

@@ -89,12 +89,8 @@ type run struct {
 func (c *cluster) newRun(load string, demand float64, length time.Duration) *run {
 	r := &run{cluster: c, provider: providers[c.runs%len(providers)], load: load, demand: demand, length: length, span: shortSpan}
 	c.runs++
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	for _, p := range c.nodes {
-		if p != nil {
-			r.balancer.add(p)
-		}
+	for _, p := range c.servers.Nodes {
+		r.balancer.add(p)
 	}
 	return r
 }

@@ -5,8 +5,6 @@ import (
 	"fmt"
 	"net/http"
 	"net/http/httptest"
-	"os"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -14,6 +12,7 @@ import (
 
 	"apiproxy.internal/loadtest/fakeprovider"
 	"apiproxy.internal/loadtest/fakeprovider/sockets"
+	"apiproxy.internal/loadtest/internal/rig"
 	"apiproxy.internal/shared/config"
 )
 
@@ -41,7 +40,7 @@ const (
 type soakRun struct {
 	budgetRun
 	offered, failed atomic.Int64
-	work            sync.WaitGroup
+	loads           []*rig.Traffic
 }
 
 // soak runs plans, callers, waiting and sockets for a time, in each sixth of which the controller
@@ -63,7 +62,7 @@ func (o Options) soak(ctx context.Context) (Row, error) {
 	}
 	pause(ctx, planSettleTime)
 	load, end := context.WithCancel(ctx)
-	defer r.work.Wait()
+	defer r.stopLoads()
 	defer end()
 	r.every(load, sec/20, 1, func(i int) { r.get(ctx, i, 0) })
 	r.every(load, 5*sec, 200, func(i int) { r.get(ctx, i, 1) })
@@ -72,22 +71,23 @@ func (o Options) soak(ctx context.Context) (Row, error) {
 	var memory, descriptors [3]float64 // the most of any node, in each third
 	for part := range soakKills + 1 {
 		if part > 0 {
-			r.control.kill()
-			if pause(ctx, 5*sec); r.startController(ctx) != nil {
-				return row, fmt.Errorf("the controller does not start again: %w", ctx.Err())
+			r.control.Kill()
+			pause(ctx, 5*sec)
+			if err := r.control.Start(); err != nil {
+				return row, fmt.Errorf("the controller does not start again: %w", err)
 			}
 		}
 		for until := time.Now().Add(o.Soak/(soakKills+1) - 5*sec); time.Now().Before(until) && ctx.Err() == nil; pause(ctx, sec) {
 			for i := range soakNodes {
-				_, resident, _ := r.node(i).resources() // a node that has ended fails its requests
-				open, _ := os.ReadDir(fmt.Sprintf("/proc/%d/fd", r.node(i).cmd.Process.Pid))
-				memory[part/2], descriptors[part/2] = max(memory[part/2], resident/1e6), max(descriptors[part/2], float64(len(open)))
+				used, _ := rig.ReadResources(r.node(i).PID()) // a node that has ended fails its requests
+				memory[part/2] = max(memory[part/2], float64(used.Resident)/1e6)
+				descriptors[part/2] = max(descriptors[part/2], float64(used.Descriptors))
 			}
 		}
 		fmt.Fprintf(o.Progress, "soak: %d of %d failed; %.0f MB, %.0f descriptors\n", r.failed.Load(), r.offered.Load(), memory, descriptors)
 	}
 	end()
-	r.work.Wait()
+	r.stopLoads()
 	row.Offered, row.Ideal, row.Admitted, row.Seconds = int(r.offered.Load()), int(r.offered.Load()), int(r.offered.Load()-r.failed.Load()), o.Soak.Seconds()
 	row.Utilisation, row.LoadMean, row.Targets = percent(row.Admitted, row.Ideal), loadAverage(), "none fails, flat memory and descriptors"
 	row.Note = fmt.Sprintf("a node's peak in each third: %.0f MB, %.0f descriptors", memory, descriptors)
@@ -102,15 +102,16 @@ func (o Options) soak(ctx context.Context) (Row, error) {
 
 // every starts so many calls at each interval, until ctx ends.
 func (r *soakRun) every(ctx context.Context, interval time.Duration, calls int, do func(i int)) {
-	r.work.Go(func() {
-		for i := 0; ctx.Err() == nil; pause(ctx, interval) {
-			for range calls {
-				n := i
-				r.work.Go(func() { do(n) })
-				i++
-			}
-		}
-	})
+	r.loads = append(r.loads, rig.Load{Schedule: rig.Every(interval, calls), Send: func(q rig.Request) rig.Response {
+		do(q.Number)
+		return rig.Response{} // A socket counts twice, so the calls count for themselves.
+	}}.Start(ctx))
+}
+
+func (r *soakRun) stopLoads() {
+	for _, load := range r.loads {
+		load.Stop()
+	}
 }
 
 func (r *soakRun) count(err error) {
@@ -130,7 +131,7 @@ func (r *soakRun) get(ctx context.Context, i, caller int) {
 
 // socket reads pushed messages until as many sockets have been opened after it as are kept open.
 func (r *soakRun) socket(ctx context.Context, i int) {
-	url := "ws://" + r.node(i%soakNodes).addr + "/feed/?proxy_token=" + budgetToken(0)
+	url := "ws://" + r.node(i%soakNodes).Addr + "/feed/?proxy_token=" + budgetToken(0)
 	c, resp, err := websocket.DefaultDialer.DialContext(context.WithoutCancel(ctx), url, nil)
 	if resp != nil {
 		_ = resp.Body.Close()

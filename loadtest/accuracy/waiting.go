@@ -5,12 +5,13 @@ import (
 	"fmt"
 	"net"
 	"net/http"
-	"os"
 	"strconv"
 	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"apiproxy.internal/loadtest/internal/rig"
 )
 
 const (
@@ -31,11 +32,11 @@ func (r *planRun) measureWaiting(ctx context.Context, to *client, row *Row) erro
 	whole := what
 	whole.target += "&" + wholeWindow
 	row.Targets = fmt.Sprintf("over 0, all wait, <= %g core more than idle", mostWaitingCPU)
-	if q := to.send(whole, 0); q.status != http.StatusOK {
-		row.miss("the request for the whole window got status %d", q.status)
+	if q := to.send(whole, 0); q.Status != http.StatusOK {
+		row.miss("the request for the whole window got status %d", q.Status)
 		return nil
 	}
-	idleCPU, idleBytes, err := to.process.observe(ctx, observeTime/2)
+	idleCPU, idleBytes, err := observe(ctx, to.process, observeTime/2)
 	if err != nil {
 		return err
 	}
@@ -52,13 +53,13 @@ func (r *planRun) measureWaiting(ctx context.Context, to *client, row *Row) erro
 		pause(ctx, sec) // the node lets them go before the next row
 	}()
 	for n := range waitingRequests {
-		conn, err := new(net.Dialer).DialContext(ctx, "tcp", to.process.addr)
+		conn, err := new(net.Dialer).DialContext(ctx, "tcp", to.process.Addr)
 		if err != nil {
 			return fmt.Errorf("connection %d (see ulimit -n): %w", n+1, err)
 		}
 		conns = append(conns, conn)
 		target := strings.ReplaceAll(what.target, "{n}", strconv.Itoa(n))
-		if _, err := fmt.Fprintf(conn, "GET %s HTTP/1.1\r\nHost: %s\r\n\r\n", target, to.process.addr); err != nil {
+		if _, err := fmt.Fprintf(conn, "GET %s HTTP/1.1\r\nHost: %s\r\n\r\n", target, to.process.Addr); err != nil {
 			return err
 		}
 		readers.Go(func() {
@@ -67,7 +68,7 @@ func (r *planRun) measureWaiting(ctx context.Context, to *client, row *Row) erro
 		})
 	}
 	pause(ctx, 2*sec) // the node reads them
-	cpu, bytes, err := to.process.observe(ctx, observeTime)
+	cpu, bytes, err := observe(ctx, to.process, observeTime)
 	if err != nil {
 		return err
 	}
@@ -83,32 +84,13 @@ func (r *planRun) measureWaiting(ctx context.Context, to *client, row *Row) erro
 }
 
 // observe returns the cores that a process uses during d, and its resident bytes afterwards.
-func (p *process) observe(ctx context.Context, d time.Duration) (cores, resident float64, err error) {
+func observe(ctx context.Context, s *rig.Server, d time.Duration) (cores, resident float64, err error) {
 	begin := time.Now()
-	before, _, err := p.resources()
+	before, err := rig.ReadResources(s.PID())
 	if err != nil {
 		return 0, 0, err
 	}
 	pause(ctx, d)
-	after, resident, err := p.resources()
-	return (after - before) / time.Since(begin).Seconds(), resident, err
-}
-
-// resources reads CPU seconds and resident bytes from Linux's /proc.
-func (p *process) resources() (cpu, resident float64, err error) {
-	text, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", p.cmd.Process.Pid))
-	if err != nil {
-		return 0, 0, fmt.Errorf("this row needs Linux: %w", err)
-	}
-	// Numbered as in proc(5). The second field is the name, which may contain spaces.
-	const first, userTicks, systemTicks, pages, ticksPerSecond = 3, 14, 15, 24, 100
-	fields := strings.Fields(string(text[strings.LastIndexByte(string(text), ')')+1:]))
-	if len(fields) <= pages-first {
-		return 0, 0, fmt.Errorf("%s: cannot read %q", p.name, text)
-	}
-	field := func(n int) float64 {
-		x, _ := strconv.ParseFloat(fields[n-first], 64)
-		return x
-	}
-	return (field(userTicks) + field(systemTicks)) / ticksPerSecond, field(pages) * float64(os.Getpagesize()), nil
+	after, err := rig.ReadResources(s.PID())
+	return float64(after.CPU-before.CPU) / float64(time.Since(begin)), float64(after.Resident), err
 }

@@ -3,7 +3,6 @@ package accuracy
 import (
 	"context"
 	"fmt"
-	"os"
 	"strings"
 	"time"
 
@@ -77,11 +76,7 @@ func (u *units) measure(ctx context.Context, o Options) (row Row, err error) {
 		return row, err
 	}
 	defer c.stop()
-	text, err := os.ReadFile(c.config)
-	if err != nil {
-		return row, err
-	}
-	doc, _, err := config.Parse(text)
+	doc, _, err := config.Parse(c.servers.Seed)
 	if err != nil {
 		return row, err
 	}

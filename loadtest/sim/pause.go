@@ -4,13 +4,14 @@ import (
 	"fmt"
 	"io"
 
+	"apiproxy.internal/loadtest/internal/arrival"
 	"apiproxy.internal/shared/quota"
 )
 
 // A load that pauses: Config.Demand for a time, which empties the bucket, nothing for
 // Config.Pause, then a short peak that finds what was earned meanwhile.
 const (
-	before = 3 * second
+	before = arrival.LeadIn
 	peak   = 7.5 // times the rate
 	peaked = 400 * ms
 )

@@ -175,7 +175,7 @@ func (w *World) Run() Result {
 	c := w.Config
 	next, cost, lots := newLoad(c, w.nodeCount), c.costs(), rand.New(rand.NewPCG(c.Seed, 8))
 	for {
-		t, n, ok := next.request()
+		t, n, ok := next.Next()
 		if !ok {
 			break
 		}

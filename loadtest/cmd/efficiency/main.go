@@ -13,7 +13,7 @@ import (
 	"syscall"
 	"time"
 
-	"apiproxy.internal/loadtest/accuracy"
+	"apiproxy.internal/loadtest/internal/efficiency"
 )
 
 func main() {
@@ -24,10 +24,10 @@ func main() {
 }
 
 func run() error {
-	var e accuracy.Efficiency
+	var e efficiency.Efficiency
 	flag.StringVar(&e.Bin, "bin", "bin", "`DIR` with the programs controlplane and dataplane")
 	flag.StringVar(&e.Dir, "dir", "", "`DIR` for data and logs; default: a temporary one")
-	parts := flag.String("parts", strings.Join(accuracy.EfficiencyParts, ","), "the workloads to run")
+	parts := flag.String("parts", strings.Join(efficiency.Parts, ","), "the workloads to run")
 	flag.StringVar(&e.Chain, "chain", "evm", "the provider's jsonrpc.chain; empty leaves it out")
 	flag.DurationVar(&e.Hedge, "hedge", 40*time.Millisecond, "tail: the provider's hedge.after; 0 leaves it out")
 	nodes := flag.String("nodes", "1,3", "bill: numbers of nodes")
@@ -36,7 +36,7 @@ func run() error {
 	flag.DurationVar(&e.LatestTTL, "latest-ttl", 500*time.Millisecond, "bill: the provider's jsonrpc.latest_ttl")
 	flag.Int64Var(&e.ReorgEvery, "reorg-every", 7, "bill: blocks between reorganisations; 0 = none")
 	flag.Int64Var(&e.Finality, "finality", 16, "bill: depth of the finalized block; 0 = the chain has no such tag")
-	flag.StringVar(&e.Mix, "mix", "", "bill: changes to "+accuracy.DefaultMix+" (calls per second, and the number of followers)")
+	flag.StringVar(&e.Mix, "mix", "", "bill: changes to "+efficiency.DefaultMix+" (calls per second, and the number of followers)")
 	flag.Uint64Var(&e.Seed, "seed", 1, "of the calls in bill and the latencies in tail")
 	flag.Parse()
 	e.Parts = strings.Split(*parts, ",")

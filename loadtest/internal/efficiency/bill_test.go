@@ -1,4 +1,4 @@
-package accuracy
+package efficiency
 
 import (
 	"crypto/sha256"

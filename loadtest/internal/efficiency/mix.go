@@ -1,4 +1,4 @@
-package accuracy
+package efficiency
 
 import (
 	"cmp"
@@ -44,7 +44,7 @@ const billTransactions = 120
 
 // schedule is the calls of a mix, beginning when the head reaches first.
 func (e *Efficiency) schedule(mix map[string]float64, first int64) (calls []timedCall) {
-	random := rand.New(rand.NewPCG(e.Seed, 29))
+	random := rand.New(rand.NewPCG(e.Seed, 29)) //nolint:gosec // The seed repeats a run.
 	add := func(at time.Duration, c evm.Call) {
 		if at < e.Length {
 			calls = append(calls, timedCall{at, random.IntN(1 << 20), c})

@@ -1,26 +1,26 @@
-package accuracy
+package efficiency
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"os/exec"
 	"strings"
 	"sync/atomic"
 	"time"
 
 	"github.com/gorilla/websocket"
+
+	"apiproxy.internal/loadtest/internal/rig"
 )
 
 // streamLoad is a kind of long-lived connection.
 type streamLoad struct {
 	name string
-	// open makes one, which counts its events until the rig stops.
-	open func(ctx context.Context, r *rig, events *atomic.Int64) error
+	// open makes one, which counts its events until the testbed stops.
+	open func(ctx context.Context, r *testbed, events *atomic.Int64) error
 	// push sends each an event, and returns how many it has sent.
-	push func(r *rig) int
+	push func(r *testbed) int
 }
 
 // streamEvents is how many events a run has, at streamRate a second.
@@ -29,10 +29,10 @@ const streamEvents, streamRate = 20_000, 4000
 var headEvent = fmt.Appendf(nil, `{"jsonrpc":"2.0","method":"eth_subscription","params":{"subscription":"0x1","result":{"logsBloom":"0x%0900d"}}}`, 0)
 
 func (e *Efficiency) sockets(ctx context.Context) error {
-	return e.streams(ctx, streamLoad{"sockets", openSocket, func(r *rig) int { return r.sockets.Push(headEvent) }}, e.ours(0, "", "websocket: {}"))
+	return e.streams(ctx, streamLoad{"sockets", openSocket, func(r *testbed) int { return r.sockets.Push(headEvent) }}, e.ours(0, "", "websocket: {}"))
 }
 
-func openSocket(ctx context.Context, r *rig, events *atomic.Int64) error {
+func openSocket(ctx context.Context, r *testbed, events *atomic.Int64) error {
 	c, resp, err := websocket.DefaultDialer.DialContext(ctx, "ws"+strings.TrimPrefix(r.urls[0], "http")+"ws", nil)
 	if err != nil {
 		return err
@@ -69,45 +69,34 @@ func (e *Efficiency) streams(ctx context.Context, l streamLoad, ours front) erro
 
 // streamCost is the CPU time per event in µs, and the growth of resident memory per connection in KiB.
 func (e *Efficiency) streamCost(ctx context.Context, l streamLoad, f front, n int) (cpu, kib float64, err error) {
-	r, err := e.startRig(ctx, steadyProvider(0, nil), f)
+	r, err := e.startTestbed(ctx, steadyProvider(0, nil), f)
 	if err != nil {
 		return 0, 0, err
 	}
 	defer r.stop()
 	var events atomic.Int64
-	idle := r.resident()
+	idle, err := r.resources()
+	if err != nil {
+		return 0, 0, err
+	}
 	for range n {
 		if err := l.open(ctx, r, &events); err != nil {
 			return 0, 0, err
 		}
 	}
-	before, err := r.cpuTime()
+	before, err := r.resources()
 	if err != nil {
 		return 0, 0, err
 	}
 	sent, begin := 0, time.Now()
 	for round := 1; round <= streamEvents/n; round++ {
-		pause(ctx, time.Until(begin.Add(time.Duration(round*n)*time.Second/streamRate)))
+		rig.Sleep(ctx, time.Until(begin.Add(time.Duration(round*n)*time.Second/streamRate)))
 		sent += l.push(r)
 	}
-	for end := time.Now().Add(10 * time.Second); events.Load() < int64(sent) && time.Now().Before(end); {
-		pause(ctx, 10*time.Millisecond)
-	}
-	after, err := r.cpuTime()
+	rig.Poll(ctx, 10*time.Second, 10*time.Millisecond, func() bool { return events.Load() >= int64(sent) })
+	after, err := r.resources()
 	if sent == 0 || events.Load() != int64(sent) {
 		err = errors.Join(err, fmt.Errorf("%d of %d events have arrived", events.Load(), sent))
 	}
-	return float64((after - before).Microseconds()) / float64(sent), float64(r.resident()-idle) / float64(n), err
-}
-
-// resident is the memory of the rig's processes, in KiB.
-func (r *rig) resident() (all int64) {
-	for _, p := range r.processes {
-		text, _ := os.ReadFile(fmt.Sprintf("/proc/%d/status", p.cmd.Process.Pid)) // cpuTime reports that it has ended
-		_, rest, _ := bytes.Cut(text, []byte("VmRSS:"))
-		var kib int64
-		_, _ = fmt.Sscan(string(rest), &kib)
-		all += kib
-	}
-	return all
+	return float64((after.CPU - before.CPU).Microseconds()) / float64(sent), float64(after.Resident-idle.Resident) / 1024 / float64(n), err
 }

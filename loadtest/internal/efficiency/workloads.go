@@ -1,4 +1,4 @@
-package accuracy
+package efficiency
 
 import (
 	"cmp"
@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"apiproxy.internal/loadtest/fakeprovider/evm"
+	"apiproxy.internal/loadtest/internal/rig"
 )
 
 func blockReceipts(number int64) evm.Call { return rpcCall("eth_getBlockReceipts", `"%#x"`, number) }
@@ -17,7 +18,7 @@ func blockReceipts(number int64) evm.Call { return rpcCall("eth_getBlockReceipts
 // merge sends 20 equal calls at once.
 func (e *Efficiency) merge(ctx context.Context) error {
 	for _, mb := range []int{1, 10} {
-		r, err := e.startRig(ctx, steadyProvider(mb*1e6, takes(250*time.Millisecond)), e.ours(1, "", e.chainSetting()))
+		r, err := e.startTestbed(ctx, steadyProvider(mb*1e6, takes(250*time.Millisecond)), e.ours(1, "", e.chainSetting()))
 		if err != nil {
 			return err
 		}
@@ -35,7 +36,7 @@ func (e *Efficiency) merge(ctx context.Context) error {
 
 // flaky has a provider that fails every 50th request.
 func (e *Efficiency) flaky(ctx context.Context) error {
-	r, err := e.startRig(ctx, steadyProvider(0, func(n int64) (time.Duration, bool) { return 0, n%50 == 0 }), e.ours(1, "", e.chainSetting()))
+	r, err := e.startTestbed(ctx, steadyProvider(0, func(n int64) (time.Duration, bool) { return 0, n%50 == 0 }), e.ours(1, "", e.chainSetting()))
 	if err != nil {
 		return err
 	}
@@ -51,8 +52,8 @@ func (e *Efficiency) tail(ctx context.Context) error {
 	if e.Hedge > 0 {
 		options = append(options, fmt.Sprintf("hedge: {after: %v}", e.Hedge))
 	}
-	r, err := e.startRig(ctx, steadyProvider(0, func(n int64) (time.Duration, bool) {
-		random := rand.New(rand.NewPCG(e.Seed, uint64(n)))
+	r, err := e.startTestbed(ctx, steadyProvider(0, func(n int64) (time.Duration, bool) {
+		random := rand.New(rand.NewPCG(e.Seed, uint64(n))) //nolint:gosec // The seed repeats a run.
 		if random.IntN(50) == 0 {
 			return time.Second, false
 		}
@@ -64,15 +65,14 @@ func (e *Efficiency) tail(ctx context.Context) error {
 	defer r.stop()
 	const n = 2000
 	v := r.fire(ctx, n, n, 10*time.Millisecond, r.unique)
-	slices.Sort(v.took)
-	e.row("tail: p99 in ms, 2 % of calls take 1 s", v.took[n*99/100].Seconds()*1e3, 73, "median %v", v.took[n/2].Round(time.Millisecond))
+	e.row("tail: p99 in ms, 2 % of calls take 1 s", v.Percentile(99).Seconds()*1e3, 73, "median %v", v.Percentile(50).Round(time.Millisecond))
 	e.row("tail: provider calls per request", float64(v.requests)/n, 1.06, "hedge after %v", e.Hedge)
 	return v.err
 }
 
 // bursts has a provider that is slow enough for all calls of a burst to overlap.
 func (e *Efficiency) bursts(ctx context.Context) error {
-	r, err := e.startRig(ctx, steadyProvider(0, takes(500*time.Millisecond)), e.ours(1, "", e.chainSetting()))
+	r, err := e.startTestbed(ctx, steadyProvider(0, takes(500*time.Millisecond)), e.ours(1, "", e.chainSetting()))
 	if err != nil {
 		return err
 	}
@@ -83,7 +83,7 @@ func (e *Efficiency) bursts(ctx context.Context) error {
 		if v := r.fire(ctx, 500, 500, 0, r.unique); v.err != nil {
 			return v.err
 		}
-		pause(ctx, 2*time.Second)
+		rig.Sleep(ctx, 2*time.Second)
 		handshakes = append(handshakes, r.handshakes.Load())
 	}
 	e.row("bursts: TLS handshakes for a repeated burst of 500", float64(middle(handshakes[1:])), 10, "each burst: %v", handshakes)
@@ -103,33 +103,33 @@ type cpuLoad struct {
 // costs is the median CPU time per call of each front. They take turns, so that other work
 // on the machine affects all alike. The first of four rounds is a warm-up.
 func (e *Efficiency) costs(ctx context.Context, l cpuLoad, fronts ...front) ([]time.Duration, error) {
-	var rigs []*rig
+	var testbeds []*testbed
 	for _, f := range fronts {
-		r, err := e.startRig(ctx, steadyProvider(l.receipts, takes(l.latency)), f)
+		r, err := e.startTestbed(ctx, steadyProvider(l.receipts, takes(l.latency)), f)
 		if err != nil {
 			return nil, err
 		}
 		defer r.stop()
-		rigs = append(rigs, r)
+		testbeds = append(testbeds, r)
 	}
-	rounds := make([][]time.Duration, len(rigs))
+	rounds := make([][]time.Duration, len(testbeds))
 	for range 4 {
-		for i, r := range rigs {
+		for i, r := range testbeds {
 			next := r.unique
 			if l.receipts > 0 {
 				next = func() evm.Call { return blockReceipts(archived - r.serial.Add(1)) }
 			}
-			before, errBefore := r.cpuTime()
+			before, errBefore := r.resources()
 			v := r.fire(ctx, l.n, l.open, l.gap, next)
-			pause(ctx, 300*time.Millisecond) // for what is written after the response
-			after, errAfter := r.cpuTime()
+			rig.Sleep(ctx, 300*time.Millisecond) // for what is written after the response
+			after, errAfter := r.resources()
 			if err := cmp.Or(errBefore, v.err, errAfter); err != nil {
 				return nil, err
 			}
-			rounds[i] = append(rounds[i], (after-before)/time.Duration(l.n))
+			rounds[i] = append(rounds[i], (after.CPU-before.CPU)/time.Duration(l.n))
 		}
 	}
-	costs := make([]time.Duration, len(rigs))
+	costs := make([]time.Duration, len(testbeds))
 	for i := range costs {
 		costs[i] = middle(rounds[i][1:])
 	}
@@ -177,21 +177,21 @@ func (e *Efficiency) large(ctx context.Context) error {
 
 // idle watches a cluster whose last call was ten seconds ago.
 func (e *Efficiency) idle(ctx context.Context) error {
-	r, err := e.startRig(ctx, steadyProvider(0, nil), e.ours(3, "", e.chainSetting()))
+	r, err := e.startTestbed(ctx, steadyProvider(0, nil), e.ours(3, "", e.chainSetting()))
 	if err != nil {
 		return err
 	}
 	defer r.stop()
 	const length = 20 * time.Second
-	pause(ctx, 10*time.Second)
+	rig.Sleep(ctx, 10*time.Second)
 	r.provider.Units.Store(0)
-	before, errBefore := r.cpuTime()
-	pause(ctx, length)
-	after, errAfter := r.cpuTime()
+	before, errBefore := r.resources()
+	rig.Sleep(ctx, length)
+	after, errAfter := r.resources()
 	if err := cmp.Or(errBefore, errAfter, ctx.Err()); err != nil {
 		return err
 	}
-	e.row("idle: % of a core, three nodes and a controller", 100*float64(after-before)/float64(length), 2, "over %v", length)
+	e.row("idle: % of a core, three nodes and a controller", 100*float64(after.CPU-before.CPU)/float64(length), 2, "over %v", length)
 	e.row("idle: units", float64(r.provider.Units.Load()), 0, "over %v", length)
 	return nil
 }

@@ -1,4 +1,4 @@
-package accuracy
+package efficiency
 
 import (
 	"bufio"
@@ -51,10 +51,10 @@ var longPrompt = `{"messages":[{"role":"user","content":"` + strings.Repeat("wor
 
 // events compares metered streams with nginx's. Each has a prompt of 48 KiB.
 func (e *Efficiency) events(ctx context.Context) error {
-	return e.streams(ctx, streamLoad{"event streams", openEvents, func(r *rig) int { return r.events.push() }}, e.ours(0, ""))
+	return e.streams(ctx, streamLoad{"event streams", openEvents, func(r *testbed) int { return r.events.push() }}, e.ours(0, ""))
 }
 
-func openEvents(ctx context.Context, r *rig, events *atomic.Int64) error {
+func openEvents(ctx context.Context, r *testbed, events *atomic.Int64) error {
 	url := strings.Replace(r.urls[0], "/eth/", "/llm/", 1) + "chat/completions"
 	request, err := http.NewRequestWithContext(ctx, http.MethodPost, url, strings.NewReader(longPrompt))
 	if err != nil {

@@ -1,10 +1,8 @@
-package accuracy
+package efficiency
 
 import (
 	"context"
 	"encoding/json"
-	"encoding/pem"
-	"errors"
 	"fmt"
 	"io"
 	"log"
@@ -12,37 +10,38 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"os"
-	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
-	"sync"
 	"sync/atomic"
 	"time"
 
 	"apiproxy.internal/loadtest/fakeprovider/evm"
 	"apiproxy.internal/loadtest/fakeprovider/sockets"
+	"apiproxy.internal/loadtest/internal/rig"
 	"apiproxy.internal/shared/porttest"
 )
 
-// rig is an EVM provider behind TLS, with a cluster or nginx in front of it.
-type rig struct {
+// testbed is an EVM provider behind TLS, with a cluster or nginx in front of it.
+type testbed struct {
 	provider   *evm.Provider
 	sockets    sockets.Provider // at /ws
 	events     eventSource      // at /chat/completions
 	handshakes atomic.Int64
 	upstream   string // host and port
 	dir        string
+	trusted    string // the file with the certificate of the upstream
 	urls       []string
-	processes  []*process
+	processes  []*rig.Process
 	client     *http.Client
 	serial     atomic.Int64 // makes calls unique
 	cleanup    []func()
 }
 
-// front starts what stands before the provider of a rig.
-type front func(ctx context.Context, r *rig) error
+// front starts what stands before the provider of a testbed.
+type front func(ctx context.Context, r *testbed) error
 
-const rigConfig = `rate_limit: {global: %[1]s, per_ip: %[1]s, per_provider: {eth: %[1]s}}
+const testbedConfig = `rate_limit: {global: %[1]s, per_ip: %[1]s, per_provider: {eth: %[1]s}}
 proxy: {%[2]s}
 plans:
   metered:
@@ -57,29 +56,35 @@ providers:
 // ours is a controller with nodes, or a standalone node if there are 0; proxy and provider are
 // settings in YAML's flow style.
 func (e *Efficiency) ours(nodes int, proxy string, provider ...string) front {
-	return func(ctx context.Context, r *rig) error {
-		c, err := startCluster(ctx, settings{
-			bin: e.Bin, dir: r.dir, size: max(nodes, 1), static: nodes == 0, env: []string{"SSL_CERT_FILE=" + filepath.Join(r.dir, "ca.pem")},
-			text: fmt.Sprintf(rigConfig, openIP.yaml(), proxy, r.upstream, strings.Join(provider, ", ")),
-		})
-		if c != nil {
-			r.cleanup = append(r.cleanup, c.stop)
-		}
+	return func(ctx context.Context, r *testbed) error {
+		const unlimited = "{rate: 1000000, burst: 1000000}"
+		c, err := rig.New(rig.Options{
+			Dir: r.dir, Bin: e.Bin, Token: "efficiency-admin-token", Secret: "efficiency-nats-secret", //nolint:gosec // of the test cluster alone
+			Seed: fmt.Appendf(nil, testbedConfig, unlimited, proxy, r.upstream, strings.Join(provider, ", ")), SeedNodes: true,
+			ControllerEnv: os.Environ(), NodeEnv: append(os.Environ(), "SSL_CERT_FILE="+r.trusted), NodeFlags: []string{"--debug-admitted-at"},
+		}, min(nodes, 1), max(nodes, 1))
 		if err != nil {
 			return err
 		}
-		if r.processes = c.nodes; c.control != nil {
-			r.processes = append([]*process{c.control}, c.nodes...)
+		r.cleanup = append(r.cleanup, c.Close)
+		if err := c.Start(); err != nil {
+			return err
 		}
-		for _, n := range c.nodes {
-			r.urls = append(r.urls, "http://"+n.addr+"/eth/")
+		for _, s := range slices.Concat(c.Controllers, c.Nodes) {
+			r.processes = append(r.processes, s.Process)
 		}
-		c.settle(ctx)
-		return nil
+		for _, n := range c.Nodes {
+			r.urls = append(r.urls, n.URL()+"/eth/")
+		}
+		if nodes > 0 {
+			err = c.AwaitNodes(ctx, nodes)
+		}
+		rig.Sleep(ctx, 700*time.Millisecond) // The first shares settle meanwhile.
+		return err
 	}
 }
 
-const rigNginx = `daemon off;
+const testbedNginx = `daemon off;
 master_process off;
 pid nginx.pid;
 error_log stderr;
@@ -108,36 +113,33 @@ http {
 }
 `
 
-func nginxFront(_ context.Context, r *rig) error {
+func nginxFront(_ context.Context, r *testbed) error {
 	port, release, err := porttest.Reserve()
 	if err != nil {
 		return err
 	}
 	r.cleanup = append(r.cleanup, release)
 	config := filepath.Join(r.dir, "nginx.conf")
-	if err := os.WriteFile(config, fmt.Appendf(nil, rigNginx, r.upstream, port), 0o600); err != nil {
+	if err := os.WriteFile(config, fmt.Appendf(nil, testbedNginx, r.upstream, port), 0o600); err != nil {
 		return err
 	}
-	p := &process{name: "nginx", cmd: exec.Command("nginx", "-p", r.dir, "-c", config), done: make(chan struct{})}
-	p.cmd.Stderr = os.Stderr
-	if err := launch(p.cmd); err != nil {
+	p, err := rig.Run("nginx", nil, "-p", r.dir, "-c", config)
+	if err != nil {
 		return err
 	}
-	go func() {
-		_ = p.cmd.Wait() // it has told standard error why
-		close(p.done)
-	}()
-	r.processes, r.urls, r.cleanup = []*process{p}, []string{fmt.Sprintf("http://127.0.0.1:%d/", port)}, append(r.cleanup, p.kill)
+	r.processes = []*rig.Process{p}
+	r.urls = []string{fmt.Sprintf("http://127.0.0.1:%d/", port)}
+	r.cleanup = append(r.cleanup, p.Kill)
 	return nil
 }
 
-// startRig returns once every address serves calls.
-func (e *Efficiency) startRig(ctx context.Context, p *evm.Provider, f front) (*rig, error) {
+// startTestbed returns once every address serves calls.
+func (e *Efficiency) startTestbed(ctx context.Context, p *evm.Provider, f front) (*testbed, error) {
 	dir, err := os.MkdirTemp(e.Dir, "efficiency-")
 	if err != nil {
 		return nil, err
 	}
-	r := &rig{provider: p, client: &http.Client{Timeout: time.Minute, Transport: &http.Transport{MaxIdleConnsPerHost: 1000}}}
+	r := &testbed{provider: p, client: &http.Client{Timeout: time.Minute, Transport: &http.Transport{MaxIdleConnsPerHost: 1000}}}
 	mux := http.NewServeMux()
 	mux.Handle("/", p)
 	mux.Handle("/ws", &r.sockets)
@@ -152,27 +154,28 @@ func (e *Efficiency) startRig(ctx context.Context, p *evm.Provider, f front) (*r
 	s.StartTLS()
 	r.upstream, r.cleanup = s.Listener.Addr().String(), []func(){func() { _ = os.RemoveAll(dir) }, s.Close, r.client.CloseIdleConnections}
 	if r.dir, err = filepath.Abs(dir); err == nil {
-		err = os.WriteFile(filepath.Join(dir, "ca.pem"), pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: s.Certificate().Raw}), 0o600)
+		r.trusted, err = rig.WriteTrusted(r.dir, s.Certificate().Raw)
 	}
 	if err == nil {
 		err = f(ctx, r)
 	}
 	for node := 0; err == nil && node < len(r.urls); node++ {
-		for range 100 {
-			if _, err = r.send(ctx, node, r.unique()); err == nil {
-				break
-			}
-			pause(ctx, 100*time.Millisecond)
-		}
+		rig.Poll(context.WithoutCancel(ctx), 10*time.Second, 100*time.Millisecond, func() bool {
+			_, err = r.send(ctx, node, r.unique())
+			return err == nil || ctx.Err() != nil
+		})
 	}
 	if err != nil {
 		r.stop()
+		for _, p := range r.processes {
+			err = fmt.Errorf("%w\n%s", err, p.Output())
+		}
 		return nil, err
 	}
 	return r, nil
 }
 
-func (r *rig) stop() {
+func (r *testbed) stop() {
 	for i := len(r.cleanup) - 1; i >= 0; i-- {
 		r.cleanup[i]()
 	}
@@ -190,13 +193,13 @@ func rpcCall(method, params string, args ...any) evm.Call {
 // archived is a block that has long been final.
 const archived = evm.FirstHead - 1_000_000
 
-// unique is a small call that the rig has not seen.
-func (r *rig) unique() evm.Call {
+// unique is a small call that the testbed has not seen.
+func (r *testbed) unique() evm.Call {
 	return rpcCall("eth_getBalance", `"0x%040x","%#x"`, r.serial.Add(1), archived)
 }
 
 // send returns the result of a call at a node. Like most clients it accepts gzip.
-func (r *rig) send(ctx context.Context, node int, c evm.Call) ([]byte, error) {
+func (r *testbed) send(ctx context.Context, node int, c evm.Call) ([]byte, error) {
 	id := r.serial.Add(1)
 	params, err := json.Marshal(c.Params)
 	if err != nil {
@@ -226,55 +229,39 @@ func (r *rig) send(ctx context.Context, node int, c evm.Call) ([]byte, error) {
 
 // volley is how a number of calls went.
 type volley struct {
-	took     []time.Duration
+	rig.Results
 	failed   int
 	err      error // the first failure
 	requests int64 // that the provider saw meanwhile
 }
 
 // fire sends n calls, one every gap, with at most open of them in flight.
-func (r *rig) fire(ctx context.Context, n, open int, gap time.Duration, next func() evm.Call) (v volley) {
-	var mu sync.Mutex
-	var all sync.WaitGroup
-	slots, begin, before := make(chan struct{}, open), time.Now(), r.provider.Requests.Load()
-	for i := range n {
-		if gap > 0 {
-			pause(ctx, time.Until(begin.Add(time.Duration(i)*gap)))
+func (r *testbed) fire(ctx context.Context, n, open int, gap time.Duration, next func() evm.Call) (v volley) {
+	before := r.provider.Requests.Load()
+	v.Results = rig.Load{Schedule: rig.Every(gap, 1), Count: n, MaxOpen: open, Send: func(q rig.Request) rig.Response {
+		if _, err := r.send(ctx, q.Number, next()); err != nil {
+			return rig.Response{Err: err}
 		}
-		slots <- struct{}{}
-		all.Go(func() {
-			sent := time.Now()
-			_, err := r.send(ctx, i, next())
-			took := time.Since(sent)
-			<-slots
-			mu.Lock()
-			defer mu.Unlock()
-			if v.took = append(v.took, took); err != nil {
-				if v.failed++; v.err == nil {
-					v.err = err
-				}
-			}
-		})
-	}
-	all.Wait()
+		return rig.Response{Status: http.StatusOK}
+	}}.Run(ctx)
 	v.requests = r.provider.Requests.Load() - before
+	failed := v.Without(http.StatusOK)
+	v.failed, v.err = len(failed), ctx.Err()
+	if len(failed) > 0 {
+		v.err = failed[0].Err
+	}
 	return v
 }
 
-// cpuTime is what the rig's processes have used so far, the controller included.
-func (r *rig) cpuTime() (used time.Duration, err error) {
+// resources sums up the CPU time and resident memory of the processes, the controller included.
+func (r *testbed) resources() (all rig.Resources, err error) {
 	for _, p := range r.processes {
-		threads, _ := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/schedstat", p.cmd.Process.Pid))
-		if len(threads) == 0 {
-			return 0, errors.New("no CPU time of " + p.name + " in /proc: it has ended, or this is not Linux")
+		used, err := rig.ReadResources(p.PID())
+		if err != nil {
+			return all, err
 		}
-		for _, name := range threads {
-			var ns int64
-			if text, err := os.ReadFile(name); err == nil { // else the thread has just ended
-				_, _ = fmt.Sscan(string(text), &ns)
-			}
-			used += time.Duration(ns)
-		}
+		all.CPU += used.CPU
+		all.Resident += used.Resident
 	}
-	return used, nil
+	return all, nil
 }

@@ -1,14 +1,14 @@
-package accuracy
+package efficiency
 
 import (
 	"bytes"
 	"context"
 	"crypto/sha256"
 	"fmt"
-	"sync"
 	"time"
 
 	"apiproxy.internal/loadtest/fakeprovider/evm"
+	"apiproxy.internal/loadtest/internal/rig"
 )
 
 // bill sends a mix of calls while the chain advances and reorganises.
@@ -30,27 +30,31 @@ type observed struct {
 func (e *Efficiency) billOf(ctx context.Context, nodes int, mix map[string]float64) error {
 	chain := evm.Chain{Start: time.Now(), BlockTime: e.BlockTime, ReorgEvery: e.ReorgEvery, Finality: e.Finality, Transactions: billTransactions}
 	p := &evm.Provider{Chain: chain, Behave: takes(15 * time.Millisecond)}
-	r, err := e.startRig(ctx, p, e.ours(nodes, "", e.chainSetting("latest_ttl: "+e.LatestTTL.String())))
+	r, err := e.startTestbed(ctx, p, e.ours(nodes, "", e.chainSetting("latest_ttl: "+e.LatestTTL.String())))
 	if err != nil {
 		return err
 	}
 	defer r.stop()
 	first := chain.Head(time.Now()) + 1
 	calls := e.schedule(mix, first)
-	pause(ctx, time.Until(chain.Time(first)))
+	rig.Sleep(ctx, time.Until(chain.Time(first)))
 	p.Units.Store(0)
 	p.Bytes.Store(0)
 	seen := make([]observed, len(calls))
-	var all sync.WaitGroup
-	for i, c := range calls {
-		pause(ctx, time.Until(chain.Time(first).Add(c.at)))
-		all.Go(func() {
-			sent := time.Now()
-			result, err := r.send(ctx, c.node, c.Call)
-			seen[i] = observed{sent, time.Now(), sha256.Sum256(result), err}
-		})
+	schedule := func(yield func(rig.Request) bool) {
+		for _, c := range calls {
+			if !yield(rig.Request{At: c.at, Node: c.node}) {
+				return
+			}
+		}
 	}
-	if all.Wait(); ctx.Err() != nil {
+	rig.Load{Schedule: schedule, Send: func(q rig.Request) rig.Response {
+		sent := time.Now()
+		result, err := r.send(ctx, q.Node, calls[q.Number].Call)
+		seen[q.Number] = observed{sent, time.Now(), sha256.Sum256(result), err}
+		return rig.Response{Err: err}
+	}}.Run(ctx)
+	if ctx.Err() != nil {
 		return ctx.Err()
 	}
 	units, size := float64(p.Units.Load()), float64(p.Bytes.Load())
