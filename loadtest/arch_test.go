@@ -1,6 +1,12 @@
 package loadtest_test
 
 import (
+	"io/fs"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
 	"testing"
 
 	"apiproxy.internal/shared/archtest"
@@ -22,7 +28,7 @@ func TestImports(t *testing.T) {
 			Because: "the steps know the page by its address, so they serve a stand-in and a real cluster alike",
 		},
 		{
-			Packages: []string{root + "accuracy", root + "cmd/accuracy"},
+			Packages: []string{root + "accuracy", root + "cmd/accuracy", root + "cmd/efficiency", root + "internal/..."},
 			Forbid:   []string{"apiproxy.internal/dataplane/node", "apiproxy.internal/controlplane/controller", root + "cluster"}, Deep: true,
 			Because: "what it measures are processes of their own",
 		},
@@ -32,6 +38,34 @@ func TestImports(t *testing.T) {
 			Because: "the simulators alone look inside the planes; the others meet them as users do",
 		},
 	})
+}
+
+// startsServer matches what it takes to start a node or controller without rig.Cluster: the flag
+// or variable of its data directory, the package of its program, or the released launchers.
+var startsServer = regexp.MustCompile(`"--data-dir"|"APIPROXY_DATA_DIR|"[^"\s]*/cmd/(data|control)plane"|\bprocess\.Run(File)?\(|\.Run(File)?\("(data|control)plane"`)
+
+// Imports do not show this, least of all those of tests.
+func TestOnlyTheRigStartsServers(t *testing.T) {
+	allowed := []string{
+		"arch_test.go", "internal/rig/",
+		"cmd/allinone/", // The flags are its own.
+	}
+	err := filepath.WalkDir(".", func(path string, _ fs.DirEntry, err error) error {
+		if err != nil || filepath.Ext(path) != ".go" || slices.ContainsFunc(allowed, func(prefix string) bool { return strings.HasPrefix(path, prefix) }) {
+			return err
+		}
+		text, err := os.ReadFile(path)
+		for line := range strings.Lines(string(text)) {
+			// Fleet.Node passes flags on to the rig.
+			if startsServer.MatchString(line) && !strings.Contains(line, ".Node(") {
+				t.Errorf("%s starts a node or controller itself; use rig.Cluster:\n%s", path, line)
+			}
+		}
+		return err
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
 }
 
 func TestPackageDocs(t *testing.T) { archtest.PackageDocs(t) }
