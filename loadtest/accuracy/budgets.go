@@ -145,7 +145,8 @@ func (o Options) killedBudget(ctx context.Context, row *Row) error {
 	}
 	row.Nodes, row.Ideal, row.Admitted, row.Over = nodes, limit, r.arrived(), float64(max(r.arrived()-limit, 0))
 	row.Note += fmt.Sprintf("%d reached the provider", row.Admitted)
-	if row.Targets = fmt.Sprintf("over 0, used >= %g %%", leastBudget); percent(row.Admitted, limit) < leastBudget {
+	row.Targets = fmt.Sprintf("over 0, used >= %g %%", leastBudget)
+	if percent(row.Admitted, limit) < leastBudget {
 		row.miss("%d were used", row.Admitted)
 	}
 	return ctx.Err()
@@ -225,7 +226,8 @@ func (r *Row) budgetLine() string {
 	if r.ControlCPU > 0 {
 		s += fmt.Sprintf("; %.0f msg/s, controller %.3f core", r.Messages, r.ControlCPU)
 	}
-	if s += fmt.Sprintf("; load %.1f", r.LoadMean); r.Missed != "" {
+	s += fmt.Sprintf("; load %.1f", r.LoadMean)
+	if r.Missed != "" {
 		s += "  MISSED: " + r.Missed
 	}
 	return s

@@ -204,7 +204,8 @@ func TestPlansSeeOverAdmission(t *testing.T) {
 			req.Header.Set("X-Cg-Demo-Api-Key", r.key())
 			req.Header.Set("X-Proxy-Admitted-At", strconv.FormatInt(stamp, 10))
 			w := httptest.NewRecorder()
-			if r.server.Handler().ServeHTTP(w, req); w.Code != http.StatusOK {
+			r.server.Handler().ServeHTTP(w, req)
+			if w.Code != http.StatusOK {
 				t.Fatalf("%s: %d %s", p.name, w.Code, w.Body)
 			}
 		}

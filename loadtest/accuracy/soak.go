@@ -115,7 +115,8 @@ func (r *soakRun) stopLoads() {
 }
 
 func (r *soakRun) count(err error) {
-	if r.offered.Add(1); err != nil {
+	r.offered.Add(1)
+	if err != nil {
 		r.failed.Add(1)
 		r.refusal.CompareAndSwap(nil, new(err.Error()))
 	}
@@ -136,13 +137,15 @@ func (r *soakRun) socket(ctx context.Context, i int) {
 	if resp != nil {
 		_ = resp.Body.Close()
 	}
-	if r.count(err); err != nil {
+	r.count(err)
+	if err != nil {
 		return
 	}
 	defer func() { _ = c.Close() }()
 	for until := time.Now().Add(soakSockets * sec); err == nil && time.Now().Before(until); {
 		_ = c.SetReadDeadline(time.Now().Add(10 * sec))
-		if _, _, err = c.ReadMessage(); ctx.Err() != nil {
+		_, _, err = c.ReadMessage()
+		if ctx.Err() != nil {
 			return
 		}
 	}

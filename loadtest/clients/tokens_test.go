@@ -38,7 +38,8 @@ func languageModel(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	streams, out := strings.Contains(string(body), `"stream":true`) || r.URL.Query().Has("alt"), io.Writer(w)
-	if w.Header().Set("Content-Type", "application/json"); streams {
+	w.Header().Set("Content-Type", "application/json")
+	if streams {
 		w.Header().Set("Content-Type", "text/event-stream")
 	}
 	flush := func() error { return nil }
@@ -110,7 +111,8 @@ var models = []struct {
 }{
 	{"openai", func(t *testing.T, url, key, prompt string, stream bool) (any, error) {
 		c, p := openai.NewClient(option.WithBaseURL(url), option.WithAPIKey(key)), chat("any")
-		if p.Messages[0] = openai.UserMessage(prompt); !stream {
+		p.Messages[0] = openai.UserMessage(prompt)
+		if !stream {
 			return c.Chat.Completions.New(t.Context(), p)
 		}
 		p.StreamOptions.IncludeUsage = openai.Bool(true)

@@ -32,7 +32,8 @@ func (w *World) pickCaller(random *rand.Rand, node int) (c *caller, at int, ok b
 	}
 	sum := 0.0
 	for i, x := range w.Callers {
-		if sum += x.Weight; i == len(w.callers) {
+		sum += x.Weight
+		if i == len(w.callers) {
 			w.callers = append(w.callers, &caller{Caller: data.Caller{Name: "caller-" + strconv.Itoa(i), Rank: x.Rank}})
 		}
 	}

@@ -72,7 +72,8 @@ func Deaf(i int, deaf bool) func(*World) { return func(w *World) { w.nodes[i].de
 // Loyal lets a node reach only the leader before the newest.
 func Loyal(i int, loyal bool) func(*World) {
 	return func(w *World) {
-		if w.nodes[i].only = nil; loyal && len(w.leaders) > 1 {
+		w.nodes[i].only = nil
+		if loyal && len(w.leaders) > 1 {
 			w.nodes[i].only = w.leaders[len(w.leaders)-2]
 		}
 	}
@@ -98,7 +99,8 @@ func Release(i int, present bool) func(*World) {
 				if !present { // it neither reads nor writes that file
 					n.draws = data.DrawFile{Holder: n.id}
 				}
-				if RestartNode(i)(w); !present {
+				RestartNode(i)(w)
+				if !present {
 					n.draws = file
 				}
 			}

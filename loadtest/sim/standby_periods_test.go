@@ -29,7 +29,8 @@ func periodWorld(nodes int, x Window) *World {
 func (w *World) arrive(perSecond float64, length int64) (served, offered int) {
 	random, end, before := rand.New(rand.NewPCG(uint64(w.now), 9)), w.now+length, w.result.Admitted
 	for t := w.now; ; offered++ {
-		if t += int64(random.ExpFloat64() / perSecond * 1e9); t >= end {
+		t += int64(random.ExpFloat64() / perSecond * 1e9)
+		if t >= end {
 			break
 		}
 		w.runTo(t)
@@ -45,7 +46,8 @@ func (w *World) exhaust(node int) (served int) {
 		for range 10 {
 			w.request(node, 1)
 		}
-		if w.runTo(w.now + 100*ms); w.result.Admitted-before == served {
+		w.runTo(w.now + 100*ms)
+		if w.result.Admitted-before == served {
 			w.runTo(w.now + second)
 			return w.result.Admitted - before
 		}
@@ -120,11 +122,13 @@ func TestPromisesAreRecalled(t *testing.T) {
 			t.Errorf("only %d of %d are promised", standby, x.Limit)
 		}
 		for range x.Limit + 20 {
-			if w.request(0, 1); x.Limit > 100 {
+			w.request(0, 1)
+			if x.Limit > 100 {
 				w.runTo(w.now + ms)
 			}
 		}
-		if w.runTo(w.now + second); w.result.Admitted != int(x.Limit) {
+		w.runTo(w.now + second)
+		if w.result.Admitted != int(x.Limit) {
 			t.Errorf("one node served %d of %d at once", w.result.Admitted, x.Limit)
 		}
 		w.neverOver(t)

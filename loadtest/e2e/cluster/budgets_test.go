@@ -38,7 +38,8 @@ func TestBudgetInACluster(t *testing.T) {
 		var text string
 		e2e.Eventually(t, "the budget is shown", func() bool {
 			a, err := b.Try("GET", b.ControlURL()+"/api/v1/budgets", "", "Authorization", "Bearer "+token)
-			if text = a.Body; err != nil || a.Status != 200 {
+			text = a.Body
+			if err != nil || a.Status != 200 {
 				return false
 			}
 			decode(t, text, &got)

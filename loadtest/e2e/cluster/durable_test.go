@@ -72,7 +72,8 @@ func (k *keyed) put(query, accounts string) string {
 func (k *keyed) command(path, body string) {
 	k.T.Helper()
 	var s suspension
-	if decode(k.T, k.api("POST", "/api/v1/accounts/up/"+path+"?wait=20s", body).Body, &s); len(s.Pending) > 0 {
+	decode(k.T, k.api("POST", "/api/v1/accounts/up/"+path+"?wait=20s", body).Body, &s)
+	if len(s.Pending) > 0 {
 		k.T.Fatalf("%s: %+v", path, s)
 	}
 }

@@ -116,7 +116,8 @@ func TestLeaderWithFullDisk(t *testing.T) {
 		return served >= 199 // a leader that cannot store its totals loses the 0.2 % that it wrote ahead
 	}
 	e2e.Eventually(t, "the quota is served", spend, func() string { return fmt.Sprint(served) })
-	if spend(); served > 200 {
+	spend()
+	if served > 200 {
 		t.Errorf("%d of 200 were served", served)
 	}
 	full.obeyed() // it still forwards

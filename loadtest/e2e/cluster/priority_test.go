@@ -25,7 +25,8 @@ callers:
 	b.Cluster.Client.Eventually("the batch job is paced", func() bool { return strings.Contains(b.Get(batch).Body, "has had its share") })
 	served := 0
 	for range 12 {
-		if <-time.After(time.Second / 6); b.Get(web).Status == http.StatusOK {
+		<-time.After(time.Second / 6)
+		if b.Get(web).Status == http.StatusOK {
 			served++
 		}
 	}

@@ -38,7 +38,8 @@ func TestSharedAfterUniqueTraffic(t *testing.T) {
 		}
 		n := pass(1, "scan", 0, 100) // the first hit has the other node write the rest
 		b.Eventually("all is written", func() bool { return b.metric(b.URL(0), written) >= keys })
-		if n += pass(1, "scan", 100, keys); n > keys*2/100 {
+		n += pass(1, "scan", 100, keys)
+		if n > keys*2/100 {
 			t.Errorf("the second pass made %d requests", n)
 		}
 	})

@@ -44,7 +44,8 @@ func TestMonthWithoutAController(t *testing.T) {
 	if err := f.RestartNode(0); err != nil {
 		t.Fatal(err)
 	}
-	if spend(0, share/2); serves(0) {
+	spend(0, share/2)
+	if serves(0) {
 		t.Error("the restarted node served more than its share")
 	}
 

@@ -24,7 +24,8 @@ func startRefusing(t *testing.T, refusal http.HandlerFunc) *refusing {
 	upstream := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, req *http.Request) {
 		w.Header().Set("X-Left", "999999")
 		refuses := r.refuses.Load()
-		if r.arrived.Add(1); refuses {
+		r.arrived.Add(1)
+		if refuses {
 			refusal(w, req)
 		}
 	}))
@@ -45,7 +46,8 @@ providers: {up: {prefix: /up/, upstream: "`+upstream.URL+`", auth: {type: header
 // round sends a request to each node, and counts those that are served.
 func (r *refusing) round() (served int) {
 	for _, url := range r.URLs("/up/") {
-		if r.sent++; r.Get(url+strconv.Itoa(r.sent)).Status == 200 {
+		r.sent++
+		if r.Get(url+strconv.Itoa(r.sent)).Status == 200 {
 			served++
 		}
 	}
@@ -70,7 +72,8 @@ func TestOneTrialForTheCluster(t *testing.T) {
 	}
 	for i, r := range all {
 		r.Eventually("a trial", func() bool { return r.round() == 0 && r.arrived.Load() > closed[i] })
-		if r.round(); r.arrived.Load() != closed[i]+1 {
+		r.round()
+		if r.arrived.Load() != closed[i]+1 {
 			t.Errorf("refusal %d: %d trials, want 1", i, r.arrived.Load()-closed[i])
 		}
 		r.refuses.Store(false)

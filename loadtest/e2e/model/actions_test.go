@@ -108,7 +108,8 @@ func (r *run) suspend(holder client.Holder, command string, ttl time.Duration) {
 }
 
 func (r *run) togglePause() {
-	if r.paused = !r.paused; r.paused {
+	r.paused = !r.paused
+	if r.paused {
 		r.command("", client.Pause, 0)
 	} else {
 		r.command("", client.Resume, 0)

@@ -158,17 +158,20 @@ func (r *run) totals() func(status.Document) error {
 			if r.crashed {
 				least, most = 0, most+int(w.Limit)/500+len(r.nodes)
 			}
-			if lost[p] = int(w.Used) - count; lost[p] < least || lost[p] > most {
+			lost[p] = int(w.Used) - count
+			if lost[p] < least || lost[p] > most {
 				return fmt.Errorf("%s: the provider counts %d, the API shows %v used and %v reserved; %d to %d may be lost", p, count, w.Used, w.Reserved, least, most)
 			}
 		}
-		if same++; !maps.Equal(lost, last) {
+		same++
+		if !maps.Equal(lost, last) {
 			last, same = lost, 0
 		}
 		if r.crashed && same < steady {
 			return fmt.Errorf("the loss still changes: %v", lost)
 		}
-		if r.lost = lost; !r.thawed || r.crashed && r.gone[metered] > lost[metered] {
+		r.lost = lost
+		if !r.thawed || r.crashed && r.gone[metered] > lost[metered] {
 			r.gone = lost
 		}
 		return nil

@@ -23,7 +23,8 @@ const (
 func (s *stand) admin(method, path string) string {
 	s.t.Helper()
 	a, err := s.Client.Try(method, s.ControlURL()+"/api/v1/"+path, "", "Authorization", "Bearer admin-token-0123456789abcdef")
-	if s.check(err); a.Status != 200 {
+	s.check(err)
+	if a.Status != 200 {
 		s.t.Fatalf("%s %s: %d %s", method, path, a.Status, a.Body)
 	}
 	return a.Body
@@ -56,7 +57,8 @@ func TestSlowReaderLosesNothing(t *testing.T) {
 	last, unchanged := -1.0, 0
 	s.Client.Eventually("the node stops reading", func() bool {
 		got := e2e.Series(t, s.Client.Get(s.URL(0)+"/metrics").Body)[`api_proxy_websocket_messages_total{provider="api",direction="received"}`]
-		if unchanged++; got != last {
+		unchanged++
+		if got != last {
 			last, unchanged = got, 0
 		}
 		return last > 1 && unchanged > 20

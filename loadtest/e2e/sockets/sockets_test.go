@@ -105,7 +105,8 @@ func TestFramesPass(t *testing.T) {
 		t.Fatalf("fragments: %d bytes, %v", len(got), err)
 	}
 	c.CloseRead(s.ctx)
-	if s.check(c.Ping(s.ctx)); s.provider.Pings.Load() != 1 {
+	s.check(c.Ping(s.ctx))
+	if s.provider.Pings.Load() != 1 {
 		t.Fatal("the ping has not reached the provider")
 	}
 	s.check(c.Close(s.ctx, 4001, "done"))

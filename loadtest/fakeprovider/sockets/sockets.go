@@ -22,7 +22,8 @@ type Provider struct {
 
 // ServeHTTP accepts any handshake but one with the parameter "refuse", whose target it quotes.
 func (p *Provider) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	if p.Handshake.Store(r); r.URL.Query().Has("refuse") {
+	p.Handshake.Store(r)
+	if r.URL.Query().Has("refuse") {
 		http.Error(w, "refused: "+r.RequestURI, http.StatusForbidden)
 		return
 	}

@@ -96,7 +96,8 @@ func judgeBill(chain evm.Chain, ttl time.Duration, calls []timedCall, seen []obs
 		if !known { // perhaps of a replacement block, which is on the chain but was never its head
 			canonical := chain
 			canonical.ReorgEvery = 0
-			if age, known = ageOf(canonical, c.Call, o); known {
+			age, known = ageOf(canonical, c.Call, o)
+			if known {
 				v.neverHead++
 			}
 		}

@@ -64,7 +64,8 @@ func openEvents(ctx context.Context, r *testbed, events *atomic.Int64) error {
 	if err != nil {
 		return err
 	}
-	if r.cleanup = append(r.cleanup, func() { _ = response.Body.Close() }); response.StatusCode != http.StatusOK {
+	r.cleanup = append(r.cleanup, func() { _ = response.Body.Close() })
+	if response.StatusCode != http.StatusOK {
 		return fmt.Errorf("a stream got status %d", response.StatusCode)
 	}
 	go func() {
