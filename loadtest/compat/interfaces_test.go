@@ -135,9 +135,9 @@ func (all names) addSpec(at string, v any, schemas map[string]any) {
 	}
 }
 
-// UPGRADING.md lists what has changed since the first release. The test compiles much, so it
-// does not run beside those that expect every request to be served.
+// UPGRADING.md lists what has changed since the first release.
 func TestGoAPI(t *testing.T) {
+	t.Parallel()
 	apidiff := os.Getenv("APIDIFF")
 	if apidiff == "" {
 		t.Fatal("APIDIFF does not name the program; run make compat")

@@ -115,6 +115,11 @@ func must(t *testing.T, err error) {
 // eachRelease runs a test for all releases side by side, and beside the other tests.
 func eachRelease(t *testing.T, test func(t *testing.T, old *build)) {
 	t.Parallel()
+	eachReleaseAlone(t, test)
+}
+
+// eachReleaseAlone is eachRelease while no other test runs.
+func eachReleaseAlone(t *testing.T, test func(t *testing.T, old *build)) {
 	for _, old := range releases {
 		t.Run(old.name, func(t *testing.T) {
 			t.Parallel()

@@ -56,8 +56,9 @@ func documentFor(old *build) string {
 	return withPlan
 }
 
+// It runs alone, because a node that is starved of CPU time is ready before it has its shares.
 func TestUpgradeAndRollback(t *testing.T) {
-	eachRelease(t, func(t *testing.T, old *build) {
+	eachReleaseAlone(t, func(t *testing.T, old *build) {
 		for _, controllers := range []int{1, 3} {
 			if controllers == 1 || !old.first() {
 				t.Run(fmt.Sprint(controllers, " controllers"), func(t *testing.T) {
