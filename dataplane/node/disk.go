@@ -79,9 +79,11 @@ func (n *Node) unknownTotals() (names []string) {
 
 // reviewLostTotals notices that an operator has accepted the loss.
 func (n *Node) reviewLostTotals() {
-	if n.totals != nil && n.totals.HasLoss() {
-		n.totals.SetLostAt(n.dir.PeriodsLostAt())
+	if n.totals == nil || !n.totals.HasLoss() || !n.dir.PeriodsLostAt().IsZero() {
+		return
 	}
+	n.totals.SetLostAt(time.Time{})
+	n.log.Warn("periods.json.damaged was deleted, so the periods whose totals were lost count from 0")
 }
 
 // warnUnknownTotals is for each start, since the damage itself is logged only once.

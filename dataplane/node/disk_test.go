@@ -120,7 +120,13 @@ func TestLostTotalsRefuseAndSayHowToGoOn(t *testing.T) {
 	if err := os.Remove(b.dataFile("periods.json.damaged")); err != nil {
 		t.Fatal(err)
 	}
-	eventually(t, "a request is served", func() bool { return b.served(1) == 1 })
+	eventually(t, "a request is served", func() bool {
+		resp, body := b.get("/up/x")
+		if resp.StatusCode == http.StatusTooManyRequests {
+			t.Fatalf("a refusal in between: %s", body)
+		}
+		return resp.StatusCode == http.StatusOK
+	})
 	if got := b.served(10); got != 4 {
 		t.Errorf("%d more served after 1 of 5", got)
 	}

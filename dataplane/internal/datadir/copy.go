@@ -6,6 +6,8 @@ import (
 	"errors"
 	"fmt"
 	"hash/crc32"
+	"io/fs"
+	"os"
 
 	"apiproxy.internal/shared/durable"
 )
@@ -53,6 +55,9 @@ func reconcile[T any](d *Dir, f *file, found T, readErr error) (T, error) {
 		if readErr == nil {
 			_ = d.noteWrite(f, writeCopy(d, f, found)) // the file alone is enough to go on
 		}
+		if errors.Is(readErr, fs.ErrNotExist) && exists(d.copyPathOf(f)) {
+			return found, fmt.Errorf("%s is missing, and its second copy is damaged", d.pathOf(f))
+		}
 		return found, readErr
 	}
 	if readErr == nil && isSameJSON(found, second) {
@@ -79,9 +84,19 @@ func repair[T any](d *Dir, f *file, value T) error {
 	if err != nil {
 		return err
 	}
-	unfinished, err := durable.Prepare(d.pathOf(f)+".repair", data, fileMode)
+	return d.writeBesideCopy(f, data)
+}
+
+// writeBesideCopy replaces a file without using the name of its copy.
+func (d *Dir) writeBesideCopy(f *file, data []byte) error {
+	unfinished, err := durable.Prepare(d.pathOf(f)+".first", data, fileMode)
 	if err != nil {
 		return err
 	}
 	return durable.Commit(unfinished, d.pathOf(f))
+}
+
+func exists(path string) bool {
+	_, err := os.Lstat(path)
+	return err == nil
 }

@@ -108,10 +108,26 @@ func TestAFileOfAnOlderReleaseGetsACopy(t *testing.T) {
 // A crash during the first write leaves only an unfinished file, and nothing was spent.
 func TestAnUnfinishedFirstWriteIsNoDamage(t *testing.T) {
 	dir := t.TempDir()
-	must(t, os.WriteFile(filepath.Join(dir, "periods.json.new"), []byte(`{"w":{"per`), 0o600))
+	must(t, os.WriteFile(filepath.Join(dir, "periods.json.first.new"), []byte(`{"w":{"per`), 0o600))
 	d, problems := open(t, dir)
 	if got, err := d.Periods(); got != nil || err != nil || len(*problems) > 0 {
 		t.Errorf("%+v, %v, %+v", got, err, *problems)
+	}
+}
+
+func TestADamagedCopyOfAMissingFileIsALoss(t *testing.T) {
+	dir := t.TempDir()
+	d, _ := open(t, dir)
+	must(t, d.SavePeriods(reserved(1000)))
+	must(t, os.Remove(filepath.Join(dir, "periods.json")))
+	must(t, os.Truncate(filepath.Join(dir, "periods.json.new"), 0))
+	d, problems := open(t, dir)
+	if _, err := d.Periods(); err == nil || len(*problems) != 1 {
+		t.Errorf("%v, %+v", err, *problems)
+	}
+	d, _ = open(t, dir)
+	if _, err := d.Periods(); err != nil || d.PeriodsLostAt().IsZero() {
+		t.Errorf("after a restart: lost at %v, %v", d.PeriodsLostAt(), err)
 	}
 }
 

@@ -99,6 +99,10 @@ func (d *Dir) write(f *file, data []byte) error {
 		return err
 	}
 	path := d.pathOf(f)
+	if f.safety == copied && !exists(path) {
+		// An unfinished first write must not look like a damaged copy of a file that is lost.
+		return d.writeBesideCopy(f, data)
+	}
 	if f.safety >= synced {
 		return durable.Write(path, data, fileMode)
 	}

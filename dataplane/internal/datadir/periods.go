@@ -79,10 +79,14 @@ func (d *Dir) setDamagedPeriodsAside() error {
 		return nil
 	}
 	path := d.pathOf(periodsFile)
+	if !exists(path) {
+		path = d.copyPathOf(periodsFile)
+	}
 	_ = os.Chtimes(path, at, at) // only the owner may; the time of the last write is the next best
 	if err := durable.Commit(path, d.damagedPeriodsPath()); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
+	_ = os.Remove(d.copyPathOf(periodsFile)) // it would be taken for new damage
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.periodsDamagedAt = time.Time{}

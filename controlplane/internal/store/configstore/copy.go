@@ -69,7 +69,7 @@ func openCopy(dir string, now func() time.Time, log *slog.Logger) (*copyFile, er
 	if err := os.Rename(c.path, aside); err != nil {
 		return nil, fmt.Errorf("configstore: cannot move the damaged file copy aside: %w", err)
 	}
-	log.Error("the file copy of the configuration cannot be read and was moved aside", "error", err, "moved_to", aside)
+	log.Error("the file copy of the configuration cannot be read and was moved aside; if the store is damaged too, check the totals with apiproxy accounts", "error", err, "moved_to", aside)
 	return c, nil
 }
 

@@ -40,6 +40,8 @@ type Totals struct {
 	book   *period.Book
 	parts  map[string]*lease.Period
 	roster lease.Roster
+
+	withholdsUpTo int64 // lostAt, for the parts
 }
 
 // New makes the totals; they hand nothing out before Run.
