@@ -1,12 +1,10 @@
 package cluster
 
 import (
-	"bytes"
 	"context"
 	"fmt"
 	"os/exec"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
@@ -66,7 +64,7 @@ func TestSharedContents(t *testing.T) {
 func monitor(t *testing.T, r *e2e.Redis) (said func() string) {
 	t.Helper()
 	cmd := exec.Command("redis-cli", "-p", r.Port, "monitor")
-	var out output
+	var out e2e.Log
 	cmd.Stdout = &out
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)
@@ -82,23 +80,6 @@ func monitor(t *testing.T, r *e2e.Redis) (said func() string) {
 		}
 		return all.String()
 	}
-}
-
-type output struct {
-	mu   sync.Mutex
-	text bytes.Buffer
-}
-
-func (o *output) Write(p []byte) (int, error) {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	return o.text.Write(p)
-}
-
-func (o *output) String() string {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	return o.text.String()
 }
 
 // shared calls f with each message of the nodes' two buckets.

@@ -59,7 +59,7 @@ func (e *Efficiency) ours(nodes int, proxy string, provider ...string) front {
 	return func(ctx context.Context, r *testbed) error {
 		const unlimited = "{rate: 1000000, burst: 1000000}"
 		c, err := rig.New(rig.Options{
-			Dir: r.dir, Bin: e.Bin, Token: "efficiency-admin-token", Secret: "efficiency-nats-secret", //nolint:gosec // of the test cluster alone
+			Dir: r.dir, Bin: e.Bin, Token: "efficiency-admin-token", Secret: "efficiency-nats-secret",
 			Seed: fmt.Appendf(nil, testbedConfig, unlimited, proxy, r.upstream, strings.Join(provider, ", ")), SeedNodes: true,
 			ControllerEnv: os.Environ(), NodeEnv: append(os.Environ(), "SSL_CERT_FILE="+r.trusted), NodeFlags: []string{"--debug-admitted-at"},
 		}, min(nodes, 1), max(nodes, 1))
