@@ -72,9 +72,14 @@ func compileAll(dir string) error {
 	return errors.Join(errs...)
 }
 
-func (b *build) compile(dir string) error {
-	b.bin = filepath.Join(dir, "bin")
-	if err := os.MkdirAll(b.bin, 0o700); err != nil {
+// compile unpacks a release into dir. The programs stay in the repository's bin, so that the next
+// run links only those that have changed.
+func (b *build) compile(dir string) (err error) {
+	b.bin, err = filepath.Abs(filepath.Join(current.source, "bin", "compat", b.name))
+	if err != nil {
+		return err
+	}
+	if err := errors.Join(os.MkdirAll(dir, 0o700), os.MkdirAll(b.bin, 0o750)); err != nil {
 		return err
 	}
 	if b.source == "" {
