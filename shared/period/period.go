@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"apiproxy.internal/shared/config"
+	"apiproxy.internal/shared/quota"
 )
 
 // Params are the parameters of a window. They may change at any time; that refills
@@ -57,7 +58,7 @@ const lookEvery = time.Second
 //
 // The time of day may differ between leaders, and go back. A period whose beginning is
 // still to come, by now, has begun by the clock of an earlier leader, and lasts until the
-// end after that. Only a clock that was wrong by a whole period makes two of one.
+// end after that. If the clock is back in the period before, that goes on: see rewind.go.
 func (l *Ledger) advance(now time.Time) {
 	defer l.reviewTrial(now)
 	defer l.carry(now)
@@ -66,9 +67,17 @@ func (l *Ledger) advance(now time.Time) {
 	if !ended && !now.Before(l.looked) && now.Sub(l.looked) < lookEvery {
 		return
 	}
+	lookedAt := l.looked
 	l.looked = now
 	number, end := l.params.Rule(now)
+	if !ended {
+		l.rewind(now)
+	}
 	before := l.period
+	var previous *quota.PreviousPeriod
+	if ended {
+		previous = l.ending(now, lookedAt)
+	}
 	if ended && !before.Told.IsZero() { // by its beginning, so that nodes on standby can know the number
 		length := l.length(now)
 		number, _ = l.params.Rule(before.End.Add(now.Sub(before.End) / length * length))
@@ -78,10 +87,14 @@ func (l *Ledger) advance(now time.Time) {
 	}
 	if ended {
 		l.period.Begun = now.UTC()
+		l.period.Previous = previous
 		l.follow(now, before)
+		if p := before.Previous; p != nil && now.Sub(before.End) < l.length(now) {
+			l.addUsedBeforeRewind(now, p.UsedAhead)
+		}
 	}
 	if l.period.Told.IsZero() {
-		if end.Unix() == l.period.Number {
+		if end.Unix() == l.period.Number && !l.isRewound() {
 			_, end = l.params.Rule(end)
 		}
 		l.period.End = end.UTC()

@@ -41,6 +41,23 @@ type PeriodRecord struct {
 	Ownership *Ownership `json:"ownership,omitempty"`
 	// Promises are withheld beside Reserved; nil = there are none. They are immutable.
 	Promises *[]PromiseEntry `json:"promises,omitempty"`
+	// Previous is nil if no leader saw this period begin. It is immutable.
+	Previous *PreviousPeriod `json:"previous,omitempty"`
+}
+
+// PreviousPeriod is the period before that of a record. It is kept in case the clock that ended it
+// was wrong, and is corrected.
+type PreviousPeriod struct {
+	Number int64     `json:"period"`
+	End    time.Time `json:"end"`
+	Told   time.Time `json:"told,omitzero"` // see PeriodRecord
+	Used   int64     `json:"used"`
+	// Jumped says that the leader did not see the clock pass End: it jumped, or nobody led.
+	Jumped bool `json:"jumped,omitempty"`
+	// Resumed says that the clock is back in this period, so that the record continues it.
+	Resumed bool `json:"resumed,omitempty"`
+	// UsedAhead is, if Resumed, what may have been used after the real End.
+	UsedAhead int64 `json:"used_ahead,omitempty"`
 }
 
 // PeriodReport is what a node says about such a window. Sums are about one period and one

@@ -1,0 +1,73 @@
+package period
+
+import (
+	"slices"
+	"time"
+
+	"apiproxy.internal/shared/quota"
+)
+
+// A clock that jumps over the end of a period begins the next one, because nothing shows that it is
+// wrong. When it is corrected, the ledger adds what the previous period had used, and ends at the
+// real boundary. Period numbers never fall, so the record keeps its number.
+
+// beforeRewind is the Source of units that were used before the clock was set back.
+const beforeRewind = "clock"
+
+// ending describes the current period, which has ended at now. lookedAt is when the ledger last saw
+// the clock.
+func (l *Ledger) ending(now, lookedAt time.Time) *quota.PreviousPeriod {
+	used := l.used() - l.period.Carried // other names of the window restore their own parts
+	if o := l.period.Ownership; o != nil {
+		for _, p := range o.Portions {
+			if p.Source != "" && p.Owner.Window == o.Owner.Window {
+				used += p.Used
+			}
+		}
+	}
+	return &quota.PreviousPeriod{
+		Number: l.period.Number, End: l.period.End, Told: l.period.Told, Used: used,
+		Jumped: now.Sub(lookedAt) > skew,
+	}
+}
+
+// isRewound reports whether the record continues the previous period.
+func (l *Ledger) isRewound() bool { return l.period.Previous != nil && l.period.Previous.Resumed }
+
+// rewind continues the previous period if the clock is back in it. A clock that is only a little
+// before the boundary is that of another leader, and changes nothing.
+func (l *Ledger) rewind(now time.Time) {
+	if l.period.Previous == nil || l.isRewound() {
+		return
+	}
+	previous := *l.period.Previous
+	length := l.length(now)
+	began := min(previous.Number, previous.End.Add(-length).Unix())
+	if now.Unix() < began || previous.End.Sub(now) <= min(skew, length/10) {
+		return
+	}
+	previous.Resumed = true
+	if !previous.Jumped {
+		// The boundary was seen to pass, so the clock may be wrong now rather than then.
+		previous.UsedAhead = max(l.used(), 0)
+	}
+	l.period.Previous = &previous
+	l.period.End = previous.End
+	l.period.Told = previous.Told
+	l.period.Begun = time.Time{}
+	l.addUsedBeforeRewind(now, previous.Used)
+}
+
+// addUsedBeforeRewind adds units to the total that this record has not reserved.
+func (l *Ledger) addUsedBeforeRewind(now time.Time, used int64) {
+	if used <= 0 {
+		return
+	}
+	o := l.period.Ownership
+	if o == nil || l.related == nil { // the ledger is not part of a Book
+		l.period.Foreign += used
+		return
+	}
+	l.assign(o.Owner, append(slices.Clone(o.Portions), quota.Portion{Owner: o.Owner, Used: used, Source: beforeRewind}))
+	l.carry(now)
+}
