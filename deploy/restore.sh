@@ -72,6 +72,11 @@ doing="removing the nodes of the backup"
 $COMPOSE up -d $controllers
 control=$(container control-plane)
 forget() {
+  if docker exec "$control" apiproxy nodes --help 2>/dev/null | grep -q forget-restored; then
+    docker exec "$control" apiproxy nodes forget-restored >/dev/null 2>&1
+    return
+  fi
+  # The backup's .env has chosen the images of an older release.
   docker exec "$control" apiproxy nodes >"$work/nodes" 2>/dev/null || return
   for node in $(awk 'NR > 1 && $2 != "gone" { print $1 }' "$work/nodes"); do
     docker exec "$control" apiproxy nodes forget "$node" >/dev/null 2>&1 || return

@@ -115,6 +115,13 @@ groups:
         annotations:
           summary: 'Silent node {{ $labels.node }} holds {{ $value | humanizePercentage }} of a limit. If it no longer runs: apiproxy nodes forget {{ $labels.node }}'
           runbook: monitoring/runbooks/ShareWithheld.md
+      - alert: QuotaUnaccounted
+        expr: max by (provider, account, window) (api_proxy_quota_unaccounted) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: 'Lost nodes may have spent up to {{ $value | humanize }} more units of {{ $labels.provider }}/{{ $labels.account }} ({{ $labels.window }}) than are counted'
+          runbook: monitoring/runbooks/QuotaUnaccounted.md
       - alert: ControlPlaneLost
         # absent: see above; nodes that are all on their own need no control plane.
         expr: |

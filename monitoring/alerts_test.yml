@@ -138,6 +138,19 @@ tests:
       - eval_time: 8m
         alertname: ShareWithheld
         exp_alerts: []
+  - name: a lost node leaves units unaccounted until an operator corrects the total
+    interval: 30s
+    input_series:
+      - {series: 'api_proxy_quota_unaccounted{provider="alchemy", account="main", window="month"}', values: '400x20 0x10'}
+    alert_rule_test:
+      - eval_time: 6m
+        alertname: QuotaUnaccounted
+        exp_alerts:
+          - exp_labels: {severity: warning, provider: alchemy, account: main, window: month}
+            exp_annotations: {runbook: monitoring/runbooks/QuotaUnaccounted.md, summary: "Lost nodes may have spent up to 400 more units of alchemy/main (month) than are counted"}
+      - eval_time: 13m
+        alertname: QuotaUnaccounted
+        exp_alerts: []
   - name: a node that the control plane misses
     interval: 30s
     input_series:
@@ -440,6 +453,9 @@ tests:
         alertname: ShareWithheld
         exp_alerts: []
       - eval_time: 15m
+        alertname: QuotaUnaccounted
+        exp_alerts: []
+      - eval_time: 15m
         alertname: LogLinesDropped
         exp_alerts: []
       - eval_time: 15m
@@ -575,6 +591,9 @@ tests:
         exp_alerts: []
       - eval_time: 15m
         alertname: ShareWithheld
+        exp_alerts: []
+      - eval_time: 15m
+        alertname: QuotaUnaccounted
         exp_alerts: []
       - eval_time: 15m
         alertname: LogLinesDropped

@@ -38,6 +38,12 @@ func (c *Client) Forget(ctx context.Context, node, reason string) (Answer[struct
 	})
 }
 
+// ForgetRestored confirms that all nodes of a restored backup are dead, and that its totals are
+// complete.
+func (c *Client) ForgetRestored(ctx context.Context, reason string) (Answer[struct{ Nodes []string }], error) {
+	return call[struct{ Nodes []string }](ctx, c, request{method: http.MethodPost, path: "/api/v1/nodes/forget-restored", header: because(reason)})
+}
+
 // Breakers is the answer about all breakers, by provider.
 type Breakers struct {
 	Breakers map[string]status.Breaker `json:"breakers"`

@@ -34,10 +34,10 @@ func (lang *language) newAccountViews(now time.Time, accounts []status.Account) 
 		a := &accounts[i]
 		v := accountView{Name: a.Name, Plan: a.Plan}
 		switch {
+		case a.Serves() && a.IsOpen():
+			v.State = lang.say("breaker %s", lang.state(a.Breaker.State))
 		case a.State != status.AccountOK:
 			v.State = lang.state(a.State)
-		case a.IsOpen():
-			v.State = lang.say("breaker %s", lang.state(a.Breaker.State))
 		}
 		for _, k := range a.Keys {
 			if k.State != status.KeyOK {
@@ -83,6 +83,10 @@ func (lang *language) newWindowView(now time.Time, unit string, w status.Window)
 	v.More = v.Amount + " " + unit
 	if w.Foreign > 0 {
 		v.More = lang.join(v.More, lang.say("%s of it used by others", lang.amount(w.Foreign)))
+	}
+	if w.Unaccounted > 0 {
+		v.Amount = lang.join(v.Amount, lang.say("%s unaccounted", lang.amount(w.Unaccounted)))
+		v.More = lang.join(v.More, lang.say("%s unaccounted", lang.amount(w.Unaccounted)))
 	}
 	if w.NoStandby > 0 {
 		v.More = lang.join(v.More, lang.say("too small for %s without a controller", lang.plural(w.NoStandby, "node")))

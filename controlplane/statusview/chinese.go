@@ -114,6 +114,9 @@ var chineseTexts = map[string]string{
 	"%s (%s, free in %s)":                   "%s（%s，%s后释放）",
 	"%s holds %s. If it no longer runs: %s": "%s 占用 %s。如果该节点已停止运行：%s",
 
+	// What lost nodes may have spent.
+	"Units of lost nodes are unaccounted": "失联节点的用量不明", "%s unaccounted": "%s 用量不明", "unaccounted": "用量不明",
+
 	// Nodes.
 	"Node": "节点", "State": "状态", "In flight": "处理中", "Cache": "缓存", "Revision": "修订版本", "Mode": "模式", "Address": "地址", "Last seen": "上次报告",
 	"in flight": "处理中", "cache": "缓存", "seen": "上次报告",

@@ -17,7 +17,7 @@ func (lang *language) health(p *status.Provider) (level, text string) {
 	switch {
 	case p.State != "closed":
 		return "", lang.say("breaker %s", lang.state(p.State))
-	case isUnserved(p) && p.Accounts[0].State == status.AccountOK:
+	case isUnserved(p) && p.Accounts[0].Serves():
 		return bad, lang.say("breaker %s", lang.state("open"))
 	case isUnserved(p):
 		return bad, lang.state(p.Accounts[0].State)
@@ -31,12 +31,12 @@ func (lang *language) health(p *status.Provider) (level, text string) {
 
 // isUnserved reports whether the provider has accounts, and none of them takes requests.
 func isUnserved(p *status.Provider) bool {
-	return len(p.Accounts) > 0 && !slices.ContainsFunc(p.Accounts, func(a status.Account) bool { return a.State == status.AccountOK && !a.IsOpen() })
+	return len(p.Accounts) > 0 && !slices.ContainsFunc(p.Accounts, func(a status.Account) bool { return a.Serves() && !a.IsOpen() })
 }
 
 // runsOut reports whether a day or month will be spent within a week, and before it resets.
 func runsOut(now time.Time, a *status.Account) bool {
-	return a.State == status.AccountOK && slices.ContainsFunc(a.Windows, func(w status.Window) bool {
+	return a.Serves() && slices.ContainsFunc(a.Windows, func(w status.Window) bool {
 		return w.Forecast != nil && w.Forecast.Sub(now) < 7*24*time.Hour && w.ResetsAt != nil && w.ResetsAt.Sub(now) > time.Minute
 	})
 }

@@ -60,6 +60,7 @@ func (lang *language) notes(doc *status.Document, names []string) []note {
 	found = lang.appendNote(found, warn, "Breaker of an account open", accounts(doc, names, (*status.Account).IsOpen))
 	found = lang.appendNote(found, warn, "Account spent", accounts(doc, names, func(a *status.Account) bool { return a.State == status.AccountSpent }))
 	found = lang.appendNote(found, warn, "Account throttled", accounts(doc, names, func(a *status.Account) bool { return a.State == status.AccountThrottled }))
+	found = lang.appendNote(found, warn, "Units of lost nodes are unaccounted", accounts(doc, names, func(a *status.Account) bool { return a.State == status.AccountUnaccounted }))
 	found = lang.appendNote(found, warn, "Quota runs out early", accounts(doc, names, func(a *status.Account) bool { return runsOut(doc.GeneratedAt, a) }))
 	found = lang.appendNote(found, warn, "Account without a key", accounts(doc, names, func(a *status.Account) bool { return a.State == status.AccountNoKey }))
 	found = lang.appendNote(found, warn, "Key rejected", rejectedKeys(doc, names))

@@ -36,10 +36,12 @@ type cluster struct {
 	tasks    sync.WaitGroup
 	ending   context.Context // of the tasks
 	fetching atomic.Bool
-	rejected bool                 // of the loop alone
+	rejected atomic.Bool
 	holds    map[string]wire.Hold // as saved; of the loop alone
 
-	leaderDiskFailed atomic.Bool // by the last response of a leader
+	// These two are from the last response of a leader.
+	leaderDiskFailed atomic.Bool
+	withheld         atomic.Pointer[[]wire.Withheld]
 }
 
 // newCluster makes a node's part in its cluster. It does nothing before start.
@@ -67,7 +69,7 @@ func newCluster(n *Node) *cluster {
 				}
 			})
 			n.joinCluster(a.Cluster)
-			c.leaderDiskFailed.Store(a.DiskFailed)
+			c.noteRefusalCauses(a)
 		},
 		Config:     n.follow,
 		Breaker:    c.impose,
@@ -97,11 +99,15 @@ func (c *cluster) start() error {
 	return nil
 }
 
-// leave says goodbye, gives back what is not spent, and ends what start began.
-func (c *cluster) leave() {
+// leave says goodbye, gives back what is not spent, and ends what start began. It waits
+// for a leader to store the goodbye, until ctx ends.
+func (c *cluster) leave(ctx context.Context) {
+	stored := c.awaitGoodbye(ctx)
 	c.stop()
 	c.tasks.Wait()
-	c.member.Leave(c.node.clock())
+	if !stored {
+		c.member.Leave(c.node.clock())
+	}
 	c.bus.Close()
 	c.saveUnits()
 }
@@ -220,8 +226,7 @@ func (c *cluster) BreakerChanged(provider string, t breaker.Transition) {
 
 // Rejected ends the node: two that share an id would spend each other's share.
 func (c *cluster) Rejected(why string) {
-	if !c.rejected {
-		c.rejected = true
+	if !c.rejected.Swap(true) {
 		c.node.log.Error("the controller refused this node", "reason", why)
 		c.node.serveErr <- fmt.Errorf("%w: %s", ErrRejected, why)
 	}

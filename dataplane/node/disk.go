@@ -28,18 +28,18 @@ const totalUnknown = "this node does not know what is used of the period, becaus
 
 // diskRefusal finds out whether a disk is why a period has refused a request. The result is zero
 // if it is not.
-func (n *Node) diskRefusal(by *admission.Refusal) proxy.DiskRefusal {
+func (n *Node) diskRefusal(by *admission.Refusal) proxy.OtherCause {
 	if by.Window == nil || by.Window.Kind != config.Period || by.Cause != admission.Exhausted && by.Cause != admission.NoLease {
-		return proxy.DiskRefusal{}
+		return proxy.OtherCause{}
 	}
 	part := by.Window.Part.Status(n.clock())
 	if n.totals != nil && n.totals.IsUnknown(part.Number) {
-		return proxy.DiskRefusal{Detail: totalUnknown, RetryAfter: time.Duration(part.Left)}
+		return proxy.OtherCause{Disk: true, Detail: totalUnknown, RetryAfter: time.Duration(part.Left)}
 	}
 	if by.Cause == admission.Exhausted && part.Rest+part.Level < int64(by.Cost) {
-		return proxy.DiskRefusal{} // the period is used up
+		return proxy.OtherCause{} // the period is used up
 	}
-	return proxy.DiskRefusal{Detail: n.whyUnitsAreNotRecorded(by.Cause), RetryAfter: time.Second}
+	return proxy.OtherCause{Disk: true, Detail: n.whyUnitsAreNotRecorded(by.Cause), RetryAfter: time.Second}
 }
 
 // whyUnitsAreNotRecorded is empty if no disk keeps units that are left from being spent.

@@ -67,8 +67,9 @@ var ErrCutOff = errors.New("requests were cut off")
 
 // Stop drains the node: it is not ready any more and asks its clients to leave,
 // waits DrainDelay for the balancer to notice, closes the listener and the idle
-// connections, ends waits for quota, lets requests in flight finish for at most DrainTimeout, and
-// closes everything. The end of ctx makes it hurry. Idempotent; the error says
+// connections, ends waits for quota, lets requests in flight finish for at most DrainTimeout, waits
+// for the rest of that time until a leader has stored its goodbye, and closes everything.
+// The end of ctx makes it hurry. Idempotent; the error says
 // that requests were cut off or log lines lost.
 func (n *Node) Stop(ctx context.Context) error {
 	n.stopOnce.Do(func() { n.stopErr = n.stop(ctx) })
@@ -85,9 +86,13 @@ func (n *Node) stop(ctx context.Context) error {
 		n.log.Info("draining", "in_flight", n.proxy.InFlight())
 		wait(ctx, n.options.DrainDelay)
 		close(n.stopping)
+		limit := n.options.DrainTimeout
+		ctx, cancel := context.WithTimeoutCause(ctx, limit, fmt.Errorf("they took longer than --drain-timeout %v", limit))
+		defer cancel()
 		err = n.drain(ctx, main, admin)
 		if n.cluster != nil {
-			n.cluster.leave()
+			n.retire() // probes and polls take from the shares too
+			n.cluster.leave(ctx)
 		}
 	}
 	n.reloading.Lock() // a configuration in force is also kept
@@ -108,9 +113,6 @@ func (n *Node) stop(ctx context.Context) error {
 
 // drain closes the ports, the operator's last so that a drain can be watched.
 func (n *Node) drain(ctx context.Context, main, admin *port) error {
-	limit := n.options.DrainTimeout
-	ctx, cancel := context.WithTimeoutCause(ctx, limit, fmt.Errorf("they took longer than --drain-timeout %v", limit))
-	defer cancel()
 	n.proxy.CloseSockets()
 	ended := main.shutdown(ctx) && n.awaitSockets(ctx)
 	if admin != nil {

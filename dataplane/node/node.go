@@ -62,7 +62,7 @@ type Node struct {
 	mu          sync.Mutex // guards the two below
 	main, admin *port      // nil before Start; admin is nil if main serves all
 	draining    atomic.Bool
-	hadShares   atomic.Bool      // see expectsLeases
+	hadShares   atomic.Bool      // see awaitedShares
 	outOfUse    *closure.Closure // by an operator's order
 	cutOff      chan struct{}    // closed when requests in flight must end
 	stopping    chan struct{}    // closed when waits for quota must end
@@ -152,7 +152,7 @@ func New(o Options) (*Node, error) {
 		AccessLog:      func(line []byte) { _, _ = n.accessLog.Write(line) },
 		BreakerChanged: n.breakerChanged,
 		UpstreamFailed: n.upstreamFailed,
-		DiskRefusal:    n.diskRefusal,
+		OtherCause:     n.otherCause,
 		Panicked:       n.panicked,
 		Draining:       n.isLeaving,
 		CutOff:         n.cutOff,

@@ -142,10 +142,8 @@ func (n *Node) Unready() string {
 		return "draining"
 	case n.snapshot() == nil:
 		return "waiting for a configuration from the controller"
-	case n.expectsLeases():
-		return "waiting for a share of the limits"
 	}
-	return ""
+	return n.awaitedShares()
 }
 
 // serveReady says whether a balancer may send requests.

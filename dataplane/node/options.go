@@ -46,7 +46,7 @@ type Options struct {
 	TLSCert, TLSKey, TLSMin string
 
 	DrainDelay   time.Duration // from "not ready" to closing the listener
-	DrainTimeout time.Duration // for requests in flight after that
+	DrainTimeout time.Duration // for requests in flight and for the goodbye after that
 
 	// DebugAdmittedAt sends X-Proxy-Admitted-At upstream; refused unless every
 	// upstream is loopback or private.

@@ -1,8 +1,6 @@
 package node
 
 import (
-	"time"
-
 	"apiproxy.internal/dataplane/internal/lease"
 	"apiproxy.internal/shared/quota"
 	"apiproxy.internal/shared/status"
@@ -28,27 +26,6 @@ func (n *Node) mode() string {
 		}
 	}
 	return mode
-}
-
-// How long a node that has just started is not ready because it has no share of the
-// limits yet, or of an account's windows. A controller that it hears gives it one within a few reports, the first
-// one of a new cluster after a second. Without a controller the node serves what it can.
-const (
-	leasePatience = 700 * time.Millisecond
-	ledPatience   = 3 * time.Second
-)
-
-// expectsLeases reports whether requests would be refused only because the node is
-// so young. Once it has had its shares, losing the leader does not make it unready.
-func (n *Node) expectsLeases() bool {
-	now, patience := n.clock(), leasePatience
-	if n.cluster != nil && n.cluster.member.Led(now) {
-		patience = ledPatience
-	}
-	if now < int64(ledPatience) && n.Settled() {
-		n.hadShares.Store(true)
-	}
-	return now < int64(patience) && !n.hadShares.Load()
 }
 
 // Settled reports whether the node has room for a token of each limit in force, but for

@@ -44,6 +44,8 @@ type Document struct {
 	// Callers is empty where requests are not told apart.
 	Callers map[string]*Caller `json:"callers,omitempty"`
 	Notify  []Webhook          `json:"notify,omitempty"`
+	// Cluster is nil where nothing of it is set.
+	Cluster *Cluster `json:"cluster,omitempty"`
 }
 
 // Default is the guide's configuration with its three providers: what an empty

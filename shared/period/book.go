@@ -24,6 +24,8 @@ type Book struct {
 	names []string
 	// owners describes the periods of the configuration in force, ordered by name.
 	owners []quota.Owner
+	// releasesLost is Params.ReleasesLost for the document in force.
+	releasesLost bool
 }
 
 // NewBook makes an empty book; see New for writer.
@@ -62,7 +64,9 @@ func (b *Book) Add(w config.Window) *Ledger {
 		b.Restore(w.Name, quota.PeriodRecord{}, 0)
 	}
 	l := b.ledgers[w.Name]
-	l.Configure(Of(w))
+	params := Of(w)
+	params.ReleasesLost = b.releasesLost
+	l.Configure(params)
 	l.open, l.retired = b.open, false
 	return l
 }
@@ -74,6 +78,7 @@ func periodOwners(doc *config.Document) []quota.Owner {
 // Configure brings a document into force. A window that it leaves out keeps its ledger, so
 // that putting it back refills nothing.
 func (b *Book) Configure(now time.Time, doc *config.Document) {
+	b.releasesLost = doc.LostAfter() > 0
 	for _, l := range b.ledgers {
 		l.retired = true
 	}

@@ -14,6 +14,8 @@ type Ledger struct {
 	open   bool      // see Open
 	closed bool      // see Close
 
+	usualLength time.Duration // of a period by the calendar, when that was asked last
+
 	unstored bool // the store had no record of this period
 
 	retired      bool      // no window in force has this name

@@ -28,6 +28,9 @@ type Params struct {
 	Standby, Hold int64
 	// Sparse says that nodes leave the window out of their reports while it is idle.
 	Sparse bool
+	// ReleasesLost says that cluster.lost_after is set. Promises then outlast Hold, and those of dead
+	// nodes are not withheld.
+	ReleasesLost bool
 }
 
 // Of are the parameters of a window of an account.
@@ -70,6 +73,7 @@ func (l *Ledger) advance(now time.Time) {
 	lookedAt := l.looked
 	l.looked = now
 	number, end := l.params.Rule(now)
+	l.usualLength = end.Sub(time.Unix(number, 0))
 	if !ended {
 		l.rewind(now)
 	}

@@ -13,6 +13,8 @@ const planEvery = 250 * time.Millisecond
 type promisePlan struct {
 	// promises are the new entries, in the order of standbyState.shares.
 	promises []quota.Promise
+	// released are the new values of quota.PromiseEntry.Released, in the same order.
+	released []int64
 	// amount is what the write can reserve for requests without touching promised units.
 	amount int64
 	// due is true if the change to the promises is worth a write even if amount is 0.
@@ -24,23 +26,17 @@ type promisePlan struct {
 // priority over larger promises.
 func (l *Ledger) planPromises(now time.Time, amount int64) promisePlan {
 	s := &l.standby
-	l.reviewShares(now, false)
-	plan := promisePlan{promises: make([]quota.Promise, len(s.shares)), due: s.uncounted > 0}
+	l.reviewShares(now)
 
 	// First, lower each entry to what its node may still hold.
+	plan := l.lowestEntries(now)
 	var all, live quota.Promise // These sum what stays withheld, for all nodes and for those that are not silent.
 	entries := 0
 	for i, share := range s.shares {
-		p := share.upperBound()
-		if l.expired(now, share) {
-			p.Next = 0
-		}
-		if p.Ceiling <= share.reserved && p.Next == 0 && (share.silent || l.params.Standby == 0 || l.retired) {
-			p = quota.Promise{}
-		}
-		plan.promises[i] = p
+		p := plan.promises[i]
 		share.unrecorded = minPromise(share.unrecorded, p)
 		plan.due = plan.due || share.unrecorded != quota.Promise{} || (share.ended || share.silent || p.Hold == 0) && p != share.stored
+		plan.due = plan.due || plan.released[i] != share.released
 		left := max(p.Ceiling-share.reserved, 0)
 		all.Ceiling += left
 		all.Next += p.Next
@@ -74,6 +70,33 @@ func (l *Ledger) planPromises(now time.Time, amount int64) promisePlan {
 	return plan
 }
 
+// lowestEntries is a plan in which each share has the least that the record has to show for it.
+func (l *Ledger) lowestEntries(now time.Time) promisePlan {
+	s := &l.standby
+	merged := l.mergeTarget(now)
+	plan := promisePlan{promises: make([]quota.Promise, len(s.shares)), released: make([]int64, len(s.shares)), due: s.uncounted > 0}
+	for i, share := range s.shares {
+		p := share.upperBound()
+		if l.expired(now, share) {
+			p.Next = 0
+		}
+		p, plan.released[i] = share.entryWhileAbsent(p)
+		if p.Ceiling <= share.reserved && p.Next == 0 && (share.silent || l.params.Standby == 0 || l.retired) {
+			p = quota.Promise{}
+		}
+		plan.promises[i] = p
+	}
+	for i, share := range s.shares {
+		if merged >= 0 && l.isMergeable(now, share) {
+			plan.promises[merged].Ceiling += max(plan.promises[i].Ceiling-share.reserved, 0)
+			plan.released[merged] += plan.released[i]
+			plan.promises[i] = quota.Promise{}
+			plan.released[i] = 0
+		}
+	}
+	return plan
+}
+
 // raise moves the promise p towards its target, and takes the increase out of room. It reports
 // whether the change is worth a write.
 func (l *Ledger) raise(now time.Time, share *standbyShare, p, room *quota.Promise) (due bool) {
@@ -92,10 +115,8 @@ func (l *Ledger) raise(now time.Time, share *standbyShare, p, room *quota.Promis
 		gains(share.stored.Ceiling-share.reserved, p.Ceiling-share.reserved, target.Ceiling-share.reserved)
 }
 
-// reviewShares marks the shares of nodes that have fallen silent. It also writes off expired
-// promises, which means that their rest counts as used, because the node may have spent it. It does
-// so for abandoned shares or, if all is true, for every share.
-func (l *Ledger) reviewShares(now time.Time, all bool) {
+// reviewShares marks the shares of nodes that have fallen silent.
+func (l *Ledger) reviewShares(now time.Time) {
 	s := &l.standby
 	if s.otherWriterAt.IsZero() {
 		s.otherWriterAt = now
@@ -104,10 +125,7 @@ func (l *Ledger) reviewShares(now time.Time, all bool) {
 		if share.confirmedAt.IsZero() {
 			share.confirmedAt = now
 		}
-		share.silent = now.Sub(share.confirmedAt) > silence || share.account != nil && share.account != l.accounts[share.node]
-		if (all || share.abandoned) && l.expired(now, share) {
-			share.reserved = max(share.reserved, share.upperBound().Ceiling)
-		}
+		share.silent = share.absent || now.Sub(share.confirmedAt) > silence || share.account != nil && share.account != l.accounts[share.node]
 	}
 	s.updateTotals()
 }
@@ -143,8 +161,10 @@ func (l *Ledger) beginWrite(plan promisePlan) *[]quota.PromiseEntry {
 		share.fencing = share.followsThisLedger()
 		// An entry is kept even without a promise. If the node has missed the response, a later
 		// leader can then tell which of its reserved units are counted already.
-		if share.writing != (quota.Promise{}) || share.reserved > share.counted || share.reserved > 0 && !share.abandoned {
-			entries = append(entries, quota.PromiseEntry{Node: share.node, Holder: share.fileID, Promise: share.writing, Drawn: share.reserved})
+		if share.writing != (quota.Promise{}) || plan.released[i] > 0 || share.reserved > share.counted || share.reserved > 0 && !share.abandoned {
+			entries = append(entries, quota.PromiseEntry{
+				Node: share.node, Holder: share.fileID, Promise: share.writing, Drawn: share.reserved, Released: plan.released[i],
+			})
 		}
 	}
 	l.standby.updateTotals()

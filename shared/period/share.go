@@ -73,7 +73,22 @@ func (l *Ledger) target(now time.Time, share *standbyShare) quota.Promise {
 	}
 	current, next := l.targetTotals(now)
 	live := l.standby.liveShares
-	return quota.Promise{Ceiling: share.reserved + l.params.split(current, live), Next: l.params.split(next, live), Hold: l.params.Hold}
+	return quota.Promise{Ceiling: share.reserved + l.params.split(current, live), Next: l.params.split(next, live), Hold: l.promiseHold()}
+}
+
+// isLongHeld reports whether a promise covers all periods of quota.LongHold.
+func (l *Ledger) isLongHeld() bool { return l.params.ReleasesLost && l.usualLength <= time.Minute }
+
+// promiseHold is how long a promise lasts. A longer period's may be used until the last period that
+// it is for has ended. Its amount does not depend on that.
+func (l *Ledger) promiseHold() int64 {
+	switch {
+	case l.isLongHeld():
+		return quota.LongHold
+	case l.params.ReleasesLost:
+		return quota.Promise{Hold: l.params.Hold + 2*int64(l.usualLength)}.Sane().Hold
+	}
+	return l.params.Hold
 }
 
 // terms adds to a promise what the node needs in order to use it without a leader: how much to
@@ -88,7 +103,13 @@ func (l *Ledger) terms(p quota.Promise) *quota.PromiseTerms {
 	number, end := l.params.Rule(begin)
 	length := end.Sub(time.Unix(number, 0))
 	t.First, t.Seconds, t.Count = max(number, l.period.Number+1), int64(length/time.Second), 1
-	more := int64(time.Duration(p.Hold) / length)
+	reach := p.Hold
+	if l.isLongHeld() {
+		t.MaxMargin = max(l.params.Hold/quota.Drift, int64(length/30))
+	} else if l.params.ReleasesLost {
+		reach = min(reach, l.params.Hold)
+	}
+	more := int64(time.Duration(reach) / length)
 	last, end := l.params.Rule(begin.Add(time.Duration(more) * length))
 	if last == t.First+more*t.Seconds && end.Unix() == last+t.Seconds { // Otherwise the clocks change in between, and the periods differ in length.
 		t.Count += more

@@ -34,6 +34,9 @@ type promiseTotals struct {
 	// silent and silentNext are the parts of those two sums that belong to silent nodes. The
 	// leader cannot recall them, because a silent node may be spending them.
 	silent, silentNext int64
+	// absent is the part of silent that belongs to absent nodes, and released is what such nodes
+	// may have spent although it is not withheld. Together they are the unaccounted units.
+	absent, released int64
 	// shortfall is what the next write has to reserve for waiting requests. Ledger.serve sets it.
 	shortfall int64
 }
@@ -44,12 +47,16 @@ func (p *promiseTotals) add(other promiseTotals, over bool) {
 	if over {
 		other.withheld = other.withheldNext
 		other.silent = other.silentNext
+		other.absent = 0
+		other.released = 0
 		other.shortfall = 0
 	}
 	p.withheld += other.withheld
 	p.withheldNext += other.withheldNext
 	p.silent += other.silent
 	p.silentNext += other.silentNext
+	p.absent += other.absent
+	p.released += other.released
 	p.shortfall += other.shortfall
 }
 
@@ -97,7 +104,7 @@ type standbyState struct {
 //     promise, that is min(confirmed, stored), because all later responses carry the same promise
 //     or a smaller one. Until then it is max(stored, unrecorded).
 //  4. A write never lowers the entry below upperBound(), except by parts that the node cannot use
-//     any more. To take units back, the leader therefore lowers sent first, then the node lowers
+//     any more, or because the share is lost or cleared. To take units back, the leader therefore lowers sent first, then the node lowers
 //     confirmed, and only then do writing and stored follow. To give more, the order is writing,
 //     stored, sent, confirmed.
 //  5. unrecorded is cleared as soon as the store returns a record that covers it. Before that, it
@@ -124,12 +131,16 @@ type standbyShare struct {
 	sent quota.Promise
 
 	// reserved is what the node is known to have reserved from its share in this period. It also
-	// includes the rest of a promise that reviewShares has written off.
+	// includes the rest of a promise that an operator's figure has accounted for.
 	reserved int64
 	// counted is the part of reserved that the record's Reserved includes.
 	counted int64
 	// countedSent is the value of counted in the last stamped response.
 	countedSent int64
+
+	// released is the entry's quota.PromiseEntry.Released in the record that the store last
+	// returned.
+	released int64
 
 	// firstStamp is the first stamp that the node was sent since the ledger last saw another
 	// writer's record. It is 0 if none was sent.
@@ -153,6 +164,10 @@ type standbyShare struct {
 	draining bool
 	// abandoned is true if the node is not expected to return with this file. See Ledger.Expect.
 	abandoned bool
+	// absent is true if the node is gone or runs with another file, so that nobody knows what it has
+	// spent of its promise. lost is true if the promise is then given to others, and cleared if its
+	// units are accounted for in another way. All three end with a report. See unaccounted.go.
+	absent, lost, cleared bool
 	// confirmedAt is when the node last confirmed a stamp, or had none to confirm. Silence is
 	// measured from it. promisedAt is when the node was last sent a promise or reported an
 	// unrecorded one. Expiry is measured from it.
@@ -213,6 +228,10 @@ func (s *standbyState) updateTotals() {
 		case share.silent:
 			s.silent += left
 			s.silentNext += p.Next
+			if share.isUnaccounted() {
+				s.absent += left
+				s.released += share.released
+			}
 		case !share.draining:
 			s.liveShares++
 		}
@@ -228,6 +247,8 @@ func (s *standbyState) beginPeriod() {
 		share.confirmed = inLaterPeriod(share.confirmed)
 		share.sent = inLaterPeriod(share.sent)
 		share.reserved, share.counted = 0, 0
+		share.released = 0
+		share.cleared = false
 	}
 	s.updateTotals()
 }
@@ -237,14 +258,17 @@ func (s *standbyState) beginPeriod() {
 func (s *standbyState) load(r quota.PeriodRecord, number int64) {
 	for _, share := range s.shares {
 		share.stored, share.writing = quota.Promise{}, quota.Promise{}
+		share.released = 0
 	}
 	if r.Promises != nil {
 		for _, e := range *r.Promises {
 			if r.Number < number {
 				e.Promise, e.Drawn = inLaterPeriod(e.Promise), 0
+				e.Released = 0
 			}
 			share := s.findOrAdd(e.Node, e.Holder)
 			share.stored = e.Sane()
+			share.released = min(max(e.Released, 0), quota.MaxTotal)
 			share.counted = max(share.counted, min(e.Drawn, quota.MaxTotal))
 			share.reserved = max(share.reserved, share.counted)
 		}
@@ -274,9 +298,13 @@ func (l *Ledger) applyPromiseReport(now time.Time, a *account, obeys bool, repor
 		// forgotten, but what the record withholds and the file has reserved remains.
 		share = s.findOrAdd(a.node, r.Holder)
 		changed = true
+		l.applyReturn(share, r)
 		*share = standbyShare{node: share.node, fileID: share.fileID, account: a, confirmedAt: now, promisedAt: share.promisedAt,
 			stored: share.stored, writing: share.writing, unrecorded: share.unrecorded, reserved: share.reserved, counted: share.counted}
 		a.share = share
+	} else if share.absent {
+		changed = true
+		l.applyReturn(share, r)
 	}
 	if r.Drawn > share.reserved || r.Counted > share.counted {
 		share.reserved = max(share.reserved, r.Drawn)
@@ -334,7 +362,7 @@ func (l *Ledger) endShare(share *standbyShare) {
 	}
 }
 
-// Expect says which nodes may come back. What the other nodes were promised counts as used once
+// Expect says which nodes may come back. The entries of the other nodes are merged into one once
 // their promises have expired. The same holds for a node that has come back without its file.
 func (l *Ledger) Expect(expected func(node string) bool) {
 	for _, share := range l.standby.shares {
@@ -415,7 +443,7 @@ func (l *Ledger) applyStoredPromises(found quota.PeriodRecord, ours, otherWriter
 	}
 	s.load(found, l.period.Number)
 	s.shares = slices.DeleteFunc(s.shares, func(share *standbyShare) bool {
-		empty := share.stored == quota.Promise{} && share.unrecorded == quota.Promise{} && share.reserved == share.counted
+		empty := share.stored == quota.Promise{} && share.unrecorded == quota.Promise{} && share.reserved == share.counted && share.released == 0
 		return share.abandoned && empty && l.accounts[share.node].lacksShare(share)
 	})
 	s.updateTotals()

@@ -112,6 +112,9 @@ func (m *model) standbyActions(node func(*rapid.T) *part, leader func(*rapid.T) 
 		"nobody is expected": func(t *rapid.T) {
 			m.leaders[leader(t)].Expect(func(string) bool { return false })
 		},
+		"everybody is taken for dead": func(t *rapid.T) {
+			m.leaders[leader(t)].MarkAbsent(func(string) (gone, dead bool) { return true, true })
+		},
 	}
 }
 

@@ -14,6 +14,10 @@ type Status struct {
 	// Needed is the least rest that still serves requests like the last one; 0 = unknown.
 	Needed  int64
 	Standby int64 // not reserved: what nodes may draw without a leader
+	// Unaccounted is what absent nodes may or may not have spent. It is not in Used or Standby.
+	Unaccounted int64
+	// Withheld is what no node can get because it is promised to silent ones.
+	Withheld int64
 	// Forecast is when all will be spent at the pace of the last day, or of the last hour
 	// for windows of up to a day. Zero = not before End.
 	Forecast time.Time
@@ -28,12 +32,16 @@ func (l *Ledger) Status(now time.Time) Status {
 	estimates := min(l.estimates+l.carried.estimates, max(l.used()-l.carried.held, 0)) // an operator may have lowered the total
 	used := l.used() - l.carried.held - estimates
 	pace := l.pace.perSecond(now, l.used()-estimates, counts(l.length(now)))
+	promised := l.standby.promiseTotals
+	promised.add(l.carried.standby, false)
 	return Status{
 		Number: l.period.Number, End: l.period.End, Limit: l.params.Limit,
 		Used:    used,
 		Foreign: l.period.Foreign - l.period.Carried + l.carried.foreign, Unspent: l.free + l.held + l.carried.held + estimates, Free: l.free,
-		Needed:   min(l.lastCost, l.params.Limit/100),
-		Standby:  l.standby.withheld + l.carried.standby.withheld,
-		Forecast: forecast(now, l.params.Limit-used, pace, l.period.End),
+		Needed:      min(l.lastCost, l.params.Limit/100),
+		Standby:     promised.withheld - promised.absent,
+		Unaccounted: promised.absent + promised.released,
+		Withheld:    promised.silent,
+		Forecast:    forecast(now, l.params.Limit-used, pace, l.period.End),
 	}
 }

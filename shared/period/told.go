@@ -94,6 +94,7 @@ func (l *Ledger) evaluate(now time.Time) {
 	}
 	l.period.Foreign = max(l.period.Foreign, least)
 	l.period.Counted += l.period.Foreign - before
+	l.clearByCounter(now)
 	l.trial.probed = t.count.Probe
 	l.reviewTrial(now)
 	if !l.counted { // when that was used is not known

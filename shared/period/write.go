@@ -162,7 +162,7 @@ func (l *Ledger) Stored(now time.Time, found quota.PeriodRecord, seq uint64) {
 func (l *Ledger) SetUsed(now time.Time, used int64) {
 	l.advance(now)
 	if l.open {
-		l.reviewShares(now, true) // the figure includes whatever was drawn from expired promises
+		l.clearByOperator(now)
 	}
 	more := used - l.used() + l.carried.held
 	l.period.Counted = -l.carried.counted // no counter takes an operator's figure back

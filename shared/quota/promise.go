@@ -7,6 +7,10 @@ package quota
 //
 // Amounts are in thousandths of a unit.
 
+// LongHold is how long shares of rate limits and of short periods last without a leader, if
+// cluster.lost_after is set.
+const LongHold = 24 * 60 * 60 * Second
+
 // Promise bounds what a node may reserve for itself while it has no leader.
 type Promise struct {
 	// Ceiling bounds the sum of all that the node reserves in the current period, including what
@@ -28,6 +32,9 @@ type PromiseEntry struct {
 	// Drawn is what the node has reserved from the promise, as far as PeriodRecord.Reserved
 	// includes it. Ceiling less Drawn is still withheld.
 	Drawn int64 `json:"drawn,omitempty"`
+	// Released is what was left of the promise when the node was given up as lost. The node may have
+	// spent it, but it is not withheld.
+	Released int64 `json:"released,omitempty"`
 }
 
 // PromiseReport is what a node reports about its standby share, for the period of its report.
@@ -75,6 +82,9 @@ type PromiseTerms struct {
 	First   int64 `json:"first,omitempty"`
 	Seconds int64 `json:"seconds,omitempty"`
 	Count   int64 `json:"count,omitempty"`
+	// MaxMargin, in nanoseconds, bounds how much clock drift narrows those periods at each end. It
+	// is 0 if there is no bound.
+	MaxMargin int64 `json:"margin,omitempty"`
 }
 
 const (
@@ -101,6 +111,7 @@ func (t PromiseTerms) Sane() PromiseTerms {
 	t.Promise, t.Step, t.Limit = t.Promise.Sane(), clamp(t.Step, MaxTotal), clamp(t.Limit, MaxTotal)
 	t.First, t.Seconds = clamp(t.First, Forever), clamp(t.Seconds, maxSpan)
 	t.Count = clamp(t.Count, maxSpan/max(t.Seconds, 1))
+	t.MaxMargin = clamp(t.MaxMargin, maxSpan*Second)
 	if t.Seconds == 0 {
 		t.Count = 0
 	}

@@ -14,11 +14,14 @@ type Account struct {
 	Name    string   `json:"name" doc:"Among the provider's accounts."`
 	Plan    string   `json:"plan"`
 	Unit    string   `json:"unit" doc:"What the plan counts, a word for people."`
-	State   string   `json:"state" enum:"ok,paused,spent,no_key,throttled" doc:"paused: by an operator. throttled: the provider has closed a short window. spent: a window has less left than most requests cost, or the provider says that it is used up, until it begins anew. no_key: none of its keys can be used at all nodes."`
+	State   string   `json:"state" enum:"ok,paused,spent,no_key,throttled,unaccounted" doc:"paused: by an operator. unaccounted: it serves, but a window has unaccounted units. throttled: the provider has closed a short window. spent: a window has less left than most requests cost, or the provider says that it is used up, until it begins anew. no_key: none of its keys can be used at all nodes."`
 	Windows []Window `json:"windows" nullable:"false" doc:"The longest first."`
 	Keys    []Key    `json:"keys" nullable:"false" doc:"In the order in which they are used."`
 	Breaker *Breaker `json:"breaker" doc:"Of an account that has an upstream of its own; else null."`
 }
+
+// Serves reports whether nothing of the account's own state keeps it from being used.
+func (a *Account) Serves() bool { return a.State == AccountOK || a.State == AccountUnaccounted }
 
 // IsOpen reports whether the account is not used because its own upstream fails.
 func (a *Account) IsOpen() bool { return a.Breaker != nil && a.Breaker.State == "open" }
@@ -30,20 +33,23 @@ const (
 	AccountSpent     = "spent"
 	AccountThrottled = "throttled"
 	AccountNoKey     = "no_key"
+	// AccountUnaccounted serves as AccountOK does, but lost nodes may have spent more than is known.
+	AccountUnaccounted = "unaccounted"
 )
 
 // Window is a limit of an account in units over a time.
 type Window struct {
-	Name      string     `json:"name"`
-	Limit     float64    `json:"limit"`
-	Used      float64    `json:"used" doc:"Of a window that earns all the time: what it has to earn until it is full."`
-	Foreign   float64    `json:"foreign" doc:"The part of used that this cluster did not use, by the word of an operator; below 0 if it is said to be less than the cluster has counted."`
-	Reserved  float64    `json:"reserved" doc:"Handed out to nodes, or about to be, and not used. It is not in used."`
-	Standby   float64    `json:"standby,omitempty" doc:"Of a period: what nodes may still spend without a controller. It is in neither used nor reserved."`
-	NoStandby int        `json:"nodes_without_standby,omitempty" doc:"How many nodes refuse all requests without a controller, because the window is too small to give each one."`
-	ResetsAt  *time.Time `json:"resets_at" doc:"When the window begins anew; null if it earns all the time."`
-	Forecast  *time.Time `json:"forecast_at" doc:"When it will be spent at the pace of the last day, or of the last hour for windows of up to a day; null if not before resets_at."`
-	Closed    *Closed    `json:"closed,omitempty" doc:"While a response of the provider keeps the window closed."`
+	Name        string     `json:"name"`
+	Limit       float64    `json:"limit"`
+	Used        float64    `json:"used" doc:"Of a window that earns all the time: what it has to earn until it is full."`
+	Foreign     float64    `json:"foreign" doc:"The part of used that this cluster did not use, by the word of an operator; below 0 if it is said to be less than the cluster has counted."`
+	Reserved    float64    `json:"reserved" doc:"Handed out to nodes, or about to be, and not used. It is not in used."`
+	Standby     float64    `json:"standby,omitempty" doc:"Of a period: what nodes may still spend without a controller. It is in neither used nor reserved."`
+	Unaccounted float64    `json:"unaccounted,omitempty" doc:"Of a period: what lost nodes may or may not have spent. It is not in used. It is withheld, unless cluster.lost_after is set."`
+	NoStandby   int        `json:"nodes_without_standby,omitempty" doc:"How many nodes refuse all requests without a controller, because the window is too small to give each one."`
+	ResetsAt    *time.Time `json:"resets_at" doc:"When the window begins anew; null if it earns all the time."`
+	Forecast    *time.Time `json:"forecast_at" doc:"When it will be spent at the pace of the last day, or of the last hour for windows of up to a day; null if not before resets_at."`
+	Closed      *Closed    `json:"closed,omitempty" doc:"While a response of the provider keeps the window closed."`
 }
 
 // Closed says why a provider's response has closed a window or a key, and for how long.
@@ -117,6 +123,9 @@ func describeAccounts(c Cluster, provider string, unused map[string]bool) []Acco
 		if a.State == AccountOK && slices.ContainsFunc(a.Windows, func(w Window) bool { return w.Closed != nil }) {
 			a.State = AccountThrottled
 		}
+		if a.State == AccountOK && slices.ContainsFunc(a.Windows, func(w Window) bool { return w.Unaccounted > 0 }) {
+			a.State = AccountUnaccounted
+		}
 		if _, paused := c.Closed[wire.AccountClosure(r.Name)]; paused {
 			a.State = AccountPaused
 		}
@@ -150,6 +159,7 @@ func describeWindow(w config.Window, s period.Status) Window {
 	out := Window{Name: w.Of, Limit: units(int64(w.Limit)), Used: units(s.Used), Foreign: units(s.Foreign), ResetsAt: moment(s.End), Forecast: moment(s.Forecast)}
 	if w.Kind == config.Period {
 		out.Reserved = units(min(s.Unspent, max(int64(w.Limit)-s.Used, 0)))
+		out.Unaccounted = units(min(s.Unaccounted, max(int64(w.Limit)-s.Used, 0)))
 		out.Standby = units(min(s.Standby, max(int64(w.Limit)-s.Used, 0)))
 	}
 	return out

@@ -40,6 +40,8 @@ type Report struct {
 	Sockets map[string]quota.SocketReport `json:"ws,omitempty"`
 	// Wake says that the node has requests, and may need what idle nodes hold.
 	Wake bool `json:"wake,omitempty"`
+	// Leaving says that the node waits for a response in order to say goodbye.
+	Leaving bool `json:"leaving,omitempty"`
 }
 
 // Refusal is why a node did not apply a revision.
@@ -90,8 +92,21 @@ type Answer struct {
 	Stopping bool `json:"stopping,omitempty"`
 	// DiskFailed says that the leader's disk is full or failing, so that it reserves no units of periods.
 	DiskFailed bool `json:"disk,omitempty"`
+	// ConfirmsGoodbye says that this leader responds to a goodbye, with GoodbyeStored once it is stored.
+	ConfirmsGoodbye bool `json:"bye,omitempty"`
+	GoodbyeStored   bool `json:"left,omitempty"`
+	// Withheld are the limits and periods of which silent nodes hold a part.
+	Withheld []Withheld `json:"withheld,omitempty"`
 	// Rejected says why the node may not take part; empty if it may.
 	Rejected string `json:"rejected,omitempty"`
+}
+
+// Withheld is the part of a limit or period that the leader keeps for silent nodes.
+type Withheld struct {
+	Name    string `json:"name"`
+	Percent int    `json:"percent,omitempty"` // of a limit's rate
+	Units   int64  `json:"units,omitempty"`   // of a period, in thousandths
+	LeftMS  int64  `json:"left_ms"`           // until some of it is expected to be free
 }
 
 // Stats is what the status page shows of a node. Rates are means of the last

@@ -106,7 +106,7 @@ func quotas(now time.Time, provider string, a *status.Account) (all []metrics.Wi
 	for _, w := range a.Windows {
 		all = append(all, metrics.Window{
 			Provider: provider, Account: a.Name, Window: w.Name,
-			Limit: w.Limit, Used: w.Used, Foreign: w.Foreign, ResetsIn: until(w.ResetsAt), Forecast: until(w.Forecast), Closed: w.Closed != nil,
+			Limit: w.Limit, Used: w.Used, Foreign: w.Foreign, Unaccounted: w.Unaccounted, ResetsIn: until(w.ResetsAt), Forecast: until(w.Forecast), Closed: w.Closed != nil,
 		})
 	}
 	return all

@@ -33,6 +33,18 @@ func (b *Backend) ConfirmDeath(_ context.Context, node, _, _ string) (err error)
 	return nil
 }
 
+// ForgetRestored takes an operator's word that all listed nodes are those of a backup.
+func (b *Backend) ForgetRestored(context.Context) (ids []string, err error) {
+	err = b.leading(func() (err error) {
+		b.ask(func(l *leader.Leader, now time.Time) { ids, err = l.ForgetRestored(now) })
+		return err
+	})
+	if errors.Is(err, leader.ErrAlive) {
+		return nil, fmt.Errorf("%w: a node is reporting, or was until a moment ago; this is for a restored controller before any node is started", httpapi.ErrConflict)
+	}
+	return ids, err
+}
+
 // Trip holds a breaker open.
 func (b *Backend) Trip(ctx context.Context, provider string, ttl time.Duration, author, reason string) (status.Breaker, error) {
 	hold := wire.Hold{State: wire.BreakerOpen, Author: author, Reason: reason}

@@ -178,6 +178,9 @@ func usedWords(w *status.Window) string {
 		return units(w.Used)
 	}
 	used := units(w.Used) + ", " + percent(w.Used/w.Limit)
+	if w.Unaccounted > 0 {
+		used += ", " + units(w.Unaccounted) + " unaccounted"
+	}
 	if w.ResetsAt != nil && w.Reserved >= w.Limit/20 {
 		used += ", " + units(w.Reserved) + " reserved"
 	}
@@ -188,7 +191,7 @@ func drawAccounts(t *table, accounts []client.Account) {
 	t.row("ACCOUNT", "STATE", "WINDOW", "USED", "LIMIT", "BEGINS ANEW", "SPENT BY")
 	for _, a := range accounts {
 		name, state := a.Provider+"/"+a.Name, strings.ReplaceAll(a.State, "_", " ")
-		if a.State == status.AccountOK && a.IsOpen() {
+		if a.Serves() && a.IsOpen() {
 			state = "breaker open"
 		}
 		for _, w := range a.Windows {

@@ -46,8 +46,26 @@ func (a *app) nodes() *cobra.Command {
 		},
 	}
 	a.because(forget)
+	restored := &cobra.Command{
+		Use: "forget-restored", Short: "After a restore: confirm that the backup's nodes are dead, and its totals complete", Args: words(0, 0),
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			c, err := a.connect()
+			if err != nil {
+				return err
+			}
+			defer c.Close()
+			response, err := c.ForgetRestored(cmd.Context(), a.reason)
+			if err != nil {
+				return err
+			}
+			return a.show(response.Text, func(t *table) {
+				t.line("%d nodes are gone; their shares are free, and nothing is unaccounted.", len(response.Value.Nodes))
+			})
+		},
+	}
+	a.because(restored)
 	node := func(id string) client.Holder { return client.Holder{Node: id} }
-	cmd.AddCommand(forget,
+	cmd.AddCommand(forget, restored,
 		a.suspend(client.Drain, "ID", "Take a node out of service: load balancers send it no more requests",
 			"drain makes /ready of the node answer 503, so that load balancers leave it. The node serves\nwhat it has and what still comes, until it is stopped or resumed; also after a restart.", node),
 		a.suspend(client.Resume, "ID", "Bring a node back into service", "", node))

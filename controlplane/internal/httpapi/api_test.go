@@ -112,6 +112,7 @@ func TestCalls(t *testing.T) {
 		{"GET", "/api/v1/nodes", "", nil, 200, `{"nodes":[{"id":"n1","incarnation":"a","state":"live",`, 0},
 		{"GET", "/api/v1/nodes", "", nil, 200, `"shares":{}},{"id":"n2"`, 0},
 		{"DELETE", "/api/v1/nodes/n2", "", nil, 200, `{"id":"n2","state":"gone"}`, 1},
+		{"POST", "/api/v1/nodes/forget-restored", "", nil, 200, `{"nodes":["n2"]}`, 1},
 		{"DELETE", "/api/v1/nodes/n1", "", nil, 409, "stop it first", 0},
 		{"DELETE", "/api/v1/nodes/n9", "", nil, 404, "no node", 0},
 		{"DELETE", "/api/v1/nodes/n2?force=true", "", nil, 400, "takes none", 0},

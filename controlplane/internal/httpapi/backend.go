@@ -78,6 +78,9 @@ type Orders interface {
 	// ConfirmDeath takes an operator's word that a node is dead, so that its share
 	// can be given away. ErrUnknown, or ErrConflict if it is heard of right now.
 	ConfirmDeath(ctx context.Context, node, author, reason string) error
+	// ForgetRestored takes an operator's word that the store is from a backup, whose nodes
+	// are all dead. It returns their ids.
+	ForgetRestored(ctx context.Context) ([]string, error)
 	// Trip holds a breaker open, for ttl or, if that is 0, until Auto or Reset.
 	// Reset closes it, with its count at 0 and no hold. Auto drops the hold; without
 	// one nothing changes. Each returns the breaker as it is then, or ErrUnknown.

@@ -54,6 +54,25 @@ func (s *Server) deleteNode(ctx context.Context, in *nodeInput) (*nodeOutput, er
 	return out, nil
 }
 
+type forgottenOutput struct {
+	Body struct {
+		Nodes []string `json:"nodes" nullable:"false" doc:"The ids of the nodes that were listed."`
+	} `nameHint:"ForgottenNodes"`
+}
+
+func (s *Server) forgetRestored(ctx context.Context, _ *struct{ ChangeHeaders }) (*forgottenOutput, error) {
+	acting, cancel := act(ctx)
+	defer cancel()
+	ids, err := s.options.Backend.ForgetRestored(acting)
+	if err != nil {
+		return nil, s.fail(ctx, err)
+	}
+	callOf(ctx).result = "done"
+	out := &forgottenOutput{}
+	out.Body.Nodes = ids
+	return out, nil
+}
+
 // breaker is a breaker as the API shows it. It differs from the status document
 // in that a hold without end has no time.
 type breaker struct {

@@ -138,6 +138,14 @@ func (f *fake) Advise(doc *config.Document) []config.Problem {
 
 func (f *fake) Nodes() []Node { return f.nodes }
 
+func (f *fake) ForgetRestored(context.Context) ([]string, error) {
+	if f.fail != nil {
+		return nil, f.fail
+	}
+	f.write()
+	return []string{"n2"}, nil
+}
+
 func (f *fake) ConfirmDeath(_ context.Context, node, _, _ string) error {
 	i := slices.IndexFunc(f.nodes, func(n Node) bool { return n.ID == node })
 	switch {

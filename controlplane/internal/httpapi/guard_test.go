@@ -23,6 +23,7 @@ var writes = []struct{ method, path, body string }{
 	{"PUT", alchemyUsed, `{"used":5}`},
 	{"PUT", "/api/v1/budgets/checkout/zerion/windows/day/used", `{"used":5}`},
 	{"DELETE", "/api/v1/nodes/n2", ""},
+	{"POST", "/api/v1/nodes/forget-restored", ""},
 	{"POST", "/api/v1/breakers/zerion/trip", "{}"},
 	{"POST", "/api/v1/breakers/zerion/reset", "{}"},
 	{"POST", "/api/v1/cache/purge", `{"provider":"zerion"}`},

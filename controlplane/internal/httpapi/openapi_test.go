@@ -120,6 +120,7 @@ func TestAnswersAreAsDescribed(t *testing.T) {
 		{"POST", "/api/v1/nodes/n1/drain?wait=1s", `{"ttl":"1h"}`, nil},
 		{"POST", "/api/v1/nodes/n1/resume", "", nil},
 		{"DELETE", "/api/v1/nodes/n2", "", nil},
+		{"POST", "/api/v1/nodes/forget-restored", "", nil},
 		{"DELETE", "/api/v1/nodes/n1", "", nil},
 		{"DELETE", "/api/v1/nodes/x", "", nil},
 		{"POST", "/api/v1/breakers/zerion/trip", `{"reason":"r","ttl":"10m"}`, nil},

@@ -78,6 +78,7 @@ func (s *Server) registerLimits(a *api) {
 func (s *Server) registerCluster(a *api) {
 	changing := []int{http.StatusNotFound, http.StatusConflict, http.StatusServiceUnavailable, http.StatusGatewayTimeout, http.StatusInsufficientStorage}
 	handle(a, a.operation("list-nodes", "GET /api/v1/nodes", "nodes", "Nodes, their state, revision and shares"), s.getNodes)
+	handle(a, a.operation("forget-restored", "POST /api/v1/nodes/forget-restored", "nodes", "After the restore of a backup: confirm that all its nodes are dead, and that its totals are complete", changing...), s.forgetRestored)
 	handle(a, a.operation("confirm-death", "DELETE /api/v1/nodes/{id}", "nodes", "Confirm that a node is dead, so that its share is given away", changing...), s.deleteNode)
 	handle(a, a.operation("list-breakers", "GET /api/v1/breakers", "breakers", "The breakers of all providers, and of accounts with an upstream of their own"), s.getBreakers)
 

@@ -88,6 +88,8 @@ type Leader struct {
 	progress uint64          // counts what an operator may wait for; see Loop.Progress
 	lowering map[string]bool // limits of which nodes may still hold too much; see lowered
 
+	withheldNotices []wire.Withheld // for the nodes' refusals; see reviewWithheld
+
 	socketLimits map[string]int            // max_connections by provider
 	pollers      map[uint64]poller         // by chain
 	dividers     map[string]*quota.Divider // by limit or period
@@ -259,6 +261,9 @@ func (l *Leader) Tick(now time.Time) {
 		l.members.Excuse(l.clock(now))
 	}
 	l.ticked = now
+	if l.clock(now)-l.confirmed > quota.Fresh { // the nodes may be reporting to another leader
+		l.members.RestartLostAfter(l.clock(now))
+	}
 	if l.window != 0 && l.clock(now) >= l.window {
 		l.window = 0
 		l.effects.Renew() // what nobody has claimed is free once the lead is confirmed
@@ -280,6 +285,7 @@ func (l *Leader) Tick(now time.Time) {
 			l.addresses.Tick(l.clock(now))
 		}
 		l.tickPeriods(now)
+		l.reviewWithheld(now)
 		if !l.AreClosuresStored(l.closuresDue) && l.ticks%(4*ticksPerSecond) == 0 { // a write may take 3 s
 			l.storeClosures(now)
 		}
@@ -309,6 +315,7 @@ func (l *Leader) Configure(now time.Time, doc *config.Document, origin status.Co
 	}
 	before := l.doc
 	l.doc, l.origin = doc, origin
+	l.members.LostAfter = doc.LostAfter()
 	l.rollout.Published(origin.Revision, l.live())
 	l.configureBreakers(now)
 	l.configureLimits(now)

@@ -59,6 +59,12 @@ func limitsOf(doc *config.Document) map[string]quota.Params {
 			}
 		}
 	}
+	if doc.LostAfter() > 0 {
+		for name, p := range limits {
+			p.Hold = quota.LongHold
+			limits[name] = p
+		}
+	}
 	return limits
 }
 

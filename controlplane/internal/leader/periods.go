@@ -163,6 +163,7 @@ func (l *Leader) tickPeriods(now time.Time) {
 			m, listed := l.members.Get(id)
 			return listed && m.Reason != membership.ReasonConfirmed
 		})
+		l.markAbsent(now, b)
 	}
 	l.sweepPeriods(now)
 }
@@ -334,6 +335,7 @@ func (l *Leader) SetUsed(now time.Time, window string, used int64, author, reaso
 	if b == nil {
 		return false
 	}
+	l.markAbsent(now, b)
 	b.SetUsed(l.wall(now), used)
 	c := correction{}
 	if _, closed := l.Closed(now)[window]; closed {

@@ -23,6 +23,9 @@ func (l *Leader) Report(now time.Time, from string, r wire.Report) {
 		return
 	}
 	n := l.nodes[r.Node]
+	if n == nil && r.State == status.Gone { // nothing is known of it, so nothing has to be stored
+		l.confirmGoodbye(now, &r)
+	}
 	if !seen.Accepted || n == nil {
 		return
 	}
@@ -34,6 +37,7 @@ func (l *Leader) Report(now time.Time, from string, r wire.Report) {
 	if r.State == status.Gone { // only its accounts are left to close
 		l.reportLimits(now, n, &r)
 		l.reportPeriods(now, n, &r)
+		l.confirmGoodbye(now, &r)
 		return
 	}
 	if r.Stats != nil {
@@ -49,7 +53,7 @@ func (l *Leader) Report(now time.Time, from string, r wire.Report) {
 	l.answer(now, n, limitAnswers{
 		limits: l.reportLimits(now, n, &r), balances: l.reportAddresses(now, &r), periods: l.reportPeriods(now, n, &r),
 		pollers: l.choosePollers(now, &r), divisions: l.reportContention(now, &r), sockets: l.reportSockets(now, n, &r), dismissed: l.dismiss(now, n, &r),
-	}, len(r.Polls) > 0)
+	}, len(r.Polls) > 0 || r.Leaving)
 	l.relay(now, &r)
 	l.provide(now)
 }
@@ -100,24 +104,26 @@ const answerEvery = 500 * time.Millisecond
 // that, or if it has not heard of the leader for a while.
 func (l *Leader) answer(now time.Time, n *node, t limitAnswers, must bool) {
 	a := wire.Answer{
-		Revision:    l.rollout.Newest(),
-		Nodes:       l.present,
-		Named:       true,
-		TakesBinary: true,
-		Limits:      t.limits,
-		Balances:    t.balances,
-		Periods:     t.periods,
-		Chains:      t.chains,
-		Pollers:     t.pollers,
-		Wake:        t.wake,
-		Divisions:   t.divisions,
-		Sockets:     t.sockets,
-		Dismissed:   t.dismissed,
-		Cluster:     l.restored.Cluster,
-		AsksUsage:   n.last.Node == l.asker,
-		Stopping:    l.periods.stopping,
-		Purges:      l.untold(&n.last),
-		Closures:    l.closures.Since(now, n.closures),
+		Revision:        l.rollout.Newest(),
+		Nodes:           l.present,
+		Named:           true,
+		TakesBinary:     true,
+		ConfirmsGoodbye: true,
+		Withheld:        l.withheldNotices,
+		Limits:          t.limits,
+		Balances:        t.balances,
+		Periods:         t.periods,
+		Chains:          t.chains,
+		Pollers:         t.pollers,
+		Wake:            t.wake,
+		Divisions:       t.divisions,
+		Sockets:         t.sockets,
+		Dismissed:       t.dismissed,
+		Cluster:         l.restored.Cluster,
+		AsksUsage:       n.last.Node == l.asker,
+		Stopping:        l.periods.stopping,
+		Purges:          l.untold(&n.last),
+		Closures:        l.closures.Since(now, n.closures),
 	}
 	for name, b := range l.breakers {
 		if p, ok := b.Probes(now, n.last.Node); ok {

@@ -9,6 +9,7 @@ import (
 	"apiproxy.internal/controlplane/internal/membership"
 	"apiproxy.internal/shared/quota"
 	"apiproxy.internal/shared/status"
+	"apiproxy.internal/shared/wire"
 )
 
 // withheld lists what silent nodes keep from the others, by node and limit.
@@ -28,13 +29,52 @@ func (l *Leader) withheld(now time.Time) (all []status.Withheld) {
 			if h.Rate == 0 {
 				continue
 			}
+			left := time.Duration(max(until-l.clock(now), 0))
+			if lostIn, ok := l.members.LostIn(m.ID, l.clock(now)); ok {
+				left = min(left, lostIn)
+			}
 			all = append(all, status.Withheld{
 				Node: m.ID, Limit: name,
 				Rate:          float64(h.Rate) / quota.PerSecond,
 				Ratio:         float64(h.Rate) / float64(max(limits[name].Rate(), h.Rate)),
-				EndsInSeconds: math.Ceil(time.Duration(max(until-l.clock(now), 0)).Seconds()),
+				EndsInSeconds: math.Ceil(left.Seconds()),
 			})
 		}
 	}
 	return all
+}
+
+// reviewWithheld prepares what responses say of withheld shares, so that a node's refusal can name
+// the cause.
+func (l *Leader) reviewWithheld(now time.Time) {
+	var all []wire.Withheld
+	for _, w := range l.withheld(now) {
+		i := slices.IndexFunc(all, func(x wire.Withheld) bool { return x.Name == w.Limit })
+		if i < 0 {
+			i = len(all)
+			all = append(all, wire.Withheld{Name: w.Limit, LeftMS: math.MaxInt64})
+		}
+		all[i].Percent = min(all[i].Percent+int(math.Ceil(100*w.Ratio)), 100)
+		all[i].LeftMS = min(all[i].LeftMS, 1000*int64(max(w.EndsInSeconds, 1)))
+	}
+	for _, name := range l.periods.active {
+		s := l.periods.book.Ledger(name).Status(l.wall(now))
+		if s.Withheld > 0 {
+			left := min(s.End.Sub(l.wall(now)), l.untilNextLoss(now))
+			all = append(all, wire.Withheld{Name: name, Units: s.Withheld, LeftMS: max(left.Milliseconds(), 1000)})
+		}
+	}
+	l.withheldNotices = all
+}
+
+// untilNextLoss is the time until a silent node is given up as lost; very long if none will be.
+func (l *Leader) untilNextLoss(now time.Time) time.Duration {
+	next := time.Duration(math.MaxInt64)
+	for _, m := range l.members.List() {
+		lostIn, ok := l.members.LostIn(m.ID, l.clock(now))
+		if ok && !m.Dead() && (m.State == status.Suspect || m.State == status.Gone) {
+			next = min(next, lostIn)
+		}
+	}
+	return next
 }

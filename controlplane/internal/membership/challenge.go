@@ -31,8 +31,13 @@ func (m *Members) Probed(p Probe, found Finding, incarnation string, now int64) 
 	if found == Answered && incarnation == "" || p.Address != n.Address { // it is elsewhere by now
 		found = Unclear
 	}
+	if found != Unclear {
+		n.reached = now
+	}
 	rival := n.rival
 	switch {
+	case found == Unclear && m.isLost(n, now):
+		m.markGone(n, ReasonLost, now, &out)
 	case found == Unclear, found == Restarted && rival.report.Incarnation == "":
 	case found == Answered && incarnation == p.Incarnation:
 		n.rival.refused = rival.report.Incarnation != ""

@@ -86,6 +86,10 @@ type Members struct {
 	// still hold a share, for which it stays listed so that its death can be proven.
 	// nil = each may.
 	MayForget func(id string) bool
+	// LostAfter is cluster.lost_after; 0 = no node is ever lost. See lost.go.
+	LostAfter time.Duration
+
+	listeningSince int64 // see RestartLostAfter
 
 	nodes  map[string]*member
 	order  []*member // the same, by id
@@ -96,6 +100,7 @@ type member struct {
 	Node
 	nonce    int64
 	reported int64         // when its newest report came; Seen may be excused
+	reached  int64         // when its address last responded to a probe
 	draining bool          // said so; a suspect that is back is draining again
 	changed  int64         // when State became what it is
 	probed   int64         // when the last probe was asked for; valid if hasProbed
@@ -340,6 +345,7 @@ func (m *Members) seeded(w wire.Member, now int64, date time.Time) *member {
 
 // Excuse forgives all silence until now: it was the caller who did not hear.
 func (m *Members) Excuse(now int64) {
+	m.RestartLostAfter(now)
 	for _, n := range m.nodes {
 		if n.State != status.Gone {
 			n.Seen = now

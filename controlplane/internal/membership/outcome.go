@@ -23,6 +23,7 @@ const (
 	ReasonClosed    = "connection refused"    // its address refuses connections
 	ReasonOther     = "another process"       // its address answers as somebody else; of the same node only if that one reports
 	ReasonConfirmed = "confirmed by operator" //
+	ReasonLost      = "lost"                  // silent and unreachable for cluster.lost_after; counts as a proof
 	ReasonDuplicate = "duplicate id"          // refused: the id is in use
 	ReasonFull      = "too many nodes"        // refused
 )

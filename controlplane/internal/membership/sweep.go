@@ -12,6 +12,9 @@ import (
 // and who has been gone for long is forgotten. Call it several times a second.
 func (m *Members) Sweep(now int64) (out Outcome) {
 	for _, n := range m.quiet(now) {
+		if n.Address == "" && m.isLost(n, now) { // there is nothing to probe
+			m.markGone(n, ReasonLost, now, &out)
+		}
 		switch n.State {
 		case status.Gone:
 			if time.Duration(now-n.changed) >= m.keep() && m.mayForget(n) {
@@ -19,7 +22,7 @@ func (m *Members) Sweep(now int64) (out Outcome) {
 				continue
 			}
 			if !n.Dead() {
-				m.probe(n, reprobeGone, now, &out)
+				m.probe(n, m.gonePause(), now, &out)
 			}
 		case status.Suspect:
 			if silence(n, now) >= GoneAfter {

@@ -34,6 +34,7 @@ var (
 		quotaGauge("resets_in_seconds", "Time until the window begins anew; absent if it earns its units all the time."),
 		quotaGauge("forecast_seconds", "Time until the window is spent at the pace of the last day, or hour for windows of up to a day; absent if it lasts until it begins anew."),
 		quotaGauge("closed", "1 while a response of the provider keeps the window closed."),
+		quotaGauge("unaccounted", "Units that lost nodes may or may not have spent; they are not in used."),
 	}
 )
 
@@ -97,7 +98,7 @@ func (g gauges) Collect(ch chan<- prometheus.Metric) {
 		}
 	}
 	for _, w := range s.Windows {
-		for i, value := range []*float64{&w.Limit, &w.Used, &w.Foreign, w.ResetsIn, w.Forecast, new(oneIf(w.Closed))} {
+		for i, value := range []*float64{&w.Limit, &w.Used, &w.Foreign, w.ResetsIn, w.Forecast, new(oneIf(w.Closed)), &w.Unaccounted} {
 			if value != nil {
 				send(quotaDescs[i], *value, w.Provider, w.Account, w.Window)
 			}

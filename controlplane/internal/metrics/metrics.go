@@ -58,6 +58,7 @@ type Key struct{ Provider, Account, Key, State string }
 type Window struct {
 	Provider, Account, Window string
 	Limit, Used, Foreign      float64
+	Unaccounted               float64
 	ResetsIn, Forecast        *float64 // nil = never, or not before that
 	Closed                    bool
 }

@@ -59,13 +59,28 @@ func (h *HeldPromise) periodBounds(number int64) (begin, end int64, ok bool) {
 		return 0, 0, false
 	}
 	n, length := (number-h.First)/h.Seconds, h.Seconds*quota.Second
-	return h.Latest + n*quota.Stretch(length), h.Earliest + (n+1)*(length-length/quota.Drift), n < h.Count
+	begin = h.Latest + n*length + h.margin(n*(quota.Stretch(length)-length))
+	end = h.Earliest + (n+1)*length - h.margin((n+1)*(length/quota.Drift))
+	return begin, end, n < h.Count
+}
+
+// margin is the allowance for so much possible clock drift. Without a bound, it would leave nothing
+// of a minute after eight hours.
+func (h *HeldPromise) margin(drift int64) int64 {
+	if h.MaxMargin == 0 {
+		return drift
+	}
+	return min(drift, h.MaxMargin)
 }
 
 // nextPeriod returns the number of the first period after the given one that may not be over yet.
 // periodBounds tells whether the promise covers it.
 func (h *HeldPromise) nextPeriod(now, number int64) int64 {
-	n := max(now-h.Latest, 0) / quota.Stretch(max(h.Seconds, 1)*quota.Second)
+	length := max(h.Seconds, 1) * quota.Second
+	n := max(now-h.Latest, 0) / quota.Stretch(length)
+	if h.MaxMargin > 0 {
+		n = max(n, (now-h.Latest-h.MaxMargin)/length)
+	}
 	if next := h.First + n*h.Seconds; next > number {
 		return next
 	}
@@ -196,6 +211,14 @@ func (p *Period) standbyWaitTime(now, cost, ahead int64) int64 {
 		return limit.Never
 	}
 	return max(begin, at) - now
+}
+
+// CanConfirmPromise reports whether the next report would let the current leader free the promise.
+func (p *Period) CanConfirmPromise(now int64) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	s := &p.standby
+	return s.fileID == "" || s.stamp != 0 && !s.hasBegun(now) && !s.promiseOnDisk
 }
 
 // Hold sets the identifier of the file in which the node records what it reserves. From then on the

@@ -87,7 +87,8 @@ type Member struct {
 	epoch  uint64 // of the newest leader heard; 0 = none
 	nodes  int    // how many there are, by the leader's last word
 	roster lease.Roster
-	asks   atomic.Bool // see AsksUsage
+	asks   atomic.Bool  // see AsksUsage
+	ledAt  atomic.Int64 // see FirstLed; 0 = never
 
 	urgent  atomic.Bool   // Urge was called since the last report
 	signal  chan struct{} // see Signal
@@ -105,6 +106,7 @@ type Member struct {
 	purges      purges
 	kept        kept
 	past        past
+	departure   departure
 	standbyFile standbyFile
 }
 
@@ -167,6 +169,12 @@ func (m *Member) Led(now int64) bool {
 	return heard > 0 && now-heard < quota.Fresh
 }
 
+// FirstLed is when a leader first responded; false if none has. Safe for simultaneous use.
+func (m *Member) FirstLed() (int64, bool) {
+	at := m.ledAt.Load()
+	return at, at != 0
+}
+
 // AsksUsage reports whether this is the node that asks providers what accounts have used.
 // Safe for simultaneous use.
 func (m *Member) AsksUsage(now int64) bool { return m.asks.Load() && m.Led(now) }
@@ -174,6 +182,9 @@ func (m *Member) AsksUsage(now int64) bool { return m.asks.Load() && m.Led(now) 
 // Advance does what is due at now, and says when to call it again: then, and whenever
 // Signal delivers or the member was told something.
 func (m *Member) Advance(now int64) (next int64) {
+	if next, left := m.advanceDeparture(now); left {
+		return next
+	}
 	m.resume(now)
 	m.reserveFromStandby(now)
 	urgentAt := min(m.Limits.urgentAt(m.nodes), m.Periods.urgentAt())
@@ -210,6 +221,7 @@ func (m *Member) report(now int64, low bool) {
 		r.Inventory = m.inventory
 	}
 	r.Keeping, r.Wake = m.keeping, wakes
+	r.Leaving = m.departure.stage == awaitingLeader
 	r.Chains, r.Polls = m.Chains.Report(now)
 	r.Contention = m.contention(now)
 	r.Sockets = m.Sockets.Report()
@@ -250,7 +262,7 @@ func (m *Member) send(r wire.Report) {
 // Leave says goodbye and gives back what is not spent. Nothing may follow but another
 // Leave, in case that the report is lost.
 func (m *Member) Leave(now int64) {
-	led := m.Led(now) && !m.cutOff
+	led := m.Led(now) && !m.cutOff || m.departure.hasSaidGoodbye()
 	if led {
 		m.forget() // before the leader may give it away
 	}
@@ -272,6 +284,13 @@ func (m *Member) Leave(now int64) {
 func (m *Member) Hear(now int64, a wire.Answer) {
 	if a.Incarnation != m.incarnation {
 		return // meant for an earlier process of this node
+	}
+	if m.departure.hasSaidGoodbye() {
+		// A leader of an older release never confirms, and one that rejects the node has its successor.
+		if a.GoodbyeStored || !a.ConfirmsGoodbye {
+			m.departure.finish()
+		}
+		return
 	}
 	if a.Rejected != "" {
 		m.effects.Rejected(a.Rejected)
@@ -295,9 +314,11 @@ func (m *Member) Hear(now int64, a wire.Answer) {
 	}
 	m.epoch, m.nodes = a.Epoch, a.Nodes
 	m.asks.Store(a.AsksUsage)
+	m.departure.leaderConfirms = a.ConfirmsGoodbye
 	if m.binary = 0; a.TakesBinary {
 		m.binary = now + binaryFor
 	}
+	m.ledAt.CompareAndSwap(0, max(now, 1))
 	m.settle()
 	m.hearPurges(now, a.Purges) // before this node counts as led, and is asked for anything
 	m.roster.Heard.Store(max(m.roster.Heard.Load(), a.Nonce))

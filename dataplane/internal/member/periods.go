@@ -2,6 +2,7 @@ package member
 
 import (
 	"math"
+	"slices"
 	"sync"
 
 	"apiproxy.internal/dataplane/internal/lease"
@@ -109,4 +110,13 @@ func (p *Periods) Resume(now, ago int64, all map[string]lease.Unspent) {
 			p.Period(now, config.Window{Name: name}).Resume(now, u)
 		}
 	}
+}
+
+// knowAny reports whether the node has, or has had, a part of any period.
+func (p *Periods) knowAny(now int64) bool {
+	return slices.ContainsFunc(p.all(), func(n named[*lease.Period]) bool { return n.x.Status(now).Number != 0 })
+}
+
+func (p *Periods) canConfirmPromises(now int64) bool {
+	return !slices.ContainsFunc(p.awake(), func(n named[*lease.Period]) bool { return !n.x.CanConfirmPromise(now) })
 }

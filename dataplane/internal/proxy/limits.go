@@ -118,8 +118,11 @@ func (p *Proxy) refuseQuota(x *exchange) bool {
 	if x.queue.denial == roomFull {
 		r.detail += "; the queue of waiting requests is full"
 	}
-	if byDisk, ok := p.refusalByDisk(by); ok {
-		r, x.refusedBy = byDisk, outcome.NoLimit
+	if other, ok := p.refusalByOtherCause(by); ok {
+		r = other
+	}
+	if r.kind == outcome.Overload {
+		x.refusedBy = outcome.NoLimit
 	}
 	x.ticket.Refund()
 	r.close = x.failedBody != nil // the rest of it is still on its way

@@ -50,8 +50,8 @@ type Options struct {
 	Sockets *lease.Sockets // holds WebSockets to max_connections
 	Touch   func()         // tells the cluster of a message on one
 
-	// DiskRefusal says whether a disk, and not the quota, is the cause of a refusal; nil = it never is.
-	DiskRefusal func(*admission.Refusal) DiskRefusal
+	// OtherCause says whether a disk or a silent node is the cause of a refusal; nil = they never are.
+	OtherCause func(*admission.Refusal) OtherCause
 
 	// Via is the entry by which this cluster knows its own requests, see forward.Via.
 	Via func() string

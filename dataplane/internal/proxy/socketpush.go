@@ -70,7 +70,7 @@ func (s *socket) awaitUnits(x *exchange, v admission.Verdict) {
 }
 
 func (p *Proxy) spentEnding(by *admission.Refusal) *ending {
-	if r, ok := p.refusalByDisk(by); ok {
+	if r, ok := p.refusalByOtherCause(by); ok {
 		return ownEnding(websocket.TryLater, r.kind, r.detail)
 	}
 	e := ownEnding(websocket.Policy, outcome.RateLimit, by.Window.Exhausted)

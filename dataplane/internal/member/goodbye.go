@@ -1,0 +1,96 @@
+package member
+
+import (
+	"math"
+
+	"apiproxy.internal/shared/quota"
+)
+
+// A node that stops goes on reporting until a leader responds. That leader then knows its usage and
+// can take its shares back. Only then does the node say goodbye, and it repeats that until the
+// leader has stored it.
+
+// stage is how far a node has come with stopping.
+type stage uint8
+
+const (
+	serving stage = iota
+	awaitingLeader
+	awaitingConfirmation
+	departed
+)
+
+const (
+	// goodbyeEvery is the pause between two goodbyes.
+	goodbyeEvery = 4 * quota.Delay
+	// promiseWait is how long a goodbye waits for a leader's first response about each period. There
+	// is none for a window that the leader does not know.
+	promiseWait = 2 * quota.Second
+)
+
+// departure is the state of a node that stops.
+type departure struct {
+	stage stage
+	done  func()
+	began int64 // when Depart was called
+	ledAt int64 // since when a leader has responded to later reports; 0 = none does
+	// leaderConfirms is wire.Answer.ConfirmsGoodbye of the newest response.
+	leaderConfirms bool
+}
+
+// Depart begins to say goodbye; no request may take from the node's shares any more. Advance and
+// Hear carry it on, and call done when the node may exit. A node that cannot wait for that calls
+// Leave.
+func (m *Member) Depart(now int64, done func()) {
+	m.departure.stage = awaitingLeader
+	m.departure.done = done
+	m.departure.began = now
+	m.Urge()
+	if m.epoch == 0 && len(m.kept.Leases) == 0 && !m.Periods.knowAny(now) {
+		m.Leave(now) // it has nothing to give back
+		m.departure.finish()
+	}
+}
+
+// advanceDeparture reports false while the node still sends ordinary reports. Otherwise next is the
+// result for Advance.
+func (m *Member) advanceDeparture(now int64) (next int64, left bool) {
+	d := &m.departure
+	if d.stage == awaitingLeader && m.canSayGoodbye(now) {
+		d.stage = awaitingConfirmation
+		m.sent = math.MinInt64
+	}
+	if d.stage == awaitingConfirmation && now >= m.sent+goodbyeEvery {
+		m.sent = now
+		m.Leave(now)
+		if !d.leaderConfirms {
+			d.finish()
+		}
+	}
+	if d.stage == departed {
+		return now + quota.Second, true
+	}
+	return m.sent + goodbyeEvery, d.stage == awaitingConfirmation
+}
+
+// canSayGoodbye reports whether a leader is there that can take everything back.
+func (m *Member) canSayGoodbye(now int64) bool {
+	d := &m.departure
+	if m.roster.Heard.Load() < d.began || !m.Led(now) || m.cutOff || m.keeping {
+		d.ledAt = 0
+		return false
+	}
+	if d.ledAt == 0 {
+		d.ledAt = now
+	}
+	return !d.leaderConfirms || m.Periods.canConfirmPromises(now) || now-d.ledAt >= promiseWait
+}
+
+func (d *departure) hasSaidGoodbye() bool { return d.stage >= awaitingConfirmation }
+
+func (d *departure) finish() {
+	if d.stage != departed {
+		d.stage = departed
+		d.done()
+	}
+}

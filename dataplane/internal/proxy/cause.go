@@ -1,0 +1,32 @@
+package proxy
+
+import (
+	"time"
+
+	"apiproxy.internal/dataplane/internal/admission"
+	"apiproxy.internal/dataplane/internal/outcome"
+)
+
+// OtherCause is why a quota has refused a request although it is not used up.
+type OtherCause struct {
+	Detail     string // for the caller; empty = there is no other cause
+	RetryAfter time.Duration
+	// Disk says that a total cannot be read or written. That is a fault of the proxy, not a limit.
+	Disk bool
+}
+
+// refusalByOtherCause reports false if the quota's own words are right.
+func (p *Proxy) refusalByOtherCause(by *admission.Refusal) (refusal, bool) {
+	if p.OtherCause == nil {
+		return refusal{}, false
+	}
+	cause := p.OtherCause(by)
+	r := refusalLimit
+	if cause.Disk {
+		r = refusal{status: 503, kind: outcome.Overload}
+	}
+	r.detail = cause.Detail
+	r.retryAfter = int64(cause.RetryAfter)
+	r.exactWait = true
+	return r, cause.Detail != ""
+}

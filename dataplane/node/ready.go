@@ -1,0 +1,71 @@
+package node
+
+import (
+	"slices"
+	"time"
+
+	"apiproxy.internal/dataplane/internal/admission"
+	"apiproxy.internal/dataplane/internal/lease"
+	"apiproxy.internal/dataplane/internal/snapshot"
+)
+
+// A node that has just started is not ready until it has its shares. A leader gives them within a
+// few reports, the first leader of a new cluster after a second. These are the longest waits: after
+// the start if no leader is heard, and after a leader was first heard.
+const (
+	waitWithoutLeader = 700 * time.Millisecond
+	waitWithLeader    = 3 * time.Second
+)
+
+// awaitedShares says why a node is not ready for lack of shares; it is empty if the node is ready.
+// A node that was ready stays so: its load would go to nodes whose shares cannot grow.
+func (n *Node) awaitedShares() string {
+	if n.cluster == nil || n.hadShares.Load() {
+		return ""
+	}
+	now := n.clock()
+	ledAt, led := n.cluster.member.FirstLed()
+	switch {
+	case n.Settled():
+	case led && now-ledAt < int64(waitWithLeader), now < int64(waitWithoutLeader):
+		return "waiting for a share of the limits"
+	case !led && n.refusesEverything(now):
+		return "waiting for a share of the limits: no controller is available, and this node has none saved"
+	}
+	n.hadShares.Store(true)
+	return ""
+}
+
+// refusesEverything reports whether every provider needs a share that the node does not have.
+func (n *Node) refusesEverything(now int64) bool {
+	snap := n.inForce()
+	if lacksLimit(now, snap.Fairness.Global) {
+		return true
+	}
+	return len(snap.Plans) > 0 && !slices.ContainsFunc(snap.Plans, func(p *snapshot.Plan) bool { return canServe(now, p) })
+}
+
+func canServe(now int64, p *snapshot.Plan) bool {
+	if lacksLimit(now, p.Limit) {
+		return false
+	}
+	return len(p.Accounts) == 0 || slices.ContainsFunc(p.Accounts, func(a *admission.Account) bool {
+		return !slices.ContainsFunc(a.Windows, func(w *admission.Window) bool { return lacksWindow(now, w) })
+	})
+}
+
+func lacksLimit(now int64, l *admission.Limit) bool {
+	return l != nil && !l.Quota.Unenforced && lacksLease(now, l.Lease)
+}
+
+func lacksWindow(now int64, w *admission.Window) bool {
+	if l := w.Part.Lease(); l != nil {
+		return lacksLease(now, l)
+	}
+	return w.Part.Status(now).Number == 0
+}
+
+func lacksLease(now int64, l *lease.Lease) bool {
+	mode := l.Status(now).Mode
+	return mode == lease.None || mode == lease.Closed
+}

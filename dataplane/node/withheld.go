@@ -1,0 +1,77 @@
+package node
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"apiproxy.internal/dataplane/internal/admission"
+	"apiproxy.internal/dataplane/internal/limit"
+	"apiproxy.internal/dataplane/internal/proxy"
+	"apiproxy.internal/shared/config"
+	"apiproxy.internal/shared/wire"
+)
+
+// otherCause finds out whether a quota has refused a request although it is not used up.
+func (n *Node) otherCause(by *admission.Refusal) proxy.OtherCause {
+	if cause := n.diskRefusal(by); cause.Detail != "" {
+		return cause
+	}
+	return n.withheldRefusal(by)
+}
+
+// noteRefusalCauses keeps what a leader's response says of disks and silent nodes.
+func (c *cluster) noteRefusalCauses(a wire.Answer) {
+	c.leaderDiskFailed.Store(a.DiskFailed)
+	if len(a.Withheld) == 0 {
+		c.withheld.Store(nil)
+		return
+	}
+	c.withheld.Store(new(a.Withheld))
+}
+
+// withheldRefusal is zero unless silent nodes hold a part of the quota that has refused.
+func (n *Node) withheldRefusal(by *admission.Refusal) proxy.OtherCause {
+	if n.cluster == nil || by.Quota == nil || by.Cause != admission.Exhausted && by.Cause != admission.NoLease {
+		return proxy.OtherCause{}
+	}
+	all := n.cluster.withheld.Load()
+	if all == nil || !n.cluster.member.Led(n.clock()) {
+		return proxy.OtherCause{}
+	}
+	name := n.quotaName(by)
+	i := slices.IndexFunc(*all, func(w wire.Withheld) bool { return w.Name == name })
+	if i < 0 {
+		return proxy.OtherCause{}
+	}
+	withheld := (*all)[i]
+	untilFree := time.Duration(withheld.LeftMS) * time.Millisecond
+	const reason = "withheld for nodes that do not respond and may still be using them"
+	if withheld.Units > 0 {
+		if by.Cause == admission.NoLease || int64(by.Cost) > withheld.Units+by.Remaining*int64(config.Unit) {
+			return proxy.OtherCause{} // those units would not help
+		}
+		return proxy.OtherCause{
+			Detail:     fmt.Sprintf("withheld: the last %s units of %s are %s", config.Units(withheld.Units), name, reason),
+			RetryAfter: min(untilFree, time.Duration(max(by.RetryAfter, int64(time.Second)))),
+		}
+	}
+	wait := untilFree
+	if withheld.Percent < 100 && by.RetryAfter < limit.Never { // the rest of the rate still earns
+		wait = min(wait, max(time.Duration(by.RetryAfter), time.Millisecond))
+	}
+	return proxy.OtherCause{Detail: fmt.Sprintf("withheld: shares of %d %% of %s are %s", withheld.Percent, name, reason), RetryAfter: wait}
+}
+
+// quotaName is the name on the wire of the quota that has refused; empty if it is not shared.
+func (n *Node) quotaName(by *admission.Refusal) string {
+	if by.Window != nil {
+		return by.Window.Name
+	}
+	for _, l := range n.inForce().Limits {
+		if &l.Quota == by.Quota {
+			return l.Name
+		}
+	}
+	return ""
+}

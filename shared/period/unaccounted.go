@@ -1,0 +1,153 @@
+package period
+
+import (
+	"slices"
+	"time"
+
+	"apiproxy.internal/shared/quota"
+)
+
+// A node that vanishes may or may not have spent its standby share. Those units are unaccounted:
+// they are not counted as used. They stay withheld, unless Params.ReleasesLost is set. They are
+// accounted for when the node reports again, or when an operator or the provider states the total.
+
+// MarkAbsent says which nodes are gone, and which of those are proven dead or given up as lost.
+func (l *Ledger) MarkAbsent(state func(node string) (gone, dead bool)) {
+	changed := false
+	for _, share := range l.standby.shares {
+		gone, dead := state(share.node)
+		a := l.accounts[share.node]
+		replaced := a != nil && a.share != share
+		if share.ended || !gone && !replaced {
+			continue
+		}
+		lost := l.params.ReleasesLost && (dead || replaced)
+		changed = changed || !share.absent || lost != share.lost
+		share.absent = true
+		share.silent = true
+		share.lost = lost
+	}
+	if changed {
+		l.standby.updateTotals()
+	}
+}
+
+// ClearUnaccounted says that absent nodes have ended and spent nothing beyond the record, as after
+// the restore of a backup.
+func (l *Ledger) ClearUnaccounted() {
+	for _, share := range l.standby.shares {
+		if share.absent {
+			share.ended = true
+		}
+	}
+	l.standby.updateTotals()
+}
+
+// Awaits reports whether the last report of a node that has ended is still to be stored.
+func (l *Ledger) Awaits(node string) bool {
+	a := l.accounts[node]
+	if a == nil || a.share == nil {
+		return false
+	}
+	return a.share.reserved > a.share.counted || a.share.ended && a.share.stored != quota.Promise{}
+}
+
+func (share *standbyShare) isUnaccounted() bool {
+	return share.absent && !share.cleared && !share.ended
+}
+
+// entryWhileAbsent is what the record should show of a share that may hold p.
+func (share *standbyShare) entryWhileAbsent(p quota.Promise) (withheld quota.Promise, released int64) {
+	if share.ended {
+		return p, 0
+	}
+	if share.cleared {
+		p.Ceiling = min(p.Ceiling, share.reserved)
+	} else {
+		released = share.released
+	}
+	if share.lost {
+		return quota.Promise{}, released + max(p.Ceiling-share.reserved, 0)
+	}
+	return p, released
+}
+
+// applyReturn applies the first report of a node that was absent. The report has its real count.
+func (l *Ledger) applyReturn(share *standbyShare, r quota.PromiseReport) {
+	if share.lost || share.cleared {
+		// The provider's counters have booked the node's requests as foreign use. If this takes
+		// back too much, the next counter corrects it.
+		twice := min(max(r.Drawn-share.reserved, 0), max(l.period.Counted, 0))
+		l.period.Foreign -= twice
+		l.period.Counted -= twice
+		share.raisedStamp = 0 // The node may hold a promise that the record does not show any more.
+	}
+	share.absent = false
+	share.lost = false
+	share.cleared = false
+	share.released = 0
+}
+
+// clearByOperator prepares for a total that includes whatever absent nodes have spent. Their shares
+// are booked in full, so that nothing is added if they report later; the total offsets that.
+func (l *Ledger) clearByOperator(now time.Time) {
+	l.reviewShares(now)
+	for _, share := range l.standby.shares {
+		if share.isUnaccounted() || l.expired(now, share) {
+			share.reserved = max(share.reserved, share.upperBound().Ceiling) + share.released
+		}
+	}
+	l.clearShares(func(_ *Ledger, _ *standbyShare) bool { return true })
+	l.carry(now)
+}
+
+// clearByCounter follows a counter of the provider, which includes whatever absent nodes have spent
+// so far. A promise that is withheld and may still be used stays withheld.
+func (l *Ledger) clearByCounter(now time.Time) {
+	l.clearShares(func(of *Ledger, share *standbyShare) bool { return share.lost || of.expired(now, share) })
+}
+
+// clearShares clears the absent shares that match, under all names of the window.
+func (l *Ledger) clearShares(matches func(*Ledger, *standbyShare) bool) {
+	for _, of := range append([]*Ledger{l}, l.related...) {
+		if of != l && of.period.Ownership.Owner.Window != l.period.Ownership.Owner.Window {
+			continue
+		}
+		for _, share := range of.standby.shares {
+			if share.isUnaccounted() && matches(of, share) {
+				share.cleared = true
+			}
+		}
+		of.standby.updateTotals()
+	}
+}
+
+// Nodes come and go, and each write stores all entries. So the entries of nodes that will not
+// return are merged into one, which has no node and no file.
+
+func (share *standbyShare) isMerged() bool { return share.node == "" }
+
+// isMergeable reports whether a share has unaccounted units, and its node can use nothing more.
+func (l *Ledger) isMergeable(now time.Time, share *standbyShare) bool {
+	bound := share.upperBound()
+	if share.isMerged() || !share.abandoned || !share.isUnaccounted() || bound.Ceiling <= share.reserved && share.released == 0 {
+		return false
+	}
+	return share.lost || l.expired(now, share)
+}
+
+// mergeTarget is the index of the share into which the next write merges others, or -1 if there is
+// nothing to merge.
+func (l *Ledger) mergeTarget(now time.Time) int {
+	s := &l.standby
+	if !slices.ContainsFunc(s.shares, func(share *standbyShare) bool { return l.isMergeable(now, share) }) {
+		return -1
+	}
+	merged := s.findOrAdd("", "")
+	if merged.cleared || merged.ended || merged.reserved > 0 {
+		return -1 // It would clear them too. It is removed once that is stored.
+	}
+	merged.absent = true
+	merged.silent = true
+	return slices.Index(s.shares, merged)
+}

@@ -1,0 +1,113 @@
+package period
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"apiproxy.internal/shared/quota"
+)
+
+// lostModel has two nodes with 75 units each of a day of 160. Node a has spent its share
+// without a leader, and is gone.
+func lostModel(t *testing.T, releases bool) (m *model, a, b *part) {
+	t.Helper()
+	m, a, b = promisedModel(t)
+	m.params.Rule = func(time.Time) (int64, time.Time) { return a.number, time.Unix(a.number+86_400, 0) }
+	m.params.ReleasesLost = releases
+	m.leaders[0].Configure(m.params)
+	m.settle(0, a, b)
+	m.settle(0, b)
+	m.reserveFromStandby(a, 16)
+	m.request(a, a.level)
+	m.giveUp(0, "a", b)
+	return m, a, b
+}
+
+// giveUp tells a leader that a node is dead, and lets it store that.
+func (m *model) giveUp(leader int, id string, others ...*part) {
+	m.settle(leader, others...)
+	m.leaders[leader].MarkAbsent(func(node string) (gone, dead bool) { return node == id || node == "", true })
+	m.settle(leader, others...)
+}
+
+func (m *model) want(t *testing.T, leader int, used, unaccounted, withheld int64) {
+	t.Helper()
+	if s := m.leaders[leader].Status(m.now); s.Used != used*unit || s.Unaccounted != unaccounted*unit || s.Withheld != withheld*unit {
+		t.Errorf("want %d used, %d unaccounted and %d withheld: %+v", used, unaccounted, withheld, s)
+	}
+}
+
+func TestUnaccountedUnits(t *testing.T) {
+	const share = 75
+	for _, releases := range []bool{false, true} {
+		withheld := map[bool]int64{false: share}[releases]
+		for name, then := range map[string]func(t *testing.T, m *model, a, b *part){
+			"are not used": func(t *testing.T, m *model, _, b *part) {
+				m.want(t, 0, 0, share, withheld)
+				for range standbyLimit / (5 * unit) {
+					m.request(b, 5*unit)
+				}
+				m.settle(0, b)
+				m.want(t, 0, standbyLimit/unit-withheld, share, withheld)
+			},
+			"outlast the leader and the node's listing": func(t *testing.T, m *model, _, b *part) {
+				m.nodes = []*part{b}
+				m.lead(0)
+				m.giveUp(1, "a", b)
+				m.want(t, 1, 0, share, withheld)
+				m.pass(time.Hour)
+				m.leaders[1].Expect(func(node string) bool { return node == "b" })
+				m.giveUp(1, "a", b)
+				m.giveUp(1, "a", b)
+				m.want(t, 1, 0, share, withheld)
+				if entries := *m.record.Promises; len(entries) != 2 || entries[0].Node == "a" || entries[1].Node == "a" {
+					t.Errorf("the entry is not merged: %+v", entries)
+				}
+			},
+			"become the node's real count": func(t *testing.T, m *model, a, b *part) {
+				m.settle(0, a, b)
+				m.want(t, 0, share, 0, 0)
+			},
+			"end with an operator's figure": func(t *testing.T, m *model, a, b *part) {
+				m.leaders[0].SetUsed(m.now, 80*unit)
+				m.giveUp(0, "a", b)
+				m.want(t, 0, 80, 0, 0)
+				m.nodes = []*part{b}
+				m.lead(0)
+				m.giveUp(1, "a", b)
+				m.want(t, 1, 80, 0, 0)
+				m.settle(1, a, b)
+				m.want(t, 1, 80, 0, 0)
+			},
+			"end with the provider's counter, and are booked once": func(t *testing.T, m *model, a, b *part) {
+				m.pass(11 * time.Minute)
+				m.settle(0, b)
+				l := m.leaders[0]
+				l.tell(m.now, l.accounts["b"], quota.PeriodCount{Used: share * unit})
+				m.giveUp(0, "a", b)
+				m.want(t, 0, share, 0, 0)
+				m.settle(0, a, b)
+				m.want(t, 0, share, 0, 0)
+			},
+			"end with a restore": func(t *testing.T, m *model, _, b *part) {
+				m.leaders[0].ClearUnaccounted()
+				m.giveUp(0, "a", b)
+				m.want(t, 0, 0, 0, 0)
+			},
+		} {
+			t.Run(fmt.Sprintf("%s, released: %v", name, releases), func(t *testing.T) {
+				m, a, b := lostModel(t, releases)
+				then(t, m, a, b)
+			})
+		}
+	}
+}
+
+func TestAWithheldPromiseOutlastsACounter(t *testing.T) {
+	m, _, b := lostModel(t, false)
+	l := m.leaders[0]
+	l.tell(m.now, l.accounts["b"], quota.PeriodCount{Used: unit})
+	m.settle(0, b)
+	m.want(t, 0, 1, 75, 75) // the node may spend it yet
+}
