@@ -81,6 +81,7 @@ func (c *Controller) lead(ctx context.Context) error {
 		return err
 	}
 	c.begin(c.read)
+	c.begin(c.readGossip)
 	c.begin(c.renew)
 	c.begin(c.notify)
 	c.begin(func() { c.keepUsage(rules) })
@@ -185,6 +186,7 @@ func (c *Controller) reelect() {
 	}
 	c.log.Warn("nodes obey an epoch that the store does not know: it was lost or is older than they are; leading again above it", "reported", other, "epoch", r.Epoch)
 	c.ask(func(l *leader.Leader, now time.Time) { l.Again(now, r) })
+	c.begin(c.readGossip)
 }
 
 // confirm renews the leadership once, and begins to lead again where the bucket

@@ -54,6 +54,7 @@ func newCluster(n *Node) *cluster {
 		Busy:  func() bool { return n.proxy.InFlight() > 0 },
 		Saved: n.dir.Leases(origin), Draws: n.dir.Standby(origin),
 		WriteDraws: func(f member.DrawFile) bool { return n.dir.SaveStandby(f, n.time.Origin()) == nil },
+		Gossip:     c,
 	}, c)
 	c.loop = member.NewLoop(c.member, n.time)
 	c.bus = bus.New(bus.Options{
@@ -74,6 +75,7 @@ func newCluster(n *Node) *cluster {
 		Config:     n.follow,
 		Breaker:    c.impose,
 		Explain:    n.explain,
+		Gossip:     c.hearGossip,
 		Connection: c.connection,
 		Trouble:    n.troubled,
 	})

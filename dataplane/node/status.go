@@ -14,7 +14,8 @@ import (
 	"apiproxy.internal/shared/wire"
 )
 
-// Status is the node's own view: that of a cluster of one.
+// Status is the node's own view: that of a cluster of one or, while no leader is
+// heard, with the nodes that it hears.
 func (n *Node) Status() status.Document {
 	pub, now := n.inForce(), n.clock()
 	self := status.Node{
@@ -32,7 +33,7 @@ func (n *Node) Status() status.Document {
 		Now:      time.Now().UTC(),
 		Config:   status.Config{Revision: pub.Document.Revision, UpdatedAt: pub.at.UTC(), Author: pub.author},
 		Document: pub.Document,
-		Members:  []status.Member{{Node: self, Stats: n.stats()}},
+		Members:  append(n.peers(), status.Member{Node: self, Stats: n.stats()}),
 		Breakers: make(map[string]status.Breaker, len(pub.Plans)),
 		Limits:   make(map[string]status.Tokens, len(pub.Limits)),
 		Closed:   make(map[string]wire.StoredClosure),

@@ -19,6 +19,7 @@ type (
 	Saved         = member.Saved
 	DrawFile      = member.DrawFile
 	Loop          = member.Loop
+	Peer          = member.Peer
 )
 
 // What a member's registries have.

@@ -51,6 +51,7 @@ func (w *World) StartLeader() {
 	w.leaders = append(w.leaders, l)
 	l.core = control.NewLeader(l.time(), w.restored(l), l)
 	w.configure(l)
+	w.readGossip(l)
 	l.every(tickEvery, func() { l.core.Tick(l.time()) })
 	l.every(renewEvery, func() { w.confirm(l) })
 }
@@ -156,6 +157,7 @@ func (l *leader) WriteMember(m wire.Member) {
 		}
 		l.written[m.Node] = write
 		l.w.store.members[m.Node] = m
+		l.w.excuseLost(m)
 		l.w.handle(&l.process, func() { l.core.MemberStored(l.time(), m) })
 	})
 }
@@ -185,6 +187,7 @@ func (l *leader) WritePeriod(window string, r quota.PeriodRecord, seq uint64) {
 	w := l.w
 	w.after(w.delay(), func() {
 		if !l.cut && !w.store.down && w.store.periods[window].Seq == seq {
+			w.excuseReleased(r)
 			w.store.periods[window] = control.StoredPeriod{Record: r, Seq: seq + 1}
 		}
 		l.look(window)
@@ -209,7 +212,7 @@ func (l *leader) Probe(p control.Probe) {
 	found, who, after := control.Unclear, "", second
 	switch {
 	case l.cut || n.cut:
-	case !n.up && n.closed:
+	case (!n.up || n.departing) && n.closed:
 		found, after = control.NobodyHome, 2*w.delay()
 	case n.up && n.stopped <= w.now:
 		found, who, after = control.Answered, n.name(), 2*w.delay()

@@ -29,6 +29,8 @@ type node struct {
 	breaker     *data.Breaker // of Config.Provider
 	draining    bool
 	left        bool  // it has said goodbye
+	departing   bool  // it waits for a leader to store its goodbye
+	listening   bool  // to gossip
 	closed      bool  // its address refuses connections while it is down
 	reading     bool  // the configuration
 	balanced    bool  // the balancer sends requests to it
@@ -78,6 +80,7 @@ func (w *World) boot(n *node) {
 	n.incarnation++
 	n.up, n.stopped, n.pending, n.asks = true, 0, nil, nil
 	n.forged, n.draining, n.left, n.reading, n.oldest = quota.Sum{}, false, false, false, 0
+	n.departing, n.listening = false, false
 	n.at = w.now
 	n.clock = data.NewClock(n.source())
 	if w.Kind != Leases {
@@ -89,6 +92,7 @@ func (w *World) boot(n *node) {
 	n.member = data.NewMember(n.time()-w.random.Int64N(quota.Tick), data.MemberOptions{
 		Busy: func() bool { return len(n.asks) > 0 },
 		Node: n.id, Incarnation: n.name(), Saved: saved, Draws: n.draws.Shifted(-n.clock.Origin()), WriteDraws: n.writeDraws,
+		Gossip: w.gossiperOf(n),
 	}, n)
 	n.main, n.lease, n.window, n.breaker = "", nil, nil, nil
 	w.run(n, n.conf)
@@ -230,7 +234,7 @@ func (n *node) Report(r wire.Report) bool {
 }
 
 func (n *node) Self() data.Self {
-	if n.draining {
+	if n.draining || n.departing {
 		return data.Self{State: status.Draining, Revision: n.conf.number}
 	}
 	return data.Self{State: status.Live, Revision: n.conf.number}

@@ -135,7 +135,7 @@ func (w *World) publish(edit func(r *revision)) {
 // configure brings the newest revision into force at a leader.
 func (w *World) configure(l *leader) {
 	r := w.store.newest()
-	l.core.Configure(l.time(), r.document(w.Provider, w.Window), status.Config{Revision: r.number})
+	l.core.Configure(l.time(), w.withCluster(r.document(w.Provider, w.Window)), status.Config{Revision: r.number})
 }
 
 // promises are what leaders may have promised by the history.
@@ -145,7 +145,7 @@ func (w *World) promises() control.Promises {
 	}
 	p := control.Promises{}
 	for _, r := range w.store.history {
-		p.Add(r.document(nil, w.Window))
+		p.Add(w.withCluster(r.document(nil, w.Window)))
 	}
 	return p
 }

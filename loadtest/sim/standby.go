@@ -112,7 +112,7 @@ func (w *World) isOlder(n *node) bool {
 	if present, changed := w.upgraded[n.id]; changed {
 		return !present
 	}
-	return slices.Contains(w.nodes[:w.Older], n)
+	return slices.Contains(w.nodes[:min(w.Older, len(w.nodes))], n)
 }
 
 // asRelease is a report as the node's release sends it. A node that does not say that it knows

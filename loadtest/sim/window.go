@@ -104,13 +104,15 @@ type total struct {
 	w      *World
 	window config.Window
 	limit  int64
-	ideal  map[int64]int64 // units by period
-	spent  map[int64]int64 // by the number of the tokens that were taken
-	seen   map[int64]int64 // by the time of day, as the provider counts
+	// released are the largest promises that were given to others, by node and file; see excuseReleased.
+	released map[[2]string]int64
+	ideal    map[int64]int64 // units by period
+	spent    map[int64]int64 // by the number of the tokens that were taken
+	seen     map[int64]int64 // by the time of day, as the provider counts
 }
 
 func (w *World) newTotal(x config.Window) *total {
-	return &total{w: w, window: x, limit: int64(x.Limit / config.Unit), ideal: map[int64]int64{}, spent: map[int64]int64{}, seen: map[int64]int64{}}
+	return &total{w: w, released: map[[2]string]int64{}, window: x, limit: int64(x.Limit / config.Unit), ideal: map[int64]int64{}, spent: map[int64]int64{}, seen: map[int64]int64{}}
 }
 
 func (t *total) period() int64 { return t.window.Calendar.Period(t.w.timeOfDay()).Number }
@@ -128,11 +130,11 @@ func (t *total) admit(n *node, cost int64) {
 	number, p := n.member.Periods.Period(n.look(), t.window).Status(n.look()).Number, t.period()
 	t.spent[number] += cost
 	t.seen[p] += cost
-	if t.spent[number] > t.limit {
+	if t.spent[number] > t.limit+t.excused() {
 		t.w.fail("period", "%d of %d units were spent in period %d", t.spent[number], t.limit, number)
 	}
 	// A node that was stopped together with its clocks cannot know that the period is over.
-	if t.seen[p] > t.limit && n.paused == 0 {
+	if t.seen[p] > t.limit+t.excused() && n.paused == 0 {
 		t.w.fail("boundary", "%d of %d units were spent from %d on", t.seen[p], t.limit, p)
 	}
 }

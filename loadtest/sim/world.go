@@ -45,6 +45,9 @@ type Config struct {
 	Faults            []Fault
 	From, To          int64 // the window that Result.During is about
 
+	LostAfter int64 // cluster.lost_after; 0 = it is not set
+	Gossips   bool  // nodes gossip, as they do where NATS outlasts a leader
+
 	Callers  []Caller      // nil = requests are not told apart
 	Window   *Window       // that requests take from in place of the limit; nil = there is none
 	Side     *quota.Params // of a second limit, which no request takes from; nil = there is none
@@ -96,6 +99,7 @@ type store struct {
 	breaker   *wire.BreakerEntry
 	hold      *wire.Hold
 	closures  wire.StoredClosures
+	gossip    map[string]storedGossip
 	purges    []wire.Purge
 	ordered   map[string]int64 // when each purge was
 	truncated bool             // the history no longer begins with the first revision
@@ -150,6 +154,7 @@ func New(c Config) *World {
 	w := &World{Config: c, random: rand.New(rand.NewPCG(c.Seed, 1)), meters: make(map[string]*meter)}
 	w.store.members, w.store.ordered = make(map[string]wire.Member), make(map[string]int64)
 	w.store.periods = make(map[string]control.StoredPeriod)
+	w.store.gossip = make(map[string]storedGossip)
 	w.begin()
 	w.StartLeader()
 	for range c.Nodes {

@@ -43,6 +43,28 @@ func (l *Ledger) ClearUnaccounted() {
 	l.standby.updateTotals()
 }
 
+// Overhear applies a node's report from before this ledger began, as a lower bound of what is
+// reserved. final says that the node's process has ended with it.
+func (l *Ledger) Overhear(now time.Time, node string, r quota.PeriodReport, final bool) {
+	l.Repair(now, r)
+	l.advance(now)
+	if r.Standby == nil || r.Number != l.period.Number {
+		return
+	}
+	reported := r.Standby.Sane()
+	for _, share := range l.standby.shares {
+		if share.node != node || share.fileID != reported.Holder || share.account != nil {
+			continue
+		}
+		share.reserved = max(share.reserved, reported.Drawn)
+		share.counted = max(share.counted, reported.Counted)
+		// The count is complete, but a restarted node could go on with the promise. So that is given
+		// to others only where lost ones are.
+		share.cleared = share.cleared || final && l.params.ReleasesLost
+	}
+	l.standby.updateTotals()
+}
+
 // Awaits reports whether the last report of a node that has ended is still to be stored.
 func (l *Ledger) Awaits(node string) bool {
 	a := l.accounts[node]

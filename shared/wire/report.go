@@ -104,7 +104,7 @@ type Answer struct {
 // Withheld is the part of a limit or period that the leader keeps for silent nodes.
 type Withheld struct {
 	Name    string `json:"name"`
-	Percent int    `json:"percent,omitempty"` // of a limit's rate
+	Percent int    `json:"percent,omitempty"` // of a limit's rate; 100 also for a period of which nothing is handed out
 	Units   int64  `json:"units,omitempty"`   // of a period, in thousandths
 	LeftMS  int64  `json:"left_ms"`           // until some of it is expected to be free
 }

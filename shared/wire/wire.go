@@ -18,13 +18,14 @@
 //	brk      memory  the state of each provider's breaker              leader
 //	answers  memory  the cache that the nodes share                    nodes
 //	claims   memory  which of its questions are being asked            nodes
+//	gossip   memory  each node's counters and breaker evidence         nodes
 //	periods  file    what is reserved of totals such as a month's      leader
 //	days     file    what was used of accounts on each day             leader
 //	audits   file    who has changed what                              leader
 //
 // Whatever is stored names its key, and is refused at any other (EncodeAt,
-// DecodeAt), but for the two buckets of the nodes, which hold no messages of this
-// package. Nodes store nothing else. Reports and answers are plain messages, heard at
+// DecodeAt), but for the two buckets of the shared cache, which hold no messages of
+// this package. Reports and answers are plain messages, heard at
 // once whether or not JetStream is healthy at that moment; and so that nodes need
 // no watch, the controller repeats on a plain subject what it has just stored for
 // them (ChangeSubject).
@@ -50,6 +51,7 @@ const (
 	BreakerBucket = "brk"
 	AnswersBucket = "answers"
 	ClaimsBucket  = "claims"
+	GossipBucket  = "gossip"
 	PeriodsBucket = "periods"
 	DaysBucket    = "days"
 	AuditsBucket  = "audits"

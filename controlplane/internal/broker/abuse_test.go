@@ -114,7 +114,7 @@ func dump(t *testing.T, s *stage) map[string]string {
 	streams := s.js.ListStreams(ctx)
 	for info := range streams.Info() {
 		name := info.Config.Name
-		if name == wire.Stream(wire.AnswersBucket) || name == wire.Stream(wire.ClaimsBucket) {
+		if name == wire.Stream(wire.AnswersBucket) || name == wire.Stream(wire.ClaimsBucket) || name == wire.Stream(wire.GossipBucket) {
 			continue // of the nodes
 		}
 		all[name] = fmt.Sprintf("%+v; %d written, %d consumers", info.Config, info.State.LastSeq, info.State.Consumers)

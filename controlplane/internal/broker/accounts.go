@@ -2,6 +2,7 @@ package broker
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/nats-io/nats-server/v2/server"
 
@@ -17,13 +18,22 @@ const nodesAccount = "NODES"
 // readBuckets are the ones that nodes look at.
 var readBuckets = []string{wire.ConfigBucket, wire.MembersBucket, wire.BreakerBucket}
 
-// nodesBuckets are the ones that nodes write: the cache that they share.
-var nodesBuckets = []string{wire.AnswersBucket, wire.ClaimsBucket}
+// cacheBuckets are the cache that nodes share. Each node may write every key.
+var cacheBuckets = []string{wire.AnswersBucket, wire.ClaimsBucket}
+
+// nodesBuckets are all that nodes write.
+var nodesBuckets = []string{wire.AnswersBucket, wire.ClaimsBucket, wire.GossipBucket}
+
+// gossiping is what a node, or "*", may send to write its entry and to read the others'.
+func gossiping(node string) []string {
+	stream := wire.Stream(wire.GossipBucket)
+	return []string{wire.KeySubject(wire.GossipBucket, node), "$JS.API.STREAM.INFO." + stream, "$JS.API.DIRECT.GET." + stream + ".>"}
+}
 
 // sharing is what a node may send to use the shared cache: keys of its own buckets, and
 // requests to read them.
 func sharing() (subjects []string) {
-	for _, bucket := range nodesBuckets {
+	for _, bucket := range cacheBuckets {
 		subjects = append(subjects, wire.KeySubject(bucket, "*"), "$JS.API.DIRECT.GET."+wire.Stream(bucket)+".>")
 	}
 	return subjects
@@ -40,7 +50,7 @@ func served() []string {
 		stream := wire.Stream(bucket)
 		subjects = append(subjects, "$JS.API.STREAM.INFO."+stream, "$JS.API.DIRECT.GET."+stream+".>")
 	}
-	return append(subjects, sharing()...)
+	return slices.Concat(subjects, sharing(), gossiping("*"))
 }
 
 // heard is what a node, or "*", may hear of what the controller says: answers, and what

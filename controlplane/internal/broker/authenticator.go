@@ -3,6 +3,7 @@ package broker
 import (
 	"crypto/sha256"
 	"crypto/subtle"
+	"slices"
 
 	"github.com/nats-io/nats-server/v2/server"
 
@@ -68,13 +69,13 @@ func mayPublish(node string) []string {
 			"$JS.API.CONSUMER.DELETE."+stream+".>",
 		)
 	}
-	return append(allow, sharing()...)
+	return slices.Concat(allow, sharing(), gossiping(node))
 }
 
 // maySubscribe is what a node may hear: replies to its own requests, questions and answers to
-// itself, and what has changed.
+// itself, what has changed, and the gossip of other nodes.
 func maySubscribe(node string) []string {
-	return append([]string{wire.InboxPrefix(node) + ".>", asked(node), wire.InvalidateSubject("*")}, heard(node)...)
+	return append([]string{wire.InboxPrefix(node) + ".>", asked(node), wire.InvalidateSubject("*"), wire.KeySubject(wire.GossipBucket, "*")}, heard(node)...)
 }
 
 func permissions(node string) *server.Permissions {

@@ -45,7 +45,7 @@ const cacheCheckEvery = time.Second
 // form a cluster.
 const sizeCheckEvery = 10 * time.Second
 
-// keepCache makes sure of the shared cache's buckets. Nothing else depends on them. Each is on
+// keepCache makes sure of the shared cache's buckets, and of that for gossip. Nothing else depends on them. Each is on
 // one server, and is created again on another when that one is lost.
 func (b *Broker) keepCache() {
 	var size int64 // as last seen
@@ -143,5 +143,5 @@ func (b *Broker) ensureCache(size int64) error {
 		})
 		return err
 	}
-	return errors.Join(stream(wire.AnswersBucket, answersAge, size), stream(wire.ClaimsBucket, claimsAge, claimsSize))
+	return errors.Join(stream(wire.GossipBucket, gossipAge, gossipSize), stream(wire.AnswersBucket, answersAge, size), stream(wire.ClaimsBucket, claimsAge, claimsSize))
 }

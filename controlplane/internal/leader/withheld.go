@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"apiproxy.internal/controlplane/internal/membership"
+	"apiproxy.internal/shared/config"
 	"apiproxy.internal/shared/quota"
 	"apiproxy.internal/shared/status"
 	"apiproxy.internal/shared/wire"
@@ -47,6 +48,10 @@ func (l *Leader) withheld(now time.Time) (all []status.Withheld) {
 // reviewWithheld prepares what responses say of withheld shares, so that a node's refusal can name
 // the cause.
 func (l *Leader) reviewWithheld(now time.Time) {
+	if l.window != 0 {
+		l.withheldNotices = l.withheldForUnlisted(now)
+		return
+	}
 	var all []wire.Withheld
 	for _, w := range l.withheld(now) {
 		i := slices.IndexFunc(all, func(x wire.Withheld) bool { return x.Name == w.Limit })
@@ -65,6 +70,23 @@ func (l *Leader) reviewWithheld(now time.Time) {
 		}
 	}
 	l.withheldNotices = all
+}
+
+// withheldForUnlisted is for a leader whose store may have lost some nodes. It gives nothing away
+// until they have had time to report.
+func (l *Leader) withheldForUnlisted(now time.Time) (all []wire.Withheld) {
+	left := max(time.Duration(l.window-l.clock(now)).Milliseconds(), 1000)
+	for _, name := range slices.Sorted(maps.Keys(l.limits)) {
+		s := l.limits[name].Status(l.clock(now))
+		if s.Unknown.Rate > 0 && !config.IsBudget(name) {
+			percent := math.Ceil(100 * float64(s.Unknown.Rate) / float64(s.Unknown.Rate+s.Held.Rate))
+			all = append(all, wire.Withheld{Name: name, Percent: int(percent), LeftMS: left})
+		}
+	}
+	for _, name := range l.periods.active {
+		all = append(all, wire.Withheld{Name: name, Percent: 100, LeftMS: left})
+	}
+	return all
 }
 
 // untilNextLoss is the time until a silent node is given up as lost; very long if none will be.

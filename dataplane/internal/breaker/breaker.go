@@ -95,6 +95,7 @@ type Breaker struct {
 	lastFailure int64 // when it came; 0 = never
 	successes   int   // of this half-open generation
 	openedAt    int64 // 0 = never
+	closedAt    int64 // by its own probes; 0 = never
 	lastProbe   uint64
 
 	// probes are the half-open permits in flight, those of an earlier
@@ -221,6 +222,7 @@ func (b *Breaker) countLocked(now int64, o Outcome) Transition {
 		if b.state == outcome.HalfOpen {
 			b.successes++
 			if b.successes >= b.config.SuccessThreshold && !b.followsLocked() {
+				b.closedAt = now
 				return b.enterLocked(outcome.Closed)
 			}
 		}
@@ -245,6 +247,9 @@ func (b *Breaker) enterLocked(to outcome.BreakerState) Transition {
 	b.generation++
 	t := Transition{From: b.state, To: to, Failures: b.failures, Generation: b.generation}
 	b.state, b.successes = to, 0
+	if to == outcome.Closed {
+		b.cluster.openedWithPeers = false
+	}
 	return t
 }
 

@@ -23,6 +23,8 @@ type cluster struct {
 	own   bool // in this generation the node has probed by itself, and its own state counts
 	nodes int  // that share the probes when all are alone, at least 1
 
+	openedWithPeers bool // see HearPeers; the nodes share the probes then, too
+
 	permits
 	evidenceState
 }
@@ -130,7 +132,7 @@ func (b *Breaker) leaveLocked() {
 
 // slotsLocked is how many probes may be in flight without permits.
 func (b *Breaker) slotsLocked() int {
-	if b.cluster.own {
+	if b.cluster.own || b.cluster.openedWithPeers {
 		n := b.cluster.nodes
 		return (b.config.HalfOpenRequests-1)/n + 1
 	}

@@ -123,3 +123,15 @@ func (b *Breakers) Resume(now int64, timeOfDay time.Time, holds map[string]wire.
 		b.Impose(now, provider, e)
 	}
 }
+
+// gossip is the evidence for other nodes, about the providers that were used lately.
+func (b *Breakers) gossip(now int64) []wire.GossipBreaker {
+	var all []wire.GossipBreaker
+	for _, n := range b.all() {
+		if g, used := n.x.Gossip(now); used {
+			g.Provider = n.name
+			all = append(all, g)
+		}
+	}
+	return all
+}

@@ -107,6 +107,8 @@ type Member struct {
 	kept        kept
 	past        past
 	departure   departure
+	gossip      gossip
+	peers       peers
 	standbyFile standbyFile
 }
 
@@ -123,6 +125,7 @@ type Options struct {
 	// WriteDraws replaces that file and waits for the disk; false = it has failed. Without it
 	// the node gets no standby shares of periods.
 	WriteDraws func(DrawFile) bool
+	Gossip     Gossiper // nil = the node does not gossip
 }
 
 // New makes the member of a process that starts at now.
@@ -141,6 +144,7 @@ func New(now int64, o Options, e Effects) *Member {
 	m.Closures.Join(o.Incarnation, m.Led)
 	m.Chains = chain.NewSet(m.Urge)
 	m.Sockets = lease.NewSockets(m.Urge)
+	m.gossip = gossip{to: o.Gossip, startedAt: now, writtenAt: now - gossipEvery, coversUntil: now}
 	m.kept.Saved = o.Saved
 	m.past = newPast(now, o.Saved)
 	m.restoreStandby(now, o)
@@ -211,6 +215,7 @@ func (m *Member) report(now int64, low bool) {
 	m.sent = now
 	m.urgent.Store(false) // what is urgent from here on may be missing in this one
 	m.Breakers.follow(m.Led(now), m.nodes, m.effects.BreakerChanged)
+	m.openWithPeers(now)
 	self := m.effects.Self()
 	r := m.draft(now, self.State)
 	r.Revision, r.Refused = self.Revision, self.Refused
@@ -254,6 +259,7 @@ func (m *Member) draft(now int64, state string) wire.Report {
 }
 
 func (m *Member) send(r wire.Report) {
+	defer m.gossipAbout(r.Nonce, &r)
 	if !m.effects.Report(r) { // one that is lost is followed by the next
 		m.statsAt = r.Nonce // which says at once where this node is
 	}

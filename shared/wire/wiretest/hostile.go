@@ -110,6 +110,12 @@ func Requests(node string, keys []string) (all []Message) {
 		key := wire.KeySubject(bucket, "k")
 		all = append(all, Message{Subject: key, Body: `{"v":1}`}, Message{Subject: "$JS.API.DIRECT.GET." + wire.Stream(bucket) + "." + key})
 	}
+	gossip := wire.KeySubject(wire.GossipBucket, node)
+	all = append(all,
+		Message{Subject: gossip, Body: `{"v":1}`},
+		Message{Subject: "$JS.API.DIRECT.GET." + wire.Stream(wire.GossipBucket) + "." + gossip},
+		Message{Subject: "$JS.API.STREAM.INFO." + wire.Stream(wire.GossipBucket)},
+	)
 	for _, stream := range streams {
 		all = append(all,
 			Message{Subject: "$JS.API.STREAM.INFO." + stream},

@@ -15,7 +15,7 @@ func (m *Machine) evaluate(now time.Time) Effect {
 			break
 		}
 		t := m.tally
-		if t.failures >= m.config.FailureThreshold && t.attempted > 0 && 2*t.failing >= t.attempted {
+		if (wire.BreakerTally{Failures: t.failures, Attempted: t.attempted, Failing: t.failing}).Opens(m.config.FailureThreshold) {
 			m.failures = t.failures
 			return m.enter(now, wire.BreakerOpen, wire.CauseFailures)
 		}

@@ -47,6 +47,7 @@ type Options struct {
 	Config  func(wire.ConfigEntry)
 	Breaker func(provider string, e wire.BreakerEntry)
 	Explain func(wire.Explain) wire.Explained
+	Gossip  func([]wire.Gossip) // see ListenToGossip
 
 	// Connection tells each change; reason says why it was lost.
 	Connection func(connected bool, reason string)
@@ -68,6 +69,7 @@ type Bus struct {
 	local   atomic.Pointer[string] // our end of the newest one, host:port
 	reports chan []byte            // the newest one that is not sent yet
 	lost    atomic.Bool            // one could not be sent
+	gossip  gossip
 	stop    context.CancelFunc
 	tasks   sync.WaitGroup
 
@@ -80,7 +82,8 @@ type Bus struct {
 // New makes a bus that does not connect yet.
 func New(o Options) *Bus {
 	o.patience = cmp.Or(o.patience, dialTimeout)
-	return &Bus{options: o, dialer: newDialer(o.patience), reports: make(chan []byte, 1), renewed: make(chan struct{})}
+	return &Bus{options: o, dialer: newDialer(o.patience), reports: make(chan []byte, 1), renewed: make(chan struct{}),
+		gossip: gossip{entries: make(chan []byte, 1), changed: make(chan struct{}, 1)}}
 }
 
 // Connect starts to seek the connection and returns at once; the error is for
@@ -103,6 +106,7 @@ func (b *Bus) Connect() error {
 	b.stop = stop
 	b.tasks.Go(func() { b.send(ctx) })
 	b.tasks.Go(func() { b.follow(ctx) })
+	b.tasks.Go(func() { b.followGossip(ctx) })
 	return nil
 }
 
@@ -135,7 +139,11 @@ func (b *Bus) natsOptions() []nats.Option {
 				o.Trouble("cannot connect to NATS", plain(err))
 			}
 		}),
-		nats.ErrorHandler(func(_ *nats.Conn, _ *nats.Subscription, err error) { o.Trouble("NATS reported an error", plain(err)) }),
+		nats.ErrorHandler(func(_ *nats.Conn, _ *nats.Subscription, err error) {
+			if !b.isGossipDenied(err) {
+				o.Trouble("NATS reported an error", plain(err))
+			}
+		}),
 	}
 	if o.Secret != "" {
 		options = append(options, nats.UserInfo(o.Node, o.Secret))
@@ -153,6 +161,7 @@ func (b *Bus) natsOptions() []nats.Option {
 func (b *Bus) connected(nc *nats.Conn) {
 	local := nc.LocalAddr()
 	b.local.Store(&local)
+	b.gossip.denied.Store(false)
 	b.up.Store(true)
 	b.options.Connection(true, "")
 	b.mu.Lock()
@@ -212,10 +221,17 @@ func (b *Bus) send(ctx context.Context) {
 		select {
 		case report := <-b.reports:
 			publish(report)
+		case entry := <-b.gossip.entries:
+			b.publishGossip(entry)
 		case <-ctx.Done():
 			select {
 			case report := <-b.reports:
 				publish(report)
+			default:
+			}
+			select {
+			case entry := <-b.gossip.entries:
+				b.publishGossip(entry)
 			default:
 			}
 			return

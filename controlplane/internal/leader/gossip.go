@@ -1,0 +1,42 @@
+package leader
+
+import (
+	"slices"
+	"strings"
+	"time"
+
+	"apiproxy.internal/controlplane/internal/membership"
+	"apiproxy.internal/shared/status"
+	"apiproxy.internal/shared/wire"
+)
+
+// HearGossip takes the nodes' entries as lower bounds of what this leader has not heard. An entry
+// is no sign of life, and only a goodbye frees a share. It returns the entries of listed nodes that
+// have not reported since, whose usage is not known otherwise.
+func (l *Leader) HearGossip(now time.Time, entries []wire.Gossip) (unheard []wire.Gossip) {
+	if !l.Leads(now) {
+		return nil
+	}
+	slices.SortFunc(entries, func(a, b wire.Gossip) int { return strings.Compare(a.Node, b.Node) })
+	for _, g := range entries {
+		n := l.nodes[g.Node]
+		if g.Epoch >= l.epoch || n != nil && n.last.Nonce != 0 {
+			continue // its reports say more
+		}
+		listed := n != nil && n.incarnation == g.Incarnation
+		left := listed && g.State == status.Gone
+		for name, r := range g.Periods {
+			if b := l.periods.book.Ledger(name); b != nil && g.Revision >= l.periods.reused[name] {
+				b.Overhear(l.wall(now), g.Node, r, left)
+			}
+		}
+		if left {
+			goodbye := membership.Report{Node: g.Node, Incarnation: g.Incarnation, Nonce: g.Nonce, State: status.Gone}
+			l.membership(now, l.members.Observe(goodbye, l.clock(now)))
+		}
+		if listed {
+			unheard = append(unheard, g)
+		}
+	}
+	return unheard
+}
