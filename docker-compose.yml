@@ -58,6 +58,7 @@ services:
       - secrets:/secrets:ro
     depends_on:
       init: {condition: service_completed_successfully}
+      control-plane: {condition: service_started} # so that nodes stop first, and return their shares
     stop_grace_period: 45s # --drain-delay and --drain-timeout, and some
 
   control-plane:

@@ -34,6 +34,11 @@ services:
     environment:
       OPS_OWN: /logs:65532:65532,/logs/control-plane:65533:65532,/logs/control-2:65533:65532,/logs/control-3:65533:65532
 
+  api-proxy:
+    depends_on: # so that nodes stop first
+      control-2: {condition: service_started}
+      control-3: {condition: service_started}
+
   control-plane:
     environment: *cluster
     networks: {default: {aliases: [control-1, controllers]}}

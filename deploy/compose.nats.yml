@@ -46,6 +46,10 @@ services:
     environment:
       APIPROXY_NATS_URL: nats://controller:${NATS_CONTROLLER_PASSWORD}@nats-1:4222,nats://controller:${NATS_CONTROLLER_PASSWORD}@nats-2:4222,nats://controller:${NATS_CONTROLLER_PASSWORD}@nats-3:4222
       APIPROXY_NATS_LISTEN: ""
+    depends_on: # so that NATS stops last
+      nats-1: {condition: service_started}
+      nats-2: {condition: service_started}
+      nats-3: {condition: service_started}
 
 volumes:
   nats-1:

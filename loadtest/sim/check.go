@@ -164,7 +164,7 @@ func (m *meter) check() {
 	var rate, tokens int64
 	held := make(map[string]quotaState, len(w.nodes))
 	for _, n := range w.nodes {
-		if !n.up {
+		if !n.up || n.departing { // it takes no more requests, so a refused connection may prove its end
 			continue
 		}
 		s := n.member.Limits.Lease(n.look(), m.name).Status(n.look())

@@ -37,7 +37,7 @@ func run(args []string, stdout, stderr io.Writer) int {
 	fs.StringVar(&o.DataDir, "data-dir", o.DataDir, "`DIR` of what must survive a restart")
 	fs.StringVar(&o.LogDir, "log-dir", o.LogDir, "`DIR` of access.log and error.log; - is standard output")
 	fs.DurationVar(&o.DrainDelay, "drain-delay", o.DrainDelay, "`TIME` from \"not ready\" to closing the port, for the balancer to notice")
-	fs.DurationVar(&o.DrainTimeout, "drain-timeout", o.DrainTimeout, "`TIME` that requests in flight get after that")
+	fs.DurationVar(&o.DrainTimeout, "drain-timeout", o.DrainTimeout, "`TIME` that requests in flight get after that; a clustered node then waits for the rest of it until a controller has its goodbye")
 	fs.StringVar(&o.NATSURL, "nats-url", "", "`URL`[,URL] of NATS, over which nodes and the controller talk; without it the node works alone")
 	secretFile := fs.String("nats-secret-file", "", "`FILE` with the secret that all nodes share; "+cli.EnvName("nats-secret")+" may hold it instead")
 	natsCA := fs.String("nats-tls-ca", "", "PEM `FILE` with the authorities that sign the certificate of NATS")

@@ -58,7 +58,7 @@ var (
 	standbyFile = &file{
 		name: "standby.json", version: 1, safety: copied,
 		holds:          "what the node has spent of its standby shares of periods",
-		ifDamaged:      "the standby shares of the last run count as used; correct the totals with apiproxy accounts used",
+		ifDamaged:      "the standby shares of the last run are unaccounted; correct the totals with apiproxy accounts used",
 		ifWriteFailure: "periods are not served while the controller is unavailable",
 	}
 	resumeFile = &file{
