@@ -110,6 +110,9 @@ func newBench(t *testing.T, change func(*Options)) *bench {
 	if change != nil {
 		change(&o)
 	}
+	if o.NATSURL != "" && o.DrainTimeout == DefaultOptions().DrainTimeout {
+		o.DrainTimeout = time.Second // no leader will come to hear its goodbye
+	}
 	b.options = o
 	n, err := New(o)
 	if err != nil {

@@ -14,6 +14,7 @@ import (
 	"path/filepath"
 	"strconv"
 	"sync"
+	"time"
 
 	"apiproxy.internal/controlplane/controller"
 	"apiproxy.internal/dataplane/node"
@@ -67,6 +68,9 @@ type Cluster struct {
 
 	options Options
 	secret  string // of NATS
+
+	controllerStopped bool   // by StopController
+	natsAddr          string // of the last controller; one that has stopped does not tell
 }
 
 // Start starts everything, or nothing.
@@ -263,6 +267,11 @@ func (c *Cluster) ReopenLogs() error {
 
 // Stop drains all nodes at once, then stops the providers. Idempotent.
 func (c *Cluster) Stop(ctx context.Context) error {
+	if c.controllerStopped { // nodes would wait for it to return
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, time.Second)
+		defer cancel()
+	}
 	errs := make([]error, len(c.Nodes))
 	var wg sync.WaitGroup
 	for i, n := range c.Nodes {

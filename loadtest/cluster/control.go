@@ -20,6 +20,7 @@ import (
 // StopController: with the same data, and at the same addresses or, with relays,
 // at new ones that the relays lead to.
 func (c *Cluster) StartController() error {
+	c.controllerStopped = false
 	o := &c.options
 	co := controller.DefaultOptions()
 	co.Listen, co.NATSListen = o.ControlListen, cmp.Or(o.NATSListen, "127.0.0.1:0")
@@ -40,7 +41,7 @@ func (c *Cluster) StartController() error {
 		o.Control(&co)
 	}
 	if old := c.Controller; old != nil && !o.Relays { // the nodes know it by its addresses
-		co.Listen, co.NATSListen = old.Addr().String(), old.NATSAddr()
+		co.Listen, co.NATSListen = old.Addr().String(), c.natsAddr
 	}
 	started, err := controller.New(co)
 	if err != nil {
@@ -54,7 +55,7 @@ func (c *Cluster) StartController() error {
 		}
 		return err
 	}
-	c.Controller = started
+	c.Controller, c.natsAddr = started, started.NATSAddr()
 	for _, r := range c.Relays {
 		r.Retarget(started.NATSAddr())
 	}
@@ -62,7 +63,10 @@ func (c *Cluster) StartController() error {
 }
 
 // StopController stops the controller and NATS with it; the nodes go on alone.
-func (c *Cluster) StopController(ctx context.Context) error { return c.Controller.Stop(ctx) }
+func (c *Cluster) StopController(ctx context.Context) error {
+	c.controllerStopped = true
+	return c.Controller.Stop(ctx)
+}
 
 // join makes node i part of the cluster.
 func (c *Cluster) join(i int, no *node.Options) error {

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"apiproxy.internal/controlplane/internal/kv"
@@ -20,14 +21,10 @@ func (s *Store) OpenUsage(ctx context.Context, members []wire.Member, rules usag
 	e, err := b.Get(ctx, usage.Date(now))
 	if err == nil {
 		day, err = s.day(ctx, b, e)
-	} else if errors.Is(err, kv.ErrNotFound) { // nothing is stored of today: nodes go on from yesterday's counts
-		e, err = b.Get(ctx, usage.Date(now.Add(-24*time.Hour)))
-		if err == nil {
-			day, err = s.day(ctx, b, e)
-			day.Usage, day.Callers = nil, nil
-		}
+	} else if errors.Is(err, kv.ErrNotFound) {
+		day, err = s.lastCounts(ctx, b)
 	}
-	if err != nil && !errors.Is(err, kv.ErrNotFound) {
+	if err != nil {
 		return nil, err
 	}
 	known := make([]string, 0, len(members))
@@ -36,6 +33,19 @@ func (s *Store) OpenUsage(ctx context.Context, members []wire.Member, rules usag
 	}
 	rules.Name(day.Usage)
 	return usage.New(now, day, known), nil
+}
+
+// lastCounts is a day without usage, in which nodes go on from the counts of the newest stored day.
+// If no day was ever stored, no leader has counted anything of them.
+func (s *Store) lastCounts(ctx context.Context, b stored.Bucket) (wire.Day, error) {
+	entries, err := b.List(ctx, ">")
+	if err != nil || len(entries) == 0 {
+		return wire.Day{Counted: map[string][]wire.Usage{}}, err
+	}
+	newest := slices.MaxFunc(entries, func(a, b kv.Entry) int { return strings.Compare(a.Key, b.Key) })
+	day, err := s.day(ctx, b, newest)
+	day.Usage, day.Callers = nil, nil
+	return day, err
 }
 
 // day reads what is stored of a day, or what was there before if that cannot be used.

@@ -28,6 +28,11 @@ type natsServer struct {
 
 func startNATS(t *testing.T) *natsServer {
 	t.Helper()
+	return startEditedNATS(t, func(users string) string { return users })
+}
+
+func startEditedNATS(t *testing.T, edit func(users string) string) *natsServer {
+	t.Helper()
 	program, err := exec.LookPath("nats-server")
 	if err != nil {
 		e2e.Unavailable(t, "nats-server is not installed (Debian: apt-get install nats-server); an external NATS was not tried")
@@ -38,7 +43,7 @@ func startNATS(t *testing.T) *natsServer {
 	}
 	ofNode, ofController := "n"+rand.Text(), "c"+rand.Text()
 	dir := t.TempDir()
-	text := fmt.Sprintf("listen: \"127.0.0.1:-1\"\nports_file_dir: %q\njetstream: {store_dir: %q}\nmax_payload: 3MB\n%s", dir, dir, users)
+	text := fmt.Sprintf("listen: \"127.0.0.1:-1\"\nports_file_dir: %q\njetstream: {store_dir: %q}\nmax_payload: 3MB\n%s", dir, dir, edit(string(users)))
 	file := filepath.Join(dir, "nats.conf")
 	if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
 		t.Fatal(err)

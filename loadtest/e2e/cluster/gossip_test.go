@@ -1,0 +1,132 @@
+package cluster
+
+import (
+	"context"
+	"net/http"
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/nats-io/nats.go"
+
+	"apiproxy.internal/dataplane/node"
+	"apiproxy.internal/loadtest/cluster"
+	"apiproxy.internal/loadtest/fakeprovider"
+	"apiproxy.internal/shared/status"
+	"apiproxy.internal/shared/wire"
+)
+
+// briefGoodbye is for tests whose nodes stop without a controller, and need not wait for one.
+func briefGoodbye(o *cluster.Options) {
+	usual := o.Node
+	o.Node = func(i int, o *node.Options) {
+		usual(i, o)
+		o.DrainTimeout = time.Second
+	}
+}
+
+func (b *bench) stopController() {
+	b.client.T.Helper()
+	if err := b.StopController(context.Background()); err != nil {
+		b.client.T.Fatal(err)
+	}
+}
+
+// hearEachOther waits until the status of each node shows all of them.
+func (b *bench) hearEachOther() {
+	b.client.T.Helper()
+	for _, n := range b.Nodes {
+		b.Eventually("the status of a node shows the cluster", func() bool { return len(n.Status().Nodes) == len(b.Nodes) })
+	}
+}
+
+func TestGossipIsInTheBucket(t *testing.T) {
+	t.Parallel()
+	s := startNATS(t)
+	b := start(t, 2, highLimits, s.use)
+	connection, err := nats.Connect(s.forController)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer connection.Close()
+	js, _ := connection.JetStream()
+	var entry wire.Gossip
+	b.Eventually("the node's entry has its usage", func() bool {
+		b.Get(b.URL(0) + "/zerion/test")
+		bucket, err := js.KeyValue(wire.GossipBucket)
+		if err != nil {
+			return false
+		}
+		stored, err := bucket.Get("node-1")
+		if err != nil {
+			return false
+		}
+		decode(t, string(stored.Value()), &entry)
+		return entry.Stats != nil && len(entry.Stats.Usage) > 0 && len(entry.Breakers) > 0
+	})
+	if entry.Node != "node-1" || entry.Breakers[0].Provider != "zerion" || entry.Breakers[0].State != wire.BreakerClosed {
+		t.Errorf("%+v", entry)
+	}
+	info, err := js.StreamInfo(wire.Stream(wire.GossipBucket))
+	if err != nil || info.Config.Storage != nats.MemoryStorage || info.State.Consumers != 0 {
+		t.Errorf("%+v, %v", info, err)
+	}
+}
+
+// No node reaches the threshold of 5 alone.
+func TestBreakersOpenTogetherWithoutALeader(t *testing.T) {
+	t.Parallel()
+	b := start(t, 3, highLimits, startNATS(t).use)
+	b.stopController()
+	b.hearEachOther()
+	b.Fault(fakeprovider.Fault{Provider: "zerion", ErrorRate: 1, Status: http.StatusInternalServerError})
+	for i := range 5 {
+		b.Send(http.MethodPost, b.URL(i%2)+"/zerion/test", "{}")
+	}
+	for _, n := range b.Nodes {
+		b.Eventually("each node's breaker is open", func() bool { return n.Status().Providers["zerion"].State == wire.BreakerOpen })
+	}
+	if a := b.Get(b.URL(2) + "/coingecko/test"); a.Status != http.StatusOK {
+		t.Errorf("another provider: %d %s", a.Status, a.Body)
+	}
+}
+
+func TestANewLeaderReadsAGoodbye(t *testing.T) {
+	t.Parallel()
+	yaml := plan("alchemy", "{limit: 480, per: month}", []int{1}) + "cluster: {lost_after: 1h}\n"
+	b := start(t, 2, yaml, startNATS(t).use, briefGoodbye)
+	b.awaitPromises(480 / 4)
+	b.stopController()
+	b.hearEachOther()
+	for range 7 {
+		b.Eventually("the node serves", func() bool { return b.Get(b.URL(0)+"/alchemy/bytes/1").Status == http.StatusOK })
+	}
+	if err := b.Nodes[0].Stop(context.Background()); err != nil {
+		t.Fatal(err)
+	}
+	if err := b.StartController(); err != nil {
+		t.Fatal(err)
+	}
+	b.Eventually("the leader knows that the node has left", func() bool { return b.node("node-1").Left })
+	b.Eventually("its share is free, and its units are counted", func() bool { return b.month().Used == 7 && b.month().Unaccounted == 0 && b.month().Standby >= 110 })
+	b.wantRequestsInUsage(7)
+}
+
+func TestNATSWithoutGossipWorksAsBefore(t *testing.T) {
+	t.Parallel()
+	s := startEditedNATS(t, func(users string) string {
+		users = strings.ReplaceAll(users, `, "$KV.gossip.*"] }`, "] }")
+		return regexp.MustCompile(`(?m)^.*gossip.*\n`).ReplaceAllString(users, "")
+	})
+	b := start(t, 2, highLimits, s.use)
+	const warning = "nodes cannot hear each other"
+	requests := b.send(20, b.URLs("/zerion/test")...)
+	b.Eventually("the node warns", func() bool { return strings.Contains(b.Log("node-1", "error.log"), warning) })
+	b.stopController()
+	b.Eventually("the node has no leader", func() bool { return b.Nodes[0].Status().Nodes[0].Mode == status.Holding })
+	requests.end(t, 20)
+	if log := b.Log("node-1", "error.log"); strings.Count(log, warning) != 1 || strings.Contains(log, "NATS reported an error") {
+		t.Errorf("want one warning:\n%s", log)
+	}
+}
