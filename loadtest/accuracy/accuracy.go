@@ -37,13 +37,13 @@ type Options struct {
 	FleetTime time.Duration
 	Soak      time.Duration // its length; 0 = there is none
 	Short     bool          // a few loads, and of the faults the short ones, all with Nodes[0]
-	Only      string        // faults and budgets whose name contains it
+	Only      string        // faults, budgets and events of pods whose name contains it
 	Plans     PlanOptions
 	Progress  io.Writer
 }
 
 // Parts are what can be measured.
-var Parts = []string{"loads", "static", "gossip", "faults", "windows", "fleet", "budgets", "plans"}
+var Parts = []string{"loads", "static", "gossip", "faults", "windows", "fleet", "budgets", "plans", "pods"}
 
 // Full is everything: about half an hour.
 func Full() Options {
@@ -127,6 +127,9 @@ func Run(ctx context.Context, o Options) (rows []Row, err error) {
 		size := planned[0].nodes
 		err = o.plans(ctx, slices.DeleteFunc(slices.Clone(planned), func(r *planRun) bool { return r.nodes != size }), add)
 		planned = slices.DeleteFunc(planned, func(r *planRun) bool { return r.nodes == size })
+	}
+	if has("pods") && err == nil {
+		err = o.pods(ctx, add)
 	}
 	return rows, err
 }

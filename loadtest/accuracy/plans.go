@@ -1,6 +1,7 @@
 package accuracy
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -19,6 +20,9 @@ type planCluster struct {
 	scene scene
 	nodes int
 	runs  []*planRun
+
+	global    string        // the limit of all requests, as YAML; "" = one that never refuses
+	lostAfter time.Duration // 0 = off
 }
 
 // planSettleTime lets new windows reach the nodes before the first request.
@@ -172,8 +176,12 @@ func (c *planCluster) configuration() (string, error) {
 		providers = append(providers, fmt.Sprintf(`%s: {preset: %s, upstream: "http://%s/%s%s", auth: {%s: %s}, cache_mode: off%s}`,
 			name, preset, r.server.Addr(), p.provider, p.base, p.auth, r.variable(), more))
 	}
-	return fmt.Sprintf("rate_limit: {global: %s, per_ip: %s, per_provider: {%s}}\nplans: {%s}\nproviders:\n  %s\n",
-		openGlobal.yaml(), openIP.yaml(), strings.Join(limits, ", "), strings.Join(plans, ", "), strings.Join(providers, "\n  ")), nil
+	text := fmt.Sprintf("rate_limit: {global: %s, per_ip: %s, per_provider: {%s}}\nplans: {%s}\nproviders:\n  %s\n",
+		cmp.Or(c.global, openGlobal.yaml()), openIP.yaml(), strings.Join(limits, ", "), strings.Join(plans, ", "), strings.Join(providers, "\n  "))
+	if c.lostAfter > 0 {
+		text += fmt.Sprintf("cluster: {lost_after: %v}\n", c.lostAfter)
+	}
+	return text, nil
 }
 
 // withHold is a built-in plan with that hold in each window.

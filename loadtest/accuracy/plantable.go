@@ -73,9 +73,9 @@ func (r *Row) waitingFigures() string {
 	return fmt.Sprintf("%.1f KiB resident for each request with its connection, %.3f core (idle %.3f)", r.WaitingBytes/1024, r.WaitingCPU, r.IdleCPU)
 }
 
-// writePlans prints the table of the part "plans", if it was measured.
+// writePlans prints the table of the parts "plans" and "pods", if they were measured.
 func writePlans(b *strings.Builder, rows []Row) {
-	rows = slices.DeleteFunc(slices.Clone(rows), func(r Row) bool { return r.Part != "plans" })
+	rows = slices.DeleteFunc(slices.Clone(rows), func(r Row) bool { return r.Part != "plans" && r.Part != "pods" })
 	if len(rows) == 0 {
 		return
 	}

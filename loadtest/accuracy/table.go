@@ -38,7 +38,7 @@ func (r *Row) check() {
 	if r.Mode != ModeLeases {
 		return
 	}
-	if r.Over > 0 {
+	if r.Over > 0 && r.ID != cutOffEvent { // That event has a bound of its own.
 		r.miss("over by %.2f", r.Over)
 	}
 	if r.Unsent > 0 {
@@ -86,7 +86,7 @@ func (r *Row) miss(format string, args ...any) {
 
 // line is a row for those who watch.
 func (r *Row) line() string {
-	if r.Part == "plans" {
+	if r.Part == "plans" || r.Part == "pods" {
 		return r.planLine()
 	}
 	if r.Part == "budgets" || r.Part == "soak" {
