@@ -175,6 +175,7 @@ func (u *upgrade) setLimit(rate int) {
 var newFeatures = map[int]struct{ field, patch string }{
 	config.SchemaFirst: {"providers.paid.request_fields", `{"providers":{"paid":{"request_fields":{"drop":["X-Private"]}}}}`},
 	config.SchemaPlans: {"providers.paid.auth.template", `{"providers":{"paid":{"auth":{"template":"v1${key}"}}}}`},
+	schemaCallers:      {"cluster", `{"cluster":{"lost_after":"20s"}}`},
 }
 
 func (u *upgrade) refusesNewFeature() {

@@ -223,8 +223,13 @@ func (s *stack) limitsHold() {
 // put is a change over the API; it must be published.
 func (s *stack) put(path, body string) {
 	s.t.Helper()
+	s.change(http.MethodPut, path, body)
+}
+
+func (s *stack) change(method, path, body string) {
+	s.t.Helper()
 	token := strings.TrimSpace(s.compose("exec", "-T", "control-plane", "ops", "print", "/secrets/admin-token"))
-	req, err := http.NewRequest(http.MethodPut, "http://"+s.control+path, strings.NewReader(body))
+	req, err := http.NewRequest(method, "http://"+s.control+path, strings.NewReader(body))
 	if err != nil {
 		s.t.Fatal(err)
 	}
@@ -235,7 +240,7 @@ func (s *stack) put(path, body string) {
 	}
 	defer resp.Body.Close()
 	answer, _ := io.ReadAll(resp.Body)
-	s.t.Logf("PUT %s %s: %s %s", path, body, resp.Status, answer)
+	s.t.Logf("%s %s %s: %s %s", method, path, body, resp.Status, answer)
 	if resp.StatusCode != http.StatusOK {
 		s.t.Fatal("the change was not published")
 	}
@@ -319,6 +324,7 @@ func (s *stack) backup() {
 	s.put("/api/v1/limits/per_provider/alchemy?wait=10s", `{"rate":123,"burst":456}`)
 	print := []string{"exec", "-T", "control-plane", "ops", "print", "/secrets/admin-token"}
 	token, config := s.compose(print...), s.read("deploy/config/demo.yaml")
+	s.usePlan()
 	s.run("make", "backup")
 	files, err := filepath.Glob(filepath.Join(s.dir, "backups", "*.tar.gz"))
 	if err != nil || len(files) != 1 {
@@ -336,6 +342,7 @@ func (s *stack) backup() {
 	}
 	s.answering(1)
 	s.eventually("a node runs it", func() bool { code, _ := get("http://" + s.proxy + "/coingecko/test"); return code == 200 })
+	s.checkRestoredPlan()
 }
 
 // https adds a certificate to the balancer.

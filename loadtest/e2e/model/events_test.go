@@ -29,6 +29,8 @@ var events = []event{
 	{"grow to three controllers", 1, false, func(r *run, act func()) { r.resize(3); act() }},
 	{"shrink to one controller", 3, false, func(r *run, act func()) { r.resize(1); act() }},
 	{"add a node and remove another", 0, false, (*run).replaceNode},
+	{"replace a node and its disk without a leader", 1, false, (*run).disposeOfNode},
+	{"lose a node's machine", 0, true, (*run).loseNode},
 	{"restore a backup", 1, true, (*run).restoreBackup},
 	{"kill a node", 0, true, func(r *run, act func()) { r.withoutNode((*server).Kill, act) }},
 	{"kill the leader", 3, true, func(r *run, act func()) { r.withoutLeader((*server).Kill, act) }},

@@ -45,6 +45,8 @@ const (
 type settings struct {
 	rate   int // of rated, per second
 	budget int // of capped and of job, per month; never lowered
+	// lostAfter is set only while no node is frozen, because such a node may then exceed a limit.
+	lostAfter time.Duration
 	// How often each kind of name has changed.
 	providers, accounts, windows, callers int
 }
@@ -58,7 +60,12 @@ func (s settings) month() string               { return fmt.Sprint("month", s.wi
 var renewalDay = (time.Now().UTC().Day()+13)%28 + 1
 
 func (s settings) document(upstream string) string {
+	cluster := ""
+	if s.lostAfter > 0 {
+		cluster = fmt.Sprintf("cluster: {lost_after: %v}", s.lostAfter)
+	}
 	return strings.NewReplacer(
+		"$LOST_AFTER", cluster,
 		"$RATE", fmt.Sprint(s.rate), "$BURST", fmt.Sprint(ratedBurst), "$BUDGET", fmt.Sprint(s.budget),
 		"$N", s.provider(""), "$MAIN", s.account(), "$MONTH", s.month(), "$DAY", fmt.Sprint(renewalDay),
 		"$UPSTREAM", fmt.Sprintf("upstream: %q, retry: {times: 0}", upstream+"/coingecko"),
@@ -68,6 +75,7 @@ func (s settings) document(upstream string) string {
 	).Replace(`
 rate_limit: {per_provider: {rated: {rate: $RATE, burst: $BURST}}}
 proxy: {unknown_callers: refuse}
+$LOST_AFTER
 callers:
   app$C: {tokens: [{sha256: "$APP"}]}
   x$C: {tokens: [{value_env: GUEST}], providers: [keyed$N]}
