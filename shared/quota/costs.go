@@ -1,5 +1,11 @@
 package quota
 
+import (
+	"cmp"
+	"math"
+	"slices"
+)
+
 // Costs are what requests cost under a limit, in micro-tokens. The zero value is a token
 // each. They change how a limit is divided, never how much it admits, so they may change
 // at any time, and nodes and leader need not agree on them.
@@ -45,4 +51,78 @@ func Serve(waits []int64, promised, there int64) (sum int64) {
 		}
 	}
 	return sum
+}
+
+// DivideByUsage divides standby shares that together hold size usual requests. Node i gets
+// parts[i] out of total, and each part holds at least one request. requests[i] is what the node
+// has admitted lately, and servable is how many requests all shares could serve in the same time.
+//
+// The parts are equal unless usage is clearly uneven and a node needs more than that. If there
+// are too few for all nodes, the first ones get them. Otherwise each node gets its usage with
+// headroom, and the rest goes to the nodes with the fewest parts.
+func DivideByUsage(requests []float64, servable float64, size int64) (parts []int64, total int64) {
+	const (
+		headroom = 1.5
+		// The rest is for traffic that moves, and for when the busiest node falls silent.
+		mostByUsage = 0.9
+		// Finer parts would only cost time.
+		enoughParts = 128
+		// A product that should be whole must not be rounded down.
+		epsilon = 1e-6
+	)
+	nodes := len(requests)
+	parts = make([]int64, nodes)
+	if size < 1 || servable <= 0 || !isUneven(requests) || headroom*slices.Max(requests) <= servable/float64(nodes) {
+		owners := Owners(size, 1, nodes)
+		for i := range min(owners, nodes) {
+			parts[i] = 1
+		}
+		return parts, int64(owners)
+	}
+
+	total = min(size, max(enoughParts, 4*int64(nodes)))
+	left := total
+	order := busiestFirst(requests)
+	budget := math.Floor(float64(total)*mostByUsage + epsilon)
+	unserved := sumOf(requests)
+	for _, i := range order {
+		wanted := math.Round(float64(total) * headroom * requests[i] / servable)
+		allowed := budget*requests[i]/max(unserved, requests[i], epsilon) + epsilon
+		parts[i] = int64(min(wanted, allowed))
+		left -= parts[i]
+		budget -= float64(parts[i])
+		unserved -= requests[i]
+	}
+	for level := int64(1); left > 0; level++ {
+		for _, i := range order {
+			if parts[i] < level && left > 0 {
+				parts[i]++
+				left--
+			}
+		}
+	}
+	return parts, total
+}
+
+// isUneven reports whether counts of requests differ by more than chance explains.
+func isUneven(requests []float64) bool {
+	mean := sumOf(requests) / float64(max(len(requests), 1))
+	byChance := 3*math.Sqrt(mean) + 2
+	return slices.ContainsFunc(requests, func(n float64) bool { return math.Abs(n-mean) > byChance })
+}
+
+func sumOf(values []float64) (sum float64) {
+	for _, v := range values {
+		sum += v
+	}
+	return sum
+}
+
+func busiestFirst(requests []float64) []int {
+	order := make([]int, len(requests))
+	for i := range order {
+		order[i] = i
+	}
+	slices.SortStableFunc(order, func(a, b int) int { return cmp.Compare(requests[b], requests[a]) })
+	return order
 }

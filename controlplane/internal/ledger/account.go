@@ -106,6 +106,7 @@ func (l *Ledger) adopt(m *member, r quota.Report) bool {
 	}
 	m.granted, m.returned, m.refunded = r.Received, r.Returned, r.Refunded
 	m.adopted = r.Received
+	m.admitted = r.Admitted
 	m.refused, m.counted = r.Refused, r.Rejected() // who waits now is not known
 	if r.Urgent {
 		m.refused--

@@ -30,6 +30,7 @@ func (l *Ledger) answer(now int64, m *member, r quota.Report) (quota.Answer, boo
 		return quota.Answer{}, false // for a moment: another leader may be giving away the same
 	}
 	unmet := min(max(int64(r.Refused-m.refused), 0), quota.MaxCapacity/quota.Token)
+	l.addUsage(m, r)
 	m.admitted, m.refused = r.Admitted, r.Refused
 	if rejected := r.Rejected(); !r.Urgent && rejected > m.counted { // an urgent one may leave before the refused request begins to wait
 		l.refused += rejected - m.counted

@@ -120,7 +120,7 @@ func (l *Ledger) Bound(now int64, id string, silent bool) Bound {
 		b.Hold = max(b.Hold, l.params.Reclaim())
 		if m.wanted > 0 {
 			share := max(m.wanted, l.rate/int64(l.live))
-			if !l.equalParts() {
+			if !l.isSmall() {
 				share += share / 4
 			}
 			b.Rate = max(b.Rate, min(share, l.rate))

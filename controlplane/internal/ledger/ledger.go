@@ -105,6 +105,9 @@ type Ledger struct {
 	recalling bool
 	expensive int64 // until then the limit is thin
 
+	divideAt  int64 // when divideSmall is due
+	decayedAt int64 // when it last reduced the members' usage
+
 	formers   []*Ledger // see Succeed
 	successor *Ledger
 
@@ -170,7 +173,7 @@ func New(now int64, p quota.Params, t Takeover) *Ledger {
 	lead := now - t.Age
 	l := &Ledger{
 		began: now, lead: lead, configured: p, params: p, rate: p.Rate(), capacity: p.Capacity(), usual: p.One(), longest: t.Hold,
-		term: t.Epoch << 32, confirmed: lead, at: now,
+		term: t.Epoch << 32, confirmed: lead, at: now, decayedAt: now,
 		members: make(map[string]*member), sums: sums{firstLoanEnd: quota.Forever},
 	}
 	l.unknown = quota.Holding{Rate: l.rate, Capacity: l.capacity}
@@ -269,6 +272,7 @@ func (l *Ledger) setParams(now int64, p quota.Params) {
 	}
 	l.params, l.rate, l.capacity = p, p.Rate(), p.Capacity()
 	l.usual = max(l.usual, p.One())
+	l.divideAt = 0
 	reserve(l.rate, &l.top.Rate, &l.higher.Rate, &l.unknown.Rate)
 	reserve(l.capacity, &l.top.Capacity, &l.higher.Capacity, &l.unknown.Capacity)
 }

@@ -70,16 +70,13 @@ func (l *Ledger) setHeld(m *member, h quota.Holding) {
 // recount is for when a node's account has begun or ended.
 func (l *Ledger) recount() {
 	l.older, l.silent = 0, 0
-	rank := 0
+	l.divideAt = 0
 	for _, m := range l.order {
 		holds := m.held != quota.Holding{}
 		if !m.supportsStandby && (m.live || holds) {
 			l.older++
 		}
-		m.rank = rank
-		if m.live {
-			rank++
-		} else if holds {
+		if !m.live && holds {
 			l.silent += max(m.held.Capacity, m.reclaimable, 1)
 		}
 	}

@@ -1,6 +1,10 @@
 package ledger
 
-import "apiproxy.internal/shared/quota"
+import (
+	"slices"
+
+	"apiproxy.internal/shared/quota"
+)
 
 // In a sliding window a token is a free slot, and capacity without a token is a taken one. Nothing
 // is earned. Only free slots are granted; any other capacity that reaches the pool counts as just
@@ -35,7 +39,8 @@ func (l *Ledger) recall(m *member) {
 }
 
 // recallAll asks for free slots first, and if requests wait for quota also for those that become
-// free. A request that costs more than its node owns takes from every node.
+// free. A request that costs more than its node owns takes from every live node, because a silent
+// one returns nothing.
 func (l *Ledger) recallAll() {
 	shortfall, anyWaiting := -l.level, false
 	var large *member
@@ -50,7 +55,8 @@ func (l *Ledger) recallAll() {
 	for _, m := range l.order {
 		m.nextReserve = m.nextStandby
 		if large != nil && m != large {
-			m.nextReserve = int64(float64(m.nextStandby) * (1 - float64(large.unpaid[0])/float64(l.capacity)))
+			kept := 1 - float64(large.unpaid[0])/float64(l.largestServable())
+			m.nextReserve = l.roundDown(int64(float64(m.nextStandby) * kept))
 		}
 		shortfall -= l.lowerReserve(m, min(m.balance, shortfall))
 	}
@@ -64,15 +70,24 @@ func (l *Ledger) recallAll() {
 	}
 }
 
-// lowerReserve lowers the reserve of a node without waiting requests, and returns by how much.
+// lowerReserve lowers the reserve of a node that can spare slots, and returns by how much.
 func (l *Ledger) lowerReserve(m *member, most int64) int64 {
 	has := min(m.nextReserve, m.held.Capacity)
 	most = min(most, has)
-	if most <= 0 || m.lacksTokens() || !m.live || l.at-m.heard > absentAfter {
+	if most <= 0 || l.needsOwnSlots(m) || !m.live || l.at-m.heard > absentAfter {
 		return 0
 	}
 	m.nextReserve = has - most
 	return most
+}
+
+// needsOwnSlots reports whether a node's requests have a use for its slots. One that does not wait
+// for quota, and costs more than is free anywhere, must not keep them from cheaper requests.
+func (l *Ledger) needsOwnSlots(m *member) bool {
+	if m.waiting || m.balance < 0 || len(m.unpaid) == 0 {
+		return m.lacksTokens()
+	}
+	return slices.Min(m.unpaid) <= l.Spare()
 }
 
 // nextSlot is the time until a slot becomes free elsewhere; 0 if none is taken.

@@ -24,8 +24,10 @@ type standby struct {
 	// lentUntil is the time until which the node leaves its share to the pool. With 0 the pool
 	// must not use the share, because the node may have taken it back.
 	lentUntil int64
-	// rank is the node's place among the live nodes, by id.
-	rank int
+	// usage is what the node has admitted lately, and smallShare the rate that it shall own if the
+	// limit is small. See divideSmall.
+	usage      float64
+	smallShare int64
 
 	// lastSent is the newest response, if it had a stamp. It is zero at the start of an account
 	// and after a response without one.
@@ -139,9 +141,9 @@ func (l *Ledger) isThin() bool {
 	return l.params.IsThin(l.rate, l.capacity, l.live) || l.at < l.expensive && l.live > 1
 }
 
-// equalParts reports whether standby shares are equal. Only a fast sliding window follows demand,
-// to spare its requests the round trip; for others a fair part in an outage counts for more.
-func (l *Ledger) equalParts() bool {
+// isSmall reports whether standby shares follow the usage of many seconds, which predicts an outage
+// best. Those of a fast sliding window follow demand at once, to spare its requests the round trip.
+func (l *Ledger) isSmall() bool {
 	const fast = 100 * quota.PerSecond
 	return l.isThin() || l.params.Window > 0 && l.wholeRate() <= fast
 }
@@ -158,8 +160,7 @@ func (l *Ledger) usesStamps(m *member) bool {
 	return m.pooled && (l.lent.Capacity > 0 || m.held.Capacity > 0 && l.free().Capacity < 0 || m.held.Rate > 0 && m.allowed.Usual == 0)
 }
 
-// standbyRate is the rate that m shall own. Of a thin limit as many nodes get an equal part as
-// can get a whole request; a larger sliding window follows demand.
+// standbyRate is the rate that m shall own.
 func (l *Ledger) standbyRate(m *member) int64 {
 	one := l.params.One()
 	switch {
@@ -168,11 +169,9 @@ func (l *Ledger) standbyRate(m *member) int64 {
 		return wanted
 	case l.params.Window == 0 && (l.older > 0 || l.params.OnDisconnect == quota.Closed):
 		return 0
-	case l.equalParts():
-		if owners := int64(quota.Owners(l.capacity, one, l.live)); int64(m.rank) < owners {
-			return l.rate / owners
-		}
-		return 0
+	case l.isSmall():
+		l.divideSmall()
+		return m.smallShare
 	}
 	whole, live := float64(l.wholeRate())/1000/headroom, float64(l.live)
 	least := min(max(float64(one)/float64(max(l.capacity, 1)), quarter/live), 1/live)
@@ -189,13 +188,18 @@ func (l *Ledger) standbyFor(rate, most int64) int64 {
 	if rate == 0 || l.rate == 0 || !l.isPooled() {
 		return 0
 	}
+	// The rate was rounded down, and a share of exactly one request must not be.
+	part := min(float64(rate+1)/float64(l.rate)*(1+1e-12), 1)
+	return l.roundDown(min(int64(part*float64(l.capacity)), most))
+}
+
+// roundDown rounds slots down to whole requests, because a part of a slot serves nobody. The capacity
+// of a bucket is rounded to hundredths of a request.
+func (l *Ledger) roundDown(capacity int64) int64 {
 	step := l.params.One()
 	if l.params.Window == 0 || step > l.capacity {
 		step = max(step/100, 1)
 	}
-	// The rate was rounded down, and a share of exactly one request must not be.
-	part := min(float64(rate+1)/float64(l.rate)*(1+1e-12), 1)
-	capacity := min(int64(part*float64(l.capacity)), most)
 	return max(capacity-capacity%step, 0)
 }
 
@@ -208,7 +212,7 @@ func (l *Ledger) respondPooled(now int64, m *member, r quota.Report) (quota.Answ
 	} else {
 		most = max(most, min(m.allowed.Standby, most+l.capacity-l.guaranteed-l.unknown.Capacity-l.former().Capacity))
 	}
-	l.moveRate(m, rate, l.equalParts(), &a, &part)
+	l.moveRate(m, rate, l.isSmall(), &a, &part)
 	m.granted = m.granted.Plus(part)
 	m.nextRate, m.nextStandby = a.TargetRate, l.standbyFor(a.TargetRate, most)
 	l.setStandby(m, max(m.reclaimable, m.nextStandby), m.lentUntil, m.pooled)

@@ -120,6 +120,10 @@ func (l *Load) weigh(hot []int) {
 			if l.half && i != l.nodes-1 || !l.half && i == l.nodes-1 {
 				x = 0
 			}
+		case "last":
+			if i != l.nodes-1 {
+				x = 0
+			}
 		case "hop":
 			if len(hot) == 0 && i > 0 || len(hot) > 0 && i != hot[0] {
 				x = 0
