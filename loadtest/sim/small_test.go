@@ -11,7 +11,9 @@ import (
 var (
 	etherscanSecond = Window{Limit: 3, Per: second, Shape: config.ShapeRolling, Costs: []int64{1}}
 	zerionSecond    = Window{Limit: 10, Per: second, Shape: config.ShapeRolling, Costs: []int64{1}}
+	zerionDay       = Window{Limit: 2000, Per: 24 * 3600 * second, Shape: config.ShapePeriod, Costs: []int64{1}}
 	alchemyBucket   = Window{Limit: 5000, Per: 10 * second, Shape: config.ShapeBucket, Costs: []int64{26, 26, 3000}}
+	coinGeckoMinute = Window{Limit: 100, Per: 60 * second, Shape: config.ShapePeriod, Costs: []int64{1}}
 )
 
 // noTraffic is a rate at which no request arrives during a test.
@@ -141,7 +143,8 @@ func TestSilentBusiestNodeLeavesASlot(t *testing.T) {
 	atLeast(t, served/60, 0.95)
 }
 
-// outages have requests at four fifths of the short window's rate.
+// outages have requests at four fifths of the short window's rate. Zerion's day promises a
+// quarter of its limit, which lasts for a minute at that rate.
 var outages = []struct {
 	name           string
 	window         Window
@@ -149,7 +152,9 @@ var outages = []struct {
 	before, length int64
 }{
 	{"Zerion's second", zerionSecond, 8, 20 * second, 60 * second},
+	{"Zerion's day", zerionDay, 8, 20 * second, 50 * second},
 	{"Alchemy", alchemyBucket, 0.8 * 500 / 26, 20 * second, 60 * second},
+	{"CoinGecko's minute", coinGeckoMinute, 0.8 * 100 / 60, 85 * second, 180 * second},
 }
 
 func TestStandbySharesFollowDemand(t *testing.T) {

@@ -1,6 +1,7 @@
 package period
 
 import (
+	"math"
 	"time"
 
 	"apiproxy.internal/shared/config"
@@ -12,7 +13,7 @@ import (
 const maxStandbyShares = 256
 
 // StandbyShare is what each node is promised at the beginning of a period, in thousandths of a
-// unit, if there are that many nodes. It is 0 if that would not pay for one usual request.
+// unit, if that many nodes have even traffic. It is 0 if that would not pay for one usual request.
 func StandbyShare(w config.Window, nodes int) int64 {
 	p := Of(w)
 	return p.split(p.promisable(p.Limit), nodes)
@@ -72,8 +73,87 @@ func (l *Ledger) target(now time.Time, share *standbyShare) quota.Promise {
 		return quota.Promise{}
 	}
 	current, next := l.targetTotals(now)
-	live := l.standby.liveShares
-	return quota.Promise{Ceiling: share.reserved + l.params.split(current, live), Next: l.params.split(next, live), Hold: l.promiseHold()}
+	return quota.Promise{Ceiling: share.reserved + l.partOf(now, share, current), Next: l.partOf(now, share, next), Hold: l.promiseHold()}
+}
+
+const (
+	// divideEvery keeps the division off the path of most reports.
+	divideEvery = time.Second
+	// usageTime is the time over which usage is averaged. It is long because each move of a promise
+	// costs a write.
+	usageTime = 30 * time.Second
+)
+
+// division is how promises are divided among the live shares, by what their nodes have spent lately.
+type division struct {
+	// at is when it was made, and number the period then.
+	at     time.Time
+	number int64
+	shares map[*standbyShare]shareUsage
+	// total is the sum of the parts.
+	total int64
+}
+
+// shareUsage is a live share's place in a division. Amounts are thousandths of a unit.
+type shareUsage struct {
+	// spent is what the node had spent in the period, and recent a sum of that which decays.
+	spent  int64
+	recent float64
+	parts  int64
+}
+
+// partOf is a share's part of a total, rounded down to whole usual requests.
+func (l *Ledger) partOf(now time.Time, share *standbyShare, total int64) int64 {
+	s, p := &l.standby, l.params
+	d := &s.division
+	if now.Sub(d.at).Abs() >= divideEvery || len(d.shares) != s.liveShares {
+		l.divide(now)
+	}
+	usage, found := d.shares[share]
+	if !found || s.liveShares > maxStandbyShares || p.split(p.promisable(p.Limit), s.liveShares) == 0 {
+		return p.split(total, s.liveShares)
+	}
+	part := total/d.total*usage.parts + total%d.total*usage.parts/d.total
+	return part - part%p.usual()
+}
+
+// divide brings the usage of the live shares up to date, and divides by it.
+func (l *Ledger) divide(now time.Time) {
+	before := l.standby.division
+	d := division{at: now, number: l.period.Number, shares: make(map[*standbyShare]shareUsage)}
+	decay := math.Exp(-now.Sub(before.at).Abs().Seconds() / usageTime.Seconds())
+	var live []*standbyShare
+	var requests []float64
+	for _, share := range l.standby.shares {
+		if share.ended || share.silent || share.draining {
+			continue
+		}
+		var usage shareUsage
+		if a := share.account; a != nil {
+			usage.spent = a.granted - a.returned - a.has
+		}
+		if last, found := before.shares[share]; found {
+			if before.number != d.number {
+				last.spent = 0
+			}
+			usage.recent = max(last.recent+float64(usage.spent-last.spent), 0) * decay
+		}
+		d.shares[share] = usage
+		live = append(live, share)
+		requests = append(requests, usage.recent/float64(l.usual()))
+	}
+
+	// A promise has to last until the period or the hold ends.
+	lasts := max(min(time.Duration(l.params.Hold), l.usualLength), time.Second)
+	size := l.params.promisable(l.params.Limit) / l.usual()
+	parts, total := quota.DivideByUsage(requests, float64(size)*usageTime.Seconds()/lasts.Seconds(), size)
+	for i, share := range live {
+		usage := d.shares[share]
+		usage.parts = parts[i]
+		d.shares[share] = usage
+	}
+	d.total = total
+	l.standby.division = d
 }
 
 // isLongHeld reports whether a promise covers all periods of quota.LongHold.

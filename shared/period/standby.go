@@ -72,8 +72,10 @@ type standbyState struct {
 	// include yet. The next write adds it.
 	uncounted int64
 	// liveShares is the number of shares that are not ended, silent or draining. New promises are
-	// divided evenly among them.
+	// divided among them.
 	liveShares int
+	// division says how. See share.go.
+	division division
 	// lastStamp is the newest stamp that this ledger has sent to any node.
 	lastStamp int64
 	// otherWriterAt is when another leader was last known to be active: when this ledger began,
