@@ -1,9 +1,11 @@
 package sim
 
 import (
+	"math"
 	"testing"
 
 	"apiproxy.internal/shared/config"
+	"apiproxy.internal/shared/quota"
 )
 
 // pausing has requests for 4 s, none until the shares are returned, and requests again from resume on.
@@ -64,7 +66,9 @@ func TestRandomFaultsOfBudgets(t *testing.T) {
 				c.Window.Per, c.Demand = 3600*second, c.Demand*float64(3600*second/c.Window.Per)/2
 			}
 		}
-		r := Run(c)
+		w := New(c)
+		w.excuseIdleRates()
+		r := w.Run()
 		if r.First != "" {
 			t.Errorf("seed %d: %s", seed, r.First)
 		}
@@ -73,4 +77,243 @@ func TestRandomFaultsOfBudgets(t *testing.T) {
 	if admitted < ideal/2 {
 		t.Errorf("%d of %d were admitted: the runs say nothing", admitted, ideal)
 	}
+}
+
+// idleWindows have an idle share of 20 units at each of three nodes.
+var idleWindows = []Window{
+	{Limit: 120, Per: hour, Shape: config.ShapePeriod},
+	{Limit: 120, Per: hour, Shape: config.ShapeBucket},
+	{Limit: 120, Per: minute, Shape: config.ShapeRolling},
+}
+
+const idleShare = 20
+
+// idleWorld is a settled cluster of three nodes with a budget that was never used.
+func idleWorld(x Window, lostAfter int64) *World {
+	c := Base()
+	x.Budget = true
+	x.Costs = []int64{1}
+	c.Window = &x
+	c.Nodes = 3
+	c.Length = hour
+	c.Drift = true
+	c.Encoded = true
+	c.LostAfter = lostAfter
+	w := New(c)
+	w.runTo(Start + 2*second)
+	return w
+}
+
+// offer sends requests to the nodes in turn, and returns how many were served.
+func (w *World) offer(requests int) int {
+	before := w.result.Admitted
+	for i := range requests {
+		w.request(i%w.nodeCount(), 1)
+		w.runTo(w.now + 10*ms)
+	}
+	w.runTo(w.now + second)
+	return w.result.Admitted - before
+}
+
+func (w *World) expectServed(t *testing.T, when string, requests, want int) {
+	t.Helper()
+	if got := w.offer(requests); got != want {
+		t.Errorf("%s, %s: %d of %d requests were served, want %d", w.Window.Shape, when, got, requests, want)
+	}
+}
+
+func TestIdleCallerIsServedWithoutALeader(t *testing.T) {
+	skipUnderRace(t)
+	for _, x := range idleWindows {
+		for _, silence := range []int64{0, 20 * second} {
+			w := idleWorld(x, 0)
+			KillLeader(w)
+			w.runTo(w.now + silence)
+			w.expectServed(t, "never used", 24, 24)
+			w.expectServed(t, "beyond the share", 100, 3*idleShare-24)
+			w.neverOver(t)
+		}
+
+		w := idleWorld(x, 0)
+		w.expectServed(t, "with a leader", 6, 6)
+		w.runTo(w.now + 70*second)
+		KillLeader(w)
+		w.runTo(w.now + 20*second)
+		w.expectServed(t, "idle again", 24, 24)
+		w.neverOver(t)
+	}
+}
+
+func TestIdleSharesEndWithHold(t *testing.T) {
+	skipUnderRace(t)
+	for _, x := range idleWindows {
+		x.Hold = 10 * second
+		w := idleWorld(x, 0)
+		KillLeader(w)
+		w.runTo(w.now + 5*second)
+		w.expectServed(t, "within hold", 1, 1)
+		w.runTo(w.now + 5*second)
+		w.expectServed(t, "after hold", 24, 0)
+
+		w = idleWorld(x, 20*second)
+		KillLeader(w)
+		w.runTo(w.now + minute)
+		w.expectServed(t, "with lost_after", 24, 24)
+
+		x.Hold = 0
+		x.OnDisconnect = config.DisconnectClosed
+		w = idleWorld(x, 20*second)
+		KillLeader(w)
+		w.expectServed(t, "closed", 24, 0)
+	}
+}
+
+func TestIdleSharesAreNotRefilledByARestart(t *testing.T) {
+	skipUnderRace(t)
+	for _, x := range idleWindows {
+		w := idleWorld(x, 0)
+		KillLeader(w)
+		w.expectServed(t, "at first", 30, 30)
+		for i := range w.nodes {
+			KillNode(i, false)(w)
+			RestartNode(i)(w)
+		}
+		w.runTo(w.now + 2*second)
+		want := 0 // A saved rate begins without tokens.
+		if x.Shape == config.ShapePeriod {
+			want = 3*idleShare - 30
+		}
+		w.expectServed(t, "after a restart", 100, want)
+		w.neverOver(t)
+	}
+}
+
+// What was spent of idle shares counts once, whether the same leader returns or another.
+func TestIdleSharesAreBookedOnce(t *testing.T) {
+	skipUnderRace(t)
+	for _, outage := range []func(*World){KillLeader, Cut(-1, true)} {
+		w := idleWorld(idleWindows[0], 0)
+		for round := 1; round <= 2; round++ {
+			outage(w)
+			w.expectServed(t, "without a leader", 24, 24)
+			Recover(w)
+			w.runTo(w.now + 70*second)
+			if used, promised := w.books(); used != 24*round || promised != 0 {
+				t.Errorf("round %d: %d units are used and %d promised", round, used, promised)
+			}
+		}
+		w.expectServed(t, "with a leader", 200, 120-48)
+		w.neverOver(t)
+	}
+}
+
+// A new leader gives out nothing of a rate that idle shares have used.
+func TestNewLeaderAdoptsIdleRates(t *testing.T) {
+	skipUnderRace(t)
+	for _, x := range idleWindows[1:] {
+		w := idleWorld(x, 0)
+		KillLeader(w)
+		w.expectServed(t, "without a leader", 100, 3*idleShare)
+		Recover(w)
+		w.offer(500)
+		w.runTo(w.now + 200*second)
+		w.expectServed(t, "with a leader", 3, 3)
+		w.neverOver(t)
+	}
+}
+
+func TestIdleSharesOfLaterPeriods(t *testing.T) {
+	skipUnderRace(t)
+	x := Window{Limit: 120, Per: 10 * second, Shape: config.ShapePeriod}
+	w := idleWorld(x, 0)
+	w.expectServed(t, "with a leader", 100, 100)
+	w.runTo(95 * second)
+	KillLeader(w)
+	for _, at := range []int64{101, 111, 151} {
+		w.runTo(at * second)
+		w.expectServed(t, "after a boundary", 100, 3*idleShare)
+	}
+	Recover(w)
+	w.runTo(155 * second)
+	w.expectServed(t, "with a leader again", 100, 120-3*idleShare)
+	w.neverOver(t)
+}
+
+// If all nodes lose the leader, promises and idle shares together stay within the budget.
+func TestIdleSharesBesideANodeThatUsesTheBudget(t *testing.T) {
+	skipUnderRace(t)
+	for _, x := range idleWindows {
+		w := idleWorld(x, 0)
+		for range 80 {
+			w.request(0, 1)
+			w.runTo(w.now + 20*ms)
+		}
+		w.runTo(w.now + second)
+		KillLeader(w)
+		w.runTo(w.now + 2*second)
+		w.offer(300)
+		if w.result.Admitted > 120 {
+			t.Errorf("%s: %d of 120 units were spent", x.Shape, w.result.Admitted)
+		}
+		w.neverOver(t)
+	}
+}
+
+// A budget is exceeded by the idle share of a node that is cut off while the others have a leader.
+func TestIdleShareOfANodeThatIsCutOff(t *testing.T) {
+	skipUnderRace(t)
+	for _, x := range idleWindows {
+		w := idleWorld(x, 0)
+		w.excuseIdleRates()
+		Cut(0, true)(w)
+		w.runTo(w.now + 2*second)
+		if served := w.offer(600); served <= 120 || served > 120+idleShare {
+			t.Errorf("%s: %d requests were served", x.Shape, served)
+		}
+		w.neverOver(t)
+	}
+}
+
+// excuseIdleRates allows what docs/internals/limit-model.md gives up for a budget's rate: each node
+// that has no share of it and hears no leader may exceed it by 1/(2N). For periods see total.admit.
+func (w *World) excuseIdleRates() {
+	if w.total != nil {
+		return
+	}
+	excused := map[*node]int64{} // It has the 2N for which each node was last excused.
+	var watch func()
+	watch = func() {
+		parts := 2 * w.fewestNodes()
+		for _, n := range w.nodes {
+			if excused[n] != 0 && excused[n] <= parts || !n.mayTakeIdleRate() {
+				continue
+			}
+			m := w.meters[n.main]
+			more := quota.Holding{Rate: m.params.Rate() / parts, Capacity: m.params.Capacity() / parts}
+			if before := excused[n]; before != 0 {
+				more.Rate -= m.params.Rate() / before
+				more.Capacity -= m.params.Capacity() / before
+			}
+			m.pardon(more)
+			excused[n] = parts
+		}
+		w.after(10*ms, watch)
+	}
+	watch()
+}
+
+// mayTakeIdleRate reports whether the node could take an idle share before it is looked at again.
+func (n *node) mayTakeIdleRate() bool {
+	if !n.up || n.lease == nil || n.member.Epoch() == 0 {
+		return false
+	}
+	s := n.lease.Status(n.look())
+	if s.Left > 0 {
+		return false
+	}
+	silence := 980 * ms
+	if s.Silent == math.MaxInt64 && !n.lease.IsAsleep() { // A request waits for the first response.
+		silence = 280 * ms
+	}
+	return !n.member.Led(n.look() + quota.Fresh - silence)
 }

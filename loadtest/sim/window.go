@@ -7,6 +7,7 @@ import (
 
 	"apiproxy.internal/shared/config"
 	"apiproxy.internal/shared/quota"
+	"apiproxy.internal/shared/status"
 )
 
 // Window is a window of a provider's account. Requests take units from it.
@@ -105,6 +106,7 @@ type total struct {
 	window config.Window
 	limit  int64
 	// released are the largest promises that were given to others, by node and file; see excuseReleased.
+	// Idle shares count like them.
 	released map[[2]string]int64
 	ideal    map[int64]int64 // units by period
 	spent    map[int64]int64 // by the number of the tokens that were taken
@@ -128,6 +130,7 @@ func (t *total) offer(cost int64) {
 func (t *total) admit(n *node, cost int64) {
 	t.w.result.Admitted++
 	number, p := n.member.Periods.Period(n.look(), t.window).Status(n.look()).Number, t.period()
+	t.excuseIdleShare(n)
 	t.spent[number] += cost
 	t.seen[p] += cost
 	if t.spent[number] > t.limit+t.excused() {
@@ -137,6 +140,37 @@ func (t *total) admit(n *node, cost int64) {
 	if t.seen[p] > t.limit+t.excused() && n.paused == 0 {
 		t.w.fail("boundary", "%d of %d units were spent from %d on", t.seen[p], t.limit, p)
 	}
+}
+
+// excuseIdleShare allows what docs/internals/limit-model.md gives up for a budget: a node that has
+// recorded a share which the store does not withhold may exceed it by that, and by 1/(2N) at most.
+func (t *total) excuseIdleShare(n *node) {
+	recorded := n.draws.Windows[t.window.Name]
+	if t.window.Caller == "" || recorded.Promise.Hold == 0 {
+		return
+	}
+	var stored quota.Promise
+	if entries := t.w.store.periods[t.window.Name].Record.Promises; entries != nil {
+		for _, e := range *entries {
+			if e.Node == n.id && e.Holder == n.draws.Holder {
+				stored = e.Promise
+			}
+		}
+	}
+	beyond := max(recorded.Promise.Ceiling-max(stored.Ceiling, recorded.Counted), recorded.Promise.Next-stored.Next)
+	key := [2]string{n.id, "idle share"}
+	t.released[key] = max(t.released[key], min(beyond, int64(t.window.Limit)/(2*t.w.fewestNodes())))
+}
+
+// fewestNodes is the least N that a leader can have told the nodes.
+func (w *World) fewestNodes() int64 {
+	nodes := w.Nodes
+	for _, m := range w.store.members {
+		if m.State == status.Gone {
+			nodes--
+		}
+	}
+	return int64(max(nodes, 1))
 }
 
 // refuse looks whether a refused request could have been served: what it costs is left,

@@ -1,6 +1,10 @@
 package period
 
-import "apiproxy.internal/shared/quota"
+import (
+	"time"
+
+	"apiproxy.internal/shared/quota"
+)
 
 // setUser records whether a node uses the window, which means that it reports and has requests for
 // it.
@@ -37,4 +41,22 @@ func (l *Ledger) Dismiss(node string, r quota.PeriodReport) bool {
 	}
 	a.asleep = true
 	return true
+}
+
+// Unpromised is what nodes without a promise may take their idle shares from. It is zero if the
+// window is not to be served without a leader.
+func (l *Ledger) Unpromised(now time.Time) quota.IdlePeriod {
+	if l.retired || l.params.Standby == 0 {
+		return quota.IdlePeriod{}
+	}
+	l.advance(now)
+	promised := l.standby.promiseTotals
+	promised.add(l.carried.standby, false)
+	terms := l.terms(quota.Promise{
+		Ceiling: max(l.rest()+l.period.Spare-promised.withheld, 0),
+		Next:    max(l.params.Limit-promised.withheldNext, 0),
+		Hold:    l.promiseHold(),
+	})
+	terms.Step = min(l.most(), mostPiece)
+	return quota.IdlePeriod{Terms: *terms, Number: l.period.Number, End: l.period.End.UnixNano()}
 }

@@ -117,3 +117,77 @@ func (t PromiseTerms) Sane() PromiseTerms {
 	}
 	return t
 }
+
+// IdleBudget is what no node holds of a window of a budget. A node that has no share of the window
+// when it loses its leader takes 1/(2N) of that, its idle share. The leader withholds nothing for
+// it; docs/internals/limit-model.md has the bound. At most one field is set, and the zero value
+// gives nothing.
+type IdleBudget struct {
+	Period IdlePeriod `json:"p,omitzero"`
+	Rate   IdleRate   `json:"r,omitzero"`
+}
+
+// IdlePeriod is the IdleBudget of a period.
+type IdlePeriod struct {
+	// Terms have the amounts for all nodes together. Their Ceiling is what is neither used nor
+	// promised.
+	Terms PromiseTerms `json:"t"`
+	// Number identifies the period. It ends at End, in nanoseconds since 1970 on the leader's clock.
+	Number int64 `json:"p"`
+	End    int64 `json:"e"`
+}
+
+// At returns the figures for a time on the leader's clock, provided that nothing is used until then.
+// Both sides compute them, so the leader need not announce each boundary.
+func (p IdlePeriod) At(timeOfDay int64) IdlePeriod {
+	if timeOfDay < p.End {
+		return p
+	}
+	if p.Terms.Count == 0 {
+		return IdlePeriod{}
+	}
+	length := p.Terms.Seconds * Second
+	boundaries := (timeOfDay-p.End)/length + 1
+	p.End += boundaries * length
+	p.Terms.First += boundaries * p.Terms.Seconds
+	p.Number = p.Terms.First - p.Terms.Seconds
+	p.Terms.Ceiling = p.Terms.Next
+	return p
+}
+
+// IdleRate is the IdleBudget of a bucket or a sliding window. Its amounts are those of a Part.
+type IdleRate struct {
+	Rate     int64 `json:"r,omitempty"`
+	Capacity int64 `json:"c,omitempty"`
+	// Tokens is the part of Capacity that is free.
+	Tokens int64 `json:"t,omitempty"`
+	// Window is Params.Window.
+	Window int64 `json:"w,omitempty"`
+	// Hold is as in Promise.
+	Hold int64 `json:"h,omitempty"`
+}
+
+// Sane is the budget with everything in its range.
+func (b IdleBudget) Sane() IdleBudget {
+	p, r := &b.Period, &b.Rate
+	p.Terms = p.Terms.Sane()
+	p.Number = clamp(p.Number, Forever)
+	p.End = max(p.End, 0)
+	r.Rate = clamp(r.Rate, MaxRate)
+	r.Capacity = clamp(r.Capacity, MaxCapacity)
+	r.Tokens = clamp(r.Tokens, r.Capacity)
+	r.Window = clamp(r.Window, maxWindow)
+	r.Hold = clamp(r.Hold, maxSpan*Second)
+	return b
+}
+
+// IdleBudgets is the part of a response that keeps a node's copy of all IdleBudget values up to
+// date. A leader numbers their changes with versions, and the node reports the newest that it has.
+type IdleBudgets struct {
+	// TimeOfDay is the leader's clock when it responded, in nanoseconds since 1970.
+	TimeOfDay int64 `json:"t"`
+	// Changed has the windows whose last change is after the version that the node has reported, up
+	// to Version. Version is never 0.
+	Changed map[string]IdleBudget `json:"c,omitempty"`
+	Version uint64                `json:"v"`
+}

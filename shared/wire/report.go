@@ -42,6 +42,8 @@ type Report struct {
 	Wake bool `json:"wake,omitempty"`
 	// Leaving says that the node waits for a response in order to say goodbye.
 	Leaving bool `json:"leaving,omitempty"`
+	// IdleVersion is the newest version of Answer.IdleBudgets from the leader of Epoch.
+	IdleVersion uint64 `json:"idle,omitempty"`
 }
 
 // Refusal is why a node did not apply a revision.
@@ -84,6 +86,8 @@ type Answer struct {
 	Divisions map[string]quota.Division `json:"div,omitempty"`
 	// Dismissed are the idle budgets that the node may leave out of its reports.
 	Dismissed []string `json:"dismissed,omitempty"`
+	// IdleBudgets is in each response if there are budgets.
+	IdleBudgets *quota.IdleBudgets `json:"idle,omitempty"`
 	// Sockets are the shares of max_connections that have changed, by provider.
 	Sockets map[string]quota.SocketShare `json:"ws,omitempty"`
 	// Wake is another node's Report.Wake.

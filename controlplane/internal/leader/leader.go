@@ -70,6 +70,7 @@ type Leader struct {
 	refusing       map[string]refusing         // by the same
 	renamed        map[string]uint64           // the revision since which a name is a former one
 	periods        periods
+	idle           idleBudgets
 	addresses      *ledger.Addresses // nil = there is no limit per address
 	purges         []wire.Purge      // as stored
 	closures       *closures.Closures
@@ -169,6 +170,7 @@ func (l *Leader) begin(now time.Time, r Restored) {
 		pollers:      make(map[uint64]poller),
 		dividers:     make(map[string]*quota.Divider),
 		periods:      newPeriods(r),
+		idle:         idleBudgets{periodEnds: make(map[string]int64)},
 		purges:       r.Purges,
 		closures:     closures.New(now, r.Epoch, r.Closures),
 		disconnected: l.disconnected,
@@ -285,6 +287,7 @@ func (l *Leader) Tick(now time.Time) {
 			l.addresses.Tick(l.clock(now))
 		}
 		l.tickPeriods(now)
+		l.reviewIdleBudgets(now)
 		l.reviewWithheld(now)
 		if !l.AreClosuresStored(l.closuresDue) && l.ticks%(4*ticksPerSecond) == 0 { // a write may take 3 s
 			l.storeClosures(now)
@@ -328,4 +331,5 @@ func (l *Leader) Configure(now time.Time, doc *config.Document, origin status.Co
 		l.followAccounts(now, nil)
 	}
 	l.reopenRaised(now, before)
+	l.configureIdleBudgets(now)
 }

@@ -190,6 +190,7 @@ func (l *Leader) openPeriods(now time.Time) {
 	}
 	l.periods.open = true
 	l.periods.book.Open()
+	l.reviewIdleBudgets(now)
 }
 
 // reportPeriods takes in what a report says of the totals and returns what there is to
@@ -281,6 +282,7 @@ func (l *Leader) PeriodStored(now time.Time, window string, found StoredPeriod) 
 		b.Stored(l.wall(now), found.Record, found.Seq)
 		l.corrected(window)
 		if config.IsBudget(window) { // it may be idle; a successor follows with the next tick
+			l.reviewIdlePeriod(now, window)
 			l.provideFor(now, window)
 			return
 		}

@@ -50,6 +50,7 @@ func (l *Leader) Report(now time.Time, from string, r wire.Report) {
 	l.reportBreakers(now, &r)
 	l.reportInventory(now, n, &r)
 	l.reportClosures(now, n, &r)
+	l.withdrawIdleRates(&r)
 	l.answer(now, n, limitAnswers{
 		limits: l.reportLimits(now, n, &r), balances: l.reportAddresses(now, &r), periods: l.reportPeriods(now, n, &r),
 		pollers: l.choosePollers(now, &r), divisions: l.reportContention(now, &r), sockets: l.reportSockets(now, n, &r), dismissed: l.dismiss(now, n, &r),
@@ -119,6 +120,7 @@ func (l *Leader) answer(now time.Time, n *node, t limitAnswers, must bool) {
 		Divisions:       t.divisions,
 		Sockets:         t.sockets,
 		Dismissed:       t.dismissed,
+		IdleBudgets:     l.idleBudgetsFor(now, &n.last),
 		Cluster:         l.restored.Cluster,
 		AsksUsage:       n.last.Node == l.asker,
 		Stopping:        l.periods.stopping,
@@ -135,6 +137,7 @@ func (l *Leader) answer(now time.Time, n *node, t limitAnswers, must bool) {
 		}
 	}
 	news := len(a.Probes)+len(a.Breakers)+len(a.Limits)+len(a.Balances)+len(a.Periods)+len(a.Purges)+len(a.Closures)+len(a.Divisions)+len(a.Sockets)+len(a.Dismissed) > 0 || n.last.Epoch != l.epoch || n.last.Revision != a.Revision
+	news = news || a.IdleBudgets != nil && len(a.IdleBudgets.Changed) > 0
 	if must || news || now.Sub(n.answered) >= answerEvery {
 		n.answered = now
 		l.tell(now, &n.last, a)

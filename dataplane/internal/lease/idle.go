@@ -21,6 +21,8 @@ type Roster struct {
 	Changes atomic.Uint64
 	// Heard is when the newest report was sent that a leader has responded to, or 0 if there is none.
 	Heard atomic.Int64
+
+	idle idleBudgets
 }
 
 // These are the states of an activity. It goes through them in this order, and a request moves it
@@ -51,6 +53,10 @@ type activity struct {
 	revive func(now int64)
 	// since is the time of the last report that found the owner in use, or when returning began.
 	since int64
+	// wokeAt is when a request last found the owner idle. The owner's mutex guards it.
+	wokeAt int64
+	// name is that of the owner's window. It is empty if the owner takes no idle share.
+	name string
 }
 
 func (a *activity) makeSparse(r *Roster, owner *sync.Mutex, revive func(int64)) {
@@ -76,6 +82,7 @@ func (a *activity) wake(now int64) {
 
 func (a *activity) wakeLocked(now int64) {
 	if a.state.Load() >= returning {
+		a.wokeAt = now
 		a.revive(now)
 	}
 	if a.state.Swap(used) == asleep {
@@ -126,9 +133,10 @@ func (l *Lease) revive(now int64) {
 	l.spare.Store(0)
 	l.reshape(now, 0)
 	l.bucket.Reshape(now, limit.Share{Low: 1}, 0) // The first refusal then triggers a report.
+	l.takeIdleShare(now)
 }
 
-// reviewUse returns everything once the lease is idle.
+// reviewUse returns everything once the lease is idle. Until then it may take an idle share.
 func (l *Lease) reviewUse(now int64) {
 	a := &l.queue.activity
 	if a.roster == nil {
@@ -137,6 +145,9 @@ func (l *Lease) reviewUse(now int64) {
 	if waiting, _ := l.queue.waiting(); a.review(now, waiting, a.hasLeader(now)) {
 		l.drop(now)
 		l.until = now
+	}
+	if !a.isIdle() {
+		l.takeIdleShare(now)
 	}
 }
 
@@ -158,6 +169,7 @@ func (p *Period) Sparse(r *Roster) { p.queue.activity.makeSparse(r, &p.mu, p.rev
 func (p *Period) revive(now int64) {
 	p.expected, p.demand.at = p.queue.activity.roster.Heard.Load(), now
 	p.outdated.Store(true)
+	p.takeIdleShare(now)
 }
 
 // reviewUse reports whether the Period is idle. A debt that can still be paid keeps it in use, and

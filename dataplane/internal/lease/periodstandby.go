@@ -100,7 +100,8 @@ func (h *HeldPromise) nextPeriod(now, number int64) int64 {
 type periodStandby struct {
 	// fileID identifies the node's standby file. While it is empty, the node asks for no promise.
 	fileID string
-	// promise is the newest promise, or the one that the previous process left in the file.
+	// promise is the newest promise, the one that the previous process left in the file, or an idle
+	// share.
 	promise HeldPromise
 	// reserved is what the node has reserved from its promises in this period. counted is the
 	// part of it that a leader has stored.
@@ -255,6 +256,9 @@ func (p *Period) Record(now int64) (next Draws, changed bool) {
 	if p.leaving {
 		return s.recorded, false
 	}
+	if !p.queue.activity.isIdle() {
+		p.takeIdleShare(now)
+	}
 	if s.usable(now) {
 		p.passBoundary(now)
 		next = Draws{Number: p.piece.Load().number, Drawn: s.reserved + p.nextStep(now), Counted: s.counted, Promise: s.promise}
@@ -273,7 +277,8 @@ func (p *Period) Recorded(now int64, saved Draws) {
 	s, b := &p.standby, p.piece.Load().bucket
 	s.recorded = saved
 	s.promiseOnDisk = saved.Promise.Hold > 0
-	if step := saved.Drawn - s.reserved; step > 0 {
+	// A request that takes an idle share may have begun another period during the write.
+	if step := saved.Drawn - s.reserved; step > 0 && saved.Number == p.piece.Load().number {
 		s.reserved = saved.Drawn
 		p.elsewhere.Add(-step)
 		b.Reshape(now, limit.Share{Capacity: quota.MaxCapacity, Low: s.promise.Step / 2 * micro}, step*micro)

@@ -57,6 +57,7 @@ func (l *Limits) get(now int64, name string) *lease.Lease {
 	x := lease.New(now, l.lowWater)
 	if config.IsBudget(name) {
 		x.Sparse(l.roster)
+		x.AllowIdleShare(name)
 	}
 	l.leases = add(l.leases, i, name, x)
 	l.restore(now, name, x)

@@ -227,6 +227,7 @@ func (m *Member) report(now int64, low bool) {
 	}
 	r.Keeping, r.Wake = m.keeping, wakes
 	r.Leaving = m.departure.stage == awaitingLeader
+	r.IdleVersion = m.roster.IdleVersion()
 	r.Chains, r.Polls = m.Chains.Report(now)
 	r.Contention = m.contention(now)
 	r.Sockets = m.Sockets.Report()
@@ -311,6 +312,7 @@ func (m *Member) Hear(now int64, a wire.Answer) {
 		m.Urge() // a leader grants nothing before it hears that the node obeys it
 		m.Periods.follow()
 		m.Closures.Follow()
+		m.roster.ResetIdleBudgets()
 		m.inventory, m.keeping = nil, false
 	}
 	if a.Stopping && !m.keeping {
@@ -345,6 +347,9 @@ func (m *Member) Hear(now int64, a wire.Answer) {
 		m.Urge()
 	}
 	m.Periods.apply(now, a.Nonce, a.Periods)
+	if a.IdleBudgets != nil {
+		m.roster.ApplyIdleBudgets(now, a.Nonce, a.Nodes, a.IdleBudgets)
+	}
 	sleep(m.Limits.awake(), a.Dismissed, a.Nonce)
 	sleep(m.Periods.awake(), a.Dismissed, a.Nonce)
 	divide(now, a.Divisions, m.Limits.awake())

@@ -31,6 +31,7 @@ func (p *Periods) Period(now int64, w config.Window) *lease.Period {
 		p.parts = add(p.parts, i, w.Name, lease.NewPeriod(now, p.lowWater, false))
 		if config.IsBudget(w.Name) {
 			p.parts[i].x.Sparse(p.roster)
+			p.parts[i].x.AllowIdleShare(w.Name)
 		}
 	}
 	return p.parts[i].x

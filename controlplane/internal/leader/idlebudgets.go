@@ -1,0 +1,131 @@
+package leader
+
+import (
+	"maps"
+	"slices"
+	"time"
+
+	"apiproxy.internal/shared/config"
+	"apiproxy.internal/shared/quota"
+	"apiproxy.internal/shared/wire"
+)
+
+// The leader tells all nodes what is left of each budget, so that they can serve its caller if they
+// lose their leader while it is idle. See quota.IdleBudget.
+
+// idleBudgets is what the leader tells them, and when it has to look at each window again. A window
+// that nobody uses is looked at only when its period ends.
+type idleBudgets struct {
+	log idleLog
+	// periods has the names of the budgets' periods, in order. periodEnds has the end of each as of
+	// its last review, in nanoseconds since 1970.
+	periods    []string
+	periodEnds map[string]int64
+	// holds has the buckets and sliding windows that may be served without a leader, and for how long.
+	holds map[string]int64
+	// changing has those of holds that are not full or not entirely in the pool. The value is true
+	// if a report has named the window since the last review.
+	changing map[string]bool
+}
+
+// configureIdleBudgets follows a new document.
+func (l *Leader) configureIdleBudgets(now time.Time) {
+	idle := &l.idle
+	idle.periods = slices.DeleteFunc(slices.Clone(l.periods.book.Names()), func(name string) bool { return !config.IsBudget(name) })
+	clear(idle.periodEnds)
+	idle.holds = make(map[string]int64)
+	idle.changing = make(map[string]bool)
+	for name, p := range limitsOf(l.doc) {
+		if config.IsBudget(name) && p.OnDisconnect != quota.Closed {
+			idle.holds[name] = p.Lease()
+			idle.changing[name] = false
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(idle.log.places)) {
+		if idle.holds[name] == 0 && idle.log.get(name).Rate != (quota.IdleRate{}) {
+			idle.log.set(name, quota.IdleBudget{})
+		}
+	}
+	l.reviewIdleBudgets(now)
+}
+
+// reviewIdleBudgets updates the windows that may have changed without a write. Call it once a second.
+func (l *Leader) reviewIdleBudgets(now time.Time) {
+	idle, timeOfDay := &l.idle, l.wall(now).UnixNano()
+	for _, name := range idle.periods {
+		if timeOfDay >= idle.periodEnds[name] {
+			l.reviewIdlePeriod(now, name)
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(idle.changing)) { // A simulation has to repeat.
+		if idle.changing[name] {
+			idle.changing[name] = false
+		} else {
+			l.reviewIdleRate(now, name)
+		}
+	}
+}
+
+func (l *Leader) reviewIdlePeriod(now time.Time, name string) {
+	idle := &l.idle
+	if !l.periods.open || idle.holds[name] != 0 { // The name may have passed to a bucket.
+		return
+	}
+	left := l.periods.book.Ledger(name).Unpromised(l.wall(now))
+	idle.periodEnds[name] = left.End
+	if idle.log.get(name).Period.At(l.wall(now).UnixNano()) != left {
+		idle.log.set(name, quota.IdleBudget{Period: left})
+	}
+}
+
+// refillSteps is how often nodes are told of a window while it fills.
+const refillSteps = 8
+
+func (l *Leader) reviewIdleRate(now time.Time, name string) {
+	s := l.limits[name].Status(l.clock(now))
+	var left quota.IdleRate
+	if s.Pool.Rate > 0 && s.Pool.Capacity > 0 {
+		left = quota.IdleRate{Rate: s.Pool.Rate, Capacity: s.Pool.Capacity, Tokens: s.Pool.Capacity, Window: s.Window, Hold: l.idle.holds[name]}
+	}
+	if level := max(s.Level, 0); level < left.Capacity {
+		left.Tokens = level - level%max(left.Capacity/refillSteps, 1)
+	}
+	l.idle.log.set(name, quota.IdleBudget{Rate: left})
+	if left.Tokens == s.Capacity && s.Held == (quota.Holding{}) {
+		delete(l.idle.changing, name)
+	}
+}
+
+// withdrawIdleRates ends the idle shares of the rates that a report names, because the nodes that
+// use a rate get all of it.
+func (l *Leader) withdrawIdleRates(r *wire.Report) {
+	idle := &l.idle
+	if len(idle.holds) == 0 {
+		return
+	}
+	var names []string
+	for name := range r.Limits {
+		if idle.holds[name] != 0 && !idle.changing[name] {
+			names = append(names, name)
+		}
+	}
+	slices.Sort(names) // A simulation has to repeat.
+	for _, name := range names {
+		idle.changing[name] = true
+		idle.log.set(name, quota.IdleBudget{})
+	}
+}
+
+// idleBudgetsFor is the part of the response to a report. It is nil if there is nothing to serve.
+func (l *Leader) idleBudgetsFor(now time.Time, r *wire.Report) *quota.IdleBudgets {
+	if len(l.idle.log.places) == 0 {
+		return nil
+	}
+	version := r.IdleVersion
+	if r.Epoch != l.epoch {
+		version = 0
+	}
+	response := &quota.IdleBudgets{TimeOfDay: l.wall(now).UnixNano()}
+	response.Changed, response.Version = l.idle.log.after(version)
+	return response
+}

@@ -1,0 +1,91 @@
+package cluster
+
+import (
+	"net/http"
+	"strings"
+	"testing"
+	"time"
+
+	"apiproxy.internal/loadtest/e2e"
+	"apiproxy.internal/shared/status"
+)
+
+// The controller is killed before a caller's first request. Each node serves its idle share, also
+// across a restart, and the next controller counts exactly what was served.
+func TestIdleCallerWithoutAController(t *testing.T) {
+	e2e.Slow(t)
+	t.Parallel()
+	// 0.2 % of the month is less than a unit, so nothing is reserved ahead that a crash could lose.
+	const nodes, limit = 3, 120
+	const share = limit / (2 * nodes)
+	yaml := plan("alchemy", "{limit: 100000, per: month}", []int{1}) + `
+callers:
+  job:
+    addresses: [127.0.0.0/8]
+    budgets:
+      alchemy:
+        month: {limit: 120, per: month}
+        second: {limit: 6000, per: 1s, shape: bucket}
+        rolling: {limit: 6000, per: 1s, shape: rolling}
+`
+	f, c := startFleet(t, nodes, yaml)
+	judge(t, f.Provider, yaml)
+	send := func(node, requests int) (served int) {
+		t.Helper()
+		for range requests {
+			response := c.Get(urls(f, "/alchemy")[node] + "/bytes/1")
+			if response.Status == http.StatusOK {
+				served++
+			} else if !strings.Contains(response.Body, `"limit":"caller"`) {
+				t.Logf("node %d: %d %s", node, response.Status, response.Body)
+			}
+		}
+		return served
+	}
+	c.Eventually("the account's shares are stored", func() bool {
+		return c.status(f.ControlURL).Providers["alchemy"].Accounts[0].Windows[0].Standby > 0
+	})
+	<-time.After(4 * time.Second) // Nothing shows from outside that the nodes have heard of the budget.
+
+	f.Controller.Kill()
+	const first = 8
+	served := 0
+	for node := range nodes {
+		served += send(node, first)
+	}
+	if served != nodes*first {
+		t.Fatalf("%d of %d requests were served", served, nodes*first)
+	}
+	if more := send(1, share); more != share-first {
+		t.Errorf("a node served %d requests of a share of %d", first+more, share)
+	}
+
+	<-time.After(2 * time.Second) // The node saves its shares of rates once a second.
+	f.Nodes[0].Kill()
+	c.Transport.CloseIdleConnections()
+	if err := f.RestartNode(0); err != nil {
+		t.Fatal(err)
+	}
+	c.Eventually("the restarted node serves", func() bool { return send(0, 1) == 1 })
+	if more := 1 + send(0, share); more != share-first {
+		t.Errorf("the restarted node served %d requests of a share of %d", first+more, share)
+	}
+
+	if err := f.StartController(); err != nil {
+		t.Fatal(err)
+	}
+	c.settled(f, nodes)
+	const spent = 2*share + first
+	c.Eventually("the controller has counted all", func() bool {
+		var got struct{ Budgets []status.Budget }
+		response, err := c.Try("GET", f.ControlURL+"/api/v1/budgets", "", "Authorization", "Bearer "+token)
+		if err != nil || response.Status != http.StatusOK {
+			return false
+		}
+		decode(t, response.Body, &got)
+		return len(got.Budgets) == 1 && got.Budgets[0].Windows[0].Used == spent
+	})
+	if u := counted(t, f.Provider); u.Used != spent*1000 {
+		t.Errorf("the provider counted %s", u.Used)
+	}
+}
