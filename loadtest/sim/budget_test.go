@@ -317,3 +317,26 @@ func (n *node) mayTakeIdleRate() bool {
 	}
 	return !n.member.Led(n.look() + quota.Fresh - silence)
 }
+
+// No random faults break the bound of a budget whose first request comes during an outage.
+func TestRandomFaultsOfIdleShares(t *testing.T) {
+	skipUnderRace(t)
+	t.Parallel()
+	for seed := range randomRuns(48) {
+		c := RandomStandbyPeriod(seed)
+		if seed%2 == 1 {
+			c = RandomStandby(seed)
+		}
+		c.Window.Budget = true
+		c.Calm = 0
+		first := int64(2+seed%5) * second
+		c.Callers = []Caller{{Weight: 1, From: first}}
+		outage := []func(*World){KillLeader, Cut(0, true), Cut(-1, true)}[seed%3]
+		c.Faults = append(c.Faults, Fault{Start + first - second/2, outage}, Fault{Start + first + 3*second, Recover})
+		w := New(c)
+		w.excuseIdleRates()
+		if r := w.Run(); r.First != "" {
+			t.Errorf("seed %d: %s", seed, r.First)
+		}
+	}
+}

@@ -28,6 +28,10 @@ type idleBudgets struct {
 	changing map[string]bool
 }
 
+func newIdleBudgets() idleBudgets {
+	return idleBudgets{log: idleLog{byName: make(map[string]*idleChange)}, periodEnds: make(map[string]int64)}
+}
+
 // configureIdleBudgets follows a new document.
 func (l *Leader) configureIdleBudgets(now time.Time) {
 	idle := &l.idle
@@ -41,7 +45,7 @@ func (l *Leader) configureIdleBudgets(now time.Time) {
 			idle.changing[name] = false
 		}
 	}
-	for _, name := range slices.Sorted(maps.Keys(idle.log.places)) {
+	for _, name := range slices.Sorted(maps.Keys(idle.log.byName)) {
 		if idle.holds[name] == 0 && idle.log.get(name).Rate != (quota.IdleRate{}) {
 			idle.log.set(name, quota.IdleBudget{})
 		}
@@ -118,7 +122,7 @@ func (l *Leader) withdrawIdleRates(r *wire.Report) {
 
 // idleBudgetsFor is the part of the response to a report. It is nil if there is nothing to serve.
 func (l *Leader) idleBudgetsFor(now time.Time, r *wire.Report) *quota.IdleBudgets {
-	if len(l.idle.log.places) == 0 {
+	if len(l.idle.log.changes) == 0 {
 		return nil
 	}
 	version := r.IdleVersion

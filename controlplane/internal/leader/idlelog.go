@@ -1,7 +1,8 @@
 package leader
 
 import (
-	"container/list"
+	"cmp"
+	"slices"
 
 	"apiproxy.internal/shared/quota"
 )
@@ -9,13 +10,17 @@ import (
 // maxIdleChanges bounds the changes in one response. A new node gets the rest with later ones.
 const maxIdleChanges = 256
 
+// emptyVersion is the version before the first change. It is not 0, because that is what the nodes
+// of older releases report.
+const emptyVersion = 1
+
 // idleLog has the newest quota.IdleBudget of each window, in the order of their changes. Finding
-// what a node lacks therefore costs nothing while no budget changes.
+// what a node lacks therefore costs next to nothing while no budget changes.
 type idleLog struct {
-	// changes has one *idleChange for each window that ever had a value, by ascending version.
-	changes list.List
-	// places has the elements of changes, by window.
-	places map[string]*list.Element
+	// changes has one element for each window that ever had a value, by ascending version.
+	changes []*idleChange
+	// byName has the same elements.
+	byName map[string]*idleChange
 }
 
 // idleChange is the last change of a window.
@@ -25,18 +30,9 @@ type idleChange struct {
 	version uint64
 }
 
-// emptyVersion is the version before the first change. It is not 0, because that is what the nodes
-// of older releases report.
-const emptyVersion = 1
-
-func changeAt(e *list.Element) *idleChange {
-	change, _ := e.Value.(*idleChange)
-	return change
-}
-
 func (g *idleLog) get(name string) quota.IdleBudget {
-	if e := g.places[name]; e != nil {
-		return changeAt(e).budget
+	if change := g.byName[name]; change != nil {
+		return change.budget
 	}
 	return quota.IdleBudget{}
 }
@@ -46,34 +42,36 @@ func (g *idleLog) set(name string, budget quota.IdleBudget) {
 		return
 	}
 	version := uint64(emptyVersion)
-	if newest := g.changes.Back(); newest != nil {
-		version = changeAt(newest).version
+	if len(g.changes) > 0 {
+		version = g.changes[len(g.changes)-1].version
 	}
-	if e := g.places[name]; e != nil {
-		g.changes.Remove(e)
+	if old := g.byName[name]; old != nil {
+		i := g.search(old.version)
+		g.changes = slices.Delete(g.changes, i, i+1)
 	}
-	if g.places == nil {
-		g.places = make(map[string]*list.Element)
-	}
-	g.places[name] = g.changes.PushBack(&idleChange{name, budget, version + 1})
+	change := &idleChange{name, budget, version + 1}
+	g.changes = append(g.changes, change)
+	g.byName[name] = change
+}
+
+// search is the index of the first change of that version or a later one.
+func (g *idleLog) search(version uint64) int {
+	i, _ := slices.BinarySearchFunc(g.changes, version, func(c *idleChange, v uint64) int { return cmp.Compare(c.version, v) })
+	return i
 }
 
 // after returns the oldest changes after a version, and the version that a node has with them.
-// Version 0 gets none, because that node may not know them.
+// Version 0 gets none, because that node may not understand them.
 func (g *idleLog) after(version uint64) (map[string]quota.IdleBudget, uint64) {
 	if version == 0 {
 		return nil, emptyVersion
 	}
-	var oldest *list.Element
-	for e := g.changes.Back(); e != nil && changeAt(e).version > version; e = e.Prev() {
-		oldest = e
-	}
-	if oldest == nil {
+	later := g.changes[g.search(version+1):]
+	if len(later) == 0 {
 		return nil, version
 	}
 	changed := make(map[string]quota.IdleBudget)
-	for e := oldest; e != nil && len(changed) < maxIdleChanges; e = e.Next() {
-		change := changeAt(e)
+	for _, change := range later[:min(len(later), maxIdleChanges)] {
 		changed[change.name] = change.budget
 		version = change.version
 	}

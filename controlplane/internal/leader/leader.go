@@ -170,7 +170,7 @@ func (l *Leader) begin(now time.Time, r Restored) {
 		pollers:      make(map[uint64]poller),
 		dividers:     make(map[string]*quota.Divider),
 		periods:      newPeriods(r),
-		idle:         idleBudgets{periodEnds: make(map[string]int64)},
+		idle:         newIdleBudgets(),
 		purges:       r.Purges,
 		closures:     closures.New(now, r.Epoch, r.Closures),
 		disconnected: l.disconnected,

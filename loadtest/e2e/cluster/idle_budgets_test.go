@@ -2,7 +2,6 @@ package cluster
 
 import (
 	"net/http"
-	"strings"
 	"testing"
 	"time"
 
@@ -33,11 +32,8 @@ callers:
 	send := func(node, requests int) (served int) {
 		t.Helper()
 		for range requests {
-			response := c.Get(urls(f, "/alchemy")[node] + "/bytes/1")
-			if response.Status == http.StatusOK {
+			if c.Get(urls(f, "/alchemy")[node]+"/bytes/1").Status == http.StatusOK {
 				served++
-			} else if !strings.Contains(response.Body, `"limit":"caller"`) {
-				t.Logf("node %d: %d %s", node, response.Status, response.Body)
 			}
 		}
 		return served
