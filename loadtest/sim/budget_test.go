@@ -222,6 +222,24 @@ func TestNewLeaderAdoptsIdleRates(t *testing.T) {
 	}
 }
 
+// A leader that returns replaces idle shares by its own, whether it is the same one or another.
+func TestWholeRateAfterIdleShares(t *testing.T) {
+	skipUnderRace(t)
+	for _, shape := range []string{config.ShapeBucket, config.ShapeRolling} {
+		for _, outage := range []func(*World){KillLeader, Cut(-1, true)} {
+			w := idleWorld(Window{Limit: 120, Per: second, Shape: shape}, 0)
+			w.excuseIdleRates()
+			outage(w)
+			w.runTo(w.now + 3*second)
+			w.expectServed(t, "without a leader", 24, 24)
+			Recover(w)
+			w.runTo(w.now + 3*second)
+			w.expectServed(t, "with a leader", 300, 300)
+			w.neverOver(t)
+		}
+	}
+}
+
 func TestIdleSharesOfLaterPeriods(t *testing.T) {
 	skipUnderRace(t)
 	x := Window{Limit: 120, Per: 10 * second, Shape: config.ShapePeriod}

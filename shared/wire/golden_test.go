@@ -30,7 +30,18 @@ var golden = map[string]Message{
 	},
 	"hold.json":         &Hold{Head: Now(), State: "open", Reason: "maintenance", Author: "ann", Until: noon},
 	"hold_endless.json": &Hold{Head: Now(), State: "open", Author: "ann"},
-	"epoch.json":        &Epoch{Head: Now(), Epoch: 7},
+	"answer_idle_budgets.json": &Answer{Head: Now(), Incarnation: "i", Nonce: 5, Epoch: 7, Nodes: 3, IdleBudgets: &quota.IdleBudgets{
+		TimeOfDay: noon.UnixNano(), Version: 4, Changed: map[string]quota.IdleBudget{
+			"budget/job/zerion/day": {Period: quota.IdlePeriod{
+				Terms:  quota.PromiseTerms{Promise: quota.Promise{Ceiling: 90_000, Hold: quota.DefaultHold}, Limit: 120_000},
+				Number: noon.Unix(), End: noon.Add(24 * time.Hour).UnixNano(),
+			}},
+			"budget/job/zerion/second":  {Rate: quota.IdleRate{Rate: 6 * quota.PerSecond, Capacity: 6 * quota.Token, Tokens: quota.Token, Window: quota.Second, Hold: quota.DefaultHold}},
+			"budget/job/zerion/removed": {},
+		},
+	}},
+	"report_idle_budgets.json": &Report{Head: Now(), Node: "n", Incarnation: "i", Nonce: 5, Epoch: 7, State: "live", IdleVersion: 4},
+	"epoch.json":               &Epoch{Head: Now(), Epoch: 7},
 	"purges.json": &Purges{Head: Now(), Last: []Purge{
 		{ID: "K3", Time: noon, Author: "controller", Reason: "a new list"},
 		{ID: "Q7", Provider: "zerion", Prefix: "/zerion/v1/", Time: noon, Author: "ann", Reason: "wrong prices"},
