@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"apiproxy.internal/loadtest/internal/rig"
+	"apiproxy.internal/shared/config"
 )
 
 // These values are those of the shipped Compose and Kubernetes files.
@@ -33,8 +34,9 @@ type podCluster struct {
 	mu       sync.Mutex
 	requests map[*planRun][]request
 
-	from, to time.Time // The requests that arrive in between are judged.
-	rows     map[*planRun]*Row
+	from, to  time.Time // The requests that arrive in between are judged.
+	saturated bool      // More than the rate is offered in that time.
+	rows      map[*planRun]*Row
 }
 
 func startPodCluster(ctx context.Context, o Options, event podEvent) (*podCluster, error) {
@@ -153,6 +155,7 @@ func (c *podCluster) measure(ctx context.Context) {
 // measureFullRate offers twice the rate from that moment on.
 func (c *podCluster) measureFullRate(ctx context.Context, from time.Time) {
 	pause(ctx, time.Until(from))
+	c.saturated = true
 	c.offer(ctx, 2)
 	c.measure(ctx)
 }
@@ -178,6 +181,10 @@ func (c *podCluster) judge(run *planRun) Row {
 	}
 	row.Seconds = c.to.Sub(c.from).Seconds()
 	row.Ideal = run.plan.short.served(requests, run.wait, from)
+	if c.saturated && run.plan.short.shape == config.ShapeBucket {
+		// The rate is judged, because a share that changes hands has to earn its burst again.
+		row.Ideal = min(row.Ideal, int(run.plan.short.rate()*(row.Seconds+run.wait.Seconds())))
+	}
 	row.Utilisation = percent(row.Admitted, row.Ideal)
 	row.Over = run.over(true)
 	row.OverArrival = run.over(false)

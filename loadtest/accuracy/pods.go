@@ -13,14 +13,14 @@ import (
 // podEvent is a row of the part "pods": something that happens to a cluster whose nodes keep neither
 // id nor disk, as in the shipped Compose and Kubernetes files.
 type podEvent struct {
-	id, name string
-	pods     int
-	plans    []string      // nil = all shipped plans
-	strict   bool          // The configuration has no lost_after.
-	hold     time.Duration // of all limits; 0 = the default
-	play     script
-	least    float64 // % of the ideal; 0 = nothing may be served
-	mayOver  float64 // part of a short window by which it may be exceeded
+	id, name  string
+	pods      int
+	plans     []string      // nil = all shipped plans
+	strict    bool          // The configuration has no lost_after.
+	hold      time.Duration // of all limits; 0 = the default
+	play      script
+	least     float64 // % of the ideal; 0 = nothing may be served
+	lostShare float64 // of a pod that is given up and still serves
 }
 
 const cutOffEvent = "cut-off"
@@ -41,8 +41,8 @@ func podEvents() []podEvent {
 		{id: "one-pod", name: "controller down, and one pod has all the traffic", pods: 3, plans: []string{"zerion-developer", "alchemy-free"}, play: onePodHasAll, least: 90},
 		{id: "hold", name: "controller down for longer than hold", pods: 3, hold: shortHold, play: outlastHold, least: 95},
 		{id: "hold-strict", name: "controller down for longer than hold, without lost_after", pods: 3, hold: shortHold, strict: true, play: outlastHold},
-		// Under an even load, one of three pods has less than half of a window.
-		{id: cutOffEvent, name: "a third pod is cut off and still serves, from second 30 on", pods: 2, play: cutOff, least: 95, mayOver: 0.5},
+		// Under an even load, one of three pods has four of ten requests at most.
+		{id: cutOffEvent, name: "a third pod is cut off and still serves, from second 30 on", pods: 2, play: cutOff, least: 95, lostShare: 0.4},
 	}
 	for _, pods := range []int{1, 2, 3, 4, 6, 10} {
 		event := podEvent{id: fmt.Sprint("steady-", pods), name: "nothing fails, 4/s offered", pods: pods, plans: etherscan, play: nothingFails, least: 95}
@@ -64,7 +64,9 @@ func (e podEvent) chosenPlans(names []string) []*plan {
 
 // promise holds a row against the event's targets.
 func (e podEvent) promise(row *Row, p *plan) {
-	bound := math.Floor(e.mayOver * p.short.limit)
+	// A provider's bucket adds up the excess, from when the pod is given up to the last response.
+	exceeding := row.Seconds + (30*sec - shippedLostAfter + shippedMaxWait).Seconds()
+	bound := math.Floor(e.lostShare * (p.short.limit + p.short.rate()*exceeding))
 	over := "over 0"
 	if bound > 0 {
 		over = fmt.Sprintf("over <= %g", bound)

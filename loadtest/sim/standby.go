@@ -121,6 +121,7 @@ func (w *World) asRelease(n *node, r wire.Report) wire.Report {
 	if !w.isOlder(n) {
 		return r
 	}
+	r.IdleVersion = 0
 	r.Limits = maps.Clone(r.Limits)
 	for name, said := range r.Limits {
 		if said.Stamp != 0 && r.Incarnation == n.name() {

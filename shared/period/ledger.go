@@ -1,6 +1,7 @@
 package period
 
 import (
+	"maps"
 	"time"
 
 	"apiproxy.internal/shared/quota"
@@ -38,6 +39,9 @@ type Ledger struct {
 	trial   trial
 	counted bool     // the provider has told what it has counted
 	marks   [12]mark // newest first
+
+	// heldAtStop is PeriodRecord.Held of the previous leader, for the nodes that have not reported since.
+	heldAtStop map[string]int64
 
 	accounts  map[string]*account
 	waiting   []*request // first come first
@@ -85,6 +89,10 @@ func New(p Params, writer string, found quota.PeriodRecord, seq uint64) *Ledger 
 		accounts: make(map[string]*account), unstored: found.Number == 0,
 	}
 	l.period.Promises = nil
+	l.period.Held = nil
+	if found.Held != nil {
+		l.heldAtStop = maps.Clone(*found.Held)
+	}
 	l.standby.load(found, found.Number)
 	return l
 }
@@ -114,6 +122,7 @@ func (l *Ledger) begin(number int64) {
 		l.assign(o.Owner, nil)
 	}
 	l.standby.beginPeriod()
+	l.heldAtStop = nil
 	l.claimed, l.released, l.unattributed, l.unstored = 0, 0, 0, true
 	l.told, l.next, l.marks = told{}, told{}, [len(l.marks)]mark{}
 	l.others, l.mine, l.free, l.held, l.owed, l.estimates = 0, 0, 0, 0, 0, 0
@@ -178,6 +187,7 @@ func (l *Ledger) hear(now time.Time, node string, incarnation uint64, obeys bool
 		l.held += max(a.has, 0)
 	}
 	a.heard, a.reported = now, now
+	delete(l.heldAtStop, node)
 	l.setUser(a, !r.Idle)
 	l.applyPromiseReport(now, a, obeys, r)
 	if r.Number != l.period.Number {

@@ -34,13 +34,14 @@ func (l *Ledger) Status(now time.Time) Status {
 	pace := l.pace.perSecond(now, l.used()-estimates, counts(l.length(now)))
 	promised := l.standby.promiseTotals
 	promised.add(l.carried.standby, false)
+	unknown := min(l.heldByAbsent(), max(used, 0))
 	return Status{
 		Number: l.period.Number, End: l.period.End, Limit: l.params.Limit,
-		Used:    used,
+		Used:    used - unknown,
 		Foreign: l.period.Foreign - l.period.Carried + l.carried.foreign, Unspent: l.free + l.held + l.carried.held + estimates, Free: l.free,
 		Needed:      min(l.lastCost, l.params.Limit/100),
 		Standby:     promised.withheld - promised.absent,
-		Unaccounted: promised.absent + promised.released,
+		Unaccounted: promised.absent + promised.released + unknown,
 		Withheld:    promised.silent,
 		Forecast:    forecast(now, l.params.Limit-used, pace, l.period.End),
 	}

@@ -41,6 +41,36 @@ func (l *Ledger) ClearUnaccounted() {
 		}
 	}
 	l.standby.updateTotals()
+	for _, held := range l.heldAtStop {
+		l.free += held
+	}
+	l.heldAtStop = nil
+}
+
+// heldForRecord is PeriodRecord.Held.
+func (l *Ledger) heldForRecord() *map[string]int64 {
+	if !l.closed || l.held == 0 {
+		return nil
+	}
+	held := map[string]int64{}
+	for node, a := range l.accounts {
+		if !a.heard.IsZero() && a.has > 0 {
+			held[node] = a.has
+		}
+	}
+	return &held
+}
+
+// heldByAbsent is what absent nodes had left when the previous leader stopped. It is reserved for
+// good, but nobody knows whether it was spent.
+func (l *Ledger) heldByAbsent() (sum int64) {
+	for node, held := range l.heldAtStop {
+		isItsShare := func(share *standbyShare) bool { return share.node == node && share.isUnaccounted() }
+		if slices.ContainsFunc(l.standby.shares, isItsShare) {
+			sum += held
+		}
+	}
+	return sum
 }
 
 // Overhear applies a node's report from before this ledger began, as a lower bound of what is

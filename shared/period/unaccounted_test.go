@@ -111,3 +111,29 @@ func TestAWithheldPromiseOutlastsACounter(t *testing.T) {
 	m.settle(0, b)
 	m.want(t, 0, 1, 75, 75) // the node may spend it yet
 }
+
+// A leader stops cleanly while a node holds units, and the node never reports again.
+func TestHeldUnitsOfAVanishedNodeAreNotUsed(t *testing.T) {
+	a := &part{id: "a", share: share{fileID: "1"}}
+	m := &model{
+		now: time.Unix(1_800_000_000, 0), nodes: []*part{a}, spent: map[int64]int64{},
+		params: Params{Limit: 100_000 * unit, Standby: 1000 * unit, Hold: int64(10 * time.Minute), Rule: minutes},
+	}
+	m.lead(0)
+	m.request(a, 5*unit)
+	m.settle(0, a)
+	held := a.level / unit
+	if held == 0 {
+		t.Fatal("the node holds nothing")
+	}
+	m.leaders[0].Close()
+	m.store(m.leaders[0], true, true)
+	m.nodes = nil
+	m.lead(0)
+	m.giveUp(1, "a")
+	m.want(t, 1, 5, 1000+held, 1000)
+	m.leaders[1].ClearUnaccounted()
+	m.leaders[1].ClearUnaccounted()
+	m.settle(1)
+	m.want(t, 1, 5, 0, 0)
+}

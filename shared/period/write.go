@@ -66,6 +66,7 @@ func (l *Ledger) Write(now time.Time) (r quota.PeriodRecord, seq uint64, ok bool
 	r = l.period
 	r.Reserved, r.Writer, r.Write = l.others+l.mine+amount+w.drawn, w.writer, w.count
 	r.Promises = l.beginWrite(plan)
+	r.Held = l.heldForRecord()
 	r.Spare, w.sent = r.Spare-w.claim, r.Ownership
 	return r, w.seq, true
 }
@@ -113,6 +114,7 @@ func (l *Ledger) Stored(now time.Time, found quota.PeriodRecord, seq uint64) {
 	foreign := seq != w.seq && found.Writer != w.writer
 	if foreign {
 		l.released = 0
+		l.heldAtStop = nil // The other writer may have heard those nodes.
 	}
 	// Without entries it may be from a release that drops them.
 	outdated := !ours && (found.Promises == nil || w.reserved > 0 && (found.Number < l.period.Number || found.Number == l.period.Number && found.Reserved < w.reserved))

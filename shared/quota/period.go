@@ -43,6 +43,9 @@ type PeriodRecord struct {
 	Promises *[]PromiseEntry `json:"promises,omitempty"`
 	// Previous is nil if no leader saw this period begin. It is immutable.
 	Previous *PreviousPeriod `json:"previous,omitempty"`
+	// Held is the part of Reserved that each node had not spent yet. Only the last write of a leader
+	// that stops cleanly has it, because it would soon be out of date. It is immutable.
+	Held *map[string]int64 `json:"held,omitempty"`
 }
 
 // PreviousPeriod is the period before that of a record. It is kept in case the clock that ended it

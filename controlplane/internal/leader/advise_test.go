@@ -30,7 +30,7 @@ func TestAdvise(t *testing.T) {
 			if len(all) > 0 {
 				t.Errorf("burst %d: %+v", burst, all)
 			}
-		case len(all) != 1 || all[0].Path != "rate_limit.per_provider.up" || all[0].Message != want || !strings.Contains(all[0].Remedy, "without a controller each node keeps an equal part"):
+		case len(all) != 1 || all[0].Path != "rate_limit.per_provider.up" || all[0].Message != want || !strings.Contains(all[0].Remedy, "without a controller each node keeps a part that follows its traffic"):
 			t.Errorf("burst %d: %+v, want %q", burst, all, want)
 		}
 	}

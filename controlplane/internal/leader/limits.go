@@ -229,7 +229,7 @@ func (l *Leader) Advise(doc *config.Document) (all []config.Problem) {
 	for _, limit := range doc.RateLimit.Shared() {
 		p := params(limit.Limit)
 		if thin, why := quota.Thin(p, nodes); thin {
-			without := "each node keeps an equal part"
+			without := "each node keeps a part that follows its traffic"
 			if n := nodes - quota.Owners(p.Capacity(), p.One(), nodes); n > 0 || p.OnDisconnect == quota.Closed {
 				without = "some nodes admit nothing"
 			}

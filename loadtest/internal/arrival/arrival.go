@@ -33,6 +33,7 @@ type Pattern struct {
 // on one random node, every half second. shift: half way through the whole load
 // moves from the first half of the nodes to the second. hop: all of it is at one node,
 // each second at another. one: after three seconds all of it is at one node that had none.
+// last: all of it is at the last node from the beginning.
 type Load struct {
 	c       Pattern
 	random  *rand.Rand
