@@ -467,6 +467,7 @@ tests:
       - {series: 'api_proxy_key_state{provider="alchemy", account="main", key="a", state="rejected"}', values: '0x60'}
       - {series: 'api_proxy_quota_limit{provider="alchemy", account="main", window="month"}', values: '1000x60'}
       - {series: 'api_proxy_quota_used{provider="alchemy", account="main", window="month"}', values: '0x60'}
+      - {series: 'api_proxy_quota_unaccounted{provider="alchemy", account="main", window="month"}', values: '0x60'}
       - {series: 'api_proxy_quota_foreign{provider="alchemy", account="main", window="month"}', values: '0x60'}
       - {series: 'api_proxy_quota_resets_in_seconds{provider="alchemy", account="main", window="month"}', values: '1000000x60'}
       - {series: 'api_proxy_quota_forecast_seconds{provider="alchemy", account="main", window="month"}', values: '0x60'}

@@ -134,7 +134,7 @@ var Rules = []Rule{
 	{"Only evidence about the present generation counts",
 		leaderBreaker + "/tally.go", "	if n.evidence.Generation != m.gen {\n		return\n	}\n", "", leaderBreaker, "TestOperator"},
 	{"The cluster's breaker opens only if at least half of the nodes that use the provider see failures",
-		leaderBreaker + "/transitions.go", " && 2*t.failing >= t.attempted", "", leaderBreaker, "TestWhatOpens"},
+		"shared/wire/gossip.go", " && 2*t.Failing >= t.Attempted", "", leaderBreaker, "TestWhatOpens"},
 	{"Evidence of a silent node ends after 10 s",
 		leaderBreaker + "/tally.go", "	if n.recent[stale] != nil {\n", "	if true {\n", leaderBreaker, "TestSilentAndDeadNodesHaveNoVoice"},
 	{"One failed probe opens the breaker again",

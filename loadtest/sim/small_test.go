@@ -52,7 +52,7 @@ func (p smallPlan) offer(spread string, rate float64, length int64) (offered, se
 	before := p.served()
 	requests := newLoad(c, p.nodeCount)
 	for {
-		at, node, ok := requests.request()
+		at, node, ok := requests.Next()
 		if !ok {
 			break
 		}

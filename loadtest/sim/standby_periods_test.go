@@ -173,7 +173,9 @@ func TestStandbyShareAtTheEndOfANode(t *testing.T) {
 			}
 			w.runTo(w.now + 3*second)
 			used, _ := w.books()
-			counted := used - w.result.Admitted
+			leader := w.newest()
+			window, _ := leader.core.WindowStatus(leader.time(), w.total.window)
+			counted := used + int(window.Unaccounted/1000) - w.result.Admitted
 			w.exhaust(0)
 			lost := limit - w.result.Admitted
 			if lost < row.least || lost > row.most || name != "vanishes" && counted != lost {

@@ -124,6 +124,16 @@ func (k *keyed) restartNodes() {
 	}
 }
 
+// restartNodesAlone stops the controller, and restarts the nodes without waiting for another.
+func (k *keyed) restartNodesAlone() {
+	k.T.Helper()
+	k.stopController()
+	k.Transport.CloseIdleConnections()
+	for i, n := range k.Nodes {
+		k.must(stopAlone(n), k.RestartNode(i))
+	}
+}
+
 func TestTotalAndPauseFollowRename(t *testing.T) {
 	t.Parallel()
 	k := startKeyed(t, "20", soleKey)
@@ -150,7 +160,7 @@ func TestCleanRestartsLoseNothing(t *testing.T) {
 		func() { k.must(k.StopController(t.Context()), k.StartController()) },
 		k.restartNodes,
 		func() { k.put("wait=20s", strings.Replace(soleKey, "main", "other", 1)) },
-		func() { k.must(k.StopController(t.Context())); k.restartNodes(); k.must(k.StartController()) },
+		func() { k.restartNodesAlone(); k.must(k.StartController()) },
 		k.restartNodes,
 	} {
 		k.sends("between restarts", "X")
@@ -192,8 +202,7 @@ func TestDisabledSecretStaysDisabled(t *testing.T) {
 	k.put("wait=20s", "accounts: {other: {keys: [{value_env: X}, {value_env: Z}]}}")
 	k.sends("renamed", "Z")
 	k.shows("other:ok:6:disabled,ok")
-	k.must(k.StopController(t.Context()))
-	k.restartNodes()
+	k.restartNodesAlone()
 	k.sends("restarted without a controller", "Z")
 	k.must(k.StartController())
 	k.Converged(2)
@@ -208,8 +217,7 @@ func TestHoldSurvivesNodeRestart(t *testing.T) {
 	for _, url := range k.URLs("/up/x") {
 		k.Eventually("held", func() bool { return k.Get(url).Status == 503 })
 	}
-	k.must(k.StopController(t.Context()))
-	k.restartNodes()
+	k.restartNodesAlone()
 	k.statuses("/up/x", 503)
 	k.must(k.StartController())
 	k.api("POST", "/api/v1/breakers/up/reset", "{}")

@@ -35,7 +35,7 @@ func TestEmbeddedCluster(t *testing.T) {
 	t.Cleanup(relay.Close)
 	nodes := e2e.Start(t, 2, highLimits, func(o *cluster.Options) {
 		o.Node = func(_ int, o *node.Options) { o.DrainDelay, o.Source, o.NATSURL = 0, nil, "nats://"+relay.Addr() }
-	})
+	}, briefGoodbye)
 	at, forNodes, all := porttest.Addrs(t, 3), porttest.Addrs(t, 3), make([]*supervised, 3)
 	e2e.Together(3, func(i int) {
 		doc := cluster.ToFake(e2e.Document(t, highLimits), nodes.Provider.Addr())

@@ -26,6 +26,13 @@ func briefGoodbye(o *cluster.Options) {
 	}
 }
 
+// stopAlone stops a node that has no controller, and cuts its wait for one short.
+func stopAlone(n *node.Node) error {
+	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
+	defer cancel()
+	return n.Stop(ctx)
+}
+
 func (b *bench) stopController() {
 	b.client.T.Helper()
 	if err := b.StopController(context.Background()); err != nil {

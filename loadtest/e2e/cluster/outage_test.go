@@ -104,7 +104,7 @@ func TestFrozenController(t *testing.T) {
 	requests.end(t, 100)
 }
 
-// A node that starts while the controller is away serves what it ran last, at
+// A node that starts while the controller is away runs what it ran last, at
 // once: whether the address of NATS refuses or swallows everything.
 func TestStartWithoutController(t *testing.T) {
 	b := start(t, 1, highLimits, relays)
@@ -113,14 +113,13 @@ func TestStartWithoutController(t *testing.T) {
 		name  string
 		begin func()
 	}{{"refused", b.Cut}, {"swallowed", b.Hold}} {
-		row.begin()
 		if err := b.Nodes[0].Stop(context.Background()); err != nil {
 			t.Fatal(err)
 		}
+		row.begin()
 		if err := b.RestartNode(0); err != nil {
 			t.Fatal(err)
 		}
-		b.Eventually(row.name+": ready", func() bool { return b.Get(b.URL(0)+"/ready").Status == 200 })
 		if got := b.Nodes[0].Status().Config.Revision; got != revision {
 			t.Errorf("%s: revision %d, want %d", row.name, got, revision)
 		}
@@ -128,8 +127,12 @@ func TestStartWithoutController(t *testing.T) {
 		if a := b.Get(b.URL(0) + "/zerion/test"); a.Status != 429 {
 			t.Errorf("%s, without a lease: %d %s", row.name, a.Status, a.Body)
 		}
+		if a := b.Get(b.URL(0) + "/ready"); a.Status != 503 {
+			t.Errorf("%s, ready without a lease: %d %s", row.name, a.Status, a.Body)
+		}
 		b.Heal()
 		b.Converged(1)
+		b.Eventually(row.name+": ready", func() bool { return b.Get(b.URL(0)+"/ready").Status == 200 })
 		b.Eventually(row.name+": served with the controller", func() bool { return b.Get(b.URL(0)+"/zerion/test").Status == 200 })
 	}
 }

@@ -181,7 +181,9 @@ func TestAllKilledInAPeriod(t *testing.T) {
 	judge(t, f.Provider, yaml)
 	used := func() int { return int(f.Provider.Usage(false)[0].Windows[0].Used / config.Unit) }
 	for stop := range stops {
+		killed := make(chan struct{})
 		go func() {
+			defer close(killed)
 			for used() < limit*(stop+1)/(stops+1) {
 				<-time.After(time.Millisecond)
 			}
@@ -192,6 +194,7 @@ func TestAllKilledInAPeriod(t *testing.T) {
 		for !f.Nodes[0].Ended() {
 			c.spend(8, 0, time.Now().Add(100*time.Millisecond), costs, urls(f, "/alchemy"))
 		}
+		<-killed
 		c.restart(f)
 	}
 	for cost := costs; len(cost) > 0; {

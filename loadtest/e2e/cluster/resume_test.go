@@ -44,8 +44,8 @@ func TestResumesByTheListOfMembers(t *testing.T) {
 		})
 	}
 	// crash leaves of a node what one leaves that is killed.
-	crash := func(i int) {
-		if err := b.Nodes[i].Stop(context.Background()); err != nil {
+	crash := func(i int, stop func(*node.Node) error) {
+		if err := stop(b.Nodes[i]); err != nil {
 			t.Fatal(err)
 		}
 		if err := os.WriteFile(leases(i), kept[i], 0o600); err != nil {
@@ -53,13 +53,13 @@ func TestResumesByTheListOfMembers(t *testing.T) {
 		}
 	}
 	for _, i := range []int{dead, cut} { // their deaths are known
-		crash(i)
+		crash(i, func(n *node.Node) error { return n.Stop(context.Background()) })
 		b.Eventually("the node is gone", func() bool { return b.node(b.Nodes[i].ID()).State == status.Gone })
 	}
 	if err := b.StopController(context.Background()); err != nil {
 		t.Fatal(err)
 	}
-	crash(alive) // nobody knows of it
+	crash(alive, stopAlone) // nobody knows of it
 	link.Cut()
 	for i := range b.Nodes {
 		if err := b.RestartNode(i); err != nil {
