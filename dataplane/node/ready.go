@@ -39,7 +39,7 @@ func (n *Node) awaitedShares() string {
 // refusesEverything reports whether every provider needs a share that the node does not have.
 func (n *Node) refusesEverything(now int64) bool {
 	snap := n.inForce()
-	if lacksLimit(now, snap.Fairness.Global) {
+	if lacksLimit(now, snap.Global) {
 		return true
 	}
 	return len(snap.Plans) > 0 && !slices.ContainsFunc(snap.Plans, func(p *snapshot.Plan) bool { return canServe(now, p) })

@@ -93,7 +93,7 @@ func (e podEvent) promise(row *Row, p *plan) {
 }
 
 // podClustersAtOnce is what two cores carry without delaying the requests.
-const podClustersAtOnce = 5
+const podClustersAtOnce = 7
 
 // pods plays each event on a cluster of its own.
 func (o Options) pods(ctx context.Context, add func(Row)) error {

@@ -34,11 +34,12 @@ type Ledger struct {
 	pace     pace
 	standby  standbyState
 
-	told    told // is evaluated
-	next    told // the highest count that came since
-	trial   trial
-	counted bool     // the provider has told what it has counted
-	marks   [12]mark // newest first
+	told      told // is evaluated
+	next      told // the highest count that came since
+	trial     trial
+	counted   bool     // the provider has told what it has counted
+	corrected bool     // an operator has given this ledger the total of the period
+	marks     [12]mark // newest first
 
 	// heldAtStop is PeriodRecord.Held of the previous leader, for the nodes that have not reported since.
 	heldAtStop map[string]int64
@@ -123,6 +124,7 @@ func (l *Ledger) begin(number int64) {
 	}
 	l.standby.beginPeriod()
 	l.heldAtStop = nil
+	l.corrected = false
 	l.claimed, l.released, l.unattributed, l.unstored = 0, 0, 0, true
 	l.told, l.next, l.marks = told{}, told{}, [len(l.marks)]mark{}
 	l.others, l.mine, l.free, l.held, l.owed, l.estimates = 0, 0, 0, 0, 0, 0
@@ -181,6 +183,8 @@ func (l *Ledger) hear(now time.Time, node string, incarnation uint64, obeys bool
 			a.granted, a.received, a.returned = r.Received, r.Received, r.Returned
 		}
 	}
+	missedCorrection := l.corrected && a.heard.IsZero() && r.Standby != nil && r.Corrected < l.period.Corrected
+	usedBefore := l.used()
 	if a.heard.IsZero() {
 		l.live++
 		l.demand += a.demand
@@ -199,6 +203,9 @@ func (l *Ledger) hear(now time.Time, node string, incarnation uint64, obeys bool
 	a.demand, a.foreign = r.Demand, r.Foreign
 	l.setEstimates(a, r.Estimates)
 	l.hold(a, r.Level-r.Owed+a.granted-a.received)
+	if missedCorrection { // The operator's figure has replaced the guess that the node spent all it held.
+		l.period.Foreign += max(usedBefore-l.used(), 0)
+	}
 	l.wait(a, r.Waits, r.Owed)
 	l.evaluate(now)
 	if r.Count != nil && r.Number == l.period.Number {

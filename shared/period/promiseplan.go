@@ -49,6 +49,11 @@ func (l *Ledger) planPromises(now time.Time, amount int64) promisePlan {
 		}
 	}
 
+	// After a higher total or a lower limit, the stored promises can block the units that are free.
+	if l.rest() < s.withheld+l.carried.standby.withheld && all.Ceiling < s.withheld {
+		plan.due = true
+	}
+
 	// Second, reserve what the entries leave, and recall promises if that is too little.
 	plan.amount = max(min(amount, l.rest()-all.Ceiling-l.carried.standby.withheld), 0)
 	l.recall(now, plan.amount < amount)

@@ -42,7 +42,7 @@ func (l *Ledger) Status(now time.Time) Status {
 		Needed:      min(l.lastCost, l.params.Limit/100),
 		Standby:     promised.withheld - promised.absent,
 		Unaccounted: promised.absent + promised.released + unknown,
-		Withheld:    promised.silent,
+		Withheld:    min(promised.silent, max(l.params.Limit-used, 0)),
 		Forecast:    forecast(now, l.params.Limit-used, pace, l.period.End),
 	}
 }

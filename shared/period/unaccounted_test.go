@@ -114,18 +114,8 @@ func TestAWithheldPromiseOutlastsACounter(t *testing.T) {
 
 // A leader stops cleanly while a node holds units, and the node never reports again.
 func TestHeldUnitsOfAVanishedNodeAreNotUsed(t *testing.T) {
-	a := &part{id: "a", share: share{fileID: "1"}}
-	m := &model{
-		now: time.Unix(1_800_000_000, 0), nodes: []*part{a}, spent: map[int64]int64{},
-		params: Params{Limit: 100_000 * unit, Standby: 1000 * unit, Hold: int64(10 * time.Minute), Rule: minutes},
-	}
-	m.lead(0)
-	m.request(a, 5*unit)
-	m.settle(0, a)
+	m, a := largeModel(t)
 	held := a.level / unit
-	if held == 0 {
-		t.Fatal("the node holds nothing")
-	}
 	m.leaders[0].Close()
 	m.store(m.leaders[0], true, true)
 	m.nodes = nil
@@ -136,4 +126,47 @@ func TestHeldUnitsOfAVanishedNodeAreNotUsed(t *testing.T) {
 	m.leaders[1].ClearUnaccounted()
 	m.settle(1)
 	m.want(t, 1, 5, 0, 0)
+}
+
+// largeModel has a node that holds units beside its promise, in a period of 100,000.
+func largeModel(t *testing.T) (m *model, a *part) {
+	t.Helper()
+	a = &part{id: "a", share: share{fileID: "1"}}
+	m = &model{
+		now: time.Unix(1_800_000_000, 0), nodes: []*part{a}, spent: map[int64]int64{},
+		params: Params{Limit: 100_000 * unit, Standby: 1000 * unit, Hold: int64(10 * time.Minute), Rule: minutes},
+	}
+	m.lead(0)
+	m.request(a, 5*unit)
+	m.settle(0, a)
+	if a.level == 0 {
+		t.Fatal("the node holds nothing")
+	}
+	return m, a
+}
+
+func TestACorrectedTotalStaysWhenASilentNodeReturns(t *testing.T) {
+	m, a := largeModel(t)
+	m.settle(0)
+	m.leaders[0].SetUsed(m.now, 5000*unit)
+	m.settle(0)
+	m.settle(0, a)
+	m.want(t, 0, 5000, 0, 0)
+}
+
+// What is left may be less than what is reserved already, so that no write is needed to reserve more.
+func TestTheRestIsServedAfterACorrection(t *testing.T) {
+	for _, left := range []int64{1, 10, 50, 150} {
+		m, a := largeModel(t)
+		m.leaders[0].SetUsed(m.now, (100_000-left)*unit)
+		m.settle(0, a)
+		for range left {
+			m.request(a, unit)
+		}
+		m.settle(0, a)
+		m.settle(0, a)
+		if served := m.spent[a.number]/unit - 5; served != left {
+			t.Errorf("%d of the last %d units were served", served, left)
+		}
+	}
 }

@@ -170,6 +170,7 @@ func (l *Ledger) SetUsed(now time.Time, used int64) {
 	l.period.Counted = -l.carried.counted // no counter takes an operator's figure back
 	l.period.Foreign += more
 	l.period.Corrected = max(l.period.Corrected+1, now.UnixMilli())
+	l.corrected = true
 	l.pace.correct(more)
 	l.writing.wrote = time.Time{} // somebody waits
 }

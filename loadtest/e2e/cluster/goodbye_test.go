@@ -17,7 +17,7 @@ func (b *bench) month() status.Window {
 
 // awaitPromises waits until the nodes have heard of standby shares of so many units in all.
 func (b *bench) awaitPromises(units float64) {
-	b.client.T.Helper()
+	b.T.Helper()
 	b.Eventually("the shares are stored", func() bool { return b.month().Standby == units })
 	for range 2 {
 		answers := b.metric(b.ControlURL(), "api_proxy_control_answers_total")
@@ -28,12 +28,12 @@ func (b *bench) awaitPromises(units float64) {
 }
 
 func (b *bench) wantRequestsInUsage(want int) {
-	b.client.T.Helper()
+	b.T.Helper()
 	b.Eventually("the usage has all requests", func() bool {
 		var usage struct {
 			Rows []struct{ Charged float64 }
 		}
-		decode(b.client.T, b.api("GET", "/api/v1/usage", "").Body, &usage)
+		decode(b.T, b.api("GET", "/api/v1/usage", "").Body, &usage)
 		charged := 0.0
 		for _, row := range usage.Rows {
 			charged += row.Charged
@@ -52,7 +52,7 @@ func TestACleanStopCostsNothing(t *testing.T) {
 	for i := range 10 {
 		b.Eventually("the node serves", func() bool { return b.Get(b.URL(i%2)+"/alchemy/bytes/1").Status == http.StatusOK })
 	}
-	b.client.Transport.CloseIdleConnections()
+	b.Transport.CloseIdleConnections()
 	stopped := make(chan error, len(b.Nodes))
 	for i, n := range b.Nodes {
 		go func() { stopped <- n.Stop(context.Background()) }()

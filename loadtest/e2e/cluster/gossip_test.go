@@ -34,15 +34,15 @@ func stopAlone(n *node.Node) error {
 }
 
 func (b *bench) stopController() {
-	b.client.T.Helper()
+	b.T.Helper()
 	if err := b.StopController(context.Background()); err != nil {
-		b.client.T.Fatal(err)
+		b.T.Fatal(err)
 	}
 }
 
 // hearEachOther waits until the status of each node shows all of them.
 func (b *bench) hearEachOther() {
-	b.client.T.Helper()
+	b.T.Helper()
 	for _, n := range b.Nodes {
 		b.Eventually("the status of a node shows the cluster", func() bool { return len(n.Status().Nodes) == len(b.Nodes) })
 	}
