@@ -180,9 +180,11 @@ func onePodHasAll(ctx context.Context, c *podCluster) error {
 	return nil
 }
 
-// outlastHold has a demand that the promised units of a day or month can pay for.
+// outlastHold has a demand that the promised units of a day or month can pay for. Those are worth
+// one hold at the full rate, and do not grow.
 func outlastHold(ctx context.Context, c *podCluster) error {
-	c.warmUp(ctx, 0.3)
+	outage := c.event.hold + 5*sec + c.length
+	c.warmUp(ctx, 0.6*c.event.hold.Seconds()/outage.Seconds())
 	c.control.Kill()
 	pause(ctx, c.event.hold+5*sec)
 	c.measure(ctx)
