@@ -19,6 +19,12 @@ func (b *bench) month() status.Window {
 func (b *bench) awaitPromises(units float64) {
 	b.T.Helper()
 	b.Eventually("the shares are stored", func() bool { return b.month().Standby == units })
+	b.awaitResponses()
+}
+
+// awaitResponses waits until the nodes have heard what the leader knows now.
+func (b *bench) awaitResponses() {
+	b.T.Helper()
 	for range 2 {
 		answers := b.metric(b.ControlURL(), "api_proxy_control_answers_total")
 		b.Eventually("the nodes have had responses", func() bool {

@@ -137,3 +137,20 @@ func TestNATSWithoutGossipWorksAsBefore(t *testing.T) {
 		t.Errorf("want one warning:\n%s", log)
 	}
 }
+
+// Only the first node sends a request, so the other one can know of the closure only from it.
+func TestClosuresArePassedOnWithoutALeader(t *testing.T) {
+	t.Parallel()
+	yaml := strings.Replace(monthly, "unit: CU,", "unit: CU, signals: [{status: 402, means: spent, window: month}],", 1)
+	b := start(t, 2, yaml, startNATS(t).use)
+	b.Eventually("the node serves", func() bool { return b.Get(b.URL(0)+"/zerion/test").Status == http.StatusOK })
+	b.Eventually("the nodes have standby shares", func() bool { return b.account().Windows[0].Standby > 0 })
+	b.awaitResponses()
+	b.stopController()
+	b.hearEachOther()
+	b.Fault(fakeprovider.Fault{Provider: "zerion", ErrorRate: 1, Status: http.StatusPaymentRequired})
+	b.Eventually("the other node has closed the month", func() bool {
+		b.Get(b.URL(0) + "/zerion/test")
+		return b.Nodes[1].Status().Providers["zerion"].Accounts[0].Windows[0].Closed != nil
+	})
+}
