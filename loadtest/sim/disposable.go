@@ -84,7 +84,8 @@ func (w *World) withCluster(doc *config.Document) *config.Document {
 }
 
 // excuseLost allows what docs/internals/limit-model.md gives up with cluster.lost_after: a node that
-// was given up and still runs can exceed each limit by its share.
+// was given up and still runs can exceed each limit by its share, and by the pool of a deposed
+// leader that it still follows.
 func (w *World) excuseLost(m wire.Member) {
 	n := w.find(m.Node)
 	if m.State != status.Gone || m.Reason != "lost" || !n.up {
@@ -96,6 +97,13 @@ func (w *World) excuseLost(m wire.Member) {
 	for _, name := range w.names {
 		s := n.member.Limits.Lease(n.look(), name).Status(n.look())
 		w.meters[name].pardon(quota.Holding{Rate: s.Held.Rate, Capacity: max(s.Held.Capacity, s.Standby)})
+		for _, l := range w.leaders {
+			isDeposed := l.up && l.epoch < m.Epoch && l.core.Leads(l.time())
+			if isDeposed && n.member.Epoch() == l.epoch {
+				limit, _ := l.core.LimitStatus(l.time(), name)
+				w.meters[name].pardon(quota.Holding{Rate: max(limit.Earning, 0), Capacity: max(limit.Pool.Capacity, 0)})
+			}
+		}
 	}
 }
 

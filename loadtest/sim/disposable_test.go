@@ -22,6 +22,14 @@ func TestRandomFaultsOfDisposableNodes(t *testing.T) {
 	}
 }
 
+// In this run a node that is given up still follows a deposed leader.
+func TestLostNodeOfADeposedLeader(t *testing.T) {
+	skipUnderRace(t)
+	if r := Run(RandomDisposable(743)); r.First != "" {
+		t.Error(r.First)
+	}
+}
+
 // pods are three nodes with twice as many requests as the limit allows.
 func pods(lostAfter, length int64) Config {
 	c := Base()
