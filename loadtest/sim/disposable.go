@@ -56,9 +56,9 @@ func departNode(i int, grace int64) func(*World) {
 			}
 		}
 		n.balanced = false
-		n.closed = true
-		n.departing = true
-		w.tellMember(n, func(now int64) {
+		w.tellMember(n, func(now int64) { // A frozen process cannot close its port yet.
+			n.closed = true
+			n.departing = true
 			for _, ask := range n.asks {
 				ask.End()
 			}

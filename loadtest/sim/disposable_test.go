@@ -22,11 +22,17 @@ func TestRandomFaultsOfDisposableNodes(t *testing.T) {
 	}
 }
 
-// In this run a node that is given up still follows a deposed leader.
-func TestLostNodeOfADeposedLeader(t *testing.T) {
+func TestRareFaultsOfDisposableNodes(t *testing.T) {
 	skipUnderRace(t)
-	if r := Run(RandomDisposable(743)); r.First != "" {
-		t.Error(r.First)
+	for seed, fault := range map[uint64]string{
+		743:  "a node that is given up still follows a deposed leader",
+		4633: "a frozen node is asked to stop",
+		5130: "a deposed leader writes the entry of a node that an earlier one has proven dead",
+		5681: "a limit has news for a node that has restarted",
+	} {
+		if r := Run(RandomDisposable(seed)); r.First != "" {
+			t.Errorf("%s: %s", fault, r.First)
+		}
 	}
 }
 

@@ -130,7 +130,10 @@ func (l *Leader) tellNews(now time.Time, names []string) {
 	slices.Sort(names) // a simulation has to repeat
 	for _, name := range names {
 		l.limits[name].News(l.clock(now), func(id string, a quota.Answer) {
-			l.answer(now, l.nodes[id], limitAnswers{limits: map[string]quota.Answer{name: a}}, false)
+			n := l.nodes[id]
+			if n.last.Node != "" { // Otherwise the node has a new incarnation, and the news is for the old one.
+				l.answer(now, n, limitAnswers{limits: map[string]quota.Answer{name: a}}, false)
+			}
 		})
 	}
 }

@@ -76,6 +76,9 @@ func (l *Leader) takeOver(now time.Time) {
 		case n == nil:
 		case n.dead:
 			n.past = wire.Bounds{}
+			if m.Epoch+1 < l.epoch { // A deposed leader that does not know of the death could still undo it.
+				l.writeMember(now, m)
+			}
 		case m.Bounds == nil:
 			n.past = wire.Bounds{Unknown: l.longest}
 		case r.Lost:
