@@ -33,7 +33,7 @@ func (n *Node) Status() status.Document {
 		Now:      time.Now().UTC(),
 		Config:   status.Config{Revision: pub.Document.Revision, UpdatedAt: pub.at.UTC(), Author: pub.author},
 		Document: pub.Document,
-		Members:  append(n.peers(), status.Member{Node: self, Stats: n.stats()}),
+		Members:  append([]status.Member{{Node: self, Stats: n.stats()}}, n.peers()...), // Programs expect this node first.
 		Breakers: make(map[string]status.Breaker, len(pub.Plans)),
 		Limits:   make(map[string]status.Tokens, len(pub.Limits)),
 		Closed:   make(map[string]wire.StoredClosure),

@@ -45,6 +45,9 @@ func (b *bench) hearEachOther() {
 	b.T.Helper()
 	for _, n := range b.Nodes {
 		b.Eventually("the status of a node shows the cluster", func() bool { return len(n.Status().Nodes) == len(b.Nodes) })
+		if first := n.Status().Nodes[0].ID; first != n.ID() {
+			b.T.Errorf("the status of %s begins with %s", n.ID(), first)
+		}
 	}
 }
 
