@@ -1,6 +1,7 @@
 package node
 
 import (
+	"slices"
 	"time"
 
 	"apiproxy.internal/dataplane/internal/admission"
@@ -33,7 +34,7 @@ func (n *Node) Status() status.Document {
 		Now:      time.Now().UTC(),
 		Config:   status.Config{Revision: pub.Document.Revision, UpdatedAt: pub.at.UTC(), Author: pub.author},
 		Document: pub.Document,
-		Members:  append([]status.Member{{Node: self, Stats: n.stats()}}, n.peers()...), // Programs expect this node first.
+		Members:  append(n.peers(), status.Member{Node: self, Stats: n.stats()}),
 		Breakers: make(map[string]status.Breaker, len(pub.Plans)),
 		Limits:   make(map[string]status.Tokens, len(pub.Limits)),
 		Closed:   make(map[string]wire.StoredClosure),
@@ -63,7 +64,11 @@ func (n *Node) Status() status.Document {
 			c.Breakers[a.Server.Name] = n.breakerStatus(a.Server.Breaker.Stats(now))
 		}
 	}
-	return status.Summarize(c)
+	doc := status.Summarize(c)
+	// This node comes first, where programs find it that know only lists of one node.
+	i := slices.IndexFunc(doc.Nodes, func(listed status.Node) bool { return listed.ID == self.ID })
+	doc.Nodes = slices.Concat(doc.Nodes[i:i+1], doc.Nodes[:i], doc.Nodes[i+1:])
+	return doc
 }
 
 // windows is what this node knows of the windows of accounts and budgets, by name.
