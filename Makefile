@@ -162,8 +162,10 @@ manifests: ## build the Kubernetes overlays and decode them strictly, offline
 	GOWORK=off go -C deploy/k8s/check vet ./... && GOWORK=off go -C deploy/k8s/check test -count=1 ./...
 
 # Nearly all of its time is compiling the libraries; vet would analyse them too, and make lint has it.
+# Only compiling yields to other work: tests that get no processor miss their timeouts.
 clients: ## go-ethereum, openai-go and go-github through a node, compared with direct calls
-	GOWORK=off nice -n 19 go -C loadtest/clients test -vet=off -count=1 -timeout 3m ./...
+	GOWORK=off nice -n 19 go -C loadtest/clients test -vet=off -c -o /dev/null .
+	GOWORK=off go -C loadtest/clients test -vet=off -count=1 -timeout 5m ./...
 
 monitoring: ## a real Prometheus asks every query of dashboard and alerts under load
 	go vet -tags prometheus ./loadtest/monitoring

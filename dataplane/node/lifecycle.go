@@ -121,7 +121,7 @@ func (n *Node) drain(ctx context.Context, main, admin *port) error {
 	if ended {
 		return nil
 	}
-	left := n.proxy.InFlight()
+	left := n.proxy.CallersInFlight()
 	close(n.cutOff)
 	main.conns.cut()
 	if admin != nil {

@@ -10,6 +10,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -217,6 +218,29 @@ func TestStopIgnoresSilentConnections(t *testing.T) {
 	}
 	if _, err := c.Read(make([]byte, 1)); err == nil {
 		t.Error("the silent connection got something")
+	}
+}
+
+// No caller waits for a poll of a chain's head, so one that is cut off is no reason for an error.
+func TestStopIgnoresItsOwnRequests(t *testing.T) {
+	b := start(t, func(o *Options) { o.DrainTimeout = time.Millisecond })
+	b.yaml.set(unlimited + `providers: {up: {upstream: "` + b.upstream.URL + `", auth: {type: none}, protocol: jsonrpc, jsonrpc: {chain: evm}}}`)
+	if err := b.Reload(); err != nil {
+		t.Fatal(err)
+	}
+	silent, err := net.Dial("tcp", b.Addr().String())
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer silent.Close()
+	b.get("/up/x") // the silent connection was accepted before this one
+	var poll sync.WaitGroup
+	defer poll.Wait()
+	defer close(b.upstream.release)
+	poll.Go(func() { b.proxy.RequestBlock("up", "/up/slow", "latest") })
+	<-b.upstream.entered
+	if err := b.Stop(context.Background()); err != nil {
+		t.Error(err)
 	}
 }
 

@@ -65,6 +65,7 @@ type Proxy struct {
 	Options
 	none      *metrics.Provider // counts requests to no provider
 	inFlight  atomic.Int64
+	own       atomic.Int64 // those in flight that no caller waits for
 	memory    limit.Memory
 	exchanges sync.Pool
 	flights   coalesce.Group[turn.Shared] // by cache key
@@ -89,6 +90,9 @@ func New(o Options) *Proxy {
 // InFlight is the number of requests being served, streams included.
 func (p *Proxy) InFlight() int64 { return p.inFlight.Load() }
 
+// CallersInFlight is InFlight without the node's own requests, such as polls and refreshes.
+func (p *Proxy) CallersInFlight() int64 { return max(p.inFlight.Load()-p.own.Load(), 0) }
+
 // Serve serves one request. However it ends, it is recorded exactly once: here
 // or, for a streamed answer, at the end of the stream.
 func (p *Proxy) Serve(s downstream.Session) { p.serve(p.begin(s, forCaller)) }
@@ -97,6 +101,9 @@ func (p *Proxy) Serve(s downstream.Session) { p.serve(p.begin(s, forCaller)) }
 func (p *Proxy) begin(s downstream.Session, m mode) *exchange {
 	x := p.exchanges.Get().(*exchange)
 	x.begin(s, p.Snapshot(), p.Clock())
+	if m == forRefresh {
+		p.own.Add(1)
+	}
 	x.mode, x.inFlight = m, p.inFlight.Add(1)
 	return x
 }
@@ -189,6 +196,9 @@ func (p *Proxy) finish(x *exchange) {
 		s.whole.absorb(x)
 	}
 	p.inFlight.Add(-1)
+	if x.mode == forRefresh {
+		p.own.Add(-1)
+	}
 	x.clear()
 	p.exchanges.Put(x)
 }
