@@ -113,7 +113,7 @@ func (n *Node) stop(ctx context.Context) error {
 
 // drain closes the ports, the operator's last so that a drain can be watched.
 func (n *Node) drain(ctx context.Context, main, admin *port) error {
-	n.proxy.CloseSockets()
+	n.proxy.CloseSockets(n.options.DrainTimeout)
 	ended := main.shutdown(ctx) && n.awaitSockets(ctx)
 	if admin != nil {
 		ended = admin.shutdown(ctx) && ended
@@ -122,6 +122,7 @@ func (n *Node) drain(ctx context.Context, main, admin *port) error {
 		return nil
 	}
 	left := n.proxy.CallersInFlight()
+	n.stopSockets()
 	close(n.cutOff)
 	main.conns.cut()
 	if admin != nil {

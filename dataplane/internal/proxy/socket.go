@@ -32,16 +32,26 @@ type socket struct {
 	provider upstream.Upgraded
 	up, down direction
 	running  atomic.Int32 // directions
+	queue    callQueue
 	pending  pendingCalls
 	units    int64        // of pushed messages; of the down direction
+	unpaid   bool         // a pushed message could not be paid for; of the down direction
+	inBurst  bool         // the calls of one read are being taken; of the up direction
 	quiet    atomic.Int32 // sweeps since the client was last sent a message
 
-	closing  context.Context // done when either side or the node has begun to close
-	begin    context.CancelFunc
-	stopped  atomic.Bool // by the node: no message passes any more
-	mu       sync.Mutex  // guards the two below
-	ending   *ending
-	deadline *time.Timer
+	// owed counts what a graceful close waits for: queued calls, due responses, and a burst.
+	owed      atomic.Int64
+	refusing  atomic.Pointer[ending] // why no more calls are taken
+	finishing atomic.Pointer[ending] // the graceful close that has begun
+	closing   context.Context        // done when nothing may wait for quota any more
+	endWaits  context.CancelFunc
+	stopped   atomic.Bool // by the node: the close frames are on their way
+	patient   atomic.Bool // the client may have much to read before it sees the close frame
+	released  atomic.Bool // the place under max_connections
+	lastWords sync.Once   // see closeClient
+	mu        sync.Mutex  // guards the two below
+	ending    *ending
+	timers    []*time.Timer
 }
 
 // direction is the way from the client up to the provider, or back down.
@@ -56,7 +66,8 @@ func (p *Proxy) newSocket(x *exchange) *socket {
 	s := &socket{
 		p: p, handshake: downstream.Repeat(x.raw), requestID: bytes.Clone(x.requestID), opened: p.Clock(), counters: &x.plan.Metrics.Sockets,
 	}
-	s.closing, s.begin = context.WithCancel(context.Background())
+	s.closing, s.endWaits = context.WithCancel(context.Background())
+	s.queue.changed.L, s.queue.memory.Of = &s.queue.mu, &p.memory
 	first := &binding{plan: x.plan, Destination: x.Destination, request: protocol.Request{Path: bytes.Clone(x.request.Path)}}
 	b, _ := s.bind(x.snap, first) // what ends it is found again by current
 	s.binding.Store(b)
@@ -76,11 +87,11 @@ func (s *socket) start(client net.Conn, early []byte) {
 	s.up.from.Unread(early)
 	s.running.Store(2)
 	s.p.sockets.add(s)
-	go s.relay(&s.up, client)
-	go s.relay(&s.down, s.provider)
 	if isClosed(s.p.Stopping) {
 		s.stop(endingDrain)
 	}
+	go s.relay(&s.up, client)
+	go s.relay(&s.down, s.provider)
 }
 
 // relay serves a direction until its close frame. A peer that reads slowly stops it, which slows
@@ -92,7 +103,7 @@ func (s *socket) relay(d *direction, src io.Reader) {
 		m, ok, violation := d.from.Next(most)
 		switch {
 		case violation != nil:
-			s.violated(violation, src)
+			s.violated(d, violation, src)
 			return
 		case !ok:
 			if !s.fill(d, src) {
@@ -114,27 +125,33 @@ func (s *socket) relay(d *direction, src io.Reader) {
 
 // fill writes what is queued and waits for more. It reports false if nothing will come.
 func (s *socket) fill(d *direction, src io.Reader) bool {
-	if err := d.to.Flush(); err != nil {
-		s.unwritable(d, err)
-	}
+	s.flush(d)
+	s.endBurst(d)
 	switch err := d.from.Fill(src); {
 	case err == nil:
 		return true
 	case errors.Is(err, websocket.ErrMemory):
-		s.violated(websocket.ErrMemory, src)
+		s.violated(d, websocket.ErrMemory, src)
 	case d == &s.up:
-		s.stop(endingClientLost)
+		s.unreadable(d, endingClientLost)
 	default:
-		s.stop(endingProviderLost)
+		s.unreadable(d, endingProviderLost)
 	}
 	return false
 }
 
-func (s *socket) unwritable(d *direction, err error) {
-	switch {
+func (s *socket) flush(d *direction) {
+	err := d.to.Flush()
+	if err == nil {
+		return
+	}
+	switch timedOut := errors.Is(err, os.ErrDeadlineExceeded); {
+	case d == &s.up && timedOut:
+		s.finish(endingProviderLost)
 	case d == &s.up:
-		s.stop(endingProviderLost)
-	case errors.Is(err, os.ErrDeadlineExceeded):
+		// The down direction finds the end too, after all that the provider has sent.
+		s.refuseCalls(endingProviderLost)
+	case timedOut:
 		s.stop(endingSlowClient)
 		downstream.Cut(s.client) // within a frame, so no close frame can follow
 	default:
@@ -142,16 +159,31 @@ func (s *socket) unwritable(d *direction, err error) {
 	}
 }
 
+// unreadable ends the socket after what the peer of that direction has sent so far.
+func (s *socket) unreadable(d *direction, e *ending) {
+	s.noteEnd(d, e)
+	s.stop(e)
+}
+
 // violated reads on after the close frame, which a reset could overtake.
-func (s *socket) violated(v *websocket.Violation, src io.Reader) {
+func (s *socket) violated(d *direction, v *websocket.Violation, src io.Reader) {
 	kind := map[int]outcome.ErrorType{websocket.ProtocolError: outcome.Malformed, websocket.TooBig: outcome.RequestTooLarge, websocket.TryLater: outcome.Overload}
-	s.stop(ownEnding(v.Code, kind[v.Code], v.Reason))
+	e := ownEnding(v.Code, kind[v.Code], v.Reason)
+	s.endBurst(d)
+	switch {
+	case v != websocket.ErrMemory:
+		s.unreadable(d, e)
+	case d == &s.up:
+		s.finish(e)
+	default:
+		s.finishWithin(e, 0) // no response can be read any more
+	}
 	_, _ = io.Copy(io.Discard, src)
 }
 
-// pass queues a message for the other side.
+// pass queues a message for the other side, unless that has had its close frame.
 func (s *socket) pass(d *direction, m websocket.Message) {
-	if !s.stopped.Load() && d.to.Add(m) {
+	if d.to.Add(m) {
 		d.messages, d.bytes = d.messages+1, d.bytes+int64(len(m.Payload))
 	}
 }

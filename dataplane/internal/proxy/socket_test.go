@@ -12,7 +12,7 @@ import (
 func TestReplyToOwnCloseIsNotPassed(t *testing.T) {
 	t.Parallel()
 	snap := &snapshot.Snapshot{}
-	s := &socket{p: &Proxy{}, ending: endingDisabled}
+	s := &socket{p: &Proxy{}, ending: endingDisabled, endWaits: func() {}}
 	s.p.Snapshot = func() *snapshot.Snapshot { return snap }
 	s.binding.Store(&binding{snap: snap})
 	var client, provider bytes.Buffer

@@ -37,17 +37,17 @@ var (
 
 func (r *refusal) ending() *ending { return ownEnding(websocket.Policy, r.kind, r.detail) }
 
-// current is the binding in the configuration in force. If the socket may not go on, it is stopped,
-// and the last binding pays for what still arrives.
+// current is the binding in the configuration in force. If the socket may not go on, it begins to
+// close, and the last binding pays for what still arrives.
 func (s *socket) current() *binding {
 	b := s.binding.Load()
-	if s.stopped.Load() {
+	if s.refusing.Load() != nil {
 		return b
 	}
 	if snap := s.p.Snapshot(); snap != b.snap {
 		next, e := s.bind(snap, b)
 		if e != nil {
-			s.stop(e)
+			s.finish(e)
 			return b
 		}
 		s.binding.CompareAndSwap(b, next)
@@ -55,11 +55,11 @@ func (s *socket) current() *binding {
 	}
 	now := s.p.Clock()
 	if b.Key.Disabled(now) || b.sent.Disabled(now) || b.Account != nil && b.Account.IsPaused(now) {
-		s.stop(endingNoKey)
+		s.finish(endingNoKey)
 	}
 	for _, who := range b.identities {
 		if who.IsDisabled(now) {
-			s.stop(endingDisabled)
+			s.finish(endingDisabled)
 		}
 	}
 	return b
@@ -128,7 +128,7 @@ func (s *socket) exchange(b *binding, m mode) *exchange {
 	return x
 }
 
-// callSession is the caller's side of a call: its waits end when the socket closes.
+// callSession is the caller's side of a message that waits for quota: the wait ends when the socket closes.
 type callSession struct {
 	*downstream.Memory
 	s       *socket

@@ -1,13 +1,11 @@
 package proxy
 
 import (
-	"bytes"
+	"cmp"
 	"strconv"
-	"sync"
 	"time"
 
 	"apiproxy.internal/dataplane/internal/admission"
-	"apiproxy.internal/dataplane/internal/http1"
 	"apiproxy.internal/dataplane/internal/outcome"
 	"apiproxy.internal/dataplane/internal/protocol"
 	"apiproxy.internal/dataplane/internal/protocol/jsonrpc"
@@ -16,71 +14,143 @@ import (
 	"apiproxy.internal/shared/config"
 )
 
-// maxPending bounds the ids whose responses a socket waits for. Further calls cost their estimate.
-const maxPending = 1024
-
-// pendingCalls are the calls whose cost their response may still change, under each of their ids.
-type pendingCalls struct {
-	mu   sync.Mutex
-	byID map[string]*sentCall
-}
-
-type sentCall struct {
-	x   *exchange
-	ids []string
-}
-
 var (
 	callMethod = []byte("POST")
-	callResult = http1.Response{Status: 200}
+
+	refusalQueueFull = refusal{status: 429, kind: outcome.RateLimit,
+		detail: "too many calls wait for quota on this socket (4096 messages or 4 MiB at most); the call was not sent, send it again later"}
 )
 
-// fromClient passes a message on. On a JSON-RPC socket it is first admitted like the body of a POST.
+// fromClient passes a message on. On a JSON-RPC socket it goes through the queue, so that control
+// frames are still read while it waits for quota.
 func (s *socket) fromClient(m websocket.Message) {
+	if s.binding.Load().plan.RPC != nil && !s.inBurst {
+		s.inBurst = true
+		s.owed.Add(1)
+	}
 	b := s.current()
-	if s.closing.Err() != nil {
+	if b.plan.RPC == nil {
+		s.queue.awaitEmpty() // a reload may have changed the protocol
+		s.sendMessage(m)
 		return
 	}
-	if b.plan.RPC != nil {
-		ids, batch := protocol.IDs(m.Payload)
-		x := s.admitCall(b, m.Payload, ids, batch)
-		if x == nil {
-			return
-		}
-		s.await(x, ids)
+	c := queuedCall{Message: m, arrived: s.p.Clock()}
+	if s.refusing.Load() != nil || !s.enqueue(c) {
+		s.admitCall(b, c, false)
 	}
-	s.counters.Sent.Add(1)
-	s.pass(&s.up, m)
-	_ = s.up.to.Flush() // the next call may wait for quota; fill sees the error
 }
 
-// admitCall reserves a message's calls, or responds with their errors and returns nil.
-func (s *socket) admitCall(b *binding, body []byte, ids [][]byte, batch bool) *exchange {
+// endBurst lets a graceful close go on, now that the calls that were read together are all taken.
+func (s *socket) endBurst(d *direction) {
+	if d == &s.up && s.inBurst {
+		s.inBurst = false
+		s.discharge(1)
+	}
+}
+
+// sendMessage passes on a message that is no call.
+func (s *socket) sendMessage(m websocket.Message) {
+	if s.refusing.Load() == nil {
+		s.send(m)
+	}
+}
+
+func (s *socket) send(m websocket.Message) {
+	s.counters.Sent.Add(1)
+	s.pass(&s.up, m)
+	s.flush(&s.up) // the next call may wait for quota
+}
+
+// serveCall sends a message whose turn has come, if it is admitted like the body of a POST.
+func (s *socket) serveCall(c queuedCall) {
+	defer func() {
+		if v := recover(); v != nil {
+			s.panicked(v)
+		}
+	}()
+	b := s.current()
+	if b.plan.RPC == nil {
+		s.sendMessage(c.Message)
+		return
+	}
+	if x := s.admitCall(b, c, true); x != nil {
+		s.await(x, c.Payload)
+		s.send(c.Message)
+	}
+}
+
+// admitCall reserves a message's calls, or responds with their errors and returns nil. One that
+// was not queued is always refused.
+func (s *socket) admitCall(b *binding, c queuedCall, queued bool) *exchange {
 	p, x := s.p, s.exchange(b, forCaller)
 	defer p.end(x) // unless it is streaming
-	s.describeCall(x, b, body)
+	s.describeCall(x, b, c.Payload)
 	var calls jsonrpc.Counter
-	switch most := b.plan.RPC.MaxBatch; {
-	case most > 0 && calls.Add(body) > most:
+	switch most, e := b.plan.RPC.MaxBatch, s.refusing.Load(); {
+	case e != nil:
+		p.refuseClosing(x, e)
+	case !queued:
+		p.refuse(x, refusalQueueFull)
+	case most > 0 && calls.Add(c.Payload) > most:
 		p.refuse(x, refusalLongBatch)
 	case x.inFlight > x.snap.MaxInFlight:
 		p.refuse(x, refusalOverload)
-	case p.takeFairness(x) && p.takeProvider(x):
+	case p.takeFairness(x) && s.takeQuota(x, c.arrived):
 		x.watch(nil)
 		x.attempts, x.began, x.Key, x.streaming = 1, p.Clock(), b.Key, true
 		x.Written(x.began)
 		return x
 	}
-	s.down.to.Send(websocket.Message{Opcode: websocket.Text, Payload: x.callErrors(ids, batch)})
+	ids, batch := protocol.IDs(c.Payload)
+	s.down.to.Send(x.callError().response(ids, batch))
 	if by := &x.ticket.Refusal; x.refusedBy != outcome.NoLimit && by.Window != nil && by.Window.Kind == config.Period &&
 		(by.Cause == admission.Closed || by.Cause == admission.Exhausted && by.Remaining == 0) {
-		s.stop(s.p.spentEnding(by))
+		s.finish(p.spentEnding(by))
 	}
 	return nil
 }
 
-func (s *socket) describeCall(x *exchange, b *binding, body []byte) {
+// takeQuota is takeProvider for a call: its max_wait began when it arrived, and a close ends the wait.
+func (s *socket) takeQuota(x *exchange, arrived int64) bool {
+	p, now := s.p, x.now
+	x.now, x.ticket.Arrived, x.ticket.KeepsPlace = arrived, arrived, x.maxWait() > 0
+	left := max(x.waitLeft(x.maxWait())-time.Duration(now-arrived), 0)
+	x.queue.spent = time.Duration(max(s.queue.waitEnded-arrived, 0)) // behind other calls
+	x.queue.mayWait = x.queue.spent + left
+	if p.reserve(x, now, false) {
+		return true
+	}
+	if left == 0 {
+		return p.queueFirst(x)
+	}
+	x.watch(nil)
 	x.session = &callSession{Memory: s.handshake, s: s}
+	s.queue.setWaiting(true)
+	defer s.queue.setWaiting(false)
+	before := x.queue.spent
+	reserved := p.queueFirst(x)
+	if x.queue.spent > before {
+		s.queue.waitEnded = p.Clock()
+	}
+	if e := s.refusing.Load(); e != nil && x.queue.denial == callerLeft {
+		p.refuseClosing(x, e)
+	}
+	return reserved
+}
+
+// refuseClosing refuses a call for the reason for which its socket closes.
+func (p *Proxy) refuseClosing(x *exchange, e *ending) {
+	r := refusal{status: 503, kind: cmp.Or(e.kind, outcome.Overload), detail: "the socket is closing, and the call was not sent"}
+	if e.by == "proxy" {
+		r.detail += ": " + e.reason
+	}
+	if e.limit != outcome.NoLimit {
+		r.status, x.refusedBy, x.ticket.Refusal.RetryAfter = 429, e.limit, e.retryAfter
+	}
+	p.refuse(x, r)
+}
+
+func (s *socket) describeCall(x *exchange, b *binding, body []byte) {
 	x.socket, x.method, x.path, x.requestID, x.bodyIn = socketCall, outcome.MethodPost, b.path, s.requestID, int64(len(body))
 	if len(body) <= maxBuffered { // it is needed again with the response
 		x.bodyBuf = append(x.bodyBuf[:0], body...)
@@ -96,109 +166,44 @@ func (s *socket) describeCall(x *exchange, b *binding, body []byte) {
 	}
 }
 
-// callErrors is the JSON-RPC response to refused calls. Notifications get one with a null id: no
-// message is dropped silently.
-func (x *exchange) callErrors(ids [][]byte, batch bool) []byte {
+// callError is a JSON-RPC error response from its id on, without the three closing braces.
+type callError []byte
+
+func newCallError(code, message string, kind outcome.ErrorType) callError {
+	e := logfile.AppendString([]byte(`,"error":{"code":`+code+`,"message":`), message)
+	return append(e, `,"data":{"error_type":"`+kind.String()+`"`...)
+}
+
+// callError is that of a refused call.
+func (x *exchange) callError() callError {
 	code := "-32005" // limit exceeded (EIP-1474)
 	if x.status != 429 {
 		code = "-32000"
 	}
-	rest := logfile.AppendString([]byte(`,"error":{"code":`+code+`,"message":`), x.detail)
-	rest = append(rest, `,"data":{"error_type":"`+x.kind.String()+`"`...)
+	e := newCallError(code, x.detail, x.kind)
 	if by := &x.ticket.Refusal; x.refusedBy != outcome.NoLimit {
-		rest = append(rest, `,"limit":"`+x.refusedBy.String()+`","retry_after":`...)
-		rest = strconv.AppendInt(rest, by.RetryAfter/int64(time.Second)+1, 10)
+		e = append(e, `,"limit":"`+x.refusedBy.String()+`","retry_after":`...)
+		e = strconv.AppendInt(e, by.RetryAfter/int64(time.Second)+1, 10)
 	}
+	return e
+}
+
+// response has the error for each id. Notifications get one with a null id: no message is dropped
+// silently.
+func (e callError) response(ids [][]byte, batch bool) websocket.Message {
 	if len(ids) == 0 {
 		ids, batch = [][]byte{[]byte("null")}, false
 	}
 	var out []byte
 	for _, id := range ids[:min(len(ids), maxErrors)] {
-		out = append(append(append(append(out, `,{"jsonrpc":"2.0","id":`...), id...), rest...), "}}}"...)
+		out = append(append(append(append(out, `,{"jsonrpc":"2.0","id":`...), id...), e...), "}}}"...)
 	}
 	if !batch {
-		return out[1:]
+		return websocket.Message{Opcode: websocket.Text, Payload: out[1:]}
 	}
 	out[0] = '['
-	return append(out, ']')
+	return websocket.Message{Opcode: websocket.Text, Payload: append(out, ']')}
 }
 
 // maxErrors bounds the response to a refused batch.
 const maxErrors = 10_000
-
-// await keeps an admitted call until its response, if that can be told from others.
-func (s *socket) await(x *exchange, ids [][]byte) {
-	u, c := &s.pending, &sentCall{x: x}
-	u.mu.Lock()
-	waits := len(ids) > 0 && x.bodyIn <= maxBuffered && len(u.byID)+len(ids) <= maxPending
-	for i := 0; waits && i < len(ids); i++ {
-		c.ids, waits = append(c.ids, string(ids[i])), u.byID[string(ids[i])] == nil
-	}
-	if waits {
-		if u.byID == nil {
-			u.byID = map[string]*sentCall{}
-		}
-		for _, id := range c.ids {
-			u.byID[id] = c
-		}
-	}
-	u.mu.Unlock()
-	if !waits {
-		s.settleCall(x, nil)
-	}
-}
-
-func (u *pendingCalls) forget(c *sentCall) {
-	for _, id := range c.ids {
-		delete(u.byID, id)
-	}
-}
-
-var errorWord = []byte(`"error"`)
-
-// takeResponse settles the call that a response is for, and returns the response for the client.
-func (s *socket) takeResponse(b *binding, ids [][]byte, response []byte) []byte {
-	u := &s.pending
-	u.mu.Lock()
-	c := u.byID[string(ids[0])]
-	if c != nil {
-		u.forget(c)
-	}
-	u.mu.Unlock()
-	if c != nil {
-		s.settleCall(c.x, response)
-	}
-	if len(response) <= maxBuffered && bytes.Contains(response, errorWord) {
-		return b.snap.Secrets.Hide(response)
-	}
-	return response
-}
-
-// giveUpCalls charges the estimate for calls that have had no response for so long.
-func (s *socket) giveUpCalls(age time.Duration) {
-	var old []*sentCall
-	u := &s.pending
-	u.mu.Lock()
-	for _, c := range u.byID {
-		if s.p.Clock()-c.x.began >= int64(age) {
-			u.forget(c)
-			old = append(old, c)
-		}
-	}
-	u.mu.Unlock()
-	for _, c := range old {
-		s.settleCall(c.x, nil)
-	}
-}
-
-// settleCall ends a call that was sent. Without its response the log has the status 202.
-func (s *socket) settleCall(x *exchange, response []byte) {
-	x.streaming, x.status = false, 202
-	defer s.p.end(x)
-	now := s.p.Clock()
-	if response != nil {
-		x.status, x.bytesOut, x.upstream = 200, int64(len(response)), now-x.began
-		x.Meter.Received(&callResult, response, true)
-	}
-	x.ticket.Settle(x.began, now, &x.Reservation, admission.Sent)
-}

@@ -23,15 +23,22 @@ func (s *socket) fromProvider(m websocket.Message) {
 		ids = protocol.ResponseIDs(m.Payload)
 	}
 	if ids != nil {
-		m.Payload = s.takeResponse(b, ids, m.Payload)
-	} else if b.Account != nil && b.Account.Pushed != nil {
+		var due int
+		m.Payload, due = s.takeResponse(b, ids, m.Payload)
+		s.pass(&s.down, m)
+		s.discharge(due) // only now, or the close frame could overtake the response
+		return
+	}
+	if b.Account != nil && b.Account.Pushed != nil {
 		s.chargePush(b, len(m.Payload))
 	}
-	s.pass(&s.down, m)
+	if !s.unpaid && !s.stopped.Load() {
+		s.pass(&s.down, m)
+	}
 }
 
-// chargePush stops the socket if the message cannot be paid for. It is charged all the same: the
-// provider has billed it.
+// chargePush closes the socket if the message cannot be paid for. It is charged all the same: the
+// provider has billed it. No later one is passed on, so the client sees no gap.
 func (s *socket) chargePush(b *binding, size int) {
 	p, x := s.p, s.exchange(b, forRefresh)
 	defer p.finish(x)
@@ -62,7 +69,8 @@ func (s *socket) awaitUnits(x *exchange, v admission.Verdict) {
 		}
 		wait = max(wait, time.Millisecond)
 		if by.Cause == admission.OverPlan || wait > left || !p.wait(x, nil, wait) {
-			s.stop(p.spentEnding(by))
+			s.unpaid = true
+			s.finish(p.spentEnding(by))
 			x.ticket.Owe(p.Clock(), &x.Reservation)
 			return
 		}
@@ -74,7 +82,7 @@ func (p *Proxy) spentEnding(by *admission.Refusal) *ending {
 		return ownEnding(websocket.TryLater, r.kind, r.detail)
 	}
 	e := ownEnding(websocket.Policy, outcome.RateLimit, by.Window.Exhausted)
-	e.limit = by.Window.Scope
+	e.limit, e.retryAfter = by.Window.Scope, by.RetryAfter
 	switch by.Cause {
 	case admission.NoLease:
 		e.code, e.reason = websocket.TryLater, noLease

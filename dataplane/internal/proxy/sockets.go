@@ -5,6 +5,7 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"apiproxy.internal/dataplane/internal/protocol/websocket"
 )
@@ -41,8 +42,15 @@ func (all *sockets) list() []*socket {
 // OpenSockets is the number of WebSockets that have not ended.
 func (p *Proxy) OpenSockets() int64 { return p.sockets.count.Load() }
 
-// CloseSockets begins to close all WebSockets with 1001.
-func (p *Proxy) CloseSockets() {
+// CloseSockets closes each WebSocket with 1001 when its calls have their responses, or after patience.
+func (p *Proxy) CloseSockets(patience time.Duration) {
+	for _, s := range p.sockets.list() {
+		s.finishWithin(endingDrain, patience)
+	}
+}
+
+// StopSockets sends the close frames of all WebSockets without waiting for responses any longer.
+func (p *Proxy) StopSockets() {
 	for _, s := range p.sockets.list() {
 		s.stop(endingDrain)
 	}
@@ -55,7 +63,10 @@ const heartbeat = 25
 // SweepSockets does for idle sockets what a message does for the others. Call it every second.
 func (p *Proxy) SweepSockets() {
 	for _, s := range p.sockets.list() {
-		s.giveUpCalls(s.current().plan.Timeouts.Read)
+		b := s.current()
+		if s.finishing.Load() == nil { // a graceful close has its own bound
+			s.giveUpCalls(b.plan.Timeouts.Read)
+		}
 		if s.quiet.Add(1)%heartbeat == 0 {
 			go s.down.to.Send(websocket.Message{Opcode: websocket.Pong})
 		}

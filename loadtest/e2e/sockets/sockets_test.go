@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net/http/httptest"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"github.com/valyala/fasthttp/websocket"
@@ -25,6 +26,7 @@ type stand struct {
 	t        *testing.T
 	ctx      context.Context
 	provider fake.Provider
+	key      atomic.Value // the provider's, as the next reload finds it
 }
 
 func start(t *testing.T, nodes int, provider, rest string) *stand {
@@ -32,11 +34,14 @@ func start(t *testing.T, nodes int, provider, rest string) *stand {
 	ctx, cancel := context.WithTimeout(t.Context(), e2e.Patience)
 	t.Cleanup(cancel)
 	s := &stand{t: t, ctx: ctx}
+	s.key.Store(key)
 	server := httptest.NewServer(&s.provider)
 	t.Cleanup(server.Close)
 	s.Cluster = e2e.Start(t, nodes, fmt.Sprintf("providers: {api: {upstream: %q, auth: {type: query, param: k, value_env: KEY}, %s}}\n%s", server.URL, provider, rest),
 		func(o *cluster.Options) {
-			o.Lookup = func(name string) (string, bool) { return map[string]string{"KEY": key, "TOKEN": token}[name], true }
+			o.Lookup = func(name string) (string, bool) {
+				return map[string]string{"KEY": s.key.Load().(string), "TOKEN": token}[name], true
+			}
 			if nodes > 1 {
 				o.ControlListen, o.Token, o.Relays = "127.0.0.1:0", "admin-token-0123456789abcdef", true
 			}
@@ -139,6 +144,7 @@ func TestSpentPeriodClosesTheSocket(t *testing.T) {
 		"plans: {p: {windows: {month: {limit: 100, per: month}}, costs: [{rpc: a, cost: 60}], pushed: {per_message: 8, per_byte: 1}}}")
 	c := s.dial(0)
 	s.ask(c, `{"id":0,"method":"a"}`) // 60, and 8 + 21 for the echo, which is no response
+	s.respond(c, result(0))
 	if got := s.ask(c, `{"id":"x","method":"a"}`); !strings.Contains(got, `"id":"x","error":{"code":-32005`) {
 		t.Fatal(got)
 	}

@@ -3,6 +3,7 @@ package sockets
 
 import (
 	"bytes"
+	"encoding/binary"
 	"net/http"
 	"sync"
 	"sync/atomic"
@@ -11,7 +12,8 @@ import (
 	"github.com/gorilla/websocket"
 )
 
-// Provider sends back what it gets. It obeys two messages instead: "close REASON" and "drop".
+// Provider sends back what it gets. It obeys two messages instead: "close REASON" and "drop". A
+// message with the string "held" gets no reply; a test can give it one with Push.
 type Provider struct {
 	Pings     atomic.Int64
 	Handshake atomic.Pointer[http.Request] // the last one
@@ -61,17 +63,34 @@ func (p *Provider) serve(c *websocket.Conn) error {
 	if string(message) == "drop" {
 		return http.ErrAbortHandler
 	}
+	if bytes.Contains(message, []byte(`"held"`)) {
+		return nil
+	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return c.WriteMessage(kind, message)
 }
 
 // Push sends every socket a message, and returns how many took it.
-func (p *Provider) Push(message []byte) (sent int) {
+func (p *Provider) Push(message []byte) (sent int) { return p.push(websocket.TextMessage, message) }
+
+// PushClose is Push for a close frame with any code, also one that must not be sent.
+func (p *Provider) PushClose(code uint16) (sent int) {
+	return p.push(websocket.CloseMessage, binary.BigEndian.AppendUint16(nil, code))
+}
+
+// Open is the number of sockets that have not ended.
+func (p *Provider) Open() int {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return len(p.open)
+}
+
+func (p *Provider) push(kind int, message []byte) (sent int) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	for c := range p.open {
-		if c.WriteMessage(websocket.TextMessage, message) == nil {
+		if c.WriteMessage(kind, message) == nil {
 			sent++
 		}
 	}

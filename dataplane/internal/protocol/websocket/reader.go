@@ -18,6 +18,7 @@ func (v *Violation) Error() string { return v.Reason }
 // The violations.
 var (
 	ErrFrame  = &Violation{ProtocolError, "a frame is malformed or out of order"}
+	ErrCode   = &Violation{ProtocolError, "a close frame has a code that must not be sent"}
 	ErrTooBig = &Violation{TooBig, "a message is larger than websocket.max_message_size"}
 	ErrMemory = &Violation{TryLater, "the node has no memory left for large messages"}
 )
@@ -65,10 +66,13 @@ func (r *Reader) Next(most int) (m Message, ok bool, err *Violation) {
 			return Message{}, false, nil
 		}
 		payload := b[header:r.need:r.need]
-		r.next += r.need
 		if r.FromClient {
 			Mask(payload, [4]byte(b[header-4:header]))
 		}
+		if op == Close && len(payload) > 0 && !maySend(binary.BigEndian.Uint16(payload)) {
+			return Message{}, false, ErrCode
+		}
+		r.next += r.need
 		if final && op != Continuation {
 			return Message{Opcode: op, Payload: payload}, true, nil
 		}

@@ -160,9 +160,9 @@ func compare(t *testing.T, stream []byte, fromClient bool, most, early int, size
 	case end == endMalformed && wantEnd == endTooBig && length >= 1<<63:
 		wantEnd = endMalformed // two faults in one header
 	case end == endClosed && wantEnd == endMalformed:
-		// A close frame passes as it is: its code and text are for the endpoint to judge.
+		// The text of a close frame is for the endpoint to judge, and gorilla does not know 1014.
 		code, reason := Message{Payload: []byte(got[len(got)-1].payload)}.Status()
-		if !utf8.Valid(reason) || code < 1000 || code >= 1004 && code <= 1006 || code > 1013 && code < 3000 || code > 4999 {
+		if !utf8.Valid(reason) || code == 1014 {
 			got, end = got[:len(got)-1], endMalformed
 		}
 	}

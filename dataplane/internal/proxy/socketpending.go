@@ -1,0 +1,190 @@
+package proxy
+
+import (
+	"bytes"
+	"slices"
+	"sync"
+	"time"
+
+	"apiproxy.internal/dataplane/internal/admission"
+	"apiproxy.internal/dataplane/internal/http1"
+	"apiproxy.internal/dataplane/internal/outcome"
+	"apiproxy.internal/dataplane/internal/protocol"
+)
+
+// The bounds of what a socket remembers of calls that have no response yet.
+const (
+	maxPriced = 1024 // ids; further calls cost their estimate
+	maxListed = 8192 // ids; further ones are only counted
+	maxIDSize = 256  // bytes; a longer id is only counted
+)
+
+// pendingCalls are the responses that are due on a socket, one for each id that was sent.
+type pendingCalls struct {
+	mu     sync.Mutex
+	byID   map[string][]*sentCall // the oldest first
+	listed int                    // the entries of byID
+
+	unlisted     int   // any response whose id is not listed is taken for one of these
+	lastUnlisted int64 // the clock when one was sent
+}
+
+// sentCall is a message with one call or a batch.
+type sentCall struct {
+	x     *exchange // while a response may still change its cost
+	sent  int64
+	batch bool
+}
+
+// add notes the ids of a message, and reports whether it keeps x for the response. It does so only
+// if that can be told from others.
+func (u *pendingCalls) add(x *exchange, ids [][]byte, batch bool) (kept bool) {
+	c := &sentCall{sent: x.began, batch: batch}
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	kept = len(ids) > 0 && x.bodyIn <= maxBuffered && u.listed+len(ids) <= maxPriced &&
+		!slices.ContainsFunc(ids, func(id []byte) bool { return len(id) > maxIDSize || u.byID[string(id)] != nil })
+	if kept {
+		c.x = x
+	}
+	for _, id := range ids {
+		if u.listed == maxListed || len(id) > maxIDSize {
+			u.unlisted, u.lastUnlisted = u.unlisted+1, c.sent
+			continue
+		}
+		if u.byID == nil {
+			u.byID = map[string][]*sentCall{}
+		}
+		u.byID[string(id)] = append(u.byID[string(id)], c)
+		u.listed++
+	}
+	return kept
+}
+
+// take strikes off the ids of a response. It returns the exchanges that were kept for it, and how
+// many of the ids were due.
+func (u *pendingCalls) take(ids [][]byte) (kept []*exchange, due int) {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	for _, id := range ids {
+		switch {
+		case u.byID[string(id)] != nil:
+			kept = u.removeOldest(string(id), kept)
+			due++
+		case u.unlisted > 0 && string(id) != "null":
+			u.unlisted--
+			due++
+		}
+	}
+	return kept, due
+}
+
+// removeOldest strikes off an id once, and appends its exchange to kept if it still has one.
+func (u *pendingCalls) removeOldest(id string, kept []*exchange) []*exchange {
+	calls := u.byID[id]
+	if c := calls[0]; c.x != nil {
+		kept = append(kept, c.x)
+		c.x = nil
+	}
+	u.listed--
+	switch {
+	case u.listed == 0:
+		u.byID = nil // a map does not shrink
+	case len(calls) == 1:
+		delete(u.byID, id)
+	default:
+		u.byID[id] = calls[1:]
+	}
+	return kept
+}
+
+// expire is take for all ids that were sent until then.
+func (u *pendingCalls) expire(until int64) (kept []*exchange, due int) {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	for id, calls := range u.byID {
+		for ; len(calls) > 0 && calls[0].sent <= until; calls = calls[1:] {
+			kept = u.removeOldest(id, kept)
+			due++
+		}
+	}
+	if u.lastUnlisted <= until {
+		due, u.unlisted = due+u.unlisted, 0
+	}
+	return kept, due
+}
+
+func (u *pendingCalls) count() int {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	return u.listed + u.unlisted
+}
+
+// unanswered returns the listed ids by their message.
+func (u *pendingCalls) unanswered() map[*sentCall][][]byte {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	ids := map[*sentCall][][]byte{}
+	for id, calls := range u.byID {
+		for _, c := range calls {
+			ids[c] = append(ids[c], []byte(id))
+		}
+	}
+	return ids
+}
+
+// await notes the responses that an admitted message is owed.
+func (s *socket) await(x *exchange, message []byte) {
+	ids, batch := protocol.IDs(message)
+	s.owed.Add(int64(len(ids)))
+	if !s.pending.add(x, ids, batch) {
+		s.settleCall(x, nil)
+	}
+}
+
+var (
+	errorWord  = []byte(`"error"`)
+	callResult = http1.Response{Status: 200}
+)
+
+// takeResponse settles the call that a response is for. It returns the response for the client, and
+// how many of its ids were due.
+func (s *socket) takeResponse(b *binding, ids [][]byte, response []byte) ([]byte, int) {
+	kept, due := s.pending.take(ids)
+	for _, x := range kept {
+		s.settleCall(x, response)
+	}
+	if len(response) <= maxBuffered && bytes.Contains(response, errorWord) {
+		return b.snap.Secrets.Hide(response), due
+	}
+	return response, due
+}
+
+// giveUpCalls charges the estimate for calls that have had no response for so long.
+func (s *socket) giveUpCalls(age time.Duration) {
+	kept, due := s.pending.expire(s.p.Clock() - int64(age))
+	for _, x := range kept {
+		s.settleCall(x, nil)
+	}
+	s.discharge(due)
+}
+
+// reportUnanswered sends errors for the calls that a graceful close has waited for in vain.
+func (s *socket) reportUnanswered(e *ending) {
+	failure := newCallError("-32000", "the socket closed before the provider responded, and the call may have been executed: "+e.reason, outcome.Timeout)
+	for c, ids := range s.pending.unanswered() {
+		s.down.to.Add(failure.response(ids, c.batch))
+	}
+}
+
+// settleCall ends a call that was sent. Without its response the log has the status 202.
+func (s *socket) settleCall(x *exchange, response []byte) {
+	x.streaming, x.status = false, 202
+	defer s.p.end(x)
+	now := s.p.Clock()
+	if response != nil {
+		x.status, x.bytesOut, x.upstream = 200, int64(len(response)), now-x.began
+		x.Meter.Received(&callResult, response, true)
+	}
+	x.ticket.Settle(x.began, now, &x.Reservation, admission.Sent)
+}
