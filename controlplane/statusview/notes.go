@@ -64,6 +64,7 @@ func (lang *language) notes(doc *status.Document, names []string) []note {
 	found = lang.appendNote(found, warn, "Quota runs out early", accounts(doc, names, func(a *status.Account) bool { return runsOut(doc.GeneratedAt, a) }))
 	found = lang.appendNote(found, warn, "Account without a key", accounts(doc, names, func(a *status.Account) bool { return a.State == status.AccountNoKey }))
 	found = lang.appendNote(found, warn, "Key rejected", rejectedKeys(doc, names))
+	found = lang.appendNote(found, warn, "Upstream on another chain, not used", wrongChains(doc, names))
 	providers(warn, "Breaker open on single nodes", func(p *status.Provider) bool { return p.State == "closed" && len(p.OpenOn) > 0 })
 	providers(warn, "Many attempts fail", func(p *status.Provider) bool { return p.State == "closed" && p.SuccessRatio < healthy })
 	providers(warn, "Breaker half open", func(p *status.Provider) bool { return p.State == "half_open" })
@@ -77,6 +78,15 @@ func (lang *language) notes(doc *status.Document, names []string) []note {
 		return here(n) && n.Revision != doc.Config.Revision
 	})
 	return lang.appendNote(found, warn, "Store not complete", lang.lacking(doc))
+}
+
+func wrongChains(doc *status.Document, names []string) (upstreams []string) {
+	for _, name := range names {
+		if c := doc.Providers[name].Chain; c != nil {
+			upstreams = append(upstreams, c.WrongChain...)
+		}
+	}
+	return upstreams
 }
 
 // withheld has a note for each of the first silent nodes that hold a share.

@@ -191,7 +191,7 @@ func (lang *language) newLimitView(name, title, path string, l *status.Limit) li
 
 func (lang *language) newProviderView(now time.Time, name string, p status.Provider) providerView {
 	v := providerView{
-		Name: name, State: p.State, Refused: lang.refusals(p.Refused), Waiting: lang.join(lang.sockets(&p), lang.waiting(&p)),
+		Name: name, State: p.State, Refused: lang.refusals(p.Refused), Waiting: lang.join(lang.chain(p.Chain), lang.join(lang.sockets(&p), lang.waiting(&p))),
 		Detail: lang.breakerDetail(now, &p), Hold: lang.holdText(now, p.Breaker.Forced),
 		Requests: lang.perSecond(p.RequestsPerSecond), Success: lang.percent(p.SuccessRatio),
 		Avg: lang.millis(p.LatencyMS.Avg), P50: lang.millis(p.LatencyMS.P50), P95: lang.millis(p.LatencyMS.P95), P99: lang.millis(p.LatencyMS.P99),
@@ -216,6 +216,18 @@ func (lang *language) sockets(p *status.Provider) string {
 		return ""
 	}
 	return lang.say("WebSockets: %s", lang.count(p.WebSockets))
+}
+
+// chain is empty while the head is unknown.
+func (lang *language) chain(c *status.Chain) string {
+	if c == nil || c.Head == 0 {
+		return ""
+	}
+	head := lang.say("block %s, known for %s", strconv.FormatUint(c.Head, 10), lang.wholeSpan(int64(c.HeadAgeSeconds)*1000))
+	if c.PollUnits == 0 {
+		return head
+	}
+	return lang.join(head, lang.say("polls have cost %s units", lang.count(int64(c.PollUnits))))
 }
 
 // waiting is empty unless requests wait for quota, or did in the last minute.

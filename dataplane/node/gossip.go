@@ -57,7 +57,7 @@ func withoutTraffic(s wire.Stats) *wire.Stats {
 	for _, p := range s.Providers {
 		idle.Providers = append(idle.Providers, wire.ProviderStats{
 			Name: p.Name, CacheEntries: p.CacheEntries, CacheBytes: p.CacheBytes, CacheEvictions: p.CacheEvictions,
-			Credential: p.Credential, UnusedKeys: p.UnusedKeys,
+			Credential: p.Credential, UnusedKeys: p.UnusedKeys, Chain: p.Chain,
 		})
 	}
 	return &idle

@@ -14,6 +14,8 @@ import (
 	"testing"
 	"time"
 
+	"apiproxy.internal/dataplane/internal/protocol/chain"
+
 	"go.uber.org/goleak"
 )
 
@@ -237,7 +239,9 @@ func TestStopIgnoresItsOwnRequests(t *testing.T) {
 	var poll sync.WaitGroup
 	defer poll.Wait()
 	defer close(b.upstream.release)
-	poll.Go(func() { b.proxy.RequestBlock("up", "/up/slow", "latest") })
+	poll.Go(func() {
+		b.proxy.Poll(chain.Request{Provider: "up", Target: "/up/slow", Method: "eth_chainId", Params: "[]"})
+	})
 	<-b.upstream.entered
 	if err := b.Stop(context.Background()); err != nil {
 		t.Error(err)

@@ -152,6 +152,7 @@ func New(o Options) (*Node, error) {
 		AccessLog:      func(line []byte) { _, _ = n.accessLog.Write(line) },
 		BreakerChanged: n.breakerChanged,
 		UpstreamFailed: n.upstreamFailed,
+		WrongChain:     n.wrongChain,
 		OtherCause:     n.otherCause,
 		Panicked:       n.panicked,
 		Draining:       n.isLeaving,

@@ -35,6 +35,9 @@ func (n *Node) handleAdmin(ctx *fasthttp.RequestCtx) {
 	if string(path(ctx)) == explain.Path {
 		serve = n.serveExplain
 	}
+	if string(path(ctx)) == purgePath {
+		serve = n.servePurge
+	}
 	if serve == nil {
 		serve = serveNotFound
 	}
@@ -106,7 +109,7 @@ func (n *Node) answer(ctx *fasthttp.RequestCtx, serve fasthttp.RequestHandler) {
 		return
 	}
 	ctx.Response.Header.Set("Cache-Control", "no-store")
-	if at := string(path(ctx)); ctx.IsGet() || ctx.IsHead() || ctx.IsOptions() && at == "/" || ctx.IsPost() && at == explain.Path {
+	if at := string(path(ctx)); ctx.IsGet() || ctx.IsHead() || ctx.IsOptions() && at == "/" || ctx.IsPost() && (at == explain.Path || at == purgePath) {
 		serve(ctx)
 	} else {
 		ctx.Response.Header.Set("Allow", "GET, HEAD")
@@ -192,7 +195,7 @@ func (n *Node) serveBreakers(ctx *fasthttp.RequestCtx) {
 }
 
 func serveNotFound(ctx *fasthttp.RequestCtx) {
-	serveProblem(ctx, fasthttp.StatusNotFound, "this port serves /health /ready /metrics /status /circuit-breaker-stats /api/v1/explain")
+	serveProblem(ctx, fasthttp.StatusNotFound, "this port serves /health /ready /metrics /status /circuit-breaker-stats /api/v1/explain /api/v1/cache/purge")
 }
 
 // serveProblem writes a problem document (RFC 9457).

@@ -1,10 +1,13 @@
 package node
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
+	"apiproxy.internal/dataplane/internal/cache"
 	"apiproxy.internal/dataplane/internal/member"
 	"apiproxy.internal/shared/wire"
 )
@@ -68,5 +71,28 @@ func TestPurgesAreCarriedOut(t *testing.T) {
 	log := b.stderr.get()
 	if !strings.Contains(log, "may have missed a purge") || !strings.Contains(log, "id=c") || strings.Contains(log, "secret") {
 		t.Error(log)
+	}
+}
+
+func TestStandaloneNodeIsPurged(t *testing.T) {
+	b := start(t, func(o *Options) { o.AdminListen = "127.0.0.1:0" })
+	b.get("/up/a")
+	b.get("/up/b")
+	for _, row := range []struct{ body, field, want string }{
+		{`{"provider":"upp"}`, "", "is not the name of a provider"},
+		{`{"provder":"up"}`, "", "provder"},
+		{``, "", "422"},
+		{`{"provider":"up"}`, "X-Forwarded-For: 203.0.113.7\r\n", "403"},
+		{`{"exact":"/up/a"}`, "", `"entries":1`},
+		{`{"provider":"up"}`, "", `"entries":1`},
+	} {
+		request := fmt.Sprintf("POST /api/v1/cache/purge HTTP/1.1\r\nHost: n\r\nConnection: close\r\n%sContent-Length: %d\r\n\r\n%s", row.field, len(row.body), row.body)
+		if got := b.raw(b.AdminAddr(), request); !strings.Contains(got, row.want) {
+			t.Errorf("%s: no %q in %s", row.body, row.want, got)
+		}
+	}
+	key := cache.AppendResource(nil, "up", []byte("/up/a"))
+	if known := b.knownPurges(); !known.Outdates(key, b.started.UnixNano()) || known.Outdates(key, time.Now().Add(time.Minute).UnixNano()) {
+		t.Error("the purge does not apply to what Redis had before it, and only to that")
 	}
 }

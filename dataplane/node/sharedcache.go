@@ -126,12 +126,13 @@ func (n *Node) sharedCacheChanged(kind string, isUp bool, err error) {
 }
 
 // knownPurges are the operators' purges that the node has heard of. One that is on its own
-// hears of none.
+// has only those that it was given itself.
 func (n *Node) knownPurges() *tier.Purges {
-	if !n.clustered() {
+	known := n.shared.purges.Load()
+	if known == nil && !n.clustered() {
 		return noPurges
 	}
-	return n.shared.purges.Load()
+	return known
 }
 
 var noPurges = new(tier.Purges)

@@ -23,12 +23,14 @@ func (n *Node) stats() *wire.Stats {
 		InFlight: n.proxy.InFlight(),
 	}
 	s.Usage, s.CallerUsage = n.state.ReportUsage(n.cluster != nil && n.cluster.member.Led(n.clock()))
+	chains := n.state.Chains().Stats()
 	for _, p := range pub.Plans {
 		m := p.Metrics.Stats()
 		s.Passed += m.PerSecond(m.Recent.Passed)
 		one := providerStats(p.Name, m, n.state.Cache().Usage(p.CacheOwner), p.HasKey(n.clock()))
 		one.Open = p.Breaker.Stats(n.clock()).State == outcome.Open
 		one.Sockets = p.Metrics.Sockets.Open.Load()
+		one.Chain = n.chainStats(p, chains)
 		one.UnusedKeys = unusedKeys(p.Accounts, n.clock())
 		s.Providers = append(s.Providers, one)
 	}

@@ -68,6 +68,7 @@ type Request struct {
 
 	Limits   []Limit   `json:"limits,omitempty" doc:"In the order in which they are asked."`
 	Cache    Cache     `json:"cache"`
+	Chain    *Chain    `json:"chain,omitempty" doc:"The block chain that a JSON-RPC request is about."`
 	Accounts []Account `json:"accounts,omitempty" doc:"The accounts that could have served it."`
 	Breaker  Breaker   `json:"breaker"`
 
@@ -114,6 +115,17 @@ type Cache struct {
 	Why      string `json:"why,omitempty" doc:"Why the provider was asked, as in Cache-Status."`
 	Degraded string `json:"degraded,omitempty" doc:"Why a stored response stood in for the provider's answer."`
 	Age      int64  `json:"age_s,omitempty" doc:"Of the stored response, in seconds."`
+}
+
+// Chain is what the node knew of a block chain when the request ended.
+type Chain struct {
+	Head         uint64   `json:"head" doc:"The newest known block; 0 if there is none."`
+	HeadAge      float64  `json:"head_age_s" doc:"Seconds since the node learned of that block."`
+	Confirmed    bool     `json:"confirmed" doc:"A poll has confirmed that block within latest_ttl."`
+	Finalized    uint64   `json:"finalized,omitempty"`
+	PollRequests uint64   `json:"poll_requests" doc:"Requests that this node has sent to follow the provider's chains, since it started."`
+	PollUnits    float64  `json:"poll_units" doc:"What those requests have cost."`
+	WrongChain   []string `json:"wrong_chain,omitempty" doc:"Upstreams that are not used because they serve another chain."`
 }
 
 // Account is an account of the provider when the request ended.

@@ -19,6 +19,7 @@ func (r *Request) Words() {
 	}
 	r.sayLimits(r.Limits[:fairness])
 	r.say("cache", r.Cache.words(r))
+	r.say("chain", r.Chain.words())
 	r.sayLimits(r.Limits[fairness:])
 	for i := range r.Accounts {
 		a := &r.Accounts[i]

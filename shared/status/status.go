@@ -198,6 +198,7 @@ type Provider struct {
 	Cache            Cache   `json:"cache"`
 	RetriesPerSecond float64 `json:"retries_per_second"`
 	Credential       string  `json:"credential"` // ok or missing
+	Chain            *Chain  `json:"chain,omitempty" doc:"The block chain behind a JSON-RPC provider."`
 	// Accounts are whose quotas the requests use; none if the provider has no plan.
 	Accounts []Account `json:"accounts" nullable:"false" doc:"Whose quotas the requests use; none if the provider has no plan."`
 }

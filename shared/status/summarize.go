@@ -116,6 +116,7 @@ func (s *sums) add(p *wire.ProviderStats) {
 	s.Latency.Merge(&p.Latency)
 	s.Waiting += p.Waiting
 	s.Sockets += p.Sockets
+	s.Chain = addChain(s.Chain, p.Chain)
 	s.Waited.Merge(&p.Waited)
 	s.missing = s.missing || !p.Credential
 	for _, key := range p.UnusedKeys {
@@ -178,6 +179,7 @@ func describeProvider(c Cluster, name string, s *sums) Provider {
 		},
 		LatencyMS:        percentiles(&s.Latency),
 		Waiting:          s.Waiting,
+		Chain:            describeChain(c.Now, s.Chain),
 		WebSockets:       s.Sockets,
 		WaitedMS:         percentiles(&s.Waited),
 		Cache:            s.cache(),

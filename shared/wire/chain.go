@@ -17,12 +17,31 @@ type ChainNews struct {
 	Lineage []Block `json:"line,omitempty"`
 	Final   uint64  `json:"final,omitempty"` // the highest finalized number, with Lineage
 	Age     int64   `json:"age,omitempty"`   // nanoseconds from the poll to the report
+	// HeadHash is the whole hash of the last block of Lineage. FinalHash is the digest for Final.
+	HeadHash  string `json:"hash,omitempty"`
+	FinalHash uint64 `json:"final_h,omitempty"`
+	// Epoch changes when the chain was reset. Every poll repeats it, because news may be lost.
+	Epoch uint64 `json:"epoch,omitempty"`
+	// Ancestors are consecutive blocks, oldest first, each of which is the parent of the next.
+	Ancestors []Block `json:"anc,omitempty"`
 }
 
 // Poller says whether the node that asked to poll a chain is the one that does.
 type Poller struct {
 	Chain uint64 `json:"id"`
 	You   bool   `json:"you,omitempty"`
+}
+
+// ChainStats describe a provider's most requested chain, and what polls have cost since the node
+// started.
+type ChainStats struct {
+	Head      uint64 `json:"head,omitempty"`
+	HeadSince int64  `json:"since,omitempty"` // when the node learned of it, in unix milliseconds
+	Final     uint64 `json:"final,omitempty"`
+	Requests  uint64 `json:"polls,omitempty"`
+	Units     int64  `json:"units,omitempty"` // as config.Units
+	// WrongChain names the upstreams that are not used because they serve another chain.
+	WrongChain []string `json:"wrong,omitempty"`
 }
 
 // Bounds of what one report says about chains.

@@ -156,7 +156,8 @@ type ProviderStats struct {
 	Open           bool             `json:"open,omitempty"`    // the breaker is open on this node
 	UnusedKeys     []string         `json:"nokey,omitempty"`   // ACCOUNT/KEY of those that the node does not have, or that are closed
 
-	Sockets int64 `json:"ws,omitempty"` // open WebSockets
+	Sockets int64       `json:"ws,omitempty"`    // open WebSockets
+	Chain   *ChainStats `json:"chain,omitempty"` // nil if the node knows of no chain
 
 	Waiting int64            `json:"waiting,omitempty"` // requests that wait for quota now
 	Waited  latency.Snapshot `json:"waited,omitzero"`   // waits for quota that ended in the last minute

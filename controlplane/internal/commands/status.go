@@ -131,6 +131,26 @@ func drawSocketsAndQueues(t *table, all map[string]status.Provider) {
 	}
 }
 
+// drawChains lists the providers whose block chain a node knows of.
+func drawChains(t *table, all map[string]status.Provider) {
+	names := slices.DeleteFunc(slices.Sorted(maps.Keys(all)), func(name string) bool { return all[name].Chain == nil })
+	if len(names) == 0 {
+		return
+	}
+	t.line("")
+	t.row("CHAIN OF", "HEAD", "KNOWN FOR", "FINALIZED", "POLL REQUESTS", "POLL UNITS")
+	var wrong []string
+	for _, name := range names {
+		c := all[name].Chain
+		t.row(name, strconv.FormatUint(c.Head, 10), age(time.Duration(c.HeadAgeSeconds)*time.Second), strconv.FormatUint(c.Finalized, 10),
+			strconv.FormatUint(c.PollRequests, 10), strconv.FormatFloat(c.PollUnits, 'f', -1, 64))
+		wrong = append(wrong, c.WrongChain...)
+	}
+	for _, upstream := range wrong {
+		t.line("%s is not used: its chain id differs from that of the first account. Correct its upstream.", upstream)
+	}
+}
+
 func drawStatus(t *table, doc *status.Document) {
 	live := 0
 	for _, n := range doc.Nodes {
@@ -166,6 +186,7 @@ func drawStatus(t *table, doc *status.Document) {
 		t.row(name, breaker, perSecond(p.RequestsPerSecond), success, p50, p99, hits, p.Credential)
 	}
 	drawSocketsAndQueues(t, doc.Providers)
+	drawChains(t, doc.Providers)
 	if accounts := accountsOf(doc); len(accounts) > 0 {
 		t.line("")
 		drawAccounts(t, accounts)

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"apiproxy.internal/dataplane/internal/protocol/filter"
+	"apiproxy.internal/dataplane/internal/upstream"
 )
 
 // pin keeps a request with one upstream. The zero value allows all accounts.
@@ -11,6 +12,8 @@ type pin struct {
 	// excluded and preferred have the meaning of accounts and preferred in Tried.
 	excluded  [2]uint64
 	preferred *Account
+	// avoided has the accounts whose server must not be used, whatever the pin.
+	avoided Tried
 }
 
 // Serves reports whether an account has the upstream of a filter.
@@ -35,8 +38,11 @@ func (t *Ticket) Pin(p *Provider, h filter.Home) {
 // IsPinned reports whether Pin has left out an account.
 func (t *Ticket) IsPinned() bool { return t.pin.excluded != [2]uint64{} }
 
+// Avoid keeps all attempts from a server.
+func (t *Ticket) Avoid(p *Provider, server *upstream.Server) { t.pin.avoided.AddServer(p, server) }
+
 func (p *pin) restrict(t *Tried) {
-	t.accounts[0] |= p.excluded[0]
-	t.accounts[1] |= p.excluded[1]
+	t.accounts[0] |= p.excluded[0] | p.avoided.accounts[0]
+	t.accounts[1] |= p.excluded[1] | p.avoided.accounts[1]
 	t.preferred = p.preferred
 }

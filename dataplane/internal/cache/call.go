@@ -23,6 +23,24 @@ func (k *Key) AppendCalls(dst []byte) []byte {
 	return append(dst, byte('0'+outcome.MethodPost), 0)
 }
 
+// commonFields are what HTTP clients and browsers send by themselves. They choose no network.
+var commonFields = []string{
+	"accept", "accept-charset", "accept-encoding", "accept-language", "content-length", "content-type", "host", "origin", "referer", "sec-websocket-*",
+}
+
+// AppendSelectors appends the fields by which a gateway may choose the network behind a target: those
+// that it sees, that tell stored responses apart, and that are not common to all clients.
+func (k *Key) AppendSelectors(dst []byte) []byte {
+	for _, f := range k.Fields {
+		kind := k.Names.kindOf(f.Name)
+		if (kind == keyed || kind == apart) && !http1.MatchesAny(commonFields, f.Name) && k.Seen.Passes(f.Name) {
+			dst = append(appendLower(dst, f.Name), ':')
+			dst = append(append(dst, f.Value...), 0)
+		}
+	}
+	return dst
+}
+
 // CallsCacheable reports whether stored responses may answer the calls of a request: not
 // if it asks for a part or has a precondition, which mean nothing here.
 func (w *Directives) CallsCacheable() bool { return !w.Guarded && !w.Conditional && !w.Ranged }

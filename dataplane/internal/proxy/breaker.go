@@ -12,6 +12,13 @@ import (
 // passBreaker gets the upcoming attempt its permit, at another server if need be.
 func (p *Proxy) passBreaker(x *exchange) bool {
 	for a := x.upcoming(); ; {
+		if !p.passChainID(x, a.Server) {
+			p.close(x, a)
+			if p.leaveServer(x, a.Server) || x.attempts == 0 && p.reserve(x, p.Clock(), false) {
+				continue
+			}
+			return p.refuseWrongChain(x)
+		}
 		a.began = p.Clock()
 		wait, ok := p.acquire(x, a)
 		if ok {

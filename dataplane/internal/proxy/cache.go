@@ -63,6 +63,7 @@ func (x *exchange) ask() {
 func (p *Proxy) lookUp(x *exchange) (step decision.Step, takesPart bool) {
 	t := &x.turn
 	if !t.Begin(p.Cache, &x.plan.Rules, x.question()) {
+		t.Watch(max(x.now, x.waited))
 		return decision.Forward, false
 	}
 	now := max(x.now, x.waited)
@@ -102,6 +103,9 @@ func (p *Proxy) settleCache(x *exchange) bool {
 	case x.failedBody != nil, !x.answered && x.result.Outcome == outcome.AttemptCanceled:
 		return false // nothing is known about the provider; finish lets another one lead
 	case !t.TakesPart():
+		if t.IsWatched() {
+			t.Learn(x.settled(), p.Clock())
+		}
 		if x.answered {
 			c := p.sharedCache()
 			if c != nil {

@@ -2,11 +2,13 @@ package proxy
 
 import (
 	"bytes"
+	"cmp"
 	"compress/gzip"
 	"io"
 
 	"apiproxy.internal/dataplane/internal/cache/decision"
 	"apiproxy.internal/dataplane/internal/downstream"
+	"apiproxy.internal/dataplane/internal/protocol/chain"
 	"apiproxy.internal/dataplane/internal/protocol/jsonrpc"
 	"apiproxy.internal/shared/config"
 	"apiproxy.internal/shared/explain"
@@ -15,7 +17,7 @@ import (
 // resend sends a request again as it came, if the rewritten one got no usable response.
 // It returns true if it has written the response.
 func (p *Proxy) resend(x *exchange) bool {
-	body := x.turn.Resend(x.settled())
+	body := x.turn.Resend(x.settled(), p.Clock())
 	if body == nil {
 		return false
 	}
@@ -44,18 +46,18 @@ func (s *pollSession) Reply(_ *downstream.Head, body []byte) []byte {
 	return body
 }
 
-// RequestBlock is a chain.Source. The request is charged to the provider's limits and counted in
-// its usage like a caller's, but it never waits for quota and is not logged.
-func (p *Proxy) RequestBlock(provider, target, block string) (e jsonrpc.Evidence, ok bool) {
+// Poll is a chain.Source. The request is charged to the provider's limits and counted in its usage
+// like a caller's, but it never waits for quota and is not logged.
+func (p *Proxy) Poll(r chain.Request) (response chain.Response) {
 	memory, err := questionSession(&explain.Question{
-		Method: "POST", Target: target, Fields: []string{"Content-Type: application/json", "Accept-Encoding: gzip"},
-		Body: `{"jsonrpc":"2.0","id":1,"method":"eth_getBlockByNumber","params":["` + block + `",false]}`,
+		Method: "POST", Target: r.Target, Fields: []string{"Content-Type: application/json", "Accept-Encoding: gzip"},
+		Body: `{"jsonrpc":"2.0","id":1,"method":"` + r.Method + `","params":` + r.Params + `}`,
 	})
 	if err != nil {
-		return e, false
+		return response
 	}
 	s := &pollSession{Memory: memory}
-	status := p.sendPoll(p.begin(s, forRefresh), provider)
+	status := p.sendPoll(p.begin(s, forRefresh), r, &response)
 	if s.Streamed != nil {
 		s.body, err = io.ReadAll(io.LimitReader(s.Streamed, maxPolled))
 		_ = s.Streamed.CloseWithError(err)
@@ -64,17 +66,27 @@ func (p *Proxy) RequestBlock(provider, target, block string) (e jsonrpc.Evidence
 		s.body, err = io.ReadAll(io.LimitReader(z, maxPolled))
 	}
 	// Some providers refuse a tag that they do not know with 400.
-	return jsonrpc.Header(jsonrpc.Result(s.body)), err == nil && (status == 200 || status == 400)
+	response.OK, response.Result = err == nil && (status == 200 || status == 400), jsonrpc.Result(s.body)
+	return response
 }
 
-// sendPoll runs the stages that are not about a caller or the cache, and returns the status.
-func (p *Proxy) sendPoll(x *exchange, provider string) (status int) {
+// sendPoll runs the stages that are not about a caller or the cache. It returns the status, and notes
+// upstream and cost in the response.
+func (p *Proxy) sendPoll(x *exchange, r chain.Request, response *chain.Response) (status int) {
 	defer p.end(x)
-	if p.Draining() || !p.admit(x) || x.plan == nil || x.plan.Name != provider || x.plan.RPC == nil || !x.plan.RPC.EVM ||
+	if p.Draining() || !p.admit(x) || x.plan == nil || x.plan.Name != r.Provider || x.plan.RPC == nil || !x.plan.RPC.EVM ||
 		x.plan.Credential == nil || !x.plan.HasKey(x.now) || !p.takeFairness(x) || !p.readBody(x) {
 		return 0
 	}
 	x.turn.Begin(nil, &x.plan.Rules, x.question())
+	if r.Upstream == "" {
+		p.avoidWrongChains(x)
+	}
+	for _, s := range x.plan.Servers {
+		if r.Upstream != "" && s.Name != r.Upstream {
+			x.ticket.Avoid(&x.plan.Provider, s)
+		}
+	}
 	if !p.reserve(x, p.Clock(), false) {
 		return 0
 	}
@@ -82,5 +94,23 @@ func (p *Proxy) sendPoll(x *exchange, provider string) (status int) {
 	if x.Account != nil {
 		x.Account.Tally.For(config.Anonymous).Close(&x.Meter.Parts, 0, 0)
 	}
+	response.Upstream, response.Sent, response.Units = x.Server.Name, x.attempts > 0, int64(x.ticket.Charged)
 	return x.status
+}
+
+// describeChain is nil unless the request is about a block.
+func (x *exchange) describeChain(now int64) *explain.Chain {
+	c := cmp.Or(x.turn.Followed(), x.network)
+	if c == nil {
+		return nil
+	}
+	s := c.Stats()
+	d := &explain.Chain{
+		Head: s.Head, Confirmed: now < s.ConfirmedUntil, Finalized: s.Final, WrongChain: s.WrongChain,
+		PollRequests: s.Requests, PollUnits: float64(s.Units) / float64(config.Unit),
+	}
+	if s.Head != 0 {
+		d.HeadAge = seconds(now - s.HeadSince)
+	}
+	return d
 }

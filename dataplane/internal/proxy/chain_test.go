@@ -18,14 +18,17 @@ type chainBench struct {
 	mu      sync.Mutex
 	head    uint64
 	branch  map[uint64]int // how often each block was replaced
-	lacks   bool           // eth_call fails for a block number
+	lacks   bool           // eth_call fails for a block's hash
 	noTag   bool           // there is no "finalized"
 	claimed string         // if set, the result of eth_blockNumber
 	polls   int
+	// special has responses that replace the usual ones, by method and parameters as they are sent.
+	special map[string]string
+	mined   string // the transactions in every block
 }
 
 func newChainBench(t *testing.T, kind string, changes ...func(*config.Document)) *chainBench {
-	b := &chainBench{head: 5000, branch: map[uint64]int{}}
+	b := &chainBench{head: 5000, branch: map[uint64]int{}, special: map[string]string{}}
 	b.rpcBench = newRPCBench(t, func(doc *config.Document) {
 		doc.Providers["api"].JSONRPC.Chain = kind
 		for _, change := range changes {
@@ -59,6 +62,12 @@ func (b *chainBench) serve(body []byte) string {
 func (b *chainBench) hash(n uint64) string { return fmt.Sprintf(`"0x%x%063x"`, b.branch[n], n) }
 
 func (b *chainBench) respond(method string, params []any) string {
+	text, _ := json.Marshal(params)
+	for call, response := range b.special {
+		if strings.HasPrefix(method+" "+string(text), call) {
+			return response
+		}
+	}
 	if method == "eth_blockNumber" {
 		if b.claimed != "" {
 			return `"result":"` + b.claimed + `"`
@@ -66,14 +75,19 @@ func (b *chainBench) respond(method string, params []any) string {
 		return fmt.Sprintf(`"result":"%#x"`, b.head)
 	}
 	block := params[len(params)-1]
-	if filter, ok := block.(map[string]any); ok {
-		block = filter["toBlock"]
-	} else if method == "eth_getBlockByNumber" {
+	object, _ := block.(map[string]any)
+	hash, byHash := object["blockHash"].(string)
+	switch {
+	case byHash:
+		block = "0x" + strings.TrimLeft(hash[3:], "0")
+	case object != nil:
+		block = object["toBlock"]
+	case method == "eth_getBlockByNumber":
 		block = params[0]
 	}
 	n, err := strconv.ParseUint(block.(string), 0, 64)
 	switch {
-	case block == "finalized" && b.noTag, err == nil && method == "eth_call" && b.lacks:
+	case block == "finalized" && b.noTag, byHash && (b.lacks || `"`+hash+`"` != b.hash(n)), err == nil && n > b.head && method == "eth_call":
 		return `"error":{"code":-32000,"message":"header not found"}`
 	case block == "finalized":
 		n = b.head - 64
@@ -84,8 +98,11 @@ func (b *chainBench) respond(method string, params []any) string {
 	case "eth_getLogs":
 		return `"result":[]`
 	case "eth_getBlockByNumber":
-		return fmt.Sprintf(`"result":{"number":"%#x","hash":%s,"parentHash":%s}`, n, b.hash(n), b.hash(n-1))
-	case "eth_getTransactionReceipt":
+		return fmt.Sprintf(`"result":{"number":"%#x","hash":%s,"parentHash":%s,"transactions":[%s]}`, n, b.hash(n), b.hash(n-1), b.mined)
+	case "eth_getTransactionReceipt", "eth_sendRawTransactionSync":
+		if n > b.head {
+			return `"result":null`
+		}
 		return fmt.Sprintf(`"result":{"blockNumber":"%#x","blockHash":%s}`, n, b.hash(n))
 	}
 	return `"result":` + b.hash(n)
@@ -104,7 +121,7 @@ func (b *chainBench) pass(d time.Duration, each func()) {
 		due, _ := b.state.Chains().Due(b.proxy.Clock())
 		for _, c := range due {
 			b.polls++
-			c.Poll(b.proxy.Clock, b.proxy.RequestBlock)
+			c.Poll(b.proxy.Clock, b.proxy.Poll)
 		}
 		if each != nil {
 			each()
@@ -237,7 +254,7 @@ func TestLatestIsPinnedWhileConfirmed(t *testing.T) {
 	b.busy(10 * time.Second)
 	b.pass(10*time.Second, func() { b.expect(readLatest, true) })
 	b.expect(`eth_call [{"to":"0x1"},"latest"]`, false)
-	if want := call("7", `eth_call [{"to":"0x1"},"0x1388"]`); b.sent() != want {
+	if want := call("7", `eth_call [{"to":"0x1"},{"blockHash":`+b.hash(5000)+`,"requireCanonical":true}]`); b.sent() != want {
 		t.Errorf("sent %s, want %s", b.sent(), want)
 	}
 
@@ -337,6 +354,8 @@ func TestRecentResultsFollowTheChain(t *testing.T) {
 	b.busy(2 * time.Second)
 	b.expect(receiptIn(5000), false)
 	b.skip(48 * time.Hour)
+	b.expect(logsTo(4000), false) // an empty list needs a second response
+	b.skip(48 * time.Hour)
 	b.expect(logsTo(4000), true)
 	b.expect(blockAt(4999), false) // not final, and no longer confirmed
 }
@@ -352,7 +371,11 @@ func TestFastBlocksWithoutFinalizedTag(t *testing.T) {
 		b.read(blockAt(4991))
 	}
 	b.pass(15*time.Second, grow)
-	b.pass(10*time.Second, func() { grow(); b.expect(blockAt(4990), true) })
+	polls := b.polls
+	b.pass(30*time.Second, grow)
+	if b.polls > polls+2 {
+		t.Errorf("%d polls, although they cannot lead back to those blocks", b.polls-polls)
+	}
 	b.expect(readLatest, false) // a pinned one would be older
 	b.skip(time.Hour)
 	b.expect(blockAt(100), true)

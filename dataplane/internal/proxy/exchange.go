@@ -11,6 +11,7 @@ import (
 	"apiproxy.internal/dataplane/internal/identity"
 	"apiproxy.internal/dataplane/internal/outcome"
 	"apiproxy.internal/dataplane/internal/protocol"
+	"apiproxy.internal/dataplane/internal/protocol/chain"
 	"apiproxy.internal/dataplane/internal/snapshot"
 	"apiproxy.internal/dataplane/internal/telemetry/record"
 )
@@ -65,6 +66,7 @@ type admitted struct {
 	requestID []byte
 	client    netip.Addr
 	caller    *snapshot.Caller // nil = the configuration has none
+	network   *chain.Chain     // has the chain ids of the upstreams; nil = they are not compared
 }
 
 // lookup is the cache's part.

@@ -68,6 +68,7 @@ func (p *Proxy) describeState(x *exchange, r *explain.Request, now int64) {
 			r.Accounts = append(r.Accounts, x.describeAccount(a, now))
 		}
 	}
+	r.Chain = x.describeChain(now)
 	b := x.Server.Breaker.Stats(now)
 	r.Breaker = explain.Breaker{State: b.State.String(), Failures: b.Failures}
 	if b.RetryAt != 0 {

@@ -23,6 +23,7 @@ import (
 	"apiproxy.internal/dataplane/internal/downstream"
 	"apiproxy.internal/dataplane/internal/downstream/fast"
 	"apiproxy.internal/dataplane/internal/outcome"
+	"apiproxy.internal/dataplane/internal/protocol/chain"
 	"apiproxy.internal/dataplane/internal/snapshot"
 	"apiproxy.internal/dataplane/internal/telemetry/metrics"
 	"apiproxy.internal/shared/config"
@@ -121,6 +122,7 @@ func newProxyOn(t testing.TB, on network, serve func(net.Conn), change func(*con
 		AccessLog:      b.log,
 		BreakerChanged: func(string, breaker.Transition) {},
 		UpstreamFailed: func(string, outcome.AttemptOutcome, error, []byte, []byte) {},
+		WrongChain:     func(chain.WrongChain) {},
 		Panicked:       func(id, _ string, v any, stack []byte) { t.Errorf("panic in %s: %v\n%s", id, v, stack) },
 		Draining:       func() bool { return false },
 		SharedCache:    b.shared.Load,

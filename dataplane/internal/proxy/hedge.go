@@ -25,7 +25,7 @@ func (r *race) reserveHedge() bool {
 	failed, refusal := x.ticket.Failed, x.ticket.Refusal
 	defer func() { x.ticket.Failed, x.ticket.Refusal = failed, refusal }()
 	for _, s := range x.plan.Servers {
-		if s.Breaker.State(now) != outcome.Closed {
+		if s.Breaker.State(now) != outcome.Closed || s != x.Server && x.isUnchecked(s) {
 			x.ticket.Failed.AddServer(&x.plan.Provider, s)
 		}
 	}
@@ -84,7 +84,7 @@ type merit uint8
 const (
 	noResponse merit = iota
 	failure          // of the provider, or its refusal of the account
-	doubtful         // an error or null, which may be the right response or come from a node that lags
+	doubtful         // an error or null, which may be the right response or come from a node that lags; also see mayLag
 	good
 )
 
@@ -99,6 +99,13 @@ func (x *exchange) merit() merit {
 		return doubtful
 	}
 	return good
+}
+
+// mayLag reports whether the hedge went to another upstream, which is not known to have the blocks
+// that the calls are about. An empty list or an old nonce from there would look like any result.
+func (r *race) mayLag() bool {
+	x := r.x
+	return x.request.Calls && r.hedge.Server != r.first.Server && !x.turn.IsCurrent(r.p.Clock(), x.Server.Name, x.plainBody(maxEdited))
 }
 
 var errorCode, resultMember = []string{"error", "code"}, []string{"result"}

@@ -25,6 +25,7 @@ func (p *Proxy) takeFairness(x *exchange) bool {
 // takeProvider reserves the first attempt.
 func (p *Proxy) takeProvider(x *exchange) bool {
 	x.ticket.KeepsPlace = x.maxWait() > 0
+	p.avoidWrongChains(x)
 	return p.reserve(x, max(x.now, x.waited), false) || p.queueFirst(x)
 }
 
@@ -82,6 +83,10 @@ func (p *Proxy) refuseQuota(x *exchange) bool {
 	case admission.NoAccount:
 		if x.ticket.IsPinned() && x.socket == noSocket {
 			x.refusedBy, r.detail, r.retryAfter = outcome.Window, filterUnavailable, int64(time.Second)
+			break
+		}
+		if x.network != nil && x.network.WrongChains() != nil {
+			x.refusedBy, r.detail, r.retryAfter = outcome.Window, onlyWrongChains, int64(time.Second)
 			break
 		}
 		if r.retryAfter = x.plan.Paused(p.Clock()); r.retryAfter == 0 {

@@ -19,6 +19,7 @@ import (
 	"apiproxy.internal/dataplane/internal/lease"
 	"apiproxy.internal/dataplane/internal/limit"
 	"apiproxy.internal/dataplane/internal/outcome"
+	"apiproxy.internal/dataplane/internal/protocol/chain"
 	"apiproxy.internal/dataplane/internal/snapshot"
 	"apiproxy.internal/dataplane/internal/telemetry/metrics"
 	"apiproxy.internal/dataplane/internal/telemetry/recent"
@@ -42,6 +43,7 @@ type Options struct {
 	AccessLog      func(line []byte) // one line; must not be kept
 	BreakerChanged func(provider string, t breaker.Transition)
 	UpstreamFailed func(provider string, outcome outcome.AttemptOutcome, err error, requestID, traceID []byte)
+	WrongChain     func(chain.WrongChain)
 	Panicked       func(requestID, traceID string, value any, stack []byte)
 	Draining       func() bool     // every answer then asks the client to leave
 	CutOff         <-chan struct{} // closed when what is in flight must end; nil = never

@@ -172,6 +172,9 @@ func (r *race) advance(e event) (ended bool) {
 	if r.hedge.attempt != nil {
 		a.merit = x.merit()
 	}
+	if a == &r.hedge && a.merit == good && r.mayLag() {
+		a.merit = doubtful
+	}
 	if r.best == nil || a.merit > r.best.merit || a.merit == r.best.merit && a == &r.first {
 		r.best = a
 	}

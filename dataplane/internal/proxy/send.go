@@ -111,7 +111,7 @@ func (p *Proxy) failed(x *exchange, err error, connected bool) outcome.AttemptOu
 
 // makeHead makes x.head the head of the upstream request.
 func (p *Proxy) makeHead(x *exchange) {
-	if x.Meter.ReadsCodes() || x.Meter.Measures() || x.tags {
+	if x.Meter.ReadsCodes() || x.Meter.Measures() || x.tags || x.turn.IsWatched() {
 		x.turn.AskPlain()
 	}
 	r := &forward.Request{

@@ -33,6 +33,7 @@ type socket struct {
 	up, down direction
 	running  atomic.Int32 // directions
 	queue    callQueue
+	pushed   pushedBlock
 	pending  pendingCalls
 	units    int64        // of pushed messages; of the down direction
 	unpaid   bool         // a pushed message could not be paid for; of the down direction

@@ -161,6 +161,9 @@ func (s *socket) describeCall(x *exchange, b *binding, body []byte) {
 	q.Body, q.Calls = body, true
 	x.readMaxWait()
 	x.turn.Begin(nil, &x.plan.Rules, x.question())
+	if len(body) <= maxBuffered {
+		x.turn.Watch(x.now)
+	}
 	if b.Account != nil {
 		x.ticket.PinAccount(&b.plan.Provider, b.Account)
 	}

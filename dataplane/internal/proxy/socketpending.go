@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"apiproxy.internal/dataplane/internal/admission"
+	"apiproxy.internal/dataplane/internal/cache/turn"
 	"apiproxy.internal/dataplane/internal/http1"
 	"apiproxy.internal/dataplane/internal/outcome"
 	"apiproxy.internal/dataplane/internal/protocol"
@@ -185,6 +186,9 @@ func (s *socket) settleCall(x *exchange, response []byte) {
 	if response != nil {
 		x.status, x.bytesOut, x.upstream = 200, int64(len(response)), now-x.began
 		x.Meter.Received(&callResult, response, true)
+		if x.turn.IsWatched() {
+			x.turn.Learn(turn.Answer{Head: &callResult, Body: response, Upstream: x.Server.Name}, now)
+		}
 	}
 	x.ticket.Settle(x.began, now, &x.Reservation, admission.Sent)
 }

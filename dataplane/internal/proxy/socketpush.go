@@ -29,6 +29,9 @@ func (s *socket) fromProvider(m websocket.Message) {
 		s.discharge(due) // only now, or the close frame could overtake the response
 		return
 	}
+	if b.plan.NeedsHead() {
+		s.learnPushed(b, m.Payload)
+	}
 	if b.Account != nil && b.Account.Pushed != nil {
 		s.chargePush(b, len(m.Payload))
 	}

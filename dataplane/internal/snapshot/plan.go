@@ -84,6 +84,7 @@ func (s *State) applyProvider(doc *config.Document, name string, servers map[str
 	} else {
 		s.applyAccounts(plan, accounts, &p, servers, now)
 	}
+	plan.nameUpstreams()
 	s.applyWebSocket(plan, &p, accounts)
 	plan.Credential, plan.RequestFields = plan.Key.Credential, plan.Key.RequestFields
 	plan.CacheScope = plan.cacheScope(p.Prefix)

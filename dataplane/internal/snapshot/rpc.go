@@ -23,3 +23,13 @@ func rpcRules(p *config.Provider, fixed time.Duration, chains *chain.Set) *turn.
 	r.TTL[jsonrpc.Latest] = time.Duration(p.JSONRPC.LatestTTL)
 	return r
 }
+
+// nameUpstreams follows applyAccounts. The first account's server is the primary one.
+func (p *Plan) nameUpstreams() {
+	if p.RPC == nil || len(p.Servers) < 2 {
+		return
+	}
+	for _, s := range p.Servers {
+		p.RPC.Upstreams = append(p.RPC.Upstreams, s.Name)
+	}
+}

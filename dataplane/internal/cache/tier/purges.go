@@ -17,7 +17,32 @@ type Purge struct {
 // node that was away can therefore not bring back what was purged meanwhile.
 //
 // Immutable; the zero value is that of a node on its own, which hears of none.
-type Purges struct{ last []Purge }
+type Purges struct {
+	last []Purge
+	own  []ownPurge
+}
+
+// ownPurge is a purge of a node on its own. Other nodes that share its Redis know nothing of it, so
+// it marks no entries and goes by their time.
+type ownPurge struct {
+	selects func(key []byte) bool
+	at      int64 // in unix nanoseconds
+}
+
+// WithOwn is p with a purge of a node on its own. The oldest of too many selects everything.
+func (p *Purges) WithOwn(selects func(key []byte) bool, at int64) *Purges {
+	own := append(slices.Clone(p.own), ownPurge{selects, at})
+	if len(own) > maxPurges {
+		own = own[1:]
+		own[0].selects = func([]byte) bool { return true }
+	}
+	return &Purges{own: own}
+}
+
+// Outdates reports whether a purge of WithOwn is meant for an entry that was stored at that time.
+func (p *Purges) Outdates(key []byte, stored int64) bool {
+	return slices.ContainsFunc(p.own, func(o ownPurge) bool { return stored <= o.at && o.selects(key) })
+}
 
 // Hear is p with what a list of the leader adds to it. That begins with the last purge of
 // p, or one before it; if not, purges may have been missed, and p's own count no more.

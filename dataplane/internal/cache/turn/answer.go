@@ -95,7 +95,7 @@ const (
 // most, however it is framed, because it is taken apart; 0 = none.
 func (t *Turn) Inspects(head *http1.Response) int {
 	switch {
-	case t.kind != &t.batch || http1.IsEventStream(head.Fields) || cache.Encoded(head.Fields):
+	case t.kind != &t.batch && !t.batch.watched || http1.IsEventStream(head.Fields) || cache.Encoded(head.Fields):
 		return 0
 	case t.batch.calls.IsArray:
 		return t.maxHeld()
@@ -120,7 +120,7 @@ func (b *batch) read(t *Turn) {
 	b.fits = true
 	for i := range b.results {
 		if !b.calls.Calls[i].Asked {
-			b.answers[i].Result = b.stored(i)
+			b.answers[i] = b.storedAnswer(i)
 		}
 	}
 }
@@ -164,21 +164,29 @@ func (b *batch) settle(t *Turn, now int64) (confirmed bool) {
 
 // storeResults stores the results of one class.
 func (b *batch) storeResults(t *Turn, a *cache.Answer, class jsonrpc.Class) {
-	m, reason := t.plan.Cache.StorableCall(&t.Directives, a, t.plan.RPC.longest(class))
+	m, reason := t.plan.Cache.StorableCall(&t.Directives, a, b.longest(t, class))
 	if t.Status.Unstored = reason; reason != cache.Stored {
 		return
 	}
 	for i := range b.results {
 		answer, call := &b.answers[i], &b.calls.Calls[i]
-		if !call.Asked || b.results[i].class != class || !answer.Plain() || int64(len(answer.Result)) > t.plan.Cache.MaxBody || !t.plan.RPC.Methods.Storable(call, answer.Result) {
+		if !call.Asked || b.results[i].class != class {
 			continue
 		}
-		if !b.stamp(t, i, m, a) {
+		var value []byte
+		if b.polled && !m.NoCache && b.results[i].subject.About != jsonrpc.Constant {
+			value = call.Negative(answer)
+		}
+		negative := value != nil
+		if !negative && answer.Plain() && t.plan.RPC.Methods.Storable(call, answer.Result) {
+			value = answer.Result
+		}
+		if value == nil || int64(len(value)) > t.plan.Cache.MaxBody || !b.stamp(t, i, negative, m, a) {
 			continue
 		}
 		b.appendKey(t, i)
 		t.Forward() // one resource for each call, and nothing invalidates it
-		t.putResult(answer.Result)
+		t.putResult(value)
 	}
 }
 

@@ -1,11 +1,10 @@
 package turn
 
 import (
-	"slices"
-
 	"apiproxy.internal/dataplane/internal/cache"
 	"apiproxy.internal/dataplane/internal/cache/decision"
 	"apiproxy.internal/dataplane/internal/outcome"
+	"apiproxy.internal/dataplane/internal/protocol/chain"
 	"apiproxy.internal/dataplane/internal/protocol/jsonrpc"
 )
 
@@ -17,6 +16,7 @@ type batch struct {
 	results []result         // by the place of the call
 	answers []jsonrpc.Answer // by the place of the call
 
+	parsed  bool // the body has been read; calls is empty if that has failed
 	fits    bool // the provider's answer has one for each call, and they are in answers
 	refused bool // it refuses all of them
 	whole   bool // stored results are not used, because the rest was too large to be joined
@@ -55,14 +55,14 @@ const (
 
 // clear forgets the request and keeps the buffers.
 func (b *batch) clear() {
-	if len(b.calls.Calls) == 0 && !b.calls.IsArray && len(b.keyHead) == 0 {
+	if !b.parsed && b.chain == nil {
 		return // the request had no calls
 	}
 	if cap(b.calls.Calls) > maxCalls {
 		*b = batch{}
 		return
 	}
-	clear(b.calls.Calls)
+	clear(b.calls.Calls[:cap(b.calls.Calls)])
 	clear(b.answers)
 	*b = batch{
 		calls: jsonrpc.Batch{Calls: b.calls.Calls[:0]}, results: b.results[:0], answers: b.answers[:0],
@@ -71,19 +71,30 @@ func (b *batch) clear() {
 	}
 }
 
+// parse reads the body once, and reports whether it is in memory and holds nothing but calls.
+func (b *batch) parse(t *Turn) bool {
+	if !b.parsed {
+		b.parsed = true
+		if len(t.request.Body) == 0 || cache.Encoded(t.request.Fields) || b.calls.Parse(t.request.Body) != nil {
+			b.calls.Calls = b.calls.Calls[:0]
+		}
+		b.answers = append(b.answers[:0], make([]jsonrpc.Answer, len(b.calls.Calls))...)
+		b.results = append(b.results[:0], make([]result, len(b.calls.Calls))...)
+	}
+	return len(b.calls.Calls) > 0
+}
+
 // begin: the body is in memory, holds nothing but calls, and one of them is of a
 // method that is stored. Everything else is the provider's business alone.
 func (b *batch) begin(t *Turn) (usable bool) {
 	t.Status.Why = decision.Method
-	if len(t.request.Body) == 0 || cache.Encoded(t.request.Fields) || b.calls.Parse(t.request.Body) != nil {
+	if !b.parse(t) {
 		return false
 	}
 	t.Directives = cache.ParseDirectives(outcome.MethodGet, t.request.Fields) // to the cache a call that reads is a GET
 	if !t.Directives.CallsCacheable() {
 		return false
 	}
-	b.answers = append(b.answers[:0], make([]jsonrpc.Answer, len(b.calls.Calls))...)
-	b.results = append(b.results[:0], make([]result, len(b.calls.Calls))...)
 	for i := range b.results {
 		b.results[i].class = t.plan.RPC.Methods.Class(&b.calls.Calls[i])
 		usable = usable || b.results[i].class != jsonrpc.Never
@@ -141,7 +152,13 @@ func (b *batch) findResult(t *Turn, i int, now int64) (found bool) {
 
 // appendKey makes the key of the call at place i.
 func (b *batch) appendKey(t *Turn, i int) {
-	t.key = append(b.calls.Calls[i].AppendKey(append(t.key[:0], b.keyHead...)), 0)
+	t.key = append(t.key[:0], b.keyHead...)
+	if t.plan.RPC.EVM {
+		t.key = b.calls.Calls[i].AppendFoldedKey(t.key)
+	} else {
+		t.key = b.calls.Calls[i].AppendKey(t.key)
+	}
+	t.key = append(t.key, 0)
 	t.resource = len(t.key)
 	t.key = append(t.key, b.keyFields...)
 }
@@ -167,17 +184,14 @@ func (b *batch) evaluate(t *Turn, now int64) {
 // when somebody has to try the provider while its breaker is half-open, or the
 // answers find their calls by the caller's own ids, the body goes out as it came.
 func (b *batch) ask(t *Turn) (body []byte) {
-	some, all := false, true
-	for i := range b.results {
-		r := &b.results[i]
-		ask := b.whole || !r.found || r.evaluation.Use > cache.Stretched
-		b.calls.Calls[i].Asked = ask
-		some, all = some || ask, all && ask
+	b.observed = false
+	some, all := b.choose()
+	if !b.direct && !b.onlyReads() && b.mayRevealBlock() { // It could not be sent again, see outdatesStored.
+		b.direct = true
+		some, all = b.choose()
 	}
 	if all || !some {
-		for i := range b.calls.Calls {
-			b.calls.Calls[i].Asked = true
-		}
+		b.askAll()
 		if b.pin(t); !b.calls.IsArray || b.calls.Distinct() {
 			if b.calls.Own = false; !b.pinned && len(b.request) == 0 {
 				return nil
@@ -196,32 +210,39 @@ func (b *batch) ask(t *Turn) (body []byte) {
 	return b.request
 }
 
-// Resend comes before Settle. It returns the body to send instead, if the response is of no use
-// only because of what the node changed in the request; otherwise nil.
-func (t *Turn) Resend(a Answer) (body []byte) {
-	b := &t.batch
-	if b.pinned {
-		body = b.unpin(t, a)
+// choose marks the calls that are asked, and reports whether some or all are.
+func (b *batch) choose() (some, all bool) {
+	all = true
+	for i := range b.results {
+		r := &b.results[i]
+		ask := b.whole || !r.found || r.evaluation.Use > cache.Stretched || b.direct && stampOf(&r.meta).DependsOnHead()
+		b.calls.Calls[i].Asked = ask
+		some, all = some || ask, all && ask
 	}
-	reads := !slices.ContainsFunc(b.results, func(r result) bool { return r.class == jsonrpc.Never })
-	if body == nil && b.calls.Own && a.Streamed && a.status() == 200 && reads && b.calls.Distinct() {
-		b.whole = true
-		body = b.ask(t)
-	}
-	return body
+	return some, all
 }
 
-// IsRewritten reports whether the provider got other calls than the caller's.
-func (t *Turn) IsRewritten() bool { return t.kind == &t.batch && (t.batch.pinned || t.batch.calls.Own) }
+func (b *batch) askAll() {
+	for i := range b.calls.Calls {
+		b.calls.Calls[i].Asked = true
+	}
+}
 
 // respond joins the stored results.
 func (b *batch) respond(t *Turn) {
 	clear(b.answers) // of what the provider may have said
 	for i := range b.results {
-		b.answers[i].Result = b.stored(i)
+		b.answers[i] = b.storedAnswer(i)
 	}
 	t.Stored.Body = b.calls.AppendAnswers(t.Stored.Body[:0], b.answers)
 	t.Stored.Meta.Status = 200
 }
 
 func (b *batch) stored(i int) []byte { return b.bodies[b.results[i].start:b.results[i].end] }
+
+func (b *batch) storedAnswer(i int) jsonrpc.Answer {
+	if stampOf(&b.results[i].meta).Kind == chain.Negative {
+		return jsonrpc.NegativeAnswer(b.stored(i))
+	}
+	return jsonrpc.Answer{Result: b.stored(i)}
+}

@@ -2,71 +2,29 @@ package turn
 
 import (
 	"bytes"
-	"crypto/sha256"
 	"encoding/binary"
+	"slices"
 	"time"
 
 	"apiproxy.internal/dataplane/internal/cache"
+	"apiproxy.internal/dataplane/internal/cache/tier"
 	"apiproxy.internal/dataplane/internal/protocol/chain"
 	"apiproxy.internal/dataplane/internal/protocol/jsonrpc"
 	"apiproxy.internal/shared/wire"
 )
-
-// following is the part that the block chain takes in a batch.
-type following struct {
-	chain    *chain.Chain // nil: no call is about a block
-	view     chain.View   // before the provider was asked
-	lookedAt int64
-	pinned   bool // some call was sent with the head's number for "latest"
-	unpinned bool // that has failed
-}
-
-// follow finds the chain behind the request's target, once. One provider may serve several.
-func (b *batch) follow(t *Turn, now int64) {
-	b.lookedAt = now
-	if b.chain != nil {
-		return
-	}
-	needed := false
-	for i := range b.results {
-		b.results[i].subject = b.calls.Calls[i].Subject()
-		needed = needed || b.results[i].subject.About != jsonrpc.Constant
-	}
-	if !needed {
-		return
-	}
-	rpc := t.plan.RPC
-	t.key = append(cache.AppendResource(t.key[:0], t.plan.Name, t.target), t.plan.Origin...)
-	id := sha256.Sum256(t.key)
-	b.chain = rpc.Chains.Use(now, binary.LittleEndian.Uint64(id[:]), t.target, chain.Settings{
-		Provider: t.plan.Name, LatestTTL: int64(rpc.TTL[jsonrpc.Latest]), CacheTTL: int64(rpc.TTL[jsonrpc.Fixed]), EVM: rpc.EVM,
-	})
-	b.view = b.chain.View()
-}
-
-// flightKey keeps a call for the newest block from waiting for one that was sent before that
-// block was known.
-func (b *batch) flightKey(t *Turn) []byte {
-	if b.results[0].subject.About != jsonrpc.Newest {
-		return t.key
-	}
-	if len(b.flight) == 0 {
-		b.flight = binary.LittleEndian.AppendUint64(append(b.flight, t.key...), b.view.Head.Number)
-		b.flight = binary.LittleEndian.AppendUint64(b.flight, b.view.Head.Hash)
-	}
-	return b.flight
-}
 
 // judge evaluates a stored result, whose lifetime the chain may cut short.
 func (b *batch) judge(t *Turn, r *result, now int64) cache.Evaluation {
 	if r.subject.About == jsonrpc.Constant {
 		return t.plan.Cache.Evaluate(&r.meta, &t.Directives, now)
 	}
+	stamp := stampOf(&r.meta)
 	gains := !r.counted && (r.subject.About != jsonrpc.Newest || r.subject.Pinnable)
-	life := b.chain.Life(now, stampOf(&r.meta), r.meta.Stored, gains)
+	life := b.chain.Life(now, stamp, r.meta.Stored, gains)
 	r.counted = true
 	m := r.meta
 	m.Lifetime = min(m.Lifetime, m.InitialAge+life.Span)
+	m.NoCache = m.NoCache && stamp.Kind != chain.Negative // see stamp
 	e := t.plan.Cache.Evaluate(&m, &t.Directives, now)
 	if life.Ended {
 		e.Use, e.Fallback = cache.Questioned, e.Fallback && !life.Replaced
@@ -74,9 +32,20 @@ func (b *batch) judge(t *Turn, r *result, now int64) cache.Evaluation {
 	return e
 }
 
+// provenBit is stored above the kind, where earlier releases do not read it.
+const provenBit = 1 << 8
+
 func stampOf(m *cache.Meta) chain.Stamp {
 	s := &m.Stamp
-	return chain.Stamp{Kind: chain.Kind(s[0]), Number: s[1], Anchor: wire.Block{Number: s[2], Hash: s[3]}}
+	return chain.Stamp{Kind: chain.Kind(s[0] % provenBit), Proven: s[0]&provenBit != 0, Number: s[1], Anchor: wire.Block{Number: s[2], Hash: s[3]}}
+}
+
+func encodeStamp(s chain.Stamp) cache.Stamp {
+	kind := uint64(s.Kind)
+	if s.Proven {
+		kind |= provenBit
+	}
+	return cache.Stamp{kind, s.Number, s.Anchor.Number, s.Anchor.Hash}
 }
 
 // adopted learns from a result that another node has stored.
@@ -86,94 +55,63 @@ func (b *batch) adopted(head []byte, now int64) {
 	}
 }
 
-// pin has the calls that read state at "latest" ask for the confirmed head by its number. A caller
-// who refuses stored results gets the provider's own "latest".
-func (b *batch) pin(t *Turn) {
-	b.pinned = false
-	if b.chain == nil {
-		return
-	}
-	b.view = b.chain.View()
-	may := !b.unpinned && b.lookedAt < b.view.PinUntil && t.Directives.TakesStored()
-	for i := range b.results {
-		call, r := &b.calls.Calls[i], &b.results[i]
-		call.Pin = 0
-		if may && call.Asked && r.subject.Pinnable && r.class != jsonrpc.Never {
-			call.Pin, b.pinned = b.view.Head.Number, true
-		}
-	}
+// ResetKey is where the shared cache records that a chain was reset, for nodes that have not seen it.
+func ResetKey(chain uint64) tier.Key {
+	return tier.ChangeKey("chain", binary.LittleEndian.AppendUint64(nil, chain))
 }
 
-// reverted is the error code of a call that was executed.
-const reverted = 3
-
-// unpin returns the body to send instead if the response does not stand for "latest", as when the
-// backend lacks the block; otherwise nil.
-func (b *batch) unpin(t *Turn, a Answer) (body []byte) {
-	if a.Head == nil || a.Means == Limited || a.status() == 429 {
-		return nil
-	}
-	t.answer = a
-	b.read(t)
-	failed := !b.fits && (a.status()/100 == 4 || b.refused || a.status() == 200 && !a.Streamed)
-	for i := range b.results {
-		if answer := &b.answers[i]; b.fits && b.calls.Calls[i].Pin != 0 {
-			failed = failed || string(answer.Result) == "null" ||
-				answer.Result == nil && answer.Code() != reverted && !bytes.Contains(answer.Raw, []byte("execution reverted"))
-		}
-	}
-	if failed {
-		b.chain.PinFailed()
-	} else if a.status() != 200 || b.chain.PinHeld(b.view, a.Asked) {
-		return nil
-	}
-	b.unpinned = true
-	return b.ask(t)
-}
-
-// observe learns the head from the results, before any of them is stored or passed on.
-func (b *batch) observe(t *Turn, now int64) {
-	for i := range b.results {
-		r, call := &b.results[i], &b.calls.Calls[i]
-		if r.subject.About != jsonrpc.Constant && call.Asked && b.answers[i].Result != nil {
-			r.evidence = call.Evidence(b.answers[i].Result)
-			r.doubtful = !b.chain.Observe(now, b.view, t.answer.Upstream, r.subject, r.evidence)
-			if r.subject.IsHead && b.view.Head.Number == 0 { // the first head does not end its own batch
-				b.view.Head = wire.Block{Number: r.evidence.Number, Hash: r.evidence.Hash}
-			}
-		}
-	}
+// mayBeFinal reports whether one of the calls at these places can have a result that a reset ends.
+func (b *batch) mayBeFinal(places []int) bool {
+	return b.polled && slices.ContainsFunc(places, func(i int) bool {
+		about := b.results[i].subject.About
+		return about != jsonrpc.Constant && about != jsonrpc.Newest
+	})
 }
 
 // longest is the most that a result of a class can live; judge decides at each use.
-func (r *RPC) longest(class jsonrpc.Class) time.Duration {
-	if r.EVM {
+func (b *batch) longest(t *Turn, class jsonrpc.Class) time.Duration {
+	if b.polled {
 		return time.Duration(chain.Forever)
 	}
-	return r.TTL[class]
+	return t.plan.RPC.TTL[class]
+}
+
+// describe is the result at place i as the chain wants it.
+func (b *batch) describe(t *Turn, i int, negative bool, now int64) chain.Result {
+	r, value := &b.results[i], b.answers[i].Result
+	d := chain.Result{Upstream: t.answer.Upstream, Subject: r.subject, Evidence: r.evidence, Pinned: b.calls.Calls[i].Pin != "", Negative: negative}
+	if b.polled && !negative && r.subject.About != jsonrpc.Newest {
+		d.Incomplete = jsonrpc.MayBeIncomplete(value)
+		d.Repeated = r.found && now-r.meta.Stored >= int64(t.plan.RPC.TTL[jsonrpc.Fixed]) && bytes.Equal(b.stored(i), value)
+	}
+	return d
 }
 
 // stamp makes the head of the entry for the result at place i, from that of its class. It reports
 // false if the result must not be stored.
-func (b *batch) stamp(t *Turn, i int, m cache.Meta, a *cache.Answer) bool {
-	r, ttl := &b.results[i], &t.plan.RPC.TTL
+func (b *batch) stamp(t *Turn, i int, negative bool, m cache.Meta, a *cache.Answer) bool {
+	r := &b.results[i]
 	s, ok := chain.Stamp{Kind: chain.Fixed}, true
 	if r.subject.About != jsonrpc.Constant {
-		s, ok = b.chain.Stamp(a.Received, b.view, t.answer.Upstream, r.subject, r.evidence, b.calls.Calls[i].Pin != 0)
-		m.Stamp = cache.Stamp{uint64(s.Kind), s.Number, s.Anchor.Number, s.Anchor.Hash}
+		s, ok = b.chain.Stamp(a.Received, b.view, b.describe(t, i, negative, a.Received))
+		m.Stamp = encodeStamp(s)
 	}
 	if !ok || r.doubtful {
 		t.Status.Unstored = cache.Overtaken
 		return false
 	}
-	switch s.Kind { // so that the store can forget it
-	case chain.Latest:
-		m.Lifetime = min(m.Lifetime, m.InitialAge+int64(ttl[jsonrpc.Latest]))
-	case chain.Fixed:
-		m.Lifetime = min(m.Lifetime, m.InitialAge+int64(ttl[jsonrpc.Fixed]))
-	case chain.Pinned:
-		m.Lifetime = min(m.Lifetime, m.InitialAge+int64(max(ttl[jsonrpc.Fixed], ttl[jsonrpc.Latest])))
+	fixed, latest := int64(t.plan.RPC.TTL[jsonrpc.Fixed]), int64(t.plan.RPC.TTL[jsonrpc.Latest])
+	untied := b.calls.Calls[i].Pin == "" && r.subject.About != jsonrpc.Mined
+	switch { // so that the store can forget it
+	case s.Kind == chain.Latest && !s.Proven, negative && untied:
+		m.Lifetime = min(m.Lifetime, m.InitialAge+latest)
+	case s.Kind == chain.Fixed:
+		m.Lifetime = min(m.Lifetime, m.InitialAge+fixed)
+	case s.DependsOnHead():
+		m.Lifetime = min(m.Lifetime, m.InitialAge+max(fixed, latest))
 	}
+	// Earlier releases would serve an error as a result. They use no entry with this mark.
+	m.NoCache = m.NoCache || negative
 	t.write(&m, a, t.storable())
 	return true
 }

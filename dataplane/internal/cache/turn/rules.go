@@ -39,12 +39,20 @@ type RPC struct {
 	MaxBatch int                            // calls of one request
 	Chains   *chain.Set                     // the node's
 	EVM      bool                           // heads and finality are polled
+	// Upstreams are the names of the provider's servers, the primary one first; nil if it has only one.
+	Upstreams []string
 }
 
 // BodyIsQuestion reports whether only the body of a request with that method says what
 // it asks: JSON-RPC calls come by POST, those that read too.
 func (p *Rules) BodyIsQuestion(m outcome.Method) bool {
 	return p.RPC != nil && m == outcome.MethodPost
+}
+
+// NeedsHead reports whether anything depends on the head of the provider's chain: stored results, or
+// the choice between upstreams.
+func (p *Rules) NeedsHead() bool {
+	return p.RPC != nil && (p.Cache.Mode != cache.Off || p.RPC.Upstreams != nil)
 }
 
 // AppendTarget appends a target in the form that it has in the keys of the cache:

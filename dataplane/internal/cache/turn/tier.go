@@ -25,7 +25,7 @@ type Tier interface {
 type shared struct {
 	tier   Tier         // nil: there is none, or it was not asked
 	purges *tier.Purges // as they were before the provider was asked
-	change uint64       // of the resource, the same
+	change uint64       // of the resource or the chain, the same
 	wanted []tier.Key   // see Wanted
 	calls  []int        // of a batch: whose results are wanted
 }
@@ -62,6 +62,9 @@ func (t *Turn) Wanted() []tier.Key {
 			s.wanted, s.calls = append(s.wanted, t.answerKey()), append(s.calls, i)
 		}
 	}
+	if t.batch.mayBeFinal(s.calls) {
+		s.wanted = append(s.wanted, ResetKey(t.batch.chain.ID()))
+	}
 	return s.wanted
 }
 
@@ -77,6 +80,9 @@ func (t *Turn) Take(values [][]byte, now int64, wall time.Time) (taken bool) {
 		return false
 	}
 	if t.kind == &t.batch {
+		if len(values) > len(s.calls) {
+			s.change = parseChange(values[len(s.calls)])
+		}
 		for n, i := range s.calls {
 			t.batch.appendKey(t, i)
 			r := &t.batch.results[i]
@@ -105,7 +111,7 @@ func (t *Turn) adopt(value []byte, has bool, newest, now int64, wall time.Time) 
 	}
 	e, err := tier.Decode(value, t.plan.Cache.MaxBody)
 	if err != nil || e.Origin != t.plan.Origin || e.Resource != t.resource || !bytes.HasPrefix(e.Key, t.key[:t.resource]) ||
-		t.shared.change != 0 && e.Change != t.shared.change || !t.shared.purges.Spare(e.Purge, e.Key) {
+		t.shared.change != 0 && e.Change != t.shared.change || !t.shared.purges.Spare(e.Purge, e.Key) || t.shared.purges.Outdates(e.Key, e.Stored) {
 		return false
 	}
 	if matches, _ := t.parts.Matches(e.Key, t.key, t.resource); !matches {

@@ -1,8 +1,10 @@
 package chain
 
 import (
+	"fmt"
 	"math/rand/v2"
 	"strconv"
+	"strings"
 	"testing"
 
 	"apiproxy.internal/dataplane/internal/protocol/jsonrpc"
@@ -43,21 +45,24 @@ func (w *world) block(n uint64) jsonrpc.Evidence {
 	if n > w.head() {
 		return jsonrpc.Evidence{}
 	}
-	return jsonrpc.Evidence{Number: n, Hash: w.hashes[n], Parent: w.hashes[n-1]}
+	return jsonrpc.Evidence{Number: n, Hash: jsonrpc.Digest(hashText(w.hashes[n])), Parent: jsonrpc.Digest(hashText(w.hashes[n-1]))}
 }
 
-func (w *world) source(_, _, block string) (jsonrpc.Evidence, bool) {
+func hashText(hash uint64) string { return fmt.Sprintf("0x%064x", hash) }
+
+func (w *world) source(r Request) Response {
 	w.requests++
+	block := strings.Split(r.Params, `"`)[1]
 	n, _ := strconv.ParseUint(block, 0, 64)
 	switch {
 	case block == "latest":
 		n = w.head()
-	case block == "finalized" && !w.tagged:
-		return jsonrpc.Evidence{}, true
+	case block == "finalized" && !w.tagged, n > w.head():
+		return Response{OK: true}
 	case block == "finalized":
 		n = w.head() - 32
 	}
-	return w.block(n), true
+	return Response{OK: true, Result: fmt.Appendf(nil, `{"number":"%#x","hash":%q,"parentHash":%q}`, n, hashText(w.hashes[n]), hashText(w.hashes[n-1]))}
 }
 
 // Three nodes with one store, a leader that loses messages, and results with and without a hash:
@@ -102,7 +107,7 @@ func TestNoResultOutlivesItsBlock(t *testing.T) {
 				}
 			}
 			v, e, hash := c.View(), jsonrpc.Evidence{}, w.last
-			pinned := n == 0 && w.now < v.PinUntil && v.Head.Number <= w.head()
+			pinned := n == 0 && w.now < v.PinUntil && v.Head.Number <= w.head() && hashText(w.hashes[v.Head.Number]) == v.Pin
 			switch {
 			case pinned:
 				hash = w.hashes[v.Head.Number]
@@ -113,7 +118,7 @@ func TestNoResultOutlivesItsBlock(t *testing.T) {
 				}
 			}
 			plausible := c.Observe(w.now, v, "u", s, e)
-			if stamp, ok := c.Stamp(w.now, v, "u", s, e, pinned); ok && plausible {
+			if stamp, ok := c.Stamp(w.now, v, Result{Upstream: "u", Subject: s, Evidence: e, Pinned: pinned}); ok && plausible {
 				store[n] = entry{stamp, w.now, hash}
 			}
 		}
@@ -160,7 +165,7 @@ func TestSetIsBounded(t *testing.T) {
 func stampOf(c *Chain, now int64, upstream string, s jsonrpc.Subject, e jsonrpc.Evidence) (Stamp, bool) {
 	v := c.View()
 	plausible := c.Observe(now, v, upstream, s, e)
-	stamp, ok := c.Stamp(now, v, upstream, s, e, false)
+	stamp, ok := c.Stamp(now, v, Result{Upstream: upstream, Subject: s, Evidence: e})
 	return stamp, ok && plausible
 }
 
@@ -180,6 +185,7 @@ func TestFailoverTargetMustProveItsHeight(t *testing.T) {
 		"latest": {About: jsonrpc.Newest},
 	} {
 		w, c := polled(2000)
+		c.settings.Upstreams = []string{"a", "b"}
 		stampOf(c, w.now, "a", height, jsonrpc.Evidence{Number: 2000})
 		if _, ok := stampOf(c, w.now, "a", s, jsonrpc.Evidence{}); !ok {
 			t.Errorf("%s: not stored from the only upstream", name)
@@ -203,13 +209,45 @@ func TestResetEndsFinalResults(t *testing.T) {
 		t.Fatalf("a final block: %+v", life)
 	}
 	w.grow(2000, -1940)
-	w.now += 2 * headHold
-	c.Poll(func() int64 { return w.now }, w.source)
+	for range 2 { // The lower head has to last.
+		if life := c.Life(w.now, stamp, stored, false); life.Replaced {
+			t.Errorf("too soon: %+v", life)
+		}
+		w.now += 2 * headHold
+		c.Poll(func() int64 { return w.now }, w.source)
+	}
 	if life := c.Life(w.now, stamp, stored, false); !life.Replaced {
 		t.Errorf("a block of the chain before: %+v", life)
 	}
 	w.now += second
 	if stamp, ok := stampOf(c, w.now, "u", block, w.block(50)); !ok || c.Life(w.now, stamp, w.now, false).Span != ttl {
 		t.Errorf("a recent block of the new chain: %+v, stored: %v", stamp, ok)
+	}
+}
+
+// The first news after the reset is lost.
+func TestOtherNodesHearOfAReset(t *testing.T) {
+	w, poller := polled(2000)
+	other := NewSet(func() {})
+	c := other.Use(w.now, 1, []byte("/p"), evm)
+	relay := func() {
+		news, _ := poller.set.Report(w.now)
+		other.Hear(w.now, w.now, news, nil)
+	}
+	relay()
+	stored := w.now
+	stamp, _ := stampOf(c, stored, "u", jsonrpc.Subject{About: jsonrpc.Numbered, Number: 50}, w.block(50))
+	w.grow(2000, 100)
+	for range 2 {
+		poller.set.Report(w.now)
+		if life := c.Life(w.now, stamp, stored, false); life.Span != Forever {
+			t.Fatalf("before any news: %+v", life)
+		}
+		w.now += second
+		poller.Poll(func() int64 { return w.now }, w.source)
+	}
+	relay()
+	if life := c.Life(w.now, stamp, stored, false); !life.Replaced {
+		t.Errorf("a block of the chain before: %+v", life)
 	}
 }

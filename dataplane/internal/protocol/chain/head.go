@@ -35,6 +35,10 @@ type Settings struct {
 	LatestTTL int64
 	CacheTTL  int64
 	EVM       bool
+	// Upstreams are the names of the provider's servers, the primary one first; nil if it has only one.
+	Upstreams []string
+	// Scope changes with the addresses and keys of the upstreams.
+	Scope string
 }
 
 // Chain is the chain behind one target of a provider.
@@ -50,6 +54,9 @@ type Chain struct {
 
 	head     wire.Block // the highest block that was named lately
 	headAt   int64
+	roseAt   int64  // when the head last became higher
+	fellAt   int64  // when a head below the finalized block was first named; only if after headAt
+	hintedAt int64  // when a new block was last named without its number
 	stated   uint64 // the last number that was named as the newest; 0 = none
 	statedAt int64
 	lowest   uint64 // the lowest such number of the last minute, stated at lowestAt
@@ -61,56 +68,65 @@ type Chain struct {
 	seen     [2 * nearHead]wire.Block // by number, to notice replacements
 	forks    uint64                   // counts what cast doubt on recent blocks
 	forkedAt int64
-	resetAt  int64             // when a final block was last seen gone
-	lagging  map[string]int64  // until when, by upstream
-	named    map[string]uint64 // the highest block that each upstream has named; 0 = none yet
+	resetAt  int64  // when a final block was last seen gone
+	epoch    uint64 // names that reset among the nodes; 0 = there was none
 
+	transactions transactions
+	upstreams
 	canonical
 	polling
 }
 
+// ID is the same on every node.
+func (c *Chain) ID() uint64 { return c.id }
+
 // View is the chain as it was before a request was sent.
 type View struct {
 	Head wire.Block
-	// PinUntil is until when "latest" may be requested as the number of Head.
+	// Pin is the hash that may be requested in place of "latest" until PinUntil.
+	Pin      string
 	PinUntil int64
+	// Forks counts what cast doubt on recent blocks, and Ends what ended the results at "latest".
+	Forks, Ends uint64
 
-	tip, final, forks, ends uint64
+	final   uint64
+	resetAt int64
 }
 
 // View is for a request that is about to be sent.
 func (c *Chain) View() View {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return c.view()
-}
-
-func (c *Chain) view() View {
-	v := View{Head: c.head, PinUntil: never, tip: c.tip().Number, final: c.final, forks: c.forks, ends: c.ends}
-	if c.settings.EVM && c.head == c.tip() && c.hurried < hurriedPolls && !c.pinFailed {
-		v.PinUntil = c.confirmedAt + c.settings.LatestTTL
+	v := View{Head: c.head, PinUntil: never, Forks: c.forks, Ends: c.ends, final: c.final, resetAt: c.resetAt}
+	if c.settings.EVM && c.head == c.tip() && c.hurried < hurriedPolls && c.canPin() {
+		v.Pin, v.PinUntil = c.tipHash, c.confirmedAt+c.settings.LatestTTL
 	}
 	return v
 }
 
 // Observe learns from a result of an upstream, which was requested at v. It reports false if the
-// result must not be stored: it is provisional, or its height is implausible.
+// result must not be stored: it is provisional, or its block is implausible.
 func (c *Chain) Observe(now int64, v View, upstream string, s jsonrpc.Subject, e jsonrpc.Evidence) bool {
-	if e.Provisional || s.About == jsonrpc.Pending || s.About == jsonrpc.Numbered && e.Number > s.Number {
+	if e.Provisional && !e.Removed || s.About == jsonrpc.Pending || s.About == jsonrpc.Numbered && e.Number > s.Number {
 		return false
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.named[upstream] = max(c.named[upstream], e.Number)
-	if e.Number == 0 {
-		return true
-	}
+	c.upstream(upstream).served = true
 	if s.About == jsonrpc.Hashed { // the block need not be canonical
 		e.Hash, e.Parent = 0, 0
 	}
+	if e.Removed {
+		c.doubt(now)
+		return false
+	}
+	if e.Number == 0 {
+		c.hint(now, e.Hash)
+		return true
+	}
 	before, stated, ends := c.head, c.stated, c.ends
-	b := wire.Block{Number: e.Number, Hash: e.Hash}
-	if parent := (wire.Block{Number: e.Number - 1, Hash: e.Parent}); c.conflicts(parent) {
+	b, parent := wire.Block{Number: e.Number, Hash: e.Hash}, wire.Block{Number: e.Number - 1, Hash: e.Parent}
+	if c.conflicts(parent) {
 		c.sight(now, parent, false)
 		c.set.tell(wire.ChainNews{Chain: c.id, Seen: parent})
 	}
@@ -118,13 +134,21 @@ func (c *Chain) Observe(now int64, v View, upstream string, s jsonrpc.Subject, e
 	if c.head != before && b.Number >= before.Number || c.stated != stated || c.ends != ends {
 		c.set.tell(wire.ChainNews{Chain: c.id, Seen: b, IsHead: s.IsHead})
 	}
-	switch {
-	case b.Number >= c.head.Number:
-		delete(c.lagging, upstream)
-	case s.IsHead && b.Number < v.Head.Number:
-		c.lagging[upstream] = now + headHold
+	if parent.Hash != 0 && parent.Number > c.final && c.isCanonical(b) {
+		c.shareAncestors([]wire.Block{parent, b})
 	}
+	c.noteHeight(now, upstream, b.Number, s.IsHead && b.Number < v.Head.Number)
 	return ok
+}
+
+// hint takes a hash that was named without a number. If it is unknown, it may be that of a new head.
+func (c *Chain) hint(now int64, hash uint64) {
+	if hash == 0 || hash == c.head.Hash || c.numberOf(hash) != 0 {
+		return
+	}
+	c.end(now)
+	c.confirmedAt, c.hintedAt = never, now
+	c.wake(now)
 }
 
 // sight moves the head for a block that was named, and reports whether it is plausible.
@@ -133,27 +157,34 @@ func (c *Chain) sight(now int64, b wire.Block, isHead bool) bool {
 		c.doubt(now) // it may be true
 		return false
 	}
+	if c.replacesFinal(b) { // A poll decides whether the chain was reset.
+		c.doubt(now)
+		c.needPoll(now)
+		return false
+	}
 	if c.conflicts(b) {
 		c.doubt(now)
-		if b.Number <= c.final {
-			c.reset(now)
+		if b.Number > c.final {
+			c.dropFrom(b.Number)
+			c.head = b
 		}
-		c.dropFrom(b.Number)
-		c.head = b
 	}
+	stale := now-c.headAt > headHold
 	switch {
 	case b.Number > c.head.Number:
-		c.passed, c.head = c.head.Number, b
+		c.passed, c.head, c.roseAt = c.head.Number, b, now
 		c.wake(now)
 	case b.Number == c.head.Number:
 		if b.Hash != 0 {
 			c.head = b
 		}
-	case now-c.headAt > headHold && (isHead || b.Number >= c.stated || now-c.statedAt > minute):
-		c.head = b // the higher one was wrong, or the chain was reset
-		if isHead && b.Number < c.final {
-			c.reset(now)
+	case b.Number < c.final:
+		if isHead && stale && c.fallLasts(now) {
+			c.noticeReset(now)
+			c.head, c.roseAt = b, now
 		}
+	case stale && (isHead || b.Number >= c.stated || now-c.statedAt > minute):
+		c.head = b // the higher one was wrong
 	case b.Number > c.passed && c.passed != 0 && !isHead && c.head != c.tip():
 		c.passed = b.Number
 		c.end(now) // if the head is wrong, this is the newest block
@@ -173,6 +204,16 @@ func (c *Chain) sight(now int64, b wire.Block, isHead bool) bool {
 	return true
 }
 
+// fallLasts takes a head below the finalized block, and reports whether no higher one was named for
+// headHold since the first such head. A single one may come from a backend that is late.
+func (c *Chain) fallLasts(now int64) bool {
+	if c.fellAt <= c.headAt {
+		c.fellAt = now
+	}
+	c.needPoll(now)
+	return now-c.fellAt >= headHold
+}
+
 // plausible accepts what the chain can have grown to, and a jump that two responses agree on.
 func (c *Chain) plausible(now int64, n uint64, isHead bool) bool {
 	if c.stated == 0 || n <= c.stated+nearHead+uint64(max(now-c.statedAt, 0)/fastestBlock) {
@@ -190,11 +231,16 @@ func (c *Chain) plausible(now int64, n uint64, isHead bool) bool {
 
 // conflicts reports whether another hash is known at the number of b.
 func (c *Chain) conflicts(b wire.Block) bool {
-	known := c.seen[b.Number%uint64(len(c.seen))]
-	if known.Number != b.Number || known.Hash == 0 {
-		known = c.anchor(b.Number)
+	known := c.anchor(b.Number)
+	if known.Number != b.Number {
+		known = c.seen[b.Number%uint64(len(c.seen))]
 	}
 	return b.Hash != 0 && known.Hash != 0 && known.Number == b.Number && known != b
+}
+
+// replacesFinal reports whether polls have confirmed another finalized block at the number of b.
+func (c *Chain) replacesFinal(b wire.Block) bool {
+	return b.Number <= c.final && c.anchor(b.Number).Number == b.Number && c.conflicts(b)
 }
 
 // isDeep reports whether a block is so far below every head that was stated lately.
@@ -216,16 +262,18 @@ func (c *Chain) doubt(now int64) {
 }
 
 // reset forgets a chain that has lost a final block, as a development chain does when it restarts.
-func (c *Chain) reset(now int64) {
+func (c *Chain) reset(now int64, epoch uint64) {
 	c.doubt(now)
 	c.canonical = canonical{confirmedAt: never, polledAt: never}
-	c.resetAt, c.finalAt = now, never
-	for upstream := range c.named {
-		c.named[upstream] = 0
+	c.head, c.stated, c.transactions = wire.Block{}, 0, transactions{}
+	c.resetAt, c.finalAt, c.epoch = now, never, epoch
+	for _, u := range c.byName {
+		u.height, u.lagsUntil = 0, never
 	}
 }
 
-// unproven reports whether an upstream is one of several, and has not shown that it has block n.
-func (c *Chain) unproven(upstream string, n uint64) bool {
-	return len(c.named) > 1 && c.named[upstream] < n
+// noticeReset is reset at the node that has the evidence.
+func (c *Chain) noticeReset(now int64) {
+	c.reset(now, uint64(now)|1) //nolint:gosec // Any number will do that differs from the last one.
+	c.set.noteReset(Reset{Chain: c.id, Provider: c.settings.Provider})
 }

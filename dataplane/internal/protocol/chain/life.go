@@ -15,77 +15,115 @@ type Kind uint8
 
 // The kinds. The zero value is that of a result which an earlier release has stored.
 const (
-	Unknown Kind = iota // latest_ttl
-	Fixed               // cache_ttl
-	Latest              // latest_ttl, while Anchor is the head
-	Pinned              // while Anchor is the head, and confirmed
-	Recent              // latest_ttl, or while Anchor is confirmed to be canonical
-	Deep                // cache_ttl: it was far below the head
-	Final               // Forever
+	Unknown  Kind = iota // latest_ttl
+	Fixed                // cache_ttl
+	Latest               // latest_ttl, while Anchor is the head; if Proven, also while that is confirmed
+	Pinned               // while Anchor is the head, and confirmed
+	Recent               // latest_ttl, or while Anchor is confirmed to be canonical
+	Deep                 // cache_ttl: it was far below the head of a chain that is not polled
+	Final                // Forever
+	Negative             // a null receipt or failed execution: like Pinned, and it never stands in
 )
 
 // Stamp is stored with a result. It means the same on every node.
 type Stamp struct {
-	Kind   Kind
-	Number uint64     // of the block that the result is about
-	Anchor wire.Block // that block or a descendant; zero = none
+	Kind Kind
+	// Proven is false for a result that a faulty backend could have given as well, and for those of
+	// earlier releases. With `chain: evm` such a result lives for cache_ttl at most.
+	Proven bool
+	// Number is that of the block which the result is about. For a null receipt it is the digest of
+	// the transaction.
+	Number uint64
+	// Anchor is the head for a result at "latest", and otherwise the block that the result names or
+	// that was requested by hash; zero = none.
+	Anchor wire.Block
+}
+
+// DependsOnHead reports whether the next block ends the result.
+func (s Stamp) DependsOnHead() bool {
+	return s.Kind == Latest || s.Kind == Pinned || s.Kind == Negative
+}
+
+// Result describes what an upstream has returned for a call.
+type Result struct {
+	Upstream string
+	Subject  jsonrpc.Subject
+	Evidence jsonrpc.Evidence
+	// Pinned says that the head's hash was requested in place of "latest".
+	Pinned bool
+	// Negative and Incomplete are what jsonrpc.Call.Negative and jsonrpc.MayBeIncomplete say.
+	Negative, Incomplete bool
+	// Repeated says that an equal result was stored at least cache_ttl ago.
+	Repeated bool
 }
 
 // Stamp judges a result after Observe. It reports false if the result must not be stored.
-func (c *Chain) Stamp(now int64, v View, upstream string, s jsonrpc.Subject, e jsonrpc.Evidence, pinned bool) (Stamp, bool) {
+func (c *Chain) Stamp(now int64, v View, r Result) (Stamp, bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if until, lags := c.lagging[upstream]; lags && now < until {
-		return Stamp{}, false
-	}
+	s, e := r.Subject, r.Evidence
+	sameHead, lags := v.Head == c.head && v.Ends == c.ends, c.lags(now, r.Upstream)
 	switch {
-	case pinned:
-		return Stamp{Kind: Pinned, Anchor: v.Head}, v.Head == c.head && v.forks == c.forks
+	case v.resetAt != c.resetAt:
+		return Stamp{}, false
+	case r.Negative:
+		stamp := Stamp{Kind: Negative, Proven: true, Anchor: v.Head}
+		if s.About == jsonrpc.Mined {
+			stamp.Number = s.Hash
+		}
+		current := r.Pinned || !lags && !c.unproven(r.Upstream, max(c.head.Number, 1))
+		return stamp, sameHead && current && !c.transactions.has(stamp.Number)
+	case r.Pinned:
+		return Stamp{Kind: Pinned, Proven: true, Anchor: v.Head}, v.Head == c.head && v.Forks == c.forks
+	case lags && (e.Hash == 0 || s.IsList || s.About == jsonrpc.Newest):
+		return Stamp{}, false
 	case s.IsHead && e.Number != 0:
-		return Stamp{Kind: Latest, Anchor: c.head}, e.Number == c.head.Number
+		return Stamp{Kind: Latest, Proven: c.settings.EVM, Anchor: c.head}, e.Number == c.head.Number
 	case s.About == jsonrpc.Newest:
-		unknown := c.unproven(upstream, 1) && now-c.headAt <= headHold // a failover target may be far behind
-		return Stamp{Kind: Latest, Anchor: v.Head}, v.Head == c.head && v.ends == c.ends && !unknown
-	case s.About == jsonrpc.Hashed && c.settings.EVM && e.Number != 0 && e.Number <= v.final:
-		return Stamp{Kind: Final, Number: e.Number}, true
-	case s.About == jsonrpc.Hashed && s.IsList && e.Number == 0:
+		unknown := c.unproven(r.Upstream, 1) && now-c.headAt <= headHold // a failover target may be far behind
+		return Stamp{Kind: Latest, Anchor: v.Head}, sameHead && !unknown
+	case s.About == jsonrpc.Hashed && !c.settings.EVM && s.IsList && e.Number == 0:
 		return Stamp{Kind: Recent}, true
-	case s.About == jsonrpc.Hashed:
+	case s.About == jsonrpc.Hashed && !c.settings.EVM:
 		return Stamp{Kind: Fixed}, true
-	case s.IsList && c.isDeep(s.Number, nearHead) && c.unproven(upstream, s.Number): // it may be cut short
+	case s.IsList && c.isDeep(s.Number, nearHead) && c.unproven(r.Upstream, s.Number): // it may be cut short
 		return Stamp{}, false
 	}
-	return c.stampBlock(now, v, s, e)
+	return c.stampBlock(now, v, r)
 }
 
-// stampBlock judges a result by number or by transaction.
-func (c *Chain) stampBlock(now int64, v View, s jsonrpc.Subject, e jsonrpc.Evidence) (Stamp, bool) {
-	n := max(s.Number, e.Number)
-	stamp := Stamp{Kind: Recent, Number: n}
-	deep := c.isDeep(n, nearHead)
+// stampBlock judges a result by number, by hash or by transaction.
+func (c *Chain) stampBlock(now int64, v View, r Result) (Stamp, bool) {
+	s, e := r.Subject, r.Evidence
+	block := wire.Block{Number: max(s.Number, e.Number)}
+	switch {
+	case s.About == jsonrpc.Hashed && e.Number == 0:
+		block = wire.Block{Number: c.numberOf(s.Hash), Hash: s.Hash}
+	case e.Number == block.Number:
+		block.Hash = e.Hash
+	}
+	// A list without an entry of its last block does not prove that the backend had that block.
+	short := s.IsList && (e.Number < block.Number || e.Number == 0)
+	spare := c.isSpare(r.Upstream)
+	stamp := Stamp{Kind: Recent, Proven: !short && !spare && !r.Incomplete, Number: block.Number}
+	if block.Number != 0 && block.Hash != 0 && !short {
+		stamp.Anchor = block
+	}
 	if c.settings.EVM && c.polledAt == never && e.Hash != 0 { // a real block: finality will keep it
 		c.needFinality(now)
 	}
 	switch {
-	case s.About == jsonrpc.Mined && n == 0:
-	case s.IsList && e.Number < n && !deep: // nothing proves that the backend had the last block
-		if n > v.Head.Number {
-			return Stamp{Kind: Latest, Number: n, Anchor: v.Head}, now-c.headAt > headHold && v.Head == c.head
-		}
-	case !c.settings.EVM || v.tip == 0:
-		if deep {
-			stamp.Kind = Deep
-		}
-	case n <= v.final && v.final != 0:
+	case block.Number == 0 && s.About != jsonrpc.Numbered:
+	case c.settings.EVM && v.final != 0 && block.Number <= v.final && !c.conflicts(block):
 		stamp.Kind = Final
-	case n <= v.tip && v.forks == c.forks:
-		stamp.Anchor = c.anchor(n)
-	}
-	if e.Number == n && e.Hash != 0 && stamp.Anchor.Hash == 0 {
-		stamp.Anchor = wire.Block{Number: n, Hash: e.Hash}
+		stamp.Proven = stamp.Proven || r.Repeated && !spare
+	case !c.settings.EVM && c.isDeep(block.Number, nearHead):
+		stamp.Kind = Deep
+	case short && block.Number > v.Head.Number:
+		return Stamp{Kind: Latest, Number: block.Number, Anchor: v.Head}, now-c.headAt > headHold && v.Head == c.head
 	}
 	// During a reorganisation only its own hash tells which branch a result is of.
-	return stamp, v.forks == c.forks || stamp.Kind != Recent || stamp.Anchor.Hash != 0
+	return stamp, v.Forks == c.forks || stamp.Kind != Recent || stamp.Anchor.Hash != 0
 }
 
 // Life is the verdict on a stored result.
@@ -102,51 +140,94 @@ func (c *Chain) Life(now int64, s Stamp, stored int64, repeated bool) Life {
 	if stored < c.resetAt {
 		return Life{Ended: true, Replaced: true}
 	}
-	ttl := c.settings.LatestTTL
-	repeated = repeated && c.settings.EVM && now-stored >= ttl
+	repeated = repeated && c.settings.EVM
+	life := Life{Span: c.settings.LatestTTL}
 	switch s.Kind {
 	case Fixed:
-		return Life{Span: c.settings.CacheTTL}
+		life.Span = c.settings.CacheTTL
 	case Latest, Pinned:
-		if s.Anchor != c.head || stored < c.forkedAt || s.Kind == Latest && stored < c.endedAt {
-			return Life{Ended: true}
-		}
-		if repeated && (s.Kind == Pinned || now-stored < slowBlock) {
-			c.gainLatest(now)
-		}
-		if s.Kind == Latest {
-			return Life{Span: ttl}
-		}
-		if s.Anchor != c.tip() {
-			return Life{}
-		}
-		return Life{Span: max(c.confirmedAt+ttl-stored, 0)}
+		life = c.headLife(now, s, stored, repeated)
+	case Negative:
+		life = c.negativeLife(now, s, stored, repeated)
 	case Final:
 		if c.settings.EVM && (c.final == 0 || s.Number <= c.final) {
-			return Life{Span: Forever}
+			life.Span = Forever
 		}
 	case Recent, Deep:
-		return c.blockLife(now, s, stored, repeated)
+		life = c.blockLife(now, s, stored, repeated)
+	case Unknown:
 	}
-	return Life{Span: ttl}
+	if !s.Proven {
+		life.Span = min(life.Span, max(c.settings.CacheTTL, c.settings.LatestTTL))
+	}
+	if repeated && life.Span == Forever {
+		c.gainFinal(now)
+	}
+	return life
+}
+
+// confirmedFor is for how long after it was stored the last poll vouches for a result at that head.
+func (c *Chain) confirmedFor(head wire.Block, stored int64) int64 {
+	if !c.settings.EVM || head != c.tip() {
+		return 0
+	}
+	return max(c.confirmedAt+c.settings.LatestTTL-stored, 0)
+}
+
+func (c *Chain) headLife(now int64, s Stamp, stored int64, repeated bool) Life {
+	if s.Kind == Latest && s.Proven && s.Anchor.Hash == 0 && s.Anchor.Number == c.head.Number {
+		s.Anchor = c.head // The result is only that number.
+	}
+	switch {
+	case stored < c.forkedAt || c.conflicts(s.Anchor):
+		return Life{Ended: true, Replaced: true}
+	case s.Anchor != c.head || s.Kind == Latest && stored < c.endedAt:
+		return Life{Ended: true}
+	}
+	ttl, age := c.settings.LatestTTL, now-stored
+	if repeated && age >= ttl && (s.Kind == Pinned || age < slowBlock) {
+		c.gainLatest(now)
+	}
+	switch {
+	case !s.Proven:
+		return Life{Span: ttl}
+	case s.Kind == Latest:
+		return Life{Span: max(ttl, c.confirmedFor(s.Anchor, stored))}
+	}
+	return Life{Span: c.confirmedFor(s.Anchor, stored)}
+}
+
+func (c *Chain) negativeLife(now int64, s Stamp, stored int64, repeated bool) Life {
+	if s.Anchor != c.head || stored < c.endedAt || c.transactions.has(s.Number) {
+		return Life{Ended: true, Replaced: true}
+	}
+	span := c.confirmedFor(s.Anchor, stored)
+	valid := now-stored < span
+	if repeated && (valid || now-stored < slowBlock) {
+		c.gain(now)
+	}
+	return Life{Span: span, Ended: !valid, Replaced: !valid}
 }
 
 func (c *Chain) blockLife(now int64, s Stamp, stored int64, repeated bool) Life {
 	span := c.settings.LatestTTL
-	if s.Kind == Deep && (c.stated == 0 || c.isDeep(s.Number, nearHead/2)) { // unless that head proved wrong
+	if s.Kind == Deep && !c.settings.EVM && (c.stated == 0 || c.isDeep(s.Number, nearHead/2)) { // unless that head proved wrong
 		span = c.settings.CacheTTL
 	}
-	canonical := c.settings.EVM && s.Anchor.Hash != 0 && c.anchor(s.Anchor.Number) == s.Anchor
-	if canonical && s.Anchor.Number <= c.final || c.settings.EVM && c.wasFinal(s.Number, stored) {
+	canonical := c.settings.EVM && c.isCanonical(s.Anchor)
+	switch {
+	case c.conflicts(s.Anchor):
+		return Life{Ended: true, Replaced: true}
+	case canonical && s.Anchor.Number <= c.final, c.settings.EVM && c.wasFinal(s.Number, stored):
 		return Life{Span: Forever}
 	}
 	if repeated && now-stored >= span {
-		c.gainBlock(now, s.Number)
+		c.gainBlock(now, s)
 	}
 	switch {
 	case canonical && c.confirmedAt != never:
-		span = max(span, c.confirmedAt+c.settings.LatestTTL-stored)
-	case s.Kind == Recent && stored < c.forkedAt, c.conflicts(s.Anchor):
+		span = max(span, c.confirmedFor(c.tip(), stored))
+	case s.Kind == Recent && stored < c.forkedAt:
 		return Life{Ended: true, Replaced: true}
 	}
 	return Life{Span: span}
@@ -161,18 +242,4 @@ func (c *Chain) Adopt(now int64, s Stamp, stored int64) {
 	if newer && now-stored < c.settings.LatestTTL && stored > c.forkedAt {
 		c.sight(now, s.Anchor, false)
 	}
-}
-
-// PinHeld reports whether a request that was pinned at v and sent at that instant asked for a head
-// which was confirmed. One that has waited for quota may not have.
-func (c *Chain) PinHeld(v View, sent int64) bool {
-	now := c.View()
-	return sent < v.PinUntil || now.Head == v.Head && sent < now.PinUntil
-}
-
-// PinFailed stops pinning until the next poll.
-func (c *Chain) PinFailed() {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	c.pinFailed = true
 }

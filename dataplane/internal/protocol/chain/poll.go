@@ -1,11 +1,8 @@
 package chain
 
 import (
-	"fmt"
 	"math"
-	"slices"
 
-	"apiproxy.internal/dataplane/internal/protocol/jsonrpc"
 	"apiproxy.internal/shared/wire"
 )
 
@@ -21,19 +18,30 @@ const (
 	yieldFor   = 2 * second
 	// minInterval bounds the rate of polls.
 	minInterval = second / 20
+	// hitsPerPoll is how many hits on final results pay for a poll that would notice a reset.
+	hitsPerPoll = 20
 )
 
 // polling decides whether polls pay.
 type polling struct {
 	funded      int64 // until when the repeated requests so far pay for polls
 	wantedUntil int64
-	neededUntil int64 // one poll is needed, for finality
+	neededUntil int64 // one poll is needed, see needPoll
 	claimedAt   int64
 	yieldUntil  int64 // another node polls, or the leader has not replied yet
 	triedAt     int64
 	finalAt     int64
 	failures    int
 	busy        bool
+
+	// finalHits counts the hits on final results since the last poll.
+	finalHits int
+	// missing is a block whose hash repeated requests need. Each of them adds one to backfill, the
+	// number of blocks that the next poll may request on its way there.
+	missing  uint64
+	backfill int
+	// Nothing is pinned before a poll at pinAfter. The next failure waits for pinPause.
+	pinAfter, pinPause int64
 }
 
 // interval leaves a poll a fifth of latest_ttl to come back and reach the other nodes.
@@ -57,23 +65,47 @@ func (c *Chain) gain(now int64) {
 }
 
 func (c *Chain) gainLatest(now int64) {
-	if c.hurried < hurriedPolls || now-c.polledAt > minute {
+	if now >= c.pinAfter && (c.hurried < hurriedPolls || now-c.polledAt > minute) {
 		c.gain(now)
 	}
 }
 
-func (c *Chain) gainBlock(now int64, n uint64) {
+// gainBlock counts a request for a block that is not known to be final. Polls help only if the
+// result is tied to a hash that they can reach from the head.
+func (c *Chain) gainBlock(now int64, s Stamp) {
+	if s.Number > c.final && now-c.polledAt > finalEvery {
+		c.needFinality(now)
+	}
+	above := c.anchor(s.Number)
+	tooFast := c.unlinked >= hurriedPolls && now-c.polledAt <= minute
+	if s.Anchor.Hash == 0 || tooFast || above.Number > s.Number+nearHead {
+		return
+	}
 	c.gain(now)
-	if n > c.final && now-c.polledAt > finalEvery {
+	if above.Number > s.Number {
+		c.missing = s.Number
+		c.backfill = min(c.backfill+1, wire.MaxLineage-1)
+	}
+}
+
+// gainFinal has the chain polled now and then while all requests are hits, so that a reset is noticed.
+func (c *Chain) gainFinal(now int64) {
+	c.finalHits++
+	if c.finalHits >= hitsPerPoll && now-c.polledAt > finalEvery {
 		c.needFinality(now)
 	}
 }
 
 func (c *Chain) needFinality(now int64) {
 	if now-c.triedAt > finalEvery {
-		c.begin(now)
-		c.neededUntil = now + 2*yieldFor
+		c.needPoll(now)
 	}
+}
+
+// needPoll has polls sent until one is confirmed, for a few seconds at most.
+func (c *Chain) needPoll(now int64) {
+	c.begin(now)
+	c.neededUntil = now + 2*yieldFor
 }
 
 // begin comes before polls are wanted.
@@ -108,80 +140,4 @@ func (c *Chain) dueAt(now int64) int64 {
 		pause = minInterval // nothing is pinned until the new head's hash is known
 	}
 	return max(max(c.triedAt, c.polledAt)+pause, c.yieldUntil)
-}
-
-// Source requests a block from the provider, by a tag or a number in hex. The block is zero if the
-// provider has none or refuses the tag; ok is false if there is no usable response.
-type Source func(provider, target, block string) (e jsonrpc.Evidence, ok bool)
-
-// Poll confirms the head, for a chain that Set.Due has returned. It waits for the source.
-func (c *Chain) Poll(clock func() int64, source Source) {
-	c.mu.Lock()
-	provider, target, v, before := c.settings.Provider, c.target, c.view(), c.tip()
-	withFinal := clock()-c.finalAt >= finalEvery
-	c.mu.Unlock()
-	ask := func(block string) (jsonrpc.Evidence, bool) { return source(provider, target, block) }
-
-	// Finality comes first: the head that follows vouches for the blocks that become final.
-	final, ok := jsonrpc.Evidence{}, true
-	if withFinal {
-		final, ok = ask("finalized")
-	}
-	asked := clock()
-	var lineage []wire.Block
-	if ok {
-		lineage = trace(ask, before)
-	}
-
-	now := clock()
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	defer c.set.signal()
-	defer func() { c.set.countPoll(provider, c.failures == 0) }()
-	c.busy, c.triedAt = false, asked
-	if lineage == nil {
-		c.failures++
-		return
-	}
-	tip := lineage[len(lineage)-1]
-	switch {
-	case !withFinal:
-		final.Number = c.final
-	case final.Hash == 0 || final.Number > tip.Number:
-		final.Number = tip.Number - min(tip.Number, finalDepth)
-		if c.final <= tip.Number { // the tag may have failed only this time
-			final.Number = max(final.Number, c.final)
-		}
-	}
-	lags := tip.Number < v.Head.Number && now-c.headAt <= headHold && !slices.ContainsFunc(lineage, c.conflicts)
-	if lags || !c.confirm(now, asked, lineage, final.Number) {
-		c.failures = 1
-		return
-	}
-	if withFinal {
-		c.finalAt = asked
-	}
-	recent := c.blocks[max(len(c.blocks)-wire.MaxLineage, 0):]
-	c.set.tell(wire.ChainNews{Chain: c.id, Lineage: slices.Clone(recent), Final: c.final, Age: asked})
-}
-
-// trace requests the head, and links it to the head before if blocks lie between them.
-func trace(ask func(block string) (jsonrpc.Evidence, bool), before wire.Block) (lineage []wire.Block) {
-	head, ok := ask("latest")
-	if !ok || head.Hash == 0 {
-		return nil
-	}
-	if before.Hash != 0 && before.Number+1 < head.Number {
-		old, ok := ask(fmt.Sprintf("%#x", before.Number))
-		if !ok {
-			return nil
-		}
-		if old.Hash != 0 && old.Number == before.Number {
-			lineage = append(lineage, wire.Block{Number: old.Number, Hash: old.Hash})
-		}
-	}
-	if head.Parent != 0 && head.Number > 0 {
-		lineage = append(lineage, wire.Block{Number: head.Number - 1, Hash: head.Parent})
-	}
-	return append(lineage, wire.Block{Number: head.Number, Hash: head.Hash})
 }

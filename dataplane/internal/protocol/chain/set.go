@@ -5,11 +5,12 @@ import (
 	"slices"
 	"sync"
 
+	"apiproxy.internal/dataplane/internal/protocol/jsonrpc"
 	"apiproxy.internal/shared/wire"
 )
 
 // Set holds the chains of a node, at most wire.MaxChains: one that was not used for the longest
-// time makes room, and its head is unknown again.
+// time makes room, if possible one that was never polled, and its head is unknown again.
 type Set struct {
 	urge func() // asks for a report; nil = the node is on its own
 	due  chan struct{}
@@ -20,6 +21,13 @@ type Set struct {
 	telling sync.Mutex       // taken after a chain's
 	news    []wire.ChainNews // Age holds the instant of the poll until it is reported
 	polls   map[string]Polls // by provider, so that they outlast a chain
+	resets  []Reset          // that TakeResets has not returned yet
+}
+
+// Reset is a chain whose stored results this node has found to be of another chain.
+type Reset struct {
+	Chain    uint64
+	Provider string
 }
 
 // NewSet makes an empty set. urge must not block; it is nil outside of a cluster.
@@ -33,6 +41,9 @@ func (s *Set) Use(now int64, id uint64, target []byte, settings Settings) *Chain
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.requests++
+	if c.settings.Scope != settings.Scope && c.settings.Scope != "" {
+		clear(c.byName)
+	}
 	c.settings = settings
 	if c.target == "" {
 		c.target = string(target)
@@ -58,22 +69,29 @@ func (s *Set) add(id uint64) *Chain {
 		return c
 	}
 	if len(s.chains) >= wire.MaxChains {
-		var oldest *Chain
-		for _, c := range s.chains {
-			if oldest == nil || c.used.Load() < oldest.used.Load() {
-				oldest = c
-			}
-		}
-		delete(s.chains, oldest.id)
+		delete(s.chains, s.leastNeeded().id)
 	}
 	c := &Chain{
-		set: s, id: id, headAt: never, forkedAt: never, endedAt: never, lowestAt: never, resetAt: never,
-		lagging: make(map[string]int64), named: make(map[string]uint64),
+		set: s, id: id, headAt: never, fellAt: never, hintedAt: never, forkedAt: never, endedAt: never, lowestAt: never, resetAt: never,
+		upstreams: upstreams{byName: make(map[string]*upstream)},
 		canonical: canonical{confirmedAt: never, polledAt: never},
-		polling:   polling{claimedAt: never, triedAt: never, finalAt: never},
+		polling:   polling{claimedAt: never, triedAt: never, finalAt: never, pinAfter: never},
 	}
 	s.chains[id] = c
 	return c
+}
+
+func (s *Set) leastNeeded() (least *Chain) {
+	var leastPolled bool
+	for _, c := range s.chains {
+		c.mu.Lock()
+		polled := c.polledAt != never
+		c.mu.Unlock()
+		if least == nil || leastPolled && !polled || leastPolled == polled && c.used.Load() < least.used.Load() {
+			least, leastPolled = c, polled
+		}
+	}
+	return least
 }
 
 func (s *Set) each(f func(c *Chain)) {
@@ -124,6 +142,24 @@ func (s *Set) tell(news wire.ChainNews) {
 	s.urge()
 }
 
+func (s *Set) noteReset(r Reset) {
+	s.telling.Lock()
+	defer s.telling.Unlock()
+	if !slices.Contains(s.resets, r) {
+		s.resets = append(s.resets, r)
+	}
+	s.signal()
+}
+
+// TakeResets follows Signal. The results of these chains have to leave the shared cache too.
+func (s *Set) TakeResets() []Reset {
+	s.telling.Lock()
+	defer s.telling.Unlock()
+	resets := s.resets
+	s.resets = nil
+	return resets
+}
+
 // Report takes the news for the other nodes, and names the chains that this node would poll.
 func (s *Set) Report(now int64) (news []wire.ChainNews, claims []uint64) {
 	s.telling.Lock()
@@ -150,9 +186,12 @@ func (s *Set) Hear(now, reported int64, news []wire.ChainNews, pollers []wire.Po
 	for _, n := range news {
 		c := s.chain(now, n.Chain)
 		c.mu.Lock()
-		if isLineage(n.Lineage) && n.Age >= 0 {
-			c.confirm(now, reported-n.Age, n.Lineage, n.Final)
-		} else if n.Seen.Number != 0 {
+		switch {
+		case isLineage(n.Lineage) && n.Age >= 0:
+			c.hearPoll(now, reported-n.Age, n)
+		case isLineage(n.Ancestors):
+			c.addAncestors(n.Ancestors)
+		case n.Seen.Number != 0:
 			c.sight(now, n.Seen, n.IsHead)
 		}
 		c.mu.Unlock()
@@ -167,4 +206,15 @@ func (s *Set) Hear(now, reported int64, news []wire.ChainNews, pollers []wire.Po
 		}
 		c.mu.Unlock()
 	}
+}
+
+func (c *Chain) hearPoll(now, asked int64, n wire.ChainNews) {
+	if n.Epoch != 0 && n.Epoch != c.epoch {
+		c.reset(now, n.Epoch)
+	}
+	found := confirmation{asked: asked, lineage: n.Lineage, final: wire.Block{Number: n.Final, Hash: n.FinalHash}}
+	if jsonrpc.Digest(n.HeadHash) == n.Lineage[len(n.Lineage)-1].Hash {
+		found.hash = n.HeadHash
+	}
+	c.confirm(now, found)
 }

@@ -1,24 +1,66 @@
 package chain
 
-// Polls counts the polls that this node has sent for a provider.
-type Polls struct{ Confirmed, Failed uint64 }
+import "slices"
+
+// Polls counts what this node has requested for itself from a provider.
+type Polls struct {
+	Confirmed, Failed uint64
+	// Requests and Units are the cost of those polls and of checks of the chain id. Units is as config.Units.
+	Requests uint64
+	Units    int64
+}
 
 // Stats describe a provider. The heights are those of its most requested chain: callers choose
 // the targets, so those must not become labels. 0 = unknown.
 type Stats struct {
 	Head, Final uint64
+	// HeadSince is when the node learned of the head.
+	HeadSince int64
+	// ConfirmedUntil is until when a poll vouches for it.
+	ConfirmedUntil int64
+	// WrongChain names the upstreams that are not used, for any target.
+	WrongChain []string
 	Polls
 
 	requests uint64
+}
+
+func (c *Chain) stats() Stats {
+	s := Stats{Head: c.head.Number, Final: c.final, HeadSince: c.roseAt, ConfirmedUntil: never, requests: c.requests}
+	if c.head == c.tip() {
+		s.ConfirmedUntil = c.confirmedAt + c.settings.LatestTTL
+	}
+	for _, wrong := range c.wrongChains() {
+		s.WrongChain = append(s.WrongChain, wrong.Upstream)
+	}
+	return s
+}
+
+// Stats has the heights of this chain, and the polls of its provider.
+func (c *Chain) Stats() Stats {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	s := c.stats()
+	c.set.telling.Lock()
+	defer c.set.telling.Unlock()
+	s.Polls = c.set.polls[c.settings.Provider]
+	return s
 }
 
 // Stats are by provider, for those that this node has had calls for.
 func (s *Set) Stats() map[string]Stats {
 	all := make(map[string]Stats)
 	s.each(func(c *Chain) {
-		if provider := c.settings.Provider; c.requests > all[provider].requests {
-			all[provider] = Stats{Head: c.head.Number, Final: c.final, requests: c.requests}
+		if c.requests == 0 {
+			return
 		}
+		own, most := c.stats(), all[c.settings.Provider]
+		wrong := slices.Compact(slices.Sorted(slices.Values(slices.Concat(own.WrongChain, most.WrongChain))))
+		if own.requests > most.requests {
+			most = own
+		}
+		most.WrongChain = wrong
+		all[c.settings.Provider] = most
 	})
 	s.telling.Lock()
 	defer s.telling.Unlock()
@@ -28,6 +70,20 @@ func (s *Set) Stats() map[string]Stats {
 		all[provider] = stats
 	}
 	return all
+}
+
+// send passes a request to the source, and counts its cost.
+func (s *Set) send(source Source, r Request) Response {
+	response := source(r)
+	s.telling.Lock()
+	defer s.telling.Unlock()
+	polls := s.polls[r.Provider]
+	if response.Sent {
+		polls.Requests++
+	}
+	polls.Units += response.Units
+	s.polls[r.Provider] = polls
+	return response
 }
 
 func (s *Set) countPoll(provider string, confirmed bool) {

@@ -14,6 +14,7 @@ var ErrAnswer = errors.New("jsonrpc: the provider's answer does not fit the call
 // answered.
 type Answer struct {
 	Result []byte // the result's value; nil for an error
+	Error  []byte // the error's value, if the response holds nothing else
 	Raw    []byte // the provider's whole object as it came, without white space around it; nil for a stored result
 
 	id    []byte // in Raw
@@ -195,6 +196,9 @@ func parseAnswer(v []byte) (a Answer, err error) {
 	}
 	switch {
 	case failure != nil && !bytes.Equal(failure, null): // some send both, one of them null
+		if a.plain {
+			a.Error = failure
+		}
 		a.Result, a.plain = nil, false
 	case a.Result == nil:
 		return a, ErrAnswer
@@ -248,6 +252,10 @@ func (c *Call) AppendAnswer(dst []byte, a *Answer) []byte {
 	switch {
 	case c.ID == nil:
 		return dst
+	case a.Raw == nil && a.Error != nil:
+		dst = append(append(dst, `{"jsonrpc":"2.0","id":`...), c.ID...)
+		dst = append(append(dst, `,"error":`...), a.Error...)
+		return append(dst, '}')
 	case a.Raw == nil:
 		dst = append(append(dst, `{"jsonrpc":"2.0","id":`...), c.ID...)
 		dst = append(append(dst, `,"result":`...), a.Result...)

@@ -22,10 +22,11 @@ const (
 type Subject struct {
 	About  About
 	Number uint64 // of Numbered
+	Hash   uint64 // the digest of the block's hash for Hashed, and of the transaction's for Mined
 	IsHead bool   // the result tells which block is the newest
 	// IsList marks logs and receipts: a backend that lacks the block may return too few, and no error.
 	IsList bool
-	// Pinnable marks a read of state at "latest", which gives the same result at the head's number.
+	// Pinnable marks a read of state at "latest", which gives the same result at the head's hash.
 	Pinnable bool
 }
 
@@ -36,7 +37,7 @@ func (c *Call) Subject() (s Subject) {
 	r, known := rules[string(c.Method)]
 	switch {
 	case r.mined:
-		s.About = Mined
+		s = Subject{About: Mined, Hash: digest(parameter(c.Params, 1))}
 	case r.block > 0:
 		v := parameter(c.Params, r.block)
 		s = blockSubject(v)
@@ -51,10 +52,12 @@ func (c *Call) Subject() (s Subject) {
 		}
 	case string(c.Method) == "eth_getLogs":
 		s = logsSubject(c.Params)
+	case string(c.Method) == "eth_getHeaderByHash":
+		s = Subject{About: Hashed, Hash: digest(parameter(c.Params, 1))}
 	case !known || r.class == Latest:
 		s = Subject{About: Newest, IsHead: string(c.Method) == "eth_blockNumber"}
 	case bytes.HasPrefix(c.Method, []byte("eth_get")):
-		s.About = Hashed
+		s = Subject{About: Hashed, Hash: digest(parameter(c.Params, 1))}
 	}
 	return s
 }
@@ -70,10 +73,12 @@ func blockSubject(v []byte) Subject {
 		return Subject{About: Newest}
 	case v[0] == '{' && string(lookup(v, "requireCanonical")) == "true":
 		return Subject{About: Newest} // it fails once the block is replaced
-	case v[0] == '{' && isHex(lookup(v, "blockHash")), len(v) == hashLength:
-		return Subject{About: Hashed}
+	case v[0] == '{' && isHex(lookup(v, "blockHash")):
+		return Subject{About: Hashed, Hash: digest(lookup(v, "blockHash"))}
 	case v[0] == '{':
 		return blockSubject(lookup(v, "blockNumber"))
+	case len(v) == hashLength:
+		return Subject{About: Hashed, Hash: digest(v)}
 	case string(v) == `"earliest"`:
 		return Subject{About: Constant}
 	}
@@ -85,79 +90,64 @@ func blockSubject(v []byte) Subject {
 
 func logsSubject(params []byte) Subject {
 	filter := parameter(params, 1)
-	_, hasFrom := quantity(lookup(filter, "fromBlock"))
-	to, hasTo := quantity(lookup(filter, "toBlock"))
+	hash, from, to := present(filter, "blockHash"), present(filter, "fromBlock"), present(filter, "toBlock")
+	_, hasFrom := quantity(from)
+	last, hasTo := quantity(to)
 	switch {
 	case mayBePending(params):
 		return Subject{About: Pending}
-	case lookup(filter, "blockHash") != nil:
-		return Subject{About: Hashed, IsList: true}
-	case hasFrom && hasTo:
-		return Subject{About: Numbered, Number: to, IsList: true}
+	case isHex(hash) && from == nil && to == nil:
+		return Subject{About: Hashed, Hash: digest(hash), IsList: true}
+	case hash == nil && hasFrom && hasTo:
+		return Subject{About: Numbered, Number: last, IsList: true}
 	}
 	return Subject{About: Newest, IsList: true}
 }
 
-// Evidence is the highest block that a result names. Hashes are digests; 0 = not named.
-type Evidence struct {
-	Number, Hash, Parent uint64
-	// Provisional marks a preconfirmation, or a log that was removed.
-	Provisional bool
+// present is lookup for parameters, where null means the same as no member.
+func present(object []byte, name string) []byte {
+	v := lookup(object, name)
+	if bytes.Equal(v, null) {
+		return nil
+	}
+	return v
 }
 
-// Evidence reads the result of a call. Only results that the chain dictates count, so that no
-// caller can make one up.
-func (c *Call) Evidence(result []byte) (e Evidence) {
-	var number, hash []byte
-	switch string(c.Method) {
-	case "eth_blockNumber":
-		e.Number, _ = quantity(result)
-		return e
-	case "eth_getBlockByNumber", "eth_getBlockByHash":
-		return Header(result)
-	case "eth_getTransactionReceipt", "eth_getTransactionByHash", "eth_getTransactionByBlockNumberAndIndex":
-		number, hash = At(result, []string{"blockNumber"}), At(result, []string{"blockHash"})
-	case "eth_getBlockReceipts":
-		number, hash = At(result, []string{"0", "blockNumber"}), At(result, []string{"0", "blockHash"})
-	case "eth_getLogs":
-		if bytes.Contains(result, []byte(`"removed":true`)) {
-			return Evidence{Provisional: true}
+// IsEthereum reports whether the method belongs to the APIs of Ethereum nodes and their providers.
+func (c *Call) IsEthereum() bool {
+	namespace, _, _ := bytes.Cut(c.Method, []byte{'_'})
+	switch string(namespace) {
+	case "eth", "alchemy", "debug", "trace":
+		return true
+	}
+	return false
+}
+
+// AppendFoldedKey is AppendKey with the hexadecimal strings of Ethereum's own methods in lower case.
+// To a node, the case of an address is only a checksum.
+func (c *Call) AppendFoldedKey(dst []byte) []byte {
+	start := len(dst)
+	dst = c.AppendKey(dst)
+	if !bytes.HasPrefix(c.Method, []byte("eth_")) {
+		return dst
+	}
+	for rest := dst[start:]; ; {
+		quote := bytes.IndexByte(rest, '"')
+		if quote < 0 {
+			return dst
 		}
-		number, hash = last(result, `"blockNumber"`), last(result, `"blockHash"`)
+		length, err := text(rest[quote:])
+		if err != nil {
+			return dst
+		}
+		v := rest[quote : quote+length]
+		if isHex(v) {
+			for i := 1; i < len(v)-1; i++ {
+				v[i] |= 0x20
+			}
+		}
+		rest = rest[quote+length:]
 	}
-	return evidence(number, hash)
-}
-
-// Header reads a result that is a block.
-func Header(result []byte) Evidence {
-	e := evidence(At(result, []string{"number"}), At(result, []string{"hash"}))
-	if e.Hash != 0 {
-		e.Parent = digest(At(result, []string{"parentHash"}))
-	}
-	return e
-}
-
-func evidence(number, hash []byte) (e Evidence) {
-	e.Hash = digest(hash)
-	if hash != nil && e.Hash == 0 {
-		return Evidence{Provisional: true}
-	}
-	e.Number, _ = quantity(number)
-	return e
-}
-
-// last is the value of the last member of that name in a list of logs, which are in the order of
-// their blocks and hold no free text.
-func last(list []byte, quoted string) []byte {
-	i := bytes.LastIndex(list, []byte(quoted))
-	if i < 0 {
-		return nil
-	}
-	n, err := name(list[i:])
-	if err != nil {
-		return nil
-	}
-	return At(list[i+n:], nil)
 }
 
 // quantity reads a block number. Larger ones than 60 bits are none, so that sums cannot overflow.
@@ -181,7 +171,7 @@ func digest(v []byte) uint64 {
 	return max(sum, 1)
 }
 
-// appendPinned appends the parameters with the number Pin in place of the block.
+// appendPinned appends the parameters with the hash Pin in place of the block (EIP-1898).
 func (c *Call) appendPinned(dst []byte) []byte {
 	dst = append(dst, '[')
 	block := rules[string(c.Method)].block
@@ -195,7 +185,9 @@ func (c *Call) appendPinned(dst []byte) []byte {
 			dst = append(dst, ',')
 		}
 		if place == block {
-			dst = append(strconv.AppendUint(append(dst, `"0x`...), c.Pin, 16), '"')
+			dst = append(dst, `{"blockHash":"`...)
+			dst = append(dst, c.Pin...)
+			dst = append(dst, `","requireCanonical":true}`...)
 		} else {
 			dst = append(dst, v...)
 		}

@@ -25,7 +25,7 @@ type Call struct {
 	Method []byte // without its quotes; it holds no escapes
 	Params []byte // as written; nil if there are none
 	Asked  bool   // the provider is asked; whoever decides that sets it
-	Pin    uint64 // if not 0, the provider is asked for this block in place of "latest"
+	Pin    string // if set, the provider is asked for the block with this hash in place of "latest"
 }
 
 // Batch is the content of one request body.
@@ -178,7 +178,7 @@ func (c *Call) appendAs(dst []byte, place int, own bool) []byte {
 		dst = append(append(append(dst, `"id":`...), c.ID...), ',')
 	}
 	dst = append(append(append(dst, `"method":"`...), c.Method...), '"')
-	if c.Pin != 0 {
+	if c.Pin != "" {
 		dst = c.appendPinned(append(dst, `,"params":`...))
 	} else if c.Params != nil {
 		dst = append(append(dst, `,"params":`...), c.Params...)

@@ -42,8 +42,12 @@ var ownFamilies = []family{
 	{"api_proxy_caller_requests_total", "counter", "Finished requests of a caller. Beyond 1,000 pairs of caller and provider, the caller is (other)."},
 	{"api_proxy_caller_units_total", "counter", "Units of a caller's requests, by result: charged, refused or saved."},
 	{"api_proxy_chain_finalized_block", "gauge", "Number of the finalized block of the provider's most requested chain; absent while unknown."},
+	{"api_proxy_chain_head_age_seconds", "gauge", "Time since this node learned of the newest known block; absent while that is unknown."},
 	{"api_proxy_chain_head_block", "gauge", "Number of the newest known block of the provider's most requested chain; absent while unknown."},
+	{"api_proxy_chain_poll_requests_total", "counter", "Requests that this node has sent to follow the chain: polls and checks of the chain id."},
+	{"api_proxy_chain_poll_units_total", "counter", "Units that those requests have cost."},
 	{"api_proxy_chain_polls_total", "counter", "Polls of the chain head by this node, by result: confirmed or failed."},
+	{"api_proxy_chain_wrong_upstreams", "gauge", "Upstreams that are not used because their chain id differs from that of the first account."},
 	{"api_proxy_circuit_breaker_failures", "gauge", "Consecutive failed attempts that the circuit breaker counts."},
 	{"api_proxy_circuit_breaker_half_open_slots", "gauge", "Probes of a half-open circuit breaker that are in flight."},
 	{"api_proxy_circuit_breaker_state", "gauge", "1 for the state that the circuit breaker is in, 0 for the others."},
@@ -137,6 +141,10 @@ type ChainGauge struct {
 	Provider          string
 	Head, Final       uint64 // 0 = unknown
 	Confirmed, Failed uint64 // polls since the start
+	HeadAge           time.Duration
+	Requests          uint64  // for polls, since the start
+	Units             float64 // that those have cost
+	WrongChains       int     // upstreams
 }
 
 // LimitGauge is the part of one limit that the node may spend.
@@ -235,10 +243,14 @@ func (s sampleWriter) chain(c ChainGauge) {
 	labels := label("provider", c.Provider)
 	if c.Head != 0 {
 		s.one("api_proxy_chain_head_block", labels, float64(c.Head))
+		s.one("api_proxy_chain_head_age_seconds", labels, c.HeadAge.Seconds())
 	}
 	if c.Final != 0 {
 		s.one("api_proxy_chain_finalized_block", labels, float64(c.Final))
 	}
+	s.one("api_proxy_chain_poll_requests_total", labels, float64(c.Requests))
+	s.one("api_proxy_chain_poll_units_total", labels, c.Units)
+	s.one("api_proxy_chain_wrong_upstreams", labels, float64(c.WrongChains))
 	s.one("api_proxy_chain_polls_total", labels+","+label("result", "confirmed"), float64(c.Confirmed))
 	s.one("api_proxy_chain_polls_total", labels+","+label("result", "failed"), float64(c.Failed))
 }

@@ -1,0 +1,165 @@
+package turn
+
+import (
+	"crypto/sha256"
+	"encoding/binary"
+	"slices"
+
+	"apiproxy.internal/dataplane/internal/cache"
+	"apiproxy.internal/dataplane/internal/protocol/chain"
+	"apiproxy.internal/dataplane/internal/protocol/jsonrpc"
+	"apiproxy.internal/shared/wire"
+)
+
+// following is the part that the block chain takes in a batch.
+type following struct {
+	chain    *chain.Chain // nil: no call is about a block
+	view     chain.View   // before the provider was asked
+	lookedAt int64
+	polled   bool // the chain's settings have EVM
+	watched  bool // see Turn.Watch
+	observed bool // the chain has learned from the present response
+	pinned   bool // some call was sent with the head's hash for "latest"
+	direct   bool // calls about the head are neither pinned nor served from the store
+}
+
+// PlainChain is the chain behind the request's target for a request without fields of its own, such
+// as a poll. One provider may serve several chains.
+func (t *Turn) PlainChain(now int64) *chain.Chain { return t.chainOf(now, nil) }
+
+// Chain is the chain that the request is about.
+func (t *Turn) Chain(now int64) *chain.Chain { return t.chainOf(now, t.selectors()) }
+
+// selectors are the fields that may choose another network than the one which polls reach.
+func (t *Turn) selectors() []byte {
+	key := cache.Key{Fields: t.request.Fields, Seen: t.plan.RequestFields, Names: t.plan.KeyNames}
+	return key.AppendSelectors(nil)
+}
+
+func (t *Turn) chainOf(now int64, selectors []byte) *chain.Chain {
+	t.nameTarget()
+	rpc := t.plan.RPC
+	var room [256]byte
+	name := append(cache.AppendResource(room[:0], t.plan.Name, t.target), t.plan.Origin...)
+	id := sha256.Sum256(append(name, selectors...))
+	return rpc.Chains.Use(now, binary.LittleEndian.Uint64(id[:]), t.target, chain.Settings{
+		Provider: t.plan.Name, LatestTTL: int64(rpc.TTL[jsonrpc.Latest]), CacheTTL: int64(rpc.TTL[jsonrpc.Fixed]),
+		EVM: rpc.EVM && len(selectors) == 0, Upstreams: rpc.Upstreams, Scope: t.plan.CacheScope,
+	})
+}
+
+// follow finds the chain that the calls are about, once.
+func (b *batch) follow(t *Turn, now int64) {
+	b.lookedAt = now
+	if b.chain != nil {
+		return
+	}
+	needed := false
+	for i := range b.results {
+		b.results[i].subject = b.calls.Calls[i].Subject()
+		needed = needed || b.results[i].subject.About != jsonrpc.Constant
+	}
+	if !needed {
+		return
+	}
+	selectors := t.selectors()
+	b.chain, b.polled = t.chainOf(now, selectors), t.plan.RPC.EVM && len(selectors) == 0
+	b.view = b.chain.View()
+}
+
+// Followed is the chain that the calls were found to be about; nil if there is none.
+func (t *Turn) Followed() *chain.Chain { return t.batch.chain }
+
+// Watch is for a request in which the cache takes no part. If its response may name a block, the
+// chain still has to learn of that before the caller does: see Learn.
+func (t *Turn) Watch(now int64) {
+	if !t.plan.BodyIsQuestion(t.request.Method) || !t.plan.NeedsHead() {
+		return
+	}
+	b := &t.batch
+	if b.parse(t) && slices.ContainsFunc(b.calls.Calls, func(c jsonrpc.Call) bool { return c.NamesBlock() }) {
+		b.askAll()
+		b.follow(t, now)
+		b.watched = b.chain != nil
+	}
+}
+
+// IsWatched reports whether Learn wants the response.
+func (t *Turn) IsWatched() bool { return t.batch.watched }
+
+// Learn takes the place of Settle for a request that is watched.
+func (t *Turn) Learn(a Answer, now int64) {
+	t.answer = a
+	t.batch.read(t)
+	if t.batch.fits && a.status() == 200 {
+		t.batch.observe(t, now)
+	}
+}
+
+// observe learns the head from the results, before any of them is stored or passed on.
+func (b *batch) observe(t *Turn, now int64) {
+	if b.observed { // A second sight of the same response would count as agreement.
+		return
+	}
+	b.observed = true
+	for i := range b.results {
+		r, call, value := &b.results[i], &b.calls.Calls[i], b.answers[i].Result
+		if r.subject.About == jsonrpc.Constant || !call.Asked || value == nil {
+			continue
+		}
+		r.evidence = call.Evidence(value)
+		r.doubtful = !b.chain.Observe(now, b.view, t.answer.Upstream, r.subject, r.evidence)
+		if b.polled && r.evidence.Hash != 0 && b.view.IsNearHead(r.evidence.Number) {
+			b.chain.Mined(jsonrpc.Transactions(value)...)
+		}
+		if r.subject.IsHead && b.view.Head.Number == 0 { // the first head does not end its own batch
+			b.view.Head = wire.Block{Number: r.evidence.Number, Hash: r.evidence.Hash}
+		}
+	}
+}
+
+// IsCurrent reports whether an upstream is known to have the blocks that the calls are about. body is
+// its response, or nil if that is not in memory.
+func (t *Turn) IsCurrent(now int64, upstream string, body []byte) bool {
+	b := &t.batch
+	if !b.parse(t) {
+		return true
+	}
+	if !t.TakesPart() {
+		b.askAll()
+	}
+	b.follow(t, b.lookedAt)
+	clear(b.answers)
+	_, _ = b.calls.ParseAnswer(body, b.answers) // What cannot be read proves nothing.
+	for i := range b.results {
+		call, value := &b.calls.Calls[i], b.answers[i].Result
+		conclusive := value != nil && string(value) != "null"
+		if b.chain == nil || !call.Asked || !call.IsEthereum() || conclusive && call.Pin != "" {
+			continue
+		}
+		if !b.chain.Covers(now, upstream, b.results[i].subject, call.Evidence(value), conclusive) {
+			return false
+		}
+	}
+	return true
+}
+
+// flightKey keeps a call from waiting for one that was sent before its block was known.
+func (b *batch) flightKey(t *Turn) []byte {
+	s := &b.results[0].subject
+	if s.About == jsonrpc.Constant {
+		return t.key
+	}
+	if len(b.flight) > 0 {
+		return b.flight
+	}
+	known := [...]uint64{b.view.Head.Number, b.view.Head.Hash, b.view.Ends}
+	if s.About == jsonrpc.Numbered && s.Number <= b.view.Head.Number {
+		known = [...]uint64{s.Number, 0, b.view.Forks}
+	}
+	b.flight = append(b.flight, t.key...)
+	for _, n := range known {
+		b.flight = binary.LittleEndian.AppendUint64(b.flight, n)
+	}
+	return b.flight
+}

@@ -1,0 +1,33 @@
+package proxy
+
+import (
+	"apiproxy.internal/dataplane/internal/protocol/chain"
+	"apiproxy.internal/dataplane/internal/protocol/jsonrpc"
+)
+
+// pushedBlock is the block that a socket's last notification has named. Only the direction from the
+// provider uses it.
+type pushedBlock struct {
+	jsonrpc.Evidence
+	chain *chain.Chain
+}
+
+// learnPushed moves the head for a notification, before the client can act on it over HTTP.
+func (s *socket) learnPushed(b *binding, message []byte) {
+	e, transaction := jsonrpc.Pushed(message)
+	if e.Number == 0 && !e.Removed {
+		return
+	}
+	last := &s.pushed
+	if e != last.Evidence { // The logs of one block come in a row.
+		x := s.exchange(b, forRefresh)
+		defer s.p.finish(x)
+		s.describeCall(x, b, nil)
+		*last = pushedBlock{Evidence: e, chain: x.turn.Chain(x.now)}
+		// A slow reader gets old heads, so none of them counts as the upstream's newest.
+		last.chain.Observe(x.now, last.chain.View(), b.Server.Name, jsonrpc.Subject{About: jsonrpc.Newest}, e)
+	}
+	if transaction != 0 && !e.Removed && b.plan.RPC.EVM {
+		last.chain.Mined(transaction)
+	}
+}

@@ -1,0 +1,47 @@
+package status
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"apiproxy.internal/shared/config"
+	"apiproxy.internal/shared/wire"
+)
+
+// Chain is the block chain behind a JSON-RPC provider. Of several, it is the most requested one.
+type Chain struct {
+	Head           uint64   `json:"head" doc:"The newest block that a node knows of; 0 if it is unknown."`
+	HeadAgeSeconds float64  `json:"head_age_seconds" doc:"Time since a node learned of that block. It also grows while the provider has no traffic."`
+	Finalized      uint64   `json:"finalized" doc:"The newest finalized block; 0 if it is unknown."`
+	PollRequests   uint64   `json:"poll_requests" doc:"Requests that the running nodes have sent to follow the chain, since each started."`
+	PollUnits      float64  `json:"poll_units" doc:"What those requests have cost in the unit of the plan; 0 without a plan."`
+	WrongChain     []string `json:"wrong_chain,omitempty" doc:"Upstreams that are not used because their chain id differs from that of the first account."`
+}
+
+// addChain combines the statistics of two nodes. Either may be nil.
+func addChain(sum, node *wire.ChainStats) *wire.ChainStats {
+	if sum == nil || node == nil {
+		return cmp.Or(sum, node)
+	}
+	both := *sum
+	if node.Head > sum.Head || node.Head == sum.Head && node.HeadSince < sum.HeadSince {
+		both.Head, both.HeadSince = node.Head, node.HeadSince
+	}
+	both.Final = max(sum.Final, node.Final)
+	both.Requests += node.Requests
+	both.Units += node.Units
+	both.WrongChain = slices.Compact(slices.Sorted(slices.Values(slices.Concat(sum.WrongChain, node.WrongChain))))
+	return &both
+}
+
+func describeChain(now time.Time, s *wire.ChainStats) *Chain {
+	if s == nil {
+		return nil
+	}
+	c := &Chain{Head: s.Head, Finalized: s.Final, PollRequests: s.Requests, PollUnits: float64(s.Units) / float64(config.Unit), WrongChain: s.WrongChain}
+	if s.Head != 0 {
+		c.HeadAgeSeconds = round(max(now.Sub(time.UnixMilli(s.HeadSince)).Seconds(), 0))
+	}
+	return c
+}
