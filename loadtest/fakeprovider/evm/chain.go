@@ -53,6 +53,14 @@ func (c Chain) at(number, head int64) block {
 	return block{number, head < fork+depth && number >= fork}
 }
 
+// ancestor is the block with that number on the chain that ends with b.
+func (c Chain) ancestor(b block, number int64) block {
+	if b.forked {
+		return c.at(number, b.number)
+	}
+	return block{number: number}
+}
+
 // hash ends with the block's identity, so that finding a block by it needs no index.
 func (b block) hash() string {
 	id := b.number * 2
@@ -66,6 +74,7 @@ func (b block) hash() string {
 const maxTransactions = 1 << 16
 
 // TransactionHash names a transaction. A replacement block has the same transactions.
+// Until the head reaches its block, the transaction is pending.
 func TransactionHash(number int64, index int) string {
 	return tagged("transaction", number*maxTransactions+int64(index))
 }

@@ -27,6 +27,7 @@ func result(t *testing.T, c Chain, head int64, method, params string) (string, *
 func TestChainStaysLinkedThroughReorganisations(t *testing.T) {
 	c := Chain{ReorgEvery: 5, Finality: 2, Transactions: 2}
 	seen, replaced := map[int64]string{}, 0
+	texts := map[string]string{}
 	for head := int64(FirstHead); head <= FirstHead+19; head++ {
 		parent := ""
 		for n := head - 6; n <= head; n++ {
@@ -44,11 +45,11 @@ func TestChainStaysLinkedThroughReorganisations(t *testing.T) {
 			}
 			if old := seen[n]; old != "" && old != b.Hash {
 				replaced++
-				if gone, _ := result(t, c, head, "eth_getBlockByHash", fmt.Sprintf("%q", old)); gone != "null" || n < head-c.Finality {
-					t.Fatalf("head %d: replaced block %d: %s", head, n, gone)
+				if kept, _ := result(t, c, head, "eth_getBlockByHash", fmt.Sprintf("%q,true", old)); kept != texts[old] || n < head-c.Finality {
+					t.Fatalf("head %d: replaced block %d: %s", head, n, kept)
 				}
 			}
-			parent, seen[n] = b.Hash, b.Hash
+			parent, seen[n], texts[b.Hash] = b.Hash, b.Hash, text
 		}
 	}
 	if replaced != 6 {
@@ -70,11 +71,55 @@ func TestResults(t *testing.T) {
 		{0, "eth_getBalance", `"0x1",{"blockNumber":"0x64"}`, `"0x1`, nil},
 		{0, "eth_getBalance", `"0x1","64"`, "", badParams},
 		{0, "eth_getLogs", `{"fromBlock":"0x62"}`, `"blockNumber":"0x64"`, nil},
+		{0, "eth_getLogs", `{"fromBlock":"0x62","blockHash":null,"address":"0xAB"}`, `"address":"0xab"`, nil},
+		{0, "eth_gasPrice", "", `"0x1`, nil},
+		{0, "eth_getTransactionReceipt", fmt.Sprintf("%q", TransactionHash(101, 0)), "null", nil},
+		{0, "eth_getTransactionByHash", fmt.Sprintf("%q", TransactionHash(101, 0)), `"blockHash":null`, nil},
+		{0, "eth_getTransactionByHash", fmt.Sprintf("%q", TransactionHash(100, 0)), `"blockNumber":"0x64"`, nil},
 		{0, "eth_mine", "", "", noMethod},
 	} {
 		got, failure := result(t, Chain{Finality: c.finality, Transactions: 2}, 100, c.method, c.params)
 		if failure != c.failure || !strings.Contains(got, c.want) {
 			t.Errorf("%s(%s): %.200s, %v", c.method, c.params, got, failure)
+		}
+	}
+}
+
+func TestStateByBlockHash(t *testing.T) {
+	c := Chain{ReorgEvery: 5} // Block 100 is replaced when 101 arrives.
+	old, replacement := c.at(100, 100).hash(), c.at(100, 101).hash()
+	latest, _ := result(t, c, 100, "eth_getBalance", `"0xab","latest"`)
+	for _, x := range []struct {
+		head      int64
+		hash      string
+		canonical bool
+		want      string
+		failure   *Error
+	}{
+		{100, old, true, latest, nil},
+		{101, old, false, latest, nil},
+		{101, old, true, "", notCanonical},
+		{100, replacement, false, "", noBlock},
+		{99, old, false, "", noBlock},
+	} {
+		got, failure := result(t, c, x.head, "eth_getBalance", fmt.Sprintf(`"0xAB",{"blockHash":%q,"requireCanonical":%t}`, x.hash, x.canonical))
+		if got != x.want || failure != x.failure {
+			t.Errorf("%+v: %s, %v", x, got, failure)
+		}
+	}
+}
+
+func TestFailingContracts(t *testing.T) {
+	for k, want := range []string{"execution reverted", "insufficient funds", "execution reverted", "out of gas", "execution reverted", "VM execution error"} {
+		failed := 0
+		for head := range int64(8) {
+			_, failure := result(t, Chain{}, head, "eth_call", fmt.Sprintf(`{"to":%q},"latest"`, FailingContract(int64(k))))
+			if failure != nil && strings.HasPrefix(failure.Message, want) {
+				failed++
+			}
+		}
+		if failed != 7 {
+			t.Errorf("contract %d fails with %q in %d of 8 blocks", k, want, failed)
 		}
 	}
 }

@@ -20,6 +20,8 @@ type Provider struct {
 	// Behave decides on the n-th request, counted from 1: its latency, and whether it gets 503.
 	// Nil serves all at once.
 	Behave func(n int64) (latency time.Duration, fail bool)
+	// Served, if not nil, is told of each call that is charged. The result is nil if the call failed.
+	Served func(r *http.Request, call Call, result []byte)
 
 	Requests atomic.Int64
 	Receipts atomic.Int64 // calls of eth_getBlockReceipts that were served
@@ -55,7 +57,7 @@ func (p *Provider) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		}
 	}
 	head := p.Chain.Head(time.Now())
-	out := appendList(nil, len(calls), func(dst []byte, i int) []byte { return p.respond(dst, calls[i], head) })
+	out := appendList(nil, len(calls), func(dst []byte, i int) []byte { return p.respond(dst, r, calls[i], head) })
 	if !batch {
 		out = out[1 : len(out)-1]
 	}
@@ -69,7 +71,7 @@ func (p *Provider) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	_, _ = w.Write(out) // fails only if the client has left
 }
 
-func (p *Provider) respond(dst []byte, call Call, head int64) []byte {
+func (p *Provider) respond(dst []byte, r *http.Request, call Call, head int64) []byte {
 	p.Units.Add(call.Units())
 	if call.Method == "eth_getBlockReceipts" {
 		p.Receipts.Add(1)
@@ -79,8 +81,12 @@ func (p *Provider) respond(dst []byte, call Call, head int64) []byte {
 	}
 	member := "result"
 	value, failure := p.Chain.Result(call, head)
+	if p.Served != nil {
+		p.Served(r, call, value)
+	}
 	if failure != nil {
-		member, value = "error", fmt.Appendf(nil, `{"code":%d,"message":%q}`, failure.Code, failure.Message)
+		member = "error"
+		value, _ = json.Marshal(failure) // Numbers and strings do not fail.
 	}
 	return fmt.Appendf(dst, `{"jsonrpc":"2.0","id":%s,%q:%s}`, call.ID, member, value)
 }

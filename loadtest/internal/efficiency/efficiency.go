@@ -8,13 +8,14 @@ import (
 	"io"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"apiproxy.internal/loadtest/fakeprovider/evm"
 )
 
 // Parts are the workloads of Efficiency.
-var Parts = []string{"bill", "merge", "flaky", "tail", "bursts", "cpu", "large", "idle", "sockets", "events"}
+var Parts = []string{"bill", "dapp", "merge", "flaky", "tail", "bursts", "cpu", "large", "idle", "sockets", "events"}
 
 // Efficiency measures what JSON-RPC traffic costs in units, bytes, latency and CPU time.
 type Efficiency struct {
@@ -23,12 +24,12 @@ type Efficiency struct {
 	Chain    string        // the provider's jsonrpc.chain; "" = not set
 	Hedge    time.Duration // its hedge.after in tail; 0 = not set
 
-	// The rest describes bill.
+	// The rest describes bill and dapp.
 	Nodes                []int
 	Length               time.Duration
 	BlockTime, LatestTTL time.Duration
 	ReorgEvery, Finality int64  // see evm.Chain
-	Mix                  string // changes to DefaultMix
+	Mix                  string // changes to DefaultMix and DappMix
 	Seed                 uint64
 
 	out    io.Writer
@@ -37,8 +38,10 @@ type Efficiency struct {
 
 // Run prints a Markdown table, row by row. It fails if a target is missed.
 func (e *Efficiency) Run(ctx context.Context, out io.Writer) error {
+	bills := sync.OnceValue(func() error { return e.bills(ctx) }) // Both parts mostly wait, so they run side by side.
+	both := func(context.Context) error { return bills() }
 	parts := map[string]func(context.Context) error{
-		"bill": e.bill, "merge": e.merge, "flaky": e.flaky, "tail": e.tail, "bursts": e.bursts, "cpu": e.cpu, "large": e.large, "idle": e.idle,
+		"bill": both, "dapp": both, "merge": e.merge, "flaky": e.flaky, "tail": e.tail, "bursts": e.bursts, "cpu": e.cpu, "large": e.large, "idle": e.idle,
 		"sockets": e.sockets, "events": e.events,
 	}
 	if err := e.check(); err != nil {
@@ -70,6 +73,8 @@ func (e *Efficiency) check() error {
 	switch {
 	case e.BlockTime < 50*time.Millisecond || e.Length < e.BlockTime || e.Length > time.Hour:
 		return errors.New("--block-time must be at least 50ms, and --length between that and 1h")
+	case slices.Contains(e.Parts, "dapp") && e.Length < slices.Max(dappBlockTimes):
+		return fmt.Errorf("--length must be at least %v for the part dapp", slices.Max(dappBlockTimes))
 	case e.ReorgEvery != 0 && e.ReorgEvery < 3:
 		return errors.New("--reorg-every must be 0 or at least 3")
 	case e.Finality != 0 && (e.Finality < 2 || e.Finality > 10_000):
@@ -77,7 +82,7 @@ func (e *Efficiency) check() error {
 	case slices.ContainsFunc(e.Nodes, func(n int) bool { return n < 1 || n > 10 }):
 		return errors.New("--nodes must be from 1 to 10")
 	}
-	_, err := parseMix(e.Mix)
+	_, err := parseMix(DappMix, e.Mix)
 	return err
 }
 

@@ -161,7 +161,7 @@ func (e *Efficiency) startTestbed(ctx context.Context, p *evm.Provider, f front)
 	}
 	for node := 0; err == nil && node < len(r.urls); node++ {
 		rig.Poll(context.WithoutCancel(ctx), 10*time.Second, 100*time.Millisecond, func() bool {
-			_, err = r.send(ctx, node, r.unique())
+			err = r.send(ctx, node, r.unique())
 			return err == nil || ctx.Err() != nil
 		})
 	}
@@ -198,33 +198,52 @@ func (r *testbed) unique() evm.Call {
 	return rpcCall("eth_getBalance", `"0x%040x","%#x"`, r.serial.Add(1), archived)
 }
 
-// send returns the result of a call at a node. Like most clients it accepts gzip.
-func (r *testbed) send(ctx context.Context, node int, c evm.Call) ([]byte, error) {
+// userAgent tells the callers' requests from those that a node makes for itself.
+const userAgent = "efficiency"
+
+// reply is the result of a call, or its JSON-RPC error.
+type reply struct {
+	Result json.RawMessage
+	Error  *evm.Error
+}
+
+// send makes a call that must have a result.
+func (r *testbed) send(ctx context.Context, node int, c evm.Call) error {
+	got, err := r.exchange(ctx, node, c)
+	if err == nil && got.Error != nil {
+		return fmt.Errorf("%s: %s", c.Method, got.Error.Message)
+	}
+	return err
+}
+
+// exchange makes a call at a node. Like most clients it accepts gzip.
+func (r *testbed) exchange(ctx context.Context, node int, c evm.Call) (reply, error) {
 	id := r.serial.Add(1)
 	params, err := json.Marshal(c.Params)
 	if err != nil {
-		return nil, err
+		return reply{}, err
 	}
 	body := fmt.Sprintf(`{"jsonrpc":"2.0","id":%d,"method":%q,"params":%s}`, id, c.Method, params)
 	req, err := http.NewRequestWithContext(ctx, http.MethodPost, r.urls[node%len(r.urls)], strings.NewReader(body))
 	if err != nil {
-		return nil, err
+		return reply{}, err
 	}
 	req.Header.Set("Content-Type", "application/json")
+	req.Header.Set("User-Agent", userAgent)
 	resp, err := r.client.Do(req)
 	if err != nil {
-		return nil, err
+		return reply{}, err
 	}
 	defer func() { _ = resp.Body.Close() }()
 	text, err := io.ReadAll(resp.Body)
 	var got struct {
-		ID     int64
-		Result json.RawMessage
+		ID int64
+		reply
 	}
-	if err == nil && (resp.StatusCode != http.StatusOK || json.Unmarshal(text, &got) != nil || got.ID != id || got.Result == nil) {
+	if err == nil && (resp.StatusCode != http.StatusOK || json.Unmarshal(text, &got) != nil || got.ID != id || (got.Result == nil) == (got.Error == nil)) {
 		err = fmt.Errorf("%s: %s %.200q", c.Method, resp.Status, text)
 	}
-	return got.Result, err
+	return got.reply, err
 }
 
 // volley is how a number of calls went.
@@ -239,7 +258,7 @@ type volley struct {
 func (r *testbed) fire(ctx context.Context, n, open int, gap time.Duration, next func() evm.Call) (v volley) {
 	before := r.provider.Requests.Load()
 	v.Results = rig.Load{Schedule: rig.Every(gap, 1), Count: n, MaxOpen: open, Send: func(q rig.Request) rig.Response {
-		if _, err := r.send(ctx, q.Number, next()); err != nil {
+		if err := r.send(ctx, q.Number, next()); err != nil {
 			return rig.Response{Err: err}
 		}
 		return rig.Response{Status: http.StatusOK}
