@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/http/httptest"
 	"slices"
 	"sync"
 	"time"
@@ -63,9 +64,9 @@ func (e *Efficiency) bills(ctx context.Context) error {
 }
 
 func (e *Efficiency) sendMix(ctx context.Context, b *billRun) error {
-	base := DefaultMix
+	base, transactions := DefaultMix, billTransactions
 	if b.dapp {
-		base = DappMix
+		base, transactions = DappMix, dappTransactions
 	}
 	mix, err := parseMix(base, e.Mix)
 	if err != nil {
@@ -73,11 +74,12 @@ func (e *Efficiency) sendMix(ctx context.Context, b *billRun) error {
 	}
 	b.chain = evm.Chain{
 		Start: time.Now().Add(billLead - b.blockTime), BlockTime: b.blockTime,
-		ReorgEvery: e.ReorgEvery, Finality: e.Finality, Transactions: billTransactions,
+		ReorgEvery: e.ReorgEvery, Finality: e.Finality, Transactions: transactions,
 	}
 	var charged ledger
 	p := &evm.Provider{Chain: b.chain, Behave: takes(15 * time.Millisecond), Served: charged.served}
-	r, err := e.startTestbed(ctx, p, e.ours(b.nodes, "", e.chainSetting("latest_ttl: "+e.LatestTTL.String())))
+	// TLS changes no bill, and on a busy machine the handshakes of all runs would overload the provider.
+	r, err := e.startTestbedWith(ctx, p, e.ours(b.nodes, "", e.chainSetting("latest_ttl: "+e.LatestTTL.String())), (*httptest.Server).Start)
 	if err != nil {
 		return err
 	}
@@ -119,8 +121,12 @@ func (e *Efficiency) printBill(b *billRun) {
 		}
 	}
 	if !b.dapp {
-		e.row(name+"MB from the provider against the ideal", float64(b.bytes)/float64(v.bytes), 1.2, "%.2f against %.2f MB; %.2f MB for polls",
-			float64(b.bytes)/1e6, float64(v.bytes)/1e6, float64(b.paid.ownBytes)/1e6)
+		// No cache can meet the two rows below unless it reads the head once in each latest_ttl.
+		head := replyAt(b.chain, rpcCall("eth_getBlockByNumber", `"latest",false`), evm.FirstHead)
+		heads := int64(e.Length/e.LatestTTL) * evm.WireSize(head.Result)
+		e.row(name+"MB from the provider against the ideal", float64(b.bytes)/float64(v.bytes+heads), 1.2,
+			"%.2f MB, of which %.2f for polls, against %.2f MB of results and %.2f for one head in each latest_ttl",
+			float64(b.bytes)/1e6, float64(b.paid.ownBytes)/1e6, float64(v.bytes)/1e6, float64(heads)/1e6)
 	}
 	e.row(name+"results from replaced blocks, older than latest_ttl", float64(v.replaced), 0, "a fork every %d blocks of %v", e.ReorgEvery, b.blockTime)
 	e.row(name+"latest results older than latest_ttl", float64(v.outdated), 0, "latest_ttl %v; oldest of all results %v", e.LatestTTL, v.oldest.Round(time.Millisecond))

@@ -32,11 +32,13 @@ type Efficiency struct {
 	Mix                  string // changes to DefaultMix and DappMix
 	Seed                 uint64
 
-	out    io.Writer
-	missed int
+	out     io.Writer
+	missed  int
+	timings []figure // of the part that is running
 }
 
-// Run prints a Markdown table, row by row. It fails if a target is missed.
+// Run prints a Markdown table, row by row. It fails if a target is missed, except one
+// for latency or CPU time while other processes keep the machine busy.
 func (e *Efficiency) Run(ctx context.Context, out io.Writer) error {
 	bills := sync.OnceValue(func() error { return e.bills(ctx) }) // Both parts mostly wait, so they run side by side.
 	both := func(context.Context) error { return bills() }
@@ -51,9 +53,11 @@ func (e *Efficiency) Run(ctx context.Context, out io.Writer) error {
 	fmt.Fprint(out, "| figure | result | at most | | note |\n|---|---|---|---|---|\n")
 	var failures []error
 	for _, name := range e.Parts {
+		before := readCPUTimes()
 		if err := parts[name](ctx); err != nil {
 			failures = append(failures, fmt.Errorf("%s: %w", name, err))
 		}
+		e.judgeTimings(name, readCPUTimes().foreignShare(before))
 		if ctx.Err() != nil {
 			return ctx.Err()
 		}
@@ -75,6 +79,8 @@ func (e *Efficiency) check() error {
 		return errors.New("--block-time must be at least 50ms, and --length between that and 1h")
 	case slices.Contains(e.Parts, "dapp") && e.Length < slices.Max(dappBlockTimes):
 		return fmt.Errorf("--length must be at least %v for the part dapp", slices.Max(dappBlockTimes))
+	case e.LatestTTL <= 0 && slices.Contains(e.Parts, "bill"):
+		return errors.New("--latest-ttl must be positive")
 	case e.ReorgEvery != 0 && e.ReorgEvery < 3:
 		return errors.New("--reorg-every must be 0 or at least 3")
 	case e.Finality != 0 && (e.Finality < 2 || e.Finality > 10_000):
@@ -84,16 +90,6 @@ func (e *Efficiency) check() error {
 	}
 	_, err := parseMix(DappMix, e.Mix)
 	return err
-}
-
-// row prints a figure beside its target.
-func (e *Efficiency) row(name string, result, most float64, note string, args ...any) {
-	verdict := "met"
-	if met := result <= most; !met { // also if it is not a number
-		verdict = "MISSED"
-		e.missed++
-	}
-	fmt.Fprintf(e.out, "| %s | %.4g | %g | %s | %s |\n", name, result, most, verdict, fmt.Sprintf(note, args...))
 }
 
 // chainSetting is the provider's setting for e.Chain.

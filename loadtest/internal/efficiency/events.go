@@ -51,7 +51,7 @@ var longPrompt = `{"messages":[{"role":"user","content":"` + strings.Repeat("wor
 
 // events compares metered streams with nginx's. Each has a prompt of 48 KiB.
 func (e *Efficiency) events(ctx context.Context) error {
-	return e.streams(ctx, streamLoad{"event streams", openEvents, func(r *testbed) int { return r.events.push() }}, e.ours(0, ""))
+	return e.streams(ctx, streamLoad{"event streams", 3, openEvents, func(r *testbed) int { return r.events.push() }}, e.ours(0, ""))
 }
 
 func openEvents(ctx context.Context, r *testbed, events *atomic.Int64) error {

@@ -47,6 +47,7 @@ type timedCall struct {
 
 const (
 	billTransactions = 120
+	dappTransactions = 30 // Its bytes are not judged, and small blocks save CPU time.
 	// A transaction is in the first block after a wait of up to longestPending.
 	longestPending = 12 * time.Second
 	receiptPollGap = time.Second
@@ -122,7 +123,7 @@ func (e *Efficiency) schedule(mix map[string]float64, blockTime time.Duration, f
 	arrivals("transactions", func(at time.Duration) {
 		submitted++
 		mined := headAt(at+time.Duration(random.Int64N(int64(longestPending)))) + 1
-		poll := rpcCall("eth_getTransactionReceipt", "%q", evm.TransactionHash(mined, submitted%billTransactions))
+		poll := rpcCall("eth_getTransactionReceipt", "%q", evm.TransactionHash(mined, submitted%dappTransactions))
 		for ; headAt(at) < mined; at += receiptPollGap {
 			add(at, poll)
 		}

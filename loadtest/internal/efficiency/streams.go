@@ -17,6 +17,8 @@ import (
 // streamLoad is a kind of long-lived connection.
 type streamLoad struct {
 	name string
+	// rounds is how many measurements a median is taken of. Figures close to their targets need several.
+	rounds int
 	// open makes one, which counts its events until the testbed stops.
 	open func(ctx context.Context, r *testbed, events *atomic.Int64) error
 	// push sends each an event, and returns how many it has sent.
@@ -29,7 +31,7 @@ const streamEvents, streamRate = 20_000, 4000
 var headEvent = fmt.Appendf(nil, `{"jsonrpc":"2.0","method":"eth_subscription","params":{"subscription":"0x1","result":{"logsBloom":"0x%0900d"}}}`, 0)
 
 func (e *Efficiency) sockets(ctx context.Context) error {
-	return e.streams(ctx, streamLoad{"sockets", openSocket, func(r *testbed) int { return r.sockets.Push(headEvent) }}, e.ours(0, "", "websocket: {}"))
+	return e.streams(ctx, streamLoad{"sockets", 1, openSocket, func(r *testbed) int { return r.sockets.Push(headEvent) }}, e.ours(0, "", "websocket: {}"))
 }
 
 func openSocket(ctx context.Context, r *testbed, events *atomic.Int64) error {
@@ -54,15 +56,19 @@ func (e *Efficiency) streams(ctx context.Context, l streamLoad, ours front) erro
 		return nil
 	}
 	for _, n := range []int{200, 2000} {
-		var cpu, kib [2]float64
-		for i, f := range []front{nginxFront, ours} {
-			var err error
-			if cpu[i], kib[i], err = e.streamCost(ctx, l, f, n); err != nil {
-				return err
+		var cpus, kibs [2][]float64
+		for range l.rounds {
+			for i, f := range []front{nginxFront, ours} {
+				cpu, kib, err := e.streamCost(ctx, l, f, n)
+				if err != nil {
+					return err
+				}
+				cpus[i], kibs[i] = append(cpus[i], cpu), append(kibs[i], kib)
 			}
 		}
-		e.row(fmt.Sprintf("%s: CPU per event at %d, against nginx", l.name, n), cpu[1]/cpu[0], 1.2, "%.1f µs and %.1f µs", cpu[1], cpu[0])
-		e.row(fmt.Sprintf("%s: memory each at %d, against nginx", l.name, n), kib[1]/kib[0], 1.5, "%.0f KiB and %.0f KiB", kib[1], kib[0])
+		cpu, baseCPU, kib, baseKiB := middle(cpus[1]), middle(cpus[0]), middle(kibs[1]), middle(kibs[0])
+		e.timing(fmt.Sprintf("%s: CPU per event at %d, against nginx", l.name, n), cpu/baseCPU, 1.2, "%.1f µs and %.1f µs", cpu, baseCPU)
+		e.row(fmt.Sprintf("%s: memory each at %d, against nginx", l.name, n), kib/baseKiB, 1.5, "%.0f KiB and %.0f KiB", kib, baseKiB)
 	}
 	return nil
 }

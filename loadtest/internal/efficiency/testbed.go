@@ -22,13 +22,13 @@ import (
 	"apiproxy.internal/shared/porttest"
 )
 
-// testbed is an EVM provider behind TLS, with a cluster or nginx in front of it.
+// testbed is an EVM provider with a cluster or nginx in front of it.
 type testbed struct {
 	provider   *evm.Provider
 	sockets    sockets.Provider // at /ws
 	events     eventSource      // at /chat/completions
 	handshakes atomic.Int64
-	upstream   string // host and port
+	upstream   string // its URL
 	dir        string
 	trusted    string // the file with the certificate of the upstream
 	urls       []string
@@ -49,8 +49,8 @@ plans:
     costs: [{rpc: eth_blockNumber, cost: 10}, {rpc: eth_call, cost: 26}, {rpc: eth_getLogs, cost: 60}, {path: "*", cost: 20}]
     pushed: {per_byte: 0.04}
 providers:
-  eth: {upstream: "https://%[3]s", auth: {type: none}, protocol: jsonrpc, plan: metered, %[4]s}
-  llm: {preset: openai, upstream: "https://%[3]s", auth: {type: none}}
+  eth: {upstream: "%[3]s", auth: {type: none}, protocol: jsonrpc, plan: metered, %[4]s}
+  llm: {preset: openai, upstream: "%[3]s", auth: {type: none}}
 `
 
 // ours is a controller with nodes, or a standalone node if there are 0; proxy and provider are
@@ -120,7 +120,7 @@ func nginxFront(_ context.Context, r *testbed) error {
 	}
 	r.cleanup = append(r.cleanup, release)
 	config := filepath.Join(r.dir, "nginx.conf")
-	if err := os.WriteFile(config, fmt.Appendf(nil, testbedNginx, r.upstream, port), 0o600); err != nil {
+	if err := os.WriteFile(config, fmt.Appendf(nil, testbedNginx, strings.TrimPrefix(r.upstream, "https://"), port), 0o600); err != nil {
 		return err
 	}
 	p, err := rig.Run("nginx", nil, "-p", r.dir, "-c", config)
@@ -133,8 +133,12 @@ func nginxFront(_ context.Context, r *testbed) error {
 	return nil
 }
 
-// startTestbed returns once every address serves calls.
+// startTestbed puts the provider behind TLS, and returns once every address serves calls.
 func (e *Efficiency) startTestbed(ctx context.Context, p *evm.Provider, f front) (*testbed, error) {
+	return e.startTestbedWith(ctx, p, f, (*httptest.Server).StartTLS)
+}
+
+func (e *Efficiency) startTestbedWith(ctx context.Context, p *evm.Provider, f front, listen func(*httptest.Server)) (*testbed, error) {
 	dir, err := os.MkdirTemp(e.Dir, "efficiency-")
 	if err != nil {
 		return nil, err
@@ -151,9 +155,9 @@ func (e *Efficiency) startTestbed(ctx context.Context, p *evm.Provider, f front)
 			r.handshakes.Add(1)
 		}
 	}
-	s.StartTLS()
-	r.upstream, r.cleanup = s.Listener.Addr().String(), []func(){func() { _ = os.RemoveAll(dir) }, s.Close, r.client.CloseIdleConnections}
-	if r.dir, err = filepath.Abs(dir); err == nil {
+	listen(s)
+	r.upstream, r.cleanup = s.URL, []func(){func() { _ = os.RemoveAll(dir) }, s.Close, r.client.CloseIdleConnections}
+	if r.dir, err = filepath.Abs(dir); err == nil && s.TLS != nil {
 		r.trusted, err = rig.WriteTrusted(r.dir, s.Certificate().Raw)
 	}
 	if err == nil {

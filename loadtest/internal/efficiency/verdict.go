@@ -1,6 +1,7 @@
 package efficiency
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"encoding/json"
 	"fmt"
@@ -36,7 +37,7 @@ type billVerdict struct {
 	bytes                      int64
 	replaced, outdated, failed int
 	oldest                     time.Duration
-	failure                    string // the last one
+	failure                    string // the first one
 }
 
 var nullDigest = reply{Result: []byte("null")}.digest()
@@ -53,14 +54,14 @@ func judgeBill(chain evm.Chain, ttl time.Duration, calls []timedCall, seen []obs
 			v.bytes += evm.WireSize(ideal.Result)
 		}
 		if o.err != nil {
-			v.failed, v.failure = v.failed+1, o.err.Error()
+			v.failed, v.failure = v.failed+1, cmp.Or(v.failure, o.err.Error())
 			continue
 		}
 		age, known := ageOf(chain, c.Call, o)
 		v.oldest = max(v.oldest, age)
 		switch {
 		case !known:
-			v.failed, v.failure = v.failed+1, fmt.Sprintf("no head ever had that result for %s %s", c.Method, c.Params)
+			v.failed, v.failure = v.failed+1, cmp.Or(v.failure, fmt.Sprintf("no head ever had that result for %s %s", c.Method, c.Params))
 		case age <= ttl:
 		case len(c.Params) == 0 || strings.Contains(lowerParams(c.Call), "latest") || o.reply == nullDigest:
 			v.outdated++

@@ -34,14 +34,15 @@ func (e *Efficiency) merge(ctx context.Context) error {
 	return nil
 }
 
-// flaky has a provider that fails every 50th request.
+// flaky has a provider that fails every 50th request. Calls go one at a time, because beside
+// other calls each retry could by chance be a 50th request again.
 func (e *Efficiency) flaky(ctx context.Context) error {
 	r, err := e.startTestbed(ctx, steadyProvider(0, func(n int64) (time.Duration, bool) { return 0, n%50 == 0 }), e.ours(1, "", e.chainSetting()))
 	if err != nil {
 		return err
 	}
 	defer r.stop()
-	v := r.fire(ctx, 1000, 1000, 5*time.Millisecond, r.unique)
+	v := r.fire(ctx, 1000, 1, 5*time.Millisecond, r.unique)
 	e.row("flaky: failed reads of 1,000, provider fails 2 %", float64(v.failed), 0, "%d provider calls", v.requests)
 	return nil
 }
@@ -65,8 +66,8 @@ func (e *Efficiency) tail(ctx context.Context) error {
 	defer r.stop()
 	const n = 2000
 	v := r.fire(ctx, n, n, 10*time.Millisecond, r.unique)
-	e.row("tail: p99 in ms, 2 % of calls take 1 s", v.Percentile(99).Seconds()*1e3, 73, "median %v", v.Percentile(50).Round(time.Millisecond))
-	e.row("tail: provider calls per request", float64(v.requests)/n, 1.06, "hedge after %v", e.Hedge)
+	e.timing("tail: p99 in ms, 2 % of calls take 1 s", v.Percentile(99).Seconds()*1e3, 73, "median %v", v.Percentile(50).Round(time.Millisecond))
+	e.timing("tail: provider calls per request", float64(v.requests)/n, 1.06, "hedge after %v", e.Hedge)
 	return v.err
 }
 
@@ -86,7 +87,7 @@ func (e *Efficiency) bursts(ctx context.Context) error {
 		rig.Sleep(ctx, 2*time.Second)
 		handshakes = append(handshakes, r.handshakes.Load())
 	}
-	e.row("bursts: TLS handshakes for a repeated burst of 500", float64(middle(handshakes[1:])), 10, "each burst: %v", handshakes)
+	e.timing("bursts: TLS handshakes for a repeated burst of 500", float64(middle(handshakes[1:])), 10, "each burst: %v", handshakes)
 	return nil
 }
 
@@ -137,7 +138,7 @@ func (e *Efficiency) costs(ctx context.Context, l cpuLoad, fronts ...front) ([]t
 }
 
 func (e *Efficiency) ratio(name string, cost, base time.Duration, most float64) {
-	e.row(name, float64(cost)/float64(base), most, "%d µs against %d µs", cost.Microseconds(), base.Microseconds())
+	e.timing(name, float64(cost)/float64(base), most, "%d µs against %d µs", cost.Microseconds(), base.Microseconds())
 }
 
 // cpu compares small misses with and without the shared cache.
@@ -191,7 +192,7 @@ func (e *Efficiency) idle(ctx context.Context) error {
 	if err := cmp.Or(errBefore, errAfter, ctx.Err()); err != nil {
 		return err
 	}
-	e.row("idle: % of a core, three nodes and a controller", 100*float64(after.CPU-before.CPU)/float64(length), 2, "over %v", length)
+	e.timing("idle: % of a core, three nodes and a controller", 100*float64(after.CPU-before.CPU)/float64(length), 2, "over %v", length)
 	e.row("idle: units", float64(r.provider.Units.Load()), 0, "over %v", length)
 	return nil
 }
