@@ -2,77 +2,47 @@ package clients
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
-	"math/big"
-	"math/rand/v2"
-	"net"
-	"strconv"
+	"net/http"
+	"strings"
+	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
-	"github.com/ethereum/go-ethereum/accounts/abi/bind/v2"
-	"github.com/ethereum/go-ethereum/common"
-	"github.com/ethereum/go-ethereum/core/types"
-	"github.com/ethereum/go-ethereum/core/vm"
-	"github.com/ethereum/go-ethereum/core/vm/program"
-	"github.com/ethereum/go-ethereum/crypto"
-	"github.com/ethereum/go-ethereum/eth/ethconfig"
-	"github.com/ethereum/go-ethereum/ethclient"
-	"github.com/ethereum/go-ethereum/ethclient/simulated"
-	gethnode "github.com/ethereum/go-ethereum/node"
-
 	"apiproxy.internal/dataplane/node"
 	"apiproxy.internal/loadtest/cluster"
+	"apiproxy.internal/loadtest/e2e"
 	"apiproxy.internal/shared/config"
-	"apiproxy.internal/shared/porttest"
 )
 
-type rpcCall struct {
-	method string
-	params []any
-}
-
-// state is what the simulated node returned to each call, until a block changed that.
-type state struct {
-	results []string
-	until   time.Time // zero for the current one
-}
-
-// differential is a simulated node behind proxy nodes, and the record of its results.
+// differential is a provider made of go-ethereum nodes, proxy nodes before it, and their history.
 type differential struct {
 	*testing.T
-	chain  *simulated.Backend
-	direct *ethclient.Client
-	nodes  []*ethclient.Client
-	send   func() common.Hash
-	calls  []rpcCall // the first one reads the balance that each transaction changes
-	states []state
+	script   *script
+	provider *provider
+	history  *history
+	urls     []string
+	client   *http.Client
+	serial   atomic.Int64
 }
 
-func newDifferential(t *testing.T, nodes int, settings string) *differential {
-	key, err := crypto.GenerateKey()
-	check(t, err)
-	from, logger, addr := crypto.PubkeyToAddress(key.PublicKey), common.Address{1}, porttest.Addr(t)
-	host, port, err := net.SplitHostPort(addr)
-	check(t, err)
-	d := &differential{T: t, chain: simulated.NewBackend(types.GenesisAlloc{
-		from:   {Balance: big.NewInt(1e18)},
-		logger: {Balance: new(big.Int), Code: program.New().Push(32).Push(0).Op(vm.LOG0).Bytes()},
-	}, func(n *gethnode.Config, _ *ethconfig.Config) {
-		n.HTTPHost, n.HTTPModules = host, []string{"eth"}
-		n.HTTPPort, _ = strconv.Atoi(port)
-	})}
-	t.Cleanup(func() { check(t, d.chain.Close()) })
-	dial := func(url string) *ethclient.Client {
-		c, err := ethclient.Dial(url)
-		check(t, err)
-		t.Cleanup(c.Close)
-		return c
-	}
-	d.direct = dial("http://" + addr)
+// The breaker stays closed, so that the spare serves only hedges and requests that have failed.
+const differentialConfig = `rate_limit: {}
+circuit_breaker: {failure_threshold: 1000}
+plans: {ample: {windows: {second: {limit: 1M, per: 1s}}}}
+providers:
+  api: {prefix: /api/, upstream: %q, auth: {type: none}, protocol: jsonrpc, websocket: {}, cache_ttl: %v, jsonrpc: {%s}, %s}
+`
 
-	doc, _, err := config.Parse(fmt.Appendf(nil, "rate_limit: {}\nproviders: {api: {prefix: /api/, upstream: 'http://%s', auth: {type: none}, protocol: jsonrpc, jsonrpc: {%s}}}", addr, settings))
+func newDifferential(t *testing.T, s *script, f fault, nodes int, settings string) *differential {
+	d := &differential{T: t, script: s, history: &history{}, client: &http.Client{Timeout: e2e.Patience, Transport: &http.Transport{MaxIdleConnsPerHost: 16}}}
+	d.provider = &provider{fault: f, history: d.history, head: startGeth(t, s), late: startGeth(t, s)}
+	accounts := ""
+	if f == badSpare {
+		accounts = fmt.Sprintf("plan: ample, hedge: {after: %v}, order: [main], accounts: {main: {}, spare: {upstream: %q}}", slowResponse/3, serve(t, http.HandlerFunc(d.provider.serveSpare)))
+	}
+	doc, _, err := config.Parse(fmt.Appendf(nil, differentialConfig, serve(t, http.HandlerFunc(d.provider.serveMain)), cacheTTL, settings, accounts))
 	check(t, err)
 	o := cluster.Options{
 		Nodes: nodes, Listen: "127.0.0.1:0", Config: doc, RealProviders: true, Dir: t.TempDir(), LogDir: t.TempDir(),
@@ -85,137 +55,126 @@ func newDifferential(t *testing.T, nodes int, settings string) *differential {
 	c, err := cluster.Start(o)
 	check(t, err)
 	t.Cleanup(func() { check(t, c.Stop(context.Background())) })
+	t.Cleanup(d.client.CloseIdleConnections)
 	if nodes > 1 {
 		check(t, c.WaitConverged(t.Context(), nodes))
 	}
 	for i := range nodes {
-		d.nodes = append(d.nodes, dial(c.URL(i)+"/api/"))
+		d.urls = append(d.urls, c.URL(i)+"/api/")
 	}
-
-	id, err := d.direct.ChainID(t.Context())
-	check(t, err)
-	nonce := uint64(0)
-	d.send = func() common.Hash {
-		tx := types.MustSignNewTx(key, types.LatestSignerForChainID(id), &types.LegacyTx{Nonce: nonce, To: &logger, Value: big.NewInt(7), Gas: 1e6, GasPrice: big.NewInt(1e10)})
-		check(t, d.nodes[0].SendTransaction(t.Context(), tx))
-		nonce++
-		d.calls = append(d.calls, rpcCall{"eth_getTransactionReceipt", []any{tx.Hash()}})
-		return tx.Hash()
-	}
-	d.calls = []rpcCall{
-		{"eth_getBalance", []any{logger, "latest"}}, {"eth_getBalance", []any{from, "latest"}}, {"eth_blockNumber", nil},
-		{"eth_getBlockByNumber", []any{"latest", false}},
-	}
-	for n := 1; n <= 6; n++ {
-		number := fmt.Sprintf("%#x", n)
-		d.calls = append(d.calls, rpcCall{"eth_getBlockByNumber", []any{number, true}}, rpcCall{"eth_getBalance", []any{logger, number}},
-			rpcCall{"eth_getLogs", []any{map[string]string{"fromBlock": "0x1", "toBlock": number}}})
-	}
-	d.commit()
+	d.provider.advance(t, 0)
 	return d
 }
 
-func (d *differential) result(c *ethclient.Client, i int) string {
-	var raw json.RawMessage
-	if err := c.Client().CallContext(d.Context(), &raw, d.calls[i].method, d.calls[i].params...); err != nil {
-		return "error: " + err.Error()
+// play runs the script. Sockets open halfway, so that polls and pushed blocks each have to move the head.
+func (d *differential) play() {
+	var bots []func()
+	for _, c := range d.script.about(atLatest, atLatest) {
+		d.read(0, c)
 	}
-	return string(raw)
-}
-
-// record follows each change of the chain.
-func (d *differential) record() {
-	if len(d.states) > 0 {
-		d.states[len(d.states)-1].until = time.Now()
+	for step := 1; step < len(reorgDepths); step++ {
+		if step == len(reorgDepths)/2 {
+			bots = append(bots, d.subscribe(0, "newHeads"), d.subscribe(len(d.urls)-1, "logs", struct{}{}))
+		}
+		d.readDuring(step)
 	}
-	var s state
-	for i := range d.calls {
-		s.results = append(s.results, d.result(d.direct, i))
+	for _, finish := range bots {
+		finish()
 	}
-	d.states = append(d.states, s)
 }
 
-func (d *differential) commit() {
-	d.chain.Commit()
-	d.record()
-}
-
-// transact mines a transaction, and gets its receipt through a node.
-func (d *differential) transact(through *ethclient.Client) {
-	hash := d.send()
-	d.chain.Commit()
-	_, err := bind.WaitMined(d.Context(), d.direct, hash)
-	check(d.T, err)
-	d.record()
-	_, err = through.TransactionReceipt(d.Context(), hash)
-	check(d.T, err)
-	equal(d.T, "balance after the receipt", d.result(through, 0), d.result(d.direct, 0))
-}
-
-// reorganise replaces the newest block. Its transactions come back in the replacement.
-func (d *differential) reorganise() {
-	head, err := d.direct.HeaderByNumber(d.Context(), nil)
-	check(d.T, err)
-	check(d.T, d.chain.Fork(head.ParentHash))
-	d.record()
-	d.commit()
-}
-
-// compare fails unless a node returns what the simulated node has returned within ttl.
-func (d *differential) compare(through *ethclient.Client, i int, ttl time.Duration) {
-	since := time.Now().Add(-ttl)
-	got := d.result(through, i)
-	for _, s := range d.states {
-		if i < len(s.results) && s.results[i] == got && (s.until.IsZero() || s.until.After(since)) {
-			return
+// report fails the test with a few examples of each broken promise.
+func (d *differential) report(followsChain bool) {
+	h := d.history
+	h.mu.Lock() // Polls go on.
+	defer h.mu.Unlock()
+	j, broken, hits := newJudge(h, followsChain), map[string]int{}, 0
+	for _, r := range h.reads {
+		if strings.Contains(r.cacheStatus, "hit") {
+			hits++
+		}
+		if verdict := j.verdict(r); verdict != "" {
+			broken[verdict]++
+			if broken[verdict] <= 3 {
+				d.Errorf("%s:\n%s", verdict, j.describe(r))
+			}
 		}
 	}
-	if want := d.result(d.direct, i); got != want {
-		d.Fatalf("%v: got %.300s, want %.300s", d.calls[i], got, want)
+	for verdict, n := range broken {
+		d.Errorf("%d of %d reads: %s", n, len(h.reads), verdict)
 	}
+	faulty, hedges := 0, 0
+	for _, a := range h.answers {
+		if a.faulty {
+			faulty++
+		}
+		if a.from == spareBackend && a.serial != 0 && a.step > outageStep {
+			hedges++
+		}
+	}
+	d.Logf("%d reads, %d hits, %d calls at backends, %d faulty replies, %d hedges at the spare", len(h.reads), hits, len(h.answers), faulty, hedges)
+	if f := d.provider.fault; hits == 0 || (faulty == 0) != (f == noFault) {
+		d.Error("the run has not exercised the cache or the fault")
+	}
+}
+
+// describe tells what happened around a read, with instants relative to its start.
+func (j *judge) describe(r read) string {
+	since := func(t time.Time) time.Duration { return t.Sub(r.from).Round(100 * time.Microsecond) }
+	text := fmt.Sprintf("%s %s at node %d, which had shown block %d: %.100s after %v (%s)",
+		r.call.Method, r.call.Params, r.node, heightAt(j.seenStep(r)), r.reply, since(r.to), r.cacheStatus)
+	for step, change := range j.changes {
+		if j.wasHead(step, span{r.from.Add(-4 * latestTTL), r.to}) {
+			text += fmt.Sprintf("\n  %v: head %d, %d blocks replaced; gives that reply: %t", since(change.to), heightAt(step), reorgDepths[step], r.call.replies[step] == r.reply)
+		}
+	}
+	var sources []string
+	for _, a := range j.answers {
+		if a.serial == r.serial || a.reply == r.reply && a.serial != 0 && j.bySerial[a.serial].call == r.call && a.at.Before(r.to) {
+			sources = append(sources, fmt.Sprintf("\n  %v: %s for this read: %t, faulty: %t, %s: %.60s", since(a.at), a.from, a.serial == r.serial, a.faulty, a.call.Params, a.reply))
+		}
+	}
+	return text + strings.Join(sources[max(0, len(sources)-3):], "")
 }
 
 func TestResultsThroughReorganisations(t *testing.T) {
-	const ttl = 150 * time.Millisecond
-	for _, nodes := range []int{1, 3} {
-		for _, settings := range []string{"latest_ttl: 150ms", "latest_ttl: 150ms, chain: evm"} {
-			t.Run(fmt.Sprint(nodes, " ", settings), func(t *testing.T) {
-				t.Parallel()
-				d, r := newDifferential(t, nodes, settings), rand.New(rand.NewPCG(1, uint64(nodes)))
-				pace := time.NewTicker(2 * time.Millisecond)
-				defer pace.Stop()
-				for step := range 9 {
-					if step%3 == 2 {
-						d.reorganise()
-					} else {
-						d.transact(d.nodes[r.IntN(nodes)])
-					}
-					for end := time.Now().Add(3 * ttl); time.Now().Before(end); <-pace.C {
-						d.compare(d.nodes[r.IntN(nodes)], r.IntN(len(d.calls)), ttl)
-					}
-				}
-			})
+	s := newScript(t)
+	for _, f := range []fault{noFault, lateBackend, badSpare} {
+		var running sync.WaitGroup // The runs mostly wait, so more go side by side than t.Parallel allows.
+		for _, nodes := range []int{1, 3} {
+			for _, chain := range []string{"", ", chain: evm"} {
+				running.Go(func() {
+					t.Run(fmt.Sprintf("%s, %d nodes%s", f, nodes, chain), func(t *testing.T) {
+						d := newDifferential(t, s, f, nodes, fmt.Sprint("latest_ttl: ", latestTTL, chain))
+						d.play()
+						d.report(chain != "")
+					})
+				})
+			}
 		}
+		running.Wait()
 	}
 }
 
 // With a latest_ttl of an hour only the leader's relay can end the other nodes' results.
 func TestReceiptEndsLatestOnAllNodes(t *testing.T) {
-	d := newDifferential(t, 3, "latest_ttl: 1h")
-	for round := range 3 {
-		for _, n := range d.nodes {
-			d.result(n, 0)
+	s := newScript(t)
+	d, balance := newDifferential(t, s, noFault, 3, "latest_ttl: 1h"), s.calls[0]
+	for node := range d.urls {
+		for other := range d.urls {
+			d.read(other, balance)
 		}
-		hash := d.send()
-		d.chain.Commit()
-		_, err := bind.WaitMined(t.Context(), d.direct, hash)
-		check(t, err)
-		want := d.result(d.direct, 0)
-		_, err = d.nodes[round].TransactionReceipt(t.Context(), hash)
-		check(t, err)
+		step := node + 1
+		d.provider.advance(t, step)
+		for _, c := range s.about(heightAt(step), heightAt(step)) {
+			if c.Method == "eth_getTransactionReceipt" {
+				equal(t, "receipt", d.read(node, c), c.replies[step])
+			}
+		}
+		equal(t, "balance after the receipt", d.read(node, balance), balance.replies[step])
 		began := time.Now()
-		for d.result(d.nodes[(round+1)%3], 0) != want {
-			if time.Since(began) > 20*time.Second {
+		for d.read((node+1)%3, balance) != balance.replies[step] {
+			if time.Since(began) > e2e.Patience {
 				t.Fatal("another node still serves the balance before the receipt")
 			}
 		}
