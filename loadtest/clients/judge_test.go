@@ -89,10 +89,20 @@ func (j *judge) isFresh(r read, recent span) bool {
 			return true
 		}
 	}
-	return j.followsChain && slices.ContainsFunc(j.answers, func(a answer) bool {
-		return a.faulty && a.from != headBackend && namesHead(a.call) && r.call.replies[a.lateStep] == r.reply &&
-			!a.at.Before(recent.from) && !a.at.After(recent.to)
+	return slices.ContainsFunc(j.answers, func(a answer) bool {
+		slow := !a.faulty && a.reply == r.reply && sameCall(a.call, r.call.rpcCall)
+		confirms := j.followsChain && a.faulty && a.from != headBackend && namesHead(a.call) && r.call.replies[a.lateStep] == r.reply
+		return (slow || confirms) && !a.at.After(recent.to) && !j.delivered(a).Before(recent.from)
 	})
+}
+
+// delivered is the latest instant at which a node can have got an answer, whose lifetime begins then.
+// For a node's own call that is unknown, so the node has to count from the request.
+func (j *judge) delivered(a answer) time.Time {
+	if cause := j.bySerial[a.serial]; cause.to.After(a.at) {
+		return cause.to
+	}
+	return a.at
 }
 
 func namesHead(c rpcCall) bool {
@@ -118,12 +128,12 @@ func sameCall(a, b rpcCall) bool {
 
 // mayReuse reports whether the faulty answer a was still alive when r was asked.
 func (j *judge) mayReuse(r read, a answer, agreeing []answer, asked time.Time) bool {
-	age := asked.Sub(a.at)
+	age := asked.Sub(j.delivered(a))
 	switch {
-	case age <= 0:
+	case !a.at.Before(asked):
 		return true
 	case r.reply == nullReply && r.call.Method == "eth_getTransactionReceipt", strings.Contains(r.reply, "execution reverted"):
-		return j.followsChain && j.lasted(a.step, asked.Add(-latestTTL)) && !j.sawTransaction(r, a)
+		return j.followsChain && (age <= latestTTL || j.lasted(a.step, asked.Add(-latestTTL))) && !j.sawTransaction(r, a)
 	case r.reply == nullReply || !strings.HasPrefix(r.reply, `"result"`):
 		return false
 	case r.call.block == atLatest || r.call.block > heightAt(a.step)-finality:

@@ -51,7 +51,7 @@ func (d *differential) readDuring(step int) {
 	const readers, leastReads = 4, 15
 	height := heightAt(step)
 	latest := d.script.about(atLatest, atLatest)
-	groups := [][]*scriptedCall{latest, latest, d.script.about(height, height+1), d.script.about(height-finality-1, height)}
+	groups := [][]*scriptedCall{latest, latest, d.script.about(height, height+1), d.script.about(height-2, height-1), d.script.about(height-finality-1, height)}
 	if step >= outageStep {
 		groups = append(groups, d.script.about(1, oldBlocks))
 	}
