@@ -22,13 +22,13 @@ import (
 	"apiproxy.internal/shared/porttest"
 )
 
-// testbed is an EVM provider behind TLS, with a cluster or nginx in front of it.
+// testbed is an EVM provider with a cluster or nginx in front of it.
 type testbed struct {
 	provider   *evm.Provider
 	sockets    sockets.Provider // at /ws
 	events     eventSource      // at /chat/completions
 	handshakes atomic.Int64
-	upstream   string // host and port
+	upstream   string // its URL
 	dir        string
 	trusted    string // the file with the certificate of the upstream
 	urls       []string
@@ -49,8 +49,8 @@ plans:
     costs: [{rpc: eth_blockNumber, cost: 10}, {rpc: eth_call, cost: 26}, {rpc: eth_getLogs, cost: 60}, {path: "*", cost: 20}]
     pushed: {per_byte: 0.04}
 providers:
-  eth: {upstream: "https://%[3]s", auth: {type: none}, protocol: jsonrpc, plan: metered, %[4]s}
-  llm: {preset: openai, upstream: "https://%[3]s", auth: {type: none}}
+  eth: {upstream: "%[3]s", auth: {type: none}, protocol: jsonrpc, plan: metered, %[4]s}
+  llm: {preset: openai, upstream: "%[3]s", auth: {type: none}}
 `
 
 // ours is a controller with nodes, or a standalone node if there are 0; proxy and provider are
@@ -120,7 +120,7 @@ func nginxFront(_ context.Context, r *testbed) error {
 	}
 	r.cleanup = append(r.cleanup, release)
 	config := filepath.Join(r.dir, "nginx.conf")
-	if err := os.WriteFile(config, fmt.Appendf(nil, testbedNginx, r.upstream, port), 0o600); err != nil {
+	if err := os.WriteFile(config, fmt.Appendf(nil, testbedNginx, strings.TrimPrefix(r.upstream, "https://"), port), 0o600); err != nil {
 		return err
 	}
 	p, err := rig.Run("nginx", nil, "-p", r.dir, "-c", config)
@@ -133,8 +133,12 @@ func nginxFront(_ context.Context, r *testbed) error {
 	return nil
 }
 
-// startTestbed returns once every address serves calls.
+// startTestbed puts the provider behind TLS, and returns once every address serves calls.
 func (e *Efficiency) startTestbed(ctx context.Context, p *evm.Provider, f front) (*testbed, error) {
+	return e.startTestbedWith(ctx, p, f, (*httptest.Server).StartTLS)
+}
+
+func (e *Efficiency) startTestbedWith(ctx context.Context, p *evm.Provider, f front, listen func(*httptest.Server)) (*testbed, error) {
 	dir, err := os.MkdirTemp(e.Dir, "efficiency-")
 	if err != nil {
 		return nil, err
@@ -151,9 +155,9 @@ func (e *Efficiency) startTestbed(ctx context.Context, p *evm.Provider, f front)
 			r.handshakes.Add(1)
 		}
 	}
-	s.StartTLS()
-	r.upstream, r.cleanup = s.Listener.Addr().String(), []func(){func() { _ = os.RemoveAll(dir) }, s.Close, r.client.CloseIdleConnections}
-	if r.dir, err = filepath.Abs(dir); err == nil {
+	listen(s)
+	r.upstream, r.cleanup = s.URL, []func(){func() { _ = os.RemoveAll(dir) }, s.Close, r.client.CloseIdleConnections}
+	if r.dir, err = filepath.Abs(dir); err == nil && s.TLS != nil {
 		r.trusted, err = rig.WriteTrusted(r.dir, s.Certificate().Raw)
 	}
 	if err == nil {
@@ -161,7 +165,7 @@ func (e *Efficiency) startTestbed(ctx context.Context, p *evm.Provider, f front)
 	}
 	for node := 0; err == nil && node < len(r.urls); node++ {
 		rig.Poll(context.WithoutCancel(ctx), 10*time.Second, 100*time.Millisecond, func() bool {
-			_, err = r.send(ctx, node, r.unique())
+			err = r.send(ctx, node, r.unique())
 			return err == nil || ctx.Err() != nil
 		})
 	}
@@ -198,33 +202,52 @@ func (r *testbed) unique() evm.Call {
 	return rpcCall("eth_getBalance", `"0x%040x","%#x"`, r.serial.Add(1), archived)
 }
 
-// send returns the result of a call at a node. Like most clients it accepts gzip.
-func (r *testbed) send(ctx context.Context, node int, c evm.Call) ([]byte, error) {
+// userAgent tells the callers' requests from those that a node makes for itself.
+const userAgent = "efficiency"
+
+// reply is the result of a call, or its JSON-RPC error.
+type reply struct {
+	Result json.RawMessage
+	Error  *evm.Error
+}
+
+// send makes a call that must have a result.
+func (r *testbed) send(ctx context.Context, node int, c evm.Call) error {
+	got, err := r.exchange(ctx, node, c)
+	if err == nil && got.Error != nil {
+		return fmt.Errorf("%s: %s", c.Method, got.Error.Message)
+	}
+	return err
+}
+
+// exchange makes a call at a node. Like most clients it accepts gzip.
+func (r *testbed) exchange(ctx context.Context, node int, c evm.Call) (reply, error) {
 	id := r.serial.Add(1)
 	params, err := json.Marshal(c.Params)
 	if err != nil {
-		return nil, err
+		return reply{}, err
 	}
 	body := fmt.Sprintf(`{"jsonrpc":"2.0","id":%d,"method":%q,"params":%s}`, id, c.Method, params)
 	req, err := http.NewRequestWithContext(ctx, http.MethodPost, r.urls[node%len(r.urls)], strings.NewReader(body))
 	if err != nil {
-		return nil, err
+		return reply{}, err
 	}
 	req.Header.Set("Content-Type", "application/json")
+	req.Header.Set("User-Agent", userAgent)
 	resp, err := r.client.Do(req)
 	if err != nil {
-		return nil, err
+		return reply{}, err
 	}
 	defer func() { _ = resp.Body.Close() }()
 	text, err := io.ReadAll(resp.Body)
 	var got struct {
-		ID     int64
-		Result json.RawMessage
+		ID int64
+		reply
 	}
-	if err == nil && (resp.StatusCode != http.StatusOK || json.Unmarshal(text, &got) != nil || got.ID != id || got.Result == nil) {
+	if err == nil && (resp.StatusCode != http.StatusOK || json.Unmarshal(text, &got) != nil || got.ID != id || (got.Result == nil) == (got.Error == nil)) {
 		err = fmt.Errorf("%s: %s %.200q", c.Method, resp.Status, text)
 	}
-	return got.Result, err
+	return got.reply, err
 }
 
 // volley is how a number of calls went.
@@ -239,7 +262,7 @@ type volley struct {
 func (r *testbed) fire(ctx context.Context, n, open int, gap time.Duration, next func() evm.Call) (v volley) {
 	before := r.provider.Requests.Load()
 	v.Results = rig.Load{Schedule: rig.Every(gap, 1), Count: n, MaxOpen: open, Send: func(q rig.Request) rig.Response {
-		if _, err := r.send(ctx, q.Number, next()); err != nil {
+		if err := r.send(ctx, q.Number, next()); err != nil {
 			return rig.Response{Err: err}
 		}
 		return rig.Response{Status: http.StatusOK}
