@@ -80,3 +80,13 @@ func TestCallDoesNotWaitForOneSentBeforeItsBlock(t *testing.T) {
 		<-done
 	}
 }
+
+func TestLateBackendOnAnotherBranchDoesNotLowerTheHead(t *testing.T) {
+	b := newChainBench(t, "")
+	b.expect(blockAt(4999), false)
+	b.expect(blockAt(5000), false)
+	b.change(func() { b.head--; b.branch[4999]++ })
+	for range 2 {
+		b.expect(`eth_getBlockByNumber ["latest",false]`, false)
+	}
+}

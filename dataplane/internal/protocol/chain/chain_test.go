@@ -102,6 +102,9 @@ func TestNoResultOutlivesItsBlock(t *testing.T) {
 					}
 					if w.now-e.stored > ttl {
 						outlived++
+						if n != 0 && n%4 == 0 {
+							t.Fatalf("seed %d, step %d: %+v names no hash, and outlives latest_ttl", seed, step, e)
+						}
 					}
 					continue
 				}
@@ -113,7 +116,7 @@ func TestNoResultOutlivesItsBlock(t *testing.T) {
 				hash = w.hashes[v.Head.Number]
 			case n != 0:
 				hash = w.hashes[n]
-				if n%2 == 0 {
+				if n%4 != 0 {
 					e = w.block(n)
 				}
 			}

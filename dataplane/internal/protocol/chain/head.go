@@ -166,7 +166,7 @@ func (c *Chain) sight(now int64, b wire.Block, isHead bool) bool {
 		c.doubt(now)
 		if b.Number > c.final {
 			c.dropFrom(b.Number)
-			c.head = b
+			c.head.Hash = 0 // Its number stays, because b may be from a late backend on an abandoned branch.
 		}
 	}
 	stale := now-c.headAt > headHold
