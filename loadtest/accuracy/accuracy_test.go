@@ -60,8 +60,9 @@ func measured(t *testing.T, parts ...string) []Row {
 
 // build makes the two programs.
 func build(t *testing.T) string {
-	dir := t.TempDir()
-	if err := rig.Compile(".", dir, rig.NodePackage, rig.ControllerPackage); err != nil {
+	dir, err := rig.CurrentBin(rig.NodePackage, rig.ControllerPackage)
+	t.Cleanup(rig.Clean)
+	if err != nil {
 		t.Fatal(err)
 	}
 	return dir

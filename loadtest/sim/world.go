@@ -7,7 +7,6 @@
 package sim
 
 import (
-	"container/heap"
 	"math/rand/v2"
 
 	control "apiproxy.internal/controlplane/simapi"
@@ -106,34 +105,8 @@ type store struct {
 	down      bool             // NATS is there, and what is stored is out of reach
 }
 
-type event struct {
-	at int64
-	id uint64
-	do func()
-}
-
-type events struct {
-	list []event
-	next uint64
-}
-
-func (q *events) Len() int { return len(q.list) }
-func (q *events) Less(i, j int) bool {
-	a, b := &q.list[i], &q.list[j]
-	return a.at < b.at || a.at == b.at && a.id < b.id
-}
-func (q *events) Swap(i, j int) { q.list[i], q.list[j] = q.list[j], q.list[i] }
-func (q *events) Push(x any)    { q.list = append(q.list, x.(event)) }
-func (q *events) Pop() any {
-	e := q.list[len(q.list)-1]
-	q.list[len(q.list)-1].do = nil
-	q.list = q.list[:len(q.list)-1]
-	return e
-}
-
 func (w *World) at(t int64, do func()) {
-	w.queue.next++
-	heap.Push(&w.queue, event{max(t, w.now), w.queue.next, do})
+	w.queue.push(max(t, w.now), do)
 }
 
 func (w *World) after(d int64, do func()) { w.at(w.now+d, do) }
@@ -141,7 +114,7 @@ func (w *World) after(d int64, do func()) { w.at(w.now+d, do) }
 // runTo runs all events up to t.
 func (w *World) runTo(t int64) {
 	for len(w.queue.list) > 0 && w.queue.list[0].at <= t {
-		e := heap.Pop(&w.queue).(event)
+		e := w.queue.pop()
 		w.now = e.at
 		e.do()
 	}

@@ -11,6 +11,9 @@ import (
 
 // Fade does at a tick what Report does beside reporting.
 func (s *HeavyHitters) Fade() {
+	if !s.used.Load() {
+		return
+	}
 	for i := range s.sets {
 		set := &s.sets[i]
 		set.mu.Lock()

@@ -3,6 +3,7 @@ package lease
 import (
 	"net/netip"
 	"sync"
+	"sync/atomic"
 
 	"apiproxy.internal/dataplane/internal/limit"
 	"apiproxy.internal/shared/quota"
@@ -18,6 +19,7 @@ import (
 type HeavyHitters struct {
 	key  [16]byte
 	sets [hitterSets]hitterSet
+	used atomic.Bool // some set has an address
 }
 
 const (
@@ -65,6 +67,9 @@ func (s *HeavyHitters) Note(addr netip.Addr, ref limit.Ref) {
 		}
 	}
 	*least = hitter{ref: ref, addr: addr, taken: 1, lately: 1}
+	if !s.used.Load() { // A store for each new address would make the cores contend.
+		s.used.Store(true)
+	}
 }
 
 // Report appends, at each tick, what those took that use more than an eighth of

@@ -11,6 +11,7 @@ import (
 
 	"apiproxy.internal/loadtest/cluster"
 	"apiproxy.internal/loadtest/e2e"
+	"apiproxy.internal/loadtest/internal/rig"
 )
 
 var update = flag.Bool("update", false, "write the answers into docs/reference/cli.md")
@@ -25,8 +26,9 @@ func TestCommandLine(t *testing.T) {
 	}
 	c := start(t, 3, "{}", func(o *cluster.Options) { o.Version = "0.1.0" })
 	dir := t.TempDir()
-	if out, err := exec.Command("go", "build", "-o", dir, "apiproxy.internal/controlplane/cmd/apiproxy").CombinedOutput(); err != nil {
-		t.Fatalf("%v\n%s", err, out)
+	bin, err := rig.CurrentBin("apiproxy.internal/controlplane/cmd/apiproxy")
+	if err != nil {
+		t.Fatal(err)
 	}
 	const page = "../../../docs/reference/cli.md"
 	text, err := os.ReadFile(page)
@@ -36,7 +38,7 @@ func TestCommandLine(t *testing.T) {
 	run := func(command string) string {
 		cmd := exec.Command("bash", "-c", command)
 		cmd.Dir = dir
-		cmd.Env = []string{"PATH=" + dir + ":" + os.Getenv("PATH"), "HOME=" + dir, "PWD=" + dir, "TZ=UTC",
+		cmd.Env = []string{"PATH=" + bin + ":" + os.Getenv("PATH"), "HOME=" + dir, "PWD=" + dir, "TZ=UTC",
 			"APIPROXY_SERVER=" + c.ControlURL(), "APIPROXY_TOKEN=" + token, "APIPROXY_AUTHOR=ann"}
 		out, _ := cmd.CombinedOutput() // an example may show a refusal
 		return string(out)

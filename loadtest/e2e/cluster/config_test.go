@@ -64,6 +64,7 @@ func TestManyChanges(t *testing.T) {
 
 // Of writers who name the same revision exactly one wins.
 func TestSameIfMatch(t *testing.T) {
+	t.Parallel()
 	b := start(t, 1, highLimits)
 	for range 10 {
 		tag := b.api("GET", "/api/v1/config", "").Header.Get("ETag")

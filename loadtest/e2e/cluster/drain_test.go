@@ -11,6 +11,7 @@ import (
 // A node that an operator takes out of service tells load balancers and clients to leave, and
 // serves what comes all the same. It stays so when the controller is replaced.
 func TestOperatorDrainsANode(t *testing.T) {
+	t.Parallel()
 	b := start(t, 2, "{}", relays)
 	id := b.Nodes[0].ID()
 	is := func(state string, ready int, leaves bool) {

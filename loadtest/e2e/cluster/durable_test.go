@@ -239,7 +239,7 @@ func TestLostStoreKeepsCommandsAndTotals(t *testing.T) {
 		"controller": func(k *keyed) { k.forget(k.T) },
 		"all but config.json": func(k *keyed) {
 			for i, n := range k.Nodes {
-				k.must(n.Stop(context.Background()), os.RemoveAll(filepath.Join(k.Dir, n.ID())), k.RestartNode(i))
+				k.must(stopAlone(n), os.RemoveAll(filepath.Join(k.Dir, n.ID())), k.RestartNode(i))
 			}
 			path := filepath.Join(k.Dir, "controller", "config.json")
 			kept, err := os.ReadFile(path)

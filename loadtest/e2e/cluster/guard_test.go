@@ -24,6 +24,7 @@ func (b *bench) refusals(reason string) float64 {
 
 // A node with a wrong secret stays outside, is counted, and says why it is there.
 func TestWrongSecret(t *testing.T) {
+	t.Parallel()
 	b := start(t, 1, highLimits, func(o *cluster.Options) {
 		o.Node = func(i int, o *node.Options) {
 			if o.DrainDelay = 0; i == 1 {
@@ -51,6 +52,7 @@ func TestWrongSecret(t *testing.T) {
 
 // Whoever has a node's credentials can report as that node, and nothing else.
 func TestNodeMayNotWrite(t *testing.T) {
+	t.Parallel()
 	b := start(t, 1, highLimits)
 	refused := make(chan error, 100)
 	nc, err := nats.Connect("nats://"+b.Controller.NATSAddr(), nats.UserInfo("stranger", b.Secret()), nats.CustomInboxPrefix(wire.InboxPrefix("stranger")),
@@ -138,6 +140,7 @@ func TestRefusedAtANode(t *testing.T) {
 // Nonsense in the bucket of the configuration is ignored by all, a node that has
 // just started included, and the next change goes on from the last good revision.
 func TestGarbageInTheStore(t *testing.T) {
+	t.Parallel()
 	s := startNATS(t)
 	b := start(t, 2, highLimits, s.use)
 	nc, err := nats.Connect(s.forController)

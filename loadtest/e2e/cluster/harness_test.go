@@ -8,11 +8,13 @@ package cluster
 
 import (
 	"encoding/json"
+	"flag"
 	"fmt"
 	"math/rand/v2"
 	"net/http"
 	"os"
 	"path/filepath"
+	"runtime"
 	"testing"
 	"time"
 
@@ -22,7 +24,14 @@ import (
 	"apiproxy.internal/shared/porttest"
 )
 
-func TestMain(m *testing.M) { e2e.Main(m) }
+// The parallel tests mostly wait, so more of them run at once than there are processors. That does
+// not hold for the slow ones, or under the race detector. A -parallel on the command line wins.
+func TestMain(m *testing.M) {
+	if !raceEnabled && os.Getenv("APIPROXY_SLOW") == "" {
+		_ = flag.Set("test.parallel", fmt.Sprint(3*runtime.GOMAXPROCS(0)))
+	}
+	e2e.Main(m)
+}
 
 // long reports whether the tests may take their time.
 func long() bool { return os.Getenv("APIPROXY_LONG") != "" }

@@ -40,6 +40,7 @@ func (b *bench) copies(path string) {
 // controller has lost them, clears its cache; the others are left alone if they
 // can be.
 func TestMissedPurges(t *testing.T) {
+	t.Parallel()
 	b := start(t, 2, unlimited, cached, relays)
 	b.copies("/zerion/test")
 	b.Relays[1].Cut()
@@ -73,6 +74,7 @@ func TestMissedPurges(t *testing.T) {
 
 // A stopped node holds nothing up, and one that starts again begins empty.
 func TestPurgeAndRestartedNodes(t *testing.T) {
+	t.Parallel()
 	b := start(t, 2, unlimited, cached)
 	b.copies("/zerion/test")
 	if err := b.Nodes[1].Stop(context.Background()); err != nil {

@@ -26,6 +26,7 @@ func outage() time.Duration {
 // While NATS is away, whatever the reason, no request fails because of it; when
 // it is back all is as before, a change that was made meanwhile included.
 func TestOutages(t *testing.T) {
+	t.Parallel()
 	for _, row := range []struct {
 		name       string
 		begin, end func(b *bench) error
@@ -107,6 +108,7 @@ func TestFrozenController(t *testing.T) {
 // A node that starts while the controller is away runs what it ran last, at
 // once: whether the address of NATS refuses or swallows everything.
 func TestStartWithoutController(t *testing.T) {
+	t.Parallel()
 	b := start(t, 1, highLimits, relays)
 	revision := b.change("PUT", "/api/v1/limits/global?wait=30s", `{"rate":900000}`).Revision
 	for _, row := range []struct {
@@ -161,6 +163,7 @@ func TestKilledNodeComesBackAlone(t *testing.T) {
 // The store is lost, file copy and all: the controller recovers what the nodes run, and
 // its seed does not replace that.
 func TestStoreLost(t *testing.T) {
+	t.Parallel()
 	b := start(t, 2, highLimits, relays)
 	var last uint64
 	for range 5 {

@@ -8,12 +8,15 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+
+	"apiproxy.internal/loadtest/e2e"
 )
 
 // 1 GiB of distinct answers goes through a cache of 64 MiB: what the process
 // needs beyond its warmed state is the cache and what the allocator loses to
 // pieces of many sizes.
 func TestCacheIsBounded(t *testing.T) {
+	e2e.Slow(t)
 	const (
 		cacheSize = 64 << 20
 		all       = 1 << 30

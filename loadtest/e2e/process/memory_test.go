@@ -10,12 +10,15 @@ import (
 	"strconv"
 	"testing"
 	"time"
+
+	"apiproxy.internal/loadtest/e2e"
 )
 
 // A node keeps nothing of a stranger but 16 bytes for an address: its memory
 // and its series do not grow with the traffic's variety, and who was limited
 // before stays limited.
 func TestVarietyOfClients(t *testing.T) {
+	e2e.Slow(t)
 	const clients = 1_000_000
 	p := run(t, `
 rate_limit: {per_ip: {rate: 1/h, burst: 10}}

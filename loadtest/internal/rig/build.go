@@ -26,11 +26,21 @@ var compiled struct {
 // Compile builds the programs of packages into the directory bin, from the source around the
 // directory source. Like a release they are static and have no symbols, which also links faster.
 func Compile(source, bin string, packages ...string) error {
-	command := exec.Command("go", append([]string{"build", "-ldflags=-s", "-o", bin + string(filepath.Separator)}, packages...)...)
+	return runGo(source, append([]string{"build", "-ldflags=-s", "-o", bin + string(filepath.Separator)}, packages...)...)
+}
+
+// copyCached is [Compile] for one package of this source. Unlike go build, go run keeps the program
+// in the build cache, so that the tests of each package need not link it again.
+func copyCached(bin, pkg string) error {
+	return runGo(".", "run", "-ldflags=-s", "-exec=cp", pkg, bin)
+}
+
+func runGo(source string, args ...string) error {
+	command := exec.Command("go", args...)
 	command.Dir = source
 	command.Env = append(os.Environ(), "CGO_ENABLED=0")
 	if out, err := command.CombinedOutput(); err != nil {
-		return fmt.Errorf("build %s: %w\n%s", strings.Join(packages, " "), err, out)
+		return fmt.Errorf("go %s: %w\n%s", strings.Join(args, " "), err, out)
 	}
 	return nil
 }
@@ -51,7 +61,7 @@ func CurrentBin(packages ...string) (bin string, err error) {
 		if compiled.packages[name] {
 			continue
 		}
-		if err := Compile(".", compiled.dir, name); err != nil {
+		if err := copyCached(compiled.dir, name); err != nil {
 			return "", err
 		}
 		compiled.packages[name] = true
