@@ -143,10 +143,17 @@ func TestAloneAgain(t *testing.T) {
 	must(all[1].Bucket(wire.ConfigBucket).Put(within(t), "k", []byte("3")))
 	must(all[1].Bucket(wire.BreakerBucket).Put(within(t), "zerion", []byte("open")))
 
+	stepDown := leadSlowly(t, all[0])
+	var leader sync.WaitGroup
+	defer leader.Wait()
 	all[2].Close()
 	all[2].server.Stop()
+	leader.Go(stepDown)
 	alone = must(Open(within(t), Options{DataDir: dirs[2], Cluster: route}))
 	defer alone.Close()
+	if e, err := alone.Bucket(wire.PeriodsBucket).Get(within(t), "month"); err != nil || string(e.Value) != "unspent" {
+		t.Fatalf("what the leader stored last is lost: %+v, %v", e, err)
+	}
 	if got, want := history(alone), "1 false, true,2 false,3 false,"; got != want {
 		t.Fatalf("the controller that left has %s, not %s", got, want)
 	}
@@ -160,6 +167,33 @@ func TestAloneAgain(t *testing.T) {
 	// Data of one's own would be lost in a cluster, except those of the first.
 	if _, err := StartServer(within(t), Options{DataDir: dirs[2], Listen: "127.0.0.1:0", Cluster: Cluster{Name: "test", Listen: at[2], Peers: at}}); err == nil || !strings.Contains(err.Error(), "data of its own") {
 		t.Fatal(err)
+	}
+}
+
+// leadSlowly imitates a leader that stalls when it loses its lock. stepDown waits for that loss,
+// stores a last record, and announces the controller as a follower.
+func leadSlowly(t *testing.T, b *Broker) (stepDown func()) {
+	const address, stall = "127.0.0.1:8090", 3 * time.Second
+	ctx, control := within(t), b.Bucket(wire.ControlBucket)
+	self := func(key string) []byte {
+		return wire.EncodeAt(wire.ControlBucket, key, wire.Leader{Head: wire.Now(), Controller: address, Incarnation: "slow"})
+	}
+	follower := wire.StandbyKey("slow")
+	must(control.Put(ctx, follower, self(follower))) // It followed before it led.
+	lock := must(control.Put(ctx, wire.LeaderKey, self(wire.LeaderKey)))
+	return func() {
+		for ctx.Err() == nil {
+			e, err := control.Get(ctx, wire.LeaderKey)
+			if err == nil && e.Seq != lock {
+				break
+			}
+			<-time.After(10 * time.Millisecond)
+		}
+		<-time.After(stall)
+		if _, err := b.Bucket(wire.PeriodsBucket).Put(ctx, "month", []byte("unspent")); err != nil {
+			t.Errorf("the leader cannot store: %v", err)
+		}
+		_, _ = control.Put(ctx, follower, self(follower)) // The bucket may be deleted before the response.
 	}
 }
 

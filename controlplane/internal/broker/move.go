@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"sync"
 	"time"
 
@@ -73,9 +74,8 @@ const (
 	copyTime = 2 * time.Minute
 	// majorityTime is how long a controller that leaves looks for the others at once.
 	majorityTime = 10 * time.Second
-	// noticeTime is what a leader needs to see that it is none any more, and to write what it
-	// has: it looks twice a second.
-	noticeTime = 2 * time.Second
+	// noticeTime is how long a leader that has lost its lock may still write.
+	noticeTime = 15 * time.Second
 )
 
 func exists(path ...string) bool {
@@ -182,11 +182,13 @@ func (b *Broker) takeOut(ctx context.Context, to *Broker) error {
 	ctx, cancel := context.WithTimeout(ctx, copyTime)
 	defer cancel()
 	nobody := wire.EncodeAt(wire.ControlBucket, wire.LeaderKey, wire.Leader{Head: wire.Now(), Incarnation: rand.Text()})
-	lead := func() error {
-		_, err := b.Bucket(wire.ControlBucket).Put(ctx, wire.LeaderKey, nobody)
+	lead := func() (uint64, error) { return b.Bucket(wire.ControlBucket).Put(ctx, wire.LeaderKey, nobody) }
+	leader, err := b.leaderAddress(ctx)
+	if err != nil {
 		return err
 	}
-	if err := lead(); err != nil {
+	deposedAt, err := lead()
+	if err != nil {
 		return err
 	}
 	var held sync.WaitGroup
@@ -197,18 +199,55 @@ func (b *Broker) takeOut(ctx context.Context, to *Broker) error {
 		for tick := time.Tick(time.Second); ; {
 			select {
 			case <-tick:
-				_ = lead() // it lasts for 15 s
+				_, _ = lead() // it lasts for 15 s
 			case <-copied.Done():
 				return
 			}
 		}
 	})
-	select {
-	case <-time.After(noticeTime):
-	case <-ctx.Done():
-		return ctx.Err()
+	if leader != "" {
+		b.awaitFollower(ctx, leader, deposedAt)
 	}
 	return copyStore(ctx, b, to)
+}
+
+// leaderAddress is the address of the controller that leads; it is empty if none does.
+func (b *Broker) leaderAddress(ctx context.Context) (string, error) {
+	e, err := b.Bucket(wire.ControlBucket).Get(ctx, wire.LeaderKey)
+	if errors.Is(err, kv.ErrNotFound) {
+		return "", nil
+	}
+	if err != nil {
+		return "", err
+	}
+	return controllerAddress(e), nil
+}
+
+// controllerAddress is the address in an entry of a leader or follower; it is empty if the entry
+// cannot be read.
+func controllerAddress(e kv.Entry) string {
+	m, _ := wire.DecodeAt[wire.Leader](wire.ControlBucket, e.Key, e.Value)
+	return m.Controller
+}
+
+// awaitFollower waits until a deposed leader announces itself as a follower after the given
+// sequence, or for noticeTime. Before that it stores the unspent units of all periods, which an
+// earlier copy would count as used.
+func (b *Broker) awaitFollower(ctx context.Context, address string, after uint64) {
+	ctx, cancel := context.WithTimeout(ctx, noticeTime)
+	defer cancel()
+	announced := func(e kv.Entry) bool { return e.Seq > after && controllerAddress(e) == address }
+	for {
+		followers, _ := b.Bucket(wire.ControlBucket).List(ctx, wire.Standbys) // An error only prolongs the wait.
+		if slices.ContainsFunc(followers, announced) {
+			return
+		}
+		select {
+		case <-time.After(100 * time.Millisecond):
+		case <-ctx.Done():
+			return
+		}
+	}
 }
 
 // deleteStore deletes all buckets, first the one without which nobody leads.
