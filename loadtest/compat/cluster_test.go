@@ -49,6 +49,7 @@ func startCluster(t *testing.T, b *build, controllers, nodes int, document strin
 	servers := rig.StartForTest(t, rig.Options{
 		Bin: b.bin, Seed: []byte(strings.ReplaceAll(document, "UPSTREAM", upstream.URL)),
 		Token: token, Secret: "secret-of-the-compat-tests", ControllerEnv: environment, NodeEnv: environment,
+		NodeFlags: []string{"--drain-timeout", "5s"}, // A node that stops without a controller waits for so long.
 	}, controllers, 0)
 	for _, s := range servers.Controllers {
 		c.controllers = append(c.controllers, &server{Server: s, program: "controlplane"})

@@ -37,11 +37,11 @@ type deployment struct {
 	nodes       []*server
 }
 
-// newDeployment gives the nodes keys as their environment.
-func newDeployment(t *testing.T, document string, keys []string) *deployment {
+// newDeployment gives the nodes keys as their environment. bin is as in rig.Options.
+func newDeployment(t *testing.T, bin, document string, keys []string) *deployment {
 	d := &deployment{t: t, http: e2e.NewClient(t)}
 	d.cluster = rig.NewForTest(t, rig.Options{
-		Seed: []byte(document), Token: adminToken, Secret: "nats-secret-of-the-model-test",
+		Bin: bin, Seed: []byte(document), Token: adminToken, Secret: "nats-secret-of-the-model-test",
 		ControllerEnv: []string{"APIPROXY_CLUSTER_SECRET=route-secret-of-the-model-test"},
 		NodeEnv:       keys, NodeFlags: []string{"--debug-admitted-at"},
 	}, 3, 4)

@@ -6,4 +6,9 @@
 // runs fixed seeds that together cover every action and fault. APIPROXY_MODEL_SEED=N runs
 // that seed alone. With APIPROXY_LONG=1 one seed, random unless it is given, meets every
 // fault three times. A seed fixes the steps, not the timing of the processes.
+//
+// make compat runs the model with two nodes of each release beside current ones, without the
+// settings, actions and events that the release does not know. It takes another seed too:
+//
+//	APIPROXY_MODEL_SEED=2 make compat TESTFLAGS='-run TestModel'
 package model

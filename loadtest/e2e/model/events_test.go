@@ -15,32 +15,36 @@ import (
 // running again. It calls act once, while the cluster is degraded if the API works then.
 type event struct {
 	name        string
+	since       int  // the schema level that it needs of all nodes
 	controllers int  // that it needs; 0 = any number
 	crash       bool // reserved units may be lost
 	do          func(r *run, act func())
 }
 
-const fullDisk = "fill the leader's disk"
+const (
+	grow     = "grow to three controllers"
+	fullDisk = "fill the leader's disk"
+)
 
 var events = []event{
-	{"restart a node", 0, false, func(r *run, act func()) { r.withoutNode(r.stop, act) }},
-	{"restart the leader", 3, false, func(r *run, act func()) { r.withoutLeader(r.stop, act) }},
-	{"restart the only controller", 1, false, func(r *run, act func()) { r.withoutLeader(r.stop, act) }},
-	{"grow to three controllers", 1, false, func(r *run, act func()) { r.resize(3); act() }},
-	{"shrink to one controller", 3, false, func(r *run, act func()) { r.resize(1); act() }},
-	{"add a node and remove another", 0, false, (*run).replaceNode},
-	{"replace a node and its disk without a leader", 1, false, (*run).disposeOfNode},
-	{"lose a node's machine", 0, true, (*run).loseNode},
-	{"restore a backup", 1, true, (*run).restoreBackup},
-	{"kill a node", 0, true, func(r *run, act func()) { r.withoutNode((*server).Kill, act) }},
-	{"kill the leader", 3, true, func(r *run, act func()) { r.withoutLeader((*server).Kill, act) }},
-	{"kill all controllers and a node", 0, true, (*run).blackout},
-	{"freeze a node", 0, true, func(r *run, act func()) { r.freeze(act, r.anyNode()) }},
-	{"freeze the leader and a node", 3, true, func(r *run, act func()) { r.freeze(act, r.leader(), r.anyNode()) }},
-	{"lose the only store", 1, true, (*run).loseStore},
-	{"lose the leader's machine", 3, true, func(r *run, act func()) { r.withoutLeader(r.destroy, act) }},
-	{"lose two controllers", 3, true, (*run).loseMajority},
-	{fullDisk, 3, true, (*run).fillDisk},
+	{"restart a node", sinceFirst, 0, false, func(r *run, act func()) { r.withoutNode(r.stop, act) }},
+	{"restart the leader", sinceFirst, 3, false, func(r *run, act func()) { r.withoutLeader(r.stop, act) }},
+	{"restart the only controller", sinceFirst, 1, false, func(r *run, act func()) { r.withoutLeader(r.stop, act) }},
+	{grow, sinceFirst, 1, false, func(r *run, act func()) { r.resize(3); act() }},
+	{"shrink to one controller", sinceFirst, 3, false, func(r *run, act func()) { r.resize(1); act() }},
+	{"add a node and remove another", sinceFirst, 0, false, (*run).replaceNode},
+	{"replace a node and its disk without a leader", sinceLostAfter, 1, false, (*run).disposeOfNode},
+	{"lose a node's machine", sinceLostAfter, 0, true, (*run).loseNode},
+	{"restore a backup", sinceFirst, 1, true, (*run).restoreBackup},
+	{"kill a node", sinceFirst, 0, true, func(r *run, act func()) { r.withoutNode((*server).Kill, act) }},
+	{"kill the leader", sinceFirst, 3, true, func(r *run, act func()) { r.withoutLeader((*server).Kill, act) }},
+	{"kill all controllers and a node", sinceFirst, 0, true, (*run).blackout},
+	{"freeze a node", sinceFirst, 0, true, func(r *run, act func()) { r.freeze(act, r.anyNode()) }},
+	{"freeze the leader and a node", sinceFirst, 3, true, func(r *run, act func()) { r.freeze(act, r.leader(), r.anyNode()) }},
+	{"lose the only store", sinceFirst, 1, true, (*run).loseStore},
+	{"lose the leader's machine", sinceFirst, 3, true, func(r *run, act func()) { r.withoutLeader(r.destroy, act) }},
+	{"lose two controllers", sinceFirst, 3, true, (*run).loseMajority},
+	{fullDisk, sinceFirst, 3, true, (*run).fillDisk},
 }
 
 func (r *run) stop(s *server) { r.must(s.Stop()) }
@@ -55,8 +59,9 @@ func (r *run) destroy(s *server) {
 	}
 }
 
+// anyNode picks a node for an event: one of the older release, if the run has such nodes.
 func (r *run) anyNode() *server {
-	all := healthy(r.nodes)
+	all := slices.DeleteFunc(healthy(r.nodes), func(n *server) bool { return n.Program != *olderNode })
 	n := all[r.random.IntN(len(all))]
 	r.note("  %s", n.Name)
 	return n

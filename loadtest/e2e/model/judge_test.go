@@ -23,11 +23,13 @@ func (r *run) judge() {
 		for _, p := range []string{keyed, metered, rated} {
 			r.expect(n.Name+" serves "+p, func(status.Document) error { return r.serves(n, p) })
 		}
-		r.expect(n.Name+" tells the guests apart", func(status.Document) error { return r.servesGuests(n) })
+		if hasCallers() {
+			r.expect(n.Name+" tells the guests apart", func(status.Document) error { return r.servesGuests(n) })
+		}
 		r.oracle.heard(n.Name, r.state)
 	}
 	r.expect("the whole budget is served", func(doc status.Document) error {
-		for _, name := range []string{capped, job} {
+		for _, name := range budgets() {
 			if w := r.total(doc, name); int(w.Used) < r.budget {
 				return fmt.Errorf("%s: %+v", name, w)
 			}
@@ -84,7 +86,10 @@ func (r *run) shown(doc status.Document) error {
 		return fmt.Errorf("the rate limit is not in force: %+v", limit)
 	}
 	got := state{settings: r.settings, paused: account.State == status.AccountPaused}
-	got.rate, got.budget = int(limit.Rate), int(r.total(doc, capped).Limit)
+	got.rate = int(limit.Rate)
+	if hasPlans() {
+		got.budget = int(r.total(doc, capped).Limit)
+	}
 	for _, k := range account.Keys {
 		if k.State == status.KeyDisabled {
 			got.disabled += strings.ToUpper(k.Name)
@@ -152,7 +157,7 @@ func (r *run) totals() func(status.Document) error {
 	same := 0
 	return func(doc status.Document) error {
 		lost := map[string]int{}
-		for _, p := range []string{metered, capped, job} {
+		for _, p := range periods() {
 			w, count := r.total(doc, p), r.oracle.count(strings.ToUpper(p))
 			least, most := r.gone[p], r.lost[p]
 			if r.crashed {

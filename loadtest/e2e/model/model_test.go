@@ -18,7 +18,12 @@ import (
 )
 
 // quickSeeds is how many consecutive seeds share one shuffled list of all events and actions.
-const quickSeeds = 4
+func quickSeeds() int {
+	if *olderNode != "" {
+		return 2
+	}
+	return 4
+}
 
 // step is an event and what an operator does before and during it.
 type step struct {
@@ -34,8 +39,8 @@ func shuffled[T any](r *rand.Rand, all []T) []T {
 
 // round has every event once, and every action at least once.
 func round(r *rand.Rand) (steps []step) {
-	before, during := shuffled(r, actions), shuffled(r, actions)
-	for i, e := range shuffled(r, events) {
+	before, during := shuffled(r, possibleActions()), shuffled(r, possibleActions())
+	for i, e := range shuffled(r, possibleEvents()) {
 		steps = append(steps, step{e, before[i%len(before)], during[i%len(during)]})
 	}
 	return steps
@@ -46,13 +51,17 @@ func plan(seed uint64, long bool) []step {
 		r := rand.New(rand.NewPCG(seed, 1))
 		return slices.Concat(round(r), round(r), round(r))
 	}
-	all, part := round(rand.New(rand.NewPCG(seed/quickSeeds, 2))), int(seed%quickSeeds)
-	return all[part*len(all)/quickSeeds : (part+1)*len(all)/quickSeeds]
+	count := uint64(quickSeeds())
+	all, part := round(rand.New(rand.NewPCG(seed/count, 2))), int(seed%count)
+	if *olderNode != "" { // Events among three controllers take longest, and differ little for a node.
+		all = slices.DeleteFunc(all, func(s step) bool { return s.controllers == 3 || s.name == grow })
+	}
+	return all[part*len(all)/quickSeeds() : (part+1)*len(all)/quickSeeds()]
 }
 
 func TestQuickSeedsCoverEverything(t *testing.T) {
 	seen := map[string]bool{}
-	for seed := range uint64(quickSeeds) {
+	for seed := range uint64(quickSeeds()) {
 		for _, s := range plan(seed, false) {
 			seen[s.name], seen[s.before.name] = true, true
 		}
@@ -65,7 +74,7 @@ func TestQuickSeedsCoverEverything(t *testing.T) {
 func TestModel(t *testing.T) {
 	e2e.Slow(t)
 	t.Parallel()
-	first, count, long := uint64(0), quickSeeds, os.Getenv("APIPROXY_LONG") != ""
+	first, count, long := uint64(0), quickSeeds(), os.Getenv("APIPROXY_LONG") != ""
 	if long {
 		first, count = uint64(rand.Uint32()), 1
 	}
@@ -106,7 +115,10 @@ func newRun(t *testing.T, seed uint64) *run {
 	for _, key := range keys {
 		env = append(env, key+"="+secretPrefix+key)
 	}
-	r.deployment = newDeployment(t, r.document(r.oracle.url), env)
+	r.deployment = newDeployment(t, *currentBin, r.document(r.oracle.url), env)
+	for _, n := range r.nodes[:olderNodes] {
+		n.Program = *olderNode
+	}
 	return r
 }
 
@@ -129,8 +141,12 @@ func (r *run) play(steps []step) {
 		r.t.Cleanup(func() { traffic.Stop() })
 	}
 	r.t.Cleanup(r.cluster.Close) // It runs first, because a request may wait for a frozen node.
-	r.disableKey()               // so that every event has a command to lose
-	r.disableGuest()
+	if hasPlans() {
+		r.disableKey() // so that every event has a command to lose
+	}
+	if hasCallers() {
+		r.disableGuest()
+	}
 	r.judge()
 	for _, s := range steps {
 		r.resize(s.controllers)
@@ -153,7 +169,11 @@ func (r *run) request(n *server, provider string) (e2e.Answer, error) {
 }
 
 func (r *run) requestAs(caller string, n *server, provider string) (e2e.Answer, error) {
-	return r.http.Try("GET", fmt.Sprintf("http://%s/%s/test?node=%s&caller=%s&proxy_token=%s&began=%d", n.Addr, provider, n.Name, caller, tokenOf(caller), time.Now().UnixNano()), "")
+	url := fmt.Sprintf("http://%s/%s/test?node=%s&caller=%s&began=%d", n.Addr, provider, n.Name, caller, time.Now().UnixNano())
+	if hasCallers() {
+		url += "&proxy_token=" + tokenOf(caller)
+	}
+	return r.http.Try("GET", url, "")
 }
 
 // call sends load to a node's address until the test ends, whether or not the node runs.
@@ -162,13 +182,15 @@ func (r *run) call(n *server) *rig.Traffic {
 	return rig.Load{Schedule: rig.Every(interval, 1), MaxOpen: 1, MaxDelay: interval, Send: func(rig.Request) rig.Response {
 		r.load.RLock()
 		defer r.load.RUnlock()
-		for _, p := range providers {
+		for _, p := range providers() {
 			_, _ = r.request(n, p)
 		}
-		for _, guest := range guests {
-			_, _ = r.requestAs(guest, n, keyed)
+		if hasCallers() {
+			for _, guest := range guests {
+				_, _ = r.requestAs(guest, n, keyed)
+			}
+			_, _ = r.requestAs(job, n, keyed)
 		}
-		_, _ = r.requestAs(job, n, keyed)
 		return rig.Response{} // The oracle judges what arrives.
 	}}.Start(r.t.Context())
 }

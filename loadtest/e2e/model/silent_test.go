@@ -29,7 +29,7 @@ providers:
 `, limits, provider.Addr())
 	}
 	first := document("global: {rate: 90, burst: 100}")
-	d := newDeployment(t, first, []string{"KEY=" + fakeprovider.DemoZerionKey})
+	d := newDeployment(t, "", first, []string{"KEY=" + fakeprovider.DemoZerionKey})
 	d.must(provider.Enforce(e2e.Document(t, first), func(string) (string, bool) { return fakeprovider.DemoZerionKey, true }, false))
 	d.start(3, 3)
 	publish := func(limits string) {
