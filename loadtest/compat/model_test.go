@@ -12,10 +12,10 @@ import (
 
 // The model test runs with nodes of each release beside current ones, under current controllers.
 func TestModel(t *testing.T) {
-	t.Parallel()
 	program := filepath.Join(t.TempDir(), "model.test")
 	_, err := run(current.source, "go", "test", "-c", "-vet=off", "-ldflags=-s", "-o", program, "./loadtest/e2e/model")
 	must(t, err)
+	t.Parallel()
 	e2e.Together(len(releases), func(i int) { // Parallel subtests would queue behind all shorter ones.
 		old := releases[i]
 		t.Run(old.name, func(t *testing.T) {

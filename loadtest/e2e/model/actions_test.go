@@ -65,14 +65,9 @@ func (r *run) publish() (revision uint64) {
 	return revision
 }
 
-// publishKeyNames publishes a change that gives keys and accounts other names. A node of 8555a26
-// knows commands by name only, so it ignores them until the leader has sent them under the new names.
+// publishKeyNames publishes a change that gives keys and accounts other names.
 func (r *run) publishKeyNames() {
-	if *schema < sinceCallers {
-		for _, n := range r.nodes[:olderNodes] {
-			r.oracle.excuse(n.Name)
-		}
-	}
+	r.excuseForgetful(r.nodes...)
 	r.publish()
 }
 

@@ -62,7 +62,7 @@ func (d *deployment) start(controllers, nodes int) {
 	d.startControllers()
 	d.leader()
 	for _, n := range d.nodes[:nodes] {
-		d.startNode(n)
+		d.must(n.Start())
 	}
 	d.converge()
 }
@@ -96,8 +96,6 @@ func (d *deployment) startControllers() {
 		}
 	}
 }
-
-func (d *deployment) startNode(n *server) { d.must(n.Start()) }
 
 func healthy(all []*server) []*server {
 	return slices.DeleteFunc(slices.Clone(all), func(s *server) bool { return !s.healthy() })

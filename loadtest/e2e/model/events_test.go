@@ -47,6 +47,11 @@ var events = []event{
 	{fullDisk, sinceFirst, 3, true, (*run).fillDisk},
 }
 
+func (r *run) startNode(n *server) {
+	r.excuseForgetful(n)
+	r.must(n.Start())
+}
+
 func (r *run) stop(s *server) { r.must(s.Stop()) }
 
 // destroy kills a server and empties its data directory, which may be a mount point.

@@ -39,3 +39,14 @@ func possibleActions() []action {
 func possibleEvents() []event {
 	return slices.DeleteFunc(slices.Clone(events), func(e event) bool { return e.since > *schema })
 }
+
+// excuseForgetful frees those of the nodes that are of 8555a26 from pauses and disabled keys, until
+// they have heard them again. That release has them in memory only, and by name, so it loses them
+// at a restart or a rename.
+func (r *run) excuseForgetful(nodes ...*server) {
+	for _, n := range nodes {
+		if *schema < sinceCallers && n.Program == *olderNode {
+			r.oracle.excuse(n.Name)
+		}
+	}
+}
