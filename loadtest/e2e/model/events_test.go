@@ -52,7 +52,12 @@ func (r *run) startNode(n *server) {
 	r.must(n.Start())
 }
 
-func (r *run) stop(s *server) { r.must(s.Stop()) }
+func (r *run) stop(s *server) {
+	if *schema < sinceCallers && slices.Contains(r.controllers, s) {
+		r.lossyStops++
+	}
+	r.must(s.Stop())
+}
 
 // destroy kills a server and empties its data directory, which may be a mount point.
 func (r *run) destroy(s *server) {

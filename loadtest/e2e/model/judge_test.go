@@ -39,7 +39,7 @@ func (r *run) judge() {
 	r.load.Lock()
 	defer r.load.Unlock()
 	r.expect("the totals are exact", r.totals())
-	r.crashed = false
+	r.crashed, r.lossyStops = false, 0
 	r.note("  ok: %+v, lost %v", r.state, r.lost)
 }
 
@@ -148,9 +148,9 @@ func (r *run) servesGuests(n *server) error {
 	return nil
 }
 
-// totals compares the API with the provider's count while the load rests. Only a crash may
-// cost units: 0.2 % of the total, or one request of each caller. Nothing may refund any, but
-// a process that was frozen may hand in its unspent units late.
+// totals compares the API with the provider's count while the load rests. Only a crash or a lossy
+// stop may cost units: 0.2 % of the total, or one request of each caller. Nothing may refund any,
+// but a process that was frozen may hand in its unspent units late.
 func (r *run) totals() func(status.Document) error {
 	const steady = 10 // readings, so that every node has reported
 	var last map[string]int
@@ -163,6 +163,7 @@ func (r *run) totals() func(status.Document) error {
 			if r.crashed {
 				least, most = 0, most+int(w.Limit)/500+len(r.nodes)
 			}
+			most += r.lossyStops * int(w.Limit) / 500
 			lost[p] = int(w.Used) - count
 			if lost[p] < least || lost[p] > most {
 				return fmt.Errorf("%s: the provider counts %d, the API shows %v used and %v reserved; %d to %d may be lost", p, count, w.Used, w.Reserved, least, most)
@@ -172,7 +173,7 @@ func (r *run) totals() func(status.Document) error {
 		if !maps.Equal(lost, last) {
 			last, same = lost, 0
 		}
-		if r.crashed && same < steady {
+		if (r.crashed || r.lossyStops > 0) && same < steady {
 			return fmt.Errorf("the loss still changes: %v", lost)
 		}
 		r.lost = lost

@@ -105,6 +105,9 @@ type run struct {
 	lost    map[string]int // units that crashes have cost, by provider, and of job
 	gone    map[string]int // of those, what was lost before any process was frozen
 	thawed  bool
+	// lossyStops counts the controllers that have stopped beside nodes of 8555a26 since the last
+	// judgement. Those nodes ignore wire.Answer.Stopping, so units that they return may be lost.
+	lossyStops int
 }
 
 func newRun(t *testing.T, seed uint64) *run {
