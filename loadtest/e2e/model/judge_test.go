@@ -23,11 +23,13 @@ func (r *run) judge() {
 		for _, p := range []string{keyed, metered, rated} {
 			r.expect(n.Name+" serves "+p, func(status.Document) error { return r.serves(n, p) })
 		}
-		r.expect(n.Name+" tells the guests apart", func(status.Document) error { return r.servesGuests(n) })
+		if hasCallers() {
+			r.expect(n.Name+" tells the guests apart", func(status.Document) error { return r.servesGuests(n) })
+		}
 		r.oracle.heard(n.Name, r.state)
 	}
 	r.expect("the whole budget is served", func(doc status.Document) error {
-		for _, name := range []string{capped, job} {
+		for _, name := range budgets() {
 			if w := r.total(doc, name); int(w.Used) < r.budget {
 				return fmt.Errorf("%s: %+v", name, w)
 			}
@@ -37,7 +39,7 @@ func (r *run) judge() {
 	r.load.Lock()
 	defer r.load.Unlock()
 	r.expect("the totals are exact", r.totals())
-	r.crashed = false
+	r.crashed, r.lossyStops = false, 0
 	r.note("  ok: %+v, lost %v", r.state, r.lost)
 }
 
@@ -84,7 +86,10 @@ func (r *run) shown(doc status.Document) error {
 		return fmt.Errorf("the rate limit is not in force: %+v", limit)
 	}
 	got := state{settings: r.settings, paused: account.State == status.AccountPaused}
-	got.rate, got.budget = int(limit.Rate), int(r.total(doc, capped).Limit)
+	got.rate = int(limit.Rate)
+	if hasPlans() {
+		got.budget = int(r.total(doc, capped).Limit)
+	}
 	for _, k := range account.Keys {
 		if k.State == status.KeyDisabled {
 			got.disabled += strings.ToUpper(k.Name)
@@ -143,21 +148,22 @@ func (r *run) servesGuests(n *server) error {
 	return nil
 }
 
-// totals compares the API with the provider's count while the load rests. Only a crash may
-// cost units: 0.2 % of the total, or one request of each caller. Nothing may refund any, but
-// a process that was frozen may hand in its unspent units late.
+// totals compares the API with the provider's count while the load rests. Only a crash or a lossy
+// stop may cost units: 0.2 % of the total, or one request of each caller. Nothing may refund any,
+// but a process that was frozen may hand in its unspent units late.
 func (r *run) totals() func(status.Document) error {
 	const steady = 10 // readings, so that every node has reported
 	var last map[string]int
 	same := 0
 	return func(doc status.Document) error {
 		lost := map[string]int{}
-		for _, p := range []string{metered, capped, job} {
+		for _, p := range periods() {
 			w, count := r.total(doc, p), r.oracle.count(strings.ToUpper(p))
 			least, most := r.gone[p], r.lost[p]
 			if r.crashed {
 				least, most = 0, most+int(w.Limit)/500+len(r.nodes)
 			}
+			most += r.lossyStops * int(w.Limit) / 500
 			lost[p] = int(w.Used) - count
 			if lost[p] < least || lost[p] > most {
 				return fmt.Errorf("%s: the provider counts %d, the API shows %v used and %v reserved; %d to %d may be lost", p, count, w.Used, w.Reserved, least, most)
@@ -167,7 +173,7 @@ func (r *run) totals() func(status.Document) error {
 		if !maps.Equal(lost, last) {
 			last, same = lost, 0
 		}
-		if r.crashed && same < steady {
+		if (r.crashed || r.lossyStops > 0) && same < steady {
 			return fmt.Errorf("the loss still changes: %v", lost)
 		}
 		r.lost = lost
