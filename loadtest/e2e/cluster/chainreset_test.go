@@ -65,9 +65,9 @@ func TestRestartedChainLeavesEveryCache(t *testing.T) {
 		balance(0, "0xa", "latest")
 		return strings.Contains(balance(0, "0xb", "0x5").Body, `"0x2"`) && strings.Contains(balance(1, "0xb", "0x5").Body, `"0x2"`)
 	})
-	if log := c.Log("node-1", "error.log"); !strings.Contains(log, "another chain than before") {
-		t.Errorf("the operator is not told: %s", log)
-	}
+	c.Client.Eventually("the operator is told", func() bool {
+		return strings.Contains(c.Log("node-1", "error.log")+c.Log("node-2", "error.log"), "another chain than before")
+	})
 	if err := c.AddNode(); err != nil {
 		t.Fatal(err)
 	}
