@@ -45,7 +45,7 @@ func (n *Node) saveClosures() {
 		return
 	}
 	for _, c := range all {
-		if !n.clustered() && !slices.ContainsFunc(n.closed, func(known wire.Closure) bool { return known.Name == c.Name }) {
+		if !n.clustered() && c.Stated == 0 && !slices.ContainsFunc(n.closed, func(known wire.Closure) bool { return known.Name == c.Name }) {
 			n.log.Warn("not used for now, because of an answer of the provider", "what", c.Name, "reason", c.Reason, "seconds", max(c.LeftMS/1000, 0))
 		}
 	}
@@ -76,7 +76,7 @@ func sameClosures(now, before []wire.Closure) bool {
 		return false
 	}
 	for i := range now {
-		if now[i].Name != before[i].Name || !now[i].Since.Equal(before[i].Since) || now[i].LeftMS > before[i].LeftMS || now[i].TrialMS > before[i].TrialMS || (now[i].LeftMS < 0) != (before[i].LeftMS < 0) {
+		if now[i].Name != before[i].Name || now[i].Stated != before[i].Stated || now[i].Configured != before[i].Configured || !now[i].Since.Equal(before[i].Since) || now[i].LeftMS > before[i].LeftMS || now[i].TrialMS > before[i].TrialMS || (now[i].LeftMS < 0) != (before[i].LeftMS < 0) {
 			return false
 		}
 	}

@@ -51,6 +51,7 @@ func (n *Node) Start() error {
 	n.housekeeper.Go(func() { n.housekeep(ctx) })
 	n.housekeeper.Go(func() { n.readUsage(ctx) })
 	n.housekeeper.Go(func() { n.followChains(ctx) })
+	n.housekeeper.Go(func() { n.followStatements(ctx) })
 	if n.totals != nil {
 		n.housekeeper.Go(func() { n.totals.Run(ctx) })
 	}
@@ -95,10 +96,10 @@ func (n *Node) stop(ctx context.Context) error {
 			n.cluster.leave(ctx)
 		}
 	}
-	n.reloading.Lock() // a configuration in force is also kept
-	defer n.reloading.Unlock()
 	n.retire()
 	n.housekeeper.Wait()
+	n.reloading.Lock() // a configuration in force is also kept
+	defer n.reloading.Unlock()
 	n.saveClosures()
 	if n.totals != nil {
 		n.totals.Close()

@@ -56,13 +56,7 @@ func (n *Node) apply(doc *config.Document, warnings []config.Problem, origin pub
 		return err
 	}
 	warnings = slices.Concat(warnings, n.totalsProblems(doc))
-	n.noteSlots(doc)
-	err = n.state.Apply(doc, n.clock(), func(s *snapshot.Snapshot) {
-		origin.Snapshot = s
-		origin.inventory = &wire.Inventory{Revision: doc.Revision, Published: origin.at.UTC(), Secrets: s.SecretIDs(), Imports: n.imports}
-		n.current.Store(&origin)
-	})
-	if err != nil {
+	if err := n.swap(doc, origin); err != nil {
 		return err
 	}
 	n.certificate.current.Store(cert)
@@ -74,6 +68,17 @@ func (n *Node) apply(doc *config.Document, warnings []config.Problem, origin pub
 		n.log.Warn("configuration", "path", p.Path, "problem", p.Message, "remedy", p.Remedy)
 	}
 	return nil
+}
+
+// swap puts a document in force, with the limits that providers have stated.
+func (n *Node) swap(doc *config.Document, origin published) error {
+	doc = doc.WithStatements(n.state.Closures().Statements())
+	n.noteSlots(doc)
+	return n.state.Apply(doc, n.clock(), func(s *snapshot.Snapshot) {
+		origin.Snapshot = s
+		origin.inventory = &wire.Inventory{Revision: doc.Revision, Published: origin.at.UTC(), Secrets: s.SecretIDs(), Imports: n.imports}
+		n.current.Store(&origin)
+	})
 }
 
 // read asks the source for an acceptable document.

@@ -5,12 +5,14 @@ import (
 	"time"
 
 	"apiproxy.internal/dataplane/internal/admission"
+	"apiproxy.internal/shared/config"
 )
 
 // readUsage asks providers what accounts have used, as often as the configuration says. In a
 // cluster the leader names one node that does so.
 func (n *Node) readUsage(ctx context.Context) {
 	asked := make(map[string]time.Time) // by account
+	limits := make(map[string]config.Units)
 	t := time.NewTicker(time.Second)
 	defer t.Stop()
 	for {
@@ -22,10 +24,10 @@ func (n *Node) readUsage(ctx context.Context) {
 				continue
 			}
 			for _, u := range n.usages() {
-				if now.Sub(asked[u.Name]) < time.Duration(u.Every) {
+				if now.Sub(asked[u.Name]) < time.Duration(u.Every) && limits[u.Name] == u.Limit() {
 					continue
 				}
-				asked[u.Name] = now
+				asked[u.Name], limits[u.Name] = now, u.Limit()
 				if err := n.state.AskUsage(u); err != nil {
 					n.log.Warn("the provider does not tell what an account has used", "account", u.Name, "error", err.Error())
 				}

@@ -46,6 +46,8 @@ type Document struct {
 	Notify  []Webhook          `json:"notify,omitempty"`
 	// Cluster is nil where nothing of it is set.
 	Cluster *Cluster `json:"cluster,omitempty"`
+
+	stated map[string]Statement // see WithStatements
 }
 
 // Default is the guide's configuration with its three providers: what an empty

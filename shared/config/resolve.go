@@ -61,6 +61,8 @@ type Window struct {
 	Of    string // its name in the plan
 	Kind  WindowKind
 	Limit Units
+	// Capped is by how much the provider's statement has lowered Limit.
+	Capped Units
 	// Most is the highest price that can ever pass: the limit or, of a rolling window with
 	// a burst, that.
 	Most       Units
@@ -159,10 +161,13 @@ func (d *Document) resolve(provider string, p *Provider, label string, a *Accoun
 	if a.Renews != nil {
 		r.renews = *a.Renews
 	}
-	for _, name := range r.Rules.WindowNames() {
-		r.Windows = append(r.Windows, r.Rules.window(r.Name, name, r.renews))
+	inForce := d.cappedPlan(r.Rules, r.Name)
+	for _, name := range inForce.WindowNames() {
+		w := inForce.window(r.Name, name, r.renews)
+		w.Capped = r.Rules.Windows[name].Limit - w.Limit
+		r.Windows = append(r.Windows, w)
 	}
-	planStandby(r.Rules, r.Windows)
+	planStandby(inForce, r.Windows)
 	for _, i := range a.keyOrder() {
 		r.Keys = append(r.Keys, AccountKey{a.Keys[i].Name, a.Keys[i].auth(sent), item(child(r.path, "keys"), i)})
 	}
@@ -242,7 +247,7 @@ const longestBucket = Duration(time.Minute)
 func (p *Plan) window(account, name string, renews Renews) Window {
 	c := p.Windows[name]
 	w := Window{
-		Name: "window/" + account + "/" + name, Account: account, Of: name,
+		Name: windowName(account, name), Account: account, Of: name,
 		Limit: c.Limit, Most: c.Limit, Warn: c.Warn,
 		OnDisconnect: cmp.Or(c.OnDisconnect, DisconnectShare), Hold: cmp.Or(c.Hold, defaultHold),
 	}

@@ -22,8 +22,10 @@ import (
 // nothing.
 type Params struct {
 	Limit int64 // thousandths of a unit, 0..quota.MaxTotal
-	Usual int64 // what most requests cost; 0 = a unit
-	Rule  Rule
+	// Capped is by how much Limit is below the configured one, to which counters refer.
+	Capped int64
+	Usual  int64 // what most requests cost; 0 = a unit
+	Rule   Rule
 	// Standby is the most that all nodes together are promised, each for Hold nanoseconds.
 	Standby, Hold int64
 	// Sparse says that nodes leave the window out of their reports while it is idle.
@@ -35,7 +37,7 @@ type Params struct {
 
 // Of are the parameters of a window of an account.
 func Of(w config.Window) Params {
-	return Params{Limit: int64(w.Limit), Usual: int64(w.Usual), Standby: int64(w.Standby), Hold: int64(w.Hold), Sparse: w.Caller != "", Rule: func(now time.Time) (int64, time.Time) {
+	return Params{Limit: int64(w.Limit), Capped: int64(w.Capped), Usual: int64(w.Usual), Standby: int64(w.Standby), Hold: int64(w.Hold), Sparse: w.Caller != "", Rule: func(now time.Time) (int64, time.Time) {
 		p := w.Calendar.Period(now)
 		return p.Number, p.End
 	}}

@@ -61,6 +61,7 @@ func (l *Ledger) remember(now time.Time) {
 
 // tell takes in what an answer of the provider has told a node.
 func (l *Ledger) tell(now time.Time, by *account, c quota.PeriodCount) {
+	c.Used = max(c.Used-l.params.Capped, 0)
 	sent := now.Add(-time.Duration(c.Sent))
 	l.renew(now, time.Duration(c.Left))
 	if !l.period.Begun.IsZero() && sent.Before(l.period.Begun.Add(min(skew, l.length(now)/10))) {

@@ -50,6 +50,26 @@ type Window struct {
 	ResetsAt    *time.Time `json:"resets_at" doc:"When the window begins anew; null if it earns all the time."`
 	Forecast    *time.Time `json:"forecast_at" doc:"When it will be spent at the pace of the last day, or of the last hour for windows of up to a day; null if not before resets_at."`
 	Closed      *Closed    `json:"closed,omitempty" doc:"While a response of the provider keeps the window closed."`
+	Stated      *Stated    `json:"stated,omitempty" doc:"If the provider states another limit than is configured. The lower of the two is in force, and is in limit."`
+}
+
+// Stated is a limit that the provider has stated for a window.
+type Stated struct {
+	Limit      float64 `json:"limit"`
+	Configured float64 `json:"configured"`
+	Source     string  `json:"source" doc:"The header field that has stated it, or: usage probe."`
+	Adopt      string  `json:"adopt,omitempty" doc:"The command that makes a higher limit the configured one."`
+}
+
+// IsHigher reports whether the provider allows more than is used of it.
+func (s *Stated) IsHigher() bool { return s != nil && s.Limit > s.Configured }
+
+// describeStated is nil unless the statement differs from the window's present configuration.
+func describeStated(c wire.StoredClosure, w config.Window) *Stated {
+	if c.Stated == c.Configured || c.Configured != int64(w.Configured()) {
+		return nil
+	}
+	return &Stated{Limit: units(c.Stated), Configured: units(c.Configured), Source: c.Reason}
 }
 
 // Closed says why a provider's response has closed a window or a key, and for how long.
@@ -111,6 +131,7 @@ func describeAccounts(c Cluster, provider string, unused map[string]bool) []Acco
 			}
 			a.Windows = append(a.Windows, describeWindow(w, known))
 			a.Windows[len(a.Windows)-1].NoStandby = period.WithoutStandby(w, nodes)
+			a.Windows[len(a.Windows)-1].Stated = describeStated(c.Closed[wire.LimitStatement(w.Name)], w)
 			by, closed := c.Closed[w.Name]
 			if closed {
 				a.Windows[len(a.Windows)-1].Closed = describeClosed(by)

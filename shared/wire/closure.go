@@ -31,6 +31,12 @@ type Closure struct {
 	TrialMS int64  `json:"trial,omitempty"`
 	Trier   string `json:"trier,omitempty"`
 	Message string `json:"says,omitempty"` // the provider's own words, without secrets
+	// Guessed says that the provider has not named the end, so that a trial may well open it sooner.
+	Guessed bool `json:"guess,omitempty"`
+	// Stated is the limit that the provider has stated for a window whose configured limit was
+	// Configured, in thousandths of a unit. Only a LimitStatement has them.
+	Stated     int64 `json:"stated,omitempty"`
+	Configured int64 `json:"of,omitempty"`
 }
 
 // ReasonRenamed is the Reason for opening a name whose closure has moved to another name.
@@ -60,6 +66,20 @@ type StoredClosure struct {
 
 // NodeClosure is the name of that of a node.
 func NodeClosure(id string) string { return "node/" + id }
+
+// LimitStatement is the name under which the provider's limit for a window is kept. It closes nothing,
+// but is shared, stored and renamed as closures are. Its Reason says where the provider has stated it.
+func LimitStatement(window string) string { return statementPrefix + window }
+
+const statementPrefix = "stated/"
+
+// StatedWindow is the window of a LimitStatement, and empty for all others.
+func (c Closure) StatedWindow() string {
+	if window, ok := strings.CutPrefix(c.Name, statementPrefix); ok {
+		return window
+	}
+	return ""
+}
 
 // AccountClosure is the name under which an account is paused.
 func AccountClosure(account string) string { return "account/" + account }

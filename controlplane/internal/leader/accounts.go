@@ -95,6 +95,7 @@ func (l *Leader) followAccounts(now time.Time, earlier *config.Document) {
 			l.periods.reused[m.From.Window] = l.origin.Revision
 		}
 		names[m.From.Window] = m.To.Window
+		names[wire.LimitStatement(m.From.Window)] = wire.LimitStatement(m.To.Window)
 		if m.From.Account != m.To.Account {
 			names[wire.AccountClosure(m.From.Account)] = wire.AccountClosure(m.To.Account)
 		}

@@ -27,12 +27,13 @@ func (l *Leader) reportClosures(now time.Time, n *node, r *wire.Report) {
 	}
 	changed, lasts := l.closures.Report(now, said, l.mayReport)
 	if len(lasts) > 0 {
+		l.followStatements(now)
 		l.bindKeys(now)
 		l.storeClosures(now)
 	}
 	for _, c := range lasts {
-		if c.IsCommand() {
-			continue // announced when it was given
+		if c.IsCommand() || c.StatedWindow() != "" {
+			continue // announced when it was given, or it closes nothing
 		}
 		name := cmp.Or(c.RejectedKey(), c.Name)
 		l.effects.Event(events.AccountClosed, events.AccountData{Time: now.UTC(), Name: name, Until: c.Until.UTC(), Reason: c.Reason})
@@ -89,8 +90,10 @@ func (l *Leader) reopenAccount(now time.Time, pause string) {
 	for _, w := range l.doc.Windows() {
 		if wire.AccountClosure(w.Account) == pause {
 			l.reopenWindow(now, w.Name, "resumed")
+			l.closures.Reopen(now, wire.LimitStatement(w.Name))
 		}
 	}
+	l.followStatements(now)
 	for name, c := range l.Closed(now) {
 		if key, ok := strings.CutPrefix(c.RejectedKey(), "key/"); ok && wire.AccountClosure(path.Dir(key)) == pause {
 			l.reopen(now, name, "resumed")
@@ -104,7 +107,7 @@ func (l *Leader) mayReport(name string) bool {
 	if key := (wire.Closure{Name: name}).RejectedKey(); key != "" {
 		return l.closable[key]
 	}
-	return l.closable[name]
+	return l.closable[cmp.Or(wire.Closure{Name: name}.StatedWindow(), name)]
 }
 
 // configureClosures notes which windows and keys there are.

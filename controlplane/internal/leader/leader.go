@@ -317,7 +317,7 @@ func (l *Leader) Configure(now time.Time, doc *config.Document, origin status.Co
 		return
 	}
 	before := l.doc
-	l.doc, l.origin = doc, origin
+	l.doc, l.origin = l.withStatements(now, doc), origin
 	l.members.LostAfter = doc.LostAfter()
 	l.rollout.Published(origin.Revision, l.live())
 	l.configureBreakers(now)
@@ -330,6 +330,8 @@ func (l *Leader) Configure(now time.Time, doc *config.Document, origin status.Co
 	} else {
 		l.followAccounts(now, nil)
 	}
+	l.endOutdatedStatements(now)
 	l.reopenRaised(now, before)
+	l.followStatements(now)
 	l.configureIdleBudgets(now)
 }

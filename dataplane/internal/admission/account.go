@@ -9,6 +9,7 @@ import (
 	"apiproxy.internal/dataplane/internal/admission/tally"
 	"apiproxy.internal/dataplane/internal/protocol"
 	"apiproxy.internal/dataplane/internal/protocol/filter"
+	"apiproxy.internal/dataplane/internal/protocol/signal"
 	"apiproxy.internal/dataplane/internal/telemetry/metrics"
 	"apiproxy.internal/dataplane/internal/upstream"
 	"apiproxy.internal/shared/config"
@@ -43,6 +44,8 @@ type Window struct {
 	Quota
 	// Closure is closed while the provider says that the window is spent. It is nil for a budget.
 	Closure *closure.Closure
+	// Statement has the limit that the provider has stated. It is nil for a budget.
+	Statement *closure.Closure
 	// Reassigned is true once a later configuration has given Part to another account.
 	Reassigned *atomic.Bool
 	PolicyName string
@@ -89,4 +92,30 @@ func (w *Window) CloseFor(wait, retryAfter time.Duration, begin, now int64, reas
 		left = int64(time.Second)
 	}
 	w.Closure.CloseStated(now, now+left, retryAfter, reason)
+}
+
+// closeBy closes the window as a signal says that matches the response. date is the provider's time.
+func (w *Window) closeBy(s *signal.Signal, a *signal.Answer, date time.Time, begin, now int64) {
+	wait, stated := s.Wait(a, date), s.Stated(a, date)
+	if s.Guesses(a, date) {
+		w.Closure.CloseGuessed(now, now+int64(wait), stated, s.Means.String())
+		return
+	}
+	w.CloseFor(wait, stated, begin, now, s.Means.String())
+}
+
+// believe takes a limit that the provider has stated, and reports whether the window has it in force
+// as far as it may. Until then the leader would misread what the provider says is left.
+func (w *Window) believe(now int64, limit config.Units, source string) (inForce bool) {
+	if limit < config.Unit {
+		return true
+	}
+	s := config.Statement{Limit: limit / config.Unit * config.Unit, Configured: w.Configured()}
+	return w.Statement.State(now, s, source) && w.Limit == min(s.Limit, s.Configured)
+}
+
+// usedOfConfigured is how much of the configured limit is gone if the provider has so much left. Use
+// by others that fits into a higher limit at the provider takes nothing from it.
+func (w *Window) usedOfConfigured(remaining config.Units) int64 {
+	return int64(max(w.Configured()-remaining, 0))
 }

@@ -4,6 +4,7 @@ import (
 	"apiproxy.internal/dataplane/internal/http1"
 	"apiproxy.internal/dataplane/internal/lease"
 	"apiproxy.internal/dataplane/internal/protocol/signal"
+	"apiproxy.internal/shared/config"
 )
 
 // learn applies what a response says about the account and its key, and reports whether the
@@ -18,7 +19,7 @@ func (t *Ticket) learn(begin, now int64, r *Reservation) (served bool) {
 		m.Interpret(func(*signal.Signal, *signal.Answer) {}) // There is nothing to close.
 		return false
 	}
-	t.readCounters(begin, now, r, fields)
+	t.readCounters(begin, now, r, status, fields)
 	m.Interpret(func(s *signal.Signal, a *signal.Answer) { t.applySignal(begin, now, r, s, a) })
 	t.checkKey(now, r, status)
 	return status < 400 && !m.Failed() && !m.Means.Refused()
@@ -31,20 +32,27 @@ func (t *Ticket) applySignal(begin, now int64, r *Reservation, s *signal.Signal,
 		r.Key.rejected.Quote(message)
 	}
 	date := http1.Date(a.Fields, t.Time())
-	wait, stated := s.Wait(a, date), s.Stated(a, date)
 	for _, i := range s.Windows {
 		r.Account.Windows[i].Closure.Quote(message)
-		r.Account.Windows[i].CloseFor(wait, stated, begin, now, s.Means.String())
+		r.Account.Windows[i].closeBy(s, a, date, begin, now)
 	}
 }
 
 // readCounters applies what the response's headers say about the account's windows. A window with
 // nothing left is closed at once. Other counts are read only as often as the window asks for them.
-func (t *Ticket) readCounters(begin, now int64, r *Reservation, fields []http1.Field) {
+func (t *Ticket) readCounters(begin, now int64, r *Reservation, status int, fields []http1.Field) {
 	for i := range r.Account.Counters {
 		c := &r.Account.Counters[i]
 		w := r.Account.Windows[c.Window]
+		limit := c.StatedLimit(fields)
+		if status == 401 { // The limit is that of callers without a key.
+			limit = 0
+		}
+		inForce := w.believe(now, limit, c.LimitField)
 		present, spent := c.Tells(fields)
+		if w.Kind != config.Period && limit > 0 && inForce {
+			continue // The window itself now keeps that pace.
+		}
 		if !present || !spent && !w.Part.Listens(now) {
 			continue
 		}
@@ -56,9 +64,8 @@ func (t *Ticket) readCounters(begin, now int64, r *Reservation, fields []http1.F
 			w.Closure.Quote("")
 			w.CloseFor(counter.Reset, r.Meter.RetryAfter(t.Time()), begin, now, signal.Spent.String())
 		}
-		if counter.Remaining >= 0 {
-			used := max(counter.Limit, w.Limit) - counter.Remaining // If the provider's limit is lower than ours, the difference counts as used.
-			w.Part.Tell(now, lease.Told{Begin: begin, Cost: int64(r.Meter.Price[c.Window]), Used: int64(max(used, 0)), Left: int64(counter.Reset)})
+		if counter.Remaining >= 0 && inForce {
+			w.Part.Tell(now, lease.Told{Begin: begin, Cost: int64(r.Meter.Price[c.Window]), Used: w.usedOfConfigured(counter.Remaining), Left: int64(counter.Reset)})
 		}
 	}
 }

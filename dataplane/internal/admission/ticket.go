@@ -145,6 +145,7 @@ func (t *Ticket) refuse(cause Cause, w *Window, cost config.Units) Verdict {
 }
 
 func (t *Ticket) refuseClosed(w *Window, left int64) Verdict {
+	left = w.Closure.RetryAfter(t.Clock(), left)
 	t.decide(&w.Quota, limit.Decision{RetryAfter: left, Reset: left}, config.Unit)
 	return t.refuse(Closed, w, 0)
 }

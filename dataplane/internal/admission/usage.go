@@ -1,6 +1,7 @@
 package admission
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -40,6 +41,9 @@ func NewUsage(a *Account, r *config.ResolvedAccount) *Usage {
 	return &Usage{Usage: *r.Usage, Name: r.Name, account: a, window: a.Windows[i], target: target, query: query}
 }
 
+// Limit is that of the window which the provider is asked about.
+func (u *Usage) Limit() config.Units { return u.window.Limit }
+
 // errNoKey is told where there is no key to ask with, errNotTold where the answer does not
 // have what was asked for.
 var (
@@ -70,7 +74,7 @@ func (u *Usage) hear(begin, now int64, a usageprobe.Answer) bool {
 		said := signal.Answer{Status: a.Status, Fields: a.Fields, Body: a.Body}
 		if s := m.Match(&said); s != nil && s.Means == signal.Spent {
 			for _, i := range s.Windows {
-				u.account.Windows[i].CloseFor(s.Wait(&said, time.Now()), s.Stated(&said, time.Now()), begin, now, s.Means.String())
+				u.account.Windows[i].closeBy(s, &said, time.Now(), begin, now)
 			}
 			return true
 		}
@@ -82,11 +86,13 @@ func (u *Usage) hear(begin, now int64, a usageprobe.Answer) bool {
 	if !r.AsOf.IsZero() {
 		begin -= max(int64(time.Since(r.AsOf)), 0)
 	}
-	if r.Limit > 0 {
-		r.Used += max(u.window.Limit-r.Limit, 0) // a lower limit than ours counts as used
+	w := u.window
+	if !w.believe(now, r.Limit, "usage probe") && min(r.Limit, w.Configured()) != w.Limit {
+		return true // The window is about to change, and is probed again then.
 	}
-	u.window.Part.Tell(now, lease.Told{Begin: begin, Used: int64(r.Used), Probe: true})
-	if r.Used+u.window.Usual <= u.window.Limit && u.window.Closure.SpentAt() < begin {
+	remaining := cmp.Or(r.Limit, w.Limit) - r.Used
+	w.Part.Tell(now, lease.Told{Begin: begin, Used: w.usedOfConfigured(remaining), Probe: true})
+	if remaining >= w.Usual && w.Closure.SpentAt() < begin {
 		u.window.Closure.Reopen(begin)
 	}
 	return true

@@ -118,6 +118,9 @@ func (b *clientBody) Read(p []byte) (int, error) {
 	if b.x.request.Streamed && !b.p.payForMore(b.x, p[:n]) {
 		n, err = 0, errUnpaid
 	}
+	if b.x.queue.spent > 0 && b.x.request.Streamed && (err == io.EOF || b.x.bodyIn == b.announced) && b.x.session.Gone() {
+		n, err = 0, io.ErrUnexpectedEOF // The body was too large to read ahead. Without its end it is not executed.
+	}
 	if err == io.EOF && b.x.bodyIn < b.announced {
 		err = io.ErrUnexpectedEOF
 	}

@@ -63,7 +63,11 @@ func (p *Proxy) moveOn(x *exchange) bool {
 	switch {
 	case x.Meter.Means.Refused():
 		return p.leaveAccount(x)
-	case !x.plan.HasServers(), !x.Meter.Garbled && !retry.Retryable(outcome.MethodGet, x.result), x.result.RequestWritten && !x.isRepeatable(), x.session.Gone():
+	case !x.plan.HasServers(), x.session.Gone():
+		return false
+	case !x.answered && !x.result.RequestWritten && x.result.Outcome != outcome.AttemptCanceled:
+		// Nothing was sent, not even of a streamed body, so it does not matter what has failed.
+	case !x.Meter.Garbled && !retry.Retryable(outcome.MethodGet, x.result), !x.isRepeatable():
 		return false
 	}
 	return p.leaveServer(x, x.Server)

@@ -90,9 +90,13 @@ func (s *State) applyWindow(w config.Window, plan *config.Plan, now int64) *admi
 	}
 	policy := w.Account + "/" + w.Of
 	of := fmt.Sprintf("the window %s of account %s", w.Of, w.Account)
-	scope, closed := outcome.Caller, (*closure.Closure)(nil)
+	scope, source := outcome.Caller, ""
+	var closed, statement *closure.Closure
+	if w.Capped > 0 {
+		source = " as the provider has stated"
+	}
 	if w.Caller == "" {
-		scope, closed = outcome.Window, s.closures.Get(w.Name)
+		scope, closed, statement = outcome.Window, s.closures.Get(w.Name), s.closures.Get(wire.LimitStatement(w.Name))
 	} else {
 		policy, of = w.Name, fmt.Sprintf("the budget %s of caller %s at %s", w.Of, w.Caller, w.Provider)
 	}
@@ -103,12 +107,13 @@ func (s *State) applyWindow(w config.Window, plan *config.Plan, now int64) *admi
 		Reassigned: s.reassigned[w.Name],
 		Window:     w,
 		Closure:    closed,
+		Statement:  statement,
 		Quota: admission.Quota{
 			Scope:      scope,
 			Unenforced: w.Unenforced,
 			Part:       s.window(w, now),
 			Policy:     limit.NewQuota(policy, int64(w.Limit/config.Unit), length, plan.Unit),
-			Exhausted:  fmt.Sprintf("%s, %s %s per %s, is used up", of, w.Limit, plan.Unit, per),
+			Exhausted:  fmt.Sprintf("%s, %s %s per %s%s, is used up", of, w.Limit, plan.Unit, per, source),
 		},
 		PolicyName:   policy,
 		Closed:       of + " is closed: the provider reports that it is exhausted",

@@ -135,13 +135,18 @@ func (s *Closures) Report(now time.Time, r *wire.ClosureReport, known func(name 
 			continue
 		case !c.IsCommand() && exists && before.opened && before.Compare(r.Generation) > 0:
 			continue // the node has not heard that it was opened
+		case c.StatedWindow() != "":
+			if c.Stated <= 0 || exists && !before.opened && before.Stated == c.Stated && before.Configured == c.Configured {
+				continue
+			}
 		case exists && !before.opened && before.lastsAs(until):
 			if before.IsCommand() || c.TrialMS <= 1 || trialTime(now, c).Sub(before.trialAt) <= time.Second {
 				continue
 			}
 			until = before.until // only the trial is postponed
 		}
-		s.put(now, wire.Closure{Name: c.Name, Reason: shorten(c.Reason), Author: shorten(c.Author), Since: c.Since, TrialMS: c.TrialMS, Message: strings.ToValidUTF8(c.Message[:min(len(c.Message), maxName)], "")}, until)
+		s.put(now, wire.Closure{Name: c.Name, Reason: shorten(c.Reason), Author: shorten(c.Author), Since: c.Since, TrialMS: c.TrialMS, Guessed: c.Guessed,
+			Stated: c.Stated, Configured: c.Configured, Message: strings.ToValidUTF8(c.Message[:min(len(c.Message), maxName)], "")}, until)
 		changed = true
 		if c.IsCommand() || until.IsZero() || until.Sub(now) >= lasting {
 			lasts = append(lasts, wire.StoredClosure{Closure: s.all[c.Name].Closure, Until: until})

@@ -30,9 +30,12 @@ type Closure struct {
 
 	bridged atomic.Int64 // see PauseLeft
 
+	statement atomic.Pointer[statement] // of a wire.LimitStatement
+
 	// Guarded by the mutex of the set:
 	reason   string
 	message  string
+	guessed  bool      // see wire.Closure
 	author   string    // of the command that has closed it; empty = a provider's response
 	since    time.Time // of the newest command
 	trial    trial
@@ -48,6 +51,7 @@ type Set struct {
 
 	mu       sync.Mutex
 	closures map[string]*Closure
+	restated chan struct{}
 	heard    wire.Generation // the newest decision of a leader
 
 	revision uint64 // see Configure
@@ -57,7 +61,7 @@ type Set struct {
 // NewSet makes an empty set. notify is called when there is something to report or to store;
 // it must return at once.
 func NewSet(notify func()) *Set {
-	return &Set{notify: notify, led: func(int64) bool { return false }, closures: make(map[string]*Closure)}
+	return &Set{notify: notify, led: func(int64) bool { return false }, closures: make(map[string]*Closure), restated: make(chan struct{}, 1)}
 }
 
 // Get is the closure of that name, made at its first use.
@@ -98,8 +102,17 @@ func (c *Closure) Close(now, until int64, reason string) {
 	c.CloseStated(now, until, 0, reason)
 }
 
+// CloseGuessed is CloseStated where the end is only what the plan assumes.
+func (c *Closure) CloseGuessed(now, until int64, stated time.Duration, reason string) {
+	c.close(now, until, stated, reason, true)
+}
+
 // CloseStated is Close with the wait that the provider has stated, which delays the next trial.
 func (c *Closure) CloseStated(now, until int64, stated time.Duration, reason string) {
+	c.close(now, until, stated, reason, false)
+}
+
+func (c *Closure) close(now, until int64, stated time.Duration, reason string, guessed bool) {
 	if until <= now {
 		return
 	}
@@ -112,6 +125,9 @@ func (c *Closure) CloseStated(now, until int64, stated time.Duration, reason str
 	if postponed := c.trial.postpone(now, stated); !postponed && before > now && until-slack <= before {
 		c.set.mu.Unlock()
 		return
+	}
+	if until > before {
+		c.guessed = guessed
 	}
 	c.until.Store(max(until, c.until.Load()))
 	c.reason, c.author, c.news, c.reported = reason, "", true, 0
@@ -156,10 +172,13 @@ func (s *Set) Report(now int64) (r wire.ClosureReport) {
 }
 
 func (c *Closure) describe(now int64) wire.Closure {
-	d := wire.Closure{Name: c.name, LeftMS: leftMS(c.Left(now)), Reason: c.reason, Author: c.author, Message: c.message}
+	d := wire.Closure{Name: c.name, LeftMS: leftMS(c.Left(now)), Reason: c.reason, Author: c.author, Message: c.message, Guessed: c.guessed}
+	if s := c.statement.Load(); s != nil {
+		d.Stated, d.Configured = int64(s.Limit), int64(s.Configured)
+	}
 	if d.IsCommand() {
 		d.Since = c.since
-	} else if d.LeftMS != 0 {
+	} else if d.LeftMS != 0 && d.Stated == 0 {
 		d.TrialMS = max(leftMS(c.trial.at-now), 1)
 	}
 	return d
@@ -193,6 +212,7 @@ func (s *Set) Open() {
 	defer s.mu.Unlock()
 	for _, c := range s.closures {
 		c.until.Store(0)
+		c.setStatement(nil)
 	}
 }
 
@@ -232,6 +252,9 @@ func (s *Set) Answered(now, sent int64, decided []wire.Closure) {
 func (c *Closure) apply(now int64, d wire.Closure) {
 	until, before := endOf(now, d), c.until.Load()
 	switch {
+	case d.StatedWindow() != "":
+		c.applyStatement(now, d)
+		return
 	case !d.IsCommand() && until != 0:
 		if c.news && before == 0 {
 			return // a trial has succeeded here, and the leader will hear of it
@@ -250,7 +273,7 @@ func (c *Closure) apply(now int64, d wire.Closure) {
 	if until == 0 && before != 0 && d.Reason == wire.ReasonRenamed {
 		c.bridged.Store(before)
 	}
-	c.reason, c.author, c.message = d.Reason, d.Author, d.Message
+	c.reason, c.author, c.message, c.guessed = d.Reason, d.Author, d.Message, d.Guessed
 	c.until.Store(until)
 }
 

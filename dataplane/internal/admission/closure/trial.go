@@ -147,3 +147,14 @@ func (c *Closure) Reopen(sent int64) {
 		c.set.notify()
 	}
 }
+
+// RetryAfter is when a caller should come back to a closure that lasts for left. If that end is only
+// a guess, it is the next trial.
+func (c *Closure) RetryAfter(now, left int64) int64 {
+	c.set.mu.Lock()
+	defer c.set.mu.Unlock()
+	if !c.guessed {
+		return left
+	}
+	return min(left, max(c.trial.at-now, int64(time.Second)))
+}

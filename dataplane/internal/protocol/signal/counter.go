@@ -13,6 +13,8 @@ import (
 // Counter reads what answers tell about one window. Immutable and safe for simultaneous use.
 type Counter struct {
 	Window int // its place in config.ResolvedAccount.Windows
+	// LimitField states the limit of the account's window; empty if no field does.
+	LimitField string
 
 	name                    string
 	limit, remaining, reset string // fields, in lower case; empty = none
@@ -30,12 +32,19 @@ type Reading struct {
 	Unreadable       bool          // it says something in another format than the plan
 }
 
+// modelFields are those in which Anthropic, OpenAI and its imitators state the limit of the model that
+// was requested. It says nothing about the account's other models.
+var modelFields = []string{"anthropic-ratelimit-*", "x-ratelimit-limit-requests*", "x-ratelimit-limit-tokens*"}
+
 // CompileCounters prepares those of a plan.
 func CompileCounters(plan *config.Plan) (all []Counter) {
 	for _, c := range plan.Counters {
 		one := Counter{
 			Window: slices.Index(plan.WindowNames(), c.Window), name: c.Window, format: c.Format, when: compileAt(c.When),
 			limit: strings.ToLower(c.Limit), remaining: strings.ToLower(c.Remaining), reset: strings.ToLower(c.Reset),
+		}
+		if !http1.MatchesAny(modelFields, []byte(c.Limit)) {
+			one.LimitField = c.Limit
 		}
 		if w := plan.Windows[c.Window]; w.Kind() != config.ShapePeriod {
 			if one.below = w.Limit; c.Limit == "" {
@@ -51,11 +60,8 @@ func CompileCounters(plan *config.Plan) (all []Counter) {
 // meant for each answer.
 func (c *Counter) Tells(fields []http1.Field) (told, spent bool) {
 	value, told := http1.Get(fields, c.remaining)
-	if told && c.when != nil {
-		quota, named := http1.Get(fields, c.when.field)
-		if !named || !c.when.fits(quota, nothing) {
-			return false, false
-		}
+	if told && !c.isMeant(fields) {
+		return false, false
 	}
 	if c.below > 0 {
 		if spent = string(value) == "0"; spent {
@@ -65,6 +71,27 @@ func (c *Counter) Tells(fields []http1.Field) (told, spent bool) {
 		return spent, spent
 	}
 	return told, string(value) == "0" || told && c.format == "ietf" && c.Read(fields, time.Time{}).Remaining == 0
+}
+
+// isMeant reports whether the fields describe this counter's quota, and not another one.
+func (c *Counter) isMeant(fields []http1.Field) bool {
+	if c.when == nil {
+		return true
+	}
+	quota, named := http1.Get(fields, c.when.field)
+	return named && c.when.fits(quota, nothing)
+}
+
+// StatedLimit is the limit that a response states for the window; 0 if it states none.
+func (c *Counter) StatedLimit(fields []http1.Field) config.Units {
+	if c.LimitField == "" {
+		return 0
+	}
+	value, stated := http1.Get(fields, c.limit)
+	if !stated || !c.isMeant(fields) {
+		return 0
+	}
+	return max(units(string(value)), 0)
 }
 
 // Read reads all that an answer tells. received is when it came, for one that has no date.

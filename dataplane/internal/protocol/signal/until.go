@@ -24,6 +24,12 @@ func (s *Signal) Wait(a *Answer, now time.Time) time.Duration {
 	return s.instead
 }
 
+// Guesses reports whether Wait is the signal's own assumption.
+func (s *Signal) Guesses(a *Answer, now time.Time) bool {
+	_, told := s.told(a, now)
+	return !told && s.instead > 0
+}
+
 // Stated is the wait that the response itself names; 0 = none.
 func (s *Signal) Stated(a *Answer, now time.Time) time.Duration {
 	if d, ok := s.told(a, now); ok {

@@ -1,0 +1,66 @@
+package leader
+
+import (
+	"maps"
+	"slices"
+	"time"
+
+	"apiproxy.internal/shared/config"
+	"apiproxy.internal/shared/period"
+	"apiproxy.internal/shared/wire"
+)
+
+// statements are the limits that providers have stated, by window.
+func (l *Leader) statements(now time.Time) map[string]config.Statement {
+	all := map[string]config.Statement{}
+	for _, c := range l.closures.Closed(now) {
+		if window := c.StatedWindow(); window != "" {
+			all[window] = config.Statement{Limit: config.Units(c.Stated), Configured: config.Units(c.Configured)}
+		}
+	}
+	return all
+}
+
+// withStatements is a new configuration with the caps of the one before, also where their windows
+// get other names. A window must not open wide for the moment until its statement has moved.
+func (l *Leader) withStatements(now time.Time, doc *config.Document) *config.Document {
+	stated := l.statements(now)
+	moved := l.statements(now)
+	for _, m := range period.Moves(l.doc, doc) {
+		if s, ok := stated[m.From.Window]; ok {
+			moved[m.To.Window] = s
+		}
+	}
+	return doc.WithStatements(moved)
+}
+
+// endOutdatedStatements forgets those of windows that are gone or have another configured limit.
+func (l *Leader) endOutdatedStatements(now time.Time) {
+	stated := l.statements(now)
+	if len(stated) == 0 {
+		return
+	}
+	for _, w := range l.doc.Windows() {
+		if stated[w.Name].Configured == w.Configured() {
+			delete(stated, w.Name)
+		}
+	}
+	for _, window := range slices.Sorted(maps.Keys(stated)) {
+		l.closures.Reopen(now, wire.LimitStatement(window))
+	}
+	if len(stated) > 0 {
+		l.storeClosures(now)
+	}
+}
+
+// followStatements gives the windows the limits that providers have stated now.
+func (l *Leader) followStatements(now time.Time) {
+	before := l.doc
+	l.doc = before.WithStatements(l.statements(now))
+	if l.doc == before {
+		return
+	}
+	l.configureLimits(now)
+	l.configurePeriods(now)
+	l.reopenRaised(now, before)
+}

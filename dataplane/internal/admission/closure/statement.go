@@ -1,0 +1,80 @@
+package closure
+
+import (
+	"time"
+
+	"apiproxy.internal/shared/config"
+	"apiproxy.internal/shared/wire"
+)
+
+// raiseAfter is how long a stated limit stands before a higher one replaces it. Each change
+// reconfigures all nodes, so a provider that alternates must not cause one with every response.
+const raiseAfter = int64(5 * time.Second)
+
+type statement struct {
+	config.Statement
+	at int64
+}
+
+// State notes a limit that the provider has stated for a window, and where. It is meant for each
+// response. It reports whether the statement is settled: this node and its leader both know it.
+func (c *Closure) State(now int64, s config.Statement, source string) (settled bool) {
+	before := c.statement.Load()
+	known := before != nil && before.Configured == s.Configured
+	switch {
+	case !known && s.Limit == s.Configured:
+		return true
+	case known && s.Limit > before.Limit && now-before.at < raiseAfter:
+		return false
+	}
+	c.set.mu.Lock()
+	defer c.set.mu.Unlock()
+	if known && s.Limit == before.Limit {
+		return !c.news || !c.set.led(now)
+	}
+	c.reason, c.news, c.reported = source, true, 0
+	c.until.Store(Forever)
+	c.setStatement(&statement{s, now})
+	c.set.notify()
+	return false
+}
+
+// applyStatement takes in what the leader has decided, or what the process before had stored.
+func (c *Closure) applyStatement(now int64, d wire.Closure) {
+	switch {
+	case d.LeftMS == 0:
+		c.news = false
+		c.until.Store(0)
+		c.setStatement(nil)
+	case !c.news && d.Stated > 0: // Otherwise this node has a newer statement, which the leader will hear of.
+		c.reason = d.Reason
+		c.until.Store(Forever)
+		c.setStatement(&statement{config.Statement{Limit: config.Units(d.Stated), Configured: config.Units(d.Configured)}, now})
+	}
+}
+
+func (c *Closure) setStatement(s *statement) {
+	if c.statement.Swap(s) == nil && s == nil {
+		return
+	}
+	select {
+	case c.set.restated <- struct{}{}:
+	default:
+	}
+}
+
+// Restated delivers when Statements may have changed.
+func (s *Set) Restated() <-chan struct{} { return s.restated }
+
+// Statements are the limits that providers have stated, by window.
+func (s *Set) Statements() map[string]config.Statement {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	all := map[string]config.Statement{}
+	for name, c := range s.closures {
+		if stated := c.statement.Load(); stated != nil {
+			all[wire.Closure{Name: name}.StatedWindow()] = stated.Statement
+		}
+	}
+	return all
+}
