@@ -88,6 +88,10 @@ func (lang *language) newWindowView(now time.Time, unit string, w status.Window)
 		v.Amount = lang.join(v.Amount, lang.say("%s unaccounted", lang.amount(w.Unaccounted)))
 		v.More = lang.join(v.More, lang.say("%s unaccounted", lang.amount(w.Unaccounted)))
 	}
+	if s := w.Stated; s != nil {
+		v.Amount = lang.join(v.Amount, lang.say("%s stated by the provider", lang.amount(s.Limit)))
+		v.More = lang.join(v.More, lang.say("%s states %s, and %s is configured", s.Source, lang.amount(s.Limit), lang.amount(s.Configured)))
+	}
 	if w.NoStandby > 0 {
 		v.More = lang.join(v.More, lang.say("too small for %s without a controller", lang.plural(w.NoStandby, "node")))
 	}

@@ -1,6 +1,7 @@
 package statusview
 
 import (
+	"slices"
 	"strings"
 
 	"apiproxy.internal/shared/status"
@@ -62,6 +63,7 @@ func (lang *language) notes(doc *status.Document, names []string) []note {
 	found = lang.appendNote(found, warn, "Account throttled", accounts(doc, names, func(a *status.Account) bool { return a.State == status.AccountThrottled }))
 	found = lang.appendNote(found, warn, "Units of lost nodes are unaccounted", accounts(doc, names, func(a *status.Account) bool { return a.State == status.AccountUnaccounted }))
 	found = lang.appendNote(found, warn, "Quota runs out early", accounts(doc, names, func(a *status.Account) bool { return runsOut(doc.GeneratedAt, a) }))
+	found = append(found, lang.statedLimits(doc, names)...)
 	found = lang.appendNote(found, warn, "Account without a key", accounts(doc, names, func(a *status.Account) bool { return a.State == status.AccountNoKey }))
 	found = lang.appendNote(found, warn, "Key rejected", rejectedKeys(doc, names))
 	found = lang.appendNote(found, warn, "Upstream on another chain, not used", wrongChains(doc, names))
@@ -78,6 +80,23 @@ func (lang *language) notes(doc *status.Document, names []string) []note {
 		return here(n) && n.Revision != doc.Config.Revision
 	})
 	return lang.appendNote(found, warn, "Store not complete", lang.lacking(doc))
+}
+
+// statedLimits has a note for the accounts that the provider holds to less than is configured, and one
+// with the commands that adopt higher limits.
+func (lang *language) statedLimits(doc *status.Document, names []string) []note {
+	var commands []string
+	capped := accounts(doc, names, func(a *status.Account) (lower bool) {
+		for _, w := range a.Windows {
+			if w.Stated.IsHigher() && !slices.Contains(commands, w.Stated.Adopt) {
+				commands = append(commands, w.Stated.Adopt)
+			}
+			lower = lower || w.Stated != nil && !w.Stated.IsHigher()
+		}
+		return lower
+	})
+	found := lang.appendNote(nil, warn, "The provider states a lower limit than is configured", capped)
+	return lang.appendNote(found, warn, "The provider states a higher limit; to use it", commands)
 }
 
 func wrongChains(doc *status.Document, names []string) (upstreams []string) {

@@ -125,6 +125,7 @@ type Chain struct {
 	Finalized    uint64   `json:"finalized,omitempty"`
 	PollRequests uint64   `json:"poll_requests" doc:"Requests that this node has sent to follow the provider's chains, since it started."`
 	PollUnits    float64  `json:"poll_units" doc:"What those requests have cost."`
+	OwnFields    bool     `json:"own_fields,omitempty" doc:"The request has header fields that could choose the network, so chain: evm does not apply to it."`
 	WrongChain   []string `json:"wrong_chain,omitempty" doc:"Upstreams that are not used because they serve another chain."`
 }
 

@@ -65,11 +65,15 @@ type Stated struct {
 func (s *Stated) IsHigher() bool { return s != nil && s.Limit > s.Configured }
 
 // describeStated is nil unless the statement differs from the window's present configuration.
-func describeStated(c wire.StoredClosure, w config.Window) *Stated {
+func describeStated(c wire.StoredClosure, plan string, w config.Window) *Stated {
 	if c.Stated == c.Configured || c.Configured != int64(w.Configured()) {
 		return nil
 	}
-	return &Stated{Limit: units(c.Stated), Configured: units(c.Configured), Source: c.Reason}
+	s := &Stated{Limit: units(c.Stated), Configured: units(c.Configured), Source: c.Reason}
+	if s.IsHigher() {
+		s.Adopt = RaiseCommand(plan, w.Of, config.Units(c.Stated))
+	}
+	return s
 }
 
 // Closed says why a provider's response has closed a window or a key, and for how long.
@@ -131,7 +135,7 @@ func describeAccounts(c Cluster, provider string, unused map[string]bool) []Acco
 			}
 			a.Windows = append(a.Windows, describeWindow(w, known))
 			a.Windows[len(a.Windows)-1].NoStandby = period.WithoutStandby(w, nodes)
-			a.Windows[len(a.Windows)-1].Stated = describeStated(c.Closed[wire.LimitStatement(w.Name)], w)
+			a.Windows[len(a.Windows)-1].Stated = describeStated(c.Closed[wire.LimitStatement(w.Name)], r.Plan, w)
 			by, closed := c.Closed[w.Name]
 			if closed {
 				a.Windows[len(a.Windows)-1].Closed = describeClosed(by)

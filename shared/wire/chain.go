@@ -22,6 +22,11 @@ type ChainNews struct {
 	FinalHash uint64 `json:"final_h,omitempty"`
 	// Epoch changes when the chain was reset. Every poll repeats it, because news may be lost.
 	Epoch uint64 `json:"epoch,omitempty"`
+	// AsksID asks for the chain id of the primary upstream, which the sender may be unable to reach.
+	// ID is the reply. Both hold for the configuration with that Scope only.
+	AsksID bool   `json:"ask_id,omitempty"`
+	ID     uint64 `json:"chain_id,omitempty"`
+	Scope  uint32 `json:"scope,omitempty"`
 	// Ancestors are consecutive blocks, oldest first, each of which is the parent of the next.
 	Ancestors []Block `json:"anc,omitempty"`
 }

@@ -203,6 +203,24 @@ func drawAccounts(t *table, accounts []client.Account) {
 			name, state = "", ""
 		}
 	}
+	drawStated(t, accounts)
+}
+
+// drawStated names the windows for which the provider states another limit than is configured.
+func drawStated(t *table, accounts []client.Account) {
+	for _, a := range accounts {
+		for _, w := range a.Windows {
+			if w.Stated == nil {
+				continue
+			}
+			remedy := "The stated limit is in force."
+			if w.Stated.IsHigher() {
+				remedy = "To use it: " + w.Stated.Adopt
+			}
+			t.line("%s/%s, %s: the provider states %s (%s), and %s is configured. %s",
+				a.Provider, a.Name, w.Name, units(w.Stated.Limit), w.Stated.Source, units(w.Stated.Configured), remedy)
+		}
+	}
 }
 
 func drawKeys(t *table, accounts []client.Account) {

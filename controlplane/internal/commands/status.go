@@ -142,8 +142,14 @@ func drawChains(t *table, all map[string]status.Provider) {
 	var wrong []string
 	for _, name := range names {
 		c := all[name].Chain
-		t.row(name, strconv.FormatUint(c.Head, 10), age(time.Duration(c.HeadAgeSeconds)*time.Second), strconv.FormatUint(c.Finalized, 10),
-			strconv.FormatUint(c.PollRequests, 10), strconv.FormatFloat(c.PollUnits, 'f', -1, 64))
+		head, known, final := "-", "-", "-"
+		if c.Head != 0 {
+			head, known = strconv.FormatUint(c.Head, 10), age(time.Duration(c.HeadAgeSeconds)*time.Second)
+		}
+		if c.Finalized != 0 {
+			final = strconv.FormatUint(c.Finalized, 10)
+		}
+		t.row(name, head, known, final, strconv.FormatUint(c.PollRequests, 10), strconv.FormatFloat(c.PollUnits, 'f', -1, 64))
 		wrong = append(wrong, c.WrongChain...)
 	}
 	for _, upstream := range wrong {

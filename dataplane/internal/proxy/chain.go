@@ -107,6 +107,7 @@ func (x *exchange) describeChain(now int64) *explain.Chain {
 	s := c.Stats()
 	d := &explain.Chain{
 		Head: s.Head, Confirmed: now < s.ConfirmedUntil, Finalized: s.Final, WrongChain: s.WrongChain,
+		OwnFields:    x.turn.HasOwnChain(),
 		PollRequests: s.Requests, PollUnits: float64(s.Units) / float64(config.Unit),
 	}
 	if s.Head != 0 {

@@ -51,7 +51,7 @@ func (p *Proxy) passChainID(x *exchange, s *upstream.Server) bool {
 }
 
 func (p *Proxy) checkChainIDs(c *chain.Chain) {
-	for _, wrong := range c.Check(p.Clock, p.Poll) {
+	for _, wrong := range c.Check(p.Clock, time.Sleep, p.Poll) {
 		p.WrongChain(wrong)
 	}
 }

@@ -87,13 +87,14 @@ func TestMeanings(t *testing.T) {
 	}
 }
 
-// A closed window refuses here, until it opens, and nothing is sent.
+// A closed window refuses here, until it opens, and nothing is sent. Its end is the plan's guess, so
+// callers are told the time of the next trial.
 func TestClosedWindow(t *testing.T) {
 	b := newBench(t, replies(nil, says(429, "", `{"error":"quota"}`)), withPlan(t, talkingPlan))
 	for i := range 3 {
 		resp, body := b.get("/api/x")
 		p := readProblem(t, resp, body)
-		if resp.StatusCode != 429 || p.Type != quotaExceeded || p.Limit != "window" || p.RetryAfter != 3600 || len(p.Policies) != 1 || !strings.Contains(p.Detail, "closed") {
+		if resp.StatusCode != 429 || p.Type != quotaExceeded || p.Limit != "window" || p.RetryAfter < 1 || p.RetryAfter > 5 || len(p.Policies) != 1 || !strings.Contains(p.Detail, "closed") {
 			t.Errorf("request %d: %d %s", i, resp.StatusCode, body)
 		}
 	}

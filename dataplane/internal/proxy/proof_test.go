@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"apiproxy.internal/shared/config"
+	"apiproxy.internal/shared/wire"
 )
 
 // followed is a chain whose head is being polled.
@@ -195,4 +196,14 @@ func TestUpstreamWithoutBlockHashesIsSeldomAskedForThem(t *testing.T) {
 			t.Errorf("%d calls by hash", pinned)
 		}
 	})
+}
+
+func TestPurgeForgetsWhatWasFinal(t *testing.T) {
+	b := followed(t)
+	b.restart()
+	b.change(func() { b.head = 100 })
+	b.state.Purge(wire.Purge{Provider: "api"})
+	b.expect(stateAt(100), false)
+	b.skip(3 * time.Second)
+	b.expect(stateAt(100), false)
 }

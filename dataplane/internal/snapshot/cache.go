@@ -78,7 +78,11 @@ func (s *State) Purge(p wire.Purge) int {
 }
 
 func (s *State) purge(p wire.Purge, seen []byte) int {
-	return s.cache.Purge(selection(p, seen).Matches)
+	selected := selection(p, seen)
+	s.chains.Forget(s.clock(), func(provider, target string) bool {
+		return selected.Matches(cache.AppendResource(nil, provider, []byte(target)))
+	})
+	return s.cache.Purge(selected.Matches)
 }
 
 func selection(p wire.Purge, seen []byte) cache.Selection {

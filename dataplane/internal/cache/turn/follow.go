@@ -70,6 +70,9 @@ func (b *batch) follow(t *Turn, now int64) {
 // Followed is the chain that the calls were found to be about; nil if there is none.
 func (t *Turn) Followed() *chain.Chain { return t.batch.chain }
 
+// HasOwnChain reports whether header fields keep the request from the chain that is polled.
+func (t *Turn) HasOwnChain() bool { return t.batch.chain != nil && t.plan.RPC.EVM && !t.batch.polled }
+
 // Watch is for a request in which the cache takes no part. If its response may name a block, the
 // chain still has to learn of that before the caller does: see Learn.
 func (t *Turn) Watch(now int64) {

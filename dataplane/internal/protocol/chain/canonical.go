@@ -147,6 +147,7 @@ func (c *Chain) confirm(now int64, found confirmation) bool {
 	c.final = max(c.final, min(final.Number, tip.Number)) // A backend that is late names a lower one.
 	if c.polledAt == never {
 		c.firstFinal, c.firstAt = c.final, asked
+		c.verifiedSince = min(c.verifiedSince, asked)
 	}
 	c.confirmedAt, c.polledAt, c.tipHash = asked, asked, found.hash
 	c.neededUntil, c.failures = never, 0

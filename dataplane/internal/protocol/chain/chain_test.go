@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+	"time"
 
 	"apiproxy.internal/dataplane/internal/protocol/jsonrpc"
 	"apiproxy.internal/shared/wire"
@@ -252,5 +253,58 @@ func TestOtherNodesHearOfAReset(t *testing.T) {
 	relay()
 	if life := c.Life(w.now, stamp, stored, false); !life.Replaced {
 		t.Errorf("a block of the chain before: %+v", life)
+	}
+}
+
+// The node is new, and the shared cache has a result from before it started.
+func TestInheritedResultIsVerified(t *testing.T) {
+	for name, tc := range map[string]struct {
+		depth, more int
+		replaced    bool
+	}{"the same chain": {0, 500, false}, "a longer one": {2000, 100, true}, "a shorter one": {2000, -1900, true}} {
+		w, before := polled(2000)
+		stored := w.now
+		stamp, _ := stampOf(before, stored, "u", jsonrpc.Subject{About: jsonrpc.Numbered, Number: 50}, w.block(50))
+		w.grow(tc.depth, tc.more)
+		w.now += minute
+		s := NewSet(func() {})
+		c := s.Use(w.now, 1, []byte("/p"), evm)
+		s.Hear(w.now, w.now, nil, []wire.Poller{{Chain: 1}}) // Another node polls.
+		c.Adopt(w.now, stamp, stored)
+		for range 2 {
+			due, _ := s.Due(w.now)
+			for _, c := range due {
+				c.Poll(func() int64 { return w.now }, w.source)
+			}
+			w.now += ttl
+		}
+		if life := c.Life(w.now, stamp, stored, false); life.Replaced != tc.replaced {
+			t.Errorf("%s: %+v", name, life)
+		}
+	}
+}
+
+func TestNodeThatCannotReachThePrimaryLearnsItsChainID(t *testing.T) {
+	settings := evm
+	settings.Upstreams = []string{"main", "spare"}
+	old, fresh := NewSet(func() {}), NewSet(func() {})
+	exchange := func(time.Duration) {
+		question, _ := fresh.Report(minute)
+		old.Hear(minute, minute, question, nil)
+		reply, _ := old.Report(minute)
+		fresh.Hear(minute, minute, reply, nil)
+	}
+	for _, s := range []*Set{old, fresh} {
+		c := s.Use(minute, 1, []byte("/p"), settings)
+		c.CheckDue(minute, "spare")
+		wrong := c.Check(func() int64 { return minute }, exchange, func(r Request) Response {
+			if r.Upstream == "spare" {
+				return Response{OK: true, Result: []byte(`"0x89"`)}
+			}
+			return map[bool]Response{true: {OK: true, Result: []byte(`"0x1"`)}}[s == old]
+		})
+		if len(wrong) != 1 || wrong[0] != (WrongChain{Upstream: "spare", ID: 0x89, Want: 1}) {
+			t.Errorf("wrong are %v", wrong)
+		}
 	}
 }

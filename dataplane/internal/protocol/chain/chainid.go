@@ -1,9 +1,12 @@
 package chain
 
 import (
+	"hash/crc32"
 	"sync"
+	"time"
 
 	"apiproxy.internal/dataplane/internal/protocol/jsonrpc"
+	"apiproxy.internal/shared/wire"
 )
 
 const (
@@ -14,6 +17,8 @@ const (
 	retryCheck   = 5 * second
 	// checkPatience is how long a request waits for the first chain id of a spare.
 	checkPatience = 2 * second
+	// fewChains is how many chains of a node are checked from their first request on.
+	fewChains = 16
 )
 
 // WrongChain is an upstream whose chain id differs from that of the primary one.
@@ -24,7 +29,7 @@ type WrongChain struct {
 
 func (c *Chain) wrongChains() (all []WrongChain) {
 	for _, name := range c.settings.Upstreams {
-		id, want := c.upstream(name).chainID, c.upstream(c.settings.Upstreams[0]).chainID
+		id, want := c.upstream(name).chainID, c.primaryID()
 		if id != 0 && want != 0 && id != want {
 			all = append(all, WrongChain{Upstream: name, ID: id, Want: want})
 		}
@@ -40,20 +45,21 @@ func (c *Chain) WrongChains() []WrongChain {
 }
 
 // CheckDue comes before an attempt at an upstream, and reports whether Check has to be called. Callers
-// choose the targets, so one that was used only once gets no check unless a spare is needed.
+// choose the targets, so among many a new one gets no check unless a spare is needed.
 func (c *Chain) CheckDue(now int64, attempted string) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.forwarded++
+	isNew := !c.established
+	c.established = true
 	urgent := c.isSpare(attempted) && !c.upstream(attempted).responded
-	if c.checking != nil || c.forwarded < 2 && !urgent {
+	if c.checking != nil || isNew && !urgent {
 		return false
 	}
 	disputed, due := c.wrongChains() != nil, false
 	for _, name := range c.settings.Upstreams {
 		u, pause := c.upstream(name), checkEvery
 		switch {
-		case !u.responded && urgent:
+		case !u.responded && (urgent || name == attempted):
 			pause = retryCheck
 		case !u.responded || disputed:
 			pause = recheckEvery
@@ -68,9 +74,13 @@ func (c *Chain) CheckDue(now int64, attempted string) bool {
 }
 
 // Check requests the chain ids that are due, all at once, and returns the upstreams that are wrong.
-func (c *Chain) Check(clock func() int64, source Source) []WrongChain {
+// If the primary upstream does not tell its own, the other nodes get a moment to do so.
+func (c *Chain) Check(clock func() int64, sleep func(time.Duration), source Source) []WrongChain {
 	var requests sync.WaitGroup
 	c.mu.Lock()
+	if c.primaryID() == 0 {
+		c.set.tell(wire.ChainNews{Chain: c.id, AsksID: true, Scope: c.scope()})
+	}
 	for _, name := range c.settings.Upstreams {
 		u, request := c.upstream(name), c.request("eth_chainId", "[]")
 		request.Upstream = name
@@ -84,6 +94,12 @@ func (c *Chain) Check(clock func() int64, source Source) []WrongChain {
 	c.mu.Unlock()
 	requests.Wait()
 
+	c.mu.Lock()
+	unknown := c.primaryID() == 0
+	c.mu.Unlock()
+	if unknown && c.set.urge != nil {
+		sleep(time.Duration(claimWait))
+	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	close(c.checking)
@@ -99,6 +115,36 @@ func (c *Chain) noteChainID(now int64, u *upstream, response Response) {
 	if id := jsonrpc.Quantity(response.Result); id != 0 {
 		u.chainID = id
 	}
+	c.disownWrongChains(now)
+}
+
+func (c *Chain) primaryID() uint64 {
+	if len(c.settings.Upstreams) == 0 {
+		return 0
+	}
+	return c.upstream(c.settings.Upstreams[0]).chainID
+}
+
+func (c *Chain) scope() uint32 { return crc32.ChecksumIEEE([]byte(c.settings.Scope)) }
+
+// hearID takes another node's question about the primary upstream's chain id, or its reply.
+func (c *Chain) hearID(now int64, n wire.ChainNews) {
+	switch id := c.primaryID(); {
+	case n.Scope != c.scope() || len(c.settings.Upstreams) == 0:
+	case n.AsksID && id != 0:
+		c.set.tell(wire.ChainNews{Chain: c.id, ID: id, Scope: n.Scope})
+	case id == 0:
+		c.upstream(c.settings.Upstreams[0]).chainID = n.ID
+		c.disownWrongChains(now)
+	}
+}
+
+// isUncompared reports whether an upstream is a spare whose chain id has nothing to be compared with yet.
+func (c *Chain) isUncompared(name string) bool {
+	return c.isSpare(name) && c.upstream(name).chainID != 0 && !c.upstream(c.settings.Upstreams[0]).responded && c.primaryID() == 0
+}
+
+func (c *Chain) disownWrongChains(now int64) {
 	for _, wrong := range c.wrongChains() {
 		if other := c.upstream(wrong.Upstream); other.served { // Its results may have been stored.
 			other.served = false

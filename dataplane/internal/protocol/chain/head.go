@@ -179,7 +179,7 @@ func (c *Chain) sight(now int64, b wire.Block, isHead bool) bool {
 			c.head = b
 		}
 	case b.Number < c.final:
-		if isHead && stale && c.fallLasts(now) {
+		if isHead && c.fallLasts(now) && stale {
 			c.noticeReset(now)
 			c.head, c.roseAt = b, now
 		}
@@ -261,15 +261,21 @@ func (c *Chain) doubt(now int64) {
 	c.wake(now)
 }
 
-// reset forgets a chain that has lost a final block, as a development chain does when it restarts.
-func (c *Chain) reset(now int64, epoch uint64) {
+// forget drops all that is known of the blocks.
+func (c *Chain) forget(now int64) {
 	c.doubt(now)
 	c.canonical = canonical{confirmedAt: never, polledAt: never}
 	c.head, c.stated, c.transactions = wire.Block{}, 0, transactions{}
-	c.resetAt, c.finalAt, c.epoch = now, never, epoch
+	c.finalAt, c.inherited = never, wire.Block{}
 	for _, u := range c.byName {
 		u.height, u.lagsUntil = 0, never
 	}
+}
+
+// reset ends all results of a chain that has lost a final block, as a development chain does when it restarts.
+func (c *Chain) reset(now int64, epoch uint64) {
+	c.forget(now)
+	c.resetAt, c.epoch = now, epoch
 }
 
 // noticeReset is reset at the node that has the evidence.

@@ -34,8 +34,8 @@ type Stamp struct {
 	// Number is that of the block which the result is about. For a null receipt it is the digest of
 	// the transaction.
 	Number uint64
-	// Anchor is the head for a result at "latest", and otherwise the block that the result names or
-	// that was requested by hash; zero = none.
+	// Anchor is the head for a result at "latest", and the last finalized block for a final one.
+	// Otherwise it is the block that the result names or that was requested by hash; zero = none.
 	Anchor wire.Block
 }
 
@@ -77,6 +77,8 @@ func (c *Chain) Stamp(now int64, v View, r Result) (Stamp, bool) {
 		return Stamp{Kind: Pinned, Proven: true, Anchor: v.Head}, v.Head == c.head && v.Forks == c.forks
 	case lags && (e.Hash == 0 || s.IsList || s.About == jsonrpc.Newest):
 		return Stamp{}, false
+	case c.isUncompared(r.Upstream) && s.About != jsonrpc.Newest:
+		return Stamp{Kind: Recent}, true
 	case s.IsHead && e.Number != 0:
 		return Stamp{Kind: Latest, Proven: c.settings.EVM, Anchor: c.head}, e.Number == c.head.Number
 	case s.About == jsonrpc.Newest:
@@ -115,7 +117,7 @@ func (c *Chain) stampBlock(now int64, v View, r Result) (Stamp, bool) {
 	switch {
 	case block.Number == 0 && s.About != jsonrpc.Numbered:
 	case c.settings.EVM && v.final != 0 && block.Number <= v.final && !c.conflicts(block):
-		stamp.Kind = Final
+		stamp.Kind, stamp.Anchor = Final, c.lastFinal()
 		stamp.Proven = stamp.Proven || r.Repeated && !spare
 	case !c.settings.EVM && c.isDeep(block.Number, nearHead):
 		stamp.Kind = Deep
@@ -238,8 +240,20 @@ func (c *Chain) blockLife(now int64, s Stamp, stored int64, repeated bool) Life 
 func (c *Chain) Adopt(now int64, s Stamp, stored int64) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	if s.Kind == Final {
+		c.inherit(s.Anchor, stored)
+		return
+	}
 	newer := s.Anchor.Number > c.head.Number || s.Anchor.Number == c.head.Number && s.Anchor.Hash != 0 && c.head.Hash == 0
 	if newer && now-stored < c.settings.LatestTTL && stored > c.forkedAt {
 		c.sight(now, s.Anchor, false)
+	}
+}
+
+// inherit has a poll verify that a final result from the shared cache is of this chain.
+func (c *Chain) inherit(final wire.Block, stored int64) {
+	if c.settings.EVM && final.Hash != 0 && stored < c.verifiedSince && stored > c.resetAt && !c.isCanonical(final) && c.inherited.Hash == 0 {
+		c.inherited, c.inheritedAt = final, stored
+		c.set.signal()
 	}
 }

@@ -40,6 +40,10 @@ type polling struct {
 	// number of blocks that the next poll may request on its way there.
 	missing  uint64
 	backfill int
+	// inherited is the finalized block of a result that another node stored at inheritedAt. It may be of a
+	// chain that was reset before this node began to watch. Results since verifiedSince need no such check.
+	inherited                  wire.Block
+	inheritedAt, verifiedSince int64
 	// Nothing is pinned before a poll at pinAfter. The next failure waits for pinPause.
 	pinAfter, pinPause int64
 }
@@ -130,6 +134,8 @@ func (c *Chain) wake(now int64) {
 // dueAt is when this node polls next.
 func (c *Chain) dueAt(now int64) int64 {
 	switch {
+	case !c.busy && c.inherited.Hash != 0: // The node that polls for the others does not know of that block.
+		return c.triedAt + c.interval()
 	case c.busy || !c.settings.EVM || now >= max(c.wantedUntil, c.neededUntil):
 		return math.MaxInt64
 	case c.failures > 0:

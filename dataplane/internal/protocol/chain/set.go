@@ -73,9 +73,9 @@ func (s *Set) add(id uint64) *Chain {
 	}
 	c := &Chain{
 		set: s, id: id, headAt: never, fellAt: never, hintedAt: never, forkedAt: never, endedAt: never, lowestAt: never, resetAt: never,
-		upstreams: upstreams{byName: make(map[string]*upstream)},
+		upstreams: upstreams{byName: make(map[string]*upstream), established: len(s.chains) < fewChains},
 		canonical: canonical{confirmedAt: never, polledAt: never},
-		polling:   polling{claimedAt: never, triedAt: never, finalAt: never, pinAfter: never},
+		polling:   polling{claimedAt: never, triedAt: never, finalAt: never, pinAfter: never, verifiedSince: math.MaxInt64},
 	}
 	s.chains[id] = c
 	return c
@@ -102,6 +102,15 @@ func (s *Set) each(f func(c *Chain)) {
 		f(c)
 		c.mu.Unlock()
 	}
+}
+
+// Forget follows a purge: the operator may have restarted the chains that it selects.
+func (s *Set) Forget(now int64, selects func(provider, target string) bool) {
+	s.each(func(c *Chain) {
+		if selects(c.settings.Provider, c.target) {
+			c.forget(now)
+		}
+	})
 }
 
 // Signal delivers when Due should be called before its time.
@@ -191,6 +200,8 @@ func (s *Set) Hear(now, reported int64, news []wire.ChainNews, pollers []wire.Po
 			c.hearPoll(now, reported-n.Age, n)
 		case isLineage(n.Ancestors):
 			c.addAncestors(n.Ancestors)
+		case n.AsksID || n.ID != 0:
+			c.hearID(now, n)
 		case n.Seen.Number != 0:
 			c.sight(now, n.Seen, n.IsHead)
 		}

@@ -85,7 +85,9 @@ func (t *tracer) lineage(head jsonrpc.Evidence) []wire.Block {
 	linked := func() bool { return slices.ContainsFunc(blocks, t.known.isCanonical) }
 	before, final := t.known.tip(), t.known.lastFinal()
 	more := before.Hash != 0 && blocks[0].Number <= before.Number+maxSkipped
-	for more && !linked() && len(blocks) < wire.MaxLineage && blocks[0].Number > t.known.blocks[0].Number && blocks[0].Number > final.Number {
+	// Below the last head, only a parent at a known number can be met.
+	mayMeet := func(n uint64) bool { return n > before.Number || n > final.Number && t.known.anchor(n-1).Number == n-1 }
+	for more && !linked() && len(blocks) < wire.MaxLineage && mayMeet(blocks[0].Number) {
 		blocks, more = t.withParent(blocks)
 	}
 	if !linked() && final.Hash != 0 && final.Number < blocks[0].Number {
@@ -137,6 +139,7 @@ func (c *Chain) Poll(clock func() int64, source Source) {
 	if c.conclude(clock(), found, known, response.Upstream, withFinal) {
 		c.fillGap(t)
 	}
+	c.verifyInherited(clock, t, head.Number)
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.busy = false
@@ -166,6 +169,9 @@ func (c *Chain) conclude(now int64, found confirmation, known wire.Block, upstre
 	late := tip.Number < known.Number && now-c.headAt <= headHold
 	c.upstream(upstream).served = true
 	c.noteHeight(now, upstream, tip.Number, late)
+	if late && tip.Number < c.final {
+		c.fallLasts(now)
+	}
 	if late && slices.ContainsFunc(found.lineage, c.conflicts) {
 		c.doubt(now) // A shorter branch counts once it lasts. Mostly it is one that a backend has not left yet.
 	}
@@ -198,4 +204,25 @@ func (c *Chain) fillGap(t *tracer) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.shareAncestors(blocks)
+}
+
+// verifyInherited compares polling.inherited with the provider's chain, which ends at head.
+func (c *Chain) verifyInherited(clock func() int64, t *tracer, head uint64) {
+	c.mu.Lock()
+	inherited, stored := c.inherited, c.inheritedAt
+	c.mu.Unlock()
+	if inherited.Hash == 0 {
+		return
+	}
+	e := t.numbered(inherited.Number)
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.inherited = wire.Block{} // After a failure, the next such result brings another one.
+	switch {
+	case t.failed || head == 0:
+	case e.Hash == inherited.Hash:
+		c.verifiedSince = min(c.verifiedSince, stored)
+	case e.Hash != 0 || inherited.Number > max(head, c.head.Number):
+		c.noticeReset(clock())
+	}
 }

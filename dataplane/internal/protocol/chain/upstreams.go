@@ -5,8 +5,8 @@ import "apiproxy.internal/dataplane/internal/protocol/jsonrpc"
 // upstreams is what is known of the servers of a provider.
 type upstreams struct {
 	byName map[string]*upstream
-	// forwarded counts the requests that went upstream, see CheckDue.
-	forwarded uint64
+	// established is true if the chain ids are worth checking, see CheckDue.
+	established bool
 	// checking is closed when the running check of chain ids ends. It is nil if none runs.
 	checking   chan struct{}
 	checkBegan int64

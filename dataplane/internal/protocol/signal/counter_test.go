@@ -62,3 +62,21 @@ func TestUnreadable(t *testing.T) {
 		}
 	}
 }
+
+func TestStatedLimit(t *testing.T) {
+	for _, row := range []struct {
+		plan   string
+		fields []string
+		want   string
+	}{
+		{"zerion-developer", []string{"RateLimit-Org-Second-Limit: 1"}, "1"},
+		{"zerion-developer", []string{"RateLimit-Org-Second-Limit: many"}, "0"},
+		{"github-token", []string{"x-ratelimit-limit: 15000", "x-ratelimit-resource: core"}, "15k"},
+		{"github-token", []string{"x-ratelimit-limit: 30", "x-ratelimit-resource: search"}, "0"},
+		{"anthropic-tier-1", []string{"anthropic-ratelimit-requests-limit: 5"}, "0"},
+	} {
+		if got := CompileCounters(plan(t, row.plan, ""))[0].StatedLimit(fields(row.fields...)); got.String() != row.want {
+			t.Errorf("%s %v: %s, want %s", row.plan, row.fields, got, row.want)
+		}
+	}
+}
