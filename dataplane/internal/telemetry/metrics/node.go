@@ -84,7 +84,10 @@ func (n *Node) samples() map[string][]byte {
 	n.set.WritePrometheus(&samples)
 	vm.WriteProcessMetrics(&samples)
 	vm.WriteFDMetrics(&samples)
-	return byFamily(samples.Bytes())
+	lines := byFamily(samples.Bytes())
+	// The library writes blanks between these labels. OpenMetrics forbids that, and the whole scrape would fail.
+	lines["go_info_ext"] = bytes.ReplaceAll(lines["go_info_ext"], []byte(`", `), []byte(`",`))
+	return lines
 }
 
 // sorted copies the list of providers, so that their callbacks and locks are

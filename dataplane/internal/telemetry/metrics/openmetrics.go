@@ -48,7 +48,7 @@ func (n *Node) WriteOpenMetrics(w io.Writer) {
 				kind = "unknown"
 			}
 		}
-		fmt.Fprintf(&out, "# HELP %s %s\n# TYPE %s %s\n", shown, f.help, shown, strings.Replace(kind, "untyped", "unknown", 1))
+		fmt.Fprintf(&out, "# HELP %s %s\n# TYPE %s %s\n", shown, strings.ReplaceAll(f.help, `"`, `\"`), shown, strings.Replace(kind, "untyped", "unknown", 1))
 		for line := range bytes.Lines(lines[name]) {
 			line = bytes.TrimSuffix(line, []byte{'\n'})
 			out.Write(line)

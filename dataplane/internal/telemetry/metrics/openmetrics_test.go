@@ -52,3 +52,22 @@ func TestOpenMetrics(t *testing.T) {
 		}
 	}
 }
+
+// One line outside the grammar of OpenMetrics 1.0 fails a whole scrape.
+func TestOpenMetricsGrammar(t *testing.T) {
+	const (
+		name   = `[a-zA-Z_:][a-zA-Z0-9_:]*`
+		text   = `([^"\\]|\\["\\n])*`
+		labels = `\{(` + name + `="` + text + `"(,` + name + `="` + text + `")*)?\}`
+		number = ` ([-+]?[0-9.]+(e[-+]?[0-9]+)?|[-+]Inf|NaN)`
+		sample = name + `(` + labels + `)?` + number + `( # ` + labels + number + number + `)?`
+	)
+	valid := regexp.MustCompile(`^(# EOF|# HELP ` + name + ` ` + text + `|# TYPE ` + name + ` (counter|gauge|histogram|summary|unknown)|` + sample + `)\n$`)
+	var out bytes.Buffer
+	busy().WriteOpenMetrics(&out)
+	for line := range strings.Lines(out.String()) {
+		if !valid.MatchString(line) {
+			t.Errorf("invalid: %s", line)
+		}
+	}
+}
