@@ -127,11 +127,20 @@ func (s *Store) GetAndClaim(ctx context.Context, keys, claims []tier.Key) (value
 	for i := range won {
 		won[i] = c.check(replies[i].Error()) == nil
 	}
-	var found []rueidis.RedisMessage
-	for _, r := range replies[len(claims):] {
+	found, err := c.concat(replies[len(claims):])
+	if err != nil {
+		return nil, nil, err
+	}
+	values, err = bytesOf(found, len(keys))
+	return values, won, err
+}
+
+// concat joins replies that are arrays.
+func (c *connection) concat(replies []rueidis.RedisResult) (found []rueidis.RedisMessage, err error) {
+	for _, r := range replies {
 		part, err := r.ToArray()
 		if err != nil {
-			return nil, nil, c.check(err)
+			return nil, c.check(err)
 		}
 		if found == nil {
 			found = part
@@ -139,8 +148,7 @@ func (s *Store) GetAndClaim(ctx context.Context, keys, claims []tier.Key) (value
 			found = append(found, part...)
 		}
 	}
-	values, err = bytesOf(found, len(keys))
-	return values, won, err
+	return found, nil
 }
 
 // appendReads adds one MGET, or in a cluster one for each key: a command has one slot there.
@@ -190,11 +198,11 @@ func (s *Store) Put(ctx context.Context, records []tier.Record) error {
 	return err
 }
 
-// claim is atomic: it puts a claim unless there is one that keeps others away, and reads the
-// last failure.
-var claim = rueidis.NewLuaScript(`local before = redis.call('GET', KEYS[1])
+// claimScript atomically puts a claim unless there is one that keeps others away. It has a single
+// key, because Redis Enterprise looks like one server but refuses scripts that span slots.
+const claimScript = `local before = redis.call('GET', KEYS[1])
 if not before or before == ARGV[2] or before == ARGV[3] then redis.call('SET', KEYS[1], ARGV[1], 'PX', ARGV[4]) end
-return {before, redis.call('GET', KEYS[2])}`)
+return {before}`
 
 // Claim implements tier.Store.
 func (s *Store) Claim(ctx context.Context, key tier.Key) (before tier.Claim, failure []byte, err error) {
@@ -202,10 +210,12 @@ func (s *Store) Claim(ctx context.Context, key tier.Key) (before tier.Claim, fai
 	if err != nil {
 		return tier.Free, nil, err
 	}
-	found, err := claim.Exec(ctx, c.Client, []string{c.name(key), c.name(tier.FailureKey(key))},
-		[]string{string(tier.Asking.Bytes()), string(tier.Ended.Bytes()), string(tier.Failed.Bytes()), strconv.FormatInt(tier.ClaimTime.Milliseconds(), 10)}).ToArray()
+	claim := c.B().Eval().Script(claimScript).Numkeys(1).Key(c.name(key)).
+		Arg(string(tier.Asking.Bytes()), string(tier.Ended.Bytes()), string(tier.Failed.Bytes()), strconv.FormatInt(tier.ClaimTime.Milliseconds(), 10)).Build()
+	// A failure is written before its claim ends, so it is read after the claim.
+	found, err := c.concat(c.DoMulti(ctx, claim, c.B().Mget().Key(c.name(tier.FailureKey(key))).Build()))
 	if err != nil {
-		return tier.Free, nil, c.check(err)
+		return tier.Free, nil, err
 	}
 	values, err := bytesOf(found, 2)
 	if err != nil {
