@@ -17,7 +17,7 @@ func TestImports(t *testing.T) {
 		},
 		{
 			Packages: []string{root + "config"},
-			Forbid:   []string{"..."}, Allow: []string{"std", "go.yaml.in/yaml/v4", root + "plain", root + "calendar"},
+			Forbid:   []string{"..."}, Allow: []string{"std", "go.yaml.in/yaml/v4", root + "plain", root + "calendar", root + "secretfile"},
 			Because: "a configuration may be YAML, and that is all that it may cost both planes",
 		},
 		{

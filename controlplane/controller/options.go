@@ -13,7 +13,7 @@ import (
 	"apiproxy.internal/controlplane/internal/httpapi"
 	"apiproxy.internal/controlplane/internal/notify/webhook"
 	"apiproxy.internal/shared/config"
-	"apiproxy.internal/shared/plain"
+	"apiproxy.internal/shared/secretfile"
 	"apiproxy.internal/shared/wire"
 )
 
@@ -103,11 +103,11 @@ func readTokens(path string) (httpapi.Tokens, error) {
 	if path == "" {
 		return nil, nil
 	}
-	text, err := os.ReadFile(path)
+	text, err := secretfile.Read(path, secretfile.MaxBundle)
 	if err != nil {
 		return nil, fmt.Errorf("--tokens-file: %w", err)
 	}
-	tokens, err := httpapi.ReadTokens(string(plain.Text(text)))
+	tokens, err := httpapi.ReadTokens(string(text))
 	if err != nil {
 		return nil, fmt.Errorf("--tokens-file %s: %w", path, err)
 	}

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"net"
 	"sync/atomic"
+
+	"apiproxy.internal/shared/secretfile"
 )
 
 // certificate is what Listen shows its clients; empty for plain HTTP.
@@ -16,7 +18,7 @@ func (c *certificate) load(o *Options) error {
 	if o.TLSCert == "" {
 		return nil
 	}
-	pair, err := tls.LoadX509KeyPair(o.TLSCert, o.TLSKey)
+	pair, err := secretfile.KeyPair(o.TLSCert, o.TLSKey)
 	if err != nil {
 		return fmt.Errorf("cannot use the TLS certificate: %w; check --tls-cert and --tls-key", err)
 	}

@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"sync/atomic"
+
+	"apiproxy.internal/shared/secretfile"
 )
 
 // certificate is what Listen shows its clients; empty for plain HTTP. A Reload
@@ -18,7 +20,7 @@ func (o *Options) loadCertificate() (*tls.Certificate, error) {
 	if o.TLSCert == "" {
 		return nil, nil
 	}
-	c, err := tls.LoadX509KeyPair(o.TLSCert, o.TLSKey)
+	c, err := secretfile.KeyPair(o.TLSCert, o.TLSKey)
 	if err != nil {
 		return nil, fmt.Errorf("cannot use the TLS certificate: %w; check --tls-cert and --tls-key", err)
 	}

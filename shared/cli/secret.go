@@ -2,13 +2,12 @@ package cli
 
 import (
 	"crypto/tls"
-	"crypto/x509"
 	"errors"
 	"fmt"
 	"io/fs"
-	"os"
 
 	"apiproxy.internal/shared/plain"
+	"apiproxy.internal/shared/secretfile"
 )
 
 // Secret reads a secret from the file that the flag --<name>-file names or, if
@@ -20,14 +19,14 @@ func Secret(name, path string, lookup func(string) (string, bool)) (string, erro
 		value, _ := lookup(EnvName(name))
 		return plain.Trim(value), nil
 	}
-	data, err := os.ReadFile(path)
+	data, err := secretfile.Read(path, secretfile.MaxSecret)
 	if err != nil {
 		if detail, ok := errors.AsType[*fs.PathError](err); ok {
 			err = detail.Err // the path may be the secret, given in the wrong place
 		}
 		return "", fmt.Errorf("--%s-file: the file cannot be read: %w", name, err)
 	}
-	secret := plain.Trim(string(plain.Text(data)))
+	secret := plain.Trim(string(data))
 	if secret == "" {
 		return "", fmt.Errorf("--%s-file: the file is empty; write the secret into it", name)
 	}
@@ -44,20 +43,17 @@ func ClientTLS(flags, ca, cert, key string) (*tls.Config, error) {
 	}
 	c := &tls.Config{MinVersion: tls.VersionTLS12}
 	if ca != "" {
-		pem, err := os.ReadFile(ca)
+		pool, err := secretfile.Authorities(ca)
 		if err != nil {
 			return nil, fmt.Errorf("--%s-ca: %w", flags, err)
 		}
-		c.RootCAs = x509.NewCertPool()
-		if !c.RootCAs.AppendCertsFromPEM(pem) {
-			return nil, fmt.Errorf("--%s-ca %s: there is no PEM certificate in it", flags, ca)
-		}
+		c.RootCAs = pool
 	}
 	if (cert == "") != (key == "") {
 		return nil, errors.New("--" + flags + "-cert and --" + flags + "-key belong together; set both or none")
 	}
 	if cert != "" {
-		pair, err := tls.LoadX509KeyPair(cert, key)
+		pair, err := secretfile.KeyPair(cert, key)
 		if err != nil {
 			return nil, fmt.Errorf("--%s-cert: %w", flags, err)
 		}

@@ -3,17 +3,13 @@ package config
 import (
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
-	"os"
 	"slices"
 	"strings"
 
 	"apiproxy.internal/shared/plain"
+	"apiproxy.internal/shared/secretfile"
 )
-
-// maxSecret bounds what is read of a secret's file.
-const maxSecret = 64 << 10
 
 // MinSecret is the fewest bytes of a key that can be told from other text, which is
 // what keeps it out of logs.
@@ -91,19 +87,8 @@ func isControl(c rune) bool { return c < ' ' || c == 0x7f }
 
 // readSecret returns errors without the path.
 func readSecret(path string) (string, error) {
-	file, err := os.Open(path)
-	if err != nil {
-		return "", withoutPath(err)
-	}
-	defer func() { _ = file.Close() }() // it was only read
-	data, err := io.ReadAll(io.LimitReader(file, maxSecret+1))
-	if err != nil {
-		return "", withoutPath(err)
-	}
-	if len(data) > maxSecret {
-		return "", fmt.Errorf("it is larger than %d bytes", maxSecret)
-	}
-	return string(plain.Text(data)), nil
+	text, err := secretfile.Read(path, secretfile.MaxSecret)
+	return string(text), withoutPath(err)
 }
 
 func withoutPath(err error) error {

@@ -50,11 +50,8 @@ func (b *Broker) connect(ctx context.Context) (*nats.Conn, error) {
 		if b.opts.Secret != "" {
 			opts = append(opts, nats.UserInfo(user, b.opts.Secret))
 		}
-		if b.opts.TLS.CA != "" {
-			opts = append(opts, nats.RootCAs(b.opts.TLS.CA))
-		}
-		if b.opts.TLS.Cert != "" {
-			opts = append(opts, nats.ClientCert(b.opts.TLS.Cert, b.opts.TLS.Key))
+		if b.opts.TLS.CA != "" || b.opts.TLS.Cert != "" {
+			opts = append(opts, clientTLS(b.opts.TLS))
 		}
 	}
 	starting := &dialer{ctx: ctx}

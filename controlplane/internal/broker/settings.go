@@ -3,6 +3,7 @@ package broker
 import (
 	"cmp"
 	"crypto/tls"
+	"crypto/x509"
 	"fmt"
 	"net"
 	"path/filepath"
@@ -10,7 +11,9 @@ import (
 	"time"
 
 	"github.com/nats-io/nats-server/v2/server"
+	"github.com/nats-io/nats.go"
 
+	"apiproxy.internal/shared/secretfile"
 	"apiproxy.internal/shared/wire"
 )
 
@@ -76,11 +79,29 @@ func address(flag, text string) (host string, port int, err error) {
 }
 
 func serverTLS(t TLS) (*tls.Config, error) {
-	c, err := server.GenTLSConfig(&server.TLSConfigOpts{CertFile: t.Cert, KeyFile: t.Key, CaFile: t.CA, Verify: t.CA != ""})
+	pair, err := secretfile.KeyPair(t.Cert, t.Key)
+	c := &tls.Config{MinVersion: tls.VersionTLS12, Certificates: []tls.Certificate{pair}}
+	if err == nil && t.CA != "" {
+		c.ClientAuth = tls.RequireAndVerifyClientCert
+		c.ClientCAs, err = secretfile.Authorities(t.CA)
+	}
 	if err != nil {
 		return nil, fmt.Errorf("TLS of the NATS server: %w; check --nats-tls-cert, --nats-tls-key and --nats-tls-ca", err)
 	}
 	return c, nil
+}
+
+// clientTLS is for an external server. The files are read at each connection, so they can be renewed.
+func clientTLS(t TLS) nats.Option {
+	var certificate nats.TLSCertHandler
+	var authorities nats.RootCAsHandler
+	if t.Cert != "" {
+		certificate = func() (tls.Certificate, error) { return secretfile.KeyPair(t.Cert, t.Key) }
+	}
+	if t.CA != "" {
+		authorities = func() (*x509.CertPool, error) { return secretfile.Authorities(t.CA) }
+	}
+	return nats.ClientTLSConfig(certificate, authorities)
 }
 
 func loopback(host string) bool {

@@ -11,6 +11,7 @@ import (
 
 	"apiproxy.internal/controlplane/client"
 	"apiproxy.internal/shared/plain"
+	"apiproxy.internal/shared/secretfile"
 )
 
 func (a *app) contexts() *cobra.Command {
@@ -89,9 +90,12 @@ With --token-stdin the token itself is stored.`,
 				}
 			}
 			if tokenStdin {
-				text, err := io.ReadAll(io.LimitReader(a.In, 1<<16))
+				text, err := io.ReadAll(io.LimitReader(a.In, secretfile.MaxSecret+1))
 				if err != nil {
 					return err
+				}
+				if len(text) > secretfile.MaxSecret {
+					return misuse("the standard input is larger than the limit of %d KiB; give only the token", secretfile.MaxSecret>>10)
 				}
 				if c.Token = plain.Trim(string(plain.Text(text))); c.Token == "" {
 					return misuse("there is no token in the standard input")

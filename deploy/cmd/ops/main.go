@@ -62,7 +62,13 @@ func run(args []string, stdout, stderr io.Writer) int {
 
 var errUsage = errors.New("wrong words")
 
+// maxShown bounds a file that is printed.
+const maxShown = 1 << 20
+
 func show(path string, w io.Writer) error {
+	if info, err := os.Stat(path); err == nil && (!info.Mode().IsRegular() || info.Size() > maxShown) {
+		return fmt.Errorf("%s is not a regular file of at most 1 MiB", path)
+	}
 	text, err := os.ReadFile(path)
 	if err == nil {
 		_, err = w.Write(text)

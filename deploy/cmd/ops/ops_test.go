@@ -115,7 +115,7 @@ func TestWords(t *testing.T) {
 	for _, row := range []struct {
 		args []string
 		code int
-	}{{nil, 2}, {[]string{"help"}, 0}, {[]string{"health"}, 2}, {[]string{"print", "/missing"}, 1}, {[]string{"dance"}, 2}} {
+	}{{nil, 2}, {[]string{"help"}, 0}, {[]string{"health"}, 2}, {[]string{"print", "/missing"}, 1}, {[]string{"print", "/dev/null"}, 1}, {[]string{"dance"}, 2}} {
 		var out, errs bytes.Buffer
 		if code := run(row.args, &out, &errs); code != row.code {
 			t.Errorf("%q: %d, want %d", row.args, code, row.code)
