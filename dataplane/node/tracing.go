@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 
 	"apiproxy.internal/dataplane/internal/telemetry/tracing"
+	"apiproxy.internal/dataplane/internal/upstream"
 	"apiproxy.internal/shared/config"
 )
 
@@ -13,19 +14,22 @@ import (
 type traces struct {
 	tracer   atomic.Pointer[tracing.Tracer] // nil = nowhere
 	counts   tracing.Counts
-	endpoint string // of tracer; guarded by Node.reloading
+	endpoint string         // of tracer; guarded by Node.reloading
+	route    upstream.Route // likewise
 }
 
 // useTracing sends spans where a configuration wants them. What waits for the collector
 // stays there if only the sample changes; else it is sent in the background.
 func (n *Node) useTracing(doc *config.Document) {
 	var want config.Tracing
+	var route upstream.Route
 	if doc.Tracing != nil {
 		want = *doc.Tracing
+		route = upstream.ProxyRoute(doc, n.options.Lookup)
 	}
 	t := &n.traces
-	if want.Endpoint != t.endpoint {
-		t.endpoint = want.Endpoint
+	if want.Endpoint != t.endpoint || route != t.route {
+		t.endpoint, t.route = want.Endpoint, route
 		old := t.tracer.Swap(nil)
 		if old != nil {
 			go closeTracer(old)
@@ -34,7 +38,7 @@ func (n *Node) useTracing(doc *config.Document) {
 			return
 		}
 		headers, _ := tracing.ReadHeaders(n.options.Lookup) // environmentProblems has warned
-		opened := tracing.Open(tracing.Options{Endpoint: want.Endpoint, Headers: headers, Node: n.id, Version: n.options.Version, Counts: &t.counts, Tell: n.collectorChanged})
+		opened := tracing.Open(tracing.Options{Endpoint: want.Endpoint, Route: route, Headers: headers, Node: n.id, Version: n.options.Version, Counts: &t.counts, Tell: n.collectorChanged})
 		opened.SetSample(int(want.Sample))
 		t.tracer.Store(opened)
 	} else if current := t.tracer.Load(); current != nil {

@@ -76,3 +76,32 @@ func TestTracingFollowsTheConfiguration(t *testing.T) {
 		t.Errorf("%d and %d batches, want one each", first.Load(), second.Load())
 	}
 }
+
+func TestSpansFollowTheEgressProxy(t *testing.T) {
+	var batches, tunnels atomic.Int64
+	collector := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { batches.Add(1) }))
+	defer collector.Close()
+	address := connectProxy(t, collector.Listener.Addr().String(), &tunnels)
+	env := map[string]string{"NAME": "name", "PASSWORD": "p@ss"}
+	yaml := new(text)
+	use := func(noProxy string) {
+		yaml.set(fmt.Sprintf(`proxy: {egress_proxy: {url: "http://%s", username_env: NAME, password_env: PASSWORD, no_proxy: [%s]}}
+tracing: {endpoint: %q, sample: 100%%}
+providers: {api: {upstream: "http://127.0.0.1:1", retry: {times: 0}}}`, address, noProxy, collector.URL))
+	}
+	use("example.com")
+	b := start(t, func(o *Options) {
+		o.Source, o.Lookup = yaml.source, func(name string) (string, bool) { return env[name], env[name] != "" }
+	})
+	for i, next := range []string{"127.0.0.1", "example.com"} {
+		b.get("/api/x")
+		use(next)
+		if err := b.Reload(); err != nil { // Waiting spans still take the previous route.
+			t.Fatal(err)
+		}
+		eventually(t, "the spans arrive", func() bool { return batches.Load() > int64(i) })
+	}
+	if tunnels.Load() != 1 {
+		t.Errorf("%d tunnels, want one for the first batch only", tunnels.Load())
+	}
+}

@@ -2,7 +2,7 @@ package config
 
 import "strings"
 
-// EgressProxy is an HTTP proxy through which nodes reach the providers, by CONNECT.
+// EgressProxy is an HTTP proxy that leads to providers, trace collectors and webhooks.
 type EgressProxy struct {
 	// FromEnv takes HTTPS_PROXY and NO_PROXY of each node in place of URL and NoProxy.
 	FromEnv  bool       `json:"from_env"`

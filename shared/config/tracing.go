@@ -2,8 +2,8 @@ package config
 
 // Tracing sends the spans of requests to a collector.
 type Tracing struct {
-	// Endpoint is where the collector takes OTLP over HTTP. Without a path it is that of
-	// the protocol, /v1/traces.
+	// Endpoint is where the collector takes OTLP over HTTP. The protocol's path, /v1/traces,
+	// is appended unless it is there.
 	Endpoint string `json:"endpoint"`
 	// Sample is the part of the requests that is traced. Callers in proxy.trusted_proxies
 	// decide for the traces that they have begun.

@@ -3,12 +3,11 @@ package upstream
 import (
 	"bufio"
 	"context"
+	"encoding/base64"
 	"errors"
 	"fmt"
 	"io"
 	"net"
-	"net/netip"
-	"strings"
 	"time"
 
 	"apiproxy.internal/dataplane/internal/http1"
@@ -18,38 +17,21 @@ import (
 func (t Target) FirstHop() (addr string, proxied bool, err error) {
 	r := &t.Route
 	switch {
-	case r.httpsOnly && t.Scheme != "https", bypasses(r.noProxy, t.Addr):
+	case r.proxy.Bypasses(t.Scheme, t.Addr):
 	case r.proxyProblem.Message != "":
 		return "", false, r.proxyProblem
-	case r.proxy != "":
-		return r.proxy, true, nil
+	case r.proxy.Addr != "":
+		return r.proxy.Addr, true, nil
 	}
 	return t.Addr, false, nil
-}
-
-// bypasses reports whether a list in the form of NO_PROXY has host:port.
-func bypasses(list, addr string) bool {
-	host, port, _ := net.SplitHostPort(strings.ToLower(addr))
-	ip, _ := netip.ParseAddr(host)
-	for entry := range strings.FieldsFuncSeq(strings.ToLower(list), func(c rune) bool { return c == ',' || c == ' ' }) {
-		if name, only, err := net.SplitHostPort(entry); err == nil && only == port {
-			entry = name
-		}
-		domain := strings.Trim(entry, "*.[]")
-		network, _ := netip.ParsePrefix(entry)
-		if entry == "*" || host == domain || !ip.IsValid() && strings.HasSuffix(host, "."+domain) || network.Contains(ip) {
-			return true
-		}
-	}
-	return false
 }
 
 // Tunnel asks the egress proxy at the other end of c for a connection to the target (RFC 9110 §9.3.6).
 func (t Target) Tunnel(ctx context.Context, c net.Conn) error {
 	deadline, _ := ctx.Deadline()
 	request := "CONNECT " + t.Addr + " HTTP/1.1\r\nHost: " + t.Addr + "\r\n"
-	if a := t.Route.authorization; a != "" {
-		request += "Proxy-Authorization: " + a + "\r\n"
+	if p := t.Route.proxy; p.User != "" {
+		request += "Proxy-Authorization: Basic " + base64.StdEncoding.EncodeToString([]byte(p.User+":"+p.Password)) + "\r\n"
 	}
 	err := c.SetDeadline(deadline)
 	if err == nil {

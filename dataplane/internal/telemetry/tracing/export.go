@@ -2,10 +2,12 @@ package tracing
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net"
 	"net/http"
 	"strconv"
+	"strings"
 	"sync/atomic"
 	"time"
 
@@ -19,6 +21,7 @@ import (
 // exporter sends batches of spans by OTLP/HTTP. The SDK calls it from one goroutine.
 type exporter struct {
 	to      upstream.Target
+	paths   []string // where the collector may take spans; only one after it has taken some
 	headers Headers
 	counts  *Counts
 	waiting *atomic.Int64
@@ -32,11 +35,24 @@ type exporter struct {
 func newExporter(o *Options, waiting *atomic.Int64) *exporter {
 	e := &exporter{headers: o.Headers, counts: o.Counts, waiting: waiting, tell: o.Tell}
 	e.to, _ = upstream.ParseTarget(o.Endpoint) // it was checked with the configuration
-	if e.to.BasePath == "" {
-		e.to.BasePath = "/v1/traces"
-	}
+	e.to.Route = o.Route
+	e.paths = tracePaths(e.to.BasePath)
 	e.ended, e.end = context.WithCancel(context.Background())
 	return e
+}
+
+// tracePaths are the paths that an endpoint's path can stand for, the likelier first. OTLP appends
+// its own to a base path, but some collectors document a complete path with another ending.
+func tracePaths(written string) []string {
+	const standard = "/v1/traces"
+	base := strings.TrimSuffix(written, "/")
+	switch {
+	case base == "":
+		return []string{standard}
+	case strings.HasSuffix(base, standard):
+		return []string{written}
+	}
+	return []string{base + standard, written}
 }
 
 func (e *exporter) close() {
@@ -87,17 +103,34 @@ func (e *exporter) send(ctx context.Context) (rejected int, err error) {
 	}
 }
 
-// post sends the batch once. It returns how many spans the collector did not want, or how
-// long it asks to wait at least; negative = the batch must not be sent again.
+// post sends the batch to the first path that does not refuse it. Its results are those of postTo.
 func (e *exporter) post(ctx context.Context) (rejected int, wait time.Duration, err error) {
-	head := "POST " + e.to.BasePath + " HTTP/1.1\r\nHost: " + e.to.Host + "\r\nContent-Type: application/x-protobuf\r\nContent-Length: " + strconv.Itoa(len(e.text)) + "\r\n" + e.headers.lines + "\r\n"
+	var refusals []error
+	for _, path := range e.paths {
+		rejected, wait, err = e.postTo(ctx, path)
+		if err == nil {
+			e.paths = []string{path}
+		}
+		if wait >= 0 {
+			return rejected, wait, err
+		}
+		refusals = append(refusals, err)
+	}
+	return 0, wait, errors.Join(refusals...)
+}
+
+// postTo sends the batch once. It returns how many spans the collector did not want, or how
+// long it asks to wait at least; negative = the batch must not be sent again.
+func (e *exporter) postTo(ctx context.Context, path string) (rejected int, wait time.Duration, err error) {
+	head := "POST " + path + " HTTP/1.1\r\nHost: " + e.to.Host + "\r\nContent-Type: application/x-protobuf\r\nContent-Length: " + strconv.Itoa(len(e.text)) + "\r\n" + e.headers.lines + "\r\n"
 	answer, err := client.Do(ctx, e.to, new(net.Dialer).DialContext, append([]byte(head), e.text...))
 	if err != nil {
 		return 0, 0, err
 	}
-	switch answer.Status {
-	case http.StatusOK:
+	if answer.Status/100 == 2 {
 		return rejectedSpans(answer.Body), 0, nil
+	}
+	switch answer.Status {
 	case http.StatusTooManyRequests, http.StatusBadGateway, http.StatusServiceUnavailable, http.StatusGatewayTimeout:
 		after, _ := http1.Get(answer.Fields, "retry-after")
 		seconds, _ := strconv.Atoi(string(after))

@@ -13,6 +13,7 @@ import (
 	"go.opentelemetry.io/otel/trace"
 
 	"apiproxy.internal/dataplane/internal/telemetry/tracecontext"
+	"apiproxy.internal/dataplane/internal/upstream"
 )
 
 // Bounds of what waits for the collector. A span takes about 2 KiB.
@@ -25,7 +26,8 @@ const (
 
 // Options are where spans go and what they say of their node.
 type Options struct {
-	Endpoint      string // a URL; without a path that of OTLP is taken
+	Endpoint      string // a URL; see tracePaths
+	Route         upstream.Route
 	Headers       Headers
 	Node, Version string
 	Counts        *Counts                    // outlive the Tracer
