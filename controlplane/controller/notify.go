@@ -27,21 +27,22 @@ type notifier struct {
 	watch *notify.Watch
 	// epoch is the leader's at that time. It keeps save from replacing a later leader's outbox.
 	epoch   uint64
+	sender  webhook.Sender
 	results chan delivery
 	posts   sync.WaitGroup
 }
 
 // delivery is the result of one post.
 type delivery struct {
-	hook config.Webhook
-	id   string
-	err  error
+	hook     config.Webhook
+	id, text string
+	webhook.Result
 }
 
 // notify runs the notifier. Deliveries that are under way at the end may finish, so that a clean
 // stop repeats none.
 func (c *Controller) notify() {
-	n := &notifier{Controller: c, results: make(chan delivery)}
+	n := &notifier{Controller: c, sender: webhook.Sender{Lookup: os.LookupEnv}, results: make(chan delivery)}
 	posting, cancel := context.WithCancel(context.WithoutCancel(c.running))
 	defer cancel()
 	tick := time.NewTicker(time.Second)
@@ -125,20 +126,27 @@ func (n *notifier) save(ctx context.Context) bool {
 }
 
 func (n *notifier) post(ctx context.Context) {
+	egress := n.doc.Proxy.EgressProxy
 	for _, hook := range n.doc.Notify {
 		if x, due := n.outbox.Next(time.Now(), notify.Name(hook)); due {
-			n.posts.Go(func() { n.results <- delivery{hook, x.ID, webhook.Post(ctx, hook, os.LookupEnv, x)} })
+			n.posts.Go(func() { n.results <- delivery{hook, x.ID, x.Text, n.sender.Post(ctx, hook, egress, x)} })
 		}
 	}
 }
 
 func (n *notifier) done(d delivery) {
-	n.outbox.Done(time.Now(), notify.Name(d.hook), d.id, d.err == nil)
-	if d.err == nil {
-		n.metrics.Notifications.WithLabelValues("delivered").Inc()
-		return
-	}
-	n.metrics.Notifications.WithLabelValues("failed").Inc()
+	now, name := time.Now(), notify.Name(d.hook)
+	n.outbox.Done(now, name, d.id, d.Err == nil || d.Permanent)
 	index := slices.IndexFunc(n.doc.Notify, func(w config.Webhook) bool { return *w.URL == *d.hook.URL })
-	n.log.Warn("a notification was not delivered and is tried again", "webhook", webhook.Path(index), "id", d.id, "error", d.err.Error())
+	switch {
+	case d.Err == nil:
+		n.metrics.Notifications.WithLabelValues("delivered").Inc()
+	case d.Permanent:
+		n.metrics.Notifications.WithLabelValues("refused").Inc()
+		n.log.Error("a notification was refused and is dropped", "webhook", webhook.Path(index), "id", d.id, "text", d.text, "error", d.Err.Error())
+	default:
+		n.outbox.Pause(name, now.Add(d.RetryAfter))
+		n.metrics.Notifications.WithLabelValues("failed").Inc()
+		n.log.Warn("a notification was not delivered and is tried again", "webhook", webhook.Path(index), "id", d.id, "error", d.Err.Error())
+	}
 }

@@ -12,6 +12,8 @@ type Webhook struct {
 	URL *SecretRef `json:"url"`
 	// Events are those that are posted; nil = all.
 	Events []string `json:"events" oneof:"threshold forecast spent key_out breaker_open"`
+	// Format is the service whose messages and responses are used; empty = as the URL shows.
+	Format string `json:"format" oneof:"json feishu wecom dingtalk discord teams"`
 }
 
 // WebhookText is a Webhook as the document has it.
@@ -19,12 +21,13 @@ type WebhookText struct {
 	URLEnv  string   `json:"url_env,omitempty"`
 	URLFile string   `json:"url_file,omitempty"`
 	Events  []string `json:"events,omitempty" oneof:"threshold forecast spent key_out breaker_open"`
+	Format  string   `json:"format,omitempty" oneof:"json feishu wecom dingtalk discord teams"`
 }
 
 // MarshalJSON writes the reference as the document has it.
 func (w Webhook) MarshalJSON() ([]byte, error) {
 	place := secretText(nil, nil, w.URL)
-	return encode(WebhookText{place.ValueEnv, place.ValueFile, w.Events})
+	return encode(WebhookText{place.ValueEnv, place.ValueFile, w.Events, w.Format})
 }
 
 // The values of Webhook.Events.
@@ -34,6 +37,16 @@ const (
 	EventSpent       = "spent"
 	EventKeyOut      = "key_out"
 	EventBreakerOpen = "breaker_open"
+)
+
+// The values of Webhook.Format.
+const (
+	FormatJSON     = "json"
+	FormatFeishu   = "feishu"
+	FormatWeCom    = "wecom"
+	FormatDingTalk = "dingtalk"
+	FormatDiscord  = "discord"
+	FormatTeams    = "teams"
 )
 
 // MaxWebhooks is how many a document may have.

@@ -14,15 +14,17 @@ import (
 )
 
 // TestWebhooks posts one message to each webhook.
-func (b *Backend) TestWebhooks(ctx context.Context, hooks []config.Webhook) []httpapi.Delivery {
-	all := make([]httpapi.Delivery, len(hooks))
+func (b *Backend) TestWebhooks(ctx context.Context, doc *config.Document) []httpapi.Delivery {
+	all := make([]httpapi.Delivery, len(doc.Notify))
 	message := wire.Notification{ID: rand.Text(), Event: "test", Time: time.Now().UTC().Truncate(time.Second), Text: "API Proxy can post to this webhook."}
 	var posts sync.WaitGroup
-	for i, hook := range hooks {
+	sender := webhook.Sender{Lookup: os.LookupEnv}
+	for i, hook := range doc.Notify {
 		posts.Go(func() {
-			all[i] = httpapi.Delivery{Webhook: webhook.Path(i), Delivered: true}
-			if err := webhook.Post(ctx, hook, os.LookupEnv, message); err != nil {
-				all[i].Delivered, all[i].Error = false, err.Error()
+			result := sender.Post(ctx, hook, doc.Proxy.EgressProxy, message)
+			all[i] = httpapi.Delivery{Webhook: webhook.Path(i), Delivered: result.Err == nil, Note: result.Note}
+			if result.Err != nil {
+				all[i].Error = result.Err.Error()
 			}
 		})
 	}

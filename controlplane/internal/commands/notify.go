@@ -2,6 +2,7 @@ package commands
 
 import (
 	"cmp"
+	"encoding/json"
 	"errors"
 
 	"github.com/spf13/cobra"
@@ -25,10 +26,19 @@ func (a *app) notify() *cobra.Command {
 			if len(result.Value.Webhooks) == 0 {
 				return errors.New("the configuration has no webhook; add notify: [{url_env: NAME}]")
 			}
+			// The type of client.Deliveries is fixed, and has no notes.
+			var notes struct{ Webhooks []struct{ Note string } }
+			if err := json.Unmarshal(result.Text, &notes); err != nil {
+				return err
+			}
 			err = a.show(result.Text, func(t *table) {
 				t.row("WEBHOOK", "RESULT")
-				for _, d := range result.Value.Webhooks {
-					t.row(d.Webhook, cmp.Or(d.Error, "delivered"))
+				for i, d := range result.Value.Webhooks {
+					outcome := cmp.Or(d.Error, "delivered")
+					if note := notes.Webhooks[i].Note; note != "" {
+						outcome = "accepted: " + note
+					}
+					t.row(d.Webhook, outcome)
 				}
 			})
 			for _, d := range result.Value.Webhooks {

@@ -92,8 +92,8 @@ type Orders interface {
 	// they are. A node that was cut off does it as soon as it hears of it.
 	Purge(ctx context.Context, p Purge, author, reason string) (id string, err error)
 	Purged(ctx context.Context, id string) Purged
-	// TestWebhooks posts a message to each, until ctx ends.
-	TestWebhooks(ctx context.Context, hooks []config.Webhook) []Delivery
+	// TestWebhooks posts a message to each webhook of doc, until ctx ends.
+	TestWebhooks(ctx context.Context, doc *config.Document) []Delivery
 	// SetUsed says how much of a window is used since it began, and stores that. A window
 	// that the provider has called used up is open again. ErrUnknown without such a window,
 	// ErrConflict if it does not begin anew. heard is as that of Suspend.

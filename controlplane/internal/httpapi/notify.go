@@ -11,6 +11,7 @@ type Delivery struct {
 	Webhook   string `json:"webhook" doc:"Its place in the configuration." example:"notify[0]"`
 	Delivered bool   `json:"delivered"`
 	Error     string `json:"error,omitempty"`
+	Note      string `json:"note,omitempty" doc:"Why a message that the webhook accepted may still not appear."`
 }
 
 type deliveriesOutput struct {
@@ -30,7 +31,7 @@ func (s *Server) testWebhooks(ctx context.Context, _ *ChangeHeaders) (*deliverie
 	posting, cancel := context.WithTimeout(ctx, testTime)
 	defer cancel()
 	out := &deliveriesOutput{}
-	out.Body.Webhooks = s.options.Backend.TestWebhooks(posting, current.Config.Notify)
+	out.Body.Webhooks = s.options.Backend.TestWebhooks(posting, current.Config)
 	callOf(ctx).result = "done"
 	return out, nil
 }

@@ -6,6 +6,6 @@ import (
 	"apiproxy.internal/shared/config"
 )
 
-func (*fake) TestWebhooks(_ context.Context, hooks []config.Webhook) []Delivery {
-	return make([]Delivery, len(hooks))
+func (*fake) TestWebhooks(_ context.Context, doc *config.Document) []Delivery {
+	return make([]Delivery, len(doc.Notify))
 }

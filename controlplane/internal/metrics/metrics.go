@@ -92,7 +92,7 @@ func New(version string, state func() State) *Metrics {
 	m.Transitions = vector("breaker_transitions_total", "Transitions of the cluster's circuit breakers, by the state entered.", "provider", "to")
 	m.Events = vector("events_total", "Events, by kind.", "event")
 	m.Purges = vector("cache_purges_total", "Purges of the nodes' caches that operators asked for, by result: acknowledged by all nodes, incomplete (a node did not answer in time) or failed (not stored, nothing purged).", "result")
-	m.Notifications = vector("notifications_total", "Posts to webhooks, by result: delivered, failed (it is tried again) or expired (given up after a day).", "result")
+	m.Notifications = vector("notifications_total", "Posts to webhooks, by result: delivered, failed (it is tried again), refused (dropped at once) or expired (given up after a day).", "result")
 	m.requests = vector("http_requests_total", "Requests to the control plane's API.", "method", "route", "code")
 	m.requestDuration = prometheus.NewHistogramVec(prometheus.HistogramOpts{Namespace: namespace,
 		Name: "http_request_duration_seconds", Help: "Time to answer a request to the control plane's API.",
@@ -115,7 +115,7 @@ func New(version string, state func() State) *Metrics {
 	for _, result := range []string{"acknowledged", "incomplete", "failed"} {
 		m.Purges.WithLabelValues(result)
 	}
-	for _, result := range []string{"delivered", "failed", "expired"} {
+	for _, result := range []string{"delivered", "failed", "refused", "expired"} {
 		m.Notifications.WithLabelValues(result)
 	}
 	return m

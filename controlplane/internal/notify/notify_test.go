@@ -186,3 +186,15 @@ func TestOutboxIsBounded(t *testing.T) {
 		t.Error("the queue of a removed webhook stays")
 	}
 }
+
+func TestRetryAfterOutlastsTheBackoff(t *testing.T) {
+	hooks := document(t).Notify[:1]
+	o, name := NewOutbox(wire.Outbox{}), Name(hooks[0])
+	o.Observe(begin, hooks, []Alert{{Condition: "a"}})
+	n, _ := o.Next(begin, name)
+	o.Done(begin, name, n.ID, false)
+	o.Pause(name, begin.Add(time.Minute))
+	if drain(o, begin.Add(59*time.Second), hooks[0]) != nil || len(drain(o, begin.Add(time.Minute), hooks[0])) != 1 {
+		t.Error("the next try is not at the stated time")
+	}
+}

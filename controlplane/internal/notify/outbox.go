@@ -28,7 +28,7 @@ const (
 type Outbox struct {
 	// queues holds the stored state, by Name. After Observe it has exactly the configured webhooks.
 	queues map[string]*wire.WebhookQueue
-	// tries has an entry for a webhook from Next until a delivery is confirmed. It is not stored,
+	// tries has an entry for a webhook from Next until a delivery is settled. It is not stored,
 	// so a new leader tries at once.
 	tries map[string]try
 	// Changed says that the outbox has to be stored. Whoever stores it resets that.
@@ -118,9 +118,9 @@ func (o *Outbox) Next(now time.Time, name string) (wire.Notification, bool) {
 	return q.Pending[0], true
 }
 
-// Done takes in whether the webhook has confirmed a notification.
-func (o *Outbox) Done(now time.Time, name, id string, confirmed bool) {
-	if !confirmed {
+// Done takes in whether a notification is settled: confirmed, or refused permanently.
+func (o *Outbox) Done(now time.Time, name, id string, settled bool) {
+	if !settled {
 		backoff := min(max(2*o.tries[name].backoff, time.Second), maxBackoff)
 		o.tries[name] = try{next: now.Add(backoff), backoff: backoff}
 		return
@@ -128,5 +128,14 @@ func (o *Outbox) Done(now time.Time, name, id string, confirmed bool) {
 	delete(o.tries, name)
 	if q := o.queues[name]; q != nil {
 		q.Pending, o.Changed = slices.DeleteFunc(q.Pending, func(n wire.Notification) bool { return n.ID == id }), true
+	}
+}
+
+// Pause follows Done. It keeps a webhook from getting anything before a time.
+func (o *Outbox) Pause(name string, until time.Time) {
+	t := o.tries[name]
+	if until.After(t.next) {
+		t.next = until
+		o.tries[name] = t
 	}
 }

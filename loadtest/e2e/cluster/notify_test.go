@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 
 	"apiproxy.internal/shared/wire"
@@ -104,5 +105,38 @@ providers:
 	}
 	if log := b.Log("controller", "control.log"); strings.Contains(log, "T0PSECRET") || !strings.Contains(log, "status 503") {
 		t.Errorf("the log has the URL, or lacks the failure:\n%s", log)
+	}
+}
+
+func TestRefusedNotificationHoldsUpNoOther(t *testing.T) {
+	t.Parallel()
+	var refused, delivered atomic.Int64
+	weCom := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		var message struct{ Text struct{ Content string } }
+		if json.NewDecoder(r.Body).Decode(&message) != nil || !strings.Contains(message.Text.Content, "80%") {
+			refused.Add(1)
+			fmt.Fprint(w, `{"errcode":40058,"errmsg":"invalid parameter"}`)
+			return
+		}
+		delivered.Add(1)
+		fmt.Fprint(w, `{"errcode":0,"errmsg":"ok"}`)
+	}))
+	defer weCom.Close()
+	file := filepath.Join(t.TempDir(), "url")
+	if err := os.WriteFile(file, []byte(weCom.URL), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	b := start(t, 1, fmt.Sprintf(`
+notify: [{url_file: %q, format: wecom, events: [threshold]}]
+plans: {small: {windows: {year: {limit: 10, per: 8000h, warn_at: [50%%, 80%%]}}}}
+providers: {coingecko: {upstream: "http://127.0.0.1:1", plan: small}}
+`, file), relays)
+	if body := b.api("POST", "/api/v1/notify/test", "").Body; !strings.Contains(body, `"delivered":false`) || !strings.Contains(body, "40058") {
+		t.Fatal(body)
+	}
+	b.api("PUT", "/api/v1/accounts/coingecko/default/windows/year/used", `{"used":8}`)
+	b.Cluster.Client.Eventually("the second threshold is delivered", func() bool { return delivered.Load() == 1 })
+	if refused.Load() != 2 {
+		t.Errorf("%d refusals, want the test and the first threshold", refused.Load())
 	}
 }

@@ -8,9 +8,11 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"net"
 	"net/http"
 	"net/url"
+	"sync"
 	"syscall"
 	"time"
 
@@ -18,58 +20,100 @@ import (
 	"apiproxy.internal/shared/wire"
 )
 
-// Timeout bounds one delivery.
-const Timeout = 10 * time.Second
+const (
+	// Timeout bounds one delivery.
+	Timeout = 10 * time.Second
+	// maxResponse is how much of a response is read.
+	maxResponse = 64 << 10
+)
 
-// URL reads a webhook's URL each time, so that a changed file is in force at once.
-func URL(w config.Webhook, lookup func(string) (string, bool)) (string, error) {
+// readURL reads a webhook's URL each time, so that a changed file is in force at once.
+func readURL(w config.Webhook, lookup func(string) (string, bool)) (*url.URL, error) {
 	text, err := w.URL.Resolve(lookup)
 	if problem, ok := errors.AsType[*config.Problem](err); ok {
-		return "", errors.New(problem.Message + " at the controller")
+		return nil, errors.New(problem.Message + " at the controller")
 	}
-	if u, err := url.Parse(text); err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https" {
-		return "", errors.New(w.URL.String() + " holds no http or https URL")
+	u, err := url.Parse(text)
+	if err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https" {
+		return nil, errors.New(w.URL.String() + " holds no http or https URL")
 	}
-	return text, nil
+	return u, nil
 }
 
-// Post delivers a notification. Only a status of 2xx confirms it.
-func Post(ctx context.Context, w config.Webhook, lookup func(string) (string, bool), n wire.Notification) error {
-	target, err := URL(w, lookup)
+// Sender posts notifications. It is safe for simultaneous use.
+type Sender struct {
+	// Lookup finds environment variables.
+	Lookup func(string) (string, bool)
+	// deleted has the URLs for which Discord returned 404. It restricts clients that use one again.
+	deleted sync.Map
+}
+
+// Post delivers a notification, through the egress proxy if that is not nil.
+func (s *Sender) Post(ctx context.Context, w config.Webhook, egress *config.EgressProxy, n wire.Notification) Result {
+	target, err := readURL(w, s.Lookup)
 	if err != nil {
-		return err
+		return Result{Err: err}
 	}
-	body, err := json.Marshal(n)
+	proxy, err := proxyFor(target, egress, s.Lookup)
 	if err != nil {
-		return err
+		return Result{Err: err}
+	}
+	format := formatOf(w, target)
+	if format == config.FormatDiscord {
+		query := target.Query()
+		query.Set("wait", "true") // Otherwise Discord also confirms a message that it does not save.
+		target.RawQuery = query.Encode()
+	}
+	if _, deleted := s.deleted.Load(target.String()); deleted {
+		return Result{Err: errors.New("the webhook no longer exists at Discord; replace its URL"), Permanent: true}
+	}
+	response, text, err := exchange(ctx, target, proxy, payload(format, n))
+	if err != nil {
+		return Result{Err: err}
+	}
+	if format == config.FormatDiscord && response.StatusCode == http.StatusNotFound {
+		s.deleted.Store(target.String(), true)
+	}
+	return judge(format, response, text, time.Now())
+}
+
+// exchange posts a message as JSON and returns the response with its body.
+func exchange(ctx context.Context, target, proxy *url.URL, message any) (*http.Response, []byte, error) {
+	body, err := json.Marshal(message)
+	if err != nil {
+		return nil, nil, err
 	}
 	ctx, cancel := context.WithTimeout(ctx, Timeout)
 	defer cancel()
-	request, err := http.NewRequestWithContext(ctx, http.MethodPost, target, bytes.NewReader(body))
+	request, err := http.NewRequestWithContext(ctx, http.MethodPost, target.String(), bytes.NewReader(body))
 	if err != nil {
-		return errors.New("the URL is not valid")
+		return nil, nil, errors.New("the URL is not valid")
 	}
 	request.Header.Set("Content-Type", "application/json")
 	request.Header.Set("User-Agent", "api-proxy")
 	client := http.Client{
-		Transport:     &http.Transport{Proxy: http.ProxyFromEnvironment, DisableKeepAlives: true},
+		Transport:     &http.Transport{Proxy: http.ProxyURL(proxy), OnProxyConnectResponse: checkTunnel, DisableKeepAlives: true},
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 	}
 	response, err := client.Do(request)
 	if err != nil {
-		return errors.New(describe(err))
+		return nil, nil, errors.New(describe(err))
 	}
-	_ = response.Body.Close() // it may repeat the URL
-	if response.StatusCode/100 != 2 {
-		return fmt.Errorf("the webhook responded with status %d", response.StatusCode)
-	}
-	return nil
+	defer func() { _ = response.Body.Close() }()
+	text, _ := io.ReadAll(io.LimitReader(response.Body, maxResponse)) // A format that needs the body finds no confirmation in a part of it.
+	return response, text, nil
 }
 
 func describe(err error) string {
 	_, dns := errors.AsType[*net.DNSError](err)
 	_, certificate := errors.AsType[*tls.CertificateVerificationError](err)
+	tunnel, refused := errors.AsType[tunnelError](err)
+	operation, _ := errors.AsType[*net.OpError](err)
 	switch {
+	case refused:
+		return tunnel.Error()
+	case operation != nil && operation.Op == "proxyconnect":
+		return "the egress proxy cannot be reached"
 	case dns:
 		return "the webhook's host name cannot be resolved"
 	case certificate:
@@ -85,11 +129,16 @@ func describe(err error) string {
 // Path is the place of a webhook in the configuration. It names one without showing its URL.
 func Path(i int) string { return fmt.Sprintf("notify[%d]", i) }
 
-// Advise warns of URLs that this controller does not have.
+// Advise warns of URLs and proxy credentials that this controller does not have.
 func Advise(doc *config.Document, lookup func(string) (string, bool)) (all []config.Problem) {
 	for i, hook := range doc.Notify {
-		if _, err := URL(hook, lookup); err != nil {
+		target, err := readURL(hook, lookup)
+		if err != nil {
 			all = append(all, config.Problem{Path: Path(i), Message: err.Error(), Remedy: "give the URL to every controller, then run apiproxy notify test"})
+			continue
+		}
+		if _, err := proxyFor(target, doc.Proxy.EgressProxy, lookup); err != nil {
+			all = append(all, config.Problem{Path: Path(i), Message: err.Error(), Remedy: "correct it at every controller, or list the webhook's host in no_proxy"})
 		}
 	}
 	return all
