@@ -47,7 +47,13 @@ services:
     environment:
       # Of .env, what is not a node's: it must not read it, and is not replaced
       # when it changes.
-      <<: {NODES: "", COMPOSE_FILE: "", LB_METHOD: "", MONITORING_BIND: "", GRAFANA_USER: "", GRAFANA_PASSWORD: "", SLACK_WEBHOOK: ""}
+      <<: {NODES: "", COMPOSE_FILE: "", LB_METHOD: "", MONITORING_BIND: "", GRAFANA_USER: "", GRAFANA_PASSWORD: ""}
+      SLACK_WEBHOOK: ""
+      FEISHU_WEBHOOK: ""
+      WECOM_WEBHOOK: ""
+      DINGTALK_WEBHOOK: ""
+      DISCORD_WEBHOOK: ""
+      TEAMS_WEBHOOK: ""
       APIPROXY_CONFIG: /etc/api-proxy/config.yaml
       # Empty: each node is on its own. The name is of all controllers, should there be three.
       APIPROXY_NATS_URL: ${NATS_URL-nats://controllers:4222}
@@ -71,6 +77,16 @@ services:
       COINGECKO_PLAN: ${COINGECKO_PLAN:-}
       ALCHEMY_PLAN: ${ALCHEMY_PLAN:-}
       SLACK_WEBHOOK: ${SLACK_WEBHOOK:-}
+      FEISHU_WEBHOOK: ${FEISHU_WEBHOOK:-}
+      WECOM_WEBHOOK: ${WECOM_WEBHOOK:-}
+      DINGTALK_WEBHOOK: ${DINGTALK_WEBHOOK:-}
+      DISCORD_WEBHOOK: ${DISCORD_WEBHOOK:-}
+      TEAMS_WEBHOOK: ${TEAMS_WEBHOOK:-}
+      EGRESS_USER: ${EGRESS_USER:-}
+      EGRESS_PASSWORD: ${EGRESS_PASSWORD:-}
+      SSL_CERT_FILE: ${SSL_CERT_FILE:-}
+      HTTPS_PROXY: ${HTTPS_PROXY:-}
+      NO_PROXY: ${NO_PROXY:-}
       APIPROXY_NATS_LISTEN: 0.0.0.0:4222
       APIPROXY_NATS_SECRET_FILE: /secrets/nats-secret
       APIPROXY_ADMIN_TOKEN_FILE: /secrets/admin-token
@@ -100,7 +116,7 @@ services:
     stop_grace_period: 70s
 
   prometheus:
-    image: prom/prometheus:v3.5.0
+    image: prom/prometheus:v3.13.4
     restart: always
     stop_signal: SIGTERM # without one, Docker takes the SIGHUP of a reload for a stop
     command:
@@ -115,7 +131,7 @@ services:
     security_opt: ["no-new-privileges:true"]
 
   grafana:
-    image: grafana/grafana:12.1.0
+    image: grafana/grafana:13.2.3
     restart: always
     environment:
       GF_SECURITY_ADMIN_USER: ${GRAFANA_USER:-admin}

@@ -56,7 +56,7 @@ HEALTHCHECK --interval=5s --timeout=5s --start-period=10s --retries=3 CMD ["ops"
 ENTRYPOINT ["controlplane"]
 
 # The balancer: nginx, and ops to keep its list of nodes.
-FROM nginx:1.28-bookworm AS nginx-lb
+FROM nginx:1.30-trixie AS nginx-lb
 COPY --from=build /out/bin/ops /usr/local/bin/
 USER 65532:65532
 EXPOSE 8080 8443

@@ -36,6 +36,8 @@ spec:
           ports:
             - {name: api, containerPort: 8090}
             - {name: nats, containerPort: 4222}
+          envFrom: # webhook URLs, plans, proxy credentials
+            - secretRef: {name: api-proxy-controller-env, optional: true}
           env:
             - name: APIPROXY_CONFIG
               value: /etc/api-proxy/config.yaml
@@ -73,8 +75,11 @@ spec:
           volumeMounts:
             - {name: config, mountPath: /etc/api-proxy, readOnly: true}
             - {name: secrets, mountPath: /secrets, readOnly: true}
+            - {name: files, mountPath: /files, readOnly: true}
             - {name: data, mountPath: /data}
       volumes:
+        - name: files # certificates and other files that settings name
+          secret: {secretName: api-proxy-controller-files, optional: true, defaultMode: 0440}
         - name: config
           configMap: {name: api-proxy-config}
         - name: secrets

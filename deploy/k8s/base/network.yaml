@@ -23,14 +23,6 @@ spec:
         - namespaceSelector:
             matchLabels: {kubernetes.io/metadata.name: monitoring}
       ports: [{port: 4318, protocol: TCP}]
-    - to: # the providers; not the metadata service, not this cluster
-        - ipBlock:
-            cidr: 0.0.0.0/0
-            except: [10.0.0.0/8, 172.16.0.0/12, 192.168.0.0/16, 169.254.0.0/16]
-        - ipBlock:
-            cidr: ::/0
-            except: ["fc00::/7", "fe80::/10"]
-      ports: [{port: 443, protocol: TCP}]
 ---
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
@@ -59,3 +51,27 @@ spec:
         - podSelector:
             matchLabels: {app: api-proxy}
       ports: [{port: 8080, protocol: TCP}]
+---
+# The way out, for both. ../egress.example.yaml opens other addresses and ports.
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata:
+  name: outside
+spec:
+  podSelector:
+    matchExpressions: [{key: app, operator: In, values: [api-proxy, control-plane]}]
+  policyTypes: [Egress]
+  egress:
+    - to: # providers, webhooks and hosted collectors; not the metadata service, not this cluster
+        - ipBlock:
+            cidr: 0.0.0.0/0
+            except: [10.0.0.0/8, 172.16.0.0/12, 192.168.0.0/16, 169.254.0.0/16]
+        - ipBlock:
+            cidr: ::/0
+            except: ["fc00::/7", "fe80::/10"]
+      ports: [{port: 443, protocol: TCP}]
+    - to: # an egress proxy, in this cluster or outside
+        - namespaceSelector: {}
+        - ipBlock: {cidr: 0.0.0.0/0, except: [169.254.0.0/16]}
+        - ipBlock: {cidr: "::/0", except: ["fe80::/10"]}
+      ports: [{port: 3128, protocol: TCP}]

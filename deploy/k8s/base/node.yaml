@@ -41,6 +41,8 @@ spec:
           image: api-proxy/dataplane
           ports:
             - {name: http, containerPort: 8080}
+          envFrom: # keys of further providers, callers' tokens, proxy credentials
+            - secretRef: {name: api-proxy-node-env, optional: true}
           env:
             - name: APIPROXY_CONFIG
               value: /etc/api-proxy/config.yaml
@@ -94,8 +96,11 @@ spec:
           volumeMounts:
             - {name: config, mountPath: /etc/api-proxy, readOnly: true}
             - {name: nats-secret, mountPath: /secrets, readOnly: true}
+            - {name: files, mountPath: /files, readOnly: true}
             - {name: data, mountPath: /data}
       volumes:
+        - name: files # certificates and other files that settings name
+          secret: {secretName: api-proxy-node-files, optional: true, defaultMode: 0440}
         - name: config
           configMap: {name: api-proxy-config}
         - name: nats-secret

@@ -217,7 +217,13 @@ func selectors(t *testing.T, all []any) {
 		case *policyv1.PodDisruptionBudget:
 			check("PodDisruptionBudget "+o.Name, o.Spec.Selector.MatchLabels["app"])
 		case *networkingv1.NetworkPolicy:
-			check("NetworkPolicy "+o.Name, o.Spec.PodSelector.MatchLabels["app"])
+			apps := []string{o.Spec.PodSelector.MatchLabels["app"]}
+			if len(o.Spec.PodSelector.MatchExpressions) > 0 {
+				apps = o.Spec.PodSelector.MatchExpressions[0].Values
+			}
+			for _, app := range apps {
+				check("NetworkPolicy "+o.Name, app)
+			}
 		case *autoscalingv2.HorizontalPodAutoscaler:
 			if *o.Spec.MinReplicas != 3 || o.Spec.MaxReplicas != 10 || len(o.Spec.Metrics) != 2 ||
 				*o.Spec.Metrics[0].Resource.Target.AverageUtilization != 70 || *o.Spec.Metrics[1].Resource.Target.AverageUtilization != 80 {
@@ -261,7 +267,8 @@ func peers(t *testing.T, all []any) {
 // them.
 func references(t *testing.T, all []any) {
 	t.Helper()
-	exist := map[string]bool{"api-keys": true, "api-proxy-secrets": true, "api-proxy-nats": true, "api-proxy-redis": true}
+	exist := map[string]bool{"api-keys": true, "api-proxy-secrets": true, "api-proxy-nats": true, "api-proxy-redis": true,
+		"api-proxy-node-files": true, "api-proxy-controller-files": true}
 	for _, o := range all {
 		switch o := o.(type) {
 		case *corev1.ConfigMap:

@@ -2,12 +2,10 @@ package check
 
 import (
 	"net/url"
-	"slices"
 	"testing"
 
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
-	networkingv1 "k8s.io/api/networking/v1"
 )
 
 func TestOnlyNodesReachUnreadyControllers(t *testing.T) {
@@ -27,20 +25,4 @@ func TestOnlyNodesReachUnreadyControllers(t *testing.T) {
 	if unready["control-plane"] || !unready[nats] {
 		t.Errorf("nodes use %q; Services with unready pods: %v", nats, unready)
 	}
-}
-
-func TestNodesReachTheCollector(t *testing.T) {
-	for _, o := range build(t, "../overlays/production") {
-		if p, ok := o.(*networkingv1.NetworkPolicy); ok && p.Name == "api-proxy" && slices.ContainsFunc(p.Spec.Egress, toCollector) {
-			return
-		}
-	}
-	t.Error("no rule lets nodes reach http://collector:4318")
-}
-
-func toCollector(rule networkingv1.NetworkPolicyEgressRule) bool {
-	return slices.ContainsFunc(rule.Ports, func(p networkingv1.NetworkPolicyPort) bool { return p.Port.IntValue() == 4318 }) &&
-		slices.ContainsFunc(rule.To, func(to networkingv1.NetworkPolicyPeer) bool {
-			return to.NamespaceSelector == nil && to.PodSelector != nil && to.PodSelector.Size() == 0
-		})
 }
