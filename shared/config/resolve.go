@@ -269,6 +269,9 @@ func (p *Plan) window(account, name string, renews Renews) Window {
 		} else {
 			w.Sliding = Duration(c.Per.Length())
 		}
+		if c.Limit == Unit { // A provider may state that, and one unit cannot be divided.
+			w.Burst, earned = Unit, Unit
+		}
 	default:
 		w.Burst = c.Limit
 	}

@@ -43,9 +43,6 @@ func (d *Document) cappedPlan(plan *Plan, account string) *Plan {
 		lower := s.Limit / Unit * Unit
 		w.Burst = Units(float64(w.Burst)*float64(lower)/float64(w.Limit)) / Unit * Unit // If nothing remains, the window slides.
 		w.Limit = lower
-		if w.Kind() == ShapeRolling && lower == Unit { // One unit cannot be divided, and a bucket has the same effect.
-			w.Shape = ShapeBucket
-		}
 		capped.Windows[name] = w
 	}
 	return &capped

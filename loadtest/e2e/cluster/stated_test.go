@@ -33,7 +33,8 @@ func TestLowerTierThanThePreset(t *testing.T) {
 	for _, nodes := range []int{1, 3} {
 		t.Run(fmt.Sprint(nodes), func(t *testing.T) {
 			t.Parallel()
-			c := e2e.Start(t, nodes, `{rate_limit: {}, providers: {zerion: {preset: zerion-developer, upstream: "http://127.0.0.1:1", max_wait: 30s, retry: {times: 0}}}}`,
+			c := e2e.Start(t, nodes, `rate_limit: {}
+providers: {zerion: {preset: zerion-developer, upstream: "http://127.0.0.1:1", max_wait: 30s, retry: {times: 0}}}`,
 				func(o *cluster.Options) {
 					if nodes > 1 {
 						o.ControlListen = "127.0.0.1:0"
@@ -80,8 +81,9 @@ func TestStatedLimitIsNoConfiguration(t *testing.T) {
 	}))
 	t.Cleanup(provider.Close)
 	document := func(name string, limit int) string {
-		return fmt.Sprintf(`{rate_limit: {}, plans: {p: {windows: {day: {limit: %d, per: day}}, counters: [{window: day, limit: Day-Limit, remaining: Day-Left}]}},
-providers: {%s: {prefix: /api/, upstream: %q, auth: {type: none}, plan: p, cache_mode: "off"}}}`, limit, name, provider.URL)
+		return fmt.Sprintf(`rate_limit: {}
+plans: {p: {windows: {day: {limit: %d, per: day}}, counters: [{window: day, limit: Day-Limit, remaining: Day-Left}]}}
+providers: {%s: {prefix: /api/, upstream: %q, auth: {type: none}, plan: p, cache_mode: "off"}}`, limit, name, provider.URL)
 	}
 	b, name := start(t, 2, document("api", 1000)), "api"
 	inForce := func(why string, limit float64) {
@@ -104,7 +106,7 @@ providers: {%s: {prefix: /api/, upstream: %q, auth: {type: none}, plan: p, cache
 	}
 
 	state(5000, 1000)
-	if adopt := shownWindow(b.Cluster.Client, b.ControlURL(), name, "day").Stated.Adopt; adopt != "apiproxy config set plans.p.windows.day.limit=5k" {
+	if adopt := shownWindow(b.Cluster.Client, b.ControlURL(), name, "day").Stated.Adopt; adopt != "apiproxy config set plans.p.windows.day.limit=5000" {
 		t.Errorf("the command is %q", adopt)
 	}
 	state(900, 900)
@@ -124,11 +126,11 @@ providers: {%s: {prefix: /api/, upstream: %q, auth: {type: none}, plan: p, cache
 	inForce("resume ends the cap", 1000)
 	state(800, 800)
 	name = "renamed"
-	b.api("PUT", "/api/v1/config?wait=30s", document(name, 1000), "Content-Type", "application/yaml")
+	b.api("PUT", "/api/v1/config?wait=30s", document(name, 1000), "Content-Type", "application/yaml", "If-Match", "*")
 	inForce("the cap follows a rename", 800)
-	b.api("PUT", "/api/v1/config?wait=30s", document(name, 2000), "Content-Type", "application/yaml")
+	b.api("PUT", "/api/v1/config?wait=30s", document(name, 2000), "Content-Type", "application/yaml", "If-Match", "*")
 	inForce("another configured limit ends the cap", 2000)
-	b.api("PUT", "/api/v1/config?wait=30s", document(name, 1000), "Content-Type", "application/yaml")
+	b.api("PUT", "/api/v1/config?wait=30s", document(name, 1000), "Content-Type", "application/yaml", "If-Match", "*")
 	inForce("it does not come back", 1000)
 }
 
@@ -139,10 +141,11 @@ func TestProbeOfALargerPlanRefusesNothing(t *testing.T) {
 		_, _ = fmt.Fprint(w, `{"monthly_call_credit":500000,"current_total_monthly_calls":120000}`)
 	}))
 	t.Cleanup(provider.Close)
-	c := e2e.Start(t, 1, fmt.Sprintf(`{rate_limit: {}, plans: {p: {windows: {month: {limit: 100k, per: month}}}},
+	c := e2e.Start(t, 1, fmt.Sprintf(`rate_limit: {}
+plans: {p: {windows: {month: {limit: 100k, per: month}}}}
 providers: {api: {upstream: %q, auth: {type: none}, plan: p, cache_mode: "off",
-  accounts: {main: {usage: {url: "%[1]s/key", window: month, used: current_total_monthly_calls, limit: monthly_call_credit}}}}}}`, provider.URL),
-		func(o *cluster.Options) { o.RealProviders = true })
+  accounts: {main: {usage: {url: "%[1]s/key", window: month, used: current_total_monthly_calls, limit: monthly_call_credit}}}}}`, provider.URL),
+		func(o *cluster.Options) { o.RealProviders, o.Lookup = true, secretByName })
 	c.Client.Eventually("the operator is told", func() bool { return shownWindow(c.Client, c.URL(0), "api", "month").Stated.IsHigher() })
 	for range 20 {
 		if a := c.Client.Get(c.URL(0) + "/api/"); a.Status != 200 {

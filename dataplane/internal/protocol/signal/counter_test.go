@@ -71,7 +71,7 @@ func TestStatedLimit(t *testing.T) {
 	}{
 		{"zerion-developer", []string{"RateLimit-Org-Second-Limit: 1"}, "1"},
 		{"zerion-developer", []string{"RateLimit-Org-Second-Limit: many"}, "0"},
-		{"github-token", []string{"x-ratelimit-limit: 15000", "x-ratelimit-resource: core"}, "15k"},
+		{"github-token", []string{"x-ratelimit-limit: 15000", "x-ratelimit-resource: core"}, "15000"},
 		{"github-token", []string{"x-ratelimit-limit: 30", "x-ratelimit-resource: search"}, "0"},
 		{"anthropic-tier-1", []string{"anthropic-ratelimit-requests-limit: 5"}, "0"},
 	} {
