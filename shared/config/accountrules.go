@@ -249,12 +249,23 @@ func (r *report) usage(path string, u *Usage, plan *Plan) {
 	url, query, _ := strings.Cut(u.URL, "?")
 	if _, problem := parseUpstream(strings.TrimSuffix(url, "/")); problem != nil {
 		r.refuse(child(path, "url"), problem.Message, problem.Remedy)
-	} else if strings.ContainsFunc(query, notVisible) || strings.ContainsAny(query, " #") {
-		r.refuse(child(path, "url"), "has a byte that does not belong into a query", "escape it")
+	} else {
+		r.usageQuery(child(path, "url"), query)
 	}
 	if u.Auth != nil {
 		r.auth(child(path, "auth"), u.Auth, true)
 	}
+	r.usageFields(path, u, plan)
+}
+
+func (r *report) usageQuery(path, query string) {
+	if strings.ContainsFunc(query, notVisible) || strings.ContainsAny(query, " #") {
+		r.refuse(path, "has a byte that does not belong into a query", "escape it")
+	}
+}
+
+// usageFields checks what a probe reads. plan is nil if it is not known.
+func (r *report) usageFields(path string, u *Usage, plan *Plan) {
 	if plan != nil {
 		r.windowNamed(child(path, "window"), u.Window, plan)
 	}

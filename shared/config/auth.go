@@ -33,6 +33,7 @@ type Auth struct {
 	// PassAuthorization lets the client's own Authorization through; only for none.
 	PassAuthorization bool `json:"pass_authorization"`
 	// KeyAfter are path prefixes, such as "/nft/v3", that the key follows instead of Template.
+	// A last segment "*" stands for any one segment.
 	KeyAfter *[]string `json:"key_after"`
 }
 

@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"time"
 )
 
 // binder writes a tree into the structs of a document, guided by their tags, and
@@ -77,7 +76,9 @@ func setDefaults(target any) {
 	case *Tracing:
 		*t = Tracing{Sample: 1}
 	case *Usage:
-		*t = Usage{Every: Duration(10 * time.Minute)}
+		*t = Usage{Every: defaultUsageEvery}
+	case *PlanUsage:
+		*t = PlanUsage{Every: defaultUsageEvery}
 	}
 }
 

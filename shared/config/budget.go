@@ -127,6 +127,7 @@ func (r *report) budget(path string, windows map[string]PlanWindow) {
 	for _, name := range sortedKeys(windows) {
 		r.planWord(child(path, name), name)
 		r.window(child(path, name), windows[name])
+		r.windowName(child(path, name), name, windows[name].Per)
 	}
 }
 

@@ -40,6 +40,13 @@ func (s schema) withBuiltInsFor(d *Document, level int) (doc *Document, withheld
 	return doc, withheld
 }
 
+// formerLists are lists of presets as an earlier release has published them. They are from the
+// catalog too, although it has longer ones now.
+var formerLists = map[Auth]string{
+	{Type: AuthPath, Template: "/v2/{key}"}: `{"auth": {"key_after": ["/nft/v3", "/nft/v2"]}}`,
+	{Type: AuthBasic}:                       `{"signals": [{"status": 503, "header": {"at": "retry-after", "matches": "*"}, "means": "pending"}]}`,
+}
+
 // presetTrees groups the presets by how they send the key. A document does not record its
 // presets, and that is what overrides of host, secret and timeouts leave as it is.
 func presetTrees() map[Auth][]*node {
@@ -49,6 +56,10 @@ func presetTrees() map[Auth][]*node {
 		p.Plan = "" // a quota is never left out
 		method, tree := p.Auth.method(), treeOf(p)
 		trees[method] = append(trees[method], tree)
+		if former := formerLists[method]; former != "" {
+			lists, _ := parseText([]byte(former), submitted) // a test reads them
+			trees[method] = append(trees[method], lists)
+		}
 		if w := tree.get("websocket"); w.get("upstream") != nil { // as fitWebSocket leaves it for another host
 			trees[method] = append(trees[method], tree.with("websocket", w.without("upstream")))
 		}

@@ -10,7 +10,7 @@ import (
 func TestPresetsOfEVMChains(t *testing.T) {
 	for _, name := range Catalog() {
 		p := presetProvider(name)
-		want := slices.Contains([]string{"alchemy-free", "infura-core", "quicknode"}, name)
+		want := slices.Contains([]string{"alchemy-free", "alchemy-payg", "infura-core", "quicknode"}, name)
 		if got := p.JSONRPC != nil && p.JSONRPC.Chain == ChainEVM; got != want {
 			t.Errorf("%s: chain evm is %v", name, got)
 		}

@@ -134,6 +134,7 @@ func (r *report) document(tree *node) *Document {
 	r.validate(doc)
 	if len(r.problems) == 0 {
 		r.sameSecrets(doc)
+		r.samePlans(doc)
 		r.budgetEffects(doc)
 		r.costsOfProviders(doc)
 	}

@@ -26,6 +26,8 @@ type Plan struct {
 	Pushed *Pushed `json:"pushed,omitempty"`
 	// Price is nil where usage is not shown in money.
 	Price *Price `json:"price,omitempty"`
+	// Usage is the usage probe of accounts that have none of their own; nil = none.
+	Usage *PlanUsage `json:"usage,omitempty"`
 }
 
 // How a window gives its units.

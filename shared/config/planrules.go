@@ -70,6 +70,7 @@ func (r *report) plan(path string, p *Plan) {
 		at := child(child(path, "windows"), name)
 		r.planWord(at, name)
 		r.window(at, p.Windows[name])
+		r.windowName(at, name, p.Windows[name].Per)
 		if p.Windows[name].Enforce != nil {
 			r.refuse(child(at, "enforce"), "belongs to budgets and rate limits: the provider enforces its plan anyway", "remove it")
 		}
@@ -77,6 +78,7 @@ func (r *report) plan(path string, p *Plan) {
 	r.costs(child(path, "costs"), p)
 	r.quantities(path, p)
 	r.price(child(path, "price"), p.Price)
+	r.planUsage(child(path, "usage"), p)
 	for _, name := range sortedKeys(p.Charge) {
 		at := child(child(path, "charge"), name)
 		r.windowNamed(at, name, p)

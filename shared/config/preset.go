@@ -86,8 +86,14 @@ func (d *Document) PatchBase(patch []byte) []byte {
 		preset, auth := catalog().presets[name.text], f.value.get("auth")
 		rpc := f.value.get("jsonrpc")
 		f.value.fields = slices.DeleteFunc(f.value.fields, func(f field) bool { return f.key == "plan" || preset.get(f.key) != nil })
-		if rpc != nil && preset.get("jsonrpc") != nil { // presets set only the chain
-			*f.value = *f.value.with("jsonrpc", rpc.without("chain"))
+		if stock := preset.get("jsonrpc"); rpc != nil && stock != nil { // presets set only these two
+			if stock.has("chain") {
+				rpc = rpc.without("chain")
+			}
+			if d.Providers[f.key].JSONRPC.MaxBatch == defaultJSONRPC().MaxBatch {
+				rpc = rpc.without("max_batch")
+			}
+			*f.value = *f.value.with("jsonrpc", rpc)
 		}
 		if auth.get("type").equal(preset.get("auth").get("type")) { // the key stays where it is
 			*f.value = *f.value.with("auth", auth.without("header", "param", "template", "key_after"))

@@ -37,7 +37,7 @@ func (m Money) String() string {
 func (m Money) MarshalJSON() ([]byte, error) { return []byte(m.String()), nil }
 
 func (m *Money) read(n *node) *Problem {
-	const remedy = "write a number from 0 to 1000000000, such as 0.45, without quotes or a currency sign"
+	const remedy = "write a number from 0 to 1000000000, such as 0.45, without a currency sign"
 	if n.kind != kindNumber {
 		return wrongForm(n, "an amount of money", remedy)
 	}

@@ -154,6 +154,9 @@ func (d *Document) resolve(provider string, p *Provider, label string, a *Accoun
 	}
 	r.Plan = cmp.Or(a.Plan, p.Plan)
 	r.Rules, r.Usage, r.Upstream = d.Plans[r.Plan], a.Usage, a.Upstream
+	if r.Usage == nil && r.Rules.Usage != nil {
+		r.Usage = r.Rules.Usage.at(cmp.Or(a.Upstream, p.Upstream))
+	}
 	sent := a.sentBy(p)
 	r.renews = defaultRenews()
 	if a.Renews != nil {

@@ -139,8 +139,9 @@ func TestKeyOrder(t *testing.T) {
 // written out, so that another version of this program changes nothing.
 func TestBuiltInPlans(t *testing.T) {
 	want := []string{
-		"alchemy-free", "anthropic", "anthropic-tier-1", "cloudflare-api", "coingecko-demo", "coingecko-pro", "coinmarketcap-basic", "etherscan-free", "gemini", "github-token",
-		"google-maps", "helius-free", "infura-core", "moralis-free", "openai", "openai-tier-1", "quicknode", "stripe-live", "zerion-developer",
+		"alchemy-free", "alchemy-payg", "anthropic", "anthropic-tier-1", "cloudflare-api",
+		"coingecko-analyst", "coingecko-basic", "coingecko-demo", "coingecko-lite", "coingecko-pro", "coinmarketcap-basic", "etherscan-free", "gemini", "github-token",
+		"google-maps", "helius-free", "infura-core", "moralis-free", "openai", "openai-tier-1", "quicknode", "stripe-live", "zerion-demo", "zerion-developer",
 	}
 	if got := builtInNames(); !slices.Equal(got, want) {
 		t.Errorf("%v, want %v", got, want)

@@ -14,6 +14,7 @@ import (
 
 var (
 	groupedNumber = lazyRegexp(`^(?:[1-9][0-9]{0,2}(?:,[0-9]{3})+|[0-9]+(?:_[0-9]+)*)(?:\.[0-9]+)?$`)
+	signedInteger = lazyRegexp(`^-?[0-9]+$`)
 	scaledNumber  = lazyRegexp(`^([0-9.]+) ?([kKMG])$`)
 	decimalComma  = lazyRegexp(`^[0-9][0-9.]*(?:, ?[0-9.]+)+[kKMG]?$`)
 	thousandsDot  = lazyRegexp(`^[1-9][0-9]{0,2}\.[0-9]{3}$`)
@@ -25,8 +26,12 @@ var (
 func (b binder) respell(path string, n *node, target any) *node {
 	text := func(s string) *node { return &node{kind: kindString, text: s, line: n.line} }
 	switch target.(type) {
-	case *Units, *Rate, *int, *int64:
+	case *Units, *Rate, *Money, *ByteSize, *int, *int64:
 		return b.respellNumber(path, n)
+	case *Code:
+		if n.kind == kindString && signedInteger().MatchString(n.text) {
+			return &node{kind: kindNumber, text: n.text, line: n.line}
+		}
 	case *Auth:
 		return withBearer(n)
 	case *Document:

@@ -1,16 +1,22 @@
 presets:
   alchemy:
     upstream: https://eth-mainnet.g.alchemy.com
-    auth: {type: path, template: "/v2/{key}", key_after: [/nft/v3, /nft/v2], value_env: ALCHEMY_API_KEY}
+    auth:
+      type: path
+      template: "/v2/{key}"
+      key_after: [/nft/v3, /nft/v2, /prices/v1, /data/v1, "/starknet/version/rpc/*"] # prices and data are at api.g.alchemy.com
+      value_env: ALCHEMY_API_KEY
     protocol: jsonrpc
+    jsonrpc: {max_batch: 1000} # alchemyplatform/docs, batch-requests.mdx
     retry: {times: 1, delay: 50ms}
   alchemy-free: {preset: alchemy, plan: alchemy-free, max_wait: 5s, jsonrpc: {chain: evm}, websocket: {}}
+  alchemy-payg: {preset: alchemy-free, plan: alchemy-payg}
 plans:
   # Source, read 2026-12-25: github.com/alchemyplatform/docs, compute-unit-costs.mdx (055b393) and
   # error-reference.mdx (8224118); alchemy.com/docs/reference/throughput.
   # A plan has at most 100 rules, so Solana, Bitcoin,
   # Starknet and wallet methods of 10 or 15 CU are charged 20. The signer API is not priced.
-  alchemy-free:
+  alchemy-free: &alchemy-free
     unit: CU
     windows:
       throughput: {limit: 5000, per: 10s} # a token bucket for the account: 500 CU a second
@@ -130,3 +136,11 @@ plans:
       # The short limit, also for calls of a batch, whose status is always 200. Retry-After is often absent.
       - {status: 429, means: slow_down, window: throughput, until: {header: retry-after}, else: 1s}
       - {json: {at: error.code, is: 429}, means: slow_down, window: throughput, until: {header: retry-after}, else: 1s}
+  # Pay as you go. Source, read 2026-12-26: alchemyplatform/docs, pricing-plans.mdx (8224118).
+  # Units beyond 300M a month cost 0.40, so the price is an upper bound.
+  alchemy-payg:
+    <<: *alchemy-free
+    windows:
+      throughput: {limit: 100k, per: 10s} # 10,000 CU a second
+      month: {limit: 27G, per: month} # more than the throughput allows: lower it to cap your bill
+    price: {amount: 0.45, per: 1M, currency: USD}

@@ -16,6 +16,9 @@ presets:
     max_wait: 5s
     # docs.coingecko.com/websocket; the address is from third-party clients, which add the path /v1.
     websocket: {max_connections: 10, upstream: "wss://stream.coingecko.com", auth: {type: query, param: x_cg_pro_api_key}}
+  coingecko-basic: {preset: coingecko, plan: coingecko-basic, max_wait: 5s} # WebSockets begin with Analyst
+  coingecko-analyst: {preset: coingecko-pro, plan: coingecko-analyst}
+  coingecko-lite: {preset: coingecko-pro, plan: coingecko-lite}
   coingecko-demo:
     preset: coingecko
     upstream: https://api.coingecko.com
@@ -47,7 +50,7 @@ plans:
       - {json: {at: error_code, is: [10005, 10012]}, means: not_in_plan}
       - {json: {at: error.status.error_code, is: [10005, 10012]}, means: not_in_plan}
       - {status: 429, means: slow_down, window: minute, until: {header: x-ratelimit-reset, format: datetime}}
-  coingecko-pro: # Basic, the smallest paid plan
+  coingecko-pro: &coingecko-paid # the limits of Basic, the smallest paid plan, without the usage probe
     unit: credits
     windows:
       minute: {limit: 250, per: minute}
@@ -56,3 +59,19 @@ plans:
     pushed: {per_message: 0.1}
     counters: *coingecko-counters
     signals: *coingecko-signals
+  # Source, read 2026-12-26: docs.coingecko.com/reference/api-usage. The limits are from a third
+  # party's copy of the price list. A probe may cost a credit, so it is sent once an hour.
+  coingecko-basic: &coingecko-basic
+    <<: *coingecko-paid
+    costs: [{path: /api/v3/key, cost: 0, minute: 1}] # so that a spent account can still ask for its limits
+    usage: {path: /api/v3/key, every: 1h, window: month, used: current_total_monthly_calls, limit: monthly_call_credit}
+  coingecko-analyst:
+    <<: *coingecko-basic
+    windows:
+      minute: {limit: 500, per: minute}
+      month: {limit: 500k, per: month, warn: 80%}
+  coingecko-lite:
+    <<: *coingecko-basic
+    windows:
+      minute: {limit: 500, per: minute}
+      month: {limit: 2M, per: month, warn: 80%}

@@ -6,14 +6,18 @@ presets:
     plan: coinmarketcap-basic
 plans:
   # Source, read 2026-12-25: coinmarketcap.com/api/documentation/guides/errors-and-rate-limits.
-  # The price list was not reachable; others report 15,000 credits. A call is charged 1 credit,
-  # though large pages and extra currencies cost more.
+  # The price list was not reachable; others report 15,000 credits. Large pages and extra
+  # currencies cost more than 1 credit, and each response states its price.
   coinmarketcap-basic:
     unit: credits
     windows:
       minute: {limit: 30, per: minute}
       month: {limit: 10k, per: month, warn: 80%}
-    costs: [{path: /v1/key/info, cost: 0, minute: 1}]
+    quantities:
+      credits: {at: [status.credit_count], estimate: {else: 1}}
+    costs:
+      - {path: /v1/key/info, cost: 0, minute: 1}
+      - {path: "*", cost_per: {credits: 1}, minute: 1}
     charge: {month: {only: [200]}}
     signals:
       - {status: 429, json: {at: status.error_code, is: 1008}, means: slow_down, window: minute}

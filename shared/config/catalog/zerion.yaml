@@ -3,14 +3,16 @@ presets:
     upstream: https://api.zerion.io
     auth: {type: basic, username_env: ZERION_API_KEY}
     cache_ignore: [set-cookie]
+    cache_bypass: ["/v1/swap/quotes*", "/v1/swap/offers*"] # transactions ready to sign, with a nonce
     links: [links.self, links.next, links.prev]
     signals:
       - {status: 503, header: {at: retry-after, matches: "*"}, means: pending} # a new wallet is being prepared
+      - {status: 500, means: failure} # Zerion says that it may be retried
+  zerion-demo: {preset: zerion, plan: zerion-demo, max_wait: 5s}
   zerion-developer: {preset: zerion, plan: zerion-developer, max_wait: 5s}
 plans:
   # Source, read 2026-12-25: developers.zerion.io/error-handling, which does not list the 503.
-  # Limits and headers are from "Rate Limits" as of 2026-11-28. Some free keys have lower
-  # limits; those in the headers then apply.
+  # Limits and headers are from "Rate Limits" as of 2026-11-28.
   zerion-developer:
     unit: requests
     windows:
@@ -18,12 +20,20 @@ plans:
       day: {limit: 2000, per: day}
       month: {limit: 60k, per: month, warn: 80%}
     counters: # seconds from now; day or month may be absent
-      - {window: second, limit: RateLimit-Org-Second-Limit, remaining: RateLimit-Org-Second-Remaining, reset: RateLimit-Org-Second-Reset, format: seconds}
-      - {window: day, limit: RateLimit-Org-Day-Limit, remaining: RateLimit-Org-Day-Remaining, reset: RateLimit-Org-Day-Reset, format: seconds}
+      - &zerion-second {window: second, limit: RateLimit-Org-Second-Limit, remaining: RateLimit-Org-Second-Remaining, reset: RateLimit-Org-Second-Reset, format: seconds}
+      - &zerion-day {window: day, limit: RateLimit-Org-Day-Limit, remaining: RateLimit-Org-Day-Remaining, reset: RateLimit-Org-Day-Reset, format: seconds}
       - {window: month, limit: RateLimit-Org-Month-Limit, remaining: RateLimit-Org-Month-Remaining, reset: RateLimit-Org-Month-Reset, format: seconds}
-    signals:
+    signals: &zerion-signals
       # The same answer for all windows: the counters say which one is spent.
       - {status: 429, means: slow_down, window: second, until: {header: retry-after}, else: 1s}
       - {status: 401, means: bad_key} # what the status means, RFC 9110 section 15.5.2
       - {status: 202, means: pending} # still being put together
       - {status: 503, header: {at: retry-after, matches: "*"}, means: pending} # a new wallet is being prepared
+  # Free keys, whose RateLimit-Org-Tier is "demo". From users' reports of 2026-09 only.
+  zerion-demo:
+    unit: requests
+    windows:
+      second: {limit: 1, per: 1100ms} # with a margin, because a throttled request costs one of the day
+      day: {limit: 300, per: day, warn: 80%}
+    counters: [*zerion-second, *zerion-day]
+    signals: *zerion-signals

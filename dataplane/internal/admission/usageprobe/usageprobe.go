@@ -27,7 +27,11 @@ type Question struct {
 
 var (
 	get      = []byte("GET")
-	wantJSON = []http1.Field{{Name: []byte("Accept"), Value: []byte("application/json")}, {Name: []byte("Accept-Encoding"), Value: []byte("identity")}}
+	wantJSON = []http1.Field{
+		{Name: []byte("Accept"), Value: []byte("application/json")},
+		{Name: []byte("Accept-Encoding"), Value: []byte("identity")},
+		{Name: []byte("User-Agent"), Value: []byte("api-proxy")}, // some providers refuse a request without one
+	}
 )
 
 // Answer is what the provider says.

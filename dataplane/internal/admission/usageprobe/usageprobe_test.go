@@ -43,6 +43,9 @@ func TestAsk(t *testing.T) {
 		if r.Header.Get("X-Key") != "secret" || r.URL.String() != "/usage?plan=a" {
 			w.WriteHeader(http.StatusUnauthorized)
 		}
+		if r.UserAgent() == "" { // as CoinGecko does
+			w.WriteHeader(http.StatusForbidden)
+		}
 		_, _ = io.WriteString(w, reply)
 	}))
 	defer server.Close()

@@ -4,7 +4,6 @@
 package credential
 
 import (
-	"bytes"
 	"crypto/sha256"
 	"encoding/base64"
 	"encoding/hex"
@@ -36,16 +35,15 @@ type Credential struct {
 
 	secrets []string // for NewMask
 
-	keyAfter [][]byte // path prefixes, each with its last slash
+	keyAfter [][]byte // path prefixes, without a last slash
 	segment  string   // the key as it follows one of them
 }
 
 // AppendPath appends the caller's path with the key in its place, if it has one there.
 func (c *Credential) AppendPath(dst, path []byte) []byte {
-	for _, prefix := range c.keyAfter {
-		if bytes.HasPrefix(path, prefix) {
-			return append(append(append(dst, prefix...), c.segment...), path[len(prefix)-1:]...)
-		}
+	if at := c.keyPosition(path); at > 0 {
+		dst = append(append(dst, path[:at]...), '/')
+		return append(append(dst, c.segment...), path[at:]...)
 	}
 	return append(append(dst, c.PathPrefix...), path...)
 }
@@ -184,7 +182,7 @@ func compilePath(a config.Auth, resolve Resolver) (*Credential, error) {
 	}
 	if a.KeyAfter != nil {
 		for _, after := range *a.KeyAfter {
-			c.keyAfter = append(c.keyAfter, []byte(strings.TrimSuffix(after, "/")+"/"))
+			c.keyAfter = append(c.keyAfter, []byte(strings.TrimSuffix(after, "/")))
 		}
 	}
 	return c, nil

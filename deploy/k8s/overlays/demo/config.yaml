@@ -23,11 +23,11 @@ proxy:
 # after a plan also have its quota. Any field beside it overrides it.
 providers:
   zerion:
-    preset: ${ZERION_PLAN:-zerion} # or zerion-developer
+    preset: ${ZERION_PLAN:-zerion} # or zerion-demo, zerion-developer
     upstream: http://fakeprovider:9100/zerion
   coingecko:
-    preset: ${COINGECKO_PLAN:-coingecko} # or coingecko-demo, coingecko-pro
+    preset: ${COINGECKO_PLAN:-coingecko} # or coingecko-demo, coingecko-basic, coingecko-analyst, coingecko-lite
     upstream: http://fakeprovider:9100/coingecko
   alchemy:
-    preset: ${ALCHEMY_PLAN:-alchemy} # or alchemy-free
+    preset: ${ALCHEMY_PLAN:-alchemy} # or alchemy-free, alchemy-payg
     upstream: http://fakeprovider:9100/alchemy
