@@ -33,11 +33,18 @@ func checkPreset(name string) error {
 
 // presetOf is the provider that a name of the catalog stands for.
 func presetOf(name string) (config.Provider, error) {
+	p, _, err := presetWithPlan(name)
+	return p, err
+}
+
+// presetWithPlan also returns the preset's plan; nil if it has none.
+func presetWithPlan(name string) (config.Provider, *config.Plan, error) {
 	doc, _, err := config.Parse(fmt.Appendf(nil, "providers: {p: {preset: %q}}", name))
 	if err != nil {
-		return config.Provider{}, err
+		return config.Provider{}, nil, err
 	}
-	return doc.Providers["p"], nil
+	p := doc.Providers["p"]
+	return p, doc.Plans[p.Plan], nil
 }
 
 // keyPlace is the variable or file that holds a provider's key; empty if there is none.
@@ -68,5 +75,13 @@ func (a *app) showCatalog() error {
 		for _, e := range entries {
 			t.row(e.Preset, e.Upstream, cmp.Or(e.Plan, "-"), e.Key)
 		}
+	})
+}
+
+// isPresetUpstream reports whether the catalog has an upstream, which is then no choice of the operator.
+func isPresetUpstream(upstream string) bool {
+	return slices.ContainsFunc(config.Catalog(), func(name string) bool {
+		p, _ := presetOf(name) // a test reads them all
+		return p.Upstream == upstream
 	})
 }

@@ -126,7 +126,7 @@ func findAllInOne() string {
 	return "allinone"
 }
 
-var plainWord = regexp.MustCompile(`^[\w./-]+$`)
+var plainWord = regexp.MustCompile(`^[\w./:-]+$`)
 
 func shellWord(s string) string {
 	if plainWord.MatchString(s) {

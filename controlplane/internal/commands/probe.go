@@ -10,11 +10,15 @@ import (
 
 // probe is a cheap read that needs the key. It is no setting, so it is in no stored document.
 type probe struct {
+	vendor string // set by probeFor
 	target string // at the vendor's host
 	method string // of JSON-RPC, instead of a target
 	header string // "Name: value"
 	want   string // in a good response, where errors have status 200 too
 	caveat string // why a good key may be rejected
+
+	account string            // the target whose response states the account's limits
+	limits  map[string]string // their paths in its JSON, by window
 }
 
 // probes are by vendor.
@@ -22,8 +26,8 @@ var probes = map[string]probe{
 	"alchemy":       {method: "eth_blockNumber"},
 	"anthropic":     {target: "/v1/models", header: "anthropic-version: 2023-06-01"},
 	"cloudflare":    {target: "/client/v4/user/tokens/verify", want: `"active"`, caveat: "an account's token needs --path /accounts/ID/tokens/verify"},
-	"coingecko":     {target: "/api/v3/simple/price?ids=bitcoin&vs_currencies=usd"},
-	"coinmarketcap": {target: "/v1/key/info"},
+	"coingecko":     {target: "/api/v3/simple/price?ids=bitcoin&vs_currencies=usd", account: "/api/v3/key", limits: map[string]string{"minute": "rate_limit_request_per_minute", "month": "monthly_call_credit"}},
+	"coinmarketcap": {target: "/v1/key/info", account: "/v1/key/info", limits: map[string]string{"minute": "data.plan.rate_limit_minute", "month": "data.plan.credit_limit_monthly"}},
 	"etherscan":     {target: "/v2/api?chainid=1&module=getapilimit&action=getapilimit", want: `"OK"`},
 	"gemini":        {target: "/v1beta/models"},
 	"github":        {target: "/rate_limit"},
@@ -59,7 +63,11 @@ func probeFor(name string, p *config.Provider) (probe, bool) {
 			} else {
 				own = base[vendorOf(hint)] // a mirror stands for the whole upstream
 			}
-			found.target = strings.TrimPrefix(found.target, own)
+			found.vendor = vendorOf(hint)
+			found.target, found.account = strings.TrimPrefix(found.target, own), strings.TrimPrefix(found.account, own)
+			if p.Auth.Header == "x-cg-demo-api-key" { // only CoinGecko's paid host has it
+				found.account = ""
+			}
 			return found, true
 		}
 	}

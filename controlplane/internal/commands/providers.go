@@ -87,10 +87,13 @@ func (a *app) listProviders(ctx context.Context, c *client.Client, doc *config.D
 
 func (a *app) addProvider() *cobra.Command {
 	var p publishing
+	var like, network string
 	cmd := &cobra.Command{
 		Use: "add NAME [FIELD=VALUE]...", Short: "Add a provider, from the catalog or with an upstream of your own", Args: words(1, maxFields),
-		Long: "If NAME is a preset and no other is given, the provider has that preset and its vendor's name.\n" + fieldWords,
+		Long: "If NAME is a preset and no other is given, the provider has that preset and its vendor's name.\n" +
+			"With --like it is a copy of another provider at another host, and both share their accounts and quotas.\n" + fieldWords,
 		Example: "  apiproxy providers add github-token\n  apiproxy providers add prices preset=coingecko-demo auth.value_env=PRICES_KEY\n" +
+			"  apiproxy providers add base --like alchemy --network base-mainnet\n" +
 			"  apiproxy providers add weather upstream=https://api.example.com auth.type=bearer auth.value_env=WEATHER_KEY",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			name := args[0]
@@ -98,7 +101,14 @@ func (a *app) addProvider() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			if fields["preset"] == nil {
+			switch {
+			case like == "" && network != "":
+				return misuse("--network needs --like PROVIDER, whose account the network shares")
+			case like != "" && fields["preset"] != nil:
+				return misuse("give either --like or preset")
+			case like != "" && (network == "") == (fields["upstream"] == nil):
+				return misuse("--like needs either --network, such as base-mainnet, or upstream=URL")
+			case like == "" && fields["preset"] == nil:
 				if err := checkPreset(name); err == nil {
 					fields["preset"], name = name, vendorOf(name)
 				} else if fields["upstream"] == nil {
@@ -109,10 +119,22 @@ func (a *app) addProvider() *cobra.Command {
 				if _, exists := doc.Providers[name]; exists {
 					return fmt.Errorf("the provider %s exists; change it with apiproxy providers set, or add another with NAME preset=PRESET", name)
 				}
-				return a.patch(cmd.Context(), c, p, revision, object{"providers": object{name: fields}})
+				patch := object{"providers": object{name: fields}}
+				if like != "" {
+					patch, err = a.likePatch(doc, name, like, network, fields)
+				}
+				if err != nil {
+					return err
+				}
+				return a.patch(cmd.Context(), c, p, revision, patch)
 			})
 		},
 	}
+	cmd.Flags().StringVar(&like, "like", "", "`PROVIDER` whose settings are copied and whose accounts are shared")
+	cmd.Flags().StringVar(&network, "network", "", "`NAME` that replaces the first label of that provider's host, such as base-mainnet")
+	_ = cmd.RegisterFlagCompletionFunc("like", func(cmd *cobra.Command, _ []string, begun string) ([]string, cobra.ShellCompDirective) {
+		return a.completeProvider(cmd, nil, begun)
+	}) // it fails only for an unknown flag
 	p.flags(a, cmd)
 	return cmd
 }
@@ -121,13 +143,18 @@ func (a *app) setProvider() *cobra.Command {
 	var p publishing
 	cmd := &cobra.Command{
 		Use: "set NAME FIELD=VALUE...", Short: "Change settings of a provider", Args: words(2, maxFields), Long: fieldWords,
-		Example: "  apiproxy providers set coingecko preset=coingecko-pro cache_ttl=30s --wait", ValidArgsFunction: a.completeProvider,
+		Example: "  apiproxy providers set coingecko preset=coingecko-analyst cache_ttl=30s --wait", ValidArgsFunction: a.completeProvider,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			fields, err := parseFields(args[1:])
 			if err != nil {
 				return err
 			}
-			return a.patchProvider(cmd.Context(), p, args[0], object{"providers": object{args[0]: fields}})
+			return a.withConfig(cmd.Context(), func(c *client.Client, doc *config.Document, revision uint64) error {
+				if err := checkProvider(doc, args[0]); err != nil {
+					return err
+				}
+				return a.patch(cmd.Context(), c, p, revision, setPatch(doc, args[0], fields))
+			})
 		},
 	}
 	p.flags(a, cmd)

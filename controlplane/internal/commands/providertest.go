@@ -37,13 +37,15 @@ type verdict struct {
 	Status    int    `json:"status"`
 	Said      string `json:"said,omitempty"` // by the provider or the node
 	RequestID string `json:"request_id"`
+	comparison
 }
 
 func (a *app) testProvider() *cobra.Command {
 	var f testFlags
 	cmd := &cobra.Command{
 		Use: "test NAME", Short: "Send one cheap request through a node, and say what is wrong with key, host or plan", Args: words(1, 1),
-		Long:    "The request reaches the provider with the node's key, and is charged like any other.",
+		Long: "The request reaches the provider with the node's key, and is charged like any other. Where the provider\n" +
+			"states the key's limits, which may take a second request, test compares them with the plan and names the preset that fits.",
 		Example: "  apiproxy providers test coingecko\n  apiproxy providers test weather --path /v1/today", ValidArgsFunction: a.completeProvider,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if f.path != "" && f.path[0] != '/' {
@@ -54,7 +56,7 @@ func (a *app) testProvider() *cobra.Command {
 					return err
 				}
 				p := doc.Providers[args[0]]
-				v, err := a.test(cmd.Context(), c, args[0], &p, f)
+				v, err := a.test(cmd.Context(), c, doc, args[0], f)
 				if err != nil {
 					return err
 				}
@@ -70,8 +72,10 @@ func (a *app) testProvider() *cobra.Command {
 	return cmd
 }
 
-func (a *app) test(ctx context.Context, c *client.Client, name string, p *config.Provider, f testFlags) (verdict, error) {
-	cheap, known := probeFor(name, p)
+func (a *app) test(ctx context.Context, c *client.Client, doc *config.Document, name string, f testFlags) (verdict, error) {
+	p := new(doc.Providers[name])
+	usual, known := probeFor(name, p)
+	cheap := usual
 	if f.path != "" || f.data != "" {
 		cheap = probe{target: f.path, header: cheap.header}
 	} else if !known {
@@ -88,18 +92,40 @@ func (a *app) test(ctx context.Context, c *client.Client, name string, p *config
 		}
 		f.proxy = "http://" + state.Value.Nodes[live].Address
 	}
-	token, err := cli.Secret("caller-token", f.tokenFile, a.Lookup)
+	response, text, err := a.sendProbe(ctx, p, cheap, f)
 	if err != nil {
 		return verdict{}, err
+	}
+	v := judge(p, cheap, response, text)
+	if v.Problem != "" && v.Problem != "plan" {
+		return v, nil
+	}
+	stated := newStatement(doc, name, usual, response.Header)
+	if target := stated.probe.account; target != "" && target != cheap.target {
+		response, text, err = a.sendProbe(ctx, p, probe{target: target, header: cheap.header}, testFlags{proxy: f.proxy, tokenFile: f.tokenFile})
+	}
+	if err == nil { // the verdict holds without the limits
+		stated.readBody(response, text)
+	}
+	v.comparison = stated.compare()
+	return v, nil
+}
+
+// sendProbe sends a request to a provider through the node at f.proxy.
+func (a *app) sendProbe(ctx context.Context, p *config.Provider, cheap probe, f testFlags) (*http.Response, []byte, error) {
+	token, err := cli.Secret("caller-token", f.tokenFile, a.Lookup)
+	if err != nil {
+		return nil, nil, err
 	}
 	method, body := cheap.request(f.data)
 	target := strings.TrimSuffix(f.proxy, "/") + strings.TrimSuffix(p.Prefix, "/") + cheap.target
 	r, err := http.NewRequestWithContext(ctx, method, target, strings.NewReader(body))
 	if err != nil {
-		return verdict{}, misuse("--proxy and --path make no URL; write --proxy http://HOST:PORT")
+		return nil, nil, misuse("--proxy and --path make no URL; write --proxy http://HOST:PORT")
 	}
 	r.Header.Set("Accept", "application/json")
 	r.Header.Set("Cache-Control", "no-cache")
+	r.Header.Set("X-Proxy-Show-Limits", "1")
 	if body != "" {
 		r.Header.Set("Content-Type", "application/json")
 	}
@@ -111,9 +137,9 @@ func (a *app) test(ctx context.Context, c *client.Client, name string, p *config
 	}
 	response, text, err := a.sendToNode(r)
 	if err != nil {
-		return verdict{}, fmt.Errorf("no response from the node at %s: %w; give a node or the load balancer with --proxy URL", r.URL.Host, err)
+		return nil, nil, fmt.Errorf("no response from the node at %s: %w; give a node or the load balancer with --proxy URL", r.URL.Host, err)
 	}
-	return judge(p, cheap, response, text), nil
+	return response, text, nil
 }
 
 // sendToNode has a client of its own, so that the controller's token cannot reach a provider.
@@ -212,12 +238,13 @@ func (a *app) showVerdict(name string, p *config.Provider, v verdict) error {
 		if v.Problem != "" {
 			t.line("%s has a problem (%s): %s.", name, v.Problem, v.Advice)
 			t.line("Status %d: %s", v.Status, v.Said)
-			return
+		} else {
+			t.line("%s works: status %d from the provider.", name, v.Status)
 		}
-		t.line("%s works: status %d from the provider.", name, v.Status)
-		if p.Plan == "" && p.Accounts == nil {
+		if v.Problem == "" && p.Plan == "" && p.Accounts == nil {
 			t.line("It has no plan, so no daily or monthly quota is enforced.")
 		}
+		v.draw(t)
 	})
 	if err == nil && v.Problem != "" {
 		return end(Failed)

@@ -1,0 +1,70 @@
+package commands
+
+import (
+	"io"
+	"strings"
+	"testing"
+
+	"apiproxy.internal/shared/config"
+)
+
+func TestNetworks(t *testing.T) {
+	for _, row := range [][3]string{
+		{"https://eth-mainnet.g.alchemy.com", "base-mainnet", "https://base-mainnet.g.alchemy.com"},
+		{"https://mainnet.infura.io:8443/x", "sepolia", "https://sepolia.infura.io:8443/x"},
+		{"https://eth-mainnet.g.alchemy.com", "other.example/", ""},
+		{"https://example.org", "base", ""},
+		{"http://127.0.0.1:9100", "base", ""},
+	} {
+		if got, err := atNetwork(row[0], row[1]); got != row[2] || (err == nil) != (got != "") {
+			t.Errorf("%s at %s: %q, %v", row[0], row[1], got, err)
+		}
+	}
+	s := newShell(t)
+	for line, says := range map[string]string{
+		"base --network base-mainnet":                      "--like",
+		"base --like alchemy":                              "--network",
+		"base --like alchemy --network base preset=zerion": "either",
+	} {
+		if code, _, errors := s.run("providers add " + line); code != Misused || !strings.Contains(errors, says) {
+			t.Errorf("%s: %d %s", line, code, errors)
+		}
+	}
+}
+
+func TestLikeSharesEveryKindOfAccount(t *testing.T) {
+	const keys = "keys: [{value_env: A}]"
+	for original, want := range map[string]string{ // the names of the copy's accounts in the cluster
+		"preset: alchemy-free":                               "my-rpc-2",
+		"preset: zerion-developer":                           "my-rpc-2",
+		"preset: alchemy":                                    "",
+		"preset: alchemy-free, accounts: {a: {use: my-rpc}}": "my-rpc",
+		"preset: alchemy-free, order: [spare, b], accounts: {a: {" + keys + "}, b: {plan: alchemy-payg, renews: {day: 5}, keys: [{value_env: B}]}," +
+			"spare: {upstream: 'https://example.org', keys: [{value_env: C}]}}": "my-rpc-b my-rpc-a",
+	} {
+		doc, _, err := config.Parse([]byte("accounts: {my-rpc: {plan: alchemy-free, keys: [{value_env: OTHER}]}}\nproviders: {my_rpc: {" + original + "}}"))
+		if err != nil {
+			t.Fatal(err)
+		}
+		a := &app{Process: Process{Err: io.Discard}}
+		patch, err := a.likePatch(doc, "base", "my_rpc", "base-mainnet", object{"retry": object{"times": 7}})
+		if err != nil {
+			t.Fatal(err)
+		}
+		after, _, err := config.Parse(encode(overridden(asObject(doc), asObject(patch))))
+		if err != nil {
+			t.Fatalf("%s: %v", original, err)
+		}
+		var names []string
+		for _, account := range after.ProviderAccounts("base") {
+			names = append(names, account.Name)
+		}
+		added := after.Providers["base"]
+		if got := strings.Join(names, " "); got != want || len(after.Windows()) != len(doc.Windows()) {
+			t.Errorf("%s: accounts %q, want %q; %d windows became %d", original, got, want, len(doc.Windows()), len(after.Windows()))
+		}
+		if !strings.HasPrefix(added.Upstream, "https://base-mainnet.") || added.Retry != (config.Retry{Times: 7, Delay: doc.Providers["my_rpc"].Retry.Delay}) {
+			t.Errorf("%s: %+v", original, added)
+		}
+	}
+}

@@ -1,0 +1,46 @@
+package commands
+
+import (
+	"net/http"
+	"strings"
+	"testing"
+
+	"apiproxy.internal/shared/config"
+)
+
+func TestStatedLimits(t *testing.T) {
+	free := http.Header{"Ratelimit-Org-Second-Limit": {"1"}, "Ratelimit-Org-Day-Limit": {"300"}}
+	paid := http.Header{"Ratelimit-Org-Day-Limit": {"2000"}, "X-Provider-Account": {"b"}}
+	const two = "zerion-demo, accounts: {a: {keys: [{value_env: A}]}, b: {keys: [{value_env: B}]}}"
+	for _, row := range []struct {
+		preset     string
+		header     http.Header
+		body, want string
+	}{
+		{"zerion", free, "", `{"preset":"zerion-demo","preset_command":"apiproxy providers set p preset=zerion-demo"}`},
+		{"zerion-demo", free, "", `{"preset":"zerion-demo"}`},
+		{"zerion-developer", free, "", `{"limits":[{"window":"day","stated":300,"configured":2000},{"window":"second","stated":1,"configured":10}],` +
+			`"preset":"zerion-demo","preset_command":"apiproxy providers set p preset=zerion-demo"}`},
+		{two, free, "", `{"preset":"zerion-demo","unknown_account":true}`},
+		{two, paid, "", `{"limits":[{"window":"day","stated":2000,"configured":300,"command":"apiproxy config set plans.zerion-demo.windows.day.limit=2000"}],` +
+			`"preset":"zerion-developer","preset_command":"apiproxy providers set p accounts.b.plan=zerion-developer"}`},
+		{"zerion-demo", http.Header{"Ratelimit-Org-Second-Limit": {"0"}, "Ratelimit-Org-Day-Limit": {"NaN"}}, "", `{}`},
+		{"coingecko-pro", nil, `{"monthly_call_credit":100000}`, `{"preset":"coingecko-pro"}`},
+		{"coingecko", nil, `{"monthly_call_credit":100000}`, `{"preset":"coingecko-basic","preset_command":"apiproxy providers set p preset=coingecko-basic"}`},
+		{"coingecko", nil, `{"rate_limit_request_per_minute":500}`, `{}`},
+		{"coinmarketcap-basic", nil, `{"data":{"plan":{"credit_limit_monthly":15000,"rate_limit_minute":30}}}`,
+			`{"limits":[{"window":"month","stated":15000,"configured":10000,"command":"apiproxy config set plans.coinmarketcap-basic.windows.month.limit=15000"}]}`},
+		{"github-token", http.Header{"X-Ratelimit-Limit": {"30"}, "X-Ratelimit-Resource": {"search"}}, "", `{}`},
+	} {
+		doc, _, err := config.Parse([]byte("providers: {p: {preset: " + row.preset + "}}"))
+		if err != nil {
+			t.Fatal(err)
+		}
+		usual, _ := probeFor("p", new(doc.Providers["p"]))
+		s := newStatement(doc, "p", usual, row.header)
+		s.readBody(&http.Response{StatusCode: http.StatusOK, Header: row.header}, []byte(row.body))
+		if got := strings.TrimSpace(string(encode(s.compare()))); got != row.want {
+			t.Errorf("%s with %v %s:\n got %s\nwant %s", row.preset, row.header, row.body, got, row.want)
+		}
+	}
+}
