@@ -21,7 +21,7 @@ func TestRPCOfPlans(t *testing.T) {
 	}
 	r := alchemy.RPC
 	call := jsonrpc.Call{ID: []byte("1"), Method: []byte("eth_blockNumber")}
-	if r.TTL != [...]time.Duration{0, 2 * time.Second, time.Minute} || r.MaxBatch != 100 || r.Methods.Class(&call) != jsonrpc.Latest {
+	if r.TTL != [...]time.Duration{0, 2 * time.Second, time.Minute} || r.MaxBatch != 1000 || r.Methods.Class(&call) != jsonrpc.Latest {
 		t.Errorf("%+v", r)
 	}
 	r = b.apply(0, `providers: {p: {upstream: "https://api.test", protocol: jsonrpc, cache_ttl: 5s, jsonrpc: {latest_ttl: 1s, max_batch: 7, cache_methods: [own]}}}`).Plans[0].RPC
