@@ -19,9 +19,9 @@ func (r *report) samePlans(doc *Document) {
 	var own []holder
 	for _, provider := range doc.providerNames() {
 		for _, a := range doc.ProviderAccounts(provider) {
-			_, known := first[a.Plan]
+			before, known := first[a.Plan]
 			shared := !strings.Contains(a.Name, "/")
-			if shared || !known {
+			if !known || shared && strings.Contains(before.account.Name, "/") {
 				first[a.Plan] = holder{provider, a}
 			}
 			if !shared {
