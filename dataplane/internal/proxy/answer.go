@@ -99,7 +99,8 @@ func (x *exchange) clientFields() []http1.Field {
 			x.passing = append(x.passing, f) // of the body that HEAD or 304 leaves out
 			continue
 		}
-		if !x.plan.AnswerFields.Passes(f.Name) || named && forward.IsNamed(fields, f.Name) {
+		passes := x.plan.AnswerFields.Passes(f.Name) || x.plan.AnswerFields.ShowsLimit(f.Name, x.request.Fields)
+		if !passes || named && forward.IsNamed(fields, f.Name) {
 			continue
 		}
 		if x.snap.Secrets.Leaks(f.Name) {

@@ -4,6 +4,7 @@ import (
 	"apiproxy.internal/dataplane/internal/admission"
 	"apiproxy.internal/dataplane/internal/breaker"
 	"apiproxy.internal/dataplane/internal/outcome"
+	"apiproxy.internal/dataplane/internal/protocol/signal"
 	"apiproxy.internal/dataplane/internal/upstream"
 	"apiproxy.internal/dataplane/internal/upstream/retry"
 )
@@ -123,6 +124,8 @@ func (p *Proxy) settle(x *exchange, sent bool) {
 		x.result.Outcome = outcome.AttemptSuccess // the provider works, whatever the status
 	case x.result.Outcome == outcome.AttemptSuccess:
 		x.result.Outcome, x.result.Status = outcome.AttemptStatus5xx, 503
+	case x.Meter.Means == signal.Failure && !x.Meter.Garbled:
+		x.result.Status = 503 // a signal makes any status one that is retried
 	}
 	if x.result.Outcome != outcome.AttemptSuccess || !x.mustStream() || x.isForQuota() {
 		p.conclude(x, x.attempt, x.result.Outcome, end)

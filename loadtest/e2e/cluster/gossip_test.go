@@ -90,7 +90,7 @@ func TestBreakersOpenTogetherWithoutALeader(t *testing.T) {
 	b := start(t, 3, highLimits, startNATS(t).use)
 	b.stopController()
 	b.hearEachOther()
-	b.Fault(fakeprovider.Fault{Provider: "zerion", ErrorRate: 1, Status: http.StatusInternalServerError})
+	b.Fault(fakeprovider.Fault{Provider: "zerion", ErrorRate: 1, Status: http.StatusInsufficientStorage})
 	for i := range 5 {
 		b.Send(http.MethodPost, b.URL(i%2)+"/zerion/test", "{}")
 	}

@@ -165,3 +165,24 @@ func TestLargerPlanIsNamedAndAdopted(t *testing.T) {
 		}
 	}
 }
+
+// Zerion states a key's limits in fields that other callers do not get.
+func TestCountersNameThePreset(t *testing.T) {
+	t.Parallel()
+	mock := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		w.Header().Set("RateLimit-Org-Second-Limit", "1")
+		w.Header().Set("RateLimit-Org-Day-Limit", "300")
+		w.Header().Set("Content-Type", "application/json")
+		io.WriteString(w, `{"data":{}}`)
+	}))
+	t.Cleanup(mock.Close)
+	b := start(t, 1, "providers: {zerion: {preset: zerion, upstream: '"+mock.URL+"'}}", ownMocks)
+	command := "providers set zerion preset=zerion-demo upstream=" + mock.URL
+	if out := b.mustRun("providers test zerion --proxy " + b.URL(0)); !strings.Contains(out, command) {
+		t.Fatal(out)
+	}
+	b.mustRun(command + " --wait=30s")
+	if out := b.mustRun("providers test zerion --proxy " + b.URL(0)); !strings.HasSuffix(out, "The preset zerion-demo fits this key.\n") {
+		t.Error(out)
+	}
+}

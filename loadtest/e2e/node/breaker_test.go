@@ -19,10 +19,10 @@ func TestBreakerLifeCycle(t *testing.T) {
 	b := start(t, 1, openLimits+`
 circuit_breaker: {failure_threshold: 5, success_threshold: 2, timeout: 1s, half_open_requests: 3}
 `)
-	b.Fault(fakeprovider.Fault{Provider: "zerion", ErrorRate: 1, Status: 500})
+	b.Fault(fakeprovider.Fault{Provider: "zerion", ErrorRate: 1, Status: 507})
 	for i := range 5 {
-		if a := b.get("/zerion/test"); a.Status != 500 {
-			t.Errorf("request %d: %d, want the provider's own 500", i, a.Status)
+		if a := b.get("/zerion/test"); a.Status != 507 {
+			t.Errorf("request %d: %d, want the provider's own 507", i, a.Status)
 		}
 	}
 	for range 20 {

@@ -41,7 +41,7 @@ proxy: {max_body_size: 1KiB}
 	b.volley(5, "GET", "/coingecko/test") // 2 admitted
 	b.Fault(fakeprovider.Fault{Provider: "zerion", ErrorRate: 1, Status: 503, Count: 1})
 	b.get("/zerion/test") // one retry, then well
-	b.Fault(fakeprovider.Fault{Provider: "zerion", ErrorRate: 1, Status: 500})
+	b.Fault(fakeprovider.Fault{Provider: "zerion", ErrorRate: 1, Status: 507})
 	for range 6 {
 		b.get("/zerion/test") // 4 open the breaker, 2 are refused
 	}
@@ -83,7 +83,7 @@ func TestMetricsMatchTheOracle(t *testing.T) {
 		`api_proxy_requests_failure_total{provider="coingecko"}`:                           3,
 		`api_proxy_requests_by_status{provider="zerion",method="GET",status="200"}`:        4,
 		`api_proxy_requests_by_status{provider="zerion",method="GET",status="404"}`:        1,
-		`api_proxy_requests_by_status{provider="zerion",method="GET",status="500"}`:        4,
+		`api_proxy_requests_by_status{provider="zerion",method="GET",status="507"}`:        4,
 		`api_proxy_requests_by_status{provider="zerion",method="GET",status="503"}`:        2,
 		`api_proxy_requests_by_status{provider="zerion",method="POST",status="413"}`:       1,
 		`api_proxy_requests_by_status{provider="zerion",method="DELETE",status="204"}`:     1,
@@ -150,7 +150,7 @@ func TestGuidesQueries(t *testing.T) {
 	}
 	for _, row := range []struct{ query, want string }{
 		{"cat " + log + " | jq -r '.provider' | sort | uniq -c | awk '{print $2\"=\"$1}' | xargs", "alchemy=2 coingecko=5 none=1 zerion=14"},
-		{"cat " + log + " | jq -r '.status' | sort | uniq -c | awk '{print $2\"=\"$1}' | xargs", "200=9 204=1 404=2 413=1 429=3 500=4 503=2"},
+		{"cat " + log + " | jq -r '.status' | sort | uniq -c | awk '{print $2\"=\"$1}' | xargs", "200=9 204=1 404=2 413=1 429=3 503=2 507=4"},
 		{"cat " + log + " | jq -c 'select(.latency_ms > 1000)' | wc -l", "1"},
 		{"grep \"$(tail -1 " + log + " | jq -r .request_id)\" " + log + " | jq -r .provider", "alchemy"},
 		{"jq -r '.providers.zerion.state' " + status, "open"},
