@@ -26,7 +26,7 @@ type ChainNews struct {
 	// ID is the reply. Both hold for the configuration with that Scope only.
 	AsksID bool   `json:"ask_id,omitempty"`
 	ID     uint64 `json:"chain_id,omitempty"`
-	Scope  uint32 `json:"scope,omitempty"`
+	Scope  uint64 `json:"scope,omitempty"`
 	// Ancestors are consecutive blocks, oldest first, each of which is the parent of the next.
 	Ancestors []Block `json:"anc,omitempty"`
 }

@@ -74,6 +74,9 @@ func (w *Window) Refusal(cost config.Units, left int64, resets time.Time) string
 		return w.Exhausted
 	}
 	when := resets.UTC().Round(time.Second).Format("on 2 January at 15:04 UTC")
+	if higher := w.higherLimit(); higher > 0 {
+		when += fmt.Sprintf("; the provider states a limit of %s, and apiproxy accounts says how to adopt it", higher)
+	}
 	if cost <= 1 { // The smallest amount also stands for a price that only the response will state.
 		return fmt.Sprintf("%s: %d left, resets %s", w.Exhausted, left, when)
 	}
@@ -111,11 +114,24 @@ func (w *Window) believe(now int64, limit config.Units, source string) (inForce 
 		return true
 	}
 	s := config.Statement{Limit: limit / config.Unit * config.Unit, Configured: w.Configured()}
-	return w.Statement.State(now, s, source) && w.Limit == min(s.Limit, s.Configured)
+	settled := w.Statement.State(now, s, source)
+	return w.Limit == min(s.Limit, s.Configured) && (settled || w.Capped == 0)
 }
 
-// usedOfConfigured is how much of the configured limit is gone if the provider has so much left. Use
-// by others that fits into a higher limit at the provider takes nothing from it.
-func (w *Window) usedOfConfigured(remaining config.Units) int64 {
-	return int64(max(w.Configured()-remaining, 0))
+// used is what the provider's figures say is used, as the leader expects it: a stated limit below the
+// configured one counts as used too, and the leader takes its cap off again. limit is not above 0 if
+// the provider states none.
+func (w *Window) used(limit, remaining config.Units) int64 {
+	return int64(max(max(limit, w.Configured())-remaining, 0))
+}
+
+// higherLimit is what the provider has stated, if that is above the configured limit; otherwise 0.
+func (w *Window) higherLimit() config.Units {
+	if w.Statement == nil {
+		return 0
+	}
+	if s := w.Statement.Stated(); s.Configured == w.Limit && s.Limit > w.Limit {
+		return s.Limit
+	}
+	return 0
 }

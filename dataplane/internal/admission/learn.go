@@ -65,7 +65,7 @@ func (t *Ticket) readCounters(begin, now int64, r *Reservation, status int, fiel
 			w.CloseFor(counter.Reset, r.Meter.RetryAfter(t.Time()), begin, now, signal.Spent.String())
 		}
 		if counter.Remaining >= 0 && inForce {
-			w.Part.Tell(now, lease.Told{Begin: begin, Cost: int64(r.Meter.Price[c.Window]), Used: w.usedOfConfigured(counter.Remaining), Left: int64(counter.Reset)})
+			w.Part.Tell(now, lease.Told{Begin: begin, Cost: int64(r.Meter.Price[c.Window]), Used: w.used(counter.Limit, counter.Remaining), Left: int64(counter.Reset)})
 		}
 	}
 }

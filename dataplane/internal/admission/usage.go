@@ -90,9 +90,8 @@ func (u *Usage) hear(begin, now int64, a usageprobe.Answer) bool {
 	if !w.believe(now, r.Limit, "usage probe") && min(r.Limit, w.Configured()) != w.Limit {
 		return true // The window is about to change, and is probed again then.
 	}
-	remaining := cmp.Or(r.Limit, w.Limit) - r.Used
-	w.Part.Tell(now, lease.Told{Begin: begin, Used: w.usedOfConfigured(remaining), Probe: true})
-	if remaining >= w.Usual && w.Closure.SpentAt() < begin {
+	w.Part.Tell(now, lease.Told{Begin: begin, Used: w.used(r.Limit, cmp.Or(r.Limit, w.Limit)-r.Used), Probe: true})
+	if r.Used+w.Usual <= w.Limit && w.Closure.SpentAt() < begin {
 		u.window.Closure.Reopen(begin)
 	}
 	return true

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"apiproxy.internal/dataplane/internal/admission/closure"
+	"apiproxy.internal/dataplane/internal/snapshot"
 )
 
 // awaitLeft waits until the longest window has so many units.
@@ -33,6 +34,19 @@ func (b *bench) skipping() (skip func(time.Duration)) {
 	return func(d time.Duration) { ahead.Add(int64(d)) }
 }
 
+// capWindows does what a node does when a provider has stated a limit, and reports whether one is lower.
+func (b *bench) capWindows() bool {
+	b.proxyIdle()
+	doc := b.snap.Document.WithStatements(b.state.Closures().Statements())
+	if doc == b.snap.Document {
+		return false
+	}
+	if err := b.state.Apply(doc, b.proxy.Clock(), func(s *snapshot.Snapshot) { b.snap = s }); err != nil {
+		b.t.Fatal(err)
+	}
+	return true
+}
+
 func TestCountersCorrectWindow(t *testing.T) {
 	for fields, want := range map[string]int64{
 		"X-Left: 60":                   60,
@@ -41,6 +55,9 @@ func TestCountersCorrectWindow(t *testing.T) {
 	} {
 		b := newBench(t, replies(nil, says(200, fields, "")), withPlan(t, `{windows: {month: {limit: 100, per: month}}, counters: [{window: month, limit: x-limit, remaining: x-left}]}`))
 		b.get("/api/x")
+		if b.capWindows() {
+			b.get("/api/x")
+		}
 		b.awaitLeft(fields, want)
 	}
 }
@@ -64,6 +81,9 @@ func TestProbeCorrectsWindow(t *testing.T) {
 			account.Windows[0].Closure.Close(0, closure.Forever, "spent")
 		}
 		b.state.AskUsage(account.Usage)
+		if b.capWindows() {
+			b.state.AskUsage(b.snap.Plans[0].Accounts[0].Usage)
+		}
 		if closed := b.closed() != ""; closed != row.stays {
 			t.Errorf("%q: closed: %t", row.response, closed)
 		}

@@ -134,8 +134,8 @@ providers: {%s: {prefix: /api/, upstream: %q, auth: {type: none}, plan: p, cache
 	inForce("it does not come back", 1000)
 }
 
-// Others have used 120k of the key's 500k, and 100k are configured.
-func TestProbeOfALargerPlanRefusesNothing(t *testing.T) {
+// The key has used 120k of its 500k, and 100k are configured.
+func TestProbeOfALargerPlanIsShown(t *testing.T) {
 	t.Parallel()
 	provider := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		_, _ = fmt.Fprint(w, `{"monthly_call_credit":500000,"current_total_monthly_calls":120000}`)
@@ -147,12 +147,10 @@ providers: {api: {upstream: %q, auth: {type: none}, plan: p, cache_mode: "off",
   accounts: {main: {usage: {url: "%[1]s/key", window: month, used: current_total_monthly_calls, limit: monthly_call_credit}}}}}`, provider.URL),
 		func(o *cluster.Options) { o.RealProviders, o.Lookup = true, secretByName })
 	c.Client.Eventually("the operator is told", func() bool { return shownWindow(c.Client, c.URL(0), "api", "month").Stated.IsHigher() })
-	for range 20 {
-		if a := c.Client.Get(c.URL(0) + "/api/"); a.Status != 200 {
-			t.Fatalf("%d %s", a.Status, a.Body)
-		}
-	}
-	if month := shownWindow(c.Client, c.URL(0), "api", "month"); month.Limit != 100_000 || month.Foreign != 0 || month.Stated.Source != "usage probe" {
+	c.Client.Eventually("a refused caller is told too", func() bool {
+		return strings.Contains(c.Client.Get(c.URL(0)+"/api/").Body, "the provider states a limit of 500000")
+	})
+	if month := shownWindow(c.Client, c.URL(0), "api", "month"); month.Limit != 100_000 || month.Stated.Source != "usage probe" {
 		t.Errorf("the month is %+v", month)
 	}
 }

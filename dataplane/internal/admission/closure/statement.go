@@ -39,6 +39,14 @@ func (c *Closure) State(now int64, s config.Statement, source string) (settled b
 	return false
 }
 
+// Stated is the newest statement; zero if there is none.
+func (c *Closure) Stated() config.Statement {
+	if s := c.statement.Load(); s != nil {
+		return s.Statement
+	}
+	return config.Statement{}
+}
+
 // applyStatement takes in what the leader has decided, or what the process before had stored.
 func (c *Closure) applyStatement(now int64, d wire.Closure) {
 	switch {

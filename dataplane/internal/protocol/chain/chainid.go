@@ -125,7 +125,7 @@ func (c *Chain) primaryID() uint64 {
 	return c.upstream(c.settings.Upstreams[0]).chainID
 }
 
-func (c *Chain) scope() uint32 { return crc32.ChecksumIEEE([]byte(c.settings.Scope)) }
+func (c *Chain) scope() uint64 { return uint64(crc32.ChecksumIEEE([]byte(c.settings.Scope))) }
 
 // hearID takes another node's question about the primary upstream's chain id, or its reply.
 func (c *Chain) hearID(now int64, n wire.ChainNews) {
