@@ -26,6 +26,7 @@ type Period struct {
 	answer       quota.PeriodAnswer // newest
 	received     int64              // from this leader in this period, as is returned
 	returned     int64
+	returning    unitsReturning
 	total        int64 // highest of this period
 	spareOfTotal int64 // see quota.PeriodAnswer.Spare
 	spent        int64 // in periods that are over
@@ -84,6 +85,7 @@ func (p *Period) begin(now, number, end int64) {
 	x := &piece{number: number, began: began, bucket: limit.NewShare(now, p.lowWater)}
 	x.finish(end)
 	p.received, p.returned, p.total, p.spareOfTotal = 0, 0, 0, 0
+	p.returning = nil
 	p.standby.beginPeriod()
 	p.theirEstimates.Store(0)
 	p.piece.Store(x)
@@ -104,16 +106,22 @@ func (p *Period) take(now, cost int64) (Charge, limit.Decision) {
 
 func (p *Period) grant(now, tokens int64) (Charge, limit.Decision) {
 	x := p.piece.Load()
-	d := x.bucket.TakeAmount(now, tokens)
-	if !d.OK {
-		return Charge{}, p.describe(now, tokens/micro, d)
-	}
 	c := Charge{bucket: x.bucket, queue: &p.queue, cost: tokens / micro}
 	if c.cost > 0 && p.queue.refunds.Load() {
+		if x.bucket.Level(now) < tokens {
+			return Charge{}, p.describe(now, c.cost, x.bucket.Refuse(now, tokens))
+		}
 		c.free = unsettled
-		x.estimates.Add(c.cost)
+		x.estimates.Add(c.cost) // This comes first, see levelAndEstimates.
 	}
-	return c, p.describe(now, c.cost, d)
+	d := x.bucket.TakeAmount(now, tokens)
+	if d.OK {
+		return c, p.describe(now, c.cost, d)
+	}
+	if c.free == unsettled {
+		x.estimates.Add(-c.cost)
+	}
+	return Charge{}, p.describe(now, c.cost, d)
 }
 
 func (p *Period) level(now int64) int64 {
@@ -143,8 +151,11 @@ func (p *Period) describe(now, cost int64, d limit.Decision) limit.Decision {
 
 // Spent reports whether the node cannot get that much any more before the next boundary.
 func (p *Period) Spent(now, cost int64) bool {
-	x := p.piece.Load()
-	return now < x.end.Load() && !p.outdated.Load() && cost > p.elsewhere.Load()+x.bucket.Level(now)/micro
+	return p.exceeds(now, cost, p.piece.Load().bucket.Level(now))
+}
+
+func (p *Period) exceeds(now, cost, level int64) bool {
+	return now < p.piece.Load().end.Load() && !p.outdated.Load() && cost > p.elsewhere.Load()+level/micro
 }
 
 // isContended reports whether a refusal may be due to patient requests, with a leader to serve them.
@@ -239,6 +250,7 @@ func (p *Period) Report(now int64, urgent bool) quota.PeriodReport {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	x, idle := p.piece.Load(), p.reviewUse(now)
+	estimates := x.estimates.Load() // It is read before and after the balance, see levelAndEstimates.
 	taken, _ := x.bucket.Counts()
 	if urgent {
 		p.asked = now
@@ -249,6 +261,9 @@ func (p *Period) Report(now int64, urgent bool) quota.PeriodReport {
 		back := x.bucket.Withdraw(now, p.answer.Keep*micro) / micro
 		p.returned += back
 		p.elsewhere.Add(back)
+		if back > 0 {
+			p.returning = append(p.returning, returnedUnits{now, back})
+		}
 	}
 	x.bucket.ResetLowWater()
 	balance := x.bucket.Balance(now) / micro
@@ -265,7 +280,7 @@ func (p *Period) Report(now int64, urgent bool) quota.PeriodReport {
 		Demand: whole(max(p.demand.fast, p.demand.slow)) / micro,
 		Waits:  waits, Total: p.total, Spare: p.spareOfTotal, Foreign: p.answer.Foreign, Count: p.count(now, x.number),
 		Carried: p.answer.Carried, Corrected: p.answer.Corrected, Standby: p.standby.report(now),
-		Idle: idle, Recap: p.recap, Estimates: x.estimates.Load(),
+		Idle: idle, Recap: p.recap, Estimates: max(estimates, x.estimates.Load()),
 	}
 }
 
@@ -297,7 +312,8 @@ func (p *Period) Apply(now, nonce int64, a quota.PeriodAnswer) {
 	}
 	if nonce >= p.answered {
 		p.answered, p.answer = nonce, a
-		p.elsewhere.Store(a.Rest)
+		p.returning = p.returning.after(nonce)
+		p.elsewhere.Store(a.Rest + p.returning.sum())
 		p.theirEstimates.Store(a.Estimates)
 		p.outdated.Store(false)
 		x.finish(end)
@@ -314,7 +330,8 @@ func (p *Period) Apply(now, nonce int64, a quota.PeriodAnswer) {
 	}
 	if now < end {
 		p.redescribe(now)
-		p.queue.refuse(p.answer.Rest*micro+x.bucket.Level(now), min(p.estimates(), quota.MaxCapacity/micro)*micro, end)
+		level, estimates := p.levelAndEstimates(now)
+		p.queue.refuse((p.answer.Rest+p.returning.sum())*micro+level, min(estimates, quota.MaxCapacity/micro)*micro, end)
 	}
 }
 

@@ -419,3 +419,21 @@ func TestCorrectionSurvivesARestartAndALostStore(t *testing.T) {
 		t.Errorf("%+v", s)
 	}
 }
+
+// The leader has sent a response before it heard that the node has returned its units.
+func TestReturnedUnitsOutlastAnOlderResponse(t *testing.T) {
+	p := NewPeriod(0, make(chan struct{}, 1), false)
+	granted := quota.PeriodAnswer{Number: 1, Left: 3600 * quota.Second, Granted: 400_000}
+	p.Apply(2, 1, granted)
+	if r := p.Report(3, false); r.Returned != 400_000 {
+		t.Fatalf("the report is %+v", r)
+	}
+	p.Apply(4, 1, granted)
+	if p.Spent(4, 400_000) {
+		t.Error("units on their way to the leader count as spent")
+	}
+	p.Apply(5, 3, granted)
+	if !p.Spent(5, 400_000) {
+		t.Error("units that the leader has given to others are still counted")
+	}
+}
