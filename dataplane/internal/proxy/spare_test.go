@@ -89,7 +89,7 @@ func TestUpstreamOfAnotherChainIsNotUsed(t *testing.T) {
 			}
 			b.spare.results["eth_chainId"] = `"0x1"`
 		})
-		time.Sleep(time.Minute)
+		time.Sleep(time.Minute) // virtual
 		b.post(balanceOf("0x5"))
 		b.post(balanceOf("0x6")).want(t, 200, 0, "spare")
 	})
@@ -120,11 +120,11 @@ func TestSpareNeverMakesAResultFinal(t *testing.T) {
 		for range 3 {
 			b.post(old).want(t, 200, 0, "spare", "fwd=")
 			b.post(old).want(t, 200, 0, "spare", "hit")
-			time.Sleep(time.Hour)
+			time.Sleep(time.Hour) // virtual
 		}
 		b.change(func() { b.main.results["eth_getBalance"] = `"main"` })
 		b.post(old).want(t, 200, 0, "main", "fwd=")
-		time.Sleep(time.Hour)
+		time.Sleep(time.Hour) // virtual
 		b.post(old).want(t, 200, 0, "main", "hit")
 	})
 }
@@ -149,7 +149,7 @@ func TestHedgeWinsOnlyWithTheBlocks(t *testing.T) {
 			b.post(call("1", "eth_blockNumber")).want(t, 200, 0)
 			if tc.height != "" {
 				b.change(func() { b.main.down, b.spare.results["eth_blockNumber"] = true, tc.height })
-				time.Sleep(2 * time.Second)
+				time.Sleep(2 * time.Second) // virtual
 				b.post(call("1", "eth_blockNumber")).want(t, 200, 0, tc.height)
 			}
 			b.change(func() { b.main.down, b.main.seconds = false, 5 })

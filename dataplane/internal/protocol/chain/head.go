@@ -280,6 +280,6 @@ func (c *Chain) reset(now int64, epoch uint64) {
 
 // noticeReset is reset at the node that has the evidence.
 func (c *Chain) noticeReset(now int64) {
-	c.reset(now, uint64(now)|1) //nolint:gosec // Any number will do that differs from the last one.
+	c.reset(now, uint64(now)|1) // Any number will do that differs from the last one.
 	c.set.noteReset(Reset{Chain: c.id, Provider: c.settings.Provider})
 }
