@@ -72,7 +72,7 @@ func (n *Node) apply(doc *config.Document, warnings []config.Problem, origin pub
 
 // swap puts a document in force, with the limits that providers have stated.
 func (n *Node) swap(doc *config.Document, origin published) error {
-	doc = doc.WithStatements(n.state.Closures().Statements())
+	doc = doc.WithStatements(n.state.Statements())
 	n.noteSlots(doc)
 	return n.state.Apply(doc, n.clock(), func(s *snapshot.Snapshot) {
 		origin.Snapshot = s

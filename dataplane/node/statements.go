@@ -8,15 +8,14 @@ import (
 
 // followStatements puts in force what providers state about their limits, and tells the operator.
 func (n *Node) followStatements(ctx context.Context) {
-	closures := n.state.Closures()
 	var logged map[string]config.Statement
 	for {
 		select {
 		case <-ctx.Done():
 			return
-		case <-closures.Restated():
+		case <-n.state.Closures().Restated():
 		}
-		stated := closures.Statements()
+		stated := n.state.Statements()
 		n.capWindows(stated)
 		for window, s := range stated {
 			if s != logged[window] && s.Limit != s.Configured {

@@ -12,6 +12,7 @@ import (
 // Account is whose quota the requests to a provider use. Amounts are in the plan's unit.
 type Account struct {
 	Name    string   `json:"name" doc:"Among the provider's accounts."`
+	Shared  string   `json:"shared,omitempty" doc:"The account's own name, if providers refer to it by use. All that do have one quota."`
 	Plan    string   `json:"plan"`
 	Unit    string   `json:"unit" doc:"What the plan counts, a word for people."`
 	State   string   `json:"state" enum:"ok,paused,spent,no_key,throttled,unaccounted" doc:"paused: by an operator. unaccounted: it serves, but a window has unaccounted units. throttled: the provider has closed a short window. spent: a window has less left than most requests cost, or the provider says that it is used up, until it begins anew. no_key: none of its keys can be used at all nodes."`
@@ -71,7 +72,7 @@ func describeStated(c wire.StoredClosure, plan string, w config.Window) *Stated 
 	}
 	s := &Stated{Limit: units(c.Stated), Configured: units(c.Configured), Source: c.Reason}
 	if s.IsHigher() {
-		s.Adopt = RaiseCommand(plan, w.Of, config.Units(c.Stated))
+		s.Adopt = RaiseCommand(plan, w, config.Units(c.Stated))
 	}
 	return s
 }
@@ -120,6 +121,9 @@ func describeAccounts(c Cluster, provider string, unused map[string]bool) []Acco
 	}
 	for _, r := range c.Document.ProviderAccounts(provider) {
 		a := Account{Name: r.Label, Plan: r.Plan, Unit: r.Rules.Unit, State: AccountNoKey}
+		if r.Name != provider+"/"+r.Label {
+			a.Shared = r.Name
+		}
 		for _, k := range r.Keys {
 			key := describeKey(c, wire.KeyClosure(r.Name, k.Name), unused[r.Label+"/"+k.Name])
 			key.Name = k.Name

@@ -41,7 +41,7 @@ providers:
 			{Name: "month", Limit: 1000, Used: 600.5, Foreign: 0.5, Reserved: 2, ResetsAt: &renewal, Forecast: &spent},
 			{Name: "burst", Limit: 100, Used: 75},
 		}},
-		{Name: "spare", Plan: "p", Unit: "CU", State: AccountSpent, Keys: []Key{{Name: "1", State: KeyOK}}, Windows: []Window{
+		{Name: "spare", Shared: "shared", Plan: "p", Unit: "CU", State: AccountSpent, Keys: []Key{{Name: "1", State: KeyOK}}, Windows: []Window{
 			{Name: "month", Limit: 1000, Used: 995.001, ResetsAt: &renewal},
 			{Name: "burst", Limit: 100},
 		}},

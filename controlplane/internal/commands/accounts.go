@@ -2,6 +2,8 @@ package commands
 
 import (
 	"encoding/json"
+	"maps"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -203,7 +205,21 @@ func drawAccounts(t *table, accounts []client.Account) {
 			name, state = "", ""
 		}
 	}
+	drawShared(t, accounts)
 	drawStated(t, accounts)
+}
+
+// drawShared says which rows show the same quota.
+func drawShared(t *table, accounts []client.Account) {
+	sharing := map[string][]string{}
+	for _, a := range accounts {
+		sharing[a.Shared] = append(sharing[a.Shared], a.Provider+"/"+a.Name)
+	}
+	for _, name := range slices.Sorted(maps.Keys(sharing)) {
+		if name != "" && len(sharing[name]) > 1 {
+			t.line("%s are one account, %s. They have one quota, and are paused together.", strings.Join(sharing[name], ", "), name)
+		}
+	}
 }
 
 // drawStated names the windows for which the provider states another limit than is configured.

@@ -135,7 +135,7 @@ func (s *statement) compare() comparison {
 	for _, w := range s.account.Windows {
 		limit := statedLimit{Window: w.Of, Stated: s.limits[w.Of], Configured: w.Limit}
 		if limit.Stated > w.Limit {
-			limit.Command = status.RaiseCommand(s.account.Plan, w.Of, limit.Stated)
+			limit.Command = status.RaiseCommand(s.account.Plan, w, limit.Stated)
 		}
 		if limit.Stated > 0 && limit.Stated != w.Limit {
 			c.Limits = append(c.Limits, limit)

@@ -113,9 +113,9 @@ func (w *Window) believe(now int64, limit config.Units, source string) (inForce 
 	if limit < config.Unit {
 		return true
 	}
-	s := config.Statement{Limit: limit / config.Unit * config.Unit, Configured: w.Configured()}
-	settled := w.Statement.State(now, s, source)
-	return w.Limit == min(s.Limit, s.Configured) && (settled || w.Capped == 0)
+	limit = limit / config.Unit * config.Unit
+	settled := w.Statement.State(now, closure.Statement{Limit: int64(limit), Configured: int64(w.Configured())}, source)
+	return w.Limit == min(limit, w.Configured()) && (settled || w.Capped == 0)
 }
 
 // used is what the provider's figures say is used, as the leader expects it: a stated limit below the
@@ -130,8 +130,8 @@ func (w *Window) higherLimit() config.Units {
 	if w.Statement == nil {
 		return 0
 	}
-	if s := w.Statement.Stated(); s.Configured == w.Limit && s.Limit > w.Limit {
-		return s.Limit
+	if s := w.Statement.Stated(); s.Configured == int64(w.Limit) && s.Limit > s.Configured {
+		return config.Units(s.Limit)
 	}
 	return 0
 }

@@ -46,6 +46,9 @@ func (p *Proxy) readBody(x *exchange) bool {
 }
 
 func (p *Proxy) bufferBody(x *exchange) error {
+	if x.source.r != nil { // A wait for quota has come first.
+		return x.failedBody
+	}
 	source, length := x.session.Body(), x.raw.Length
 	if source == nil || length == 0 {
 		if length == 0 && (x.method == outcome.MethodPost || x.method == outcome.MethodPut || x.method == outcome.MethodPatch) {
@@ -118,7 +121,7 @@ func (b *clientBody) Read(p []byte) (int, error) {
 	if b.x.request.Streamed && !b.p.payForMore(b.x, p[:n]) {
 		n, err = 0, errUnpaid
 	}
-	if b.x.queue.spent > 0 && b.x.request.Streamed && (err == io.EOF || b.x.bodyIn == b.announced) && b.x.session.Gone() {
+	if b.x.hasReadAhead && b.x.request.Streamed && (err == io.EOF || b.x.bodyIn == b.announced) && b.x.session.Gone() {
 		n, err = 0, io.ErrUnexpectedEOF // The body was too large to read ahead. Without its end it is not executed.
 	}
 	if err == io.EOF && b.x.bodyIn < b.announced {

@@ -87,6 +87,8 @@ type upload struct {
 	bodyLength int64 // as forward.Request has it
 	bodyIn     int64 // bytes received from the client
 	failedBody error // what went wrong while it was read
+
+	hasReadAhead bool // see readBeforeWaiting
 }
 
 // forwarded is what all attempts have in common.

@@ -37,7 +37,7 @@ func (b *bench) skipping() (skip func(time.Duration)) {
 // capWindows does what a node does when a provider has stated a limit, and reports whether one is lower.
 func (b *bench) capWindows() bool {
 	b.proxyIdle()
-	doc := b.snap.Document.WithStatements(b.state.Closures().Statements())
+	doc := b.snap.Document.WithStatements(b.state.Statements())
 	if doc == b.snap.Document {
 		return false
 	}

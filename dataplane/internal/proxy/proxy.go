@@ -113,7 +113,7 @@ func (p *Proxy) begin(s downstream.Session, m mode) *exchange {
 // serve is the path of a request.
 func (p *Proxy) serve(x *exchange) {
 	defer p.end(x)
-	if p.prepare(x) && p.confirmCaller(x) {
+	if p.prepare(x) {
 		p.forward(x) // per attempt: breaker, credential, send
 	}
 }

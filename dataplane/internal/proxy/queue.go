@@ -123,6 +123,7 @@ func (p *Proxy) takePlace(x *exchange, elsewhere bool, deadline int64) *admissio
 // awaitTurn waits at an obstacle, and reports whether the request goes on.
 func (p *Proxy) awaitTurn(x *exchange, o *admission.Obstacle, deadline int64) (goesOn bool) {
 	p.closeIfComplete(x)
+	p.readBeforeWaiting(x)
 	now := p.Clock()
 	if x.maxWait() > 0 { // else equal requests wait as for a retry
 		turn := now

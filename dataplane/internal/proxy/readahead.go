@@ -8,19 +8,17 @@ import (
 // readAheadPiece is the unit in which a body is read ahead, in bytes.
 const readAheadPiece = 64 << 10
 
-// confirmCaller ends a request whose caller has left while it waited for quota with a large body. The
-// end of the connection arrives only behind that body, so the node reads it before it sends any.
-func (p *Proxy) confirmCaller(x *exchange) bool {
-	if !x.request.Streamed || x.queue.spent == 0 {
-		return true
+// readBeforeWaiting takes a large body off the connection before the request waits for quota. The end
+// of the connection arrives only behind that body, so the node could not tell that the caller has left.
+func (p *Proxy) readBeforeWaiting(x *exchange) {
+	small := x.raw.Length >= 0 && x.raw.Length <= maxBuffered
+	if small || x.hasReadAhead || x.mode != forCaller || x.attempts > 0 || x.socket != noSocket || x.expectation == expectsBody {
+		return
 	}
-	x.readAhead()
-	if !x.session.Gone() {
-		return true
+	x.hasReadAhead = true
+	if p.bufferBody(x) == nil && x.request.Streamed { // An error comes again in readBody.
+		x.readAhead()
 	}
-	p.close(x, x.attempt)
-	x.ticket.Refund()
-	return p.refuse(x, refusalLeft)
 }
 
 // readAhead takes the rest of the body into memory, as far as the node has some to spare. It is still

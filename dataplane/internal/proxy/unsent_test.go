@@ -39,24 +39,33 @@ providers: {api: {upstream: "`+untrusted.URL+`", auth: {type: none}, plan: p, re
 	}
 }
 
-// The end of the connection waits behind the body, which the node does not read while it waits.
+func (b *bench) logged() int {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return len(b.logs)
+}
+
+// The end of the connection waits behind the body, so the node has to read that while it waits.
 func TestCallerThatLeftWithALargeBodyIsNotSent(t *testing.T) {
 	for _, leaves := range []bool{true, false} {
+		turn := map[bool]string{true: "1m", false: "1s"}[leaves] // Who has left does not stay in the queue until then.
 		b := newBench(t, replies(nil, okReply), parsedAs(t, `rate_limit: {}
-plans: {p: {windows: {second: {limit: 1, per: 2s}, day: {limit: 1000, per: day}}}}
-providers: {api: {upstream: "UP", auth: {type: none}, plan: p, max_wait: 1m, cache_mode: "off"}}`))
+plans: {p: {windows: {short: {limit: 1, per: `+turn+`}, day: {limit: 1000, per: day}}}}
+providers: {api: {upstream: "UP", auth: {type: none}, plan: p, max_wait: 2m, cache_mode: "off"}}`))
 		b.get("/api/first")
 		c, err := net.Dial("tcp", b.addr)
 		if err != nil {
 			t.Fatal(err)
 		}
 		const size = 1 << 20
-		_ = c.(*net.TCPConn).SetWriteBuffer(4 * size) // The test does without it, if more slowly.
 		_, _ = io.WriteString(c, fmt.Sprintf("POST /api/x HTTP/1.1\r\nHost: proxy\r\nContent-Length: %d\r\n\r\n%s", size, strings.Repeat("x", size)))
 		want := `"status":200,`
 		if leaves {
 			_ = c.Close()
 			want = `"attempts":0,`
+			for end := time.Now().Add(20 * time.Second); b.logged() < 2 && time.Now().Before(end); <-time.After(time.Millisecond) {
+				b.clients.Sweep()
+			}
 		}
 		if line := b.lines(2)[1]; !strings.Contains(line, want) {
 			t.Errorf("leaves %v: no %s in %s", leaves, want, line)

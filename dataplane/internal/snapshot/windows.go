@@ -122,3 +122,12 @@ func (s *State) window(w config.Window, now int64) *lease.Window {
 	}
 	return s.part(w.Name, limit.Params{Num: w.Num, Den: w.Den, Burst: int64(w.Most / config.Unit)}, int64(w.Sliding), now)
 }
+
+// Statements are the limits that providers have stated, by window.
+func (s *State) Statements() map[string]config.Statement {
+	all := map[string]config.Statement{}
+	for window, stated := range s.closures.Statements() {
+		all[window] = config.Statement{Limit: config.Units(stated.Limit), Configured: config.Units(stated.Configured)}
+	}
+	return all
+}

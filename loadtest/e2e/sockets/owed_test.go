@@ -155,6 +155,7 @@ func TestDrainOutOfTimeStillCloses(t *testing.T) {
 	defer hurry()
 	go func() { _ = s.Nodes[0].Stop(ctx) }()
 	s.awaitClosing(c)
+	s.Client.Eventually("the refused call is over, so that none is cut off", func() bool { return s.Nodes[0].Status().Nodes[0].InFlight == 0 })
 	hurry()
 	s.expect(c, `"id":1,"error"`, "may have been executed")
 	s.closes(c, 1001, "draining")

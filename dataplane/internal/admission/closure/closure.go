@@ -174,7 +174,7 @@ func (s *Set) Report(now int64) (r wire.ClosureReport) {
 func (c *Closure) describe(now int64) wire.Closure {
 	d := wire.Closure{Name: c.name, LeftMS: leftMS(c.Left(now)), Reason: c.reason, Author: c.author, Message: c.message, Guessed: c.guessed}
 	if s := c.statement.Load(); s != nil {
-		d.Stated, d.Configured = int64(s.Limit), int64(s.Configured)
+		d.Stated, d.Configured = s.Limit, s.Configured
 	}
 	if d.IsCommand() {
 		d.Since = c.since

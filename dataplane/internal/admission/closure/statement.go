@@ -3,7 +3,6 @@ package closure
 import (
 	"time"
 
-	"apiproxy.internal/shared/config"
 	"apiproxy.internal/shared/wire"
 )
 
@@ -11,14 +10,17 @@ import (
 // reconfigures all nodes, so a provider that alternates must not cause one with every response.
 const raiseAfter = int64(5 * time.Second)
 
+// Statement is a config.Statement, in thousandths of a unit.
+type Statement struct{ Limit, Configured int64 }
+
 type statement struct {
-	config.Statement
+	Statement
 	at int64
 }
 
 // State notes a limit that the provider has stated for a window, and where. It is meant for each
 // response. It reports whether the statement is settled: this node and its leader both know it.
-func (c *Closure) State(now int64, s config.Statement, source string) (settled bool) {
+func (c *Closure) State(now int64, s Statement, source string) (settled bool) {
 	before := c.statement.Load()
 	known := before != nil && before.Configured == s.Configured
 	switch {
@@ -40,11 +42,11 @@ func (c *Closure) State(now int64, s config.Statement, source string) (settled b
 }
 
 // Stated is the newest statement; zero if there is none.
-func (c *Closure) Stated() config.Statement {
+func (c *Closure) Stated() Statement {
 	if s := c.statement.Load(); s != nil {
 		return s.Statement
 	}
-	return config.Statement{}
+	return Statement{}
 }
 
 // applyStatement takes in what the leader has decided, or what the process before had stored.
@@ -57,7 +59,7 @@ func (c *Closure) applyStatement(now int64, d wire.Closure) {
 	case !c.news && d.Stated > 0: // Otherwise this node has a newer statement, which the leader will hear of.
 		c.reason = d.Reason
 		c.until.Store(Forever)
-		c.setStatement(&statement{config.Statement{Limit: config.Units(d.Stated), Configured: config.Units(d.Configured)}, now})
+		c.setStatement(&statement{Statement{Limit: d.Stated, Configured: d.Configured}, now})
 	}
 }
 
@@ -75,10 +77,10 @@ func (c *Closure) setStatement(s *statement) {
 func (s *Set) Restated() <-chan struct{} { return s.restated }
 
 // Statements are the limits that providers have stated, by window.
-func (s *Set) Statements() map[string]config.Statement {
+func (s *Set) Statements() map[string]Statement {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	all := map[string]config.Statement{}
+	all := map[string]Statement{}
 	for name, c := range s.closures {
 		if stated := c.statement.Load(); stated != nil {
 			all[wire.Closure{Name: name}.StatedWindow()] = stated.Statement
