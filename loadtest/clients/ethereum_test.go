@@ -67,6 +67,8 @@ func TestEthereumTransactions(t *testing.T) {
 		hash := chain.Commit()
 		_, err = bind.WaitMined(ctx, p.direct, tx.Hash())
 		check(t, err)
+		_, err = bind.WaitMined(ctx, p.proxied, tx.Hash()) // The null above lasts until the node learns of the block.
+		check(t, err)
 		p.agree(t, "receipt", func(c *ethclient.Client) (any, error) { return c.TransactionReceipt(ctx, tx.Hash()) })
 		p.agree(t, "header", func(c *ethclient.Client) (any, error) { return c.HeaderByHash(ctx, hash) })
 		p.agree(t, "logs", func(c *ethclient.Client) (any, error) {
