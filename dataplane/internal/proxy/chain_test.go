@@ -310,10 +310,8 @@ func TestPollsAreCharged(t *testing.T) {
 	}
 }
 
-// A read after a receipt does not wait for an equal one that was sent before the block.
-func TestReadInFlightIsOvertaken(t *testing.T) {
-	b := newChainBench(t, "")
-	b.expect("eth_blockNumber", false)
+// readHeld begins a call, and returns once the provider has made its response. That is sent only by finish.
+func (b *chainBench) readHeld(what string) (finish func()) {
 	held, release, done := make(chan struct{}), make(chan struct{}), make(chan struct{})
 	works := *b.script.Load()
 	b.script.Store(new(func(request string) string {
@@ -323,13 +321,26 @@ func TestReadInFlightIsOvertaken(t *testing.T) {
 		<-release
 		return response
 	}))
-	go func() { defer close(done); b.read(readLatest) }()
+	go func() {
+		defer close(done)
+		b.read(what)
+	}()
 	<-held
+	return func() {
+		close(release)
+		<-done
+	}
+}
+
+// A read after a receipt does not wait for an equal one that was sent before the block.
+func TestReadInFlightIsOvertaken(t *testing.T) {
+	b := newChainBench(t, "")
+	b.expect("eth_blockNumber", false)
+	finish := b.readHeld(readLatest)
 	b.change(func() { b.head++ })
 	b.expect(receiptIn(5001), false)
 	b.expect(readLatest, false)
-	close(release)
-	<-done
+	finish()
 	b.expect(readLatest, true)
 }
 

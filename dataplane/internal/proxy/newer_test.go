@@ -62,22 +62,11 @@ func TestCallDoesNotWaitForOneSentBeforeItsBlock(t *testing.T) {
 	for _, what := range []string{receiptIn(5001), logsTo(5001), stateAt(5001)} {
 		b := newChainBench(t, "")
 		b.expect("eth_blockNumber", false)
-		held, release, done := make(chan struct{}), make(chan struct{}), make(chan struct{})
-		works := *b.script.Load()
-		b.script.Store(new(func(request string) string {
-			response := works(request)
-			b.script.Store(&works)
-			close(held)
-			<-release
-			return response
-		}))
-		go func() { defer close(done); b.read(what) }()
-		<-held
+		finish := b.readHeld(what)
 		b.change(func() { b.head++ })
 		b.expect(blockAt(5001), false)
 		b.expect(what, false)
-		close(release)
-		<-done
+		finish()
 	}
 }
 
