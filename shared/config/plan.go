@@ -74,6 +74,8 @@ type Cost struct {
 	RequestJSON *JSONMatch `json:"request_json,omitempty"`
 	// CostPer is added to Cost for each one of a quantity.
 	CostPer map[string]Units `json:"cost_per,omitempty" range:"0..1G"`
+	// Unpriced marks paid requests whose cost the proxy cannot see. An enforced budget refuses them.
+	Unpriced bool `json:"unpriced,omitempty"`
 	// Cost is the price in every window that has none of its own in Windows.
 	Cost    Units            `json:"cost" range:"0..1G"`
 	Windows map[string]Units `json:"-" bind:"rest" range:"0..1G"`
