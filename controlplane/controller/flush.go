@@ -7,6 +7,7 @@ import (
 	"apiproxy.internal/controlplane/internal/leader"
 	"apiproxy.internal/controlplane/internal/store"
 	"apiproxy.internal/shared/period"
+	"apiproxy.internal/shared/wire"
 )
 
 // flushTime bounds what a stop waits for the store and the nodes.
@@ -29,6 +30,21 @@ func (c *Controller) flushPeriods(ctx context.Context) error {
 	}
 	if err := store.SaveCredits(c.options.DataDir, credits); err != nil {
 		c.log.Warn("up to 0.2 % of each period is lost: neither the store nor --data-dir can be written", "error", err.Error())
+	}
+	return nil
+}
+
+// flushLevels leaves the tokens of unused limits to the next leader.
+func (c *Controller) flushLevels(ctx context.Context) error {
+	var levels wire.Levels
+	c.ask(func(l *leader.Leader, now time.Time) { levels = l.CloseUnusedLimits(now) })
+	if len(levels.Tokens) == 0 {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, flushTime/2)
+	defer cancel()
+	if err := c.store.WriteLevels(ctx, levels); err != nil {
+		c.log.Info("the next leader's buckets begin empty: their tokens cannot be stored", "error", err.Error())
 	}
 	return nil
 }

@@ -86,6 +86,7 @@ func (c *Controller) lead(ctx context.Context) error {
 	c.begin(c.notify)
 	c.begin(func() { c.keepUsage(rules) })
 	c.begin(func() { c.mirror(c.running, wire.PeriodsBucket, c.syncPeriods, c.expectsPeriods) })
+	c.started.add(c.flushLevels)
 	c.started.add(c.flushPeriods)
 	c.begin(func() { c.audits.Write(c.running) })
 	c.log.Info("leading", "epoch", r.Epoch, "revision", current.Revision)

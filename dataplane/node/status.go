@@ -111,7 +111,8 @@ func partStatus(w *admission.Window, now time.Time, clock int64) period.Status {
 			s.Used = int64(float64(limit) * (1 - float64(part.Level)/float64(full)))
 		}
 	case part.Number != 0: // the leader has told of it
-		s.Used, s.Unspent = max(limit-part.Rest-part.Level-part.Estimates, 0), part.Level+part.Estimates
+		s.Used, s.Unspent = max(limit-part.Rest-part.Level-part.Estimates-part.Unsettled, 0), part.Level+part.Estimates
+		s.Unaccounted = part.Unsettled
 		s.End = now.Add(time.Duration(part.Left)).Round(time.Second)
 	}
 	return s

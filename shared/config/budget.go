@@ -43,9 +43,10 @@ func (d *Document) Budgets() (all []Budget) {
 
 // budgetTerms is what budgets take from a provider's first account.
 type budgetTerms struct {
-	unit   string
-	costs  []Cost // in its longest window
-	renews Renews
+	unit      string
+	costs     []Cost // in its longest window
+	estimated bool   // Some of them are estimates.
+	renews    Renews
 }
 
 func (d *Document) budgetTerms(provider string) budgetTerms {
@@ -54,7 +55,7 @@ func (d *Document) budgetTerms(provider string) budgetTerms {
 		return budgetTerms{unit: "requests", renews: defaultRenews()}
 	}
 	first := &accounts[0]
-	t := budgetTerms{unit: first.Rules.Unit, renews: first.renews}
+	t := budgetTerms{unit: first.Rules.Unit, renews: first.renews, estimated: first.Windows[0].Estimated}
 	for i := range first.Rules.Costs {
 		t.costs = append(t.costs, Cost{Cost: first.Rules.Costs[i].In(first.Windows[0].Of)})
 	}
@@ -66,6 +67,7 @@ func (t budgetTerms) resolve(caller, provider string, windows map[string]PlanWin
 	for _, name := range b.Rules.WindowNames() {
 		w := b.Rules.window("", name, t.renews)
 		w.Name, w.Caller, w.Provider = budgetPrefix+caller+"/"+provider+"/"+name, caller, provider
+		w.Estimated = t.estimated
 		w.Unenforced = isOff(windows[name].Enforce)
 		b.Windows = append(b.Windows, w)
 	}

@@ -71,6 +71,8 @@ type Window struct {
 	// Usual is what requests usually cost, and Dearest what the dearest costs that can
 	// pass: how to divide the window. They say nothing about what is in it.
 	Usual, Dearest Units
+	// Estimated says that some requests reserve an estimate, and get back what they do not use.
+	Estimated bool
 
 	// Sliding is the length of a rolling window without a burst. It is the bucket below only
 	// while nodes of a release without sliding windows take part.
@@ -87,6 +89,11 @@ type Window struct {
 
 	// Calendar says when periods begin.
 	Calendar calendar.Rule
+}
+
+// IsShort reports whether the window is no longer than a minute, or has no periods.
+func (w *Window) IsShort() bool {
+	return w.Kind != Period || w.Calendar.Length > 0 && w.Calendar.Length <= time.Minute
 }
 
 // Windows are those of all accounts that providers use and of all budgets, by name.
@@ -279,6 +286,7 @@ func (p *Plan) window(account, name string, renews Renews) Window {
 		w.Burst = c.Limit
 	}
 	w.Usual, w.Dearest = p.usual(name, w.Most)
+	w.Estimated = slices.ContainsFunc(p.Costs, func(c Cost) bool { return c.IsMeasured(name) })
 	if w.Kind == Bucket {
 		w.Num, w.Den = uint64(earned), uint64(c.Per.Length()/time.Millisecond) // thousandths in milliseconds
 		divisor := greatestCommonDivisor(w.Num, w.Den)

@@ -260,7 +260,8 @@ func Export(now time.Time, node string, records map[string]quota.PeriodRecord) (
 			r.Ownership, r.Counted = &quota.Ownership{Owner: quota.Owner{Window: name, Period: true}}, max(r.Foreign, 0)
 		}
 		// What the provider has counted for others may be the cluster's own usage.
-		own := quota.Portion{Owner: r.Ownership.Owner, Used: New(Params{}, "", r, 0).ownUsage() - r.Counted}
+		r = AfterCrash(r)
+		own := quota.Portion{Owner: r.Ownership.Owner, Used: New(Params{}, "", r, 0).ownUsage() - r.Counted - r.Unsettled}
 		for i, p := range append([]quota.Portion{own}, r.Ownership.Portions...) {
 			if p.Used > 0 && now.Before(r.End) {
 				p.Source = fmt.Sprintf("%s/%s/%d", node, name, i)

@@ -19,6 +19,8 @@ type carried struct {
 	held int64
 	// estimates is what requests in flight have taken and may give back.
 	estimates int64
+	// unsettled is what crashed nodes had not settled.
+	unsettled int64
 	// foreign is the foreign use, without what those ledgers have carried over themselves.
 	foreign int64
 	// counted is what the provider's counters have added. See quota.PeriodRecord.
@@ -57,7 +59,8 @@ func (l *Ledger) carry(now time.Time) {
 		if other != l && p.Ownership.Owner.Window == window {
 			total += other.ownUsage() + other.held
 			l.carried.held += other.held
-			l.carried.estimates += other.estimates
+			l.carried.estimates += other.outstanding()
+			l.carried.unsettled += p.Unsettled
 			l.carried.foreign += p.Foreign - p.Carried
 			l.carried.counted += p.Counted
 		}
@@ -107,6 +110,7 @@ func (l *Ledger) assign(owner quota.Owner, parts []quota.Portion) {
 func (l *Ledger) handOver(to quota.Owner) {
 	from := l.period.Ownership
 	l.period.Counted = 0
+	l.period.Unsettled = 0
 	l.assign(to, append(slices.Clone(from.Portions),
 		quota.Portion{Owner: from.Owner, Used: l.ownUsage()},
 		quota.Portion{Owner: from.Owner, Used: l.held + l.standby.silent, Source: "held"}, // Nodes may spend these units with either account's key.

@@ -34,13 +34,19 @@ func (l *Ledger) Credit() (Credit, bool) {
 // was applied before, or if it amounts to nothing.
 func (c Credit) Apply(history []quota.PeriodRecord) (next quota.PeriodRecord, ok bool) {
 	applied := c.Writer + "/credit"
-	for _, r := range slices.Backward(history) {
+	for i, r := range slices.Backward(history) {
 		if r.Number != c.Number || r.Writer == applied {
 			break
 		}
 		if r.Writer == c.Writer {
+			if r.Balances != nil && i < len(history)-1 {
+				break // Another leader has inherited those units.
+			}
 			due := r.Reserved - r.Spare - c.Committed
 			next = history[len(history)-1]
+			if r.Balances != nil {
+				next.Balances = nil
+			}
 			next.Spare, next.Writer = next.Spare+due, applied
 			return next, due > 0
 		}

@@ -33,6 +33,7 @@ type Ledger struct {
 	writing  writing
 	pace     pace
 	standby  standbyState
+	balances balances
 
 	told      told // is evaluated
 	next      told // the highest count that came since
@@ -75,6 +76,7 @@ type account struct {
 	user        bool          // see setUser
 	asleep      bool          // see Dismiss
 	share       *standbyShare // nil = it takes no promises
+	nodeBalance
 }
 
 // New begins with what the store has of the window, at a sequence of the store; the zero
@@ -95,6 +97,8 @@ func New(p Params, writer string, found quota.PeriodRecord, seq uint64) *Ledger 
 		l.heldAtStop = maps.Clone(*found.Held)
 	}
 	l.standby.load(found, found.Number)
+	l.balances.kept = p.Estimated
+	l.inherit(found)
 	return l
 }
 
@@ -112,7 +116,10 @@ func (l *Ledger) Flushed() bool { return !l.writing.busy && l.free == 0 }
 func (l *Ledger) Reserved() int64 { return l.others + l.mine }
 
 // Configure changes the parameters.
-func (l *Ledger) Configure(p Params) { l.params, l.looked = p, time.Time{} }
+func (l *Ledger) Configure(p Params) {
+	l.params, l.looked = p, time.Time{}
+	l.balances.kept = l.balances.kept || p.Estimated
+}
 
 // begin begins a period of which nobody has anything yet. What waits now is served from it:
 // what it was given just before the boundary may have come too late.
@@ -123,6 +130,7 @@ func (l *Ledger) begin(number int64) {
 		l.assign(o.Owner, nil)
 	}
 	l.standby.beginPeriod()
+	l.beginBalances()
 	l.heldAtStop = nil
 	l.corrected = false
 	l.claimed, l.released, l.unattributed, l.unstored = 0, 0, 0, true
@@ -142,6 +150,9 @@ func (l *Ledger) begin(number int64) {
 // sums in the report are about it. Without ok there is nothing to say.
 func (l *Ledger) Report(now time.Time, node string, incarnation uint64, obeys bool, r quota.PeriodReport) (answer quota.PeriodAnswer, ok bool) {
 	a := l.hear(now, node, incarnation, obeys, r)
+	if a.belongsInRecord() && !l.mayGrant(a) {
+		l.balances.urgent = true
+	}
 	l.serve()
 	l.provide(a)
 	return l.answer(now, a)
@@ -151,6 +162,7 @@ func (l *Ledger) Report(now time.Time, node string, incarnation uint64, obeys bo
 // given and has not received is free again.
 func (l *Ledger) Leave(now time.Time, node string, incarnation uint64, obeys bool, r quota.PeriodReport) {
 	a := l.hear(now, node, incarnation, obeys, r)
+	a.left = obeys
 	if !obeys || r.Number > l.period.Number {
 		return
 	}
@@ -194,6 +206,7 @@ func (l *Ledger) hear(now time.Time, node string, incarnation uint64, obeys bool
 	delete(l.heldAtStop, node)
 	l.setUser(a, !r.Idle)
 	l.applyPromiseReport(now, a, obeys, r)
+	l.reconcile(a, obeys, r)
 	if r.Number != l.period.Number {
 		r.Level, r.Owed, r.Foreign, r.Estimates = 0, 0, 0, 0
 	} else if obeys {
@@ -238,8 +251,7 @@ func (l *Ledger) setEstimates(a *account, sum int64) {
 	l.estimates, a.estimates = l.estimates+sum-a.estimates, sum
 }
 
-// stalled is after what silence a node's estimates count as used. Earlier, a pause would set off
-// warnings, and each is given only once in a period.
+// stalled is the silence after which a node is not expected to settle its estimates any more.
 const stalled = time.Minute
 
 // silence is after what time without a report a node does not count any more. What it has
@@ -253,10 +265,11 @@ func (l *Ledger) Tick(now time.Time) {
 		if now.Sub(a.heard) > silence {
 			l.lose(a)
 		}
-		if now.Sub(a.reported) > stalled {
-			l.setEstimates(a, 0)
+		if now.Sub(a.reported) > stalled || a.dead && l.balances.kept {
+			l.giveUp(a)
 		}
 	}
+	l.giveUpAwaited(now)
 	l.evaluate(now)
 }
 
@@ -276,8 +289,7 @@ func (l *Ledger) lose(a *account) {
 // Forget ends the account of a node.
 func (l *Ledger) Forget(node string) {
 	if a := l.accounts[node]; a != nil {
-		l.lose(a)
-		l.setEstimates(a, 0)
+		l.giveUp(a)
 		l.owed -= max(-a.has, 0)
 		delete(l.accounts, node)
 	}

@@ -20,15 +20,16 @@ func minutes(now time.Time) (int64, time.Time) {
 // model is a store, the leaders that there were, which may still believe that they lead,
 // and nodes. Anything may be lost, late or twice.
 type model struct {
-	now     time.Time
-	params  Params
-	highest int64 // limit so far
-	record  quota.PeriodRecord
-	seq     uint64
-	leaders []*office
-	nodes   []*part
-	spent   map[int64]int64 // by period
-	drawn   int64           // on standby
+	now      time.Time
+	params   Params
+	highest  int64 // limit so far
+	record   quota.PeriodRecord
+	seq      uint64
+	leaders  []*office
+	nodes    []*part
+	spent    map[int64]int64 // by period
+	drawn    int64           // on standby
+	released int64           // the most unsettled units that a leader has given to requests again
 }
 
 // office is a leader with the write that it has begun.
@@ -52,6 +53,8 @@ type part struct {
 	paid        int64
 	received    int64
 	returned    int64
+	earlier     int64
+	estimates   int64
 	total       int64
 	spare       int64
 	waits       []int64
@@ -73,6 +76,7 @@ func newModel(t *rapid.T) *model {
 	}
 	p.Standby = p.Limit / rapid.SampledFrom([]int64{1, 1, 4}).Draw(t, "part on standby")
 	p.Hold = int64(rapid.SampledFrom([]time.Duration{3 * time.Second, 70 * time.Second, 10 * time.Minute}).Draw(t, "hold"))
+	p.Estimated = rapid.Bool().Draw(t, "estimated")
 	m := &model{now: time.Unix(1_700_000_000, 0), params: p, highest: p.Limit, spent: map[int64]int64{}}
 	for _, id := range []string{"a", "b", "c"} {
 		m.nodes = append(m.nodes, &part{id: id, share: share{fileID: "first"}})
@@ -120,6 +124,7 @@ func (n *part) say(now time.Time, obeys bool) quota.PeriodReport {
 	return quota.PeriodReport{
 		Number: n.number, Received: n.received, Returned: n.returned, Level: max(n.level, 0), Owed: max(-n.level, 0),
 		Demand: n.answer.Usual, Waits: slices.Clone(n.waits), Total: n.total, Spare: n.spare, Foreign: n.answer.Foreign, Standby: n.share.say(now),
+		Earlier: n.earlier, Series: n.incarnation + 1, Estimates: n.estimates,
 	}
 }
 
@@ -137,6 +142,7 @@ func (m *model) news(leader int) {
 
 func (n *part) begin(number int64) {
 	n.number, n.level, n.paid, n.received, n.returned, n.total, n.spare = number, 0, 0, 0, 0, 0, 0
+	n.earlier = 0
 	n.share.roll()
 }
 
@@ -145,6 +151,7 @@ func (n *part) hear(now time.Time, a heard) {
 		return
 	}
 	if a.epoch > n.epoch {
+		n.earlier += n.received - n.returned
 		n.epoch, n.received, n.returned, n.share.stamp = a.epoch, 0, 0, 0
 	}
 	if a.Number < n.number {
@@ -238,8 +245,11 @@ func (m *model) sum() (all int64) {
 }
 
 func (m *model) check(t *rapid.T) {
+	for _, l := range m.leaders {
+		m.released = max(m.released, l.unsettled()-l.withheldUnsettled())
+	}
 	for number, spent := range m.spent {
-		if spent > m.highest {
+		if spent > m.highest+m.released {
 			t.Fatalf("%d of %d were spent in period %d", spent, m.highest, number)
 		}
 	}

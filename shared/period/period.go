@@ -33,11 +33,13 @@ type Params struct {
 	// ReleasesLost says that cluster.lost_after is set. Promises then outlast Hold, and those of dead
 	// nodes are not withheld.
 	ReleasesLost bool
+	// Estimated says that requests reserve estimates. See balances.go.
+	Estimated bool
 }
 
 // Of are the parameters of a window of an account.
 func Of(w config.Window) Params {
-	return Params{Limit: int64(w.Limit), Capped: int64(w.Capped), Usual: int64(w.Usual), Standby: int64(w.Standby), Hold: int64(w.Hold), Sparse: w.Caller != "", Rule: func(now time.Time) (int64, time.Time) {
+	return Params{Limit: int64(w.Limit), Capped: int64(w.Capped), Usual: int64(w.Usual), Standby: int64(w.Standby), Hold: int64(w.Hold), Sparse: w.Caller != "", Estimated: w.Estimated, Rule: func(now time.Time) (int64, time.Time) {
 		p := w.Calendar.Period(now)
 		return p.Number, p.End
 	}}
@@ -115,5 +117,5 @@ func (l *Ledger) sample(now time.Time) {
 	if begun := time.Unix(l.period.Number, 0); len(l.pace.points) == 0 && l.used() > 0 && begun.Before(now) {
 		l.pace.points = []point{{begun, 0}}
 	}
-	l.pace.note(now, l.used(), counts(l.length(now)))
+	l.pace.note(now, l.used()-l.outstanding()-l.unsettled(), counts(l.length(now)))
 }

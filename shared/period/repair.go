@@ -29,6 +29,7 @@ func (l *Ledger) Repair(now time.Time, r quota.PeriodReport) {
 	}
 	before, p := l.used(), &l.period
 	if r.Total > l.others {
+		l.disinherit()
 		l.others = r.Total + max(l.claimed-min(l.released, p.Spare), 0)
 		p.Spare, l.claimed, l.released = 0, 0, 0 // A later leader had claimed the spare units.
 		if l.writing.count == 0 {                // After a write of this ledger, the node's Spare belongs to another history.

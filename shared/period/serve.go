@@ -9,7 +9,8 @@ import (
 
 // rest is what nobody has reserved or drawn yet; below 0 if the limit was lowered.
 func (l *Ledger) rest() int64 {
-	return l.params.Limit + l.trial.allowance - l.period.Foreign - l.others - l.mine - l.standby.uncounted
+	released := l.unsettled() - l.withheldUnsettled()
+	return l.params.Limit + l.trial.allowance + released - l.period.Foreign - l.others - l.mine - l.standby.uncounted
 }
 
 // reachable is the rest without the promises that cannot be recalled.
@@ -26,7 +27,16 @@ func (l *Ledger) spendable() int64 {
 
 // most is how much may be reserved and unspent, beside what requests wait for. It is in whole
 // units: a fraction that a crash loses would cost a small window a whole request.
-func (l *Ledger) most() int64 { return l.params.Limit / ahead / unit * unit }
+func (l *Ledger) most() int64 {
+	most := l.params.Limit / ahead
+	if l.params.Estimated { // The limit of such a window often says nothing about its use.
+		most = min(most, reservedSeconds*min(l.demand, most))
+	}
+	return most / unit * unit
+}
+
+// reservedSeconds is how many seconds of recent use are reserved in a window with estimates.
+const reservedSeconds = 5
 
 // request is one that waits at a node for what it costs.
 type request struct {
@@ -65,6 +75,10 @@ func (l *Ledger) wait(a *account, costs []int64, owed int64) {
 
 func (l *Ledger) enter(r *request) {
 	r.account.waits = append(r.account.waits, r)
+	if r.debt { // It is spent already, so no request may have those units.
+		l.waiting = slices.Insert(l.waiting, 0, r)
+		return
+	}
 	l.waiting = append(l.waiting, r)
 }
 
@@ -83,6 +97,8 @@ func (l *Ledger) serve() (missing int64) {
 	for _, r := range l.waiting {
 		switch {
 		case r.served:
+		case r.cost <= free && !l.mayGrant(r.account):
+			free -= r.cost
 		case r.cost <= free:
 			free -= r.cost
 			if r.served = true; !r.debt {
@@ -112,7 +128,7 @@ func (l *Ledger) grant(a *account, sum int64) {
 
 // provide gives a node what its next requests will cost, in a piece that follows demand.
 func (l *Ledger) provide(a *account) {
-	if piece := l.piece(a); a.has < piece-piece/4 {
+	if piece := l.piece(a); a.has < piece-piece/4 && l.mayGrant(a) {
 		l.grant(a, min(piece-a.has, l.spendable()))
 	}
 }
@@ -155,12 +171,15 @@ func (l *Ledger) answer(now time.Time, a *account) (quota.PeriodAnswer, bool) {
 		return quota.PeriodAnswer{}, false
 	}
 	piece := l.piece(a)
+	elsewhere := l.held - l.owed - a.has // Other nodes hold this, less what they owe.
+	rest := l.reachable() + a.share.unrecallable() + l.free + l.period.Spare + l.carried.held + elsewhere
 	x := quota.PeriodAnswer{
 		Number: l.period.Number, Granted: a.granted, Left: int64(l.period.End.Sub(a.heard)), Keep: piece + piece/2,
-		Rest:  max(l.reachable()+a.share.unrecallable()+l.free+l.period.Spare+l.carried.held+l.held-max(a.has, 0), 0),
+		Rest: max(rest, 0), Deficit: max(-rest, 0),
 		Total: l.others + l.mine, Usual: l.params.Usual, Foreign: l.period.Foreign,
 		Carried: l.period.Carried, Corrected: l.period.Corrected,
-		Estimates: l.estimates + l.carried.estimates - a.estimates, Spare: l.period.Spare,
+		Estimates: l.outstanding() + l.carried.estimates - a.estimates, Spare: l.period.Spare,
+		Unsettled: l.withheldUnsettled(),
 	}
 	t := &a.told
 	news := x.Granted != t.Granted || x.Number != t.Number || x.Foreign != t.Foreign && !l.retired || x.Keep < t.Keep/2 || x.Keep > 2*t.Keep ||

@@ -73,6 +73,7 @@ func (l *Ledger) Draining(node string, draining bool) {
 // quota.StandbyAfter without a response. If it died sooner, it has reserved nothing more, and its
 // promise is free for other nodes.
 func (l *Ledger) Dead(now time.Time, node string) {
+	l.markDead(node)
 	a := l.accounts[node]
 	if a == nil || a.share == nil {
 		return

@@ -14,7 +14,7 @@ type Status struct {
 	// Needed is the least rest that still serves requests like the last one; 0 = unknown.
 	Needed  int64
 	Standby int64 // not reserved: what nodes may draw without a leader
-	// Unaccounted is what absent nodes may or may not have spent. It is not in Used or Standby.
+	// Unaccounted is what absent or crashed nodes may or may not have spent. It is not in Used or Standby.
 	Unaccounted int64
 	// Withheld is what no node can get because it is promised to silent ones.
 	Withheld int64
@@ -29,12 +29,13 @@ func (l *Ledger) used() int64 { return l.spent() + l.period.Foreign }
 // Status is the window at now.
 func (l *Ledger) Status(now time.Time) Status {
 	l.advance(now)
-	estimates := min(l.estimates+l.carried.estimates, max(l.used()-l.carried.held, 0)) // an operator may have lowered the total
+	estimates := min(l.outstanding()+l.carried.estimates, max(l.used()-l.carried.held, 0)) // an operator may have lowered the total
 	used := l.used() - l.carried.held - estimates
-	pace := l.pace.perSecond(now, l.used()-estimates, counts(l.length(now)))
+	pace := l.pace.perSecond(now, l.used()-estimates-l.unsettled(), counts(l.length(now)))
 	promised := l.standby.promiseTotals
 	promised.add(l.carried.standby, false)
-	unknown := min(l.heldByAbsent(), max(used, 0))
+	unknown := min(l.heldByAbsent()+l.unsettled(), max(used, 0))
+	left := l.params.Limit - used + l.unsettled() - l.withheldUnsettled()
 	return Status{
 		Number: l.period.Number, End: l.period.End, Limit: l.params.Limit,
 		Used:    used - unknown,
@@ -42,7 +43,7 @@ func (l *Ledger) Status(now time.Time) Status {
 		Needed:      min(l.lastCost, l.params.Limit/100),
 		Standby:     promised.withheld - promised.absent,
 		Unaccounted: promised.absent + promised.released + unknown,
-		Withheld:    min(promised.silent, max(l.params.Limit-used, 0)),
-		Forecast:    forecast(now, l.params.Limit-used, pace, l.period.End),
+		Withheld:    min(promised.silent, max(left, 0)),
+		Forecast:    forecast(now, left, pace, l.period.End),
 	}
 }

@@ -13,6 +13,10 @@ import (
 
 // MarkAbsent says which nodes are gone, and which of those are proven dead or given up as lost.
 func (l *Ledger) MarkAbsent(state func(node string) (gone, dead bool)) {
+	for node := range l.balances.awaited {
+		_, dead := state(node)
+		l.balances.dead[node] = l.balances.dead[node] || dead
+	}
 	changed := false
 	for _, share := range l.standby.shares {
 		gone, dead := state(share.node)
@@ -78,6 +82,9 @@ func (l *Ledger) heldByAbsent() (sum int64) {
 func (l *Ledger) Overhear(now time.Time, node string, r quota.PeriodReport, final bool) {
 	l.Repair(now, r)
 	l.advance(now)
+	if final {
+		l.overhearNet(node, r.Sane())
+	}
 	if r.Standby == nil || r.Number != l.period.Number {
 		return
 	}
@@ -150,6 +157,9 @@ func (l *Ledger) clearByOperator(now time.Time) {
 		}
 	}
 	l.clearShares(func(_ *Ledger, _ *standbyShare) bool { return true })
+	for _, of := range l.sameWindow() {
+		of.period.Unsettled = 0
+	}
 	l.carry(now)
 }
 
@@ -159,12 +169,20 @@ func (l *Ledger) clearByCounter(now time.Time) {
 	l.clearShares(func(of *Ledger, share *standbyShare) bool { return share.lost || of.expired(now, share) })
 }
 
+// sameWindow lists the ledger and those of its window's other names.
+func (l *Ledger) sameWindow() []*Ledger {
+	all := []*Ledger{l}
+	for _, of := range l.related {
+		if of != l && of.period.Ownership.Owner.Window == l.period.Ownership.Owner.Window {
+			all = append(all, of)
+		}
+	}
+	return all
+}
+
 // clearShares clears the absent shares that match, under all names of the window.
 func (l *Ledger) clearShares(matches func(*Ledger, *standbyShare) bool) {
-	for _, of := range append([]*Ledger{l}, l.related...) {
-		if of != l && of.period.Ownership.Owner.Window != l.period.Ownership.Owner.Window {
-			continue
-		}
+	for _, of := range l.sameWindow() {
 		for _, share := range of.standby.shares {
 			if share.isUnaccounted() && matches(of, share) {
 				share.cleared = true

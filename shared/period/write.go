@@ -46,6 +46,7 @@ func (l *Ledger) Write(now time.Time) (r quota.PeriodRecord, seq uint64, ok bool
 	surplus := l.surplus(now, need)
 	l.free, l.released, l.period.Spare = l.free-surplus, l.released+surplus, l.period.Spare+surplus
 	news = news || surplus > 0 || told && (l.closed || l.dormant()) || l.period.Spare != w.spare && !l.closed
+	news = news || l.balancesDue(now)
 	if w.claim = 0; need > 0 { // what exceeds the limit has to be free, and stay so: see spendable
 		w.claim = min(l.period.Spare, need+max(l.standby.withheld+l.carried.standby.withheld-l.rest(), 0))
 	}
@@ -55,6 +56,9 @@ func (l *Ledger) Write(now time.Time) (r quota.PeriodRecord, seq uint64, ok bool
 	}
 	plan := l.planPromises(now, amount)
 	// A claim raises the total, by which nodes show a restored record's spare units to be gone.
+	if l.listsAnotherNode() { // Likewise, that node shows a restored record's balances to be incomplete.
+		plan.amount = max(plan.amount, 1)
+	}
 	if amount = max(plan.amount, min(w.claim, 1)); amount == 0 && !news && !plan.due {
 		w.since = time.Time{}
 		return r, 0, false
@@ -67,6 +71,7 @@ func (l *Ledger) Write(now time.Time) (r quota.PeriodRecord, seq uint64, ok bool
 	r.Reserved, r.Writer, r.Write = l.others+l.mine+amount+w.drawn, w.writer, w.count
 	r.Promises = l.beginWrite(plan)
 	r.Held = l.heldForRecord()
+	r.Balances = l.beginBalancesWrite(now, amount+w.claim)
 	r.Spare, w.sent = r.Spare-w.claim, r.Ownership
 	return r, w.seq, true
 }
@@ -122,7 +127,8 @@ func (l *Ledger) Stored(now time.Time, found quota.PeriodRecord, seq uint64) {
 	if w.busy, w.seq = false, seq; ours || foreign {
 		w.since = time.Time{}
 	}
-	if found.Number > l.period.Number {
+	later := found.Number > l.period.Number
+	if later {
 		l.begin(found.Number)
 		found.Ownership = l.period.Ownership
 		l.period = found
@@ -137,6 +143,7 @@ func (l *Ledger) Stored(now time.Time, found quota.PeriodRecord, seq uint64) {
 			l.claimed += max(l.period.Spare-l.released, 0)
 			l.released = l.period.Spare - claimed
 			w.ownership = w.sent
+			l.applyOwnBalances(found)
 		}
 		if found.Reserved < l.others+l.mine {
 			l.period.Spare = 0
@@ -144,6 +151,9 @@ func (l *Ledger) Stored(now time.Time, found quota.PeriodRecord, seq uint64) {
 			l.period.Spare = found.Spare
 		}
 		l.others = max(l.others, found.Reserved-l.mine)
+		if foreign || later {
+			l.inherit(found)
+		}
 		if l.period.Foreign == w.foreign && !ours {
 			l.period.Foreign, l.period.Carried, l.period.Counted = found.Foreign, found.Carried, found.Counted
 			l.period.Corrected = found.Corrected
@@ -166,17 +176,20 @@ func (l *Ledger) SetUsed(now time.Time, used int64) {
 	if l.open {
 		l.clearByOperator(now)
 	}
-	more := used - l.used() + l.carried.held
+	more := used - l.used() + l.carried.held + l.outstanding() + l.carried.estimates
 	l.period.Counted = -l.carried.counted // no counter takes an operator's figure back
 	l.period.Foreign += more
 	l.period.Corrected = max(l.period.Corrected+1, now.UnixMilli())
 	l.corrected = true
 	l.pace.correct(more)
 	l.writing.wrote = time.Time{} // somebody waits
+	l.balances.reviewedAt = time.Time{}
 }
 
 // Saved reports whether the store has all corrections.
-func (l *Ledger) Saved() bool { return l.period.Foreign == l.writing.foreign }
+func (l *Ledger) Saved() bool {
+	return l.period.Foreign == l.writing.foreign && l.period.Unsettled >= l.balances.stored.unsettled
+}
 
 // Informed reports whether a node has said that it knows all corrections. Then it has
 // returned what there is not any more.

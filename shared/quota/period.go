@@ -46,6 +46,10 @@ type PeriodRecord struct {
 	// Held is the part of Reserved that each node had not spent yet. Only the last write of a leader
 	// that stops cleanly has it, because it would soon be out of date. It is immutable.
 	Held *map[string]int64 `json:"held,omitempty"`
+	// Balances is nil unless requests reserve estimates in this window. It is immutable.
+	Balances *Balances `json:"balances,omitempty"`
+	// Unsettled is the part of Reserved that crashed nodes had not settled. They may have spent it.
+	Unsettled int64 `json:"unsettled,omitempty"`
 }
 
 // PreviousPeriod is the period before that of a record. It is kept in case the clock that ended it
@@ -90,6 +94,10 @@ type PeriodReport struct {
 	Estimates int64 `json:"e,omitempty"`
 	// Spare came with Total.
 	Spare int64 `json:"u,omitempty"`
+	// Earlier is what earlier leaders have handed over, less what was handed back to them. Series
+	// differs for each process that counts this. Both are 0 unless requests reserve estimates.
+	Earlier int64  `json:"y,omitempty"`
+	Series  uint64 `json:"z,omitempty"`
 }
 
 // PeriodCount is what an answer of a provider tells of such a window.
@@ -120,6 +128,10 @@ type PeriodAnswer struct {
 	Estimates int64 `json:"e,omitempty"`
 	// Spare is the part of Total that nobody gets unless Total grows. The node keeps it like Carried.
 	Spare int64 `json:"u,omitempty"`
+	// Unsettled is what is missing from Rest because crashed nodes may have spent it.
+	Unsettled int64 `json:"y,omitempty"`
+	// Deficit is by how much Rest would be below 0, because other nodes have spent more than they had.
+	Deficit int64 `json:"z,omitempty"`
 }
 
 // Sane is the report with everything in its range.
@@ -131,6 +143,7 @@ func (r PeriodReport) Sane() PeriodReport {
 	}
 	r.Foreign = min(max(r.Foreign, -MaxTotal), MaxTotal)
 	r.Carried, r.Corrected = min(max(r.Carried, -MaxTotal), MaxTotal), clamp(r.Corrected, Forever)
+	r.Earlier = clampSigned(r.Earlier)
 	r.Waits = r.Waits[:min(len(r.Waits), MaxWaits)]
 	if r.Count != nil {
 		c := *r.Count
@@ -144,7 +157,7 @@ func (r PeriodReport) Sane() PeriodReport {
 func (a PeriodAnswer) Sane() PeriodAnswer {
 	a.Number, a.Left = clamp(a.Number, Forever), clamp(a.Left, Forever)
 	a.Granted, a.Total = clamp(a.Granted, maxSum), clamp(a.Total, maxReserved)
-	for _, x := range []*int64{&a.Keep, &a.Rest, &a.Usual, &a.Estimates, &a.Spare} {
+	for _, x := range []*int64{&a.Keep, &a.Rest, &a.Usual, &a.Estimates, &a.Spare, &a.Unsettled, &a.Deficit} {
 		*x = clamp(*x, MaxTotal)
 	}
 	a.Foreign = min(max(a.Foreign, -MaxTotal), MaxTotal)

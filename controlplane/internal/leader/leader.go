@@ -140,6 +140,7 @@ type Restored struct {
 	TimeOfDay func() time.Time
 	Keep      time.Duration // how long nodes that are gone stay listed, for simulations; 0 = membership.ForgetAfter
 	Closures  wire.StoredClosures
+	Levels    wire.Levels
 }
 
 // New begins to lead at now.

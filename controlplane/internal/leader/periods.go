@@ -222,6 +222,7 @@ func (l *Leader) reportPeriods(now time.Time, n *node, r *wire.Report) (answers 
 		if r.State == status.Gone {
 			if r.Epoch < l.epoch { // it has received nothing from this leader
 				b.Repair(l.wall(now), said)
+				said.Earlier += said.Received - said.Returned
 				said.Received, said.Returned = 0, 0
 				if said.Standby != nil {
 					unconfirmed := *said.Standby

@@ -136,6 +136,9 @@ func (l *Leader) newLedger(now time.Time, name string, p quota.Params) *ledger.L
 		if !l.pastUnknown && !l.pastLimits[name] {
 			t.Idle = t.Age - ledger.Inherited{}.End()
 		}
+		if left := l.restored.Levels; left.Epoch+1 == l.epoch && !l.restored.Lost {
+			t.Level = left.Tokens[name]
+		}
 		for id, n := range l.nodes {
 			if n.inherited {
 				t.Members = append(t.Members, n.listed(id))
@@ -159,6 +162,19 @@ func (l *Leader) newLedger(now time.Time, name string, p quota.Params) *ledger.L
 	b.Confirm(l.confirmed)
 	b.Tick(l.clock(now))
 	return b
+}
+
+// CloseUnusedLimits ends the ledgers of the limits that no node uses, and returns their tokens for
+// the next leader. Call it once, at a clean stop.
+func (l *Leader) CloseUnusedLimits(now time.Time) wire.Levels {
+	levels := wire.Levels{Epoch: l.epoch, Tokens: map[string]int64{}}
+	for name, b := range l.limits {
+		tokens := b.CloseUnused(l.clock(now))
+		if tokens > 0 {
+			levels.Tokens[name] = tokens
+		}
+	}
+	return levels
 }
 
 // listed is the newest incarnation of the node in the durable list of members.

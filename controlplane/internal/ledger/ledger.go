@@ -37,6 +37,8 @@ type Takeover struct {
 	// Idle is for how long nobody can have used the limit: the pool begins with what it
 	// has earned in that time.
 	Idle int64
+	// Level is the micro-tokens that the previous leader has left. See CloseUnused.
+	Level int64
 	// Hold is the longest Params.Reclaim that an earlier leader may have used, and
 	// Highest the highest rate and burst; the present ones count anyway.
 	Hold    int64
@@ -120,6 +122,7 @@ type Ledger struct {
 
 	refused  uint64 // see Refused
 	outdated bool   // see BoundOutdated
+	closed   bool   // see CloseUnused
 }
 
 // member is the account of one node.
@@ -187,6 +190,7 @@ func New(now int64, p quota.Params, t Takeover) *Ledger {
 	if l.initial, _ = quota.Earned(l.rate, t.Idle, 0); t.New {
 		l.initial = quota.MaxCapacity
 	}
+	l.initial = max(l.initial, t.Level)
 	if t.Missing > 0 {
 		l.missing = later(lead, t.Missing)
 	}
@@ -239,7 +243,7 @@ func (l *Ledger) Opening() bool { return max(l.opened, l.raised) > l.confirmed }
 
 // Leads reports whether answers may be given at now.
 func (l *Ledger) Leads(now int64) bool {
-	return l.later == 0 && now < later(l.confirmed, Lead)
+	return l.later == 0 && !l.closed && now < later(l.confirmed, Lead)
 }
 
 // Configure changes the limit. Counters are kept, nothing is refilled: a higher rate or

@@ -218,7 +218,7 @@ func (l *Ledger) respondPooled(now int64, m *member, r quota.Report) (quota.Answ
 	l.setStandby(m, max(m.reclaimable, m.nextStandby), m.lentUntil, m.pooled)
 	l.enqueue(m, r)
 	l.serveTurns(now)
-	if l.params.Window == 0 && !m.waiting && m.lacksTokens() {
+	if l.params.Window == 0 && !m.waiting && m.lacksTokens() && !l.params.Estimated { // a refund may come in time
 		l.dequeue(m) // they have given up before the next report of any node
 	}
 	l.recall(m)

@@ -37,6 +37,10 @@ func (s *Store) Restore(ctx context.Context, above uint64) (r leader.Restored, e
 	if err != nil {
 		return r, err
 	}
+	r.Levels, err = s.levels(ctx)
+	if err != nil {
+		return r, err
+	}
 	r.Writer = rand.Text()
 	for _, m := range r.Members {
 		above = max(above, m.Epoch)

@@ -17,6 +17,7 @@ import (
 	"apiproxy.internal/dataplane/internal/upstream"
 	"apiproxy.internal/dataplane/internal/upstream/retry"
 	"apiproxy.internal/shared/config"
+	"apiproxy.internal/shared/quota"
 )
 
 // Verdict is the result of a call that takes quota.
@@ -232,7 +233,8 @@ func (r *Reservation) accountWindows() []*Window {
 
 func (t *Ticket) takeWindow(now int64, r *Reservation, i int) Verdict {
 	w, h := r.Account.Windows[i], &r.windows[i]
-	cost := w.deposit(now, &r.Meter, i)
+	t.price = priceIn(&r.Meter, i)
+	cost := w.deposit(now, t.price)
 	if *h == (hold{}) {
 		switch left := w.Blocks(now, cost); {
 		case left > 0 && r.trials[i] == nil:
@@ -258,7 +260,7 @@ func (t *Ticket) take(now int64, h *hold, q *Quota, w *Window, cost config.Units
 	var d limit.Decision
 	part := t.part(q)
 	switch {
-	case *h == hold{} && t.queued.quota == q && t.queued.cost == cost:
+	case *h == hold{} && t.queued.quota == q && t.queued.cost >= cost:
 		*h, d, t.queued = t.queued.hold, t.queued.decision, queueEntry{}
 	case *h == hold{}:
 		h.charge, d = part.Take(now, int64(cost))
@@ -275,6 +277,8 @@ func (t *Ticket) take(now int64, h *hold, q *Quota, w *Window, cost config.Units
 		d = t.endAsk(h)
 		if d.OK {
 			t.At = max(t.At, ask.At())
+		} else if ask.Cost() > int64(cost) && d.RetryAfter > quota.Second {
+			return t.take(now, h, q, w, cost) // The leader has said what is left, and the deposit is smaller now.
 		}
 	}
 	if h.ask != nil {

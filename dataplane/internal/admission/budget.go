@@ -6,14 +6,13 @@ import (
 	"apiproxy.internal/shared/config"
 )
 
-// budgetCost returns the least that an attempt can cost its caller, and what a window of the budget
-// takes in advance. Both follow the price in the account's longest window. If m is nil, an attempt
-// costs one unit.
-func budgetCost(now int64, w *Window, m *protocol.Meter) (least, deposit config.Units) {
+// budgetPrice is what an attempt costs its caller: its price in the account's longest window or, if
+// m is nil, one unit.
+func budgetPrice(m *protocol.Meter) attemptPrice {
 	if m == nil {
-		return config.Unit, config.Unit
+		return attemptPrice{least: config.Unit, estimate: config.Unit}
 	}
-	return m.Least(0), w.deposit(now, m, 0)
+	return priceIn(m, 0)
 }
 
 // takeBudget charges the windows of the caller's budget, as a part of takeWindows.
@@ -22,9 +21,11 @@ func (t *Ticket) takeBudget(now int64, r *Reservation) (v Verdict) {
 	if r.Account == nil {
 		m = nil
 	}
+	t.price = budgetPrice(m)
 	for i := 0; i < len(t.Budget) && v != Refused; i++ {
 		w := t.Budget[i]
-		if least, cost := budgetCost(now, w, m); least > w.Most && !w.Quota.Unenforced {
+		cost := w.deposit(now, t.price)
+		if t.price.least > w.Most && !w.Quota.Unenforced {
 			v = t.refuse(OverPlan, w, cost)
 		} else if cost > 0 {
 			v = max(v, t.take(now, &r.budgetWindows[i], &w.Quota, w, cost))
@@ -36,12 +37,13 @@ func (t *Ticket) takeBudget(now int64, r *Reservation) (v Verdict) {
 // slowestOfBudget returns the obstacle with the longest wait among o and the budget's windows. It
 // reports false if the budget can never pay.
 func (t *Ticket) slowestOfBudget(now, maxWait int64, o Obstacle, m *protocol.Meter) (Obstacle, bool) {
+	t.price = budgetPrice(m)
 	for _, w := range t.Budget {
-		least, cost := budgetCost(now, w, m)
+		cost := w.deposit(now, t.price)
 		if w.Quota.Unenforced || cost == 0 {
 			continue
 		}
-		if least > w.Most {
+		if t.price.least > w.Most {
 			return o, false
 		}
 		if next := t.obstacle(now, maxWait, &w.Quota, w, cost); next.Wait > o.Wait {

@@ -1,6 +1,8 @@
 package admission
 
 import (
+	"time"
+
 	"apiproxy.internal/dataplane/internal/limit"
 	"apiproxy.internal/dataplane/internal/protocol"
 	"apiproxy.internal/shared/config"
@@ -13,29 +15,69 @@ const (
 	maxDeposit   = nodeCapacity / 100
 )
 
-// deposit is what an attempt takes from the window in advance, at the meter's price for window i.
-// If an estimate is more than the window could ever pay, the attempt takes half of what the window
-// has instead, so that a high estimate alone does not make the request impossible.
-func (w *Window) deposit(now int64, m *protocol.Meter, i int) config.Units {
-	cost := m.Deposit(i)
-	if m.Measures() && cost > m.Least(i) {
-		w.Part.ExpectRefunds()
-	}
-	if w.Most > nodeCapacity {
-		cost = min(cost, max(maxDeposit, m.Least(i)))
-	}
-	if cost <= w.Most || m.Least(i) > w.Most {
-		return cost
-	}
-	return max(w.half(now), m.Least(i), 1)
+// attemptPrice is the price of an attempt in one window, before the response.
+type attemptPrice struct {
+	// least is the part that is no estimate, and estimate the whole expected price.
+	least, estimate config.Units
 }
 
-func (w *Window) half(now int64) config.Units {
-	if w.Kind != config.Period {
-		return w.Most / 2
+func priceIn(m *protocol.Meter, window int) attemptPrice {
+	return attemptPrice{least: m.Least(window), estimate: m.Deposit(window)}
+}
+
+// deposit is what an attempt takes from the window in advance. That is its estimate, if the window
+// can pay that much.
+//
+// Otherwise it is just over half of what the window has, so that an estimate alone never makes a
+// request impossible. Two such deposits do not fit together, so these requests run one at a time
+// over all nodes, while smaller ones pass.
+func (w *Window) deposit(now int64, p attemptPrice) config.Units {
+	if !w.Estimated || p.estimate <= p.least {
+		return p.estimate
 	}
-	_, d := w.Part.Take(now, 0)
-	return config.Units(d.Remaining) * config.Unit / 2
+	cost := p.estimate
+	if w.Most > nodeCapacity {
+		cost = min(cost, max(maxDeposit, p.least))
+	}
+	left, led := w.obtainable(now)
+	switch {
+	case cost <= left, left < max(p.least, 1):
+		return cost
+	case !led:
+		return left // No standby share is that large, so the request waits for a leader.
+	}
+	return max(left/2+1, p.least)
+}
+
+// obtainable is the most that a request can get from the window without waiting for a long period to end.
+// led is false if that is a period's rest and no leader responds.
+func (w *Window) obtainable(now int64) (left config.Units, led bool) {
+	if w.IsShort() {
+		return w.Most, true
+	}
+	unused, known, led := w.Part.Unused(now)
+	if !known {
+		return w.Most, led
+	}
+	return config.Units(unused), led
+}
+
+// onlyEstimateIsRefused reports whether a long period that has refused a request could pay the part
+// of its price that is certain.
+func (w *Window) onlyEstimateIsRefused(now int64, p attemptPrice) bool {
+	if !w.Estimated || w.IsShort() || p.estimate <= p.least {
+		return false
+	}
+	left, _ := w.obtainable(now)
+	return left >= max(p.least, 1)
+}
+
+// softenRefusal lets a caller try again in a second if only an estimate was refused.
+func (t *Ticket) softenRefusal(r *Refusal) {
+	if r.Cause == Exhausted && r.Window != nil && r.Window.onlyEstimateIsRefused(t.Clock(), t.price) {
+		r.RetryAfter = min(r.RetryAfter, int64(time.Second))
+		r.Estimate = t.price.estimate
+	}
 }
 
 // LearnEarly applies what the head of a response says about the account. It is the first half of

@@ -30,6 +30,7 @@ type Obstacle struct {
 	// window is nil if the quota is the provider's request limit.
 	window *Window
 	cost   config.Units
+	price  attemptPrice
 }
 
 // queueEntry is a request's place in the queue of a quota. While the request waits, hold has the
@@ -87,7 +88,8 @@ func (t *Ticket) slowest(now, maxWait int64, o Obstacle, a *Account, m *protocol
 		if m.Least(i) > w.Most || w.Reassigned.Load() {
 			return o, false
 		}
-		cost := w.deposit(now, m, i)
+		t.price = priceIn(m, i)
+		cost := w.deposit(now, t.price)
 		left := w.Blocks(now, cost)
 		if left > o.Wait {
 			o = Obstacle{Wait: left, Known: true, Closed: true, quota: &w.Quota, window: w}
@@ -103,7 +105,7 @@ func (t *Ticket) slowest(now, maxWait int64, o Obstacle, a *Account, m *protocol
 }
 
 func (t *Ticket) obstacle(now, maxWait int64, q *Quota, w *Window, cost config.Units) Obstacle {
-	o := Obstacle{Wait: t.part(q).Estimate(now, int64(cost), t.Arrived), quota: q, window: w, cost: cost}
+	o := Obstacle{Wait: t.part(q).Estimate(now, int64(cost), t.Arrived), quota: q, window: w, cost: cost, price: t.price}
 	o.Known = o.Wait < limit.Never && !t.part(q).Ended(now, int64(cost))
 	switch refused := t.refusedBy(q) != nil; {
 	case o.Known && refused:
@@ -139,6 +141,7 @@ func (t *Ticket) reportObstacle(now int64, o *Obstacle) {
 	}
 	_, d := o.quota.Part.Take(now, 0)
 	d.OK, d.RetryAfter = false, o.Wait
+	t.price = o.price
 	t.decide(o.quota, d, o.cost)
 	t.refuse(Exhausted, o.window, o.cost)
 }

@@ -46,6 +46,8 @@ type Ticket struct {
 	granted int32
 	// denied is true if the caller gets the refusal. See Deny.
 	denied bool
+	// price is the attempt's price in the window that was looked at last.
+	price attemptPrice
 	// pin restricts the accounts that the request may use.
 	pin pin
 	// search is the progress of a Reserve that is Pending.
@@ -112,6 +114,8 @@ type Refusal struct {
 	Cause    Cause
 	Window   *Window // It is nil for a request limit.
 	Cost     config.Units
+	// Estimate is the request's estimate if nothing else keeps it out of a period; otherwise 0.
+	Estimate config.Units
 }
 
 // opensLaterThan reports whether a request should rather wait for the breaker of a server.
@@ -138,6 +142,7 @@ func (t *Ticket) refuse(cause Cause, w *Window, cost config.Units) Verdict {
 	if cause != OverPlan {
 		r.Decision = t.Decisions[len(t.Decisions)-1]
 	}
+	t.softenRefusal(&r)
 	if was := &t.Refusal; was.Window == nil || was.Cause == OverPlan || cause != OverPlan && r.RetryAfter < was.RetryAfter {
 		*was = r
 	}

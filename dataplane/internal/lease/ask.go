@@ -103,6 +103,9 @@ func (a *Ask) End() limit.Decision {
 	return a.decision
 }
 
+// Cost is what the request waits for, in thousandths of a unit.
+func (a *Ask) Cost() int64 { return a.cost / micro }
+
 // At is when the request was served, after End.
 func (a *Ask) At() int64 { return a.at }
 
@@ -279,13 +282,16 @@ func (q *queue) waited() uint64 {
 }
 
 // refuse ends the waiting of those who want more than that, unless they can wait for refunds
-// or for the reset.
-func (q *queue) refuse(most, refunds, reset int64) {
+// or for the reset. Those that began to wait after recent wait for refunds even without a deadline.
+func (q *queue) refuse(most, refunds, reset, recent int64) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	for e := q.asks.Front(); e != nil; {
 		a := askAt(e)
-		if e = e.Next(); a.cost > most && (!a.patient || a.until < reset && a.cost-refunds > most) {
+		e = e.Next()
+		awaitsRefunds := (a.patient || a.began > recent) && a.cost-refunds <= most
+		awaitsReset := a.patient && a.until >= reset
+		if a.cost > most && !awaitsRefunds && !awaitsReset {
 			q.remove(a)
 			close(a.done)
 		}

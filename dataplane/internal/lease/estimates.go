@@ -1,25 +1,75 @@
 package lease
 
+import (
+	"math/rand/v2"
+
+	"apiproxy.internal/shared/quota"
+)
+
 // Some requests take an estimate of their cost, and get most of it back when they are settled. A
 // Period therefore counts the estimates of requests in flight separately.
 
 // ExpectRefunds says that costs are estimates. A period then does not count as spent if refunds
-// could still pay for a request.
+// could still pay for a request, and a lease sends refunds back to the leader's pool.
 func (w *Window) ExpectRefunds() {
-	if p := w.period; p != nil && !p.queue.refunds.Load() {
-		p.queue.refunds.Store(true)
+	p := w.period
+	if p == nil {
+		w.limiter.estimated.Store(true)
+		return
 	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.series == 0 {
+		p.series = rand.Uint64() | 1 //nolint:gosec // It has to be distinct, not secret.
+	}
+	p.queue.refunds.Store(true)
+}
+
+// Unused is what a period has left if all estimates in flight are refunded. known is false if the
+// node has to ask the leader first. led says that a leader responds.
+func (w *Window) Unused(now int64) (amount int64, known, led bool) {
+	p := w.period
+	p.queue.activity.use(now)
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	x := p.piece.Load()
+	before := p.estimates() // See levelAndEstimates.
+	balance := x.bucket.Balance(now) / micro
+	amount = p.elsewhere.Load() - p.answer.Deficit + balance + max(before, p.estimates())
+	known = now < x.end.Load() && !p.outdated.Load()
+	led = p.alone || now-max(p.answered, p.expected) < quota.Fresh && !p.standby.hasBegun(now)
+	return amount, known, led
 }
 
 // unsettled is a value of Charge.free that marks the charge as an estimate in a period. A separate
 // field would make Charge larger, and that would double the stack size of each connection.
 const unsettled = -1
 
-func (c *Charge) settleEstimate() {
-	if x := c.queue.source.(*Period).piece.Load(); x.bucket == c.bucket { // Otherwise its period is over.
-		x.estimates.Add(-c.cost)
-	}
+func (c *Charge) settleEstimate(now int64) {
 	c.free = 0
+	p, _ := c.queue.source.(*Period)
+	x := p.piece.Load()
+	if x.bucket != c.bucket { // Its period is over.
+		return
+	}
+	x.estimates.Add(-c.cost)
+	balance := x.bucket.Balance(now) / micro
+	if balance < 0 || balance > p.keep.Load() { // Requests at other nodes may be waiting for this.
+		p.mustReport.Store(true)
+		p.signal()
+	}
+}
+
+// refund gives micro-tokens back to the charge's bucket. A node returns the capacity of borrowed
+// tokens long before their request ends, so the refund of an estimate goes to the leader instead.
+func (c *Charge) refund(amount int64) {
+	l, isLimiter := c.queue.source.(*limiter)
+	if !isLimiter || !l.estimated.Load() || !l.borrows.Load() {
+		c.bucket.RefundAmount(amount)
+		return
+	}
+	l.refundedToPool.Add(amount)
+	c.bucket.SignalLowWater()
 }
 
 // estimates is what requests in flight at all nodes may give back.
@@ -38,4 +88,16 @@ func (p *Period) levelAndEstimates(now int64) (level, estimates int64) {
 	before := p.estimates()
 	level = p.piece.Load().bucket.Level(now)
 	return level, max(before, p.estimates())
+}
+
+// refundTransit is how long even a request without a deadline waits for a refund at another node.
+// Its caller may have seen the end of that response before the leader has heard of it.
+const refundTransit = 4 * quota.Delay
+
+// cannotGetSoon reports whether a request without a deadline has no reason to ask the leader.
+func (p *Period) cannotGetSoon(now, cost int64) bool {
+	if p.alone {
+		return p.Spent(now, cost)
+	}
+	return p.needsReset(now, cost)
 }

@@ -147,7 +147,7 @@ func (l *Lease) Report(now int64, urgent bool) quota.Report {
 		Admitted: uint64(max(taken, 0) / quota.Token),
 		Refused:  refused,
 		Waited:   l.queue.waited(),
-		Refunded: l.refunded,
+		Refunded: l.refunded + uint64(l.refundedToPool.Load()),
 		Pools:    true,
 		Stamp:    l.last.Stamp, Standby: l.last.Standby, Window: l.last.Window,
 	}
@@ -238,6 +238,7 @@ func (l *Lease) giveBack(now int64, left quota.Holding, tokens int64) {
 }
 
 func (l *Lease) reshape(now int64, add int64) {
+	l.borrows.Store(l.pooled() && !l.standby.active)
 	if l.pooled() {
 		l.reshapePooled(now, add)
 		return

@@ -1,6 +1,10 @@
 package lease
 
-import "apiproxy.internal/dataplane/internal/limit"
+import (
+	"sync/atomic"
+
+	"apiproxy.internal/dataplane/internal/limit"
+)
 
 // limiter admits requests from what this node has of a token bucket or of a sliding window.
 // Periods use Period instead. Amounts are micro-tokens. It is safe for concurrent use.
@@ -14,6 +18,10 @@ type limiter struct {
 	slots slots
 	// queue holds the requests that wait for tokens or slots.
 	queue queue
+	// estimated is true if costs are estimates, and borrows while all tokens come from the leader's
+	// pool. If both are, refunds go to that pool, and refundedToPool is their sum so far.
+	estimated, borrows atomic.Bool
+	refundedToPool     atomic.Int64
 }
 
 func (l *limiter) sliding() bool { return l.slots.window.Load() > 0 }
@@ -78,5 +86,5 @@ func (l *limiter) withdraw(now, keep int64) int64 {
 func (l *limiter) counts(now int64) (taken int64, refused uint64) {
 	taken, refused = l.bucket.Counts()
 	_, _, used := l.slots.state(now)
-	return taken + used, refused
+	return taken + used - l.refundedToPool.Load(), refused
 }

@@ -21,12 +21,16 @@ type Period struct {
 	listens        atomic.Int64 // from then on answers of the provider are worth reading
 	outdated       atomic.Bool  // the part was idle, and the leader has not responded since
 	theirEstimates atomic.Int64 // estimates of requests in flight at other nodes
+	keep           atomic.Int64 // quota.PeriodAnswer.Keep
+	mustReport     atomic.Bool  // a settled estimate has left a debt, or more than keep
 
 	mu           sync.Mutex
 	answer       quota.PeriodAnswer // newest
 	received     int64              // from this leader in this period, as is returned
 	returned     int64
 	returning    unitsReturning
+	earlier      int64 // see quota.PeriodReport, as for series
+	series       uint64
 	total        int64 // highest of this period
 	spareOfTotal int64 // see quota.PeriodAnswer.Spare
 	spent        int64 // in periods that are over
@@ -86,6 +90,7 @@ func (p *Period) begin(now, number, end int64) {
 	x.finish(end)
 	p.received, p.returned, p.total, p.spareOfTotal = 0, 0, 0, 0
 	p.returning = nil
+	p.earlier = 0
 	p.standby.beginPeriod()
 	p.theirEstimates.Store(0)
 	p.piece.Store(x)
@@ -205,7 +210,7 @@ func (p *Period) Queue(now, cost int64, d limit.Decision, t Turn) *Ask {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	ahead, unled := p.queue.ahead(t.Arrived)/micro, !p.alone && now-max(p.answered, p.expected) >= quota.Fresh
-	if t.Deadline == 0 && (p.Spent(now, cost) || unled && p.standbyWaitTime(now, cost, ahead) > patience) ||
+	if t.Deadline == 0 && (p.cannotGetSoon(now, cost) || unled && p.standbyWaitTime(now, cost, ahead) > patience) ||
 		t.Deadline != 0 && p.turn(now, cost, ahead) > max(t.Deadline-now, 0) {
 		return nil
 	}
@@ -214,11 +219,15 @@ func (p *Period) Queue(now, cost int64, d limit.Decision, t Turn) *Ask {
 		until = max(until, now+turn+patience/2)
 	}
 	a := p.queue.enter(now, cost*micro, d, t, until, 0)
+	p.signal()
+	return a
+}
+
+func (p *Period) signal() {
 	select {
 	case p.lowWater <- struct{}{}:
 	default: // it is signalled already
 	}
-	return a
 }
 
 // UrgentAt is Lease.UrgentAt.
@@ -228,6 +237,8 @@ func (p *Period) UrgentAt() int64 {
 	x := p.piece.Load()
 	waiting, news := p.queue.waiting()
 	switch {
+	case p.mustReport.Load():
+		return p.asked + waitGap
 	case waiting && !p.standby.mustConfirm && p.awaitsReset(p.asked):
 		return x.end.Load()
 	case news, p.standby.mustConfirm, waiting && p.late: // the next period may begin at any moment
@@ -250,12 +261,14 @@ func (p *Period) Report(now int64, urgent bool) quota.PeriodReport {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	x, idle := p.piece.Load(), p.reviewUse(now)
+	p.mustReport.Store(false)
 	estimates := x.estimates.Load() // It is read before and after the balance, see levelAndEstimates.
 	taken, _ := x.bucket.Counts()
 	if urgent {
 		p.asked = now
 	} else {
-		p.demand.sample(now, p.spent+taken, float64(quota.Costs{Usual: p.answer.Usual * micro}.One()))
+		settled := taken - max(estimates, x.estimates.Load())*micro
+		p.demand.sample(now, p.spent+settled, float64(quota.Costs{Usual: p.answer.Usual * micro}.One()))
 	}
 	if !p.keeping && !p.standby.hasBegun(now) && (p.leaving || now-p.answered < quota.Fresh || p.alone) {
 		back := x.bucket.Withdraw(now, p.answer.Keep*micro) / micro
@@ -274,7 +287,12 @@ func (p *Period) Report(now int64, urgent bool) quota.PeriodReport {
 	for i := range waits {
 		waits[i] /= micro
 	}
+	earlier := int64(0)
+	if p.series != 0 {
+		earlier = p.earlier
+	}
 	return quota.PeriodReport{
+		Earlier: earlier, Series: p.series,
 		Number: x.number, Received: p.received, Returned: p.returned,
 		Level: max(balance, 0), Owed: max(-balance, 0),
 		Demand: whole(max(p.demand.fast, p.demand.slow)) / micro,
@@ -289,6 +307,7 @@ func (p *Period) Report(now int64, urgent bool) quota.PeriodReport {
 func (p *Period) Follow() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
+	p.earlier += p.received - p.returned
 	p.received, p.returned, p.keeping, p.standby.stamp = 0, 0, false, 0
 	p.reportToNewLeader()
 }
@@ -315,6 +334,7 @@ func (p *Period) Apply(now, nonce int64, a quota.PeriodAnswer) {
 		p.returning = p.returning.after(nonce)
 		p.elsewhere.Store(a.Rest + p.returning.sum())
 		p.theirEstimates.Store(a.Estimates)
+		p.keep.Store(a.Keep)
 		p.outdated.Store(false)
 		x.finish(end)
 		p.late = now >= end
@@ -331,7 +351,11 @@ func (p *Period) Apply(now, nonce int64, a quota.PeriodAnswer) {
 	if now < end {
 		p.redescribe(now)
 		level, estimates := p.levelAndEstimates(now)
-		p.queue.refuse((p.answer.Rest+p.returning.sum())*micro+level, min(estimates, quota.MaxCapacity/micro)*micro, end)
+		recent := now - refundTransit
+		if p.alone {
+			recent = limit.Never
+		}
+		p.queue.refuse((p.answer.Rest+p.returning.sum())*micro+level, min(estimates, quota.MaxCapacity/micro)*micro, end, recent)
 	}
 }
 
@@ -363,6 +387,8 @@ type PeriodStatus struct {
 	Foreign int64 // see quota.PeriodRecord
 	// Estimates are what requests in flight at all nodes have taken and may give back.
 	Estimates int64
+	// Unsettled is what no request gets because crashed nodes may have spent it.
+	Unsettled int64
 }
 
 // Status is the part at now. It changes nothing.
@@ -370,5 +396,5 @@ func (p *Period) Status(now int64) PeriodStatus {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	x := p.piece.Load()
-	return PeriodStatus{Number: x.number, Level: x.bucket.Level(now) / micro, Rest: p.elsewhere.Load(), Left: max(p.answered+p.answer.Left-now, x.end.Load()-now, 0), Foreign: p.answer.Foreign, Estimates: p.estimates()}
+	return PeriodStatus{Number: x.number, Level: x.bucket.Level(now) / micro, Rest: p.elsewhere.Load(), Left: max(p.answered+p.answer.Left-now, x.end.Load()-now, 0), Foreign: p.answer.Foreign, Estimates: p.estimates(), Unsettled: p.answer.Unsettled}
 }

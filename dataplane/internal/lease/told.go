@@ -32,10 +32,7 @@ func (w *Window) Tell(now int64, t Told) {
 	p.told, p.toldAt, p.toldOf = t, now, p.piece.Load().number
 	p.mu.Unlock()
 	if p.alone { // else it has time until the next heartbeat
-		select {
-		case p.lowWater <- struct{}{}:
-		default:
-		}
+		p.signal()
 	}
 }
 

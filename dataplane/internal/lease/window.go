@@ -89,7 +89,7 @@ func (l *Lease) HandOver(to *Lease) {
 		return
 	}
 	l.successor.Store(NewBucketWindow(nil, to))
-	l.queue.refuse(-1, 0, limit.Never)
+	l.queue.refuse(-1, 0, limit.Never, limit.Never)
 }
 
 // current is the window under its newest name.
@@ -276,12 +276,12 @@ func (c *Charge) Settle(now, cost int64) {
 	case c.bucket == nil:
 		return
 	case cost < c.cost:
-		c.bucket.RefundAmount((c.cost - cost) * micro)
+		c.refund((c.cost - cost) * micro)
 	case cost > c.cost:
 		c.bucket.Owe(now, (cost-c.cost)*micro)
 	}
 	if c.free == unsettled {
-		c.settleEstimate()
+		c.settleEstimate(now)
 	}
 	if c.pacer != nil && cost != c.cost {
 		c.pacer.refund((c.cost - cost) * micro)

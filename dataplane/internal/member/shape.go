@@ -1,8 +1,6 @@
 package member
 
 import (
-	"time"
-
 	"apiproxy.internal/shared/config"
 	"apiproxy.internal/shared/quota"
 )
@@ -19,10 +17,10 @@ func WindowShape(w config.Window) quota.Shape {
 	s := quota.Shape{Capacity: min(int64(w.Most)*micro, quota.MaxCapacity), Usual: int64(w.Usual) * micro, Window: int64(w.Sliding)}
 	s.Resets = w.Kind == config.Period
 	if s.Resets {
-		s.Window = int64(w.Calendar.Length)
-		if s.Window == 0 || s.Window > int64(time.Minute) {
+		if !w.IsShort() {
 			return quota.Shape{}
 		}
+		s.Window = int64(w.Calendar.Length)
 	}
 	s.Rate = (quota.Params{Num: w.Num, Den: w.Den}).Rate() / 1000
 	if s.Window > 0 {

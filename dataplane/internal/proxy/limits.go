@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"apiproxy.internal/dataplane/internal/admission"
+	"apiproxy.internal/dataplane/internal/lease"
 	"apiproxy.internal/dataplane/internal/outcome"
 	"apiproxy.internal/shared/config"
 )
@@ -67,6 +68,21 @@ func (p *Proxy) awaitTicket(x *exchange) bool {
 	}
 }
 
+// windowRefusal says why a window has too little for a request.
+func windowRefusal(by *admission.Refusal, s lease.PeriodStatus) string {
+	detail := by.Window.Refusal(max(by.Cost, by.Estimate), by.Remaining, time.Now().Add(time.Duration(s.Left)))
+	if s.Estimates > 0 {
+		detail += "; requests in flight have reserved " + config.Units(s.Estimates).String() + " and return what they do not use"
+	}
+	if by.Estimate > by.Cost {
+		detail += "; this cost is an estimate, and requests whose estimate exceeds what is left are served one at a time"
+	}
+	if s.Unsettled > 0 {
+		detail += "; " + config.Units(s.Unsettled).String() + " are unaccounted after a crash, until an operator corrects the total"
+	}
+	return detail
+}
+
 const noLease = "no_lease: this node has no share of the limit: the controller is unavailable, or has not given it one yet"
 
 // refuseQuota answers with the ticket's refusal, and gives back the tokens of per_ip and global.
@@ -105,11 +121,8 @@ func (p *Proxy) refuseQuota(x *exchange) bool {
 		r.detail, r.retryAfter = noLease, int64(time.Second) // a controller that is heard gives one at once
 	case admission.Exhausted:
 		if w != nil {
-			s := w.Part.Status(p.Clock())
-			if r.detail = w.Refusal(by.Cost, by.Remaining, time.Now().Add(time.Duration(s.Left))); s.Estimates > 0 {
-				r.detail += "; requests in flight have reserved " + config.Units(s.Estimates).String() + " and return what they do not use"
-			}
-			if w.Kind == config.Period && by.Remaining > int64(by.Cost/config.Unit) && !x.ticket.Yields() {
+			r.detail = windowRefusal(by, w.Part.Status(p.Clock()))
+			if w.Kind == config.Period && by.Remaining > int64(by.Cost/config.Unit) && by.Estimate == 0 && !x.ticket.Yields() {
 				r.detail += "; other requests are waiting for the rest"
 			}
 		}

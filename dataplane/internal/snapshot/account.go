@@ -103,6 +103,10 @@ func (s *State) applyWindow(w config.Window, plan *config.Plan, now int64) *admi
 	if s.reassigned[w.Name] == nil {
 		s.reassigned[w.Name] = new(atomic.Bool)
 	}
+	part := s.window(w, now)
+	if w.Estimated {
+		part.ExpectRefunds()
+	}
 	return &admission.Window{
 		Reassigned: s.reassigned[w.Name],
 		Window:     w,
@@ -111,7 +115,7 @@ func (s *State) applyWindow(w config.Window, plan *config.Plan, now int64) *admi
 		Quota: admission.Quota{
 			Scope:      scope,
 			Unenforced: w.Unenforced,
-			Part:       s.window(w, now),
+			Part:       part,
 			Policy:     limit.NewQuota(policy, int64(w.Limit/config.Unit), length, plan.Unit),
 			Exhausted:  fmt.Sprintf("%s, %s %s per %s%s, is used up", of, w.Limit, plan.Unit, per, source),
 		},

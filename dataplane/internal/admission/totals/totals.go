@@ -52,7 +52,7 @@ func New(o Options) *Totals {
 	}
 	t := &Totals{Options: o, signal: make(chan struct{}, 1), book: period.NewBook(o.Process), parts: make(map[string]*lease.Period)}
 	for name, r := range o.Saved {
-		t.book.Restore(name, r, 0)
+		t.book.Restore(name, period.AfterCrash(r), 0)
 	}
 	t.book.Open()
 	return t

@@ -1,0 +1,374 @@
+package period
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"time"
+
+	"apiproxy.internal/shared/quota"
+)
+
+// Estimates are far larger than real costs, and move between the leader and the nodes all the time.
+// If a crash booked them as used, it would use up a budget. So the record of a window with
+// estimates also has balances (quota.Balances): the leader's free units, and each node's net, which
+// is what it has received from all leaders less what it has returned.
+//
+// Only a write changes the sum of the free units and the nets. So when all listed nodes follow the
+// next leader, and have told it their nets, the rest of that sum is unspent and no node can get it
+// from the earlier leader any more. The next leader then recovers it. Three rules make that safe:
+//
+//   - A ledger grants units only to nodes that its record lists. The write that adds a node raises
+//     the reserved sum, so an older record that lacks it is recognized after a restore.
+//   - A ledger recovers units only by a successful write.
+//   - A ledger that finds another writer's record gives up its free units, because that writer has
+//     inherited them.
+//
+// If a listed node has crashed, nobody knows what it spent after the last write. The rest is then
+// unsettled: it shows as unaccounted, and not as used.
+
+// balances is what a ledger knows about the balances of its window.
+type balances struct {
+	// kept is true if the records of this period have balances.
+	kept bool
+	// inherited is the free units of earlier leaders, corrected by the nets that nodes have reported
+	// since. It can be negative until awaited is empty.
+	inherited int64
+	// awaited has the entries of earlier leaders' nodes that have not followed this ledger yet.
+	awaited map[string]quota.NodeBalance
+	// dead has those of the awaited nodes that are proven dead.
+	dead map[string]bool
+	// awaitedSince is when the ledger began to wait for them. Zero means just now.
+	awaitedSince time.Time
+	// doubtful is true if inherited may include spent units.
+	doubtful bool
+	// recovering is the part of inherited that the write in progress recovers.
+	recovering int64
+	// written is true once a write of this ledger has succeeded.
+	written bool
+	// urgent is true if a node waits to be listed.
+	urgent bool
+	// stored summarizes the record that the store last returned. reviewedAt is when it was last
+	// compared with the ledger.
+	stored     balanceSummary
+	reviewedAt time.Time
+}
+
+// nodeBalance is the part of an account that concerns the balances.
+type nodeBalance struct {
+	// series and earlier are from the newest report. See quota.PeriodReport.
+	series  uint64
+	earlier int64
+	// followed is true once the node has followed this ledger. reconciled is true if it has done so
+	// since the ledger last inherited a record.
+	followed, reconciled bool
+	// listed is true while both the stored record and the write in progress have the node. listing is
+	// true while the write in progress has it.
+	listed, listing bool
+	// left is true after the node's last report, and dead once its end is proven.
+	left, dead bool
+	// givenUp is true while the node's units count as unsettled. unsettled is their amount.
+	givenUp   bool
+	unsettled int64
+}
+
+// balanceSummary changes whenever a record would show a successor something else.
+type balanceSummary struct {
+	unspent, unsettled int64
+	nodes              int
+}
+
+func summarize(b *quota.Balances, unsettled int64) balanceSummary {
+	s := balanceSummary{unsettled: unsettled}
+	if b == nil {
+		return s
+	}
+	s.unspent = b.Free
+	s.nodes = len(b.Nodes)
+	for _, n := range b.Nodes {
+		s.unspent += n.Unspent
+	}
+	return s
+}
+
+// inherit takes over the balances of another writer's record of the current period.
+func (l *Ledger) inherit(found quota.PeriodRecord) {
+	before := l.balances
+	if before.kept || found.Balances != nil {
+		l.free = 0
+	}
+	l.period.Unsettled = min(max(found.Unsettled, 0), quota.MaxTotal)
+	l.period.Balances = nil
+	l.balances = balances{kept: before.kept, written: before.written, stored: summarize(found.Balances, found.Unsettled)}
+	for _, a := range l.accounts {
+		a.reconciled = false
+		a.listed = false
+		a.listing = false
+	}
+	if found.Balances == nil {
+		return
+	}
+	stored := found.Balances.Sane()
+	b := &l.balances
+	b.kept = true
+	b.inherited = stored.Free
+	// If two leaders write in turn, a late report may show a net that has changed at the other one.
+	b.doubtful = stored.Doubtful || before.written
+	b.awaited = make(map[string]quota.NodeBalance, len(stored.Nodes))
+	b.dead = map[string]bool{}
+	for _, n := range stored.Nodes {
+		b.awaited[n.Node] = n
+	}
+	l.concludeInheritance()
+}
+
+// beginBalances moves to a later period, in which nobody has anything yet.
+func (l *Ledger) beginBalances() {
+	l.balances = balances{kept: l.params.Estimated}
+	for _, a := range l.accounts {
+		a.earlier = 0
+		a.unsettled = 0
+		a.listed = false
+		a.listing = false
+	}
+}
+
+// disinherit forgets the balances of a record that has turned out to be outdated.
+func (l *Ledger) disinherit() {
+	l.balances.inherited = 0
+	l.balances.recovering = 0
+	l.balances.awaited = nil
+}
+
+// reconcile applies a report to the balances. It comes before the units that the report returns are
+// taken back.
+func (l *Ledger) reconcile(a *account, obeys bool, r quota.PeriodReport) {
+	l.period.Unsettled = max(l.period.Unsettled-a.unsettled, 0)
+	a.unsettled = 0
+	a.givenUp = false
+	a.dead = false
+	a.left = false
+	if !obeys || r.Number > l.period.Number {
+		return
+	}
+	var brought int64 // The node has these units from elsewhere, so they are not lost.
+	a.series = r.Series
+	a.earlier = 0
+	if r.Number == l.period.Number {
+		a.earlier = r.Earlier
+		if !a.followed {
+			brought = max(r.Level+r.Estimates+r.Returned-a.returned, 0)
+		}
+	}
+	a.followed = true
+	if a.reconciled {
+		return
+	}
+	a.reconciled = true
+
+	b := &l.balances
+	entry, awaited := b.awaited[a.node]
+	delete(b.awaited, a.node)
+	switch {
+	case !awaited:
+		l.period.Unsettled = max(l.period.Unsettled-brought, 0)
+	case entry.Series != 0 && entry.Series == r.Series:
+		b.inherited += entry.Net - a.net()
+	default: // The node has restarted, or its release reports no net.
+		b.inherited += entry.Unspent - brought
+		b.doubtful = true
+	}
+	l.concludeInheritance()
+}
+
+// net is the most that the node has received from all leaders, less what it has returned.
+func (a *account) net() int64 { return a.earlier + a.granted - a.returned }
+
+// overhearNet applies the last report of a process that has ended without following this ledger.
+func (l *Ledger) overhearNet(node string, r quota.PeriodReport) {
+	b := &l.balances
+	entry := b.awaited[node]
+	if entry.Series == 0 || entry.Series != r.Series || r.Number != l.period.Number {
+		return
+	}
+	delete(b.awaited, node)
+	b.inherited += entry.Net - (r.Earlier + r.Received - r.Returned)
+	l.concludeInheritance()
+}
+
+// concludeInheritance books doubtful units as unsettled once no node is awaited.
+func (l *Ledger) concludeInheritance() {
+	b := &l.balances
+	if len(b.awaited) > 0 {
+		return
+	}
+	b.inherited = min(max(b.inherited, 0), l.Reserved())
+	if b.doubtful {
+		l.period.Unsettled += b.inherited
+		b.inherited = 0
+		b.doubtful = false
+	}
+}
+
+// markDead notes that a node will settle nothing more. The next Tick acts on that, because the
+// node's last report may still follow.
+func (l *Ledger) markDead(node string) {
+	_, awaited := l.balances.awaited[node]
+	if awaited {
+		l.balances.dead[node] = true
+	}
+	if a := l.accounts[node]; a != nil {
+		a.dead = true
+	}
+}
+
+// giveUpAwaited stops waiting for the nodes that are dead or have been silent for too long.
+func (l *Ledger) giveUpAwaited(now time.Time) {
+	b := &l.balances
+	if b.awaitedSince.IsZero() {
+		b.awaitedSince = now
+	}
+	for node, entry := range b.awaited {
+		if b.dead[node] || now.Sub(b.awaitedSince) > stalled {
+			delete(b.awaited, node)
+			b.inherited += entry.Unspent
+			b.doubtful = true
+		}
+	}
+	l.concludeInheritance()
+}
+
+// giveUp stops expecting that a silent node will settle its estimates.
+func (l *Ledger) giveUp(a *account) {
+	l.lose(a)
+	if l.balances.kept && !a.givenUp {
+		a.unsettled = a.estimates + max(a.has, 0)
+		l.period.Unsettled += a.unsettled
+	}
+	a.givenUp = true
+	l.setEstimates(a, 0)
+}
+
+// AfterCrash returns a record as it reads when all nodes that it lists have ended.
+func AfterCrash(r quota.PeriodRecord) quota.PeriodRecord {
+	if r.Balances != nil {
+		r.Unsettled += max(summarize(new(r.Balances.Sane()), 0).unspent, 0)
+		r.Balances = nil
+	}
+	return r
+}
+
+// outstanding is what may still come back: the estimates in flight, and what this ledger may
+// recover from earlier ones.
+func (l *Ledger) outstanding() int64 {
+	inherited := l.balances.inherited
+	for _, n := range l.balances.awaited {
+		inherited += n.Unspent
+	}
+	return l.estimates + max(inherited, 0)
+}
+
+// unsettled is what crashes have left unsettled, under all names of the window.
+func (l *Ledger) unsettled() int64 { return l.period.Unsettled + l.carried.unsettled }
+
+// withheldUnsettled is the part of unsettled that no request gets. The real cost is usually a small
+// part of an estimate, so a crash takes no more than a tenth of the limit out of service.
+func (l *Ledger) withheldUnsettled() int64 { return min(l.unsettled(), l.params.Limit/10) }
+
+// mayGrant reports whether units may be given to a node now.
+func (l *Ledger) mayGrant(a *account) bool { return !l.balances.kept || a.listed }
+
+// belongsInRecord reports whether the next record should list the node.
+func (a *account) belongsInRecord() bool {
+	if !a.reconciled || a.left || a.givenUp || a.asleep {
+		return false
+	}
+	return a.user || a.listed
+}
+
+// listsAnotherNode reports whether the next record lists a node that the stored one may lack.
+func (l *Ledger) listsAnotherNode() bool {
+	if !l.balances.kept || l.closed {
+		return false
+	}
+	for _, a := range l.accounts {
+		if a.belongsInRecord() && !a.listed {
+			return true
+		}
+	}
+	return false
+}
+
+// recoverable is how many inherited units the next write can add to the free ones.
+func (l *Ledger) recoverable() int64 {
+	if !l.open || len(l.balances.awaited) > 0 {
+		return 0
+	}
+	return l.balances.inherited
+}
+
+// balancesDue reports whether the balances are a reason to write.
+func (l *Ledger) balancesDue(now time.Time) bool {
+	b := &l.balances
+	if b.urgent || l.recoverable() > 0 {
+		return true
+	}
+	// The interval is a little shorter than that of the ticks, so that each tick reviews them.
+	if !l.closed && now.Sub(b.reviewedAt).Abs() < noteEvery*3/4 {
+		return false
+	}
+	b.reviewedAt = now
+	return summarize(l.currentBalances(0), l.period.Unsettled) != b.stored
+}
+
+// currentBalances is what a record should show that adds the given amount to the free units.
+func (l *Ledger) currentBalances(added int64) *quota.Balances {
+	b := &l.balances
+	if !b.kept {
+		return nil
+	}
+	nodes := slices.Collect(maps.Values(b.awaited))
+	for _, a := range l.accounts {
+		if !a.belongsInRecord() {
+			continue
+		}
+		entry := quota.NodeBalance{Node: a.node, Series: a.series, Net: a.net(), Unspent: a.estimates}
+		if !l.closed { // Otherwise PeriodRecord.Held has these units.
+			entry.Unspent += max(a.has, 0)
+		}
+		nodes = append(nodes, entry)
+	}
+	free := l.free + added + b.inherited
+	if free == 0 && len(nodes) == 0 {
+		return nil
+	}
+	slices.SortFunc(nodes, func(a, b quota.NodeBalance) int { return cmp.Compare(a.Node, b.Node) })
+	return &quota.Balances{Free: free, Doubtful: b.doubtful, Nodes: nodes}
+}
+
+// beginBalancesWrite returns the balances for a write that adds the given amount to the free units.
+func (l *Ledger) beginBalancesWrite(now time.Time, added int64) *quota.Balances {
+	written := l.currentBalances(added)
+	for _, a := range l.accounts {
+		a.listing = l.balances.kept && a.belongsInRecord()
+		a.listed = a.listed && a.listing
+	}
+	l.balances.recovering = l.recoverable()
+	l.balances.urgent = false
+	l.balances.reviewedAt = now
+	return written
+}
+
+// applyOwnBalances applies a successful write of this ledger.
+func (l *Ledger) applyOwnBalances(found quota.PeriodRecord) {
+	b := &l.balances
+	l.free += b.recovering
+	b.inherited -= b.recovering
+	b.recovering = 0
+	b.written = true
+	b.stored = summarize(found.Balances, found.Unsettled)
+	for _, a := range l.accounts {
+		a.listed = a.listing
+	}
+	b.urgent = l.listsAnotherNode()
+}

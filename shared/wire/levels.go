@@ -1,0 +1,13 @@
+package wire
+
+// LevelsKey is that of the Levels in ConfigBucket.
+const LevelsKey = "levels"
+
+// Levels are the tokens that a leader has left at a clean stop, of the limits that no node was using.
+// Only the leader of the next epoch may take them over, so that nobody gets them twice.
+type Levels struct {
+	Head
+	Epoch uint64 `json:"epoch"`
+	// Tokens are micro-tokens, by the name of the limit.
+	Tokens map[string]int64 `json:"tokens"`
+}
