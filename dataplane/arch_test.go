@@ -42,6 +42,7 @@ var cores = map[string][]string{
 	"upstream/credential":    {"apiproxy.internal/shared/config", "apiproxy.internal/shared/plain"},
 
 	"protocol":           {internal + "protocol/...", internal + "http1", "apiproxy.internal/shared/config"},
+	"protocol/access":    {internal + "protocol/...", internal + "http1", "apiproxy.internal/shared/config"},
 	"protocol/jsonrpc":   nil,
 	"protocol/chain":     {internal + "protocol/jsonrpc", "apiproxy.internal/shared/wire"},
 	"protocol/glob":      nil,

@@ -27,6 +27,9 @@ type UsageRow struct {
 	Rule     string      `json:"rule,omitempty"`  // by cost: what the rule matches
 	Unit     string      `json:"unit"`            // empty from older controllers
 	Money    *UsageMoney `json:"money,omitempty"` // nil = the plan has no price
+
+	// Unpriced is how many requests were sent whose cost Charged lacks.
+	Unpriced int64 `json:"unpriced,omitempty"`
 }
 
 // UsageMoney is what a row's units are worth.

@@ -73,6 +73,9 @@ func (lang *language) newMonthView(doc *status.Document, m *Month) monthView {
 	v.Figures = []figure{
 		lang.newFigure(m, "spent so far", m.Charged), lang.newFigure(m, "forecast", m.Charged+more), lang.newFigure(m, "saved by cache", m.Saved),
 	}
+	if m.Unpriced > 0 {
+		v.Figures = append(v.Figures, figure{Name: lang.say("unpriced requests"), Amount: lang.count(m.Unpriced)})
+	}
 	v.Callers, v.Peak = lang.stack(m)
 	for _, name := range largest(m.Methods, maxMethods) {
 		v.Methods = append(v.Methods, lang.newPart(m, cmp.Or(name, lang.say("without a cost rule")), m.Methods[name]))

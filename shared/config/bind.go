@@ -49,7 +49,7 @@ func (b binder) value(path string, n *node, v reflect.Value, tag reflect.StructT
 		b.table(path, n, v, tag)
 	case reflect.Struct:
 		b.object(path, n, v)
-		if c, ok := v.Addr().Interface().(*Cost); ok && n.has("cost_per") && !n.has("cost") {
+		if c, ok := v.Addr().Interface().(*Cost); ok && (n.has("cost_per") || c.Unpriced) && !n.has("cost") {
 			c.Cost = 0
 		}
 	}

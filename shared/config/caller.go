@@ -42,6 +42,12 @@ type Caller struct {
 	MaxWait *Duration `json:"max_wait,omitempty" range:"0s..5m"`
 	// Budgets are windows by provider and name, in the provider's units.
 	Budgets map[string]map[string]PlanWindow `json:"budgets,omitempty"`
+	// Allow has, by provider, the only requests that it may send there. Other providers are not restricted.
+	Allow map[string][]RequestRule `json:"allow,omitempty"`
+	// Deny has, by provider, the requests that it may not send, whatever Allow says.
+	Deny map[string][]RequestRule `json:"deny,omitempty"`
+	// AllowUnpriced lets unpriced requests pass although its budgets cannot count them.
+	AllowUnpriced bool `json:"allow_unpriced,omitempty"`
 }
 
 // Rank orders priorities: 1 is high, 0 normal and -1 low.

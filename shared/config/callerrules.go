@@ -12,7 +12,7 @@ const maxTokens = 16
 
 var generatedToken = lazyRegexp(TokenPrefix + "[A-Z2-7]{26}")
 
-// callers checks names, tokens, addresses and providers. Budgets have rules of their own.
+// callers checks names, tokens, addresses, providers, allow and deny. Budgets have rules of their own.
 func (r *report) callers(doc *Document) {
 	tokens, addresses := map[string]string{}, map[netip.Prefix]string{}
 	for _, name := range sortedKeys(doc.Callers) {
@@ -36,6 +36,8 @@ func (r *report) callers(doc *Document) {
 		if c.Providers != nil {
 			r.allowedProviders(child(path, "providers"), *c.Providers, doc)
 		}
+		r.requestRules(child(path, "allow"), c.Allow, doc)
+		r.requestRules(child(path, "deny"), c.Deny, doc)
 	}
 	if doc.Proxy.UnknownCallers == UnknownRefuse && len(doc.Callers) == 0 {
 		r.warn("proxy.unknown_callers", "there are no callers, so every request gets 401", "add one with apiproxy callers add")

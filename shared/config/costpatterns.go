@@ -40,8 +40,18 @@ func AppendPricedPath(dst, path []byte) []byte {
 
 var pathParameter = lazyRegexp(`\{[^/]*\}|<[^/]*>|/:\w+`)
 
-// reachable warns of a rule that no request can get its price from.
-func (r *report) reachable(path string, before []Cost, c Cost) {
+// patterns checks the conditions of a rule on the HTTP request and on the method of a call.
+func (r *report) patterns(path string, c Cost) {
+	if c.Path != "" && c.Path[0] != '/' && c.Path[0] != '*' {
+		r.refuse(child(path, "path"), `does not begin with "/"`, "write what follows the provider's prefix, from / on")
+	}
+	if strings.ContainsAny(c.Path, "?#") {
+		r.refuse(child(path, "path"), "has a query", "write it in query, as a pattern of its own")
+	}
+	if name, _, _ := strings.Cut(c.Header, ":"); c.Header != "" && !isFieldPattern(name) {
+		r.refuse(child(path, "header"), "is not the name of a header", `write "x-name", or "x-name: value" with * for any text`)
+	}
+	c = c.Patterns()
 	if pathParameter().MatchString(c.Path) {
 		r.warn(child(path, "path"), "has a placeholder, which is compared as it is", "write * for any text, such as /coins/*")
 	}
@@ -51,6 +61,10 @@ func (r *report) reachable(path string, before []Cost, c Cost) {
 	if known := strings.Fields("GET HEAD POST PUT PATCH DELETE OPTIONS QUERY"); !slices.ContainsFunc(known, func(m string) bool { return includes(c.HTTPMethod, m) }) {
 		r.warn(child(path, "http_method"), "is no common method", "check it against "+strings.Join(known, ", "))
 	}
+}
+
+// reachable warns of a rule that no request can get its price from.
+func (r *report) reachable(path string, before []Cost, c Cost) {
 	if i := slices.IndexFunc(before, func(rule Cost) bool { return rule.Patterns().covers(c) }); i >= 0 {
 		r.warn(path, "is never reached: costs["+strconv.Itoa(i)+"] matches all its requests", "write it before that")
 	}

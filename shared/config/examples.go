@@ -6,6 +6,7 @@ var objectExamples = []struct {
 	example string
 }{
 	{lazyRegexp(`^callers\.[^.]+\.budgets\.`), "write budgets: {PROVIDER: {month: {limit: 5M, per: month}}}"},
+	{lazyRegexp(`^callers\.[^.]+\.(allow|deny)\b`), "write rules by provider, such as {PROVIDER: [{http_method: DELETE, path: /files/*}]}"},
 	{lazyRegexp(`^callers\.[^.]+\.tokens\[`), "a token is a secret: write {value_env: NAME}, {value_file: PATH} or {sha256: HASH}"},
 	{lazyRegexp(`^providers\.[^.]+\.websocket$`), "write websocket: {} to allow sockets, or leave it out"},
 	{lazyRegexp(`^plans\.[^.]+\.pushed$`), "write pushed: {per_message: 1}, or per_byte"},

@@ -136,6 +136,7 @@ func (r *report) document(tree *node) *Document {
 		r.sameSecrets(doc)
 		r.samePlans(doc)
 		r.budgetEffects(doc)
+		r.restrictionEffects(doc)
 		r.costsOfProviders(doc)
 	}
 	return doc

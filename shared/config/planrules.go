@@ -172,22 +172,14 @@ func (r *report) costs(path string, p *Plan) {
 		for _, name := range sortedKeys(c.Windows) {
 			if _, known := p.Windows[name]; !known {
 				r.unknown(child(at, name), "window or pattern", name, func() []string {
-					return append(p.WindowNames(), "rpc", "http_method", "path", "query", "header", "request_json", "cost", "cost_per")
+					return append(p.WindowNames(), "rpc", "http_method", "path", "query", "header", "request_json", "cost", "cost_per", "unpriced")
 				})
 			}
 		}
-		if !r.given(child(at, "cost")) && len(c.Windows)+len(c.CostPer) == 0 {
+		if !r.given(child(at, "cost")) && len(c.Windows)+len(c.CostPer) == 0 && !c.Unpriced {
 			r.refuse(child(at, "cost"), "is missing", "write what such a request costs, 0 for nothing")
 		}
-		if c.Path != "" && c.Path[0] != '/' && c.Path[0] != '*' {
-			r.refuse(child(at, "path"), `does not begin with "/"`, "write what follows the provider's prefix, from / on")
-		}
-		if strings.ContainsAny(c.Path, "?#") {
-			r.refuse(child(at, "path"), "has a query", "write it in query, as a pattern of its own")
-		}
-		if name, _, _ := strings.Cut(c.Header, ":"); c.Header != "" && !isFieldPattern(name) {
-			r.refuse(child(at, "header"), "is not the name of a header", `write "x-name", or "x-name: value" with * for any text`)
-		}
+		r.patterns(at, *c)
 		r.reachable(at, p.Costs[:i], c.Patterns())
 		r.dear(at, c, p)
 	}

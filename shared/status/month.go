@@ -18,5 +18,6 @@ type Month struct {
 	Days             []map[string]float64 // charged by caller, from the day of Begin to today
 	Methods          map[string]float64   // charged by rule; "" is none
 	Charged, Saved   float64
+	Unpriced         int64   // requests whose cost Charged lacks
 	StillToBeCharged float64 // until End, at the pace of yesterday and today
 }

@@ -30,6 +30,7 @@ type Amounts struct {
 	Charged  int64 `json:"c,omitempty"`
 	Refused  int64 `json:"d,omitempty"` // what requests would have cost that a window refused
 	Saved    int64 `json:"s,omitempty"` // what they would have cost if the provider had been asked
+	Unpriced int64 `json:"u,omitempty"` // the requests that were sent under an unpriced rule
 }
 
 // Day is what was used on a day (UTC), at its date in DaysBucket.
@@ -48,10 +49,10 @@ type Day struct {
 
 // Plus is both together.
 func (a Amounts) Plus(b Amounts) Amounts {
-	return Amounts{a.Requests + b.Requests, a.Charged + b.Charged, a.Refused + b.Refused, a.Saved + b.Saved}
+	return Amounts{a.Requests + b.Requests, a.Charged + b.Charged, a.Refused + b.Refused, a.Saved + b.Saved, a.Unpriced + b.Unpriced}
 }
 
 // Beyond is what is more than in b, and nothing that is less.
 func (a Amounts) Beyond(b Amounts) Amounts {
-	return Amounts{max(a.Requests-b.Requests, 0), max(a.Charged-b.Charged, 0), max(a.Refused-b.Refused, 0), max(a.Saved-b.Saved, 0)}
+	return Amounts{max(a.Requests-b.Requests, 0), max(a.Charged-b.Charged, 0), max(a.Refused-b.Refused, 0), max(a.Saved-b.Saved, 0), max(a.Unpriced-b.Unpriced, 0)}
 }

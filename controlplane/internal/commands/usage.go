@@ -83,6 +83,10 @@ func daysOf(month string, now time.Time) (from, to string, err error) {
 
 func usageTable(t *table, by string, rows []client.UsageRow) {
 	head := []string{strings.ToUpper(by), "REQUESTS", "CHARGED", "REFUSED", "SAVED", "UNIT"}
+	unpriced := slices.ContainsFunc(rows, func(r client.UsageRow) bool { return r.Unpriced > 0 })
+	if unpriced {
+		head = append(head, "UNPRICED REQUESTS")
+	}
 	priced := slices.ContainsFunc(rows, func(r client.UsageRow) bool { return r.Money != nil })
 	if priced {
 		head = append(head, "MONEY SPENT", "MONEY SAVED", "MONTH FORECAST")
@@ -100,6 +104,9 @@ func usageTable(t *table, by string, rows []client.UsageRow) {
 	t.row(head...)
 	for _, r := range rows {
 		line := cells(r)
+		if unpriced {
+			line = append(line, strconv.FormatInt(r.Unpriced, 10))
+		}
 		if m := r.Money; m != nil {
 			line = append(line, money(&m.Spent, m.Currency), money(&m.Saved, m.Currency), money(m.Forecast, m.Currency))
 		} else if priced {

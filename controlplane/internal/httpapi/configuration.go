@@ -218,5 +218,7 @@ func (s *Server) restore(ctx context.Context, in *restoreInput) (*published, err
 	if c := callOf(ctx); c.change.reason == "" {
 		c.change.reason = "restored revision " + strconv.FormatUint(old.Revision, 10)
 	}
-	return s.publish(ctx, match, func(document.Published) (*config.Document, []config.Problem, error) { return old.Config, nil, nil })
+	return s.publish(ctx, match, func(current document.Published) (*config.Document, []config.Problem, error) {
+		return old.Config, revivedTokens(current.Config, old.Config), nil
+	})
 }

@@ -39,6 +39,7 @@ func Months(now time.Time, days map[string]wire.Day, doc *config.Document) []Mon
 			if m := within(u); m != nil {
 				m.Charged += units(u.Charged)
 				m.Saved += units(u.Saved)
+				m.Unpriced += u.Unpriced
 				m.Methods[rules.name(u)] += units(u.Charged)
 				if factor, since := pace(days, now, m.End); date >= since {
 					m.StillToBeCharged += units(u.Charged) * factor
@@ -57,7 +58,7 @@ func Months(now time.Time, days map[string]wire.Day, doc *config.Document) []Mon
 	}
 	var used []Month
 	for _, m := range months {
-		if m.Charged+m.Saved > 0 {
+		if m.Charged+m.Saved > 0 || m.Unpriced > 0 {
 			used = append(used, *m)
 		}
 	}

@@ -31,6 +31,7 @@ type Row struct {
 	Charged  config.Units `json:"charged" doc:"What the provider has taken."`
 	Refused  config.Units `json:"refused" doc:"What requests would have cost that were refused because a window was used up or closed."`
 	Saved    config.Units `json:"saved" doc:"What requests would have cost that the cache answered, or another request."`
+	Unpriced int64        `json:"unpriced,omitempty" doc:"How many of the requests were sent under an unpriced rule. Charged lacks what the provider bills for them."`
 	Rule     string       `json:"rule,omitempty" doc:"By cost: what the rule matches, such as eth_call."`
 	Unit     string       `json:"unit" doc:"Of charged, refused and saved. A key has a row for each unit and currency."`
 	Money    *Money       `json:"money,omitempty" doc:"Absent if the plan has no price."`
@@ -128,7 +129,7 @@ func Table(q Query, days map[string]wire.Day, doc *config.Document) []Row {
 	for _, g := range slices.SortedFunc(maps.Keys(sums), func(a, b group) int {
 		return cmp.Or(cmp.Compare(a.name, b.name), a.rule-b.rule, cmp.Compare(a.ruleName, b.ruleName), cmp.Compare(a.unit, b.unit), cmp.Compare(a.currency, b.currency))
 	}) {
-		if r := g.row(q, sums[g], factor); r.Requests > 0 || r.Charged > 0 || r.Refused > 0 || r.Saved > 0 {
+		if r := g.row(q, sums[g], factor); r.Requests > 0 || r.Charged > 0 || r.Refused > 0 || r.Saved > 0 || r.Unpriced > 0 {
 			rows = append(rows, r)
 		}
 	}
@@ -162,7 +163,7 @@ func (g group) row(q Query, sums map[*config.Price]sum, factor float64) Row {
 			forecast.Add(&forecast, price.Of(config.Units(s.month+int64(float64(s.lately)*factor))))
 		}
 	}
-	r := Row{Key: g.name, Requests: all.Requests, Charged: config.Units(all.Charged), Refused: config.Units(all.Refused), Saved: config.Units(all.Saved), Rule: g.ruleName, Unit: g.unit}
+	r := Row{Key: g.name, Requests: all.Requests, Charged: config.Units(all.Charged), Refused: config.Units(all.Refused), Saved: config.Units(all.Saved), Unpriced: all.Unpriced, Rule: g.ruleName, Unit: g.unit}
 	switch {
 	case q.By != ByCost:
 	case g.rule == config.MaxCosts && g.ruleName != config.PushedRule:

@@ -23,6 +23,9 @@ func NewTable[C comparable]() *Table[C] {
 // SetToken says whose token has a hash. With the zero C it is taken out of requests and refused.
 func (t *Table[C]) SetToken(hash [sha256.Size]byte, c C) { t.tokens[hash] = c }
 
+// WithToken is the caller whose token has a hash, or the zero C.
+func (t *Table[C]) WithToken(hash [sha256.Size]byte) C { return t.tokens[hash] }
+
 // SetAddresses says whose a range is.
 func (t *Table[C]) SetAddresses(prefix netip.Prefix, c C) {
 	t.addresses[prefix.Masked()] = c

@@ -96,6 +96,7 @@ func (p *Proxy) unsupported(x *exchange) *refusal {
 				if r := x.offersSocket(); r != nil {
 					return r
 				}
+				x.request.Fields[i].Value = upgradeValue // Cost rules see one spelling.
 			}
 		case http1.EqualFold(name, "expect"):
 			if !http1.EqualFold(value, "100-continue") {

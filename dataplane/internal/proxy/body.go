@@ -155,6 +155,8 @@ func bodyRefusal(err error) refusal {
 	switch {
 	case errors.Is(err, errBodyTooLarge):
 		return refusalLargeBody
+	case errors.Is(err, errRevoked):
+		return refusalRevoked
 	case errors.Is(err, errBatchTooLong):
 		return refusalLongBatch
 	case errors.As(err, &netErr) && netErr.Timeout():

@@ -9,8 +9,10 @@ import (
 	"apiproxy.internal/dataplane/internal/downstream"
 	"apiproxy.internal/dataplane/internal/http1"
 	"apiproxy.internal/dataplane/internal/identity"
+	"apiproxy.internal/dataplane/internal/limit"
 	"apiproxy.internal/dataplane/internal/outcome"
 	"apiproxy.internal/dataplane/internal/protocol"
+	"apiproxy.internal/dataplane/internal/protocol/access"
 	"apiproxy.internal/dataplane/internal/protocol/chain"
 	"apiproxy.internal/dataplane/internal/snapshot"
 	"apiproxy.internal/dataplane/internal/telemetry/record"
@@ -89,6 +91,9 @@ type upload struct {
 	failedBody error // what went wrong while it was read
 
 	hasReadAhead bool // see readBeforeWaiting
+
+	unchecked *access.Pending // what the caller's policy wants of the body; nil = nothing
+	heldBody  limit.Claim     // the memory of a large body that was checked, until it is sent
 }
 
 // forwarded is what all attempts have in common.
@@ -138,6 +143,7 @@ func (x *exchange) clear() {
 	x.ticket.Reset()
 	x.queue = queueing{}
 	x.ended, x.waited, x.claim, x.awaits, x.failure = 0, 0, claim{}, false, nil
+	x.heldBody.Release()
 	x.upload = upload{}
 	x.reset()
 	if x.next != nil {

@@ -37,6 +37,8 @@ var (
 	refusalNoShare = refusal{status: 429, kind: outcome.RateLimit, retryAfter: int64(time.Second),
 		detail: "no_lease: this node has used its share of websocket.max_connections, and the controller has not given it more"}
 
+	upgradeValue = []byte("websocket")
+
 	errHandshake = errors.New("the 101 does not fit the WebSocket handshake")
 )
 
@@ -155,7 +157,9 @@ func (p *Proxy) takeSocket(x *exchange) *refusal {
 
 // tryHandshake is the attempt of try for a WebSocket.
 func (p *Proxy) tryHandshake(x *exchange) {
-	x.Meter.MakeFree()
+	if x.isFreeHandshake() {
+		x.Meter.MakeFree()
+	}
 	connected, err := p.shakeHands(x)
 	x.answered = err == nil
 	if x.answered {
@@ -164,6 +168,12 @@ func (p *Proxy) tryHandshake(x *exchange) {
 		x.result.Outcome = p.failed(x, err, connected)
 	}
 	p.settle(x, x.result.RequestWritten)
+}
+
+// isFreeHandshake is false if an unpriced rule stands for what passes on the socket.
+func (x *exchange) isFreeHandshake() bool {
+	_, unpriced := x.unpricedRule()
+	return x.socket == socketHandshake && !unpriced
 }
 
 func (p *Proxy) shakeHands(x *exchange) (connected bool, err error) {
@@ -175,6 +185,9 @@ func (p *Proxy) shakeHands(x *exchange) (connected bool, err error) {
 	}
 	x.stream.Open(conn)
 	x.watch(conn)
+	if p.isRevoked(x) {
+		return true, x.cancelRevoked()
+	}
 	p.makeHandshake(x)
 	x.result.Phase = retry.PhaseSend
 	_, err = conn.Write(x.head)

@@ -44,7 +44,7 @@ func (x *exchange) identify() *refusal {
 	if !x.caller.MayUse(x.plan.Name) {
 		return &refusalNotAllowed
 	}
-	return nil
+	return x.permitHead()
 }
 
 // callerName is empty if the configuration has no callers, or the request is none of theirs.

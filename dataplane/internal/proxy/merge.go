@@ -33,6 +33,9 @@ func (p *Proxy) merge(x *exchange) bool {
 	if parted { // equal requests of one caller still merge
 		how, result, _ = p.follow(x, slices.Concat(t.Key(), []byte{0}, []byte(x.caller.Name)))
 	}
+	if p.isRevoked(x) {
+		return p.refuseRevoked(x)
+	}
 	now := p.Clock()
 	switch how {
 	case coalesce.Lead:

@@ -44,6 +44,8 @@ func (p *Proxy) Preview(q *explain.Question) (*explain.Request, error) {
 		} else {
 			pool, _ = x.plan.Handshake(x.Destination)
 			p.makeHandshake(x)
+		}
+		if x.isFreeHandshake() {
 			r.Units = 0
 		}
 		line, _, _ := bytes.Cut(x.head, []byte(" HTTP/1.1\r\n"))

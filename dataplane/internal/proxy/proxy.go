@@ -124,7 +124,7 @@ func (p *Proxy) serve(x *exchange) {
 func (p *Proxy) prepare(x *exchange) bool {
 	continued := x.expectation == continued
 	if !continued && !(p.admit(x) && // validity, size, caps
-		p.route(x) && // prefix -> plan, allow list, caller
+		p.route(x) && // prefix -> plan, allow list, caller and its rules
 		p.takeFairness(x)) { // per_ip, global
 		return false
 	}
@@ -132,7 +132,10 @@ func (p *Proxy) prepare(x *exchange) bool {
 		return p.handshake(x)
 	}
 	if x.request.Calls {
-		return p.readBody(x) && p.routeFilters(x) && p.askCache(x) && p.takeProvider(x)
+		return p.readBody(x) && p.permitBody(x) && p.routeFilters(x) && p.askCache(x) && p.takeProvider(x)
+	}
+	if x.unchecked != nil {
+		return p.readBody(x) && p.permitBody(x) && p.askCache(x) && p.takeProvider(x)
 	}
 	if x.paysForBody() {
 		return (continued || p.askCache(x)) && p.readBody(x) && p.takeProvider(x)

@@ -27,6 +27,7 @@ const (
 	roomFull
 	nodeStops
 	callerLeft
+	callerRevoked
 )
 
 // maxTurns bounds how often one request waits, should its quotas never have room together.
@@ -63,6 +64,8 @@ func (p *Proxy) queueFirst(x *exchange) bool {
 	case x.queue.denial == callerLeft:
 		x.ticket.Refund()
 		return p.refuse(x, refusalLeft)
+	case x.queue.denial == callerRevoked:
+		return p.refuseRevoked(x)
 	case x.ticket.Refusal.Cause != admission.OverPlan && p.fallBack(x, decision.NoQuota):
 		return false
 	case x.queue.denial == nodeStops:
@@ -144,6 +147,8 @@ func (p *Proxy) awaitTurn(x *exchange, o *admission.Obstacle, deadline int64) (g
 	switch {
 	case x.departure.happened() || x.session.Gone():
 		x.queue.denial = callerLeft
+	case p.isRevoked(x):
+		x.queue.denial = callerRevoked
 	case !goesOn:
 		x.queue.denial = nodeStops
 	}

@@ -70,6 +70,7 @@ func (p *Proxy) record(x *exchange) {
 			entry.Key = x.Key.Name
 		}
 	}
+	x.tallyUnpriced()
 	x.tally()
 	x.scratch = record.Append(x.scratch[:0], entry)
 	p.AccessLog(x.scratch)

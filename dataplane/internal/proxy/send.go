@@ -140,6 +140,9 @@ func (p *Proxy) makeHead(x *exchange) {
 
 // send writes the head and the body; a small request is a single write.
 func (p *Proxy) send(x *exchange) error {
+	if p.isRevoked(x) { // Every wait is over here, also that for a connection.
+		return x.cancelRevoked()
+	}
 	p.makeHead(x)
 	if !x.request.Streamed && len(x.request.Body) < largeBody {
 		x.head = append(x.head, x.request.Body...)
@@ -160,6 +163,7 @@ func (p *Proxy) send(x *exchange) error {
 	if cap(x.bodyBuf) < 4<<10 {
 		x.bodyBuf = make([]byte, 16<<10)
 	}
+	defer x.heldBody.Release()
 	return x.stream.SendBody(x.request.Body, &x.source, x.bodyLength < 0, x.bodyBuf[:cap(x.bodyBuf)])
 }
 

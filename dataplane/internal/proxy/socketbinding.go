@@ -10,6 +10,7 @@ import (
 	"apiproxy.internal/dataplane/internal/downstream"
 	"apiproxy.internal/dataplane/internal/outcome"
 	"apiproxy.internal/dataplane/internal/protocol"
+	"apiproxy.internal/dataplane/internal/protocol/access"
 	"apiproxy.internal/dataplane/internal/protocol/websocket"
 	"apiproxy.internal/dataplane/internal/snapshot"
 )
@@ -26,6 +27,7 @@ type binding struct {
 	client     netip.Addr
 	caller     *snapshot.Caller
 	identities []*snapshot.Identity
+	policy     access.Policy // nil = the caller may send any message
 }
 
 var (
@@ -80,6 +82,7 @@ func (s *socket) bind(snap *snapshot.Snapshot, was *binding) (*binding, *ending)
 	defer s.p.finish(x)
 	x.snap, x.plan = snap, b.plan
 	_ = x.parse() // it did before
+	x.socket, x.request.Path = socketHandshake, was.request.Path
 	x.splitProtocols()
 	var r *refusal
 	switch {
@@ -92,6 +95,9 @@ func (s *socket) bind(snap *snapshot.Snapshot, was *binding) (*binding, *ending)
 	}
 	b.path, b.client, b.caller, b.identities = x.path, x.client, x.caller, slices.Clone(x.tokens.Found)
 	b.request = protocol.Request{Path: was.request.Path, Query: bytes.Clone(x.request.Query), Fields: slices.Clone(x.request.Fields)}
+	if x.caller != nil {
+		b.policy = x.caller.Policies[b.plan.Name]
+	}
 	if r != nil {
 		return b, r.ending()
 	}
@@ -125,6 +131,7 @@ func (s *socket) exchange(b *binding, m mode) *exchange {
 	s.p.Touch()
 	x := s.p.begin(s.handshake, m)
 	x.snap, x.plan, x.Destination, x.client, x.caller = b.snap, b.plan, b.Destination, b.client, b.caller
+	x.tokens.Found = append(x.tokens.Found, b.identities...)
 	return x
 }
 

@@ -31,7 +31,7 @@ func (s *socket) fromClient(m websocket.Message) {
 	b := s.current()
 	if b.plan.RPC == nil {
 		s.queue.awaitEmpty() // a reload may have changed the protocol
-		s.sendMessage(m)
+		s.sendMessage(b, m)
 		return
 	}
 	c := queuedCall{Message: m, arrived: s.p.Clock()}
@@ -48,11 +48,22 @@ func (s *socket) endBurst(d *direction) {
 	}
 }
 
-// sendMessage passes on a message that is no call.
-func (s *socket) sendMessage(m websocket.Message) {
-	if s.refusing.Load() == nil {
-		s.send(m)
+// sendMessage passes on a message that is no call. One that the caller may not send closes the
+// socket, because the proxy does not know how this protocol reports an error.
+func (s *socket) sendMessage(b *binding, m websocket.Message) {
+	if s.refusing.Load() != nil {
+		return
 	}
+	r := b.permitMessage(m.Payload)
+	if r == nil {
+		s.send(m)
+		return
+	}
+	x := s.exchange(b, forCaller)
+	defer s.p.end(x)
+	s.describeCall(x, b, m.Payload)
+	s.p.refuse(x, *r)
+	s.finish(r.ending())
 }
 
 func (s *socket) send(m websocket.Message) {
@@ -70,7 +81,7 @@ func (s *socket) serveCall(c queuedCall) {
 	}()
 	b := s.current()
 	if b.plan.RPC == nil {
-		s.sendMessage(c.Message)
+		s.sendMessage(b, c.Message)
 		return
 	}
 	if x := s.admitCall(b, c, true); x != nil {
@@ -86,16 +97,22 @@ func (s *socket) admitCall(b *binding, c queuedCall, queued bool) *exchange {
 	defer p.end(x) // unless it is streaming
 	s.describeCall(x, b, c.Payload)
 	var calls jsonrpc.Counter
+	denied := b.permitMessage(c.Payload)
 	switch most, e := b.plan.RPC.MaxBatch, s.refusing.Load(); {
 	case e != nil:
 		p.refuseClosing(x, e)
+	case denied != nil:
+		p.refuse(x, *denied)
 	case !queued:
 		p.refuse(x, refusalQueueFull)
 	case most > 0 && calls.Add(c.Payload) > most:
 		p.refuse(x, refusalLongBatch)
 	case x.inFlight > x.snap.MaxInFlight:
 		p.refuse(x, refusalOverload)
-	case p.takeFairness(x) && s.takeQuota(x, c.arrived):
+	case !p.takeFairness(x) || !s.takeQuota(x, c.arrived):
+	case p.isRevoked(x):
+		p.refuseRevoked(x)
+	default:
 		x.watch(nil)
 		x.attempts, x.began, x.Key, x.streaming = 1, p.Clock(), b.Key, true
 		x.Written(x.began)

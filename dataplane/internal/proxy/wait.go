@@ -8,7 +8,7 @@ import (
 
 // wait is how a request waits: until ready is closed, for d at most, and not beyond its deadline.
 // It reports false if there is no use in going on: the client has left, or the node has cut its
-// requests off or, for one that waits for quota, is stopping.
+// requests off or, for one that waits for quota, is stopping or has revoked its caller.
 func (p *Proxy) wait(x *exchange, ready <-chan struct{}, d time.Duration) bool {
 	if !x.deadline.IsZero() {
 		d = min(d, time.Until(x.deadline))
@@ -19,20 +19,31 @@ func (p *Proxy) wait(x *exchange, ready <-chan struct{}, d time.Duration) bool {
 		defer x.watch(c)
 	}
 	var stopping <-chan struct{}
+	var recheck <-chan time.Time
 	if x.queue.size > 0 {
 		stopping = p.Stopping
+		if x.caller != nil && d > revocationInterval {
+			recheck = time.Tick(revocationInterval)
+		}
 	}
-	select {
-	case <-stopping:
-		return false
-	case <-ready:
-	case <-timer.C:
-	case <-x.left():
-		return false
-	case <-p.CutOff:
-		return false
+	for {
+		select {
+		case <-recheck:
+			if p.isRevoked(x) {
+				return false
+			}
+		case <-stopping:
+			return false
+		case <-ready:
+			return true
+		case <-timer.C:
+			return true
+		case <-x.left():
+			return false
+		case <-p.CutOff:
+			return false
+		}
 	}
-	return true
 }
 
 // left is closed when the client leaves. It lasts over several waits, each of which may be too

@@ -6,6 +6,7 @@ import (
 
 	"apiproxy.internal/dataplane/internal/admission"
 	"apiproxy.internal/dataplane/internal/lease"
+	"apiproxy.internal/dataplane/internal/protocol/access"
 	"apiproxy.internal/shared/config"
 )
 
@@ -13,6 +14,8 @@ import (
 type Caller struct {
 	admission.Caller
 	MaxWait *time.Duration // replaces the provider's; nil = it does not
+	// Policies say, by provider, which requests it may send. Without one it may send all.
+	Policies map[string]access.Policy
 
 	providers *[]string
 }
@@ -31,6 +34,23 @@ func (s *State) applyCallers(snap *Snapshot, doc *config.Document) {
 	for name, c := range doc.Callers {
 		snap.Callers[name] = newCaller(name, c)
 	}
+	for provider := range doc.Providers {
+		applyPolicies(snap, doc, provider)
+	}
+}
+
+// applyPolicies gives the callers their policies at a provider.
+func applyPolicies(snap *Snapshot, doc *config.Document, provider string) {
+	unpriced := access.Unpriced(doc.ProviderAccounts(provider))
+	for name, c := range doc.Callers {
+		policy := access.Restrictions(name, c, provider)
+		if c.RefusesUnpriced(provider) {
+			policy = append(policy, unpriced...)
+		}
+		if policy != nil {
+			snap.Callers[name].Policies[provider] = policy
+		}
+	}
 }
 
 func newCaller(name string, c *config.Caller) *Caller {
@@ -38,6 +58,7 @@ func newCaller(name string, c *config.Caller) *Caller {
 		Caller:  admission.Caller{Caller: lease.Caller{Name: name, Rank: c.Rank()}},
 		MaxWait: (*time.Duration)(c.MaxWait),
 
+		Policies:  map[string]access.Policy{},
 		providers: c.Providers,
 	}
 }

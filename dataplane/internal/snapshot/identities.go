@@ -15,6 +15,7 @@ import (
 type Identity struct {
 	Caller   *Caller
 	closures []*closure.Closure // any of them disables it
+	token    *[sha256.Size]byte // the hash; nil = the caller is known by its address, or is anonymous
 }
 
 // IsDisabled reports whether an operator has disabled the caller or the token.
@@ -33,6 +34,20 @@ func (s *Snapshot) WithoutToken(client netip.Addr) *Identity {
 		return who
 	}
 	return s.anonymous
+}
+
+// Revokes reports whether this configuration has removed or disabled an identity of an earlier one.
+// A caller that was only renamed keeps its tokens and addresses, and so goes on.
+func (s *Snapshot) Revokes(was *Identity, client netip.Addr, now int64) bool {
+	wasAnonymous := was.Caller.Name == config.Anonymous
+	if s.Callers == nil {
+		return !wasAnonymous
+	}
+	who := s.WithoutToken(client)
+	if was.token != nil {
+		who = s.Identities.WithToken(*was.token)
+	}
+	return who == nil || who == s.anonymous && !wasAnonymous || who.IsDisabled(now)
 }
 
 // token is a config.Token that could be read.
@@ -60,12 +75,12 @@ func (s *State) applyIdentities(snap *Snapshot, doc *config.Document) (secrets [
 		for _, t := range tokens {
 			marks = append(marks, t.ids[1:]...)
 		}
-		whole := &Identity{caller, s.closuresOf(wire.CallerClosure, marks)}
+		whole := &Identity{Caller: caller, closures: s.closuresOf(wire.CallerClosure, marks)}
 		for _, prefix := range c.Addresses {
 			snap.Identities.SetAddresses(prefix, whole)
 		}
 		for _, t := range tokens {
-			who := &Identity{caller, slices.Concat(whole.closures, s.closuresOf(wire.TokenClosure, t.ids))}
+			who := &Identity{caller, slices.Concat(whole.closures, s.closuresOf(wire.TokenClosure, t.ids)), &t.hash}
 			if other, taken := owners[t.hash]; taken && other != name {
 				who, owners[t.hash] = nil, "" // nobody can tell whose it is
 			} else {

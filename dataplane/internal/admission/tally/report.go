@@ -23,7 +23,7 @@ type series struct {
 }
 
 func (c *counts) load() wire.Amounts {
-	return wire.Amounts{Requests: c.requests.Load(), Charged: c.charged.Load(), Refused: c.refused.Load(), Saved: c.saved.Load()}
+	return wire.Amounts{Requests: c.requests.Load(), Charged: c.charged.Load(), Refused: c.refused.Load(), Saved: c.saved.Load(), Unpriced: c.unpriced.Load()}
 }
 
 // Usage is what was counted since the start, by rule.

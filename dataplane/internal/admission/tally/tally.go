@@ -47,7 +47,7 @@ type Share struct {
 	sent series
 }
 
-type counts struct{ requests, charged, refused, saved atomic.Int64 }
+type counts struct{ requests, charged, refused, saved, unpriced atomic.Int64 }
 
 // Of is the tally of an account, the same one for the same names for ever. A provider without
 // a plan has one with an empty plan.
@@ -130,6 +130,9 @@ func (s *Share) Count(attempts int, refused, saved bool) {
 		r.saved.Add(int64(config.Unit))
 	}
 }
+
+// Unpriced counts a request that was sent although its rule cannot tell what it costs.
+func (s *Share) Unpriced(rule int) { s.rule(rule).unpriced.Add(1) }
 
 // Limited counts a request that any limit has refused.
 func (s *Share) Limited() { s.limited.Add(1) }

@@ -1,7 +1,7 @@
 // Package price says what requests cost by a provider's plan: the first of its rules
 // that fits a request or, in JSON-RPC, one of its calls has the price.
 //
-// A Matcher is immutable and safe for simultaneous use. Only Compile allocates.
+// A Matcher is immutable and safe for simultaneous use. Only Compile and Candidates allocate.
 package price
 
 import (
@@ -32,6 +32,8 @@ type Matcher struct {
 	batch  Prices
 	bodies *bodies // nil = no price depends on one
 
+	unpriced ruleSet
+
 	// What rules want of the HTTP request. The pairs are apart because all of them are
 	// looked at, and most conditions are not.
 	http      []condition
@@ -48,6 +50,7 @@ type Matcher struct {
 type condition struct {
 	rule                int
 	method, path, query glob.Pattern
+	parameter           string   // the name in query, if that is about one parameter
 	header              []string // one pattern of a name in lower case
 	value               glob.Pattern
 }
@@ -67,6 +70,7 @@ func Compile(plan *config.Plan) *Matcher {
 		method := glob.Compile(c.RPC)
 		m.methods = append(m.methods, method)
 		m.methodPairs = append(m.methodPairs, method.Pairs())
+		m.unpriced.set(i, c.Unpriced)
 		if c.RPC != "" {
 			m.calls.add(i)
 		}
@@ -75,6 +79,9 @@ func Compile(plan *config.Plan) *Matcher {
 			continue
 		}
 		cond := condition{rule: i, method: glob.Compile(c.HTTPMethod), path: glob.Compile(string(mergeSlashes([]byte(c.Path)))), query: glob.Compile(c.Query)}
+		if !strings.Contains(c.Query, "&") {
+			cond.parameter, _, _ = strings.Cut(c.Query, "=")
+		}
 		if c.Header != "" {
 			name, value, _ := strings.Cut(c.Header, ":")
 			cond.header, cond.value = []string{strings.ToLower(name)}, glob.Compile(strings.TrimSpace(value))
@@ -95,6 +102,16 @@ func same(price config.Units, windows []string) (p Prices) {
 
 // BatchExtra is what a JSON-RPC batch costs beside its calls.
 func (m *Matcher) BatchExtra() Prices { return m.batch }
+
+// Unpriced finds the first unpriced rule among the parts of a price.
+func (m *Matcher) Unpriced(p *Parts) (rule int, found bool) {
+	for _, rule := range p.rules[:p.used] {
+		if m.unpriced.has(int(rule)) {
+			return int(rule), true
+		}
+	}
+	return 0, false
+}
 
 // Request is a request whose price is asked, or that of its calls. The zero value has
 // none.

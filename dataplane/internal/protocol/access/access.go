@@ -1,0 +1,176 @@
+// Package access decides whether a caller may send a request: by its allow and deny rules, and by
+// the unpriced rules of the provider's plans. Package price matches the rules.
+//
+// A price may be a little wrong, but a refusal must not depend on how a request is spelled. So a
+// request has to pass in every reading that an upstream might have of it.
+package access
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"apiproxy.internal/dataplane/internal/http1"
+	"apiproxy.internal/dataplane/internal/protocol"
+	"apiproxy.internal/dataplane/internal/protocol/price"
+)
+
+// Policy is what one caller may send to one provider. Each list has to let a request pass. It is
+// immutable and safe for simultaneous use.
+type Policy []*List
+
+// Content is what follows the head of a request.
+type Content uint8
+
+// The contents.
+const (
+	Nothing   Content = iota
+	Body              // a body, which a rule may want to read as JSON
+	Calls             // a JSON-RPC call or batch, as a body or on a WebSocket
+	Handshake         // messages, which are checked when they come
+	Message           // a message on a WebSocket that is no JSON-RPC
+)
+
+// Pending is the part of a decision that depends on the body.
+type Pending struct {
+	open []candidates
+}
+
+// candidates are the rules of a list that may be the first to fit in one reading of a request. The
+// last one fits whatever the body is, and may be price.NoRule.
+type candidates struct {
+	list   *List
+	folded bool
+	rules  []int
+}
+
+// Check decides on the head of a request. It returns the reason for a refusal, or what depends on
+// the body, or neither if the request may be sent.
+func (p Policy) Check(q *protocol.Request, content Content) (pending *Pending, reason string) {
+	readings, ok := readingsOf(q)
+	if !ok {
+		return nil, "the request cannot be checked against the caller's rules: it overrides its method with several others; send one"
+	}
+	var open []candidates
+	for _, l := range p {
+		if l.kind == unpriced && content == Message { // Such messages have no price, so the handshake has decided.
+			continue
+		}
+		for i := range readings {
+			c := l.candidates(&readings[i], content)
+			switch {
+			case !slices.ContainsFunc(c.rules, l.passes):
+				return nil, l.reason(c.rules[len(c.rules)-1], "this request")
+			case content != Handshake && slices.ContainsFunc(c.rules, l.refuses):
+				open = append(open, c)
+			}
+		}
+	}
+	if open == nil {
+		return nil, ""
+	}
+	pending = &Pending{open: open}
+	if content != Message && isCoded(readings[1].fields) {
+		return nil, pending.Unreadable("it is compressed or not in UTF-8; send plain JSON")
+	}
+	return pending, ""
+}
+
+// Body decides on the whole body. It returns the reason for a refusal, or nothing.
+func (p *Pending) Body(body []byte, fields []http1.Field) (reason string) {
+	if isForm(body, fields) {
+		return p.Unreadable("it is sent as a form; send JSON with Content-Type: application/json")
+	}
+	place := 0
+	for text, inBatch := range documents(body) {
+		place++
+		d := document{text: text}
+		list, rule, err := p.refusing(&d)
+		switch {
+		case err != nil:
+			return p.Unreadable(err.Error())
+		case list != nil && inBatch:
+			return list.reason(rule, fmt.Sprintf("element %d of the batch", place))
+		case list != nil:
+			return list.reason(rule, "this request")
+		}
+	}
+	return ""
+}
+
+// refusing finds a list that refuses a document, and its rule.
+func (p *Pending) refusing(d *document) (*List, int, error) {
+	if d.text == nil {
+		return nil, 0, errNoObject
+	}
+	for _, c := range p.open {
+		rule, err := c.first(d)
+		if err != nil || c.list.refuses(rule) {
+			return c.list, rule, err
+		}
+	}
+	return nil, 0, nil
+}
+
+// Unreadable is the reason for refusing a body that cannot be checked.
+func (p *Pending) Unreadable(why string) string {
+	against := "the caller's rules"
+	if p.open[0].list.kind == unpriced {
+		against = "the plan's unpriced rules, which the caller's budget requires"
+	}
+	return "the body cannot be checked against " + against + ": " + why
+}
+
+// first is the first rule that fits a document.
+func (c *candidates) first(d *document) (int, error) {
+	for _, rule := range c.rules[:len(c.rules)-1] {
+		fits, err := c.fits(rule, d)
+		if fits || err != nil {
+			return rule, err
+		}
+	}
+	return c.rules[len(c.rules)-1], nil
+}
+
+func (c *candidates) fits(rule int, d *document) (bool, error) {
+	m, r := c.list.matcher(c.folded), &c.list.rules[rule]
+	if r.RPC != "" {
+		found := d.at("method")
+		method := found.text
+		if c.folded {
+			method = strings.ToLower(strings.TrimSpace(method))
+		}
+		if found.err != nil || !m.FitsCall(rule, []byte(method)) {
+			return false, found.err
+		}
+	}
+	if r.RequestJSON == nil {
+		return true, nil
+	}
+	v := d.at(r.RequestJSON.At)
+	return v.exists && (m.FitsValue(rule, []byte(v.text)) || v.number != "" && m.FitsValue(rule, []byte(v.number))), v.err
+}
+
+// candidates finds those of a reading.
+func (l *List) candidates(r *reading, content Content) candidates {
+	c, m := candidates{list: l, folded: r.folded}, l.matcher(r.folded)
+	seesCalls, seesValues := content == Calls, content != Nothing
+	switch {
+	case l.kind == unpriced: // These fit as they do for the price.
+		seesValues = content == Body
+	case content == Handshake:
+		seesCalls = true
+	}
+	for _, rule := range m.Request(r.method, r.path, r.query, r.fields).Candidates() {
+		onCall, onValue := l.rules[rule].RPC != "", l.rules[rule].RequestJSON != nil
+		if onCall && !seesCalls || onValue && !seesValues || l.kind == allow && m.Contradicts(rule, r.query, r.fields[:r.whole]) {
+			continue
+		}
+		c.rules = append(c.rules, rule)
+		if !onCall && !onValue {
+			return c
+		}
+	}
+	c.rules = append(c.rules, price.NoRule)
+	return c
+}

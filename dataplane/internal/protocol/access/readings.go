@@ -1,0 +1,140 @@
+package access
+
+import (
+	"bytes"
+	"net/url"
+	"slices"
+
+	"apiproxy.internal/dataplane/internal/http1"
+	"apiproxy.internal/dataplane/internal/protocol"
+	"apiproxy.internal/shared/config"
+)
+
+// reading is the head of a request as some upstream may understand it. Dot segments need no
+// reading, because package route refuses them in every spelling.
+type reading struct {
+	method, path, query []byte
+	fields              []http1.Field
+	// whole is how many fields the request has. Those after them are the items of lists.
+	whole  int
+	folded bool
+}
+
+// Headers and parameters with which frameworks let a request name another method, in folded spelling.
+var (
+	overrideFields     = []string{"x-http-method-override", "x-http-method", "x-method-override"}
+	overrideParameters = []string{"_method", "$httpmethod", "x-http-method-override"}
+)
+
+// readingsOf returns the request as it is written, then folded, then with the method that it
+// overrides its own with, if it does. It reports false if there are several of those.
+func readingsOf(q *protocol.Request) (all []reading, ok bool) {
+	exact := reading{method: q.Method, path: q.Path, query: q.Query, fields: q.Fields, whole: len(q.Fields)}
+	if len(exact.path) == 0 {
+		exact.path = []byte{'/'}
+	}
+	folded := fold(&exact)
+	all = []reading{exact, folded}
+	overrides := slices.CompactFunc(folded.overrides(), bytes.Equal)
+	if len(overrides) > 0 {
+		folded.method = bytes.ToUpper(overrides[0])
+		all = append(all, folded)
+	}
+	return all, len(overrides) <= 1
+}
+
+// fold spells a request as the most lenient upstream reads it.
+func fold(r *reading) reading {
+	folded := reading{method: bytes.ToUpper(r.method), path: foldPath(r.path), query: foldQuery(r.query), whole: r.whole, folded: true}
+	for _, f := range r.fields {
+		folded.fields = append(folded.fields, http1.Field{Name: foldName(f.Name), Value: bytes.ToLower(f.Value)})
+	}
+	for _, f := range folded.fields[:r.whole] {
+		if bytes.IndexByte(f.Value, ',') < 0 {
+			continue
+		}
+		for item := range bytes.SplitSeq(f.Value, []byte{','}) {
+			folded.fields = append(folded.fields, http1.Field{Name: f.Name, Value: bytes.TrimSpace(item)})
+		}
+	}
+	return folded
+}
+
+// decoders is how many servers in a row may decode a path, beside the one that package price assumes.
+const decoders = 3
+
+// foldPath decodes a path, and drops its case and the parameters of its segments.
+func foldPath(path []byte) []byte {
+	for range decoders {
+		path = config.AppendPricedPath(nil, path)
+	}
+	segments := bytes.Split(bytes.ReplaceAll(bytes.ToLower(path), []byte{'\\'}, []byte{'/'}), []byte{'/'})
+	for i, segment := range segments {
+		segments[i], _, _ = bytes.Cut(segment, []byte{';'})
+	}
+	return bytes.Join(segments, []byte{'/'})
+}
+
+// foldQuery decodes a query and drops its case. An encoded "&" still separates nothing.
+func foldQuery(query []byte) []byte {
+	parameters := bytes.Split(query, []byte{'&'})
+	for i, parameter := range parameters {
+		plain, err := url.QueryUnescape(string(parameter))
+		if err != nil { // Lenient upstreams decode the valid escapes.
+			plain = string(config.AppendPricedPath(nil, parameter))
+		}
+		parameters[i] = bytes.ReplaceAll(bytes.ToLower([]byte(plain)), []byte{'&'}, []byte("%26"))
+	}
+	return bytes.Join(parameters, []byte{'&'})
+}
+
+// foldName follows CGI, for which "_" and "-" in the name of a header are the same.
+func foldName(name []byte) []byte {
+	return bytes.ReplaceAll(bytes.ToLower(name), []byte{'_'}, []byte{'-'})
+}
+
+// overrides are the methods that a folded reading names in headers and parameters.
+func (r *reading) overrides() (methods [][]byte) {
+	for _, f := range r.fields {
+		if len(f.Value) > 0 && slices.Contains(overrideFields, string(f.Name)) {
+			methods = append(methods, f.Value)
+		}
+	}
+	for parameter := range bytes.SplitSeq(r.query, []byte{'&'}) {
+		name, value, _ := bytes.Cut(parameter, []byte{'='})
+		if len(value) > 0 && slices.Contains(overrideParameters, string(name)) {
+			methods = append(methods, bytes.TrimSpace(value))
+		}
+	}
+	return methods
+}
+
+// plainCharsets spell JSON's syntax and ASCII values as UTF-8 does.
+var plainCharsets = []string{"utf-8", "utf8", "us-ascii", "iso-8859-1"}
+
+// isCoded reports whether folded fields tell the upstream to decode the body before it reads it.
+func isCoded(fields []http1.Field) bool {
+	return slices.ContainsFunc(fields, func(f http1.Field) bool {
+		if string(f.Name) == "content-encoding" {
+			return len(f.Value) > 0 && string(f.Value) != "identity"
+		}
+		if string(f.Name) != "content-type" {
+			return false
+		}
+		for parameter := range bytes.SplitSeq(f.Value, []byte{';'}) {
+			name, charset, _ := bytes.Cut(parameter, []byte{'='})
+			if string(bytes.TrimSpace(name)) == "charset" && !slices.Contains(plainCharsets, string(bytes.Trim(charset, `" `))) {
+				return true
+			}
+		}
+		return false
+	})
+}
+
+// isForm reports whether the upstream could find form values in a body. JSON without any passes,
+// because curl declares every body as a form.
+func isForm(body []byte, fields []http1.Field) bool {
+	return slices.ContainsFunc(fields, func(f http1.Field) bool {
+		return http1.EqualFold(f.Name, "content-type") && bytes.Contains(bytes.ToLower(f.Value), []byte("urlencoded")) && bytes.IndexByte(body, '=') >= 0
+	})
+}
