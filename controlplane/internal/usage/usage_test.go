@@ -87,7 +87,7 @@ func TestTable(t *testing.T) {
 		"2026-01-31": {Usage: []wire.Usage{{Provider: "eth", Account: "spare", Plan: "free", Rule: config.MaxCosts, Amounts: wire.Amounts{Requests: 2, Refused: 500, Saved: 1}}}},
 	}
 	row := func(key string, requests int64, charged, refused, saved config.Units) Row {
-		return Row{key, requests, charged, refused, saved, "", "free units", nil}
+		return Row{key, requests, charged, refused, saved, 0, "", "free units", nil}
 	}
 	for by, want := range map[string][]Row{
 		ByDay:      {row("2026-01-31", 2, 0, 500, 1), row("2026-02-01", 2, 52_000, 0, 0)},

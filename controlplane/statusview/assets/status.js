@@ -174,12 +174,14 @@ const differences = (changes) => changes.map((c) => c.path + ": " + plain(c.old)
 async function publish(form, preview, method, url, body, headers) {
   const got = await send(form, method, url + (preview ? "?dry_run=true" : "?wait=2s"), body, { ...headers, ...because(form) });
   if (!got) return null;
-  if (preview) return say(form, "", got.changes.length ? t("This would change:") : t("Nothing would change."), ...differences(got.changes));
+  const restoring = form.parentElement.id === "history-dialog"; // only a restore can bring back a removed token
+  const warnings = (restoring && got.warnings || []).map((w) => w.path + ": " + w.message + (w.remedy ? " (" + w.remedy + ")" : ""));
+  if (preview) return say(form, "", got.changes.length ? t("This would change:") : t("Nothing would change."), ...differences(got.changes), ...warnings);
   const pending = (got.pending || []).map((p) => p.id + (p.reason ? ": " + p.reason : ""));
   const all = got.applied >= got.nodes;
   say(form, all ? "ok" : "warn", got.nodes === 1 ? t("Applied on %s of %s node, revision %s.", got.applied, 1, got.revision)
     : t("Applied on %s of %s nodes, revision %s.", got.applied, got.nodes, got.revision),
-    !all && t("The others follow when they can:"), ...pending);
+    !all && t("The others follow when they can:"), ...pending, ...warnings);
   return got;
 }
 async function changeLimit(form, preview) {

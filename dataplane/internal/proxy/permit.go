@@ -90,7 +90,8 @@ func (x *exchange) holdBody() ([]byte, error) {
 	if source.announced > maxChecked {
 		return nil, errTooLongToCheck
 	}
-	most := min(x.snap.MaxBody, maxChecked)
+	sizeLimit := source.left + int64(begun)
+	most := min(sizeLimit, maxChecked)
 	if source.announced >= 0 {
 		most = source.announced
 	}
@@ -106,7 +107,7 @@ func (x *exchange) holdBody() ([]byte, error) {
 		n, err := source.r.Read(body[len(body):cap(body)])
 		body, ended = body[:len(body)+n], errors.Is(err, io.EOF)
 		switch length := int64(len(body)); {
-		case length > x.snap.MaxBody:
+		case length > sizeLimit:
 			return nil, errBodyTooLarge
 		case length > most:
 			return nil, errTooLongToCheck
