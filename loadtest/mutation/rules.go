@@ -58,7 +58,7 @@ var Rules = []Rule{
 	{"A leader takes a share from a silent node only if it has renewed its lock after the share ended",
 		ledger + "/ledger.go", "	due := min(now, l.confirmed)\n", "	due := now\n", ledger, "TestOnlyAConfirmedLeaderTakesAway"},
 	{"A leader that has not renewed its lock for 15 s answers nobody",
-		ledger + "/ledger.go", "	return l.later == 0 && now < later(l.confirmed, Lead)\n", "	return l.later == 0\n", ledger, "TestOnlyALeaderAnswers"},
+		ledger + "/ledger.go", "	return l.later == 0 && !l.closed && now < later(l.confirmed, Lead)\n", "	return l.later == 0\n", ledger, "TestOnlyALeaderAnswers"},
 	{"A leader that hears of a later epoch never answers again",
 		ledger + "/account.go", "			l.later = epoch\n", "", ledger, "TestTakeover"},
 	{"A proof of death counts only for the incarnation that it names",

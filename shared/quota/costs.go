@@ -12,8 +12,6 @@ import (
 type Costs struct {
 	Usual   int64 // what most requests cost at most; 0 = a token
 	Dearest int64 // what one costs at most, but for rare ones; 0 = Usual
-	// Estimated says that requests reserve estimates, which may be any part of the limit.
-	Estimated bool
 }
 
 // One is the usual cost of a request.
@@ -29,9 +27,6 @@ func (c Costs) One() int64 {
 // the dearest requests from.
 func (c Costs) IsThin(rate, burst int64, nodes int) bool {
 	n, one := int64(nodes), c.One()
-	if c.Estimated {
-		return rate > 0 && burst > 0
-	}
 	return rate > 0 && burst > 0 && n > 1 &&
 		(burst/ThinBurst < n*one || burst < inFlight(rate)+n*one || burst/4 < n*c.Dearest)
 }

@@ -32,6 +32,9 @@ type Params struct {
 	// Its rate only says who owns which part. It and Burst are the bucket that stands in for
 	// the window while nodes take part that know none.
 	Window, Slots int64
+	// Estimated says that requests reserve estimates. One may be any part of the limit, so the
+	// limit counts as thin on any number of nodes.
+	Estimated bool
 }
 
 // Rate is the rate in nano-tokens per second, rounded down: of one token a day

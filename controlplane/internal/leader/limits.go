@@ -54,8 +54,9 @@ func limitsOf(doc *config.Document) map[string]quota.Params {
 		if w.Kind == config.Bucket {
 			limits[w.Name] = quota.Params{
 				Num: w.Num, Den: w.Den, Burst: int64(w.Burst / config.Unit), OnDisconnect: quota.OnDisconnect(w.OnDisconnect), Hold: int64(w.Hold),
-				Costs:  quota.Costs{Usual: max(micro(w.Usual), 1), Dearest: micro(w.Dearest), Estimated: w.Estimated && w.Sliding == 0},
-				Window: int64(w.Sliding), Slots: int64(w.Most / config.Unit),
+				Costs:     quota.Costs{Usual: max(micro(w.Usual), 1), Dearest: micro(w.Dearest)},
+				Estimated: w.Estimated && w.Sliding == 0,
+				Window:    int64(w.Sliding), Slots: int64(w.Most / config.Unit),
 			}
 		}
 	}

@@ -138,7 +138,7 @@ func (l *Ledger) isPooled() bool { return l.params.Window > 0 || l.isThin() }
 
 // isThin also holds while a request that waits for quota costs more than a node's part of the burst.
 func (l *Ledger) isThin() bool {
-	return l.params.IsThin(l.rate, l.capacity, l.live) || l.at < l.expensive && l.live > 1
+	return l.params.Estimated || l.params.IsThin(l.rate, l.capacity, l.live) || l.at < l.expensive && l.live > 1
 }
 
 // isSmall reports whether standby shares follow the usage of many seconds, which predicts an outage
