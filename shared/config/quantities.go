@@ -18,12 +18,15 @@ const (
 type Quantity struct {
 	// At are the paths in JSON where it may be. The last value that is not null counts.
 	At []string `json:"at"`
+	// Sum are paths whose values in one JSON document are added up, also through arrays. The sum
+	// counts where it is more than the value at At.
+	Sum []string `json:"sum,omitempty"`
 	// Estimate is what is reserved for it; nil = nothing.
 	Estimate *Estimate `json:"estimate,omitempty"`
 }
 
 // Estimate is the number at one of the paths Request in the request body. Without one it is Else
-// and PerRequestByte for each byte of that body.
+// and PerRequestByte for each byte of text in that body.
 type Estimate struct {
 	Request        []string `json:"request,omitempty"`
 	PerRequestByte Units    `json:"per_request_byte,omitempty" range:"0..1G"`
@@ -52,6 +55,7 @@ func (r *report) quantities(path string, p *Plan) {
 			r.refuse(child(at, "at"), "is missing", "write where responses state it, such as [usage.total_tokens]")
 		}
 		r.bodyPaths(child(at, "at"), q.At)
+		r.bodyPaths(child(at, "sum"), q.Sum)
 		if q.Estimate != nil {
 			r.bodyPaths(child(child(at, "estimate"), "request"), q.Estimate.Request)
 		}

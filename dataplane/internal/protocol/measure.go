@@ -21,8 +21,21 @@ func (m *Meter) beginGauge(q *Request) {
 		m.gauge = new(price.Gauge)
 	}
 	m.gauges = true
-	m.gauge.Begin(m.pricing, q.Length)
+	m.gauge.Begin(m.pricing, isMedium(q.Fields))
 	m.gaugeSent(q.Body)
+}
+
+// mediumTypes are the beginnings of the content types of bodies that are not text.
+var mediumTypes = []string{"multipart/", "image/", "audio/", "video/", "application/octet-stream", "application/pdf", "application/zip"}
+
+func isMedium(fields []http1.Field) bool {
+	contentType, _ := http1.Get(fields, "content-type")
+	for _, prefix := range mediumTypes {
+		if len(contentType) >= len(prefix) && http1.EqualFold(contentType[:len(prefix)], prefix) {
+			return true
+		}
+	}
+	return false
 }
 
 // gaugeSent is Sent for a body that may change the rule, and so lower the price too.
@@ -47,7 +60,7 @@ func (m *Meter) Least(window int) config.Units {
 func (m *Meter) gaugeResponse(r *http1.Response, body []byte, whole bool) {
 	coding, coded := http1.Get(r.Fields, "content-encoding")
 	m.readable, m.complete = !coded || http1.EqualFold(coding, "identity"), whole
-	m.gauge.Respond(http1.IsEventStream(r.Fields))
+	m.gauge.Respond(http1.IsEventStream(r.Fields), isMedium(r.Fields))
 	if whole {
 		m.Streamed(body, true)
 	}
@@ -64,7 +77,7 @@ func (m *Meter) Streamed(piece []byte, last bool) {
 // measured is the price by the bodies. A request that was cut off is not executed.
 func (m *Meter) measured(cut bool) (p price.Prices) {
 	if m.response.Status == 0 {
-		m.gauge.Respond(false)
+		m.gauge.Respond(false, false)
 	}
 	p, m.Estimated = m.gauge.Due(m.response.Status != 0 && m.complete, cut || m.response.Status >= 300)
 	return p

@@ -169,7 +169,7 @@ func (m *Meter) Received(r *http1.Response, body []byte, whole bool) {
 // Request is the one that was estimated.
 func (m *Meter) Request() *Request { return m.request }
 
-// Discard forgets the response: the attempt then costs its estimate.
+// Discard forgets the response: the attempt then costs as much as one that got none.
 func (m *Meter) Discard() { m.response = signal.Answer{} }
 
 // Response is what Received took; the status is 0 without one.

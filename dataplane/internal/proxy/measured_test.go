@@ -71,13 +71,14 @@ func (b *bench) post(request string) (status int, body string) {
 
 func TestCostsFromTheBody(t *testing.T) {
 	const (
-		events   = "Content-Type: text/event-stream\r\n"
-		small    = `{"model":"small","max_tokens":50,"p":""}` // 40 bytes
-		reserved = 10 + 4*50
-		stated   = `{"usage":{"in":7,"out":3}}`
-		start    = "data: {\"message\":{\"usage\":{\"in\":7,\"out\":1}}}\n\n"
-		word     = "data: {\"text\":\"\\\"usage\\\":{\\\"in\\\":9}\",\"usage\":null}\n\n"
-		end      = "data: {\"usage\":{\"in\":null,\"out\":3}}\n\n"
+		events = "Content-Type: text/event-stream\r\n"
+		small  = `{"model":"small","max_tokens":50,"p":""}` // 40 bytes
+		input  = 10
+		words  = 4 * 4 // the 16 bytes of text in word
+		stated = `{"usage":{"in":7,"out":3}}`
+		start  = "data: {\"message\":{\"usage\":{\"in\":7,\"out\":1}}}\n\n"
+		word   = "data: {\"text\":\"\\\"usage\\\":{\\\"in\\\":9}\",\"usage\":null}\n\n"
+		end    = "data: {\"usage\":{\"in\":null,\"out\":3}}\n\n"
 	)
 	whole := func(status int, fields, body string) string {
 		return fmt.Sprintf("HTTP/1.1 %d X\r\n%sContent-Length: %d\r\n\r\n%s", status, fields, len(body), body)
@@ -104,12 +105,12 @@ func TestCostsFromTheBody(t *testing.T) {
 		"NDJSON":           {small, chunkedReply("", true, `{"usage":{"in":7,"out":1}}`+"\n", stated+"\n"), 19, false},
 		"array":            {small, chunkedReply("", true, `[{"usage":{"in":7,"out":1}},`, stated+"]"), 19, false},
 		"an error":         {small, whole(400, "", `{"error":{}}`), 0, false},
-		"no usage":         {small, chunkedReply(events, true, word), reserved, true},
-		"unknown coding":   {small, whole(200, "Content-Encoding: br\r\n", stated), reserved, true},
-		"cut":              {small, chunkedReply(events, false, word), reserved, true},
-		"cut, placeholder": {small, chunkedReply(events, false, start, word), 7 + 4*50, true},
+		"no usage":         {small, chunkedReply(events, true, word), input + words, true},
+		"unknown coding":   {small, whole(200, "Content-Encoding: br\r\n", stated), input, true},
+		"cut":              {small, chunkedReply(events, false, word), input + words, true},
+		"cut, placeholder": {small, chunkedReply(events, false, start, word), 7 + words, true},
 		"cut after usage":  {small, chunkedReply(events, false, start, word, end), 19, true},
-		"no response":      {small, "", reserved, true},
+		"no response":      {small, "", input, true},
 		"never nothing":    {`{"max_tokens":0}`, chunkedReply(events, false, strings.ReplaceAll(start, `7,"out":1`, `0,"out":0`)), 1, true},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -22,10 +22,16 @@ type node struct {
 	names    []string
 	children []int
 	wanted   bool
+	list     bool // if its value is an array, the objects in it are searched
 }
 
 // Add returns the id of a path, which is above 0; 0 if it is too deep.
-func (p *Paths) Add(path string) (id int) {
+func (p *Paths) Add(path string) (id int) { return p.add(path, false) }
+
+// AddThroughLists is Add for a path that leads through arrays of objects, and so may have many values.
+func (p *Paths) AddThroughLists(path string) (id int) { return p.add(path, true) }
+
+func (p *Paths) add(path string, throughLists bool) (id int) {
 	if p.nodes == nil {
 		p.nodes = make([]node, 1)
 	}
@@ -34,6 +40,7 @@ func (p *Paths) Add(path string) (id int) {
 	}
 	for name := range strings.SplitSeq(path, ".") {
 		n := &p.nodes[id]
+		n.list = n.list || throughLists
 		if i := slices.Index(n.names, name); i >= 0 {
 			id = n.children[i]
 			continue
@@ -59,10 +66,10 @@ type Value struct {
 // Scanner reads documents that follow each other. The elements of an outermost array count as
 // documents. The zero value is at the beginning.
 type Scanner struct {
-	open    [MaxDepth]int32 // the nodes of the objects on a path that are open
-	depth   int             // how many those are
-	skipped int             // open containers that are on no path
-	member  int             // the node whose value comes next; 0 = none
+	open    [2 * MaxDepth]int32 // the nodes of the containers on a path that are open; negative for an array
+	depth   int                 // how many those are
+	skipped int                 // open containers that are on no path
+	member  int                 // the node whose value comes next; 0 = none
 	wantKey bool
 	ended   int // documents
 
@@ -141,6 +148,10 @@ func (s *Scanner) structure(p *Paths, piece []byte) []byte {
 			case '}', ']':
 				s.skipped--
 			}
+		case s.depth > 0 && s.open[s.depth-1] < 0:
+			s.inList(c)
+		case c == '[' && s.member > 0 && p.nodes[s.member].list:
+			s.open[s.depth], s.depth, s.member = -int32(s.member), s.depth+1, 0
 		case c == '{' && (s.depth == 0 || s.member > 0 && p.nodes[s.member].names != nil):
 			s.open[s.depth], s.depth, s.member, s.wantKey = int32(s.member), s.depth+1, 0, true
 		case s.depth == 0, c <= ' ', c == ':':
@@ -159,6 +170,18 @@ func (s *Scanner) structure(p *Paths, piece []byte) []byte {
 		}
 	}
 	return nil
+}
+
+// inList reads a byte between the elements of an array that is on a path.
+func (s *Scanner) inList(c byte) {
+	switch c {
+	case '{':
+		s.open[s.depth], s.depth, s.wantKey = -s.open[s.depth-1], s.depth+1, true
+	case '[':
+		s.skipped = 1
+	case ']', '}':
+		s.depth--
+	}
 }
 
 // stringEnd is how much of a piece belongs to the string.

@@ -3,6 +3,7 @@ package price
 import (
 	"slices"
 	"strconv"
+	"strings"
 
 	"apiproxy.internal/dataplane/internal/protocol/glob"
 	"apiproxy.internal/dataplane/internal/protocol/jsonpath"
@@ -17,11 +18,15 @@ type bodies struct {
 	conditional       ruleSet // rules with a condition
 	measured          ruleSet // rules with rates
 	rates             []rates // by rule
+	errors            []int   // paths in the response that only an error has
+	eventType         int     // the path in the response that may say "error"
 }
 
 type quantity struct {
-	stated, asked   []int // paths in the response and the request
+	stated, summed  []int // paths in the response
+	asked           []int // paths in the request
 	perByte, orElse float64
+	generated       bool // it counts the tokens that a model generates
 }
 
 type bodyCondition struct {
@@ -31,8 +36,9 @@ type bodyCondition struct {
 
 // rates are what one of each quantity costs in the windows that have no price of their own.
 type rates struct {
-	per     [config.MaxQuantities]config.Units
-	windows [config.MaxWindows]bool
+	per      [config.MaxQuantities]config.Units
+	windows  [config.MaxWindows]bool
+	unpriced bool
 }
 
 // compileBodies is nil for a plan that reads none.
@@ -43,7 +49,11 @@ func compileBodies(plan *config.Plan) *bodies {
 		for _, path := range c.At {
 			q.stated = append(q.stated, b.response.Add(path))
 		}
+		for _, path := range c.Sum {
+			q.summed = append(q.summed, b.response.AddThroughLists(path))
+		}
 		if e := c.Estimate; e != nil {
+			q.generated = isGenerated(plan, c.At, e.Request)
 			q.perByte, q.orElse = float64(e.PerRequestByte)/float64(config.Unit), float64(e.Else)/float64(config.Unit)
 			for _, path := range e.Request {
 				q.asked = append(q.asked, b.request.Add(path))
@@ -56,6 +66,7 @@ func compileBodies(plan *config.Plan) *bodies {
 			b.conditional.add(i)
 			b.conditions = append(b.conditions, bodyCondition{i, b.request.Add(m.At), glob.Any(m.Is.Texts(), m.Has.Texts(), m.Matches.Texts())})
 		}
+		b.rates[i].unpriced = c.Unpriced
 		for q, name := range names {
 			b.rates[i].per[q] = c.CostPer[name]
 		}
@@ -69,7 +80,22 @@ func compileBodies(plan *config.Plan) *bodies {
 	if b.conditional == (ruleSet{}) && b.measured == (ruleSet{}) {
 		return nil
 	}
+	for _, path := range []string{"error", "error.message", "error.code", "error.type", "response.error.message"} {
+		b.errors = append(b.errors, b.response.Add(path))
+	}
+	b.eventType = b.response.Add("type")
 	return b
+}
+
+// isGenerated reports whether a quantity with these paths counts generated tokens. The length of a
+// response says nothing about other quantities, such as a number of pictures.
+func isGenerated(plan *config.Plan, stated, asked []string) bool {
+	return slices.ContainsFunc(asked, func(path string) bool {
+		return strings.Contains(strings.ToLower(plan.Unit+" "+path), "token")
+	}) || slices.ContainsFunc(stated, func(path string) bool {
+		name := path[strings.LastIndexByte(path, '.')+1:]
+		return name == "output_tokens" || name == "completion_tokens" || name == "candidatesTokenCount"
+	})
 }
 
 // ReadsBodies reports whether any price depends on a body.
@@ -87,16 +113,17 @@ func (r Request) ReadsBody() bool {
 // Gauge prices one attempt by its bodies, in constant memory.
 type Gauge struct {
 	request Request
-	length  int64 // of the request body, as announced
-	sent    int64
 	rule    int
 	fixed   Prices
 
-	scanner       jsonpath.Scanner
-	events        jsonpath.Events
-	isEvents      bool
-	asked, stated amounts
-	late          bool // something was stated after the first document
+	// The request body so far.
+	scanner  jsonpath.Scanner
+	asked    amounts
+	sent     int64
+	text     textCounter
+	isMedium bool
+
+	response response
 }
 
 // amounts has a value for each quantity.
@@ -109,20 +136,28 @@ type amounts struct {
 const maxQuantity = 1e12
 
 func (a *amounts) read(q int, text []byte) bool {
-	n, err := strconv.ParseFloat(string(text), 64)
-	if err == nil && n >= 0 {
-		a.known[q], a.of[q] = true, min(n, maxQuantity)
+	n, ok := parseAmount(text)
+	if ok {
+		a.known[q], a.of[q] = true, n
 	}
-	return err == nil && n >= 0
+	return ok
 }
 
-// Begin starts with a request whose body has that length, below 0 if it is unknown.
-func (g *Gauge) Begin(r Request, length int64) { *g = Gauge{request: r, length: length} }
+func parseAmount(text []byte) (n float64, ok bool) {
+	n, err := strconv.ParseFloat(string(text), 64)
+	return min(n, maxQuantity), err == nil && n >= 0
+}
+
+// Begin starts with a request. If isMedium is true, its whole body counts as one medium.
+func (g *Gauge) Begin(r Request, isMedium bool) { *g = Gauge{request: r, isMedium: isMedium} }
 
 // Sent takes the next piece of the request body, and returns the estimate and its rule.
 func (g *Gauge) Sent(piece []byte) (estimate Prices, rule int) {
 	r, b := &g.request, g.request.m.bodies
 	g.sent += int64(len(piece))
+	if !g.isMedium {
+		g.text.add(piece)
+	}
 	if b.request.IsEmpty() {
 		piece = nil
 	}
@@ -142,12 +177,27 @@ func (g *Gauge) Sent(piece []byte) (estimate Prices, rule int) {
 	return g.price(g.estimate, 0), g.rule
 }
 
+// estimate is what is reserved for a quantity.
 func (g *Gauge) estimate(q int) float64 {
-	if g.asked.known[q] {
-		return g.asked.of[q]
-	}
 	x := &g.request.m.bodies.quantities[q]
-	return x.orElse + x.perByte*float64(max(g.sent, g.length))
+	input := x.perByte * g.requestBytes()
+	switch {
+	case !g.asked.known[q]:
+		return input + x.orElse
+	case x.generated: // The request bounds only the output.
+		return input + g.asked.of[q]
+	}
+	return g.asked.of[q]
+}
+
+// requestBytes is how much text the request body counts as. What has not arrived yet counts as
+// nothing, because it may be a picture.
+func (g *Gauge) requestBytes() float64 {
+	if g.isMedium {
+		return float64(min(g.sent, mediumBytes))
+	}
+	text, media := g.text.totals()
+	return float64(text + media)
 }
 
 // price is the rule's for those amounts, and at least so much where they matter.
@@ -174,54 +224,51 @@ func (g *Gauge) Measures() bool { return g.request.m.bodies.measured.has(g.rule)
 // MeasuresIn is Measures for one window.
 func (g *Gauge) MeasuresIn(window int) bool { return g.request.m.bodies.rates[g.rule].windows[window] }
 
-// Respond begins the response body: server-sent events, or JSON documents.
-func (g *Gauge) Respond(events bool) {
-	g.scanner, g.events, g.isEvents, g.stated, g.late = jsonpath.Scanner{}, jsonpath.Events{}, events, amounts{}, false
+// Respond begins the response body: server-sent events, or JSON documents. If isMedium is true, the
+// body is not counted as text.
+func (g *Gauge) Respond(events, isMedium bool) {
+	g.response = response{isEvents: events, isMedium: isMedium}
 }
 
 // Received takes the next piece of the response body.
-func (g *Gauge) Received(piece []byte) {
-	if !g.isEvents {
-		g.scan(piece)
-		return
-	}
-	for len(piece) > 0 {
-		data, rest, ended := g.events.Next(piece)
-		g.scan(data)
-		if ended {
-			g.scanner.Reset()
-		}
-		piece = rest
-	}
-}
-
-func (g *Gauge) scan(data []byte) {
-	b := g.request.m.bodies
-	for v, rest, found := g.scanner.Next(&b.response, data); found; v, rest, found = g.scanner.Next(&b.response, rest) {
-		for q := range b.quantities {
-			if slices.Contains(b.quantities[q].stated, v.Path) && g.stated.read(q, v.Text) {
-				g.late = g.late || g.scanner.Documents() > 0
-			}
-		}
-	}
-}
+func (g *Gauge) Received(piece []byte) { g.response.add(g.request.m.bodies, piece) }
 
 // Due is the price of a response that is complete or cut, and whether that is an estimate. An
 // error costs what it states.
 func (g *Gauge) Due(complete, failed bool) (p Prices, estimated bool) {
-	s := &g.stated
-	stated := func(q int) float64 { return s.of[q] }
-	switch {
-	case failed, complete && s.known != [config.MaxQuantities]bool{}:
-		return g.price(stated, 0), false
-	case g.late: // a final count, or a running one
-		return g.price(stated, config.Unit), true
-	}
-	// What the first event says of the output is a placeholder.
-	return g.price(func(q int) float64 {
-		if s.known[q] && g.request.m.bodies.quantities[q].perByte > 0 {
-			return s.of[q]
+	r, rule := &g.response, &g.request.m.bodies.rates[g.rule]
+	last := 0 // the last document that has stated a quantity of this rule
+	for q, rate := range rule.per {
+		if rate > 0 {
+			last = max(last, r.statedIn[q])
 		}
-		return max(s.of[q], g.estimate(q))
-	}, config.Unit), true
+	}
+	switch {
+	case failed, complete && last > 0 && last >= r.output.lastDocument:
+		return g.price(r.amount, 0), false
+	case r.hasError && last == 0 && r.output.lastDocument == 0: // The provider gave up before it began.
+		return g.price(r.amount, 0), true
+	case rule.unpriced:
+		return g.price(g.used, 0), true
+	}
+	return g.price(g.used, config.Unit), true
+}
+
+// used is the amount of a quantity where the response has not stated its final usage.
+func (g *Gauge) used(q int) float64 {
+	x, r := &g.request.m.bodies.quantities[q], &g.response
+	stated, statedIn := r.amount(q), r.statedIn[q]
+	switch {
+	case x.generated && statedIn > 0 && statedIn >= r.output.lastDocument:
+		return stated
+	case x.generated:
+		tokens := r.output.tokens()
+		if g.asked.known[q] {
+			tokens = min(tokens, g.asked.of[q])
+		}
+		return max(stated, x.perByte*g.requestBytes()+tokens)
+	case statedIn > 1, statedIn == 1 && x.perByte > 0: // The first event knows only the input.
+		return stated
+	}
+	return max(stated, g.estimate(q))
 }
