@@ -35,6 +35,9 @@ type Auth struct {
 	// KeyAfter are path prefixes, such as "/nft/v3", that the key follows instead of Template.
 	// A last segment "*" stands for any one segment.
 	KeyAfter *[]string `json:"key_after"`
+	// BearerPaths are path prefixes, such as "/v1beta/openai", below which the key is sent as
+	// "Authorization: Bearer" instead of in Header.
+	BearerPaths *[]string `json:"bearer_paths"`
 }
 
 // AuthText is an Auth as the document has it.
@@ -46,7 +49,8 @@ type AuthText struct {
 	Template          string `json:"template,omitempty"`
 	PassAuthorization bool   `json:"pass_authorization,omitempty"`
 
-	KeyAfter *[]string `json:"key_after,omitempty"`
+	KeyAfter    *[]string `json:"key_after,omitempty"`
+	BearerPaths *[]string `json:"bearer_paths,omitempty"`
 }
 
 // KeyText is a Key as the document has it.
@@ -77,7 +81,7 @@ func secretText(username, password, value *SecretRef) SecretText {
 
 // MarshalJSON writes the references as the document has them.
 func (a Auth) MarshalJSON() ([]byte, error) {
-	return encode(AuthText{a.Type, secretText(a.Username, a.Password, a.Value), a.Header, a.Param, a.Template, a.PassAuthorization, a.KeyAfter})
+	return encode(AuthText{a.Type, secretText(a.Username, a.Password, a.Value), a.Header, a.Param, a.Template, a.PassAuthorization, a.KeyAfter, a.BearerPaths})
 }
 
 // MarshalJSON writes the references as the document has them.
@@ -110,7 +114,7 @@ func (s namedSecret) field() string {
 var authShapes = map[string]struct{ needs, may []string }{
 	AuthNone:   {nil, []string{"pass_authorization"}},
 	AuthBasic:  {[]string{"username_env"}, []string{"password_env"}},
-	AuthHeader: {[]string{"header", "value_env"}, []string{"template"}},
+	AuthHeader: {[]string{"header", "value_env"}, []string{"template", "bearer_paths"}},
 	AuthQuery:  {[]string{"param", "value_env"}, nil},
 	AuthPath:   {[]string{"template", "value_env"}, []string{"key_after"}},
 }
@@ -148,7 +152,7 @@ func (r *report) authShape(path string, a *Auth, secrets, others bool) {
 	}
 	for name, set := range map[string]bool{
 		"header": a.Header != "", "param": a.Param != "", "template": a.Template != "", "pass_authorization": a.PassAuthorization,
-		"key_after": a.KeyAfter != nil,
+		"key_after": a.KeyAfter != nil, "bearer_paths": a.BearerPaths != nil,
 	} {
 		if set {
 			present[name] = name
@@ -196,6 +200,7 @@ var reservedHeaders = []string{
 const keyMark = "{key}"
 
 func (r *report) authHeader(path string, a *Auth) {
+	r.pathPrefixes(child(path, "bearer_paths"), a.BearerPaths)
 	at := child(path, "header")
 	switch {
 	case a.Header == "": // reported as missing
@@ -224,14 +229,20 @@ func (r *report) authParam(path string, a *Auth) {
 	}
 }
 
-func (r *report) authTemplate(path string, a *Auth) {
-	if a.KeyAfter != nil {
-		for i, prefix := range *a.KeyAfter {
-			if message := checkPath(prefix); message != "" {
-				r.refuse(item(child(path, "key_after"), i), message, pathRemedy)
-			}
+func (r *report) pathPrefixes(path string, prefixes *[]string) {
+	if prefixes == nil {
+		return
+	}
+	for i, prefix := range *prefixes {
+		message := checkPath(prefix)
+		if message != "" {
+			r.refuse(item(path, i), message, pathRemedy)
 		}
 	}
+}
+
+func (r *report) authTemplate(path string, a *Auth) {
+	r.pathPrefixes(child(path, "key_after"), a.KeyAfter)
 	at := child(path, "template")
 	if a.Template == "" {
 		return // reported as missing

@@ -37,6 +37,9 @@ type Credential struct {
 
 	keyAfter [][]byte // path prefixes, without a last slash
 	segment  string   // the key as it follows one of them
+
+	bearerPaths [][]byte // path prefixes, without a last slash
+	bearerLine  []byte   // replaces HeaderLine below them
 }
 
 // AppendPath appends the caller's path with the key in its place, if it has one there.
@@ -141,11 +144,18 @@ func compileHeader(a config.Auth, resolve Resolver) (*Credential, error) {
 	if a.Template != "" {
 		value = strings.Replace(a.Template, "{key}", key, 1)
 	}
-	return &Credential{
+	c := &Credential{
 		HeaderLine:  []byte(a.Header + ": " + value + "\r\n"),
 		StripHeader: strings.ToLower(a.Header),
 		secrets:     []string{key},
-	}, nil
+	}
+	if a.BearerPaths != nil {
+		c.bearerLine = []byte("Authorization: Bearer " + key + "\r\n")
+		for _, prefix := range *a.BearerPaths {
+			c.bearerPaths = append(c.bearerPaths, []byte(strings.TrimSuffix(prefix, "/")))
+		}
+	}
+	return c, nil
 }
 
 func compileQuery(a config.Auth, resolve Resolver) (*Credential, error) {

@@ -50,7 +50,7 @@ func AppendHead(dst []byte, r *Request) []byte {
 		dst = append(append(dst, r.RequestID...), '\r', '\n')
 	}
 	dst = appendVia(dst, r.Fields, r.Via)
-	dst = append(dst, r.Credential.HeaderLine...)
+	dst = append(dst, r.Credential.HeaderFor(r.Path)...)
 	switch {
 	case r.BodyLength >= 0:
 		dst = append(dst, "Content-Length: "...)
