@@ -187,7 +187,9 @@ func (t *Ticket) pick(now int64, r *Reservation, p *Provider, q *protocol.Reques
 		case !s.anyServer || t.Refusal.opensLaterThan(a.Server, now):
 			r.Destination = Destination{a.Server, a, key}
 			r.Meter.Estimate(&a.Tariff, q)
-			return true
+			if !r.leavesSpent(now, p, &s.tried) {
+				return true
+			}
 		}
 	}
 }
@@ -235,7 +237,7 @@ func (t *Ticket) takeWindow(now int64, r *Reservation, i int) Verdict {
 	cost := w.deposit(now, &r.Meter, i)
 	if *h == (hold{}) {
 		switch left := w.Blocks(now, cost); {
-		case left > 0 && r.trials[i] == nil:
+		case left > 0 && r.trials[i] == nil && !r.passesSpent(i):
 			return t.refuseClosed(w, left)
 		case r.Meter.Least(i) > w.Most:
 			return t.refuse(OverPlan, w, cost)

@@ -31,6 +31,9 @@ type claim struct {
 func (t *Ticket) takeTrials(now int64, r *Reservation) Verdict {
 	lost := t.endClaim(r)
 	for i, w := range r.Account.Windows {
+		if r.passesSpent(i) {
+			continue
+		}
 		v := Refused
 		if !w.Reassigned.Load() && w.Closure != lost {
 			v = t.pass(now, r, i, w.Closure)
