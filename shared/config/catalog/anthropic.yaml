@@ -2,7 +2,7 @@ presets:
   anthropic-tier-1:
     upstream: https://api.anthropic.com
     max_wait: 5s
-    auth: {type: header, header: x-api-key, value_env: ANTHROPIC_API_KEY}
+    auth: {type: header, header: x-api-key, value_env: ANTHROPIC_API_KEY, bearer_paths: [/v1/chat/completions]}
     timeout: {read: 5m}
     plan: anthropic-tier-1
     cache_mode: rfc9111 # callers poll objects that change
@@ -14,14 +14,56 @@ plans:
     unit: tokens
     windows:
       month: {limit: 100G, per: month}
-    quantities:
-      input: {at: [usage.input_tokens, message.usage.input_tokens], estimate: {per_request_byte: 0.25}}
-      cache_write: {at: [usage.cache_creation_input_tokens, message.usage.cache_creation_input_tokens]}
-      cache_read: {at: [usage.cache_read_input_tokens, message.usage.cache_read_input_tokens]}
-      output: {at: [usage.output_tokens, message.usage.output_tokens], estimate: {request: [max_tokens], else: 1000}}
+    quantities: # With compaction the bill is the sum over usage.iterations.
+      input:
+        at: [usage.input_tokens, message.usage.input_tokens, usage.prompt_tokens]
+        sum: [usage.iterations.input_tokens]
+        estimate: {per_request_byte: 0.25}
+      cache_write:
+        at: [usage.cache_creation_input_tokens, message.usage.cache_creation_input_tokens]
+        sum: [usage.iterations.cache_creation_input_tokens]
+      cache_read:
+        at: [usage.cache_read_input_tokens, message.usage.cache_read_input_tokens]
+        sum: [usage.iterations.cache_read_input_tokens]
+      output:
+        at: [usage.output_tokens, message.usage.output_tokens, usage.completion_tokens]
+        sum: [usage.iterations.output_tokens]
+        estimate: {request: [max_tokens, max_completion_tokens, max_tokens_to_sample], else: 1000}
+      # These two are for routes that have no estimate.
+      other_input: {at: [usage.input_tokens, message.usage.input_tokens, usage.prompt_tokens], sum: [usage.iterations.input_tokens]}
+      other_output: {at: [usage.output_tokens, message.usage.output_tokens, usage.completion_tokens], sum: [usage.iterations.output_tokens]}
     costs:
+      # Priced.
       - {http_method: POST, path: "*/messages", cost_per: {input: 1, cache_write: 1, cache_read: 1, output: 1}}
-      - {path: "*", cost: 0.001} # not 0: a free request cannot show that a spent account serves again
+      - {http_method: POST, path: "*/chat/completions", cost_per: {input: 1, output: 1}}
+      - {http_method: POST, path: "*/complete", cost_per: {input: 1, output: 1}}
+      # Free: counting tokens and stopping work.
+      - {http_method: POST, path: "*/count_tokens", cost: 0}
+      - {http_method: POST, path: "*/cancel", cost: 0}
+      - {http_method: POST, path: "*/pause", cost: 0}
+      - {http_method: POST, path: "*/archive", cost: 0}
+      # Paid, but the response does not state the cost. What it does state is charged.
+      - {http_method: POST, path: "*/messages/batches", unpriced: true, cost_per: {other_input: 1, other_output: 1}}
+      - {http_method: POST, path: "*/sessions", unpriced: true, cost_per: {other_input: 1, other_output: 1}}
+      - {http_method: POST, path: "*/sessions/*/events", unpriced: true, cost_per: {other_input: 1, other_output: 1}}
+      - {http_method: POST, path: "*/deployments", unpriced: true, cost_per: {other_input: 1, other_output: 1}}
+      - {http_method: POST, path: "*/deployments/*", unpriced: true, cost_per: {other_input: 1, other_output: 1}}
+      - {http_method: POST, path: "*/dreams", unpriced: true, cost_per: {other_input: 1, other_output: 1}}
+      - {http_method: GET, header: "Upgrade: websocket", unpriced: true, cost: 0}
+      # Free: stored objects and administration. Some of these responses repeat the usage of an earlier request.
+      - {http_method: POST, path: "*/files", cost: 0}
+      - {http_method: POST, path: "*/skills*", cost: 0}
+      - {http_method: POST, path: "*/agents*", cost: 0}
+      - {http_method: POST, path: "*/sessions/*", cost: 0}
+      - {http_method: POST, path: "*/environments*", cost: 0}
+      - {http_method: POST, path: "*/memory_stores*", cost: 0}
+      - {http_method: POST, path: "*/vaults*", cost: 0}
+      - {http_method: POST, path: "*/tunnels*", cost: 0}
+      - {http_method: POST, path: "*/user_profiles*", cost: 0}
+      - {http_method: POST, path: "*/organizations/*", cost: 0}
+      # Any other POST is charged what its response states.
+      - {http_method: POST, cost_per: {other_input: 1, cache_write: 1, cache_read: 1, other_output: 1}}
+      - {path: "*", cost: 0}
     signals:
       - {status: 400, json: {at: error.message, has: [specified API usage limits, credit balance is too low]}, means: spent, else: 1h}
       - {status: 429, json: {at: error.details.error_code, is: enforced_spend_limit_reached}, means: spent, else: 1h}

@@ -19,11 +19,73 @@ plans:
       output:
         at: [usage.completion_tokens, usage.output_tokens, response.usage.output_tokens]
         estimate: {request: [max_tokens, max_completion_tokens, max_output_tokens], else: 1000}
+      other: # for routes that have no estimate
+        at: [usage.total_tokens, response.usage.total_tokens]
+        sum: [usage.prompt_tokens, usage.completion_tokens, usage.input_tokens, usage.output_tokens, response.usage.input_tokens, response.usage.output_tokens]
     costs:
+      # These requests go to priced routes, but their responses state no usage.
+      - {http_method: POST, path: "*/responses", request_json: {at: background, is: "true"}, unpriced: true, cost_per: {other: 1}}
+      - {http_method: POST, path: "*/images/generations", request_json: {at: model, matches: "dall-e-*"}, unpriced: true, cost_per: {other: 1}}
+      # Priced. A run states its usage only at the end of a stream.
       - {http_method: POST, path: "*/completions", cost_per: {input: 1, output: 1}}
       - {http_method: POST, path: "*/responses", cost_per: {input: 1, output: 1}}
       - {http_method: POST, path: "*/embeddings", cost_per: {input: 1}}
-      - {path: "*", cost: 0.001} # not 0: a free request cannot show that a spent account serves again
+      - {http_method: POST, path: "*/responses/compact", cost_per: {input: 1, output: 1}}
+      - {http_method: POST, path: "*/images/generations", cost_per: {input: 1, output: 1}}
+      - {http_method: POST, path: "*/images/edits", cost_per: {input: 1, output: 1}}
+      - {http_method: POST, path: "*/audio/transcriptions", cost_per: {input: 1, output: 1}}
+      - {http_method: POST, path: "*/decisions", cost_per: {input: 1, output: 1}}
+      - {http_method: POST, path: "*/threads*/runs", request_json: {at: stream, is: "true"}, cost_per: {input: 1, output: 1}}
+      - {http_method: POST, path: "*/submit_tool_outputs", request_json: {at: stream, is: "true"}, cost_per: {input: 1, output: 1}}
+      # Free: counting tokens and stopping work.
+      - {http_method: POST, path: "*/responses/input_tokens", cost: 0}
+      - {http_method: POST, path: "*/cancel", cost: 0}
+      - {http_method: POST, path: "*/pause", cost: 0}
+      - {http_method: POST, path: "*/hangup", cost: 0}
+      - {http_method: POST, path: "*/reject", cost: 0}
+      - {http_method: POST, path: "*/refer", cost: 0}
+      - {http_method: POST, path: "*/graders/validate", cost: 0}
+      - {http_method: POST, path: "*/fine_tuning/checkpoints/*", cost: 0}
+      # Paid, but the response does not state the cost. What it does state is charged.
+      - {http_method: POST, path: "*/batches", unpriced: true, cost_per: {other: 1}}
+      - {http_method: POST, path: "*/fine_tuning/*", unpriced: true, cost_per: {other: 1}}
+      - {http_method: POST, path: "*/audio/speech", unpriced: true, cost_per: {other: 1}}
+      - {http_method: POST, path: "*/audio/translations", unpriced: true, cost_per: {other: 1}}
+      - {http_method: POST, path: "*/audio/voices", unpriced: true, cost_per: {other: 1}}
+      - {http_method: POST, path: "*/images/variations", unpriced: true, cost_per: {other: 1}}
+      - {http_method: POST, path: "*/videos", unpriced: true, cost_per: {other: 1}}
+      - {http_method: POST, path: "*/videos/*", unpriced: true, cost_per: {other: 1}}
+      - {http_method: POST, path: "*/threads*/runs", unpriced: true, cost_per: {other: 1}}
+      - {http_method: POST, path: "*/submit_tool_outputs", unpriced: true, cost_per: {other: 1}}
+      - {http_method: POST, path: "*/realtime/*", unpriced: true, cost_per: {other: 1}}
+      - {http_method: POST, path: "*/live/*", unpriced: true, cost_per: {other: 1}}
+      - {http_method: POST, path: "*/chatkit/sessions", unpriced: true, cost_per: {other: 1}}
+      - {http_method: POST, path: "*/containers", unpriced: true, cost_per: {other: 1}}
+      - {http_method: POST, path: "*/agents/sessions", unpriced: true, cost_per: {other: 1}}
+      - {http_method: POST, path: "*/agents/sessions/*/events", unpriced: true, cost_per: {other: 1}}
+      - {http_method: POST, path: "*/agents/environments", unpriced: true, cost_per: {other: 1}}
+      - {http_method: POST, path: "*/agents/automations*", unpriced: true, cost_per: {other: 1}}
+      - {http_method: GET, header: "Upgrade: websocket", unpriced: true, cost: 0}
+      # Free: stored objects and administration. Some of these responses repeat the usage of an earlier request.
+      - {http_method: POST, path: "*/chat/completions/*", cost: 0}
+      - {http_method: POST, path: "*/moderations", cost: 0}
+      - {http_method: POST, path: "*/content_provenance_checks", cost: 0}
+      - {http_method: POST, path: "*/files", cost: 0}
+      - {http_method: POST, path: "*/uploads*", cost: 0}
+      - {http_method: POST, path: "*/vector_stores*", cost: 0}
+      - {http_method: POST, path: "*/conversations*", cost: 0}
+      - {http_method: POST, path: "*/assistants*", cost: 0}
+      - {http_method: POST, path: "*/threads*", cost: 0}
+      - {http_method: POST, path: "*/agents*", cost: 0}
+      - {http_method: POST, path: "*/skills*", cost: 0}
+      - {http_method: POST, path: "*/vaults*", cost: 0}
+      - {http_method: POST, path: "*/audio/voice_consents*", cost: 0}
+      - {http_method: POST, path: "*/webhook_endpoints*", cost: 0}
+      - {http_method: POST, path: "*/organization/*", cost: 0}
+      - {http_method: POST, path: "*/projects/*/roles*", cost: 0}
+      # Any other POST is charged what its response states.
+      - {http_method: POST, cost_per: {other: 1}}
+      - {path: "*", cost: 0}
     signals:
       - {status: 429, json: {at: error.code, is: insufficient_quota}, means: spent, else: 1h} # until somebody pays
       - {status: 429, json: {at: error.type, is: insufficient_quota}, means: spent, else: 1h}
