@@ -16,6 +16,8 @@ func TestQuantityRules(t *testing.T) {
 		input + "costs: [{rpc: eth_call, cost_per: {input: 1}}]":                                                         "does not go with",
 		input + "costs: [{request_json: {at: model}, cost_per: {input: 1}}]":                                             "says nothing to look for",
 		input + "costs: [{cost_per: {input: -1}}]":                                                                       "cost_per.input",
+		"quantities: {input: {at: [a], sum: [steps.a]}}, costs: [{cost_per: {input: 1}}]":                                "",
+		"quantities: {input: {at: [a], sum: [a..b]}}, costs: [{cost_per: {input: 1}}]":                                   "sum[0]",
 		"quantities: {input: {}}, costs: [{cost_per: {input: 1}}]":                                                       "is missing",
 		"quantities: {input: {at: [a.b.c.d.e.f.g.h.i]}}, costs: [{cost_per: {input: 1}}]":                                "is too long",
 		"quantities: {input: {at: [a], estimate: {request: [a..b]}}}, costs: [{cost_per: {input: 1}}]":                   "is not a place in JSON",

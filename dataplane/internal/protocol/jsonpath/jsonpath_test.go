@@ -117,6 +117,25 @@ func atEverySplit(t *testing.T, events bool, text []byte, want []string) {
 	}
 }
 
+func TestPathsThroughLists(t *testing.T) {
+	var paths Paths
+	paths.AddThroughLists("usage.steps.in")
+	paths.Add("a.in")
+	const text = `{"a":[{"in":9}],"usage":{"steps":[{"in":1,"x":{"in":9}},"in",9,[{"in":9}],{"in":2}],"in":9},"a":{"in":3}}`
+	for size := 1; size <= len(text); size++ {
+		var s Scanner
+		got := ""
+		for piece := range slices.Chunk([]byte(text), size) {
+			for v, rest, found := s.Next(&paths, piece); found; v, rest, found = s.Next(&paths, rest) {
+				got += string(v.Text)
+			}
+		}
+		if got != "123" || s.Documents() != 1 {
+			t.Fatalf("in pieces of %d: found %s in %d documents", size, got, s.Documents())
+		}
+	}
+}
+
 func TestEventsOfAnySize(t *testing.T) {
 	var (
 		paths Paths
