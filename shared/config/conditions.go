@@ -17,6 +17,9 @@ func (r *report) condition(path string, c Condition) {
 	if c.Text != nil {
 		r.match(child(path, "text"), c.Text)
 	}
+	if c.Path != nil {
+		r.match(child(path, "path"), c.Path)
+	}
 	if c.Header != nil {
 		r.match(child(path, "header"), &c.Header.TextMatch)
 		r.header(child(child(path, "header"), "at"), c.Header.At)
@@ -27,7 +30,7 @@ func (r *report) condition(path string, c Condition) {
 func (r *report) providerSignals(path string, all []Signal) {
 	for i := range all {
 		if means := all[i].Means; means == MeansSlowDown || means == MeansSpent || means == MeansBadKey {
-			r.refuse(child(item(path, i), "means"), means+" is about an account", "move the signal into a plan; here use pending, not_in_plan or failure")
+			r.refuse(child(item(path, i), "means"), means+" is about an account", "move the signal into a plan; here use pending, not_in_plan, busy or failure")
 			continue
 		}
 		r.signal(item(path, i), &all[i], &Plan{})

@@ -130,6 +130,7 @@ const (
 	MeansNotInPlan = "not_in_plan"
 	MeansPending   = "pending"
 	MeansFailure   = "failure"
+	MeansBusy      = "busy"
 )
 
 // Signal is what an answer means that fits all its conditions.
@@ -138,7 +139,7 @@ type Signal struct {
 	JSON   *JSONMatch `json:"json,omitempty"`
 	Text   *TextMatch `json:"text,omitempty"` // of a body that is no JSON
 	Header *JSONMatch `json:"header,omitempty"`
-	Means  string     `json:"means" oneof:"slow_down spent bad_key not_in_plan pending failure"`
+	Means  string     `json:"means" oneof:"slow_down spent bad_key not_in_plan pending failure busy"`
 	// Window is the one that is meant; empty = all short ones.
 	Window string `json:"window,omitempty"`
 	// Until is where the answer says for how long; Else holds where it does not.
@@ -157,11 +158,13 @@ type Condition struct {
 	JSON   *JSONMatch `json:"json,omitempty"`
 	Text   *TextMatch `json:"text,omitempty"`
 	Header *JSONMatch `json:"header,omitempty"`
+	// Path is that of the request, as in a Cost.
+	Path *TextMatch `json:"path,omitempty"`
 }
 
 // Conditions are those that must all fit, the signal's own first, and those that exclude it.
 func (s *Signal) Conditions() (all, unless []Condition) {
-	all = []Condition{{s.Status, s.JSON, s.Text, s.Header}}
+	all = []Condition{{Status: s.Status, JSON: s.JSON, Text: s.Text, Header: s.Header}}
 	if s.All != nil {
 		all = append(all, *s.All...)
 	}

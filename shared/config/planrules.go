@@ -241,7 +241,7 @@ func (r *report) signal(path string, s *Signal, p *Plan) {
 		r.refuse(path, "has no condition", "write at least one of status, json, text and header")
 	}
 	if !r.given(child(path, "means")) {
-		r.refuse(child(path, "means"), "is missing", "write what such an answer means: slow_down, spent, bad_key, not_in_plan, pending or failure")
+		r.refuse(child(path, "means"), "is missing", "write what such an answer means: slow_down, spent, bad_key, not_in_plan, pending, failure or busy")
 		return
 	}
 	r.condition(path, all[0])
