@@ -6,6 +6,7 @@ import (
 	"apiproxy.internal/dataplane/internal/breaker"
 	"apiproxy.internal/dataplane/internal/cache/decision"
 	"apiproxy.internal/dataplane/internal/outcome"
+	"apiproxy.internal/dataplane/internal/protocol/signal"
 	"apiproxy.internal/dataplane/internal/upstream"
 )
 
@@ -68,11 +69,11 @@ func (p *Proxy) conclude(x *exchange, a *attempt, ended outcome.AttemptOutcome, 
 		return
 	}
 	x.plan.Metrics.Attempt(ended)
-	switch ended {
-	case outcome.AttemptSuccess:
-		p.releasePermit(a, breaker.Success, now)
-	case outcome.AttemptCanceled:
+	switch {
+	case ended == outcome.AttemptCanceled, a.Meter.Means == signal.Busy: // Neither tells whether the provider works.
 		p.releasePermit(a, breaker.Released, now)
+	case ended == outcome.AttemptSuccess:
+		p.releasePermit(a, breaker.Success, now)
 	default:
 		p.releasePermit(a, breaker.Failure, now)
 	}

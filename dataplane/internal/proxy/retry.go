@@ -76,8 +76,12 @@ func (p *Proxy) moveOn(x *exchange) bool {
 // leaveAccount does so for a refused request. The provider has not carried it out, so it may
 // be sent again whatever the method.
 func (p *Proxy) leaveAccount(x *exchange) bool {
-	if x.Meter.Part || !x.result.BodyReplayable || x.mustStream() && !x.isForQuota() || x.session.Gone() {
+	busy := x.Meter.Means == signal.Busy
+	if x.Meter.Part || !x.result.BodyReplayable || x.mustStream() && !x.isForQuota() && !busy || x.session.Gone() {
 		return false
+	}
+	if busy { // A response that is still to be streamed holds a permit, which the next attempt may need.
+		p.conclude(x, x.attempt, outcome.AttemptSuccess, p.Clock())
 	}
 	if x.Meter.Means == signal.BadKey {
 		return x.ticket.Failed.Keys.Add(x.Key) && p.takeNext(x)

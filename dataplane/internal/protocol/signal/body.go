@@ -86,21 +86,28 @@ var decoders = map[string]*sync.Pool{
 
 // Decode is a body without its coding; nil if that is not known, or the body longer than limit.
 func Decode(coding, body []byte, limit int) []byte {
+	text, whole := DecodeStart(coding, body, limit)
+	if !whole {
+		return nil
+	}
+	return text
+}
+
+// DecodeStart decodes a body until it ends, breaks off or exceeds limit, and reports whether it has
+// ended. text is nil if the coding is not known.
+func DecodeStart(coding, body []byte, limit int) (text []byte, whole bool) {
 	if http1.EqualFold(coding, "identity") {
-		return body
+		return body, true
 	}
 	known := decoders[strings.TrimPrefix(strings.ToLower(string(coding)), "x-")]
 	if known == nil {
-		return nil
+		return nil, false
 	}
 	d := known.Get().(decoder)
 	defer known.Put(d)
 	if d.Reset(bytes.NewReader(body)) != nil {
-		return nil
+		return nil, false
 	}
 	text, err := io.ReadAll(io.LimitReader(d, int64(limit)+1))
-	if err != nil || len(text) > limit {
-		return nil
-	}
-	return text
+	return text, err == nil && len(text) <= limit
 }

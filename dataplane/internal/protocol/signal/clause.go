@@ -13,13 +13,14 @@ import (
 type clause struct {
 	status             int // 0 = any
 	header, json, text *condition
+	path               *condition // of the request
 }
 
 func (c clause) readsBody() bool { return c.json != nil || c.text != nil }
 
 func (m *Matcher) compile(conditions []config.Condition) (all []clause) {
 	for _, c := range conditions {
-		one := clause{c.Status, compileAt(c.Header), compileAt(c.JSON), compileText(c.Text)}
+		one := clause{c.Status, compileAt(c.Header), compileAt(c.JSON), compileText(c.Text), compileText(c.Path)}
 		all = append(all, one)
 		if one.json == nil {
 			continue
@@ -48,6 +49,9 @@ func (m *Matcher) holds(s *Signal, a *Answer, b *body) bool {
 
 func (m *Matcher) fits(c clause, a *Answer, b *body, asked *Asked) bool {
 	if c.status != 0 && c.status != a.Status || c.header != nil && !c.header.fitsField(a) {
+		return false
+	}
+	if c.path != nil && !c.path.fits(a.Asked.Path, nothing) {
 		return false
 	}
 	if c.readsBody() && !b.read {

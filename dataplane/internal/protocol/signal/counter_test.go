@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"apiproxy.internal/dataplane/internal/http1"
+
+	"apiproxy.internal/shared/config"
 )
 
 func TestCounters(t *testing.T) {
@@ -73,10 +75,20 @@ func TestStatedLimit(t *testing.T) {
 		{"zerion-developer", []string{"RateLimit-Org-Second-Limit: many"}, "0"},
 		{"github-token", []string{"x-ratelimit-limit: 15000", "x-ratelimit-resource: core"}, "15000"},
 		{"github-token", []string{"x-ratelimit-limit: 30", "x-ratelimit-resource: search"}, "0"},
-		{"anthropic-tier-1", []string{"anthropic-ratelimit-requests-limit: 5"}, "0"},
 	} {
 		if got := CompileCounters(plan(t, row.plan, ""))[0].StatedLimit(fields(row.fields...)); got.String() != row.want {
 			t.Errorf("%s %v: %s, want %s", row.plan, row.fields, got, row.want)
 		}
+	}
+}
+
+// Plans that were published by earlier releases still have such a counter.
+func TestLimitOfOneModelIsNotStated(t *testing.T) {
+	stored := &config.Plan{
+		Windows:  plan(t, "anthropic-tier-1", "").Windows,
+		Counters: []config.Counter{{Window: "minute", Limit: "anthropic-ratelimit-requests-limit"}},
+	}
+	if got := CompileCounters(stored)[0].StatedLimit(fields("anthropic-ratelimit-requests-limit: 5")); got != 0 {
+		t.Errorf("the stated limit is %s", got)
 	}
 }

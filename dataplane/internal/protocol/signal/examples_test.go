@@ -71,22 +71,25 @@ func TestExamples(t *testing.T) {
 		"openai": {
 			{401, "", `{"error":{"code":"mismatched_organization"}}`, "-"},
 			{401, "", `{"error":{"message":"Missing scopes: api.model.read","code":null}}`, "-"},
-			{429, "", `{"error":{"message":"Request too large for gpt-4o","type":"tokens","code":"rate_limit_exceeded"}}`, "not_in_plan"},
-			{429, "x-ratelimit-reset-tokens: 6m0s", `{"error":{"type":"tokens","code":"rate_limit_exceeded"}}`, "slow_down minute 6m0s"},
+			{429, "", `{"error":{"message":"Request too large for gpt-4o","type":"tokens","code":"rate_limit_exceeded"}}`, "busy"},
+			{429, "x-ratelimit-reset-tokens: 6m0s", `{"error":{"type":"tokens","code":"rate_limit_exceeded"}}`, "busy"},
 			{429, "", `{"error":{"type":"insufficient_quota","code":"insufficient_quota"}}`, "spent day 1h0m0s"},
 			{401, "", `{"error":{"code":"invalid_api_key"}}`, "bad_key"},
-			{200, "x-ratelimit-remaining-requests: 499", `{}`, "- minute -0.001 499 0s"},
+			{200, "x-ratelimit-remaining-requests: 499", `{}`, "-"},
 		},
 		"gemini": {
 			{400, "", `{"error":{"code":400,"message":"API key not valid. Please pass a valid API key.","status":"INVALID_ARGUMENT"}}`, "bad_key"},
-			{429, "", `{"error":{"code":429,"status":"RESOURCE_EXHAUSTED"}}`, "-"}, // of one model
+			{429, "", `{"error":{"code":429,"status":"RESOURCE_EXHAUSTED"}}`, "busy"},
+			{429, "", `{"error":{"code":429,"message":"Your project has exceeded its monthly spending cap. Please go to AI Studio."}}`, "spent month 1h0m0s"},
+			{402, "", `{"error":{"code":402,"message":"Your prepayment credits are depleted."}}`, "spent month 1h0m0s"},
 		},
 		"anthropic": {
-			{429, "retry-after: 12", `{"type":"error","error":{"type":"rate_limit_error"}}`, "slow_down minute 12s"},
-			{429, "", `{"type":"error","error":{"type":"rate_limit_error"}}`, "spent month 1h0m0s"},
-			{529, "", `{"type":"error","error":{"type":"overloaded_error"}}`, "failure"},
+			{429, "retry-after: 12", `{"type":"error","error":{"type":"rate_limit_error"}}`, "busy"},
+			{429, "", `{"type":"error","error":{"type":"rate_limit_error"}}`, "busy"},
+			{429, "", `{"type":"error","error":{"type":"rate_limit_error","details":{"error_code":"enforced_spend_limit_reached"}}}`, "spent month 1h0m0s"},
+			{529, "", `{"type":"error","error":{"type":"overloaded_error"}}`, "busy"},
 			{401, "", `{"type":"error","error":{"type":"authentication_error"}}`, "bad_key"},
-			{200, "anthropic-ratelimit-requests-limit: 50|anthropic-ratelimit-requests-remaining: 49|anthropic-ratelimit-requests-reset: 2026-03-01T10:00:30Z", `{}`, "- minute 50 49 30s"},
+			{200, "anthropic-ratelimit-requests-limit: 50|anthropic-ratelimit-requests-remaining: 49|anthropic-ratelimit-requests-reset: 2026-03-01T10:00:30Z", `{}`, "-"},
 			{400, "", `{"type":"error","error":{"message":"You have reached your specified API usage limits. You will regain access on 2026-04-01 at 00:00 UTC."}}`, "spent month 1h0m0s"},
 			{400, "", `{"type":"error","error":{"message":"max_tokens: field required"}}`, "-"},
 		},
@@ -133,7 +136,7 @@ func TestExamples(t *testing.T) {
 		}
 		rules := doc.ProviderAccounts(provider)[0].Rules
 		for _, row := range rows {
-			a := &Answer{Status: row.status, Fields: fields(strings.Split(row.fields, "|")...), Body: []byte(row.body)}
+			a := &Answer{Status: row.status, Fields: fields(strings.Split(row.fields, "|")...), Body: []byte(row.body), Asked: Asked{Path: []byte("/v1/models")}}
 			got := show(rules, a, now)
 			for _, c := range CompileCounters(rules) {
 				if told, _ := c.Tells(a.Fields); told && row.status == 200 {

@@ -27,11 +27,13 @@ const (
 	NotInPlan         // the account does not have this; nothing follows
 	Pending           // still being put together: ask again
 	Failure           // the provider failed, whatever the status says
+	Busy              // what was asked for, such as one model, is limited or overloaded; the rest is not
 )
 
 var meanings = [...]string{
 	SlowDown: config.MeansSlowDown, Spent: config.MeansSpent, BadKey: config.MeansBadKey,
 	NotInPlan: config.MeansNotInPlan, Pending: config.MeansPending, Failure: config.MeansFailure,
+	Busy: config.MeansBusy,
 }
 
 // String is the word of the configuration; empty for None.
@@ -39,7 +41,7 @@ func (m Meaning) String() string { return meanings[m] }
 
 // Refused reports that the provider has not done what was asked because of the account or
 // its key: another one may be asked for the same, whatever the method.
-func (m Meaning) Refused() bool { return m == SlowDown || m == Spent || m == BadKey }
+func (m Meaning) Refused() bool { return m == SlowDown || m == Spent || m == BadKey || m == Busy }
 
 // Signal is a rule that fits an answer.
 type Signal struct {
