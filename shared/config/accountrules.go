@@ -46,6 +46,27 @@ func (r *report) accounts(doc *Document) {
 	}
 }
 
+// splitConversations warns of most_left at a provider of language models, which keeps state for
+// each account.
+func (r *report) splitConversations(path string, p *Provider, doc *Document) {
+	if p.Pick != PickMostLeft || len(p.Accounts) < 2 {
+		return
+	}
+	for _, a := range p.Accounts {
+		account := cmp.Or(doc.Accounts[a.Use], a)
+		if servesModels(doc.Plans[cmp.Or(account.Plan, p.Plan)]) {
+			r.warn(child(path, "pick"), "most_left splits conversations over accounts, which share no prompt cache, stored responses or files",
+				"use in_order, unless each request stands alone")
+			return
+		}
+	}
+}
+
+// servesModels guesses from a plan, which may be nil, whether it is for language models.
+func servesModels(plan *Plan) bool {
+	return plan != nil && (plan.Unit == "tokens" || slices.ContainsFunc(plan.Signals, func(s Signal) bool { return s.Means == MeansBusy }))
+}
+
 // sameSecrets warns of a secret that is named twice. In two accounts its quota would be
 // counted twice. The document has no problems.
 func (r *report) sameSecrets(doc *Document) {
@@ -98,6 +119,7 @@ func (r *report) providerAccounts(path string, p *Provider, doc *Document, share
 		return
 	}
 	r.order(child(path, "order"), "account", p.Order, names)
+	r.splitConversations(path, p, doc)
 	if len(names) > 0 {
 		r.unusedSecrets(child(path, "auth"), &p.Auth)
 	}

@@ -50,6 +50,7 @@ type Provider struct {
 	CircuitBreaker   *BreakerOverride `json:"circuit_breaker,omitempty"`
 	CacheTTL         *Duration        `json:"cache_ttl,omitempty" range:"1ms..24h"`
 	CacheMaxBodySize *ByteSize        `json:"cache_max_body_size,omitempty" range:"0..1GiB"`
+	MaxBodySize      *ByteSize        `json:"max_body_size,omitempty" range:"0..4GiB"`
 	CacheMode        string           `json:"cache_mode" oneof:"default rfc9111 off"`
 	// StretchTTL lets copies stay fresh longer while units are short; nil = it does not.
 	StretchTTL *StretchTTL `json:"stretch_ttl,omitempty"`

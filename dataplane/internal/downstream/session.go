@@ -90,8 +90,9 @@ type Handler interface {
 	Expect(Session) Expected
 	// Reject replies to a request that the server could not read.
 	Reject(Session, Fault)
-	// BodyLimits are the size and the time that a request body may take, if they are known.
-	BodyLimits() (size int64, timeout time.Duration, ok bool)
+	// BodyLimits tells whether a request body of that length is too large for its target, and how
+	// long it may pause, if that is known.
+	BodyLimits(target []byte, length int64) (tooLarge bool, timeout time.Duration, ok bool)
 }
 
 // Expected is an accepted request whose body has been asked for. One of its methods is called, once.

@@ -3,6 +3,7 @@
 package route
 
 import (
+	"bytes"
 	"cmp"
 	"slices"
 )
@@ -15,16 +16,24 @@ type Table[P any] struct {
 type entry[P any] struct {
 	prefix string // without its trailing slash
 	plan   P
+	// versioned is true if the upstream ends in Version.
+	versioned bool
 }
 
-// New builds a table from prefixes such as "/zerion/".
-func New[P any](plans map[string]P) *Table[P] {
+// Version is the last segment of an upstream that callers may repeat after the prefix. Some SDKs
+// expect it in their base URL, and others add it themselves.
+const Version = "/v1"
+
+// New builds a table from prefixes such as "/zerion/". versioned are those whose upstream ends in
+// Version.
+func New[P any](plans map[string]P, versioned ...string) *Table[P] {
 	t := &Table[P]{entries: make([]entry[P], 0, len(plans))}
 	for prefix, plan := range plans {
+		isVersioned := slices.Contains(versioned, prefix)
 		if n := len(prefix); n > 0 && prefix[n-1] == '/' {
 			prefix = prefix[:n-1]
 		}
-		t.entries = append(t.entries, entry[P]{prefix, plan})
+		t.entries = append(t.entries, entry[P]{prefix, plan, isVersioned})
 	}
 	slices.SortFunc(t.entries, func(a, b entry[P]) int {
 		return cmp.Or(cmp.Compare(len(b.prefix), len(a.prefix)), cmp.Compare(a.prefix, b.prefix))
@@ -32,19 +41,38 @@ func New[P any](plans map[string]P) *Table[P] {
 	return t
 }
 
-// Match finds the plan of path and what follows the prefix: empty for both
-// "/zerion" and "/zerion/", otherwise beginning with a slash.
+// Match is Resolve for those who need no path.
 func (t *Table[P]) Match(path []byte) (plan P, rest []byte, ok bool) {
+	plan, _, rest, ok = t.Resolve(path)
+	return plan, rest, ok
+}
+
+// Resolve finds the plan of path and what follows the prefix: empty for both "/zerion" and
+// "/zerion/", otherwise beginning with a slash. canonical is path without a repeated Version, which
+// is not in rest either, so that prices, rules and cache keys see one path for one resource.
+func (t *Table[P]) Resolve(path []byte) (plan P, canonical, rest []byte, ok bool) {
 	for i := range t.entries {
 		e := &t.entries[i]
 		n := len(e.prefix)
 		if len(path) < n || string(path[:n]) != e.prefix || len(path) > n && path[n] != '/' {
 			continue
 		}
-		if len(path) <= n+1 {
-			return e.plan, nil, true
+		if e.versioned {
+			path = withoutVersion(path, n)
 		}
-		return e.plan, path[n:], true
+		if len(path) <= n+1 {
+			return e.plan, path, nil, true
+		}
+		return e.plan, path, path[n:], true
 	}
-	return plan, nil, false
+	return plan, path, nil, false
+}
+
+// withoutVersion removes the segment Version at an offset. It changes no byte of path.
+func withoutVersion(path []byte, at int) []byte {
+	rest, found := bytes.CutPrefix(path[at:], []byte(Version))
+	if !found || len(rest) > 0 && rest[0] != '/' {
+		return path
+	}
+	return slices.Concat(path[:at], rest)
 }

@@ -105,7 +105,7 @@ func seenTarget(routes *route.Table[*Plan], target string) []byte {
 	if err != nil || routes == nil {
 		return nil
 	}
-	plan, rest, ok := routes.Match(path)
+	plan, path, rest, ok := routes.Resolve(path)
 	if !ok || plan.Credential == nil {
 		return nil
 	}

@@ -1,6 +1,7 @@
 package snapshot
 
 import (
+	"cmp"
 	"time"
 
 	"apiproxy.internal/dataplane/internal/admission"
@@ -31,6 +32,8 @@ type Plan struct {
 	Timeouts upstream.Timeouts
 	Total    time.Duration // of a whole request; 0 = no bound
 	MaxWait  time.Duration // for quota; 0 = a request is refused at once
+
+	MaxBody int64 // of a request, in bytes
 
 	HedgeAfter time.Duration // 0 = no request is hedged
 
@@ -69,6 +72,7 @@ func (s *State) applyProvider(doc *config.Document, name string, servers map[str
 		},
 		Total:   time.Duration(p.Timeout.Total),
 		MaxWait: time.Duration(p.MaxWait),
+		MaxBody: int64(*cmp.Or(p.MaxBodySize, &doc.Proxy.MaxBodySize)),
 		Metrics: s.metrics.Provider(name),
 	}
 	plan.RPC = rpcRules(&p, plan.Cache.TTL, s.chains)

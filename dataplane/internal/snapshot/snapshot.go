@@ -33,7 +33,7 @@ type Snapshot struct {
 
 	Trusted     clientaddr.Trusted
 	Allowed     []netip.Prefix // empty = everyone
-	MaxBody     int64          // bytes
+	MaxBody     int64          // bytes that a request body may have at every provider; see Plan.MaxBody
 	MaxInFlight int64          // requests
 	ServeStale  bool           // a copy where a provider's limit refuses
 }
@@ -48,6 +48,14 @@ func newSnapshot(doc *config.Document) *Snapshot {
 		MaxInFlight: int64(doc.Server.MaxInFlight),
 		ServeStale:  doc.Proxy.ServeStaleWhenLimited,
 	}
+}
+
+// BodyLimit is the largest request body in bytes for a provider, or for none if plan is nil.
+func (s *Snapshot) BodyLimit(plan *Plan) int64 {
+	if plan == nil {
+		return int64(s.Document.Proxy.MaxBodySize)
+	}
+	return plan.MaxBody
 }
 
 // Allows reports whether the allow list lets the client in.

@@ -124,13 +124,14 @@ func (s *State) Apply(doc *config.Document, now int64, publish func(*Snapshot)) 
 	for _, name := range slices.Sorted(maps.Keys(doc.Providers)) {
 		plan := s.applyProvider(doc, name, servers, now)
 		snap.Plans = append(snap.Plans, plan)
+		snap.MaxBody = min(snap.MaxBody, plan.MaxBody)
 		plans[doc.Providers[name].Prefix] = plan
 	}
 	s.applyLimits(snap, doc.RateLimit, now)
 	s.applyCallers(snap, doc)
 	s.applyBudgets(snap, doc, now)
 	applyCompetition(snap)
-	snap.Routes = route.New(plans)
+	snap.Routes = route.New(plans, versionedPrefixes(doc)...)
 	snap.Secrets = secretsOf(snap.Plans, s.applyIdentities(snap, doc))
 	s.routes.Store(snap.Routes)
 	unused = append(unused, s.retire(doc, targets)...)

@@ -57,7 +57,6 @@ const chunkedBody = math.MaxInt
 // leaves a body alone only if it seems to wait for "100 Continue", so that is
 // what it is told, and expect refuses it.
 func (p hooks) headReceived(h *fasthttp.RequestHeader) fasthttp.RequestConfig {
-	most, timeout, known := p.BodyLimits()
 	switch h.ContentLength() {
 	case -1:
 		h.SetContentLength(chunkedBody)
@@ -65,10 +64,17 @@ func (p hooks) headReceived(h *fasthttp.RequestHeader) fasthttp.RequestConfig {
 		h.SetContentLength(chunkedBody - 1) // as much too large
 	}
 	length := int64(h.ContentLength())
-	if !known || length == 0 || length == downstream.NoBody {
+	if length == 0 || length == downstream.NoBody {
 		return fasthttp.RequestConfig{}
 	}
-	if length > most && length != chunkedBody {
+	if length == chunkedBody {
+		length = downstream.Chunked
+	}
+	tooLarge, timeout, known := p.BodyLimits(h.RequestURI(), length)
+	if !known {
+		return fasthttp.RequestConfig{}
+	}
+	if tooLarge {
 		h.Set("Expect", "100-continue")
 	}
 	return fasthttp.RequestConfig{ReadTimeout: timeout}
