@@ -44,13 +44,14 @@ func (p *Proxy) admit(x *exchange) bool {
 	}
 	p.joinTrace(x)
 	// A refusal from here on is counted where the request was going.
-	if x.plan, x.request.Path, _ = x.snap.Routes.Match(x.path); x.plan != nil {
+	x.plan, x.path, x.request.Path, _ = x.snap.Routes.Resolve(x.path)
+	if x.plan != nil {
 		x.Destination, x.request.Calls = x.plan.First(), x.plan.BodyIsQuestion(x.method)
 	}
 	if r := p.unsupported(x); r != nil {
 		return p.refuse(x, *r)
 	}
-	if x.raw.Length > x.snap.MaxBody {
+	if x.raw.Length > x.snap.BodyLimit(x.plan) {
 		return p.refuse(x, refusalLargeBody)
 	}
 	if x.inFlight > x.snap.MaxInFlight {

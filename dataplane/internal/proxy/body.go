@@ -2,6 +2,7 @@ package proxy
 
 import (
 	"bufio"
+	"bytes"
 	"errors"
 	"io"
 	"net"
@@ -56,7 +57,7 @@ func (p *Proxy) bufferBody(x *exchange) error {
 		}
 		return nil
 	}
-	x.source = clientBody{p: p, x: x, r: source, left: x.snap.MaxBody, announced: length}
+	x.source = clientBody{p: p, x: x, r: source, left: x.plan.MaxBody, announced: length}
 	counted := &x.source
 	if length < 0 {
 		counted.chunks.ResetRequest(bufio.NewReader(source))
@@ -142,12 +143,17 @@ func (p *Proxy) refuseBody(x *exchange) bool {
 }
 
 // BodyLimits implements downstream.Handler.
-func (p *Proxy) BodyLimits() (size int64, timeout time.Duration, ok bool) {
+func (p *Proxy) BodyLimits(target []byte, length int64) (tooLarge bool, timeout time.Duration, ok bool) {
 	snap := p.Snapshot()
 	if snap == nil {
-		return 0, 0, false
+		return false, 0, false
 	}
-	return snap.MaxBody, time.Duration(snap.Document.Server.BodyTimeout), true
+	if length > snap.MaxBody && bytes.HasPrefix(target, []byte("/")) { // Other forms are left to admit.
+		path, _, _ := bytes.Cut(target, []byte("?"))
+		plan, _, _ := snap.Routes.Match(path)
+		tooLarge = length > snap.BodyLimit(plan)
+	}
+	return tooLarge, time.Duration(snap.Document.Server.BodyTimeout), true
 }
 
 func bodyRefusal(err error) refusal {

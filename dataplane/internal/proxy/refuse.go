@@ -35,7 +35,7 @@ var (
 	refusalCoded      = refusal{status: 415, kind: outcome.Unsupported, detail: "the provider's plan has a price for each JSON-RPC call, which cannot be read in a compressed body; send it without Content-Encoding", close: true}
 	refusalLoop       = refusal{status: 508, kind: outcome.Loop, detail: "the request has been at this proxy before: the upstream of a provider leads back here", close: true}
 	refusalExpect     = refusal{status: 417, kind: outcome.Malformed, detail: "only Expect: 100-continue is supported", close: true}
-	refusalLargeBody  = refusal{status: 413, kind: outcome.RequestTooLarge, detail: "the request body is larger than proxy.max_body_size", close: true}
+	refusalLargeBody  = refusal{status: 413, kind: outcome.RequestTooLarge, detail: "the request body is larger than the provider's max_body_size or, without one, proxy.max_body_size", close: true}
 	refusalLongBatch  = refusal{status: 413, kind: outcome.RequestTooLarge, detail: "the batch holds more calls than jsonrpc.max_batch allows; send fewer at a time", close: true}
 	refusalSlowBody   = refusal{status: 408, kind: outcome.ClientGone, detail: "the request did not arrive in time", close: true}
 	refusalCutBody    = refusal{status: 400, kind: outcome.ClientGone, detail: "the connection ended within the request body", close: true}
