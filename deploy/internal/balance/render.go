@@ -60,12 +60,12 @@ events { worker_connections 8192; }
   proxy_buffer_size 32k;                # an answer's head
   proxy_buffers 8 16k;
   proxy_connect_timeout 2s;
-  proxy_read_timeout 300s;              # a node's own timeouts and retries end before
-  proxy_send_timeout 300s;
+  proxy_read_timeout 1h;                # a node's own timeouts and retries end before, in every preset
+  proxy_send_timeout 1h;
   proxy_pass_header Date;
   proxy_pass_header Server;
-  # A node compares the Origin of a WebSocket handshake with the Host that the client named.
-  map $http_upgrade $to_host { volatile; default $proxy_host; websocket $http_host; }
+  # A node builds links from the Host that the client named, and compares a WebSocket's Origin with it.
+  map $http_host $to_host { volatile; default $http_host; '' $proxy_host; }
   # A provider's answer must not steer the balancer.
   proxy_ignore_headers X-Accel-Redirect X-Accel-Expires X-Accel-Limit-Rate X-Accel-Buffering X-Accel-Charset Expires Cache-Control Set-Cookie Vary;
 {{end}}`
@@ -158,11 +158,15 @@ http {{"{"}}{{template "proxy"}}
     # The whole cluster; while there is no control plane, the view of one node.
     location = /status {
       proxy_pass http://{{.Control}};
+      proxy_set_header Host $proxy_host;     # a controller refuses names that it does not know
       proxy_connect_timeout 1s;
       proxy_read_timeout 5s;
       error_page 502 504 = @node;
     }
-    location /status/ { proxy_pass http://{{.Control}}; }
+    location /status/ {
+      proxy_pass http://{{.Control}};
+      proxy_set_header Host $proxy_host;
+    }
 {{end}}
 {{- if .Nodes}}
     location @node { proxy_pass http://api-proxy; }

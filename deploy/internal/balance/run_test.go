@@ -131,6 +131,9 @@ func (n *fakeNode) serve(w http.ResponseWriter, r *http.Request) {
 		return
 	case r.URL.Path == "/ready":
 		return
+	case strings.HasSuffix(r.URL.Path, "/host"):
+		fmt.Fprint(w, r.Host)
+		return
 	case r.URL.Path == "/steer":
 		w.Header().Set("X-Accel-Redirect", "/lb-health")
 	}
@@ -209,6 +212,12 @@ func TestFollowsTheNodes(t *testing.T) {
 	}
 	control := s.node(4, "control")
 	s.eventually("/status is the control plane's", func() bool { _, body := s.get("/status?format=json"); return strings.HasPrefix(body, "control-4 ") })
+	// Nodes build links from the client's Host, and a controller would refuse a public name.
+	for path, want := range map[string]bool{"/anthropic/host": true, "/status/host": false} {
+		if code, host := s.get(path); code != 200 || ("http://"+host == s.url) != want {
+			t.Errorf("%s: %d, with Host %s", path, code, host)
+		}
+	}
 	control.Close()
 	s.eventually("/status falls back", func() bool { _, body := s.get("/status"); return strings.HasPrefix(body, "nodes-3 ") })
 

@@ -13,7 +13,7 @@ rate_limit:
 cluster: {lost_after: 20s}
 circuit_breaker: {failure_threshold: 5, success_threshold: 2, timeout: 30s, half_open_requests: 3}
 proxy:
-  max_body_size: 10MiB
+  max_body_size: 10MiB # unless a provider or its preset has its own
   cache_ttl: 60s
   cache_max_body_size: 256KiB
   cache_size: 64MiB
