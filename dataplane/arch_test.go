@@ -38,8 +38,8 @@ var cores = map[string][]string{
 	"downstream/clientaddr": {internal + "http1"},
 
 	"telemetry/tracecontext": {internal + "http1"},
-	"upstream/forward":       {internal + "http1", internal + "upstream/credential"},
-	"upstream/credential":    {"apiproxy.internal/shared/config", "apiproxy.internal/shared/plain"},
+	"upstream/forward":       {internal + "http1", internal + "identity", internal + "upstream/credential"},
+	"upstream/credential":    {internal + "identity", "apiproxy.internal/shared/config", "apiproxy.internal/shared/plain"},
 
 	"protocol":           {internal + "protocol/...", internal + "http1", "apiproxy.internal/shared/config"},
 	"protocol/jsonrpc":   nil,

@@ -13,6 +13,7 @@ import (
 	"net/url"
 	"strings"
 
+	"apiproxy.internal/dataplane/internal/identity"
 	"apiproxy.internal/shared/config"
 )
 
@@ -30,6 +31,8 @@ type Credential struct {
 	// client may not send because the credential uses it. Empty means none.
 	StripHeader string
 	StripParam  string
+	// StripOthers are the other places from which the provider would take a key.
+	StripOthers identity.KeyPlaces
 	// PassAuthorization lets the client's own Authorization through.
 	PassAuthorization bool
 
@@ -144,6 +147,7 @@ func compileHeader(a config.Auth, resolve Resolver) (*Credential, error) {
 	return &Credential{
 		HeaderLine:  []byte(a.Header + ": " + value + "\r\n"),
 		StripHeader: strings.ToLower(a.Header),
+		StripOthers: identity.VendorPlaces(a),
 		secrets:     []string{key},
 	}, nil
 }
@@ -154,9 +158,10 @@ func compileQuery(a config.Auth, resolve Resolver) (*Credential, error) {
 		return nil, err
 	}
 	return &Credential{
-		Query:      []byte(queryEscape(a.Param) + "=" + queryEscape(key)),
-		StripParam: a.Param,
-		secrets:    []string{key},
+		Query:       []byte(queryEscape(a.Param) + "=" + queryEscape(key)),
+		StripParam:  a.Param,
+		StripOthers: identity.VendorPlaces(a),
+		secrets:     []string{key},
 	}, nil
 }
 

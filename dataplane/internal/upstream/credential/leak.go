@@ -45,6 +45,9 @@ type place struct {
 	offset int
 }
 
+// HasSecret reports whether the credential, which may be nil, sends the provider a secret.
+func (c *Credential) HasSecret() bool { return c != nil && len(c.secrets) > 0 }
+
 // NewMask looks for the secrets of credentials, nil ones left out, and for others.
 func NewMask(credentials []*Credential, others ...string) *Mask {
 	words := map[string]word{}

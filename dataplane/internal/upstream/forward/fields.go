@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"apiproxy.internal/dataplane/internal/http1"
+	"apiproxy.internal/dataplane/internal/identity"
 	"apiproxy.internal/dataplane/internal/upstream/credential"
 )
 
@@ -19,6 +20,7 @@ type Filter struct {
 	// Of requests only.
 	strip             string // lower case; "" = nothing
 	id                string // the same
+	others            identity.KeyPlaces
 	passAuthorization bool
 	passTraceParent   bool
 }
@@ -31,6 +33,7 @@ var requestTable, answerTable = newTable(requestFamilies), newTable(answerFamili
 func RequestFilter(rules Rules, c *credential.Credential, idHeader string) *Filter {
 	f := AnswerFilter(rules)
 	f.table, f.strip, f.id, f.passAuthorization = requestTable, c.StripHeader, strings.ToLower(idHeader), c.PassAuthorization
+	f.others = c.StripOthers
 	f.passTraceParent = f.Passes(traceParent)
 	return f
 }
@@ -50,7 +53,7 @@ func lower(patterns []string) []string {
 
 // Passes decides by the name alone; what Connection names is for IsNamed.
 func (f *Filter) Passes(name []byte) bool {
-	if f.strip != "" && http1.EqualFold(name, f.strip) || f.id != "" && http1.EqualFold(name, f.id) {
+	if f.strip != "" && http1.EqualFold(name, f.strip) || f.id != "" && http1.EqualFold(name, f.id) || f.others.HasHeader(name) {
 		return false
 	}
 	k := f.table.find(name)

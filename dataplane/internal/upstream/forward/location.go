@@ -37,3 +37,9 @@ func cutPath(path, segments []byte) (rest []byte, ok bool) {
 	}
 	return rest, true
 }
+
+// IsUploadURL reports whether the field of that name holds the address of a resumable upload at
+// Google. Its SDKs need a whole URL there. Some replace its scheme and host, and all keep its path.
+func IsUploadURL(name []byte) bool {
+	return http1.EqualFold(name, "x-goog-upload-url") || http1.EqualFold(name, "x-goog-upload-control-url")
+}

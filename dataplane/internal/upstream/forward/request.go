@@ -94,18 +94,18 @@ func AppendQuery(dst, query []byte, c *credential.Credential) []byte {
 		return dst
 	}
 	mark := len(dst)
-	dst = appendWithout(append(dst, '?'), query, c.StripParam)
-	if len(dst) == mark+1 && len(c.Query) > 0 {
+	dst = appendWithout(append(dst, '?'), query, c)
+	if len(dst) == mark+1 && (len(c.Query) > 0 || len(query) > 0) {
 		return dst[:mark]
 	}
 	return dst
 }
 
-// appendWithout copies the query without the parameters named strip, however the
+// appendWithout copies the query without the parameters that may hold a key, however the
 // name is escaped. Both "&" and ";" end a parameter: an upstream may split at
 // either, and must not find a second key behind the one that it splits at.
-func appendWithout(dst, query []byte, strip string) []byte {
-	if strip == "" {
+func appendWithout(dst, query []byte, c *credential.Credential) []byte {
+	if c.StripParam == "" && c.StripOthers.Params == nil {
 		return append(dst, query...)
 	}
 	start, kept := 0, false
@@ -113,7 +113,7 @@ func appendWithout(dst, query []byte, strip string) []byte {
 		if i < len(query) && query[i] != '&' && query[i] != ';' {
 			continue
 		}
-		if part := query[start:i]; !isParam(part, strip) {
+		if part := query[start:i]; !isKeyParam(part, c) {
 			if kept {
 				dst = append(dst, query[start-1]) // the separator before it
 			}
@@ -124,13 +124,14 @@ func appendWithout(dst, query []byte, strip string) []byte {
 	return dst
 }
 
-func isParam(part []byte, name string) bool {
-	if i := bytes.IndexByte(part, '='); i >= 0 {
-		part = part[:i]
+func isKeyParam(part []byte, c *credential.Credential) bool {
+	name, _, _ := bytes.Cut(part, []byte("="))
+	if bytes.IndexByte(name, '%') >= 0 {
+		plain, err := url.QueryUnescape(string(name)) // allocates; escaped names are rare
+		if err != nil {
+			return false
+		}
+		name = []byte(plain)
 	}
-	if bytes.IndexByte(part, '%') < 0 {
-		return string(part) == name
-	}
-	plain, err := url.QueryUnescape(string(part)) // allocates; escaped names are rare
-	return err == nil && plain == name
+	return c.StripParam != "" && string(name) == c.StripParam || c.StripOthers.HasParam(name)
 }
