@@ -22,11 +22,12 @@ type Places struct {
 	header        string // in lower case
 	before, after []byte // the key, in the header's value
 	param         string
+	vendor        KeyPlaces
 }
 
 // PlacesOf are those of a provider with that auth.
 func PlacesOf(a config.Auth) Places {
-	p := Places{header: strings.ToLower(a.Header), param: a.Param}
+	p := Places{header: strings.ToLower(a.Header), param: a.Param, vendor: VendorPlaces(a)}
 	if a.Type == config.AuthHeader {
 		p.before, p.after, _ = bytes.Cut([]byte(a.Template), []byte("{key}"))
 	}
@@ -42,12 +43,14 @@ type Search[C comparable] struct {
 
 	table        *Table[C]
 	query, plain []byte
+	hash         [sha256.Size]byte // of the token of Found[0]; zero = there is none
 }
 
 // Reset forgets the request.
 func (s *Search[C]) Reset() {
 	clear(s.Found)
 	s.Found, s.Unknown, s.table = s.Found[:0], false, nil
+	s.hash = [sha256.Size]byte{}
 }
 
 // Take returns the fields and the query of a request without its tokens. It reuses fields, but
@@ -64,7 +67,7 @@ func (s *Search[C]) Take(t *Table[C], at *Places, fields []http1.Field, query []
 		}
 	}
 	clear(fields[len(kept):])
-	if at.param != "" || bytes.IndexByte(query, '_') >= 0 || bytes.IndexByte(query, '%') >= 0 { // else it has neither ownParam nor the prefix
+	if at.param != "" || at.vendor.Params != nil || bytes.IndexByte(query, '_') >= 0 || bytes.IndexByte(query, '%') >= 0 { // else it has neither ownParam nor the prefix
 		query = s.takeParams(at, query)
 	}
 	return kept, query
@@ -75,6 +78,8 @@ func (s *Search[C]) takeField(at *Places, f *http1.Field) bool {
 	case http1.EqualFold(f.Name, ownHeader):
 		return s.take(f.Value, true)
 	case http1.EqualFold(f.Name, at.header) && s.take(bytes.TrimSuffix(bytes.TrimPrefix(f.Value, at.before), at.after), false):
+		return true
+	case at.vendor.HasHeader(f.Name) && s.take(f.Value, false):
 		return true
 	case http1.EqualFold(f.Name, "authorization") && s.takeAuthorization(f.Value):
 		return true
@@ -144,7 +149,7 @@ func (s *Search[C]) takeParam(at *Places, part []byte) bool {
 		part = s.plain
 	}
 	name, value, _ := bytes.Cut(part, []byte("="))
-	if own := string(name) == ownParam; (own || at.param != "" && string(name) == at.param) && s.take(value, own) {
+	if own := string(name) == ownParam; (own || at.param != "" && string(name) == at.param || at.vendor.HasParam(name)) && s.take(value, own) {
 		return true
 	}
 	return s.takeWithin(part)
@@ -168,14 +173,19 @@ func appendUnescaped(dst, text []byte) []byte {
 // that it takes tells nothing about a token.
 func (s *Search[C]) take(text []byte, own bool) bool {
 	var holder, nobody C
+	var hash [sha256.Size]byte
 	known := false
 	if len(text) > 0 {
-		holder, known = s.table.tokens[sha256.Sum256(text)]
+		hash = sha256.Sum256(text)
+		holder, known = s.table.tokens[hash]
 	}
 	if holder == nobody {
 		meant := known || own || bytes.HasPrefix(text, prefix)
 		s.Unknown = s.Unknown || meant
 		return meant
+	}
+	if own || len(s.Found) == 0 {
+		s.hash = hash
 	}
 	s.Found = append(s.Found, holder)
 	if last := len(s.Found) - 1; own {

@@ -22,6 +22,9 @@ var (
 func (x *exchange) identify() *refusal {
 	s := &x.tokens
 	x.request.Fields, x.request.Query = s.Take(x.snap.Identities, &x.plan.KeyPlaces, x.request.Fields, x.request.Query)
+	if len(x.request.Query) > 0 && x.plan.Credential != nil {
+		x.request.Query = s.TakeUploadSignature(x.plan.Credential.HeaderLine, x.path, x.request.Query)
+	}
 	switch {
 	case identity.Leaks(x.path):
 		return &refusalTokenInPath

@@ -27,9 +27,12 @@ func (x *exchange) writeFields(status int, fields []http1.Field, only func(name 
 		h.Dated = h.Dated || http1.EqualFold(name, "date")
 		lines = append(append(lines, '\r', '\n'), name...)
 		lines = append(lines, ':', ' ')
-		if http1.EqualFold(name, "link") && status >= 200 {
+		switch {
+		case http1.EqualFold(name, "link") && status >= 200:
 			lines = forward.AppendLink(lines, value, x.appendAbsolute)
-		} else {
+		case forward.IsUploadURL(name):
+			lines = x.appendUploadURL(lines, value)
+		default:
 			lines = append(lines, value...)
 		}
 	}
