@@ -17,6 +17,7 @@ func (p *Proxy) answer(x *exchange) {
 		return
 	}
 	x.relinkBody()
+	x.maskBody()
 	if p.settleCache(x) {
 		return
 	}

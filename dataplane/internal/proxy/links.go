@@ -28,7 +28,7 @@ func (x *exchange) proxyPath(ref []byte) []byte {
 // relinkField is the first step for a header field.
 func (x *exchange) relinkField(f http1.Field) []byte {
 	switch {
-	case forward.IsLocation(f.Name):
+	case forward.IsLocation(f.Name), forward.IsUploadURL(f.Name):
 		return x.proxyPath(f.Value)
 	case http1.EqualFold(f.Name, "link"):
 		return forward.AppendLink(nil, f.Value, func(dst, ref []byte) []byte { return append(dst, x.proxyPath(ref)...) })
@@ -67,10 +67,15 @@ func (x *exchange) relinkBody() {
 		}
 	}
 	if changed {
-		x.stream.Held = body
-		x.stream.Head.Length, x.passing = int64(len(body)), x.passing[:0]
-		x.stream.Head.Fields = slices.DeleteFunc(x.stream.Head.Fields, func(f http1.Field) bool { return http1.MatchesAny(ofOriginalBytes, f.Name) })
+		x.replaceBody(body)
 	}
+}
+
+// replaceBody makes an uncompressed text the whole body of the response.
+func (x *exchange) replaceBody(body []byte) {
+	x.stream.Held, x.stream.Whole = body, true
+	x.stream.Head.Length, x.passing = int64(len(body)), x.passing[:0]
+	x.stream.Head.Fields = slices.DeleteFunc(x.stream.Head.Fields, func(f http1.Field) bool { return http1.MatchesAny(ofOriginalBytes, f.Name) })
 }
 
 // ofOriginalBytes are the fields that do not hold for a rewritten body. Validators still do.
@@ -90,6 +95,16 @@ func (x *exchange) appendAbsolute(dst, ref []byte) []byte {
 		dst = forward.AppendOrigin(dst, x.request.Fields, x.raw.TLS)
 	}
 	return append(dst, ref...)
+}
+
+// appendUploadURL is the second step for the address of an upload. The provider's key signs it,
+// because all nodes have that and no caller does.
+func (x *exchange) appendUploadURL(dst, ref []byte) []byte {
+	dst = x.appendAbsolute(dst, ref)
+	if !forward.IsUnder(ref, x.routed()) {
+		return dst
+	}
+	return x.tokens.AppendUploadSignature(dst, x.plan.Credential.HeaderLine, ref)
 }
 
 // absoluteLinks is the second step for a body, which must be this request's own copy.

@@ -27,7 +27,7 @@ func (x *exchange) receive() error {
 		return x.inflate()
 	}
 	if x.mayHaveLinks() {
-		return x.stream.Hold(x.session.Buffer(), maxLinkedBody, false, nil)
+		return x.stream.Hold(x.session.Buffer(), maxLinkedBody, false, &x.turn.Memory)
 	}
 	head := &x.stream.Head
 	most := max(x.turn.Inspects(head), x.Meter.Head(head))

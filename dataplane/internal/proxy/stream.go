@@ -102,7 +102,7 @@ func (s *stream) CloseWithError(failed error) (err error) {
 		ended := s.p.failed(x, s.broken, true)
 		x.kind = kindOf[ended]
 		s.p.conclude(x, x.attempt, ended, s.p.Clock())
-	case !x.stream.Body.Done():
+	case !x.stream.Body.Done(), len(x.stream.Held) > 0:
 		x.kind = outcome.ClientGone
 	default:
 		x.turn.Collected()

@@ -1,0 +1,146 @@
+package proxy
+
+import (
+	"strings"
+	"testing"
+
+	"apiproxy.internal/shared/config"
+)
+
+const benchKey = "canary-key-1234"
+
+// framings are the same response with and without a length and compression.
+func framings(status int, body string) map[string]string {
+	return map[string]string{
+		"plain":        says(status, "", body),
+		"chunked":      chunkedAs(status, "", body),
+		"gzip":         says(status, "Content-Encoding: gzip", gzipText(body)),
+		"chunked gzip": chunkedAs(status, "Content-Encoding: gzip\r\n", gzipText(body)),
+	}
+}
+
+func TestKeyInAnErrorIsMasked(t *testing.T) {
+	for _, status := range []int{301, 401, 404, 500} {
+		for _, padding := range []string{"", strings.Repeat(" ", 2*maxBuffered)} {
+			for name, response := range framings(status, padding+"no such key: "+benchKey+".") {
+				b := newCachedBench(t, nil)
+				b.answer(response)
+				for range 2 { // The second 301 or 404 is from the cache.
+					got, body := b.do(request("GET /api/x", "Accept-Encoding: gzip"))
+					if got.StatusCode != status || body != padding+"no such key: redacted." || got.Header.Get("Content-Encoding") != "" {
+						t.Errorf("%d, %s: %d %v %.80q", status, name, got.StatusCode, got.Header, strings.TrimSpace(body))
+					}
+				}
+				if status == 404 && b.asked.Load() != 1 {
+					t.Errorf("%s: the masked response is not stored", name)
+				}
+			}
+		}
+	}
+}
+
+func TestResponsesThatAreNotMasked(t *testing.T) {
+	packed := gzipText("no key here")
+	for name, row := range map[string]struct{ response, want string }{
+		"a success":         {says(200, "", benchKey), benchKey},
+		"an innocent error": {says(404, "Content-Encoding: gzip", packed), packed},
+	} {
+		b := newCachedBench(t, nil)
+		b.answer(row.response)
+		if _, body := b.get("/api/x"); body != row.want {
+			t.Errorf("%s: %q", name, body)
+		}
+	}
+}
+
+func TestKeyInAVeryLongError(t *testing.T) {
+	padding := strings.Repeat(" ", maxSearched)
+	for name, response := range framings(404, benchKey+padding) {
+		b := newCachedBench(t, nil)
+		b.answer(response)
+		got, body := b.get("/api/x")
+		b.proxyIdle()
+		want, hinted := "redacted"+padding, got.Header.Get("X-Proxy-Hint") != ""
+		if strings.Contains(name, "gzip") {
+			want = ""
+		}
+		if got.StatusCode != 404 || body != want || hinted != (want == "") || b.state.Cache().Total().Entries > 0 {
+			t.Errorf("%s: %d %v, %d bytes", name, got.StatusCode, got.Header, len(body))
+		}
+	}
+}
+
+func TestErrorThatBreaksOffIsMaskedAndStaysBroken(t *testing.T) {
+	b := newCachedBench(t, nil)
+	b.answer("HTTP/1.1 404 Not Found\r\nTransfer-Encoding: chunked\r\n\r\nff\r\n" + benchKey + "\n[cut]")
+	if _, body := b.get("/api/x"); !strings.HasPrefix(body, "redacted") || !strings.HasSuffix(body, "unexpected EOF]") {
+		t.Errorf("%q", body)
+	}
+}
+
+func TestKeyInACallErrorIsMasked(t *testing.T) {
+	const (
+		read    = `{"jsonrpc":"2.0","id":1,"method":"eth_getBalance","params":["0x1","latest"]}`
+		write   = `{"jsonrpc":"2.0","id":1,"method":"eth_sendRawTransaction","params":["0x1"]}`
+		other   = `{"jsonrpc":"2.0","id":2,"method":"eth_sendRawTransaction","params":["0x2"]}`
+		failure = `{"jsonrpc":"2.0","id":1,"error":{"code":-32000,"message":"POST /v2/` + benchKey + ` failed"}}`
+		result  = `{"jsonrpc":"2.0","id":2,"result":"0x2"}`
+	)
+	for _, mode := range []string{"default", "'off'"} {
+		for _, row := range [][2]string{{read, failure}, {write, failure}, {"[" + write + "," + other + "]", "[" + failure + "," + result + "]"}} {
+			for name, response := range framings(200, row[1]) {
+				b := newCachedBench(t, withPreset(t, "alchemy, cache_mode: "+mode))
+				b.answer(response)
+				if status, body := b.post(postTo("/", row[0])); status != 200 || body != strings.ReplaceAll(row[1], benchKey, "redacted") {
+					t.Errorf("cache %s, %s, %s: %d %q", mode, name, row[0], status, body)
+				}
+			}
+		}
+	}
+}
+
+func TestKeyInALargeBatchIsMasked(t *testing.T) {
+	response := `[{"jsonrpc":"2.0","id":1,"result":"` + strings.Repeat("0", maxSearched) + `"},{"jsonrpc":"2.0","id":2,"error":{"code":1,"message":"` + benchKey + `"}}]`
+	b := newCachedBench(t, withPreset(t, "alchemy"))
+	b.answer(says(200, "", response))
+	_, body := b.post(postTo("/", batch(call("1", "eth_chainId"), call("2", "eth_gasPrice"))))
+	if body != strings.ReplaceAll(response, benchKey, "redacted") {
+		t.Errorf("it ends with %s", body[max(len(body)-100, 0):])
+	}
+}
+
+func TestKeyInAnErrorThatASignalFindsIsMasked(t *testing.T) {
+	b := newCachedBench(t, withPreset(t, "etherscan-free"))
+	b.answer(says(200, "", `{"status":"0","message":"NOTOK","result":"Invalid API Key (#err2)|`+benchKey+`"}`))
+	if _, body := b.get("/api/?module=account"); !strings.Contains(body, "(#err2)|redacted") {
+		t.Error(body)
+	}
+}
+
+func TestEveryPlaceOfAKeyIsSearchedAndCleared(t *testing.T) {
+	for _, row := range []struct{ preset, query, field string }{
+		{"gemini", "?key=TOKEN", "Accept: */*"},
+		{"gemini", "?%24key=TOKEN", "Accept: */*"},
+		{"gemini", "?access_token=TOKEN", "Accept: */*"},
+		{"gemini", "", "Authorization: Bearer TOKEN"},
+		{"gemini", "", "X-Goog-Api-Key: TOKEN"},
+		{"anthropic", "", "Authorization: Bearer TOKEN"},
+		{"anthropic", "", "X-Api-Key: TOKEN"},
+		{"google-maps", "", "X-Goog-Api-Key: TOKEN"},
+		{"coingecko", "?x_cg_demo_api_key=TOKEN", "Accept: */*"},
+		{"coingecko", "", "X-CG-Demo-API-Key: TOKEN"},
+		{"coinmarketcap-basic", "?CMC_PRO_API_KEY=TOKEN", "Accept: */*"},
+	} {
+		b := newCachedBench(t, func(doc *config.Document) {
+			withPreset(t, row.preset)(doc)
+			withCallers(doc)
+		})
+		b.answer(says(200, "Cache-Control: no-store", "{}"))
+		for token, more := range map[string]string{jobToken: "X-More: 1", "a-key-of-its-own": "X-Proxy-Token: " + shopToken} {
+			response, body := b.do(strings.ReplaceAll(request("GET /api/x"+row.query, row.field, more), "TOKEN", token))
+			if response.StatusCode != 200 || strings.Contains(*b.last.Load(), token) {
+				t.Errorf("%+v with %s: %d %s", row, token, response.StatusCode, body)
+			}
+		}
+	}
+}
