@@ -90,7 +90,8 @@ func (n *notifier) observe() {
 				s, known := l.WindowStatus(now, w)
 				return s, known && l.KnowsTotals(now)
 			},
-			Closed: l.Closed(now), Breakers: l.Breakers(now),
+			Closed: l.Closed(now), Breakers: l.Breakers(now), Refusals: l.PeriodRefusals(now),
+			History: func(window string) period.History { return l.WindowHistory(now, window) },
 		})
 	})
 	if !leads || n.outbox == nil && !n.load() {

@@ -1,6 +1,8 @@
 package node
 
 import (
+	"time"
+
 	"net"
 
 	"apiproxy.internal/dataplane/internal/admission"
@@ -21,6 +23,7 @@ func (n *Node) stats() *wire.Stats {
 		Schema:   config.SchemaLevel(),
 		Mode:     n.mode(),
 		InFlight: n.proxy.InFlight(),
+		Refusals: n.proxy.PeriodRefusals(time.Now()),
 	}
 	s.Usage, s.CallerUsage = n.state.ReportUsage(n.cluster != nil && n.cluster.member.Led(n.clock()))
 	chains := n.state.Chains().Stats()

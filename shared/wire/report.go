@@ -129,6 +129,15 @@ type Stats struct {
 	Usage   []Usage        `json:"use,omitempty"` // of accounts, since the node's start
 	// CallerUsage is the part that active callers have in Usage.
 	CallerUsage []Usage `json:"use_by,omitempty"`
+	// Refusals are the periods that have lately refused a request until their end, by config.Window.Name.
+	Refusals map[string]PeriodRefusal `json:"refusals,omitempty"`
+}
+
+// PeriodRefusal is the last request that a period has refused until its end. A node decides that by
+// itself, so the leader would not know.
+type PeriodRefusal struct {
+	Cost int64 `json:"c"` // in thousandths of a unit
+	At   int64 `json:"t"` // Unix milliseconds
 }
 
 // ProviderStats is one provider as the callers of one node met it, first what is

@@ -5,6 +5,7 @@ package notify
 import (
 	"fmt"
 	"maps"
+	"path"
 	"slices"
 	"strings"
 	"time"
@@ -19,6 +20,8 @@ import (
 type Alert struct {
 	wire.Notification        // without ID and Time
 	Condition         string // the same as long as it holds
+	// Former is the Condition by name, as earlier releases have stored it; empty if that is the same.
+	Former string
 	// Until is the end of its period. Without one the condition can recur.
 	Until time.Time
 }
@@ -28,6 +31,8 @@ type Cluster struct {
 	Window   func(config.Window) (period.Status, bool)
 	Closed   map[string]wire.StoredClosure
 	Breakers map[string]status.Breaker
+	Refusals map[string]wire.PeriodRefusal
+	History  func(window string) period.History // nil = windows are known by name only
 }
 
 // Watch is the periods of one configuration.
@@ -78,7 +83,7 @@ func (w *Watch) Alerts(c Cluster) (all []Alert) {
 	for i := range w.windows {
 		x := &w.windows[i]
 		if s, known := c.Window(x.Window); known {
-			all = x.alerts(all, s, c.Closed[x.Name].Reason == config.MeansSpent)
+			all = x.alerts(all, s, c)
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(c.Closed)) {
@@ -87,7 +92,8 @@ func (w *Watch) Alerts(c Cluster) (all []Alert) {
 		if n, known := w.keys[closed.RejectedKey()]; known {
 			n.Event = config.EventKeyOut
 			n.Text = fmt.Sprintf("The provider rejects the key %s of account %s/%s. Replace it; other keys and accounts serve meanwhile, if there are any.", n.Key, n.Provider, n.Account)
-			all = append(all, Alert{Notification: n, Condition: name})
+			// The last part of the name is the secret's fingerprint, which a rename does not change.
+			all = append(all, Alert{Notification: n, Condition: "secret/" + path.Base(name), Former: name})
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(c.Breakers)) {
@@ -104,13 +110,26 @@ func (w *Watch) Alerts(c Cluster) (all []Alert) {
 	return all
 }
 
-func (x *watched) alerts(all []Alert, s period.Status, closed bool) []Alert {
+func (x *watched) alerts(all []Alert, s period.Status, c Cluster) []Alert {
+	var history period.History
+	if c.History != nil {
+		history = c.History(x.Name)
+	}
 	add := func(event string, threshold config.Percent, what string) {
 		n := x.about
 		n.Event, n.Threshold, n.Used, n.ResetsAt, n.Forecast = event, int(threshold), units(s.Used), s.End.UTC(), s.Forecast.UTC()
 		n.Text = fmt.Sprintf("%s %s: %s of %s %s are used. It resets on %s.", x.subject, what, config.Units(s.Used), x.Limit, inert.Replace(n.Unit), moment(s.End))
-		all = append(all, Alert{n, fmt.Sprint(x.Name, " ", s.End.Unix(), " ", event, " ", int(threshold), " ", int64(x.Limit)), s.End})
+		about := fmt.Sprint(" ", s.End.Unix(), " ", event, " ", int(threshold), " ", int64(x.Limit))
+		if event == config.EventSpent && history.Corrected != 0 {
+			about += fmt.Sprint(" ", history.Corrected)
+		}
+		a := Alert{Notification: n, Condition: x.Name + about, Until: s.End}
+		if history.Lineage != "" {
+			a.Condition, a.Former = history.Lineage+about, a.Condition
+		}
+		all = append(all, a)
 	}
+	refusal := c.Refusals[x.Name]
 	for _, t := range x.thresholds {
 		if s.Used >= int64(t.Of(x.Limit)) {
 			add(config.EventThreshold, t, "has reached "+t.String())
@@ -118,10 +137,12 @@ func (x *watched) alerts(all []Alert, s period.Status, closed bool) []Alert {
 	}
 	switch length := x.Calendar.Length; {
 	case length > 0 && length <= time.Minute: // using it up is no news
-	case closed:
+	case c.Closed[x.Name].Reason == config.MeansSpent:
 		add(config.EventSpent, 0, "is spent, says the provider")
 	case s.Used > 0 && s.Limit-s.Used < max(int64(x.Usual), s.Needed):
 		add(config.EventSpent, 0, "is spent")
+	case refusal.At > history.Corrected && s.Limit-s.Used-s.Unaccounted < refusal.Cost: // and nothing has made room since
+		add(config.EventSpent, 0, "is spent for requests that cost "+config.Units(refusal.Cost).String())
 	case !s.Forecast.IsZero():
 		add(config.EventForecast, 0, "will be spent on "+moment(s.Forecast)+" at the present pace")
 	}

@@ -94,6 +94,11 @@ func (o *Outbox) observe(now time.Time, q *wire.WebhookQueue, a Alert) {
 		n.ID, until = digest(a.Condition+" "+n.Time.String()), now.Truncate(time.Minute) // not a write each second
 	}
 	before, seen := q.Seen[key]
+	if !seen && a.Former != "" {
+		former := digest(a.Former)
+		_, seen = q.Seen[former]
+		delete(q.Seen, former) // The name may go to another window.
+	}
 	if !seen && (len(q.Pending) >= MaxPending || len(q.Seen) >= MaxSeen) {
 		return
 	}
