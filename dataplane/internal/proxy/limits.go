@@ -129,6 +129,7 @@ func (p *Proxy) refuseQuota(x *exchange) bool {
 	if r.kind == outcome.Overload {
 		x.refusedBy = outcome.NoLimit
 	}
+	p.notePeriodRefusal(x, r.retryAfter)
 	x.ticket.Refund()
 	r.close = x.failedBody != nil // the rest of it is still on its way
 	return p.refuse(x, r)

@@ -73,6 +73,7 @@ type Proxy struct {
 	flights   coalesce.Group[turn.Shared] // by cache key
 	room      room
 	sockets   sockets
+	refusals  periodRefusals
 	recent    *recent.Requests
 }
 
