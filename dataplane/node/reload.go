@@ -56,6 +56,9 @@ func (n *Node) apply(doc *config.Document, warnings []config.Problem, origin pub
 		return err
 	}
 	warnings = slices.Concat(warnings, n.totalsProblems(doc))
+	if before := n.snapshot(); before != nil {
+		warnings = append(warnings, config.UnitChanges(before.Document, doc)...)
+	}
 	if err := n.swap(doc, origin); err != nil {
 		return err
 	}
