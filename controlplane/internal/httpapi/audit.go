@@ -59,6 +59,7 @@ func (c *call) author() string {
 const maxPath = 200 // bytes of a path in the audit
 
 func shorten(path string) string {
+	path = hideGenerated(path)
 	if len(path) > maxPath {
 		path = path[:maxPath] + "..."
 	}

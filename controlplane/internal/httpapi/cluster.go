@@ -154,7 +154,7 @@ func (s *Server) auto(ctx context.Context, in *orderInput) (*orderOutput, error)
 func (s *Server) order(ctx context.Context, give func(ctx context.Context, ttl time.Duration, author, reason string) (status.Breaker, error)) (*orderOutput, error) {
 	c := callOf(ctx)
 	o := order{Reason: c.change.reason}
-	if err := c.readOrder(&o); err != nil {
+	if err := s.readOrder(ctx, &o); err != nil {
 		return nil, s.fail(ctx, err)
 	}
 	c.change.reason = o.Reason
@@ -168,7 +168,8 @@ func (s *Server) order(ctx context.Context, give func(ctx context.Context, ttl t
 	return &orderOutput{Body: breakerOf(b)}, nil
 }
 
-func (c *call) readOrder(o *order) error {
+func (s *Server) readOrder(ctx context.Context, o *order) error {
+	c := callOf(ctx)
 	if len(c.body) == 0 {
 		return nil
 	}
@@ -181,6 +182,9 @@ func (c *call) readOrder(o *order) error {
 	}
 	if !isLine(o.Reason, maxReason) {
 		return invalid(config.Problem{Path: "reason", Message: "is not one line of text", Remedy: "use at most 256 printable characters"})
+	}
+	if o.Reason != c.change.reason { // That of the header is masked already.
+		o.Reason = s.hideTokens(ctx, o.Reason)
 	}
 	return nil
 }

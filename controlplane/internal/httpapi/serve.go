@@ -204,6 +204,7 @@ func (s *Server) readChange(c *call) *Problem {
 		}
 	}
 	problems = append(problems, c.change.read(c.request.Header, query)...)
+	c.change.reason = s.hideTokens(c.request.Context(), c.change.reason)
 	if c.identity.Name != "" {
 		c.change.author = c.identity.Name // whatever the header says
 	}

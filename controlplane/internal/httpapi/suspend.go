@@ -81,7 +81,7 @@ func (s *Server) resumeNode(ctx context.Context, in *drainInput) (*suspendOutput
 func (s *Server) suspend(ctx context.Context, h Holder, state string) (*suspendOutput, error) {
 	c := callOf(ctx)
 	o := order{Reason: c.change.reason}
-	if err := c.readOrder(&o); err != nil {
+	if err := s.readOrder(ctx, &o); err != nil {
 		return nil, s.fail(ctx, err)
 	}
 	c.change.reason = o.Reason

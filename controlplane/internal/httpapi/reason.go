@@ -1,0 +1,82 @@
+package httpapi
+
+import (
+	"context"
+	"crypto/sha256"
+	"regexp"
+	"strings"
+	"time"
+
+	"apiproxy.internal/shared/config"
+)
+
+// People paste a leaked token into the reason for which they disable it. Reasons are kept in the
+// audit, the history and the status, which others read.
+
+const redacted = "redacted"
+
+// configPatience bounds the wait for the callers' tokens. An order must not hang on a failing store.
+const configPatience = time.Second
+
+var generatedToken = regexp.MustCompile(config.TokenPrefix + "[A-Z2-7]{26}")
+
+// hideGenerated masks the tokens that can be recognized by their form.
+func hideGenerated(text string) string { return generatedToken.ReplaceAllString(text, redacted) }
+
+// hideTokens masks generated tokens, those of this API, and those of callers whose hash is in the
+// configuration. Only nodes know the tokens that come from a variable or a file.
+func (s *Server) hideTokens(ctx context.Context, reason string) string {
+	if len(reason) < config.MinSecret {
+		return reason
+	}
+	known := map[[sha256.Size]byte]bool{}
+	for hash := range s.access.Load().tokens {
+		known[hash] = true
+	}
+	ctx, cancel := context.WithTimeout(ctx, configPatience)
+	defer cancel()
+	current, err := s.options.Backend.Current(ctx)
+	if err == nil && current.Config != nil {
+		for _, caller := range current.Config.Callers {
+			for _, token := range caller.Tokens {
+				hash, hashed := token.Hash()
+				known[hash] = known[hash] || hashed
+			}
+		}
+	}
+	words := strings.Split(hideGenerated(reason), " ")
+	for i, word := range words {
+		words[i] = hideKnown(word, known)
+	}
+	return strings.Join(words, " ")
+}
+
+// hideKnown masks the tokens in a word, in which punctuation may surround them: token="T",
+func hideKnown(word string, known map[[sha256.Size]byte]bool) string {
+	var masked strings.Builder
+	for start := 0; start < len(word); {
+		length := 0
+		if start == 0 || !isAlphanumeric(word[start-1]) {
+			length = leadingToken(word[start:], known)
+		}
+		if length > 0 {
+			masked.WriteString(redacted)
+		} else {
+			masked.WriteByte(word[start])
+		}
+		start += max(length, 1)
+	}
+	return masked.String()
+}
+
+// leadingToken is the length of the known token with which text begins, or 0.
+func leadingToken(text string, known map[[sha256.Size]byte]bool) int {
+	for end := len(text); end >= config.MinSecret; end-- {
+		if (end == len(text) || !isAlphanumeric(text[end])) && known[sha256.Sum256([]byte(text[:end]))] {
+			return end
+		}
+	}
+	return 0
+}
+
+func isAlphanumeric(c byte) bool { return 'a' <= c|0x20 && c|0x20 <= 'z' || '0' <= c && c <= '9' }
