@@ -110,7 +110,7 @@ func New(o Options) (*Node, error) {
 		incarnation: randomHex(8),
 		started:     time.Now(),
 		time:        clock.New(o.clocks),
-		metrics:     metrics.New(metrics.Info{Version: o.Version, NodeID: id}),
+		metrics:     metrics.New(metrics.Info{Version: o.Version, NodeID: id, HideCallers: o.hidesCallers()}),
 		upstreams:   newConns(),
 		cutOff:      make(chan struct{}),
 		stopping:    make(chan struct{}),

@@ -169,7 +169,13 @@ func (n *Node) serveMetrics(ctx *fasthttp.RequestCtx) {
 	n.metrics.WritePrometheus(ctx)
 }
 
-func (n *Node) serveStatus(ctx *fasthttp.RequestCtx) { serveJSON(ctx, n.Status()) }
+func (n *Node) serveStatus(ctx *fasthttp.RequestCtx) {
+	doc := n.Status()
+	if n.options.hidesCallers() {
+		doc.Budgets = nil
+	}
+	serveJSON(ctx, doc)
+}
 
 func (n *Node) serveBreakers(ctx *fasthttp.RequestCtx) {
 	type stats struct {

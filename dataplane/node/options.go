@@ -32,6 +32,9 @@ type Options struct {
 	DataDir     string
 	LogDir      string // folder of access.log and error.log; "-" = standard output
 
+	// HideCallerMetrics leaves what each caller has used out of /metrics and /status at Listen.
+	HideCallerMetrics bool
+
 	// NATSURL is where the controller is to be met, one or several addresses
 	// separated by commas; empty = the node is on its own. NATSSecret is the
 	// password; NATSTLS is nil for a connection in the clear.
@@ -107,3 +110,6 @@ func (o *Options) validate() error {
 	}
 	return errors.Join(errs...)
 }
+
+// hidesCallers is false with an admin port, because that alone serves /metrics and /status.
+func (o *Options) hidesCallers() bool { return o.HideCallerMetrics && o.AdminListen == "" }

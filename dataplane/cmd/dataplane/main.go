@@ -32,6 +32,7 @@ func run(args []string, stdout, stderr io.Writer) int {
 	configFile := fs.String("config", "", "configuration `FILE`, YAML or JSON; without it the presets are served: Zerion, CoinGecko and Alchemy. With --nats-url it is used only until the node gets the controller's configuration for the first time")
 	fs.StringVar(&o.Listen, "listen", o.Listen, "`ADDR` of proxied requests and of the operator's endpoints")
 	fs.StringVar(&o.AdminListen, "admin-listen", "", "`ADDR` that alone serves /metrics /status /circuit-breaker-stats")
+	fs.BoolVar(&o.HideCallerMetrics, "hide-caller-metrics", false, "leave what each caller has used out of /metrics and /status at --listen; --admin-listen still shows it")
 	fs.StringVar(&o.NodeID, "node-id", "", "`ID` of this node; default: the host name and a suffix kept in --data-dir")
 	fs.StringVar(&o.ClusterID, "cluster-id", "", "`ID` by which nodes recognise a request that has passed this cluster before; default: the controller's, or a random one kept in --data-dir")
 	fs.StringVar(&o.DataDir, "data-dir", o.DataDir, "`DIR` of what must survive a restart")

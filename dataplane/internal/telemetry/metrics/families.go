@@ -176,7 +176,7 @@ func (n *Node) writeOwn(w io.Writer) {
 	if state := n.gauges.Load(); state != nil {
 		s.node((*state)())
 	}
-	if totals := n.callers.Load(); totals != nil {
+	if totals := n.callers.Load(); totals != nil && !n.info.HideCallers {
 		s.callers(*totals)
 	}
 	for _, p := range n.sorted() {

@@ -17,6 +17,8 @@ import (
 type Info struct {
 	Version string
 	NodeID  string
+	// HideCallers leaves out the metrics that have a caller as a label.
+	HideCallers bool
 }
 
 // Node holds all metrics of one node. Safe for simultaneous use.
