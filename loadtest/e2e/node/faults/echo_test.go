@@ -59,8 +59,8 @@ func isASCII(s string) bool {
 	return strings.IndexFunc(s, func(r rune) bool { return r > 0x7e || r < '!' }) < 0
 }
 
-// An upstream that tells everybody what it knows: the headers lose the key, the
-// body is the provider's and passes unchanged.
+// An upstream that tells everybody what it knows: the headers and the bodies of errors
+// lose the key. The body of a success passes unchanged.
 func TestEcho(t *testing.T) {
 	for _, status := range []int{200, 301, 302, 307, 308, 400, 401, 403, 404, 500, 503} {
 		t.Run(fmt.Sprint(status), func(t *testing.T) {
@@ -74,8 +74,9 @@ func TestEcho(t *testing.T) {
 						t.Fatalf("%s with %s: %d, %v", method, c.name, a.status, a.failed)
 					}
 					cleanAnswer(t, fmt.Sprintf("%s with %s", method, c.name), a)
-					if method == "GET" && !strings.Contains(a.body, canaries[i].sent()) {
-						t.Errorf("%s: the body of the upstream was changed: %.200q", c.name, a.body)
+					kept, masked := strings.Contains(a.body, canaries[i].sent()), strings.Contains(a.body, "redacted")
+					if method == "GET" && (kept != (status == 200) || masked == kept) {
+						t.Errorf("%s: the key is kept (%v) or masked (%v): %.200q", c.name, kept, masked, a.body)
 					}
 				}
 			}
