@@ -3,7 +3,9 @@ presets:
     upstream: https://api.anthropic.com
     max_wait: 5s
     auth: {type: header, header: x-api-key, value_env: ANTHROPIC_API_KEY, bearer_paths: [/v1/chat/completions]}
-    timeout: {read: 5m}
+    timeout: {send: 10m, read: 15m} # the SDKs wait 10 minutes, and longer if they are told to
+    max_body_size: 520MiB # a file of 500 MB in its form
+    links: [results_url]
     plan: anthropic-tier-1
     cache_mode: rfc9111 # callers poll objects that change
   anthropic: {preset: anthropic-tier-1, plan: anthropic}
@@ -65,10 +67,21 @@ plans:
       - {http_method: POST, cost_per: {other_input: 1, cache_write: 1, cache_read: 1, other_output: 1}}
       - {path: "*", cost: 0}
     signals:
-      - {status: 400, json: {at: error.message, has: [specified API usage limits, credit balance is too low]}, means: spent, else: 1h}
+      # An error about the request may quote it, after the name of a field and a colon.
+      - status: 400
+        json: {at: error.message, matches: ["You have reached your specified*API usage limits*", "Your credit balance is too low*"]}
+        unless: [{json: {at: error.message, has: ": "}}]
+        means: spent
+        else: 1h
       - {status: 429, json: {at: error.details.error_code, is: enforced_spend_limit_reached}, means: spent, else: 1h}
-      - {status: 529, means: failure}
-      - {status: 401, means: bad_key}
+      - {status: 429, means: busy} # limits and overload are per model
+      - {status: 503, means: busy}
+      - {status: 529, means: busy}
+      # Other routes may need another kind of key, and a caller's headers can ask for one.
+      - status: 401
+        all: [{path: {matches: [/v1/messages*, /v1/models*, /v1/chat/completions]}}]
+        unless: [{json: {at: error.message, has: [OAuth, CORS]}}]
+        means: bad_key
   # Source, read 2026-12-25: third parties' summaries; Anthropic's own pages were not reachable.
   # Tokens are not counted. The month stands for the spend limit, which is not in requests.
   anthropic-tier-1:
@@ -76,11 +89,20 @@ plans:
     windows:
       minute: {limit: 50, per: minute} # reportedly a token bucket; as a period it follows the counter
       month: {limit: 1M, per: month}
-    counters:
-      - {window: minute, limit: anthropic-ratelimit-requests-limit, remaining: anthropic-ratelimit-requests-remaining, reset: anthropic-ratelimit-requests-reset, format: iso}
     signals:
-      - {status: 400, json: {at: error.message, has: [specified API usage limits, credit balance is too low]}, means: spent, window: month, else: 1h}
-      - {status: 429, header: {at: retry-after, matches: "*"}, means: slow_down, window: minute, until: {header: retry-after}, else: 60s}
-      - {status: 429, means: spent, window: month, else: 1h}
-      - {status: 529, means: failure}
-      - {status: 401, means: bad_key}
+      # An error about the request may quote it, after the name of a field and a colon.
+      - status: 400
+        json: {at: error.message, matches: ["You have reached your specified*API usage limits*", "Your credit balance is too low*"]}
+        unless: [{json: {at: error.message, has: ": "}}]
+        means: spent
+        window: month
+        else: 1h
+      - {status: 429, json: {at: error.details.error_code, is: enforced_spend_limit_reached}, means: spent, window: month, else: 1h}
+      - {status: 429, means: busy} # limits and overload are per model
+      - {status: 503, means: busy}
+      - {status: 529, means: busy}
+      # Other routes may need another kind of key, and a caller's headers can ask for one.
+      - status: 401
+        all: [{path: {matches: [/v1/messages*, /v1/models*, /v1/chat/completions]}}]
+        unless: [{json: {at: error.message, has: [OAuth, CORS]}}]
+        means: bad_key

@@ -3,7 +3,8 @@ presets:
     upstream: https://generativelanguage.googleapis.com
     max_wait: 5s
     auth: {type: header, header: x-goog-api-key, value_env: GEMINI_API_KEY, bearer_paths: [/v1beta/openai, /v1/openai, /v1beta/chat/completions, /v1beta/embeddings]}
-    timeout: {read: 5m}
+    timeout: {send: 10m, read: 15m} # as for the other providers of models
+    max_body_size: 2GiB # a file that is uploaded in one piece
     plan: gemini
     cache_mode: rfc9111 # callers poll objects that change
 plans:
@@ -73,4 +74,11 @@ plans:
       - {http_method: POST, cost_per: {other: 1}}
       - {path: "*", cost: 0}
     signals:
-      - {status: 400, json: {at: error.message, has: [API key not valid, API key expired]}, means: bad_key}
+      # The messages must begin so, because an error about the request may quote it.
+      - {status: 400, json: {at: error.message, matches: [API key not valid*, API key expired*]}, means: bad_key}
+      - {status: 402, json: {at: error.message, matches: Your prepayment credits are depleted*}, means: spent, else: 1h} # by users' reports, as is the next
+      - {status: 429, json: {at: error.message, matches: [Your prepayment credits are depleted*, Your * has exceeded its*spending cap*]}, means: spent, else: 1h}
+      - {status: 429, means: busy} # limits and overload are per model
+      - {status: 503, means: busy}
+      - {status: 529, means: busy}
+      - {status: 504, json: {at: error.status, is: DEADLINE_EXCEEDED}, means: not_in_plan} # the caller's own X-Server-Timeout
