@@ -5,6 +5,7 @@ import (
 	"context"
 	"crypto/rand"
 	"errors"
+	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -63,7 +64,7 @@ func (k *Bucket) Create(ctx context.Context, key string, value []byte) (uint64, 
 		err = kv.ErrConflict
 	}
 	if err == nil {
-		e.Seq, err = k.write(ctx, &nats.Msg{Subject: k.subject(key), Data: value}, jetstream.WithExpectLastSequencePerSubject(e.Seq))
+		e.Seq, err = k.writeAt(ctx, &nats.Msg{Subject: k.subject(key), Data: value}, e.Seq)
 	}
 	return k.stored("create", key, value, e.Seq, err)
 }
@@ -73,7 +74,7 @@ func (k *Bucket) Update(ctx context.Context, key string, value []byte, seq uint6
 	if seq == 0 {
 		return k.Create(ctx, key, value)
 	}
-	next, err := k.write(ctx, &nats.Msg{Subject: k.subject(key), Data: value}, jetstream.WithExpectLastSequencePerSubject(seq))
+	next, err := k.writeAt(ctx, &nats.Msg{Subject: k.subject(key), Data: value}, seq)
 	return k.stored("update", key, value, next, err)
 }
 
@@ -97,7 +98,7 @@ func (k *Bucket) Delete(ctx context.Context, key string) error {
 
 // DeleteAt implements kv.Bucket.
 func (k *Bucket) DeleteAt(ctx context.Context, key string, seq uint64) error {
-	_, err := k.write(ctx, k.deletion(key), jetstream.WithExpectLastSequencePerSubject(seq))
+	_, err := k.writeAt(ctx, k.deletion(key), seq)
 	return k.failure("delete", key, err)
 }
 
@@ -112,10 +113,8 @@ func (k *Bucket) History(ctx context.Context, key string) (all []kv.Entry, err e
 // each calls do with every entry of the keys that match, marks too, oldest first. An error
 // of do ends it.
 func (k *Bucket) each(ctx context.Context, pattern string, do func(kv.Entry) error) error {
-	for seq := uint64(1); ; {
-		m, err := answered(ctx, k, func(ctx context.Context, stream jetstream.Stream) (*jetstream.RawStreamMsg, error) {
-			return stream.GetMsg(ctx, seq, jetstream.WithGetMsgSubject(k.subject(pattern)))
-		})
+	for seq := uint64(0); ; {
+		m, err := k.after(ctx, k.subject(pattern), seq)
 		if errors.Is(err, jetstream.ErrMsgNotFound) {
 			return nil
 		}
@@ -125,8 +124,15 @@ func (k *Bucket) each(ctx context.Context, pattern string, do func(kv.Entry) err
 		if err := do(k.entry(m)); err != nil {
 			return err
 		}
-		seq = m.Sequence + 1
+		seq = m.Sequence
 	}
+}
+
+// after is the first message of a subject that is newer than seq.
+func (k *Bucket) after(ctx context.Context, subject string, seq uint64) (*jetstream.RawStreamMsg, error) {
+	return answered(ctx, k, func(ctx context.Context, stream jetstream.Stream) (*jetstream.RawStreamMsg, error) {
+		return stream.GetMsg(ctx, seq+1, jetstream.WithGetMsgSubject(subject))
+	})
 }
 
 // List implements kv.Bucket.
@@ -218,7 +224,7 @@ func (k *Bucket) write(ctx context.Context, m *nats.Msg, opts ...jetstream.Publi
 	}
 	ctx, cancel := context.WithTimeout(ctx, answerTimeout)
 	defer cancel()
-	opts = append(opts, jetstream.WithMsgID(rand.Text()), jetstream.WithRetryAttempts(0)) // answered repeats it
+	opts = append([]jetstream.PublishOpt{jetstream.WithMsgID(rand.Text()), jetstream.WithRetryAttempts(0)}, opts...) // answered repeats it
 	ack, err := answered(ctx, k, func(ctx context.Context, _ jetstream.Stream) (*jetstream.PubAck, error) {
 		return k.b.js.PublishMsg(ctx, m, opts...)
 	})
@@ -226,6 +232,31 @@ func (k *Bucket) write(ctx context.Context, m *nats.Msg, opts ...jetstream.Publi
 		return 0, err
 	}
 	return ack.Sequence, nil
+}
+
+// writeAt is write if seq is the newest sequence of the message's subject.
+//
+// A server may check the sequence before the id, so a message that is sent again after a slow
+// acknowledgement conflicts with its own first copy. A caller that believed that conflict would
+// make its change twice. The id of the message that follows seq tells whose write it was.
+func (k *Bucket) writeAt(ctx context.Context, m *nats.Msg, seq uint64) (uint64, error) {
+	ctx, cancel := context.WithTimeout(ctx, answerTimeout)
+	defer cancel()
+	id := rand.Text()
+	written, refusal := k.write(ctx, m, jetstream.WithMsgID(id), jetstream.WithExpectLastSequencePerSubject(seq))
+	if !hasCode(refusal, jetstream.JSErrCodeStreamWrongLastSequence) && !hasCode(refusal, jetstream.JSErrCodeStreamWrongLastSequenceConstant) {
+		return written, refusal
+	}
+	next, err := k.after(ctx, m.Subject, seq)
+	switch {
+	case errors.Is(err, jetstream.ErrMsgNotFound):
+		return 0, refusal
+	case err != nil:
+		return 0, fmt.Errorf("%w (%w)", kv.ErrUnavailable, err)
+	case next.Header.Get(jetstream.MsgIDHeader) != id:
+		return 0, refusal
+	}
+	return next.Sequence, nil
 }
 
 // answered asks again while nobody answers: servers that are choosing which of them writes a

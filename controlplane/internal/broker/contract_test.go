@@ -20,6 +20,7 @@ import (
 // contract is what every server must do, the own one and an external one.
 func contract(t *testing.T, s *stage, counted bool) {
 	t.Run("buckets", func(t *testing.T) { testBuckets(t, s) })
+	t.Run("resend", func(t *testing.T) { testResend(t, s) })
 	t.Run("leader", func(t *testing.T) { testLock(t, s) })
 	t.Run("what a node may", func(t *testing.T) { testAllowed(t, s) })
 	t.Run("what a node must not", func(t *testing.T) { testForbidden(t, s, counted) })
