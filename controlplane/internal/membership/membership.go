@@ -233,7 +233,7 @@ func (m *Members) heard(n *member, r Report, now int64, out *Outcome) {
 	before, wasDraining := n.State, n.draining
 	moved := n.update(r, now)
 	if r.State == status.Gone {
-		m.markGone(n, ReasonLeft, now, out)
+		m.markLeft(n, ReasonLeft, now, out)
 		return
 	}
 	wanted := n.wanted()
@@ -267,6 +267,16 @@ func (m *Members) markGone(n *member, reason string, now int64, out *Outcome) {
 	out.write(n)
 }
 
+// markLeft declares a node gone on purpose. That corrects the reason of a death that was proven
+// first: a probe may find the port closed before the goodbye is read.
+func (m *Members) markLeft(n *member, reason string, now int64, out *Outcome) {
+	if n.Dead() && !n.Left() {
+		n.Reason = reason
+		out.write(n)
+	}
+	m.markGone(n, reason, now, out)
+}
+
 // replace lets a new process have the id of one that is dead.
 func (m *Members) replace(n *member, r Report, reason string, now int64, out *Outcome) {
 	if r.State == status.Gone {
@@ -294,11 +304,7 @@ func (m *Members) Confirm(id string, now int64) (out Outcome, found bool) {
 	if n == nil {
 		return out, false
 	}
-	if n.Dead() && !n.Left() { // the alert has been handled
-		n.Reason = ReasonConfirmed
-		out.write(n)
-	}
-	m.markGone(n, ReasonConfirmed, now, &out)
+	m.markLeft(n, ReasonConfirmed, now, &out)
 	return out, true
 }
 

@@ -200,6 +200,12 @@ func TestStories(t *testing.T) {
 			0s     a/1 live      -> ok; joined a/1; write a live
 			1.5s   sweep         -> suspect a/1
 			1.6s   a/1 draining  -> ok; back a/1; draining a/1; write a draining`,
+		"a goodbye that is read after the probe": `
+			0s     a/1 live @h   -> ok; joined a/1; write a live
+			0.3s   sweep         -> probe a/1@h
+			0.31s  probed a/1 nobody -> gone a/1 connection refused; write a gone
+			0.4s   a/1 gone      -> ok; write a gone
+			0.5s   a/1 gone      -> ok`,
 		"a stranger's goodbye": `
 			0s     a/1 gone      ->`,
 		"restart within the silence": `

@@ -48,6 +48,9 @@ func TestRandom(t *testing.T) {
 				if out.Accepted && (after.Incarnation != r.Incarnation || after.Seen != now) {
 					t.Fatalf("accepted, and the node is %+v", after)
 				}
+				if out.Accepted && r.State == status.Gone && !after.Left() {
+					t.Fatalf("a goodbye was accepted, and the node is %+v", after)
+				}
 				alive := existed && before.State != status.Gone && time.Duration(now-before.Seen) < SuspectAfter
 				if alive && before.Incarnation != r.Incarnation && after.Incarnation != before.Incarnation {
 					t.Fatalf("a node that was heard just now lost its id without a probe: %+v, %+v", before, after)
