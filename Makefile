@@ -48,7 +48,7 @@ unit: ## all tests
 
 # Packages in which the detector has nothing to see: their tests start programs or scripts of
 # their own, or do one thing after the other.
-UNSEEN := loadtest/(accuracy|browser|monitoring|e2e/process|sim)|internal/deploy$$|internal/lease$$|shared/config$$
+UNSEEN := loadtest/(accuracy|browser|monitoring|e2e/process|e2e/budgets|sim)|internal/deploy$$|internal/lease$$|shared/config$$
 
 race: ## the tests again under the race detector, but for those of programs as processes
 	@echo "building and running the tests with the race detector; the first time building takes minutes"

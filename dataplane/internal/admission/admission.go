@@ -197,7 +197,9 @@ func (t *Ticket) pick(now int64, r *Reservation, p *Provider, q *protocol.Reques
 
 // Extend charges a granted reservation again after its meter's price has changed: all of it, or nothing.
 func (t *Ticket) Extend(now int64, r *Reservation) Verdict {
-	if r.paid {
+	if r.paid && r.Meter.Measures() {
+		t.releaseOutgrown(now, r)
+	} else if r.paid {
 		t.settleWindows(now, r, &price.Prices{})
 		t.dropWindows()
 		t.Refusal = Refusal{}

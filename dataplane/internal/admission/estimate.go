@@ -80,6 +80,28 @@ func (t *Ticket) softenRefusal(r *Refusal) {
 	}
 }
 
+// releaseOutgrown gives back the deposits that no longer do for an estimate that grows with the
+// request body. The others stay, because a waiting request would take them before they are renewed.
+func (t *Ticket) releaseOutgrown(now int64, r *Reservation) {
+	for i, w := range t.Budget {
+		if !w.covers(now, &r.budgetWindows[i], budgetPrice(&r.Meter)) {
+			t.settle(now, &r.budgetWindows[i], 0)
+		}
+	}
+	for i, w := range r.accountWindows() {
+		if !w.covers(now, &r.windows[i], priceIn(&r.Meter, i)) {
+			t.settle(now, &r.windows[i], 0)
+		}
+	}
+	r.paid = false
+}
+
+// covers reports whether a hold has all of the certain price, and four fifths of the deposit.
+func (w *Window) covers(now int64, h *hold, p attemptPrice) bool {
+	held := config.Units(h.charge.Cost())
+	return held >= p.least && held+held/4 >= w.deposit(now, p)
+}
+
 // LearnEarly applies what the head of a response says about the account. It is the first half of
 // Settle, for an attempt whose cost is known only when the response body ends.
 func (t *Ticket) LearnEarly(begin, now int64, r *Reservation) {

@@ -257,6 +257,9 @@ type Charge struct {
 	free   int64 // when the slots are free again; 0 = the request is not written yet
 }
 
+// Cost is what the request has taken, in thousandths of a unit.
+func (c *Charge) Cost() int64 { return c.cost }
+
 // Written says that the request was written to the upstream. Slots of a sliding window stay
 // taken until then, or until Settle, and for one window more.
 func (c *Charge) Written(now int64) {

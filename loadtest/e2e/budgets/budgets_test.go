@@ -64,6 +64,32 @@ var cases = []budgetCase{
 		tm.isSpent()
 	}, between: (*team).isSpent, after: (*team).isSpent},
 
+	{name: "long bodies above the rest are served", budget: yearOf("50k"), before: func(tm *team) {
+		e2e.Together(3, func(int) { tm.serve(order{MaxTokens: 64_000, Cost: 1000, Input: strings.Repeat("word ", 200_000)}) })
+		tm.showsTheBill()
+	}},
+
+	{name: "a picture is not text", budget: "{year: {limit: 700k, per: 8000h}, minute: {limit: 100k, per: 1m}}", before: func(tm *team) {
+		picture := "data:image/png;base64," + strings.Repeat("iVBORw0KGgoAAAANSUhEUgAA", 100_000)
+		e2e.Together(3, func(int) { tm.serve(order{MaxTokens: 100, Cost: 1108, Input: picture}) })
+		tm.showsTheBill()
+	}},
+
+	{name: "free requests pass a spent budget", budget: yearOf("1000"), before: func(tm *team) {
+		tm.serve(order{MaxTokens: 100, Cost: 1000})
+		tm.showsTheBill()
+		tm.isSpent()
+		tm.gets(http.StatusOK, "GET", "/models", "")
+		tm.gets(http.StatusOK, "GET", "/responses/1", "")
+		tm.gets(http.StatusOK, "POST", "/batches/1/cancel", "")
+	}},
+
+	{name: "unpriced requests are refused", budget: yearOf("200k"), before: func(tm *team) {
+		tm.gets(http.StatusForbidden, "POST", "/batches", `{}`)
+		tm.gets(http.StatusForbidden, "POST", "/v1/responses", `{"background":true}`)
+		tm.showsTheBill()
+	}},
+
 	{name: "refunds return to a bucket", budget: perMinute, before: func(tm *team) {
 		tm.serveMany(15, order{MaxTokens: 32_000, Cost: 50})
 	}, between: func(tm *team) {
@@ -109,6 +135,17 @@ func (tm *team) serveMany(requests int, o order) {
 	tm.t.Helper()
 	for range requests {
 		tm.serve(o)
+	}
+}
+
+// gets requires that a request gets the status at every node.
+func (tm *team) gets(status int, method, path, body string) {
+	tm.t.Helper()
+	for range tm.nodes {
+		a, err := tm.send(method, path, body)
+		if a.Status != status {
+			tm.t.Errorf("%s %s: %d %s %v, want %d", method, path, a.Status, a.Body, err, status)
+		}
 	}
 }
 

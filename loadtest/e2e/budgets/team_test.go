@@ -33,9 +33,10 @@ type team struct {
 
 // order is a chat request. The prompt tells the provider what to do.
 type order struct {
-	MaxTokens int  `json:"max_tokens"`
-	Cost      int  `json:"cost"`
-	Hold      bool `json:"hold"`
+	MaxTokens int    `json:"max_tokens"`
+	Cost      int    `json:"cost"`
+	Hold      bool   `json:"hold"`
+	Input     string `json:"input,omitempty"`
 }
 
 // newTeam starts the team's provider, and returns the entries of the configuration.
@@ -91,7 +92,7 @@ func (tm *team) serve(o order) {
 	tm.t.Helper()
 	a, err := tm.chat(o)
 	if err != nil || a.Status != http.StatusOK {
-		tm.t.Errorf("%+v: %d %s %v", o, a.Status, a.Body, err)
+		tm.t.Errorf("max_tokens %d: %d %s %v", o.MaxTokens, a.Status, a.Body, err)
 	}
 }
 
