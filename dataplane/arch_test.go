@@ -55,6 +55,7 @@ var cores = map[string][]string{
 	"cache":          {internal + "http1"},
 	"cache/decision": {internal + "cache"},
 	"cache/store":    nil,
+	"cache/deflated": {"github.com/klauspost/compress/flate"}, // a function of bytes
 	"cache/coalesce": nil,
 	"cache/tier":     {"github.com/klauspost/compress/s2"}, // a function of bytes
 }

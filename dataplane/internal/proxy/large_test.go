@@ -57,7 +57,7 @@ func TestCompressedResults(t *testing.T) {
 		asked  int64
 	}{
 		"small":                          {100, responseMemory, accepts, plain, 1},
-		"stored":                         {900 << 10, responseMemory, accepts, [2]string{"gzip", ""}, 1},
+		"stored":                         {900 << 10, responseMemory, accepts, packed, 1},
 		"stored: gzip is not accepted":   {900 << 10, responseMemory, "Accept: */*", plain, 1},
 		"too large: passed on":           {3 << 20, responseMemory, accepts, packed, 2},
 		"just too large":                 {1100 << 10, responseMemory, accepts, packed, 2},
@@ -80,6 +80,29 @@ func TestCompressedResults(t *testing.T) {
 				t.Errorf("%d upstream requests, %d bytes stored, %d still claimed", b.asked.Load(), stored, b.proxy.memory.Used())
 			}
 		})
+	}
+}
+
+// Each caller gets the one stored result with its own id, in the coding that it accepts.
+func TestStoredResultIsSentCompressed(t *testing.T) {
+	b := newRPCBench(t, storesUpTo(1<<20))
+	b.script.Store(new(func(string) string { return reply("200 OK", largeResult("1", 500<<10), jsonType) }))
+	b.do(post(call("1", "eth_chainId")))
+	for _, row := range []struct{ id, field, coding string }{
+		{"2", "Accept-Encoding: gzip", "gzip"},
+		{`"another"`, "Accept-Encoding: br, gzip", "gzip"},
+		{"3", "Accept: */*", ""},
+		{"4", "Accept-Encoding: gzip;q=0", ""},
+		{`"` + strings.Repeat("x", 40<<10) + `"`, "Accept-Encoding: gzip", ""},
+	} {
+		resp, body := b.do(post(call(row.id, "eth_chainId"), row.field))
+		if resp.Header.Get("Content-Encoding") != row.coding || decoded(resp, body) != largeResult(row.id, 500<<10) {
+			t.Errorf("%.10s, %s: %v, %d bytes", row.id, row.field, resp.Header, len(body))
+		}
+	}
+	b.proxyIdle()
+	if b.asked.Load() != 1 || b.proxy.memory.Used() != 0 {
+		t.Errorf("%d upstream requests, %d bytes still claimed", b.asked.Load(), b.proxy.memory.Used())
 	}
 }
 

@@ -66,17 +66,18 @@ func (p *Proxy) lookAndClaim(x *exchange, c *sharedcache.Cache) (found bool) {
 	patience := c.Patience()
 	first := !x.awaits
 	x.awaits = false
-	wanted := t.Wanted()
-	if len(wanted) == 0 {
+	answer, lacks := t.FirstWanted()
+	if !lacks {
 		return false
 	}
-	answer, class, closed := wanted[0], t.ReuseClass(), x.plan.State(p.Clock()) == outcome.Closed
+	class, closed := t.ReuseClass(), x.plan.State(p.Clock()) == outcome.Closed
 	if t.Stored.Found {
 		c.Reused(class)
-	} else if closed && !t.Directives.OnlyIfCached && c.Skip(class, answer) {
+	} else if closed && !t.Directives.OnlyIfCached && c.Skip(class, answer, t.Misses()) {
 		t.UseTier(c.Defer(class, t.Resource()), c.Purges())
 		return false
 	}
+	wanted := t.Wanted()
 	values, won := c.GetAndClaim(&patience, wanted, first && closed && t.MayClaim() && c.ExpectsMiss(class))
 	if found = p.takeShared(x, c, values, class); first {
 		c.Learn(class, found)

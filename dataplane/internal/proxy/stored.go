@@ -47,6 +47,11 @@ func (p *Proxy) serveStored(x *exchange, step decision.Step) {
 		h.Add("X-Degraded", "cache")
 	}
 	x.status = status
+	if stored.Gzip != nil && status == 200 {
+		h.Add("Content-Encoding", "gzip")
+		p.respondHeld(x, stored.Gzip...)
+		return
+	}
 	if len(body) == len(stored.Body) {
 		stored.Body = p.respond(x, stored.Body)
 		return

@@ -16,7 +16,7 @@ import (
 // hold leaves a response of class 1 in the backlog.
 func (s *stage) hold(name, body string) {
 	for !s.reuse.Unique(1) {
-		s.Skip(1, tier.Key{})
+		s.Skip(1, tier.Key{}, 1)
 	}
 	s.Defer(1, []byte(name)).Share(key(name), entry(body))
 }

@@ -10,8 +10,8 @@ import (
 
 // Skip reports whether a miss belongs to traffic that nobody requests twice. It then needs
 // neither lookup nor claim, and its response goes to Defer.
-func (c *Cache) Skip(class tier.Class, key tier.Key) bool {
-	return c.reuse.Skip(class, key, c.options.Clock())
+func (c *Cache) Skip(class tier.Class, key tier.Key, misses int) bool {
+	return c.reuse.Skip(class, key, misses, c.options.Clock())
 }
 
 // Reused ends skipping for a class, soon on all nodes.

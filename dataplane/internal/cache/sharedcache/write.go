@@ -261,8 +261,11 @@ func (c *Cache) writeJobs(ctx context.Context, jobs []job) {
 }
 
 func (c *Cache) leaks(e *tier.Entry) bool {
-	return c.options.Leaks(e.Key) || c.options.Leaks(e.Head) || c.options.Leaks(e.Body) || c.leaksPacked(e.Body)
+	return c.options.Leaks(e.Key) || c.options.Leaks(e.Head) || !e.Searched && c.options.Leaks(e.Body)
 }
+
+// Leaks implements turn.Tier.
+func (c *Cache) Leaks(text []byte) bool { return c.options.Leaks(text) }
 
 // put writes records, unless the store is given up. Its errors do not give it up: one
 // that is full can still be read.

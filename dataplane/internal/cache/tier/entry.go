@@ -26,6 +26,8 @@ type Entry struct {
 	// EndsClaim says that the request shares nothing else, so that its claim ends with this
 	// write. It is not encoded.
 	EndsClaim bool
+	// Searched says that Body is compressed, and had no secret before that. It is not encoded.
+	Searched bool
 }
 
 // An entry is written as

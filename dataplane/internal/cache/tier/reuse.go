@@ -50,6 +50,8 @@ const (
 	// reused, and otherwise enough to keep sharing when one request in a thousand gains from it.
 	trialMisses  = 256
 	reusedMisses = 8192
+	// The calls of a batch tend to hit or miss together, so a few batches must not decide.
+	maxMissesAtOnce = 16
 	// One key in sampleEvery is looked up anyway. All nodes choose the same keys, so they
 	// also notice a key that each of them is asked for at the same moment.
 	sampleEvery = 32
@@ -72,7 +74,7 @@ type Reuse struct {
 type history struct {
 	class  Class
 	last   int64 // time of the last miss
-	credit int32 // misses left until the class counts as unique
+	credit int   // misses left until the class counts as unique
 	reuses uint32
 	trend  int8 // lookups that missed less those that hit, within maxTrend of 0
 }
@@ -85,15 +87,16 @@ func (r *Reuse) of(c Class) *history {
 	return h
 }
 
-// Skip counts a miss in the node's own cache, and reports whether it needs no lookup.
-func (r *Reuse) Skip(c Class, key Key, now int64) bool {
+// Skip counts a request's misses in the node's own cache, and reports whether they need no lookup.
+// key is the first of them.
+func (r *Reuse) Skip(c Class, key Key, misses int, now int64) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	h := r.of(c)
 	busy := now-h.last < slowGap
 	h.last = now
 	if h.credit > 0 {
-		h.credit--
+		h.credit = max(h.credit-min(misses, maxMissesAtOnce), 0)
 		return false
 	}
 	return busy && key[len(key)-1]%sampleEvery != 0

@@ -47,7 +47,7 @@ func TestReuseSkipsOnlyBusyUniqueTraffic(t *testing.T) {
 		}
 		for i := range misses {
 			r.Seen(2) // another class has no effect
-			if r.Skip(1, numbered(i), int64(i)*int64(c.gap)) {
+			if r.Skip(1, numbered(i), 1, int64(i)*int64(c.gap)) {
 				skipped++
 			} else if random.Float64() < c.reuse {
 				r.Seen(1)
@@ -65,13 +65,13 @@ func TestReuseNoticesWhenItBegins(t *testing.T) {
 	for _, connected := range []bool{true, false} {
 		nodes, requests := make([]Reuse, 3), 0
 		for i := range unique {
-			nodes[i%3].Skip(1, numbered(i), 0)
+			nodes[i%3].Skip(1, numbered(i), 1, 0)
 		}
 		for i := unique; i < unique+reused; i++ {
 			claimed := false
 			for n := range nodes {
 				switch r := &nodes[(i+n)%3]; {
-				case r.Skip(1, numbered(i), 0):
+				case r.Skip(1, numbered(i), 1, 0):
 					requests++
 				case !claimed:
 					claimed = true

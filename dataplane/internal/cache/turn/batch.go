@@ -37,7 +37,8 @@ type result struct {
 	found      bool
 	meta       cache.Meta
 	evaluation cache.Evaluation
-	start, end int // in batch.bodies
+	start, end int  // in batch.bodies
+	deflated   bool // see staysDeflated
 
 	subject  jsonrpc.Subject
 	evidence jsonrpc.Evidence // of the provider's result
@@ -138,7 +139,8 @@ func (b *batch) findResult(t *Turn, i int, now int64) (found bool) {
 		return false
 	}
 	meta, _, ok := cache.ParseHead(b.head)
-	if ok {
+	deflated := ok && t.staysDeflated(b.bodies[start:], &meta)
+	if ok && !deflated {
 		b.bodies, ok = t.unpack(b.bodies, start)
 	}
 	if !ok || len(b.bodies) > t.maxHeld() {
@@ -147,6 +149,7 @@ func (b *batch) findResult(t *Turn, i int, now int64) (found bool) {
 	}
 	r := &b.results[i]
 	r.meta, r.start, r.end = meta, start, len(b.bodies)
+	r.deflated = deflated
 	return true
 }
 
@@ -230,12 +233,16 @@ func (b *batch) askAll() {
 
 // respond joins the stored results.
 func (b *batch) respond(t *Turn) {
+	t.Stored.Meta.Status = 200
+	if b.results[0].deflated {
+		t.Stored.Gzip = t.gzipStored()
+		return
+	}
 	clear(b.answers) // of what the provider may have said
 	for i := range b.results {
 		b.answers[i] = b.storedAnswer(i)
 	}
 	t.Stored.Body = b.calls.AppendAnswers(t.Stored.Body[:0], b.answers)
-	t.Stored.Meta.Status = 200
 }
 
 func (b *batch) stored(i int) []byte { return b.bodies[b.results[i].start:b.results[i].end] }

@@ -1,7 +1,6 @@
 package turn
 
 import (
-	"bytes"
 	"encoding/binary"
 	"slices"
 	"time"
@@ -82,7 +81,7 @@ func (b *batch) describe(t *Turn, i int, negative bool, now int64) chain.Result 
 	d := chain.Result{Upstream: t.answer.Upstream, Subject: r.subject, Evidence: r.evidence, Pinned: b.calls.Calls[i].Pin != "", Negative: negative}
 	if b.polled && !negative && r.subject.About != jsonrpc.Newest {
 		d.Incomplete = jsonrpc.MayBeIncomplete(value)
-		d.Repeated = r.found && now-r.meta.Stored >= int64(t.plan.RPC.TTL[jsonrpc.Fixed]) && bytes.Equal(b.stored(i), value)
+		d.Repeated = r.found && now-r.meta.Stored >= int64(t.plan.RPC.TTL[jsonrpc.Fixed]) && b.storedEquals(i, value)
 	}
 	return d
 }

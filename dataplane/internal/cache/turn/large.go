@@ -6,60 +6,114 @@ import (
 	"sync"
 
 	"github.com/klauspost/compress/zstd"
+
+	"apiproxy.internal/dataplane/internal/cache"
+	"apiproxy.internal/dataplane/internal/cache/deflated"
+	"apiproxy.internal/dataplane/internal/protocol/chain"
 )
 
 // large is the size from which a result is stored compressed, and shared without a copy.
 const large = 64 << 10
 
-// zstdMagic begins a compressed result, and no JSON.
-var zstdMagic = []byte{0x28, 0xb5, 0x2f, 0xfd}
-
-// Both are made at their first use, and neither can fail with these options.
-var (
-	packer = sync.OnceValue(func() *zstd.Encoder {
-		e, _ := zstd.NewWriter(nil, zstd.WithEncoderLevel(zstd.SpeedFastest), zstd.WithWindowSize(256<<10), zstd.WithEncoderCRC(false))
-		return e
-	})
-	unpacker = sync.OnceValue(func() *zstd.Decoder {
-		d, _ := zstd.NewReader(nil, zstd.WithDecodeAllCapLimit(true))
-		return d
-	})
-)
-
 var packBuffers = sync.Pool{New: func() any { return new([]byte) }}
 
 // putResult stores the result of the call with t.key.
 func (t *Turn) putResult(result []byte) {
-	if len(result) >= large {
-		if !t.Memory.Take(len(result) / 4) {
-			return
-		}
-		buf, _ := packBuffers.Get().(*[]byte)
-		defer packBuffers.Put(buf) // put copies
-		*buf = packer().EncodeAll(result, slices.Grow((*buf)[:0], len(result)/6))
-		result = *buf
-		if !t.store.AdmitsLarge(t.key[:t.resource], len(result), t.entry.meta.Stored) {
-			return
-		}
+	if len(result) < large {
+		t.put(result, nil)
+		return
 	}
-	t.put(result, nil)
+	if !t.Memory.Take(len(result) / 4) {
+		return
+	}
+	buf, _ := packBuffers.Get().(*[]byte)
+	defer packBuffers.Put(buf) // put copies
+	*buf = deflated.Append(slices.Grow((*buf)[:0], len(result)/6), result)
+	if !t.store.AdmitsLarge(t.key[:t.resource], len(*buf), t.entry.meta.Stored) {
+		return
+	}
+	// The shared cache cannot find a secret in compressed bytes.
+	if t.shared.tier != nil && t.shared.tier.Leaks(result) {
+		t.shared.tier = nil
+	}
+	t.put(*buf, nil)
+}
+
+// staysDeflated reports whether a stored result goes to the caller without being decompressed.
+func (t *Turn) staysDeflated(stored []byte, meta *cache.Meta) bool {
+	_, isDeflated := deflated.Parse(stored)
+	if !isDeflated || !t.request.MayCompress || t.batch.calls.IsArray || t.Directives.Ranged {
+		return false
+	}
+	id := t.batch.calls.Calls[0].ID
+	return id != nil && len(id) < deflated.MaxAffix/2 && stampOf(meta).Kind != chain.Negative &&
+		cache.AcceptsGzip(t.request.Fields) && t.Memory.Take(len(stored))
 }
 
 // unpack inflates the stored result at the end of bodies, from start on, if it is compressed.
 // The request holds it twice: there, and in its response.
 func (t *Turn) unpack(bodies []byte, start int) (plain []byte, ok bool) {
-	if !bytes.HasPrefix(bodies[start:], zstdMagic) {
+	stored, before := bodies[start:], bodies[:start:start]
+	if !bytes.HasPrefix(stored, zstdMagic) {
 		return bodies, true
 	}
-	var h zstd.Header // from another node, perhaps
-	if h.Decode(bodies[start:]) != nil || !h.HasFCS || h.FrameContentSize > uint64(t.plan.Cache.MaxBody) || !t.Memory.Take(2*int(h.FrameContentSize)) {
-		return bodies[:start], false
+	text, isDeflated := deflated.Parse(stored)
+	if !isDeflated {
+		return t.unpackZstd(before, stored)
 	}
-	plain, err := unpacker().DecodeAll(bodies[start:], slices.Grow(bodies[:start:start], int(h.FrameContentSize)+64))
+	if !t.hasRoomFor(int64(text.Len())) {
+		return before, false
+	}
+	return text.AppendPlain(before)
+}
+
+// hasRoomFor checks the length that a compressed result states. It may come from another node.
+func (t *Turn) hasRoomFor(length int64) bool {
+	return length >= 0 && length <= t.plan.Cache.MaxBody && t.Memory.Take(2*int(length))
+}
+
+// zstdMagic begins a compressed result, and no JSON.
+var zstdMagic = []byte{0x28, 0xb5, 0x2f, 0xfd}
+
+var zstdReader = sync.OnceValue(func() *zstd.Decoder {
+	d, _ := zstd.NewReader(nil, zstd.WithDecodeAllCapLimit(true)) // The option is valid.
+	return d
+})
+
+// unpackZstd appends a result that a node of release f43711ad has put into the shared cache.
+func (t *Turn) unpackZstd(dst, stored []byte) (plain []byte, ok bool) {
+	var h zstd.Header
+	if h.Decode(stored) != nil || !h.HasFCS {
+		return dst, false
+	}
+	length := int64(h.FrameContentSize) //nolint:gosec // hasRoomFor refuses a negative length.
+	if !t.hasRoomFor(length) {
+		return dst, false
+	}
+	plain, err := zstdReader().DecodeAll(stored, slices.Grow(dst, int(length)+64))
 	if err != nil {
-		return bodies[:start], false
+		return dst, false
 	}
 	return plain, true
+}
+
+// storedEquals reports whether the stored result of the call at place i is that value.
+func (b *batch) storedEquals(i int, value []byte) bool {
+	stored := b.stored(i)
+	if b.results[i].deflated {
+		stored, _ = deflated.Text(stored).AppendPlain(nil)
+	}
+	return bytes.Equal(stored, value)
+}
+
+// gzipStored is the response to a single call whose result has stayed deflated.
+func (t *Turn) gzipStored() [][]byte {
+	return deflated.Text(t.batch.stored(0)).Gzip(t.resultPrefix(), []byte("}"))
+}
+
+// resultPrefix is what comes before the result in the response to a single call.
+func (t *Turn) resultPrefix() []byte {
+	return slices.Concat([]byte(`{"jsonrpc":"2.0","id":`), t.batch.calls.Calls[0].ID, []byte(`,"result":`))
 }
 
 // maxHeld bounds a response that is taken apart, and the stored results of a batch, in bytes.
@@ -73,5 +127,5 @@ func (t *Turn) SharedPieces(s *Shared) [][]byte {
 	if s.Result == nil {
 		return nil
 	}
-	return [][]byte{slices.Concat([]byte(`{"jsonrpc":"2.0","id":`), t.batch.calls.Calls[0].ID, []byte(`,"result":`)), s.Result, []byte("}")}
+	return [][]byte{t.resultPrefix(), s.Result, []byte("}")}
 }

@@ -2,7 +2,7 @@ package turn
 
 import "apiproxy.internal/dataplane/internal/cache/tier"
 
-// ReuseClass is the class of what Wanted has just returned. That of a batch depends on which
+// ReuseClass is the class of what FirstWanted has found. That of a batch depends on which
 // kinds of calls it lacks, not on their order or number.
 func (t *Turn) ReuseClass() (class tier.Class) {
 	if t.kind != &t.batch {
@@ -15,5 +15,8 @@ func (t *Turn) ReuseClass() (class tier.Class) {
 	return class
 }
 
-// Resource names what Wanted has just returned, as Tier.Changed does.
+// Misses is the number of responses or results that FirstWanted has found.
+func (t *Turn) Misses() int { return max(len(t.shared.calls), 1) }
+
+// Resource names what FirstWanted has found, as Tier.Changed does.
 func (t *Turn) Resource() []byte { return t.unscoped() }

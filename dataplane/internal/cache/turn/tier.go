@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"apiproxy.internal/dataplane/internal/cache"
+	"apiproxy.internal/dataplane/internal/cache/deflated"
 	"apiproxy.internal/dataplane/internal/cache/store"
 	"apiproxy.internal/dataplane/internal/cache/tier"
 	"apiproxy.internal/dataplane/internal/http1"
@@ -19,6 +20,8 @@ type Tier interface {
 	Share(key tier.Key, e *tier.Entry)
 	// Changed says that all that is stored of a resource is out of date.
 	Changed(key tier.Key, resource []byte)
+	// Leaks reports whether a text has a secret in it.
+	Leaks(text []byte) bool
 }
 
 // shared is the part that the nodes' shared cache takes in a turn.
@@ -44,23 +47,41 @@ func (t *Turn) UseTier(shared Tier, purges *tier.Purges) {
 // may. To HEAD they have none of their own: the one to GET is as good.
 func (t *Turn) MayClaim() bool { return t.Mergeable() && t.request.Method != outcome.MethodHead }
 
-// Wanted are the keys of what this node lacks for the request, for Take; empty if that
-// cannot be in the shared cache.
-func (t *Turn) Wanted() []tier.Key {
+// FirstWanted finds what this node lacks for the request, and returns the first of its keys. It
+// reports false if none of it can be in the shared cache.
+func (t *Turn) FirstWanted() (first tier.Key, ok bool) {
 	s := &t.shared
-	s.wanted = s.wanted[:0]
+	s.wanted, s.calls = s.wanted[:0], s.calls[:0]
 	if t.kind != &t.batch {
 		t.appendKey(outcome.MethodGet)
-		s.wanted = append(s.wanted, t.answerKey(), tier.ChangeKey(t.plan.Origin, t.unscoped()))
+		s.wanted = append(s.wanted, t.answerKey())
 		t.appendKey(t.request.Method)
-		return s.wanted
+		return s.wanted[0], true
 	}
-	s.calls = s.calls[:0]
 	for i := range t.batch.results {
 		if r := &t.batch.results[i]; r.class != jsonrpc.Never && (!r.found || r.evaluation.Use > cache.Acceptable) {
-			t.batch.appendKey(t, i)
-			s.wanted, s.calls = append(s.wanted, t.answerKey()), append(s.calls, i)
+			s.calls = append(s.calls, i)
 		}
+	}
+	if len(s.calls) == 0 {
+		return first, false
+	}
+	t.batch.appendKey(t, s.calls[0])
+	s.wanted = append(s.wanted, t.answerKey())
+	return s.wanted[0], true
+}
+
+// Wanted follows FirstWanted, and returns all keys for Take. Traffic that skips the shared cache does
+// not pay for them.
+func (t *Turn) Wanted() []tier.Key {
+	s := &t.shared
+	if t.kind != &t.batch {
+		s.wanted = append(s.wanted, tier.ChangeKey(t.plan.Origin, t.unscoped()))
+		return s.wanted
+	}
+	for _, i := range s.calls[1:] {
+		t.batch.appendKey(t, i)
+		s.wanted = append(s.wanted, t.answerKey())
 	}
 	if t.batch.mayBeFinal(s.calls) {
 		s.wanted = append(s.wanted, ResetKey(t.batch.chain.ID()))
@@ -144,12 +165,15 @@ func (t *Turn) share(until int64, body []byte) {
 	all := make([]byte, 0, len(e.key)+len(e.head)+len(body))
 	all = append(append(append(all, e.key...), e.head...), body...)
 	key, head := all[:len(e.key):len(e.key)], all[len(e.key):len(e.key)+len(e.head):len(e.key)+len(e.head)]
+	_, isDeflated := deflated.Parse(body)
+	isDeflated = isDeflated && t.kind == &t.batch // See putResult.
 	wall := t.answer.Received.UnixNano()
 	s.tier.Share(t.answerKey(), &tier.Entry{
 		Origin: t.plan.Origin, Purge: s.purges.Last(), Change: s.change,
 		Stored: wall, Until: wall + until - e.meta.Stored,
 		Key: key, Resource: t.resource, Head: head, Body: all[len(e.key)+len(e.head):],
 		EndsClaim: t.MayClaim(), // a batch of several calls claims nothing
+		Searched:  isDeflated,
 	})
 }
 

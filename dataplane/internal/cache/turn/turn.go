@@ -30,6 +30,8 @@ type Request struct {
 	Fields            []http1.Field
 	HasBody           bool
 	Body              []byte // complete, or nil; only JSON-RPC calls are looked for in it
+	// MayCompress says that nothing reads a stored body on its way to the caller.
+	MayCompress bool
 }
 
 // Turn is the cache's part in one request. The zero value is ready for Begin. Not
@@ -108,6 +110,7 @@ type Stored struct {
 	Evaluation cache.Evaluation
 	Fields     []http1.Field // they point into head
 	Body       []byte
+	Gzip       [][]byte // the pieces of the body in that coding; nil = it is in Body
 	head       []byte
 }
 

@@ -187,11 +187,10 @@ func evidence(number, hash []byte) (e Evidence) {
 // last is the value of the last member of that name in a list of logs or receipts, which hold no
 // free text.
 func last(list []byte, quoted string) []byte {
-	at := bytes.LastIndex(list, []byte(quoted))
-	if at < 0 {
+	if !bytes.Contains(list, []byte(quoted)) { // Searching all of it backwards takes ten times as long.
 		return nil
 	}
-	return memberValue(list[at:])
+	return memberValue(list[bytes.LastIndex(list, []byte(quoted)):])
 }
 
 // memberValue is the scalar value of the member that the text begins with.

@@ -264,6 +264,9 @@ func skipSpace(b []byte) []byte { return b[space(b):] }
 // appendCompact appends a valid value without the white space between its
 // tokens. Nothing else changes: neither order, nor escapes, nor numbers.
 func appendCompact(dst, v []byte) []byte {
+	if !hasBlank(v) {
+		return append(dst, v...)
+	}
 	quoted := false
 	for i := 0; i < len(v); i++ {
 		c := v[i]
@@ -314,3 +317,14 @@ func element(inside []byte) (v, rest []byte, ok bool) {
 
 // inner is what is between the brackets of a valid object or array.
 func inner(v []byte) []byte { return v[1 : len(v)-1] }
+
+// hasBlank reports whether a text has white space anywhere. Four searches for one byte are much faster
+// than one for any of four.
+func hasBlank(text []byte) bool {
+	for _, blank := range []byte(" \n\t\r") {
+		if bytes.IndexByte(text, blank) >= 0 {
+			return true
+		}
+	}
+	return false
+}
