@@ -12,18 +12,19 @@ const policyProviders = `providers: {api: {upstream: "https://api.example/v1"}, 
 func TestRequestRulesAreChecked(t *testing.T) {
 	t.Parallel()
 	for settings, want := range map[string]string{
-		"deny: {apo: [{path: /x}]}":                          "did you mean api?",
-		"allow: {api: []}":                                   "needs 1 to 100 rules",
-		"deny: {api: [{}]}":                                  "has no condition",
-		"deny: {api: [{path: files}]}":                       "does not begin with",
-		"deny: {api: [{method: DELETE}]}":                    "unknown field",
-		"deny: {api: [{rpc: eth_sign}]}":                     "never matches",
-		"deny: {api: [{request_json: {at: model}}]}":         "says nothing to look for",
-		"deny: [{path: /x}]":                                 "write rules by provider",
-		"deny: {api: [{path: /v1/files}]}":                   "begins with /v1/",
-		"deny: {api: [{path: /api/files}]}":                  "begins with /api/",
-		"deny: {api: [{path: '/files/{id}'}]}":               "has a placeholder",
-		"providers: [feed], allow: {api: [{path: /models}]}": "has no effect",
+		"deny: {apo: [{path: /x}]}":                                "did you mean api?",
+		"allow: {api: []}":                                         "needs 1 to 100 rules",
+		"deny: {api: [{}]}":                                        "has no condition",
+		"deny: {api: [{path: files}]}":                             "does not begin with",
+		"deny: {api: [{method: DELETE}]}":                          "unknown field",
+		"deny: {api: [{rpc: eth_sign}]}":                           "never matches",
+		"deny: {api: [{request_json: {at: model}}]}":               "says nothing to look for",
+		"deny: {api: [{request_json: {at: model, is: 'gpt-4*'}}]}": "write matches for a pattern",
+		"deny: [{path: /x}]":                                       "write rules by provider",
+		"deny: {api: [{path: /v1/files}]}":                         "begins with /v1/",
+		"deny: {api: [{path: /api/files}]}":                        "begins with /api/",
+		"deny: {api: [{path: '/files/{id}'}]}":                     "has a placeholder",
+		"providers: [feed], allow: {api: [{path: /models}]}":       "has no effect",
 	} {
 		_, warnings, err := Parse([]byte(policyProviders + "callers: {shop: {" + settings + "}}"))
 		if got := fmt.Sprint(warnings, err); !strings.Contains(got, want) {

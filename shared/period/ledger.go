@@ -51,6 +51,7 @@ type Ledger struct {
 	owed      int64      // and where it is below
 	demand    int64      // sum of their demand
 	estimates int64      // sum of all accounts' estimates
+	overdrawn int64      // by how much the unpaid debts exceed what is left
 	lastCost  int64      // of a request that had to wait
 	live      int        // how many are heard
 	users     int        // of those, how many are not idle

@@ -42,7 +42,7 @@ const reservedSeconds = 5
 type request struct {
 	account *account
 	cost    int64
-	debt    bool // it is none, but what the node owes: that may be paid in parts
+	debt    bool // it is none, but what the node owes
 	served  bool // the node has what it costs, or will have it soon
 	gone    bool // it does not wait any more
 }
@@ -75,10 +75,6 @@ func (l *Ledger) wait(a *account, costs []int64, owed int64) {
 
 func (l *Ledger) enter(r *request) {
 	r.account.waits = append(r.account.waits, r)
-	if r.debt { // It is spent already, so no request may have those units.
-		l.waiting = slices.Insert(l.waiting, 0, r)
-		return
-	}
 	l.waiting = append(l.waiting, r)
 }
 
@@ -93,27 +89,48 @@ func leave(all []*request) {
 // free. It returns how much has to be reserved for them.
 func (l *Ledger) serve() (missing int64) {
 	l.waiting = slices.DeleteFunc(l.waiting, func(r *request) bool { return r.gone })
-	free, rest := l.spendable(), max(l.reachable(), 0)+l.period.Spare
+	owed := l.payDebts()
+	missing = max(owed-l.free, 0)
+	free, rest := max(l.spendable()-owed, 0), max(l.reachable(), 0)+l.period.Spare
+	l.overdrawn = max(missing-rest, 0)
+	rest = max(rest-missing, 0)
 	for _, r := range l.waiting {
 		switch {
-		case r.served:
+		case r.served, r.debt:
 		case r.cost <= free && !l.mayGrant(r.account):
 			free -= r.cost
 		case r.cost <= free:
 			free -= r.cost
-			if r.served = true; !r.debt {
-				l.lastCost = r.cost
-			}
+			r.served = true
+			l.lastCost = r.cost
 			l.grant(r.account, r.cost)
-		case r.cost-free <= rest, r.debt:
-			more := min(r.cost-free, rest)
-			missing += more
-			rest -= more
+		case r.cost-free <= rest:
+			missing += r.cost - free
+			rest -= r.cost - free
 			free = 0
 		}
 	}
 	l.standby.shortfall = missing
 	return missing
+}
+
+// payDebts pays what nodes have spent beyond their units, and returns the sum that is still owed.
+// Debts come before requests, and are reserved even beyond the limit, so that a restart keeps them.
+func (l *Ledger) payDebts() (owed int64) {
+	if !l.open || l.closed {
+		return 0
+	}
+	for _, r := range l.waiting {
+		switch {
+		case r.served || !r.debt:
+		case r.cost <= l.free && l.mayGrant(r.account):
+			r.served = true
+			l.grant(r.account, r.cost)
+		default:
+			owed += r.cost
+		}
+	}
+	return owed
 }
 
 func (l *Ledger) grant(a *account, sum int64) {

@@ -35,6 +35,10 @@ func (l *Ledger) Status(now time.Time) Status {
 	promised := l.standby.promiseTotals
 	promised.add(l.carried.standby, false)
 	unknown := min(l.heldByAbsent()+l.unsettled(), max(used, 0))
+	shown := unknown
+	if shown < unit/10 { // These are the thousandths by which writes raise the total.
+		shown = 0
+	}
 	left := l.params.Limit - used + l.unsettled() - l.withheldUnsettled()
 	return Status{
 		Number: l.period.Number, End: l.period.End, Limit: l.params.Limit,
@@ -42,7 +46,7 @@ func (l *Ledger) Status(now time.Time) Status {
 		Foreign: l.period.Foreign - l.period.Carried + l.carried.foreign, Unspent: l.free + l.held + l.carried.held + estimates, Free: l.free,
 		Needed:      min(l.lastCost, l.params.Limit/100),
 		Standby:     promised.withheld - promised.absent,
-		Unaccounted: promised.absent + promised.released + unknown,
+		Unaccounted: promised.absent + promised.released + shown,
 		Withheld:    min(promised.silent, max(left, 0)),
 		Forecast:    forecast(now, left, pace, l.period.End),
 	}

@@ -51,11 +51,12 @@ func (l *Ledger) Write(now time.Time) (r quota.PeriodRecord, seq uint64, ok bool
 		w.claim = min(l.period.Spare, need+max(l.standby.withheld+l.carried.standby.withheld-l.rest(), 0))
 	}
 	amount := max(min(need-w.claim, l.reachable()), 0)
-	if amount+w.claim == 0 && !news && !s.recalling && w.since.IsZero() && now.Sub(s.plannedAt).Abs() < planEvery {
+	if amount+w.claim+l.overdrawn == 0 && !news && !s.recalling && w.since.IsZero() && now.Sub(s.plannedAt).Abs() < planEvery {
 		return r, 0, false
 	}
 	plan := l.planPromises(now, amount)
 	// A claim raises the total, by which nodes show a restored record's spare units to be gone.
+	plan.amount += min(l.overdrawn, max(quota.MaxTotal-l.Reserved(), 0))
 	if l.listsAnotherNode() { // Likewise, that node shows a restored record's balances to be incomplete.
 		plan.amount = max(plan.amount, 1)
 	}
@@ -97,10 +98,10 @@ func (l *Ledger) surplus(now time.Time, need int64) int64 {
 
 // wanted is how much the next write should add to what is free.
 func (l *Ledger) wanted() int64 {
+	amount := l.serve()
 	if l.closed {
 		return 0
 	}
-	amount := l.serve()
 	if l.dormant() {
 		return 0
 	}

@@ -40,6 +40,9 @@ type Report struct {
 	Backlog int64 `json:"z,omitempty"` // what all waiting requests cost
 	Patient bool  `json:"j,omitempty"` // they wait for their turn, and none overtakes another
 	Next    int64 `json:"h,omitempty"` // nanoseconds until a slot becomes free; 0 = none is taken
+
+	// Estimates is what requests in flight have taken and may give back.
+	Estimates int64 `json:"m,omitempty"`
 }
 
 // Rejected is how many requests were refused in the end.
@@ -55,6 +58,7 @@ func (r Report) Sane() Report {
 	r.Demand = clamp(r.Demand, MaxDemand)
 	r.Now = clamp(r.Now, MaxDemand)
 	r.Owed = clamp(r.Owed, MaxCapacity)
+	r.Estimates = clamp(r.Estimates, MaxCapacity)
 	r.Waits = r.Waits[:min(len(r.Waits), MaxWaits)]
 	r.Standby, r.Backlog = clamp(r.Standby, MaxCapacity), clamp(r.Backlog, MaxCapacity)
 	r.Window, r.Next = clamp(r.Window, maxWindow), clamp(r.Next, maxWindow)
@@ -100,6 +104,8 @@ type Answer struct {
 	Next    int64 `json:"j,omitempty"` // nanoseconds until a slot becomes free elsewhere
 	Rivals  int64 `json:"y,omitempty"` // other nodes with patient requests
 	Backlog int64 `json:"z,omitempty"` // and what those cost
+	// Estimates is the sum of the other nodes' Report.Estimates.
+	Estimates int64 `json:"k,omitempty"`
 }
 
 // maxWindow is longer than any sliding window.
@@ -111,6 +117,7 @@ func (a Answer) Sane() Answer {
 	a.TargetRate = clamp(a.TargetRate, MaxRate)
 	a.Reserve = clamp(a.Reserve, MaxCapacity)
 	a.Cap = clamp(a.Cap, MaxCapacity)
+	a.Estimates = clamp(a.Estimates, MaxCapacity)
 	a.Low = clamp(a.Low, MaxCapacity)
 	a.Wait = clamp(a.Wait, Second)
 	a.Every = clamp(a.Every, math.MaxInt64)

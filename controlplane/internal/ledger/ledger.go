@@ -113,12 +113,13 @@ type Ledger struct {
 	formers   []*Ledger // see Succeed
 	successor *Ledger
 
-	inHand   int64 // sum of members' level
-	underway int64 // and of their underway
-	queued   waitingLoad
-	demand   int64 // sum of members' demand
-	need     int64 // sum of members' need
-	expected int64 // sum of members' expected
+	inHand    int64 // sum of members' level
+	underway  int64 // and of their underway
+	estimates int64 // and of their estimates
+	queued    waitingLoad
+	demand    int64 // sum of members' demand
+	need      int64 // sum of members' need
+	expected  int64 // sum of members' expected
 
 	refused  uint64 // see Refused
 	outdated bool   // see BoundOutdated

@@ -25,6 +25,8 @@ type requests struct {
 	queued waitingLoad
 	// underway is the tokens that were granted and that the node has not reported as received.
 	underway int64
+	// estimates is what the node's requests in flight have taken and may give back.
+	estimates int64
 
 	// unpaid lists the costs of the reported requests that no tokens cover yet, oldest first.
 	unpaid []int64
@@ -55,6 +57,8 @@ func (l *Ledger) recordReport(now int64, m *member, r quota.Report) {
 		underway = max(min(m.granted.Minus(r.Received).Tokens, l.capacity), 0)
 	}
 	l.inHand += r.Level - m.level
+	l.estimates += r.Estimates - m.estimates
+	m.estimates = r.Estimates
 	l.underway += underway - m.underway
 	l.queued = l.queued.plus(m.queued, -1)
 	m.level, m.underway = r.Level, underway
@@ -213,4 +217,5 @@ func (l *Ledger) addWaitEstimate(m *member, a *quota.Answer) {
 	a.Pace = max(whole-min(max(otherDemand, 0), quota.MaxDemand)*1000, whole/2, whole/int64(max(l.live, 1))*(otherWaiting.nodes+1))
 	a.Spare, a.Rivals, a.Backlog = l.level+l.inHand-m.level, otherWaiting.nodes, otherWaiting.backlog
 	a.Spare += l.underway - m.underway
+	a.Estimates = l.estimates - m.estimates
 }

@@ -80,6 +80,9 @@ func (w *Window) Refusal(cost config.Units, left int64, resets time.Time) string
 	if cost <= 1 { // The smallest amount also stands for a price that only the response will state.
 		return fmt.Sprintf("%s: %d left, resets %s", w.Exhausted, left, when)
 	}
+	if w.Estimated {
+		return fmt.Sprintf("%s: the request may cost %s, %d left, resets %s", w.Exhausted, cost, left, when)
+	}
 	return fmt.Sprintf("%s: the request costs %s, %d left, resets %s", w.Exhausted, cost, left, when)
 }
 

@@ -72,11 +72,20 @@ func (w *Window) onlyEstimateIsRefused(now int64, p attemptPrice) bool {
 	return left >= max(p.least, 1)
 }
 
-// softenRefusal lets a caller try again in a second if only an estimate was refused.
+// softenRefusal lets a caller try again soon if only estimates are in its way: its own in a long
+// period, or those of requests in flight in a window that refills.
 func (t *Ticket) softenRefusal(r *Refusal) {
-	if r.Cause == Exhausted && r.Window != nil && r.Window.onlyEstimateIsRefused(t.Clock(), t.price) {
+	w := r.Window
+	if r.Cause != Exhausted || w == nil || !w.Estimated {
+		return
+	}
+	now := t.Clock()
+	if w.onlyEstimateIsRefused(now, t.price) {
 		r.RetryAfter = min(r.RetryAfter, int64(time.Second))
 		r.Estimate = t.price.estimate
+	} else if w.Kind == config.Bucket {
+		afterRefunds := w.Part.Estimate(now, int64(r.Cost), t.Arrived)
+		r.RetryAfter = min(r.RetryAfter, max(afterRefunds, int64(time.Second)))
 	}
 }
 

@@ -72,6 +72,27 @@ func (c *Charge) refund(amount int64) {
 	c.bucket.SignalLowWater()
 }
 
+// settleInLimiter takes a charge out of the estimates in flight.
+func (c *Charge) settleInLimiter() {
+	l, isLimiter := c.queue.source.(*limiter)
+	if isLimiter && l.estimated.Load() && l.estimates.Add(-c.cost*micro) < 0 {
+		l.estimates.Store(0) // The charge is from before costs were estimates.
+	}
+}
+
+// inFlight is what requests at all nodes may give back, in micro-tokens.
+func (l *limiter) inFlight() int64 { return l.estimates.Load() + l.theirEstimates.Load() }
+
+// afterRefunds is what a request and those ahead of it lack if all estimates are refunded. A wait
+// is computed from that, because a refusal must not rest on an estimate.
+func (l *limiter) afterRefunds(cost, ahead int64) (lacking, stillAhead int64) {
+	refunds := l.inFlight()
+	if refunds == 0 {
+		return cost, ahead
+	}
+	return max(cost-refunds, 0), 0
+}
+
 // estimates is what requests in flight at all nodes may give back.
 func (p *Period) estimates() int64 { return p.theirEstimates.Load() + p.piece.Load().estimates.Load() }
 

@@ -156,6 +156,7 @@ func (l *Lease) Report(now int64, urgent bool) quota.Report {
 		balance, r.Next, _ = l.slots.state(now)
 	}
 	r.Level = max(balance, 0)
+	r.Estimates = l.estimates.Load()
 	if l.namesCosts() {
 		l.queue.named(now)
 		r.Waits, r.Owed = l.queue.waits(), max(-balance, 0)
@@ -289,6 +290,7 @@ func (l *Lease) Apply(now int64, a quota.Answer) (report bool) {
 		p.Tokens = max(p.Tokens-max(l.reclaimedCapacity()-l.held.Capacity, 0), 0)
 		l.last = a
 		l.spare.Store(a.Spare)
+		l.theirEstimates.Store(a.Estimates)
 		l.standby = standby{beginsAt: now + quota.StandbyAfter, loanEnd: a.Nonce + a.Life}
 		l.received = a.Granted
 		l.held.Rate += p.Rate

@@ -22,6 +22,8 @@ type limiter struct {
 	// pool. If both are, refunds go to that pool, and refundedToPool is their sum so far.
 	estimated, borrows atomic.Bool
 	refundedToPool     atomic.Int64
+	// estimates and theirEstimates are what requests in flight have taken, here and at other nodes.
+	estimates, theirEstimates atomic.Int64
 }
 
 func (l *limiter) sliding() bool { return l.slots.window.Load() > 0 }
@@ -49,6 +51,9 @@ func (l *limiter) grant(now, cost int64) (Charge, limit.Decision) {
 	}
 	if !d.OK {
 		return Charge{}, d
+	}
+	if l.estimated.Load() {
+		l.estimates.Add(cost)
 	}
 	return c, d
 }

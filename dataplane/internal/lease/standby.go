@@ -39,6 +39,7 @@ func (l *Lease) beginStandby(now int64) {
 		l.handoverAt = now
 	}
 	l.spare.Store(0)
+	l.theirEstimates.Store(0)
 	if l.sliding() {
 		l.slots.setSize(now, l.last.Standby, l.last.Standby, l.last.Standby-l.held.Capacity)
 	}

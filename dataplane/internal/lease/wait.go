@@ -74,6 +74,7 @@ func (l *Lease) loanWait(now int64) int64 {
 // waitTime estimates the time until a request is served. ahead is the cost of the requests before
 // it in the queue.
 func (l *Lease) waitTime(now, cost, ahead int64) int64 {
+	cost, ahead = l.afterRefunds(cost, ahead)
 	own, silent := l.estimate(now, cost, ahead), now-l.start
 	if l.leased {
 		silent = now - l.renewed

@@ -155,7 +155,8 @@ func (w *Window) estimate(now, cost, arrived int64) int64 {
 	w = w.current()
 	ahead := min(w.limiter.queue.ahead(arrived), quota.MaxCapacity)
 	if w.lease == nil {
-		return w.limiter.estimate(now, cost*micro, ahead)
+		lacking, ahead := w.limiter.afterRefunds(cost*micro, ahead)
+		return w.limiter.estimate(now, lacking, ahead)
 	}
 	w.lease.mu.Lock()
 	defer w.lease.mu.Unlock()
@@ -193,12 +194,12 @@ func (w *Window) Ask(now, cost int64, d limit.Decision) *Ask {
 // Lease is that of a bucket in a cluster; else nil.
 func (w *Window) Lease() *Lease { return w.lease }
 
-// Status is the window at now, as far as this node knows it. Of a bucket only Level is set.
+// Status is the window at now, as far as this node knows it. Of a bucket only Level and Estimates are set.
 func (w *Window) Status(now int64) PeriodStatus {
 	if w.period != nil {
 		return w.period.Status(now)
 	}
-	return PeriodStatus{Level: w.limiter.level(now) / micro}
+	return PeriodStatus{Level: w.limiter.level(now) / micro, Estimates: w.limiter.inFlight() / micro}
 }
 
 // Left is the time until the window gives its whole limit anew, for somebody who was told at
@@ -285,6 +286,8 @@ func (c *Charge) Settle(now, cost int64) {
 	}
 	if c.free == unsettled {
 		c.settleEstimate(now)
+	} else {
+		c.settleInLimiter()
 	}
 	if c.pacer != nil && cost != c.cost {
 		c.pacer.refund((c.cost - cost) * micro)

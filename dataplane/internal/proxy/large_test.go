@@ -91,7 +91,7 @@ func TestStoredResultIsSentCompressed(t *testing.T) {
 	for _, row := range []struct{ id, field, coding string }{
 		{"2", "Accept-Encoding: gzip", "gzip"},
 		{`"another"`, "Accept-Encoding: br, gzip", "gzip"},
-		{"3", "Accept: */*", ""},
+		{"3", "Accept-Encoding: identity", ""},
 		{"4", "Accept-Encoding: gzip;q=0", ""},
 		{`"` + strings.Repeat("x", 40<<10) + `"`, "Accept-Encoding: gzip", ""},
 	} {

@@ -75,7 +75,7 @@ func windowRefusal(by *admission.Refusal, s lease.PeriodStatus) string {
 		detail += "; requests in flight have reserved " + config.Units(s.Estimates).String() + " and return what they do not use"
 	}
 	if by.Estimate > by.Cost {
-		detail += "; this cost is an estimate, and requests whose estimate exceeds what is left are served one at a time"
+		detail += "; requests whose estimate exceeds what is left are served one at a time"
 	}
 	if s.Unsettled > 0 {
 		detail += "; " + config.Units(s.Unsettled).String() + " are unaccounted after a crash, until an operator corrects the total"

@@ -78,6 +78,15 @@ func (x *exchange) mask(most int, hide func([]byte) []byte) {
 	}
 }
 
+// hideInErrorEvents returns a piece of an event stream without keys if it has an error in it. A stream
+// reports its errors under status 200. No event is held back, so each piece is searched alone.
+func (x *exchange) hideInErrorEvents(piece []byte) []byte {
+	if !bytes.Contains(piece, errorMember) {
+		return piece
+	}
+	return x.snap.Secrets.Hide(piece)
+}
+
 // hideInCallErrors returns a JSON-RPC response without keys in its errors, or body itself.
 func (x *exchange) hideInCallErrors(body []byte) []byte {
 	if !bytes.Contains(body, errorMember) {

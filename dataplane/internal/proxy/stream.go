@@ -60,10 +60,10 @@ const eventPiece = 4 << 10
 // are sent without being copied.
 func (s *stream) WriteTo(w io.Writer) (written int64, err error) {
 	x := s.x
-	size := downstream.PieceSize
+	size, isEvents := downstream.PieceSize, http1.IsEventStream(x.stream.Head.Fields)
 	if x.stream.Head.Body == http1.Fixed {
 		size = maxBuffered
-	} else if http1.IsEventStream(x.stream.Head.Fields) {
+	} else if isEvents {
 		size = eventPiece
 	}
 	x.head = slices.Grow(x.head[:0], size) // the request has been sent
@@ -71,7 +71,11 @@ func (s *stream) WriteTo(w io.Writer) (written int64, err error) {
 	for {
 		n, err := s.Read(piece)
 		if n > 0 {
-			m, failed := w.Write(piece[:n])
+			text := piece[:n]
+			if isEvents {
+				text = x.hideInErrorEvents(text)
+			}
+			m, failed := w.Write(text)
 			if written += int64(m); failed != nil {
 				return written, failed
 			}

@@ -102,6 +102,36 @@ var cases = []budgetCase{
 		tm.serveMany(15, order{MaxTokens: 32_000, Cost: 50})
 	}},
 
+	{name: "requests wait for refunds in a bucket", budget: perMinute, before: func(tm *team) {
+		tm.hold(1, order{MaxTokens: 70_000, Cost: 100}, true)
+		for range tm.nodes {
+			a, _ := tm.chat(order{MaxTokens: 70_000, Cost: 100}, "X-Proxy-Max-Wait", "0")
+			if a.Status != http.StatusTooManyRequests || a.Header.Get("Retry-After") != "1" {
+				tm.t.Errorf("a second one got %d, Retry-After %q: %s", a.Status, a.Header.Get("Retry-After"), a.Body)
+			}
+		}
+		for range 6 {
+			tm.calls.Go(func() { tm.serve(order{MaxTokens: 70_000, Cost: 100}) })
+		}
+		tm.Eventually("all wait", func() bool {
+			doc, _ := tm.status.Status(tm.t.Context())
+			return doc.Providers[tm.name].Waiting == 6
+		})
+		tm.finish()
+	}},
+
+	{name: "use above the limit is kept", budget: yearOf("1000"), before: func(tm *team) {
+		tm.serve(order{MaxTokens: 100, Cost: 50_000})
+	}, between: (*team).showsTheBill},
+
+	{name: "a key in an error event is masked", budget: yearOf("1000"), before: func(tm *team) {
+		a, _ := tm.send("POST", "/responses", `{"stream":true}`)
+		if !strings.Contains(a.Body, "bad key: Bearer redacted") {
+			tm.t.Errorf("%d %s", a.Status, a.Body)
+		}
+		tm.showsTheBill()
+	}},
+
 	{name: "a short window makes no exception", budget: perMinute, before: func(tm *team) {
 		tm.serve(order{MaxTokens: 90_000, Cost: 90_000})
 		a, _ := tm.chat(order{MaxTokens: 99_000, Cost: 50}, "X-Proxy-Max-Wait", "0")

@@ -46,7 +46,7 @@ func newTeam(t *testing.T, name, budget string) (tm *team, provider, caller stri
 	server := httptest.NewServer(tm)
 	t.Cleanup(server.Close)
 	t.Cleanup(tm.release)
-	provider = fmt.Sprintf("  %s: {preset: openai, upstream: %q, auth: {value_env: KEY_%s}}\n", name, server.URL+"/v1", strings.ToUpper(name))
+	provider = fmt.Sprintf("  %s: {preset: openai, upstream: %q, auth: {value_env: KEY_%s}, max_wait: 20s}\n", name, server.URL+"/v1", strings.ToUpper(name))
 	caller = fmt.Sprintf("  %s: {tokens: [{name: a, sha256: %x}], budgets: {%s: %s}}\n", name, sha256.Sum256([]byte(tm.token())), name, budget)
 	return tm, provider, caller
 }
@@ -57,6 +57,11 @@ func (tm *team) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	body, _ := io.ReadAll(r.Body)
 	var o order
 	_ = json.Unmarshal(body, &o)
+	if r.Method == http.MethodPost && r.URL.Path == "/v1/responses" {
+		w.Header().Set("Content-Type", "text/event-stream")
+		_, _ = fmt.Fprintf(w, "event: error\ndata: {\"type\":\"error\",\"message\":\"bad key: %s\"}\n\n", r.Header.Get("Authorization"))
+		return
+	}
 	w.Header().Set("Content-Type", "application/json")
 	if r.URL.Path != "/v1/chat/completions" {
 		_, _ = io.WriteString(w, `{"id":"1"}`)

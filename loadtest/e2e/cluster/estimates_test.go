@@ -83,10 +83,13 @@ func TestEstimateInFlightIsNotSpent(t *testing.T) {
 	requests.Wait()
 
 	shows("what was stated is used", func(_ status.Provider, w status.Window) bool { return w.Used == 600 })
+	for i := range 4 { // An estimate above the rest is served, until the rest is really used.
+		serve(i%2, "/fast", 401)
+	}
+	shows("all is used", func(_ status.Provider, w status.Window) bool { return w.Used == 1000 })
 	for node := range 2 {
-		b.Cluster.Client.Eventually("what exceeds the rest waits for the reset", func() bool {
-			return send(node, "/fast", 401, "0").Header.Get("X-Should-Retry") == "false"
+		b.Cluster.Client.Eventually("a spent window waits for the reset", func() bool {
+			return send(node, "/fast", 1, "0").Header.Get("X-Should-Retry") == "false"
 		})
 	}
-	serve(1, "/fast", 400)
 }

@@ -77,6 +77,7 @@ func (t *Totals) Configure(doc *config.Document) {
 
 // Close stores what is unspent for the next process. It comes after the last request.
 func (t *Totals) Close() {
+	t.provide() // The last requests may have left debts.
 	t.mu.Lock()
 	for name, part := range t.parts {
 		t.book.Ledger(name).Leave(t.Time(), "", 0, true, part.Return(t.Clock()))
