@@ -79,18 +79,18 @@ func Run(ctx context.Context, root, dir string, r Rule) (Verdict, error) {
 	return v, nil
 }
 
-// Document is the list of rules and their tests, as docs/internals/rules.md has it.
+// Document is the list of rules, as docs/internals/rules.md has it.
 func Document() string {
 	var b strings.Builder
-	b.WriteString(`# Rules and their tests
+	b.WriteString(`# Rules that the code keeps
 
-Each rule below was taken out of the code, and the named test failed. ` + "`make mutation`" + ` does it again for all of
-them and says which survive. This list is generated from loadtest/mutation/rules.go (` + "`make rules`" + `),
-which also names the file that keeps each rule.
+A test guards each rule below. ` + "`make mutation`" + ` takes the rules out of the code one by one, and reports
+those whose test still passes. ` + "`make rules`" + ` generates this page from
+[rules.go](../../loadtest/mutation/rules.go), which names the code and the test of each rule.
 
 `)
 	for _, r := range Rules {
-		fmt.Fprintf(&b, "- %s: [`%s`](../../%s)\n", r.Text, r.Test, r.Package)
+		fmt.Fprintf(&b, "- %s.\n", r.Text)
 	}
 	return b.String()
 }
