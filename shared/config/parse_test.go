@@ -313,7 +313,7 @@ func TestDocumentation(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, page := range []string{"configuration", "plans", "http-behaviour"} {
+	for _, page := range []string{"configuration", "plans", "http-behaviour", "budgets", "callers", "failover", "notifications", "rate-limiting", "token-costs", "usage", "websocket"} {
 		pages = append(pages, "../../docs/reference/"+page+".md")
 	}
 	examples := 0

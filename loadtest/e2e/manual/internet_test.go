@@ -1,0 +1,133 @@
+package manual
+
+import (
+	"crypto/ed25519"
+	"crypto/rand"
+	"crypto/tls"
+	"crypto/x509"
+	"encoding/json"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/gorilla/websocket"
+
+	"apiproxy.internal/loadtest/internal/rig"
+)
+
+// secrets are the variables that the pages tell the reader to give the proxy.
+var secrets = []string{
+	"ALCHEMY_API_KEY=secret-of-alchemy", "COINGECKO_API_KEY=secret-of-coingecko", "OPENAI_API_KEY=secret-of-openai",
+	"WEATHER_API_KEY=secret-of-weather", "SPARE_RPC_KEY=secret-of-spare", "SLACK_WEBHOOK=https://hooks.slack.com/services/secret-of-slack",
+}
+
+// internet is an egress proxy that leads every tunnel to [respond].
+type internet struct {
+	url     string
+	trusted string // the file of the certificate that all hosts have
+}
+
+func newInternet(t *testing.T) internet {
+	public, private, err := ed25519.GenerateKey(rand.Reader)
+	must(t, err)
+	template := &x509.Certificate{
+		NotAfter: time.Now().Add(time.Hour),
+		DNSNames: []string{"*.g.alchemy.com", "api.coingecko.com", "api.openai.com", "hooks.slack.com", "*.example.com"},
+	}
+	certificate, err := x509.CreateCertificate(rand.Reader, template, template, public, private)
+	must(t, err)
+	trusted, err := rig.WriteTrusted(t.TempDir(), certificate)
+	must(t, err)
+
+	hosts := httptest.NewUnstartedServer(http.HandlerFunc(respond))
+	hosts.TLS = &tls.Config{Certificates: []tls.Certificate{{Certificate: [][]byte{certificate}, PrivateKey: private}}}
+	hosts.StartTLS()
+	t.Cleanup(hosts.Close)
+	egress := httptest.NewServer(tunnelTo(hosts.Listener.Addr().String()))
+	t.Cleanup(egress.Close)
+	return internet{url: egress.URL, trusted: trusted}
+}
+
+func tunnelTo(addr string) http.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) {
+		if r.Method != http.MethodConnect {
+			http.Error(w, "the test has no such host", http.StatusBadGateway)
+			return
+		}
+		far, err := net.Dial("tcp", addr)
+		if err != nil {
+			http.Error(w, err.Error(), http.StatusBadGateway)
+			return
+		}
+		defer far.Close()
+		near, _, err := http.NewResponseController(w).Hijack()
+		if err != nil {
+			return
+		}
+		fmt.Fprint(near, "HTTP/1.1 200 OK\r\n\r\n")
+		go func() {
+			io.Copy(near, far)
+			near.Close()
+		}()
+		io.Copy(far, near)
+	}
+}
+
+// respond stands in for all providers. It wants a key of the proxy, and no caller's token.
+func respond(w http.ResponseWriter, r *http.Request) {
+	w.Header().Set("Content-Type", "application/json")
+	head := fmt.Sprint(r.URL, r.Header)
+	switch {
+	case !strings.Contains(head, "secret-of-"), strings.Contains(head, "apxc_"):
+		http.Error(w, `{"error":"wrong key"}`, http.StatusUnauthorized)
+	case websocket.IsWebSocketUpgrade(r):
+		socket, err := new(websocket.Upgrader).Upgrade(w, r, nil)
+		if err != nil {
+			return
+		}
+		defer socket.Close()
+		var c call
+		for socket.ReadJSON(&c) == nil {
+			socket.WriteMessage(websocket.TextMessage, []byte(c.response()))
+		}
+	case strings.HasSuffix(r.Host, ".alchemy.com"), r.Host == "rpc.example.com":
+		var c call
+		json.NewDecoder(r.Body).Decode(&c)
+		fmt.Fprint(w, c.response())
+	case bodies[r.Host+r.URL.Path] != "":
+		fmt.Fprint(w, bodies[r.Host+r.URL.Path])
+	default:
+		http.NotFound(w, r)
+	}
+}
+
+var bodies = map[string]string{
+	"api.coingecko.com/api/v3/ping":            `{"gecko_says":"(V3) To the Moon!"}`,
+	"api.coingecko.com/api/v3/simple/price":    `{"bitcoin":{"usd":65000}}`,
+	"api.example.com/v1/today":                 `{"temperature":21}`,
+	"api.example.com/v1/forecast":              `{"temperatures":[21,19,17]}`,
+	"api.openai.com/v1/models":                 `{"object":"list","data":[]}`,
+	"api.openai.com/v1/batches":                `{"id":"batch_1","object":"batch"}`,
+	"hooks.slack.com/services/secret-of-slack": "ok",
+	"api.openai.com/v1/chat/completions": `{"choices":[{"message":{"role":"assistant","content":"Hello!"}}],` +
+		`"usage":{"prompt_tokens":8,"completion_tokens":9,"total_tokens":17}}`,
+}
+
+// call is a JSON-RPC request.
+type call struct {
+	ID     json.RawMessage `json:"id"`
+	Method string          `json:"method"`
+}
+
+func (c call) response() string {
+	result, known := map[string]string{"eth_chainId": "0x1", "eth_blockNumber": "0x134e82a", "eth_gasPrice": "0x3b9aca00"}[c.Method]
+	if !known {
+		return fmt.Sprintf(`{"jsonrpc":"2.0","id":%s,"error":{"code":-32601,"message":"no such method"}}`, c.ID)
+	}
+	return fmt.Sprintf(`{"jsonrpc":"2.0","id":%s,"result":%q}`, c.ID, result)
+}

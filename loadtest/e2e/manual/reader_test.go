@@ -1,0 +1,126 @@
+package manual
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+
+	"apiproxy.internal/loadtest/e2e"
+	"apiproxy.internal/loadtest/internal/rig"
+	"apiproxy.internal/shared/porttest"
+)
+
+// reader is somebody who follows a page: a folder, a shell and a running proxy.
+type reader struct {
+	t        *testing.T
+	bin, dir string
+	internet internet
+
+	controller string
+	actual     []string // pairs of a text on the page and what it is in this run
+	exports    string
+	token      string
+}
+
+// newReader starts the proxy that the words of setup describe.
+func newReader(t *testing.T, bin, setup string) *reader {
+	r := &reader{t: t, bin: bin, dir: t.TempDir(), internet: newInternet(t), controller: porttest.Addr(t)}
+	r.actual = []string{"127.0.0.1:8090", r.controller, "/home/ann", r.dir, "/usr/local/bin", bin}
+	// In a terminal, curl shows no progress beside a response.
+	must(t, os.WriteFile(filepath.Join(r.dir, ".curlrc"), []byte("no-progress-meter\n"), 0o600))
+	switch setup {
+	case "":
+	case "make run":
+		process, err := rig.LaunchDemo(bin, t.TempDir(), r.controller)
+		r.await(process, err, 3)
+	default:
+		process, err := r.launch(setup)
+		r.await(process, err, 1)
+	}
+	return r
+}
+
+// launch does what "apiproxy init" tells the reader to do, in a folder of its own.
+func (r *reader) launch(initCommand string) (*rig.Process, error) {
+	file := filepath.Join(r.t.TempDir(), "apiproxy.yaml")
+	printed := r.run(initCommand + " --file " + file)
+	seed, err := os.ReadFile(file)
+	if err != nil {
+		return nil, fmt.Errorf("%s: %s", initCommand, printed)
+	}
+	seed = fmt.Appendf(seed, "proxy: {egress_proxy: {url: %q}}\n", r.internet.url)
+	env := append([]string{"SSL_CERT_FILE=" + r.internet.trusted}, secrets...)
+	c := rig.NewForTest(r.t, rig.Options{Bin: r.bin, Seed: seed, NodeEnv: env}, 0, 0)
+	return c.LaunchAllInOne(porttest.Addr(r.t), r.controller)
+}
+
+// await returns when all nodes have their shares, and notes their addresses.
+func (r *reader) await(process *rig.Process, err error, nodes int) {
+	must(r.t, err)
+	r.t.Cleanup(process.Kill)
+	client := e2e.NewClient(r.t)
+	var status struct {
+		Nodes []struct{ Address, Mode string }
+	}
+	e2e.Eventually(r.t, "the proxy has started", func() bool {
+		a, err := client.Try("GET", "http://"+r.controller+"/api/v1/nodes", "", "Connection", "close")
+		if err != nil || json.Unmarshal([]byte(a.Body), &status) != nil {
+			return false
+		}
+		leased := 0
+		for _, n := range status.Nodes {
+			if n.Mode == "leased" {
+				leased++
+			}
+		}
+		return leased == nodes
+	}, process.Output)
+	for i, n := range status.Nodes {
+		r.actual = append(r.actual, fmt.Sprint("127.0.0.1:", 8080+i), n.Address)
+	}
+}
+
+var (
+	callerToken = regexp.MustCompile(`apxc_[\w-]{16,}`)
+	// unsafe matches what could take the test's egress proxy out of the configuration, and an
+	// address that was not replaced.
+	unsafe = regexp.MustCompile(`config (apply|edit)|no_proxy|egress_proxy=|localhost|127\.0\.0\.1:80\d\d\b`)
+)
+
+// run returns what a command prints, with the addresses of the page.
+func (r *reader) run(command string) string {
+	// Another spelling of the egress proxy makes it a change when a page sets it.
+	actual := append([]string{"http://proxy.example.com:3128", r.internet.url + "/"}, r.actual...)
+	command = strings.NewReplacer(actual...).Replace(command)
+	command = strings.ReplaceAll(command, "apxc_...", r.token)
+	if unsafe.MatchString(command) {
+		r.t.Fatalf("this command might reach a server that is not the test's: %s", command)
+	}
+	ctx, cancel := context.WithTimeout(r.t.Context(), e2e.Patience)
+	defer cancel()
+	shell := exec.CommandContext(ctx, "bash", "-c", r.exports+command)
+	shell.Dir = r.dir
+	shell.Env = []string{
+		"PATH=" + r.bin + ":" + os.Getenv("PATH"), "HOME=" + r.dir, "PWD=" + r.dir, "TZ=UTC",
+		"APIPROXY_SERVER=http://" + r.controller, "APIPROXY_AUTHOR=ann",
+		"http_proxy=" + r.internet.url, "https_proxy=" + r.internet.url, "no_proxy=127.0.0.1",
+	}
+	output, _ := shell.CombinedOutput() // A page may show a refusal.
+	if strings.HasPrefix(command, "export ") {
+		r.exports += command + "\n"
+	}
+	printed := string(output)
+	for _, token := range callerToken.FindAllString(printed, -1) {
+		r.token = token
+	}
+	for i := 0; i < len(actual); i += 2 {
+		printed = strings.ReplaceAll(printed, actual[i+1], actual[i])
+	}
+	return callerToken.ReplaceAllString(printed, "apxc_...")
+}

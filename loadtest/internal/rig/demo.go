@@ -1,0 +1,12 @@
+package rig
+
+// LaunchDemo runs what "make run" runs: three nodes, a controller and fake providers in one process.
+// The nodes take free ports, which the controller tells. The data is kept below dir.
+func LaunchDemo(bin, dir, controllerAddr string) (*Process, error) {
+	file, err := program(bin, AllInOnePackage)
+	if err != nil {
+		return nil, err
+	}
+	return Run(file, nil, "--nodes", "3", "--demo", "--data-dir", dir,
+		"--listen", "127.0.0.1:0", "--provider-listen", "127.0.0.1:0", "--control-listen", controllerAddr)
+}
