@@ -87,13 +87,8 @@ func respond(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, `{"error":"wrong key"}`, http.StatusUnauthorized)
 	case websocket.IsWebSocketUpgrade(r):
 		socket, err := new(websocket.Upgrader).Upgrade(w, r, nil)
-		if err != nil {
-			return
-		}
-		defer socket.Close()
-		var c call
-		for socket.ReadJSON(&c) == nil {
-			socket.WriteMessage(websocket.TextMessage, []byte(c.response()))
+		if err == nil {
+			socket.Close() // The page shows only the handshake.
 		}
 	case strings.HasSuffix(r.Host, ".alchemy.com"), r.Host == "rpc.example.com":
 		var c call
@@ -112,7 +107,6 @@ var bodies = map[string]string{
 	"api.example.com/v1/today":                 `{"temperature":21}`,
 	"api.example.com/v1/forecast":              `{"temperatures":[21,19,17]}`,
 	"api.openai.com/v1/models":                 `{"object":"list","data":[]}`,
-	"api.openai.com/v1/batches":                `{"id":"batch_1","object":"batch"}`,
 	"hooks.slack.com/services/secret-of-slack": "ok",
 	"api.openai.com/v1/chat/completions": `{"choices":[{"message":{"role":"assistant","content":"Hello!"}}],` +
 		`"usage":{"prompt_tokens":8,"completion_tokens":9,"total_tokens":17}}`,
