@@ -1,6 +1,7 @@
 // Package manual runs the commands of the README and of docs/guides, and compares their output
-// with the page. After a wanted change, "go test ./loadtest/e2e/manual -update" writes the output
-// that differs into the pages; put "..." back where it varies.
+// with the page. That takes over 10 s, so it needs APIPROXY_SLOW=1, as in "make slow". After a
+// wanted change, "go test ./loadtest/e2e/manual -update" writes the output that differs into the
+// pages; put "..." back where it varies.
 //
 // A page follows these conventions:
 //

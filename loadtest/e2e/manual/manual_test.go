@@ -24,26 +24,33 @@ var (
 
 func TestMain(m *testing.M) { e2e.Main(m) }
 
+// TestBlocks needs no proxy, so make test finds a block that is neither run nor exempt.
+func TestBlocks(t *testing.T) {
+	for _, page := range pages(t) {
+		read(t, page)
+	}
+}
+
 func TestPages(t *testing.T) {
+	if !*update {
+		e2e.Slow(t)
+	}
 	for _, tool := range []string{"bash", "curl", "jq"} {
 		_, err := exec.LookPath(tool)
 		if err != nil {
 			e2e.Unavailable(t, tool+" is not installed")
 		}
 	}
-	pages, err := filepath.Glob("../../../docs/guides/*.md")
-	if len(pages) == 0 {
-		t.Fatal("there are no guides: ", err)
-	}
 	bin := *programs
 	if bin == "" {
+		var err error
 		bin, err = rig.CurrentBin("apiproxy.internal/controlplane/cmd/apiproxy", rig.AllInOnePackage)
 		must(t, err)
 	}
 	// Pages mostly wait, so more of them run at once than t.Parallel would allow.
 	running := make(chan struct{}, 6)
 	var all sync.WaitGroup
-	for _, page := range append(pages, "../../../README.md") {
+	for _, page := range pages(t) {
 		running <- struct{}{}
 		all.Go(func() {
 			defer func() { <-running }()
@@ -53,16 +60,31 @@ func TestPages(t *testing.T) {
 	all.Wait()
 }
 
-// follow runs the commands of a page in their order.
-func follow(t *testing.T, bin, page string) {
+func pages(t *testing.T) []string {
+	guides, err := filepath.Glob("../../../docs/guides/*.md")
+	if len(guides) == 0 {
+		t.Fatal("there are no guides: ", err)
+	}
+	return append(guides, "../../../README.md")
+}
+
+func read(t *testing.T, page string) (lines []string, steps []step) {
 	text, err := os.ReadFile(page)
 	must(t, err)
-	lines := strings.Split(string(text), "\n")
-	steps, err := parse(lines)
-	must(t, err)
-	if len(steps) == 0 {
-		t.Fatal("the page has no command to try")
+	lines = strings.Split(string(text), "\n")
+	steps, err = parse(lines)
+	if err != nil {
+		t.Fatalf("%s: %v", page, err)
 	}
+	if len(steps) == 0 {
+		t.Fatalf("%s has no command to try", page)
+	}
+	return lines, steps
+}
+
+// follow runs the commands of a page in their order.
+func follow(t *testing.T, bin, page string) {
+	lines, steps := read(t, page)
 	var r *reader
 	var differing []step
 	for i, s := range steps {
