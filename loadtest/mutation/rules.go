@@ -172,7 +172,7 @@ var Rules = []Rule{
 	{"A request waits for the shared cache no longer than shared_cache_wait, even while the client reconnects",
 		"dataplane/internal/cache/sharedcache/bound.go", "	case <-ctx.Done():\n		var none T", "	case <-context.WithoutCancel(ctx).Done():\n		var none T", "dataplane/internal/cache/sharedcache", "TestStoreThatIgnoresTheDeadline"},
 	{"An answer that contains a provider's key is not shared",
-		"dataplane/internal/cache/sharedcache/write.go", " || !e.Searched && c.options.Leaks(e.Body)", "", nodeProxy, "TestNoKeyIsShared"},
+		"dataplane/internal/cache/sharedcache/write.go", " || !e.Deflated && c.options.Leaks(e.Body)", "", nodeProxy, "TestNoKeyIsShared"},
 
 	// Invariants of the request path.
 	{"A refusal by one limit returns what the others took",

@@ -77,7 +77,13 @@ func (p *Proxy) lookAndClaim(x *exchange, c *sharedcache.Cache) (found bool) {
 		t.UseTier(c.Defer(class, t.Resource()), c.Purges())
 		return false
 	}
-	wanted := t.Wanted()
+	onlySamples := t.Misses() > 1 && answer.IsSample() && !t.Directives.OnlyIfCached && closed && c.IsUnique(class)
+	if onlySamples {
+		deferred := c.Defer(class, t.Resource())
+		deferred.SharesSamples = true
+		t.UseTier(deferred, c.Purges())
+	}
+	wanted := t.Wanted(onlySamples)
 	values, won := c.GetAndClaim(&patience, wanted, first && closed && t.MayClaim() && c.ExpectsMiss(class))
 	if found = p.takeShared(x, c, values, class); first {
 		c.Learn(class, found)

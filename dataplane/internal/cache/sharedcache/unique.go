@@ -31,16 +31,21 @@ type Deferred struct {
 	*Cache
 	class   tier.Class
 	version version
+	// SharesSamples is for a batch that has looked up only its sample keys. Those are written at once.
+	SharesSamples bool
 }
+
+// IsUnique reports whether a class is being skipped.
+func (c *Cache) IsUnique(class tier.Class) bool { return c.reuse.Unique(class) }
 
 // Defer comes before the upstream request. resource is named as for Changed.
 func (c *Cache) Defer(class tier.Class, resource []byte) *Deferred {
-	return &Deferred{c, class, c.backlog.version(resource)}
+	return &Deferred{Cache: c, class: class, version: c.backlog.version(resource)}
 }
 
 // Share implements turn.Tier: the response stays in the backlog until another node may want it.
 func (d *Deferred) Share(key tier.Key, e *tier.Entry) {
-	if !d.options.Backlog || !d.reuse.Unique(d.class) {
+	if !d.options.Backlog || d.SharesSamples && key.IsSample() || !d.reuse.Unique(d.class) {
 		d.Cache.Share(key, e)
 		return
 	}

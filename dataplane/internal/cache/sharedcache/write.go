@@ -261,7 +261,7 @@ func (c *Cache) writeJobs(ctx context.Context, jobs []job) {
 }
 
 func (c *Cache) leaks(e *tier.Entry) bool {
-	return c.options.Leaks(e.Key) || c.options.Leaks(e.Head) || !e.Searched && c.options.Leaks(e.Body)
+	return c.options.Leaks(e.Key) || c.options.Leaks(e.Head) || !e.Deflated && c.options.Leaks(e.Body)
 }
 
 // Leaks implements turn.Tier.

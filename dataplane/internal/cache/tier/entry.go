@@ -26,8 +26,8 @@ type Entry struct {
 	// EndsClaim says that the request shares nothing else, so that its claim ends with this
 	// write. It is not encoded.
 	EndsClaim bool
-	// Searched says that Body is compressed, and had no secret before that. It is not encoded.
-	Searched bool
+	// Deflated says that Body is compressed, and had no secret before that. It is not encoded.
+	Deflated bool
 }
 
 // An entry is written as
@@ -58,7 +58,7 @@ var ErrForeign = errors.New("not an entry of this format")
 // Encode writes an entry.
 func (e *Entry) Encode() []byte {
 	body, flags := e.Body, byte(0)
-	if len(body) >= worthwhile {
+	if len(body) >= worthwhile && !e.Deflated {
 		if small := s2.Encode(nil, body); len(small) <= len(body)-len(body)/4 {
 			body, flags = small, compressed
 		}

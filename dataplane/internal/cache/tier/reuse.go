@@ -99,8 +99,11 @@ func (r *Reuse) Skip(c Class, key Key, misses int, now int64) bool {
 		h.credit = max(h.credit-min(misses, maxMissesAtOnce), 0)
 		return false
 	}
-	return busy && key[len(key)-1]%sampleEvery != 0
+	return busy && !key.IsSample()
 }
+
+// IsSample reports whether the key is one of those that are shared even in a class that is skipped.
+func (k Key) IsSample() bool { return k[len(k)-1]%sampleEvery == 0 }
 
 // Seen notes that a key of the class was requested again, and reports whether the other nodes
 // should be told.

@@ -72,16 +72,20 @@ func (t *Turn) FirstWanted() (first tier.Key, ok bool) {
 }
 
 // Wanted follows FirstWanted, and returns all keys for Take. Traffic that skips the shared cache does
-// not pay for them.
-func (t *Turn) Wanted() []tier.Key {
+// not pay for them. With onlySamples, a batch leaves out the later keys that are no samples.
+func (t *Turn) Wanted(onlySamples bool) []tier.Key {
 	s := &t.shared
 	if t.kind != &t.batch {
 		s.wanted = append(s.wanted, tier.ChangeKey(t.plan.Origin, t.unscoped()))
 		return s.wanted
 	}
-	for _, i := range s.calls[1:] {
+	later := s.calls[1:]
+	s.calls = s.calls[:1]
+	for _, i := range later {
 		t.batch.appendKey(t, i)
-		s.wanted = append(s.wanted, t.answerKey())
+		if key := t.answerKey(); !onlySamples || key.IsSample() {
+			s.wanted, s.calls = append(s.wanted, key), append(s.calls, i)
+		}
 	}
 	if t.batch.mayBeFinal(s.calls) {
 		s.wanted = append(s.wanted, ResetKey(t.batch.chain.ID()))
@@ -173,7 +177,7 @@ func (t *Turn) share(until int64, body []byte) {
 		Stored: wall, Until: wall + until - e.meta.Stored,
 		Key: key, Resource: t.resource, Head: head, Body: all[len(e.key)+len(e.head):],
 		EndsClaim: t.MayClaim(), // a batch of several calls claims nothing
-		Searched:  isDeflated,
+		Deflated:  isDeflated,
 	})
 }
 

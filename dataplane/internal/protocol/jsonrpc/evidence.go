@@ -1,6 +1,9 @@
 package jsonrpc
 
-import "bytes"
+import (
+	"bytes"
+	"unicode"
+)
 
 // Evidence is the highest block that a result names. Hashes are digests; 0 = not named.
 type Evidence struct {
@@ -79,7 +82,8 @@ func (s shape) evidence(result []byte) Evidence {
 		}
 		return placedList.evidence(result)
 	case placedList:
-		if bytes.Contains(result, []byte(`"removed":true`)) {
+		// A search that begins with a rare letter is many times faster, and usually finds nothing.
+		if bytes.Contains(result, []byte("ue")) && bytes.Contains(result, []byte(`"removed":true`)) {
 			return Evidence{Provisional: true, Removed: true}
 		}
 		return evidence(last(result, `"blockNumber"`), last(result, `"blockHash"`))
@@ -185,12 +189,28 @@ func evidence(number, hash []byte) (e Evidence) {
 }
 
 // last is the value of the last member of that name in a list of logs or receipts, which hold no
-// free text.
+// free text. The name has a capital letter.
 func last(list []byte, quoted string) []byte {
-	if !bytes.Contains(list, []byte(quoted)) { // Searching all of it backwards takes ten times as long.
-		return nil
+	// The member is usually near the end.
+	const near = 4 << 10
+	needle, tail := []byte(quoted), list[max(len(list)-near, 0):]
+	if at := bytes.LastIndex(tail, needle); at >= 0 {
+		return memberValue(tail[at:])
 	}
-	return memberValue(list[bytes.LastIndex(list, []byte(quoted)):])
+	// A long search is many times faster forwards, and for a capital letter, because those are rare.
+	capital := bytes.IndexFunc(needle, unicode.IsUpper)
+	var found []byte
+	for from := capital; from < len(list); from++ {
+		next := bytes.IndexByte(list[from:], needle[capital])
+		if next < 0 {
+			break
+		}
+		from += next
+		if bytes.HasPrefix(list[from-capital:], needle) {
+			found = list[from-capital:]
+		}
+	}
+	return memberValue(found)
 }
 
 // memberValue is the scalar value of the member that the text begins with.
