@@ -30,6 +30,8 @@ type UsageRow struct {
 
 	// Unpriced is how many requests were sent whose cost Charged lacks.
 	Unpriced int64 `json:"unpriced,omitempty"`
+	// Provider is whose units these are, by day and by caller.
+	Provider string `json:"provider,omitempty"`
 }
 
 // UsageMoney is what a row's units are worth.
@@ -40,17 +42,33 @@ type UsageMoney struct {
 	Forecast *float64 `json:"forecast,omitempty"` // for the present month; may be nil
 }
 
-// Usage is by day, provider, account, cost or caller; the dates are written 2026-12-31, and empty
-// ones are the controller's choice.
-func (c *Client) Usage(ctx context.Context, by, from, to string) (Answer[Usage], error) {
-	return call[Usage](ctx, c, usageRequest(url.Values{"by": {by}}, from, to))
+// UsageQuery chooses usage. By is day, provider, account, cost or caller. The dates are written
+// 2026-12-31, and empty ones are the controller's choice. Provider and Caller may be empty.
+type UsageQuery struct {
+	By, From, To     string
+	Provider, Caller string
 }
 
-// UsageCSV writes Usage as the controller formats it for spreadsheets.
+// Usage is QueryUsage for all providers and callers.
+func (c *Client) Usage(ctx context.Context, by, from, to string) (Answer[Usage], error) {
+	return c.QueryUsage(ctx, UsageQuery{By: by, From: from, To: to})
+}
+
+// QueryUsage sums up what was used.
+func (c *Client) QueryUsage(ctx context.Context, q UsageQuery) (Answer[Usage], error) {
+	return call[Usage](ctx, c, q.request(url.Values{}))
+}
+
+// UsageCSV is QueryUsageCSV for all providers and callers.
 func (c *Client) UsageCSV(ctx context.Context, w io.Writer, by, from, to string) error {
+	return c.QueryUsageCSV(ctx, w, UsageQuery{By: by, From: from, To: to})
+}
+
+// QueryUsageCSV writes the usage as the controller formats it for spreadsheets.
+func (c *Client) QueryUsageCSV(ctx context.Context, w io.Writer, q UsageQuery) error {
 	ctx, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()
-	response, err := c.send(ctx, usageRequest(url.Values{"by": {by}, "format": {"csv"}}, from, to))
+	response, err := c.send(ctx, q.request(url.Values{"format": {"csv"}}))
 	if err != nil {
 		return err
 	}
@@ -59,10 +77,11 @@ func (c *Client) UsageCSV(ctx context.Context, w io.Writer, by, from, to string)
 	return err
 }
 
-func usageRequest(query url.Values, from, to string) request {
-	for name, date := range map[string]string{"from": from, "to": to} {
-		if date != "" {
-			query.Set(name, date)
+func (q UsageQuery) request(query url.Values) request {
+	query.Set("by", q.By)
+	for name, value := range map[string]string{"from": q.From, "to": q.To, "provider": q.Provider, "caller": q.Caller} {
+		if value != "" {
+			query.Set(name, value)
 		}
 	}
 	return request{method: http.MethodGet, path: "/api/v1/usage", query: query}

@@ -252,6 +252,7 @@ func (c *Controller) read() {
 				now := time.Now()
 				c.usage.Report(now, r.Incarnation, r.Stats.Usage)
 				c.usage.Attribute(now, r.Incarnation, r.Nonce, r.Stats.CallerUsage)
+				c.usage.NameMethods(now, r.Incarnation, r.Stats.MethodUsage)
 			}
 		}
 		c.ask(func(l *leader.Leader, now time.Time) {

@@ -6,7 +6,7 @@ var chineseTexts = map[string]string{
 	// Usage.
 	"caller": "调用方", "Budgets": "预算", "not enforced": "不强制", "Usage": "用量", "Filter by name": "按名称筛选", "unpriced requests": "未计价请求", "spent so far": "已用", "forecast": "预计", "saved by cache": "缓存节省",
 	"Left, and forecast": "剩余与预测", "limit %s": "上限 %s", "Days by caller": "每日用量（按调用方）", "%s others": "其他 %s 个",
-	"Most expensive methods": "花费最多的方法", "without a cost rule": "未匹配计费规则",
+	"Most expensive methods": "花费最多的方法", "other requests": "其他请求",
 
 	// The head of the page.
 	"live": "在线", "not live": "已断线", "Not live": "已断线", "updated": "更新于",

@@ -78,9 +78,13 @@ func (lang *language) newMonthView(doc *status.Document, m *Month) monthView {
 	}
 	v.Callers, v.Peak = lang.stack(m)
 	for _, name := range largest(m.Methods, maxMethods) {
-		v.Methods = append(v.Methods, lang.newPart(m, cmp.Or(name, lang.say("without a cost rule")), m.Methods[name]))
+		label := name
+		if name == "" || name == "*" {
+			label = lang.say("other requests")
+		}
+		v.Methods = append(v.Methods, lang.newPart(m, label, m.Methods[name]))
 	}
-	if len(m.Methods) == 1 && m.Methods[""] > 0 {
+	if len(m.Methods) == 1 && m.Methods[""]+m.Methods["*"] > 0 {
 		v.Methods = nil
 	}
 	return v
@@ -120,7 +124,7 @@ func (lang *language) newPart(m *Month, name string, units float64) partView {
 // largest names the n largest amounts above zero, the largest first.
 func largest(amounts map[string]float64, n int) []string {
 	names := slices.SortedFunc(maps.Keys(amounts), func(a, b string) int { return cmp.Or(cmp.Compare(amounts[b], amounts[a]), cmp.Compare(a, b)) })
-	names = slices.DeleteFunc(names, func(name string) bool { return amounts[name] <= 0 })
+	names = slices.DeleteFunc(names, func(name string) bool { return amounts[name] < 0.0005 }) // Less is a rounding error.
 	return names[:min(n, len(names))]
 }
 

@@ -16,7 +16,7 @@ type Month struct {
 	Begin, End       time.Time
 	Limited          bool                 // its longest window lasts from Begin to End; if not, this is the calendar's month
 	Days             []map[string]float64 // charged by caller, from the day of Begin to today
-	Methods          map[string]float64   // charged by rule; "" is none
+	Methods          map[string]float64   // charged by rule, and for catch-all rules by method; "" is none
 	Charged, Saved   float64
 	Unpriced         int64   // requests whose cost Charged lacks
 	StillToBeCharged float64 // until End, at the pace of yesterday and today

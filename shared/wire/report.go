@@ -129,6 +129,8 @@ type Stats struct {
 	Usage   []Usage        `json:"use,omitempty"` // of accounts, since the node's start
 	// CallerUsage is the part that active callers have in Usage.
 	CallerUsage []Usage `json:"use_by,omitempty"`
+	// MethodUsage is the part that named methods have in the catch-all rules of Usage.
+	MethodUsage []Usage `json:"use_of,omitempty"`
 	// Refusals are the periods that have lately refused a request until their end, by config.Window.Name.
 	Refusals map[string]PeriodRefusal `json:"refusals,omitempty"`
 }

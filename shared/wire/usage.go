@@ -15,6 +15,9 @@ type Usage struct {
 	// Series numbers a caller's row in reports. Its amounts start at zero, and it ends when the
 	// caller is idle.
 	Series uint64 `json:"series,omitempty"`
+	// Method is set in the lists of methods only, whose rows have nothing but Charged. It is that of a
+	// JSON-RPC call, or the shape of a path.
+	Method string `json:"method,omitempty"`
 }
 
 const (
@@ -45,6 +48,8 @@ type Day struct {
 	Callers []Usage `json:"callers,omitempty"`
 	// CountedCallers is Counted for Callers.
 	CountedCallers map[string][]Usage `json:"counted_callers,omitempty"`
+	// Methods is the part that named methods have in the catch-all rules of Usage.
+	Methods []Usage `json:"methods,omitempty"`
 }
 
 // Plus is both together.

@@ -8,8 +8,8 @@ import (
 )
 
 // Usage sums up what was used of accounts from one date to another.
-func (b *Backend) Usage(ctx context.Context, by, from, to string) ([]usage.Row, error) {
-	q := usage.Query{By: by, From: from, To: to, Now: time.Now()}
+func (b *Backend) Usage(ctx context.Context, q usage.Query) ([]usage.Row, error) {
+	q.Now = time.Now()
 	days, err := b.store.Days(ctx, b.usage, q.Needs)
 	if err != nil {
 		return nil, foreseen(err)

@@ -13,7 +13,7 @@ import (
 )
 
 func (a *app) usage() *cobra.Command {
-	var by, from, to, month string
+	var by, from, to, month, provider, caller string
 	var asCSV bool
 	cmd := &cobra.Command{
 		Use: "usage", Short: "Show what was used of the providers' plans",
@@ -41,10 +41,11 @@ what the cache has served. Plans with a price also show money, and a forecast fo
 				return err
 			}
 			defer c.Close()
+			query := client.UsageQuery{By: by, From: from, To: to, Provider: provider, Caller: caller}
 			if asCSV {
-				return c.UsageCSV(cmd.Context(), a.Out, by, from, to)
+				return c.QueryUsageCSV(cmd.Context(), a.Out, query)
 			}
-			answer, err := c.Usage(cmd.Context(), by, from, to)
+			answer, err := c.QueryUsage(cmd.Context(), query)
 			if err != nil {
 				return err
 			}
@@ -60,6 +61,8 @@ what the cache has served. Plans with a price also show money, and a forecast fo
 	flags.Lookup("month").NoOptDefVal = thisMonth
 	flags.StringVar(&from, "from", "", "first `DAY`, such as 2026-12-01")
 	flags.StringVar(&to, "to", "", "last `DAY`")
+	flags.StringVar(&provider, "provider", "", "only the usage at the provider `NAME`")
+	flags.StringVar(&caller, "caller", "", "only the usage of the caller `NAME`")
 	flags.BoolVar(&asCSV, "csv", false, "write CSV")
 	return cmd
 }
@@ -83,6 +86,10 @@ func daysOf(month string, now time.Time) (from, to string, err error) {
 
 func usageTable(t *table, by string, rows []client.UsageRow) {
 	head := []string{strings.ToUpper(by), "REQUESTS", "CHARGED", "REFUSED", "SAVED", "UNIT"}
+	byProvider := slices.ContainsFunc(rows, func(r client.UsageRow) bool { return r.Provider != "" })
+	if byProvider {
+		head = slices.Insert(head, 1, "PROVIDER")
+	}
 	unpriced := slices.ContainsFunc(rows, func(r client.UsageRow) bool { return r.Unpriced > 0 })
 	if unpriced {
 		head = append(head, "UNPRICED REQUESTS")
@@ -94,16 +101,19 @@ func usageTable(t *table, by string, rows []client.UsageRow) {
 	if by == "cost" {
 		head = append(head, "RULE")
 	}
-	if by == "caller" { // who spent most comes first
+	if by == "caller" { // who spent most at each provider comes first
 		slices.SortStableFunc(rows, func(a, b client.UsageRow) int {
 			x, _ := a.Charged.Float64()
 			y, _ := b.Charged.Float64()
-			return cmp.Or(cmp.Compare(a.Unit, b.Unit), cmp.Compare(y, x))
+			return cmp.Or(cmp.Compare(a.Provider, b.Provider), cmp.Compare(a.Unit, b.Unit), cmp.Compare(y, x))
 		})
 	}
 	t.row(head...)
 	for _, r := range rows {
 		line := cells(r)
+		if byProvider {
+			line = slices.Insert(line, 1, r.Provider)
+		}
 		if unpriced {
 			line = append(line, strconv.FormatInt(r.Unpriced, 10))
 		}

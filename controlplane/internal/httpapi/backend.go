@@ -70,7 +70,7 @@ type Cluster interface {
 	Preview(ctx context.Context, q explain.Question) (explain.Request, error)
 	// Usage sums up what was used of accounts from one date (UTC) to another, both
 	// included, by one of the words of package usage.
-	Usage(ctx context.Context, by, from, to string) ([]usage.Row, error)
+	Usage(ctx context.Context, q usage.Query) ([]usage.Row, error)
 }
 
 // Orders are what an operator may ask for beside a new configuration.

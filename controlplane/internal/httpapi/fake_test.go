@@ -305,6 +305,7 @@ func (f *fake) Preview(_ context.Context, q explain.Question) (explain.Request, 
 }
 
 // Usage is one row that says what was asked.
-func (f *fake) Usage(_ context.Context, by, from, to string) ([]usage.Row, error) {
+func (f *fake) Usage(_ context.Context, q usage.Query) ([]usage.Row, error) {
+	by, from, to := q.By, q.From, q.To
 	return []usage.Row{{Key: by + " " + from + " " + to, Requests: 3, Charged: 26 * config.Unit, Refused: 500, Saved: 0}}, f.fail
 }

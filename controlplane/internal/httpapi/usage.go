@@ -55,6 +55,9 @@ func readUsage(r *http.Request, now time.Time) (u Usage, asCSV bool, problems []
 		last = now
 	}
 	u.From = date("from", last.AddDate(0, 0, -29))
+	if u.By == usage.ByCost && query.Get("caller") != "" {
+		problems = append(problems, config.Problem{Path: "caller", Message: "cannot be combined with by=cost: rules are not counted by caller", Remedy: "leave one of them out"})
+	}
 	asCSV = word("format", "json", "json", "csv") == "csv"
 	if problems == nil && u.From > u.To {
 		problems = append(problems, config.Problem{Path: "from", Message: "is later than to", Remedy: "exchange them"})
@@ -69,7 +72,8 @@ func (s *Server) serveUsage(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	var err error
-	if u.Rows, err = s.options.Backend.Usage(r.Context(), u.By, u.From, u.To); err != nil {
+	q := usage.Query{By: u.By, From: u.From, To: u.To, Provider: r.URL.Query().Get("provider"), Caller: r.URL.Query().Get("caller")}
+	if u.Rows, err = s.options.Backend.Usage(r.Context(), q); err != nil {
 		answer, _ := answerTo(err)
 		s.options.Log.Warn("the usage of accounts could not be read", "error", err.Error())
 		answer.write(w)
@@ -81,7 +85,8 @@ func (s *Server) serveUsage(w http.ResponseWriter, r *http.Request) {
 		lines := csv.NewWriter(&body)
 		_ = lines.Write(usage.Columns()) // a buffer takes all
 		for _, row := range u.Rows {
-			_ = lines.Write(append([]string{usage.Text(row.Key), strconv.FormatInt(row.Requests, 10), row.Charged.String(), row.Refused.String(), row.Saved.String(), usage.Text(row.Unit)}, row.Money.Cells()...))
+			amounts := []string{usage.Text(row.Key), strconv.FormatInt(row.Requests, 10), row.Charged.String(), row.Refused.String(), row.Saved.String(), usage.Text(row.Unit)}
+			_ = lines.Write(slices.Concat(amounts, row.Money.Cells(), []string{usage.Text(row.Provider)}))
 		}
 		lines.Flush()
 	} else {
@@ -109,6 +114,8 @@ func (s *Server) registerUsage(a *api) {
 		parameter("by", "day if absent.", words(usageWays...)),
 		parameter("from", "The first day (UTC); 29 days before the last if absent.", day),
 		parameter("to", "The last day; today if absent.", day),
+		parameter("provider", "Only the usage at this provider.", text),
+		parameter("caller", "Only the usage of this caller; not with by=cost.", text),
 		parameter("format", "json if absent.", words("json", "csv")),
 	}
 	a.handleRaw(op, s.serveUsage, map[string]*huma.Schema{"application/json": a.schemaOf(reflect.TypeFor[Usage]()), "text/csv": text})

@@ -44,7 +44,7 @@ func (s *Store) lastCounts(ctx context.Context, b stored.Bucket) (wire.Day, erro
 	}
 	newest := slices.MaxFunc(entries, func(a, b kv.Entry) int { return strings.Compare(a.Key, b.Key) })
 	day, err := s.day(ctx, b, newest)
-	day.Usage, day.Callers = nil, nil
+	day.Usage, day.Callers, day.Methods = nil, nil, nil
 	return day, err
 }
 
@@ -117,7 +117,7 @@ func (s *Store) Days(ctx context.Context, ledger *usage.Ledger, wanted func(date
 		if err != nil {
 			return nil, err
 		}
-		days[e.Key] = wire.Day{Usage: day.Usage, Callers: day.Callers}
+		days[e.Key] = wire.Day{Usage: day.Usage, Callers: day.Callers, Methods: day.Methods}
 	}
 	for date, recent := range ledger.Recent() {
 		if wanted(date) {

@@ -18,6 +18,9 @@ func fit(d wire.Day) wire.Day {
 		text, err := json.Marshal(d)
 		return err == nil && len(text) > MaxDayBytes
 	}
+	if len(d.Methods) > 0 && tooLong() {
+		d.Methods = nil
+	}
 	for keep := len(d.Callers) / 2; keep >= 100 && tooLong(); keep /= 2 {
 		d.Callers = fold(d.Callers, keep, func(u *wire.Usage) { u.Caller = wire.OtherCallers })
 	}

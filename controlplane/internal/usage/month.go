@@ -46,6 +46,12 @@ func Months(now time.Time, days map[string]wire.Day, doc *config.Document) []Mon
 				}
 			}
 		}
+		for _, u := range d.Methods {
+			if m := within(u); m != nil {
+				m.Methods[u.Method] += units(u.Charged)
+				m.Methods[u.Name] -= units(u.Charged)
+			}
+		}
 		for _, u := range byCaller(d) {
 			if m := within(u); m != nil && u.Charged > 0 {
 				i := daysBetween(m.Begin, day)

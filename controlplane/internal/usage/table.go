@@ -27,6 +27,7 @@ const (
 // Row is a sum. Amounts are in units of the longest window of the accounts.
 type Row struct {
 	Key      string       `json:"key" doc:"The date, provider, account or caller; by cost the plan and the present index of the rule in its costs, such as alchemy-free/3, alchemy-free/removed/RULE, or alchemy-free/none for requests that no rule fits or that were refused before they had a price."`
+	Provider string       `json:"provider,omitempty" doc:"By day and by caller: whose units these are. A key has a row for each provider."`
 	Requests int64        `json:"requests" doc:"From callers, whatever became of them. A JSON-RPC batch is one."`
 	Charged  config.Units `json:"charged" doc:"What the provider has taken."`
 	Refused  config.Units `json:"refused" doc:"What requests would have cost that were refused because a window was used up or closed."`
@@ -48,7 +49,9 @@ type Money struct {
 // Query asks for the days From to To, both included.
 type Query struct {
 	By, From, To string
-	Now          time.Time
+	// Provider and Caller leave out the usage of others, unless they are empty.
+	Provider, Caller string
+	Now              time.Time
 }
 
 func (q Query) forecasts() bool {
@@ -83,6 +86,7 @@ func terms(doc *config.Document, plan string) (string, *config.Price) {
 
 type group struct {
 	name           string
+	provider       string
 	rule           int
 	ruleName       string
 	unit, currency string
@@ -101,11 +105,14 @@ func Table(q Query, days map[string]wire.Day, doc *config.Document) []Row {
 	sums := map[group]map[*config.Price]sum{}
 	for date, d := range days {
 		all, asked, thisMonth := d.Usage, date >= q.From && date <= q.To, date >= Date(month.Begin)
-		if q.By == ByCaller {
+		if q.By == ByCaller || q.Caller != "" {
 			all = byCaller(d)
 		}
 		for _, u := range all {
 			if u.Plan == "" && q.By != ByProvider && q.By != ByCaller {
+				continue
+			}
+			if q.Provider != "" && u.Provider != q.Provider || q.Caller != "" && u.Caller != q.Caller {
 				continue
 			}
 			g, price := groupOf(q.By, date, u, rules, doc)
@@ -127,7 +134,7 @@ func Table(q Query, days map[string]wire.Day, doc *config.Document) []Row {
 	}
 	rows := make([]Row, 0, len(sums))
 	for _, g := range slices.SortedFunc(maps.Keys(sums), func(a, b group) int {
-		return cmp.Or(cmp.Compare(a.name, b.name), a.rule-b.rule, cmp.Compare(a.ruleName, b.ruleName), cmp.Compare(a.unit, b.unit), cmp.Compare(a.currency, b.currency))
+		return cmp.Or(cmp.Compare(a.name, b.name), cmp.Compare(a.provider, b.provider), a.rule-b.rule, cmp.Compare(a.ruleName, b.ruleName), cmp.Compare(a.unit, b.unit), cmp.Compare(a.currency, b.currency))
 	}) {
 		if r := g.row(q, sums[g], factor); r.Requests > 0 || r.Charged > 0 || r.Refused > 0 || r.Saved > 0 || r.Unpriced > 0 {
 			rows = append(rows, r)
@@ -137,13 +144,15 @@ func Table(q Query, days map[string]wire.Day, doc *config.Document) []Row {
 }
 
 func groupOf(by, date string, u wire.Usage, rules Rules, doc *config.Document) (g group, price *config.Price) {
-	switch g.name = date; by {
+	switch by {
+	case ByDay:
+		g.name, g.provider = date, u.Provider
 	case ByProvider:
 		g.name = u.Provider
 	case ByAccount:
 		g.name = u.Account
 	case ByCaller:
-		g.name = u.Caller
+		g.name, g.provider = u.Caller, u.Provider
 	case ByCost:
 		g.name, g.rule, g.ruleName = u.Plan, rules.index(u), rules.name(u)
 	}
@@ -163,7 +172,7 @@ func (g group) row(q Query, sums map[*config.Price]sum, factor float64) Row {
 			forecast.Add(&forecast, price.Of(config.Units(s.month+int64(float64(s.lately)*factor))))
 		}
 	}
-	r := Row{Key: g.name, Requests: all.Requests, Charged: config.Units(all.Charged), Refused: config.Units(all.Refused), Saved: config.Units(all.Saved), Unpriced: all.Unpriced, Rule: g.ruleName, Unit: g.unit}
+	r := Row{Key: g.name, Provider: g.provider, Requests: all.Requests, Charged: config.Units(all.Charged), Refused: config.Units(all.Refused), Saved: config.Units(all.Saved), Unpriced: all.Unpriced, Rule: g.ruleName, Unit: g.unit}
 	switch {
 	case q.By != ByCost:
 	case g.rule == config.MaxCosts && g.ruleName != config.PushedRule:
@@ -189,10 +198,10 @@ func rounded(x *big.Rat, decimals int) float64 {
 
 // Columns are those of the CSV.
 func Columns() []string {
-	return []string{"key", "requests", "charged", "refused", "saved", "unit", "currency", "money_spent", "money_saved", "money_forecast"}
+	return []string{"key", "requests", "charged", "refused", "saved", "unit", "currency", "money_spent", "money_saved", "money_forecast", "provider"}
 }
 
-// Cells are the last four of Columns; m may be nil.
+// Cells are the four Columns about money; m may be nil.
 func (m *Money) Cells() []string {
 	cells := make([]string, 4)
 	if m == nil {

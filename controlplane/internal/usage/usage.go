@@ -32,18 +32,19 @@ type Ledger struct {
 type row struct {
 	provider, account, plan string
 	rule                    int
-	name, caller            string
+	name, caller, method    string
 }
 
 type day struct {
-	rows, callers   map[row]wire.Amounts
-	changes, stored int
+	rows, callers, methods map[row]wire.Amounts
+	changes, stored        int
 }
 
 // counted is what one process of a node has reported in all.
 type counted struct {
-	at   time.Time
-	rows map[row]wire.Amounts
+	at      time.Time
+	rows    map[row]wire.Amounts
+	methods map[row]wire.Amounts // nil = its next report only tells where to go on from
 
 	callers    []wire.Usage // of its last report
 	nonce      int64        // of that report
@@ -55,7 +56,7 @@ type counted struct {
 // counted, what they used before their first report to this leader is taken as counted.
 func New(now time.Time, stored wire.Day, known []string) *Ledger {
 	l := &Ledger{doc: &config.Document{}, days: map[string]*day{}, seen: map[string]*counted{}, known: map[string]bool{}}
-	l.days[Date(now)] = &day{rows: rowsOf(stored.Usage), callers: rowsOf(stored.Callers)}
+	l.days[Date(now)] = &day{rows: rowsOf(stored.Usage), callers: rowsOf(stored.Callers), methods: rowsOf(stored.Methods)}
 	for incarnation, all := range stored.Counted {
 		callers, attributed := stored.CountedCallers[incarnation]
 		l.seen[incarnation] = &counted{at: now, rows: rowsOf(all), callers: callers, attributed: attributed}
@@ -74,12 +75,14 @@ func rowsOf(all []wire.Usage) map[row]wire.Amounts {
 	return rows
 }
 
-func rowOf(u wire.Usage) row { return row{u.Provider, u.Account, u.Plan, u.Rule, u.Name, u.Caller} }
+func rowOf(u wire.Usage) row {
+	return row{u.Provider, u.Account, u.Plan, u.Rule, u.Name, u.Caller, u.Method}
+}
 
 func (l *Ledger) day(date string) *day {
 	d := l.days[date]
 	if d == nil {
-		d = &day{rows: map[row]wire.Amounts{}, callers: map[row]wire.Amounts{}}
+		d = &day{rows: map[row]wire.Amounts{}, callers: map[row]wire.Amounts{}, methods: map[row]wire.Amounts{}}
 		l.days[date] = d
 	}
 	return d
@@ -96,11 +99,14 @@ func (l *Ledger) Report(now time.Time, incarnation string, usage []wire.Usage) {
 		l.seen[incarnation] = c
 		again = l.known[incarnation]
 		c.attributed = !again
+		if !again {
+			c.methods = map[row]wire.Amounts{}
+		}
 	}
 	c.at = now
 	for _, u := range usage {
 		key := rowOf(u)
-		unnamed := row{u.Provider, u.Account, u.Plan, u.Rule, "", ""}
+		unnamed := row{u.Provider, u.Account, u.Plan, u.Rule, "", "", ""}
 		if before, ok := c.rows[unnamed]; ok && u.Name != "" { // as an older leader stored it
 			c.rows[key] = before
 			delete(c.rows, unnamed)
@@ -177,7 +183,9 @@ func (l *Ledger) countedCallers() map[string][]wire.Usage {
 	return all
 }
 
-func (d *day) list() wire.Day { return wire.Day{Usage: list(d.rows), Callers: list(d.callers)} }
+func (d *day) list() wire.Day {
+	return wire.Day{Usage: list(d.rows), Callers: list(d.callers), Methods: list(d.methods)}
+}
 
 // Recent are the days that may not be stored as they are.
 func (l *Ledger) Recent() map[string]wire.Day {
@@ -193,10 +201,10 @@ func (l *Ledger) Recent() map[string]wire.Day {
 func list(rows map[row]wire.Amounts) []wire.Usage {
 	all := make([]wire.Usage, 0, len(rows))
 	for key, amounts := range rows {
-		all = append(all, wire.Usage{Provider: key.provider, Account: key.account, Plan: key.plan, Rule: key.rule, Name: key.name, Caller: key.caller, Amounts: amounts})
+		all = append(all, wire.Usage{Provider: key.provider, Account: key.account, Plan: key.plan, Rule: key.rule, Name: key.name, Caller: key.caller, Method: key.method, Amounts: amounts})
 	}
 	slices.SortFunc(all, func(a, b wire.Usage) int {
-		return cmp.Or(cmp.Compare(a.Provider, b.Provider), cmp.Compare(a.Account, b.Account), cmp.Compare(a.Plan, b.Plan), a.Rule-b.Rule, cmp.Compare(a.Name, b.Name), cmp.Compare(a.Caller, b.Caller))
+		return cmp.Or(cmp.Compare(a.Provider, b.Provider), cmp.Compare(a.Account, b.Account), cmp.Compare(a.Plan, b.Plan), a.Rule-b.Rule, cmp.Compare(a.Name, b.Name), cmp.Compare(a.Caller, b.Caller), cmp.Compare(a.Method, b.Method))
 	})
 	return all
 }

@@ -1,6 +1,9 @@
 package admission
 
-import "apiproxy.internal/dataplane/internal/lease"
+import (
+	"apiproxy.internal/dataplane/internal/lease"
+	"apiproxy.internal/shared/config"
+)
 
 // Caller is who sends a request, as far as quotas need to know.
 type Caller struct {
@@ -30,4 +33,13 @@ func (t *Ticket) callerName() string {
 		return ""
 	}
 	return t.Caller.Name
+}
+
+// chargeMethods adds an attempt's cost to the usage of its methods.
+func (t *Ticket) chargeMethods(r *Reservation, cost config.Units) {
+	r.Meter.Methods(cost, func(name []byte, rule int, part config.Units) {
+		if !t.Secrets.Leaks(name) {
+			r.Account.Tally.ChargeMethod(name, rule, part)
+		}
+	})
 }

@@ -58,6 +58,7 @@ type Meter struct {
 	request  *Request
 	pricing  price.Request // has the prices of JSON-RPC calls
 	calls    jsonrpc.Names
+	methods  methods
 	response signal.Answer // Status 0 = there is none
 	whole    bool          // all of its body was seen
 }
@@ -68,6 +69,7 @@ func (m *Meter) Reset() {
 	m.tariff, m.request, m.pricing = nil, nil, price.Request{}
 	m.measuring = measuring{gauge: m.gauge}
 	m.calls.Reset()
+	m.methods.reset()
 	m.Discard()
 }
 
@@ -93,6 +95,7 @@ func (m *Meter) Estimate(t *Tariff, q *Request) {
 		return
 	}
 	m.calls.Reset()
+	m.methods.reset()
 	m.Sent(q.Body)
 	switch {
 	case !m.calls.Found() && !q.Streamed:
@@ -112,7 +115,11 @@ func (m *Meter) Sent(piece []byte) bool {
 	}
 	before := m.Price
 	for method, rest, found := m.calls.Next(piece); found; method, rest, found = m.calls.Next(rest) {
-		m.add(m.pricing.Call(method))
+		cost, rule := m.pricing.Call(method)
+		m.add(cost, rule)
+		if m.tariff.Prices.IsCatchAll(rule) {
+			m.methods.add(method, rule, cost[0])
+		}
 	}
 	return m.Price != before
 }

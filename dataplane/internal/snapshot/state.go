@@ -101,6 +101,9 @@ func (s *State) ReportUsage(led bool) (usage, callers []wire.Usage) {
 	return s.tallies.Report(s.clock(), led)
 }
 
+// MethodUsage is the part that named methods have in the usage.
+func (s *State) MethodUsage() []wire.Usage { return s.tallies.Methods() }
+
 // Cache holds the stored answers of all providers.
 func (s *State) Cache() *store.Store { return s.cache }
 

@@ -33,6 +33,8 @@ type Tally struct {
 	names []string
 	// callers is read without a lock, so the map is replaced and never changed.
 	callers atomic.Pointer[map[string]*Share]
+	// methods is replaced in the same way.
+	methods atomic.Pointer[map[string]*method]
 }
 
 // Share is one caller's part of a tally.
@@ -61,6 +63,7 @@ func (b *Book) Of(provider, account, plan, unit string, rules []string) *Tally {
 	}
 	t := &Tally{book: b, provider: provider, account: account, plan: plan, unit: unit, names: rules}
 	t.callers.Store(&map[string]*Share{})
+	t.methods.Store(&map[string]*method{})
 	b.all = append(b.all, t)
 	return t
 }

@@ -33,6 +33,7 @@ type Matcher struct {
 	bodies *bodies // nil = no price depends on one
 
 	unpriced ruleSet
+	catchAll ruleSet // rules that name neither a method nor a path
 
 	// What rules want of the HTTP request. The pairs are apart because all of them are
 	// looked at, and most conditions are not.
@@ -71,6 +72,7 @@ func Compile(plan *config.Plan) *Matcher {
 		m.methods = append(m.methods, method)
 		m.methodPairs = append(m.methodPairs, method.Pairs())
 		m.unpriced.set(i, c.Unpriced)
+		m.catchAll.set(i, strings.Trim(c.RPC+c.Path, "/*") == "" && c.Query+c.Header == "" && c.RequestJSON == nil)
 		if c.RPC != "" {
 			m.calls.add(i)
 		}
@@ -102,6 +104,9 @@ func same(price config.Units, windows []string) (p Prices) {
 
 // BatchExtra is what a JSON-RPC batch costs beside its calls.
 func (m *Matcher) BatchExtra() Prices { return m.batch }
+
+// IsCatchAll reports whether a rule says nothing of what a request is about. NoRule is such a rule.
+func (m *Matcher) IsCatchAll(rule int) bool { return rule == NoRule || m.catchAll.has(rule) }
 
 // Unpriced finds the first unpriced rule among the parts of a price.
 func (m *Matcher) Unpriced(p *Parts) (rule int, found bool) {

@@ -1,0 +1,77 @@
+package tally
+
+import (
+	"bytes"
+	"cmp"
+	"maps"
+	"slices"
+	"sync/atomic"
+
+	"apiproxy.internal/shared/config"
+	"apiproxy.internal/shared/wire"
+)
+
+// Callers choose the names of methods and paths, so a tally keeps only so many. Beyond maxExact it
+// counts a path with its siblings, as /coins/*, and beyond maxMethods it names nothing more.
+const (
+	maxExact   = 24
+	maxMethods = 32
+)
+
+// method is the part that one method or path has in a catch-all rule.
+type method struct {
+	rule    int
+	charged atomic.Int64
+}
+
+// ChargeMethod counts what a method has cost under a catch-all rule. Only its first use allocates.
+func (t *Tally) ChargeMethod(name []byte, rule int, cost config.Units) {
+	known := *t.methods.Load()
+	m := known[string(name)]
+	if m == nil && len(known) >= maxExact && bytes.HasPrefix(name, []byte("/")) {
+		var room [64]byte
+		parent := bytes.TrimSuffix(name, []byte("/*"))
+		name = append(append(room[:0], parent[:max(bytes.LastIndexByte(parent, '/'), 0)]...), "/*"...)
+		m = known[string(name)]
+	}
+	if m == nil && len(known) < maxMethods {
+		m = t.addMethod(string(name), rule)
+	}
+	if m != nil && m.rule == rule {
+		m.charged.Add(int64(cost))
+	}
+}
+
+func (t *Tally) addMethod(name string, rule int) *method {
+	t.book.mu.Lock()
+	defer t.book.mu.Unlock()
+	methods := maps.Clone(*t.methods.Load())
+	if methods[name] == nil && len(methods) < maxMethods {
+		methods[name] = &method{rule: rule}
+		t.methods.Store(&methods)
+	}
+	return methods[name]
+}
+
+// Methods is the part that named methods have in Usage.
+func (b *Book) Methods() []wire.Usage {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	sums := map[wire.Usage]int64{} // Tallies of two versions of a plan may have a method in common.
+	for _, t := range b.all {
+		for name, m := range *t.methods.Load() {
+			u := wire.Usage{Provider: t.provider, Account: t.account, Plan: t.plan, Method: name}
+			if m.rule < len(t.names) {
+				u.Name = t.names[m.rule]
+			}
+			sums[u] += m.charged.Load()
+		}
+	}
+	var all []wire.Usage
+	for u, charged := range sums {
+		u.Charged = charged
+		all = append(all, u)
+	}
+	slices.SortFunc(all, func(a, b wire.Usage) int { return cmp.Compare(a.Method, b.Method) })
+	return all
+}
