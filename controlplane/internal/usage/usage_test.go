@@ -2,6 +2,7 @@ package usage
 
 import (
 	"reflect"
+	"strings"
 	"testing"
 	"time"
 
@@ -87,10 +88,11 @@ func TestTable(t *testing.T) {
 		"2026-01-31": {Usage: []wire.Usage{{Provider: "eth", Account: "spare", Plan: "free", Rule: config.MaxCosts, Amounts: wire.Amounts{Requests: 2, Refused: 500, Saved: 1}}}},
 	}
 	row := func(key string, requests int64, charged, refused, saved config.Units) Row {
-		return Row{key, requests, charged, refused, saved, 0, "", "free units", nil}
+		key, provider, _ := strings.Cut(key, " at ")
+		return Row{Key: key, Provider: provider, Requests: requests, Charged: charged, Refused: refused, Saved: saved, Unit: "free units"}
 	}
 	for by, want := range map[string][]Row{
-		ByDay:      {row("2026-01-31", 2, 0, 500, 1), row("2026-02-01", 2, 52_000, 0, 0)},
+		ByDay:      {row("2026-01-31 at eth", 2, 0, 500, 1), row("2026-02-01 at eth", 1, 26_000, 0, 0), row("2026-02-01 at sol", 1, 26_000, 0, 0)},
 		ByProvider: {row("eth", 3, 26_000, 500, 1), row("sol", 1, 26_000, 0, 0)},
 		ByAccount:  {row("main", 2, 52_000, 0, 0), row("spare", 2, 0, 500, 1)},
 		ByCost:     {row("free/2", 1, 26_000, 0, 0), row("free/10", 1, 26_000, 0, 0), row("free/none", 2, 0, 500, 1)},

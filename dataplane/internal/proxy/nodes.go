@@ -74,16 +74,15 @@ func (p *Proxy) lookAndClaim(x *exchange, c *sharedcache.Cache) (found bool) {
 	if t.Stored.Found {
 		c.Reused(class)
 	} else if closed && !t.Directives.OnlyIfCached && c.Skip(class, answer, t.Misses()) {
-		t.UseTier(c.Defer(class, t.Resource()), c.Purges())
+		t.UseTier(c.Defer(class, t.Resource(), sharedcache.NoKeys), c.Purges())
 		return false
 	}
-	onlySamples := t.Misses() > 1 && answer.IsSample() && !t.Directives.OnlyIfCached && closed && c.IsUnique(class)
-	if onlySamples {
-		deferred := c.Defer(class, t.Resource())
-		deferred.SharesSamples = true
-		t.UseTier(deferred, c.Purges())
+	lookup := sharedcache.AllKeys
+	if t.Misses() > 1 && answer.IsSample() && !t.Directives.OnlyIfCached && closed && c.IsUnique(class) {
+		lookup = sharedcache.SampleKeys
 	}
-	wanted := t.Wanted(onlySamples)
+	t.UseTier(c.Defer(class, t.Resource(), lookup), c.Purges())
+	wanted := t.Wanted(lookup == sharedcache.SampleKeys)
 	values, won := c.GetAndClaim(&patience, wanted, first && closed && t.MayClaim() && c.ExpectsMiss(class))
 	if found = p.takeShared(x, c, values, class); first {
 		c.Learn(class, found)

@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"encoding/csv"
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"reflect"
@@ -16,7 +17,7 @@ import (
 
 // usageRow is one of the table of usage.
 type usageRow struct {
-	Key, Unit               string
+	Key, Provider, Unit     string
 	Requests                int64
 	Charged, Refused, Saved float64
 }
@@ -32,9 +33,9 @@ func (c *client) usageTable(by string) map[string]usageRow {
 			c.T.Fatal(err)
 		}
 		decode(c.T, text, &table)
-		rows := [][]string{{"key", "requests", "charged", "refused", "saved", "unit", "currency", "money_spent", "money_saved", "money_forecast"}}
+		rows := [][]string{{"key", "requests", "charged", "refused", "saved", "unit", "currency", "money_spent", "money_saved", "money_forecast", "provider"}}
 		for _, r := range table.Rows {
-			rows = append(rows, []string{r.Key, fmt.Sprint(r.Requests), fmt.Sprint(r.Charged), fmt.Sprint(r.Refused), fmt.Sprint(r.Saved), r.Unit, "", "", "", ""})
+			rows = append(rows, []string{r.Key, fmt.Sprint(r.Requests), fmt.Sprint(r.Charged), fmt.Sprint(r.Refused), fmt.Sprint(r.Saved), r.Unit, "", "", "", "", r.Provider})
 		}
 		same = reflect.DeepEqual(lines, rows)
 	}
@@ -43,6 +44,25 @@ func (c *client) usageTable(by string) map[string]usageRow {
 		all[r.Key] = r
 	}
 	return all
+}
+
+// A plan without cost rules still says which paths were expensive, also after a change of leader.
+func TestPageNamesExpensivePaths(t *testing.T) {
+	t.Parallel()
+	b := start(t, 2, "rate_limit: {}\nproviders: {coingecko: {preset: coingecko-demo}}")
+	named := func() bool {
+		return strings.Contains(b.api("GET", "/status", "", "Accept", "text/html").Body, "/api/v3/simple/price")
+	}
+	for node := range 2 {
+		b.Eventually("a request is served", func() bool {
+			return b.Get(b.URL(node)+"/coingecko/api/v3/simple/price?ids=bitcoin&vs_currencies=usd").Status == 200
+		})
+	}
+	b.Eventually("the page names the path", named)
+	if err := errors.Join(b.StopController(t.Context()), b.StartController()); err != nil {
+		t.Fatal(err)
+	}
+	b.Eventually("the next leader names it too", named)
 }
 
 // Three nodes use two accounts until both are used up, and some answers are failures that cost

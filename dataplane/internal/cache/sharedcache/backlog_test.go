@@ -18,7 +18,7 @@ func (s *stage) hold(name, body string) {
 	for !s.reuse.Unique(1) {
 		s.Skip(1, tier.Key{}, 1)
 	}
-	s.Defer(1, []byte(name)).Share(key(name), entry(body))
+	s.Defer(1, []byte(name), NoKeys).Share(key(name), entry(body))
 }
 
 func withBacklog(t *testing.T, run func(t *testing.T, s *stage)) {

@@ -26,26 +26,38 @@ func (c *Cache) Reused(class tier.Class) {
 	}
 }
 
-// Deferred is the Cache for a request that skipped it.
+// IsUnique reports whether a class is being skipped.
+func (c *Cache) IsUnique(class tier.Class) bool { return c.reuse.Unique(class) }
+
+// Lookup says which of its keys a request has looked up. The responses to those are written at once.
+type Lookup uint8
+
+// The lookups.
+const (
+	NoKeys Lookup = iota
+	SampleKeys
+	AllKeys
+)
+
+// Deferred is the Cache for one request, whose responses may be written later or never.
 type Deferred struct {
 	*Cache
 	class   tier.Class
 	version version
-	// SharesSamples is for a batch that has looked up only its sample keys. Those are written at once.
-	SharesSamples bool
+	lookup  Lookup
 }
-
-// IsUnique reports whether a class is being skipped.
-func (c *Cache) IsUnique(class tier.Class) bool { return c.reuse.Unique(class) }
 
 // Defer comes before the upstream request. resource is named as for Changed.
-func (c *Cache) Defer(class tier.Class, resource []byte) *Deferred {
-	return &Deferred{Cache: c, class: class, version: c.backlog.version(resource)}
+func (c *Cache) Defer(class tier.Class, resource []byte, lookup Lookup) *Deferred {
+	return &Deferred{c, class, c.backlog.version(resource), lookup}
 }
 
-// Share implements turn.Tier: the response stays in the backlog until another node may want it.
+// Share implements turn.Tier. A response that was not looked up stays in the backlog until another
+// node may want it.
 func (d *Deferred) Share(key tier.Key, e *tier.Entry) {
-	if !d.options.Backlog || d.SharesSamples && key.IsSample() || !d.reuse.Unique(d.class) {
+	lookedUp := d.lookup == AllKeys || d.lookup == SampleKeys && key.IsSample()
+	if lookedUp || !d.options.Backlog || !d.reuse.Unique(d.class) {
+		d.reuse.Written(d.class, len(e.Body))
 		d.Cache.Share(key, e)
 		return
 	}

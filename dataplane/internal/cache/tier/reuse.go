@@ -52,6 +52,7 @@ const (
 	reusedMisses = 8192
 	// The calls of a batch tend to hit or miss together, so a few batches must not decide.
 	maxMissesAtOnce = 16
+	bytesPerMiss    = 8 << 10
 	// One key in sampleEvery is looked up anyway. All nodes choose the same keys, so they
 	// also notice a key that each of them is asked for at the same moment.
 	sampleEvery = 32
@@ -104,6 +105,17 @@ func (r *Reuse) Skip(c Class, key Key, misses int, now int64) bool {
 
 // IsSample reports whether the key is one of those that are shared even in a class that is skipped.
 func (k Key) IsSample() bool { return k[len(k)-1]%sampleEvery == 0 }
+
+// Written counts a large response as further misses, because sharing it costs as much as those.
+func (r *Reuse) Written(c Class, size int) {
+	if size < bytesPerMiss {
+		return
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	h := r.of(c)
+	h.credit = max(h.credit-min(size/bytesPerMiss, maxMissesAtOnce), 0)
+}
 
 // Seen notes that a key of the class was requested again, and reports whether the other nodes
 // should be told.

@@ -88,3 +88,21 @@ func TestReuseNoticesWhenItBegins(t *testing.T) {
 		}
 	}
 }
+
+func TestBatchesAndLargeResponsesEndTheTrialSooner(t *testing.T) {
+	for name, c := range map[string]struct{ misses, size, requests int }{
+		"small responses": {1, 500, trialMisses},
+		"batches":         {100, 500, 16},
+		"large responses": {1, 1 << 20, 16},
+	} {
+		var r Reuse
+		requests := 0
+		for ; !r.Unique(1); requests++ {
+			r.Skip(1, numbered(requests), c.misses, 0)
+			r.Written(1, c.size)
+		}
+		if requests != c.requests {
+			t.Errorf("%s: unique after %d requests, want %d", name, requests, c.requests)
+		}
+	}
+}
