@@ -51,7 +51,7 @@ func (s *Server) hideTokens(ctx context.Context, reason string) string {
 	return strings.Join(words, " ")
 }
 
-// hideKnown masks the tokens in a word, in which punctuation may surround them: token="T",
+// hideKnown masks the tokens in a word, in which punctuation may surround them, as in token="T".
 func hideKnown(word string, known map[[sha256.Size]byte]bool) string {
 	var masked strings.Builder
 	for start := 0; start < len(word); {

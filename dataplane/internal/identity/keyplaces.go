@@ -24,12 +24,7 @@ func (p *KeyPlaces) HasHeader(name []byte) bool {
 
 // HasParam reports whether a parameter of that name, without escapes, is one of the places.
 func (p *KeyPlaces) HasParam(name []byte) bool {
-	for _, param := range p.Params {
-		if string(name) == param {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(p.Params, func(param string) bool { return string(name) == param })
 }
 
 // vendorPlaces has the vendors that take a key from more than one place. It goes by the header of

@@ -42,7 +42,7 @@ var writers = sync.Pool{New: func() any {
 func Append(dst, plain []byte) []byte {
 	dst = append(dst, magic...)
 	dst = binary.LittleEndian.AppendUint32(dst, crc32.ChecksumIEEE(plain))
-	dst = binary.LittleEndian.AppendUint32(dst, uint32(len(plain))) //nolint:gosec // See above.
+	dst = binary.LittleEndian.AppendUint32(dst, uint32(len(plain)))
 	out := bytes.NewBuffer(dst)
 	w, _ := writers.Get().(*flate.Writer)
 	defer writers.Put(w)
@@ -98,7 +98,7 @@ func (t Text) Gzip(prefix, suffix []byte) [][]byte {
 	head := appendStoredBlock(slices.Clone(gzipHeader), prefix, 0)
 	tail := appendStoredBlock(nil, suffix, finalBlock)
 	tail = binary.LittleEndian.AppendUint32(tail, checksum)
-	tail = binary.LittleEndian.AppendUint32(tail, uint32(length)) //nolint:gosec // It is defined modulo 2^32.
+	tail = binary.LittleEndian.AppendUint32(tail, uint32(length)) // It is defined modulo 2^32.
 	return [][]byte{head, t[headerSize:], tail}
 }
 
@@ -106,7 +106,7 @@ const finalBlock = 1
 
 // appendStoredBlock appends a deflate block without compression (RFC 1951 §3.2.4).
 func appendStoredBlock(dst, text []byte, flags byte) []byte {
-	length := uint16(len(text)) //nolint:gosec // See MaxAffix.
+	length := uint16(len(text)) // See MaxAffix.
 	dst = append(dst, flags)
 	dst = binary.LittleEndian.AppendUint16(dst, length)
 	dst = binary.LittleEndian.AppendUint16(dst, ^length)

@@ -86,7 +86,7 @@ func (t *Turn) unpackZstd(dst, stored []byte) (plain []byte, ok bool) {
 	if h.Decode(stored) != nil || !h.HasFCS {
 		return dst, false
 	}
-	length := int64(h.FrameContentSize) //nolint:gosec // hasRoomFor refuses a negative length.
+	length := int64(h.FrameContentSize) // hasRoomFor refuses a negative length.
 	if !t.hasRoomFor(length) {
 		return dst, false
 	}

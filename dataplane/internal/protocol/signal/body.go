@@ -42,7 +42,8 @@ func (b *body) open(a *Answer, marks [][]byte) {
 		return
 	}
 	for _, m := range marks {
-		if b.marked = bytes.Contains(b.text, m); b.marked {
+		b.marked = bytes.Contains(b.text, m)
+		if b.marked {
 			return
 		}
 	}
