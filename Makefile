@@ -155,7 +155,7 @@ lint: $(LINTER) ## golangci-lint on the files added since 8555a26; the first tim
 rollout: ## replace the nodes one after the other, without losing a request
 	@deploy/rollout.sh
 
-dist: ## build what a release consists of into dist/: programs, a Debian package, images, SBOMs, checksums
+dist: ## build what a release consists of into dist/: programs, an archive, a Debian package, images, SBOMs, checksums
 	@deploy/release/build.sh
 
 manifests: ## build the Kubernetes overlays and decode them strictly, offline

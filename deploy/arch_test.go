@@ -9,11 +9,18 @@ import (
 const module = "apiproxy.internal/deploy/"
 
 func TestImports(t *testing.T) {
-	archtest.Imports(t, []archtest.Rule{{
-		Packages: []string{module + "..."},
-		Forbid:   []string{"..."}, Allow: []string{"std", module + "..."},
-		Because: "ops is in every image and runs as root once; what it does not hold cannot be attacked and need not be updated",
-	}})
+	archtest.Imports(t, []archtest.Rule{
+		{
+			Packages: []string{module + "..."}, Except: []string{module + "cmd/apiproxy-run", module + "oneprocess", module + "internal/envfile"},
+			Forbid: []string{"..."}, Allow: []string{"std", module + "internal/balance"},
+			Because: "ops is in every image and runs as root once; what it does not hold cannot be attacked and need not be updated",
+		},
+		{
+			Packages: []string{module + "..."},
+			Forbid:   []string{"apiproxy.internal/loadtest/..."}, Deep: true,
+			Because: "apiproxy run serves real keys, and must have no fake provider",
+		},
+	})
 }
 
 func TestPackageDocs(t *testing.T) { archtest.PackageDocs(t) }

@@ -14,7 +14,7 @@ import (
 
 const root = "apiproxy.internal/loadtest/"
 
-// This module alone may import both planes.
+// Only this module and the one-process mode of deploy may import both planes.
 func TestImports(t *testing.T) {
 	archtest.Imports(t, []archtest.Rule{
 		{

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Builds what a release consists of into dist/: programs, a Debian package, container images,
+# Builds what a release consists of into dist/: programs, an archive, a Debian package, images,
 # a list of what they contain (SBOM) and checksums. Needs Go, git and the usual tools; the
 # same commit and the same Go give the same bytes.
 #   ARCHES=amd64 make dist      only one; else amd64 and arm64
@@ -48,7 +48,17 @@ pages() {
   gzip -n9 "$man"/*
 }
 
-programs=(./dataplane/cmd/dataplane ./controlplane/cmd/controlplane ./controlplane/cmd/apiproxy ./loadtest/cmd/allinone)
+# archive ARCH: one folder with the programs and the manual. It needs GNU tar for the same bytes.
+archive() {
+  local name=api-proxy_${VERSION}_linux_$1
+  mkdir -p "$work/archives/$name"
+  cp "$work/linux-$1"/{apiproxy,apiproxy-run,controlplane,dataplane} LICENSE "$work/archives/$name/"
+  cp -R "$work/doc" "$work/archives/$name/"
+  tar -c -C "$work/archives" --format=gnu --sort=name --mtime="@$epoch" --owner=0 --group=0 --numeric-owner \
+    --mode=u=rwX,go=rX "$name" | gzip -n >"$out/$name.tar.gz"
+}
+
+programs=(./dataplane/cmd/dataplane ./controlplane/cmd/controlplane ./controlplane/cmd/apiproxy ./deploy/cmd/apiproxy-run ./loadtest/cmd/allinone)
 for arch in "${arches[@]}"; do
   build linux "$arch" "${programs[@]}" ./deploy/cmd/ops
 done
@@ -75,6 +85,7 @@ for arch in "${arches[@]}"; do
   echo "packing for linux/$arch"
   ln -sfn "linux-$arch" "$work/bin"
   (cd "$work" && ARCH=$arch tools/nfpm package --packager deb --target "$out/" >/dev/null)
+  archive "$arch"
   "$work/tools/release" -programs "$work/linux-$arch" -arch "$arch" -version "$VERSION" -time "$epoch" -out "$out/api-proxy_${VERSION}_images_linux_$arch.tar"
 done
 for file in "$work"/{linux,darwin}-*/*; do
@@ -83,6 +94,7 @@ for file in "$work"/{linux,darwin}-*/*; do
   "$work/tools/cyclonedx-gomod" bin -json -std -noserial -notimestamp -version "v$VERSION" -output "$work/sbom.json" "$file" 2>/dev/null
   platform=${platform##*/}
   mv "$work/sbom.json" "$out/${name}_${VERSION}_${platform/-/_}.cdx.json"
+  [ "$name" != apiproxy-run ] || continue # apiproxy finds it only under this name, as in the archive
   mv "$file" "$out/${name}_${VERSION}_${platform/-/_}"
 done
 rm -rf "$work"

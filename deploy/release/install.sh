@@ -12,10 +12,10 @@ built=$(mktemp -d)
 trap 'rm -rf "$built"' EXIT
 echo "building $version; the first time this takes minutes"
 go build -ldflags "-s -w -X apiproxy.internal/shared/cli.release=$version" -o "$built/" \
-  ./controlplane/cmd/apiproxy ./controlplane/cmd/controlplane ./dataplane/cmd/dataplane ./loadtest/cmd/allinone
+  ./controlplane/cmd/apiproxy ./controlplane/cmd/controlplane ./dataplane/cmd/dataplane ./deploy/cmd/apiproxy-run ./loadtest/cmd/allinone
 umask 022
 install -m 755 "$built/apiproxy" "$built/controlplane" "$built/dataplane" "$to/bin/"
-install -m 755 "$built/allinone" "$to/lib/api-proxy/" # as in the Debian package
+install -m 755 "$built/apiproxy-run" "$built/allinone" "$to/lib/api-proxy/" # as in the Debian package
 "$built/apiproxy" man "$to/share/man/man1"
 deploy/release/manual.sh "$to/share/doc/api-proxy"
 echo "installed; next: $to/bin/apiproxy init"

@@ -3,12 +3,17 @@
 package docker
 
 import (
+	"encoding/json"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
+
+	"apiproxy.internal/loadtest/fakeprovider"
+	"apiproxy.internal/shared/status"
 )
 
 // release is the one file of "make dist" that fits, and where dist/ is.
@@ -61,6 +66,55 @@ func (m machine) readme(what string) {
 	}
 }
 
+const (
+	// firstSteps are those of a new user, with a fake provider as upstream.
+	firstSteps = "apiproxy init coingecko-demo --upstream http://127.0.0.1:9200/coingecko && " +
+		"echo COINGECKO_API_KEY=" + fakeprovider.DemoCoinGeckoKey + " >>.env"
+	curl = "curl -sS --fail-with-body --retry 20 --retry-delay 1 --retry-all-errors "
+	// price is one request that the provider charges.
+	price = curl + "http://127.0.0.1:8080/ready && curl -sS --fail-with-body 'http://127.0.0.1:8080/coingecko/api/v3/simple/price?ids=bitcoin&vs_currencies=usd'"
+)
+
+// archive follows the first steps with nothing but the archive.
+func (m machine) archive(name string) {
+	m.t.Helper()
+	bin := "/opt/" + strings.TrimSuffix(name, ".tar.gz")
+	m.sh("mkdir -p /opt /srv/try && tar -x -z -C /opt -f /dist/" + name)
+	m.sh("cd /srv/try && PATH=" + bin + ":$PATH && " + firstSteps)
+	m.sh("systemd-run --unit archive --service-type notify --working-directory /srv/try " + bin + "/apiproxy run")
+	m.sh(price)
+	m.sh("systemctl stop archive && test -d /srv/try/apiproxy-data/controller && rm -r /srv/try " + bin)
+}
+
+// service runs the unit api-proxy, and hands its data to the units of a cluster as the guide does.
+func (m machine) service(deb string) {
+	m.t.Helper()
+	m.sh("cd /etc/api-proxy && " + firstSteps)
+	m.sh("systemctl enable --now api-proxy")
+	m.sh(price)
+	m.sh("systemctl reload api-proxy && systemctl is-active api-proxy")
+	m.sh("logrotate --force /etc/logrotate.d/api-proxy && ls /var/log/api-proxy/run/controller/control.log.1")
+	m.sh("dpkg -i /dist/" + deb) // An upgrade restarts the service, and keeps its keys readable.
+	m.sh(price)
+	m.sh("systemctl disable --now api-proxy && test $(systemctl show --value -p Result api-proxy) = success")
+
+	m.sh("cp -a /var/lib/api-proxy/run/controller /var/lib/api-proxy/controlplane && chown -R api-proxy-control: /var/lib/api-proxy/controlplane")
+	m.sh("sed -i 's#^APIPROXY_CONFIG=.*#APIPROXY_CONFIG=/etc/api-proxy/apiproxy.yaml#' /etc/api-proxy/controlplane.env")
+	m.sh("systemctl enable --now api-proxy-controlplane api-proxy-dataplane")
+	m.sh(curl + "http://127.0.0.1:8080/ready")
+	var doc status.Document
+	err := json.Unmarshal([]byte(m.sh("curl -sS --fail http://127.0.0.1:8090/status")), &doc)
+	if err != nil || len(doc.Providers["coingecko"].Accounts) != 1 {
+		m.t.Fatalf("the cluster's status: %v, %+v", err, doc.Providers)
+	}
+	windows := doc.Providers["coingecko"].Accounts[0].Windows
+	now := time.Now().UTC()
+	sameMonth := now.Add(-time.Hour).Month() == now.Month()
+	if sameMonth && !slices.ContainsFunc(windows, func(w status.Window) bool { return w.Name == "month" && w.Used >= 2 }) {
+		m.t.Errorf("the cluster has lost the two requests of the month: %+v", windows)
+	}
+}
+
 // What "make dist" has made works on a Debian machine that has nothing else.
 func TestRelease(t *testing.T) {
 	dir, deb := release(t, "*.deb")
@@ -79,22 +133,29 @@ func TestRelease(t *testing.T) {
 	m.readme("image")
 	must(t, exec.Command("docker", "rm", "-f", m.name+"-image"))
 
+	// The image's fake provider is the upstream from here on. Its own node and controller move aside.
+	must(t, exec.Command("docker", "run", "-d", "--name", m.name+"-image", "--network", "container:"+m.name,
+		"-e", "APIPROXY_LISTEN=127.0.0.1:0", "-e", "APIPROXY_CONTROL_LISTEN=127.0.0.1:0", "-e", "APIPROXY_PROVIDER_LISTEN=127.0.0.1:9200", "api-proxy/allinone"+tag))
+	m.sh(curl + "http://127.0.0.1:9200/_control/stats")
+	_, archive := release(t, "*.tar.gz")
+	m.archive(archive)
+
 	began := time.Now()
 	m.sh("cd /dist && sha256sum --quiet -c SHA256SUMS && dpkg -i " + deb)
 	m.sh("systemd-run --unit try /usr/lib/api-proxy/allinone")
 	m.readme("package")
 	m.sh("systemctl stop try")
 
-	m.sh("systemctl enable --now api-proxy-controlplane api-proxy-dataplane")
+	m.service(deb)
 	m.sh("systemctl reload api-proxy-controlplane api-proxy-dataplane && systemctl is-active api-proxy-controlplane api-proxy-dataplane")
 	m.sh("apiproxy limits set per_ip 7 --wait")
-	m.sh("systemd-analyze verify --man=no api-proxy-controlplane.service api-proxy-dataplane.service")
+	m.sh("systemd-analyze verify --man=no api-proxy.service api-proxy-controlplane.service api-proxy-dataplane.service")
 	m.sh("logrotate --force /etc/logrotate.d/api-proxy && ls /var/log/api-proxy/controlplane/control.log.1")
 	m.sh("dpkg -i /dist/" + deb) // an upgrade starts what runs anew
 	m.sh("curl -sS --fail-with-body --retry 20 --retry-delay 1 --retry-all-errors http://127.0.0.1:8080/ready && apiproxy limits get | grep 7/s")
 
 	m.sh("dpkg -P api-proxy")
-	if left := m.try("find / -xdev -name '*api-proxy*' -not -path '/proc/*' -not -path '/var/log/journal/*'; getent passwd api-proxy api-proxy-control; pgrep plane"); left != "" {
+	if left := m.try("find / -xdev -name '*api-proxy*' -not -path '/proc/*' -not -path '/var/log/journal/*'; getent passwd api-proxy api-proxy-control; pgrep plane; pgrep apiproxy"); left != "" {
 		t.Errorf("left behind: %s", left)
 	}
 	t.Logf("installed, started, upgraded and removed in %.0f s", time.Since(began).Seconds())

@@ -15,15 +15,17 @@ import (
 	"apiproxy.internal/shared/config"
 )
 
-const firstConfig = `# API Proxy reads this file at its first start. Later, use "apiproxy config edit".
-# Later changes are not written here; "apiproxy config get" prints what is in force.
+const defaultConfigFile = "apiproxy.yaml"
+
+const firstConfig = `# "apiproxy run" applies your edits of this file when it starts, and on SIGHUP.
+# Changes by other commands are not written here; "apiproxy config get" prints what is in force.
 providers:
   %[1]s: # served at http://127.0.0.1:8080/%[1]s/
     # Host, authentication and quota; "apiproxy check FILE" prints the plan.
     # Compare it with your contract.
     preset: %[2]s
     upstream: %[3]q
-    # The key is read from the variable %[4]s.
+    # The key is read from the variable %[4]s, which may be in the file .env.
 
 # Requests a second. All programs of this machine share one address.
 rate_limit:
@@ -50,7 +52,7 @@ func (a *app) initialize() *cobra.Command {
 			return a.writeFirstConfig(args[0], file, upstream)
 		},
 	}
-	cmd.Flags().StringVarP(&file, "file", "f", "apiproxy.yaml", "`FILE` to write; the data is kept in a folder beside it")
+	cmd.Flags().StringVarP(&file, "file", "f", defaultConfigFile, "`FILE` to write; the data is kept in a folder beside it")
 	cmd.Flags().StringVar(&upstream, "upstream", "", "`URL` instead of the preset's")
 	return cmd
 }
@@ -75,24 +77,33 @@ func (a *app) writeFirstConfig(preset, file, upstream string) error {
 	if err != nil {
 		return err
 	}
-	data := strings.TrimSuffix(file, filepath.Ext(file)) + "-data"
-	start := fmt.Sprintf("%s --providers config --nodes 1 --config %s --data-dir %s", shellWord(findAllInOne()), shellWord(file), shellWord(data))
-	if _, err := os.Stat(data); err == nil { // its stored configuration would win over the new file
-		return fmt.Errorf("%s has the data of an earlier start; choose another --file, or start it again and use apiproxy providers add:\n  %s", data, start)
+	start := startCommand(file)
+	err = writeNew(file, text)
+	if errors.Is(err, fs.ErrExist) {
+		return fmt.Errorf("%s exists; start it with %s. For another preset, edit the file, or delete it and repeat this command", file, start)
 	}
-	if err := writeNew(file, text); errors.Is(err, fs.ErrExist) {
-		return fmt.Errorf("%s exists; choose another --file, or start it:\n  %s", file, start)
-	} else if err != nil {
+	if err != nil {
 		return err
 	}
-	if value, _ := a.Lookup(key); value == "" {
-		start = key + "=YOUR_KEY " + start
+	data := strings.TrimSuffix(file, filepath.Ext(file)) + "-data"
+	_, err = os.Stat(data)
+	if err == nil {
+		a.warn("the proxy continues with the totals, callers and other changes in %s; delete that folder to start without them", data)
 	}
 	if p.Plan == "" {
 		a.warn("%s has no plan, so no quota is enforced; apiproxy providers list --catalog shows the presets with one", preset)
 	}
-	return a.show(encode(map[string]string{"file": file, "command": start}), func(t *table) {
-		t.line("Wrote %s. Start the proxy with:", file)
+	command := start
+	value, _ := a.Lookup(key)
+	if value == "" {
+		command = key + "=YOUR_KEY " + start
+	}
+	return a.show(encode(map[string]string{"file": file, "command": command}), func(t *table) {
+		t.line("Wrote %s.", file)
+		if value == "" {
+			t.line("Write %s=YOUR_KEY into %s, with your key.", key, filepath.Join(filepath.Dir(file), ".env"))
+		}
+		t.line("Start the proxy with:")
 		t.line("")
 		t.line("  %s", start)
 		t.line("")
@@ -113,17 +124,14 @@ func writeNew(file, text string) error {
 	return err
 }
 
-// findAllInOne looks where make build, make install and the package put it.
-func findAllInOne() string {
-	if self, err := os.Executable(); err == nil {
-		for _, place := range []string{"allinone", "../lib/api-proxy/allinone"} {
-			path := filepath.Join(filepath.Dir(self), place)
-			if _, err := os.Stat(path); err == nil {
-				return path
-			}
-		}
+// startCommand is the shortest command that runs a configuration file from the current folder.
+func startCommand(file string) string {
+	command := shellWord(os.Args[0]) + " run" // As the user has typed it, because it may not be in PATH.
+	usual, _ := filepath.Abs(defaultConfigFile)
+	if file != usual {
+		command += " --config " + shellWord(file)
 	}
-	return "allinone"
+	return command
 }
 
 var plainWord = regexp.MustCompile(`^[\w./:-]+$`)

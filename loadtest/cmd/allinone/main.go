@@ -12,17 +12,15 @@ import (
 	"io"
 	"log/slog"
 	"os"
-	"os/signal"
 	"path/filepath"
-	"syscall"
-	"time"
 
 	"apiproxy.internal/dataplane/node"
+	"apiproxy.internal/deploy/oneprocess"
 	"apiproxy.internal/loadtest/cluster"
 	"apiproxy.internal/shared/cli"
 )
 
-const about = "allinone: API Proxy in one process, to try it, or to protect keys on one machine (see apiproxy init)."
+const about = "allinone: API Proxy in one process, to try it with fake providers. For real providers, use apiproxy run."
 
 func main() { os.Exit(run(os.Args[1:], os.Stdout, os.Stderr)) }
 
@@ -74,6 +72,15 @@ func run(args []string, stdout, stderr io.Writer) int {
 	if o.RealProviders && o.Dir == "" {
 		fmt.Fprintln(stderr, "warning: what is used of the plans is forgotten at exit; set --data-dir to keep it")
 	}
+	if !o.RealProviders {
+		err = separateFakes(&o, stderr)
+	} else if o.Dir != "" {
+		warnOfStoredFakes(o, stderr)
+	}
+	if err != nil {
+		fmt.Fprintln(stderr, "allinone:", err)
+		return 1
+	}
 	if *demo && !o.RealProviders && o.ConfigFile == "" {
 		if o.Config, err = demoConfig(); err != nil {
 			fmt.Fprintln(stderr, "allinone:", err)
@@ -99,57 +106,30 @@ func serveIn(o cluster.Options, stdout io.Writer) (err error) {
 	return serve(o, stdout)
 }
 
-// startPatience is how long a start that is to end may take for that.
-const startPatience = 10 * time.Second
-
 func serve(o cluster.Options, stdout io.Writer) error {
-	stop, upkeep := make(chan os.Signal, 2), make(chan os.Signal, 4)
-	signal.Notify(stop, syscall.SIGTERM, syscall.SIGINT)
-	signal.Notify(upkeep, syscall.SIGHUP, syscall.SIGUSR1)
 	// The data of an earlier run has its own configuration, perhaps with real providers.
 	_, err := os.Stat(filepath.Join(o.Dir, "controller"))
 	demo := o.Config != nil && errors.Is(err, os.ErrNotExist)
 	var c *cluster.Cluster
-	finished, err := cli.Start(stop, startPatience, func(ctx context.Context) (err error) {
-		if c, err = cluster.Start(o); err != nil {
-			return err
-		}
-		// For about a second nodes have no shares yet, and refuse the requests that the
-		// welcome proposes.
-		ctx, cancel := context.WithTimeout(ctx, startPatience)
-		defer cancel()
-		_ = c.WaitConverged(ctx, len(c.Nodes)) // if not, /status says why
-		if demo {
-			demoTraffic(ctx, c)
-		}
-		return nil
-	})
-	switch {
-	case !finished || c == nil:
-		return err
-	case err != nil: // stopped while starting
-		return c.Stop(context.Background())
-	}
-	welcome(stdout, c, o, demo)
-	ctx, cancel := context.WithCancel(context.Background())
-	defer cancel()
-	failed := make(chan error, 1)
-	go func() { failed <- c.Failed(ctx) }()
-	for {
-		select {
-		case err := <-failed:
-			return errors.Join(err, c.Stop(context.Background()))
-		case s := <-upkeep:
-			if s == syscall.SIGHUP {
-				_ = c.Reload() // each node logs what it refused
-			} else {
-				_ = c.ReopenLogs()
+	return oneprocess.Serve(oneprocess.Program{
+		Start: func(ctx context.Context) (g oneprocess.Group, err error) {
+			if c, err = cluster.Start(o); err != nil {
+				return g, err
 			}
-		case <-stop:
-			fmt.Fprintln(stdout, "stopping")
-			return c.Stop(context.Background())
-		}
-	}
+			// For about a second nodes have no shares yet, and refuse the requests that the
+			// welcome proposes.
+			ctx, cancel := context.WithTimeout(ctx, oneprocess.StartPatience)
+			defer cancel()
+			_ = c.WaitConverged(ctx, len(c.Nodes)) // if not, /status says why
+			if demo {
+				demoTraffic(ctx, c)
+			}
+			return c.Group(), nil // The fake providers end with the process.
+		},
+		Ready:    func(oneprocess.Group) { welcome(stdout, c, o, demo) },
+		Reload:   func(g oneprocess.Group) { _ = g.Reload() }, // each node logs what it refused
+		Stopping: func() { fmt.Fprintln(stdout, "stopping") },
+	})
 }
 
 func welcome(w io.Writer, c *cluster.Cluster, o cluster.Options, demo bool) {
@@ -165,6 +145,9 @@ func welcome(w io.Writer, c *cluster.Cluster, o cluster.Options, demo bool) {
 	if c.Provider == nil {
 		fmt.Fprint(w, "\nProviders: those of the configuration; see apiproxy providers. Stop with Ctrl-C.\n")
 		return
+	}
+	if o.ConfigFile != "" {
+		fmt.Fprint(w, "\nFAKE DATA: providers named zerion, coingecko or alchemy are faked. For the real ones, use apiproxy run.\n")
 	}
 	if demo {
 		fmt.Fprintf(w, "\nEach provider has a plan. Two callers have sent requests: apiproxy usage --by caller\n"+

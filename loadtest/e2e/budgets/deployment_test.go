@@ -65,7 +65,7 @@ func oneProcess(t *testing.T, o rig.Options) *deployment {
 		status: &rig.Server{Addr: controller},
 		launch: func() {
 			var err error
-			process, err = c.LaunchAllInOne(node, controller)
+			process, err = c.LaunchRun(node, controller)
 			must(t, err)
 			t.Cleanup(process.Kill)
 		},

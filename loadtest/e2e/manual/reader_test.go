@@ -57,7 +57,7 @@ func (r *reader) launch(initCommand string) (*rig.Process, error) {
 	seed = fmt.Appendf(seed, "proxy: {egress_proxy: {url: %q}}\n", r.internet.url)
 	env := append([]string{"SSL_CERT_FILE=" + r.internet.trusted}, secrets...)
 	c := rig.NewForTest(r.t, rig.Options{Bin: r.bin, Seed: seed, NodeEnv: env}, 0, 0)
-	return c.LaunchAllInOne(porttest.Addr(r.t), r.controller)
+	return c.LaunchRun(porttest.Addr(r.t), r.controller)
 }
 
 // await returns when all nodes have their shares, and notes their addresses.

@@ -1,5 +1,8 @@
 package rig
 
+// AllInOnePackage is the program that runs a controller, nodes and fake providers in one process.
+const AllInOnePackage = "apiproxy.internal/loadtest/cmd/allinone"
+
 // LaunchDemo runs what "make run" runs: three nodes, a controller and fake providers in one process.
 // The nodes take free ports, which the controller tells. The data is kept below dir.
 func LaunchDemo(bin, dir, controllerAddr string) (*Process, error) {

@@ -1,0 +1,68 @@
+package commands
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"syscall"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+)
+
+// runProgram has the node and the controller, which apiproxy does not link.
+const runProgram = "apiproxy-run"
+
+func (a *app) runCommand() *cobra.Command {
+	cmd := &cobra.Command{
+		Use: "run", Short: "Run the proxy on this machine, in one process", Args: words(0, 0),
+		Long: "run starts a node, a controller and the status page. It reads apiproxy.yaml and, for the keys, .env.\n" +
+			"Variables of the environment win over .env. SIGHUP reads both files again.\n" +
+			"Each flag of run also has a variable: --listen is APIPROXY_LISTEN.",
+		Example: "  apiproxy init coingecko-demo\n  apiproxy run",
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			program, err := findRunProgram()
+			if err != nil {
+				return err
+			}
+			args := []string{program}
+			cmd.LocalFlags().VisitAll(func(f *pflag.Flag) {
+				if f.Changed {
+					args = append(args, "--"+f.Name+"="+f.Value.String())
+				}
+			})
+			// The program replaces this process, so signals and systemd reach it directly.
+			err = syscall.Exec(program, args, os.Environ())
+			return fmt.Errorf("cannot execute %s: %w", program, err)
+		},
+	}
+	flags := cmd.Flags()
+	flags.String("config", defaultConfigFile, "configuration `FILE`")
+	flags.String("listen", "127.0.0.1:8080", "`ADDR` that applications call")
+	flags.String("control-listen", "127.0.0.1:8090", "`ADDR` of the status page and the admin API")
+	flags.String("data-dir", "", "`DIR` of the totals and the configuration in force; default: NAME-data beside NAME.yaml")
+	flags.String("log-dir", "", "`DIR` of the logs; - is standard output; default: logs in the data directory")
+	flags.String("admin-token-file", "", "`FILE` with the token for changes; without one only this machine may change anything")
+	return cmd
+}
+
+// findRunProgram looks where the archive, make build, make install and the package put it. It does
+// not search PATH, which may lead to another version.
+func findRunProgram() (string, error) {
+	self, err := os.Executable()
+	if err == nil {
+		self, err = filepath.EvalSymlinks(self)
+	}
+	if err != nil {
+		return "", fmt.Errorf("cannot find %s: %w", runProgram, err)
+	}
+	dir := filepath.Dir(self)
+	for _, folder := range []string{dir, filepath.Join(dir, "../lib/api-proxy")} {
+		path := filepath.Join(folder, runProgram)
+		_, err = os.Stat(path)
+		if err == nil {
+			return path, nil
+		}
+	}
+	return "", fmt.Errorf("run needs the program %s in %s; it comes with the archive for Linux, the Debian package and make install", runProgram, dir)
+}

@@ -1,0 +1,75 @@
+// Command apiproxy-run is what "apiproxy run" executes: a node and a controller in one process.
+// It is a program of its own, so that apiproxy stays a small client.
+package main
+
+import (
+	"cmp"
+	"errors"
+	"flag"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"apiproxy.internal/deploy/internal/envfile"
+	"apiproxy.internal/shared/cli"
+)
+
+const about = "apiproxy run: a node, a controller and the status page in one process."
+
+func main() { os.Exit(run(os.Args[1:], os.Stdout, os.Stderr)) }
+
+func run(args []string, stdout, stderr io.Writer) int {
+	p := &proxy{stdout: stdout, stderr: stderr}
+	version, err := p.readSettings(args)
+	switch {
+	case errors.Is(err, flag.ErrHelp):
+		return 0
+	case err != nil:
+		fmt.Fprintln(stderr, "apiproxy run:", cli.Printable(err.Error()))
+		return 2
+	case version:
+		fmt.Fprintln(stdout, "apiproxy-run", cli.Version())
+		return 0
+	}
+	err = p.serve()
+	if err != nil {
+		fmt.Fprintln(stderr, "apiproxy run:", cli.Printable(err.Error()))
+		return 1
+	}
+	return 0
+}
+
+// readSettings reads the flags, the environment and .env, which win in this order.
+func (p *proxy) readSettings(args []string) (version bool, err error) {
+	fs := flag.NewFlagSet("apiproxy run", flag.ContinueOnError)
+	fs.Usage = func() { cli.Usage(fs, p.stdout, about, "version") }
+	fs.StringVar(&p.configFile, "config", "apiproxy.yaml", "configuration `FILE`")
+	fs.StringVar(&p.listen, "listen", "127.0.0.1:8080", "`ADDR` that applications call")
+	fs.StringVar(&p.controlListen, "control-listen", defaultControlListen, "`ADDR` of the status page and the admin API")
+	fs.StringVar(&p.dataDir, "data-dir", "", "`DIR` of the totals and the configuration in force; default: NAME-data beside NAME.yaml")
+	fs.StringVar(&p.logDir, "log-dir", "", "`DIR` of the logs; - is standard output; default: logs in the data directory")
+	tokenFile := fs.String("admin-token-file", "", "`FILE` with the token for changes; without one only this machine may change anything")
+	fs.BoolVar(&version, "version", false, "print the version and exit")
+	err = cli.Parse(fs, args, os.LookupEnv, "version")
+	if err != nil || version {
+		return version, err
+	}
+	p.env = envfile.Find(filepath.Dir(p.configFile))
+	err = p.env.Load()
+	if err != nil {
+		return false, err
+	}
+	err = cli.Parse(fs, nil, os.LookupEnv, "version") // This fills the flags that are still unset.
+	if err != nil {
+		return false, err
+	}
+	if p.listen == "" || p.controlListen == "" {
+		return false, errors.New("--listen and --control-listen must not be empty; leave them out for the defaults")
+	}
+	p.dataDir = cmp.Or(p.dataDir, strings.TrimSuffix(p.configFile, filepath.Ext(p.configFile))+"-data")
+	p.logDir = cmp.Or(p.logDir, filepath.Join(p.dataDir, "logs"))
+	p.adminToken, err = cli.Secret("admin-token", *tokenFile, os.LookupEnv)
+	return false, errors.Join(err, cli.CheckListen("listen", p.listen), cli.CheckListen("control-listen", p.controlListen))
+}

@@ -1,0 +1,131 @@
+package main
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"log/slog"
+	"maps"
+	"os"
+	"slices"
+
+	"apiproxy.internal/controlplane/controller"
+	"apiproxy.internal/dataplane/node"
+	"apiproxy.internal/deploy/internal/envfile"
+	"apiproxy.internal/deploy/oneprocess"
+	"apiproxy.internal/shared/cli"
+)
+
+// defaultControlListen is where apiproxy looks for a controller unless it is told otherwise.
+const defaultControlListen = "127.0.0.1:8090"
+
+// proxy is one run of the program.
+type proxy struct {
+	configFile, listen, controlListen string
+	dataDir, logDir, adminToken       string
+
+	env            *envfile.File
+	stdout, stderr io.Writer
+}
+
+func (p *proxy) serve() error {
+	stored := oneprocess.Stored(p.dataDir)
+	file, _, err := controller.FileSource(p.configFile)()
+	switch {
+	case errors.Is(err, fs.ErrNotExist):
+		return fmt.Errorf("%s does not exist; write one with apiproxy init PRESET, or name yours with --config", p.configFile)
+	case err != nil && stored == nil: // With a stored configuration, the controller deals with an invalid file.
+		return err
+	}
+	err = checkKeys(p.env.Path, file, stored)
+	if err != nil {
+		return err
+	}
+	lock, err := lockData(p.dataDir)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = lock.Close() }() // Nothing was written to it.
+	return oneprocess.Serve(oneprocess.Program{
+		Start: p.start,
+		Ready: func(g oneprocess.Group) {
+			p.welcome(g)
+			if file != nil {
+				oneprocess.WarnOfStoredFakes(p.stderr, p.dataDir, file)
+			}
+		},
+		Reload:   p.reload,
+		Stopping: func() { fmt.Fprintln(p.stdout, "Stopping. Press Ctrl-C again to cut off the requests in flight.") },
+	})
+}
+
+func (p *proxy) controllerOptions(common oneprocess.Common) controller.Options {
+	o := common.ControllerOptions(p.controlListen)
+	o.Source = controller.FileSource(p.configFile)
+	o.AdminToken = p.adminToken
+	return o
+}
+
+func (p *proxy) start(ctx context.Context) (g oneprocess.Group, err error) {
+	common := oneprocess.Common{
+		Dir: p.dataDir, LogDir: p.logDir, Secret: rand.Text(), Version: cli.Version(),
+		Log: slog.NewTextHandler(p.stderr, &slog.HandlerOptions{Level: slog.LevelWarn}),
+	}
+	g.Controller, err = oneprocess.StartController(ctx, p.controllerOptions(common))
+	if err != nil {
+		return g, err
+	}
+	n, err := startNode(common, g.Controller, 0, p.listen)
+	if err != nil {
+		return g, err
+	}
+	g.Nodes = []*node.Node{n}
+	err = retireOtherNodes(ctx, common, g)
+	if err != nil {
+		fmt.Fprintln(p.stderr, "warning: the shares of allinone's other nodes may be withheld until the next start:", err)
+	}
+	// The node refuses requests until it has its shares.
+	ctx, cancel := context.WithTimeout(ctx, oneprocess.StartPatience)
+	defer cancel()
+	_ = g.WaitConverged(ctx, 1) // If it takes longer, the status page says why.
+	return g, nil
+}
+
+func startNode(common oneprocess.Common, c *controller.Controller, i int, listen string) (*node.Node, error) {
+	o := common.NodeOptions(i, listen, c.NATSAddr())
+	o.DrainDelay = 0 // No load balancer has to notice the stop.
+	return oneprocess.StartNode(o)
+}
+
+func (p *proxy) reload(g oneprocess.Group) {
+	err := p.env.Load()
+	if err != nil {
+		fmt.Fprintln(p.stderr, "nothing was reloaded:", cli.Printable(err.Error()))
+		return
+	}
+	err = g.Reload()
+	if err == nil { // The controller and the node log what they refuse.
+		fmt.Fprintf(p.stdout, "Reloaded %s and the keys.\n", p.configFile)
+	}
+}
+
+func (p *proxy) welcome(g oneprocess.Group) {
+	nodeAddr := oneprocess.Reachable(g.Nodes[0].Addr().String())
+	controlAddr := oneprocess.Reachable(g.Controller.Addr().String())
+	fmt.Fprint(p.stdout, "API Proxy is running.\n\n")
+	doc := oneprocess.Stored(p.dataDir)
+	if doc != nil {
+		for _, name := range slices.Sorted(maps.Keys(doc.Providers)) {
+			fmt.Fprintf(p.stdout, "  %-12s http://%s%s\n", name, nodeAddr, doc.Providers[name].Prefix)
+		}
+	}
+	fmt.Fprintf(p.stdout, "  %-12s http://%s/status\n", "status page", controlAddr)
+	fmt.Fprintf(p.stdout, "  %-12s %s\n  %-12s %s\n\n", "data", p.dataDir, "logs", p.logDir)
+	if controlAddr != defaultControlListen && os.Getenv(cli.EnvName("server")) == "" {
+		fmt.Fprintf(p.stdout, "Other apiproxy commands need --server http://%s.\n", controlAddr)
+	}
+	fmt.Fprintln(p.stdout, "Stop it with Ctrl-C.")
+}

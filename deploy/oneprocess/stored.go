@@ -1,0 +1,60 @@
+package oneprocess
+
+import (
+	"encoding/json"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+
+	"apiproxy.internal/shared/config"
+	"apiproxy.internal/shared/wire"
+)
+
+// Stored returns the configuration that was last in force in a data directory. It returns nil if
+// there is none, or if its file is damaged, which the controller reports when it starts.
+func Stored(dir string) *config.Document {
+	text, err := os.ReadFile(filepath.Join(dir, controllerFolder, "config.json"))
+	var entry wire.ConfigEntry
+	if err != nil || json.Unmarshal(text, &entry) != nil || entry.Revision == 0 {
+		return nil
+	}
+	doc, _, err := config.ParsePublished(entry.Config)
+	if err != nil {
+		return nil
+	}
+	return doc
+}
+
+// fakeUpstream matches the upstreams that allinone gives to the providers that it fakes.
+var fakeUpstream = regexp.MustCompile(`^http://[^/]+:\d+/(alchemy|coingecko|zerion)$`)
+
+// FakeProviders returns the providers whose upstream is a fake provider of allinone. doc may be nil.
+func FakeProviders(doc *config.Document) (names []string) {
+	if doc == nil {
+		return nil
+	}
+	for name, p := range doc.Providers {
+		match := fakeUpstream.FindStringSubmatch(p.Upstream)
+		if match != nil && match[1] == name {
+			names = append(names, name)
+		}
+	}
+	slices.Sort(names)
+	return names
+}
+
+// WarnOfStoredFakes names the fake upstreams that are in force in dir although the user's own
+// configuration does not ask for them. Earlier releases of allinone have stored such upstreams.
+func WarnOfStoredFakes(w io.Writer, dir string, own *config.Document) {
+	stored := Stored(dir)
+	for _, name := range FakeProviders(stored) {
+		upstream := stored.Providers[name].Upstream
+		if own.Providers[name].Upstream != upstream {
+			fmt.Fprintf(w, "warning: requests for %s go to %s, a FAKE provider that allinone has stored in %s. "+
+				"To use the real one, replace the stored configuration with yours: apiproxy config apply -f FILE\n", name, upstream, dir)
+		}
+	}
+}

@@ -1,0 +1,84 @@
+package main
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"apiproxy.internal/controlplane/controller"
+	"apiproxy.internal/deploy/oneprocess"
+	"apiproxy.internal/loadtest/cluster"
+	"apiproxy.internal/shared/config"
+	"apiproxy.internal/shared/wire"
+)
+
+func TestFakesStayOutOfAUsersData(t *testing.T) {
+	const (
+		own   = "providers: {coingecko: {preset: coingecko-demo}}"
+		other = "providers: {weather: {upstream: 'https://api.example.com'}}"
+		fake  = "providers: {coingecko: {preset: coingecko-demo, upstream: 'http://127.0.0.1:9100/coingecko'}}"
+	)
+	for name, c := range map[string]struct {
+		file, stored              string
+		apart, warned, realSource bool
+	}{
+		"a new demo":                   {},
+		"a demo again":                 {stored: fake},
+		"own file":                     {file: own, apart: true, warned: true},
+		"own file and data":            {file: own, stored: own, apart: true, warned: true},
+		"own data":                     {stored: own, apart: true},
+		"data of an earlier release":   {file: own, stored: fake, warned: true},
+		"nothing to fake":              {file: other, stored: other, realSource: true},
+		"nothing to fake, and no file": {stored: other, realSource: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			dir := t.TempDir()
+			o := cluster.Options{Dir: dir}
+			if c.file != "" {
+				o.ConfigFile = filepath.Join(dir, "apiproxy.yaml")
+				must(t, os.WriteFile(o.ConfigFile, []byte(c.file), 0o600))
+			}
+			if c.stored != "" {
+				store(t, dir, c.stored)
+			}
+			var said strings.Builder
+			must(t, separateFakes(&o, &said))
+			if (o.Dir != dir) != c.apart || strings.Contains(said.String(), "FAKE DATA") != c.warned || (o.Control != nil) != c.realSource {
+				t.Fatalf("the data is in %s, and it said: %s", o.Dir, &said)
+			}
+			if c.realSource {
+				co := controller.DefaultOptions()
+				o.Control(&co)
+				doc, _, err := controller.Check(co)
+				if err != nil || oneprocess.FakeProviders(doc) != nil {
+					t.Errorf("a reload would publish %+v, %v", doc, err)
+				}
+			}
+		})
+	}
+}
+
+func TestRealProvidersWarnOfAStoredFake(t *testing.T) {
+	dir := t.TempDir()
+	store(t, dir, "providers: {zerion: {upstream: 'http://127.0.0.1:9100/zerion'}}")
+	var said strings.Builder
+	warnOfStoredFakes(cluster.Options{Dir: dir}, &said)
+	if !strings.Contains(said.String(), "zerion go to http://127.0.0.1:9100/zerion, a FAKE") {
+		t.Errorf("it said: %s", &said)
+	}
+}
+
+func store(t *testing.T, dir, text string) {
+	doc, _, err := config.Parse([]byte(text))
+	must(t, err)
+	must(t, os.Mkdir(filepath.Join(dir, "controller"), 0o700))
+	must(t, os.WriteFile(filepath.Join(dir, "controller", "config.json"), wire.Encode(wire.ConfigEntry{Revision: 1, Config: doc.PublishedJSON()}), 0o600))
+}
+
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
