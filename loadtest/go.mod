@@ -5,7 +5,6 @@ go 1.26.0
 require (
 	apiproxy.internal/controlplane v0.0.0
 	apiproxy.internal/dataplane v0.0.0
-	apiproxy.internal/deploy v0.0.0
 	apiproxy.internal/shared v0.0.0
 	github.com/chromedp/cdproto v0.162.1
 	github.com/chromedp/chromedp v0.24.8
@@ -66,6 +65,5 @@ require (
 replace (
 	apiproxy.internal/controlplane => ../controlplane
 	apiproxy.internal/dataplane => ../dataplane
-	apiproxy.internal/deploy => ../deploy
 	apiproxy.internal/shared => ../shared
 )

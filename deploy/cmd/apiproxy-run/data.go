@@ -9,7 +9,7 @@ import (
 	"slices"
 	"syscall"
 
-	"apiproxy.internal/deploy/oneprocess"
+	"apiproxy.internal/deploy/internal/oneprocess"
 )
 
 // lockData makes the data directory and locks it until the file is closed. The controller has a

@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"apiproxy.internal/deploy/oneprocess"
+	"apiproxy.internal/deploy/internal/oneprocess"
 )
 
 var anyPorts = []string{"--listen=127.0.0.1:0", "--control-listen=127.0.0.1:0"}

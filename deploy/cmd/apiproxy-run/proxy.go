@@ -15,7 +15,7 @@ import (
 	"apiproxy.internal/controlplane/controller"
 	"apiproxy.internal/dataplane/node"
 	"apiproxy.internal/deploy/internal/envfile"
-	"apiproxy.internal/deploy/oneprocess"
+	"apiproxy.internal/deploy/internal/oneprocess"
 	"apiproxy.internal/shared/cli"
 )
 

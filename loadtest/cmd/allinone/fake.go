@@ -1,15 +1,19 @@
 package main
 
 import (
+	"encoding/json"
 	"fmt"
 	"io"
+	"os"
 	"path/filepath"
+	"regexp"
+	"slices"
 	"strings"
 
 	"apiproxy.internal/controlplane/controller"
-	"apiproxy.internal/deploy/oneprocess"
 	"apiproxy.internal/loadtest/cluster"
 	"apiproxy.internal/shared/config"
+	"apiproxy.internal/shared/wire"
 )
 
 // fakeFolder is where a run with fake providers keeps its data if the data directory is a user's.
@@ -36,9 +40,9 @@ func separateFakes(o *cluster.Options, stderr io.Writer) error {
 	if o.Dir == "" {
 		return nil
 	}
-	stored := oneprocess.Stored(o.Dir)
+	stored := storedConfig(o.Dir)
 	switch {
-	case own == nil && stored == nil, len(oneprocess.FakeProviders(stored)) > 0:
+	case own == nil && stored == nil, len(fakeProviders(stored)) > 0:
 		// The data is that of a demo.
 	case len(faked)+len(wouldBeFaked(stored)) == 0:
 		// The user has only other providers. A reload must not add a fake one either.
@@ -55,7 +59,7 @@ func wouldBeFaked(doc *config.Document) []string {
 	if doc == nil {
 		return nil
 	}
-	return oneprocess.FakeProviders(cluster.ToFake(doc, "127.0.0.1:1"))
+	return fakeProviders(cluster.ToFake(doc, "127.0.0.1:1"))
 }
 
 // warnOfStoredFakes is for a run that is meant to have real providers.
@@ -68,5 +72,42 @@ func warnOfStoredFakes(o cluster.Options, stderr io.Writer) {
 			return // The start reports it.
 		}
 	}
-	oneprocess.WarnOfStoredFakes(stderr, o.Dir, own)
+	stored := storedConfig(o.Dir)
+	for _, name := range fakeProviders(stored) {
+		upstream := stored.Providers[name].Upstream
+		if own.Providers[name].Upstream != upstream {
+			fmt.Fprintf(stderr, "warning: requests for %s go to %s, a FAKE provider that is stored in %s. "+
+				"To use the real one, replace the stored configuration with yours: apiproxy config apply -f FILE\n", name, upstream, o.Dir)
+		}
+	}
+}
+
+// storedConfig returns the configuration that was last in force in dir, or nil if none is readable.
+func storedConfig(dir string) *config.Document {
+	text, err := os.ReadFile(filepath.Join(dir, "controller", "config.json"))
+	var entry wire.ConfigEntry
+	if err != nil || json.Unmarshal(text, &entry) != nil || entry.Revision == 0 {
+		return nil
+	}
+	doc, _, err := config.ParsePublished(entry.Config)
+	if err != nil {
+		return nil
+	}
+	return doc
+}
+
+var fakeUpstream = regexp.MustCompile(`^http://[^/]+:\d+/(alchemy|coingecko|zerion)$`)
+
+// fakeProviders returns the providers whose upstream is a fake provider. doc may be nil.
+func fakeProviders(doc *config.Document) (names []string) {
+	if doc == nil {
+		return nil
+	}
+	for name, p := range doc.Providers {
+		if fakeUpstream.MatchString(p.Upstream) && strings.HasSuffix(p.Upstream, "/"+name) {
+			names = append(names, name)
+		}
+	}
+	slices.Sort(names)
+	return names
 }

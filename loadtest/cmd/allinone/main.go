@@ -12,10 +12,12 @@ import (
 	"io"
 	"log/slog"
 	"os"
+	"os/signal"
 	"path/filepath"
+	"syscall"
+	"time"
 
 	"apiproxy.internal/dataplane/node"
-	"apiproxy.internal/deploy/oneprocess"
 	"apiproxy.internal/loadtest/cluster"
 	"apiproxy.internal/shared/cli"
 )
@@ -106,30 +108,57 @@ func serveIn(o cluster.Options, stdout io.Writer) (err error) {
 	return serve(o, stdout)
 }
 
+// startPatience is how long a start that is to end may take for that.
+const startPatience = 10 * time.Second
+
 func serve(o cluster.Options, stdout io.Writer) error {
+	stop, upkeep := make(chan os.Signal, 2), make(chan os.Signal, 4)
+	signal.Notify(stop, syscall.SIGTERM, syscall.SIGINT)
+	signal.Notify(upkeep, syscall.SIGHUP, syscall.SIGUSR1)
 	// The data of an earlier run has its own configuration, perhaps with real providers.
 	_, err := os.Stat(filepath.Join(o.Dir, "controller"))
 	demo := o.Config != nil && errors.Is(err, os.ErrNotExist)
 	var c *cluster.Cluster
-	return oneprocess.Serve(oneprocess.Program{
-		Start: func(ctx context.Context) (g oneprocess.Group, err error) {
-			if c, err = cluster.Start(o); err != nil {
-				return g, err
-			}
-			// For about a second nodes have no shares yet, and refuse the requests that the
-			// welcome proposes.
-			ctx, cancel := context.WithTimeout(ctx, oneprocess.StartPatience)
-			defer cancel()
-			_ = c.WaitConverged(ctx, len(c.Nodes)) // if not, /status says why
-			if demo {
-				demoTraffic(ctx, c)
-			}
-			return c.Group(), nil // The fake providers end with the process.
-		},
-		Ready:    func(oneprocess.Group) { welcome(stdout, c, o, demo) },
-		Reload:   func(g oneprocess.Group) { _ = g.Reload() }, // each node logs what it refused
-		Stopping: func() { fmt.Fprintln(stdout, "stopping") },
+	finished, err := cli.Start(stop, startPatience, func(ctx context.Context) (err error) {
+		if c, err = cluster.Start(o); err != nil {
+			return err
+		}
+		// For about a second nodes have no shares yet, and refuse the requests that the
+		// welcome proposes.
+		ctx, cancel := context.WithTimeout(ctx, startPatience)
+		defer cancel()
+		_ = c.WaitConverged(ctx, len(c.Nodes)) // if not, /status says why
+		if demo {
+			demoTraffic(ctx, c)
+		}
+		return nil
 	})
+	switch {
+	case !finished || c == nil:
+		return err
+	case err != nil: // stopped while starting
+		return c.Stop(context.Background())
+	}
+	welcome(stdout, c, o, demo)
+	ctx, cancel := context.WithCancel(context.Background())
+	defer cancel()
+	failed := make(chan error, 1)
+	go func() { failed <- c.Failed(ctx) }()
+	for {
+		select {
+		case err := <-failed:
+			return errors.Join(err, c.Stop(context.Background()))
+		case s := <-upkeep:
+			if s == syscall.SIGHUP {
+				_ = c.Reload() // each node logs what it refused
+			} else {
+				_ = c.ReopenLogs()
+			}
+		case <-stop:
+			fmt.Fprintln(stdout, "stopping")
+			return c.Stop(context.Background())
+		}
+	}
 }
 
 func welcome(w io.Writer, c *cluster.Cluster, o cluster.Options, demo bool) {

@@ -14,16 +14,13 @@ import (
 
 // Group is a running controller and its nodes.
 type Group struct {
-	Controller *controller.Controller // It is nil if the nodes are standalone.
+	Controller *controller.Controller // It is nil only after a failed start.
 	Nodes      []*node.Node
 }
 
 // Reload reloads the controller and every node. Each of them logs what it refuses.
 func (g Group) Reload() error {
-	var errs []error
-	if g.Controller != nil {
-		errs = append(errs, g.Controller.Reload())
-	}
+	errs := []error{g.Controller.Reload()}
 	for _, n := range g.Nodes {
 		errs = append(errs, n.Reload())
 	}
@@ -32,10 +29,7 @@ func (g Group) Reload() error {
 
 // ReopenLogs reopens all logs.
 func (g Group) ReopenLogs() error {
-	var errs []error
-	if g.Controller != nil {
-		errs = append(errs, g.Controller.ReopenLog())
-	}
+	errs := []error{g.Controller.ReopenLog()}
 	for _, n := range g.Nodes {
 		errs = append(errs, n.ReopenLogs())
 	}
@@ -69,9 +63,7 @@ func (g Group) Failed(ctx context.Context) error {
 		case <-ctx.Done():
 		}
 	}
-	if g.Controller != nil {
-		go watch(g.Controller.Failed())
-	}
+	go watch(g.Controller.Failed())
 	for _, n := range g.Nodes {
 		go watch(n.Failed())
 	}

@@ -15,7 +15,7 @@ import (
 // StartPatience is how long a start waits for the nodes' shares, and how long it may take to end.
 const StartPatience = 10 * time.Second
 
-// Program is what differs between the programs that run a [Group].
+// Program is what [Serve] calls at each stage in the life of a [Group].
 type Program struct {
 	// Start returns what it has started, also with an error. A stop signal ends its context.
 	Start func(context.Context) (Group, error)
@@ -120,9 +120,7 @@ func keepUp(ctx context.Context, p Program, g Group, signals <-chan os.Signal) {
 
 // checkAlive returns when the controller and each node have responded.
 func (g Group) checkAlive() {
-	if g.Controller != nil {
-		g.Controller.Status()
-	}
+	g.Controller.Status()
 	for _, n := range g.Nodes {
 		n.Status()
 	}

@@ -1,5 +1,6 @@
-// Package oneprocess joins a controller and nodes in one process. "apiproxy run", allinone and
-// the tests share it, so each opens the data of the others.
+// Package oneprocess joins a controller and nodes in one process. Its folders are those of
+// allinone, so "apiproxy run" opens that data. The two share no code, because a program that
+// imports loadtest would then have to require this module too.
 package oneprocess
 
 import (
@@ -43,13 +44,11 @@ func (c Common) ControllerOptions(listen string) controller.Options {
 	return o
 }
 
-// NodeOptions returns the options of node i. The node is standalone if natsAddr is empty.
+// NodeOptions returns the options of node i.
 func (c Common) NodeOptions(i int, listen, natsAddr string) node.Options {
 	o := node.DefaultOptions()
 	o.NodeID, o.Listen = NodeID(i), listen
-	if natsAddr != "" {
-		o.NATSURL, o.NATSSecret = "nats://"+natsAddr, c.Secret
-	}
+	o.NATSURL, o.NATSSecret = "nats://"+natsAddr, c.Secret
 	o.DataDir, o.LogDir = c.folders(o.NodeID)
 	o.Version = cmp.Or(c.Version, o.Version)
 	o.Log = c.Log
