@@ -96,6 +96,8 @@ type Config struct {
 	Revision  uint64    `json:"revision"`
 	UpdatedAt time.Time `json:"updated_at"`
 	Author    string    `json:"author"`
+
+	FileProblem string `json:"file_problem,omitempty" doc:"Why an edit of the leader's configuration file is not applied; absent if there is no such edit."`
 }
 
 // The states of a node.
