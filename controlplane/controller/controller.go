@@ -42,6 +42,9 @@ type Controller struct {
 	stores      atomic.Pointer[[]status.Store]      // likewise
 	trouble     atomic.Pointer[string]              // why the lead cannot be renewed; nil = it can
 
+	applyingFile sync.Mutex             // one edit of the file at a time
+	fileProblem  atomic.Pointer[string] // why an edit is not applied; nil = none waits
+
 	accommodated [2]uint64 // the revision and schema level that accommodate has seen last
 	raising      atomic.Bool
 	lock         *broker.Lock
@@ -140,7 +143,7 @@ func (c *Controller) openStore(ctx context.Context) error {
 	return c.seed(ctx)
 }
 
-// Reload publishes the configuration of the source if it has changed since it was last
+// Reload publishes what was edited in the source since it was last
 // read, and reads tokens and certificates again. On an error, which is logged,
 // everything stays as it was.
 func (c *Controller) Reload() error {
@@ -148,13 +151,9 @@ func (c *Controller) Reload() error {
 		if err := c.loadFiles(); err != nil {
 			return err
 		}
-		doc, _, err := c.options.Source()
-		if err != nil {
-			return err
-		}
 		ctx, cancel := context.WithTimeout(c.running, startTime)
 		defer cancel()
-		return c.publishFile(ctx, doc)
+		return c.applyFile(ctx, bySignal)
 	}()
 	if err != nil {
 		c.log.Error("reload failed, everything stays as it was", "error", err.Error())
@@ -165,6 +164,9 @@ func (c *Controller) Reload() error {
 // Status is the view of the whole cluster.
 func (c *Controller) Status() (doc status.Document) {
 	c.ask(func(l *leader.Leader, now time.Time) { doc = l.Status(now) })
+	if problem := c.fileProblem.Load(); problem != nil {
+		doc.Config.FileProblem = *problem
+	}
 	if all := c.controllers.Load(); all != nil {
 		doc.Controllers = *all
 	}

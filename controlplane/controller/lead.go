@@ -90,6 +90,12 @@ func (c *Controller) lead(ctx context.Context) error {
 	c.started.add(c.flushPeriods)
 	c.begin(func() { c.audits.Write(c.running) })
 	c.log.Info("leading", "epoch", r.Epoch, "revision", current.Revision)
+	if c.options.ApplyFileAtStart {
+		err = c.applyFile(ctx, byStart)
+	}
+	if err != nil {
+		c.log.Error("the configuration file is not applied; the published configuration stays in force", "error", err.Error())
+	}
 	return nil
 }
 

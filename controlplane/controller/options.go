@@ -20,8 +20,11 @@ import (
 // Options are what a controller starts with. Start from DefaultOptions.
 type Options struct {
 	// Source gives the configuration that is published if nothing has been
-	// published before, and by Reload if it differs; nil = the presets.
+	// published before, and whose edits Reload applies; nil = the presets.
 	Source Source
+	// ApplyFileAtStart also applies an edit at the start. If the source or the result is invalid,
+	// the controller starts with the published configuration, and the status says why.
+	ApplyFileAtStart bool
 
 	Listen string // address of the API, /status and /metrics
 	// Advertise is the host:port at which other controllers reach it; empty = the port of

@@ -14,6 +14,7 @@ import (
 	"apiproxy.internal/controlplane/internal/events"
 	"apiproxy.internal/controlplane/internal/httpapi"
 	"apiproxy.internal/controlplane/internal/metrics"
+	"apiproxy.internal/controlplane/internal/store/configstore"
 )
 
 // process is what a control-plane process has, whether its controller leads or not.
@@ -48,7 +49,7 @@ func newProcess(o Options) (*process, error) {
 		return nil, err
 	}
 	doc, _, err := o.Source()
-	if err != nil {
+	if err != nil && (!o.ApplyFileAtStart || !configstore.HasCopy(o.DataDir)) {
 		return nil, err
 	}
 	p := &process{options: o, patience: startTime, hub: events.New(uint64(time.Now().UnixMilli()))}

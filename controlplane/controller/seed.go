@@ -2,17 +2,12 @@ package controller
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
-	"fmt"
-	"maps"
-	"net/http"
 	"os"
 	"path/filepath"
-	"slices"
 
-	"apiproxy.internal/controlplane/internal/document"
-	"apiproxy.internal/controlplane/internal/httpapi"
 	"apiproxy.internal/controlplane/internal/store/configstore"
 	"apiproxy.internal/shared/config"
 	"apiproxy.internal/shared/durable"
@@ -22,12 +17,14 @@ import (
 // fileAuthor is the author of revisions that a reload has published.
 const fileAuthor = "file"
 
-// seedFile remembers the configuration file as it was last taken into account. SIGHUP is also
-// sent for tokens and certificates, and must not revert what was changed through the API.
+// seedFile remembers this controller's own file as it was last taken into account. It tells an
+// edit from a file that is only behind those of other controllers, or that an older release has read.
 type seedFile struct {
 	Digest string `json:"digest"`
 	// Release is the program's version: another one may have other defaults and built-in plans.
 	Release string `json:"release"`
+	// File is the digest of the config.File, which no release changes. Older ones leave it empty.
+	File string `json:"file,omitempty"`
 }
 
 const seedFormat = 1
@@ -35,18 +32,18 @@ const seedFormat = 1
 func (p *process) seedPath() string { return filepath.Join(p.options.DataDir, "seed.json") }
 
 func (p *process) describeSeed(doc *config.Document) seedFile {
-	return seedFile{Digest: fingerprint(doc.PublishedJSON()), Release: p.options.Version}
+	return seedFile{Digest: fingerprint(doc.PublishedJSON()), Release: p.options.Version, File: fingerprint(doc.File())}
 }
 
 // loadSeed finds what counts as read at the start. A file that was edited while the process
-// was stopped does not.
+// was stopped does not. doc is nil if the file cannot be read.
 func (p *process) loadSeed(doc *config.Document) error {
 	var last seedFile
 	err := durable.Read(p.seedPath(), &last, seedFormat)
 	if errors.Is(err, durable.ErrNewerFormat) {
 		return err
 	}
-	if err != nil || last.Release != p.options.Version {
+	if err != nil && doc != nil {
 		last = p.describeSeed(doc)
 	}
 	p.lastSeed.Store(&last)
@@ -65,93 +62,74 @@ func (p *process) saveSeed(last seedFile) {
 	}
 }
 
+// seedReason is the reason of the first revision.
+const seedReason = "first configuration"
+
+const fileUnchanged = "the configuration file has not changed since it was last read"
+
+// errFileWaits is the status of an edit that nobody has asked to apply yet.
+var errFileWaits = errors.New("the file was edited since it was last read; send SIGHUP to the controller to apply the edit")
+
 // seed publishes the configuration of the source if nothing has been published.
-// Later a source that differs only gets a line in the log.
+// Later an edited source is only reported.
 func (c *Controller) seed(ctx context.Context) error {
 	doc, warnings, err := c.options.Source()
 	if err != nil {
-		return err
+		return c.leadWithoutFile(ctx, err)
 	}
 	for _, p := range warnings {
 		c.log.Warn("configuration", "path", p.Path, "problem", p.Message, "remedy", p.Remedy)
 	}
-	seeded, differs, err := c.store.Seed(ctx, doc, configstore.Change{Author: wire.ControllerAuthor, Reason: "first configuration"})
+	seeded, differs, err := c.store.Seed(ctx, doc, configstore.Change{Author: wire.ControllerAuthor, Reason: seedReason})
 	if err != nil {
 		return err
-	}
-	last := *c.lastSeed.Load()
-	switch {
-	case len(differs) == 0:
-		last = c.describeSeed(doc)
-	case last == c.describeSeed(doc):
-		c.log.Warn("the configuration file differs from what is published and is ignored; apiproxy config apply publishes it",
-			"caution", "that undoes changes made at run time; try --dry-run first", "differences", fmt.Sprint(differs))
-	default:
-		c.log.Warn("the configuration file differs from what is published and is ignored; SIGHUP publishes it", "differences", fmt.Sprint(differs))
 	}
 	if seeded {
 		c.log.Info("the first configuration is published")
 	}
-	c.saveSeed(last)
+	err = c.noteFile(ctx, doc, len(differs) == 0)
+	if err != nil { // A full disk must not keep a controller from leading.
+		c.log.Warn("the configuration file cannot be compared with the last one", "error", err.Error())
+	}
 	return nil
 }
 
-// publishFile publishes the configuration file if it has changed since it was last read, here
-// or by another controller.
-func (c *Controller) publishFile(ctx context.Context, doc *config.Document) error {
-	read := c.describeSeed(doc)
-	if read == *c.lastSeed.Load() || c.wasLastFile(ctx, doc) {
-		c.saveSeed(read)
-		c.log.Info("the configuration file has not changed since it was last read and is not published; apiproxy config apply publishes any file")
-		return nil
+// leadWithoutFile returns the error of the source, unless the published configuration will do:
+// with ApplyFileAtStart, and at a takeover, which a half-written file must not prevent.
+func (c *Controller) leadWithoutFile(ctx context.Context, problem error) error {
+	supervised := c.waiting.Load() != nil
+	if !supervised && !c.options.ApplyFileAtStart {
+		return problem
 	}
-	unchanged := errors.New("unchanged")
-	var removed []string
-	p, err := c.backend.Publish(ctx, configstore.Change{Author: fileAuthor, Reason: "reload"}, func(now document.Published) (*config.Document, error) {
-		if now.Config != nil && now.Config.Equal(doc) {
-			return nil, unchanged
-		}
-		removed = removedCallers(now.Config, doc)
-		if len(removed) > 0 && len(doc.Callers) == 0 {
-			return nil, errNoCallers
-		}
-		return doc, nil
-	})
-	if err == nil && len(removed) > 0 {
-		c.log.Warn("the configuration file lacks callers that were in force, so they are removed; apiproxy config restore brings them back", "callers", removed, "revision_before", p.Revision-1)
+	_, err := c.store.Current(ctx)
+	if errors.Is(err, configstore.ErrNone) {
+		return problem
 	}
-	if err == nil {
-		c.audits.Add(httpapi.Audit{Time: p.Time, Author: p.Author, Method: "SIGHUP", Path: "/api/v1/config", Result: "published", Status: http.StatusOK, Revision: p.Revision, Reason: p.Reason})
-	} else if !errors.Is(err, unchanged) {
+	c.setFileProblem(problem)
+	return err
+}
+
+// noteFile finds out at the start of a lead whether an edit of the file waits.
+func (c *Controller) noteFile(ctx context.Context, doc *config.Document, inForce bool) error {
+	edit, err := c.pendingEdit(ctx, doc)
+	if err != nil {
 		return err
 	}
-	c.saveSeed(read)
-	return nil
-}
-
-// errNoCallers stops a file that has never heard of the callers added through the API: it would
-// end all budgets, and send the tokens to the providers.
-var errNoCallers = errors.New("the configuration file has no callers and would remove all that are in force; " +
-	"copy them into it from apiproxy config get, or remove them with apiproxy config apply --remove-callers")
-
-// removedCallers are the names that only before has, which may be nil.
-func removedCallers(before, after *config.Document) []string {
-	if before == nil {
+	if edit == nil {
+		c.log.Info(fileUnchanged)
 		return nil
 	}
-	return slices.DeleteFunc(slices.Sorted(maps.Keys(before.Callers)), func(name string) bool { return after.Callers[name] != nil })
-}
-
-// wasLastFile reports whether doc is what the latest reload of any controller has published.
-func (c *Controller) wasLastFile(ctx context.Context, doc *config.Document) bool {
-	if !c.options.several() {
-		return false
+	current, err := c.store.Current(ctx)
+	if err != nil {
+		return err
 	}
-	history, _ := c.store.History(ctx) // without the store nothing is published anyway
-	i := slices.IndexFunc(history, func(p document.Published) bool { return p.Author == fileAuthor })
-	if i < 0 {
-		return false
+	merged, err := edit.Apply(current.Config)
+	if inForce || err == nil && merged.Document.Equal(current.Config) {
+		return c.markRead(ctx, doc)
 	}
-	p, err := c.store.Revision(ctx, history[i].Revision)
-	return err == nil && p.Config.Equal(doc)
+	if !c.options.ApplyFileAtStart {
+		c.setFileProblem(cmp.Or(err, errFileWaits))
+		c.log.Warn("an edit of the configuration file differs from what is published and is ignored; SIGHUP publishes it")
+	}
+	return nil
 }

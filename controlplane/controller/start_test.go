@@ -62,7 +62,7 @@ func TestFailedStartLeavesNothing(t *testing.T) {
 			}
 		}, "", "it is gone"},
 		{"the port of the API is in use", func(o *Options) { o.Listen = used.Addr().String() }, "", "--listen"},
-		{"the lock cannot be taken", nil, "the configuration file differs from what is published and is ignored; apiproxy config apply publishes it", ""},
+		{"the lock cannot be taken", nil, fileUnchanged, ""},
 		{"the lead cannot be confirmed", nil, "event", ""},
 	} {
 		t.Run(row.name, func(t *testing.T) {

@@ -48,6 +48,7 @@ type Document struct {
 	Cluster *Cluster `json:"cluster,omitempty"`
 
 	stated map[string]Statement // see WithStatements
+	file   File                 // see Document.File
 }
 
 // Default is the guide's configuration with its three providers: what an empty

@@ -51,6 +51,9 @@ func (r *report) parse(data []byte, most bounds) (doc *Document, warnings []Prob
 	if len(r.problems) > 0 {
 		return nil, r.warnings, r.problems
 	}
+	if r.values != nil {
+		doc.file = r.file(tree)
+	}
 	return doc, r.warnings, nil
 }
 

@@ -61,6 +61,7 @@ type report struct {
 	broken             map[string]bool                 // paths whose value could not be read
 	lookup             func(string) (string, bool)     // of environment variables; nil = there are none
 	accepted           func(path string, n *node) bool // whether a value has been published before
+	values             map[string]*node                // of the variables, by path; nil = the File is not kept
 }
 
 func newReport() *report {

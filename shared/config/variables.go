@@ -8,7 +8,7 @@ import (
 // for ${NAME} and ${NAME:-default}. Keys never come into a document that way.
 func ParseFile(data []byte, lookup func(name string) (string, bool)) (doc *Document, warnings []Problem, err error) {
 	r := newReport()
-	r.lookup = lookup
+	r.lookup, r.values = lookup, map[string]*node{}
 	return r.parseFitting(data)
 }
 

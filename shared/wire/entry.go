@@ -17,6 +17,14 @@ type ConfigEntry struct {
 	Config   json.RawMessage `json:"config"` // the document, in its canonical form
 }
 
+// LastFile is the configuration file as a leader has last read it, at LastFileKey. The next edit
+// of the file is compared with it. Older releases ignore it.
+type LastFile struct {
+	Head
+	Number uint64          `json:"number"` // grows with every write
+	File   json.RawMessage `json:"file"`   // a config.File
+}
+
 // ControllerAuthor is the Author of revisions that no operator asked for: the seed, and repairs.
 const ControllerAuthor = "controller"
 

@@ -65,6 +65,7 @@ const (
 	EpochKey    = "epoch"    // Epoch
 	PurgesKey   = "purges"   // Purges
 	ClosuresKey = "closures" // StoredClosures
+	LastFileKey = "file"     // LastFile
 	LeaderKey   = "leader"   // Leader
 )
 

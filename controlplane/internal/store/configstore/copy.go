@@ -28,6 +28,7 @@ type copied struct {
 	Holds   map[string]wire.Hold `json:"holds,omitempty"` // by provider
 	Named   bool                 `json:"named,omitempty"` // see Store.Named
 
+	LastFile wire.LastFile                 `json:"last_file,omitzero"`
 	Closures wire.StoredClosures           `json:"closures,omitzero"`
 	Periods  map[string]quota.PeriodRecord `json:"periods,omitempty"` // by window; replaced, never changed
 }
@@ -45,12 +46,20 @@ type copyFile struct {
 	state copied // what the file holds; guarded by mu
 }
 
+func copyPath(dir string) string { return filepath.Join(dir, "config.json") }
+
+// HasCopy reports whether a controller has left a file copy in the data directory.
+func HasCopy(dir string) bool {
+	_, err := os.Stat(copyPath(dir))
+	return err == nil
+}
+
 // openCopy reads the file. One that cannot be understood is moved aside.
 func openCopy(dir string, now func() time.Time, log *slog.Logger) (*copyFile, error) {
 	if err := os.MkdirAll(dir, 0o750); err != nil {
 		return nil, fmt.Errorf("configstore: cannot make the data directory: %w; check --data-dir and its permissions", err)
 	}
-	c := &copyFile{path: filepath.Join(dir, "config.json")}
+	c := &copyFile{path: copyPath(dir)}
 	data, err := os.ReadFile(c.path)
 	if errors.Is(err, fs.ErrNotExist) {
 		return c, nil

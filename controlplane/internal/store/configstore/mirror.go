@@ -64,9 +64,13 @@ func (s *Store) copyConfig(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	file, _, err := s.lastFile(ctx)
+	if err != nil {
+		return err
+	}
 	named := s.Named()
 	return s.write(func(c *copied) {
-		c.Holds = holds
+		c.Holds, c.LastFile = holds, file
 		if entry.Revision > c.Revision {
 			c.ConfigEntry = entry
 		}

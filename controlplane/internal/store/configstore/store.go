@@ -133,7 +133,7 @@ func (s *Store) Reconcile(ctx context.Context) error {
 		s.Copy(ctx)
 		return s.restorePeriods(ctx)
 	}
-	if err := errors.Join(s.restoreHolds(ctx), s.restoreClosures(ctx), s.restorePeriods(ctx)); err != nil {
+	if err := errors.Join(s.restoreHolds(ctx), s.restoreClosures(ctx), s.restoreLastFile(ctx), s.restorePeriods(ctx)); err != nil {
 		return err
 	}
 	if found.Revision == 0 {

@@ -1,0 +1,110 @@
+package controller
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"apiproxy.internal/shared/wire"
+)
+
+// fileBench is a controller whose file had the text first, and to which the API has added a caller.
+type fileBench struct {
+	*Controller
+	t    *testing.T
+	o    Options
+	file string
+}
+
+func newFileBench(t *testing.T, first string) *fileBench {
+	t.Parallel()
+	b := &fileBench{t: t, o: options(t, t.TempDir()), file: filepath.Join(t.TempDir(), "config.yaml")}
+	b.write(first)
+	b.o.Source = FileSource(b.file)
+	b.Controller = startController(t, b.o)
+	b.shows("POST /api/v1/callers/job", "", `"revision":2`)
+	return b
+}
+
+func (b *fileBench) must(err error) {
+	b.t.Helper()
+	if err != nil {
+		b.t.Fatal(err)
+	}
+}
+
+func (b *fileBench) write(text string) { b.must(os.WriteFile(b.file, []byte(text), 0o600)) }
+
+func (b *fileBench) restart() {
+	b.must(b.Stop(b.t.Context()))
+	b.Controller = startController(b.t, b.o)
+}
+
+func (b *fileBench) shows(request, body string, wants ...string) {
+	b.t.Helper()
+	method, path, _ := strings.Cut(request, " ")
+	_, text := call(b.t, b.Controller, method, path, body)
+	for _, want := range wants {
+		if !strings.Contains(text, want) {
+			b.t.Errorf("%s lacks %s: %.1500s", request, want, text)
+		}
+	}
+}
+
+func (b *fileBench) hasProblem(want string) {
+	b.t.Helper()
+	if got := b.Status().Config.FileProblem; !strings.Contains(got, want) || want == "" && got != "" {
+		b.t.Errorf("file_problem is %q, want %q", got, want)
+	}
+}
+
+func TestEditOfTheFile(t *testing.T) {
+	b := newFileBench(t, "{}")
+	b.shows("PATCH /api/v1/config", `{"proxy":{"cache_ttl":"9s"}}`, `"revision":3`)
+	b.write("")
+	if b.Reload() == nil {
+		t.Error("an empty file is accepted")
+	}
+	b.hasProblem("the document is empty")
+	b.write("proxy: {cache_ttl: 5s}")
+	b.must(b.Reload())
+	b.hasProblem("")
+	b.shows("GET /api/v1/config", "", `"job"`, `"cache_ttl":"5s"`)
+	b.shows("GET /api/v1/audit", "", "overrides changes made through the API: proxy.cache_ttl", `"refused"`)
+
+	b.write("proxy: {cache_ttl: 6s}")
+	b.restart()
+	b.hasProblem("SIGHUP")
+	b.shows("GET /api/v1/config", "", `"cache_ttl":"5s"`)
+}
+
+func TestEditAtStart(t *testing.T) {
+	b := newFileBench(t, "callers: {old: {addresses: [10.0.0.0/8]}}")
+	b.o.ApplyFileAtStart = true
+	b.write("proxy: {cache_ttl: ")
+	b.restart()
+	b.hasProblem("line ")
+	b.shows("GET /api/v1/config", "", `"revision":2`)
+
+	b.must(b.Stop(t.Context()))
+	b.must(os.RemoveAll(filepath.Join(b.o.DataDir, "nats"))) // Only config.json knows the last file now.
+	b.write("proxy: {cache_ttl: 5s}")
+	b.restart()
+	b.hasProblem("")
+	b.shows("GET /api/v1/config", "", `"callers":{"job"`, `"cache_ttl":"5s"`)
+	b.shows("GET /api/v1/audit", "", "the file removes callers.old")
+}
+
+func TestEditAfterAnOlderRelease(t *testing.T) {
+	b := newFileBench(t, "proxy: {cache_ttl: 5s}\ncallers: {old: {addresses: [10.0.0.0/8]}}")
+	b.shows("PATCH /api/v1/config", `{"proxy":{"cache_ttl":"9s"}}`, `"revision":3`)
+	b.must(b.broker.Bucket(wire.ConfigBucket).Delete(t.Context(), wire.LastFileKey))
+	b.must(b.Stop(t.Context()))
+	b.must(os.Remove(filepath.Join(b.o.DataDir, "config.json")))
+	b.must(os.WriteFile(b.seedPath(), []byte(`{"format":{"version":1},"digest":"0","release":"older"}`), 0o600))
+	b.write("proxy: {cache_ttl: 5s, cache_size: 1MiB}")
+	b.restart()
+	b.must(b.Reload())
+	b.shows("GET /api/v1/config", "", `"job"`, `"old"`, `"cache_ttl":"9s"`, `"cache_size":"1MiB"`)
+}

@@ -1,0 +1,242 @@
+package config
+
+import (
+	"cmp"
+	"errors"
+	"reflect"
+	"slices"
+	"strings"
+)
+
+// FileEdit is an edit of a configuration file.
+type FileEdit struct {
+	// Before is the file as it was last read. If it is nil, or this release cannot read it, the
+	// edit sets the fields that After names and removes nothing.
+	Before File
+	After  File
+	// Published is the document that the file last led to, or nil. It stands in for a missing
+	// Before: fields that After has in common with it count as not edited.
+	Published *Document
+}
+
+// MergedEdit is the result of a FileEdit.
+type MergedEdit struct {
+	Document *Document
+	Warnings []Problem
+	// Conflicts are the paths that had also been changed in the document. The file has won there.
+	Conflicts []string
+	// Removed are the paths of the providers, callers and other objects that the edit removes.
+	Removed []string
+}
+
+// Apply makes the same edit in the document in force, as a three-way merge. Both files are
+// expanded by this release, so a newer catalog or default is not mistaken for an edit. The error
+// is Problems.
+func (e FileEdit) Apply(current *Document) (MergedEdit, error) {
+	next, _, err := ParsePublished(e.After)
+	if err != nil {
+		return MergedEdit{}, withoutLines(err)
+	}
+	v := versions{current: current.tree(), next: next.tree()}
+	v.written, _ = parseText(e.After, published) // It has just been parsed.
+	base, _, err := ParsePublished(e.Before)
+	m := &merger{additive: err != nil}
+	switch {
+	case !m.additive:
+		v.wasWritten, _ = parseText(e.Before, published)
+		if v.wasWritten.has("providers") && !v.written.has("providers") {
+			return MergedEdit{}, Problems{{Path: "providers", Message: "is gone, so the file may be incomplete", Remedy: "write the whole file; for no providers write providers: {}"}}
+		}
+		keepOwnBursts(base, next, current, v.written)
+		keepOwnPlans(base, next, current, v.wasWritten)
+		v.base = base.tree()
+	case e.Published != nil:
+		v.base = e.Published.tree()
+	}
+	v.written = m.withChosenPresets(v)
+	tree := m.object("", reflect.TypeFor[Document](), v, false)
+	doc, warnings, err := current.ParseRevised(tree.appendJSON(nil))
+	if err != nil {
+		return MergedEdit{}, withoutLines(err)
+	}
+	return MergedEdit{Document: doc, Warnings: warnings, Conflicts: m.conflicts, Removed: m.removed}, nil
+}
+
+// withoutLines removes line numbers that belong to generated JSON and not to the user's file.
+func withoutLines(err error) error {
+	problems, _ := errors.AsType[Problems](err)
+	for i := range problems {
+		problems[i].Line = 0
+	}
+	return err
+}
+
+// keepOwnBursts hides a burst that only follows an edited rate, where the document has its own.
+func keepOwnBursts(base, next, current *Document, written *node) {
+	before, inForce := base.limits(), current.limits()
+	isDerived := func(l *Limit) bool { return l.Burst == int64(max(1, l.Rate.ceil())) }
+	for path, after := range next.limits() {
+		limit := written
+		for key := range strings.SplitSeq(path, ".") {
+			limit = limit.get(key)
+		}
+		old, own := before[path], inForce[path]
+		if limit.get("burst") == nil && old != nil && own != nil && isDerived(old) && !isDerived(own) {
+			old.Burst = after.Burst
+		}
+	}
+}
+
+// keepOwnPlans hides that the file stops using a built-in plan, where the document has its own
+// version of it: other providers may still use that.
+func keepOwnPlans(base, next, current *Document, wasWritten *node) {
+	for name, plan := range base.Plans {
+		if next.Plans[name] == nil && wasWritten.get("plans").get(name) == nil && !reflect.DeepEqual(plan, current.Plans[name]) {
+			delete(base.Plans, name)
+		}
+	}
+}
+
+// versions are the states of one value. Each is nil where the value is absent.
+type versions struct {
+	base, next          *node // in the old and the new file, with presets and defaults
+	wasWritten, written *node // in those files as they are written
+	current             *node // in the document in force
+}
+
+func (v versions) field(key string) versions {
+	return versions{v.base.get(key), v.next.get(key), v.wasWritten.get(key), v.written.get(key), v.current.get(key)}
+}
+
+func same(a, b *node) bool { return a == b || a != nil && a.equal(b) }
+
+// merger is the state of one Apply.
+type merger struct {
+	additive           bool // there is no old file
+	conflicts, removed []string
+}
+
+// withChosenPresets returns the new file with the fields of a newly chosen preset written out,
+// where the document is on yet another plan. Otherwise the host of one preset could be combined
+// with the plan of another. The key stays where it is.
+func (m *merger) withChosenPresets(v versions) *node {
+	providers := v.written.get("providers")
+	if providers == nil {
+		return v.written
+	}
+	for _, f := range providers.fields {
+		p := v.field("providers").field(f.key)
+		name, plan := p.written.get("preset"), p.field("plan")
+		if name == nil || p.current == nil {
+			continue
+		}
+		chosen := !same(plan.base, plan.next)
+		if p.base == nil || chosen && (m.additive || !same(plan.base, plan.current)) {
+			preset := catalog().presets[name.text]
+			if auth := preset.get("auth"); auth != nil {
+				preset = preset.with("auth", auth.without("value_env", "username_env"))
+			}
+			providers = providers.with(f.key, overlay(preset, f.value))
+		}
+	}
+	return v.written.with("providers", providers)
+}
+
+// edited reports whether the file has changed a value. Writing out a default is a change too.
+func (m *merger) edited(v versions) bool {
+	changed := !same(v.base, v.next)
+	switch {
+	case changed && !m.additive:
+		return true
+	case v.written == nil:
+		return false
+	case v.written.kind == kindObject && v.base != nil:
+		return slices.ContainsFunc(v.written.fields, func(f field) bool { return m.edited(v.field(f.key)) })
+	case m.additive:
+		return changed
+	}
+	return v.wasWritten == nil
+}
+
+// value returns the merged value of type t, or nil for none. With restore, the value is part of
+// an object that the document lacks, so the file supplies it whether it was edited or not.
+func (m *merger) value(path string, t reflect.Type, v versions, restore bool) *node {
+	implied := v.base == nil && v.written == nil && v.current != nil
+	if !restore && (implied || !m.edited(v)) {
+		return v.current
+	}
+	switch {
+	case t == reflect.TypeFor[[]Token]() || t == reflect.TypeFor[[]Key]():
+		return m.secrets(path, v)
+	case t.Kind() == reflect.Map:
+		merged := m.object(path, t, v, restore)
+		if len(merged.fields) == 0 && path != "providers" { // Absent providers would mean the default ones.
+			return nil
+		}
+		return merged
+	case v.next != nil && v.next.kind == kindObject:
+		if v.current == nil && v.base != nil && !restore {
+			m.conflicts = append(m.conflicts, path)
+		}
+		return m.object(path, t, v, v.current == nil)
+	case v.next == nil && m.additive:
+		return v.current
+	}
+	if !restore && !same(v.current, v.base) && !same(v.current, v.next) {
+		m.conflicts = append(m.conflicts, path)
+	}
+	if v.next == nil && v.current != nil && v.current.kind == kindObject {
+		m.removed = append(m.removed, path)
+	}
+	return v.next
+}
+
+// object merges a struct or a map field by field.
+func (m *merger) object(path string, t reflect.Type, v versions, restore bool) *node {
+	if t == reflect.TypeFor[Auth]() && v.written != nil {
+		v.written = withBearer(v.written)
+	}
+	if t == reflect.TypeFor[Auth]() && v.wasWritten != nil {
+		v.wasWritten = withBearer(v.wasWritten)
+	}
+	merged, seen := &node{kind: kindObject}, map[string]bool{}
+	for _, f := range slices.Concat(fieldsOf(v.current), fieldsOf(v.next)) {
+		if seen[f.key] {
+			continue
+		}
+		seen[f.key] = true
+		inner := v.field(f.key)
+		value := inner.current
+		// Where both sides have added the object, the file's defaults do not replace anything.
+		if v.base != nil || v.current == nil || inner.written != nil {
+			value = m.value(child(path, f.key), fieldType(t, f.key), inner, restore)
+		}
+		if value != nil {
+			merged.fields = append(merged.fields, field{key: f.key, value: value})
+		}
+	}
+	return merged
+}
+
+func fieldsOf(n *node) []field { return cmp.Or(n, &node{}).fields }
+
+// fieldType is the type of a field of t, without a pointer. What has no field of its own in a
+// struct, such as the place of a secret, counts as text.
+func fieldType(t reflect.Type, key string) reflect.Type {
+	inner := reflect.TypeFor[string]()
+	if t.Kind() == reflect.Map {
+		inner = t.Elem()
+	}
+	if t.Kind() == reflect.Struct {
+		for _, f := range reflect.VisibleFields(t) {
+			name, _, _ := strings.Cut(f.Tag.Get("json"), ",")
+			if name == key {
+				inner = f.Type
+			}
+		}
+	}
+	if inner.Kind() == reflect.Pointer {
+		return inner.Elem()
+	}
+	return inner
+}
