@@ -69,11 +69,12 @@ func usedOf(accounts []client.Account, h client.Holder, window string) string {
 func (a *app) keys() *cobra.Command {
 	const about = "KEY is PROVIDER/ACCOUNT/KEY, by the name of the key: keys without one are 1, 2, ..."
 	cmd := &cobra.Command{
-		Use: "keys", Short: "Show the keys of the providers' accounts by name; disable or enable one",
+		Use: "keys", Short: "Show the keys of the providers' accounts by name; add, disable or enable one",
 		RunE: func(cmd *cobra.Command, _ []string) error { return a.showAccounts(cmd, drawKeys) },
 	}
 	group(cmd)
 	cmd.AddCommand(
+		a.addKey(),
 		a.suspend(client.Disable, "KEY", "Send no more requests with a key", about, keyOf),
 		a.suspend(client.Enable, "KEY", "Use a key again that was disabled, or that the provider has refused", about, keyOf),
 	)
@@ -190,7 +191,7 @@ func usedWords(w *status.Window) string {
 }
 
 func drawAccounts(t *table, accounts []client.Account) {
-	t.row("ACCOUNT", "STATE", "WINDOW", "USED", "LIMIT", "BEGINS ANEW", "SPENT BY")
+	t.row("ACCOUNT", "STATE", "WINDOW", "USED", "LIMIT", "RESETS", "SPENT BY")
 	for _, a := range accounts {
 		name, state := a.Provider+"/"+a.Name, strings.ReplaceAll(a.State, "_", " ")
 		if a.Serves() && a.IsOpen() {

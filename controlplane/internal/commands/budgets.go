@@ -13,8 +13,7 @@ import (
 
 func (a *app) budgets() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "budgets", Short: "Show what callers have used of their budgets; correct one",
-		Long: "apiproxy callers add gives a new caller a budget; apiproxy config edit changes its limit.",
+		Use: "budgets", Short: "Show what callers have used of their budgets; set or correct one",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			c, err := a.connect()
 			if err != nil {
@@ -29,9 +28,8 @@ func (a *app) budgets() *cobra.Command {
 		},
 	}
 	group(cmd)
-	cmd.SuggestionsMinimumDistance = 1 // "set" must not lead to "used", which changes the total and not the limit
 	cmd.AddCommand(&cobra.Command{Use: "list", Short: "Show what callers have used of their budgets", Args: words(0, 0), RunE: cmd.RunE})
-	cmd.AddCommand(a.correctBudget())
+	cmd.AddCommand(a.setBudget(), a.correctBudget())
 	return cmd
 }
 

@@ -15,7 +15,7 @@ const callerWords = "CALLER/TOKEN stands for one token of the caller, by its nam
 
 func (a *app) callers() *cobra.Command {
 	list := func(cmd *cobra.Command, _ []string) error { return a.listCallers(cmd) }
-	cmd := &cobra.Command{Use: "callers", Short: "Show the services that use the proxy; add, disable or remove one", RunE: list}
+	cmd := &cobra.Command{Use: "callers", Short: "Show the services that use the proxy; add, change, disable or remove one", RunE: list}
 	group(cmd)
 	for _, sub := range []*cobra.Command{
 		a.addCaller(), a.rotateToken(), a.removeCaller(),
@@ -25,6 +25,7 @@ func (a *app) callers() *cobra.Command {
 		sub.Args = cobra.MatchAll(words(1, 1), namesCaller)
 		cmd.AddCommand(sub)
 	}
+	cmd.AddCommand(a.setCaller())
 	cmd.AddCommand(&cobra.Command{Use: "list", Short: "Show the callers, their tokens by name, and what is used of their budgets", Args: words(0, 0), RunE: list})
 	return cmd
 }
@@ -42,42 +43,60 @@ func namesCaller(_ *cobra.Command, args []string) error {
 	return nil
 }
 
+// callerFlags are the settings of a caller that have flags.
+type callerFlags struct {
+	priority, maxWait                     string
+	providers, addresses, budgets, warnAt []string
+}
+
+func (f *callerFlags) add(cmd *cobra.Command) {
+	flags := cmd.Flags()
+	flags.StringVar(&f.priority, "priority", "", "`LEVEL`: high, normal or low; default: normal")
+	flags.StringVar(&f.maxWait, "max-wait", "", "`TIME` that its requests may wait for quota; default: the provider's")
+	flags.StringSliceVar(&f.providers, "provider", nil, "`NAME` of a provider that it may use, repeatable; default: all")
+	flags.StringSliceVar(&f.addresses, "address", nil, "`RANGE` whose requests without a token are its own, repeatable")
+	flags.StringSliceVar(&f.budgets, "budget", nil, "`PROVIDER=UNITS/PER` such as alchemy=5M/month or zerion=10/1s, repeatable")
+	flags.StringSliceVar(&f.warnAt, "warn", nil, "`PERCENT` of each budget, such as 80%, at which there is a notification, repeatable")
+}
+
+// settings are the fields of the flags that were given.
+func (f *callerFlags) settings(cmd *cobra.Command) (object, error) {
+	windows, err := parseBudgets(f.budgets, f.warnAt)
+	if err != nil {
+		return nil, err
+	}
+	settings := object{}
+	for flag, s := range map[string]struct {
+		name  string
+		value any
+	}{
+		"priority": {"priority", f.priority}, "max-wait": {"max_wait", f.maxWait},
+		"provider": {"providers", f.providers}, "address": {"addresses", f.addresses}, "budget": {"budgets", windows},
+	} {
+		if cmd.Flags().Changed(flag) {
+			settings[s.name] = s.value
+		}
+	}
+	return settings, nil
+}
+
 func (a *app) addCaller() *cobra.Command {
 	var p publishing
-	var priority, maxWait string
-	var providers, addresses, budgets, warnAt []string
+	var given callerFlags
 	cmd := &cobra.Command{
 		Use: "add CALLER", Short: "Add a caller, and show its token once",
 		Example: "  apiproxy callers add backfill --priority low --provider alchemy --budget alchemy=5M/month --wait",
 		RunE: func(cmd *cobra.Command, args []string) error {
-			windows, err := parseBudgets(budgets, warnAt)
+			settings, err := given.settings(cmd)
 			if err != nil {
 				return err
-			}
-			settings := map[string]any{}
-			for flag, s := range map[string]struct {
-				name  string
-				value any
-			}{
-				"priority": {"priority", priority}, "max-wait": {"max_wait", maxWait},
-				"provider": {"providers", providers}, "address": {"addresses", addresses}, "budget": {"budgets", windows},
-			} {
-				if cmd.Flags().Changed(flag) {
-					settings[s.name] = s.value
-				}
 			}
 			return a.issue(p, args[0], func(c *client.Client, ch client.Change) (client.Answer[client.Outcome], error) {
 				return c.AddCaller(cmd.Context(), args[0], settings, ch)
 			})
 		},
 	}
-	flags := cmd.Flags()
-	flags.StringVar(&priority, "priority", "", "`LEVEL`: high, normal or low; default: normal")
-	flags.StringVar(&maxWait, "max-wait", "", "`TIME` that its requests may wait for quota; default: the provider's")
-	flags.StringSliceVar(&providers, "provider", nil, "`NAME` of a provider that it may use, repeatable; default: all")
-	flags.StringSliceVar(&addresses, "address", nil, "`RANGE` whose requests without a token are its own, repeatable")
-	flags.StringSliceVar(&budgets, "budget", nil, "`PROVIDER=UNITS/PER` such as alchemy=5M/month or zerion=10/1s, repeatable")
-	flags.StringSliceVar(&warnAt, "warn", nil, "`PERCENT` of each budget, such as 80%, at which there is a notification, repeatable")
+	given.add(cmd)
 	p.flags(a, cmd)
 	return cmd
 }
@@ -112,20 +131,25 @@ func parseBudgets(all, warnAt []string) (map[string]map[string]any, error) {
 		if budgets[provider] == nil {
 			budgets[provider] = map[string]any{}
 		}
-		name := strings.ReplaceAll(per, ".", "-")
+		name, length := windowOf(per)
 		if budgets[provider][name] != nil {
 			return nil, misuse("--budget %q: %s has a budget per %s already", text, provider, per)
 		}
-		if per == "s" || per == "h" { // as in the rate of a limit
-			per = "1" + per
-		}
-		settings := map[string]any{"limit": numberOrText(limit), "per": per}
+		settings := map[string]any{"limit": numberOrText(limit), "per": length}
 		if len(warnAt) > 0 {
 			settings["warn_at"] = warnAt
 		}
 		budgets[provider][name] = settings
 	}
 	return budgets, nil
+}
+
+// windowOf is the name and the length of a new window per that time.
+func windowOf(per string) (name, length string) {
+	if per == "s" || per == "h" { // as in the rate of a limit
+		return per, "1" + per
+	}
+	return strings.ReplaceAll(per, ".", "-"), per
 }
 
 func (a *app) rotateToken() *cobra.Command {

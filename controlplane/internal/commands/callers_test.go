@@ -52,12 +52,6 @@ func TestCallersCommands(t *testing.T) {
 	}
 }
 
-func TestBudgetsSetIsNotUsed(t *testing.T) {
-	if code, _, problems := newShell(t).run("budgets set a/p month 5"); code != Misused || strings.Contains(problems, "did you mean") {
-		t.Errorf("%d %s", code, problems)
-	}
-}
-
 func TestBudgetsUsedShowsOldAndNew(t *testing.T) {
 	controller := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		_, _ = io.WriteString(w, `{"budgets":[{"caller":"b","provider":"p","windows":[{"name":"month","used":1}]},

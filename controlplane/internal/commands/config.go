@@ -13,7 +13,7 @@ import (
 func (a *app) config() *cobra.Command {
 	cmd := &cobra.Command{Use: "config", Short: "Read and change the configuration, with its history"}
 	group(cmd)
-	cmd.AddCommand(a.getConfig(), a.diff(), a.apply(), a.edit(), a.setConfig(), a.adopt(), a.history(), a.restore())
+	cmd.AddCommand(a.getConfig(), a.diff(), a.apply(), a.edit(), a.setConfig(), a.unsetConfig(), a.adopt(), a.history(), a.restore())
 	return cmd
 }
 

@@ -1,32 +1,141 @@
 package commands
 
 import (
+	"errors"
+	"fmt"
+	"maps"
+	"net/http"
+	"slices"
+	"strings"
+
 	"github.com/spf13/cobra"
 
 	"apiproxy.internal/controlplane/client"
+	"apiproxy.internal/shared/config"
 )
 
 func (a *app) setConfig() *cobra.Command {
 	var p publishing
 	cmd := &cobra.Command{
-		Use: "set FIELD=VALUE...", Short: "Change single settings, such as a limit of a plan", Args: words(1, maxFields),
-		Long:    "FIELD is a setting, with dots between levels; VALUE is YAML, and an empty one removes the field.",
-		Example: "  apiproxy config set plans.coingecko-basic.windows.month.limit=500k --wait",
+		Use: "set (PATH VALUE | PATH=VALUE...)", Short: "Change single settings, such as a limit of a plan", Args: words(1, maxFields),
+		Long:    "PATH is a setting, with dots between levels, and VALUE is YAML. PATH= without a value removes the setting.",
+		Example: "  apiproxy config set plans.coingecko-basic.windows.month.limit 500k --wait\n  apiproxy config set proxy.cache_ttl=30s proxy.cache_size=128MiB",
 		RunE: func(cmd *cobra.Command, args []string) error {
+			if !strings.Contains(args[0], "=") {
+				if len(args) != 2 || args[1] == "" {
+					return misuse("write PATH VALUE, or PATH=VALUE for each of several settings; apiproxy config unset PATH removes one")
+				}
+				args = []string{args[0] + "=" + args[1]}
+			}
 			fields, err := parseFields(args)
 			if err != nil {
 				return err
 			}
-			c, err := a.connect()
-			if err != nil {
-				return err
-			}
-			defer c.Close()
-			return a.publish(p, func(ch client.Change) (client.Answer[client.Outcome], error) {
-				return c.Patch(cmd.Context(), encode(fields), ch)
+			return a.withConfig(cmd.Context(), func(c *client.Client, doc *config.Document, revision uint64) error {
+				err := checkRemovals(args)
+				if err == nil {
+					err = checkCallers(doc, fields)
+				}
+				if err != nil {
+					return err
+				}
+				err = a.patch(cmd.Context(), c, p, revision, moveKeys(doc, fields))
+				return withMissingName(err, doc, args)
 			})
 		},
 	}
 	p.flags(a, cmd)
 	return cmd
+}
+
+func (a *app) unsetConfig() *cobra.Command {
+	var p publishing
+	cmd := &cobra.Command{
+		Use: "unset PATH...", Short: "Remove single settings, so that their defaults apply", Args: words(1, maxFields),
+		Example: "  apiproxy config unset callers.backfill.budgets.coingecko.day --wait",
+		RunE: func(cmd *cobra.Command, paths []string) error {
+			var removals []string
+			for _, path := range paths {
+				if strings.Contains(path, "=") || slices.Contains(strings.Split(path, "."), "") {
+					return misuse("write only the path of each setting, such as proxy.cache_ttl")
+				}
+				removals = append(removals, path+"=")
+			}
+			fields, err := parseFields(removals)
+			if err != nil {
+				return err
+			}
+			return a.withConfig(cmd.Context(), func(c *client.Client, doc *config.Document, revision uint64) error {
+				for _, path := range paths {
+					if missing, hint := firstMissing(doc, strings.Split(path, ".")); missing != "" {
+						return fmt.Errorf("%s is not set%s", missing, hint)
+					}
+				}
+				return a.patch(cmd.Context(), c, p, revision, fields)
+			})
+		},
+	}
+	p.flags(a, cmd)
+	return cmd
+}
+
+// firstMissing is the shortest part of a path that the document lacks, with a hint; empty if none.
+func firstMissing(doc *config.Document, names []string) (path, hint string) {
+	level := asObject(doc)
+	for i, name := range names {
+		value, found := level[name]
+		if !found {
+			hint = didYouMean(name, slices.Sorted(maps.Keys(level)))
+			if hint == "" {
+				hint = "; see apiproxy config get"
+			}
+			return strings.Join(names[:i+1], "."), hint
+		}
+		level, _ = value.(object)
+	}
+	return "", ""
+}
+
+// withMissingName explains a refusal whose cause may be a misspelled name. The controller takes
+// such a name for a new plan or provider, and only lists the fields that it lacks.
+func withMissingName(err error, doc *config.Document, settings []string) error {
+	refusal, ok := errors.AsType[*client.Error](err)
+	if !ok || refusal.Status != http.StatusBadRequest && refusal.Status != http.StatusUnprocessableEntity {
+		return err
+	}
+	for _, setting := range settings {
+		path, _, _ := strings.Cut(setting, "=")
+		names := strings.Split(path, ".")
+		missing, hint := firstMissing(doc, names[:len(names)-1])
+		if missing != "" && strings.Contains(err.Error(), missing+".") {
+			return errors.Join(fmt.Errorf("%s does not exist yet%s", missing, hint), err)
+		}
+	}
+	return err
+}
+
+// checkRemovals finds unknown fields among those to remove, which a merge patch would ignore.
+func checkRemovals(settings []string) error {
+	removals := slices.DeleteFunc(slices.Clone(settings), func(s string) bool { return strings.Index(s, "=") < len(s)-1 })
+	fields, err := parseFields(removals)
+	if err != nil {
+		return err
+	}
+	return config.Decode(encode(fields), "", &config.Document{})
+}
+
+// checkCallers refuses settings for a caller that does not exist and that no request could be from.
+func checkCallers(doc *config.Document, patch object) error {
+	callers, _ := patch["callers"].(object)
+	for _, name := range slices.Sorted(maps.Keys(callers)) {
+		fields, isLevel := callers[name].(object)
+		if !isLevel || fields["tokens"] != nil || fields["addresses"] != nil {
+			continue
+		}
+		err := checkCaller(doc, name)
+		if err != nil {
+			return err
+		}
+	}
+	return nil
 }

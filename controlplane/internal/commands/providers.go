@@ -153,7 +153,7 @@ func (a *app) setProvider() *cobra.Command {
 				if err := checkProvider(doc, args[0]); err != nil {
 					return err
 				}
-				return a.patch(cmd.Context(), c, p, revision, setPatch(doc, args[0], fields))
+				return a.patch(cmd.Context(), c, p, revision, moveKeys(doc, setPatch(doc, args[0], fields)))
 			})
 		},
 	}

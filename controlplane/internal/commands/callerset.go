@@ -1,0 +1,98 @@
+package commands
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"apiproxy.internal/controlplane/client"
+	"apiproxy.internal/shared/config"
+)
+
+func checkCaller(doc *config.Document, name string) error {
+	if doc.Callers[name] != nil || name == config.Anonymous {
+		return nil
+	}
+	if strings.Contains(name, config.TokenPrefix) {
+		return misuse("write the name of a caller, not its token; apiproxy callers list shows the names")
+	}
+	hint := didYouMean(name, slices.Sorted(maps.Keys(doc.Callers)))
+	return fmt.Errorf("there is no caller %q%s", name, cmp.Or(hint, "; apiproxy callers add adds one"))
+}
+
+func (a *app) setCaller() *cobra.Command {
+	var p publishing
+	var given callerFlags
+	cmd := &cobra.Command{
+		Use: "set CALLER [FIELD=VALUE]...", Short: "Change settings of a caller; its tokens stay", Args: cobra.MatchAll(words(1, maxFields), namesCaller),
+		Long:    "The flags are those of callers add. FIELD is any setting of a caller; VALUE is YAML, and an empty one removes the field.",
+		Example: "  apiproxy callers set checkout --priority high --wait\n  apiproxy callers set support 'deny.openai=[{path: /files*}]'",
+		RunE: func(cmd *cobra.Command, args []string) error {
+			fields, err := parseFields(args[1:])
+			if err != nil {
+				return err
+			}
+			settings, err := given.settings(cmd)
+			if err != nil {
+				return err
+			}
+			fields = overridden(asObject(settings), fields)
+			if len(fields) == 0 {
+				return misuse("say what to change, such as --priority high; see apiproxy callers set --help")
+			}
+			return a.withConfig(cmd.Context(), func(c *client.Client, doc *config.Document, revision uint64) error {
+				err := checkCaller(doc, args[0])
+				if err != nil {
+					return err
+				}
+				return a.patch(cmd.Context(), c, p, revision, object{"callers": object{args[0]: fields}})
+			})
+		},
+	}
+	given.add(cmd)
+	p.flags(a, cmd)
+	return cmd
+}
+
+func (a *app) setBudget() *cobra.Command {
+	var p publishing
+	var warnAt []string
+	var enforce bool
+	cmd := &cobra.Command{
+		Use: "set CALLER/PROVIDER WINDOW UNITS", Short: "Set the limit of a budget's window, or add the window", Args: words(3, 3),
+		Long:    "WINDOW is a window that apiproxy budgets shows, or the length of a new one, such as month, day or 10s. What is used stays.",
+		Example: "  apiproxy budgets set backfill/alchemy month 5M --warn 80% --wait",
+		RunE: func(cmd *cobra.Command, args []string) error {
+			caller, provider, _ := strings.Cut(args[0], "/")
+			if caller == "" || provider == "" || args[1] == "" || args[2] == "" {
+				return misuse("write CALLER/PROVIDER WINDOW UNITS, such as backfill/alchemy month 5M")
+			}
+			return a.withConfig(cmd.Context(), func(c *client.Client, doc *config.Document, revision uint64) error {
+				err := cmp.Or(checkCaller(doc, caller), checkProvider(doc, provider))
+				if err != nil {
+					return err
+				}
+				name, window := args[1], object{"limit": numberOrText(args[2])}
+				if _, exists := cmp.Or(doc.Callers[caller], &config.Caller{}).Budgets[provider][name]; !exists {
+					name, window["per"] = windowOf(name)
+				}
+				if len(warnAt) > 0 {
+					window["warn_at"] = warnAt
+				}
+				if cmd.Flags().Changed("enforce") {
+					window["enforce"] = enforce
+				}
+				budgets := object{provider: object{name: window}}
+				return a.patch(cmd.Context(), c, p, revision, object{"callers": object{caller: object{"budgets": budgets}}})
+			})
+		},
+	}
+	cmd.Flags().StringSliceVar(&warnAt, "warn", nil, "`PERCENT` of the limit, such as 80%, at which there is a notification, repeatable")
+	cmd.Flags().BoolVar(&enforce, "enforce", true, "with --enforce=false the window only counts what it would refuse")
+	p.flags(a, cmd)
+	return cmd
+}
