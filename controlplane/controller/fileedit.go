@@ -75,6 +75,7 @@ func (c *Controller) pendingEdit(ctx context.Context, doc *config.Document) (*co
 			c.saveSeed(read)
 			return nil, nil
 		}
+		edit.Published = c.publishedFromFile(ctx) // This release may be unable to read the last file.
 		return edit, nil
 	}
 	// An older release has led until now. Its digest also differs if only the defaults do.

@@ -3,6 +3,7 @@ package config
 import (
 	"fmt"
 	"math/rand/v2"
+	"path/filepath"
 	"strings"
 	"testing"
 )
@@ -157,6 +158,36 @@ func TestFileEditProperties(t *testing.T) {
 		first, err := FileEdit{After: edit.After}.Apply(document(current))
 		if err != nil || len(first.Removed) > 0 {
 			t.Fatalf("%v in %v without an old file: %v, removed %v", after, current, err, first.Removed)
+		}
+	}
+}
+
+// Where the API has changed nothing, an edit leads to exactly the new file.
+func TestFileEditOfAnUntouchedDocument(t *testing.T) {
+	paths, _ := filepath.Glob("testdata/valid/*.yaml")
+	var docs []*Document
+	for _, path := range paths {
+		text, err := ReadFile(path)
+		if err != nil {
+			t.Fatal(err)
+		}
+		doc, _, err := ParseFile(text, func(string) (string, bool) { return "", false })
+		if err != nil || string(doc.File()) != string(doc.file) {
+			t.Fatalf("%s is not kept as it is written: %v", path, err)
+		}
+		if strings.Contains(string(doc.file), `"providers":{`) {
+			docs = append(docs, doc)
+		}
+	}
+	if len(docs) < 2 {
+		t.Fatal("too few examples")
+	}
+	for i, before := range docs {
+		for j, after := range docs {
+			merged, err := FileEdit{Before: before.file, After: after.file}.Apply(before)
+			if err != nil || !merged.Document.Equal(after) || merged.Conflicts != nil {
+				t.Errorf("example %d to %d: %v, conflicts %v", i, j, err, merged.Conflicts)
+			}
 		}
 	}
 }
