@@ -185,7 +185,8 @@ func (m *merger) value(path string, t reflect.Type, v versions, restore bool) *n
 	if !restore && !same(v.current, v.base) && !same(v.current, v.next) {
 		m.conflicts = append(m.conflicts, path)
 	}
-	if v.next == nil && v.current != nil && v.current.kind == kindObject {
+	builtIn := t == reflect.TypeFor[Plan]() && v.wasWritten == nil // It comes back while it is in use.
+	if v.next == nil && v.current != nil && v.current.kind == kindObject && !builtIn {
 		m.removed = append(m.removed, path)
 	}
 	return v.next

@@ -75,6 +75,10 @@ func TestFileEdit(t *testing.T) {
 			before: keys("{value_env: A}"), after: keys("{value_env: A}, {value_env: B}"),
 			current: keys("{value_env: A}, {value_env: X}"), want: keys("{value_env: A}, {value_env: X}, {value_env: B}"),
 		},
+		"both replace a key without a name": {
+			before: keys("{value_env: A}"), after: keys("{value_env: B}"),
+			current: keys("{value_env: X}"), want: keys("{value_env: B}"), conflicts: "providers.g.accounts.default.keys.1",
+		},
 		"the file removes a key": {before: keys(a + "," + b), after: keys(b), current: keys(a + "," + b + "," + x), want: keys(b + "," + x)},
 		"no old file": {
 			before: none, after: "providers: {p: {UP}}" + ttl, current: "providers: {p: {UP, retry: {times: 7}}, q: {UP}}, rate_limit: {}, " + tokens(x),

@@ -73,7 +73,10 @@ func (m *merger) secrets(path string, v versions) *node {
 		if is >= 0 {
 			merged = slices.Delete(merged, is, is+1)
 		}
-		for n := len(merged) + 1; !s.named && merged.indexOfName(s.name) >= 0; n++ {
+		// An entry without a name keeps its position as one if it takes the place of an old entry.
+		old := base.indexOfName(s.name)
+		replaces := s.named || old >= 0 && next.indexOfID(base[old].id) < 0
+		for n := len(merged) + 1; !replaces && merged.indexOfName(s.name) >= 0; n++ {
 			s.name = strconv.Itoa(n)
 		}
 		taken := merged.indexOfName(s.name)
