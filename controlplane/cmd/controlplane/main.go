@@ -30,7 +30,7 @@ func run(args []string, stdout, stderr io.Writer) int {
 	o := controller.DefaultOptions()
 	o.Version = cli.Version()
 	fs := flag.NewFlagSet("controlplane", flag.ContinueOnError)
-	configFile := fs.String("config", "", "configuration `FILE`, YAML or JSON, published if nothing has been published before; SIGHUP publishes it later. Without it: the presets for Zerion, CoinGecko and Alchemy")
+	configFile := fs.String("config", "", "configuration `FILE`, YAML or JSON, published if nothing has been published before; SIGHUP applies later edits. Without it: the presets for Zerion, CoinGecko and Alchemy")
 	fs.StringVar(&o.Listen, "listen", o.Listen, "`ADDR` of the API, /status and /metrics")
 	fs.StringVar(&o.Advertise, "advertise", "", "`HOST:PORT` where other controllers on the same NATS reach --listen; default: its port at the address used towards NATS")
 	fs.StringVar(&o.AllowedHosts, "allowed-hosts", "", "`NAME`[,NAME] by which browsers may use the API over plain HTTP, as behind a proxy with TLS; addresses, localhost and private names always may")

@@ -65,6 +65,7 @@ func (p *proxy) serve() error {
 func (p *proxy) controllerOptions(common oneprocess.Common) controller.Options {
 	o := common.ControllerOptions(p.controlListen)
 	o.Source = controller.FileSource(p.configFile)
+	o.ApplyFileAtStart = true
 	o.AdminToken = p.adminToken
 	return o
 }
