@@ -96,6 +96,8 @@ type Config struct {
 	Revision  uint64    `json:"revision"`
 	UpdatedAt time.Time `json:"updated_at"`
 	Author    string    `json:"author"`
+	// FileProblem says why an edit of the configuration file was not applied.
+	FileProblem string `json:"file_problem,omitempty"`
 }
 
 // The states of a node.
