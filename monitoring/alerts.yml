@@ -63,6 +63,30 @@ groups:
         annotations:
           summary: "The {{ $labels.window }} of {{ $labels.provider }}/{{ $labels.account }} is spent"
           runbook: monitoring/runbooks/QuotaSpent.md
+      # Not by caller: nodes may hide those labels, and the page names the caller.
+      - alert: BudgetSpent
+        expr: sum by (provider) (rate(api_proxy_rate_limited_total{limit="caller"}[5m])) > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "A caller's budget at {{ $labels.provider }} refuses requests"
+          runbook: monitoring/runbooks/BudgetSpent.md
+      - alert: RequestsRejected
+        expr: |
+          sum by (provider) (rate(api_proxy_requests_error_total{error_type="upstream_4xx"}[5m]))
+            / sum by (provider) (rate(api_proxy_requests_total[5m])) >= 0.5
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.provider }} rejects {{ $value | humanizePercentage }} of the requests"
+          runbook: monitoring/runbooks/RequestsRejected.md
+      - alert: CallersRefused
+        expr: sum by (provider, error_type) (rate(api_proxy_requests_error_total{error_type=~"unauthorized|forbidden"}[5m])) > 0.1
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "The proxy refuses requests to {{ $labels.provider }} as {{ $labels.error_type }}"
+          runbook: monitoring/runbooks/CallersRefused.md
       - alert: KeyOut
         expr: max by (provider, account, key) (api_proxy_key_state{state="rejected"}) > 0
         for: 1m

@@ -371,6 +371,38 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, provider: alchemy, account: main, window: month}
             exp_annotations: {runbook: monitoring/runbooks/ForeignUse.md, summary: "Others have used 15% of the month of alchemy/main"}
+  - name: a budget that keeps refusing, one that refused once, and another limit
+    interval: 30s
+    input_series:
+      - {series: 'api_proxy_rate_limited_total{provider="zerion", limit="caller", instance="a"}', values: '0+3x40'}
+      - {series: 'api_proxy_rate_limited_total{provider="alchemy", limit="caller", instance="a"}', values: '0x22 9x18'}
+      - {series: 'api_proxy_rate_limited_total{provider="coingecko", limit="window", instance="a"}', values: '0+3x40'}
+    alert_rule_test:
+      - eval_time: 15m
+        alertname: BudgetSpent
+        exp_alerts:
+          - exp_labels: {severity: warning, provider: zerion}
+            exp_annotations: {runbook: monitoring/runbooks/BudgetSpent.md, summary: "A caller's budget at zerion refuses requests"}
+  - name: most requests rejected, a few rejected, and callers without a token
+    interval: 30s
+    input_series:
+      - {series: 'api_proxy_requests_total{provider="zerion", method="GET", instance="a"}', values: '0+40x40'}
+      - {series: 'api_proxy_requests_error_total{provider="zerion", error_type="upstream_4xx", instance="a"}', values: '0+30x40'}
+      - {series: 'api_proxy_requests_error_total{provider="zerion", error_type="unauthorized", instance="a"}', values: '0+10x40'}
+      - {series: 'api_proxy_requests_total{provider="alchemy", method="GET", instance="a"}', values: '0+40x40'}
+      - {series: 'api_proxy_requests_error_total{provider="alchemy", error_type="upstream_4xx", instance="a"}', values: '0+4x40'}
+      - {series: 'api_proxy_requests_error_total{provider="alchemy", error_type="forbidden", instance="a"}', values: '0+1x40'}
+    alert_rule_test:
+      - eval_time: 15m
+        alertname: RequestsRejected
+        exp_alerts:
+          - exp_labels: {severity: critical, provider: zerion}
+            exp_annotations: {runbook: monitoring/runbooks/RequestsRejected.md, summary: "zerion rejects 75% of the requests"}
+      - eval_time: 15m
+        alertname: CallersRefused
+        exp_alerts:
+          - exp_labels: {severity: warning, provider: zerion, error_type: unauthorized}
+            exp_annotations: {runbook: monitoring/runbooks/CallersRefused.md, summary: "The proxy refuses requests to zerion as unauthorized"}
   - name: nothing is there
     interval: 30s
     input_series:
@@ -393,6 +425,15 @@ tests:
         exp_alerts: []
       - eval_time: 15m
         alertname: LimitSaturated
+        exp_alerts: []
+      - eval_time: 15m
+        alertname: BudgetSpent
+        exp_alerts: []
+      - eval_time: 15m
+        alertname: RequestsRejected
+        exp_alerts: []
+      - eval_time: 15m
+        alertname: CallersRefused
         exp_alerts: []
       - eval_time: 15m
         alertname: KeyOut
@@ -464,6 +505,9 @@ tests:
   - name: all is well
     interval: 30s
     input_series:
+      - {series: 'api_proxy_rate_limited_total{provider="zerion", limit="caller", instance="a"}', values: '0x60'}
+      - {series: 'api_proxy_requests_error_total{provider="zerion", error_type="upstream_4xx", instance="a"}', values: '0x60'}
+      - {series: 'api_proxy_requests_error_total{provider="zerion", error_type="unauthorized", instance="a"}', values: '0x60'}
       - {series: 'api_proxy_key_state{provider="alchemy", account="main", key="a", state="rejected"}', values: '0x60'}
       - {series: 'api_proxy_quota_limit{provider="alchemy", account="main", window="month"}', values: '1000x60'}
       - {series: 'api_proxy_quota_used{provider="alchemy", account="main", window="month"}', values: '0x60'}
@@ -538,6 +582,15 @@ tests:
         exp_alerts: []
       - eval_time: 15m
         alertname: LimitSaturated
+        exp_alerts: []
+      - eval_time: 15m
+        alertname: BudgetSpent
+        exp_alerts: []
+      - eval_time: 15m
+        alertname: RequestsRejected
+        exp_alerts: []
+      - eval_time: 15m
+        alertname: CallersRefused
         exp_alerts: []
       - eval_time: 15m
         alertname: KeyOut

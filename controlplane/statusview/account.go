@@ -17,7 +17,7 @@ type accountView struct {
 
 type windowView struct {
 	Level  string
-	Text   string // "62 % of the month, lasts until the 27th"
+	Text   string // "Limit per month: 62 % used, lasts until the 27th"
 	Amount string // "18.6M of 30M"
 	More   string // "18.6M of 30M CU, 1.2M of it used by others"
 	Fill   string // of the bar, 0 to 100
@@ -77,7 +77,7 @@ func (lang *language) newWindowView(now time.Time, unit string, w status.Window)
 		part = min(max(w.Used/w.Limit, 0), 1)
 	}
 	v := windowView{
-		Level: ok, Text: lang.say("%s of the %s", lang.wholePercent(part), lang.say(w.Name)), Fill: short(part * 100),
+		Level: ok, Text: lang.say(windowTitle(w.Name), lang.say(w.Name), lang.wholePercent(part)), Fill: short(part * 100),
 		Amount: lang.say("%s of %s", lang.amount(w.Used), lang.amount(w.Limit)),
 	}
 	v.More = v.Amount + " " + unit
@@ -116,6 +116,15 @@ func (lang *language) newWindowView(now time.Time, unit string, w status.Window)
 		v.Text = lang.join(v.Text, lang.say("spent until %s", lang.when(now, *w.ResetsAt)))
 	}
 	return v
+}
+
+// windowTitle takes the name of a window, which may be any word, and how much of it is used.
+func windowTitle(name string) string {
+	switch name {
+	case "second", "minute", "hour", "day", "week", "month":
+		return "Limit per %s: %s used"
+	}
+	return "Limit “%s”: %s used"
 }
 
 // wholePercent is percent without decimals.

@@ -15,7 +15,7 @@ func TestEveryClosureIsVisible(t *testing.T) {
 		account      status.Account
 		health, note string
 	}{
-		{status.Account{State: status.AccountSpent}, "spent", "No account can serve"},
+		{status.Account{State: status.AccountSpent}, "spent", "Quota of the account spent"},
 		{status.Account{State: status.AccountPaused}, "paused", "No account can serve"},
 		{status.Account{State: status.AccountThrottled}, "throttled", "Account throttled"},
 		{status.Account{State: status.AccountOK, Breaker: &status.Breaker{State: "open"}}, "breaker open", "No account can serve"},

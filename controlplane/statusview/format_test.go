@@ -85,11 +85,11 @@ func TestNumbers(t *testing.T) {
 func TestNotes(t *testing.T) {
 	p := troubled()
 	want := []string{
-		"bad Breaker open: zerion", "bad Credential missing: alchemy", "bad No account can serve: alchemy", "bad Node gone: node-2",
-		"bad Refusing limited traffic, no lease: node-3", "warn Over the limit: alchemy", "warn Breaker of an account open: alchemy/elsewhere",
-		"warn Account spent: alchemy/main", "warn Account without a key: alchemy/spare", "warn Key rejected: alchemy/spare/b", "warn Breaker half open: coingecko",
+		"bad Breaker held open: zerion", "bad API key missing: alchemy", "bad Node gone: node-2", "bad Refusing limited traffic, no lease: node-3",
+		"bad Quota of the account spent: alchemy/main", "bad Budget of a caller spent: backfill/alchemy", "bad API key rejected by the provider: alchemy/spare/b",
+		"warn Rate limit reached: alchemy", "warn Breaker of an account open: alchemy/elsewhere", "warn Breaker half open: coingecko",
 		"warn Node silent: node-3", "warn Node draining: node-4",
-		"warn Holding its last share, does not hear the leader: node-1", "warn Not on revision 7: node-1", "warn Store not complete: nats-2 lacks the last 12 changes, nats-3 is away",
+		"warn Holding its last share, does not hear the leader: node-1", "warn Node runs an old configuration: node-1", "warn Store not complete: nats-2 lacks the last 12 changes, nats-3 is away",
 	}
 	var got []string
 	for _, n := range english.newView(p).Notes {
@@ -139,13 +139,13 @@ func TestWindows(t *testing.T) {
 		w           status.Window
 		text, level string
 	}{
-		{status.Window{Name: "month", Limit: 30e6, Used: 18.7e6, ResetsAt: moment(13 * day), Forecast: moment(9 * day)}, "62 % of the month, lasts until the 11th", warn},
-		{status.Window{Name: "month", Limit: 100, ResetsAt: moment(20 * day)}, "0 % of the month, renews on the 22nd", ok},
-		{status.Window{Name: "month", Limit: 100, Used: 0.1, ResetsAt: moment(29 * day)}, "< 1 % of the month, renews on the 31st", ok},
-		{status.Window{Name: "month", Limit: 100, Used: 99.99, ResetsAt: moment(21 * day), Forecast: moment(time.Hour)}, "99 % of the month, lasts until 04:04", warn},
-		{status.Window{Name: "day", Limit: 100, Used: 130, ResetsAt: moment(10 * time.Hour), Forecast: &at}, "100 % of the day, spent until 13:04", bad},
-		{status.Window{Name: "throughput", Limit: 5000, Used: 1250}, "25 % of the throughput", ok},
-		{status.Window{}, "0 % of the ", ok},
+		{status.Window{Name: "month", Limit: 30e6, Used: 18.7e6, ResetsAt: moment(13 * day), Forecast: moment(9 * day)}, "Limit per month: 62 % used, lasts until the 11th", warn},
+		{status.Window{Name: "month", Limit: 100, ResetsAt: moment(20 * day)}, "Limit per month: 0 % used, renews on the 22nd", ok},
+		{status.Window{Name: "month", Limit: 100, Used: 0.1, ResetsAt: moment(29 * day)}, "Limit per month: < 1 % used, renews on the 31st", ok},
+		{status.Window{Name: "month", Limit: 100, Used: 99.99, ResetsAt: moment(21 * day), Forecast: moment(time.Hour)}, "Limit per month: 99 % used, lasts until 04:04", warn},
+		{status.Window{Name: "day", Limit: 100, Used: 130, ResetsAt: moment(10 * time.Hour), Forecast: &at}, "Limit per day: 100 % used, spent until 13:04", bad},
+		{status.Window{Name: "throughput", Limit: 5000, Used: 1250}, "Limit “throughput”: 25 % used", ok},
+		{status.Window{}, "Limit “”: 0 % used", ok},
 	} {
 		if v := english.newWindowView(at, "CU", row.w); plain(v.Text) != row.text || v.Level != row.level {
 			t.Errorf("%q %s, want %q %s", v.Text, v.Level, row.text, row.level)

@@ -21,10 +21,14 @@ func (lang *language) health(p *status.Provider) (level, text string) {
 		return bad, lang.say("breaker %s", lang.state("open"))
 	case isUnserved(p):
 		return bad, lang.state(p.Accounts[0].State)
+	case p.Outcomes.MostlyUnserved():
+		return bad, lang.say("mostly not served")
 	case len(p.OpenOn) > 0:
 		return warn, lang.say("breaker open on %s", lang.plural(len(p.OpenOn), "node"))
 	case p.SuccessRatio < healthy:
 		return warn, lang.say("failing")
+	case p.Outcomes.Served < healthy*p.Outcomes.Total():
+		return warn, lang.say("partly not served")
 	}
 	return ok, lang.say("healthy")
 }
@@ -41,24 +45,22 @@ func runsOut(now time.Time, a *status.Account) bool {
 	})
 }
 
-// refusals tells what we refused of a provider's requests, and why; empty if nothing.
-func (lang *language) refusals(r status.Refused) string {
-	var causes []string
-	for _, c := range []struct {
-		why       string
-		perSecond float64
-	}{
-		{"%s by the limit of all traffic", r.Global}, {"%s by the limit of an address", r.PerIP}, {"%s by the provider's limit", r.PerProvider},
-		{"%s by the account's quota", r.Window}, {"%s by the open breaker", r.Breaker},
-	} {
-		if c.perSecond > 0 {
-			causes = append(causes, lang.say(c.why, lang.perSecond(c.perSecond)))
-		}
+func hasRejectedKey(a status.Account) bool {
+	return slices.ContainsFunc(a.Keys, func(k status.Key) bool { return k.State == status.KeyRejected })
+}
+
+// KeyState says in a word how the provider's API key is. Unlike the field credential, which says
+// whether the nodes have one, it also tells what the provider makes of it.
+func KeyState(p *status.Provider) string {
+	denied := slices.ContainsFunc(p.Outcomes.Causes, func(c status.Cause) bool { return c.Cause == "credential" })
+	noKey := len(p.Accounts) > 0 && !slices.ContainsFunc(p.Accounts, func(a status.Account) bool { return a.State != status.AccountNoKey })
+	switch {
+	case denied && p.Outcomes.MostlyUnserved(), noKey && slices.ContainsFunc(p.Accounts, hasRejectedKey):
+		return status.KeyRejected
+	case noKey && p.Credential == status.KeyOK:
+		return "none usable"
 	}
-	if causes == nil {
-		return ""
-	}
-	return lang.say("Refused here: %s", strings.Join(causes, lang.comma))
+	return p.Credential
 }
 
 // newAddressLimitView shows the limit of each client address. How much of it is used

@@ -48,8 +48,9 @@ func (r *Recorder) Add(doc *status.Document) {
 			kept = kept[extra:] // the clock was set back
 		}
 		s := Sample{At: doc.GeneratedAt, Requests: p.RequestsPerSecond}
+		s.Rejected = p.Outcomes.Unserved()
 		if p.Limit != nil {
-			s.Rejected = p.Limit.RejectedPerSecond
+			s.Rejected = max(s.Rejected, p.Limit.RejectedPerSecond)
 		}
 		// A copy: pages that are being rendered read the old one.
 		next[name] = append(slices.Clip(kept), s)

@@ -109,6 +109,15 @@ func said() (list []string) {
 	for _, s := range []status.Store{{State: status.StoreAgrees}, {State: status.StoreBehind, Behind: 1}, {State: status.StoreAway}, {State: status.StoreUnknown}} {
 		list = append(list, s.Text())
 	}
+	for what, a := range advices {
+		list = append(list, what)
+		if a.remedy != "" {
+			list = append(list, a.remedy)
+		}
+	}
+	for _, cause := range status.Causes() {
+		list = append(list, status.Describe(cause).Text, status.Describe(cause).Remedy)
+	}
 	return append(list, "month", "week", "day", "hour", "minute", "throughput") // windows of plans
 }
 
@@ -141,13 +150,14 @@ func TestNothingIsLeftInEnglish(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	names := string(given) + " API Proxy UTC JSON JavaScript English admin per_ip global burst MiB KiB status?format=json "
+	names := string(given) + " API Proxy UTC JSON JavaScript English admin per_ip global burst MiB KiB status?format=json NATS X-Proxy-Request-ID "
 	for _, e := range page.Events {
 		names += string(e.Data)
 	}
 	page.Languages = "zh"
 	word := regexp.MustCompile(`[A-Za-z]{3,}`)
-	for _, m := range regexp.MustCompile(`>([^<>]+)<|(?:title|aria-label|placeholder|data-label)="([^"]*)"`).FindAllStringSubmatch(render(t, page), -1) {
+	withoutCommands := regexp.MustCompile(`<code>[^<]*</code>`).ReplaceAllString(render(t, page), "")
+	for _, m := range regexp.MustCompile(`>([^<>]+)<|(?:title|aria-label|placeholder|data-label)="([^"]*)"`).FindAllStringSubmatch(withoutCommands, -1) {
 		for _, w := range word.FindAllString(html.UnescapeString(m[1]+m[2]), -1) {
 			if !strings.Contains(names, w) {
 				t.Errorf("%q in %q", w, m[1]+m[2])

@@ -17,9 +17,14 @@ const (
 
 // note is something that an operator would want to know first.
 type note struct {
-	Level string
-	What  string // "Breaker open"
-	Who   string // "zerion, alchemy"
+	Level           string
+	What            string   // "Breaker open"
+	Who             string   // "zerion, alchemy"
+	Link            string   // to the place on the page that has the details
+	Effects         []string // what callers experience because of it
+	Remedy, Command string
+
+	subjects, causes []string // see advice
 }
 
 // maxNames is how many names a note spells out.
@@ -49,23 +54,28 @@ func (lang *language) notes(doc *status.Document, names []string) []note {
 	here := func(n *status.Node) bool { return n.State != status.Gone }
 
 	if len(doc.Nodes) == 0 {
-		found = append(found, note{bad, lang.say("No node has joined"), ""})
+		found = append(found, lang.newNote(bad, "No node has joined", ""))
 	}
-	providers(bad, "Breaker open", func(p *status.Provider) bool { return p.State == "open" })
-	providers(bad, "Credential missing", func(p *status.Provider) bool { return p.Credential == "missing" })
-	providers(bad, "No account can serve", isUnserved)
+	if problem := doc.Config.FileProblem; problem != "" {
+		found = append(found, lang.newNote(warn, "Edit of the configuration file not applied", problem))
+	}
+	providers(bad, "Breaker open", func(p *status.Provider) bool { return p.State == "open" && p.Breaker.Forced == nil })
+	providers(bad, "Breaker held open", func(p *status.Provider) bool { return p.State == "open" && p.Breaker.Forced != nil })
+	providers(bad, "API key missing", func(p *status.Provider) bool { return KeyState(p) == status.KeyMissing })
+	providers(bad, "No account can serve", func(p *status.Provider) bool { return isUnserved(p) && !slices.ContainsFunc(p.Accounts, hasOwnNote) })
 	nodes(bad, "Node gone", func(n *status.Node) bool { return !here(n) && !n.Left })
 	nodes(bad, "Refusing limited traffic, no lease", func(n *status.Node) bool { return here(n) && n.Mode == status.ClosedMode })
 	found = append(found, lang.withheld(doc)...)
-	found = lang.appendNote(found, warn, "Over the limit", refusing(doc))
+	found = lang.appendNote(found, warn, "Rate limit reached", refusing(doc))
 	found = lang.appendNote(found, warn, "Breaker of an account open", accounts(doc, names, (*status.Account).IsOpen))
-	found = lang.appendNote(found, warn, "Account spent", accounts(doc, names, func(a *status.Account) bool { return a.State == status.AccountSpent }))
+	found = lang.appendNote(found, warn, "Quota of the account spent", accounts(doc, names, func(a *status.Account) bool { return a.State == status.AccountSpent }))
+	found = lang.appendNote(found, warn, "Budget of a caller spent", spentBudgets(doc))
 	found = lang.appendNote(found, warn, "Account throttled", accounts(doc, names, func(a *status.Account) bool { return a.State == status.AccountThrottled }))
 	found = lang.appendNote(found, warn, "Units of lost nodes are unaccounted", accounts(doc, names, func(a *status.Account) bool { return a.State == status.AccountUnaccounted }))
 	found = lang.appendNote(found, warn, "Quota runs out early", accounts(doc, names, func(a *status.Account) bool { return runsOut(doc.GeneratedAt, a) }))
 	found = append(found, lang.statedLimits(doc, names)...)
-	found = lang.appendNote(found, warn, "Account without a key", accounts(doc, names, func(a *status.Account) bool { return a.State == status.AccountNoKey }))
-	found = lang.appendNote(found, warn, "Key rejected", rejectedKeys(doc, names))
+	found = lang.appendNote(found, warn, "Account without a key", accounts(doc, names, func(a *status.Account) bool { return a.State == status.AccountNoKey && !hasRejectedKey(*a) }))
+	found = lang.appendNote(found, warn, "API key rejected by the provider", rejectedKeys(doc, names))
 	found = lang.appendNote(found, warn, "Upstream on another chain, not used", wrongChains(doc, names))
 	providers(warn, "Breaker open on single nodes", func(p *status.Provider) bool { return p.State == "closed" && len(p.OpenOn) > 0 })
 	providers(warn, "Many attempts fail", func(p *status.Provider) bool { return p.State == "closed" && p.SuccessRatio < healthy })
@@ -76,10 +86,39 @@ func (lang *language) notes(doc *status.Document, names []string) []note {
 	nodes(warn, "Node silent", func(n *status.Node) bool { return n.State == status.Suspect })
 	nodes(warn, "Node draining", func(n *status.Node) bool { return n.State == status.Draining })
 	nodes(warn, "Holding its last share, does not hear the leader", func(n *status.Node) bool { return here(n) && n.Mode == status.Holding })
-	nodes(warn, lang.say("Not on revision %s", revision(doc.Config.Revision)), func(n *status.Node) bool {
+	nodes(warn, "Node runs an old configuration", func(n *status.Node) bool {
 		return here(n) && n.Revision != doc.Config.Revision
 	})
-	return lang.appendNote(found, warn, "Store not complete", lang.lacking(doc))
+	found = lang.appendNote(found, warn, "Store not complete", lang.lacking(doc))
+	for i := range found {
+		if found[i].stopsProvider(doc) {
+			found[i].Level = bad
+		}
+	}
+	return lang.withUnserved(found, doc.Attention)
+}
+
+// hasOwnNote reports whether a more exact note says why the account does not serve.
+func hasOwnNote(a status.Account) bool {
+	return a.State == status.AccountSpent || a.State == status.AccountNoKey
+}
+
+// stopsProvider reports whether the note says why a provider has no account left that serves.
+func (n *note) stopsProvider(doc *status.Document) bool {
+	return (slices.Contains(n.causes, "quota") || slices.Contains(n.causes, "no_key")) && slices.ContainsFunc(n.subjects, func(subject string) bool {
+		name, _, _ := strings.Cut(subject, "/")
+		p := doc.Providers[name]
+		return isUnserved(&p)
+	})
+}
+
+func spentBudgets(doc *status.Document) (who []string) {
+	for _, b := range doc.Budgets {
+		if isSpent(b) {
+			who = append(who, b.Caller+"/"+b.Provider)
+		}
+	}
+	return who
 }
 
 // statedLimits has a note for the accounts that the provider holds to less than is configured, and one
@@ -118,9 +157,9 @@ func (lang *language) withheld(doc *status.Document) (found []note) {
 		if len(shares[n.ID]) == 0 || len(found) == maxNames {
 			continue
 		}
-		found = lang.appendNote(found, warn, "Share withheld for a silent node", shares[n.ID])
-		last := &found[len(found)-1]
-		last.Who = lang.say("%s holds %s. If it no longer runs: %s", n.ID, last.Who, "apiproxy nodes forget "+n.ID)
+		one := lang.newNote(warn, "Share withheld for a silent node", lang.say("%s holds %s", n.ID, lang.list(shares[n.ID])))
+		one.Command = "apiproxy nodes forget " + n.ID
+		found = append(found, one)
 	}
 	return found
 }
@@ -133,14 +172,14 @@ func (lang *language) controllers(doc *status.Document) (all []note) {
 			does = lang.say("leads")
 		}
 		does = lang.join(does, lang.say("since %s", lang.ago(doc.GeneratedAt, c.Since)))
-		all = append(all, note{ok, c.Address, lang.join(does, c.Version)})
+		all = append(all, note{Level: ok, What: c.Address, Who: lang.join(does, c.Version)})
 	}
 	for _, s := range doc.Stores {
 		level := ok
 		if s.State != status.StoreAgrees {
 			level = warn
 		}
-		all = append(all, note{level, lang.say("store %s", s.Server), lang.storeText(s)})
+		all = append(all, note{Level: level, What: lang.say("store %s", s.Server), Who: lang.storeText(s)})
 	}
 	return all
 }
@@ -166,12 +205,17 @@ func (lang *language) appendNote(found []note, level, what string, who []string)
 	if len(who) == 0 {
 		return found
 	}
+	return append(found, lang.newNote(level, what, lang.list(who), who...))
+}
+
+// list spells out the first names.
+func (lang *language) list(who []string) string {
 	more := ""
 	if len(who) > maxNames {
 		more = " " + lang.say("and %s more", lang.count(int64(len(who)-maxNames)))
 		who = who[:maxNames]
 	}
-	return append(found, note{level, lang.say(what), strings.Join(who, lang.names) + more})
+	return strings.Join(who, lang.names) + more
 }
 
 // accounts names those that match.

@@ -90,6 +90,11 @@ func troubled() Page {
 	}
 	a.Credential, a.Failures, a.Limit = "missing", 2, limit(0.0833333, 5, 0, 0.08333, 12)
 	doc.Providers["alchemy"] = a
+	refused := status.Outcomes{Served: 1, Refused: 3, Causes: []status.Cause{{Class: status.ClassRefused, Cause: "budget", Provider: "alchemy", Status: 429, PerSecond: 3}}}
+	doc.Outcomes, doc.Callers = refused, []status.Caller{{Name: "backfill", Outcomes: refused}, {Name: "reports", Disabled: true}}
+	doc.Budgets = []status.Budget{{Caller: "backfill", Provider: "alchemy", Unit: "credits", Windows: []status.BudgetWindow{{Window: a.Accounts[0].Windows[0], Enforced: true}}}}
+	doc.Attention = []status.Attention{{Provider: "alchemy", Callers: []string{"backfill"}, Class: status.ClassRefused, Cause: "budget", Status: 429, Ratio: 0.75}}
+	doc.Unserved = []status.UnservedRequest{{Time: at, RequestID: "4f1c", Caller: "backfill", Provider: "alchemy", Class: status.ClassRefused, Cause: "budget", Status: 429}}
 	doc.Nodes[0].Revision, doc.Nodes[0].Mode = 6, status.Holding
 	doc.Nodes[1].State, doc.Nodes[1].LastSeenMS = status.Gone, 95_000
 	doc.Nodes[2].State, doc.Nodes[2].Mode = status.Suspect, status.ClosedMode
@@ -149,8 +154,11 @@ func firstDifference(got, want string) string {
 func TestEscaping(t *testing.T) {
 	const evil = `"'><img src=x onerror=alert(1)><script>alert(2)</script>{{.}}<!--`
 	p := Page{Status: status.Document{
-		GeneratedAt: at, Config: status.Config{Revision: 1, Author: evil},
-		Nodes: []status.Node{{ID: evil, State: evil, Mode: evil, Address: evil, Version: evil, Incarnation: evil}},
+		GeneratedAt: at, Config: status.Config{Revision: 1, Author: evil, FileProblem: evil},
+		Callers: []status.Caller{{Name: evil}}, Budgets: []status.Budget{{Caller: evil, Provider: evil, Unit: evil, Windows: []status.BudgetWindow{{Window: status.Window{Name: evil}}}}},
+		Attention: []status.Attention{{Provider: evil, Callers: []string{evil}, Class: evil, Cause: "unpriced"}},
+		Unserved:  []status.UnservedRequest{{RequestID: evil, Caller: evil, Provider: evil, Class: evil, Cause: evil}},
+		Nodes:     []status.Node{{ID: evil, State: evil, Mode: evil, Address: evil, Version: evil, Incarnation: evil}},
 		Providers: map[string]status.Provider{evil: {State: "open", Credential: evil, Limit: limit(1, 1, 1, 1, 1),
 			Breaker: status.Breaker{Forced: &status.Forced{State: evil, Reason: evil, Author: evil}}}},
 	}, Events: []Event{{Name: evil, Data: json.RawMessage(`{"provider":` + quote(evil) + `,` + quote(evil) + `:` + quote(evil) + `}`)}},
@@ -196,8 +204,8 @@ func TestWeight(t *testing.T) {
 		weight += len(content)
 	}
 	t.Logf("the page weighs %d bytes, without compression", weight)
-	if weight > 60_000 {
-		t.Errorf("the page weighs %d bytes, want at most 60000", weight)
+	if weight > 75_000 {
+		t.Errorf("the page weighs %d bytes, want at most 75000", weight)
 	}
 }
 

@@ -6,7 +6,6 @@ import (
 	"math"
 	"slices"
 	"strconv"
-	"strings"
 	"time"
 
 	"apiproxy.internal/shared/status"
@@ -25,8 +24,9 @@ type view struct {
 	Filter          string
 	Filtered        bool // the filter is offered
 	Months          []monthView
-	Budgets         []budgetView
-	BudgetCount     string
+	Callers         []callerView
+	CallerCount     string
+	Unserved        []unservedView
 	MoreMonths      string
 	Nodes           []nodeView
 	NodeCount       string
@@ -35,10 +35,11 @@ type view struct {
 }
 
 type summary struct {
-	Requests, Refused, InFlight string
-	Live, Nodes                 string // 3, "of 4 nodes"
-	Revision, Running           string // 7, "on 3 of 3 nodes"
-	Author, Changed, ChangedAt  string
+	Requests, InFlight         string
+	Outcomes                   outcomesView
+	Live, Nodes                string // 3, "of 4 nodes"
+	Revision, Running          string // 7, "on 3 of 3 nodes"
+	Author, Changed, ChangedAt string
 }
 
 type limitView struct {
@@ -51,7 +52,7 @@ type limitView struct {
 	Fill        string // of the bar, 0 to 100
 	Rejected    string
 	Tokens      string // "480", which could pass now,
-	Burst       string // "of 500 burst"
+	Burst       string // "can pass at once, of 500"
 	Overshoot   string
 	Clients     bool   // it is the limit of each client address: Percent is what was refused
 	Busiest     string // "192.0.2.x 40/s, ..."
@@ -61,12 +62,11 @@ type providerView struct {
 	Name             string
 	State, StateWord string
 	Level            string // of what the word says; empty = that of the state
-	Refused          string // what we refused, and why
+	Outcomes         outcomesView
 	Waiting          string // open sockets; how many wait for quota, and how long
 	Detail           string // what the breaker is about to do
 	Hold             string // who holds it, why, until when
 	Requests         string
-	Success          string
 	Avg, P50         string
 	P95, P99         string
 	Retries          string
@@ -106,12 +106,12 @@ func (lang *language) newView(p Page) view {
 	}
 	v.Controllers = lang.controllers(doc)
 	if len(p.OutdatedPlans) > 0 {
-		who := lang.say("%s. To adopt it: %s", strings.Join(p.OutdatedPlans, ", "), "apiproxy config adopt")
-		v.Notes = append(v.Notes, note{warn, lang.say("Newer version of a plan"), who})
+		v.Notes = lang.appendNote(v.Notes, warn, "Newer version of a plan", p.OutdatedPlans)
 	}
 	v.Level, v.Headline = lang.headline(v.Notes)
-	v.Filter, v.Filtered = p.Filter, p.Filter != "" || len(names) > fewProviders || len(p.Usage) > maxMonths || len(doc.Budgets) > maxBudgets
-	v.Budgets, v.BudgetCount = lang.newBudgetViews(&p)
+	v.Filter, v.Filtered = p.Filter, p.Filter != "" || len(names) > fewProviders || len(p.Usage) > maxMonths || len(doc.Callers) > maxCallers
+	v.Callers, v.CallerCount = lang.newCallerViews(&p)
+	v.Unserved = lang.newUnservedViews(doc)
 	v.Months, v.MoreMonths = lang.newMonthViews(&p)
 	names, v.ProviderCount = lang.shownProviders(&p, names)
 	for _, name := range names {
@@ -129,7 +129,7 @@ func (lang *language) newView(p Page) view {
 }
 
 func (lang *language) newSummary(doc *status.Document) summary {
-	var requests, refused float64
+	var requests float64
 	var inFlight int64
 	var live, here, running int
 	for i := range doc.Nodes {
@@ -147,11 +147,9 @@ func (lang *language) newSummary(doc *status.Document) summary {
 			running++
 		}
 	}
-	for _, l := range doc.AllLimits() {
-		refused += l.RejectedPerSecond
-	}
+	requests = max(requests, doc.Outcomes.Total()) // Nodes do not count what matches no provider.
 	s := summary{
-		Requests: lang.perSecond(requests), Refused: lang.perSecond(refused), InFlight: lang.count(inFlight),
+		Requests: lang.perSecond(requests), Outcomes: lang.newOutcomesView(&doc.Outcomes), InFlight: lang.count(inFlight),
 		Live: lang.count(int64(live)), Nodes: lang.say("of %s", lang.plural(len(doc.Nodes), "node")),
 		Revision: revision(doc.Config.Revision), Running: lang.say("on %s of %s", lang.count(int64(running)), lang.plural(here, "node")),
 		Author: cmp.Or(doc.Config.Author, none),
@@ -184,28 +182,27 @@ func (lang *language) newLimitView(name, title, path string, l *status.Limit) li
 	v.Percent = lang.percent(l.Utilisation)
 	v.Fill = short(min(max(l.Utilisation, 0), 1) * 100)
 	v.Rejected = lang.perSecond(l.RejectedPerSecond)
-	v.Tokens, v.Burst = lang.count(l.Available), lang.say("of %s burst", lang.count(l.Burst))
-	v.Overshoot = "≤" + nbsp + lang.trimmed(l.OvershootBound, 1)
+	v.Tokens, v.Burst = lang.count(l.Available), lang.say("can pass at once, of %s", lang.count(l.Burst))
+	if l.OvershootBound > 0 {
+		v.Overshoot = lang.trimmed(l.OvershootBound, 1)
+	}
 	return v
 }
 
 func (lang *language) newProviderView(now time.Time, name string, p status.Provider) providerView {
 	v := providerView{
-		Name: name, State: p.State, Refused: lang.refusals(p.Refused), Waiting: lang.join(lang.chain(p.Chain), lang.join(lang.sockets(&p), lang.waiting(&p))),
+		Name: name, State: p.State, Outcomes: lang.newOutcomesView(&p.Outcomes), Waiting: lang.join(lang.chain(p.Chain), lang.join(lang.sockets(&p), lang.waiting(&p))),
 		Detail: lang.breakerDetail(now, &p), Hold: lang.holdText(now, p.Breaker.Forced),
-		Requests: lang.perSecond(p.RequestsPerSecond), Success: lang.percent(p.SuccessRatio),
-		Avg: lang.millis(p.LatencyMS.Avg), P50: lang.millis(p.LatencyMS.P50), P95: lang.millis(p.LatencyMS.P95), P99: lang.millis(p.LatencyMS.P99),
+		Requests: lang.perSecond(p.RequestsPerSecond),
+		Avg:      lang.millis(p.LatencyMS.Avg), P50: lang.millis(p.LatencyMS.P50), P95: lang.millis(p.LatencyMS.P95), P99: lang.millis(p.LatencyMS.P99),
 		Retries: lang.perSecond(p.RetriesPerSecond),
 		Hits:    lang.percent(p.Cache.HitRatio), Entries: lang.entries(&p.Cache), Bytes: lang.size(p.Cache.Bytes),
-		Credential: lang.say(cmp.Or(p.Credential, "unknown")), CredentialLevel: ok,
-		Limit: lang.newLimitView(name, lang.say("Limit"), "per_provider/"+name, p.Limit),
+		Credential: lang.say(cmp.Or(KeyState(&p), "unknown")), CredentialLevel: ok,
+		Limit: lang.newLimitView(name, lang.say("Our rate limit"), "per_provider/"+name, p.Limit),
 	}
 	v.Accounts, v.MoreAccounts = lang.newAccountViews(now, p.Accounts)
 	v.Level, v.StateWord = lang.health(&p)
-	if p.AttemptsPerSecond == 0 {
-		v.Success = none
-	}
-	if p.Credential == "missing" {
+	if p.Credential != "" && KeyState(&p) != status.KeyOK {
 		v.CredentialLevel = bad
 	}
 	return v

@@ -9,8 +9,9 @@ import (
 func TestWithheldShareNamesItsCommand(t *testing.T) {
 	doc := calm().Status
 	doc.Withheld = []status.Withheld{{Node: "node-2", Limit: "global", Rate: 250, Ratio: 0.25, EndsInSeconds: 45}}
-	want := note{warn, "Share withheld for a silent node", "node-2 holds global (25.0\u00a0%, free in 45\u00a0s). If it no longer runs: apiproxy nodes forget node-2"}
-	if got := english.notes(&doc, nil); len(got) != 1 || got[0] != want {
+	want := "node-2 holds global (25.0\u00a0%, free in 45\u00a0s)"
+	got := english.notes(&doc, nil)
+	if len(got) != 1 || got[0].Level != warn || got[0].Who != want || got[0].Command != "apiproxy nodes forget node-2" {
 		t.Errorf("%q, want %q", got, want)
 	}
 }

@@ -54,6 +54,9 @@ func (n *Node) peers() (all []status.Member) {
 // withoutTraffic are the statistics of a node that has become idle since.
 func withoutTraffic(s wire.Stats) *wire.Stats {
 	idle := wire.Stats{Address: s.Address, TLS: s.TLS, Version: s.Version, Schema: s.Schema, Mode: s.Mode}
+	if s.Outcomes != nil {
+		idle.Outcomes = &wire.Outcomes{Latest: s.Outcomes.Latest}
+	}
 	for _, p := range s.Providers {
 		idle.Providers = append(idle.Providers, wire.ProviderStats{
 			Name: p.Name, CacheEntries: p.CacheEntries, CacheBytes: p.CacheBytes, CacheEvictions: p.CacheEvictions,

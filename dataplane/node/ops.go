@@ -172,7 +172,7 @@ func (n *Node) serveMetrics(ctx *fasthttp.RequestCtx) {
 func (n *Node) serveStatus(ctx *fasthttp.RequestCtx) {
 	doc := n.Status()
 	if n.options.hidesCallers() {
-		doc.Budgets = nil
+		doc.HideCallers()
 	}
 	serveJSON(ctx, doc)
 }

@@ -19,6 +19,12 @@ type Document struct {
 	Providers   map[string]Provider `json:"providers"`
 	Budgets     []Budget            `json:"budgets,omitempty" doc:"What callers may use, by caller and provider."`
 
+	Outcomes       Outcomes          `json:"outcomes_per_second,omitzero" doc:"All requests, also those that match no provider. Absent without requests."`
+	Attention      []Attention       `json:"attention,omitempty" doc:"Why providers or callers are mostly not served."`
+	Callers        []Caller          `json:"callers,omitempty" doc:"By name."`
+	CallersPartial bool              `json:"callers_partial,omitempty" doc:"The rates of callers may be too low: a node has more than 50 active callers, or is of an older release."`
+	Unserved       []UnservedRequest `json:"recent_unserved,omitempty" doc:"The latest request of each caller, provider and cause that was not served; the newest 10."`
+
 	// Controllers are those on an external NATS, the one that leads first.
 	Controllers []Controller `json:"controllers,omitempty"`
 	// Stores are the servers of the NATS cluster that keep what controllers store; none
@@ -189,6 +195,8 @@ type Provider struct {
 	Limit             *Limit   `json:"limit"` // nil is unlimited
 	RequestsPerSecond float64  `json:"requests_per_second"`
 	AttemptsPerSecond float64  `json:"attempts_per_second"` // that were sent to the provider
+	// Outcomes divide RequestsPerSecond by what callers have experienced.
+	Outcomes Outcomes `json:"outcomes_per_second,omitzero" doc:"Absent without requests."`
 	// SuccessRatio is the part of the attempts of the last seconds that did not fail by
 	// the provider's fault; 1 without attempts. What we refuse is not in it.
 	SuccessRatio     float64 `json:"success_ratio"`

@@ -45,10 +45,17 @@ func Summarize(c Cluster) Document {
 	doc := Document{GeneratedAt: c.Now, Config: c.Config, Nodes: []Node{}, Providers: map[string]Provider{}}
 	total, busy := sums{}, []quota.Client{}
 	byProvider := map[string]*sums{}
+	var reports []*wire.Stats
+	var unrouted Outcomes
 	for _, n := range c.Members {
 		doc.Nodes = append(doc.Nodes, describe(n))
 		if n.Stats == nil || n.State == Gone {
 			continue
+		}
+		reports = append(reports, n.Stats)
+		if o := n.Stats.Outcomes; o != nil {
+			unrouted.add(0, o.Unrouted)
+			doc.Outcomes.add(0, o.Unrouted)
 		}
 		total.passed += n.Stats.Passed
 		busy = append(busy, n.Stats.Busiest...)
@@ -59,6 +66,9 @@ func Summarize(c Cluster) Document {
 				byProvider[p.Name] = s
 			}
 			s.add(&p)
+			served, unserved := classify(n.Stats, &p)
+			s.outcomes.add(served, unserved)
+			doc.Outcomes.add(served, unserved)
 			if p.Open {
 				s.openOn = append(s.openOn, n.ID)
 			}
@@ -67,6 +77,9 @@ func Summarize(c Cluster) Document {
 		}
 	}
 	sort.Slice(doc.Nodes, func(i, j int) bool { return doc.Nodes[i].ID < doc.Nodes[j].ID })
+	doc.Outcomes.finish()
+	unrouted.finish()
+	doc.Unserved = latestUnserved(reports)
 	if c.Document == nil {
 		return doc
 	}
@@ -90,6 +103,8 @@ func Summarize(c Cluster) Document {
 		doc.Providers[name] = describeProvider(c, name, s)
 	}
 	doc.Budgets = describeBudgets(c)
+	doc.Callers, doc.CallersPartial = describeCallers(c, reports)
+	doc.Attention = attention(&doc, unrouted)
 	return doc
 }
 
@@ -99,6 +114,7 @@ type sums struct {
 	missing    bool            // a node lacks the key
 	unusedKeys map[string]bool // ACCOUNT/KEY of those that a node does not use
 	openOn     []string        // nodes
+	outcomes   Outcomes
 
 	passed, rejectedGlobal, rejectedPerIP float64
 }
@@ -166,7 +182,9 @@ func breakerOf(c Cluster, upstream string) Breaker {
 
 func describeProvider(c Cluster, name string, s *sums) Provider {
 	b := breakerOf(c, name)
+	s.outcomes.finish()
 	p := Provider{
+		Outcomes:          s.outcomes,
 		State:             b.State,
 		Failures:          b.Failures,
 		Breaker:           b,

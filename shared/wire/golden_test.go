@@ -66,6 +66,15 @@ var golden = map[string]Message{
 		Periods: map[string]quota.PeriodReport{"window/zerion/main/day": {Number: 1_772_323_200, Received: 40_000, Total: 120_000,
 			Count: &quota.PeriodCount{Used: 95_000, Cost: 1000, Sent: 80_000_000, Left: 3_600_000_000_000}}},
 	},
+	"report_outcomes.json": &Report{Head: Now(), Node: "node-1", Stats: &Stats{
+		Providers: []ProviderStats{{Name: "zerion", Requests: 3, Unserved: []Unserved{{Class: "refused", Cause: "budget", Status: 429, Rate: 2}}}},
+		Outcomes: &Outcomes{
+			Unrouted:    []Unserved{{Class: "refused", Cause: "no_provider", Status: 404, Rate: 0.5}},
+			Callers:     []CallerStats{{Name: "job", Served: 1, Refused: 2, Main: &Unserved{Class: "refused", Cause: "budget", Provider: "zerion", Status: 429, Rate: 2}}},
+			MoreCallers: true,
+			Latest:      []UnservedRequest{{At: noon.UnixMilli(), ID: "4f1c", Caller: "job", Provider: "zerion", Class: "refused", Cause: "budget", Status: 429}},
+		},
+	}},
 	"report_chains.json": &Report{
 		Head: Now(), Node: "node-1", Incarnation: "b2", Nonce: 123456789, Epoch: 7, State: "live", Revision: 12,
 		Chains: []ChainNews{{Chain: 9, Seen: Block{101, 7}, IsHead: true}, {Chain: 9, Lineage: []Block{{100, 6}, {101, 7}}, Final: 37, Age: 20_000_000}}, Polls: []uint64{9},

@@ -131,6 +131,8 @@ type Stats struct {
 	CallerUsage []Usage `json:"use_by,omitempty"`
 	// Refusals are the periods that have lately refused a request until their end, by config.Window.Name.
 	Refusals map[string]PeriodRefusal `json:"refusals,omitempty"`
+	// Outcomes is nil from a node of an older release, which also sends no ProviderStats.Unserved.
+	Outcomes *Outcomes `json:"outcomes,omitempty"`
 }
 
 // PeriodRefusal is the last request that a period has refused until its end. A node decides that by
@@ -156,6 +158,8 @@ type ProviderStats struct {
 	RejectedWindow   float64 `json:"rej_window,omitempty"` // by a window of an account
 	CacheHits        float64 `json:"hit,omitempty"`
 	CacheMisses      float64 `json:"miss,omitempty"`
+	// Unserved is the part of Requests that was not served, by cause.
+	Unserved []Unserved `json:"unserved,omitempty"`
 
 	CacheEntries   int64            `json:"entries,omitempty"`
 	CacheBytes     int64            `json:"bytes,omitempty"`

@@ -16,6 +16,7 @@ import (
 	"golang.org/x/term"
 
 	"apiproxy.internal/controlplane/client"
+	"apiproxy.internal/controlplane/statusview"
 	"apiproxy.internal/shared/status"
 )
 
@@ -165,32 +166,31 @@ func drawStatus(t *table, doc *status.Document) {
 		}
 	}
 	t.line("Revision %d by %s, %s ago; %d of %d nodes are live", doc.Config.Revision, doc.Config.Author, age(doc.GeneratedAt.Sub(doc.Config.UpdatedAt)), live, len(doc.Nodes))
+	drawAttention(t, doc)
 	t.line("")
 	t.row("LIMIT", "RATE", "BURST", "ADMITTED", "REFUSED")
 	for _, l := range doc.AllLimits() {
 		t.row(l.Name, limitRate(l.Rate), strconv.FormatInt(l.Burst, 10), perSecond(l.AdmittedPerSecond), perSecond(l.RejectedPerSecond))
 	}
 	t.line("")
-	t.row("PROVIDER", "BREAKER", "REQUESTS", "SUCCESS", "P50", "P99", "CACHE HITS", "KEY")
+	t.row("PROVIDER", "BREAKER", "REQUESTS", "SERVED", "REFUSED", "REJECTED", "FAILED", "P50", "P99", "CACHE HITS", "KEY")
 	for _, name := range slices.Sorted(maps.Keys(doc.Providers)) {
 		p := doc.Providers[name]
-		success, p50, p99, hits := "-", "-", "-", "-"
+		p50, p99, hits := "-", "-", "-"
 		if p.RequestsPerSecond > 0 {
 			hits = percent(p.Cache.HitRatio)
 		}
 		if p.AttemptsPerSecond > 0 {
-			success = percent(p.SuccessRatio)
 			p50, p99 = milliseconds(p.LatencyMS.P50), milliseconds(p.LatencyMS.P99)
 		}
 		breaker := breakerWords(p.Breaker)
 		if len(p.OpenOn) > 0 {
 			breaker += ", open on " + strings.Join(p.OpenOn, " ")
 		}
-		if p.Credential == "ok" && len(p.Accounts) > 0 && !slices.ContainsFunc(p.Accounts, func(a status.Account) bool { return a.State != status.AccountNoKey }) {
-			p.Credential = "none usable"
-		}
-		t.row(name, breaker, perSecond(p.RequestsPerSecond), success, p50, p99, hits, p.Credential)
+		t.row(slices.Concat([]string{name, breaker, perSecond(p.RequestsPerSecond)}, classCells(&p.Outcomes), []string{p50, p99, hits, statusview.KeyState(&p)})...)
 	}
+	drawCauses(t, doc)
+	drawActiveCallers(t, doc)
 	drawSocketsAndQueues(t, doc.Providers)
 	drawChains(t, doc.Providers)
 	if accounts := accountsOf(doc); len(accounts) > 0 {

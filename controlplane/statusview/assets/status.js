@@ -143,7 +143,7 @@ async function send(form, method, url, body, headers) {
   const { token: secret, author: who } = form.elements;
   token.set(secret.value.trim());
   author = who.value.trim();
-  headers["Content-Type"] = "application/json";
+  headers["Content-Type"] ??= "application/json";
   if (token.get()) headers.Authorization = "Bearer " + bytes(token.get());
   if (author) headers["X-Change-Author"] = bytes(author);
   const buttons = form.querySelectorAll("[type=submit]");
@@ -153,12 +153,13 @@ async function send(form, method, url, body, headers) {
     const answer = await fetch(url, { method, headers, body: JSON.stringify(body), signal: AbortSignal.timeout(15000) });
     const got = await answer.json().catch(() => ({})) || {};
     if (answer.ok) return got;
-    if (answer.status === 401) { token.set(""); secret.value = ""; secret.focus(); }
+    if (answer.status === 401) { token.set(""); secret.value = ""; secret.parentElement.hidden = false; secret.focus(); }
+    if (method === "GET" && answer.status === 404) return say(form, "warn", got.detail);
     const problems = [].concat(got.problems || got.errors || []).map((p) => typeof p === "string" ? p :
       [p.path || p.location, [p.message, p.remedy && "(" + p.remedy + ")"].filter(Boolean).join(" ")].filter(Boolean).join(": "));
     say(form, "bad", t("Refused: %s", answer.status === 401 ? t("the token is missing or wrong") : got.title || t("status %s", answer.status)), got.detail, ...problems);
   } catch {
-    say(form, "bad", t("No answer from the controller."), t("Whether the change was made is unknown: look at the revision."));
+    say(form, "bad", t("No answer from the controller."), method !== "GET" && t("Whether the change was made is unknown: look at the revision."));
   } finally {
     for (const b of buttons) b.disabled = false;
   }
@@ -258,6 +259,46 @@ async function changeAccount(form, preview) {
   await listOrders(form);
 }
 
+// ---- callers ----
+function openCaller(name, action) {
+  const form = open($("caller-dialog"), action === "disable" ? t("Disable %s", name) : t("Enable %s", name), name);
+  form.dataset.action = action;
+  form.querySelector(".ttl").hidden = action !== "disable";
+}
+async function changeCaller(form) {
+  const ttl = form.elements.ttl.value.trim(), { subject, action } = form.dataset;
+  const got = await send(form, "POST", "api/v1/callers/" + encodeURIComponent(subject) + "/" + action + "?wait=2s", ttl ? { ttl } : {}, because(form));
+  if (!got) return;
+  const pending = got.pending || [];
+  say(form, pending.length ? "warn" : "ok", pending.length ? t("Not known yet to %s.", pending.join(", ")) : t("Done on all nodes."));
+}
+// openBudget changes one window of a budget, or adds one if none is given.
+function openBudget(caller, { provider = "", window = "", limit = "" }) {
+  const form = open($("budget-dialog"), t("Budget of %s", [caller, provider, window].filter(Boolean).join(" · ")), caller);
+  form.dataset.window = window;
+  form.elements.provider.value = provider;
+  form.elements.limit.value = limit;
+  for (const e of form.querySelectorAll(".new")) e.hidden = !!window;
+  form.elements[window ? "limit" : "provider"].select();
+}
+function changeBudget(form, preview) {
+  const provider = form.elements.provider.value.trim(), amount = form.elements.limit.value.trim(), per = form.elements.per.value;
+  if (!provider || !amount) return say(form, "bad", t("Give a provider and a limit."));
+  const limit = /^\d+(\.\d+)?$/.test(amount) ? Number(amount) : amount, { subject, window } = form.dataset;
+  const budget = window ? { [window]: { limit } } : { [per]: { limit, per } };
+  return publish(form, preview, "PATCH", "api/v1/config", { callers: { [subject]: { budgets: { [provider]: budget } } } }, { "Content-Type": "application/merge-patch+json" });
+}
+async function explain(form) {
+  const id = form.elements.namedItem("id").value.trim();
+  if (!id) return say(form, "bad", t("Give a request id."));
+  form.elements.token.value ||= token.get();
+  form.elements.author.value = author;
+  const got = await send(form, "GET", "api/v1/explain?request_id=" + encodeURIComponent(id), undefined, {});
+  if (!got) return;
+  const r = got.requests[0];
+  say(form, "", r.cause, [r.method + " " + r.path + " → " + r.status, r.caller, r.node].filter(Boolean).join(" · "), ...r.said.map((s) => s.by + ": " + s.text));
+}
+
 // ---- history ----
 async function openHistory() {
   const form = open($("history-dialog"), t("History"), "");
@@ -301,6 +342,15 @@ document.addEventListener("click", (event) => {
     break;
   case "cache": open($("cache-dialog"), t("Cache of %s", name), name); break;
   case "account": openAccount(button.closest(".card").dataset.key, name); break;
+  case "disable": case "enable": openCaller(name, button.dataset.do); break;
+  case "budget": openBudget(name, button.dataset); break;
+  case "explain": {
+    const form = $("explain").querySelector("form");
+    form.elements.namedItem("id").value = button.dataset.id;
+    form.scrollIntoView({ block: "nearest" });
+    explain(form);
+    break;
+  }
   case "history": openHistory(); break;
   case "breaker": open($("breaker-dialog"), t("Breaker of %s", name), name); break;
   case "forget": token.set(""); button.form.elements.token.value = ""; break;
@@ -310,7 +360,8 @@ document.addEventListener("click", (event) => {
 document.addEventListener("submit", (event) => {
   event.preventDefault();
   const form = event.target, preview = event.submitter?.dataset.preview !== undefined;
-  ({ "limit-dialog": changeLimit, "breaker-dialog": changeBreaker, "cache-dialog": purge, "account-dialog": changeAccount, "history-dialog": restore })[form.parentElement.id](form, preview);
+  ({ "limit-dialog": changeLimit, "breaker-dialog": changeBreaker, "cache-dialog": purge, "account-dialog": changeAccount, "history-dialog": restore,
+    "caller-dialog": changeCaller, "budget-dialog": changeBudget, explain })[form.parentElement.id](form, preview);
 });
 document.addEventListener("input", ({ target }) => {
   if (target.id !== "filter") return;

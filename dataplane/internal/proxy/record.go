@@ -8,6 +8,7 @@ import (
 	"apiproxy.internal/dataplane/internal/downstream"
 	"apiproxy.internal/dataplane/internal/outcome"
 	"apiproxy.internal/dataplane/internal/telemetry/metrics"
+	"apiproxy.internal/dataplane/internal/telemetry/recent"
 	"apiproxy.internal/dataplane/internal/telemetry/record"
 	"apiproxy.internal/shared/config"
 )
@@ -20,7 +21,10 @@ func (p *Proxy) record(x *exchange) {
 	if x.plan != nil {
 		counters = x.plan.Metrics
 	}
+	cause := x.cause()
 	counters.Observe(metrics.Observation{
+		Caller:  x.callerName(),
+		Cause:   cause,
 		Method:  x.method,
 		Status:  x.status,
 		Latency: latency - x.queue.spent,
@@ -79,8 +83,16 @@ func (p *Proxy) record(x *exchange) {
 	}
 	if p.recent.Wants(x.kind, x.now) {
 		p.recent.Add(x.kind, p.explain(x, entry))
+		if cause != outcome.Served { // Only here, so that every listed request can be explained.
+			p.recent.Unserved.Add(recent.Request{
+				Time: time.Now(), ID: string(x.hide(x.requestID)), Caller: entry.Caller, Provider: entry.Provider, Cause: cause, Status: x.status,
+			})
+		}
 	}
 }
+
+// Unserved are the latest requests that were not served, the newest first.
+func (p *Proxy) Unserved(now time.Time) []recent.Request { return p.recent.Unserved.Latest(now) }
 
 // saved is the price of what the provider did not have to be asked, in the longest window.
 func (x *exchange) saved() config.Units {

@@ -70,6 +70,7 @@ func (n *Node) Tick(now int64) {
 	n.mu.Unlock()
 	for _, p := range n.sorted() {
 		p.history.addCounts(now, p.counts())
+		p.endings.tick()
 		if withLatency {
 			p.history.addLatency(p.latencies())
 		}

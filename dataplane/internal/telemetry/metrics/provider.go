@@ -69,6 +69,8 @@ type Observation struct {
 	Trace    [16]byte // the id of its trace, if that is sampled
 	// Forwarded says that at least one attempt was sent to the provider.
 	Forwarded bool
+	Caller    string // empty if there is none
+	Cause     outcome.Cause
 }
 
 // The places of a status in a table: 100 to 999, then all other numbers.
@@ -80,8 +82,8 @@ const (
 
 // Provider holds the handles of one provider's metrics. Look it up once per
 // plan, not per request. Safe for simultaneous use; Observe, Attempt and Retry
-// take no lock and do not allocate, but for the first request of a method and
-// status.
+// do not allocate, but for the first request of a kind. Only a request that has
+// a caller or was not served takes a lock, which it shares with the others.
 type Provider struct {
 	set    *vm.Set
 	name   string
@@ -110,6 +112,7 @@ type Provider struct {
 
 	gauges  atomic.Pointer[func() ProviderGauges]
 	history *history
+	endings endings
 
 	unitsMu sync.Mutex
 	units   []*Units // by account; replaced, never changed
@@ -178,6 +181,11 @@ func (p *Provider) Observe(o Observation) {
 		p.cacheMisses.Inc()
 	}
 	p.degraded.inc(o.Degraded)
+	if o.Cause != outcome.Served {
+		p.endings.add(Ending{o.Caller, o.Cause, o.Status})
+	} else if o.Caller != "" {
+		p.endings.add(Ending{Caller: o.Caller})
+	}
 }
 
 // status is the counter of a method and status, made at its first use: most of

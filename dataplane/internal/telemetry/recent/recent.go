@@ -23,7 +23,11 @@ const (
 )
 
 // Requests are the last ones. Safe for simultaneous use.
-type Requests struct{ rings [outcome.ErrorTypes]ring }
+type Requests struct {
+	rings [outcome.ErrorTypes]ring
+	// Unserved are those that the status lists.
+	Unserved Unserved
+}
 
 type ring struct {
 	pace *limit.Bucket

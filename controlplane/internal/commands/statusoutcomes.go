@@ -1,0 +1,67 @@
+package commands
+
+import (
+	"maps"
+	"slices"
+
+	"apiproxy.internal/controlplane/statusview"
+	"apiproxy.internal/shared/status"
+)
+
+// drawAttention has the same lines as the top of the status page.
+func drawAttention(t *table, doc *status.Document) {
+	entries := statusview.Attention(doc)
+	if len(entries) > 0 {
+		t.line("")
+	}
+	for _, lines := range entries {
+		t.line("! %s", lines[0])
+		for _, line := range lines[1:] {
+			t.line("  %s", line)
+		}
+	}
+}
+
+// classCells are the parts of the requests that were served, refused, rejected and have failed.
+func classCells(o *status.Outcomes) []string {
+	total := o.Total()
+	if total == 0 {
+		return []string{"-", "-", "-", "-"}
+	}
+	return []string{percent(o.Served / total), percent(o.Refused / total), percent(o.Rejected / total), percent(o.Failed / total)}
+}
+
+// drawCauses says why requests to each provider were not served.
+func drawCauses(t *table, doc *status.Document) {
+	begun := false
+	for _, name := range slices.Sorted(maps.Keys(doc.Providers)) {
+		for _, c := range doc.Providers[name].Outcomes.Causes {
+			if !begun {
+				t.line("")
+				t.row("NOT SERVED AT", "REQUESTS", "CLASS", "CAUSE")
+				begun = true
+			}
+			t.row(name, perSecond(c.PerSecond), c.Class, status.Describe(c.Cause).Text)
+		}
+	}
+}
+
+// drawActiveCallers lists the callers that have requests.
+func drawActiveCallers(t *table, doc *status.Document) {
+	active := slices.DeleteFunc(slices.Clone(doc.Callers), func(c status.Caller) bool { return c.Outcomes.Total() == 0 })
+	if len(active) == 0 {
+		return
+	}
+	t.line("")
+	t.row("CALLER", "REQUESTS", "SERVED", "REFUSED", "REJECTED", "FAILED", "MAIN CAUSE")
+	for _, c := range active {
+		cause := "-"
+		if len(c.Outcomes.Causes) > 0 {
+			cause = status.Describe(c.Outcomes.Causes[0].Cause).Text
+		}
+		t.row(slices.Concat([]string{c.Name, perSecond(c.Outcomes.Total())}, classCells(&c.Outcomes), []string{cause})...)
+	}
+	if doc.CallersPartial {
+		t.line("These rates may be too low, because not every node reports every caller.")
+	}
+}

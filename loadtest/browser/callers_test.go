@@ -1,0 +1,58 @@
+package browser
+
+import (
+	"net/http"
+	"strings"
+	"testing"
+
+	"apiproxy.internal/loadtest/process"
+	"apiproxy.internal/shared/config"
+)
+
+// An operator changes a budget, disables the caller, and has the resulting refusal explained.
+func TestCallersOfARealCluster(t *testing.T) {
+	t.Parallel()
+	b := browser(t)
+	doc, _, err := config.Parse([]byte(`
+providers: {up: {upstream: "http://127.0.0.1:1"}}
+callers: {job: {addresses: [127.0.0.0/8], budgets: {up: {month: {limit: 100, per: month}}}}}`))
+	must(t, err)
+	f, err := process.StartFleet(t.TempDir(), token, 1, doc)
+	must(t, err)
+	t.Cleanup(func() { must(t, f.Stop()) })
+	p, err := b.OpenStatus(f.ControlURL, Screen{Width: 360, Height: 740})
+	must(t, err)
+	t.Cleanup(p.Close)
+	must(t, p.WaitNode("node-1", "live"))
+
+	const row = `document.getElementById("caller-job")`
+	for _, step := range []struct {
+		button, form string
+		values       map[string]string
+		shown        string
+	}{
+		{".budget button", "budget", map[string]string{"limit": "2k"}, "of 2k requests"},
+		{".c-do [data-do=budget]", "budget", map[string]string{"provider": "up", "per": "day", "limit": "70"}, "of 70 requests"},
+		{"[data-do=disable]", "caller", map[string]string{}, "disabled"},
+	} {
+		must(t, p.Run(row+`.querySelector(`+quote(step.button)+`).click()`))
+		result, err := p.fill(step.form, Change{Token: token}, step.values)
+		must(t, err)
+		if strings.HasPrefix(result, "Refused") {
+			t.Fatalf("%s: %s", step.button, result)
+		}
+		must(t, p.Wait(step.shown, row+`.textContent.includes(`+quote(step.shown)+`)`))
+	}
+
+	request, err := http.NewRequestWithContext(t.Context(), http.MethodGet, f.NodeURLs[0]+"/up/x", nil)
+	must(t, err)
+	response, err := http.DefaultClient.Do(request)
+	must(t, err)
+	must(t, response.Body.Close())
+	must(t, p.Wait("the refusal is listed", `document.querySelector("#unserved [data-do=explain]")`))
+	must(t, p.Run(`document.querySelector("#unserved [data-do=explain]").click()`))
+	must(t, p.Wait("it is explained", `document.querySelector("#explain .result").textContent.includes("has disabled this caller")`))
+	if eval[bool](t, p, `document.documentElement.scrollWidth > document.documentElement.clientWidth`) {
+		t.Error("the page scrolls sideways")
+	}
+}

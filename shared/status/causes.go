@@ -1,0 +1,78 @@
+package status
+
+import (
+	"maps"
+	"slices"
+	"strings"
+)
+
+// The classes of requests that were not served.
+const (
+	ClassRefused  = "refused"  // by the proxy
+	ClassRejected = "rejected" // by the provider
+	ClassFailed   = "failed"
+)
+
+// Description is a cause in words. In Command, PROVIDER and CALLER stand for the names.
+type Description struct {
+	Class, Text, Remedy, Command string
+}
+
+// CommandFor is Command with the names that are known.
+func (d Description) CommandFor(provider, caller string) string {
+	if caller == "" {
+		caller = "CALLER"
+	}
+	return strings.NewReplacer("PROVIDER", provider, "CALLER", caller).Replace(d.Command)
+}
+
+// causeUnknown is what a node of an older release does not tell apart.
+const causeUnknown = "unknown"
+
+const (
+	explainCommand = "apiproxy explain REQUEST_ID"
+	raiseLimit     = "Send fewer requests, or raise the limit."
+	checkProvider  = "Check the provider's own status page, and the network between the nodes and the provider."
+)
+
+var descriptions = map[string]Description{
+	"global":          {ClassRefused, "Rate limit of all traffic reached", raiseLimit, "apiproxy limits set global RATE"},
+	"per_ip":          {ClassRefused, "Rate limit of a client address reached", raiseLimit, "apiproxy limits set per_ip RATE"},
+	"per_provider":    {ClassRefused, "Our rate limit for the provider reached", raiseLimit, "apiproxy limits set PROVIDER RATE"},
+	"plan_rate":       {ClassRefused, "Rate limit of the provider's plan reached", "Send fewer requests, let them wait with max_wait, or add an account.", ""},
+	"quota":           {ClassRefused, "Quota of the account spent", "Wait until the quota resets, add an account, or buy more and raise the limit of the plan.", ""},
+	"throttled":       {ClassRefused, "The provider has asked for a pause", "Requests resume by themselves. If it happens often, check that the plan matches your contract.", "apiproxy providers test PROVIDER"},
+	"no_account":      {ClassRefused, "No account can serve", "Resume a paused account, or add another one.", "apiproxy accounts"},
+	"budget":          {ClassRefused, "Budget of a caller spent", "Raise the budget under Callers, or let the caller wait until it resets.", ""},
+	"no_share":        {ClassRefused, "Node has no share of the limit", "Restore the node's connection to the controller.", "apiproxy nodes"},
+	"circuit_breaker": {ClassRefused, "Breaker open", "The provider kept failing, so the proxy stopped sending to it. Check the provider's own status page. The breaker closes by itself when a trial succeeds.", ""},
+	"no_key":          {ClassRefused, "No usable API key", "Give every node a valid key for the provider, then restart it.", "apiproxy providers test PROVIDER"},
+	"unknown_caller":  {ClassRefused, "Unknown caller: token missing or wrong", "Make the application send its caller token, or add a caller for it.", "apiproxy callers add NAME"},
+	"caller_disabled": {ClassRefused, "Caller or token disabled by an operator", "Enable it again, or stop the application.", "apiproxy callers enable CALLER"},
+	"denied":          {ClassRefused, "Denied by an access rule", "Explain a refused request to see the rule. Then change the rule, or stop sending such requests.", explainCommand},
+	"unpriced":        {ClassRefused, "Unpriced request, which a budget cannot count", "Allow the caller to send unpriced requests, or stop sending them.", "apiproxy config set callers.CALLER.allow_unpriced=true"},
+	"over_plan":       {ClassRefused, "Request costs more than a limit ever allows", "Send smaller requests, or raise the limit.", explainCommand},
+	"no_provider":     {ClassRefused, "Path matches no provider", "Correct the base URL of the application, or add the provider.", "apiproxy providers"},
+	"bad_request":     {ClassRefused, "Request malformed, too large or unsupported", "Explain a refused request, and correct the application.", explainCommand},
+	"overload":        {ClassRefused, "Node overloaded", "Read the node's error log. Add nodes, or free memory or disk space.", ""},
+	"credential":      {ClassRejected, "The provider denies access with our API key", "Check in the provider's dashboard that the key is valid and may use this endpoint from the nodes' addresses. Replace it if not.", "apiproxy providers test PROVIDER"},
+	"provider_limit":  {ClassRejected, "The provider says that its limit is reached", "Check that the plan matches your contract, and that nobody else uses the key.", "apiproxy providers test PROVIDER"},
+	"provider_4xx":    {ClassRejected, "The provider does not accept the request", "Explain one of the requests, and correct its path or parameters in the application.", explainCommand},
+	"provider_error":  {ClassFailed, "The provider responds with errors", checkProvider, "apiproxy providers test PROVIDER"},
+	"timeout":         {ClassFailed, "The provider does not respond in time", checkProvider, "apiproxy providers test PROVIDER"},
+	"connection":      {ClassFailed, "The connection to the provider fails", checkProvider, "apiproxy providers test PROVIDER"},
+	"client_gone":     {ClassFailed, "The caller left before the response", "Raise the timeout of the application, or find out why the provider is slow.", ""},
+	causeUnknown:      {ClassRejected, "Cause not reported", "Read the access log. Nodes and controllers of the same release report every cause.", ""},
+}
+
+// Describe puts a cause into words, also one that this release does not know.
+func Describe(cause string) Description {
+	d, known := descriptions[cause]
+	if !known {
+		return descriptions[causeUnknown]
+	}
+	return d
+}
+
+// Causes are all that this release knows, in alphabetical order.
+func Causes() []string { return slices.Sorted(maps.Keys(descriptions)) }

@@ -1,0 +1,109 @@
+package status
+
+import (
+	"cmp"
+	"slices"
+
+	"apiproxy.internal/shared/wire"
+)
+
+// NoProvider is the provider of requests that match no prefix.
+const NoProvider = "none"
+
+// Outcomes are the requests of the last ten seconds, per second. Each is in exactly one class.
+type Outcomes struct {
+	Served   float64 `json:"served" doc:"By the provider or from the cache."`
+	Refused  float64 `json:"refused" doc:"By the proxy."`
+	Rejected float64 `json:"rejected" doc:"By the provider: a 4xx status, or a response that the plan knows as a refusal."`
+	Failed   float64 `json:"failed" doc:"A 5xx status of the provider, no complete response, or a caller that left."`
+	Causes   []Cause `json:"causes,omitempty" doc:"Why requests were not served, the most frequent first. Of a caller, only the main cause at each node."`
+}
+
+// Cause is one reason for which requests were not served.
+type Cause struct {
+	Class     string  `json:"class" doc:"refused, rejected or failed."`
+	Cause     string  `json:"cause"`
+	Provider  string  `json:"provider,omitempty" doc:"Only among the causes of a caller."`
+	Status    int     `json:"status,omitempty" doc:"The most frequent one."`
+	PerSecond float64 `json:"per_second"`
+}
+
+// Unserved is the rate of all requests that were not served.
+func (o *Outcomes) Unserved() float64 { return o.Refused + o.Rejected + o.Failed }
+
+// Total is the rate of all requests.
+func (o *Outcomes) Total() float64 { return o.Served + o.Unserved() }
+
+// MostlyUnserved reports whether at least half of the requests were not served.
+func (o *Outcomes) MostlyUnserved() bool { return o.Unserved() > 0 && o.Unserved() >= o.Served }
+
+func (o *Outcomes) add(served float64, unserved []wire.Unserved) {
+	o.Served += served
+	for _, u := range unserved {
+		switch u.Class {
+		case ClassRefused:
+			o.Refused += u.Rate
+		case ClassRejected:
+			o.Rejected += u.Rate
+		default:
+			o.Failed += u.Rate
+		}
+		o.addCause(u)
+	}
+}
+
+func (o *Outcomes) addCause(u wire.Unserved) {
+	i := slices.IndexFunc(o.Causes, func(c Cause) bool { return c.Cause == u.Cause && c.Provider == u.Provider })
+	if i < 0 {
+		o.Causes = append(o.Causes, Cause{Class: u.Class, Cause: u.Cause, Provider: u.Provider, Status: u.Status, PerSecond: u.Rate})
+		return
+	}
+	if u.Rate > o.Causes[i].PerSecond {
+		o.Causes[i].Status = u.Status
+	}
+	o.Causes[i].PerSecond += u.Rate
+}
+
+// finish rounds the sums and orders the causes.
+func (o *Outcomes) finish() {
+	o.Served, o.Refused, o.Rejected, o.Failed = round(o.Served), round(o.Refused), round(o.Rejected), round(o.Failed)
+	for i := range o.Causes {
+		o.Causes[i].PerSecond = round(o.Causes[i].PerSecond)
+	}
+	slices.SortFunc(o.Causes, func(a, b Cause) int {
+		return cmp.Or(cmp.Compare(b.PerSecond, a.PerSecond), cmp.Compare(a.Cause, b.Cause), cmp.Compare(a.Provider, b.Provider))
+	})
+}
+
+// classify divides the requests to a provider at one node.
+func classify(node *wire.Stats, p *wire.ProviderStats) (served float64, unserved []wire.Unserved) {
+	if node.Outcomes == nil {
+		return estimate(p)
+	}
+	served = p.Requests
+	for _, u := range p.Unserved {
+		served -= u.Rate
+	}
+	return max(served, 0), p.Unserved
+}
+
+// estimate classifies from the counts of an older node. Those overlap, for example where a failed
+// attempt was retried, so each takes no more than is left of the requests without a 2xx status.
+func estimate(p *wire.ProviderStats) (served float64, unserved []wire.Unserved) {
+	left := p.Requests - p.Success
+	take := func(cause string, rate float64) {
+		rate = min(rate, left)
+		if round(rate) > 0 {
+			unserved = append(unserved, wire.Unserved{Class: Describe(cause).Class, Cause: cause, Rate: rate})
+			left -= rate
+		}
+	}
+	take("global", p.RejectedGlobal)
+	take("per_ip", p.RejectedPerIP)
+	take("per_provider", p.RejectedProvider)
+	take("plan_rate", p.RejectedWindow)
+	take("circuit_breaker", p.Stopped)
+	take("provider_error", p.Failed)
+	take(causeUnknown, left)
+	return p.Success, unserved
+}
