@@ -5,7 +5,6 @@ import (
 	"math"
 	"net/http"
 	"net/http/httptest"
-	"path"
 	"strconv"
 	"testing"
 	"time"
@@ -19,7 +18,7 @@ import (
 
 func TestStatusHasEveryRequestInOneClass(t *testing.T) {
 	upstream := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		code, _ := strconv.Atoi(path.Base(r.URL.Path))
+		code, _ := strconv.Atoi(r.URL.Path[len(r.URL.Path)-3:])
 		w.WriteHeader(code)
 	}))
 	defer upstream.Close()
