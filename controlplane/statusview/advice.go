@@ -2,7 +2,6 @@ package statusview
 
 import (
 	"cmp"
-	"maps"
 	"net/url"
 	"slices"
 	"strings"
@@ -150,18 +149,4 @@ func (lang *language) effect(a *status.Attention) string {
 		text += " " + lang.say("Affected callers: %s.", lang.list(a.Callers))
 	}
 	return text
-}
-
-// Attention is what needs attention, in English and the worst first, for a terminal. Each entry is a
-// title and the lines below it.
-func Attention(doc *status.Document) (entries [][]string) {
-	for _, n := range english.notes(doc, slices.Sorted(maps.Keys(doc.Providers))) {
-		lines := append([]string{strings.TrimSuffix(n.What+": "+n.Who, ": ")}, n.Effects...)
-		lines = slices.DeleteFunc(append(lines, n.Remedy, n.Command), func(line string) bool { return line == "" })
-		for i := range lines {
-			lines[i] = strings.NewReplacer(nbsp, " ", thin, " ").Replace(lines[i])
-		}
-		entries = append(entries, lines)
-	}
-	return entries
 }

@@ -45,24 +45,6 @@ func runsOut(now time.Time, a *status.Account) bool {
 	})
 }
 
-func hasRejectedKey(a status.Account) bool {
-	return slices.ContainsFunc(a.Keys, func(k status.Key) bool { return k.State == status.KeyRejected })
-}
-
-// KeyState says in a word how the provider's API key is. Unlike the field credential, which says
-// whether the nodes have one, it also tells what the provider makes of it.
-func KeyState(p *status.Provider) string {
-	denied := slices.ContainsFunc(p.Outcomes.Causes, func(c status.Cause) bool { return c.Cause == "credential" })
-	noKey := len(p.Accounts) > 0 && !slices.ContainsFunc(p.Accounts, func(a status.Account) bool { return a.State != status.AccountNoKey })
-	switch {
-	case denied && p.Outcomes.MostlyUnserved(), noKey && slices.ContainsFunc(p.Accounts, hasRejectedKey):
-		return status.KeyRejected
-	case noKey && p.Credential == status.KeyOK:
-		return "none usable"
-	}
-	return p.Credential
-}
-
 // newAddressLimitView shows the limit of each client address. How much of it is used
 // differs from client to client, so it tells what was refused, and who asks most.
 func (lang *language) newAddressLimitView(l *status.Limit) limitView {

@@ -1,6 +1,7 @@
 package statusview
 
 import (
+	"maps"
 	"slices"
 	"strings"
 	"testing"
@@ -102,7 +103,7 @@ func TestIncidents(t *testing.T) {
 			row.stage(c)
 			doc := status.Summarize(c.Cluster)
 			doc.Withheld = c.withheld
-			entries := Attention(&doc)
+			entries := attentionTexts(&doc)
 			if len(entries) != min(len(row.want), 1) {
 				t.Fatalf("needs attention: %q", entries)
 			}
@@ -130,10 +131,23 @@ func TestNothingServedIsNotHealthy(t *testing.T) {
 	doc := status.Summarize(c.Cluster)
 	p := doc.Providers["api"]
 	level, _ := english.health(&p)
-	if level != bad || KeyState(&p) != status.KeyRejected || len(Attention(&doc)) != 2 {
-		t.Errorf("the provider is %s, its key %s: %q", level, KeyState(&p), Attention(&doc))
+	if level != bad || p.KeyState() != status.KeyRejected || len(attentionTexts(&doc)) != 2 {
+		t.Errorf("the provider is %s, its key %s: %q", level, p.KeyState(), attentionTexts(&doc))
 	}
 	if p.SuccessRatio != 1 || p.Credential != "ok" {
 		t.Errorf("success_ratio and credential have changed their meaning: %+v", p)
 	}
+}
+
+// attentionTexts has the lines of each note.
+func attentionTexts(doc *status.Document) (entries [][]string) {
+	for _, n := range english.notes(doc, slices.Sorted(maps.Keys(doc.Providers))) {
+		lines := append([]string{strings.TrimSuffix(n.What+": "+n.Who, ": ")}, n.Effects...)
+		lines = slices.DeleteFunc(append(lines, n.Remedy, n.Command), func(line string) bool { return line == "" })
+		for i := range lines {
+			lines[i] = strings.NewReplacer(nbsp, " ", thin, " ").Replace(lines[i])
+		}
+		entries = append(entries, lines)
+	}
+	return entries
 }

@@ -89,7 +89,7 @@ func said() (list []string) {
 	states := []string{
 		"open", "closed", "half_open", status.Live, status.Suspect, status.Gone, status.Draining,
 		status.Leased, status.Holding, status.ClosedMode, status.Standalone,
-		status.AccountPaused, status.AccountThrottled, status.AccountUnaccounted, status.AccountSpent, status.AccountNoKey, status.KeyMissing, status.KeyDisabled, status.KeyRejected, "ok", "missing",
+		status.AccountPaused, status.AccountThrottled, status.AccountUnaccounted, status.AccountSpent, status.AccountNoKey, status.KeyMissing, status.KeyDisabled, status.KeyRejected, status.KeyNoneUsable, "ok", "missing",
 	}
 	causes := []string{
 		wire.CauseFailures, wire.CauseTimeout, wire.CauseProbeFailed, wire.CauseProbesOK, wire.CauseClosedAlone,

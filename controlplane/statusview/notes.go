@@ -61,7 +61,7 @@ func (lang *language) notes(doc *status.Document, names []string) []note {
 	}
 	providers(bad, "Breaker open", func(p *status.Provider) bool { return p.State == "open" && p.Breaker.Forced == nil })
 	providers(bad, "Breaker held open", func(p *status.Provider) bool { return p.State == "open" && p.Breaker.Forced != nil })
-	providers(bad, "API key missing", func(p *status.Provider) bool { return KeyState(p) == status.KeyMissing })
+	providers(bad, "API key missing", func(p *status.Provider) bool { return p.KeyState() == status.KeyMissing })
 	providers(bad, "No account can serve", func(p *status.Provider) bool { return isUnserved(p) && !slices.ContainsFunc(p.Accounts, hasOwnNote) })
 	nodes(bad, "Node gone", func(n *status.Node) bool { return !here(n) && !n.Left })
 	nodes(bad, "Refusing limited traffic, no lease", func(n *status.Node) bool { return here(n) && n.Mode == status.ClosedMode })
@@ -74,7 +74,7 @@ func (lang *language) notes(doc *status.Document, names []string) []note {
 	found = lang.appendNote(found, warn, "Units of lost nodes are unaccounted", accounts(doc, names, func(a *status.Account) bool { return a.State == status.AccountUnaccounted }))
 	found = lang.appendNote(found, warn, "Quota runs out early", accounts(doc, names, func(a *status.Account) bool { return runsOut(doc.GeneratedAt, a) }))
 	found = append(found, lang.statedLimits(doc, names)...)
-	found = lang.appendNote(found, warn, "Account without a key", accounts(doc, names, func(a *status.Account) bool { return a.State == status.AccountNoKey && !hasRejectedKey(*a) }))
+	found = lang.appendNote(found, warn, "Account without a key", accounts(doc, names, func(a *status.Account) bool { return a.State == status.AccountNoKey && !a.HasRejectedKey() }))
 	found = lang.appendNote(found, warn, "API key rejected by the provider", rejectedKeys(doc, names))
 	found = lang.appendNote(found, warn, "Upstream on another chain, not used", wrongChains(doc, names))
 	providers(warn, "Breaker open on single nodes", func(p *status.Provider) bool { return p.State == "closed" && len(p.OpenOn) > 0 })

@@ -197,12 +197,12 @@ func (lang *language) newProviderView(now time.Time, name string, p status.Provi
 		Avg:      lang.millis(p.LatencyMS.Avg), P50: lang.millis(p.LatencyMS.P50), P95: lang.millis(p.LatencyMS.P95), P99: lang.millis(p.LatencyMS.P99),
 		Retries: lang.perSecond(p.RetriesPerSecond),
 		Hits:    lang.percent(p.Cache.HitRatio), Entries: lang.entries(&p.Cache), Bytes: lang.size(p.Cache.Bytes),
-		Credential: lang.say(cmp.Or(KeyState(&p), "unknown")), CredentialLevel: ok,
+		Credential: lang.say(cmp.Or(p.KeyState(), "unknown")), CredentialLevel: ok,
 		Limit: lang.newLimitView(name, lang.say("Our rate limit"), "per_provider/"+name, p.Limit),
 	}
 	v.Accounts, v.MoreAccounts = lang.newAccountViews(now, p.Accounts)
 	v.Level, v.StateWord = lang.health(&p)
-	if p.Credential != "" && KeyState(&p) != status.KeyOK {
+	if p.Credential != "" && p.KeyState() != status.KeyOK {
 		v.CredentialLevel = bad
 	}
 	return v

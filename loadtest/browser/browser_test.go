@@ -360,7 +360,7 @@ func TestWithoutScript(t *testing.T) {
 	p := open(t, startController(t, page), Screen{NoScript: true})
 	text, err := p.Text("body")
 	must(t, err)
-	for _, want := range []string{"Everything works", "node-3", "zerion", "400.0/s", "p95", "reloads every 5 seconds", "192.0.2.3:8080", "Node left"} {
+	for _, want := range []string{"Everything works", "node-3", "zerion", "400.0/s", "95 % are faster", "reloads every 5 seconds", "192.0.2.3:8080", "Node left"} {
 		if !strings.Contains(text, want) {
 			t.Errorf("the page does not show %q", want)
 		}

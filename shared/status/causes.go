@@ -43,7 +43,7 @@ var descriptions = map[string]Description{
 	"quota":           {ClassRefused, "Quota of the account spent", "Wait until the quota resets, add an account, or buy more and raise the limit of the plan.", ""},
 	"throttled":       {ClassRefused, "The provider has asked for a pause", "Requests resume by themselves. If it happens often, check that the plan matches your contract.", "apiproxy providers test PROVIDER"},
 	"no_account":      {ClassRefused, "No account can serve", "Resume a paused account, or add another one.", "apiproxy accounts"},
-	"budget":          {ClassRefused, "Budget of a caller spent", "Raise the budget under Callers, or let the caller wait until it resets.", ""},
+	"budget":          {ClassRefused, "Budget of a caller spent", "Raise the budget under Callers, or let the caller wait until it resets.", "apiproxy config set callers.CALLER.budgets.PROVIDER.WINDOW.limit=UNITS"},
 	"no_share":        {ClassRefused, "Node has no share of the limit", "Restore the node's connection to the controller.", "apiproxy nodes"},
 	"circuit_breaker": {ClassRefused, "Breaker open", "The provider kept failing, so the proxy stopped sending to it. Check the provider's own status page. The breaker closes by itself when a trial succeeds.", ""},
 	"no_key":          {ClassRefused, "No usable API key", "Give every node a valid key for the provider, then restart it.", "apiproxy providers test PROVIDER"},

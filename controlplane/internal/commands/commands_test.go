@@ -158,7 +158,7 @@ func TestStatusShowsWhatThereIs(t *testing.T) {
 		Providers: map[string]status.Provider{"web": {
 			State: "closed", Breaker: status.Breaker{State: "closed"}, OpenOn: []string{"node-1"},
 			WebSockets: 7, Waiting: 3,
-			RequestsPerSecond: 10, AttemptsPerSecond: 5, SuccessRatio: 0.9996, LatencyMS: status.Latency{P50: 12.34, P99: 250},
+			RequestsPerSecond: 10, AttemptsPerSecond: 5, Outcomes: status.Outcomes{Served: 9.99, Failed: 0.01}, SuccessRatio: 0.9996, LatencyMS: status.Latency{P50: 12.34, P99: 250},
 			Accounts: []status.Account{{Name: "spare", State: "ok", Windows: []status.Window{{Name: "day"}}, Breaker: &status.Breaker{State: "open"}}, {Name: "main", State: "no_key", Unit: "CU", Windows: []status.Window{{Name: "month", Limit: 3e7, Used: 12.5e6, ResetsAt: &resets}, {Name: "second", Limit: 500, Used: 37.501}}}},
 		}},
 		Controllers: []status.Controller{{Address: "192.0.2.1:8090", Leads: true}},
@@ -168,7 +168,7 @@ func TestStatusShowsWhatThereIs(t *testing.T) {
 	if err := drawTo(&out, func(t *table) { drawStatus(t, &doc) }); err != nil {
 		t.Fatal(err)
 	}
-	for _, want := range []string{"closed, open on node-1  10/s      99.9 %   12 ms  250 ms", "web/main   no key        month   12.5M, 41.6 %  30M CU  2027-01-01 00:00:00", "second  37.5, 7.5 %", "web/spare  breaker open  day ", "192.0.2.1:8090  leads", "global  300/s  500", "per_ip  10/m   2", "WAITING FOR QUOTA\nweb       7           3\n"} {
+	for _, want := range []string{"closed, open on node-1  10/s      99.9 %  0 %      0 %       0.1 %   12 ms  250 ms", "web/main   no key        month   12.5M, 41.6 %  30M CU  2027-01-01 00:00:00", "second  37.5, 7.5 %", "web/spare  breaker open  day ", "192.0.2.1:8090  leads", "global  300/s  500", "per_ip  10/m   2", "WAITING FOR QUOTA\nweb       7           3\n"} {
 		if !strings.Contains(out.String(), want) {
 			t.Errorf("without %q:\n%s", want, &out)
 		}

@@ -16,7 +16,6 @@ import (
 	"golang.org/x/term"
 
 	"apiproxy.internal/controlplane/client"
-	"apiproxy.internal/controlplane/statusview"
 	"apiproxy.internal/shared/status"
 )
 
@@ -187,7 +186,7 @@ func drawStatus(t *table, doc *status.Document) {
 		if len(p.OpenOn) > 0 {
 			breaker += ", open on " + strings.Join(p.OpenOn, " ")
 		}
-		t.row(slices.Concat([]string{name, breaker, perSecond(p.RequestsPerSecond)}, classCells(&p.Outcomes), []string{p50, p99, hits, statusview.KeyState(&p)})...)
+		t.row(slices.Concat([]string{name, breaker, perSecond(p.RequestsPerSecond)}, classCells(&p.Outcomes), []string{p50, p99, hits, p.KeyState()})...)
 	}
 	drawCauses(t, doc)
 	drawActiveCallers(t, doc)

@@ -3,21 +3,29 @@ package commands
 import (
 	"maps"
 	"slices"
+	"strings"
 
-	"apiproxy.internal/controlplane/statusview"
 	"apiproxy.internal/shared/status"
 )
 
-// drawAttention has the same lines as the top of the status page.
+// drawAttention says why providers or callers are mostly not served, and what to do.
 func drawAttention(t *table, doc *status.Document) {
-	entries := statusview.Attention(doc)
-	if len(entries) > 0 {
+	if doc.Config.FileProblem != "" {
 		t.line("")
+		t.line("! An edit of the configuration file was not applied: %s", doc.Config.FileProblem)
 	}
-	for _, lines := range entries {
-		t.line("! %s", lines[0])
-		for _, line := range lines[1:] {
-			t.line("  %s", line)
+	for _, a := range doc.Attention {
+		t.line("")
+		t.line("! %s: %s (%s of its requests)", a.Provider, a.Text, percent(a.Ratio))
+		caller := ""
+		if len(a.Callers) > 0 {
+			caller = a.Callers[0]
+			t.line("  Affected callers: %s", strings.Join(a.Callers, ", "))
+		}
+		t.line("  %s", a.Remedy)
+		command := status.Describe(a.Cause).CommandFor(a.Provider, caller)
+		if command != "" {
+			t.line("  %s", command)
 		}
 	}
 }

@@ -1,0 +1,32 @@
+package commands
+
+import (
+	"strings"
+	"testing"
+
+	"apiproxy.internal/shared/status"
+)
+
+func TestStatusNamesCauseAndRemedy(t *testing.T) {
+	refused := status.Outcomes{Refused: 2, Causes: []status.Cause{{Class: status.ClassRefused, Cause: "unpriced", PerSecond: 2}}}
+	doc := status.Document{
+		Config:    status.Config{FileProblem: "line 3"},
+		Providers: map[string]status.Provider{"web": {Outcomes: refused}},
+		Callers:   []status.Caller{{Name: "idle"}, {Name: "job", Outcomes: refused}},
+		Attention: []status.Attention{{Provider: "web", Callers: []string{"job"}, Cause: "unpriced", Ratio: 1, Text: "Unpriced", Remedy: "Allow it."}},
+	}
+	var out strings.Builder
+	err := drawTo(&out, func(t *table) { drawStatus(t, &doc) })
+	if err != nil {
+		t.Fatal(err)
+	}
+	got := strings.Join(strings.Fields(out.String()), " ")
+	for _, want := range []string{
+		"not applied: line 3", "! web: Unpriced (100 % of its requests)", "Allow it. apiproxy config set callers.job.allow_unpriced=true",
+		"web 2/s refused Unpriced request", "MAIN CAUSE job 2/s 0 % 100 % 0 % 0 %",
+	} {
+		if !strings.Contains(got, want) {
+			t.Errorf("without %q:\n%s", want, &out)
+		}
+	}
+}

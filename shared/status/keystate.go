@@ -1,0 +1,25 @@
+package status
+
+import "slices"
+
+// KeyNoneUsable is the KeyState of a provider whose keys are all disabled or missing.
+const KeyNoneUsable = "none usable"
+
+// HasRejectedKey reports whether the provider has rejected one of the account's keys.
+func (a *Account) HasRejectedKey() bool {
+	return slices.ContainsFunc(a.Keys, func(k Key) bool { return k.State == KeyRejected })
+}
+
+// KeyState says in a word how the provider's API key is. Unlike the field credential, which says
+// whether the nodes have one, it also tells what the provider makes of it.
+func (p *Provider) KeyState() string {
+	denied := slices.ContainsFunc(p.Outcomes.Causes, func(c Cause) bool { return c.Cause == "credential" })
+	noKey := len(p.Accounts) > 0 && !slices.ContainsFunc(p.Accounts, func(a Account) bool { return a.State != AccountNoKey })
+	switch {
+	case denied && p.Outcomes.MostlyUnserved(), noKey && slices.ContainsFunc(p.Accounts, func(a Account) bool { return a.HasRejectedKey() }):
+		return KeyRejected
+	case noKey && p.Credential == KeyOK:
+		return KeyNoneUsable
+	}
+	return p.Credential
+}
