@@ -38,7 +38,7 @@ type monthView struct {
 type figure struct{ Name, Amount, Money string }
 
 // partView is what a caller or a method has of the whole.
-type partView struct{ Name, Amount, Percent, Path string }
+type partView struct{ Name, Amount, Percent, Path, Colour string }
 
 func (lang *language) newMonthViews(p *Page) (views []monthView, more string) {
 	hidden := 0
@@ -77,6 +77,9 @@ func (lang *language) newMonthView(doc *status.Document, m *Month) monthView {
 		v.Figures = append(v.Figures, figure{Name: lang.say("unpriced requests"), Amount: lang.count(m.Unpriced)})
 	}
 	v.Callers, v.Peak = lang.stack(m)
+	for i := range v.Callers {
+		v.Callers[i].Colour = callerColour(doc, v.Callers[i].Name)
+	}
 	for _, name := range largest(m.Methods, maxMethods) {
 		label := name
 		if name == "" || name == "*" {
