@@ -5,7 +5,7 @@ package statusview
 var chineseTexts = map[string]string{
 	// Usage.
 	"caller": "调用方", "Budgets": "预算", "not enforced": "不强制", "Usage": "用量", "Filter by name": "按名称筛选", "unpriced requests": "未计价请求", "spent so far": "已用", "forecast": "预计", "saved by cache": "缓存节省",
-	"Left, and forecast": "剩余与预测", "limit %s": "上限 %s", "Days by caller": "每日用量（按调用方）", "%s others": "其他 %s 个",
+	"Quota left, with forecast": "剩余与预测", "limit %s": "上限 %s", "Daily use by caller": "每日用量（按调用方）", "%s others": "其他 %s 个",
 	"Most expensive methods": "花费最多的方法", "other requests": "其他请求",
 
 	// The head of the page.
@@ -55,18 +55,19 @@ var chineseTexts = map[string]string{
 
 	// Providers.
 	"healthy": "正常", "failing": "失败较多",
-	"breaker %s":         "熔断器%s",
-	"breaker open on %s": "%s的熔断器打开",
-	"%s in a row":        "连续%s",
-	"Opened %s":          "%s打开",
-	"next try %s":        "%s重试",
-	"trying again":       "正在试探",
-	"Held %s by %s":      "由 %[2]s 手动保持%[1]s",
-	"ends %s":            "%s结束",
-	"%s: %s":             "%s：%s",
-	"requests":           "请求",
-	"peak %s":            "峰值 %s",
-	"4 min ago":          "4 分钟前", "2 min": "2 分钟前", "now": "现在",
+	"breaker %s":           "熔断器%s",
+	"breaker open on %s":   "%s的熔断器打开",
+	"%s in a row":          "连续%s",
+	"Opened %s":            "%s打开",
+	"next try %s":          "%s重试",
+	"trying again":         "正在试探",
+	"Held %s by %s":        "由 %[2]s 手动保持%[1]s",
+	"ends %s":              "%s结束",
+	"%s: %s":               "%s：%s",
+	"requests":             "请求",
+	"top of the chart: %s": "图中最高 %s",
+	"peak %s":              "峰值 %s",
+	"4 min ago":            "4 分钟前", "2 min": "2 分钟前", "now": "现在",
 	"block %s, known for %s":                               "区块 %s，已获知 %s",
 	"polls have cost %s units":                             "轮询已消耗 %s 个单位",
 	"Upstream on another chain, not used":                  "上游属于另一条链，未被使用",

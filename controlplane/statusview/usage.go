@@ -71,7 +71,7 @@ func (lang *language) newMonthView(doc *status.Document, m *Month) monthView {
 		v.Left, v.Expected = burnDown(doc.GeneratedAt, m, w, more)
 	}
 	v.Figures = []figure{
-		lang.newFigure(m, "spent so far", m.Charged), lang.newFigure(m, "forecast", m.Charged+more), lang.newFigure(m, "saved by cache", m.Saved),
+		lang.newFigure(m, "spent so far", m.Charged), lang.newFigure(m, "forecast", m.Charged+math.Round(more)), lang.newFigure(m, "saved by cache", m.Saved),
 	}
 	if m.Unpriced > 0 {
 		v.Figures = append(v.Figures, figure{Name: lang.say("unpriced requests"), Amount: lang.count(m.Unpriced)})
