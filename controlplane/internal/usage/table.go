@@ -134,7 +134,7 @@ func Table(q Query, days map[string]wire.Day, doc *config.Document) []Row {
 	}
 	rows := make([]Row, 0, len(sums))
 	for _, g := range slices.SortedFunc(maps.Keys(sums), func(a, b group) int {
-		return cmp.Or(cmp.Compare(a.name, b.name), cmp.Compare(a.provider, b.provider), a.rule-b.rule, cmp.Compare(a.ruleName, b.ruleName), cmp.Compare(a.unit, b.unit), cmp.Compare(a.currency, b.currency))
+		return cmp.Or(cmp.Compare(a.name, b.name), a.rule-b.rule, cmp.Compare(a.ruleName, b.ruleName), cmp.Compare(a.unit, b.unit), cmp.Compare(a.currency, b.currency), cmp.Compare(a.provider, b.provider))
 	}) {
 		if r := g.row(q, sums[g], factor); r.Requests > 0 || r.Charged > 0 || r.Refused > 0 || r.Saved > 0 || r.Unpriced > 0 {
 			rows = append(rows, r)
