@@ -108,3 +108,18 @@ func TestEditAfterAnOlderRelease(t *testing.T) {
 	b.must(b.Reload())
 	b.shows("GET /api/v1/config", "", `"job"`, `"old"`, `"cache_ttl":"9s"`, `"cache_size":"1MiB"`)
 }
+
+func TestEditWhileTheLastFileIsLost(t *testing.T) {
+	b := newFileBench(t, "proxy: {cache_ttl: 5s}")
+	b.must(b.broker.Bucket(wire.ConfigBucket).Delete(t.Context(), wire.LastFileKey))
+	b.must(b.Stop(t.Context()))
+	b.must(os.Remove(filepath.Join(b.o.DataDir, "config.json")))
+	b.must(os.Remove(b.seedPath()))
+	b.write("proxy: {cache_ttl: 6s}")
+	b.restart()
+	b.hasProblem("apiproxy config diff")
+	b.write("proxy: {cache_ttl: 7s}")
+	b.must(b.Reload())
+	b.hasProblem("")
+	b.shows("GET /api/v1/config", "", `"job"`, `"cache_ttl":"7s"`)
+}

@@ -21,7 +21,8 @@ func TestPageNamesOutdatedPlans(t *testing.T) {
 		p.configure(doc)
 		var html strings.Builder
 		err = p.Render(&html, status.Document{}, "", "")
-		if shown := strings.Contains(html.String(), "zerion-developer. To adopt it: apiproxy config adopt"); err != nil || shown != (i == 0) {
+		shown := strings.Contains(html.String(), "zerion-developer</span>") && strings.Contains(html.String(), "<code>apiproxy config adopt</code>")
+		if err != nil || shown != (i == 0) {
 			t.Errorf("document %d: shown %v, %v", i, shown, err)
 		}
 	}

@@ -25,6 +25,8 @@ type seedFile struct {
 	Release string `json:"release"`
 	// File is the digest of the config.File, which no release changes. Older ones leave it empty.
 	File string `json:"file,omitempty"`
+
+	assumed bool // Nothing was stored, so the file was taken as it was found.
 }
 
 const seedFormat = 1
@@ -45,6 +47,7 @@ func (p *process) loadSeed(doc *config.Document) error {
 	}
 	if err != nil && doc != nil {
 		last = p.describeSeed(doc)
+		last.assumed = true
 	}
 	p.lastSeed.Store(&last)
 	return nil
@@ -69,6 +72,11 @@ const fileUnchanged = "the configuration file has not changed since it was last 
 
 // errFileWaits is the status of an edit that nobody has asked to apply yet.
 var errFileWaits = errors.New("the file was edited since it was last read; send SIGHUP to the controller to apply the edit")
+
+// errFileUnknown is the status after a lost store. Applying the whole file instead would undo
+// changes made through the API, and bring back removed tokens.
+var errFileUnknown = errors.New("the file differs from the configuration in force, and the file that was last read is lost, so earlier edits " +
+	"cannot be found; compare with apiproxy config diff -f FILE, and repeat them as commands. SIGHUP ends this notice")
 
 // seed publishes the configuration of the source if nothing has been published.
 // Later an edited source is only reported.
@@ -111,6 +119,14 @@ func (c *Controller) leadWithoutFile(ctx context.Context, problem error) error {
 
 // noteFile finds out at the start of a lead whether an edit of the file waits.
 func (c *Controller) noteFile(ctx context.Context, doc *config.Document, inForce bool) error {
+	last, err := c.store.LastFile(ctx)
+	if err != nil {
+		return err
+	}
+	if last == nil && c.lastSeed.Load().assumed && !inForce {
+		c.log.Warn(c.setFileProblem(errFileUnknown))
+		return c.markRead(ctx, doc)
+	}
 	edit, err := c.pendingEdit(ctx, doc)
 	if err != nil {
 		return err

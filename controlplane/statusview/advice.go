@@ -138,7 +138,7 @@ func (lang *language) unservedNote(a *status.Attention) note {
 	return note{Level: bad, What: lang.say(d.Text), Link: place, Remedy: lang.say(d.Remedy), Command: d.CommandFor(a.Provider, caller), causes: []string{a.Cause}}
 }
 
-// effect is a sentence such as "alchemy: 50 % of requests refused by the proxy (429)."
+// effect is a sentence such as "alchemy: 50 % of requests refused by the proxy (429)".
 func (lang *language) effect(a *status.Attention) string {
 	class := lang.classText(a.Class, a.Status)
 	text := lang.say("%s of the requests to %s: %s.", lang.wholePercent(a.Ratio), a.Provider, class)

@@ -53,6 +53,7 @@ func (e FileEdit) Apply(current *Document) (MergedEdit, error) {
 	case e.Published != nil:
 		v.base = e.Published.tree()
 	}
+	m.revoked = revokedSecrets(v.base, v.current)
 	v.written = m.withChosenPresets(v)
 	tree := m.object("", reflect.TypeFor[Document](), v, false)
 	doc, warnings, err := current.ParseRevised(tree.appendJSON(nil))
@@ -113,6 +114,7 @@ func same(a, b *node) bool { return a == b || a != nil && a.equal(b) }
 // merger is the state of one Apply.
 type merger struct {
 	additive           bool // there is no old file
+	revoked            map[string]bool
 	conflicts, removed []string
 }
 

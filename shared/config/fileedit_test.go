@@ -70,7 +70,19 @@ func TestFileEdit(t *testing.T) {
 		"a removed token stays removed": {before: tokens(a), after: tokens(a + "," + b), current: tokens(x), want: tokens(x + "," + b)},
 		"also under another name":       {before: tokens(a), after: tokens("{name: z, value_env: A}"), current: tokens(x), want: tokens(x)},
 		"also with its caller":          {before: tokens(a), after: strings.Replace(tokens(a), "/8", "/9", 1), want: "callers: {c: {addresses: [10.0.0.0/9]}}", conflicts: "callers.c"},
-		"both replace a token":          {before: tokens(a), after: tokens("{name: a, value_env: B}"), current: tokens("{name: a, value_env: X}"), want: tokens("{name: a, value_env: B}"), conflicts: "callers.c.tokens.a"},
+		"also when its caller is renamed": {
+			before: tokens(a + "," + b), after: strings.Replace(tokens(a+","+b), "{c:", "{d:", 1),
+			current: tokens(b), want: strings.Replace(tokens(b), "{c:", "{d:", 1), conflicts: "callers.c",
+		},
+		"a removed key stays removed when its account is renamed": {
+			before: keys(a + "," + b), after: strings.Replace(keys(a+","+b), "default", "main", 1),
+			current: keys(b), want: strings.Replace(keys(b), "default", "main", 1), conflicts: "providers.g.accounts.default",
+		},
+		"the key of a removed provider may be used again": {
+			before: keys(a), after: strings.Replace(keys(a), "{g:", "{h:", 1),
+			current: "providers: {}", want: strings.Replace(keys(a), "{g:", "{h:", 1),
+		},
+		"both replace a token": {before: tokens(a), after: tokens("{name: a, value_env: B}"), current: tokens("{name: a, value_env: X}"), want: tokens("{name: a, value_env: B}"), conflicts: "callers.c.tokens.a"},
 		"positions are no names": {
 			before: keys("{value_env: A}"), after: keys("{value_env: A}, {value_env: B}"),
 			current: keys("{value_env: A}, {value_env: X}"), want: keys("{value_env: A}, {value_env: X}, {value_env: B}"),

@@ -42,13 +42,40 @@ func (l secretList) indexOfName(name string) int {
 	return slices.IndexFunc(l, func(s listedSecret) bool { return s.name == name })
 }
 
+// revokedSecrets returns the tokens and keys of the old file that the document no longer has
+// anywhere, so that renaming their owner in the file does not bring them back. A key that went
+// with its whole account is not revoked: the file may give it to another provider.
+func revokedSecrets(base, current *node) map[string]bool {
+	revoked := map[string]bool{}
+	eachSecret(base, current, func(id, list string, ownerRemains bool) {
+		if list == "tokens" || ownerRemains {
+			revoked[id] = true
+		}
+	})
+	eachSecret(current, nil, func(id, _ string, _ bool) { delete(revoked, id) })
+	return revoked
+}
+
+// eachSecret visits the tokens and keys of a tree, and tells whether other has their owner too.
+func eachSecret(tree, other *node, visit func(id, list string, ownerInOther bool)) {
+	for _, f := range fieldsOf(tree) {
+		if f.value.kind == kindList && (f.key == "tokens" || f.key == "keys") {
+			for _, s := range listSecrets(f.value, nil) {
+				visit(s.id, f.key, other != nil)
+			}
+		}
+		eachSecret(f.value, other.get(f.key), visit)
+	}
+}
+
 // secrets merges tokens or keys by name. It also follows each secret, because a position is no
 // stable name, and because a removed secret must not come back under another name.
 func (m *merger) secrets(path string, v versions) *node {
-	if !m.additive && same(v.base, v.current) {
+	base, next, current := listSecrets(v.base, v.wasWritten), listSecrets(v.next, v.written), listSecrets(v.current, nil)
+	hasRevoked := slices.ContainsFunc(next, func(s listedSecret) bool { return m.revoked[s.id] })
+	if !m.additive && !hasRevoked && same(v.base, v.current) {
 		return v.next
 	}
-	base, next, current := listSecrets(v.base, v.wasWritten), listSecrets(v.next, v.written), listSecrets(v.current, nil)
 	merged := slices.Clone(current)
 	for _, old := range base {
 		if m.additive || next.indexOfID(old.id) >= 0 {
@@ -65,7 +92,7 @@ func (m *merger) secrets(path string, v versions) *node {
 	}
 	for _, s := range next {
 		was, is := base.indexOfID(s.id), merged.indexOfID(s.id)
-		removed := was >= 0 && current.indexOfID(s.id) < 0
+		removed := m.revoked[s.id] || was >= 0 && current.indexOfID(s.id) < 0
 		unedited := was >= 0 && base[was].name == s.name
 		if removed || unedited || is >= 0 && !s.named {
 			continue

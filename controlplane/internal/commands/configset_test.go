@@ -67,7 +67,7 @@ callers: {job: {addresses: [10.0.0.0/8], priority: low, budgets: {coingecko: {mo
 		{"keys add coingecko --env B --name 1", Failed, "another --name"},
 		{"keys add coingecko --env COINGECKO_API_KEY", Failed, "already has this key"},
 		{"keys add alchemy --env B", Done, "accounts.both.keys"},
-		{"keys add coingecko/defualt --env B", Failed, "did you mean default?"},
+		{"keys add coingecko/defaul --env B", Failed, "did you mean default?"},
 		{"keys add plain --env B", Failed, "no plan"},
 		{"keys add coingecko", Misused, "--env"},
 		{"providers set coingecko accounts.default.renews.day=15", Done, `"value_env":"COINGECKO_API_KEY"`},

@@ -52,6 +52,9 @@ what the cache has served. Plans with a price also show money, and a forecast fo
 			return a.show(answer.Text, func(t *table) {
 				t.line("From %s to %s, UTC", answer.Value.From, answer.Value.To)
 				usageTable(t, by, answer.Value.Rows)
+				if len(answer.Value.Rows) == 0 && provider+caller != "" {
+					t.line("No usage matches. Check the name with apiproxy providers or apiproxy callers.")
+				}
 			})
 		},
 	}

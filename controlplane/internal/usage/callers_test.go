@@ -149,7 +149,7 @@ providers: {a: {prefix: /a/, upstream: "http://127.0.0.1:1", plan: a}}`))
 		got = append(got, fmt.Sprint(r.Key, " ", r.Charged, " ", r.Unit, " ", r.Money.Cells()))
 	}
 	// 19.5 days are left, 13 times the last one and a half.
-	want := []string{"anonymous 1000000 CU [USD 0.45 0.045 6.3]", "job 10 requests [   ]", "job 3000000 CU [USD 1.35 0.135 18.9]", "job 300 CU [EUR 0.075 0.0075 1.05]", "job 10 credits [   ]"}
+	want := []string{"anonymous 1000000 CU [USD 0.45 0.045 6.3]", "job 300 CU [EUR 0.075 0.0075 1.05]", "job 3000000 CU [USD 1.35 0.135 18.9]", "job 10 credits [   ]", "job 10 requests [   ]"}
 	if !reflect.DeepEqual(got, want) {
 		t.Errorf("%q, want %q", got, want)
 	}
