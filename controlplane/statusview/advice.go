@@ -130,7 +130,7 @@ func (lang *language) unservedNote(a *status.Attention) note {
 		caller = a.Callers[0]
 	}
 	switch {
-	case a.Cause == "unknown_caller" || strings.HasSuffix(d.Command, "REQUEST_ID"):
+	case a.Cause == "unknown_caller" || strings.HasPrefix(d.Command, "apiproxy explain "):
 		place = "#h-unserved"
 	case caller != "" && slices.Contains([]string{"budget", "caller_disabled", "unpriced"}, a.Cause):
 		place = link("caller", caller)
