@@ -124,7 +124,8 @@ func (c *Controller) noteFile(ctx context.Context, doc *config.Document, inForce
 		return err
 	}
 	if last == nil && c.lastSeed.Load().assumed && !inForce {
-		c.log.Warn(c.setFileProblem(errFileUnknown))
+		c.setFileProblem(errFileUnknown)
+		c.log.Warn("the configuration file cannot be compared with the last one", "error", errFileUnknown.Error())
 		return c.markRead(ctx, doc)
 	}
 	edit, err := c.pendingEdit(ctx, doc)
