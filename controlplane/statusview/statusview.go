@@ -9,12 +9,8 @@ import (
 	"bytes"
 	"embed"
 	"fmt"
-	"hash/fnv"
 	"html/template"
 	"io"
-	"net/http"
-	"strings"
-	"sync"
 
 	"apiproxy.internal/shared/status"
 )
@@ -74,54 +70,4 @@ func Render(w io.Writer, p Page) error {
 	}
 	_, err := w.Write(b.Bytes())
 	return err
-}
-
-// assetTypes are the assets that exist.
-var assetTypes = map[string]string{
-	"status.css": "text/css; charset=utf-8",
-	"status.js":  "text/javascript; charset=utf-8",
-	"icon.svg":   "image/svg+xml",
-}
-
-// assetVersions are short hashes of the assets' content.
-var assetVersions = sync.OnceValue(func() map[string]string {
-	versions := make(map[string]string, len(assetTypes))
-	for name := range assetTypes {
-		content, err := files.ReadFile("assets/" + name)
-		if err != nil {
-			panic(err) // a name above that was not embedded; every test sees it
-		}
-		sum := fnv.New64a()
-		sum.Write(content)
-		versions[name] = fmt.Sprintf("%016x", sum.Sum64())
-	}
-	return versions
-})
-
-// assetURL is relative to PagePath.
-func assetURL(name string) string {
-	return strings.TrimPrefix(AssetsPath, "/") + name + "?v=" + assetVersions()[name]
-}
-
-// Assets serves what the page refers to below AssetsPath. A browser may keep an
-// asset for ever, because the address has its version.
-func Assets() http.Handler {
-	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		name, below := strings.CutPrefix(r.URL.Path, AssetsPath)
-		kind, known := assetTypes[name]
-		if !below || !known {
-			http.NotFound(w, r)
-			return
-		}
-		version := assetVersions()[name]
-		h := w.Header()
-		h.Set("Content-Type", kind)
-		h.Set("X-Content-Type-Options", "nosniff")
-		h.Set("ETag", `"`+version+`"`)
-		h.Set("Cache-Control", "no-cache")
-		if r.URL.Query().Get("v") == version {
-			h.Set("Cache-Control", "public, max-age=31536000, immutable")
-		}
-		http.ServeFileFS(w, r, files, "assets/"+name)
-	})
 }

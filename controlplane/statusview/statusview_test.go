@@ -200,12 +200,16 @@ func TestNothingInline(t *testing.T) {
 func TestWeight(t *testing.T) {
 	weight := len(render(t, troubled()))
 	for name := range assetTypes {
-		content, _ := files.ReadFile("assets/" + name)
-		weight += len(content)
+		response := httptest.NewRecorder()
+		Assets().ServeHTTP(response, httptest.NewRequest(http.MethodGet, AssetsPath+name, nil))
+		if response.Code != http.StatusOK {
+			t.Fatalf("GET %s: status %d", name, response.Code)
+		}
+		weight += response.Body.Len()
 	}
 	t.Logf("the page weighs %d bytes, without compression", weight)
-	if weight > 75_000 {
-		t.Errorf("the page weighs %d bytes, want at most 75000", weight)
+	if weight > 60_000 {
+		t.Errorf("the page weighs %d bytes, want at most 60000", weight)
 	}
 }
 

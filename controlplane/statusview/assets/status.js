@@ -101,6 +101,10 @@ const token = {
   set(value) { memory = value; try { value ? sessionStorage.setItem("admin-token", value) : sessionStorage.removeItem("admin-token"); } catch { /* memory serves */ } },
 };
 let author = "";
+// Every dialog gets the same fields above its buttons.
+for (const buttons of document.querySelectorAll("dialog>form>.buttons")) {
+  buttons.before($("change-fields").content.cloneNode(true));
+}
 function say(form, level, ...lines) {
   const box = form.querySelector(".result");
   box.dataset.level = level;
