@@ -24,7 +24,6 @@ func hours(now time.Time) (int64, time.Time) {
 // reserve begins a request with an estimate.
 func (m *model) reserve(t *rapid.T, leader int, n *part, estimate int64) {
 	before := m.sum()
-	m.leaders[leader].News() // The model loses responses when several nodes have news.
 	m.goWell(t, leader, []*part{n}, estimate)
 	if m.sum() != before+estimate {
 		t.Fatalf("an estimate of %d is refused with %d taken", estimate, before)

@@ -133,7 +133,10 @@ func (m *model) news(leader int) {
 	l := m.leaders[leader]
 	for _, id := range l.News() {
 		for _, n := range m.nodes {
-			if a, ok := l.Answer(l.time(m), n.id, n.incarnation); ok && n.id == id {
+			if n.id != id {
+				continue
+			}
+			if a, ok := l.Answer(l.time(m), n.id, n.incarnation); ok {
 				n.answers = append(n.answers, heard{leader + 1, m.now, a})
 			}
 		}

@@ -42,7 +42,7 @@ const reservedSeconds = 5
 type request struct {
 	account *account
 	cost    int64
-	debt    bool // it is none, but what the node owes
+	debt    bool // It stands for what the node owes, and has no cost of its own.
 	served  bool // the node has what it costs, or will have it soon
 	gone    bool // it does not wait any more
 }
@@ -55,7 +55,7 @@ func (l *Ledger) wait(a *account, costs []int64, owed int64) {
 	has := a.has
 	if owed > 0 {
 		has = 0
-		l.enter(&request{account: a, cost: -a.has, debt: true, served: a.has >= 0})
+		l.enter(&request{account: a, debt: true, served: a.has >= 0})
 	}
 	for _, cost := range costs {
 		i := slices.IndexFunc(before, func(r *request) bool { return r.cost == cost && !r.debt })
@@ -121,14 +121,16 @@ func (l *Ledger) payDebts() (owed int64) {
 		return 0
 	}
 	for _, r := range l.waiting {
-		switch {
-		case r.served || !r.debt:
-		case r.cost <= l.free && l.mayGrant(r.account):
-			r.served = true
-			l.grant(r.account, r.cost)
-		default:
-			owed += r.cost
+		if r.served || !r.debt {
+			continue
 		}
+		debt := max(-r.account.has, 0) // A part of it may have been paid since the report.
+		if debt > l.free || !l.mayGrant(r.account) {
+			owed += debt
+			continue
+		}
+		r.served = true
+		l.grant(r.account, debt)
 	}
 	return owed
 }
