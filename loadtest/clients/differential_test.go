@@ -12,6 +12,7 @@ import (
 	"apiproxy.internal/dataplane/node"
 	"apiproxy.internal/loadtest/cluster"
 	"apiproxy.internal/loadtest/e2e"
+	"apiproxy.internal/loadtest/internal/rig"
 	"apiproxy.internal/shared/config"
 )
 
@@ -51,6 +52,7 @@ func newDifferential(t *testing.T, s *script, f fault, nodes int, settings strin
 	if nodes > 1 {
 		o.ControlListen = "127.0.0.1:0"
 	}
+	rig.AvoidMidnight(t)
 	c, err := cluster.Start(o)
 	check(t, err)
 	t.Cleanup(func() { check(t, c.Stop(context.Background())) })

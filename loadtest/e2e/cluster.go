@@ -11,6 +11,7 @@ import (
 	"apiproxy.internal/dataplane/node"
 	"apiproxy.internal/loadtest/cluster"
 	"apiproxy.internal/loadtest/fakeprovider"
+	"apiproxy.internal/loadtest/internal/rig"
 	"apiproxy.internal/shared/config"
 )
 
@@ -26,6 +27,7 @@ type Cluster struct {
 // which an option asks for, it waits until all nodes follow it.
 func Start(t testing.TB, nodes int, yaml string, changes ...func(o *cluster.Options)) *Cluster {
 	t.Helper()
+	rig.AvoidMidnight(t)
 	dir := t.TempDir()
 	o := cluster.Options{
 		Nodes: nodes, Listen: "127.0.0.1:0", ProviderListen: "127.0.0.1:0",

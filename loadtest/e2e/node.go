@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"apiproxy.internal/dataplane/node"
+	"apiproxy.internal/loadtest/internal/rig"
 	"apiproxy.internal/shared/config"
 )
 
@@ -23,6 +24,7 @@ type Node struct {
 // it from a level on. change changes its options first.
 func StartNode(t testing.TB, doc *config.Document, level slog.Level, change func(o *node.Options)) *Node {
 	t.Helper()
+	rig.AvoidMidnight(t)
 	n := &Node{Dir: t.TempDir(), Log: new(Log)}
 	o := node.DefaultOptions()
 	o.Source = func() (*config.Document, []config.Problem, string, error) { return doc, nil, "test", nil }

@@ -12,6 +12,7 @@ import (
 
 	"apiproxy.internal/dataplane/node"
 	"apiproxy.internal/loadtest/cluster"
+	"apiproxy.internal/loadtest/internal/rig"
 	"apiproxy.internal/shared/config"
 )
 
@@ -33,6 +34,7 @@ func everything(t *testing.T) *cluster.Cluster {
 
 func start(t *testing.T, doc *config.Document, change func(i int, o *node.Options)) *cluster.Cluster {
 	t.Helper()
+	rig.AvoidMidnight(t)
 	c, err := cluster.Start(cluster.Options{Nodes: 2, Config: doc, Listen: "127.0.0.1:0", ProviderListen: "127.0.0.1:0", ControlListen: "127.0.0.1:0", Dir: t.TempDir(), LogDir: t.TempDir(),
 		Lookup: os.LookupEnv, Node: change})
 	if err != nil {

@@ -78,6 +78,11 @@ func newBenchOn(t testing.TB, on network, serve func(net.Conn), change func(*con
 // newProxyOn is a bench without a listener: what is asked of it goes to Serve.
 func newProxyOn(t testing.TB, on network, serve func(net.Conn), change func(*config.Document)) *bench {
 	t.Helper()
+	const day = 24 * time.Hour
+	untilMidnight := time.Until(time.Now().Truncate(day).Add(day))
+	if untilMidnight < 10*time.Second { // Daily quotas must not reset in the middle of a test.
+		time.Sleep(untilMidnight + time.Second)
+	}
 	b := &bench{t: t, network: on, upstream: newRawUpstream(t, on, serve)}
 	doc := config.Default()
 	doc.RateLimit = config.RateLimit{}

@@ -7,6 +7,7 @@ import (
 
 	"apiproxy.internal/dataplane/node"
 	"apiproxy.internal/loadtest/cluster"
+	"apiproxy.internal/loadtest/internal/rig"
 )
 
 // The demo's callers are charged, and a restart keeps the totals.
@@ -21,6 +22,7 @@ func TestDemoSurvivesARestart(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	for _, first := range []bool{true, false} {
+		rig.AvoidMidnight(t)
 		c, err := cluster.Start(o)
 		if err != nil {
 			t.Fatal(err)

@@ -43,7 +43,9 @@ func expectSilence(t *testing.T, addr string) {
 // A pod's successor knows the seed, and nothing of what its predecessor had stored.
 func TestPodsHaveNewIDsEmptyDisksAndTheSeed(t *testing.T) {
 	t.Parallel()
-	c := StartForTest(t, withUpstream(t), 1, 0)
+	o := withUpstream(t)
+	o.NodeFlags = []string{"--drain-timeout", "1s"} // A pod waits so long for a controller when it stops.
+	c := StartForTest(t, o, 1, 0)
 	revision := func(s *Server) uint64 {
 		doc, err := s.Status(t.Context())
 		must(t, err)

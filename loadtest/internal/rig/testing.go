@@ -4,12 +4,14 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 )
 
 // NewForTest is [New] in a directory of the test. At the end of the test all servers are killed,
 // and if it has failed it shows the end of what each of their processes said.
 func NewForTest(t testing.TB, o Options, controllers, nodes int) *Cluster {
 	t.Helper()
+	AvoidMidnight(t)
 	o.Dir = t.TempDir()
 	c, err := New(o, controllers, nodes)
 	if err != nil {
@@ -37,6 +39,22 @@ func StartForTest(t testing.TB, o Options, controllers, nodes int) *Cluster {
 		t.Fatal(err)
 	}
 	return c
+}
+
+// AvoidMidnight waits for the next UTC day if that begins within a minute. Otherwise the daily and
+// monthly quotas would reset in the middle of the test.
+func AvoidMidnight(t testing.TB) {
+	t.Helper()
+	Sleep(t.Context(), delayForMidnight(time.Now()))
+}
+
+func delayForMidnight(now time.Time) time.Duration {
+	const day = 24 * time.Hour
+	left := now.Truncate(day).Add(day).Sub(now)
+	if left > time.Minute {
+		return 0
+	}
+	return left + time.Second
 }
 
 func lastLines(text string) string {
