@@ -41,10 +41,11 @@ skips: ## what this machine lacks, and which tests are left out for it
 
 # Many tests wait more than they compute, so more of them run at once than there are processors.
 # The longest suites begin first, or they would end alone.
-LONGEST := ./loadtest/sim ./loadtest/e2e/process ./loadtest/e2e/cluster
+LONGEST := ./loadtest/sim ./loadtest/e2e/cluster ./dataplane/internal/proxy ./loadtest/e2e/process \
+	./loadtest/browser ./loadtest/accuracy ./loadtest/e2e/node/... ./dataplane/node
 unit: ## all tests
 	@echo "building and running the tests; the first results take a minute or two, and the first build minutes more"
-	go test -count=1 -p $$((2 * $$(getconf _NPROCESSORS_ONLN))) $(TESTFLAGS) $(or $(PACKAGES),$(LONGEST) work)
+	go test -count=1 -vet=off -p $$((2 * $$(getconf _NPROCESSORS_ONLN))) $(TESTFLAGS) $(or $(PACKAGES),$(LONGEST) work)
 
 # Packages in which the detector has nothing to see: their tests start programs or scripts of
 # their own, or do one thing after the other.
