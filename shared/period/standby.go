@@ -138,6 +138,9 @@ type standbyShare struct {
 	counted int64
 	// countedSent is the value of counted in the last stamped response.
 	countedSent int64
+	// maybeForeign is what the provider's counters have added to foreign use since the node's last
+	// report. It may be the node's own use.
+	maybeForeign int64
 
 	// released is the entry's quota.PromiseEntry.Released in the record that the store last
 	// returned.
@@ -250,6 +253,7 @@ func (s *standbyState) beginPeriod() {
 		share.reserved, share.counted = 0, 0
 		share.released = 0
 		share.cleared = false
+		share.maybeForeign = 0
 	}
 	s.updateTotals()
 }

@@ -31,7 +31,7 @@ func (l *Ledger) applyPromiseReport(now time.Time, a *account, obeys bool, repor
 		*share = standbyShare{node: share.node, fileID: share.fileID, account: a, confirmedAt: now, promisedAt: share.promisedAt,
 			stored: share.stored, writing: share.writing, unrecorded: share.unrecorded, reserved: share.reserved, counted: share.counted}
 		a.share = share
-	} else if share.absent {
+	} else if share.absent || share.maybeForeign > 0 {
 		changed = true
 		l.applyReturn(share, r)
 	}

@@ -95,6 +95,7 @@ func (l *Ledger) evaluate(now time.Time) {
 	}
 	l.period.Foreign = max(l.period.Foreign, least)
 	l.period.Counted += l.period.Foreign - before
+	l.noteMaybeForeign(l.period.Foreign - before)
 	l.period.Unsettled = min(l.period.Unsettled, max(l.used()-t.count.Used, 0)) // The rest was spent.
 	l.clearByCounter(now)
 	l.trial.probed = t.count.Probe

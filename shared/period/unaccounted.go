@@ -131,16 +131,29 @@ func (share *standbyShare) entryWhileAbsent(p quota.Promise) (withheld quota.Pro
 	return p, released
 }
 
-// applyReturn applies the first report of a node that was absent. The report has its real count.
-func (l *Ledger) applyReturn(share *standbyShare, r quota.PromiseReport) {
-	if share.lost || share.cleared {
-		// The provider's counters have booked the node's requests as foreign use. If this takes
-		// back too much, the next counter corrects it.
-		twice := min(max(r.Drawn-share.reserved, 0), max(l.period.Counted, 0))
-		l.period.Foreign -= twice
-		l.period.Counted -= twice
-		share.raisedStamp = 0 // The node may hold a promise that the record does not show any more.
+// noteMaybeForeign says that a counter has added an amount to foreign use. A node that the leader
+// does not hear may have spent it from its standby share.
+func (l *Ledger) noteMaybeForeign(added int64) {
+	for _, share := range l.standby.shares {
+		if share.account == nil || share.account.heard.IsZero() {
+			share.maybeForeign = max(share.maybeForeign+added, 0)
+		}
 	}
+}
+
+// applyReturn applies the first report of a node that was not heard. The report has its real count.
+func (l *Ledger) applyReturn(share *standbyShare, r quota.PromiseReport) {
+	booked := share.maybeForeign
+	if share.lost || share.cleared {
+		booked = l.period.Counted // An earlier leader may have seen the counters.
+		share.raisedStamp = 0     // The node may hold a promise that the record does not show any more.
+	}
+	// The provider's counters have booked the node's requests as foreign use. If this takes back too
+	// much, the next counter corrects it.
+	twice := max(min(r.Drawn-share.reserved, booked, l.period.Counted), 0)
+	l.period.Foreign -= twice
+	l.period.Counted -= twice
+	share.maybeForeign = 0
 	share.absent = false
 	share.lost = false
 	share.cleared = false

@@ -170,3 +170,46 @@ func TestTheRestIsServedAfterACorrection(t *testing.T) {
 		}
 	}
 }
+
+// The provider's counter includes what a node has spent from its standby share, and the leader sees
+// that counter before the node's report. Real foreign use must stay.
+func TestALateNodeIsCountedOnce(t *testing.T) {
+	const foreign = 4
+	for name, nextLeader := range map[string]func(m *model, b *part) int{
+		"the same leader": func(*model, *part) int { return 0 },
+		"a new leader": func(m *model, b *part) int {
+			all := m.nodes
+			m.nodes = []*part{b}
+			m.lead(0)
+			m.nodes = all
+			return 1
+		},
+	} {
+		for _, counterBetween := range []bool{true, false} {
+			t.Run(fmt.Sprintf("%s, counter: %v", name, counterBetween), func(t *testing.T) {
+				m, a, b := promisedModel(t)
+				count := func(leader int, used int64) {
+					l := m.leaders[leader]
+					l.tell(m.now, l.accounts["b"], quota.PeriodCount{Used: used * unit})
+				}
+				count(0, foreign)
+				m.settle(0, a, b)
+				m.settle(0, b)
+				m.reserveFromStandby(a, 16)
+				m.request(a, a.level)
+				share := m.sum() / unit
+				leader := nextLeader(m, b)
+				m.settle(leader, b)
+				if counterBetween {
+					count(leader, share+foreign)
+					m.settle(leader, b)
+				}
+				m.settle(leader, a, b)
+				s := m.leaders[leader].Status(m.now)
+				if s.Used != (share+foreign)*unit || s.Foreign != foreign*unit {
+					t.Errorf("want %d used, of which %d are foreign: %+v", share+foreign, foreign, s)
+				}
+			})
+		}
+	}
+}
