@@ -24,7 +24,7 @@ install: ## install the programs and the manual below PREFIX (/usr/local); DESTD
 run: build ## run three nodes with fake providers: no keys, no network, no Docker
 	@exec $(BIN)/allinone --nodes 3 --demo $(ARGS)
 
-test: skips check unit ## what a newcomer runs, about seven minutes; says what it skips
+test: skips check unit ## what a newcomer runs, about five minutes; says what it skips
 	@$(MAKE) --no-print-directory skips
 
 bare: ## make test as on a fresh Debian machine, then the tests that were skipped there
@@ -40,12 +40,12 @@ skips: ## what this machine lacks, and which tests are left out for it
 	@[ "$$(id -u)" = 0 ] || echo "SKIP: not root; the tests with a full disk are left out"
 
 # Many tests wait more than they compute, so more of them run at once than there are processors.
-# The longest suites begin first, or they would end alone.
+# The longest suites begin first, or they would end alone. make check runs vet.
 LONGEST := ./loadtest/sim ./loadtest/e2e/cluster ./dataplane/internal/proxy ./loadtest/e2e/process \
 	./loadtest/browser ./loadtest/accuracy ./loadtest/e2e/node/... ./dataplane/node
 unit: ## all tests
 	@echo "building and running the tests; the first results take a minute or two, and the first build minutes more"
-	go test -count=1 -vet=off -p $$((2 * $$(getconf _NPROCESSORS_ONLN))) $(TESTFLAGS) $(or $(PACKAGES),$(LONGEST) work)
+	go test -count=1 -vet=off -p $$((2 * $$(getconf _NPROCESSORS_ONLN) + 1)) $(TESTFLAGS) $(or $(PACKAGES),$(LONGEST) work)
 
 # Packages in which the detector has nothing to see: their tests start programs or scripts of
 # their own, or do one thing after the other.
@@ -77,9 +77,10 @@ check: ## formatting, vet, and each module on its own
 	go vet work
 	@$(MAKE) --no-print-directory standalone
 
-standalone: ## build and tidy each module without the workspace: the planes must not need each other
+# go list -export compiles like go build, but links no programs.
+standalone: ## compile and tidy each module without the workspace: the planes must not need each other
 	@for m in $(MODULES); do echo "module $$m on its own"; \
-		GOWORK=off go -C $$m build ./... && GOWORK=off go -C $$m mod tidy -diff || exit 1; done
+		GOWORK=off go -C $$m list -export ./... >/dev/null && GOWORK=off go -C $$m mod tidy -diff || exit 1; done
 
 tidy: ## tidy all go.mod files
 	@for m in $(MODULES) deploy/k8s/check deploy/release loadtest/clients; do GOWORK=off go -C $$m mod tidy || exit 1; done
