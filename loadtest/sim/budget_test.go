@@ -358,3 +358,45 @@ func TestRandomFaultsOfIdleShares(t *testing.T) {
 		}
 	}
 }
+
+// A restarted node has no request for a budget, so it would not report it. Its standby share has to
+// become available to the other nodes all the same.
+func TestRestartedNodeReturnsItsShareOfABudget(t *testing.T) {
+	skipUnderRace(t)
+	for name, newLeader := range map[string]bool{"the same leader": false, "a new leader": true} {
+		w := idleWorld(idleWindows[0], 0)
+		w.expectServed(t, name, 6, 6)
+		w.runTo(w.now + 2*second)
+		if _, promised := w.books(); promised == 0 {
+			t.Fatalf("%s: the nodes have no standby shares", name)
+		}
+		for i := range w.nodes {
+			KillNode(i, false)(w)
+		}
+		if newLeader {
+			KillLeader(w)
+		}
+		w.runTo(w.now + 10*second)
+		Recover(w)
+		for i := range w.nodes {
+			RestartNode(i)(w)
+		}
+		w.runTo(w.now + 10*second)
+		if used, promised := w.books(); used != 6 || promised != 0 {
+			t.Errorf("%s: %d units are used and %d promised, want 6 and 0", name, used, promised)
+		}
+		if w.reported > w.now-second {
+			t.Errorf("%s: the idle budget is still reported", name)
+		}
+		before := w.result.Admitted
+		for range 200 {
+			w.request(0, 1)
+			w.runTo(w.now + 10*ms)
+		}
+		w.runTo(w.now + second)
+		if served := w.result.Admitted - before; served != 114 {
+			t.Errorf("%s: one node served %d of the remaining 114", name, served)
+		}
+		w.neverOver(t)
+	}
+}

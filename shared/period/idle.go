@@ -43,6 +43,21 @@ func (l *Ledger) Dismiss(node string, r quota.PeriodReport) bool {
 	return true
 }
 
+// AwaitedNodes lists the nodes that have a promise in the record, and whose current process has not
+// reported this window. incarnation returns that process.
+func (l *Ledger) AwaitedNodes(incarnation func(node string) uint64) (nodes []string) {
+	for _, share := range l.standby.shares {
+		if share.stored == (quota.Promise{}) && share.released == 0 {
+			continue
+		}
+		a := l.accounts[share.node]
+		if a == nil || a.incarnation != incarnation(share.node) {
+			nodes = append(nodes, share.node)
+		}
+	}
+	return nodes
+}
+
 // Unpromised is what nodes without a promise may take their idle shares from. It is zero if the
 // window is not to be served without a leader.
 func (l *Ledger) Unpromised(now time.Time) quota.IdlePeriod {

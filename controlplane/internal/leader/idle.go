@@ -41,6 +41,30 @@ func (l *Leader) sweepPeriods(now time.Time) {
 	l.provideFor(now, p.book.Names()...)
 }
 
+// requestReports asks restarted nodes for the budgets of which they had standby shares. Without a
+// request they would never report those, and the shares would stay withheld.
+func (l *Leader) requestReports() {
+	for _, n := range l.nodes {
+		n.wanted = nil
+	}
+	incarnation := func(id string) uint64 {
+		if n := l.nodes[id]; n != nil {
+			return n.ordinal
+		}
+		return 0
+	}
+	for _, name := range l.periods.book.Names() {
+		if !config.IsBudget(name) {
+			continue
+		}
+		for _, id := range l.periods.book.Ledger(name).AwaitedNodes(incarnation) {
+			if n := l.nodes[id]; n != nil && n.heard {
+				n.wanted = append(n.wanted, name)
+			}
+		}
+	}
+}
+
 // dismiss lists the idle budgets that a node may leave out from now on, after its report was taken in.
 func (l *Leader) dismiss(now time.Time, n *node, r *wire.Report) []string {
 	names := l.periods.dismissed

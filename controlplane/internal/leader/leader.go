@@ -122,6 +122,7 @@ type node struct {
 	bounds      bounds
 	reported    time.Time
 	sockets     map[string]socketShare // by provider
+	wanted      []string               // for the next response; see requestReports
 }
 
 // Restored is what a leader finds when it begins.

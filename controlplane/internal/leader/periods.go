@@ -165,6 +165,7 @@ func (l *Leader) tickPeriods(now time.Time) {
 		})
 		l.markAbsent(now, b)
 	}
+	l.requestReports()
 	l.sweepPeriods(now)
 }
 

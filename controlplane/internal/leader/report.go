@@ -120,6 +120,7 @@ func (l *Leader) answer(now time.Time, n *node, t limitAnswers, must bool) {
 		Divisions:       t.divisions,
 		Sockets:         t.sockets,
 		Dismissed:       t.dismissed,
+		Wanted:          n.wanted,
 		IdleBudgets:     l.idleBudgetsFor(now, &n.last),
 		Cluster:         l.restored.Cluster,
 		AsksUsage:       n.last.Node == l.asker,
@@ -137,9 +138,10 @@ func (l *Leader) answer(now time.Time, n *node, t limitAnswers, must bool) {
 		}
 	}
 	news := len(a.Probes)+len(a.Breakers)+len(a.Limits)+len(a.Balances)+len(a.Periods)+len(a.Purges)+len(a.Closures)+len(a.Divisions)+len(a.Sockets)+len(a.Dismissed) > 0 || n.last.Epoch != l.epoch || n.last.Revision != a.Revision
-	news = news || a.IdleBudgets != nil && len(a.IdleBudgets.Changed) > 0
+	news = news || a.IdleBudgets != nil && len(a.IdleBudgets.Changed) > 0 || len(a.Wanted) > 0
 	if must || news || now.Sub(n.answered) >= answerEvery {
 		n.answered = now
+		n.wanted = nil
 		l.tell(now, &n.last, a)
 	}
 }

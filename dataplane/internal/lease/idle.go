@@ -34,8 +34,8 @@ const (
 	unused
 	// returning means that the share was given up, and reports say so until the leader confirms it.
 	returning
-	// asleep means that reports leave the budget out. A new leader can move a Period back to
-	// returning; see reportToNewLeader.
+	// asleep means that reports leave the budget out. A leader can move a Period back to
+	// returning; see reportToNewLeader and ResumeReports.
 	asleep
 )
 
@@ -121,6 +121,13 @@ func (a *activity) sleep(nonce int64) {
 	}
 }
 
+// resumeReports moves a sleeping owner back to returning.
+func (a *activity) resumeReports() {
+	if a.state.CompareAndSwap(asleep, returning) {
+		a.roster.Changes.Add(1)
+	}
+}
+
 // Sparse makes reports leave a new lease out while it is idle. It is used for budgets.
 func (l *Lease) Sparse(r *Roster) { l.queue.activity.makeSparse(r, &l.mu, l.revive) }
 
@@ -197,9 +204,15 @@ func (p *Period) reportToNewLeader() {
 	}
 	p.recap = true
 	if p.total > 0 || p.answer.Foreign != 0 || p.answer.Corrected != 0 {
-		a.state.Store(returning)
-		a.roster.Changes.Add(1)
+		a.resumeReports()
 	}
+}
+
+// ResumeReports puts a sleeping Period back into the reports until the leader dismisses it again.
+func (p *Period) ResumeReports() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.queue.activity.resumeReports()
 }
 
 // IsAsleep reports whether the Period is left out of reports.

@@ -87,6 +87,17 @@ func (p *Periods) apply(now, nonce int64, answers map[string]quota.PeriodAnswer)
 	}
 }
 
+// resumeReports makes the next reports include the idle budgets that the leader wants.
+func (p *Periods) resumeReports(names []string) {
+	for _, name := range names {
+		all := p.all()
+		i, found := place(all, name)
+		if found {
+			all[i].x.ResumeReports()
+		}
+	}
+}
+
 func (p *Periods) keep() {
 	for _, n := range p.all() {
 		n.x.Keep()
