@@ -214,9 +214,11 @@ func TestFollowsTheNodes(t *testing.T) {
 	s.eventually("/status is the control plane's", func() bool { _, body := s.get("/status?format=json"); return strings.HasPrefix(body, "control-4 ") })
 	// Nodes build links from the client's Host, and a controller would refuse a public name.
 	for path, want := range map[string]bool{"/anthropic/host": true, "/status/host": false} {
-		if code, host := s.get(path); code != 200 || ("http://"+host == s.url) != want {
-			t.Errorf("%s: %d, with Host %s", path, code, host)
-		}
+		// Workers of the previous configuration still accept connections for a moment after a reload.
+		s.eventually(fmt.Sprintf("%s has the client's Host: %v", path, want), func() bool {
+			code, host := s.get(path)
+			return code == 200 && ("http://"+host == s.url) == want
+		})
 	}
 	control.Close()
 	s.eventually("/status falls back", func() bool { _, body := s.get("/status"); return strings.HasPrefix(body, "nodes-3 ") })
