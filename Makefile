@@ -45,7 +45,7 @@ LONGEST := ./loadtest/sim ./loadtest/e2e/cluster ./dataplane/internal/proxy ./lo
 	./loadtest/browser ./loadtest/accuracy ./loadtest/e2e/node/... ./dataplane/node
 unit: ## all tests
 	@echo "building and running the tests; the first results take a minute or two, and the first build minutes more"
-	go test -count=1 -vet=off -p $$((2 * $$(getconf _NPROCESSORS_ONLN) + 1)) $(TESTFLAGS) $(or $(PACKAGES),$(LONGEST) work)
+	go test -count=1 -vet=off -p $$((2 * $$(getconf _NPROCESSORS_ONLN))) $(TESTFLAGS) $(or $(PACKAGES),$(LONGEST) work)
 
 # Packages in which the detector has nothing to see: their tests start programs or scripts of
 # their own, or do one thing after the other.
