@@ -213,13 +213,15 @@ func TestFollowsTheNodes(t *testing.T) {
 	control := s.node(4, "control")
 	s.eventually("/status is the control plane's", func() bool { _, body := s.get("/status?format=json"); return strings.HasPrefix(body, "control-4 ") })
 	// Nodes build links from the client's Host, and a controller would refuse a public name.
-	for path, want := range map[string]bool{"/anthropic/host": true, "/status/host": false} {
-		// Workers of the previous configuration still accept connections for a moment after a reload.
-		s.eventually(fmt.Sprintf("%s has the client's Host: %v", path, want), func() bool {
-			code, host := s.get(path)
-			return code == 200 && ("http://"+host == s.url) == want
-		})
+	code, host := s.get("/anthropic/host")
+	if code != 200 || "http://"+host != s.url {
+		t.Errorf("/anthropic/host: %d, with Host %s", code, host)
 	}
+	// After a reload the previous workers, which send /status/ to a node, still serve for a moment.
+	s.eventually("the control plane gets its own name as Host", func() bool {
+		code, host := s.get("/status/host")
+		return code == 200 && host == control.Listener.Addr().String()
+	})
 	control.Close()
 	s.eventually("/status falls back", func() bool { _, body := s.get("/status"); return strings.HasPrefix(body, "nodes-3 ") })
 
