@@ -12,6 +12,7 @@ import (
 
 // The demo's callers are charged, and a restart keeps the totals.
 func TestDemoSurvivesARestart(t *testing.T) {
+	rig.AvoidMidnight(t)
 	doc, err := demoConfig()
 	if err != nil {
 		t.Fatal(err)
@@ -22,7 +23,6 @@ func TestDemoSurvivesARestart(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	for _, first := range []bool{true, false} {
-		rig.AvoidMidnight(t)
 		c, err := cluster.Start(o)
 		if err != nil {
 			t.Fatal(err)
