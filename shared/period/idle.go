@@ -43,9 +43,9 @@ func (l *Ledger) Dismiss(node string, r quota.PeriodReport) bool {
 	return true
 }
 
-// AwaitedNodes lists the nodes that have a promise in the record, and whose current process has not
-// reported this window. incarnation returns that process.
-func (l *Ledger) AwaitedNodes(incarnation func(node string) uint64) (nodes []string) {
+// UnreportedNodes lists the nodes that have a promise in the record, and whose current process has not
+// reported this window. incarnation returns the number of a node's current process.
+func (l *Ledger) UnreportedNodes(incarnation func(node string) uint64) (nodes []string) {
 	for _, share := range l.standby.shares {
 		if share.stored == (quota.Promise{}) && share.released == 0 {
 			continue

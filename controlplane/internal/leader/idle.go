@@ -41,8 +41,8 @@ func (l *Leader) sweepPeriods(now time.Time) {
 	l.provideFor(now, p.book.Names()...)
 }
 
-// requestReports asks restarted nodes for the budgets of which they had standby shares. Without a
-// request they would never report those, and the shares would stay withheld.
+// requestReports asks restarted nodes for the budgets of which they had standby shares. A node
+// reports a budget only while its caller sends requests, so those shares would stay withheld.
 func (l *Leader) requestReports() {
 	for _, n := range l.nodes {
 		n.wanted = nil
@@ -57,7 +57,7 @@ func (l *Leader) requestReports() {
 		if !config.IsBudget(name) {
 			continue
 		}
-		for _, id := range l.periods.book.Ledger(name).AwaitedNodes(incarnation) {
+		for _, id := range l.periods.book.Ledger(name).UnreportedNodes(incarnation) {
 			if n := l.nodes[id]; n != nil && n.heard {
 				n.wanted = append(n.wanted, name)
 			}
