@@ -56,24 +56,25 @@ type Lease struct {
 	spare     atomic.Int64           // see quota.Answer
 	successor atomic.Pointer[Window] // see HandOver
 
-	mu         sync.Mutex
-	start      int64 // nonces before it are not of this lease
-	held       quota.Holding
-	received   quota.Sum
-	returned   quota.Sum
-	refunded   uint64       // see quota.Report
-	last       quota.Answer // newest in force
-	reports    uint64
-	leased     bool  // an answer or a saved lease was applied
-	renewed    int64 // the newest report that was answered
-	until      int64 // the end of the lease
-	aged       bool  // held.Aged since renewed
-	asked      int64 // the newest urgent report
-	handoverAt int64 // when a thin limit last went to another leader, or on standby; see handoverWait
-	waiting    bool  // for its answer
-	leaving    bool
-	demand     demand
-	standby    standby
+	mu          sync.Mutex
+	start       int64 // nonces before it are not of this lease
+	held        quota.Holding
+	received    quota.Sum
+	returned    quota.Sum
+	refunded    uint64       // see quota.Report
+	last        quota.Answer // newest in force
+	reports     uint64
+	leased      bool  // an answer or a saved lease was applied
+	renewed     int64 // the newest report that was answered
+	until       int64 // the end of the lease
+	aged        bool  // held.Aged since renewed
+	asked       int64 // the newest urgent report
+	handoverAt  int64 // when a thin limit last went to another leader, or on standby; see handoverWait
+	waiting     bool  // for its answer
+	leaving     bool
+	demand      demand
+	standby     standby
+	loanReturns loanReturns
 }
 
 // New returns a lease that holds nothing and refuses all. Its bucket signals
@@ -137,6 +138,9 @@ func (l *Lease) Report(now int64, urgent bool) quota.Report {
 	}
 	l.bucket.ResetLowWater()
 	l.reports++
+	estimates := l.estimates.Load() // A request counts its estimate until after its refund, so this is read first.
+	refunded := l.refunded + uint64(l.refundedToPool.Load())
+	l.loanReturns.report(now, l.returned.Tokens+refunded, l.borrows.Load())
 	r := quota.Report{
 		Term: l.last.Term, Seq: l.reports, Nonce: now,
 		Received: l.received, Returned: l.returned,
@@ -147,7 +151,7 @@ func (l *Lease) Report(now int64, urgent bool) quota.Report {
 		Admitted: uint64(max(taken, 0) / quota.Token),
 		Refused:  refused,
 		Waited:   l.queue.waited(),
-		Refunded: l.refunded + uint64(l.refundedToPool.Load()),
+		Refunded: refunded,
 		Pools:    true,
 		Stamp:    l.last.Stamp, Standby: l.last.Standby, Window: l.last.Window,
 	}
@@ -156,7 +160,7 @@ func (l *Lease) Report(now int64, urgent bool) quota.Report {
 		balance, r.Next, _ = l.slots.state(now)
 	}
 	r.Level = max(balance, 0)
-	r.Estimates = l.estimates.Load()
+	r.Estimates = max(estimates, l.estimates.Load())
 	if l.namesCosts() {
 		l.queue.named(now)
 		r.Waits, r.Owed = l.queue.waits(), max(-balance, 0)
@@ -289,6 +293,7 @@ func (l *Lease) Apply(now int64, a quota.Answer) (report bool) {
 		// A grant that was under way is for the very capacity that the node has taken back.
 		p.Tokens = max(p.Tokens-max(l.reclaimedCapacity()-l.held.Capacity, 0), 0)
 		l.last = a
+		l.loanReturns.confirm(a.Nonce)
 		l.spare.Store(a.Spare)
 		l.theirEstimates.Store(a.Estimates)
 		l.standby = standby{beginsAt: now + quota.StandbyAfter, loanEnd: a.Nonce + a.Life}

@@ -80,7 +80,7 @@ func (l *Lease) tidyPooled(now int64, urgent bool) {
 	case l.sliding():
 		tokens = l.slots.withdraw(now, min(l.last.Reserve, l.last.Standby))
 		left.Capacity = l.held.Capacity - tokens
-		l.last.Spare = l.spare.Add(tokens)
+		l.spare.Add(tokens)
 	case urgent: // The tokens may be a part of what a request waits for.
 		left.Capacity = l.bucket.Level(now)
 	default:

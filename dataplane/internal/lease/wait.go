@@ -92,7 +92,7 @@ func (l *Lease) waitTime(now, cost, ahead int64) int64 {
 // requests take turns, so each of the others gets as much in the meantime as this node does.
 func (l *Lease) clusterWaitTime(now, cost, ahead int64) int64 {
 	last, since := &l.last, now-l.renewed
-	missing := cost + ahead + min(int64(min(float64(last.Rivals)*float64(cost+ahead), quota.MaxCapacity)), last.Backlog) - last.Spare
+	missing := cost + ahead + min(int64(min(float64(last.Rivals)*float64(cost+ahead), quota.MaxCapacity)), last.Backlog) - l.freeElsewhere()
 	if !l.sliding() {
 		return max(quota.TimeFor(missing-l.bucket.Balance(now), last.Pace)-since, 0)
 	}
@@ -107,4 +107,11 @@ func (l *Lease) clusterWaitTime(now, cost, ahead int64) int64 {
 	perWindow, _ := quota.Earned(last.Pace, last.Window, 0)
 	rounds := min((missing-1)/max(perWindow+1, cost), quota.Second)
 	return next + min(rounds, (limit.Never-next)/(last.Window+quota.Margin))*(last.Window+quota.Margin)
+}
+
+// freeElsewhere is what the pool and the other nodes have by the leader's last response, plus what
+// this node has given back since.
+func (l *Lease) freeElsewhere() int64 {
+	givenBack := l.returned.Tokens + l.refunded + uint64(l.refundedToPool.Load())
+	return l.last.Spare + l.loanReturns.unconfirmed(givenBack)
 }
