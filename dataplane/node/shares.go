@@ -28,8 +28,9 @@ func (n *Node) mode() string {
 	return mode
 }
 
-// Settled reports whether the node has room for a token of each limit in force, but for
-// those whose tokens stay with the leader, or is on its own.
+// Settled reports whether the node has a rate and room for a token of each limit in force, but for
+// those whose tokens stay with the leader, or is on its own. Tokens without a rate are not enough,
+// because they expire when the leader becomes unavailable.
 func (n *Node) Settled() bool {
 	if n.cluster == nil {
 		return true
@@ -38,7 +39,8 @@ func (n *Node) Settled() bool {
 	leases, told := n.parts(now)
 	for _, l := range leases {
 		s := l.Status(now)
-		if s.Mode != lease.Leased || s.Held.Capacity < quota.Token && !s.Thin {
+		hasShare := s.Held.Rate > 0 && s.Held.Capacity >= quota.Token
+		if s.Mode != lease.Leased || !hasShare && !s.Thin {
 			return false
 		}
 	}

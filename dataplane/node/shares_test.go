@@ -80,3 +80,22 @@ func TestLimitsInForceCount(t *testing.T) {
 	b.follow(entry(t, 7, b.upstream, both))
 	stands("it is put back", status.ClosedMode, false)
 }
+
+// A new node gets tokens from the pool at once, but a rate only when the other nodes have returned
+// some. Until then it would refuse everything if the leader became unavailable.
+func TestTokensWithoutARateAreNoShare(t *testing.T) {
+	m := new(machine)
+	b := start(t, func(o *Options) { o.NATSURL, o.clocks = noNATS, m.clocks() })
+	b.follow(entry(t, 5, b.upstream, "rate_limit: {global: {rate: 1000}}\n"))
+	for seq, granted := range []quota.Sum{
+		{},
+		{Capacity: 100 * quota.Token, Tokens: 100 * quota.Token},
+		{Capacity: 100 * quota.Token, Tokens: 100 * quota.Token, Rate: quota.PerSecond},
+	} {
+		response := quota.Answer{Term: 1, Seq: uint64(seq), Nonce: b.clock(), Lease: 10 * quota.Second, TargetRate: int64(granted.Rate), Granted: granted}
+		b.hear(wire.Answer{Incarnation: b.incarnation, Epoch: 1, Nonce: response.Nonce, Nodes: 1, Revision: 5, Limits: map[string]quota.Answer{config.GlobalLimit: response}})
+		if b.Settled() != (granted.Rate > 0) {
+			t.Errorf("with %+v the node is settled: %v", granted, b.Settled())
+		}
+	}
+}
