@@ -65,7 +65,7 @@ type Reservation struct {
 }
 
 // hold is a request's state at one quota. In the zero value the quota has not been charged. At most
-// one of the fields is set.
+// one of charge, ask and waived is set.
 type hold struct {
 	// charge is what the request has taken.
 	charge lease.Charge
@@ -73,6 +73,8 @@ type hold struct {
 	ask *lease.Ask
 	// waived is true if the quota has refused the request but is not enforced.
 	waived bool
+	// capped is true if the charge is a deposit below the request's estimate. See Window.deposit.
+	capped bool
 }
 
 // search records how far Reserve has come in its search for an account, so that it can continue
@@ -290,6 +292,7 @@ func (t *Ticket) take(now int64, h *hold, q *Quota, w *Window, cost config.Units
 		return Pending
 	}
 	h.waived = !d.OK && q.Unenforced
+	h.capped = d.OK && w != nil && config.Units(h.charge.Cost()) < t.price.estimate
 	return t.conclude(q, w, d, cost)
 }
 

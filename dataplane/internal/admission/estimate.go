@@ -105,10 +105,12 @@ func (t *Ticket) releaseOutgrown(now int64, r *Reservation) {
 	r.paid = false
 }
 
-// covers reports whether a hold has all of the certain price, and four fifths of the deposit.
+// covers reports whether a hold has all of the certain price, and four fifths of the deposit. A
+// capped deposit does not depend on the estimate. It is not computed again, because what the node
+// knows of the rest can be wrong for a moment, and the upload would then lose its reservation.
 func (w *Window) covers(now int64, h *hold, p attemptPrice) bool {
 	held := config.Units(h.charge.Cost())
-	return held >= p.least && held+held/4 >= w.deposit(now, p)
+	return held >= p.least && (h.capped || held+held/4 >= w.deposit(now, p))
 }
 
 // LearnEarly applies what the head of a response says about the account. It is the first half of

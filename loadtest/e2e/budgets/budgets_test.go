@@ -1,7 +1,9 @@
 package budgets
 
 import (
+	"encoding/json"
 	"fmt"
+	"io"
 	"net/http"
 	"strings"
 	"sync/atomic"
@@ -253,4 +255,46 @@ func TestRefundsSurviveTheController(t *testing.T) {
 	tm.showsTheBill()
 	tm.serve(order{MaxTokens: 1_990_000, Cost: 1_990_000})
 	tm.showsTheBill()
+}
+
+// The upload has reserved the most that an estimate can, at the budget and at the account. So it
+// needs nothing more from a leader.
+func TestUploadOutlastsTheController(t *testing.T) {
+	t.Parallel()
+	d, teams := deploy(t, deployments["three nodes"], yearOf("50k"))
+	tm, node := teams[0].in(t), d.cluster.Nodes[0]
+	body, err := json.Marshal(order{MaxTokens: 20_000_000, Cost: 1000, Input: strings.Repeat("word ", 200_000)})
+	must(t, err)
+	reader, upload := io.Pipe()
+	defer upload.Close()
+	request, err := http.NewRequestWithContext(t.Context(), "POST", node.URL()+"/"+tm.name+"/chat/completions", reader)
+	must(t, err)
+	request.Header.Set("Authorization", "Bearer "+tm.token())
+	request.Header.Set("Content-Type", "application/json")
+	result := make(chan string, 1)
+	go func() {
+		response, err := tm.Transport.RoundTrip(request)
+		if err != nil {
+			result <- err.Error()
+			return
+		}
+		defer response.Body.Close()
+		text, _ := io.ReadAll(response.Body)
+		result <- fmt.Sprint(response.StatusCode, " ", string(text))
+	}()
+
+	_, err = upload.Write(body[:len(body)/2])
+	must(t, err)
+	tm.Eventually("the provider is reading the request", func() bool { return tm.begun.Load() == 1 })
+	d.cluster.Controllers[0].Kill()
+	tm.Eventually("the node has no leader", func() bool {
+		doc, err := node.Status(t.Context())
+		return err == nil && doc.Nodes[0].Mode == status.Holding
+	})
+	_, _ = upload.Write(body[len(body)/2:]) // The response says why this fails.
+	must(t, upload.Close())
+	got := <-result
+	if !strings.HasPrefix(got, "200 ") {
+		t.Error(got)
+	}
 }

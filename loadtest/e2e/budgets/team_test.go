@@ -24,6 +24,8 @@ type team struct {
 	name string
 	// billed is the provider's own count of tokens. held is the number of requests that it holds.
 	billed, held atomic.Int64
+	// begun is the number of requests whose head has reached the provider.
+	begun atomic.Int64
 	// release ends the held requests.
 	release func()
 	ended   chan struct{}
@@ -54,6 +56,7 @@ func newTeam(t *testing.T, name, budget string) (tm *team, provider, caller stri
 func (tm *team) token() string { return "the-token-of-the-team-" + tm.name }
 
 func (tm *team) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	tm.begun.Add(1)
 	body, _ := io.ReadAll(r.Body)
 	var o order
 	_ = json.Unmarshal(body, &o)
