@@ -198,7 +198,8 @@ func (t *Ticket) pick(now int64, r *Reservation, p *Provider, q *protocol.Reques
 }
 
 // Extend charges a granted reservation again after its meter's price has changed: all of it, or nothing.
-func (t *Ticket) Extend(now int64, r *Reservation) Verdict {
+// If deadline is not 0, the request waits for quota until then.
+func (t *Ticket) Extend(now, deadline int64, r *Reservation) Verdict {
 	if r.paid && r.Meter.Measures() {
 		t.releaseOutgrown(now, r)
 	} else if r.paid {
@@ -206,7 +207,10 @@ func (t *Ticket) Extend(now int64, r *Reservation) Verdict {
 		t.dropWindows()
 		t.Refusal = Refusal{}
 	}
-	return t.takeWindows(now, r)
+	t.deadline = deadline
+	v := t.takeWindows(now, r)
+	t.deadline = 0
+	return v
 }
 
 // takeWindows charges all windows of the caller's budget and of the account, or none. Windows that

@@ -3,6 +3,7 @@ package admission
 import (
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"apiproxy.internal/dataplane/internal/admission/closure"
 	"apiproxy.internal/dataplane/internal/lease"
@@ -72,6 +73,30 @@ func TestPendingReservation(t *testing.T) {
 		}
 		if v != row.want || left != row.left {
 			t.Errorf("lent %v: verdict %d with %v left, want %d with %v", row.lent, v, left, row.want, row.left)
+		}
+	}
+}
+
+func TestExtendWaitsUntilItsDeadline(t *testing.T) {
+	for deadline, want := range map[int64]time.Duration{0: time.Second, 1 + 3*quota.Second: 3 * time.Second} {
+		p, lend := thinProvider(t)
+		ticket := Ticket{Options: Options{Clock: func() int64 { return 1 }}, KeepsPlace: true, round: 1, granted: 1}
+		r := new(Reservation)
+		r.Direct(Destination{Account: p.Accounts[0]}, new(protocol.Request))
+		if ticket.Extend(1, deadline, r) != Pending {
+			t.Fatal("the request does not wait for the leader")
+		}
+		_, wait, _ := ticket.Wait()
+		if wait != want {
+			t.Errorf("with the deadline %d it waits for %v, want %v", deadline, wait, want)
+		}
+		v := Pending
+		for _, grant := range lend {
+			grant()
+			v = ticket.Extend(1, deadline, r)
+		}
+		if v != Granted {
+			t.Errorf("verdict %d after the leader has lent the units", v)
 		}
 	}
 }

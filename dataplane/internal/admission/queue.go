@@ -188,7 +188,7 @@ func (t *Ticket) ask(part *lease.Window, cost config.Units, d limit.Decision) *l
 	if !t.KeepsPlace || t.round <= 1 && t.granted == 0 {
 		return part.Ask(now, int64(cost), d)
 	}
-	return part.Queue(now, int64(cost), d, lease.Turn{Arrived: t.Arrived})
+	return part.Queue(now, int64(cost), d, lease.Turn{Arrived: t.Arrived, Deadline: t.deadline})
 }
 
 // Wait returns what to wait for after Pending or Queue, and for how long at most. A maxWait of 0

@@ -52,6 +52,8 @@ type Ticket struct {
 	pin pin
 	// search is the progress of a Reserve that is Pending.
 	search search
+	// deadline is the argument of Extend during that call, and 0 otherwise.
+	deadline int64
 	// awaited is the queue entry that Wait waits for. If it is nil, Wait waits for claim.
 	awaited *lease.Ask
 	// claim is the trial for which the request awaits the leader's decision.

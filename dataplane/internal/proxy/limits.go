@@ -42,9 +42,17 @@ func (p *Proxy) payForMore(x *exchange, piece []byte) bool {
 	if !x.Meter.Sent(piece) {
 		return true
 	}
-	now := p.Clock()
-	return p.granted(x, func() admission.Verdict { return x.ticket.Extend(now, &x.Reservation) })
+	now, deadline := p.Clock(), int64(0)
+	wait := min(x.waitLeft(x.maxWait()), maxUploadWait)
+	if wait > 0 && x.Meter.Measures() {
+		deadline = now + int64(wait)
+	}
+	return p.granted(x, func() admission.Verdict { return x.ticket.Extend(now, deadline, &x.Reservation) })
 }
+
+// maxUploadWait is how long an upload waits for a larger estimate, if max_wait allows it. That
+// outlasts a slow leader, and is short because the upstream is waiting for the rest of the body.
+const maxUploadWait = 3 * time.Second
 
 // granted repeats a call to the ticket until it is decided.
 func (p *Proxy) granted(x *exchange, take func() admission.Verdict) bool {
