@@ -49,9 +49,10 @@ type balances struct {
 	// urgent is true if a node waits to be listed.
 	urgent bool
 	// stored summarizes the record that the store last returned. reviewedAt is when it was last
-	// compared with the ledger.
-	stored     balanceSummary
-	reviewedAt time.Time
+	// compared with the ledger, and reviewedUse what requests had settled by then.
+	stored      balanceSummary
+	reviewedAt  time.Time
+	reviewedUse int64
 }
 
 // nodeBalance is the part of an account that concerns the balances.
@@ -314,11 +315,23 @@ func (l *Ledger) balancesDue(now time.Time) bool {
 		return true
 	}
 	// The interval is a little shorter than that of the ticks, so that each tick reviews them.
-	if !l.closed && now.Sub(b.reviewedAt).Abs() < noteEvery*3/4 {
+	recent := now.Sub(b.reviewedAt).Abs() < noteEvery*3/4
+	// A crash makes use that is not stored unaccounted, and most unaccounted units may be spent again.
+	change := l.settled() - b.reviewedUse
+	changedMuch := b.kept && max(change, -change) > l.params.Limit/100
+	if !l.closed && recent && !changedMuch {
 		return false
 	}
-	b.reviewedAt = now
+	l.markReviewed(now)
 	return summarize(l.currentBalances(0), l.period.Unsettled) != b.stored
+}
+
+// settled is what nodes have spent, without the estimates of requests in flight.
+func (l *Ledger) settled() int64 { return l.spent() - l.estimates }
+
+func (l *Ledger) markReviewed(now time.Time) {
+	l.balances.reviewedAt = now
+	l.balances.reviewedUse = l.settled()
 }
 
 // currentBalances is what a record should show that adds the given amount to the free units.
@@ -355,7 +368,7 @@ func (l *Ledger) beginBalancesWrite(now time.Time, added int64) *quota.Balances 
 	}
 	l.balances.recovering = l.recoverable()
 	l.balances.urgent = false
-	l.balances.reviewedAt = now
+	l.markReviewed(now)
 	return written
 }
 

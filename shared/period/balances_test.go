@@ -166,3 +166,26 @@ func TestReserveFollowsUseWhereCostsAreEstimated(t *testing.T) {
 		}
 	}
 }
+
+// A small budget can be spent within the second between two writes. A crash must not turn more than
+// a hundredth of it into a guess, because requests may use most unaccounted units again.
+func TestCrashKeepsWhatWasJustSettled(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) {
+		const limit = 40_000 * unit
+		m := estimatedModel(limit)
+		n := m.nodes[0]
+		m.reserve(t, 0, n, limit)
+		m.finish(n, 0)
+		m.exchange(0, n)
+		for _, cost := range rapid.SliceOfN(rapid.Int64Range(1, 2000), 1, 15).Draw(t, "costs") {
+			m.reserve(t, 0, n, 4000*unit)
+			m.finish(n, cost*unit)
+			m.exchange(0, n)
+			m.store(m.leaders[0], true, true)
+		}
+		r := AfterCrash(m.record)
+		if used := r.Reserved - r.Spare - r.Unsettled; used > m.sum() || used < m.sum()-limit/100 {
+			t.Fatalf("%d are spent, and %d are used after a crash", m.sum(), used)
+		}
+	})
+}
