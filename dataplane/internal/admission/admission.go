@@ -285,16 +285,22 @@ func (t *Ticket) take(now int64, h *hold, q *Quota, w *Window, cost config.Units
 	case h.ask == t.awaited:
 		ask := h.ask
 		d = t.endAsk(h)
-		if d.OK {
+		// A deposit depends on what a period has left, and the leader may have corrected that.
+		switch {
+		case d.OK && ask.Cost() < int64(cost):
+			t.settle(now, h, 0)
+			return t.take(now, h, q, w, cost)
+		case d.OK:
 			t.At = max(t.At, ask.At())
-		} else if ask.Cost() > int64(cost) && d.RetryAfter > quota.Second {
-			return t.take(now, h, q, w, cost) // The leader has said what is left, and the deposit is smaller now.
+		case ask.Cost() > int64(cost) && d.RetryAfter > quota.Second:
+			return t.take(now, h, q, w, cost)
 		}
 	}
 	if h.ask != nil {
 		t.awaited = cmp.Or(t.awaited, h.ask)
 		return Pending
 	}
+	h.charge.ReduceEstimate(now, int64(cost))
 	h.waived = !d.OK && q.Unenforced
 	h.capped = d.OK && w != nil && config.Units(h.charge.Cost()) < t.price.estimate
 	return t.conclude(q, w, d, cost)

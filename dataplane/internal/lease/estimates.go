@@ -45,6 +45,18 @@ func (w *Window) Unused(now int64) (amount int64, known, led bool) {
 // field would make Charge larger, and that would double the stack size of each connection.
 const unsettled = -1
 
+// ReduceEstimate refunds what an estimate in a period has taken beyond cost. It changes no other
+// charge.
+func (c *Charge) ReduceEstimate(now, cost int64) {
+	if c.free != unsettled || c.cost <= cost {
+		return
+	}
+	surplus := *c
+	surplus.cost -= cost
+	c.cost = cost
+	surplus.Settle(now, 0)
+}
+
 func (c *Charge) settleEstimate(now int64) {
 	c.free = 0
 	p, _ := c.queue.source.(*Period)
