@@ -51,8 +51,12 @@ func (n *Node) withheldRefusal(by *admission.Refusal) proxy.OtherCause {
 		if by.Cause == admission.NoLease || int64(by.Cost) > withheld.Units+by.Remaining*int64(config.Unit) {
 			return proxy.OtherCause{} // those units would not help
 		}
+		remedy := "an operator can correct the total with apiproxy accounts used"
+		if config.IsBudget(name) {
+			remedy = "an operator can correct the total with apiproxy budgets used"
+		}
 		return proxy.OtherCause{
-			Detail:     fmt.Sprintf("withheld: the last %s units of %s are %s", config.Units(withheld.Units), name, reason),
+			Detail:     fmt.Sprintf("withheld: the last %s units of %s are %s; %s", config.Units(withheld.Units), name, reason, remedy),
 			RetryAfter: min(untilFree, time.Duration(max(by.RetryAfter, int64(time.Second)))),
 		}
 	}

@@ -40,7 +40,7 @@ func (b *Backend) ForgetRestored(context.Context) (ids []string, err error) {
 		return err
 	})
 	if errors.Is(err, leader.ErrAlive) {
-		return nil, fmt.Errorf("%w: a node is reporting, or was until a moment ago; this is for a restored controller before any node is started", httpapi.ErrConflict)
+		return nil, fmt.Errorf("%w: a node is reporting, or was until a moment ago; this is for a restored controller before any node is started; if no node runs, try again in a few seconds", httpapi.ErrConflict)
 	}
 	return ids, err
 }

@@ -123,7 +123,8 @@ func TestUnaccountedUnitsAreWithheldAndNamed(t *testing.T) {
 		if a.Status == http.StatusOK {
 			served++
 		}
-		return served == 30 && strings.Contains(a.Body, `"withheld: the last 10 units`) && !strings.Contains(a.Body, "used up")
+		return served == 30 && strings.Contains(a.Body, `"withheld: the last 10 units`) &&
+			strings.Contains(a.Body, "apiproxy accounts used") && !strings.Contains(a.Body, "used up")
 	})
 	b.Eventually("they are shown", func() bool {
 		account := b.status(b.ControlURL()).Providers["alchemy"].Accounts[0]
