@@ -84,6 +84,9 @@ func (c *Charge) refund(amount int64) {
 	c.bucket.SignalLowWater()
 }
 
+// allRefunds is the sum of the micro-tokens that the lease has refunded to the leader so far.
+func (l *Lease) allRefunds() uint64 { return l.refunded + uint64(l.refundedToPool.Load()) }
+
 // settleInLimiter takes a charge out of the estimates in flight.
 func (c *Charge) settleInLimiter() {
 	l, isLimiter := c.queue.source.(*limiter)

@@ -139,7 +139,7 @@ func (l *Lease) Report(now int64, urgent bool) quota.Report {
 	l.bucket.ResetLowWater()
 	l.reports++
 	estimates := l.estimates.Load() // A request counts its estimate until after its refund, so this is read first.
-	refunded := l.refunded + uint64(l.refundedToPool.Load())
+	refunded := l.allRefunds()
 	l.loanReturns.report(now, l.returned.Tokens+refunded, l.borrows.Load())
 	r := quota.Report{
 		Term: l.last.Term, Seq: l.reports, Nonce: now,

@@ -112,6 +112,5 @@ func (l *Lease) clusterWaitTime(now, cost, ahead int64) int64 {
 // freeElsewhere is what the pool and the other nodes have by the leader's last response, plus what
 // this node has given back since.
 func (l *Lease) freeElsewhere() int64 {
-	givenBack := l.returned.Tokens + l.refunded + uint64(l.refundedToPool.Load())
-	return l.last.Spare + l.loanReturns.unconfirmed(givenBack)
+	return l.last.Spare + l.loanReturns.unconfirmed(l.returned.Tokens+l.allRefunds())
 }
