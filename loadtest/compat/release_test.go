@@ -22,6 +22,7 @@ var releases = []*build{
 	{name: "611025b"},
 	{name: "8555a26"},
 	{name: "f43711ad"},
+	{name: "10831ba7"},
 }
 
 var current = &build{name: "current", source: "../.."}
