@@ -124,7 +124,6 @@ func TestCallsThatAreNotMerged(t *testing.T) {
 		request func(i int) string
 		fields  string // of the answer
 	}{
-		"batches":                {func(i int) string { return post(batch(call(strconv.Itoa(i), "eth_chainId"))) }, "A: b"},
 		"other methods":          {func(i int) string { return post(call(strconv.Itoa(i), "eth_sendRawTransaction")) }, "A: b"},
 		"other parameters":       {func(i int) string { return post(call("1", fmt.Sprintf(`eth_call [{"to":%d}]`, i))) }, "A: b"},
 		"authorization":          {func(i int) string { return post(call("1", "eth_chainId"), fmt.Sprintf("Authorization: %d", i)) }, "A: b"},

@@ -78,6 +78,8 @@ type lookup struct {
 	waited int64  // the clock after waiting for the body or another request; 0 = did not
 	claim  claim
 	awaits bool // another node is asking the same
+	// batchWait is how much of batchPatience is spent.
+	batchWait time.Duration
 	// failure is the last one of that question that the nodes know of, see tier.Store.
 	failure []byte
 }
@@ -143,6 +145,7 @@ func (x *exchange) clear() {
 	x.ticket.Reset()
 	x.queue = queueing{}
 	x.ended, x.waited, x.claim, x.awaits, x.failure = 0, 0, claim{}, false, nil
+	x.batchWait = 0
 	x.heldBody.Release()
 	x.upload = upload{}
 	x.reset()

@@ -19,8 +19,11 @@ import (
 // if this one has to ask the provider itself.
 func (p *Proxy) merge(x *exchange) bool {
 	t := &x.turn
-	if !t.Mergeable() || x.mode == forPreview {
+	if !x.mayMerge() {
 		return true
+	}
+	if t.IsBatch() {
+		return p.mergeBatch(x, nil)
 	}
 	if p.flights.Lead(&t.Flight, t.Key()) {
 		return !p.cameLate(x)
@@ -31,7 +34,11 @@ func (p *Proxy) merge(x *exchange) bool {
 	}
 	how, result, parted := p.follow(x, t.Key())
 	if parted { // equal requests of one caller still merge
-		how, result, _ = p.follow(x, slices.Concat(t.Key(), []byte{0}, []byte(x.caller.Name)))
+		key := slices.Concat(t.Key(), []byte{0})
+		if x.caller != nil {
+			key = append(key, x.caller.Name...)
+		}
+		how, result, _ = p.follow(x, key)
 	}
 	if p.isRevoked(x) {
 		return p.refuseRevoked(x)
@@ -67,16 +74,24 @@ func (p *Proxy) merge(x *exchange) bool {
 	return true
 }
 
+func (x *exchange) mayMerge() bool { return x.turn.Mergeable() && x.mode != forPreview }
+
 // follow waits for the request that leads. While that one waits for quota, this one does too,
 // within its own max wait and the bounds of the room; beyond them it is Alone. Its patience with
 // the provider begins when the leader's wait ends. It parts from a leader that waits for what is
-// no obstacle to this caller.
+// no obstacle to this caller, and from a batch after batchPatience.
 func (p *Proxy) follow(x *exchange, key []byte) (_ coalesce.Outcome, _ turn.Shared, parted bool) {
 	timer, delayed := time.NewTimer(patience(x.plan)), false
 	defer timer.Stop()
 	defer p.leaveRoom(x)
+	inBatch := false
 	how, result := p.flights.Wait(&x.turn.Flight, key, x.left(), timer.C, func(d coalesce.Delay) bool {
 		p.leaveRoom(x)
+		inBatch = d.InBatch
+		if inBatch {
+			timer.Reset(x.batchPatienceLeft())
+			return true
+		}
 		if delayed = d.Until != 0; !delayed {
 			timer.Reset(patience(x.plan))
 			return true
@@ -89,8 +104,9 @@ func (p *Proxy) follow(x *exchange, key []byte) (_ coalesce.Outcome, _ turn.Shar
 		timer.Reset(left)
 		return left > 0 && d.Until-p.Clock() <= int64(left) && p.enterRoom(x)
 	})
-	if how == coalesce.GaveUp && delayed && !x.left().happened() && !p.isCutOff() {
+	if how == coalesce.GaveUp && (delayed || inBatch) && !x.left().happened() && !p.isCutOff() {
 		how = coalesce.Alone
+		parted = parted || inBatch
 	}
 	return how, result, parted
 }

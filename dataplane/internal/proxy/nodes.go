@@ -14,11 +14,13 @@ import (
 	"apiproxy.internal/dataplane/internal/upstream/retry"
 )
 
-// claim is the right to ask the provider on behalf of all nodes.
+// claim is the right to ask the provider on behalf of all nodes. A batch claims only the first call
+// that it lacks: claims cannot be taken all at once, so two nodes would wait for each other.
 type claim struct {
 	from   *sharedcache.Cache // nil: there is none
 	key    tier.Key
-	second bool // the provider failed when another request asked it the same
+	second bool        // the provider failed when another request asked it the same
+	expiry *time.Timer // ends the claim of a slow batch
 }
 
 // Whoever waits for another node's answer looks for it again after a quarter of the time
@@ -42,6 +44,10 @@ func (p *Proxy) askNodes(x *exchange) bool {
 		return !p.serveFound(x, decision.Fresh)
 	case x.awaits && !p.awaitNode(x, c):
 		return false
+	}
+	if held := x.claim; held.from != nil && x.turn.IsBatch() {
+		// Single calls at other nodes cannot tell that they wait for a batch.
+		x.claim.expiry = time.AfterFunc(batchPatience-lastLook, func() { c.End(held.key, tier.Alone) })
 	}
 	x.waited = p.Clock() // the provider's limit is asked now
 	return true
@@ -97,7 +103,7 @@ func (p *Proxy) lookAndClaim(x *exchange, c *sharedcache.Cache) (found bool) {
 	x.failure = failure
 	switch {
 	case before.IsMine():
-		x.claim = claim{c, answer, before == tier.Failed}
+		x.claim = claim{from: c, key: answer, second: before == tier.Failed}
 		// The answer may have come between the look and the claim.
 		return before == tier.Ended && p.takeShared(x, c, c.Get(&patience, wanted), class)
 	case before == tier.Asking:
@@ -125,18 +131,20 @@ func (p *Proxy) takeShared(x *exchange, c *sharedcache.Cache, values [][]byte, c
 func (p *Proxy) awaitNode(x *exchange, c *sharedcache.Cache) bool {
 	before := x.failure
 	begin := time.Now()
+	most := x.patienceLeft()
+	defer func() { x.batchWait += time.Since(begin) }()
 	for x.awaits {
 		waited := time.Since(begin)
-		if !p.wait(x, nil, min(max(waited/4, firstLook), lastLook, patience(x.plan)-waited)) {
+		if !p.wait(x, nil, min(max(waited/4, firstLook), lastLook, most-waited)) {
 			return p.refuse(x, p.unanswered(outcome.AttemptCanceled))
 		}
-		if time.Since(begin) >= patience(x.plan) { // whoever claims and never answers costs time, but no request
-			return !p.fallBack(x, decision.Failed)
+		if time.Since(begin) >= most { // whoever claims and never answers costs time, but no request
+			return x.turn.IsBatch() || !p.fallBack(x, decision.Failed)
 		}
 		if p.lookAndClaim(x, c) {
 			return !p.serveFound(x, decision.Merged)
 		}
-		if f, failed := failedSince(before, x.failure); failed {
+		if f, failed := failedSince(before, x.failure); failed && !x.turn.IsBatch() {
 			result := turn.Shared{Outcome: outcome.AttemptStatus5xx, Status: f.Status, RetryAfter: f.RetryAfter}
 			x.turn.Flight.FailAll(result)
 			p.passFailure(x, &result)
@@ -150,7 +158,7 @@ func (p *Proxy) awaitNode(x *exchange, c *sharedcache.Cache) bool {
 // own quota and max wait, and whichever has its turn first claims again.
 func (x *exchange) releaseClaim() {
 	if x.claim.from != nil {
-		x.claim.from.End(x.claim.key, tier.Ended)
+		x.claim.end(tier.Ended)
 		x.claim = claim{}
 	}
 }
@@ -225,7 +233,7 @@ func failedSince(before, failure []byte) (f tier.Failure, ok bool) {
 // fails, too, or should not be, all are answered with it. A provider that does not answer
 // this node may answer others.
 func (x *exchange) failClaim() {
-	if x.claim.from == nil || !x.answered || !outcome.StatusOf(x.stream.Head.Status).Failure {
+	if x.claim.from == nil || x.turn.IsBatch() || !x.answered || !outcome.StatusOf(x.stream.Head.Status).Failure {
 		return
 	}
 	after := x.retryAfter()
@@ -243,8 +251,14 @@ func (x *exchange) endClaim() {
 		return
 	}
 	how := tier.Ended
-	if x.attempts > 0 && !x.turn.Status.Stored && x.result.Outcome != outcome.AttemptCanceled {
+	if x.attempts > 0 && !x.turn.StoredFirstWanted() && x.result.Outcome != outcome.AttemptCanceled {
 		how = tier.Alone
 	}
-	x.claim.from.End(x.claim.key, how)
+	x.claim.end(how)
+}
+
+func (c *claim) end(how tier.Claim) {
+	if c.expiry == nil || c.expiry.Stop() {
+		c.from.End(c.key, how)
+	}
 }

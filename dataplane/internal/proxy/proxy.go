@@ -194,6 +194,7 @@ func (p *Proxy) finish(x *exchange) {
 		x.watch(nil)
 	}
 	x.turn.Flight.Abandon() // unless it has ended: whoever waits for this one goes on
+	x.turn.AbandonCalls()
 	x.endClaim()
 	p.leaveRoom(x) // after a panic
 	if x.mode == forCaller {

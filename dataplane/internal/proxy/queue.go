@@ -53,10 +53,13 @@ func (p *Proxy) queueFirst(x *exchange) bool {
 		if !p.awaitQuota(x, false, x.waitLeft(x.maxWait())) {
 			break
 		}
-		if !claimed {
+		again := p.claimAgain
+		if x.turn.IsBatch() && x.mayMerge() {
+			again = p.mergeAgain
+		} else if !claimed {
 			return true
 		}
-		if reserved, responded := p.claimAgain(x); reserved || responded {
+		if reserved, responded := again(x); reserved || responded {
 			return reserved
 		}
 	}
@@ -127,6 +130,7 @@ func (p *Proxy) takePlace(x *exchange, elsewhere bool, deadline int64) *admissio
 func (p *Proxy) awaitTurn(x *exchange, o *admission.Obstacle, deadline int64) (goesOn bool) {
 	p.closeIfComplete(x)
 	p.readBeforeWaiting(x)
+	x.turn.AbandonCalls() // Other requests may have quota for them.
 	now := p.Clock()
 	if x.maxWait() > 0 { // else equal requests wait as for a retry
 		turn := now

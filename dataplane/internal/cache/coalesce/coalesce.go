@@ -26,6 +26,8 @@ const (
 	Lead
 	// GaveUp: the wait was over first. The request has left the flight.
 	GaveUp
+	// Vacant: the flight has no result to wait for. Only a Watch has this outcome.
+	Vacant
 )
 
 // maxFailures is how many leaders may fail before all who wait hear of it: the
@@ -57,6 +59,7 @@ type flight[T any] struct {
 
 	// Guarded by group.mu.
 	waiting  int
+	watched  bool // see Watch
 	failures int
 	turn     int // counts the leaders: a call of an earlier one does nothing
 	sealed   bool
@@ -77,15 +80,15 @@ func (g *Group[T]) Lead(t *Ticket[T], key []byte) bool {
 	if g.flights[string(key)] != nil {
 		return false
 	}
-	g.beginLocked(t, key)
+	g.beginLocked(t, string(key))
 	return true
 }
 
-func (g *Group[T]) beginLocked(t *Ticket[T], key []byte) {
+func (g *Group[T]) beginLocked(t *Ticket[T], key string) {
 	if g.flights == nil {
 		g.flights = make(map[string]*flight[T])
 	}
-	f := &flight[T]{group: g, key: string(key), turn: 1}
+	f := &flight[T]{group: g, key: key, turn: 1}
 	g.flights[f.key] = f
 	*t = Ticket[T]{f, 1}
 }
@@ -147,14 +150,29 @@ func (g *Group[T]) join(t *Ticket[T], key []byte) *flight[T] {
 	defer g.mu.Unlock()
 	f := g.flights[string(key)]
 	if f == nil {
-		g.beginLocked(t, key)
+		g.beginLocked(t, string(key))
 		return nil
 	}
-	if f.done == nil {
-		f.lead, f.done = make(chan struct{}, 1), make(chan struct{})
-	}
+	f.expectWaitersLocked()
 	f.waiting++
 	return f
+}
+
+func (f *flight[T]) expectWaitersLocked() {
+	if f.done == nil {
+		f.lead = make(chan struct{}, 1)
+		f.done = make(chan struct{})
+	}
+}
+
+func (f *flight[T]) isAwaitedLocked() bool { return f.waiting > 0 || f.watched }
+
+func (f *flight[T]) delayLocked(d Delay) {
+	if f.delay != d && f.changed != nil {
+		close(f.changed)
+		f.changed = nil
+	}
+	f.delay = d
 }
 
 // takeOver gives the lead that was offered to t, or to somebody else if its time
@@ -186,7 +204,7 @@ func (f *flight[T]) leave(late bool) Outcome {
 	}
 	select {
 	case <-f.lead: // nobody is left to lead
-		f.sealLocked()
+		f.vacateLocked()
 	default:
 	}
 	return GaveUp
@@ -196,10 +214,22 @@ func (f *flight[T]) leave(late bool) Outcome {
 func (f *flight[T]) handOverLocked() {
 	f.turn++ // whatever this leader calls after that is ignored
 	if f.waiting == 0 {
-		f.sealLocked()
+		f.vacateLocked()
 		return
 	}
+	if f.delay.InBatch {
+		f.delayLocked(Delay{})
+	}
 	f.lead <- struct{}{} // has room: the one before was taken by the leader who calls this
+}
+
+// vacateLocked ends a flight that nobody is left to lead.
+func (f *flight[T]) vacateLocked() {
+	f.sealLocked()
+	if f.watched {
+		f.outcome = Vacant
+		close(f.done)
+	}
 }
 
 func (f *flight[T]) sealLocked() {

@@ -15,8 +15,8 @@ type Ticket[T any] struct {
 // is not good for the others. build is called only if somebody waits, and after
 // nobody can join any more.
 func (t *Ticket[T]) Share(build func() (result T, ok bool)) {
-	f, waiting := t.seal()
-	if f == nil || waiting == 0 {
+	f, awaited := t.seal()
+	if !awaited {
 		return
 	}
 	defer close(f.done) // with Alone, should build panic
@@ -27,7 +27,7 @@ func (t *Ticket[T]) Share(build func() (result T, ok bool)) {
 
 // ReleaseWaiters ends the flight without an answer for the others, who ask alone.
 func (t *Ticket[T]) ReleaseWaiters() {
-	if f, waiting := t.seal(); waiting > 0 {
+	if f, awaited := t.seal(); awaited {
 		close(f.done)
 	}
 }
@@ -45,7 +45,7 @@ func (t *Ticket[T]) Fail(result T) {
 		return
 	}
 	f.sealLocked()
-	if f.waiting > 0 {
+	if f.isAwaitedLocked() {
 		f.outcome, f.result = Failed, result
 		close(f.done)
 	}
@@ -80,12 +80,13 @@ func (t *Ticket[T]) Retry() bool {
 	return true
 }
 
-// Delay is a leader's wait for quota. The zero value is none.
+// Delay is what holds a leader up: a wait for quota, or the other calls of its batch. The zero value is none.
 type Delay struct {
 	Until    int64 // about when the request will be sent, on the node's clock
 	Caller   string
 	Rank     int  // of the caller's priority
 	Personal bool // other callers might not have to wait
+	InBatch  bool // set alone, by LeadOrWatch
 }
 
 // Delay tells those who wait. A leader ends its delay before it ends its lead.
@@ -95,11 +96,7 @@ func (t *Ticket[T]) Delay(d Delay) {
 		return
 	}
 	defer f.group.mu.Unlock()
-	if f.delay != d && f.changed != nil {
-		close(f.changed)
-		f.changed = nil
-	}
-	f.delay = d
+	f.delayLocked(d)
 }
 
 // IsWaitedFor reports whether somebody waits for this leader.
@@ -137,11 +134,11 @@ func (t *Ticket[T]) leads() *flight[T] {
 }
 
 // seal ends the joining, and returns the flight if the caller still leads it.
-func (t *Ticket[T]) seal() (f *flight[T], waiting int) {
+func (t *Ticket[T]) seal() (f *flight[T], awaited bool) {
 	if f = t.leads(); f == nil {
-		return nil, 0
+		return nil, false
 	}
 	defer f.group.mu.Unlock()
 	f.sealLocked()
-	return f, f.waiting
+	return f, f.isAwaitedLocked()
 }

@@ -46,6 +46,7 @@ const (
 
 // Settle draws the cache's conclusions from what the last attempt came to.
 func (t *Turn) Settle(a Answer, now int64) Verdict {
+	defer t.AbandonCalls() // A batch may have failed for a call that the others do not have.
 	t.answer = a
 	t.kind.read(t)
 	means, status := a.Means, a.status()
@@ -139,8 +140,7 @@ func (b *batch) refusesNotifications(head *http1.Response) bool {
 	return head.Status/100 != 2 && b.calls.Expected() == 0
 }
 
-// settle stores the results one by one, and shares the answer to a single call even
-// if it is not stored.
+// settle stores the results one by one, and shares them even if they are not stored.
 func (b *batch) settle(t *Turn, now int64) (confirmed bool) {
 	if !b.fits {
 		t.Flight.ReleaseWaiters()
@@ -153,12 +153,7 @@ func (b *batch) settle(t *Turn, now int64) (confirmed bool) {
 		b.storeResults(t, &a, jsonrpc.Latest)
 		b.storeResults(t, &a, jsonrpc.Fixed)
 	}
-	if !t.parts.VariesBeyond(a.Fields) && t.plan.Cache.Sharable(&t.Directives, &a, t.plan.RPC.TTL[b.results[0].class]) {
-		// Whoever began to wait after a purge is not given what was asked for before it.
-		t.Flight.Share(func() (Shared, bool) { return t.shareCall(), t.generation == t.store.Generation() })
-	} else {
-		t.Flight.ReleaseWaiters()
-	}
+	b.shareCalls(t, &a)
 	return false
 }
 
@@ -187,6 +182,7 @@ func (b *batch) storeResults(t *Turn, a *cache.Answer, class jsonrpc.Class) {
 		b.appendKey(t, i)
 		t.Forward() // one resource for each call, and nothing invalidates it
 		t.putResult(value)
+		b.results[i].stored = true
 	}
 }
 

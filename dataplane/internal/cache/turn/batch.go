@@ -2,6 +2,7 @@ package turn
 
 import (
 	"apiproxy.internal/dataplane/internal/cache"
+	"apiproxy.internal/dataplane/internal/cache/coalesce"
 	"apiproxy.internal/dataplane/internal/cache/decision"
 	"apiproxy.internal/dataplane/internal/outcome"
 	"apiproxy.internal/dataplane/internal/protocol/chain"
@@ -22,7 +23,9 @@ type batch struct {
 	whole   bool // stored results are not used, because the rest was too large to be joined
 
 	following
-	flight []byte // see flightKey
+	flight    []byte                    // see flightKey
+	leads     []coalesce.Ticket[Shared] // by the place of the call; a single call has Turn.Flight
+	heldBytes int
 
 	keyHead, keyFields []byte // what all keys begin and end with
 	head               []byte // of the result that is being read
@@ -37,13 +40,24 @@ type result struct {
 	found      bool
 	meta       cache.Meta
 	evaluation cache.Evaluation
-	start, end int  // in batch.bodies
-	deflated   bool // see staysDeflated
+	start, end int   // in batch.bodies
+	deflated   bool  // see staysDeflated
+	held       *held // if set, it takes the place of a stored result
+	stored     bool  // the provider's result went to the store
 
 	subject  jsonrpc.Subject
 	evidence jsonrpc.Evidence // of the provider's result
 	doubtful bool             // that must not be stored
 	counted  bool             // towards what polls save
+}
+
+func (r *result) isUsable() bool { return r.found && r.evaluation.Use <= cache.Stretched }
+
+func (r *result) dependsOnHead() bool {
+	if r.held != nil {
+		return r.held.atHead
+	}
+	return stampOf(&r.meta).DependsOnHead()
 }
 
 const (
@@ -65,10 +79,11 @@ func (b *batch) clear() {
 	}
 	clear(b.calls.Calls[:cap(b.calls.Calls)])
 	clear(b.answers)
+	clear(b.results)
 	*b = batch{
 		calls: jsonrpc.Batch{Calls: b.calls.Calls[:0]}, results: b.results[:0], answers: b.answers[:0],
 		keyHead: reuse(b.keyHead), keyFields: reuse(b.keyFields), head: reuse(b.head), bodies: reuse(b.bodies), request: reuse(b.request), joined: reuse(b.joined),
-		flight: reuse(b.flight),
+		flight: reuse(b.flight), leads: b.leads[:0],
 	}
 }
 
@@ -116,6 +131,13 @@ func (b *batch) find(t *Turn, now int64) {
 	b.bodies, t.Stored.Found = b.bodies[:0], true
 	first := true
 	for i := range b.results {
+		if h := b.results[i].held; h != nil {
+			if first {
+				first = false
+				t.Stored.Fields = append(t.Stored.Fields[:0], h.fields...)
+			}
+			continue
+		}
 		b.results[i].found = b.results[i].class != jsonrpc.Never && b.findResult(t, i, now)
 		if !b.results[i].found {
 			t.Stored.Found = false
@@ -129,6 +151,10 @@ func (b *batch) find(t *Turn, now int64) {
 		}
 	}
 	b.evaluate(t, now)
+	if b.dropOutdated() {
+		b.find(t, now)
+	}
+	b.shareFound()
 }
 
 // findResult looks for what is stored of the call at place i.
@@ -143,7 +169,7 @@ func (b *batch) findResult(t *Turn, i int, now int64) (found bool) {
 	if ok && !deflated {
 		b.bodies, ok = t.unpack(b.bodies, start)
 	}
-	if !ok || len(b.bodies) > t.maxHeld() {
+	if !ok || len(b.bodies)+b.heldBytes > t.maxHeld() {
 		b.bodies = b.bodies[:start]
 		return false
 	}
@@ -174,7 +200,9 @@ func (b *batch) evaluate(t *Turn, now int64) {
 		if !r.found {
 			continue
 		}
-		r.evaluation = b.judge(t, r, now)
+		if r.held == nil {
+			r.evaluation = b.judge(t, r, now)
+		}
 		if first {
 			t.Stored.Evaluation, first = r.evaluation, false
 		} else {
@@ -218,7 +246,7 @@ func (b *batch) choose() (some, all bool) {
 	all = true
 	for i := range b.results {
 		r := &b.results[i]
-		ask := b.whole || !r.found || r.evaluation.Use > cache.Stretched || b.direct && stampOf(&r.meta).DependsOnHead()
+		ask := b.whole || !r.isUsable() || b.direct && r.dependsOnHead()
 		b.calls.Calls[i].Asked = ask
 		some, all = some || ask, all && ask
 	}
@@ -248,6 +276,9 @@ func (b *batch) respond(t *Turn) {
 func (b *batch) stored(i int) []byte { return b.bodies[b.results[i].start:b.results[i].end] }
 
 func (b *batch) storedAnswer(i int) jsonrpc.Answer {
+	if h := b.results[i].held; h != nil {
+		return h.answer
+	}
 	if stampOf(&b.results[i].meta).Kind == chain.Negative {
 		return jsonrpc.NegativeAnswer(b.stored(i))
 	}

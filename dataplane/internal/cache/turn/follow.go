@@ -147,22 +147,27 @@ func (t *Turn) IsCurrent(now int64, upstream string, body []byte) bool {
 	return true
 }
 
-// flightKey keeps a call from waiting for one that was sent before its block was known.
+// flightKey is that of a single call.
 func (b *batch) flightKey(t *Turn) []byte {
-	s := &b.results[0].subject
-	if s.About == jsonrpc.Constant {
-		return t.key
+	if len(b.flight) == 0 {
+		b.flight = b.appendFlightKey(b.flight, t.key, 0)
 	}
-	if len(b.flight) > 0 {
-		return b.flight
+	return b.flight
+}
+
+// appendFlightKey keeps the call at place i from waiting for one that was sent before its block was known.
+func (b *batch) appendFlightKey(dst, key []byte, i int) []byte {
+	dst = append(dst, key...)
+	s := &b.results[i].subject
+	if s.About == jsonrpc.Constant {
+		return dst
 	}
 	known := [...]uint64{b.view.Head.Number, b.view.Head.Hash, b.view.Ends}
 	if s.About == jsonrpc.Numbered && s.Number <= b.view.Head.Number {
 		known = [...]uint64{s.Number, 0, b.view.Forks}
 	}
-	b.flight = append(b.flight, t.key...)
 	for _, n := range known {
-		b.flight = binary.LittleEndian.AppendUint64(b.flight, n)
+		dst = binary.LittleEndian.AppendUint64(dst, n)
 	}
-	return b.flight
+	return dst
 }

@@ -87,13 +87,17 @@ func (b *batch) outdatesStored(t *Turn, now int64) (outdated bool) {
 		return false
 	}
 	b.observe(t, now)
-	var newest uint64
-	for i := range b.results {
-		newest = max(newest, b.results[i].evidence.Number)
+	newest := b.newestNamed()
+	if newest == 0 {
+		return false
+	}
+	if b.dropOutdated() {
+		t.Stored.Found = false
+		outdated = true
 	}
 	for i := range b.results {
 		r := &b.results[i]
-		if b.calls.Calls[i].Asked || r.subject.About == jsonrpc.Constant || newest == 0 {
+		if b.calls.Calls[i].Asked || r.subject.About == jsonrpc.Constant || r.held != nil || !r.found {
 			continue
 		}
 		stamp := stampOf(&r.meta)

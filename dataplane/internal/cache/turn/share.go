@@ -22,6 +22,11 @@ type Shared struct {
 	Call       jsonrpc.Answer // the answer to a JSON-RPC call, with the leader's id
 	Result     []byte         // in place of Call, if that has nothing but a large result
 	RetryAfter time.Duration  // as the provider has it
+
+	// The rest is for batches, see Turn.Hold.
+	conclusive bool
+	named      uint64 // the block that the result names
+	newest     uint64 // the highest one that any result of the same response names
 }
 
 // HasAnswer reports whether those who waited are given more than a status.
@@ -51,11 +56,12 @@ func (t *Turn) shareStored() {
 	}
 }
 
-// shareCall copies the answer to a call that could have been stored, but is an error
+// copyCall copies the answer to a call that could have been stored, but is an error
 // or too short-lived: its fields are those of a stored response.
-func (t *Turn) shareCall() Shared {
-	s := Shared{Status: t.answer.Head.Status}
-	if a := &t.batch.answers[0]; a.Plain() && len(a.Result) >= large {
+func (t *Turn) copyCall(i int) Shared {
+	b := &t.batch
+	s := Shared{Status: t.answer.Head.Status, conclusive: b.isConclusive(t, i), named: b.results[i].evidence.Number, newest: b.newestNamed()}
+	if a := &b.answers[i]; a.Plain() && len(a.Result) >= large {
 		s.Result = bytes.Clone(a.Result)
 	} else {
 		s.Call = a.Clone()

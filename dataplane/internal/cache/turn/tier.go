@@ -71,6 +71,14 @@ func (t *Turn) FirstWanted() (first tier.Key, ok bool) {
 	return s.wanted[0], true
 }
 
+// StoredFirstWanted reports whether the response for the key of FirstWanted was stored.
+func (t *Turn) StoredFirstWanted() bool {
+	if t.IsBatch() && len(t.shared.calls) > 0 {
+		return t.Status.Stored && t.batch.results[t.shared.calls[0]].stored
+	}
+	return t.Status.Stored
+}
+
 // Wanted follows FirstWanted, and returns all keys for Take. Traffic that skips the shared cache does
 // not pay for them. With onlySamples, a batch leaves out the later keys that are no samples.
 func (t *Turn) Wanted(onlySamples bool) []tier.Key {
@@ -176,7 +184,7 @@ func (t *Turn) share(until int64, body []byte) {
 		Origin: t.plan.Origin, Purge: s.purges.Last(), Change: s.change,
 		Stored: wall, Until: wall + until - e.meta.Stored,
 		Key: key, Resource: t.resource, Head: head, Body: all[len(e.key)+len(e.head):],
-		EndsClaim: t.MayClaim(), // a batch of several calls claims nothing
+		EndsClaim: t.MayClaim() && !t.IsBatch(), // That of a batch ends after its last result.
 		Deflated:  isDeflated,
 	})
 }

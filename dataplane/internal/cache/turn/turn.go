@@ -215,10 +215,8 @@ func (t *Turn) Key() []byte {
 	return t.key
 }
 
-// Mergeable reports whether the request may wait for the answer to another one. A
-// batch may not: its calls would wait for as many others, each with an end of its
-// own, before the rest could be sent.
-func (t *Turn) Mergeable() bool { return t.Directives.Mergeable() && !t.batch.calls.IsArray }
+// Mergeable reports whether the request may wait for the answer to another one.
+func (t *Turn) Mergeable() bool { return t.Directives.Mergeable() }
 
 // Respond completes t.Stored, which is about to be served.
 func (t *Turn) Respond() { t.kind.respond(t) }

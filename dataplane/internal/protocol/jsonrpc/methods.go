@@ -105,12 +105,17 @@ func (m *Methods) OnlyRead(body []byte) bool {
 		return false
 	}
 	for i := range b.Calls {
-		_, listed := m.rules[string(b.Calls[i].Method)]
-		if !listed && !isRead(b.Calls[i].Method) {
+		if !m.Reads(&b.Calls[i]) {
 			return false
 		}
 	}
 	return true
+}
+
+// Reads is OnlyRead for one call.
+func (m *Methods) Reads(c *Call) bool {
+	_, listed := m.rules[string(c.Method)]
+	return listed || isRead(c.Method)
 }
 
 // mayBePending finds the block "pending" wherever it may stand, and what may be

@@ -1,0 +1,210 @@
+package turn
+
+import (
+	"bytes"
+	"slices"
+
+	"apiproxy.internal/dataplane/internal/cache"
+	"apiproxy.internal/dataplane/internal/cache/coalesce"
+	"apiproxy.internal/dataplane/internal/http1"
+	"apiproxy.internal/dataplane/internal/protocol/chain"
+	"apiproxy.internal/dataplane/internal/protocol/jsonrpc"
+)
+
+// held is a result that a batch keeps while it waits for others. It was valid at some moment of the
+// request, so time does not end it. A reorganisation does, and so does a newer block in the same batch.
+type held struct {
+	answer jsonrpc.Answer
+	fields []http1.Field
+
+	named  uint64 // the block that the result names; 0 = none
+	atHead bool   // the next block may change the result
+	head   uint64 // the block that the result is current for
+	forks  uint64 // as in chain.View
+}
+
+// IsBatch reports whether the request is an array of calls, each of which is merged by itself.
+func (t *Turn) IsBatch() bool { return t.kind == &t.batch && t.batch.calls.IsArray }
+
+// HasWrites reports whether a call of a batch may change something, as a transaction does.
+func (t *Turn) HasWrites() bool {
+	for i := range t.batch.results {
+		if !t.plan.RPC.Methods.Reads(&t.batch.calls.Calls[i]) {
+			return true
+		}
+	}
+	return false
+}
+
+// LeadOrWatch is coalesce.Group.LeadOrWatch for the calls of a batch that have no usable result.
+func (t *Turn) LeadOrWatch(flights *coalesce.Group[Shared], mayWait bool) []coalesce.Watch[Shared] {
+	b := &t.batch
+	keys := make([]string, len(b.results))
+	for i := range b.results {
+		if r := &b.results[i]; r.class != jsonrpc.Never && !r.isUsable() {
+			b.appendKey(t, i)
+			b.flight = b.appendFlightKey(b.flight[:0], t.key, i)
+			keys[i] = string(b.flight)
+		}
+	}
+	b.leads = append(b.leads[:0], make([]coalesce.Ticket[Shared], len(keys))...)
+	return flights.LeadOrWatch(b.leads, keys, mayWait)
+}
+
+// AbandonCalls ends the leads that a batch still has. Other requests then send those calls.
+func (t *Turn) AbandonCalls() {
+	for i := range t.batch.leads {
+		t.batch.leads[i].Abandon()
+	}
+	clear(t.batch.leads)
+	t.batch.leads = t.batch.leads[:0]
+}
+
+// shareFound ends the leads of the calls whose results have reached the store by another way.
+func (b *batch) shareFound() {
+	for i := range b.leads {
+		if b.results[i].isUsable() {
+			b.leads[i].Share(inStore)
+		}
+	}
+}
+
+// shareCalls gives the upstream's response to the requests that wait for its calls.
+func (b *batch) shareCalls(t *Turn, a *cache.Answer) {
+	if !b.calls.IsArray {
+		b.shareCall(t, a, 0, &t.Flight)
+	}
+	for i := range b.leads {
+		if b.isConclusive(t, i) {
+			b.shareCall(t, a, i, &b.leads[i])
+		}
+	}
+}
+
+func (b *batch) shareCall(t *Turn, a *cache.Answer, i int, lead *coalesce.Ticket[Shared]) {
+	lead.Share(func() (Shared, bool) {
+		// Whoever began to wait after a purge is not given what was requested before it.
+		purged := t.generation != t.store.Generation()
+		if purged || t.parts.VariesBeyond(a.Fields) || !t.plan.Cache.Sharable(&t.Directives, a, t.plan.RPC.TTL[b.results[i].class]) {
+			return Shared{}, false
+		}
+		return t.copyCall(i), true
+	})
+}
+
+// isConclusive reports whether the response to a call would be the same in any request. Other errors
+// may be caused by the size of a batch, or by a limit that it has reached.
+func (b *batch) isConclusive(t *Turn, i int) bool {
+	call := &b.calls.Calls[i]
+	return t.answer.status() == 200 && call.Asked && (b.answers[i].Result != nil || call.FailedExecution(&b.answers[i]))
+}
+
+// Hold takes what another request has received for the call at place i. It reports false if that is
+// of no use to a batch. LookForRest follows.
+func (t *Turn) Hold(i int, s *Shared) bool {
+	if s.Status == 0 { // The result is in the store.
+		return true
+	}
+	if !s.conclusive {
+		return false
+	}
+	b := &t.batch
+	r := &b.results[i]
+	h := &held{answer: s.Call, fields: s.Fields, named: s.named, head: max(b.view.Head.Number, s.newest), forks: b.view.Forks}
+	h.answer.Result = s.Result
+	switch r.subject.About {
+	case jsonrpc.Constant:
+	case jsonrpc.Newest:
+		h.atHead = true
+	case jsonrpc.Numbered:
+		h.atHead = r.subject.Number > b.view.Head.Number
+	default:
+		h.atHead = s.named == 0
+	}
+	if !b.hold(t, r, h) {
+		return false
+	}
+	r.evaluation = cache.Evaluation{Use: cache.Fresh, TTL: 1, Fallback: true}
+	return true
+}
+
+// hold reports false if the batch has no room for the result.
+func (b *batch) hold(t *Turn, r *result, h *held) bool {
+	size := len(h.answer.Raw) + len(h.answer.Result) + len(h.answer.Error)
+	if b.heldBytes+size > t.maxHeld() || !t.Memory.Take(size) {
+		return false
+	}
+	b.heldBytes += size
+	*r = result{class: r.class, subject: r.subject, counted: r.counted, evaluation: r.evaluation, found: true, held: h}
+	return true
+}
+
+// LookForRest is LookAgain for a batch. It keeps the usable results, so that a wait does not make the
+// batch more expensive.
+func (t *Turn) LookForRest(now int64) {
+	b := &t.batch
+	var fields []http1.Field
+	for _, f := range t.Stored.Fields {
+		fields = append(fields, cloneField(f))
+	}
+	for i := range b.results {
+		r := &b.results[i]
+		if r.held != nil || !r.isUsable() {
+			continue
+		}
+		stored := b.storedAnswer(i)
+		b.hold(t, r, &held{
+			answer: jsonrpc.Answer{Result: bytes.Clone(stored.Result), Error: bytes.Clone(stored.Error)}, fields: fields,
+			named: b.namedBy(i), atHead: r.dependsOnHead(), head: stampOf(&r.meta).Anchor.Number, forks: b.view.Forks,
+		})
+	}
+	if b.chain != nil {
+		b.view = b.chain.View()
+	}
+	b.find(t, now)
+}
+
+// namedBy is the highest block that the usable result at place i may name.
+func (b *batch) namedBy(i int) uint64 {
+	r := &b.results[i]
+	stamp := stampOf(&r.meta)
+	switch {
+	case r.held != nil:
+		return r.held.named
+	case !r.isUsable() || !b.calls.Calls[i].NamesBlock() || stamp.Kind == chain.Negative:
+		return 0
+	}
+	return max(stamp.Number, stamp.Anchor.Number)
+}
+
+// newestNamed is the highest block that the upstream's response names.
+func (b *batch) newestNamed() (newest uint64) {
+	for i := range b.results {
+		newest = max(newest, b.results[i].evidence.Number)
+	}
+	return newest
+}
+
+// dropOutdated forgets the held results that have ended, and reports whether there were any.
+func (b *batch) dropOutdated() (dropped bool) {
+	if b.chain == nil || !slices.ContainsFunc(b.results, func(r result) bool { return r.held != nil }) {
+		return false
+	}
+	newest := b.newestNamed()
+	for i := range b.results {
+		newest = max(newest, b.namedBy(i))
+	}
+	forks := b.chain.View().Forks
+	for i := range b.results {
+		r := &b.results[i]
+		if r.held == nil || r.subject.About == jsonrpc.Constant {
+			continue
+		}
+		if r.held.forks != forks || r.held.atHead && r.held.head < newest {
+			r.held = nil
+			r.found = false
+			dropped = true
+		}
+	}
+	return dropped
+}
