@@ -43,7 +43,7 @@ const (
 var shippedPlans = []*plan{
 	{"alchemy-free", fakeprovider.Alchemy, "", "value_env",
 		call{target: "/", body: `{"jsonrpc":"2.0","id":1,"method":"eth_call","params":[{"to":"0x01","data":"0x{n}"},"latest"]}`},
-		window{config.ShapeBucket, 5000.0 / ethCallCost, 10 * sec}, window{config.ShapePeriod, 30e6 / ethCallCost, month}},
+		window{config.ShapeBucket, 3000.0 / ethCallCost, 10 * sec}, window{config.ShapePeriod, 30e6 / ethCallCost, month}},
 	{"coingecko-demo", fakeprovider.CoinGecko, "", "value_env", call{target: "/api/v3/simple/price?ids=bitcoin&vs_currencies=usd&n={n}"},
 		window{config.ShapePeriod, 100, time.Minute}, window{config.ShapePeriod, 10_000, month}},
 	{"zerion-developer", fakeprovider.Zerion, "", "username_env", call{target: "/v1/wallets/0x{n}/portfolio"},

@@ -22,14 +22,13 @@ plans:
     charge: {month: {only: [200]}}
   fake-coingecko-basic:
     unit: units
-    windows: {minute: {limit: 250, per: minute}, month: {limit: 100000, per: month}}
+    windows: {minute: {limit: 300, per: minute}, month: {limit: 100000, per: month}}
     charge: {month: {only: [200]}}
 
-  # github.com/alchemyplatform/docs: compute-unit-costs.mdx, throughput.mdx (the bucket) and
-  # pricing-plans.mdx (500 CU/s in its overview; other places say 300 and 1,000).
+  # github.com/alchemyplatform/docs: compute-unit-costs.mdx and throughput.mdx (a bucket of 300 CU/s).
   fake-alchemy-free:
     unit: units
-    windows: {throughput: {limit: 5000, per: 10s, shape: bucket}, month: {limit: 30000000, per: month}}
+    windows: {throughput: {limit: 3000, per: 10s, shape: bucket}, month: {limit: 30000000, per: month}}
     charge: {month: {except: [403, 429, -32601]}}
     costs:
       - {rpc: eth_chainId, cost: 0}

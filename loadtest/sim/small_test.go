@@ -12,7 +12,7 @@ var (
 	etherscanSecond = Window{Limit: 3, Per: second, Shape: config.ShapeRolling, Costs: []int64{1}}
 	zerionSecond    = Window{Limit: 10, Per: second, Shape: config.ShapeRolling, Costs: []int64{1}}
 	zerionDay       = Window{Limit: 2000, Per: 24 * 3600 * second, Shape: config.ShapePeriod, Costs: []int64{1}}
-	alchemyBucket   = Window{Limit: 5000, Per: 10 * second, Shape: config.ShapeBucket, Costs: []int64{26, 26, 3000}}
+	alchemyBucket   = Window{Limit: 3000, Per: 10 * second, Shape: config.ShapeBucket, Costs: []int64{26, 26, 3000}}
 	coinGeckoMinute = Window{Limit: 100, Per: 60 * second, Shape: config.ShapePeriod, Costs: []int64{1}}
 )
 
@@ -153,7 +153,7 @@ var outages = []struct {
 }{
 	{"Zerion's second", zerionSecond, 8, 20 * second, 60 * second},
 	{"Zerion's day", zerionDay, 8, 20 * second, 50 * second},
-	{"Alchemy", alchemyBucket, 0.8 * 500 / 26, 20 * second, 60 * second},
+	{"Alchemy", alchemyBucket, 0.8 * 300 / 26, 20 * second, 60 * second},
 	{"CoinGecko's minute", coinGeckoMinute, 0.8 * 100 / 60, 85 * second, 180 * second},
 }
 
@@ -197,7 +197,7 @@ func TestStandbySharesBecomeEqualAfterTheTrafficEnds(t *testing.T) {
 }
 
 func TestOneExpensiveRequestLeavesStandbySharesEqual(t *testing.T) {
-	const rate = 0.8 * 500 / 26
+	const rate = 0.8 * 300 / 26
 	p := startSmallPlan(t, alchemyBucket, 3, 1)
 	p.offer("uniform", rate/2, 20*second)
 	if job(p.World, 0, 1, 3000, 2*second) != 1 {

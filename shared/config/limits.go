@@ -41,6 +41,8 @@ type IPLimit struct {
 	Limit
 	// IPv6Prefix is how many leading bits of an IPv6 address make one client.
 	IPv6Prefix int `json:"ipv6_prefix" range:"1..128"`
+	// MaxWait is how long a request may wait for its address's turn; 0 = it is refused at once.
+	MaxWait Duration `json:"max_wait,omitempty" range:"0s..5m"`
 }
 
 const (

@@ -15,6 +15,12 @@ const (
 	IgnoreSetCookie      = "set-cookie"
 )
 
+// The values of Provider.Count500s.
+const (
+	CountPerRequest = "per_request"
+	CountPerTarget  = "per_target"
+)
+
 // Provider is one third-party API.
 type Provider struct {
 	// Preset names the entry of the Catalog that supplies the fields not given. It is input
@@ -40,6 +46,10 @@ type Provider struct {
 	ShowAccount bool    `json:"show_account,omitempty"`
 	Timeout     Timeout `json:"timeout"`
 	Retry       Retry   `json:"retry"`
+	// TraceTimeout replaces a shorter Timeout.Read for JSON-RPC calls that trace an execution.
+	TraceTimeout Duration `json:"trace_timeout,omitempty" range:"1ms..24h"`
+	// Count500s is how the breaker counts GETs that get status 500; empty = CountPerRequest.
+	Count500s string `json:"count_500s,omitempty" oneof:"per_request per_target"`
 	// Hedge sends a slow read a second time; nil = never.
 	Hedge *Hedge `json:"hedge,omitempty"`
 	// MaxWait is how long a request may wait for the provider's quota; 0 = it is refused at once.

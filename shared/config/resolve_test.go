@@ -22,7 +22,7 @@ func plansDocument(t testing.TB) *Document {
 func TestWindows(t *testing.T) {
 	doc := plansDocument(t)
 	want := map[string]string{
-		"window/shared/throughput":      "bucket 5000, 500 in 1 s",
+		"window/shared/throughput":      "bucket 3000, 300 in 1 s",
 		"window/shared/month":           "period of 30000000 from 2026-06-15 04:30",
 		"window/polygon/own/throughput": "bucket 5000, 500 in 1 s",
 		"window/polygon/own/rolling":    "bucket 100, 267 in 40 s",
@@ -175,7 +175,7 @@ plans:
   own: {windows: {w: {limit: 0.5k, per: 1500ms}, v: {limit: 1, per: 2h}, u: {limit: 1, per: 5m}, t: {limit: 1, per: week}, s: {limit: 1, per: hour}}, costs: [{path: /a, http_method: GET, cost: 0.1}]}
 `)
 	want := []string{
-		"alchemy-free: 5,000 CU in 10 s, 30,000,000 CU a month from the 15th 00:00 UTC; eth_call costs 26, eth_getLogs costs 60, eth_getFilterLogs costs 60, and so on; a pushed message costs 0.04 per byte (alchemy/main, alchemy/spare)",
+		"alchemy-free: 3,000 CU in 10 s, 30,000,000 CU a month from the 15th 00:00 UTC; eth_call costs 26, eth_getLogs costs 60, eth_getFilterLogs costs 60, and so on; a pushed message costs 0.04 per byte (alchemy/main, alchemy/spare)",
 		"own: 500 units in 1.5s, 1 units in 5 min, 1 units an hour, 1 units in 2 h, 1 units a week from monday 00:00 UTC; GET /a costs 0.1 (no account)",
 		"zerion-developer: 10 requests in 1 s, 2,000 requests a day from 00:00 Asia/Tokyo, 60,000 requests a month from the 22nd 06:00 Asia/Tokyo (alchemy/other)",
 	}

@@ -8,8 +8,8 @@ import (
 func TestTiers(t *testing.T) {
 	for preset, want := range map[string]string{
 		"zerion-demo":       "1 requests in 1.1s, 300 requests a day",
-		"coingecko-pro":     "250 credits a minute, 100,000 credits a month",
-		"coingecko-basic":   "250 credits a minute, 100,000 credits a month",
+		"coingecko-pro":     "300 credits a minute, 100,000 credits a month",
+		"coingecko-basic":   "300 credits a minute, 100,000 credits a month",
 		"coingecko-analyst": "500 credits a minute, 500,000 credits a month",
 		"coingecko-lite":    "500 credits a minute, 2,000,000 credits a month",
 		"alchemy-payg":      "100,000 CU in 10 s, 27,000,000,000 CU a month",
@@ -19,7 +19,7 @@ func TestTiers(t *testing.T) {
 		}
 	}
 	paid := builtInPlan("alchemy-payg")
-	if got := paid.Price.Of(10_000_000 * Unit).FloatString(2); got != "4.50" || !treeOf(paid.Costs).equal(treeOf(builtInPlan("alchemy-free").Costs)) {
+	if got := paid.Price.Of(10_000_000 * Unit).FloatString(2); got != "5.25" || !treeOf(paid.Costs).equal(treeOf(builtInPlan("alchemy-free").Costs)) {
 		t.Errorf("10M CU cost %s, by the rules %v", got, paid.Costs)
 	}
 }

@@ -21,12 +21,16 @@ type WebSocket struct {
 	// An Auth that names no secret sends the key that a request would have.
 	Upstream string `json:"upstream,omitempty"`
 	Auth     *Auth  `json:"auth,omitempty"`
+	// Pushed replaces the plan's price for this provider, except for accounts with their own upstream.
+	Pushed *Pushed `json:"pushed,omitempty"`
 }
 
 // Pushed is what a message costs that the provider sends on a socket without being called.
 type Pushed struct {
 	PerMessage Units `json:"per_message,omitempty" range:"0..1M"`
 	PerByte    Units `json:"per_byte,omitempty" range:"0..1k"`
+	// PerKilobyte is for prices below a thousandth of a unit per byte. A kilobyte has 1,000 bytes.
+	PerKilobyte Units `json:"per_kilobyte,omitempty" range:"0..1M"`
 }
 
 // PushedRule stands for pushed messages where usage is listed by rule.
@@ -73,6 +77,9 @@ func (p *Pushed) explain() []string {
 	if p.PerByte > 0 {
 		terms = append(terms, amount(p.PerByte)+" per byte")
 	}
+	if p.PerKilobyte > 0 {
+		terms = append(terms, amount(p.PerKilobyte)+" per kilobyte")
+	}
 	return []string{"a pushed message costs " + strings.Join(terms, " + ")}
 }
 
@@ -81,6 +88,7 @@ func (r *report) webSocket(path string, p *Provider) {
 	if w == nil {
 		return
 	}
+	r.pushedPrice(child(path, "pushed"), p)
 	switch at := child(path, "auth"); {
 	case w.Auth == nil:
 	case w.Auth.Type == "":
@@ -103,6 +111,18 @@ func (r *report) webSocket(path string, p *Provider) {
 		} else if u.Scheme == "https" && u.Port() == "443" || u.Scheme == "http" && u.Port() == "80" {
 			r.refuse(item(child(path, "origins"), i), "never matches: browsers leave out the default port", "remove :"+u.Port())
 		}
+	}
+}
+
+// pushedPrice warns of a price that has no effect, and of a network that is known to need its own.
+func (r *report) pushedPrice(path string, p *Provider) {
+	planned := p.Plan != "" || p.Accounts != nil
+	solana := strings.HasPrefix(p.Upstream, "https://solana-") && strings.Contains(p.Upstream, ".g.alchemy.com")
+	switch priced := p.WebSocket.Pushed != nil; {
+	case priced && !planned:
+		r.warn(path, "has no effect: the provider has no plan", "set a plan, or remove the price")
+	case !priced && planned && solana:
+		r.warn(path, "is missing: Alchemy charges 200 times less for Solana's subscriptions than for those of other networks", "set it to {per_kilobyte: 0.2}")
 	}
 }
 

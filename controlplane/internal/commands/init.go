@@ -30,7 +30,7 @@ providers:
 # Requests a second. All programs of this machine share one address.
 rate_limit:
   global: {rate: 1000, burst: 2000}
-  per_ip: {rate: 1000, burst: 2000}
+  per_ip: {rate: 1000, burst: 2000, max_wait: 5s}
 
 # A message when a quota reaches its warning level, such as 80 %%:
 # notify: [{url_env: SLACK_WEBHOOK}]

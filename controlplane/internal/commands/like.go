@@ -38,6 +38,9 @@ func (a *app) likePatch(doc *config.Document, name, like, network string, fields
 	if original.WebSocket != nil {
 		added.WebSocket = new(*original.WebSocket)
 		added.WebSocket.Upstream = "" // it leads to the original's network
+		upstream := added.Upstream
+		_ = json.Unmarshal(encode(fields["upstream"]), &upstream) // the controller reports any other value
+		added.WebSocket.Pushed = pushedAt(doc, like, name, upstream)
 	}
 	providers, patch := object{}, object{}
 	if limit := doc.RateLimit.PerProvider[like]; limit != nil {
@@ -134,6 +137,10 @@ func setPatch(doc *config.Document, name string, fields object) object {
 	preset, err := presetOf(presetName)
 	if presetName == "" || err != nil || preset.Plan == "" || fields["plan"] != nil {
 		return patch
+	}
+	_, given := fields["websocket"]
+	if !given && preset.WebSocket != nil && p.WebSocket != nil && p.WebSocket.Pushed != nil {
+		fields["websocket"] = object{"pushed": p.WebSocket.Pushed} // The price belongs to the network.
 	}
 	for _, account := range p.Accounts {
 		shared := doc.Accounts[account.Use]

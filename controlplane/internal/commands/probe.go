@@ -57,6 +57,10 @@ func probeFor(name string, p *config.Provider) (probe, bool) {
 	}
 	for _, hint := range []string{byUpstream, p.Plan, name} {
 		if found, ok := probes[vendorOf(hint)]; ok {
+			network := networkOf(vendorOf(hint), name, p.Upstream)
+			if found.method == "eth_blockNumber" && network.word != "" {
+				found = network.probe
+			}
 			var own string
 			if u, err := url.Parse(p.Upstream); err == nil && strings.HasPrefix(found.target, u.Path) {
 				own = u.Path

@@ -108,13 +108,35 @@ func (t *Ticket) Admit(now int64, f *Fairness, client netip.Addr) Verdict {
 		if !d.OK {
 			t.waive(&f.PerIPQuota)
 		} else {
-			t.perIP, t.perIPRef = f.PerIP, ref
-			if f.HeavyHitters != nil {
-				f.HeavyHitters.Note(client, ref)
-			}
+			t.holdPerIP(f, client, ref)
 		}
 	}
 	return t.takeLimit(now, &t.global, f.Global)
+}
+
+// QueuePerIP takes the address's next free token after per_ip has refused, if that is earned within
+// patience. The request has to wait for the time returned, and then repeats Admit.
+func (t *Ticket) QueuePerIP(now int64, f *Fairness, client netip.Addr, patience int64) (wait int64, ok bool) {
+	d, ref, wait := f.PerIP.TakeWithin(now, client, patience)
+	if !d.OK {
+		return 0, false
+	}
+	d.OK = !t.DryRun // A preview shows that the limit delays the request.
+	d.Reset -= wait
+	d.RetryAfter -= min(wait, d.RetryAfter)
+	t.Refusal = Refusal{}
+	t.Decisions = t.Decisions[:0]
+	t.decide(&f.PerIPQuota, d, config.Unit)
+	t.holdPerIP(f, client, ref)
+	return wait, true
+}
+
+func (t *Ticket) holdPerIP(f *Fairness, client netip.Addr, ref limit.Ref) {
+	t.perIP = f.PerIP
+	t.perIPRef = ref
+	if f.HeavyHitters != nil {
+		f.HeavyHitters.Note(client, ref)
+	}
 }
 
 // Reserve charges an attempt to the provider's limit and to the first account that can pay for it.

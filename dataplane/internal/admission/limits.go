@@ -1,6 +1,8 @@
 package admission
 
 import (
+	"time"
+
 	"apiproxy.internal/dataplane/internal/lease"
 	"apiproxy.internal/dataplane/internal/limit"
 	"apiproxy.internal/dataplane/internal/outcome"
@@ -31,6 +33,7 @@ type Limit struct {
 type Fairness struct {
 	PerIP        *limit.AddrTable // It is nil if there is no such limit.
 	PerIPQuota   Quota
+	PerIPMaxWait time.Duration
 	HeavyHitters *lease.HeavyHitters // It tracks the busiest addresses, and is nil on a standalone node.
 	Global       *Limit              // It is nil if there is no such limit.
 }

@@ -50,7 +50,11 @@ const (
 type Permit struct {
 	generation uint64 // of the breaker when it was granted
 	probe      uint64 // key in Breaker.probes; 0 = granted while closed
+	target     uint32 // see ForTarget; 0 = none
 }
+
+// IsProbe reports whether a half-open breaker has granted the permit.
+func (p Permit) IsProbe() bool { return p.probe != 0 }
 
 // Transition is one change of state, for the log and the event stream. The zero
 // value means that nothing changed.
@@ -91,6 +95,8 @@ type Breaker struct {
 	state      outcome.BreakerState
 	generation uint64 // from 1
 	failures   int    // consecutive ones, among the outcomes that counted
+
+	targets []uint32 // of those failures; void while there are none
 
 	lastFailure int64 // when it came; 0 = never
 	successes   int   // of this half-open generation
@@ -204,6 +210,10 @@ func (b *Breaker) doneSlow(now int64, p Permit, o Outcome) Transition {
 		b.urgentLocked() // someone may be waiting for the slot
 	}
 	if p.generation != b.generation {
+		return Transition{}
+	}
+	if o == Failure && b.repeatsLocked(p) {
+		b.lastFailure = now
 		return Transition{}
 	}
 	t := b.countLocked(now, o)

@@ -70,13 +70,23 @@ func NewAddrTable(now int64, p Params, prefix, slots int) *AddrTable {
 // addresses count as IPv4, zones do not count, and all calls with the zero
 // Addr share one bucket.
 func (t *AddrTable) Take(now int64, addr netip.Addr) (Decision, Ref) {
-	tag := t.tag(addr)
-	d := t.stripe(tag).take(now, tag)
-	if !d.OK {
-		return d, Ref{}
-	}
-	return d, Ref{tag}
+	d, ref, _ := t.TakeWithin(now, addr, 0)
+	return d, ref
 }
+
+// TakeWithin is Take for a token that is earned within patience; it may be used after wait. The
+// bucket goes into debt for it, so requests get their turns in order without a queue.
+func (t *AddrTable) TakeWithin(now int64, addr netip.Addr, patience int64) (d Decision, ref Ref, wait int64) {
+	ref = t.RefOf(addr)
+	d, wait = t.stripe(ref.tag).take(now, ref.tag, patience)
+	if !d.OK {
+		return d, Ref{}, 0
+	}
+	return d, ref, wait
+}
+
+// RefOf is the same for all addresses that share a bucket.
+func (t *AddrTable) RefOf(addr netip.Addr) Ref { return Ref{t.tag(addr)} }
 
 // Peek is what Take would find, with nothing taken.
 func (t *AddrTable) Peek(now int64, addr netip.Addr) Decision {

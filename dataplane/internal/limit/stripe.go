@@ -29,7 +29,7 @@ type stripe struct {
 	_ [24]byte // 128 bytes, so that stripes share no cache line
 }
 
-func (st *stripe) take(now int64, tag uint64) Decision {
+func (st *stripe) take(now int64, tag uint64, patience int64) (d Decision, wait int64) {
 	st.mu.Lock()
 	defer st.mu.Unlock()
 	earned, rest := st.read(now)
@@ -41,15 +41,16 @@ func (st *stripe) take(now int64, tag uint64) Decision {
 	if s.tag == tag {
 		level = st.level(earned, s.spent)
 	}
-	if level < st.unit {
-		return st.report(false, level, st.unit, rest)
+	wait = st.wait(st.unit-level, rest)
+	if wait > patience || st.burst < st.unit {
+		return st.report(false, level, st.unit, rest), 0
 	}
 	if st.evicts(s, tag, earned) {
 		st.evicted.Add(1)
 	}
 	level -= st.unit
 	*s = slot{tag, earned - level}
-	return st.report(true, level, st.unit, rest)
+	return st.report(true, level, st.unit, rest), wait
 }
 
 func (st *stripe) peek(now int64, tag uint64) Decision {

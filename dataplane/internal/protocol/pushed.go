@@ -11,6 +11,8 @@ type Pushed struct {
 	Windows [config.MaxWindows]bool // that they are charged to
 }
 
+const kilobyte = 1000
+
 var noRequest Request
 
 // Push prices a pushed message of so many bytes, in place of Estimate.
@@ -18,6 +20,7 @@ func (m *Meter) Push(t *Tariff, p *Pushed, size int) {
 	m.Reset()
 	m.tariff, m.request = t, &noRequest
 	cost := p.PerMessage + p.PerByte*config.Units(size)
+	cost += (p.PerKilobyte*config.Units(size) + kilobyte - 1) / kilobyte // Rounding up leaves no message free.
 	for i, charged := range p.Windows {
 		if charged {
 			m.Price[i] = cost

@@ -3,10 +3,14 @@ package proxy
 import (
 	"bytes"
 	"errors"
+	"strconv"
+	"time"
 
 	"apiproxy.internal/dataplane/internal/cache/turn"
 	"apiproxy.internal/dataplane/internal/http1"
+	"apiproxy.internal/dataplane/internal/limit"
 	"apiproxy.internal/dataplane/internal/outcome"
+	"apiproxy.internal/dataplane/internal/protocol/signal"
 	"apiproxy.internal/dataplane/internal/upstream/forward"
 )
 
@@ -56,6 +60,9 @@ func (p *Proxy) passOn(x *exchange) {
 	x.passStatus(x.stream.Head.Status)
 	x.writeFields(x.status, x.clientFields(), everyField)
 	p.passHint(x)
+	if x.status == 429 {
+		x.passWait()
+	}
 	switch {
 	case x.mustStream():
 		p.startStream(x)
@@ -126,6 +133,17 @@ func (p *Proxy) passHint(x *exchange) {
 	if hint := x.Meter.Hint; hint != "" {
 		x.reply.Add("X-Proxy-Hint", hint)
 		p.UpstreamFailed(x.plan.Name, x.result.Outcome, errors.New(hint), x.requestID, x.traceID())
+	}
+}
+
+// passWait adds Retry-After to a refusal that states its wait only in rate limit headers, which
+// callers do not get.
+func (x *exchange) passWait() {
+	fields := x.stream.Head.Fields
+	_, stated := http1.Get(fields, "retry-after")
+	wait := signal.UsualReset(fields, http1.Date(fields, time.Now()))
+	if !stated && wait > 0 {
+		x.reply.Add("Retry-After", strconv.FormatInt(limit.RetryAfterSeconds(int64(wait), 0), 10))
 	}
 }
 

@@ -1,6 +1,7 @@
 package proxy
 
 import (
+	"slices"
 	"time"
 
 	"apiproxy.internal/dataplane/internal/breaker"
@@ -75,8 +76,25 @@ func (p *Proxy) conclude(x *exchange, a *attempt, ended outcome.AttemptOutcome, 
 	case ended == outcome.AttemptSuccess:
 		p.releasePermit(a, breaker.Success, now)
 	default:
-		p.releasePermit(a, breaker.Failure, now)
+		p.countFailure(x, a, now)
 	}
+}
+
+// countFailure tells each breaker of one failure for a request: our own retries prove no outage.
+func (p *Proxy) countFailure(x *exchange, a *attempt, now int64) {
+	request := x
+	if s, ok := x.session.(*part); ok {
+		request = s.whole
+	}
+	if slices.Contains(request.failedAt, a.Server.Breaker) && !a.permit.IsProbe() {
+		p.releasePermit(a, breaker.Released, now)
+		return
+	}
+	request.failedAt = append(request.failedAt, a.Server.Breaker)
+	if x.plan.CountsTargets && x.method == outcome.MethodGet && a.answered && a.stream.Head.Status == 500 {
+		a.permit = a.permit.ForTarget(x.request.Path, x.request.Query)
+	}
+	p.releasePermit(a, breaker.Failure, now)
 }
 
 func (a *attempt) hasPermit() bool { return a.permit != breaker.Permit{} }

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"apiproxy.internal/dataplane/internal/admission"
+	"apiproxy.internal/dataplane/internal/breaker"
 	"apiproxy.internal/dataplane/internal/cache/turn"
 	"apiproxy.internal/dataplane/internal/downstream"
 	"apiproxy.internal/dataplane/internal/http1"
@@ -100,10 +101,12 @@ type upload struct {
 
 // forwarded is what all attempts have in common.
 type forwarded struct {
-	deadline  time.Time // moved by what the client takes; zero = none
-	retries   int
-	tags      bool // the request makes filters whose ids have to name the upstream
-	streaming bool // the response body ends the request, not the handler
+	deadline       time.Time // moved by what the client takes; zero = none
+	retries        int
+	failedAt       []*breaker.Breaker // those that have been told of a failure of this request
+	repeatedAtCost bool               // it was sent again after a refusal that cost quota
+	tags           bool               // the request makes filters whose ids have to name the upstream
+	streaming      bool               // the response body ends the request, not the handler
 }
 
 // recorded is what the record tells.

@@ -144,8 +144,8 @@ func TestHedgeSpendsOnlySpareQuota(t *testing.T) {
 			}
 		}},
 		"requests wait": {hedgedDoc(""), func(q *queueBench) {
-			q.proxy.room.enter("api", 1, 100)
-			q.t.Cleanup(func() { q.proxy.room.leave("api", 1) })
+			q.proxy.room.enter(line{name: "api"}, 1, 100)
+			q.t.Cleanup(func() { q.proxy.room.leave(line{name: "api"}, 1) })
 		}},
 	} {
 		inBubble(t, name, func(t *testing.T) {

@@ -11,6 +11,11 @@ import (
 
 // takeFairness asks the limits that hold whatever the provider, before the cache is asked.
 func (p *Proxy) takeFairness(x *exchange) bool {
+	return p.tryFairness(x) || p.queuePerIP(x, x.now)
+}
+
+// tryFairness does so without waiting for per_ip, and writes no response.
+func (p *Proxy) tryFairness(x *exchange) bool {
 	x.ticket.Options = admission.Options{
 		Clock: p.Clock, Time: time.Now, Secrets: x.snap.Secrets, Timed: x.span.Sampled, DryRun: x.mode == forPreview,
 		Arrived: x.now,
@@ -19,8 +24,7 @@ func (p *Proxy) takeFairness(x *exchange) bool {
 		x.ticket.Caller, x.ticket.Budget = &x.caller.Caller, x.caller.Budgets[x.plan.Name]
 	}
 	return x.mode == forRefresh || x.mode == forPart || // the request that caused it has paid
-		p.granted(x, func() admission.Verdict { return x.ticket.Admit(x.now, &x.snap.Fairness, x.client) }) ||
-		p.refuseQuota(x)
+		p.granted(x, func() admission.Verdict { return x.ticket.Admit(max(x.now, x.waited), &x.snap.Fairness, x.client) })
 }
 
 // takeProvider reserves the first attempt.

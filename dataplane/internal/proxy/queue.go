@@ -10,12 +10,13 @@ import (
 	"apiproxy.internal/dataplane/internal/outcome"
 )
 
-// queueing is a request's wait for the provider's quota.
+// queueing is a request's wait for per_ip or the provider's quota.
 type queueing struct {
 	mayWait time.Duration // by X-Proxy-Max-Wait
 	spent   time.Duration // in all waits that are over; of a preview, the expected wait
 	since   int64         // the clock when the present wait began
 	size    int64         // bytes that it counts for in the waiting room; 0 = it is not there
+	line    line          // where it is in the waiting room
 	denial  denial
 }
 
@@ -63,15 +64,22 @@ func (p *Proxy) queueFirst(x *exchange) bool {
 			return reserved
 		}
 	}
-	switch {
-	case x.queue.denial == callerLeft:
+	wanted := x.queue.denial != callerLeft && x.queue.denial != callerRevoked
+	if wanted && x.ticket.Refusal.Cause != admission.OverPlan && p.fallBack(x, decision.NoQuota) {
+		return false
+	}
+	return p.refuseWaiting(x)
+}
+
+// refuseWaiting responds to a request that has not got its turn.
+func (p *Proxy) refuseWaiting(x *exchange) bool {
+	switch x.queue.denial {
+	case callerLeft:
 		x.ticket.Refund()
 		return p.refuse(x, refusalLeft)
-	case x.queue.denial == callerRevoked:
+	case callerRevoked:
 		return p.refuseRevoked(x)
-	case x.ticket.Refusal.Cause != admission.OverPlan && p.fallBack(x, decision.NoQuota):
-		return false
-	case x.queue.denial == nodeStops:
+	case nodeStops:
 		x.ticket.Refund()
 		return p.refuse(x, refusalStopping)
 	}
@@ -94,7 +102,7 @@ func (p *Proxy) awaitQuota(x *exchange, elsewhere bool, patience time.Duration) 
 			return false
 		case x.mode == forPreview:
 			p.leaveRoom(x)
-			x.queue.spent = time.Duration(o.Wait)
+			x.queue.spent = max(x.queue.spent, time.Duration(o.Wait))
 			x.Direct(o.Destination, &x.request)
 			return true
 		case !p.awaitTurn(x, o, deadline):
@@ -148,6 +156,11 @@ func (p *Proxy) awaitTurn(x *exchange, o *admission.Obstacle, deadline int64) (g
 	} else {
 		goesOn = p.awaitTicket(x)
 	}
+	return p.afterWait(x, goesOn)
+}
+
+// afterWait takes the result of a wait for quota, and notes why the request ends if it does.
+func (p *Proxy) afterWait(x *exchange, goesOn bool) bool {
 	switch {
 	case x.departure.happened() || x.session.Gone():
 		x.queue.denial = callerLeft

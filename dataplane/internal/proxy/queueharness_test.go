@@ -54,13 +54,15 @@ func newQueueBench(t *testing.T, text string) *queueBench {
 		if !strings.Contains(text, "global") {
 			doc.RateLimit.Global = nil
 		}
-		doc.RateLimit.PerIP = nil
+		if !strings.Contains(text, "per_ip") {
+			doc.RateLimit.PerIP = nil
+		}
 	})
 	q.proxy.Cache, q.proxy.Stopping = q.state.Cache(), q.stopping
 	synctest.Wait() // periods have their units
 	t.Cleanup(func() {
 		q.callers.Wait()
-		if q.proxy.room.all != (occupancy{}) || len(q.proxy.room.byProvider) != 0 || q.snap.Plans[0].Metrics.Stats().Waiting != 0 {
+		if q.proxy.room.all != (occupancy{}) || len(q.proxy.room.byProvider)+len(q.proxy.room.byAddress) != 0 || q.snap.Plans[0].Metrics.Stats().Waiting != 0 {
 			t.Errorf("the room is not empty in the end: %+v", q.proxy.room.all)
 		}
 	})

@@ -111,7 +111,7 @@ func (r *race) start(a *runner, reserved *attempt) {
 // connect gets a connection in the background. One that comes too late goes to the pool.
 func (r *race) connect(a *runner, fresh bool) {
 	a.result = retry.Result{Phase: retry.PhaseConnect}
-	pool, timeouts, deadline := a.Server.Pool, r.x.plan.Timeouts, r.x.deadline
+	pool, timeouts, deadline := a.Server.Pool, r.x.timeouts(), r.x.deadline
 	go r.await(a, func() (*upstream.Conn, error) { return pool.Get(timeouts, deadline, fresh) })
 }
 

@@ -87,10 +87,16 @@ func (p *Proxy) leaveAccount(x *exchange) bool {
 		return x.ticket.Failed.Keys.Add(x.Key) && p.takeNext(x)
 	}
 	x.ticket.Failed.AddAccount(&x.plan.Provider, x.Account)
-	if x.Meter.Means == signal.SlowDown && x.retries < x.plan.Retry.Times {
+	if x.Meter.Means == signal.SlowDown && x.retries < x.plan.Retry.Times && x.mayRepeatRefused() {
 		return x.hasTime(0) && (p.reserve(x, p.Clock(), true) || p.retryAfterSlowDown(x))
 	}
 	return p.takeNext(x)
+}
+
+// mayRepeatRefused reports whether the account that has said slow_down may get the request again.
+// Where that costs quota it does so once at most, because the repetition has kept the pace.
+func (x *exchange) mayRepeatRefused() bool {
+	return !x.CostQuota() || !x.repeatedAtCost && !x.KeptPace(time.Now())
 }
 
 // slowDownWait stands in for max_wait after slow_down, where a provider has none.
@@ -114,6 +120,7 @@ func (p *Proxy) retryAfterSlowDown(x *exchange) bool {
 		return false
 	}
 	x.retries++
+	x.repeatedAtCost = x.repeatedAtCost || x.CostQuota()
 	return true
 }
 

@@ -73,12 +73,21 @@ func (x *exchange) noteStatus(res *retry.Result) {
 // may be closing.
 func (x *exchange) connect(fresh bool) (*upstream.Conn, error) {
 	pool := x.Server.Pool
-	conn, err := pool.Get(x.plan.Timeouts, x.deadline, fresh)
+	conn, err := pool.Get(x.timeouts(), x.deadline, fresh)
 	if err == nil && conn.Rested() && !x.isRepeatable() {
 		conn.Release(false)
-		return pool.Get(x.plan.Timeouts, x.deadline, true)
+		return pool.Get(x.timeouts(), x.deadline, true)
 	}
 	return conn, err
+}
+
+// timeouts gives only traces more time, so that other calls still reveal a silent upstream soon.
+func (x *exchange) timeouts() upstream.Timeouts {
+	t := x.plan.Timeouts
+	if x.plan.TraceTimeout > t.Read && x.request.HasTrace() {
+		t.Read = x.plan.TraceTimeout
+	}
+	return t
 }
 
 // worthResending tells the upstream's closing of an idle connection, which

@@ -109,7 +109,7 @@ func (s *socket) admitCall(b *binding, c queuedCall, queued bool) *exchange {
 		p.refuse(x, refusalLongBatch)
 	case x.inFlight > x.snap.MaxInFlight:
 		p.refuse(x, refusalOverload)
-	case !p.takeFairness(x) || !s.takeQuota(x, c.arrived):
+	case !s.takeFairness(x, c.arrived) || !s.takeQuota(x, c.arrived):
 	case p.isRevoked(x):
 		p.refuseRevoked(x)
 	default:
@@ -127,9 +127,21 @@ func (s *socket) admitCall(b *binding, c queuedCall, queued bool) *exchange {
 	return nil
 }
 
+// takeFairness is that of the proxy for a call, whose wait began when it arrived.
+func (s *socket) takeFairness(x *exchange, arrived int64) bool {
+	if s.p.tryFairness(x) {
+		return true
+	}
+	if x.snap.PerIPMaxWait == 0 {
+		return s.p.refuseQuota(x)
+	}
+	return s.whileWaiting(x, func() bool { return s.p.queuePerIP(x, arrived) })
+}
+
 // takeQuota is takeProvider for a call: its max_wait began when it arrived, and a close ends the wait.
 func (s *socket) takeQuota(x *exchange, arrived int64) bool {
-	p, now := s.p, x.now
+	p, now := s.p, max(x.now, x.waited)
+	x.queue.spent = 0 // A wait for per_ip is part of the time since the arrival.
 	x.now, x.ticket.Arrived, x.ticket.KeepsPlace = arrived, arrived, x.maxWait() > 0
 	left := max(x.waitLeft(x.maxWait())-time.Duration(now-arrived), 0)
 	x.queue.spent = time.Duration(max(s.queue.waitEnded-arrived, 0)) // behind other calls
@@ -140,12 +152,18 @@ func (s *socket) takeQuota(x *exchange, arrived int64) bool {
 	if left == 0 {
 		return p.queueFirst(x)
 	}
+	return s.whileWaiting(x, func() bool { return p.queueFirst(x) })
+}
+
+// whileWaiting runs a stage in which the socket's first call may wait, and returns its result.
+func (s *socket) whileWaiting(x *exchange, stage func() bool) bool {
+	p := s.p
 	x.watch(nil)
 	x.session = &callSession{Memory: s.handshake, s: s}
 	s.queue.setWaiting(true)
 	defer s.queue.setWaiting(false)
 	before := x.queue.spent
-	reserved := p.queueFirst(x)
+	reserved := stage()
 	if x.queue.spent > before {
 		s.queue.waitEnded = p.Clock()
 	}

@@ -53,7 +53,7 @@ func TestWhatAStatusMeans(t *testing.T) {
 			if got := c.asked.Load() - 1; got != want.asked {
 				t.Errorf("%d: asked %d times, want %d", status, got, want.asked)
 			}
-			if failures := c.snap.Plans[0].Breaker.Stats(0).Failures; (failures > 0) != want.failure || want.failure && int64(failures) != want.asked {
+			if failures := c.snap.Plans[0].Breaker.Stats(0).Failures; (failures > 0) != want.failure || want.failure && failures != 1 {
 				t.Errorf("%d: %d failures", status, failures)
 			}
 			standsIn := want.failure || status == 429 // which is no failure, but leaves the caller without an answer, too

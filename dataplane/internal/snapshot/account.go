@@ -42,7 +42,7 @@ func (s *State) applyAccounts(plan *Plan, accounts []config.ResolvedAccount, p *
 				Counters: signal.CompileCounters(r.Rules),
 			},
 			Units: plan.Metrics.Units(r.Label),
-			Tally: s.tallies.Of(plan.Name, r.Name, r.Plan, r.Rules.Unit, usageRules(r.Rules)),
+			Tally: s.tallies.Of(plan.Name, r.Name, r.Plan, r.Rules.Unit, usageRules(r.Rules, pushedPrice(p, r))),
 			Pause: s.closures.Get(wire.AccountClosure(r.Name)),
 		}
 		if r.Upstream != "" {

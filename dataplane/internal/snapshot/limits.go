@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"strings"
+	"time"
 
 	"apiproxy.internal/dataplane/internal/admission"
 	"apiproxy.internal/dataplane/internal/lease"
@@ -22,6 +23,7 @@ func (s *State) applyFairness(snap *Snapshot, limits config.RateLimit, now int64
 			s.perIP.Configure(now, params, l.IPv6Prefix)
 		}
 		snap.PerIP = s.perIP
+		snap.PerIPMaxWait = time.Duration(l.MaxWait)
 		snap.PerIPQuota = admission.Quota{Scope: outcome.PerIP, Policy: limit.NewPolicy("per_ip", params), Exhausted: exhausted("per_ip", &l.Limit), Unenforced: l.Unenforced()}
 	}
 	if s.cluster != nil {

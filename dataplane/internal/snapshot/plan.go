@@ -33,6 +33,9 @@ type Plan struct {
 	Total    time.Duration // of a whole request; 0 = no bound
 	MaxWait  time.Duration // for quota; 0 = a request is refused at once
 
+	TraceTimeout  time.Duration // replaces a shorter Timeouts.Read for JSON-RPC traces
+	CountsTargets bool          // the 500s of one GET target are one failure for the breaker
+
 	MaxBody int64 // of a request, in bytes
 
 	HedgeAfter time.Duration // 0 = no request is hedged
@@ -76,6 +79,8 @@ func (s *State) applyProvider(doc *config.Document, name string, servers map[str
 		Metrics: s.metrics.Provider(name),
 	}
 	plan.RPC = rpcRules(&p, plan.Cache.TTL, s.chains)
+	plan.TraceTimeout = time.Duration(p.TraceTimeout)
+	plan.CountsTargets = p.Count500s == config.CountPerTarget
 	if p.Hedge != nil {
 		plan.HedgeAfter = time.Duration(p.Hedge.After)
 	}

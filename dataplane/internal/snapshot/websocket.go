@@ -51,19 +51,28 @@ func (s *State) applyWebSocket(plan *Plan, p *config.Provider, accounts []config
 		add(plan.Key, p.Auth)
 	}
 	for i, a := range plan.Accounts {
-		a.Pushed = pushedOf(accounts[i].Rules, a.Windows)
+		a.Pushed = pushedOf(p, &accounts[i], a.Windows)
 		for j, k := range a.Keys {
 			add(k, accounts[i].Keys[j].Auth)
 		}
 	}
 }
 
+// pushedPrice is nil if the messages that an account gets at a provider are free.
+func pushedPrice(p *config.Provider, account *config.ResolvedAccount) *config.Pushed {
+	if p.WebSocket == nil || account.Upstream != "" {
+		return account.Rules.Pushed
+	}
+	return cmp.Or(p.WebSocket.Pushed, account.Rules.Pushed)
+}
+
 // pushedOf charges the periods and the longest window. The others limit the rate of requests.
-func pushedOf(plan *config.Plan, windows []*admission.Window) *protocol.Pushed {
-	if plan.Pushed == nil {
+func pushedOf(provider *config.Provider, account *config.ResolvedAccount, windows []*admission.Window) *protocol.Pushed {
+	price := pushedPrice(provider, account)
+	if price == nil {
 		return nil
 	}
-	p := &protocol.Pushed{Pushed: *plan.Pushed, Rule: len(plan.Costs)}
+	p := &protocol.Pushed{Pushed: *price, Rule: len(account.Rules.Costs)}
 	for i, w := range windows {
 		p.Windows[i] = i == 0 || w.Kind == config.Period
 	}
@@ -71,8 +80,8 @@ func pushedOf(plan *config.Plan, windows []*admission.Window) *protocol.Pushed {
 }
 
 // usageRules are the names under which a plan's usage is counted.
-func usageRules(plan *config.Plan) []string {
-	if plan.Pushed == nil {
+func usageRules(plan *config.Plan, pushed *config.Pushed) []string {
+	if pushed == nil {
 		return plan.RuleNames()
 	}
 	return append(plan.RuleNames(), config.PushedRule)

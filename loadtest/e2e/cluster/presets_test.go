@@ -56,7 +56,7 @@ func (b *bench) firstAccount(provider string) status.Account {
 	return state.Providers[provider].Accounts[0]
 }
 
-// Alchemy's free account has 5,000 CU at once and 500 a second, over all its networks.
+// Alchemy's free account has 3,000 CU at once and 300 a second, over all its networks.
 func TestNetworksShareOneQuota(t *testing.T) {
 	const price = 250
 	networks := map[string]string{"alchemy": "eth-mainnet", "base": "base-mainnet", "arbitrum": "arb-mainnet"}
@@ -100,7 +100,7 @@ func TestNetworksShareOneQuota(t *testing.T) {
 				}
 			}
 			e2e.Together(90, func(i int) { call(i/3, []string{"alchemy", "base", "arbitrum"}[i%3], "1s") })
-			got, most := spent.Load()-before, 5000+int64(500*time.Since(begin).Seconds())
+			got, most := spent.Load()-before, 3000+int64(300*time.Since(begin).Seconds())
 			t.Logf("%d CU arrived, and the account allows %d", got, most)
 			if got > most {
 				t.Errorf("%d CU arrived, but the account allows %d", got, most)

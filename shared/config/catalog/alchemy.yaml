@@ -1,6 +1,8 @@
 presets:
   alchemy:
     upstream: https://eth-mainnet.g.alchemy.com
+    trace_timeout: 10m
+    count_500s: per_target
     auth:
       type: path
       template: "/v2/{key}"
@@ -13,13 +15,13 @@ presets:
   alchemy-payg: {preset: alchemy-free, plan: alchemy-payg}
 plans:
   # Source, read 2026-12-25: github.com/alchemyplatform/docs, compute-unit-costs.mdx (055b393) and
-  # error-reference.mdx (8224118); alchemy.com/docs/reference/throughput.
+  # error-reference.mdx (8224118); throughput.mdx (3e0a448).
   # A plan has at most 100 rules, so Solana, Bitcoin,
   # Starknet and wallet methods of 10 or 15 CU are charged 20. The signer API is not priced.
   alchemy-free: &alchemy-free
     unit: CU
     windows:
-      throughput: {limit: 5000, per: 10s} # a token bucket for the account: 500 CU a second
+      throughput: {limit: 3000, per: 10s} # a token bucket for the account: 300 CU a second
       month: {limit: 30M, per: month, warn: 80%}
     costs:
       - {rpc: eth_call, cost: 26}
@@ -124,6 +126,7 @@ plans:
       - {path: "*/tokens/*", cost: 40}
       - {path: "*/by-address", cost: 1000}
       - {path: "*", cost: 20}
+    # A provider for Solana needs websocket.pushed: {per_kilobyte: 0.2}.
     pushed: {per_byte: 0.04} # alchemyplatform/docs, websockets/; Flashblocks are priced per event instead
     charge: # 429, 403 and unknown methods cost nothing, any other answer the full price
       throughput: {except: [429, 403, -32601]}
@@ -137,10 +140,10 @@ plans:
       - {status: 429, means: slow_down, window: throughput, until: {header: retry-after}, else: 1s}
       - {json: {at: error.code, is: 429}, means: slow_down, window: throughput, until: {header: retry-after}, else: 1s}
   # Pay as you go. Source, read 2026-12-26: alchemyplatform/docs, pricing-plans.mdx (8224118).
-  # Units beyond 300M a month cost 0.40, so the price is an upper bound.
+  # The price is that of alchemy.com/pricing since 2026-09, as third parties quote it.
   alchemy-payg:
     <<: *alchemy-free
     windows:
       throughput: {limit: 100k, per: 10s} # 10,000 CU a second
       month: {limit: 27G, per: month} # more than the throughput allows: lower it to cap your bill
-    price: {amount: 0.45, per: 1M, currency: USD}
+    price: {amount: 0.525, per: 1M, currency: USD}

@@ -1,6 +1,7 @@
 presets:
   coingecko:
     upstream: https://pro-api.coingecko.com
+    count_500s: per_target
     auth: {type: header, header: x-cg-pro-api-key, value_env: COINGECKO_API_KEY}
     cache_ignore: [must-revalidate, set-cookie]
     signals: # The key stays in use, so that every caller sees the reason.
@@ -16,7 +17,7 @@ presets:
     max_wait: 5s
     # docs.coingecko.com/websocket; the address is from third-party clients, which add the path /v1.
     websocket: {max_connections: 10, upstream: "wss://stream.coingecko.com", auth: {type: query, param: x_cg_pro_api_key}}
-  coingecko-basic: {preset: coingecko, plan: coingecko-basic, max_wait: 5s} # WebSockets begin with Analyst
+  coingecko-basic: {preset: coingecko-pro, plan: coingecko-basic, websocket: {max_connections: 5}} # from a third party's copy of the price list
   coingecko-analyst: {preset: coingecko-pro, plan: coingecko-analyst}
   coingecko-lite: {preset: coingecko-pro, plan: coingecko-lite}
   coingecko-demo:
@@ -26,8 +27,8 @@ presets:
     auth: {header: x-cg-demo-api-key}
     plan: coingecko-demo
 plans:
-  # Source, read 2026-12-25: docs.coingecko.com/docs/errors-and-rate-limits. Monthly credits and
-  # the paid rate are as of 2026-11-28. From users' reports only: the counters, codes 10006
+  # Source, read 2026-12-25: docs.coingecko.com/docs/errors-and-rate-limits. Monthly credits are
+  # as of 2026-11-28. From users' reports only: Basic's rate, the counters, codes 10006
   # and 10012, and the three places of a code.
   coingecko-demo:
     unit: credits
@@ -53,7 +54,7 @@ plans:
   coingecko-pro: &coingecko-paid # the limits of Basic, the smallest paid plan, without the usage probe
     unit: credits
     windows:
-      minute: {limit: 250, per: minute}
+      minute: {limit: 300, per: minute}
       month: {limit: 100k, per: month, warn: 80%}
     charge: {month: {only: [200]}}
     pushed: {per_message: 0.1}

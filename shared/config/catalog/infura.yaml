@@ -1,6 +1,7 @@
 presets:
   infura-core:
     upstream: https://mainnet.infura.io
+    trace_timeout: 10m
     max_wait: 5s
     protocol: jsonrpc
     jsonrpc: {chain: evm}

@@ -1,6 +1,7 @@
 presets:
   quicknode:
     upstream: https://your-endpoint.quiknode.pro
+    trace_timeout: 10m
     max_wait: 5s
     protocol: jsonrpc
     jsonrpc: {chain: evm}

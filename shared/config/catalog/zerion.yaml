@@ -1,6 +1,7 @@
 presets:
   zerion:
     upstream: https://api.zerion.io
+    count_500s: per_target
     auth: {type: basic, username_env: ZERION_API_KEY}
     cache_ignore: [set-cookie]
     cache_bypass: ["/v1/swap/quotes*", "/v1/swap/offers*"] # transactions ready to sign, with a nonce

@@ -53,6 +53,7 @@ type Signal struct {
 	status      int // 0 = any
 	all, unless []clause
 	until       *config.Until
+	resets      []resetField  // where a slow_down may state its wait beside until
 	instead     time.Duration // see config.Signal.Else
 }
 
@@ -81,7 +82,7 @@ func Compile(plan *config.Plan, first ...config.Signal) *Matcher {
 		m.signals = append(m.signals, Signal{
 			Means: Meaning(slices.Index(meanings[:], s.Means)), Windows: windows(plan, s), status: s.Status,
 			all: m.compile(all), unless: m.compile(unless),
-			until: s.Until, instead: time.Duration(s.Else), Hint: s.Hint,
+			until: s.Until, instead: time.Duration(s.Else), Hint: s.Hint, resets: resetsOf(plan, s),
 		})
 		for status := range m.statuses {
 			m.statuses[status] = m.statuses[status] || s.Status == 0 || s.Status == status

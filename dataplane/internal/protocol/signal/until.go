@@ -9,7 +9,6 @@ import (
 
 	"apiproxy.internal/dataplane/internal/http1"
 	"apiproxy.internal/dataplane/internal/protocol/jsonrpc"
-	"apiproxy.internal/dataplane/internal/upstream/retry"
 )
 
 // longest is the longest wait that is believed: a month, and some hours for its zone.
@@ -38,14 +37,22 @@ func (s *Signal) Stated(a *Answer, now time.Time) time.Duration {
 	return RetryAfter(a.Fields, now)
 }
 
-// RetryAfter is the wait in that field of a response; 0 = none.
-func RetryAfter(fields []http1.Field, now time.Time) time.Duration {
-	value, _ := http1.Get(fields, "retry-after")
-	d, _ := retry.ParseRetryAfter(value, now)
-	return max(d, 0)
+// told is the wait for which the response closes the signal's windows. A spent period ends only as
+// the signal's until says: a Retry-After of seconds must not replace its trials.
+func (s *Signal) told(a *Answer, now time.Time) (time.Duration, bool) {
+	wait, ok := s.named(a, now)
+	if s.Means != SlowDown {
+		return wait, ok
+	}
+	wait = max(wait, RetryAfter(a.Fields, now))
+	if wait == 0 {
+		wait = latestReset(s.resets, a.Fields, now)
+	}
+	return wait, wait > 0
 }
 
-func (s *Signal) told(a *Answer, now time.Time) (time.Duration, bool) {
+// named is the wait at the place that the signal's until names.
+func (s *Signal) named(a *Answer, now time.Time) (time.Duration, bool) {
 	var value []byte
 	switch u := s.until; {
 	case u == nil:
@@ -53,8 +60,8 @@ func (s *Signal) told(a *Answer, now time.Time) (time.Duration, bool) {
 	case u.Header != "":
 		value, _ = http1.Get(a.Fields, strings.ToLower(u.Header))
 		if u.Format == "" {
-			d, ok := retry.ParseRetryAfter(value, now)
-			return d, ok && d > 0
+			d := RetryAfter(a.Fields, now)
+			return d, d > 0
 		}
 	default:
 		var b body

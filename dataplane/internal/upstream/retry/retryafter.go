@@ -5,8 +5,8 @@ import (
 	"time"
 )
 
-// maxRetryAfter is where ParseRetryAfter clamps: no longer wait is meant.
-const maxRetryAfter = 24 * time.Hour
+// MaxRetryAfter is where ParseRetryAfter clamps: no longer wait is meant.
+const MaxRetryAfter = 24 * time.Hour
 
 // WithRetryAfter is the wait before the next attempt when the upstream has asked
 // for retryAfter: its wish lengthens the wait. ok is false if it asks for more than
@@ -33,7 +33,7 @@ func ParseRetryAfter(value []byte, now time.Time) (time.Duration, bool) {
 	}
 	for _, layout := range httpDates {
 		if date, err := time.Parse(layout, string(value)); err == nil {
-			return min(max(date.Sub(now), 0), maxRetryAfter), true
+			return min(max(date.Sub(now), 0), MaxRetryAfter), true
 		}
 	}
 	return 0, false
@@ -46,7 +46,7 @@ func parseSeconds(value []byte) (time.Duration, bool) {
 		if c < '0' || '9' < c {
 			return 0, false
 		}
-		d = min(10*d+time.Duration(c-'0')*time.Second, maxRetryAfter)
+		d = min(10*d+time.Duration(c-'0')*time.Second, MaxRetryAfter)
 	}
 	return d, len(value) > 0
 }

@@ -1,7 +1,7 @@
 # config.yaml with the fake providers of deploy/compose.demo.yml as upstreams.
 rate_limit:
   global:       {rate: 1000, burst: 2000}
-  per_ip:       {rate: 100, burst: 200, ipv6_prefix: 64}
+  per_ip:       {rate: 100, burst: 200, ipv6_prefix: 64, max_wait: 5s}
   per_provider:
     zerion:     {rate: 300, burst: 500}
     coingecko:  {rate: 300, burst: 500}

@@ -1,0 +1,34 @@
+package breaker
+
+import (
+	"hash/crc32"
+	"slices"
+)
+
+// maxTargets is how many targets of consecutive failures are remembered. Further ones always count.
+const maxTargets = 32
+
+// ForTarget returns a permit whose failure counts only if that target has not failed since the last
+// success. One page that is broken is no outage, however often it is requested.
+func (p Permit) ForTarget(path, query []byte) Permit {
+	p.target = max(crc32.Update(crc32.ChecksumIEEE(path), crc32.IEEETable, query), 1)
+	return p
+}
+
+// repeatsLocked notes the target of a failure, and reports whether it has been counted already.
+// A failed probe always counts.
+func (b *Breaker) repeatsLocked(p Permit) bool {
+	if b.failures == 0 {
+		b.targets = b.targets[:0]
+	}
+	if p.target == 0 || p.IsProbe() {
+		return false
+	}
+	if slices.Contains(b.targets, p.target) {
+		return true
+	}
+	if len(b.targets) < maxTargets {
+		b.targets = append(b.targets, p.target)
+	}
+	return false
+}
