@@ -75,6 +75,19 @@ func (c *Client) Patch(ctx context.Context, patch []byte, ch Change) (Answer[Out
 	return call[Outcome](ctx, c, r)
 }
 
+// Adopt publishes the controller's version of the presets and built-in plans in use. name limits
+// that to a plan or a provider, and preset is that of a provider without a record. Both may be empty.
+func (c *Client) Adopt(ctx context.Context, name, preset string, ch Change) (Answer[Outcome], error) {
+	r := ch.request(http.MethodPost, "/api/v1/config/adopt", nil)
+	if name != "" {
+		r.query.Set("name", name)
+	}
+	if preset != "" {
+		r.query.Set("preset", preset)
+	}
+	return call[Outcome](ctx, c, r)
+}
+
 // Revision is one entry of the history.
 type Revision struct {
 	Revision uint64          `json:"revision"`

@@ -31,7 +31,7 @@ func (c *Controller) accommodate() {
 		if len(withheld) == 0 || len(doc.Compatibility(level).Unreadable) > 0 {
 			return nil, needed
 		}
-		c.log.Warn("built-in settings are left out for an older node; apply the configuration again after the upgrade", "settings", withheld)
+		c.log.Warn("built-in settings are left out for an older node; run apiproxy config adopt after the upgrade", "settings", withheld)
 		return doc, nil
 	})
 	if err == nil || errors.Is(err, needed) {

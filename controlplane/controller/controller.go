@@ -55,6 +55,9 @@ type Controller struct {
 	started  undo
 	stopOnce sync.Once
 	stopErr  error
+
+	// adoptable is computed once for each revision, outside the leader's loop.
+	adoptable atomic.Pointer[func() []status.Adoptable]
 }
 
 // startTime bounds how long Start waits for NATS and its store.
@@ -166,6 +169,9 @@ func (c *Controller) Status() (doc status.Document) {
 	c.ask(func(l *leader.Leader, now time.Time) { doc = l.Status(now) })
 	if problem := c.fileProblem.Load(); problem != nil {
 		doc.Config.FileProblem = *problem
+	}
+	if adoptable := c.adoptable.Load(); adoptable != nil {
+		doc.Adoptable = (*adoptable)()
 	}
 	if all := c.controllers.Load(); all != nil {
 		doc.Controllers = *all

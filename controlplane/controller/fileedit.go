@@ -127,7 +127,7 @@ func (c *Controller) publishEdit(ctx context.Context, doc *config.Document, caus
 			return doc, nil
 		}
 		merged, err = edit.Apply(now.Config)
-		if err == nil && merged.Document.Equal(now.Config) {
+		if err == nil && document.Same(merged.Document, now.Config) {
 			return nil, unchanged
 		}
 		return merged.Document, err

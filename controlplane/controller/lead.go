@@ -7,6 +7,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"apiproxy.internal/controlplane/internal/backend"
@@ -275,7 +276,8 @@ func (c *Controller) read() {
 func (c *Controller) configure(l *leader.Leader, now time.Time, p document.Published) {
 	c.broker.SizeCache(int64(p.Config.Proxy.SharedCacheSize))
 	c.usage.Configure(p.Config)
-	c.page.configure(p.Config)
+	adoptable := sync.OnceValue(func() []status.Adoptable { return status.AdoptableIn(p.Config) })
+	c.adoptable.Store(&adoptable)
 	l.Configure(now, p.Config, status.Config{Revision: p.Revision, UpdatedAt: p.Time, Author: p.Author})
 }
 

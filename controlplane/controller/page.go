@@ -10,7 +10,6 @@ import (
 	"apiproxy.internal/controlplane/internal/events"
 	"apiproxy.internal/controlplane/internal/usage"
 	"apiproxy.internal/controlplane/statusview"
-	"apiproxy.internal/shared/config"
 	"apiproxy.internal/shared/status"
 )
 
@@ -20,7 +19,6 @@ type page struct {
 
 	mu       sync.Mutex
 	recorder statusview.Recorder
-	outdated []string             // plans
 	months   func() []usage.Month // computed when somebody looks
 }
 
@@ -28,13 +26,6 @@ func (p *page) setUsage(months func() []usage.Month) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.months = months
-}
-
-func (p *page) configure(doc *config.Document) {
-	outdated := doc.OutdatedPlans()
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	p.outdated = outdated
 }
 
 func newPage(hub *events.Hub) *page {
@@ -60,10 +51,10 @@ func (p *page) record(ctx context.Context, source func() status.Document) {
 
 func (p *page) Render(w io.Writer, doc status.Document, languages, filter string) error {
 	p.mu.Lock()
-	history, outdated, months := p.recorder.History(), p.outdated, p.months
+	history, months := p.recorder.History(), p.months
 	p.mu.Unlock()
 	return statusview.Render(w, statusview.Page{
-		Status: doc, History: history, Events: p.hub.Newest(statusview.MaxEvents), Languages: languages, OutdatedPlans: outdated,
+		Status: doc, History: history, Events: p.hub.Newest(statusview.MaxEvents), Languages: languages,
 		Usage: months(), Filter: filter,
 	})
 }

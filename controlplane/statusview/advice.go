@@ -48,6 +48,8 @@ var advices = map[string]advice{
 	"Holding its last share, does not hear the leader":     {"h-nodes", "", "", []string{"no_share"}},
 	"Node runs an old configuration":                       {"h-nodes", "The node's error log says why it has not applied the newest revision. Correct that, or restore the previous revision.", "", nil},
 	"Store not complete":                                   {"h-controllers", "Check that this NATS server runs and can reach the others.", "", nil},
+	"Newer version of a preset":                            {"provider", "Adopt it. Your own changes stay.", "apiproxy config adopt", nil},
+	"Preset not recorded":                                  {"provider", "If the provider has this preset, name it to get its newer settings. Your own changes stay.", "", nil},
 	"Newer version of a plan":                              {"h-providers", "Adopt it. Your own changes stay.", "apiproxy config adopt", nil},
 	"Edit of the configuration file not applied":           {"summary", "The previous configuration is still in force. Correct the file, then send SIGHUP or restart.", "apiproxy check FILE", nil},
 }

@@ -105,9 +105,7 @@ func (lang *language) newView(p Page) view {
 		NodeCount: lang.plural(len(doc.Nodes), "node"),
 	}
 	v.Controllers = lang.controllers(doc)
-	if len(p.OutdatedPlans) > 0 {
-		v.Notes = lang.appendNote(v.Notes, warn, "Newer version of a plan", p.OutdatedPlans)
-	}
+	v.Notes = append(v.Notes, lang.adoptionNotes(&p)...)
 	v.Level, v.Headline = lang.headline(v.Notes)
 	v.Filter, v.Filtered = p.Filter, p.Filter != "" || len(names) > fewProviders || len(p.Usage) > maxMonths || len(doc.Callers) > maxCallers
 	v.Callers, v.CallerCount = lang.newCallerViews(&p)

@@ -30,6 +30,7 @@ const (
 type cluster struct {
 	*e2e.Client
 	t                  *testing.T
+	servers            *rig.Cluster
 	controllers, nodes []*server
 	sent               atomic.Int64 // requests to /paid at the upstream
 }
@@ -46,17 +47,17 @@ func startCluster(t *testing.T, b *build, controllers, nodes int, document strin
 	c := &cluster{Client: e2e.NewClient(t), t: t}
 	upstream := httptest.NewServer(http.HandlerFunc(c.upstream))
 	t.Cleanup(upstream.Close)
-	servers := rig.StartForTest(t, rig.Options{
+	c.servers = rig.StartForTest(t, rig.Options{
 		Bin: b.bin, Seed: []byte(strings.ReplaceAll(document, "UPSTREAM", upstream.URL)),
 		Token: token, Secret: "secret-of-the-compat-tests", ControllerEnv: environment, NodeEnv: environment,
 		NodeFlags: []string{"--drain-timeout", "5s"}, // A node that stops without a controller waits for so long.
 	}, controllers, 0)
-	for _, s := range servers.Controllers {
+	for _, s := range c.servers.Controllers {
 		c.controllers = append(c.controllers, &server{Server: s, program: "controlplane"})
 		c.awaitStatus(s.URL()+"/ready", http.StatusOK)
 	}
 	for range nodes {
-		s, err := servers.AddNode()
+		s, err := c.servers.AddNode()
 		must(t, err)
 		c.nodes = append(c.nodes, &server{Server: s, program: "dataplane"})
 	}
@@ -73,6 +74,8 @@ func (c *cluster) upstream(w http.ResponseWriter, r *http.Request) {
 		if key := r.Header.Get("X-Key"); !strings.HasSuffix(key, "key-in-use") {
 			c.t.Errorf("the upstream got the key %q", key)
 		}
+	case "/capped":
+		w.Header().Set("Month-Limit", "160")
 	case "/spent":
 		w.WriteHeader(http.StatusPaymentRequired)
 	}

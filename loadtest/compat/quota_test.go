@@ -152,3 +152,36 @@ func fileVersions(t *testing.T, dir string) map[string]string {
 	}
 	return versions
 }
+
+// Each build reads the stated limit, the total and the unaccounted units that the other stored.
+func TestCapsAndUnaccountedUnits(t *testing.T) {
+	const document = `
+plans:
+  small: {windows: {month: {limit: 200, per: month}}, counters: [{window: month, limit: Month-Limit, remaining: Month-Left}]}
+providers:
+  paid: {upstream: UPSTREAM, cache_mode: "off", plan: small}`
+	eachRelease(t, func(t *testing.T, old *build) {
+		if old.schema < schemaCaps {
+			t.Skip("it stores neither")
+		}
+		c := startCluster(t, old, 1, 1, document)
+		month := func() status.Window {
+			return decode[struct{ Accounts []status.Account }](t, c.api("GET", "/accounts", "")).Accounts[0].Windows[0]
+		}
+		c.spend(c.nodes[0].URL()+"/paid/capped", 5)
+		c.Eventually("the controller knows the limit and the total", func() bool {
+			w := month()
+			return w.Limit == 160 && w.Used == 5 && w.Standby > 0
+		})
+		c.restart(c.controllers[0], old, c.nodes[0].Kill)
+		c.Eventually("its share is unaccounted", func() bool { return month().Unaccounted > 0 })
+		want := month()
+		for _, next := range []*build{current, old} {
+			c.replace(next, c.controllers...)
+			c.Eventually("the node is still missed", func() bool { return month().Unaccounted > 0 })
+			if got := month(); got.Limit != want.Limit || got.Used != want.Used || got.Unaccounted != want.Unaccounted {
+				t.Errorf("%s has %+v, want %+v", next.name, got, want)
+			}
+		}
+	})
+}

@@ -41,6 +41,9 @@ func (b *build) first() bool { return b.schema == config.SchemaFirst }
 // schemaCallers is the schema level of f43711ad.
 const schemaCallers = 11
 
+// schemaCaps is the schema level of 10831ba7.
+const schemaCaps = 13
+
 // hasCallers reports whether the build has callers, standby shares, slots and versions of files.
 func (b *build) hasCallers() bool { return b.schema >= schemaCallers }
 

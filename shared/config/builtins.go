@@ -24,6 +24,9 @@ func (s schema) withBuiltInsFor(d *Document, level int) (doc *Document, withheld
 				originals = []*node{treeOf(builtInPlan(f.key))}
 			case section.key == "providers":
 				originals = presets[d.Providers[f.key].Auth.method()]
+				if d.PresetOf(f.key) != "" {
+					originals = append(withholdable(d.presets[f.key].tree()), originals...)
+				}
 			}
 			for _, original := range originals {
 				withheld = append(withheld, s.withhold(child(section.key, f.key), section.key+".*", f.value, original, level)...)
@@ -37,34 +40,55 @@ func (s schema) withBuiltInsFor(d *Document, level int) (doc *Document, withheld
 	if err != nil {
 		return d, nil // the rest depends on these fields
 	}
+	for name, version := range d.presets {
+		doc.record(name, s.withheldVersion(version, level, treeOf(d.Providers[name]), treeOf(doc.Providers[name])))
+	}
 	return doc, withheld
 }
 
-// formerLists are lists of presets as an earlier release has published them. They are from the
-// catalog too, although it has longer ones now.
-var formerLists = map[Auth]string{
-	{Type: AuthPath, Template: "/v2/{key}"}: `{"auth": {"key_after": ["/nft/v3", "/nft/v2"]}}`,
-	{Type: AuthBasic}:                       `{"signals": [{"status": 503, "header": {"at": "retry-after", "matches": "*"}, "means": "pending"}]}`,
+// withheldVersion removes from a record what its provider has lost between before and after.
+// Otherwise the loss would count as the operator's own change, and could not be adopted.
+func (s schema) withheldVersion(version presetVersion, level int, before, after *node) presetVersion {
+	values := version.tree()
+	readable := s.presetFor(values, level)
+	for _, f := range before.fields {
+		if !same(f.value, after.get(f.key)) {
+			values = values.withFieldOf(readable, f.key)
+		}
+	}
+	return newPresetVersion(version.name, values)
 }
 
-// presetTrees groups the presets by how they send the key. A document does not record its
-// presets, and that is what overrides of host, secret and timeouts leave as it is.
+// presetFor returns the values of a preset without those that a level cannot read.
+func (s schema) presetFor(values *node, level int) *node {
+	readable := values.onLine(0) // withhold changes its tree.
+	s.withhold("", "providers.*", readable, values.without("plan"), level)
+	return presetValues(readable)
+}
+
+// presetTrees groups the shipped presets by how they send the key. A provider may have no record,
+// and that is what overrides of host, secret and timeouts leave as it is.
 func presetTrees() map[Auth][]*node {
 	trees := map[Auth][]*node{}
 	for _, name := range Catalog() {
-		p := presetProvider(name)
-		p.Plan = "" // a quota is never left out
-		method, tree := p.Auth.method(), treeOf(p)
-		trees[method] = append(trees[method], tree)
-		if former := formerLists[method]; former != "" {
-			lists, _ := parseText([]byte(former), submitted) // a test reads them
-			trees[method] = append(trees[method], lists)
-		}
-		if w := tree.get("websocket"); w.get("upstream") != nil { // as fitWebSocket leaves it for another host
-			trees[method] = append(trees[method], tree.with("websocket", w.without("upstream")))
+		method := stockProviders()[name].Auth.method()
+		for _, values := range slices.Backward(shippedPresets()[name]) {
+			trees[method] = append(trees[method], withholdable(values)...)
 		}
 	}
 	return trees
+}
+
+// withholdable returns the forms in which a provider can have the values of a preset.
+func withholdable(values *node) []*node {
+	values = values.without("plan") // A quota is never left out.
+	forms := []*node{values}
+	if w := values.get("websocket"); w != nil { // as fitWebSocket leaves it for another host or auth
+		for _, fitted := range []*node{w.without("upstream"), w.without("auth"), w.without("upstream", "auth")} {
+			forms = append(forms, (&node{kind: kindObject}).with("websocket", fitted))
+		}
+	}
+	return forms
 }
 
 func (a Auth) method() Auth {
@@ -87,7 +111,7 @@ func (s schema) withhold(path, pattern string, n, original *node, level int) (pa
 		at, stock := s.below(pattern, f.key), original.get(f.key)
 		switch {
 		case stock == nil:
-		case s.since(at) <= level:
+		case s.levelOf(at, f.value) <= level:
 			paths = append(paths, s.withhold(child(path, f.key), at, f.value, stock, level)...)
 		case f.value.equal(stock):
 			paths = append(paths, child(path, f.key))

@@ -35,9 +35,11 @@ func catalogTexts() []string {
 // catalogTrees are shared and read-only; each document binds its own values from them.
 type catalogTrees struct{ presets, plans map[string]*node }
 
-var catalog = sync.OnceValue(func() catalogTrees {
+var catalog = sync.OnceValue(func() catalogTrees { return readCatalog(catalogTexts()...) })
+
+func readCatalog(texts ...string) catalogTrees {
 	c := catalogTrees{map[string]*node{}, map[string]*node{}}
-	for _, text := range catalogTexts() {
+	for _, text := range texts {
 		tree, p := parseText([]byte(text), submitted)
 		if p != nil {
 			panic(p) // the tests read it too
@@ -48,21 +50,26 @@ var catalog = sync.OnceValue(func() catalogTrees {
 			}
 			c.presets[f.key] = f.value
 		}
-		for _, f := range tree.get("plans").fields {
+		for _, f := range fieldsOf(tree.get("plans")) {
 			c.plans[f.key] = f.value
 		}
 	}
 	return c
-})
+}
 
 // Catalog lists the names that a provider's preset can have, sorted.
 func Catalog() []string { return sortedKeys(catalog().presets) }
 
 // presetProvider is the provider that has a preset's name and overrides nothing.
 func presetProvider(name string) Provider {
-	p := defaultProvider()
-	binder{newReport()}.value("", catalog().presets[name], reflect.ValueOf(&p).Elem(), "")
+	p := bindPreset(catalog().presets[name])
 	p.Prefix = "/" + name + "/"
+	return p
+}
+
+func bindPreset(preset *node) Provider {
+	p := defaultProvider()
+	binder{newReport()}.value("", preset, reflect.ValueOf(&p).Elem(), "")
 	if p.Protocol == ProtocolJSONRPC && p.JSONRPC == nil {
 		p.JSONRPC = defaultJSONRPC()
 	}
@@ -74,6 +81,7 @@ func (r *report) defaultProviders(doc *Document) {
 	providers := &node{kind: kindObject}
 	for name := range defaultSettings().RateLimit.PerProvider {
 		providers = providers.with(name, catalog().presets[name].onLine(0))
+		doc.record(name, latestPreset(name))
 	}
 	binder{r}.value("providers", providers, reflect.ValueOf(&doc.Providers).Elem(), "")
 }

@@ -49,6 +49,8 @@ type Document struct {
 
 	stated map[string]Statement // see WithStatements
 	file   File                 // see Document.File
+
+	presets map[string]presetVersion // by provider; see PresetRecord
 }
 
 // Default is the guide's configuration with its three providers: what an empty
@@ -57,6 +59,7 @@ func Default() *Document {
 	doc := defaultSettings()
 	for name := range doc.RateLimit.PerProvider {
 		doc.Providers[name] = presetProvider(name)
+		doc.record(name, latestPreset(name))
 	}
 	return doc
 }

@@ -37,7 +37,7 @@ func (e FileEdit) Apply(current *Document) (MergedEdit, error) {
 	if err != nil {
 		return MergedEdit{}, withoutLines(err)
 	}
-	v := versions{current: current.tree(), next: next.tree()}
+	v := versions{next: next.tree()}
 	v.written, _ = parseText(e.After, published) // It has just been parsed.
 	base, _, err := ParsePublished(e.Before)
 	m := &merger{additive: err != nil}
@@ -50,9 +50,11 @@ func (e FileEdit) Apply(current *Document) (MergedEdit, error) {
 		keepOwnBursts(base, next, current, v.written)
 		keepOwnPlans(base, next, current, v.wasWritten)
 		v.base = base.tree()
+		current = adoptBeforeSwitch(base, next, current)
 	case e.Published != nil:
 		v.base = e.Published.tree()
 	}
+	v.current = current.tree()
 	m.revoked = revokedSecrets(v.base, v.current)
 	v.written = m.withChosenPresets(v)
 	tree := m.object("", reflect.TypeFor[Document](), v, false)
@@ -60,6 +62,7 @@ func (e FileEdit) Apply(current *Document) (MergedEdit, error) {
 	if err != nil {
 		return MergedEdit{}, withoutLines(err)
 	}
+	doc.recordFilePresets(base, next)
 	return MergedEdit{Document: doc, Warnings: warnings, Conflicts: m.conflicts, Removed: m.removed}, nil
 }
 

@@ -123,7 +123,7 @@ func (r *report) document(tree *node) *Document {
 		r.refuse("", "the document is empty", "write {} for the defaults, or name no document")
 		return doc
 	}
-	binder{r}.value("", r.expandPresets(tree), reflect.ValueOf(doc).Elem(), "")
+	binder{r}.value("", r.expandPresets(tree, doc), reflect.ValueOf(doc).Elem(), "")
 	if !tree.has("rate_limit") {
 		maps.DeleteFunc(doc.RateLimit.PerProvider, func(name string, _ *Limit) bool {
 			_, exists := doc.Providers[name]

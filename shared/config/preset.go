@@ -7,8 +7,8 @@ import (
 )
 
 // expandPresets writes out the providers' presets. That happens at input, so a published
-// document does not depend on the catalog of the release that reads it.
-func (r *report) expandPresets(tree *node) *node {
+// document does not depend on the catalog of the release that reads it. doc gets their records.
+func (r *report) expandPresets(tree *node, doc *Document) *node {
 	providers := tree.get("providers")
 	if providers == nil {
 		return tree
@@ -21,7 +21,9 @@ func (r *report) expandPresets(tree *node) *node {
 			continue
 		}
 		path := child("providers", f.key)
-		if preset := r.preset(child(path, "preset"), f.key, name); preset != nil {
+		chosen := r.preset(child(path, "preset"), f.key, name)
+		if preset := catalog().presets[chosen]; preset != nil {
+			doc.record(f.key, latestPreset(chosen))
 			if protocol := f.value.get("protocol"); protocol != nil && protocol.text == ProtocolHTTP {
 				preset = preset.without("jsonrpc")
 			}
@@ -33,14 +35,14 @@ func (r *report) expandPresets(tree *node) *node {
 	return tree.with("providers", &expanded)
 }
 
-// preset finds the entry that n names, or reports why there is none.
-func (r *report) preset(path, provider string, n *node) *node {
+// preset returns the name of the entry that n chooses, or reports why there is none.
+func (r *report) preset(path, provider string, n *node) string {
 	var name string
 	binder{r}.value(path, n, reflect.ValueOf(&name).Elem(), "")
 	// ALCHEMY_PLAN chooses a plan: another provider's entry would change the host and the key.
 	foreign := strings.HasPrefix(n.text, "${"+strings.ToUpper(provider)+"_PLAN") && catalog().presets[provider] != nil && !strings.HasPrefix(name, provider)
-	if preset := catalog().presets[name]; preset != nil && !foreign {
-		return preset
+	if catalog().presets[name] != nil && !foreign {
+		return name
 	}
 	message := "there is no such preset" // without the name: it may be a misplaced key
 	if parts := variable().FindStringSubmatch(n.text); parts != nil {
@@ -51,7 +53,7 @@ func (r *report) preset(path, provider string, n *node) *node {
 		known = Catalog()
 	}
 	r.refuse(path, message, "use one of: "+strings.Join(known, " "))
-	return nil
+	return ""
 }
 
 // fitAuth removes from a preset's auth what would contradict the provider's own fields.

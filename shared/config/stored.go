@@ -18,7 +18,11 @@ func (d *Document) ParseRevised(data []byte) (doc *Document, warnings []Problem,
 	d.tree().collectTexts("", kept)
 	r := newReport()
 	r.accepted = func(path string, n *node) bool { return n.text != "" && kept[path] == n.text }
-	return r.parseFitting(data)
+	doc, warnings, err = r.parseFitting(data)
+	if err != nil {
+		return nil, warnings, err
+	}
+	return doc.InheritPresets(d), warnings, nil
 }
 
 func (n *node) collectTexts(path string, texts map[string]string) {

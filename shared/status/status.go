@@ -32,6 +32,8 @@ type Document struct {
 	Stores []Store `json:"stores,omitempty"`
 	// Withheld are the shares of silent nodes.
 	Withheld []Withheld `json:"withheld,omitempty" doc:"Shares of silent nodes, which the other nodes cannot use."`
+
+	Adoptable []Adoptable `json:"adoptable,omitempty" doc:"Plans and providers for which the controller's catalog has newer settings; at most 50."`
 }
 
 // Withheld is the part of a limit that is reserved for a silent node.

@@ -15,6 +15,8 @@ type ConfigEntry struct {
 	Author   string          `json:"author"`
 	Reason   string          `json:"reason,omitempty"`
 	Config   json.RawMessage `json:"config"` // the document, in its canonical form
+	// Presets is a list of config.PresetRecord. Releases up to 10831ba7 ignore it and write none.
+	Presets json.RawMessage `json:"presets,omitempty"`
 }
 
 // LastFile is the configuration file as a leader has last read it, at LastFileKey. The next edit

@@ -1,45 +1,74 @@
 package commands
 
 import (
-	"fmt"
+	"errors"
+	"net/http"
+	"strings"
 
 	"github.com/spf13/cobra"
 
 	"apiproxy.internal/controlplane/client"
-	"apiproxy.internal/shared/config"
+	"apiproxy.internal/shared/status"
 )
+
+var errCannotAdopt = errors.New("the controller is of an older release; upgrade it first, or use the apiproxy of its release")
 
 func (a *app) adopt() *cobra.Command {
 	var p publishing
 	cmd := &cobra.Command{
-		Use: "adopt [PLAN]", Short: "Publish this release's version of the built-in plans in use; your own changes stay", Args: words(0, 1),
-		RunE: func(cmd *cobra.Command, names []string) error {
+		Use: "adopt [NAME [preset=PRESET]]", Short: "Publish the newer versions of the presets and built-in plans in use; your own changes stay", Args: words(0, 2),
+		Long:    "NAME is one plan, or one provider with its plan.\nA provider whose preset is not recorded stays as it is until you name the preset. apiproxy status shows the commands.",
+		Example: "  apiproxy config adopt --dry-run\n  apiproxy config adopt zerion preset=zerion-developer --wait",
+		RunE: func(cmd *cobra.Command, args []string) error {
+			name, preset, err := parseAdopted(args)
+			if err != nil {
+				return err
+			}
 			c, err := a.connect()
 			if err != nil {
 				return err
 			}
 			defer c.Close()
-			text, revision, err := document(cmd.Context(), c, nil)
-			if err != nil {
-				return err
-			}
-			doc, _, err := config.ParsePublished(text)
-			if err != nil {
-				return fmt.Errorf("cannot read the configuration in force; use the apiproxy of the controller's release: %w", err)
-			}
-			if len(names) == 0 {
-				names = doc.OutdatedPlans()
-			}
-			doc, err = doc.AdoptPlans(names)
-			if err != nil {
-				return err
-			}
-			return a.publish(p, func(ch client.Change) (client.Answer[client.Outcome], error) {
-				ch.Revision = revision
-				return c.Replace(cmd.Context(), doc.PublishedJSON(), ch)
+			err = a.publish(p, func(ch client.Change) (client.Answer[client.Outcome], error) {
+				return c.Adopt(cmd.Context(), name, preset, ch)
 			})
+			refusal, refused := errors.AsType[*client.Error](err)
+			if refused && refusal.Status == http.StatusNotFound {
+				return errCannotAdopt
+			}
+			return err
 		},
 	}
 	p.flags(a, cmd)
 	return cmd
+}
+
+func parseAdopted(args []string) (name, preset string, err error) {
+	switch {
+	case len(args) == 0:
+		return "", "", nil
+	case len(args) == 1 && args[0] != "" && !strings.Contains(args[0], "="):
+		return args[0], "", nil
+	case len(args) == 2 && strings.HasPrefix(args[1], "preset="):
+		preset = strings.TrimPrefix(args[1], "preset=")
+		return args[0], preset, checkPreset(preset)
+	}
+	return "", "", misuse("name a plan, a provider, or a provider and its preset, such as zerion preset=zerion-developer")
+}
+
+// drawAdoptable says what the catalog has newer settings for, and how to get them.
+func drawAdoptable(t *table, all []status.Adoptable) {
+	if len(all) > 0 {
+		t.line("")
+	}
+	for _, a := range all {
+		switch {
+		case a.Plan != "":
+			t.line("! The plan %s has a newer version. To adopt it: %s", a.Plan, a.Command)
+		case a.Preset != "":
+			t.line("! %s: its preset %s has newer settings. To adopt them: %s", a.Provider, a.Preset, a.Command)
+		default:
+			t.line("! %s: its preset is not recorded. If it is %s, there are newer settings: %s", a.Provider, strings.Join(a.Possible, " or "), a.Command)
+		}
+	}
 }

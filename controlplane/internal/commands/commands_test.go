@@ -206,7 +206,7 @@ func TestApplyReplacesVariables(t *testing.T) {
 		t.Fatal(err)
 	}
 	s.env["TTL"] = "70s"
-	if code, _, errors := s.run("config apply -f " + file + " --server " + controller.URL); code != Done || !strings.Contains(string(got), `"cache_ttl":"1m10s"`) {
+	if code, _, errors := s.run("config apply -f " + file + " --server " + controller.URL); code != Done || !strings.Contains(string(got), `"cache_ttl":"70s"`) {
 		t.Errorf("%d %s: sent %s", code, errors, got)
 	}
 }

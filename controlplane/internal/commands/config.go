@@ -79,7 +79,7 @@ func (a *app) readConfig(file string) ([]byte, error) {
 	}
 	if _, _, err := config.Parse(text); err != nil {
 		if doc, _, err := config.ParseFile(text, a.Lookup); err == nil {
-			return doc.JSON(), nil
+			return doc.File(), nil
 		}
 	}
 	return text, nil // what is wrong with it, the controller says

@@ -14,6 +14,7 @@ func drawAttention(t *table, doc *status.Document) {
 		t.line("")
 		t.line("! An edit of the configuration file was not applied: %s", doc.Config.FileProblem)
 	}
+	drawAdoptable(t, doc.Adoptable)
 	for _, a := range doc.Attention {
 		t.line("")
 		t.line("! %s: %s (%s of its requests)", a.Provider, a.Text, percent(a.Ratio))

@@ -26,7 +26,7 @@ func Admit(current, next *config.Document, nodes map[int][]string) (doc *config.
 			var withheld []string
 			next, withheld = next.WithBuiltInsFor(level)
 			for _, path := range withheld {
-				warnings = append(warnings, config.Problem{Path: path, Message: "this built-in setting is left out: " + who + " cannot read it", Remedy: "apply the configuration again after the upgrade"})
+				warnings = append(warnings, config.Problem{Path: path, Message: "this built-in setting is left out: " + who + " cannot read it", Remedy: "run apiproxy config adopt after the upgrade"})
 			}
 		}
 		c := next.Compatibility(level)

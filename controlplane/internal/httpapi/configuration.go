@@ -79,7 +79,9 @@ func (s *Server) putConfig(ctx context.Context, _ *PutInput) (*published, error)
 	if err != nil {
 		return nil, s.fail(ctx, err)
 	}
-	return s.publish(ctx, match, func(document.Published) (*config.Document, []config.Problem, error) { return doc, warnings, nil })
+	return s.publish(ctx, match, func(current document.Published) (*config.Document, []config.Problem, error) {
+		return doc.InheritPresets(current.Config), warnings, nil
+	})
 }
 
 type patchInput struct {
@@ -158,6 +160,7 @@ type revisionOutput struct {
 		Entry
 		Changes *[]document.Difference `json:"changes,omitempty" doc:"What it changed in the revision before; absent if that is not kept."`
 		Config  shownDocument          `json:"config"`
+		Presets []config.PresetRecord  `json:"presets,omitempty" doc:"The presets that its providers were expanded from, as far as they are recorded."`
 	} `nameHint:"RevisionWithConfig"`
 }
 
@@ -169,6 +172,7 @@ func (s *Server) getRevision(ctx context.Context, in *RevisionParam) (*revisionO
 	out := &revisionOutput{}
 	out.Body.Entry = entryOf(found)
 	out.Body.Config = showDocument(found)
+	out.Body.Presets = found.Config.Presets()
 	if out.Body.Changes, err = s.changes(ctx, found); err != nil {
 		return nil, s.fail(ctx, err)
 	}
@@ -189,7 +193,7 @@ func (s *Server) changes(ctx context.Context, of document.Published) (*[]documen
 	if errors.Is(err, ErrUnknown) {
 		return nil, nil // dropped at this moment
 	}
-	changes := append([]document.Difference{}, document.Diff(old.Config, of.Config)...)
+	changes := document.Changes(old.Config, of.Config)
 	return &changes, err
 }
 

@@ -17,6 +17,7 @@ var writes = []struct{ method, path, body string }{
 	{"PUT", "/api/v1/config", "{}"},
 	{"PATCH", "/api/v1/config", `{"server":{"max_in_flight":5}}`},
 	{"POST", "/api/v1/config/revisions/1/restore", ""},
+	{"POST", "/api/v1/config/adopt", ""},
 	{"PUT", "/api/v1/limits/global", `{"rate":5}`},
 	{"PUT", "/api/v1/limits/per_ip", `{"rate":5}`},
 	{"PUT", "/api/v1/limits/per_provider/zerion", `{"rate":5}`},

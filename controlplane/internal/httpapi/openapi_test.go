@@ -80,6 +80,8 @@ func TestAnswersAreAsDescribed(t *testing.T) {
 		{"GET", "/api/v1/config/revisions/99", "", nil},
 		{"POST", "/api/v1/config/revisions/1/restore?wait=1s", "", []string{`If-Match: *`}},
 		{"POST", "/api/v1/config/revisions/1/restore", "", nil},
+		{"POST", "/api/v1/config/adopt", "", nil},
+		{"POST", "/api/v1/config/adopt?name=nothing", "", nil},
 		{"GET", "/api/v1/limits", "", nil},
 		{"PUT", "/api/v1/limits/global?wait=1s", `{"rate":5,"burst":5}`, nil},
 		{"PUT", "/api/v1/limits/global", `{"rate":5}`, []string{"Authorization:"}},

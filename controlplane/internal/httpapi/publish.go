@@ -68,7 +68,7 @@ func (s *Server) publish(ctx context.Context, match tags, edit edit) (*published
 			warnings = append(warnings, config.Problem{Path: "callers", Message: "the last caller is removed, so tokens are no longer taken out of requests", Remedy: "remove them from the clients"})
 		}
 		conditional := match.given && !match.any
-		if !c.change.dryRun && !conditional && doc.Equal(current.Config) {
+		if !c.change.dryRun && !conditional && document.Same(doc, current.Config) {
 			return nil, errUnchanged
 		}
 		fresh := *doc // it may be a document that was published before, with its number
@@ -112,10 +112,7 @@ func (s *Server) preview(ctx context.Context, next func(document.Published) (*co
 	if err != nil {
 		return nil, s.fail(ctx, err)
 	}
-	changes := document.Diff(current.Config, doc)
-	if changes == nil {
-		changes = []document.Difference{}
-	}
+	changes := document.Changes(current.Config, doc)
 	callOf(ctx).result = "dry_run"
 	return &published{ETag: etag(current.Revision), Body: outcome{
 		Revision: current.Revision, DryRun: true, Unchanged: len(changes) == 0, Changes: &changes, Warnings: *warnings,

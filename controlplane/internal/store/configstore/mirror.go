@@ -74,6 +74,9 @@ func (s *Store) copyConfig(ctx context.Context) error {
 		if entry.Revision > c.Revision {
 			c.ConfigEntry = entry
 		}
+		if entry.Revision == c.Revision && c.Presets == nil { // An older release drops them from its copy.
+			c.Presets = entry.Presets
+		}
 		if closures.Compare(c.Closures.Generation) > 0 {
 			c.Closures = closures
 		}

@@ -60,6 +60,7 @@ func (s *Store) publish(ctx context.Context, now found, doc *config.Document, ch
 		Head: wire.Now(), Revision: next.Revision, Time: s.opts.Now().UTC().Round(0),
 		Author: clean(change.Author), Reason: clean(change.Reason), Config: next.PublishedJSON(),
 	}
+	entry.Presets = encodePresets(&next, len(entry.Config))
 	value := wire.EncodeAt(wire.ConfigBucket, wire.ConfigKey, entry)
 	if _, err := published(entry); err != nil {
 		return document.Published{}, fmt.Errorf("configstore: what would be published could not be read: %w", err)

@@ -87,6 +87,8 @@ type Store struct {
 	damaged map[string]uint64 // Seq of the damaged entry that was told last, by key; guarded by mu
 	named   bool              // see Named; guarded by mu
 	cluster string            // see Cluster; guarded by mu
+
+	recovered recoveredPresets // Only Open writes it.
 }
 
 // Open reads the file copy and brings it and the bucket together. It publishes
@@ -101,7 +103,10 @@ func Open(ctx context.Context, opts Options) (*Store, error) {
 	if err := s.lookForNames(ctx); err != nil {
 		return nil, err
 	}
-	return s, s.Reconcile(ctx)
+	if err := s.Reconcile(ctx); err != nil {
+		return s, err
+	}
+	return s, s.recoverPresets(ctx)
 }
 
 // Follow reads the file copy and repairs nothing: it is for Mirror at a controller that does
@@ -214,6 +219,7 @@ func published(m wire.ConfigEntry) (document.Published, error) {
 	if m.Revision == 0 || m.Revision > config.MaxRevision {
 		return document.Published{}, errors.New("a configuration without a sensible revision")
 	}
+	doc = doc.WithPresets(decodePresets(m))
 	doc.Revision = m.Revision
 	return document.Published{Revision: m.Revision, Time: m.Time, Author: m.Author, Reason: m.Reason, Config: doc}, nil
 }
@@ -257,6 +263,7 @@ func (s *Store) newest(ctx context.Context) (found, error) {
 	if f.damage == nil {
 		if f.Revision >= before {
 			s.seen(f.Revision)
+			f.Published = s.withRecoveredPresets(f.Published)
 			return f, nil
 		}
 		f.damage = fmt.Errorf("revision %d came after revision %d", f.Revision, before)

@@ -1,0 +1,49 @@
+package document
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"apiproxy.internal/shared/config"
+)
+
+func TestAdopt(t *testing.T) {
+	latest, _, err := config.Parse([]byte("providers: {a: {preset: alchemy-free}, z: {preset: zerion}}"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	old, _ := latest.WithBuiltInsFor(config.SchemaPlans)
+	old = old.WithPresets(old.Presets()[:1]) // Only a has a record.
+	for _, c := range []struct{ name, preset, want string }{
+		{"", "", "left [] [] [zerion]"},
+		{"", "", "run apiproxy config adopt z preset=zerion"},
+		{"alchemy-free", "", "left [] [a] [zerion]"},
+		{"a", "", "left [] [] [zerion]"},
+		{"z", "zerion", "left [alchemy-free] [a] []"},
+		{"z", "", "its preset is not recorded"},
+		{"z", "coingecko", "name one of: zerion"},
+		{"z", "canary", "there is no such preset"},
+		{"a", "alchemy-payg", "apiproxy providers set a preset=alchemy-payg"},
+		{"canary", "", "there is no such plan or provider"},
+		{"", "zerion", "name: is missing"},
+	} {
+		doc, warnings, err := Adopt(old, c.name, c.preset)
+		got := fmt.Sprint(err)
+		if err == nil {
+			got = fmt.Sprint("left ", doc.OutdatedPlans(), doc.OutdatedProviders(), doc.PossiblePresets("z"), warnings)
+		}
+		if !strings.Contains(got, c.want) || strings.Contains(got, "canary") {
+			t.Errorf("%+v: %s", c, got)
+		}
+	}
+}
+
+func TestNewRecordIsAChange(t *testing.T) {
+	recorded := config.Default()
+	old := recorded.WithPresets(recorded.Presets()[1:])
+	got := fmt.Sprint(Changes(old, recorded))
+	if Same(old, recorded) || got != `[providers.alchemy.preset: (absent) -> "alchemy"]` {
+		t.Error(got)
+	}
+}

@@ -1,0 +1,25 @@
+package httpapi
+
+import (
+	"context"
+
+	"apiproxy.internal/controlplane/internal/document"
+	"apiproxy.internal/shared/config"
+)
+
+type adoptInput struct {
+	PublishParams
+	IfMatch string `header:"If-Match" doc:"The ETag of the configuration that the change is meant for; without it, for whatever is in force." example:"\"3\""`
+	Name    string `query:"name" doc:"One plan, or one provider with its plan; without it, all built-in plans and all providers with a recorded preset."`
+	Preset  string `query:"preset" doc:"The preset of that provider, if none is recorded."`
+}
+
+func (s *Server) adopt(ctx context.Context, in *adoptInput) (*published, error) {
+	match, problem := precondition(callOf(ctx).request.Header, false)
+	if problem != nil {
+		return nil, s.fail(ctx, problem)
+	}
+	return s.publish(ctx, match, func(current document.Published) (*config.Document, []config.Problem, error) {
+		return document.Adopt(current.Config, in.Name, in.Preset)
+	})
+}
