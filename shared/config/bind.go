@@ -76,6 +76,8 @@ func setDefaults(target any) {
 		*t = Cost{Cost: Unit}
 	case *Renews:
 		*t = defaultRenews()
+	case *CORS:
+		*t = CORS{Origins: []string{}}
 	case *Tracing:
 		*t = Tracing{Sample: 1}
 	case *Usage:

@@ -161,6 +161,8 @@ type Proxy struct {
 	EgressProxy *EgressProxy `json:"egress_proxy,omitempty"`
 	// UnknownCallers is empty for UnknownAllow.
 	UnknownCallers string `json:"unknown_callers,omitempty" oneof:"allow refuse"`
+	// CORS is nil where requests of web pages are treated like all others.
+	CORS *CORS `json:"cors,omitempty"`
 }
 
 // The values of Proxy.SharedCache.

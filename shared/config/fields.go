@@ -13,6 +13,8 @@ type FieldRules struct {
 	// Pass never admits what belongs to one connection, frames the message or is a
 	// credential.
 	Pass []string `json:"pass,omitempty"`
+	// Set has the fields that every request gets, in place of the caller's fields of those names.
+	Set map[string]string `json:"set,omitempty"`
 }
 
 // KeyRules are patterns of field names, in which "*" stands for any text. What both
@@ -20,6 +22,8 @@ type FieldRules struct {
 type KeyRules struct {
 	Ignore []string `json:"ignore,omitempty"`
 	Add    []string `json:"add,omitempty"`
+	// Normalize gives one key to requests that differ only in how HTTP libraries spell them.
+	Normalize bool `json:"normalize,omitempty"`
 }
 
 // neverPassed are names that a node writes itself, or keeps to itself, whatever a
@@ -36,18 +40,12 @@ func (r *report) fields(path string, p *Provider) {
 		at := child(path, "cache_key")
 		r.fieldPatterns(child(at, "ignore"), key.Ignore)
 		r.fieldPatterns(child(at, "add"), key.Add)
-		if p.CacheMode != CacheDefault {
+		if p.CacheMode != CacheDefault && len(key.Ignore)+len(key.Add) > 0 {
 			r.warn(at, "has no effect with this cache_mode", "remove it")
 		}
 	}
-	for i, pattern := range p.CacheBypass {
-		if pathParameter().MatchString(pattern) || p.Prefix != "/" && strings.HasPrefix(pattern, p.Prefix) {
-			r.warn(item(child(path, "cache_bypass"), i), "has a placeholder or the provider's prefix", "write only what follows the prefix, with * for any text")
-		}
-		if !strings.HasPrefix(pattern, "/") && !strings.Contains(pattern, "=") || strings.ContainsAny(pattern, "?&") {
-			r.refuse(item(child(path, "cache_bypass"), i), "is neither a path nor one query parameter", `write "/jobs/*" or "tag=pending"`)
-		}
-	}
+	r.fixedFields(path, p)
+	r.cacheRoutes(path, p)
 	if len(p.Links) > maxLinks {
 		r.refuse(child(path, "links"), "has more than "+strconv.Itoa(maxLinks)+" paths", "keep those that clients follow")
 	}

@@ -31,6 +31,9 @@ type JSONRPC struct {
 	// Chain is the kind of blockchain whose head and finality decide how long results are
 	// cached; empty = none.
 	Chain string `json:"chain,omitempty" oneof:"evm none"`
+	// NetworkByURL says that no header of a request chooses the network, so that requests with
+	// unknown headers still use the polled chain.
+	NetworkByURL bool `json:"network_by_url,omitempty"`
 }
 
 // defaultJSONRPC has the methods of Ethereum nodes that only read. Nonces

@@ -13,6 +13,8 @@ const (
 const (
 	IgnoreMustRevalidate = "must-revalidate" // also proxy-revalidate, and s-maxage as far as it implies that
 	IgnoreSetCookie      = "set-cookie"
+	IgnoreAuthorization  = "authorization" // of a request, unless the provider sees it
+	IgnoreCookie         = "cookie"        // of a request; the provider never sees it
 )
 
 // The values of Provider.Count500s.
@@ -67,11 +69,13 @@ type Provider struct {
 	// CacheKey changes which header fields tell requests apart to the cache, where an
 	// answer does not say so itself; nil = the built-in list.
 	CacheKey *KeyRules `json:"cache_key,omitempty"`
-	// CacheIgnore names what the cache disregards in the provider's responses.
-	CacheIgnore []string `json:"cache_ignore,omitempty" oneof:"must-revalidate set-cookie"`
+	// CacheIgnore names what the cache disregards in requests and in the provider's responses.
+	CacheIgnore []string `json:"cache_ignore,omitempty" oneof:"must-revalidate set-cookie authorization cookie"`
 	// CacheBypass are patterns of requests that are never cached or merged: of the path if they
 	// begin with "/", else of one query parameter.
 	CacheBypass []string `json:"cache_bypass,omitempty"`
+	// CacheLifetimes replace CacheTTL and the provider's own lifetime. The first that matches holds.
+	CacheLifetimes []CacheLifetime `json:"cache_lifetimes,omitempty"`
 	// Links are paths in JSON responses whose upstream URLs are rewritten to lead to the proxy.
 	Links []string `json:"links,omitempty"`
 	// RequestFields and ResponseFields are exceptions from which header fields pass

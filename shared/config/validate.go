@@ -15,6 +15,9 @@ func (r *report) validate(doc *Document) {
 	r.tracing("tracing", doc.Tracing)
 	r.notify(doc)
 	r.egressProxy("proxy.egress_proxy", doc.Proxy.EgressProxy)
+	if doc.Proxy.CORS != nil {
+		r.origins("proxy.cors.origins", doc.Proxy.CORS.Origins)
+	}
 	prefixes := map[string]string{}
 	for _, name := range doc.providerNames() {
 		p := doc.Providers[name]

@@ -2,7 +2,6 @@ package config
 
 import (
 	"cmp"
-	"net/url"
 	"strings"
 )
 
@@ -105,13 +104,7 @@ func (r *report) webSocket(path string, p *Provider) {
 	default:
 		r.upstream(at, target, w.AuthFor(p.Auth))
 	}
-	for i, origin := range w.Origins {
-		if u, err := url.Parse(origin); err != nil || u.Host == "" || origin != u.Scheme+"://"+u.Host || strings.Contains(origin, "*") {
-			r.refuse(item(child(path, "origins"), i), "is not an origin", `write scheme, host and optional port, such as "https://app.example"`)
-		} else if u.Scheme == "https" && u.Port() == "443" || u.Scheme == "http" && u.Port() == "80" {
-			r.refuse(item(child(path, "origins"), i), "never matches: browsers leave out the default port", "remove :"+u.Port())
-		}
-	}
+	r.origins(child(path, "origins"), w.Origins)
 }
 
 // pushedPrice warns of a price that has no effect, and of a network that is known to need its own.

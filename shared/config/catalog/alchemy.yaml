@@ -11,7 +11,34 @@ presets:
     protocol: jsonrpc
     jsonrpc: {max_batch: 1000} # alchemyplatform/docs, batch-requests.mdx
     retry: {times: 1, delay: 50ms}
-  alchemy-free: {preset: alchemy, plan: alchemy-free, max_wait: 5s, jsonrpc: {chain: evm}, websocket: {}}
+    cache_ignore: [set-cookie, authorization, cookie]
+    cache_key: {normalize: true}
+    # Routes from alchemyplatform/docs, src/openapi (8224118). Wallets, owners and prices keep cache_ttl.
+    cache_bypass:
+      # These tell Alchemy to do something, although they are GET requests.
+      - refreshCache=true
+      - "/*invalidateContract"
+      - "/*reingestContract"
+      - "/*reportSpam"
+      # Callers change these at other URLs.
+      - "/*webhook*"
+      - "/*graphql/variables/*"
+    cache_lifetimes:
+      - ttl: 1s
+        match:
+          # A refresh or a report changes these.
+          - "/*getNFTMetadata"
+          - "/*getNFTsForCo*"
+          - "/*isSpamContract"
+          # Aptos has its nonces, gas price and pending transactions here.
+          - /v1
+          - "/v1/*"
+    signals:
+      - status: 403
+        json: {at: error.message, matches: ["*origin*not on whitelist*", "Origin*not on whitelist*"]}
+        means: not_in_plan
+        hint: "the key is bound to a domain: send it with request_fields.set: {Origin: https://YOUR_DOMAIN}, or pass the caller's with request_fields.pass: [Origin]"
+  alchemy-free: {preset: alchemy, plan: alchemy-free, max_wait: 5s, jsonrpc: {chain: evm, network_by_url: true}, websocket: {}}
   alchemy-payg: {preset: alchemy-free, plan: alchemy-payg}
 plans:
   # Source, read 2026-12-25: github.com/alchemyplatform/docs, compute-unit-costs.mdx (055b393) and

@@ -3,6 +3,7 @@ presets:
     upstream: https://api.anthropic.com
     max_wait: 5s
     auth: {type: header, header: x-api-key, value_env: ANTHROPIC_API_KEY, bearer_paths: [/v1/chat/completions]}
+    cache_ignore: [set-cookie, authorization, cookie]
     timeout: {send: 10m, read: 15m} # the SDKs wait 10 minutes, and longer if they are told to
     max_body_size: 520MiB # a file of 500 MB in its form
     links: [results_url]

@@ -3,6 +3,7 @@ presets:
     upstream: https://api.cloudflare.com/client/v4
     max_wait: 5s
     auth: {type: header, header: Authorization, template: "Bearer {key}", value_env: CLOUDFLARE_API_TOKEN}
+    cache_ignore: [set-cookie, authorization, cookie]
     plan: cloudflare-api
     cache_mode: rfc9111 # callers poll objects that change
 plans:

@@ -3,7 +3,10 @@ presets:
     upstream: https://pro-api.coingecko.com
     count_500s: per_target
     auth: {type: header, header: x-cg-pro-api-key, value_env: COINGECKO_API_KEY}
-    cache_ignore: [must-revalidate, set-cookie]
+    cache_ignore: [must-revalidate, set-cookie, authorization, cookie]
+    cache_key: {normalize: true}
+    cache_max_body_size: 8MiB # the list of coins with platforms has about 2.6 MB
+    cache_bypass: ["/*v3/key"] # every call changes the usage; all other routes are market data
     signals: # The key stays in use, so that every caller sees the reason.
       - status: 400
         json: {at: status.error_code, is: [10010, 10011]}

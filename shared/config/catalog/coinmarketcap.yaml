@@ -3,6 +3,7 @@ presets:
     upstream: https://pro-api.coinmarketcap.com
     max_wait: 5s
     auth: {type: header, header: X-CMC_PRO_API_KEY, value_env: COINMARKETCAP_API_KEY}
+    cache_ignore: [set-cookie, authorization, cookie]
     plan: coinmarketcap-basic
 plans:
   # Source, read 2026-12-25: coinmarketcap.com/api/documentation/guides/errors-and-rate-limits.

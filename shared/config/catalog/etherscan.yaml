@@ -3,8 +3,13 @@ presets:
     upstream: https://api.etherscan.io/v2/api
     max_wait: 5s
     auth: {type: query, param: apikey, value_env: ETHERSCAN_API_KEY}
+    cache_ignore: [set-cookie, authorization, cookie]
     # Nonces, the chain's head, and what callers poll until it changes.
     cache_bypass: [tag=pending, tag=latest, action=eth_blockNumber, action=eth_gasPrice, "action=eth_getTransaction*", action=eth_sendRawTransaction, "action=check*", module=transaction, module=getapilimit]
+    # Routes from etherscan/etherscan-cli (0973555). Verifying a contract changes its source entry,
+    # and the others follow the chain's head. Wallets, tokens and statistics keep cache_ttl.
+    cache_lifetimes:
+      - {ttl: 1s, match: [action=getsourcecode, module=gastracker, action=getblockcountdown, action=eth_estimateGas, action=eth_call, tag=safe, tag=finalized]}
     plan: etherscan-free
 plans:
   # Source, read 2026-12-25: docs.etherscan.io/resources/rate-limits and common-error-messages.
@@ -22,3 +27,7 @@ plans:
       # Other errors concern one request, and must not be cached.
       - {json: {at: message, matches: ["NOTOK*", "Query Timeout*"]}, means: pending}
       - {json: {at: error.code, matches: "*"}, means: pending}
+      # These mean "not yet": the block, transaction or source may be there in a moment.
+      - {json: {at: message, matches: "No * found*"}, means: pending}
+      - {json: {at: result, is: "null"}, means: pending}
+      - {json: {at: result.0.ABI, has: not verified}, means: pending}

@@ -3,6 +3,7 @@ presets:
     upstream: https://generativelanguage.googleapis.com
     max_wait: 5s
     auth: {type: header, header: x-goog-api-key, value_env: GEMINI_API_KEY, bearer_paths: [/v1beta/openai, /v1/openai, /v1beta/chat/completions, /v1beta/embeddings]}
+    cache_ignore: [set-cookie, authorization, cookie]
     timeout: {send: 10m, read: 15m} # as for the other providers of models
     max_body_size: 2GiB # a file that is uploaded in one piece
     plan: gemini

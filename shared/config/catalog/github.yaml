@@ -3,6 +3,7 @@ presets:
     upstream: https://api.github.com
     max_wait: 5s
     auth: {type: header, header: Authorization, template: "Bearer {key}", value_env: GITHUB_TOKEN}
+    cache_ignore: [set-cookie, authorization, cookie]
     plan: github-token
 plans:
   # Source, read 2026-12-25: github.com/github/docs, rate-limits-for-the-rest-api.md.

@@ -3,6 +3,7 @@ presets:
     upstream: https://maps.googleapis.com/maps/api
     max_wait: 5s
     auth: {type: query, param: key, value_env: GOOGLE_MAPS_API_KEY}
+    cache_ignore: [set-cookie, authorization, cookie]
     plan: google-maps
 plans:
   # Source, read 2026-12-25: copies of Google's reference of status codes. The limits and the

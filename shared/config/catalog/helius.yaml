@@ -4,6 +4,7 @@ presets:
     max_wait: 5s
     protocol: jsonrpc
     auth: {type: query, param: api-key, value_env: HELIUS_API_KEY}
+    cache_ignore: [set-cookie, authorization, cookie]
     plan: helius-free
 plans:
   # Source, read 2026-12-25: helius.dev/docs/billing/plans, for the limits. The table of credits

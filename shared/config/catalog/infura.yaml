@@ -4,8 +4,9 @@ presets:
     trace_timeout: 10m
     max_wait: 5s
     protocol: jsonrpc
-    jsonrpc: {chain: evm}
+    jsonrpc: {chain: evm, network_by_url: true}
     auth: {type: path, template: "/v3/{key}", value_env: INFURA_API_KEY}
+    cache_ignore: [set-cookie, authorization, cookie]
     plan: infura-core
     websocket: {auth: {type: path, template: "/ws/v3/{key}"}}
 plans:

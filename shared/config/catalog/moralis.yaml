@@ -3,6 +3,7 @@ presets:
     upstream: https://deep-index.moralis.io/api/v2.2
     max_wait: 5s
     auth: {type: header, header: X-API-Key, value_env: MORALIS_API_KEY}
+    cache_ignore: [set-cookie, authorization, cookie]
     plan: moralis-free
 plans:
   # Source, read 2026-12-25: github.com/MoralisWeb3/docs, compute-units.json (414562f). Rare calls

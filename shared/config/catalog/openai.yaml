@@ -3,6 +3,7 @@ presets:
     upstream: https://api.openai.com/v1
     max_wait: 5s
     auth: {type: header, header: Authorization, template: "Bearer {key}", value_env: OPENAI_API_KEY}
+    cache_ignore: [set-cookie, authorization, cookie]
     timeout: {send: 10m, read: 15m} # the SDKs wait 10 minutes, and longer if they are told to
     max_body_size: 520MiB # a file of 512 MB in its form
     request_fields: {drop: [OpenAI-Organization, OpenAI-Project]} # they choose who pays, and whose empty balance would close the account

@@ -4,8 +4,9 @@ presets:
     trace_timeout: 10m
     max_wait: 5s
     protocol: jsonrpc
-    jsonrpc: {chain: evm}
+    jsonrpc: {chain: evm, network_by_url: true}
     auth: {type: path, template: "/{key}", value_env: QUICKNODE_TOKEN}
+    cache_ignore: [set-cookie, authorization, cookie]
     plan: quicknode
 plans:
   # Source, read 2026-12-25: quicknode.com/docs, "Error Code Reference". Limits and prices were

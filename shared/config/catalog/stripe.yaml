@@ -3,6 +3,7 @@ presets:
     upstream: https://api.stripe.com
     max_wait: 5s
     auth: {type: header, header: Authorization, template: "Bearer {key}", value_env: STRIPE_SECRET_KEY}
+    cache_ignore: [set-cookie, authorization, cookie]
     plan: stripe-live
     cache_mode: rfc9111 # callers poll objects that change
 plans:

@@ -3,12 +3,21 @@ presets:
     upstream: https://api.zerion.io
     count_500s: per_target
     auth: {type: basic, username_env: ZERION_API_KEY}
-    cache_ignore: [set-cookie]
-    cache_bypass: ["/v1/swap/quotes*", "/v1/swap/offers*"] # transactions ready to sign, with a nonce
+    cache_ignore: [set-cookie, authorization, cookie]
+    cache_key: {normalize: true}
+    cache_max_body_size: 16MiB # positions have no pages, and take about 2.4 kB each
+    cache_bypass: # wallets, tokens, NFTs, chains and dapps keep cache_ttl
+      - "/v1/swap/quotes*" # transactions ready to sign, with a nonce
+      - "/v1/swap/offers*"
+      - "/v1/tx-subscriptions*" # callers change them at other URLs
+      - "/v1/gas-prices*" # real time
+      - sync=true # tells Zerion to refresh the wallet
+      - sync=1
     links: [links.self, links.next, links.prev]
     signals:
       - {status: 503, header: {at: retry-after, matches: "*"}, means: pending} # a new wallet is being prepared
       - {status: 500, means: failure} # Zerion says that it may be retried
+      - {status: 202, means: pending} # the wallet's NFTs are still being collected
   zerion-demo: {preset: zerion, plan: zerion-demo, max_wait: 5s}
   zerion-developer: {preset: zerion, plan: zerion-developer, max_wait: 5s}
 plans:

@@ -1,0 +1,36 @@
+package config
+
+import "strings"
+
+// CacheLifetime says how long the responses to some GET and HEAD requests are fresh.
+type CacheLifetime struct {
+	// Match has patterns like those of Provider.CacheBypass, one of which has to match.
+	Match []string `json:"match"`
+	TTL   Duration `json:"ttl" range:"1ms..24h"`
+}
+
+// cacheRoutes checks the settings that select requests by path or parameter.
+func (r *report) cacheRoutes(path string, p *Provider) {
+	r.requestPatterns(child(path, "cache_bypass"), p.CacheBypass, p.Prefix)
+	for i, lifetime := range p.CacheLifetimes {
+		at := item(child(path, "cache_lifetimes"), i)
+		if !r.given(child(at, "match")) {
+			r.refuse(child(at, "match"), "is missing", `list the paths, such as ["/coins/list"]`)
+		}
+		if !r.given(child(at, "ttl")) {
+			r.refuse(child(at, "ttl"), "is missing", "say how long the responses are fresh, such as 5m")
+		}
+		r.requestPatterns(child(at, "match"), lifetime.Match, p.Prefix)
+	}
+}
+
+func (r *report) requestPatterns(path string, patterns []string, prefix string) {
+	for i, pattern := range patterns {
+		if pathParameter().MatchString(pattern) || prefix != "/" && strings.HasPrefix(pattern, prefix) {
+			r.warn(item(path, i), "has a placeholder or the provider's prefix", "write only what follows the prefix, with * for any text")
+		}
+		if !strings.HasPrefix(pattern, "/") && !strings.Contains(pattern, "=") || strings.ContainsAny(pattern, "?&") {
+			r.refuse(item(path, i), "is neither a path nor one query parameter", `write "/jobs/*" or "tag=pending"`)
+		}
+	}
+}
