@@ -32,6 +32,11 @@ rate_limit:
   global: {rate: 1000, burst: 2000}
   per_ip: {rate: 1000, burst: 2000, max_wait: 5s}
 
+# The web pages that may call the proxy from a browser, such as "http://localhost:3000".
+# Without this setting, every site that you visit could spend your quota.
+proxy:
+  cors: {origins: []}
+
 # A message when a quota reaches its warning level, such as 80 %%:
 # notify: [{url_env: SLACK_WEBHOOK}]
 `

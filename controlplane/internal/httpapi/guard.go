@@ -4,9 +4,10 @@ import (
 	"net"
 	"net/http"
 	"net/netip"
-	"net/url"
 	"slices"
 	"strings"
+
+	"apiproxy.internal/shared/origin"
 )
 
 // checkOrigin refuses what a page of another site makes a browser send. Only
@@ -23,8 +24,8 @@ func checkOrigin(r *http.Request, pattern string) *Problem {
 			return refuse(http.StatusForbidden, "A page of another site asked the browser for this; use the page of this control plane, or a client that is no browser.")
 		}
 	}
-	for _, origin := range r.Header.Values("Origin") {
-		if !ownOrigin(origin, r.Host) {
+	for _, page := range r.Header.Values("Origin") {
+		if !origin.IsOwn(page, r.Host) {
 			return refuse(http.StatusForbidden, "The Origin of this request is another site; if a proxy stands in front of the control plane, let it pass on the Host as it came, port included.")
 		}
 	}
@@ -56,32 +57,7 @@ func fromBrowser(r *http.Request) bool {
 // knows reports whether a host is ours for certain: an address, a name that nobody can
 // register, or one that was configured.
 func (s *Server) knows(host string) bool {
-	if _, err := netip.ParseAddr(host); err == nil || !strings.Contains(host, ".") {
-		return true
-	}
-	for _, private := range []string{".localhost", ".local", ".internal", ".svc"} {
-		if strings.HasSuffix(host, private) {
-			return true
-		}
-	}
-	return slices.ContainsFunc(s.options.Hosts, func(own string) bool { return strings.EqualFold(own, host) })
-}
-
-// ownOrigin compares hosts and ports. The scheme may differ, because whoever
-// speaks TLS in front of us does not tell.
-func ownOrigin(origin, host string) bool {
-	u, err := url.Parse(origin)
-	if err != nil || u.Host == "" || u.Path != "" || u.User != nil || u.Scheme != "http" && u.Scheme != "https" {
-		return false
-	}
-	return strings.EqualFold(withoutDefaultPort(u.Host, u.Scheme), withoutDefaultPort(host, u.Scheme))
-}
-
-func withoutDefaultPort(host, scheme string) string {
-	if scheme == "https" {
-		return strings.TrimSuffix(host, ":443")
-	}
-	return strings.TrimSuffix(host, ":80")
+	return origin.IsPrivateHost(host) || slices.ContainsFunc(s.options.Hosts, func(own string) bool { return strings.EqualFold(own, host) })
 }
 
 // bearer is the token of a request that has exactly one.

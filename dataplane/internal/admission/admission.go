@@ -161,7 +161,9 @@ func (t *Ticket) Reserve(now int64, r *Reservation, p *Provider, q *protocol.Req
 		t.pin.restrict(&s.tried)
 	}
 	v := t.takeLimit(now, &r.limit, p.Limit)
-	if p.Accounts == nil {
+	if q.Preflight {
+		v = max(v, t.directPreflight(now, r, p, q))
+	} else if p.Accounts == nil {
 		r.Meter.Estimate(&p.Tariff, q)
 		if v == Granted && t.Budget != nil {
 			v = t.takeWindows(now, r)

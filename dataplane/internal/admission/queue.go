@@ -55,7 +55,7 @@ func (t *Ticket) Obstacles(now, maxWait int64, r *Reservation, p *Provider, q *p
 	if p.Limit != nil && !p.Limit.Quota.Unenforced {
 		ofLimit = t.obstacle(now, maxWait, &p.Limit.Quota, nil, config.Unit)
 	}
-	if p.Accounts == nil {
+	if p.Accounts == nil || q.Preflight {
 		o, _ := t.slowestOfBudget(now, maxWait, ofLimit, nil)
 		o.Destination = p.First()
 		all = []Obstacle{o}
@@ -65,7 +65,7 @@ func (t *Ticket) Obstacles(now, maxWait int64, r *Reservation, p *Provider, q *p
 		tried = t.Failed
 	}
 	t.pin.restrict(&tried)
-	for a, key := p.Pick(now, &tried, false); a != nil; a, key = p.Pick(now, &tried, false) {
+	for a, key := p.Pick(now, &tried, false); a != nil && !q.Preflight; a, key = p.Pick(now, &tried, false) {
 		r.Meter.Estimate(&a.Tariff, q)
 		if o, ok := t.slowest(now, maxWait, ofLimit, a, &r.Meter); ok {
 			o.Destination = Destination{a.Server, a, key}

@@ -37,6 +37,9 @@ type Rules struct {
 	Stretch int64
 	// IgnoreMustRevalidate and IgnoreSetCookie are the operator's overrides in cache_ignore.
 	IgnoreMustRevalidate, IgnoreSetCookie bool
+	// IgnoreAuthorization and IgnoreCookie say that such a field of a request does not make the
+	// response private. PassAuthorization wins over the first.
+	IgnoreAuthorization, IgnoreCookie bool
 }
 
 // absent marks a directive that was not sent.

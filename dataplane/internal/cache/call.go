@@ -95,29 +95,6 @@ func IsOfBytes(name []byte) bool {
 	return false
 }
 
-// AppendPlain appends the fields of a request with the wish for an answer that the
-// node can read: plain, or gzip (RFC 9110 §12.5.3).
-func AppendPlain(dst, fields []http1.Field) []http1.Field {
-	for _, f := range fields {
-		if !http1.EqualFold(f.Name, "accept-encoding") {
-			dst = append(dst, f)
-		}
-	}
-	return append(dst, http1.Field{Name: acceptEncoding, Value: gzip})
-}
-
-var acceptEncoding, gzip = []byte("Accept-Encoding"), []byte("gzip")
-
-// AcceptsGzip reports whether a request names gzip without a weight.
-func AcceptsGzip(fields []http1.Field) bool {
-	for _, f := range fields {
-		if http1.EqualFold(f.Name, "accept-encoding") && http1.HasToken(f.Value, "gzip") {
-			return true
-		}
-	}
-	return false
-}
-
 // Encoded reports whether the body below these fields is not what it seems (RFC
 // 9110 §8.4).
 func Encoded(fields []http1.Field) bool { return has(fields, "content-encoding") }

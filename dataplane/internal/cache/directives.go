@@ -14,6 +14,10 @@ type Directives struct {
 	// short; 0 = they do not.
 	Stretch int64
 
+	// Lifetime is how long the configuration makes the response to this request fresh, whatever
+	// the response says, in nanoseconds; 0 = it does not.
+	Lifetime int64
+
 	NoStore, NoCache, OnlyIfCached bool
 	maxAge, minFresh, ifError      int64 // seconds or absent
 	maxStale                       int64 // seconds or absent; maxDelta without a number
@@ -22,6 +26,7 @@ type Directives struct {
 	// the answer may be meant for that one alone (§3.5).
 	Private       bool
 	authorization bool
+	cookie        bool
 
 	// Conditional, Ranged and Guarded say that the request has a precondition
 	// that a copy can answer, asks for a part, or has a precondition that only
@@ -43,7 +48,7 @@ func ParseDirectives(method outcome.Method, fields []http1.Field) Directives {
 			w.authorization = w.authorization || http1.EqualFold(f.Name, "authorization")
 		case 'c':
 			hasControl = hasControl || http1.EqualFold(f.Name, "cache-control")
-			w.Private = w.Private || http1.EqualFold(f.Name, "cookie")
+			w.cookie = w.cookie || http1.EqualFold(f.Name, "cookie")
 		case 'i':
 			w.precondition(f)
 		case 'r':
@@ -52,10 +57,17 @@ func ParseDirectives(method outcome.Method, fields []http1.Field) Directives {
 			}
 		}
 	}
-	w.Private = w.Private || w.authorization
+	w.Private = w.cookie || w.authorization
 	if hasControl {
 		w.parseControl(fields)
 	}
+	return w
+}
+
+// Directives is ParseDirectives without the credentials that these rules ignore.
+func (r *Rules) Directives(method outcome.Method, fields []http1.Field) Directives {
+	w := ParseDirectives(method, fields)
+	w.Private = r.KnowsCaller(&w) || w.authorization && !r.IgnoreAuthorization || w.cookie && !r.IgnoreCookie
 	return w
 }
 

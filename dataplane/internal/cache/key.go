@@ -15,7 +15,8 @@ type Key struct {
 	Provider string
 	// Target is path and query in the one form that all targets have which are the
 	// same to the provider: their bytes as it sees them, never decoded, the order of
-	// parameters kept. What the provider's credential adds is in no key.
+	// parameters kept, unless NormalizeTarget has been applied.
+	// What the provider's credential adds is in no key.
 	Target []byte
 	// Scope ends the resource; see turn.Rules.CacheScope. All scopes have the same length.
 	Scope  string
@@ -23,6 +24,8 @@ type Key struct {
 	Fields []http1.Field // of the request
 	Seen   Filter        // which of them the provider sees; nil if there are none
 	Names  *Names        // which of those are left out; nil = the built-in list
+	// Normalize leaves the order of fields and the libraries' default values out of the key.
+	Normalize bool
 }
 
 // Filter knows by their names which fields of a request the provider sees.
@@ -34,7 +37,8 @@ type Filter interface{ Passes(name []byte) bool }
 //
 // Besides method and target every field is in the key that the provider sees and
 // that could make a difference to it, in the order of arrival and with its name
-// in lower case. Fields that mean the same in another order merely miss.
+// in lower case. Fields that mean the same in another order merely miss, unless
+// Key.Normalize is set.
 func AppendKey(dst []byte, k *Key) (key []byte, n int) {
 	start := len(dst)
 	dst = append(AppendResource(dst, k.Provider, k.Target), k.Scope...)
@@ -54,7 +58,12 @@ func (k *Key) AppendFields(dst []byte) []byte {
 	// No part can hold a zero byte: route.Split and http1.ParseFields saw to that.
 	dst = append(dst, byte('0'+k.Method), allFields)
 	form := len(dst) - 1
-	for _, f := range k.Fields {
+	fields := k.Fields
+	if k.Normalize {
+		var room [8]http1.Field
+		fields = k.appendNormalFields(room[:0])
+	}
+	for _, f := range fields {
 		hides := hidesOthers(f)
 		if hides {
 			dst[form] = hidesSome

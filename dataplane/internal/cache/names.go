@@ -24,6 +24,9 @@ func kindOf(name []byte) kind {
 		if hasPrefix(name, "amz-sdk-") { // the number of the try, and an id of it
 			return ignored
 		}
+		if hasPrefix(name, "alchemy-ethers-sdk-") || hasPrefix(name, "alchemy-aa-sdk-") || hasPrefix(name, "alchemy-python-sdk-") {
+			return ignored
+		}
 		return among(name, apart, "authorization")
 	case 'b':
 		return among(name, ignored, "baggage", "b3")
@@ -31,7 +34,7 @@ func kindOf(name []byte) kind {
 		if http1.EqualFold(name, "cache-control") {
 			return obeyed
 		}
-		return among(name, ignored, "correlation-id")
+		return among(name, ignored, "correlation-id", "cdn-loop")
 	case 'd':
 		return among(name, ignored, "date", "dnt", "dpr", "device-memory", "downlink")
 	case 'e':
@@ -50,7 +53,7 @@ func kindOf(name []byte) kind {
 		if http1.EqualFold(name, "range") {
 			return obeyed
 		}
-		return among(name, ignored, "request-id", "rtt")
+		return among(name, ignored, "request-id", "request-context", "rtt")
 	case 's':
 		if hasPrefix(name, "sec-fetch-") || hasPrefix(name, "sec-ch-") {
 			return ignored
@@ -72,13 +75,13 @@ func kindOf(name []byte) kind {
 
 // kindOfExtension does so for the names that begin with "x-".
 func kindOfExtension(name []byte) kind {
-	for _, prefix := range [...]string{"x-b3-", "x-datadog-", "x-stainless-"} { // the last one: a library's version and tries
+	for _, prefix := range [...]string{"x-alchemy-client-", "x-b3-", "x-datadog-", "x-stainless-"} { // the last one: a library's version and tries
 		if hasPrefix(name, prefix) {
 			return ignored
 		}
 	}
 	return among(name, ignored, "x-request-id", "x-correlation-id", "x-correlationid", "x-transaction-id", "x-client-request-id", "x-ms-client-request-id",
-		"x-trace-id", "x-amzn-trace-id", "x-cloud-trace-context", "x-idempotency-key", "x-user-agent")
+		"x-trace-id", "x-amzn-trace-id", "x-cloud-trace-context", "x-idempotency-key", "x-user-agent", "x-invocation-id")
 }
 
 // Names changes which fields are left out of a key. Immutable; nil changes nothing.

@@ -77,6 +77,10 @@ func (r *Rules) Storable(w *Directives, a *Answer) (Meta, Reason) {
 		// The freshness that the configuration gives begins when the answer comes.
 		m.Lifetime = m.InitialAge + int64(r.TTL)
 	}
+	if !onlyIfSaid && w.Lifetime > 0 {
+		m.Lifetime = m.InitialAge + w.Lifetime
+		m.WhileRevalidate = 0
+	}
 	if r.useless(&m, a.Fields) {
 		return Meta{}, Useless
 	}

@@ -173,7 +173,7 @@ func mayChange(name []byte) bool {
 func (r *Rules) Refresh(old *Meta, w *Directives, a Answer, fields []http1.Field, length int64) (m Meta, holds, store bool) {
 	a.Dated = append([]http1.Field{}, a.Fields...) // not nil: a 304 without a Date is of when it came
 	a.Status, a.Fields, a.Length, a.Complete = old.Status, fields, length, true
-	m, reason := r.Storable(&Directives{Method: w.Method}, &a)
+	m, reason := r.Storable(&Directives{Method: w.Method, Lifetime: w.Lifetime}, &a)
 	if reason != Stored {
 		return m, false, false
 	}

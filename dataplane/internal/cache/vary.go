@@ -44,7 +44,7 @@ func (k *Key) appendVariant(dst []byte, answer []http1.Field) []byte {
 		if !ok {
 			return dst
 		}
-		if !k.Seen.Passes(name) || kindOf(name) == apart || inVariant(dst[start:], name) {
+		if !k.Seen.Passes(name) || kindOf(name) == apart || k.servesEveryCoding(name) || inVariant(dst[start:], name) {
 			continue
 		}
 		dst = append(appendLower(dst, name), ':')
@@ -70,6 +70,9 @@ func (k *Key) VariesBeyond(answer []http1.Field) bool {
 		name, ok := list.next()
 		if !ok {
 			return false
+		}
+		if k.Normalize && hasLibraryDefault(name) && k.Seen.Passes(name) {
+			return true
 		}
 		// Who names himself waits for nobody.
 		if kind := k.Names.kindOf(name); kind != keyed && kind != apart && k.Seen.Passes(name) {

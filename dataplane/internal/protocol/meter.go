@@ -31,6 +31,8 @@ type Request struct {
 	Length   int64 // of the whole body; below 0 = unknown
 	Streamed bool  // Body is only the beginning, so the request cannot be sent twice
 	Calls    bool  // the body holds JSON-RPC calls
+	// Preflight marks a browser's CORS check. It has no price, and its response has no meaning.
+	Preflight bool
 }
 
 var requestSeed = maphash.MakeSeed()
@@ -73,10 +75,15 @@ func (m *Meter) Reset() {
 	m.Discard()
 }
 
+var noTariff Tariff
+
 var rootPath = []byte{'/'}
 
 // Estimate prices a request, which must stay valid for as long as the meter is used.
 func (m *Meter) Estimate(t *Tariff, q *Request) {
+	if q.Preflight {
+		t = &noTariff
+	}
 	m.tariff, m.request, m.gauges = t, q, false
 	if t.Prices == nil {
 		return

@@ -58,7 +58,12 @@ func (p *Proxy) unanswered(o outcome.AttemptOutcome) refusal {
 // passOn hands the upstream's answer to the client.
 func (p *Proxy) passOn(x *exchange) {
 	x.passStatus(x.stream.Head.Status)
-	x.writeFields(x.status, x.clientFields(), everyField)
+	fields := x.clientFields()
+	linked := x.mayHaveLinks() && !x.mustStream()
+	if linked {
+		fields, x.stream.Held = x.compressForCaller(fields, x.absoluteLinks(x.stream.Held))
+	}
+	x.writeFields(x.status, fields, everyField)
 	p.passHint(x)
 	if x.status == 429 {
 		x.passWait()
@@ -66,8 +71,8 @@ func (p *Proxy) passOn(x *exchange) {
 	switch {
 	case x.mustStream():
 		p.startStream(x)
-	case x.mayHaveLinks():
-		p.respond(x, x.absoluteLinks(x.stream.Held))
+	case linked:
+		p.respond(x, x.stream.Held)
 	default:
 		p.respondWhole(x)
 	}

@@ -36,7 +36,7 @@ func (p *Proxy) passBreaker(x *exchange) bool {
 }
 
 func (p *Proxy) acquire(x *exchange, a *attempt) (wait time.Duration, ok bool) {
-	if x.mode == forPreview { // a probe's permit cannot be given back
+	if x.mode == forPreview || x.request.Preflight { // Neither may count for the breaker, or be its probe.
 		b := a.Server.Breaker.Stats(a.began)
 		probing := b.State == outcome.HalfOpen && b.SlotsInUse > 0 && b.SlotsFree == 0
 		return time.Duration(b.RetryAt - a.began), b.State != outcome.Open && !probing

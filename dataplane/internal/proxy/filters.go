@@ -3,7 +3,7 @@ package proxy
 import (
 	"slices"
 
-	"apiproxy.internal/dataplane/internal/http1"
+	"apiproxy.internal/dataplane/internal/cache"
 	"apiproxy.internal/dataplane/internal/protocol/filter"
 	"apiproxy.internal/dataplane/internal/protocol/jsonrpc"
 )
@@ -51,6 +51,6 @@ func (x *exchange) tagFilters() {
 	if body := filter.Tag(x.request.Body, x.plainBody(maxEdited), x.Account.Home); body != nil {
 		head := &x.stream.Head
 		x.stream.Held, head.Length = body, int64(len(body))
-		head.Fields = slices.DeleteFunc(head.Fields, func(f http1.Field) bool { return http1.MatchesAny(ofOriginalBytes, f.Name) })
+		head.Fields = cache.RewrittenFields(head.Fields)
 	}
 }

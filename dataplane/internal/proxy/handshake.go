@@ -93,8 +93,13 @@ func (x *exchange) protocols() (offered []string) {
 func (x *exchange) originAllowed() bool {
 	origin, given := http1.Get(x.request.Fields, "origin")
 	_, host, _ := bytes.Cut(origin, []byte("://"))
-	return !given || len(host) > 0 && bytes.EqualFold(host, x.field("host")) ||
-		slices.ContainsFunc(x.plan.WebSocket.Origins, func(o string) bool { return strings.EqualFold(o, string(origin)) })
+	return !given || len(host) > 0 && bytes.EqualFold(host, x.field("host")) || x.isSocketOrigin() || x.snap.CORS.Lists(origin)
+}
+
+// isSocketOrigin reports whether the page is in the provider's websocket.origins.
+func (x *exchange) isSocketOrigin() bool {
+	origin := x.field("origin")
+	return slices.ContainsFunc(x.plan.WebSocket.Origins, func(o string) bool { return strings.EqualFold(o, string(origin)) })
 }
 
 // handshake is the rest of serve for a WebSocket. Like prepare it reports whether a preview would be sent.

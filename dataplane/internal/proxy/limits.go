@@ -20,7 +20,7 @@ func (p *Proxy) tryFairness(x *exchange) bool {
 		Clock: p.Clock, Time: time.Now, Secrets: x.snap.Secrets, Timed: x.span.Sampled, DryRun: x.mode == forPreview,
 		Arrived: x.now,
 	}
-	if x.caller != nil {
+	if x.caller != nil && !x.request.Preflight {
 		x.ticket.Caller, x.ticket.Budget = &x.caller.Caller, x.caller.Budgets[x.plan.Name]
 	}
 	return x.mode == forRefresh || x.mode == forPart || // the request that caused it has paid

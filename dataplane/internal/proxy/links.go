@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"slices"
 
+	"apiproxy.internal/dataplane/internal/cache"
 	"apiproxy.internal/dataplane/internal/http1"
 	"apiproxy.internal/dataplane/internal/protocol/jsonrpc"
 	"apiproxy.internal/dataplane/internal/protocol/signal"
@@ -16,7 +17,7 @@ import (
 // in front, because many clients follow only absolute URLs.
 
 // maxLinkedBody is the largest body in which links are rewritten, in bytes after decoding.
-const maxLinkedBody = 8 << 20
+const maxLinkedBody = 16 << 20
 
 // proxyPath is the first step for one URL.
 func (x *exchange) proxyPath(ref []byte) []byte {
@@ -37,8 +38,10 @@ func (x *exchange) relinkField(f http1.Field) []byte {
 }
 
 // mayHaveLinks reports whether the response is a whole JSON document of a provider with links.
-func (x *exchange) mayHaveLinks() bool {
-	if len(x.plan.Links) == 0 || x.stream.Head.Status == 206 || x.stream.Head.Body == http1.NoBody {
+func (x *exchange) mayHaveLinks() bool { return len(x.plan.Links) > 0 && x.isJSONDocument() }
+
+func (x *exchange) isJSONDocument() bool {
+	if x.stream.Head.Status == 206 || x.stream.Head.Body == http1.NoBody {
 		return false
 	}
 	media, _ := http1.Get(x.stream.Head.Fields, "content-type")
@@ -75,11 +78,8 @@ func (x *exchange) relinkBody() {
 func (x *exchange) replaceBody(body []byte) {
 	x.stream.Held, x.stream.Whole = body, true
 	x.stream.Head.Length, x.passing = int64(len(body)), x.passing[:0]
-	x.stream.Head.Fields = slices.DeleteFunc(x.stream.Head.Fields, func(f http1.Field) bool { return http1.MatchesAny(ofOriginalBytes, f.Name) })
+	x.stream.Head.Fields = cache.RewrittenFields(x.stream.Head.Fields)
 }
-
-// ofOriginalBytes are the fields that do not hold for a rewritten body. Validators still do.
-var ofOriginalBytes = []string{"content-encoding", "accept-ranges", "content-md5", "digest", "content-digest", "repr-digest"}
 
 func quoteLink(link string) []byte {
 	var quoted bytes.Buffer

@@ -6,6 +6,7 @@ import (
 
 	"apiproxy.internal/dataplane/internal/cache/decision"
 	"apiproxy.internal/dataplane/internal/downstream"
+	"apiproxy.internal/dataplane/internal/http1"
 	"apiproxy.internal/dataplane/internal/outcome"
 	"apiproxy.internal/dataplane/internal/telemetry/metrics"
 	"apiproxy.internal/dataplane/internal/telemetry/recent"
@@ -134,7 +135,8 @@ func (p *Proxy) Reject(s downstream.Session, fault downstream.Fault) {
 	x := p.begin(s, forCaller)
 	x.requestID = appendNewID(x.idBuf[:0])
 	x.idBuf = x.requestID
-	x.request.Method, x.method = nil, outcome.MethodOther // a server says GET for what it could not read
+	x.request.Method, x.method = nil, outcome.MethodOther                        // a server says GET for what it could not read
+	x.request.Fields, _ = http1.ParseFields(x.request.Fields[:0], x.raw.Section) // With its Origin, a page can read the refusal.
 	p.refuse(x, refusalOf[fault])
 	p.finish(x)
 }

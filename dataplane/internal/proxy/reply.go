@@ -1,6 +1,7 @@
 package proxy
 
 import (
+	"apiproxy.internal/dataplane/internal/downstream/cors"
 	"apiproxy.internal/dataplane/internal/http1"
 	"apiproxy.internal/dataplane/internal/outcome"
 	"apiproxy.internal/dataplane/internal/upstream/forward"
@@ -17,7 +18,7 @@ func (x *exchange) writeFields(status int, fields []http1.Field, only func(name 
 	lines := h.Lines
 	for i := range fields {
 		name, value := fields[i].Name, fields[i].Value
-		if !only(name) {
+		if !only(name) || x.snap.CORS != nil && cors.IsGrant(name) {
 			continue
 		}
 		if http1.EqualFold(name, "content-length") {
@@ -45,7 +46,7 @@ func (p *Proxy) ownHeaders(x *exchange) {
 	h.Lines = append(h.Name("X-Proxy-Request-ID"), x.requestID...)
 	if x.plan != nil {
 		h.Add("X-Provider", x.plan.Name)
-		if x.plan.ShowAccount && x.attempts > 0 {
+		if x.plan.ShowAccount && x.attempts > 0 && x.Account != nil {
 			h.Add("X-Provider-Account", x.Account.Name)
 		}
 		h.Lines = x.appendCacheStatus(h.Name("Cache-Status"))
@@ -54,6 +55,9 @@ func (p *Proxy) ownHeaders(x *exchange) {
 	if d := x.ticket.Tightest(); d != nil {
 		h.Add("RateLimit-Policy", d.Quota.Policy.String())
 		h.Lines = d.Quota.Policy.AppendRateLimit(h.Name("RateLimit"), d.Decision)
+	}
+	if x.snap != nil && x.snap.CORS != nil {
+		h.Lines = x.snap.CORS.AppendGrant(h.Lines, x.request.Fields)
 	}
 	h.Close = h.Close || p.Draining()
 }

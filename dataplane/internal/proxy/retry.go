@@ -16,6 +16,9 @@ import (
 // is asked after it again.
 func (p *Proxy) another(x *exchange) bool {
 	plan := x.plan
+	if x.request.Preflight {
+		return false
+	}
 	if plan.Accounts != nil && p.moveOn(x) {
 		return true
 	}

@@ -124,18 +124,19 @@ func (p *Proxy) makeHead(x *exchange) {
 		x.turn.AskPlain()
 	}
 	r := &forward.Request{
-		Method:     x.request.Method,
-		Host:       x.Server.Pool.Target().Host,
-		BasePath:   x.Server.Pool.Target().BasePath,
-		Path:       x.request.Path,
-		Query:      x.request.Query,
-		Fields:     x.turn.Upstream(),
-		BodyLength: x.bodyLength,
-		Credential: x.Key.Credential,
-		Filter:     x.Key.RequestFields,
-		IDHeader:   x.plan.IDHeader,
-		RequestID:  x.requestID,
-		Via:        p.Via(),
+		Method:      x.request.Method,
+		Host:        x.Server.Pool.Target().Host,
+		BasePath:    x.Server.Pool.Target().BasePath,
+		Path:        x.request.Path,
+		Query:       x.request.Query,
+		Fields:      x.turn.Upstream(),
+		BodyLength:  x.bodyLength,
+		Credential:  x.Key.Credential,
+		Filter:      x.Key.RequestFields,
+		IDHeader:    x.plan.IDHeader,
+		RequestID:   x.requestID,
+		Via:         p.Via(),
+		NoKeyHeader: x.request.Preflight,
 	}
 	if x.span.IsValid() {
 		r.TraceParent, r.NewTrace = x.span.Child(x.number).Append(x.scratch[:0]), !x.parent.IsValid()

@@ -14,7 +14,7 @@ import (
 func (p *Proxy) serveStored(x *exchange, step decision.Step) {
 	t, stored := &x.turn, &x.turn.Stored
 	t.Respond()
-	stored.Body = x.absoluteLinks(stored.Body)
+	stored.Fields, stored.Body = x.compressForCaller(stored.Fields, x.absoluteLinks(stored.Body))
 	t.Status.Step, t.Status.TTL = step, stored.Evaluation.TTL
 	switch {
 	case step == decision.Forward, step == decision.Merged, step == decision.FailureFallback, t.Status.FwdStatus != 0:

@@ -13,6 +13,8 @@ func (x *exchange) tally() {
 	var share *tally.Share
 	exhausted := x.refusedBy == outcome.Window || x.refusedBy == outcome.Caller
 	switch {
+	case x.request.Preflight:
+		return
 	case x.Account != nil:
 		saved, refused := x.saved(), config.Units(0)
 		if exhausted {

@@ -1,6 +1,7 @@
 package snapshot
 
 import (
+	"bytes"
 	"cmp"
 	"crypto/sha256"
 	"fmt"
@@ -10,6 +11,7 @@ import (
 	"apiproxy.internal/dataplane/internal/admission"
 	"apiproxy.internal/dataplane/internal/cache"
 	"apiproxy.internal/dataplane/internal/cache/tier"
+	"apiproxy.internal/dataplane/internal/cache/turn"
 	"apiproxy.internal/dataplane/internal/route"
 	"apiproxy.internal/dataplane/internal/upstream"
 	"apiproxy.internal/dataplane/internal/upstream/credential"
@@ -34,12 +36,30 @@ func (s *State) applyCache(doc *config.Document, now int64) {
 	largest := doc.Proxy.CacheMaxBodySize
 	for _, p := range doc.Providers {
 		if p.CacheMaxBodySize != nil {
-			largest = max(largest, *p.CacheMaxBodySize)
+			largest = max(largest, storedSize(&p))
 		} else if followsChain(&p) {
 			largest = max(largest, maxChainResult/4) // compressed
 		}
 	}
 	s.cache.Resize(int64(doc.Proxy.CacheSize), int64(largest)+maxStoredHead, now)
+}
+
+// storedSize is the room that the largest body of a provider with a cache_max_body_size is expected to
+// take. A smaller one leaves the store more shards, and a large entry evicts only within its own.
+func storedSize(p *config.Provider) config.ByteSize {
+	const jsonCompression, alwaysFits = 8, 2 << 20
+	size := *p.CacheMaxBodySize
+	if p.CacheKey == nil || !p.CacheKey.Normalize || size <= alwaysFits {
+		return size
+	}
+	return max(size/jsonCompression, alwaysFits)
+}
+
+func cacheLifetimes(p *config.Provider) (lifetimes []turn.Lifetime) {
+	for _, l := range p.CacheLifetimes {
+		lifetimes = append(lifetimes, turn.Lifetime{Patterns: turn.CompilePatterns(l.Match), TTL: time.Duration(l.TTL)})
+	}
+	return lifetimes
 }
 
 func cacheRules(doc *config.Document, p *config.Provider) cache.Rules {
@@ -74,26 +94,32 @@ var cacheModes = map[string]cache.Mode{
 
 // Purge forgets what a purge is meant for and returns how many copies that were.
 func (s *State) Purge(p wire.Purge) int {
-	return s.purge(p, seenTarget(s.routes.Load(), p.Exact))
-}
-
-func (s *State) purge(p wire.Purge, seen []byte) int {
-	selected := selection(p, seen)
+	selected := s.selection(p)
 	s.chains.Forget(s.clock(), func(provider, target string) bool {
 		return selected.Matches(cache.AppendResource(nil, provider, []byte(target)))
 	})
 	return s.cache.Purge(selected.Matches)
 }
 
-func selection(p wire.Purge, seen []byte) cache.Selection {
-	return cache.Selection{Provider: p.Provider, Prefix: []byte(p.Prefix), Exact: []byte(p.Exact), Seen: seen}
+func (s *State) selection(p wire.Purge) cache.Selection {
+	routes := s.routes.Load()
+	selected := cache.Selection{Provider: p.Provider, Prefix: []byte(p.Prefix), Exact: []byte(p.Exact), Seen: seenTarget(routes, p.Exact)}
+	if routes != nil {
+		path, _, _ := bytes.Cut(selected.Prefix, []byte("?"))
+		plan, _, found := routes.Match(path)
+		if found && plan.Normalize {
+			selected.NormalizePrefix()
+		}
+	}
+	return selected
 }
 
 // SharedPurges is a list of purges as the nodes' shared cache needs it.
 func (s *State) SharedPurges(list []wire.Purge) []tier.Purge {
 	purges := make([]tier.Purge, len(list))
 	for i, p := range list {
-		purges[i] = tier.Purge{ID: p.ID, Selects: selection(p, seenTarget(s.routes.Load(), p.Exact)).Matches}
+		// The spelling of a target depends on the configuration, which may arrive after the purge.
+		purges[i] = tier.Purge{ID: p.ID, Selects: func(key []byte) bool { return s.selection(p).Matches(key) }}
 	}
 	return purges
 }
@@ -113,7 +139,7 @@ func seenTarget(routes *route.Table[*Plan], target string) []byte {
 }
 
 // cacheScope does not depend on the names or the order of accounts and keys.
-func (p *Plan) cacheScope(prefix string) string {
+func (p *Plan) cacheScope(provider *config.Provider) string {
 	var sources []string
 	add := func(server *upstream.Server, key *admission.Key) {
 		c, to := cmp.Or(key.Credential, &credential.Credential{}), server.Pool.Target()
@@ -130,8 +156,14 @@ func (p *Plan) cacheScope(prefix string) string {
 	for _, path := range p.Links { // they change the stored body
 		sources = append(sources, fmt.Sprintf("%q", path))
 	}
+	for name, value := range fieldRules(provider.RequestFields).Set {
+		sources = append(sources, name+": "+value)
+	}
+	if p.Normalize { // Such entries are stored for callers of every Accept-Encoding.
+		sources = append(sources, "normalize")
+	}
 	slices.Sort(sources)
-	sum := sha256.Sum256(fmt.Appendf(nil, "%q %q", prefix, slices.Compact(sources)))
+	sum := sha256.Sum256(fmt.Appendf(nil, "%q %q", provider.Prefix, slices.Compact(sources)))
 	return string(sum[:16])
 }
 
@@ -145,7 +177,7 @@ func (s *State) forget(plans []*Plan) {
 	if before := s.scopes.Swap(&scopes); before != nil {
 		for name, scope := range *before {
 			if scopes[name] != scope {
-				s.purge(wire.Purge{Provider: name}, nil)
+				s.Purge(wire.Purge{Provider: name})
 			}
 		}
 	}

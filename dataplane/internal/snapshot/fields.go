@@ -15,20 +15,28 @@ func (p *Plan) applyFields(c *config.Provider) {
 	p.IDHeader = c.RequestIDHeader
 	if k := c.CacheKey; k != nil {
 		p.KeyNames = cache.NewNames(k.Ignore, k.Add)
+		p.Normalize = k.Normalize
 	}
 	p.AnswerFields = forward.AnswerFilter(fieldRules(c.ResponseFields))
 	p.Cache.IgnoreMustRevalidate = slices.Contains(c.CacheIgnore, config.IgnoreMustRevalidate)
 	p.Cache.IgnoreSetCookie = slices.Contains(c.CacheIgnore, config.IgnoreSetCookie) || !p.AnswerFields.Passes([]byte("Set-Cookie"))
+	p.Cache.IgnoreCookie = slices.Contains(c.CacheIgnore, config.IgnoreCookie) || strings.EqualFold(c.Auth.Header, "Cookie")
+	p.Cache.IgnoreAuthorization = slices.Contains(c.CacheIgnore, config.IgnoreAuthorization) || hasKeyInAuthorization(c.Auth)
 	for _, path := range slices.Compact(slices.Sorted(slices.Values(c.Links))) {
 		p.Links = append(p.Links, strings.Split(path, "."))
 	}
+}
+
+// hasKeyInAuthorization reports whether the provider's SDKs put their placeholder for the key there.
+func hasKeyInAuthorization(auth config.Auth) bool {
+	return auth.Type == config.AuthBasic || strings.EqualFold(auth.Header, "Authorization") || auth.BearerPaths != nil
 }
 
 func fieldRules(r *config.FieldRules) forward.Rules {
 	if r == nil {
 		return forward.Rules{}
 	}
-	return forward.Rules{Drop: r.Drop, Pass: r.Pass}
+	return forward.Rules{Drop: r.Drop, Pass: r.Pass, Set: r.Set}
 }
 
 func secretsOf(plans []*Plan, tokens []string) *credential.Mask {

@@ -63,7 +63,8 @@ func (s *State) applyProvider(doc *config.Document, name string, servers map[str
 			Origin:     target.Scheme + "://" + target.Host + target.BasePath,
 			Cache:      cacheRules(doc, &p),
 			CacheOwner: s.cache.Owner(name),
-			Bypass:     turn.CompileBypass(p.CacheBypass),
+			Bypass:     turn.CompilePatterns(p.CacheBypass),
+			Lifetimes:  cacheLifetimes(&p),
 		},
 		Provider: admission.Provider{Server: servers[name]},
 		Retry:    retry.Policy{Times: p.Retry.Times, Delay: time.Duration(p.Retry.Delay)},
@@ -96,7 +97,7 @@ func (s *State) applyProvider(doc *config.Document, name string, servers map[str
 	plan.nameUpstreams()
 	s.applyWebSocket(plan, &p, accounts)
 	plan.Credential, plan.RequestFields = plan.Key.Credential, plan.Key.RequestFields
-	plan.CacheScope = plan.cacheScope(p.Prefix)
+	plan.CacheScope = plan.cacheScope(&p)
 	plan.Metrics.Gauges(func() metrics.ProviderGauges {
 		b := plan.Breaker.Stats(s.clock())
 		used := s.cache.Usage(plan.CacheOwner)

@@ -8,6 +8,7 @@ import (
 
 	"apiproxy.internal/dataplane/internal/admission"
 	"apiproxy.internal/dataplane/internal/downstream/clientaddr"
+	"apiproxy.internal/dataplane/internal/downstream/cors"
 	"apiproxy.internal/dataplane/internal/identity"
 	"apiproxy.internal/dataplane/internal/route"
 	"apiproxy.internal/dataplane/internal/upstream/credential"
@@ -33,6 +34,7 @@ type Snapshot struct {
 
 	Trusted     clientaddr.Trusted
 	Allowed     []netip.Prefix // empty = everyone
+	CORS        *cors.Policy   // nil = web pages are callers like all others
 	MaxBody     int64          // bytes that a request body may have at every provider; see Plan.MaxBody
 	MaxInFlight int64          // requests
 	ServeStale  bool           // a copy where a provider's limit refuses
@@ -40,7 +42,7 @@ type Snapshot struct {
 
 // newSnapshot has what needs no state.
 func newSnapshot(doc *config.Document) *Snapshot {
-	return &Snapshot{
+	snap := &Snapshot{
 		Document:    doc,
 		Trusted:     clientaddr.Trusted(doc.Proxy.TrustedProxies),
 		Allowed:     doc.Proxy.AllowedIPs,
@@ -48,6 +50,10 @@ func newSnapshot(doc *config.Document) *Snapshot {
 		MaxInFlight: int64(doc.Server.MaxInFlight),
 		ServeStale:  doc.Proxy.ServeStaleWhenLimited,
 	}
+	if doc.Proxy.CORS != nil {
+		snap.CORS = cors.New(doc.Proxy.CORS.Origins)
+	}
+	return snap
 }
 
 // BodyLimit is the largest request body in bytes for a provider, or for none if plan is nil.

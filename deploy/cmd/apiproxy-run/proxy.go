@@ -116,8 +116,11 @@ func (p *proxy) reload(g oneprocess.Group) {
 func (p *proxy) welcome(g oneprocess.Group) {
 	nodeAddr := oneprocess.Reachable(g.Nodes[0].Addr().String())
 	controlAddr := oneprocess.Reachable(g.Controller.Addr().String())
-	fmt.Fprint(p.stdout, "API Proxy is running.\n\n")
 	doc := oneprocess.Stored(p.dataDir)
+	if doc != nil && doc.Proxy.CORS == nil {
+		fmt.Fprintf(p.stderr, "warning: proxy.cors is not set, so every site that you visit can spend your quota; write proxy: {cors: {origins: []}} into %s, and list your own pages there\n", p.configFile)
+	}
+	fmt.Fprint(p.stdout, "API Proxy is running.\n\n")
 	if doc != nil {
 		for _, name := range slices.Sorted(maps.Keys(doc.Providers)) {
 			fmt.Fprintf(p.stdout, "  %-12s http://%s%s\n", name, nodeAddr, doc.Providers[name].Prefix)

@@ -102,6 +102,11 @@ func (t Text) Gzip(prefix, suffix []byte) [][]byte {
 	return [][]byte{head, t[headerSize:], tail}
 }
 
+// Compress returns a text in gzip.
+func Compress(plain []byte) []byte {
+	return slices.Concat(Text(Append(nil, plain)).Gzip(nil, nil)...)
+}
+
 const finalBlock = 1
 
 // appendStoredBlock appends a deflate block without compression (RFC 1951 §3.2.4).

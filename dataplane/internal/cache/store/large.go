@@ -17,6 +17,9 @@ type doorkeeper struct {
 	refused [4096]uint64 // sums of resources
 }
 
+// Size is the memory of the store in bytes.
+func (s *Store) Size() int64 { return s.table.Load().size }
+
 // AdmitsLarge reports whether a large entry of that size is worth its room.
 func (s *Store) AdmitsLarge(resource []byte, size int, now int64) bool {
 	quarter := s.table.Load().size / 4

@@ -107,7 +107,7 @@ func (b *batch) begin(t *Turn) (usable bool) {
 	if !b.parse(t) {
 		return false
 	}
-	t.Directives = cache.ParseDirectives(outcome.MethodGet, t.request.Fields) // to the cache a call that reads is a GET
+	t.Directives = t.plan.Cache.Directives(outcome.MethodGet, t.request.Fields) // to the cache a call that reads is a GET
 	if !t.Directives.CallsCacheable() {
 		return false
 	}
@@ -125,6 +125,7 @@ func (b *batch) find(t *Turn, now int64) {
 	t.upstream = t.rewritten
 	t.parts = cache.Key{
 		Provider: t.plan.Name, Target: t.target, Scope: t.plan.CacheScope, Method: outcome.MethodPost, Fields: t.upstream, Seen: t.plan.RequestFields, Names: t.plan.KeyNames,
+		Normalize: t.plan.Normalize,
 	}
 	b.keyHead, b.keyFields = t.parts.AppendCalls(b.keyHead[:0]), t.parts.AppendFields(b.keyFields[:0])
 	b.follow(t, now)

@@ -32,6 +32,9 @@ func (t *Turn) Chain(now int64) *chain.Chain { return t.chainOf(now, t.selectors
 
 // selectors are the fields that may choose another network than the one which polls reach.
 func (t *Turn) selectors() []byte {
+	if t.plan.RPC.NetworkByURL {
+		return nil
+	}
 	key := cache.Key{Fields: t.request.Fields, Seen: t.plan.RequestFields, Names: t.plan.KeyNames}
 	return key.AppendSelectors(nil)
 }

@@ -32,10 +32,7 @@ func (t *Turn) putResult(result []byte) {
 	if !t.store.AdmitsLarge(t.key[:t.resource], len(*buf), t.entry.meta.Stored) {
 		return
 	}
-	// The shared cache cannot find a secret in compressed bytes.
-	if t.shared.tier != nil && t.shared.tier.Leaks(result) {
-		t.shared.tier = nil
-	}
+	t.keepSecretsLocal(result)
 	t.put(*buf, nil)
 }
 

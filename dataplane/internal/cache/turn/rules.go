@@ -1,6 +1,7 @@
 package turn
 
 import (
+	"slices"
 	"time"
 
 	"apiproxy.internal/dataplane/internal/cache"
@@ -23,7 +24,9 @@ type Rules struct {
 
 	Cache      cache.Rules
 	KeyNames   *cache.Names // nil = the built-in list
-	Bypass     Bypass
+	Normalize  bool         // cache_key.normalize
+	Bypass     Patterns     // of the requests in which the cache takes no part
+	Lifetimes  []Lifetime
 	CacheOwner store.Owner
 	RPC        *RPC // nil = the provider does not speak JSON-RPC
 
@@ -39,6 +42,8 @@ type RPC struct {
 	MaxBatch int                            // calls of one request
 	Chains   *chain.Set                     // the node's
 	EVM      bool                           // heads and finality are polled
+	// NetworkByURL says that no field of a request chooses the network.
+	NetworkByURL bool
 	// Upstreams are the names of the provider's servers, the primary one first; nil if it has only one.
 	Upstreams []string
 }
@@ -56,12 +61,19 @@ func (p *Rules) NeedsHead() bool {
 }
 
 // AppendTarget appends a target in the form that it has in the keys of the cache:
-// two have the same if and only if the provider sees the same of them. rest is what
+// two have the same if and only if the provider sees the same of them or, with
+// Normalize, another spelling of it. rest is what
 // follows the provider's prefix, as Routes.Match has it. The plan has its credential.
 func (p *Rules) AppendTarget(dst, path, rest, query []byte) []byte {
+	start := len(dst)
 	dst = append(dst, path...)
 	if len(rest) == 0 && path[len(path)-1] != '/' {
 		dst = append(dst, '/') // the prefix alone, with or without its last slash
 	}
-	return forward.AppendQuery(dst, query, p.Credential)
+	dst = forward.AppendQuery(dst, query, p.Credential)
+	if p.Normalize {
+		dst = slices.Grow(dst, len(query)+1) // Sorting needs room for a copy.
+		dst = append(dst[:start], cache.NormalizeTarget(dst[start:])...)
+	}
+	return dst
 }

@@ -92,6 +92,9 @@ func (t *Turn) shareFailure() Shared {
 			s.Fields = append(s.Fields, cloneField(f))
 		}
 	}
+	if t.plan.Normalize {
+		s.decode()
+	}
 	return s
 }
 

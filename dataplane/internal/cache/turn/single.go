@@ -15,7 +15,8 @@ func (single) begin(t *Turn) bool {
 		t.Status.Why = decision.Method
 		return false
 	}
-	t.Directives = cache.ParseDirectives(t.request.Method, t.request.Fields)
+	t.Directives = t.plan.Cache.Directives(t.request.Method, t.request.Fields)
+	t.Directives.Lifetime = int64(t.lifetime())
 	return t.Directives.Cacheable(t.request.HasBody)
 }
 
@@ -49,8 +50,11 @@ func (s single) take(t *Turn, method outcome.Method, now int64) (found bool) {
 	if !ok {
 		return false
 	}
-	stored.Found, stored.Meta = true, meta
 	stored.Fields = cache.StoredFields(stored.Fields[:0], block)
+	if t.plan.Normalize && !t.fitCoding() {
+		return false
+	}
+	stored.Found, stored.Meta = true, meta
 	s.evaluate(t, now)
 	return true
 }
@@ -58,6 +62,7 @@ func (s single) take(t *Turn, method outcome.Method, now int64) (found bool) {
 func (t *Turn) appendKey(method outcome.Method) {
 	t.parts = cache.Key{
 		Provider: t.plan.Name, Target: t.target, Scope: t.plan.CacheScope, Method: method, Fields: t.request.Fields, Seen: t.plan.RequestFields, Names: t.plan.KeyNames,
+		Normalize: t.plan.Normalize,
 	}
 	t.key, t.resource = cache.AppendKey(t.key[:0], &t.parts)
 }
@@ -79,6 +84,10 @@ func (single) ask(t *Turn) (body []byte) {
 	}
 	if t.validating || t.background {
 		t.rewritten = cache.AppendConditions(t.rewritten[:0], t.request.Fields, validators)
+		t.upstream = t.rewritten
+	}
+	if t.plan.Normalize {
+		t.rewritten = cache.AppendReadable(t.rewritten[:0], t.upstream)
 		t.upstream = t.rewritten
 	}
 	return nil
@@ -123,7 +132,7 @@ func (t *Turn) storeAnswer(now int64) {
 		t.entry.collecting, t.entry.body = true, t.entry.body[:0]
 		return
 	}
-	t.put(t.answer.Body, head.Fields)
+	t.putResponse(t.answer.Body, head.Fields)
 	t.shareStored()
 }
 
@@ -153,7 +162,7 @@ func (t *Turn) update(now int64) (holds bool) {
 	if store {
 		a.Fields = fields
 		t.write(&m, &a, fields)
-		t.put(s.Body, fields)
+		t.putResponse(s.Body, fields)
 	}
 	s.Fields = append(s.Fields[:0], fields...)
 	if holds {

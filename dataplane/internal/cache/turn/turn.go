@@ -47,6 +47,7 @@ type Turn struct {
 	target    []byte        // see Rules.AppendTarget
 	key       []byte        // made of parts: for requests that ask the same
 	rewritten []http1.Field // buffer of upstream
+	unescaped []byte        // buffer of matches
 }
 
 // of is what a Turn knows of its request.
@@ -122,7 +123,7 @@ func (t *Turn) TakesPart() bool { return t.kind != nil }
 func (t *Turn) Begin(s *store.Store, plan *Rules, r Request) bool {
 	t.store, t.plan, t.request, t.upstream = s, plan, r, r.Fields
 	t.Status.Why = decision.Bypass
-	if s == nil || plan.Cache.Mode == cache.Off || forward.HidesAll(r.Fields) || plan.Bypass.Matches(r.Rest, r.Query) {
+	if s == nil || plan.Cache.Mode == cache.Off || forward.HidesAll(r.Fields) || t.matches(&plan.Bypass) {
 		return false
 	}
 	var k kind = single{}

@@ -2,6 +2,8 @@ package forward
 
 import (
 	"bytes"
+	"maps"
+	"slices"
 	"strings"
 
 	"apiproxy.internal/dataplane/internal/http1"
@@ -11,7 +13,10 @@ import (
 
 // Rules are an operator's exceptions from the families, as patterns of names in any
 // case, in which "*" stands for any text. Pass counts more than Drop.
-type Rules struct{ Drop, Pass []string }
+type Rules struct {
+	Drop, Pass []string
+	Set        map[string]string // values by exact name; only for requests
+}
 
 // Filter decides which fields pass in one direction. Immutable.
 type Filter struct {
@@ -23,6 +28,8 @@ type Filter struct {
 	others            identity.KeyPlaces
 	passAuthorization bool
 	passTraceParent   bool
+	fixedNames        []string // of Rules.Set, in lower case
+	fixedLines        []byte   // the same fields as they are sent
 }
 
 var requestTable, answerTable = newTable(requestFamilies), newTable(answerFamilies)
@@ -34,6 +41,10 @@ func RequestFilter(rules Rules, c *credential.Credential, idHeader string) *Filt
 	f := AnswerFilter(rules)
 	f.table, f.strip, f.id, f.passAuthorization = requestTable, c.StripHeader, strings.ToLower(idHeader), c.PassAuthorization
 	f.others = c.StripOthers
+	for _, name := range slices.Sorted(maps.Keys(rules.Set)) {
+		f.fixedNames = append(f.fixedNames, strings.ToLower(name))
+		f.fixedLines = append(f.fixedLines, name+": "+rules.Set[name]+"\r\n"...)
+	}
 	f.passTraceParent = f.Passes(traceParent)
 	return f
 }
@@ -54,6 +65,9 @@ func lower(patterns []string) []string {
 // Passes decides by the name alone; what Connection names is for IsNamed.
 func (f *Filter) Passes(name []byte) bool {
 	if f.strip != "" && http1.EqualFold(name, f.strip) || f.id != "" && http1.EqualFold(name, f.id) || f.others.HasHeader(name) {
+		return false
+	}
+	if f.fixedNames != nil && http1.MatchesAny(f.fixedNames, name) {
 		return false
 	}
 	k := f.table.find(name)
@@ -109,6 +123,9 @@ func appendFields(dst []byte, r *Request) []byte {
 	if r.TraceParent != nil && r.Filter.passTraceParent {
 		dst = append(append(dst, traceParent...), ':', ' ')
 		dst = append(append(dst, r.TraceParent...), '\r', '\n')
+	}
+	if r.Filter != nil {
+		dst = append(dst, r.Filter.fixedLines...)
 	}
 	return dst
 }

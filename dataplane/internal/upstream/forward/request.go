@@ -31,6 +31,7 @@ type Request struct {
 	// caller's fields pass as they came.
 	TraceParent []byte
 	NewTrace    bool // TraceParent is of a trace that the caller knows nothing of
+	NoKeyHeader bool // a key that belongs in a header field is left out
 }
 
 // NoBody is the BodyLength of a request that has none.
@@ -50,7 +51,9 @@ func AppendHead(dst []byte, r *Request) []byte {
 		dst = append(append(dst, r.RequestID...), '\r', '\n')
 	}
 	dst = appendVia(dst, r.Fields, r.Via)
-	dst = append(dst, r.Credential.HeaderFor(r.Path)...)
+	if !r.NoKeyHeader {
+		dst = append(dst, r.Credential.HeaderFor(r.Path)...)
+	}
 	switch {
 	case r.BodyLength >= 0:
 		dst = append(dst, "Content-Length: "...)

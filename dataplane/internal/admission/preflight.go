@@ -1,0 +1,23 @@
+package admission
+
+import "apiproxy.internal/dataplane/internal/protocol"
+
+// directPreflight chooses the upstream of a CORS preflight, and the key for its URL. The reservation
+// gets no account, so no window is charged and the response changes nothing about one.
+func (t *Ticket) directPreflight(now int64, r *Reservation, p *Provider, q *protocol.Request) Verdict {
+	r.Meter.Estimate(&p.Tariff, q)
+	if p.Accounts == nil {
+		return Granted
+	}
+	for _, anyServer := range []bool{false, true} {
+		tried := t.search.tried
+		account, key := p.Pick(now, &tried, anyServer)
+		if account != nil {
+			r.Destination = Destination{Server: account.Server, Key: key}
+			return Granted
+		}
+	}
+	r.Destination = p.First()
+	t.Refusal.Cause = NoAccount
+	return Refused
+}

@@ -1,0 +1,101 @@
+package turn
+
+import (
+	"encoding/binary"
+
+	"apiproxy.internal/dataplane/internal/cache"
+	"apiproxy.internal/dataplane/internal/cache/deflated"
+	"apiproxy.internal/dataplane/internal/http1"
+	"apiproxy.internal/dataplane/internal/protocol/signal"
+)
+
+// With Rules.Normalize, one stored response serves callers of every Accept-Encoding. It is plain or
+// in gzip, and is decoded for the callers that need that.
+
+const (
+	// largeResponse is the size in bytes above which a plain response is stored in gzip, and above
+	// which a stored one has to be worth its room.
+	largeResponse = 256 << 10
+	// maxDecoded is the largest plain size in bytes of a stored response that is decoded.
+	maxDecoded = 32 << 20
+)
+
+// putResponse stores the response to a GET or HEAD.
+func (t *Turn) putResponse(body []byte, fields []http1.Field) {
+	if !t.plan.Normalize || len(body) <= largeResponse {
+		t.put(body, fields)
+		return
+	}
+	if !cache.Encoded(fields) && len(body) <= maxDecoded {
+		body = t.compressEntry(body)
+	}
+	if len(body) > largeResponse && !t.isWorthItsRoom(len(body)) {
+		t.Status.Unstored = cache.Overtaken
+		return
+	}
+	t.put(body, fields)
+}
+
+func (t *Turn) isWorthItsRoom(size int) bool {
+	return int64(size) <= t.store.Size()/4 && t.store.AdmitsLarge(t.key[:t.resource], size, t.entry.meta.Stored)
+}
+
+// compressEntry returns the body in gzip, and changes the head of the entry to match.
+func (t *Turn) compressEntry(body []byte) []byte {
+	t.keepSecretsLocal(body)
+	_, block, _ := cache.ParseHead(t.entry.head)
+	t.entry.head = cache.AppendHead(nil, &t.entry.meta, cache.GzipFields(cache.StoredFields(nil, block)))
+	return deflated.Compress(body)
+}
+
+// keepSecretsLocal comes before a body is compressed, because the shared cache cannot find a secret
+// in compressed bytes.
+func (t *Turn) keepSecretsLocal(plain []byte) {
+	if t.shared.tier != nil && t.shared.tier.Leaks(plain) {
+		t.shared.tier = nil
+	}
+}
+
+// fitCoding decodes the stored response if the caller or the node needs it plain. It reports false
+// if the response cannot serve this request.
+func (t *Turn) fitCoding() bool {
+	s := &t.Stored
+	if t.Directives.Ranged && cache.AcceptsGzip(t.request.Fields) {
+		return false // The caller may have its other parts in another coding.
+	}
+	coding, encoded := http1.Get(s.Fields, "content-encoding")
+	if !encoded || http1.EqualFold(coding, "identity") {
+		return true
+	}
+	accepted := cache.Accepts(t.request.Fields, coding)
+	if accepted && t.request.MayCompress {
+		return true
+	}
+	size, known := plainSize(coding, s.Body)
+	if !known || size > maxDecoded {
+		return accepted // The node has not compressed this body, so it has rewritten nothing in it.
+	}
+	if !t.Memory.Take(int(size)) {
+		return false
+	}
+	s.Body = signal.Decode(coding, s.Body, int(size))
+	s.Fields = cache.RewrittenFields(s.Fields)
+	return s.Body != nil
+}
+
+// plainSize reads the size that a gzip body states in its last four bytes (RFC 1952).
+func plainSize(coding, body []byte) (size uint32, known bool) {
+	if !http1.EqualFold(coding, "gzip") || len(body) < 4 {
+		return 0, false
+	}
+	return binary.LittleEndian.Uint32(body[len(body)-4:]), true
+}
+
+// decode makes a shared failure readable for every waiting caller, or leaves only its status.
+func (s *Shared) decode() {
+	coding, encoded := http1.Get(s.Fields, "content-encoding")
+	if encoded {
+		s.Body = signal.Decode(coding, s.Body, largeResponse)
+		s.Fields = cache.RewrittenFields(s.Fields)
+	}
+}

@@ -1,0 +1,71 @@
+package turn
+
+import (
+	"bytes"
+	"strings"
+	"time"
+
+	"apiproxy.internal/dataplane/internal/cache"
+	"apiproxy.internal/dataplane/internal/protocol/glob"
+)
+
+// Patterns select requests by their path or by one query parameter, however those are escaped. In
+// parameters the case of letters does not count either, because Python writes true as True.
+type Patterns struct{ paths, parameters []glob.Pattern }
+
+// CompilePatterns takes patterns of paths, which begin with a slash, and of query parameters.
+func CompilePatterns(patterns []string) (p Patterns) {
+	for _, pattern := range patterns {
+		isPath := strings.HasPrefix(pattern, "/")
+		compiled := glob.Compile(string(cache.AppendUnescaped(nil, []byte(pattern), !isPath)))
+		if isPath {
+			p.paths = append(p.paths, compiled)
+		} else {
+			p.parameters = append(p.parameters, compiled)
+		}
+	}
+	return p
+}
+
+// Lifetime is how long the responses to some requests are fresh.
+type Lifetime struct {
+	Patterns Patterns
+	TTL      time.Duration
+}
+
+// lifetime is that of the first rule that matches the request; 0 if none does.
+func (t *Turn) lifetime() time.Duration {
+	for i := range t.plan.Lifetimes {
+		if l := &t.plan.Lifetimes[i]; t.matches(&l.Patterns) {
+			return l.TTL
+		}
+	}
+	return 0
+}
+
+func (t *Turn) matches(p *Patterns) bool {
+	if p.paths != nil && t.matchesText(p.paths, t.request.Rest, false) {
+		return true
+	}
+	for rest := t.request.Query; p.parameters != nil && len(rest) > 0; {
+		var parameter []byte
+		parameter, rest, _ = bytes.Cut(rest, []byte("&"))
+		if t.matchesText(p.parameters, parameter, true) {
+			return true
+		}
+	}
+	return false
+}
+
+func (t *Turn) matchesText(patterns []glob.Pattern, text []byte, anyCase bool) bool {
+	if anyCase || bytes.IndexByte(text, '%') >= 0 {
+		t.unescaped = cache.AppendUnescaped(t.unescaped[:0], text, anyCase)
+		text = t.unescaped
+	}
+	for _, pattern := range patterns {
+		if pattern.Matches(text) {
+			return true
+		}
+	}
+	return false
+}

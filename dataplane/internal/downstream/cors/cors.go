@@ -1,0 +1,130 @@
+// Package cors decides which web pages may call a node, and writes the header fields that let them
+// read its responses (Fetch standard, "CORS protocol"). It is pure.
+package cors
+
+import (
+	"bytes"
+	"net/url"
+	"slices"
+	"strings"
+
+	"apiproxy.internal/dataplane/internal/http1"
+	"apiproxy.internal/shared/origin"
+)
+
+// Policy is proxy.cors, compiled. It is immutable.
+type Policy struct {
+	origins []string // in lower case
+	hosts   []string // of the origins
+}
+
+// New makes the policy for a list of valid origins.
+func New(origins []string) *Policy {
+	p := &Policy{}
+	for _, o := range origins {
+		_, host, _ := strings.Cut(o, "://")
+		p.origins = append(p.origins, strings.ToLower(o))
+		p.hosts = append(p.hosts, hostname(host))
+	}
+	return p
+}
+
+func hostname(hostAndPort string) string {
+	u := url.URL{Host: strings.ToLower(hostAndPort)}
+	return strings.TrimSuffix(u.Hostname(), ".")
+}
+
+// Lists reports whether an origin is listed. p may be nil.
+func (p *Policy) Lists(page []byte) bool {
+	return p != nil && slices.ContainsFunc(p.origins, func(o string) bool { return http1.EqualFold(page, o) })
+}
+
+// Refusal says why a request is refused; it is empty if the request may pass. rebindable is true for
+// a connection from this machine without TLS, on which nothing else has checked the host's name.
+func (p *Policy) Refusal(request []http1.Field, rebindable bool) string {
+	host, _ := http1.Get(request, "host")
+	page, hasOrigin := http1.Get(request, "origin")
+	site, hasSite := http1.Get(request, "sec-fetch-site")
+	switch {
+	case hasOrigin && !p.Lists(page) && !origin.IsOwn(string(page), string(host)):
+		return "the request's Origin is not in proxy.cors.origins; add it there if the page is yours"
+	case !hasOrigin && hasSite && string(site) != "same-origin" && string(site) != "none":
+		return "a page of another site has caused this request without naming its Origin; call the proxy with fetch from a page in proxy.cors.origins"
+	case rebindable && isFromBrowser(request) && !p.knows(hostname(string(host))):
+		return "another site may have pointed this host name at the proxy; use the proxy's address, or add an origin with this host to proxy.cors.origins"
+	}
+	return ""
+}
+
+func (p *Policy) knows(host string) bool {
+	return origin.IsPrivateHost(host) || slices.Contains(p.hosts, host)
+}
+
+// isFromBrowser goes by what a page cannot keep its browser from sending.
+func isFromBrowser(request []http1.Field) bool {
+	switch {
+	case has(request, "sec-fetch-site"), has(request, "origin"), has(request, "referer"):
+		return true
+	case has(request, "sec-fetch-mode"):
+		return false // This is Node's fetch. A browser sends both Sec-Fetch fields or neither.
+	}
+	agent, _ := http1.Get(request, "user-agent")
+	return has(request, "accept-language") || bytes.HasPrefix(agent, []byte("Mozilla/"))
+}
+
+func has(fields []http1.Field, name string) bool {
+	_, found := http1.Get(fields, name)
+	return found
+}
+
+// IsPreflight reports whether an OPTIONS request is a browser's check before a page's request.
+func IsPreflight(request []http1.Field) bool {
+	return has(request, "origin") && has(request, "access-control-request-method")
+}
+
+// IsGrant reports whether a field of a response says which pages may read it.
+func IsGrant(name []byte) bool {
+	const prefix = "access-control-"
+	return len(name) > len(prefix) && http1.EqualFold(name[:len(prefix)], prefix)
+}
+
+// preflightGrants pairs what a preflight asks for with the field that allows it.
+var preflightGrants = [][2]string{
+	{"access-control-request-method", "Access-Control-Allow-Methods"},
+	{"access-control-request-headers", "Access-Control-Allow-Headers"},
+	{"access-control-request-private-network", "Access-Control-Allow-Private-Network"},
+}
+
+// AppendPreflight appends field lines, each after a CRLF, that allow all that a preflight asks for.
+func AppendPreflight(lines []byte, request []http1.Field) []byte {
+	for _, grant := range preflightGrants {
+		if value, asked := http1.Get(request, grant[0]); asked {
+			lines = append(append(lines, "\r\n"+grant[1]+": "...), value...)
+		}
+	}
+	return append(lines, "\r\nAccess-Control-Max-Age: 600"...)
+}
+
+// AppendGrant completes the field lines of a response, each after a CRLF, so that a listed page can
+// read all of it.
+func (p *Policy) AppendGrant(lines []byte, request []http1.Field) []byte {
+	if len(p.origins) == 0 {
+		return lines
+	}
+	before := lines
+	lines = append(lines, "\r\nVary: Origin"...)
+	page, _ := http1.Get(request, "origin")
+	if !p.Lists(page) {
+		return lines
+	}
+	lines = append(append(lines, "\r\nAccess-Control-Allow-Origin: "...), page...)
+	lines = append(lines, "\r\nAccess-Control-Allow-Credentials: true"...)
+	// The names are listed, because a wildcard does not count for a request with credentials.
+	lines = append(lines, "\r\nAccess-Control-Expose-Headers: Date"...)
+	for line := range bytes.Lines(before) {
+		if name, _, isField := bytes.Cut(line, []byte(":")); isField && !IsGrant(name) {
+			lines = append(append(lines, ", "...), name...)
+		}
+	}
+	return lines
+}

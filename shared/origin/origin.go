@@ -1,0 +1,37 @@
+// Package origin has the rules by which nodes and controllers keep out the pages of other sites.
+package origin
+
+import (
+	"net/netip"
+	"net/url"
+	"strings"
+)
+
+// IsOwn reports whether an Origin has the host and port of a request. The scheme may differ, because
+// a proxy in front may end TLS without saying so.
+func IsOwn(origin, host string) bool {
+	u, err := url.Parse(origin)
+	if err != nil || u.Host == "" || u.Path != "" || u.User != nil || u.Scheme != "http" && u.Scheme != "https" {
+		return false
+	}
+	defaultPort := ":80"
+	if u.Scheme == "https" {
+		defaultPort = ":443"
+	}
+	return strings.EqualFold(strings.TrimSuffix(u.Host, defaultPort), strings.TrimSuffix(host, defaultPort))
+}
+
+// IsPrivateHost reports whether a host, in lower case and without a port, is an address or a name that
+// nobody can register. The owner of any other name can point it at this machine (DNS rebinding).
+func IsPrivateHost(host string) bool {
+	_, err := netip.ParseAddr(host)
+	if err == nil || !strings.Contains(host, ".") {
+		return true
+	}
+	for _, private := range []string{".localhost", ".local", ".internal", ".svc"} {
+		if strings.HasSuffix(host, private) {
+			return true
+		}
+	}
+	return false
+}
