@@ -9,7 +9,7 @@ presets:
     # Routes from etherscan/etherscan-cli (0973555). Verifying a contract changes its source entry,
     # and the others follow the chain's head. Wallets, tokens and statistics keep cache_ttl.
     cache_lifetimes:
-      - {ttl: 1s, match: [action=getsourcecode, module=gastracker, action=getblockcountdown, action=eth_estimateGas, action=eth_call, tag=safe, tag=finalized]}
+      - {ttl: 1s, match: [action=getsourcecode, module=gastracker, action=getblockcountdown, action=eth_estimateGas, action=eth_call, tag=safe, tag=finalized, "txhash=*"]}
     plan: etherscan-free
 plans:
   # Source, read 2026-12-25: docs.etherscan.io/resources/rate-limits and common-error-messages.
@@ -28,6 +28,6 @@ plans:
       - {json: {at: message, matches: ["NOTOK*", "Query Timeout*"]}, means: pending}
       - {json: {at: error.code, matches: "*"}, means: pending}
       # These mean "not yet": the block, transaction or source may be there in a moment.
-      - {json: {at: message, matches: "No * found*"}, means: pending}
+      - {json: {at: message, has: [No records found, No data found]}, means: pending}
       - {json: {at: result, is: "null"}, means: pending}
       - {json: {at: result.0.ABI, has: not verified}, means: pending}
