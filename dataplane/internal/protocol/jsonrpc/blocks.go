@@ -124,13 +124,13 @@ func (c *Call) IsEthereum() bool {
 }
 
 // AppendFoldedKey is AppendKey with the hexadecimal strings of Ethereum's own methods in lower case.
-// To a node, the case of an address is only a checksum.
+// To a node, the case of an address is only a checksum. Their parameters are as in appendSortedParams.
 func (c *Call) AppendFoldedKey(dst []byte) []byte {
-	start := len(dst)
-	dst = c.AppendKey(dst)
 	if !bytes.HasPrefix(c.Method, []byte("eth_")) {
-		return dst
+		return c.AppendKey(dst)
 	}
+	start := len(dst)
+	dst = c.appendSortedParams(append(append(dst, c.Method...), 0))
 	for rest := dst[start:]; ; {
 		quote := bytes.IndexByte(rest, '"')
 		if quote < 0 {
