@@ -41,7 +41,7 @@ func (n *Node) followChains(ctx context.Context) {
 }
 
 func (n *Node) chainWasReset(r chain.Reset) {
-	n.log.Warn("the provider serves another chain than before; the results stored for it are dropped", "provider", r.Provider)
+	n.log.Warn("the provider serves another chain than before, or finalizes later than assumed; the results stored for it are dropped", "provider", r.Provider)
 	if c := n.shared.cache.Load(); c != nil {
 		c.Changed(turn.ResetKey(r.Chain), cache.AppendResource(nil, r.Provider, nil))
 	}

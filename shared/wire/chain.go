@@ -29,6 +29,8 @@ type ChainNews struct {
 	Scope  uint64 `json:"scope,omitempty"`
 	// Ancestors are consecutive blocks, oldest first, each of which is the parent of the next.
 	Ancestors []Block `json:"anc,omitempty"`
+	// Tagged says that the provider knows the tag "finalized", so that Final is not taken from a depth.
+	Tagged bool `json:"tagged,omitempty"`
 }
 
 // Poller says whether the node that asked to poll a chain is the one that does.

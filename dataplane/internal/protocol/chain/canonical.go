@@ -25,6 +25,7 @@ type canonical struct {
 	confirmedAt int64        // when that head was requested
 	polledAt    int64        // the same, but it outlasts doubts
 	final       uint64
+	tagged      bool   // the tag "finalized" has worked, so finalDepth does not apply
 	firstFinal  uint64 // as of the first poll, at firstAt
 	firstAt     int64
 	hurried     int
@@ -111,6 +112,7 @@ type confirmation struct {
 	lineage []wire.Block // the head, after some of its ancestors
 	hash    string       // of the head
 	final   wire.Block   // its hash may be unknown
+	tagged  bool         // see canonical
 }
 
 // confirm takes in a poll, and reports whether it counts.
@@ -120,7 +122,12 @@ func (c *Chain) confirm(now int64, found confirmation) bool {
 	if asked < max(c.polledAt, c.hintedAt) || asked < c.forkedAt && !slices.Contains(lineage, c.head) {
 		return false // overtaken
 	}
-	if slices.ContainsFunc(lineage, c.replacesFinal) || c.replacesFinal(final) {
+	if c.tagged && !found.tagged { // Another node may have gone by finalDepth.
+		final = wire.Block{}
+	}
+	// If finalDepth proves too small, results were stored as final that are not.
+	premature := found.tagged && !c.tagged && final.Hash != 0 && final.Number+nearHead < c.final
+	if premature || slices.ContainsFunc(lineage, c.replacesFinal) || c.replacesFinal(final) {
 		c.noticeReset(now)
 	}
 	for _, b := range append([]wire.Block{final}, lineage...) {
@@ -134,6 +141,7 @@ func (c *Chain) confirm(now int64, found confirmation) bool {
 	if c.resetAt == now { // it may be that of the chain before
 		final = wire.Block{}
 	}
+	c.tagged = c.tagged || found.tagged
 	c.link(lineage)
 	c.insert(final)
 	switch elapsed, grown := asked-c.polledAt, int64(tip.Number-before.Number); {

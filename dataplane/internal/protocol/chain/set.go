@@ -223,7 +223,7 @@ func (c *Chain) hearPoll(now, asked int64, n wire.ChainNews) {
 	if n.Epoch != 0 && n.Epoch != c.epoch {
 		c.reset(now, n.Epoch)
 	}
-	found := confirmation{asked: asked, lineage: n.Lineage, final: wire.Block{Number: n.Final, Hash: n.FinalHash}}
+	found := confirmation{asked: asked, lineage: n.Lineage, final: wire.Block{Number: n.Final, Hash: n.FinalHash}, tagged: n.Tagged}
 	if jsonrpc.Digest(n.HeadHash) == n.Lineage[len(n.Lineage)-1].Hash {
 		found.hash = n.HeadHash
 	}

@@ -55,6 +55,15 @@ func (t *tracer) fetch(block string) (jsonrpc.Evidence, Response) {
 	return jsonrpc.Header(response.Result), response
 }
 
+// finalized requests that tag. One error does not prove that a chain lacks it.
+func (t *tracer) finalized() jsonrpc.Evidence {
+	e, _ := t.fetch("finalized")
+	if e.Hash == 0 && t.known.final == 0 {
+		e, _ = t.fetch("finalized")
+	}
+	return e
+}
+
 func (t *tracer) numbered(number uint64) jsonrpc.Evidence {
 	e, _ := t.fetch(fmt.Sprintf("%#x", number))
 	if e.Number != number {
@@ -111,16 +120,16 @@ func (t *tracer) ancestors(from wire.Block, to uint64, requests int) []wire.Bloc
 func (c *Chain) Poll(clock func() int64, source Source) {
 	c.mu.Lock()
 	t := &tracer{chain: c, source: source, request: c.request("eth_getBlockByNumber", "")}
-	t.known = canonical{blocks: c.landmarks(), final: c.final}
+	t.known = canonical{blocks: c.landmarks(), final: c.final, tagged: c.tagged}
 	known, withFinal := c.head, clock()-c.finalAt >= finalEvery
 	c.mu.Unlock()
 
 	// Finality comes first: the head that follows vouches for the blocks that become final.
 	var final jsonrpc.Evidence
 	if withFinal {
-		final, _ = t.fetch("finalized")
+		final = t.finalized()
 	}
-	found := confirmation{asked: clock()}
+	found := confirmation{asked: clock(), tagged: t.known.tagged || final.Hash != 0}
 	head, response := t.fetch("latest")
 	if head.Hash != 0 {
 		found.lineage, found.hash = t.lineage(head), jsonrpc.BlockHash(response.Result)
@@ -128,7 +137,7 @@ func (c *Chain) Poll(clock func() int64, source Source) {
 	}
 	if withFinal && (final.Hash == 0 || final.Number > head.Number) {
 		final = jsonrpc.Evidence{}
-		if head.Number > t.known.final+finalDepth { // The tag may have failed only this time.
+		if !found.tagged && head.Number > t.known.final+finalDepth {
 			final = t.numbered(head.Number - finalDepth)
 		}
 	}
@@ -182,7 +191,7 @@ func (c *Chain) conclude(now int64, found confirmation, known wire.Block, upstre
 	if withFinal && c.resetAt != now {
 		c.finalAt = found.asked
 	}
-	news := wire.ChainNews{Chain: c.id, Final: c.final, Age: found.asked, HeadHash: found.hash, Epoch: c.epoch}
+	news := wire.ChainNews{Chain: c.id, Final: c.final, Age: found.asked, HeadHash: found.hash, Epoch: c.epoch, Tagged: c.tagged}
 	news.Lineage = slices.Clone(c.blocks[max(len(c.blocks)-wire.MaxLineage, 0):])
 	if final := c.lastFinal(); final.Number == c.final {
 		news.FinalHash = final.Hash
