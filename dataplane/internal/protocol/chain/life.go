@@ -186,6 +186,9 @@ func (c *Chain) headLife(now int64, s Stamp, stored int64, repeated bool) Life {
 	case s.Anchor != c.head || s.Kind == Latest && stored < c.endedAt:
 		return Life{Ended: true}
 	}
+	if repeated {
+		c.latestInUseUntil = now + slowBlock
+	}
 	ttl, age := c.settings.LatestTTL, now-stored
 	if repeated && age >= ttl && (s.Kind == Pinned || age < slowBlock) {
 		c.gainLatest(now)
@@ -206,7 +209,7 @@ func (c *Chain) negativeLife(now int64, s Stamp, stored int64, repeated bool) Li
 	span := c.confirmedFor(s.Anchor, stored)
 	valid := now-stored < span
 	if repeated && (valid || now-stored < slowBlock) {
-		c.gain(now)
+		c.gainNegative(now)
 	}
 	return Life{Span: span, Ended: !valid, Replaced: !valid}
 }

@@ -20,11 +20,15 @@ const (
 	minInterval = second / 20
 	// hitsPerPoll is how many hits on final results pay for a poll that would notice a reset.
 	hitsPerPoll = 20
+	// burstMemory is how long polls that ended soon delay the next ones.
+	burstMemory = 10 * minute
 )
 
 // polling decides whether polls pay.
 type polling struct {
 	funded      int64 // until when the repeated requests so far pay for polls
+	fundedSince int64 // since when they have done so without a gap
+	wantedSince int64
 	wantedUntil int64
 	neededUntil int64 // one poll is needed, see needPoll
 	claimedAt   int64
@@ -34,6 +38,8 @@ type polling struct {
 	failures    int
 	busy        bool
 
+	// latestInUseUntil is slowBlock after the last repeated read at "latest".
+	latestInUseUntil int64
 	// finalHits counts the hits on final results since the last poll.
 	finalHits int
 	// missing is a block whose hash repeated requests need. Each of them adds one to backfill, the
@@ -58,21 +64,53 @@ func (c *Chain) wants(now int64) bool {
 func (c *Chain) retryAt() int64 { return c.triedAt + min(c.interval()<<min(c.failures-1, 10), minute) }
 
 // gain counts a request that a confirmed head saves, or would have saved. Polls begin once such
-// requests come about as often as polls would, and end three intervals after the last one.
-func (c *Chain) gain(now int64) {
+// requests have come about as often as polls would for warmUp, and end three intervals after the last one.
+func (c *Chain) gain(now, warmUp int64) {
 	interval := c.interval()
-	c.funded = min(max(c.funded, now)+interval*3/2, now+3*interval)
-	if now < c.wantedUntil || c.funded-now >= 2*interval {
-		c.begin(now)
-		c.wantedUntil = c.funded
+	if now > c.funded {
+		c.fundedSince = now
 	}
+	c.funded = min(max(c.funded, now)+interval*3/2, now+3*interval)
+	if now >= c.wantedUntil {
+		if c.funded-now < 2*interval || now-c.fundedSince < warmUp {
+			return
+		}
+		c.wantedSince = now
+	}
+	c.begin(now)
+	c.wantedUntil = c.funded
+}
+
+// warmUp keeps polls from following a burst, such as the reads after each new block. Polls that end
+// soon save nothing, and their first one makes the node request the results at "latest" again. After
+// such polls the demand has to outlast a block.
+func (c *Chain) warmUp(now int64) int64 {
+	usual := 2 * c.interval()
+	if c.wantedUntil != 0 && c.wantedUntil-c.wantedSince < slowBlock && now-c.wantedUntil < burstMemory {
+		return max(usual, slowBlock)
+	}
+	return usual
 }
 
 func (c *Chain) gainLatest(now int64) {
-	if now >= c.pinAfter && (c.hurried < hurriedPolls || now-c.polledAt > minute) {
-		c.gain(now)
+	if now >= c.pinAfter && c.mayKeepUp(now) {
+		c.gain(now, c.warmUp(now))
 	}
 }
+
+// gainNegative counts a request that is always paid without polls. So they begin at once, unless the
+// first one would end results at "latest" that are in use.
+func (c *Chain) gainNegative(now int64) {
+	switch {
+	case now >= c.latestInUseUntil:
+		c.gain(now, 0)
+	case c.mayKeepUp(now):
+		c.gain(now, c.warmUp(now))
+	}
+}
+
+// mayKeepUp reports false for a minute after blocks have come faster than polls.
+func (c *Chain) mayKeepUp(now int64) bool { return c.hurried < hurriedPolls || now-c.polledAt > minute }
 
 // gainBlock counts a request for a block that is not known to be final. Polls help only if the
 // result is tied to a hash that they can reach from the head.
@@ -85,7 +123,7 @@ func (c *Chain) gainBlock(now int64, s Stamp) {
 	if s.Anchor.Hash == 0 || tooFast || above.Number > s.Number+nearHead {
 		return
 	}
-	c.gain(now)
+	c.gain(now, c.warmUp(now))
 	if above.Number > s.Number {
 		c.missing = s.Number
 		c.backfill = min(c.backfill+1, wire.MaxLineage-1)
