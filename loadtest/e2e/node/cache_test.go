@@ -37,8 +37,8 @@ func TestOperatorsCacheWalk(t *testing.T) {
 			t.Errorf("request %d: %d, %q, want %q", i, a.Status, got, want)
 		}
 	}
-	for range 5 {
-		b.get("/zerion/status/500")
+	for _, page := range []string{"1", "2", "3"} {
+		b.get("/zerion/status/500?page=" + page)
 	}
 	a := b.get("/zerion/v1/test")
 	if a.Header.Get("X-Degraded") != "cache" || a.Header.Get("X-Cache-Age") == "" || a.Status/100 == 5 {

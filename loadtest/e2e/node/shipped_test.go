@@ -140,7 +140,7 @@ func (s *shipped) limits() {
 	}{
 		{zerion, func(i int) e2e.Answer { return s.Get(fmt.Sprintf("%s/zerion/v1/wallets/0x%d/portfolio", s.url, i)) }},
 		{100, func(i int) e2e.Answer { return s.Get(fmt.Sprintf("%s/coingecko/api/v3/ping?n=%d", s.url, i)) }},
-		{10, func(i int) e2e.Answer {
+		{6, func(i int) e2e.Answer {
 			return s.Send("POST", s.url+"/alchemy/", shippedCall("eth_getBlockReceipts", i))
 		}},
 	} {

@@ -48,7 +48,7 @@ var ownFamilies = []family{
 	{"api_proxy_chain_poll_units_total", "counter", "Units that those requests have cost."},
 	{"api_proxy_chain_polls_total", "counter", "Polls of the chain head by this node, by result: confirmed or failed."},
 	{"api_proxy_chain_wrong_upstreams", "gauge", "Upstreams that are not used because their chain id differs from that of the first account."},
-	{"api_proxy_circuit_breaker_failures", "gauge", "Consecutive failed attempts that the circuit breaker counts."},
+	{"api_proxy_circuit_breaker_failures", "gauge", "Consecutive failed requests that the circuit breaker counts."},
 	{"api_proxy_circuit_breaker_half_open_slots", "gauge", "Probes of a half-open circuit breaker that are in flight."},
 	{"api_proxy_circuit_breaker_state", "gauge", "1 for the state that the circuit breaker is in, 0 for the others."},
 	{"api_proxy_config_refused_total", "counter", "Published configurations that this node could not use."},

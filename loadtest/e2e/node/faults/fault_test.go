@@ -160,7 +160,7 @@ func (want outcome) checkSeries(t *testing.T, where, provider string, attempts i
 	t.Helper()
 	failures := 0
 	if want.failed {
-		failures = attempts
+		failures = 1
 	}
 	if got := series[fmt.Sprintf("api_proxy_circuit_breaker_failures{provider=%q}", provider)]; got != float64(failures) {
 		t.Errorf("%s: the breaker counts %v failures, want %d", where, got, failures)
