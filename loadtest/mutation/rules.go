@@ -152,7 +152,7 @@ var Rules = []Rule{
 	{"An unused permit ends a fixed time after the report that it answers",
 		nodeBreaker + "/permits.go", "	expires := min(nonce, now) + int64(wire.PermitLease)\n", "	expires := now + 2*int64(wire.PermitLease) + 0*nonce\n", nodeBreaker, "TestGrants"},
 	{"The result of a probe of an earlier generation does not count",
-		nodeBreaker + "/breaker.go", "	if p.generation != b.generation {\n		return Transition{}\n	}\n	t := b.countLocked", "	t := b.countLocked", nodeBreaker, "TestLifeCycle"},
+		nodeBreaker + "/breaker.go", "	if p.generation != b.generation {\n		return Transition{}\n	}\n	if o == Failure", "	if o == Failure", nodeBreaker, "TestLifeCycle"},
 	{"A state that the node does not know counts as open",
 		nodeBreaker + "/cluster.go", "	return outcome.Open\n}\n\n// later", "	return outcome.Closed\n}\n\n// later", nodeBreaker, "TestUnknownStateIsOpen"},
 
@@ -196,7 +196,7 @@ var Rules = []Rule{
 	{"A request that no window can ever pay is refused at once",
 		nodeAdmission + "/admission.go", "r.Meter.Least(i) > w.Most", "r.Meter.Least(i) < 0", nodeProxy, "TestOverPlan"},
 	{"A request that was refused because of the account goes on to the next one",
-		nodeProxy + "/retry.go", "\t}\n\treturn p.takeNext(x)\n}\n\n// slowDownWait", "\t}\n\treturn false\n}\n\n// slowDownWait", nodeProxy, "TestRefusedRequestsGoOn"},
+		nodeProxy + "/retry.go", "\t}\n\treturn p.takeNext(x)\n}\n\n// mayRepeatRefused", "\t}\n\treturn false\n}\n\n// mayRepeatRefused", nodeProxy, "TestRefusedRequestsGoOn"},
 	{"What may have been carried out is not sent to another upstream",
 		nodeProxy + "/retry.go", ", !x.isRepeatable():", ":", nodeProxy, "TestFailedRequestLeavesServer"},
 	{"One request alone takes no key out of use",
