@@ -176,6 +176,7 @@ var newFeatures = map[int]struct{ field, patch string }{
 	config.SchemaFirst: {"providers.paid.request_fields", `{"providers":{"paid":{"request_fields":{"drop":["X-Private"]}}}}`},
 	config.SchemaPlans: {"providers.paid.auth.template", `{"providers":{"paid":{"auth":{"template":"v1${key}"}}}}`},
 	schemaCallers:      {"cluster", `{"cluster":{"lost_after":"20s"}}`},
+	schemaCaps:         {"rate_limit.per_ip.max_wait", `{"rate_limit":{"per_ip":{"max_wait":"5s"}}}`},
 }
 
 func (u *upgrade) refusesNewFeature() {

@@ -85,10 +85,12 @@ func (d *Document) PatchBase(patch []byte) []byte {
 		if name == nil {
 			continue
 		}
+		rules := d.ownRules(f.key, f.value, name.text)
 		preset, auth := catalog().presets[name.text], f.value.get("auth")
 		rpc := f.value.get("jsonrpc")
 		f.value.fields = slices.DeleteFunc(f.value.fields, func(f field) bool { return f.key == "plan" || preset.get(f.key) != nil })
-		if stock := preset.get("jsonrpc"); rpc != nil && stock != nil { // presets set only these two
+		*f.value = *overlay(rules, f.value)
+		if stock := preset.get("jsonrpc"); rpc != nil && stock != nil { // Only these two would hide the preset's values.
 			if stock.has("chain") {
 				rpc = rpc.without("chain")
 			}
@@ -102,4 +104,19 @@ func (d *Document) PatchBase(patch []byte) []byte {
 		}
 	}
 	return tree.appendJSON(nil)
+}
+
+// ownRules returns the operator's cache settings and signals. They outlast a change of the preset,
+// because a larger plan must not make stale what the operator has kept fresh.
+func (d *Document) ownRules(name string, provider *node, preset string) *node {
+	base := provider
+	switch {
+	case d.PresetOf(name) != "":
+		base = d.presets[name].tree()
+	case catalog().presets[preset] != nil:
+		base = closestVersion(provider, preset)
+	}
+	own := ownFields(ownFields(provider, base), treeOf(defaultProvider()))
+	own.fields = slices.DeleteFunc(own.fields, func(f field) bool { return !strings.HasPrefix(f.key, "cache_") && f.key != "signals" })
+	return own
 }

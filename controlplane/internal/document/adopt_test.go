@@ -47,3 +47,17 @@ func TestNewRecordIsAChange(t *testing.T) {
 		t.Error(got)
 	}
 }
+
+func TestAnotherPresetKeepsOwnRules(t *testing.T) {
+	for _, own := range []string{"", "cache_bypass: [/mine], cache_key: {ignore: [X-Mine]}, signals: [{status: 418, means: pending}]"} {
+		old, _, _ := config.Parse([]byte("providers: {p: {preset: zerion-demo, " + own + "}}"))
+		want, _, _ := config.Parse([]byte("providers: {p: {preset: zerion-developer, " + own + "}}"))
+		outdated, _ := old.WithBuiltInsFor(13)
+		for _, before := range []*config.Document{old, outdated, outdated.WithPresets(nil)} {
+			doc, _, err := Merge(before, []byte("providers: {p: {preset: zerion-developer}}\nplans: null"))
+			if err != nil || !Same(doc, want) {
+				t.Errorf("{%s}: %v %v", own, Diff(want, doc), err)
+			}
+		}
+	}
+}
