@@ -86,6 +86,9 @@ type Evidence struct {
 	Attempted bool   `json:"att,omitempty"`   // an attempt was sent or ended in the last 10 s
 	Local     string `json:"local,omitempty"` // state of the node's own breaker where it differs from State; empty = it does not
 
+	// Targets lists those of Failures that count once in the cluster; see FailedTargets.
+	Targets string `json:"targets,omitempty"`
+
 	// Of the probes of this generation:
 	OK     int  `json:"ok,omitempty"`     // successes since the last failure
 	Bad    int  `json:"bad,omitempty"`    // failures

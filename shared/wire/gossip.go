@@ -36,6 +36,7 @@ type GossipBreaker struct {
 	State       string `json:"state"`              // of the node's own breaker
 	Failures    int    `json:"failures,omitempty"` // consecutive ones
 	FailedAgoMS int64  `json:"failed_ago_ms,omitempty"`
+	Targets     string `json:"targets,omitempty"` // as in Evidence
 }
 
 // BreakerTally sums the evidence of the nodes that have used a provider in the last 10 s.

@@ -51,6 +51,7 @@ func (b *Breaker) Evidence(now int64) wire.Evidence {
 	e := wire.Evidence{
 		Generation: c.gen,
 		Failures:   b.failures,
+		Targets:    b.listTargetsLocked(),
 		Attempted:  now-b.touched.Load() < attemptedFor,
 		Granted:    c.granted,
 		Done:       c.done,

@@ -21,7 +21,7 @@ type Peer struct {
 func (b *Breaker) Gossip(now int64) (wire.GossipBreaker, bool) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	g := wire.GossipBreaker{Generation: b.cluster.gen, State: b.state.String(), Failures: b.failures}
+	g := wire.GossipBreaker{Generation: b.cluster.gen, State: b.state.String(), Failures: b.failures, Targets: b.listTargetsLocked()}
 	if b.failures > 0 {
 		g.FailedAgoMS = time.Duration(now - b.lastFailure).Milliseconds()
 	}
@@ -36,8 +36,9 @@ func (b *Breaker) HearPeers(now int64, peers []Peer) Transition {
 		return Transition{}
 	}
 	var tally wire.BreakerTally
+	failed := wire.FailedTargets{}
 	if now-b.touched.Load() < attemptedFor {
-		count(&tally, b.failures)
+		count(&tally, failed, b.failures, b.listTargetsLocked())
 	}
 	for _, p := range peers {
 		if p.Generation != b.cluster.gen || now-p.At >= attemptedFor {
@@ -47,7 +48,7 @@ func (b *Breaker) HearPeers(now int64, peers []Peer) Transition {
 		if b.closedAt != 0 && failedAt <= b.closedAt {
 			p.Failures = 0 // this node's probes have succeeded since
 		}
-		count(&tally, min(max(p.Failures, 0), b.config.FailureThreshold))
+		count(&tally, failed, min(max(p.Failures, 0), b.config.FailureThreshold), p.Targets)
 	}
 	if !tally.Opens(b.config.FailureThreshold) {
 		return Transition{}
@@ -61,9 +62,9 @@ func (b *Breaker) HearPeers(now int64, peers []Peer) Transition {
 	return t
 }
 
-func count(tally *wire.BreakerTally, failures int) {
+func count(tally *wire.BreakerTally, failed wire.FailedTargets, failures int, targets string) {
 	tally.Attempted++
-	tally.Failures += failures
+	tally.Failures += failed.Count(failures, targets, 1)
 	if failures > 0 {
 		tally.Failing++
 	}

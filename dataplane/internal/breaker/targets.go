@@ -3,6 +3,8 @@ package breaker
 import (
 	"hash/crc32"
 	"slices"
+	"strconv"
+	"strings"
 )
 
 // maxTargets is how many targets of consecutive failures are remembered. Further ones always count.
@@ -31,4 +33,16 @@ func (b *Breaker) repeatsLocked(p Permit) bool {
 		b.targets = append(b.targets, p.target)
 	}
 	return false
+}
+
+// listTargetsLocked writes the targets for wire.FailedTargets.
+func (b *Breaker) listTargetsLocked() string {
+	if b.failures == 0 {
+		return ""
+	}
+	var list []string
+	for _, target := range b.targets {
+		list = append(list, strconv.FormatUint(uint64(target), 16))
+	}
+	return strings.Join(list, " ")
 }

@@ -96,11 +96,12 @@ type Machine struct {
 	inherits bool // an earlier leader opened it, and its nodes know better when that ends
 
 	nodes      map[string]*node
-	recent     [ages]list.List // those that are recent than each age, the oldest first
-	tally      tally           // of them all
-	missing    map[string]bool // nodes that may hold permits of an earlier leader
-	waitFor    time.Time       // for the missing, at most
-	evaluateAt time.Time       // with some missing
+	recent     [ages]list.List    // those that are recent than each age, the oldest first
+	tally      tally              // of them all
+	targets    wire.FailedTargets // of tally.failures
+	missing    map[string]bool    // nodes that may hold permits of an earlier leader
+	waitFor    time.Time          // for the missing, at most
+	evaluateAt time.Time          // with some missing
 	grants     uint64
 	recall     time.Time // until then unused permits are not renewed
 }
@@ -127,6 +128,7 @@ func New(now time.Time, config Config, r Restored) (*Machine, Effect) {
 		since:   now,
 		nodes:   make(map[string]*node),
 		missing: make(map[string]bool),
+		targets: wire.FailedTargets{},
 	}
 	m.setConfig(config)
 	m.waitFor, m.evaluateAt = now.Add(m.silence()), now.Add(hearAll)

@@ -42,7 +42,7 @@ func (m *Machine) count(n *node, sign int) {
 		t.closed += sign
 	}
 	if n.recent[stale] != nil {
-		t.failures += sign * n.evidence.Failures
+		t.failures += m.targets.Count(n.evidence.Failures, n.evidence.Targets, sign)
 		if n.evidence.Attempted {
 			t.attempted += sign
 			if n.evidence.Failures > 0 {
@@ -63,6 +63,7 @@ func (m *Machine) count(n *node, sign int) {
 // recount begins the tally anew, in a new generation.
 func (m *Machine) recount() {
 	m.tally = tally{}
+	clear(m.targets)
 	for _, n := range m.nodes {
 		m.count(n, 1)
 	}
