@@ -77,7 +77,7 @@ func (s *Server) forgetRestored(ctx context.Context, _ *struct{ ChangeHeaders })
 // in that a hold without end has no time.
 type breaker struct {
 	State    string     `json:"state" enum:"closed,open,half_open"`
-	Failures int        `json:"failures" doc:"Consecutive failed attempts."`
+	Failures int        `json:"failures" doc:"Consecutive failed requests."`
 	OpenedAt *time.Time `json:"opened_at"`
 	RetryAt  *time.Time `json:"retry_at" doc:"When probes begin."`
 	Forced   *hold      `json:"forced" doc:"The hold of an operator."`
