@@ -20,6 +20,8 @@ const (
 	minInterval = second / 20
 	// hitsPerPoll is how many hits on final results pay for a poll that would notice a reset.
 	hitsPerPoll = 20
+	// burstTTLs is how long a burst of requests lasts at most, in multiples of latest_ttl.
+	burstTTLs = 6
 	// burstMemory is how long polls that ended soon delay the next ones.
 	burstMemory = 10 * minute
 )
@@ -83,13 +85,18 @@ func (c *Chain) gain(now, warmUp int64) {
 
 // warmUp keeps polls from following a burst, such as the reads after each new block. Polls that end
 // soon save nothing, and their first one makes the node request the results at "latest" again. After
-// such polls the demand has to outlast a block.
+// such polls the demand has to outlast a burst. Steady polls resume at once after a short gap.
 func (c *Chain) warmUp(now int64) int64 {
-	usual := 2 * c.interval()
-	if c.wantedUntil != 0 && c.wantedUntil-c.wantedSince < slowBlock && now-c.wantedUntil < burstMemory {
-		return max(usual, slowBlock)
+	burst := burstTTLs * c.settings.LatestTTL
+	gap := now - c.wantedUntil
+	switch {
+	case c.wantedUntil == 0 || gap > burstMemory:
+	case c.wantedUntil-c.wantedSince < burst:
+		return burst
+	case gap < burst:
+		return 0
 	}
-	return usual
+	return 2 * c.interval()
 }
 
 func (c *Chain) gainLatest(now int64) {
