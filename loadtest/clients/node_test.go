@@ -46,7 +46,7 @@ func startNode(t *testing.T, preset, upstream string, settings ...string) string
 	}
 	o.Listen, o.DataDir, o.LogDir, o.DrainDelay = "127.0.0.1:0", t.TempDir(), t.TempDir(), 0
 	o.Lookup = func(name string) (string, bool) {
-		if name == "ALCHEMY_API_KEY" || name == "OPENAI_API_KEY" || name == "ANTHROPIC_API_KEY" || name == "GEMINI_API_KEY" || name == "GITHUB_TOKEN" {
+		if strings.HasSuffix(name, "_API_KEY") || name == "GITHUB_TOKEN" {
 			return providerKey, true
 		}
 		return "", false

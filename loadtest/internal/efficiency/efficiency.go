@@ -15,7 +15,7 @@ import (
 )
 
 // Parts are the workloads of Efficiency.
-var Parts = []string{"bill", "dapp", "merge", "flaky", "tail", "bursts", "cpu", "large", "idle", "sockets", "events"}
+var Parts = []string{"bill", "dapp", "watchers", "merge", "flaky", "tail", "bursts", "cpu", "large", "idle", "sockets", "events"}
 
 // Efficiency measures what JSON-RPC traffic costs in units, bytes, latency and CPU time.
 type Efficiency struct {
@@ -24,7 +24,7 @@ type Efficiency struct {
 	Chain    string        // the provider's jsonrpc.chain; "" = not set
 	Hedge    time.Duration // its hedge.after in tail; 0 = not set
 
-	// The rest describes bill and dapp.
+	// The rest describes bill and dapp; Nodes and Length also watchers.
 	Nodes                []int
 	Length               time.Duration
 	BlockTime, LatestTTL time.Duration
@@ -44,7 +44,7 @@ func (e *Efficiency) Run(ctx context.Context, out io.Writer) error {
 	both := func(context.Context) error { return bills() }
 	parts := map[string]func(context.Context) error{
 		"bill": both, "dapp": both, "merge": e.merge, "flaky": e.flaky, "tail": e.tail, "bursts": e.bursts, "cpu": e.cpu, "large": e.large, "idle": e.idle,
-		"sockets": e.sockets, "events": e.events,
+		"sockets": e.sockets, "events": e.events, "watchers": e.watchers,
 	}
 	if err := e.check(); err != nil {
 		return err
