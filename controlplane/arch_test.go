@@ -149,6 +149,14 @@ func TestCoresArePure(t *testing.T) {
 		"the time is an argument of the cores")
 }
 
+func TestNoNetworkInMemory(t *testing.T) {
+	archtest.Imports(t, []archtest.Rule{{
+		Packages: []string{module + "..."},
+		Forbid:   []string{"apiproxy.internal/shared/host/hosttest"}, Deep: true,
+		Because: "the network in memory is for tests, not for programs",
+	}})
+}
+
 func TestPackageDocs(t *testing.T) { archtest.PackageDocs(t) }
 
 func TestGoVersion(t *testing.T) { archtest.GoVersion(t) }

@@ -211,6 +211,14 @@ func TestCoresTakeTheTime(t *testing.T) {
 		"only the loop of package member waits")
 }
 
+func TestNoNetworkInMemory(t *testing.T) {
+	archtest.Imports(t, []archtest.Rule{{
+		Packages: []string{module + "..."},
+		Forbid:   []string{"apiproxy.internal/shared/host/hosttest"}, Deep: true,
+		Because: "the network in memory is for tests, not for programs",
+	}})
+}
+
 func TestPackageDocs(t *testing.T) { archtest.PackageDocs(t) }
 
 func TestGoVersion(t *testing.T) { archtest.GoVersion(t) }

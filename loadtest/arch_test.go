@@ -18,6 +18,11 @@ const root = "apiproxy.internal/loadtest/"
 func TestImports(t *testing.T) {
 	archtest.Imports(t, []archtest.Rule{
 		{
+			Packages: []string{root + "cluster", root + "cmd/allinone", root + "cmd/fakeprovider"},
+			Forbid:   []string{"apiproxy.internal/shared/host/hosttest"}, Deep: true,
+			Because: "the network in memory is for tests, not for programs",
+		},
+		{
 			Packages: []string{root + "fakeprovider", root + "cmd/fakeprovider"},
 			Forbid:   []string{"apiproxy.internal/dataplane/...", "apiproxy.internal/controlplane/..."}, Deep: true,
 			Because: "the oracle judges the planes, so it must not share their code and their mistakes",

@@ -24,7 +24,7 @@ func (p *process) brokerOptions() broker.Options {
 	return broker.Options{
 		URL: o.NATSURL, User: "controller", Secret: o.NATSSecret,
 		TLS:    broker.TLS{CA: o.NATSCA, Cert: o.NATSCert, Key: o.NATSKey},
-		Listen: o.NATSListen, DataDir: o.DataDir,
+		Listen: o.NATSListen, DataDir: o.DataDir, Host: o.Host,
 		Cluster: broker.Cluster{Name: o.ClusterName, Listen: o.ClusterListen, Peers: o.peers(), Secret: cmp.Or(o.ClusterSecret, o.NATSSecret)},
 		Server:  p.nats, Log: p.log.Handler(), OnRefused: p.natsRefused,
 	}

@@ -13,6 +13,7 @@ import (
 	"apiproxy.internal/controlplane/internal/httpapi"
 	"apiproxy.internal/controlplane/internal/notify/webhook"
 	"apiproxy.internal/shared/config"
+	"apiproxy.internal/shared/host"
 	"apiproxy.internal/shared/secretfile"
 	"apiproxy.internal/shared/wire"
 )
@@ -55,6 +56,9 @@ type Options struct {
 	// "1.2" or "1.3".
 	TLSCert, TLSKey, TLSMin string
 
+	// Host has the ports, connections and boot clock; nil is the real machine, which ClusterPeers need.
+	Host host.Host
+
 	Version string
 	Log     slog.Handler // besides control.log; nil = nothing
 }
@@ -88,6 +92,9 @@ func (o *Options) validate() error {
 	}
 	if len(o.peers()) > 0 && o.NATSURL != "" {
 		errs = append(errs, errors.New("--cluster-peers is for the embedded NATS, --nats-url for another one; set one of them"))
+	}
+	if len(o.peers()) > 0 && o.Host != nil {
+		errs = append(errs, errors.New("controller: clustered NATS needs real sockets; leave out Options.Host or ClusterPeers"))
 	}
 	if (o.TLSCert == "") != (o.TLSKey == "") {
 		errs = append(errs, errors.New("--tls-cert and --tls-key belong together; set both or none"))

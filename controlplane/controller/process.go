@@ -15,6 +15,7 @@ import (
 	"apiproxy.internal/controlplane/internal/httpapi"
 	"apiproxy.internal/controlplane/internal/metrics"
 	"apiproxy.internal/controlplane/internal/store/configstore"
+	"apiproxy.internal/shared/host"
 )
 
 // process is what a control-plane process has, whether its controller leads or not.
@@ -95,7 +96,7 @@ func (p *process) loadFiles() error {
 func (p *process) openPort() (err error) {
 	l := net.ListenConfig{}
 	l.SetMultipathTCP(false) // settle has no power over it
-	if p.main, err = l.Listen(context.Background(), "tcp", p.options.Listen); err != nil {
+	if p.main, err = host.Listen(context.Background(), p.options.Host, l, p.options.Listen); err != nil {
 		return fmt.Errorf("--listen %s: %w; stop what uses the port or choose another address", p.options.Listen, err)
 	}
 	return nil
@@ -104,20 +105,27 @@ func (p *process) openPort() (err error) {
 // serve is a listener of its own at the port of the API: who serves there changes, and the
 // port stays open.
 func (p *process) serve() (net.Listener, error) {
-	main, ok := p.main.(interface{ File() (*os.File, error) })
-	if !ok {
-		return nil, errors.New("the port of the API is none of TCP")
-	}
-	file, err := main.File()
-	if err != nil {
-		return nil, fmt.Errorf("the port of the API: %w", err)
-	}
-	defer func() { _ = file.Close() }() // the listener has a copy
-	l, err := net.FileListener(file)
+	l, err := duplicate(p.main)
 	if err != nil {
 		return nil, fmt.Errorf("the port of the API: %w", err)
 	}
 	return p.certificate.listener(l, p.options.TLSMin), nil
+}
+
+func duplicate(l net.Listener) (net.Listener, error) {
+	if d, ok := l.(host.Duplicator); ok {
+		return d.Duplicate()
+	}
+	main, ok := l.(interface{ File() (*os.File, error) })
+	if !ok {
+		return nil, errors.New("it is not a TCP port")
+	}
+	file, err := main.File()
+	if err != nil {
+		return nil, err
+	}
+	defer func() { _ = file.Close() }() // the listener has a copy
+	return net.FileListener(file)
 }
 
 // end closes the port and the log, and ends the embedded NATS.

@@ -13,6 +13,7 @@ import (
 
 	"apiproxy.internal/controlplane/internal/httpapi"
 	"apiproxy.internal/controlplane/internal/kv"
+	"apiproxy.internal/shared/host"
 )
 
 // Supervisor keeps a control-plane process going. It runs one controller after the other:
@@ -238,7 +239,7 @@ func (s *Supervisor) leader() (at *url.URL, waits string) {
 // named in the store, whoever has signed it.
 func (s *Supervisor) reach() http.RoundTripper {
 	return &http.Transport{
-		DialContext:       (&net.Dialer{Timeout: time.Second}).DialContext,
+		DialContext:       host.Dialer(s.options.Host, net.Dialer{Timeout: time.Second}),
 		DisableKeepAlives: true, // that one may be another one now
 		TLSClientConfig: &tls.Config{
 			MinVersion:         tls.VersionTLS12,

@@ -58,7 +58,7 @@ func newCluster(n *Node) *cluster {
 	}, c)
 	c.loop = member.NewLoop(c.member, n.time)
 	c.bus = bus.New(bus.Options{
-		URL: n.options.NATSURL, Node: n.id, Secret: n.options.NATSSecret, TLS: n.options.NATSTLS,
+		URL: n.options.NATSURL, Node: n.id, Secret: n.options.NATSSecret, TLS: n.options.NATSTLS, Host: n.options.Host,
 		Answer: func(a wire.Answer) {
 			c.loop.Tell(func(m *member.Member, now int64) {
 				m.Hear(now, a)

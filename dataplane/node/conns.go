@@ -9,6 +9,7 @@ import (
 	"syscall"
 
 	"apiproxy.internal/dataplane/internal/upstream"
+	"apiproxy.internal/shared/host"
 )
 
 // conns are open connections: counted, so that they can be held to a cap, and
@@ -94,6 +95,9 @@ func (c *conn) SyscallConn() (syscall.RawConn, error) {
 	}
 	return nil, errors.ErrUnsupported
 }
+
+// Peek replaces SyscallConn for a connection that is not a socket.
+func (c *conn) Peek() host.State { return host.Peek(c.Conn) }
 
 // peerOf is whom a cap per address counts: an IPv4 address, an IPv6 network of
 // 64 bits. What is not TCP is one peer.

@@ -21,13 +21,13 @@ func (n *Node) Start() error {
 	if n.main != nil || n.draining.Load() {
 		return errors.New("the node was started or stopped before; make a new one")
 	}
-	main, err := listen("listen", n.options.Listen)
+	main, err := listen(n.options.Host, "listen", n.options.Listen)
 	if err != nil {
 		return err
 	}
 	var admin net.Listener
 	if n.options.AdminListen != "" {
-		if admin, err = listen("admin-listen", n.options.AdminListen); err != nil {
+		if admin, err = listen(n.options.Host, "admin-listen", n.options.AdminListen); err != nil {
 			_ = main.Close()
 			return err
 		}

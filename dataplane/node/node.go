@@ -95,6 +95,7 @@ func New(o Options) (*Node, error) {
 	if err := o.validate(); err != nil {
 		return nil, err
 	}
+	o.useHost()
 	dir, err := datadir.Open(o.DataDir)
 	if err != nil {
 		return nil, err

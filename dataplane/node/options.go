@@ -15,6 +15,7 @@ import (
 
 	"apiproxy.internal/dataplane/internal/clock"
 	"apiproxy.internal/dataplane/internal/upstream"
+	"apiproxy.internal/shared/host"
 	"apiproxy.internal/shared/wire"
 )
 
@@ -60,6 +61,10 @@ type Options struct {
 	Dial    upstream.DialFunc           // opens upstream connections
 	Log     slog.Handler                // besides error.log, from level info; nil = nothing
 
+	// Host has the ports, connections and boot clock; nil is the real machine. A Dial other than
+	// the default wins for upstreams. Redis and Diagnose always use the real machine.
+	Host host.Host
+
 	clocks clock.Source // of the machine; tests let it sleep
 }
 
@@ -78,7 +83,7 @@ func DefaultOptions() Options {
 		DrainTimeout: 30 * time.Second,
 		Version:      "devel",
 		Lookup:       os.LookupEnv,
-		Dial:         (&net.Dialer{KeepAliveConfig: probes}).DialContext,
+		Dial:         dialUpstream,
 		clocks:       clock.Source{Read: readClocks, Boot: bootClock},
 	}
 }

@@ -13,6 +13,7 @@ import (
 	"apiproxy.internal/dataplane/internal/downstream/fast"
 	"apiproxy.internal/dataplane/internal/socket"
 	"apiproxy.internal/shared/config"
+	"apiproxy.internal/shared/host"
 )
 
 // port is a listener, the server behind it and its connections.
@@ -32,10 +33,10 @@ func (p *port) addr() net.Addr {
 }
 
 // listen opens the port that a flag names.
-func listen(flag, addr string) (net.Listener, error) {
+func listen(h host.Host, flag, addr string) (net.Listener, error) {
 	lc := net.ListenConfig{Control: socket.Control}
 	lc.SetMultipathTCP(false) // its connections do not inherit what Control sets
-	l, err := lc.Listen(context.Background(), "tcp", addr)
+	l, err := host.Listen(context.Background(), h, lc, addr)
 	if err != nil {
 		return nil, fmt.Errorf("--%s %s: %w; stop what uses the port or choose another address", flag, addr, err)
 	}

@@ -11,7 +11,7 @@ import (
 // A client that reads slowly does not get megabytes into the system's buffers: what
 // socket.Control sets for the listener holds for its connections.
 func TestClientsBuffersAreBounded(t *testing.T) {
-	l, err := listen("listen", "127.0.0.1:0")
+	l, err := listen(nil, "listen", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
 	}

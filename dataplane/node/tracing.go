@@ -38,7 +38,7 @@ func (n *Node) useTracing(doc *config.Document) {
 			return
 		}
 		headers, _ := tracing.ReadHeaders(n.options.Lookup) // environmentProblems has warned
-		opened := tracing.Open(tracing.Options{Endpoint: want.Endpoint, Route: route, Headers: headers, Node: n.id, Version: n.options.Version, Counts: &t.counts, Tell: n.collectorChanged})
+		opened := tracing.Open(tracing.Options{Endpoint: want.Endpoint, Route: route, Host: n.options.Host, Headers: headers, Node: n.id, Version: n.options.Version, Counts: &t.counts, Tell: n.collectorChanged})
 		opened.SetSample(int(want.Sample))
 		t.tracer.Store(opened)
 	} else if current := t.tracer.Load(); current != nil {

@@ -20,6 +20,7 @@ import (
 	"apiproxy.internal/dataplane/node"
 	"apiproxy.internal/loadtest/fakeprovider"
 	"apiproxy.internal/shared/config"
+	"apiproxy.internal/shared/host"
 )
 
 // Options describe a cluster.
@@ -54,6 +55,10 @@ type Options struct {
 	// Node changes a node's options before it is made; may be nil.
 	Node func(i int, o *node.Options)
 
+	// Host returns the machine of "provider", "controller", "node-1" and so on, each time that one
+	// starts. Nil puts all on the real machine, which Relays need.
+	Host func(name string) host.Host
+
 	Version string
 	Lookup  func(string) (string, bool) // environment of real providers
 	Log     slog.Handler                // may be nil
@@ -69,6 +74,8 @@ type Cluster struct {
 	options Options
 	secret  string // of NATS
 
+	aborted sync.Map // has nodes and controllers as keys
+
 	controllerStopped bool   // by StopController
 	natsAddr          string // of the last controller; one that has stopped does not tell
 }
@@ -78,9 +85,14 @@ func Start(o Options) (*Cluster, error) {
 	if o.Nodes < 1 {
 		return nil, fmt.Errorf("--nodes %d: at least one node is needed", o.Nodes)
 	}
+	if o.Host == nil {
+		o.Host = func(string) host.Host { return nil }
+	} else if o.Relays {
+		return nil, errors.New("cluster: relays need real sockets; leave out Options.Host or Relays")
+	}
 	c := &Cluster{options: o, secret: rand.Text()}
 	if !o.RealProviders {
-		c.Provider = fakeprovider.New(fakeprovider.Options{})
+		c.Provider = fakeprovider.New(fakeprovider.Options{Host: o.Host("provider")})
 		if err := c.Provider.Start(o.ProviderListen); err != nil {
 			return nil, fmt.Errorf("--provider-listen %s: %w; choose another address", o.ProviderListen, err)
 		}
@@ -132,6 +144,7 @@ func (c *Cluster) startNode(i int) (*node.Node, error) {
 		no.LogDir = filepath.Join(o.LogDir, id)
 	}
 	no.Log = o.Log
+	no.Host = o.Host(id)
 	if o.ControlListen == "" {
 		no.Source = o.source(c.Provider)
 	} else if err := c.join(i, &no); err != nil {
@@ -275,11 +288,11 @@ func (c *Cluster) Stop(ctx context.Context) error {
 	errs := make([]error, len(c.Nodes))
 	var wg sync.WaitGroup
 	for i, n := range c.Nodes {
-		wg.Go(func() { errs[i] = n.Stop(ctx) })
+		wg.Go(func() { errs[i] = c.stop(ctx, n) })
 	}
 	wg.Wait()
 	if c.Controller != nil {
-		errs = append(errs, c.Controller.Stop(ctx))
+		errs = append(errs, c.stop(ctx, c.Controller))
 	}
 	for _, r := range c.Relays {
 		r.Close()

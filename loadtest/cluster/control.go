@@ -30,6 +30,7 @@ func (c *Cluster) StartController() error {
 		co.LogDir = filepath.Join(o.LogDir, "controller")
 	}
 	co.Log = o.Log
+	co.Host = o.Host("controller")
 	if o.Version != "" {
 		co.Version = o.Version
 	}

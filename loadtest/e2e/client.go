@@ -6,13 +6,16 @@ import (
 	"strings"
 	"sync"
 	"testing"
+
+	"apiproxy.internal/shared/host/hosttest"
 )
 
 // Client speaks HTTP with nodes and the controller. Safe for simultaneous use.
 type Client struct {
 	T         testing.TB
 	Transport *http.Transport
-	State     func() string // what a test that has waited in vain shows; may be nil
+	State     func() string  // what a test that has waited in vain shows; may be nil
+	Host      *hosttest.Host // the machine of all clients, 127.0.0.1; nil in real time
 
 	http *http.Client
 }
@@ -21,8 +24,16 @@ type Client struct {
 func NewClient(t testing.TB) *Client {
 	transport := &http.Transport{MaxIdleConnsPerHost: 1000}
 	t.Cleanup(transport.CloseIdleConnections)
-	return &Client{T: t, Transport: transport, http: &http.Client{Transport: transport, Timeout: Patience}}
+	c := &Client{T: t, Transport: transport, http: &http.Client{Transport: transport, Timeout: Patience}}
+	if b := bubbleOf(t); b != nil {
+		c.Host = b.client
+		transport.DialContext = b.client.DialContext
+	}
+	return c
 }
+
+// Do sends a request and leaves the response to the caller.
+func (c *Client) Do(r *http.Request) (*http.Response, error) { return c.http.Do(r) }
 
 // Answer is what a client got.
 type Answer struct {

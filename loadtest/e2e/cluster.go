@@ -6,13 +6,15 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"sync"
 	"testing"
 
 	"apiproxy.internal/dataplane/node"
 	"apiproxy.internal/loadtest/cluster"
 	"apiproxy.internal/loadtest/fakeprovider"
-	"apiproxy.internal/loadtest/internal/rig"
 	"apiproxy.internal/shared/config"
+	"apiproxy.internal/shared/host"
+	"apiproxy.internal/shared/host/hosttest"
 )
 
 // Cluster is nodes in this process, with a controller or without, the fake providers
@@ -21,14 +23,22 @@ type Cluster struct {
 	*cluster.Cluster
 	Client *Client
 	Dir    string // all data and logs: Dir/node-1, Dir/controller
+
+	hosts *hosts
+}
+
+// hosts are the machines of a cluster in virtual time.
+type hosts struct {
+	mu     sync.Mutex
+	byName map[string]*hosttest.Host
 }
 
 // Start runs nodes with a configuration until the end of the test. With a controller,
 // which an option asks for, it waits until all nodes follow it.
 func Start(t testing.TB, nodes int, yaml string, changes ...func(o *cluster.Options)) *Cluster {
 	t.Helper()
-	rig.AvoidMidnight(t)
-	dir := t.TempDir()
+	avoidMidnight(t)
+	dir := dataDir(t)
 	o := cluster.Options{
 		Nodes: nodes, Listen: "127.0.0.1:0", ProviderListen: "127.0.0.1:0",
 		Config: Document(t, yaml), Dir: dir, LogDir: dir,
@@ -37,11 +47,20 @@ func Start(t testing.TB, nodes int, yaml string, changes ...func(o *cluster.Opti
 	for _, change := range changes {
 		change(&o)
 	}
+	c := &Cluster{Client: NewClient(t), Dir: dir, hosts: &hosts{byName: map[string]*hosttest.Host{}}}
+	if bubbleOf(t) != nil {
+		o.Relays = false // Links take their place.
+		o.Host = func(name string) host.Host {
+			h := c.host(name)
+			h.Resume() // It may have crashed.
+			return h
+		}
+	}
 	started, err := cluster.Start(o)
 	if err != nil {
 		t.Fatal(err)
 	}
-	c := &Cluster{Cluster: started, Client: NewClient(t), Dir: dir}
+	c.Cluster = started
 	c.Client.State = c.state
 	t.Cleanup(func() {
 		c.Client.Transport.CloseIdleConnections() // a node waits for its connections when it stops

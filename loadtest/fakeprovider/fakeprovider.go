@@ -24,6 +24,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"apiproxy.internal/shared/host"
 )
 
 // Demo keys: what the server expects when [Options] names no other.
@@ -46,6 +48,9 @@ type Options struct {
 	AlchemyKey   string // path segment /v2/{key}; default DemoAlchemyKey
 	EtherscanKey string // query parameter apikey; default DemoEtherscanKey
 
+	// Host is where Start listens. Default: the real machine.
+	Host host.Host
+
 	// Logf receives troubles of the server, never requests. Default: none.
 	Logf func(format string, args ...any)
 }
@@ -55,6 +60,7 @@ type Options struct {
 type Server struct {
 	credentials atomic.Pointer[credentials]
 	accounts    atomic.Pointer[accounts]
+	host        host.Host
 	logf        func(format string, args ...any)
 	epoch       time.Time // origin of arrival stamps
 	ledgers     [numProviders]ledger
@@ -77,6 +83,7 @@ type Server struct {
 // [Server.Handler] in a server of your own.
 func New(o Options) *Server {
 	s := &Server{
+		host:    o.Host,
 		logf:    o.Logf,
 		epoch:   time.Now(),
 		closing: make(chan struct{}),
@@ -109,7 +116,7 @@ func (s *Server) Start(addr string) error {
 	if s.http != nil {
 		return errors.New("fakeprovider: server is already started")
 	}
-	listener, err := net.Listen("tcp", addr)
+	listener, err := host.Listen(context.Background(), s.host, net.ListenConfig{}, addr)
 	if err != nil {
 		return err
 	}

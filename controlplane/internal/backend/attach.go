@@ -5,17 +5,18 @@ package backend
 import (
 	"context"
 	"log/slog"
-	"sync"
 	"time"
 
 	"apiproxy.internal/controlplane/internal/broker"
 	"apiproxy.internal/controlplane/internal/document"
 	"apiproxy.internal/controlplane/internal/events"
 	"apiproxy.internal/controlplane/internal/httpapi"
+	"apiproxy.internal/controlplane/internal/kv"
 	"apiproxy.internal/controlplane/internal/leader"
 	"apiproxy.internal/controlplane/internal/metrics"
 	"apiproxy.internal/controlplane/internal/store"
 	"apiproxy.internal/controlplane/internal/usage"
+	"apiproxy.internal/shared/host"
 	"apiproxy.internal/shared/status"
 )
 
@@ -25,6 +26,7 @@ import (
 type Backend struct {
 	// These are the fields of Parts, and never change after Attach.
 	running   context.Context
+	host      host.Host
 	broker    *broker.Broker
 	store     *store.Store
 	usage     *usage.Ledger
@@ -41,7 +43,7 @@ type Backend struct {
 
 	// orders lets one command run at a time, so that the store and the leader see commands in
 	// the same order. Publishing does not take it, because it uses compare-and-set.
-	orders sync.Mutex
+	orders kv.Mutex
 }
 
 var _ httpapi.Backend = (*Backend)(nil)
@@ -50,6 +52,8 @@ var _ httpapi.Backend = (*Backend)(nil)
 type Parts struct {
 	// Running ends when the controller stops.
 	Running context.Context
+	// Host is nil on the real machine.
+	Host host.Host
 
 	Broker  *broker.Broker
 	Store   *store.Store
@@ -79,7 +83,7 @@ func (b *Backend) Attach(p Parts) {
 	*b = Backend{
 		running: p.Running, broker: p.Broker, store: p.Store, usage: p.Usage, hub: p.Hub, metrics: p.Metrics, log: p.Log,
 		loop: p.Loop, confirm: p.Confirm, configure: p.Configure, event: p.Event,
-		status: p.Status, trouble: p.Trouble, stores: p.Stores,
+		status: p.Status, trouble: p.Trouble, stores: p.Stores, host: p.Host,
 	}
 }
 

@@ -20,6 +20,7 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
+	"apiproxy.internal/shared/host"
 	"apiproxy.internal/shared/wire"
 )
 
@@ -37,6 +38,8 @@ type Options struct {
 	// TLS is for the listener of the own server, or for the connection to the
 	// external one.
 	TLS TLS
+	// Host has the port and the connections; nil is the real machine.
+	Host host.Host
 
 	// Listen is host:port of the own server; port 0 takes a free one. Empty: it can
 	// be reached from this process only. Without a Secret only loopback is allowed,

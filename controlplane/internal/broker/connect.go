@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"github.com/nats-io/nats.go"
+
+	"apiproxy.internal/shared/host"
 )
 
 // connect waits for a connection until ctx ends. Afterwards the client reconnects
@@ -54,7 +56,7 @@ func (b *Broker) connect(ctx context.Context) (*nats.Conn, error) {
 			opts = append(opts, clientTLS(b.opts.TLS))
 		}
 	}
-	starting := &dialer{ctx: ctx}
+	starting := &dialer{ctx: ctx, host: b.opts.Host}
 	if b.server == nil {
 		opts = append(opts, nats.SetCustomDialer(starting), nats.SkipHostLookup()) // the dialer does it
 	}
@@ -83,7 +85,8 @@ func (b *Broker) connect(ctx context.Context) (*nats.Conn, error) {
 // names that are looked up, addresses that do not answer, servers that accept and say
 // nothing. After done the connection, and the later attempts, are the library's own.
 type dialer struct {
-	ctx context.Context
+	ctx  context.Context
+	host host.Host
 
 	mu     sync.Mutex
 	over   bool        // the start is
@@ -95,14 +98,14 @@ const dialTimeout = 2 * time.Second
 
 // Dial implements nats.CustomDialer.
 func (d *dialer) Dial(network, address string) (net.Conn, error) {
-	plain := net.Dialer{Timeout: dialTimeout}
+	dial := host.Dialer(d.host, net.Dialer{Timeout: dialTimeout})
 	d.mu.Lock()
 	over := d.over
 	d.mu.Unlock()
 	if over {
-		return plain.Dial(network, address)
+		return dial(context.Background(), network, address)
 	}
-	conn, err := plain.DialContext(d.ctx, network, address)
+	conn, err := dial(d.ctx, network, address)
 	if err == nil {
 		d.guard(context.AfterFunc(d.ctx, func() { _ = conn.Close() }))
 	}

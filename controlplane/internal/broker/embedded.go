@@ -26,8 +26,9 @@ type Server struct {
 	opts     Options
 	position int // among the peers of its cluster
 	log      *slog.Logger
-	token    string // password of the controller's own connections, new at each start
-	dir      string // of JetStream
+	token    string       // password of the controller's own connections, new at each start
+	dir      string       // of JetStream
+	bridge   net.Listener // the port on Options.Host; nil on the real machine
 	unlock   func()
 	start    func(context.Context) (*server.Server, error)
 
@@ -95,6 +96,10 @@ func StartServer(ctx context.Context, opts Options) (*Server, error) {
 	}
 	if addr, ok := s.server.Addr().(*net.TCPAddr); ok && addr != nil {
 		config.Port = addr.Port // a later start takes the same one
+	}
+	if err := s.openBridge(ctx); err != nil {
+		s.Stop()
+		return nil, err
 	}
 	s.tasks.Go(s.recoverStore)
 	return s, nil
@@ -213,9 +218,17 @@ func (s *Server) current() *server.Server {
 }
 
 // InProcessConn implements nats.InProcessConnProvider, over restarts.
-func (s *Server) InProcessConn() (net.Conn, error) { return s.current().InProcessConn() }
+func (s *Server) InProcessConn() (net.Conn, error) {
+	if s.bridge != nil { // The host decides how long the way to the store takes.
+		return s.opts.Host.Dial(s.closing, net.Dialer{}, s.addr())
+	}
+	return s.current().InProcessConn()
+}
 
 func (s *Server) addr() string {
+	if s.bridge != nil {
+		return s.bridge.Addr().String()
+	}
 	if addr, ok := s.current().Addr().(*net.TCPAddr); ok && addr != nil {
 		return addr.String()
 	}
@@ -225,6 +238,9 @@ func (s *Server) addr() string {
 // Stop ends the server and waits for it. Close the brokers that use it before.
 func (s *Server) Stop() {
 	s.close()
+	if s.bridge != nil {
+		_ = s.bridge.Close()
+	}
 	s.tasks.Wait()
 	s.end()
 	s.unlock()

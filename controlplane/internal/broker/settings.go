@@ -30,7 +30,7 @@ func serverOptions(opts Options, position int) (*server.Options, error) {
 		MaxPayload: wire.MaxMessage + 1024, MaxPending: 32 << 20,
 		MaxConn: 4096, MaxSubs: 1024, MaxSubTokens: 16, MaxClosedClients: 100,
 		AuthTimeout: 2, PingInterval: time.Second, MaxPingsOut: 2, WriteDeadline: 2 * time.Second,
-		DontListen: opts.Listen == "",
+		DontListen: opts.Listen == "" || opts.Host != nil,
 	}
 	if err := listen(o, opts); err != nil {
 		return nil, err
@@ -43,7 +43,7 @@ func serverOptions(opts Options, position int) (*server.Options, error) {
 
 // listen adds what the nodes need.
 func listen(o *server.Options, opts Options) (err error) {
-	if o.DontListen {
+	if opts.Listen == "" {
 		return nil
 	}
 	if o.Host, o.Port, err = address("--nats-listen", opts.Listen); err != nil {

@@ -1,9 +1,12 @@
 package downstream
 
 import (
+	"errors"
 	"net"
 	"sync"
 	"syscall"
+
+	"apiproxy.internal/shared/host"
 )
 
 // Canceler is what a client waits for and may be spared: its Cancel ends it at
@@ -78,9 +81,12 @@ func (w *watch) sweep(c *conn, every int) {
 func (c *conn) gone() bool {
 	sc, ok := c.Conn.Conn.(syscall.Conn)
 	if !ok {
-		return false
+		return host.Peek(c.Conn.Conn).Ended
 	}
 	raw, err := sc.SyscallConn()
+	if errors.Is(err, errors.ErrUnsupported) {
+		return host.Peek(c.Conn.Conn).Ended
+	}
 	if err != nil {
 		return true // it is closed
 	}

@@ -12,6 +12,8 @@ import (
 	"net"
 	"os"
 	"syscall"
+
+	"apiproxy.internal/shared/host"
 )
 
 // Conn is a connection. One goroutine may read and another one write at a time; Close
@@ -125,10 +127,10 @@ func (c *Conn) askNow(fd uintptr) bool {
 }
 
 // IsQuiet reports, without waiting, that the other side has neither ended the
-// connection nor sent anything that was not read. Without a system socket it is true.
+// connection nor sent anything that was not read.
 func (c *Conn) IsQuiet() bool {
 	if c.raw == nil {
-		return true
+		return host.Peek(c.Conn) == host.State{}
 	}
 	// Not Read: that fails once a deadline has passed.
 	return c.raw.Control(c.look) == nil && c.in.errno == syscall.EAGAIN

@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"apiproxy.internal/shared/config"
+	"apiproxy.internal/shared/host"
 	"apiproxy.internal/shared/wire"
 )
 
@@ -44,6 +45,8 @@ func readURL(w config.Webhook, lookup func(string) (string, bool)) (*url.URL, er
 type Sender struct {
 	// Lookup finds environment variables.
 	Lookup func(string) (string, bool)
+	// Host opens the connections; nil is the real machine.
+	Host host.Host
 	// deleted has the URLs for which Discord returned 404. It restricts clients that use one again.
 	deleted sync.Map
 }
@@ -67,7 +70,7 @@ func (s *Sender) Post(ctx context.Context, w config.Webhook, egress *config.Egre
 	if _, deleted := s.deleted.Load(target.String()); deleted {
 		return Result{Err: errors.New("the webhook no longer exists at Discord; replace its URL"), Permanent: true}
 	}
-	response, text, err := exchange(ctx, target, proxy, payload(format, n))
+	response, text, err := s.exchange(ctx, target, proxy, payload(format, n))
 	if err != nil {
 		return Result{Err: err}
 	}
@@ -78,7 +81,7 @@ func (s *Sender) Post(ctx context.Context, w config.Webhook, egress *config.Egre
 }
 
 // exchange posts a message as JSON and returns the response with its body.
-func exchange(ctx context.Context, target, proxy *url.URL, message any) (*http.Response, []byte, error) {
+func (s *Sender) exchange(ctx context.Context, target, proxy *url.URL, message any) (*http.Response, []byte, error) {
 	body, err := json.Marshal(message)
 	if err != nil {
 		return nil, nil, err
@@ -92,7 +95,10 @@ func exchange(ctx context.Context, target, proxy *url.URL, message any) (*http.R
 	request.Header.Set("Content-Type", "application/json")
 	request.Header.Set("User-Agent", "api-proxy")
 	client := http.Client{
-		Transport:     &http.Transport{Proxy: http.ProxyURL(proxy), OnProxyConnectResponse: checkTunnel, DisableKeepAlives: true},
+		Transport: &http.Transport{
+			DialContext: host.Dialer(s.Host, net.Dialer{}),
+			Proxy:       http.ProxyURL(proxy), OnProxyConnectResponse: checkTunnel, DisableKeepAlives: true,
+		},
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 	}
 	response, err := client.Do(request)

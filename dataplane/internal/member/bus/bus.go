@@ -18,6 +18,7 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
+	"apiproxy.internal/shared/host"
 	"apiproxy.internal/shared/wire"
 )
 
@@ -40,6 +41,7 @@ type Options struct {
 	Node   string // id, which is the user name
 	Secret string // password; empty = none
 	TLS    *tls.Config
+	Host   host.Host // nil = the real machine
 
 	patience time.Duration // for an attempt to connect; 0 = dialTimeout
 
@@ -82,7 +84,7 @@ type Bus struct {
 // New makes a bus that does not connect yet.
 func New(o Options) *Bus {
 	o.patience = cmp.Or(o.patience, dialTimeout)
-	return &Bus{options: o, dialer: newDialer(o.patience), reports: make(chan []byte, 1), renewed: make(chan struct{}),
+	return &Bus{options: o, dialer: newDialer(o.Host, o.patience), reports: make(chan []byte, 1), renewed: make(chan struct{}),
 		gossip: gossip{entries: make(chan []byte, 1), changed: make(chan struct{}, 1)}}
 }
 

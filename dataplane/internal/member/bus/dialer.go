@@ -8,12 +8,14 @@ import (
 	"time"
 
 	"apiproxy.internal/dataplane/internal/socket"
+	"apiproxy.internal/shared/host"
 )
 
 // dialer keeps a node's start and stop from waiting for a server that does not respond: during
 // an attempt the library holds a lock that all its functions take. Attempts fail at once
 // before begun is set, and after abort.
 type dialer struct {
+	host    host.Host
 	timeout time.Duration
 	begun   atomic.Bool
 	ctx     context.Context
@@ -21,9 +23,9 @@ type dialer struct {
 	detach  func() bool        // that connection from abort; the library makes one attempt at a time
 }
 
-func newDialer(timeout time.Duration) *dialer {
+func newDialer(h host.Host, timeout time.Duration) *dialer {
 	ctx, abort := context.WithCancel(context.Background())
-	return &dialer{timeout: timeout, ctx: ctx, abort: abort, detach: func() bool { return false }}
+	return &dialer{host: h, timeout: timeout, ctx: ctx, abort: abort, detach: func() bool { return false }}
 }
 
 var errTooEarly = errors.New("the node is still starting")
@@ -33,7 +35,7 @@ func (d *dialer) Dial(network, address string) (net.Conn, error) {
 	if !d.begun.Load() {
 		return nil, errTooEarly
 	}
-	c, err := (&net.Dialer{Timeout: d.timeout}).DialContext(d.ctx, network, address)
+	c, err := host.Dialer(d.host, net.Dialer{Timeout: d.timeout})(d.ctx, network, address)
 	if err != nil {
 		return nil, err
 	}

@@ -16,11 +16,13 @@ import (
 	"apiproxy.internal/dataplane/internal/http1"
 	"apiproxy.internal/dataplane/internal/upstream"
 	"apiproxy.internal/dataplane/internal/upstream/client"
+	"apiproxy.internal/shared/host"
 )
 
 // exporter sends batches of spans by OTLP/HTTP. The SDK calls it from one goroutine.
 type exporter struct {
 	to      upstream.Target
+	dial    upstream.DialFunc
 	paths   []string // where the collector may take spans; only one after it has taken some
 	headers Headers
 	counts  *Counts
@@ -36,6 +38,7 @@ func newExporter(o *Options, waiting *atomic.Int64) *exporter {
 	e := &exporter{headers: o.Headers, counts: o.Counts, waiting: waiting, tell: o.Tell}
 	e.to, _ = upstream.ParseTarget(o.Endpoint) // it was checked with the configuration
 	e.to.Route = o.Route
+	e.dial = host.Dialer(o.Host, net.Dialer{})
 	e.paths = tracePaths(e.to.BasePath)
 	e.ended, e.end = context.WithCancel(context.Background())
 	return e
@@ -123,7 +126,7 @@ func (e *exporter) post(ctx context.Context) (rejected int, wait time.Duration, 
 // long it asks to wait at least; negative = the batch must not be sent again.
 func (e *exporter) postTo(ctx context.Context, path string) (rejected int, wait time.Duration, err error) {
 	head := "POST " + path + " HTTP/1.1\r\nHost: " + e.to.Host + "\r\nContent-Type: application/x-protobuf\r\nContent-Length: " + strconv.Itoa(len(e.text)) + "\r\n" + e.headers.lines + "\r\n"
-	answer, err := client.Do(ctx, e.to, new(net.Dialer).DialContext, append([]byte(head), e.text...))
+	answer, err := client.Do(ctx, e.to, e.dial, append([]byte(head), e.text...))
 	if err != nil {
 		return 0, 0, err
 	}

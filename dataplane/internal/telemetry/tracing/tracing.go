@@ -14,6 +14,7 @@ import (
 
 	"apiproxy.internal/dataplane/internal/telemetry/tracecontext"
 	"apiproxy.internal/dataplane/internal/upstream"
+	"apiproxy.internal/shared/host"
 )
 
 // Bounds of what waits for the collector. A span takes about 2 KiB.
@@ -28,6 +29,7 @@ const (
 type Options struct {
 	Endpoint      string // a URL; see tracePaths
 	Route         upstream.Route
+	Host          host.Host // nil = the real machine
 	Headers       Headers
 	Node, Version string
 	Counts        *Counts                    // outlive the Tracer
