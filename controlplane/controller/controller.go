@@ -42,13 +42,13 @@ type Controller struct {
 	stores      atomic.Pointer[[]status.Store]      // likewise
 	trouble     atomic.Pointer[string]              // why the lead cannot be renewed; nil = it can
 
-	applyingFile sync.Mutex             // one edit of the file at a time
+	applyingFile kv.Mutex               // one edit of the file at a time
 	fileProblem  atomic.Pointer[string] // why an edit is not applied; nil = none waits
 
 	accommodated [2]uint64 // the revision and schema level that accommodate has seen last
 	raising      atomic.Bool
 	lock         *broker.Lock
-	renewing     sync.Mutex // the lock's one user at a time
+	renewing     kv.Mutex // the lock's one user at a time
 	*tasks
 	failed chan error
 

@@ -150,7 +150,7 @@ func (c *Controller) hasEnded(ctx context.Context, other wire.Leader) bool {
 	if other.Controller == c.advertised() {
 		return true
 	}
-	found, _ := prober.New(probeTime).Probe(ctx, membership.Probe{Address: other.Controller, TLS: other.Certificate != ""})
+	found, _ := prober.New(c.options.Host, probeTime).Probe(ctx, membership.Probe{Address: other.Controller, TLS: other.Certificate != ""})
 	return found == membership.NobodyHome
 }
 

@@ -61,16 +61,16 @@ func (c *Controller) lead(ctx context.Context) error {
 	}
 	c.effects = &effects{
 		broker: c.broker, storage: c.store, hub: c.hub, metrics: c.metrics, log: c.log,
-		prober: prober.New(probeTime), queue: make(chan func(context.Context), maxQueue), renew: make(chan struct{}, 1), loop: c.loop.Load, ahead: c.ahead, tasks: c.tasks,
+		prober: prober.New(c.options.Host, probeTime), queue: make(chan func(context.Context), maxQueue), renew: make(chan struct{}, 1), loop: c.loop.Load, ahead: c.ahead, tasks: c.tasks,
 	}
 	c.backend.Attach(backend.Parts{
 		Running: c.running, Broker: c.broker, Store: c.store, Usage: c.usage, Hub: c.hub, Metrics: c.metrics, Log: c.log,
 		Loop: c.loop.Load, Confirm: c.confirm, Configure: c.configure, Event: c.effects.Event,
-		Status: c.Status, Trouble: c.trouble.Load, Stores: c.stores.Load,
+		Status: c.Status, Trouble: c.trouble.Load, Stores: c.stores.Load, Host: c.options.Host,
 	})
 	c.started.add(c.tasks.stop)
 	c.begin(func() { c.effects.work(c.running) })
-	loop := leader.Run(leader.New(time.Now(), r, c.effects))
+	loop := leader.Run(c.options.Host, leader.New(time.Now(), r, c.effects))
 	c.started.add(func(context.Context) error { loop.Stop(); return nil })
 	c.loop.Store(loop)
 	c.active.Store(c)

@@ -34,7 +34,7 @@ func (idle) WriteClosures(wire.StoredClosures)              {}
 // nothing meanwhile.
 func TestAwait(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		loop := leader.Run(leader.New(time.Now(), leader.Restored{Epoch: 1}, idle{}))
+		loop := leader.Run(nil, leader.New(time.Now(), leader.Restored{Epoch: 1}, idle{}))
 		defer loop.Stop()
 		c := &Backend{running: t.Context(), loop: func() *leader.Loop { return loop }}
 		var nonce int64

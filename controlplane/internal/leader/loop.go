@@ -4,6 +4,8 @@ import (
 	"context"
 	"sync"
 	"time"
+
+	"apiproxy.internal/shared/host"
 )
 
 const tickEvery = 20 * time.Millisecond
@@ -32,8 +34,14 @@ type Loop struct {
 // the next one says it all again.
 const backlog = 4096
 
-// Run starts the loop.
-func Run(l *Leader) *Loop { return run(l, slept) }
+// Run starts the loop on h, or on the real machine if h is nil.
+func Run(h host.Host, l *Leader) *Loop {
+	if h == nil {
+		return run(l, slept)
+	}
+	began := time.Now()
+	return run(l, func() time.Duration { return time.Duration(h.BootClock()) - time.Since(began) })
+}
 
 func run(l *Leader, slept func() time.Duration) *Loop {
 	ctx, stop := context.WithCancel(context.Background())

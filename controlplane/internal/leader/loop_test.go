@@ -13,7 +13,7 @@ func TestLoop(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := &stage{t: t}
 		l := New(time.Now(), Restored{Epoch: 1}, s)
-		loop := Run(l)
+		loop := Run(nil, l)
 		time.Sleep(time.Second) // virtual
 		ticks, order := 0, []int(nil)
 		for i := range 3 {

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"apiproxy.internal/controlplane/internal/membership"
+	"apiproxy.internal/shared/host"
 )
 
 // Prober asks nodes who they are. Safe for simultaneous use.
@@ -21,11 +22,12 @@ type Prober struct{ client *http.Client }
 
 // New makes a prober that gives each node timeout to answer. Certificates are not
 // verified: only the incarnation matters, which nobody else knows.
-func New(timeout time.Duration) *Prober {
+func New(h host.Host, timeout time.Duration) *Prober {
 	return &Prober{&http.Client{
 		Timeout: timeout,
 		Transport: &http.Transport{
 			TLSClientConfig:   &tls.Config{InsecureSkipVerify: true, MinVersion: tls.VersionTLS12}, //nolint:gosec // see above
+			DialContext:       host.Dialer(h, net.Dialer{}),
 			DisableKeepAlives: true, MaxResponseHeaderBytes: 16 << 10,
 		},
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },

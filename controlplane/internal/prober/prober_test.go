@@ -66,7 +66,7 @@ func TestProbe(t *testing.T) {
 			if name == "silence" {
 				timeout = 20 * time.Millisecond
 			}
-			found, who := New(timeout).Probe(context.Background(), membership.Probe{Node: "a", Incarnation: "6", Address: c.address, TLS: c.tls})
+			found, who := New(nil, timeout).Probe(context.Background(), membership.Probe{Node: "a", Incarnation: "6", Address: c.address, TLS: c.tls})
 			if found != c.found || who != c.who {
 				t.Fatalf("got %v %q", found, who)
 			}

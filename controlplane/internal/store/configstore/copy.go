@@ -9,10 +9,10 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
-	"sync"
 	"syscall"
 	"time"
 
+	"apiproxy.internal/controlplane/internal/kv"
 	"apiproxy.internal/shared/config"
 	"apiproxy.internal/shared/durable"
 	"apiproxy.internal/shared/quota"
@@ -42,7 +42,7 @@ func (c copied) document() (*config.Document, error) {
 type copyFile struct {
 	path string
 
-	mu    sync.Mutex
+	mu    kv.Mutex
 	state copied // what the file holds; guarded by mu
 }
 

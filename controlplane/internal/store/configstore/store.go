@@ -79,7 +79,7 @@ type Store struct {
 	opts Options
 	copy *copyFile
 
-	writing sync.Mutex // one writer at a time; others in other processes meet at the bucket
+	writing kv.Mutex // one writer at a time; others in other processes meet at the bucket
 
 	mu      sync.Mutex
 	highest uint64            // revision known to anybody; guarded by mu
