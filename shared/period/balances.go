@@ -247,6 +247,7 @@ func (l *Ledger) giveUp(a *account) {
 		l.period.Unsettled += a.unsettled
 	}
 	a.givenUp = true
+	l.applyForPermit(a, quota.PeriodReport{})
 	l.setEstimates(a, 0)
 }
 

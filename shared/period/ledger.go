@@ -45,6 +45,8 @@ type Ledger struct {
 	// heldAtStop is PeriodRecord.Held of the previous leader, for the nodes that have not reported since.
 	heldAtStop map[string]int64
 
+	applications []application // for the permit, oldest first
+
 	accounts  map[string]*account
 	waiting   []*request // first come first
 	held      int64      // sum of accounts' has, where it is above 0
@@ -220,6 +222,7 @@ func (l *Ledger) hear(now time.Time, node string, incarnation uint64, obeys bool
 	if missedCorrection { // The operator's figure has replaced the guess that the node spent all it held.
 		l.period.Foreign += max(usedBefore-l.used(), 0)
 	}
+	l.applyForPermit(a, r)
 	l.wait(a, r.Waits, r.Owed)
 	l.evaluate(now)
 	if r.Count != nil && r.Number == l.period.Number {

@@ -111,6 +111,7 @@ func (l *Ledger) serve() (missing int64) {
 		}
 	}
 	l.standby.shortfall = missing
+	l.grantPermit()
 	return missing
 }
 
@@ -198,10 +199,10 @@ func (l *Ledger) answer(now time.Time, a *account) (quota.PeriodAnswer, bool) {
 		Total: l.others + l.mine, Usual: l.params.Usual, Foreign: l.period.Foreign,
 		Carried: l.period.Carried, Corrected: l.period.Corrected,
 		Estimates: l.outstanding() + l.carried.estimates - a.estimates, Spare: l.period.Spare,
-		Unsettled: l.withheldUnsettled(),
+		Unsettled: l.withheldUnsettled(), Permit: l.permitOf(a), NeedsPermit: l.params.Estimated,
 	}
 	t := &a.told
-	news := x.Granted != t.Granted || x.Number != t.Number || x.Foreign != t.Foreign && !l.retired || x.Keep < t.Keep/2 || x.Keep > 2*t.Keep ||
+	news := x.Granted != t.Granted || x.Permit != t.Permit || x.Number != t.Number || x.Foreign != t.Foreign && !l.retired || x.Keep < t.Keep/2 || x.Keep > 2*t.Keep ||
 		x.Rest > t.Rest && t.Rest < l.params.Limit/10 || // what it refuses by itself it may have now
 		slices.ContainsFunc(a.waits, func(r *request) bool { return r.cost > x.Rest+max(a.has, 0) }) || // and may refuse
 		a.received != a.granted && now.Sub(a.answered) > lost

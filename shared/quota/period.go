@@ -98,6 +98,10 @@ type PeriodReport struct {
 	// differs for each process that counts this. Both are 0 unless requests reserve estimates.
 	Earlier int64  `json:"y,omitempty"`
 	Series  uint64 `json:"z,omitempty"`
+	// Permit numbers the node's application to send a request whose estimate exceeds what is left;
+	// 0 = there is none. HasPermit says that a leader has granted it.
+	Permit    uint64 `json:"x,omitempty"`
+	HasPermit bool   `json:"h,omitempty"`
 }
 
 // PeriodCount is what an answer of a provider tells of such a window.
@@ -132,6 +136,10 @@ type PeriodAnswer struct {
 	Unsettled int64 `json:"y,omitempty"`
 	// Deficit is by how much Rest would be below 0, because other nodes have spent more than they had.
 	Deficit int64 `json:"z,omitempty"`
+	// Permit is the PeriodReport.Permit that is granted; 0 = none is. NeedsPermit is false if the
+	// leader's release grants no permits.
+	Permit      uint64 `json:"x,omitempty"`
+	NeedsPermit bool   `json:"n,omitempty"`
 }
 
 // Sane is the report with everything in its range.

@@ -296,13 +296,16 @@ func (t *Ticket) take(now int64, h *hold, q *Quota, w *Window, cost config.Units
 	switch {
 	case *h == hold{} && t.queued.quota == q && t.queued.cost >= cost:
 		*h, d, t.queued = t.queued.hold, t.queued.decision, queueEntry{}
+	case *h == hold{} && w.isOversized(cost, t.price):
+		d = part.RefuseOversized(now, int64(cost))
+		h.ask = t.ask(part, cost, d, true)
 	case *h == hold{}:
 		h.charge, d = part.Take(now, int64(cost))
 		if q.Part.IsLocalBucket() && t.overtaken(now, d) {
 			h.charge, d = part.Take(t.At, int64(cost))
 		}
 		if !d.OK {
-			h.ask = t.ask(part, cost, d)
+			h.ask = t.ask(part, cost, d, false)
 		}
 	case h.ask == nil:
 		return Granted // This quota was charged before the request waited for another.

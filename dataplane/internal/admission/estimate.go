@@ -29,16 +29,13 @@ func priceIn(m *protocol.Meter, window int) attemptPrice {
 // can pay that much.
 //
 // Otherwise it is just over half of what the window has, so that an estimate alone never makes a
-// request impossible. Two such deposits do not fit together, so these requests run one at a time
-// over all nodes, while smaller ones pass.
+// request impossible. Such requests run one at a time over all nodes, while smaller ones pass: two
+// of these deposits do not fit into a short window, and a long period has a permit for them.
 func (w *Window) deposit(now int64, p attemptPrice) config.Units {
 	if !w.Estimated || p.estimate <= p.least {
 		return p.estimate
 	}
-	cost := p.estimate
-	if w.Most > nodeCapacity {
-		cost = min(cost, max(maxDeposit, p.least))
-	}
+	cost := w.fullDeposit(p)
 	left, led := w.obtainable(now)
 	switch {
 	case cost <= left, left < max(p.least, 1):
@@ -47,6 +44,19 @@ func (w *Window) deposit(now int64, p attemptPrice) config.Units {
 		return left // No standby share is that large, so the request waits for a leader.
 	}
 	return max(left/2+1, p.least)
+}
+
+// fullDeposit is the deposit of an estimate that fits.
+func (w *Window) fullDeposit(p attemptPrice) config.Units {
+	if w.Most > nodeCapacity {
+		return min(p.estimate, max(maxDeposit, p.least))
+	}
+	return p.estimate
+}
+
+// isOversized reports whether a deposit needs the permit of a long period. w may be nil.
+func (w *Window) isOversized(deposit config.Units, p attemptPrice) bool {
+	return w != nil && w.Estimated && !w.IsShort() && deposit < w.fullDeposit(p)
 }
 
 // obtainable is the most that a request can get from the window without waiting for a long period to end.
@@ -110,7 +120,11 @@ func (t *Ticket) releaseOutgrown(now int64, r *Reservation) {
 // knows of the rest can be wrong for a moment, and the upload would then lose its reservation.
 func (w *Window) covers(now int64, h *hold, p attemptPrice) bool {
 	held := config.Units(h.charge.Cost())
-	return held >= p.least && (h.capped || held+held/4 >= w.deposit(now, p))
+	needed := w.deposit(now, p)
+	if w.isOversized(needed, p) { // Without the permit, only the estimate itself is enough.
+		needed = w.fullDeposit(p)
+	}
+	return held >= p.least && (h.capped || held+held/4 >= needed)
 }
 
 // LearnEarly applies what the head of a response says about the account. It is the first half of

@@ -32,7 +32,7 @@ func TestDepositFollowsTheRestAfterAWait(t *testing.T) {
 			ticket := Ticket{Options: Options{Clock: func() int64 { return row.now }}, price: attemptPrice{estimate: 64_000 * config.Unit}}
 			var h hold
 			deposit := w.deposit(row.now, ticket.price)
-			ask := w.Part.Queue(row.now, int64(deposit), limit.Decision{}, lease.Turn{Deadline: 20 * quota.Second})
+			ask := w.Part.Queue(row.now, int64(deposit), limit.Decision{}, lease.Turn{Deadline: 20 * quota.Second, Oversized: true})
 			h.ask, ticket.awaited = ask, ask
 			for verdict := Pending; verdict != Granted; {
 				report := period.Report(row.now, true)
@@ -49,4 +49,41 @@ func TestDepositFollowsTheRestAfterAWait(t *testing.T) {
 			}
 		})
 	}
+}
+
+// A node that returns from a silence can believe that almost nothing is left. Many halves of that fit
+// into its next grant.
+func TestOversizedRequestsRunOneAtATime(t *testing.T) {
+	period := lease.NewPeriod(1, make(chan struct{}, 1), false)
+	w := &Window{Window: config.Window{Kind: config.Period, Most: 50_000 * config.Unit, Estimated: true}, Quota: Quota{Part: lease.NewPeriodWindow(period)}}
+	w.Part.ExpectRefunds()
+	response := quota.PeriodAnswer{Number: 1, Left: 3600 * quota.Second, Rest: int64(240 * config.Unit), NeedsPermit: true}
+	period.Apply(1, 1, response)
+	holds := make([]hold, 7)
+	for i := range holds {
+		ticket := Ticket{Options: Options{Clock: func() int64 { return 2 }}, price: attemptPrice{estimate: 64_000 * config.Unit}}
+		if v := ticket.take(2, &holds[i], &w.Quota, w, w.deposit(2, ticket.price)); v != Pending {
+			t.Fatalf("request %d: verdict %d", i, v)
+		}
+	}
+	want := func(n int) {
+		t.Helper()
+		period.Apply(2, 2, response)
+		for i := range holds {
+			if served := holds[i].ask.Poll(2) == 0; served != (i < n) {
+				t.Fatalf("request %d: served %t, want the first %d", i, served, n)
+			}
+		}
+	}
+	response.Granted = int64(5000 * config.Unit)
+	response.Keep = response.Granted
+	want(0)
+	response.Permit = period.Report(2, true).Permit
+	want(1)
+	charge := holds[0].ask.Charge()
+	charge.Settle(2, 1)
+	next := period.Report(2, true).Permit
+	want(1) // The first permit is used up.
+	response.Permit = next
+	want(2)
 }

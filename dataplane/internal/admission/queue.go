@@ -153,7 +153,7 @@ func (t *Ticket) Queue(now int64, o *Obstacle, deadline int64) bool {
 	if refusal := t.refusedBy(o.quota); refusal != nil {
 		d = refusal.Decision
 	}
-	ask := t.part(o.quota).Queue(now, int64(o.cost), d, lease.Turn{Arrived: t.Arrived, Deadline: deadline})
+	ask := t.part(o.quota).Queue(now, int64(o.cost), d, lease.Turn{Arrived: t.Arrived, Deadline: deadline, Oversized: o.window.isOversized(o.cost, o.price)})
 	if ask == nil {
 		return false
 	}
@@ -183,12 +183,12 @@ func (t *Ticket) LeaveQueue(now int64) {
 // ask begins the short wait of a request that Take has refused, or returns nil if waiting is of no
 // use. A request that has had its turn at one quota keeps its arrival time, so that it does not
 // start again at the end of the next queue.
-func (t *Ticket) ask(part *lease.Window, cost config.Units, d limit.Decision) *lease.Ask {
+func (t *Ticket) ask(part *lease.Window, cost config.Units, d limit.Decision, oversized bool) *lease.Ask {
 	now := t.Clock() // The clock is read again for the reason that overtaken gives.
 	if !t.KeepsPlace || t.round <= 1 && t.granted == 0 {
-		return part.Ask(now, int64(cost), d)
+		return part.Queue(now, int64(cost), d, lease.Turn{Arrived: now, Oversized: oversized})
 	}
-	return part.Queue(now, int64(cost), d, lease.Turn{Arrived: t.Arrived, Deadline: t.deadline})
+	return part.Queue(now, int64(cost), d, lease.Turn{Arrived: t.Arrived, Deadline: t.deadline, Oversized: oversized})
 }
 
 // Wait returns what to wait for after Pending or Queue, and for how long at most. A maxWait of 0

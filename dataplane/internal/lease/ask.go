@@ -15,6 +15,8 @@ type Turn struct {
 	// Deadline is until when the request is patient: it waits for its turn, and no later one
 	// overtakes it. With 0 it waits only for a round trip to the leader.
 	Deadline int64
+	// Oversized says that the request may cost more than it takes from a period. See permit.go.
+	Oversized bool
 
 	pacer *pacer // nil = callers do not compete
 }
@@ -22,22 +24,23 @@ type Turn struct {
 // Ask is a request that was refused and waits. Its user calls Poll until the wait is over, and
 // then End in any case.
 type Ask struct {
-	queue    *queue
-	place    *list.Element // nil = it has left the queue
-	cost     int64         // micro-tokens
-	arrived  int64
-	began    int64
-	until    int64
-	grace    int64 // so much longer while the leader has not responded to it
-	told     int64 // the first report that named it; 0 = none
-	patient  bool
-	pacer    *pacer
-	held     bool // place is in the pacer, not in the queue
-	paced    bool // the pacer has been charged for it
-	done     chan struct{}
-	decision limit.Decision
-	charge   Charge
-	at       int64 // when it was served
+	queue     *queue
+	place     *list.Element // nil = it has left the queue
+	cost      int64         // micro-tokens
+	arrived   int64
+	began     int64
+	until     int64
+	grace     int64 // so much longer while the leader has not responded to it
+	told      int64 // the first report that named it; 0 = none
+	patient   bool
+	oversized bool
+	pacer     *pacer
+	held      bool // place is in the pacer, not in the queue
+	paced     bool // the pacer has been charged for it
+	done      chan struct{}
+	decision  limit.Decision
+	charge    Charge
+	at        int64 // when it was served
 }
 
 // Done is closed when the request has what it wants, or can never get it. For a patient
@@ -135,12 +138,15 @@ type queue struct {
 	cost   int64     // of all
 	news   bool      // somebody came since waits
 	served uint64    // so far
+
+	oversized int // how many of the asks are
+	permit    permit
 }
 
 // enter lets a request wait until a time that the source has refused by d. It is served at once
 // if tokens have come since.
 func (q *queue) enter(now, cost int64, d limit.Decision, t Turn, until, grace int64) *Ask {
-	a := &Ask{queue: q, cost: cost, arrived: t.Arrived, began: now, until: until, grace: grace, patient: t.Deadline != 0, pacer: t.pacer, done: make(chan struct{}, 1), decision: d}
+	a := &Ask{queue: q, cost: cost, arrived: t.Arrived, began: now, until: until, grace: grace, patient: t.Deadline != 0, oversized: t.Oversized, pacer: t.pacer, done: make(chan struct{}, 1), decision: d}
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	if a.pacer != nil {
@@ -172,6 +178,9 @@ func (q *queue) link(a *Ask) {
 		q.patient.Add(1)
 	}
 	q.cost += a.cost
+	if a.oversized {
+		q.oversized++
+	}
 	q.news = true
 	if a.pacer != nil && a.place == q.asks.Front() {
 		a.wake()
@@ -184,6 +193,9 @@ func (q *queue) unlink(a *Ask) {
 		a.pacer.heldCost -= a.cost
 	} else {
 		q.asks.Remove(a.place)
+		if a.oversized {
+			q.oversized--
+		}
 		if q.cost -= a.cost; a.patient {
 			q.patient.Add(-1)
 		}
@@ -249,7 +261,14 @@ func (q *queue) serveLocked(now int64) {
 }
 
 func (q *queue) grant(now int64, a *Ask) bool {
+	if a.oversized && !q.permit.isUsable() {
+		return false
+	}
 	c, d := q.source.grant(now, a.cost)
+	if d.OK && a.oversized {
+		c.free = oversized
+		q.permit.state = permitInUse
+	}
 	if d.OK { // nobody else was faster
 		a.decision, a.charge, a.at = d, c, now
 		q.remove(a)
@@ -352,8 +371,13 @@ func (q *queue) waits() []int64 {
 	defer q.mu.Unlock()
 	q.news = q.asks.Len() > quota.MaxWaits && q.patient.Load() == 0
 	var costs []int64
+	permitted := q.permit.isUsable()
 	for e := q.asks.Front(); e != nil && len(costs) < quota.MaxWaits; e = e.Next() {
-		costs = append(costs, askAt(e).cost)
+		a := askAt(e)
+		if !a.oversized || permitted {
+			costs = append(costs, a.cost)
+		}
+		permitted = permitted && !a.oversized
 	}
 	return costs
 }

@@ -45,21 +45,28 @@ func (w *Window) Unused(now int64) (amount int64, known, led bool) {
 // field would make Charge larger, and that would double the stack size of each connection.
 const unsettled = -1
 
-// ReduceEstimate refunds what an estimate in a period has taken beyond cost. It changes no other
-// charge.
+// oversized is unsettled for a charge that also holds the permit.
+const oversized = -2
+
+// ReduceEstimate refunds what an oversized request has taken beyond cost. It changes no other
+// charge, because only the permit allows a request to hold less than its estimate.
 func (c *Charge) ReduceEstimate(now, cost int64) {
-	if c.free != unsettled || c.cost <= cost {
+	if !c.IsOversized() || c.cost <= cost {
 		return
 	}
 	surplus := *c
+	surplus.free = unsettled
 	surplus.cost -= cost
 	c.cost = cost
 	surplus.Settle(now, 0)
 }
 
 func (c *Charge) settleEstimate(now int64) {
-	c.free = 0
 	p, _ := c.queue.source.(*Period)
+	if c.IsOversized() {
+		defer p.returnPermit()
+	}
+	c.free = 0
 	x := p.piece.Load()
 	if x.bucket != c.bucket { // Its period is over.
 		return

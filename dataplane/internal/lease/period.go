@@ -262,6 +262,8 @@ func (p *Period) Report(now int64, urgent bool) quota.PeriodReport {
 	defer p.mu.Unlock()
 	x, idle := p.piece.Load(), p.reviewUse(now)
 	p.mustReport.Store(false)
+	// The balance is read later, so it includes the cost of a request whose permit goes back.
+	permit, hasPermit := p.queue.reportPermit()
 	estimates := x.estimates.Load() // It is read before and after the balance, see levelAndEstimates.
 	taken, _ := x.bucket.Counts()
 	if urgent {
@@ -292,7 +294,7 @@ func (p *Period) Report(now int64, urgent bool) quota.PeriodReport {
 		earlier = p.earlier
 	}
 	return quota.PeriodReport{
-		Earlier: earlier, Series: p.series,
+		Earlier: earlier, Series: p.series, Permit: permit, HasPermit: hasPermit,
 		Number: x.number, Received: p.received, Returned: p.returned,
 		Level: max(balance, 0), Owed: max(-balance, 0),
 		Demand: whole(max(p.demand.fast, p.demand.slow)) / micro,
@@ -343,6 +345,10 @@ func (p *Period) Apply(now, nonce int64, a quota.PeriodAnswer) {
 		p.total, p.spareOfTotal = a.Total, a.Spare
 	}
 	p.applyPromise(now, nonce, end, a)
+	if p.queue.applyPermit(a) {
+		p.queue.serve(now)
+		p.signal()
+	}
 	if add := a.Granted - p.received; add > 0 {
 		p.received = a.Granted
 		x.bucket.Reshape(now, limit.Share{Capacity: quota.MaxCapacity, Low: p.answer.Keep / 2 * micro}, min(add, quota.MaxTotal)*micro)

@@ -284,7 +284,7 @@ func (c *Charge) Settle(now, cost int64) {
 	case cost > c.cost:
 		c.bucket.Owe(now, (cost-c.cost)*micro)
 	}
-	if c.free == unsettled {
+	if c.free == unsettled || c.IsOversized() {
 		c.settleEstimate(now)
 	} else {
 		c.settleInLimiter()

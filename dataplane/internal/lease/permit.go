@@ -1,0 +1,77 @@
+package lease
+
+import (
+	"apiproxy.internal/dataplane/internal/limit"
+	"apiproxy.internal/shared/quota"
+)
+
+// This file is the node's side of the permit for oversized requests; shared/period/permit.go is the
+// leader's. Such a request waits in the period's queue, and asks for units once the node has the permit.
+
+type permitState uint8
+
+const (
+	permitUnwanted permitState = iota
+	permitWanted
+	permitGranted
+	permitInUse
+)
+
+// permit is the node's newest application. The queue's lock guards it.
+type permit struct {
+	number uint64
+	state  permitState
+	// waived is true while the leader runs a release without permits.
+	waived bool
+}
+
+func (p *permit) isUsable() bool { return p.waived || p.state == permitGranted }
+
+// RefuseOversized takes the place of Take for an oversized request, which always has to queue.
+func (w *Window) RefuseOversized(now, cost int64) limit.Decision {
+	return w.period.describe(now, cost, w.period.piece.Load().bucket.Refuse(now, cost*micro))
+}
+
+// IsOversized reports whether the charge was taken with Turn.Oversized, and is not settled.
+func (c *Charge) IsOversized() bool { return c.free == oversized }
+
+// reportPermit applies for the permit or gives it back, and returns what the next report says of it.
+func (q *queue) reportPermit() (number uint64, granted bool) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	p := &q.permit
+	switch {
+	case p.state == permitInUse:
+	case q.oversized == 0:
+		p.state = permitUnwanted
+		return 0, false
+	case p.state == permitUnwanted:
+		p.state = permitWanted
+		p.number++
+	}
+	return p.number, p.state != permitWanted
+}
+
+// applyPermit applies a response of the leader, and reports whether a request can now ask for units.
+func (q *queue) applyPermit(a quota.PeriodAnswer) (opened bool) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	p := &q.permit
+	wasUsable := p.isUsable()
+	p.waived = !a.NeedsPermit
+	if p.state == permitWanted && a.Permit == p.number {
+		p.state = permitGranted
+	}
+	opened = !wasUsable && p.isUsable() && q.oversized > 0
+	q.news = q.news || opened
+	return opened
+}
+
+// returnPermit follows the settlement of an oversized request.
+func (p *Period) returnPermit() {
+	p.queue.mu.Lock()
+	p.queue.permit.state = permitUnwanted
+	p.queue.mu.Unlock()
+	p.mustReport.Store(true)
+	p.signal()
+}
