@@ -35,7 +35,7 @@ func (l *Ledger) planPromises(now time.Time, amount int64) promisePlan {
 	for i, share := range s.shares {
 		p := plan.promises[i]
 		share.unrecorded = minPromise(share.unrecorded, p)
-		plan.due = plan.due || share.unrecorded != quota.Promise{} || (share.ended || share.silent || p.Hold == 0) && p != share.stored
+		plan.due = plan.due || share.unrecorded != quota.Promise{}
 		plan.due = plan.due || plan.released[i] != share.released
 		left := max(p.Ceiling-share.reserved, 0)
 		all.Ceiling += left
@@ -70,6 +70,13 @@ func (l *Ledger) planPromises(now time.Time, amount int64) promisePlan {
 			entries++
 		}
 		plan.due = l.raise(now, share, p, &room) || plan.due
+	}
+
+	// An entry that is given up is worth a write. That is decided last, because an entry that was
+	// raised again would be written unchanged, over and over.
+	for i, share := range s.shares {
+		p := plan.promises[i]
+		plan.due = plan.due || (share.ended || share.silent || p.Hold == 0) && p != share.stored
 	}
 	s.plannedAt = now
 	return plan
