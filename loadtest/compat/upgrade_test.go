@@ -57,12 +57,16 @@ func documentFor(old *build) string {
 }
 
 // It runs alone, because a node that is starved of CPU time is ready before it has its shares.
+// For the same reason only a few of its clusters run at once.
 func TestUpgradeAndRollback(t *testing.T) {
+	running := make(chan struct{}, 4)
 	eachReleaseAlone(t, func(t *testing.T, old *build) {
 		for _, controllers := range []int{1, 3} {
 			if controllers == 1 || !old.first() {
 				t.Run(fmt.Sprint(controllers, " controllers"), func(t *testing.T) {
 					t.Parallel()
+					running <- struct{}{}
+					t.Cleanup(func() { <-running })
 					u := &upgrade{cluster: startCluster(t, old, controllers, 3, documentFor(old)), old: old, rates: map[int]int{1: 1000}}
 					u.run()
 				})

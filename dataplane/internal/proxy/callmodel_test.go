@@ -63,6 +63,8 @@ func TestCallsOfAProviderThatMisbehaves(t *testing.T) {
 			status := resp.Header.Get("Cache-Status")
 			passedOn := strings.Contains(status, "fwd=method") || strings.Contains(status, "fwd=") && !strings.Contains(status, "fwd=partial") && resp.Header.Get("X-Degraded") == ""
 			switch {
+			case fault == "" && (resp.StatusCode >= 400 || got != want):
+				t.Fatalf("%s, without a fault\n%d %v %s, want\n%s", body, resp.StatusCode, resp.Header, got, want)
 			case resp.StatusCode >= 400, got == want, strings.HasSuffix(got, io.ErrUnexpectedEOF.Error()+"]"):
 			case passedOn && got == misbehaviour(fault, n, want): // the provider's own words
 			default:

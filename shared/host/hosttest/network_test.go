@@ -41,7 +41,7 @@ func run(t *testing.T, name string, test func(f *fixture)) {
 func (f *fixture) is(got, want error) {
 	f.Helper()
 	if !errors.Is(got, want) {
-		f.Fatalf("got error %v, want %v", got, want)
+		f.Errorf("got error %v, want %v", got, want)
 	}
 }
 
@@ -64,7 +64,7 @@ func (f *fixture) read(c net.Conn, text string, want error) {
 	n, err := c.Read(buffer)
 	f.is(err, want)
 	if string(buffer[:n]) != text {
-		f.Fatalf("read %q, want %q", buffer[:n], text)
+		f.Errorf("read %q, want %q", buffer[:n], text)
 	}
 }
 
