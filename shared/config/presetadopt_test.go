@@ -153,3 +153,14 @@ func TestInheritPresets(t *testing.T) {
 		}
 	}
 }
+
+func TestSharingAKeyInheritsNoPreset(t *testing.T) {
+	before := parsed(t, "providers: {p: {preset: zerion}}")
+	const own = "upstream: 'http://127.0.0.1:1', auth: {type: basic, username_env: ZERION_API_KEY}"
+	for settings, want := range map[string]string{own: "", own + ", cache_ignore: [set-cookie, authorization, cookie]": "zerion"} {
+		doc := parsed(t, "providers: {p: {preset: zerion}, second: {"+settings+"}}").InheritPresets(before)
+		if got := doc.PresetOf("second"); got != want {
+			t.Errorf("%s: has %q, want %q", settings, got, want)
+		}
+	}
+}

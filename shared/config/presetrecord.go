@@ -111,7 +111,12 @@ func (d *Document) InheritPresets(before *Document) *Document {
 		switch {
 		case d.PresetOf(name) != "":
 		case !existed:
-			doc.record(name, before.presets[before.originalOf(p, keyUsers[d.firstKey(p)])])
+			original := before.originalOf(p, keyUsers[d.firstKey(p)])
+			// Every preset has cache_ignore, which tells a copy from a provider that only shares the key.
+			kept, isCopy := d.Providers[original]
+			if !isCopy || slices.Equal(p.CacheIgnore, kept.CacheIgnore) {
+				doc.record(name, before.presets[original])
+			}
 		case old.Upstream == p.Upstream || old.Auth.method() == p.Auth.method(): // Otherwise it is another API.
 			doc.record(name, before.presets[name])
 		}

@@ -107,7 +107,7 @@ func withMissingName(err error, doc *config.Document, settings []string) error {
 		path, _, _ := strings.Cut(setting, "=")
 		names := strings.Split(path, ".")
 		missing, hint := firstMissing(doc, names[:len(names)-1])
-		if missing != "" && strings.Contains(err.Error(), missing+".") {
+		if missing != "" && strings.Contains(err.Error(), missing+".") && !strings.Contains(err.Error(), path+":") {
 			return errors.Join(fmt.Errorf("%s does not exist yet%s", missing, hint), err)
 		}
 	}

@@ -66,6 +66,8 @@ func normalizeEscapes(target []byte) []byte {
 			continue
 		case strings.IndexByte(plain, c) >= 0:
 			out = append(out, c)
+		case c == ' ' && plain == plainInQuery:
+			out = append(out, '+')
 		default:
 			out = append(out, '%', digits[c>>4], digits[c&15])
 		}
@@ -93,8 +95,9 @@ func escapeAt(text []byte, i int) (c byte, escaped bool) {
 	return decoded[0], err == nil
 }
 
-// AppendUnescaped appends a text with all its percent escapes resolved, and in lower case if asked to.
-func AppendUnescaped(dst, text []byte, lower bool) []byte {
+// AppendUnescaped appends a text with all its percent escapes resolved. A parameter also gets lower case,
+// and a plus for each space.
+func AppendUnescaped(dst, text []byte, isParameter bool) []byte {
 	for i := 0; i < len(text); i++ {
 		c, escaped := escapeAt(text, i)
 		if escaped {
@@ -102,7 +105,10 @@ func AppendUnescaped(dst, text []byte, lower bool) []byte {
 		} else {
 			c = text[i]
 		}
-		if lower && 'A' <= c && c <= 'Z' {
+		if isParameter && c == ' ' {
+			c = '+'
+		}
+		if isParameter && 'A' <= c && c <= 'Z' {
 			c += 'a' - 'A'
 		}
 		dst = append(dst, c)

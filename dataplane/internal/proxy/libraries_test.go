@@ -136,6 +136,8 @@ func TestWhatANormalizedKeyTellsApart(t *testing.T) {
 		"the same language":   {"zerion", "Accept-Language", "|Accept-Language: de", "|Accept-Language: de", 1},
 		"added language":      {"zerion, cache_key: {add: [Accept-Language]}", "", "|Accept-Language: de", "", 2},
 		"repeated parameter":  {"zerion", "", "a=1&a=2", "a=2&a=1", 2},
+		"space":               {"zerion", "", "q=a+b", "q=a%20b", 1},
+		"plus":                {"zerion", "", "q=a+b", "q=a%2Bb", 2},
 		"escaped separator":   {"zerion", "", "a=1%26b=2", "a=1&b=2", 2},
 		"switched off":        {"zerion, cache_key: {normalize: false}", "", "a=1&b=2", "b=2&a=1", 2},
 		"own Authorization":   {own, "", "|Authorization: Bearer a", "|Authorization: Bearer b", 2},
@@ -189,6 +191,18 @@ func TestHeadersOfSDKsKeepThePolledChain(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestSpellingsOfABrokenPageCountOnce(t *testing.T) {
+	inBubble(t, "coingecko", func(t *testing.T) {
+		q := newPresetBench(t, "coingecko-demo")
+		q.serveJSON("500 Internal Server Error", "{}")
+		for _, query := range []string{"a=1,2&b=2", "b=2&a=1,2", "a=1%2C2&b=2", "b=2&a=1%2C2", "a=1%2c2&b=2"} {
+			q.fetch("/api/page?" + query)
+		}
+		q.script(nil)
+		q.fetch("/api/other").want(t, 200, 0)
+	})
 }
 
 func TestPurgeMatchesEverySpelling(t *testing.T) {

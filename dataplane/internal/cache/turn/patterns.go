@@ -57,9 +57,9 @@ func (t *Turn) matches(p *Patterns) bool {
 	return false
 }
 
-func (t *Turn) matchesText(patterns []glob.Pattern, text []byte, anyCase bool) bool {
-	if anyCase || bytes.IndexByte(text, '%') >= 0 {
-		t.unescaped = cache.AppendUnescaped(t.unescaped[:0], text, anyCase)
+func (t *Turn) matchesText(patterns []glob.Pattern, text []byte, isParameter bool) bool {
+	if isParameter || bytes.IndexByte(text, '%') >= 0 {
+		t.unescaped = cache.AppendUnescaped(t.unescaped[:0], text, isParameter)
 		text = t.unescaped
 	}
 	for _, pattern := range patterns {
