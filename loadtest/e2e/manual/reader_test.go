@@ -54,7 +54,11 @@ func (r *reader) launch(initCommand string) (*rig.Process, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%s: %s", initCommand, printed)
 	}
-	seed = fmt.Appendf(seed, "proxy: {egress_proxy: {url: %q}}\n", r.internet.url)
+	before, after, found := strings.Cut(string(seed), "\nproxy:\n")
+	if !found { // Without the egress proxy, requests would go to the real providers.
+		return nil, fmt.Errorf("%s wrote no section proxy:\n%s", initCommand, seed)
+	}
+	seed = fmt.Appendf(nil, "%s\nproxy:\n  egress_proxy: {url: %q}\n%s", before, r.internet.url, after)
 	env := append([]string{"SSL_CERT_FILE=" + r.internet.trusted}, secrets...)
 	c := rig.NewForTest(r.t, rig.Options{Bin: r.bin, Seed: seed, NodeEnv: env}, 0, 0)
 	return c.LaunchRun(porttest.Addr(r.t), r.controller)
