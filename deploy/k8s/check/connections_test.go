@@ -33,7 +33,7 @@ type connection struct {
 
 // connections are those that each source file with a network client needs.
 var connections = map[string][]connection{
-	"dataplane/node/options.go": { // providers, their sockets and usage probes
+	"dataplane/node/host.go": { // providers, their sockets and usage probes
 		{"", nodes, public, 443}, {"", nodes, private, 3128}, {"", nodes, "proxies/squid", 3128}, {"", nodes, "kube-system/dns", 53}, {"demo", nodes, "fakeprovider", 9100},
 	},
 	"dataplane/internal/telemetry/tracing/export.go":     {{"", nodes, "collector", 4318}, {"", nodes, "monitoring/collector", 4318}, {"", nodes, public, 443}},
@@ -46,8 +46,11 @@ var connections = map[string][]connection{
 	"controlplane/internal/notify/webhook/webhook.go": {
 		{"", controllers, public, 443}, {"", controllers, private, 3128}, {"", controllers, "proxies/squid", 3128}, {"", controllers, "kube-system/dns", 53},
 	},
-	"controlplane/client/client.go": nil, // loopback
-	"shared/cli/notify.go":          nil, // a Unix socket
+	"controlplane/client/client.go":            nil, // loopback
+	"shared/cli/notify.go":                     nil, // a Unix socket
+	"controlplane/internal/broker/embedded.go": nil, // its own listener
+	"shared/host/host.go":                      nil, // dials for the files above
+	"shared/host/hosttest/dial.go":             nil, // in memory
 }
 
 func TestEveryClientIsListed(t *testing.T) {
