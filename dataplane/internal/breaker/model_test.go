@@ -172,7 +172,7 @@ func againstModel(t *rapid.T) {
 	}
 	done := func(t *rapid.T, o Outcome) {
 		if len(held) == 0 {
-			t.Skip("no permit is held")
+			return // Skipping would fail a fuzz input that keeps choosing this action.
 		}
 		i := rapid.IntRange(0, len(held)-1).Draw(t, "permit")
 		p := held[i]
