@@ -118,13 +118,6 @@ func (l *limiter) afterRefunds(cost, ahead int64) (lacking, stillAhead int64) {
 // estimates is what requests in flight at all nodes may give back.
 func (p *Period) estimates() int64 { return p.theirEstimates.Load() + p.piece.Load().estimates.Load() }
 
-// needsReset reports whether the cost cannot be paid before the next boundary, even if all
-// estimates are refunded.
-func (p *Period) needsReset(now, cost int64) bool {
-	level, estimates := p.levelAndEstimates(now)
-	return p.exceeds(now, cost-estimates, level)
-}
-
 // levelAndEstimates misses no units that move between the bucket and a request meanwhile. A request
 // counts its estimate before it takes it, and until after its refund.
 func (p *Period) levelAndEstimates(now int64) (level, estimates int64) {

@@ -18,6 +18,7 @@ type Period struct {
 	started        int64
 	piece          atomic.Pointer[piece]
 	elsewhere      atomic.Int64 // what the node may still get in this period, beside the piece
+	transfers      transfers    // between elsewhere and the piece
 	listens        atomic.Int64 // from then on answers of the provider are worth reading
 	outdated       atomic.Bool  // the part was idle, and the leader has not responded since
 	theirEstimates atomic.Int64 // estimates of requests in flight at other nodes
@@ -138,31 +139,6 @@ func (p *Period) level(now int64) int64 {
 
 func (*Period) due(_, _ int64) int64 { return limit.Never }
 
-// describe makes what the piece has answered the answer of the window.
-func (p *Period) describe(now, cost int64, d limit.Decision) limit.Decision {
-	x := p.piece.Load()
-	left := max(x.end.Load()-now, 0)
-	d.Remaining = max(p.elsewhere.Load()+x.bucket.Balance(now)/micro, 0) / 1000
-	d.Reset, d.RetryAfter = left+left/quota.Drift, 0
-	switch {
-	case d.OK && cost <= d.Remaining*1000: // the same again
-	case p.needsReset(now, cost):
-		d.RetryAfter = d.Reset
-	case !d.OK, p.Spent(now, cost):
-		d.RetryAfter = quota.Second
-	}
-	return d
-}
-
-// Spent reports whether the node cannot get that much any more before the next boundary.
-func (p *Period) Spent(now, cost int64) bool {
-	return p.exceeds(now, cost, p.piece.Load().bucket.Level(now))
-}
-
-func (p *Period) exceeds(now, cost, level int64) bool {
-	return now < p.piece.Load().end.Load() && !p.outdated.Load() && cost > p.elsewhere.Load()+level/micro
-}
-
 // isContended reports whether a refusal may be due to patient requests, with a leader to serve them.
 func (p *Period) isContended(now int64) bool {
 	if p.queue.patient.Load() == 0 {
@@ -273,9 +249,11 @@ func (p *Period) Report(now int64, urgent bool) quota.PeriodReport {
 		p.demand.sample(now, p.spent+settled, float64(quota.Costs{Usual: p.answer.Usual * micro}.One()))
 	}
 	if !p.keeping && !p.standby.hasBegun(now) && (p.leaving || now-p.answered < quota.Fresh || p.alone) {
+		p.transfers.begin()
 		back := x.bucket.Withdraw(now, p.answer.Keep*micro) / micro
 		p.returned += back
 		p.elsewhere.Add(back)
+		p.transfers.end()
 		if back > 0 {
 			p.returning = append(p.returning, returnedUnits{now, back})
 		}
@@ -326,6 +304,7 @@ func (p *Period) Apply(now, nonce int64, a quota.PeriodAnswer) {
 	}
 	// The boundary comes so long after the report was heard, which was after it left.
 	end := nonce + min(a.Left-a.Left/quota.Drift, quota.Forever-max(nonce, 0))
+	p.transfers.begin()
 	if a.Number > x.number {
 		p.begin(now, a.Number, end)
 		x = p.piece.Load()
@@ -345,13 +324,16 @@ func (p *Period) Apply(now, nonce int64, a quota.PeriodAnswer) {
 		p.total, p.spareOfTotal = a.Total, a.Spare
 	}
 	p.applyPromise(now, nonce, end, a)
+	add := a.Granted - p.received
+	if add > 0 {
+		p.received = a.Granted
+		x.bucket.Reshape(now, limit.Share{Capacity: quota.MaxCapacity, Low: p.answer.Keep / 2 * micro}, min(add, quota.MaxTotal)*micro)
+	}
+	p.transfers.end()
 	if p.queue.applyPermit(a) {
 		p.queue.serve(now)
 		p.signal()
-	}
-	if add := a.Granted - p.received; add > 0 {
-		p.received = a.Granted
-		x.bucket.Reshape(now, limit.Share{Capacity: quota.MaxCapacity, Low: p.answer.Keep / 2 * micro}, min(add, quota.MaxTotal)*micro)
+	} else if add > 0 {
 		p.queue.serve(now)
 	}
 	if now < end {

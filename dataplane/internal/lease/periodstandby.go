@@ -280,8 +280,10 @@ func (p *Period) Recorded(now int64, saved Draws) {
 	// A request that takes an idle share may have begun another period during the write.
 	if step := saved.Drawn - s.reserved; step > 0 && saved.Number == p.piece.Load().number {
 		s.reserved = saved.Drawn
+		p.transfers.begin()
 		p.elsewhere.Add(-step)
 		b.Reshape(now, limit.Share{Capacity: quota.MaxCapacity, Low: s.promise.Step / 2 * micro}, step*micro)
+		p.transfers.end()
 		p.queue.serve(now)
 		s.takenAtLastStep, _ = b.Counts()
 		b.ResetLowWater()
