@@ -176,7 +176,7 @@ var Rules = []Rule{
 
 	// Invariants of the request path.
 	{"A refusal by one limit returns what the others took",
-		nodeAdmission + "/admission.go", "		t.perIP.Refund(t.perIPRef)\n", "", "loadtest/e2e/node", "TestRefusalGivesBackFairness"},
+		nodeAdmission + "/settle.go", "		t.perIP.Refund(t.perIPRef)\n", "", "loadtest/e2e/node", "TestRefusalGivesBackFairness"},
 	{"A reload keeps the buckets",
 		"dataplane/internal/snapshot/limits.go", "	if w == nil {\n", "	if true {\n", "dataplane/internal/snapshot", "TestReloadRefillsNothing"},
 	{"Every request is recorded once",
@@ -186,9 +186,9 @@ var Rules = []Rule{
 
 	// Plans of providers.
 	{"What one window refuses, the other windows and the limit get back",
-		nodeAdmission + "/admission.go", "h.charge.Settle(now, int64(due))", "_ = due", nodeProxy, "TestWindowRefuses"},
+		nodeAdmission + "/settle.go", "h.charge.Settle(now, int64(due))", "_ = due", nodeProxy, "TestWindowRefuses"},
 	{"What was not sent costs nothing",
-		nodeAdmission + "/admission.go", "r.paid && use >= Cut {\n\t\t\tdue = ", "r.paid {\n\t\t\tdue = ", nodeProxy, "TestNothingSentCostsNothing"},
+		nodeAdmission + "/settle.go", "r.paid && use >= Cut {\n\t\t\tdue = ", "r.paid {\n\t\t\tdue = ", nodeProxy, "TestNothingSentCostsNothing"},
 	{"The end of a body for whose calls there are no units is not sent",
 		nodeProxy + "/body.go", "!b.p.payForMore(b.x, p[:n])", "false", nodeProxy, "TestLongBodiesArePaidAsTheyPass"},
 	{"Each call of a batch is charged by the code of its own answer",

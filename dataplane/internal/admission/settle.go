@@ -1,0 +1,91 @@
+package admission
+
+import (
+	"apiproxy.internal/dataplane/internal/protocol/price"
+	"apiproxy.internal/shared/config"
+)
+
+// Use is how far an attempt has come.
+type Use uint8
+
+// The uses of a reservation.
+const (
+	Unused Use = iota // The provider was not contacted, so everything is given back.
+	Unsent            // No byte was sent. Units are given back, but the attempt counts for the request limit.
+	Cut               // The request body broke off.
+	Sent
+)
+
+// Settle ends the reservation of an attempt that began at the given time. It applies what the
+// response in r.Meter says about the account, keeps what the attempt has cost, and gives back the
+// rest. Another call with Unused changes nothing.
+func (t *Ticket) Settle(begin, now int64, r *Reservation, use Use) {
+	served := use != Unused && !r.learned && t.learn(begin, now, r)
+	if r.Account != nil {
+		var due price.Prices
+		if r.paid && use >= Cut {
+			due = r.Meter.Due(use == Cut)
+			r.trials.end(begin, served, &due)
+		}
+		if r.paid && !t.DryRun {
+			t.Charged += due[0]
+			t.Estimated = t.Estimated || r.Meter.Estimated && due[0] > 0
+			r.Account.Units.Charge(int64(due[0]), int64(r.Meter.Price[0]-due[0]))
+			r.Account.Tally.For(t.callerName()).Charge(&r.Meter.Parts, due[0])
+			t.chargeMethods(r, due[0])
+		}
+		t.settleWindows(now, r, &due)
+		t.unclaim(r)
+	} else if t.Budget != nil {
+		t.settleRequest(now, r, use)
+	}
+	if use == Unused {
+		t.settle(now, &r.limit, 0)
+		if r.retryBudget != nil {
+			r.retryBudget.Return(r.retryAt)
+		}
+	}
+	r.limit, r.retryBudget, r.learned = hold{}, nil, false
+}
+
+// settleRequest settles a budget at a provider without a plan.
+func (t *Ticket) settleRequest(now int64, r *Reservation, use Use) {
+	var due price.Prices
+	if r.paid && use >= Cut {
+		due[0] = config.Unit
+	}
+	t.settleWindows(now, r, &due)
+}
+
+func (t *Ticket) settleWindows(now int64, r *Reservation, due *price.Prices) {
+	for i := range t.Budget {
+		t.settle(now, &r.budgetWindows[i], due[0])
+	}
+	for i := range r.accountWindows() {
+		t.settle(now, &r.windows[i], due[i])
+	}
+	r.paid = false
+}
+
+func (t *Ticket) settle(now int64, h *hold, due config.Units) {
+	if h.ask != nil {
+		t.endAsk(h)
+	}
+	h.charge.Settle(now, int64(due))
+	*h = hold{}
+}
+
+// Refund gives back what Admit took.
+func (t *Ticket) Refund() {
+	if t.perIP != nil {
+		t.perIP.Refund(t.perIPRef)
+	}
+	t.perIP = nil
+	t.settle(t.At, &t.global, 0)
+}
+
+// Reset prepares a settled reservation for another attempt.
+func (r *Reservation) Reset() {
+	r.Destination = Destination{}
+	r.Meter.Reset()
+}
