@@ -12,8 +12,8 @@ const maxTargets = 32
 
 // ForTarget returns a permit whose failure counts only if that target has not failed since the last
 // success. One page that is broken is no outage, however often it is requested.
-func (p Permit) ForTarget(path, query []byte) Permit {
-	p.target = max(crc32.Update(crc32.ChecksumIEEE(path), crc32.IEEETable, query), 1)
+func (p Permit) ForTarget(target []byte) Permit {
+	p.target = max(crc32.ChecksumIEEE(target), 1)
 	return p
 }
 

@@ -1,7 +1,6 @@
 package proxy
 
 import (
-	"bytes"
 	"slices"
 	"time"
 
@@ -94,8 +93,7 @@ func (p *Proxy) countFailure(x *exchange, a *attempt, now int64) {
 	request.failedAt = append(request.failedAt, a.Server.Breaker)
 	if x.plan.CountsTargets && x.method == outcome.MethodGet && a.answered && a.stream.Head.Status == 500 {
 		target := x.plan.AppendTarget(nil, x.path, x.request.Path, x.request.Query) // Its spelling does not count.
-		path, query, _ := bytes.Cut(target, []byte("?"))
-		a.permit = a.permit.ForTarget(path, query)
+		a.permit = a.permit.ForTarget(target)
 	}
 	p.releasePermit(a, breaker.Failure, now)
 }
