@@ -162,7 +162,7 @@ func (t *Ticket) Reserve(now int64, r *Reservation, p *Provider, q *protocol.Req
 	}
 	v := t.takeLimit(now, &r.limit, p.Limit)
 	if q.Preflight {
-		v = max(v, t.directPreflight(now, r, p, q))
+		v = max(v, t.routePreflight(now, r, p, q))
 	} else if p.Accounts == nil {
 		r.Meter.Estimate(&p.Tariff, q)
 		if v == Granted && t.Budget != nil {

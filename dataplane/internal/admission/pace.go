@@ -2,8 +2,8 @@ package admission
 
 import "time"
 
-// CostQuota reports whether the plan charges the attempt's response in a period of more than a minute.
-func (r *Reservation) CostQuota() bool {
+// WasCharged reports whether the plan charges the attempt's response in a period of more than a minute.
+func (r *Reservation) WasCharged() bool {
 	due := r.Meter.Due(false)
 	for i, w := range r.Account.Windows {
 		if !w.IsShort() && due[i] > 0 {

@@ -128,7 +128,7 @@ type source interface {
 // queue are the requests that wait for a source. Safe for simultaneous use.
 type queue struct {
 	source   source
-	patient  atomic.Int32 // how many of the asks are
+	patient  atomic.Int32 // the number of asks that need the permit
 	refunds  atomic.Bool  // see Window.ExpectRefunds
 	callers  competingCallers
 	activity activity
@@ -139,7 +139,7 @@ type queue struct {
 	news   bool      // somebody came since waits
 	served uint64    // so far
 
-	oversized int // how many of the asks are
+	oversized int // the number of asks that need the permit
 	permit    permit
 }
 

@@ -14,8 +14,8 @@ const (
 	// batchPatience is how long in all a batch waits for other requests, and a single call for batches.
 	// A batch is as slow as its slowest call, which the other request may not want.
 	batchPatience = 2 * time.Second
-	// maxVainWaits is how often a batch waits for a leader that fails or leaves.
-	maxVainWaits = 2
+	// maxFailedWaits is how often a batch waits for a leader that fails or leaves.
+	maxFailedWaits = 2
 )
 
 // patienceLeft is how much longer the request may wait for the response to another one.
@@ -37,15 +37,15 @@ func (x *exchange) batchPatienceLeft() time.Duration {
 // if there is a rest. beforeWait, if not nil, is called before each wait.
 func (p *Proxy) mergeBatch(x *exchange, beforeWait func()) bool {
 	t := &x.turn
-	for vain := 0; x.plan.State(p.Clock()) == outcome.Closed; {
-		watches := t.LeadOrWatch(&p.flights, vain < maxVainWaits && x.patienceLeft() > 0)
+	for failed := 0; x.plan.State(p.Clock()) == outcome.Closed; {
+		watches := t.LeadOrWatch(&p.flights, failed < maxFailedWaits && x.patienceLeft() > 0)
 		if watches == nil {
 			return x.ended == p.flights.Ended() || !p.serveIfComplete(x)
 		}
 		if beforeWait != nil {
 			beforeWait()
 		}
-		vain += p.awaitCalls(x, watches)
+		failed += p.awaitCalls(x, watches)
 		switch {
 		case x.left().happened() || p.isCutOff():
 			return p.refuse(x, p.unanswered(outcome.AttemptCanceled))
@@ -58,8 +58,8 @@ func (p *Proxy) mergeBatch(x *exchange, beforeWait func()) bool {
 	return true
 }
 
-// awaitCalls gives the batch the results of those flights. It returns what counts towards maxVainWaits.
-func (p *Proxy) awaitCalls(x *exchange, watches []coalesce.Watch[turn.Shared]) (vain int) {
+// awaitCalls gives the batch the results of those flights. It returns what counts towards maxFailedWaits.
+func (p *Proxy) awaitCalls(x *exchange, watches []coalesce.Watch[turn.Shared]) (failed int) {
 	begin := time.Now()
 	expired := make(chan time.Time)
 	timer := time.AfterFunc(x.patienceLeft(), func() { close(expired) })
@@ -69,14 +69,14 @@ func (p *Proxy) awaitCalls(x *exchange, watches []coalesce.Watch[turn.Shared]) (
 		switch {
 		case how == coalesce.Shared && x.turn.Hold(w.Place, &result):
 		case how == coalesce.Shared, how == coalesce.Vacant:
-			vain = max(vain, 1)
+			failed = max(failed, 1)
 		default:
-			vain = maxVainWaits
+			failed = maxFailedWaits
 		}
 	}
 	x.batchWait += time.Since(begin)
 	x.waited = p.Clock()
-	return vain
+	return failed
 }
 
 // serveIfComplete looks up the calls that a batch lacks, and responds if it has all results then.

@@ -125,7 +125,7 @@ func (p *Proxy) serve(x *exchange) {
 func (p *Proxy) prepare(x *exchange) bool {
 	continued := x.expectation == continued
 	if !continued && !(p.admit(x) && // validity, size, caps
-		p.screenPage(x) && // proxy.cors
+		p.applyCORS(x) && // proxy.cors
 		p.route(x) && // prefix -> plan, allow list, caller and its rules
 		p.takeFairness(x)) { // per_ip, global
 		return false

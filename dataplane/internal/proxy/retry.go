@@ -99,7 +99,7 @@ func (p *Proxy) leaveAccount(x *exchange) bool {
 // mayRepeatRefused reports whether the account that has said slow_down may get the request again.
 // Where that costs quota it does so once at most, because the repetition has kept the pace.
 func (x *exchange) mayRepeatRefused() bool {
-	return !x.CostQuota() || !x.repeatedAtCost && !x.KeptPace(time.Now())
+	return !x.WasCharged() || !x.repeatedAtCost && !x.KeptPace(time.Now())
 }
 
 // slowDownWait stands in for max_wait after slow_down, where a provider has none.
@@ -123,7 +123,7 @@ func (p *Proxy) retryAfterSlowDown(x *exchange) bool {
 		return false
 	}
 	x.retries++
-	x.repeatedAtCost = x.repeatedAtCost || x.CostQuota()
+	x.repeatedAtCost = x.repeatedAtCost || x.WasCharged()
 	return true
 }
 

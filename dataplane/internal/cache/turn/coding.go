@@ -14,7 +14,7 @@ import (
 
 const (
 	// largeResponse is the size in bytes above which a plain response is stored in gzip, and above
-	// which a stored one has to be worth its room.
+	// which the store decides whether to admit one.
 	largeResponse = 256 << 10
 	// maxDecoded is the largest plain size in bytes of a stored response that is decoded.
 	maxDecoded = 32 << 20
@@ -29,14 +29,14 @@ func (t *Turn) putResponse(body []byte, fields []http1.Field) {
 	if !cache.Encoded(fields) && len(body) <= maxDecoded {
 		body = t.compressEntry(body)
 	}
-	if len(body) > largeResponse && !t.isWorthItsRoom(len(body)) {
+	if len(body) > largeResponse && !t.admitsLarge(len(body)) {
 		t.Status.Unstored = cache.Overtaken
 		return
 	}
 	t.put(body, fields)
 }
 
-func (t *Turn) isWorthItsRoom(size int) bool {
+func (t *Turn) admitsLarge(size int) bool {
 	return int64(size) <= t.store.Size()/4 && t.store.AdmitsLarge(t.key[:t.resource], size, t.entry.meta.Stored)
 }
 

@@ -7,9 +7,9 @@ import (
 	"apiproxy.internal/dataplane/internal/outcome"
 )
 
-// screenPage applies proxy.cors. It comes before the caller is identified, because a preflight
+// applyCORS applies proxy.cors. It comes before the caller is identified, because a preflight
 // carries no token.
-func (p *Proxy) screenPage(x *exchange) bool {
+func (p *Proxy) applyCORS(x *exchange) bool {
 	// With a body it could be a call that avoids its price.
 	hasBody := x.raw.Length != 0 && x.raw.Length != downstream.NoBody
 	x.request.Preflight = x.method == outcome.MethodOptions && !hasBody && cors.IsPreflight(x.request.Fields)
