@@ -40,10 +40,16 @@ func supervise(t *testing.T, change func(o *controller.Options)) *supervised {
 // ready waits until the controller can answer calls.
 func (s *supervised) ready() {
 	s.T.Helper()
-	s.Eventually("a controller is ready", func() bool {
+	var last string
+	e2e.Eventually(s.T, "a controller is ready", func() bool {
 		a, err := s.Try("GET", s.control()+"/ready", "")
-		return err == nil && a.Status == 200
-	})
+		if err != nil {
+			last = err.Error()
+			return false
+		}
+		last = a.Body
+		return a.Status == 200
+	}, func() string { return last })
 }
 
 func (s *supervised) leads() bool {
