@@ -10,18 +10,13 @@ import (
 
 // translated are the pages that are the chapters of docs/zh/operations.md, in its order.
 var translated = []string{
+	"operations",
 	"install/compose",
 	"install/kubernetes",
-	"operate/runtime-changes",
-	"operate/monitoring",
-	"operate/sizing",
-	"operate/scaling",
+	"operate/upgrade",
 	"operate/high-availability",
 	"operate/redis",
 	"operate/security",
-	"operate/backup",
-	"operate/upgrade",
-	"operate/troubleshooting",
 	"operate/migrate-from-openresty",
 }
 

@@ -1,5 +1,5 @@
 # What Prometheus asks, in compose. In Kubernetes the pods carry annotations
-# instead (docs/operate/monitoring.md).
+# instead (docs/operations.md).
 global:
   scrape_interval: 5s
   evaluation_interval: 5s

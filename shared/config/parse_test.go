@@ -313,8 +313,8 @@ func TestDocumentation(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, page := range []string{"configuration", "plans", "http-behaviour", "budgets", "callers", "failover", "notifications", "rate-limiting", "token-costs", "usage", "websocket"} {
-		pages = append(pages, "../../docs/reference/"+page+".md")
+	for _, page := range []string{"concepts", "reference/configuration", "reference/signals", "reference/http-behaviour"} {
+		pages = append(pages, "../../docs/"+page+".md")
 	}
 	examples := 0
 	for _, page := range pages {

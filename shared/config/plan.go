@@ -122,7 +122,7 @@ type Counter struct {
 	When *JSONMatch `json:"when,omitempty"`
 }
 
-// What an answer means; docs/reference/plans.md has what follows from each.
+// What an answer means; docs/reference/signals.md has what follows from each.
 const (
 	MeansSlowDown  = "slow_down"
 	MeansSpent     = "spent"

@@ -154,7 +154,7 @@ func (n *monthNode) request(cost int64) bool {
 	return true
 }
 
-// rotate does the next step of a change of keys, as docs/guides/rotate-keys.md has them.
+// rotate does the next step of a change of keys, as docs/guides/add-a-provider.md has them.
 func (m *month) rotate(step int) {
 	old := m.keys[0]
 	switch step % 3 {

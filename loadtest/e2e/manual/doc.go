@@ -1,4 +1,4 @@
-// Package manual runs the commands of the README and of docs/guides, and compares their output
+// Package manual runs the commands of the README and of the guides, and compares their output
 // with the page. That takes over 10 s, so it needs APIPROXY_SLOW=1, as in "make slow". After a
 // wanted change, "go test ./loadtest/e2e/manual -update" writes the output that differs into the
 // pages; put "..." back where it varies.
@@ -14,6 +14,7 @@
 //     command sets with "export" reach later commands.
 //   - Where a page says "apiproxy init PRESET" or "make run", in prose or in a block, the test
 //     starts that proxy for the commands that follow. The same words again start no other.
+//   - A yaml block that begins with "# apiproxy.yaml" starts a proxy with that file instead.
 //   - The line "<!-- not run: REASON -->" before a block exempts it. Any other block must be run,
 //     unless its language is that of a file or a program, such as yaml or go.
 //

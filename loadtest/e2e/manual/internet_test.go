@@ -22,7 +22,7 @@ import (
 
 // secrets are the variables that the pages tell the reader to give the proxy.
 var secrets = []string{
-	"ALCHEMY_API_KEY=secret-of-alchemy", "COINGECKO_API_KEY=secret-of-coingecko", "OPENAI_API_KEY=secret-of-openai",
+	"ALCHEMY_API_KEY=secret-of-alchemy", "COINGECKO_API_KEY=secret-of-coingecko", "OPENAI_API_KEY=secret-of-openai", "ZERION_API_KEY=secret-of-zerion",
 	"WEATHER_API_KEY=secret-of-weather", "SPARE_RPC_KEY=secret-of-spare", "SLACK_WEBHOOK=https://hooks.slack.com/services/secret-of-slack",
 }
 
@@ -37,7 +37,7 @@ func newInternet(t *testing.T) internet {
 	must(t, err)
 	template := &x509.Certificate{
 		NotAfter: time.Now().Add(time.Hour),
-		DNSNames: []string{"*.g.alchemy.com", "api.coingecko.com", "api.openai.com", "hooks.slack.com", "*.example.com"},
+		DNSNames: []string{"*.g.alchemy.com", "api.coingecko.com", "api.openai.com", "api.zerion.io", "hooks.slack.com", "*.example.com"},
 	}
 	certificate, err := x509.CreateCertificate(rand.Reader, template, template, public, private)
 	must(t, err)
@@ -81,7 +81,8 @@ func tunnelTo(addr string) http.HandlerFunc {
 // respond stands in for all providers. It wants a key of the proxy, and no caller's token.
 func respond(w http.ResponseWriter, r *http.Request) {
 	w.Header().Set("Content-Type", "application/json")
-	head := fmt.Sprint(r.URL, r.Header)
+	user, _, _ := r.BasicAuth()
+	head := fmt.Sprint(r.URL, r.Header, user)
 	switch {
 	case !strings.Contains(head, "secret-of-"), strings.Contains(head, "apxc_"):
 		http.Error(w, `{"error":"wrong key"}`, http.StatusUnauthorized)
@@ -94,6 +95,8 @@ func respond(w http.ResponseWriter, r *http.Request) {
 		var c call
 		json.NewDecoder(r.Body).Decode(&c)
 		fmt.Fprint(w, c.response())
+	case r.Host == "api.zerion.io" && strings.HasSuffix(r.URL.Path, "/portfolio"):
+		fmt.Fprint(w, `{"data":{}}`)
 	case bodies[r.Host+r.URL.Path] != "":
 		fmt.Fprint(w, bodies[r.Host+r.URL.Path])
 	default:

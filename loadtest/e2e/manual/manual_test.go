@@ -65,7 +65,7 @@ func pages(t *testing.T) []string {
 	if len(guides) == 0 {
 		t.Fatal("there are no guides: ", err)
 	}
-	return append(guides, "../../../README.md")
+	return append(guides, "../../../README.md", "../../../docs/deploy.md", "../../../docs/operations.md", "../../../docs/failures.md")
 }
 
 func read(t *testing.T, page string) (lines []string, steps []step) {

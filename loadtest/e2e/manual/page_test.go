@@ -19,6 +19,9 @@ type step struct {
 	margin   string // what precedes each line of the output
 }
 
+// wholeFile is the first line of a block that has a complete configuration.
+const wholeFile = "# apiproxy.yaml"
+
 var (
 	setupWords = regexp.MustCompile(`apiproxy init [a-z][a-z0-9-]*|make run`)
 	exemption  = regexp.MustCompile(`^<!-- not run: \S.* -->$`)
@@ -40,6 +43,11 @@ func parse(lines []string) (steps []step, err error) {
 		}
 		end := i + 1 + length
 		switch {
+		case language == "yaml" && lines[i+1] == indent+wholeFile:
+			setup = ""
+			for _, line := range lines[i+1 : end] {
+				setup += strings.TrimPrefix(line, indent) + "\n"
+			}
 		case i > 0 && exemption.MatchString(strings.TrimSpace(lines[i-1])), slices.Contains(notShell, language):
 			setup = lastSetup(setup, strings.Join(lines[i:end], "\n"))
 		case language == "", language == "console" && strings.HasPrefix(lines[i+1], indent+"$ "):
@@ -138,6 +146,7 @@ func TestParse(t *testing.T) {
 		{page: "```\napiproxy init x\n# b\n```", want: []string{"apiproxy init x|apiproxy init x|b\n"}},
 		{page: "<!-- not run: it is slow -->\n```sh\na\n```"},
 		{page: "```yaml\na: b\n```"},
+		{page: " ```yaml\n # apiproxy.yaml\n a: b\n ```\n```\nc\n```", want: []string{"# apiproxy.yaml\na: b\n|c|"}},
 		{page: "<!-- not run: -->\n```sh\na\n```", refused: true},
 		{page: "```bash\na\n```", refused: true},
 		{page: "```console\na\n```", refused: true},

@@ -40,25 +40,33 @@ func newReader(t *testing.T, bin, setup string) *reader {
 		process, err := rig.LaunchDemo(bin, t.TempDir(), r.controller)
 		r.await(process, err, 3)
 	default:
-		process, err := r.launch(setup)
+		process, err := r.launch(r.configuration(setup))
 		r.await(process, err, 1)
 	}
 	return r
 }
 
-// launch does what "apiproxy init" tells the reader to do, in a folder of its own.
-func (r *reader) launch(initCommand string) (*rig.Process, error) {
+// configuration returns the file that a page shows, or the one that its "apiproxy init" writes.
+func (r *reader) configuration(setup string) string {
+	if strings.HasPrefix(setup, wholeFile) {
+		return setup
+	}
 	file := filepath.Join(r.t.TempDir(), "apiproxy.yaml")
-	printed := r.run(initCommand + " --file " + file)
-	seed, err := os.ReadFile(file)
+	printed := r.run(setup + " --file " + file)
+	text, err := os.ReadFile(file)
 	if err != nil {
-		return nil, fmt.Errorf("%s: %s", initCommand, printed)
+		r.t.Fatalf("%s: %s", setup, printed)
 	}
-	before, after, found := strings.Cut(string(seed), "\nproxy:\n")
+	return string(text)
+}
+
+// launch starts "apiproxy run" with a configuration, in a folder of its own.
+func (r *reader) launch(configuration string) (*rig.Process, error) {
+	before, after, found := strings.Cut(configuration, "\nproxy:\n")
 	if !found { // Without the egress proxy, requests would go to the real providers.
-		return nil, fmt.Errorf("%s wrote no section proxy:\n%s", initCommand, seed)
+		return nil, fmt.Errorf("the configuration has no section proxy:\n%s", configuration)
 	}
-	seed = fmt.Appendf(nil, "%s\nproxy:\n  egress_proxy: {url: %q}\n%s", before, r.internet.url, after)
+	seed := fmt.Appendf(nil, "%s\nproxy:\n  egress_proxy: {url: %q}\n%s", before, r.internet.url, after)
 	env := append([]string{"SSL_CERT_FILE=" + r.internet.trusted}, secrets...)
 	c := rig.NewForTest(r.t, rig.Options{Bin: r.bin, Seed: seed, NodeEnv: env}, 0, 0)
 	return c.LaunchRun(porttest.Addr(r.t), r.controller)
