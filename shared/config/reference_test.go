@@ -22,12 +22,7 @@ var (
 // TestReferencePage compares docs/reference/configuration.md with the schema. A setting counts as
 // documented only if the tables lead to it from the top level, so a word elsewhere is not enough.
 func TestReferencePage(t *testing.T) {
-	text, err := os.ReadFile("../../docs/reference/configuration.md")
-	if err != nil {
-		t.Fatal(err)
-	}
-	rows := map[string]fieldRow{}
-	collectFields(fieldTables(string(text)), "top-level", "", rows)
+	rows := referenceRows(t)
 	settings := currentSchema()
 	for _, pattern := range sortedKeys(rows) {
 		if settings[pattern] == nil {
@@ -52,6 +47,18 @@ func TestReferencePage(t *testing.T) {
 		wantWords(t, pattern, row.values, strings.Fields(tag.Get("oneof"))...)
 		wantWords(t, pattern, row.fallback, strings.Split(strings.Trim(tag.Get("default"), "[]"), ",")...)
 	}
+}
+
+// referenceRows returns the rows of the page by the patterns of their settings.
+func referenceRows(t *testing.T) map[string]fieldRow {
+	t.Helper()
+	text, err := os.ReadFile("../../docs/reference/configuration.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	rows := map[string]fieldRow{}
+	collectFields(fieldTables(string(text)), "top-level", "", rows)
+	return rows
 }
 
 // wantWords checks that a cell has each phrase as whole words.

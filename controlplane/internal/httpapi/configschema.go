@@ -25,6 +25,7 @@ func ConfigSchema() []byte {
 			schema.Properties[field] = orVariable(orNull(property))
 		}
 	}
+	describeFields(schemas, prefix)
 	schemas.SchemaFromRef(root.Ref).Extensions = map[string]any{"patternProperties": map[string]bool{`^(x-|\$schema$)`: true}}
 	schemas.Map()[variable] = &huma.Schema{
 		Type: huma.TypeString, Pattern: `\$\{[A-Za-z_]`,
