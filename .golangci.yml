@@ -69,7 +69,7 @@ linters:
         page:
           files: ["**/controlplane/statusview/**", "!$test"]
           list-mode: strict # only what is allowed
-          allow: [$gostd, apiproxy.internal/shared/status, github.com/tdewolff/minify/v2]
+          allow: [$gostd, apiproxy.internal/shared/status]
         steps:
           files: ["**/loadtest/browser/**", "!$test"]
           deny:

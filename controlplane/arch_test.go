@@ -105,7 +105,7 @@ func TestImports(t *testing.T) {
 		},
 		{
 			Packages: []string{module + "statusview"},
-			Forbid:   []string{"..."}, Allow: []string{"std", "github.com/tdewolff/minify/...", internal + "events", shared + "status"},
+			Forbid:   []string{"..."}, Allow: []string{"std", internal + "events", shared + "status"},
 			Because: "the page shows the document that everybody gets as JSON and knows nothing else of the controller",
 		},
 		{

@@ -2,17 +2,12 @@ package statusview
 
 import (
 	"bytes"
-	"errors"
 	"fmt"
 	"hash/fnv"
 	"net/http"
 	"strings"
 	"sync"
 	"time"
-
-	"github.com/tdewolff/minify/v2"
-	"github.com/tdewolff/minify/v2/css"
-	"github.com/tdewolff/minify/v2/js"
 )
 
 // assetTypes are the media types of the assets, by file name.
@@ -28,11 +23,11 @@ type asset struct {
 	version string
 }
 
-// servedAssets are minified at first use, so that the sources keep their comments and need no build step.
+// servedAssets are hashed at first use.
 var servedAssets = sync.OnceValue(func() map[string]asset {
 	assets := make(map[string]asset, len(assetTypes))
 	for name := range assetTypes {
-		content, err := minified(name)
+		content, err := files.ReadFile("assets/" + name)
 		if err != nil {
 			panic(err) // The files are embedded, so every test sees this.
 		}
@@ -42,21 +37,6 @@ var servedAssets = sync.OnceValue(func() map[string]asset {
 	}
 	return assets
 })
-
-func minified(name string) ([]byte, error) {
-	source, err := files.ReadFile("assets/" + name)
-	if err != nil {
-		return nil, err
-	}
-	minifier := minify.New()
-	minifier.AddFunc("text/css", css.Minify)
-	minifier.AddFunc("text/javascript", js.Minify)
-	content, err := minifier.Bytes(assetTypes[name], source)
-	if errors.Is(err, minify.ErrNotExist) { // The icon is served as it is.
-		return source, nil
-	}
-	return content, err
-}
 
 // assetURL is relative to PagePath.
 func assetURL(name string) string {
@@ -76,7 +56,7 @@ func Assets() http.Handler {
 		h := w.Header()
 		h.Set("Content-Type", assetTypes[name])
 		h.Set("X-Content-Type-Options", "nosniff")
-		h.Set("ETag", `"`+served.version+`"`)
+		h.Set("ETag", `W/"`+served.version+`"`) // It is weak because the server may compress the asset.
 		h.Set("Cache-Control", "no-cache")
 		if r.URL.Query().Get("v") == served.version {
 			h.Set("Cache-Control", "public, max-age=31536000, immutable")

@@ -2,6 +2,7 @@ package statusview
 
 import (
 	"bytes"
+	"compress/gzip"
 	"encoding/json"
 	"flag"
 	"math"
@@ -197,19 +198,28 @@ func TestNothingInline(t *testing.T) {
 	}
 }
 
+// compressedSize uses the weakest level, so that the result does not depend on the server's choice.
+func compressedSize(text string) int {
+	var packed bytes.Buffer
+	w, _ := gzip.NewWriterLevel(&packed, gzip.BestSpeed)
+	_, _ = w.Write([]byte(text))
+	_ = w.Close()
+	return packed.Len()
+}
+
 func TestWeight(t *testing.T) {
-	weight := len(render(t, troubled()))
+	weight := compressedSize(render(t, troubled()))
 	for name := range assetTypes {
 		response := httptest.NewRecorder()
 		Assets().ServeHTTP(response, httptest.NewRequest(http.MethodGet, AssetsPath+name, nil))
 		if response.Code != http.StatusOK {
 			t.Fatalf("GET %s: status %d", name, response.Code)
 		}
-		weight += response.Body.Len()
+		weight += compressedSize(response.Body.String())
 	}
-	t.Logf("the page weighs %d bytes, without compression", weight)
-	if weight > 60_000 {
-		t.Errorf("the page weighs %d bytes, want at most 60000", weight)
+	t.Logf("the page weighs %d bytes, compressed", weight)
+	if weight > 40_000 {
+		t.Errorf("the page weighs %d bytes, want at most 40000", weight)
 	}
 }
 

@@ -138,7 +138,7 @@ func (s *Server) registerProcess(a *api) {
 		http.Redirect(w, r, "/status", http.StatusFound)
 	})
 	if s.options.Page != nil {
-		s.routes.Handle("GET /status/assets/{asset}", s.options.Page.Assets())
+		s.routes.Handle("GET /status/assets/{asset}", compressed(s.options.Page.Assets()))
 	}
 }
 
