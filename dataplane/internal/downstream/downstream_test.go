@@ -5,30 +5,29 @@ import (
 	"io"
 	"net"
 	"os"
+	"reflect"
 	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"apiproxy.internal/shared/host/hosttest"
 )
 
-// pipeListener accepts the server's end of one in-memory connection and counts
-// how often its write deadline is set.
-type pipeListener struct {
+// countingListener counts how often the write deadlines of its connections are set.
+type countingListener struct {
 	net.Listener
-	accepts net.Conn
-	set     int
+	set int
 }
 
 type counting struct {
 	net.Conn
-	l *pipeListener
+	l *countingListener
 }
 
-func (l *pipeListener) Accept() (net.Conn, error) {
-	if l.accepts == nil {
-		return nil, net.ErrClosed
-	}
-	return counting{l.accepts, l}, nil
+func (l *countingListener) Accept() (net.Conn, error) {
+	c, err := l.Listener.Accept()
+	return counting{c, l}, err
 }
 
 func (c counting) SetWriteDeadline(t time.Time) error {
@@ -36,13 +35,32 @@ func (c counting) SetWriteDeadline(t time.Time) error {
 	return c.Conn.SetWriteDeadline(t)
 }
 
-// accept returns a connection to a client that behaves as client does.
-func accept(t *testing.T, timeout time.Duration, client func(net.Conn)) (net.Conn, *pipeListener) {
+// listenInMemory opens a port whose connections buffer so many bytes.
+func listenInMemory(t *testing.T, buffer int) (port net.Listener, connect func() net.Conn) {
 	t.Helper()
-	ours, theirs := net.Pipe()
+	machine := hosttest.New(0).NewHost("node")
+	machine.Link(machine).Buffer(buffer)
+	port, err := machine.Listen(t.Context(), net.ListenConfig{}, ":80")
+	if err != nil {
+		t.Fatal(err)
+	}
+	return port, func() net.Conn {
+		c, err := machine.DialContext(t.Context(), "tcp", "node:80")
+		if err != nil {
+			t.Fatal(err)
+		}
+		return c
+	}
+}
+
+// accept returns a connection to a client that behaves as client does.
+func accept(t *testing.T, timeout time.Duration, client func(net.Conn)) (net.Conn, *countingListener) {
+	t.Helper()
+	port, connect := listenInMemory(t, 1)
+	theirs := connect()
 	var running sync.WaitGroup
 	running.Go(func() { client(theirs) })
-	below := &pipeListener{accepts: ours}
+	below := &countingListener{Listener: port}
 	l := &Listener{Listener: below, WriteTimeout: func() time.Duration { return timeout }}
 	c, err := l.Accept()
 	if err != nil {
@@ -90,10 +108,10 @@ func TestLiveStreamIsNeverCut(t *testing.T) {
 func TestStalledClientIsCut(t *testing.T) {
 	for since := time.Duration(0); since < d/2; since += d / 50 {
 		synctest.Test(t, func(t *testing.T) {
-			c, _ := accept(t, d, func(client net.Conn) { _, _ = io.ReadFull(client, make([]byte, 2)) })
+			c, _ := accept(t, d, func(client net.Conn) { _, _ = io.ReadFull(client, make([]byte, 1)) })
 			_, _ = c.Write([]byte{'a'}) // arms the deadline
 			time.Sleep(since)           // virtual
-			_, _ = c.Write([]byte{'b'})
+			_, _ = c.Write([]byte{'b'}) // fills the buffer
 			begin := time.Now()
 			n, err := c.Write([]byte{'c'})
 			took := time.Since(begin)
@@ -119,9 +137,11 @@ func TestQuietServerIsNotCut(t *testing.T) {
 
 func TestTimeoutIsAskedAtEachAccept(t *testing.T) {
 	timeout := time.Second
-	l := &Listener{Listener: &pipeListener{accepts: &net.TCPConn{}}, WriteTimeout: func() time.Duration { return timeout }}
+	port, connect := listenInMemory(t, 1)
+	l := &Listener{Listener: port, WriteTimeout: func() time.Duration { return timeout }}
 	for _, want := range []time.Duration{time.Second, time.Minute} {
 		timeout = want
+		connect()
 		c, err := l.Accept()
 		if err != nil {
 			t.Fatal(err)
@@ -134,8 +154,11 @@ func TestTimeoutIsAskedAtEachAccept(t *testing.T) {
 
 // The server must see the listener's own error, to know whether it was closed.
 func TestAcceptError(t *testing.T) {
-	l := &Listener{Listener: &pipeListener{}}
-	if c, err := l.Accept(); c != nil || err != net.ErrClosed {
+	port, _ := listenInMemory(t, 1)
+	_ = port.Close()
+	_, want := port.Accept()
+	l := &Listener{Listener: port}
+	if c, err := l.Accept(); c != nil || !errors.Is(err, net.ErrClosed) || !reflect.DeepEqual(err, want) {
 		t.Errorf("Accept = %v, %v; want the listener's error", c, err)
 	}
 }

@@ -127,12 +127,15 @@ func TestLongLine(t *testing.T) {
 		{"a line end before four bytes", []string{"a\n", "bcd", "e"}, true},
 		{"a line end before three", []string{"abcd\n", "efg"}, false},
 	} {
-		c, _ := accept(t, d, func(client net.Conn) {
-			for _, text := range row.reads {
-				_, _ = client.Write([]byte(text))
-			}
-		})
-		for range row.reads {
+		port, connect := listenInMemory(t, 10)
+		client := connect()
+		l := &Listener{Listener: port, WriteTimeout: func() time.Duration { return d }}
+		c, err := l.Accept()
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, text := range row.reads {
+			_, _ = client.Write([]byte(text))
 			if _, err := c.Read(make([]byte, 10)); err != nil {
 				t.Fatal(err)
 			}

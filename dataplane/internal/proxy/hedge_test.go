@@ -7,7 +7,6 @@ import (
 	"io"
 	"net"
 	"strings"
-	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -241,7 +240,7 @@ func TestHedgeAndConnections(t *testing.T) {
 	inBubble(t, "", func(t *testing.T) {
 		var requests atomic.Int64
 		q := &queueBench{cachedBench: new(cachedBench)}
-		on := &slowFirstDial{network: &pipeNetwork{make(chan net.Conn), make(chan struct{}), new(sync.Once)}}
+		on := &slowFirstDial{network: newProviderHost()}
 		q.bench = newProxyOn(t, on, func(c net.Conn) {
 			for r := bufio.NewReader(c); ; {
 				if _, err := readRequest(r); err != nil || requests.Add(1) == 2 {

@@ -145,6 +145,7 @@ type model struct {
 	arrived chan net.Conn
 	done    chan struct{}
 
+	provider  providerHost
 	connected int
 
 	truth, floor [modelResources]atomic.Int64
@@ -156,6 +157,8 @@ type model struct {
 
 func newModel(t *testing.T, rt *rapid.T, w world) *model {
 	m := &model{world: w, rt: rt, choices: rand.New(rand.NewPCG(w.seed, 1)), arrived: make(chan net.Conn, 1), done: make(chan struct{})}
+	m.provider = newProviderHost()
+	newRawUpstream(t, m.provider, m.serve)
 	doc := config.Default()
 	doc.RateLimit = config.RateLimit{}
 	if w.limited {

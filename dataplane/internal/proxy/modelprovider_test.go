@@ -3,46 +3,13 @@ package proxy
 import (
 	"bufio"
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"net"
 	"strings"
-	"sync/atomic"
 	"syscall"
 	"time"
 )
-
-// pipeConn is the node's end of a connection in memory. It fails as a socket does.
-type pipeConn struct {
-	net.Conn
-	closed atomic.Bool
-}
-
-func (c *pipeConn) Close() error {
-	c.closed.Store(true)
-	return c.Conn.Close()
-}
-
-func (c *pipeConn) Read(p []byte) (int, error) {
-	n, err := c.Conn.Read(p)
-	return n, c.failure(err)
-}
-
-func (c *pipeConn) Write(p []byte) (int, error) {
-	n, err := c.Conn.Write(p)
-	return n, c.failure(err)
-}
-
-func (c *pipeConn) failure(err error) error {
-	switch {
-	case !errors.Is(err, io.ErrClosedPipe):
-		return err
-	case c.closed.Load():
-		return net.ErrClosed
-	}
-	return syscall.EPIPE
-}
 
 // choose is a random number below n.
 func (m *model) choose(n int) int {
@@ -64,7 +31,7 @@ func (m *model) fault(kinds ...string) string {
 func (m *model) work() { time.Sleep(time.Duration(m.choose(4)*m.choose(15)) * time.Millisecond) } // virtual
 
 // dial connects to the provider, if it wants.
-func (m *model) dial(ctx context.Context, _, _ string) (net.Conn, error) {
+func (m *model) dial(ctx context.Context, network, addr string) (net.Conn, error) {
 	switch m.fault("", "", "", "", "refused", "silent") {
 	case "refused":
 		return nil, syscall.ECONNREFUSED
@@ -72,18 +39,18 @@ func (m *model) dial(ctx context.Context, _, _ string) (net.Conn, error) {
 		<-ctx.Done()
 		return nil, ctx.Err()
 	}
-	node, provider := net.Pipe()
-	go func() {
-		defer provider.Close()
-		r := bufio.NewReader(provider)
-		for {
-			request, err := readRequest(r)
-			if err != nil || !m.answer(provider, request) {
-				return
-			}
+	return m.provider.dial(ctx, network, addr)
+}
+
+// serve is the provider's end of a connection.
+func (m *model) serve(c net.Conn) {
+	r := bufio.NewReader(c)
+	for {
+		request, err := readRequest(r)
+		if err != nil || !m.answer(c, request) {
+			return
 		}
-	}()
-	return &pipeConn{Conn: node}, nil
+	}
 }
 
 // answer is the provider's. It returns false to close the connection.

@@ -16,6 +16,7 @@ import (
 	"apiproxy.internal/dataplane/internal/downstream"
 	"apiproxy.internal/shared/config"
 	"apiproxy.internal/shared/explain"
+	"apiproxy.internal/shared/host/hosttest"
 )
 
 // queueBench is a proxy with a cache in a synctest bubble: its times are exact on any machine.
@@ -49,7 +50,7 @@ func newQueueBench(t *testing.T, text string) *queueBench {
 	if err != nil {
 		t.Fatal(err)
 	}
-	q.bench = newProxyOn(t, &pipeNetwork{make(chan net.Conn), make(chan struct{}), new(sync.Once)}, q.serveUpstream, func(doc *config.Document) {
+	q.bench = newProxyOn(t, newProviderHost(), q.serveUpstream, func(doc *config.Document) {
 		*doc = *parsed
 		if !strings.Contains(text, "global") {
 			doc.RateLimit.Global = nil
@@ -207,32 +208,15 @@ func (c *caller) retryAfter() time.Duration {
 
 func numbered(prefix string, i int) string { return prefix + strconv.Itoa(i) }
 
-// pipeNetwork has one listener, and blocks in a way that synctest knows of.
-type pipeNetwork struct {
-	dialed chan net.Conn
-	closed chan struct{}
-	once   *sync.Once
+// providerHost is a machine in memory. Every address leads to its one port.
+type providerHost struct{ machine *hosttest.Host }
+
+func newProviderHost() providerHost { return providerHost{hosttest.New(0).NewHost("provider")} }
+
+func (h providerHost) listen() (net.Listener, error) {
+	return h.machine.Listen(context.Background(), net.ListenConfig{}, ":80")
 }
 
-func (n *pipeNetwork) listen() (net.Listener, error) { return n, nil }
-func (n *pipeNetwork) Addr() net.Addr                { return loopback }
-
-func (n *pipeNetwork) Close() error {
-	n.once.Do(func() { close(n.closed) })
-	return nil
-}
-
-func (n *pipeNetwork) Accept() (net.Conn, error) {
-	select {
-	case c := <-n.dialed:
-		return c, nil
-	case <-n.closed:
-		return nil, net.ErrClosed
-	}
-}
-
-func (n *pipeNetwork) dial(context.Context, string, string) (net.Conn, error) {
-	near, far := net.Pipe()
-	n.dialed <- far
-	return near, nil
+func (h providerHost) dial(ctx context.Context, network, _ string) (net.Conn, error) {
+	return h.machine.DialContext(ctx, network, "provider:80")
 }

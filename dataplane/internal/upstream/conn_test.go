@@ -137,7 +137,7 @@ func TestNextExchangeHasItsOwnBounds(t *testing.T) {
 		"a limit comes":    {first: 8 * time.Second, second: 8 * time.Second, secondLimit: time.Second, wantAtLeast: time.Second, wantAtMost: time.Second},
 		"nothing changes":  {first: 8 * time.Second, second: 8 * time.Second, wantAtLeast: 8 * time.Second, wantAtMost: 9 * time.Second},
 	} {
-		inBubble(t, func(t *testing.T, p *Pool, net *pipes) {
+		inBubble(t, func(t *testing.T, p *Pool, net *memoryUpstream) {
 			exchange := func(read, limit time.Duration) *Conn {
 				var until time.Time
 				if limit > 0 {
@@ -202,7 +202,7 @@ func TestSendTimeout(t *testing.T) {
 
 // Wrote and Received speak of the current exchange only.
 func TestWhatAnExchangeDid(t *testing.T) {
-	inBubble(t, func(t *testing.T, p *Pool, net *pipes) {
+	inBubble(t, func(t *testing.T, p *Pool, net *memoryUpstream) {
 		c := get(t, p)
 		go func() { _, _ = io.CopyN(net.peers[0], net.peers[0], 1) }()
 		tell := func(when string, wrote, received bool) {

@@ -6,7 +6,7 @@ import (
 )
 
 func TestElasticPoolFollowsConcurrency(t *testing.T) {
-	inBubble(t, func(t *testing.T, p *Pool, dialled *pipes) {
+	inBubble(t, func(t *testing.T, p *Pool, dialled *memoryUpstream) {
 		p.SetKeepalive(Keepalive{Idle: 4, Timeout: time.Hour, Elastic: true})
 		for i, step := range []struct{ concurrent, opened, kept int }{
 			{50, 50, 50}, {50, 0, 50}, // a repeated burst opens nothing

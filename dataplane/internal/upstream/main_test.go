@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"go.uber.org/goleak"
+
+	"apiproxy.internal/shared/host/hosttest"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -62,23 +64,33 @@ func dialTo(addr string) DialFunc {
 	}
 }
 
-// pipes dials in-memory connections and keeps the upstream's ends of them.
-type pipes struct {
-	asked []string   // the addresses that were dialled
-	peers []net.Conn // the upstream's ends
+// memoryUpstream is the target plain on a network in memory.
+type memoryUpstream struct {
+	machine *hosttest.Host
+	port    net.Listener
+	asked   []string   // the addresses that were dialled
+	peers   []net.Conn // the upstream's ends
 }
 
-func (p *pipes) dial(_ context.Context, _, addr string) (net.Conn, error) {
-	ours, theirs := net.Pipe()
-	p.asked = append(p.asked, addr)
-	p.peers = append(p.peers, theirs)
-	return ours, nil
-}
-
-func (p *pipes) close() {
-	for _, c := range p.peers {
-		_ = c.Close()
+func newMemoryUpstream(t *testing.T) *memoryUpstream {
+	t.Helper()
+	machine := hosttest.New(0).NewHost(plain.Host)
+	port, err := machine.Listen(t.Context(), net.ListenConfig{}, plain.Addr)
+	if err != nil {
+		t.Fatal(err)
 	}
+	return &memoryUpstream{machine: machine, port: port}
+}
+
+func (u *memoryUpstream) dial(ctx context.Context, network, addr string) (net.Conn, error) {
+	u.asked = append(u.asked, addr)
+	ours, err := u.machine.DialContext(ctx, network, addr)
+	if err != nil {
+		return nil, err
+	}
+	theirs, err := u.port.Accept()
+	u.peers = append(u.peers, theirs)
+	return ours, err
 }
 
 func get(t testing.TB, p *Pool) *Conn {

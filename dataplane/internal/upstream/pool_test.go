@@ -13,18 +13,17 @@ import (
 )
 
 // inBubble runs f on a pool of in-memory connections, in virtual time.
-func inBubble(t *testing.T, f func(t *testing.T, p *Pool, net *pipes)) {
+func inBubble(t *testing.T, f func(t *testing.T, p *Pool, net *memoryUpstream)) {
 	synctest.Test(t, func(t *testing.T) {
-		var net pipes
+		net := newMemoryUpstream(t)
 		p := newPool(plain, net.dial)
-		defer net.close()
 		defer p.Close()
-		f(t, p, &net)
+		f(t, p, net)
 	})
 }
 
 func TestReuseIsLIFO(t *testing.T) {
-	inBubble(t, func(t *testing.T, p *Pool, _ *pipes) {
+	inBubble(t, func(t *testing.T, p *Pool, _ *memoryUpstream) {
 		a, b := get(t, p), get(t, p)
 		if a.Reused() || b.Reused() {
 			t.Error("a new connection says that it served before")
@@ -44,7 +43,7 @@ func TestReuseIsLIFO(t *testing.T) {
 }
 
 func TestFreshLeavesIdleAlone(t *testing.T) {
-	inBubble(t, func(t *testing.T, p *Pool, _ *pipes) {
+	inBubble(t, func(t *testing.T, p *Pool, _ *memoryUpstream) {
 		idle := get(t, p)
 		idle.Release(true)
 		fresh, err := p.Get(patient, time.Time{}, true)
@@ -59,7 +58,7 @@ func TestFreshLeavesIdleAlone(t *testing.T) {
 
 // Each new connection is dialled by name, so that DNS is asked anew.
 func TestDialsTheName(t *testing.T) {
-	inBubble(t, func(t *testing.T, p *Pool, net *pipes) {
+	inBubble(t, func(t *testing.T, p *Pool, net *memoryUpstream) {
 		get(t, p).Release(false)
 		get(t, p).Release(true)
 		get(t, p).Release(false)
@@ -89,7 +88,7 @@ func TestIdleExpiry(t *testing.T) {
 		{kept.Timeout + 1, false, false},
 		{time.Hour, false, false},
 	} {
-		inBubble(t, func(t *testing.T, p *Pool, _ *pipes) {
+		inBubble(t, func(t *testing.T, p *Pool, _ *memoryUpstream) {
 			c := get(t, p)
 			c.Release(true)
 			p.Sweep(time.Now().Add(row.idle)) // the time is an argument: nothing waits here
@@ -97,7 +96,7 @@ func TestIdleExpiry(t *testing.T) {
 				t.Errorf("idle for %v: closed by the sweep = %v", row.idle, !row.kept)
 			}
 		})
-		inBubble(t, func(t *testing.T, p *Pool, _ *pipes) {
+		inBubble(t, func(t *testing.T, p *Pool, _ *memoryUpstream) {
 			c := get(t, p)
 			c.Release(true)
 			time.Sleep(row.idle) // virtual
@@ -114,7 +113,7 @@ func TestIdleExpiry(t *testing.T) {
 
 // A sweep closes the oldest and leaves the youngest.
 func TestSweepPart(t *testing.T) {
-	inBubble(t, func(t *testing.T, p *Pool, _ *pipes) {
+	inBubble(t, func(t *testing.T, p *Pool, _ *memoryUpstream) {
 		old, young := get(t, p), get(t, p)
 		old.Release(true)
 		time.Sleep(kept.Timeout / 2) // virtual
@@ -130,7 +129,7 @@ func TestSweepPart(t *testing.T) {
 }
 
 func TestMaxAge(t *testing.T) {
-	inBubble(t, func(t *testing.T, p *Pool, _ *pipes) {
+	inBubble(t, func(t *testing.T, p *Pool, _ *memoryUpstream) {
 		c := get(t, p)
 		time.Sleep(maxAge) // virtual
 		c.Release(true)
@@ -146,7 +145,7 @@ func TestMaxAge(t *testing.T) {
 }
 
 func TestIdleIsBounded(t *testing.T) {
-	inBubble(t, func(t *testing.T, p *Pool, _ *pipes) {
+	inBubble(t, func(t *testing.T, p *Pool, _ *memoryUpstream) {
 		conns := make([]*Conn, kept.Idle+1)
 		for i := range conns {
 			conns[i] = get(t, p)
@@ -162,7 +161,7 @@ func TestIdleIsBounded(t *testing.T) {
 
 // What is kept follows a changed configuration.
 func TestSetKeepalive(t *testing.T) {
-	inBubble(t, func(t *testing.T, p *Pool, _ *pipes) {
+	inBubble(t, func(t *testing.T, p *Pool, _ *memoryUpstream) {
 		old, young, last := get(t, p), get(t, p), get(t, p)
 		for _, c := range []*Conn{old, young, last} {
 			c.Release(true)
@@ -184,7 +183,7 @@ func TestSetKeepalive(t *testing.T) {
 }
 
 func TestRelease(t *testing.T) {
-	inBubble(t, func(t *testing.T, p *Pool, _ *pipes) {
+	inBubble(t, func(t *testing.T, p *Pool, _ *memoryUpstream) {
 		c := get(t, p)
 		if p.Active() != 1 {
 			t.Errorf("Active = %d with one exchange, want 1", p.Active())
@@ -203,7 +202,7 @@ func TestRelease(t *testing.T) {
 
 // Bytes after the answer would pass for the next one.
 func TestReleaseWithLeftover(t *testing.T) {
-	inBubble(t, func(t *testing.T, p *Pool, net *pipes) {
+	inBubble(t, func(t *testing.T, p *Pool, net *memoryUpstream) {
 		c := get(t, p)
 		go func() { _, _ = net.peers[0].Write([]byte("answer and more")) }()
 		if _, err := c.R.Peek(len("answer and more")); err != nil {
@@ -218,7 +217,7 @@ func TestReleaseWithLeftover(t *testing.T) {
 }
 
 func TestClose(t *testing.T) {
-	inBubble(t, func(t *testing.T, p *Pool, _ *pipes) {
+	inBubble(t, func(t *testing.T, p *Pool, _ *memoryUpstream) {
 		active, idle := get(t, p), get(t, p)
 		idle.Release(true)
 		p.Close()

@@ -1,7 +1,6 @@
 package upstream
 
 import (
-	"bytes"
 	"context"
 	"crypto/ecdsa"
 	"crypto/elliptic"
@@ -256,26 +255,6 @@ func TestEndOfTLS(t *testing.T) {
 	}
 }
 
-// buffered is the end of a pipe whose writes do not wait for the reader, as those of a
-// socket.
-type buffered struct {
-	net.Conn
-	out chan []byte
-}
-
-func newBuffered(c net.Conn) buffered {
-	b := buffered{c, make(chan []byte, 64)}
-	go func() {
-		for p := range b.out {
-			_, _ = c.Write(p)
-		}
-	}()
-	return b
-}
-
-func (b buffered) Write(p []byte) (int, error) { b.out <- bytes.Clone(p); return len(p), nil }
-func (b buffered) Close() error                { close(b.out); return b.Conn.Close() }
-
 // Rare requests cost no handshakes: at one a minute there is a new connection only when
 // the old one has reached its age, and that resumes the session.
 func TestHandshakesAreRare(t *testing.T) {
@@ -284,10 +263,15 @@ func TestHandshakesAreRare(t *testing.T) {
 		config := &tls.Config{Certificates: []tls.Certificate{ca.issue(t, &x509.Certificate{DNSNames: []string{"api.test"}}, newKey(t))}}
 		var full, resumed int
 		p := ca.pool("")
-		p.dial = func(context.Context, string, string) (net.Conn, error) {
-			ours, theirs := net.Pipe()
+		provider := newMemoryUpstream(t)
+		p.dial = func(ctx context.Context, network, _ string) (net.Conn, error) {
+			ours, err := provider.dial(ctx, network, plain.Addr)
+			if err != nil {
+				return nil, err
+			}
+			theirs := provider.peers[len(provider.peers)-1]
 			go func() {
-				s := tls.Server(newBuffered(theirs), config)
+				s := tls.Server(theirs, config)
 				defer func() { _ = s.Close() }()
 				if err := s.Handshake(); err != nil {
 					t.Error(err)
