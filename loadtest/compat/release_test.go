@@ -17,13 +17,8 @@ import (
 	"apiproxy.internal/shared/config"
 )
 
-// releases are oldest first. A new release is one more line.
-var releases = []*build{
-	{name: "611025b"},
-	{name: "8555a26"},
-	{name: "f43711ad"},
-	{name: "10831ba7"},
-}
+// releases are oldest first.
+var releases []*build
 
 var current = &build{name: "current", source: "../.."}
 
@@ -48,6 +43,9 @@ const schemaCaps = 13
 func (b *build) hasCallers() bool { return b.schema >= schemaCallers }
 
 func TestMain(m *testing.M) {
+	for _, commit := range rig.Releases {
+		releases = append(releases, &build{name: commit})
+	}
 	if commit := os.Getenv("APIPROXY_UPGRADE_FROM"); commit != "" {
 		releases = []*build{{name: commit}}
 	}
@@ -88,10 +86,7 @@ func (b *build) compile(dir string) (err error) {
 	}
 	if b.source == "" {
 		b.source = dir
-		if _, err := run(current.source, "git", "archive", "-o", dir+".tar", b.name); err != nil {
-			return fmt.Errorf("%w\na shallow clone needs git fetch --unshallow", err)
-		}
-		if _, err := run(dir, "tar", "-xf", dir+".tar"); err != nil {
+		if err := rig.Unpack(b.name, dir); err != nil {
 			return err
 		}
 	}

@@ -35,6 +35,8 @@ type Efficiency struct {
 	out     io.Writer
 	missed  int
 	timings []figure // of the part that is running
+
+	compileReleaseOnce func() (bin string, err error)
 }
 
 // Run prints a Markdown table, row by row. It fails if a target is missed, except one
@@ -50,6 +52,7 @@ func (e *Efficiency) Run(ctx context.Context, out io.Writer) error {
 		return err
 	}
 	e.out = out
+	e.compileReleaseOnce = sync.OnceValues(e.compileRelease)
 	fmt.Fprint(out, "| figure | result | at most | | note |\n|---|---|---|---|---|\n")
 	var failures []error
 	for _, name := range e.Parts {

@@ -49,9 +49,9 @@ func (s *eventSource) push() (sent int) {
 
 var longPrompt = `{"messages":[{"role":"user","content":"` + strings.Repeat("word ", 48<<10/5) + `"}],"model":"any","stream":true}`
 
-// events compares metered streams with nginx's. Each has a prompt of 48 KiB.
+// events measures metered streams. Each has a prompt of 48 KiB.
 func (e *Efficiency) events(ctx context.Context) error {
-	return e.streams(ctx, streamLoad{"event streams", 3, openEvents, func(r *testbed) int { return r.events.push() }}, e.ours(0, ""))
+	return e.streams(ctx, streamLoad{"event streams", openEvents, func(r *testbed) int { return r.events.push() }})
 }
 
 func openEvents(ctx context.Context, r *testbed, events *atomic.Int64) error {
@@ -60,7 +60,7 @@ func openEvents(ctx context.Context, r *testbed, events *atomic.Int64) error {
 	if err != nil {
 		return err
 	}
-	response, err := r.client.Do(request)
+	response, err := r.client.Transport.RoundTrip(request) // The client's timeout would end the stream.
 	if err != nil {
 		return err
 	}

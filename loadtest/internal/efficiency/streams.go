@@ -1,10 +1,13 @@
 package efficiency
 
 import (
+	"cmp"
 	"context"
-	"errors"
 	"fmt"
+	"maps"
+	"math/rand/v2"
 	"os/exec"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -17,8 +20,6 @@ import (
 // streamLoad is a kind of long-lived connection.
 type streamLoad struct {
 	name string
-	// rounds is how many measurements a median is taken of. Figures close to their targets need several.
-	rounds int
 	// open makes one, which counts its events until the testbed stops.
 	open func(ctx context.Context, r *testbed, events *atomic.Int64) error
 	// push sends each an event, and returns how many it has sent.
@@ -28,10 +29,14 @@ type streamLoad struct {
 // streamEvents is how many events a run has, at streamRate a second.
 const streamEvents, streamRate = 20_000, 4000
 
+// streamRuns is how many runs a median is taken of, by the number of connections. Each run has new
+// processes. Their memory depends on when they collect garbage, most of all while it is small.
+var streamRuns = map[int]int{200: 9, 2000: 3}
+
 var headEvent = fmt.Appendf(nil, `{"jsonrpc":"2.0","method":"eth_subscription","params":{"subscription":"0x1","result":{"logsBloom":"0x%0900d"}}}`, 0)
 
 func (e *Efficiency) sockets(ctx context.Context) error {
-	return e.streams(ctx, streamLoad{"sockets", 1, openSocket, func(r *testbed) int { return r.sockets.Push(headEvent) }}, e.ours(0, "", "websocket: {}"))
+	return e.streams(ctx, streamLoad{"sockets", openSocket, func(r *testbed) int { return r.sockets.Push(headEvent) }}, "websocket: {}")
 }
 
 func openSocket(ctx context.Context, r *testbed, events *atomic.Int64) error {
@@ -49,60 +54,107 @@ func openSocket(ctx context.Context, r *testbed, events *atomic.Int64) error {
 	return nil
 }
 
-// streams compares ours with nginx at 200 and 2,000 connections.
-func (e *Efficiency) streams(ctx context.Context, l streamLoad, ours front) error {
-	if _, err := exec.LookPath("nginx"); err != nil {
-		fmt.Fprintf(e.out, "| %s | | | skipped | nginx is not installed |\n", l.name)
-		return nil
+// streams compares a standalone node with that of the last release, at 200 and 2,000 connections.
+// If nginx is installed, the notes show its costs too.
+func (e *Efficiency) streams(ctx context.Context, l streamLoad, provider ...string) error {
+	release, err := e.releaseBin(l.name)
+	if err != nil || release == "" {
+		return err
 	}
-	for _, n := range []int{200, 2000} {
-		var cpus, kibs [2][]float64
-		for range l.rounds {
-			for i, f := range []front{nginxFront, ours} {
-				cpu, kib, err := e.streamCost(ctx, l, f, n)
-				if err != nil {
-					return err
-				}
-				cpus[i], kibs[i] = append(cpus[i], cpu), append(kibs[i], kib)
+	fronts := []front{e.ours(0, "", provider...), clusterFront(release, 0, "", provider...)}
+	if _, err := exec.LookPath("nginx"); err == nil {
+		fronts = append(fronts, nginxFront)
+	}
+	for _, n := range slices.Sorted(maps.Keys(streamRuns)) {
+		var cpu, memory comparison
+		for range streamRuns[n] {
+			micros, kib, err := e.streamCosts(ctx, l, fronts, n)
+			if err != nil {
+				return err
 			}
+			cpu = append(cpu, micros)
+			memory = append(memory, kib)
 		}
-		cpu, baseCPU, kib, baseKiB := middle(cpus[1]), middle(cpus[0]), middle(kibs[1]), middle(kibs[0])
-		e.timing(fmt.Sprintf("%s: CPU per event at %d, against nginx", l.name, n), cpu/baseCPU, 1.2, "%.1f µs and %.1f µs", cpu, baseCPU)
-		e.row(fmt.Sprintf("%s: memory each at %d, against nginx", l.name, n), kib/baseKiB, 1.5, "%.0f KiB and %.0f KiB", kib, baseKiB)
+		e.timing(fmt.Sprintf("%s: CPU per event at %d, against %s", l.name, n, lastRelease), middle(cpu.ratios(releaseColumn)), maxGrowth, "%s", cpu.note("µs"))
+		e.row(fmt.Sprintf("%s: memory each at %d, against %s", l.name, n, lastRelease), middle(memory.ratios(releaseColumn)), maxGrowth, "%s", memory.note("KiB"))
 	}
 	return nil
 }
 
-// streamCost is the CPU time per event in µs, and the growth of resident memory per connection in KiB.
-func (e *Efficiency) streamCost(ctx context.Context, l streamLoad, f front, n int) (cpu, kib float64, err error) {
-	r, err := e.startTestbed(ctx, steadyProvider(0, nil), f)
-	if err != nil {
-		return 0, 0, err
+// comparison has a row of costs for each run. Only costs of the same run are comparable.
+type comparison [][]float64
+
+const (
+	currentColumn = iota
+	releaseColumn
+	nginxColumn
+)
+
+// ratios divides the cost of the current build by that in another column, for each run.
+func (c comparison) ratios(column int) (ratios []float64) {
+	for _, run := range c {
+		ratios = append(ratios, run[currentColumn]/run[column])
 	}
-	defer r.stop()
+	return ratios
+}
+
+func (c comparison) note(unit string) string {
+	var costs []float64
+	for _, run := range c {
+		costs = append(costs, run[currentColumn])
+	}
+	note := fmt.Sprintf("%.1f %s; each run: %.2f", middle(costs), unit, c.ratios(releaseColumn))
+	if len(c[0]) > nginxColumn {
+		note += fmt.Sprintf("; %.2f against nginx", middle(c.ratios(nginxColumn)))
+	}
+	return note
+}
+
+// streamCosts returns for each front the CPU time per event, and the growth of memory per connection.
+func (e *Efficiency) streamCosts(ctx context.Context, l streamLoad, fronts []front, n int) (micros, kib []float64, err error) {
+	all, err := e.startSideBySide(ctx, fronts)
+	if err != nil {
+		return nil, nil, err
+	}
+	defer all.stop()
 	var events atomic.Int64
-	idle, err := r.resources()
-	if err != nil {
-		return 0, 0, err
-	}
+	idle, errIdle := all.resources()
 	for range n {
-		if err := l.open(ctx, r, &events); err != nil {
-			return 0, 0, err
+		for _, r := range all {
+			if err := l.open(ctx, r, &events); err != nil {
+				return nil, nil, err
+			}
 		}
 	}
-	before, err := r.resources()
-	if err != nil {
-		return 0, 0, err
+	before, errBefore := all.resources()
+	sent, errPush := l.pushInTurns(ctx, all, n, &events)
+	after, errAfter := all.resources()
+	if err := cmp.Or(errIdle, errBefore, errPush, errAfter); err != nil {
+		return nil, nil, err
 	}
-	sent, begin := 0, time.Now()
-	for round := 1; round <= streamEvents/n; round++ {
-		rig.Sleep(ctx, time.Until(begin.Add(time.Duration(round*n)*time.Second/streamRate)))
-		sent += l.push(r)
+	for i := range all {
+		micros = append(micros, float64((after[i].CPU-before[i].CPU).Microseconds())/float64(sent[i]))
+		kib = append(kib, float64(after[i].Anonymous-idle[i].Anonymous)/1024/float64(n))
 	}
-	rig.Poll(ctx, 10*time.Second, 10*time.Millisecond, func() bool { return events.Load() >= int64(sent) })
-	after, err := r.resources()
-	if sent == 0 || events.Load() != int64(sent) {
-		err = errors.Join(err, fmt.Errorf("%d of %d events have arrived", events.Load(), sent))
+	return micros, kib, nil
+}
+
+// pushInTurns returns how many events it has sent through each testbed. They take short turns in
+// random order, so that other work on the machine affects all alike.
+func (l streamLoad) pushInTurns(ctx context.Context, all sideBySide, n int, events *atomic.Int64) ([]int, error) {
+	sent := make([]int, len(all))
+	turns := time.NewTicker(time.Duration(n) * time.Second / time.Duration(streamRate*len(all)))
+	defer turns.Stop()
+	for range streamEvents / n {
+		for _, i := range rand.Perm(len(all)) {
+			<-turns.C
+			pushed := l.push(all[i])
+			rig.Poll(ctx, 10*time.Second, 5*time.Millisecond, func() bool { return events.Load() >= int64(pushed) })
+			if arrived := events.Swap(0); pushed == 0 || arrived != int64(pushed) {
+				return nil, fmt.Errorf("%d of %d events have arrived", arrived, pushed)
+			}
+			sent[i] += pushed
+		}
 	}
-	return float64((after.CPU - before.CPU).Microseconds()) / float64(sent), float64(after.Resident-idle.Resident) / 1024 / float64(n), err
+	return sent, nil
 }

@@ -56,10 +56,15 @@ providers:
 // ours is a controller with nodes, or a standalone node if there are 0; proxy and provider are
 // settings in YAML's flow style.
 func (e *Efficiency) ours(nodes int, proxy string, provider ...string) front {
+	return clusterFront(e.Bin, nodes, proxy, provider...)
+}
+
+// clusterFront is [Efficiency.ours] with the programs in bin.
+func clusterFront(bin string, nodes int, proxy string, provider ...string) front {
 	return func(ctx context.Context, r *testbed) error {
 		const unlimited = "{rate: 1000000, burst: 1000000}"
 		c, err := rig.New(rig.Options{
-			Dir: r.dir, Bin: e.Bin, Token: "efficiency-admin-token", Secret: "efficiency-nats-secret",
+			Dir: r.dir, Bin: bin, Token: "efficiency-admin-token", Secret: "efficiency-nats-secret",
 			Seed: fmt.Appendf(nil, testbedConfig, unlimited, proxy, r.upstream, strings.Join(provider, ", ")), SeedNodes: true,
 			ControllerEnv: os.Environ(), NodeEnv: append(os.Environ(), "SSL_CERT_FILE="+r.trusted), NodeFlags: []string{"--debug-admitted-at"},
 		}, min(nodes, 1), max(nodes, 1))
@@ -143,7 +148,7 @@ func (e *Efficiency) startTestbedWith(ctx context.Context, p *evm.Provider, f fr
 	if err != nil {
 		return nil, err
 	}
-	r := &testbed{provider: p, client: &http.Client{Timeout: time.Minute, Transport: &http.Transport{MaxIdleConnsPerHost: 1000}}}
+	r := &testbed{provider: p, client: &http.Client{Timeout: time.Minute, Transport: &http.Transport{MaxIdleConnsPerHost: 1000, ResponseHeaderTimeout: time.Minute}}}
 	mux := http.NewServeMux()
 	mux.Handle("/", p)
 	mux.Handle("/ws", &r.sockets)
@@ -276,7 +281,7 @@ func (r *testbed) fire(ctx context.Context, n, open int, gap time.Duration, next
 	return v
 }
 
-// resources sums up the CPU time and resident memory of the processes, the controller included.
+// resources sums up the CPU time and anonymous memory of the processes, the controller included.
 func (r *testbed) resources() (all rig.Resources, err error) {
 	for _, p := range r.processes {
 		used, err := rig.ReadResources(p.PID())
@@ -284,7 +289,7 @@ func (r *testbed) resources() (all rig.Resources, err error) {
 			return all, err
 		}
 		all.CPU += used.CPU
-		all.Resident += used.Resident
+		all.Anonymous += used.Anonymous
 	}
 	return all, nil
 }

@@ -175,24 +175,3 @@ func (e *Efficiency) large(ctx context.Context) error {
 	}
 	return nil
 }
-
-// idle watches a cluster whose last call was ten seconds ago.
-func (e *Efficiency) idle(ctx context.Context) error {
-	r, err := e.startTestbed(ctx, steadyProvider(0, nil), e.ours(3, "", e.chainSetting()))
-	if err != nil {
-		return err
-	}
-	defer r.stop()
-	const length = 20 * time.Second
-	rig.Sleep(ctx, 10*time.Second)
-	r.provider.Units.Store(0)
-	before, errBefore := r.resources()
-	rig.Sleep(ctx, length)
-	after, errAfter := r.resources()
-	if err := cmp.Or(errBefore, errAfter, ctx.Err()); err != nil {
-		return err
-	}
-	e.timing("idle: % of a core, three nodes and a controller", 100*float64(after.CPU-before.CPU)/float64(length), 2, "over %v", length)
-	e.row("idle: units", float64(r.provider.Units.Load()), 0, "over %v", length)
-	return nil
-}

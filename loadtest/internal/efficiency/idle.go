@@ -1,0 +1,53 @@
+package efficiency
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"time"
+
+	"apiproxy.internal/loadtest/internal/rig"
+)
+
+const (
+	// idleClusters is how many clusters of each build are averaged, because equal ones differ by chance.
+	idleClusters = 4
+	idleLength   = 30 * time.Second
+)
+
+// idle watches clusters whose last call was at least ten seconds ago. Those of the last release run
+// at the same time, so that other work on the machine affects both builds alike.
+func (e *Efficiency) idle(ctx context.Context) error {
+	release, err := e.releaseBin("idle: CPU")
+	if err != nil {
+		return err
+	}
+	fronts := []front{e.ours(3, "", e.chainSetting())}
+	if release != "" {
+		fronts = append(fronts, clusterFront(release, 3, "", e.chainSetting()))
+	}
+	all, err := e.startSideBySide(ctx, slices.Repeat(fronts, idleClusters))
+	if err != nil {
+		return err
+	}
+	defer all.stop()
+	rig.Sleep(ctx, 10*time.Second)
+	all[0].provider.Units.Store(0)
+	before, errBefore := all.resources()
+	rig.Sleep(ctx, idleLength)
+	after, errAfter := all.resources()
+	if err := cmp.Or(errBefore, errAfter, ctx.Err()); err != nil {
+		return err
+	}
+	e.row("idle: units", float64(all[0].provider.Units.Load()), 0, "over %v", idleLength)
+	if release == "" {
+		return nil
+	}
+	percent := make([]float64, len(fronts))
+	for i := range all {
+		percent[i%len(fronts)] += 100 * float64(after[i].CPU-before[i].CPU) / float64(idleClusters*idleLength)
+	}
+	e.timing("idle: CPU of three nodes and a controller, against "+lastRelease, percent[0]/percent[1], maxGrowth,
+		"%.2f %% of a core against %.2f %%", percent[0], percent[1])
+	return nil
+}
