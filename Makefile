@@ -41,7 +41,7 @@ skips: ## what this machine lacks, and which tests are left out for it
 
 # Many tests wait more than they compute, so more of them run at once than there are processors.
 # The longest suites begin first, or they would end alone. make check runs vet.
-LONGEST := ./loadtest/sim ./loadtest/e2e/cluster ./dataplane/internal/proxy ./loadtest/e2e/process \
+LONGEST := ./loadtest/sim ./loadtest/e2e/cluster ./loadtest/e2e/virtual/cluster ./dataplane/internal/proxy ./loadtest/e2e/process \
 	./loadtest/browser ./loadtest/accuracy ./loadtest/e2e/node/... ./dataplane/node
 unit: ## all tests
 	@echo "building and running the tests; the first results take a minute or two, and the first build minutes more"
@@ -131,7 +131,7 @@ docs: rules ## write the generated pages: rules, flags and admin API
 	go test -count=1 -run 'TestFlagsPage|TestAdminAPIPage' ./deploy ./controlplane/internal/httpapi -update
 
 long: ## the tests of outages of NATS, kills of the controller, three controllers and the shared cache at full length: 20 s, 20 times, 30 faults, 60 s
-	APIPROXY_LONG=1 APIPROXY_SLOW=1 go test -count=1 -timeout 60m -run 'Outages|Frozen|Kills|Killed|HistoryOfThree|EveryOrder|Periods|SharedLifetimes|SharedFaults' -v ./loadtest/e2e/cluster
+	APIPROXY_LONG=1 APIPROXY_SLOW=1 go test -count=1 -timeout 60m -run 'SilentNATS|Frozen|Kills|Killed|HistoryOfThree|EveryOrder|SharedLifetimes|SharedFaults' -v ./loadtest/e2e/cluster
 	APIPROXY_LONG=1 APIPROXY_SLOW=1 go test -count=1 -timeout 60m -run TestModel -v ./loadtest/e2e/model
 
 # Tools are built once for each version.

@@ -114,6 +114,7 @@ func (c *Cluster) ControlURL() string { return "http://" + reachable(c.Controlle
 // WaitConverged waits until the controller sees that many live nodes, all of them
 // at the newest revision and following it. The error tells the last state.
 func (c *Cluster) WaitConverged(ctx context.Context, nodes int) error {
+	began := time.Now()
 	for {
 		doc := c.Controller.Status()
 		if n := c.converged(doc); n == nodes && n == len(doc.Nodes)-gone(doc) {
@@ -122,7 +123,7 @@ func (c *Cluster) WaitConverged(ctx context.Context, nodes int) error {
 		select {
 		case <-ctx.Done():
 			return fmt.Errorf("not converged on %d nodes: config %+v, nodes %+v", nodes, doc.Config, doc.Nodes)
-		case <-time.After(5 * time.Millisecond):
+		case <-time.After(min(5*time.Millisecond+time.Since(began)/8, 50*time.Millisecond)): // A status is expensive.
 		}
 	}
 }

@@ -37,6 +37,16 @@ type hosts struct {
 // which an option asks for, it waits until all nodes follow it.
 func Start(t testing.TB, nodes int, yaml string, changes ...func(o *cluster.Options)) *Cluster {
 	t.Helper()
+	c := Launch(t, nodes, yaml, changes...)
+	if c.Controller != nil {
+		c.Converged(nodes)
+	}
+	return c
+}
+
+// Launch is Start without waiting for the nodes.
+func Launch(t testing.TB, nodes int, yaml string, changes ...func(o *cluster.Options)) *Cluster {
+	t.Helper()
 	avoidMidnight(t)
 	dir := dataDir(t)
 	o := cluster.Options{
@@ -68,9 +78,6 @@ func Start(t testing.TB, nodes int, yaml string, changes ...func(o *cluster.Opti
 			t.Error(err)
 		}
 	})
-	if c.Controller != nil {
-		c.Converged(nodes)
-	}
 	return c
 }
 

@@ -39,11 +39,11 @@ func Run(m interface{ Run() int }) (code int) {
 	return code
 }
 
-// Eventually asks every few milliseconds until ok. After [Patience] the test fails with
+// Eventually checks repeatedly until ok. After [Patience] the test fails with
 // what it waited for and the last state, which may be nil.
 func Eventually(t testing.TB, what string, ok func() bool, state func() string) {
 	t.Helper()
-	if rig.Poll(context.Background(), Patience, 5*time.Millisecond, ok) {
+	if poll(t, ok) {
 		return
 	}
 	last := ""
@@ -51,6 +51,21 @@ func Eventually(t testing.TB, what string, ok func() bool, state func() string) 
 		last = "; the last state:\n" + state()
 	}
 	t.Fatalf("waited in vain for: %s%s", what, last)
+}
+
+// poll slows down in virtual time, where a wait costs only the CPU time of its checks.
+func poll(t testing.TB, ok func() bool) bool {
+	const shortest, longest = 5 * time.Millisecond, 250 * time.Millisecond
+	if bubbleOf(t) == nil {
+		return rig.Poll(context.Background(), Patience, shortest, ok)
+	}
+	for began := time.Now(); time.Since(began) < Patience; {
+		if ok() {
+			return true
+		}
+		time.Sleep(min(shortest+time.Since(began)/8, longest))
+	}
+	return false
 }
 
 // Unavailable skips a test that this machine cannot run; in CI it fails.

@@ -43,6 +43,12 @@ func Virtual(t *testing.T, test func(t *testing.T)) {
 	VirtualAt(t, time.Date(2026, time.December, 10, 12, 0, 0, 0, time.UTC), test)
 }
 
+// RunVirtual runs a subtest in virtual time.
+func RunVirtual(t *testing.T, name string, test func(t *testing.T)) {
+	t.Helper()
+	t.Run(name, func(t *testing.T) { Virtual(t, test) })
+}
+
 // VirtualAt is Virtual from another moment after the start of the year 2000.
 func VirtualAt(t *testing.T, start time.Time, test func(t *testing.T)) {
 	t.Helper()

@@ -10,10 +10,10 @@ import (
 
 	"github.com/nats-io/nats.go"
 
+	"apiproxy.internal/loadtest/e2e"
+	"apiproxy.internal/loadtest/e2e/internal/clustertest"
 	"apiproxy.internal/shared/wire"
 	"apiproxy.internal/shared/wire/wiretest"
-
-	"apiproxy.internal/loadtest/e2e"
 )
 
 // A client with a node's credentials tries everything in order to have NATS write
@@ -21,24 +21,24 @@ import (
 // and breakers are as they were, everywhere.
 func TestAbuse(t *testing.T) {
 	t.Run("embedded", func(t *testing.T) {
-		b := start(t, 2, highLimits, relays)
+		b := start(t, 2, clustertest.HighLimits, relays)
 		abuse(t, b, "nats://"+b.Controller.NATSAddr(), nats.UserInfo("stranger", b.Secret()))
 	})
 	t.Run("external", func(t *testing.T) {
 		s := startNATS(t)
-		abuse(t, start(t, 2, highLimits, s.use), s.forNodes)
+		abuse(t, start(t, 2, clustertest.HighLimits, s.use), s.forNodes)
 	})
 }
 
 func abuse(t *testing.T, b *bench, url string, login ...nats.Option) {
 	for i := range 5 {
-		b.change("PUT", "/api/v1/limits/global?wait=30s", fmt.Sprintf(`{"rate":%d}`, 900000+i))
+		b.Change("PUT", "/api/v1/limits/global?wait=30s", fmt.Sprintf(`{"rate":%d}`, 900000+i))
 	}
-	b.api("POST", "/api/v1/breakers/coingecko/trip", `{"reason":"maintenance"}`)
-	b.api("POST", "/api/v1/breakers/alchemy/trip", `{"reason":"maintenance"}`)
-	b.api("POST", "/api/v1/breakers/alchemy/reset", `{}`)
-	b.everywhere("coingecko", "open")
-	b.everywhere("alchemy", "closed")
+	b.API("POST", "/api/v1/breakers/coingecko/trip", `{"reason":"maintenance"}`)
+	b.API("POST", "/api/v1/breakers/alchemy/trip", `{"reason":"maintenance"}`)
+	b.API("POST", "/api/v1/breakers/alchemy/reset", `{}`)
+	b.Everywhere("coingecko", "open")
+	b.Everywhere("alchemy", "closed")
 	before := b.stores()
 
 	nc, err := nats.Connect(url, append(login, nats.CustomInboxPrefix(wire.InboxPrefix("stranger")), nats.ErrorHandler(func(*nats.Conn, *nats.Subscription, error) {}))...)
@@ -77,13 +77,13 @@ func abuse(t *testing.T, b *bench, url string, login ...nats.Option) {
 			}
 		}
 	}
-	b.everywhere("zerion", "closed")
-	b.everywhere("coingecko", "open")
-	b.everywhere("alchemy", "closed")
-	if o := b.change("PUT", "/api/v1/limits/global?wait=30s", `{"rate":800000}`); o.Applied != 2 || o.Nodes != 2 {
+	b.Everywhere("zerion", "closed")
+	b.Everywhere("coingecko", "open")
+	b.Everywhere("alchemy", "closed")
+	if o := b.Change("PUT", "/api/v1/limits/global?wait=30s", `{"rate":800000}`); o.Applied != 2 || o.Nodes != 2 {
 		t.Errorf("the next change: %+v", o)
 	}
-	if n := b.metric(b.ControlURL(), `api_proxy_control_events_total{event="store_damaged"}`); n != 0 {
+	if n := b.Metric(b.ControlURL(), `api_proxy_control_events_total{event="store_damaged"}`); n != 0 {
 		t.Errorf("%v entries of the store were damaged", n)
 	}
 	select {
@@ -99,8 +99,8 @@ func abuse(t *testing.T, b *bench, url string, login ...nats.Option) {
 		t.Fatal(err)
 	}
 	b.Converged(2)
-	b.everywhere("coingecko", "open")
-	if got := b.breaker("coingecko"); got.Forced == nil || got.Forced.Reason != "maintenance" {
+	b.Everywhere("coingecko", "open")
+	if got := b.Breaker("coingecko"); got.Forced == nil || got.Forced.Reason != "maintenance" {
 		t.Errorf("the hold is %+v", got)
 	}
 }
@@ -110,7 +110,7 @@ func (b *bench) stores() map[string]string {
 	b.T.Helper()
 	all := map[string]string{}
 	for _, path := range []string{"/api/v1/config", "/api/v1/config/revisions", "/api/v1/config/revisions/1", "/api/v1/breakers"} {
-		all[path] = b.api("GET", path, "").Body
+		all[path] = b.API("GET", path, "").Body
 	}
 	text, err := os.ReadFile(filepath.Join(b.Dir, "controller", "config.json"))
 	if err != nil {
@@ -119,7 +119,7 @@ func (b *bench) stores() map[string]string {
 	all["the file copy"] = string(text)
 	for i := range b.Nodes {
 		var stats map[string]struct{ State string }
-		decode(b.T, b.Get(b.URL(i)+"/circuit-breaker-stats").Body, &stats)
+		clustertest.Decode(b.T, b.Get(b.URL(i)+"/circuit-breaker-stats").Body, &stats)
 		all[fmt.Sprint("node ", i)] = fmt.Sprint(stats, b.Nodes[i].Status().Config)
 	}
 	return all

@@ -9,6 +9,7 @@ import (
 
 	"apiproxy.internal/loadtest/cluster"
 	"apiproxy.internal/loadtest/e2e"
+	"apiproxy.internal/loadtest/e2e/internal/clustertest"
 	"apiproxy.internal/loadtest/fakeprovider"
 	"apiproxy.internal/shared/config"
 	"apiproxy.internal/shared/status"
@@ -20,11 +21,11 @@ import (
 // BenchmarkPutApplied is a changed limit, from the sending of the request to the
 // answer that all ten nodes run it. Promised: p99 25 ms.
 func BenchmarkPutApplied(b *testing.B) {
-	c := start(b, 10, highLimits)
+	c := start(b, 10, clustertest.HighLimits)
 	var took []time.Duration
 	for i := 0; b.Loop(); i++ {
 		begin := time.Now()
-		o := c.change("PUT", "/api/v1/limits/per_ip?wait=30s", fmt.Sprintf(`{"rate":%d}`, 500_000+i))
+		o := c.Change("PUT", "/api/v1/limits/per_ip?wait=30s", fmt.Sprintf(`{"rate":%d}`, 500_000+i))
 		took = append(took, time.Since(begin))
 		if o.Applied != 10 {
 			b.Fatalf("%+v", o)
@@ -38,12 +39,12 @@ func BenchmarkPutApplied(b *testing.B) {
 func BenchmarkPurge(b *testing.B) {
 	for _, nodes := range []int{3, 10} {
 		b.Run(fmt.Sprint(nodes, " nodes"), func(b *testing.B) {
-			c := start(b, nodes, unlimited, cached)
+			c := start(b, nodes, clustertest.Unlimited, clustertest.Cached)
 			var took []time.Duration
 			for b.Loop() {
-				c.copies("/zerion/test")
+				c.Copies("/zerion/test")
 				begin := time.Now()
-				o := c.purge(`{"exact":"/zerion/test"}`, "?wait=60s")
+				o := c.Purge(`{"exact":"/zerion/test"}`, "?wait=60s")
 				took = append(took, time.Since(begin))
 				if o.Acknowledged != nodes || o.Entries != nodes {
 					b.Fatalf("%+v", o)
@@ -58,7 +59,7 @@ func BenchmarkPurge(b *testing.B) {
 // sending of its request to the moment at which all ten nodes refuse. Promised:
 // p99 15 ms.
 func BenchmarkOpenEverywhere(b *testing.B) {
-	c := start(b, 10, breakers("1h"))
+	c := start(b, 10, clustertest.Breakers("1h"))
 	c.Fault(fakeprovider.Fault{Provider: "zerion", ErrorRate: 1})
 	var took []time.Duration
 	for b.Loop() {
@@ -69,13 +70,13 @@ func BenchmarkOpenEverywhere(b *testing.B) {
 		begin := time.Now()
 		c.Get(c.URL(4) + "/zerion/test")
 		for i := range c.Nodes {
-			for c.state(i, "zerion") != "open" {
+			for c.BreakerState(i, "zerion") != "open" {
 				<-time.After(100 * time.Microsecond)
 			}
 		}
 		took = append(took, time.Since(begin))
-		c.api("POST", "/api/v1/breakers/zerion/reset", "")
-		c.everywhere("zerion", closed)
+		c.API("POST", "/api/v1/breakers/zerion/reset", "")
+		c.Everywhere("zerion", clustertest.Closed)
 	}
 	percentiles(b, took)
 }
@@ -83,7 +84,7 @@ func BenchmarkOpenEverywhere(b *testing.B) {
 // BenchmarkCloseEverywhere is an answer 429 at one of ten nodes, from the sending of the
 // request to the moment at which no node uses the account. Promised: p99 15 ms.
 func BenchmarkCloseEverywhere(b *testing.B) {
-	c := start(b, 10, strings.ReplaceAll(twoAccounts, "else: 50ms", "window: month, else: 200ms"), spareKey)
+	c := start(b, 10, strings.ReplaceAll(clustertest.TwoAccounts, "else: 50ms", "window: month, else: 200ms"), clustertest.SpareKey)
 	by := func(i int) string { return c.Get(c.URL(i) + "/alchemy/status/200").Header.Get("X-Provider-Account") }
 	var took []time.Duration
 	for b.Loop() {
@@ -123,11 +124,11 @@ func BenchmarkMiss(b *testing.B) {
 		b.Run(in, func(b *testing.B) {
 			changes := []func(o *cluster.Options){func(o *cluster.Options) { o.Config.Proxy.SharedCache = in }}
 			if in == config.SharedRedis {
-				changes = append(changes, inRedis(e2e.StartRedis(b)))
+				changes = append(changes, clustertest.InRedis(e2e.StartRedis(b)))
 			}
-			c := start(b, 1, unlimited, changes...)
+			c := start(b, 1, clustertest.Unlimited, changes...)
 			if in != config.SharedOff {
-				c.sharesAt(0)
+				c.SharesAt(0)
 			}
 			var took []time.Duration
 			for i := 0; b.Loop(); i++ {

@@ -11,6 +11,7 @@ import (
 
 	"apiproxy.internal/loadtest/cluster"
 	"apiproxy.internal/loadtest/e2e"
+	"apiproxy.internal/loadtest/e2e/internal/clustertest"
 	"apiproxy.internal/loadtest/internal/rig"
 )
 
@@ -39,7 +40,7 @@ func TestCommandLine(t *testing.T) {
 		cmd := exec.Command("bash", "-c", command)
 		cmd.Dir = dir
 		cmd.Env = []string{"PATH=" + bin + ":" + os.Getenv("PATH"), "HOME=" + dir, "PWD=" + dir, "TZ=UTC",
-			"APIPROXY_SERVER=" + c.ControlURL(), "APIPROXY_TOKEN=" + token, "APIPROXY_AUTHOR=ann"}
+			"APIPROXY_SERVER=" + c.ControlURL(), "APIPROXY_TOKEN=" + clustertest.Token, "APIPROXY_AUTHOR=ann"}
 		out, _ := cmd.CombinedOutput() // an example may show a refusal
 		return string(out)
 	}

@@ -9,6 +9,7 @@ import (
 
 	"apiproxy.internal/controlplane/controller"
 	"apiproxy.internal/loadtest/e2e"
+	"apiproxy.internal/loadtest/e2e/internal/clustertest"
 	"apiproxy.internal/shared/porttest"
 	"apiproxy.internal/shared/status"
 )
@@ -16,14 +17,14 @@ import (
 // supervised is one of several controllers, and a client for its API.
 type supervised struct {
 	*controller.Supervisor
-	*client
+	*clustertest.Admin
 }
 
 // supervise starts one more controller.
 func supervise(t *testing.T, change func(o *controller.Options)) *supervised {
 	t.Helper()
 	o := controller.DefaultOptions()
-	o.Listen, o.NATSListen, o.AdminToken = porttest.Addr(t), "127.0.0.1:0", token
+	o.Listen, o.NATSListen, o.AdminToken = porttest.Addr(t), "127.0.0.1:0", clustertest.Token
 	o.DataDir, o.LogDir = t.TempDir(), t.TempDir()
 	change(&o)
 	c, err := controller.NewSupervisor(o)
@@ -34,7 +35,7 @@ func supervise(t *testing.T, change func(o *controller.Options)) *supervised {
 	if err := c.Start(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	return &supervised{c, &client{e2e.NewClient(t), func() string { return "http://" + o.Listen }}}
+	return &supervised{c, &clustertest.Admin{Client: e2e.NewClient(t), BaseURL: func() string { return "http://" + o.Listen }}}
 }
 
 // ready waits until the controller can answer calls.
@@ -42,7 +43,7 @@ func (s *supervised) ready() {
 	s.T.Helper()
 	var last string
 	e2e.Eventually(s.T, "a controller is ready", func() bool {
-		a, err := s.Try("GET", s.control()+"/ready", "")
+		a, err := s.Try("GET", s.BaseURL()+"/ready", "")
 		if err != nil {
 			last = err.Error()
 			return false
@@ -54,7 +55,7 @@ func (s *supervised) ready() {
 
 func (s *supervised) leads() bool {
 	var doc status.Document
-	a, err := s.Try("GET", s.control()+"/status", "")
+	a, err := s.Try("GET", s.BaseURL()+"/status", "")
 	return err == nil && json.Unmarshal([]byte(a.Body), &doc) == nil &&
 		slices.ContainsFunc(doc.Controllers, func(c status.Controller) bool { return c.Leads && c.Address == s.Addr().String() })
 }
@@ -64,30 +65,30 @@ func (s *supervised) leads() bool {
 func TestSeveralControllers(t *testing.T) {
 	t.Parallel()
 	s := startNATS(t)
-	b := start(t, 2, highLimits, s.use)
+	b := start(t, 2, clustertest.HighLimits, s.use)
 	external := func(o *controller.Options) { o.NATSURL = s.forController }
 	first, second := supervise(t, external), supervise(t, external)
-	requests := b.send(60, b.URLs("/zerion/test")...)
+	requests := b.StartTraffic(60, b.URLs("/zerion/test")...)
 	for i, c := range []*supervised{first, second} {
-		if o := c.change("PUT", "/api/v1/limits/global?wait=30s", `{"rate":`+strings.Repeat("9", 5+i)+`}`); o.Applied != 2 {
+		if o := c.Change("PUT", "/api/v1/limits/global?wait=30s", `{"rate":`+strings.Repeat("9", 5+i)+`}`); o.Applied != 2 {
 			t.Errorf("through controller %d: %+v", i, o)
 		}
-		if a, err := c.Try("PUT", c.control()+"/api/v1/limits/global", `{"rate":5}`, "Authorization", "Bearer wrong"); err != nil || a.Status != 401 {
+		if a, err := c.Try("PUT", c.BaseURL()+"/api/v1/limits/global", `{"rate":5}`, "Authorization", "Bearer wrong"); err != nil || a.Status != 401 {
 			t.Errorf("a wrong token: %d %v", a.Status, err)
 		}
 	}
 	b.Eventually("all controllers are listed", func() bool {
 		var doc status.Document
-		return json.Unmarshal([]byte(first.api("GET", "/status", "").Body), &doc) == nil && len(doc.Controllers) == 3 && doc.Controllers[0].Leads
+		return json.Unmarshal([]byte(first.API("GET", "/status", "").Body), &doc) == nil && len(doc.Controllers) == 3 && doc.Controllers[0].Leads
 	})
 	if err := b.StopController(context.Background()); err != nil {
 		t.Fatal(err)
 	}
-	first.obeyed()
-	second.obeyed()
+	first.Obeyed()
+	second.Obeyed()
 	if err := first.Stop(context.Background()); err != nil {
 		t.Error(err)
 	}
-	second.obeyed()
-	requests.end(t, 50)
+	second.Obeyed()
+	requests.End(t, 50)
 }

@@ -7,12 +7,13 @@ import (
 
 	"apiproxy.internal/controlplane/controller"
 	"apiproxy.internal/loadtest/cluster"
+	"apiproxy.internal/loadtest/e2e/internal/clustertest"
 )
 
 func TestRefusalNamesTheControllersFullDisk(t *testing.T) {
 	t.Parallel()
 	dir := mountVolume(t)
-	b := start(t, 1, plan("alchemy", "{limit: 100, per: month}", []int{1}), func(o *cluster.Options) {
+	b := start(t, 1, clustertest.Plan("alchemy", "{limit: 100, per: month}", []int{1}), func(o *cluster.Options) {
 		o.Control = func(o *controller.Options) { o.DataDir = dir }
 	})
 	url := b.URL(0) + "/alchemy/bytes/1"

@@ -10,6 +10,7 @@ import (
 	"apiproxy.internal/dataplane/node"
 	"apiproxy.internal/loadtest/cluster"
 	"apiproxy.internal/loadtest/e2e"
+	"apiproxy.internal/loadtest/e2e/internal/clustertest"
 	"apiproxy.internal/shared/config"
 	"apiproxy.internal/shared/porttest"
 )
@@ -33,12 +34,12 @@ func TestEmbeddedCluster(t *testing.T) {
 		t.Fatal(err)
 	}
 	t.Cleanup(relay.Close)
-	nodes := e2e.Start(t, 2, highLimits, func(o *cluster.Options) {
+	nodes := e2e.Start(t, 2, clustertest.HighLimits, func(o *cluster.Options) {
 		o.Node = func(_ int, o *node.Options) { o.DrainDelay, o.Source, o.NATSURL = 0, nil, "nats://"+relay.Addr() }
-	}, briefGoodbye)
+	}, clustertest.BriefGoodbye)
 	at, forNodes, all := porttest.Addrs(t, 3), porttest.Addrs(t, 3), make([]*supervised, 3)
 	e2e.Together(3, func(i int) {
-		doc := cluster.ToFake(e2e.Document(t, highLimits), nodes.Provider.Addr())
+		doc := cluster.ToFake(e2e.Document(t, clustertest.HighLimits), nodes.Provider.Addr())
 		all[i] = peer(t, at, i, func(o *controller.Options) {
 			o.NATSListen = forNodes[i]
 			o.Source = func() (*config.Document, []config.Problem, error) { return doc, nil, nil }
@@ -55,10 +56,10 @@ func TestEmbeddedCluster(t *testing.T) {
 	}
 
 	leader, others := all[first], slices.Delete(slices.Clone(all), first, first+1)
-	requests := leader.send(60, nodes.URLs("/zerion/test")...)
+	requests := leader.StartTraffic(60, nodes.URLs("/zerion/test")...)
 	for i, c := range others {
 		c.ready()
-		if o := c.change("PUT", "/api/v1/limits/global?wait=30s", `{"rate":`+strings.Repeat("9", 5+i)+`}`); o.Applied != 2 {
+		if o := c.Change("PUT", "/api/v1/limits/global?wait=30s", `{"rate":`+strings.Repeat("9", 5+i)+`}`); o.Applied != 2 {
 			t.Errorf("through %s: %+v", c.Addr(), o)
 		}
 	}
@@ -66,9 +67,9 @@ func TestEmbeddedCluster(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, c := range others {
-		c.obeyed()
+		c.Obeyed()
 	}
-	requests.end(t, 50)
+	requests.End(t, 50)
 }
 
 // After all three have ended at once, as in a power failure, two of them are enough.
@@ -80,11 +81,11 @@ func TestEmbeddedClusterOutage(t *testing.T) {
 	begin := func(i int) { all[i] = peer(t, at, i, func(o *controller.Options) { o.DataDir = dirs[i] }) }
 	e2e.Together(3, begin)
 	all[2].ready()
-	all[2].change("PUT", "/api/v1/limits/global", `{"rate":4321}`)
+	all[2].Change("PUT", "/api/v1/limits/global", `{"rate":4321}`)
 	e2e.Together(3, func(i int) { _ = all[i].Stop(context.Background()) })
 	e2e.Together(2, begin)
 	all[0].ready()
-	if a := all[0].api("GET", "/api/v1/limits", ""); !strings.Contains(a.Body, "4321") {
+	if a := all[0].API("GET", "/api/v1/limits", ""); !strings.Contains(a.Body, "4321") {
 		t.Errorf("the change is lost: %s", a.Body)
 	}
 }

@@ -15,6 +15,7 @@ import (
 	"apiproxy.internal/dataplane/node"
 	"apiproxy.internal/loadtest/cluster"
 	"apiproxy.internal/loadtest/e2e"
+	"apiproxy.internal/loadtest/e2e/internal/clustertest"
 	"apiproxy.internal/loadtest/internal/rig"
 )
 
@@ -83,17 +84,17 @@ func (s *natsServer) use(o *cluster.Options) {
 func TestExternalNATS(t *testing.T) {
 	t.Parallel()
 	s := startNATS(t)
-	b := start(t, 3, highLimits, s.use)
-	requests := b.send(60, b.URLs("/zerion/test")...)
-	if o := b.change("PUT", "/api/v1/limits/global?wait=30s", `{"rate":900000}`); o.Applied != 3 {
+	b := start(t, 3, clustertest.HighLimits, s.use)
+	requests := b.StartTraffic(60, b.URLs("/zerion/test")...)
+	if o := b.Change("PUT", "/api/v1/limits/global?wait=30s", `{"rate":900000}`); o.Applied != 3 {
 		t.Errorf("%+v", o)
 	}
-	b.api("POST", "/api/v1/breakers/coingecko/trip", `{"reason":"test"}`)
-	b.everywhere("coingecko", "open")
+	b.API("POST", "/api/v1/breakers/coingecko/trip", `{"reason":"test"}`)
+	b.Everywhere("coingecko", "open")
 	if _, err := b.Try("GET", b.URL(2)+"/coingecko/test", "", "X-Request-ID", "mine"); err != nil {
 		t.Fatal(err)
 	}
-	if r := b.explained("mine"); r.Node != b.Nodes[2].ID() || r.ErrorType != "circuit_breaker" {
+	if r := b.Explained("mine"); r.Node != b.Nodes[2].ID() || r.ErrorType != "circuit_breaker" {
 		t.Errorf("%+v", r)
 	}
 
@@ -108,13 +109,13 @@ func TestExternalNATS(t *testing.T) {
 		t.Fatal(err)
 	}
 	b.Converged(3)
-	if o := b.change("PUT", "/api/v1/limits/global?wait=30s", `{"rate":800000}`); o.Applied != 3 {
+	if o := b.Change("PUT", "/api/v1/limits/global?wait=30s", `{"rate":800000}`); o.Applied != 3 {
 		t.Errorf("afterwards: %+v", o)
 	}
-	if n := b.metric(b.ControlURL(), `api_proxy_control_events_total{event="node_left"}`); n != 0 {
+	if n := b.Metric(b.ControlURL(), `api_proxy_control_events_total{event="node_left"}`); n != 0 {
 		t.Errorf("%v nodes were taken for dead", n)
 	}
-	requests.end(t, 50)
+	requests.End(t, 50)
 	for _, secret := range s.passwords {
 		if log := b.Log("controller", "control.log") + b.Log("node-1", "error.log"); strings.Contains(log, secret) {
 			t.Error("a password is in the log")

@@ -15,6 +15,7 @@ import (
 	"apiproxy.internal/dataplane/node"
 	"apiproxy.internal/loadtest/cluster"
 	"apiproxy.internal/loadtest/e2e"
+	"apiproxy.internal/loadtest/e2e/internal/clustertest"
 	"apiproxy.internal/loadtest/fakeprovider"
 	"apiproxy.internal/loadtest/internal/rig"
 	"apiproxy.internal/shared/status"
@@ -23,13 +24,13 @@ import (
 // replica is one of three controller processes with embedded NATS.
 type replica struct {
 	*rig.Process
-	*client
+	*clustertest.Admin
 	dataDir string
 }
 
-func (r *replica) gauge(name string) float64 { return r.metric(r.control(), "api_proxy_control_"+name) }
+func (r *replica) gauge(name string) float64 { return r.Metric(r.BaseURL(), "api_proxy_control_"+name) }
 
-func (r *replica) health() string { return r.Get(r.control() + "/health").Body }
+func (r *replica) health() string { return r.Get(r.BaseURL() + "/health").Body }
 
 // freeze returns when the process has stopped.
 func (r *replica) freeze() {
@@ -42,7 +43,7 @@ func (r *replica) freeze() {
 // startReplicas runs three controller processes and two nodes.
 func startReplicas(t *testing.T, yaml string, dataDir func() string) (*e2e.Cluster, []*replica) {
 	t.Helper()
-	controllers := rig.NewForTest(t, rig.Options{Token: token}, 3, 0)
+	controllers := rig.NewForTest(t, rig.Options{Token: clustertest.Token}, 3, 0)
 	nodes := e2e.Start(t, 2, yaml, func(o *cluster.Options) {
 		o.Node = func(_ int, o *node.Options) {
 			o.DrainDelay, o.Source, o.NATSURL = 0, nil, controllers.NATSURL()
@@ -57,10 +58,10 @@ func startReplicas(t *testing.T, yaml string, dataDir func() string) (*e2e.Clust
 		if err := s.Launch(); err != nil {
 			t.Fatal(err)
 		}
-		all = append(all, &replica{s.Process, &client{e2e.NewClient(t), s.URL}, s.Dir})
+		all = append(all, &replica{s.Process, &clustertest.Admin{Client: e2e.NewClient(t), BaseURL: s.URL}, s.Dir})
 	}
 	for _, r := range all {
-		r.obeyed()
+		r.Obeyed()
 	}
 	return nodes, all
 }
@@ -99,7 +100,7 @@ func fillVolume(t *testing.T, dir string) (free func()) {
 func TestLeaderWithFullDisk(t *testing.T) {
 	e2e.Slow(t)
 	t.Parallel()
-	nodes, all := startReplicas(t, plan("alchemy", "{limit: 200, per: month}", []int{1}), func() string { return mountVolume(t) })
+	nodes, all := startReplicas(t, clustertest.Plan("alchemy", "{limit: 200, per: month}", []int{1}), func() string { return mountVolume(t) })
 	full, others := splitLeader(all)
 	free := fillVolume(t, full.dataDir)
 	began := time.Now()
@@ -120,13 +121,13 @@ func TestLeaderWithFullDisk(t *testing.T) {
 	if served > 200 {
 		t.Errorf("%d of 200 were served", served)
 	}
-	full.obeyed() // it still forwards
+	full.Obeyed() // it still forwards
 	if !strings.Contains(full.health(), "disk") || full.gauge("store_writable") != 0 || full.gauge("leader") != 0 {
 		t.Errorf("/health %s, store_writable %v, leader %v", full.health(), full.gauge("store_writable"), full.gauge("leader"))
 	}
 	agree := func() bool {
 		var doc status.Document
-		decode(t, next.api("GET", "/status", "").Body, &doc)
+		clustertest.Decode(t, next.API("GET", "/status", "").Body, &doc)
 		return !slices.ContainsFunc(doc.Stores, func(s status.Store) bool { return s.State != status.StoreAgrees })
 	}
 	next.Eventually("the status shows the failed store", func() bool { return !agree() })
@@ -136,7 +137,7 @@ func TestLeaderWithFullDisk(t *testing.T) {
 		return strings.Contains(full.health(), `"ok"`) && full.gauge("store_writable") == 1 && agree()
 	})
 	rest[0].Kill()
-	full.obeyed()
+	full.Obeyed()
 }
 
 // The only controller has nobody to hand over to: it reports the full disk and stays ready.
@@ -146,19 +147,19 @@ func TestOnlyControllerWithFullDisk(t *testing.T) {
 	c := supervise(t, func(o *controller.Options) { o.DataDir = dir })
 	free := fillVolume(t, dir)
 	const writable = "api_proxy_control_store_writable"
-	if health := c.api("GET", "/health", "").Body; !strings.Contains(health, "disk") || c.metric(c.control(), writable) != 0 {
-		t.Errorf("/health %s, store_writable %v", health, c.metric(c.control(), writable))
+	if health := c.API("GET", "/health", "").Body; !strings.Contains(health, "disk") || c.Metric(c.BaseURL(), writable) != 0 {
+		t.Errorf("/health %s, store_writable %v", health, c.Metric(c.BaseURL(), writable))
 	}
-	c.api("GET", "/ready", "")
+	c.API("GET", "/ready", "")
 	free()
-	c.Eventually("it has recovered", func() bool { return c.metric(c.control(), writable) == 1 })
+	c.Eventually("it has recovered", func() bool { return c.Metric(c.BaseURL(), writable) == 1 })
 }
 
 // Each controller is frozen in turn, so one of them holds the shared cache at that time.
 func TestSharedCacheFailsOver(t *testing.T) {
 	e2e.Slow(t)
 	t.Parallel()
-	nodes, all := startReplicas(t, highLimits+"proxy: {cache_ttl: 10m, shared_cache_wait: 200ms}", t.TempDir)
+	nodes, all := startReplicas(t, clustertest.HighLimits+"proxy: {cache_ttl: 10m, shared_cache_wait: 200ms}", t.TempDir)
 	n := 0
 	shared := func() bool {
 		n++
@@ -174,7 +175,7 @@ func TestSharedCacheFailsOver(t *testing.T) {
 		nodes.Client.Eventually("the nodes share without one controller", shared)
 		t.Logf("sharing after %v", time.Since(began))
 		_ = r.Signal(syscall.SIGCONT)
-		r.obeyed()
+		r.Obeyed()
 	}
 }
 
@@ -182,21 +183,21 @@ func TestSharedCacheFailsOver(t *testing.T) {
 func TestFollowerOfFrozenLeader(t *testing.T) {
 	e2e.Slow(t)
 	t.Parallel()
-	_, all := startReplicas(t, highLimits, t.TempDir)
+	_, all := startReplicas(t, clustertest.HighLimits, t.TempDir)
 	leader, followers := splitLeader(all)
 	f := followers[0]
 	leader.freeze()
 	began := time.Now()
 	calls := [][3]string{{"GET", "/status", ""}, {"PUT", "/api/v1/limits/global", `{"rate":4321}`}}
 	e2e.Together(len(calls), func(i int) {
-		a, err := f.Try(calls[i][0], f.control()+calls[i][1], calls[i][2], "Authorization", "Bearer "+token)
+		a, err := f.Try(calls[i][0], f.BaseURL()+calls[i][1], calls[i][2], "Authorization", "Bearer "+clustertest.Token)
 		t.Logf("%s: %d after %v", calls[i][0], a.Status, time.Since(began))
 		if err != nil || a.Status != 503 {
 			t.Errorf("%s: %d %s %v", calls[i][0], a.Status, a.Body, err)
 		}
 	})
 	_ = leader.Signal(syscall.SIGCONT)
-	f.obeyed()
+	f.Obeyed()
 }
 
 // Without tokens, a caller on a follower's machine may write, and the audit has its address.
@@ -208,8 +209,8 @@ func TestCallerBehindFollower(t *testing.T) {
 	f := supervise(t, open)
 	f.Transport.DialContext = (&net.Dialer{LocalAddr: &net.TCPAddr{IP: net.IPv4(127, 0, 0, 9)}}).DialContext
 	f.ready()
-	f.change("PUT", "/api/v1/limits/global", `{"rate":4321}`)
+	f.Change("PUT", "/api/v1/limits/global", `{"rate":4321}`)
 	f.Eventually("the audit names the caller", func() bool {
-		return strings.Contains(f.api("GET", "/api/v1/audit", "").Body, `"127.0.0.9"`)
+		return strings.Contains(f.API("GET", "/api/v1/audit", "").Body, `"127.0.0.9"`)
 	})
 }

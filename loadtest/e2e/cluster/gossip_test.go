@@ -6,39 +6,14 @@ import (
 	"regexp"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/nats-io/nats.go"
 
-	"apiproxy.internal/dataplane/node"
-	"apiproxy.internal/loadtest/cluster"
+	"apiproxy.internal/loadtest/e2e/internal/clustertest"
 	"apiproxy.internal/loadtest/fakeprovider"
 	"apiproxy.internal/shared/status"
 	"apiproxy.internal/shared/wire"
 )
-
-// briefGoodbye is for tests whose nodes stop without a controller, and need not wait for one.
-func briefGoodbye(o *cluster.Options) {
-	usual := o.Node
-	o.Node = func(i int, o *node.Options) {
-		usual(i, o)
-		o.DrainTimeout = time.Second
-	}
-}
-
-// stopAlone stops a node that has no controller, and cuts its wait for one short.
-func stopAlone(n *node.Node) error {
-	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
-	defer cancel()
-	return n.Stop(ctx)
-}
-
-func (b *bench) stopController() {
-	b.T.Helper()
-	if err := b.StopController(context.Background()); err != nil {
-		b.T.Fatal(err)
-	}
-}
 
 // hearEachOther waits until the status of each node shows all of them.
 func (b *bench) hearEachOther() {
@@ -54,7 +29,7 @@ func (b *bench) hearEachOther() {
 func TestGossipIsInTheBucket(t *testing.T) {
 	t.Parallel()
 	s := startNATS(t)
-	b := start(t, 2, highLimits, s.use)
+	b := start(t, 2, clustertest.HighLimits, s.use)
 	connection, err := nats.Connect(s.forController)
 	if err != nil {
 		t.Fatal(err)
@@ -72,7 +47,7 @@ func TestGossipIsInTheBucket(t *testing.T) {
 		if err != nil {
 			return false
 		}
-		decode(t, string(stored.Value()), &entry)
+		clustertest.Decode(t, string(stored.Value()), &entry)
 		return entry.Stats != nil && len(entry.Stats.Usage) > 0 && len(entry.Breakers) > 0
 	})
 	if entry.Node != "node-1" || entry.Breakers[0].Provider != "zerion" || entry.Breakers[0].State != wire.BreakerClosed {
@@ -87,8 +62,8 @@ func TestGossipIsInTheBucket(t *testing.T) {
 // No node reaches the threshold of 5 alone.
 func TestBreakersOpenTogetherWithoutALeader(t *testing.T) {
 	t.Parallel()
-	b := start(t, 3, highLimits, startNATS(t).use)
-	b.stopController()
+	b := start(t, 3, clustertest.HighLimits, startNATS(t).use)
+	b.MustStopController()
 	b.hearEachOther()
 	b.Fault(fakeprovider.Fault{Provider: "zerion", ErrorRate: 1, Status: http.StatusInsufficientStorage})
 	for i := range 5 {
@@ -104,10 +79,10 @@ func TestBreakersOpenTogetherWithoutALeader(t *testing.T) {
 
 func TestANewLeaderReadsAGoodbye(t *testing.T) {
 	t.Parallel()
-	yaml := plan("alchemy", "{limit: 480, per: month}", []int{1}) + "cluster: {lost_after: 1h}\n"
-	b := start(t, 2, yaml, startNATS(t).use, briefGoodbye)
-	b.awaitPromises(480 / 4)
-	b.stopController()
+	yaml := clustertest.Plan("alchemy", "{limit: 480, per: month}", []int{1}) + "cluster: {lost_after: 1h}\n"
+	b := start(t, 2, yaml, startNATS(t).use, clustertest.BriefGoodbye)
+	b.AwaitPromises(480 / 4)
+	b.MustStopController()
 	b.hearEachOther()
 	for range 7 {
 		b.Eventually("the node serves", func() bool { return b.Get(b.URL(0)+"/alchemy/bytes/1").Status == http.StatusOK })
@@ -118,9 +93,9 @@ func TestANewLeaderReadsAGoodbye(t *testing.T) {
 	if err := b.StartController(); err != nil {
 		t.Fatal(err)
 	}
-	b.Eventually("the leader knows that the node has left", func() bool { return b.node("node-1").Left })
-	b.Eventually("its share is free, and its units are counted", func() bool { return b.month().Used == 7 && b.month().Unaccounted == 0 && b.month().Standby >= 110 })
-	b.wantRequestsInUsage(7)
+	b.Eventually("the leader knows that the node has left", func() bool { return b.Node("node-1").Left })
+	b.Eventually("its share is free, and its units are counted", func() bool { return b.Month().Used == 7 && b.Month().Unaccounted == 0 && b.Month().Standby >= 110 })
+	b.WantRequestsInUsage(7)
 }
 
 func TestNATSWithoutGossipWorksAsBefore(t *testing.T) {
@@ -129,13 +104,13 @@ func TestNATSWithoutGossipWorksAsBefore(t *testing.T) {
 		users = strings.ReplaceAll(users, `, "$KV.gossip.*"] }`, "] }")
 		return regexp.MustCompile(`(?m)^.*gossip.*\n`).ReplaceAllString(users, "")
 	})
-	b := start(t, 2, highLimits, s.use)
+	b := start(t, 2, clustertest.HighLimits, s.use)
 	const warning = "nodes cannot hear each other"
-	requests := b.send(20, b.URLs("/zerion/test")...)
+	requests := b.StartTraffic(20, b.URLs("/zerion/test")...)
 	b.Eventually("the node warns", func() bool { return strings.Contains(b.Log("node-1", "error.log"), warning) })
-	b.stopController()
+	b.MustStopController()
 	b.Eventually("the node has no leader", func() bool { return b.Nodes[0].Status().Nodes[0].Mode == status.Holding })
-	requests.end(t, 20)
+	requests.End(t, 20)
 	if log := b.Log("node-1", "error.log"); strings.Count(log, warning) != 1 || strings.Contains(log, "NATS reported an error") {
 		t.Errorf("want one warning:\n%s", log)
 	}
@@ -144,12 +119,12 @@ func TestNATSWithoutGossipWorksAsBefore(t *testing.T) {
 // Only the first node sends a request, so the other one can know of the closure only from it.
 func TestClosuresArePassedOnWithoutALeader(t *testing.T) {
 	t.Parallel()
-	yaml := strings.Replace(monthly, "unit: CU,", "unit: CU, signals: [{status: 402, means: spent, window: month}],", 1)
+	yaml := strings.Replace(clustertest.Monthly, "unit: CU,", "unit: CU, signals: [{status: 402, means: spent, window: month}],", 1)
 	b := start(t, 2, yaml, startNATS(t).use)
 	b.Eventually("the node serves", func() bool { return b.Get(b.URL(0)+"/zerion/test").Status == http.StatusOK })
-	b.Eventually("the nodes have standby shares", func() bool { return b.account().Windows[0].Standby > 0 })
-	b.awaitResponses()
-	b.stopController()
+	b.Eventually("the nodes have standby shares", func() bool { return b.Account().Windows[0].Standby > 0 })
+	b.AwaitResponses()
+	b.MustStopController()
 	b.hearEachOther()
 	b.Fault(fakeprovider.Fault{Provider: "zerion", ErrorRate: 1, Status: http.StatusPaymentRequired})
 	b.Eventually("the other node has closed the month", func() bool {

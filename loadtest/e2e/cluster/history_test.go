@@ -16,6 +16,7 @@ import (
 
 	"apiproxy.internal/controlplane/linearizability"
 	"apiproxy.internal/loadtest/e2e"
+	"apiproxy.internal/loadtest/e2e/internal/clustertest"
 	"apiproxy.internal/loadtest/process"
 	"apiproxy.internal/shared/status"
 )
@@ -24,7 +25,7 @@ import (
 // the file of the controllers; empty = of this source.
 func startMachines(t *testing.T, yaml, program string) *process.Machines {
 	t.Helper()
-	m, err := process.StartMachines(t.TempDir(), "../../../deploy", token, e2e.Document(t, yaml), program)
+	m, err := process.StartMachines(t.TempDir(), "../../../deploy", clustertest.Token, e2e.Document(t, yaml), program)
 	if errors.Is(err, process.ErrNoNetwork) {
 		e2e.Unavailable(t, err.Error())
 	}
@@ -209,7 +210,7 @@ func TestHistoryOfThree(t *testing.T) {
 		rounds = 30
 	}
 	m := startMachines(t, "{}", "")
-	c := &client{Client: e2e.NewClient(t)}
+	c := &clustertest.Admin{Client: e2e.NewClient(t)}
 	c.Transport.DisableKeepAlives = true
 	p := &past{authors: map[string]uint64{}}
 	for i := range m.Controllers {
@@ -258,7 +259,7 @@ func TestHistoryOfThree(t *testing.T) {
 }
 
 // leading is the controller that leads.
-func leading(c *client, m *process.Machines) (leads int) {
+func leading(c *clustertest.Admin, m *process.Machines) (leads int) {
 	c.Eventually("a controller says who leads", func() bool {
 		for i := range m.Controllers {
 			a, err := c.Try("GET", m.ControlURL(i)+"/status", "")
@@ -275,7 +276,7 @@ func leading(c *client, m *process.Machines) (leads int) {
 }
 
 // settled is the configuration when a change has gone through each controller.
-func settled(c *client, p *past) (now linearizability.State) {
+func settled(c *clustertest.Admin, p *past) (now linearizability.State) {
 	for i, w := range p.writers {
 		c.Eventually(fmt.Sprintf("controller %d takes changes", i+1), func() bool {
 			out, err := w.do(linearizability.Input{Kind: linearizability.PatchA, A: 1 + rand.Int64N(1e9)}, "settled")

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"apiproxy.internal/controlplane/linearizability"
+	"apiproxy.internal/loadtest/e2e/internal/clustertest"
 )
 
 // kills is how often the controller is killed.
@@ -32,7 +33,7 @@ type doubtful struct {
 
 // writer does to the configuration what the judge knows, over the API.
 type writer struct {
-	*client
+	*clustertest.Admin
 	base string
 }
 
@@ -61,7 +62,7 @@ func nobodyThere(err error) bool {
 
 // do makes a call; an error is for an answer that was lost, or see unmade.
 func (w writer) do(in linearizability.Input, author string) (out linearizability.Output, err error) {
-	header := []string{"Authorization", "Bearer " + token, "X-Change-Author", author}
+	header := []string{"Authorization", "Bearer " + clustertest.Token, "X-Change-Author", author}
 	if in.Expect != 0 {
 		header = append(header, "If-Match", fmt.Sprintf(`"%d"`, in.Expect))
 	}
@@ -104,8 +105,8 @@ func (w writer) do(in linearizability.Input, author string) (out linearizability
 
 const document = `{"rate_limit":{"global":{"rate":1,"burst":%d},"per_ip":{"rate":1,"burst":%d}}}`
 
-// authors are the revisions that are remembered, by author.
-func (c *client) authors() map[string]uint64 {
+// authorsOf are the revisions that are remembered, by author.
+func authorsOf(c *clustertest.Admin) map[string]uint64 {
 	c.T.Helper()
 	var list struct {
 		Revisions []struct {
@@ -113,7 +114,7 @@ func (c *client) authors() map[string]uint64 {
 			Author   string
 		}
 	}
-	decode(c.T, c.api("GET", "/api/v1/config/revisions", "").Body, &list)
+	clustertest.Decode(c.T, c.API("GET", "/api/v1/config/revisions", "").Body, &list)
 	all := map[string]uint64{}
 	for _, r := range list.Revisions {
 		all[r.Author] = r.Revision
@@ -177,7 +178,7 @@ func TestKillsLoseNothing(t *testing.T) {
 		if err := f.StartController(); err != nil {
 			t.Fatal(err)
 		}
-		past := c.authors() // it knows whether a change whose answer was lost was made
+		past := authorsOf(c) // it knows whether a change whose answer was lost was made
 		for _, d := range doubt {
 			if revision := past[d.author]; revision != 0 {
 				d.Done(linearizability.Output{State: linearizability.State{Revision: revision}})

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"apiproxy.internal/loadtest/e2e"
+	"apiproxy.internal/loadtest/e2e/internal/clustertest"
 	"apiproxy.internal/loadtest/internal/rig"
 	"apiproxy.internal/shared/status"
 )
@@ -20,7 +21,7 @@ func TestEveryOrder(t *testing.T) {
 	if long() {
 		rounds = 20
 	}
-	o := rig.Options{Seed: e2e.Document(t, highLimits).JSON(), SeedNodes: true, Token: token, Secret: "shared"}
+	o := rig.Options{Seed: e2e.Document(t, clustertest.HighLimits).JSON(), SeedNodes: true, Token: clustertest.Token, Secret: "shared"}
 	for range rounds {
 		c := rig.NewForTest(t, o, 3, 2)
 		all := slices.Concat(c.Controllers, c.Nodes)
@@ -36,9 +37,11 @@ func TestEveryOrder(t *testing.T) {
 			}
 		}
 		began := time.Now()
-		at := func(i int) *client { return &client{e2e.NewClient(t), func() string { return "http://" + apis[i] }} }
+		at := func(i int) *clustertest.Admin {
+			return &clustertest.Admin{Client: e2e.NewClient(t), BaseURL: func() string { return "http://" + apis[i] }}
+		}
 		for i := range apis {
-			at(i).obeyed()
+			at(i).Obeyed()
 		}
 		works := time.Since(began)
 		for _, p := range all {
@@ -48,13 +51,13 @@ func TestEveryOrder(t *testing.T) {
 		}
 		var doc status.Document
 		at(0).Eventually("somebody leads", func() bool {
-			decode(t, at(0).api("GET", "/status", "").Body, &doc)
+			clustertest.Decode(t, at(0).API("GET", "/status", "").Body, &doc)
 			return len(doc.Controllers) > 0
 		})
 		leads := slices.Index(apis, doc.Controllers[0].Address)
 		all[leads].Kill()
 		began = time.Now()
-		at((leads + 1) % len(apis)).obeyed()
+		at((leads + 1) % len(apis)).Obeyed()
 		t.Logf("order %v: works after %.1f s, and %.2f s after the leader was killed", order, works.Seconds(), time.Since(began).Seconds())
 		e2e.Together(len(all), func(i int) {
 			if err := all[i].Stop(); err != nil {

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"apiproxy.internal/loadtest/e2e/internal/clustertest"
 	"apiproxy.internal/shared/config"
 )
 
@@ -43,7 +44,7 @@ func TestRecordFollowsEveryChange(t *testing.T) {
 			t.Fatalf("%s: %v\n%s", step.command, err, out)
 		}
 		var revision struct{ Presets []config.PresetRecord }
-		decode(t, b.api("GET", fmt.Sprint("/api/v1/config/revisions/", i+2), "").Body, &revision)
+		clustertest.Decode(t, b.API("GET", fmt.Sprint("/api/v1/config/revisions/", i+2), "").Body, &revision)
 		var got strings.Builder
 		for _, r := range revision.Presets {
 			fmt.Fprint(&got, r.Preset, r.Providers)

@@ -16,6 +16,7 @@ import (
 
 	"apiproxy.internal/loadtest/cluster"
 	"apiproxy.internal/loadtest/e2e"
+	"apiproxy.internal/loadtest/e2e/internal/clustertest"
 	"apiproxy.internal/loadtest/internal/rig"
 	"apiproxy.internal/shared/status"
 )
@@ -35,7 +36,7 @@ func (b *bench) apiproxy(line string) (string, error) {
 		return "", err
 	}
 	cmd := exec.Command(filepath.Join(bin, "apiproxy"), strings.Fields(line)...)
-	cmd.Env = []string{"HOME=" + b.Dir, "APIPROXY_SERVER=" + b.ControlURL(), "APIPROXY_TOKEN=" + token}
+	cmd.Env = []string{"HOME=" + b.Dir, "APIPROXY_SERVER=" + b.ControlURL(), "APIPROXY_TOKEN=" + clustertest.Token}
 	out, err := cmd.CombinedOutput()
 	return string(out), err
 }
@@ -52,7 +53,7 @@ func (b *bench) mustRun(line string) string {
 
 func (b *bench) firstAccount(provider string) status.Account {
 	var state struct{ Providers map[string]status.Provider }
-	decode(b.T, b.api("GET", "/status?format=json", "").Body, &state)
+	clustertest.Decode(b.T, b.API("GET", "/status?format=json", "").Body, &state)
 	return state.Providers[provider].Accounts[0]
 }
 

@@ -10,6 +10,7 @@ import (
 
 	"apiproxy.internal/dataplane/node"
 	"apiproxy.internal/loadtest/cluster"
+	"apiproxy.internal/loadtest/e2e/internal/clustertest"
 	"apiproxy.internal/shared/status"
 )
 
@@ -26,7 +27,7 @@ func TestResumesByTheListOfMembers(t *testing.T) {
 		t.Fatal(err)
 	}
 	t.Cleanup(link.Close)
-	b := start(t, 3, highLimits, s.use, func(o *cluster.Options) {
+	b := start(t, 3, clustertest.HighLimits, s.use, func(o *cluster.Options) {
 		use := o.Node
 		o.Node = func(i int, o *node.Options) {
 			if use(i, o); i == 2 {
@@ -54,12 +55,12 @@ func TestResumesByTheListOfMembers(t *testing.T) {
 	}
 	for _, i := range []int{dead, cut} { // their deaths are known
 		crash(i, func(n *node.Node) error { return n.Stop(context.Background()) })
-		b.Eventually("the node is gone", func() bool { return b.node(b.Nodes[i].ID()).State == status.Gone })
+		b.Eventually("the node is gone", func() bool { return b.Node(b.Nodes[i].ID()).State == status.Gone })
 	}
 	if err := b.StopController(context.Background()); err != nil {
 		t.Fatal(err)
 	}
-	crash(alive, stopAlone) // nobody knows of it
+	crash(alive, clustertest.StopAlone) // nobody knows of it
 	link.Cut()
 	for i := range b.Nodes {
 		if err := b.RestartNode(i); err != nil {

@@ -10,29 +10,12 @@ import (
 	"testing"
 	"time"
 
-	"apiproxy.internal/dataplane/node"
 	"apiproxy.internal/loadtest/cluster"
 	"apiproxy.internal/loadtest/e2e"
+	"apiproxy.internal/loadtest/e2e/internal/clustertest"
 	"apiproxy.internal/loadtest/fakeprovider"
 	"apiproxy.internal/shared/config"
 )
-
-// inRedis lets nodes share their cache there.
-func inRedis(r *e2e.Redis) func(o *cluster.Options) {
-	return func(o *cluster.Options) {
-		before := o.Node
-		o.Node = func(i int, o *node.Options) {
-			before(i, o)
-			lookup, redis := o.Lookup, r.Environment()
-			o.Lookup = func(name string) (string, bool) {
-				if value, ok := redis[name]; ok {
-					return value, true
-				}
-				return lookup(name)
-			}
-		}
-	}
-}
 
 // shares is a cluster whose nodes share their cache in NATS or, if r is not nil, in Redis.
 // Unless a change says otherwise, they have time for it on a machine that is busy.
@@ -40,18 +23,13 @@ func shares(t testing.TB, nodes int, yaml string, r *e2e.Redis, changes ...func(
 	t.Helper()
 	changes = slices.Insert(changes, 0, func(o *cluster.Options) { o.Config.Proxy.SharedCacheWait = config.Duration(time.Second) })
 	if r != nil {
-		changes = append(changes, inRedis(r))
+		changes = append(changes, clustertest.InRedis(r))
 	}
-	b := start(t, nodes, highLimits+yaml, changes...)
+	b := start(t, nodes, clustertest.HighLimits+yaml, changes...)
 	for i := range nodes {
-		b.sharesAt(i)
+		b.SharesAt(i)
 	}
 	return b
-}
-
-func (b *bench) sharesAt(i int) {
-	b.T.Helper()
-	b.Eventually("the shared cache answers", func() bool { return b.metric(b.URL(i), "api_proxy_shared_cache_up") == 1 })
 }
 
 // each runs a test with both stores.
@@ -117,7 +95,7 @@ func TestSharedWithNewNode(t *testing.T) {
 			t.Fatal(err)
 		}
 		b.Converged(3)
-		b.sharesAt(2)
+		b.SharesAt(2)
 		before := b.questions()
 		e2e.Together(20, func(worker int) {
 			for i := worker; i < keys; i += 20 {
@@ -203,21 +181,21 @@ func TestPurgeOfTheSharedCache(t *testing.T) {
 		}
 		asks(0, "/coingecko/test?a", 1)
 		asks(1, "/coingecko/test?a", 0)
-		b.purge(`{"prefix":"/coingecko/test"}`, "?wait=30s")
+		b.Purge(`{"prefix":"/coingecko/test"}`, "?wait=30s")
 		asks(2, "/coingecko/test?a", 1)
 		asks(0, "/coingecko/test?a", 0)
 		if r == nil {
 			return // who does not hear of purges does not reach the cache either
 		}
 		b.Relays[1].Hold()
-		if o := b.purge(`{"prefix":"/coingecko/test"}`, "?wait=1s"); len(o.Pending) != 1 {
+		if o := b.Purge(`{"prefix":"/coingecko/test"}`, "?wait=1s"); len(o.Pending) != 1 {
 			t.Fatalf("%+v", o)
 		}
 		asks(1, "/coingecko/test?b", 1)
 		asks(0, "/coingecko/test?b", 1)
 		b.Relays[1].Heal()
 		b.Eventually("it has purged", func() bool {
-			return strings.Contains(b.Get(b.URL(1)+"/coingecko/test?b").Header.Get("Cache-Status"), "hit") && b.metric(b.URL(1), "api_proxy_nats_connected") == 1
+			return strings.Contains(b.Get(b.URL(1)+"/coingecko/test?b").Header.Get("Cache-Status"), "hit") && b.Metric(b.URL(1), "api_proxy_nats_connected") == 1
 		})
 		asks(2, "/coingecko/test?b", 0)
 	})

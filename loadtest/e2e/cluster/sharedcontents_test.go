@@ -13,6 +13,7 @@ import (
 
 	"apiproxy.internal/loadtest/cluster"
 	"apiproxy.internal/loadtest/e2e"
+	"apiproxy.internal/loadtest/e2e/internal/clustertest"
 	"apiproxy.internal/loadtest/fakeprovider"
 	"apiproxy.internal/shared/wire"
 )
@@ -48,7 +49,7 @@ func TestSharedContents(t *testing.T) {
 	t.Run("redis", func(t *testing.T) {
 		r := e2e.StartRedis(t)
 		said := monitor(t, r)
-		test(t, func() string { return r.Contents() + said() }, inRedis(r))
+		test(t, func() string { return r.Contents() + said() }, clustertest.InRedis(r))
 	})
 	t.Run("nats", func(t *testing.T) {
 		s := startNATS(t)

@@ -41,7 +41,7 @@ func TestSharedFaults(t *testing.T) {
 			f.end(b)
 			began := time.Now()
 			for i := range b.Nodes {
-				b.sharesAt(i)
+				b.SharesAt(i)
 			}
 			back := time.Since(began)
 			t.Logf("%s: %v, back after %v", f.name, during, back.Round(time.Millisecond))
@@ -99,6 +99,6 @@ func TestSharedFaults(t *testing.T) {
 func (b *bench) load(duration time.Duration) rig.Results {
 	const rate = 300
 	return rig.Load{Schedule: rig.Rate(rate), Count: int(rate * duration.Seconds()), Send: func(rig.Request) rig.Response {
-		return b.request("GET", fmt.Sprintf("%s/coingecko/test?key=%d", b.URL(rand.IntN(len(b.Nodes))), rand.IntN(200)))
+		return b.Request("GET", fmt.Sprintf("%s/coingecko/test?key=%d", b.URL(rand.IntN(len(b.Nodes))), rand.IntN(200)))
 	}}.Run(b.T.Context())
 }

@@ -26,18 +26,18 @@ func TestSharedAfterUniqueTraffic(t *testing.T) {
 		if n := pass(0, "scan", 0, keys); n != keys {
 			t.Errorf("%d requests for %d keys", n, keys)
 		}
-		if n := b.metric(b.URL(0), `api_proxy_shared_cache_requests_total{result="miss"}`); n == 0 || n > keys/2 {
+		if n := b.Metric(b.URL(0), `api_proxy_shared_cache_requests_total{result="miss"}`); n == 0 || n > keys/2 {
 			t.Errorf("%v lookups for %d unique keys", n, keys)
 		}
 		const written = `api_proxy_shared_cache_answers_total{result="written"}`
-		if n := b.metric(b.URL(0), written); n > keys/2 {
+		if n := b.Metric(b.URL(0), written); n > keys/2 {
 			t.Errorf("%v writes for %d unique keys", n, keys)
 		}
 		if n := pass(1, "hot", 0, 100) + pass(0, "hot", 0, 100); n > 102 {
 			t.Errorf("%d requests for 100 keys of another class", n)
 		}
 		n := pass(1, "scan", 0, 100) // the first hit has the other node write the rest
-		b.Eventually("all is written", func() bool { return b.metric(b.URL(0), written) >= keys })
+		b.Eventually("all is written", func() bool { return b.Metric(b.URL(0), written) >= keys })
 		n += pass(1, "scan", 100, keys)
 		if n > keys*2/100 {
 			t.Errorf("the second pass made %d requests", n)

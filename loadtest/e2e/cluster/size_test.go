@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"apiproxy.internal/loadtest/e2e/internal/clustertest"
 	"apiproxy.internal/shared/config"
 )
 
@@ -23,18 +24,18 @@ func TestLargestDocument(t *testing.T) {
 	for i := range count {
 		fmt.Fprintf(&providers, "  p%04d: {prefix: /provider/number/%04d, upstream: \"https://provider.of.that.number.example.org\", protocol: jsonrpc}\n", i, i)
 	}
-	everywhere := func(o outcome) {
+	everywhere := func(o clustertest.Outcome) {
 		t.Helper()
 		if o.Applied != o.Nodes {
 			t.Fatalf("%+v", o)
 		}
 		b.Converged(2) // the answer leaves out a node that a busy machine has kept from reporting
 	}
-	everywhere(b.change("PUT", "/api/v1/config?wait=60s", limits+"providers:\n"+providers.String(), "If-Match", "*", "Content-Type", "application/yaml"))
-	if size := len(b.api("GET", "/api/v1/config", "").Body); !raceEnabled && size < config.MaxSize*95/100 || size > config.MaxSize {
+	everywhere(b.Change("PUT", "/api/v1/config?wait=60s", limits+"providers:\n"+providers.String(), "If-Match", "*", "Content-Type", "application/yaml"))
+	if size := len(b.API("GET", "/api/v1/config", "").Body); !raceEnabled && size < config.MaxSize*95/100 || size > config.MaxSize {
 		t.Errorf("it has %d bytes of %d", size, config.MaxSize)
 	}
-	everywhere(b.change("PUT", "/api/v1/limits/per_ip?wait=60s", `{"rate":800000}`))
+	everywhere(b.Change("PUT", "/api/v1/limits/per_ip?wait=60s", `{"rate":800000}`))
 	if err := b.Nodes[1].Stop(context.Background()); err != nil {
 		t.Fatal(err)
 	}
@@ -48,5 +49,5 @@ func TestLargestDocument(t *testing.T) {
 		t.Fatal(err)
 	}
 	b.Converged(2)
-	everywhere(b.change("PUT", "/api/v1/limits/per_ip?wait=60s", `{"rate":700000}`))
+	everywhere(b.Change("PUT", "/api/v1/limits/per_ip?wait=60s", `{"rate":700000}`))
 }

@@ -20,12 +20,12 @@ rate_limit:
   per_provider: {zerion: {rate: 20, burst: 400, on_disconnect: closed}}
 `)
 	full := func() bool {
-		return c.status(f.ControlURL).Providers["zerion"].Limit.Available >= burst-burst/20
+		return c.Status(f.ControlURL).Providers["zerion"].Limit.Available >= burst-burst/20
 	}
 	c.Eventually("the limit is full", full)
 	richest, most := 0, int64(0)
 	for i := range f.Nodes {
-		if s := c.share(fmt.Sprint("node-", i+1), "zerion"); s.Burst > most {
+		if s := shareOf(c, fmt.Sprint("node-", i+1), "zerion"); s.Burst > most {
 			richest, most = i, s.Burst
 		}
 	}
@@ -36,13 +36,13 @@ rate_limit:
 		t.Fatal(err)
 	}
 	c.Eventually("its share is given away, and earned again", func() bool {
-		return c.share(fmt.Sprint("node-", richest+1), "zerion") == (share{}) && full()
+		return shareOf(c, fmt.Sprint("node-", richest+1), "zerion") == (share{}) && full()
 	})
 
 	begin := time.Now()
 	var waiting sync.WaitGroup
 	var late map[int]int
-	waiting.Go(func() { late = c.burst(200, f.NodeURLs[richest]+"/zerion/test") })
+	waiting.Go(func() { late = c.CountStatuses(200, f.NodeURLs[richest]+"/zerion/test") })
 	others := map[int]int{}
 	for refused, i := 0, 0; refused < 30; i++ {
 		if i%3 == richest {

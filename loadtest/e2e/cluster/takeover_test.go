@@ -14,6 +14,7 @@ import (
 
 	"apiproxy.internal/controlplane/linearizability"
 	"apiproxy.internal/loadtest/e2e"
+	"apiproxy.internal/loadtest/e2e/internal/clustertest"
 	"apiproxy.internal/loadtest/fakeprovider"
 	"apiproxy.internal/loadtest/process"
 	"apiproxy.internal/shared/wire"
@@ -32,7 +33,7 @@ type operator struct {
 // newOperator has a connection for each call, as curl does: what is written into an idle one
 // while the other end dies may or may not have arrived.
 func newOperator(t *testing.T, m *process.Machines) *operator {
-	c := &client{Client: e2e.NewClient(t)}
+	c := &clustertest.Admin{Client: e2e.NewClient(t)}
 	c.Transport.DisableKeepAlives = true
 	o := &operator{past: &past{authors: map[string]uint64{}}, acknowledged: map[string]uint64{}}
 	for i := range m.Controllers {
@@ -85,8 +86,8 @@ func (o *operator) check(t *testing.T) {
 // lost.
 func TestUpgrade(t *testing.T) {
 	e2e.Slow(t)
-	m := startMachines(t, highLimits, "")
-	c := &client{Client: e2e.NewClient(t)}
+	m := startMachines(t, clustertest.HighLimits, "")
+	c := &clustertest.Admin{Client: e2e.NewClient(t)}
 	for range 2 {
 		if err := m.AddNode(); err != nil {
 			t.Fatal(err)
@@ -100,7 +101,7 @@ func TestUpgrade(t *testing.T) {
 			return err == nil && a.Status == 200
 		})
 	}
-	requests := c.send(60, m.NodeURLs[0]+"/zerion/test", m.NodeURLs[1]+"/zerion/test")
+	requests := c.StartTraffic(60, m.NodeURLs[0]+"/zerion/test", m.NodeURLs[1]+"/zerion/test")
 	done, changing := make(chan struct{}), sync.WaitGroup{}
 	var mu sync.Mutex
 	var longest time.Duration
@@ -144,7 +145,7 @@ func TestUpgrade(t *testing.T) {
 	}
 	close(done)
 	changing.Wait()
-	requests.end(t, 50)
+	requests.End(t, 50)
 	o.check(t)
 	t.Logf("%d changes, %d of them acknowledged, %d waits for Retry-After; the longest took %.2f s", o.changes, len(o.acknowledged), o.waited, longest.Seconds())
 }
@@ -163,7 +164,7 @@ func TestKilledLeaders(t *testing.T) {
 	}
 	limit := fmt.Sprintf("{rate: %d, burst: %[1]d}", takeoverLimit)
 	m := startMachines(t, "rate_limit: {global: {rate: 1000000}, per_ip: {rate: 1000000}, per_provider: {zerion: "+limit+"}}", "")
-	c := &client{Client: e2e.NewClient(t)}
+	c := &clustertest.Admin{Client: e2e.NewClient(t)}
 	var urls []string
 	for i := range 3 {
 		if err := m.AddNode(); err != nil {
@@ -173,7 +174,7 @@ func TestKilledLeaders(t *testing.T) {
 	}
 	o := newOperator(t, m)
 	settled(c, o.past)
-	requests := c.sendAccepting([]int{200, 429}, 2*takeoverLimit, urls...)
+	requests := c.StartTrafficAccepting([]int{200, 429}, 2*takeoverLimit, urls...)
 	c.Eventually("the burst is used", func() bool { return m.Provider.Stats(fakeprovider.Zerion).Arrivals > 3*takeoverLimit })
 	var alive, died []float64 // seconds until a change was possible, by what became of the streams' leaders
 	var used []float64        // per cent of the limit in the 10 s after a kill
@@ -207,7 +208,7 @@ func TestKilledLeaders(t *testing.T) {
 		settled(c, o.past)
 		t.Logf("kill %d: a change after %.2f s, %.1f %% used", n+1, took.Seconds(), used[n])
 	}
-	requests.end(t, 50)
+	requests.End(t, 50)
 	o.check(t)
 	var stamps []int64
 	for _, a := range m.Provider.Arrivals(fakeprovider.Zerion) {

@@ -1,0 +1,115 @@
+package cluster
+
+import (
+	"context"
+	"net/http"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"apiproxy.internal/loadtest/e2e"
+	"apiproxy.internal/loadtest/e2e/internal/clustertest"
+	"apiproxy.internal/shared/status"
+)
+
+// The controller stops first, and returns while the nodes are stopping. Their successors have empty
+// disks.
+func TestACleanStopCostsNothing(t *testing.T) { e2e.Virtual(t, testACleanStopCostsNothing) }
+
+func testACleanStopCostsNothing(t *testing.T) {
+	b := start(t, 2, clustertest.Plan("alchemy", "{limit: 480, per: month}", []int{1}))
+	b.AwaitPromises(480 / 4)
+	b.MustStopController()
+	for i := range 10 {
+		b.Eventually("the node serves", func() bool { return b.Get(b.URL(i%2)+"/alchemy/bytes/1").Status == http.StatusOK })
+	}
+	b.Transport.CloseIdleConnections()
+	stopped := make(chan error, len(b.Nodes))
+	for i, n := range b.Nodes {
+		go func() { stopped <- n.Stop(context.Background()) }()
+		b.Eventually("the node has closed its port", func() bool {
+			_, err := b.Try("GET", b.URL(i)+"/health", "")
+			return err != nil
+		})
+	}
+	if err := b.StartController(); err != nil {
+		t.Fatal(err)
+	}
+	for range b.Nodes {
+		if err := <-stopped; err != nil {
+			t.Error(err)
+		}
+	}
+	for i, n := range b.Nodes {
+		if log := b.Log(n.ID(), "error.log"); strings.Contains(log, "no controller has confirmed") {
+			t.Errorf("the node gave up:\n%s", log)
+		}
+		if err := os.RemoveAll(filepath.Join(b.Dir, n.ID())); err != nil {
+			t.Fatal(err)
+		}
+		if err := b.RestartNode(i); err != nil {
+			t.Fatal(err)
+		}
+	}
+	b.WantRequestsInUsage(10)
+	served := 10
+	b.Eventually("the whole month is served", func() bool {
+		for b.Get(b.URL(served%2)+"/alchemy/bytes/1").Status == http.StatusOK {
+			served++
+		}
+		return served >= 480
+	})
+	if m := b.Month(); served != 480 || m.Unaccounted != 0 {
+		t.Errorf("%d of 480 were served: %+v", served, m)
+	}
+}
+
+// The node gives up before a controller returns, and comes back with an empty disk.
+func TestUnaccountedUnitsAreWithheldAndNamed(t *testing.T) {
+	e2e.Virtual(t, testUnaccountedUnitsAreWithheldAndNamed)
+}
+
+func testUnaccountedUnitsAreWithheldAndNamed(t *testing.T) {
+	b := start(t, 1, clustertest.Plan("alchemy", "{limit: 40, per: month}", []int{1}), clustertest.BriefGoodbye)
+	b.AwaitPromises(10)
+	b.MustStopController()
+	if err := b.Nodes[0].Stop(context.Background()); err != nil {
+		t.Fatal(err)
+	}
+	if err := os.RemoveAll(filepath.Join(b.Dir, "node-1")); err != nil {
+		t.Fatal(err)
+	}
+	if err := b.StartController(); err != nil {
+		t.Fatal(err)
+	}
+	if err := b.RestartNode(0); err != nil {
+		t.Fatal(err)
+	}
+	url, served := b.URL(0)+"/alchemy/bytes/1", 0
+	b.Eventually("a refusal names the withheld units", func() bool {
+		a := b.Get(url)
+		if a.Status == http.StatusOK {
+			served++
+		}
+		return served == 30 && strings.Contains(a.Body, `"withheld: the last 10 units`) &&
+			strings.Contains(a.Body, "apiproxy accounts used") && !strings.Contains(a.Body, "used up")
+	})
+	b.Eventually("they are shown", func() bool {
+		account := b.Status(b.ControlURL()).Providers["alchemy"].Accounts[0]
+		return account.State == status.AccountUnaccounted && account.Windows[0].Unaccounted == 10 && account.Windows[0].Used == 30
+	})
+	if got := b.Metric(b.ControlURL(), `api_proxy_quota_unaccounted{account="default",provider="alchemy",window="units"}`); got != 10 {
+		t.Errorf("the metric is %v", got)
+	}
+	b.API("PUT", "/api/v1/accounts/alchemy/default/windows/units/used?wait=30s", `{"used":30}`)
+	b.Eventually("the corrected total frees them", func() bool {
+		if b.Get(url).Status == http.StatusOK {
+			served++
+		}
+		return served == 40
+	})
+	if a, m := b.Get(url), b.Month(); a.Status != http.StatusTooManyRequests || m.Unaccounted != 0 {
+		t.Errorf("after the whole month: %d, %+v", a.Status, m)
+	}
+}

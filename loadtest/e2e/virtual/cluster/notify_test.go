@@ -1,0 +1,144 @@
+package cluster
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+
+	"apiproxy.internal/loadtest/e2e"
+	"apiproxy.internal/shared/wire"
+)
+
+// chat is a webhook that fails while it is down.
+type chat struct {
+	mu                sync.Mutex
+	down              bool
+	failed, confirmed []wire.Notification
+}
+
+func (c *chat) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	var n wire.Notification
+	if json.NewDecoder(r.Body).Decode(&n) != nil || c.down {
+		c.failed = append(c.failed, n)
+		w.WriteHeader(http.StatusServiceUnavailable)
+		return
+	}
+	c.confirmed = append(c.confirmed, n)
+}
+
+func (c *chat) setDown(down bool) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.down = down
+}
+
+func (c *chat) got() (failed, confirmed []wire.Notification) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return slices.Clone(c.failed), slices.Clone(c.confirmed)
+}
+
+func TestNotificationsAcrossLeaders(t *testing.T) { e2e.Virtual(t, testNotificationsAcrossLeaders) }
+
+func testNotificationsAcrossLeaders(t *testing.T) {
+	hook := &chat{}
+	server := e2e.NewServer(t, hook)
+	file := filepath.Join(t.TempDir(), "url")
+	if err := os.WriteFile(file, []byte(server.URL+"/T0PSECRET\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	b := start(t, 1, fmt.Sprintf(`
+rate_limit: {}
+notify: [{url_file: %q, events: [threshold, spent, breaker_open]}]
+plans: {small: {unit: credits, windows: {year: {limit: 10, per: 8000h, warn_at: [50%%, 80%%]}}}}
+providers:
+  coingecko: {upstream: "http://127.0.0.1:1", plan: small, auth: {type: header, header: x-cg-pro-api-key, value_env: COINGECKO_API_KEY}}
+`, file))
+	spend := func(n int) {
+		for range n {
+			b.Cluster.Client.Eventually("a request is served", func() bool { return b.Get(b.URL(0)+"/coingecko/test").Status == 200 })
+		}
+	}
+	confirmed := func(n int) {
+		b.Cluster.Client.Eventually(fmt.Sprint(n, " notifications"), func() bool { _, all := hook.got(); return len(all) >= n })
+	}
+	if body := b.API("POST", "/api/v1/notify/test", "").Body; !strings.Contains(body, `"delivered":true`) {
+		t.Fatal(body)
+	}
+	spend(5)
+	confirmed(2)
+	hook.setDown(true)
+	spend(3)
+	b.Cluster.Client.Eventually("a delivery fails", func() bool { failed, _ := hook.got(); return len(failed) > 0 })
+	if err := b.StopController(context.Background()); err != nil {
+		t.Fatal(err)
+	}
+	hook.setDown(false)
+	if err := b.StartController(); err != nil {
+		t.Fatal(err)
+	}
+	b.Converged(1)
+	spend(2)
+	confirmed(4)
+	b.API("POST", "/api/v1/breakers/coingecko/trip", "")
+	confirmed(5)
+	failed, all := hook.got()
+	var events []string
+	for _, n := range all {
+		events = append(events, fmt.Sprint(n.Event, n.Threshold))
+	}
+	if got := strings.Join(events, " "); got != "test0 threshold50 threshold80 spent0 breaker_open0" || all[2].ID != failed[0].ID {
+		t.Errorf("confirmed %+v, failed %+v", all, failed)
+	}
+	if want := "The window year of account coingecko/default has reached 50%: 5 of 10 credits are used."; !strings.HasPrefix(all[1].Text, want) {
+		t.Errorf("the text is %q", all[1].Text)
+	}
+	if log := b.Log("controller", "control.log"); strings.Contains(log, "T0PSECRET") || !strings.Contains(log, "status 503") {
+		t.Errorf("the log has the URL, or lacks the failure:\n%s", log)
+	}
+}
+
+func TestRefusedNotificationHoldsUpNoOther(t *testing.T) {
+	e2e.Virtual(t, testRefusedNotificationHoldsUpNoOther)
+}
+
+func testRefusedNotificationHoldsUpNoOther(t *testing.T) {
+	var refused, delivered atomic.Int64
+	weCom := e2e.NewServer(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		var message struct{ Text struct{ Content string } }
+		if json.NewDecoder(r.Body).Decode(&message) != nil || !strings.Contains(message.Text.Content, "80%") {
+			refused.Add(1)
+			fmt.Fprint(w, `{"errcode":40058,"errmsg":"invalid parameter"}`)
+			return
+		}
+		delivered.Add(1)
+		fmt.Fprint(w, `{"errcode":0,"errmsg":"ok"}`)
+	}))
+	file := filepath.Join(t.TempDir(), "url")
+	if err := os.WriteFile(file, []byte(weCom.URL), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	b := start(t, 1, fmt.Sprintf(`
+notify: [{url_file: %q, format: wecom, events: [threshold]}]
+plans: {small: {windows: {year: {limit: 10, per: 8000h, warn_at: [50%%, 80%%]}}}}
+providers: {coingecko: {upstream: "http://127.0.0.1:1", plan: small}}
+`, file))
+	if body := b.API("POST", "/api/v1/notify/test", "").Body; !strings.Contains(body, `"delivered":false`) || !strings.Contains(body, "40058") {
+		t.Fatal(body)
+	}
+	b.API("PUT", "/api/v1/accounts/coingecko/default/windows/year/used", `{"used":8}`)
+	b.Cluster.Client.Eventually("the second threshold is delivered", func() bool { return delivered.Load() == 1 })
+	if refused.Load() != 2 {
+		t.Errorf("%d refusals, want the test and the first threshold", refused.Load())
+	}
+}
