@@ -68,6 +68,10 @@ func (loopbackNetwork) dial(ctx context.Context, network, addr string) (net.Conn
 	return new(net.Dialer).DialContext(ctx, network, addr)
 }
 
+// sharedDefaults is built once, because that takes longer than most tests. A bench has a shallow
+// copy, so it must replace maps and lists instead of changing them.
+var sharedDefaults = sync.OnceValue(config.Default)
+
 func newBenchOn(t testing.TB, on network, serve func(net.Conn), change func(*config.Document)) *bench {
 	t.Helper()
 	b := newProxyOn(t, on, serve, change)
@@ -84,7 +88,7 @@ func newProxyOn(t testing.TB, on network, serve func(net.Conn), change func(*con
 		time.Sleep(untilMidnight + time.Second)
 	}
 	b := &bench{t: t, network: on, upstream: newRawUpstream(t, on, serve)}
-	doc := config.Default()
+	doc := new(*sharedDefaults())
 	doc.RateLimit = config.RateLimit{}
 	doc.Providers = map[string]config.Provider{"api": {
 		Prefix:   "/api/",

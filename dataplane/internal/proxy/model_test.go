@@ -159,7 +159,7 @@ func newModel(t *testing.T, rt *rapid.T, w world) *model {
 	m := &model{world: w, rt: rt, choices: rand.New(rand.NewPCG(w.seed, 1)), arrived: make(chan net.Conn, 1), done: make(chan struct{})}
 	m.provider = newProviderHost()
 	newRawUpstream(t, m.provider, m.serve)
-	doc := config.Default()
+	doc := new(*sharedDefaults())
 	doc.RateLimit = config.RateLimit{}
 	if w.limited {
 		rate, _ := config.ParseRate("10/s")

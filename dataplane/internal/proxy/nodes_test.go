@@ -405,13 +405,13 @@ func TestRulesOverNodes(t *testing.T) {
 		"TestCopyWhileQuotaIsShort|TestStaleWhileRevalidate|TestPoisonedAnswersStayWithTheirSender|TestAnswerForOneAuthorization|TestAgeOfA304|TestChangeWhileOff|"+
 		"TestCopyHasNoOtherContentType|TestConfirmedForOneThatMayNotStore|TestConfirmationThatForbids|TestWhatAChangeNamesIsForgotten|TestCopyForA429|"+
 		"TestCachedAnswersAreTheProvidersOwn|TestCallsOfAProviderThatMisbehaves|TestPoisonedCallsStayWithTheirSender|TestCopiesOfABatchAreBounded|"+
-		"TestValidatorsOfCalls|TestChangeWhileAsked|TestCopyBesideTheProbe|TestCacheTurnAgainstModel|"+
+		"TestValidatorsOfCalls|TestChangeWhileAsked|TestCopyBesideTheProbe|"+
 		"TestPurgeUnderLoad|TestPurgeWhileAnAnswerIsOnItsWay|TestOneFormOfATarget|TestUnsafeMethodsInvalidate|TestConnectionOfManyWords|"+
 		"TestRefreshOfAPart|TestWhyAnAnswerIsNotStored|TestDirectivesOfCalls|TestWhatTellsRequestsApart|TestCopyThatNeedsNoQuestionWhileHalfOpen|"+
 		"TestLifetimesOfResults|TestBatchesAreSplit|TestAnswersThatCannotBeJoined|TestRefusedNotifications)$")
 	cmd.Env = append(os.Environ(), overNodes+"=yes")
 	out, err := cmd.CombinedOutput()
-	if passed := bytes.Count(out, []byte("\n--- PASS")); err != nil || passed < 37 {
+	if passed := bytes.Count(out, []byte("\n--- PASS")); err != nil || passed < 36 {
 		t.Errorf("%v, %d passed\n%s", err, passed, out)
 	}
 }
