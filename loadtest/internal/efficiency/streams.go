@@ -31,7 +31,7 @@ const streamEvents, streamRate = 20_000, 4000
 
 // streamRuns is how many runs a median is taken of, by the number of connections. Each run has new
 // processes. Their memory depends on when they collect garbage, most of all while it is small.
-var streamRuns = map[int]int{200: 9, 2000: 3}
+var streamRuns = map[int]int{200: 9, 2000: 5}
 
 var headEvent = fmt.Appendf(nil, `{"jsonrpc":"2.0","method":"eth_subscription","params":{"subscription":"0x1","result":{"logsBloom":"0x%0900d"}}}`, 0)
 
@@ -127,34 +127,33 @@ func (e *Efficiency) streamCosts(ctx context.Context, l streamLoad, fronts []fro
 		}
 	}
 	before, errBefore := all.resources()
-	sent, errPush := l.pushInTurns(ctx, all, n, &events)
+	errPush := l.pushInTurns(ctx, all, n, &events)
 	after, errAfter := all.resources()
 	if err := cmp.Or(errIdle, errBefore, errPush, errAfter); err != nil {
 		return nil, nil, err
 	}
 	for i := range all {
-		micros = append(micros, float64((after[i].CPU-before[i].CPU).Microseconds())/float64(sent[i]))
+		micros = append(micros, float64((after[i].CPU-before[i].CPU).Microseconds())/streamEvents)
 		kib = append(kib, float64(after[i].Anonymous-idle[i].Anonymous)/1024/float64(n))
 	}
 	return micros, kib, nil
 }
 
-// pushInTurns returns how many events it has sent through each testbed. They take short turns in
+// pushInTurns sends streamEvents through each testbed. They take short turns in
 // random order, so that other work on the machine affects all alike.
-func (l streamLoad) pushInTurns(ctx context.Context, all sideBySide, n int, events *atomic.Int64) ([]int, error) {
-	sent := make([]int, len(all))
+func (l streamLoad) pushInTurns(ctx context.Context, all sideBySide, n int, events *atomic.Int64) error {
+	order := rand.New(rand.NewPCG(1, 1)) //nolint:gosec // The order is no secret.
 	turns := time.NewTicker(time.Duration(n) * time.Second / time.Duration(streamRate*len(all)))
 	defer turns.Stop()
 	for range streamEvents / n {
-		for _, i := range rand.Perm(len(all)) {
+		for _, i := range order.Perm(len(all)) {
 			<-turns.C
 			pushed := l.push(all[i])
 			rig.Poll(ctx, 10*time.Second, 5*time.Millisecond, func() bool { return events.Load() >= int64(pushed) })
-			if arrived := events.Swap(0); pushed == 0 || arrived != int64(pushed) {
-				return nil, fmt.Errorf("%d of %d events have arrived", arrived, pushed)
+			if arrived := events.Swap(0); arrived != int64(n) {
+				return fmt.Errorf("%s: %d of %d streams are open, and %d events have arrived", all[i].urls[0], pushed, n, arrived)
 			}
-			sent[i] += pushed
 		}
 	}
-	return sent, nil
+	return nil
 }

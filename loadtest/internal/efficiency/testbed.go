@@ -108,6 +108,7 @@ http {
 		proxy_http_version 1.1;
 		proxy_set_header Connection "";
 		proxy_max_temp_file_size 0;
+		proxy_read_timeout 10m; # Streams are silent until all are open.
 		location / { proxy_pass https://provider; }
 		location /ws {
 			proxy_pass https://provider;
