@@ -1,0 +1,122 @@
+package scenario
+
+import (
+	"slices"
+	"time"
+
+	"apiproxy.internal/loadtest/fakeprovider/meter"
+)
+
+// Each term in this file is a statement of docs/internals/limit-model.md, or is named as an exception.
+
+// allowedExcess is "When a limit can be exceeded".
+func (r *run) allowedExcess(w window) (excess float64) {
+	limit := float64(w.limit)
+	if w.kind == meter.Bucket {
+		excess += limit / 1000 // Clocks may differ by a thousandth.
+	}
+	if w.budget && r.nodes > 0 {
+		excess += float64(len(r.faults)) * limit / 2 // Nodes use their idle shares in each outage.
+	}
+	if r.plan.hasEstimates() {
+		excess += r.beyondEstimates()
+	}
+	if r.plan.hasEstimates() && w.kind == meter.Periods {
+		excess += float64(r.highestCost()) + r.interrupted(w)
+	}
+	if r.lostAfter && w.kind == meter.Periods {
+		excess += r.spentByReplaced(w)
+	}
+	return excess + r.exceptionForLateWrites(w)
+}
+
+// exceptionForLateWrites is a known fault: a bucket counts a request when it admits it, although the
+// request may still wait for a connection or for another window.
+func (r *run) exceptionForLateWrites(w window) float64 {
+	if r.plan.preset == zerionDemo.preset && w.isShort() {
+		return 5
+	}
+	if w.kind != meter.Bucket {
+		return 0
+	}
+	return float64(w.limit) * r.connect.Seconds() / w.length.Seconds()
+}
+
+// allowedOvercount is how much more than the bill the status may show as used.
+func (r *run) allowedOvercount(w window) float64 {
+	return r.interrupted(w) + r.exceptionForCrashes(w)
+}
+
+// exceptionForCrashes is a known fault: a crash books the reserve of a period as used.
+func (r *run) exceptionForCrashes(w window) float64 {
+	return float64(len(r.crashes)) * float64(w.limit) / 500
+}
+
+// allowedUndercount is how much of the bill may be neither used nor unaccounted in the status.
+func (r *run) allowedUndercount(w window) (missing float64) {
+	if w.budget {
+		missing += r.spentByReplaced(w) // An idle share is recorded only on the node's disk.
+	}
+	if r.count(nodeCrashes...) > 0 {
+		missing += r.beyondEstimates()
+	}
+	return missing
+}
+
+// allowedReserve is the part of a window that may be out of one node's reach, see "Known losses".
+func (r *run) allowedReserve(w window) float64 {
+	if r.nodes == 0 || w.kind == meter.Periods {
+		return 0
+	}
+	return float64(w.limit) / 2
+}
+
+// reportTime is how long it takes until all nodes know what one of them has done.
+func (r *run) reportTime() time.Duration { return 100*ms + 4*r.natsDelay }
+
+func (r *run) highestCost() int {
+	return slices.MaxFunc(r.plan.calls, func(a, b call) int { return a.cost - b.cost }).cost
+}
+
+// beyondEstimates is what requests have cost more than they had reserved.
+func (r *run) beyondEstimates() (sum float64) {
+	for _, x := range r.exchanges {
+		if x.call.estimate > 0 && !x.arrived.IsZero() {
+			sum += float64(max(x.call.cost-x.call.estimate, 0))
+		}
+	}
+	return sum
+}
+
+// interrupted is what the requests had reserved that were in flight at a crash.
+func (r *run) interrupted(w window) float64 {
+	return r.sum(w, func(x *exchange) bool {
+		return slices.ContainsFunc(r.crashes, func(c crash) bool {
+			return (c.node == x.node || c.node == controller) && x.overlaps(c.at.Add(-r.reportTime()), c.at)
+		})
+	})
+}
+
+// spentByReplaced is what nodes have spent before they lost their disks.
+func (r *run) spentByReplaced(w window) float64 {
+	if r.count(replaceNode) == 0 {
+		return 0
+	}
+	return r.sum(w, func(x *exchange) bool {
+		return !x.arrived.IsZero() && slices.ContainsFunc(r.crashes, func(c crash) bool { return c.node == x.node && x.sent.Before(c.at) })
+	})
+}
+
+// sum adds up what the matching requests reserve in a window.
+func (r *run) sum(w window, matches func(*exchange) bool) (sum float64) {
+	for _, x := range r.exchanges {
+		if matches(x) {
+			sum += float64(x.call.reservedIn(w))
+		}
+	}
+	return sum
+}
+
+func (x *exchange) overlaps(from, to time.Time) bool {
+	return !x.sent.After(to) && !x.ended.Before(from)
+}

@@ -1,0 +1,128 @@
+package scenario
+
+import (
+	"context"
+	"slices"
+	"time"
+)
+
+type faultKind string
+
+const (
+	delayLink         faultKind = "slow link to NATS"
+	stallLink         faultKind = "stalled link to NATS"
+	partition         faultKind = "partition"
+	slowStore         faultKind = "slow store"
+	stallController   faultKind = "stalled controller"
+	restartController faultKind = "stopped controller"
+	crashController   faultKind = "crashed controller"
+	restartNode       faultKind = "stopped node"
+	crashNode         faultKind = "crashed node"
+	vanishNode        faultKind = "vanished node"
+	replaceNode       faultKind = "replaced node"
+)
+
+// fault begins at a time, and is repaired after its length. A program starts again then.
+type fault struct {
+	kind       faultKind
+	node       int
+	at, length time.Duration
+}
+
+var (
+	linkFaults       = []faultKind{delayLink, stallLink, stallLink, partition}
+	controllerFaults = []faultKind{slowStore, stallController, restartController, crashController}
+	nodeCrashes      = []faultKind{crashNode, vanishNode, replaceNode}
+)
+
+// drawFaults draws a sequence for each link, one for the controller and one for the nodes. The
+// faults of different sequences may overlap.
+func drawFaults(d dice, s scenario, length time.Duration) (all []fault) {
+	sequence := func(kinds []faultKind, node, count int) {
+		var at time.Duration
+		for range count {
+			at += d.upTo(length / time.Duration(count))
+			f := fault{kind: pick(d, kinds...), node: node, at: at, length: d.upTo(pick(d, time.Second, 3*time.Second, 6*time.Second))}
+			all = append(all, f)
+			at += f.length
+		}
+	}
+	if s.nodes == 0 {
+		sequence([]faultKind{restartNode, crashNode}, 0, 1+d.IntN(2))
+		return all
+	}
+	if d.oneIn(2) {
+		for node := range s.nodes {
+			sequence(linkFaults, node, d.IntN(4))
+		}
+	}
+	sequence(controllerFaults, 0, pick(d, 0, 0, 1, 2))
+	sequence(slices.Concat(nodeCrashes, []faultKind{restartNode}), d.IntN(s.nodes), pick(d, 0, 0, 1, 2))
+	return all
+}
+
+// count is how many faults of those kinds the scenario has.
+func (s scenario) count(kinds ...faultKind) (n int) {
+	for _, f := range s.faults {
+		if slices.Contains(kinds, f.kind) {
+			n++
+		}
+	}
+	return n
+}
+
+func (r *run) begin(f fault) {
+	r.note("BEGIN %s (node %d)", f.kind, f.node+1)
+	c := r.cluster
+	switch f.kind {
+	case delayLink:
+		c.Link(f.node).Delay(300 * ms)
+	case stallLink:
+		c.Link(f.node).Hold()
+	case partition:
+		c.Link(f.node).Cut()
+		c.ProbeLink(f.node).Cut()
+	case slowStore:
+		c.StoreLink().Delay(50 * ms)
+	case stallController:
+		c.StallController()
+	case restartController:
+		r.must(c.StopController(context.Background()))
+	case crashController:
+		r.noteCrash(controller)
+		c.CrashController()
+	case restartNode:
+		r.route(f.node, "")
+		r.must(c.Nodes[f.node].Stop(context.Background()))
+	case crashNode:
+		r.noteCrash(f.node)
+		c.CrashNode(f.node)
+	case vanishNode, replaceNode:
+		r.noteCrash(f.node)
+		c.VanishNode(f.node)
+	}
+}
+
+func (r *run) repair(f fault) {
+	c := r.cluster
+	switch f.kind {
+	case delayLink:
+		c.Link(f.node).Delay(r.linkDelay())
+	case stallLink, partition:
+		c.Link(f.node).Heal()
+		c.ProbeLink(f.node).Heal()
+	case slowStore:
+		c.StoreLink().Delay(storeDelay)
+	case stallController:
+		c.ResumeController()
+	case restartController, crashController:
+		r.must(c.StartController())
+	case restartNode, crashNode, vanishNode:
+		r.must(c.RestartNode(f.node))
+		r.attach(f.node)
+	case replaceNode:
+		c.ReplaceNode(f.node)
+		r.attach(f.node)
+	}
+	r.note("END %s (node %d)", f.kind, f.node+1)
+}

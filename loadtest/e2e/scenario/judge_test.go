@@ -1,0 +1,155 @@
+package scenario
+
+import (
+	"net/http"
+	"slices"
+	"time"
+
+	"apiproxy.internal/loadtest/fakeprovider/meter"
+	"apiproxy.internal/shared/status"
+)
+
+// judge applies the four rules. What they tolerate is in bounds_test.go.
+func (r *run) judge() {
+	r.judgeRefusals()
+	r.judgeStatus()
+	r.judgeService()
+	r.judgeBill()
+	r.judgeOverhead()
+}
+
+// judgeBill is the first rule: the provider's bill stays within the manual's bound.
+func (r *run) judgeBill() {
+	usage, _ := r.bill.Usage(false)
+	for i, w := range r.plan.windows {
+		most := float64(usage[i].Most) / unit
+		bound := float64(w.limit) + r.allowedExcess(w)
+		if most > bound {
+			r.t.Errorf("bill: %s held %v of %d units, and the bound is %v", w.name, most, w.limit, bound)
+		}
+	}
+}
+
+// judgeStatus is the second rule: after recovery, the status agrees with the bill.
+func (r *run) judgeStatus() {
+	const rounding = 0.1 // Some writes raise the total by a thousandth.
+	for i, w := range r.plan.windows {
+		if w.isShort() {
+			continue
+		}
+		shown := r.shown(w)
+		billed := r.billed(i)
+		switch {
+		case shown.Used > billed+r.allowedOvercount(w)+rounding:
+			r.t.Errorf("status too high: %v were billed: %+v", billed, shown)
+		case shown.Used+shown.Unaccounted < billed-r.allowedUndercount(w)-rounding:
+			r.t.Errorf("status too low: %v were billed: %+v", billed, shown)
+		case shown.Unaccounted > 0 && r.count(nodeCrashes...) == 0:
+			r.t.Errorf("status unaccounted although no node has crashed: %+v", shown)
+		}
+	}
+}
+
+// shown is a window as the status has it.
+func (r *run) shown(w window) status.Window {
+	doc := r.cluster.Nodes[0].Status()
+	if r.nodes > 0 {
+		doc = r.cluster.Controller.Status()
+	}
+	if w.budget {
+		return doc.Budgets[0].Windows[0].Window
+	}
+	windows := doc.Providers["api"].Accounts[0].Windows
+	return windows[slices.IndexFunc(windows, func(s status.Window) bool { return s.Name == w.name })]
+}
+
+// judgeService is the third rule: after recovery, a request that fits is served. Each node gets one,
+// and then the last node spends what is left of a small period.
+func (r *run) judgeService() {
+	usual := r.plan.calls[0]
+	const mostProbes = 50
+	fitting := mostProbes
+	var pause time.Duration
+	for _, w := range r.plan.windows {
+		if w.isShort() {
+			r.awaitRefill(w)
+			pause = max(pause, w.length*5/4/time.Duration(w.limit/usual.reservedIn(w)))
+			continue
+		}
+		shown := r.shown(w)
+		fitting = min(fitting, int(shown.Limit-shown.Used-shown.Unaccounted)/usual.cost)
+	}
+	nodes := max(r.nodes, 1)
+	if fitting == mostProbes || time.Duration(fitting)*(pause+r.latency) > 10*time.Second {
+		fitting = min(fitting, nodes)
+	}
+	for i := range fitting {
+		x := r.send(request{node: min(i, nodes-1), call: usual})
+		if x.status != http.StatusOK {
+			r.t.Errorf("service: %d more requests fit, but %v", fitting-i, x)
+			return
+		}
+		time.Sleep(pause + 4*r.natsDelay) // virtual
+	}
+}
+
+func (r *run) awaitRefill(w window) {
+	wait := w.length
+	if w.kind == meter.Periods {
+		shown := r.shown(w)
+		if shown.Used+shown.Unaccounted < shown.Limit/2 && w.length == time.Minute {
+			return
+		}
+		wait = time.Until(time.Now().Truncate(w.length).Add(w.length))
+	}
+	time.Sleep(wait) // virtual
+}
+
+// judgeRefusals extends the third rule to the traffic of a run without faults.
+func (r *run) judgeRefusals() {
+	if len(r.faults) > 0 {
+		return
+	}
+	for _, x := range r.exchanges {
+		if x.status != http.StatusOK && (x.status != http.StatusTooManyRequests || r.clearlyFits(x)) {
+			r.t.Errorf("needless refusal with %v left: %v", x.left, x)
+			return
+		}
+	}
+}
+
+// clearlyFits reports whether a request and all that competed with it fit into every window.
+func (r *run) clearlyFits(x *exchange) bool {
+	for i, w := range r.plan.windows {
+		needed := r.sum(w, func(other *exchange) bool { return other.overlaps(x.sent.Add(-r.reportTime()), x.ended) })
+		if needed > float64(x.left[i])-r.allowedReserve(w) {
+			return false
+		}
+	}
+	return true
+}
+
+// judgeOverhead is the fourth rule: writes and messages per second are bounded. Both may grow with
+// the requests that begin or end around that second, but not with the speed of the store.
+func (r *run) judgeOverhead() {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	active := func(second int64) (requests int) {
+		for _, x := range r.exchanges {
+			if x.overlaps(time.Unix(second-1, 0), time.Unix(second+1, 0)) {
+				requests++
+			}
+		}
+		return requests
+	}
+	for second, writes := range r.writes {
+		if most := 20 + len(r.plan.windows)*(15+2*active(second)); writes > most {
+			r.t.Errorf("overhead: %d writes at %v, want at most %d", writes, time.Unix(second, 0).UTC(), most)
+		}
+	}
+	for second, messages := range r.messages {
+		if most := 150*r.nodes + 6*active(second); messages > most {
+			r.t.Errorf("overhead: %d messages at %v, want at most %d", messages, time.Unix(second, 0).UTC(), most)
+		}
+	}
+}

@@ -1,0 +1,230 @@
+package scenario
+
+import (
+	"bytes"
+	"cmp"
+	"fmt"
+	"net/http"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"apiproxy.internal/loadtest/e2e"
+	"apiproxy.internal/loadtest/fakeprovider/meter"
+	"apiproxy.internal/shared/host/hosttest"
+)
+
+const (
+	storeDelay = e2e.LinkDelay
+	// warmUp is the time from the start of the programs to the start of the traffic.
+	warmUp = 3 * time.Second
+	// controller stands for the controller where the index of a node is expected.
+	controller = -1
+)
+
+// run is a scenario in progress, with all that can be seen of it from outside.
+type run struct {
+	scenario
+	t        *testing.T
+	cluster  *e2e.Cluster
+	provider *e2e.Server
+	bill     *meter.Account
+	started  time.Time
+
+	mu        sync.Mutex
+	urls      map[int]string // It has no URL for a node that is down.
+	exchanges []*exchange
+	crashes   []crash
+	writes    map[int64]int // These went to the store, by the second.
+	messages  map[int64]int // These came from nodes, by the second.
+	history   []string
+}
+
+// exchange is a request with its result.
+type exchange struct {
+	request
+	serial               int
+	sent, arrived, ended time.Time // arrived is zero unless the provider has billed it.
+	left                 []int     // The provider's windows had this room when it was sent.
+	status               int       // It is zero if the connection failed.
+	body                 string
+}
+
+type crash struct {
+	node int
+	at   time.Time
+}
+
+// play runs a scenario and judges it. The checks add the expectations of one incident. They run
+// after the recovery, before the judge sends requests of its own.
+func play(t *testing.T, s scenario, checks ...func(*run)) {
+	monthEnd := time.Date(2027, time.January, 1, 0, 0, 0, 0, time.UTC)
+	started := monthEnd.Add(-cmp.Or(s.untilMonthEnd, 252*time.Hour))
+	e2e.VirtualAt(t, started.Add(-warmUp), func(t *testing.T) {
+		r := &run{
+			scenario: s, t: t, bill: newBill(s.plan), started: started,
+			urls: map[int]string{}, writes: map[int64]int{}, messages: map[int64]int{},
+		}
+		defer r.printHistoryOnFailure()
+		r.start()
+		var traffic sync.WaitGroup
+		for _, req := range s.requests {
+			traffic.Go(func() {
+				r.sleepUntil(req.at)
+				r.send(req)
+			})
+		}
+		r.injectFaults()
+		traffic.Wait()
+		r.recover()
+		for _, check := range checks {
+			check(r)
+		}
+		r.judge()
+	})
+}
+
+func (r *run) start() {
+	r.provider = e2e.NewServer(r.t, http.HandlerFunc(r.provide))
+	yaml := "rate_limit: {global: {rate: 1000, burst: 2000}}\n" + r.plan.yaml(r.provider.URL)
+	if r.lostAfter {
+		yaml += "cluster: {lost_after: 30s}\n"
+	}
+	r.note("%d nodes, connect %v, latency %v, delay to NATS %v\n%s", r.nodes, r.connect, r.latency, r.natsDelay, yaml)
+	if r.nodes == 0 {
+		r.cluster = e2e.Start(r.t, 1, yaml)
+	} else {
+		r.cluster = e2e.Start(r.t, r.nodes, yaml, e2e.Controlled)
+		r.cluster.StoreLink().Observe(r.counter(r.writes, "PUB $KV."))
+	}
+	// A client that reuses connections repeats a request when its node crashes.
+	r.cluster.Client.Transport.DisableKeepAlives = true
+	for node := range r.cluster.Nodes {
+		r.attach(node)
+	}
+}
+
+// attach sets up the links of a node that has started, and sends it its part of the traffic.
+func (r *run) attach(node int) {
+	r.cluster.NodeHost(node).Link(r.provider.Host).DelayConnect(r.connect)
+	r.cluster.Link(node).Delay(r.linkDelay())
+	r.cluster.Link(node).Observe(r.counter(r.messages, "PUB "))
+	r.route(node, r.cluster.URL(node))
+}
+
+func (r *run) linkDelay() time.Duration { return max(r.natsDelay, e2e.LinkDelay) }
+
+func (r *run) route(node int, url string) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.urls[node] = url
+}
+
+// counter counts an operation of the NATS protocol on a link.
+func (r *run) counter(bySecond map[int64]int, operation string) func(hosttest.Packet) {
+	return func(p hosttest.Packet) {
+		r.mu.Lock()
+		defer r.mu.Unlock()
+		bySecond[time.Now().Unix()] += bytes.Count(p.Data, []byte(operation))
+	}
+}
+
+func (r *run) injectFaults() {
+	type step struct {
+		at    time.Duration
+		do    func(fault)
+		fault fault
+	}
+	var steps []step
+	for _, f := range r.faults {
+		steps = append(steps, step{f.at, r.begin, f}, step{f.at + f.length, r.repair, f})
+	}
+	slices.SortStableFunc(steps, func(a, b step) int { return cmp.Compare(a.at, b.at) })
+	for _, s := range steps {
+		r.sleepUntil(s.at)
+		s.do(s.fault)
+	}
+}
+
+// recover waits until all nodes follow the controller and have reported what they used.
+func (r *run) recover() {
+	time.Sleep(time.Second) // virtual
+	if r.nodes > 0 {
+		r.cluster.Converged(r.nodes)
+	}
+	time.Sleep(3 * time.Second) // virtual
+	r.note("RECOVERED")
+}
+
+// send returns nil if the request's node is down, because a load balancer would not choose it.
+func (r *run) send(req request) *exchange {
+	req.node %= max(r.nodes, 1)
+	x := &exchange{request: req, sent: time.Now(), left: r.left()}
+	r.mu.Lock()
+	url := r.urls[req.node]
+	if url == "" {
+		r.mu.Unlock()
+		return nil
+	}
+	x.serial = len(r.exchanges)
+	r.exchanges = append(r.exchanges, x)
+	r.mu.Unlock()
+
+	method := http.MethodGet
+	if req.call.body != "" {
+		method = http.MethodPost
+	}
+	serial := strconv.Itoa(x.serial)
+	body := strings.ReplaceAll(req.call.body, "SERIAL", serial)
+	response, err := r.cluster.Client.Try(method, url+"/api"+req.call.path, body, "X-Serial", serial, "Content-Type", "application/json")
+	x.ended = time.Now()
+	x.status = response.Status
+	x.body = strings.TrimSpace(response.Body)
+	if err != nil {
+		x.body = err.Error()
+	}
+	if x.status != http.StatusOK {
+		r.note("%v", x)
+	}
+	return x
+}
+
+func (x *exchange) String() string {
+	return fmt.Sprintf("#%d at node %d got %d after %v: %s", x.serial, x.node+1, x.status, x.ended.Sub(x.sent), x.body)
+}
+
+func (r *run) sleepUntil(at time.Duration) {
+	time.Sleep(time.Until(r.started.Add(at))) // virtual
+}
+
+func (r *run) noteCrash(node int) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	delete(r.urls, node)
+	r.crashes = append(r.crashes, crash{node, time.Now()})
+}
+
+func (r *run) note(format string, args ...any) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.history = append(r.history, time.Now().UTC().Format("15:04:05.000 ")+fmt.Sprintf(format, args...))
+}
+
+// printHistoryOnFailure matters because a seed does not fix the order in which goroutines run.
+func (r *run) printHistoryOnFailure() {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.t.Failed() {
+		r.t.Log("history:\n" + strings.Join(r.history, "\n"))
+	}
+}
+
+func (r *run) must(err error) {
+	r.t.Helper()
+	if err != nil {
+		r.t.Fatal(err)
+	}
+}

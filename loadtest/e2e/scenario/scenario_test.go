@@ -1,0 +1,108 @@
+// Package scenario draws plans, traffic and faults from a seed, runs them on real nodes and a real
+// controller in virtual time, and judges the result by the provider's bill.
+package scenario
+
+import (
+	"flag"
+	"math/rand/v2"
+	"strconv"
+	"testing"
+	"time"
+
+	"apiproxy.internal/loadtest/e2e"
+)
+
+var (
+	firstSeed = flag.Int("first", 1, "the first seed")
+	seeds     = flag.Int("seeds", 50, "how many seeds to run")
+)
+
+func TestMain(m *testing.M) { e2e.Main(m) }
+
+func TestSeeds(t *testing.T) {
+	for seed := *firstSeed; seed < *firstSeed+*seeds; seed++ {
+		t.Run(strconv.Itoa(seed), func(t *testing.T) { play(t, draw(seed)) })
+	}
+}
+
+// scenario is all that happens in one run. Its times count from the start of the traffic.
+type scenario struct {
+	plan      plan
+	nodes     int  // Zero is one standalone node.
+	lostAfter bool // The cluster gives up silent nodes, as the Kubernetes files do.
+	// untilMonthEnd places the run in the calendar. All periods have a boundary at that moment.
+	untilMonthEnd time.Duration
+	connect       time.Duration // Connecting to the provider takes so long.
+	latency       time.Duration // The provider responds after that time.
+	natsDelay     time.Duration // A message to or from NATS travels so long.
+	requests      []request
+	faults        []fault
+}
+
+type request struct {
+	at   time.Duration
+	node int
+	call call
+}
+
+// dice adds the draws that scenarios need to a seeded generator.
+type dice struct{ *rand.Rand }
+
+func newDice(seed int) dice { return dice{rand.New(rand.NewPCG(uint64(seed), 0))} }
+
+func (d dice) oneIn(n int) bool { return d.IntN(n) == 0 }
+
+func (d dice) upTo(most time.Duration) time.Duration { return time.Duration(d.Int64N(int64(most))) }
+
+func pick[T any](d dice, choices ...T) T { return choices[d.IntN(len(choices))] }
+
+const ms = time.Millisecond
+
+func draw(seed int) scenario {
+	d := newDice(seed)
+	s := scenario{
+		plan:      drawPlan(d),
+		nodes:     pick(d, 0, 1, 3, 3, 3),
+		connect:   pick(d, 0, 0, 20*ms, 200*ms),
+		latency:   pick(d, ms, 50*ms, 800*ms),
+		natsDelay: pick(d, 0, 0, 5*ms, 75*ms),
+	}
+	s.lostAfter = s.nodes > 0 && d.oneIn(4)
+	length := 8*time.Second + d.upTo(16*time.Second)
+	perSecond := s.plan.perSecond() * pick(d, 0.1, 0.33, 1, 2, 2)
+	if d.oneIn(20) {
+		length = 3 * time.Minute
+		perSecond = 1.0 / 60
+	}
+	s.untilMonthEnd = d.upTo(length)
+	if !d.oneIn(3) {
+		s.untilMonthEnd = 252*time.Hour + d.upTo(time.Minute)
+	}
+	s.requests = arrivals(d, s.plan.calls, pick(d, 1, 3, 3), perSecond, length)
+	for range pick(d, 0, 0, 1, 2) {
+		s.requests = append(s.requests, burst(s.plan.calls[0], pick(d, 1, 3), pick(d, 5, 40, 120), d.upTo(length))...)
+	}
+	if !d.oneIn(4) {
+		s.faults = drawFaults(d, s, length)
+	}
+	return s
+}
+
+// arrivals is a Poisson process over the first nodes. Most requests make the first of the calls.
+func arrivals(d dice, calls []call, nodes int, perSecond float64, length time.Duration) (all []request) {
+	for at := time.Duration(0); at < length; at += time.Duration(d.ExpFloat64() / perSecond * float64(time.Second)) {
+		r := request{at: at, node: d.IntN(nodes), call: calls[0]}
+		if d.oneIn(4) {
+			r.call = pick(d, calls...)
+		}
+		all = append(all, r)
+	}
+	return all
+}
+
+func burst(c call, nodes, count int, at time.Duration) (all []request) {
+	for i := range count {
+		all = append(all, request{at: at, node: i % nodes, call: c})
+	}
+	return all
+}
