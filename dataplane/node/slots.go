@@ -25,7 +25,7 @@ func (n *Node) resumeSlots() {
 
 // noteSlots comes before a configuration is in force.
 func (n *Node) noteSlots(doc *config.Document) {
-	if n.totals != nil && !n.usesSlots && slices.ContainsFunc(doc.Windows(), func(w config.Window) bool { return w.Sliding > 0 }) {
+	if n.totals != nil && !n.usesSlots && slices.ContainsFunc(doc.Windows(), func(w config.Window) bool { return w.Kind != config.Period }) {
 		n.markSlotsInUse()
 	}
 }

@@ -182,6 +182,24 @@ func (l *Ledger) reconcile(a *account, obeys bool, r quota.PeriodReport) {
 	l.concludeInheritance()
 }
 
+// continueBalance hands the balance of a node's previous process, which may be nil, to the next one
+// if that reports the same series. The node has then stopped cleanly, although the ledger has not
+// heard its last report, and nothing is unsettled.
+func (l *Ledger) continueBalance(previous *account, r quota.PeriodReport) {
+	if previous == nil || !previous.reconciled || previous.left || r.Series == 0 || r.Series != previous.series || r.Number != l.period.Number {
+		return
+	}
+	l.period.Unsettled = max(l.period.Unsettled-previous.unsettled, 0)
+	previous.givenUp = true
+	b := &l.balances
+	if len(b.awaited) == 0 {
+		b.awaited = map[string]quota.NodeBalance{}
+		b.dead = map[string]bool{}
+		b.awaitedSince = time.Time{}
+	}
+	b.awaited[previous.node] = quota.NodeBalance{Node: previous.node, Series: previous.series, Net: previous.net(), Unspent: max(previous.has, 0)}
+}
+
 // net is the most that the node has received from all leaders, less what it has returned.
 func (a *account) net() int64 { return a.earlier + a.granted - a.returned }
 

@@ -191,6 +191,7 @@ func (l *Ledger) hear(now time.Time, node string, incarnation uint64, obeys bool
 	}
 	a := l.accounts[node]
 	if a == nil || a.incarnation != incarnation {
+		l.continueBalance(a, r)
 		l.Forget(node)
 		a = &account{node: node, incarnation: incarnation}
 		l.accounts[node] = a

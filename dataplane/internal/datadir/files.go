@@ -81,9 +81,9 @@ var (
 	}
 	slotsFile = &file{
 		name: "slots.json", version: 1, safety: copied,
-		holds:          "what a standalone node has used of rolling windows",
-		ifDamaged:      "each rolling window counts as just used up, as after a crash",
-		ifWriteFailure: "a restart refills rolling windows",
+		holds:          "what a standalone node has used of rolling windows and buckets in plans and budgets",
+		ifDamaged:      "each of these windows counts as just used up, as after a crash",
+		ifWriteFailure: "a restart refills these windows",
 	}
 )
 

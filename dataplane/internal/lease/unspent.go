@@ -10,8 +10,11 @@ import (
 type Unspent struct {
 	// Number identifies the period.
 	Number int64 `json:"period"`
-	// Level is the units that the node holds.
+	// Level is the units that the node holds. Below 0 it is a debt.
 	Level int64 `json:"level"`
+	// Series and Net continue the node's balance, so that a leader can tell the restart from a crash.
+	Series uint64 `json:"series,omitempty"`
+	Net    int64  `json:"net,omitempty"`
 	// Left is the time until the boundary, in nanoseconds.
 	Left int64 `json:"left"`
 	// The remaining fields are the leader's last figures. See quota.PeriodAnswer.
@@ -34,7 +37,12 @@ func (p *Period) Unspent(now int64) Unspent {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	x := p.piece.Load()
-	return Unspent{x.number, x.bucket.Withdraw(now, 0) / micro, x.end.Load() - now, p.elsewhere.Load(), p.total, p.answer.Foreign, p.answer.Carried, p.answer.Corrected}
+	debt := min(x.bucket.Balance(now), 0)
+	return Unspent{
+		Number: x.number, Level: (x.bucket.Withdraw(now, 0) + debt) / micro, Left: x.end.Load() - now,
+		Series: p.series, Net: p.earlier + p.received - p.returned,
+		Rest: p.elsewhere.Load(), Total: p.total, Foreign: p.answer.Foreign, Carried: p.answer.Carried, Corrected: p.answer.Corrected,
+	}
 }
 
 // Resume gives a new Period the units that the previous process has left.
@@ -53,5 +61,12 @@ func (p *Period) Resume(now int64, u Unspent) {
 	}
 	p.total, p.answer.Foreign, p.answer.Carried, p.answer.Corrected = u.Total, u.Foreign, u.Carried, u.Corrected
 	p.elsewhere.Store(u.Rest)
+	if u.Series != 0 {
+		p.series = u.Series
+		p.earlier = u.Net
+	}
+	if u.Level < 0 {
+		p.piece.Load().bucket.Owe(now, min(-u.Level, maxCost)*micro)
+	}
 	p.piece.Load().bucket.Reshape(now, limit.Share{Capacity: quota.MaxCapacity}, min(max(u.Level, 0), quota.MaxCapacity/micro)*micro)
 }

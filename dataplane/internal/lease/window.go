@@ -62,19 +62,26 @@ type Taken struct {
 	Left  int64 `json:"left"`
 }
 
-// Taken is zero unless the window is a sliding one.
+// Taken is what a standalone node has used. For a bucket it has only the time until that is full.
 func (w *Window) Taken(now int64) Taken {
+	if !w.limiter.sliding() {
+		return Taken{Left: w.limiter.bucket.Peek(now).Reset}
+	}
 	s := &w.limiter.slots
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if !w.limiter.sliding() || s.busy(now) == 0 {
+	if s.busy(now) == 0 {
 		return Taken{}
 	}
 	return Taken{s.busy(now) / micro, min(s.uses.When(s.busy(now)), quota.FreeAt(now, s.window.Load())) - now}
 }
 
-// Occupy takes slots that an earlier process has used.
+// Occupy takes slots or tokens that an earlier process has used.
 func (w *Window) Occupy(now int64, t Taken) {
+	if !w.limiter.sliding() {
+		w.limiter.bucket.Owe(now, min(t.Units, maxCost)*micro)
+		return
+	}
 	s := &w.limiter.slots
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -260,6 +267,15 @@ type Charge struct {
 
 // Cost is what the request has taken, in thousandths of a unit.
 func (c *Charge) Cost() int64 { return c.cost }
+
+// HasExpired reports whether the charge was taken from a period that is over.
+func (c *Charge) HasExpired(now int64) bool {
+	if c.bucket == nil {
+		return false
+	}
+	p, isPeriod := c.queue.source.(*Period)
+	return isPeriod && (c.bucket.Ended(now) || p.piece.Load().bucket != c.bucket)
+}
 
 // Written says that the request was written to the upstream. Slots of a sliding window stay
 // taken until then, or until Settle, and for one window more.

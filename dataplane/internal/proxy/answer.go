@@ -28,6 +28,8 @@ func (p *Proxy) answer(x *exchange) {
 	switch {
 	case x.failedBody != nil:
 		p.refuseBody(x)
+	case x.unpaid:
+		p.refuseQuota(x)
 	case x.exhausted:
 		p.refuse(x, refusalShort)
 	case !x.answered:

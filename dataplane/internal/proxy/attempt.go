@@ -23,6 +23,7 @@ type attempt struct {
 	answered  bool // the stream has a complete response head
 	measured  bool // its cost is settled by close, when the response body has ended
 	exhausted bool // the node could not open a connection, for want of its own
+	unpaid    bool // It was not sent, because its period had ended and the next one refused it.
 }
 
 // upcoming is the attempt to reserve. The last one keeps its response meanwhile, in case no
@@ -63,6 +64,7 @@ func (a *attempt) reset() {
 	a.Reset()
 	a.stream.Open(nil)
 	a.number, a.result, a.answered, a.exhausted = 0, retry.Result{}, false, false
+	a.unpaid = false
 }
 
 // try makes the upcoming attempt and leaves the result in x: the head of the
@@ -102,7 +104,7 @@ func (p *Proxy) settle(x *exchange, sent bool) {
 	x.tried = append(x.tried, x.tellAttempt(x.began, end))
 	x.upstream += end - x.began
 	switch {
-	case !sent && x.exhausted:
+	case !sent && (x.exhausted || x.unpaid):
 		use = admission.Unused
 	case !sent:
 		use = admission.Unsent

@@ -54,6 +54,16 @@ func (p *Proxy) payForMore(x *exchange, piece []byte) bool {
 	return p.granted(x, func() admission.Verdict { return x.ticket.Extend(now, deadline, &x.Reservation) })
 }
 
+// renew moves an attempt that is about to be sent into the current periods, and reports whether they
+// pay for it. Like an upload, it keeps a connection waiting.
+func (p *Proxy) renew(x *exchange) bool {
+	if x.Account == nil && x.ticket.Budget == nil || !x.ticket.HasExpired(p.Clock(), &x.Reservation) {
+		return true
+	}
+	deadline := p.Clock() + int64(min(x.waitLeft(x.maxWait()), maxUploadWait))
+	return p.granted(x, func() admission.Verdict { return x.ticket.Renew(p.Clock(), deadline, &x.Reservation) })
+}
+
 // maxUploadWait is how long an upload waits for a larger estimate, if max_wait allows it. That
 // outlasts a slow leader, and is short because the upstream is waiting for the rest of the body.
 const maxUploadWait = 3 * time.Second

@@ -1,6 +1,7 @@
 package proxy
 
 import (
+	"net"
 	"time"
 
 	"apiproxy.internal/dataplane/internal/cache"
@@ -27,7 +28,7 @@ func (p *Proxy) once(x *exchange, fresh bool) (res retry.Result, answered bool) 
 	res.Phase = retry.PhaseSend
 	sendErr := p.send(x)
 	res.RequestWritten = p.noteWritten(x)
-	if x.failedBody != nil {
+	if x.failedBody != nil || x.unpaid {
 		res.Outcome = outcome.AttemptCanceled
 		return res, false
 	}
@@ -150,6 +151,11 @@ func (p *Proxy) makeHead(x *exchange) {
 
 // send writes the head and the body; a small request is a single write.
 func (p *Proxy) send(x *exchange) error {
+	if !p.renew(x) {
+		x.unpaid = true
+		x.stream.Conn.Cancel()
+		return net.ErrClosed
+	}
 	if p.isRevoked(x) { // Every wait is over here, also that for a connection.
 		return x.cancelRevoked()
 	}

@@ -73,7 +73,6 @@ func (s *State) part(name string, params limit.Params, sliding, now int64) *leas
 	if w == nil {
 		w = lease.NewBucketWindow(limit.NewBucket(now, params), nil)
 		s.buckets[name] = w
-		defer s.past.restore(now, name, w, params.Burst, sliding)
 	}
 	w.Configure(now, params, sliding)
 	return w

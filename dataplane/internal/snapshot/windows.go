@@ -2,7 +2,9 @@ package snapshot
 
 import (
 	"maps"
+	"math"
 	"slices"
+	"time"
 
 	"apiproxy.internal/dataplane/internal/admission/totals"
 	"apiproxy.internal/dataplane/internal/lease"
@@ -61,7 +63,7 @@ func (s *State) handOver(moves []period.Move, now int64) {
 	}
 }
 
-// PastSlots is what the process before had taken of the sliding windows of a standalone node.
+// PastSlots is what the process before had taken of the sliding windows and buckets of a standalone node.
 type PastSlots struct {
 	At      int64 // when it ended
 	Unknown bool  // it may have taken all
@@ -71,23 +73,32 @@ type PastSlots struct {
 // ResumeSlots comes before the first Apply.
 func (s *State) ResumeSlots(past PastSlots) { s.past = past }
 
-func (p *PastSlots) restore(now int64, name string, w *lease.Window, units, length int64) {
-	taken := p.Taken[name]
+func (p *PastSlots) restore(now int64, w config.Window, part *lease.Window) {
+	refillTime := float64(w.Sliding)
+	if w.Sliding == 0 {
+		refillTime = float64(w.Most/config.Unit) * float64(w.Den) / float64(max(w.Num, 1)) * float64(time.Second)
+	}
+	taken := p.Taken[w.Name]
 	if p.Unknown {
-		taken = lease.Taken{Units: units * int64(config.Unit), Left: length}
+		taken = lease.Taken{Units: int64(w.Most), Left: int64(refillTime)}
 	}
-	if taken.Left -= now - p.At; length > 0 && taken.Left > 0 {
-		w.Occupy(now, taken)
+	taken.Left -= now - p.At
+	if taken.Left <= 0 {
+		return
 	}
+	if w.Sliding == 0 {
+		taken.Units = int64(math.Ceil(float64(w.Most) * min(float64(taken.Left)/refillTime, 1)))
+	}
+	part.Occupy(now, taken)
 }
 
-// TakenSlots is what is taken of each sliding window of a standalone node.
+// TakenSlots is what is taken of each sliding window and bucket of a standalone node.
 func (s *State) TakenSlots(now int64) map[string]lease.Taken {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	all := map[string]lease.Taken{}
 	for name, w := range s.buckets {
-		if t := w.Taken(now); t.Units > 0 {
+		if t := w.Taken(now); t.Left > 0 {
 			all[name] = t
 		}
 	}
@@ -120,7 +131,12 @@ func (s *State) window(w config.Window, now int64) *lease.Window {
 	if w.Kind == config.Period {
 		return lease.NewPeriodWindow(s.periods.Period(now, w))
 	}
-	return s.part(w.Name, limit.Params{Num: w.Num, Den: w.Den, Burst: int64(w.Most / config.Unit)}, int64(w.Sliding), now)
+	isNew := s.cluster == nil && s.buckets[w.Name] == nil
+	part := s.part(w.Name, limit.Params{Num: w.Num, Den: w.Den, Burst: int64(w.Most / config.Unit)}, int64(w.Sliding), now)
+	if isNew {
+		s.past.restore(now, w, part)
+	}
+	return part
 }
 
 // Statements are the limits that providers have stated, by window.

@@ -39,12 +39,34 @@ func (r *run) exceptionForLateWrites(w window) float64 {
 	if w.kind != meter.Bucket {
 		return 0
 	}
-	return float64(w.limit) * r.connect.Seconds() / w.length.Seconds()
+	late := r.connect + r.reportTime()
+	if len(r.faults) > 0 {
+		late += 1500 * ms
+	}
+	return float64(w.limit) * late.Seconds() / w.length.Seconds()
 }
 
 // allowedOvercount is how much more than the bill the status may show as used.
 func (r *run) allowedOvercount(w window) float64 {
-	return r.interrupted(w) + r.exceptionForCrashes(w)
+	return r.interrupted(w) + r.refundedOnStandby() + r.exceptionForCrashes(w)
+}
+
+// refundedOnStandby bounds the estimates that a node has taken from its standby share and refunded
+// to itself before it crashed.
+func (r *run) refundedOnStandby() (sum float64) {
+	if r.count(linkFaults...)+r.count(controllerFaults...) == 0 {
+		return 0
+	}
+	for _, x := range r.exchanges {
+		if r.precedesCrash(x) {
+			sum += float64(x.call.estimate)
+		}
+	}
+	return sum
+}
+
+func (r *run) precedesCrash(x *exchange) bool {
+	return slices.ContainsFunc(r.crashes, func(c crash) bool { return c.node == x.node && x.sent.Before(c.at) })
 }
 
 // exceptionForCrashes is a known fault: a crash books the reserve of a period as used.
@@ -57,16 +79,19 @@ func (r *run) allowedUndercount(w window) (missing float64) {
 	if w.budget {
 		missing += r.spentByReplaced(w) // An idle share is recorded only on the node's disk.
 	}
-	if r.count(nodeCrashes...) > 0 {
-		missing += r.beyondEstimates()
+	if r.count(nodeCrashes...) > 0 && r.plan.hasEstimates() {
+		missing += r.beyondEstimates() + float64(r.highestCost()) // An oversized request reserves less than it costs.
 	}
 	return missing
 }
 
 // allowedReserve is the part of a window that may be out of one node's reach, see "Known losses".
 func (r *run) allowedReserve(w window) float64 {
-	if r.nodes == 0 || w.kind == meter.Periods {
+	switch {
+	case w.kind == meter.Periods, w.kind == meter.Bucket && r.nodes == 0:
 		return 0
+	case r.natsDelay > 5*ms && r.plan.preset == "" && r.plan.maxWait == 0 && r.nodes > 0:
+		return float64(w.limit) // A spike that ends before the leader responds gets only the node's tokens.
 	}
 	return float64(w.limit) / 2
 }
@@ -102,9 +127,7 @@ func (r *run) spentByReplaced(w window) float64 {
 	if r.count(replaceNode) == 0 {
 		return 0
 	}
-	return r.sum(w, func(x *exchange) bool {
-		return !x.arrived.IsZero() && slices.ContainsFunc(r.crashes, func(c crash) bool { return c.node == x.node && x.sent.Before(c.at) })
-	})
+	return r.sum(w, func(x *exchange) bool { return !x.arrived.IsZero() && r.precedesCrash(x) })
 }
 
 // sum adds up what the matching requests reserve in a window.

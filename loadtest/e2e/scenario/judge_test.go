@@ -74,6 +74,9 @@ func (r *run) judgeService() {
 		if w.isShort() {
 			r.awaitRefill(w)
 			pause = max(pause, w.length*5/4/time.Duration(w.limit/usual.reservedIn(w)))
+			if r.shown(w).Unaccounted > 0 && r.count(replaceNode) > 0 && !r.lostAfter {
+				return // The standby share of a node that lost its disk is withheld for hold.
+			}
 			continue
 		}
 		shown := r.shown(w)
@@ -121,7 +124,11 @@ func (r *run) judgeRefusals() {
 // clearlyFits reports whether a request and all that competed with it fit into every window.
 func (r *run) clearlyFits(x *exchange) bool {
 	for i, w := range r.plan.windows {
-		needed := r.sum(w, func(other *exchange) bool { return other.overlaps(x.sent.Add(-r.reportTime()), x.ended) })
+		needed := r.sum(w, func(other *exchange) bool {
+			// A slot of a rolling window is free a little later than at the provider.
+			justFreed := w.kind == meter.Rolling && x.sent.Sub(other.arrived.Add(w.length)).Abs() < r.reportTime()
+			return justFreed || other.overlaps(x.sent.Add(-r.reportTime()), x.ended)
+		})
 		if needed > float64(x.left[i])-r.allowedReserve(w) {
 			return false
 		}

@@ -12,6 +12,8 @@ import (
 	"testing"
 	"time"
 
+	"apiproxy.internal/dataplane/node"
+	"apiproxy.internal/loadtest/cluster"
 	"apiproxy.internal/loadtest/e2e"
 	"apiproxy.internal/loadtest/fakeprovider/meter"
 	"apiproxy.internal/shared/host/hosttest"
@@ -97,13 +99,21 @@ func (r *run) start() {
 	if r.nodes == 0 {
 		r.cluster = e2e.Start(r.t, 1, yaml)
 	} else {
-		r.cluster = e2e.Start(r.t, r.nodes, yaml, e2e.Controlled)
+		r.cluster = e2e.Start(r.t, r.nodes, yaml, e2e.Controlled, shortDrain)
 		r.cluster.StoreLink().Observe(r.counter(r.writes, "PUB $KV."))
 	}
 	// A client that reuses connections repeats a request when its node crashes.
 	r.cluster.Client.Transport.DisableKeepAlives = true
 	for node := range r.cluster.Nodes {
 		r.attach(node)
+	}
+}
+
+// shortDrain keeps a node that stops without a controller from delaying the other faults for long.
+func shortDrain(o *cluster.Options) {
+	o.Node = func(_ int, o *node.Options) {
+		o.DrainDelay = 0
+		o.DrainTimeout = 6 * time.Second
 	}
 }
 

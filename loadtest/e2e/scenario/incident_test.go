@@ -1,0 +1,74 @@
+package scenario
+
+import (
+	"net/http"
+	"slices"
+	"testing"
+	"time"
+)
+
+// served is a check that at least so many of the scenario's requests got a 200.
+func served(least int) func(*run) {
+	return func(r *run) {
+		count := 0
+		for _, x := range r.exchanges {
+			if x.status == http.StatusOK {
+				count++
+			}
+		}
+		if count < least {
+			r.t.Errorf("%d of %d requests were served, want at least %d", count, len(r.exchanges), least)
+		}
+	}
+}
+
+func inEachMode(t *testing.T, test func(t *testing.T, nodes int)) {
+	for name, nodes := range map[string]int{"standalone": 0, "one node": 1, "three nodes": 3} {
+		t.Run(name, func(t *testing.T) { test(t, nodes) })
+	}
+}
+
+func TestMinuteEndsWhileRequestsConnect(t *testing.T) {
+	inEachMode(t, func(t *testing.T, nodes int) {
+		play(t, scenario{
+			plan:          coinGeckoDemo,
+			nodes:         nodes,
+			connect:       200 * ms,
+			untilMonthEnd: time.Second,
+			requests:      burst(coinGeckoDemo.calls[0], 3, 150, 900*ms),
+		}, served(100), func(r *run) {
+			for _, x := range r.exchanges {
+				if x.status != http.StatusOK && x.status != http.StatusTooManyRequests {
+					r.t.Error(x)
+				}
+			}
+		})
+	})
+}
+
+func TestRestartDoesNotRefillBucket(t *testing.T) {
+	ethCall := alchemyFree.calls[0]
+	play(t, scenario{
+		plan:     alchemyFree,
+		requests: slices.Concat(burst(ethCall, 1, 60, 0), burst(ethCall, 1, 115, time.Second)),
+		faults:   []fault{{kind: restartNode, at: 500 * ms}},
+	}, served(175))
+}
+
+func TestCrashDoesNotRefillBucket(t *testing.T) {
+	ethCall := alchemyFree.calls[0]
+	play(t, scenario{
+		plan:     alchemyFree,
+		requests: slices.Concat(burst(ethCall, 1, 115, 0), burst(ethCall, 1, 50, time.Second)),
+		faults:   []fault{{kind: crashNode, at: 500 * ms}},
+	}, served(165))
+}
+
+func TestCleanRestartDuringPartitionLeavesNothingUnaccounted(t *testing.T) {
+	p := plan{maxWait: 2 * time.Second, windows: []window{period("day", 1_000_000, day)}, calls: []call{chat(400, 100)}}
+	requests := arrivals(newDice(1), p.calls, 3, 10, 4*time.Second)
+	play(t, scenario{
+		plan: p, nodes: 3, latency: 800 * ms, requests: requests,
+		faults: []fault{{kind: partition, at: 3 * time.Second, length: 10 * time.Second}, {kind: restartNode, at: 6 * time.Second}},
+	}, served(len(requests)))
+}
