@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"apiproxy.internal/loadtest/e2e"
 	"apiproxy.internal/loadtest/fakeprovider/meter"
 )
 
@@ -27,7 +28,7 @@ func (r *run) allowedExcess(w window) (excess float64) {
 	if r.lostAfter && w.kind == meter.Periods {
 		excess += r.spentByReplaced(w)
 	}
-	return excess + r.exceptionForLateWrites(w)
+	return excess + r.inTransit(w) + r.exceptionForLateWrites(w)
 }
 
 // exceptionForLateWrites is a known fault: a bucket counts a request when it admits it, although the
@@ -69,9 +70,10 @@ func (r *run) precedesCrash(x *exchange) bool {
 	return slices.ContainsFunc(r.crashes, func(c crash) bool { return c.node == x.node && x.sent.Before(c.at) })
 }
 
-// exceptionForCrashes is a known fault: a crash books the reserve of a period as used.
+// exceptionForCrashes is a known fault: a crash books the reserve of a period as used, and what nodes
+// have just returned of their standby shares.
 func (r *run) exceptionForCrashes(w window) float64 {
-	return float64(len(r.crashes)) * float64(w.limit) / 500
+	return float64(len(r.crashes)) * 2 * float64(w.limit) / 500
 }
 
 // allowedUndercount is how much of the bill may be neither used nor unaccounted in the status.
@@ -82,7 +84,7 @@ func (r *run) allowedUndercount(w window) (missing float64) {
 	if r.count(nodeCrashes...) > 0 && r.plan.hasEstimates() {
 		missing += r.beyondEstimates() + float64(r.highestCost()) // An oversized request reserves less than it costs.
 	}
-	return missing
+	return missing + r.inTransit(w)
 }
 
 // allowedReserve is the part of a window that may be out of one node's reach, see "Known losses".
@@ -119,6 +121,17 @@ func (r *run) interrupted(w window) float64 {
 		return slices.ContainsFunc(r.crashes, func(c crash) bool {
 			return (c.node == x.node || c.node == controller) && x.overlaps(c.at.Add(-r.reportTime()), c.at)
 		})
+	})
+}
+
+// inTransit is what was written before a boundary and arrived after it.
+func (r *run) inTransit(w window) float64 {
+	return r.sum(w, func(x *exchange) bool {
+		if w.kind != meter.Periods || x.arrived.IsZero() {
+			return false
+		}
+		begin, _ := meter.Calendar{Length: w.length}.Period(x.arrived)
+		return x.arrived.Sub(begin) < e2e.LinkDelay
 	})
 }
 
