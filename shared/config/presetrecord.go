@@ -5,6 +5,7 @@ import (
 	"maps"
 	"math"
 	"slices"
+	"sync"
 )
 
 // PresetRecord says which version of a preset some providers were expanded from. It is stored
@@ -25,9 +26,17 @@ func newPresetVersion(name string, values *node) presetVersion {
 	return presetVersion{name: name, values: string(values.appendJSON(nil))}
 }
 
-func latestPreset(name string) presetVersion {
-	return newPresetVersion(name, presetValues(catalog().presets[name]))
-}
+// latestPresets expands each preset of the catalog once, when it is first used.
+var latestPresets = sync.OnceValue(func() map[string]func() presetVersion {
+	versions := map[string]func() presetVersion{}
+	for name, preset := range catalog().presets {
+		versions[name] = sync.OnceValue(func() presetVersion { return newPresetVersion(name, presetValues(preset)) })
+	}
+	return versions
+})
+
+// latestPreset needs a name that the catalog has.
+func latestPreset(name string) presetVersion { return latestPresets()[name]() }
 
 // presetValues writes a preset out as a document does, so that the two can be compared.
 func presetValues(preset *node) *node { return treeOf(bindPreset(preset)).without("prefix") }

@@ -81,7 +81,7 @@ type Server struct {
 	guesses atomic.Int64 // wrong tokens that are being answered
 	routes  *http.ServeMux
 	queries map[string][]string // parameters that a route knows, by pattern
-	spec    []byte              // the answer of /openapi.json
+	spec    func() []byte       // the answer of /openapi.json
 	http    *http.Server
 	streams atomic.Int64 // event streams that are open
 

@@ -9,6 +9,7 @@ import (
 	"reflect"
 	"strconv"
 	"strings"
+	"sync"
 
 	"github.com/danielgtaylor/huma/v2"
 	"github.com/danielgtaylor/huma/v2/adapters/humago"
@@ -59,7 +60,7 @@ func newAPI(s *Server) *api {
 	return a
 }
 
-// finish writes the description down.
+// finish completes the description. Encoding it is expensive, and waits for the first request.
 func (a *api) finish() {
 	schemas := a.OpenAPI().Components.Schemas
 	for name, schema := range schemas.Map() {
@@ -69,11 +70,15 @@ func (a *api) finish() {
 		}
 		complete(schema, schemas.TypeFromRef("#/components/schemas/"+name))
 	}
+	a.spec = sync.OnceValue(a.encodeSpec)
+}
+
+func (a *api) encodeSpec() []byte {
 	spec, err := json.Marshal(a.OpenAPI())
 	if err != nil {
-		panic(fmt.Errorf("httpapi: the description of the API cannot be written: %w", err)) // every test sees it
+		panic(fmt.Errorf("httpapi: the description of the API cannot be written: %w", err)) // its tests see it
 	}
-	a.spec = spec
+	return spec
 }
 
 // operation describes a route. failures are the status codes of its refusals.

@@ -231,5 +231,5 @@ func TestDescriptionIsStable(t *testing.T) {
 }
 
 func s0(t *testing.T, version string) []byte {
-	return start(t, func(o *Options) { o.Version = version }).api.spec
+	return start(t, func(o *Options) { o.Version = version }).api.spec()
 }

@@ -144,5 +144,5 @@ func (s *Server) registerProcess(a *api) {
 
 func (s *Server) serveSpec(w http.ResponseWriter, _ *http.Request) {
 	w.Header().Set("Content-Type", "application/json")
-	_, _ = w.Write(s.spec) // the client has gone
+	_, _ = w.Write(s.spec()) // the client has gone
 }
