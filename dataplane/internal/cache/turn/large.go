@@ -50,10 +50,11 @@ func (t *Turn) staysDeflated(stored []byte, meta *cache.Meta) bool {
 // unpack inflates the stored result at the end of bodies, from start on, if it is compressed.
 // The request holds it twice: there, and in its response.
 func (t *Turn) unpack(bodies []byte, start int) (plain []byte, ok bool) {
-	stored, before := bodies[start:], bodies[:start:start]
+	stored, before := bodies[start:], bodies[:start]
 	if !bytes.HasPrefix(stored, zstdMagic) {
 		return bodies, true
 	}
+	stored = bytes.Clone(stored) // The plain text overwrites it.
 	text, isDeflated := deflated.Parse(stored)
 	if !isDeflated {
 		return t.unpackZstd(before, stored)
@@ -87,7 +88,8 @@ func (t *Turn) unpackZstd(dst, stored []byte) (plain []byte, ok bool) {
 	if !t.hasRoomFor(length) {
 		return dst, false
 	}
-	plain, err := zstdReader().DecodeAll(stored, slices.Grow(dst, int(length)+64))
+	room := int(length) + 64 // The capacity bounds what is decoded.
+	plain, err := zstdReader().DecodeAll(stored, slices.Grow(dst, room)[:len(dst):len(dst)+room])
 	if err != nil {
 		return dst, false
 	}
