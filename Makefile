@@ -39,13 +39,16 @@ skips: ## what this machine lacks, and which tests are left out for it
 	@echo "later: what takes over 10 s is left to make slow, a part of make test-all"
 	@[ "$$(id -u)" = 0 ] || echo "SKIP: not root; the tests with a full disk are left out"
 
+# Most tests have small heaps, which the default setting collects far too often.
+TEST_GC := GOGC=400 GOMEMLIMIT=1500MiB
+
 # Many tests wait more than they compute, so more of them run at once than there are processors.
 # The longest suites begin first, or they would end alone. make check runs vet.
 LONGEST := ./loadtest/sim ./loadtest/e2e/cluster ./loadtest/e2e/virtual/cluster ./dataplane/internal/proxy ./loadtest/e2e/process \
-	./loadtest/browser ./loadtest/accuracy ./loadtest/e2e/node/... ./dataplane/node
+	./loadtest/browser ./loadtest/accuracy ./loadtest/e2e/node/... ./dataplane/node ./loadtest/e2e/scenario ./shared/config
 unit: ## all tests
 	@echo "building and running the tests; the first results take a minute or two, and the first build minutes more"
-	go test -count=1 -vet=off -p $$((2 * $$(getconf _NPROCESSORS_ONLN))) $(TESTFLAGS) $(or $(PACKAGES),$(LONGEST) work)
+	$(TEST_GC) go test -count=1 -vet=off -p $$((2 * $$(getconf _NPROCESSORS_ONLN))) $(TESTFLAGS) $(or $(PACKAGES),$(LONGEST) work)
 
 # Packages in which the detector has nothing to see: their tests start programs or scripts of
 # their own, or do one thing after the other.
@@ -56,7 +59,7 @@ race: ## the tests again under the race detector, but for those of programs as p
 	@if ! CGO_ENABLED=1 go build -race -o /dev/null ./dataplane/cmd/dataplane 2>/dev/null; then \
 		echo "SKIP: the race detector needs a C compiler; the tests ran without it"; \
 		[ -z "$$CI" ]; \
-	else CGO_ENABLED=1 go test -race -count=1 $$(go list work | grep -v -E '$(UNSEEN)'); fi
+	else CGO_ENABLED=1 go test -race -count=1 -vet=off $$(go list work | grep -v -E '$(UNSEEN)'); fi
 
 # The names of the tests that call e2e.Slow.
 SLOW = $$(awk '/^func Test/ { sub(/\(.*/, "", $$2); name = $$2 } /e2e\.Slow\(t\)/ { print name }' loadtest/e2e/*/*_test.go | paste -s -d '|' -)

@@ -22,7 +22,7 @@ func TestFlagsPage(t *testing.T) {
 	want.WriteString("# Flags\n\nGenerated from `--help` by `make docs`. Each flag has an environment variable: `--log-dir` is `APIPROXY_LOG_DIR`. " +
 		"The flag wins. Flags that only print something and exit have none. For `apiproxy` see [the command line](cli.md).\n")
 	for _, program := range []string{"dataplane", "controlplane"} {
-		cmd := exec.CommandContext(t.Context(), "go", "run", ".", "--help")
+		cmd := exec.CommandContext(t.Context(), "go", "run", "-ldflags=-s", ".", "--help")
 		cmd.Dir = "../" + program + "/cmd/" + program
 		help, err := cmd.CombinedOutput()
 		entries := helpEntry.FindAllStringSubmatch(string(help), -1)

@@ -49,6 +49,9 @@ func Start() (*Browser, error) {
 	options := append(chromedp.DefaultExecAllocatorOptions[:],
 		chromedp.ExecPath(path),
 		chromedp.Flag("no-proxy-server", true), // whatever the environment says: the page is on this machine
+		// The first two are chromedp's defaults. The others render controls for each window that nobody sees.
+		chromedp.Flag("disable-features", "Translate,BlinkGenPropertyTrees,"+
+			"InitialWebUI,WebUIReloadButton,WebUIOmniboxPopup,WebUIOmniboxAimPopup,PreloadTopChromeWebUI"),
 	)
 	if os.Geteuid() == 0 {
 		options = append(options, chromedp.NoSandbox) // Chromium refuses to run as root otherwise

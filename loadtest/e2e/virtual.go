@@ -54,6 +54,10 @@ func VirtualAt(t *testing.T, start time.Time, test func(t *testing.T)) {
 	t.Helper()
 	oneBubble.Lock()
 	defer oneBubble.Unlock()
+	// A second processor mostly spins between the steps of virtual time.
+	if os.Getenv("GOMAXPROCS") == "" {
+		defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
+	}
 	// This starts fasthttp's date goroutine, which never ends, outside the bubble.
 	_ = new(fasthttp.ResponseHeader).Header()
 	// Two collections empty the pools that hold timers of the previous bubble.

@@ -18,11 +18,11 @@ import (
 	"time"
 )
 
-// build makes the real program.
+// build makes the real program. Unlike go build, go run keeps it in the build cache.
 func build(t *testing.T) string {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), "dataplane")
-	if out, err := exec.Command("go", "build", "-ldflags=-s", "-o", path, ".").CombinedOutput(); err != nil {
+	if out, err := exec.Command("go", "run", "-ldflags=-s", "-exec=cp", ".", path).CombinedOutput(); err != nil {
 		t.Fatalf("%v\n%s", err, out)
 	}
 	return path
