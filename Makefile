@@ -106,7 +106,7 @@ bench: ## what a decision and a request cost, on one and two cores, what a node'
 SEEDS ?= 3000
 sim: ## SEEDS (3000) runs of the simulation, and as many scenarios of the whole product in virtual time; a quarter of an hour
 	go run ./loadtest/cmd/sim -seeds $(SEEDS)
-	GOGC=400 go test -count=1 -cpu 1 -timeout 0 ./loadtest/e2e/scenario -seeds $(SEEDS)
+	GOGC=400 go test -count=1 -timeout 0 ./loadtest/e2e/scenario -seeds $(SEEDS)
 
 # ACCURACY may choose parts, as in ACCURACY='--parts faults --faults kill' or
 # ACCURACY='--parts plans --hold 1m'; see bin/accuracy --help.

@@ -44,13 +44,13 @@ rate_limit:
 	var late map[int]int
 	waiting.Go(func() { late = c.CountStatuses(200, f.NodeURLs[richest]+"/zerion/test") })
 	others := map[int]int{}
-	for refused, i := 0, 0; refused < 30; i++ {
+	// Single requests would not outrun the refill on a busy machine.
+	for i := 0; others[429] < 30; i++ {
 		if i%3 == richest {
 			continue
 		}
-		a := c.Get(f.NodeURLs[i%3] + "/zerion/test")
-		if others[a.Status]++; a.Status == 429 {
-			refused++
+		for status, count := range c.CountStatuses(20, f.NodeURLs[i%3]+"/zerion/test") {
+			others[status] += count
 		}
 	}
 	if err := f.Nodes[richest].Signal(syscall.SIGCONT); err != nil {

@@ -17,18 +17,56 @@ func (r *run) allowedExcess(w window) (excess float64) {
 		excess += limit / 1000 // Clocks may differ by a thousandth.
 	}
 	if w.budget && r.nodes > 0 {
-		excess += float64(len(r.faults)) * limit / 2 // Nodes use their idle shares in each outage.
+		excess += float64(r.idleShares()) * limit / float64(2*r.nodes)
 	}
 	if r.plan.hasEstimates() {
 		excess += r.beyondEstimates()
 	}
 	if r.plan.hasEstimates() && w.kind == meter.Periods {
-		excess += float64(r.highestCost()) + r.interrupted(w)
+		excess += float64(r.highestCost()) + r.billedJustBeforeCrashes()
 	}
 	if r.lostAfter && w.kind == meter.Periods {
 		excess += r.spentByReplaced(w)
 	}
 	return excess + r.inTransit(w) + r.exceptionForLateWrites(w)
+}
+
+// idleShares counts how often a node may have lost the controller while the budget was idle there.
+func (r *run) idleShares() (count int) {
+	for _, f := range r.faults {
+		for node := range r.nodes {
+			cutOff := slices.Contains(controllerFaults, f.kind) || slices.Contains(linkFaults, f.kind) && f.node == node
+			inUse := slices.ContainsFunc(r.requests, func(req request) bool {
+				age := f.at - req.at
+				return req.node%r.nodes == node && age > 2*r.reportTime() && age < time.Minute
+			})
+			if cutOff && (!inUse || r.count(nodeCrashes...)+r.count(restartNode) > 0) {
+				count++
+			}
+		}
+	}
+	return count
+}
+
+// billedJustBeforeCrashes is the cost of the requests that a crashed node may not have reported.
+func (r *run) billedJustBeforeCrashes() (sum float64) {
+	for _, x := range r.exchanges {
+		unreported := func(c crash) bool { return c.node == x.node && x.overlaps(c.at.Add(-r.longestOutage()), c.at) }
+		if !x.arrived.IsZero() && slices.ContainsFunc(r.crashes, unreported) {
+			sum += float64(x.call.cost)
+		}
+	}
+	return sum
+}
+
+func (r *run) longestOutage() time.Duration {
+	longest := time.Second
+	for _, f := range r.faults {
+		if !slices.Contains(nodeCrashes, f.kind) {
+			longest = max(longest, f.length+time.Second)
+		}
+	}
+	return longest
 }
 
 // exceptionForLateWrites is a known fault: a bucket counts a request when it admits it, although the

@@ -58,6 +58,12 @@ func drawFaults(d dice, s scenario, length time.Duration) (all []fault) {
 	}
 	sequence(controllerFaults, 0, pick(d, 0, 0, 1, 2))
 	sequence(slices.Concat(nodeCrashes, []faultKind{restartNode}), d.IntN(s.nodes), pick(d, 0, 0, 1, 2))
+	for _, f := range all {
+		// The node then takes usage to its end of which the controller has not heard.
+		if slices.Contains(nodeCrashes, f.kind) && d.oneIn(2) {
+			all = append(all, fault{kind: partition, node: f.node, at: max(f.at-d.upTo(2*time.Second), 0), length: 2 * time.Second})
+		}
+	}
 	return all
 }
 
@@ -74,6 +80,9 @@ func (s scenario) count(kinds ...faultKind) (n int) {
 func (r *run) begin(f fault) {
 	r.note("BEGIN %s (node %d)", f.kind, f.node+1)
 	c := r.cluster
+	if f.kind == "" || f.node >= len(c.Nodes) || r.nodes == 0 && slices.Contains(controllerFaults, f.kind) {
+		r.t.Fatalf("a scenario with nodes: %d cannot have the fault %+v; nodes count from 0", r.nodes, f)
+	}
 	switch f.kind {
 	case delayLink:
 		c.Link(f.node).Delay(300 * ms)

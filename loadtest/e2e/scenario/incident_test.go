@@ -50,7 +50,7 @@ func TestRestartDoesNotRefillBucket(t *testing.T) {
 	ethCall := alchemyFree.calls[0]
 	play(t, scenario{
 		plan:     alchemyFree,
-		requests: slices.Concat(burst(ethCall, 1, 60, 0), burst(ethCall, 1, 115, time.Second)),
+		requests: slices.Concat(burst(ethCall, 3, 60, 0), burst(ethCall, 3, 115, time.Second)),
 		faults:   []fault{{kind: restartNode, at: 500 * ms}},
 	}, served(175))
 }
@@ -71,4 +71,27 @@ func TestCleanRestartDuringPartitionLeavesNothingUnaccounted(t *testing.T) {
 		plan: p, nodes: 3, latency: 800 * ms, requests: requests,
 		faults: []fault{{kind: partition, at: 3 * time.Second, length: 10 * time.Second}, {kind: restartNode, at: 6 * time.Second}},
 	}, served(len(requests)))
+}
+
+func TestBudgetEndsWhileRequestsConnect(t *testing.T) {
+	budget := period("budget", 30, 0)
+	budget.budget = true
+	play(t, scenario{
+		plan:          plan{windows: []window{bucket("second", 1000, time.Second), budget}, calls: []call{fixed(1)}},
+		connect:       200 * ms,
+		untilMonthEnd: time.Second,
+		requests:      slices.Concat(burst(fixed(1), 1, 30, 900*ms), burst(fixed(1), 1, 30, 2*time.Second)),
+	}, served(30))
+}
+
+// The response costs more than the node's whole standby share, so the node stops with a debt.
+func TestDebtSurvivesRestartDuringPartition(t *testing.T) {
+	expensive := chat(100, 5000)
+	play(t, scenario{
+		plan:     plan{windows: []window{period("day", 10_000, day)}, calls: []call{chat(100, 100), expensive}},
+		nodes:    3,
+		latency:  800 * ms,
+		requests: burst(expensive, 1, 1, 0),
+		faults:   []fault{{kind: partition, at: 500 * ms, length: 10 * time.Second}, {kind: restartNode, at: 3 * time.Second}},
+	}, served(1))
 }

@@ -100,6 +100,7 @@ func arrivals(d dice, calls []call, nodes int, perSecond float64, length time.Du
 	return all
 }
 
+// burst is count requests at one moment, spread over the first nodes.
 func burst(c call, nodes, count int, at time.Duration) (all []request) {
 	for i := range count {
 		all = append(all, request{at: at, node: i % nodes, call: c})
