@@ -225,6 +225,7 @@ func (l *Leader) Confirmed(at Moment, now time.Time) {
 func (l *Leader) Slept(now time.Time, d time.Duration) {
 	l.began = l.began.Add(-d)
 	l.members.Excuse(l.clock(now))
+	l.members.SubtractStall(l.clock(now)-int64(d), l.clock(now))
 	l.effects.Renew()
 }
 
@@ -259,15 +260,25 @@ const ticksPerSecond = 50
 // not run: the reports of that time lie unread, and their senders were not silent.
 const late = 500 * time.Millisecond
 
+// discountOwnOutage keeps the time in which this leader could not hear the nodes out of lost_after.
+func (l *Leader) discountOwnOutage(now time.Time) {
+	switch {
+	case l.disconnected || l.expired(now):
+		l.members.RestartLostAfter(l.clock(now))
+	case l.clock(now)-l.confirmed > quota.Fresh: // The nodes may be reporting to another leader.
+		l.members.SubtractStall(l.confirmed, l.clock(now))
+	case now.Sub(l.ticked) > late:
+		l.members.SubtractStall(l.clock(l.ticked), l.clock(now))
+	}
+}
+
 // Tick does what the time brings: call it every 20 ms.
 func (l *Leader) Tick(now time.Time) {
 	if l.disconnected || now.Sub(l.ticked) > late {
 		l.members.Excuse(l.clock(now))
 	}
+	l.discountOwnOutage(now)
 	l.ticked = now
-	if l.clock(now)-l.confirmed > quota.Fresh { // the nodes may be reporting to another leader
-		l.members.RestartLostAfter(l.clock(now))
-	}
 	if l.window != 0 && l.clock(now) >= l.window {
 		l.window = 0
 		l.effects.Renew() // what nobody has claimed is free once the lead is confirmed
@@ -307,6 +318,7 @@ func (l *Leader) Connected(now time.Time, connected bool) {
 	l.disconnected = !connected
 	if connected {
 		l.members.Excuse(l.clock(now))
+		l.members.RestartLostAfter(l.clock(now))
 		for name, b := range l.breakers {
 			l.effects.WriteBreaker(name, b.Entry(now))
 		}

@@ -154,6 +154,7 @@ func (l *Leader) forget(id string) {
 
 // Probed takes in what a probe has found.
 func (l *Leader) Probed(now time.Time, p membership.Probe, found membership.Finding, incarnation string) {
+	l.discountOwnOutage(now) // A probe that timed out during a stall can arrive before the next tick.
 	l.membership(now, l.members.Probed(p, found, incarnation, l.clock(now)))
 }
 

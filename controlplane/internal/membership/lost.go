@@ -5,8 +5,25 @@ import "time"
 // With LostAfter, a node counts as dead without proof once it has sent no report and its address
 // has not responded for that long. Only time counts during which this leader could have heard it.
 
-// RestartLostAfter says that the leader may not have been listening, or leading, until now.
-func (m *Members) RestartLostAfter(now int64) { m.listeningSince = now }
+// minListening is how long the leader must have listened without a break before a node is lost.
+// Unread reports arrive in that time, and probes that the break has spoiled time out.
+const minListening = 2 * time.Second
+
+// SubtractStall says that the leader may not have been listening, or leading, between from and now.
+// Stalls that overlap are subtracted once.
+func (m *Members) SubtractStall(from, now int64) {
+	for _, n := range m.order {
+		n.reached += now - max(from, m.listeningSince, n.reached)
+	}
+	m.listeningSince = now
+}
+
+// RestartLostAfter is for an outage after which the nodes may need long to reach the leader again.
+func (m *Members) RestartLostAfter(now int64) {
+	for _, n := range m.order {
+		n.reached = now
+	}
+}
 
 // LostIn is the time until a silent node is lost, if its address does not respond meanwhile. It
 // reports false if the node is unknown, or if no node is ever lost.
@@ -15,8 +32,9 @@ func (m *Members) LostIn(id string, now int64) (time.Duration, bool) {
 	if n == nil || m.LostAfter == 0 {
 		return 0, false
 	}
-	unreachable := time.Duration(now - max(n.Seen, n.reached, m.listeningSince))
-	return max(m.LostAfter-unreachable, 0), true
+	unreachable := time.Duration(now - n.reached)
+	listened := time.Duration(now - m.listeningSince)
+	return max(m.LostAfter-unreachable, minListening-listened, 0), true
 }
 
 func (m *Members) isLost(n *member, now int64) bool {

@@ -89,7 +89,7 @@ type Members struct {
 	// LostAfter is cluster.lost_after; 0 = no node is ever lost. See lost.go.
 	LostAfter time.Duration
 
-	listeningSince int64 // see RestartLostAfter
+	listeningSince int64 // see SubtractStall
 
 	nodes  map[string]*member
 	order  []*member // the same, by id
@@ -100,7 +100,7 @@ type member struct {
 	Node
 	nonce    int64
 	reported int64         // when its newest report came; Seen may be excused
-	reached  int64         // when its address last responded to a probe
+	reached  int64         // when it last reported or responded to a probe, plus the stalls since
 	draining bool          // said so; a suspect that is back is draining again
 	changed  int64         // when State became what it is
 	probed   int64         // when the last probe was asked for; valid if hasProbed
@@ -202,6 +202,7 @@ func (n *member) begin(r Report, now int64) {
 // update takes over what a report says, and reports whether the address is news.
 func (n *member) update(r Report, now int64) (moved bool) {
 	n.Seen, n.reported, n.nonce, n.draining = now, now, r.Nonce, r.State == status.Draining
+	n.reached = now
 	if r.Version != "" {
 		n.Version = r.Version
 	}
@@ -340,6 +341,7 @@ func order(w wire.Member) int {
 // seeded is a node as it was written. How long it has been gone is known by the dates.
 func (m *Members) seeded(w wire.Member, now int64, date time.Time) *member {
 	n := &member{Node: Node{ID: w.Node, Incarnation: w.Incarnation, Address: w.Address, TLS: w.TLS, Version: w.Version}, nonce: -1 << 63}
+	n.reached = now
 	n.Seen, n.draining = now, w.State == status.Draining
 	n.set(n.wanted(), now)
 	if w.State == status.Gone {
@@ -349,9 +351,9 @@ func (m *Members) seeded(w wire.Member, now int64, date time.Time) *member {
 	return n
 }
 
-// Excuse forgives all silence until now: it was the caller who did not hear.
+// Excuse forgives all silence until now: it was the caller who did not hear. It does not
+// affect LostAfter.
 func (m *Members) Excuse(now int64) {
-	m.RestartLostAfter(now)
 	for _, n := range m.nodes {
 		if n.State != status.Gone {
 			n.Seen = now
