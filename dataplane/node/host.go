@@ -23,6 +23,12 @@ func (o *Options) useHost() {
 		return
 	}
 	o.clocks.Boot = o.Host.BootClock
+	read := o.clocks.Read
+	o.clocks.Read = func() (wall, mono int64) {
+		wall = o.Host.BootClock() // The wall clock is only read to notice a sleep.
+		_, mono = read()
+		return wall, mono
+	}
 	dial := o.Dial
 	o.Dial = func(ctx context.Context, network, address string) (net.Conn, error) {
 		return dial(context.WithValue(ctx, hostKey{}, o.Host), network, address)

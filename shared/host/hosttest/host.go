@@ -4,6 +4,7 @@ import (
 	"io"
 	"net"
 	"net/netip"
+	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -15,6 +16,7 @@ type Host struct {
 	network *Network
 	ip      netip.Addr
 	booted  time.Time
+	slept   atomic.Int64
 	ports   map[uint16]*port
 	dialed  uint16
 	state   hostState
@@ -35,7 +37,11 @@ const (
 func (h *Host) IP() netip.Addr { return h.ip }
 
 // BootClock implements host.Host.
-func (h *Host) BootClock() int64 { return int64(time.Since(h.booted)) }
+func (h *Host) BootClock() int64 { return int64(time.Since(h.booted)) + h.slept.Load() }
+
+// Suspend makes the host wake up from a sleep of length d. Its boot clock jumps, and its timers do
+// not. Unlike after a real sleep, the time of day stays the same.
+func (h *Host) Suspend(d time.Duration) { h.slept.Add(int64(d)) }
 
 // Stall holds all links of the host until Resume, including the one to itself.
 func (h *Host) Stall() { h.network.change(func() { h.state = stalled }) }
