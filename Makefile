@@ -13,7 +13,7 @@ help: ## show this list
 
 build: ## build all programs into bin/
 	@mkdir -p $(BIN)
-	@echo "building the programs; the first time this takes a minute, and fetches modules"
+	@echo "building the programs; the first time this takes minutes, and fetches modules"
 	go build -o $(BIN)/ work
 
 PREFIX ?= /usr/local
@@ -131,8 +131,9 @@ mutation: ## take each rule of docs/internals/rules.md out of the code and see i
 rules: ## write docs/internals/rules.md anew from loadtest/mutation/rules.go
 	go test -count=1 ./loadtest/mutation -update
 
-docs: rules ## write the generated pages: rules, flags and admin API
-	go test -count=1 -run 'TestFlagsPage|TestAdminAPIPage' ./deploy ./controlplane/internal/httpapi -update
+docs: rules ## write the generated pages: rules, flags, admin API and the editor's schema
+	go test -count=1 -run TestFieldDescriptions ./shared/config -update
+	go test -count=1 -run 'TestFlagsPage|TestAdminAPIPage|TestConfigSchema' ./deploy ./controlplane/internal/httpapi -update
 
 long: ## the tests of outages of NATS, kills of the controller, three controllers and the shared cache at full length: 20 s, 20 times, 30 faults, 60 s
 	APIPROXY_LONG=1 APIPROXY_SLOW=1 go test -count=1 -timeout 60m -run 'SilentNATS|Frozen|Kills|Killed|HistoryOfThree|EveryOrder|SharedLifetimes|SharedFaults' -v ./loadtest/e2e/cluster

@@ -52,7 +52,7 @@ groups:
         for: 30m
         labels: {severity: warning}
         annotations:
-          summary: "At this pace the {{ $labels.window }} of {{ $labels.provider }}/{{ $labels.account }} is spent in {{ $value | humanizeDuration }}, before it begins anew"
+          summary: "At this pace the {{ $labels.window }} of {{ $labels.provider }}/{{ $labels.account }} is spent in {{ $value | humanizeDuration }}, before it resets"
           runbook: monitoring/runbooks/QuotaForecast.md
       - alert: QuotaSpent
         expr: |
@@ -106,14 +106,14 @@ groups:
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "A node has no key for {{ $labels.provider }} and answers 503"
+          summary: "A node has no key for {{ $labels.provider }} and returns 503"
           runbook: monitoring/runbooks/CredentialMissing.md
       - alert: Overload
         expr: sum by (instance) (rate(api_proxy_requests_error_total{error_type="overload"}[5m])) > 0
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }} turns requests away: a cap of `server` is reached"
+          summary: "{{ $labels.instance }} refuses requests because it is overloaded"
           runbook: monitoring/runbooks/Overload.md
 
   # What goes wrong between the parts.
@@ -129,7 +129,7 @@ groups:
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: 'A node does not answer ({{ or $labels.instance $labels.state "none is found" }})'
+          summary: 'A node does not respond ({{ or $labels.instance $labels.state "none is found" }})'
           runbook: monitoring/runbooks/NodeLost.md
 
       - alert: ShareWithheld
@@ -157,7 +157,7 @@ groups:
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "No controller leads: limits and configuration stand still, requests go on"
+          summary: "No controller leads: nodes keep serving, but limits and configuration cannot change"
           runbook: monitoring/runbooks/ControlPlaneLost.md
       # Stores: a target that is found by its name or pod is gone with the controller.
       - alert: ControllerLost
@@ -167,14 +167,14 @@ groups:
         for: 1m
         labels: {severity: warning}
         annotations:
-          summary: '{{ with $labels.instance }}{{ . }}{{ else }}A server of the store{{ end }} does not answer; another controller leads'
+          summary: '{{ with $labels.instance }}{{ . }}{{ else }}A server of the store{{ end }} does not respond; another controller leads'
           runbook: monitoring/runbooks/ControllerLost.md
       - alert: NoQuorum
         expr: max by (job) (api_proxy_control_store_writable) == 0
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "The store takes no changes; requests go on with the configuration and the shares that nodes have"
+          summary: "The store accepts no writes; nodes keep serving with their current shares and configuration"
           runbook: monitoring/runbooks/NoQuorum.md
       - alert: NATSLost
         expr: api_proxy_nats_connected == 0 unless on (instance) api_proxy_coordination_mode{mode="standalone"} == 1
@@ -188,14 +188,14 @@ groups:
         for: 1m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} does not reach Redis and uses its own cache only"
+          summary: "{{ $labels.instance }} cannot reach Redis and uses its own cache only"
           runbook: monitoring/runbooks/RedisDown.md
       - alert: SharedCacheDown
         expr: api_proxy_shared_cache_up == 0 unless on (instance) api_proxy_redis_connected
         for: 1m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} does not reach the shared cache and uses its own only"
+          summary: "{{ $labels.instance }} cannot reach the shared cache and uses its own cache only"
           runbook: monitoring/runbooks/SharedCacheDown.md
       - alert: NodeClosed
         expr: api_proxy_coordination_mode{mode="closed"} == 1
@@ -236,7 +236,7 @@ groups:
             or sum by (instance, reason) (increase(api_proxy_control_reports_refused_total[5m])) > 0
         labels: {severity: warning}
         annotations:
-          summary: "The control plane refused somebody on NATS ({{ $labels.reason }})"
+          summary: "The control plane refused a NATS client ({{ $labels.reason }})"
           runbook: monitoring/runbooks/StrangerRefused.md
       # An entry that is found at the start is counted before the first scrape.
       - alert: StoreDamaged

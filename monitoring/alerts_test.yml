@@ -94,7 +94,7 @@ tests:
         alertname: CredentialMissing
         exp_alerts:
           - exp_labels: {severity: critical, provider: zerion}
-            exp_annotations: {runbook: monitoring/runbooks/CredentialMissing.md, summary: "A node has no key for zerion and answers 503"}
+            exp_annotations: {runbook: monitoring/runbooks/CredentialMissing.md, summary: "A node has no key for zerion and returns 503"}
   - name: a node at its caps
     interval: 30s
     input_series:
@@ -105,7 +105,7 @@ tests:
         alertname: Overload
         exp_alerts:
           - exp_labels: {severity: critical, instance: a}
-            exp_annotations: {runbook: monitoring/runbooks/Overload.md, summary: "a turns requests away: a cap of `server` is reached"}
+            exp_annotations: {runbook: monitoring/runbooks/Overload.md, summary: "a refuses requests because it is overloaded"}
   - name: a node that does not answer, one that was away for a scrape
     interval: 30s
     input_series:
@@ -123,7 +123,7 @@ tests:
         alertname: NodeLost
         exp_alerts:
           - exp_labels: {severity: critical, job: api-proxy, instance: a}
-            exp_annotations: {runbook: monitoring/runbooks/NodeLost.md, summary: "A node does not answer (a)"}
+            exp_annotations: {runbook: monitoring/runbooks/NodeLost.md, summary: "A node does not respond (a)"}
   - name: a silent node holds a share, another one only during a takeover
     interval: 30s
     input_series:
@@ -162,7 +162,7 @@ tests:
         alertname: NodeLost
         exp_alerts:
           - exp_labels: {severity: critical, state: gone}
-            exp_annotations: {runbook: monitoring/runbooks/NodeLost.md, summary: "A node does not answer (gone)"}
+            exp_annotations: {runbook: monitoring/runbooks/NodeLost.md, summary: "A node does not respond (gone)"}
   - name: no control plane
     interval: 30s
     input_series:
@@ -172,7 +172,7 @@ tests:
         alertname: ControlPlaneLost
         exp_alerts:
           - exp_labels: {severity: critical, job: control-plane, instance: c}
-            exp_annotations: {runbook: monitoring/runbooks/ControlPlaneLost.md, summary: "No controller leads: limits and configuration stand still, requests go on"}
+            exp_annotations: {runbook: monitoring/runbooks/ControlPlaneLost.md, summary: "No controller leads: nodes keep serving, but limits and configuration cannot change"}
   - name: controllers, but no leader
     interval: 30s
     input_series:
@@ -184,7 +184,7 @@ tests:
         alertname: ControlPlaneLost
         exp_alerts:
           - exp_labels: {severity: critical, job: control-plane}
-            exp_annotations: {runbook: monitoring/runbooks/ControlPlaneLost.md, summary: "No controller leads: limits and configuration stand still, requests go on"}
+            exp_annotations: {runbook: monitoring/runbooks/ControlPlaneLost.md, summary: "No controller leads: nodes keep serving, but limits and configuration cannot change"}
   - name: one leads, one stands by
     interval: 30s
     input_series:
@@ -328,7 +328,7 @@ tests:
         alertname: StrangerRefused
         exp_alerts:
           - exp_labels: {severity: warning, instance: c, reason: login}
-            exp_annotations: {runbook: monitoring/runbooks/StrangerRefused.md, summary: "The control plane refused somebody on NATS (login)"}
+            exp_annotations: {runbook: monitoring/runbooks/StrangerRefused.md, summary: "The control plane refused a NATS client (login)"}
   - name: quotas of accounts, of which a day is spent, a month will be, and a minute always is
     interval: 1m
     input_series:
@@ -360,7 +360,7 @@ tests:
         alertname: QuotaForecast
         exp_alerts:
           - exp_labels: {severity: warning, provider: alchemy, account: main, window: month}
-            exp_annotations: {runbook: monitoring/runbooks/QuotaForecast.md, summary: "At this pace the month of alchemy/main is spent in 5d 0h 0m 0s, before it begins anew"}
+            exp_annotations: {runbook: monitoring/runbooks/QuotaForecast.md, summary: "At this pace the month of alchemy/main is spent in 5d 0h 0m 0s, before it resets"}
       - eval_time: 40m
         alertname: QuotaSpent
         exp_alerts:
@@ -457,12 +457,12 @@ tests:
         alertname: NodeLost
         exp_alerts:
           - exp_labels: {severity: critical, job: api-proxy}
-            exp_annotations: {runbook: monitoring/runbooks/NodeLost.md, summary: "A node does not answer (none is found)"}
+            exp_annotations: {runbook: monitoring/runbooks/NodeLost.md, summary: "A node does not respond (none is found)"}
       - eval_time: 15m
         alertname: ControlPlaneLost
         exp_alerts:
           - exp_labels: {severity: critical, job: control-plane}
-            exp_annotations: {runbook: monitoring/runbooks/ControlPlaneLost.md, summary: "No controller leads: limits and configuration stand still, requests go on"}
+            exp_annotations: {runbook: monitoring/runbooks/ControlPlaneLost.md, summary: "No controller leads: nodes keep serving, but limits and configuration cannot change"}
       - eval_time: 15m
         alertname: ControllerLost
         exp_alerts: []
@@ -670,7 +670,7 @@ tests:
         alertname: ControlPlaneLost
         exp_alerts:
           - exp_labels: {severity: critical, job: control-plane}
-            exp_annotations: {runbook: monitoring/runbooks/ControlPlaneLost.md, summary: "No controller leads: limits and configuration stand still, requests go on"}
+            exp_annotations: {runbook: monitoring/runbooks/ControlPlaneLost.md, summary: "No controller leads: nodes keep serving, but limits and configuration cannot change"}
   - name: a control plane that answers and says nothing of a leader
     interval: 30s
     input_series:
@@ -680,7 +680,7 @@ tests:
         alertname: ControlPlaneLost
         exp_alerts:
           - exp_labels: {severity: critical, job: control-plane}
-            exp_annotations: {runbook: monitoring/runbooks/ControlPlaneLost.md, summary: "No controller leads: limits and configuration stand still, requests go on"}
+            exp_annotations: {runbook: monitoring/runbooks/ControlPlaneLost.md, summary: "No controller leads: nodes keep serving, but limits and configuration cannot change"}
   - name: nodes that are each on their own need no control plane
     interval: 30s
     input_series:
@@ -704,7 +704,7 @@ tests:
         alertname: NodeLost
         exp_alerts:
           - exp_labels: {severity: critical, job: api-proxy}
-            exp_annotations: {runbook: monitoring/runbooks/NodeLost.md, summary: "A node does not answer (none is found)"}
+            exp_annotations: {runbook: monitoring/runbooks/NodeLost.md, summary: "A node does not respond (none is found)"}
   - name: the shared cache does not answer, in Redis and in NATS
     interval: 30s
     input_series:
@@ -717,12 +717,12 @@ tests:
         alertname: RedisDown
         exp_alerts:
           - exp_labels: {severity: warning, job: api-proxy, instance: a}
-            exp_annotations: {runbook: monitoring/runbooks/RedisDown.md, summary: "a does not reach Redis and uses its own cache only"}
+            exp_annotations: {runbook: monitoring/runbooks/RedisDown.md, summary: "a cannot reach Redis and uses its own cache only"}
       - eval_time: 2m
         alertname: SharedCacheDown
         exp_alerts:
           - exp_labels: {severity: warning, job: api-proxy, instance: b}
-            exp_annotations: {runbook: monitoring/runbooks/SharedCacheDown.md, summary: "b does not reach the shared cache and uses its own only"}
+            exp_annotations: {runbook: monitoring/runbooks/SharedCacheDown.md, summary: "b cannot reach the shared cache and uses its own cache only"}
   - name: one of three controllers is lost, and its store with it
     interval: 30s
     input_series:
@@ -743,9 +743,9 @@ tests:
         alertname: ControllerLost
         exp_alerts:
           - exp_labels: {severity: warning, job: control-plane, instance: a}
-            exp_annotations: {runbook: monitoring/runbooks/ControllerLost.md, summary: "a does not answer; another controller leads"}
+            exp_annotations: {runbook: monitoring/runbooks/ControllerLost.md, summary: "a does not respond; another controller leads"}
           - exp_labels: {severity: warning, state: away}
-            exp_annotations: {runbook: monitoring/runbooks/ControllerLost.md, summary: "A server of the store does not answer; another controller leads"}
+            exp_annotations: {runbook: monitoring/runbooks/ControllerLost.md, summary: "A server of the store does not respond; another controller leads"}
       - eval_time: 10m
         alertname: ControlPlaneLost
         exp_alerts: []
@@ -765,7 +765,7 @@ tests:
         alertname: NoQuorum
         exp_alerts:
           - exp_labels: {severity: critical, job: control-plane}
-            exp_annotations: {runbook: monitoring/runbooks/NoQuorum.md, summary: "The store takes no changes; requests go on with the configuration and the shares that nodes have"}
+            exp_annotations: {runbook: monitoring/runbooks/NoQuorum.md, summary: "The store accepts no writes; nodes keep serving with their current shares and configuration"}
       - eval_time: 5m
         alertname: ControlPlaneLost
         exp_alerts: []

@@ -107,7 +107,7 @@ func (e *Error) Error() string {
 }
 
 // ErrUnreachable says that no controller has answered.
-var ErrUnreachable = errors.New("no controller answers")
+var ErrUnreachable = errors.New("no controller responds")
 
 // request is what differs between calls.
 type request struct {
@@ -154,7 +154,7 @@ func (c *Client) send(ctx context.Context, r request) (*http.Response, error) {
 	}{}
 	text, err := io.ReadAll(io.LimitReader(response.Body, maxAnswer))
 	if err != nil || json.Unmarshal(text, refusal) != nil || refusal.Detail == "" {
-		return nil, fmt.Errorf("%w at %s: whoever is there answers %s; is this the address of a controller's API?", ErrUnreachable, c.base, response.Status)
+		return nil, fmt.Errorf("%w at %s: the server there returns %s; is this the address of a controller's API?", ErrUnreachable, c.base, response.Status)
 	}
 	if refusal.ErrorType != "" {
 		return nil, fmt.Errorf("%w at %s: a node is there; the API of a controller is at port 8090 by default", ErrUnreachable, c.base)
@@ -171,10 +171,10 @@ func call[T any](ctx context.Context, c *Client, r request) (a Answer[T], err er
 	}
 	defer func() { _ = response.Body.Close() }()
 	if a.Text, err = io.ReadAll(io.LimitReader(response.Body, maxAnswer)); err != nil {
-		return a, fmt.Errorf("%w at %s: the answer broke off: %w", ErrUnreachable, c.base, err)
+		return a, fmt.Errorf("%w at %s: the response was cut off: %w", ErrUnreachable, c.base, err)
 	}
 	if err := json.Unmarshal(a.Text, &a.Value); err != nil {
-		return a, fmt.Errorf("%w at %s: the answer is not what the API of a controller says: %w", ErrUnreachable, c.base, err)
+		return a, fmt.Errorf("%w at %s: the response is not from a controller's API: %w", ErrUnreachable, c.base, err)
 	}
 	a.Revision, _ = strconv.ParseUint(strings.Trim(response.Header.Get("ETag"), `"`), 10, 64)
 	return a, nil

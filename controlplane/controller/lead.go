@@ -165,7 +165,7 @@ func (c *Controller) troubled(err error) {
 	switch before := c.trouble.Swap(reason); {
 	case !c.broker.Connected() || c.running.Err() != nil: // which is told elsewhere
 	case before == nil && reason != nil:
-		c.log.Error("the lead cannot be renewed; nodes go on with what they have", "reason", *reason)
+		c.log.Error("the lead cannot be renewed; nodes keep serving with their current shares and configuration", "reason", *reason)
 	case before != nil && reason == nil:
 		c.log.Info("the lead can be renewed again")
 	}

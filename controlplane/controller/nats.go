@@ -90,7 +90,7 @@ func (c *Controller) natsState(connected bool) {
 	}
 	loop.Offer(func(l *leader.Leader, now time.Time) { l.Connected(now, connected) })
 	if !connected {
-		c.log.Error("connection to NATS lost; nodes go on with what they have")
+		c.log.Error("connection to NATS lost; nodes keep serving with their current shares and configuration")
 		return
 	}
 	c.log.Info("connected to NATS again")

@@ -135,7 +135,7 @@ func (s *Supervisor) run() {
 		}
 		s.wait(waiting{reason: err.Error()})
 		if err := s.standBy(); err != nil {
-			s.log.Error("nobody answers at the port of the API", "error", err.Error())
+			s.log.Error("nothing responds at the port of the API", "error", err.Error())
 		}
 		select {
 		case <-time.After(retryEvery):
@@ -204,7 +204,7 @@ func (s *Supervisor) standBy() error {
 	})
 	s.serving.Go(func() {
 		if err := standby.Serve(l); err != nil {
-			s.log.Error("nobody answers at the port of the API", "error", err.Error())
+			s.log.Error("nothing responds at the port of the API", "error", err.Error())
 		}
 	})
 	s.endStandby = func(patience time.Duration) {

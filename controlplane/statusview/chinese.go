@@ -82,7 +82,7 @@ var chineseTexts = map[string]string{
 	"mean": "平均", "retries": "重试", "cache hits": "缓存命中",
 	"%s entries": "%s 条", "1 entry": "1 条", "%s evicted": "已淘汰 %s 条", "%s hits": "命中 %s",
 	"Limit…": "限流…", "Breaker…": "熔断…", "Cache…": "缓存…",
-	"Of requests that were sent to the provider; answers of the cache and refusals do not count": "只统计发给供应商的请求，不含缓存的响应和被拒绝的请求",
+	"Of requests that were sent to the provider; cache hits and refusals do not count": "只统计发给供应商的请求，不含缓存的响应和被拒绝的请求",
 
 	// Limits.
 	"Limit": "限流", "All traffic": "全部流量", "Each client address": "每个客户端地址",
@@ -100,7 +100,7 @@ var chineseTexts = map[string]string{
 
 	// Controllers and what they store.
 	"Controllers": "控制面", "leads": "领导", "stands by": "待命", "since %s": "%s开始", "store %s": "存储 %s", "Store not complete": "存储不完整",
-	"has everything": "数据完整", "lacks the last change": "缺少最近一次修改", "lacks the last %s changes": "缺少最近 %s 次修改", "is away": "离线", "cannot be asked": "无法查询",
+	"has everything": "数据完整", "lacks the last change": "缺少最近一次修改", "lacks the last %s changes": "缺少最近 %s 次修改", "is unavailable": "离线", "cannot be asked": "无法查询",
 
 	// Shares of silent nodes.
 	"Share withheld for a silent node": "为无响应节点保留的份额",
@@ -228,7 +228,7 @@ var chineseTexts = map[string]string{
 	"Raise the budget under Callers, or let the caller wait until it resets.":                                               "请在“调用方”中提高预算，或等待预算重置。",
 	"Node has no share of the limit":                                                                                        "节点没有限额的份额",
 	"Restore the node's connection to the controller.":                                                                      "请恢复节点与控制面的连接。",
-	"The provider kept failing, so the proxy stopped sending to it. Check the provider's own status page. The breaker closes by itself when a trial succeeds.": "供应商持续故障，代理已停止向它发送请求。请查看供应商的状态页。试探成功后熔断器会自动关闭。",
+	"The provider kept failing, so the proxy stopped sending to it. Check the provider's own status page. The breaker closes by itself when its probes succeed.": "供应商持续故障，代理已停止向它发送请求。请查看供应商的状态页。试探成功后熔断器会自动关闭。",
 	"No usable API key": "没有可用的 API 密钥",
 	"Give every node a valid key for the provider, then restart it.":                                  "请为每个节点提供该供应商的有效密钥，然后重启节点。",
 	"Unknown caller: token missing or wrong":                                                          "未知调用方：缺少令牌或令牌错误",
@@ -279,13 +279,13 @@ var chineseTexts = map[string]string{
 	// The script.
 	".": "。", "Last known: ": "最后状态：",
 	"The controller has another version of this page; reload it": "控制面已更换版本，请刷新页面",
-	"The controller answers with old figures":                    "控制面返回的是旧数据",
-	"The controller does not answer":                             "控制面没有响应",
-	"The controller does not answer as it should":                "控制面的响应不正确",
+	"The controller returns old figures":                         "控制面返回的是旧数据",
+	"The controller does not respond":                            "控制面没有响应",
+	"The controller's response is not valid":                     "控制面的响应不正确",
 	"What you see is from %s UTC, %s s old. Trying again.":       "页面显示的是 %s UTC 的数据，已过去 %s 秒。正在重试。",
 	"Limit of %s": "%s 的限流", "Breaker of %s": "%s 的熔断器", "Cache of %s": "%s 的缓存",
 	"Sending…": "正在发送…", "Refused: %s": "被拒绝：%s", "the token is missing or wrong": "缺少令牌，或令牌错误", "status %s": "状态码 %s",
-	"No answer from the controller.":                                "控制面没有响应。",
+	"No response from the controller.":                              "控制面没有响应。",
 	"Whether the change was made is unknown: look at the revision.": "不确定修改是否已生效，请查看修订版本。",
 	"none": "无", "This would change:": "将会修改：", "Nothing would change.": "没有变化。",
 	"Applied on %s of %s node, revision %s.":           "已在 %s / %s 个节点生效，修订版本 %s。",

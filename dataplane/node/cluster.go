@@ -190,7 +190,7 @@ func (c *cluster) List() {
 }
 
 func (c *cluster) Revoked(by wire.Member) {
-	c.node.log.Warn("this node's shares of the limits were given to others while it was away; it refuses requests until a controller gives it new ones",
+	c.node.log.Warn("this node's shares of the limits were given to others while it was disconnected; it refuses requests until a controller gives it new ones",
 		"state", by.State, "reason", by.Reason)
 }
 

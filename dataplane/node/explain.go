@@ -39,7 +39,7 @@ const maxQuestion = 1 << 20
 // machine may ask.
 func (n *Node) serveExplain(ctx *fasthttp.RequestCtx) {
 	if !isLocal(ctx) {
-		serveProblem(ctx, fasthttp.StatusForbidden, "only the node's own machine may ask this; a controller answers it with a token")
+		serveProblem(ctx, fasthttp.StatusForbidden, "only the node's own machine may ask this; from elsewhere, ask a controller with a token")
 		return
 	}
 	if !ctx.IsPost() {
@@ -61,7 +61,7 @@ func (n *Node) serveExplain(ctx *fasthttp.RequestCtx) {
 	}
 	var q explain.Question
 	if err := json.NewDecoder(io.LimitReader(body, maxQuestion)).Decode(&q); err != nil {
-		serveProblem(ctx, fasthttp.StatusBadRequest, "the body is no question: "+err.Error()+`; write {"target": "/zerion/v1/chains"}`)
+		serveProblem(ctx, fasthttp.StatusBadRequest, "the body does not describe a request to explain: "+err.Error()+`; write {"target": "/zerion/v1/chains"}`)
 		return
 	}
 	r, err := n.proxy.Preview(&q)

@@ -53,7 +53,7 @@ func (n *Node) upstreamFailed(provider string, outcome outcome.AttemptOutcome, e
 		log := n.log.With("provider", provider, "outcome", outcome.String(), "error", err.Error(), "similar_before", skipped,
 			"request_id", string(requestID), "trace_id", string(traceID))
 		if upstream.IsShortage(err) {
-			log.Warn("cannot connect to upstreams for want of descriptors, memory or local ports; raise the limit of open files (ulimit -n)")
+			log.Warn("cannot connect to upstreams for lack of file descriptors, memory or local ports; raise the limit of open files (ulimit -n)")
 			return
 		}
 		log.Warn("upstream attempt failed")

@@ -26,7 +26,7 @@ func (c *cluster) awaitGoodbye(ctx context.Context) bool {
 		case <-notice.C:
 			c.node.log.Info("waiting for a controller to take this node's shares back, until --drain-timeout ends; a second signal stops at once")
 		case <-ctx.Done():
-			c.node.log.Warn("no controller has confirmed this node's goodbye; its shares may be withheld until it runs again with this --data-dir, or until cluster.lost_after")
+			c.node.log.Warn("no controller has confirmed this node's shutdown; its shares may be withheld until it runs again with this --data-dir, or until cluster.lost_after")
 			return false
 		}
 	}

@@ -122,7 +122,7 @@ func (n *Node) sharedCacheChanged(kind string, isUp bool, err error) {
 		n.log.Info("the shared cache is back", "in", kind)
 		return
 	}
-	n.log.Warn("the shared cache does not answer; each node uses its own, and tries again", "in", kind, "error", fmt.Sprint(err)) //nolint:sloglint // the error may be nil
+	n.log.Warn("the shared cache does not respond; each node uses its own, and tries again", "in", kind, "error", fmt.Sprint(err)) //nolint:sloglint // the error may be nil
 }
 
 // knownPurges are the operators' purges that the node has heard of. One that is on its own

@@ -377,13 +377,13 @@ func TestDisconnected(t *testing.T) {
 	must(t, err)
 	defer p.Close()
 	release := c.holdPage()
-	must(t, p.Wait("the banner", `!document.querySelector("#banner").hidden && document.querySelector("#banner").textContent.trim().startsWith("The controller does not answer. What you see is from ")`))
+	must(t, p.Wait("the banner", `!document.querySelector("#banner").hidden && document.querySelector("#banner").textContent.trim().startsWith("The controller does not respond. What you see is from ")`))
 	must(t, p.Wait("the word", `document.querySelector("#pulse").textContent === "not live"`))
 	release()
 	must(t, p.Wait("the banner goes", `document.querySelector("#banner").hidden && document.querySelector("#pulse").textContent === "live"`))
 
 	c.change(func(p *statusview.Page) { p.Status.GeneratedAt = time.Now() }) // and no later
-	must(t, p.Wait("old figures are told", `document.querySelector("#banner").textContent.startsWith("The controller answers with old figures")`))
+	must(t, p.Wait("old figures are told", `document.querySelector("#banner").textContent.startsWith("The controller returns old figures")`))
 }
 
 // A second of a large cluster must cost the browser little, and it keeps its

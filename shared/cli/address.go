@@ -27,7 +27,7 @@ func CheckListen(flagName, addr string) error {
 	} else if host == "*" && notNumber == nil {
 		remedy = fmt.Sprintf("write :%d for all addresses", number)
 	}
-	return fmt.Errorf("--%s %q is no address to listen on; %s", flagName, addr, remedy)
+	return fmt.Errorf("--%s %q is not an address to listen on; %s", flagName, addr, remedy)
 }
 
 var errURLs = errors.New("write nats://HOST:4222, several separated by commas; in a name or password write %2F for /, %3A for :, %40 for @ and %20 for a blank")

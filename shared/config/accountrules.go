@@ -254,7 +254,7 @@ func (r *report) keys(path string, a *Account, auth Auth) {
 
 func (r *report) order(path, what string, order, names []string) {
 	if len(order) > maxAccounts {
-		r.refuse(path, "has more names than there can be", "name each "+what+" once")
+		r.refuse(path, "has too many names", "name each "+what+" once")
 		return
 	}
 	for i, name := range order {

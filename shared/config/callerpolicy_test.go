@@ -18,7 +18,7 @@ func TestRequestRulesAreChecked(t *testing.T) {
 		"deny: {api: [{path: files}]}":                             "does not begin with",
 		"deny: {api: [{method: DELETE}]}":                          "unknown field",
 		"deny: {api: [{rpc: eth_sign}]}":                           "never matches",
-		"deny: {api: [{request_json: {at: model}}]}":               "says nothing to look for",
+		"deny: {api: [{request_json: {at: model}}]}":               "has no value to match",
 		"deny: {api: [{request_json: {at: model, is: 'gpt-4*'}}]}": "write matches for a pattern",
 		"deny: [{path: /x}]":                                       "write rules by provider",
 		"deny: {api: [{path: /v1/files}]}":                         "begins with /v1/",

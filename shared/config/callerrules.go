@@ -23,7 +23,7 @@ func (r *report) callers(doc *Document) {
 		case name == Anonymous && identified:
 			r.refuse(path, "stands for all requests that identify no caller, so it has no tokens or addresses", "give them to a caller with another name")
 		case name != Anonymous && !identified:
-			r.warn(path, "has no token and no address, so no request is its own", "add tokens or addresses")
+			r.warn(path, "has no token and no address, so no request can belong to it", "add tokens or addresses")
 		}
 		r.tokens(child(path, "tokens"), c, tokens)
 		for i, prefix := range c.Addresses {

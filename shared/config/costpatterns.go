@@ -59,7 +59,7 @@ func (r *report) patterns(path string, c Cost) {
 		r.warn(path, "names several methods, which are compared as one", "write a rule for each")
 	}
 	if known := strings.Fields("GET HEAD POST PUT PATCH DELETE OPTIONS QUERY"); !slices.ContainsFunc(known, func(m string) bool { return includes(c.HTTPMethod, m) }) {
-		r.warn(child(path, "http_method"), "is no common method", "check it against "+strings.Join(known, ", "))
+		r.warn(child(path, "http_method"), "is not a common method", "check it against "+strings.Join(known, ", "))
 	}
 }
 

@@ -77,7 +77,7 @@ func (r *report) jsonrpc(path string, p *Provider) {
 		case seen[name]:
 			r.refuse(at, name+" is named a second time", "name each method once")
 		case changes(name):
-			r.refuse(at, name+" does more than read, or answers each caller differently", "remove it; only the answers of read-only methods can be stored")
+			r.refuse(at, name+" does more than read, or gives each caller a different result", "remove it; only the results of read-only methods can be stored")
 		}
 		seen[name] = true
 	}

@@ -139,9 +139,9 @@ func (r *report) window(path string, w PlanWindow) {
 	case kind != ShapeRolling && w.Burst > 0:
 		r.refuse(child(path, "burst"), "belongs to shape rolling", "remove it; a bucket's burst is its limit")
 	case kind == ShapeRolling && w.Limit < 2*Unit && r.given(child(path, "limit")):
-		r.refuse(child(path, "shape"), "a limit of one unit cannot be divided into a burst and what is earned", "remove it: a bucket for one unit has the same effect")
+		r.refuse(child(path, "shape"), "a limit of one unit cannot be divided into a burst and a refill rate", "remove it: a bucket for one unit has the same effect")
 	case w.Burst >= w.Limit && w.Burst > 0:
-		r.refuse(child(path, "burst"), "leaves nothing to be earned", "use less than the limit, such as a fifth of it")
+		r.refuse(child(path, "burst"), "leaves nothing to refill", "use less than the limit, such as a fifth of it")
 	case kind == ShapePeriod:
 		r.period(path, w)
 	case w.At != ClockTime{}:
@@ -233,7 +233,7 @@ func (r *report) signal(path string, s *Signal, p *Plan) {
 		r.refuse(path, "has no condition", "write at least one of status, json, text and header")
 	}
 	if !r.given(child(path, "means")) {
-		r.refuse(child(path, "means"), "is missing", "write what such an answer means: slow_down, spent, bad_key, not_in_plan, pending, failure or busy")
+		r.refuse(child(path, "means"), "is missing", "write what such a response means: slow_down, spent, bad_key, not_in_plan, pending, failure or busy")
 		return
 	}
 	r.condition(path, all[0])
@@ -280,12 +280,12 @@ func (r *report) signalEffect(path string, s *Signal, p *Plan) {
 
 func (r *report) match(path string, m *TextMatch) {
 	if len(m.Is)+len(m.Has)+len(m.Matches) == 0 && !r.broken[child(path, "is")] && !r.broken[child(path, "has")] && !r.broken[child(path, "matches")] {
-		r.refuse(path, "says nothing to look for", "write is, has or matches")
+		r.refuse(path, "has no value to match", "write is, has or matches")
 	}
 }
 
 func (r *report) jsonPath(path, text string) {
 	if !isJSONPath(text) {
-		r.refuse(path, "is not a place in JSON", "write names with dots between them, such as error.message")
+		r.refuse(path, "is not a JSON path", "write names with dots between them, such as error.message")
 	}
 }

@@ -19,7 +19,7 @@ func (d *Document) CheckPurge(name, prefix, exact string) (all []Problem) {
 	}
 	provider, named := d.Providers[name]
 	if name != "" && !named {
-		bad("provider", "is not the name of a provider", "/api/v1/config shows those that there are")
+		bad("provider", "is not the name of a provider", "/api/v1/config lists them")
 		return all
 	}
 	if prefix != "" && exact != "" {

@@ -14,13 +14,13 @@ func TestQuantityRules(t *testing.T) {
 		input + "costs: [{cost_per: {inptu: 1}}]":                                                                        "did you mean input",
 		input + "costs: [{cost: 1}]":                                                                                     "no rule has it in cost_per",
 		input + "costs: [{rpc: eth_call, cost_per: {input: 1}}]":                                                         "does not go with",
-		input + "costs: [{request_json: {at: model}, cost_per: {input: 1}}]":                                             "says nothing to look for",
+		input + "costs: [{request_json: {at: model}, cost_per: {input: 1}}]":                                             "has no value to match",
 		input + "costs: [{cost_per: {input: -1}}]":                                                                       "cost_per.input",
 		"quantities: {input: {at: [a], sum: [steps.a]}}, costs: [{cost_per: {input: 1}}]":                                "",
 		"quantities: {input: {at: [a], sum: [a..b]}}, costs: [{cost_per: {input: 1}}]":                                   "sum[0]",
 		"quantities: {input: {}}, costs: [{cost_per: {input: 1}}]":                                                       "is missing",
 		"quantities: {input: {at: [a.b.c.d.e.f.g.h.i]}}, costs: [{cost_per: {input: 1}}]":                                "is too long",
-		"quantities: {input: {at: [a], estimate: {request: [a..b]}}}, costs: [{cost_per: {input: 1}}]":                   "is not a place in JSON",
+		"quantities: {input: {at: [a], estimate: {request: [a..b]}}}, costs: [{cost_per: {input: 1}}]":                   "is not a JSON path",
 		input + "costs: [{request_json: {at: m, is: a}, cost_per: {input: 1}}, {request_json: {at: m, is: a}, cost: 1}]": "never reached",
 	} {
 		doc, warnings, err := Parse([]byte("plans: {p: {windows: {day: {limit: 100, per: day}}, " + plan + "}}"))

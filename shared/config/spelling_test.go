@@ -39,7 +39,7 @@ func TestNothingIsMisreadSilently(t *testing.T) {
 		withWindow(day, "{path: /x, cost: 0,500}"):                                              "separates no thousands",
 		withWindow("limit: 100.000, per: day", ""):                                              "write 100000",
 		withWindow("limit: 30m, per: day", ""):                                                  "is not an amount",
-		withWindow(day, "{http_method: GTE, cost: 2}"):                                          "no common method",
+		withWindow(day, "{http_method: GTE, cost: 2}"):                                          "not a common method",
 		`providers: {a: {preset: zerion, cache_bypass: ["/jobs/{id}"]}}`:                        "placeholder",
 		"providers: {a: {preset: coingecko-free}}":                                              "coingecko-demo",
 		"rate_limit: {global: {rate: 10000/month}}":                                             "per: month",

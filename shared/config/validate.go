@@ -83,7 +83,7 @@ func (r *report) prefix(path, name, prefix string, prefixes map[string]string) {
 		return
 	}
 	if strings.ContainsAny(prefix, "*$()") {
-		r.warn(path, "is no pattern: its characters are compared as they are", "a prefix stands for all that begins with it; write it alone, such as "+quote(plainPart(prefix)))
+		r.warn(path, "is not a pattern: its characters are compared as they are", "a prefix stands for all that begins with it; write it alone, such as "+quote(plainPart(prefix)))
 	}
 	if other, taken := prefixes[prefix]; taken {
 		r.refuse(path, "provider "+child("", other)+" has the same prefix", "give each provider its own prefix")

@@ -46,7 +46,7 @@ func (r *report) expand(path string, n *node, asText bool) (*node, *Problem) {
 		value, _ := r.lookup(name)
 		switch {
 		case forSecrets().MatchString(name):
-			wrong = &Problem{Message: "the variable " + name + " looks like a key, which never stands in a document", Remedy: "write its name, without $ and braces, in *_env"}
+			wrong = &Problem{Message: "the variable " + name + " looks like a key, which must not be written into a document", Remedy: "write its name, without $ and braces, in *_env"}
 		case value != "":
 			return value
 		case parts[2] == "":

@@ -14,7 +14,7 @@ type Question struct {
 	Method string   `json:"method,omitempty" required:"false" maxLength:"32" doc:"GET, if it is left out." example:"GET"`
 	Target string   `json:"target" maxLength:"65536" doc:"Path and query as a caller writes them, with the prefix of the provider." example:"/zerion/v1/chains?page=2"`
 	Fields []string `json:"fields,omitempty" required:"false" maxItems:"256" doc:"Header fields, each as Name: value." example:"[\"Accept: application/json\"]"`
-	Body   string   `json:"body,omitempty" required:"false" doc:"Of a JSON-RPC call: it decides on the price and on the stored response."`
+	Body   string   `json:"body,omitempty" required:"false" doc:"The request body. For JSON-RPC it determines the price and the cache key."`
 	From   string   `json:"from,omitempty" required:"false" doc:"The address of the caller; 127.0.0.1, if it is left out." example:"203.0.113.7"`
 	Node   string   `json:"node,omitempty" required:"false" doc:"The id of the node that is asked; any, if it is left out."`
 }
@@ -26,14 +26,14 @@ const Path = "/api/v1/explain"
 // Answer is what is remembered of the requests with an id.
 type Answer struct {
 	Requests []Request `json:"requests" nullable:"false" doc:"The newest first: callers may choose the id, and use it again."`
-	Silent   []string  `json:"silent" nullable:"false" doc:"Nodes that did not answer."`
+	Silent   []string  `json:"silent" nullable:"false" doc:"Nodes that did not respond."`
 }
 
 // Forgotten says that nobody remembers a request.
 func Forgotten(id string, silent []string) string {
 	text := fmt.Sprintf("No node remembers the request %.64q. Each remembers 500 of each error type, at most 100 of a second, and one of 128 others; access.log has them all.", id)
 	if len(silent) > 0 {
-		text += " These nodes did not answer: " + strings.Join(silent, ", ") + "."
+		text += " These nodes did not respond: " + strings.Join(silent, ", ") + "."
 	}
 	return text
 }
@@ -41,18 +41,18 @@ func Forgotten(id string, silent []string) string {
 // Request is a request and what it has met. No provider's key, no query and no whole
 // address is in it, but for what a Question has named itself.
 type Request struct {
-	Node      string    `json:"node" doc:"That has served it."`
+	Node      string    `json:"node" doc:"The node that has served the request."`
 	Time      time.Time `json:"time"`
 	RequestID string    `json:"request_id,omitempty" doc:"Empty if nothing was sent."`
 	Method    string    `json:"method"`
 	Path      string    `json:"path" doc:"With the prefix of the provider, without the query; its first 256 bytes."`
 	Client    string    `json:"client" doc:"The caller's address without its last part."`
-	Caller    string    `json:"caller,omitempty" doc:"By its name, if the configuration has callers."`
+	Caller    string    `json:"caller,omitempty" doc:"The caller's name, if the configuration has callers."`
 	Provider  string    `json:"provider" doc:"none, if no provider has this prefix."`
 
-	Status    int     `json:"status" doc:"Of the answer; 0 if the request would be sent to the provider now."`
+	Status    int     `json:"status" doc:"The status of the response; 0 if the request would be sent to the provider now."`
 	ErrorType string  `json:"error_type" doc:"As in docs/errors.md; empty if nothing went wrong."`
-	Detail    string  `json:"detail,omitempty" doc:"What the caller was told, if the answer is the proxy's own."`
+	Detail    string  `json:"detail,omitempty" doc:"What the caller was told, if the response is the proxy's own."`
 	Limit     string  `json:"limit,omitempty" doc:"The kind of the limit that refused the request, as in the access log."`
 	Latency   float64 `json:"latency_ms"`
 	Waited    float64 `json:"waited_ms,omitempty" doc:"How long it waited for the provider's quota, or would wait."`
@@ -61,7 +61,7 @@ type Request struct {
 	Hedge     string  `json:"hedge,omitempty" doc:"won, lost or skipped, if a hedge was due."`
 	Tries     []Try   `json:"tries,omitempty" doc:"The last 8 attempts, the newest last."`
 	Account   string  `json:"account,omitempty" doc:"Whose quota it has used, or would use."`
-	Key       string  `json:"key,omitempty" doc:"Of the account, by its name."`
+	Key       string  `json:"key,omitempty" doc:"The name of the account's key."`
 	Units     float64 `json:"units,omitempty" doc:"What it has cost the account, or would cost it."`
 	// Destination is where the request would be sent, without the key.
 	Destination string `json:"destination,omitempty" doc:"Where it would be sent, with the key hidden."`
@@ -72,15 +72,15 @@ type Request struct {
 	Accounts []Account `json:"accounts,omitempty" doc:"The accounts that could have served it."`
 	Breaker  Breaker   `json:"breaker"`
 
-	Cause string `json:"cause" doc:"Why it was answered like this, in a sentence."`
-	Said  []Said `json:"said" nullable:"false" doc:"The rest in words, in the order of the request's way."`
+	Cause string `json:"cause" doc:"Why it got this response, in a sentence."`
+	Said  []Said `json:"said" nullable:"false" doc:"What each stage has decided, in the order of processing."`
 }
 
 // Try is one attempt to have the provider answer.
 type Try struct {
 	Account string  `json:"account,omitempty"`
 	Key     string  `json:"key,omitempty"`
-	Status  int     `json:"status" doc:"Of the provider's answer; 0 if none came."`
+	Status  int     `json:"status" doc:"The status of the provider's response; 0 if none came."`
 	Outcome string  `json:"outcome" doc:"As in the metric api_proxy_upstream_attempts_total." example:"timeout"`
 	Latency float64 `json:"latency_ms"`
 	Hedge   bool    `json:"hedge,omitempty" doc:"It ran beside the attempt before it."`
@@ -105,7 +105,7 @@ type Limit struct {
 	Name    string  `json:"name" example:"per_ip"`
 	Verdict string  `json:"verdict" enum:"passed,refused,delayed,waived," doc:"Empty: it was not asked, or the request did not use it in the end."`
 	Left    int64   `json:"left" doc:"Requests or units that there were on this node; of a day or a month, on all nodes."`
-	Wait    float64 `json:"wait_s,omitempty" doc:"Seconds until there is one again."`
+	Wait    float64 `json:"wait_s,omitempty" doc:"Seconds until the limit admits a request again."`
 	Closed  bool    `json:"closed,omitempty" doc:"The provider has said that it is used up."`
 }
 
@@ -113,8 +113,8 @@ type Limit struct {
 type Cache struct {
 	Answer   string `json:"answer" enum:"hit,stale,merged,miss,bypass," doc:"As in the access log; empty: it was not asked."`
 	Why      string `json:"why,omitempty" doc:"Why the provider was asked, as in Cache-Status."`
-	Degraded string `json:"degraded,omitempty" doc:"Why a stored response stood in for the provider's answer."`
-	Age      int64  `json:"age_s,omitempty" doc:"Of the stored response, in seconds."`
+	Degraded string `json:"degraded,omitempty" doc:"Why a stored response was served in place of the provider's."`
+	Age      int64  `json:"age_s,omitempty" doc:"The age of the stored response, in seconds."`
 }
 
 // Chain is what the node knew of a block chain when the request ended.
@@ -148,5 +148,5 @@ type Breaker struct {
 	State    string  `json:"state" enum:"closed,open,half_open," doc:"Empty: there is no provider."`
 	Failures int     `json:"failures,omitempty" doc:"Failed attempts in a row."`
 	Wait     float64 `json:"wait_s,omitempty" doc:"Seconds until the provider is tried again."`
-	Forced   string  `json:"forced,omitempty" doc:"Who has ordered the state, and why."`
+	Forced   string  `json:"forced,omitempty" doc:"Who has set the state, and why."`
 }

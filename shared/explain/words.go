@@ -59,11 +59,11 @@ func (r *Request) did(past, would string) string {
 // failures are the causes that lie at the provider, by error type. What its caller was told
 // is shorter.
 var failures = map[string]string{
-	"timeout":            "the provider did not answer in time",
+	"timeout":            "the provider did not respond in time",
 	"connection_refused": "the provider's address refused the connection",
 	"connect_failure":    "no connection to the provider could be made: its name does not resolve, or no route leads there",
 	"ssl_error":          "the TLS handshake with the provider failed",
-	"connection_broken":  "the provider ended the connection before its answer was complete, or the answer was not valid HTTP",
+	"connection_broken":  "the provider ended the connection before its response was complete, or the response was not valid HTTP",
 }
 
 var standIns = map[string]string{
@@ -77,7 +77,7 @@ func (r *Request) cause() string {
 	case failure != "" && r.Attempts > 0 && r.Status != http.StatusInternalServerError:
 		return failure + r.times()
 	case r.ErrorType == "degraded_cache":
-		return r.did("a stored response stood in for the provider's answer", "a stored response would stand in for the provider's answer") + ", because " + standIns[r.Cache.Degraded]
+		return r.did("a stored response was served in place of the provider's", "a stored response would be served in place of the provider's") + ", because " + standIns[r.Cache.Degraded]
 	case r.ErrorType == "credential_missing":
 		return cmp.Or(r.unusable(), r.Detail)
 	case r.Detail != "":
@@ -85,13 +85,13 @@ func (r *Request) cause() string {
 	case r.Status == 0 && r.Waited > 0:
 		return "it would wait about " + wait(r.Waited/1e3) + " for quota, and then be sent to the provider"
 	case r.Status == 0:
-		return "nothing is in its way: it would be sent to the provider"
+		return "no limit or rule stops it: it would be sent to the provider"
 	case r.Cache.Answer == "merged":
-		return fmt.Sprintf("the provider answered %d to another request that asked the same at the same time", r.Status)
+		return fmt.Sprintf("the provider returned %d to an identical concurrent request", r.Status)
 	case r.Attempts > 0:
-		return fmt.Sprintf("the provider answered %d", r.Status) + r.times()
+		return fmt.Sprintf("the provider returned %d", r.Status) + r.times()
 	}
-	return r.did("a stored response was the answer", "a stored response would be the answer")
+	return r.did("it was served from the cache", "it would be served from the cache")
 }
 
 // times says how often the provider was asked, if that was more than once.
@@ -187,8 +187,8 @@ var misses = map[string]string{
 	"stale":     "had a response that is too old",
 	"request":   "had a response, but the request asks for a new one",
 	"partial":   "had no complete response, and a part is asked for",
-	"method":    "takes no part in requests with this method",
-	"bypass":    "takes no part: it is off for the provider or for such requests",
+	"method":    "is not used for this method",
+	"bypass":    "is not used: it is off for the provider or for such requests",
 }
 
 func (c *Cache) words(r *Request) string {
@@ -201,9 +201,9 @@ func (c *Cache) words(r *Request) string {
 		if c.Answer == "stale" {
 			old = ", which is not fresh any more"
 		}
-		return r.did("answered with", "would answer with") + age + old
+		return r.did("served", "would serve") + age + old
 	case "merged":
-		return "gave it the answer to another request that asked the same"
+		return "merged it with an identical request"
 	}
 	return misses[c.Why]
 }

@@ -28,10 +28,10 @@ func TestWords(t *testing.T) {
 			limit global: would refuse it; 0 left on this node, more in 250ms`,
 		},
 		"no answer in time": {
-			Request{RequestID: "a", Provider: "zerion", Status: 504, ErrorType: "timeout", Detail: "the provider did not answer in time", Attempts: 3,
+			Request{RequestID: "a", Provider: "zerion", Status: 504, ErrorType: "timeout", Detail: "the provider did not respond in time", Attempts: 3,
 				Tries: []Try{{Status: 502, Outcome: "status_5xx", Latency: 12.3}, {Outcome: "connection_broken", Latency: 0.1}, {Outcome: "timeout", Latency: 30_000}},
 				Cache: Cache{Answer: "miss", Why: "miss"}, Breaker: Breaker{State: "closed", Failures: 3}},
-			`the provider did not answer in time, the last one of 3 times
+			`the provider did not respond in time, the last one of 3 times
 			cache: had nothing stored for it
 			breaker: is closed after 3 failures in a row
 			provider: was sent the request 3 times: status 502 after 12ms, then connection broken after 1ms, then timeout after 30s`,
@@ -63,17 +63,17 @@ func TestWords(t *testing.T) {
 		},
 		"a stored response in place of the provider's": {
 			Request{RequestID: "a", Status: 200, ErrorType: "degraded_cache", Cache: Cache{Answer: "stale", Degraded: "upstream_error", Age: 70}, Attempts: 1},
-			`a stored response stood in for the provider's answer, because the provider has failed
-			cache: answered with a response that was stored 70 s ago, which is not fresh any more
+			`a stored response was served in place of the provider's, because the provider has failed
+			cache: served a response that was stored 70 s ago, which is not fresh any more
 			provider: was sent the request once`,
 		},
-		"the provider's own answer":  {Request{RequestID: "a", Status: 502, ErrorType: "upstream_5xx", Attempts: 1}, "the provider answered 502\nprovider: was sent the request once"},
-		"somebody else's answer":     {Request{RequestID: "a", Status: 502, ErrorType: "upstream_5xx", Cache: Cache{Answer: "merged"}}, "the provider answered 502 to another request that asked the same at the same time\ncache: gave it the answer to another request that asked the same"},
+		"the provider's own answer":  {Request{RequestID: "a", Status: 502, ErrorType: "upstream_5xx", Attempts: 1}, "the provider returned 502\nprovider: was sent the request once"},
+		"somebody else's answer":     {Request{RequestID: "a", Status: 502, ErrorType: "upstream_5xx", Cache: Cache{Answer: "merged"}}, "the provider returned 502 to an identical concurrent request\ncache: merged it with an identical request"},
 		"a fault of the proxy":       {Request{RequestID: "a", Status: 500, ErrorType: "connection_broken", Detail: "the proxy failed", Attempts: 1}, "the proxy failed\nprovider: was sent the request once"},
-		"a hit":                      {Request{RequestID: "a", Status: 200, Cache: Cache{Answer: "hit", Age: 3}}, "a stored response was the answer\ncache: answered with a response that was stored 3 s ago"},
-		"would be a hit":             {Request{Status: 200, Cache: Cache{Answer: "hit", Age: 3}}, "a stored response would be the answer\ncache: would answer with a response that was stored 3 s ago"},
-		"would be sent":              {Request{Destination: "GET https://api.example.com/a"}, "nothing is in its way: it would be sent to the provider\nprovider: would be sent GET https://api.example.com/a"},
-		"would be charged":           {Request{Account: "main", Key: "1", Units: 2.5, Accounts: []Account{{Name: "main"}}}, "nothing is in its way: it would be sent to the provider\naccount main: would be charged 2.5 units, with the key 1"},
+		"a hit":                      {Request{RequestID: "a", Status: 200, Cache: Cache{Answer: "hit", Age: 3}}, "it was served from the cache\ncache: served a response that was stored 3 s ago"},
+		"would be a hit":             {Request{Status: 200, Cache: Cache{Answer: "hit", Age: 3}}, "it would be served from the cache\ncache: would serve a response that was stored 3 s ago"},
+		"would be sent":              {Request{Destination: "GET https://api.example.com/a"}, "no limit or rule stops it: it would be sent to the provider\nprovider: would be sent GET https://api.example.com/a"},
+		"would be charged":           {Request{Account: "main", Key: "1", Units: 2.5, Accounts: []Account{{Name: "main"}}}, "no limit or rule stops it: it would be sent to the provider\naccount main: would be charged 2.5 units, with the key 1"},
 		"no provider has the prefix": {Request{RequestID: "a", Status: 404, ErrorType: "not_found", Detail: "no provider has a prefix that matches this path"}, "no provider has a prefix that matches this path"},
 	} {
 		row.r.Words()

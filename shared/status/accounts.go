@@ -11,14 +11,14 @@ import (
 
 // Account is whose quota the requests to a provider use. Amounts are in the plan's unit.
 type Account struct {
-	Name    string   `json:"name" doc:"Among the provider's accounts."`
+	Name    string   `json:"name" doc:"The account's name at this provider."`
 	Shared  string   `json:"shared,omitempty" doc:"The account's own name, if providers refer to it by use. All that do have one quota."`
 	Plan    string   `json:"plan"`
-	Unit    string   `json:"unit" doc:"What the plan counts, a word for people."`
-	State   string   `json:"state" enum:"ok,paused,spent,no_key,throttled,unaccounted" doc:"paused: by an operator. unaccounted: it serves, but a window has unaccounted units. throttled: the provider has closed a short window. spent: a window has less left than most requests cost, or the provider says that it is used up, until it begins anew. no_key: none of its keys can be used at all nodes."`
+	Unit    string   `json:"unit" doc:"The name of the plan's unit, such as credits."`
+	State   string   `json:"state" enum:"ok,paused,spent,no_key,throttled,unaccounted" doc:"paused: by an operator. unaccounted: it serves, but a window has unaccounted units. throttled: the provider has closed a short window. spent: a window has less left than most requests cost, or the provider says that it is used up, until it resets. no_key: none of its keys can be used at all nodes."`
 	Windows []Window `json:"windows" nullable:"false" doc:"The longest first."`
 	Keys    []Key    `json:"keys" nullable:"false" doc:"In the order in which they are used."`
-	Breaker *Breaker `json:"breaker" doc:"Of an account that has an upstream of its own; else null."`
+	Breaker *Breaker `json:"breaker" doc:"The account's circuit breaker, or null if it has no upstream of its own."`
 }
 
 // Serves reports whether nothing of the account's own state keeps it from being used.
@@ -42,13 +42,13 @@ const (
 type Window struct {
 	Name        string     `json:"name"`
 	Limit       float64    `json:"limit"`
-	Used        float64    `json:"used" doc:"Of a window that earns all the time: what it has to earn until it is full."`
+	Used        float64    `json:"used" doc:"Used units. For a window that refills continuously, the units that it lacks to be full."`
 	Foreign     float64    `json:"foreign" doc:"The part of used that this cluster did not use, by the word of an operator; below 0 if it is said to be less than the cluster has counted."`
 	Reserved    float64    `json:"reserved" doc:"Handed out to nodes, or about to be, and not used. It is not in used."`
 	Standby     float64    `json:"standby,omitempty" doc:"Of a period: what nodes may still spend without a controller. It is in neither used nor reserved."`
 	Unaccounted float64    `json:"unaccounted,omitempty" doc:"Of a period: what lost or crashed nodes may or may not have spent. It is not in used. Standby shares are withheld unless cluster.lost_after is set, and estimates up to a tenth of the limit."`
 	NoStandby   int        `json:"nodes_without_standby,omitempty" doc:"How many nodes refuse all requests without a controller, because the window is too small to give each one."`
-	ResetsAt    *time.Time `json:"resets_at" doc:"When the window begins anew; null if it earns all the time."`
+	ResetsAt    *time.Time `json:"resets_at" doc:"When the window resets; null if it refills continuously."`
 	Forecast    *time.Time `json:"forecast_at" doc:"When it will be spent at the pace of the last day, or of the last hour for windows of up to a day; null if not before resets_at."`
 	Closed      *Closed    `json:"closed,omitempty" doc:"While a response of the provider keeps the window closed."`
 	Stated      *Stated    `json:"stated,omitempty" doc:"If the provider states another limit than is configured. The lower of the two is in force, and is in limit."`
@@ -99,7 +99,7 @@ type Key struct {
 	State  string     `json:"state" enum:"ok,missing,disabled,rejected" doc:"missing: a node does not have it. disabled: by an operator. rejected: the provider does not accept it."`
 	Since  *time.Time `json:"since" doc:"null if that is not known."`
 	Reason string     `json:"reason"`
-	Closed *Closed    `json:"closed,omitempty" doc:"Of a rejected key."`
+	Closed *Closed    `json:"closed,omitempty" doc:"Why the provider has rejected the key, and when it is tried again."`
 }
 
 // The states of a key.

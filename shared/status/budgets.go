@@ -6,7 +6,7 @@ import "apiproxy.internal/shared/period"
 type Budget struct {
 	Caller   string         `json:"caller"`
 	Provider string         `json:"provider"`
-	Unit     string         `json:"unit" doc:"That of the provider's plan; requests without one."`
+	Unit     string         `json:"unit" doc:"The unit of the provider's plan; requests without one."`
 	Windows  []BudgetWindow `json:"windows" nullable:"false" doc:"The longest first."`
 }
 

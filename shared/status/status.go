@@ -94,7 +94,7 @@ func (s Store) Text() string {
 		}
 		return "lacks the last " + strconv.FormatUint(s.Behind, 10) + " changes"
 	case StoreAway:
-		return "is away"
+		return "is unavailable"
 	}
 	return "cannot be asked"
 }

@@ -16,13 +16,13 @@ func (b *Backend) SetUsed(ctx context.Context, name httpapi.WindowName, used con
 	defer b.orders.Unlock()
 	w, found := b.window(name)
 	if !found && name.Caller != "" {
-		return nil, fmt.Errorf("%w: no budget has this caller, provider and window; apiproxy budgets shows those that there are", httpapi.ErrUnknown)
+		return nil, fmt.Errorf("%w: no budget has this caller, provider and window; apiproxy budgets lists them", httpapi.ErrUnknown)
 	}
 	if !found {
-		return nil, fmt.Errorf("%w: no such provider, account and window; apiproxy accounts or /api/v1/accounts shows those that there are", httpapi.ErrUnknown)
+		return nil, fmt.Errorf("%w: no such provider, account and window; apiproxy accounts or /api/v1/accounts lists them", httpapi.ErrUnknown)
 	}
 	if w.Kind != config.Period {
-		return nil, fmt.Errorf("%w: the window %s earns its units all the time; only one that begins anew has a sum that can be set", httpapi.ErrConflict, w.Of)
+		return nil, fmt.Errorf("%w: the window %s refills continuously; only a window that resets has a total that can be set", httpapi.ErrConflict, w.Of)
 	}
 	err = b.leading(func() error {
 		b.ask(func(l *leader.Leader, now time.Time) { l.SetUsed(now, w.Name, int64(used), author, reason) })

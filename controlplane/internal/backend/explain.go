@@ -46,20 +46,20 @@ func (b *Backend) Explain(ctx context.Context, requestID string) (found []explai
 func (b *Backend) Preview(ctx context.Context, q explain.Question) (r explain.Request, err error) {
 	nodes := b.Listening()
 	if q.Node != "" && !slices.Contains(nodes, q.Node) {
-		return r, fmt.Errorf("%w: no node %.64q is there; /api/v1/nodes lists them", httpapi.ErrUnknown, q.Node)
+		return r, fmt.Errorf("%w: there is no node %.64q; /api/v1/nodes lists them", httpapi.ErrUnknown, q.Node)
 	}
 	if len(nodes) == 0 {
-		return r, fmt.Errorf("%w: no node is there that could be asked", httpapi.ErrConflict)
+		return r, fmt.Errorf("%w: no node is available", httpapi.ErrConflict)
 	}
 	node := cmp.Or(q.Node, nodes[0])
 	answer, err := b.AskNode(ctx, node, wire.Explain{Head: wire.Now(), Preview: &q})
 	switch {
 	case err != nil:
-		return r, fmt.Errorf("%w: the node %s does not answer: %w", httpapi.ErrConflict, node, err)
+		return r, fmt.Errorf("%w: the node %s does not respond: %w", httpapi.ErrConflict, node, err)
 	case answer.Wrong != "":
 		return r, config.Problem{Message: answer.Wrong}
 	case len(answer.Requests) != 1:
-		return r, fmt.Errorf("%w: the node %s is of a release that cannot say this", httpapi.ErrConflict, node)
+		return r, fmt.Errorf("%w: the node %s runs a release that does not support explain", httpapi.ErrConflict, node)
 	}
 	r = answer.Requests[0]
 	r.Words()

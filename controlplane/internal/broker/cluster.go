@@ -223,7 +223,7 @@ func (b *Broker) begun(ctx context.Context) (bool, error) {
 	case errors.Is(err, jetstream.ErrStreamNotFound):
 		return false, nil
 	case errors.Is(err, context.DeadlineExceeded):
-		text := "the servers of the cluster are choosing the one that speaks for all, which takes up to 10 s"
+		text := "the servers of the cluster are electing a leader, which takes up to 10 s"
 		if away != "" {
 			text += " and, if the cluster is new, all of them: " + away
 		}

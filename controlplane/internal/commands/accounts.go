@@ -23,7 +23,7 @@ func (a *app) accounts() *cobra.Command {
 	}
 	group(cmd)
 	correct := &cobra.Command{
-		Use: "used ACCOUNT WINDOW UNITS", Short: "Say how much of a window is used, by the provider's count", Args: words(3, 3),
+		Use: "used ACCOUNT WINDOW UNITS", Short: "Set the used total of a window to the provider's figure", Args: words(3, 3),
 		Long: accountWords, Example: "  apiproxy accounts used alchemy/main month 12.5M --reason \"their dashboard\"",
 	}
 	var wait time.Duration
@@ -47,8 +47,8 @@ func (a *app) accounts() *cobra.Command {
 		return a.showHeard(answer.Text, done, wait, answer.Value.Pending)
 	}
 	cmd.AddCommand(
-		a.suspend(client.Pause, "ACCOUNT", "Use an account no more: the next one serves", accountWords, accountOf),
-		a.suspend(client.Resume, "ACCOUNT", "Use an account again", accountWords, accountOf),
+		a.suspend(client.Pause, "ACCOUNT", "Pause an account; requests fail over to the next one", accountWords, accountOf),
+		a.suspend(client.Resume, "ACCOUNT", "Resume an account", accountWords, accountOf),
 		correct,
 	)
 	return cmd
@@ -75,8 +75,8 @@ func (a *app) keys() *cobra.Command {
 	group(cmd)
 	cmd.AddCommand(
 		a.addKey(),
-		a.suspend(client.Disable, "KEY", "Send no more requests with a key", about, keyOf),
-		a.suspend(client.Enable, "KEY", "Use a key again that was disabled, or that the provider has refused", about, keyOf),
+		a.suspend(client.Disable, "KEY", "Disable a key", about, keyOf),
+		a.suspend(client.Enable, "KEY", "Enable a key that was disabled, or that the provider has refused", about, keyOf),
 	)
 	return cmd
 }
@@ -130,7 +130,7 @@ func (a *app) suspend(order, what, short, long string, holder func(string) clien
 		},
 	}
 	if order != client.Resume && order != client.Enable {
-		cmd.Flags().Var((*duration)(&ttl), "for", "`TIME` that it holds; default: until another order")
+		cmd.Flags().Var((*duration)(&ttl), "for", "`TIME` that it lasts; default: until you undo it")
 	}
 	waitFlag(cmd, &wait)
 	a.because(cmd)

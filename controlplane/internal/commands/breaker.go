@@ -35,7 +35,7 @@ func (a *app) breaker() *cobra.Command {
 	trip.Flags().Var((*duration)(&ttl), "for", "`TIME` that it is held; default: until reset or auto")
 	cmd.AddCommand(trip,
 		a.order(client.Reset, "Close a breaker now; it decides by itself from then on", new(time.Duration)),
-		a.order(client.Auto, "Drop the hold of a breaker; it begins with a few probes", new(time.Duration)))
+		a.order(client.Auto, "Release a held breaker; it begins with a few probes", new(time.Duration)))
 	return cmd
 }
 

@@ -36,7 +36,7 @@ func (a *app) budgets() *cobra.Command {
 func (a *app) correctBudget() *cobra.Command {
 	var wait time.Duration
 	cmd := &cobra.Command{
-		Use: "used CALLER/PROVIDER WINDOW UNITS", Short: "Say how much of a budget's window is used", Args: words(3, 3),
+		Use: "used CALLER/PROVIDER WINDOW UNITS", Short: "Set the used total of a budget's window", Args: words(3, 3),
 		Example: "  apiproxy budgets used backfill/alchemy month 0 --reason \"rerun approved\"",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			caller, provider, _ := strings.Cut(args[0], "/")

@@ -54,7 +54,7 @@ func (f *callerFlags) add(cmd *cobra.Command) {
 	flags.StringVar(&f.priority, "priority", "", "`LEVEL`: high, normal or low; default: normal")
 	flags.StringVar(&f.maxWait, "max-wait", "", "`TIME` that its requests may wait for quota; default: the provider's")
 	flags.StringSliceVar(&f.providers, "provider", nil, "`NAME` of a provider that it may use, repeatable; default: all")
-	flags.StringSliceVar(&f.addresses, "address", nil, "`RANGE` whose requests without a token are its own, repeatable")
+	flags.StringSliceVar(&f.addresses, "address", nil, "`RANGE` of addresses that identifies the caller if a request has no token, repeatable")
 	flags.StringSliceVar(&f.budgets, "budget", nil, "`PROVIDER=UNITS/PER` such as alchemy=5M/month or zerion=10/1s, repeatable")
 	flags.StringSliceVar(&f.warnAt, "warn", nil, "`PERCENT` of each budget, such as 80%, at which there is a notification, repeatable")
 }

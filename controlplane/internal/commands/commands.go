@@ -35,14 +35,14 @@ const (
 
 const about = `apiproxy shows and changes a cluster of API Proxy through the API of its controller.
 
-Without further settings it speaks with http://127.0.0.1:8090. For other clusters
+Without further settings it connects to http://127.0.0.1:8090. For other clusters
 give --server, or store their addresses and tokens with "apiproxy context add".
 Changes need a token of the controller, in APIPROXY_TOKEN, in a file named by
 --token-file, or in the context; a controller without a token takes changes from
 its own machine only.
 
 Exit codes: 0 done; 1 refused or failed; 2 wrong command line; 3 no controller
-answers; 4 the token is missing or wrong, or may not do this; 5 somebody else has
+responds; 4 the token is missing or wrong, or may not do this; 5 somebody else has
 changed the configuration meanwhile; 6 done, but not on all nodes within the time of
 --wait; 7 differences were found (config diff --exit-code).`
 
@@ -225,5 +225,5 @@ func words(least, most int) cobra.PositionalArgs {
 
 // because adds the flag for the reason of a change.
 func (a *app) because(cmd *cobra.Command) {
-	cmd.Flags().StringVar(&a.reason, "reason", "", "`TEXT` for the history: why")
+	cmd.Flags().StringVar(&a.reason, "reason", "", "`TEXT` that the history records as the reason")
 }

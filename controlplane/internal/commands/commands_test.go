@@ -65,7 +65,7 @@ func TestExitCodes(t *testing.T) {
 		{403, "limits set zerion 5", Denied, ""},
 		{412, "config restore 1", Changed, ""},
 		{302, "limits", Unreachable, "is this the address"},
-		{0, "limits --server " + gone.URL, Unreachable, "no controller answers"},
+		{0, "limits --server " + gone.URL, Unreachable, "no controller responds"},
 		{0, "limits --server ftp://x", Failed, "write http://HOST:PORT"},
 		{0, "version", Done, ""},
 		{0, "limit", Misused, "did you mean limits?"},

@@ -64,7 +64,7 @@ func (a *app) addContext() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "add NAME --server URL", Short: "Store a cluster and make it the current one", Args: words(1, 1),
 		Long: `add stores a cluster, or replaces the one of that name, and makes it the current one.
-With --token-file the file is read anew by each command, so that the token may change.
+With --token-file the file is read again by each command, so that the token may change.
 With --token-stdin the token itself is stored.`,
 		Example: `  apiproxy context add test --server http://127.0.0.1:8090
   apiproxy context add live --server https://control.example.com --token-file ~/live-token
@@ -135,7 +135,7 @@ func (a *app) listContexts() error {
 	}
 	return a.show(encode(list), func(t *table) {
 		if len(list) == 0 {
-			t.line("No clusters are stored; commands speak with %s.", local)
+			t.line("No clusters are stored; commands connect to %s.", local)
 			return
 		}
 		t.row("", "NAME", "SERVER", "TOKEN")

@@ -35,8 +35,8 @@ func (a *app) events() *cobra.Command {
 			return a.printEvents(cmd.Context(), c, follow, from)
 		},
 	}
-	cmd.Flags().BoolVarP(&follow, "follow", "f", false, "go on with what happens, until Ctrl-C")
-	cmd.Flags().Var((*duration)(&since), "since", "only those of the last `TIME`, such as 10m")
+	cmd.Flags().BoolVarP(&follow, "follow", "f", false, "keep printing new events, until Ctrl-C")
+	cmd.Flags().Var((*duration)(&since), "since", "only the events of the last `TIME`, such as 10m")
 	return cmd
 }
 

@@ -15,14 +15,14 @@ import (
 func (a *app) explain() *cobra.Command {
 	var q explain.Question
 	cmd := &cobra.Command{
-		Use: "explain REQUEST_ID | TARGET", Short: "Say why a request was answered as it was, or how one would be answered now", Args: words(1, 1),
-		Long: `explain REQUEST_ID says why a request was answered as it was: what each limit, the
-cache, the accounts, the breaker and the provider have said. The id is in the answer's
+		Use: "explain REQUEST_ID | TARGET", Short: "Explain the response to a request, or preview a request without sending it", Args: words(1, 1),
+		Long: `explain REQUEST_ID says why a request got its response: what each limit, the
+cache, the accounts, the breaker and the provider have said. The id is in the response's
 X-Proxy-Request-ID, in the body of a refusal, and in access.log. Each node remembers
 500 requests of each error type, at most 100 of a second, and one of 128 others.
 
 explain TARGET, a URL of the proxy or its path and query, says how such a request would be
-answered now. Nothing is sent to the provider, and nothing is charged.`,
+handled now. Nothing is sent to the provider, and nothing is charged.`,
 		Example: "  apiproxy explain 4f1c2a9be07d5d3e8a6b90c1d2e3f405\n  apiproxy explain /zerion/v1/chains -H 'Accept: application/json' --from 203.0.113.7",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if q.Target = withoutOrigin(args[0]); strings.HasPrefix(q.Target, "/") {
@@ -70,7 +70,7 @@ func (a *app) explainID(cmd *cobra.Command, id string) error {
 		}
 		if silent := answer.Value.Silent; len(silent) > 0 {
 			t.line("")
-			t.line("These nodes did not answer: %s.", strings.Join(silent, ", "))
+			t.line("These nodes did not respond: %s.", strings.Join(silent, ", "))
 		}
 	})
 }
@@ -96,9 +96,9 @@ func drawExplained(t *table, r *explain.Request) {
 	status := strings.TrimSpace(fmt.Sprint(r.Status, " ", r.ErrorType))
 	switch latency := time.Duration(r.Latency * float64(time.Millisecond)); {
 	case r.RequestID != "":
-		t.line("answered %s at %s, after %s", status, r.Time.Local().Format(timeLayout), latency.Round(10*time.Microsecond))
+		t.line("returned %s at %s, after %s", status, r.Time.Local().Format(timeLayout), latency.Round(10*time.Microsecond))
 	case r.Status != 0:
-		t.line("would be answered %s", status)
+		t.line("would return %s", status)
 	}
 	t.line("")
 	t.line("Why: %s.", strings.TrimSuffix(r.Cause, "."))

@@ -68,7 +68,7 @@ func (a *app) nodes() *cobra.Command {
 	node := func(id string) client.Holder { return client.Holder{Node: id} }
 	cmd.AddCommand(forget, restored,
 		a.suspend(client.Drain, "ID", "Take a node out of service: load balancers send it no more requests",
-			"drain makes /ready of the node answer 503, so that load balancers leave it. The node serves\nwhat it has and what still comes, until it is stopped or resumed; also after a restart.", node),
+			"drain makes the node's /ready return 503, so that load balancers stop sending it requests.\nIt still serves those that arrive. It stays drained until you resume it, also after a restart.", node),
 		a.suspend(client.Resume, "ID", "Bring a node back into service", "", node))
 	return cmd
 }
@@ -79,8 +79,8 @@ func (a *app) cache() *cobra.Command {
 	var p client.Purge
 	var all bool
 	purge := &cobra.Command{
-		Use: "purge [PROVIDER]", Short: "Make all nodes forget stored responses", Args: words(0, 1), ValidArgsFunction: a.completeProvider,
-		Long: `purge makes all nodes forget stored responses: those of a provider, those whose path
+		Use: "purge [PROVIDER]", Short: "Purge cached responses on all nodes", Args: words(0, 1), ValidArgsFunction: a.completeProvider,
+		Long: `purge removes cached responses on all nodes: those of a provider, those whose path
 begins with --prefix, or those of one path and query, --exact. Paths are written as
 clients write them, with the prefix of the provider.`,
 		Example: "  apiproxy cache purge coingecko --prefix /coingecko/api/v3/simple/\n  apiproxy cache purge --all",

@@ -32,7 +32,7 @@ func (p *publishing) flags(a *app, cmd *cobra.Command) {
 }
 
 func waitFlag(cmd *cobra.Command, wait *time.Duration) {
-	cmd.Flags().DurationVar(wait, "wait", 0, "return when it holds on all nodes, at the latest after 10s or `TIME`; exit code 6 if it does not on some")
+	cmd.Flags().DurationVar(wait, "wait", 0, "wait until all nodes have the change, for 10s or `TIME` at most; exit code 6 if some do not")
 	cmd.Flags().Lookup("wait").NoOptDefVal = "10s"
 }
 

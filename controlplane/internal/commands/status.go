@@ -36,7 +36,7 @@ func (a *app) statusCommand() *cobra.Command {
 			return a.watch(cmd.Context(), c, watch)
 		},
 	}
-	cmd.Flags().DurationVar(&watch, "watch", 0, "show it again and again, each second or each `TIME`, until Ctrl-C")
+	cmd.Flags().DurationVar(&watch, "watch", 0, "refresh every second or every `TIME`, until Ctrl-C")
 	cmd.Flags().Lookup("watch").NoOptDefVal = "1s"
 	return cmd
 }

@@ -43,10 +43,10 @@ var Kinds = []Kind{
 	{NodeLeft, "a node is gone", NodeData{}, "warn"},
 	{NodeRefused, "a process uses the id of another live node", NodeData{}, "warn"},
 	{LimitExhausted, "a limit began to refuse; again only after 30 s without a refusal", LimitExhaustedData{}, "warn"},
-	{QuotaWarning, "as much of a window is used as its plan or budget warns of; once in each period", QuotaWarningData{}, "warn"},
-	{AccountClosed, "an account, one of its keys or windows is not used for a minute or more, by a response of the provider or an operator's order; also a disabled caller or token, as `callers/NAME`", AccountData{}, "warn"},
+	{QuotaWarning, "a window has reached the warning level of its plan or budget; once in each period", QuotaWarningData{}, "warn"},
+	{AccountClosed, "an account, one of its keys or windows is not used for a minute or more, because of the provider's response or an operator's command; also a disabled caller or token, as `callers/NAME`", AccountData{}, "warn"},
 	{AccountOpened, "an operator has brought an account, a key, a window, a caller or a token back", AccountData{}, ""},
-	{CachePurged, "an operator purged stored answers", CachePurgedData{}, ""},
+	{CachePurged, "an operator purged stored responses", CachePurgedData{}, ""},
 	{StoreDamaged, "an entry of NATS's store could not be used and was replaced", StoreDamagedData{}, "bad"},
 }
 

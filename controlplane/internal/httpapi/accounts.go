@@ -46,7 +46,7 @@ type usedInput struct {
 	Provider string `path:"provider" doc:"The name of a provider." example:"alchemy"`
 	Account  string `path:"account" doc:"The name of one of its accounts." example:"default"`
 	Window   string `path:"window" doc:"The name of a window of the account's plan." example:"month"`
-	Wait     string `query:"wait" doc:"Answer when every live node knows it and has returned what there is not any more, at the latest after this time, at most 60s." example:"5s"`
+	Wait     string `query:"wait" doc:"Wait up to this long (at most 60s) until every live node has the new total and has returned its excess units." example:"5s"`
 }
 
 // WindowName says which window is meant: of an account, or of a caller's budget.
@@ -105,7 +105,7 @@ func (s *Server) putUsed(ctx context.Context, in *usedInput) (*usedOutput, error
 
 func (s *Server) registerAccounts(a *api) {
 	handle(a, a.operation("list-accounts", "GET /api/v1/accounts", "accounts", "The accounts of the providers that have a plan: what is used of each window, and the keys by name"), s.getAccounts)
-	put := a.operation("put-used", "PUT /api/v1/accounts/{provider}/{account}/windows/{window}/used", "accounts", "Say how much of a window is used, where the provider has counted something else",
+	put := a.operation("put-used", "PUT /api/v1/accounts/{provider}/{account}/windows/{window}/used", "accounts", "Set the used total of a window to the provider's figure",
 		http.StatusNotFound, http.StatusConflict, http.StatusServiceUnavailable, http.StatusGatewayTimeout)
 	handle(a, put, s.putUsed)
 	a.body(put, true, a.schemaOf(reflect.TypeFor[use]()))

@@ -15,7 +15,7 @@ type Audit struct {
 	Path     string    `json:"path"`
 	Result   string    `json:"result" doc:"published, done, unchanged, incomplete, refused or failed."`
 	Status   int       `json:"status"`
-	Revision uint64    `json:"revision,omitempty" doc:"That it led to."`
+	Revision uint64    `json:"revision,omitempty" doc:"The revision that the change produced."`
 	Reason   string    `json:"reason,omitempty"`
 	Peer     string    `json:"peer,omitempty" doc:"The address that it came from; for operators only."`
 }

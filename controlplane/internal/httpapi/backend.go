@@ -106,13 +106,13 @@ type Orders interface {
 
 // The errors of a Backend that have an answer of their own.
 var (
-	ErrUnknown     = errors.New("there is no such thing")                // 404
-	ErrConflict    = errors.New("this cannot be done now")               // 409
-	ErrUnavailable = errors.New("the configuration store is away")       // 503; nothing was changed
-	ErrDeposed     = errors.New("another controller has taken the lead") // 503; nothing was changed
-	ErrUncertain   = errors.New("the configuration store did not reply") // 504; the change may have been made
-	ErrTooLarge    = errors.New("NATS takes no message of this size")    // 413; nothing was changed
-	ErrFull        = errors.New("the disk of the control plane is full") // 507; nothing was changed
+	ErrUnknown     = errors.New("not found")                              // 404
+	ErrConflict    = errors.New("this cannot be done now")                // 409
+	ErrUnavailable = errors.New("the configuration store is unavailable") // 503; nothing was changed
+	ErrDeposed     = errors.New("another controller has taken the lead")  // 503; nothing was changed
+	ErrUncertain   = errors.New("the configuration store did not reply")  // 504; the change may have been made
+	ErrTooLarge    = errors.New("the message is too large for NATS")      // 413; nothing was changed
+	ErrFull        = errors.New("the disk of the control plane is full")  // 507; nothing was changed
 )
 
 // Applied says how far a revision has come.
@@ -145,7 +145,7 @@ type Purged struct {
 // PurgedNode is a node that has purged.
 type PurgedNode struct {
 	ID      string `json:"id"`
-	Entries int    `json:"entries" doc:"Stored answers that it has forgotten: by this purge, or because it was cut off before and has cleared its cache."`
+	Entries int    `json:"entries" doc:"Cached responses that the node has removed: by this purge, or because it was cut off before and has cleared its cache."`
 }
 
 // Node is a node of the cluster and what it may spend.

@@ -31,7 +31,7 @@ type callerTokenInput struct {
 type SuspendCallerInput struct {
 	ChangeHeaders
 	Caller string `path:"caller" doc:"The name of a caller." example:"checkout"`
-	Wait   string `query:"wait" doc:"Respond when every live node knows it, at the latest after this time, at most 60s." example:"5s"`
+	Wait   string `query:"wait" doc:"Wait up to this long (at most 60s) until every live node has the change." example:"5s"`
 }
 
 type suspendTokenInput struct {
@@ -122,7 +122,7 @@ func (s *Server) removeToken(ctx context.Context, in *callerTokenInput) (*publis
 		}
 		i := c.TokenIndex(in.Token)
 		if i < 0 {
-			return nil, refuse(http.StatusNotFound, "The caller has no token of this name; apiproxy callers list shows those that it has.")
+			return nil, refuse(http.StatusNotFound, "The caller has no token of this name; apiproxy callers list lists them.")
 		}
 		return map[string]any{"tokens": slices.Delete(namedTokens(c), i, i+1)}, nil
 	})
@@ -141,7 +141,7 @@ func unknownCaller(name string, doc *config.Document) *Problem {
 	if meant := config.Nearest(name, slices.Sorted(maps.Keys(doc.Callers))); meant != "" {
 		return refuse(http.StatusNotFound, "The configuration has no caller of this name; did you mean %s?", meant)
 	}
-	return refuse(http.StatusNotFound, "The configuration has no caller of this name; apiproxy callers list shows those that it has.")
+	return refuse(http.StatusNotFound, "The configuration has no caller of this name; apiproxy callers list lists them.")
 }
 
 // patchCaller publishes a merge patch of one caller, and shows the token if it is in force then.

@@ -120,7 +120,7 @@ func (s *Server) getBreakers(context.Context, *struct{}) (*breakersOutput, error
 // order is the body of an order to a breaker.
 type order struct {
 	Reason string          `json:"reason" required:"false" maxLength:"256" doc:"Why, for everybody who looks at the breaker."`
-	TTL    config.Duration `json:"ttl" required:"false" range:"1ms..720h" doc:"How long a trip holds; without it, until auto or reset. Means nothing to the other orders."`
+	TTL    config.Duration `json:"ttl" required:"false" range:"1ms..720h" doc:"How long a trip holds; without it, until auto or reset. The other commands ignore it."`
 }
 
 type orderInput struct {

@@ -20,7 +20,7 @@ func (d shownDocument) MarshalJSON() ([]byte, error) { return d.JSON(), nil }
 
 // Degraded is in the header of an answer that may lack the newest changes.
 type Degraded struct {
-	Degraded string `header:"X-Degraded" doc:"copy: the store of NATS cannot be asked, and this is the controller's copy, which may lack changes of other controllers. Without this field the answer has every change that was acknowledged before the request."`
+	Degraded string `header:"X-Degraded" doc:"copy: the store of NATS cannot be asked, and this is the controller's copy, which may lack changes of other controllers. Without this field the response has every change that was acknowledged before the request."`
 }
 
 func degraded(p document.Published) (d Degraded) {
@@ -37,7 +37,7 @@ func showDocument(r document.Published) shownDocument {
 }
 
 type configInput struct {
-	IfNoneMatch string `header:"If-None-Match" doc:"The ETag of the document that the client has; the answer is 304 if it is still in force."`
+	IfNoneMatch string `header:"If-None-Match" doc:"The ETag of the document that the client has; the response is 304 if it is still in force."`
 }
 
 type configOutput struct {

@@ -10,7 +10,7 @@ import (
 )
 
 type explainInput struct {
-	RequestID string `query:"request_id" doc:"As in the answer's X-Proxy-Request-ID, in the problem document and in access.log." example:"4f1c2a9be07d5d3e8a6b90c1d2e3f405"`
+	RequestID string `query:"request_id" doc:"As in the response's X-Proxy-Request-ID, in the problem document and in access.log." example:"4f1c2a9be07d5d3e8a6b90c1d2e3f405"`
 }
 
 type explainOutput struct{ Body explain.Answer }
@@ -18,7 +18,7 @@ type explainOutput struct{ Body explain.Answer }
 // getExplain asks the nodes how a request went.
 func (s *Server) getExplain(ctx context.Context, in *explainInput) (*explainOutput, error) {
 	if in.RequestID == "" {
-		return nil, s.fail(ctx, invalid(config.Problem{Path: "query.request_id", Message: "is missing", Remedy: "take it from the answer's X-Proxy-Request-ID, or from access.log"}))
+		return nil, s.fail(ctx, invalid(config.Problem{Path: "query.request_id", Message: "is missing", Remedy: "take it from the response's X-Proxy-Request-ID, or from access.log"}))
 	}
 	found, silent := s.options.Backend.Explain(ctx, in.RequestID)
 	if len(found) == 0 {
@@ -49,8 +49,8 @@ func (s *Server) postExplain(ctx context.Context, _ *struct{}) (*previewOutput, 
 }
 
 func (s *Server) registerExplain(a *api) {
-	handle(a, a.operation("explain-request", "GET "+explain.Path, "explain", "Why a request was answered as it was", http.StatusBadRequest, http.StatusUnauthorized, http.StatusNotFound), s.getExplain)
-	preview := a.operation("preview-request", "POST "+explain.Path, "explain", "How a request would be answered now; nothing is sent and nothing charged", http.StatusNotFound, http.StatusServiceUnavailable)
+	handle(a, a.operation("explain-request", "GET "+explain.Path, "explain", "Explain the response to a request", http.StatusBadRequest, http.StatusUnauthorized, http.StatusNotFound), s.getExplain)
+	preview := a.operation("preview-request", "POST "+explain.Path, "explain", "Preview a request; nothing is sent and nothing charged", http.StatusNotFound, http.StatusServiceUnavailable)
 	handle(a, preview, s.postExplain)
 	a.body(preview, true, a.schemaOf(reflect.TypeFor[explain.Question]()))
 }

@@ -14,7 +14,7 @@ func TestExplain(t *testing.T) {
 		want               string
 	}{
 		{"GET", "/api/v1/explain?request_id=known", "", 200, `"silent":["n2"]`},
-		{"GET", "/api/v1/explain?request_id=other", "", 404, "These nodes did not answer: n2."},
+		{"GET", "/api/v1/explain?request_id=other", "", 404, "These nodes did not respond: n2."},
 		{"GET", "/api/v1/explain", "", 400, "query.request_id"},
 		{"POST", "/api/v1/explain", `{"target":"/zerion/","fields":["A: b","C: d"]}`, 200, `"destination":"A: b|C: d"`},
 		{"POST", "/api/v1/explain", `{"target":"/zerion/","node":"n9"}`, 404, "no node n9"},

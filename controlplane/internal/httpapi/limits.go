@@ -87,7 +87,7 @@ func unknownProvider(name string, doc *config.Document) *Problem {
 	if meant := config.Nearest(name, slices.Sorted(maps.Keys(doc.Providers))); meant != "" {
 		return refuse(http.StatusNotFound, "The configuration has no provider of this name; did you mean %s?", meant)
 	}
-	return refuse(http.StatusNotFound, "The configuration has no provider of this name; /api/v1/config shows those that it has.")
+	return refuse(http.StatusNotFound, "The configuration has no provider of this name; /api/v1/config lists them.")
 }
 
 // putLimit publishes the document in force with one limit changed. set gets a

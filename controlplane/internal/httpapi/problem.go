@@ -106,7 +106,7 @@ func answerTo(err error) (answer *Problem, logged bool) {
 	case errors.Is(err, ErrTooLarge):
 		return refuse(http.StatusRequestEntityTooLarge, "Nothing was changed: %v. Set max_payload in the configuration of NATS to at least 1MB, or use a smaller document.", err), true
 	case errors.Is(err, ErrFull):
-		return refuse(http.StatusInsufficientStorage, "Nothing was changed: %v. Free space in the data folder of the control plane; reading goes on.", err), true
+		return refuse(http.StatusInsufficientStorage, "Nothing was changed: %v. Free space in the data folder of the control plane; reads still work.", err), true
 	}
 	return refuse(http.StatusInternalServerError, "The control plane could not do this; its log says why."), true
 }

@@ -28,9 +28,9 @@ type outcome struct {
 	Pending   []Pending              `json:"pending,omitempty" doc:"With wait: the others."`
 	DryRun    bool                   `json:"dry_run,omitempty" doc:"Nothing was published."`
 	Changes   *[]document.Difference `json:"changes,omitempty" doc:"With dry_run: what the change would change."`
-	Warnings  []config.Problem       `json:"warnings,omitempty" doc:"What is legal in the document and perhaps not meant."`
+	Warnings  []config.Problem       `json:"warnings,omitempty" doc:"Settings that are valid, but may be mistakes."`
 
-	Token *issuedToken `json:"token,omitempty" doc:"Of a caller that was added or got a new one. It is shown only here."`
+	Token *issuedToken `json:"token,omitempty" doc:"The caller's new token. It is shown only here."`
 }
 
 // errUnchanged ends an update that would publish the document in force.
@@ -144,7 +144,7 @@ func (s *Server) fail(ctx context.Context, err error) error {
 	c := callOf(ctx)
 	problem, logged := answerTo(err)
 	if logged && c.request.Context().Err() == nil {
-		s.options.Log.Error("the control plane could not answer a request", "method", method(c.request.Method), "route", route(c.pattern), "status", problem.Status, "error", err.Error())
+		s.options.Log.Error("the control plane could not handle a request", "method", method(c.request.Method), "route", route(c.pattern), "status", problem.Status, "error", err.Error())
 	}
 	c.problem = problem
 	return problem

@@ -12,17 +12,17 @@ const purgeWait = 5 * time.Second // unless the client says something else
 // PurgeInput is what a purge takes beside its body.
 type PurgeInput struct {
 	ChangeHeaders
-	Wait string `query:"wait" doc:"Answer when every node that is heard has purged, at the latest after this time, at most 60s; 5s if absent, 0s to answer at once." example:"5s"`
+	Wait string `query:"wait" doc:"Wait up to this long (at most 60s) until every connected node has purged. The default is 5s, and 0s returns at once." example:"5s"`
 }
 
 type purgeOutput struct {
 	Body struct {
-		ID           string       `json:"id" doc:"Of the purge, as logs and events name it."`
+		ID           string       `json:"id" doc:"The id of the purge, as logs and events name it."`
 		Nodes        int          `json:"nodes" doc:"The nodes that may be serving: all whose death is not proven."`
 		Acknowledged int          `json:"acknowledged" doc:"How many of them have purged."`
-		Entries      int          `json:"entries" doc:"Stored answers that these have forgotten."`
+		Entries      int          `json:"entries" doc:"Cached responses that these nodes have removed."`
 		Done         []PurgedNode `json:"done" nullable:"false" doc:"The nodes that have purged."`
-		Pending      []Pending    `json:"pending,omitempty" doc:"The others. A node purges as soon as it hears the controller again; until then it goes on with what it has."`
+		Pending      []Pending    `json:"pending,omitempty" doc:"The others. A node purges as soon as it hears the controller again; until then it keeps serving from its cache."`
 	} `nameHint:"Purged"`
 }
 

@@ -80,7 +80,7 @@ func (s *Server) registerCluster(a *api) {
 	changing := []int{http.StatusNotFound, http.StatusConflict, http.StatusServiceUnavailable, http.StatusGatewayTimeout, http.StatusInsufficientStorage}
 	handle(a, a.operation("list-nodes", "GET /api/v1/nodes", "nodes", "Nodes, their state, revision and shares"), s.getNodes)
 	handle(a, a.operation("forget-restored", "POST /api/v1/nodes/forget-restored", "nodes", "After the restore of a backup: confirm that all its nodes are dead, and that its totals are complete", changing...), s.forgetRestored)
-	handle(a, a.operation("confirm-death", "DELETE /api/v1/nodes/{id}", "nodes", "Confirm that a node is dead, so that its share is given away", changing...), s.deleteNode)
+	handle(a, a.operation("confirm-death", "DELETE /api/v1/nodes/{id}", "nodes", "Confirm that a node is dead, so that the other nodes get its share", changing...), s.deleteNode)
 	handle(a, a.operation("list-breakers", "GET /api/v1/breakers", "breakers", "The breakers of all providers, and of accounts with an upstream of their own"), s.getBreakers)
 
 	body := a.schemaOf(reflect.TypeFor[order]())
@@ -90,16 +90,16 @@ func (s *Server) registerCluster(a *api) {
 	reset := a.operation("reset-breaker", "POST /api/v1/breakers/{provider}/reset", "breakers", "Close a breaker now; automatic from then on", changing...)
 	handle(a, reset, s.reset)
 	a.body(reset, false, body)
-	auto := a.operation("auto-breaker", "POST /api/v1/breakers/{provider}/auto", "breakers", "Drop the hold of a breaker; without one nothing changes", changing...)
+	auto := a.operation("auto-breaker", "POST /api/v1/breakers/{provider}/auto", "breakers", "Release a held breaker; any other stays as it is", changing...)
 	handle(a, auto, s.auto)
 	a.body(auto, false, body)
 
-	purge := a.operation("purge-cache", "POST /api/v1/cache/purge", "cache", "Make all nodes forget stored answers, and answer when they have", http.StatusServiceUnavailable, http.StatusGatewayTimeout, http.StatusInsufficientStorage)
+	purge := a.operation("purge-cache", "POST /api/v1/cache/purge", "cache", "Purge cached responses on all nodes, and wait until that is done", http.StatusServiceUnavailable, http.StatusGatewayTimeout, http.StatusInsufficientStorage)
 	handle(a, purge, s.purge)
 	a.body(purge, true, a.schemaOf(reflect.TypeFor[Purge]()))
 
 	text := &huma.Schema{Type: huma.TypeString}
-	stream := a.operation("events", "GET /api/v1/events", "events", "What happens, as server-sent events", http.StatusServiceUnavailable)
+	stream := a.operation("events", "GET /api/v1/events", "events", "The cluster's events, as server-sent events", http.StatusServiceUnavailable)
 	stream.Description = describeEvents()
 	stream.Parameters = []*huma.Param{{Name: "Last-Event-ID", In: "header", Schema: text, Description: "The id of the last event that was read."}}
 	a.handleRaw(stream, s.serveEvents, map[string]*huma.Schema{"text/event-stream": text})
@@ -127,8 +127,8 @@ func (s *Server) registerProcess(a *api) {
 	}
 	a.handleRaw(show, s.serveStatus, map[string]*huma.Schema{"application/json": statusDocument, "text/html": text})
 
-	handle(a, a.operation("health", "GET /health", "process", "Whether the process works"), s.getHealth)
-	handle(a, a.operation("ready", "GET /ready", "process", "Whether the control plane can do its work", http.StatusServiceUnavailable), s.getReady)
+	handle(a, a.operation("health", "GET /health", "process", "Liveness check"), s.getHealth)
+	handle(a, a.operation("ready", "GET /ready", "process", "Readiness check", http.StatusServiceUnavailable), s.getReady)
 	if s.options.Metrics != nil {
 		a.handleRaw(a.operation("metrics", "GET /metrics", "process", "Metrics for Prometheus"), s.options.Metrics.ServeHTTP, map[string]*huma.Schema{"text/plain": text})
 	}

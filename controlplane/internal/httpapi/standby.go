@@ -118,7 +118,7 @@ func unreached(w http.ResponseWriter, r *http.Request, err error) {
 		refuse(http.StatusServiceUnavailable, "The controller that leads cannot be reached, and nothing was changed. Try again in a moment.").with("Retry-After", "1").write(w)
 		return
 	}
-	refuse(http.StatusGatewayTimeout, "The controller that leads did not answer: the change may or may not have been made. Look at the current state before you repeat it.").write(w)
+	refuse(http.StatusGatewayTimeout, "The controller that leads did not respond: the change may or may not have been made. Look at the current state before you repeat it.").write(w)
 }
 
 // ServeHTTP answers one request.
@@ -131,7 +131,7 @@ func (s *Standby) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	case r.URL.Path == "/metrics":
 		s.options.Metrics.ServeHTTP(w, r)
 	case leader == nil || r.Header.Get(passedOn) != "":
-		refuse(http.StatusServiceUnavailable, "No controller leads at the moment, and nothing was changed. This one waits: %s", cmp.Or(waits, "it asks who leads")).
+		refuse(http.StatusServiceUnavailable, "No controller leads at the moment, and nothing was changed. This one waits: %s", cmp.Or(waits, "it is looking for the leader")).
 			with("Retry-After", "1").with(passedOn, "1").write(w)
 	case r.URL.Path == "/ready":
 		answerHealth(w, healthy{"ready", s.options.Version})

@@ -29,7 +29,7 @@ type SuspendInput struct {
 	ChangeHeaders
 	Provider string `path:"provider" doc:"The name of a provider." example:"alchemy"`
 	Account  string `path:"account" doc:"The name of one of its accounts." example:"default"`
-	Wait     string `query:"wait" doc:"Answer when every live node knows it, at the latest after this time, at most 60s." example:"5s"`
+	Wait     string `query:"wait" doc:"Wait up to this long (at most 60s) until every live node has the change." example:"5s"`
 }
 
 type suspendKeyInput struct {
@@ -40,7 +40,7 @@ type suspendKeyInput struct {
 type drainInput struct {
 	ChangeHeaders
 	ID   string `path:"id" doc:"The id of a node." example:"node-1"`
-	Wait string `query:"wait" doc:"Answer when every live node knows it, at the latest after this time, at most 60s." example:"5s"`
+	Wait string `query:"wait" doc:"Wait up to this long (at most 60s) until every live node has the change." example:"5s"`
 }
 
 type suspendOutput struct {
@@ -113,19 +113,19 @@ func (s *Server) registerSuspensions(a *api) {
 	body := a.schemaOf(reflect.TypeFor[order]())
 	const account, key = "POST /api/v1/accounts/{provider}/{account}/", "POST /api/v1/accounts/{provider}/{account}/keys/{key}/"
 
-	pause := a.operation("pause-account", account+"pause", "accounts", "Use an account no more: the next one serves", codes...)
+	pause := a.operation("pause-account", account+"pause", "accounts", "Pause an account; requests fail over to the next one", codes...)
 	handle(a, pause, s.pause)
 	a.body(pause, false, body)
-	resume := a.operation("resume-account", account+"resume", "accounts", "Use an account again", codes...)
+	resume := a.operation("resume-account", account+"resume", "accounts", "Resume an account", codes...)
 	handle(a, resume, s.resume)
 	a.body(resume, false, body)
-	disable := a.operation("disable-key", key+"disable", "accounts", "Send no more requests with a key; those under way end as they would", codes...)
+	disable := a.operation("disable-key", key+"disable", "accounts", "Disable a key; requests in flight still finish", codes...)
 	handle(a, disable, s.disable)
 	a.body(disable, false, body)
-	enable := a.operation("enable-key", key+"enable", "accounts", "Use a key again that an operator has disabled or the provider has refused", codes...)
+	enable := a.operation("enable-key", key+"enable", "accounts", "Enable a key that an operator has disabled or the provider has refused", codes...)
 	handle(a, enable, s.enable)
 	a.body(enable, false, body)
-	drain := a.operation("drain-node", "POST /api/v1/nodes/{id}/drain", "nodes", "Take a node out of service: /ready is 503 there, so that load balancers leave it; it serves what still comes", codes...)
+	drain := a.operation("drain-node", "POST /api/v1/nodes/{id}/drain", "nodes", "Take a node out of service: its /ready returns 503, but it still serves requests that arrive", codes...)
 	handle(a, drain, s.drainNode)
 	a.body(drain, false, body)
 	undrain := a.operation("resume-node", "POST /api/v1/nodes/{id}/resume", "nodes", "Bring a node back into service", codes...)

@@ -29,9 +29,9 @@ var (
 	// ErrFull: the disk or the bucket has no room; nothing was written.
 	ErrFull = errors.New("no space left for the store")
 	// ErrTooLarge: the store takes no value of this size; nothing was written.
-	ErrTooLarge = errors.New("larger than the store takes")
+	ErrTooLarge = errors.New("too large for the store")
 	// ErrUnavailable: the store does not answer. A write may have been done or not.
-	ErrUnavailable = errors.New("the store does not answer")
+	ErrUnavailable = errors.New("the store does not respond")
 )
 
 // Bucket is a set of keys. A key is made of letters, digits and "-/_=.", and does

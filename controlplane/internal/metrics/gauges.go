@@ -19,7 +19,7 @@ var (
 	leaderDesc      = describe("leader", "1 while this controller leads, 0 while it only stands by.")
 	writableDesc    = describe("store_writable", "1 while this controller finds that the store takes changes; 0 without a majority of the servers of NATS, or without space.")
 	storesDesc      = describe("stores", "Servers of the NATS cluster that keep what controllers store, by state; the leader counts them.", "state")
-	epochDesc       = describe("epoch", "Number of the leader's term; it grows with each.")
+	epochDesc       = describe("epoch", "Number of the leader's term; it grows with each new leader.")
 	revisionDesc    = describe("config_revision", "Newest published revision of the configuration.")
 	pendingDesc     = describe("config_pending_nodes", "Live nodes that do not run the newest revision.")
 	nodesDesc       = describe("nodes", "Nodes by state; left means that the node was stopped, or that an operator removed it.", "state")
@@ -28,11 +28,11 @@ var (
 	overshootDesc   = describe("limit_overshoot_bound", "Requests beyond rate x T + burst that could be admitted at most; above 0 while a node has not returned its part of a lowered limit, and while a node is disconnected for longer than hold from a limit with on_disconnect: open.", "limit")
 	withheldDesc    = describe("withheld_ratio", "Largest part of any limit that is reserved for a node because it is silent, 0 to 1.", "node")
 	quotaDescs      = [...]*prometheus.Desc{
-		quotaGauge("limit", "Units of a window of an account."),
-		quotaGauge("used", "Units of it that are used, foreign use included."),
-		quotaGauge("foreign", "Units of it that others than this cluster have used."),
-		quotaGauge("resets_in_seconds", "Time until the window begins anew; absent if it earns its units all the time."),
-		quotaGauge("forecast_seconds", "Time until the window is spent at the pace of the last day, or hour for windows of up to a day; absent if it lasts until it begins anew."),
+		quotaGauge("limit", "Limit of an account's window, in units."),
+		quotaGauge("used", "Used units of an account's window, foreign use included."),
+		quotaGauge("foreign", "Units of an account's window that were used outside this cluster."),
+		quotaGauge("resets_in_seconds", "Time until the window resets; absent if it refills continuously."),
+		quotaGauge("forecast_seconds", "Time until the window is spent at the pace of the last day, or hour for windows of up to a day; absent if it lasts until it resets."),
 		quotaGauge("closed", "1 while a response of the provider keeps the window closed."),
 		quotaGauge("unaccounted", "Units that lost nodes may or may not have spent; they are not in used."),
 	}

@@ -28,13 +28,13 @@ const (
 type Row struct {
 	Key      string       `json:"key" doc:"The date, provider, account or caller; by cost the plan and the present index of the rule in its costs, such as alchemy-free/3, alchemy-free/removed/RULE, or alchemy-free/none for requests that no rule fits or that were refused before they had a price."`
 	Provider string       `json:"provider,omitempty" doc:"By day and by caller: whose units these are. A key has a row for each provider."`
-	Requests int64        `json:"requests" doc:"From callers, whatever became of them. A JSON-RPC batch is one."`
-	Charged  config.Units `json:"charged" doc:"What the provider has taken."`
+	Requests int64        `json:"requests" doc:"Requests from callers, whatever their outcome. A JSON-RPC batch is one."`
+	Charged  config.Units `json:"charged" doc:"Units that the provider has charged."`
 	Refused  config.Units `json:"refused" doc:"What requests would have cost that were refused because a window was used up or closed."`
-	Saved    config.Units `json:"saved" doc:"What requests would have cost that the cache answered, or another request."`
+	Saved    config.Units `json:"saved" doc:"Units saved by cache hits and merged requests."`
 	Unpriced int64        `json:"unpriced,omitempty" doc:"How many of the requests were sent under an unpriced rule. Charged lacks what the provider bills for them."`
 	Rule     string       `json:"rule,omitempty" doc:"By cost: what the rule matches, such as eth_call."`
-	Unit     string       `json:"unit" doc:"Of charged, refused and saved. A key has a row for each unit and currency."`
+	Unit     string       `json:"unit" doc:"The unit of charged, refused and saved. A key has a row for each unit and currency."`
 	Money    *Money       `json:"money,omitempty" doc:"Absent if the plan has no price."`
 }
 

@@ -61,12 +61,12 @@ function show(page) {
   morph($("updated"), page.getElementById("updated"));
   document.title = page.title;
   if ($("updated").dateTime !== newest) { newest = $("updated").dateTime; changedAt = Date.now(); }
-  trouble = Date.now() - changedAt > STALE ? t("The controller answers with old figures") : "";
+  trouble = Date.now() - changedAt > STALE ? t("The controller returns old figures") : "";
 }
 async function poll() {
   const page = await fetchPage();
   if (page) show(page);
-  else trouble = page === null ? t("The controller does not answer") : t("The controller does not answer as it should");
+  else trouble = page === null ? t("The controller does not respond") : t("The controller's response is not valid");
   freshness();
   setTimeout(poll, document.hidden ? 5 * PERIOD : PERIOD);
 }
@@ -163,7 +163,7 @@ async function send(form, method, url, body, headers) {
       [p.path || p.location, [p.message, p.remedy && "(" + p.remedy + ")"].filter(Boolean).join(" ")].filter(Boolean).join(": "));
     say(form, "bad", t("Refused: %s", answer.status === 401 ? t("the token is missing or wrong") : got.title || t("status %s", answer.status)), got.detail, ...problems);
   } catch {
-    say(form, "bad", t("No answer from the controller."), method !== "GET" && t("Whether the change was made is unknown: look at the revision."));
+    say(form, "bad", t("No response from the controller."), method !== "GET" && t("Whether the change was made is unknown: look at the revision."));
   } finally {
     for (const b of buttons) b.disabled = false;
   }
@@ -226,7 +226,7 @@ async function openAccount(provider, name) {
   form.dataset.provider = provider;
   form.querySelector(".ttl").hidden = true;
   $("orders").replaceChildren();
-  if (!await listOrders(form)) say(form, "bad", t("No answer from the controller."));
+  if (!await listOrders(form)) say(form, "bad", t("No response from the controller."));
 }
 // listOrders offers what can be done with an account and its keys as they are now.
 async function listOrders(form) {
@@ -314,7 +314,7 @@ async function openHistory() {
     form.dataset.subject = revisions[0].revision;
     $("revisions").replaceChildren(...revisions.map((r) =>
       choice("revision", r.revision, r.revision + " · " + r.time.slice(0, 16).replace("T", " ") + " · " + r.author + (r.reason ? ": " + r.reason : ""))));
-  } catch { say(form, "bad", t("No answer from the controller.")); }
+  } catch { say(form, "bad", t("No response from the controller.")); }
 }
 // showRevision tells what a revision changed when it was published.
 async function showRevision(form, n) {

@@ -50,9 +50,9 @@ func (p *Proxy) unanswered(o outcome.AttemptOutcome) refusal {
 	case o == outcome.AttemptCanceled:
 		return refusalLeft
 	}
-	r := refusal{status: 502, kind: kindOf[o], detail: "the provider gave no usable answer"}
+	r := refusal{status: 502, kind: kindOf[o], detail: "the provider gave no usable response"}
 	if o == outcome.AttemptTimeout {
-		r.status, r.detail = 504, "the provider did not answer in time"
+		r.status, r.detail = 504, "the provider did not respond in time"
 	}
 	return r
 }

@@ -56,7 +56,7 @@ func TestExplainRefusal(t *testing.T) {
 	r := b.explained("mine")
 	const want = `the limit per_provider/api of 1/h with a burst of 1 is used up
 limit global let it pass; 99 left on this node
-cache takes no part: it is off for the provider or for such requests
+cache is not used: it is off for the provider or for such requests
 limit api refused it; 0 left on this node, more in 1h0m0s
 breaker is closed`
 	if got := say(r); got != want {

@@ -72,7 +72,7 @@ func (p *Proxy) preview(x *exchange) bool {
 func questionSession(q *explain.Question) (*downstream.Memory, error) {
 	from, err := netip.ParseAddr(cmp.Or(q.From, "127.0.0.1"))
 	if err != nil {
-		return nil, fmt.Errorf("from: %.64q is no address; write one such as 203.0.113.7", q.From)
+		return nil, fmt.Errorf("from: %.64q is not an IP address; write one such as 203.0.113.7", q.From)
 	}
 	head := append([]string{cmp.Or(q.Method, "GET") + " " + q.Target + " HTTP/1.1", "Host: api-proxy"}, q.Fields...)
 	for _, line := range head {
@@ -87,7 +87,7 @@ func questionSession(q *explain.Question) (*downstream.Memory, error) {
 	}
 	raw := strings.Join(head, "\r\n") + "\r\n\r\n"
 	if err := fast.Parse(raw, &s.Head); err != nil {
-		return nil, fmt.Errorf("this is no request: %w; write a target such as /zerion/v1/chains, and fields as Name: value", err)
+		return nil, fmt.Errorf("the request is not valid: %w; write a target such as /zerion/v1/chains, and fields as Name: value", err)
 	}
 	return s, nil
 }

@@ -5,6 +5,7 @@ import (
 	"io"
 	"net"
 	"net/netip"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -79,8 +80,9 @@ func TestRefusals(t *testing.T) {
 			if problem.Type != "docs/errors.md#"+r.kind.String() {
 				t.Errorf("the type is %s", problem.Type)
 			}
+			wait, _ := strconv.ParseInt(resp.Header.Get("Retry-After"), 10, 64)
 			if limited := "the limit per_provider/api of 0/s with a burst of 1 is used up; wait "; r.kind == outcome.RateLimit &&
-				problem.Detail != limited+resp.Header.Get("Retry-After")+" s" {
+				problem.Detail != limited+string(appendWait(nil, wait)) {
 				t.Errorf("the detail is %q, want %q and the wait", problem.Detail, limited)
 			}
 			if problem.RequestID == "" || problem.RequestID != resp.Header.Get("X-Proxy-Request-ID") || problem.Detail == "" || problem.Title == "" {

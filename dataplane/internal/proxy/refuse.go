@@ -33,7 +33,7 @@ var (
 	refusalMethod     = refusal{status: 405, kind: outcome.Malformed, detail: "CONNECT and TRACE are not forwarded", close: true}
 	refusalWebSocket  = refusal{status: 501, kind: outcome.Unsupported, detail: "WebSocket is not enabled for this provider; set its websocket, or use its HTTP interface", close: true}
 	refusalCoded      = refusal{status: 415, kind: outcome.Unsupported, detail: "the provider's plan has a price for each JSON-RPC call, which cannot be read in a compressed body; send it without Content-Encoding", close: true}
-	refusalLoop       = refusal{status: 508, kind: outcome.Loop, detail: "the request has been at this proxy before: the upstream of a provider leads back here", close: true}
+	refusalLoop       = refusal{status: 508, kind: outcome.Loop, detail: "request loop: the upstream of a provider leads back here", close: true}
 	refusalExpect     = refusal{status: 417, kind: outcome.Malformed, detail: "only Expect: 100-continue is supported", close: true}
 	refusalLargeBody  = refusal{status: 413, kind: outcome.RequestTooLarge, detail: "the request body is larger than the provider's max_body_size or, without one, proxy.max_body_size", close: true}
 	refusalLongBatch  = refusal{status: 413, kind: outcome.RequestTooLarge, detail: "the batch holds more calls than jsonrpc.max_batch allows; send fewer at a time", close: true}
@@ -43,10 +43,10 @@ var (
 	refusalHTTP2      = refusal{status: 400, kind: outcome.Malformed, detail: "this is HTTP/2; the proxy speaks HTTP/1.1 only, a balancer in front may translate", close: true}
 	refusalBadRequest = refusal{status: 400, kind: outcome.Malformed, detail: "the request is malformed", close: true}
 	refusalLimit      = refusal{status: 429, kind: outcome.RateLimit, tellWait: true}
-	refusalOverload   = refusal{status: 503, kind: outcome.Overload, detail: "the node serves as many requests as server.max_in_flight allows", retryAfter: int64(time.Second)}
+	refusalOverload   = refusal{status: 503, kind: outcome.Overload, detail: "the node has reached server.max_in_flight; try again, or add nodes", retryAfter: int64(time.Second)}
 	refusalShort      = refusal{status: 503, kind: outcome.Overload, detail: "the node has run out of descriptors, memory or local ports; its error log has the details", retryAfter: int64(time.Second)}
-	refusalStopped    = refusal{status: 503, kind: outcome.Overload, detail: "the node stopped before the provider answered", retryAfter: int64(time.Second), close: true}
-	refusalLeft       = refusal{status: 499, kind: outcome.ClientGone, detail: "the client left before the provider answered", close: true}
+	refusalStopped    = refusal{status: 503, kind: outcome.Overload, detail: "the node stopped before the provider responded", retryAfter: int64(time.Second), close: true}
+	refusalLeft       = refusal{status: 499, kind: outcome.ClientGone, detail: "the client left before the provider responded", close: true}
 	refusalNoProvider = refusal{status: 404, kind: outcome.NotFound, detail: "no provider has a prefix that matches this path"}
 	refusalNoKey      = refusal{status: 503, kind: outcome.CredentialMissing, detail: "this node has no key for the provider; its log and --check say what to set"}
 	refusalForbidden  = refusal{status: 403, kind: outcome.Forbidden, detail: "the client address is not in proxy.allowed_ips"}
@@ -91,6 +91,23 @@ func (p *Proxy) refuse(x *exchange, r refusal) bool {
 // (draft-ietf-httpapi-ratelimit-headers-11).
 const quotaExceeded = "https://iana.org/assignments/http-problem-types#quota-exceeded"
 
+// appendWait writes a wait for people, so it rounds a long one. Retry-After has the exact seconds.
+func appendWait(dst []byte, seconds int64) []byte {
+	const minute, hour, day = 60, 60 * 60, 24 * 60 * 60
+	unit, name := int64(day), " days"
+	switch {
+	case seconds < 2*minute:
+		return append(strconv.AppendInt(dst, seconds, 10), " s"...)
+	case seconds < 2*hour:
+		unit, name = minute, " minutes"
+	case seconds < 2*day:
+		unit, name = hour, " hours"
+	}
+	dst = append(dst, "about "...)
+	dst = strconv.AppendInt(dst, (seconds+unit/2)/unit, 10)
+	return append(dst, name...)
+}
+
 func appendProblem(dst []byte, x *exchange, r refusal, wait int64) []byte {
 	if r.policy != "" {
 		dst = append(dst, `{"type":"`+quotaExceeded+`","violated-policies":[`...)
@@ -108,7 +125,7 @@ func appendProblem(dst []byte, x *exchange, r refusal, wait int64) []byte {
 	dst = logfile.AppendString(dst, r.detail)
 	if r.tellWait {
 		dst = append(dst[:len(dst)-1], "; wait "...)
-		dst = append(strconv.AppendInt(dst, wait, 10), ` s"`...)
+		dst = append(appendWait(dst, wait), '"')
 	}
 	message := dst[detail:]
 	dst = append(dst, `,"error":{"code":`...) // where SDKs look

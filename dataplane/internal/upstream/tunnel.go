@@ -46,7 +46,7 @@ func (t Target) Tunnel(ctx context.Context, c net.Conn) error {
 	case err != nil:
 		return fmt.Errorf("egress proxy: %w", err)
 	case head.Status == 407:
-		return errors.New("egress proxy: status 407: it wants other credentials")
+		return errors.New("egress proxy: status 407: it rejects the credentials")
 	case head.Status >= 300:
 		return fmt.Errorf("egress proxy: status %d: it does not allow or reach %s", head.Status, t.Addr)
 	case in.Buffered() > 0: // the client speaks first, in HTTP as in TLS

@@ -17,7 +17,7 @@ import (
 
 const usage = `ops does in a container what a shell would be needed for.
 
-  ops health PATH [ADDR]   exit 0 if http://ADDR/PATH answers 200. ADDR is that of
+  ops health PATH [ADDR]   exit 0 if http://ADDR/PATH returns 200. ADDR is that of
                            APIPROXY_LISTEN, if set; https if APIPROXY_TLS_CERT is set
   ops init DIR             make the secrets of nodes and controllers in DIR unless
                            they are there. OPS_OWN=PATH:UID:GID[,...] are folders to

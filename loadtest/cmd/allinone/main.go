@@ -39,7 +39,7 @@ func run(args []string, stdout, stderr io.Writer) int {
 	providers := fs.String("providers", "fake", "`fake|config`: fake providers in this process, or the upstreams and keys of the configuration")
 	demo := fs.Bool("demo", false, "with fake providers and without --config: plans, two callers and some requests of theirs")
 	fs.StringVar(&o.ProviderListen, "provider-listen", "127.0.0.1:9100", "`ADDR` of the fake providers")
-	fs.StringVar(&o.Dir, "data-dir", "", "`DIR` of what must survive a restart, one folder for the controller and for each node; default: ./data if an earlier run has used it, else a temporary folder, removed at the end")
+	fs.StringVar(&o.Dir, "data-dir", "", "`DIR` for the data that must survive a restart, one folder for the controller and for each node; default: ./data if an earlier run has used it, else a temporary folder, removed at the end")
 	fs.StringVar(&o.LogDir, "log-dir", "", "`DIR` of the logs, one folder for each; default: logs in the data folder; - is standard output")
 	drain := fs.Duration("drain-delay", 0, "`TIME` that each node keeps its port open after a stop signal")
 	admitted := fs.Bool("debug-admitted-at", false, "send X-Proxy-Admitted-At upstream, for measuring")
@@ -183,7 +183,7 @@ func welcome(w io.Writer, c *cluster.Cluster, o cluster.Options, demo bool) {
 			"To be one of them, add -H 'X-Proxy-Token: %[1]scheckout' or %[1]sbackfill.\n", demoToken)
 	}
 	fmt.Fprintf(w, `
-Fake Zerion, CoinGecko and Alchemy answer at %s. Try:
+Fake Zerion, CoinGecko and Alchemy respond at %s. Try:
 
   curl %s/zerion/v1/wallets/0x42b9df65b219b3dd36ff330a4dd8f327a6ada990/portfolio
   curl '%s/coingecko/api/v3/simple/price?ids=bitcoin,ethereum&vs_currencies=usd'

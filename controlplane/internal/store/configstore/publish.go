@@ -47,7 +47,7 @@ func (s *Store) Publish(ctx context.Context, change Change, edit func(current do
 			return done, err
 		}
 	}
-	return document.Published{}, fmt.Errorf("configstore: gave up after %d others were faster: %w", tries, kv.ErrConflict)
+	return document.Published{}, fmt.Errorf("configstore: gave up after %d conflicting changes: %w", tries, kv.ErrConflict)
 }
 
 func (s *Store) publish(ctx context.Context, now found, doc *config.Document, change Change) (document.Published, error) {

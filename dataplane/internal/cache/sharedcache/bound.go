@@ -20,7 +20,7 @@ const parts Patience = 10
 func (c *Cache) Patience() Patience { return parts }
 
 // errSlow is why the time of a request was over.
-var errSlow = errors.New("it did not answer within proxy.shared_cache_wait")
+var errSlow = errors.New("it did not respond within proxy.shared_cache_wait")
 
 // bound is the time for one operation. end takes from p what is over of it.
 func (c *Cache) bound(p *Patience) (ctx context.Context, end func()) {

@@ -180,7 +180,7 @@ func (b *Bus) answer(m *nats.Msg) {
 	}
 	a, err := wire.Decode[wire.Answer](m.Data)
 	if err != nil {
-		b.options.Trouble("the leader's answer cannot be read", err)
+		b.options.Trouble("the leader's response cannot be read", err)
 		return
 	}
 	b.mu.Lock()
@@ -198,6 +198,6 @@ func (b *Bus) asked(m *nats.Msg) {
 		return
 	}
 	if err := m.Respond(wire.Encode(b.options.Explain(question))); err != nil {
-		b.options.Trouble("a controller cannot be answered", err)
+		b.options.Trouble("cannot respond to a controller", err)
 	}
 }

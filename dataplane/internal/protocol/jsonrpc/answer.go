@@ -8,7 +8,7 @@ import (
 )
 
 // ErrAnswer is an answer that does not fit the calls.
-var ErrAnswer = errors.New("jsonrpc: the provider's answer does not fit the calls: an id is wrong, missing or there twice")
+var ErrAnswer = errors.New("jsonrpc: the provider's response does not match the calls: an id is wrong, missing or repeated")
 
 // Answer is what is known of one call: a stored result, or what the provider
 // answered.

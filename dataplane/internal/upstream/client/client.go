@@ -24,7 +24,7 @@ const (
 	maxBody  = 64 << 10
 )
 
-var errLong = errors.New("the answer is longer than 64 KiB")
+var errLong = errors.New("the response is longer than 64 KiB")
 
 // Do sends a whole request on a connection of its own. It takes 10 s at most; ctx ends it
 // when it is connected.

@@ -53,10 +53,10 @@ func testExplainNamesTheCause(t *testing.T) {
 		kind   string
 		want   []string // in the cause, then in what was said
 	}{
-		{"timeout", nil, "/silent/a", "", 504, "timeout", []string{"the provider did not answer in time, the last one of 2 times", "provider was sent the request 2 times: timeout after"}},
+		{"timeout", nil, "/silent/a", "", 504, "timeout", []string{"the provider did not respond in time, the last one of 2 times", "provider was sent the request 2 times: timeout after"}},
 		{"reset", fault(fakeprovider.Fault{ResetRate: 1}), again, "", 502, "connection_broken", []string{"ended the connection", "breaker is closed after 1 failures in a row"}},
-		{"bad gateway", fault(fakeprovider.Fault{ErrorRate: 1, Status: 502}), again, "", 502, "upstream_5xx", []string{"the provider answered 502"}},
-		{"not found there", b.Provider.ClearFaults, "/zerion/status/404", "", 404, "upstream_4xx", []string{"the provider answered 404"}},
+		{"bad gateway", fault(fakeprovider.Fault{ErrorRate: 1, Status: 502}), again, "", 502, "upstream_5xx", []string{"the provider returned 502"}},
+		{"not found there", b.Provider.ClearFaults, "/zerion/status/404", "", 404, "upstream_4xx", []string{"the provider returned 404"}},
 		{"connection refused", nil, "/absent/a", "", 502, "connection_refused", []string{"refused the connection"}},
 		{"body too large", nil, again, strings.Repeat("x", 2000), 413, "request_too_large", []string{"proxy.max_body_size"}},
 		{"unknown provider", nil, "/zerio/a", "", 404, "not_found", []string{"no provider has a prefix"}},

@@ -169,7 +169,7 @@ func (c *connection) appendReads(commands rueidis.Commands, keys []tier.Key) rue
 // bytesOf are the n values that were found; nil where there was nothing.
 func bytesOf(found []rueidis.RedisMessage, n int) (values [][]byte, err error) {
 	if len(found) != n {
-		return nil, errors.New("Redis answered with another number of values")
+		return nil, errors.New("Redis returned an unexpected number of values")
 	}
 	values = make([][]byte, n)
 	for i := range found {
