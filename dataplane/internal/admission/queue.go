@@ -153,7 +153,7 @@ func (t *Ticket) Queue(now int64, o *Obstacle, deadline int64) bool {
 	if refusal := t.refusedBy(o.quota); refusal != nil {
 		d = refusal.Decision
 	}
-	ask := t.part(o.quota).Queue(now, int64(o.cost), d, lease.Turn{Arrived: t.Arrived, Deadline: deadline, Oversized: o.window.isOversized(o.cost, o.price)})
+	ask := t.enter(now, t.part(o.quota), o.cost, d, lease.Turn{Arrived: t.Arrived, Deadline: deadline, Oversized: o.window.isOversized(o.cost, o.price)})
 	if ask == nil {
 		return false
 	}
@@ -186,9 +186,18 @@ func (t *Ticket) LeaveQueue(now int64) {
 func (t *Ticket) ask(part *lease.Window, cost config.Units, d limit.Decision, oversized bool) *lease.Ask {
 	now := t.Clock() // The clock is read again for the reason that overtaken gives.
 	if !t.KeepsPlace || t.round <= 1 && t.granted == 0 {
-		return part.Queue(now, int64(cost), d, lease.Turn{Arrived: now, Oversized: oversized})
+		return t.enter(now, part, cost, d, lease.Turn{Arrived: now, Oversized: oversized})
 	}
-	return part.Queue(now, int64(cost), d, lease.Turn{Arrived: t.Arrived, Deadline: t.deadline, Oversized: oversized})
+	return t.enter(now, part, cost, d, lease.Turn{Arrived: t.Arrived, Deadline: t.deadline, Oversized: oversized})
+}
+
+// enter takes a place in a quota's queue, and notes whether the request waits there for the leader.
+func (t *Ticket) enter(now int64, part *lease.Window, cost config.Units, d limit.Decision, turn lease.Turn) *lease.Ask {
+	ask := part.Queue(now, int64(cost), d, turn)
+	if ask != nil && !t.WaitedForLeader {
+		t.WaitedForLeader = part.AwaitsLeader(now, ask)
+	}
+	return ask
 }
 
 // Wait returns what to wait for after Pending or Queue, and for how long at most. A maxWait of 0

@@ -33,6 +33,8 @@ type Ticket struct {
 	Estimated bool
 	// KeepsPlace lets later attempts of the request pass requests that arrived after it.
 	KeepsPlace bool
+	// WaitedForLeader is true if the request has waited for the leader to grant quota.
+	WaitedForLeader bool
 
 	// perIP and perIPRef identify the token that Admit took from per_ip. perIP is nil if it took none.
 	perIP    *limit.AddrTable

@@ -36,7 +36,8 @@ func (p *Proxy) record(x *exchange) {
 		Passed:  x.ticket.Admitted(),
 		Hedge:   x.hedge,
 
-		Forwarded: x.attempts > 0,
+		Forwarded:       x.attempts > 0,
+		WaitedForLeader: x.ticket.WaitedForLeader,
 
 		Cache:    x.cacheMetric(),
 		Degraded: x.degradedMetric(),

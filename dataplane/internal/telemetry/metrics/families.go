@@ -62,6 +62,7 @@ var ownFamilies = []family{
 	{"api_proxy_latency_p50_ms", "gauge", "Median latency of the last minute, milliseconds; 0 without requests."},
 	{"api_proxy_latency_p95_ms", "gauge", "95th percentile of the latency of the last minute, milliseconds; 0 without requests."},
 	{"api_proxy_latency_p99_ms", "gauge", "99th percentile of the latency of the last minute, milliseconds; 0 without requests."},
+	{"api_proxy_leader_waits_total", "counter", "Requests that waited for the leader to grant quota, each counted once. A wait for a used-up window to refill does not count."},
 	{"api_proxy_limit_share", "gauge", "This node's share of a limit, requests per second."},
 	{"api_proxy_limit_tokens", "gauge", "Requests that this node could admit at once under a limit."},
 	{"api_proxy_log_dropped_total", "counter", "Log lines dropped because the disk was slow or full."},

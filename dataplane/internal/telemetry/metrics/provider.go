@@ -71,6 +71,8 @@ type Observation struct {
 	Forwarded bool
 	Caller    string // empty if there is none
 	Cause     outcome.Cause
+	// WaitedForLeader says that the node could not decide on quota from local state.
+	WaitedForLeader bool
 }
 
 // The places of a status in a table: 100 to 999, then all other numbers.
@@ -107,6 +109,7 @@ type Provider struct {
 	forwarded   latency.Histogram // the part of latency that the provider has a part in
 	waited      latency.Histogram // of requests that waited for quota
 	waiting     atomic.Int64
+	leaderWaits *vm.Counter
 	Sockets     Sockets
 	passed      atomic.Uint64 // for Counts only
 
@@ -139,6 +142,7 @@ func newProvider(set *vm.Set, name string, now int64) *Provider {
 		cacheHits:   newCounters(set, CacheMiss, "api_proxy_cache_hits_total", labels, "cache_type"),
 		cacheMisses: single("api_proxy_cache_misses_total"),
 		degraded:    newCounters(set, degradeds, "api_proxy_degraded_responses_total", labels, "reason"),
+		leaderWaits: single("api_proxy_leader_waits_total"),
 		history:     newHistory(now),
 	}
 	if name != NoProvider {
@@ -168,6 +172,9 @@ func (p *Provider) Observe(o Observation) {
 	}
 	if o.Waited > 0 {
 		p.waited.Observe(o.Waited)
+	}
+	if o.WaitedForLeader {
+		p.leaderWaits.Inc()
 	}
 	if o.Passed {
 		p.passed.Add(1)
