@@ -110,7 +110,7 @@ sim: ## SEEDS (3000) runs of the simulation, and as many scenarios of the whole 
 
 # ACCURACY may choose parts, as in ACCURACY='--parts faults --faults kill' or
 # ACCURACY='--parts plans --hold 1m'; see bin/accuracy --help.
-accuracy: build ## how exactly real clusters of 1 to 10 nodes keep and use their limits and plans: 40 minutes on a quiet machine; tables in bin/accuracy.md and .json
+accuracy: build ## how exactly real clusters of 1 to 10 nodes keep and use their limits and plans: 45 minutes on a quiet machine; tables in bin/accuracy.md and .json
 	$(BIN)/accuracy --bin $(BIN) --json $(BIN)/accuracy.json --markdown $(BIN)/accuracy.md $(ACCURACY)
 
 accuracy-short: build ## the same in a minute: 3 nodes, a few loads and faults

@@ -37,13 +37,13 @@ type Options struct {
 	FleetTime time.Duration
 	Soak      time.Duration // its length; 0 = there is none
 	Short     bool          // a few loads, and of the faults the short ones, all with Nodes[0]
-	Only      string        // faults, budgets and events of pods whose name contains it
+	Only      string        // faults, budgets, events of pods and cases of local and cpu whose name contains it
 	Plans     PlanOptions
 	Progress  io.Writer
 }
 
 // Parts are what can be measured.
-var Parts = []string{"loads", "static", "gossip", "faults", "windows", "fleet", "budgets", "plans", "pods"}
+var Parts = []string{"loads", "static", "gossip", "faults", "windows", "fleet", "budgets", "plans", "pods", "local", "cpu"}
 
 // Full is everything: about half an hour.
 func Full() Options {
@@ -130,6 +130,12 @@ func Run(ctx context.Context, o Options) (rows []Row, err error) {
 	}
 	if has("pods") && err == nil {
 		err = o.pods(ctx, add)
+	}
+	if has("local") && err == nil {
+		err = o.local(ctx, add)
+	}
+	if has("cpu") && err == nil {
+		err = o.controllerCPU(ctx, add)
 	}
 	return rows, err
 }

@@ -174,8 +174,9 @@ func drive(ctx context.Context, b *balancer, l *load, what call) (t trace) {
 // call is a kind of request. Its number replaces {n}, so that no two are equal.
 type call struct {
 	target  string
-	body    string // JSON that is posted; "" = a GET
-	maxWait string // X-Proxy-Max-Wait; "" = none
+	body    string   // JSON that is posted; "" = a GET
+	maxWait string   // X-Proxy-Max-Wait; "" = none
+	tokens  []string // of the callers, which take turns
 }
 
 // testCall is the request that every fake provider serves.
@@ -195,6 +196,9 @@ func (c *client) send(what call, n int) rig.Response {
 	}
 	if what.maxWait != "" {
 		req.Header.Set("X-Proxy-Max-Wait", what.maxWait)
+	}
+	if len(what.tokens) > 0 {
+		req.Header.Set("X-Proxy-Token", what.tokens[n%len(what.tokens)])
 	}
 	if err := c.http.Do(req, resp); err != nil {
 		return rig.Response{Err: err}

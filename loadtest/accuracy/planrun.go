@@ -20,6 +20,7 @@ type planRun struct {
 	plan    *plan
 	nodes   int
 	options PlanOptions
+	tokens  []string // of the callers that send its requests
 
 	server *fakeprovider.Server
 	result *Row // nil until it is measured
@@ -65,6 +66,7 @@ func (r *planRun) seed() uint64 {
 // request is the plan's ordinary one. Shipped presets wait 5 s, which the field lowers.
 func (r *planRun) request() call {
 	c := r.plan.call
+	c.tokens = r.tokens
 	c.target, c.maxWait = "/"+r.account()+c.target, fmt.Sprintf("%gs", r.wait.Seconds())
 	return c
 }

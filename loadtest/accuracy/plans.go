@@ -23,6 +23,7 @@ type planCluster struct {
 
 	global    string        // the limit of all requests, as YAML; "" = one that never refuses
 	lostAfter time.Duration // 0 = off
+	callers   string        // that section of the configuration, as YAML
 }
 
 // planSettleTime lets new windows reach the nodes before the first request.
@@ -124,19 +125,26 @@ func (o Options) startPlanClusters(ctx context.Context, all []*planCluster, fail
 	return ctx.Err() == nil
 }
 
-func (c *planCluster) start(ctx context.Context, o Options) (err error) {
-	s := settings{bin: o.Bin, dir: o.Dir, size: c.nodes}
-	for _, r := range c.runs {
-		if err := r.startProvider(); err != nil {
-			return err
-		}
-		s.env = append(s.env, r.variable()+"="+r.key())
-	}
-	if s.text, err = c.configuration(); err != nil {
+func (c *planCluster) start(ctx context.Context, o Options) error {
+	s, err := c.startProviders(o)
+	if err != nil {
 		return err
 	}
 	c.cluster, err = startCluster(ctx, s)
 	return err
+}
+
+// startProviders returns the settings of a cluster that uses them.
+func (c *planCluster) startProviders(o Options) (s settings, err error) {
+	s = settings{bin: o.Bin, dir: o.Dir, size: c.nodes}
+	for _, r := range c.runs {
+		if err := r.startProvider(); err != nil {
+			return s, err
+		}
+		s.env = append(s.env, r.variable()+"="+r.key())
+	}
+	s.text, err = c.configuration()
+	return s, err
 }
 
 // stop may be called again, and after a start that failed.
@@ -181,7 +189,7 @@ func (c *planCluster) configuration() (string, error) {
 	if c.lostAfter > 0 {
 		text += fmt.Sprintf("cluster: {lost_after: %v}\n", c.lostAfter)
 	}
-	return text, nil
+	return text + c.callers, nil
 }
 
 // withHold is a built-in plan with that hold in each window.

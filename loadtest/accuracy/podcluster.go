@@ -94,11 +94,15 @@ func (c *podCluster) addPods(ctx context.Context, count int) error {
 	return nil
 }
 
-func (c *podCluster) serveWhenReady(ctx context.Context, pod *rig.Server) error {
-	probe := rig.NewConnections(pod.Addr, 1)
+func becomesReady(ctx context.Context, node *rig.Server, within time.Duration) bool {
+	probe := rig.NewConnections(node.Addr, 1)
 	defer probe.Close()
 	ready := func() bool { return probe.Send(http.MethodGet, "/ready", "").Status == http.StatusOK }
-	if !rig.Poll(ctx, c.length+rig.Patience, 100*time.Millisecond, ready) {
+	return rig.Poll(ctx, within, 100*time.Millisecond, ready)
+}
+
+func (c *podCluster) serveWhenReady(ctx context.Context, pod *rig.Server) error {
+	if !becomesReady(ctx, pod, c.length+rig.Patience) {
 		return errors.New(pod.Name + " does not become ready")
 	}
 	c.pods = append(c.pods, pod)

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"apiproxy.internal/loadtest/internal/rig"
+	"apiproxy.internal/shared/status"
 )
 
 // total is a plan's day or month, in ordinary requests.
@@ -18,11 +19,15 @@ type total struct {
 }
 
 // total asks the controller and the provider. It is empty if the controller does not tell.
-func (c *podCluster) total(ctx context.Context, run *planRun) (t total) {
+func (c *podCluster) total(ctx context.Context, run *planRun) total {
 	doc, err := c.control.Status(ctx)
 	if err != nil {
-		return t
+		return total{}
 	}
+	return totalIn(&doc, run)
+}
+
+func totalIn(doc *status.Document, run *planRun) (t total) {
 	for _, account := range doc.Providers[run.account()].Accounts {
 		for _, w := range account.Windows { // The longest comes first, so a day replaces a month.
 			if w.Name == "month" || w.Name == "day" {

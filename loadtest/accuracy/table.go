@@ -89,6 +89,9 @@ func (r *Row) line() string {
 	if r.Part == "plans" || r.Part == "pods" {
 		return r.planLine()
 	}
+	if r.isCase() {
+		return strings.Join(r.caseCells(), " | ")
+	}
 	if r.Part == "budgets" || r.Part == "soak" {
 		return r.budgetLine()
 	}
@@ -126,8 +129,38 @@ func WriteMarkdown(out io.Writer, rows []Row) error {
 	}
 	writeBudgets(&b, rows)
 	writePlans(&b, rows)
+	writeCases(&b, rows)
 	_, err := io.WriteString(out, b.String())
 	return err
+}
+
+// isCase reports whether the row states its result in Note.
+func (r *Row) isCase() bool { return r.Part == "local" || r.Part == "cpu" }
+
+func (r *Row) caseCells() []string {
+	return []string{r.Name, r.Plan, r.Note, r.verdict(), fmt.Sprintf("%.1f", r.LoadMean)}
+}
+
+func writeCases(b *strings.Builder, rows []Row) {
+	cases := slices.DeleteFunc(slices.Clone(rows), func(r Row) bool { return !r.isCase() })
+	if len(cases) == 0 {
+		return
+	}
+	b.WriteString("\n| case | plan | result | target | load average |\n|---|---|---|---|---|\n")
+	for _, r := range cases {
+		columns(b, r.caseCells()...)
+	}
+}
+
+// verdict is the target, and whether it was kept.
+func (r *Row) verdict() string {
+	switch {
+	case r.Missed != "":
+		return r.Targets + "; **missed**: " + r.Missed
+	case r.Targets != "":
+		return r.Targets + "; kept"
+	}
+	return ""
 }
 
 func (r *Row) cells() []string {
@@ -135,15 +168,9 @@ func (r *Row) cells() []string {
 		return []string{r.title(), fmt.Sprint(r.Nodes), r.Limit.String(), r.Mode, fmt.Sprintf("%.0f", r.Over), "", fmt.Sprintf("%.2f %%", r.Utilisation),
 			fmt.Sprintf("%.3f %%", r.FalseRejects), r.during(), r.back(), fmt.Sprintf("%.0f", r.Messages), "", "", ""}
 	}
-	kept := r.Targets
-	if r.Missed != "" {
-		kept += "; **missed**: " + r.Missed
-	} else if kept != "" {
-		kept += "; kept"
-	}
 	return []string{r.title(), fmt.Sprint(r.Nodes), r.Limit.String(), r.Mode, fmt.Sprintf("**%.3g**", r.Over), fmt.Sprintf("%.1f (%.1f)", r.OverArrival, r.ArrivalBound),
 		fmt.Sprintf("%.2f %%", r.Utilisation), fmt.Sprintf("%.3f %%", r.FalseRejects), r.during(), r.back(),
-		number("%.0f", r.Messages), number("%.3f", r.ControlCPU), kept, fmt.Sprintf("%.1f", r.LoadMean)}
+		number("%.0f", r.Messages), number("%.3f", r.ControlCPU), r.verdict(), fmt.Sprintf("%.1f", r.LoadMean)}
 }
 
 func (r *Row) during() string { return number("%.2f %%", r.During) }

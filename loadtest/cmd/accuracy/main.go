@@ -33,7 +33,7 @@ func run() error {
 	nodes := flag.String("nodes", "", "numbers of nodes under the loads and plans; default: 3,10, and 1,3,10 for plans")
 	loads := flag.String("loads", "", "which of "+strings.Join(accuracy.Loads, ",")+"; default: all")
 	demands := flag.String("demands", "", "multiples of the rate; default: 0.5,1,2,10")
-	faults := flag.String("faults", "", "only the faults, budgets and events of pods whose name contains `TEXT`")
+	faults := flag.String("faults", "", "only the faults, budgets, events of pods and cases of local and cpu whose name contains `TEXT`")
 	length := flag.Duration("length", 0, "of each load at 2x and more, a third of it below; default 15s. Of plans: of each load, half of it for an outage; default 2m")
 	plans := flag.String("plans", "", "which of "+strings.Join(accuracy.PlanNames(), ",")+"; default: all")
 	planRows := flag.String("rows", "", "which rows of plans: "+strings.Join(accuracy.PlanRows(), ",")+"; default: all")

@@ -11,6 +11,8 @@ import (
 	"sync"
 	"time"
 
+	"apiproxy.internal/loadtest/internal/rig"
+
 	"apiproxy.internal/loadtest/fakeprovider/evm"
 )
 
@@ -52,7 +54,7 @@ func (e *Efficiency) Run(ctx context.Context, out io.Writer) error {
 		return err
 	}
 	e.out = out
-	e.compileReleaseOnce = sync.OnceValues(e.compileRelease)
+	e.compileReleaseOnce = sync.OnceValues(func() (string, error) { return rig.CompileRelease(lastRelease, e.Bin, e.Dir) })
 	fmt.Fprint(out, "| figure | result | at most | | note |\n|---|---|---|---|---|\n")
 	var failures []error
 	for _, name := range e.Parts {

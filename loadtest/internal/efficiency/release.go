@@ -3,8 +3,6 @@ package efficiency
 import (
 	"errors"
 	"fmt"
-	"os"
-	"path/filepath"
 
 	"apiproxy.internal/loadtest/internal/rig"
 )
@@ -23,21 +21,4 @@ func (e *Efficiency) releaseBin(comparison string) (string, error) {
 		return "", nil
 	}
 	return bin, err
-}
-
-// compileRelease keeps the programs where make compat does, so that they are linked only once.
-func (e *Efficiency) compileRelease() (string, error) {
-	source, err := os.MkdirTemp(e.Dir, "efficiency-")
-	if err != nil {
-		return "", err
-	}
-	defer func() { _ = os.RemoveAll(source) }()
-	if err := rig.Unpack(lastRelease, source); err != nil {
-		return "", err
-	}
-	bin, err := filepath.Abs(filepath.Join(e.Bin, "compat", lastRelease))
-	if err != nil {
-		return "", err
-	}
-	return bin, rig.Compile(source, bin, rig.NodePackage, rig.ControllerPackage)
 }

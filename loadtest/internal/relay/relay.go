@@ -5,6 +5,7 @@ import (
 	"context"
 	"net"
 	"sync"
+	"time"
 )
 
 // Relay carries TCP connections to another address until it is told to break
@@ -15,6 +16,7 @@ type Relay struct {
 	target    string
 
 	mu    sync.Mutex
+	delay time.Duration         // in each direction
 	cut   bool                  // new connections are closed at once
 	held  chan struct{}         // closed when bytes may pass; nil = they pass
 	conns map[net.Conn]struct{} // of both sides
@@ -109,6 +111,7 @@ func (r *Relay) serve(from net.Conn) {
 	defer func() { _ = from.Close() }()
 	r.mu.Lock()
 	target := r.target
+	delay := r.delay
 	r.mu.Unlock()
 	if !r.enter(from) {
 		return
@@ -124,8 +127,8 @@ func (r *Relay) serve(from net.Conn) {
 	}
 	defer r.leave(to)
 	var both sync.WaitGroup
-	both.Go(func() { r.pass(to, from) })
-	both.Go(func() { r.pass(from, to) })
+	both.Go(func() { r.pass(delayWrites(to, delay), from) })
+	both.Go(func() { r.pass(delayWrites(from, delay), to) })
 	both.Wait()
 }
 

@@ -4,7 +4,9 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"os"
 	"os/exec"
+	"path/filepath"
 )
 
 // Releases are the released commits, oldest first. A new release is one more line.
@@ -17,6 +19,24 @@ var Releases = []string{
 
 // ErrNoHistory means that git cannot provide a commit.
 var ErrNoHistory = errors.New("run this in a git clone, not a source archive; a shallow clone needs git fetch --unshallow")
+
+// CompileRelease builds the node and the controller of a commit, and returns their directory. That is
+// where make compat keeps them below bin, so that they are linked only once.
+func CompileRelease(commit, bin, tempDir string) (string, error) {
+	source, err := os.MkdirTemp(tempDir, "release-")
+	if err != nil {
+		return "", err
+	}
+	defer func() { _ = os.RemoveAll(source) }()
+	if err := Unpack(commit, source); err != nil {
+		return "", err
+	}
+	dir, err := filepath.Abs(filepath.Join(bin, "compat", commit))
+	if err != nil {
+		return "", err
+	}
+	return dir, Compile(source, dir, NodePackage, ControllerPackage)
+}
 
 // Unpack writes the source of a commit into dir, from the repository around the working directory.
 func Unpack(commit, dir string) error {
