@@ -45,9 +45,10 @@ type Options struct {
 // Parts are what can be measured.
 var Parts = []string{"loads", "static", "gossip", "faults", "windows", "fleet", "budgets", "plans", "pods", "local", "cpu"}
 
-// Full is everything: about half an hour.
+// Full is everything but the part cpu, whose 200 processes need the machine to themselves.
 func Full() Options {
-	return Options{Bin: "bin", Parts: Parts, Nodes: []int{3, 10}, Loads: Loads, Demands: []float64{0.5, 1, 2, 10},
+	parts := slices.DeleteFunc(slices.Clone(Parts), func(part string) bool { return part == "cpu" })
+	return Options{Bin: "bin", Parts: parts, Nodes: []int{3, 10}, Loads: Loads, Demands: []float64{0.5, 1, 2, 10},
 		Limit: Limit{300, 600}, Length: 15 * time.Second, Static: 3 * time.Second, FleetTime: 10 * time.Second, Progress: io.Discard,
 		Plans: PlanOptions{Nodes: []int{1, 3, 10}, Length: 2 * time.Minute, Hold: 10 * time.Minute, Seed: 1}}
 }

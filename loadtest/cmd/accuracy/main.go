@@ -29,7 +29,7 @@ func run() error {
 	o := accuracy.Full()
 	bin := flag.String("bin", o.Bin, "`DIR` with the programs controlplane and dataplane")
 	dir := flag.String("dir", "", "`DIR` for data and logs; default: a temporary one")
-	parts := flag.String("parts", "", "which of "+strings.Join(accuracy.Parts, ",")+"; default: all")
+	parts := flag.String("parts", "", "which of "+strings.Join(accuracy.Parts, ",")+"; default: all but cpu")
 	nodes := flag.String("nodes", "", "numbers of nodes under the loads and plans; default: 3,10, and 1,3,10 for plans")
 	loads := flag.String("loads", "", "which of "+strings.Join(accuracy.Loads, ",")+"; default: all")
 	demands := flag.String("demands", "", "multiples of the rate; default: 0.5,1,2,10")
