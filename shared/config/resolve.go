@@ -74,7 +74,8 @@ type Window struct {
 	// Estimated says that some requests reserve an estimate, and get back what they do not use.
 	Estimated bool
 
-	// Sliding is the length of a rolling window without a burst. It is the bucket below only
+	// Sliding is the length of a rolling window without a burst, or of a bucket for one request.
+	// It is the bucket below only
 	// while nodes of a release without sliding windows take part.
 	Sliding Duration
 
@@ -287,12 +288,24 @@ func (p *Plan) window(account, name string, renews Renews) Window {
 	}
 	w.Usual, w.Dearest = p.usual(name, w.Most)
 	w.Estimated = slices.ContainsFunc(p.Costs, func(c Cost) bool { return c.IsMeasured(name) })
+	if c.Kind() == ShapeBucket && !w.Estimated && p.holdsOneRequest(name) {
+		// Both shapes then allow the same, but only a sliding window counts from the write.
+		w.Sliding = Duration(c.Per.Length())
+	}
 	if w.Kind == Bucket {
 		w.Num, w.Den = uint64(earned), uint64(c.Per.Length()/time.Millisecond) // thousandths in milliseconds
 		divisor := greatestCommonDivisor(w.Num, w.Den)
 		w.Num, w.Den = w.Num/divisor, w.Den/divisor
 	}
 	return w
+}
+
+// holdsOneRequest reports whether each request that a window charges takes all of it.
+func (p *Plan) holdsOneRequest(window string) bool {
+	limit := p.Windows[window].Limit
+	usual, _ := p.usual(window, limit)
+	isCheaper := func(c Cost) bool { return c.In(window) > 0 && c.In(window) < limit }
+	return usual == limit && !slices.ContainsFunc(p.Costs, isCheaper)
 }
 
 // In is the price in a window.

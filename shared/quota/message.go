@@ -32,6 +32,8 @@ type Report struct {
 
 	// Pools says that the node knows standby shares and sliding windows.
 	Pools bool `json:"p,omitempty"`
+	// Stocks says that the node keeps the tokens of a thin limit up to Answer.Reserve.
+	Stocks bool `json:"c,omitempty"`
 	// As in the newest answer. Stamp is -1 if that answer was of an earlier term.
 	Stamp   int64 `json:"t,omitempty"`
 	Standby int64 `json:"s,omitempty"`
@@ -78,12 +80,12 @@ type Answer struct {
 	Granted    Sum   `json:"g"`           // all that the leader has handed to the node
 	Lease      int64 `json:"h"`           // from Nonce on, the node may use what it holds: nanoseconds, or Forever
 	TargetRate int64 `json:"r,omitempty"` // the rate to keep; what is above is to be handed back
-	Reserve    int64 `json:"w,omitempty"` // the room to keep for the rate, tokens in hand or not
+	Reserve    int64 `json:"w,omitempty"` // the room to keep for the rate, tokens in hand or not; with a Stamp, the tokens or slots to keep
 	Cap        int64 `json:"m,omitempty"` // the micro-tokens to keep at most; 0 = no bound
 	Low        int64 `json:"l,omitempty"` // below that level the node reports at once
 
 	Scarce bool `json:"s,omitempty"` // others starve: hand back what the next tick does not need
-	Lends  bool `json:"o,omitempty"` // there are plenty: a refused request may wait for the answer to the next report
+	Lends  bool `json:"o,omitempty"` // there are plenty, or stock is being recalled: a refused request may wait for the answer to the next report
 	Now    bool `json:"u,omitempty"` // report at once
 	Drop   bool `json:"d,omitempty"` // hand everything back
 

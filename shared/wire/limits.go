@@ -76,6 +76,8 @@ func (s *scanner) report() (r quota.Report) {
 			r.Refunded = s.count()
 		case 'p':
 			r.Pools = s.expect(string(s.take(1)) == binaryTrue)
+		case 'c':
+			r.Stocks = s.expect(string(s.take(1)) == binaryTrue)
 		case 't':
 			r.Stamp = s.amount()
 		case 's':

@@ -25,10 +25,6 @@ func (l *Ledger) balanceSlots(room int64) {
 
 // recall decides how many slots each node may keep. m has just reported.
 func (l *Ledger) recall(m *member) {
-	if l.params.Window == 0 {
-		m.nextReserve = 0
-		return
-	}
 	m.nextReserve = m.nextStandby
 	if len(l.turns) > 0 || l.recalling {
 		l.recallAll()

@@ -14,7 +14,7 @@ const (
 	// divideEvery keeps the division off the path of most reports.
 	divideEvery = quota.Second
 	// Usage is averaged over at least this time, and this many requests at the limit's rate.
-	leastUsageTime     = 10 * quota.Second
+	leastUsageTime     = 5 * quota.Second
 	leastUsageRequests = 30
 	// mostPerReport is how many usual requests one report counts for, beyond a tick of the whole
 	// rate. A single expensive request says little about the coming traffic.

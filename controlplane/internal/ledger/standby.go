@@ -17,6 +17,8 @@ import "apiproxy.internal/shared/quota"
 type standby struct {
 	// supportsStandby says that the node's release has standby shares.
 	supportsStandby bool
+	// supportsStock says that it also keeps tokens up to Answer.Reserve.
+	supportsStock bool
 	// pooled says that the node has confirmed a stamp, so what it borrows ends by Answer.Life.
 	pooled bool
 	// reclaimable is the most capacity that the node may take back when it hears no leader.
@@ -138,7 +140,7 @@ func (l *Ledger) isPooled() bool { return l.params.Window > 0 || l.isThin() }
 
 // isThin also holds while a request that waits for quota costs more than a node's part of the burst.
 func (l *Ledger) isThin() bool {
-	return l.params.Estimated || l.params.IsThin(l.rate, l.capacity, l.live) || l.at < l.expensive && l.live > 1
+	return l.params.Estimated || l.params.IsThin(l.rate, l.capacity, l.live) || l.at < l.expensive && l.live > 1 || l.refillsSlowly()
 }
 
 // isSmall reports whether standby shares follow the usage of many seconds, which predicts an outage
@@ -218,10 +220,14 @@ func (l *Ledger) respondPooled(now int64, m *member, r quota.Report) (quota.Answ
 	l.setStandby(m, max(m.reclaimable, m.nextStandby), m.lentUntil, m.pooled)
 	l.enqueue(m, r)
 	l.serveTurns(now)
-	if l.params.Window == 0 && !m.waiting && m.lacksTokens() && !l.params.Estimated { // a refund may come in time
+	if l.params.Window > 0 {
+		l.recall(m)
+	} else {
+		l.moveStock(m)
+	}
+	if l.params.Window == 0 && !m.waiting && m.lacksTokens() && !l.awaitsRecall(m) && !l.params.Estimated { // a refund may come in time
 		l.dequeue(m) // they have given up before the next report of any node
 	}
-	l.recall(m)
 	lost := r.Received != m.granted && now-m.said > 4*quota.Delay
 	return l.pooledResponse(now, m, r.Urgent || r.Patient || lost)
 }
@@ -231,15 +237,15 @@ func (l *Ledger) pooledResponse(now int64, m *member, must bool) (quota.Answer, 
 	last := m.lastSent
 	a := quota.Answer{
 		Nonce: m.nonce, Granted: m.granted, TargetRate: m.nextRate, Reserve: m.nextReserve, Standby: m.nextStandby,
-		Window: l.params.Window, Wait: 4 * quota.Delay,
+		Window: l.params.Window, Wait: 4 * quota.Delay, Lends: l.awaitsRecall(m),
 	}
 	l.addWaitEstimate(m, &a)
 	a.Now = last.Stamp == 0 || a.Standby < last.Standby || a.Reserve < last.Reserve || a.TargetRate < min(m.held.Rate, last.TargetRate)
-	if a.Window == 0 && a.Granted.Tokens != last.Granted.Tokens && l.free().Capacity-l.level < accrued(l.rate/1000, quota.Tick) {
+	if a.Window == 0 && a.Reserve == 0 && a.Granted.Tokens != last.Granted.Tokens && l.free().Capacity-l.level < accrued(l.rate/1000, quota.Tick) {
 		a.Now = true // a full pool earns nothing until the capacity is back
 	}
 	changed := a.Granted != last.Granted || a.Standby != last.Standby || a.Reserve != last.Reserve || a.Window != last.Window || a.Window > 0 && a.Spare > 0 && last.Spare == 0
-	if !must && !a.Now && !changed && now-m.said < quota.RenewStandby {
+	if !must && !a.Now && !changed && a.Lends == last.Lends && now-m.said < quota.RenewStandby {
 		return a, false
 	}
 	if a.Window > 0 {

@@ -141,8 +141,12 @@ func (l *Ledger) serveOne(m *member) bool {
 		return owed > 0
 	}
 	for i, cost := range m.unpaid {
-		if cost-m.balance <= l.level {
-			l.grant(m, max(cost-m.balance, 0))
+		missing := max(cost-m.balance, 0)
+		if l.params.Window == 0 { // The node may spend or return its part before the rest arrives.
+			missing = cost
+		}
+		if missing <= l.level {
+			l.grant(m, missing)
 			m.balance -= cost
 			m.unpaid = slices.Delete(m.unpaid, i, i+1)
 			return true

@@ -41,6 +41,7 @@ func (l *Lease) updateExpiry() {
 	l.slots.setExpiry(end)
 	switch {
 	case l.sliding(), l.standby.active:
+	case l.pooled() && l.last.Reserve > 0 && l.held.Capacity <= l.last.Standby: // No other node owns the stock's capacity.
 	case l.pooled():
 		end = min(end, l.standby.loanEnd)
 	case !l.aged:

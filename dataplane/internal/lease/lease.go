@@ -153,6 +153,7 @@ func (l *Lease) Report(now int64, urgent bool) quota.Report {
 		Waited:   l.queue.waited(),
 		Refunded: refunded,
 		Pools:    true,
+		Stocks:   true,
 		Stamp:    l.last.Stamp, Standby: l.last.Standby, Window: l.last.Window,
 	}
 	balance := l.bucket.Balance(now)
@@ -300,6 +301,9 @@ func (l *Lease) Apply(now int64, a quota.Answer) (report bool) {
 		l.received = a.Granted
 		l.held.Rate += p.Rate
 		l.held.Capacity += p.Capacity
+		if l.pooled() && p.Tokens > 0 {
+			l.updateExpiry() // Borrowed tokens must not be usable for as long as the stock.
+		}
 		if p != (quota.Part{}) || lower || pooled {
 			l.reshape(now, p.Tokens)
 		}
@@ -310,7 +314,8 @@ func (l *Lease) Apply(now int64, a quota.Answer) (report bool) {
 	l.slots.setLoanEnd(l.standby.loanEnd) // borrowed slots are for those who wait now
 	l.queue.serve(now)
 	l.slots.setLoanEnd(math.MinInt64)
-	if now >= l.handoverAt+handoverWait {
+	awaitsRecall := l.pooled() && l.last.Lends
+	if now >= l.handoverAt+handoverWait && !awaitsRecall {
 		l.queue.responded(now, a.Nonce)
 	}
 	if l.sliding() && a.Rivals > 0 { // they were not known when the queue formed

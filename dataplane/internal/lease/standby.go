@@ -30,8 +30,8 @@ func (l *Lease) reclaimedCapacity() int64 {
 	return 0
 }
 
-// beginStandby takes the share back from the pool. The pool may have used it until now, so it comes
-// back as an empty bucket, or as slots that were just used.
+// beginStandby takes the share back from the pool. The pool may have used it until now, so all but
+// the node's stock comes back empty, or as slots that were just used.
 func (l *Lease) beginStandby(now int64) {
 	l.shrink(now, l.keptWithoutLeader())
 	l.standby.active = true
@@ -68,8 +68,8 @@ func (l *Lease) reshapePooled(now, add int64) {
 	l.slots.setSize(now, share.Capacity, own, 0)
 }
 
-// tidyPooled returns borrowed tokens or slots that are free, and the rate that the leader has asked
-// for.
+// tidyPooled returns the free tokens or slots that the node may not keep, the capacity of spent
+// tokens, and the rate that the leader has asked for.
 func (l *Lease) tidyPooled(now int64, urgent bool) {
 	if l.standby.active {
 		return
@@ -81,10 +81,12 @@ func (l *Lease) tidyPooled(now int64, urgent bool) {
 		tokens = l.slots.withdraw(now, min(l.last.Reserve, l.last.Standby))
 		left.Capacity = l.held.Capacity - tokens
 		l.spare.Add(tokens)
-	case urgent: // The tokens may be a part of what a request waits for.
+	case urgent && !l.last.Now: // An older leader grants only the rest of what a request waits for.
 		left.Capacity = l.bucket.Level(now)
 	default:
-		tokens = l.bucket.Withdraw(now, 0)
+		tokens = l.bucket.Withdraw(now, l.last.Reserve)
+		left.Capacity = min(l.bucket.Level(now), l.held.Capacity-tokens)
 	}
 	l.giveBack(now, left, tokens)
+	l.updateExpiry()
 }

@@ -9,7 +9,7 @@ import (
 const failoverTime = 15 * quota.Second
 
 // handoverWait is how long requests wait for a thin limit whose tokens were lost with the leader.
-// The next leader's pool begins empty, and so does a standby share.
+// The next leader's pool begins empty, and so does a standby share without stock.
 const handoverWait = quota.Second
 
 // Ask is Queue for a request that has just arrived and has no deadline. It waits only for a round
@@ -25,6 +25,9 @@ func (l *Lease) Queue(now, cost int64, d limit.Decision, t Turn) *Ask {
 	defer l.mu.Unlock()
 	l.expire(now) // A late tick must not cause a refusal of what the node may still spend.
 	maxWait, slowLeaderWait := l.loanWait(now), int64(unheard)
+	if !l.sliding() && l.last.Spare > 0 {
+		slowLeaderWait *= 2 // A recall of stock takes a second round trip.
+	}
 	if l.pooled() && !l.sliding() && quota.TimeFor(cost+l.queue.ahead(t.Arrived), l.last.Pace) <= handoverWait {
 		maxWait, slowLeaderWait = max(maxWait, l.handoverAt+handoverWait-now), quota.StandbyAfter+handoverWait
 	}

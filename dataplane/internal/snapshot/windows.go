@@ -88,6 +88,8 @@ func (p *PastSlots) restore(now int64, w config.Window, part *lease.Window) {
 	}
 	if w.Sliding == 0 {
 		taken.Units = int64(math.Ceil(float64(w.Most) * min(float64(taken.Left)/refillTime, 1)))
+	} else if taken.Units == 0 { // The process before had a bucket, and saved only the time.
+		taken.Units = int64(w.Most)
 	}
 	part.Occupy(now, taken)
 }

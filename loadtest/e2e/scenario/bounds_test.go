@@ -15,6 +15,7 @@ func (r *run) allowedExcess(w window) (excess float64) {
 	limit := float64(w.limit)
 	if w.kind == meter.Bucket {
 		excess += limit / 1000 // Clocks may differ by a thousandth.
+		excess += r.earnedBeforeWrite(w)
 	}
 	if w.budget && r.nodes > 0 {
 		excess += float64(r.idleShares()) * limit / float64(2*r.nodes)
@@ -28,7 +29,7 @@ func (r *run) allowedExcess(w window) (excess float64) {
 	if r.lostAfter && w.kind == meter.Periods {
 		excess += r.spentByReplaced(w)
 	}
-	return excess + r.inTransit(w) + r.exceptionForLateWrites(w)
+	return excess + r.inTransit(w)
 }
 
 // idleShares counts how often a node may have lost the controller while the budget was idle there.
@@ -69,20 +70,18 @@ func (r *run) longestOutage() time.Duration {
 	return longest
 }
 
-// exceptionForLateWrites is a known fault: a bucket counts a request when it admits it, although the
-// request may still wait for a connection or for another window.
-func (r *run) exceptionForLateWrites(w window) float64 {
-	if r.plan.preset == zerionDemo.preset && w.isShort() {
-		return 5
+// earnedBeforeWrite is R × δ of "The bound". Between admission and write, a request may wait for a
+// connection, and for the leader or a standby share to pay for another window.
+func (r *run) earnedBeforeWrite(w window) float64 {
+	var slowest time.Duration
+	for _, x := range r.exchanges {
+		slowest = max(slowest, x.arrived.Sub(x.sent))
 	}
-	if w.kind != meter.Bucket {
-		return 0
-	}
-	late := r.connect + r.reportTime()
+	delay := r.connect + r.reportTime()
 	if len(r.faults) > 0 {
-		late += 1500 * ms
+		delay += 1500 * ms
 	}
-	return float64(w.limit) * late.Seconds() / w.length.Seconds()
+	return float64(w.limit) * min(delay, slowest).Seconds() / w.length.Seconds()
 }
 
 // allowedOvercount is how much more than the bill the status may show as used.

@@ -1,0 +1,101 @@
+package ledger
+
+import (
+	"slices"
+
+	"apiproxy.internal/shared/quota"
+)
+
+// The tokens of a pooled bucket rest at the nodes, inside their standby shares. A node spends this
+// stock without a message, and keeps it when the leader stalls or changes. If the pool cannot pay
+// for a request, the leader recalls all stock.
+
+const (
+	// leastStock is how many usual requests the bucket must hold for each node before any gets stock.
+	// With fewer, most requests would arrive at the wrong node and wait for a recall.
+	leastStock = 2
+	// restockAfter is how long tokens stay in the pool after it could not pay for a request.
+	restockAfter = quota.Second / 2
+	// slowRefill is the refill time from which a plan's bucket is pooled at any size. Ordinary
+	// shares lose most tokens with their leader, and such a bucket would lack them for long.
+	slowRefill = 10 * quota.Second
+)
+
+// allowsStock reports whether tokens may rest at the nodes. A bucket that refills within a few
+// reports needs all of its capacity in the pool, where it earns.
+func (l *Ledger) allowsStock() bool {
+	return l.stockless == 0 && l.params.OnDisconnect != quota.Closed && l.capacity >= quota.Refill(l.rate)
+}
+
+// refillsSlowly reports whether the limit is a plan's bucket that is pooled to preserve its tokens.
+func (l *Ledger) refillsSlowly() bool {
+	isPlanBucket := l.params.Usual != 0 && l.configured.Window == 0 && l.rate > 0
+	return isPlanBucket && l.allowsStock() && quota.TimeFor(l.capacity, l.rate) >= slowRefill
+}
+
+// fullStock is a node's stock while the bucket is full, in whole requests. About a quarter of its
+// share stays in the pool, so that most spikes need no recall.
+func (l *Ledger) fullStock(m *member) int64 {
+	one := l.params.One()
+	if !l.allowsStock() || l.capacity/one < leastStock*int64(l.live) {
+		return 0
+	}
+	requests := m.nextStandby / one
+	return (requests - requests/4) * one
+}
+
+// moveStock decides how many tokens nodes may keep. m has just reported.
+func (l *Ledger) moveStock(m *member) {
+	if m.lacksTokens() {
+		l.recallStock()
+	}
+	full := l.fullStock(m)
+	switch {
+	case full > 0 && m.mayUseStandby():
+		m.nextReserve = m.reclaimable // The pool could not accept tokens that the node returns now.
+	case full == 0 || l.at < l.restockAt:
+		l.recallFrom(m)
+	case l.Spare()/l.params.One() >= leastStock*int64(l.live):
+		m.nextReserve = full
+		l.restock(m)
+	default:
+		m.nextReserve = min(m.nextReserve, full)
+	}
+}
+
+// restock fills a node's share as far as the whole bucket is filled. A small amount waits for a
+// response that is due anyway.
+func (l *Ledger) restock(m *member) {
+	one := l.params.One()
+	even := fraction(m.nextStandby, min(l.Spare(), l.capacity), l.capacity)
+	target := min(even+one-1, m.nextReserve, m.held.Capacity+l.level)
+	missing := target - target%one - m.held.Capacity
+	if missing >= target/4 || l.at-m.said >= quota.RenewStandby {
+		l.grant(m, missing)
+	}
+}
+
+// recallStock asks all nodes for their stock. It visits them once for each shortage.
+func (l *Ledger) recallStock() {
+	if l.at >= l.restockAt {
+		for _, m := range l.order {
+			if m.live && !m.mayUseStandby() {
+				l.recallFrom(m)
+			}
+		}
+	}
+	l.restockAt = l.at + restockAfter
+}
+
+func (l *Ledger) recallFrom(m *member) {
+	if m.nextReserve > 0 {
+		m.nextReserve = 0
+		l.recallEnd = l.at + absentAfter
+		l.markForResponse(m)
+	}
+}
+
+// awaitsRecall reports whether recalled stock may still pay for one of a node's requests.
+func (l *Ledger) awaitsRecall(m *member) bool {
+	return l.at < l.recallEnd && len(m.unpaid) > 0 && slices.Min(m.unpaid) <= l.Spare()
+}
