@@ -96,8 +96,8 @@ func (p Params) Every() int64 {
 
 // Thin reports whether the limit is too thin to be spread over that many nodes,
 // and why. In pieces it would leave fractions of tokens everywhere, so its
-// tokens stay with the leader, whole, and a node asks for each when it is
-// needed: a request waits for one round trip instead of being refused wrongly.
+// rate earns at the leader, and nodes get whole requests, as stock or when they
+// ask: a request waits for the leader instead of being refused wrongly.
 // Without a leader nodes use their standby shares.
 func Thin(p Params, nodes int) (thin bool, why string) {
 	rate, burst, n := p.Rate(), p.Capacity(), int64(max(nodes, 1))

@@ -240,7 +240,7 @@ func (l *Leader) Advise(doc *config.Document) (all []config.Problem) {
 			all = append(all, config.Problem{
 				Path:    limit.Path(),
 				Message: "is thin for this many nodes: " + why,
-				Remedy:  "its tokens stay with the controller: a request waits for one round trip, and without a controller " + without + "; raise the burst to spread it",
+				Remedy:  "nodes keep few of its tokens or none: a request that finds none waits for the controller, and without a controller " + without + "; raise the burst to spread it",
 			})
 		}
 	}

@@ -76,7 +76,7 @@ type Status struct {
 	Silent   int64         // nanoseconds since the newest report that was answered; limit.Never
 	Left     int64         // nanoseconds until the lease ends; limit.Never
 	Open     bool          // it goes on without end and may exceed the limit
-	Thin     bool          // its tokens stay with the leader
+	Thin     bool          // its tokens come from the leader's pool
 	Standby  int64         // the capacity that it has without a leader, if it is thin or sliding
 	Pooled   bool          // its rate earns in the leader's pool
 	Term     uint64        // of the leader's accounts, and all that went in and out
