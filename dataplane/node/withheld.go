@@ -46,7 +46,7 @@ func (n *Node) withheldRefusal(by *admission.Refusal) proxy.OtherCause {
 	}
 	withheld := (*all)[i]
 	untilFree := time.Duration(withheld.LeftMS) * time.Millisecond
-	const reason = "withheld for nodes that do not respond and may still be using them"
+	const reason = "withheld for nodes that may still be using them: silent ones, or those from before a restore"
 	if withheld.Units > 0 {
 		if by.Cause == admission.NoLease || int64(by.Cost) > withheld.Units+by.Remaining*int64(config.Unit) {
 			return proxy.OtherCause{} // those units would not help
@@ -64,7 +64,12 @@ func (n *Node) withheldRefusal(by *admission.Refusal) proxy.OtherCause {
 	if withheld.Percent < 100 && by.RetryAfter < limit.Never { // the rest of the rate still earns
 		wait = min(wait, max(time.Duration(by.RetryAfter), time.Millisecond))
 	}
-	return proxy.OtherCause{Detail: fmt.Sprintf("withheld: shares of %d %% of %s are %s", withheld.Percent, name, reason), RetryAfter: wait}
+	detail := fmt.Sprintf("withheld: shares of %d %% of %s are %s; an operator can free the share of a dead node with apiproxy nodes forget",
+		withheld.Percent, name, reason)
+	if by.Window != nil && by.Window.Kind == config.Period { // Only such a start withholds a whole period.
+		detail = "withheld: the controller has started with restored or empty data, and waits for earlier nodes to report their use of " + name
+	}
+	return proxy.OtherCause{Detail: detail, RetryAfter: wait}
 }
 
 // quotaName is the name on the wire of the quota that has refused; empty if it is not shared.

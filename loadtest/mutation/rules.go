@@ -255,7 +255,7 @@ var Rules = []Rule{
 		"dataplane/internal/lease/saved.go", "Holding: l.keptWithoutLeader(),", "Holding: quota.Holding{Rate: l.held.Rate, Capacity: min(l.held.Capacity, l.one())},", "loadtest/sim", "TestNodeRestartedWithoutALeaderServesRequestsThatComeTogether"},
 	{"Grants and returns may add up to more than any limit",
 		"shared/quota/period.go", "maxSum = 1000 * MaxTotal", "maxSum = MaxTotal", "shared/period", "TestRefundsMoveBackAndForthBeyondTheLimit"},
-	{"No response takes a provider of the catalog away",
+	{"After an unusual response, a healthy provider of the catalog is used again from the next trial on",
 		"dataplane/internal/admission/closure/trial.go", "c.trial.permit || now >= c.trial.at", "c.trial.permit", nodeProxy, "TestNoResponseTakesProviderAway"},
 	{"A period begins once if its clock reading exists twice, the first time",
 		calendar + "/calendar.go", "if change.IsZero() || at < change.Unix() {", "if change.IsZero() {", calendar, "TestPeriod"},

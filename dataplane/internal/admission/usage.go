@@ -48,7 +48,7 @@ func (u *Usage) Limit() config.Units { return u.window.Limit }
 // have what was asked for.
 var (
 	errNoKey   = errors.New("there is no key to ask with")
-	errNotTold = errors.New("the answer does not tell it; check usage.used of the account")
+	errNotTold = errors.New("the provider's response has no figure for the used units; check usage.used of the account")
 )
 
 // Ask asks a provider what an account has used, and corrects its window.

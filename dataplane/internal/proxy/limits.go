@@ -4,7 +4,6 @@ import (
 	"time"
 
 	"apiproxy.internal/dataplane/internal/admission"
-	"apiproxy.internal/dataplane/internal/lease"
 	"apiproxy.internal/dataplane/internal/outcome"
 	"apiproxy.internal/shared/config"
 )
@@ -91,7 +90,8 @@ func (p *Proxy) awaitTicket(x *exchange) bool {
 }
 
 // windowRefusal says why a window has too little for a request.
-func windowRefusal(by *admission.Refusal, s lease.PeriodStatus) string {
+func windowRefusal(by *admission.Refusal, now int64) string {
+	s := by.Window.Part.Status(now)
 	detail := by.Window.Refusal(max(by.Cost, by.Estimate), by.Remaining, time.Now().Add(time.Duration(s.Left)))
 	if s.Estimates > 0 {
 		detail += "; requests in flight have reserved " + config.Units(s.Estimates).String() + " and return what they do not use"
@@ -104,6 +104,19 @@ func windowRefusal(by *admission.Refusal, s lease.PeriodStatus) string {
 	}
 	return detail
 }
+
+// lacksController reports whether only estimates keep a request out of a period while no controller
+// responds. Refunds of other nodes and the permit for a large estimate both come from the controller.
+func lacksController(by *admission.Refusal, now int64) bool {
+	w := by.Window
+	if w == nil || w.Kind != config.Period || !w.Estimated {
+		return false
+	}
+	unused, _, led := w.Part.Unused(now)
+	return !led && (by.Estimate > 0 || unused >= int64(by.Cost))
+}
+
+const shareTooSmall = "no_lease: the controller is unavailable, and this node's own share of the limit is too small for the request"
 
 const noLease = "no_lease: this node has no share of the limit: the controller is unavailable, or has not given it one yet"
 
@@ -142,8 +155,12 @@ func (p *Proxy) refuseQuota(x *exchange) bool {
 	case admission.NoLease:
 		r.detail, r.retryAfter = noLease, int64(time.Second) // a controller that is heard gives one at once
 	case admission.Exhausted:
+		if lacksController(by, p.Clock()) {
+			r.detail = shareTooSmall
+			break
+		}
 		if w != nil {
-			r.detail = windowRefusal(by, w.Part.Status(p.Clock()))
+			r.detail = windowRefusal(by, p.Clock())
 			if w.Kind == config.Period && by.Remaining > int64(by.Cost/config.Unit) && by.Estimate == 0 && !x.ticket.Yields() {
 				r.detail += "; other requests are waiting for the rest"
 			}
@@ -152,7 +169,7 @@ func (p *Proxy) refuseQuota(x *exchange) bool {
 			r.detail += "; this caller has had its share, and the rest is for callers with a higher priority or less traffic"
 		}
 		if by.Quota.Part != nil && by.Quota.Part.OnItsShare(p.Clock()) {
-			r.detail += " at this node, which has only its own share while the controller is unavailable"
+			r.detail += "; this node has only its own share while the controller is unavailable"
 		}
 	}
 	if x.queue.denial == roomFull {

@@ -128,6 +128,36 @@ func TestReloadAndRestart(t *testing.T) {
 	expectKey(t, g.Nodes[0].Addr().String(), "two")
 }
 
+// Signals are handled only after the start, so it must not wait for a drained node to become ready.
+func TestStartWithDrainedNode(t *testing.T) {
+	newFolder(t)
+	p := &proxy{stdout: io.Discard, stderr: io.Discard}
+	_, err := p.readSettings(anyPorts)
+	must(t, err)
+	p.adminToken = "token-of-the-operator"
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	first, err := p.start(ctx)
+	must(t, err)
+	url := fmt.Sprintf("http://%s/api/v1/nodes/%s/drain?wait=30s", first.Controller.Addr(), first.Nodes[0].ID())
+	drain, err := http.NewRequestWithContext(ctx, http.MethodPost, url, nil)
+	must(t, err)
+	drain.Header.Set("Authorization", "Bearer "+p.adminToken)
+	response, err := http.DefaultClient.Do(drain)
+	must(t, err)
+	must(t, response.Body.Close())
+	must(t, first.Stop(ctx))
+
+	g, err := p.start(ctx)
+	must(t, err)
+	defer func() { must(t, g.Stop(ctx)) }()
+	must(t, g.WaitConverged(ctx, 1))
+	if why := g.Nodes[0].Unready(); why != "draining" {
+		t.Errorf("the drain returned %s, and after the restart the node is %q", response.Status, why)
+	}
+	expectKey(t, g.Nodes[0].Addr().String(), "one")
+}
+
 func expectKey(t *testing.T, addr, want string) {
 	t.Helper()
 	response, err := http.Get("http://" + addr + "/weather/today")

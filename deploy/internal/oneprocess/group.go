@@ -75,7 +75,7 @@ func (g Group) Failed(ctx context.Context) error {
 	}
 }
 
-// WaitConverged waits until the controller sees that many live nodes and no others, all of them
+// WaitConverged waits until the controller sees that many live or drained nodes and no others, all
 // at the newest revision and with their shares. The error tells the last state.
 func (g Group) WaitConverged(ctx context.Context, nodes int) error {
 	for {
@@ -101,8 +101,10 @@ func (g Group) converged(doc status.Document) (count int) {
 	for _, n := range g.Nodes {
 		self := n.Status().Nodes[0]
 		s := seen[self.ID]
-		if s.State == status.Live && s.Incarnation == self.Incarnation && s.Revision == doc.Config.Revision &&
-			self.Revision == s.Revision && self.Mode == status.Leased && n.Unready() == "" && n.Settled() {
+		// A node that an operator has drained still serves, but never becomes ready.
+		serves := self.State == status.Draining || n.Unready() == ""
+		if s.State == self.State && s.Incarnation == self.Incarnation && s.Revision == doc.Config.Revision &&
+			self.Revision == s.Revision && self.Mode == status.Leased && serves && n.Settled() {
 			count++
 		}
 	}
