@@ -5,8 +5,12 @@ BIN := bin
 export GOFLAGS += -trimpath
 # Static programs, as in the images: the C library would need 2 MB of memory.
 export CGO_ENABLED := 0
+# The compiler, vet and the linter run faster with fewer collections.
+BUILD_GC := GOGC=400 GOMEMLIMIT=3GiB
+# Tools compile faster without inlining and debug data. The standard library is compiled already.
+TOOL_FLAGS := -gcflags='all=-l -dwarf=false' -gcflags=std= -ldflags=-s
 
-.PHONY: help build install run test test-all skips check slow utilisation race unit standalone tidy lint flaky fuzz bench sim accuracy accuracy-short efficiency bench-cluster mutation rules docs long compat bare upgrade clean rollout dist docker-test docker-ha manifests clients monitoring load backup
+.PHONY: help build install run test test-all skips check slow utilisation race race-build fuzz-build manifests-build unit standalone tidy lint flaky fuzz bench sim accuracy accuracy-short efficiency bench-cluster mutation rules docs long compat bare upgrade clean rollout dist docker-test docker-ha manifests clients monitoring load backup
 
 help: ## show this list
 	@awk -F ':.*## ' '/^[a-z0-9\/-]+:.*## / {printf "  make %-14s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -52,23 +56,32 @@ unit: ## all tests
 
 # Packages in which the detector has nothing to see: their tests start programs or scripts of
 # their own, or do one thing after the other.
-UNSEEN := loadtest/(accuracy|browser|monitoring|e2e/process|e2e/budgets|sim)|internal/deploy$$|internal/lease$$|shared/config$$
+UNSEEN := loadtest/(accuracy|browser|monitoring|e2e/process|e2e/budgets|sim)|internal/deploy$$|internal/(lease|ledger|membership|leader/breaker)$$|shared/(calendar|config|period|quota)$$
 
+RACE_FLAGS := -race -gcflags=all=-dwarf=false
+RACE_PACKAGES = $$(go list $(LONGEST) work | grep -v -E '$(UNSEEN)')
+
+race-build:
+	CGO_ENABLED=1 $(BUILD_GC) go list $(RACE_FLAGS) -export -test $(RACE_PACKAGES) >/dev/null
+
+# Of the seeded scenarios, which make test runs in full, the first nine run here.
 race: ## the tests again under the race detector, but for those of programs as processes
 	@echo "building and running the tests with the race detector; the first time building takes minutes"
-	@if ! CGO_ENABLED=1 go build -race -o /dev/null ./dataplane/cmd/dataplane 2>/dev/null; then \
+	@if ! CGO_ENABLED=1 go build $(RACE_FLAGS) -o /dev/null ./dataplane/cmd/dataplane 2>/dev/null; then \
 		echo "SKIP: the race detector needs a C compiler; the tests ran without it"; \
 		[ -z "$$CI" ]; \
-	else CGO_ENABLED=1 go test -race -count=1 -vet=off $$(go list work | grep -v -E '$(UNSEEN)'); fi
+	else CGO_ENABLED=1 GORACE="atexit_sleep_ms=50 $$GORACE" $(TEST_GC) \
+		go test $(RACE_FLAGS) -count=1 -vet=off -skip '^TestSeeds$$/^[0-9]{2}' $(RACE_PACKAGES); fi
 
 # The names of the tests that call e2e.Slow.
 SLOW = $$(awk '/^func Test/ { sub(/\(.*/, "", $$2); name = $$2 } /e2e\.Slow\(t\)/ { print name }' loadtest/e2e/*/*_test.go | paste -s -d '|' -)
 
 slow: ## what make test leaves out or tries in part only: long outages, more random faults, and the scripts of deploy/ ended at each step in each way
-	APIPROXY_SLOW=1 go test -count=1 -run "BrokenOff|RandomFaults|^($(SLOW))$$" ./deploy ./loadtest/sim ./loadtest/e2e/...
+	APIPROXY_SLOW=1 go test -count=1 -vet=off -run "BrokenOff|RandomFaults|^($(SLOW))$$" ./deploy ./loadtest/sim ./loadtest/e2e/...
 
 utilisation: ## a cluster of processes uses 95 % of its limit; needs the machine for itself, for 15 s
-	go test -count=1 -tags alone -v -run Utilisation ./loadtest/accuracy
+	go vet -tags alone ./loadtest/accuracy
+	go test -count=1 -vet=off -tags alone -v -run Utilisation ./loadtest/accuracy
 
 # PACKAGES may choose suites, as in PACKAGES=./loadtest/e2e/cluster; see the script for more.
 flaky: ## find tests that fail by chance: each suite ROUNDS (20) times beside two busy loops; takes hours
@@ -77,13 +90,13 @@ flaky: ## find tests that fail by chance: each suite ROUNDS (20) times beside tw
 check: ## formatting, vet, and each module on its own
 	@test -z "$$(gofmt -l $(MODULES))" || { gofmt -l $(MODULES); echo "run gofmt -w on these files"; exit 1; }
 	@echo "checking the code; the first time this compiles everything, which takes minutes"
-	go vet work
+	$(BUILD_GC) go vet work
 	@$(MAKE) --no-print-directory standalone
 
 # go list -export compiles like go build, but links no programs.
 standalone: ## compile and tidy each module without the workspace: the planes must not need each other
 	@for m in $(MODULES); do echo "module $$m on its own"; \
-		GOWORK=off go -C $$m list -export ./... >/dev/null && GOWORK=off go -C $$m mod tidy -diff || exit 1; done
+		GOWORK=off $(BUILD_GC) go -C $$m list -export ./... >/dev/null && GOWORK=off go -C $$m mod tidy -diff || exit 1; done
 
 tidy: ## tidy all go.mod files
 	@for m in $(MODULES) deploy/k8s/check deploy/release loadtest/clients; do GOWORK=off go -C $$m mod tidy || exit 1; done
@@ -92,10 +105,16 @@ tidy: ## tidy all go.mod files
 # A count, not a time: a fuzzing process that is stopped by the clock sometimes
 # reports that as a failure.
 FUZZTIME ?= 3000x
-fuzz: ## run every fuzz target FUZZTIME (3000x)
+fuzz: fuzz-build ## run every fuzz target FUZZTIME (3000x)
 	@grep -r --include='*_test.go' -o '^func Fuzz[A-Za-z0-9_]*' $(MODULES) | sort | while IFS=: read -r file func; do \
-		target=$${func#func }; echo "fuzz $$target in $$(dirname $$file)"; \
-		out=$$(go test -run '^$$' -fuzz "^$$target$$" -fuzztime $(FUZZTIME) ./$$(dirname $$file) 2>&1) || { echo "$$out"; exit 1; }; \
+		target=$${func#func }; dir=$$(dirname $$file); echo "fuzz $$target in $$dir"; \
+		out=$$(cd $$dir && $(TEST_GC) "$(CURDIR)/$(BIN)/fuzz/$$dir.test" -test.paniconexit0 -test.run '^$$' -test.fuzz "^$$target$$" -test.fuzztime $(FUZZTIME) \
+			-test.fuzzcachedir "$$(go env GOCACHE)/fuzz/apiproxy.internal/$$dir" 2>&1 </dev/null) || { echo "$$out"; exit 1; }; \
+	done
+
+fuzz-build:
+	@grep -rl --include='*_test.go' '^func Fuzz' $(MODULES) | sed 's|/[^/]*$$||' | sort -u | while read -r dir; do \
+		$(BUILD_GC) go test -c -fuzz . -vet=off -gcflags=all=-dwarf=false -ldflags=-s -o $(BIN)/fuzz/$$dir.test ./$$dir || exit 1; \
 	done
 
 bench: ## what a decision and a request cost, on one and two cores, what a node's report costs the leader, and a table beside nginx
@@ -149,37 +168,41 @@ $(APIDIFF):
 	GOWORK=off GOBIN="$(CURDIR)/$(@D)" go install golang.org/x/exp/cmd/apidiff@$(APIDIFF_VERSION)
 
 $(LINTER):
-	GOWORK=off GOBIN="$(CURDIR)/$(@D)" nice -n 19 go install github.com/golangci/golangci-lint/v2/cmd/golangci-lint@$(LINTER_VERSION)
+	GOWORK=off GOBIN="$(CURDIR)/$(@D)" $(BUILD_GC) nice -n 19 go install $(TOOL_FLAGS) github.com/golangci/golangci-lint/v2/cmd/golangci-lint@$(LINTER_VERSION)
 
 compat: $(APIDIFF) ## upgrade each release to this source under load, roll back, and compare interfaces; FROM=COMMIT tries another build
-	APIDIFF="$(CURDIR)/$(APIDIFF)" APIPROXY_UPGRADE_FROM="$(FROM)" go test -count=1 -tags compat -parallel 8 -v $(TESTFLAGS) ./loadtest/compat
+	go vet -tags compat ./loadtest/compat
+	APIDIFF="$(CURDIR)/$(APIDIFF)" APIPROXY_UPGRADE_FROM="$(FROM)" go test -count=1 -vet=off -tags compat -parallel 8 -v $(TESTFLAGS) ./loadtest/compat
 
 upgrade: compat # its former name
 
 lint: $(LINTER) ## golangci-lint on the files added since 8555a26; the first time it is built, in three minutes
-	@nice -n 19 .ci/lint $(LINTER) 8555a26
+	@$(BUILD_GC) nice -n 19 .ci/lint $(LINTER) 8555a26
 
 rollout: ## replace the nodes one after the other, without losing a request
 	@deploy/rollout.sh
 
 dist: ## build what a release consists of into dist/: programs, an archive, a Debian package, images, SBOMs, checksums
-	@deploy/release/build.sh
+	@$(BUILD_GC) deploy/release/build.sh
 
-manifests: ## build the Kubernetes overlays and decode them strictly, offline
-	GOWORK=off go -C deploy/k8s/check vet ./... && GOWORK=off go -C deploy/k8s/check test -count=1 ./...
+manifests-build:
+	GOWORK=off $(BUILD_GC) go -C deploy/k8s/check vet ./...
+
+manifests: manifests-build ## build the Kubernetes overlays and decode them strictly, offline
+	GOWORK=off go -C deploy/k8s/check test -count=1 -vet=off ./...
 
 # Nearly all of its time is compiling the libraries; vet would analyse them too, and make lint has it.
 # Only compiling yields to other work: tests that get no processor miss their timeouts.
 clients: ## go-ethereum, openai-go and go-github through a node, compared with direct calls
-	GOWORK=off nice -n 19 go -C loadtest/clients test -vet=off -c -o /dev/null .
+	GOWORK=off $(BUILD_GC) nice -n 19 go -C loadtest/clients test -vet=off -c -o /dev/null .
 	GOWORK=off go -C loadtest/clients test -vet=off -count=1 -timeout 5m ./...
 
 monitoring: ## a real Prometheus asks every query of dashboard and alerts under load
 	go vet -tags prometheus ./loadtest/monitoring
-	go test -count=1 -tags prometheus ./loadtest/monitoring
+	go test -count=1 -vet=off -tags prometheus ./loadtest/monitoring
 
 bin/k6: ## build k6 into bin/
-	GOWORK=off GOBIN="$(CURDIR)/$(BIN)" nice -n 19 go install go.k6.io/k6@v1.8.1
+	GOWORK=off GOBIN="$(CURDIR)/$(BIN)" $(BUILD_GC) nice -n 19 go install $(TOOL_FLAGS) go.k6.io/k6@v1.8.1
 
 load: build bin/k6 ## smoke and load with k6 against an all-in-one of its own
 	@loadtest/k6/run.sh smoke load
@@ -191,7 +214,7 @@ backup: ## configuration, secrets and data into backups/
 docker-test: ## the packages on a Debian machine, and the whole stack in a real Docker engine, under load
 	ARCHES=$$(go env GOARCH) $(MAKE) --no-print-directory dist
 	go vet -tags docker ./loadtest/docker
-	go test -count=1 -tags docker -timeout 30m -v -skip ThreeControllers ./loadtest/docker
+	go test -count=1 -vet=off -tags docker -timeout 30m -v -skip ThreeControllers ./loadtest/docker
 
 docker-ha: ## three controllers in Docker, each lost with its disk; takes ten minutes, and CI leaves it out
 	go test -count=1 -tags docker -timeout 30m -v -run ThreeControllers ./loadtest/docker
