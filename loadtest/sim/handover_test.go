@@ -9,10 +9,15 @@ import (
 // Even load at 40 % of a thin limit, without max_wait, at any phase of the change.
 func TestLeaderChangeRefusesNothingWithinAThinLimit(t *testing.T) {
 	skipUnderRace(t)
+	t.Run("with stock", func(t *testing.T) { changeLeaderWithinAThinLimit(t, 10) })
+	t.Run("without stock", func(t *testing.T) { changeLeaderWithinAThinLimit(t, 3) })
+}
+
+func changeLeaderWithinAThinLimit(t *testing.T, burst int64) {
 	for _, gap := range []int64{10 * ms, 300 * ms, 900 * ms, 1300 * ms, 5 * second} {
 		for phase := int64(0); phase < 500*ms; phase += 70 * ms {
 			c := Base()
-			c.Nodes, c.DelayMin, c.DelayMax, c.Params = 2, ms/10, ms, quota.Params{Num: 10, Den: 1, Burst: 10}
+			c.Nodes, c.DelayMin, c.DelayMax, c.Params = 2, ms/10, ms, quota.Params{Num: 10, Den: 1, Burst: burst}
 			killed := Start + 4*second + phase
 			c.Faults = []Fault{{killed, KillLeader}, {killed + gap, NewLeader}}
 			w, served := started(c), 0

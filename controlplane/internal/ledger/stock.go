@@ -16,9 +16,12 @@ const (
 	leastStock = 2
 	// restockAfter is how long tokens stay in the pool after it could not pay for a request.
 	restockAfter = quota.Second / 2
-	// slowRefill is the refill time from which a plan's bucket is pooled at any size. Ordinary
-	// shares lose most tokens with their leader, and such a bucket would lack them for long.
+	// slowRefill is the refill time from which a plan's bucket is pooled although it could be
+	// divided. Ordinary shares lose most tokens with their leader, and it would lack them for long.
 	slowRefill = 10 * quota.Second
+	// mostPooledRequests is the highest rate of such a bucket, in usual requests a second. While a
+	// pooled bucket is overloaded, each request costs a message.
+	mostPooledRequests = 100
 )
 
 // allowsStock reports whether tokens may rest at the nodes. A bucket that refills within a few
@@ -30,7 +33,10 @@ func (l *Ledger) allowsStock() bool {
 // refillsSlowly reports whether the limit is a plan's bucket that is pooled to preserve its tokens.
 func (l *Ledger) refillsSlowly() bool {
 	isPlanBucket := l.params.Usual != 0 && l.configured.Window == 0 && l.rate > 0
-	return isPlanBucket && l.allowsStock() && quota.TimeFor(l.capacity, l.rate) >= slowRefill
+	if !isPlanBucket || !l.allowsStock() {
+		return false
+	}
+	return quota.TimeFor(l.capacity, l.rate) >= slowRefill && quota.TimeFor(l.params.One(), l.rate) >= quota.Second/mostPooledRequests
 }
 
 // fullStock is a node's stock while the bucket is full, in whole requests. About a quarter of its

@@ -27,6 +27,10 @@ func planned(plan, settings string) string {
 
 const slowWindow = "windows: {second: {limit: 1, per: 1s}}"
 
+// slowWindowGap is the seconds between its requests. It holds only one, so it is a sliding window
+// with a margin.
+const slowWindowGap = 1.026
+
 func TestFirstComeFirstServed(t *testing.T) {
 	for name, doc := range map[string]string{
 		"limit":  onePerSecond("max_wait: 3500ms"),
@@ -43,8 +47,12 @@ func TestFirstComeFirstServed(t *testing.T) {
 			if after := all[4].retryAfter(); after < 4*time.Second || after > 5*time.Second {
 				t.Errorf("Retry-After is %v behind three that wait, want 4 s and some jitter", after)
 			}
+			gap := slowWindowGap
+			if name == "limit" {
+				gap = 1
+			}
 			for i, c := range all[:4] {
-				c.want(t, 200, float64(i))
+				c.want(t, 200, float64(i)*gap)
 			}
 			if got := q.paths(); got != "/0 /1 /2 /3" {
 				t.Errorf("order: %s", got)
@@ -397,22 +405,22 @@ func TestWaitingIsReported(t *testing.T) {
 		}
 		r.Words()
 		words := fmt.Sprintln(r.Cause, r.Said)
-		for _, want := range []string{"would wait about 2s", "would make it wait", "1 waiting on this node", "would be sent GET"} {
+		for _, want := range []string{"would wait about 2.1s", "would make it wait", "1 waiting on this node", "would be sent GET"} {
 			if !strings.Contains(words, want) {
 				t.Errorf("no %q in %s", want, words)
 			}
 		}
 		var scrape strings.Builder
 		q.metrics.WritePrometheus(&scrape)
-		q.start("/api/next").want(t, 200, 2) // the preview has kept no place
-		c.want(t, 200, 1)
+		q.start("/api/next").want(t, 200, 2*slowWindowGap) // the preview has kept no place
+		c.want(t, 200, slowWindowGap)
 		q.metrics.WritePrometheus(&scrape)
 		for _, want := range []string{`api_proxy_waiting_requests{provider="api"} 1`, `api_proxy_wait_count{provider="api"} 2`, `api_proxy_latency_bucket{provider="api",le="1"} 3`} {
 			if !strings.Contains(scrape.String(), want+"\n") {
 				t.Errorf("no %s", want)
 			}
 		}
-		if line := q.lines(2)[1]; !strings.Contains(line, `"upstream_latency_ms":0.000,"waited_ms":999.`) && !strings.Contains(line, `"waited_ms":1000.`) {
+		if line := q.lines(2)[1]; !strings.Contains(line, `"upstream_latency_ms":0.000,"waited_ms":1026.`) {
 			t.Errorf("log: %s", line)
 		}
 	})
