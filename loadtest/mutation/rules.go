@@ -120,7 +120,7 @@ var Rules = []Rule{
 	{"A caller who leaves the queue costs nothing",
 		nodeProxy + "/queue.go", " || x.session.Gone()", "", nodeProxy, "TestCallerWhoLeavesCostsNothing"},
 	{"One provider's queue takes at most half of max_in_flight",
-		nodeProxy + "/room.go", "!own.fits(maxInFlight, 4) || ", "", nodeProxy, "TestQueueIsBounded"},
+		nodeProxy + "/room.go", "own.fits(maxInFlight, 4)", "own.fits(maxInFlight, 8)", nodeProxy, "TestQueueIsBounded"},
 	{"Nobody waits for a spent month",
 		nodeAdmission + "/queue.go", "t.reportObstacle(now, &all[0])", "_ = all", nodeProxy, "TestNobodyWaitsForASpentMonth"},
 	{"If the list of members may be incomplete, nothing is free for 15 s",

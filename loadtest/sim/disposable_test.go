@@ -174,7 +174,11 @@ func TestSharesOutlastHold(t *testing.T) {
 			w.request(i%3, 1)
 			w.runTo(w.now + second)
 		}
-		if got := w.result.Admitted; w.result.First != "" || row.serves && got < 54 || !row.serves && got > 0 {
+		var stock int64
+		if name == "a day, without lost_after" { // Units in hand last until their period ends.
+			stock = 3 * 3
+		}
+		if got := int64(w.result.Admitted); w.result.First != "" || row.serves && got < 54 || !row.serves && got != stock {
 			t.Errorf("%s: %d of 60 were served; %s", name, got, w.result.First)
 		}
 	}

@@ -141,6 +141,7 @@ func (w *World) asRelease(n *node, r wire.Report) wire.Report {
 			w.fail("release", "%s of 8555a26 was given a standby share of %s", n.id, name)
 		}
 		said.Standby, said.Carried, said.Corrected = nil, 0, 0
+		said.Series, said.Earlier = 0, 0
 		r.Periods[name] = said
 	}
 	return r

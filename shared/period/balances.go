@@ -9,10 +9,9 @@ import (
 	"apiproxy.internal/shared/quota"
 )
 
-// Estimates are far larger than real costs, and move between the leader and the nodes all the time.
-// If a crash booked them as used, it would use up a budget. So the record of a window with
-// estimates also has balances (quota.Balances): the leader's free units, and each node's net, which
-// is what it has received from all leaders less what it has returned.
+// Reserved units rest at the leader and the nodes, and a crash must not book them as used. So the
+// record also has balances (quota.Balances): the leader's free units, and each node's net, which is
+// what it has received from all leaders less what it has returned.
 //
 // Only a write changes the sum of the free units and the nets. So when all listed nodes follow the
 // next leader, and have told it their nets, the rest of that sum is unspent and no node can get it
@@ -29,8 +28,6 @@ import (
 
 // balances is what a ledger knows about the balances of its window.
 type balances struct {
-	// kept is true if the records of this period have balances.
-	kept bool
 	// inherited is the free units of earlier leaders, corrected by the nets that nodes have reported
 	// since. It can be negative until awaited is empty.
 	inherited int64
@@ -60,6 +57,9 @@ type nodeBalance struct {
 	// series and earlier are from the newest report. See quota.PeriodReport.
 	series  uint64
 	earlier int64
+	// older is true if the node's release reports no net for this window. Nothing can be recovered
+	// then, so the window has neither balances nor stock.
+	older bool
 	// followed is true once the node has followed this ledger. reconciled is true if it has done so
 	// since the ledger last inherited a record.
 	followed, reconciled bool
@@ -95,12 +95,10 @@ func summarize(b *quota.Balances, unsettled int64) balanceSummary {
 // inherit takes over the balances of another writer's record of the current period.
 func (l *Ledger) inherit(found quota.PeriodRecord) {
 	before := l.balances
-	if before.kept || found.Balances != nil {
-		l.free = 0
-	}
+	l.free = 0
 	l.period.Unsettled = min(max(found.Unsettled, 0), quota.MaxTotal)
 	l.period.Balances = nil
-	l.balances = balances{kept: before.kept, written: before.written, stored: summarize(found.Balances, found.Unsettled)}
+	l.balances = balances{written: before.written, stored: summarize(found.Balances, found.Unsettled)}
 	for _, a := range l.accounts {
 		a.reconciled = false
 		a.listed = false
@@ -111,7 +109,6 @@ func (l *Ledger) inherit(found quota.PeriodRecord) {
 	}
 	stored := found.Balances.Sane()
 	b := &l.balances
-	b.kept = true
 	b.inherited = stored.Free
 	// If two leaders write in turn, a late report may show a net that has changed at the other one.
 	b.doubtful = stored.Doubtful || before.written
@@ -125,7 +122,7 @@ func (l *Ledger) inherit(found quota.PeriodRecord) {
 
 // beginBalances moves to a later period, in which nobody has anything yet.
 func (l *Ledger) beginBalances() {
-	l.balances = balances{kept: l.params.Estimated}
+	l.balances = balances{}
 	for _, a := range l.accounts {
 		a.earlier = 0
 		a.unsettled = 0
@@ -176,7 +173,7 @@ func (l *Ledger) reconcile(a *account, obeys bool, r quota.PeriodReport) {
 	case entry.Series != 0 && entry.Series == r.Series:
 		b.inherited += entry.Net - a.net()
 	default: // The node has restarted, or its release reports no net.
-		b.inherited += entry.Unspent - brought
+		b.inherited += entry.Unspent + l.heldAtStop[a.node] - brought
 		b.doubtful = true
 	}
 	l.concludeInheritance()
@@ -260,7 +257,7 @@ func (l *Ledger) giveUpAwaited(now time.Time) {
 // giveUp stops expecting that a silent node will settle its estimates.
 func (l *Ledger) giveUp(a *account) {
 	l.lose(a)
-	if l.balances.kept && !a.givenUp {
+	if !a.givenUp && !a.older {
 		a.unsettled = a.estimates + max(a.has, 0)
 		l.period.Unsettled += a.unsettled
 	}
@@ -291,16 +288,28 @@ func (l *Ledger) outstanding() int64 {
 // unsettled is what crashes have left unsettled, under all names of the window.
 func (l *Ledger) unsettled() int64 { return l.period.Unsettled + l.carried.unsettled }
 
-// withheldUnsettled is the part of unsettled that no request gets. The real cost is usually a small
-// part of an estimate, so a crash takes no more than a tenth of the limit out of service.
-func (l *Ledger) withheldUnsettled() int64 { return min(l.unsettled(), l.params.Limit/10) }
+// withheldUnsettled is the part of unsettled that no request gets. With known prices that is all of
+// it. The real cost is usually a small part of an estimate, so there it is at most a tenth of the limit.
+func (l *Ledger) withheldUnsettled() int64 {
+	if l.params.Estimated {
+		return min(l.unsettled(), l.params.Limit/10)
+	}
+	return l.unsettled()
+}
 
-// mayGrant reports whether units may be given to a node now.
-func (l *Ledger) mayGrant(a *account) bool { return !l.balances.kept || a.listed }
+// heldBySilent is what nodes had in hand when they fell silent, until they are given up.
+func (l *Ledger) heldBySilent() (sum int64) {
+	for _, a := range l.accounts {
+		if a.heard.IsZero() && !a.givenUp && !a.older {
+			sum += max(a.has, 0)
+		}
+	}
+	return sum
+}
 
 // belongsInRecord reports whether the next record should list the node.
 func (a *account) belongsInRecord() bool {
-	if !a.reconciled || a.left || a.givenUp || a.asleep {
+	if !a.reconciled && !a.older || a.left || a.givenUp || a.asleep {
 		return false
 	}
 	return a.user || a.listed
@@ -308,7 +317,7 @@ func (a *account) belongsInRecord() bool {
 
 // listsAnotherNode reports whether the next record lists a node that the stored one may lack.
 func (l *Ledger) listsAnotherNode() bool {
-	if !l.balances.kept || l.closed {
+	if l.closed {
 		return false
 	}
 	for _, a := range l.accounts {
@@ -337,12 +346,17 @@ func (l *Ledger) balancesDue(now time.Time) bool {
 	recent := now.Sub(b.reviewedAt).Abs() < noteEvery*3/4
 	// A crash makes use that is not stored unaccounted, and most unaccounted units may be spent again.
 	change := l.settled() - b.reviewedUse
-	changedMuch := b.kept && max(change, -change) > l.params.Limit/100
+	changedMuch := l.params.Estimated && max(change, -change) > l.params.Limit/100
 	if !l.closed && recent && !changedMuch {
 		return false
 	}
 	l.markReviewed(now)
-	return summarize(l.currentBalances(0), l.period.Unsettled) != b.stored
+	current := summarize(l.currentBalances(0), l.period.Unsettled)
+	// With known prices unsettled units stay withheld, so spending is worth a write only if it leaves none.
+	if !l.params.Estimated && !l.closed && current.unspent > 0 {
+		current.unspent = max(current.unspent, b.stored.unspent)
+	}
+	return current != b.stored
 }
 
 // settled is what nodes have spent, without the estimates of requests in flight.
@@ -356,13 +370,13 @@ func (l *Ledger) markReviewed(now time.Time) {
 // currentBalances is what a record should show that adds the given amount to the free units.
 func (l *Ledger) currentBalances(added int64) *quota.Balances {
 	b := &l.balances
-	if !b.kept {
-		return nil
-	}
 	nodes := slices.Collect(maps.Values(b.awaited))
 	for _, a := range l.accounts {
 		if !a.belongsInRecord() {
 			continue
+		}
+		if a.older {
+			return nil
 		}
 		entry := quota.NodeBalance{Node: a.node, Series: a.series, Net: a.net(), Unspent: a.estimates}
 		if !l.closed { // Otherwise PeriodRecord.Held has these units.
@@ -382,7 +396,7 @@ func (l *Ledger) currentBalances(added int64) *quota.Balances {
 func (l *Ledger) beginBalancesWrite(now time.Time, added int64) *quota.Balances {
 	written := l.currentBalances(added)
 	for _, a := range l.accounts {
-		a.listing = l.balances.kept && a.belongsInRecord()
+		a.listing = a.belongsInRecord()
 		a.listed = a.listed && a.listing
 	}
 	l.balances.recovering = l.recoverable()

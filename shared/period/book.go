@@ -26,10 +26,16 @@ type Book struct {
 	owners []quota.Owner
 	// releasesLost is Params.ReleasesLost for the document in force.
 	releasesLost bool
+	// standalone is true after SetStandalone.
+	standalone bool
 }
 
 // NewBook makes an empty book; see New for writer.
 func NewBook(writer string) *Book { return &Book{writer: writer, ledgers: map[string]*Ledger{}} }
+
+// SetStandalone says that the only node is in this process, and needs no promises.
+// Call it before Configure.
+func (b *Book) SetStandalone() { b.standalone = true }
 
 // Restore adds a stored record. Call it before Open and Configure.
 func (b *Book) Restore(window string, found quota.PeriodRecord, seq uint64) {
@@ -66,6 +72,9 @@ func (b *Book) Add(w config.Window) *Ledger {
 	l := b.ledgers[w.Name]
 	params := Of(w)
 	params.ReleasesLost = b.releasesLost
+	if b.standalone {
+		params.Standby = 0
+	}
 	l.Configure(params)
 	l.open, l.retired = b.open, false
 	return l
@@ -261,6 +270,9 @@ func Export(now time.Time, node string, records map[string]quota.PeriodRecord) (
 		}
 		// What the provider has counted for others may be the cluster's own usage.
 		r = AfterCrash(r)
+		if r.KnownPrices { // All of these units have to stay withheld.
+			r.Unsettled = 0
+		}
 		own := quota.Portion{Owner: r.Ownership.Owner, Used: New(Params{}, "", r, 0).ownUsage() - r.Counted - r.Unsettled}
 		for i, p := range append([]quota.Portion{own}, r.Ownership.Portions...) {
 			if p.Used > 0 && now.Before(r.End) {

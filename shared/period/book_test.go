@@ -90,6 +90,12 @@ func (s *shelf) spend(window string, units int64) bool {
 	return l.accounts["n"].granted == units*unit
 }
 
+// refill has an idle node report, for which the ledger keeps a reserve.
+func (s *shelf) refill(window string) {
+	s.Ledger(window).Report(s.now, "idle", 1, true, quota.PeriodReport{})
+	s.write(-1)
+}
+
 func (s *shelf) totals(doc *config.Document) (all []int64) {
 	for _, w := range doc.Windows() {
 		all = append(all, s.Ledger(w.Name).Status(s.now).Used/unit)
@@ -188,7 +194,7 @@ func TestRestoredSpareIsNotClaimedTwice(t *testing.T) {
 	s, doc := newShelf(), layout(t, "p/a=X")
 	s.Configure(s.now, doc)
 	s.spend(window, 998)
-	s.write(-1) // reserves the rest
+	s.refill(window) // reserves the rest
 	s.stop()
 	if s.store[window].Spare != 2*unit {
 		t.Fatalf("%+v", s.store[window])
@@ -230,7 +236,7 @@ func TestCrashAfterRenamesLosesOneReserve(t *testing.T) {
 	for _, words := range []string{"p/a=X", "p/b=X", "p/c=X", "p/d=X"} {
 		doc = layout(t, words)
 		s.Configure(s.now, doc)
-		s.write(-1)
+		s.refill(doc.Windows()[0].Name)
 	}
 	if !s.spend("window/p/a/month", 1) {
 		t.Error("a node that still runs the first name is not served")
@@ -262,7 +268,7 @@ func TestCreditIsReturnedOnce(t *testing.T) {
 		s := newShelf()
 		s.Configure(s.now, layout(t, "p/a=X"))
 		s.spend(window, 30)
-		s.write(-1)
+		s.refill(window)
 		l, history := s.Ledger(window), []quota.PeriodRecord{s.store[window]}
 		l.Close()
 		if r, _, _ := l.Write(s.now); landed { // but is never confirmed

@@ -111,6 +111,7 @@ func (l *Ledger) handOver(to quota.Owner) {
 	from := l.period.Ownership
 	l.period.Counted = 0
 	l.period.Unsettled = 0
+	l.disinherit() // The previous account is charged for these units, so the next must not recover them.
 	l.assign(to, append(slices.Clone(from.Portions),
 		quota.Portion{Owner: from.Owner, Used: l.ownUsage()},
 		quota.Portion{Owner: from.Owner, Used: l.held + l.standby.silent, Source: "held"}, // Nodes may spend these units with either account's key.

@@ -44,7 +44,7 @@ func TestDebtIsPaidOnce(t *testing.T) {
 		if used := leader.Status(m.now).Used; used != want {
 			random.Errorf("%d are shown as used, want %d", used, want)
 		}
-		if reserved := leader.Reserved(); reserved/unit != want/unit {
+		if reserved := leader.Reserved(); reserved < want || reserved/unit > want/unit+stockRequests { // A stock may return after the debt is reserved.
 			random.Errorf("%d are reserved, want %d", reserved, want)
 		}
 	})

@@ -9,10 +9,15 @@ import (
 // setUser records whether a node uses the window, which means that it reports and has requests for
 // it.
 func (l *Ledger) setUser(a *account, uses bool) {
+	change := 0
 	if uses && !a.user {
-		l.users++
+		change = 1
 	} else if !uses && a.user {
-		l.users--
+		change = -1
+	}
+	l.users += change
+	if a.older {
+		l.olderUsers += change
 	}
 	a.user = uses
 	a.asleep = a.asleep && !uses
@@ -72,6 +77,6 @@ func (l *Ledger) Unpromised(now time.Time) quota.IdlePeriod {
 		Next:    max(l.params.Limit-promised.withheldNext, 0),
 		Hold:    l.promiseHold(),
 	})
-	terms.Step = min(l.most(), mostPiece)
+	terms.Step = min(l.batch(), mostPiece)
 	return quota.IdlePeriod{Terms: *terms, Number: l.period.Number, End: l.period.End.UnixNano()}
 }

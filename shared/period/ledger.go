@@ -46,18 +46,21 @@ type Ledger struct {
 	heldAtStop map[string]int64
 
 	applications []application // for the permit, oldest first
+	recallsStock bool          // see recallStock
 
-	accounts  map[string]*account
-	waiting   []*request // first come first
-	held      int64      // sum of accounts' has, where it is above 0
-	owed      int64      // and where it is below
-	demand    int64      // sum of their demand
-	estimates int64      // sum of all accounts' estimates
-	overdrawn int64      // by how much the unpaid debts exceed what is left
-	lastCost  int64      // of a request that had to wait
-	live      int        // how many are heard
-	users     int        // of those, how many are not idle
-	news      []string   // see News
+	accounts   map[string]*account
+	waiting    []*request // first come first
+	held       int64      // sum of accounts' has, where it is above 0
+	owed       int64      // and where it is below
+	demand     int64      // sum of their demand
+	estimates  int64      // sum of all accounts' estimates
+	overdrawn  int64      // by how much the unpaid debts exceed what is left
+	burst      int64      // what waiting requests of known price got since writes last paused; demand lags behind it
+	lastCost   int64      // of a request that had to wait
+	live       int        // how many are heard
+	users      int        // of those, how many are not idle
+	olderUsers int        // of those, how many report no net
+	news       []string   // see News
 }
 
 // account is what a node has, in one incarnation.
@@ -100,7 +103,6 @@ func New(p Params, writer string, found quota.PeriodRecord, seq uint64) *Ledger 
 		l.heldAtStop = maps.Clone(*found.Held)
 	}
 	l.standby.load(found, found.Number)
-	l.balances.kept = p.Estimated
 	l.inherit(found)
 	return l
 }
@@ -121,7 +123,6 @@ func (l *Ledger) Reserved() int64 { return l.others + l.mine }
 // Configure changes the parameters.
 func (l *Ledger) Configure(p Params) {
 	l.params, l.looked = p, time.Time{}
-	l.balances.kept = l.balances.kept || p.Estimated
 }
 
 // begin begins a period of which nobody has anything yet. What waits now is served from it:
@@ -153,7 +154,7 @@ func (l *Ledger) begin(number int64) {
 // sums in the report are about it. Without ok there is nothing to say.
 func (l *Ledger) Report(now time.Time, node string, incarnation uint64, obeys bool, r quota.PeriodReport) (answer quota.PeriodAnswer, ok bool) {
 	a := l.hear(now, node, incarnation, obeys, r)
-	if a.belongsInRecord() && !l.mayGrant(a) {
+	if a.belongsInRecord() && !a.listed {
 		l.balances.urgent = true
 	}
 	l.serve()
@@ -194,6 +195,7 @@ func (l *Ledger) hear(now time.Time, node string, incarnation uint64, obeys bool
 		l.continueBalance(a, r)
 		l.Forget(node)
 		a = &account{node: node, incarnation: incarnation}
+		a.older = r.Series == 0 && !l.params.Estimated
 		l.accounts[node] = a
 		if obeys && r.Number == l.period.Number { // it was forgotten and is back
 			a.granted, a.received, a.returned = r.Received, r.Received, r.Returned
@@ -207,10 +209,12 @@ func (l *Ledger) hear(now time.Time, node string, incarnation uint64, obeys bool
 		l.held += max(a.has, 0)
 	}
 	a.heard, a.reported = now, now
-	delete(l.heldAtStop, node)
 	l.setUser(a, !r.Idle)
 	l.applyPromiseReport(now, a, obeys, r)
 	l.reconcile(a, obeys, r)
+	if obeys {
+		delete(l.heldAtStop, node)
+	}
 	if r.Number != l.period.Number {
 		r.Level, r.Owed, r.Foreign, r.Estimates = 0, 0, 0, 0
 	} else if obeys {
@@ -270,7 +274,7 @@ func (l *Ledger) Tick(now time.Time) {
 		if now.Sub(a.heard) > silence {
 			l.lose(a)
 		}
-		if now.Sub(a.reported) > stalled || a.dead && l.balances.kept {
+		if now.Sub(a.reported) > stalled || a.dead {
 			l.giveUp(a)
 		}
 	}

@@ -320,7 +320,8 @@ func runModel(t *rapid.T) *model {
 		},
 		"all is spent": func(t *rapid.T) {
 			l := leader(t)
-			for cost := m.highest/3 + 1; cost > 0; {
+			// Units that come back late would otherwise be spent a thousandth at a time.
+			for cost, round := m.highest/3+1, 0; cost > 0 && round < 400; round++ {
 				before := m.sum()
 				if m.goWell(t, l, m.nodes, cost); m.sum() == before {
 					cost /= 2

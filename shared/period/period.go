@@ -6,8 +6,8 @@
 // Why never more than the limit is spent in a period: whoever hands something out has
 // reserved it before, by a compare-and-set on the record in the store that has succeeded
 // and is on the disk. Each unit is thus reserved once, by one process, and it is handed to
-// one node. No clock, epoch or lease is needed for that. What a process has when it dies
-// is lost until the next boundary: see ahead for how much that can be. What nodes may draw
+// one node. No clock, epoch or lease is needed for that. What a node has when it dies
+// is unaccounted: see stock.go for how much that can be. What nodes may draw
 // without a leader is withheld in the same record: see standby.go.
 package period
 
@@ -53,8 +53,7 @@ type Rule func(now time.Time) (number int64, end time.Time)
 const unit = 1000
 
 // ahead is the part of a limit that may be reserved and unspent, at all nodes and at the
-// leader together: 0.2 %. It is what a crash of everything loses. Requests that wait for
-// more than that get it beside.
+// leader together: 0.2 %. The stocks of a small window and the costs of waiting requests may exceed it.
 const ahead = 500
 
 // lookEvery is how often the calendar is asked although the period goes on: the rule may

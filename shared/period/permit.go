@@ -40,7 +40,7 @@ func (l *Ledger) grantPermit() {
 		return
 	}
 	for i, p := range l.applications {
-		if !p.account.heard.IsZero() && l.mayGrant(p.account) && l.overdrawn == 0 {
+		if !p.account.heard.IsZero() && p.account.listed && l.overdrawn == 0 {
 			l.applications[i].granted = true
 			l.news = append(l.news, p.account.node)
 			return

@@ -25,19 +25,6 @@ func (l *Ledger) spendable() int64 {
 	return max(min(l.free, l.free+l.rest()-l.standby.withheld-l.carried.standby.withheld), 0)
 }
 
-// most is how much may be reserved and unspent, beside what requests wait for. It is in whole
-// units: a fraction that a crash loses would cost a small window a whole request.
-func (l *Ledger) most() int64 {
-	most := l.params.Limit / ahead
-	if l.params.Estimated { // The limit of such a window often says nothing about its use.
-		most = min(most, reservedSeconds*min(l.demand, most))
-	}
-	return most / unit * unit
-}
-
-// reservedSeconds is how many seconds of recent use are reserved in a window with estimates.
-const reservedSeconds = 5
-
 // request is one that waits at a node for what it costs.
 type request struct {
 	account *account
@@ -94,22 +81,29 @@ func (l *Ledger) serve() (missing int64) {
 	free, rest := max(l.spendable()-owed, 0), max(l.reachable(), 0)+l.period.Spare
 	l.overdrawn = max(missing-rest, 0)
 	rest = max(rest-missing, 0)
+	needsStock := false
 	for _, r := range l.waiting {
 		switch {
 		case r.served, r.debt:
-		case r.cost <= free && !l.mayGrant(r.account):
+		case r.cost <= free && !r.account.listed:
 			free -= r.cost
 		case r.cost <= free:
 			free -= r.cost
 			r.served = true
 			l.lastCost = r.cost
+			if !l.params.Estimated {
+				l.burst = min(l.burst+r.cost, l.params.Limit)
+			}
 			l.grant(r.account, r.cost)
 		case r.cost-free <= rest:
 			missing += r.cost - free
 			rest -= r.cost - free
 			free = 0
+		case r.cost-free <= rest+l.held:
+			needsStock = true
 		}
 	}
+	l.recallStock(needsStock)
 	l.standby.shortfall = missing
 	l.grantPermit()
 	return missing
@@ -126,7 +120,7 @@ func (l *Ledger) payDebts() (owed int64) {
 			continue
 		}
 		debt := max(-r.account.has, 0) // A part of it may have been paid since the report.
-		if debt > l.free || !l.mayGrant(r.account) {
+		if debt > l.free || !r.account.listed {
 			owed += debt
 			continue
 		}
@@ -146,34 +140,6 @@ func (l *Ledger) grant(a *account, sum int64) {
 	l.hold(a, a.has+sum)
 }
 
-// provide gives a node what its next requests will cost, in a piece that follows demand.
-func (l *Ledger) provide(a *account) {
-	if piece := l.piece(a); a.has < piece-piece/4 && l.mayGrant(a) {
-		l.grant(a, min(piece-a.has, l.spendable()))
-	}
-}
-
-// mostPiece is the largest: a bucket of the node has room for ten times as much.
-const mostPiece = quota.MaxCapacity / quota.Token * unit / 10
-
-// piece is what a node is to have in hand: its part of half of what may be unspent, most
-// of it by demand. 0 where that would be no more than a few requests, and when the total
-// is nearly spent: then everything is where all can ask for it.
-func (l *Ledger) piece(a *account) int64 {
-	if !a.user || l.retired || l.reachable()+l.period.Spare < 2*l.most() {
-		return 0
-	}
-	part := 1 / float64(4*l.users)
-	if l.demand > 0 {
-		part += 3 * float64(a.demand) / float64(4*l.demand)
-	}
-	piece := min(int64(part*float64(l.most()/2)), mostPiece)
-	if piece < quota.ThinBurst*l.usual() {
-		return 0
-	}
-	return piece - piece%unit
-}
-
 func (l *Ledger) usual() int64 { return l.params.usual() }
 
 const (
@@ -190,11 +156,11 @@ func (l *Ledger) answer(now time.Time, a *account) (quota.PeriodAnswer, bool) {
 	if !l.open || a.heard.IsZero() {
 		return quota.PeriodAnswer{}, false
 	}
-	piece := l.piece(a)
+	_, keep := l.holding(a)
 	elsewhere := l.held - l.owed - a.has // Other nodes hold this, less what they owe.
 	rest := l.reachable() + a.share.unrecallable() + l.free + l.period.Spare + l.carried.held + elsewhere
 	x := quota.PeriodAnswer{
-		Number: l.period.Number, Granted: a.granted, Left: int64(l.period.End.Sub(a.heard)), Keep: piece + piece/2,
+		Number: l.period.Number, Granted: a.granted, Left: int64(l.period.End.Sub(a.heard)), Keep: keep,
 		Rest: max(rest, 0), Deficit: max(-rest, 0),
 		Total: l.others + l.mine, Usual: l.params.Usual, Foreign: l.period.Foreign,
 		Carried: l.period.Carried, Corrected: l.period.Corrected,

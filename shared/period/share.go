@@ -58,7 +58,8 @@ func (l *Ledger) targetTotals(now time.Time) (current, next int64) {
 		return 0, 0
 	}
 	s, c := &l.standby, &l.carried.standby
-	current = l.params.promisable(l.reachable() - (c.withheld - c.silent) - s.shortfall - c.shortfall - 2*l.most())
+	lackingStock := max(l.allStocks()-l.free-l.held, 0)
+	current = l.params.promisable(l.reachable() - (c.withheld - c.silent) - s.shortfall - c.shortfall - lackingStock - 2*l.reserve())
 	// A promise for later periods is withheld from them before any leader knows what became of
 	// the node. So it is made only when the boundary is near enough to fall within Hold.
 	if l.period.End.Sub(now) <= time.Duration(l.params.Hold)+time.Minute {
@@ -175,7 +176,7 @@ func (l *Ledger) promiseHold() int64 {
 // reserve at a time, and the numbers that advance will give to the coming periods.
 func (l *Ledger) terms(p quota.Promise) *quota.PromiseTerms {
 	t := &quota.PromiseTerms{Promise: p, Limit: l.params.Limit}
-	t.Step = min(l.most()/int64(max(l.standby.liveShares, 1))/unit*unit, mostPiece)
+	t.Step = min(l.batch()/int64(max(l.standby.liveShares, 1))/unit*unit, mostPiece)
 	if p.Next == 0 {
 		return t
 	}

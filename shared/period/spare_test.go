@@ -51,7 +51,11 @@ func TestCrashKeepsRefunds(t *testing.T) {
 		}
 		m.leaders[0].dead = true
 		m.lead(0)
-		lost := m.leaders[1].Status(m.now).Used - m.sum()
+		for _, n := range slices.Repeat(m.nodes, 2) {
+			m.exchange(1, n)
+		}
+		after := m.leaders[1].Status(m.now)
+		lost := after.Used + after.Unaccounted - m.sum()
 		if lost < 0 || lost > limit/ahead+unit {
 			t.Fatalf("the crash has lost %d", lost)
 		}
@@ -63,6 +67,7 @@ func TestCrashKeepsRefunds(t *testing.T) {
 				m.exchange(1, n)
 			}
 		}
+		m.settle(1, m.nodes...)
 		if m.sum() != limit-lost {
 			t.Fatalf("%d are served and %d lost, of %d", m.sum(), lost, limit)
 		}

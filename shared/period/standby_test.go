@@ -9,7 +9,8 @@ import (
 
 const standbyLimit = 160 * unit
 
-// promisedModel has one leader, and two nodes with 75 units each of a minute of 160.
+// promisedModel has one leader, and two nodes with 75 units each of a minute of 160: 3 in
+// stock, and 72 promised.
 func promisedModel(t *testing.T) (m *model, a, b *part) {
 	t.Helper()
 	a, b = &part{id: "a", share: share{fileID: "1"}}, &part{id: "b", share: share{fileID: "1"}}
@@ -19,7 +20,7 @@ func promisedModel(t *testing.T) (m *model, a, b *part) {
 	}
 	m.lead(0)
 	m.settle(0, a, b)
-	if want := (quota.Promise{Ceiling: 75 * unit, Next: 75 * unit, Hold: m.params.Hold}); a.share.terms.Promise != want {
+	if want := (quota.Promise{Ceiling: 72 * unit, Next: 75 * unit, Hold: m.params.Hold}); a.share.terms.Promise != want || a.level != 3*unit {
 		t.Fatalf("promised %+v", a.share.terms)
 	}
 	return m, a, b

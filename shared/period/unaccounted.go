@@ -171,6 +171,12 @@ func (l *Ledger) clearByOperator(now time.Time) {
 	}
 	l.clearShares(func(_ *Ledger, _ *standbyShare) bool { return true })
 	for _, of := range l.sameWindow() {
+		for _, a := range of.accounts {
+			if a.heard.IsZero() && a.estimates == 0 {
+				of.giveUp(a)
+			}
+			a.unsettled = 0
+		}
 		of.period.Unsettled = 0
 	}
 	l.carry(now)

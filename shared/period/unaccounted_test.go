@@ -41,15 +41,15 @@ func (m *model) want(t *testing.T, leader int, used, unaccounted, withheld int64
 func TestUnaccountedUnits(t *testing.T) {
 	const share = 75
 	for _, releases := range []bool{false, true} {
-		withheld := map[bool]int64{false: share}[releases]
+		withheld := map[bool]int64{false: share - stockRequests}[releases]
 		for name, then := range map[string]func(t *testing.T, m *model, a, b *part){
 			"are not used": func(t *testing.T, m *model, _, b *part) {
 				m.want(t, 0, 0, share, withheld)
-				for range standbyLimit / (5 * unit) {
-					m.request(b, 5*unit)
+				for range standbyLimit / unit {
+					m.request(b, unit)
 				}
 				m.settle(0, b)
-				m.want(t, 0, standbyLimit/unit-withheld, share, withheld)
+				m.want(t, 0, standbyLimit/unit-withheld-stockRequests, share, withheld)
 			},
 			"outlast the leader and the node's listing": func(t *testing.T, m *model, _, b *part) {
 				m.nodes = []*part{b}
@@ -93,7 +93,7 @@ func TestUnaccountedUnits(t *testing.T) {
 			"end with a restore": func(t *testing.T, m *model, _, b *part) {
 				m.leaders[0].ClearUnaccounted()
 				m.giveUp(0, "a", b)
-				m.want(t, 0, 0, 0, 0)
+				m.want(t, 0, 0, stockRequests, 0) // The record does not say that the stock is unspent.
 			},
 		} {
 			t.Run(fmt.Sprintf("%s, released: %v", name, releases), func(t *testing.T) {
@@ -107,9 +107,9 @@ func TestUnaccountedUnits(t *testing.T) {
 func TestAWithheldPromiseOutlastsACounter(t *testing.T) {
 	m, _, b := lostModel(t, false)
 	l := m.leaders[0]
-	l.tell(m.now, l.accounts["b"], quota.PeriodCount{Used: unit})
+	l.tell(m.now, l.accounts["b"], quota.PeriodCount{Used: (1 + stockRequests) * unit})
 	m.settle(0, b)
-	m.want(t, 0, 1, 75, 75) // the node may spend it yet
+	m.want(t, 0, 1, 75, 75-stockRequests) // the node may spend it yet
 }
 
 // A leader stops cleanly while a node holds units, and the node never reports again.

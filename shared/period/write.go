@@ -18,6 +18,7 @@ type writing struct {
 	busy      bool             // there is one
 	contested bool             // another ledger may have claimed what this one has released
 	claim     int64            // the spare units that it claims
+	mark      int64            // the thousandth that it adds as spare, to show that it lists another node
 	sent      *quota.Ownership // that it stores
 
 	// What the store has of the period.
@@ -40,6 +41,9 @@ func (l *Ledger) Write(now time.Time) (r quota.PeriodRecord, seq uint64, ok bool
 	if w.busy || !l.closed && (!l.open || l.awaitsPredecessors()) {
 		return r, 0, false
 	}
+	if now.Sub(w.wrote).Abs() > 2*time.Duration(quota.Tick) {
+		l.burst = 0
+	}
 	need, s := l.wanted(), &l.standby
 	told := l.period.Foreign != w.foreign && !l.retired || !l.period.Told.IsZero() && !l.period.End.Equal(w.end)
 	news := l.others+l.mine > w.reserved || l.period.Ownership != w.ownership && !l.isBlank() || told && now.Sub(w.wrote).Abs() >= noteEvery
@@ -57,10 +61,12 @@ func (l *Ledger) Write(now time.Time) (r quota.PeriodRecord, seq uint64, ok bool
 	plan := l.planPromises(now, amount)
 	// A claim raises the total, by which nodes show a restored record's spare units to be gone.
 	plan.amount += min(l.overdrawn, max(quota.MaxTotal-l.Reserved(), 0))
-	if l.listsAnotherNode() { // Likewise, that node shows a restored record's balances to be incomplete.
-		plan.amount = max(plan.amount, 1)
+	amount = max(plan.amount, min(w.claim, 1))
+	w.mark = 0
+	if amount == 0 && l.listsAnotherNode() { // Likewise, that node shows a restored record's balances to be incomplete.
+		w.mark = 1
 	}
-	if amount = max(plan.amount, min(w.claim, 1)); amount == 0 && !news && !plan.due {
+	if amount+w.mark == 0 && !news && !plan.due {
 		w.since = time.Time{}
 		return r, 0, false
 	}
@@ -69,11 +75,12 @@ func (l *Ledger) Write(now time.Time) (r quota.PeriodRecord, seq uint64, ok bool
 	}
 	w.busy, w.amount, w.drawn, w.wrote = true, amount, s.uncounted, now
 	r = l.period
-	r.Reserved, r.Writer, r.Write = l.others+l.mine+amount+w.drawn, w.writer, w.count
+	r.Reserved, r.Writer, r.Write = l.others+l.mine+amount+w.drawn+w.mark, w.writer, w.count
 	r.Promises = l.beginWrite(plan)
+	r.KnownPrices = !l.params.Estimated
 	r.Held = l.heldForRecord()
 	r.Balances = l.beginBalancesWrite(now, amount+w.claim)
-	r.Spare, w.sent = r.Spare-w.claim, r.Ownership
+	r.Spare, w.sent = r.Spare-w.claim+w.mark, r.Ownership
 	return r, w.seq, true
 }
 
@@ -89,7 +96,11 @@ func (l *Ledger) surplus(now time.Time, need int64) int64 {
 	if l.closed || l.dormant() {
 		return l.free
 	}
-	surplus := l.spendable() - max(l.most()-l.held, 0)
+	target := l.reserve() + l.allStocks()
+	surplus := l.spendable() - max(target-l.held, 0)
+	if !l.params.Estimated && surplus <= min(target, l.params.Limit/ahead-target) {
+		return 0 // The reserve follows demand, and not each small change is worth a write.
+	}
 	if need > 0 || surplus < unit || now.Sub(l.writing.wrote).Abs() < noteEvery {
 		return 0
 	}
@@ -105,8 +116,8 @@ func (l *Ledger) wanted() int64 {
 	if l.dormant() {
 		return 0
 	}
-	if unspent := l.free + l.held; !l.retired && (amount > 0 || unspent < l.most()/2) {
-		amount = max(amount, l.most()-unspent)
+	if unspent := l.free + l.held - l.allStocks(); !l.retired && (amount > 0 || unspent < l.reserve()/2) {
+		amount = max(amount, l.reserve()-unspent)
 	}
 	return amount
 }
@@ -139,10 +150,10 @@ func (l *Ledger) Stored(now time.Time, found quota.PeriodRecord, seq uint64) {
 	if found.Number == l.period.Number {
 		if ours {
 			claimed := min(w.claim, l.period.Spare) // Repair may have voided it
-			l.mine += w.amount + w.drawn
+			l.mine += w.amount + w.drawn + w.mark
 			l.free += w.amount + claimed
 			l.claimed += max(l.period.Spare-l.released, 0)
-			l.released = l.period.Spare - claimed
+			l.released = l.period.Spare - claimed + w.mark
 			w.ownership = w.sent
 			l.applyOwnBalances(found)
 		}

@@ -153,7 +153,8 @@ func (s Shape) reserve(demand float64, left int64, nodes int) float64 {
 		if demand == 0 {
 			return 0
 		}
-		return demand*rest + 3*math.Sqrt(demand*rest*usual) + usual*min(rest/s.correctionTime(Forever), 1)
+		atNodes := min(usual*float64(1+nodes), max(capacity/100, usual)) // Paced callers spend their stock unreported.
+		return demand*rest + 3*math.Sqrt(demand*rest*usual) + atNodes*min(rest/s.correctionTime(Forever), 1)
 	}
 	atMost := capacity / 2
 	if s.Window > 0 { // A slot that stays free is capacity lost for good.

@@ -46,10 +46,12 @@ type PeriodRecord struct {
 	// Held is the part of Reserved that each node had not spent yet. Only the last write of a leader
 	// that stops cleanly has it, because it would soon be out of date. It is immutable.
 	Held *map[string]int64 `json:"held,omitempty"`
-	// Balances is nil unless requests reserve estimates in this window. It is immutable.
+	// Balances may be nil while older releases take part. It is immutable.
 	Balances *Balances `json:"balances,omitempty"`
 	// Unsettled is the part of Reserved that crashed nodes had not settled. They may have spent it.
 	Unsettled int64 `json:"unsettled,omitempty"`
+	// KnownPrices says that Unsettled includes no estimates.
+	KnownPrices bool `json:"known_prices,omitempty"`
 }
 
 // PreviousPeriod is the period before that of a record. It is kept in case the clock that ended it
@@ -95,7 +97,7 @@ type PeriodReport struct {
 	// Spare came with Total.
 	Spare int64 `json:"u,omitempty"`
 	// Earlier is what earlier leaders have handed over, less what was handed back to them. Series
-	// differs for each process that counts this. Both are 0 unless requests reserve estimates.
+	// differs for each process that counts this. Older releases may leave both out.
 	Earlier int64  `json:"y,omitempty"`
 	Series  uint64 `json:"z,omitempty"`
 	// Permit numbers the node's application to send a request whose estimate exceeds what is left;

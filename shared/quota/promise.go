@@ -51,6 +51,8 @@ type PromiseReport struct {
 	Drawn int64 `json:"d,omitempty"`
 	// Counted is the highest PromiseAnswer.Counted that the node has received. It is at most Drawn.
 	Counted int64 `json:"c,omitempty"`
+	// Unsettled is the part of Drawn that crashed processes of the node may not have spent.
+	Unsettled int64 `json:"u,omitempty"`
 }
 
 // PromiseAnswer is the leader's response to a PromiseReport. Leaders of releases without standby
@@ -103,6 +105,7 @@ func (r PromiseReport) Sane() PromiseReport {
 	r.Holder, r.Promise = r.Holder[:min(len(r.Holder), maxFileID)], r.Promise.Sane()
 	r.Drawn = clamp(r.Drawn, MaxTotal)
 	r.Counted = clamp(r.Counted, r.Drawn)
+	r.Unsettled = clamp(r.Unsettled, r.Drawn)
 	return r
 }
 

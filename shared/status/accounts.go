@@ -46,7 +46,7 @@ type Window struct {
 	Foreign     float64    `json:"foreign" doc:"The part of used that this cluster did not use, by the word of an operator; below 0 if it is said to be less than the cluster has counted."`
 	Reserved    float64    `json:"reserved" doc:"Handed out to nodes, or about to be, and not used. It is not in used."`
 	Standby     float64    `json:"standby,omitempty" doc:"Of a period: what nodes may still spend without a controller. It is in neither used nor reserved."`
-	Unaccounted float64    `json:"unaccounted,omitempty" doc:"Of a period: what lost or crashed nodes may or may not have spent. It is not in used. Standby shares are withheld unless cluster.lost_after is set, and estimates up to a tenth of the limit."`
+	Unaccounted float64    `json:"unaccounted,omitempty" doc:"Of a period: what lost or crashed nodes may or may not have spent. It is not in used. It is withheld, except for standby shares if cluster.lost_after is set, and estimates beyond a tenth of the limit."`
 	NoStandby   int        `json:"nodes_without_standby,omitempty" doc:"How many nodes refuse all requests without a controller, because the window is too small to give each one."`
 	ResetsAt    *time.Time `json:"resets_at" doc:"When the window resets; null if it refills continuously."`
 	Forecast    *time.Time `json:"forecast_at" doc:"When it will be spent at the pace of the last day, or of the last hour for windows of up to a day; null if not before resets_at."`

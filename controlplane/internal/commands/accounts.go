@@ -184,7 +184,7 @@ func usedWords(w *status.Window) string {
 	if w.Unaccounted > 0 {
 		used += ", " + units(w.Unaccounted) + " unaccounted"
 	}
-	if w.ResetsAt != nil && w.Reserved >= w.Limit/20 {
+	if w.ResetsAt != nil && w.Reserved >= w.Limit/10 { // Less than that is usually the nodes' stock.
 		used += ", " + units(w.Reserved) + " reserved"
 	}
 	return used

@@ -344,7 +344,12 @@ func (l *Ledger) review(m *member, due int64) {
 		l.forfeit(m, quota.Holding{})
 	case due >= m.until:
 		l.lose(m, due)
+		unused := l.earnedAfterLease(m, due)
 		l.forfeit(m, quota.Holding{})
+		if unused > 0 {
+			l.level += unused
+			l.dropOverflow()
+		}
 	case !m.aged && !m.unheard && due >= later(m.answered, quota.Stretch(quota.Fresh)):
 		l.forfeit(m, l.kept(m))
 	}

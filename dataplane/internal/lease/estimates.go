@@ -1,10 +1,6 @@
 package lease
 
-import (
-	"math/rand/v2"
-
-	"apiproxy.internal/shared/quota"
-)
+import "apiproxy.internal/shared/quota"
 
 // Some requests take an estimate of their cost, and get most of it back when they are settled. A
 // Period therefore counts the estimates of requests in flight separately.
@@ -16,11 +12,6 @@ func (w *Window) ExpectRefunds() {
 	if p == nil {
 		w.limiter.estimated.Store(true)
 		return
-	}
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if p.series == 0 {
-		p.series = rand.Uint64() | 1 //nolint:gosec // It has to be distinct, not secret.
 	}
 	p.queue.refunds.Store(true)
 }

@@ -9,6 +9,7 @@ func (l *Lease) expire(now int64) {
 	if !l.leased {
 		return
 	}
+	l.noticePause(now)
 	if !l.aged && now >= l.renewed+quota.Fresh-early {
 		l.shrink(now, l.keptWithoutLeader())
 		l.aged = true

@@ -75,6 +75,8 @@ type Lease struct {
 	demand      demand
 	standby     standby
 	loanReturns loanReturns
+	pauses      pauses
+	renewalDue  int64 // after a pause, requests wait for a new share until then
 }
 
 // New returns a lease that holds nothing and refuses all. Its bucket signals
@@ -306,6 +308,9 @@ func (l *Lease) Apply(now int64, a quota.Answer) (report bool) {
 		}
 		if p != (quota.Part{}) || lower || pooled {
 			l.reshape(now, p.Tokens)
+		}
+		if l.held.Rate > 0 || a.Standby > 0 { // The tokens follow the share within a few ticks.
+			l.renewalDue = min(l.renewalDue, now+unheard)
 		}
 		waiting, _ := l.queue.waiting()
 		report = a.Now || first && waiting // the leader has not been told yet what those want

@@ -177,7 +177,10 @@ func TestLeaseEndsWithoutTicks(t *testing.T) {
 	if n := l.admits(quota.Fresh); n != 29 {
 		t.Errorf("then %d are admitted, as after a tick 29", n)
 	}
-	if end := 600 * second; l.Ask(end, quota.Token, l.bucket.Take(end)) != nil {
+	if a := l.Ask(600*second, quota.Token, l.bucket.Take(600*second)); a == nil || served(a) {
+		t.Error("after a pause, a request has to wait for a new lease")
+	}
+	if end := 600*second + renewalWait; l.Ask(end, quota.Token, l.bucket.Take(end)) != nil {
 		t.Error("a lease that has ended is no use to wait for")
 	}
 }

@@ -2,6 +2,7 @@ package lease
 
 import (
 	"math"
+	"math/rand/v2"
 	"sync"
 	"sync/atomic"
 
@@ -23,7 +24,7 @@ type Period struct {
 	outdated       atomic.Bool  // the part was idle, and the leader has not responded since
 	theirEstimates atomic.Int64 // estimates of requests in flight at other nodes
 	keep           atomic.Int64 // quota.PeriodAnswer.Keep
-	mustReport     atomic.Bool  // a settled estimate has left a debt, or more than keep
+	mustReport     atomic.Bool  // the node has a debt, or more than keep
 
 	mu           sync.Mutex
 	answer       quota.PeriodAnswer // newest
@@ -45,6 +46,7 @@ type Period struct {
 	demand       demand
 	queue        queue
 	standby      periodStandby
+	pauses       pauses
 
 	told   Told
 	toldAt int64 // 0 = it is reported
@@ -68,7 +70,7 @@ const micro = quota.Token / 1000
 // node should look at UrgentAt. alone says that who hands over is in the same process.
 func NewPeriod(now int64, lowWater chan<- struct{}, alone bool) *Period {
 	p := &Period{
-		lowWater: lowWater, alone: alone, started: now,
+		lowWater: lowWater, alone: alone, started: now, series: rand.Uint64() | 1,
 		answered: math.MinInt64 / 2, expected: math.MinInt64 / 2, asked: math.MinInt64 / 2,
 		demand: demand{at: now, active: math.MinInt64 / 2},
 	}
@@ -163,6 +165,7 @@ func (p *Period) Ask(now, cost int64, d limit.Decision) *Ask {
 func (p *Period) estimate(now, cost, arrived int64) int64 {
 	p.mu.Lock()
 	defer p.mu.Unlock()
+	p.noticePause(now)
 	return p.turn(now, cost, p.queue.ahead(arrived)/micro)
 }
 
@@ -185,6 +188,7 @@ func (p *Period) turn(now, cost, ahead int64) int64 {
 func (p *Period) Queue(now, cost int64, d limit.Decision, t Turn) *Ask {
 	p.mu.Lock()
 	defer p.mu.Unlock()
+	p.noticePause(now)
 	ahead, unled := p.queue.ahead(t.Arrived)/micro, !p.alone && now-max(p.answered, p.expected) >= quota.Fresh
 	if t.Deadline == 0 && (p.cannotGetSoon(now, cost) || unled && p.standbyWaitTime(now, cost, ahead) > patience) ||
 		t.Deadline != 0 && p.turn(now, cost, ahead) > max(t.Deadline-now, 0) {
@@ -236,6 +240,7 @@ func (p *Period) awaitsReset(now int64) bool {
 func (p *Period) Report(now int64, urgent bool) quota.PeriodReport {
 	p.mu.Lock()
 	defer p.mu.Unlock()
+	p.noticePause(now)
 	x, idle := p.piece.Load(), p.reviewUse(now)
 	p.mustReport.Store(false)
 	// The balance is read later, so it includes the cost of a request whose permit goes back.
@@ -267,12 +272,8 @@ func (p *Period) Report(now int64, urgent bool) quota.PeriodReport {
 	for i := range waits {
 		waits[i] /= micro
 	}
-	earlier := int64(0)
-	if p.series != 0 {
-		earlier = p.earlier
-	}
 	return quota.PeriodReport{
-		Earlier: earlier, Series: p.series, Permit: permit, HasPermit: hasPermit,
+		Earlier: p.earlier, Series: p.series, Permit: permit, HasPermit: hasPermit,
 		Number: x.number, Received: p.received, Returned: p.returned,
 		Level: max(balance, 0), Owed: max(-balance, 0),
 		Demand: whole(max(p.demand.fast, p.demand.slow)) / micro,
@@ -315,7 +316,10 @@ func (p *Period) Apply(now, nonce int64, a quota.PeriodAnswer) {
 		p.returning = p.returning.after(nonce)
 		p.elsewhere.Store(a.Rest + p.returning.sum())
 		p.theirEstimates.Store(a.Estimates)
-		p.keep.Store(a.Keep)
+		if p.keep.Swap(a.Keep) > 0 && a.Keep == 0 { // A request at another node may wait for the stock.
+			p.mustReport.Store(true)
+			p.signal()
+		}
 		p.outdated.Store(false)
 		x.finish(end)
 		p.late = now >= end

@@ -21,6 +21,8 @@ type Draws struct {
 	Drawn int64 `json:"drawn,omitempty"`
 	// Counted is the part of Drawn that a leader has stored in its record.
 	Counted int64 `json:"counted,omitempty"`
+	// Unsettled is the part of Drawn that may be unspent if the process crashes.
+	Unsettled int64 `json:"unsettled,omitempty"`
 	// Promise is stored only while the node uses its share. At other times a crash leaves no
 	// promise for the next process, so the leader can free the promise if it learns of the crash
 	// in time.
@@ -106,6 +108,8 @@ type periodStandby struct {
 	// reserved is what the node has reserved from its promises in this period. counted is the
 	// part of it that a leader has stored.
 	reserved, counted int64
+	// unsettled is Draws.Unsettled of a crashed process, until a leader has counted it.
+	unsettled int64
 	// stamp is the newest stamp from the current leader, or 0 if there is none.
 	stamp int64
 	// beginsAt is when the node begins to use its share. Each new stamp postpones it.
@@ -131,6 +135,7 @@ func (s *periodStandby) usable(now int64) bool { return s.hasBegun(now) && now <
 func (s *periodStandby) beginPeriod() {
 	s.promise.Ceiling = s.promise.Next
 	s.reserved, s.counted, s.takenAtLastStep = 0, 0, 0
+	s.unsettled = 0
 }
 
 // report returns the standby part of the next report, or nil if the node has no standby file.
@@ -138,7 +143,7 @@ func (s *periodStandby) report(now int64) *quota.PromiseReport {
 	if s.fileID == "" {
 		return nil
 	}
-	r := &quota.PromiseReport{Holder: s.fileID, Drawn: s.reserved, Counted: s.counted}
+	r := &quota.PromiseReport{Holder: s.fileID, Drawn: s.reserved, Counted: s.counted, Unsettled: s.unsettled}
 	s.mustConfirm = false
 	if !s.hasBegun(now) && !s.promiseOnDisk {
 		r.Stamp = s.stamp
@@ -166,6 +171,7 @@ func (p *Period) applyPromise(now, nonce, end int64, a quota.PeriodAnswer) {
 	}
 	s.counted = max(s.counted, min(response.Counted, quota.MaxTotal))
 	s.reserved = max(s.reserved, s.counted)
+	s.unsettled = min(s.unsettled, s.reserved-s.counted)
 	if response.Stamp <= s.stamp {
 		return
 	}
@@ -242,7 +248,7 @@ func (p *Period) Restore(now int64, saved Draws) {
 		_, end, _ = h.periodBounds(saved.Number)
 	}
 	p.begin(now, saved.Number, end)
-	p.standby = periodStandby{promise: h, reserved: saved.Drawn, counted: saved.Counted, beginsAt: now, recorded: saved, promiseOnDisk: h.Hold > 0}
+	p.standby = periodStandby{promise: h, reserved: saved.Drawn, counted: saved.Counted, unsettled: saved.Unsettled, beginsAt: now, recorded: saved, promiseOnDisk: h.Hold > 0}
 	p.elsewhere.Store(max(h.Limit-saved.Drawn, 0))
 }
 
@@ -264,6 +270,10 @@ func (p *Period) Record(now int64) (next Draws, changed bool) {
 		next = Draws{Number: p.piece.Load().number, Drawn: s.reserved + p.nextStep(now), Counted: s.counted, Promise: s.promise}
 	} else if s.reserved > s.counted {
 		next = Draws{Number: p.piece.Load().number, Drawn: s.reserved, Counted: s.counted}
+	}
+	next.Unsettled = min(s.recorded.Unsettled, next.Drawn-next.Counted)
+	if step := next.Drawn - s.reserved; step > 0 {
+		next.Unsettled = min(s.unsettled+min(p.level(now)/micro+step, s.promise.Step), next.Drawn-next.Counted)
 	}
 	s.promiseOnDisk = s.promiseOnDisk || next.Promise.Hold > 0 // Even a write that fails may take effect.
 	return next, next != s.recorded

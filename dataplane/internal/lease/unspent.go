@@ -20,6 +20,7 @@ type Unspent struct {
 	// The remaining fields are the leader's last figures. See quota.PeriodAnswer.
 	Rest      int64 `json:"rest"`
 	Total     int64 `json:"total"`
+	Spare     int64 `json:"spare,omitempty"`
 	Foreign   int64 `json:"foreign"`
 	Carried   int64 `json:"carried,omitempty"`
 	Corrected int64 `json:"corrected,omitempty"`
@@ -41,7 +42,7 @@ func (p *Period) Unspent(now int64) Unspent {
 	return Unspent{
 		Number: x.number, Level: (x.bucket.Withdraw(now, 0) + debt) / micro, Left: x.end.Load() - now,
 		Series: p.series, Net: p.earlier + p.received - p.returned,
-		Rest: p.elsewhere.Load(), Total: p.total, Foreign: p.answer.Foreign, Carried: p.answer.Carried, Corrected: p.answer.Corrected,
+		Rest: p.elsewhere.Load(), Total: p.total, Spare: p.spareOfTotal, Foreign: p.answer.Foreign, Carried: p.answer.Carried, Corrected: p.answer.Corrected,
 	}
 }
 
@@ -56,10 +57,12 @@ func (p *Period) Resume(now int64, u Unspent) {
 		return
 	case u.Number == x.number: // Restore has begun this period already.
 		x.finish(now + u.Left)
+		p.standby.unsettled = 0
 	default:
 		p.begin(now, u.Number, now+u.Left)
 	}
 	p.total, p.answer.Foreign, p.answer.Carried, p.answer.Corrected = u.Total, u.Foreign, u.Carried, u.Corrected
+	p.spareOfTotal = u.Spare
 	p.elsewhere.Store(u.Rest)
 	if u.Series != 0 {
 		p.series = u.Series

@@ -57,6 +57,8 @@ func (l *Lease) Queue(now, cost int64, d limit.Decision, t Turn) *Ask {
 // loanWait is how long a request without a deadline waits for tokens that the leader may lend.
 func (l *Lease) loanWait(now int64) int64 {
 	switch {
+	case now < l.renewalDue:
+		return l.renewalDue - now
 	case l.standby.active:
 		return 0
 	case l.last.Wait > 0:
@@ -83,6 +85,8 @@ func (l *Lease) waitTime(now, cost, ahead int64) int64 {
 		silent = now - l.renewed
 	}
 	switch {
+	case now < l.renewalDue:
+		return 0
 	case l.last.Pace > 0 && silent < quota.StandbyAfter+quota.Tick && !l.standby.active:
 		return min(own, l.clusterWaitTime(now, cost, ahead))
 	case own == limit.Never && silent < failoverTime && !l.leaving && (l.last.Seq == 0 || l.last.Every != limit.Never):

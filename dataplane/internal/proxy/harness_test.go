@@ -116,7 +116,9 @@ func newProxyOn(t testing.TB, on network, serve func(net.Conn), change func(*con
 	}
 	state := snapshot.NewState(b.metrics, on.dial, lookup, clock)
 	periods := totals.New(totals.Options{Clock: clock, Time: time.Now, Process: "test", Save: func(totals.Records) error { return nil }})
-	go periods.Run(t.Context())
+	running, stop := context.WithCancel(context.Background()) // Requests may still wait when t.Context ends.
+	t.Cleanup(stop)
+	go periods.Run(running)
 	state.KeepPeriods(periods)
 	if err := state.Apply(doc, 0, func(s *snapshot.Snapshot) { b.snap = s }); err != nil {
 		t.Fatal(err)

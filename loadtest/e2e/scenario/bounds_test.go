@@ -86,7 +86,7 @@ func (r *run) earnedBeforeWrite(w window) float64 {
 
 // allowedOvercount is how much more than the bill the status may show as used.
 func (r *run) allowedOvercount(w window) float64 {
-	return r.interrupted(w) + r.refundedOnStandby() + r.exceptionForCrashes(w)
+	return r.interrupted(w) + r.refundedOnStandby()
 }
 
 // refundedOnStandby bounds the estimates that a node has taken from its standby share and refunded
@@ -105,12 +105,6 @@ func (r *run) refundedOnStandby() (sum float64) {
 
 func (r *run) precedesCrash(x *exchange) bool {
 	return slices.ContainsFunc(r.crashes, func(c crash) bool { return c.node == x.node && x.sent.Before(c.at) })
-}
-
-// exceptionForCrashes is a known fault: a crash books the reserve of a period as used, and what nodes
-// have just returned of their standby shares.
-func (r *run) exceptionForCrashes(w window) float64 {
-	return float64(len(r.crashes)) * 2 * float64(w.limit) / 500
 }
 
 // allowedUndercount is how much of the bill may be neither used nor unaccounted in the status.

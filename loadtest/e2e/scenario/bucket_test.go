@@ -19,11 +19,10 @@ var (
 	smallBucket  = plan{windows: []window{bucket("second", 10, time.Second)}, calls: []call{fixed(1)}}
 )
 
-func TestShortWindowsDecideLocally(t *testing.T) {
-	for name, p := range map[string]plan{"alchemy": alchemyBucket, "zerion": zerionSecond, "small bucket": smallBucket} {
+func TestNodesDecideLocally(t *testing.T) {
+	for name, p := range map[string]plan{"alchemy": alchemyFree, "zerion": zerionDeveloper, "coingecko": coinGeckoDemo, "small bucket": smallBucket} {
 		t.Run(name, func(t *testing.T) {
-			usualCalls := p.calls[:min(len(p.calls), 4)]
-			requests := arrivals(newDice(1), usualCalls, 3, p.perSecond()/3, 90*time.Second)
+			requests := arrivals(newDice(1), p.calls, 3, p.perSecond()/3, 90*time.Second)
 			play(t, scenario{plan: p, nodes: 3, natsDelay: 75 * ms, requests: requests}, served(len(requests)), func(r *run) {
 				local := 0
 				for _, x := range r.exchanges {

@@ -20,6 +20,8 @@ const (
 	crashNode         faultKind = "crashed node"
 	vanishNode        faultKind = "vanished node"
 	replaceNode       faultKind = "replaced node"
+	crashAll          faultKind = "crash of the controller and the first node"
+	wakeAll           faultKind = "wake-up of all machines after an hour"
 )
 
 // fault begins at a time, and is repaired after its length. A program starts again then.
@@ -109,6 +111,14 @@ func (r *run) begin(f fault) {
 	case vanishNode, replaceNode:
 		r.noteCrash(f.node)
 		c.VanishNode(f.node)
+	case crashAll:
+		r.begin(fault{kind: crashController})
+		r.begin(fault{kind: crashNode})
+	case wakeAll:
+		c.ControllerHost().Suspend(time.Hour)
+		for node := range c.Nodes {
+			c.NodeHost(node).Suspend(time.Hour)
+		}
 	}
 }
 
@@ -129,6 +139,9 @@ func (r *run) repair(f fault) {
 	case restartNode, crashNode, vanishNode:
 		r.must(c.RestartNode(f.node))
 		r.attach(f.node)
+	case crashAll:
+		r.repair(fault{kind: crashController})
+		r.repair(fault{kind: crashNode})
 	case replaceNode:
 		c.ReplaceNode(f.node)
 		r.attach(f.node)

@@ -44,7 +44,7 @@ func (r *run) judgeStatus() {
 			r.t.Errorf("status too high: %v were billed: %+v", billed, shown)
 		case shown.Used+shown.Unaccounted < billed-r.allowedUndercount(w)-rounding:
 			r.t.Errorf("status too low: %v were billed: %+v", billed, shown)
-		case shown.Unaccounted > 0 && r.count(nodeCrashes...) == 0:
+		case shown.Unaccounted > 0 && r.count(nodeCrashes...)+r.count(crashAll) == 0:
 			r.t.Errorf("status unaccounted although no node has crashed: %+v", shown)
 		}
 	}

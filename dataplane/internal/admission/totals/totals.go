@@ -54,6 +54,7 @@ func New(o Options) *Totals {
 	for name, r := range o.Saved {
 		t.book.Restore(name, period.AfterCrash(r), 0)
 	}
+	t.book.SetStandalone()
 	t.book.Open()
 	return t
 }

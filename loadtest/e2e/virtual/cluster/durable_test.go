@@ -261,7 +261,11 @@ func TestLostStoreKeepsCommandsAndTotals(t *testing.T) {
 			k.must(k.StopController(t.Context()))
 			lose(k)
 			k.must(k.StartController())
-			k.shows(`a:ok:52[.0-9]*:disabled,ok b:paused:0[.0-9]*:ok`)
+			state := "ok"
+			if name != "controller" { // The nodes have lost their stock.
+				state = "unaccounted"
+			}
+			k.shows(`a:` + state + `:52[.0-9]*:disabled,ok b:paused:0[.0-9]*:ok`)
 			k.Eventually("still held", func() bool { return k.Breaker("up").Forced != nil })
 		})
 	}
@@ -358,7 +362,7 @@ func testSwapsUnderLoad(t *testing.T) {
 		a := k.Controller.Status().Providers["up"].Accounts
 		return a[0].State == "spent" && a[1].State == "spent"
 	})
-	const inFlight = 2 * 10 // a unit at each node may count for both accounts at each swap
+	const inFlight = 2 * 3 * 10 // the stock of each node may count for both accounts at each swap
 	if x, y := sent[0].Load(), sent[1].Load(); x > 100 || y > 100 || x+y < 200-2*inFlight {
 		t.Errorf("%d and %d of 100 each are sent", x, y)
 	}

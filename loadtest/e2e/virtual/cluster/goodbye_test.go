@@ -92,17 +92,17 @@ func testUnaccountedUnitsAreWithheldAndNamed(t *testing.T) {
 		if a.Status == http.StatusOK {
 			served++
 		}
-		return served == 30 && strings.Contains(a.Body, `"withheld: the last 10 units`) &&
+		return served == 27 && strings.Contains(a.Body, `"withheld: the last 10 units`) &&
 			strings.Contains(a.Body, "apiproxy accounts used") && !strings.Contains(a.Body, "used up")
 	})
 	b.Eventually("they are shown", func() bool {
 		account := b.Status(b.ControlURL()).Providers["alchemy"].Accounts[0]
-		return account.State == status.AccountUnaccounted && account.Windows[0].Unaccounted == 10 && account.Windows[0].Used == 30
+		return account.State == status.AccountUnaccounted && account.Windows[0].Unaccounted == 13 && account.Windows[0].Used == 27
 	})
-	if got := b.Metric(b.ControlURL(), `api_proxy_quota_unaccounted{account="default",provider="alchemy",window="units"}`); got != 10 {
+	if got := b.Metric(b.ControlURL(), `api_proxy_quota_unaccounted{account="default",provider="alchemy",window="units"}`); got != 13 { // These are the promise of 10 and the stock of 3.
 		t.Errorf("the metric is %v", got)
 	}
-	b.API("PUT", "/api/v1/accounts/alchemy/default/windows/units/used?wait=30s", `{"used":30}`)
+	b.API("PUT", "/api/v1/accounts/alchemy/default/windows/units/used?wait=30s", `{"used":27}`)
 	b.Eventually("the corrected total frees them", func() bool {
 		if b.Get(url).Status == http.StatusOK {
 			served++

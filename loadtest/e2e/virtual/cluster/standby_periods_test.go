@@ -15,11 +15,11 @@ import (
 func TestMonthWithoutAController(t *testing.T) { e2e.Virtual(t, testMonthWithoutAController) }
 
 func testMonthWithoutAController(t *testing.T) {
-	// 0.2 % of it is less than a unit, so nothing is reserved ahead that a crash could lose.
+	// 0.2 % of it is less than a unit, so only the stocks are reserved ahead.
 	yaml := clustertest.Plan("alchemy", "{limit: 480, per: month}", []int{1})
 	b := start(t, 3, yaml, admittedAt)
 	clustertest.Judge(t, b.Provider, yaml)
-	const share = 480 / 4 / 3
+	const share, stock = 480 / 4 / 3, 3
 	month := func() status.Window { return b.Status(b.ControlURL()).Providers["alchemy"].Accounts[0].Windows[0] }
 	serves := func(node int) bool {
 		return b.Get(b.URLs("/alchemy")[node]+"/bytes/1").Status == http.StatusOK
@@ -38,7 +38,7 @@ func testMonthWithoutAController(t *testing.T) {
 
 	b.CrashController()
 	for node := range b.Nodes {
-		spend(node, share/2)
+		spend(node, stock+share/2)
 	}
 	b.CrashNode(0)
 	b.Transport.CloseIdleConnections()
@@ -55,8 +55,8 @@ func testMonthWithoutAController(t *testing.T) {
 	}
 	b.Converged(3)
 	spend(0, 1)
-	const spent = 2*share + 1
-	b.Eventually("the controller has counted all", func() bool { return month().Used == spent })
+	const spent = 3*stock + 2*share + 1
+	b.Eventually("the controller has counted all", func() bool { return month().Used == spent-stock && month().Unaccounted == stock })
 	if u := counted(t, b.Provider); u.Used != spent*1000 {
 		t.Errorf("the provider counted %s", u.Used)
 	}

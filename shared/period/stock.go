@@ -1,0 +1,122 @@
+package period
+
+import (
+	"slices"
+
+	"apiproxy.internal/shared/quota"
+)
+
+// Units rest at the nodes, so that the usual request waits for no message. The ledger recalls them
+// when a request cannot be paid otherwise. What rests at a process is unaccounted if that crashes,
+// so the amounts follow recent use.
+
+const (
+	// stockRequests is how many usual requests each node holds, even while it is idle. A window with
+	// fewer than leastStockRequests for each node stays with the leader.
+	stockRequests      = 3
+	leastStockRequests = 2
+	// reservedSeconds is how many seconds of recent use are reserved.
+	reservedSeconds = 5
+	// batchRequests is how many usual requests one write pays for where recent use is no guide.
+	batchRequests = 64
+	// mostPiece is the most that a node gets at once. Its bucket has room for ten times as much.
+	mostPiece = quota.MaxCapacity / quota.Token * unit / 10
+)
+
+// reserve is how much is reserved and unspent, beside the stocks and what requests wait for.
+func (l *Ledger) reserve() int64 {
+	if !l.hasStock() { // Without stock, each rare request would wait for a write.
+		return l.batch()
+	}
+	room := max(l.params.Limit/ahead-l.allStocks(), 0) / unit * unit
+	return min(l.forRecentUse(0), room)
+}
+
+// batch is a reserve that does not shrink to nothing while the window is idle.
+func (l *Ledger) batch() int64 {
+	if l.params.Estimated {
+		return l.forRecentUse(0)
+	}
+	return l.forRecentUse(batchRequests * l.usual())
+}
+
+// forRecentUse is in whole units, because a lost fraction would cost a small window a whole request.
+func (l *Ledger) forRecentUse(least int64) int64 {
+	most := l.params.Limit / ahead
+	recent := reservedSeconds * min(l.demand, most)
+	return min(most, max(recent, least, l.burst)) / unit * unit
+}
+
+// hasStock is false for budgets, whose idle callers must cost nothing, and for estimates, which have
+// no usual size.
+func (l *Ledger) hasStock() bool {
+	return !l.params.Sparse && !l.params.Estimated && l.olderUsers == 0
+}
+
+// stock is what each node holds whatever its demand.
+func (l *Ledger) stock() int64 {
+	if !l.hasStock() || l.users == 0 || l.retired || l.recallsStock {
+		return 0
+	}
+	left := l.reachable() + l.period.Spare + l.free + l.held - l.owed
+	if l.params.Standby == 0 { // The node is standalone, or must not go on without a leader.
+		left = min(left, l.params.Limit/ahead)
+	}
+	requests := min(left/int64(l.users)/l.usual(), stockRequests)
+	if requests < leastStockRequests {
+		return 0
+	}
+	return min(requests*l.usual(), mostPiece)
+}
+
+func (l *Ledger) allStocks() int64 { return l.stock() * int64(l.users) }
+
+// holding is what a node should have in hand, and the level above which it returns units.
+func (l *Ledger) holding(a *account) (target, keep int64) {
+	if !a.user || l.retired || l.recallsStock {
+		return 0, 0
+	}
+	stock := l.stock()
+	piece := l.piece(a)
+	return max(stock, piece), max(stock, piece+piece/2)
+}
+
+// piece is a node's part of half of the reserve, mostly by demand. It is 0 if that is only a few
+// requests, or if the total is nearly spent.
+func (l *Ledger) piece(a *account) int64 {
+	reserve := l.reserve()
+	if l.reachable()+l.period.Spare < 2*reserve {
+		return 0
+	}
+	part := 1 / float64(4*l.users)
+	if l.demand > 0 {
+		part += 3 * float64(a.demand) / float64(4*l.demand)
+	}
+	piece := min(int64(part*float64(reserve/2)), mostPiece)
+	if piece < quota.ThinBurst*l.usual() {
+		return 0
+	}
+	return piece - piece%unit
+}
+
+// provide gives a node what its next requests will cost, unless waiting requests need the units.
+func (l *Ledger) provide(a *account) {
+	target, _ := l.holding(a)
+	if a.has < target-target/4 && a.listed && l.standby.shortfall == 0 {
+		l.grant(a, min(target-a.has, l.spendable()))
+	}
+}
+
+// recallStock says whether a waiting request needs the units that rest at the nodes.
+func (l *Ledger) recallStock(needed bool) {
+	if needed && !l.recallsStock {
+		first := len(l.news)
+		for node, a := range l.accounts {
+			if a.has > 0 {
+				l.news = append(l.news, node)
+			}
+		}
+		slices.Sort(l.news[first:]) // The simulation has to be repeatable.
+	}
+	l.recallsStock = needed
+}
