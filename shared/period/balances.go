@@ -21,7 +21,7 @@ import (
 //     the reserved sum, so an older record that lacks it is recognized after a restore.
 //   - A ledger recovers units only by a successful write.
 //   - A ledger that finds another writer's record gives up its free units, because that writer has
-//     inherited them.
+//     inherited them. It also takes nothing back from reports that are older than that record.
 //
 // If a listed node has crashed, nobody knows what it spent after the last write. The rest is then
 // unsettled: it shows as unaccounted, and not as used.
@@ -43,6 +43,8 @@ type balances struct {
 	recovering int64
 	// written is true once a write of this ledger has succeeded.
 	written bool
+	// otherTotal is the reserved sum of the last record that another writer stored while this ledger ran.
+	otherTotal int64
 	// urgent is true if a node waits to be listed.
 	urgent bool
 	// stored summarizes the record that the store last returned. reviewedAt is when it was last
@@ -146,7 +148,7 @@ func (l *Ledger) reconcile(a *account, obeys bool, r quota.PeriodReport) {
 	a.givenUp = false
 	a.dead = false
 	a.left = false
-	if !obeys || r.Number > l.period.Number {
+	if !obeys || r.Number > l.period.Number || l.predatesOtherWriter(r) {
 		return
 	}
 	var brought int64 // The node has these units from elsewhere, so they are not lost.
@@ -177,6 +179,12 @@ func (l *Ledger) reconcile(a *account, obeys bool, r quota.PeriodReport) {
 		b.doubtful = true
 	}
 	l.concludeInheritance()
+}
+
+// predatesOtherWriter reports whether the node may have followed another leader since it sent the
+// report. That leader has then recovered what the report returns.
+func (l *Ledger) predatesOtherWriter(r quota.PeriodReport) bool {
+	return r.Series != 0 && r.Number == l.period.Number && r.Total < l.balances.otherTotal
 }
 
 // continueBalance hands the balance of a node's previous process, which may be nil, to the next one

@@ -240,7 +240,7 @@ func (l *Ledger) hear(now time.Time, node string, incarnation uint64, obeys bool
 // takeBack accounts for what a node has returned. Whatever comes twice, or from before,
 // changes nothing.
 func (l *Ledger) takeBack(a *account, r quota.PeriodReport) {
-	if back := r.Returned - a.returned; back > 0 && r.Returned <= a.granted+l.Reserved()+l.standby.uncounted { // it may be from before a restart of either
+	if back := r.Returned - a.returned; back > 0 && !l.predatesOtherWriter(r) && r.Returned <= a.granted+l.Reserved()+l.standby.uncounted { // it may be from before a restart of either
 		a.returned = r.Returned
 		l.free += min(back, quota.MaxTotal)
 	}

@@ -171,6 +171,7 @@ func (l *Ledger) answer(now time.Time, a *account) (quota.PeriodAnswer, bool) {
 	news := x.Granted != t.Granted || x.Permit != t.Permit || x.Number != t.Number || x.Foreign != t.Foreign && !l.retired || x.Keep < t.Keep/2 || x.Keep > 2*t.Keep ||
 		x.Rest > t.Rest && t.Rest < l.params.Limit/10 || // what it refuses by itself it may have now
 		slices.ContainsFunc(a.waits, func(r *request) bool { return r.cost > x.Rest+max(a.has, 0) }) || // and may refuse
+		t.Total < l.balances.otherTotal ||
 		a.received != a.granted && now.Sub(a.answered) > lost
 	every, stamped := answerEvery, false
 	var promise quota.PromiseAnswer

@@ -165,6 +165,7 @@ func (l *Ledger) Stored(now time.Time, found quota.PeriodRecord, seq uint64) {
 		l.others = max(l.others, found.Reserved-l.mine)
 		if foreign || later {
 			l.inherit(found)
+			l.balances.otherTotal = found.Reserved
 		}
 		if l.period.Foreign == w.foreign && !ours {
 			l.period.Foreign, l.period.Carried, l.period.Counted = found.Foreign, found.Carried, found.Counted
