@@ -328,8 +328,13 @@ func (p *Plan) usual(window string, most Units) (middle, highest Units) {
 	if prices == nil {
 		return Unit, Unit
 	}
+	fallback := prices[len(prices)-1]
 	slices.Sort(prices)
-	return prices[len(prices)/2], prices[len(prices)-1]
+	middle = prices[len(prices)/2]
+	if middle > most/10 { // So expensive a request cannot be the usual one if the last rule is cheaper.
+		middle = min(middle, fallback)
+	}
+	return middle, prices[len(prices)-1]
 }
 
 // burst is how much of a rolling window may be used at once while it is a bucket, by default a fifth of its

@@ -387,7 +387,7 @@ func (l *Ledger) currentBalances(added int64) *quota.Balances {
 			return nil
 		}
 		entry := quota.NodeBalance{Node: a.node, Series: a.series, Net: a.net(), Unspent: a.estimates}
-		if !l.closed { // Otherwise PeriodRecord.Held has these units.
+		if !l.closed || a.heard.IsZero() { // Otherwise PeriodRecord.Held has these units.
 			entry.Unspent += max(a.has, 0)
 		}
 		nodes = append(nodes, entry)

@@ -65,11 +65,13 @@ func (l *Ledger) heldForRecord() *map[string]int64 {
 	return &held
 }
 
-// heldByAbsent is what absent nodes had left when the previous leader stopped. It is reserved for
+// heldByAbsent is what silent or absent nodes had left when the previous leader stopped. It is reserved for
 // good, but nobody knows whether it was spent.
 func (l *Ledger) heldByAbsent() (sum int64) {
 	for node, held := range l.heldAtStop {
-		isItsShare := func(share *standbyShare) bool { return share.node == node && share.isUnaccounted() }
+		isItsShare := func(share *standbyShare) bool {
+			return share.node == node && share.silent && !share.cleared && !share.ended
+		}
 		if slices.ContainsFunc(l.standby.shares, isItsShare) {
 			sum += held
 		}
@@ -178,6 +180,7 @@ func (l *Ledger) clearByOperator(now time.Time) {
 			a.unsettled = 0
 		}
 		of.period.Unsettled = 0
+		of.heldAtStop = nil
 	}
 	l.carry(now)
 }

@@ -213,3 +213,36 @@ func TestALateNodeIsCountedOnce(t *testing.T) {
 		}
 	}
 }
+
+func TestACorrectionFreesTheStockOfACrashedNode(t *testing.T) {
+	m, a, b := promisedModel(t)
+	m.request(a, unit)
+	m.restart(a, true)
+	m.settle(0, a, b)
+	m.want(t, 0, 0, stockRequests, 0)
+	m.leaders[0].SetUsed(m.now, unit)
+	m.settle(0, a, b)
+	m.want(t, 0, 1, 0, 0)
+	if foreign := m.leaders[0].Status(m.now).Foreign; foreign != 0 {
+		t.Errorf("foreign use is %d", foreign)
+	}
+	m.request(b, standbyLimit-unit)
+	m.settle(0, a, b)
+	m.request(b, unit)
+	m.settle(0, a, b)
+	if m.sum() != standbyLimit {
+		t.Errorf("%d of %d were spent", m.sum(), standbyLimit)
+	}
+}
+
+func TestStockOfANodeThatFellSilentBeforeARestartIsNotUsed(t *testing.T) {
+	m, _, b := promisedModel(t)
+	m.settle(0, b)
+	m.leaders[0].Close()
+	m.store(m.leaders[0], true, true)
+	m.nodes = []*part{b}
+	m.lead(0)
+	m.settle(1, b)
+	m.settle(1, b)
+	m.want(t, 1, 0, 0, 75-stockRequests) // The stock shows as reserved while the leader waits for the node.
+}

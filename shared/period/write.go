@@ -18,7 +18,7 @@ type writing struct {
 	busy      bool             // there is one
 	contested bool             // another ledger may have claimed what this one has released
 	claim     int64            // the spare units that it claims
-	mark      int64            // the thousandth that it adds as spare, to show that it lists another node
+	mark      int64            // the thousandth that it adds as spare, only to raise the total
 	sent      *quota.Ownership // that it stores
 
 	// What the store has of the period.
@@ -63,6 +63,9 @@ func (l *Ledger) Write(now time.Time) (r quota.PeriodRecord, seq uint64, ok bool
 	plan.amount += min(l.overdrawn, max(quota.MaxTotal-l.Reserved(), 0))
 	amount = max(plan.amount, min(w.claim, 1))
 	w.mark = 0
+	if amount > plan.amount && l.reachable() > unit { // A free thousandth would be lost in a crash.
+		amount, w.mark = 0, 1
+	}
 	if amount == 0 && l.listsAnotherNode() { // Likewise, that node shows a restored record's balances to be incomplete.
 		w.mark = 1
 	}
@@ -186,10 +189,16 @@ func (l *Ledger) Stored(now time.Time, found quota.PeriodRecord, seq uint64) {
 // used at any time before, and says nothing of the pace.
 func (l *Ledger) SetUsed(now time.Time, used int64) {
 	l.advance(now)
+	unsettled := l.period.Unsettled
 	if l.open {
 		l.clearByOperator(now)
 	}
 	more := used - l.used() + l.carried.held + l.outstanding() + l.carried.estimates
+	// Unsettled units that were not spent are free again. They are no negative foreign use.
+	unspent := max(min(-more, unsettled-l.period.Unsettled), 0)
+	l.period.Spare += unspent
+	l.released += unspent
+	more += unspent
 	l.period.Counted = -l.carried.counted // no counter takes an operator's figure back
 	l.period.Foreign += more
 	l.period.Corrected = max(l.period.Corrected+1, now.UnixMilli())

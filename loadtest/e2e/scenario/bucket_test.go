@@ -46,6 +46,7 @@ func TestUnusedBucketSurvivesControllerOutage(t *testing.T) {
 	plans := map[string]plan{
 		"small":     perMinute(15, fixed(1)),
 		"large":     perMinute(150, fixed(1)),
+		"expensive": perMinute(60, fixed(1), fixed(50)),
 		"estimates": perMinute(6000, chat(100, 100)),
 	}
 	outages := []fault{
