@@ -12,6 +12,9 @@ type CacheLifetime struct {
 // cacheRoutes checks the settings that select requests by path or parameter.
 func (r *report) cacheRoutes(path string, p *Provider) {
 	r.requestPatterns(child(path, "cache_bypass"), p.CacheBypass, p.Prefix)
+	for i, route := range p.CacheItems {
+		r.itemRoute(item(child(path, "cache_items"), i), route, p.Prefix)
+	}
 	for i, lifetime := range p.CacheLifetimes {
 		at := item(child(path, "cache_lifetimes"), i)
 		if !r.given(child(at, "match")) {
@@ -26,11 +29,15 @@ func (r *report) cacheRoutes(path string, p *Provider) {
 
 func (r *report) requestPatterns(path string, patterns []string, prefix string) {
 	for i, pattern := range patterns {
-		if pathParameter().MatchString(pattern) || prefix != "/" && strings.HasPrefix(pattern, prefix) {
-			r.warn(item(path, i), "has a placeholder or the provider's prefix", "write only what follows the prefix, with * for any text")
-		}
+		r.patternAfterPrefix(item(path, i), pattern, prefix)
 		if !strings.HasPrefix(pattern, "/") && !strings.Contains(pattern, "=") || strings.ContainsAny(pattern, "?&") {
 			r.refuse(item(path, i), "is neither a path nor one query parameter", `write "/jobs/*" or "tag=pending"`)
 		}
+	}
+}
+
+func (r *report) patternAfterPrefix(path, pattern, prefix string) {
+	if pathParameter().MatchString(pattern) || prefix != "/" && strings.HasPrefix(pattern, prefix) {
+		r.warn(path, "has a placeholder or the provider's prefix", "write only what follows the prefix, with * for any text")
 	}
 }

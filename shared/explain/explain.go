@@ -115,6 +115,9 @@ type Cache struct {
 	Why      string `json:"why,omitempty" doc:"Why the provider was asked, as in Cache-Status."`
 	Degraded string `json:"degraded,omitempty" doc:"Why a stored response was served in place of the provider's."`
 	Age      int64  `json:"age_s,omitempty" doc:"The age of the stored response, in seconds."`
+
+	Assembled bool `json:"assembled,omitempty" doc:"The response was assembled from stored items."`
+	AddedIDs  int  `json:"added_ids,omitempty" doc:"How many ids were added to the upstream request."`
 }
 
 // Chain is what the node knew of a block chain when the request ended.

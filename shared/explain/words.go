@@ -193,6 +193,9 @@ var misses = map[string]string{
 
 func (c *Cache) words(r *Request) string {
 	age := fmt.Sprintf(" a response that was stored %d s ago", c.Age)
+	if c.Assembled {
+		age = fmt.Sprintf(" a response assembled from items, the oldest stored %d s ago", c.Age)
+	}
 	switch c.Answer {
 	case "":
 		return ""
@@ -204,6 +207,9 @@ func (c *Cache) words(r *Request) string {
 		return r.did("served", "would serve") + age + old
 	case "merged":
 		return "merged it with an identical request"
+	}
+	if c.AddedIDs > 0 {
+		return fmt.Sprintf("%s; added %d of the recently wanted ids to the request", misses[c.Why], c.AddedIDs)
 	}
 	return misses[c.Why]
 }

@@ -211,6 +211,8 @@ type Provider struct {
 	RetriesPerSecond float64 `json:"retries_per_second"`
 	Credential       string  `json:"credential"` // ok or missing
 	Chain            *Chain  `json:"chain,omitempty" doc:"The block chain behind a JSON-RPC provider."`
+	// ItemBackOffs are paths of cache_items.
+	ItemBackOffs []string `json:"item_backoffs,omitempty" doc:"Routes of cache_items on which a node adds no ids for a while, because the provider rejected an enlarged request."`
 	// Accounts are whose quotas the requests use; none if the provider has no plan.
 	Accounts []Account `json:"accounts" nullable:"false" doc:"Whose quotas the requests use; none if the provider has no plan."`
 }

@@ -133,6 +133,7 @@ func (s *sums) add(p *wire.ProviderStats) {
 	s.Waiting += p.Waiting
 	s.Sockets += p.Sockets
 	s.Chain = addChain(s.Chain, p.Chain)
+	s.ItemBackOffs = slices.Concat(s.ItemBackOffs, p.ItemBackOffs)
 	s.Waited.Merge(&p.Waited)
 	s.missing = s.missing || !p.Credential
 	for _, key := range p.UnusedKeys {
@@ -198,6 +199,7 @@ func describeProvider(c Cluster, name string, s *sums) Provider {
 		LatencyMS:        percentiles(&s.Latency),
 		Waiting:          s.Waiting,
 		Chain:            describeChain(c.Now, s.Chain),
+		ItemBackOffs:     slices.Compact(slices.Sorted(slices.Values(s.ItemBackOffs))),
 		WebSockets:       s.Sockets,
 		WaitedMS:         percentiles(&s.Waited),
 		Cache:            s.cache(),

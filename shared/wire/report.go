@@ -174,6 +174,8 @@ type ProviderStats struct {
 	Open           bool             `json:"open,omitempty"`    // the breaker is open on this node
 	UnusedKeys     []string         `json:"nokey,omitempty"`   // ACCOUNT/KEY of those that the node does not have, or that are closed
 
+	ItemBackOffs []string `json:"item_backoffs,omitempty"` // paths of cache_items
+
 	Sockets int64       `json:"ws,omitempty"`    // open WebSockets
 	Chain   *ChainStats `json:"chain,omitempty"` // nil if the node knows of no chain
 

@@ -47,7 +47,12 @@ func (s Selection) matchesPrefix(target []byte) bool {
 // Matches tells store.Purge which keys are meant.
 func (s Selection) Matches(key []byte) bool {
 	provider, target := Target(key)
-	return (s.Provider == "" || s.Provider == string(provider)) &&
-		s.matchesPrefix(target) &&
+	if s.Provider != "" && s.Provider != string(provider) {
+		return false
+	}
+	if bytes.Contains(target, []byte(ItemMark)) {
+		return s.matchesItem(target)
+	}
+	return s.matchesPrefix(target) &&
 		(len(s.Exact) == 0 || bytes.Equal(target, s.Exact) || len(s.Seen) > 0 && bytes.Equal(target, s.Seen))
 }

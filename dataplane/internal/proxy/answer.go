@@ -22,7 +22,7 @@ func (p *Proxy) answer(x *exchange) {
 	}
 	x.relinkBody()
 	x.maskBody()
-	if p.settleCache(x) {
+	if x.turn.IsList() && p.settleItems(x) || p.settleCache(x) {
 		return
 	}
 	switch {

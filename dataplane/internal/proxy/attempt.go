@@ -71,6 +71,7 @@ func (a *attempt) reset() {
 // answer, and its body too if that is small.
 func (p *Proxy) try(x *exchange) {
 	if x.attempts > 0 {
+		x.noteEnlargedFailure()
 		p.close(x, x.attempt)
 		x.reset()
 		x.attempt, x.next = x.next, x.attempt

@@ -79,6 +79,7 @@ func (x *exchange) question() turn.Request {
 	r := turn.Request{
 		Method: x.method, Path: x.path, Rest: x.request.Path, Query: x.request.Query, Fields: x.request.Fields, HasBody: length != 0 && length != downstream.NoBody,
 	}
+	r.Preview = x.mode == forPreview
 	r.MayCompress = x.mode == forCaller && len(x.plan.Links) == 0
 	if !x.request.Streamed {
 		r.Body = x.request.Body

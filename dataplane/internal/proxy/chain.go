@@ -21,14 +21,20 @@ func (p *Proxy) resend(x *exchange) bool {
 	if body == nil {
 		return false
 	}
-	x.request.Body, x.bodyLength, x.passing = body, int64(len(body)), x.passing[:0]
+	x.request.Body, x.bodyLength = body, int64(len(body))
+	p.sendAgain(x)
+	return true
+}
+
+// sendAgain serves a request whose rewritten form got no usable response.
+func (p *Proxy) sendAgain(x *exchange) {
+	x.passing = x.passing[:0]
 	switch {
 	case p.reserve(x, p.Clock(), false) || p.awaitQuota(x, false, x.waitLeft(x.maxWait())):
 		p.forward(x)
 	case !p.fallBack(x, decision.NoQuota):
 		p.refuseQuota(x)
 	}
-	return true
 }
 
 // maxPolled bounds the response to a poll, in bytes: a block with the hashes of its transactions.

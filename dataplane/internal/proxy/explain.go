@@ -29,6 +29,8 @@ func (p *Proxy) explain(x *exchange, e *record.Entry) *explain.Request {
 			Age: x.turn.Stored.Evaluation.Kept / int64(time.Second),
 		},
 	}
+	r.Cache.Assembled = x.turn.IsAssembled() && x.turn.Status.Step.FromStore()
+	r.Cache.AddedIDs = len(x.turn.AddedIDs())
 	for _, a := range x.tried[max(0, len(x.tried)-maxExplained):] {
 		r.Tries = append(r.Tries, explain.Try{Account: a.Account, Key: a.Key, Status: a.Status, Outcome: a.Outcome.String(), Latency: float64(a.End-a.Begin) / 1e6, Hedge: a.Hedge})
 	}

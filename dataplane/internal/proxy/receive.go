@@ -26,6 +26,9 @@ func (x *exchange) receive() error {
 	if (x.request.Calls && x.turn.AskedForGzip() || x.Meter.Measures()) && x.stream.IsGzip() {
 		return x.inflate()
 	}
+	if x.turn.AddedIDs() != nil || x.turn.IsList() && x.isJSONDocument() {
+		return x.stream.Hold(x.session.Buffer(), int(x.plan.Cache.MaxBody), false, &x.turn.Memory)
+	}
 	if x.mayHaveLinks() {
 		return x.stream.Hold(x.session.Buffer(), maxLinkedBody, false, &x.turn.Memory)
 	}

@@ -129,7 +129,7 @@ func (p *Proxy) makeHead(x *exchange) {
 		Host:        x.Server.Pool.Target().Host,
 		BasePath:    x.Server.Pool.Target().BasePath,
 		Path:        x.request.Path,
-		Query:       x.request.Query,
+		Query:       x.turn.UpstreamQuery(x.request.Query),
 		Fields:      x.turn.Upstream(),
 		BodyLength:  x.bodyLength,
 		Credential:  x.Key.Credential,

@@ -98,6 +98,7 @@ func (s *State) applyProvider(doc *config.Document, name string, servers map[str
 	s.applyWebSocket(plan, &p, accounts)
 	plan.Credential, plan.RequestFields = plan.Key.Credential, plan.Key.RequestFields
 	plan.CacheScope = plan.cacheScope(&p)
+	plan.ItemRoutes = s.itemRoutes(plan, &p)
 	plan.Metrics.Gauges(func() metrics.ProviderGauges {
 		b := plan.Breaker.Stats(s.clock())
 		used := s.cache.Usage(plan.CacheOwner)

@@ -18,6 +18,16 @@ presets:
     preset: coingecko
     plan: coingecko-pro
     max_wait: 5s
+    # docs.coingecko.com/reference/simple-token-price, read 2026-12-27: 515 ids a call. The length of
+    # a URL is not documented; 8,000 bytes is what RFC 9110 recommends that servers accept.
+    cache_items: &prices
+      - &price
+        path: "/*v3/simple/price"
+        param: ids
+        other_params: [vs_currencies, include_market_cap, include_24hr_vol, include_24hr_change, include_last_updated_at, precision]
+        max_ids: 500
+        max_url_length: 8000
+      - {<<: *price, path: "/*v3/simple/token_price/*", param: contract_addresses}
     # docs.coingecko.com/websocket; the address is from third-party clients, which add the path /v1.
     websocket: {max_connections: 10, upstream: "wss://stream.coingecko.com", auth: {type: query, param: x_cg_pro_api_key}}
   coingecko-basic: {preset: coingecko-pro, plan: coingecko-basic, websocket: {max_connections: 5}} # from a third party's copy of the price list
@@ -29,6 +39,7 @@ presets:
     max_wait: 5s
     auth: {header: x-cg-demo-api-key}
     plan: coingecko-demo
+    cache_items: *prices
 plans:
   # Source, read 2026-12-25: docs.coingecko.com/docs/errors-and-rate-limits. Monthly credits are
   # as of 2026-11-28. From users' reports only: Basic's rate, the counters, codes 10006

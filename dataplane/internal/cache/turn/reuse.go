@@ -5,6 +5,9 @@ import "apiproxy.internal/dataplane/internal/cache/tier"
 // ReuseClass is the class of what FirstWanted has found. That of a batch depends on which
 // kinds of calls it lacks, not on their order or number.
 func (t *Turn) ReuseClass() (class tier.Class) {
+	if t.list != nil {
+		return tier.ClassOf(t.plan.Name, t.list.target)
+	}
 	if t.kind != &t.batch {
 		return tier.ClassOf(t.plan.Name, t.target)
 	}

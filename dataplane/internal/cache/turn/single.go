@@ -114,11 +114,17 @@ func (single) settle(t *Turn, now int64) (confirmed bool) {
 	return false
 }
 
+// whole is received for a response whose body is stored.
+func (a *Answer) whole(now int64) cache.Answer {
+	whole := a.received(now)
+	whole.Length = a.Head.Length
+	whole.Complete = a.Head.Body != http1.UntilClose // whose end cannot be told from a failure
+	return whole
+}
+
 func (t *Turn) storeAnswer(now int64) {
 	head := t.answer.Head
-	a := t.answer.received(now)
-	a.Length = head.Length
-	a.Complete = head.Body != http1.UntilClose // whose end cannot be told from a failure
+	a := t.answer.whole(now)
 	m, reason := t.plan.Cache.Storable(&t.Directives, &a)
 	if reason == cache.Stored && http1.IsEventStream(head.Fields) {
 		reason = cache.EventStream

@@ -85,6 +85,9 @@ func (t *Turn) Wanted(onlySamples bool) []tier.Key {
 	s := &t.shared
 	if t.kind != &t.batch {
 		s.wanted = append(s.wanted, tier.ChangeKey(t.plan.Origin, t.unscoped()))
+		if t.list != nil {
+			s.wanted = append(s.wanted, t.itemsKey())
+		}
 		return s.wanted
 	}
 	later := s.calls[1:]
@@ -126,6 +129,7 @@ func (t *Turn) Take(values [][]byte, now int64, wall time.Time) (taken bool) {
 		s.change = parseChange(values[1])
 		t.appendKey(outcome.MethodGet)
 		taken = t.adopt(values[0], t.Stored.Found, t.Stored.Meta.Stored, now, wall)
+		taken = t.list != nil && t.adoptItems(values[2], now, wall) || taken
 		t.appendKey(t.request.Method)
 	}
 	if taken {
@@ -139,26 +143,33 @@ func (t *Turn) Take(values [][]byte, now int64, wall time.Time) (taken bool) {
 // one of its own that is not older. The rules that hold for a response of its own decide
 // what it is good for. What it finds is not trusted: see package tier.
 func (t *Turn) adopt(value []byte, has bool, newest, now int64, wall time.Time) bool {
-	if value == nil {
-		return false
-	}
-	e, err := tier.Decode(value, t.plan.Cache.MaxBody)
-	if err != nil || e.Origin != t.plan.Origin || e.Resource != t.resource || !bytes.HasPrefix(e.Key, t.key[:t.resource]) ||
-		t.shared.change != 0 && e.Change != t.shared.change || !t.shared.purges.Spare(e.Purge, e.Key) || t.shared.purges.Outdates(e.Key, e.Stored) {
-		return false
-	}
-	if matches, _ := t.parts.Matches(e.Key, t.key, t.resource); !matches {
-		return false
-	}
-	at := wall.UnixNano()
-	stored, until := now-max(0, at-e.Stored), now+min(e.Until-at, int64(tier.MaxKeep))
-	if e.Stored > at+maxSkew || until < now || has && newest >= stored || !cache.Adopt(e.Head, stored, t.mayBeStored) {
+	e, until, ok := t.decodeShared(value, t.key, t.resource, now, wall)
+	if !ok || t.shared.change != 0 && e.Change != t.shared.change || has && newest >= cache.StoredAt(e.Head) {
 		return false
 	}
 	t.batch.adopted(e.Head, now)
 	return t.store.Put(store.Key{Bytes: e.Key, Group: e.Resource}, &store.Entry{
 		Owner: t.plan.CacheOwner, Head: e.Head, Body: e.Body, Until: until, Generation: t.generation, Changes: t.changes,
 	}, now)
+}
+
+// decodeShared reads an entry of another node, and reports whether it may serve the request with that
+// key. The entry's head and until are on this node's clock.
+func (t *Turn) decodeShared(value, key []byte, resource int, now int64, wall time.Time) (e tier.Entry, until int64, ok bool) {
+	if value == nil {
+		return e, 0, false
+	}
+	e, err := tier.Decode(value, t.plan.Cache.MaxBody)
+	if err != nil || e.Origin != t.plan.Origin || e.Resource != resource || !bytes.HasPrefix(e.Key, key[:resource]) ||
+		!t.shared.purges.Spare(e.Purge, e.Key) || t.shared.purges.Outdates(e.Key, e.Stored) {
+		return e, 0, false
+	}
+	if matches, _ := t.parts.Matches(e.Key, key, resource); !matches {
+		return e, 0, false
+	}
+	at := wall.UnixNano()
+	stored, until := now-max(0, at-e.Stored), now+min(e.Until-at, int64(tier.MaxKeep))
+	return e, until, e.Stored <= at+maxSkew && until >= now && cache.Adopt(e.Head, stored, t.mayBeStored)
 }
 
 // mayBeStored reports whether a stored answer can have a field of that name. The length is

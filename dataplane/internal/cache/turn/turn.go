@@ -3,9 +3,9 @@
 // asked instead, and settles what the provider answered: it is stored, shared with
 // the requests that wait for it, or makes stored responses invalid.
 //
-// There are two kinds of turn behind the same calls. A single one is that of a GET
+// There are three kinds of turn behind the same calls. A single one is that of a GET
 // or HEAD. A batch is that of a body with JSON-RPC calls, each of which has a stored
-// response of its own.
+// response of its own. A list is that of a GET with ids, each of which has a stored item.
 //
 // Nothing here writes to a client or waits: package proxy does. Instants are
 // nanoseconds of the node's clock.
@@ -32,6 +32,8 @@ type Request struct {
 	Body              []byte // complete, or nil; only JSON-RPC calls are looked for in it
 	// MayCompress says that nothing reads a stored body on its way to the caller.
 	MayCompress bool
+	// Preview says that the request will not be sent, and must leave no trace.
+	Preview bool
 }
 
 // Turn is the cache's part in one request. The zero value is ready for Begin. Not
@@ -59,6 +61,7 @@ type of struct {
 	Directives cache.Directives
 
 	kind    kind         // nil: the cache has no part in the request
+	list    *list        // the kind, if it is one
 	store   *store.Store // nil: nothing is cached
 	plan    *Rules
 	request Request
@@ -135,6 +138,9 @@ func (t *Turn) Begin(s *store.Store, plan *Rules, r Request) bool {
 	}
 	t.nameTarget()
 	t.kind = k
+	if t.list = t.beginList(); t.list != nil {
+		t.kind = t.list
+	}
 	return true
 }
 

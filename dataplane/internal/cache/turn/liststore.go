@@ -1,0 +1,165 @@
+package turn
+
+import (
+	"cmp"
+	"slices"
+	"strconv"
+	"time"
+
+	"apiproxy.internal/dataplane/internal/cache"
+	"apiproxy.internal/dataplane/internal/cache/items"
+	"apiproxy.internal/dataplane/internal/cache/store"
+	"apiproxy.internal/dataplane/internal/cache/tier"
+)
+
+// Each item is an entry of the store with the Meta of its response. The header fields are far larger
+// than an item, so they are stored once for each response. The shared cache has the items of a group's
+// latest response in one entry.
+
+// sameResponse is how far apart two copies of one response may seem, after their times have been
+// converted between the clocks of nodes.
+const sameResponse = int64(time.Millisecond)
+
+// itemStore is the store as the request of a list sees it.
+type itemStore struct {
+	t                 *Turn
+	target, key, head []byte // buffers
+}
+
+// fieldsID stands for an id in the key of a response's header fields.
+func fieldsID(m *cache.Meta) string { return "@" + strconv.FormatInt(m.Stored, 36) }
+
+// resource is valid until the next call. That of the empty id names the group.
+func (s *itemStore) resource(id string) []byte {
+	s.target = append(append(s.target[:0], s.t.list.target...), id...)
+	s.key = append(cache.AppendResource(s.key[:0], s.t.plan.Name, s.target), s.t.plan.CacheScope...)
+	return s.key
+}
+
+// Choose implements store.Chooser.
+func (s *itemStore) Choose(entry, head []byte) (rank int64, ok bool) {
+	ok, _ = s.t.parts.Matches(entry[len(s.key):], s.t.key[s.t.resource:], 0)
+	return cache.StoredAt(head), ok
+}
+
+func (s *itemStore) get(id string, now int64) (m cache.Meta, value []byte, found bool) {
+	s.head, value, found = s.t.store.Get(s.resource(id), s, now, s.head[:0], nil)
+	if found {
+		m, _, found = cache.ParseHead(s.head)
+	}
+	return m, value, found
+}
+
+// putAll stores items of the response with that head. variant follows the resource in their keys.
+func (s *itemStore) putAll(all []items.Item, variant, head []byte, until, now int64) (stored bool) {
+	t := s.t
+	put := func(id string, head, body []byte) bool {
+		resource := s.resource(id)
+		return t.store.Put(store.Key{Bytes: append(resource, variant...), Group: len(resource)}, &store.Entry{
+			Owner: t.plan.CacheOwner, Head: head, Body: body, Until: until, Generation: t.generation, Changes: t.store.Changes(resource),
+		}, now)
+	}
+	m, _, _ := cache.ParseHead(head)
+	if len(all) == 0 || !put(fieldsID(&m), head, nil) {
+		return false
+	}
+	onlyMeta := cache.AppendHead(nil, &m, nil)
+	for _, item := range all {
+		put(item.ID, onlyMeta, item.Value)
+	}
+	t.list.route.wanted.Learn(t.list.group, all, t.list.route.Syntax.MaxIDs, m.Stored)
+	return true
+}
+
+// assemble makes t.Stored of items, if all are stored and are better than the whole response.
+func (l *list) assemble(t *Turn, now int64) {
+	from := &itemStore{t: t}
+	all := make([]items.Item, 0, len(l.ids))
+	var metas []cache.Meta
+	size := 0
+	for _, id := range l.ids {
+		m, value, found := from.get(id, now)
+		size += len(value)
+		if !found || int64(size) > t.plan.Cache.MaxBody {
+			return
+		}
+		all = append(all, items.Item{ID: id, Value: value})
+		if !slices.Contains(metas, m) {
+			metas = append(metas, m)
+		}
+	}
+	s := &t.Stored
+	evaluation := t.evaluateAll(metas, now)
+	if s.Found && cmp.Or(cmp.Compare(s.Evaluation.Use, evaluation.Use), cmp.Compare(s.Evaluation.Kept, evaluation.Kept+sameResponse)) <= 0 {
+		return
+	}
+	oldest := slices.MinFunc(metas, func(a, b cache.Meta) int { return cmp.Compare(a.Stored-a.InitialAge, b.Stored-b.InitialAge) })
+	if _, _, found := from.get(fieldsID(&oldest), now); !found {
+		return
+	}
+	_, block, _ := cache.ParseHead(from.head)
+	l.metas = metas
+	*s = Stored{
+		Found: true, Meta: oldest, Evaluation: evaluation, head: from.head,
+		Fields: cache.StoredFields(s.Fields[:0], block), Body: items.AppendObject(s.Body[:0], all, l.ids),
+	}
+}
+
+func (t *Turn) evaluateAll(metas []cache.Meta, now int64) cache.Evaluation {
+	all := t.plan.Cache.Evaluate(&metas[0], &t.Directives, now)
+	for i := 1; i < len(metas); i++ {
+		all = all.And(t.plan.Cache.Evaluate(&metas[i], &t.Directives, now))
+	}
+	return all
+}
+
+// storeReceived stores and shares the items, if a whole response could be stored.
+func (l *list) storeReceived(t *Turn, now int64) {
+	a := t.answer.whole(now)
+	m, reason := t.plan.Cache.Storable(&t.Directives, &a)
+	if reason != cache.Stored || m.NoCache {
+		return
+	}
+	fields := cache.ItemFields(t.storable())
+	head := cache.AppendHead(nil, &m, fields)
+	until := t.plan.Cache.KeepUntil(&m, fields)
+	variant := t.parts.AppendEntry(nil, t.key[t.resource:], 0, t.plan.Cache.IsSelectedByVary(&a), a.Fields)
+	to := &itemStore{t: t}
+	if !to.putAll(l.received, variant, head, until, now) || t.shared.tier == nil || t.shared.purges == nil {
+		return
+	}
+	group := to.resource("")
+	wall := t.answer.Received.UnixNano()
+	t.shared.tier.Share(t.itemsKey(), &tier.Entry{
+		Origin: t.plan.Origin, Purge: t.shared.purges.Last(), Stored: wall, Until: wall + until - m.Stored,
+		Key: slices.Concat(group, variant), Resource: len(group), Head: head, Body: items.Encode(l.received),
+	})
+}
+
+// groupKey is t.key without the ids. Its first n bytes name the resource.
+func (t *Turn) groupKey() (key []byte, n int) {
+	parts := t.parts
+	parts.Target = t.list.target
+	return cache.AppendKey(nil, &parts)
+}
+
+// itemsKey is where the shared cache has the items for this request.
+func (t *Turn) itemsKey() tier.Key {
+	key, _ := t.groupKey()
+	return tier.AnswerKey(t.plan.Origin, key)
+}
+
+// adoptItems stores the items of another node that are newer than this node's.
+func (t *Turn) adoptItems(value []byte, now int64, wall time.Time) bool {
+	key, n := t.groupKey()
+	e, until, ok := t.decodeShared(value, key, n, now, wall)
+	if !ok {
+		return false
+	}
+	to := &itemStore{t: t}
+	newer := slices.DeleteFunc(items.Decode(e.Body), func(item items.Item) bool {
+		m, _, found := to.get(item.ID, now)
+		return found && m.Stored+sameResponse >= cache.StoredAt(e.Head)
+	})
+	return to.putAll(newer, e.Key[n:], e.Head, until, now)
+}

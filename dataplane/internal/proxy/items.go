@@ -1,0 +1,80 @@
+package proxy
+
+import (
+	"bytes"
+	"cmp"
+	"slices"
+
+	"apiproxy.internal/dataplane/internal/cache"
+	"apiproxy.internal/dataplane/internal/cache/items"
+	"apiproxy.internal/dataplane/internal/http1"
+	"apiproxy.internal/dataplane/internal/outcome"
+	"apiproxy.internal/dataplane/internal/protocol/signal"
+)
+
+// settleItems turns the response to an enlarged request into that to the caller's own, before the
+// cache or the caller gets it. It returns true if it has served the request by sending the original.
+func (p *Proxy) settleItems(x *exchange) bool {
+	if !x.answered || x.isUnrelatedToIDs() {
+		x.hideAddedIDs()
+		x.noteEnlargedFailure()
+		return false
+	}
+	head := &x.stream.Head
+	var own []byte
+	if head.Status == 200 && x.Meter.Means == signal.None {
+		own = x.turn.SplitItems(x.plainBody(int(x.plan.Cache.MaxBody)), p.Clock())
+	}
+	if x.turn.AddedIDs() == nil {
+		return false
+	}
+	if own == nil {
+		x.turn.RejectEnlarged(p.Clock())
+		p.close(x, x.attempt)
+		p.sendAgain(x)
+		return true
+	}
+	x.replaceBody(own)
+	head.Fields = cache.ItemFields(head.Fields)
+	return false
+}
+
+// isUnrelatedToIDs reports whether the response is about the provider's health, its quota or the key.
+func (x *exchange) isUnrelatedToIDs() bool {
+	if means := x.Meter.Means; means != signal.None {
+		return means != signal.NotInPlan // A plan may limit the number of ids.
+	}
+	status := x.stream.Head.Status
+	return status >= 500 || status == 429 || status == 401
+}
+
+func (x *exchange) noteEnlargedFailure() {
+	if o := x.result.Outcome; o != outcome.AttemptSuccess && o != outcome.AttemptCanceled && x.result.RequestWritten {
+		x.turn.FailEnlarged()
+	}
+}
+
+// hideAddedIDs keeps an error from showing what other callers have requested.
+func (x *exchange) hideAddedIDs() {
+	added := x.turn.AddedIDs()
+	if added == nil || !x.answered {
+		return
+	}
+	head := &x.stream.Head
+	head.Fields = slices.DeleteFunc(cache.DropValidators(head.Fields), func(f http1.Field) bool {
+		return !cache.DescribesFailure(f.Name) && !http1.EqualFold(f.Name, "cache-control") && items.Mentions(f.Value, added)
+	})
+	x.passing = x.passing[:0]
+	if x.stream.Whole && len(x.stream.Held) == 0 {
+		return
+	}
+	body := x.plainBody(maxSearched)
+	cleaned := items.Unquote(body, added)
+	switch {
+	case body == nil || len(body) > maxSearched || items.Mentions(cleaned, added):
+		x.replaceBody(nil)
+		x.Meter.Hint = cmp.Or(x.Meter.Hint, "the body is left out: it may name ids that the proxy added to the request")
+	case !bytes.Equal(cleaned, body):
+		x.replaceBody(cleaned)
+	}
+}
