@@ -56,7 +56,7 @@ var cores = map[string][]string{
 	"cache/decision": {internal + "cache"},
 	"cache/items":    nil,
 	"cache/store":    nil,
-	"cache/deflated": {"github.com/klauspost/compress/flate"}, // a function of bytes
+	"cache/deflated": {"github.com/klauspost/compress/flate", "github.com/klauspost/compress/gzip"}, // a function of bytes
 	"cache/coalesce": nil,
 	"cache/tier":     {"github.com/klauspost/compress/s2"}, // a function of bytes
 }

@@ -149,6 +149,7 @@ func (x *exchange) settled() turn.Answer {
 		}
 		if !a.Streamed && x.stream.Head.Body != http1.NoBody {
 			a.Body = x.stream.Held
+			a.Gzip = x.stream.Original()
 		}
 	}
 	return a

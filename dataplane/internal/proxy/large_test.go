@@ -106,6 +106,27 @@ func TestStoredResultIsSentCompressed(t *testing.T) {
 	}
 }
 
+func TestResultStaysInTheProvidersGzipUntilItIsRead(t *testing.T) {
+	for _, field := range []string{"Accept-Encoding: gzip", "Accept: */*"} {
+		b := newRPCBench(t, storesUpTo(1<<20))
+		// Empty members make the provider's form the larger one.
+		original := gzipped(largeResult("1", 200<<10)) + strings.Repeat(gzipped(""), 1000)
+		b.script.Store(new(func(string) string { return reply("200 OK", original, jsonType, "Content-Encoding: gzip") }))
+		for i, id := range []string{"1", `"second"`, "3"} {
+			resp, body := b.do(post(call(id, "eth_chainId"), field))
+			if decoded(resp, body) != largeResult(id, 200<<10) {
+				t.Fatalf("%s, id %s: %v, %d bytes", field, id, resp.Header, len(body))
+			}
+			b.proxyIdle()
+			stored := b.proxy.Cache.Total()
+			isOriginal := stored.Bytes > int64(len(original))
+			if isOriginal != (i == 0) || stored.Entries != 1 || b.asked.Load() != 1 || b.proxy.memory.Used() != 0 {
+				t.Errorf("%s, id %s: %+v, %d upstream requests, %d bytes claimed", field, id, stored, b.asked.Load(), b.proxy.memory.Used())
+			}
+		}
+	}
+}
+
 // Buffers are recycled, and a batch is rewritten: neither may show in another response.
 func TestCompressedResultsStayApart(t *testing.T) {
 	b := newRPCBench(t, storesUpTo(1<<20))

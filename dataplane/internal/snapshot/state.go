@@ -71,7 +71,7 @@ type Cluster struct {
 func NewState(m *metrics.Node, dial upstream.DialFunc, lookup func(string) (string, bool), clock func() int64) *State {
 	s := &State{
 		metrics: m, dial: dial, lookup: lookup, clock: clock,
-		cache:      store.New(0, 0, store.Memory{Alloc: offheap.Alloc, Free: offheap.Free}),
+		cache:      store.New(0, 0, store.Memory{Alloc: offheap.Alloc, Free: offheap.Free, Populate: offheap.Populate}),
 		chains:     chain.NewSet(nil),
 		buckets:    make(map[string]*lease.Window),
 		servers:    make(map[string]*serverState),

@@ -53,6 +53,7 @@ var (
 // inflation is a large body in both codings.
 type inflation struct {
 	packed, plain []byte
+	mayPass       bool // the caller accepts packed
 	spare         bool // plain has not left the request
 }
 
@@ -96,8 +97,8 @@ func (s *Stream) Inflate(head http1.Response, buf []byte, most int, mayPass bool
 		return unexpected(err)
 	case whole:
 		head.Body, head.Length = http1.Fixed, int64(len(plain))
-		if mayPass && len(plain) >= sample {
-			s.both = inflation{packed: s.Held, plain: plain}
+		if s.Whole && len(plain) >= sample {
+			s.both = inflation{packed: s.Held, plain: plain, mayPass: mayPass}
 		}
 	case mayPass:
 		return nil
@@ -108,15 +109,24 @@ func (s *Stream) Inflate(head http1.Response, buf []byte, most int, mayPass bool
 	return nil
 }
 
-// Packed returns the gzip bytes of a large body that Inflate might have passed and that nothing
-// has replaced since; otherwise nil. The caller sends those instead of Held, which Open then recycles.
-func (s *Stream) Packed() []byte {
+// Original returns the gzip bytes of a large body that Inflate has decompressed and that nothing
+// has replaced since; otherwise nil.
+func (s *Stream) Original() []byte {
 	b := &s.both
 	if b.plain == nil || len(s.Held) != len(b.plain) || &s.Held[0] != &b.plain[0] {
 		return nil
 	}
-	b.spare = true
 	return b.packed
+}
+
+// Packed is Original for a body that Inflate might have passed. The caller sends it instead of
+// Held, which Open then recycles.
+func (s *Stream) Packed() []byte {
+	if !s.both.mayPass || s.Original() == nil {
+		return nil
+	}
+	s.both.spare = true
+	return s.both.packed
 }
 
 func (b *inflation) release() {

@@ -43,7 +43,7 @@ func (w Watch[T]) Wait(gone <-chan struct{}, deadline <-chan time.Time) (o Outco
 	for {
 		select {
 		case <-f.done: // A result counts even after the deadline.
-			return f.outcome, f.result
+			return f.outcome, *f.result
 		default:
 		}
 		delay, changed := f.watch()

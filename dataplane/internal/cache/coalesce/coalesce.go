@@ -68,7 +68,7 @@ type flight[T any] struct {
 	delay    Delay
 	changed  chan struct{} // closed when delay changes; nil = nobody listens
 	outcome  Outcome
-	result   T
+	result   *T // allocated with done, because nobody waits for most flights
 }
 
 // Lead begins the flight of that key, with t as its leader, unless there is one.
@@ -117,7 +117,7 @@ func (g *Group[T]) Wait(t *Ticket[T], key []byte, gone <-chan struct{}, deadline
 		select {
 		case <-changed:
 		case <-f.done:
-			return f.outcome, f.result
+			return f.outcome, *f.result
 		case <-f.lead:
 			return f.takeOver(t, gone, deadline), result
 		case <-gone:
@@ -162,6 +162,7 @@ func (f *flight[T]) expectWaitersLocked() {
 	if f.done == nil {
 		f.lead = make(chan struct{}, 1)
 		f.done = make(chan struct{})
+		f.result = new(T)
 	}
 }
 

@@ -329,7 +329,7 @@ func TestLateCalls(t *testing.T) {
 	second.Share(give(2))
 	second.Fail(-1)
 	second.Abandon()
-	if <-f.done; f.outcome != Shared || f.result != 2 {
-		t.Errorf("outcome %d, result %d", f.outcome, f.result)
+	if <-f.done; f.outcome != Shared || *f.result != 2 {
+		t.Errorf("outcome %d, result %d", f.outcome, *f.result)
 	}
 }

@@ -21,7 +21,7 @@ func (t *Ticket[T]) Share(build func() (result T, ok bool)) {
 	}
 	defer close(f.done) // with Alone, should build panic
 	if result, ok := build(); ok {
-		f.outcome, f.result = Shared, result
+		f.outcome, *f.result = Shared, result
 	}
 }
 
@@ -46,7 +46,7 @@ func (t *Ticket[T]) Fail(result T) {
 	}
 	f.sealLocked()
 	if f.isAwaitedLocked() {
-		f.outcome, f.result = Failed, result
+		f.outcome, *f.result = Failed, result
 		close(f.done)
 	}
 }

@@ -40,17 +40,26 @@ var writers = sync.Pool{New: func() any {
 
 // Append appends the deflated form of plain, which has to be shorter than 4 GiB.
 func Append(dst, plain []byte) []byte {
-	dst = append(dst, magic...)
+	dst, _ = appendStream(appendHeader(dst, magic, plain), bytes.NewReader(plain))
+	return dst
+}
+
+func appendHeader(dst, form, plain []byte) []byte {
+	dst = append(dst, form...)
 	dst = binary.LittleEndian.AppendUint32(dst, crc32.ChecksumIEEE(plain))
-	dst = binary.LittleEndian.AppendUint32(dst, uint32(len(plain)))
+	return binary.LittleEndian.AppendUint32(dst, uint32(len(plain)))
+}
+
+// appendStream deflates what can be read of plain, and returns how many bytes that was.
+func appendStream(dst []byte, plain io.Reader) (stream []byte, length int64) {
 	out := bytes.NewBuffer(dst)
 	w, _ := writers.Get().(*flate.Writer)
 	defer writers.Put(w)
 	w.Reset(out)
-	_, _ = w.Write(plain) // A buffer takes every byte.
+	length, _ = io.Copy(w, plain) // A buffer takes every byte, and the length shows a failed read.
 	_ = w.Flush()
 	w.Reset(io.Discard) // The pool must not keep the buffer.
-	return out.Bytes()
+	return out.Bytes(), length
 }
 
 // Parse reports whether stored bytes are a deflated text.

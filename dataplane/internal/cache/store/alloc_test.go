@@ -42,7 +42,7 @@ func TestEntriesAreNoHeapObjects(t *testing.T) {
 		return m.HeapObjects
 	}
 	before := objects()
-	s := New(256<<20, 4096, Memory{offheap.Alloc, offheap.Free})
+	s := New(256<<20, 4096, Memory{offheap.Alloc, offheap.Free, offheap.Populate})
 	defer s.Resize(0, 0, 0)
 	fill(s, 1_000_000, 100)
 	if after := objects(); after > before+1000 {
@@ -66,7 +66,7 @@ func fill(s *Store, n, size int) {
 func TestMemoryIsBounded(t *testing.T) {
 	const size = 64 << 20
 	before := resident(t)
-	s := New(size, 320<<10, Memory{offheap.Alloc, offheap.Free})
+	s := New(size, 320<<10, Memory{offheap.Alloc, offheap.Free, offheap.Populate})
 	if grown := resident(t) - before; grown > 2<<20 {
 		t.Errorf("an empty store takes %d KiB", grown>>10)
 	}
@@ -101,7 +101,7 @@ func resident(t *testing.T) int64 {
 func BenchmarkHit(b *testing.B) {
 	for _, size := range []int{200, 2000, 32_000} {
 		b.Run(fmt.Sprint(size, "B"), func(b *testing.B) {
-			s := New(64<<20, 320<<10, Memory{offheap.Alloc, offheap.Free})
+			s := New(64<<20, 320<<10, Memory{offheap.Alloc, offheap.Free, offheap.Populate})
 			defer s.Resize(0, 0, 0)
 			const n = 1000
 			fill(s, n, size)
@@ -124,7 +124,7 @@ func BenchmarkHit(b *testing.B) {
 }
 
 func BenchmarkPut(b *testing.B) {
-	s := New(64<<20, 320<<10, Memory{offheap.Alloc, offheap.Free})
+	s := New(64<<20, 320<<10, Memory{offheap.Alloc, offheap.Free, offheap.Populate})
 	defer s.Resize(0, 0, 0)
 	b.ReportAllocs()
 	fill(s, b.N, 2000)
@@ -132,7 +132,7 @@ func BenchmarkPut(b *testing.B) {
 
 // BenchmarkCollection is what a collection costs with a million entries.
 func BenchmarkCollection(b *testing.B) {
-	s := New(256<<20, 4096, Memory{offheap.Alloc, offheap.Free})
+	s := New(256<<20, 4096, Memory{offheap.Alloc, offheap.Free, offheap.Populate})
 	defer s.Resize(0, 0, 0)
 	fill(s, 1_000_000, 100)
 	for b.Loop() {
@@ -142,7 +142,7 @@ func BenchmarkCollection(b *testing.B) {
 
 // BenchmarkPurge is a purge that looks at a million entries and is meant for none.
 func BenchmarkPurge(b *testing.B) {
-	s := New(256<<20, 4096, Memory{offheap.Alloc, offheap.Free})
+	s := New(256<<20, 4096, Memory{offheap.Alloc, offheap.Free, offheap.Populate})
 	defer s.Resize(0, 0, 0)
 	fill(s, 1_000_000, 100)
 	other := []byte("other")
@@ -150,4 +150,17 @@ func BenchmarkPurge(b *testing.B) {
 		s.Purge(func(key []byte) bool { return bytes.HasPrefix(key, other) })
 	}
 	b.ReportMetric(float64(b.Elapsed().Nanoseconds())/float64(b.N)/float64(s.Total().Entries), "ns/entry")
+}
+
+func TestMemoryIsPopulatedOnceAndAsNeeded(t *testing.T) {
+	populated := 0
+	s := New(1<<20, 4096, Memory{heap.Alloc, heap.Free, func(b []byte) { populated += len(b) }})
+	fill(s, 3, 1000)
+	if populated != 0 {
+		t.Errorf("%d bytes for three entries", populated)
+	}
+	fill(s, 5000, 1000)
+	if want := len(s.table.Load().shards[0].arena) - populateStep; populated != want {
+		t.Errorf("%d bytes for a full store, want %d", populated, want)
+	}
 }

@@ -69,7 +69,7 @@ func TestStoreWhileItMoves(t *testing.T) {
 // and again, a change or a purge that has returned leaves no answer from before it.
 func TestChangesAgainstFetchesAndMoves(t *testing.T) {
 	const resources = 20
-	s := New(8<<20, 1000, Memory{offheap.Alloc, offheap.Free})
+	s := New(8<<20, 1000, Memory{offheap.Alloc, offheap.Free, offheap.Populate})
 	defer s.Resize(0, 0, 0)
 	var truth [resources]atomic.Uint64 // what the provider answers now
 	stop := make(chan struct{})

@@ -23,13 +23,15 @@ type shard struct {
 	passed  uint64 // blocks that the tail has passed, ever: the number of the one at the tail
 	live    int
 
+	populated int // where populate continues in the arena
+
 	buckets []uint32 // reference of the first block, a power of two of them
 }
 
 const firstBuckets = 16
 
 func newShard(s *Store, size int64) *shard {
-	return &shard{store: s, arena: s.memory.Alloc(int(size)), buckets: make([]uint32, firstBuckets)}
+	return &shard{store: s, arena: s.memory.Alloc(int(size)), populated: populateStep, buckets: make([]uint32, firstBuckets)}
 }
 
 func (sh *shard) get(resource []byte, sum uint64, c Chooser, now int64, head, body []byte) (h, b []byte, ok, closed bool) {
@@ -87,6 +89,7 @@ func (sh *shard) write(k Key, sum uint64, e *Entry, now int64) (written bool) {
 	}
 	sh.trim(k, sum)
 	at := sh.reserve(size, now)
+	sh.populate(at + size)
 	b := block(sh.arena[at : at+size])
 	b.write(k, sum, e, size, heat)
 	sh.link(at)
@@ -96,6 +99,20 @@ func (sh *shard) write(k Key, sum uint64, e *Entry, now int64) (written bool) {
 	sh.store.usage(e.Owner).add(1, int64(size))
 	sh.growIndex()
 	return true
+}
+
+// populateStep is a multiple of the usual page sizes. The first step of an arena is left to page
+// faults, so that a store with few entries stays small.
+const populateStep = 64 << 10
+
+// populate makes the arena resident up to end. Page faults would be most of the cost of a write.
+func (sh *shard) populate(end int) {
+	if end <= sh.populated || sh.store.memory.Populate == nil {
+		return
+	}
+	end = min((end+populateStep-1)&^(populateStep-1), len(sh.arena))
+	sh.store.memory.Populate(sh.arena[sh.populated:end])
+	sh.populated = end
 }
 
 // find is the entry of a key, and where it lies.

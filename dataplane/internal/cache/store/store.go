@@ -22,6 +22,8 @@ import (
 type Memory struct {
 	Alloc func(n int) []byte
 	Free  func([]byte)
+	// Populate, if not nil, is told of the part that is about to be written for the first time.
+	Populate func([]byte)
 }
 
 // Key names an entry. Its first Group bytes name the resource that it belongs

@@ -1,6 +1,7 @@
 package turn
 
 import (
+	"slices"
 	"time"
 
 	"apiproxy.internal/dataplane/internal/cache"
@@ -16,6 +17,7 @@ type Answer struct {
 	Head       *http1.Response // nil = the provider gave no usable answer
 	Fields     []http1.Field   // of Head, as they go to a client
 	Body       []byte          // unless it is streamed
+	Gzip       []byte          // a large Body as it arrived, if the node has decompressed it
 	Streamed   bool            // the body comes later, piece by piece: see Turn.Collect
 	RetryAfter time.Duration   // as the provider has it
 	// Means is Failed or Limited for an answer that says so otherwise than by its status, and
@@ -150,7 +152,9 @@ func (b *batch) settle(t *Turn, now int64) (confirmed bool) {
 	a.Complete = true
 	if a.Status == 200 {
 		b.observe(t, now)
-		b.storeResults(t, &a, jsonrpc.Latest)
+		if slices.ContainsFunc(b.results, func(r result) bool { return r.class == jsonrpc.Latest }) {
+			b.storeResults(t, &a, jsonrpc.Latest)
+		}
 		b.storeResults(t, &a, jsonrpc.Fixed)
 	}
 	b.shareCalls(t, &a)
@@ -181,7 +185,7 @@ func (b *batch) storeResults(t *Turn, a *cache.Answer, class jsonrpc.Class) {
 		}
 		b.appendKey(t, i)
 		t.Forward() // one resource for each call, and nothing invalidates it
-		t.putResult(value)
+		t.putResult(value, b.results[i].found)
 		b.results[i].stored = true
 	}
 }

@@ -166,6 +166,9 @@ func (b *batch) findResult(t *Turn, i int, now int64) (found bool) {
 		return false
 	}
 	meta, _, ok := cache.ParseHead(b.head)
+	if ok {
+		b.bodies, ok = t.extract(b.bodies, start, now)
+	}
 	deflated := ok && t.staysDeflated(b.bodies[start:], &meta)
 	if ok && !deflated {
 		b.bodies, ok = t.unpack(b.bodies, start)

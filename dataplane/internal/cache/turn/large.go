@@ -17,8 +17,9 @@ const large = 64 << 10
 
 var packBuffers = sync.Pool{New: func() any { return new([]byte) }}
 
-// putResult stores the result of the call with t.key.
-func (t *Turn) putResult(result []byte) {
+// putResult stores the result of the call with t.key. Most large results are never read, so one
+// stays in the provider's gzip unless the call was repeated.
+func (t *Turn) putResult(result []byte, repeated bool) {
 	if len(result) < large {
 		t.put(result, nil)
 		return
@@ -28,12 +29,50 @@ func (t *Turn) putResult(result []byte) {
 	}
 	buf, _ := packBuffers.Get().(*[]byte)
 	defer packBuffers.Put(buf) // put copies
-	*buf = deflated.Append(slices.Grow((*buf)[:0], len(result)/6), result)
+	contents := result
+	if offset, ok := t.answer.offsetInGzip(result); ok && !repeated {
+		*buf = deflated.AppendOriginal((*buf)[:0], t.answer.Gzip, result, offset)
+		contents = t.answer.Body
+	} else {
+		*buf = deflated.Append(slices.Grow((*buf)[:0], len(result)/6), result)
+	}
 	if !t.store.AdmitsLarge(t.key[:t.resource], len(*buf), t.entry.meta.Stored) {
 		return
 	}
-	t.keepSecretsLocal(result)
+	t.keepSecretsLocal(contents)
 	t.put(*buf, nil)
+}
+
+// offsetInGzip finds a result in a body that arrived well compressed and has little else in it.
+func (a *Answer) offsetInGzip(result []byte) (offset uint16, ok bool) {
+	envelope := len(a.Body) - len(result)
+	if a.Gzip == nil || len(a.Gzip) > len(result)/2 || envelope > maxEnvelope {
+		return 0, false
+	}
+	for i := range envelope {
+		if &a.Body[i] == &result[0] {
+			return uint16(i), true
+		}
+	}
+	return 0, false
+}
+
+// extract takes the stored result at the end of bodies, from start on, out of the provider's gzip if
+// it is still in there. The store keeps the new form for later hits.
+func (t *Turn) extract(bodies []byte, start int, now int64) (extracted []byte, ok bool) {
+	original, isOriginal := deflated.ParseOriginal(bodies[start:])
+	if !isOriginal {
+		return bodies, true
+	}
+	if int64(original.Len()) > t.plan.Cache.MaxBody || !t.Memory.Take(len(original)) {
+		return bodies, false
+	}
+	text, ok := original.Extract()
+	if !ok {
+		return bodies, false
+	}
+	t.store.ReplaceBody(t.key[:t.resource], original, text, now)
+	return append(bodies[:start], text...), true
 }
 
 // staysDeflated reports whether a stored result goes to the caller without being decompressed.

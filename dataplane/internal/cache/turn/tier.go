@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"apiproxy.internal/dataplane/internal/cache"
-	"apiproxy.internal/dataplane/internal/cache/deflated"
 	"apiproxy.internal/dataplane/internal/cache/store"
 	"apiproxy.internal/dataplane/internal/cache/tier"
 	"apiproxy.internal/dataplane/internal/http1"
@@ -188,8 +187,7 @@ func (t *Turn) share(until int64, body []byte) {
 	all := make([]byte, 0, len(e.key)+len(e.head)+len(body))
 	all = append(append(append(all, e.key...), e.head...), body...)
 	key, head := all[:len(e.key):len(e.key)], all[len(e.key):len(e.key)+len(e.head):len(e.key)+len(e.head)]
-	_, isDeflated := deflated.Parse(body)
-	isDeflated = isDeflated && t.kind == &t.batch // See putResult.
+	isDeflated := t.kind == &t.batch && bytes.HasPrefix(body, zstdMagic) // See putResult.
 	wall := t.answer.Received.UnixNano()
 	s.tier.Share(t.answerKey(), &tier.Entry{
 		Origin: t.plan.Origin, Purge: s.purges.Last(), Change: s.change,
