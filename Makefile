@@ -137,7 +137,7 @@ accuracy-short: build ## the same in a minute: 3 nodes, a few loads and faults
 
 # EFFICIENCY may choose parts and another chain, as in
 # EFFICIENCY='--parts bill --block-time 250ms --finality 0'; see bin/efficiency --help.
-efficiency: build ## what JSON-RPC traffic costs in units, bytes, latency and CPU, each beside its target: seven minutes
+efficiency: build ## what traffic costs in units, bytes, latency and CPU, each beside its target: ten minutes
 	$(BIN)/efficiency --bin $(BIN) $(EFFICIENCY)
 
 bench-cluster: ## how soon a change, a purge and an open breaker are everywhere, 300 times on ten nodes; needs an idle machine

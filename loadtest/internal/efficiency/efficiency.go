@@ -1,4 +1,4 @@
-// Package efficiency measures what JSON-RPC traffic costs through a cluster of processes.
+// Package efficiency measures what traffic costs through a cluster of processes.
 package efficiency
 
 import (
@@ -17,16 +17,16 @@ import (
 )
 
 // Parts are the workloads of Efficiency.
-var Parts = []string{"bill", "dapp", "watchers", "merge", "flaky", "tail", "bursts", "cpu", "large", "idle", "sockets", "events"}
+var Parts = []string{"bill", "dapp", "watchers", "wallet", "merge", "flaky", "tail", "bursts", "cpu", "large", "idle", "sockets", "events"}
 
-// Efficiency measures what JSON-RPC traffic costs in units, bytes, latency and CPU time.
+// Efficiency measures what traffic costs in units, bytes, latency and CPU time.
 type Efficiency struct {
 	Bin, Dir string
 	Parts    []string
 	Chain    string        // the provider's jsonrpc.chain; "" = not set
 	Hedge    time.Duration // its hedge.after in tail; 0 = not set
 
-	// The rest describes bill and dapp; Nodes and Length also watchers.
+	// The rest describes bill and dapp; Nodes and Length also watchers; Nodes and Seed also wallet.
 	Nodes                []int
 	Length               time.Duration
 	BlockTime, LatestTTL time.Duration
@@ -48,7 +48,7 @@ func (e *Efficiency) Run(ctx context.Context, out io.Writer) error {
 	both := func(context.Context) error { return bills() }
 	parts := map[string]func(context.Context) error{
 		"bill": both, "dapp": both, "merge": e.merge, "flaky": e.flaky, "tail": e.tail, "bursts": e.bursts, "cpu": e.cpu, "large": e.large, "idle": e.idle,
-		"sockets": e.sockets, "events": e.events, "watchers": e.watchers,
+		"sockets": e.sockets, "events": e.events, "watchers": e.watchers, "wallet": e.wallet,
 	}
 	if err := e.check(); err != nil {
 		return err

@@ -22,7 +22,7 @@ import (
 	"apiproxy.internal/shared/porttest"
 )
 
-// testbed is an EVM provider with a cluster or nginx in front of it.
+// testbed is a fake provider with a cluster or nginx in front of it.
 type testbed struct {
 	provider   *evm.Provider
 	sockets    sockets.Provider // at /ws
@@ -63,30 +63,36 @@ func (e *Efficiency) ours(nodes int, proxy string, provider ...string) front {
 func clusterFront(bin string, nodes int, proxy string, provider ...string) front {
 	return func(ctx context.Context, r *testbed) error {
 		const unlimited = "{rate: 1000000, burst: 1000000}"
-		c, err := rig.New(rig.Options{
-			Dir: r.dir, Bin: bin, Token: "efficiency-admin-token", Secret: "efficiency-nats-secret",
-			Seed: fmt.Appendf(nil, testbedConfig, unlimited, proxy, r.upstream, strings.Join(provider, ", ")), SeedNodes: true,
-			ControllerEnv: os.Environ(), NodeEnv: append(os.Environ(), "SSL_CERT_FILE="+r.trusted), NodeFlags: []string{"--debug-admitted-at"},
-		}, min(nodes, 1), max(nodes, 1))
-		if err != nil {
-			return err
-		}
-		r.cleanup = append(r.cleanup, c.Close)
-		if err := c.Start(); err != nil {
-			return err
-		}
-		for _, s := range slices.Concat(c.Controllers, c.Nodes) {
-			r.processes = append(r.processes, s.Process)
-		}
-		for _, n := range c.Nodes {
-			r.urls = append(r.urls, n.URL()+"/eth/")
-		}
-		if nodes > 0 {
-			err = c.AwaitNodes(ctx, nodes)
-		}
-		rig.Sleep(ctx, 700*time.Millisecond) // The first shares settle meanwhile.
+		config := fmt.Appendf(nil, testbedConfig, unlimited, proxy, r.upstream, strings.Join(provider, ", "))
+		return r.startCluster(ctx, bin, nodes, config, "/eth/")
+	}
+}
+
+// startCluster starts the programs in bin. The URLs of the testbed are that path at each node.
+func (r *testbed) startCluster(ctx context.Context, bin string, nodes int, config []byte, path string) error {
+	c, err := rig.New(rig.Options{
+		Dir: r.dir, Bin: bin, Token: "efficiency-admin-token", Secret: "efficiency-nats-secret",
+		Seed: config, SeedNodes: true,
+		ControllerEnv: os.Environ(), NodeEnv: append(os.Environ(), "SSL_CERT_FILE="+r.trusted), NodeFlags: []string{"--debug-admitted-at"},
+	}, min(nodes, 1), max(nodes, 1))
+	if err != nil {
 		return err
 	}
+	r.cleanup = append(r.cleanup, c.Close)
+	if err := c.Start(); err != nil {
+		return err
+	}
+	for _, s := range slices.Concat(c.Controllers, c.Nodes) {
+		r.processes = append(r.processes, s.Process)
+	}
+	for _, n := range c.Nodes {
+		r.urls = append(r.urls, n.URL()+path)
+	}
+	if nodes > 0 {
+		err = c.AwaitNodes(ctx, nodes)
+	}
+	rig.Sleep(ctx, 700*time.Millisecond) // The first shares settle meanwhile.
+	return err
 }
 
 const testbedNginx = `daemon off;
