@@ -115,6 +115,9 @@ func (lang *language) newWindowView(now time.Time, unit string, w status.Window)
 		v.Level = bad
 		v.Text = lang.join(v.Text, lang.say("spent until %s", lang.when(now, *w.ResetsAt)))
 	}
+	if w.Pacing != nil {
+		v.Text = lang.join(v.Text, lang.pacingText(w))
+	}
 	return v
 }
 

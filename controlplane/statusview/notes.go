@@ -72,7 +72,7 @@ func (lang *language) notes(doc *status.Document, names []string) []note {
 	found = lang.appendNote(found, warn, "Budget of a caller spent", spentBudgets(doc))
 	found = lang.appendNote(found, warn, "Account throttled", accounts(doc, names, func(a *status.Account) bool { return a.State == status.AccountThrottled }))
 	found = lang.appendNote(found, warn, "Units of lost nodes are unaccounted", accounts(doc, names, func(a *status.Account) bool { return a.State == status.AccountUnaccounted }))
-	found = lang.appendNote(found, warn, "Quota runs out early", accounts(doc, names, func(a *status.Account) bool { return runsOut(doc.GeneratedAt, a) }))
+	found = append(found, lang.runningOut(doc, names)...)
 	found = append(found, lang.statedLimits(doc, names)...)
 	found = lang.appendNote(found, warn, "Account without a key", accounts(doc, names, func(a *status.Account) bool { return a.State == status.AccountNoKey && !a.HasRejectedKey() }))
 	found = lang.appendNote(found, warn, "API key rejected by the provider", rejectedKeys(doc, names))

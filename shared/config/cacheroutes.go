@@ -7,6 +7,8 @@ type CacheLifetime struct {
 	// Match has patterns like those of Provider.CacheBypass, one of which has to match.
 	Match []string `json:"match"`
 	TTL   Duration `json:"ttl" range:"1ms..24h"`
+	// IgnoreNoCache serves stored responses to callers that send no-cache too.
+	IgnoreNoCache bool `json:"ignore_no_cache,omitempty"`
 }
 
 // cacheRoutes checks the settings that select requests by path or parameter.

@@ -103,8 +103,12 @@ func (r *report) stretch(path string, p *Provider) {
 	if s == nil {
 		return
 	}
+	paced := s.Auto || r.given(child(path, "max_age"))
+	if paced {
+		r.pacing(path, p)
+	}
 	for _, name := range []string{"below", "times"} {
-		if !r.given(child(path, name)) {
+		if !paced && !r.given(child(path, name)) {
 			r.refuse(child(path, name), "is missing", "write both, such as {below: 20%, times: 3}")
 		}
 	}

@@ -99,9 +99,13 @@ type Provider struct {
 // StretchTTL says when units are short, and what follows.
 type StretchTTL struct {
 	// Below is how much of a period's limit is left at most, with every account.
-	Below Percent `json:"below"`
+	Below Percent `json:"below,omitempty"`
 	// Times is how many times as long copies stay fresh.
-	Times int `json:"times" range:"2..100"`
+	Times int `json:"times,omitempty" range:"2..100"`
+	// Auto lengthens lifetimes just enough for the quota to last, in place of Below and Times.
+	Auto bool `json:"auto,omitempty"`
+	// MaxAge is the oldest that Auto lets a response become.
+	MaxAge Duration `json:"max_age,omitempty" range:"1s..24h"`
 }
 
 // Timeout bounds one attempt.

@@ -73,6 +73,8 @@ type Window struct {
 	Usual, Dearest Units
 	// Estimated says that some requests reserve an estimate, and get back what they do not use.
 	Estimated bool
+	// Paced says that a provider serves older data to make this window last.
+	Paced bool
 
 	// Sliding is the length of a rolling window without a burst, or of a bucket for one request.
 	// It is the bucket below only
@@ -158,6 +160,7 @@ func (d *Document) Upstreams() []Upstream {
 
 func (d *Document) resolve(provider string, p *Provider, label string, a *Account) ResolvedAccount {
 	r := ResolvedAccount{Label: label, Name: provider + "/" + label, path: "providers." + provider + ".accounts." + label}
+	paced := d.isAccountPaced(p, a.Use)
 	if a.Use != "" {
 		r.Name, r.path = a.Use, "accounts."+a.Use
 		a = d.Accounts[a.Use]
@@ -176,6 +179,7 @@ func (d *Document) resolve(provider string, p *Provider, label string, a *Accoun
 	for _, name := range inForce.WindowNames() {
 		w := inForce.window(r.Name, name, r.renews)
 		w.Capped = r.Rules.Windows[name].Limit - w.Limit
+		w.Paced = paced && !w.IsShort()
 		r.Windows = append(r.Windows, w)
 	}
 	planStandby(inForce, r.Windows)

@@ -4,6 +4,7 @@ import (
 	"maps"
 	"time"
 
+	"apiproxy.internal/shared/internal/pacing"
 	"apiproxy.internal/shared/quota"
 )
 
@@ -32,6 +33,8 @@ type Ledger struct {
 	claimed  int64              // the spare units that it has taken over from others
 	writing  writing
 	pace     pace
+	pacing   pacing.Rule
+	pressure quota.Pressure
 	standby  standbyState
 	balances balances
 
@@ -122,6 +125,9 @@ func (l *Ledger) Reserved() int64 { return l.others + l.mine }
 
 // Configure changes the parameters.
 func (l *Ledger) Configure(p Params) {
+	if p.Paced && !l.params.Paced {
+		l.pace.points = nil // The pace without pacing predicts nothing.
+	}
 	l.params, l.looked = p, time.Time{}
 }
 

@@ -35,11 +35,13 @@ type Params struct {
 	ReleasesLost bool
 	// Estimated says that requests reserve estimates. See balances.go.
 	Estimated bool
+	// Paced says that nodes serve older data to make the window last. See pressure.go.
+	Paced bool
 }
 
 // Of are the parameters of a window of an account.
 func Of(w config.Window) Params {
-	return Params{Limit: int64(w.Limit), Capped: int64(w.Capped), Usual: int64(w.Usual), Standby: int64(w.Standby), Hold: int64(w.Hold), Sparse: w.Caller != "", Estimated: w.Estimated, Rule: func(now time.Time) (int64, time.Time) {
+	return Params{Limit: int64(w.Limit), Capped: int64(w.Capped), Usual: int64(w.Usual), Standby: int64(w.Standby), Hold: int64(w.Hold), Sparse: w.Caller != "", Estimated: w.Estimated, Paced: w.Paced, Rule: func(now time.Time) (int64, time.Time) {
 		p := w.Calendar.Period(now)
 		return p.Number, p.End
 	}}
@@ -113,8 +115,9 @@ func (l *Ledger) advance(now time.Time) {
 // sample notes what is used now. Of a period that earlier processes have begun only the
 // sum is known.
 func (l *Ledger) sample(now time.Time) {
-	if begun := time.Unix(l.period.Number, 0); len(l.pace.points) == 0 && l.used() > 0 && begun.Before(now) {
+	if begun := time.Unix(l.period.Number, 0); len(l.pace.points) == 0 && l.used() > 0 && begun.Before(now) && !l.params.Paced {
 		l.pace.points = []point{{begun, 0}}
 	}
 	l.pace.note(now, l.used()-l.outstanding()-l.unsettled(), counts(l.length(now)))
+	l.updatePressure(now)
 }

@@ -166,6 +166,7 @@ func (l *Ledger) answer(now time.Time, a *account) (quota.PeriodAnswer, bool) {
 		Carried: l.period.Carried, Corrected: l.period.Corrected,
 		Estimates: l.outstanding() + l.carried.estimates - a.estimates, Spare: l.period.Spare,
 		Unsettled: l.withheldUnsettled(), Permit: l.permitOf(a), NeedsPermit: l.params.Estimated,
+		Pressure: l.pressure,
 	}
 	t := &a.told
 	news := x.Granted != t.Granted || x.Permit != t.Permit || x.Number != t.Number || x.Foreign != t.Foreign && !l.retired || x.Keep < t.Keep/2 || x.Keep > 2*t.Keep ||

@@ -1,6 +1,10 @@
 package period
 
-import "time"
+import (
+	"time"
+
+	"apiproxy.internal/shared/quota"
+)
 
 // Status is a window at one moment, in thousandths of a unit.
 type Status struct {
@@ -21,6 +25,8 @@ type Status struct {
 	// Forecast is when all will be spent at the pace of the last day, or of the last hour
 	// for windows of up to a day. Zero = not before End.
 	Forecast time.Time
+	// Pressure is 0 unless the window is paced.
+	Pressure quota.Pressure
 }
 
 // used is what is used in the period, with what was lost in crashes.
@@ -32,6 +38,9 @@ func (l *Ledger) Status(now time.Time) Status {
 	estimates := min(l.outstanding()+l.carried.estimates, max(l.used()-l.carried.held, 0)) // an operator may have lowered the total
 	used := l.used() - l.carried.held - estimates
 	pace := l.pace.perSecond(now, l.used()-estimates-l.unsettled(), counts(l.length(now)))
+	if l.params.Paced && l.pressure < nearlyFull {
+		pace = 0
+	}
 	promised := l.standby.promiseTotals
 	promised.add(l.carried.standby, false)
 	unknown := min(l.heldByAbsent()+l.heldBySilent()+l.unsettled(), max(used, 0))
@@ -49,5 +58,6 @@ func (l *Ledger) Status(now time.Time) Status {
 		Unaccounted: promised.absent + promised.released + shown,
 		Withheld:    min(promised.silent, max(left, 0)),
 		Forecast:    forecast(now, left, pace, l.period.End),
+		Pressure:    l.pressure,
 	}
 }

@@ -142,6 +142,8 @@ type PeriodAnswer struct {
 	// leader's release grants no permits.
 	Permit      uint64 `json:"x,omitempty"`
 	NeedsPermit bool   `json:"n,omitempty"`
+	// Pressure is 0 unless the window is paced.
+	Pressure Pressure `json:"q,omitempty"`
 }
 
 // Sane is the report with everything in its range.

@@ -52,6 +52,9 @@ type Window struct {
 	Forecast    *time.Time `json:"forecast_at" doc:"When it will be spent at the pace of the last day, or of the last hour for windows of up to a day; null if not before resets_at."`
 	Closed      *Closed    `json:"closed,omitempty" doc:"While a response of the provider keeps the window closed."`
 	Stated      *Stated    `json:"stated,omitempty" doc:"If the provider states another limit than is configured. The lower of the two is in force, and is in limit."`
+
+	Pacing        *Pacing `json:"pacing,omitempty" doc:"While older data is served so that the window lasts."`
+	PacingCommand string  `json:"pacing_command,omitempty" doc:"The command that turns pacing on, if the window will be spent early and pacing can help."`
 }
 
 // Stated is a limit that the provider has stated for a window.
@@ -140,6 +143,7 @@ func describeAccounts(c Cluster, provider string, unused map[string]bool) []Acco
 			a.Windows = append(a.Windows, describeWindow(w, known))
 			a.Windows[len(a.Windows)-1].NoStandby = period.WithoutStandby(w, nodes)
 			a.Windows[len(a.Windows)-1].Stated = describeStated(c.Closed[wire.LimitStatement(w.Name)], r.Plan, w)
+			a.Windows[len(a.Windows)-1].describePacing(c.Document, provider, w, known)
 			by, closed := c.Closed[w.Name]
 			if closed {
 				a.Windows[len(a.Windows)-1].Closed = describeClosed(by)
@@ -164,6 +168,7 @@ func describeAccounts(c Cluster, provider string, unused map[string]bool) []Acco
 		}
 		all = append(all, a)
 	}
+	keepDecisivePacing(all)
 	return all
 }
 

@@ -208,6 +208,7 @@ func drawAccounts(t *table, accounts []client.Account) {
 	}
 	drawShared(t, accounts)
 	drawStated(t, accounts)
+	drawPacing(t, accounts)
 }
 
 // drawShared says which rows show the same quota.

@@ -26,6 +26,8 @@ providers:
     preset: %[2]s
     upstream: %[3]q
     # The key is read from the variable %[4]s, which may be in the file .env.
+    # Serve older responses to GET requests when the quota would not last otherwise:
+    # stretch_ttl: {auto: true, max_age: 30m}
 
 # Requests a second. All programs of this machine share one address.
 rate_limit:

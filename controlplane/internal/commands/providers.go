@@ -143,7 +143,7 @@ func (a *app) setProvider() *cobra.Command {
 	var p publishing
 	cmd := &cobra.Command{
 		Use: "set NAME FIELD=VALUE...", Short: "Change settings of a provider", Args: words(2, maxFields), Long: fieldWords,
-		Example: "  apiproxy providers set coingecko preset=coingecko-analyst cache_ttl=30s --wait", ValidArgsFunction: a.completeProvider,
+		Example: "  apiproxy providers set coingecko preset=coingecko-analyst max_wait=10s --wait", ValidArgsFunction: a.completeProvider,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			fields, err := parseFields(args[1:])
 			if err != nil {

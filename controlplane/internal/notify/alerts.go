@@ -46,13 +46,14 @@ type watched struct {
 	thresholds []config.Percent
 	about      wire.Notification
 	subject    string
+	pacing     string // the command that turns it on, if that would help
 }
 
 // NewWatch prepares the look at a configuration's periods and keys.
 func NewWatch(doc *config.Document) *Watch {
 	w, seen := &Watch{keys: map[string]wire.Notification{}}, map[string]bool{}
 	for _, b := range doc.Budgets() {
-		w.add(b.Windows, wire.Notification{Provider: b.Provider, Caller: b.Caller, Unit: b.Rules.Unit}, "The budget %s of caller "+b.Caller+" at "+b.Provider)
+		w.add(doc, b.Windows, wire.Notification{Provider: b.Provider, Caller: b.Caller, Unit: b.Rules.Unit}, "The budget %s of caller "+b.Caller+" at "+b.Provider)
 	}
 	for _, provider := range slices.Sorted(maps.Keys(doc.Providers)) {
 		for _, a := range doc.ProviderAccounts(provider) {
@@ -60,7 +61,7 @@ func NewWatch(doc *config.Document) *Watch {
 				continue // providers share it
 			}
 			seen[a.Name] = true
-			w.add(a.Windows, wire.Notification{Provider: provider, Account: a.Label, Unit: a.Rules.Unit}, "The window %s of account "+provider+"/"+a.Label)
+			w.add(doc, a.Windows, wire.Notification{Provider: provider, Account: a.Label, Unit: a.Rules.Unit}, "The window %s of account "+provider+"/"+a.Label)
 			for _, key := range a.Keys {
 				w.keys[wire.KeyClosure(a.Name, key.Name)] = wire.Notification{Provider: provider, Account: a.Label, Key: key.Name}
 			}
@@ -69,11 +70,11 @@ func NewWatch(doc *config.Document) *Watch {
 	return w
 }
 
-func (w *Watch) add(windows []config.Window, about wire.Notification, subject string) {
+func (w *Watch) add(doc *config.Document, windows []config.Window, about wire.Notification, subject string) {
 	for _, x := range windows {
 		about.Window, about.Limit = x.Of, units(int64(x.Limit))
 		if x.Kind == config.Period {
-			w.windows = append(w.windows, watched{x, x.Thresholds(), about, fmt.Sprintf(subject, x.Of)})
+			w.windows = append(w.windows, watched{x, x.Thresholds(), about, fmt.Sprintf(subject, x.Of), status.PacingCommand(doc, about.Provider, x)})
 		}
 	}
 }
@@ -119,6 +120,9 @@ func (x *watched) alerts(all []Alert, s period.Status, c Cluster) []Alert {
 		n := x.about
 		n.Event, n.Threshold, n.Used, n.ResetsAt, n.Forecast = event, int(threshold), units(s.Used), s.End.UTC(), s.Forecast.UTC()
 		n.Text = fmt.Sprintf("%s %s: %s of %s %s are used. It resets on %s.", x.subject, what, config.Units(s.Used), x.Limit, inert.Replace(n.Unit), moment(s.End))
+		if event == config.EventForecast {
+			n.Text += x.pacingAdvice()
+		}
 		about := fmt.Sprint(" ", s.End.Unix(), " ", event, " ", int(threshold), " ", int64(x.Limit))
 		if event == config.EventSpent && history.Corrected != 0 {
 			about += fmt.Sprint(" ", history.Corrected)
@@ -147,6 +151,17 @@ func (x *watched) alerts(all []Alert, s period.Status, c Cluster) []Alert {
 		add(config.EventForecast, 0, "will be spent on "+moment(s.Forecast)+" at the present pace")
 	}
 	return all
+}
+
+// pacingAdvice is the last sentence of a forecast. It may be empty.
+func (x *watched) pacingAdvice() string {
+	switch {
+	case x.Paced:
+		return " Pacing is on, but stretch_ttl.max_age is not enough."
+	case x.pacing != "":
+		return " To make it last with older data: " + x.pacing
+	}
+	return ""
 }
 
 // inert keeps a plan's unit, the only free text in a message, from being markup or a mention in a chat.

@@ -35,6 +35,8 @@ type Rules struct {
 	PassAuthorization bool
 	// Stretch is the highest that Directives.Stretch will be.
 	Stretch int64
+	// MaxPacedAge is the highest that Directives.PacedAge will be.
+	MaxPacedAge int64
 	// IgnoreMustRevalidate and IgnoreSetCookie are the operator's overrides in cache_ignore.
 	IgnoreMustRevalidate, IgnoreSetCookie bool
 	// IgnoreAuthorization and IgnoreCookie say that such a field of a request does not make the

@@ -14,6 +14,10 @@ type Directives struct {
 	// short; 0 = they do not.
 	Stretch int64
 
+	// PacedAge is the age up to which stale responses are served so that the quota lasts, in
+	// nanoseconds.
+	PacedAge int64
+
 	// Lifetime is how long the configuration makes the response to this request fresh, whatever
 	// the response says, in nanoseconds; 0 = it does not.
 	Lifetime int64

@@ -9,6 +9,7 @@ type Use uint8
 const (
 	Fresh       Use = iota // it is the answer
 	Acceptable             // stale, but the caller's max-stale allows it (RFC 9111 §5.2.1.2)
+	Paced                  // stale, but the operator allows it so that the quota lasts
 	Stretched              // stale, but the provider's quota is short
 	Refreshable            // it is the answer, and is asked about meanwhile (RFC 5861 §3)
 	Questioned             // the provider has to be asked first
@@ -72,6 +73,8 @@ func use(m *Meta, w *Directives, j *Evaluation) Use {
 		return Questioned
 	case w.maxStale != absent && -j.TTL <= second*w.maxStale:
 		return Acceptable
+	case j.Age < w.PacedAge && mayPace(m, w):
+		return Paced
 	case w.Stretch > 0 && j.Age/w.Stretch < m.Lifetime:
 		return Stretched
 	case -j.TTL < m.WhileRevalidate:

@@ -77,6 +77,9 @@ func (r *Rules) Storable(w *Directives, a *Answer) (Meta, Reason) {
 		// The freshness that the configuration gives begins when the answer comes.
 		m.Lifetime = m.InitialAge + int64(r.TTL)
 	}
+	if !onlyIfSaid && r.reusesStale(&m, a) {
+		m.Lifetime = m.InitialAge + min(m.Lifetime, staleOnArrival)
+	}
 	if !onlyIfSaid && w.Lifetime > 0 {
 		m.Lifetime = m.InitialAge + w.Lifetime
 		m.WhileRevalidate = 0
@@ -218,7 +221,7 @@ func has(fields []http1.Field, lower string) bool {
 func (r *Rules) KeepUntil(m *Meta, fields []http1.Field) int64 {
 	usable := max(m.Lifetime, m.Lifetime+m.WhileRevalidate, m.Lifetime+m.IfError) - m.InitialAge
 	if !m.NoCache && !m.MustRevalidate {
-		usable = max(usable, 2*int64(r.TTL), min(m.Lifetime, maxStretched)*r.Stretch-m.InitialAge)
+		usable = max(usable, 2*int64(r.TTL), min(m.Lifetime, maxStretched)*r.Stretch-m.InitialAge, r.MaxPacedAge-m.InitialAge)
 	}
 	if hasValidator(fields) {
 		usable = max(usable, keepValidated)

@@ -61,6 +61,7 @@ type piece struct {
 	end    atomic.Int64
 	// estimates are the charges that are not settled yet, if refunds are expected.
 	estimates atomic.Int64
+	pressure  atomic.Int64 // quota.PeriodAnswer.Pressure
 }
 
 // micro is how many micro-tokens a thousandth of a unit is: a token is a unit.
@@ -316,6 +317,7 @@ func (p *Period) Apply(now, nonce int64, a quota.PeriodAnswer) {
 		p.returning = p.returning.after(nonce)
 		p.elsewhere.Store(a.Rest + p.returning.sum())
 		p.theirEstimates.Store(a.Estimates)
+		x.pressure.Store(int64(a.Pressure))
 		if p.keep.Swap(a.Keep) > 0 && a.Keep == 0 { // A request at another node may wait for the stock.
 			p.mustReport.Store(true)
 			p.signal()

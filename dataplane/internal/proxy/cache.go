@@ -69,6 +69,9 @@ func (p *Proxy) lookUp(x *exchange) (step decision.Step, takesPart bool) {
 	now := max(x.now, x.waited)
 	x.ended = p.flights.Ended()
 	t.Directives.Stretch = x.plan.Stretch(now)
+	if !x.plan.BodyIsQuestion(x.method) {
+		t.Directives.PacedAge = x.plan.PacedAge(now)
+	}
 	t.Look(now)
 	return t.Arrive(x.plan.State(now)), true
 }

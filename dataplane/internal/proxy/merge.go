@@ -58,6 +58,10 @@ func (p *Proxy) merge(x *exchange) bool {
 			p.serveStored(x, decision.Merged)
 			return false
 		}
+		if t.Stored.Found && t.Stored.Evaluation.Use == cache.Paced {
+			p.serveStored(x, decision.Paced)
+			return false
+		}
 	case coalesce.Failed:
 		p.passFailure(x, &result)
 		return false
@@ -127,11 +131,12 @@ func (p *Proxy) cameLate(x *exchange) bool {
 	}
 	now := p.Clock()
 	x.turn.LookAgain(now)
-	if x.turn.Arrive(x.plan.State(now)) != decision.Fresh {
+	step := x.turn.Arrive(x.plan.State(now))
+	if step != decision.Fresh && step != decision.Paced {
 		return false
 	}
 	x.turn.ShareStored()
-	p.serveStored(x, decision.Fresh)
+	p.serveStored(x, step)
 	return true
 }
 

@@ -189,7 +189,7 @@ func (p *Proxy) serveFound(x *exchange, fresh decision.Step) bool {
 	if step == decision.Forward || step == decision.Refuse {
 		return false
 	}
-	if t.Stored.Evaluation.Use == cache.Fresh {
+	if t.Stored.Evaluation.Use == cache.Fresh || step == decision.Paced {
 		t.ShareStored()
 	}
 	if step == decision.Fresh {

@@ -57,7 +57,7 @@ func storedSize(p *config.Provider) config.ByteSize {
 
 func cacheLifetimes(p *config.Provider) (lifetimes []turn.Lifetime) {
 	for _, l := range p.CacheLifetimes {
-		lifetimes = append(lifetimes, turn.Lifetime{Patterns: turn.CompilePatterns(l.Match), TTL: time.Duration(l.TTL)})
+		lifetimes = append(lifetimes, turn.Lifetime{Patterns: turn.CompilePatterns(l.Match), TTL: time.Duration(l.TTL), IgnoreNoCache: l.IgnoreNoCache})
 	}
 	return lifetimes
 }
@@ -79,6 +79,7 @@ func cacheRules(doc *config.Document, p *config.Provider) cache.Rules {
 	}
 	if p.StretchTTL != nil {
 		r.Stretch = int64(p.StretchTTL.Times)
+		r.MaxPacedAge = int64(p.StretchTTL.MaxAge)
 	}
 	if doc.Proxy.CacheSize == 0 {
 		r.Mode = cache.Off

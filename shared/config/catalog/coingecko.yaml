@@ -17,6 +17,7 @@ presets:
   coingecko-pro:
     preset: coingecko
     plan: coingecko-pro
+    cache_lifetimes: [{match: ["/*v3/coins/list"], ttl: 5m}] # docs.coingecko.com/reference/coins-list
     max_wait: 5s
     # docs.coingecko.com/reference/simple-token-price, read 2026-12-27: 515 ids a call. The length of
     # a URL is not documented; 8,000 bytes is what RFC 9110 recommends that servers accept.
@@ -39,6 +40,7 @@ presets:
     max_wait: 5s
     auth: {header: x-cg-demo-api-key}
     plan: coingecko-demo
+    cache_lifetimes: [{match: ["/*v3/coins/list"], ttl: 30m}] # the same page, for Demo
     cache_items: *prices
 plans:
   # Source, read 2026-12-25: docs.coingecko.com/docs/errors-and-rate-limits. Monthly credits are

@@ -18,6 +18,7 @@ const (
 	Fresh                // a fresh response
 	Merged               // the answer to another request that asked the same
 	Accepted             // a stale response, which the caller allowed
+	Paced                // a stale response, so that the quota lasts
 	Refreshing           // a stale response, while the provider is asked in the background
 	BreakerFallback      // a stored response, because the breaker lets nobody through
 	FailureFallback      // a stored response, because the provider failed
@@ -73,6 +74,8 @@ func fromStore(s Situation) Step {
 		return Fresh
 	case cache.Acceptable:
 		return Accepted
+	case cache.Paced:
+		return Paced
 	case cache.Stretched:
 		return QuotaFallback
 	case cache.Refreshable:

@@ -75,6 +75,8 @@ func (s Status) detail() string {
 	switch {
 	case s.Step.Degraded() != "":
 		return s.Step.Degraded()
+	case s.Step == Paced:
+		return "paced"
 	case s.Why == Probe:
 		return "probe"
 	case s.Stored:

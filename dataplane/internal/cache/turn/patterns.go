@@ -29,14 +29,19 @@ func CompilePatterns(patterns []string) (p Patterns) {
 
 // Lifetime is how long the responses to some requests are fresh.
 type Lifetime struct {
-	Patterns Patterns
-	TTL      time.Duration
+	Patterns      Patterns
+	TTL           time.Duration
+	IgnoreNoCache bool
 }
 
-// lifetime is that of the first rule that matches the request; 0 if none does.
+// lifetime is that of the first rule that matches the request; 0 if none does. It also drops the
+// caller's no-cache from t.Directives if that rule says so.
 func (t *Turn) lifetime() time.Duration {
 	for i := range t.plan.Lifetimes {
 		if l := &t.plan.Lifetimes[i]; t.matches(&l.Patterns) {
+			if l.IgnoreNoCache {
+				t.Directives.IgnoreNoCache()
+			}
 			return l.TTL
 		}
 	}

@@ -1,0 +1,45 @@
+// Package pacing is the rule that makes a day's or a month's quota last by serving older data. It
+// is pure.
+//
+// Two lines fall from the start of a period to its end. While the remaining quota is above the upper
+// one, the pressure is 0. At the lower one it is 1. In between, more pressure means older data and
+// so fewer requests, and the quota settles where it falls as fast as the lines do. The gap is much
+// wider than what a busy afternoon spends, so a daily rhythm moves the pressure little.
+package pacing
+
+import "time"
+
+// line is a part of the limit that changes evenly over a period.
+type line struct{ start, end float64 }
+
+func (l line) at(timeLeft float64) float64 { return l.end + (l.start-l.end)*timeLeft }
+
+// lines returns the upper and the lower line. Those of a day start lower, because traffic is spread
+// less evenly over its hours than over the days of a month.
+func lines(length time.Duration) (upper, lower line) {
+	if length <= 8*24*time.Hour {
+		return line{0.8, 0.08}, line{0.65, 0.02}
+	}
+	return line{0.97, 0.04}, line{0.9, 0.005}
+}
+
+// Rule paces one window. The zero value is ready. Its state need not be stored: a new Rule gives the
+// same pressure, or a higher one for a while if the lines had been lowered.
+type Rule struct {
+	// lowered is the part by which both lines have followed a quota that fell below them. The rest
+	// is then spread over the remaining time, instead of making up for the past at full pressure.
+	lowered float64
+}
+
+// Pressure returns how hard to save, from 0 to 1. quotaLeft is a part of the limit.
+func (r *Rule) Pressure(quotaLeft float64, untilReset, length time.Duration) float64 {
+	if quotaLeft <= 0 {
+		return 1
+	}
+	timeLeft := min(max(float64(untilReset)/float64(length), 0), 1)
+	upper, lower := lines(length)
+	relaxed, tight := upper.at(timeLeft), lower.at(timeLeft)
+	scale := min(max(1-r.lowered, quotaLeft/relaxed), quotaLeft/tight, 1)
+	r.lowered = 1 - scale
+	return min(max((relaxed-quotaLeft/scale)/(relaxed-tight), 0), 1)
+}

@@ -1,0 +1,25 @@
+package period
+
+import (
+	"math"
+	"time"
+
+	"apiproxy.internal/shared/quota"
+)
+
+// nearlyFull is the pressure from which pacing has little more to give. Below it, a paced window
+// has no forecast, because its recent pace will not continue.
+const nearlyFull = quota.FullPressure * 9 / 10
+
+// updatePressure applies the pacing rule to the present total.
+func (l *Ledger) updatePressure(now time.Time) {
+	l.pressure = 0
+	length := l.length(now)
+	if !l.params.Paced || l.params.Limit <= 0 || length <= 0 {
+		return
+	}
+	used := l.used() - l.carried.held - l.outstanding()
+	left := 1 - float64(used)/float64(l.params.Limit)
+	pressure := l.pacing.Pressure(left, l.period.End.Sub(now), length)
+	l.pressure = quota.Pressure(math.Round(pressure * float64(quota.FullPressure)))
+}
