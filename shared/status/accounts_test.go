@@ -55,6 +55,11 @@ providers:
 		t.Errorf("a provider without a plan has the accounts %v", a)
 	}
 
+	c.Members[0].Stats.Providers[0].ItemBackOffs = []string{"/b", "/a", "/b"}
+	if paths := Summarize(c).Providers["own"].ItemBackOffs; !reflect.DeepEqual(paths, []string{"/a", "/b"}) {
+		t.Errorf("routes that back off: %q", paths)
+	}
+
 	c.Members[0].Stats.Providers[0].UnusedKeys = []string{"main/b", "spare/1"}
 	c.Window = nil // nothing is known yet
 	accounts := Summarize(c).Providers["own"].Accounts

@@ -15,6 +15,7 @@ import (
 
 	"apiproxy.internal/dataplane/internal/cache/deflated"
 	"apiproxy.internal/dataplane/internal/protocol/signal"
+	"apiproxy.internal/dataplane/internal/snapshot"
 	"apiproxy.internal/shared/config"
 	"apiproxy.internal/shared/explain"
 	"apiproxy.internal/shared/wire"
@@ -287,12 +288,12 @@ func TestItemsAreSharedAndPurged(t *testing.T) {
 		purge wire.Purge
 		sent  int64
 	}{
-		{wire.Purge{Provider: "api"}, 2},
-		{wire.Purge{Prefix: "/api/pri"}, 2},
-		{wire.Purge{Prefix: "/api/price?ids=a"}, 2},
-		{wire.Purge{Exact: "/api/price?ids=a"}, 2},
-		{wire.Purge{Exact: "/api/pri?ids=a"}, 1},
-		{wire.Purge{Provider: "other"}, 1},
+		{wire.Purge{Provider: "api"}, 3},
+		{wire.Purge{Prefix: "/api/pri"}, 3},
+		{wire.Purge{Prefix: "/api/price?ids=a"}, 3},
+		{wire.Purge{Exact: "/api/price?ids=a"}, 3},
+		{wire.Purge{Exact: "/api/pri?ids=a"}, 2},
+		{wire.Purge{Provider: "other"}, 2},
 	} {
 		n := newNodes(t, 2, withItems)
 		purge := func(what wire.Purge) {
@@ -304,7 +305,8 @@ func TestItemsAreSharedAndPurged(t *testing.T) {
 		purge(wire.Purge{Exact: "/"})
 		n.all[0].script.Store(new(func(request string) string { return pricesReply(queryOfRequest(request).Get("ids")) }))
 		n.get(0, "/api/price?ids=a,b,x")
-		if _, body := n.get(1, "/api/price?ids=x,b"); body != pricesOf("b") || n.asked() != 1 {
+		n.get(0, "/api/price?ids=x1,x2,x3,x4,x5,x6") // Unknown ids do not replace the shared items.
+		if _, body := n.get(1, "/api/price?ids=x,b"); body != pricesOf("b") || n.asked() != 2 {
 			t.Errorf("%s after %d requests", body, n.asked())
 		}
 		purge(row.purge)
@@ -321,6 +323,28 @@ func TestItemsObeyVaryAndPrivate(t *testing.T) {
 		b.do("GET /api/price?ids=a,b HTTP/1.1\r\nHost: proxy\r\nX-Env: test\r\n\r\n")
 		b.want("/api/price?ids=a", 200, pricesOf("a"), "api-proxy; fwd=", 2)
 	}
+}
+
+func TestItemsKeepTheirBackOffOverAReload(t *testing.T) {
+	b := newItemBench(t)
+	apply := func(maxIDs int) {
+		doc := *sharedDefaults()
+		doc.Providers = map[string]config.Provider{"api": doc.Providers["coingecko"]}
+		withItems(&doc)
+		api := doc.Providers["api"]
+		api.Upstream = "http://" + b.upstream.addr
+		api.CacheItems[0].MaxIDs = maxIDs
+		doc.Providers["api"] = api
+		if err := b.state.Apply(&doc, b.proxy.Clock(), func(s *snapshot.Snapshot) { b.snap = s }); err != nil {
+			t.Fatal(err)
+		}
+	}
+	apply(6)
+	b.snap.Plans[0].ItemRoutes[0].BackOff.Pause(b.proxy.Clock())
+	apply(6)
+	b.wantBackOff(true)
+	apply(3)
+	b.wantBackOff(false)
 }
 
 func TestItemsInPresets(t *testing.T) {

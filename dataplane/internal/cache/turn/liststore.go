@@ -125,7 +125,7 @@ func (l *list) storeReceived(t *Turn, now int64) {
 	until := t.plan.Cache.KeepUntil(&m, fields)
 	variant := t.parts.AppendEntry(nil, t.key[t.resource:], 0, t.plan.Cache.IsSelectedByVary(&a), a.Fields)
 	to := &itemStore{t: t}
-	if !to.putAll(l.received, variant, head, until, now) || t.shared.tier == nil || t.shared.purges == nil {
+	if !to.putAll(l.received, variant, head, until, now) || t.shared.tier == nil || t.shared.purges == nil || l.crowdsOut() {
 		return
 	}
 	group := to.resource("")
@@ -134,6 +134,18 @@ func (l *list) storeReceived(t *Turn, now int64) {
 		Origin: t.plan.Origin, Purge: t.shared.purges.Last(), Stored: wall, Until: wall + until - m.Stored,
 		Key: slices.Concat(group, variant), Resource: len(group), Head: head, Body: items.Encode(l.received),
 	})
+}
+
+// crowdsOut reports whether a response to mostly unknown ids would replace more items in the shared
+// cache than it brings.
+func (l *list) crowdsOut() bool {
+	returned := 0
+	for _, item := range l.received {
+		if len(item.Value) > 0 {
+			returned++
+		}
+	}
+	return 2*returned < len(l.ids) && returned < len(l.known)
 }
 
 // groupKey is t.key without the ids. Its first n bytes name the resource.

@@ -143,7 +143,9 @@ func (t *Turn) Take(values [][]byte, now int64, wall time.Time) (taken bool) {
 // what it is good for. What it finds is not trusted: see package tier.
 func (t *Turn) adopt(value []byte, has bool, newest, now int64, wall time.Time) bool {
 	e, until, ok := t.decodeShared(value, t.key, t.resource, now, wall)
-	if !ok || t.shared.change != 0 && e.Change != t.shared.change || has && newest >= cache.StoredAt(e.Head) {
+	if !ok ||
+		t.shared.change != 0 && e.Change != t.shared.change ||
+		has && newest >= cache.StoredAt(e.Head) {
 		return false
 	}
 	t.batch.adopted(e.Head, now)
@@ -159,8 +161,8 @@ func (t *Turn) decodeShared(value, key []byte, resource int, now int64, wall tim
 		return e, 0, false
 	}
 	e, err := tier.Decode(value, t.plan.Cache.MaxBody)
-	if err != nil || e.Origin != t.plan.Origin || e.Resource != resource || !bytes.HasPrefix(e.Key, key[:resource]) ||
-		!t.shared.purges.Spare(e.Purge, e.Key) || t.shared.purges.Outdates(e.Key, e.Stored) {
+	if err != nil || e.Origin != t.plan.Origin || e.Resource != resource ||
+		!bytes.HasPrefix(e.Key, key[:resource]) || !t.shared.purges.Spare(e.Purge, e.Key) || t.shared.purges.Outdates(e.Key, e.Stored) {
 		return e, 0, false
 	}
 	if matches, _ := t.parts.Matches(e.Key, key, resource); !matches {
