@@ -200,3 +200,20 @@ func TestWhatIsReused(t *testing.T) {
 		})
 	}
 }
+
+func TestLifetimesAndPacingApplyToItems(t *testing.T) {
+	for settings, want := range map[string]string{
+		"stretch_ttl: {auto: true, max_age: 30s}":                   "api-proxy; hit; ttl=-9; detail=paced",
+		`cache_lifetimes: [{match: ["/*/simple/price"], ttl: 25s}]`: "api-proxy; hit; ttl=14",
+	} {
+		e2e.Virtual(t, func(t *testing.T) {
+			m := startMarket(t, 1, 20, settings)
+			m.spend(10)
+			m.Client.Get(m.URL(0) + strings.Replace(pricePath, "bitcoin", "bitcoin,unknown", 1))
+			time.Sleep(10500 * time.Millisecond) // virtual
+			if got := m.Client.Get(m.URL(0) + pricePath).Header.Get("Cache-Status"); got != want {
+				t.Errorf("%s: got %q, want %q", settings, got, want)
+			}
+		})
+	}
+}
