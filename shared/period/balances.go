@@ -106,10 +106,10 @@ func (l *Ledger) inherit(found quota.PeriodRecord) {
 		a.listed = false
 		a.listing = false
 	}
-	if found.Balances == nil {
-		return
+	var stored quota.Balances
+	if found.Balances != nil {
+		stored = found.Balances.Sane()
 	}
-	stored := found.Balances.Sane()
 	b := &l.balances
 	b.inherited = stored.Free
 	// If two leaders write in turn, a late report may show a net that has changed at the other one.
@@ -118,6 +118,12 @@ func (l *Ledger) inherit(found quota.PeriodRecord) {
 	b.dead = map[string]bool{}
 	for _, n := range stored.Nodes {
 		b.awaited[n.Node] = n
+	}
+	for node, held := range l.heldAtStop { // Older releases leave these units out of the balances.
+		entry := b.awaited[node]
+		entry.Node = node
+		entry.Unspent = max(entry.Unspent, min(held, quota.MaxTotal))
+		b.awaited[node] = entry
 	}
 	l.concludeInheritance()
 }
@@ -174,8 +180,9 @@ func (l *Ledger) reconcile(a *account, obeys bool, r quota.PeriodReport) {
 		l.period.Unsettled = max(l.period.Unsettled-brought, 0)
 	case entry.Series != 0 && entry.Series == r.Series:
 		b.inherited += entry.Net - a.net()
+	case entry.Series == 0 && !l.params.Estimated: // What an older release has not brought counts as used.
 	default: // The node has restarted, or its release reports no net.
-		b.inherited += entry.Unspent + l.heldAtStop[a.node] - brought
+		b.inherited += entry.Unspent - brought
 		b.doubtful = true
 	}
 	l.concludeInheritance()
@@ -386,11 +393,7 @@ func (l *Ledger) currentBalances(added int64) *quota.Balances {
 		if a.older {
 			return nil
 		}
-		entry := quota.NodeBalance{Node: a.node, Series: a.series, Net: a.net(), Unspent: a.estimates}
-		if !l.closed || a.heard.IsZero() { // Otherwise PeriodRecord.Held has these units.
-			entry.Unspent += max(a.has, 0)
-		}
-		nodes = append(nodes, entry)
+		nodes = append(nodes, quota.NodeBalance{Node: a.node, Series: a.series, Net: a.net(), Unspent: a.estimates + max(a.has, 0)})
 	}
 	free := l.free + added + b.inherited
 	if free == 0 && len(nodes) == 0 {

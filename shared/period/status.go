@@ -43,7 +43,7 @@ func (l *Ledger) Status(now time.Time) Status {
 	}
 	promised := l.standby.promiseTotals
 	promised.add(l.carried.standby, false)
-	unknown := min(l.heldByAbsent()+l.heldBySilent()+l.unsettled(), max(used, 0))
+	unknown := min(l.heldBySilent()+l.unsettled(), max(used, 0))
 	shown := unknown
 	if shown < unit/10 { // These are the thousandths by which writes raise the total.
 		shown = 0

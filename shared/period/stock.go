@@ -2,6 +2,7 @@ package period
 
 import (
 	"slices"
+	"time"
 
 	"apiproxy.internal/shared/quota"
 )
@@ -119,4 +120,20 @@ func (l *Ledger) recallStock(needed bool) {
 		slices.Sort(l.news[first:]) // The simulation has to be repeatable.
 	}
 	l.recallsStock = needed
+}
+
+// stockMayExplain reports whether a counter's surplus may be stock that nodes have spent and not yet
+// reported. A report may have been delayed, so only the stamp in it shows that it is new enough.
+func (l *Ledger) stockMayExplain(now time.Time, t *told) bool {
+	surplus := t.count.Used - l.used() + l.period.Unsettled
+	if surplus <= 0 || now.Sub(t.heard) > silence {
+		return false
+	}
+	var unconfirmed int64
+	for _, a := range l.accounts {
+		if a != t.by && a.share != nil && !a.heard.IsZero() && a.share.confirmedStamp < t.heard.UnixNano() {
+			unconfirmed += max(a.has, 0)
+		}
+	}
+	return unconfirmed > 0 && surplus <= unconfirmed+l.period.Unsettled
 }

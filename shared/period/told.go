@@ -88,6 +88,9 @@ func (l *Ledger) evaluate(now time.Time) {
 			return
 		}
 	}
+	if l.stockMayExplain(now, t) {
+		return
+	}
 	t.by = nil
 	least, before := t.count.Used-l.spent(), l.period.Foreign
 	if most := least + t.count.Cost; (l.quiet(t) || l.trial.count > 0) && most < l.period.Foreign {
@@ -96,7 +99,9 @@ func (l *Ledger) evaluate(now time.Time) {
 	l.period.Foreign = max(l.period.Foreign, least)
 	l.period.Counted += l.period.Foreign - before
 	l.noteMaybeForeign(l.period.Foreign - before)
-	l.period.Unsettled = min(l.period.Unsettled, max(l.used()-t.count.Used, 0)) // The rest was spent.
+	if l.standby.silent == l.standby.absent { // Otherwise the counter may include a silent node's requests.
+		l.period.Unsettled = min(l.period.Unsettled, max(l.used()-t.count.Used, 0)) // The rest was spent.
+	}
 	l.clearByCounter(now)
 	l.trial.probed = t.count.Probe
 	l.reviewTrial(now)

@@ -47,6 +47,11 @@ func (l *Ledger) ClearUnaccounted() {
 	l.standby.updateTotals()
 	for _, held := range l.heldAtStop {
 		l.free += held
+		if len(l.balances.awaited) > 0 {
+			l.balances.inherited -= held
+		} else {
+			l.period.Unsettled = max(l.period.Unsettled-held, 0)
+		}
 	}
 	l.heldAtStop = nil
 }
@@ -63,20 +68,6 @@ func (l *Ledger) heldForRecord() *map[string]int64 {
 		}
 	}
 	return &held
-}
-
-// heldByAbsent is what silent or absent nodes had left when the previous leader stopped. It is reserved for
-// good, but nobody knows whether it was spent.
-func (l *Ledger) heldByAbsent() (sum int64) {
-	for node, held := range l.heldAtStop {
-		isItsShare := func(share *standbyShare) bool {
-			return share.node == node && share.silent && !share.cleared && !share.ended
-		}
-		if slices.ContainsFunc(l.standby.shares, isItsShare) {
-			sum += held
-		}
-	}
-	return sum
 }
 
 // Overhear applies a node's report from before this ledger began, as a lower bound of what is

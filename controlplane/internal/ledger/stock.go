@@ -18,7 +18,7 @@ const (
 	restockAfter = quota.Second / 2
 	// slowRefill is the refill time from which a plan's bucket is pooled although it could be
 	// divided. Ordinary shares lose most tokens with their leader, and it would lack them for long.
-	slowRefill = 10 * quota.Second
+	slowRefill = 5 * quota.Second
 	// mostPooledRequests is the highest rate of such a bucket, in usual requests a second. While a
 	// pooled bucket is overloaded, each request costs a message.
 	mostPooledRequests = 100

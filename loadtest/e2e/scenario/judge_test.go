@@ -42,7 +42,7 @@ func (r *run) judgeStatus() {
 		switch {
 		case shown.Used > billed+r.allowedOvercount(w)+rounding:
 			r.t.Errorf("status too high: %v were billed: %+v", billed, shown)
-		case shown.Used+shown.Unaccounted < billed-r.allowedUndercount(w)-rounding:
+		case shown.Used+shown.Unaccounted < min(billed, shown.Limit)-r.allowedUndercount(w)-rounding: // No more than the rest is shown as unaccounted.
 			r.t.Errorf("status too low: %v were billed: %+v", billed, shown)
 		case shown.Unaccounted > 0 && r.count(nodeCrashes...)+r.count(crashAll) == 0:
 			r.t.Errorf("status unaccounted although no node has crashed: %+v", shown)
