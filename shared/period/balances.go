@@ -45,6 +45,8 @@ type balances struct {
 	written bool
 	// otherTotal is the reserved sum of the last record that another writer stored while this ledger ran.
 	otherTotal int64
+	// closing is true once a write has begun after Close, and so has PeriodRecord.Held.
+	closing bool
 	// urgent is true if a node waits to be listed.
 	urgent bool
 	// stored summarizes the record that the store last returned. reviewedAt is when it was last
@@ -164,6 +166,9 @@ func (l *Ledger) reconcile(a *account, obeys bool, r quota.PeriodReport) {
 		a.earlier = r.Earlier
 		if !a.followed {
 			brought = max(r.Level+r.Estimates+r.Returned-a.returned, 0)
+		}
+		if !l.params.Estimated { // What no leader has granted is from the standby share.
+			brought = min(brought, max(r.Earlier, 0))
 		}
 	}
 	a.followed = true
@@ -354,7 +359,7 @@ func (l *Ledger) recoverable() int64 {
 // balancesDue reports whether the balances are a reason to write.
 func (l *Ledger) balancesDue(now time.Time) bool {
 	b := &l.balances
-	if b.urgent || l.recoverable() > 0 {
+	if b.urgent || l.recoverable() > 0 || l.closed && l.held > 0 && !b.closing {
 		return true
 	}
 	// The interval is a little shorter than that of the ticks, so that each tick reviews them.
@@ -412,6 +417,7 @@ func (l *Ledger) beginBalancesWrite(now time.Time, added int64) *quota.Balances 
 	}
 	l.balances.recovering = l.recoverable()
 	l.balances.urgent = false
+	l.balances.closing = l.closed
 	l.markReviewed(now)
 	return written
 }

@@ -35,9 +35,8 @@ func (l *Ledger) applyPromiseReport(now time.Time, a *account, obeys bool, repor
 		changed = true
 		l.applyReturn(share, r)
 	}
-	if r.Unsettled > 0 && !l.params.Estimated { // Unsettled estimates may be spent again, so they must be known better.
+	if !l.params.Estimated { // Unsettled estimates may be spent again, so they must be known better.
 		l.period.Unsettled += min(r.Unsettled, max(r.Drawn-share.reserved, 0))
-		a.followed = true // After a crash, the node brings no units of its previous process.
 	}
 	if r.Drawn > share.reserved || r.Counted > share.counted {
 		share.reserved = max(share.reserved, r.Drawn)

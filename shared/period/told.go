@@ -63,7 +63,14 @@ func (l *Ledger) remember(now time.Time) {
 func (l *Ledger) tell(now time.Time, by *account, c quota.PeriodCount) {
 	c.Used = max(c.Used-l.params.Capped, 0)
 	sent := now.Add(-time.Duration(c.Sent))
-	l.renew(now, time.Duration(c.Left))
+	age := time.Duration(c.Sent)
+	if by.share != nil && by.share.confirmedStamp != 0 {
+		age += now.Sub(time.Unix(0, by.share.confirmedStamp))
+	}
+	// An old response states an end that seems later by its age.
+	if later := now.Add(time.Duration(c.Left)).Sub(l.period.End); later < 0 || later > time.Second+min(age, skew) {
+		l.renew(now, time.Duration(c.Left))
+	}
 	if !l.period.Begun.IsZero() && sent.Before(l.period.Begun.Add(min(skew, l.length(now)/10))) {
 		return // it may be about the period before
 	}
@@ -159,6 +166,9 @@ func (l *Ledger) renew(now time.Time, left time.Duration) {
 	}
 	if !l.period.Begun.IsZero() && end.Sub(l.period.Begun) < length/2 {
 		return
+	}
+	if l.period.End.Sub(now) < min(skew, length/10) && end.Sub(l.period.End) > length/2 {
+		return // The provider has just reset. Moving the end would skip our own reset.
 	}
 	if d := end.Sub(l.period.End).Abs(); d > 2*time.Second {
 		l.period.End, l.period.Told = end.UTC(), first

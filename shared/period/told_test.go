@@ -169,3 +169,12 @@ func TestToldBoundary(t *testing.T) {
 		t.Errorf("a window that always ends in a day has not ended, and takes %v", left)
 	}
 }
+
+func TestProviderResetsJustBeforeUs(t *testing.T) {
+	l := ledger(quota.PeriodRecord{Number: minute.Unix(), End: minute.Add(time.Minute), Reserved: 900_000})
+	count := &quota.PeriodCount{Used: unit, Left: int64(time.Minute)}
+	l.Report(minute.Add(59*time.Second), "a", 1, true, quota.PeriodReport{Number: minute.Unix(), Count: count})
+	if s := l.Status(minute.Add(61 * time.Second)); s.Used != 0 {
+		t.Errorf("the period was not reset: %+v", s)
+	}
+}

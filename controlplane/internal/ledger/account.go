@@ -17,6 +17,7 @@ func (l *Ledger) Report(now int64, id string, incarnation uint64, r quota.Report
 		return a, false
 	}
 	l.accrue(now)
+	l.noteOverbooking()
 	l.review(m, min(now, l.confirmed))
 	if r.Seq <= m.report || m.dead > l.confirmed {
 		return a, false
@@ -134,7 +135,7 @@ func (l *Ledger) takeBack(m *member, r quota.Report) bool {
 		m.until = m.promised
 	}
 	l.setHeld(m, quota.Holding{Rate: m.held.Rate - p.Rate, Capacity: m.held.Capacity - p.Capacity})
-	l.level += p.Tokens
+	l.level += l.unusedOf(p.Tokens)
 	if back := int64(r.Refunded - m.refunded); back > 0 && back <= l.capacity {
 		l.level += back
 	}

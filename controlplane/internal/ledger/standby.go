@@ -56,6 +56,9 @@ type sums struct {
 	firstLoanEnd, loansCheckedAt int64
 	// overlapUntil is the time until which an earlier leader's pool may be using the shares too.
 	overlapUntil int64
+	// overbooked is capacity that owners had taken back at overbookedAt, while other nodes still had it
+	// on loan.
+	overbooked, overbookedAt int64
 }
 
 // guaranteed is the capacity that the node can keep without a leader.
@@ -112,6 +115,24 @@ func (l *Ledger) loanLifetime(now int64) int64 {
 		return 0
 	}
 	return min(l.firstLoanEnd-now, quota.StandbyAfter)
+}
+
+// noteOverbooking comes before each change that can end an overbooking.
+func (l *Ledger) noteOverbooking() {
+	if l.at-l.overbookedAt > l.params.Window+quota.Fresh {
+		l.overbooked = 0
+	}
+	if l.reclaimed > 0 && l.free().Capacity < 0 {
+		l.overbooked = max(l.overbooked, min(-l.free().Capacity, l.reclaimed))
+		l.overbookedAt = l.at
+	}
+}
+
+// unusedOf is how many returned tokens are still free. An owner may have used their capacity meanwhile.
+func (l *Ledger) unusedOf(returned int64) int64 {
+	used := min(returned, l.overbooked)
+	l.overbooked -= used
+	return returned - used
 }
 
 // overlaps reports whether an earlier leader may be lending shares that this one has adopted, to
