@@ -38,6 +38,7 @@ var advices = map[string]advice{
 	"The provider states a higher limit; to use it":        {"h-providers", "", "", nil},
 	"Account without a key":                                {"provider", "", "", []string{"no_key"}},
 	"API key rejected by the provider":                     {"provider", "Replace the key and restart the nodes. If the key is valid again, enable it.", "apiproxy keys enable SUBJECT", []string{"no_key", "credential"}},
+	"Combining ids is paused":                              {"provider", "The provider rejected a request with added ids. If this repeats, lower max_ids or max_url_length in cache_items.", "", nil},
 	"Upstream on another chain, not used":                  {"provider", "Correct the upstream of this account.", "", nil},
 	"Breaker open on single nodes":                         {"provider", "Check the network between these nodes and the provider.", "", []string{"circuit_breaker"}},
 	"Many attempts fail":                                   {"provider", "", "", []string{"provider_error", "timeout", "connection"}},

@@ -77,6 +77,7 @@ func (lang *language) notes(doc *status.Document, names []string) []note {
 	found = lang.appendNote(found, warn, "Account without a key", accounts(doc, names, func(a *status.Account) bool { return a.State == status.AccountNoKey && !a.HasRejectedKey() }))
 	found = lang.appendNote(found, warn, "API key rejected by the provider", rejectedKeys(doc, names))
 	found = lang.appendNote(found, warn, "Upstream on another chain, not used", wrongChains(doc, names))
+	providers(warn, "Combining ids is paused", func(p *status.Provider) bool { return len(p.ItemBackOffs) > 0 })
 	providers(warn, "Breaker open on single nodes", func(p *status.Provider) bool { return p.State == "closed" && len(p.OpenOn) > 0 })
 	providers(warn, "Many attempts fail", func(p *status.Provider) bool { return p.State == "closed" && p.SuccessRatio < healthy })
 	providers(warn, "Breaker half open", func(p *status.Provider) bool { return p.State == "half_open" })

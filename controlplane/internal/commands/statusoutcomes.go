@@ -15,6 +15,13 @@ func drawAttention(t *table, doc *status.Document) {
 		t.line("! An edit of the configuration file was not applied: %s", doc.Config.FileProblem)
 	}
 	drawAdoptable(t, doc.Adoptable)
+	for _, name := range slices.Sorted(maps.Keys(doc.Providers)) {
+		if paths := doc.Providers[name].ItemBackOffs; len(paths) > 0 {
+			t.line("")
+			t.line("! %s: combining ids is paused for %s", name, strings.Join(paths, ", "))
+			t.line("  The provider rejected a request with added ids. If this repeats, lower max_ids or max_url_length in cache_items.")
+		}
+	}
 	for _, a := range doc.Attention {
 		t.line("")
 		t.line("! %s: %s (%s of its requests)", a.Provider, a.Text, percent(a.Ratio))
