@@ -99,13 +99,13 @@ func TestDebtSurvivesRestartDuringPartition(t *testing.T) {
 // The slot's owner uses it during the stall, and is heard again before the node that had borrowed it.
 func TestBorrowedSlotIsNotFreeAfterItsOwnerUsedIt(t *testing.T) {
 	get := zerionDemo.calls[0]
-	for _, late := range []time.Duration{100 * ms, 300 * ms} {
+	for _, late := range []time.Duration{20 * ms, 150 * ms} {
 		play(t, scenario{
 			plan: zerionDemo, nodes: 3,
 			requests: []request{{time.Second, 1, get}, {3750 * ms, 0, get}, {3800 * ms, 2, get}},
 			faults: []fault{
-				{kind: stallLink, node: 0, at: 1200 * ms, length: 2600 * ms},
-				{kind: stallLink, node: 1, at: 1200 * ms, length: 2600*ms + late},
+				{kind: stallController, at: 1400 * ms, length: 2400 * ms},
+				{kind: stallLink, node: 1, at: 1400 * ms, length: 2400*ms + late},
 			},
 		}, served(3))
 	}
