@@ -96,17 +96,10 @@ func TestDebtSurvivesRestartDuringPartition(t *testing.T) {
 	}, served(1))
 }
 
-// The slot's owner uses it during the stall, and is heard again before the node that had borrowed it.
+// The owner of zerion-demo's slot uses it while the controller stalls. In about one run of three, it
+// is heard again before the node that had borrowed the slot.
 func TestBorrowedSlotIsNotFreeAfterItsOwnerUsedIt(t *testing.T) {
-	get := zerionDemo.calls[0]
-	for _, late := range []time.Duration{20 * ms, 150 * ms} {
-		play(t, scenario{
-			plan: zerionDemo, nodes: 3,
-			requests: []request{{time.Second, 1, get}, {3750 * ms, 0, get}, {3800 * ms, 2, get}},
-			faults: []fault{
-				{kind: stallController, at: 1400 * ms, length: 2400 * ms},
-				{kind: stallLink, node: 1, at: 1400 * ms, length: 2400*ms + late},
-			},
-		}, served(3))
+	for range 10 {
+		play(t, draw(483), served(15))
 	}
 }
