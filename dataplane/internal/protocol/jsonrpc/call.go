@@ -48,32 +48,28 @@ func (b *Batch) Parse(body []byte) error {
 		return ErrSyntax
 	}
 	if v[0] != '[' {
-		return b.add(v)
+		_, err = b.add(v)
+		return err
 	}
 	b.IsArray = true
-	for list := inner(v); ; {
-		call, rest, ok := element(list)
-		if !ok {
-			break
-		}
-		if err := b.add(call); err != nil {
+	for v[0] != ']' { // A call follows the opening bracket and each comma.
+		v, err = b.add(skipSpace(v[1:]))
+		if err != nil {
 			return err
 		}
-		list = rest
-	}
-	if len(b.Calls) == 0 {
-		return ErrCall
 	}
 	return nil
 }
 
-func (b *Batch) add(v []byte) error {
-	if v[0] != '{' {
-		return ErrCall
+// add takes the call at the start of a part of valid JSON, and returns that part from the next token on.
+func (b *Batch) add(part []byte) ([]byte, error) {
+	if part[0] != '{' {
+		return nil, ErrCall
 	}
-	c := Call{Raw: v}
+	var c Call
 	var version []byte
-	for inside := inner(v); ; {
+	inside := part[1:]
+	for {
 		key, v, rest, ok := member(inside)
 		if !ok {
 			break
@@ -91,16 +87,18 @@ func (b *Batch) add(v []byte) error {
 			to = &c.Params
 		}
 		if to == nil || *to != nil {
-			return ErrCall // a name that is not of a call, twice, or in disguise
+			return nil, ErrCall // a name that is not of a call, twice, or in disguise
 		}
 		*to = v
 	}
 	if string(version) != `"2.0"` || !isPlainText(c.Method) || !isID(c.ID) || !isParams(c.Params) {
-		return ErrCall
+		return nil, ErrCall
 	}
+	after := skipSpace(inside)[len("}"):]
+	c.Raw = part[:len(part)-len(after)]
 	c.Method = inner(c.Method)
 	b.Calls = append(b.Calls, c)
-	return nil
+	return skipSpace(after), nil
 }
 
 func isPlainText(v []byte) bool {

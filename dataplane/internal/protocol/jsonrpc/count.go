@@ -15,7 +15,8 @@ type Counter struct {
 // Add takes the next piece of the body and returns how many calls there are so
 // far; 0 for what is no array.
 func (c *Counter) Add(piece []byte) (calls int) {
-	for _, b := range piece {
+	for i := 0; i < len(piece); i++ {
+		b := piece[i]
 		switch {
 		case c.begun && c.depth == 0: // no array, or behind its end
 			return c.calls
@@ -32,6 +33,14 @@ func (c *Counter) Add(piece []byte) (calls int) {
 			}
 		default:
 			c.count(b)
+			if !c.quoted {
+				continue
+			}
+			// Most bytes are in strings. Only one that is cut off or invalid is read byte by byte.
+			if length, err := text(piece[i:]); err == nil {
+				i += length - 1
+				c.quoted = false
+			}
 		}
 	}
 	return c.calls

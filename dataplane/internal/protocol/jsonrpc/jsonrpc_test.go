@@ -459,6 +459,39 @@ func TestCounter(t *testing.T) {
 	}
 }
 
+func TestCountDoesNotDependOnPieces(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) {
+		tokens := rapid.SampledFrom([]string{`"`, `"a,b"`, `\`, `\u`, ",", "[", "]", "\n", "0123456789"})
+		body := []byte("[" + strings.Join(rapid.SliceOfN(tokens, 10, 40).Draw(t, "tokens"), ""))
+		var bytewise, halves Counter
+		for i := range body {
+			bytewise.Add(body[i : i+1])
+		}
+		cut := rapid.IntRange(0, len(body)).Draw(t, "cut")
+		halves.Add(body[:cut])
+		halves.Add(body[cut:])
+		if halves != bytewise {
+			t.Fatalf("%q cut at %d: %+v, want %+v", body, cut, halves, bytewise)
+		}
+	})
+}
+
+func TestCallsEndAtTheirBraces(t *testing.T) {
+	const call = `{ "jsonrpc" : "2.0" , "method" : "}" , "params" : { } }`
+	for body, want := range map[string]int{call + " ": 1, "[" + call + "]": 1, "[ " + call + " ,\n" + call + " ] ": 2} {
+		var b Batch
+		err := b.Parse([]byte(body))
+		if err != nil || len(b.Calls) != want {
+			t.Fatalf("%q: %d calls, %v", body, len(b.Calls), err)
+		}
+		for _, c := range b.Calls {
+			if string(c.Raw) != call {
+				t.Errorf("%q: the call is %q", body, c.Raw)
+			}
+		}
+	}
+}
+
 func TestOrderOfAnswers(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		n := rapid.IntRange(1, 8).Draw(t, "calls")

@@ -298,11 +298,11 @@ func member(inside []byte) (key, v, rest []byte, ok bool) {
 		return nil, nil, nil, false
 	}
 	key = inside[1 : n-1]
-	n, err = name(inside)
-	if err != nil {
+	inside = skipSpace(inside[n:])
+	if len(inside) == 0 || inside[0] != ':' {
 		return nil, nil, nil, false
 	}
-	v, rest, err = value(inside[n:])
+	v, rest, err = value(inside[1:])
 	return key, v, rest, err == nil
 }
 
