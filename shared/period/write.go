@@ -61,9 +61,12 @@ func (l *Ledger) Write(now time.Time) (r quota.PeriodRecord, seq uint64, ok bool
 	plan := l.planPromises(now, amount)
 	// A claim raises the total, by which nodes show a restored record's spare units to be gone.
 	plan.amount += min(l.overdrawn, max(quota.MaxTotal-l.Reserved(), 0))
+	if s.recalling && plan.amount == 0 && w.claim < unit { // These thousandths can wait for the recalled units.
+		w.claim = 0
+	}
 	amount = max(plan.amount, min(w.claim, 1))
 	w.mark = 0
-	if amount > plan.amount && l.reachable() > unit { // A free thousandth would be lost in a crash.
+	if amount > plan.amount && w.claim > 1 && l.reachable() > unit { // A free thousandth would be lost in a crash.
 		amount, w.mark = 0, 1
 	}
 	if amount == 0 && l.listsAnotherNode() { // Likewise, that node shows a restored record's balances to be incomplete.
