@@ -81,7 +81,7 @@ callers:
 // A node is replaced while it lives on its standby share. It serves the rest of the share and no
 // more, and the next controller counts exactly what the upstream did.
 func TestStandbyShares(t *testing.T) {
-	// 0.2 % of the month is less than a unit, so nothing is reserved ahead that a crash could lose.
+	// 0.2 % of the month is less than a unit, so at most the stock is reserved ahead.
 	const document = `
 plans:
   small: {windows: {month: {limit: 160, per: month}}}
@@ -102,17 +102,18 @@ providers:
 		enough := responses() + 5
 		c.Eventually("the leader has told the node", func() bool { return responses() >= enough })
 
+		stock := int(month().Reserved) // The releases keep none in so small a window.
 		controller.Kill()
-		c.spend(url, share/2)
+		c.spend(url, stock+share/2)
 		c.replace(to, n)
 		c.spend(url, share/2)
 		c.expectRefusal(url)
 
 		c.replace(to, controller)
 		c.spend(url, 1)
-		c.Eventually("the controller has counted all", func() bool { return month().Used == share+1 })
-		if sent := c.sent.Load(); sent != share+1 {
-			t.Errorf("the upstream counts %d, want %d", sent, share+1)
+		c.Eventually("the controller has counted all", func() bool { return month().Used == float64(stock+share+1) })
+		if sent := c.sent.Load(); int(sent) != stock+share+1 {
+			t.Errorf("the upstream counts %d, want %d", sent, stock+share+1)
 		}
 		c.checkFileVersions(from, to, n, "standby.json", "resume.json")
 		c.checkFileVersions(from, to, controller, "seed.json")

@@ -7,8 +7,10 @@ import (
 	"path/filepath"
 	"slices"
 	"testing"
+	"time"
 
 	"apiproxy.internal/controlplane/controller"
+	"apiproxy.internal/dataplane/node"
 	"apiproxy.internal/loadtest/e2e"
 	"apiproxy.internal/loadtest/e2e/internal/clustertest"
 	"apiproxy.internal/shared/porttest"
@@ -47,10 +49,25 @@ func TestLastControllerToStopLosesNothing(t *testing.T) {
 	e2e.Slow(t)
 	t.Parallel()
 	at, dirs, all := porttest.Addrs(t, 3), []string{t.TempDir(), t.TempDir(), t.TempDir()}, make([]*supervised, 3)
-	begin := func(i int) { all[i] = peer(t, at, i, func(o *controller.Options) { o.DataDir = dirs[i] }) }
+	nats := porttest.Addrs(t, 3)
+	begin := func(i int) {
+		all[i] = peer(t, at, i, func(o *controller.Options) { o.DataDir, o.NATSListen, o.NATSSecret = dirs[i], nats[i], "of-the-nodes" })
+	}
 	e2e.Together(3, begin)
 	all[0].ready()
 	all[0].API("PUT", "/api/v1/config", clustertest.Monthly, "Content-Type", "application/yaml", "If-Match", "*")
+	o := node.DefaultOptions() // Units are reserved only for a node.
+	o.NodeID, o.Listen, o.DataDir, o.LogDir = "node", "127.0.0.1:0", t.TempDir(), t.TempDir()
+	o.NATSURL, o.NATSSecret, o.DrainDelay, o.DrainTimeout = "nats://"+nats[0], "of-the-nodes", 0, time.Second
+	o.Lookup = func(string) (string, bool) { return "a-test-key", true }
+	n, err := node.New(o)
+	if err == nil {
+		err = n.Start()
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer n.Stop(context.Background())
 	all[0].Eventually("units are reserved", func() bool { return all[0].Account().Windows[0].Reserved > 0 })
 	leader := slices.IndexFunc(all, (*supervised).leads)
 	for i := range 3 {
@@ -58,5 +75,8 @@ func TestLastControllerToStopLosesNothing(t *testing.T) {
 	}
 	e2e.Together(3, begin)
 	all[0].ready()
-	all[0].Eventually("nothing is used", func() bool { return all[0].Account().Windows[0].Used == 0 })
+	all[0].Eventually("nothing is used", func() bool {
+		w := all[0].Account().Windows[0]
+		return w.Used == 0 && w.Unaccounted == 0
+	})
 }

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"math"
 	"slices"
 	"strings"
 
@@ -30,7 +31,9 @@ func (r *run) judge() {
 	}
 	r.expect("the whole budget is served", func(doc status.Document) error {
 		for _, name := range budgets() {
-			if w := r.total(doc, name); int(w.Used) < r.budget {
+			w := r.total(doc, name)
+			interrupted := min(w.Unaccounted, float64(2*len(r.nodes))) // A crash leaves the last requests unaccounted.
+			if int(w.Used)+int(math.Ceil(interrupted)) < r.budget {
 				return fmt.Errorf("%s: %+v", name, w)
 			}
 		}
@@ -161,7 +164,7 @@ func (r *run) totals() func(status.Document) error {
 			w, count := r.total(doc, p), r.oracle.count(strings.ToUpper(p))
 			least, most := r.gone[p], r.lost[p]
 			if r.crashed {
-				least, most = 0, most+int(w.Limit)/500+len(r.nodes)
+				least, most = -int(w.Unaccounted), most+int(w.Limit)/500+len(r.nodes)
 			}
 			most += r.lossyStops * int(w.Limit) / 500
 			lost[p] = int(w.Used) - count
