@@ -197,8 +197,10 @@ func (s *shipped) cache() {
 	const stale = "/coingecko/api/v3/ping?age=61"
 	s.expect(http.StatusOK, stale)
 	s.fake.Close() // 503 from now on
-	if a := s.expect(http.StatusOK, stale); a.Header.Get("X-Degraded") != "cache" {
-		s.T.Errorf("no stale fallback: %v", a.Header)
+	// Without no-cache, a response that arrived stale is a plain hit for its first seconds.
+	a, err := s.Try("GET", s.url+stale, "", "Cache-Control", "no-cache")
+	if err != nil || a.Status != http.StatusOK || a.Header.Get("X-Degraded") != "cache" {
+		s.T.Errorf("no stale fallback: %+v, %v", a, err)
 	}
 }
 
