@@ -101,7 +101,7 @@ func (b *itemBench) wantBackOff(want bool) {
 func TestItemsAreRequestedTogether(t *testing.T) {
 	b := newItemBench(t)
 	b.prices("a,b,x", "a,b,x")
-	b.prices("b,x")
+	b.prices("b")
 	b.skip(61 * time.Second)
 	b.prices("c", "c,b,a")
 	b.prices("a,c")
@@ -234,6 +234,57 @@ func TestItemsCutFromAListAreNotAbsent(t *testing.T) {
 	b.wantBackOff(false)
 }
 
+func TestItemsCutFromASortedListAreRequestedAgain(t *testing.T) {
+	b := newItemBench(t)
+	b.serve(func(ids string) string {
+		sorted := slices.Sorted(strings.SplitSeq(ids, ","))
+		return pricesReply(strings.Join(sorted[:min(len(sorted), 3)], ","))
+	})
+	b.prices("a,b", "a,b")
+	b.prices("c", "c,a,b")
+	b.prices("d", "d,c,a,b", "d")
+	b.prices("d")
+	b.wantBackOff(true)
+}
+
+func TestItemsCutFromAnotherCallersListAreNotAbsent(t *testing.T) {
+	for _, long := range []string{"a,b,c,d,e", "a,a,a,e", "a,x,b,e"} {
+		b := newItemBench(t)
+		b.serve(func(ids string) string { return pricesReply(ids[:min(len(ids), 5)]) })
+		b.get("/api/price?ids=a,b,c&vs=eur")
+		b.get("/api/price?ids=" + long)
+		b.want("/api/price?ids=e", 200, pricesOf("e"), "", 3)
+	}
+}
+
+func TestItemsConfirmUnknownIDsOnce(t *testing.T) {
+	b := newItemBench(t)
+	b.prices("a,b,c", "a,b,c")
+	b.prices("x1", "x1,a,b,c", "x1")
+	b.prices("x2", "x2,a,b")
+	b.prices("a,x1,x2")
+	b.wantBackOff(false)
+}
+
+func TestItemsServeConditionalRequests(t *testing.T) {
+	b := newItemBench(t)
+	b.prices("a,b", "a,b")
+	b.script.Store(new(func(request string) string {
+		if strings.Contains(request, "If-None-Match") {
+			return reply("304 Not Modified", "")
+		}
+		return pricesReply(queryOfRequest(request).Get("ids"))
+	}))
+	b.skip(61 * time.Second)
+	for _, id := range []string{"c", "a"} {
+		resp, body := b.do("GET /api/price?ids=" + id + " HTTP/1.1\r\nHost: proxy\r\nIf-None-Match: \"1\"\r\n\r\n")
+		if resp.StatusCode != 200 || body != pricesOf(id) {
+			t.Errorf("%s: %d %s", id, resp.StatusCode, body)
+		}
+	}
+	b.want("/api/price?ids=b", 200, pricesOf("b"), "", 2)
+}
+
 func TestItemsStayOutOfErrors(t *testing.T) {
 	for _, status := range []int{401, 429, 500, 503} {
 		for body, want := range map[string]string{
@@ -304,13 +355,14 @@ func TestItemsAreSharedAndPurged(t *testing.T) {
 		}
 		purge(wire.Purge{Exact: "/"})
 		n.all[0].script.Store(new(func(request string) string { return pricesReply(queryOfRequest(request).Get("ids")) }))
+		n.get(0, "/api/price?ids=a,b,c&vs=eur") // This shows that three ids are not cut.
 		n.get(0, "/api/price?ids=a,b,x")
 		n.get(0, "/api/price?ids=x1,x2,x3,x4,x5,x6") // Unknown ids do not replace the shared items.
-		if _, body := n.get(1, "/api/price?ids=x,b"); body != pricesOf("b") || n.asked() != 2 {
+		if _, body := n.get(1, "/api/price?ids=x,b"); body != pricesOf("b") || n.asked() != 3 {
 			t.Errorf("%s after %d requests", body, n.asked())
 		}
 		purge(row.purge)
-		if _, body := n.get(1, "/api/price?ids=a"); body != pricesOf("a") || n.asked() != row.sent {
+		if _, body := n.get(1, "/api/price?ids=a"); body != pricesOf("a") || n.asked() != 1+row.sent {
 			t.Errorf("%+v: %s after %d requests", row.purge, body, n.asked())
 		}
 	}

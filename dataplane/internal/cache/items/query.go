@@ -46,6 +46,16 @@ func (s *Syntax) Parse(query string) (ids []string, others string) {
 	return slices.Compact(ids), others
 }
 
+// Count returns the length of the list in a query, with repeated ids.
+func (s *Syntax) Count(query string) int {
+	for parameter := range strings.SplitSeq(query, "&") {
+		if name, value := decodeParameter(parameter); name == s.Param {
+			return strings.Count(value, ",") + 1
+		}
+	}
+	return 0
+}
+
 // decodeParameter returns an empty text for a part with a broken escape.
 func decodeParameter(parameter string) (name, value string) {
 	name, value, _ = strings.Cut(parameter, "=")

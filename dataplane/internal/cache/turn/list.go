@@ -18,6 +18,7 @@ type ItemRoute struct {
 	Syntax   items.Syntax
 	BackOff  items.BackOff
 	wanted   items.Wanted
+	capacity items.Capacity
 }
 
 // list is the turn of a GET with a list of ids. Its own response is stored, merged and shared like
@@ -35,13 +36,14 @@ type list struct {
 	added    []string
 	query    []byte   // with the added ids
 	rejected []string // the added ids of an attempt that the provider has rejected
+	doubted  []string // the own ids that may have been cut from that attempt
 	received []items.Item
 }
 
 // beginList follows single.begin. It returns nil unless the request is fully understood.
 func (t *Turn) beginList() *list {
 	d := &t.Directives
-	if t.request.Method != outcome.MethodGet || d.Private || d.NoStore || d.Conditional || d.Ranged {
+	if t.request.Method != outcome.MethodGet || d.Private || d.NoStore || d.Ranged {
 		return nil
 	}
 	for _, route := range t.plan.ItemRoutes {
@@ -85,16 +87,23 @@ func (l *list) ask(t *Turn) (body []byte) {
 	key := t.plan.Credential
 	base := len(t.plan.Origin) + len(key.PathPrefix) + len(t.request.Rest) + len("?&") + len(key.Query)
 	query, added := l.route.Syntax.Enlarge(string(t.request.Query), base, candidates)
+	if l.hasNewIDs() {
+		added = l.route.capacity.Trim(added, l.ownLength(t))
+		query, added = l.route.Syntax.Enlarge(string(t.request.Query), base, added)
+	}
 	if added == nil || t.request.Preview || !l.route.BackOff.Allows(l.hasNewIDs(), l.now) {
 		return l.single.ask(t)
 	}
 	l.query = []byte(query)
 	l.added = added
 	t.validating = false
-	t.rewritten = cache.AppendReadable(t.rewritten[:0], t.request.Fields)
+	t.rewritten = cache.AppendConditions(t.rewritten[:0], t.request.Fields, nil) // The caller's validators are of another body.
+	t.rewritten = cache.AppendReadable(t.rewritten[:0], t.rewritten)
 	t.upstream = t.rewritten
 	return nil
 }
+
+func (l *list) ownLength(t *Turn) int { return l.route.Syntax.Count(string(t.request.Query)) }
 
 func (l *list) isKnown(id string) bool {
 	_, known := l.known[id]
@@ -147,9 +156,12 @@ func (t *Turn) RejectEnlarged(now int64) {
 	l := t.list
 	l.rejected = l.added
 	l.added = nil
-	if l.hasNewIDs() {
+	switch {
+	case l.doubted != nil:
+		l.route.capacity.Doubt() // The route backs off only if the original request returns one of them.
+	case l.hasNewIDs():
 		l.route.BackOff.PauseNewIDs(now) // The original request will show whether they are the cause.
-	} else {
+	default:
 		l.pause(now)
 	}
 }
@@ -168,15 +180,21 @@ func (t *Turn) SplitItems(body []byte, now int64) (own []byte) {
 	if !ok {
 		return nil
 	}
-	lacksOwn := slices.ContainsFunc(l.ids, func(id string) bool { return missing[id] })
-	mayBeCut := false
+	l.route.capacity.Observe(found)
+	isReturned := func(id string) bool { return !missing[id] }
+	lacking := slices.DeleteFunc(slices.Clone(l.ids), isReturned)
+	lacksKnown := false
 	for id := range missing {
-		mayBeCut = mayBeCut || l.isKnown(id)
+		lacksKnown = lacksKnown || l.isKnown(id)
 	}
-	if l.added != nil && lacksOwn && mayBeCut {
+	mayBeCut := lacksKnown || !l.route.capacity.Covers(l.ownLength(t)+len(l.added))
+	if l.added != nil && len(lacking) > 0 && mayBeCut {
+		if !lacksKnown {
+			l.doubted = lacking
+		}
 		return nil
 	}
-	if l.rejected != nil {
+	if l.rejected != nil && (l.doubted == nil || slices.ContainsFunc(l.doubted, isReturned)) {
 		l.pause(now)
 	}
 	l.route.BackOff.Succeeded(l.added != nil, now)
@@ -185,8 +203,8 @@ func (t *Turn) SplitItems(body []byte, now int64) (own []byte) {
 			found[i].Idle = max(now-at, 0)
 		}
 	}
-	for _, id := range l.ids {
-		if missing[id] && !mayBeCut {
+	if !mayBeCut {
+		for _, id := range lacking {
 			found = append(found, items.Item{ID: id})
 		}
 	}

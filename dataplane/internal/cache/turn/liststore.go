@@ -139,12 +139,7 @@ func (l *list) storeReceived(t *Turn, now int64) {
 // crowdsOut reports whether a response to mostly unknown ids would replace more items in the shared
 // cache than it brings.
 func (l *list) crowdsOut() bool {
-	returned := 0
-	for _, item := range l.received {
-		if len(item.Value) > 0 {
-			returned++
-		}
-	}
+	returned := items.Returned(l.received)
 	return 2*returned < len(l.ids) && returned < len(l.known)
 }
 
@@ -169,7 +164,9 @@ func (t *Turn) adoptItems(value []byte, now int64, wall time.Time) bool {
 		return false
 	}
 	to := &itemStore{t: t}
-	newer := slices.DeleteFunc(items.Decode(e.Body), func(item items.Item) bool {
+	all := items.Decode(e.Body)
+	t.list.route.capacity.Observe(all)
+	newer := slices.DeleteFunc(all, func(item items.Item) bool {
 		m, _, found := to.get(item.ID, now)
 		return found && m.Stored+sameResponse >= cache.StoredAt(e.Head)
 	})
