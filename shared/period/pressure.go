@@ -23,3 +23,11 @@ func (l *Ledger) updatePressure(now time.Time) {
 	pressure := l.pacing.Pressure(left, l.period.End.Sub(now), length)
 	l.pressure = quota.Pressure(math.Round(pressure * float64(quota.FullPressure)))
 }
+
+// spacing needs no measured pace, of which there is none just after pacing is turned on.
+func (l *Ledger) spacing(now time.Time, left int64) time.Duration {
+	if l.pressure < nearlyFull || l.params.Usual <= 0 {
+		return 0
+	}
+	return l.period.End.Sub(now) / time.Duration(max(left/l.params.Usual, 1))
+}

@@ -27,6 +27,8 @@ type Status struct {
 	Forecast time.Time
 	// Pressure is 0 unless the window is paced.
 	Pressure quota.Pressure
+	// Spacing is the time between usual requests at which the rest lasts. It is 0 while pacing has more to give.
+	Spacing time.Duration
 }
 
 // used is what is used in the period, with what was lost in crashes.
@@ -59,5 +61,6 @@ func (l *Ledger) Status(now time.Time) Status {
 		Withheld:    min(promised.silent, max(left, 0)),
 		Forecast:    forecast(now, left, pace, l.period.End),
 		Pressure:    l.pressure,
+		Spacing:     l.spacing(now, left),
 	}
 }

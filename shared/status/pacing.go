@@ -29,12 +29,16 @@ func PacingCommand(doc *config.Document, provider string, w config.Window) strin
 
 // describePacing adds what pacing does for the window, or how to turn it on.
 func (w *Window) describePacing(doc *config.Document, provider string, window config.Window, s period.Status) {
-	if w.Forecast != nil && w.Used < w.Limit {
+	if s.Limit-s.Used < max(int64(window.Usual), 1) {
+		return // No age makes a spent window last.
+	}
+	if w.Forecast != nil {
 		w.PacingCommand = PacingCommand(doc, provider, window)
 	}
 	if stretch := doc.Providers[provider].StretchTTL; stretch != nil && stretch.Auto && s.Pressure > 0 {
-		age := s.Pressure.Age(time.Duration(stretch.MaxAge))
-		w.Pacing = &Pacing{AgeSeconds: math.Ceil(age.Seconds()), Insufficient: w.Forecast != nil}
+		maxAge := time.Duration(stretch.MaxAge)
+		age := s.Pressure.Age(maxAge)
+		w.Pacing = &Pacing{AgeSeconds: math.Ceil(age.Seconds()), Insufficient: w.Forecast != nil || s.Spacing > maxAge}
 	}
 }
 
@@ -58,7 +62,7 @@ func keepDecisivePacing(accounts []Account) {
 	}
 	for _, a := range accounts {
 		for i, w := range a.Windows {
-			if w.Pacing != nil && w.Pacing.AgeSeconds != inForce {
+			if w.Pacing != nil && (w.Pacing.AgeSeconds != inForce || a.State == AccountSpent) {
 				a.Windows[i].Pacing = nil
 			}
 		}
