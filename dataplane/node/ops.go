@@ -39,7 +39,7 @@ func (n *Node) handleAdmin(ctx *fasthttp.RequestCtx) {
 		serve = n.servePurge
 	}
 	if serve == nil {
-		serve = serveNotFound
+		serve = n.serveNotFound
 	}
 	n.answer(ctx, serve)
 }
@@ -200,8 +200,12 @@ func (n *Node) serveBreakers(ctx *fasthttp.RequestCtx) {
 	serveJSON(ctx, all)
 }
 
-func serveNotFound(ctx *fasthttp.RequestCtx) {
-	serveProblem(ctx, fasthttp.StatusNotFound, "this port serves /health /ready /metrics /status /circuit-breaker-stats /api/v1/explain /api/v1/cache/purge")
+func (n *Node) serveNotFound(ctx *fasthttp.RequestCtx) {
+	detail := "this port serves /health /ready /metrics /status /circuit-breaker-stats /api/v1/explain /api/v1/cache/purge"
+	if !n.clustered() {
+		detail = "a standalone node is configured through its file (--config), so make changes there; " + detail
+	}
+	serveProblem(ctx, fasthttp.StatusNotFound, detail)
 }
 
 // serveProblem writes a problem document (RFC 9457).

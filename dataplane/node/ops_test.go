@@ -70,6 +70,9 @@ func TestAdminListen(t *testing.T) {
 	if resp, body := b.do("GET", admin+"/up/x"); resp.StatusCode != 404 || resp.Header.Get("Content-Type") != problemType {
 		t.Errorf("the admin port proxies: %d %s", resp.StatusCode, body)
 	}
+	if _, body := b.do("GET", admin+"/api/v1/config"); !strings.Contains(body, "configured through its file") {
+		t.Errorf("no advice for a standalone node: %s", body)
+	}
 	if resp, _ := b.get("/up/x"); resp.StatusCode != 200 {
 		t.Errorf("the main port does not: %d", resp.StatusCode)
 	}
