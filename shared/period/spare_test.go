@@ -133,3 +133,24 @@ func TestRefundsMoveBackAndForthBeyondTheLimit(t *testing.T) {
 		}
 	})
 }
+
+func TestCrashOfASpentWindowCostsNoUnitOfARaisedLimit(t *testing.T) {
+	n := &part{id: "a"}
+	m := &model{now: minute, params: Params{Limit: 20 * unit, Rule: hours}, spent: map[int64]int64{}, nodes: []*part{n}}
+	m.lead(0)
+	for range 2 { // The second request claims what the first has refunded.
+		m.refund(n, 16)
+		m.settle(0, n)
+		m.request(n, 20*unit)
+		m.settle(0, n)
+	}
+	m.leaders[0].dead = true
+	m.restart(n, true)
+	m.params.Limit = 30 * unit
+	m.lead(0)
+	m.request(n, 10*unit)
+	m.settle(1, n)
+	if m.sum() != 30*unit {
+		t.Errorf("%d of 30 units were served", m.sum()/unit)
+	}
+}

@@ -52,7 +52,7 @@ func (l *Ledger) Write(now time.Time) (r quota.PeriodRecord, seq uint64, ok bool
 	news = news || surplus > 0 || told && (l.closed || l.dormant()) || l.period.Spare != w.spare && !l.closed
 	news = news || l.balancesDue(now)
 	if w.claim = 0; need > 0 { // what exceeds the limit has to be free, and stay so: see spendable
-		w.claim = min(l.period.Spare, need+max(l.standby.withheld+l.carried.standby.withheld-l.rest(), 0))
+		w.claim = min(l.period.Spare, need+l.excess()) - l.marksInExcess()
 	}
 	amount := max(min(need-w.claim, l.reachable()), 0)
 	if amount+w.claim+l.overdrawn == 0 && !news && !s.recalling && w.since.IsZero() && now.Sub(s.plannedAt).Abs() < planEvery {
@@ -66,7 +66,7 @@ func (l *Ledger) Write(now time.Time) (r quota.PeriodRecord, seq uint64, ok bool
 	}
 	amount = max(plan.amount, min(w.claim, 1))
 	w.mark = 0
-	if amount > plan.amount && w.claim > 1 && l.reachable() > unit { // A free thousandth would be lost in a crash.
+	if amount > plan.amount && w.claim > 1 && l.excess() < mostMarks { // A free thousandth would be lost in a crash.
 		amount, w.mark = 0, 1
 	}
 	if amount == 0 && l.listsAnotherNode() { // Likewise, that node shows a restored record's balances to be incomplete.
