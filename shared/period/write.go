@@ -59,6 +59,10 @@ func (l *Ledger) Write(now time.Time) (r quota.PeriodRecord, seq uint64, ok bool
 		return r, 0, false
 	}
 	plan := l.planPromises(now, amount)
+	if plan.amount > 0 { // Smaller promises have ended any excess.
+		w.claim = l.period.Spare
+		plan.amount = max(min(plan.amount, need-w.claim), 0)
+	}
 	// A claim raises the total, by which nodes show a restored record's spare units to be gone.
 	plan.amount += min(l.overdrawn, max(quota.MaxTotal-l.Reserved(), 0))
 	if s.recalling && plan.amount == 0 && w.claim < unit { // These thousandths can wait for the recalled units.

@@ -37,7 +37,8 @@ func queryOfRequest(request string) url.Values {
 func directPrices(query url.Values, readAt func(id string) int64) string {
 	members := map[string]bool{}
 	for id := range strings.SplitSeq(strings.ToLower(query.Get("ids")+","+query.Get("names")), ",") {
-		if id = strings.TrimSpace(id); id != "" && id[0] != 'x' {
+		id = strings.TrimSpace(id)
+		if id != "" && id[0] != 'x' {
 			members[fmt.Sprintf(`%q:{%q: 1.50e-%d, "at":%d}`, id, query.Get("vs"), id[0], readAt(id))] = true
 		}
 	}

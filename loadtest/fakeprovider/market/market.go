@@ -16,7 +16,7 @@ import (
 // The paths of the routes. The name of a platform follows TokenPricePath.
 const (
 	PricePath      = "/api/v3/simple/price"
-	TokenPricePath = "/api/v3/simple/token_price/"
+	TokenPricePath = "/api/v3/simple/token_price/" //nolint:gosec // It is a route, not a credential.
 	CoinsPath      = "/api/v3/coins/"
 )
 
