@@ -111,7 +111,10 @@ providers:
 
 		c.replace(to, controller)
 		c.spend(url, 1)
-		c.Eventually("the controller has counted all", func() bool { return month().Used == float64(stock+share+1) })
+		c.Eventually("the controller has counted all", func() bool {
+			w := month() // An older node cannot say that the stock was spent.
+			return w.Used+w.Unaccounted == float64(stock+share+1) && w.Unaccounted <= float64(stock)
+		})
 		if sent := c.sent.Load(); int(sent) != stock+share+1 {
 			t.Errorf("the upstream counts %d, want %d", sent, stock+share+1)
 		}
