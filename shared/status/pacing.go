@@ -11,7 +11,7 @@ import (
 // Pacing says how old the data is that the cache serves so that a window lasts.
 type Pacing struct {
 	AgeSeconds   float64 `json:"age_seconds" doc:"Stored responses are served up to this age, or for their own lifetime if that is longer."`
-	Insufficient bool    `json:"insufficient" doc:"max_age is not enough: at its recent pace the window is spent before it resets."`
+	Insufficient bool    `json:"insufficient" doc:"max_age is not enough: at its recent pace, or with one request per max_age, the window is spent before it resets."`
 }
 
 // Minutes is the age, rounded up.

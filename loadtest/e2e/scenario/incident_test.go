@@ -103,3 +103,17 @@ func TestBorrowedSlotIsNotFreeAfterItsOwnerUsedIt(t *testing.T) {
 		play(t, draw(483), served(15))
 	}
 }
+
+// Each of these seeds has shown a fault.
+func TestSeedsOfCorrectedFaults(t *testing.T) {
+	for name, seed := range map[string]int{
+		"thousandths are claimed in a loop":           70,
+		"spent stock is taken for foreign use":        80,
+		"standby units hide a crashed node's stock":   279,
+		"a clean stop forgets a crashed node's stock": 1211,
+		"a counter turns unaccounted units into used": 1710,
+		"a late response postpones the reset":         2561,
+	} {
+		t.Run(name, func(t *testing.T) { play(t, draw(seed)) })
+	}
+}
