@@ -174,8 +174,9 @@ func TestDamageGivesBackNoSpentUnits(t *testing.T) {
 				if err != nil {
 					t.Fatal(err)
 				}
-				if s := monthOf(c); s.Used != fiveUnits {
-					t.Errorf("%d of %d thousandths count as used", s.Used, fiveUnits)
+				// The node has not reported the last grant as spent, so that may show as reserved for it.
+				if s := monthOf(c); s.Used < 2*int64(config.Unit) || s.Used+s.Unspent+s.Unaccounted != fiveUnits || s.Free != 0 {
+					t.Errorf("want all %d thousandths used or held by the node: %+v", fiveUnits, s)
 				}
 			})
 		}
