@@ -61,6 +61,9 @@ func (j *judge) verdict(r read) string {
 			broken = lateHedge
 		case a.serial == r.serial:
 			return ""
+		case r.call.block > oldBlocks && r.call.block <= heightAt(a.step) && r.call.block < heightAt(seen) && !a.at.Before(asked):
+			// It was merged with a read that the provider got after the call's own block, so later blocks do not matter.
+			return ""
 		case a.step < seen || !reusable(a):
 		case !a.at.Before(asked) || !namesHead(r.call.rpcCall):
 			// The reply was given after the block. It was merged, or does not tell the node that it is old.

@@ -1,6 +1,7 @@
 package scenario
 
 import (
+	"math"
 	"slices"
 	"time"
 
@@ -8,7 +9,7 @@ import (
 	"apiproxy.internal/loadtest/fakeprovider/meter"
 )
 
-// Each term in this file is a statement of docs/internals/limit-model.md, or is named as an exception.
+// Each term in this file is a statement of docs/internals/limit-model.md.
 
 // allowedExcess is "When a limit can be exceeded".
 func (r *run) allowedExcess(w window) (excess float64) {
@@ -26,10 +27,27 @@ func (r *run) allowedExcess(w window) (excess float64) {
 	if r.plan.hasEstimates() && w.kind == meter.Periods {
 		excess += float64(r.highestCost()) + r.billedJustBeforeCrashes()
 	}
+	if w.kind != meter.Periods && r.nodes > 1 && r.deadNodeRestartsWithoutNATS() {
+		excess += math.Ceil(limit / float64(r.nodes))
+	}
 	if r.lostAfter && w.kind == meter.Periods {
 		excess += r.spentByReplaced(w)
 	}
 	return excess + r.inTransit(w)
+}
+
+// deadNodeRestartsWithoutNATS reports whether a node may be proven dead and then find its saved lease.
+func (r *run) deadNodeRestartsWithoutNATS() bool {
+	for _, crash := range r.faults {
+		restart := crash.at + crash.length
+		for _, f := range r.faults {
+			stopsNATS := f.kind == crashController || f.kind == restartController
+			if crash.kind == crashNode && stopsNATS && crash.at < f.at && f.at < restart && restart < f.at+f.length {
+				return true
+			}
+		}
+	}
+	return false
 }
 
 // idleShares counts how often a node may have lost the controller while the budget was idle there.
