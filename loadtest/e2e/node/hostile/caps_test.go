@@ -204,6 +204,7 @@ func linger(c *net.TCPConn, first, drip string) string {
 // Clients that ask for much and do not read: each is cut off when no write has
 // got on for write_timeout, and holds no more than buffers until then.
 func TestSlowReaders(t *testing.T) {
+	defer debug.SetGCPercent(debug.SetGCPercent(100)) // The Makefile's setting would count garbage as growth.
 	b := start(t, "server: {write_timeout: 500ms}")
 	debug.FreeOSMemory()
 	before := resident(t)
