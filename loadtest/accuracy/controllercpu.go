@@ -38,7 +38,7 @@ func (o Options) controllerCPU(ctx context.Context, add func(Row)) error {
 		if !strings.Contains(c.name, o.Only) {
 			continue
 		}
-		rows, err := c.sideBySide(ctx, o, o.Bin, releaseBin)
+		rows, err := c.compare(ctx, o, releaseBin)
 		if err != nil {
 			return fmt.Errorf("%s: %w", c.name, err)
 		}
@@ -56,6 +56,20 @@ func (o Options) controllerCPU(ctx context.Context, add func(Row)) error {
 		add(row)
 	}
 	return nil
+}
+
+// compare measures this build and the release. Large clusters run in turn, because two of them
+// overload a small machine.
+func (c cpuCase) compare(ctx context.Context, o Options, releaseBin string) ([]Row, error) {
+	if c.nodes < 100 {
+		return c.sideBySide(ctx, o, o.Bin, releaseBin)
+	}
+	current, err := c.sideBySide(ctx, o, o.Bin)
+	if err != nil {
+		return nil, err
+	}
+	release, err := c.sideBySide(ctx, o, releaseBin)
+	return append(current, release...), err
 }
 
 // sideBySide gives a cluster of each build the same arrivals at the same time, so that other work on
