@@ -22,20 +22,13 @@ func (l *Ledger) spendable() int64 {
 	if !l.open || l.closed {
 		return 0
 	}
-	return max(l.free-l.excess()+l.marksInExcess(), 0)
+	return max(l.free-l.excess()+l.incrementsInExcess(), 0)
 }
 
 // excess is by how much the reserved and promised units exceed the limit.
 func (l *Ledger) excess() int64 {
 	return max(l.standby.withheld+l.carried.standby.withheld-l.rest(), 0)
 }
-
-// mostMarks is the most that is taken for the thousandths by which writes raise the total.
-const mostMarks = unit / 10
-
-// marksInExcess is the part of the excess that such thousandths explain. They stay spare, because a
-// crash would withhold free ones, and that would cost a whole request.
-func (l *Ledger) marksInExcess() int64 { return min(l.excess(), l.period.Spare, mostMarks) }
 
 // request is one that waits at a node for what it costs.
 type request struct {

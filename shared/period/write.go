@@ -18,7 +18,7 @@ type writing struct {
 	busy      bool             // there is one
 	contested bool             // another ledger may have claimed what this one has released
 	claim     int64            // the spare units that it claims
-	mark      int64            // the thousandth that it adds as spare, only to raise the total
+	increment int64            // the thousandth that it adds as spare, only to raise the total
 	sent      *quota.Ownership // that it stores
 
 	// What the store has of the period.
@@ -52,7 +52,7 @@ func (l *Ledger) Write(now time.Time) (r quota.PeriodRecord, seq uint64, ok bool
 	news = news || surplus > 0 || told && (l.closed || l.dormant()) || l.period.Spare != w.spare && !l.closed
 	news = news || l.balancesDue(now)
 	if w.claim = 0; need > 0 { // what exceeds the limit has to be free, and stay so: see spendable
-		w.claim = min(l.period.Spare, need+l.excess()) - l.marksInExcess()
+		w.claim = min(l.period.Spare, need+l.excess()) - l.incrementsInExcess()
 	}
 	amount := max(min(need-w.claim, l.reachable()), 0)
 	if amount+w.claim+l.overdrawn == 0 && !news && !s.recalling && w.since.IsZero() && now.Sub(s.plannedAt).Abs() < planEvery {
@@ -63,20 +63,13 @@ func (l *Ledger) Write(now time.Time) (r quota.PeriodRecord, seq uint64, ok bool
 		w.claim = l.period.Spare
 		plan.amount = max(min(plan.amount, need-w.claim), 0)
 	}
-	// A claim raises the total, by which nodes show a restored record's spare units to be gone.
 	plan.amount += min(l.overdrawn, max(quota.MaxTotal-l.Reserved(), 0))
 	if s.recalling && plan.amount == 0 && w.claim < unit { // These thousandths can wait for the recalled units.
 		w.claim = 0
 	}
-	amount = max(plan.amount, min(w.claim, 1))
-	w.mark = 0
-	if amount > plan.amount && w.claim > 1 && l.excess() < mostMarks { // A free thousandth would be lost in a crash.
-		amount, w.mark = 0, 1
-	}
-	if amount == 0 && l.listsAnotherNode() { // Likewise, that node shows a restored record's balances to be incomplete.
-		w.mark = 1
-	}
-	if amount+w.mark == 0 && !news && !plan.due {
+	amount = max(plan.amount, min(w.claim, 1)) // See increment.go.
+	amount, w.increment = l.withIncrement(amount, plan.amount)
+	if amount+w.increment == 0 && !news && !plan.due {
 		w.since = time.Time{}
 		return r, 0, false
 	}
@@ -85,12 +78,12 @@ func (l *Ledger) Write(now time.Time) (r quota.PeriodRecord, seq uint64, ok bool
 	}
 	w.busy, w.amount, w.drawn, w.wrote = true, amount, s.uncounted, now
 	r = l.period
-	r.Reserved, r.Writer, r.Write = l.others+l.mine+amount+w.drawn+w.mark, w.writer, w.count
+	r.Reserved, r.Writer, r.Write = l.others+l.mine+amount+w.drawn+w.increment, w.writer, w.count
 	r.Promises = l.beginWrite(plan)
 	r.KnownPrices = !l.params.Estimated
 	r.Held = l.heldForRecord()
 	r.Balances = l.beginBalancesWrite(now, amount+w.claim)
-	r.Spare, w.sent = r.Spare-w.claim+w.mark, r.Ownership
+	r.Spare, w.sent = r.Spare-w.claim+w.increment, r.Ownership
 	return r, w.seq, true
 }
 
@@ -160,10 +153,10 @@ func (l *Ledger) Stored(now time.Time, found quota.PeriodRecord, seq uint64) {
 	if found.Number == l.period.Number {
 		if ours {
 			claimed := min(w.claim, l.period.Spare) // Repair may have voided it
-			l.mine += w.amount + w.drawn + w.mark
+			l.mine += w.amount + w.drawn + w.increment
 			l.free += w.amount + claimed
 			l.claimed += max(l.period.Spare-l.released, 0)
-			l.released = l.period.Spare - claimed + w.mark
+			l.released = l.period.Spare - claimed + w.increment
 			w.ownership = w.sent
 			l.applyOwnBalances(found)
 		}
