@@ -28,7 +28,7 @@ install: ## install the programs and the manual below PREFIX (/usr/local); DESTD
 run: build ## run three nodes with fake providers: no keys, no network, no Docker
 	@exec $(BIN)/allinone --nodes 3 --demo $(ARGS)
 
-test: skips check unit ## what a newcomer runs, about five minutes; says what it skips
+test: skips check unit ## what a newcomer runs, about six minutes; says what it skips
 	@$(MAKE) --no-print-directory skips
 
 bare: ## make test as on a fresh Debian machine, then the tests that were skipped there
