@@ -211,6 +211,21 @@ func TestRestoredSpareIsNotClaimedTwice(t *testing.T) {
 	if s.spend(window, 1) {
 		t.Error("the spare units are served again")
 	}
+
+	// Listing a node raises the total too, so the claim of a listed node is checked by itself.
+	n := &part{id: "a"}
+	m := &model{now: minute, params: Params{Limit: 20 * unit, Rule: hours}, spent: map[int64]int64{}, nodes: []*part{n}}
+	m.lead(0)
+	m.request(n, 10*unit)
+	m.settle(0, n)
+	m.refund(n, 16)
+	m.settle(0, n)
+	before := m.record
+	m.request(n, unit)
+	m.settle(0, n)
+	if m.sum() != unit || m.record.Spare >= before.Spare || m.record.Reserved <= before.Reserved {
+		t.Errorf("want a claim that raises the total: %+v, then %+v", before, m.record)
+	}
 }
 
 // The provider's figure may lag, or be about its own larger quota.
