@@ -43,7 +43,7 @@ func (a *app) accounts() *cobra.Command {
 		if err != nil {
 			return err
 		}
-		done := "The window " + args[1] + " of " + args[0] + " is corrected: " + usedOf(before.Value.Accounts, accountOf(args[0]), args[1]) + " -> " + args[2] + "."
+		done := correctionWords(args[0], args[1], args[2], accountWindow(before.Value.Accounts, accountOf(args[0]), args[1]), answer.Text)
 		return a.showHeard(answer.Text, done, wait, answer.Value.Pending)
 	}
 	cmd.AddCommand(
@@ -54,16 +54,33 @@ func (a *app) accounts() *cobra.Command {
 	return cmd
 }
 
-// usedOf is what is used of a window, exactly, so that a correction can be undone.
-func usedOf(accounts []client.Account, h client.Holder, window string) string {
+// correctionWords says what a correction has changed. The earlier figures are exact, so that it can be
+// undone. before is nil if the window was not listed.
+func correctionWords(owner, window, used string, before *status.Window, response []byte) string {
+	text := "The window " + window + " of " + owner + " is corrected: "
+	if before == nil {
+		return text + "unknown -> " + used + "."
+	}
+	text += exactUnits(before.Used) + " -> " + used + "."
+	var after status.Window
+	err := json.Unmarshal(response, &after)
+	if err != nil || before.Unaccounted == 0 && after.Unaccounted == 0 {
+		return text
+	}
+	return text + " Unaccounted units: " + exactUnits(before.Unaccounted) + " -> " + exactUnits(after.Unaccounted) + "."
+}
+
+func exactUnits(x float64) string { return strconv.FormatFloat(x, 'f', -1, 64) }
+
+func accountWindow(accounts []client.Account, h client.Holder, window string) *status.Window {
 	for _, a := range accounts {
 		for _, w := range a.Windows {
 			if a.Provider == h.Provider && a.Name == h.Account && w.Name == window {
-				return strconv.FormatFloat(w.Used, 'f', -1, 64)
+				return &w
 			}
 		}
 	}
-	return "unknown"
+	return nil
 }
 
 func (a *app) keys() *cobra.Command {

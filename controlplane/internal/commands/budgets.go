@@ -1,7 +1,6 @@
 package commands
 
 import (
-	"strconv"
 	"strings"
 	"time"
 
@@ -56,7 +55,7 @@ func (a *app) correctBudget() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			done := "The window " + args[1] + " of " + args[0] + " is corrected: " + usedOfBudget(before.Value.Budgets, caller, provider, args[1]) + " -> " + args[2] + "."
+			done := correctionWords(args[0], args[1], args[2], budgetWindow(before.Value.Budgets, caller, provider, args[1]), response.Text)
 			return a.showHeard(response.Text, done, wait, response.Value.Pending)
 		},
 	}
@@ -65,16 +64,15 @@ func (a *app) correctBudget() *cobra.Command {
 	return cmd
 }
 
-// usedOfBudget is usedOf for a budget.
-func usedOfBudget(budgets []status.Budget, caller, provider, window string) string {
+func budgetWindow(budgets []status.Budget, caller, provider, window string) *status.Window {
 	for _, b := range budgets {
 		for _, w := range b.Windows {
 			if b.Caller == caller && b.Provider == provider && w.Name == window {
-				return strconv.FormatFloat(w.Used, 'f', -1, 64)
+				return &w.Window
 			}
 		}
 	}
-	return "unknown"
+	return nil
 }
 
 func drawBudgetWindows(t *table, budgets []status.Budget) {
