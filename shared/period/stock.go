@@ -38,6 +38,9 @@ func (l *Ledger) batch() int64 {
 	if l.params.Estimated {
 		return l.forRecentUse(0)
 	}
+	if l.olderUsers > 0 { // They may have no standby share, so what they hold must outlast a change of leader.
+		return l.forRecentUse(l.params.Limit)
+	}
 	return l.forRecentUse(batchRequests * l.usual())
 }
 
