@@ -126,7 +126,7 @@ func (l *Ledger) Reserved() int64 { return l.others + l.mine }
 // Configure changes the parameters.
 func (l *Ledger) Configure(p Params) {
 	if p.Paced && !l.params.Paced {
-		l.pace.points = nil // The pace without pacing predicts nothing.
+		l.pace.beginPacing()
 	}
 	l.params, l.looked = p, time.Time{}
 }

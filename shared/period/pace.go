@@ -9,6 +9,9 @@ import (
 type pace struct {
 	points []point // oldest first; times grow
 	past   int64   // used in periods that are over
+
+	unpaced    bool      // some points are from before pacing was turned on
+	pacedSince time.Time // the first point after that; zero = none yet
 }
 
 // point is what was used until then, all periods together.
@@ -34,12 +37,32 @@ func (p *pace) note(now time.Time, used int64, over time.Duration) {
 	for len(p.points) > 0 && p.points[len(p.points)-1].at.After(now) { // the time of day was corrected
 		p.points = p.points[:len(p.points)-1]
 	}
+	p.dropUnpaced(now, used, over)
 	if n := len(p.points); n > 0 && now.Sub(p.points[n-1].at) < over/pointsKept {
 		return
 	}
 	p.points = append(p.points, point{now, p.past + used})
 	for len(p.points) > 1 && !p.points[1].at.After(now.Add(-over)) {
 		p.points = slices.Delete(p.points, 0, 1)
+	}
+}
+
+// beginPacing keeps the points, so that there is a forecast until the new pace is measured.
+func (p *pace) beginPacing() {
+	p.unpaced = len(p.points) > 0
+	p.pacedSince = time.Time{}
+}
+
+// dropUnpaced forgets the points from before pacing, as soon as perSecond can do without them.
+func (p *pace) dropUnpaced(now time.Time, used int64, over time.Duration) {
+	switch {
+	case !p.unpaced:
+	case p.pacedSince.IsZero() || now.Before(p.pacedSince):
+		p.pacedSince = now
+		p.points = append(p.points, point{now, p.past + used})
+	case now.Sub(p.pacedSince) >= over/10:
+		p.points = slices.DeleteFunc(p.points, func(x point) bool { return x.at.Before(p.pacedSince) })
+		p.unpaced = false
 	}
 }
 

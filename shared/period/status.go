@@ -25,6 +25,8 @@ type Status struct {
 	// Forecast is when all will be spent at the pace of the last day, or of the last hour
 	// for windows of up to a day. Zero = not before End.
 	Forecast time.Time
+	// Unpaced says that Forecast still includes the pace from before pacing was turned on.
+	Unpaced bool
 	// Pressure is 0 unless the window is paced.
 	Pressure quota.Pressure
 	// Spacing is the time between usual requests at which the rest lasts. It is 0 while pacing has more to give.
@@ -60,6 +62,7 @@ func (l *Ledger) Status(now time.Time) Status {
 		Unaccounted: promised.absent + promised.released + shown,
 		Withheld:    min(promised.silent, max(left, 0)),
 		Forecast:    forecast(now, left, pace, l.period.End),
+		Unpaced:     l.pace.unpaced,
 		Pressure:    l.pressure,
 		Spacing:     l.spacing(now, left),
 	}
