@@ -264,7 +264,46 @@ func TestItemsConfirmUnknownIDsOnce(t *testing.T) {
 	b.prices("x1", "x1,a,b,c", "x1")
 	b.prices("x2", "x2,a,b")
 	b.prices("a,x1,x2")
+	b.wantBackOff(true)
+	b.skip(5 * time.Minute)
+	b.prices("x3", "x3,a,b")
+	b.prices("a2", "a2,a,b,c")
 	b.wantBackOff(false)
+}
+
+func TestItemsPayOnceForUnknownIDs(t *testing.T) {
+	b := newItemBench(t)
+	b.prices("a,b", "a,b")
+	b.prices("x1,y", "x1,y,a,b")
+	b.prices("x2", "x2,y,a,b")
+	b.prices("a,x1,x2")
+	b.wantBackOff(false)
+}
+
+func TestItemsAreSharedWithOneWrite(t *testing.T) {
+	for _, row := range []struct {
+		lists  []string
+		writes uint64
+	}{
+		{[]string{"a,b", "c", "d,a"}, 3},
+		{[]string{"y", "a,x", "b"}, 4},                 // The last list lacks the unknown id.
+		{[]string{"a,b,c,d", "e,f,g,h", "i,j,k,l"}, 6}, // They displace each other.
+	} {
+		n := newNodes(t, 2, withItems)
+		n.all[0].script.Store(new(func(request string) string { return pricesReply(queryOfRequest(request).Get("ids")) }))
+		for node := range n.all {
+			for _, ids := range row.lists {
+				_, body := n.get(node, "/api/price?ids="+ids)
+				if body != pricesOf(ids) {
+					t.Errorf("%s: %s", ids, body)
+				}
+			}
+		}
+		writes := n.all[0].shared.Load().Stats().Written
+		if writes != row.writes || n.asked() != int64(len(row.lists)) {
+			t.Errorf("%q: %d writes, %d requests", row.lists, writes, n.asked())
+		}
+	}
 }
 
 func TestItemsServeConditionalRequests(t *testing.T) {

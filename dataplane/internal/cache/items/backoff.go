@@ -21,6 +21,7 @@ type BackOff struct {
 	pause       int64 // the last one; 0 after a success
 	until       int64
 	newIDsUntil int64 // for requests with ids that the provider has not returned before
+	doubtUntil  int64 // see Doubt; 0 = never
 	nextTrial   int64
 	failing     bool
 	strikes     int
@@ -37,11 +38,11 @@ func (b *BackOff) Allows(hasNewIDs bool, now int64) bool {
 	return true
 }
 
-// Active reports whether some requests are not enlarged because of a rejection.
+// Active reports whether some requests are not enlarged because of a recent second request.
 func (b *BackOff) Active(now int64) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	return now < max(b.until, b.newIDsUntil)
+	return now < max(b.until, b.newIDsUntil, b.doubtUntil)
 }
 
 // Pause backs off for all requests, twice as long as last time.
@@ -63,6 +64,21 @@ func (b *BackOff) PauseNewIDs(now int64) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.newIDsUntil = now + firstPause
+}
+
+// Doubt backs off only for lists in which a cut would look like an unknown id. They stay within the
+// Capacity even after Active ends, or a caller that repeats such an id would pay twice again.
+func (b *BackOff) Doubt(now int64) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.doubtUntil = now + firstPause
+}
+
+// HasDoubted reports whether Doubt was ever called.
+func (b *BackOff) HasDoubted() bool {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.doubtUntil != 0
 }
 
 // Failed notes that the provider failed on an enlarged request. Its size may be the cause, so

@@ -5,9 +5,8 @@ import "sync"
 // Capacity is the evidence of how many ids a provider reads. An id that is missing from the response
 // to a longer list may have been cut. The zero value is ready, and safe for concurrent use.
 type Capacity struct {
-	mu       sync.Mutex
-	largest  int // the most items in one response
-	cautious bool
+	mu      sync.Mutex
+	largest int // the most items in one response
 }
 
 // Observe notes the items of one response.
@@ -24,21 +23,10 @@ func (c *Capacity) Covers(length int) bool {
 	return length <= max(c.largest, 1)
 }
 
-// Doubt notes that a missing id has cost a second request.
-func (c *Capacity) Doubt() {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	c.cautious = true
-}
-
-// Trim returns the candidates to add to own ids, some of which may be unknown. After Doubt, a list
-// exceeds the evidence only if it can raise it by half, so second requests are few in all.
+// Trim returns the candidates that the provider is known to read besides so many own ids.
 func (c *Capacity) Trim(candidates []string, own int) []string {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if !c.cautious || 2*len(candidates) > 3*c.largest {
-		return candidates
-	}
 	return candidates[:min(max(c.largest-own, 0), len(candidates))]
 }
 

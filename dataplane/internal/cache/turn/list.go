@@ -21,8 +21,8 @@ type ItemRoute struct {
 	capacity items.Capacity
 }
 
-// list is the turn of a GET with a list of ids. Its own response is stored, merged and shared like
-// any other, so items can only save requests.
+// list is the turn of a GET with a list of ids. Its own response is stored and merged like any other,
+// so items can only save requests.
 type list struct {
 	single
 	route  *ItemRoute
@@ -38,6 +38,8 @@ type list struct {
 	rejected []string // the added ids of an attempt that the provider has rejected
 	doubted  []string // the own ids that may have been cut from that attempt
 	received []items.Item
+
+	sharedAsItems bool // other nodes need no copy of the caller's own response
 }
 
 // beginList follows single.begin. It returns nil unless the request is fully understood.
@@ -87,7 +89,7 @@ func (l *list) ask(t *Turn) (body []byte) {
 	key := t.plan.Credential
 	base := len(t.plan.Origin) + len(key.PathPrefix) + len(t.request.Rest) + len("?&") + len(key.Query)
 	query, added := l.route.Syntax.Enlarge(string(t.request.Query), base, candidates)
-	if l.hasNewIDs() {
+	if l.route.BackOff.HasDoubted() && !l.showsCut(added, l.isKnown) {
 		added = l.route.capacity.Trim(added, l.ownLength(t))
 		query, added = l.route.Syntax.Enlarge(string(t.request.Query), base, added)
 	}
@@ -112,6 +114,12 @@ func (l *list) isKnown(id string) bool {
 
 func (l *list) hasNewIDs() bool {
 	return slices.ContainsFunc(l.ids, func(id string) bool { return !l.isKnown(id) })
+}
+
+// showsCut reports whether a cut of own ids would also take an id that the provider has. That is the
+// last one: an added id, or the greatest if the provider sorts the list first.
+func (l *list) showsCut(added []string, exists func(id string) bool) bool {
+	return len(added) > 0 && exists(max(slices.Max(l.ids), slices.Max(added)))
 }
 
 func (l *list) settle(t *Turn, now int64) (confirmed bool) {
@@ -158,7 +166,7 @@ func (t *Turn) RejectEnlarged(now int64) {
 	l.added = nil
 	switch {
 	case l.doubted != nil:
-		l.route.capacity.Doubt() // The route backs off only if the original request returns one of them.
+		l.route.BackOff.Doubt(now) // Other lists back off only if the original request returns one of them.
 	case l.hasNewIDs():
 		l.route.BackOff.PauseNewIDs(now) // The original request will show whether they are the cause.
 	default:
@@ -187,7 +195,7 @@ func (t *Turn) SplitItems(body []byte, now int64) (own []byte) {
 	for id := range missing {
 		lacksKnown = lacksKnown || l.isKnown(id)
 	}
-	mayBeCut := lacksKnown || !l.route.capacity.Covers(l.ownLength(t)+len(l.added))
+	mayBeCut := lacksKnown || !l.showsCut(l.added, isReturned) && !l.route.capacity.Covers(l.ownLength(t)+len(l.added))
 	if l.added != nil && len(lacking) > 0 && mayBeCut {
 		if !lacksKnown {
 			l.doubted = lacking

@@ -134,6 +134,20 @@ func (l *list) storeReceived(t *Turn, now int64) {
 		Origin: t.plan.Origin, Purge: t.shared.purges.Last(), Stored: wall, Until: wall + until - m.Stored,
 		Key: slices.Concat(group, variant), Resource: len(group), Head: head, Body: items.Encode(l.received),
 	})
+	l.sharedAsItems = l.isCarriedOn()
+}
+
+// isCarriedOn reports whether the next response of the group, which replaces the shared items, can be
+// expected to have the caller's too. It will lack unknown ids, and those that do not fit beside
+// another list of this length.
+func (l *list) isCarriedOn() bool {
+	wanted := len(l.known)
+	for _, id := range l.ids {
+		if !l.isKnown(id) {
+			wanted++
+		}
+	}
+	return items.Returned(l.received) == wanted && wanted+len(l.ids) <= l.route.Syntax.MaxIDs
 }
 
 // crowdsOut reports whether a response to mostly unknown ids would replace more items in the shared

@@ -182,7 +182,7 @@ func (t *Turn) mayBeStored(name []byte) bool {
 // share gives the answer that was just stored to the other nodes.
 func (t *Turn) share(until int64, body []byte) {
 	s, e := &t.shared, &t.entry
-	if s.tier == nil || s.purges == nil || t.request.Method == outcome.MethodHead {
+	if s.tier == nil || s.purges == nil || t.request.Method == outcome.MethodHead || t.list != nil && t.list.sharedAsItems {
 		return
 	}
 	// One piece of memory, because the buffers are the next request's.
