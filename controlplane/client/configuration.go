@@ -88,6 +88,11 @@ func (c *Client) Adopt(ctx context.Context, name, preset string, ch Change) (Ans
 	return call[Outcome](ctx, c, r)
 }
 
+// Reload makes the leading controller apply the edits of its configuration file.
+func (c *Client) Reload(ctx context.Context, ch Change) (Answer[Outcome], error) {
+	return call[Outcome](ctx, c, ch.request(http.MethodPost, "/api/v1/config/reload", nil))
+}
+
 // Revision is one entry of the history.
 type Revision struct {
 	Revision uint64          `json:"revision"`

@@ -14,6 +14,7 @@ import (
 	"apiproxy.internal/controlplane/internal/httpapi"
 	"apiproxy.internal/controlplane/internal/kv"
 	"apiproxy.internal/controlplane/internal/leader"
+	"apiproxy.internal/controlplane/internal/rollout"
 	"apiproxy.internal/controlplane/internal/store"
 	"apiproxy.internal/controlplane/internal/store/configstore"
 	"apiproxy.internal/controlplane/internal/usage"
@@ -42,8 +43,14 @@ type Controller struct {
 	stores      atomic.Pointer[[]status.Store]      // likewise
 	trouble     atomic.Pointer[string]              // why the lead cannot be renewed; nil = it can
 
-	applyingFile kv.Mutex               // one edit of the file at a time
-	fileProblem  atomic.Pointer[string] // why an edit is not applied; nil = none waits
+	fileProblem atomic.Pointer[string] // why an edit is not applied; nil = none waits
+	drift       drift
+
+	// These are guarded by applyingFile.
+	appliedFile, triedFile *fileVersion
+	triedAt                time.Time
+	reportedFile           string // the last refusal in the log and the audit
+	agreement              rollout.Agreement
 
 	accommodated [2]uint64 // the revision and schema level that accommodate has seen last
 	raising      atomic.Bool
@@ -129,7 +136,7 @@ func (c *Controller) newAPI() *httpapi.Server {
 		Backend: &c.backend, Page: c.page, Metrics: c.metrics.Handler(),
 		Token: c.options.AdminToken, Tokens: *c.tokens.Load(), Audits: c.audits, ForwardKey: c.forwardKey, Disk: c.broker.DiskError,
 		Hosts:   strings.Split(c.options.AllowedHosts, ","),
-		Version: c.options.Version, Log: c.log, Observe: c.metrics.Request,
+		Version: c.options.Version, Log: c.log, Observe: c.metrics.Request, Reload: c.reloadFile,
 	})
 }
 
@@ -150,16 +157,16 @@ func (c *Controller) openStore(ctx context.Context) error {
 // read, and reads tokens and certificates again. On an error, which is logged,
 // everything stays as it was.
 func (c *Controller) Reload() error {
-	err := func() error {
-		if err := c.loadFiles(); err != nil {
-			return err
-		}
-		ctx, cancel := context.WithTimeout(c.running, startTime)
-		defer cancel()
-		return c.applyFile(ctx, bySignal)
-	}()
+	err := c.loadFiles()
 	if err != nil {
-		c.log.Error("reload failed, everything stays as it was", "error", err.Error())
+		c.log.Error(reloadFailed, "error", err.Error())
+		return err
+	}
+	ctx, cancel := context.WithTimeout(c.running, startTime)
+	defer cancel()
+	_, err = c.applyFile(ctx, rollout.Signal)
+	if fileWaits(err) {
+		return nil // The signal may have been meant for the tokens or the certificate.
 	}
 	return err
 }
@@ -169,6 +176,9 @@ func (c *Controller) Status() (doc status.Document) {
 	c.ask(func(l *leader.Leader, now time.Time) { doc = l.Status(now) })
 	if problem := c.fileProblem.Load(); problem != nil {
 		doc.Config.FileProblem = *problem
+	}
+	if len(c.options.SourceFiles) > 0 {
+		doc.Config.Drift = c.drift.status()
 	}
 	if adoptable := c.adoptable.Load(); adoptable != nil {
 		doc.Adoptable = (*adoptable)()

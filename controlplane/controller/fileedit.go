@@ -10,40 +10,102 @@ import (
 	"strings"
 	"time"
 
+	"apiproxy.internal/controlplane/internal/backend"
 	"apiproxy.internal/controlplane/internal/document"
 	"apiproxy.internal/controlplane/internal/httpapi"
+	"apiproxy.internal/controlplane/internal/rollout"
 	"apiproxy.internal/controlplane/internal/store/configstore"
 	"apiproxy.internal/shared/config"
 	"apiproxy.internal/shared/wire"
 )
 
-// What makes a controller apply its file. The audit shows it as the method.
-const (
-	bySignal = "SIGHUP"
-	byStart  = "START"
-)
+const reloadFailed = "reload failed, everything stays as it was"
 
 const (
-	maxFileProblem = 300 // bytes in the status
+	maxFileProblem = 500 // bytes in the status
 	maxNamedPaths  = 20  // in the audit
 )
 
-// applyFile reads the configuration file and publishes what was edited in it. If that fails,
-// nothing changes, and the status and the audit say why.
-func (c *Controller) applyFile(ctx context.Context, cause string) error {
+// applyFile reads the configuration file and publishes what was edited in it.
+func (c *Controller) applyFile(ctx context.Context, cause rollout.Cause) (httpapi.Reloaded, error) {
 	c.applyingFile.Lock()
 	defer c.applyingFile.Unlock()
-	doc, _, err := c.options.Source()
-	if err == nil {
-		err = c.publishEdit(ctx, doc, cause)
+	v := c.readFile()
+	if v.err == nil || cause == rollout.Start {
+		c.confirmWatching()
 	}
-	if err == nil {
-		c.fileProblem.Store(nil)
-		return nil
+	return c.applyVersion(ctx, v, cause)
+}
+
+// reloadFile serves apiproxy reload.
+func (c *Controller) reloadFile(ctx context.Context, dryRun bool) (result httpapi.Reloaded, err error) {
+	if dryRun {
+		c.applyingFile.Lock()
+		_, result, err = c.previewEdit(ctx, c.readFile(), rollout.Command)
+		c.applyingFile.Unlock()
+	} else {
+		result, err = c.applyFile(ctx, rollout.Command)
 	}
+	if fileWaits(err) || err != nil && c.file.Load().err != nil {
+		return result, fmt.Errorf("%w: %w", httpapi.ErrConflict, err)
+	}
+	return result, backend.ForAPI(err)
+}
+
+// fileWaits reports whether err only postpones an edit.
+func fileWaits(err error) bool {
+	return errors.Is(err, errFileWaits) || errors.Is(err, rollout.ErrDiffer) || errors.Is(err, rollout.ErrBehind)
+}
+
+// applyVersion publishes an edit. If that fails, nothing changes, and the status says why.
+func (c *Controller) applyVersion(ctx context.Context, v *fileVersion, cause rollout.Cause) (httpapi.Reloaded, error) {
+	edit, result, err := c.previewEdit(ctx, v, cause)
+	switch {
+	case err != nil:
+	case edit == nil && cause.Explicit():
+		c.log.Info(fileUnchanged)
+	case edit == nil:
+	case len(result.Changes) > 0 && c.options.WatchConfig && !c.lastSeed.Load().Watched:
+		err = fmt.Errorf("%w. --watch-config takes over after that. The edit changes %s", errFileWaits, nameChanges(result.Changes))
+	default:
+		result, err = c.publishEdit(ctx, edit, cause)
+	}
+	// The file counts as read only now: after a crash, the same edit is made again and changes nothing.
+	if err == nil {
+		err = c.markRead(ctx, v)
+	}
+	if err != nil {
+		c.appliedFile = nil
+		c.reportRefusal(v, cause, err)
+		return result, err
+	}
+	c.appliedFile = v
+	c.reportedFile = ""
+	c.fileProblem.Store(nil)
+	return result, nil
+}
+
+// reportRefusal keeps retries out of the log and the audit.
+func (c *Controller) reportRefusal(v *fileVersion, cause rollout.Cause, err error) {
 	reason := c.setFileProblem(err)
-	c.audits.Add(httpapi.Audit{Time: time.Now().UTC(), Author: fileAuthor, Method: cause, Path: "/api/v1/config", Result: "refused", Status: http.StatusBadRequest, Reason: reason})
-	return err
+	if !cause.Explicit() && c.reportedFile == v.stamp+reason || c.running.Err() != nil {
+		return
+	}
+	c.reportedFile = v.stamp + reason
+	_, invalid := errors.AsType[config.Problems](err)
+	if invalid && v.err == nil {
+		c.metrics.Publications.WithLabelValues("refused").Inc()
+	}
+	switch {
+	case fileWaits(err):
+		c.log.Warn("the configuration file is not applied yet", "reason", err.Error())
+		return
+	case cause.Explicit():
+		c.log.Error(reloadFailed, "error", err.Error())
+	default:
+		c.log.Error("the configuration file is not applied; the published configuration stays in force", "error", err.Error())
+	}
+	c.audits.Add(httpapi.Audit{Time: time.Now().UTC(), Author: fileAuthor, Method: string(cause), Path: "/api/v1/config", Result: "refused", Status: http.StatusBadRequest, Reason: reason})
 }
 
 // setFileProblem shows the beginning of err in the status, and returns that text.
@@ -60,28 +122,30 @@ func (c *Controller) setFileProblem(err error) string {
 	return text
 }
 
-// pendingEdit returns the edit that doc is; nil if the file counts as read.
-func (c *Controller) pendingEdit(ctx context.Context, doc *config.Document) (*config.FileEdit, error) {
+// pendingEdit returns the edit that v is; nil if the file counts as read.
+func (c *Controller) pendingEdit(ctx context.Context, v *fileVersion, cause rollout.Cause) (*config.FileEdit, error) {
 	last, err := c.store.LastFile(ctx)
 	if err != nil {
 		return nil, err
 	}
-	edit := &config.FileEdit{Before: last, After: doc.File()}
-	seen, read := *c.lastSeed.Load(), c.describeSeed(doc)
-	unchangedHere := seen.File == read.File || seen.File == "" && seen.Digest == read.Digest
+	edit := &config.FileEdit{Before: last, After: v.doc.File()}
+	if bytes.Equal(last, edit.After) {
+		return nil, nil
+	}
 	if last != nil {
-		// A controller whose file is behind the others' must not undo their edit.
-		if bytes.Equal(last, edit.After) || unchangedHere && c.options.several() {
-			c.saveSeed(read)
-			return nil, nil
+		err = c.checkRollout(ctx, v, last, cause)
+		if err != nil {
+			return nil, err
 		}
 		edit.Published = c.publishedFromFile(ctx) // This release may be unable to read the last file.
 		return edit, nil
 	}
+	seen, read := c.lastSeed.Load(), v.seed
+	unchangedHere := seen.File == read.File || seen.File == "" && seen.Digest == read.Digest
 	// An older release has led until now. Its digest also differs if only the defaults do.
 	edit.Published = c.publishedFromFile(ctx)
 	if unchangedHere || edit.Published == nil && seen.Release != read.Release {
-		return nil, c.markRead(ctx, doc)
+		return nil, nil
 	}
 	return edit, nil
 }
@@ -99,50 +163,83 @@ func (c *Controller) publishedFromFile(ctx context.Context) *config.Document {
 	return p.Config
 }
 
-// markRead makes doc the file with which the next edit is compared.
-func (c *Controller) markRead(ctx context.Context, doc *config.Document) error {
-	err := c.store.SetLastFile(ctx, doc.File())
+// markRead makes v the file with which the next edit is compared.
+func (c *Controller) markRead(ctx context.Context, v *fileVersion) error {
+	file := v.doc.File()
+	err := c.store.SetLastFile(ctx, file)
 	if err != nil {
 		return fmt.Errorf("cannot record that the configuration file was read: %w", err)
 	}
-	c.saveSeed(c.describeSeed(doc))
+	c.saveSeed(v.seed)
+	c.drift.setFile(file)
+	c.agreement = rollout.Agreement{}
 	return nil
 }
 
-// publishEdit merges the edit into the configuration in force. The file counts as read only
-// afterwards: after a crash in between, the same edit is made again and changes nothing.
-func (c *Controller) publishEdit(ctx context.Context, doc *config.Document, cause string) error {
-	edit, err := c.pendingEdit(ctx, doc)
+// previewEdit returns the pending edit, if any, and what it would change.
+func (c *Controller) previewEdit(ctx context.Context, v *fileVersion, cause rollout.Cause) (*config.FileEdit, httpapi.Reloaded, error) {
+	if v.err != nil {
+		return nil, httpapi.Reloaded{}, v.err
+	}
+	now, err := c.store.Current(ctx)
 	if err != nil {
-		return err
+		return nil, httpapi.Reloaded{}, err
 	}
+	edit, err := c.pendingEdit(ctx, v, cause)
 	if edit == nil {
-		c.log.Info(fileUnchanged)
-		return nil
+		return nil, httpapi.Reloaded{From: now.Revision, To: now.Revision}, err
 	}
+	_, result, err := c.mergeEdit(ctx, edit, now)
+	return edit, result, err
+}
+
+// mergeEdit makes the edit in a copy of the configuration, as far as the live nodes can read it.
+func (c *Controller) mergeEdit(ctx context.Context, edit *config.FileEdit, now document.Published) (config.MergedEdit, httpapi.Reloaded, error) {
+	result := httpapi.Reloaded{From: now.Revision, To: now.Revision}
+	if now.Config == nil {
+		return config.MergedEdit{}, result, configstore.ErrNone
+	}
+	merged, err := edit.Apply(now.Config)
+	if err != nil {
+		return merged, result, err
+	}
+	admitted, warnings, err := c.backend.Admit(ctx, now.Config, merged.Document)
+	if err != nil {
+		return merged, result, err
+	}
+	result.Changes = document.Changes(now.Config, admitted)
+	result.Warnings = slices.Concat(merged.Warnings, warnings)
+	for _, path := range merged.Conflicts {
+		result.Warnings = append(result.Warnings, config.Problem{Path: path, Message: "the file overrides a change made through the API", Remedy: "to keep that change, write it into the file"})
+	}
+	return merged, result, nil
+}
+
+// publishEdit merges the edit into the configuration in force.
+func (c *Controller) publishEdit(ctx context.Context, edit *config.FileEdit, cause rollout.Cause) (httpapi.Reloaded, error) {
 	unchanged := errors.New("unchanged")
 	var merged config.MergedEdit
+	var result httpapi.Reloaded
 	p, err := c.backend.Publish(ctx, configstore.Change{Author: fileAuthor, Reason: "reload"}, func(now document.Published) (_ *config.Document, err error) {
-		if now.Config == nil {
-			return doc, nil
-		}
-		merged, err = edit.Apply(now.Config)
+		merged, result, err = c.mergeEdit(ctx, edit, now)
 		if err == nil && document.Same(merged.Document, now.Config) {
 			return nil, unchanged
 		}
 		return merged.Document, err
 	})
-	if err != nil && !errors.Is(err, unchanged) {
-		return err
+	if errors.Is(err, unchanged) {
+		return result, nil
 	}
-	if err == nil {
-		c.reportEdit(p, merged, cause)
+	if err != nil {
+		return result, err
 	}
-	return c.markRead(ctx, doc)
+	result.To = p.Revision
+	c.reportEdit(p, merged, cause)
+	return result, nil
 }
 
 // reportEdit names paths but no values: somebody may have put a secret in the wrong field.
-func (c *Controller) reportEdit(p document.Published, merged config.MergedEdit, cause string) {
+func (c *Controller) reportEdit(p document.Published, merged config.MergedEdit, cause rollout.Cause) {
 	reason := p.Reason
 	if len(merged.Conflicts) > 0 {
 		reason += "; the file overrides changes made through the API: " + namePaths(merged.Conflicts)
@@ -157,7 +254,15 @@ func (c *Controller) reportEdit(p document.Published, merged config.MergedEdit, 
 	for _, w := range merged.Warnings {
 		c.log.Warn("configuration", "path", w.Path, "problem", w.Message, "remedy", w.Remedy)
 	}
-	c.audits.Add(httpapi.Audit{Time: p.Time, Author: p.Author, Method: cause, Path: "/api/v1/config", Result: "published", Status: http.StatusOK, Revision: p.Revision, Reason: reason})
+	c.audits.Add(httpapi.Audit{Time: p.Time, Author: p.Author, Method: string(cause), Path: "/api/v1/config", Result: "published", Status: http.StatusOK, Revision: p.Revision, Reason: reason})
+}
+
+func nameChanges(changes []document.Difference) string {
+	var paths []string
+	for _, d := range changes {
+		paths = append(paths, d.Path)
+	}
+	return namePaths(paths)
 }
 
 func namePaths(paths []string) string {

@@ -22,6 +22,7 @@ func newFileBench(t *testing.T, first string) *fileBench {
 	b := &fileBench{t: t, o: options(t, t.TempDir()), file: filepath.Join(t.TempDir(), "config.yaml")}
 	b.write(first)
 	b.o.Source = FileSource(b.file)
+	b.o.SourceFiles = []string{b.file}
 	b.Controller = startController(t, b.o)
 	b.shows("POST /api/v1/callers/job", "", `"revision":2`)
 	return b
@@ -75,8 +76,26 @@ func TestEditOfTheFile(t *testing.T) {
 
 	b.write("proxy: {cache_ttl: 6s}")
 	b.restart()
-	b.hasProblem("SIGHUP")
+	b.hasProblem("apiproxy reload")
 	b.shows("GET /api/v1/config", "", `"cache_ttl":"5s"`)
+}
+
+func TestReloadRouteAndDrift(t *testing.T) {
+	b := newFileBench(t, "proxy: {cache_ttl: 5s}")
+	b.shows("PATCH /api/v1/config", `{"proxy":{"cache_ttl":"9s"}}`, `"revision":3`)
+	b.restart()
+	b.shows("GET /status", "", `"drift":{"paths":["callers","proxy.cache_ttl"]}`)
+	b.shows("GET /status?format=html", "", "differs from its file in: callers, proxy.cache_ttl")
+	b.shows("POST /api/v1/config/reload", "", `"unchanged":true`)
+	b.write("proxy: {cache_ttl: soon}")
+	b.shows("POST /api/v1/config/reload", "", `"status":400`, "proxy.cache_ttl")
+	b.must(os.Remove(b.file))
+	b.shows("POST /api/v1/config/reload", "", `"status":409`, "check --config")
+	b.write("proxy: {cache_ttl: 6s}")
+	b.shows("POST /api/v1/config/reload?dry_run=true", "", `"revision":3`, `"old":"9s","new":"6s"`, "overrides")
+	b.shows("POST /api/v1/config/reload", "", `"revision":4`, `"old":"9s","new":"6s"`)
+	b.hasProblem("")
+	b.shows("GET /status", "", `"drift":{"paths":["callers"]}`)
 }
 
 func TestEditAtStart(t *testing.T) {

@@ -14,6 +14,7 @@ import (
 	"apiproxy.internal/controlplane/internal/kv"
 	"apiproxy.internal/controlplane/internal/membership"
 	"apiproxy.internal/controlplane/internal/prober"
+	"apiproxy.internal/controlplane/internal/rollout"
 	"apiproxy.internal/shared/status"
 	"apiproxy.internal/shared/wire"
 )
@@ -35,6 +36,9 @@ type peerEntry struct {
 	DiskFailed bool `json:"disk_failed,omitempty"`
 	// ForwardKey is the secret with which followers sign the callers of forwarded requests.
 	ForwardKey string `json:"forward_key,omitempty"`
+	// File is its configuration file, and Watched is that field of its seedFile.
+	File    rollout.Copy `json:"config_file,omitzero"`
+	Watched bool         `json:"watched,omitempty"`
 }
 
 // takeLock becomes the leader, as soon as no other controller is: when it has given the
@@ -43,7 +47,7 @@ func (c *Controller) takeLock(ctx context.Context) error {
 	c.lock = c.broker.Lock(wire.ControlBucket, wire.LeaderKey)
 	var newest uint64 // renewal of the other one
 	var seen, told time.Time
-	var toldFull bool
+	var announced peerEntry
 	for {
 		disk := c.broker.DiskError()
 		if disk == nil || !c.hasSuccessor(ctx) {
@@ -62,8 +66,11 @@ func (c *Controller) takeLock(ctx context.Context) error {
 			if c.follows != nil {
 				c.follows(other, disk)
 			}
-			if full := disk != nil; (seen.Sub(told) >= listEvery || full != toldFull) && c.announce(ctx) {
-				told, toldFull = seen, full
+			c.joinWatching(other)
+			own := c.self(0)
+			news := own.DiskFailed != announced.DiskFailed || own.File != announced.File
+			if (news || seen.Sub(told) >= listEvery) && c.announce(ctx) {
+				told, announced = seen, own
 			}
 		case time.Since(seen) >= overdue && c.hasEnded(ctx, other.Leader):
 			c.log.Warn("the controller that led has ended", "address", other.Controller)
@@ -98,26 +105,38 @@ func (c *Controller) hasSuccessor(ctx context.Context) bool {
 	})
 }
 
+// followers are the controllers that wait to lead, sorted by address.
+func (c *Controller) followers(ctx context.Context) ([]peerEntry, error) {
+	entries, err := c.broker.Bucket(wire.ControlBucket).List(ctx, wire.Standbys)
+	if err != nil {
+		return nil, err
+	}
+	var all []peerEntry
+	for _, e := range entries {
+		m, err := wire.DecodeAt[peerEntry](wire.ControlBucket, e.Key, e.Value)
+		if err == nil && m.Controller != c.advertised() { // what this one was before it led
+			all = append(all, m)
+		}
+	}
+	slices.SortFunc(all, func(a, b peerEntry) int {
+		return cmp.Or(strings.Compare(a.Controller, b.Controller), b.Since.Compare(a.Since))
+	})
+	return slices.CompactFunc(all, func(a, b peerEntry) bool { return a.Controller == b.Controller }), nil // one was there before the other
+}
+
 // listControllers asks the store for those that wait to lead.
 func (c *Controller) listControllers(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, storeTime)
 	defer cancel()
-	entries, err := c.broker.Bucket(wire.ControlBucket).List(ctx, wire.Standbys)
+	followers, err := c.followers(ctx)
 	if err != nil {
 		return // those of before are shown
 	}
 	own := c.self(0)
 	all := []status.Controller{{Address: own.Controller, Version: own.Version, Leads: true, Since: own.Since}}
-	for _, e := range entries {
-		m, err := wire.DecodeAt[wire.Leader](wire.ControlBucket, e.Key, e.Value)
-		if err == nil && m.Controller != own.Controller { // what this one was before it led
-			all = append(all, status.Controller{Address: m.Controller, Version: m.Version, Since: m.Since})
-		}
+	for _, m := range followers {
+		all = append(all, status.Controller{Address: m.Controller, Version: m.Version, Since: m.Since})
 	}
-	slices.SortFunc(all[1:], func(a, b status.Controller) int {
-		return cmp.Or(strings.Compare(a.Address, b.Address), b.Since.Compare(a.Since))
-	})
-	all = slices.CompactFunc(all, func(a, b status.Controller) bool { return a.Address == b.Address }) // one was there before the other
 	c.controllers.Store(&all)
 }
 
@@ -160,7 +179,10 @@ func (c *Controller) self(epoch uint64) peerEntry {
 	if pair := c.certificate.current.Load(); pair != nil {
 		m.Certificate = fingerprint(pair.Certificate[0])
 	}
-	return peerEntry{Leader: m, DiskFailed: c.broker.DiskError() != nil, ForwardKey: c.forwardKey}
+	return peerEntry{
+		Leader: m, DiskFailed: c.broker.DiskError() != nil, ForwardKey: c.forwardKey,
+		File: c.ownCopy(c.file.Load()), Watched: c.lastSeed.Load().Watched,
+	}
 }
 
 // fingerprint names a certificate.

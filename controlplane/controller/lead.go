@@ -91,12 +91,7 @@ func (c *Controller) lead(ctx context.Context) error {
 	c.started.add(c.flushPeriods)
 	c.begin(func() { c.audits.Write(c.running) })
 	c.log.Info("leading", "epoch", r.Epoch, "revision", current.Revision)
-	if c.options.ApplyFileAtStart {
-		err = c.applyFile(ctx, byStart)
-	}
-	if err != nil {
-		c.log.Error("the configuration file is not applied; the published configuration stays in force", "error", err.Error())
-	}
+	c.startFile(ctx)
 	return nil
 }
 
@@ -276,6 +271,7 @@ func (c *Controller) read() {
 func (c *Controller) configure(l *leader.Leader, now time.Time, p document.Published) {
 	c.broker.SizeCache(int64(p.Config.Proxy.SharedCacheSize))
 	c.usage.Configure(p.Config)
+	c.drift.setCurrent(p.Config)
 	adoptable := sync.OnceValue(func() []status.Adoptable { return status.AdoptableIn(p.Config) })
 	c.adoptable.Store(&adoptable)
 	l.Configure(now, p.Config, status.Config{Revision: p.Revision, UpdatedAt: p.Time, Author: p.Author})

@@ -26,6 +26,11 @@ type Options struct {
 	// ApplyFileAtStart also applies an edit at the start. If the source or the result is invalid,
 	// the controller starts with the published configuration, and the status says why.
 	ApplyFileAtStart bool
+	// WatchConfig applies an edit at the start, and whenever SourceFiles have changed and are stable.
+	// When it is first set on existing data, an edit waits for a reload.
+	WatchConfig bool
+	// SourceFiles are the paths that Source reads.
+	SourceFiles []string
 
 	Listen string // address of the API, /status and /metrics
 	// Advertise is the host:port at which other controllers reach it; empty = the port of
@@ -76,6 +81,9 @@ func DefaultOptions() Options {
 		Version:       "devel",
 	}
 }
+
+// appliesUnasked reports whether edits need no reload. Then a bad one must not prevent a start.
+func (o *Options) appliesUnasked() bool { return o.ApplyFileAtStart || o.WatchConfig }
 
 var tlsVersions = map[string]uint16{"1.2": tls.VersionTLS12, "1.3": tls.VersionTLS13}
 

@@ -13,6 +13,7 @@ import (
 	"apiproxy.internal/controlplane/internal/broker"
 	"apiproxy.internal/controlplane/internal/events"
 	"apiproxy.internal/controlplane/internal/httpapi"
+	"apiproxy.internal/controlplane/internal/kv"
 	"apiproxy.internal/controlplane/internal/metrics"
 	"apiproxy.internal/controlplane/internal/store/configstore"
 	"apiproxy.internal/shared/host"
@@ -29,7 +30,12 @@ type process struct {
 	certificate certificate
 	tokens      atomic.Pointer[httpapi.Tokens] // never nil
 	refusals    refusals
-	lastSeed    atomic.Pointer[seedFile] // never nil
+
+	lastSeed     atomic.Pointer[seedFile]    // never nil
+	file         atomic.Pointer[fileVersion] // as it was read last; never nil
+	applyingFile kv.Mutex                    // one edit of the file at a time
+	stamp        string                      // of the files at the last poll; guarded by applyingFile
+	stampedAt    time.Time                   // when that stamp was new
 
 	nats    *broker.Server             // the embedded one; nil before it is needed
 	main    net.Listener               // the port of the API; see serve
@@ -49,12 +55,13 @@ func newProcess(o Options) (*process, error) {
 	if err := o.validate(); err != nil {
 		return nil, err
 	}
-	doc, _, err := o.Source()
-	if err != nil && (!o.ApplyFileAtStart || !configstore.HasCopy(o.DataDir)) {
-		return nil, err
-	}
 	p := &process{options: o, patience: startTime, hub: events.New(uint64(time.Now().UnixMilli()))}
-	if err := errors.Join(p.loadFiles(), p.loadSeed(doc)); err != nil {
+	first := p.readFile()
+	if first.err != nil && (!o.appliesUnasked() || !configstore.HasCopy(o.DataDir)) {
+		return nil, first.err
+	}
+	p.stamp = first.stamp
+	if err := errors.Join(p.loadFiles(), p.loadSeed(first)); err != nil {
 		return nil, err
 	}
 	file, err := openLog(o.LogDir)

@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 
+	"apiproxy.internal/controlplane/internal/rollout"
 	"apiproxy.internal/controlplane/internal/store/configstore"
 	"apiproxy.internal/shared/config"
 	"apiproxy.internal/shared/durable"
@@ -25,8 +26,10 @@ type seedFile struct {
 	Release string `json:"release"`
 	// File is the digest of the config.File, which no release changes. Older ones leave it empty.
 	File string `json:"file,omitempty"`
-
-	assumed bool // Nothing was stored, so the file was taken as it was found.
+	// Assumed says that nothing was stored, so the file was taken as it was found.
+	Assumed bool `json:"assumed,omitempty"`
+	// Watched says that edits have been watched since then, so none of them is a forgotten one.
+	Watched bool `json:"watched,omitempty"`
 }
 
 const seedFormat = 1
@@ -34,21 +37,25 @@ const seedFormat = 1
 func (p *process) seedPath() string { return filepath.Join(p.options.DataDir, "seed.json") }
 
 func (p *process) describeSeed(doc *config.Document) seedFile {
-	return seedFile{Digest: fingerprint(doc.PublishedJSON()), Release: p.options.Version, File: fingerprint(doc.File())}
+	return seedFile{Digest: fingerprint(doc.PublishedJSON()), Release: p.options.Version, File: fingerprint(doc.File()), Watched: p.options.WatchConfig}
 }
 
 // loadSeed finds what counts as read at the start. A file that was edited while the process
-// was stopped does not. doc is nil if the file cannot be read.
-func (p *process) loadSeed(doc *config.Document) error {
+// was stopped does not.
+func (p *process) loadSeed(found *fileVersion) error {
 	var last seedFile
 	err := durable.Read(p.seedPath(), &last, seedFormat)
 	if errors.Is(err, durable.ErrNewerFormat) {
 		return err
 	}
-	if err != nil && doc != nil {
-		last = p.describeSeed(doc)
-		last.assumed = true
+	if err != nil {
+		last = found.seed
+		last.Assumed = true
 	}
+	if last.File == "" && last.Digest == found.seed.Digest {
+		last.File = found.seed.File
+	}
+	last.Watched = last.Watched && err == nil && p.options.WatchConfig
 	p.lastSeed.Store(&last)
 	return nil
 }
@@ -65,37 +72,59 @@ func (p *process) saveSeed(last seedFile) {
 	}
 }
 
+// confirmWatching lets later edits apply unasked. The caller holds applyingFile.
+func (p *process) confirmWatching() {
+	seen := *p.lastSeed.Load()
+	if p.options.WatchConfig && !seen.Watched {
+		seen.Watched = true
+		p.saveSeed(seen)
+	}
+}
+
+// joinWatching spares a controller with a new disk the first reload, if the cluster has had it.
+func (p *process) joinWatching(leader peerEntry) {
+	seen := p.lastSeed.Load()
+	if !leader.Watched || !seen.Assumed || seen.Watched {
+		return
+	}
+	p.applyingFile.Lock()
+	defer p.applyingFile.Unlock()
+	p.confirmWatching()
+}
+
 // seedReason is the reason of the first revision.
 const seedReason = "first configuration"
 
 const fileUnchanged = "the configuration file has not changed since it was last read"
 
 // errFileWaits is the status of an edit that nobody has asked to apply yet.
-var errFileWaits = errors.New("the file was edited since it was last read; send SIGHUP to the controller to apply the edit")
+var errFileWaits = errors.New("the file was edited since it was last read; check the edit with apiproxy reload --dry-run, and apply it with apiproxy reload")
 
 // errFileUnknown is the status after a lost store. Applying the whole file instead would undo
 // changes made through the API, and bring back removed tokens.
 var errFileUnknown = errors.New("the file differs from the configuration in force, and the file that was last read is lost, so earlier edits " +
-	"cannot be found; compare with apiproxy config diff -f FILE, and repeat them as commands. SIGHUP ends this notice")
+	"cannot be found; compare with apiproxy config diff -f FILE, and repeat them as commands. apiproxy reload ends this notice")
 
 // seed publishes the configuration of the source if nothing has been published.
 // Later an edited source is only reported.
 func (c *Controller) seed(ctx context.Context) error {
-	doc, warnings, err := c.options.Source()
-	if err != nil {
-		return c.leadWithoutFile(ctx, err)
+	last, _ := c.store.LastFile(ctx) // After an error it is that of the file copy.
+	c.drift.setFile(last)
+	v := c.readFile()
+	if v.err != nil {
+		return c.leadWithoutFile(ctx, v.err)
 	}
-	for _, p := range warnings {
+	for _, p := range v.warnings {
 		c.log.Warn("configuration", "path", p.Path, "problem", p.Message, "remedy", p.Remedy)
 	}
-	seeded, differs, err := c.store.Seed(ctx, doc, configstore.Change{Author: wire.ControllerAuthor, Reason: seedReason})
+	seeded, differs, err := c.store.Seed(ctx, v.doc, configstore.Change{Author: wire.ControllerAuthor, Reason: seedReason})
 	if err != nil {
 		return err
 	}
 	if seeded {
 		c.log.Info("the first configuration is published")
 	}
-	err = c.noteFile(ctx, doc, len(differs) == 0)
+	err = c.noteFile(ctx, v, len(differs) == 0)
 	if err != nil { // A full disk must not keep a controller from leading.
 		c.log.Warn("the configuration file cannot be compared with the last one", "error", err.Error())
 	}
@@ -103,10 +132,10 @@ func (c *Controller) seed(ctx context.Context) error {
 }
 
 // leadWithoutFile returns the error of the source, unless the published configuration will do:
-// with ApplyFileAtStart, and at a takeover, which a half-written file must not prevent.
+// where edits apply unasked, and at a takeover, which a half-written file must not prevent.
 func (c *Controller) leadWithoutFile(ctx context.Context, problem error) error {
 	supervised := c.waiting.Load() != nil
-	if !supervised && !c.options.ApplyFileAtStart {
+	if !supervised && !c.options.appliesUnasked() {
 		return problem
 	}
 	_, err := c.store.Current(ctx)
@@ -118,23 +147,28 @@ func (c *Controller) leadWithoutFile(ctx context.Context, problem error) error {
 }
 
 // noteFile finds out at the start of a lead whether an edit of the file waits.
-func (c *Controller) noteFile(ctx context.Context, doc *config.Document, inForce bool) error {
+func (c *Controller) noteFile(ctx context.Context, v *fileVersion, inForce bool) error {
 	last, err := c.store.LastFile(ctx)
 	if err != nil {
 		return err
 	}
-	if last == nil && c.lastSeed.Load().assumed && !inForce {
+	if last == nil && c.lastSeed.Load().Assumed && !inForce {
 		c.setFileProblem(errFileUnknown)
 		c.log.Warn("the configuration file cannot be compared with the last one", "error", errFileUnknown.Error())
-		return c.markRead(ctx, doc)
+		c.appliedFile = v
+		return c.markRead(ctx, v)
 	}
-	edit, err := c.pendingEdit(ctx, doc)
+	edit, err := c.pendingEdit(ctx, v, rollout.Start)
+	if fileWaits(err) {
+		c.setFileProblem(err)
+		return nil
+	}
 	if err != nil {
 		return err
 	}
 	if edit == nil {
 		c.log.Info(fileUnchanged)
-		return nil
+		return c.markRead(ctx, v)
 	}
 	current, err := c.store.Current(ctx)
 	if err != nil {
@@ -142,11 +176,11 @@ func (c *Controller) noteFile(ctx context.Context, doc *config.Document, inForce
 	}
 	merged, err := edit.Apply(current.Config)
 	if inForce || err == nil && merged.Document.Equal(current.Config) {
-		return c.markRead(ctx, doc)
+		return c.markRead(ctx, v)
 	}
-	if !c.options.ApplyFileAtStart {
+	if !c.options.appliesUnasked() {
 		c.setFileProblem(cmp.Or(err, errFileWaits))
-		c.log.Warn("an edit of the configuration file differs from what is published and is ignored; SIGHUP publishes it")
+		c.log.Warn("an edit of the configuration file differs from what is published and is ignored; apiproxy reload publishes it")
 	}
 	return nil
 }

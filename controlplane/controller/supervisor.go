@@ -269,9 +269,10 @@ func (s *Supervisor) Reload() error {
 	}
 	err := s.loadFiles()
 	if err != nil {
-		s.log.Error("reload failed, everything stays as it was", "error", err.Error())
+		s.log.Error(reloadFailed, "error", err.Error())
 		return err
 	}
-	s.log.Warn("this controller does not lead and publishes no configuration; send SIGHUP to the one that does")
+	s.readFile()
+	s.log.Warn("this controller does not lead and publishes no configuration; apiproxy reload reaches the one that does")
 	return nil
 }

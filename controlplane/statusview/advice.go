@@ -52,7 +52,7 @@ var advices = map[string]advice{
 	"Newer version of a preset":                            {"provider", "Adopt it. Your own changes stay.", "apiproxy config adopt", nil},
 	"Preset not recorded":                                  {"provider", "If the provider has this preset, name it to get its newer settings. Your own changes stay.", "", nil},
 	"Newer version of a plan":                              {"h-providers", "Adopt it. Your own changes stay.", "apiproxy config adopt", nil},
-	"Edit of the configuration file not applied":           {"summary", "The previous configuration is still in force. Correct the file, then send SIGHUP or restart.", "apiproxy check FILE", nil},
+	"Edit of the configuration file not applied":           {"summary", "The previous configuration is still in force. Check the edit, then run apiproxy reload.", "apiproxy reload --dry-run", nil},
 }
 
 // newNote is a note with its advice. subjects are names such as "alchemy" or "alchemy/main".

@@ -94,7 +94,7 @@ func TestIncidents(t *testing.T) {
 		"node behind":       {func(c *incident) { c.Members[0].Revision = 1 }, []string{"old configuration: n1", "error log"}},
 		"node gone":         {func(c *incident) { c.Members[0].State = status.Gone }, []string{"Node gone: n1", "Restart", "apiproxy nodes forget n1"}},
 		"unaccounted units": {func(c *incident) { c.window("month", 10, 50) }, []string{"unaccounted: api/main", "apiproxy accounts used api/main"}},
-		"file not applied":  {func(c *incident) { c.Config.FileProblem = "line 3: no such field" }, []string{"not applied: line 3: no such field", "Correct the file"}},
+		"file not applied":  {func(c *incident) { c.Config.FileProblem = "line 3: no such field" }, []string{"not applied: line 3: no such field", "apiproxy reload"}},
 		"an older node": {func(c *incident) { c.stats.Outcomes, c.provider.Success = nil, 1 },
 			[]string{"Cause not reported", "90 %", "access log"}},
 	} {

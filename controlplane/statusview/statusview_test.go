@@ -155,7 +155,7 @@ func firstDifference(got, want string) string {
 func TestEscaping(t *testing.T) {
 	const evil = `"'><img src=x onerror=alert(1)><script>alert(2)</script>{{.}}<!--`
 	p := Page{Status: status.Document{
-		GeneratedAt: at, Config: status.Config{Revision: 1, Author: evil, FileProblem: evil},
+		GeneratedAt: at, Config: status.Config{Revision: 1, Author: evil, FileProblem: evil, Drift: &status.Drift{Paths: []string{evil}}},
 		Callers: []status.Caller{{Name: evil}}, Budgets: []status.Budget{{Caller: evil, Provider: evil, Unit: evil, Windows: []status.BudgetWindow{{Window: status.Window{Name: evil}}}}},
 		Attention: []status.Attention{{Provider: evil, Callers: []string{evil}, Class: evil, Cause: "unpriced"}},
 		Unserved:  []status.UnservedRequest{{RequestID: evil, Caller: evil, Provider: evil, Class: evil, Cause: evil}},

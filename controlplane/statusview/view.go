@@ -40,6 +40,7 @@ type summary struct {
 	Live, Nodes                string // 3, "of 4 nodes"
 	Revision, Running          string // 7, "on 3 of 3 nodes"
 	Author, Changed, ChangedAt string
+	Drift                      string
 }
 
 type limitView struct {
@@ -150,7 +151,7 @@ func (lang *language) newSummary(doc *status.Document) summary {
 		Requests: lang.perSecond(requests), Outcomes: lang.newOutcomesView(&doc.Outcomes), InFlight: lang.count(inFlight),
 		Live: lang.count(int64(live)), Nodes: lang.say("of %s", lang.plural(len(doc.Nodes), "node")),
 		Revision: revision(doc.Config.Revision), Running: lang.say("on %s of %s", lang.count(int64(running)), lang.plural(here, "node")),
-		Author: cmp.Or(doc.Config.Author, none),
+		Author: cmp.Or(doc.Config.Author, none), Drift: doc.Config.Drift.String(),
 	}
 	if !doc.Config.UpdatedAt.IsZero() {
 		s.Changed = lang.ago(doc.GeneratedAt, doc.Config.UpdatedAt)

@@ -106,6 +106,7 @@ type Config struct {
 	Author    string    `json:"author"`
 
 	FileProblem string `json:"file_problem,omitempty" doc:"Why an edit of the leader's configuration file is not applied; absent if there is no such edit."`
+	Drift       *Drift `json:"drift,omitempty" doc:"Where commands have made the configuration differ from the file that was applied last; absent if nowhere."`
 }
 
 // The states of a node.

@@ -30,7 +30,8 @@ func run(args []string, stdout, stderr io.Writer) int {
 	o := controller.DefaultOptions()
 	o.Version = cli.Version()
 	fs := flag.NewFlagSet("controlplane", flag.ContinueOnError)
-	configFile := fs.String("config", "", "configuration `FILE`, YAML or JSON, published if nothing has been published before; SIGHUP applies later edits. Without it: the presets for Zerion, CoinGecko and Alchemy")
+	configFile := fs.String("config", "", "configuration `FILE`, YAML or JSON, published if nothing has been published before; apiproxy reload or SIGHUP applies later edits. Without it: the presets for Zerion, CoinGecko and Alchemy")
+	fs.BoolVar(&o.WatchConfig, "watch-config", false, "apply edits of --config at the start and whenever the file has changed. When it is first set on existing data, a differing file waits for apiproxy reload")
 	fs.StringVar(&o.Listen, "listen", o.Listen, "`ADDR` of the API, /status and /metrics")
 	fs.StringVar(&o.Advertise, "advertise", "", "`HOST:PORT` where other controllers on the same NATS reach --listen; default: its port at the address used towards NATS")
 	fs.StringVar(&o.AllowedHosts, "allowed-hosts", "", "`NAME`[,NAME] by which browsers may use the API over plain HTTP, as behind a proxy with TLS; addresses, localhost and private names always may")
@@ -75,6 +76,7 @@ func run(args []string, stdout, stderr io.Writer) int {
 	}
 	if *configFile != "" {
 		o.Source = controller.FileSource(*configFile)
+		o.SourceFiles = []string{*configFile}
 	}
 	switch {
 	case errors.Is(err, flag.ErrHelp):

@@ -288,7 +288,7 @@ func TestSignals(t *testing.T) {
 		if got := p.revisions(); len(got) != 3 {
 			t.Errorf("a differing file was published at the start: %+v", got)
 		}
-		if !strings.Contains(p.output(), "differs from what is published and is ignored; SIGHUP publishes it") {
+		if !strings.Contains(p.output(), "differs from what is published and is ignored; apiproxy reload publishes it") {
 			t.Errorf("no word about the file:\n%s", p.output())
 		}
 		if text := fmt.Sprint(p.output()); strings.Contains(text, "open-sesame") {

@@ -130,3 +130,6 @@ func foreseen(err error) error {
 	}
 	return err
 }
+
+// ForAPI translates an error of the store for a route that the controller serves itself.
+func ForAPI(err error) error { return foreseen(err) }

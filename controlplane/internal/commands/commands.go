@@ -103,7 +103,7 @@ func (a *app) root() *cobra.Command {
 
 	group(root)
 	root.AddCommand(a.runCommand())
-	root.AddCommand(a.initialize(), a.statusCommand(), a.providers(), a.limits(), a.breaker(), a.accounts(), a.keys(), a.callers(), a.budgets(), a.usage(), a.config(), a.nodes(), a.cache(), a.events(), a.notify(), a.explain(), a.audit(), a.check(), a.contexts(), a.man(), a.version())
+	root.AddCommand(a.initialize(), a.statusCommand(), a.providers(), a.limits(), a.breaker(), a.accounts(), a.keys(), a.callers(), a.budgets(), a.usage(), a.config(), a.reload(), a.nodes(), a.cache(), a.events(), a.notify(), a.explain(), a.audit(), a.check(), a.contexts(), a.man(), a.version())
 	return root
 }
 

@@ -17,7 +17,7 @@ import (
 
 const defaultConfigFile = "apiproxy.yaml"
 
-const firstConfig = `# "apiproxy run" applies your edits of this file when it starts, and on SIGHUP.
+const firstConfig = `# "apiproxy run" applies your edits of this file when it starts, and on "apiproxy reload".
 # Changes by other commands are not written here; "apiproxy config get" prints what is in force.
 providers:
   %[1]s: # served at http://127.0.0.1:8080/%[1]s/

@@ -38,6 +38,7 @@ func (a *app) runCommand() *cobra.Command {
 	}
 	flags := cmd.Flags()
 	flags.String("config", defaultConfigFile, "configuration `FILE`")
+	flags.Bool("watch-config", false, "apply edits of the configuration file whenever it or .env has changed")
 	flags.String("listen", "127.0.0.1:8080", "`ADDR` that applications call")
 	flags.String("control-listen", "127.0.0.1:8090", "`ADDR` of the status page and the admin API")
 	flags.String("data-dir", "", "`DIR` of the totals and the configuration in force; default: NAME-data beside NAME.yaml")

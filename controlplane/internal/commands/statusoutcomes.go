@@ -14,6 +14,11 @@ func drawAttention(t *table, doc *status.Document) {
 		t.line("")
 		t.line("! An edit of the configuration file was not applied: %s", doc.Config.FileProblem)
 	}
+	if drift := doc.Config.Drift; drift != nil {
+		t.line("")
+		t.line("The configuration differs from its file in: %s", drift)
+		t.line("  To see the values: apiproxy config diff -f FILE")
+	}
 	drawAdoptable(t, doc.Adoptable)
 	for _, name := range slices.Sorted(maps.Keys(doc.Providers)) {
 		if paths := doc.Providers[name].ItemBackOffs; len(paths) > 0 {

@@ -18,6 +18,7 @@ var writes = []struct{ method, path, body string }{
 	{"PATCH", "/api/v1/config", `{"server":{"max_in_flight":5}}`},
 	{"POST", "/api/v1/config/revisions/1/restore", ""},
 	{"POST", "/api/v1/config/adopt", ""},
+	{"POST", "/api/v1/config/reload", ""},
 	{"PUT", "/api/v1/limits/global", `{"rate":5}`},
 	{"PUT", "/api/v1/limits/per_ip", `{"rate":5}`},
 	{"PUT", "/api/v1/limits/per_provider/zerion", `{"rate":5}`},

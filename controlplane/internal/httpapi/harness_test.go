@@ -39,6 +39,10 @@ func start(t *testing.T, change func(*Options)) *server {
 	log := slog.New(slog.NewJSONHandler(s.log, &slog.HandlerOptions{Level: slog.LevelDebug}))
 	options := Options{
 		Backend: s, Page: page{}, Token: token, Penalty: time.Millisecond, Version: "test", Log: log,
+		Reload: func(ctx context.Context, _ bool) (Reloaded, error) {
+			now, err := s.Current(ctx)
+			return Reloaded{From: now.Revision, To: now.Revision}, err
+		},
 		Metrics: http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 			w.Header().Set("Content-Type", "text/plain; version=0.0.4")
 			_, _ = io.WriteString(w, "api_proxy_control_up 1\n")

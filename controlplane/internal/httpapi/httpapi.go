@@ -36,6 +36,8 @@ type Options struct {
 	// Disk says why the data directory takes no writes; nil = it always does. /health shows it.
 	// /ready does not: reads and nodes are still served.
 	Disk func() error
+	// Reload applies the edits of the configuration file, or only shows them; nil = there is no file.
+	Reload func(ctx context.Context, dryRun bool) (Reloaded, error)
 	// ForwardKey verifies the callers that followers name; empty = none is believed.
 	ForwardKey string
 

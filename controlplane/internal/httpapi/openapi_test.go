@@ -80,6 +80,7 @@ func TestAnswersAreAsDescribed(t *testing.T) {
 		{"GET", "/api/v1/config/revisions/99", "", nil},
 		{"POST", "/api/v1/config/revisions/1/restore?wait=1s", "", []string{`If-Match: *`}},
 		{"POST", "/api/v1/config/revisions/1/restore", "", nil},
+		{"POST", "/api/v1/config/reload", "", nil},
 		{"POST", "/api/v1/config/adopt", "", nil},
 		{"POST", "/api/v1/config/adopt?name=nothing", "", nil},
 		{"GET", "/api/v1/limits", "", nil},

@@ -27,7 +27,7 @@ type outcome struct {
 	Applied   *int                   `json:"applied,omitempty" doc:"With wait: how many of them run the revision."`
 	Pending   []Pending              `json:"pending,omitempty" doc:"With wait: the others."`
 	DryRun    bool                   `json:"dry_run,omitempty" doc:"Nothing was published."`
-	Changes   *[]document.Difference `json:"changes,omitempty" doc:"With dry_run: what the change would change."`
+	Changes   *[]document.Difference `json:"changes,omitempty" doc:"With dry_run: what the change would change. A reload always has it."`
 	Warnings  []config.Problem       `json:"warnings,omitempty" doc:"Settings that are valid, but may be mistakes."`
 
 	Token *issuedToken `json:"token,omitempty" doc:"The caller's new token. It is shown only here."`

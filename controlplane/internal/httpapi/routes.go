@@ -53,6 +53,8 @@ func (s *Server) registerConfig(a *api) {
 	}, "application/merge-patch+json")
 
 	handle(a, a.operation("adopt-config", "POST /api/v1/config/adopt", "config", "Adopt the newer versions of presets and built-in plans", publishing...), s.adopt)
+	handle(a, a.operation("reload-config", "POST /api/v1/config/reload", "config", "Apply the edits of the leader's configuration file",
+		http.StatusConflict, http.StatusServiceUnavailable, http.StatusGatewayTimeout, http.StatusInsufficientStorage), s.reload)
 	handle(a, a.operation("list-revisions", "GET /api/v1/config/revisions", "config", "The history: who, when, why", http.StatusServiceUnavailable), s.getRevisions)
 	handle(a, a.operation("get-revision", "GET /api/v1/config/revisions/{n}", "config", "One revision with its configuration", http.StatusNotFound, http.StatusServiceUnavailable), s.getRevision)
 	handle(a, a.operation("restore-revision", "POST /api/v1/config/revisions/{n}/restore", "config", "Publish an old configuration again, as a new revision",

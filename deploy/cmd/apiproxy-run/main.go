@@ -46,6 +46,7 @@ func (p *proxy) readSettings(args []string) (version bool, err error) {
 	fs := flag.NewFlagSet("apiproxy run", flag.ContinueOnError)
 	fs.Usage = func() { cli.Usage(fs, p.stdout, about, "version") }
 	fs.StringVar(&p.configFile, "config", "apiproxy.yaml", "configuration `FILE`")
+	fs.BoolVar(&p.watchConfig, "watch-config", false, "apply edits of the configuration file whenever it or .env has changed")
 	fs.StringVar(&p.listen, "listen", "127.0.0.1:8080", "`ADDR` that applications call")
 	fs.StringVar(&p.controlListen, "control-listen", defaultControlListen, "`ADDR` of the status page and the admin API")
 	fs.StringVar(&p.dataDir, "data-dir", "", "`DIR` of the totals and the configuration in force; default: NAME-data beside NAME.yaml")

@@ -17,6 +17,7 @@ import (
 	"apiproxy.internal/deploy/internal/envfile"
 	"apiproxy.internal/deploy/internal/oneprocess"
 	"apiproxy.internal/shared/cli"
+	"apiproxy.internal/shared/config"
 )
 
 // defaultControlListen is where apiproxy looks for a controller unless it is told otherwise.
@@ -26,6 +27,7 @@ const defaultControlListen = "127.0.0.1:8090"
 type proxy struct {
 	configFile, listen, controlListen string
 	dataDir, logDir, adminToken       string
+	watchConfig                       bool
 
 	env            *envfile.File
 	stdout, stderr io.Writer
@@ -62,9 +64,20 @@ func (p *proxy) serve() error {
 	})
 }
 
+// readConfig reads .env first, because a changed plan variable is an edit too.
+func (p *proxy) readConfig() (*config.Document, []config.Problem, error) {
+	err := p.env.Load()
+	if err != nil {
+		return nil, nil, err
+	}
+	return controller.FileSource(p.configFile)()
+}
+
 func (p *proxy) controllerOptions(common oneprocess.Common) controller.Options {
 	o := common.ControllerOptions(p.controlListen)
-	o.Source = controller.FileSource(p.configFile)
+	o.Source = p.readConfig
+	o.SourceFiles = []string{p.configFile, p.env.Path}
+	o.WatchConfig = p.watchConfig
 	o.ApplyFileAtStart = true
 	o.AdminToken = p.adminToken
 	return o

@@ -6,6 +6,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"sync"
 	"syscall"
 
 	"apiproxy.internal/shared/secretfile"
@@ -14,6 +15,7 @@ import (
 // File is a .env file, which need not exist.
 type File struct {
 	Path string
+	mu   sync.Mutex      // A signal and the controller may load the file at once.
 	set  map[string]bool // These variables come from the file, not from the real environment.
 }
 
@@ -34,6 +36,8 @@ func isFile(path string) bool {
 // Load sets the variables of the file that the real environment leaves unset or empty. A later
 // call follows the edits of the file. On an error the environment stays as it was.
 func (f *File) Load() error {
+	f.mu.Lock()
+	defer f.mu.Unlock()
 	text, err := secretfile.Read(f.Path, secretfile.MaxBundle)
 	// A folder named .env is usually a virtual environment of Python.
 	if err != nil && !errors.Is(err, fs.ErrNotExist) && !errors.Is(err, syscall.EISDIR) {

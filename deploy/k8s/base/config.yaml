@@ -1,6 +1,5 @@
-# What all nodes run; the same as deploy/config/config.yaml, where kustomize does
-# not reach. The controller publishes it at its first start only; after that the
-# configuration is changed over the API.
+# What all nodes run. The controller applies your edits after kubectl apply -k.
+# Changes made over the API stay, unless you edit the same field here.
 rate_limit:
   global:       {rate: 1000, burst: 2000}
   per_ip:       {rate: 100, burst: 200, ipv6_prefix: 64, max_wait: 5s}
@@ -17,10 +16,9 @@ proxy:
   cache_ttl: 60s
   cache_max_body_size: 256KiB
   cache_size: 64MiB
-  # Peers whose X-Forwarded-For is believed. Narrow it to what is in front of the
-  # nodes and overwrites it, [] if nothing is: a client in one of these could
-  # choose the address that it is counted by (docs/install/kubernetes.md).
-  trusted_proxies: [127.0.0.0/8, 10.0.0.0/8, 172.16.0.0/12, 192.168.0.0/16, "::1/128", "fc00::/7"]
+  # Peers whose X-Forwarded-For is believed. List only an ingress that overwrites it:
+  # any peer in the list can pose as another caller (docs/install/kubernetes.md).
+  trusted_proxies: []
   # Who may use the proxy; empty is everyone: [10.0.0.0/8, 192.168.0.0/16]
   allowed_ips: []
 # A preset has the host, the key's variable, the protocol and the cache rules; those named

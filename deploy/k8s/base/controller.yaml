@@ -41,6 +41,8 @@ spec:
           env:
             - name: APIPROXY_CONFIG
               value: /etc/api-proxy/config.yaml
+            - name: APIPROXY_WATCH_CONFIG
+              value: "true"
             - name: APIPROXY_NATS_LISTEN
               value: 0.0.0.0:4222
             - name: APIPROXY_NATS_SECRET_FILE

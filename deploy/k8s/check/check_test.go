@@ -126,10 +126,10 @@ func TestSecretExample(t *testing.T) {
 	}
 }
 
-// The configurations are those of compose, comments aside.
+// The configurations are those of compose, but trust no proxy: nothing overwrites X-Forwarded-For here.
 func TestConfigs(t *testing.T) {
 	for _, pair := range [][2]string{{"../base/config.yaml", "../../config/config.yaml"}, {"../overlays/demo/config.yaml", "../../config/demo.yaml"}} {
-		var texts [2]any
+		var texts [2]map[string]any
 		for i, name := range pair {
 			text, err := os.ReadFile(name)
 			if err != nil {
@@ -139,6 +139,8 @@ func TestConfigs(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
+		proxy, _ := texts[1]["proxy"].(map[string]any)
+		proxy["trusted_proxies"] = []any{}
 		if fmt.Sprint(texts[0]) != fmt.Sprint(texts[1]) {
 			t.Errorf("%s and %s differ", pair[0], pair[1])
 		}

@@ -1,6 +1,7 @@
 package configstore
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -37,13 +38,16 @@ func (s *Store) lastFile(ctx context.Context) (last wire.LastFile, seq uint64, e
 	return last, e.Seq, nil
 }
 
-// SetLastFile stores the file in the bucket and the file copy.
+// SetLastFile stores the file in the bucket and the file copy, unless it is the last one already.
 func (s *Store) SetLastFile(ctx context.Context, file config.File) error {
 	s.writing.Lock()
 	defer s.writing.Unlock()
 	before, seq, err := s.lastFile(ctx)
 	if err != nil {
 		return err
+	}
+	if seq != 0 && bytes.Equal(before.File, file) {
+		return nil
 	}
 	next := wire.LastFile{Head: wire.Now(), Number: before.Number + 1, File: file}
 	return s.write(func(c *copied) { c.LastFile = next }, func() error { return s.putLastFile(ctx, next, seq) })

@@ -13,10 +13,9 @@ proxy:
   cache_ttl: 60s
   cache_max_body_size: 256KiB
   cache_size: 64MiB
-  # Peers whose X-Forwarded-For is believed. Narrow it to what is in front of the
-  # nodes and overwrites it, [] if nothing is: a client in one of these could
-  # choose the address that it is counted by (docs/install/kubernetes.md).
-  trusted_proxies: [127.0.0.0/8, 10.0.0.0/8, 172.16.0.0/12, 192.168.0.0/16, "::1/128", "fc00::/7"]
+  # Peers whose X-Forwarded-For is believed. List only an ingress that overwrites it:
+  # any peer in the list can pose as another caller (docs/install/kubernetes.md).
+  trusted_proxies: []
   # Who may use the proxy; empty is everyone: [10.0.0.0/8, 192.168.0.0/16]
   allowed_ips: []
 # A preset has the host, the key's variable, the protocol and the cache rules; those named

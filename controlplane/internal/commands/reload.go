@@ -1,0 +1,43 @@
+package commands
+
+import (
+	"errors"
+	"net/http"
+
+	"github.com/spf13/cobra"
+
+	"apiproxy.internal/controlplane/client"
+)
+
+var errCannotReload = errors.New("the controller is of an older release; send it SIGHUP, or upgrade it first")
+
+func (a *app) reload() *cobra.Command {
+	var p publishing
+	cmd := &cobra.Command{
+		Use: "reload", Short: "Apply the edits of the controller's configuration file, and print the result", Args: words(0, 0),
+		Long:    "The leading controller reads its own file. Changes that commands made elsewhere in the configuration stay.\nTo read changed keys, admin tokens and certificates, send SIGHUP.",
+		Example: "  apiproxy reload --dry-run\n  apiproxy reload --wait",
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			c, err := a.connect()
+			if err != nil {
+				return err
+			}
+			defer c.Close()
+			done, err := c.Reload(cmd.Context(), client.Change{Reason: a.reason, DryRun: p.dryRun, Wait: p.wait})
+			refusal, refused := errors.AsType[*client.Error](err)
+			if refused && refusal.Status == http.StatusNotFound {
+				return errCannotReload
+			}
+			if err != nil {
+				return err
+			}
+			err = a.showOutcome(done, done.Value.Changes, p.dryRun)
+			if err == nil && len(done.Value.Pending) > 0 {
+				return end(Incomplete)
+			}
+			return err
+		},
+	}
+	p.flags(a, cmd)
+	return cmd
+}
