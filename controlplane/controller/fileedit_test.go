@@ -5,7 +5,11 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
+	"apiproxy.internal/controlplane/internal/leader"
+	"apiproxy.internal/shared/config"
+	"apiproxy.internal/shared/status"
 	"apiproxy.internal/shared/wire"
 )
 
@@ -96,6 +100,28 @@ func TestReloadRouteAndDrift(t *testing.T) {
 	b.shows("POST /api/v1/config/reload", "", `"revision":4`, `"old":"9s","new":"6s"`)
 	b.hasProblem("")
 	b.shows("GET /status", "", `"drift":{"paths":["callers"]}`)
+}
+
+func TestEditWaitsForOlderNodes(t *testing.T) {
+	b := newFileBench(t, "{}")
+	b.o.WatchConfig = true
+	b.restart()
+	var nonce uint64
+	reportUntil := func(schema int, done func(status.Config) bool) {
+		t.Helper()
+		for deadline := time.Now().Add(time.Minute); !done(b.Status().Config); time.Sleep(50 * time.Millisecond) {
+			if time.Now().After(deadline) {
+				t.Fatalf("%+v", b.Status().Config)
+			}
+			nonce++
+			b.ask(func(l *leader.Leader, now time.Time) {
+				l.Report(now, "a", wire.Report{Head: wire.Now(), Node: "a", Incarnation: "1", Nonce: nonce, Epoch: l.Epoch(), State: status.Live, Stats: &wire.Stats{Schema: schema}})
+			})
+		}
+	}
+	b.write("proxy: {shared_cache_size: 8MiB}")
+	reportUntil(config.SchemaFirst, func(c status.Config) bool { return strings.Contains(c.FileProblem, "older release") })
+	reportUntil(config.SchemaLevel(), func(c status.Config) bool { return c.Revision == 3 && c.FileProblem == "" })
 }
 
 func TestEditAtStart(t *testing.T) {
