@@ -106,7 +106,7 @@ func TestEditWaitsForOlderNodes(t *testing.T) {
 	b := newFileBench(t, "{}")
 	b.o.WatchConfig = true
 	b.restart()
-	var nonce uint64
+	var nonce int64
 	reportUntil := func(schema int, done func(status.Config) bool) {
 		t.Helper()
 		for deadline := time.Now().Add(time.Minute); !done(b.Status().Config); time.Sleep(50 * time.Millisecond) {
