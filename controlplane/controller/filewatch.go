@@ -1,10 +1,13 @@
 package controller
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"strings"
 	"time"
 
+	"apiproxy.internal/controlplane/internal/kv"
 	"apiproxy.internal/controlplane/internal/rollout"
 	"apiproxy.internal/controlplane/internal/store/configstore"
 	"apiproxy.internal/shared/config"
@@ -17,6 +20,8 @@ const (
 	stableAfter = 3 * pollFileEvery / 2
 	// retryFileEvery is the pause before an edit that waits is tried again.
 	retryFileEvery = 3 * time.Second
+	// recheckFileEvery is that pause where only the status depends on it.
+	recheckFileEvery = time.Minute
 )
 
 // fileVersion is the result of one call of the source.
@@ -105,22 +110,49 @@ func (c *Controller) followFile(ctx context.Context, store *configstore.Store) {
 	}
 }
 
-// applyWatchedFile applies a stable edit, and retries one that waits, for example for older nodes.
-func (c *Controller) applyWatchedFile(ctx context.Context, cause rollout.Cause) {
+// checkFile applies a stable edit, and retries one that waits, for example for older nodes.
+// Without WatchConfig it only keeps the status true.
+func (c *Controller) checkFile(ctx context.Context, cause rollout.Cause) {
 	c.applyingFile.Lock()
 	defer c.applyingFile.Unlock()
 	v := c.stableFile()
 	if v == nil || c.appliedFile != nil && v.seed == c.appliedFile.seed {
 		return
 	}
-	if v == c.triedFile && time.Since(c.triedAt) < retryFileEvery {
+	pause := recheckFileEvery
+	if c.options.WatchConfig {
+		pause = retryFileEvery
+	}
+	if v == c.triedFile && time.Since(c.triedAt) < pause {
 		return
 	}
 	c.triedFile = v
 	c.triedAt = time.Now()
 	ctx, cancel := context.WithTimeout(ctx, startTime)
 	defer cancel()
+	if !c.options.WatchConfig {
+		c.showEdit(ctx, v)
+		return
+	}
 	_, _ = c.applyVersion(ctx, v, cause) // The status and the log tell of a failure.
+}
+
+// showEdit says in the status what a reload would find.
+func (c *Controller) showEdit(ctx context.Context, v *fileVersion) {
+	edit, result, err := c.previewEdit(ctx, v, rollout.Watch)
+	if errors.Is(err, kv.ErrUnavailable) {
+		return // That is reported elsewhere, and says nothing about the file.
+	}
+	c.appliedFile = nil
+	if err != nil || len(result.Changes) > 0 {
+		c.setFileProblem(cmp.Or(err, errFileWaits))
+		return
+	}
+	c.fileProblem.Store(nil)
+	if edit == nil {
+		c.appliedFile = v
+		c.saveSeed(v.seed)
+	}
 }
 
 // startFile applies the file at the start of a lead, and later, as far as the options ask for it.
@@ -128,13 +160,13 @@ func (c *Controller) startFile(ctx context.Context) {
 	if c.options.ApplyFileAtStart {
 		_, _ = c.applyFile(ctx, rollout.Start) // The published configuration stays in force.
 	}
-	if !c.options.WatchConfig {
+	if !c.options.WatchConfig && len(c.options.SourceFiles) == 0 {
 		return
 	}
 	// An edit may wait for the nodes' first reports, which must not delay a takeover.
 	c.begin(func() {
-		c.applyWatchedFile(c.running, rollout.Start)
-		pollFile(c.running, func() { c.applyWatchedFile(c.running, rollout.Watch) })
+		c.checkFile(c.running, rollout.Start)
+		pollFile(c.running, func() { c.checkFile(c.running, rollout.Watch) })
 	})
 }
 

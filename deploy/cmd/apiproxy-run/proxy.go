@@ -76,7 +76,10 @@ func (p *proxy) readConfig() (*config.Document, []config.Problem, error) {
 func (p *proxy) controllerOptions(common oneprocess.Common) controller.Options {
 	o := common.ControllerOptions(p.controlListen)
 	o.Source = p.readConfig
-	o.SourceFiles = []string{p.configFile, p.env.Path}
+	o.SourceFiles = []string{p.configFile}
+	if p.watchConfig {
+		o.SourceFiles = append(o.SourceFiles, p.env.Path)
+	}
 	o.WatchConfig = p.watchConfig
 	o.ApplyFileAtStart = true
 	o.AdminToken = p.adminToken

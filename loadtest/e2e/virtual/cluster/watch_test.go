@@ -200,6 +200,10 @@ func TestWatchingStartsWithAReload(t *testing.T) {
 	e2e.Virtual(t, func(t *testing.T) {
 		w := startWatchers(t, 1, false)
 		w.write(0, "2s")
+		w.expect(noticed, 1, "1s", "apiproxy reload")
+		w.write(0, "1s")
+		w.expect(noticed, 1, "1s", "")
+		w.write(0, "2s")
 		w.options[0].WatchConfig = true
 		for range 2 {
 			w.stop(0)
