@@ -2,6 +2,8 @@ package node
 
 import (
 	"context"
+	"maps"
+	"slices"
 
 	"apiproxy.internal/shared/config"
 )
@@ -15,6 +17,7 @@ func (n *Node) followStatements(ctx context.Context) {
 			return
 		case <-n.state.Closures().Restated():
 		}
+		n.endStatementsOfFormerKeys()
 		stated := n.state.Statements()
 		n.capWindows(stated)
 		for window, s := range stated {
@@ -24,6 +27,14 @@ func (n *Node) followStatements(ctx context.Context) {
 			}
 		}
 		logged = stated
+	}
+}
+
+// endStatementsOfFormerKeys is for a standalone node that has restarted with another key.
+func (n *Node) endStatementsOfFormerKeys() {
+	p := n.current.Load()
+	if p != nil && !n.clustered() {
+		n.state.Closures().EndStatementsExcept(slices.Collect(maps.Values(p.inventory.Secrets)))
 	}
 }
 

@@ -6,9 +6,9 @@ import (
 	"apiproxy.internal/shared/quota"
 )
 
-// trial lets one request through from time to time when only the provider's counters say that the
-// window is spent, as a half-open circuit breaker does. A response may be wrong, and without
-// another request nothing would ever correct it.
+// trial lets one request through from time to time when only the provider's counters or its cap say
+// that the window is spent, as a half-open circuit breaker does. A response may be wrong or the
+// plan may have grown, and without another request nothing would ever correct it.
 //
 // A trial is either scheduled (at is set) or waits for its request (allowance is above 0).
 type trial struct {
@@ -17,7 +17,7 @@ type trial struct {
 	// count is the number of trials so far. The interval between them grows with it.
 	count int
 	// allowance is what may be spent beyond the provider's figure. The cluster's own count still
-	// stays within the limit.
+	// stays within the configured limit.
 	allowance int64
 	// spent is Ledger.spent at the time when the allowance was given.
 	spent int64
@@ -31,7 +31,7 @@ func (l *Ledger) reviewTrial(now time.Time) {
 	t := &l.trial
 	missing := l.usual() - (l.params.Limit - l.used())
 	switch {
-	case missing <= 0, missing > l.period.Counted+l.carried.counted, t.probed, l.retired:
+	case missing <= 0, missing > l.period.Counted+l.carried.counted+l.params.Capped, t.probed, l.retired:
 		*t = trial{probed: t.probed}
 	case t.allowance > 0 && l.spent() <= t.spent: // No request has used the allowance yet.
 		t.allowance = missing

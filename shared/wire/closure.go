@@ -37,6 +37,8 @@ type Closure struct {
 	// Configured, in thousandths of a unit. Only a LimitStatement has them.
 	Stated     int64 `json:"stated,omitempty"`
 	Configured int64 `json:"of,omitempty"`
+	// StatedFor is the id of the secret for which the limit was stated. It is empty if that is unknown.
+	StatedFor string `json:"for,omitempty"`
 }
 
 // ReasonRenamed is the Reason for opening a name whose closure has moved to another name.

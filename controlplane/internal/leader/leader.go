@@ -302,6 +302,7 @@ func (l *Leader) Tick(now time.Time) {
 		l.tickPeriods(now)
 		l.reviewIdleBudgets(now)
 		l.reviewWithheld(now)
+		l.endStatementsOfFormerKeys(now)
 		if !l.AreClosuresStored(l.closuresDue) && l.ticks%(4*ticksPerSecond) == 0 { // a write may take 3 s
 			l.storeClosures(now)
 		}

@@ -53,6 +53,34 @@ func (l *Leader) endOutdatedStatements(now time.Time) {
 	}
 }
 
+// endStatementsOfFormerKeys forgets what was stated for a secret that no live node has any longer.
+func (l *Leader) endStatementsOfFormerKeys(now time.Time) {
+	ended := false
+	for _, c := range l.closures.Closed(now) {
+		if c.StatedFor != "" && !l.mayHaveSecret(c.StatedFor) {
+			l.closures.Reopen(now, c.Name)
+			ended = true
+		}
+	}
+	if ended {
+		l.followStatements(now)
+		l.storeClosures(now)
+		l.tellAll(now)
+	}
+}
+
+// mayHaveSecret is false if there are live nodes, and each has reported that it lacks the secret.
+func (l *Leader) mayHaveSecret(secretID string) bool {
+	live := l.live()
+	for _, id := range live {
+		n := l.nodes[id]
+		if n == nil || n.inventory == nil || slices.Contains(slices.Collect(maps.Values(n.inventory.Secrets)), secretID) {
+			return true
+		}
+	}
+	return len(live) == 0
+}
+
 // followStatements gives the windows the limits that providers have stated now.
 func (l *Leader) followStatements(now time.Time) {
 	before := l.doc

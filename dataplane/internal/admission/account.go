@@ -68,6 +68,9 @@ func (w *Window) Blocks(now int64, cost config.Units) int64 {
 	return w.Closure.Left(now)
 }
 
+// ResumeAdvice ends the refusals of a period that the provider has capped.
+const ResumeAdvice = "; a larger plan is noticed within minutes, or at once after apiproxy accounts resume"
+
 // Refusal is the message for a caller whose request the window cannot pay. left is in whole units.
 func (w *Window) Refusal(cost config.Units, left int64, resets time.Time) string {
 	if w.Kind != config.Period {
@@ -76,6 +79,9 @@ func (w *Window) Refusal(cost config.Units, left int64, resets time.Time) string
 	when := resets.UTC().Round(time.Second).Format("on 2 January at 15:04 UTC")
 	if higher := w.higherLimit(); higher > 0 {
 		when += fmt.Sprintf("; the provider states a limit of %s, and apiproxy accounts says how to adopt it", higher)
+	}
+	if w.Capped > 0 {
+		when += ResumeAdvice
 	}
 	if cost <= 1 { // The smallest amount also stands for a price that only the response will state.
 		return fmt.Sprintf("%s: %d left, resets %s", w.Exhausted, left, when)
@@ -112,12 +118,12 @@ func (w *Window) closeBy(s *signal.Signal, a *signal.Answer, date time.Time, beg
 
 // believe takes a limit that the provider has stated, and reports whether the window has it in force
 // as far as it may. Until then the leader would misread what the provider says is left.
-func (w *Window) believe(now int64, limit config.Units, source string) (inForce bool) {
+func (w *Window) believe(now int64, limit config.Units, source, secretID string) (inForce bool) {
 	if limit < config.Unit {
 		return true
 	}
 	limit = limit / config.Unit * config.Unit
-	settled := w.Statement.State(now, closure.Statement{Limit: int64(limit), Configured: int64(w.Configured())}, source)
+	settled := w.Statement.State(now, closure.Statement{Limit: int64(limit), Configured: int64(w.Configured()), SecretID: secretID}, source)
 	return w.Limit == min(limit, w.Configured()) && (settled || w.Capped == 0)
 }
 

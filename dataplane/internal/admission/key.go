@@ -30,7 +30,8 @@ type Key struct {
 	// disabled is closed by operators. Both are nil unless the key belongs to an account.
 	rejected, disabled *closure.Closure
 	// secret is closed by operators, for all keys that have this secret.
-	secret *closure.Closure
+	secret   *closure.Closure
+	secretID string
 	// suspect is the hash of the last request for which the provider refused the key. It is 0 if
 	// the provider has accepted the key since.
 	suspect atomic.Uint64
@@ -40,7 +41,8 @@ type Key struct {
 func NewKey(name string, auth config.Auth, resolve func(config.SecretRef) (string, error), closures *closure.Set) *Key {
 	k := &Key{Name: name}
 	k.Credential, k.CredentialError = credential.Compile(auth, resolve)
-	k.secret = closures.Get(wire.SecretClosure(k.Credential.SecretID()))
+	k.secretID = k.Credential.SecretID()
+	k.secret = closures.Get(wire.SecretClosure(k.secretID))
 	return k
 }
 

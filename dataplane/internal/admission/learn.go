@@ -41,15 +41,22 @@ func (t *Ticket) applySignal(begin, now int64, r *Reservation, s *signal.Signal,
 // readCounters applies what the response's headers say about the account's windows. A window with
 // nothing left is closed at once. Other counts are read only as often as the window asks for them.
 func (t *Ticket) readCounters(begin, now int64, r *Reservation, status int, fields []http1.Field) {
+	if status == 401 { // The counters are those of callers without a key.
+		return
+	}
 	for i := range r.Account.Counters {
 		c := &r.Account.Counters[i]
 		w := r.Account.Windows[c.Window]
 		limit := c.StatedLimit(fields)
-		if status == 401 { // The limit is that of callers without a key.
-			limit = 0
+		if limit < config.Unit && c.HasLimit(fields) {
+			continue // What remains of a limit that is ignored says nothing about the window.
 		}
-		inForce := w.believe(now, limit, c.LimitField)
 		present, spent := c.Tells(fields)
+		passedCap := w.Capped > 0 && w.Kind == config.Period && r.trials[c.Window] != nil && status < 300
+		if passedCap && limit == 0 && !present { // A larger plan may not have this limit at all.
+			limit = w.Configured()
+		}
+		inForce := w.believe(now, limit, c.LimitField, r.Key.secretID)
 		if w.Kind != config.Period && limit > 0 && inForce {
 			continue // The window itself now keeps that pace.
 		}

@@ -87,7 +87,7 @@ func (u *Usage) hear(begin, now int64, a usageprobe.Answer) bool {
 		begin -= max(int64(time.Since(r.AsOf)), 0)
 	}
 	w := u.window
-	if !w.believe(now, r.Limit, "usage probe") && min(r.Limit, w.Configured()) != w.Limit {
+	if !w.believe(now, r.Limit, "usage probe", "") && min(r.Limit, w.Configured()) != w.Limit {
 		return true // The window is about to change, and is probed again then.
 	}
 	w.Part.Tell(now, lease.Told{Begin: begin, Used: w.used(r.Limit, cmp.Or(r.Limit, w.Limit)-r.Used), Probe: true})

@@ -95,6 +95,10 @@ func (s *State) applyWindow(w config.Window, plan *config.Plan, now int64) *admi
 	if w.Capped > 0 {
 		source = " as the provider has stated"
 	}
+	advice := ""
+	if w.Capped > 0 && w.Kind == config.Period {
+		advice = admission.ResumeAdvice
+	}
 	if w.Caller == "" {
 		scope, closed, statement = outcome.Window, s.closures.Get(w.Name), s.closures.Get(wire.LimitStatement(w.Name))
 	} else {
@@ -120,7 +124,7 @@ func (s *State) applyWindow(w config.Window, plan *config.Plan, now int64) *admi
 			Exhausted:  fmt.Sprintf("%s, %s %s per %s%s, is used up", of, w.Limit, plan.Unit, per, source),
 		},
 		PolicyName:   policy,
-		Closed:       of + " is closed: the provider reports that it is exhausted",
+		Closed:       of + " is closed: the provider reports that it is exhausted" + advice,
 		TooExpensive: fmt.Sprintf("the request costs more than %s can ever pay at once, which is %s %s; a JSON-RPC batch may be sent in parts", of, w.Most, plan.Unit),
 	}
 }

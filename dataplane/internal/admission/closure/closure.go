@@ -175,6 +175,7 @@ func (c *Closure) describe(now int64) wire.Closure {
 	d := wire.Closure{Name: c.name, LeftMS: leftMS(c.Left(now)), Reason: c.reason, Author: c.author, Message: c.message, Guessed: c.guessed}
 	if s := c.statement.Load(); s != nil {
 		d.Stated, d.Configured = s.Limit, s.Configured
+		d.StatedFor = s.SecretID
 	}
 	if d.IsCommand() {
 		d.Since = c.since

@@ -1,6 +1,7 @@
 package closure
 
 import (
+	"slices"
 	"time"
 
 	"apiproxy.internal/shared/wire"
@@ -11,7 +12,11 @@ import (
 const raiseAfter = int64(5 * time.Second)
 
 // Statement is a config.Statement, in thousandths of a unit.
-type Statement struct{ Limit, Configured int64 }
+type Statement struct {
+	Limit, Configured int64
+	// SecretID is that of the key for which the limit was stated. It is empty if that is unknown.
+	SecretID string
+}
 
 type statement struct {
 	Statement
@@ -59,7 +64,7 @@ func (c *Closure) applyStatement(now int64, d wire.Closure) {
 	case !c.news && d.Stated > 0: // Otherwise this node has a newer statement, which the leader will hear of.
 		c.reason = d.Reason
 		c.until.Store(Forever)
-		c.setStatement(&statement{Statement{Limit: d.Stated, Configured: d.Configured}, now})
+		c.setStatement(&statement{Statement{Limit: d.Stated, Configured: d.Configured, SecretID: d.StatedFor}, now})
 	}
 }
 
@@ -70,6 +75,22 @@ func (c *Closure) setStatement(s *statement) {
 	select {
 	case c.set.restated <- struct{}{}:
 	default:
+	}
+}
+
+// EndStatementsExcept ends the statements for other secrets than these, and reopens their windows.
+// It is for a standalone node; in a cluster the leader decides that.
+func (s *Set) EndStatementsExcept(secretIDs []string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for name, c := range s.closures {
+		id := c.Stated().SecretID
+		if id == "" || slices.Contains(secretIDs, id) {
+			continue
+		}
+		c.until.Store(0)
+		c.setStatement(nil)
+		s.get(wire.Closure{Name: name}.StatedWindow()).until.Store(0)
 	}
 }
 

@@ -82,6 +82,15 @@ func (c *Counter) isMeant(fields []http1.Field) bool {
 	return named && c.when.fits(quota, nothing)
 }
 
+// HasLimit reports whether a response has a number, even 0, in the field for the limit.
+func (c *Counter) HasLimit(fields []http1.Field) bool {
+	if c.LimitField == "" {
+		return false
+	}
+	value, stated := http1.Get(fields, c.limit)
+	return stated && units(string(value)) >= 0
+}
+
 // StatedLimit is the limit that a response states for the window; 0 if it states none.
 func (c *Counter) StatedLimit(fields []http1.Field) config.Units {
 	if c.LimitField == "" {
