@@ -64,7 +64,7 @@ func (a *app) setBudget() *cobra.Command {
 	var enforce bool
 	cmd := &cobra.Command{
 		Use: "set CALLER/PROVIDER WINDOW UNITS", Short: "Set the limit of a budget's window, or add the window", Args: words(3, 3),
-		Long:    "WINDOW is a window that apiproxy budgets shows, or the length of a new one, such as month, day or 10s. What is used stays.",
+		Long:    "WINDOW is a window that apiproxy budgets shows, or a length such as month, day or 10s.\nA window is added only if none has that length. What is used stays.",
 		Example: "  apiproxy budgets set backfill/alchemy month 5M --warn 80% --wait",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			caller, provider, _ := strings.Cut(args[0], "/")
@@ -76,10 +76,11 @@ func (a *app) setBudget() *cobra.Command {
 				if err != nil {
 					return err
 				}
-				name, window := args[1], object{"limit": numberOrText(args[2])}
-				if _, exists := cmp.Or(doc.Callers[caller], &config.Caller{}).Budgets[provider][name]; !exists {
-					name, window["per"] = windowOf(name)
+				name, window, err := budgetWindowPatch(cmp.Or(doc.Callers[caller], &config.Caller{}).Budgets[provider], args[1])
+				if err != nil {
+					return err
 				}
+				window["limit"] = numberOrText(args[2])
 				if len(warnAt) > 0 {
 					window["warn_at"] = warnAt
 				}
@@ -95,4 +96,31 @@ func (a *app) setBudget() *cobra.Command {
 	cmd.Flags().BoolVar(&enforce, "enforce", true, "with --enforce=false the window only counts what it would refuse")
 	p.flags(a, cmd)
 	return cmd
+}
+
+// budgetWindowPatch finds the window that a word means: the one with that name, or else the one
+// with that length, or else a new one.
+func budgetWindowPatch(windows map[string]config.PlanWindow, word string) (name string, patch object, err error) {
+	if _, exists := windows[word]; exists {
+		return word, object{}, nil
+	}
+	name, per := windowOf(word)
+	switch names := windowsPer(windows, per); len(names) {
+	case 0:
+		return name, object{"per": per}, nil
+	case 1:
+		return names[0], object{}, nil
+	default:
+		return "", nil, fmt.Errorf("several windows have that length; name one of them: %s", strings.Join(names, ", "))
+	}
+}
+
+// windowsPer names the windows of a length, however that is spelled.
+func windowsPer(windows map[string]config.PlanWindow, length string) []string {
+	var per config.Per
+	err := config.Decode(encode(length), "", &per)
+	if err != nil {
+		return nil // The controller explains what is wrong with the length.
+	}
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(windows)), func(name string) bool { return windows[name].Per.Length() != per.Length() })
 }

@@ -18,7 +18,8 @@ func (a *app) config() *cobra.Command {
 }
 
 func (a *app) getConfig() *cobra.Command {
-	return &cobra.Command{
+	var short bool
+	cmd := &cobra.Command{
 		Use: "get [REVISION]", Short: "Print the configuration in force, or an older one, as YAML or with -o json", Args: words(0, 1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			c, err := a.connect()
@@ -26,7 +27,10 @@ func (a *app) getConfig() *cobra.Command {
 				return err
 			}
 			defer c.Close()
-			text, _, err := document(cmd.Context(), c, args)
+			text, revision, err := document(cmd.Context(), c, args)
+			if err == nil && short {
+				text, err = a.shorten(cmd.Context(), c, text, revision)
+			}
 			if err != nil {
 				return err
 			}
@@ -36,6 +40,8 @@ func (a *app) getConfig() *cobra.Command {
 			return a.show(text, nil)
 		},
 	}
+	cmd.Flags().BoolVar(&short, "short", false, "print a file for version control: with presets by name, and without defaults")
+	return cmd
 }
 
 // document is the configuration in force, or the revision that args name.
@@ -136,7 +142,7 @@ func (a *app) apply() *cobra.Command {
 	var removeCallers bool
 	cmd := &cobra.Command{
 		Use: "apply -f FILE", Short: "Publish a whole configuration and show what it changes", Args: words(0, 0),
-		Example: "  apiproxy config get > config.yaml\n  apiproxy config apply -f config.yaml --wait --reason \"more for one address\"",
+		Example: "  apiproxy config get --short > config.yaml\n  apiproxy config apply -f config.yaml --wait --reason \"more for one address\"",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if file == "" {
 				return misuse("name the file with -f")
@@ -146,6 +152,7 @@ func (a *app) apply() *cobra.Command {
 				return err
 			}
 			p.keepCallers = !removeCallers
+			p.namesRemovals = true
 			return a.replace(cmd.Context(), text, p)
 		},
 	}

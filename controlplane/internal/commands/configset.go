@@ -51,7 +51,8 @@ func (a *app) setConfig() *cobra.Command {
 func (a *app) unsetConfig() *cobra.Command {
 	var p publishing
 	cmd := &cobra.Command{
-		Use: "unset PATH...", Short: "Remove single settings, so that their defaults apply", Args: words(1, maxFields),
+		Use: "unset PATH...", Short: "Remove single settings, so that the preset's values or the defaults apply", Args: words(1, maxFields),
+		Long:    "To remove a value that the preset has, use apiproxy config set PATH= instead.",
 		Example: "  apiproxy config unset callers.backfill.budgets.coingecko.day --wait",
 		RunE: func(cmd *cobra.Command, paths []string) error {
 			var removals []string
@@ -66,9 +67,14 @@ func (a *app) unsetConfig() *cobra.Command {
 				return err
 			}
 			return a.withConfig(cmd.Context(), func(c *client.Client, doc *config.Document, revision uint64) error {
+				doc, err := withPresets(cmd.Context(), c, doc, revision)
+				if err != nil {
+					return err
+				}
 				for _, path := range paths {
-					if missing, hint := firstMissing(doc, strings.Split(path, ".")); missing != "" {
-						return fmt.Errorf("%s is not set%s", missing, hint)
+					err := a.returnToPreset(doc, fields, path)
+					if err != nil {
+						return err
 					}
 				}
 				return a.patch(cmd.Context(), c, p, revision, fields)
@@ -77,6 +83,27 @@ func (a *app) unsetConfig() *cobra.Command {
 	}
 	p.flags(a, cmd)
 	return cmd
+}
+
+// returnToPreset changes a patch that removes a path, so that it sets the preset's value there, if there is one.
+func (a *app) returnToPreset(doc *config.Document, patch object, path string) error {
+	names := strings.Split(path, ".")
+	value, differs := doc.PatchToPreset(names)
+	if value == nil {
+		if missing, hint := firstMissing(doc, names); missing != "" {
+			return fmt.Errorf("%s is not set%s", missing, hint)
+		}
+		return nil
+	}
+	if !differs {
+		a.warn("%s has the value of its preset; to remove that, run apiproxy config set %[1]s=", path)
+	}
+	last := len(names) - 1
+	for _, name := range names[:last] {
+		patch, _ = patch[name].(object)
+	}
+	patch[names[last]] = value
+	return nil
 }
 
 // firstMissing is the shortest part of a path that the document lacks, with a hint; empty if none.

@@ -18,12 +18,17 @@ accounts: {both: {plan: alchemy-free, keys: [{value_env: A}]}}
 providers:
   coingecko: {preset: coingecko-demo}
   alchemy: {preset: alchemy-free, accounts: {default: {use: both}}}
+  openai: {preset: openai, timeout: {read: 7s}, cache_mode: rfc9111, cache_ttl: 5s}
   plain: {upstream: "https://example.org"}
 callers: {job: {addresses: [10.0.0.0/8], priority: low, budgets: {coingecko: {monthly: {limit: 5, per: month}}}}}`))
 	if err != nil {
 		t.Fatal(err)
 	}
 	controller := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if strings.Contains(r.URL.Path, "/revisions/") {
+			_, _ = w.Write(encode(object{"presets": doc.Presets()}))
+			return
+		}
 		if r.Method == http.MethodGet {
 			_, _ = w.Write(doc.JSON())
 			return
@@ -61,6 +66,16 @@ callers: {job: {addresses: [10.0.0.0/8], priority: low, budgets: {coingecko: {mo
 		{"callers set job", Misused, "what to change"},
 		{"budgets set job/coingecko monthly 2k", Done, "monthly.limit: 5 -> 2000"},
 		{"budgets set job/coingecko day 7 --enforce=false", Done, `{"enforce":false,"limit":7,"per":"day"}`},
+		{"budgets set job/coingecko month 100", Done, "monthly.limit: 5 -> 100"},
+		{"config unset providers.openai.timeout", Done, "7s -> 10m"},
+		{"config unset providers.openai.cache_mode", Done, "rfc9111 -> off"},
+		{"config unset providers.openai.cache_ttl", Done, "5s -> (absent)"},
+		{"config unset providers.coingecko.plan", Done, "config set providers.coingecko.plan="},
+		{"config set providers.openai.timeout=", Done, "7s -> 30s"},
+		{"config get --short", Done, "  coingecko:\n    preset: coingecko-demo\n  openai:"},
+		{"keys add coingecko --env zk_dev_0f3a9c17be5d4c2a8e61", Misused, "without a $"},
+		{"keys add coingecko --file CG-x7Lq2mVb9RtK4wZpHn3s", Misused, "without a $"},
+		{`providers set coingecko accounts.a.keys=[{"value_env":"x7Lq2mVb9RtK4wZpHn3s"}]`, Misused, "without a $"},
 		{"budgets set job/coingeko day 7", Failed, "did you mean coingecko?"},
 		{"keys add coingecko --env B -o json", Done, `"name":"2"`},
 		{"keys add coingecko --env B", Done, "auth.value_env: COINGECKO_API_KEY -> (absent)"},

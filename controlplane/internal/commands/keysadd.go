@@ -26,6 +26,9 @@ func (a *app) addKey() *cobra.Command {
 			if (place.Env == "") == (place.File == "") {
 				return misuse("say where the nodes find the key, with either --env VARIABLE or --file FILE")
 			}
+			if looksLikeKey(place.Env + place.File) {
+				return misplacedKey()
+			}
 			return a.withConfig(cmd.Context(), func(c *client.Client, doc *config.Document, revision uint64) error {
 				patch, err := keyPatch(doc, accountOf(args[0]), config.Key{Name: name, Value: &place})
 				if err != nil {

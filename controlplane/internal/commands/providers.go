@@ -228,5 +228,8 @@ func parseFields(words []string) (object, error) {
 			at = inner
 		}
 	}
+	if hasMisplacedKey(map[string]any(asObject(fields))) {
+		return nil, misplacedKey()
+	}
 	return fields, nil
 }

@@ -18,6 +18,8 @@ type publishing struct {
 	wait   time.Duration
 	// keepCallers refuses a change that removes all callers: a file often predates "callers add".
 	keepCallers bool
+	// namesRemovals repeats the removed providers and callers at the end, where they are not overlooked.
+	namesRemovals bool
 }
 
 var errRemovesCallers = errors.New("the file has no callers and would remove all that are in force, with their tokens and budgets; nothing was changed. " +
@@ -57,6 +59,9 @@ func (a *app) publish(p publishing, change func(client.Change) (client.Answer[cl
 	}
 	if err := a.showOutcome(done, preview.Value.Changes, false); err != nil {
 		return err
+	}
+	if p.namesRemovals {
+		a.showRemovals(preview.Value.Changes, preview.Value.Revision)
 	}
 	if len(done.Value.Pending) > 0 {
 		return end(Incomplete)
