@@ -18,7 +18,7 @@ accounts: {both: {plan: alchemy-free, keys: [{value_env: A}]}}
 providers:
   coingecko: {preset: coingecko-demo}
   alchemy: {preset: alchemy-free, accounts: {default: {use: both}}}
-  openai: {preset: openai, timeout: {read: 7s}, cache_mode: rfc9111, cache_ttl: 5s}
+  openai: {preset: openai, timeout: {read: 7s}, cache_mode: default, cache_ttl: 5s}
   plain: {upstream: "https://example.org"}
 callers: {job: {addresses: [10.0.0.0/8], priority: low, budgets: {coingecko: {monthly: {limit: 5, per: month}}}}}`))
 	if err != nil {
@@ -67,8 +67,8 @@ callers: {job: {addresses: [10.0.0.0/8], priority: low, budgets: {coingecko: {mo
 		{"budgets set job/coingecko monthly 2k", Done, "monthly.limit: 5 -> 2000"},
 		{"budgets set job/coingecko day 7 --enforce=false", Done, `{"enforce":false,"limit":7,"per":"day"}`},
 		{"budgets set job/coingecko month 100", Done, "monthly.limit: 5 -> 100"},
-		{"config unset providers.openai.timeout", Done, "7s -> 10m"},
-		{"config unset providers.openai.cache_mode", Done, "rfc9111 -> off"},
+		{"config unset providers.openai.timeout", Done, "7s -> 15m"},
+		{"config unset providers.openai.cache_mode", Done, "-> rfc9111"},
 		{"config unset providers.openai.cache_ttl", Done, "5s -> (absent)"},
 		{"config unset providers.coingecko.plan", Done, "config set providers.coingecko.plan="},
 		{"config set providers.openai.timeout=", Done, "7s -> 30s"},
