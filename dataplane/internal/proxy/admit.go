@@ -112,12 +112,10 @@ func (p *Proxy) unsupported(x *exchange) *refusal {
 	return nil
 }
 
-// route lets the request through to its provider: there is one, the caller may
-// use it, the node has its key, and can tell the price. The allow list covers proxied
-// paths only.
+// route lets the request through to its provider: there is one, and the client may
+// use it. The allow list covers proxied paths only. It takes the tokens out of the head.
 func (p *Proxy) route(x *exchange) bool {
-	plan := x.plan
-	if plan == nil {
+	if x.plan == nil {
 		return p.refuse(x, refusalNoProvider)
 	}
 	if !x.snap.Allows(x.client) {
@@ -127,7 +125,22 @@ func (p *Proxy) route(x *exchange) bool {
 		x.splitProtocols()
 	}
 	if x.snap.Callers != nil {
-		if r := x.identify(); r != nil {
+		x.takeTokens()
+		x.hasForm = x.mayHaveFormToken()
+	}
+	if x.hasForm && (x.tokens.Unknown || len(x.tokens.Found) > 0) { // A refusal then needs no upload.
+		r := x.findCaller()
+		return r == nil || p.refuse(x, *r)
+	}
+	return true
+}
+
+// accept checks that the caller may send the request, and that the node has the provider's key and
+// can tell the price.
+func (p *Proxy) accept(x *exchange) bool {
+	plan := x.plan
+	if x.snap.Callers != nil {
+		if r := x.findCaller(); r != nil {
 			return p.refuse(x, *r)
 		}
 	}

@@ -37,7 +37,7 @@ func (p *Proxy) readBody(x *exchange) bool {
 		return false
 	}
 	err := p.bufferBody(x)
-	if x.request.Calls || x.paysForBody() {
+	if x.request.Calls || x.hasForm || x.paysForBody() {
 		x.waited = p.Clock() // cache and provider's limit are asked now
 	}
 	if err == nil {
@@ -66,7 +66,7 @@ func (p *Proxy) bufferBody(x *exchange) error {
 	if x.request.Calls {
 		counted.most = x.plan.RPC.MaxBatch
 	}
-	if x.request.Length = length; length > maxBuffered && !x.paysForCalls() && !x.paysForBody() {
+	if x.request.Length = length; length > maxBuffered && !x.hasForm && !x.paysForCalls() && !x.paysForBody() {
 		x.request.Streamed, x.bodyLength = true, length
 		return nil
 	}
@@ -80,7 +80,7 @@ func (p *Proxy) bufferBody(x *exchange) error {
 		x.request.Streamed, x.bodyLength = true, length
 		return nil
 	}
-	x.bodyLength = int64(len(held))
+	x.bodyLength, x.wholeBody = int64(len(held)), held
 	return nil
 }
 
@@ -139,6 +139,9 @@ func (p *Proxy) refuseBody(x *exchange) bool {
 	if x.failedBody == errUnpaid {
 		return p.refuseQuota(x)
 	}
+	if errors.Is(x.failedBody, errRevoked) {
+		return p.refuse(x, *x.revocation)
+	}
 	return p.refuse(x, bodyRefusal(x.failedBody))
 }
 
@@ -161,8 +164,6 @@ func bodyRefusal(err error) refusal {
 	switch {
 	case errors.Is(err, errBodyTooLarge):
 		return refusalLargeBody
-	case errors.Is(err, errRevoked):
-		return refusalRevoked
 	case errors.Is(err, errBatchTooLong):
 		return refusalLongBatch
 	case errors.As(err, &netErr) && netErr.Timeout():

@@ -29,6 +29,6 @@ func (x *exchange) releaseBody() {
 	if cap(x.bodyBuf) == maxBuffered+1 {
 		bodyBuffers.Put((*[maxBuffered + 1]byte)(x.bodyBuf[:maxBuffered+1]))
 	}
-	x.bodyBuf, x.request.Body = nil, nil
+	x.bodyBuf, x.request.Body, x.wholeBody = nil, nil, nil
 	x.Meter.ForgetRequest()
 }

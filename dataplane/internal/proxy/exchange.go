@@ -70,6 +70,9 @@ type admitted struct {
 	client    netip.Addr
 	caller    *snapshot.Caller // nil = the configuration has none
 	network   *chain.Chain     // has the chain ids of the upstreams; nil = they are not compared
+
+	rechecked  *snapshot.Snapshot // the last later configuration whose rules the request has passed
+	revocation *refusal           // see isRevoked
 }
 
 // lookup is the cache's part.
@@ -94,8 +97,10 @@ type upload struct {
 	failedBody error // what went wrong while it was read
 
 	hasReadAhead bool // see readBeforeWaiting
+	hasForm      bool // see mayHaveFormToken
 
 	unchecked *access.Pending // what the caller's policy wants of the body; nil = nothing
+	wholeBody []byte          // as the rules see it; nil = it is not in memory
 	heldBody  limit.Claim     // the memory of a large body that was checked, until it is sent
 }
 

@@ -20,11 +20,20 @@ var (
 // fields or query. The raw request keeps them, so a refresh or a part finds the same caller.
 // It returns the refusal, if there is one.
 func (x *exchange) identify() *refusal {
+	x.takeTokens()
+	return x.findCaller()
+}
+
+func (x *exchange) takeTokens() {
 	s := &x.tokens
 	x.request.Fields, x.request.Query = s.Take(x.snap.Identities, &x.plan.KeyPlaces, x.request.Fields, x.request.Query)
 	if len(x.request.Query) > 0 && x.plan.Credential != nil {
 		x.request.Query = s.TakeUploadSignature(x.plan.Credential.HeaderLine, x.path, x.request.Query)
 	}
+}
+
+func (x *exchange) findCaller() *refusal {
+	s := &x.tokens
 	switch {
 	case identity.Leaks(x.path):
 		return &refusalTokenInPath

@@ -30,6 +30,8 @@ func (x *exchange) maskBody() {
 		x.mask(maxSearched, x.snap.Secrets.Hide)
 	case x.request.Calls && !x.isPlainlyResult():
 		x.mask(maxBuffered, x.hideInCallErrors)
+	case x.mayBeSmallError():
+		x.mask(0, x.hideInSmallError)
 	}
 }
 
@@ -90,7 +92,10 @@ func (x *exchange) hideInErrorEvents(piece []byte) []byte {
 // hideInCallErrors returns a JSON-RPC response without keys in its errors, or body itself.
 func (x *exchange) hideInCallErrors(body []byte) []byte {
 	if !bytes.Contains(body, errorMember) {
-		return body
+		if len(body) > maxSmallError || bytes.Contains(body, []byte(`"jsonrpc"`)) {
+			return body
+		}
+		return x.hideInSmallError(body) // A gateway in front of the upstream has its own format.
 	}
 	if len(body) <= maxSearched {
 		return x.snap.Secrets.Hide(body)

@@ -39,6 +39,29 @@ func TestKeyInAnErrorIsMasked(t *testing.T) {
 	}
 }
 
+func TestKeyInASmallErrorUnder200IsMasked(t *testing.T) {
+	for text, want := range map[string]string{
+		`{"error":{"text":"no such key: KEY"}}`:                     "redacted",
+		`{"status":"0","message":"NOTOK","result":"bad key KEY"}`:   "redacted",
+		`{"status":{"error_code":7,"error_message":"bad key KEY"}}`: "redacted",
+		`{"success":false,"url":"/x?key=KEY"}`:                      "redacted",
+		`{"Information":"KEY is over its limit"}`:                   "redacted",
+		`{"account":"KEY","error_code":null,"status":"sent"}`:       benchKey,
+	} {
+		for name, response := range framings(200, strings.Replace(text, "KEY", benchKey, 1)) {
+			b := newCachedBench(t, nil)
+			b.answer(strings.Replace(response, "\r\n", "\r\nContent-Type: application/json\r\nCache-Control: max-age=60\r\n", 1))
+			expected := strings.Replace(text, "KEY", want, 1)
+			for range 2 { // The second response is from the cache.
+				got, body := b.do(request("GET /api/x", "Accept-Encoding: gzip"))
+				if got.StatusCode != 200 || body != expected && body != gzipText(expected) {
+					t.Errorf("%s, %s: %d %q", text, name, got.StatusCode, body)
+				}
+			}
+		}
+	}
+}
+
 func TestResponsesThatAreNotMasked(t *testing.T) {
 	packed := gzipText("no key here")
 	for name, row := range map[string]struct{ response, want string }{

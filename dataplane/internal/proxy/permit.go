@@ -2,6 +2,7 @@ package proxy
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"io"
 	"net"
@@ -35,57 +36,95 @@ func (x *exchange) permitHead() *refusal {
 	if policy == nil {
 		return nil
 	}
-	content := access.Body
-	switch {
-	case x.socket == socketHandshake:
-		content = access.Handshake
-	case x.mode == forRefresh || x.mode == forPart: // The request that caused it has passed.
+	if x.socket != socketHandshake && (x.mode == forRefresh || x.mode == forPart) { // The request that caused it has passed.
 		return nil
-	case x.raw.Length == 0 || x.raw.Length == downstream.NoBody:
-		content = access.Nothing
-	case x.plan.RPC != nil: // Upstreams also execute calls that do not come by POST.
-		content = access.Calls
 	}
 	var reason string
-	x.unchecked, reason = policy.Check(&x.request, content)
+	x.unchecked, reason = policy.Check(&x.request, x.content())
 	if reason != "" {
 		return forbidden(reason)
 	}
 	return nil
 }
 
-// permitBody follows readBody. The upstream gets nothing of a request before all of it has passed.
-func (p *Proxy) permitBody(x *exchange) bool {
-	if x.unchecked == nil {
-		return true
-	}
-	x.heldBody.Of = &p.memory
-	body, err := x.holdBody()
-	x.waited = p.Clock()
+func (x *exchange) content() access.Content {
 	switch {
-	case errors.Is(err, errNoMemory):
-		return p.refuse(x, refusalNoMemory)
-	case errors.Is(err, errTooLongToCheck):
-		r := forbidden(x.unchecked.Unreadable(err.Error()))
-		r.close = true
-		return p.refuse(x, *r)
-	case err != nil:
-		return p.refuse(x, bodyRefusal(err))
+	case x.socket == socketHandshake:
+		return access.Handshake
+	case x.socket == socketCall:
+		return access.Calls
+	case x.raw.Length == 0 || x.raw.Length == downstream.NoBody:
+		return access.Nothing
+	case x.plan.RPC != nil: // Upstreams also execute calls that do not come by POST.
+		return access.Calls
 	}
-	reason := x.unchecked.Body(body, x.request.Fields)
-	if reason != "" {
-		x.bodyIn = int64(len(body))
-		return p.refuse(x, *forbidden(reason))
-	}
-	return true
+	return access.Body
 }
 
-// holdBody returns the whole body. The rest of a streamed one is read into memory, from where it is
-// counted and paid for as it passes, like one that was read ahead.
-func (x *exchange) holdBody() ([]byte, error) {
-	if !x.request.Streamed {
-		return x.request.Body, nil
+// permitBody follows readBody. The upstream gets nothing of a request before all of it has passed.
+func (p *Proxy) permitBody(x *exchange) bool {
+	if x.unchecked == nil && !x.hasForm {
+		return true
 	}
+	r := p.checkBody(x, x.caller.Policies[x.plan.Name], x.unchecked)
+	x.waited = p.Clock()
+	return r == nil || p.refuse(x, *r)
+}
+
+// checkBody returns the refusal of a body, if there is one. If nothing is pending, it checks only a
+// form that is in memory already.
+func (p *Proxy) checkBody(x *exchange, policy access.Policy, pending *access.Pending) *refusal {
+	if pending != nil {
+		err := p.holdBody(x)
+		if err != nil {
+			return holdRefusal(err, pending.Unreadable(err.Error()))
+		}
+	}
+	reason := cmp.Or(pending.Body(x.wholeBody, x.request.Fields), policy.Form(&x.request, x.content(), x.wholeBody))
+	if reason == "" {
+		return nil
+	}
+	x.bodyIn = int64(len(x.wholeBody))
+	return forbidden(reason)
+}
+
+// holdRefusal is the refusal for an error of holdBody.
+func holdRefusal(err error, ifTooLong string) *refusal {
+	switch {
+	case errors.Is(err, errNoMemory):
+		return &refusalNoMemory
+	case errors.Is(err, errTooLongToCheck):
+		r := forbidden(ifTooLong)
+		r.close = true
+		return r
+	}
+	return new(bodyRefusal(err))
+}
+
+// holdBody reads what is missing of wholeBody.
+func (p *Proxy) holdBody(x *exchange) error {
+	if x.wholeBody != nil {
+		return nil
+	}
+	err := p.bufferBody(x)
+	if err != nil || !x.request.Streamed {
+		return err
+	}
+	defer x.clientDone(x.clientTurn())
+	x.heldBody.Of = &p.memory
+	x.wholeBody, err = x.readRest()
+	return err
+}
+
+// releaseHeldBody follows the sending of a streamed body.
+func (x *exchange) releaseHeldBody() {
+	x.wholeBody = nil
+	x.heldBody.Release()
+}
+
+// readRest returns the whole of a streamed body. Its rest is read into memory, from where it is
+// counted and paid for as it passes, like one that was read ahead.
+func (x *exchange) readRest() ([]byte, error) {
 	source, begun := &x.source, len(x.request.Body)
 	if source.announced > maxChecked {
 		return nil, errTooLongToCheck

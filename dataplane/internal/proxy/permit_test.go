@@ -211,6 +211,52 @@ func TestRevocationEndsWaitingRequests(t *testing.T) {
 	})
 }
 
+func TestNewRuleEndsWaitingRequests(t *testing.T) {
+	providers, open := planned(slowWindow, "max_wait: 1m"), twoCallers("", "")
+	for name, c := range map[string]struct {
+		before, rule, body string
+		status             int
+	}{
+		"path":            {open, "deny: {api: [{path: /chat}]}", "", 403},
+		"providers":       {open, "providers: []", "", 403},
+		"first callers":   {"", "allow: {api: [{path: /other}]}", "", 403},
+		"form":            {open, "deny: {api: [{query: a=1}]}", "a=1", 403},
+		"body":            {open, denyBigModel, `{"model":"big"}`, 403},
+		"long body":       {open, denyBigModel, longBody("big"), 403},
+		"other body":      {open, denyBigModel, `{"model":"small"}`, 200},
+		"other long body": {open, denyBigModel, longBody("small"), 200},
+		"same rule":       {twoCallers(denyBigModel, ""), denyBigModel, longBody("small"), 200},
+	} {
+		inBubble(t, name, func(t *testing.T) {
+			q := newQueueBench(t, providers+c.before)
+			var inForce atomic.Pointer[snapshot.Snapshot]
+			inForce.Store(q.snap)
+			q.proxy.Snapshot = inForce.Load
+			q.start("/api/first", asShop).want(t, 200, 0)
+			fields := []string{asShop}
+			if name == "form" {
+				fields = append(fields, asForm)
+			}
+			var waiting []*caller
+			for range 4 {
+				waiting = append(waiting, q.sendBody("POST", "/api/chat", c.body, fields...))
+			}
+			q.revoke(providers, twoCallers(c.rule, ""), inForce.Store)
+			for _, w := range waiting {
+				<-w.done
+				if w.status != c.status || c.status == 403 && w.took > 2*revocationInterval {
+					t.Errorf("%d after %v of virtual time: %s", w.status, w.took, w.body)
+				}
+			}
+			for _, sent := range q.sent()[1:] {
+				if c.status == 403 || !strings.HasSuffix(sent.text, "\r\n\r\n"+c.body) {
+					t.Errorf("the provider got %.200s", sent.text)
+				}
+			}
+		})
+	}
+}
+
 // revoke brings other callers into force or, without any, disables shop.
 func (q *queueBench) revoke(providers, callers string, publish func(*snapshot.Snapshot)) {
 	now := q.proxy.Clock()

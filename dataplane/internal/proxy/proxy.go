@@ -126,8 +126,12 @@ func (p *Proxy) prepare(x *exchange) bool {
 	continued := x.expectation == continued
 	if !continued && !(p.admit(x) && // validity, size, caps
 		p.applyCORS(x) && // proxy.cors
-		p.route(x) && // prefix -> plan, allow list, caller and its rules
-		p.takeFairness(x)) { // per_ip, global
+		p.route(x) && // prefix -> plan, allow list, tokens
+		(x.hasForm || p.accept(x) && // caller and its rules
+			p.takeFairness(x))) { // per_ip, global
+		return false
+	}
+	if x.hasForm && !(p.readBody(x) && p.takeFormTokens(x) && p.accept(x) && p.takeFairness(x)) { // The form may name the caller.
 		return false
 	}
 	if x.socket != noSocket {
@@ -136,7 +140,7 @@ func (p *Proxy) prepare(x *exchange) bool {
 	if x.request.Calls {
 		return p.readBody(x) && p.permitBody(x) && p.routeFilters(x) && p.askCache(x) && p.takeProvider(x)
 	}
-	if x.unchecked != nil {
+	if x.unchecked != nil || x.hasForm {
 		return p.readBody(x) && p.permitBody(x) && p.askCache(x) && p.takeProvider(x)
 	}
 	if x.paysForBody() {

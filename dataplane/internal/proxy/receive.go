@@ -40,6 +40,9 @@ func (x *exchange) receive() error {
 	if x.plan.Normalize && x.turn.TakesPart() && !x.request.Calls && x.isJSONDocument() {
 		most = max(most, int(x.plan.Cache.MaxBody)) // Equal requests then do not depend on this caller's speed.
 	}
+	if most == 0 && head.Status < 300 && !x.request.Calls && x.Key.Credential.HasSecret() && x.isJSONDocument() {
+		most = maxSmallError
+	}
 	if most == 0 || head.Body == http1.Fixed && head.Length > int64(most) {
 		return nil
 	}

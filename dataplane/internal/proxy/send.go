@@ -179,7 +179,7 @@ func (p *Proxy) send(x *exchange) error {
 	if cap(x.bodyBuf) < 4<<10 {
 		x.bodyBuf = make([]byte, 16<<10)
 	}
-	defer x.heldBody.Release()
+	defer x.releaseHeldBody()
 	return x.stream.SendBody(x.request.Body, &x.source, x.bodyLength < 0, x.bodyBuf[:cap(x.bodyBuf)])
 }
 

@@ -114,6 +114,7 @@ func (s *socket) admitCall(b *binding, c queuedCall, queued bool) *exchange {
 		p.refuseRevoked(x)
 	default:
 		x.watch(nil)
+		x.wholeBody = nil
 		x.attempts, x.began, x.Key, x.streaming = 1, p.Clock(), b.Key, true
 		x.Written(x.began)
 		return x
@@ -193,7 +194,7 @@ func (s *socket) describeCall(x *exchange, b *binding, body []byte) {
 	}
 	q := &x.request
 	q.Method, q.Path, q.Query, q.Fields = callMethod, b.request.Path, b.request.Query, append(q.Fields[:0], b.request.Fields...)
-	q.Body, q.Calls = body, true
+	q.Body, q.Calls, x.wholeBody = body, true, body
 	x.readMaxWait()
 	x.turn.Begin(nil, &x.plan.Rules, x.question())
 	if len(body) <= maxBuffered {

@@ -74,6 +74,8 @@ func (s *stream) WriteTo(w io.Writer) (written int64, err error) {
 			text := piece[:n]
 			if isEvents {
 				text = x.hideInErrorEvents(text)
+			} else if written == 0 && x.measured && x.stream.Head.Body != http1.Fixed { // inflate has held nothing back.
+				text = x.hideInSmallError(text)
 			}
 			m, failed := w.Write(text)
 			if written += int64(m); failed != nil {

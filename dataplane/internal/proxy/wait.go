@@ -22,7 +22,7 @@ func (p *Proxy) wait(x *exchange, ready <-chan struct{}, d time.Duration) bool {
 	var recheck <-chan time.Time
 	if x.queue.size > 0 {
 		stopping = p.Stopping
-		if x.caller != nil && d > revocationInterval {
+		if d > revocationInterval {
 			recheck = time.Tick(revocationInterval)
 		}
 	}

@@ -36,6 +36,14 @@ func (s *Snapshot) WithoutToken(client netip.Addr) *Identity {
 	return s.anonymous
 }
 
+// Successor is what an identity of an earlier configuration is in this one, which has callers, or nil.
+func (s *Snapshot) Successor(was *Identity, client netip.Addr) *Identity {
+	if was.token != nil {
+		return s.Identities.WithToken(*was.token)
+	}
+	return s.WithoutToken(client)
+}
+
 // Revokes reports whether this configuration has removed or disabled an identity of an earlier one.
 // A caller that was only renamed keeps its tokens and addresses, and so goes on.
 func (s *Snapshot) Revokes(was *Identity, client netip.Addr, now int64) bool {
@@ -43,10 +51,7 @@ func (s *Snapshot) Revokes(was *Identity, client netip.Addr, now int64) bool {
 	if s.Callers == nil {
 		return !wasAnonymous
 	}
-	who := s.WithoutToken(client)
-	if was.token != nil {
-		who = s.Identities.WithToken(*was.token)
-	}
+	who := s.Successor(was, client)
 	return who == nil || who == s.anonymous && !wasAnonymous || who.IsDisabled(now)
 }
 

@@ -6,6 +6,7 @@
 package access
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -34,7 +35,14 @@ const (
 // Pending is the part of a decision that depends on the body.
 type Pending struct {
 	open []candidates
+	// reader is a list that needs the body, as JSON or as a form.
+	reader *List
 }
+
+const (
+	severalOverrides = "the request cannot be checked against the caller's rules: it overrides its method with several others; send one"
+	sentAsForm       = "it is sent as a form; send JSON with Content-Type: application/json"
+)
 
 // candidates are the rules of a list that may be the first to fit in one reading of a request. The
 // last one fits whatever the body is, and may be price.NoRule.
@@ -42,83 +50,102 @@ type candidates struct {
 	list   *List
 	folded bool
 	rules  []int
+	// perMessage says that the body is a message batch.
+	perMessage bool
 }
 
 // Check decides on the head of a request. It returns the reason for a refusal, or what depends on
 // the body, or neither if the request may be sent.
 func (p Policy) Check(q *protocol.Request, content Content) (pending *Pending, reason string) {
-	readings, ok := readingsOf(q)
+	readings, ok := readingsOf(q, nil)
 	if !ok {
-		return nil, "the request cannot be checked against the caller's rules: it overrides its method with several others; send one"
+		return nil, severalOverrides
 	}
 	var open []candidates
+	var reader *List
+	hasForm := (content == Body || content == Calls) && protocol.DeclaresForm(q.Fields)
 	for _, l := range p {
 		if l.kind == unpriced && content == Message { // Such messages have no price, so the handshake has decided.
 			continue
 		}
 		for i := range readings {
-			c := l.candidates(&readings[i], content)
+			r := &readings[i]
+			c := l.candidates(r, content)
+			if content == Body && l.kind != unpriced && r.messagesPath() != nil {
+				c = l.batchCandidates(*r)
+			}
 			switch {
 			case !slices.ContainsFunc(c.rules, l.passes):
 				return nil, l.reason(c.rules[len(c.rules)-1], "this request")
 			case content != Handshake && slices.ContainsFunc(c.rules, l.refuses):
-				open = append(open, c)
+				open, reader = append(open, c), cmp.Or(reader, l)
+			case hasForm && r.folded && l.readsForm(r):
+				reader = cmp.Or(reader, l)
 			}
 		}
 	}
-	if open == nil {
+	if reader == nil {
 		return nil, ""
 	}
-	pending = &Pending{open: open}
+	pending = &Pending{open: open, reader: reader}
 	if content != Message && isCoded(readings[1].fields) {
 		return nil, pending.Unreadable("it is compressed or not in UTF-8; send plain JSON")
 	}
 	return pending, ""
 }
 
-// Body decides on the whole body. It returns the reason for a refusal, or nothing.
+// Body decides on the whole body as JSON. It returns the reason for a refusal, or nothing.
 func (p *Pending) Body(body []byte, fields []http1.Field) (reason string) {
-	if isForm(body, fields) {
-		return p.Unreadable("it is sent as a form; send JSON with Content-Type: application/json")
+	if p == nil || p.open == nil {
+		return ""
 	}
-	place := 0
+	if isForm(body, fields) {
+		return p.Unreadable(sentAsForm)
+	}
+	place, what := 0, "this request"
 	for text, inBatch := range documents(body) {
 		place++
-		d := document{text: text}
-		list, rule, err := p.refusing(&d)
-		switch {
-		case err != nil:
-			return p.Unreadable(err.Error())
-		case list != nil && inBatch:
-			return list.reason(rule, fmt.Sprintf("element %d of the batch", place))
-		case list != nil:
-			return list.reason(rule, "this request")
+		if inBatch {
+			what = fmt.Sprintf("element %d of the batch", place)
+		}
+		reason = p.check(&document{text: text}, what)
+		if reason != "" {
+			return reason
 		}
 	}
 	return ""
 }
 
-// refusing finds a list that refuses a document, and its rule.
-func (p *Pending) refusing(d *document) (*List, int, error) {
+// check returns the reason of the first list that refuses a document, which it calls what.
+func (p *Pending) check(d *document, what string) (reason string) {
 	if d.text == nil {
-		return nil, 0, errNoObject
+		return p.Unreadable(errNoObject.Error())
 	}
 	for _, c := range p.open {
-		rule, err := c.first(d)
-		if err != nil || c.list.refuses(rule) {
-			return c.list, rule, err
+		if c.perMessage {
+			reason = c.checkMessages(d, what)
+		} else {
+			reason = c.check(d, what)
+		}
+		if reason != "" {
+			return reason
 		}
 	}
-	return nil, 0, nil
+	return ""
 }
 
 // Unreadable is the reason for refusing a body that cannot be checked.
-func (p *Pending) Unreadable(why string) string {
-	against := "the caller's rules"
-	if p.open[0].list.kind == unpriced {
-		against = "the plan's unpriced rules, which the caller's budget requires"
+func (p *Pending) Unreadable(why string) string { return p.reader.unreadable(why) }
+
+func (c *candidates) check(d *document, what string) (reason string) {
+	rule, err := c.first(d)
+	switch {
+	case err != nil:
+		return c.list.unreadable(err.Error())
+	case c.list.refuses(rule):
+		return c.list.reason(rule, what)
 	}
-	return "the body cannot be checked against " + against + ": " + why
+	return ""
 }
 
 // first is the first rule that fits a document.
@@ -163,7 +190,7 @@ func (l *List) candidates(r *reading, content Content) candidates {
 	}
 	for _, rule := range m.Request(r.method, r.path, r.query, r.fields).Candidates() {
 		onCall, onValue := l.rules[rule].RPC != "", l.rules[rule].RequestJSON != nil
-		if onCall && !seesCalls || onValue && !seesValues || l.kind == allow && m.Contradicts(rule, r.query, r.fields[:r.whole]) {
+		if onCall && !seesCalls || onValue && !seesValues || l.kind == allow && r.contradicts(m, rule) {
 			continue
 		}
 		c.rules = append(c.rules, rule)
@@ -173,4 +200,11 @@ func (l *List) candidates(r *reading, content Content) candidates {
 	}
 	c.rules = append(c.rules, price.NoRule)
 	return c
+}
+
+// contradicts reports whether the upstream might read another value than the one that fits a rule.
+func (r *reading) contradicts(m *price.Matcher, rule int) bool {
+	return m.Contradicts(rule, r.query, r.fields[:r.whole]) || slices.ContainsFunc(r.rivals, func(query []byte) bool {
+		return !slices.Contains(m.Request(r.method, r.path, query, r.fields).Candidates(), rule)
+	})
 }

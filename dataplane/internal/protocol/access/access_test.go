@@ -35,10 +35,7 @@ func decide(p Policy, head, body string, content Content) string {
 		q.Fields = append(q.Fields, http1.Field{Name: []byte(name), Value: []byte(value)})
 	}
 	pending, reason := p.Check(&q, content)
-	if pending != nil {
-		return pending.Body([]byte(body), q.Fields)
-	}
-	return reason
+	return cmp.Or(reason, pending.Body([]byte(body), q.Fields), p.Form(&q, content, []byte(body)))
 }
 
 const (
@@ -48,6 +45,19 @@ const (
 	unreadable = "cannot be checked"
 	isUnpriced = "allow_unpriced: true"
 )
+
+const (
+	asForm      = "|Content-Type: application/x-www-form-urlencoded; charset=UTF-8"
+	asMultipart = "|Content-Type: multipart/form-data; boundary=B"
+)
+
+func onePart(disposition, value string) string {
+	return "--B\r\nContent-Disposition: form-data; " + disposition + "\r\n\r\n" + value + "\r\n--B--\r\n"
+}
+
+func batchWith(model string) string {
+	return `{"model":"small","requests":[{"params":{"model":"small"}},{"custom_id":"b","params":{"model":"` + model + `"}}]}`
+}
 
 func TestDecisions(t *testing.T) {
 	t.Parallel()
@@ -121,6 +131,44 @@ func TestDecisions(t *testing.T) {
 			{"POST /chat|Content-Encoding: identity|Content-Encoding: br", `{}`, unreadable},
 			{"POST /chat|Content-Type: application/json; charset=utf-7", `{}`, unreadable},
 			{"POST /chat|Content-Type: application/x-www-form-urlencoded", `{"a":"&model=big&"}`, unreadable},
+		}},
+		"deny in a form": {content: Body, settings: "deny: {api: [{path: /api, query: action=send}, {path: /api, query: 'a=1&b=2'}, {http_method: DELETE}]}", requests: []request{
+			{"POST /api" + asForm, "action=read&q=x%26action%3Dsend", passes},
+			{"POST /api" + asForm, `{"action":"send"}`, passes},
+			{"POST /api|Content-Type: text/plain", "action=send", passes},
+			{"POST /api?action=read" + asForm, "x=1&%41ction=send", denied},
+			{"POST /api?a=1" + asForm, "b=2", denied},
+			{"POST /other" + asForm, "_method=delete", denied},
+			{"POST /api|Content-Encoding: gzip" + asForm, "x", unreadable},
+			{"POST /other|Content-Encoding: gzip" + asForm, "x", passes},
+			{"POST /api" + asMultipart, onePart("name=action", "send"), denied},
+			{"POST /api" + asMultipart, onePart("name=action; filename=a", "send"), passes},
+			{"POST /api" + asMultipart, "x", unreadable},
+			{"POST /other" + asMultipart, "x", passes},
+		}},
+		"allow and a form": {content: Body, settings: "allow: {api: [{query: action=get*}, {query: 'm=a&do=read*'}, {path: /open}]}", requests: []request{
+			{"POST /" + asForm, "action=get", notAllowed},
+			{"POST /?action=get&page=1" + asForm, "action=getAll&page=2&x=y", passes},
+			{"POST /?action=get" + asForm, "action=get&Action=send", notAllowed},
+			{"POST /?action=get" + asMultipart, onePart("name=action", "send"), notAllowed},
+			{"POST /?m=a&do=read" + asForm, "x=1", passes},
+			{"POST /?m=a&do=read" + asForm, "do=write", notAllowed},
+			{"POST /open?action=get" + asForm, "action=send", passes},
+			{"POST /?action=get" + asForm, strings.Repeat("action=getAll&", 33), unreadable},
+		}},
+		"deny in a message batch": {content: Body, settings: "deny: {api: [{path: /v1/messages, request_json: {at: model, is: big}}, {request_json: {at: model, is: huge}}]}", requests: []request{
+			{"POST /v1/messages/batches", batchWith("small"), passes},
+			{"POST /v1/messages/batches", batchWith("big"), "denies request 2 of the message batch"},
+			{"POST /v1/Messages//batches/", batchWith("huge"), denied},
+			{"POST /v1/messages/batches", `{"requests":[],"requests":[]}`, unreadable},
+			{"POST /v1/messages/batches", `{"requests":[{"params":{},"params":{}}]}`, unreadable},
+			{"POST /v1/messages/batches", `{"requests":[1]}`, unreadable},
+			{"POST /v1/messages/batches", `{}`, passes},
+		}},
+		"allow a message batch": {content: Body, settings: "allow: {api: [{request_json: {at: model, is: small}}, {path: /v1/messages, request_json: {at: model, is: big}}]}", requests: []request{
+			{"POST /v1/messages/batches", `{"requests":[{"params":{"model":"small"}}]}`, passes},
+			{"POST /v1/messages/batches", batchWith("big"), notAllowed},
+			{"POST /v1/messages", `{"model":"huge","requests":[{"params":{"model":"small"}}]}`, notAllowed},
 		}},
 		"allow calls": {content: Calls, settings: "allow: {api: [{rpc: eth_get*}, {rpc: tools/call, request_json: {at: params.name, is: search}}]}, deny: {api: [{rpc: eth_getLogs}]}", requests: []request{
 			{"POST /", `[{"method":"eth_getCode","params":[]},{"method":"tools/call","params":{"name":"search"}}]`, passes},

@@ -18,6 +18,8 @@ type List struct {
 	names []string
 	// exact has the rules as they are written, and folded has them as fold spells a request.
 	exact, folded *price.Matcher
+	// anyQuery is folded without the conditions on the query.
+	anyQuery *price.Matcher
 }
 
 type kind uint8
@@ -68,7 +70,12 @@ func newList(k kind, path string, rules []config.Cost) *List {
 			c.Header += ":" + strings.ToLower(value)
 		}
 	}
-	return &List{kind: k, path: path, rules: rules, names: exact.RuleNames(), exact: price.Compile(exact), folded: price.Compile(folded)}
+	l := &List{kind: k, path: path, rules: rules, names: exact.RuleNames(), exact: price.Compile(exact), folded: price.Compile(folded)}
+	for i := range folded.Costs {
+		folded.Costs[i].Query = ""
+	}
+	l.anyQuery = price.Compile(folded)
+	return l
 }
 
 func (l *List) matcher(folded bool) *price.Matcher {
@@ -99,4 +106,13 @@ func (l *List) reason(rule int, what string) string {
 	}
 	return fmt.Sprintf("%s is unpriced by the rule %s: the proxy cannot see what it costs, so the caller's budget could not count it; "+
 		"an operator can permit it with allow_unpriced: true on the caller", what, named)
+}
+
+// unreadable is the reason for refusing a body that cannot be checked.
+func (l *List) unreadable(why string) string {
+	against := "the caller's rules"
+	if l.kind == unpriced {
+		against = "the plan's unpriced rules, which the caller's budget requires"
+	}
+	return "the body cannot be checked against " + against + ": " + why
 }

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"net/url"
 	"slices"
+	"strings"
 
 	"apiproxy.internal/dataplane/internal/http1"
 	"apiproxy.internal/dataplane/internal/protocol"
@@ -18,6 +19,8 @@ type reading struct {
 	// whole is how many fields the request has. Those after them are the items of lists.
 	whole  int
 	folded bool
+	// rivals are the query as an upstream reads it that prefers a value of the form.
+	rivals [][]byte
 }
 
 // Headers and parameters with which frameworks let a request name another method, in folded spelling.
@@ -27,15 +30,15 @@ var (
 )
 
 // readingsOf returns the request as it is written, then folded, then with the method that it
-// overrides its own with, if it does. It reports false if there are several of those.
-func readingsOf(q *protocol.Request) (all []reading, ok bool) {
+// overrides its own with, also in a folded form. It reports false if there are several of those.
+func readingsOf(q *protocol.Request, form []byte) (all []reading, ok bool) {
 	exact := reading{method: q.Method, path: q.Path, query: q.Query, fields: q.Fields, whole: len(q.Fields)}
 	if len(exact.path) == 0 {
 		exact.path = []byte{'/'}
 	}
 	folded := fold(&exact)
 	all = []reading{exact, folded}
-	overrides := slices.CompactFunc(folded.overrides(), bytes.Equal)
+	overrides := slices.CompactFunc(appendOverrides(folded.overrides(), form), bytes.Equal)
 	if len(overrides) > 0 {
 		folded.method = bytes.ToUpper(overrides[0])
 		all = append(all, folded)
@@ -77,15 +80,16 @@ func foldPath(path []byte) []byte {
 
 // foldQuery decodes a query and drops its case. An encoded "&" still separates nothing.
 func foldQuery(query []byte) []byte {
-	parameters := bytes.Split(query, []byte{'&'})
-	for i, parameter := range parameters {
+	folded := make([]byte, 0, len(query)+1)
+	for parameter := range bytes.SplitSeq(query, []byte{'&'}) {
 		plain, err := url.QueryUnescape(string(parameter))
 		if err != nil { // Lenient upstreams decode the valid escapes.
 			plain = string(config.AppendPricedPath(nil, parameter))
 		}
-		parameters[i] = bytes.ReplaceAll(bytes.ToLower([]byte(plain)), []byte{'&'}, []byte("%26"))
+		folded = append(folded, strings.ReplaceAll(strings.ToLower(plain), "&", "%26")...)
+		folded = append(folded, '&')
 	}
-	return bytes.Join(parameters, []byte{'&'})
+	return folded[:len(folded)-1]
 }
 
 // foldName follows CGI, for which "_" and "-" in the name of a header are the same.
@@ -100,7 +104,11 @@ func (r *reading) overrides() (methods [][]byte) {
 			methods = append(methods, f.Value)
 		}
 	}
-	for parameter := range bytes.SplitSeq(r.query, []byte{'&'}) {
+	return appendOverrides(methods, r.query)
+}
+
+func appendOverrides(methods [][]byte, query []byte) [][]byte {
+	for parameter := range bytes.SplitSeq(query, []byte{'&'}) {
 		name, value, _ := bytes.Cut(parameter, []byte{'='})
 		if len(value) > 0 && slices.Contains(overrideParameters, string(name)) {
 			methods = append(methods, bytes.TrimSpace(value))
@@ -134,7 +142,5 @@ func isCoded(fields []http1.Field) bool {
 // isForm reports whether the upstream could find form values in a body. JSON without any passes,
 // because curl declares every body as a form.
 func isForm(body []byte, fields []http1.Field) bool {
-	return slices.ContainsFunc(fields, func(f http1.Field) bool {
-		return http1.EqualFold(f.Name, "content-type") && bytes.Contains(bytes.ToLower(f.Value), []byte("urlencoded")) && bytes.IndexByte(body, '=') >= 0
-	})
+	return protocol.FormType(fields, protocol.URLEncoded) != nil && bytes.IndexByte(body, '=') >= 0
 }

@@ -1,0 +1,56 @@
+package proxy
+
+import (
+	"bytes"
+	"slices"
+
+	"apiproxy.internal/dataplane/internal/http1"
+	"apiproxy.internal/dataplane/internal/protocol/jsonrpc"
+)
+
+// Some providers report errors under status 200. A result is not masked, because it may need a part
+// of the credential, such as the account's id that is also the user name.
+
+// maxSmallError is the size in bytes beyond which a successful response is taken for a result.
+const maxSmallError = 4 << 10
+
+// The names of members and the values by which errors are recognized.
+var (
+	errorNames   = []string{"err*", "fault", "exception"}
+	emptyValues  = []string{"", "null", "false", "0", "[]", "{}"}
+	statusNames  = []string{"status", "success", "ok", "response", "result", "type"}
+	failedValues = []string{"0", "false", "err*", "fail*", "notok"}
+	messageNames = []string{"message", "msg", "status_message", "detail", "reason", "info", "information", "note"}
+)
+
+// mayBeSmallError reports whether what is held of a successful response is worth a look.
+func (x *exchange) mayBeSmallError() bool {
+	held := x.stream.Held
+	return len(held) > 0 && len(held) <= maxSmallError && (held[0] == '{' || x.isJSONDocument())
+}
+
+// hideInSmallError returns a small JSON error without keys, and any other body as it is.
+func (x *exchange) hideInSmallError(body []byte) []byte {
+	if len(body) > maxSmallError || !x.isError(jsonrpc.Whole(body)) {
+		return body
+	}
+	return x.snap.Secrets.Hide(body)
+}
+
+// isError reports whether a valid JSON value says that it is an error, or has a key in its message.
+func (x *exchange) isError(object []byte) bool {
+	if len(object) == 0 || object[0] != '{' {
+		return false
+	}
+	for name, value := range jsonrpc.Members(object) {
+		value = bytes.Trim(value, `"`)
+		switch {
+		case http1.MatchesAny(errorNames, name) && !slices.ContainsFunc(emptyValues, func(empty string) bool { return string(value) == empty }),
+			http1.MatchesAny(statusNames, name) && http1.MatchesAny(failedValues, value),
+			string(name) == "status" && bytes.Contains(value, []byte(`"error`)),
+			http1.MatchesAny(messageNames, name) && x.snap.Secrets.Leaks(value):
+			return true
+		}
+	}
+	return false
+}
