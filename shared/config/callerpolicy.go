@@ -1,7 +1,6 @@
 package config
 
 import (
-	"net/url"
 	"slices"
 	"strconv"
 	"strings"
@@ -46,8 +45,10 @@ func (r *report) requestRules(path string, byProvider map[string][]RequestRule, 
 		case len(rules) == 0 || len(rules) > MaxCosts:
 			r.refuse(at, "needs 1 to "+strconv.Itoa(MaxCosts)+" rules", "write rules such as [{http_method: DELETE}]; to keep the caller from a whole provider, use providers")
 		default:
+			roots := rootsOf(doc, provider)
 			for i, rule := range rules {
 				r.requestRule(item(at, i), rule, &p)
+				r.rulePath(child(item(at, i), "path"), rule.Path, &p, roots)
 			}
 		}
 	}
@@ -69,16 +70,6 @@ func (r *report) requestRule(path string, rule RequestRule, p *Provider) {
 		}
 	}
 	r.patterns(path, rule.AsCost())
-	bases := []string{p.Prefix}
-	upstream, err := url.Parse(p.Upstream)
-	if err == nil {
-		bases = append(bases, strings.TrimSuffix(upstream.Path, "/")+"/")
-	}
-	for _, base := range slices.Compact(bases) {
-		if len(base) > 1 && strings.HasPrefix(rule.Path, base) {
-			r.warn(child(path, "path"), "begins with "+base+", which belongs to the provider's prefix or upstream", "write only what follows it")
-		}
-	}
 }
 
 // restrictionEffects warns of allow, deny and providers that do not do what they seem to. The

@@ -65,7 +65,42 @@ func (a *app) likePatch(doc *config.Document, name, like, network string, fields
 	}
 	providers[name] = overridden(asObject(added), fields)
 	patch["providers"] = providers
+	if callers := copiedRules(doc, name, like); len(callers) > 0 {
+		patch["callers"] = callers
+	}
+	a.warnOfCallers(doc, name, like)
 	return patch, nil
+}
+
+// copiedRules is the patch that gives each caller its allow and deny of like at the provider name.
+func copiedRules(doc *config.Document, name, like string) object {
+	callers := object{}
+	for caller, c := range doc.Callers {
+		rules := object{}
+		if c.Allow[like] != nil {
+			rules["allow"] = object{name: c.Allow[like]}
+		}
+		if c.Deny[like] != nil {
+			rules["deny"] = object{name: c.Deny[like]}
+		}
+		if len(rules) > 0 {
+			callers[caller] = rules
+		}
+	}
+	return callers
+}
+
+// warnOfCallers names what is not copied, because a copy would let a caller do or spend more.
+func (a *app) warnOfCallers(doc *config.Document, name, like string) {
+	for _, caller := range slices.Sorted(maps.Keys(doc.Callers)) {
+		c := doc.Callers[caller]
+		if c.MayUse(like) && !c.MayUse(name) {
+			a.warn("the caller %s may not use %s until you add it to the caller's providers", caller, name)
+		}
+		if len(c.Budgets[like]) > 0 {
+			a.warn("the budget %s/%s does not cover %s; add one with apiproxy budgets set %[1]s/%[3]s WINDOW UNITS", caller, like, name)
+		}
+	}
 }
 
 // atNetwork replaces the first label of an upstream's host, which is where vendors name the network.

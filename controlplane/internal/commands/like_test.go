@@ -68,3 +68,32 @@ func TestLikeSharesEveryKindOfAccount(t *testing.T) {
 		}
 	}
 }
+
+func TestLikeCopiesRulesAndNamesBudgets(t *testing.T) {
+	doc, _, err := config.Parse([]byte(`
+providers: {eth: {preset: alchemy-free}}
+callers:
+  job: {allow: {eth: [{rpc: "eth_*"}]}, deny: {eth: [{request_json: {at: id, is: 1}}]}, budgets: {eth: {day: {limit: 9000, per: day}}}}
+  web: {providers: [eth]}`))
+	if err != nil {
+		t.Fatal(err)
+	}
+	var said strings.Builder
+	a := &app{Process: Process{Err: &said}}
+	patch, err := a.likePatch(doc, "base", "eth", "base-mainnet", object{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	after, _, err := config.Parse(encode(overridden(asObject(doc), asObject(patch))))
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, rules := range []map[string][]config.RequestRule{after.Callers["job"].Allow, after.Callers["job"].Deny} {
+		if len(rules["base"]) != 1 || string(encode(rules["base"])) != string(encode(rules["eth"])) {
+			t.Errorf("the rules are %s", encode(rules))
+		}
+	}
+	if !strings.Contains(said.String(), "job/eth does not cover base") || !strings.Contains(said.String(), "web may not use base") {
+		t.Errorf("it says %s", &said)
+	}
+}
