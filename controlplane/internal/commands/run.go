@@ -5,6 +5,7 @@ import (
 	"os"
 	"path/filepath"
 	"syscall"
+	"time"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
@@ -44,7 +45,19 @@ func (a *app) runCommand() *cobra.Command {
 	flags.String("data-dir", "", "`DIR` of the totals and the configuration in force; default: NAME-data beside NAME.yaml")
 	flags.String("log-dir", "", "`DIR` of the logs; - is standard output; default: logs in the data directory")
 	flags.String("admin-token-file", "", "`FILE` with the token for changes; without one only this machine may change anything")
+	addNodeFlags(flags)
 	return cmd
+}
+
+func addNodeFlags(flags *pflag.FlagSet) {
+	flags.String("admin-listen", "", "`ADDR` of a separate port for the node's /metrics, /status and /circuit-breaker-stats")
+	flags.Bool("hide-caller-metrics", false, "leave what each caller has used out of /metrics and /status at --listen")
+	flags.String("tls-cert", "", "PEM `FILE` with the certificate of --listen and its intermediate certificates")
+	flags.String("tls-key", "", "PEM `FILE` with its private key; SIGHUP reads both again")
+	flags.String("tls-min", "1.2", "oldest TLS `VERSION` of clients, 1.2 or 1.3")
+	flags.String("cluster-id", "", "`ID` that the node uses to detect request loops; default: a random one")
+	flags.Duration("drain-delay", 0, "`TIME` from \"not ready\" to closing the port, for a balancer to notice")
+	flags.Duration("drain-timeout", 30*time.Second, "`TIME` that requests in flight get after the port closes")
 }
 
 // findRunProgram looks where the archive, make build, make install and the package put it. It does

@@ -52,6 +52,7 @@ func (p *proxy) readSettings(args []string) (version bool, err error) {
 	fs.StringVar(&p.dataDir, "data-dir", "", "`DIR` of the totals and the configuration in force; default: NAME-data beside NAME.yaml")
 	fs.StringVar(&p.logDir, "log-dir", "", "`DIR` of the logs; - is standard output; default: logs in the data directory")
 	tokenFile := fs.String("admin-token-file", "", "`FILE` with the token for changes; without one only this machine may change anything")
+	p.nodeFlags(fs)
 	fs.BoolVar(&version, "version", false, "print the version and exit")
 	err = cli.Parse(fs, args, os.LookupEnv, "version")
 	if err != nil || version {
@@ -72,5 +73,5 @@ func (p *proxy) readSettings(args []string) (version bool, err error) {
 	p.dataDir = cmp.Or(p.dataDir, strings.TrimSuffix(p.configFile, filepath.Ext(p.configFile))+"-data")
 	p.logDir = cmp.Or(p.logDir, filepath.Join(p.dataDir, "logs"))
 	p.adminToken, err = cli.Secret("admin-token", *tokenFile, os.LookupEnv)
-	return false, errors.Join(err, cli.CheckListen("listen", p.listen), cli.CheckListen("control-listen", p.controlListen))
+	return false, errors.Join(err, cli.CheckListen("listen", p.listen), cli.CheckListen("control-listen", p.controlListen), cli.CheckListen("admin-listen", p.node.AdminListen))
 }

@@ -29,6 +29,7 @@ type proxy struct {
 	dataDir, logDir, adminToken       string
 	watchConfig                       bool
 
+	node           node.Options // See nodeFlags.
 	env            *envfile.File
 	stdout, stderr io.Writer
 }
@@ -95,7 +96,7 @@ func (p *proxy) start(ctx context.Context) (g oneprocess.Group, err error) {
 	if err != nil {
 		return g, err
 	}
-	n, err := startNode(common, g.Controller, 0, p.listen)
+	n, err := oneprocess.StartNode(p.withNodeFlags(common.NodeOptions(0, p.listen, g.Controller.NATSAddr())))
 	if err != nil {
 		return g, err
 	}
@@ -139,7 +140,7 @@ func (p *proxy) welcome(g oneprocess.Group) {
 	fmt.Fprint(p.stdout, "API Proxy is running.\n\n")
 	if doc != nil {
 		for _, name := range slices.Sorted(maps.Keys(doc.Providers)) {
-			fmt.Fprintf(p.stdout, "  %-12s http://%s%s\n", name, nodeAddr, doc.Providers[name].Prefix)
+			fmt.Fprintf(p.stdout, "  %-12s %s://%s%s\n", name, p.nodeScheme(), nodeAddr, doc.Providers[name].Prefix)
 		}
 	}
 	fmt.Fprintf(p.stdout, "  %-12s http://%s/status\n", "status page", controlAddr)

@@ -1,0 +1,37 @@
+package main
+
+import (
+	"flag"
+
+	"apiproxy.internal/dataplane/node"
+)
+
+// nodeFlags adds the flags of dataplane that mean something without a cluster.
+func (p *proxy) nodeFlags(fs *flag.FlagSet) {
+	p.node = node.DefaultOptions()
+	o := &p.node
+	fs.StringVar(&o.AdminListen, "admin-listen", "", "`ADDR` of a separate port for the node's /metrics, /status and /circuit-breaker-stats")
+	fs.BoolVar(&o.HideCallerMetrics, "hide-caller-metrics", false, "leave what each caller has used out of /metrics and /status at --listen")
+	fs.StringVar(&o.TLSCert, "tls-cert", "", "PEM `FILE` with the certificate of --listen and its intermediate certificates")
+	fs.StringVar(&o.TLSKey, "tls-key", "", "PEM `FILE` with its private key; SIGHUP reads both again")
+	fs.StringVar(&o.TLSMin, "tls-min", o.TLSMin, "oldest TLS `VERSION` of clients, 1.2 or 1.3")
+	fs.StringVar(&o.ClusterID, "cluster-id", "", "`ID` that the node uses to detect request loops; default: a random one")
+	fs.DurationVar(&o.DrainDelay, "drain-delay", 0, "`TIME` from \"not ready\" to closing the port, for a balancer to notice")
+	fs.DurationVar(&o.DrainTimeout, "drain-timeout", o.DrainTimeout, "`TIME` that requests in flight get after the port closes")
+}
+
+// withNodeFlags returns the options with the values of nodeFlags.
+func (p *proxy) withNodeFlags(o node.Options) node.Options {
+	o.AdminListen, o.HideCallerMetrics, o.ClusterID = p.node.AdminListen, p.node.HideCallerMetrics, p.node.ClusterID
+	o.TLSCert, o.TLSKey, o.TLSMin = p.node.TLSCert, p.node.TLSKey, p.node.TLSMin
+	o.DrainDelay, o.DrainTimeout = p.node.DrainDelay, p.node.DrainTimeout
+	return o
+}
+
+// nodeScheme is that of --listen.
+func (p *proxy) nodeScheme() string {
+	if p.node.TLSCert != "" {
+		return "https"
+	}
+	return "http"
+}
