@@ -43,8 +43,11 @@ func (d *drift) status() *status.Drift {
 }
 
 func findDrift(file config.File, current *config.Document) *status.Drift {
-	written, _, err := config.ParsePublished(file)
-	if err != nil || current == nil {
+	if current == nil {
+		return nil
+	}
+	written, err := current.ExpandFile(file)
+	if err != nil {
 		return nil
 	}
 	// What adopting would change comes from a newer catalog, not from a command.

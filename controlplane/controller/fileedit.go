@@ -208,7 +208,7 @@ func (c *Controller) mergeEdit(ctx context.Context, edit *config.FileEdit, now d
 		return merged, result, err
 	}
 	result.Changes = document.Changes(now.Config, admitted)
-	result.Warnings = slices.Concat(merged.Warnings, warnings)
+	result.Warnings = slices.Concat(merged.Withheld, merged.Warnings, warnings)
 	for _, path := range merged.Conflicts {
 		result.Warnings = append(result.Warnings, config.Problem{Path: path, Message: "the file overrides a change made through the API", Remedy: "to keep that change, write it into the file"})
 	}
@@ -220,7 +220,7 @@ func (c *Controller) publishEdit(ctx context.Context, edit *config.FileEdit, cau
 	unchanged := errors.New("unchanged")
 	var merged config.MergedEdit
 	var result httpapi.Reloaded
-	p, err := c.backend.Publish(ctx, configstore.Change{Author: fileAuthor, Reason: "reload"}, func(now document.Published) (_ *config.Document, err error) {
+	p, err := c.backend.Publish(ctx, configstore.Change{Author: fileAuthor, Reason: "reload", FromFile: true}, func(now document.Published) (_ *config.Document, err error) {
 		merged, result, err = c.mergeEdit(ctx, edit, now)
 		if err == nil && document.Same(merged.Document, now.Config) {
 			return nil, unchanged
@@ -228,6 +228,7 @@ func (c *Controller) publishEdit(ctx context.Context, edit *config.FileEdit, cau
 		return merged.Document, err
 	})
 	if errors.Is(err, unchanged) {
+		c.reportWithheld(merged.Withheld, cause)
 		return result, nil
 	}
 	if err != nil {
@@ -235,7 +236,16 @@ func (c *Controller) publishEdit(ctx context.Context, edit *config.FileEdit, cau
 	}
 	result.To = p.Revision
 	c.reportEdit(p, merged, cause)
+	c.reportWithheld(merged.Withheld, cause)
 	return result, nil
+}
+
+// reportWithheld shows the parts of an edit that would have undone a command.
+func (c *Controller) reportWithheld(withheld []config.Problem, cause rollout.Cause) {
+	for _, p := range withheld[:min(len(withheld), maxNamedPaths)] {
+		c.log.Warn("configuration", "path", p.Path, "problem", p.Message, "remedy", p.Remedy)
+		c.audits.Add(httpapi.Audit{Time: time.Now().UTC(), Author: fileAuthor, Method: string(cause), Path: "/api/v1/config", Result: "refused", Status: http.StatusConflict, Reason: p.Path + ": " + p.Message})
+	}
 }
 
 // reportEdit names paths but no values: somebody may have put a secret in the wrong field.

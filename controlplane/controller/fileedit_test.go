@@ -134,7 +134,7 @@ func TestEditAtStart(t *testing.T) {
 
 	b.must(b.Stop(t.Context()))
 	b.must(os.RemoveAll(filepath.Join(b.o.DataDir, "nats"))) // Only config.json knows the last file now.
-	b.write("proxy: {cache_ttl: 5s}")
+	b.write("proxy: {cache_ttl: 5s}\ncallers: {}")
 	b.restart()
 	b.hasProblem("")
 	b.shows("GET /api/v1/config", "", `"callers":{"job"`, `"cache_ttl":"5s"`)

@@ -4,6 +4,7 @@
 package controller
 
 import (
+	"cmp"
 	"crypto/tls"
 	"errors"
 	"fmt"
@@ -142,7 +143,7 @@ func FileSource(path string) Source {
 		if err != nil {
 			return nil, nil, fmt.Errorf("cannot read the configuration: %w; check --config", err)
 		}
-		doc, warnings, err := config.ParseFile(data, os.LookupEnv)
+		doc, warnings, err := config.ParseOwnFile(data, os.LookupEnv)
 		if err != nil {
 			return nil, warnings, fmt.Errorf("%s:\n%w", path, err)
 		}
@@ -167,6 +168,9 @@ func Check(o Options) (*config.Document, []config.Problem, error) {
 		return nil, nil, err
 	}
 	doc, warnings, err := o.Source()
+	if err == nil {
+		err = cmp.Or(doc.BlankRules(), doc.MissingProviders())
+	}
 	if err != nil {
 		return nil, warnings, err
 	}

@@ -60,6 +60,9 @@ func newProcess(o Options) (*process, error) {
 	if first.err != nil && (!o.appliesUnasked() || !configstore.HasCopy(o.DataDir)) {
 		return nil, first.err
 	}
+	if first.err == nil && first.doc.MissingProviders() != nil && !o.several() && !configstore.HasCopy(o.DataDir) {
+		return nil, first.doc.MissingProviders() // No command can have added them.
+	}
 	p.stamp = first.stamp
 	if err := errors.Join(p.loadFiles(), p.loadSeed(first)); err != nil {
 		return nil, err

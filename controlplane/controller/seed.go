@@ -16,7 +16,7 @@ import (
 )
 
 // fileAuthor is the author of revisions that a reload has published.
-const fileAuthor = "file"
+const fileAuthor = configstore.FileAuthor
 
 // seedFile remembers this controller's own file as it was last taken into account. It tells an
 // edit from a file that is only behind those of other controllers, or that an older release has read.
@@ -124,7 +124,7 @@ func (c *Controller) seed(ctx context.Context) error {
 	if seeded {
 		c.log.Info("the first configuration is published")
 	}
-	err = c.noteFile(ctx, v, len(differs) == 0)
+	err = c.noteFile(ctx, v, len(differs) == 0 && v.doc.MissingProviders() == nil)
 	if err != nil { // A full disk must not keep a controller from leading.
 		c.log.Warn("the configuration file cannot be compared with the last one", "error", err.Error())
 	}

@@ -43,6 +43,9 @@ func (n *Node) Reload() error {
 // load puts what the source gives in force.
 func (n *Node) load() error {
 	doc, warnings, author, err := n.options.read()
+	if before := n.snapshot(); err == nil && before != nil && doc.BlankRules() != nil && !doc.Equal(before.Document) {
+		err = doc.BlankRules()
+	}
 	if err != nil {
 		return err
 	}
@@ -113,6 +116,9 @@ func Check(o Options) (*config.Document, []config.Problem, error) {
 		return nil, nil, err
 	}
 	doc, warnings, _, err := o.read()
+	if err == nil {
+		err = doc.BlankRules()
+	}
 	if err != nil {
 		return doc, warnings, err
 	}
@@ -171,7 +177,10 @@ func FileSource(path string) Source {
 		if err != nil {
 			return nil, nil, "", fmt.Errorf("cannot read the configuration: %w; check --config", err)
 		}
-		doc, warnings, err := config.ParseFile(data, os.LookupEnv)
+		doc, warnings, err := config.ParseOwnFile(data, os.LookupEnv)
+		if err == nil {
+			err = doc.MissingProviders()
+		}
 		if err != nil {
 			return nil, warnings, "", fmt.Errorf("%s:\n%w", path, err)
 		}

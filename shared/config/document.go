@@ -51,6 +51,10 @@ type Document struct {
 	file   File                 // see Document.File
 
 	presets map[string]presetVersion // by provider; see PresetRecord
+
+	commands CommandRecord
+	blank    Problems // see BlankRules
+	missing  Problems // see MissingProviders
 }
 
 // Default is the guide's configuration with its three providers: what an empty

@@ -27,26 +27,30 @@ type MergedEdit struct {
 	Conflicts []string
 	// Removed are the paths of the providers, callers and other objects that the edit removes.
 	Removed []string
+	// Withheld are the parts of the edit that are not made, because they would undo a command.
+	Withheld []Problem
 }
 
 // Apply makes the same edit in the document in force, as a three-way merge. Both files are
 // expanded by this release, so a newer catalog or default is not mistaken for an edit. The error
 // is Problems.
 func (e FileEdit) Apply(current *Document) (MergedEdit, error) {
-	next, _, err := ParsePublished(e.After)
+	v, err := e.asWritten()
 	if err != nil {
 		return MergedEdit{}, withoutLines(err)
 	}
-	v := versions{next: next.tree()}
-	v.written, _ = parseText(e.After, published) // It has just been parsed.
-	base, _, err := ParsePublished(e.Before)
-	m := &merger{additive: err != nil}
+	base, next, err := current.expandFiles(v.wasWritten, v.written)
+	if err != nil {
+		return MergedEdit{}, withoutLines(err)
+	}
+	v.next = next.tree()
+	record := current.commands
+	m := &merger{additive: base == nil, addedCallers: record.AddedCallers}
+	if m.additive {
+		v.wasWritten = nil
+	}
 	switch {
 	case !m.additive:
-		v.wasWritten, _ = parseText(e.Before, published)
-		if v.wasWritten.has("providers") && !v.written.has("providers") {
-			return MergedEdit{}, Problems{{Path: "providers", Message: "is gone, so the file may be incomplete", Remedy: "write the whole file; for no providers write providers: {}"}}
-		}
 		keepOwnBursts(base, next, current, v.written)
 		keepOwnPlans(base, next, current, v.wasWritten)
 		v.base = base.tree()
@@ -55,15 +59,37 @@ func (e FileEdit) Apply(current *Document) (MergedEdit, error) {
 		v.base = e.Published.tree()
 	}
 	v.current = current.tree()
-	m.revoked = revokedSecrets(v.base, v.current)
-	v.written = m.withChosenPresets(v)
-	tree := m.object("", reflect.TypeFor[Document](), v, false)
+	m.revoked = revokedSecrets(record, v.base, v.current)
+	tree := m.document(v)
+	if len(m.problems) > 0 {
+		return MergedEdit{}, m.problems
+	}
 	doc, warnings, err := current.ParseRevised(tree.appendJSON(nil))
 	if err != nil {
 		return MergedEdit{}, withoutLines(err)
 	}
 	doc.recordFilePresets(base, next)
-	return MergedEdit{Document: doc, Warnings: warnings, Conflicts: m.conflicts, Removed: m.removed}, nil
+	return MergedEdit{Document: doc, Warnings: warnings, Conflicts: m.conflicts, Removed: m.removed, Withheld: m.withheld}, nil
+}
+
+// asWritten returns the two files, unless the new one is refused whatever is in force.
+func (e FileEdit) asWritten() (v versions, err error) {
+	written, problem := parseText(e.After, published)
+	if problem != nil {
+		return v, Problems{*problem}
+	}
+	if blank := blankRulesOf(written); blank != nil {
+		return v, blank
+	}
+	v.written = written
+	wasWritten, problem := parseText(e.Before, published)
+	if problem == nil && wasWritten.kind == kindObject {
+		v.wasWritten = wasWritten
+	}
+	if v.wasWritten.get("providers") != nil && !written.has("providers") {
+		return v, Problems{{Path: "providers", Message: "is gone, so the file may be incomplete", Remedy: "write the whole file; for no providers write providers: {}"}}
+	}
+	return v, nil
 }
 
 // withoutLines removes line numbers that belong to generated JSON and not to the user's file.
@@ -80,10 +106,7 @@ func keepOwnBursts(base, next, current *Document, written *node) {
 	before, inForce := base.limits(), current.limits()
 	isDerived := func(l *Limit) bool { return l.Burst == int64(max(1, l.Rate.ceil())) }
 	for path, after := range next.limits() {
-		limit := written
-		for key := range strings.SplitSeq(path, ".") {
-			limit = limit.get(key)
-		}
+		limit := written.at(strings.Split(path, ".")...)
 		old, own := before[path], inForce[path]
 		if limit.get("burst") == nil && old != nil && own != nil && isDerived(old) && !isDerived(own) {
 			old.Burst = after.Burst
@@ -112,13 +135,34 @@ func (v versions) field(key string) versions {
 	return versions{v.base.get(key), v.next.get(key), v.wasWritten.get(key), v.written.get(key), v.current.get(key)}
 }
 
+func (v versions) at(path []string) versions {
+	for _, key := range path {
+		v = v.field(key)
+	}
+	return v
+}
+
 func same(a, b *node) bool { return a == b || a != nil && a.equal(b) }
 
 // merger is the state of one Apply.
 type merger struct {
 	additive           bool // there is no old file
 	revoked            map[string]bool
+	addedCallers       []string // see CommandRecord
 	conflicts, removed []string
+	withheld, problems Problems
+}
+
+// document returns the merged document, and collects the reasons to refuse it.
+func (m *merger) document(v versions) *node {
+	v.written = m.withChosenPresets(v)
+	merged := m.object("", reflect.TypeFor[Document](), v, false)
+	if !m.additive {
+		m.refuseCutSections(v, merged)
+		m.refuseRenames(v, merged)
+	}
+	m.refuseRemovedKeys(merged)
+	return merged
 }
 
 // withChosenPresets returns the new file with the fields of a newly chosen preset written out,
@@ -186,6 +230,9 @@ func (m *merger) value(path string, t reflect.Type, v versions, restore bool) *n
 		return m.object(path, t, v, v.current == nil)
 	case v.next == nil && m.additive:
 		return v.current
+	case t == reflect.TypeFor[Caller]() && m.onlyAmended(path, v):
+		m.withheld = append(m.withheld, Problem{Path: path, Message: "stays without the file's settings, because a command has added it", Remedy: "to remove it, run apiproxy callers remove"})
+		return m.object(path, t, v, false)
 	}
 	if !restore && !same(v.current, v.base) && !same(v.current, v.next) {
 		m.conflicts = append(m.conflicts, path)
@@ -225,6 +272,8 @@ func (m *merger) object(path string, t reflect.Type, v versions, restore bool) *
 }
 
 func fieldsOf(n *node) []field { return cmp.Or(n, &node{}).fields }
+
+func itemsOf(n *node) []*node { return cmp.Or(n, &node{}).items }
 
 // fieldType is the type of a field of t, without a pointer. What has no field of its own in a
 // struct, such as the place of a secret, counts as text.

@@ -12,7 +12,7 @@ import (
 func editedDocument(t *testing.T, text string) *Document {
 	t.Helper()
 	text = strings.ReplaceAll(text, "UP", "upstream: https://example.org")
-	doc, _, err := ParseFile([]byte("---\n{"+text+"}"), func(string) (string, bool) { return "", false })
+	doc, _, err := ParseOwnFile([]byte("---\n{"+text+"}"), noEnvironment)
 	if err != nil {
 		t.Fatalf("%s: %v", text, err)
 	}
@@ -42,7 +42,7 @@ func TestFileEdit(t *testing.T) {
 			current: "providers: {p: {UP, show_account: true}}", want: "providers: {p: {UP}}", conflicts: "providers.p.show_account",
 		},
 		"another spelling": {before: "proxy: {cache_ttl: 120s}", after: "proxy: {cache_ttl: 2m}", current: "proxy: {cache_ttl: 3s}", want: "proxy: {cache_ttl: 3s}"},
-		"a section goes":   {before: tokens(a), current: "callers: {c: {addresses: [10.0.0.0/8], tokens: [" + a + "]}, " + job + "}", want: "callers: {" + job + "}"},
+		"an empty section": {before: tokens(a), after: "callers: {}", current: "callers: {c: {addresses: [10.0.0.0/8], tokens: [" + a + "]}, " + job + "}", want: "callers: {" + job + "}"},
 		"a burst follows":  {before: "rate_limit: {global: {rate: 9}}", after: "rate_limit: {global: {rate: 2}}", current: "rate_limit: {global: {rate: 9}}", want: "rate_limit: {global: {rate: 2}}"},
 		"an own burst stays": {
 			before: "rate_limit: {global: {rate: 9}}", after: "rate_limit: {global: {rate: 2}}",
@@ -61,7 +61,7 @@ func TestFileEdit(t *testing.T) {
 			current: "providers: {p: {UP, retry: {times: 7}}}", want: "providers: {p: {UP, cache_ttl: 1s, retry: {times: 7}}}",
 		},
 		"a removed provider stays removed": {before: "providers: {p: {UP}, q: {UP}}", after: "providers: {p: {UP}, q: {UP}}" + ttl, current: "providers: {p: {UP}}", want: "providers: {p: {UP}}" + ttl},
-		"a rename":                         {before: "providers: {p: {UP}}", after: "providers: {q: {UP}}", current: "providers: {p: {UP, cache_ttl: 1s}}", want: "providers: {q: {UP}}", conflicts: "providers.p"},
+		"a rename":                         {before: "providers: {p: {UP}}", after: "providers: {q: {UP}}", current: "providers: {p: {UP, cache_ttl: 1s}}", refused: "renaming it to q"},
 		"a rename that orphans a limit": {
 			before: "providers: {p: {UP}}", after: "providers: {q: {UP}}",
 			current: "providers: {p: {UP}}, rate_limit: {per_provider: {p: {rate: 1}}}", refused: "rate_limit.per_provider.p",

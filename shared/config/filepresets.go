@@ -1,11 +1,17 @@
 package config
 
-import "reflect"
+import (
+	"reflect"
+	"slices"
+)
 
 // adoptBeforeSwitch updates the providers for which a file chooses another preset. The edit changes
 // only what differs between the two presets of this release, which would leave a mix of versions.
+// It also updates those that leave the file, so that an older preset does not pass for a command.
 func adoptBeforeSwitch(base, next, current *Document) *Document {
-	for _, name := range next.ChangedPresets(base) {
+	changed := slices.Concat(next.ChangedPresets(base), base.ChangedPresets(next))
+	slices.Sort(changed)
+	for _, name := range slices.Compact(changed) {
 		preset := ""
 		if current.PresetOf(name) == "" {
 			preset = base.PresetOf(name)

@@ -42,29 +42,26 @@ func (l secretList) indexOfName(name string) int {
 	return slices.IndexFunc(l, func(s listedSecret) bool { return s.name == name })
 }
 
-// revokedSecrets returns the tokens and keys of the old file that the document no longer has
-// anywhere, so that renaming their owner in the file does not bring them back. A key that went
-// with its whole account is not revoked: the file may give it to another provider.
-func revokedSecrets(base, current *node) map[string]bool {
+// revokedSecrets returns the marks of the tokens and keys that the file must not bring back. Those
+// of the old file count even if the bounded record no longer has them.
+func revokedSecrets(record CommandRecord, base, current *node) map[string]bool {
 	revoked := map[string]bool{}
-	eachSecret(base, current, func(id, list string, ownerRemains bool) {
-		if list == "tokens" || ownerRemains {
-			revoked[id] = true
-		}
-	})
-	eachSecret(current, nil, func(id, _ string, _ bool) { delete(revoked, id) })
+	for _, mark := range slices.Concat(record.RemovedSecrets, removedSecrets(base, current)) {
+		revoked[mark] = true
+	}
 	return revoked
 }
 
-// eachSecret visits the tokens and keys of a tree, and tells whether other has their owner too.
-func eachSecret(tree, other *node, visit func(id, list string, ownerInOther bool)) {
-	for _, f := range fieldsOf(tree) {
-		if f.value.kind == kindList && (f.key == "tokens" || f.key == "keys") {
-			for _, s := range listSecrets(f.value, nil) {
-				visit(s.id, f.key, other != nil)
-			}
+// reportRevoked reports the entries of the file's list that stay out. An account cannot do without keys.
+func (m *merger) reportRevoked(path string, next, merged secretList) {
+	for _, s := range next {
+		switch {
+		case !m.revoked[secretMark(s.entry)]:
+		case len(merged) == 0 && strings.HasSuffix(path, ".keys"):
+			m.problems = append(m.problems, removedSecret(child(path, s.name)))
+		default:
+			m.withheld = append(m.withheld, removedSecret(child(path, s.name)))
 		}
-		eachSecret(f.value, other.get(f.key), visit)
 	}
 }
 
@@ -72,7 +69,7 @@ func eachSecret(tree, other *node, visit func(id, list string, ownerInOther bool
 // stable name, and because a removed secret must not come back under another name.
 func (m *merger) secrets(path string, v versions) *node {
 	base, next, current := listSecrets(v.base, v.wasWritten), listSecrets(v.next, v.written), listSecrets(v.current, nil)
-	hasRevoked := slices.ContainsFunc(next, func(s listedSecret) bool { return m.revoked[s.id] })
+	hasRevoked := slices.ContainsFunc(next, func(s listedSecret) bool { return m.revoked[secretMark(s.entry)] })
 	if !m.additive && !hasRevoked && same(v.base, v.current) {
 		return v.next
 	}
@@ -92,7 +89,7 @@ func (m *merger) secrets(path string, v versions) *node {
 	}
 	for _, s := range next {
 		was, is := base.indexOfID(s.id), merged.indexOfID(s.id)
-		removed := m.revoked[s.id] || was >= 0 && current.indexOfID(s.id) < 0
+		removed := m.revoked[secretMark(s.entry)] || was >= 0 && current.indexOfID(s.id) < 0
 		unedited := was >= 0 && base[was].name == s.name
 		if removed || unedited || is >= 0 && !s.named {
 			continue
@@ -116,6 +113,7 @@ func (m *merger) secrets(path string, v versions) *node {
 		}
 		merged[taken] = s
 	}
+	m.reportRevoked(path, next, merged)
 	return merged.tree(current)
 }
 

@@ -42,6 +42,25 @@ func (n *node) with(key string, value *node) *node {
 	return &out
 }
 
+// at is get along a path.
+func (n *node) at(path ...string) *node {
+	for _, key := range path {
+		n = n.get(key)
+	}
+	return n
+}
+
+// withAt is with along a path. It adds the objects that are missing.
+func (n *node) withAt(value *node, path ...string) *node {
+	if len(path) == 0 {
+		return value
+	}
+	if n == nil {
+		n = &node{kind: kindObject, line: value.line}
+	}
+	return n.with(path[0], n.get(path[0]).withAt(value, path[1:]...))
+}
+
 func (n *node) without(keys ...string) *node {
 	out := *n
 	out.fields = slices.DeleteFunc(slices.Clone(n.fields), func(f field) bool { return slices.Contains(keys, f.key) })

@@ -45,6 +45,11 @@ func (r *report) parse(data []byte, most bounds) (doc *Document, warnings []Prob
 	if p != nil {
 		return nil, nil, Problems{*p}
 	}
+	_, r.problems = closeBlankRules(tree)
+	return r.read(tree)
+}
+
+func (r *report) read(tree *node) (doc *Document, warnings []Problem, err error) {
 	doc = r.document(tree)
 	sortByLine(r.problems)
 	sortByLine(r.warnings)

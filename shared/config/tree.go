@@ -26,6 +26,8 @@ type node struct {
 	items  []*node // of a list
 	fields []field // of an object, in the order of the document, duplicates included
 	line   int
+
+	omitted bool // It is the null of a YAML key with nothing after it.
 }
 
 type field struct {

@@ -7,9 +7,7 @@ import (
 // ParseFile is Parse for a file: lookup finds environment variables, whose values stand in
 // for ${NAME} and ${NAME:-default}. Keys never come into a document that way.
 func ParseFile(data []byte, lookup func(name string) (string, bool)) (doc *Document, warnings []Problem, err error) {
-	r := newReport()
-	r.lookup, r.values = lookup, map[string]*node{}
-	return r.parseFitting(data)
+	return fileReport(lookup).parseFitting(data)
 }
 
 var (

@@ -86,7 +86,7 @@ func (r *yamlReader) value(y *yaml.Node, depth int) (*node, *Problem) {
 	if y.Style&yaml.TaggedStyle != 0 || y.Tag == "!" {
 		return nil, &Problem{Message: "YAML tags are not supported", Remedy: "remove the !tag; put text in quotes", Line: y.Line}
 	}
-	n := &node{line: y.Line}
+	n := &node{line: y.Line, omitted: isOmitted(y)}
 	switch y.Kind {
 	case yaml.DocumentNode:
 		return r.value(y.Content[0], depth+1)

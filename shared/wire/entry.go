@@ -17,6 +17,8 @@ type ConfigEntry struct {
 	Config   json.RawMessage `json:"config"` // the document, in its canonical form
 	// Presets is a list of config.PresetRecord. Releases up to 10831ba7 ignore it and write none.
 	Presets json.RawMessage `json:"presets,omitempty"`
+	// Commands is a config.CommandRecord. The same releases ignore it and write none.
+	Commands json.RawMessage `json:"commands,omitempty"`
 }
 
 // LastFile is the configuration file as a leader has last read it, at LastFileKey. The next edit

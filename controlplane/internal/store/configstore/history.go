@@ -33,7 +33,7 @@ func (s *Store) Revision(ctx context.Context, n uint64) (document.Published, err
 			continue
 		}
 		if p, err := published(m); err == nil {
-			return s.withRecoveredPresets(p), nil
+			return s.withRecoveredRecords(p), nil
 		}
 	}
 	return document.Published{}, fmt.Errorf("revision %d %w", n, ErrNoRevision)

@@ -77,6 +77,9 @@ func (s *Store) copyConfig(ctx context.Context) error {
 		if entry.Revision == c.Revision && c.Presets == nil { // An older release drops them from its copy.
 			c.Presets = entry.Presets
 		}
+		if entry.Revision == c.Revision && c.Commands == nil {
+			c.Commands = entry.Commands
+		}
 		if closures.Compare(c.Closures.Generation) > 0 {
 			c.Closures = closures
 		}

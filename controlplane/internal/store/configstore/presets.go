@@ -74,9 +74,12 @@ func unchangedPresets(earlier, later wire.ConfigEntry) []config.PresetRecord {
 	return records
 }
 
-func (s *Store) withRecoveredPresets(p document.Published) document.Published {
+func (s *Store) withRecoveredRecords(p document.Published) document.Published {
 	if p.Revision == s.recovered.revision {
 		p.Config = p.Config.WithPresets(s.recovered.records)
+	}
+	if p.Revision == s.replayed.revision {
+		p.Config = p.Config.WithCommands(s.replayed.record)
 	}
 	return p
 }

@@ -3,6 +3,7 @@ package configstore
 import (
 	"bytes"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"strings"
@@ -54,6 +55,9 @@ func (s *Store) publish(ctx context.Context, now found, doc *config.Document, ch
 	if err := doc.Fits(); err != nil && !change.again {
 		return document.Published{}, fmt.Errorf("configstore: %w", err)
 	}
+	if err := doc.MissingProviders(); err != nil {
+		return document.Published{}, fmt.Errorf("the first configuration must define all its providers:\n%w", err)
+	}
 	next := *doc
 	next.Revision = s.next()
 	entry := wire.ConfigEntry{
@@ -61,6 +65,8 @@ func (s *Store) publish(ctx context.Context, now found, doc *config.Document, ch
 		Author: clean(change.Author), Reason: clean(change.Reason), Config: next.PublishedJSON(),
 	}
 	entry.Presets = encodePresets(&next, len(entry.Config))
+	record := nextCommands(now, doc, entry, change)
+	entry.Commands, _ = json.Marshal(record) // Lists of strings always encode.
 	value := wire.EncodeAt(wire.ConfigBucket, wire.ConfigKey, entry)
 	if _, err := published(entry); err != nil {
 		return document.Published{}, fmt.Errorf("configstore: what would be published could not be read: %w", err)
@@ -76,7 +82,7 @@ func (s *Store) publish(ctx context.Context, now found, doc *config.Document, ch
 		return document.Published{}, fmt.Errorf("configstore: cannot publish: %w", err)
 	}
 	s.seen(entry.Revision)
-	return document.Published{Revision: entry.Revision, Time: entry.Time, Author: entry.Author, Reason: entry.Reason, Config: &next}, nil
+	return document.Published{Revision: entry.Revision, Time: entry.Time, Author: entry.Author, Reason: entry.Reason, Config: next.WithCommands(record)}, nil
 }
 
 // next is 1 + the highest revision known.

@@ -57,6 +57,8 @@ type Damage struct {
 type Change struct {
 	Author string
 	Reason string
+	// FromFile says that it is an edit of the configuration file, and no command.
+	FromFile bool
 
 	again  bool // what has been published is published again, whatever its size
 	repair bool // only if the newest entry cannot be used
@@ -88,7 +90,8 @@ type Store struct {
 	named   bool              // see Named; guarded by mu
 	cluster string            // see Cluster; guarded by mu
 
-	recovered recoveredPresets // Only Open writes it.
+	recovered recoveredPresets  // Only Open writes it.
+	replayed  recoveredCommands // Only Open writes it.
 }
 
 // Open reads the file copy and brings it and the bucket together. It publishes
@@ -106,7 +109,7 @@ func Open(ctx context.Context, opts Options) (*Store, error) {
 	if err := s.Reconcile(ctx); err != nil {
 		return s, err
 	}
-	return s, s.recoverPresets(ctx)
+	return s, errors.Join(s.recoverPresets(ctx), s.recoverCommands(ctx))
 }
 
 // Follow reads the file copy and repairs nothing: it is for Mirror at a controller that does
@@ -219,7 +222,7 @@ func published(m wire.ConfigEntry) (document.Published, error) {
 	if m.Revision == 0 || m.Revision > config.MaxRevision {
 		return document.Published{}, errors.New("a configuration without a sensible revision")
 	}
-	doc = doc.WithPresets(decodePresets(m))
+	doc = doc.WithPresets(decodePresets(m)).WithCommands(decodeCommands(m))
 	doc.Revision = m.Revision
 	return document.Published{Revision: m.Revision, Time: m.Time, Author: m.Author, Reason: m.Reason, Config: doc}, nil
 }
@@ -263,7 +266,7 @@ func (s *Store) newest(ctx context.Context) (found, error) {
 	if f.damage == nil {
 		if f.Revision >= before {
 			s.seen(f.Revision)
-			f.Published = s.withRecoveredPresets(f.Published)
+			f.Published = s.withRecoveredRecords(f.Published)
 			return f, nil
 		}
 		f.damage = fmt.Errorf("revision %d came after revision %d", f.Revision, before)
