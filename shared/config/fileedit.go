@@ -69,6 +69,7 @@ func (e FileEdit) Apply(current *Document) (MergedEdit, error) {
 		return MergedEdit{}, withoutLines(err)
 	}
 	doc.recordFilePresets(base, next)
+	_ = withoutLines(Problems(warnings)) // It changes them in place.
 	return MergedEdit{Document: doc, Warnings: warnings, Conflicts: m.conflicts, Removed: m.removed, Withheld: m.withheld}, nil
 }
 
