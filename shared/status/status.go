@@ -200,6 +200,9 @@ type Provider struct {
 	AttemptsPerSecond float64  `json:"attempts_per_second"` // that were sent to the provider
 	// Outcomes divide RequestsPerSecond by what callers have experienced.
 	Outcomes Outcomes `json:"outcomes_per_second,omitzero" doc:"Absent without requests."`
+	// LastHour and LastSuccess tell whether a provider with few requests works.
+	LastHour    Counts    `json:"last_hour,omitzero" doc:"The requests of the last hour, at the nodes that run now. Absent without requests."`
+	LastSuccess time.Time `json:"last_success_at,omitzero" doc:"When the provider last served a request. Cache hits do not count. Absent if it has not since the nodes started."`
 	// SuccessRatio is the part of the attempts of the last seconds that did not fail by
 	// the provider's fault; 1 without attempts. What we refuse is not in it.
 	SuccessRatio     float64 `json:"success_ratio"`
