@@ -137,6 +137,9 @@ func (n *notifier) post(ctx context.Context) {
 
 func (n *notifier) done(d delivery) {
 	now, name := time.Now(), notify.Name(d.hook)
+	if d.Unknown && n.outbox.HasRetriedLong(name) { // One message must not hold up the others for a day.
+		d.Permanent = true
+	}
 	n.outbox.Done(now, name, d.id, d.Err == nil || d.Permanent)
 	index := slices.IndexFunc(n.doc.Notify, func(w config.Webhook) bool { return *w.URL == *d.hook.URL })
 	switch {

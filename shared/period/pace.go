@@ -95,6 +95,31 @@ func (p *pace) perSecond(now time.Time, used int64, over time.Duration) float64 
 	return max(float64(p.past+used-from.used), 0) / known.Seconds()
 }
 
+// hasEvidence reports whether a pace is more than a few requests or one burst, so that a forecast
+// may rest on it.
+func (l *Ledger) hasEvidence(now time.Time, perSecond float64, left int64) bool {
+	const (
+		leastRequests = 10
+		leastPart     = 0.2
+		// mostExtrapolation is how many times the recent use may remain.
+		mostExtrapolation = 3
+	)
+	if len(l.pace.points) == 0 {
+		return false
+	}
+	length := l.length(now)
+	over := counts(length)
+	observed := min(max(now.Sub(l.pace.points[0].at), over/10), over)
+	if observed >= 24*time.Hour { // It includes the quiet hours.
+		return true
+	}
+	used := l.params.Limit - left
+	elapsed := 1 - float64(l.period.End.Sub(now))/float64(length)
+	isAhead := float64(used) >= max(elapsed, leastPart)*float64(l.params.Limit)
+	isImminent := float64(left) <= mostExtrapolation*perSecond*observed.Seconds()
+	return used >= leastRequests*l.usual() && (isAhead || isImminent)
+}
+
 // forecast is when what is left will be spent at that pace; the zero time if that is not
 // before the end.
 func forecast(now time.Time, left int64, perSecond float64, end time.Time) time.Time {

@@ -23,7 +23,7 @@ type Status struct {
 	// Withheld is what no node can get because it is promised to silent ones.
 	Withheld int64
 	// Forecast is when all will be spent at the pace of the last day, or of the last hour
-	// for windows of up to a day. Zero = not before End.
+	// for windows of up to a day. Zero = not before End, or too little is known.
 	Forecast time.Time
 	// Unpaced says that Forecast still includes the pace from before pacing was turned on.
 	Unpaced bool
@@ -53,6 +53,9 @@ func (l *Ledger) Status(now time.Time) Status {
 		shown = 0
 	}
 	left := l.params.Limit - used + l.unsettled() - l.withheldUnsettled()
+	if !l.hasEvidence(now, pace, left) {
+		pace = 0
+	}
 	return Status{
 		Number: l.period.Number, End: l.period.End, Limit: l.params.Limit,
 		Used:    used - unknown,

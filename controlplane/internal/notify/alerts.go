@@ -127,6 +127,9 @@ func (x *watched) alerts(all []Alert, s period.Status, c Cluster) []Alert {
 		if event == config.EventSpent && history.Corrected != 0 {
 			about += fmt.Sprint(" ", history.Corrected)
 		}
+		if event == config.EventForecast {
+			about += forecastStage(s)
+		}
 		a := Alert{Notification: n, Condition: x.Name + about, Until: s.End}
 		if history.Lineage != "" {
 			a.Condition, a.Former = history.Lineage+about, a.Condition
@@ -151,6 +154,18 @@ func (x *watched) alerts(all []Alert, s period.Status, c Cluster) []Alert {
 		add(config.EventForecast, 0, "will be spent on "+moment(s.Forecast)+" at the present pace")
 	}
 	return all
+}
+
+// forecastStage makes a forecast news again as the window fills, so that an early one that did not
+// come true does not suppress a later one.
+func forecastStage(s period.Status) string {
+	switch {
+	case s.Used >= s.Limit-s.Limit/4:
+		return " last quarter"
+	case s.Used >= s.Limit/2:
+		return " second half"
+	}
+	return ""
 }
 
 // pacingAdvice is the last sentence of a forecast. It may be empty.

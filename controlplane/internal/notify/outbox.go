@@ -136,6 +136,10 @@ func (o *Outbox) Done(now time.Time, name, id string, settled bool) {
 	}
 }
 
+// HasRetriedLong reports whether the pauses between a webhook's tries have reached their maximum,
+// which takes ten failures.
+func (o *Outbox) HasRetriedLong(name string) bool { return o.tries[name].backoff >= maxBackoff }
+
 // Pause follows Done. It keeps a webhook from getting anything before a time.
 func (o *Outbox) Pause(name string, until time.Time) {
 	t := o.tries[name]

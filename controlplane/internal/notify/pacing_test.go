@@ -28,3 +28,23 @@ func TestForecastAdvisesOnPacing(t *testing.T) {
 		}
 	}
 }
+
+func TestEarlyForecastDoesNotSuppressALaterOne(t *testing.T) {
+	end := time.Date(2027, time.February, 1, 0, 0, 0, 0, time.UTC)
+	doc, _, err := config.Parse([]byte("providers: {api: {preset: coingecko-demo}}"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	conditions := map[string]bool{}
+	for percent := int64(5); percent < 80; percent++ {
+		cluster := Cluster{Window: func(w config.Window) (period.Status, bool) {
+			return period.Status{Limit: int64(w.Limit), Used: int64(w.Limit) * percent / 100, End: end, Forecast: end.Add(-time.Hour)}, true
+		}}
+		for _, alert := range NewWatch(doc).Alerts(cluster) {
+			conditions[alert.Condition] = true
+		}
+	}
+	if len(conditions) != 3 {
+		t.Errorf("want an early forecast, one at half and one at three quarters: %v", conditions)
+	}
+}

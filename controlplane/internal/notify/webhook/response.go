@@ -23,6 +23,8 @@ type Result struct {
 	Err error
 	// Permanent says that the same message would be refused again.
 	Permanent bool
+	// Unknown says that the service has refused the message with a code that may or may not be temporary.
+	Unknown bool
 	// RetryAfter is the pause that the webhook asked for.
 	RetryAfter time.Duration
 	// Note says why an accepted message may still not appear.
@@ -42,17 +44,19 @@ var (
 	unknownBot = errorCode{"the bot is unknown or disabled; check the URL", false}
 )
 
-// errorCodes are by format. A code that is not listed is permanent.
+// errorCodes are by format.
 var errorCodes = map[string]map[int]errorCode{
 	config.FormatFeishu: {
-		11232: throttled, 19001: unknownBot, 19007: unknownBot,
+		11232: throttled, 11233: throttled, 11247: throttled, 19006: busy, 19001: unknownBot, 19007: unknownBot,
+		9499:  {"the request is malformed", false},
 		19021: {`the bot requires a signature; use the keyword "API Proxy" instead`, false},
 		19022: {"the bot does not allow the controller's IP address", false},
 		19024: {`the bot requires a keyword; add "API Proxy" to its keywords`, false},
 	},
 	config.FormatWeCom: {-1: busy, 45009: throttled, 45033: throttled, 93000: unknownBot},
 	config.FormatDingTalk: {
-		-1: busy, 90030: throttled, 130101: throttled, 410100: throttled,
+		-1: busy, 130101: throttled, 410100: throttled, 660026: throttled,
+		90030:  {"the organisation has spent its messages for this month", true},
 		300005: unknownBot, 400101: unknownBot, 400102: unknownBot, 400106: unknownBot,
 		310000: {`the bot's security settings refuse it; use the keyword "API Proxy" or allow the controller's IP address`, false},
 	},
@@ -87,7 +91,9 @@ func judge(format string, response *http.Response, text []byte, now time.Time) R
 		if strings.Contains(body.Message, "too many request") { // Feishu's 9499 also stands for a malformed request.
 			known = throttled
 		}
-		result.Permanent = !known.temporary && (result.Err == nil || result.Permanent)
+		isRefused := !known.temporary && (result.Err == nil || result.Permanent)
+		result.Unknown = isRefused && known.meaning == ""
+		result.Permanent = isRefused && !result.Unknown
 		result.Err = fmt.Errorf("%s refused the message with code %d: %s", format, *code, cmp.Or(known.meaning, "see its documentation"))
 	case result.Err != nil:
 	case hasCodes && code == nil:
