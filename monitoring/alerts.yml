@@ -3,7 +3,8 @@
 # Names that begin with api_proxy_control_ are the control plane's and count the
 # whole cluster; the others are each node's.
 groups:
-  # What callers notice.
+  # What callers notice. A small plan may see one request in several minutes, so the part of a rule
+  # after "or" looks further back. It needs several requests, because a single error is no incident.
   - name: api_proxy_alerts
     interval: 30s
     rules:
@@ -11,20 +12,28 @@ groups:
         expr: |
           sum by (provider) (rate(api_proxy_requests_failure_total[5m]))
             / sum by (provider) (rate(api_proxy_requests_total[5m])) > 0.1
+          or (sum by (provider) (increase(api_proxy_requests_failure_total[20m])) > 2.5)
+            / (sum by (provider) (increase(api_proxy_requests_total[20m])) < 200) > 0.1
         for: 5m
         labels: {severity: warning}
         annotations:
           summary: "{{ $value | humanizePercentage }} of the requests to {{ $labels.provider }} fail"
           runbook: monitoring/runbooks/HighErrorRate.md
       - alert: HighLatency
-        expr: api_proxy_latency_avg_ms > 1000
+        expr: |
+          api_proxy_latency_avg_ms > 1000
+          or min_over_time((api_proxy_latency_avg_ms > 0)[20m:30s]) > 1000
+            and on (provider) sum by (provider) (increase(api_proxy_requests_total[20m])) > 2.5
         for: 5m
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.provider }} takes {{ $value | humanize }} ms on average at {{ $labels.instance }}"
           runbook: monitoring/runbooks/HighLatency.md
       - alert: CircuitBreakerOpen
-        expr: max by (provider) (api_proxy_circuit_breaker_state{state="open"}) == 1
+        expr: |
+          max by (provider) (api_proxy_circuit_breaker_state{state="open"}) == 1
+          or max by (provider) (max_over_time(api_proxy_circuit_breaker_state{state="open"}[10m])) == 1
+            and max by (provider) (max_over_time(api_proxy_circuit_breaker_state{state="closed"}[10m])) == 0
         for: 1m
         labels: {severity: critical}
         annotations:
@@ -65,7 +74,10 @@ groups:
           runbook: monitoring/runbooks/QuotaSpent.md
       # Not by caller: nodes may hide those labels, and the page names the caller.
       - alert: BudgetSpent
-        expr: sum by (provider) (rate(api_proxy_rate_limited_total{limit="caller"}[5m])) > 0
+        expr: |
+          sum by (provider) (rate(api_proxy_rate_limited_total{limit="caller"}[5m])) > 0
+          or sum by (provider) (increase(api_proxy_rate_limited_total{limit="caller"}[10m])) > 0
+            and sum by (provider) (increase(api_proxy_rate_limited_total{limit="caller"}[10m] offset 10m)) > 0
         for: 10m
         labels: {severity: warning}
         annotations:
@@ -75,13 +87,18 @@ groups:
         expr: |
           sum by (provider) (rate(api_proxy_requests_error_total{error_type="upstream_4xx"}[5m]))
             / sum by (provider) (rate(api_proxy_requests_total[5m])) >= 0.5
+          or (sum by (provider) (increase(api_proxy_requests_error_total{error_type="upstream_4xx"}[20m])) > 2.5)
+            / (sum by (provider) (increase(api_proxy_requests_total[20m])) < 200) >= 0.5
         for: 5m
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.provider }} rejects {{ $value | humanizePercentage }} of the requests"
           runbook: monitoring/runbooks/RequestsRejected.md
       - alert: CallersRefused
-        expr: sum by (provider, error_type) (rate(api_proxy_requests_error_total{error_type=~"unauthorized|forbidden"}[5m])) > 0.1
+        expr: |
+          sum by (provider, error_type) (rate(api_proxy_requests_error_total{error_type=~"unauthorized|forbidden"}[5m])) > 0.1
+          or (sum by (provider, error_type) (increase(api_proxy_requests_error_total{error_type=~"unauthorized|forbidden"}[20m])) > 2.5)
+            / on (provider) group_left () (sum by (provider) (increase(api_proxy_requests_total[20m])) < 200) >= 0.5
         for: 10m
         labels: {severity: warning}
         annotations:
@@ -102,11 +119,11 @@ groups:
           summary: "Others have used {{ $value | humanizePercentage }} of the {{ $labels.window }} of {{ $labels.provider }}/{{ $labels.account }}"
           runbook: monitoring/runbooks/ForeignUse.md
       - alert: CredentialMissing
-        expr: sum by (provider) (rate(api_proxy_requests_error_total{error_type="credential_missing"}[5m])) > 0
+        expr: sum by (provider, instance) (rate(api_proxy_requests_error_total{error_type="credential_missing"}[5m])) > 0
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "A node has no key for {{ $labels.provider }} and returns 503"
+          summary: "{{ $labels.instance }} has no key for {{ $labels.provider }} and returns 503"
           runbook: monitoring/runbooks/CredentialMissing.md
       - alert: Overload
         expr: sum by (instance) (rate(api_proxy_requests_error_total{error_type="overload"}[5m])) > 0
@@ -124,12 +141,12 @@ groups:
         # absent: targets that are found by their name or pod are gone with it.
         expr: |
           up{job="api-proxy"} == 0
-            or max by (state) (api_proxy_control_nodes{state=~"suspect|gone"}) > 0
+            or max by (node, state) (api_proxy_control_node_state{state=~"suspect|gone"}) > 0
             or absent(up{job="api-proxy"})
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: 'A node does not respond ({{ or $labels.instance $labels.state "none is found" }})'
+          summary: 'A node does not respond ({{ or $labels.instance $labels.node "none is found" }})'
           runbook: monitoring/runbooks/NodeLost.md
 
       - alert: ShareWithheld
@@ -139,8 +156,9 @@ groups:
         annotations:
           summary: 'Silent node {{ $labels.node }} holds {{ $value | humanizePercentage }} of a limit. If it no longer runs: apiproxy nodes forget {{ $labels.node }}'
           runbook: monitoring/runbooks/ShareWithheld.md
+      # Each crash leaves a few units unaccounted, which is not worth an alert.
       - alert: QuotaUnaccounted
-        expr: max by (provider, account, window) (api_proxy_quota_unaccounted) > 0
+        expr: max by (provider, account, window) (api_proxy_quota_unaccounted > 0.01 * api_proxy_quota_limit)
         for: 5m
         labels: {severity: warning}
         annotations:
@@ -205,11 +223,13 @@ groups:
           summary: "{{ $labels.instance }} has no share of the limits and refuses requests"
           runbook: monitoring/runbooks/NodeClosed.md
       - alert: ConfigNotApplied
-        expr: max(api_proxy_control_config_pending_nodes) > 0
+        expr: |
+          max by (node) (api_proxy_control_node_config_revision) != scalar(max(api_proxy_control_config_revision))
+            and on (node) api_proxy_control_node_state{state="live"}
         for: 1m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $value }} nodes do not run the newest configuration"
+          summary: "{{ $labels.node }} does not run the newest configuration"
           runbook: monitoring/runbooks/ConfigNotApplied.md
       - alert: ConfigRefused
         expr: increase(api_proxy_config_refused_total[10m]) > 0

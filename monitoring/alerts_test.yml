@@ -93,8 +93,8 @@ tests:
       - eval_time: 5m
         alertname: CredentialMissing
         exp_alerts:
-          - exp_labels: {severity: critical, provider: zerion}
-            exp_annotations: {runbook: monitoring/runbooks/CredentialMissing.md, summary: "A node has no key for zerion and returns 503"}
+          - exp_labels: {severity: critical, provider: zerion, instance: a}
+            exp_annotations: {runbook: monitoring/runbooks/CredentialMissing.md, summary: "a has no key for zerion and returns 503"}
   - name: a node at its caps
     interval: 30s
     input_series:
@@ -141,7 +141,8 @@ tests:
   - name: a lost node leaves units unaccounted until an operator corrects the total
     interval: 30s
     input_series:
-      - {series: 'api_proxy_quota_unaccounted{provider="alchemy", account="main", window="month"}', values: '400x20 0x10'}
+      - {series: 'api_proxy_quota_unaccounted{provider="alchemy", account="main", window="month"}', values: '400x20 90x10'}
+      - {series: 'api_proxy_quota_limit{provider="alchemy", account="main", window="month"}', values: '10000x30'}
     alert_rule_test:
       - eval_time: 6m
         alertname: QuotaUnaccounted
@@ -155,14 +156,14 @@ tests:
     interval: 30s
     input_series:
       - {series: 'up{job="api-proxy", instance="b"}', values: '1x20'}
-      - {series: 'api_proxy_control_nodes{state="draining"}', values: '1x20'}
-      - {series: 'api_proxy_control_nodes{state="gone"}', values: '1x20'}
+      - {series: 'api_proxy_control_node_state{node="b", state="draining"}', values: '1x20'}
+      - {series: 'api_proxy_control_node_state{node="c", state="gone"}', values: '1x20'}
     alert_rule_test:
       - eval_time: 5m
         alertname: NodeLost
         exp_alerts:
-          - exp_labels: {severity: critical, state: gone}
-            exp_annotations: {runbook: monitoring/runbooks/NodeLost.md, summary: "A node does not respond (gone)"}
+          - exp_labels: {severity: critical, node: c, state: gone}
+            exp_annotations: {runbook: monitoring/runbooks/NodeLost.md, summary: "A node does not respond (c)"}
   - name: no control plane
     interval: 30s
     input_series:
@@ -225,10 +226,14 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, instance: a, mode: closed}
             exp_annotations: {runbook: monitoring/runbooks/NodeClosed.md, summary: "a has no share of the limits and refuses requests"}
-  - name: a configuration that two nodes do not run, one that took a moment
+  - name: a configuration that a node does not run, one that took a moment
     interval: 30s
     input_series:
-      - {series: 'api_proxy_control_config_pending_nodes', values: '3 0 0 0 0 2x20'}
+      - {series: 'api_proxy_control_config_revision', values: '2x4 3x20'}
+      - {series: 'api_proxy_control_node_config_revision{node="a"}', values: '1 2x24'}
+      - {series: 'api_proxy_control_node_state{node="a", state="live"}', values: '1x25'}
+      - {series: 'api_proxy_control_node_config_revision{node="b"}', values: '1x25'}
+      - {series: 'api_proxy_control_node_state{node="b", state="gone"}', values: '1x25'}
     alert_rule_test:
       - eval_time: 1m30s
         alertname: ConfigNotApplied
@@ -236,8 +241,8 @@ tests:
       - eval_time: 6m
         alertname: ConfigNotApplied
         exp_alerts:
-          - exp_labels: {severity: warning}
-            exp_annotations: {runbook: monitoring/runbooks/ConfigNotApplied.md, summary: "2 nodes do not run the newest configuration"}
+          - exp_labels: {severity: warning, node: a}
+            exp_annotations: {runbook: monitoring/runbooks/ConfigNotApplied.md, summary: "a does not run the newest configuration"}
   - name: a configuration that a node could not use
     interval: 30s
     input_series:
@@ -403,6 +408,50 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, provider: zerion, error_type: unauthorized}
             exp_annotations: {runbook: monitoring/runbooks/CallersRefused.md, summary: "The proxy refuses requests to zerion as unauthorized"}
+  - name: one request in four minutes, with gaps of up to six
+    interval: 30s
+    input_series:
+      - {series: 'api_proxy_requests_total{provider="zerion"}', values: '0x3 1x11 2x3 3x11 4x3 5x11 6x3 7x11 8x3 9x11'}
+      - {series: 'api_proxy_requests_total{provider="alchemy"}', values: '0x3 1x11 2x3 3x11 4x3 5x11 6x3 7x11 8x3 9x11'}
+      - {series: 'api_proxy_requests_failure_total{provider="zerion"}', values: '0x3 1x11 2x3 3x11 4x3 5x11 6x3 7x11 8x3 9x11'}
+      - {series: 'api_proxy_requests_error_total{provider="zerion", error_type="upstream_4xx"}', values: '0x3 1x11 2x3 3x11 4x3 5x11 6x3 7x11 8x3 9x11'}
+      - {series: 'api_proxy_requests_error_total{provider="zerion", error_type="forbidden"}', values: '0x3 1x11 2x3 3x11 4x3 5x11 6x3 7x11 8x3 9x11'}
+      - {series: 'api_proxy_rate_limited_total{provider="zerion", limit="caller"}', values: '0x3 1x11 2x3 3x11 4x3 5x11 6x3 7x11 8x3 9x11'}
+      - {series: 'api_proxy_requests_error_total{provider="alchemy", error_type="upstream_4xx"}', values: '0x51 1x30'}
+      - {series: 'api_proxy_latency_avg_ms{provider="zerion", instance="a"}', values: '2000x1 0x5 2000x1 0x5 2000x1 0x5 2000x1 0x5 2000x1 0x5 2000x1 0x5 2000x1 0x5 2000x1 0x5 2000x1 0x5 2000x1 0x5'}
+      - {series: 'api_proxy_circuit_breaker_state{provider="zerion", state="open"}', values: '1 0x6 1 0x6 1 0x6 1 0x6 1 0x6 1 0x6 1 0x6 1 0x6 1 0x6 1 0x6'}
+      - {series: 'api_proxy_circuit_breaker_state{provider="zerion", state="closed"}', values: '0x80'}
+    alert_rule_test:
+      - eval_time: 31m30s
+        alertname: HighErrorRate
+        exp_alerts:
+          - exp_labels: {severity: warning, provider: zerion}
+            exp_annotations: {runbook: monitoring/runbooks/HighErrorRate.md, summary: "100% of the requests to zerion fail"}
+      - eval_time: 31m30s
+        alertname: RequestsRejected
+        exp_alerts:
+          - exp_labels: {severity: critical, provider: zerion}
+            exp_annotations: {runbook: monitoring/runbooks/RequestsRejected.md, summary: "zerion rejects 100% of the requests"}
+      - eval_time: 31m30s
+        alertname: CallersRefused
+        exp_alerts:
+          - exp_labels: {severity: warning, error_type: forbidden, provider: zerion}
+            exp_annotations: {runbook: monitoring/runbooks/CallersRefused.md, summary: "The proxy refuses requests to zerion as forbidden"}
+      - eval_time: 31m30s
+        alertname: BudgetSpent
+        exp_alerts:
+          - exp_labels: {severity: warning, provider: zerion}
+            exp_annotations: {runbook: monitoring/runbooks/BudgetSpent.md, summary: "A caller's budget at zerion refuses requests"}
+      - eval_time: 31m30s
+        alertname: HighLatency
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: a, provider: zerion}
+            exp_annotations: {runbook: monitoring/runbooks/HighLatency.md, summary: "zerion takes 2k ms on average at a"}
+      - eval_time: 31m30s
+        alertname: CircuitBreakerOpen
+        exp_alerts:
+          - exp_labels: {severity: critical, provider: zerion}
+            exp_annotations: {runbook: monitoring/runbooks/CircuitBreakerOpen.md, summary: "The circuit breaker of zerion is open"}
   - name: nothing is there
     interval: 30s
     input_series:

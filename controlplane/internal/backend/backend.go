@@ -70,6 +70,8 @@ func (b *Backend) Gauges() (s metrics.State) {
 		for _, n := range doc.Nodes {
 			if n.Left {
 				n.State = metrics.NodeLeft
+			} else {
+				s.Members = append(s.Members, metrics.Member{ID: n.ID, State: n.State, Revision: n.Revision})
 			}
 			s.Nodes[n.State]++
 		}

@@ -49,6 +49,13 @@ type State struct {
 	Windows      []Window
 	Keys         []Key
 	Withheld     map[string]float64 // by node, the largest part of a limit
+	Members      []Member
+}
+
+// Member is a node that has not left the cluster.
+type Member struct {
+	ID, State string
+	Revision  uint64
 }
 
 // Key is the state of a key of a provider's account.
