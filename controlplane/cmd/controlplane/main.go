@@ -57,6 +57,7 @@ func run(args []string, stdout, stderr io.Writer) int {
 	message := fs.String("show-message", "", "print the message from NATS in `FILE` as JSON and exit, also a binary one")
 	plans := fs.Bool("print-plans", false, "print the plans of providers that are built in, to be copied into a configuration, and exit")
 	schema := fs.Bool("print-schema", false, "print the JSON Schema of a configuration, for editors, and exit")
+	logLevel := cli.LogLevel(fs, slog.LevelInfo)
 	version := fs.Bool("version", false, "print the version and exit")
 	actions := []string{"check", "print-plans", "print-schema", "show-message", "version"}
 	fs.Usage = func() { cli.Usage(fs, stdout, about, actions...) }
@@ -104,7 +105,7 @@ func run(args []string, stdout, stderr io.Writer) int {
 		fmt.Fprint(stdout, controller.ConfigSchema())
 		return 0
 	}
-	o.Log = slog.NewTextHandler(stderr, nil)
+	o.Log = slog.NewTextHandler(stderr, &slog.HandlerOptions{Level: logLevel})
 	if err := serve(o); err != nil {
 		fmt.Fprintln(stderr, "controlplane:", err)
 		return 1

@@ -1,7 +1,6 @@
 package commands
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -20,15 +19,7 @@ const defaultConfigFile = "apiproxy.yaml"
 const firstConfig = `# "apiproxy run" applies your edits of this file when it starts, and on "apiproxy reload".
 # Changes by other commands are not written here; "apiproxy config get" prints what is in force.
 providers:
-  %[1]s: # served at http://127.0.0.1:8080/%[1]s/
-    # Host, authentication and quota; "apiproxy check FILE" prints the plan.
-    # Compare it with your contract.
-    preset: %[2]s
-    upstream: %[3]q
-    # The key is read from the variable %[4]s, which may be in the file .env.
-    # Serve older responses to GET requests when the quota would not last otherwise:
-    # stretch_ttl: {auto: true, max_age: 30m}
-
+%s
 # Requests a second. All programs of this machine share one address.
 rate_limit:
   global: {rate: 1000, burst: 2000}
@@ -46,81 +37,106 @@ proxy:
 func (a *app) initialize() *cobra.Command {
 	var file, upstream string
 	cmd := &cobra.Command{
-		Use: "init PRESET", Short: "Write a configuration that protects one key, and print the command that runs it", Args: words(0, 1),
-		Long:    "init needs no controller, sends nothing and overwrites no file. Without PRESET it lists the presets.",
-		Example: "  apiproxy init coingecko-demo", ValidArgs: config.Catalog(),
+		Use: "init PRESET...", Short: "Write a configuration that protects your keys, and print the command that runs it", Args: words(0, maxFields),
+		Long: "init needs no controller, sends nothing and overwrites no file. Without PRESET it lists the presets.\n" +
+			"For a provider without a preset, write NAME=URL.",
+		Example:   "  apiproxy init zerion-demo coingecko-demo alchemy-free\n  apiproxy init weather=https://api.example.com",
+		ValidArgs: config.Catalog(),
 		RunE: func(_ *cobra.Command, args []string) error {
 			if len(args) == 0 {
-				return errors.Join(a.showCatalog(), misuse("choose one of these: apiproxy init PRESET"))
+				return errors.Join(a.showCatalog(), misuse("choose from these: apiproxy init PRESET...; for another provider, write NAME=URL"))
 			}
-			if err := checkPreset(args[0]); err != nil {
+			providers, err := firstProviders(args, upstream)
+			if err != nil {
 				return err
 			}
-			return a.writeFirstConfig(args[0], file, upstream)
+			path, err := filepath.Abs(file)
+			if err != nil {
+				return err
+			}
+			return a.writeFirstFiles(providers, path)
 		},
 	}
 	cmd.Flags().StringVarP(&file, "file", "f", defaultConfigFile, "`FILE` to write; the data is kept in a folder beside it")
-	cmd.Flags().StringVar(&upstream, "upstream", "", "`URL` instead of the preset's")
+	cmd.Flags().StringVar(&upstream, "upstream", "", "`URL` instead of the preset's; with several presets, write PRESET=URL")
 	return cmd
 }
 
-func (a *app) writeFirstConfig(preset, file, upstream string) error {
-	p, err := presetOf(preset)
+func (a *app) writeFirstFiles(providers []firstProvider, file string) error {
+	var entries, variables string
+	for _, p := range providers {
+		entries += p.entry
+		variables += p.key + "=\n"
+	}
+	text := fmt.Sprintf(firstConfig, entries)
+	_, _, err := config.Parse([]byte(text))
 	if err != nil {
-		return err
+		return misuse("check the names, and the URLs after = or --upstream: %w", err)
 	}
-	if upstream == "" && strings.Contains(p.Upstream, "your-endpoint") {
-		return misuse("%s has a host for each customer; add --upstream %s", preset, p.Upstream)
-	}
-	name, key := vendorOf(preset), keyPlace(&p)
-	text := fmt.Sprintf(firstConfig, name, preset, upstream, key)
-	if upstream == "" {
-		text = strings.Replace(text, "    upstream: \"\"\n", "", 1)
-	}
-	if _, _, err := config.Parse([]byte(text)); err != nil {
-		return misuse("--upstream: %w", err)
-	}
-	file, err = filepath.Abs(file)
-	if err != nil {
-		return err
-	}
-	start := startCommand(file)
-	err = writeNew(file, text)
+	err = writeNew(file, text, 0o644)
 	if errors.Is(err, fs.ErrExist) {
-		return fmt.Errorf("%s exists; start it with %s. For another preset, edit the file, or delete it and repeat this command", file, start)
+		return fmt.Errorf("%s exists; start it with %s. For another preset, edit the file, or delete it and repeat this command", file, startCommand(file))
 	}
 	if err != nil {
 		return err
+	}
+	env := envFileOf(file)
+	err = writeNew(env, "# The keys of your providers. Keep this file out of version control.\n"+variables, 0o600)
+	if err != nil && !errors.Is(err, fs.ErrExist) {
+		return errors.Join(err, os.Remove(file))
 	}
 	data := strings.TrimSuffix(file, filepath.Ext(file)) + "-data"
 	_, err = os.Stat(data)
 	if err == nil {
 		a.warn("the proxy continues with the totals, callers and other changes in %s; delete that folder to start without them", data)
 	}
-	if p.Plan == "" {
-		a.warn("%s has no plan, so no quota is enforced; apiproxy providers list --catalog shows the presets with one", preset)
+	return a.showFirstSteps(providers, file, env)
+}
+
+// envFileOf is the .env that apiproxy run reads. A new one beside the file must not hide that of the current folder.
+func envFileOf(file string) string {
+	beside := filepath.Join(filepath.Dir(file), ".env")
+	for _, path := range []string{beside, ".env"} {
+		info, err := os.Stat(path)
+		if err == nil && !info.IsDir() {
+			return path
+		}
 	}
-	command := start
-	value, _ := a.Lookup(key)
-	if value == "" {
-		command = key + "=YOUR_KEY " + start
-	}
-	return a.show(encode(map[string]string{"file": file, "command": command}), func(t *table) {
-		t.line("Wrote %s.", file)
+	return beside
+}
+
+func (a *app) showFirstSteps(providers []firstProvider, file, env string) error {
+	start := startCommand(file)
+	var missing []string
+	assignments := ""
+	for _, p := range providers {
+		if p.warning != "" {
+			a.warn("%s", p.warning)
+		}
+		value, _ := a.Lookup(p.key)
 		if value == "" {
-			t.line("Write %s=YOUR_KEY into %s, with your key.", key, filepath.Join(filepath.Dir(file), ".env"))
+			missing = append(missing, p.key)
+			assignments += p.key + "=YOUR_KEY "
+		}
+	}
+	return a.show(encode(map[string]string{"file": file, "command": assignments + start}), func(t *table) {
+		t.line("Wrote %s.", file)
+		for _, key := range missing {
+			t.line("Write %s=YOUR_KEY into %s, with your key.", key, env)
 		}
 		t.line("Start the proxy with:")
 		t.line("")
 		t.line("  %s", start)
 		t.line("")
-		t.line("Then use http://127.0.0.1:8080/%s in place of %s.", name, cmp.Or(upstream, p.Upstream))
-		t.line("To check the key: apiproxy providers test %s", name)
+		for _, p := range providers {
+			t.line("Then use http://127.0.0.1:8080/%s in place of %s.", p.name, p.upstream)
+		}
+		t.line("To check the key: apiproxy providers test %s", providers[0].name)
 	})
 }
 
-func writeNew(file, text string) error {
-	f, err := os.OpenFile(file, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o644)
+func writeNew(file, text string, mode fs.FileMode) error {
+	f, err := os.OpenFile(file, os.O_WRONLY|os.O_CREATE|os.O_EXCL, mode)
 	if err != nil {
 		return err
 	}

@@ -126,7 +126,11 @@ func (a *app) addProvider() *cobra.Command {
 				if err != nil {
 					return err
 				}
-				return a.patch(cmd.Context(), c, p, revision, patch)
+				err = a.patch(cmd.Context(), c, p, revision, patch)
+				if err == nil && !p.dryRun {
+					a.warnOfMissingKey(cmd.Context(), c, name)
+				}
+				return err
 			})
 		},
 	}

@@ -52,6 +52,7 @@ func run(args []string, stdout, stderr io.Writer) int {
 	check := fs.Bool("check", false, "print every problem of the configuration and exit, 0 if it would be accepted")
 	diagnose := fs.Bool("diagnose", false, "try DNS, TCP and TLS to each provider, print what happens and exit, 0 if all can be reached")
 	plans := fs.Bool("print-plans", false, "print the plans of providers that are built in, to be copied into a configuration, and exit")
+	logLevel := cli.LogLevel(fs, slog.LevelInfo)
 	version := fs.Bool("version", false, "print the version and exit")
 	actions := []string{"check", "diagnose", "print-plans", "version"}
 	fs.Usage = func() { cli.Usage(fs, stdout, about, actions...) }
@@ -86,7 +87,7 @@ func run(args []string, stdout, stderr io.Writer) int {
 	case *diagnose:
 		err = node.Diagnose(context.Background(), o, stdout)
 	default:
-		o.Log = slog.NewTextHandler(stderr, nil)
+		o.Log = slog.NewTextHandler(stderr, &slog.HandlerOptions{Level: logLevel})
 		err = serve(o)
 	}
 	if err != nil {

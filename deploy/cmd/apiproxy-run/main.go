@@ -8,6 +8,7 @@ import (
 	"flag"
 	"fmt"
 	"io"
+	"log/slog"
 	"os"
 	"path/filepath"
 	"strings"
@@ -52,6 +53,7 @@ func (p *proxy) readSettings(args []string) (version bool, err error) {
 	fs.StringVar(&p.dataDir, "data-dir", "", "`DIR` of the totals and the configuration in force; default: NAME-data beside NAME.yaml")
 	fs.StringVar(&p.logDir, "log-dir", "", "`DIR` of the logs; - is standard output; default: logs in the data directory")
 	tokenFile := fs.String("admin-token-file", "", "`FILE` with the token for changes; without one only this machine may change anything")
+	p.logLevel = cli.LogLevel(fs, slog.LevelWarn)
 	p.nodeFlags(fs)
 	fs.BoolVar(&version, "version", false, "print the version and exit")
 	err = cli.Parse(fs, args, os.LookupEnv, "version")

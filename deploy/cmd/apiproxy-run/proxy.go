@@ -32,6 +32,7 @@ type proxy struct {
 	node           node.Options // See nodeFlags.
 	env            *envfile.File
 	stdout, stderr io.Writer
+	logLevel       slog.Leveler
 }
 
 func (p *proxy) serve() error {
@@ -90,7 +91,7 @@ func (p *proxy) controllerOptions(common oneprocess.Common) controller.Options {
 func (p *proxy) start(ctx context.Context) (g oneprocess.Group, err error) {
 	common := oneprocess.Common{
 		Dir: p.dataDir, LogDir: p.logDir, Secret: rand.Text(), Version: cli.Version(),
-		Log: slog.NewTextHandler(p.stderr, &slog.HandlerOptions{Level: slog.LevelWarn}),
+		Log: slog.NewTextHandler(p.stderr, &slog.HandlerOptions{Level: p.logLevel}),
 	}
 	g.Controller, err = oneprocess.StartController(ctx, p.controllerOptions(common))
 	if err != nil {

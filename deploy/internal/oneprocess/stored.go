@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
+	"strings"
 
 	"apiproxy.internal/shared/config"
 	"apiproxy.internal/shared/wire"
@@ -52,9 +53,10 @@ func WarnOfStoredFakes(w io.Writer, dir string, own *config.Document) {
 	stored := Stored(dir)
 	for _, name := range FakeProviders(stored) {
 		upstream := stored.Providers[name].Upstream
-		if own.Providers[name].Upstream != upstream {
-			fmt.Fprintf(w, "warning: requests for %s go to %s, a FAKE provider that allinone has stored in %s. "+
-				"To use the real one, replace the stored configuration with yours: apiproxy config apply -f FILE\n", name, upstream, dir)
+		// Any other port than allinone's default is more likely the user's own server.
+		if own.Providers[name].Upstream != upstream && strings.HasSuffix(upstream, ":9100/"+name) {
+			fmt.Fprintf(w, "warning: requests for %s go to %s, the address of allinone's fake provider, as stored in %s. "+
+				"Unless that server is your own, replace the stored configuration with yours: apiproxy config apply -f FILE\n", name, upstream, dir)
 		}
 	}
 }

@@ -75,7 +75,8 @@ func warnOfStoredFakes(o cluster.Options, stderr io.Writer) {
 	stored := storedConfig(o.Dir)
 	for _, name := range fakeProviders(stored) {
 		upstream := stored.Providers[name].Upstream
-		if own.Providers[name].Upstream != upstream {
+		// Any other port than the default is more likely a server of the user.
+		if own.Providers[name].Upstream != upstream && strings.HasSuffix(upstream, ":9100/"+name) {
 			fmt.Fprintf(stderr, "warning: requests for %s go to %s, a FAKE provider that is stored in %s. "+
 				"To use the real one, replace the stored configuration with yours: apiproxy config apply -f FILE\n", name, upstream, o.Dir)
 		}

@@ -43,6 +43,7 @@ func run(args []string, stdout, stderr io.Writer) int {
 	fs.StringVar(&o.LogDir, "log-dir", "", "`DIR` of the logs, one folder for each; default: logs in the data folder; - is standard output")
 	drain := fs.Duration("drain-delay", 0, "`TIME` that each node keeps its port open after a stop signal")
 	admitted := fs.Bool("debug-admitted-at", false, "send X-Proxy-Admitted-At upstream, for measuring")
+	logLevel := cli.LogLevel(fs, slog.LevelWarn)
 	version := fs.Bool("version", false, "print the version and exit")
 	if err := cli.Parse(fs, args, os.LookupEnv, "version"); err != nil {
 		if errors.Is(err, flag.ErrHelp) {
@@ -65,7 +66,7 @@ func run(args []string, stdout, stderr io.Writer) int {
 		return 2
 	}
 	o.RealProviders = *providers == "config"
-	o.Log = slog.NewTextHandler(stderr, &slog.HandlerOptions{Level: slog.LevelWarn})
+	o.Log = slog.NewTextHandler(stderr, &slog.HandlerOptions{Level: logLevel})
 	o.Node = func(_ int, no *node.Options) { no.DrainDelay, no.DebugAdmittedAt = *drain, *admitted }
 	if info, err := os.Stat(filepath.Join("data", "controller")); o.Dir == "" && err == nil && info.IsDir() {
 		o.Dir = "data"

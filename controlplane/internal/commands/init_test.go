@@ -1,0 +1,53 @@
+package commands
+
+import (
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"strings"
+	"testing"
+
+	"apiproxy.internal/shared/config"
+)
+
+func TestInitWritesSeveralProvidersAndAnEnvFile(t *testing.T) {
+	t.Chdir(t.TempDir())
+	s := newShell(t)
+	for _, words := range []string{"zerion-demo zerion-developer", "weather", "coingecko-dmo=https://a.example", "a=b", "=https://a.example"} {
+		code, _, _ := s.run("init " + words)
+		files, _ := os.ReadDir(".")
+		if code != Misused || len(files) > 0 {
+			t.Fatalf("init %s: exit code %d, files %v", words, code, files)
+		}
+	}
+	_, _, problems := s.run("init zerion-demo coingecko-demo alchemy-free=http://127.0.0.1:1 my-api=https://a.example")
+	text, _ := os.ReadFile("apiproxy.yaml")
+	doc, _, err := config.Parse(text)
+	if err != nil || len(doc.Providers) != 4 || doc.Providers["alchemy"].Plan != "alchemy-free" {
+		t.Fatalf("%v\n%s%s", err, problems, text)
+	}
+	s.run("init openai -f second.yaml") // It must leave .env alone.
+	env, _ := os.ReadFile(".env")
+	info, err := os.Stat(".env")
+	if err != nil || info.Mode().Perm() != 0o600 || !strings.HasSuffix(string(env), "\nZERION_API_KEY=\nCOINGECKO_API_KEY=\nALCHEMY_API_KEY=\nMY_API_API_KEY=\n") {
+		t.Errorf("%v, %v:\n%s", info, err, env)
+	}
+}
+
+func TestAddProviderSaysThatItsKeyIsMissing(t *testing.T) {
+	controller := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		body := `{"revision":2}`
+		if strings.HasSuffix(r.URL.Path, "/status") {
+			body = `{"nodes":[{}],"providers":{"openai":{"credential":"missing"}}}`
+		}
+		_, _ = io.WriteString(w, body)
+	}))
+	defer controller.Close()
+	s := newShell(t)
+	s.env["APIPROXY_SERVER"] = controller.URL
+	code, _, problems := s.run("providers add openai")
+	if code != Done || !strings.Contains(problems, "the key of openai is missing") {
+		t.Errorf("exit code %d: %s", code, problems)
+	}
+}

@@ -1,0 +1,93 @@
+package commands
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+)
+
+const presetEntry = `  %[1]s: # served at http://127.0.0.1:8080/%[1]s/
+    # Host, authentication and quota; "apiproxy check FILE" prints the plan.
+    # Compare it with your contract.
+    preset: %[2]s
+%[3]s    # The key is read from the variable %[4]s, which may be in the file .env.
+    # Serve older responses to GET requests when the quota would not last otherwise:
+    # stretch_ttl: {auto: true, max_age: 30m}
+`
+
+const ownEntry = `  %[1]s: # served at http://127.0.0.1:8080/%[1]s/
+    upstream: %[2]q
+    # Check how your provider expects its key. The variable may be in the file .env. Other ways:
+    #   {type: header, header: X-API-Key, value_env: %[3]s}
+    #   {type: query, param: apikey, value_env: %[3]s}
+    #   {type: none}
+    auth: {type: bearer, value_env: %[3]s}
+`
+
+// firstProvider is a provider in the file that init writes.
+type firstProvider struct {
+	name, upstream string
+	key            string // The name of its variable.
+	entry          string // Its YAML.
+	warning        string
+}
+
+// firstProviders reads the words of init: PRESET, PRESET=URL or NAME=URL.
+func firstProviders(args []string, upstreamFlag string) (all []firstProvider, err error) {
+	if upstreamFlag != "" && (len(args) > 1 || strings.Contains(args[0], "=")) {
+		return nil, misuse("--upstream is for a single provider; write PRESET=URL or NAME=URL instead")
+	}
+	for _, arg := range args {
+		word, upstream, _ := strings.Cut(arg, "=")
+		p, err := newFirstProvider(word, cmp.Or(upstream, upstreamFlag))
+		if err != nil {
+			return nil, err
+		}
+		if slices.ContainsFunc(all, func(other firstProvider) bool { return other.name == p.name }) {
+			return nil, misuse("%s is named twice; choose one preset for each provider", p.name)
+		}
+		all = append(all, p)
+	}
+	return all, nil
+}
+
+func newFirstProvider(word, upstream string) (firstProvider, error) {
+	err := checkPreset(word)
+	switch {
+	case err == nil:
+		return fromPreset(word, upstream)
+	case vendorOf(word) != word: // A misspelled plan must not become a provider without a quota.
+		return firstProvider{}, err
+	case upstream == "" || !plainWord.MatchString(word):
+		return firstProvider{}, fmt.Errorf("%w\nFor a provider without a preset, write NAME=URL", err)
+	}
+	key := strings.ToUpper(strings.ReplaceAll(word, "-", "_")) + "_API_KEY"
+	if key[0] < 'A' { // A variable cannot begin with a digit, as 1inch does.
+		key = "_" + key
+	}
+	return firstProvider{
+		name: word, upstream: upstream, key: key, entry: fmt.Sprintf(ownEntry, word, upstream, key),
+		warning: word + " is no preset: check its auth in the file. No quota is enforced until it has a plan; see docs/guides/plans.md",
+	}, nil
+}
+
+func fromPreset(preset, upstream string) (firstProvider, error) {
+	values, err := presetOf(preset)
+	if err != nil {
+		return firstProvider{}, err
+	}
+	if upstream == "" && strings.Contains(values.Upstream, "your-endpoint") {
+		return firstProvider{}, misuse("%s has a host for each customer; add --upstream %s, or write %[1]s=URL", preset, values.Upstream)
+	}
+	p := firstProvider{name: vendorOf(preset), upstream: cmp.Or(upstream, values.Upstream), key: keyPlace(&values)}
+	ownUpstream := ""
+	if upstream != "" {
+		ownUpstream = fmt.Sprintf("    upstream: %q\n", upstream)
+	}
+	p.entry = fmt.Sprintf(presetEntry, p.name, preset, ownUpstream, p.key)
+	if values.Plan == "" {
+		p.warning = preset + " has no plan, so no quota is enforced; apiproxy providers list --catalog shows the presets with one"
+	}
+	return p, nil
+}
