@@ -219,6 +219,10 @@ type Provider struct {
 	ItemBackOffs []string `json:"item_backoffs,omitempty" doc:"Routes of cache_items on which a node adds no ids for a while, because the provider rejected an enlarged request."`
 	// Accounts are whose quotas the requests use; none if the provider has no plan.
 	Accounts []Account `json:"accounts" nullable:"false" doc:"Whose quotas the requests use; none if the provider has no plan."`
+
+	URL      string `json:"url,omitempty" doc:"What to call, at one live node. Only the prefix while there is none."`
+	Upstream string `json:"upstream,omitempty" doc:"Scheme and host. An ellipsis replaces what could be a secret, such as the path."`
+	Paid     []Paid `json:"paid_last_day,omitempty" doc:"Why the cache could not serve the charged requests of the last 24 hours, the most expensive reason first. A node's counts begin at its start."`
 }
 
 // Refused are the requests to a provider that we refused, per second, by cause.

@@ -176,6 +176,8 @@ type ProviderStats struct {
 
 	ItemBackOffs []string `json:"item_backoffs,omitempty"` // paths of cache_items
 
+	Paid []Paid `json:"paid,omitempty"`
+
 	Sockets int64       `json:"ws,omitempty"`    // open WebSockets
 	Chain   *ChainStats `json:"chain,omitempty"` // nil if the node knows of no chain
 

@@ -1,0 +1,71 @@
+package status
+
+import (
+	"cmp"
+	"path"
+	"slices"
+	"strings"
+
+	"apiproxy.internal/shared/config"
+	"apiproxy.internal/shared/wire"
+)
+
+// Paid counts the charged requests that the cache could not serve for one reason.
+type Paid struct {
+	Reason    string  `json:"reason"`
+	Header    string  `json:"header,omitempty" doc:"With the reason header: its name, unless there are too many or it is unusual."`
+	Requests  int64   `json:"requests"`
+	Units     float64 `json:"units" doc:"What they have cost; one for each request without a plan."`
+	Ratio     float64 `json:"ratio" doc:"Their part of the provider's units, 0 to 1."`
+	Avoidable bool    `json:"avoidable,omitempty" doc:"There is a remedy that the configuration does not have yet."`
+}
+
+// addPaid adds the counts of one node to sums.
+func addPaid(sums, node []wire.Paid) []wire.Paid {
+	for _, p := range node {
+		i := slices.IndexFunc(sums, func(s wire.Paid) bool { return s.Reason == p.Reason && s.Header == p.Header })
+		if i < 0 {
+			sums = append(sums, p)
+			continue
+		}
+		sums[i].Requests += p.Requests
+		sums[i].Units += p.Units
+	}
+	return sums
+}
+
+func describePaid(sums []wire.Paid, provider *config.Provider) (all []Paid) {
+	var total int64
+	for _, p := range sums {
+		total += p.Units
+	}
+	for _, p := range sums {
+		all = append(all, Paid{
+			Reason: p.Reason, Header: p.Header, Requests: p.Requests, Units: units(p.Units),
+			Ratio: ratio(float64(p.Units), float64(total), 0), Avoidable: isAvoidable(p, provider),
+		})
+	}
+	slices.SortFunc(all, func(a, b Paid) int {
+		return cmp.Or(cmp.Compare(b.Units, a.Units), cmp.Compare(a.Reason, b.Reason), cmp.Compare(a.Header, b.Header))
+	})
+	return all
+}
+
+// isAvoidable looks at the present configuration, so that advice ends as soon as it is followed.
+func isAvoidable(p wire.Paid, provider *config.Provider) bool {
+	key := cmp.Or(provider.CacheKey, &config.KeyRules{})
+	switch p.Reason {
+	case "header":
+		return p.Header != "" && !slices.ContainsFunc(slices.Concat(key.Ignore, key.Add), func(pattern string) bool {
+			matches, _ := path.Match(strings.ToLower(pattern), strings.ToLower(p.Header))
+			return matches
+		})
+	case "spelling":
+		return !key.Normalize
+	case "credentials":
+		return !slices.Contains(provider.CacheIgnore, "authorization") || !slices.Contains(provider.CacheIgnore, "cookie")
+	case "set_cookie":
+		return !slices.Contains(provider.CacheIgnore, "set-cookie")
+	}
+	return p.Reason == "no_cache"
+}
