@@ -189,6 +189,7 @@ func (c *Controller) Status() (doc status.Document) {
 	if all := c.stores.Load(); all != nil {
 		doc.Stores = *all
 	}
+	doc.Problems = doc.FindProblems()
 	return doc
 }
 

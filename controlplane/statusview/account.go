@@ -40,7 +40,7 @@ func (lang *language) newAccountViews(now time.Time, accounts []status.Account) 
 			v.State = lang.state(a.State)
 		}
 		for _, k := range a.Keys {
-			if k.State != status.KeyOK {
+			if k.State != status.KeyOK || k.ShownState() == status.KeyRejected {
 				v.Keys = append(v.Keys, lang.keyText(now, &k))
 			}
 		}
@@ -53,7 +53,7 @@ func (lang *language) newAccountViews(now time.Time, accounts []status.Account) 
 }
 
 func (lang *language) keyText(now time.Time, k *status.Key) string {
-	text := lang.say("Key %s: %s", k.Name, lang.state(k.State))
+	text := lang.say("Key %s: %s", k.Name, lang.state(k.ShownState()))
 	if k.Since != nil {
 		text = lang.join(text, lang.ago(now, *k.Since))
 	}

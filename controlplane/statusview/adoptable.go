@@ -2,30 +2,16 @@ package statusview
 
 import (
 	"slices"
-	"strings"
+
+	"apiproxy.internal/shared/status"
 )
 
-// adoptionNotes say what the catalog has newer settings for.
-func (lang *language) adoptionNotes(p *Page) (found []note) {
-	plans := slices.Clone(p.OutdatedPlans)
-	var providers []string
-	for _, a := range p.Status.Adoptable {
-		switch {
-		case a.Plan != "":
-			plans = append(plans, a.Plan)
-		case a.Preset != "":
-			providers = append(providers, a.Provider)
-		case len(found) < maxNames: // Each has a command of its own.
-			n := lang.newNote(warn, "Preset not recorded", a.Provider+" ("+strings.Join(a.Possible, ", ")+")", a.Provider)
-			n.Command = a.Command
-			found = append(found, n)
-		}
+// withOutdatedPlans is a copy of the status in which OutdatedPlans are adoptable, too.
+func (p *Page) withOutdatedPlans() *status.Document {
+	doc := p.Status
+	doc.Adoptable = slices.Clone(doc.Adoptable)
+	for _, plan := range p.OutdatedPlans {
+		doc.Adoptable = append(doc.Adoptable, status.Adoptable{Plan: plan})
 	}
-	if len(providers) > 0 {
-		found = lang.appendNote(found, warn, "Newer version of a preset", providers)
-	}
-	if len(plans) > 0 {
-		found = lang.appendNote(found, warn, "Newer version of a plan", plans)
-	}
-	return found
+	return &doc
 }

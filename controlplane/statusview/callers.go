@@ -58,7 +58,7 @@ func (lang *language) newCallerViews(p *Page) (views []callerView, count string)
 			switch {
 			case c.Outcomes.MostlyUnserved():
 				urgency[c.Name] = 2
-			case c.Disabled || slices.ContainsFunc(budgets[c.Name], isSpent):
+			case c.Disabled || c.UnresolvedCause != "" || slices.ContainsFunc(budgets[c.Name], status.Budget.IsSpent):
 				urgency[c.Name] = 1
 			}
 		}
@@ -91,7 +91,9 @@ func (lang *language) newCallerView(doc *status.Document, c *status.Caller, budg
 		v.Level, v.State = warn, lang.say("disabled")
 	case c.Outcomes.MostlyUnserved():
 		v.Level, v.State = bad, lang.say("mostly not served")
-	case slices.ContainsFunc(budgets, isSpent):
+	case c.UnresolvedCause != "":
+		v.Level, v.State = bad, lang.say("last requests not served")
+	case slices.ContainsFunc(budgets, status.Budget.IsSpent):
 		v.Level, v.State = warn, lang.say("budget spent")
 	}
 	for _, b := range budgets {
@@ -109,9 +111,4 @@ func (lang *language) newCallerView(doc *status.Document, c *status.Caller, budg
 		}
 	}
 	return v
-}
-
-// isSpent reports whether a period of the budget refuses requests until it resets.
-func isSpent(b status.Budget) bool {
-	return slices.ContainsFunc(b.Windows, func(w status.BudgetWindow) bool { return w.Enforced && w.ResetsAt != nil && w.Used >= w.Limit })
 }

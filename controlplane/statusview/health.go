@@ -1,15 +1,10 @@
 package statusview
 
 import (
-	"slices"
 	"strings"
-	"time"
 
 	"apiproxy.internal/shared/status"
 )
-
-// healthy is the part of the attempts that a provider may fail without a word.
-const healthy = 0.95
 
 // health says in a word or two whether a provider works. level is empty where the state
 // of the breaker has a mark of its own.
@@ -17,32 +12,24 @@ func (lang *language) health(p *status.Provider) (level, text string) {
 	switch {
 	case p.State != "closed":
 		return "", lang.say("breaker %s", lang.state(p.State))
-	case isUnserved(p) && p.Accounts[0].Serves():
+	case p.HasNoServingAccount() && p.Accounts[0].Serves():
 		return bad, lang.say("breaker %s", lang.state("open"))
-	case isUnserved(p):
+	case p.HasNoServingAccount():
 		return bad, lang.state(p.Accounts[0].State)
 	case p.Outcomes.MostlyUnserved():
 		return bad, lang.say("mostly not served")
+	case p.UnresolvedCause != "":
+		return bad, lang.say("last requests not served")
+	case p.KeyState() == status.KeyRejected || p.KeyState() == status.KeyMissing:
+		return bad, lang.say("no working key")
 	case len(p.OpenOn) > 0:
 		return warn, lang.say("breaker open on %s", lang.plural(len(p.OpenOn), "node"))
-	case p.SuccessRatio < healthy:
+	case p.SuccessRatio < status.HealthyRatio:
 		return warn, lang.say("failing")
-	case p.Outcomes.Served < healthy*p.Outcomes.Total():
+	case p.Outcomes.Served < status.HealthyRatio*p.Outcomes.Total():
 		return warn, lang.say("partly not served")
 	}
 	return ok, lang.say("healthy")
-}
-
-// isUnserved reports whether the provider has accounts, and none of them takes requests.
-func isUnserved(p *status.Provider) bool {
-	return len(p.Accounts) > 0 && !slices.ContainsFunc(p.Accounts, func(a status.Account) bool { return a.Serves() && !a.IsOpen() })
-}
-
-// runsOut reports whether a day or month will be spent within a week, and before it resets.
-func runsOut(now time.Time, a *status.Account) bool {
-	return a.Serves() && slices.ContainsFunc(a.Windows, func(w status.Window) bool {
-		return w.Forecast != nil && w.Forecast.Sub(now) < 7*24*time.Hour && w.ResetsAt != nil && w.ResetsAt.Sub(now) > time.Minute
-	})
 }
 
 // newAddressLimitView shows the limit of each client address. How much of it is used

@@ -1,7 +1,6 @@
 package statusview
 
 import (
-	"maps"
 	"slices"
 	"strings"
 	"testing"
@@ -91,10 +90,12 @@ func TestIncidents(t *testing.T) {
 			[]string{"Unpriced request", "apiproxy config set callers.job.allow_unpriced=true"}},
 		"rate limit": {func(c *incident) { c.provider.RejectedProvider = 5; c.unserved("", "per_provider", 429, 5) },
 			[]string{"Rate limit reached: api", "50 %", "apiproxy limits set api RATE"}},
-		"node behind":       {func(c *incident) { c.Members[0].Revision = 1 }, []string{"old configuration: n1", "error log"}},
-		"node gone":         {func(c *incident) { c.Members[0].State = status.Gone }, []string{"Node gone: n1", "Restart", "apiproxy nodes forget n1"}},
-		"unaccounted units": {func(c *incident) { c.window("month", 10, 50) }, []string{"unaccounted: api/main", "apiproxy accounts used api/main"}},
-		"file not applied":  {func(c *incident) { c.Config.FileProblem = "line 3: no such field" }, []string{"not applied: line 3: no such field", "apiproxy reload"}},
+		"node behind":             {func(c *incident) { c.Members[0].Revision = 1 }, []string{"old configuration: n1", "error log"}},
+		"node gone":               {func(c *incident) { c.Members[0].State = status.Gone }, []string{"Node gone: n1", "Restart", "apiproxy nodes forget n1"}},
+		"unaccounted units":       {func(c *incident) { c.window("month", 10, 50) }, []string{"unaccounted: api/main", "apiproxy accounts used api/main"}},
+		"a few unaccounted units": {func(c *incident) { c.window("month", 10, 9) }, nil},
+		"a third refused":         {func(c *incident) { c.unserved("", "plan_rate", 429, 3.7) }, []string{"provider's plan reached", "37 %"}},
+		"file not applied":        {func(c *incident) { c.Config.FileProblem = "line 3: no such field" }, []string{"not applied: line 3: no such field", "apiproxy reload"}},
 		"an older node": {func(c *incident) { c.stats.Outcomes, c.provider.Success = nil, 1 },
 			[]string{"Cause not reported", "90 %", "access log"}},
 	} {
@@ -114,7 +115,7 @@ func TestIncidents(t *testing.T) {
 				}
 			}
 			page := render(t, Page{Status: doc})
-			for _, n := range english.notes(&doc, []string{"api"}) {
+			for _, n := range english.notes(&doc) {
 				if !strings.Contains(page, `href="`+n.Link+`"`) || !strings.Contains(page, ` id="`+strings.TrimPrefix(n.Link, "#")+`"`) {
 					t.Errorf("the link %q leads nowhere", n.Link)
 				}
@@ -141,7 +142,7 @@ func TestNothingServedIsNotHealthy(t *testing.T) {
 
 // attentionTexts has the lines of each note.
 func attentionTexts(doc *status.Document) (entries [][]string) {
-	for _, n := range english.notes(doc, slices.Sorted(maps.Keys(doc.Providers))) {
+	for _, n := range english.notes(doc) {
 		lines := append([]string{strings.TrimSuffix(n.What+": "+n.Who, ": ")}, n.Effects...)
 		lines = slices.DeleteFunc(append(lines, n.Remedy, n.Command), func(line string) bool { return line == "" })
 		for i := range lines {

@@ -89,7 +89,7 @@ func said() (list []string) {
 	states := []string{
 		"open", "closed", "half_open", status.Live, status.Suspect, status.Gone, status.Draining,
 		status.Leased, status.Holding, status.ClosedMode, status.Standalone,
-		status.AccountPaused, status.AccountThrottled, status.AccountUnaccounted, status.AccountSpent, status.AccountNoKey, status.KeyMissing, status.KeyDisabled, status.KeyRejected, status.KeyNoneUsable, "ok", "missing",
+		status.AccountPaused, status.AccountThrottled, status.AccountUnaccounted, status.AccountSpent, status.AccountNoKey, status.KeyMissing, status.KeyDisabled, status.KeyRejected, status.KeyNoneUsable, status.KeyUntried, "ok", "missing",
 	}
 	causes := []string{
 		wire.CauseFailures, wire.CauseTimeout, wire.CauseProbeFailed, wire.CauseProbesOK, wire.CauseClosedAlone,
@@ -109,12 +109,7 @@ func said() (list []string) {
 	for _, s := range []status.Store{{State: status.StoreAgrees}, {State: status.StoreBehind, Behind: 1}, {State: status.StoreAway}, {State: status.StoreUnknown}} {
 		list = append(list, s.Text())
 	}
-	for what, a := range advices {
-		list = append(list, what)
-		if a.remedy != "" {
-			list = append(list, a.remedy)
-		}
-	}
+	list = append(list, status.ProblemTexts()...)
 	for _, cause := range status.Causes() {
 		list = append(list, status.Describe(cause).Text, status.Describe(cause).Remedy)
 	}

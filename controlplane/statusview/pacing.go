@@ -1,8 +1,6 @@
 package statusview
 
 import (
-	"cmp"
-
 	"apiproxy.internal/shared/status"
 )
 
@@ -12,23 +10,4 @@ func (lang *language) pacingText(w status.Window) string {
 		return lang.say("max_age is not enough")
 	}
 	return lang.say("data is up to %s old so that the %s lasts", lang.plural(w.Pacing.Minutes(), "minute"), lang.say(w.Name))
-}
-
-// runningOut has a note if quotas run out early, with the first command that turns pacing on.
-func (lang *language) runningOut(doc *status.Document, names []string) []note {
-	command := ""
-	who := accounts(doc, names, func(a *status.Account) bool {
-		if !runsOut(doc.GeneratedAt, a) {
-			return false
-		}
-		for _, w := range a.Windows {
-			command = cmp.Or(command, w.PacingCommand)
-		}
-		return true
-	})
-	found := lang.appendNote(nil, warn, "Quota runs out early", who)
-	if command != "" {
-		found[0].Command = command
-	}
-	return found
 }

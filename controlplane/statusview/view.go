@@ -97,7 +97,7 @@ func (lang *language) newView(p Page) view {
 	doc := &p.Status
 	names := slices.Sorted(maps.Keys(doc.Providers))
 	v := view{
-		Notes: lang.notes(doc, names), Summary: lang.newSummary(doc),
+		Notes: lang.notes(p.withOutdatedPlans()), Summary: lang.newSummary(doc),
 		UpdatedAt: clock(doc.GeneratedAt), UpdatedStamp: stamp(doc.GeneratedAt),
 		Limits: []limitView{
 			lang.newLimitView("global", lang.say("All traffic"), "global", doc.Limits.Global),
@@ -106,7 +106,6 @@ func (lang *language) newView(p Page) view {
 		NodeCount: lang.plural(len(doc.Nodes), "node"),
 	}
 	v.Controllers = lang.controllers(doc)
-	v.Notes = append(v.Notes, lang.adoptionNotes(&p)...)
 	v.Level, v.Headline = lang.headline(v.Notes)
 	v.Filter, v.Filtered = p.Filter, p.Filter != "" || len(names) > fewProviders || len(p.Usage) > maxMonths || len(doc.Callers) > maxCallers
 	v.Callers, v.CallerCount = lang.newCallerViews(&p)
@@ -149,7 +148,7 @@ func (lang *language) newSummary(doc *status.Document) summary {
 	requests = max(requests, doc.Outcomes.Total()) // Nodes do not count what matches no provider.
 	s := summary{
 		Requests: lang.perSecond(requests), Outcomes: lang.newOutcomesView(&doc.Outcomes), InFlight: lang.count(inFlight),
-		Live: lang.count(int64(live)), Nodes: lang.say("of %s", lang.plural(len(doc.Nodes), "node")),
+		Live: lang.count(int64(live)), Nodes: lang.say("of %s", lang.plural(doc.ExpectedNodes(), "node")),
 		Revision: revision(doc.Config.Revision), Running: lang.say("on %s of %s", lang.count(int64(running)), lang.plural(here, "node")),
 		Author: cmp.Or(doc.Config.Author, none), Drift: doc.Config.Drift.String(),
 	}
@@ -201,7 +200,9 @@ func (lang *language) newProviderView(now time.Time, name string, p status.Provi
 	}
 	v.Accounts, v.MoreAccounts = lang.newAccountViews(now, p.Accounts)
 	v.Level, v.StateWord = lang.health(&p)
-	if p.Credential != "" && p.KeyState() != status.KeyOK {
+	if p.KeyState() == status.KeyUntried {
+		v.CredentialLevel = ""
+	} else if p.Credential != "" && p.KeyState() != status.KeyOK {
 		v.CredentialLevel = bad
 	}
 	return v

@@ -55,12 +55,12 @@ func (n *Node) peers() (all []status.Member) {
 func withoutTraffic(s wire.Stats) *wire.Stats {
 	idle := wire.Stats{Address: s.Address, TLS: s.TLS, Version: s.Version, Schema: s.Schema, Mode: s.Mode}
 	if s.Outcomes != nil {
-		idle.Outcomes = &wire.Outcomes{Latest: s.Outcomes.Latest}
+		idle.Outcomes = &wire.Outcomes{Latest: s.Outcomes.Latest, Unresolved: s.Outcomes.Unresolved, CallersServedAt: s.Outcomes.CallersServedAt}
 	}
 	for _, p := range s.Providers {
 		idle.Providers = append(idle.Providers, wire.ProviderStats{
 			Name: p.Name, CacheEntries: p.CacheEntries, CacheBytes: p.CacheBytes, CacheEvictions: p.CacheEvictions,
-			Credential: p.Credential, UnusedKeys: p.UnusedKeys, Chain: p.Chain,
+			Credential: p.Credential, UnusedKeys: p.UnusedKeys, Chain: p.Chain, History: p.History,
 		})
 	}
 	return &idle

@@ -29,11 +29,14 @@ func (n *Node) stats() *wire.Stats {
 	s.Usage, s.CallerUsage = n.state.ReportUsage(n.cluster != nil && n.cluster.member.Led(n.clock()))
 	chains := n.state.Chains().Stats()
 	callers := callerSums{}
+	pasts := map[string]*metrics.Past{}
 	for _, p := range pub.Plans {
 		m := p.Metrics.Stats()
 		s.Passed += m.PerSecond(m.Recent.Passed)
 		one := providerStats(p.Name, m, n.state.Cache().Usage(p.CacheOwner), p.HasKey(n.clock()))
 		one.Unserved = callers.add(p.Name, p.Metrics.Endings(), &m)
+		pasts[p.Name] = p.Metrics.Past()
+		one.History = providerHistory(p, pasts[p.Name], n.clock())
 		one.Open = p.Breaker.Stats(n.clock()).State == outcome.Open
 		one.Sockets = p.Metrics.Sockets.Open.Load()
 		one.Chain = n.chainStats(p, chains)
@@ -44,6 +47,8 @@ func (n *Node) stats() *wire.Stats {
 	none := n.metrics.Provider(metrics.NoProvider)
 	unrouted := none.Stats()
 	s.Outcomes = &wire.Outcomes{Unrouted: callers.add(metrics.NoProvider, none.Endings(), &unrouted)}
+	pasts[metrics.NoProvider] = none.Past()
+	reportUnresolved(s.Outcomes, pasts)
 	callers.report(s.Outcomes, n.proxy.Unserved(time.Now()))
 	if n.cluster != nil {
 		s.Busiest = n.cluster.member.Addresses.Busiest(maxBusiest)

@@ -36,6 +36,7 @@ const (
 	EventForecast    = "forecast"
 	EventSpent       = "spent"
 	EventKeyOut      = "key_out"
+	EventKeyRejected = "key_rejected" // goes to the webhooks that want EventKeyOut
 	EventBreakerOpen = "breaker_open"
 )
 
@@ -54,6 +55,9 @@ const MaxWebhooks = 8
 
 // Wants reports whether an event is posted to the webhook.
 func (w *Webhook) Wants(event string) bool {
+	if event == EventKeyRejected {
+		event = EventKeyOut
+	}
 	return len(w.Events) == 0 || slices.Contains(w.Events, event)
 }
 

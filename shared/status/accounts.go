@@ -103,6 +103,8 @@ type Key struct {
 	Since  *time.Time `json:"since" doc:"null if that is not known."`
 	Reason string     `json:"reason"`
 	Closed *Closed    `json:"closed,omitempty" doc:"Why the provider has rejected the key, and when it is tried again."`
+
+	Verdict Verdict `json:"verdict,omitzero" doc:"Absent if the key is not in use or has no secret, or the nodes are of an older release."`
 }
 
 // The states of a key.
@@ -208,4 +210,9 @@ func moment(t time.Time) *time.Time {
 	}
 	t = t.UTC()
 	return &t
+}
+
+// HasNoServingAccount reports whether the provider has accounts, and none of them takes requests.
+func (p *Provider) HasNoServingAccount() bool {
+	return len(p.Accounts) > 0 && !slices.ContainsFunc(p.Accounts, func(a Account) bool { return a.Serves() && !a.IsOpen() })
 }

@@ -3,6 +3,7 @@ package status
 import (
 	"maps"
 	"slices"
+	"time"
 )
 
 // Attention is a cause for which a provider or a caller is mostly not served.
@@ -12,9 +13,11 @@ type Attention struct {
 	Class    string   `json:"class"`
 	Cause    string   `json:"cause"`
 	Status   int      `json:"status,omitempty"`
-	Ratio    float64  `json:"ratio" doc:"The part of the provider's requests that has this cause."`
+	Ratio    float64  `json:"ratio" doc:"The part of the provider's requests of the last ten seconds that has this cause; 0 with last_at."`
 	Text     string   `json:"text"`
 	Remedy   string   `json:"remedy"`
+
+	LastAt time.Time `json:"last_at,omitzero" doc:"Of an unresolved entry: the time of the last such request."`
 }
 
 const (
@@ -25,8 +28,10 @@ const (
 )
 
 // isStray reports a single request of a kind that is normal now and then, such as a 404.
-func isStray(c Cause) bool {
-	return c.PerSecond < strayRate && slices.Contains([]string{"provider_4xx", "client_gone", "no_provider", "bad_request", causeUnknown}, c.Cause)
+func isStray(c Cause) bool { return c.PerSecond < strayRate && canBeStray(c.Cause) }
+
+func canBeStray(cause string) bool {
+	return slices.Contains([]string{"provider_4xx", "client_gone", "no_provider", "bad_request", causeUnknown}, cause)
 }
 
 // attention names the causes, by provider. unrouted are the requests that reached none.
@@ -45,8 +50,7 @@ func attention(doc *Document, unrouted Outcomes) (all []Attention) {
 			// A caller without a valid token has no name, and none of its requests is served.
 			nameless := c.Cause == "unknown_caller" && c.PerSecond >= strayRate
 			if who != nil || nameless || mostly && (i == 0 || part >= notablePart) && !isStray(c) {
-				d := Describe(c.Cause)
-				all = append(all, Attention{provider, who, c.Class, c.Cause, c.Status, part, d.Text, d.Remedy})
+				all = append(all, newAttention(provider, who, c, part))
 			}
 		}
 	}
@@ -56,4 +60,9 @@ func attention(doc *Document, unrouted Outcomes) (all []Attention) {
 	}
 	add(NoProvider, unrouted, 2*unrouted.Total() >= doc.Outcomes.Total())
 	return all
+}
+
+func newAttention(provider string, callers []string, c Cause, part float64) Attention {
+	d := Describe(c.Cause)
+	return Attention{Provider: provider, Callers: callers, Class: c.Class, Cause: c.Cause, Status: c.Status, Ratio: part, Text: d.Text, Remedy: d.Remedy}
 }

@@ -30,3 +30,13 @@ func describeBudgets(c Cluster) (all []Budget) {
 	}
 	return all
 }
+
+// IsSpent reports whether a period of the budget refuses requests until it resets.
+func (b Budget) IsSpent() bool {
+	for _, w := range b.Windows {
+		if w.Enforced && w.ResetsAt != nil && w.Used >= w.Limit {
+			return true
+		}
+	}
+	return false
+}

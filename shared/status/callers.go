@@ -15,6 +15,8 @@ type Caller struct {
 	Name     string   `json:"name"`
 	Disabled bool     `json:"disabled,omitempty" doc:"By an operator."`
 	Outcomes Outcomes `json:"outcomes_per_second,omitzero" doc:"Absent if no node has reported requests of this caller."`
+
+	UnresolvedCause string `json:"unresolved_cause,omitempty" doc:"Why its last requests were not served."`
 }
 
 // UnservedRequest is a request that was refused, rejected or has failed.
@@ -94,4 +96,8 @@ func (d *Document) HideCallers() {
 	for i := range d.Attention {
 		d.Attention[i].Callers = nil
 	}
+	for i := range d.Unresolved {
+		d.Unresolved[i].Callers = nil
+	}
+	d.Problems = d.FindProblems()
 }

@@ -1,5 +1,12 @@
 package status
 
+import (
+	"maps"
+	"time"
+
+	"apiproxy.internal/shared/wire"
+)
+
 // Counts are numbers of requests, in the classes of Outcomes.
 type Counts struct {
 	Served   int64 `json:"served"`
@@ -13,3 +20,100 @@ func (c Counts) Unserved() int64 { return c.Refused + c.Rejected + c.Failed }
 
 // Total is the number of all requests.
 func (c Counts) Total() int64 { return c.Served + c.Unserved() }
+
+func (c *Counts) add(h *wire.History) {
+	c.Served += h.Served
+	c.Refused += h.Refused
+	c.Rejected += h.Rejected
+	c.Failed += h.Failed
+}
+
+// subject is something that can have a success.
+type subject struct {
+	kind int
+	name string
+}
+
+const (
+	ofProvider = iota // also from the cache
+	ofUpstream
+	ofCaller
+	ofKey // by PROVIDER/ACCOUNT/KEY
+)
+
+// Successes are when each provider, caller and key was last served at any node. The leader keeps
+// them, so that a problem does not return when the node that saw its end stops. The zero value is empty.
+type Successes struct {
+	at    map[subject]int64 // Unix microseconds
+	swept time.Time
+}
+
+// Add takes in the statistics of a node.
+func (s *Successes) Add(now time.Time, stats *wire.Stats) {
+	if now.Sub(s.swept) > time.Hour {
+		s.swept = now
+		oldest := now.Add(-wire.HistorySpan).UnixMicro()
+		maps.DeleteFunc(s.at, func(_ subject, at int64) bool { return at < oldest })
+	}
+	for i := range stats.Providers {
+		s.addProvider(now, &stats.Providers[i])
+	}
+	if stats.Outcomes == nil {
+		return
+	}
+	for name, at := range stats.Outcomes.CallersServedAt {
+		s.note(ofCaller, name, at)
+	}
+	for _, c := range stats.Outcomes.Callers {
+		if c.Served > 0 && stats.Outcomes.CallersServedAt[c.Name] == 0 {
+			s.note(ofCaller, c.Name, now.Add(-rateSpan).UnixMicro())
+		}
+	}
+}
+
+// rateSpan is how old the requests behind a rate can be. Nodes of older releases report only rates.
+const rateSpan = 10 * time.Second
+
+func (s *Successes) addProvider(now time.Time, p *wire.ProviderStats) {
+	at := p.History.ServedAt
+	if at == 0 && p.Success > 0 && p.History.Served == 0 {
+		at = now.Add(-rateSpan).UnixMicro()
+	}
+	s.note(ofProvider, p.Name, at)
+	s.note(ofProvider, NoProvider, at) // A corrected path leads to any provider.
+	s.note(ofUpstream, p.Name, p.History.SuccessAt)
+	for _, k := range p.History.Keys {
+		s.note(ofKey, p.Name+"/"+k.Name, k.AcceptedAt)
+	}
+}
+
+func (s *Successes) note(kind int, name string, at int64) {
+	if s.at == nil {
+		s.at = map[subject]int64{}
+	}
+	if of := (subject{kind, name}); at > s.at[of] {
+		s.at[of] = at
+	}
+}
+
+// describeHistory adds what the nodes remember beyond the last seconds.
+func (d *Document) describeHistory(reports []*wire.Stats, known Successes) {
+	served := &Successes{at: maps.Clone(known.at)}
+	for _, report := range reports {
+		served.Add(d.GeneratedAt, report)
+	}
+	keys := served.keyEvidence(reports)
+	for name, p := range d.Providers {
+		p.LastSuccess = fromMicroseconds(served.at[subject{ofUpstream, name}])
+		p.describeVerdicts(name, keys)
+		d.Providers[name] = p
+	}
+	d.describeUnresolved(reports, served)
+}
+
+func fromMicroseconds(at int64) time.Time {
+	if at == 0 {
+		return time.Time{}
+	}
+	return time.UnixMicro(at).UTC().Truncate(time.Millisecond)
+}

@@ -21,5 +21,21 @@ func (p *Provider) KeyState() string {
 	case noKey && p.Credential == KeyOK:
 		return KeyNoneUsable
 	}
-	return p.Credential
+	return p.KeyVerdict.refine(p.Credential)
+}
+
+// KeyUntried is shown for a key that the provider has neither accepted nor rejected.
+const KeyUntried = "not tried yet"
+
+// ShownState is State, unless that is ok and the provider has not accepted the key.
+func (k *Key) ShownState() string { return k.Verdict.refine(k.State) }
+
+func (v Verdict) refine(state string) string {
+	switch {
+	case state == KeyOK && v.State == VerdictRejected:
+		return KeyRejected
+	case state == KeyOK && v.State == VerdictUntried:
+		return KeyUntried
+	}
+	return state
 }

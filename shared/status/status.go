@@ -21,6 +21,8 @@ type Document struct {
 
 	Outcomes       Outcomes          `json:"outcomes_per_second,omitzero" doc:"All requests, also those that match no provider. Absent without requests."`
 	Attention      []Attention       `json:"attention,omitempty" doc:"Why providers or callers are mostly not served."`
+	Unresolved     []Attention       `json:"unresolved,omitempty" doc:"Why the last requests of providers or callers were not served. An entry stays until one is served, for at most a day."`
+	Problems       []Problem         `json:"problems,omitempty" doc:"All that needs attention, the worst first, as the page and apiproxy status show it. Absent if nothing does."`
 	Callers        []Caller          `json:"callers,omitempty" doc:"By name."`
 	CallersPartial bool              `json:"callers_partial,omitempty" doc:"The rates of callers may be too low: a node has more than 50 active callers, or is of an older release."`
 	Unserved       []UnservedRequest `json:"recent_unserved,omitempty" doc:"The latest request of each caller, provider and cause that was not served; the newest 10."`
@@ -57,6 +59,16 @@ func (d *Document) WithheldByNode() map[string]float64 {
 		all[w.Node] = max(all[w.Node], w.Ratio)
 	}
 	return all
+}
+
+// ExpectedNodes is the number of nodes that have not left on purpose.
+func (d *Document) ExpectedNodes() (count int) {
+	for i := range d.Nodes {
+		if !d.Nodes[i].Left {
+			count++
+		}
+	}
+	return count
 }
 
 // Controller is one control-plane process.
@@ -201,8 +213,9 @@ type Provider struct {
 	// Outcomes divide RequestsPerSecond by what callers have experienced.
 	Outcomes Outcomes `json:"outcomes_per_second,omitzero" doc:"Absent without requests."`
 	// LastHour and LastSuccess tell whether a provider with few requests works.
-	LastHour    Counts    `json:"last_hour,omitzero" doc:"The requests of the last hour, at the nodes that run now. Absent without requests."`
-	LastSuccess time.Time `json:"last_success_at,omitzero" doc:"When the provider last served a request. Cache hits do not count. Absent if it has not since the nodes started."`
+	LastHour        Counts    `json:"last_hour,omitzero" doc:"The requests of the last hour, at the nodes that run now. Absent without requests."`
+	LastSuccess     time.Time `json:"last_success_at,omitzero" doc:"When the provider last served a request. Cache hits do not count. Absent if it has not since the nodes started."`
+	UnresolvedCause string    `json:"unresolved_cause,omitempty" doc:"Why its last requests were not served."`
 	// SuccessRatio is the part of the attempts of the last seconds that did not fail by
 	// the provider's fault; 1 without attempts. What we refuse is not in it.
 	SuccessRatio     float64 `json:"success_ratio"`
@@ -214,6 +227,7 @@ type Provider struct {
 	Cache            Cache   `json:"cache"`
 	RetriesPerSecond float64 `json:"retries_per_second"`
 	Credential       string  `json:"credential"` // ok or missing
+	KeyVerdict       Verdict `json:"key_verdict,omitzero" doc:"Of the keys in use: accepted if one is, else rejected if one is. Absent without a key."`
 	Chain            *Chain  `json:"chain,omitempty" doc:"The block chain behind a JSON-RPC provider."`
 	// ItemBackOffs are paths of cache_items.
 	ItemBackOffs []string `json:"item_backoffs,omitempty" doc:"Routes of cache_items on which a node adds no ids for a while, because the provider rejected an enlarged request."`

@@ -26,6 +26,8 @@ type Cluster struct {
 	// bucket has no End. nil = nothing is known of any.
 	Window func(config.Window) (period.Status, bool)
 	Closed map[string]wire.StoredClosure // what is not used of accounts, by its name
+	// Successes are those of earlier statistics.
+	Successes Successes
 }
 
 // Member is one node and its newest statistics; Stats is nil if it has sent none.
@@ -105,6 +107,7 @@ func Summarize(c Cluster) Document {
 	doc.Budgets = describeBudgets(c)
 	doc.Callers, doc.CallersPartial = describeCallers(c, reports)
 	doc.Attention = attention(&doc, unrouted)
+	doc.describeHistory(reports, c.Successes)
 	return doc
 }
 
@@ -115,12 +118,14 @@ type sums struct {
 	unusedKeys map[string]bool // ACCOUNT/KEY of those that a node does not use
 	openOn     []string        // nodes
 	outcomes   Outcomes
+	lastHour   Counts
 
 	passed, rejectedGlobal, rejectedPerIP float64
 }
 
 func (s *sums) add(p *wire.ProviderStats) {
 	s.addToNode(p)
+	s.lastHour.add(&p.History)
 	s.Retries += p.Retries
 	s.Attempts += p.Attempts
 	s.Failed += p.Failed
@@ -186,6 +191,7 @@ func describeProvider(c Cluster, name string, s *sums) Provider {
 	s.outcomes.finish()
 	p := Provider{
 		Outcomes:          s.outcomes,
+		LastHour:          s.lastHour,
 		State:             b.State,
 		Failures:          b.Failures,
 		Breaker:           b,

@@ -41,6 +41,10 @@ type Outcomes struct {
 	MoreCallers bool `json:"more,omitempty"`
 	// Latest are at most MaxReportedRequests, the newest first.
 	Latest []UnservedRequest `json:"latest,omitempty"`
+	// Unresolved are the newest MaxReportedUnresolved of each provider.
+	Unresolved []Unresolved `json:"unresolved,omitempty"`
+	// CallersServedAt has Unix microseconds for the MaxReportedCallers that were served last.
+	CallersServedAt map[string]int64 `json:"served_at,omitempty"`
 }
 
 // The bounds of Outcomes.

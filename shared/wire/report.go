@@ -165,6 +165,7 @@ type ProviderStats struct {
 	CacheMisses      float64 `json:"miss,omitempty"`
 	// Unserved is the part of Requests that was not served, by cause.
 	Unserved []Unserved `json:"unserved,omitempty"`
+	History  History    `json:"history,omitzero"`
 
 	CacheEntries   int64            `json:"entries,omitempty"`
 	CacheBytes     int64            `json:"bytes,omitempty"`

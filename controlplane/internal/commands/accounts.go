@@ -262,7 +262,7 @@ func drawKeys(t *table, accounts []client.Account) {
 	t.row("KEY", "STATE", "SINCE", "REASON")
 	for _, a := range accounts {
 		for _, k := range a.Keys {
-			t.row(a.Provider+"/"+a.Name+"/"+k.Name, k.State, moment(k.Since), k.Reason+closedWords(k.Closed))
+			t.row(a.Provider+"/"+a.Name+"/"+k.Name, k.ShownState(), moment(k.Since), k.Reason+closedWords(k.Closed))
 		}
 	}
 }

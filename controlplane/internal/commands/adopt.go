@@ -8,7 +8,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"apiproxy.internal/controlplane/client"
-	"apiproxy.internal/shared/status"
 )
 
 var errCannotAdopt = errors.New("the controller is of an older release; upgrade it first, or use the apiproxy of its release")
@@ -54,21 +53,4 @@ func parseAdopted(args []string) (name, preset string, err error) {
 		return args[0], preset, checkPreset(preset)
 	}
 	return "", "", misuse("name a plan, a provider, or a provider and its preset, such as zerion preset=zerion-developer")
-}
-
-// drawAdoptable says what the catalog has newer settings for, and how to get them.
-func drawAdoptable(t *table, all []status.Adoptable) {
-	if len(all) > 0 {
-		t.line("")
-	}
-	for _, a := range all {
-		switch {
-		case a.Plan != "":
-			t.line("! The plan %s has a newer version. To adopt it: %s", a.Plan, a.Command)
-		case a.Preset != "":
-			t.line("! %s: its preset %s has newer settings. To adopt them: %s", a.Provider, a.Preset, a.Command)
-		default:
-			t.line("! %s: its preset is not recorded. If it is %s, there are newer settings: %s", a.Provider, strings.Join(a.Possible, " or "), a.Command)
-		}
-	}
 }

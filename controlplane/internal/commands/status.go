@@ -115,7 +115,6 @@ func drawWithheld(t *table, all []status.Withheld) {
 	for _, w := range all {
 		t.row(w.Node, w.Limit, percent(w.Ratio), age(time.Duration(w.EndsInSeconds)*time.Second))
 	}
-	t.line("If the node no longer runs, free its share: apiproxy nodes forget %s", all[0].Node)
 }
 
 // drawSocketsAndQueues lists the providers that have WebSockets, or requests that wait for quota.
@@ -139,7 +138,6 @@ func drawChains(t *table, all map[string]status.Provider) {
 	}
 	t.line("")
 	t.row("CHAIN OF", "HEAD", "KNOWN FOR", "FINALIZED", "POLL REQUESTS", "POLL UNITS")
-	var wrong []string
 	for _, name := range names {
 		c := all[name].Chain
 		head, known, final := "-", "-", "-"
@@ -150,10 +148,6 @@ func drawChains(t *table, all map[string]status.Provider) {
 			final = strconv.FormatUint(c.Finalized, 10)
 		}
 		t.row(name, head, known, final, strconv.FormatUint(c.PollRequests, 10), strconv.FormatFloat(c.PollUnits, 'f', -1, 64))
-		wrong = append(wrong, c.WrongChain...)
-	}
-	for _, upstream := range wrong {
-		t.line("%s is not used: its chain id differs from that of the first account. Correct its upstream.", upstream)
 	}
 }
 
@@ -164,8 +158,9 @@ func drawStatus(t *table, doc *status.Document) {
 			live++
 		}
 	}
-	t.line("Revision %d by %s, %s ago; %d of %d nodes are live", doc.Config.Revision, doc.Config.Author, age(doc.GeneratedAt.Sub(doc.Config.UpdatedAt)), live, len(doc.Nodes))
-	drawAttention(t, doc)
+	t.line("Revision %d by %s, %s ago; %d of %d nodes are live", doc.Config.Revision, doc.Config.Author, age(doc.GeneratedAt.Sub(doc.Config.UpdatedAt)), live, doc.ExpectedNodes())
+	drawProblems(t, doc)
+	drawDrift(t, doc.Config.Drift)
 	t.line("")
 	t.row("LIMIT", "RATE", "BURST", "ADMITTED", "REFUSED")
 	for _, l := range doc.AllLimits() {

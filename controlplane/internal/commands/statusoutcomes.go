@@ -3,43 +3,57 @@ package commands
 import (
 	"maps"
 	"slices"
+	"strconv"
 	"strings"
+	"time"
 
 	"apiproxy.internal/shared/status"
 )
 
-// drawAttention says why providers or callers are mostly not served, and what to do.
-func drawAttention(t *table, doc *status.Document) {
-	if doc.Config.FileProblem != "" {
-		t.line("")
-		t.line("! An edit of the configuration file was not applied: %s", doc.Config.FileProblem)
+// drawProblems says what needs attention, and what to do.
+func drawProblems(t *table, doc *status.Document) {
+	problems := doc.Problems
+	if problems == nil { // A controller of an older release does not list them.
+		problems = doc.FindProblems()
 	}
-	if drift := doc.Config.Drift; drift != nil {
+	for _, p := range problems {
+		who := strings.TrimSpace(strings.Join(p.Subjects, ", ") + " " + p.Detail)
+		t.line("")
+		t.line("! %s", strings.TrimSuffix(p.Text+": "+who, ": "))
+		for _, a := range p.Effects {
+			drawEffect(t, doc.GeneratedAt, &a)
+		}
+		for _, text := range []string{p.Remedy, p.Command} {
+			if text != "" {
+				t.line("  %s", text)
+			}
+		}
+	}
+}
+
+func drawEffect(t *table, now time.Time, a *status.Attention) {
+	provider, class := a.Provider, a.Class
+	if provider == status.NoProvider {
+		provider = "no provider"
+	}
+	if a.Status != 0 {
+		class += " (" + strconv.Itoa(a.Status) + ")"
+	}
+	if a.LastAt.IsZero() {
+		t.line("  %s of the requests to %s: %s.", percent(a.Ratio), provider, class)
+	} else {
+		t.line("  Requests to %s: %s. The last one was %s ago.", provider, class, age(now.Sub(a.LastAt)))
+	}
+	if len(a.Callers) > 0 {
+		t.line("  Affected callers: %s", strings.Join(a.Callers, ", "))
+	}
+}
+
+func drawDrift(t *table, drift *status.Drift) {
+	if drift != nil {
 		t.line("")
 		t.line("The configuration differs from its file in: %s", drift)
 		t.line("  To see the values: apiproxy config diff -f FILE")
-	}
-	drawAdoptable(t, doc.Adoptable)
-	for _, name := range slices.Sorted(maps.Keys(doc.Providers)) {
-		if paths := doc.Providers[name].ItemBackOffs; len(paths) > 0 {
-			t.line("")
-			t.line("! %s: combining ids is paused for %s", name, strings.Join(paths, ", "))
-			t.line("  The provider rejected a request with added ids. If this repeats, lower max_ids or max_url_length in cache_items.")
-		}
-	}
-	for _, a := range doc.Attention {
-		t.line("")
-		t.line("! %s: %s (%s of its requests)", a.Provider, a.Text, percent(a.Ratio))
-		caller := ""
-		if len(a.Callers) > 0 {
-			caller = a.Callers[0]
-			t.line("  Affected callers: %s", strings.Join(a.Callers, ", "))
-		}
-		t.line("  %s", a.Remedy)
-		command := status.Describe(a.Cause).CommandFor(a.Provider, caller)
-		if command != "" {
-			t.line("  %s", command)
-		}
 	}
 }
 

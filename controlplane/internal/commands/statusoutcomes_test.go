@@ -11,6 +11,7 @@ func TestStatusNamesCauseAndRemedy(t *testing.T) {
 	refused := status.Outcomes{Refused: 2, Causes: []status.Cause{{Class: status.ClassRefused, Cause: "unpriced", PerSecond: 2}}}
 	doc := status.Document{
 		Config:    status.Config{FileProblem: "line 3"},
+		Nodes:     []status.Node{{State: status.Live}, {ID: "crashed", State: status.Gone}, {ID: "stopped", State: status.Gone, Left: true}},
 		Providers: map[string]status.Provider{"web": {Outcomes: refused}},
 		Callers:   []status.Caller{{Name: "idle"}, {Name: "job", Outcomes: refused}},
 		Attention: []status.Attention{{Provider: "web", Callers: []string{"job"}, Cause: "unpriced", Ratio: 1, Text: "Unpriced", Remedy: "Allow it."}},
@@ -22,7 +23,8 @@ func TestStatusNamesCauseAndRemedy(t *testing.T) {
 	}
 	got := strings.Join(strings.Fields(out.String()), " ")
 	for _, want := range []string{
-		"not applied: line 3", "! web: Unpriced (100 % of its requests)", "Allow it. apiproxy config set callers.job.allow_unpriced=true",
+		"not applied: line 3", "! Unpriced request", "100 % of the requests to web", "1 of 2 nodes are live", "! Node gone: crashed Restart",
+		"stop sending them. apiproxy config set callers.job.allow_unpriced=true",
 		"web 2/s refused Unpriced request", "MAIN CAUSE job 2/s 0 % 100 % 0 % 0 %",
 	} {
 		if !strings.Contains(got, want) {

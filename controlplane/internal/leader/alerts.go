@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"apiproxy.internal/shared/period"
+	"apiproxy.internal/shared/status"
 	"apiproxy.internal/shared/wire"
 )
 
@@ -34,4 +35,15 @@ func (l *Leader) PeriodRefusals(now time.Time) map[string]wire.PeriodRefusal {
 		}
 	}
 	return newest
+}
+
+// RejectedKeys are still in use although providers keep rejecting them; see status.Successes.RepeatedlyRejected.
+func (l *Leader) RejectedKeys(now time.Time) []string {
+	var reports []*wire.Stats
+	for _, m := range l.describeMembers(now) {
+		if m.Stats != nil && m.State != status.Gone {
+			reports = append(reports, m.Stats)
+		}
+	}
+	return l.successes.RepeatedlyRejected(now, reports)
 }

@@ -101,6 +101,8 @@ type Leader struct {
 
 	ticks  int
 	ticked time.Time // the last one
+
+	successes status.Successes // that nodes have reported
 }
 
 // node is the newest incarnation of a node and the last that it said.

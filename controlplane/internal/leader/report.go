@@ -42,6 +42,7 @@ func (l *Leader) Report(now time.Time, from string, r wire.Report) {
 	}
 	if r.Stats != nil {
 		n.stats = r.Stats
+		l.successes.Add(now, r.Stats)
 	}
 	if r.Revision > l.rollout.Newest() {
 		l.effects.Ahead(r.Revision)

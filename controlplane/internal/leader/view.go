@@ -20,6 +20,8 @@ func (l *Leader) Status(now time.Time) status.Document {
 		Limits:   l.tokens(now),
 		Closed:   l.Closed(now),
 		Window:   func(w config.Window) (period.Status, bool) { return l.WindowStatus(now, w) },
+
+		Successes: l.successes,
 	})
 	doc.Withheld = l.withheld(now)
 	return doc

@@ -33,6 +33,8 @@ type Cluster struct {
 	Breakers map[string]status.Breaker
 	Refusals map[string]wire.PeriodRefusal
 	History  func(window string) period.History // nil = windows are known by name only
+	// RejectedKeys are still in use: PROVIDER/ACCOUNT/KEY, or PROVIDER/ without a plan.
+	RejectedKeys []string
 }
 
 // Watch is the periods of one configuration.
@@ -97,6 +99,9 @@ func (w *Watch) Alerts(c Cluster) (all []Alert) {
 			all = append(all, Alert{Notification: n, Condition: "secret/" + path.Base(name), Former: name})
 		}
 	}
+	for _, name := range c.RejectedKeys {
+		all = append(all, rejectedKeyAlert(name))
+	}
 	for _, name := range slices.Sorted(maps.Keys(c.Breakers)) {
 		if b := c.Breakers[name]; b.State != wire.BreakerClosed { // failed probes are the same outage
 			n, why := wire.Notification{Event: config.EventBreakerOpen}, "the upstream fails"
@@ -109,6 +114,18 @@ func (w *Watch) Alerts(c Cluster) (all []Alert) {
 		}
 	}
 	return all
+}
+
+func rejectedKeyAlert(name string) Alert {
+	provider, rest, _ := strings.Cut(name, "/")
+	n := wire.Notification{Event: config.EventKeyRejected, Provider: provider}
+	n.Account, n.Key, _ = strings.Cut(rest, "/")
+	key := "the key of " + provider
+	if rest != "" {
+		key = fmt.Sprintf("the key %s of account %s/%s", n.Key, provider, n.Account)
+	}
+	n.Text = fmt.Sprintf("The provider keeps rejecting requests with %s. The key stays in use. Check it with: apiproxy providers test %s", key, provider)
+	return Alert{Notification: n, Condition: "rejected/" + name}
 }
 
 func (x *watched) alerts(all []Alert, s period.Status, c Cluster) []Alert {

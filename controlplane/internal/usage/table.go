@@ -30,7 +30,7 @@ type Row struct {
 	Provider string       `json:"provider,omitempty" doc:"By day and by caller: whose units these are. A key has a row for each provider."`
 	Requests int64        `json:"requests" doc:"Requests from callers, whatever their outcome. A JSON-RPC batch is one."`
 	Charged  config.Units `json:"charged" doc:"Units that the provider has charged."`
-	Refused  config.Units `json:"refused" doc:"What requests would have cost that were refused because a window was used up or closed."`
+	Refused  config.Units `json:"refused" doc:"What requests would have cost that were refused because a window was used up or closed. At a provider without a plan: all requests that the proxy has refused."`
 	Saved    config.Units `json:"saved" doc:"Units saved by cache hits and merged requests."`
 	Unpriced int64        `json:"unpriced,omitempty" doc:"How many of the requests were sent under an unpriced rule. Charged lacks what the provider bills for them."`
 	Rule     string       `json:"rule,omitempty" doc:"By cost: what the rule matches, such as eth_call."`

@@ -25,6 +25,8 @@ type Key struct {
 
 	// ClosureName is the name under which operators disable a key of an account.
 	ClosureName string
+	// History outlives revisions that keep the secret. It is nil if there is no secret.
+	History *KeyHistory
 
 	// rejected is closed when the provider rejects the key; a new secret gets a new closure.
 	// disabled is closed by operators. Both are nil unless the key belongs to an account.

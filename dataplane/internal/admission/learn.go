@@ -17,10 +17,12 @@ func (t *Ticket) learn(begin, now int64, r *Reservation) (served bool) {
 	}
 	if r.Account == nil {
 		m.Interpret(func(*signal.Signal, *signal.Answer) {}) // There is nothing to close.
+		r.Key.remember(m, status)
 		return false
 	}
 	t.readCounters(begin, now, r, status, fields)
 	m.Interpret(func(s *signal.Signal, a *signal.Answer) { t.applySignal(begin, now, r, s, a) })
+	r.Key.remember(m, status)
 	t.checkKey(now, r, status)
 	return status < 400 && !m.Failed() && !m.Means.Refused()
 }

@@ -44,3 +44,6 @@ var causeNames = [Causes]string{
 
 // String is the word of status documents; empty for Served.
 func (c Cause) String() string { return causeNames[c] }
+
+// IsRefusal reports whether the proxy itself has refused the request.
+func (c Cause) IsRefusal() bool { return c != Served && c < CauseCredential }

@@ -23,7 +23,13 @@ func (p *Proxy) record(x *exchange) {
 		counters = x.plan.Metrics
 	}
 	cause := x.cause()
+	var at int64
+	if !x.request.Preflight { // It succeeds also where the request behind it does not.
+		at = time.Now().UnixMicro()
+	}
 	counters.Observe(metrics.Observation{
+		At:      at,
+		Fetched: x.attempts > 0 && x.kind == outcome.None,
 		Caller:  x.callerName(),
 		Cause:   cause,
 		Method:  x.method,

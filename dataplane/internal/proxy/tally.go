@@ -26,7 +26,7 @@ func (x *exchange) tally() {
 	case x.plan != nil && x.plan.Tally != nil:
 		step := x.turn.Status.Step
 		share = x.plan.Tally.For(caller)
-		share.Count(x.attempts, exhausted, step.FromStore() || step == decision.Merged)
+		share.Count(x.attempts, exhausted || x.cause().IsRefusal(), step.FromStore() || step == decision.Merged)
 	default:
 		return
 	}

@@ -49,6 +49,8 @@ type State struct {
 	reassigned map[string]*atomic.Bool  // see Window.Reassigned
 	tallies    tally.Book
 
+	keyHistories map[string]*admission.KeyHistory // by provider and secret
+
 	cluster *Cluster // nil = the node is on its own
 	periods Periods
 	totals  *totals.Totals   // nil in a cluster
@@ -134,6 +136,7 @@ func (s *State) Apply(doc *config.Document, now int64, publish func(*Snapshot)) 
 	s.applyCallers(snap, doc)
 	s.applyBudgets(snap, doc, now)
 	applyCompetition(snap)
+	s.applyKeyHistories(snap.Plans)
 	snap.Routes = route.New(plans, versionedPrefixes(doc)...)
 	snap.Secrets = secretsOf(snap.Plans, s.applyIdentities(snap, doc))
 	s.routes.Store(snap.Routes)

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	vm "github.com/VictoriaMetrics/metrics"
 )
@@ -70,7 +71,7 @@ func (n *Node) Tick(now int64) {
 	n.mu.Unlock()
 	for _, p := range n.sorted() {
 		p.history.addCounts(now, p.counts())
-		p.endings.tick()
+		p.endings.tick(now, time.Now())
 		if withLatency {
 			p.history.addLatency(p.latencies())
 		}

@@ -55,6 +55,11 @@ func (d Degraded) String() string { return degradedNames[d] }
 
 // Observation is what the metrics keep of one finished request.
 type Observation struct {
+	// At is the request's end in Unix microseconds; 0 if it does not show whether requests are served.
+	At int64
+	// Fetched says that the provider has sent or confirmed the response.
+	Fetched bool
+
 	Method   outcome.Method
 	Status   int           // any number; one outside 100..999 is counted as "other"
 	Latency  time.Duration // without Waited
@@ -188,11 +193,7 @@ func (p *Provider) Observe(o Observation) {
 		p.cacheMisses.Inc()
 	}
 	p.degraded.inc(o.Degraded)
-	if o.Cause != outcome.Served {
-		p.endings.add(Ending{o.Caller, o.Cause, o.Status})
-	} else if o.Caller != "" {
-		p.endings.add(Ending{Caller: o.Caller})
-	}
+	p.endings.observe(&o)
 }
 
 // status is the counter of a method and status, made at its first use: most of

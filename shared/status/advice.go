@@ -1,0 +1,73 @@
+package status
+
+import "strings"
+
+// advice is a kind of problem in words.
+type advice struct {
+	level, about, text, remedy string
+	command                    string   // SUBJECT stands for the first subject, and PROVIDER for its first part.
+	causes                     []string // of unserved requests that the problem explains; the first one lends it a missing remedy
+}
+
+// advices are by Problem.Kind.
+var advices = map[string]advice{
+	"no_nodes":              {LevelBad, "node", "No node has joined", "Start a node, and check that it can reach the controller.", "", nil},
+	"breaker_open":          {LevelBad, "provider", "Breaker open", "", "", []string{"circuit_breaker", "provider_error", "timeout", "connection"}},
+	"breaker_held_open":     {LevelBad, "provider", "Breaker held open", "An operator has stopped all requests to the provider. Release the breaker when the reason is gone.", "apiproxy breaker auto SUBJECT", []string{"circuit_breaker"}},
+	"key_missing":           {LevelBad, "provider", "API key missing", "", "apiproxy providers test SUBJECT", []string{"no_key"}},
+	"no_account":            {LevelBad, "provider", "No account can serve", "", "apiproxy accounts", []string{"no_account"}},
+	"node_gone":             {LevelBad, "node", "Node gone", "Restart the node. If it is gone for good, tell the controller.", "apiproxy nodes forget SUBJECT", nil},
+	"no_lease":              {LevelBad, "node", "Refusing limited traffic, no lease", "", "", []string{"no_share"}},
+	"share_withheld":        {LevelWarn, "node", "Share withheld for a silent node", "The other nodes cannot use this part of the limit. Restart the node. If it no longer runs, free its share.", "apiproxy nodes forget SUBJECT", nil},
+	"rate_limit":            {LevelWarn, "provider", "Rate limit reached", "", "apiproxy limits set SUBJECT RATE", []string{"global", "per_ip", "per_provider"}},
+	"account_breaker_open":  {LevelWarn, "provider", "Breaker of an account open", "", "", []string{"circuit_breaker"}},
+	"quota_spent":           {LevelWarn, "provider", "Quota of the account spent", "", "", []string{"quota"}},
+	"budget_spent":          {LevelWarn, "caller", "Budget of a caller spent", "", "", []string{"budget"}},
+	"account_throttled":     {LevelWarn, "provider", "Account throttled", "", "", []string{"throttled"}},
+	"units_unaccounted":     {LevelWarn, "provider", "Units of lost nodes are unaccounted", "Nobody knows how much a lost node has spent. Look up the real usage in the provider's dashboard, and enter it.", "apiproxy accounts used SUBJECT WINDOW UNITS", nil},
+	"quota_runs_out":        {LevelWarn, "provider", "Quota runs out early", "Give the largest callers a budget, cache more, or buy more quota.", "", nil},
+	"lower_limit_stated":    {LevelWarn, "provider", "The provider states a lower limit than is configured", "The lower limit is in force. Choose the plan that matches your contract.", "", nil},
+	"higher_limit_stated":   {LevelWarn, "plan", "The provider states a higher limit; to use it", "", "", nil},
+	"account_without_key":   {LevelWarn, "provider", "Account without a key", "", "", []string{"no_key"}},
+	"key_out":               {LevelWarn, "provider", "API key rejected by the provider", "Replace the key and restart the nodes. If the key is valid again, enable it.", "apiproxy keys enable SUBJECT", []string{"no_key", "credential"}},
+	"combining_paused":      {LevelWarn, "provider", "Combining ids is paused", "The provider rejected a request with added ids. If this repeats, lower max_ids or max_url_length in cache_items.", "", nil},
+	"wrong_chain":           {LevelWarn, "provider", "Upstream on another chain, not used", "Correct the upstream of this account.", "", nil},
+	"breaker_open_on_nodes": {LevelWarn, "provider", "Breaker open on single nodes", "Check the network between these nodes and the provider.", "", []string{"circuit_breaker"}},
+	"attempts_fail":         {LevelWarn, "provider", "Many attempts fail", "", "", []string{"provider_error", "timeout", "connection"}},
+	"breaker_half_open":     {LevelWarn, "provider", "Breaker half open", "The proxy is trying the provider again after failures. Wait for the result.", "", []string{"circuit_breaker", "provider_error", "timeout", "connection"}},
+	"breaker_held_closed":   {LevelWarn, "provider", "Breaker held closed", "Release the breaker when the reason is gone.", "apiproxy breaker auto SUBJECT", nil},
+	"node_silent":           {LevelWarn, "node", "Node silent", "Check that the node runs and can reach the controller.", "", nil},
+	"node_draining":         {LevelWarn, "node", "Node draining", "The node is stopping, or an operator has taken it out of service.", "apiproxy nodes resume SUBJECT", nil},
+	"node_holding":          {LevelWarn, "node", "Holding its last share, does not hear the leader", "", "", []string{"no_share"}},
+	"node_behind":           {LevelWarn, "node", "Node runs an old configuration", "The node's error log says why it has not applied the newest revision. Correct that, or restore the previous revision.", "", nil},
+	"store_incomplete":      {LevelWarn, "store", "Store not complete", "Check that this NATS server runs and can reach the others.", "", nil},
+	"preset_outdated":       {LevelWarn, "provider", "Newer version of a preset", "Adopt it. Your own changes stay.", "apiproxy config adopt", nil},
+	"preset_unknown":        {LevelWarn, "provider", "Preset not recorded", "If the provider has this preset, name it to get its newer settings. Your own changes stay.", "", nil},
+	"plan_outdated":         {LevelWarn, "plan", "Newer version of a plan", "Adopt it. Your own changes stay.", "apiproxy config adopt", nil},
+	"file_not_applied":      {LevelWarn, "config", "Edit of the configuration file not applied", "The previous configuration is still in force. Check the edit, then run apiproxy reload.", "apiproxy reload --dry-run", nil},
+	"key_rejected":          {LevelWarn, "provider", descriptions["credential"].Text, "", "apiproxy providers test PROVIDER", []string{"credential"}},
+}
+
+func newProblem(kind string, subjects ...string) Problem {
+	a := advices[kind]
+	p := Problem{Kind: kind, Level: a.level, Text: a.text, About: a.about, Subjects: subjects, Remedy: a.remedy, Command: a.command}
+	if a.remedy == "" && a.causes != nil {
+		p.Remedy = Describe(a.causes[0]).Remedy
+	}
+	if len(subjects) > 0 {
+		provider, _, _ := strings.Cut(subjects[0], "/")
+		p.Command = strings.NewReplacer("SUBJECT", subjects[0], "PROVIDER", provider).Replace(a.command)
+	}
+	return p
+}
+
+// ProblemTexts are the texts and remedies of problems, for those who translate them. Describe has the others.
+func ProblemTexts() (texts []string) {
+	for _, a := range advices {
+		texts = append(texts, a.text)
+		if a.remedy != "" {
+			texts = append(texts, a.remedy)
+		}
+	}
+	return texts
+}

@@ -1,0 +1,184 @@
+package status
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+	"time"
+)
+
+const (
+	// HealthyRatio is the part of its attempts that has to succeed for a provider to be healthy.
+	HealthyRatio = 0.95
+	// notableUnaccounted is the part of a window from which unaccounted units need attention.
+	notableUnaccounted = 0.01
+	// maxOfKind bounds the problems of which each subject has its own, because their commands differ.
+	maxOfKind = 6
+)
+
+func (f *finder) findOutages() {
+	if len(f.doc.Nodes) == 0 {
+		f.found = append(f.found, newProblem("no_nodes"))
+	}
+	if f.doc.Config.FileProblem != "" {
+		p := newProblem("file_not_applied")
+		p.Detail = f.doc.Config.FileProblem
+		f.found = append(f.found, p)
+	}
+	f.providers("breaker_open", func(p *Provider) bool { return p.State == "open" && p.Breaker.Forced == nil })
+	f.providers("breaker_held_open", func(p *Provider) bool { return p.State == "open" && p.Breaker.Forced != nil })
+	f.providers("key_missing", func(p *Provider) bool { return p.KeyState() == KeyMissing })
+	f.providers("no_account", func(p *Provider) bool {
+		return p.HasNoServingAccount() && !slices.ContainsFunc(p.Accounts, hasOwnProblem)
+	})
+	f.nodes("node_gone", func(n *Node) bool { return n.State == Gone && !n.Left })
+	f.nodes("no_lease", func(n *Node) bool { return n.State != Gone && n.Mode == ClosedMode })
+}
+
+// hasOwnProblem reports whether a more exact problem says why the account does not serve.
+func hasOwnProblem(a Account) bool { return a.State == AccountSpent || a.State == AccountNoKey }
+
+func (f *finder) findLimits() {
+	var silent, refusing, spent []string
+	for _, w := range f.doc.Withheld {
+		if len(silent) < maxOfKind && !slices.Contains(silent, w.Node) {
+			silent = append(silent, w.Node)
+			f.add("share_withheld", []string{w.Node})
+		}
+	}
+	for _, l := range f.doc.AllLimits() {
+		if l.RejectedPerSecond > 0 {
+			refusing = append(refusing, l.Name)
+		}
+	}
+	for _, b := range f.doc.Budgets {
+		if b.IsSpent() {
+			spent = append(spent, b.Caller+"/"+b.Provider)
+		}
+	}
+	f.add("rate_limit", refusing)
+	f.accounts("account_breaker_open", (*Account).IsOpen)
+	f.accounts("quota_spent", func(a *Account) bool { return a.State == AccountSpent })
+	f.add("budget_spent", spent)
+	f.accounts("account_throttled", func(a *Account) bool { return a.State == AccountThrottled })
+	f.accounts("units_unaccounted", func(a *Account) bool {
+		return a.State == AccountUnaccounted && slices.ContainsFunc(a.Windows, func(w Window) bool { return w.Unaccounted >= notableUnaccounted*w.Limit })
+	})
+}
+
+// findForecasts finds the quotas that run out early, with the first command that turns pacing on.
+func (f *finder) findForecasts() {
+	command := ""
+	f.accounts("quota_runs_out", func(a *Account) bool {
+		if !runsOut(f.doc.GeneratedAt, a) {
+			return false
+		}
+		for _, w := range a.Windows {
+			command = cmp.Or(command, w.PacingCommand)
+		}
+		return true
+	})
+	if command != "" {
+		f.found[len(f.found)-1].Command = command
+	}
+}
+
+// runsOut reports whether a day or month will be spent within a week, and before it resets.
+func runsOut(now time.Time, a *Account) bool {
+	return a.Serves() && slices.ContainsFunc(a.Windows, func(w Window) bool {
+		return w.Forecast != nil && w.Forecast.Sub(now) < 7*24*time.Hour && w.ResetsAt != nil && w.ResetsAt.Sub(now) > time.Minute
+	})
+}
+
+// findStatedLimits finds the accounts that the provider holds to less than is configured, and the
+// commands that adopt higher limits.
+func (f *finder) findStatedLimits() {
+	var commands []string
+	f.accounts("lower_limit_stated", func(a *Account) (lower bool) {
+		for _, w := range a.Windows {
+			if w.Stated.IsHigher() && !slices.Contains(commands, w.Stated.Adopt) {
+				commands = append(commands, w.Stated.Adopt)
+			}
+			lower = lower || w.Stated != nil && !w.Stated.IsHigher()
+		}
+		return lower
+	})
+	f.add("higher_limit_stated", commands)
+}
+
+func (f *finder) findKeys() {
+	var out, rejected []string
+	for _, name := range f.names {
+		p := f.doc.Providers[name]
+		if len(p.Accounts) == 0 && p.KeyVerdict.isRejected(f.doc.GeneratedAt) {
+			rejected = append(rejected, name)
+		}
+		for _, a := range p.Accounts {
+			for _, k := range a.Keys {
+				switch {
+				case k.State == KeyRejected:
+					out = append(out, name+"/"+a.Name+"/"+k.Name)
+				case k.Verdict.isRejected(f.doc.GeneratedAt):
+					rejected = append(rejected, name+"/"+a.Name+"/"+k.Name)
+				}
+			}
+		}
+	}
+	f.accounts("account_without_key", func(a *Account) bool { return a.State == AccountNoKey && !a.HasRejectedKey() })
+	f.add("key_out", out)
+	f.add("key_rejected", rejected)
+}
+
+func (f *finder) findUpstreams() {
+	var wrongChain, paused []string
+	for _, name := range f.names {
+		p := f.doc.Providers[name]
+		if p.Chain != nil {
+			wrongChain = append(wrongChain, p.Chain.WrongChain...)
+		}
+		for _, path := range p.ItemBackOffs {
+			paused = append(paused, name+path)
+		}
+	}
+	f.add("wrong_chain", wrongChain)
+	f.add("combining_paused", paused)
+	f.providers("breaker_open_on_nodes", func(p *Provider) bool { return p.State == "closed" && len(p.OpenOn) > 0 })
+	f.providers("attempts_fail", func(p *Provider) bool { return p.State == "closed" && p.SuccessRatio < HealthyRatio })
+	f.providers("breaker_half_open", func(p *Provider) bool { return p.State == "half_open" })
+	f.providers("breaker_held_closed", func(p *Provider) bool { return p.Breaker.Forced != nil && p.Breaker.Forced.State == "closed" })
+}
+
+func (f *finder) findMembers() {
+	f.nodes("node_silent", func(n *Node) bool { return n.State == Suspect })
+	f.nodes("node_draining", func(n *Node) bool { return n.State == Draining })
+	f.nodes("node_holding", func(n *Node) bool { return n.State != Gone && n.Mode == Holding })
+	f.nodes("node_behind", func(n *Node) bool { return n.State != Gone && n.Revision != f.doc.Config.Revision })
+	var lacking []string
+	for _, s := range f.doc.Stores {
+		if s.State != StoreAgrees {
+			lacking = append(lacking, s.Server)
+		}
+	}
+	f.add("store_incomplete", lacking)
+}
+
+// findAdoptable finds what the catalog has newer settings for.
+func (f *finder) findAdoptable() {
+	var plans, providers []string
+	before := len(f.found)
+	for _, a := range f.doc.Adoptable {
+		switch {
+		case a.Plan != "":
+			plans = append(plans, a.Plan)
+		case a.Preset != "":
+			providers = append(providers, a.Provider)
+		case len(f.found)-before < maxOfKind:
+			p := newProblem("preset_unknown", a.Provider)
+			p.Detail = "(" + strings.Join(a.Possible, ", ") + ")"
+			p.Command = a.Command
+			f.found = append(f.found, p)
+		}
+	}
+	f.add("preset_outdated", providers)
+	f.add("plan_outdated", plans)
+}

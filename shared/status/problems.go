@@ -1,0 +1,174 @@
+package status
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"strings"
+)
+
+// The levels of a problem.
+const (
+	LevelBad  = "bad"
+	LevelWarn = "warn"
+)
+
+// Problem is something that needs an operator's attention.
+type Problem struct {
+	Kind     string      `json:"kind" doc:"A fixed word, such as breaker_open or quota_spent; not_served if only the effects are known."`
+	Level    string      `json:"level" enum:"bad,warn"`
+	Text     string      `json:"text"`
+	About    string      `json:"about" doc:"provider, caller, node, plan, store, config or requests."`
+	Subjects []string    `json:"subjects,omitempty" doc:"Names, such as alchemy or alchemy/main."`
+	Detail   string      `json:"detail,omitempty"`
+	Effects  []Attention `json:"effects,omitempty" doc:"What callers experience because of it."`
+	Remedy   string      `json:"remedy,omitempty"`
+	Command  string      `json:"command,omitempty"`
+}
+
+// finder collects the problems of a document.
+type finder struct {
+	doc   *Document
+	names []string // of the providers, sorted
+	found []Problem
+}
+
+// FindProblems computes Problems from the other fields. It is the only judge of what needs attention.
+func (d *Document) FindProblems() []Problem {
+	f := finder{doc: d, names: slices.Sorted(maps.Keys(d.Providers))}
+	f.findOutages()
+	f.findLimits()
+	f.findForecasts()
+	f.findStatedLimits()
+	f.findKeys()
+	f.findUpstreams()
+	f.findMembers()
+	f.findAdoptable()
+	for i := range f.found {
+		if f.found[i].stopsProvider(d) {
+			f.found[i].Level = LevelBad
+		}
+	}
+	states := len(f.found)
+	f.findEffects()
+	all := slices.Concat(f.found[states:], f.found[:states])
+	slices.SortStableFunc(all, func(a, b Problem) int { return cmp.Compare(a.Level, b.Level) }) // bad, then warn
+	return all
+}
+
+// add adds a problem if it has subjects.
+func (f *finder) add(kind string, subjects []string) {
+	if len(subjects) > 0 {
+		f.found = append(f.found, newProblem(kind, subjects...))
+	}
+}
+
+func (f *finder) providers(kind string, match func(*Provider) bool) {
+	var who []string
+	var p Provider
+	for _, name := range f.names {
+		p = f.doc.Providers[name]
+		if match(&p) {
+			who = append(who, name)
+		}
+	}
+	f.add(kind, who)
+}
+
+func (f *finder) accounts(kind string, match func(*Account) bool) {
+	var who []string
+	for _, name := range f.names {
+		all := f.doc.Providers[name].Accounts
+		for i := range all {
+			if match(&all[i]) {
+				who = append(who, name+"/"+all[i].Name)
+			}
+		}
+	}
+	f.add(kind, who)
+}
+
+func (f *finder) nodes(kind string, match func(*Node) bool) {
+	var who []string
+	for i := range f.doc.Nodes {
+		if match(&f.doc.Nodes[i]) {
+			who = append(who, f.doc.Nodes[i].ID)
+		}
+	}
+	f.add(kind, who)
+}
+
+// stopsProvider reports whether the problem says why a provider has no account left that serves.
+func (p *Problem) stopsProvider(doc *Document) bool {
+	causes := advices[p.Kind].causes
+	return (slices.Contains(causes, "quota") || slices.Contains(causes, "no_key")) && slices.ContainsFunc(p.Subjects, func(subject string) bool {
+		name, _, _ := strings.Cut(subject, "/")
+		provider := doc.Providers[name]
+		return provider.HasNoServingAccount()
+	})
+}
+
+// findEffects adds what callers experience.
+func (f *finder) findEffects() {
+	for _, a := range slices.Concat(f.doc.Attention, f.doc.Unresolved) {
+		f.addEffect(LevelBad, a)
+	}
+	for _, name := range f.names {
+		o := f.doc.Providers[name].Outcomes
+		for _, c := range o.Causes {
+			part := ratio(c.PerSecond, o.Total(), 0)
+			if part >= notablePart && c.PerSecond >= strayRate && !canBeStray(c.Cause) {
+				f.addEffect(LevelWarn, newAttention(name, nil, c, part))
+			}
+		}
+	}
+}
+
+// addEffect adds a to the problem that explains it, or as a problem of its own.
+func (f *finder) addEffect(level string, a Attention) {
+	for _, p := range f.found {
+		if i := indexOfCause(p.Effects, a.Provider, a.Cause); i >= 0 {
+			callers := slices.Concat(p.Effects[i].Callers, a.Callers)
+			slices.Sort(callers)
+			p.Effects[i].Callers = slices.Compact(callers)
+			return
+		}
+	}
+	i := slices.IndexFunc(f.found, func(p Problem) bool { return p.explains(&a) })
+	if i < 0 {
+		i = len(f.found)
+		f.found = append(f.found, notServed(&a))
+	}
+	p := &f.found[i]
+	p.Effects = append(p.Effects, a)
+	if level == LevelBad {
+		p.Level = LevelBad
+	}
+}
+
+const kindNotServed = "not_served"
+
+func notServed(a *Attention) Problem {
+	d, caller := Describe(a.Cause), ""
+	if len(a.Callers) > 0 {
+		caller = a.Callers[0]
+	}
+	return Problem{Kind: kindNotServed, Level: LevelWarn, Text: d.Text, About: "requests", Remedy: d.Remedy, Command: d.CommandFor(a.Provider, caller)}
+}
+
+// explains reports whether the problem is about the state that causes a.
+func (p *Problem) explains(a *Attention) bool {
+	if p.Kind == kindNotServed {
+		return p.Effects[0].Cause == a.Cause
+	}
+	return slices.Contains(advices[p.Kind].causes, a.Cause) && slices.ContainsFunc(p.Subjects, func(subject string) bool {
+		name, rest, _ := strings.Cut(subject, "/")
+		switch a.Cause {
+		case "global", "per_ip":
+			return name == a.Cause
+		case "budget":
+			return rest == a.Provider && (a.Callers == nil || slices.Contains(a.Callers, name))
+		}
+		return name == a.Provider
+	})
+}
