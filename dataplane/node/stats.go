@@ -40,6 +40,7 @@ func (n *Node) stats() *wire.Stats {
 		one.Open = p.Breaker.Stats(n.clock()).State == outcome.Open
 		one.Sockets = p.Metrics.Sockets.Open.Load()
 		one.Chain = n.chainStats(p, chains)
+		one.Paid = p.Metrics.PaidLastDay()
 		one.ItemBackOffs = p.ItemBackOffs(n.clock())
 		one.UnusedKeys = unusedKeys(p.Accounts, n.clock())
 		s.Providers = append(s.Providers, one)

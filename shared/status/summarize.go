@@ -139,6 +139,7 @@ func (s *sums) add(p *wire.ProviderStats) {
 	s.Sockets += p.Sockets
 	s.Chain = addChain(s.Chain, p.Chain)
 	s.ItemBackOffs = slices.Concat(s.ItemBackOffs, p.ItemBackOffs)
+	s.Paid = addPaid(s.Paid, p.Paid)
 	s.Waited.Merge(&p.Waited)
 	s.missing = s.missing || !p.Credential
 	for _, key := range p.UnusedKeys {
@@ -213,6 +214,10 @@ func describeProvider(c Cluster, name string, s *sums) Provider {
 		Credential:       "ok",
 		Accounts:         describeAccounts(c, name, s.unusedKeys),
 	}
+	settings := c.Document.Providers[name]
+	p.URL = callURL(c.Members, settings.Prefix)
+	p.Upstream = shownUpstream(settings.Upstream)
+	p.Paid = describePaid(s.Paid, &settings)
 	if b.State == wire.BreakerClosed {
 		p.OpenOn = slices.Sorted(slices.Values(s.openOn))
 	}

@@ -206,6 +206,8 @@ func (p *Proxy) finish(x *exchange) {
 		p.record(x)
 	} else if s, ok := x.session.(*part); ok {
 		s.whole.absorb(x)
+	} else {
+		x.countPaid()
 	}
 	p.inFlight.Add(-1)
 	if x.mode == forRefresh {

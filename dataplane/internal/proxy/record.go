@@ -84,6 +84,7 @@ func (p *Proxy) record(x *exchange) {
 	}
 	x.tallyUnpriced()
 	x.tally()
+	x.countPaid()
 	x.scratch = record.Append(x.scratch[:0], entry)
 	p.AccessLog(x.scratch)
 	if x.span.Sampled {

@@ -163,6 +163,7 @@ func (b *batch) findResult(t *Turn, i int, now int64) (found bool) {
 	b.appendKey(t, i)
 	start := len(b.bodies)
 	if b.head, b.bodies, found = t.get(now, b.head[:0], b.bodies); !found {
+		b.findSibling(t, i, now)
 		return false
 	}
 	meta, _, ok := cache.ParseHead(b.head)

@@ -44,6 +44,7 @@ func (s single) take(t *Turn, method outcome.Method, now int64) (found bool) {
 	stored.Found = false
 	t.appendKey(method)
 	if stored.head, stored.Body, found = t.get(now, stored.head[:0], stored.Body[:0]); !found {
+		t.findSibling(now)
 		return false
 	}
 	meta, block, ok := cache.ParseHead(stored.head)

@@ -75,6 +75,10 @@ type of struct {
 	resource int  // bytes of key that name the resource
 	varies   bool // something is stored, for other values of what Vary names
 
+	hasOthers bool // the last lookup has met responses for other requests
+	lookedAt  int64
+	sibling   sibling
+
 	asksPlain  bool          // see AskPlain
 	background bool          // no client waits for the answer
 	validating bool          // the provider is asked whether the stored response still holds
@@ -235,7 +239,7 @@ func (t *Turn) nameTarget() {
 
 // get looks for the latest response that is stored for requests like the one with t.key.
 func (t *Turn) get(now int64, head, body []byte) (h, b []byte, found bool) {
-	t.varies = false
+	t.varies, t.hasOthers = false, false
 	if h, b, found = t.store.Get(t.key[:t.resource], (*chooser)(t), now, head, body); !found && t.varies {
 		t.Status.Why = decision.VaryMiss
 	}
@@ -249,6 +253,7 @@ type chooser Turn
 func (c *chooser) Choose(entry, head []byte) (rank int64, ok bool) {
 	ok, varies := c.parts.Matches(entry, c.key, c.resource)
 	c.varies = c.varies || varies
+	c.hasOthers = c.hasOthers || !ok
 	return cache.StoredAt(head), ok
 }
 

@@ -67,6 +67,7 @@ var ownFamilies = []family{
 	{"api_proxy_limit_tokens", "gauge", "Requests that this node could admit at once under a limit."},
 	{"api_proxy_log_dropped_total", "counter", "Log lines dropped because the disk was slow or full."},
 	{"api_proxy_nats_connected", "gauge", "1 while the node is connected to NATS."},
+	{"api_proxy_paid_requests_total", "counter", "Requests that the provider has charged, by the reason for which the cache could not serve them."},
 	{"api_proxy_per_ip_evicted_total", "counter", "Client addresses that were removed from the per_ip limit because its memory was full."},
 	{"api_proxy_provider_health", "gauge", "State of the circuit breaker: 1 closed, 0.5 half-open, 0 open."},
 	{"api_proxy_rate_limited_total", "counter", "Requests refused by a limit, by limit."},

@@ -70,6 +70,7 @@ func (n *Node) Tick(now int64) {
 	withLatency := n.ticks%latencyEvery == 0
 	n.mu.Unlock()
 	for _, p := range n.sorted() {
+		p.paidDay.tick(now)
 		p.history.addCounts(now, p.counts())
 		p.endings.tick(now, time.Now())
 		if withLatency {

@@ -38,6 +38,7 @@ var promised = map[string]string{
 	"api_proxy_circuit_breaker_failures":        "gauge",
 	"api_proxy_circuit_breaker_half_open_slots": "gauge",
 	"api_proxy_cache_hits_total":                "counter",
+	"api_proxy_paid_requests_total":             "counter",
 	"api_proxy_cache_misses_total":              "counter",
 	"api_proxy_degraded_responses_total":        "counter",
 	"api_proxy_rate_limited_total":              "counter",

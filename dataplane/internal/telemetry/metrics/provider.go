@@ -108,6 +108,8 @@ type Provider struct {
 	waived      counters[outcome.LimitScope]
 	cacheHits   counters[Cache]
 	cacheMisses *vm.Counter
+	paid        counters[outcome.PaidReason]
+	paidDay     *paidDay
 	degraded    counters[Degraded]
 	latency     latency.Histogram
 	exemplars   exemplars         // of latency
@@ -146,6 +148,8 @@ func newProvider(set *vm.Set, name string, now int64) *Provider {
 		waived:      newCounters(set, outcome.LimitScopes, "api_proxy_would_refuse_total", labels, "limit"),
 		cacheHits:   newCounters(set, CacheMiss, "api_proxy_cache_hits_total", labels, "cache_type"),
 		cacheMisses: single("api_proxy_cache_misses_total"),
+		paid:        newCounters(set, outcome.PaidReasons, "api_proxy_paid_requests_total", labels, "reason"),
+		paidDay:     newPaidDay(now),
 		degraded:    newCounters(set, degradeds, "api_proxy_degraded_responses_total", labels, "reason"),
 		leaderWaits: single("api_proxy_leader_waits_total"),
 		history:     newHistory(now),

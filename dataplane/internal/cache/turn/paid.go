@@ -1,0 +1,80 @@
+package turn
+
+import (
+	"apiproxy.internal/dataplane/internal/cache"
+	"apiproxy.internal/dataplane/internal/cache/decision"
+	"apiproxy.internal/dataplane/internal/outcome"
+)
+
+// sibling is a fresh response that is stored for the same resource, but for other header fields. It
+// is the evidence that a header has caused a miss.
+type sibling struct {
+	cache.Difference
+	found bool
+	meta  cache.Meta
+}
+
+// siblingFinder is a Turn that looks for the sibling with the fewest differences, and then the newest.
+type siblingFinder Turn
+
+// Choose implements store.Chooser. It chooses nothing, so that nothing is copied or counts as used.
+func (f *siblingFinder) Choose(entry, head []byte) (rank int64, ok bool) {
+	meta, _, ok := cache.ParseHead(head)
+	if !ok || f.plan.Cache.Evaluate(&meta, &f.Directives, f.lookedAt).Use == cache.Questioned {
+		return 0, false
+	}
+	d, ok := f.parts.Compare(entry, f.key, f.resource)
+	best := &f.sibling
+	if ok && (!best.found || d.Fields < best.Fields || d.Fields == best.Fields && meta.Stored > best.meta.Stored) {
+		*best = sibling{Difference: d, found: true, meta: meta}
+	}
+	return 0, false
+}
+
+// findSibling follows a lookup that has found nothing. It reports whether that is now explained.
+func (t *Turn) findSibling(now int64) bool {
+	if !t.hasOthers || t.varies || t.sibling.found {
+		return false
+	}
+	t.lookedAt = now
+	t.store.Get(t.key[:t.resource], (*siblingFinder)(t), now, nil, nil)
+	return t.sibling.found
+}
+
+// findSibling also asks the chain whether the sibling of the call at place i still holds.
+func (b *batch) findSibling(t *Turn, i int, now int64) {
+	if t.findSibling(now) {
+		other := result{subject: b.results[i].subject, meta: t.sibling.meta, counted: true}
+		t.sibling.found = b.judge(t, &other, now).Use != cache.Questioned
+	}
+}
+
+// WhyPaid says why the cache could not serve a finished request. The header's name is valid until Clear.
+func (t *Turn) WhyPaid() (reason outcome.PaidReason, header []byte) {
+	why, unstored := t.Status.Why, t.Status.Unstored
+	switch {
+	case why == decision.Bypass, why == decision.Probe:
+		return outcome.PaidBypass, nil
+	case !t.TakesPart():
+		return outcome.PaidUncacheable, nil
+	case t.plan.Cache.KnowsCaller(&t.Directives) && (why == decision.Request || unstored == cache.NotShared):
+		return outcome.PaidUncacheable, nil
+	case why == decision.Request && !t.Directives.TakesStored(), unstored == cache.RequestNoStore:
+		return outcome.PaidNoCache, nil
+	case unstored == cache.NotShared:
+		return outcome.PaidCredentials, nil
+	case unstored == cache.SetsCookie:
+		return outcome.PaidSetCookie, nil
+	case unstored == cache.TooLarge:
+		return outcome.PaidTooLarge, nil
+	case unstored != cache.Stored && unstored != cache.Overtaken:
+		return outcome.PaidUnstorable, nil
+	case why == decision.Stale, why == decision.Request:
+		return outcome.PaidExpired, nil
+	case why == decision.VaryMiss:
+		return outcome.PaidVariant, nil
+	case t.sibling.found:
+		return t.sibling.Reason, t.sibling.Header
+	}
+	return outcome.PaidMiss, nil
+}

@@ -1,0 +1,26 @@
+package proxy
+
+import (
+	"apiproxy.internal/dataplane/internal/outcome"
+	"apiproxy.internal/shared/config"
+)
+
+// countPaid counts a finished request that has cost something. Without a plan, each response of the
+// provider costs one unit.
+func (x *exchange) countPaid() {
+	cost := x.ticket.Charged
+	if x.Account == nil && x.attempts > 0 && x.answered {
+		cost = config.Unit
+	}
+	if cost <= 0 {
+		return
+	}
+	reason, header := x.turn.WhyPaid()
+	if x.mode != forCaller {
+		reason, header = outcome.PaidBackground, nil
+	}
+	if header != nil && x.snap.Leaks(header) {
+		header = nil
+	}
+	x.plan.Metrics.Paid(reason, header, int64(cost))
+}
