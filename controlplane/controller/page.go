@@ -20,12 +20,14 @@ type page struct {
 	mu       sync.Mutex
 	recorder statusview.Recorder
 	months   func() []usage.Month // computed when somebody looks
+	savings  map[string][]status.Saving
 }
 
-func (p *page) setUsage(months func() []usage.Month) {
+func (p *page) setUsage(months func() []usage.Month, savings map[string][]status.Saving) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.months = months
+	p.savings = savings
 }
 
 func newPage(hub *events.Hub) *page {
@@ -51,11 +53,11 @@ func (p *page) record(ctx context.Context, source func() status.Document) {
 
 func (p *page) Render(w io.Writer, doc status.Document, languages, filter string) error {
 	p.mu.Lock()
-	history, months := p.recorder.History(), p.months
+	history, months, savings := p.recorder.History(), p.months, p.savings
 	p.mu.Unlock()
 	return statusview.Render(w, statusview.Page{
 		Status: doc, History: history, Events: p.hub.Newest(statusview.MaxEvents), Languages: languages,
-		Usage: months(), Filter: filter,
+		Usage: months(), SavedToday: savings, Filter: filter,
 	})
 }
 

@@ -57,6 +57,6 @@ func (c *Controller) showUsage(month map[string]wire.Day) map[string]wire.Day {
 	}
 	maps.DeleteFunc(month, func(date string, _ wire.Day) bool { return date < oldest })
 	days, doc := maps.Clone(month), c.usage.Document()
-	c.page.setUsage(sync.OnceValue(func() []usage.Month { return usage.Months(now, days, doc) }))
+	c.page.setUsage(sync.OnceValue(func() []usage.Month { return usage.Months(now, days, doc) }), usage.SavingsToday(now, days, doc))
 	return month
 }

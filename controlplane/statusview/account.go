@@ -17,16 +17,18 @@ type accountView struct {
 
 type windowView struct {
 	Level  string
-	Text   string // "Limit per month: 62 % used, lasts until the 27th"
-	Amount string // "18.6M of 30M"
-	More   string // "18.6M of 30M CU, 1.2M of it used by others"
-	Fill   string // of the bar, 0 to 100
+	Text   string      // "Limit per month: 62 % used, lasts until the 27th"
+	Amount string      // "18.6M of 30M"
+	More   string      // "18.6M of 30M CU, 1.2M of it used by others"
+	Fill   string      // of the bar, 0 to 100
+	Period *periodView // replaces the bar; may be nil
 }
 
 // maxAccounts is how many accounts of a provider are shown.
 const maxAccounts = 6
 
-func (lang *language) newAccountViews(now time.Time, accounts []status.Account) (views []accountView, more string) {
+func (lang *language) newAccountViews(p *Page, provider string) (views []accountView, more string) {
+	now, accounts := p.Status.GeneratedAt, p.Status.Providers[provider].Accounts
 	for i := range accounts {
 		if i == maxAccounts {
 			return views, lang.say("and %s more", lang.plural(len(accounts)-i, "account"))
@@ -46,6 +48,9 @@ func (lang *language) newAccountViews(now time.Time, accounts []status.Account) 
 		}
 		for _, w := range a.Windows {
 			v.Windows = append(v.Windows, lang.newWindowView(now, a.Unit, w))
+		}
+		if len(a.Windows) > 0 {
+			v.Windows[0].Period = lang.newPeriodView(now, &a.Windows[0], p.monthOf(provider, a))
 		}
 		views = append(views, v)
 	}

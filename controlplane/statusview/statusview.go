@@ -44,6 +44,8 @@ type Page struct {
 	OutdatedPlans []string
 	// Usage is that of the accounts that were used, by name.
 	Usage []Month
+	// SavedToday is what the cache has saved at each provider since midnight UTC.
+	SavedToday map[string][]status.Saving
 	// Filter leaves the providers, accounts and budgets whose name contains it.
 	Filter string
 }

@@ -23,16 +23,13 @@ const (
 )
 
 type monthView struct {
-	Name, Level    string
-	Outlook        string // "62 % of the month, lasts until the 27th"
-	Figures        []figure
-	Limit          string // empty = no burn-down
-	Left, Expected string // paths
-	Begin, End     string
-	Now            string // its place in the charts
-	Peak           string
-	Callers        []partView
-	Methods        []partView
+	Name, Level string
+	Outlook     string // "62 % of the month, lasts until the 27th"
+	Figures     []figure
+	Begin, End  string
+	Peak        string
+	Callers     []partView
+	Methods     []partView
 }
 
 type figure struct{ Name, Amount, Money string }
@@ -59,19 +56,19 @@ func (lang *language) newMonthViews(p *Page) (views []monthView, more string) {
 }
 
 func (lang *language) newMonthView(doc *status.Document, m *Month) monthView {
-	v := monthView{Name: m.Name, Level: ok, Begin: m.Begin.Format("01-02"), End: m.End.Format("01-02"), Now: short(chartX(m, doc.GeneratedAt))}
-	more := m.StillToBeCharged
+	v := monthView{Name: m.Name, Level: ok, Begin: m.Begin.Format("01-02"), End: m.End.Format("01-02")}
+	more, known := m.StillToBeCharged, true
 	if w := limitOf(doc, m); w != nil {
 		window := lang.newWindowView(doc.GeneratedAt, m.Unit, *w)
-		v.Level, v.Outlook, v.Limit = window.Level, window.Text, lang.amount(w.Limit)
-		more = min(more, max(w.Limit-w.Used, 0))
-		if w.Forecast != nil {
-			more = max(w.Limit-w.Used, 0)
-		}
-		v.Left, v.Expected = burnDown(doc.GeneratedAt, m, w, more)
+		v.Level, v.Outlook = window.Level, window.Text
+		more, known = expectedUse(doc.GeneratedAt, w, m)
+	}
+	forecast := figure{Name: lang.say("forecast"), Amount: none}
+	if known {
+		forecast = lang.newFigure(m, "forecast", m.Charged+math.Round(more))
 	}
 	v.Figures = []figure{
-		lang.newFigure(m, "spent so far", m.Charged), lang.newFigure(m, "forecast", m.Charged+math.Round(more)), lang.newFigure(m, "saved by cache", m.Saved),
+		lang.newFigure(m, "spent so far", m.Charged), forecast, lang.newFigure(m, "saved by cache", m.Saved),
 	}
 	if m.Unpriced > 0 {
 		v.Figures = append(v.Figures, figure{Name: lang.say("unpriced requests"), Amount: lang.count(m.Unpriced)})
@@ -131,9 +128,9 @@ func largest(amounts map[string]float64, n int) []string {
 	return names[:min(n, len(names))]
 }
 
-// chartX is the place of a moment in both charts of a month.
+// chartX is the place of a moment in the chart of a month.
 func chartX(m *Month, t time.Time) float64 {
-	return min(max(float64(t.Sub(m.Begin))/float64(max(m.End.Sub(m.Begin), 1)), 0), 1) * chartWidth
+	return elapsed(m.Begin, m.End, t) * chartWidth
 }
 
 // midnight is the start of a month's day.
@@ -146,28 +143,6 @@ func sumOf(day map[string]float64) (sum float64) {
 		sum += units
 	}
 	return sum
-}
-
-// burnDown draws what was left of the window. It goes back from the window's own count, which
-// includes use by others.
-func burnDown(now time.Time, m *Month, w *status.Window, more float64) (left, expected string) {
-	point := func(t time.Time, used float64) string {
-		return short(chartX(m, t)) + " " + short(min(max(used/w.Limit, 0), 1)*chartHeight)
-	}
-	start, used := "M"+point(now, w.Used), w.Used
-	var path strings.Builder
-	for day, callers := range slices.Backward(m.Days) {
-		used -= sumOf(callers)
-		path.WriteString("L" + point(midnight(m, day), used))
-	}
-	end := m.End
-	if w.Forecast != nil {
-		end = *w.Forecast
-	}
-	if end.After(now) {
-		expected = start + "L" + point(end, w.Used+more)
-	}
-	return start + path.String(), expected
 }
 
 // stack draws the days, with one path for each of the largest callers and one for the rest.

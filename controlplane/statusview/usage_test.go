@@ -16,7 +16,7 @@ func TestUsageView(t *testing.T) {
 	end, spent := begin.AddDate(0, 1, 0), begin.AddDate(0, 0, 8)
 	page := render(t, Page{
 		Status: status.Document{GeneratedAt: begin.Add(48 * time.Hour), Callers: []status.Caller{{Name: "job"}}, Providers: map[string]status.Provider{"p": {State: "closed", Accounts: []status.Account{
-			{Name: "main", State: status.AccountOK, Windows: []status.Window{{Name: "month", Limit: 16e6, Used: 4e6, ResetsAt: &end, Forecast: &spent}}},
+			{Name: "main", State: status.AccountOK, Windows: []status.Window{{Name: "month", Limit: 16e6, Used: 4e6, BeganAt: begin, ResetsAt: &end, Forecast: &spent}}},
 		}}}, Budgets: []status.Budget{{Caller: "job", Provider: "p", Windows: []status.BudgetWindow{{Window: status.Window{Name: "day", Limit: 10, Used: 5}}}}}},
 		Usage: []Month{{
 			Name: "p/main", Providers: []string{"p"}, Label: "main", Unit: "CU", Begin: begin, End: end, Limited: true, Charged: 4e6, Saved: 1e6,
@@ -25,7 +25,7 @@ func TestUsageView(t *testing.T) {
 		}},
 	})
 	for _, want := range []string{
-		`d="M16 20L16 20L8 10L0 0"`, `d="M16 20L64 80"`, // what was left, and the forecast
+		`d="M16 60L16 60L8 70L0 80"`, `d="M16 60L64 0"`, "even pace 1.07M", // what was used, and the forecast
 		`d="M8.8 40V0H15.2V40Z"`, // web on top of job
 		"1.80 USD", "7.20 USD", "0.45 USD", "lasts until the 9th", "&lt;b&gt;", "p · Limit per day", "used, not enforced",
 	} {

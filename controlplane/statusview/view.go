@@ -41,12 +41,15 @@ type summary struct {
 	Revision, Running          string // 7, "on 3 of 3 nodes"
 	Author, Changed, ChangedAt string
 	Drift                      string
+	LastHour, LastHourServed   string
+	HasRates                   bool
 }
 
 type limitView struct {
 	Name, Title string
 	Path        string // of the API, below limits/
 	Unlimited   bool
+	Hidden      bool // it is unlimited, but a plan is enforced
 	Level       string
 	Used        string // "212/s of 300/s"
 	Percent     string
@@ -79,6 +82,9 @@ type providerView struct {
 	Accounts         []accountView
 	MoreAccounts     string // how many are not shown
 	Spark            spark
+	Overview         overview
+
+	HasRates, HasLatency bool
 }
 
 type nodeView struct {
@@ -113,7 +119,10 @@ func (lang *language) newView(p Page) view {
 	v.Months, v.MoreMonths = lang.newMonthViews(&p)
 	names, v.ProviderCount = lang.shownProviders(&p, names)
 	for _, name := range names {
-		pv := lang.newProviderView(doc.GeneratedAt, name, doc.Providers[name])
+		provider := doc.Providers[name]
+		pv := lang.newProviderView(doc.GeneratedAt, name, provider)
+		pv.Overview = lang.newOverview(doc.GeneratedAt, &provider, p.SavedToday[name])
+		pv.Accounts, pv.MoreAccounts = lang.newAccountViews(&p, name)
 		pv.Spark = lang.newSpark(doc.GeneratedAt, p.History[name])
 		v.Providers = append(v.Providers, pv)
 	}
@@ -152,6 +161,8 @@ func (lang *language) newSummary(doc *status.Document) summary {
 		Revision: revision(doc.Config.Revision), Running: lang.say("on %s of %s", lang.count(int64(running)), lang.plural(here, "node")),
 		Author: cmp.Or(doc.Config.Author, none), Drift: doc.Config.Drift.String(),
 	}
+	s.HasRates = requests > 0 || inFlight > 0
+	s.LastHour, s.LastHourServed = lang.lastHourOfAll(doc)
 	if !doc.Config.UpdatedAt.IsZero() {
 		s.Changed = lang.ago(doc.GeneratedAt, doc.Config.UpdatedAt)
 		s.ChangedAt = stamp(doc.Config.UpdatedAt)
@@ -198,7 +209,8 @@ func (lang *language) newProviderView(now time.Time, name string, p status.Provi
 		Credential: lang.say(cmp.Or(p.KeyState(), "unknown")), CredentialLevel: ok,
 		Limit: lang.newLimitView(name, lang.say("Our rate limit"), "per_provider/"+name, p.Limit),
 	}
-	v.Accounts, v.MoreAccounts = lang.newAccountViews(now, p.Accounts)
+	v.HasRates, v.HasLatency = p.RequestsPerSecond > 0 || p.Outcomes.Total() > 0, p.LatencyMS.P99 > 0
+	v.Limit.Hidden = p.Limit == nil && len(p.Accounts) > 0
 	v.Level, v.StateWord = lang.health(&p)
 	if p.KeyState() == status.KeyUntried {
 		v.CredentialLevel = ""

@@ -346,6 +346,7 @@ func TestPhone(t *testing.T) {
 	if width != 360 {
 		t.Errorf("the page is %d pixels wide on a screen of 360", width)
 	}
+	must(t, p.Run(`document.querySelectorAll("details").forEach((e) => e.open = true)`))
 	must(t, p.Run(card("zerion")+`.querySelector("[data-do=breaker]").click()`))
 	width = eval[int](t, p, `Math.max(document.documentElement.scrollWidth, document.querySelector("#breaker-dialog").scrollWidth + 24)`)
 	if width > 360 {

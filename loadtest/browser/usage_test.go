@@ -34,7 +34,7 @@ func withUsage(providers int) statusview.Page {
 			m.Days = append(m.Days, callers)
 		}
 		m.Saved, m.StillToBeCharged = m.Charged/3, m.Charged*0.7
-		w := status.Window{Name: "month", Limit: 3000 * scale, Used: m.Charged, ResetsAt: &end}
+		w := status.Window{Name: "month", Limit: 3000 * scale, Used: m.Charged, BeganAt: begin, ResetsAt: &end}
 		if name == "alchemy" {
 			m.Unit, m.Price, w.Forecast = "CU", &config.Price{Amount: 450_000_000, Per: 1e6 * config.Unit, Currency: "USD"}, &spent
 			m.Methods = map[string]float64{"eth_getLogs": m.Charged * 0.6, "eth_call": m.Charged * 0.3, "eth_getBlockTransactionCountByNumber": m.Charged * 0.1}
@@ -60,7 +60,7 @@ func TestUsageFitsTheScreen(t *testing.T) {
 		p, err := browser(t).Open(c.URL+"/status?lang="+view.lang, view.screen)
 		must(t, err)
 		must(t, p.Wait(name+" has the charts and does not scroll sideways",
-			`document.querySelectorAll("#usage .chart").length === 4 && document.documentElement.scrollWidth <= document.documentElement.clientWidth`))
+			`document.querySelectorAll("#providers .chart, #usage .chart").length === 4 && document.documentElement.scrollWidth <= document.documentElement.clientWidth`))
 		if dir := os.Getenv("APIPROXY_SCREENSHOTS"); dir != "" {
 			picture, err := p.Screenshot()
 			must(t, err)
@@ -78,4 +78,16 @@ func TestFilter(t *testing.T) {
 	if !eval[bool](t, p, `document.activeElement.value === "gecko" && location.search === "?filter=gecko"`) {
 		t.Error("the filter has lost its focus or text, or is not in the address")
 	}
+}
+
+func TestPhoneFoldsAllButProblemsAndQuotas(t *testing.T) {
+	t.Parallel()
+	c := startController(t, withUsage(3))
+	p := open(t, c, Screen{Width: 360, Height: 740})
+	must(t, p.Wait("problems and quotas within three screens", `document.documentElement.scrollHeight < 3 * 740 &&
+		[...document.querySelectorAll("#notes, #providers .chart")].every((e) => e.checkVisibility())`))
+	must(t, p.Run(`document.querySelector("nav [href='#h-nodes']").click()`))
+	c.change(func(page *statusview.Page) { page.Status.Nodes[0].State = status.Suspect })
+	must(t, p.WaitNode("node-1", "suspect"))
+	must(t, p.Wait("only the nodes stay unfolded", `document.querySelectorAll("details[open]").length === 1 && document.querySelector("#nodes").checkVisibility()`))
 }

@@ -53,6 +53,8 @@ type Window struct {
 	Closed      *Closed    `json:"closed,omitempty" doc:"While a response of the provider keeps the window closed."`
 	Stated      *Stated    `json:"stated,omitempty" doc:"If the provider states another limit than is configured. The lower of the two is in force, and is in limit."`
 
+	BeganAt time.Time `json:"began_at,omitzero" doc:"When the window was last reset; absent if it refills continuously."`
+
 	Pacing        *Pacing `json:"pacing,omitempty" doc:"While older data is served so that the window lasts."`
 	PacingCommand string  `json:"pacing_command,omitempty" doc:"The command that turns pacing on, if the window will be spent early and pacing can help."`
 }
@@ -193,6 +195,9 @@ func describeKey(c Cluster, name string, unused bool) Key {
 
 func describeWindow(w config.Window, s period.Status) Window {
 	out := Window{Name: w.Of, Limit: units(int64(w.Limit)), Used: units(s.Used), Foreign: units(s.Foreign), ResetsAt: moment(s.End), Forecast: moment(s.Forecast)}
+	if w.Kind == config.Period && !s.End.IsZero() {
+		out.BeganAt = w.Calendar.Period(s.End.Add(-time.Nanosecond)).Begin.UTC()
+	}
 	if w.Kind == config.Period {
 		out.Reserved = units(min(s.Unspent, max(int64(w.Limit)-s.Used, 0)))
 		out.Unaccounted = units(min(s.Unaccounted, max(int64(w.Limit)-s.Used, 0)))

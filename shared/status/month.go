@@ -21,3 +21,9 @@ type Month struct {
 	Unpriced         int64   // requests whose cost Charged lacks
 	StillToBeCharged float64 // until End, at the pace of yesterday and today
 }
+
+// Saving is what the cache has saved at a provider, beside what was charged in the same time.
+type Saving struct {
+	Unit           string
+	Charged, Saved float64
+}

@@ -30,6 +30,7 @@ const fetchPage = () => new Promise((resolve) => {
 // others by their place.
 function morph(a, b) {
   if (a.hasAttribute("data-local")) return; // the script's own, not the server's
+  if (a.nodeName === "DETAILS") b.open = a.open; // The reader decides what is folded.
   for (const name of a.getAttributeNames()) if (!b.hasAttribute(name)) a.removeAttribute(name);
   for (const { name, value } of b.attributes) if (a.getAttribute(name) !== value) a.setAttribute(name, value);
   const key = (n) => n.dataset?.key, wanted = new Set([...b.children].map(key)), rows = new Map();
@@ -48,6 +49,13 @@ function morph(a, b) {
   while (at) { const next = at.nextSibling; at.remove(); at = next; }
 }
 
+// A phone shows problems and quotas, and folds the rest.
+function fold(page) {
+  if (!matchMedia("(max-width: 640px)").matches) return;
+  for (const e of page.querySelectorAll("details")) e.open = false;
+}
+const unfold = (e) => e?.closest("details")?.setAttribute("open", "");
+
 // ---- once a second ----
 const version = (page) => page.querySelector("script[src]")?.getAttribute("src");
 let newest = "", changedAt = Date.now(); // the time that the newest page shows, and when it came
@@ -57,6 +65,7 @@ function show(page) {
     trouble = t("The controller has another version of this page; reload it");
     return;
   }
+  fold(page);
   morph(document.querySelector("main"), page.querySelector("main"));
   morph($("updated"), page.getElementById("updated"));
   document.title = page.title;
@@ -337,6 +346,7 @@ async function changeBreaker(form) {
   if (got) say(form, "ok", { trip: t("Tripped: nothing is sent to it."), reset: t("Reset: it is closed."), auto: t("Automatic again.") }[action]);
 }
 document.addEventListener("click", (event) => {
+  unfold($(event.target.closest("a")?.hash.slice(1)));
   const button = event.target.closest("button[data-do]");
   if (!button) return;
   const name = button.closest("[data-key]")?.dataset.key, inCard = button.closest("#providers");
@@ -351,6 +361,7 @@ document.addEventListener("click", (event) => {
   case "explain": {
     const form = $("explain").querySelector("form");
     form.elements.namedItem("id").value = button.dataset.id;
+    unfold(form);
     form.scrollIntoView({ block: "nearest" });
     explain(form);
     break;
@@ -385,6 +396,8 @@ $("breaker-dialog").addEventListener("change", (event) => {
 });
 
 document.documentElement.classList.add("scripted");
+fold(document);
+unfold($(location.hash.slice(1)));
 poll();
 setInterval(() => { if (trouble) freshness(); }, PERIOD);
 findAPI();

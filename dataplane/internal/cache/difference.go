@@ -14,44 +14,49 @@ type Difference struct {
 	Fields int    // how many of the request's fields differ
 }
 
-// maxCompared bounds the work of Compare, in bytes of a key's fields.
-const maxCompared = 2 << 10
+// maxCompared bounds the fields of a key that Compare reads, because its work is quadratic.
+const maxCompared = 16
 
 // Compare explains why an entry does not match; key and n are those of the request. It reports false
 // if the entry is for another method, or is selected by Vary alone.
 func (k *Key) Compare(entry, key []byte, n int) (Difference, bool) {
 	stored, isComparable := bytes.CutPrefix(entry, key[:n+2])
 	own := key[n+2:]
-	if !isComparable || key[n+1] != allFields || max(len(own), len(stored)) > maxCompared {
+	if !isComparable || key[n+1] != allFields || max(bytes.Count(own, []byte{0}), bytes.Count(stored, []byte{0})) > maxCompared {
 		return Difference{}, false
 	}
-	var d Difference
-	var unexpected, intended bool
+	variant := Difference{Reason: outcome.PaidVariant, Fields: len(k.Fields) + 1} // Any avoidable difference is closer.
+	if lacksName(own, stored) || lacksName(stored, own) {
+		return variant, true // A header that only some requests have is usually a switch, as for a test network.
+	}
+	d := Difference{Reason: outcome.PaidSpelling}
 	for field, rest := cutField(own); len(field) > 0; field, rest = cutField(rest) {
-		if hasField(stored, field) {
-			continue
-		}
-		d.Fields++
 		name := fieldName(field)
 		switch {
+		case hasField(stored, field):
+			continue
 		case k.isIntended(name, entry):
-			intended = true
+			return variant, true
 		case !isNegotiation(name):
-			d.Header = k.spelled(name)
+			d.Reason, d.Header = outcome.PaidHeader, k.spelled(name)
 		}
+		d.Fields++
 	}
-	for field, rest := cutField(stored); len(field) > 0; field, rest = cutField(rest) {
-		unexpected = unexpected || !isNegotiation(fieldName(field)) && !hasField(own, field)
-	}
-	switch {
-	case d.Header != nil && !intended:
-		d.Reason = outcome.PaidHeader
-	case intended, unexpected, k.Normalize:
-		d = Difference{Reason: outcome.PaidVariant, Fields: len(k.Fields) + 1} // Any avoidable difference is closer.
-	default:
-		d.Reason = outcome.PaidSpelling
+	if d.Reason == outcome.PaidSpelling && k.Normalize {
+		return variant, true
 	}
 	return d, true
+}
+
+// lacksName reports whether others have a header that fields do not, apart from those of negotiation.
+func lacksName(fields, others []byte) bool {
+	for field, rest := cutField(others); len(field) > 0; field, rest = cutField(rest) {
+		name := fieldName(field)
+		if !isNegotiation(name) && !inVariant(fields, name) {
+			return true
+		}
+	}
+	return false
 }
 
 // isIntended reports whether the operator or the entry's Vary says that a field changes the response.

@@ -30,7 +30,7 @@ func TestWhyPaid(t *testing.T) {
 		"header":           {requests: jobs, want: "miss=1 headerX-Job-Id=1"},
 		"header of a call": {requests: []string{call("X-Job-Id: 1"), call("X-Job-Id: 2")}, isRPC: true, want: "miss=1 headerX-Job-Id=1"},
 		"normalized":       {requests: jobs, key: &config.KeyRules{Normalize: true}, want: "miss=1 headerX-Job-Id=1"},
-		"new header":       {requests: []string{get(), get("X-Job-Id: 1")}, want: "miss=1 headerX-Job-Id=1"},
+		"new header":       {requests: []string{get(), get("X-Env: testnet")}, want: "miss=1 variant=1"},
 		"absent header":    {requests: []string{get("X-Job-Id: 1"), get()}, want: "miss=1 variant=1"},
 		"expired anyway":   {requests: jobs, pause: 61 * time.Second, want: "miss=2"},
 		"remedy":           {requests: jobs, key: &config.KeyRules{Ignore: []string{"X-Job-Id"}}, want: "miss=1"},
