@@ -3,9 +3,39 @@ package statusview
 // chineseTexts are all texts of the page in Chinese, by the English one. The values in place
 // of %s are in the same order, or have numbers. The words are those of docs/zh/operations.md.
 var chineseTexts = map[string]string{
+	// A provider's card.
+	"used %s":                        "已用 %s",
+	"even pace %s":                   "匀速 %s",
+	"no forecast yet":                "暂无预测",
+	"lasts, about %s":                "够用，预计约 %s",
+	"not in the cache":               "缓存中没有",
+	"expired in the cache":           "缓存已过期",
+	"another header value":           "请求头的值不同",
+	"headers spelled differently":    "请求头写法不同",
+	"another variant":                "另一个变体",
+	"the caller refused the cache":   "调用方拒绝使用缓存",
+	"credentials in the request":     "请求带有凭据",
+	"the response sets a cookie":     "响应设置了 Cookie",
+	"the response is too large":      "响应过大",
+	"the response may not be stored": "响应不允许存储",
+	"the request is never cached":    "此类请求从不缓存",
+	"the cache is bypassed":          "绕过了缓存",
+	"sent by the proxy itself":       "由代理自己发出",
+	"none since the start":           "启动以来没有",
+	"no requests":                    "没有请求",
+	"nothing yet":                    "暂无",
+	"Last hour":                      "最近一小时",
+	"Last success":                   "上次成功",
+	"Cache saved today":              "今日缓存节省",
+	"Details and actions":            "详情与操作",
+	"Why requests were paid":         "请求为何计费",
+	"24 h, share of cost":            "24 小时，费用占比",
+	"Totals and configuration":       "总计与配置",
+	"Requests in the last hour":      "最近一小时的请求",
+
 	// Usage.
 	"caller": "调用方", "Budgets": "预算", "not enforced": "不强制", "Usage": "用量", "Filter by name": "按名称筛选", "unpriced requests": "未计价请求", "spent so far": "已用", "forecast": "预计", "saved by cache": "缓存节省",
-	"Quota left, with forecast": "剩余与预测", "limit %s": "上限 %s", "Daily use by caller": "每日用量（按调用方）", "%s others": "其他 %s 个",
+	"Daily use by caller": "每日用量（按调用方）", "%s others": "其他 %s 个",
 	"Most expensive methods": "花费最多的方法", "other requests": "其他请求",
 
 	// The head of the page.
