@@ -26,7 +26,7 @@ func closeBlankRules(tree *node) (closed *node, blank Problems) {
 	for _, caller := range fieldsOf(tree.get("callers")) {
 		path := child("callers", caller.key)
 		for _, f := range caller.value.fields {
-			if f.key == "providers" && f.value.omitted {
+			if (f.key == "providers" || f.key == "allow") && f.value.omitted {
 				blank = append(blank, blankRule(child(path, f.key), f.line))
 				closed = closed.withAt(&node{kind: kindList, line: f.line}, "callers", caller.key, "providers")
 			}

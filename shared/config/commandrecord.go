@@ -44,6 +44,18 @@ func (r CommandRecord) Next(before, after []byte, byCommand bool) CommandRecord 
 	}
 }
 
+// Revived warns of the removed tokens and keys that a document has.
+func (r CommandRecord) Revived(doc *Document) (warnings []Problem) {
+	secrets := secretsIn(doc.tree())
+	for _, mark := range r.RemovedSecrets {
+		if secrets[mark] != "" {
+			warnings = append(warnings, Problem{Path: secrets[mark], Message: "a command had removed this token or key, and this change brings it back",
+				Remedy: "if it has leaked, delete it from the file and apply that"})
+		}
+	}
+	return warnings
+}
+
 // markedPaths are the paths of secrets or callers, by their marks.
 type markedPaths map[string]string
 

@@ -92,13 +92,14 @@ func (m *merger) refuseRenamesIn(v versions, merged *node, tables ...[]string) {
 			entry := v.at(table).field(old.key)
 			lost = append(lost, lostChanges(child(strings.Join(table, "."), old.key), entry.base, entry.current, merged.at(table...).get(name))...)
 		}
-		if len(lost) == 0 {
+		path := child(strings.Join(tables[0], "."), old.key)
+		if len(lost) == 0 { // The changes have moved to the new name, so the file overrides none.
+			m.conflicts = slices.DeleteFunc(m.conflicts, func(conflict string) bool { return conflict == path })
 			continue
 		}
-		path := child(strings.Join(tables[0], "."), old.key)
 		named := strings.ReplaceAll(strings.Join(lost[:min(len(lost), maxLostPaths)], ", "), path+".", "")
 		m.problems = append(m.problems, Problem{Path: path, Message: "renaming it to " + name + " would lose what commands have changed: " + named,
-			Remedy: "copy that from apiproxy config get --short to the new name; to drop it, delete the old entry in an edit of its own"})
+			Remedy: "write the entry under its new name as apiproxy config get --short shows it; to drop those changes, delete the old entry in an edit of its own"})
 	}
 }
 
@@ -151,5 +152,5 @@ func (m *merger) refuseRemovedKeys(merged *node) {
 
 func removedSecret(path string) Problem {
 	return Problem{Path: path, Message: "a command has removed this token or key, and the file cannot bring it back",
-		Remedy: "write those in force, which apiproxy config get --short shows; to use it again, run apiproxy keys add or apiproxy config apply"}
+		Remedy: "write those in force, which apiproxy config get --short shows; to use it again, run apiproxy config apply, or apiproxy keys add for a key"}
 }

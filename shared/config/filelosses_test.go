@@ -100,6 +100,7 @@ func TestBlankRules(t *testing.T) {
 	for text, closed := range map[string]string{
 		"providers:\n      # - zerion":                  "providers: []",
 		"allow:\n      zerion:\n        # - {path: /a}": "deny: {zerion: [{path: '*'}]}",
+		"allow:\n      # zerion: [{path: /a}]":          "providers: []",
 		"providers: null":                               "",
 		"allow: {zerion: ~}":                            "",
 		"deny:\n      zerion:":                          "",
@@ -116,5 +117,14 @@ func TestBlankRules(t *testing.T) {
 				t.Errorf("%s: report %d is %v", text, i, report)
 			}
 		}
+	}
+}
+
+func TestRevivedSecretsAreNamed(t *testing.T) {
+	both := editedDocument(t, "callers: {c: {tokens: [{name: a, value_env: A}, {name: b, value_env: B}]}}")
+	one := editedDocument(t, "callers: {c: {tokens: [{name: a, value_env: A}]}}")
+	record := CommandRecord{}.Next(both.JSON(), one.JSON(), true)
+	if got := record.Revived(both); len(got) != 1 || got[0].Path != "callers.c.tokens.b" || record.Revived(one) != nil {
+		t.Errorf("the warnings are %v", got)
 	}
 }

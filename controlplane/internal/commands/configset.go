@@ -88,6 +88,9 @@ func (a *app) unsetConfig() *cobra.Command {
 // returnToPreset changes a patch that removes a path, so that it sets the preset's value there, if there is one.
 func (a *app) returnToPreset(doc *config.Document, patch object, path string) error {
 	names := strings.Split(path, ".")
+	if reachesIntoList(doc, names) {
+		return misuse("%s is inside a list; set the whole list, or use apiproxy config edit. apiproxy callers remove CALLER/TOKEN removes a token", path)
+	}
 	value, differs := doc.PatchToPreset(names)
 	if value == nil {
 		if missing, hint := firstMissing(doc, names); missing != "" {
@@ -104,6 +107,18 @@ func (a *app) returnToPreset(doc *config.Document, patch object, path string) er
 	}
 	patch[names[last]] = value
 	return nil
+}
+
+func reachesIntoList(doc *config.Document, names []string) bool {
+	level := asObject(doc)
+	for i, name := range names {
+		_, isList := level[name].([]any)
+		if strings.Contains(name, "[") || isList && i < len(names)-1 {
+			return true
+		}
+		level, _ = level[name].(object)
+	}
+	return false
 }
 
 // firstMissing is the shortest part of a path that the document lacks, with a hint; empty if none.

@@ -72,6 +72,7 @@ callers: {job: {addresses: [10.0.0.0/8], priority: low, budgets: {coingecko: {mo
 		{"config unset providers.openai.cache_ttl", Done, "5s -> (absent)"},
 		{"config unset providers.coingecko.plan", Done, "config set providers.coingecko.plan="},
 		{"config set providers.openai.timeout=", Done, "7s -> 30s"},
+		{"config unset callers.job.addresses.1", Misused, "inside a list"},
 		{"config get --short", Done, "  coingecko:\n    preset: coingecko-demo\n  openai:"},
 		{"keys add coingecko --env zk_dev_0f3a9c17be5d4c2a8e61", Misused, "without a $"},
 		{"keys add coingecko --file CG-x7Lq2mVb9RtK4wZpHn3s", Misused, "without a $"},

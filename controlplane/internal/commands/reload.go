@@ -1,6 +1,7 @@
 package commands
 
 import (
+	"context"
 	"errors"
 	"net/http"
 
@@ -32,6 +33,9 @@ func (a *app) reload() *cobra.Command {
 				return err
 			}
 			err = a.showOutcome(done, done.Value.Changes, p.dryRun)
+			if done.Value.Unchanged {
+				a.warnOfDrift(cmd.Context(), c)
+			}
 			if err == nil && len(done.Value.Pending) > 0 {
 				return end(Incomplete)
 			}
@@ -40,4 +44,12 @@ func (a *app) reload() *cobra.Command {
 	}
 	p.flags(a, cmd)
 	return cmd
+}
+
+// warnOfDrift keeps "Nothing changes" from being read as "the file is in force".
+func (a *app) warnOfDrift(ctx context.Context, c *client.Client) {
+	state, err := c.Status(ctx)
+	if err == nil && state.Value.Config.Drift != nil {
+		a.warn("the file has no new edit, but the configuration differs from it in: %s. To put the whole file in force, run apiproxy config apply -f FILE", state.Value.Config.Drift)
+	}
 }

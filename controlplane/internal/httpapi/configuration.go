@@ -80,7 +80,11 @@ func (s *Server) putConfig(ctx context.Context, _ *PutInput) (*published, error)
 		return nil, s.fail(ctx, err)
 	}
 	return s.publish(ctx, match, func(current document.Published) (*config.Document, []config.Problem, error) {
-		return doc.InheritPresets(current.Config), warnings, nil
+		var revived []config.Problem
+		if current.Config != nil {
+			revived = current.Config.Commands().Revived(doc)
+		}
+		return doc.InheritPresets(current.Config), append(revived, warnings...), nil
 	})
 }
 
