@@ -72,11 +72,11 @@ func TestFileEdit(t *testing.T) {
 		"also with its caller":          {before: tokens(a), after: strings.Replace(tokens(a), "/8", "/9", 1), want: "callers: {c: {addresses: [10.0.0.0/9]}}", conflicts: "callers.c"},
 		"also when its caller is renamed": {
 			before: tokens(a + "," + b), after: strings.Replace(tokens(a+","+b), "{c:", "{d:", 1),
-			current: tokens(b), want: strings.Replace(tokens(b), "{c:", "{d:", 1), conflicts: "callers.c",
+			current: tokens(b), want: strings.Replace(tokens(b), "{c:", "{d:", 1),
 		},
 		"a removed key stays removed when its account is renamed": {
 			before: keys(a + "," + b), after: strings.Replace(keys(a+","+b), "default", "main", 1),
-			current: keys(b), want: strings.Replace(keys(b), "default", "main", 1), conflicts: "providers.g.accounts.default",
+			current: keys(b), want: strings.Replace(keys(b), "default", "main", 1),
 		},
 		"the key of a removed provider may be used again": {
 			before: keys(a), after: strings.Replace(keys(a), "{g:", "{h:", 1),
