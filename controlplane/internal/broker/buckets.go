@@ -96,6 +96,9 @@ func (b *Broker) openBucket(ctx context.Context, c jetstream.KeyValueConfig, exi
 	defer cancel()
 	if !exists {
 		if err := b.ensureBucket(ctx, c); err != nil {
+			if c.Storage == jetstream.MemoryStorage && b.lacksMemory(err) {
+				return errNoMemoryStore
+			}
 			return failure("create the bucket "+c.Bucket, err)
 		}
 	}

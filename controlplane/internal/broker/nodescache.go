@@ -95,6 +95,9 @@ func (b *Broker) keepCache() {
 			continue
 		}
 		err := b.ensureCache(want)
+		if b.lacksMemory(err) {
+			err = errNoMemoryStore
+		}
 		pending = err != nil && served
 		if err != nil && !errors.Is(err, context.DeadlineExceeded) && told != err.Error() && b.closing.Err() == nil {
 			told = err.Error()

@@ -1,6 +1,7 @@
 # With a NATS cluster of your own at nats.nats:4222 (JetStream on; the accounts, users
 # and permissions of deploy/nats/users.conf: one account for all is not safe) in place
 # of the one in the controller.
+# JetStream needs a memory store and sync_interval: always; see docs/operate/high-availability.md.
 # The URLs hold the passwords: Secret api-proxy-nats, keys node-url, controller-url.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
