@@ -33,10 +33,12 @@ spec:
       containers:
         - name: controller
           image: api-proxy/controlplane
+          imagePullPolicy: IfNotPresent
           ports:
             - {name: api, containerPort: 8090}
             - {name: nats, containerPort: 4222}
           envFrom: # webhook URLs, plans, proxy credentials
+            - configMapRef: {name: api-proxy-plans}
             - secretRef: {name: api-proxy-controller-env, optional: true}
           env:
             - name: APIPROXY_CONFIG

@@ -11,8 +11,10 @@ resources:
 configMapGenerator:
   - name: api-proxy-config
     files: [config.yaml]
+  - name: api-proxy-plans # Your overlay sets them. Without a plan, no quota is enforced.
+    literals: [ZERION_PLAN=, COINGECKO_PLAN=, ALCHEMY_PLAN=]
 labels:
   - pairs: {app.kubernetes.io/part-of: api-proxy}
 images:
-  - {name: api-proxy/dataplane, newTag: latest}
-  - {name: api-proxy/controlplane, newTag: latest}
+  - {name: api-proxy/dataplane, newTag: 0.5.0}
+  - {name: api-proxy/controlplane, newTag: 0.5.0}

@@ -39,9 +39,11 @@ spec:
       containers:
         - name: node
           image: api-proxy/dataplane
+          imagePullPolicy: IfNotPresent
           ports:
             - {name: http, containerPort: 8080}
           envFrom: # keys of further providers, callers' tokens, proxy credentials
+            - configMapRef: {name: api-proxy-plans}
             - secretRef: {name: api-proxy-node-env, optional: true}
           env:
             - name: APIPROXY_CONFIG

@@ -20,15 +20,17 @@ import (
 
 // kinds are what the manifests may hold, and Go's type for each.
 var kinds = map[string]func() any{
-	"v1/Namespace":                           func() any { return new(corev1.Namespace) },
-	"v1/Service":                             func() any { return new(corev1.Service) },
-	"v1/ConfigMap":                           func() any { return new(corev1.ConfigMap) },
-	"v1/Secret":                              func() any { return new(corev1.Secret) },
-	"apps/v1/Deployment":                     func() any { return new(appsv1.Deployment) },
-	"apps/v1/StatefulSet":                    func() any { return new(appsv1.StatefulSet) },
-	"policy/v1/PodDisruptionBudget":          func() any { return new(policyv1.PodDisruptionBudget) },
-	"autoscaling/v2/HorizontalPodAutoscaler": func() any { return new(autoscalingv2.HorizontalPodAutoscaler) },
-	"networking.k8s.io/v1/NetworkPolicy":     func() any { return new(networkingv1.NetworkPolicy) },
+	"v1/Namespace":                            func() any { return new(corev1.Namespace) },
+	"v1/Service":                              func() any { return new(corev1.Service) },
+	"v1/ConfigMap":                            func() any { return new(corev1.ConfigMap) },
+	"v1/Secret":                               func() any { return new(corev1.Secret) },
+	"apps/v1/Deployment":                      func() any { return new(appsv1.Deployment) },
+	"apps/v1/StatefulSet":                     func() any { return new(appsv1.StatefulSet) },
+	"policy/v1/PodDisruptionBudget":           func() any { return new(policyv1.PodDisruptionBudget) },
+	"autoscaling/v2/HorizontalPodAutoscaler":  func() any { return new(autoscalingv2.HorizontalPodAutoscaler) },
+	"networking.k8s.io/v1/NetworkPolicy":      func() any { return new(networkingv1.NetworkPolicy) },
+	"monitoring.coreos.com/v1/PodMonitor":     func() any { return new(podMonitor) },
+	"monitoring.coreos.com/v1/PrometheusRule": func() any { return new(prometheusRule) },
 }
 
 type object struct {

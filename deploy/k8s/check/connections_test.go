@@ -110,7 +110,7 @@ func TestAnyVariableAndFileCanBeGiven(t *testing.T) {
 	check := func(spec corev1.PodSpec) {
 		c := spec.Containers[0]
 		variables := slices.ContainsFunc(c.EnvFrom, func(e corev1.EnvFromSource) bool {
-			return e.SecretRef.Name == "api-proxy-"+c.Name+"-env" && *e.SecretRef.Optional
+			return e.SecretRef != nil && e.SecretRef.Name == "api-proxy-"+c.Name+"-env" && *e.SecretRef.Optional
 		})
 		files := slices.ContainsFunc(spec.Volumes, func(v corev1.Volume) bool {
 			return v.Name == "files" && v.Secret.SecretName == "api-proxy-"+c.Name+"-files" && *v.Secret.Optional

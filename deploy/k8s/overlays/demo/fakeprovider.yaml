@@ -19,6 +19,7 @@ spec:
       containers:
         - name: fakeprovider
           image: api-proxy/fakeprovider
+          imagePullPolicy: IfNotPresent
           ports:
             - {name: http, containerPort: 9100}
           resources:

@@ -1,5 +1,4 @@
-# kubectl apply -k deploy/k8s/overlays/production, after the secrets were made
-# (../../secrets.example.yaml).
+# Use this from an overlay of your own, with your registry and plans; see docs/install/kubernetes.md.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 namespace: api-proxy
