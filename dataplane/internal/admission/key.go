@@ -76,7 +76,7 @@ func (k *Key) Accepted() {
 
 // Usable reports whether requests may be sent with the key.
 func (k *Key) Usable(now int64) bool {
-	return k.Credential != nil && k.rejected.Left(now) == 0 && !k.Disabled(now)
+	return k.Credential != nil && (k.rejected == nil || k.rejected.Left(now) == 0) && !k.Disabled(now)
 }
 
 // Disabled reports whether an operator has taken the key or its secret out of use.
