@@ -35,3 +35,20 @@ func TestBlankRuleOpensNothing(t *testing.T) {
 		}
 	}
 }
+
+// The shipped deployments give the controller's file to the nodes too.
+func TestNewNodeWaitsIfItsFileNamesAProviderOfACommand(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "config.yaml")
+	err := os.WriteFile(file, []byte("providers: {added: {cache_ttl: 5s}}"), 0o600)
+	if err != nil {
+		t.Fatal(err)
+	}
+	b := start(t, func(o *Options) {
+		o.Source = FileSource(file)
+		o.NATSURL = noNATS
+	})
+	ready, _ := b.get("/ready")
+	if ready.StatusCode != http.StatusServiceUnavailable {
+		t.Errorf("/ready has status %d", ready.StatusCode)
+	}
+}

@@ -1,6 +1,8 @@
 package node
 
 import (
+	"errors"
+
 	"apiproxy.internal/dataplane/internal/snapshot"
 	"apiproxy.internal/shared/config"
 	"apiproxy.internal/shared/wire"
@@ -23,7 +25,11 @@ func (n *Node) loadFirst() error {
 		return err
 	}
 	if n.options.Source != nil {
-		return n.load()
+		err := n.load()
+		if !errors.Is(err, errUndefinedProviders) {
+			return err
+		}
+		n.log.Warn("this node waits for the controller's configuration", "reason", err.Error())
 	}
 	cert, err := n.options.loadCertificate()
 	n.certificate.current.Store(cert)

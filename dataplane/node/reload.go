@@ -1,6 +1,7 @@
 package node
 
 import (
+	"errors"
 	"fmt"
 	"maps"
 	"net/netip"
@@ -170,6 +171,8 @@ func keyProblems(doc *config.Document, lookup func(string) (string, bool)) []con
 // gave it. It is asked at the start and at each reload.
 type Source func() (doc *config.Document, warnings []config.Problem, author string, err error)
 
+var errUndefinedProviders = errors.New("only a controller can complete such a file, with providers that commands have added")
+
 // FileSource reads a YAML or JSON file.
 func FileSource(path string) Source {
 	return func() (*config.Document, []config.Problem, string, error) {
@@ -178,8 +181,8 @@ func FileSource(path string) Source {
 			return nil, nil, "", fmt.Errorf("cannot read the configuration: %w; check --config", err)
 		}
 		doc, warnings, err := config.ParseOwnFile(data, os.LookupEnv)
-		if err == nil {
-			err = doc.MissingProviders()
+		if err == nil && doc.MissingProviders() != nil {
+			err = fmt.Errorf("%w\n%w", doc.MissingProviders(), errUndefinedProviders)
 		}
 		if err != nil {
 			return nil, warnings, "", fmt.Errorf("%s:\n%w", path, err)

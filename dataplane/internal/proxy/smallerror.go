@@ -29,9 +29,10 @@ func (x *exchange) mayBeSmallError() bool {
 	return len(held) > 0 && len(held) <= maxSmallError && (held[0] == '{' || x.isJSONDocument())
 }
 
-// hideInSmallError returns a small JSON error without keys, and any other body as it is.
+// hideInSmallError returns a small JSON error without keys, and any other body as it is. The search
+// for keys comes first, so that the usual response is not parsed.
 func (x *exchange) hideInSmallError(body []byte) []byte {
-	if len(body) > maxSmallError || !x.isError(jsonrpc.Whole(body)) {
+	if len(body) > maxSmallError || !x.snap.Secrets.Leaks(body) || !x.isError(jsonrpc.Whole(body)) {
 		return body
 	}
 	return x.snap.Secrets.Hide(body)
