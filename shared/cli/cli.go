@@ -3,12 +3,10 @@
 package cli
 
 import (
-	"cmp"
 	"errors"
 	"flag"
 	"fmt"
 	"io"
-	"runtime/debug"
 	"slices"
 	"strings"
 )
@@ -90,27 +88,4 @@ func Usage(fs *flag.FlagSet, w io.Writer, about string, actions ...string) {
 		}
 		fmt.Fprintln(w)
 	})
-}
-
-// release is the version that a build was given, by -ldflags -X; empty = none.
-var release string
-
-// Version is what --version prints: the version of the build, the commit if the
-// build knows it, and the Go version.
-func Version() string {
-	info, ok := debug.ReadBuildInfo()
-	if !ok {
-		return "unknown"
-	}
-	return version(info, release)
-}
-
-func version(info *debug.BuildInfo, release string) string {
-	words := []string{cmp.Or(release, info.Main.Version, "(devel)")}
-	for _, s := range info.Settings {
-		if s.Key == "vcs.revision" && len(s.Value) >= 12 {
-			words = append(words, s.Value[:12])
-		}
-	}
-	return strings.Join(append(words, info.GoVersion), " ")
 }

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"flag"
 	"io"
-	"runtime/debug"
 	"strings"
 	"testing"
 	"time"
@@ -138,18 +137,18 @@ A flag can be set by the environment variable behind it; the flag wins.
 }
 
 func TestVersion(t *testing.T) {
-	revision := debug.BuildSetting{Key: "vcs.revision", Value: "0123456789abcdef"}
-	for want, info := range map[string]debug.BuildInfo{
-		"v1.2.3 0123456789ab go1.26.0": {GoVersion: "go1.26.0", Main: debug.Module{Version: "v1.2.3"}, Settings: []debug.BuildSetting{revision}},
-		"v1.2.3 go1.26.0":              {GoVersion: "go1.26.0", Main: debug.Module{Version: "v1.2.3"}},
-		"(devel) go1.26.0":             {GoVersion: "go1.26.0"},
+	for revision, want := range map[string]string{
+		"0123456789abcdef\n": "1.2.3 0123456789ab go1.26.0",
+		"":                   "1.2.3 go1.26.0",
 	} {
-		if got := version(&info, ""); got != want {
+		got := version("1.2.3\n", revision, "go1.26.0")
+		if got != want {
 			t.Errorf("version = %q, want %q", got, want)
 		}
 	}
-	if got := version(&debug.BuildInfo{GoVersion: "go1.26.0", Main: debug.Module{Version: "v1.2.3"}}, "2.0"); got != "2.0 go1.26.0" {
-		t.Errorf("a release: %q", got)
+	got := Version()
+	if !strings.HasPrefix(got, strings.TrimSpace(sourceVersion)+" ") || strings.Contains(got, "$") {
+		t.Errorf("a build without flags has the version %q", got)
 	}
 }
 
