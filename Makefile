@@ -10,7 +10,7 @@ BUILD_GC := GOGC=400 GOMEMLIMIT=3GiB
 # Tools compile faster without inlining and debug data. The standard library is compiled already.
 TOOL_FLAGS := -gcflags='all=-l -dwarf=false' -gcflags=std= -ldflags=-s
 
-.PHONY: help build install run test test-all skips check slow utilisation race race-build fuzz-build manifests-build unit standalone tidy lint flaky fuzz bench sim accuracy accuracy-short efficiency bench-cluster mutation rules docs long compat bare upgrade clean rollout dist docker-test docker-ha manifests clients monitoring load backup
+.PHONY: help build install run test test-all skips check slow utilisation race race-build fuzz-build manifests-build unit standalone tidy lint vet-darwin workflows flaky fuzz bench sim accuracy accuracy-short efficiency bench-cluster mutation rules docs long compat bare upgrade clean rollout dist docker-test docker-ha manifests clients monitoring load backup
 
 help: ## show this list
 	@awk -F ':.*## ' '/^[a-z0-9\/-]+:.*## / {printf "  make %-14s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -93,6 +93,10 @@ check: ## formatting, vet, and each module on its own
 	$(BUILD_GC) go vet work
 	@$(MAKE) --no-print-directory standalone
 
+# Vet needs only the types of what it compiles, so nothing is optimised.
+vet-darwin: ## vet the code and its tests for macOS
+	GOOS=darwin GOARCH=arm64 $(BUILD_GC) go vet -gcflags='all=-N -l -dwarf=false' work
+
 # go list -export compiles like go build, but links no programs.
 standalone: ## compile and tidy each module without the workspace: the planes must not need each other
 	@for m in $(MODULES); do echo "module $$m on its own"; \
@@ -161,6 +165,8 @@ long: ## the tests of outages of NATS, kills of the controller, three controller
 # Tools are built once for each version.
 APIDIFF_VERSION := v0.0.0-20261211212107-2c960c75c82f
 LINTER_VERSION := v2.15.0
+ACTIONLINT_VERSION := v1.7.12
+ACTIONLINT := $(BIN)/actionlint-$(ACTIONLINT_VERSION)/actionlint
 APIDIFF := $(BIN)/apidiff-$(APIDIFF_VERSION)/apidiff
 LINTER := $(BIN)/golangci-lint-$(LINTER_VERSION)/golangci-lint
 
@@ -169,6 +175,12 @@ $(APIDIFF):
 
 $(LINTER):
 	GOWORK=off GOBIN="$(CURDIR)/$(@D)" $(BUILD_GC) nice -n 19 go install $(TOOL_FLAGS) github.com/golangci/golangci-lint/v2/cmd/golangci-lint@$(LINTER_VERSION)
+
+$(ACTIONLINT):
+	GOWORK=off GOBIN="$(CURDIR)/$(@D)" $(BUILD_GC) go install $(TOOL_FLAGS) github.com/rhysd/actionlint/cmd/actionlint@$(ACTIONLINT_VERSION)
+
+workflows: $(ACTIONLINT) ## check the GitHub workflows with actionlint
+	$(ACTIONLINT) .github/workflows/*.yml
 
 compat: $(APIDIFF) ## upgrade each release to this source under load, roll back, and compare interfaces; FROM=COMMIT tries another build
 	go vet -tags compat ./loadtest/compat
@@ -182,7 +194,7 @@ lint: $(LINTER) ## golangci-lint on the files added since 8555a26; the first tim
 rollout: ## replace the nodes one after the other, without losing a request
 	@deploy/rollout.sh
 
-dist: ## build what a release consists of into dist/: programs, an archive, a Debian package, images, SBOMs, checksums
+dist: ## build what a release consists of into dist/: programs, archives, a Debian package, images, SBOMs, checksums
 	@$(BUILD_GC) deploy/release/build.sh
 
 manifests-build:

@@ -7,7 +7,7 @@ FROM golang:1.26-bookworm AS build
 # For a mirror of Go modules; empty is Go's own default.
 ARG GOPROXY=
 ARG GOSUMDB=
-# What --version and /status say.
+# What --version and /status say; with "latest" or nothing, shared/cli/VERSION.
 ARG VERSION=
 ENV GOPROXY=$GOPROXY GOSUMDB=$GOSUMDB GOTOOLCHAIN=local GOWORK=off CGO_ENABLED=0 GOFLAGS="-trimpath -buildvcs=false"
 WORKDIR /src
@@ -20,7 +20,7 @@ COPY dataplane dataplane
 COPY controlplane controlplane
 COPY deploy deploy
 RUN set -e; mkdir -p /out/bin /out/data /out/logs; \
-    ld="-s -w -X apiproxy.internal/shared/cli.release=$VERSION"; \
+    ld="-s -w -X apiproxy.internal/shared/cli.release=${VERSION#latest}"; \
     go -C deploy build -ldflags "$ld" -o /out/bin/ ./cmd/ops; \
     go -C dataplane build -ldflags "$ld" -o /out/bin/ ./cmd/dataplane; \
     go -C controlplane build -ldflags "$ld" -o /out/bin/ ./cmd/controlplane ./cmd/apiproxy

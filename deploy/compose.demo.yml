@@ -1,15 +1,15 @@
 # Fake providers instead of the real ones: no keys, no network.
-#   sed -i 's#^COMPOSE_FILE=.*#&:deploy/compose.demo.yml#' .env; docker-compose up -d
+#   sed -i.bak 's#^COMPOSE_FILE=.*#&:deploy/compose.demo.yml#' .env; docker-compose up -d
 # What arrived there: curl http://localhost:9100/_control/stats
 services:
   fakeprovider:
-    image: api-proxy/fakeprovider:${VERSION:-latest}
+    image: api-proxy/fakeprovider:${VERSION:-0.5.0}
     build:
       context: .
       dockerfile: deploy/Dockerfile
       target: fakeprovider
       network: ${BUILD_NETWORK:-default}
-      args: {GOPROXY: "${GOPROXY:-}", GOSUMDB: "${GOSUMDB:-}", VERSION: "${VERSION:-latest}"}
+      args: {GOPROXY: "${GOPROXY:-}", GOSUMDB: "${GOSUMDB:-}", VERSION: "${VERSION:-0.5.0}"}
     ports: ["127.0.0.1:${FAKEPROVIDER_PORT:-9100}:9100"]
     restart: always
     read_only: true

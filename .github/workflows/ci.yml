@@ -1,5 +1,5 @@
 # Runs .ci/run, the same checks as on any other machine: make test, the rest, and
-# the stack in a real Docker engine. Under half an hour.
+# the stack in a real Docker engine.
 name: ci
 on:
   push:
@@ -16,14 +16,16 @@ concurrency:
 jobs:
   check:
     runs-on: ubuntu-24.04
-    timeout-minutes: 60
+    timeout-minutes: 90
     steps:
       - uses: actions/checkout@v4
         with:
+          fetch-depth: 0 # make lint and make compat need the commits of earlier releases.
           persist-credentials: false
       - uses: actions/setup-go@v5
         with:
-          go-version-file: go.work
+          go-version: "1.26"
+          check-latest: true
           cache-dependency-path: "**/go.sum"
       # The runner has a browser and Compose v2 under other names, and Ubuntu's
       # packages of them would not fit beside what is there.

@@ -1,19 +1,23 @@
 #!/usr/bin/env bash
-# Builds what a release consists of into dist/: programs, an archive, a Debian package, images,
-# a list of what they contain (SBOM) and checksums. Needs Go, git and the usual tools; the
+# Builds what a release consists of into dist/: programs, archives, a Debian package, images,
+# a list of what they contain (SBOM) and checksums. Needs Go, GNU tar and the usual tools; the
 # same commit and the same Go give the same bytes.
-#   ARCHES=amd64 make dist      only one; else amd64 and arm64
-#   VERSION=1.2.3 make dist     else the version is that of the newest tag
+#   ARCHES=amd64 make dist      only this one, for Linux; else amd64 and arm64, also for macOS
+#   VERSION=1.2.3 make dist     else the version is that of shared/cli/VERSION
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 root=$PWD
 export CGO_ENABLED=0 GOFLAGS=-trimpath LC_ALL=C TZ=UTC
 read -ra arches <<<"${ARCHES:-amd64 arm64}"
 
-VERSION=${VERSION:-$(deploy/release/version.sh)}
-epoch=$(git log -1 --format=%ct)
+VERSION=${VERSION:-$(cat shared/cli/VERSION)}
+if [ -e .git ]; then
+  epoch=$(git log -1 --format=%ct)
+else
+  epoch=$(date -r shared/cli/VERSION +%s) # The files of a source archive have the time of its commit.
+fi
 export VERSION SOURCE_DATE_EPOCH=$epoch
-echo "version $VERSION, from $(git log -1 --format='%h of %cs')"
+echo "version $VERSION"
 
 out=$root/dist work=$root/dist/work
 rm -rf "$out"
@@ -48,22 +52,27 @@ pages() {
   gzip -n9 "$man"/*
 }
 
-# archive ARCH: one folder with the programs and the manual. It needs GNU tar for the same bytes.
+# pack FOLDER NAME: a folder of $work/archives as NAME.tar.gz. It needs GNU tar for the same bytes.
+pack() {
+  "$(command -v gtar || echo tar)" -c -C "$work/archives" --format=gnu --sort=name --mtime="@$epoch" --owner=0 --group=0 --numeric-owner \
+    --mode=u=rwX,go=rX "$1" | gzip -n >"$out/$2.tar.gz"
+}
+
+# archive OS ARCH PROGRAM...: one folder with the programs and the manual.
 archive() {
-  local name=api-proxy_${VERSION}_linux_$1
+  local name=api-proxy_${VERSION}_$1_$2 built=$work/$1-$2 program; shift 2
   mkdir -p "$work/archives/$name"
-  cp "$work/linux-$1"/{apiproxy,apiproxy-run,controlplane,dataplane} LICENSE "$work/archives/$name/"
-  cp -R "$work/doc" "$work/archives/$name/"
-  tar -c -C "$work/archives" --format=gnu --sort=name --mtime="@$epoch" --owner=0 --group=0 --numeric-owner \
-    --mode=u=rwX,go=rX "$name" | gzip -n >"$out/$name.tar.gz"
+  for program; do cp "$built/$program" "$work/archives/$name/"; done
+  cp -R LICENSE "$work/doc" "$work/archives/$name/"
+  pack "$name" "$name"
 }
 
 programs=(./dataplane/cmd/dataplane ./controlplane/cmd/controlplane ./controlplane/cmd/apiproxy ./deploy/cmd/apiproxy-run ./loadtest/cmd/allinone)
 for arch in "${arches[@]}"; do
-  build linux "$arch" "${programs[@]}" ./deploy/cmd/ops
+  build linux "$arch" "${programs[@]}" ./deploy/cmd/ops ./loadtest/cmd/fakeprovider
 done
 if [ -z "${ARCHES:-}" ]; then
-  for arch in amd64 arm64; do build darwin "$arch" ./controlplane/cmd/apiproxy; done
+  for arch in amd64 arm64; do build darwin "$arch" ./controlplane/cmd/apiproxy ./deploy/cmd/apiproxy-run; done
 fi
 host=$work/linux-$(go env GOHOSTARCH)
 if [ ! -d "$host" ] || [ "$(go env GOHOSTOS)" != linux ]; then host=$work/host; go build -o "$host/" "${programs[@]}"; fi
@@ -85,12 +94,17 @@ for arch in "${arches[@]}"; do
   echo "packing for linux/$arch"
   ln -sfn "linux-$arch" "$work/bin"
   (cd "$work" && ARCH=$arch tools/nfpm package --packager deb --target "$out/" >/dev/null)
-  archive "$arch"
+  archive linux "$arch" apiproxy apiproxy-run controlplane dataplane
+  [ ! -d "$work/darwin-$arch" ] || archive darwin "$arch" apiproxy apiproxy-run
   "$work/tools/release" -programs "$work/linux-$arch" -arch "$arch" -version "$VERSION" -time "$epoch" -out "$out/api-proxy_${VERSION}_images_linux_$arch.tar"
 done
+# Compose names its volumes after the folder, so that name must not change with the version.
+deploy/release/compose.sh "$work/archives/api-proxy" "$VERSION"
+pack api-proxy "api-proxy_${VERSION}_compose"
+
 for file in "$work"/{linux,darwin}-*/*; do
   name=${file##*/} platform=${file%/*}
-  case $name in ops | '*') continue ;; esac
+  case $name in ops | fakeprovider | '*') continue ;; esac
   "$work/tools/cyclonedx-gomod" bin -json -std -noserial -notimestamp -version "v$VERSION" -output "$work/sbom.json" "$file" 2>/dev/null
   platform=${platform##*/}
   mv "$work/sbom.json" "$out/${name}_${VERSION}_${platform/-/_}.cdx.json"

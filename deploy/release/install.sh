@@ -7,7 +7,7 @@ if ! mkdir -p "$1/bin" "$1/lib/api-proxy" "$1/share" || [ ! -w "$1/bin" ]; then
 fi
 to=$(cd "$1" && pwd)
 cd "$(dirname "$0")/../.."
-version=${VERSION:-$(deploy/release/version.sh)}
+version=${VERSION:-$(cat shared/cli/VERSION)}
 built=$(mktemp -d)
 trap 'rm -rf "$built"' EXIT
 echo "building $version; the first time this takes minutes"

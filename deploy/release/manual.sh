@@ -7,7 +7,11 @@ cd "$(dirname "$0")/../.."
 mkdir -p "$to/deploy"
 cp -R ./*.md docs monitoring docker-compose.yml .env.example "$to/"
 cp -R deploy/config deploy/examples deploy/nats deploy/compose.*.yml deploy/logrotate.conf "$to/deploy/"
-mkdir -p "$to/deploy/k8s"
-cp -R deploy/k8s/base deploy/k8s/overlays deploy/k8s/secrets.example.yaml "$to/deploy/k8s/"
+mkdir -p "$to/deploy/k8s" "$to/loadtest"
+for part in deploy/k8s/*/ deploy/k8s/*.example.yaml; do
+  [ "$part" = deploy/k8s/check/ ] || cp -R "${part%/}" "$to/deploy/k8s/"
+done
+cp -R loadtest/k6 "$to/loadtest/"
+rm -rf "$to/loadtest/k6/out" "$to/loadtest/k6/run.sh" # The script needs a checkout.
 cp deploy/config/config.schema.json deploy/examples/haproxy.cfg "$to/"
 cp LICENSE "$to/copyright"

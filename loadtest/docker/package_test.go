@@ -137,7 +137,7 @@ func TestRelease(t *testing.T) {
 	must(t, exec.Command("docker", "run", "-d", "--name", m.name+"-image", "--network", "container:"+m.name,
 		"-e", "APIPROXY_LISTEN=127.0.0.1:0", "-e", "APIPROXY_CONTROL_LISTEN=127.0.0.1:0", "-e", "APIPROXY_PROVIDER_LISTEN=127.0.0.1:9200", "api-proxy/allinone"+tag))
 	m.sh(curl + "http://127.0.0.1:9200/_control/stats")
-	_, archive := release(t, "*.tar.gz")
+	_, archive := release(t, "*_linux_*.tar.gz")
 	m.archive(archive)
 
 	began := time.Now()

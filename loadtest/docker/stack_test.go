@@ -35,17 +35,25 @@ type stack struct {
 func newStack(t *testing.T) *stack {
 	t.Helper()
 	root := strings.TrimSpace(must(t, exec.Command("git", "rev-parse", "--show-toplevel")))
-	s := &stack{t: t, dir: t.TempDir()}
+	dir := t.TempDir()
 	// With files that are not committed yet, and without those that are ignored.
-	files := exec.Command("sh", "-c", `git ls-files -z --cached --others --exclude-standard | xargs -0 ls -d 2>/dev/null | tar -c -T - | tar -x -C "$0"`, s.dir)
+	files := exec.Command("sh", "-c", `git ls-files -z --cached --others --exclude-standard | xargs -0 ls -d 2>/dev/null | tar -c -T - | tar -x -C "$0"`, dir)
 	files.Dir = root
 	must(t, files)
-	s.env = append(os.Environ(),
-		"COMPOSE_PROJECT_NAME=apiproxy-test", "COMPOSE_FILE=docker-compose.yml:deploy/compose.demo.yml",
+	s := stackIn(t, dir)
+	s.env = append(s.env,
+		"COMPOSE_FILE=docker-compose.yml:deploy/compose.demo.yml",
 		"VERSION=test", "BUILD_NETWORK=host")
 	for _, name := range []string{"GOPROXY", "GOSUMDB"} {
 		s.env = append(s.env, name+"="+strings.TrimSpace(must(t, exec.Command("go", "env", name))))
 	}
+	return s
+}
+
+// stackIn prepares the Compose files of a folder, and removes their stack when the test ends.
+func stackIn(t *testing.T, dir string) *stack {
+	t.Helper()
+	s := &stack{t: t, dir: dir, env: append(os.Environ(), "COMPOSE_PROJECT_NAME=apiproxy-test")}
 	for name, addr := range map[string]*string{
 		"PROXY_PORT": &s.proxy, "PROXY_PORT_80": &s.proxy80, "CONTROL_PORT": &s.control,
 		"PROMETHEUS_PORT": &s.prometheus, "GRAFANA_PORT": &s.grafana, "FAKEPROVIDER_PORT": &s.fake,

@@ -86,5 +86,21 @@ func runBalancer(stderr io.Writer) error {
 	if err != nil {
 		return err
 	}
-	return balance.Run(ctx, settings, hangups, slog.New(slog.NewTextHandler(stderr, nil)))
+	log := slog.New(slog.NewTextHandler(stderr, nil))
+	err = passOnFileLimit()
+	if err != nil {
+		log.Warn("cannot raise the limit of open files for nginx; set ulimits.nofile for this container", "error", err)
+	}
+	return balance.Run(ctx, settings, hangups, log)
+}
+
+// passOnFileLimit lets nginx open as many files as the hard limit allows. Go has raised the soft
+// limit that far, but lowers it again for child processes unless the program has set it itself.
+func passOnFileLimit() error {
+	var limit syscall.Rlimit
+	err := syscall.Getrlimit(syscall.RLIMIT_NOFILE, &limit)
+	if err != nil {
+		return err
+	}
+	return syscall.Setrlimit(syscall.RLIMIT_NOFILE, &limit)
 }

@@ -53,10 +53,9 @@ func prepare(dir, own string, stdout io.Writer) error {
 		return nil
 	}
 	for entry := range strings.SplitSeq(own, ",") {
-		if err := handOver(entry); err != nil {
+		if err := handOver(entry, stdout); err != nil {
 			return fmt.Errorf("OPS_OWN, %q: %w", entry, err)
 		}
-		fmt.Fprintln(stdout, "handed over", entry)
 	}
 	return nil
 }
@@ -110,7 +109,7 @@ func writeSecret(path string, mode fs.FileMode) error {
 }
 
 // handOver makes the folder of "PATH:UID:GID" and gives it to that user.
-func handOver(entry string) error {
+func handOver(entry string, stdout io.Writer) error {
 	words := strings.Split(entry, ":")
 	if len(words) != 3 {
 		return errors.New("use PATH:UID:GID")
@@ -123,5 +122,24 @@ func handOver(entry string) error {
 	if err := os.MkdirAll(words[0], 0o755); err != nil {
 		return err
 	}
-	return os.Chown(words[0], uid, gid)
+	err := chown(words[0], uid, gid)
+	if err != nil {
+		// Some shared folders of a virtual machine refuse chown, but let every user write.
+		fmt.Fprintf(stdout, "warning: %v; if user %d cannot write there, run \"chmod a+w\" on the host's folder\n", err, uid)
+		inheritPublicMode(words[0])
+		return nil
+	}
+	fmt.Fprintln(stdout, "handed over", entry)
+	return nil
+}
+
+// chown is a variable for a test.
+var chown = os.Chown
+
+// inheritPublicMode lets everyone write to dir if everyone may write to its parent.
+func inheritPublicMode(dir string) {
+	parent, err := os.Stat(filepath.Dir(dir))
+	if err == nil && parent.Mode()&0o002 != 0 {
+		_ = os.Chmod(dir, parent.Mode()) // The warning already says what to do if this fails.
+	}
 }

@@ -54,6 +54,7 @@ events { worker_connections 8192; }
   client_max_body_size 0;               # the nodes decide what is too large
   large_client_header_buffers 8 72k;
   merge_slashes off;
+  underscores_in_headers on;            # a caller's token may be in X-CMC_PRO_API_KEY
   proxy_http_version 1.1;
   proxy_buffering off;                  # streams pass as they come,
   proxy_request_buffering off;          # and a node refuses an upload before it is sent

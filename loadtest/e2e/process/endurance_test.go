@@ -6,6 +6,7 @@ package process
 
 import (
 	"net"
+	"runtime"
 	"testing"
 	"time"
 
@@ -95,11 +96,19 @@ func (p *program) rss() int { return int(p.resources().Resident) }
 
 func (p *program) resources() rig.Resources {
 	p.T.Helper()
+	needProc(p.T)
 	r, err := rig.ReadResources(p.PID())
 	if err != nil {
 		p.T.Fatal(err)
 	}
 	return r
+}
+
+func needProc(tb testing.TB) {
+	tb.Helper()
+	if runtime.GOOS != "linux" {
+		tb.Skip("SKIP: this measurement needs /proc")
+	}
 }
 
 func mb(bytes int) float64 { return float64(bytes) / 1e6 }

@@ -135,8 +135,8 @@ func plain(dst []byte, _ int) []byte { return append(dst, "GET /up/x HTTP/1.1\r\
 // with room again the log goes on.
 func TestFullLogDisk(t *testing.T) {
 	logs := t.TempDir()
-	if err := syscall.Mount("tmpfs", logs, "tmpfs", 0, "size=4m"); err != nil {
-		e2e.Unavailable(t, "cannot mount a small disk, which needs root: "+err.Error())
+	if err := mountSmallDisk(logs); err != nil {
+		e2e.Unavailable(t, "cannot mount a small disk, which needs root on Linux: "+err.Error())
 	}
 	t.Cleanup(func() { // after the node, which run stops
 		if err := syscall.Unmount(logs, 0); err != nil {

@@ -96,6 +96,7 @@ providers: {up: {upstream: "http://`+startSink(t)+`"}}
 
 // The pages of the program are most of an idle node's resident memory.
 func TestSizeOfTheNode(t *testing.T) {
+	needProc(t)
 	const released = 15_605_922 // bytes of f43711ad for linux/amd64, built as here with Go 1.26
 	p := run(t, `providers: {up: {upstream: "http://127.0.0.1:1"}}`, "-")
 	file, err := os.Stat(fmt.Sprintf("/proc/%d/exe", p.PID()))

@@ -1,0 +1,38 @@
+# Publishes the files of "make dist" as a release of this repository when a version is tagged.
+name: release
+on:
+  push:
+    tags: ["v[0-9]*"]
+
+permissions:
+  contents: write
+
+jobs:
+  publish:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 45
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          persist-credentials: false
+      - name: compare the tag with the version
+        run: |
+          version=$(cat shared/cli/VERSION)
+          if [ "$GITHUB_REF_NAME" != "v$version" ]; then
+            echo "::error::The tag is $GITHUB_REF_NAME, but shared/cli/VERSION has $version."
+            exit 1
+          fi
+      # The newest patch release has the security fixes of the standard library.
+      - uses: actions/setup-go@v5
+        with:
+          go-version: "1.26"
+          check-latest: true
+          cache: false
+      - run: make dist
+      - name: publish
+        env:
+          GH_TOKEN: ${{ github.token }}
+        run: |
+          files=$GITHUB_SERVER_URL/$GITHUB_REPOSITORY/blob/$GITHUB_REF_NAME
+          gh release create "$GITHUB_REF_NAME" dist/* --repo "$GITHUB_REPOSITORY" --verify-tag --title "${GITHUB_REF_NAME#v}" \
+            --notes "See [what has changed]($files/CHANGELOG.md), [how to install]($files/docs/deploy.md) and [how to upgrade]($files/UPGRADING.md)."

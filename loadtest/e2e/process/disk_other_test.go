@@ -1,0 +1,9 @@
+//go:build !linux
+
+package process
+
+import "errors"
+
+func mountSmallDisk(string) error {
+	return errors.ErrUnsupported
+}
