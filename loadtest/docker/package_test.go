@@ -115,6 +115,17 @@ func (m machine) service(deb string) {
 	}
 }
 
+// systemdInContainer returns the flag of "docker run" and the command that this host's cgroups need.
+func systemdInContainer() (flag, command string) {
+	const boot = "exec /lib/systemd/systemd"
+	_, err := os.Stat("/sys/fs/cgroup/cgroup.controllers")
+	if err != nil {
+		return "--volume=/sys/fs/cgroup:/sys/fs/cgroup:ro", boot
+	}
+	// With cgroup v2, systemd must write to the container's own subtree.
+	return "--cgroupns=private", "mount -o remount,rw /sys/fs/cgroup && " + boot
+}
+
 // What "make dist" has made works on a Debian machine that has nothing else.
 func TestRelease(t *testing.T) {
 	dir, deb := release(t, "*.deb")
@@ -122,8 +133,9 @@ func TestRelease(t *testing.T) {
 	remove := func() { _ = exec.Command("docker", "rm", "-f", m.name, m.name+"-image").Run() }
 	remove()
 	t.Cleanup(remove)
+	cgroups, boot := systemdInContainer()
 	must(t, exec.Command("docker", "run", "-d", "--name", m.name, "--network", "none", "--cap-add", "SYS_ADMIN", "--security-opt", "seccomp=unconfined", "--security-opt", "apparmor=unconfined",
-		"--tmpfs", "/run", "--tmpfs", "/run/lock", "-v", "/sys/fs/cgroup:/sys/fs/cgroup:ro", "-v", dir+":/dist:ro", "-e", "container=docker", "debian-systemd:bookworm", "/lib/systemd/systemd"))
+		"--tmpfs", "/run", "--tmpfs", "/run/lock", cgroups, "-v", dir+":/dist:ro", "-e", "container=docker", "debian-systemd:bookworm", "sh", "-c", boot))
 
 	_, images := release(t, "*_images_*.tar")
 	out := must(t, exec.Command("docker", "load", "-i", dir+images))

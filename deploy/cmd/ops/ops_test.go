@@ -131,3 +131,27 @@ func read(t *testing.T, path string) string {
 	}
 	return string(text)
 }
+
+func TestRefusedChownIsAWarning(t *testing.T) {
+	chown = func(string, int, int) error { return os.ErrPermission }
+	t.Cleanup(func() { chown = os.Chown })
+	for mode, public := range map[os.FileMode]bool{0o777: true, 0o755: false} {
+		logs := t.TempDir()
+		err := os.Chmod(logs, mode)
+		if err != nil {
+			t.Fatal(err)
+		}
+		var out strings.Builder
+		err = prepare(t.TempDir(), logs+"/control:65533:65532", &out)
+		if err != nil || !strings.Contains(out.String(), "chmod a+w") {
+			t.Fatalf("%v: %s", err, &out)
+		}
+		info, err := os.Stat(logs + "/control")
+		if err != nil {
+			t.Fatal(err)
+		}
+		if (info.Mode()&0o002 != 0) != public {
+			t.Errorf("a folder in one with mode %v has mode %v", mode, info.Mode())
+		}
+	}
+}

@@ -19,6 +19,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"runtime"
 	"slices"
 	"strings"
 	"sync"
@@ -51,6 +52,9 @@ type fakeNode struct {
 // start runs the balancer; method is LB_METHOD.
 func start(t *testing.T, method string) *stand {
 	t.Helper()
+	if runtime.GOOS != "linux" {
+		t.Skip("SKIP: the nodes need several loopback addresses")
+	}
 	nginx, err := exec.LookPath("nginx")
 	if err != nil {
 		if os.Getenv("CI") != "" {
@@ -133,6 +137,9 @@ func (n *fakeNode) serve(w http.ResponseWriter, r *http.Request) {
 		return
 	case strings.HasSuffix(r.URL.Path, "/host"):
 		fmt.Fprint(w, r.Host)
+		return
+	case r.URL.Path == "/token":
+		fmt.Fprint(w, r.Header.Get("X-CMC_PRO_API_KEY"))
 		return
 	case r.URL.Path == "/steer":
 		w.Header().Set("X-Accel-Redirect", "/lb-health")
@@ -355,4 +362,13 @@ func certificate(t *testing.T) (cert, key string) {
 		}
 	}
 	return cert, key
+}
+
+func TestHeaderWithUnderscoresReachesTheNode(t *testing.T) {
+	s := start(t, "least_conn")
+	s.reaches(s.node(2, "nodes").name)
+	_, body := s.get("/token", "X-CMC_PRO_API_KEY", "of-a-caller")
+	if body != "of-a-caller" {
+		t.Errorf("the node got %q", body)
+	}
 }

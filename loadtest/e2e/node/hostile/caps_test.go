@@ -6,6 +6,7 @@ import (
 	"io"
 	"net"
 	"os"
+	"runtime"
 	"runtime/debug"
 	"strings"
 	"sync"
@@ -75,6 +76,9 @@ func TestMaxConnections(t *testing.T) {
 			got, ended := b.send(false)
 			if status(string(got)) != 503 || !ended || !bytes.Contains(got, []byte(`"error_type":"overload"`)) {
 				t.Errorf("the sixth got %q, and its end is %v", got, ended)
+			}
+			if runtime.GOOS != "linux" {
+				t.Skip("SKIP: the rest needs a second loopback address")
 			}
 			from := net.Dialer{LocalAddr: &net.TCPAddr{IP: net.IPv4(127, 0, 0, 2)}, Timeout: patience}
 			c, err := from.Dial("tcp", b.Addr().String())
