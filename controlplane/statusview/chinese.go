@@ -3,6 +3,18 @@ package statusview
 // chineseTexts are all texts of the page in Chinese, by the English one. The values in place
 // of %s are in the same order, or have numbers. The words are those of docs/zh/operations.md.
 var chineseTexts = map[string]string{
+	// Avoidable costs.
+	"Many paid requests have this header in their cache key":                                                                        "许多计费请求的缓存键含有此请求头",
+	"Add it to the provider's cache_key.ignore if it does not change the response. If it does, add it to cache_key.add.":            "如果它不影响响应，请将其加入供应商的 cache_key.ignore；否则加入 cache_key.add。",
+	"Many paid requests differ only in how their headers are spelled":                                                               "许多计费请求仅请求头写法不同",
+	"Set the provider's cache_key.normalize to true.":                                                                               "请将供应商的 cache_key.normalize 设为 true。",
+	"Many paid requests of the last day refused the cache":                                                                          "最近一天许多计费请求拒绝使用缓存",
+	"Remove Cache-Control from these requests. If they must be fresh, add their path to the provider's cache_bypass.":               "请从这些请求中去掉 Cache-Control。如果必须获取最新数据，请将其路径加入供应商的 cache_bypass。",
+	"Many paid requests are not cached because they have credentials":                                                               "许多计费请求因带有凭据而未被缓存",
+	"Add authorization and cookie to the provider's cache_ignore. The provider does not see these headers.":                         "请将 authorization 和 cookie 加入供应商的 cache_ignore。供应商看不到这些请求头。",
+	"Many paid responses are not cached because they set a cookie":                                                                  "许多计费响应因设置 Cookie 而未被缓存",
+	"Add set-cookie to the provider's cache_ignore if all callers may get the same response. If not, add the path to cache_bypass.": "如果所有调用方都可以得到同一响应，请将 set-cookie 加入供应商的 cache_ignore；否则将路径加入 cache_bypass。",
+
 	// A provider's card.
 	"used %s":                        "已用 %s",
 	"even pace %s":                   "匀速 %s",

@@ -91,16 +91,17 @@ func periodPoint(w *status.Window, t time.Time, used float64) string {
 	return short(elapsed(w.BeganAt, *w.ResetsAt, t)*chartWidth) + " " + short((1-min(max(used/w.Limit, 0), 1))*chartHeight)
 }
 
-// usePath goes back from the window's own count, which includes use by others. Without a history it
-// is a straight line.
+// usePath goes back from the window's own count, and spreads evenly what has no date, such as use by
+// others.
 func usePath(now time.Time, w *status.Window, m *Month) string {
 	path := []byte("M" + periodPoint(w, now, w.Used))
 	if m == nil {
 		return string(path) + "L" + periodPoint(w, w.BeganAt, 0)
 	}
-	used := w.Used
+	undated, dated := w.Used-m.Charged, m.Charged
 	for day, callers := range slices.Backward(m.Days) {
-		used -= sumOf(callers)
+		dated -= sumOf(callers)
+		used := dated + undated*elapsed(w.BeganAt, now, midnight(m, day))
 		path = append(path, "L"+periodPoint(w, midnight(m, day), used)...)
 	}
 	return string(path)

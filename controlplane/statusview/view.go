@@ -49,6 +49,7 @@ type limitView struct {
 	Name, Title string
 	Path        string // of the API, below limits/
 	Unlimited   bool
+	Idle        bool // no request has met it lately
 	Hidden      bool // it is unlimited, but a plan is enforced
 	Level       string
 	Used        string // "212/s of 300/s"
@@ -188,6 +189,7 @@ func (lang *language) newLimitView(name, title, path string, l *status.Limit) li
 		v.Level = warn
 	}
 	v.Used = lang.say("%s of %s", lang.perSecond(l.AdmittedPerSecond), lang.limitRate(l.Rate))
+	v.Idle = l.AdmittedPerSecond == 0 && l.RejectedPerSecond == 0
 	v.Percent = lang.percent(l.Utilisation)
 	v.Fill = short(min(max(l.Utilisation, 0), 1) * 100)
 	v.Rejected = lang.perSecond(l.RejectedPerSecond)

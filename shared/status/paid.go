@@ -2,6 +2,7 @@ package status
 
 import (
 	"cmp"
+	"maps"
 	"path"
 	"slices"
 	"strings"
@@ -68,4 +69,27 @@ func isAvoidable(p wire.Paid, provider *config.Provider) bool {
 		return !slices.Contains(provider.CacheIgnore, "set-cookie")
 	}
 	return p.Reason == "no_cache"
+}
+
+// findAvoidableCosts adds the reasons that have a remedy and cause much of a provider's bill.
+func (f *finder) findAvoidableCosts() {
+	const leastRequests, leastRatio = 10, 0.333
+	subjects := map[string][]string{}
+	for _, name := range f.names {
+		for _, p := range f.doc.Providers[name].Paid {
+			if !p.Avoidable || p.Requests < leastRequests || p.Ratio < leastRatio {
+				continue
+			}
+			if p.Header == "" {
+				subjects[p.Reason] = append(subjects[p.Reason], name)
+				continue
+			}
+			problem := newProblem("paid_header", name)
+			problem.Detail = "(" + p.Header + ")"
+			f.found = append(f.found, problem)
+		}
+	}
+	for _, reason := range slices.Sorted(maps.Keys(subjects)) {
+		f.add("paid_"+reason, subjects[reason])
+	}
 }

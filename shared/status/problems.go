@@ -43,6 +43,7 @@ func (d *Document) FindProblems() []Problem {
 	f.findKeys()
 	f.findUpstreams()
 	f.findMembers()
+	f.findAvoidableCosts()
 	f.findAdoptable()
 	for i := range f.found {
 		if f.found[i].stopsProvider(d) {
