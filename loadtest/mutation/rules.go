@@ -212,7 +212,7 @@ var Rules = []Rule{
 	{"A provider's count gives units back only if nothing else was spent before the request",
 		"shared/period/told.go", "(l.quiet(t) || l.trial.count > 0) && ", "", "shared/period", "TestTold"},
 	{"A counter's limit below ours caps the window",
-		nodeAdmission + "/learn.go", "w.believe(now, limit, c.LimitField)", "false", nodeProxy, "TestCountersCorrectWindow"},
+		nodeAdmission + "/learn.go", "w.believe(now, limit, c.LimitField, r.Key.secretID)", "false", nodeProxy, "TestCountersCorrectWindow"},
 	{"What others use of a larger quota counts against our budget",
 		nodeAdmission + "/account.go", "max(limit, w.Configured())", "w.Configured()", nodeProxy, "TestCountersCorrectWindow"},
 	{"A counter with nothing left closes its window",

@@ -90,15 +90,23 @@ func (d *Document) describeUnresolved(reports []*wire.Stats, served *Successes) 
 	for i := range d.Callers {
 		c := &d.Callers[i]
 		s := subject{ofCaller, c.Name}
-		if m := lasting(misses[s], served.at[s]); m != nil && c.Outcomes.Served == 0 {
-			entry := d.addUnresolved(m)
-			entry.Callers = append(entry.Callers, c.Name)
-			c.UnresolvedCause = m.Cause
+		if c.Outcomes.Served == 0 {
+			d.describeUnresolvedCaller(c, misses[s], served.at[s])
 		}
 	}
 	unrouted := subject{ofProvider, NoProvider}
 	if m := lasting(misses[unrouted], served.at[unrouted]); m != nil && d.Outcomes.Served == 0 {
 		d.addUnresolved(m)
+	}
+}
+
+// describeUnresolvedCaller names the caller at each provider that has not served it.
+func (d *Document) describeUnresolvedCaller(c *Caller, misses []miss, servedAt int64) {
+	for m := lasting(misses, servedAt); m != nil; m = lasting(misses, servedAt) {
+		entry := d.addUnresolved(m)
+		entry.Callers = append(entry.Callers, c.Name)
+		c.UnresolvedCause = cmp.Or(c.UnresolvedCause, m.Cause)
+		misses = slices.DeleteFunc(misses, func(other miss) bool { return other.Provider == entry.Provider })
 	}
 }
 
