@@ -159,6 +159,7 @@ circuit_breaker: {failure_threshold: 1}
 		t.Fatal(err)
 	}
 	b.get("/up/x")
+	eventually(t, "the request is recorded", func() bool { return b.proxy.InFlight() == 0 })
 	_, body := b.get("/status")
 	var doc any
 	if err := json.Unmarshal([]byte(body), &doc); err != nil {
@@ -179,6 +180,8 @@ circuit_breaker: {failure_threshold: 1}
 	add(".limits.per_ip.", limit...)
 	add(".providers.up.limit.", limit...)
 	add(".providers.up.", "state", "failures", "requests_per_second", "attempts_per_second", "success_ratio", "retries_per_second", "credential")
+	add(".providers.up.", "last_success_at", "upstream", "url")
+	add(".providers.up.paid_last_day[].", "ratio", "reason", "requests", "units")
 	add(".providers.up.breaker.", "state", "failures", "opened_at", "retry_at", "forced")
 	add(".providers.up.refused_per_second.", "global", "per_ip", "per_provider", "window", "circuit_breaker")
 	add(".providers.up.latency_ms.", "avg", "p50", "p95", "p99")
