@@ -53,7 +53,7 @@ func drawDrift(t *table, drift *status.Drift) {
 	if drift != nil {
 		t.line("")
 		t.line("The configuration differs from its file in: %s", drift)
-		t.line("  To see the values: apiproxy config diff -f FILE")
+		t.line("  To see what is in force: apiproxy config get --short")
 	}
 }
 

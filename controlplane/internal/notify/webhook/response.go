@@ -41,6 +41,7 @@ type errorCode struct {
 var (
 	throttled  = errorCode{"too many messages", true}
 	busy       = errorCode{"the service is busy", true}
+	malformed  = errorCode{"the request is malformed", false}
 	unknownBot = errorCode{"the bot is unknown or disabled; check the URL", false}
 )
 
@@ -48,12 +49,12 @@ var (
 var errorCodes = map[string]map[int]errorCode{
 	config.FormatFeishu: {
 		11232: throttled, 11233: throttled, 11247: throttled, 19006: busy, 19001: unknownBot, 19007: unknownBot,
-		9499:  {"the request is malformed", false},
+		9499:  malformed,
 		19021: {`the bot requires a signature; use the keyword "API Proxy" instead`, false},
 		19022: {"the bot does not allow the controller's IP address", false},
 		19024: {`the bot requires a keyword; add "API Proxy" to its keywords`, false},
 	},
-	config.FormatWeCom: {-1: busy, 45009: throttled, 45033: throttled, 93000: unknownBot},
+	config.FormatWeCom: {-1: busy, 45009: throttled, 45033: throttled, 93000: unknownBot, 40058: malformed},
 	config.FormatDingTalk: {
 		-1: busy, 130101: throttled, 410100: throttled, 660026: throttled,
 		90030:  {"the organisation has spent its messages for this month", true},
