@@ -12,6 +12,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"apiproxy.internal/loadtest/e2e"
 	"apiproxy.internal/shared/wire"
@@ -109,16 +110,17 @@ providers:
 }
 
 func TestRefusedNotificationHoldsUpNoOther(t *testing.T) {
-	e2e.Virtual(t, testRefusedNotificationHoldsUpNoOther)
+	e2e.RunVirtual(t, "permanent", func(t *testing.T) { testRefusedNotificationHoldsUpNoOther(t, "40058", 0, 0) })
+	e2e.RunVirtual(t, "unknown", func(t *testing.T) { testRefusedNotificationHoldsUpNoOther(t, "777", 10, 14*time.Minute) })
 }
 
-func testRefusedNotificationHoldsUpNoOther(t *testing.T) {
+func testRefusedNotificationHoldsUpNoOther(t *testing.T, code string, retries int64, delay time.Duration) {
 	var refused, delivered atomic.Int64
 	weCom := e2e.NewServer(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		var message struct{ Text struct{ Content string } }
 		if json.NewDecoder(r.Body).Decode(&message) != nil || !strings.Contains(message.Text.Content, "80%") {
 			refused.Add(1)
-			fmt.Fprint(w, `{"errcode":40058,"errmsg":"invalid parameter"}`)
+			fmt.Fprint(w, `{"errcode":`+code+`,"errmsg":"invalid parameter"}`)
 			return
 		}
 		delivered.Add(1)
@@ -133,12 +135,13 @@ notify: [{url_file: %q, format: wecom, events: [threshold]}]
 plans: {small: {windows: {year: {limit: 10, per: 8000h, warn_at: [50%%, 80%%]}}}}
 providers: {coingecko: {upstream: "http://127.0.0.1:1", plan: small}}
 `, file))
-	if body := b.API("POST", "/api/v1/notify/test", "").Body; !strings.Contains(body, `"delivered":false`) || !strings.Contains(body, "40058") {
+	if body := b.API("POST", "/api/v1/notify/test", "").Body; !strings.Contains(body, `"delivered":false`) || !strings.Contains(body, code) {
 		t.Fatal(body)
 	}
 	b.API("PUT", "/api/v1/accounts/coingecko/default/windows/year/used", `{"used":8}`)
+	time.Sleep(delay)
 	b.Cluster.Client.Eventually("the second threshold is delivered", func() bool { return delivered.Load() == 1 })
-	if refused.Load() != 2 {
-		t.Errorf("%d refusals, want the test and the first threshold", refused.Load())
+	if refused.Load() != 2+retries {
+		t.Errorf("%d refusals, want the test, the first threshold and %d retries", refused.Load(), retries)
 	}
 }
