@@ -28,6 +28,8 @@ func (lang *language) health(p *status.Provider) (level, text string) {
 		return warn, lang.say("failing")
 	case p.Outcomes.Served < status.HealthyRatio*p.Outcomes.Total():
 		return warn, lang.say("partly not served")
+	case p.KeyState() == status.KeyUntried:
+		return ok, lang.state(status.KeyUntried)
 	}
 	return ok, lang.say("healthy")
 }

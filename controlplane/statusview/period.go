@@ -40,9 +40,7 @@ func expectedUse(now time.Time, w *status.Window, m *Month) (more float64, known
 	case w.Forecast != nil:
 		return left, true
 	case m != nil:
-		earlier := m.Days[:max(len(m.Days)-1, 0)]
-		hasHistory := slices.ContainsFunc(earlier, func(day map[string]float64) bool { return len(day) > 0 })
-		return m.StillToBeCharged, hasHistory && m.StillToBeCharged < left
+		return m.StillToBeCharged, hasHistory(m) && m.StillToBeCharged < left
 	}
 	part := elapsed(w.BeganAt, *w.ResetsAt, now)
 	if part < leastElapsed || w.Used <= w.Foreign {
@@ -50,6 +48,12 @@ func expectedUse(now time.Time, w *status.Window, m *Month) (more float64, known
 	}
 	more = w.Used/part - w.Used
 	return more, more < left
+}
+
+// hasHistory reports whether anything was used before today.
+func hasHistory(m *Month) bool {
+	earlier := m.Days[:max(len(m.Days)-1, 0)]
+	return slices.ContainsFunc(earlier, func(day map[string]float64) bool { return len(day) > 0 })
 }
 
 // newPeriodView is nil unless the window is a day or longer. m may be nil.

@@ -57,7 +57,7 @@ func (lang *language) newMonthViews(p *Page) (views []monthView, more string) {
 
 func (lang *language) newMonthView(doc *status.Document, m *Month) monthView {
 	v := monthView{Name: m.Name, Level: ok, Begin: m.Begin.Format("01-02"), End: m.End.Format("01-02")}
-	more, known := m.StillToBeCharged, true
+	more, known := m.StillToBeCharged, hasHistory(m)
 	if w := limitOf(doc, m); w != nil {
 		window := lang.newWindowView(doc.GeneratedAt, m.Unit, *w)
 		v.Level, v.Outlook = window.Level, window.Text

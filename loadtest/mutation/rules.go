@@ -224,7 +224,7 @@ var Rules = []Rule{
 	{"No counter or probe lowers a total below our own count",
 		"shared/period/told.go", "max(most, before-max(l.period.Counted+l.carried.counted, 0))", "most", "shared/period", "TestCountersNeverRefill"},
 	{"A period that only counters show as spent is tried, within our own limit",
-		"shared/period/trial.go", "missing > l.period.Counted+l.carried.counted, ", "", "shared/period", "TestNoTrialBeyondOwnLimit"},
+		"shared/period/trial.go", "missing > l.period.Counted+l.carried.counted+l.params.Capped, ", "", "shared/period", "TestNoTrialBeyondOwnLimit"},
 	{"A usage probe's limit below ours caps the window",
 		nodeAdmission + "/usage.go", "w.believe(now, r.Limit, ", "w.believe(now, 0, ", nodeProxy, "TestProbeCapsWindow"},
 	{"Only status 200 of a usage probe is believed",
