@@ -133,7 +133,7 @@ sim: ## SEEDS (3000) runs of the simulation, and as many scenarios of the whole 
 
 # ACCURACY may choose parts, as in ACCURACY='--parts faults --faults kill' or
 # ACCURACY='--parts plans --hold 1m'; see bin/accuracy --help.
-accuracy: build ## how exactly real clusters of 1 to 10 nodes keep and use their limits and plans: 45 minutes on a quiet machine; tables in bin/accuracy.md and .json
+accuracy: build ## how exactly real clusters of 1 to 10 nodes keep and use their limits and plans: an hour on a quiet machine; tables in bin/accuracy.md and .json
 	$(BIN)/accuracy --bin $(BIN) --json $(BIN)/accuracy.json --markdown $(BIN)/accuracy.md $(ACCURACY)
 
 accuracy-short: build ## the same in a minute: 3 nodes, a few loads and faults
@@ -141,7 +141,7 @@ accuracy-short: build ## the same in a minute: 3 nodes, a few loads and faults
 
 # EFFICIENCY may choose parts and another chain, as in
 # EFFICIENCY='--parts bill --block-time 250ms --finality 0'; see bin/efficiency --help.
-efficiency: build ## what traffic costs in units, bytes, latency and CPU, each beside its target: ten minutes
+efficiency: build ## what traffic costs in units, bytes, latency and CPU, each beside its target: a quarter of an hour
 	$(BIN)/efficiency --bin $(BIN) $(EFFICIENCY)
 
 bench-cluster: ## how soon a change, a purge and an open breaker are everywhere, 300 times on ten nodes; needs an idle machine
