@@ -109,7 +109,7 @@ func TestEditWaitsForOlderNodes(t *testing.T) {
 	var nonce int64
 	reportUntil := func(schema int, done func(status.Config) bool) {
 		t.Helper()
-		for deadline := time.Now().Add(time.Minute); !done(b.Status().Config); time.Sleep(50 * time.Millisecond) {
+		for deadline := time.Now().Add(time.Minute); !done(b.Status().Config); <-time.After(50 * time.Millisecond) {
 			if time.Now().After(deadline) {
 				t.Fatalf("%+v", b.Status().Config)
 			}

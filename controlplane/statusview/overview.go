@@ -19,7 +19,7 @@ type overview struct {
 // maxPaidReasons is how many reasons a card shows.
 const maxPaidReasons = 3
 
-var paidTexts = map[string]string{
+var paidTexts = map[string]string{ //nolint:gosec // These are labels, not credentials.
 	"miss": "not in the cache", "expired": "expired in the cache", "header": "another header value",
 	"spelling": "headers spelled differently", "variant": "another variant", "no_cache": "the caller refused the cache",
 	"credentials": "credentials in the request", "set_cookie": "the response sets a cookie", "too_large": "the response is too large",

@@ -108,7 +108,7 @@ func envFileOf(file string) string {
 func (a *app) showFirstSteps(providers []firstProvider, file, env string) error {
 	start := startCommand(file)
 	var missing []string
-	assignments := ""
+	var assignments strings.Builder
 	for _, p := range providers {
 		if p.warning != "" {
 			a.warn("%s", p.warning)
@@ -116,10 +116,10 @@ func (a *app) showFirstSteps(providers []firstProvider, file, env string) error 
 		value, _ := a.Lookup(p.key)
 		if value == "" {
 			missing = append(missing, p.key)
-			assignments += p.key + "=YOUR_KEY "
+			assignments.WriteString(p.key + "=YOUR_KEY ")
 		}
 	}
-	return a.show(encode(map[string]string{"file": file, "command": assignments + start}), func(t *table) {
+	return a.show(encode(map[string]string{"file": file, "command": assignments.String() + start}), func(t *table) {
 		t.line("Wrote %s.", file)
 		for _, key := range missing {
 			t.line("Write %s=YOUR_KEY into %s, with your key.", key, env)

@@ -139,7 +139,11 @@ func (b *Bucket) Configure(now int64, p Params) {
 	b.configuring.Lock()
 	defer b.configuring.Unlock()
 	old := b.epoch.Load()
-	b.replace(old, &epoch{accrual: old.next(now, newAccrual(now, p)), low: math.MinInt64}, 0)
+	next := old.next(now, newAccrual(now, p))
+	if old.low == math.MinInt64 && next.num == old.num && next.tokenDen == old.tokenDen && next.burst == old.burst {
+		return // A new epoch would give a caller whose now is earlier what was earned since.
+	}
+	b.replace(old, &epoch{accrual: next, low: math.MinInt64}, 0)
 }
 
 // replace ends the epoch old and begins e with the same level and add units

@@ -90,6 +90,7 @@ func find[T any](t *testing.T, all []any) (found T) {
 func awaitText(t *testing.T, target, text string) {
 	t.Helper()
 	var body []byte
+	polls := time.Tick(100 * time.Millisecond)
 	for range 600 {
 		request, err := http.NewRequestWithContext(t.Context(), http.MethodGet, "http://"+target, nil)
 		must(t, err)
@@ -101,7 +102,7 @@ func awaitText(t *testing.T, target, text string) {
 		if err == nil && response.StatusCode == http.StatusOK && strings.Contains(string(body), text) {
 			return
 		}
-		time.Sleep(100 * time.Millisecond)
+		<-polls
 	}
 	t.Fatalf("%s does not return %q, but %s", target, text, body)
 }

@@ -133,7 +133,7 @@ func appendParts(form, body []byte, contentType string) ([]byte, error) {
 	parts := multipart.NewReader(bytes.NewReader(body), attributes["boundary"])
 	for {
 		part, err := parts.NextPart()
-		if err == io.EOF { //nolint:errorlint // A wrapped EOF means that the form is incomplete.
+		if err == io.EOF { // A wrapped EOF means that the form is incomplete.
 			return form, nil
 		}
 		if err != nil || part.FormName() == "" {

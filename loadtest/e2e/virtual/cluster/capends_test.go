@@ -66,7 +66,7 @@ func eachStatedMonth(t *testing.T, name string, test func(t *testing.T, m *state
 // send sends requests a second apart, to each node in turn.
 func (m *statedMonth) send(count int) (served int, lastBody string) {
 	for i := range count {
-		time.Sleep(time.Second)
+		time.Sleep(time.Second) // virtual
 		response := m.Client.Get(fmt.Sprint(m.URL(i%len(m.Nodes)), "/zerion/v1/chains?n=", m.requests.Add(1)))
 		if response.Status == http.StatusOK {
 			served++
@@ -98,7 +98,7 @@ func TestTrialPassesASpentCap(t *testing.T) {
 		eachStatedMonth(t, name, func(t *testing.T, m *statedMonth) {
 			m.spend(t, 16) // One trial fails.
 			m.limit.Store(limit)
-			time.Sleep(12 * time.Second)
+			time.Sleep(12 * time.Second) // virtual
 			m.expectService(t)
 		})
 	}
@@ -115,7 +115,7 @@ func TestCapEndsWithItsKey(t *testing.T) {
 					t.Fatal(err)
 				}
 			}
-			time.Sleep(3 * time.Second)
+			time.Sleep(3 * time.Second) // virtual
 			if month := shownWindow(m.Client, m.URL(0), "zerion", "month"); month.Limit != want {
 				t.Fatalf("with key %d the month is %+v, want a limit of %v", m.key.Load(), month, want)
 			}

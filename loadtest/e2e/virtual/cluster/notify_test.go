@@ -139,7 +139,7 @@ providers: {coingecko: {upstream: "http://127.0.0.1:1", plan: small}}
 		t.Fatal(body)
 	}
 	b.API("PUT", "/api/v1/accounts/coingecko/default/windows/year/used", `{"used":8}`)
-	time.Sleep(delay)
+	time.Sleep(delay) // virtual
 	b.Cluster.Client.Eventually("the second threshold is delivered", func() bool { return delivered.Load() == 1 })
 	if refused.Load() != 2+retries {
 		t.Errorf("%d refusals, want the test, the first threshold and %d retries", refused.Load(), retries)
