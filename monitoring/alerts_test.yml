@@ -554,6 +554,9 @@ tests:
   - name: all is well
     interval: 30s
     input_series:
+      - {series: 'api_proxy_control_config_revision', values: '2x60'}
+      - {series: 'api_proxy_control_node_config_revision{node="a"}', values: '2x60'}
+      - {series: 'api_proxy_control_node_state{node="a", state="live"}', values: '1x60'}
       - {series: 'api_proxy_rate_limited_total{provider="zerion", limit="caller", instance="a"}', values: '0x60'}
       - {series: 'api_proxy_requests_error_total{provider="zerion", error_type="upstream_4xx", instance="a"}', values: '0x60'}
       - {series: 'api_proxy_requests_error_total{provider="zerion", error_type="unauthorized", instance="a"}', values: '0x60'}

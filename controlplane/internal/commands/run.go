@@ -44,6 +44,7 @@ func (a *app) runCommand() *cobra.Command {
 	flags.String("control-listen", "127.0.0.1:8090", "`ADDR` of the status page and the admin API")
 	flags.String("data-dir", "", "`DIR` of the totals and the configuration in force; default: NAME-data beside NAME.yaml")
 	flags.String("log-dir", "", "`DIR` of the logs; - is standard output; default: logs in the data directory")
+	flags.String("log-level", "warn", "lowest `LEVEL` that is logged to the standard error: debug, info, warn or error")
 	flags.String("admin-token-file", "", "`FILE` with the token for changes; without one only this machine may change anything")
 	addNodeFlags(flags)
 	return cmd
@@ -78,5 +79,5 @@ func findRunProgram() (string, error) {
 			return path, nil
 		}
 	}
-	return "", fmt.Errorf("run needs the program %s in %s; it comes with the archive for Linux, the Debian package and make install", runProgram, dir)
+	return "", fmt.Errorf("run needs the program %s in %s; it comes with the archives, the Debian package and make install", runProgram, dir)
 }
