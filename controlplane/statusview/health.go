@@ -20,6 +20,8 @@ func (lang *language) health(p *status.Provider) (level, text string) {
 		return bad, lang.say("mostly not served")
 	case p.UnresolvedCause != "":
 		return bad, lang.say("last requests not served")
+	case len(p.KeyRejectedOn) > 0 && p.KeyState() == status.KeyRejected:
+		return bad, lang.say("key rejected on %s", lang.plural(len(p.KeyRejectedOn), "node"))
 	case p.KeyState() == status.KeyRejected || p.KeyState() == status.KeyMissing:
 		return bad, lang.say("no working key")
 	case len(p.OpenOn) > 0:

@@ -31,7 +31,7 @@ func providerHistory(p *snapshot.Plan, past *metrics.Past, now int64) wire.Histo
 func keyHistories(p *snapshot.Plan, now int64) (all []wire.KeyHistory) {
 	add := func(name string, k *admission.Key) {
 		if k.History != nil && k.Usable(now) {
-			all = append(all, k.History.Report(name))
+			all = append(all, k.History.Report(name, k.Credential.Fingerprint()))
 		}
 	}
 	if p.Accounts == nil {

@@ -14,7 +14,7 @@ var advices = map[string]advice{
 	"no_nodes":              {LevelBad, "node", "No node has joined", "Start a node, and check that it can reach the controller.", "", nil},
 	"breaker_open":          {LevelBad, "provider", "Breaker open", "", "", []string{"circuit_breaker", "provider_error", "timeout", "connection"}},
 	"breaker_held_open":     {LevelBad, "provider", "Breaker held open", "An operator has stopped all requests to the provider. Release the breaker when the reason is gone.", "apiproxy breaker auto SUBJECT", []string{"circuit_breaker"}},
-	"key_missing":           {LevelBad, "provider", "API key missing", "", "apiproxy providers test SUBJECT", []string{"no_key"}},
+	"key_missing":           {LevelBad, "provider", "API key missing", "", "apiproxy providers list", []string{"no_key"}},
 	"no_account":            {LevelBad, "provider", "No account can serve", "", "apiproxy accounts", []string{"no_account"}},
 	"node_gone":             {LevelBad, "node", "Node gone", "Restart the node. If it is gone for good, tell the controller.", "apiproxy nodes forget SUBJECT", nil},
 	"no_lease":              {LevelBad, "node", "Refusing limited traffic, no lease", "", "", []string{"no_share"}},
@@ -39,7 +39,7 @@ var advices = map[string]advice{
 	"wrong_chain":           {LevelWarn, "provider", "Upstream on another chain, not used", "Correct the upstream of this account.", "", nil},
 	"breaker_open_on_nodes": {LevelWarn, "provider", "Breaker open on single nodes", "Check the network between these nodes and the provider.", "", []string{"circuit_breaker"}},
 	"attempts_fail":         {LevelWarn, "provider", "Many attempts fail", "", "", []string{"provider_error", "timeout", "connection"}},
-	"breaker_half_open":     {LevelWarn, "provider", "Breaker half open", "The proxy is trying the provider again after failures. Wait for the result.", "", []string{"circuit_breaker", "provider_error", "timeout", "connection"}},
+	"breaker_half_open":     {LevelWarn, "provider", "Breaker half open", "The next requests test the provider. The breaker closes only when enough of them succeed.", "", []string{"circuit_breaker", "provider_error", "timeout", "connection"}},
 	"breaker_held_closed":   {LevelWarn, "provider", "Breaker held closed", "Release the breaker when the reason is gone.", "apiproxy breaker auto SUBJECT", nil},
 	"node_silent":           {LevelWarn, "node", "Node silent", "Check that the node runs and can reach the controller.", "", nil},
 	"node_draining":         {LevelWarn, "node", "Node draining", "The node is stopping, or an operator has taken it out of service.", "apiproxy nodes resume SUBJECT", nil},
@@ -50,6 +50,7 @@ var advices = map[string]advice{
 	"preset_unknown":        {LevelWarn, "provider", "Preset not recorded", "If the provider has this preset, name it to get its newer settings. Your own changes stay.", "", nil},
 	"plan_outdated":         {LevelWarn, "plan", "Newer version of a plan", "Adopt it. Your own changes stay.", "apiproxy config adopt", nil},
 	"file_not_applied":      {LevelWarn, "config", "Edit of the configuration file not applied", "The previous configuration is still in force. Check the edit, then run apiproxy reload.", "apiproxy reload --dry-run", nil},
+	"key_rejected_on_nodes": {LevelWarn, "provider", "API key rejected on single nodes", "The nodes have different secrets for this key. Give these nodes a valid one, then restart them.", "", []string{"credential"}},
 	"key_rejected":          {LevelWarn, "provider", descriptions["credential"].Text, "", "apiproxy providers test PROVIDER", []string{"credential"}},
 }
 

@@ -110,8 +110,9 @@ func (f *finder) findKeys() {
 	var out, rejected []string
 	for _, name := range f.names {
 		p := f.doc.Providers[name]
+		var keys []string
 		if len(p.Accounts) == 0 && p.KeyVerdict.isRejected(f.doc.GeneratedAt) {
-			rejected = append(rejected, name)
+			keys = append(keys, name)
 		}
 		for _, a := range p.Accounts {
 			for _, k := range a.Keys {
@@ -119,10 +120,17 @@ func (f *finder) findKeys() {
 				case k.State == KeyRejected:
 					out = append(out, name+"/"+a.Name+"/"+k.Name)
 				case k.Verdict.isRejected(f.doc.GeneratedAt):
-					rejected = append(rejected, name+"/"+a.Name+"/"+k.Name)
+					keys = append(keys, name+"/"+a.Name+"/"+k.Name)
 				}
 			}
 		}
+		if len(keys) == 0 || len(p.KeyRejectedOn) == 0 {
+			rejected = append(rejected, keys...)
+			continue
+		}
+		problem := newProblem("key_rejected_on_nodes", keys...)
+		problem.Detail = "(" + strings.Join(p.KeyRejectedOn, ", ") + ")"
+		f.found = append(f.found, problem)
 	}
 	f.accounts("account_without_key", func(a *Account) bool { return a.State == AccountNoKey && !a.HasRejectedKey() })
 	f.add("key_out", out)

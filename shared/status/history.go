@@ -38,7 +38,7 @@ const (
 	ofProvider = iota // also from the cache
 	ofUpstream
 	ofCaller
-	ofKey // by PROVIDER/ACCOUNT/KEY
+	ofKey // by PROVIDER/ACCOUNT/KEY/FINGERPRINT
 )
 
 // Successes are when each provider, caller and key was last served at any node. The leader keeps
@@ -83,7 +83,7 @@ func (s *Successes) addProvider(now time.Time, p *wire.ProviderStats) {
 	s.note(ofProvider, NoProvider, at) // A corrected path leads to any provider.
 	s.note(ofUpstream, p.Name, p.History.SuccessAt)
 	for _, k := range p.History.Keys {
-		s.note(ofKey, p.Name+"/"+k.Name, k.AcceptedAt)
+		s.note(ofKey, p.Name+"/"+k.Name+"/"+k.Fingerprint, k.AcceptedAt)
 	}
 }
 
@@ -96,13 +96,21 @@ func (s *Successes) note(kind int, name string, at int64) {
 	}
 }
 
-// describeHistory adds what the nodes remember beyond the last seconds.
-func (d *Document) describeHistory(reports []*wire.Stats, known Successes) {
+// describeHistory adds what the nodes remember beyond the last seconds. Nodes that are gone count
+// too, because stopping a node does not solve the problems that it has seen.
+func (d *Document) describeHistory(members []Member, known Successes) {
 	served := &Successes{at: maps.Clone(known.at)}
-	for _, report := range reports {
-		served.Add(d.GeneratedAt, report)
+	var reports []*wire.Stats
+	for _, m := range members {
+		if m.Stats == nil {
+			continue
+		}
+		reports = append(reports, m.Stats)
+		if m.State != Gone { // Its old rates would count as new successes.
+			served.Add(d.GeneratedAt, m.Stats)
+		}
 	}
-	keys := served.keyEvidence(reports)
+	keys := served.keyEvidence(members)
 	for name, p := range d.Providers {
 		p.LastSuccess = fromMicroseconds(served.at[subject{ofUpstream, name}])
 		p.describeVerdicts(name, keys)

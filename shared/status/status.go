@@ -228,7 +228,10 @@ type Provider struct {
 	RetriesPerSecond float64 `json:"retries_per_second"`
 	Credential       string  `json:"credential"` // ok or missing
 	KeyVerdict       Verdict `json:"key_verdict,omitzero" doc:"Of the keys in use: accepted if one is, else rejected if one is. Absent without a key."`
-	Chain            *Chain  `json:"chain,omitempty" doc:"The block chain behind a JSON-RPC provider."`
+
+	KeyRejectedOn []string `json:"key_rejected_on,omitempty" doc:"If nodes have different secrets for one key: the nodes whose secret is rejected."`
+
+	Chain *Chain `json:"chain,omitempty" doc:"The block chain behind a JSON-RPC provider."`
 	// ItemBackOffs are paths of cache_items.
 	ItemBackOffs []string `json:"item_backoffs,omitempty" doc:"Routes of cache_items on which a node adds no ids for a while, because the provider rejected an enlarged request."`
 	// Accounts are whose quotas the requests use; none if the provider has no plan.

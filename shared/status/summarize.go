@@ -107,7 +107,7 @@ func Summarize(c Cluster) Document {
 	doc.Budgets = describeBudgets(c)
 	doc.Callers, doc.CallersPartial = describeCallers(c, reports)
 	doc.Attention = attention(&doc, unrouted)
-	doc.describeHistory(reports, c.Successes)
+	doc.describeHistory(c.Members, c.Successes)
 	return doc
 }
 

@@ -22,7 +22,7 @@ callers: {job: {addresses: [192.0.2.0/24]}}`))
 	const never = 9999
 	for name, row := range map[string]struct {
 		caller, cause                string
-		missed                       []int // minutes ago, each at another node
+		missed                       []int // minutes ago, each at another node, of which the second is gone
 		providerServed, callerServed int   // minutes ago, at a node that has stopped
 		want                         int
 	}{
@@ -42,9 +42,9 @@ callers: {job: {addresses: [192.0.2.0/24]}}`))
 			Providers: []wire.ProviderStats{{Name: "api", History: wire.History{ServedAt: ago(row.providerServed)}}},
 			Outcomes:  &wire.Outcomes{CallersServedAt: map[string]int64{"job": ago(row.callerServed)}},
 		})
-		for _, minutes := range row.missed {
+		for i, minutes := range row.missed {
 			missed := []wire.Unresolved{{Provider: "api", Caller: row.caller, Cause: row.cause, At: []int64{ago(minutes)}}}
-			c.Members = append(c.Members, Member{Stats: &wire.Stats{Outcomes: &wire.Outcomes{Unresolved: missed}}})
+			c.Members = append(c.Members, Member{Node: Node{State: []string{Live, Gone}[i%2], Left: i%2 == 1}, Stats: &wire.Stats{Outcomes: &wire.Outcomes{Unresolved: missed}}})
 		}
 		got := Summarize(c)
 		got.Problems = got.FindProblems()

@@ -1,6 +1,8 @@
 package status
 
 import (
+	"cmp"
+	"maps"
 	"slices"
 	"time"
 
@@ -20,16 +22,15 @@ type Verdict struct {
 	At    time.Time `json:"at,omitzero" doc:"Of the last such response."`
 }
 
-// keyEvidence is what all nodes know of one key.
+// keyEvidence is what all nodes know of one secret of a key.
 type keyEvidence struct {
 	acceptedAt, rejectedAt int64
-	rejections             int // since the key was last accepted
+	rejections             int      // since the key was last accepted
+	nodes                  []string // that run with the secret
 }
 
 func (e *keyEvidence) verdict() Verdict {
 	switch {
-	case e == nil:
-		return Verdict{}
 	case e.rejections >= wire.MaxReportedTimes, e.rejections > 0 && e.acceptedAt == 0:
 		return Verdict{VerdictRejected, fromMicroseconds(e.rejectedAt)}
 	case e.acceptedAt > 0:
@@ -53,30 +54,74 @@ func (v Verdict) isRejected(now time.Time) bool {
 	return v.State == VerdictRejected && now.Sub(v.At) < wire.HistorySpan
 }
 
-// keyEvidence is by PROVIDER/ACCOUNT/KEY, or PROVIDER/ without a plan.
-func (s *Successes) keyEvidence(reports []*wire.Stats) map[string]*keyEvidence {
-	all := map[string]*keyEvidence{}
-	for _, report := range reports {
-		for i := range report.Providers {
-			p := &report.Providers[i]
-			for _, k := range p.History.Keys {
-				name := p.Name + "/" + k.Name
-				if all[name] == nil {
-					all[name] = new(keyEvidence)
-				}
-				all[name].add(k, s.at[subject{ofKey, name}])
-			}
+// keySecrets are the secrets that nodes have for one key, by fingerprint.
+type keySecrets map[string]*keyEvidence
+
+// verdict is the most telling one: a success with one secret says nothing about another.
+func (secrets keySecrets) verdict() (chosen Verdict) {
+	rank := []string{VerdictUntried, VerdictAccepted, VerdictRejected}
+	for _, e := range secrets {
+		v := e.verdict()
+		if cmp.Or(slices.Index(rank, v.State)-slices.Index(rank, chosen.State), v.At.Compare(chosen.At)) > 0 {
+			chosen = v
 		}
+	}
+	return chosen
+}
+
+// rejectedOn lists the nodes with a rejected secret, unless all nodes have the same one.
+func (secrets keySecrets) rejectedOn() (nodes []string) {
+	for _, e := range secrets {
+		if len(secrets) > 1 && e.verdict().State == VerdictRejected {
+			nodes = append(nodes, e.nodes...)
+		}
+	}
+	return nodes
+}
+
+// keyEvidence is by PROVIDER/ACCOUNT/KEY, or PROVIDER/ without a plan. It omits secrets that no running node has.
+func (s *Successes) keyEvidence(members []Member) map[string]keySecrets {
+	all := map[string]keySecrets{}
+	for i := range members {
+		if members[i].Stats != nil {
+			s.addKeyEvidence(all, &members[i])
+		}
+	}
+	for _, secrets := range all {
+		maps.DeleteFunc(secrets, func(_ string, e *keyEvidence) bool { return len(e.nodes) == 0 })
 	}
 	return all
 }
 
+func (s *Successes) addKeyEvidence(all map[string]keySecrets, m *Member) {
+	for i := range m.Stats.Providers {
+		p := &m.Stats.Providers[i]
+		for _, k := range p.History.Keys {
+			name := p.Name + "/" + k.Name
+			if all[name] == nil {
+				all[name] = keySecrets{}
+			}
+			if all[name][k.Fingerprint] == nil {
+				all[name][k.Fingerprint] = new(keyEvidence)
+			}
+			e := all[name][k.Fingerprint]
+			e.add(k, s.at[subject{ofKey, name + "/" + k.Fingerprint}])
+			if m.State != Gone {
+				e.nodes = append(e.nodes, m.ID)
+			}
+		}
+	}
+}
+
 // RepeatedlyRejected lists the keys that are still in use although the provider keeps rejecting
-// them, as PROVIDER/ACCOUNT/KEY, or PROVIDER/ without a plan. The reports have been added before.
-func (s *Successes) RepeatedlyRejected(now time.Time, reports []*wire.Stats) (names []string) {
-	for name, e := range s.keyEvidence(reports) {
-		if e.rejections > 1 && e.verdict().isRejected(now) {
-			names = append(names, name)
+// them, as PROVIDER/ACCOUNT/KEY, or PROVIDER/ without a plan. The statistics have been added before.
+func (s *Successes) RepeatedlyRejected(now time.Time, members []Member) (names []string) {
+	for name, secrets := range s.keyEvidence(members) {
+		for _, e := range secrets {
+			if e.rejections > 1 && e.verdict().isRejected(now) {
+				names = append(names, name)
+				break
+			}
 		}
 	}
 	slices.Sort(names)
@@ -84,18 +129,23 @@ func (s *Successes) RepeatedlyRejected(now time.Time, reports []*wire.Stats) (na
 }
 
 // describeVerdicts gives each key its verdict, and the provider the most telling of them.
-func (p *Provider) describeVerdicts(name string, keys map[string]*keyEvidence) {
+func (p *Provider) describeVerdicts(name string, keys map[string]keySecrets) {
 	rank := []string{VerdictUntried, VerdictRejected, VerdictAccepted}
 	p.KeyVerdict = keys[name+"/"].verdict()
+	nodes := keys[name+"/"].rejectedOn()
 	for _, a := range p.Accounts {
 		for i := range a.Keys {
 			k := &a.Keys[i]
 			if k.State == KeyOK {
-				k.Verdict = keys[name+"/"+a.Name+"/"+k.Name].verdict()
+				secrets := keys[name+"/"+a.Name+"/"+k.Name]
+				k.Verdict = secrets.verdict()
+				nodes = append(nodes, secrets.rejectedOn()...)
 			}
 			if slices.Index(rank, k.Verdict.State) > slices.Index(rank, p.KeyVerdict.State) {
 				p.KeyVerdict = k.Verdict
 			}
 		}
 	}
+	slices.Sort(nodes)
+	p.KeyRejectedOn = slices.Compact(nodes)
 }

@@ -19,9 +19,10 @@ type History struct {
 
 // KeyHistory is how a provider has responded to the present secret of a key.
 type KeyHistory struct {
-	Name       string  `json:"name,omitempty"` // ACCOUNT/KEY; empty at a provider without a plan
-	AcceptedAt int64   `json:"ok,omitempty"`
-	RejectedAt []int64 `json:"rej,omitempty"` // the last ones since then, at most MaxReportedTimes
+	Name        string  `json:"name,omitempty"` // ACCOUNT/KEY; empty at a provider without a plan
+	Fingerprint string  `json:"fp,omitempty"`   // Nodes can have different secrets under one name.
+	AcceptedAt  int64   `json:"ok,omitempty"`
+	RejectedAt  []int64 `json:"rej,omitempty"` // the last ones since then, at most MaxReportedTimes
 }
 
 // Unresolved are requests that were not served, after which the node has not served their provider

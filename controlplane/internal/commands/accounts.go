@@ -207,6 +207,14 @@ func usedWords(w *status.Window) string {
 	return used
 }
 
+// spentBy is the forecast in words. That of a spent window is merely the time of the status.
+func spentBy(w *status.Window, now time.Time) string {
+	if w.Forecast != nil && (w.Used >= w.Limit || !w.Forecast.After(now)) {
+		return "already spent"
+	}
+	return moment(w.Forecast)
+}
+
 func drawAccounts(t *table, accounts []client.Account) {
 	t.row("ACCOUNT", "STATE", "WINDOW", "USED", "LIMIT", "RESETS", "SPENT BY")
 	for _, a := range accounts {
@@ -219,7 +227,7 @@ func drawAccounts(t *table, accounts []client.Account) {
 			if w.Closed != nil {
 				used += ", closed by the provider" + closedWords(w.Closed)
 			}
-			t.row(name, state, w.Name, used, units(w.Limit)+" "+a.Unit, moment(w.ResetsAt), moment(w.Forecast))
+			t.row(name, state, w.Name, used, units(w.Limit)+" "+a.Unit, moment(w.ResetsAt), spentBy(&w, time.Now()))
 			name, state = "", ""
 		}
 	}

@@ -88,7 +88,7 @@ func drawBudgetWindows(t *table, budgets []status.Budget) {
 			if !w.Enforced {
 				limit += ", not enforced"
 			}
-			t.row(name, w.Name, usedWords(&w.Window), limit, moment(w.ResetsAt), moment(w.Forecast))
+			t.row(name, w.Name, usedWords(&w.Window), limit, moment(w.ResetsAt), spentBy(&w.Window, time.Now()))
 			name = ""
 		}
 	}

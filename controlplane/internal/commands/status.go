@@ -230,7 +230,11 @@ func drawNodes(t *table, nodes []status.Node) {
 	t.row("NODE", "STATE", "MODE", "REVISION", "REQUESTS", "IN FLIGHT", "ADDRESS", "VERSION")
 	for _, n := range nodes {
 		version, _, _ := strings.Cut(n.Version, " ")
-		t.row(n.ID, n.State, n.Mode, strconv.FormatUint(n.Revision, 10), perSecond(n.RequestsPerSecond), strconv.FormatInt(n.InFlight, 10), n.Address, version)
+		state := n.State
+		if n.Left {
+			state = "left"
+		}
+		t.row(n.ID, state, n.Mode, strconv.FormatUint(n.Revision, 10), perSecond(n.RequestsPerSecond), strconv.FormatInt(n.InFlight, 10), n.Address, version)
 	}
 }
 

@@ -3,6 +3,7 @@ package commands
 import (
 	"strings"
 	"testing"
+	"time"
 
 	"apiproxy.internal/shared/status"
 )
@@ -25,10 +26,25 @@ func TestStatusNamesCauseAndRemedy(t *testing.T) {
 	for _, want := range []string{
 		"not applied: line 3", "! Unpriced request", "100 % of the requests to web", "1 of 2 nodes are live", "! Node gone: crashed Restart",
 		"stop sending them. apiproxy config set callers.job.allow_unpriced=true",
+		"crashed gone", "stopped left",
 		"web 2/s refused Unpriced request", "MAIN CAUSE job 2/s 0 % 100 % 0 % 0 %",
 	} {
 		if !strings.Contains(got, want) {
 			t.Errorf("without %q:\n%s", want, &out)
+		}
+	}
+}
+
+func TestSpentBy(t *testing.T) {
+	now := time.Now()
+	later := now.Add(time.Minute)
+	for _, row := range []struct {
+		used     float64
+		forecast *time.Time
+		want     string
+	}{{5, nil, "-"}, {5, &later, moment(&later)}, {9, &now, "already spent"}, {10, &later, "already spent"}} {
+		if got := spentBy(&status.Window{Limit: 10, Used: row.used, Forecast: row.forecast}, now); got != row.want {
+			t.Errorf("%+v: got %s", row, got)
 		}
 	}
 }

@@ -54,6 +54,9 @@ what the cache has served. Plans with a price also show money, and a forecast fo
 				usageTable(t, by, answer.Value.Rows)
 				if len(answer.Value.Rows) == 0 && provider+caller != "" {
 					t.line("No usage matches. Check the name with apiproxy providers or apiproxy callers.")
+					if by == "account" || by == "cost" {
+						t.line("A provider without a plan has no accounts or cost rules. Use --by provider.")
+					}
 				}
 			})
 		},

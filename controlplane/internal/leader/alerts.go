@@ -4,7 +4,6 @@ import (
 	"time"
 
 	"apiproxy.internal/shared/period"
-	"apiproxy.internal/shared/status"
 	"apiproxy.internal/shared/wire"
 )
 
@@ -39,11 +38,5 @@ func (l *Leader) PeriodRefusals(now time.Time) map[string]wire.PeriodRefusal {
 
 // RejectedKeys are still in use although providers keep rejecting them; see status.Successes.RepeatedlyRejected.
 func (l *Leader) RejectedKeys(now time.Time) []string {
-	var reports []*wire.Stats
-	for _, m := range l.describeMembers(now) {
-		if m.Stats != nil && m.State != status.Gone {
-			reports = append(reports, m.Stats)
-		}
-	}
-	return l.successes.RepeatedlyRejected(now, reports)
+	return l.successes.RepeatedlyRejected(now, l.describeMembers(now))
 }

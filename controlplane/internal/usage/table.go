@@ -58,6 +58,11 @@ func (q Query) forecasts() bool {
 	return q.By != ByDay && q.From <= Date(q.Now) && Date(q.Now) <= q.To
 }
 
+// includesPlanless reports whether providers without a plan count. They have no accounts or cost rules.
+func (q Query) includesPlanless() bool {
+	return q.By == ByProvider || q.By == ByCaller || q.By == ByDay && q.Provider+q.Caller != ""
+}
+
 // Needs reports whether Table looks at a day.
 func (q Query) Needs(date string) bool {
 	month := calendar.Rule{}.Period(q.Now)
@@ -98,7 +103,7 @@ type sum struct {
 	month, lately int64 // charged
 }
 
-// Table sums up days. Providers without a plan are in the tables by provider and by caller.
+// Table sums up days.
 func Table(q Query, days map[string]wire.Day, doc *config.Document) []Row {
 	rules, month := RulesOf(doc), calendar.Rule{}.Period(q.Now)
 	factor, since := pace(days, q.Now, month.End)
@@ -109,7 +114,7 @@ func Table(q Query, days map[string]wire.Day, doc *config.Document) []Row {
 			all = byCaller(d)
 		}
 		for _, u := range all {
-			if u.Plan == "" && q.By != ByProvider && q.By != ByCaller {
+			if u.Plan == "" && !q.includesPlanless() {
 				continue
 			}
 			if q.Provider != "" && u.Provider != q.Provider || q.Caller != "" && u.Caller != q.Caller {

@@ -17,9 +17,9 @@ type KeyHistory struct {
 }
 
 // Report is the history as the leader gets it.
-func (h *KeyHistory) Report(name string) wire.KeyHistory {
+func (h *KeyHistory) Report(name, fingerprint string) wire.KeyHistory {
 	accepted := h.accepted.Load()
-	return wire.KeyHistory{Name: name, AcceptedAt: accepted, RejectedAt: h.rejected.After(accepted)}
+	return wire.KeyHistory{Name: name, Fingerprint: fingerprint, AcceptedAt: accepted, RejectedAt: h.rejected.After(accepted)}
 }
 
 // remember takes in a response whose signals have been interpreted.
