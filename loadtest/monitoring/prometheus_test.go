@@ -70,6 +70,9 @@ func traffic(ctx context.Context, c *cluster.Cluster) {
 	paths := []string{"/zerion/test", "/coingecko/test", "/alchemy/status/503", "/zerion/status/404", "/nobody"}
 	rig.Load{Schedule: rig.Rate(100), MaxOpen: 1, MaxDelay: 10 * time.Millisecond, Send: func(r rig.Request) rig.Response {
 		url := c.URL(r.Number%2) + paths[r.Number%len(paths)]
+		if strings.HasSuffix(url, "/404") { // A forecast needs paid requests.
+			url += fmt.Sprint("?n=", r.Number)
+		}
 		if r.Number%50 == 0 {
 			url = c.ControlURL() + "/api/v1/limits"
 		}

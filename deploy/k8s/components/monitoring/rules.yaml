@@ -228,7 +228,7 @@ spec:
             runbook: monitoring/runbooks/NodeClosed.md
         - alert: ConfigNotApplied
           expr: |
-            max by (node) (api_proxy_control_node_config_revision) != scalar(max(api_proxy_control_config_revision))
+            max by (node) (api_proxy_control_node_config_revision) - scalar(max(api_proxy_control_config_revision)) != 0
               and on (node) api_proxy_control_node_state{state="live"}
           for: 1m
           labels: {severity: warning}
