@@ -51,10 +51,7 @@ func findDrift(file config.File, current *config.Document) *status.Drift {
 		return nil
 	}
 	// What adopting would change comes from a newer catalog, not from a command.
-	adopted, _, err := document.Adopt(current, "", "")
-	if err != nil {
-		adopted = current
-	}
+	adopted := withNewestPresets(current, written)
 	stays := map[string]bool{}
 	for _, d := range document.Diff(written, adopted) {
 		stays[d.Path] = true
@@ -70,4 +67,22 @@ func findDrift(file config.File, current *config.Document) *status.Drift {
 	}
 	shown := min(len(paths), maxNamedPaths)
 	return &status.Drift{Paths: paths[:shown], More: len(paths) - shown}
+}
+
+// withNewestPresets adopts all that it can. Where a release has recorded no preset, the file names it.
+func withNewestPresets(current, written *config.Document) *config.Document {
+	adopted, _, err := document.Adopt(current, "", "")
+	if err != nil {
+		adopted = current
+	}
+	for name := range current.Providers {
+		if current.PresetOf(name) != "" || written.PresetOf(name) == "" {
+			continue
+		}
+		next, _, err := document.Adopt(adopted, name, written.PresetOf(name))
+		if err == nil {
+			adopted = next
+		}
+	}
+	return adopted
 }

@@ -17,7 +17,7 @@ const (
 )
 
 func (f *finder) findOutages() {
-	if len(f.doc.Nodes) == 0 {
+	if !slices.ContainsFunc(f.doc.Nodes, func(n Node) bool { return !n.Left }) {
 		f.found = append(f.found, newProblem("no_nodes"))
 	}
 	if f.doc.Config.FileProblem != "" {
