@@ -31,7 +31,7 @@ func TestAdoptPresets(t *testing.T) {
 		released := c.configuration()
 		c.replace(current, c.controllers...)
 		c.reload(c.servers.Seed)
-		if doc := c.status(); doc.Config.Revision != 1 || doc.Config.FileProblem != "" || !c.configuration().Equal(released) {
+		if doc := c.status(); doc.Config.Revision != 1 || doc.Config.FileProblem != "" || doc.Config.Drift != nil || !c.configuration().Equal(released) {
 			t.Fatalf("the unchanged file counts as edited: %+v", doc.Config)
 		}
 		c.editFile("8s")
