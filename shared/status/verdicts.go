@@ -139,6 +139,9 @@ func (p *Provider) describeVerdicts(name string, keys map[string]keySecrets) {
 			if k.State == KeyOK {
 				secrets := keys[name+"/"+a.Name+"/"+k.Name]
 				k.Verdict = secrets.verdict()
+				if secrets == nil && keys[name+"/"] != nil { // The nodes' last reports are from before the plan.
+					k.Verdict = keys[name+"/"].verdict()
+				}
 				nodes = append(nodes, secrets.rejectedOn()...)
 			}
 			if slices.Index(rank, k.Verdict.State) > slices.Index(rank, p.KeyVerdict.State) {

@@ -217,12 +217,11 @@ func (m *Member) report(now int64, low bool) {
 	m.Breakers.follow(m.Led(now), m.nodes, m.effects.BreakerChanged)
 	m.openWithPeers(now)
 	self := m.effects.Self()
-	if self.Inventory != m.inventory {
-		m.inventory, m.inventoryAt = self.Inventory, now
-		m.statsAt = now // The status must know the new keys as soon as it knows the revision.
-	}
 	r := m.draft(now, self.State)
 	r.Revision, r.Refused = self.Revision, self.Refused
+	if self.Inventory != m.inventory {
+		m.inventory, m.inventoryAt = self.Inventory, now
+	}
 	if r.Stats != nil || m.roster.Heard.Load() < m.inventoryAt {
 		r.Inventory = m.inventory
 	}
