@@ -224,6 +224,7 @@ func TestClaimerThatLies(t *testing.T) {
 	if resp, body := n.get(1, "/api/x"); resp.StatusCode != 200 || body != "one" || n.asked() != 2 {
 		t.Errorf("%d %q after %d questions", resp.StatusCode, body, n.asked())
 	}
+	n.all[1].shared.Load().Flush(context.Background()) // A late write would replace the false claim.
 	n.all[1].state.Purge(wire.Purge{})
 	n.store.Do(lie)
 	stopped := make(chan struct{})
