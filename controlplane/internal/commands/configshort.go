@@ -3,7 +3,6 @@ package commands
 import (
 	"context"
 	"encoding/json"
-	"fmt"
 
 	"apiproxy.internal/controlplane/client"
 	"apiproxy.internal/shared/config"
@@ -22,9 +21,9 @@ func withPresets(ctx context.Context, c *client.Client, doc *config.Document, re
 
 // shorten turns the text of a revision into that of config get --short.
 func (a *app) shorten(ctx context.Context, c *client.Client, text []byte, revision uint64) ([]byte, error) {
-	doc, _, err := config.ParsePublished(text)
+	doc, err := parseRevision(text)
 	if err != nil {
-		return nil, fmt.Errorf("this apiproxy cannot read the configuration; use that of the controller's release: %w", err)
+		return nil, err
 	}
 	doc, err = withPresets(ctx, c, doc, revision)
 	if err != nil {

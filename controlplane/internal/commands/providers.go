@@ -49,11 +49,19 @@ func (a *app) withConfig(ctx context.Context, do func(*client.Client, *config.Do
 	if err != nil {
 		return err
 	}
-	doc, _, err := config.ParsePublished(text)
+	doc, err := parseRevision(text)
 	if err != nil {
-		return fmt.Errorf("this apiproxy cannot read the configuration; use that of the controller's release: %w", err)
+		return err
 	}
 	return do(c, doc, revision)
+}
+
+func parseRevision(text []byte) (*config.Document, error) {
+	doc, _, err := config.ParsePublished(text)
+	if err != nil {
+		return nil, fmt.Errorf("this apiproxy cannot read the configuration; use that of the controller's release: %w", err)
+	}
+	return doc, nil
 }
 
 func checkProvider(doc *config.Document, name string) error {
