@@ -109,7 +109,7 @@ func (l *Ledger) evaluate(now time.Time) {
 	if l.standby.silent == l.standby.absent { // Otherwise the counter may include a silent node's requests.
 		l.period.Unsettled = min(l.period.Unsettled, max(l.used()-t.count.Used, 0)) // The rest was spent.
 	}
-	l.clearByCounter(now)
+	l.clearByCounter(t.sent.Add(-late))
 	l.trial.probed = t.count.Probe
 	l.reviewTrial(now)
 	if !l.counted { // when that was used is not known

@@ -176,10 +176,10 @@ func (l *Ledger) clearByOperator(now time.Time) {
 	l.carry(now)
 }
 
-// clearByCounter follows a counter of the provider, which includes whatever absent nodes have spent
-// so far. A promise that is withheld and may still be used stays withheld.
-func (l *Ledger) clearByCounter(now time.Time) {
-	l.clearShares(func(of *Ledger, share *standbyShare) bool { return share.lost || of.expired(now, share) })
+// clearByCounter follows a counter of the provider, which includes whatever absent nodes had spent
+// by the time counted. A promise that is withheld and could be used after that stays withheld.
+func (l *Ledger) clearByCounter(counted time.Time) {
+	l.clearShares(func(of *Ledger, share *standbyShare) bool { return share.lost || of.expired(counted, share) })
 }
 
 // sameWindow lists the ledger and those of its window's other names.

@@ -112,6 +112,30 @@ func TestAWithheldPromiseOutlastsACounter(t *testing.T) {
 	m.want(t, 0, 1, 75, 75-stockRequests) // the node may spend it yet
 }
 
+// The node may have spent its share just before that expired, and providers count late.
+func TestALateCounterFreesNoShare(t *testing.T) {
+	for name, age := range map[string]time.Duration{"a new response": 0, "an old response": time.Minute} {
+		t.Run(name, func(t *testing.T) {
+			m, _, b := lostModel(t, false)
+			l := m.leaders[0]
+			for !l.expired(m.now, l.accounts["a"].share) {
+				m.pass(time.Second)
+			}
+			m.pass(age)
+			m.settle(0, b)
+			l.tell(m.now, l.accounts["b"], quota.PeriodCount{Sent: int64(age)})
+			m.giveUp(0, "a", b)
+			m.want(t, 0, 0, 75, 75-stockRequests)
+
+			m.pass(late)
+			m.settle(0, b)
+			l.tell(m.now, l.accounts["b"], quota.PeriodCount{Used: 75 * unit})
+			m.giveUp(0, "a", b)
+			m.want(t, 0, 75, 0, 0)
+		})
+	}
+}
+
 // A leader stops cleanly while a node holds units, and the node never reports again.
 func TestHeldUnitsOfAVanishedNodeAreNotUsed(t *testing.T) {
 	m, a := largeModel(t)
