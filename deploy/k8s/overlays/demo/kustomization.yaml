@@ -1,5 +1,5 @@
 # Fake providers instead of the real ones, and secrets that everybody knows: to
-# try it. kubectl apply -k deploy/k8s/overlays/demo
+# try it. docs/install/kubernetes.md says how to provide the images.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 namespace: api-proxy
