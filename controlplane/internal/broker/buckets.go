@@ -3,6 +3,7 @@ package broker
 import (
 	"context"
 	"errors"
+	"fmt"
 	"time"
 
 	"github.com/nats-io/nats.go/jetstream"
@@ -96,8 +97,8 @@ func (b *Broker) openBucket(ctx context.Context, c jetstream.KeyValueConfig, exi
 	defer cancel()
 	if !exists {
 		if err := b.ensureBucket(ctx, c); err != nil {
-			if c.Storage == jetstream.MemoryStorage && b.lacksMemory(err) {
-				return errNoMemoryStore
+			if b.lacksJetStream(err) || c.Storage == jetstream.MemoryStorage && b.lacksMemory(err) {
+				return fmt.Errorf("%w: %w", kv.ErrUnavailable, errNoMemoryStore) // The controller waits until NATS is corrected.
 			}
 			return failure("create the bucket "+c.Bucket, err)
 		}
