@@ -56,6 +56,8 @@ func TestEditsBetweenCommands(t *testing.T) {
 		want, refused string
 	}{
 		"a revert leaves a removed token out":   {steps: []string{hasBoth, "$ " + hasB, hasB, hasBoth}, want: hasB},
+		"a revert to only removed tokens":       {steps: []string{hasA, "$ " + hasB, hasB, hasA}, refused: "tokens.a: a command has removed"},
+		"the file removes the last token":       {steps: []string{hasBoth, "$ " + hasB, hasA}, want: "callers: {c: {}}"},
 		"a revert undoes the file's removal":    {steps: []string{hasBoth, hasB, hasBoth}, want: hasBoth},
 		"a command brings a token back":         {steps: []string{hasBoth, "$ " + hasB, "$ " + hasBoth, hasB, hasBoth}, want: hasBoth},
 		"a revert to a removed key in auth":     {steps: []string{zerion, "$ " + keyB, keyB, zerion}, refused: "providers.c.auth: a command has removed"},

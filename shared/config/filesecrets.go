@@ -53,11 +53,13 @@ func revokedSecrets(record CommandRecord, base, current *node) map[string]bool {
 }
 
 // reportRevoked reports the entries of the file's list that stay out. An account cannot do without keys.
-func (m *merger) reportRevoked(path string, next, merged secretList) {
+// A caller may lose its last token, which may have leaked, but not in exchange for a removed one.
+func (m *merger) reportRevoked(path string, base, next, current, merged secretList) {
 	for _, s := range next {
+		exchanged := len(current) > 0 && base.indexOfID(s.id) < 0
 		switch {
 		case !m.revoked[secretMark(s.entry)]:
-		case len(merged) == 0 && strings.HasSuffix(path, ".keys"):
+		case len(merged) == 0 && (exchanged || strings.HasSuffix(path, ".keys")):
 			m.problems = append(m.problems, removedSecret(child(path, s.name)))
 		default:
 			m.withheld = append(m.withheld, removedSecret(child(path, s.name)))
@@ -113,7 +115,7 @@ func (m *merger) secrets(path string, v versions) *node {
 		}
 		merged[taken] = s
 	}
-	m.reportRevoked(path, next, merged)
+	m.reportRevoked(path, base, next, current, merged)
 	return merged.tree(current)
 }
 
