@@ -17,25 +17,19 @@ func (d *Document) PatchToPreset(path []string) (patch json.RawMessage, differs 
 		original = treeOf(builtInPlan(name))
 	case section == "providers" && d.PresetOf(name) != "":
 		original = d.presets[name].tree()
-		own := ownFields(current, original).withoutNested(setting)
+		own := ownFields(current, original)
+		parent, last := setting[:len(setting)-1], setting[len(setting)-1]
+		if object := own.at(parent...); object != nil {
+			own = own.withAt(object.without(last), parent...)
+		}
 		original = fitAuth(fitWebSocket(original, own), own)
 	}
-	for _, key := range setting {
-		current = current.get(key)
-		original = original.get(key)
-	}
+	current = current.at(setting...)
+	original = original.at(setting...)
 	if original == nil {
 		return nil, false
 	}
 	return replacingPatch(current, original).appendJSON(nil), !same(current, original)
-}
-
-func (n *node) withoutNested(path []string) *node {
-	inner := n.get(path[0])
-	if len(path) == 1 || inner == nil {
-		return n.without(path[0])
-	}
-	return n.with(path[0], inner.withoutNested(path[1:]))
 }
 
 // replacingPatch is the merge patch that turns one value into another. Either is nil if it is absent.
