@@ -168,3 +168,22 @@ func TestEditWhileTheLastFileIsLost(t *testing.T) {
 	b.hasProblem("")
 	b.shows("GET /api/v1/config", "", `"job"`, `"cache_ttl":"7s"`)
 }
+
+func TestAFileThatWasReadHalfWrittenIsReadAgain(t *testing.T) {
+	const half, whole = "callers:\n  a: {}\n", "callers:\n  a: {}\n  b: {}\n"
+	b := &fileBench{t: t, file: filepath.Join(t.TempDir(), "config.yaml")}
+	p := &process{options: Options{SourceFiles: []string{b.file}}}
+	p.options.Source = func() (*config.Document, []config.Problem, error) {
+		b.write(half) // A tool has begun to write the same text again.
+		p.options.Source = FileSource(b.file)
+		return p.options.Source()
+	}
+	b.write(whole)
+	p.stamp = p.stampFiles()
+	p.readFile()
+	b.write(whole)
+	callers := p.stableFile().doc.Callers
+	if len(callers) != 2 {
+		t.Errorf("the callers are %v", callers)
+	}
+}

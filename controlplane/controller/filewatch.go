@@ -26,7 +26,7 @@ const (
 
 // fileVersion is the result of one call of the source.
 type fileVersion struct {
-	stamp    string // of the bytes on disk
+	stamp    string // of the bytes on disk; empty if they changed while the source read them
 	doc      *config.Document
 	warnings []config.Problem
 	err      error
@@ -50,6 +50,9 @@ func (p *process) stampFiles() string {
 func (p *process) readFile() *fileVersion {
 	v := &fileVersion{stamp: p.stampFiles()}
 	v.doc, v.warnings, v.err = p.options.Source()
+	if p.stampFiles() != v.stamp {
+		v.stamp = ""
+	}
 	if v.err == nil {
 		v.seed = p.describeSeed(v.doc)
 	}
@@ -72,7 +75,7 @@ func (p *process) stableFile() *fileVersion {
 		return v
 	}
 	v = p.readFile()
-	if p.stampFiles() != stamp {
+	if v.stamp != stamp {
 		return nil
 	}
 	return v
