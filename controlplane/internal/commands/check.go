@@ -15,7 +15,7 @@ func (a *app) check() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			doc, warnings, err := config.ParseFile(text, a.Lookup)
+			doc, warnings, err := config.ParseFile(text, a.variablesOf(args[0]))
 			if code := cli.PrintCheck(a.Out, doc, warnings, err); code != 0 {
 				return end(code)
 			}

@@ -2,6 +2,7 @@ package commands
 
 import (
 	"context"
+	"fmt"
 	"strconv"
 
 	"github.com/spf13/cobra"
@@ -83,12 +84,19 @@ func (a *app) readConfig(file string) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	if _, _, err := config.Parse(text); err != nil {
-		if doc, _, err := config.ParseFile(text, a.Lookup); err == nil {
-			return doc.File(), nil
-		}
+	variables := a.variablesOf(file)
+	hasVariables := false
+	doc, _, err := config.ParseFile(text, func(name string) (string, bool) {
+		hasVariables = true
+		return variables(name)
+	})
+	switch {
+	case !hasVariables:
+		return text, nil // what is wrong with it, the controller says
+	case err != nil: // The controller would blame the variables instead.
+		return nil, fmt.Errorf("%s:\n%w", file, err)
 	}
-	return text, nil // what is wrong with it, the controller says
+	return doc.File(), nil
 }
 
 func (a *app) diff() *cobra.Command {

@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"apiproxy.internal/shared/config"
+	"apiproxy.internal/shared/envfile"
 )
 
 const defaultConfigFile = "apiproxy.yaml"
@@ -80,7 +81,7 @@ func (a *app) writeFirstFiles(providers []firstProvider, file string) error {
 	if err != nil {
 		return err
 	}
-	env := envFileOf(file)
+	env := envfile.Find(filepath.Dir(file)).Path
 	err = writeNew(env, "# The keys of your providers. Keep this file out of version control.\n"+variables, 0o600)
 	if err != nil && !errors.Is(err, fs.ErrExist) {
 		return errors.Join(err, os.Remove(file))
@@ -93,27 +94,16 @@ func (a *app) writeFirstFiles(providers []firstProvider, file string) error {
 	return a.showFirstSteps(providers, file, env)
 }
 
-// envFileOf is the .env that apiproxy run reads. A new one beside the file must not hide that of the current folder.
-func envFileOf(file string) string {
-	beside := filepath.Join(filepath.Dir(file), ".env")
-	for _, path := range []string{beside, ".env"} {
-		info, err := os.Stat(path)
-		if err == nil && !info.IsDir() {
-			return path
-		}
-	}
-	return beside
-}
-
 func (a *app) showFirstSteps(providers []firstProvider, file, env string) error {
 	start := startCommand(file)
+	lookup := a.variablesOf(file)
 	var missing []string
 	var assignments strings.Builder
 	for _, p := range providers {
 		if p.warning != "" {
 			a.warn("%s", p.warning)
 		}
-		value, _ := a.Lookup(p.key)
+		value, _ := lookup(p.key)
 		if value == "" {
 			missing = append(missing, p.key)
 			assignments.WriteString(p.key + "=YOUR_KEY ")

@@ -13,8 +13,8 @@ import (
 	"path/filepath"
 	"strings"
 
-	"apiproxy.internal/deploy/internal/envfile"
 	"apiproxy.internal/shared/cli"
+	"apiproxy.internal/shared/envfile"
 )
 
 const about = "apiproxy run: a node, a controller and the status page in one process."

@@ -14,10 +14,10 @@ import (
 
 	"apiproxy.internal/controlplane/controller"
 	"apiproxy.internal/dataplane/node"
-	"apiproxy.internal/deploy/internal/envfile"
 	"apiproxy.internal/deploy/internal/oneprocess"
 	"apiproxy.internal/shared/cli"
 	"apiproxy.internal/shared/config"
+	"apiproxy.internal/shared/envfile"
 )
 
 // defaultControlListen is where apiproxy looks for a controller unless it is told otherwise.

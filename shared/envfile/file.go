@@ -33,19 +33,28 @@ func isFile(path string) bool {
 	return err == nil && !info.IsDir()
 }
 
+// Read returns the variables of the file, and leaves the environment as it is.
+func (f *File) Read() (map[string]string, error) {
+	text, err := secretfile.Read(f.Path, secretfile.MaxBundle)
+	// A folder named .env is usually a virtual environment of Python.
+	if err != nil && !errors.Is(err, fs.ErrNotExist) && !errors.Is(err, syscall.EISDIR) {
+		return nil, err
+	}
+	variables, err := parse(string(text))
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", f.Path, err)
+	}
+	return variables, nil
+}
+
 // Load sets the variables of the file that the real environment leaves unset or empty. A later
 // call follows the edits of the file. On an error the environment stays as it was.
 func (f *File) Load() error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	text, err := secretfile.Read(f.Path, secretfile.MaxBundle)
-	// A folder named .env is usually a virtual environment of Python.
-	if err != nil && !errors.Is(err, fs.ErrNotExist) && !errors.Is(err, syscall.EISDIR) {
-		return err
-	}
-	variables, err := parse(string(text))
+	variables, err := f.Read()
 	if err != nil {
-		return fmt.Errorf("%s: %w", f.Path, err)
+		return err
 	}
 	for name := range f.set {
 		_, kept := variables[name]
