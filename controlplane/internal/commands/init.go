@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -102,6 +103,9 @@ func (a *app) showFirstSteps(providers []firstProvider, file, env string) error 
 	for _, p := range providers {
 		if p.warning != "" {
 			a.warn("%s", p.warning)
+		}
+		if slices.ContainsFunc(strings.Split(p.upstream, "/"), isKeyInPath) {
+			a.warn("the URL of %s seems to contain a key; if so, remove it from %s before you start the proxy or commit the file, and set %s instead", p.name, file, p.key)
 		}
 		value, _ := lookup(p.key)
 		if value == "" {

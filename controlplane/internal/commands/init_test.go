@@ -35,6 +35,19 @@ func TestInitWritesSeveralProvidersAndAnEnvFile(t *testing.T) {
 	}
 }
 
+func TestInitWarnsOfAKeyInTheURL(t *testing.T) {
+	for url, want := range map[string]bool{
+		"https://a.example/v2/aB3dE5fG7hI9jK1lM3nO5": true,
+		"https://a1b2c3d4e5f6a7b8.example/v2":        false,
+	} {
+		t.Chdir(t.TempDir())
+		code, _, problems := newShell(t).run("init alchemy-free=" + url)
+		if code != Done || strings.Contains(problems, "contain a key") != want {
+			t.Errorf("%s: exit code %d: %s", url, code, problems)
+		}
+	}
+}
+
 func TestAddProviderSaysThatItsKeyIsMissing(t *testing.T) {
 	controller := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		body := `{"revision":2}`

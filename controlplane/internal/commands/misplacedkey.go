@@ -31,6 +31,9 @@ func hasMisplacedKey(value any) bool {
 	return false
 }
 
+// isKeyInPath is for the parts of a URL, as providers such as Alchemy show it. A host may be random too.
+func isKeyInPath(part string) bool { return !strings.ContainsAny(part, ".:") && looksLikeKey(part) }
+
 // looksLikeKey tells random text from a name or a path. Names consist of words, within which
 // digits, capitals and small letters seldom alternate.
 func looksLikeKey(text string) bool {

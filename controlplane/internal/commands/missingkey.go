@@ -8,7 +8,7 @@ import (
 )
 
 // warnOfMissingKey waits for the nodes' next report, which they send once a second, because only
-// they know whether they have a new provider's key.
+// they know whether they have a new provider's key. A node may report the revision earlier than that.
 func (a *app) warnOfMissingKey(ctx context.Context, c *client.Client, provider string) {
 	const polls, interval = 8, 200 * time.Millisecond
 	for range polls {
