@@ -19,11 +19,12 @@ groups:
         annotations:
           summary: "{{ $value | humanizePercentage }} of the requests to {{ $labels.provider }} fail"
           runbook: monitoring/runbooks/HighErrorRate.md
+      # A request stays in the mean for a minute, so three slow ones make six samples.
       - alert: HighLatency
         expr: |
           api_proxy_latency_avg_ms > 1000
           or min_over_time((api_proxy_latency_avg_ms > 0)[20m:30s]) > 1000
-            and on (provider) sum by (provider) (increase(api_proxy_requests_total[20m])) > 2.5
+            and on (provider) sum by (provider) (count_over_time((api_proxy_latency_avg_ms > 1000)[20m:30s])) > 5
         for: 5m
         labels: {severity: warning}
         annotations:
@@ -158,7 +159,9 @@ groups:
           runbook: monitoring/runbooks/ShareWithheld.md
       # Each crash leaves a few units unaccounted, which is not worth an alert.
       - alert: QuotaUnaccounted
-        expr: max by (provider, account, window) (api_proxy_quota_unaccounted > 0.01 * api_proxy_quota_limit)
+        expr: |
+          max by (provider, account, window) (api_proxy_quota_unaccounted > 0.01 * api_proxy_quota_limit
+            unless api_proxy_quota_resets_in_seconds <= 900)
         for: 5m
         labels: {severity: warning}
         annotations:

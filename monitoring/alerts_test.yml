@@ -33,6 +33,9 @@ tests:
       - {series: 'api_proxy_latency_avg_ms{provider="zerion", instance="a"}', values: '1500x40'}
       - {series: 'api_proxy_latency_avg_ms{provider="alchemy", instance="a"}', values: '200x10 1500x6 200x40'}
       - {series: 'api_proxy_latency_avg_ms{provider="coingecko", instance="a"}', values: '1000x40'}
+      # One request was slow, and the cache or other nodes have served the rest.
+      - {series: 'api_proxy_latency_avg_ms{provider="etherscan", instance="a"}', values: '1500x1 0x40'}
+      - {series: 'api_proxy_requests_total{provider="etherscan", instance="b"}', values: '0+2x40'}
     alert_rule_test:
       - eval_time: 4m
         alertname: HighLatency
@@ -142,6 +145,11 @@ tests:
     interval: 30s
     input_series:
       - {series: 'api_proxy_quota_unaccounted{provider="alchemy", account="main", window="month"}', values: '400x20 90x10'}
+      - {series: 'api_proxy_quota_unaccounted{provider="zerion", account="few", window="day"}', values: '3x30'}
+      - {series: 'api_proxy_quota_limit{provider="zerion", account="few", window="day"}', values: '300x30'}
+      - {series: 'api_proxy_quota_unaccounted{provider="zerion", account="soon", window="day"}', values: '30x30'}
+      - {series: 'api_proxy_quota_limit{provider="zerion", account="soon", window="day"}', values: '300x30'}
+      - {series: 'api_proxy_quota_resets_in_seconds{provider="zerion", account="soon", window="day"}', values: '900-30x30'}
       - {series: 'api_proxy_quota_limit{provider="alchemy", account="main", window="month"}', values: '10000x30'}
     alert_rule_test:
       - eval_time: 6m
