@@ -20,6 +20,7 @@ type windowView struct {
 	Text   string      // "Limit per month: 62 % used, lasts until the 27th"
 	Amount string      // "18.6M of 30M"
 	More   string      // "18.6M of 30M CU, 1.2M of it used by others"
+	Note   string      // a fact that needs no attention
 	Fill   string      // of the bar, 0 to 100
 	Period *periodView // replaces the bar; may be nil
 }
@@ -38,7 +39,7 @@ func (lang *language) newAccountViews(p *Page, provider string) (views []account
 		switch {
 		case a.Serves() && a.IsOpen():
 			v.State = lang.say("breaker %s", lang.state(a.Breaker.State))
-		case a.State != status.AccountOK:
+		case !a.Serves(), a.NeedsCorrection(now):
 			v.State = lang.state(a.State)
 		}
 		for _, k := range a.Keys {
@@ -98,7 +99,7 @@ func (lang *language) newWindowView(now time.Time, unit string, w status.Window)
 		v.More = lang.join(v.More, lang.say("%s states %s, and %s is configured", s.Source, lang.amount(s.Limit), lang.amount(s.Configured)))
 	}
 	if w.NoStandby > 0 {
-		v.More = lang.join(v.More, lang.say("too small for %s without a controller", lang.plural(w.NoStandby, "node")))
+		v.Note = lang.say("Too small to give each node a standby share: without a controller, %s would refuse all requests.", lang.plural(w.NoStandby, "node"))
 	}
 	if w.Standby > 0 {
 		v.More = lang.join(v.More, lang.say("%s usable without a controller", lang.amount(w.Standby)))

@@ -140,10 +140,10 @@ var chineseTexts = map[string]string{
 
 	// Accounts.
 	"Account": "账户", "Account %s": "账户 %s", "Change…": "修改…", "Key %s: %s": "密钥 %s：%s",
-	"%s of it used by others":               "其中 %s 由其他程序使用",
-	"too small for %s without a controller": "额度太小，没有控制面时 %s不可用",
-	"%s usable without a controller":        "没有控制面时可用 %s",
-	"renews at %s":                          "%s 重置", "renews on %s": "%s重置", "lasts until %s": "预计用到 %s", "spent until %s": "已用完，%s 重置",
+	"%s of it used by others": "其中 %s 由其他程序使用",
+	"Too small to give each node a standby share: without a controller, %s would refuse all requests.": "额度太小，无法给每个节点分配备用份额：没有控制面时，%s会拒绝所有请求。",
+	"%s usable without a controller": "没有控制面时可用 %s",
+	"renews at %s":                   "%s 重置", "renews on %s": "%s重置", "lasts until %s": "预计用到 %s", "spent until %s": "已用完，%s 重置",
 	"month": "月", "day": "日", "week": "周", "hour": "小时", "minute": "分钟", "second": "秒", "throughput": "吞吐量",
 
 	// Controllers and what they store.
@@ -163,7 +163,7 @@ var chineseTexts = map[string]string{
 
 	// States, of whatever.
 	"open": "打开", "closed": "关闭", "half open": "半开",
-	"suspect": "没有响应", "gone": "离线", "draining": "排空中",
+	"suspect": "没有响应", "gone": "离线", "left": "已离开", "draining": "排空中",
 	"leased": "使用份额", "holding": "沿用份额", "standalone": "独立运行",
 	"ok": "正常", "missing": "缺失", "unknown": "未知", "paused": "已停用", "spent": "已用完", "throttled": "被限流", "no key": "没有密钥", "disabled": "已停用", "rejected": "被拒绝",
 

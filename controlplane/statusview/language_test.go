@@ -87,7 +87,7 @@ func used(t *testing.T) map[string]bool {
 // said are the words that the page takes from elsewhere.
 func said() (list []string) {
 	states := []string{
-		"open", "closed", "half_open", status.Live, status.Suspect, status.Gone, status.Draining,
+		"open", "closed", "half_open", status.Live, status.Suspect, status.Gone, nodeLeft, status.Draining,
 		status.Leased, status.Holding, status.ClosedMode, status.Standalone,
 		status.AccountPaused, status.AccountThrottled, status.AccountUnaccounted, status.AccountSpent, status.AccountNoKey, status.KeyMissing, status.KeyDisabled, status.KeyRejected, status.KeyNoneUsable, status.KeyUntried, "ok", "missing",
 	}

@@ -88,6 +88,9 @@ type providerView struct {
 	HasRates, HasLatency bool
 }
 
+// nodeLeft is shown for a node that is gone on purpose, as in the commands and the metrics.
+const nodeLeft = "left"
+
 type nodeView struct {
 	ID, State         string
 	Address, Version  string
@@ -305,6 +308,9 @@ func (lang *language) newNodeView(n *status.Node, current uint64) nodeView {
 		Revision: revision(n.Revision), RevisionLevel: ok, Mode: n.Mode, ModeLevel: ok,
 		Requests: lang.perSecond(n.RequestsPerSecond), InFlight: lang.count(n.InFlight),
 		Cache: lang.size(n.Cache.Bytes), CacheMore: lang.join(lang.say("%s hits", lang.percent(n.Cache.HitRatio)), lang.entries(&n.Cache)), LastSee: lang.say("%s ago", lang.span(n.LastSeenMS)),
+	}
+	if n.Left {
+		v.State = nodeLeft
 	}
 	if n.State == status.Gone {
 		v.Requests, v.InFlight, v.Cache, v.CacheMore = none, none, none, ""

@@ -35,9 +35,9 @@ func TestAdoptPresets(t *testing.T) {
 			t.Fatalf("the unchanged file counts as edited: %+v", doc.Config)
 		}
 		c.editFile("8s")
-		c.adopt() // The old node gets what it can read.
+		c.adopt(old.schema >= config.SchemaLevel()) // The old node gets what it can read.
 		c.replace(current, c.nodes...)
-		c.adopt()
+		c.adopt(true)
 		c.expectTodaysPresets()
 
 		c.replace(old, c.nodes...)
@@ -53,7 +53,7 @@ func TestAdoptPresets(t *testing.T) {
 				t.Errorf("the record of an unchanged provider is lost: %+v", a)
 			}
 		}
-		c.adopt()
+		c.adopt(true)
 		c.expectTodaysPresets()
 	})
 }
@@ -97,14 +97,14 @@ func (c *cluster) editFile(ttl string) {
 }
 
 // adopt runs the commands that the status gives.
-func (c *cluster) adopt() {
+func (c *cluster) adopt(isUpgraded bool) {
 	c.t.Helper()
 	c.awaitRevision()
 	shown := c.apiproxy("status")
 	c.t.Log(shown)
 	for _, a := range c.status().Adoptable {
-		if !strings.Contains(shown, a.Command+"\n") {
-			c.t.Errorf("apiproxy status lacks %q", a.Command)
+		if strings.Contains(shown, a.Command+"\n") != isUpgraded {
+			c.t.Errorf("apiproxy status must show %q exactly if the node is upgraded (%v)", a.Command, isUpgraded)
 		}
 		c.t.Log(a.Command, "\n", c.apiproxy(strings.TrimPrefix(a.Command, "apiproxy ")))
 	}

@@ -10,8 +10,10 @@ import (
 const (
 	// HealthyRatio is the part of its attempts that has to succeed for a provider to be healthy.
 	HealthyRatio = 0.95
-	// notableUnaccounted is the part of a window from which unaccounted units need attention.
+	// notableUnaccounted is the part of a window above which unaccounted units need attention.
 	notableUnaccounted = 0.01
+	// resetsSoon is the time within which a reset clears unaccounted units before an operator would.
+	resetsSoon = 15 * time.Minute
 	// maxOfKind bounds the problems of which each subject has its own, because their commands differ.
 	maxOfKind = 6
 )
@@ -61,8 +63,14 @@ func (f *finder) findLimits() {
 	f.accounts("quota_spent", func(a *Account) bool { return a.State == AccountSpent })
 	f.add("budget_spent", spent)
 	f.accounts("account_throttled", func(a *Account) bool { return a.State == AccountThrottled })
-	f.accounts("units_unaccounted", func(a *Account) bool {
-		return a.State == AccountUnaccounted && slices.ContainsFunc(a.Windows, func(w Window) bool { return w.Unaccounted >= notableUnaccounted*w.Limit })
+	f.accounts("units_unaccounted", func(a *Account) bool { return a.NeedsCorrection(f.doc.GeneratedAt) })
+}
+
+// NeedsCorrection reports whether unaccounted units are worth an operator's time, since each crash
+// leaves a few. The alert QuotaUnaccounted has the same rule.
+func (a *Account) NeedsCorrection(now time.Time) bool {
+	return a.State == AccountUnaccounted && slices.ContainsFunc(a.Windows, func(w Window) bool {
+		return w.Unaccounted > notableUnaccounted*w.Limit && (w.ResetsAt == nil || w.ResetsAt.Sub(now) > resetsSoon)
 	})
 }
 
@@ -170,8 +178,14 @@ func (f *finder) findMembers() {
 	f.add("store_incomplete", lacking)
 }
 
-// findAdoptable finds what the catalog has newer settings for.
+// mayBeOlder includes a node without a mode, which has not yet reported to a new leader.
+func mayBeOlder(n Node) bool { return n.State != Gone && (n.OlderSchema || n.Mode == "") }
+
+// findAdoptable finds what the catalog has newer settings for, once all nodes can read them.
 func (f *finder) findAdoptable() {
+	if slices.ContainsFunc(f.doc.Nodes, mayBeOlder) {
+		return
+	}
 	var plans, providers []string
 	before := len(f.found)
 	for _, a := range f.doc.Adoptable {

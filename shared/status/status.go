@@ -151,6 +151,8 @@ type Node struct {
 	InFlight          int64   `json:"in_flight"`
 	Cache             Cache   `json:"cache"`
 	LastSeenMS        int64   `json:"last_seen_ms"` // since the last sign of life
+
+	OlderSchema bool `json:"older_schema,omitempty" doc:"The node runs an older release, which cannot read all settings."`
 }
 
 // Share is one node's part of a limit.

@@ -43,6 +43,7 @@ func (e *keyEvidence) add(k wire.KeyHistory, lastAccepted int64) {
 	e.acceptedAt = max(e.acceptedAt, k.AcceptedAt)
 	for _, at := range k.RejectedAt {
 		if at > lastAccepted {
+			e.acceptedAt = max(e.acceptedAt, lastAccepted) // A node that has restarted has forgotten it.
 			e.rejections++
 			e.rejectedAt = max(e.rejectedAt, at)
 		}
@@ -116,6 +117,9 @@ func (s *Successes) addKeyEvidence(all map[string]keySecrets, m *Member) {
 // RepeatedlyRejected lists the keys that are still in use although the provider keeps rejecting
 // them, as PROVIDER/ACCOUNT/KEY, or PROVIDER/ without a plan. The statistics have been added before.
 func (s *Successes) RepeatedlyRejected(now time.Time, members []Member) (names []string) {
+	if !slices.ContainsFunc(members, hasRejections) { // The leader asks every second.
+		return nil
+	}
 	for name, secrets := range s.keyEvidence(members) {
 		for _, e := range secrets {
 			if e.rejections > 1 && e.verdict().isRejected(now) {
@@ -126,6 +130,18 @@ func (s *Successes) RepeatedlyRejected(now time.Time, members []Member) (names [
 	}
 	slices.Sort(names)
 	return names
+}
+
+func hasRejections(m Member) bool {
+	if m.Stats == nil {
+		return false
+	}
+	for i := range m.Stats.Providers {
+		if slices.ContainsFunc(m.Stats.Providers[i].History.Keys, func(k wire.KeyHistory) bool { return len(k.RejectedAt) > 0 }) {
+			return true
+		}
+	}
+	return false
 }
 
 // describeVerdicts gives each key its verdict, and the provider the most telling of them.

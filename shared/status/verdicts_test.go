@@ -44,3 +44,26 @@ func TestRejectionsBelongToASecret(t *testing.T) {
 		}
 	}
 }
+
+func TestAcceptedKeyNeedsThreeRejectionsAfterARestart(t *testing.T) {
+	now := time.Date(2026, 3, 9, 10, 0, 0, 0, time.UTC)
+	at := now.UnixMicro()
+	report := func(k wire.KeyHistory) *wire.Stats {
+		return &wire.Stats{Providers: []wire.ProviderStats{{Name: "api", History: wire.History{Keys: []wire.KeyHistory{k}}}}}
+	}
+	var known Successes
+	known.Add(now, report(wire.KeyHistory{AcceptedAt: at - 9}))
+	for n, want := range []string{VerdictUntried, VerdictAccepted, VerdictAccepted, VerdictRejected} {
+		members := []Member{{Stats: report(wire.KeyHistory{RejectedAt: []int64{at - 3, at - 2, at - 1}[:n]})}}
+		got := known.keyEvidence(members)["api/"].verdict().State
+		alerts := known.RepeatedlyRejected(now, members)
+		if got != want || (alerts != nil) != (want == VerdictRejected) {
+			t.Errorf("%d rejections: %s, alerts %v", n, got, alerts)
+		}
+	}
+	healthy := []Member{{Stats: report(wire.KeyHistory{AcceptedAt: at})}}
+	allocations := testing.AllocsPerRun(10, func() { known.RepeatedlyRejected(now, healthy) })
+	if allocations > 0 {
+		t.Errorf("%v allocations without a rejection", allocations)
+	}
+}
