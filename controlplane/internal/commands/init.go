@@ -12,8 +12,8 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"apiproxy.internal/shared/cli"
 	"apiproxy.internal/shared/config"
-	"apiproxy.internal/shared/envfile"
 )
 
 const defaultConfigFile = "apiproxy.yaml"
@@ -82,7 +82,7 @@ func (a *app) writeFirstFiles(providers []firstProvider, file string) error {
 	if err != nil {
 		return err
 	}
-	env := envfile.Find(filepath.Dir(file)).Path
+	env := cli.FindEnvFile(filepath.Dir(file)).Path
 	err = writeNew(env, "# The keys of your providers. Keep this file out of version control.\n"+variables, 0o600)
 	if err != nil && !errors.Is(err, fs.ErrExist) {
 		return errors.Join(err, os.Remove(file))

@@ -4,14 +4,14 @@ import (
 	"path/filepath"
 	"sync"
 
-	"apiproxy.internal/shared/envfile"
+	"apiproxy.internal/shared/cli"
 )
 
 // variablesOf looks up the variables of a configuration file as apiproxy run does. A .env that
 // cannot be read is only a warning, because it may belong to Compose or another program.
 func (a *app) variablesOf(file string) func(string) (string, bool) {
 	fromFile := sync.OnceValue(func() map[string]string {
-		variables, err := envfile.Find(filepath.Dir(file)).Read()
+		variables, err := cli.FindEnvFile(filepath.Dir(file)).Read()
 		if err != nil {
 			a.warn("the variables of .env are ignored: %v", err)
 		}

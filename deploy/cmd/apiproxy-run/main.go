@@ -14,7 +14,6 @@ import (
 	"strings"
 
 	"apiproxy.internal/shared/cli"
-	"apiproxy.internal/shared/envfile"
 )
 
 const about = "apiproxy run: a node, a controller and the status page in one process."
@@ -60,7 +59,7 @@ func (p *proxy) readSettings(args []string) (version bool, err error) {
 	if err != nil || version {
 		return version, err
 	}
-	p.env = envfile.Find(filepath.Dir(p.configFile))
+	p.env = cli.FindEnvFile(filepath.Dir(p.configFile))
 	err = p.env.Load()
 	if err != nil {
 		return false, err

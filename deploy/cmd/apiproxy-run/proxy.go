@@ -17,7 +17,6 @@ import (
 	"apiproxy.internal/deploy/internal/oneprocess"
 	"apiproxy.internal/shared/cli"
 	"apiproxy.internal/shared/config"
-	"apiproxy.internal/shared/envfile"
 )
 
 // defaultControlListen is where apiproxy looks for a controller unless it is told otherwise.
@@ -30,7 +29,7 @@ type proxy struct {
 	watchConfig                       bool
 
 	node           node.Options // See nodeFlags.
-	env            *envfile.File
+	env            *cli.EnvFile
 	stdout, stderr io.Writer
 	logLevel       slog.Leveler
 }
