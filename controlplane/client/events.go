@@ -21,7 +21,7 @@ type Event struct {
 
 // ErrStreamEnded says that the controller closed a stream of events, as it does when it
 // stops; the reader may come back with the id of the last event.
-var ErrStreamEnded = errors.New("the controller has closed the stream of events")
+var ErrStreamEnded = errors.New("the controller closed the event stream")
 
 // Events calls each for the events after an id that the controller still keeps and, if
 // follow is set, for those that happen from then on, until ctx or the stream ends or

@@ -73,7 +73,7 @@ func (c *Controller) takeLock(ctx context.Context) error {
 				told, announced = seen, own
 			}
 		case time.Since(seen) >= overdue && c.hasEnded(ctx, other.Leader):
-			c.log.Warn("the controller that led has ended", "address", other.Controller)
+			c.log.Warn("the previous leader has stopped", "address", other.Controller)
 			if err := c.broker.Bucket(wire.ControlBucket).DeleteAt(ctx, wire.LeaderKey, e.Seq); err != nil && !errors.Is(err, kv.ErrConflict) {
 				return err
 			}

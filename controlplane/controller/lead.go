@@ -154,15 +154,15 @@ func (c *Controller) renew() {
 func (c *Controller) troubled(err error) {
 	var reason *string
 	if err != nil {
-		text := "the store of NATS takes no writes: " + err.Error()
+		text := "the NATS store is not writable: " + err.Error()
 		reason = &text
 	}
 	switch before := c.trouble.Swap(reason); {
 	case !c.broker.Connected() || c.running.Err() != nil: // which is told elsewhere
 	case before == nil && reason != nil:
-		c.log.Error("the lead cannot be renewed; nodes keep serving with their current shares and configuration", "reason", *reason)
+		c.log.Error("leadership cannot be renewed; nodes keep serving with their current shares and configuration", "reason", *reason)
 	case before != nil && reason == nil:
-		c.log.Info("the lead can be renewed again")
+		c.log.Info("leadership can be renewed again")
 	}
 }
 
@@ -184,10 +184,10 @@ func (c *Controller) reelect() {
 		err = c.lock.Renew(ctx, c.leadership(r.Epoch))
 	}
 	if err != nil {
-		c.log.Error("nodes obey another epoch and a later one cannot be begun", "reported", other, "error", err.Error())
+		c.log.Error("nodes follow another epoch, and a newer one cannot be started", "reported", other, "error", err.Error())
 		return
 	}
-	c.log.Warn("nodes obey an epoch that the store does not know: it was lost or is older than they are; leading again above it", "reported", other, "epoch", r.Epoch)
+	c.log.Warn("nodes follow an epoch that the store does not know, because the store was lost or is outdated; starting a newer epoch", "reported", other, "epoch", r.Epoch)
 	c.ask(func(l *leader.Leader, now time.Time) { l.Again(now, r) })
 	c.begin(c.readGossip)
 }

@@ -38,7 +38,7 @@ func (p *process) startNATS(ctx context.Context) (err error) {
 		return nil
 	}
 	if len(o.peers()) > 1 && o.ClusterSecret == "" && o.NATSSecret != "" {
-		p.log.Warn("the servers of the cluster know each other by the secret of the nodes, so that a node could pass for one of them and change everything; set --cluster-secret-file")
+		p.log.Warn("the controllers authenticate each other with the secret of the nodes, so a node could impersonate one and change everything; set --cluster-secret-file")
 	}
 	p.nats, err = broker.StartServer(ctx, p.brokerOptions())
 	return err

@@ -99,7 +99,7 @@ func (n *notifier) observe() {
 	}
 	for _, x := range n.outbox.Observe(time.Now(), n.doc.Notify, alerts) {
 		n.metrics.Notifications.WithLabelValues("expired").Inc()
-		n.log.Error("a notification is given up", "id", x.ID, "text", x.Text)
+		n.log.Error("a notification has expired and is dropped", "id", x.ID, "text", x.Text)
 	}
 }
 
@@ -151,6 +151,6 @@ func (n *notifier) done(d delivery) {
 	default:
 		n.outbox.Pause(name, now.Add(d.RetryAfter))
 		n.metrics.Notifications.WithLabelValues("failed").Inc()
-		n.log.Warn("a notification was not delivered and is tried again", "webhook", webhook.Path(index), "id", d.id, "error", d.Err.Error())
+		n.log.Warn("a notification was not delivered; retrying", "webhook", webhook.Path(index), "id", d.id, "error", d.Err.Error())
 	}
 }

@@ -106,7 +106,7 @@ func (o *Options) validate() error {
 		errs = append(errs, errors.New("controller: clustered NATS needs real sockets; leave out Options.Host or ClusterPeers"))
 	}
 	if (o.TLSCert == "") != (o.TLSKey == "") {
-		errs = append(errs, errors.New("--tls-cert and --tls-key belong together; set both or none"))
+		errs = append(errs, errors.New("--tls-cert and --tls-key must be set together; set both or neither"))
 	}
 	if tlsVersions[o.TLSMin] == 0 {
 		errs = append(errs, fmt.Errorf("--tls-min %q: use 1.2 or 1.3", o.TLSMin))

@@ -20,7 +20,7 @@ func (c *Controller) another(value []byte) bool {
 	case (err == nil || errors.Is(err, wire.ErrUnnamed)) && m.Incarnation != "":
 		return m.Incarnation != c.incarnation
 	}
-	c.store.ReportDamage(wire.ControlBucket, wire.LeaderKey, err, "this controller leads on")
+	c.store.ReportDamage(wire.ControlBucket, wire.LeaderKey, err, "this controller remains the leader")
 	return false
 }
 

@@ -135,7 +135,7 @@ func (s *Supervisor) run() {
 		}
 		s.wait(waiting{reason: err.Error()})
 		if err := s.standBy(); err != nil {
-			s.log.Error("nothing responds at the port of the API", "error", err.Error())
+			s.log.Error("the API port does not respond", "error", err.Error())
 		}
 		select {
 		case <-time.After(retryEvery):
@@ -185,7 +185,7 @@ func (s *Supervisor) wait(w waiting) {
 	case w.reason != "" && w.reason != before.reason:
 		s.log.Warn("this controller waits", "reason", w.reason, "address", at)
 	case w.reason == "" && w.leader.Incarnation != before.leader.Incarnation:
-		s.log.Info("another controller leads; this one passes requests on to it", "leader", w.leader.Controller, "address", at)
+		s.log.Info("another controller leads; this one forwards requests to it", "leader", w.leader.Controller, "address", at)
 	}
 }
 
@@ -204,7 +204,7 @@ func (s *Supervisor) standBy() error {
 	})
 	s.serving.Go(func() {
 		if err := standby.Serve(l); err != nil {
-			s.log.Error("nothing responds at the port of the API", "error", err.Error())
+			s.log.Error("the API port does not respond", "error", err.Error())
 		}
 	})
 	s.endStandby = func(patience time.Duration) {
@@ -246,7 +246,7 @@ func (s *Supervisor) reach() http.RoundTripper {
 			InsecureSkipVerify: true, //nolint:gosec // see VerifyConnection
 			VerifyConnection: func(c tls.ConnectionState) error {
 				if fingerprint(c.PeerCertificates[0].Raw) != s.waiting.Load().leader.Certificate {
-					return errors.New("this is not the certificate of the controller that leads")
+					return errors.New("this is not the certificate of the leader")
 				}
 				return nil
 			},

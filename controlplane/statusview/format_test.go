@@ -89,7 +89,7 @@ func TestNotes(t *testing.T) {
 		"bad Quota of the account spent: alchemy/main", "bad Budget of a caller spent: backfill/alchemy", "bad API key rejected by the provider: alchemy/spare/b",
 		"warn Rate limit reached: alchemy", "warn Breaker of an account open: alchemy/elsewhere", "warn Breaker half open: coingecko",
 		"warn Node silent: node-3", "warn Node draining: node-4",
-		"warn Holding its last share, does not hear the leader: node-1", "warn Node runs an old configuration: node-1", "warn Store not complete: nats-2 lacks the last 12 changes, nats-3 is unavailable",
+		"warn Disconnected from the leader, using its last share: node-1", "warn Node runs an old configuration: node-1", "warn Store not complete: nats-2 lacks the last 12 changes, nats-3 is unavailable",
 	}
 	var got []string
 	for _, n := range english.newView(p).Notes {

@@ -21,7 +21,7 @@ const maxPaidReasons = 3
 
 var paidTexts = map[string]string{ //nolint:gosec // These are labels, not credentials.
 	"miss": "not in the cache", "expired": "expired in the cache", "header": "another header value",
-	"spelling": "headers spelled differently", "variant": "another variant", "no_cache": "the caller refused the cache",
+	"spelling": "headers spelled differently", "variant": "another variant", "no_cache": "the caller bypassed the cache",
 	"credentials": "credentials in the request", "set_cookie": "the response sets a cookie", "too_large": "the response is too large",
 	"unstorable": "the response may not be stored", "uncacheable": "the request is never cached", "bypass": "the cache is bypassed",
 	"background": "sent by the proxy itself",

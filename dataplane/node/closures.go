@@ -46,7 +46,7 @@ func (n *Node) saveClosures() {
 	}
 	for _, c := range all {
 		if !n.clustered() && c.Stated == 0 && !slices.ContainsFunc(n.closed, func(known wire.Closure) bool { return known.Name == c.Name }) {
-			n.log.Warn("not used for now, because of a response of the provider", "what", c.Name, "reason", c.Reason, "seconds", max(c.LeftMS/1000, 0))
+			n.log.Warn("temporarily out of use because of the provider's response", "what", c.Name, "reason", c.Reason, "seconds", max(c.LeftMS/1000, 0))
 		}
 	}
 	saved := make([]wire.StoredClosure, len(all))

@@ -129,7 +129,7 @@ func (c *cluster) connection(connected bool, reason string) {
 		return
 	}
 	if !c.node.draining.Load() {
-		c.node.log.Warn("connection to NATS lost; serving from what this node knows", "reason", reason)
+		c.node.log.Warn("connection to NATS lost; serving with the last known state", "reason", reason)
 	}
 }
 
@@ -183,7 +183,7 @@ func (c *cluster) List() {
 		defer cancel()
 		entry, err := c.bus.Member(ctx)
 		if err != nil && c.ending.Err() == nil {
-			c.node.troubled("cannot read whether this node's shares of the limits were given to others; it asks again before it takes them up", err)
+			c.node.troubled("cannot read whether this node's shares of the limits were given to others; it retries before using them", err)
 		}
 		c.loop.Tell(func(m *member.Member, now int64) { m.Listed(now, entry, err == nil) })
 	})
@@ -217,7 +217,7 @@ func (c *cluster) purge(p wire.Purge, missed bool) (entries int) {
 	case !missed:
 		c.node.log.Info("purged the cache", append(attrs, "provider", p.Provider, "author", p.Author)...)
 	case entries > 0:
-		c.node.log.Warn("the cache is cleared, because this node may have missed a purge while it could not hear the controller", attrs...)
+		c.node.log.Warn("the cache is cleared, because this node may have missed a purge while it was disconnected from the controller", attrs...)
 	}
 	return entries
 }

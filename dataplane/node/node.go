@@ -239,7 +239,7 @@ func (n *Node) breakerChanged(provider string, t breaker.Transition) {
 }
 
 func (n *Node) panicked(requestID, traceID string, value any, stack []byte) {
-	n.log.Error("request failed by a bug of the proxy; please report it with this line",
+	n.log.Error("request failed because of a bug in the proxy; please report it with this line",
 		"request_id", requestID, "trace_id", traceID, "panic", fmt.Sprint(value), "stack", string(stack))
 }
 

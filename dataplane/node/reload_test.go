@@ -144,7 +144,7 @@ func TestCheck(t *testing.T) {
 		all = append(all, p.Error())
 	}
 	text := strings.Join(all, "\n")
-	if len(all) != 2 || !strings.Contains(text, "providers.coingecko.auth") || !strings.Contains(text, "providers.zerion.auth: the user name holds a colon") {
+	if len(all) != 2 || !strings.Contains(text, "providers.coingecko.auth") || !strings.Contains(text, "providers.zerion.auth: the user name contains a colon") {
 		t.Errorf("problems of the keys:\n%s", text)
 	}
 	if strings.Contains(text, "with:colon") {

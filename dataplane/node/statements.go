@@ -22,7 +22,7 @@ func (n *Node) followStatements(ctx context.Context) {
 		n.capWindows(stated)
 		for window, s := range stated {
 			if s != logged[window] && s.Limit != s.Configured {
-				n.log.Warn("the provider states another limit than is configured; the lower one is in force, and the status says how to change it",
+				n.log.Warn("the provider states a limit that differs from the configured one; the lower one is in force, and the status says how to change it",
 					"window", window, "stated", s.Limit.String(), "configured", s.Configured.String())
 			}
 		}

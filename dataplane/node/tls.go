@@ -44,7 +44,7 @@ var tlsVersions = map[string]uint16{"1.2": tls.VersionTLS12, "1.3": tls.VersionT
 func (o *Options) validateTLS() error {
 	var errs []error
 	if (o.TLSCert == "") != (o.TLSKey == "") {
-		errs = append(errs, errors.New("--tls-cert and --tls-key belong together; set both or none"))
+		errs = append(errs, errors.New("--tls-cert and --tls-key must be set together; set both or neither"))
 	}
 	if tlsVersions[o.TLSMin] == 0 {
 		errs = append(errs, fmt.Errorf("--tls-min %q: use 1.2 or 1.3", o.TLSMin))

@@ -62,8 +62,8 @@ func closeTracer(t *tracing.Tracer) {
 
 func (n *Node) collectorChanged(isUp bool, err error) {
 	if isUp {
-		n.log.Info("the collector of traces takes spans again")
+		n.log.Info("the trace collector accepts spans again")
 		return
 	}
-	n.log.Warn("the collector of traces does not take spans; requests are served as before, and their spans are dropped", "error", fmt.Sprint(err)) //nolint:sloglint // the error may be nil
+	n.log.Warn("the trace collector does not accept spans; requests are served as before, and their spans are dropped", "error", fmt.Sprint(err)) //nolint:sloglint // the error may be nil
 }

@@ -29,7 +29,7 @@ func (n *Node) readUsage(ctx context.Context) {
 				}
 				asked[u.Name], limits[u.Name] = now, u.Limit()
 				if err := n.state.AskUsage(u); err != nil {
-					n.log.Warn("the provider does not tell what an account has used", "account", u.Name, "error", err.Error())
+					n.log.Warn("cannot read an account's usage from the provider", "account", u.Name, "error", err.Error())
 				}
 			}
 		}

@@ -73,7 +73,7 @@ func TestRealCluster(t *testing.T) {
 
 	result, err = p.Purge("zerion", "/zerion/v1/", by)
 	must(t, err)
-	if result != "0 stored responses are gone, on 3 of 3 nodes." {
+	if result != "0 cached responses were removed, on 3 of 3 nodes." {
 		t.Errorf("the form says %q", result)
 	}
 

@@ -91,7 +91,7 @@ var Rules = []Rule{
 		ledger + "/standby.go", "r.Stamp+quota.StandbyAfter-", "r.Stamp+2*quota.StandbyAfter-", "loadtest/sim", "TestRandomFaultsOfStandbyShares"},
 	{"A slot is free one window and the margin after its request was written",
 		nodeLease + "/slots.go", "\t\ts.pending += cost\n", "", nodeLease, "TestSlotIsFreeOneWindowAfterTheWrite"},
-	{"A rolling window is a bucket while a node of 8555a26 takes part",
+	{"A rolling window is a bucket while a node of 0.2.0 takes part",
 		ledger + "/sliding.go", "	if l.older > 0 {\n", "	if false {\n", "loadtest/sim", "TestRollingIsABucketBesideOlderNodes"},
 	{"A renamed window gets only what nodes have returned under the former name",
 		ledger + "/pool.go", " - former.Capacity,", ",", ledger, "TestRenamedWindowGetsOnlyWhatTheFormerReturns"},

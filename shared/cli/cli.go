@@ -35,7 +35,7 @@ func Parse(fs *flag.FlagSet, args []string, lookup func(string) (string, bool), 
 	}
 	if fs.NArg() > 0 {
 		// Without its text, which may be a secret behind a flag that takes a file.
-		return fmt.Errorf("argument %d belongs to no flag; flags begin with --, see --help", len(args)-fs.NArg()+1)
+		return fmt.Errorf("argument %d is unexpected; flags begin with --, see --help", len(args)-fs.NArg()+1)
 	}
 	given := slices.Clone(actions)
 	fs.Visit(func(f *flag.Flag) { given = append(given, f.Name) })
@@ -72,7 +72,7 @@ func parseQuietly(fs *flag.FlagSet, args []string) error {
 // Usage prints what the program is for and one paragraph per flag. actions are
 // those of Parse.
 func Usage(fs *flag.FlagSet, w io.Writer, about string, actions ...string) {
-	fmt.Fprintf(w, "%s\n\nUsage: %s [flags]\n\nA flag can be set by the environment variable behind it; the flag wins.\n\n", about, fs.Name())
+	fmt.Fprintf(w, "%s\n\nUsage: %s [flags]\n\nEach flag can also be set by the environment variable shown with it; the flag takes precedence.\n\n", about, fs.Name())
 	fs.VisitAll(func(f *flag.Flag) {
 		kind, usage := flag.UnquoteUsage(f)
 		fmt.Fprintf(w, "  --%s", f.Name)

@@ -118,7 +118,7 @@ func TestUsage(t *testing.T) {
 
 Usage: program [flags]
 
-A flag can be set by the environment variable behind it; the flag wins.
+Each flag can also be set by the environment variable shown with it; the flag takes precedence.
 
   --debug-admitted-at  [APIPROXY_DEBUG_ADMITTED_AT]
         measure

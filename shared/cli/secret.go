@@ -50,7 +50,7 @@ func ClientTLS(flags, ca, cert, key string) (*tls.Config, error) {
 		c.RootCAs = pool
 	}
 	if (cert == "") != (key == "") {
-		return nil, errors.New("--" + flags + "-cert and --" + flags + "-key belong together; set both or none")
+		return nil, errors.New("--" + flags + "-cert and --" + flags + "-key must be set together; set both or neither")
 	}
 	if cert != "" {
 		pair, err := secretfile.KeyPair(cert, key)

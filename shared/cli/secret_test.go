@@ -45,7 +45,7 @@ func TestClientTLS(t *testing.T) {
 	for _, row := range []struct{ ca, cert, key, fails string }{
 		{empty, "", "", "--nats-tls-ca"},
 		{"missing", "", "", "--nats-tls-ca"},
-		{"", "cert", "", "belong together"},
+		{"", "cert", "", "must be set together"},
 		{"", "cert", "key", "--nats-tls-cert"},
 	} {
 		if _, err := ClientTLS("nats-tls", row.ca, row.cert, row.key); err == nil || !strings.Contains(err.Error(), row.fails) {

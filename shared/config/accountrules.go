@@ -27,7 +27,7 @@ func (r *report) accounts(doc *Document) {
 		path, a := child("accounts", name), doc.Accounts[name]
 		r.planWord(path, name)
 		if a.Use != "" {
-			r.refuse(child(path, "use"), "an account of the document uses no other", "write its plan and keys here")
+			r.refuse(child(path, "use"), "a top-level account cannot refer to another account", "write its plan and keys here")
 			continue
 		}
 		use, plan := shared[name], a.Plan
@@ -170,7 +170,7 @@ func (r *report) ownAccount(path string, a *Account, p *Provider, doc *Document)
 func (r *report) unusedSecrets(path string, a *Auth) {
 	for _, s := range a.secrets() {
 		if s.ref != nil {
-			r.warn(child(path, s.field()), "is not used: there are keys of accounts", "remove it")
+			r.warn(child(path, s.field()), "is not used: the accounts have their own keys", "remove it")
 		}
 	}
 }
@@ -282,7 +282,7 @@ func (r *report) usage(path string, u *Usage, plan *Plan) {
 
 func (r *report) usageQuery(path, query string) {
 	if strings.ContainsFunc(query, notVisible) || strings.ContainsAny(query, " #") {
-		r.refuse(path, "has a byte that does not belong into a query", "escape it")
+		r.refuse(path, "has a character that is not allowed in a query", "escape it")
 	}
 }
 

@@ -181,7 +181,7 @@ func (r *report) secret(path string, s namedSecret) {
 	env, file := child(path, s.name+"_env"), child(path, s.name+"_file")
 	switch {
 	case r.given(env) && r.given(file):
-		r.refuse(file, "is given beside "+s.name+"_env", "keep one of the two")
+		r.refuse(file, "cannot be combined with "+s.name+"_env", "keep one of the two")
 	case r.given(file):
 		if s.ref.File == "" || strings.ContainsFunc(s.ref.File, isControl) {
 			r.refuse(file, "is not the path of a file", "write the path of the file that holds the secret")

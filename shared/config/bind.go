@@ -32,7 +32,7 @@ func (b binder) value(path string, n *node, v reflect.Value, tag reflect.StructT
 	}
 	if p, scalar := readScalar(v.Addr().Interface(), n); p != nil {
 		if choice, ok := tag.Lookup("oneof"); ok { // quotes would not help
-			p.Remedy = "use one of: " + choice
+			p.Remedy = choiceRemedy(path, choice)
 		}
 		b.unreadable(path, p)
 		return
@@ -165,7 +165,7 @@ func (b binder) bounds(path string, v reflect.Value, tag reflect.StructTag) {
 		}
 	}
 	if choice, ok := tag.Lookup("oneof"); ok && !slices.Contains(strings.Fields(choice), v.String()) {
-		b.unreadable(path, &Problem{Message: quote(v.String()) + " is not a choice", Remedy: "use one of: " + choice})
+		b.unreadable(path, &Problem{Message: quote(v.String()) + " is not a choice", Remedy: choiceRemedy(path, choice)})
 	}
 }
 

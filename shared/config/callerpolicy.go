@@ -66,7 +66,7 @@ func (r *report) requestRule(path string, rule RequestRule, p *Provider) {
 		r.bodyPath(child(child(path, "request_json"), "at"), m.At)
 		hasStar := func(word string) bool { return strings.Contains(word, "*") }
 		if slices.ContainsFunc(slices.Concat(m.Is.Texts(), m.Has.Texts()), hasStar) {
-			r.warn(child(path, "request_json"), "has a * in is or has, where it stands for itself", "write matches for a pattern")
+			r.warn(child(path, "request_json"), "has a * in is or has, where it is matched literally", "write matches for a pattern")
 		}
 	}
 	r.patterns(path, rule.AsCost())

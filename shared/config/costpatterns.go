@@ -53,7 +53,7 @@ func (r *report) patterns(path string, c Cost) {
 	}
 	c = c.Patterns()
 	if pathParameter().MatchString(c.Path) {
-		r.warn(child(path, "path"), "has a placeholder, which is compared as it is", "write * for any text, such as /coins/*")
+		r.warn(child(path, "path"), "has a placeholder, which is matched literally", "write * for any text, such as /coins/*")
 	}
 	if strings.ContainsAny(c.RPC, ",| ") {
 		r.warn(path, "names several methods, which are compared as one", "write a rule for each")

@@ -148,7 +148,7 @@ func (w *Words) read(n *node) *Problem {
 			return wrongType(item, "text or a number", "write one value, or a list of them")
 		}
 		if word.Text == "" {
-			return &Problem{Message: "word " + strconv.Itoa(i+1) + " is empty", Remedy: "write what is to be found"}
+			return &Problem{Message: "word " + strconv.Itoa(i+1) + " is empty", Remedy: "write the value to match"}
 		}
 		words = append(words, word)
 	}

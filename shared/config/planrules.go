@@ -226,7 +226,7 @@ func (r *report) counters(path string, p *Plan) {
 			r.header(child(child(at, "when"), "at"), c.When.At)
 		}
 		if c.Reset != "" && c.Format == "" {
-			r.refuse(child(at, "format"), "is missing, reset needs it", "write how the provider tells the time: seconds, epoch, iso, ...")
+			r.refuse(child(at, "format"), "is missing, reset needs it", "write the provider's time format: seconds, epoch, iso, ...")
 		}
 	}
 }
@@ -277,7 +277,7 @@ func (r *report) signalEffect(path string, s *Signal, p *Plan) {
 			r.jsonPath(child(at, "json"), u.JSON)
 		}
 		if u.Format == "" && u.Header+u.JSON != "" && !strings.EqualFold(u.Header, "retry-after") {
-			r.refuse(child(at, "format"), "is missing", "write how the provider tells the time: seconds, epoch, iso, ...")
+			r.refuse(child(at, "format"), "is missing", "write the provider's time format: seconds, epoch, iso, ...")
 		}
 	}
 }

@@ -23,7 +23,7 @@ func (d *Document) CheckPurge(name, prefix, exact string) (all []Problem) {
 		return all
 	}
 	if prefix != "" && exact != "" {
-		bad("exact", "is given beside prefix", "keep one of them")
+		bad("exact", "cannot be combined with prefix", "keep one of them")
 	}
 	for _, t := range []struct{ path, target string }{{"prefix", prefix}, {"exact", exact}} {
 		switch {
@@ -33,9 +33,9 @@ func (d *Document) CheckPurge(name, prefix, exact string) (all []Problem) {
 		case strings.ContainsFunc(t.target, notInTarget):
 			bad(t.path, "holds a space, a control character or a fragment", "write path and query as clients send them, with escapes")
 		case named && !leadsTo(provider, t.target, t.path == "prefix"):
-			bad(t.path, "does not lead to that provider", "begin as clients do, with "+provider.Prefix)
+			bad(t.path, "does not lead to that provider", "begin the path with "+provider.Prefix)
 		case !named && !leadsAnywhere(d, t.target, t.path == "prefix"):
-			bad(t.path, "leads to no provider", "begin as clients do, with the prefix of a provider, such as /zerion/")
+			bad(t.path, "leads to no provider", "begin the path with the prefix of a provider, such as /zerion/")
 		}
 	}
 	return all

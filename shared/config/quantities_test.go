@@ -13,7 +13,7 @@ func TestQuantityRules(t *testing.T) {
 		input + "costs: [{request_json: {at: model, is: a}, cost_per: {input: 2}}, {cost: 1}]":                           "",
 		input + "costs: [{cost_per: {inptu: 1}}]":                                                                        "did you mean input",
 		input + "costs: [{cost: 1}]":                                                                                     "no rule has it in cost_per",
-		input + "costs: [{rpc: eth_call, cost_per: {input: 1}}]":                                                         "does not go with",
+		input + "costs: [{rpc: eth_call, cost_per: {input: 1}}]":                                                         "cannot be combined with",
 		input + "costs: [{request_json: {at: model}, cost_per: {input: 1}}]":                                             "has no value to match",
 		input + "costs: [{cost_per: {input: -1}}]":                                                                       "cost_per.input",
 		"quantities: {input: {at: [a], sum: [steps.a]}}, costs: [{cost_per: {input: 1}}]":                                "",

@@ -45,7 +45,7 @@ func (r *report) rulePath(at, pattern string, p *Provider, roots []string) {
 	case strings.Contains(pattern+"/", "/../") || strings.Contains(pattern+"/", "/./"):
 		r.warn(at, "never matches: a request with a dot segment gets 400", "write the path without . and ..")
 	case regexpSyntax().MatchString(pattern):
-		r.warn(at, "looks like a regular expression or a list, but is compared as it is", "write one path in each rule, with * for any text")
+		r.warn(at, "looks like a regular expression or a list, but is matched literally", "write one path in each rule, with * for any text")
 	case roots != nil && !isRooted && strings.HasPrefix(pattern, "/"):
 		r.warn(at, "never matches: the paths of this API begin with a version, such as "+roots[0], "write all that follows the provider's prefix, from "+roots[0]+" on")
 	}

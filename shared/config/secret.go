@@ -127,7 +127,7 @@ func (d *Document) SecretProblems(lookup func(string) (string, bool)) (warnings,
 func shortSecret(path string) Problem {
 	return Problem{
 		Path: path, Message: fmt.Sprintf("the secret has fewer than %d bytes, too few to be kept out of logs", MinSecret),
-		Remedy: "use a longer one; look whether it was cut",
+		Remedy: "use a longer one; check whether it was truncated",
 	}
 }
 

@@ -70,7 +70,7 @@ func (b binder) respellNumber(path string, n *node) *node {
 	case m != nil:
 		return &node{kind: kindString, text: m[1] + strings.Replace(m[2], "K", "k", 1), line: n.line}
 	case decimalComma().MatchString(n.text):
-		b.unreadable(path, &Problem{Message: quote(n.text) + " has a comma that separates no thousands", Remedy: "write decimals with a point, such as 1.5"})
+		b.unreadable(path, &Problem{Message: quote(n.text) + " has a comma that is not a thousands separator", Remedy: "write decimals with a point, such as 1.5"})
 		return nil
 	}
 	return n
@@ -100,4 +100,12 @@ func withBearer(auth *node) *node {
 		}
 	}
 	return &out
+}
+
+// choiceRemedy lists the values of a oneof tag. The tag of an auth type lacks bearer, which is only a spelling.
+func choiceRemedy(path, choice string) string {
+	if strings.HasSuffix(path, "auth.type") {
+		choice += " bearer"
+	}
+	return "use one of: " + choice
 }

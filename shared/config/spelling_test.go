@@ -35,8 +35,8 @@ func TestSpellings(t *testing.T) {
 func TestNothingIsMisreadSilently(t *testing.T) {
 	const day = "limit: 100, per: day"
 	for text, want := range map[string]string{
-		withWindow(day, "{path: /x, cost: 1,5}"):                                                "separates no thousands",
-		withWindow(day, "{path: /x, cost: 0,500}"):                                              "separates no thousands",
+		withWindow(day, "{path: /x, cost: 1,5}"):                                                "is not a thousands separator",
+		withWindow(day, "{path: /x, cost: 0,500}"):                                              "is not a thousands separator",
 		withWindow("limit: 100.000, per: day", ""):                                              "write 100000",
 		withWindow("limit: 30m, per: day", ""):                                                  "is not an amount",
 		withWindow(day, "{http_method: GTE, cost: 2}"):                                          "not a common method",

@@ -77,7 +77,7 @@ func (p Percent) String() string { return strconv.Itoa(int(p)) + "%" }
 func (p Percent) MarshalText() ([]byte, error) { return []byte(p.String()), nil }
 
 func (p *Percent) read(n *node) *Problem {
-	const remedy = `write whole per cent, such as "80%"`
+	const remedy = `write a whole percentage, such as "80%"`
 	digits, found := strings.CutSuffix(n.text, "%")
 	if n.kind != kindString || !found {
 		return wrongForm(n, "a percentage", remedy)

@@ -24,7 +24,7 @@ func (r *report) upstream(path, text string, auth Auth) {
 	}
 	carries := auth.Type != AuthNone || auth.PassAuthorization
 	if origin.Scheme == "http" && carries && !isPrivateHost(origin.Hostname()) {
-		r.warn(path, "the credential travels unencrypted", "use https")
+		r.warn(path, "the credential is sent unencrypted", "use https")
 	}
 }
 
@@ -39,7 +39,7 @@ func parseUpstream(text string) (*url.URL, *Problem) {
 	case text[i] == '?', text[i] == '#':
 		return refuse("has a query or a fragment", upstreamRemedy)
 	default:
-		return refuse("has a byte that does not belong there: "+badByte(text[i]), upstreamRemedy)
+		return refuse("has an invalid character: "+badByte(text[i]), upstreamRemedy)
 	}
 	u, err := url.Parse(text)
 	if err != nil || u.Opaque != "" || u.Scheme != "http" && u.Scheme != "https" {
@@ -96,7 +96,7 @@ func checkHost(u *url.URL) string {
 	case bracketed, strings.Contains(host, ":"):
 		return "has no valid IPv6 address as host"
 	case looksNumeric(name):
-		return "has a host that some would read as an IPv4 address"
+		return "has a host that could be parsed as an IPv4 address"
 	case !isHostName(host):
 		return "has no valid host name"
 	}

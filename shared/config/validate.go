@@ -50,7 +50,7 @@ func (r *report) hedge(path string, p *Provider) {
 	switch after := child(path, "after"); {
 	case p.Hedge == nil:
 	case !r.given(after):
-		r.refuse(after, "is missing", "write a time that few responses take, such as {after: 200ms}")
+		r.refuse(after, "is missing", "write a delay that few responses exceed, such as {after: 200ms}")
 	case p.Hedge.After >= p.Timeout.Read, p.Timeout.Total > 0 && p.Hedge.After >= p.Timeout.Total:
 		r.warn(after, "has no effect: the first attempt times out before", "make it shorter than timeout.read and timeout.total")
 	}
@@ -83,7 +83,7 @@ func (r *report) prefix(path, name, prefix string, prefixes map[string]string) {
 		return
 	}
 	if strings.ContainsAny(prefix, "*$()") {
-		r.warn(path, "is not a pattern: its characters are compared as they are", "a prefix stands for all that begins with it; write it alone, such as "+quote(plainPart(prefix)))
+		r.warn(path, "is not a pattern: it is matched literally", "a prefix matches every path that begins with it; write it alone, such as "+quote(plainPart(prefix)))
 	}
 	if other, taken := prefixes[prefix]; taken {
 		r.refuse(path, "provider "+child("", other)+" has the same prefix", "give each provider its own prefix")
@@ -108,7 +108,7 @@ func checkPath(path string) (message string) {
 		return `does not begin with "/"`
 	}
 	if i := strings.IndexFunc(path, notPathChar); i >= 0 {
-		return "has a byte that does not belong there: " + badByte(path[i])
+		return "has an invalid character: " + badByte(path[i])
 	}
 	for segment := range strings.SplitSeq(inside, "/") {
 		switch segment {

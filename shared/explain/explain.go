@@ -11,12 +11,12 @@ import (
 
 // Question is a request that somebody might send. Nothing is sent.
 type Question struct {
-	Method string   `json:"method,omitempty" required:"false" maxLength:"32" doc:"GET, if it is left out." example:"GET"`
+	Method string   `json:"method,omitempty" required:"false" maxLength:"32" doc:"The HTTP method; GET by default." example:"GET"`
 	Target string   `json:"target" maxLength:"65536" doc:"Path and query as a caller writes them, with the prefix of the provider." example:"/zerion/v1/chains?page=2"`
 	Fields []string `json:"fields,omitempty" required:"false" maxItems:"256" doc:"Header fields, each as Name: value." example:"[\"Accept: application/json\"]"`
 	Body   string   `json:"body,omitempty" required:"false" doc:"The request body. For JSON-RPC it determines the price and the cache key."`
-	From   string   `json:"from,omitempty" required:"false" doc:"The address of the caller; 127.0.0.1, if it is left out." example:"203.0.113.7"`
-	Node   string   `json:"node,omitempty" required:"false" doc:"The id of the node that is asked; any, if it is left out."`
+	From   string   `json:"from,omitempty" required:"false" doc:"The address of the caller; 127.0.0.1 by default." example:"203.0.113.7"`
+	Node   string   `json:"node,omitempty" required:"false" doc:"The id of the node to query; any node by default."`
 }
 
 // Path is where the API of a controller, and a node's admin port, answers questions: GET with
@@ -25,7 +25,7 @@ const Path = "/api/v1/explain"
 
 // Answer is what is remembered of the requests with an id.
 type Answer struct {
-	Requests []Request `json:"requests" nullable:"false" doc:"The newest first: callers may choose the id, and use it again."`
+	Requests []Request `json:"requests" nullable:"false" doc:"The requests with this id, newest first. Callers may reuse an id."`
 	Silent   []string  `json:"silent" nullable:"false" doc:"Nodes that did not respond."`
 }
 
@@ -43,16 +43,16 @@ func Forgotten(id string, silent []string) string {
 type Request struct {
 	Node      string    `json:"node" doc:"The node that has served the request."`
 	Time      time.Time `json:"time"`
-	RequestID string    `json:"request_id,omitempty" doc:"Empty if nothing was sent."`
+	RequestID string    `json:"request_id,omitempty" doc:"The request id; empty for a preview."`
 	Method    string    `json:"method"`
-	Path      string    `json:"path" doc:"With the prefix of the provider, without the query; its first 256 bytes."`
+	Path      string    `json:"path" doc:"The first 256 bytes of the path, with the provider's prefix and without the query."`
 	Client    string    `json:"client" doc:"The caller's address without its last part."`
 	Caller    string    `json:"caller,omitempty" doc:"The caller's name, if the configuration has callers."`
-	Provider  string    `json:"provider" doc:"none, if no provider has this prefix."`
+	Provider  string    `json:"provider" doc:"The provider's name; none if no prefix matches."`
 
 	Status    int     `json:"status" doc:"The status of the response; 0 if the request would be sent to the provider now."`
-	ErrorType string  `json:"error_type" doc:"As in docs/errors.md; empty if nothing went wrong."`
-	Detail    string  `json:"detail,omitempty" doc:"What the caller was told, if the response is the proxy's own."`
+	ErrorType string  `json:"error_type" doc:"The error type, as listed in docs/errors.md; empty if nothing went wrong."`
+	Detail    string  `json:"detail,omitempty" doc:"The error message, if the proxy generated the response."`
 	Limit     string  `json:"limit,omitempty" doc:"The kind of the limit that refused the request, as in the access log."`
 	Latency   float64 `json:"latency_ms"`
 	Waited    float64 `json:"waited_ms,omitempty" doc:"How long it waited for the provider's quota, or would wait."`
@@ -60,15 +60,15 @@ type Request struct {
 	Attempts  int     `json:"attempts" doc:"How often it was sent to the provider."`
 	Hedge     string  `json:"hedge,omitempty" doc:"won, lost or skipped, if a hedge was due."`
 	Tries     []Try   `json:"tries,omitempty" doc:"The last 8 attempts, the newest last."`
-	Account   string  `json:"account,omitempty" doc:"Whose quota it has used, or would use."`
+	Account   string  `json:"account,omitempty" doc:"The account that was charged, or would be."`
 	Key       string  `json:"key,omitempty" doc:"The name of the account's key."`
 	Units     float64 `json:"units,omitempty" doc:"What it has cost the account, or would cost it."`
 	// Destination is where the request would be sent, without the key.
 	Destination string `json:"destination,omitempty" doc:"Where it would be sent, with the key hidden."`
 
-	Limits   []Limit   `json:"limits,omitempty" doc:"In the order in which they are asked."`
+	Limits   []Limit   `json:"limits,omitempty" doc:"The limits, in the order in which they are checked."`
 	Cache    Cache     `json:"cache"`
-	Chain    *Chain    `json:"chain,omitempty" doc:"The block chain that a JSON-RPC request is about."`
+	Chain    *Chain    `json:"chain,omitempty" doc:"The blockchain that a JSON-RPC request is about."`
 	Accounts []Account `json:"accounts,omitempty" doc:"The accounts that could have served it."`
 	Breaker  Breaker   `json:"breaker"`
 
@@ -81,9 +81,9 @@ type Try struct {
 	Account string  `json:"account,omitempty"`
 	Key     string  `json:"key,omitempty"`
 	Status  int     `json:"status" doc:"The status of the provider's response; 0 if none came."`
-	Outcome string  `json:"outcome" doc:"As in the metric api_proxy_upstream_attempts_total." example:"timeout"`
+	Outcome string  `json:"outcome" doc:"The attempt's outcome, as in the metric api_proxy_upstream_attempts_total." example:"timeout"`
 	Latency float64 `json:"latency_ms"`
-	Hedge   bool    `json:"hedge,omitempty" doc:"It ran beside the attempt before it."`
+	Hedge   bool    `json:"hedge,omitempty" doc:"The attempt ran concurrently with the previous one."`
 }
 
 // Said is what one part of the proxy has to say of a request.
@@ -103,16 +103,16 @@ const (
 // Limit is a limit or a window when the request ended.
 type Limit struct {
 	Name    string  `json:"name" example:"per_ip"`
-	Verdict string  `json:"verdict" enum:"passed,refused,delayed,waived," doc:"Empty: it was not asked, or the request did not use it in the end."`
-	Left    int64   `json:"left" doc:"Requests or units that there were on this node; of a day or a month, on all nodes."`
+	Verdict string  `json:"verdict" enum:"passed,refused,delayed,waived," doc:"The limit's decision; empty if it was not checked or the request was not charged to it."`
+	Left    int64   `json:"left" doc:"Remaining requests or units on this node. For a day or month, the remainder of the whole cluster."`
 	Wait    float64 `json:"wait_s,omitempty" doc:"Seconds until the limit admits a request again."`
-	Closed  bool    `json:"closed,omitempty" doc:"The provider has said that it is used up."`
+	Closed  bool    `json:"closed,omitempty" doc:"The provider has reported that the quota is exhausted."`
 }
 
 // Cache is what the cache had for the request.
 type Cache struct {
-	Answer   string `json:"answer" enum:"hit,stale,merged,miss,bypass," doc:"As in the access log; empty: it was not asked."`
-	Why      string `json:"why,omitempty" doc:"Why the provider was asked, as in Cache-Status."`
+	Answer   string `json:"answer" enum:"hit,stale,merged,miss,bypass," doc:"The cache result, as in the access log; empty without a lookup."`
+	Why      string `json:"why,omitempty" doc:"Why the request was forwarded, as in Cache-Status."`
 	Degraded string `json:"degraded,omitempty" doc:"Why a stored response was served in place of the provider's."`
 	Age      int64  `json:"age_s,omitempty" doc:"The age of the stored response, in seconds."`
 
@@ -135,7 +135,7 @@ type Chain struct {
 // Account is an account of the provider when the request ended.
 type Account struct {
 	Name    string  `json:"name"`
-	Paused  bool    `json:"paused,omitempty" doc:"By an operator."`
+	Paused  bool    `json:"paused,omitempty" doc:"Paused by an operator."`
 	Keys    []Key   `json:"keys"`
 	Windows []Limit `json:"windows"`
 }
@@ -148,7 +148,7 @@ type Key struct {
 
 // Breaker is the provider's breaker when the request ended.
 type Breaker struct {
-	State    string  `json:"state" enum:"closed,open,half_open," doc:"Empty: there is no provider."`
+	State    string  `json:"state" enum:"closed,open,half_open," doc:"The breaker's state; empty if no provider matches."`
 	Failures int     `json:"failures,omitempty" doc:"Failed attempts in a row."`
 	Wait     float64 `json:"wait_s,omitempty" doc:"Seconds until the provider is tried again."`
 	Forced   string  `json:"forced,omitempty" doc:"Who has set the state, and why."`

@@ -69,7 +69,7 @@ var failures = map[string]string{
 var standIns = map[string]string{
 	"circuit_breaker": "its breaker is open",
 	"upstream_error":  "the provider has failed",
-	"quota":           "its quota is short",
+	"quota":           "its quota is low",
 }
 
 func (r *Request) cause() string {
@@ -186,7 +186,7 @@ var misses = map[string]string{
 	"vary-miss": "had a response only for other header fields",
 	"stale":     "had a response that is too old",
 	"request":   "had a response, but the request asks for a new one",
-	"partial":   "had no complete response, and a part is asked for",
+	"partial":   "had no complete response, and a range is requested",
 	"method":    "is not used for this method",
 	"bypass":    "is not used: it is off for the provider or for such requests",
 }

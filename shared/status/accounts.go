@@ -16,8 +16,8 @@ type Account struct {
 	Plan    string   `json:"plan"`
 	Unit    string   `json:"unit" doc:"The name of the plan's unit, such as credits."`
 	State   string   `json:"state" enum:"ok,paused,spent,no_key,throttled,unaccounted" doc:"paused: by an operator. unaccounted: it serves, but a window has unaccounted units. throttled: the provider has closed a short window. spent: a window has less left than most requests cost, or the provider says that it is used up, until it resets. no_key: none of its keys can be used at all nodes."`
-	Windows []Window `json:"windows" nullable:"false" doc:"The longest first."`
-	Keys    []Key    `json:"keys" nullable:"false" doc:"In the order in which they are used."`
+	Windows []Window `json:"windows" nullable:"false" doc:"The windows, longest first."`
+	Keys    []Key    `json:"keys" nullable:"false" doc:"The account's keys, in order of use."`
 	Breaker *Breaker `json:"breaker" doc:"The account's circuit breaker, or null if it has no upstream of its own."`
 }
 
@@ -42,20 +42,20 @@ const (
 type Window struct {
 	Name        string     `json:"name"`
 	Limit       float64    `json:"limit"`
-	Used        float64    `json:"used" doc:"Used units. For a window that refills continuously, the units that it lacks to be full."`
-	Foreign     float64    `json:"foreign" doc:"The part of used that this cluster did not use, by the word of an operator; below 0 if it is said to be less than the cluster has counted."`
-	Reserved    float64    `json:"reserved" doc:"Handed out to nodes, or about to be, and not used. It is not in used."`
-	Standby     float64    `json:"standby,omitempty" doc:"Of a period: what nodes may still spend without a controller. It is in neither used nor reserved."`
-	Unaccounted float64    `json:"unaccounted,omitempty" doc:"Of a period: what lost or crashed nodes may or may not have spent. It is not in used. It is withheld, except for standby shares if cluster.lost_after is set, and estimates beyond a tenth of the limit."`
-	NoStandby   int        `json:"nodes_without_standby,omitempty" doc:"How many nodes refuse all requests without a controller, because the window is too small to give each one."`
+	Used        float64    `json:"used" doc:"Used units. For a window that refills continuously, its capacity minus the available units."`
+	Foreign     float64    `json:"foreign" doc:"The part of used that was spent outside this cluster, according to an operator. Negative if the entered total is below the cluster's count."`
+	Reserved    float64    `json:"reserved" doc:"Unspent units that are allocated to nodes, or about to be. Not included in used."`
+	Standby     float64    `json:"standby,omitempty" doc:"Units of a period that nodes may still spend without a controller. Not included in used or reserved."`
+	Unaccounted float64    `json:"unaccounted,omitempty" doc:"Units of a period that lost or crashed nodes may have spent. Not included in used. They are withheld, except for standby shares if cluster.lost_after is set, and estimates beyond a tenth of the limit."`
+	NoStandby   int        `json:"nodes_without_standby,omitempty" doc:"How many nodes refuse all requests without a controller, because the window is too small to give each node a standby share."`
 	ResetsAt    *time.Time `json:"resets_at" doc:"When the window resets; null if it refills continuously."`
 	Forecast    *time.Time `json:"forecast_at" doc:"When it will be spent at the pace of the last day, or of the last hour for windows of up to a day; null if not before resets_at."`
-	Closed      *Closed    `json:"closed,omitempty" doc:"While a response of the provider keeps the window closed."`
-	Stated      *Stated    `json:"stated,omitempty" doc:"If the provider states another limit than is configured. The lower of the two is in force, and is in limit."`
+	Closed      *Closed    `json:"closed,omitempty" doc:"Present while a response of the provider keeps the window closed."`
+	Stated      *Stated    `json:"stated,omitempty" doc:"The limit that the provider states, if it differs from the configured one. The lower of the two applies, and is shown in limit."`
 
 	BeganAt time.Time `json:"began_at,omitzero" doc:"When the window was last reset; absent if it refills continuously."`
 
-	Pacing        *Pacing `json:"pacing,omitempty" doc:"While older data is served so that the window lasts."`
+	Pacing        *Pacing `json:"pacing,omitempty" doc:"Present while older data is served so that the window lasts."`
 	PacingCommand string  `json:"pacing_command,omitempty" doc:"The command that turns pacing on, if the window will be spent early and pacing can help."`
 }
 
@@ -63,7 +63,7 @@ type Window struct {
 type Stated struct {
 	Limit      float64 `json:"limit"`
 	Configured float64 `json:"configured"`
-	Source     string  `json:"source" doc:"The header field that has stated it, or: usage probe."`
+	Source     string  `json:"source" doc:"The source of the limit: a header name, or the text 'usage probe'."`
 	Adopt      string  `json:"adopt,omitempty" doc:"The command that makes a higher limit the configured one."`
 }
 
@@ -85,9 +85,9 @@ func describeStated(c wire.StoredClosure, plan string, w config.Window) *Stated 
 // Closed says why a provider's response has closed a window or a key, and for how long.
 type Closed struct {
 	Reason  string     `json:"reason" doc:"slow_down, spent or bad_key; total_unknown on a standalone node whose periods.json was damaged."`
-	Message string     `json:"message,omitempty" doc:"The provider's own words."`
+	Message string     `json:"message,omitempty" doc:"The provider's error message."`
 	Until   *time.Time `json:"until" doc:"null: until a trial succeeds."`
-	TrialAt *time.Time `json:"trial_at" doc:"From then on one request checks it again; null if it ends earlier."`
+	TrialAt *time.Time `json:"trial_at" doc:"When a trial request is next allowed; null if the closure ends earlier."`
 }
 
 func describeClosed(c wire.StoredClosure) *Closed {
@@ -102,11 +102,11 @@ func describeClosed(c wire.StoredClosure) *Closed {
 type Key struct {
 	Name   string     `json:"name"`
 	State  string     `json:"state" enum:"ok,missing,disabled,rejected" doc:"missing: a node does not have it. disabled: by an operator. rejected: the provider does not accept it."`
-	Since  *time.Time `json:"since" doc:"null if that is not known."`
+	Since  *time.Time `json:"since" doc:"When the key entered this state; null if unknown."`
 	Reason string     `json:"reason"`
 	Closed *Closed    `json:"closed,omitempty" doc:"Why the provider has rejected the key, and when it is tried again."`
 
-	Verdict Verdict `json:"verdict,omitzero" doc:"Absent if the key is not in use or has no secret, or the nodes are of an older release."`
+	Verdict Verdict `json:"verdict,omitzero" doc:"Whether the provider accepts the key. Absent if the key is not in use or has no secret, or the nodes are of an older release."`
 }
 
 // The states of a key.

@@ -15,7 +15,7 @@ type Adoptable struct {
 	Plan     string   `json:"plan,omitempty"`
 	Provider string   `json:"provider,omitempty"`
 	Preset   string   `json:"preset,omitempty" doc:"The provider's recorded preset."`
-	Possible []string `json:"possible_presets,omitempty" doc:"If no preset is recorded: those that the provider resembles. Nothing is adopted until a command names one."`
+	Possible []string `json:"possible_presets,omitempty" doc:"The presets that the provider resembles, if none is recorded. Nothing is adopted until a command names one."`
 	Command  string   `json:"command" doc:"The command that adopts the settings. It has the word PRESET if several presets are possible."`
 }
 

@@ -9,15 +9,15 @@ import (
 // Attention is a cause for which a provider or a caller is mostly not served.
 type Attention struct {
 	Provider string   `json:"provider"`
-	Callers  []string `json:"callers,omitempty" doc:"Those that are mostly not served for this cause."`
+	Callers  []string `json:"callers,omitempty" doc:"The callers for which this cause affects most requests."`
 	Class    string   `json:"class"`
 	Cause    string   `json:"cause"`
 	Status   int      `json:"status,omitempty"`
-	Ratio    float64  `json:"ratio" doc:"The part of the provider's requests of the last ten seconds that has this cause; 0 with last_at."`
+	Ratio    float64  `json:"ratio" doc:"The fraction of the provider's requests in the last ten seconds with this cause; 0 if last_at is set."`
 	Text     string   `json:"text"`
 	Remedy   string   `json:"remedy"`
 
-	LastAt time.Time `json:"last_at,omitzero" doc:"Of an unresolved entry: the time of the last such request."`
+	LastAt time.Time `json:"last_at,omitzero" doc:"The time of the last affected request, for unresolved entries."`
 }
 
 const (

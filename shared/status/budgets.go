@@ -7,7 +7,7 @@ type Budget struct {
 	Caller   string         `json:"caller"`
 	Provider string         `json:"provider"`
 	Unit     string         `json:"unit" doc:"The unit of the provider's plan; requests without one."`
-	Windows  []BudgetWindow `json:"windows" nullable:"false" doc:"The longest first."`
+	Windows  []BudgetWindow `json:"windows" nullable:"false" doc:"The windows, longest first."`
 }
 
 // BudgetWindow is a window of a budget.

@@ -13,8 +13,8 @@ import (
 // Caller is a service that uses the proxy. Its budgets are in Document.Budgets.
 type Caller struct {
 	Name     string   `json:"name"`
-	Disabled bool     `json:"disabled,omitempty" doc:"By an operator."`
-	Outcomes Outcomes `json:"outcomes_per_second,omitzero" doc:"Absent if no node has reported requests of this caller."`
+	Disabled bool     `json:"disabled,omitempty" doc:"Disabled by an operator."`
+	Outcomes Outcomes `json:"outcomes_per_second,omitzero" doc:"Requests per second by outcome; absent if no node has reported requests of this caller."`
 
 	UnresolvedCause string `json:"unresolved_cause,omitempty" doc:"Why its last requests were not served."`
 }

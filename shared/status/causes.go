@@ -61,7 +61,7 @@ var descriptions = map[string]Description{
 	"provider_error":  {ClassFailed, "The provider responds with errors", checkProvider, "apiproxy providers test PROVIDER"},
 	"timeout":         {ClassFailed, "The provider does not respond in time", checkProvider, "apiproxy providers test PROVIDER"},
 	"connection":      {ClassFailed, "The connection to the provider fails", checkProvider, "apiproxy providers test PROVIDER"},
-	"client_gone":     {ClassFailed, "The caller left before the response", "Raise the timeout of the application, or find out why the provider is slow.", ""},
+	"client_gone":     {ClassFailed, "The caller disconnected before the response", "Raise the timeout of the application, or find out why the provider is slow.", ""},
 	causeUnknown:      {ClassRejected, "Cause not reported", "Read the access log. Nodes and controllers of the same release report every cause.", ""},
 }
 

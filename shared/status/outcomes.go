@@ -12,19 +12,19 @@ const NoProvider = "none"
 
 // Outcomes are the requests of the last ten seconds, per second. Each is in exactly one class.
 type Outcomes struct {
-	Served   float64 `json:"served" doc:"By the provider or from the cache."`
-	Refused  float64 `json:"refused" doc:"By the proxy."`
-	Rejected float64 `json:"rejected" doc:"By the provider: a 4xx status, or a response that the plan knows as a refusal."`
-	Failed   float64 `json:"failed" doc:"A 5xx status of the provider, no complete response, or a caller that left."`
-	Causes   []Cause `json:"causes,omitempty" doc:"Why requests were not served, the most frequent first. Of a caller, only the main cause at each node."`
+	Served   float64 `json:"served" doc:"Requests served by the provider or from the cache."`
+	Refused  float64 `json:"refused" doc:"Requests refused by the proxy."`
+	Rejected float64 `json:"rejected" doc:"Requests rejected by the provider, with a 4xx status or a response that the plan defines as a refusal."`
+	Failed   float64 `json:"failed" doc:"Requests that got a 5xx status from the provider or no complete response, or whose caller disconnected."`
+	Causes   []Cause `json:"causes,omitempty" doc:"Why requests were not served, the most frequent first. For a caller, only the main cause at each node."`
 }
 
 // Cause is one reason for which requests were not served.
 type Cause struct {
 	Class     string  `json:"class" doc:"refused, rejected or failed."`
 	Cause     string  `json:"cause"`
-	Provider  string  `json:"provider,omitempty" doc:"Only among the causes of a caller."`
-	Status    int     `json:"status,omitempty" doc:"The most frequent one."`
+	Provider  string  `json:"provider,omitempty" doc:"The provider's name; present only in a caller's causes."`
+	Status    int     `json:"status,omitempty" doc:"The most frequent status code."`
 	PerSecond float64 `json:"per_second"`
 }
 

@@ -14,10 +14,10 @@ import (
 // Paid counts the charged requests that the cache could not serve for one reason.
 type Paid struct {
 	Reason    string  `json:"reason"`
-	Header    string  `json:"header,omitempty" doc:"With the reason header: its name, unless there are too many or it is unusual."`
+	Header    string  `json:"header,omitempty" doc:"The header's name, if the reason is header. Omitted if there are too many names or this one is unusual."`
 	Requests  int64   `json:"requests"`
-	Units     float64 `json:"units" doc:"What they have cost; one for each request without a plan."`
-	Ratio     float64 `json:"ratio" doc:"Their part of the provider's units, 0 to 1."`
+	Units     float64 `json:"units" doc:"The cost of these requests; one for each request without a plan."`
+	Ratio     float64 `json:"ratio" doc:"Their fraction of the provider's units, 0 to 1."`
 	Avoidable bool    `json:"avoidable,omitempty" doc:"There is a remedy that the configuration does not have yet."`
 }
 

@@ -15,7 +15,7 @@ const (
 
 // Problem is something that needs an operator's attention.
 type Problem struct {
-	Kind     string      `json:"kind" doc:"A fixed word, such as breaker_open or quota_spent; not_served if only the effects are known."`
+	Kind     string      `json:"kind" doc:"A stable identifier, such as breaker_open or quota_spent; not_served if only the effects are known."`
 	Level    string      `json:"level" enum:"bad,warn"`
 	Text     string      `json:"text"`
 	About    string      `json:"about" doc:"provider, caller, node, plan, store, config or requests."`

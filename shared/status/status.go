@@ -20,10 +20,10 @@ type Document struct {
 	Budgets     []Budget            `json:"budgets,omitempty" doc:"What callers may use, by caller and provider."`
 
 	Outcomes       Outcomes          `json:"outcomes_per_second,omitzero" doc:"All requests, also those that match no provider. Absent without requests."`
-	Attention      []Attention       `json:"attention,omitempty" doc:"Why providers or callers are mostly not served."`
+	Attention      []Attention       `json:"attention,omitempty" doc:"The causes that keep many requests of a provider or caller from being served."`
 	Unresolved     []Attention       `json:"unresolved,omitempty" doc:"Why the last requests of providers or callers were not served. An entry stays until one is served, for at most a day."`
-	Problems       []Problem         `json:"problems,omitempty" doc:"All that needs attention, the worst first, as the page and apiproxy status show it. Absent if nothing does."`
-	Callers        []Caller          `json:"callers,omitempty" doc:"By name."`
+	Problems       []Problem         `json:"problems,omitempty" doc:"The problems that need attention, most severe first, as the page and apiproxy status show them. Absent if there are none."`
+	Callers        []Caller          `json:"callers,omitempty" doc:"Sorted by name."`
 	CallersPartial bool              `json:"callers_partial,omitempty" doc:"The rates of callers may be too low: a node has more than 50 active callers, or is of an older release."`
 	Unserved       []UnservedRequest `json:"recent_unserved,omitempty" doc:"The latest request of each caller, provider and cause that was not served; the newest 10."`
 
@@ -43,7 +43,7 @@ type Withheld struct {
 	Node          string  `json:"node"`
 	Limit         string  `json:"limit"`
 	Rate          float64 `json:"rate" doc:"Requests or units per second, at most."`
-	Ratio         float64 `json:"ratio" doc:"Part of the limit's rate, 0 to 1."`
+	Ratio         float64 `json:"ratio" doc:"Fraction of the limit's rate, 0 to 1."`
 	EndsInSeconds float64 `json:"ends_in_seconds" doc:"Time until the node's lease ends and the share is free."`
 }
 
@@ -158,7 +158,7 @@ type Node struct {
 // Share is one node's part of a limit.
 type Share struct {
 	Rate  float64 `json:"rate" doc:"Requests per second."`
-	Burst int64   `json:"burst" doc:"Requests at once."`
+	Burst int64   `json:"burst" doc:"The maximum burst, in requests."`
 }
 
 // Limits are the limits that belong to no provider; nil is unlimited.
@@ -213,7 +213,7 @@ type Provider struct {
 	RequestsPerSecond float64  `json:"requests_per_second"`
 	AttemptsPerSecond float64  `json:"attempts_per_second"` // that were sent to the provider
 	// Outcomes divide RequestsPerSecond by what callers have experienced.
-	Outcomes Outcomes `json:"outcomes_per_second,omitzero" doc:"Absent without requests."`
+	Outcomes Outcomes `json:"outcomes_per_second,omitzero" doc:"Requests per second by outcome; absent without requests."`
 	// LastHour and LastSuccess tell whether a provider with few requests works.
 	LastHour        Counts    `json:"last_hour,omitzero" doc:"The requests of the last hour, at the nodes that run now. Absent without requests."`
 	LastSuccess     time.Time `json:"last_success_at,omitzero" doc:"When the provider last served a request. Cache hits do not count. Absent if it has not since the nodes started."`
@@ -229,17 +229,17 @@ type Provider struct {
 	Cache            Cache   `json:"cache"`
 	RetriesPerSecond float64 `json:"retries_per_second"`
 	Credential       string  `json:"credential"` // ok or missing
-	KeyVerdict       Verdict `json:"key_verdict,omitzero" doc:"Of the keys in use: accepted if one is, else rejected if one is. Absent without a key."`
+	KeyVerdict       Verdict `json:"key_verdict,omitzero" doc:"accepted if any key in use is accepted, otherwise rejected if any is rejected. Absent without a key."`
 
 	KeyRejectedOn []string `json:"key_rejected_on,omitempty" doc:"If nodes have different secrets for one key: the nodes whose secret is rejected."`
 
-	Chain *Chain `json:"chain,omitempty" doc:"The block chain behind a JSON-RPC provider."`
+	Chain *Chain `json:"chain,omitempty" doc:"The blockchain behind a JSON-RPC provider."`
 	// ItemBackOffs are paths of cache_items.
 	ItemBackOffs []string `json:"item_backoffs,omitempty" doc:"Routes of cache_items on which a node adds no ids for a while, because the provider rejected an enlarged request."`
 	// Accounts are whose quotas the requests use; none if the provider has no plan.
-	Accounts []Account `json:"accounts" nullable:"false" doc:"Whose quotas the requests use; none if the provider has no plan."`
+	Accounts []Account `json:"accounts" nullable:"false" doc:"The provider's accounts; none if the provider has no plan."`
 
-	URL      string `json:"url,omitempty" doc:"What to call, at one live node. Only the prefix while there is none."`
+	URL      string `json:"url,omitempty" doc:"The provider's base URL at a live node, or only its prefix if no node is live."`
 	Upstream string `json:"upstream,omitempty" doc:"Scheme and host. An ellipsis replaces what could be a secret, such as the path."`
 	Paid     []Paid `json:"paid_last_day,omitempty" doc:"Why the cache could not serve the charged requests of the last 24 hours, the most expensive reason first. A node's counts begin at its start."`
 }

@@ -19,7 +19,7 @@ const (
 // Verdict is how the provider has responded to a key that is in use.
 type Verdict struct {
 	State string    `json:"state" enum:"accepted,untried,rejected" doc:"untried: neither accepted nor rejected since the nodes started or the secret changed. rejected: never accepted, or rejected three times in a row."`
-	At    time.Time `json:"at,omitzero" doc:"Of the last such response."`
+	At    time.Time `json:"at,omitzero" doc:"The time of the last response with this verdict."`
 }
 
 // keyEvidence is what all nodes know of one secret of a key.

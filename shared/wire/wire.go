@@ -160,7 +160,7 @@ func Decode[T Message](data []byte) (T, error) {
 // read decodes into m, a pointer to a message, whose head is then told.
 func read(data []byte, m any, unmarshal func([]byte, any) error, head func() Head) error {
 	if len(data) > MaxMessage {
-		return fmt.Errorf("wire: %d bytes are more than a message may have", len(data))
+		return fmt.Errorf("wire: %d bytes exceed the maximum message size", len(data))
 	}
 	err := unmarshal(data, m)
 	v := head().V

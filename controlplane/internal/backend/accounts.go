@@ -34,12 +34,12 @@ func (b *Backend) SetUsed(ctx context.Context, name httpapi.WindowName, used con
 			return stored
 		})
 		if !stored {
-			return fmt.Errorf("%w: the nodes are told, but the next controller may not know it", httpapi.ErrUncertain)
+			return fmt.Errorf("%w: the nodes have the change, but the next leader may not", httpapi.ErrUncertain)
 		}
 		if err := b.store.MirrorPeriods(ctx); err != nil {
 			return fmt.Errorf("%w: the store has it, but config.json does not: %w", httpapi.ErrUncertain, err)
 		}
-		b.log.Info("what is used of a window was set", "window", w.Name, "used", used.String(), "author", author)
+		b.log.Info("the usage of a window was set", "window", w.Name, "used", used.String(), "author", author)
 		return nil
 	})
 	return func(ctx context.Context) (pending []string) {
@@ -53,7 +53,7 @@ func (b *Backend) SetUsed(ctx context.Context, name httpapi.WindowName, used con
 
 // wrongBudgetName says which part of an unknown window's name is wrong.
 func wrongBudgetName(budgets []status.Budget, name httpapi.WindowName) string {
-	problem := fmt.Sprintf("no budget belongs to a caller %.64q", name.Caller)
+	problem := fmt.Sprintf("there is no budget for the caller %.64q", name.Caller)
 	for _, budget := range budgets {
 		if budget.Caller != name.Caller {
 			continue

@@ -174,7 +174,7 @@ func (b *Broker) returned() bool {
 			b.resize()
 			return true
 		}
-		b.log.Warn("NATS is back, the buckets are not", "error", err)
+		b.log.Warn("NATS is available again, but its buckets are not", "error", err)
 		select {
 		case <-b.closing.Done():
 		case <-time.After(200 * time.Millisecond):

@@ -70,7 +70,7 @@ func (s *Server) recoverStore() {
 		if !s.broken.Load() {
 			if reason := storeFailure(s.current()); reason != "" {
 				s.broken.Store(true)
-				s.log.Error("the disk failed under the store: writes are refused until it has room, then the NATS server is restarted", "data_dir", s.opts.DataDir, "reason", reason)
+				s.log.Error("a write to the store's disk failed: writes are refused until it has room, then the NATS server is restarted", "data_dir", s.opts.DataDir, "reason", reason)
 			}
 			continue
 		}

@@ -71,7 +71,7 @@ func StartServer(ctx context.Context, opts Options) (*Server, error) {
 	s := &Server{opts: opts, position: position, log: slog.New(opts.Log), token: rand.Text(), dir: config.StoreDir}
 	s.closing, s.close = context.WithCancel(context.Background())
 	if err := os.MkdirAll(opts.DataDir, 0o750); err != nil {
-		return nil, fmt.Errorf("broker: cannot make the data directory: %w; check --data-dir and its permissions", err)
+		return nil, fmt.Errorf("broker: cannot create the data directory: %w; check --data-dir and its permissions", err)
 	}
 	if s.unlock, err = lock(config.StoreDir + ".lock"); err != nil {
 		return nil, err
@@ -84,7 +84,7 @@ func StartServer(ctx context.Context, opts Options) (*Server, error) {
 	s.server, err = s.start(ctx)
 	if damaged := (*damagedError)(nil); errors.As(err, &damaged) {
 		if aside, moved := moveAside(s.dir); moved == nil {
-			s.log.Error("the store of NATS cannot be read and was moved aside; a new one is begun", "error", err, "moved_to", aside)
+			s.log.Error("the store of NATS cannot be read and was moved aside; starting with an empty one", "error", err, "moved_to", aside)
 			s.server, err = s.start(ctx)
 		} else {
 			err = errors.Join(err, moved)
@@ -118,7 +118,7 @@ func start(ctx context.Context, config *server.Options, auth *authenticator, log
 	config.CustomClientAuthentication = auth
 	var err error
 	if config.Accounts, err = accounts(); err != nil {
-		return nil, fmt.Errorf("broker: cannot make the accounts of NATS: %w", err)
+		return nil, fmt.Errorf("broker: cannot create the NATS accounts: %w", err)
 	}
 	s, err := server.NewServer(config)
 	if err != nil {

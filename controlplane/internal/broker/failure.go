@@ -30,7 +30,7 @@ func failure(doing string, err error) error {
 	var ours error
 	switch {
 	case code == codeNoPeers:
-		return fmt.Errorf("broker: cannot %s: %w: fewer than %d servers of the NATS cluster are there; start them, or take the block cluster out of the configuration of a single one", doing, kv.ErrUnavailable, clusterReplicas)
+		return fmt.Errorf("broker: cannot %s: %w: fewer than %d servers of the NATS cluster are available; start them, or remove the cluster block from the configuration of a single server", doing, kv.ErrUnavailable, clusterReplicas)
 	case is(kv.ErrNotFound, kv.ErrConflict, kv.ErrFull, kv.ErrUnavailable):
 	case is(nats.ErrMaxPayload):
 		ours = kv.ErrTooLarge

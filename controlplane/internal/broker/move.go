@@ -46,7 +46,7 @@ func (m *membership) write(dir string) error {
 		err = durable.Write(filepath.Join(dir, memberFile), text, 0o640)
 	}
 	if err != nil {
-		return fmt.Errorf("broker: cannot note the cluster: %w", err)
+		return fmt.Errorf("broker: cannot record the cluster membership: %w", err)
 	}
 	return nil
 }
@@ -137,9 +137,9 @@ func (b *Broker) leave(ctx context.Context) error {
 		return err
 	}
 	if err := b.takeOver(ctx, m, dir); err != nil {
-		return fmt.Errorf("broker: this controller is to leave its cluster and to take the data along: %w. If the others are lost for good, remove %s: the newest configuration is in config.json", err, dir)
+		return fmt.Errorf("broker: this controller cannot copy the data to leave its cluster: %w. If the others are lost for good, remove %s: the newest configuration is in config.json", err, dir)
 	}
-	b.log.Info("this controller has left its cluster and has the data; end the other controllers")
+	b.log.Info("this controller has left its cluster and has the data; stop the other controllers")
 	return putAside(dir)
 }
 
@@ -161,7 +161,7 @@ func (b *Broker) takeOver(ctx context.Context, m *membership, dir string) error 
 		case !begun && m.Joining:
 			return nil // the own store still counts
 		case !begun:
-			return errors.New("it has no data any more, because another controller took them along when it left")
+			return errors.New("it has no data, because another controller moved the data when it left")
 		}
 		if err := cluster.ensureBuckets(soon); err != nil {
 			return err

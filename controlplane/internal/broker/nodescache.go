@@ -101,7 +101,7 @@ func (b *Broker) keepCache() {
 		pending = err != nil && served
 		if err != nil && !errors.Is(err, context.DeadlineExceeded) && told != err.Error() && b.closing.Err() == nil {
 			told = err.Error()
-			b.log.Warn("the nodes' shared cache cannot be made; check proxy.shared_cache_size and the memory of JetStream", "error", err)
+			b.log.Warn("the nodes' shared cache cannot be created; check proxy.shared_cache_size and the memory of JetStream", "error", err)
 		}
 	}
 }

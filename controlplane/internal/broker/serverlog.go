@@ -36,7 +36,7 @@ var differences = []struct{ part, why string }{
 	{"Authorization Violation", "another secret in --cluster-secret-file"},
 	{"authentication error", "another secret in --cluster-secret-file"},
 	{"cluster name", "another --cluster-name"},
-	{"TLS", "TLS certificates that do not fit, or none"},
+	{"TLS", "mismatched or missing TLS certificates"},
 }
 
 // differs notes what a line says of a difference.

@@ -18,7 +18,7 @@ const accountWords = "ACCOUNT is PROVIDER/ACCOUNT, or PROVIDER alone for its acc
 
 func (a *app) accounts() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "accounts", Short: "Show what is used of the providers' plans; pause or correct an account",
+		Use: "accounts", Short: "Show the quota usage of accounts; pause or correct an account",
 		RunE: func(cmd *cobra.Command, _ []string) error { return a.showAccounts(cmd, drawAccounts) },
 	}
 	group(cmd)
@@ -147,7 +147,7 @@ func (a *app) suspend(order, what, short, long string, holder func(string) clien
 		},
 	}
 	if order != client.Resume && order != client.Enable {
-		cmd.Flags().Var((*duration)(&ttl), "for", "`TIME` that it lasts; default: until you undo it")
+		cmd.Flags().Var((*duration)(&ttl), "for", "`TIME` until the command expires; default: until you undo it")
 	}
 	waitFlag(cmd, &wait)
 	a.because(cmd)
@@ -233,7 +233,20 @@ func drawAccounts(t *table, accounts []client.Account) {
 	}
 	drawShared(t, accounts)
 	drawStated(t, accounts)
+	drawNoStandby(t, accounts)
 	drawPacing(t, accounts)
+}
+
+// drawNoStandby names the windows that some nodes cannot use without a controller.
+func drawNoStandby(t *table, accounts []client.Account) {
+	for _, a := range accounts {
+		for _, w := range a.Windows {
+			if w.NoStandby > 0 {
+				t.line("%s/%s, %s: too small to give each node a standby share. Without a controller, %d of the nodes would refuse all requests.",
+					a.Provider, a.Name, w.Name, w.NoStandby)
+			}
+		}
+	}
 }
 
 // drawShared says which rows show the same quota.

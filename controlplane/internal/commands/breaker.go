@@ -32,9 +32,9 @@ func (a *app) breaker() *cobra.Command {
 	var ttl time.Duration
 	trip := a.order(client.Trip, "Hold a breaker open: nothing is sent to the provider", &ttl)
 	trip.Example = "  apiproxy breaker trip zerion --for 10m --reason maintenance"
-	trip.Flags().Var((*duration)(&ttl), "for", "`TIME` that it is held; default: until reset or auto")
+	trip.Flags().Var((*duration)(&ttl), "for", "`TIME` to hold the breaker open; default: until reset or auto")
 	cmd.AddCommand(trip,
-		a.order(client.Reset, "Close a breaker now; it decides by itself from then on", new(time.Duration)),
+		a.order(client.Reset, "Close a breaker now; automatic operation resumes", new(time.Duration)),
 		a.order(client.Auto, "Release a held breaker; it begins with a few probes", new(time.Duration)))
 	return cmd
 }

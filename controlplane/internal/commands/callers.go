@@ -26,7 +26,7 @@ func (a *app) callers() *cobra.Command {
 		cmd.AddCommand(sub)
 	}
 	cmd.AddCommand(a.setCaller())
-	cmd.AddCommand(&cobra.Command{Use: "list", Short: "Show the callers, their tokens by name, and what is used of their budgets", Args: words(0, 0), RunE: list})
+	cmd.AddCommand(&cobra.Command{Use: "list", Short: "Show the callers, their tokens by name, and their budget usage", Args: words(0, 0), RunE: list})
 	return cmd
 }
 
@@ -56,7 +56,7 @@ func (f *callerFlags) add(cmd *cobra.Command) {
 	flags.StringSliceVar(&f.providers, "provider", nil, "`NAME` of a provider that it may use, repeatable; default: all")
 	flags.StringSliceVar(&f.addresses, "address", nil, "`RANGE` of addresses that identifies the caller if a request has no token, repeatable")
 	flags.StringSliceVar(&f.budgets, "budget", nil, "`PROVIDER=UNITS/PER` such as alchemy=5M/month or zerion=10/1s, repeatable")
-	flags.StringSliceVar(&f.warnAt, "warn", nil, "`PERCENT` of each budget, such as 80%, at which there is a notification, repeatable")
+	flags.StringSliceVar(&f.warnAt, "warn", nil, "`PERCENT` of each budget, such as 80%, that triggers a notification, repeatable")
 }
 
 // settings are the fields of the flags that were given.

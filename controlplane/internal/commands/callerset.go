@@ -64,7 +64,7 @@ func (a *app) setBudget() *cobra.Command {
 	var enforce bool
 	cmd := &cobra.Command{
 		Use: "set CALLER/PROVIDER WINDOW UNITS", Short: "Set the limit of a budget's window, or add the window", Args: words(3, 3),
-		Long:    "WINDOW is a window that apiproxy budgets shows, or a length such as month, day or 10s.\nA window is added only if none has that length. What is used stays.",
+		Long:    "WINDOW is a window that apiproxy budgets shows, or a length such as month, day or 10s.\nA window is added only if none has that length. Its usage is kept.",
 		Example: "  apiproxy budgets set backfill/alchemy month 5M --warn 80% --wait",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			caller, provider, _ := strings.Cut(args[0], "/")
@@ -92,7 +92,7 @@ func (a *app) setBudget() *cobra.Command {
 			})
 		},
 	}
-	cmd.Flags().StringSliceVar(&warnAt, "warn", nil, "`PERCENT` of the limit, such as 80%, at which there is a notification, repeatable")
+	cmd.Flags().StringSliceVar(&warnAt, "warn", nil, "`PERCENT` of the limit, such as 80%, that triggers a notification, repeatable")
 	cmd.Flags().BoolVar(&enforce, "enforce", true, "with --enforce=false the window only counts what it would refuse")
 	p.flags(a, cmd)
 	return cmd

@@ -124,7 +124,7 @@ func (a *app) readEnvironment(flags *pflag.FlagSet) (err error) {
 	})
 	for name, text := range map[string]string{"reason": a.reason, "author": a.settings.author} {
 		if strings.ContainsFunc(text, unicode.IsControl) {
-			return misuse("--%s is one line of text, without control characters", name)
+			return misuse("--%s must be one line of text, without control characters", name)
 		}
 	}
 	switch a.settings.output {

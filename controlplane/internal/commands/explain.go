@@ -42,7 +42,7 @@ handled now. Nothing is sent to the provider, and nothing is charged.`,
 	flags.StringArrayVarP(&q.Fields, "header", "H", nil, "header field as `'NAME: VALUE'`; may be repeated")
 	flags.StringVarP(&q.Body, "data", "d", "", "`BODY` of the request; JSON-RPC calls are priced and cached by it")
 	flags.StringVar(&q.From, "from", "", "`ADDRESS` of the caller; default: 127.0.0.1")
-	flags.StringVar(&q.Node, "node", "", "`ID` of the node that is asked; default: any")
+	flags.StringVar(&q.Node, "node", "", "`ID` of the node to query; default: any")
 	return cmd
 }
 

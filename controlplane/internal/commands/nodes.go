@@ -97,7 +97,7 @@ clients write them, with the prefix of the provider.`,
 			return a.purge(cmd, p)
 		},
 	}
-	purge.Flags().StringVar(&p.Prefix, "prefix", "", "`PATH` with which path and query begin")
+	purge.Flags().StringVar(&p.Prefix, "prefix", "", "`PATH` prefix to purge, which may include a query")
 	purge.Flags().StringVar(&p.Exact, "exact", "", "whole `PATH` and query")
 	purge.Flags().BoolVar(&all, "all", false, "everything that is stored")
 	a.because(purge)
@@ -117,7 +117,7 @@ func (a *app) purge(cmd *cobra.Command, p client.Purge) error {
 	}
 	purged := &answer.Value
 	if err := a.show(answer.Text, func(t *table) {
-		t.line("%d stored responses are gone; %d of %d nodes have purged.", purged.Entries, purged.Acknowledged, purged.Nodes)
+		t.line("%d cached responses were removed; %d of %d nodes have purged.", purged.Entries, purged.Acknowledged, purged.Nodes)
 		drawPending(t, purged.Pending)
 	}); err != nil || len(purged.Pending) == 0 {
 		return err

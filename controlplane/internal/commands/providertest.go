@@ -49,7 +49,7 @@ func (a *app) testProvider() *cobra.Command {
 		Example: "  apiproxy providers test coingecko\n  apiproxy providers test weather --path /v1/today", ValidArgsFunction: a.completeProvider,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if f.path != "" && f.path[0] != '/' {
-				return misuse("--path begins with /")
+				return misuse("--path must begin with /")
 			}
 			return a.withConfig(cmd.Context(), func(c *client.Client, doc *config.Document, _ uint64) error {
 				if err := checkProvider(doc, args[0]); err != nil {
@@ -121,7 +121,7 @@ func (a *app) sendProbe(ctx context.Context, p *config.Provider, cheap probe, f 
 	target := strings.TrimSuffix(f.proxy, "/") + strings.TrimSuffix(p.Prefix, "/") + cheap.target
 	r, err := http.NewRequestWithContext(ctx, method, target, strings.NewReader(body))
 	if err != nil {
-		return nil, nil, misuse("--proxy and --path make no URL; write --proxy http://HOST:PORT")
+		return nil, nil, misuse("--proxy and --path do not form a valid URL; write --proxy http://HOST:PORT")
 	}
 	r.Header.Set("Accept", "application/json")
 	r.Header.Set("Cache-Control", "no-cache")
@@ -181,7 +181,7 @@ func judge(p *config.Provider, cheap probe, r *http.Response, text []byte) verdi
 		v.Problem, v.Advice = judgeRefusal(p, body.ErrorType)
 		said = body.Detail
 	case r.Header.Get("X-Degraded") != "":
-		v.Problem, v.Advice = "provider", "it failed or its quota is spent, and a stored response stood in; see apiproxy explain "+v.RequestID
+		v.Problem, v.Advice = "provider", "it failed or its quota is spent, and a cached response was served instead; see apiproxy explain "+v.RequestID
 	case strings.Contains(cached[strings.LastIndexByte(cached, ',')+1:], "; hit"):
 		v.Problem, v.Advice = "request", "the cache responded, so the key was not tried; choose another --path"
 	case r.StatusCode/100 == 2 && body.Error == nil && strings.Contains(said, cheap.want) && !strings.Contains(r.Header.Get("Content-Type"), "html"):
@@ -220,7 +220,7 @@ func judgeProvider(p *config.Provider, code int, said string) (problem, advice s
 	}
 	switch {
 	case code >= 500:
-		return "provider", "it reports a failure of its own; try again later"
+		return "provider", "it reports an internal error; try again later"
 	case has("root url"): // CoinGecko has one host for Demo keys and one for paid keys
 		return "host", "the key belongs to another host or plan of this provider; choose its preset with apiproxy providers set NAME preset=PRESET"
 	case code == http.StatusPaymentRequired, code == http.StatusTooManyRequests, code != http.StatusUnauthorized && has("limit", "quota", "credit", "upgrade", "not enabled"):

@@ -62,7 +62,7 @@ func openStore() (*store, error) {
 
 func (s *store) save() error {
 	if s.path == "" {
-		return errors.New("there is no place for contexts: set HOME or XDG_CONFIG_HOME")
+		return errors.New("there is no directory to store contexts in: set HOME or XDG_CONFIG_HOME")
 	}
 	if err := os.MkdirAll(filepath.Dir(s.path), 0o700); err != nil {
 		return err

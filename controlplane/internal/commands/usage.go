@@ -16,7 +16,7 @@ func (a *app) usage() *cobra.Command {
 	var by, from, to, month, provider, caller string
 	var asCSV bool
 	cmd := &cobra.Command{
-		Use: "usage", Short: "Show what was used of the providers' plans",
+		Use: "usage", Short: "Show the usage history of the providers' plans",
 		Args: func(cmd *cobra.Command, args []string) error {
 			if month == thisMonth && len(args) == 1 { // a flag with an optional value does not take the next word
 				month, args = args[0], nil

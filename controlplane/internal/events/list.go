@@ -39,7 +39,7 @@ var Kinds = []Kind{
 	{Breaker, "a breaker of the cluster changed its state", BreakerData{}, ""},
 	{ConfigPublished, "a revision was published", ConfigPublishedData{}, ""},
 	{ConfigApplied, "a node runs a revision, or refused a newer one", ConfigAppliedData{}, ""},
-	{NodeJoined, "a node has started, or is heard again", NodeData{}, ""},
+	{NodeJoined, "a node has started or reconnected", NodeData{}, ""},
 	{NodeLeft, "a node is gone", NodeData{}, "warn"},
 	{NodeRefused, "a process uses the id of another live node", NodeData{}, "warn"},
 	{LimitExhausted, "a limit began to refuse; again only after 30 s without a refusal", LimitExhaustedData{}, "warn"},

@@ -57,7 +57,7 @@ type WindowName struct {
 type usedOutput struct {
 	Body struct {
 		status.Window
-		Pending []string `json:"pending" nullable:"false" doc:"Live nodes that do not know it yet."`
+		Pending []string `json:"pending" nullable:"false" doc:"Live nodes that have not applied the change yet."`
 	} `nameHint:"Used"`
 }
 
@@ -104,7 +104,7 @@ func (s *Server) putUsed(ctx context.Context, in *usedInput) (*usedOutput, error
 }
 
 func (s *Server) registerAccounts(a *api) {
-	handle(a, a.operation("list-accounts", "GET /api/v1/accounts", "accounts", "The accounts of the providers that have a plan: what is used of each window, and the keys by name"), s.getAccounts)
+	handle(a, a.operation("list-accounts", "GET /api/v1/accounts", "accounts", "The accounts of the providers that have a plan: the usage of each window, and the keys by name"), s.getAccounts)
 	put := a.operation("put-used", "PUT /api/v1/accounts/{provider}/{account}/windows/{window}/used", "accounts", "Set the used total of a window to the provider's figure",
 		http.StatusNotFound, http.StatusConflict, http.StatusServiceUnavailable, http.StatusGatewayTimeout)
 	handle(a, put, s.putUsed)

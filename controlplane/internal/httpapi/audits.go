@@ -17,7 +17,7 @@ type Audit struct {
 	Status   int       `json:"status"`
 	Revision uint64    `json:"revision,omitempty" doc:"The revision that the change produced."`
 	Reason   string    `json:"reason,omitempty"`
-	Peer     string    `json:"peer,omitempty" doc:"The address that it came from; for operators only."`
+	Peer     string    `json:"peer,omitempty" doc:"The client address; for operators only."`
 }
 
 // Audits keeps the last of them, also over a restart. Safe for simultaneous use.

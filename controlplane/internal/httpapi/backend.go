@@ -125,15 +125,15 @@ type Applied struct {
 // Pending is a node that does not run a revision, or has not purged.
 type Pending struct {
 	ID     string `json:"id"`
-	Reason string `json:"reason" doc:"Why: it has not reported yet, or what it found wrong with a revision."`
+	Reason string `json:"reason" doc:"Why the node is pending: it has not reported yet, or has rejected a revision."`
 }
 
 // Purge says which stored answers the nodes are to forget: those for which all
 // that is given holds.
 type Purge struct {
 	Provider string `json:"provider" required:"false" doc:"The name of a provider." example:"zerion"`
-	Prefix   string `json:"prefix" required:"false" maxLength:"2048" doc:"What path and query begin with, byte for byte as clients write them, with the provider's own prefix. / is everything." example:"/zerion/v1/wallets/"`
-	Exact    string `json:"exact" required:"false" maxLength:"2048" doc:"The whole path and query, likewise; the parameter that the provider's own key takes may be left out; all variants of it. Not together with prefix." example:"/zerion/v1/chains?page=2"`
+	Prefix   string `json:"prefix" required:"false" maxLength:"2048" doc:"The prefix of the path and query to purge, exactly as clients send it, including the provider's prefix. / matches everything." example:"/zerion/v1/wallets/"`
+	Exact    string `json:"exact" required:"false" maxLength:"2048" doc:"The exact path and query to purge, with all its variants. The parameter for the provider's key may be omitted. Cannot be combined with prefix." example:"/zerion/v1/chains?page=2"`
 }
 
 // Purged says how far a purge is, by node.

@@ -44,7 +44,7 @@ func (s *Server) putBudgetUsed(ctx context.Context, in *budgetUsedInput) (*usedO
 }
 
 func (s *Server) registerBudgets(a *api) {
-	handle(a, a.operation("list-budgets", "GET /api/v1/budgets", "accounts", "The budgets of the callers: what is used of each window"), s.getBudgets)
+	handle(a, a.operation("list-budgets", "GET /api/v1/budgets", "accounts", "The budgets of the callers: the usage of each window"), s.getBudgets)
 	put := a.operation("put-budget-used", "PUT /api/v1/budgets/{caller}/{provider}/windows/{window}/used", "accounts", "Set the used total of a budget's window",
 		http.StatusNotFound, http.StatusConflict, http.StatusServiceUnavailable, http.StatusGatewayTimeout)
 	handle(a, put, s.putBudgetUsed)

@@ -17,13 +17,13 @@ type CallerState struct {
 	State  string     `json:"state" enum:"ok,disabled"`
 	Author string     `json:"author,omitempty"`
 	Reason string     `json:"reason,omitempty"`
-	Until  *time.Time `json:"until,omitempty" doc:"Absent: until an operator enables it."`
+	Until  *time.Time `json:"until,omitempty" doc:"When it is enabled again; absent if an operator must enable it."`
 }
 
 type listedCaller struct {
 	CallerState
 	Priority  string          `json:"priority" enum:"high,normal,low"`
-	Providers []string        `json:"providers" nullable:"true" doc:"null: all."`
+	Providers []string        `json:"providers" nullable:"true" doc:"The providers that the caller may use; null for all."`
 	Addresses []string        `json:"addresses" nullable:"false"`
 	Tokens    []CallerState   `json:"tokens" nullable:"false"`
 	Budgets   []status.Budget `json:"budgets" nullable:"false"`
@@ -32,7 +32,7 @@ type listedCaller struct {
 type callersOutput struct {
 	Degraded
 	Body struct {
-		Callers []listedCaller `json:"callers" nullable:"false" doc:"By name; with anonymous, unless unknown callers are refused."`
+		Callers []listedCaller `json:"callers" nullable:"false" doc:"The callers, sorted by name. Includes anonymous, unless unknown callers are refused."`
 	} `nameHint:"Callers"`
 }
 

@@ -29,8 +29,8 @@ type change struct {
 
 // ChangeHeaders are the fields that every write may have.
 type ChangeHeaders struct {
-	Author string `header:"X-Change-Author" doc:"Who changes it, for the history and the audit log; admin if absent." maxLength:"64"`
-	Reason string `header:"X-Change-Reason" doc:"Why, for the history and the audit log." maxLength:"256"`
+	Author string `header:"X-Change-Author" doc:"The author of the change, for the history and the audit log; admin if absent." maxLength:"64"`
+	Reason string `header:"X-Change-Reason" doc:"The reason for the change, for the history and the audit log." maxLength:"256"`
 }
 
 // PublishParams are what is taken by what leads to a new revision.

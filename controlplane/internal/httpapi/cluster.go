@@ -80,14 +80,14 @@ type breaker struct {
 	Failures int        `json:"failures" doc:"Consecutive failed requests."`
 	OpenedAt *time.Time `json:"opened_at"`
 	RetryAt  *time.Time `json:"retry_at" doc:"When probes begin."`
-	Forced   *hold      `json:"forced" doc:"The hold of an operator."`
+	Forced   *hold      `json:"forced" doc:"The manual override, if an operator has set one."`
 }
 
 type hold struct {
 	State  string     `json:"state"`
 	Reason string     `json:"reason"`
 	Author string     `json:"author"`
-	Until  *time.Time `json:"until" doc:"null: until an operator ends it."`
+	Until  *time.Time `json:"until" doc:"When the override expires; null if an operator must end it."`
 }
 
 func breakerOf(b status.Breaker) breaker {
@@ -119,7 +119,7 @@ func (s *Server) getBreakers(context.Context, *struct{}) (*breakersOutput, error
 
 // order is the body of an order to a breaker.
 type order struct {
-	Reason string          `json:"reason" required:"false" maxLength:"256" doc:"Why, for everybody who looks at the breaker."`
+	Reason string          `json:"reason" required:"false" maxLength:"256" doc:"The reason, which is shown with the breaker."`
 	TTL    config.Duration `json:"ttl" required:"false" range:"1ms..720h" doc:"How long a trip holds; without it, until auto or reset. The other commands ignore it."`
 }
 
@@ -191,7 +191,7 @@ func (s *Server) readOrder(ctx context.Context, o *order) error {
 
 // healthy is the answer of /health and /ready.
 type healthy struct {
-	Status  string `json:"status" doc:"ok; what is missing otherwise."`
+	Status  string `json:"status" doc:"ok, or the reason why the controller is not ready."`
 	Version string `json:"version"`
 }
 

@@ -20,7 +20,7 @@ func (d shownDocument) MarshalJSON() ([]byte, error) { return d.JSON(), nil }
 
 // Degraded is in the header of an answer that may lack the newest changes.
 type Degraded struct {
-	Degraded string `header:"X-Degraded" doc:"copy: the store of NATS cannot be asked, and this is the controller's copy, which may lack changes of other controllers. Without this field the response has every change that was acknowledged before the request."`
+	Degraded string `header:"X-Degraded" doc:"copy: the NATS store is unavailable, and this is the controller's copy, which may lack changes of other controllers. Without this field the response has every change that was acknowledged before the request."`
 }
 
 func degraded(p document.Published) (d Degraded) {
@@ -137,7 +137,7 @@ func entryOf(r document.Published) Entry { return Entry{r.Revision, r.Time.UTC()
 
 type revisionsOutput struct {
 	Body struct {
-		Revisions []Entry `json:"revisions" nullable:"false" doc:"The last 64, newest first."`
+		Revisions []Entry `json:"revisions" nullable:"false" doc:"The last 64 revisions, newest first."`
 	} `nameHint:"Revisions"`
 }
 
@@ -162,7 +162,7 @@ type RevisionParam struct {
 type revisionOutput struct {
 	Body struct {
 		Entry
-		Changes *[]document.Difference `json:"changes,omitempty" doc:"What it changed in the revision before; absent if that is not kept."`
+		Changes *[]document.Difference `json:"changes,omitempty" doc:"The changes from the previous revision; absent if that revision is no longer stored."`
 		Config  shownDocument          `json:"config"`
 		Presets []config.PresetRecord  `json:"presets,omitempty" doc:"The presets that its providers were expanded from, as far as they are recorded."`
 	} `nameHint:"RevisionWithConfig"`
@@ -204,7 +204,7 @@ func (s *Server) changes(ctx context.Context, of document.Published) (*[]documen
 func (s *Server) findRevision(ctx context.Context, number string) (document.Published, error) {
 	n, err := strconv.ParseUint(number, 10, 64)
 	if err != nil {
-		return document.Published{}, refuse(http.StatusNotFound, "The number of a revision is a whole number; /api/v1/config/revisions lists the last 64.")
+		return document.Published{}, refuse(http.StatusNotFound, "The revision must be an integer; /api/v1/config/revisions lists the last 64.")
 	}
 	return s.options.Backend.Revision(ctx, n)
 }

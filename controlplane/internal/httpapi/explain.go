@@ -10,7 +10,7 @@ import (
 )
 
 type explainInput struct {
-	RequestID string `query:"request_id" doc:"As in the response's X-Proxy-Request-ID, in the problem document and in access.log." example:"4f1c2a9be07d5d3e8a6b90c1d2e3f405"`
+	RequestID string `query:"request_id" doc:"The request id, as in the response's X-Proxy-Request-ID, in the problem document and in access.log." example:"4f1c2a9be07d5d3e8a6b90c1d2e3f405"`
 }
 
 type explainOutput struct{ Body explain.Answer }

@@ -21,12 +21,12 @@ func checkOrigin(r *http.Request, pattern string) *Problem {
 	}
 	for _, site := range r.Header.Values("Sec-Fetch-Site") {
 		if site != "same-origin" && site != "none" {
-			return refuse(http.StatusForbidden, "A page of another site asked the browser for this; use the page of this control plane, or a client that is no browser.")
+			return refuse(http.StatusForbidden, "Cross-site requests are not allowed; use the page of this control plane, or a client other than a browser.")
 		}
 	}
 	for _, page := range r.Header.Values("Origin") {
 		if !origin.IsOwn(page, r.Host) {
-			return refuse(http.StatusForbidden, "The Origin of this request is another site; if a proxy stands in front of the control plane, let it pass on the Host as it came, port included.")
+			return refuse(http.StatusForbidden, "The Origin of this request is another site; if the control plane is behind a reverse proxy, forward the Host header unchanged, including its port.")
 		}
 	}
 	return nil

@@ -87,7 +87,7 @@ func hashOf(word string) (sum [sha256.Size]byte, err error) {
 	if text, hashed := strings.CutPrefix(word, "sha256:"); hashed {
 		raw, err := hex.DecodeString(text)
 		if err != nil || len(raw) != len(sum) {
-			return sum, errors.New("has no SHA-256 hash behind sha256:")
+			return sum, errors.New("has no SHA-256 hash after sha256:")
 		}
 		return [sha256.Size]byte(raw), nil
 	}
@@ -205,9 +205,9 @@ const maxGuesses = 8 // wrong tokens that are being answered
 func (s *Server) slow(c *call) *Problem {
 	defer s.guesses.Add(-1)
 	if s.guesses.Add(1) > maxGuesses {
-		return refuse(http.StatusTooManyRequests, "Too many wrong tokens are being tried; wait.").with("Retry-After", "5")
+		return refuse(http.StatusTooManyRequests, "Too many failed authentication attempts; try again later.").with("Retry-After", "5")
 	}
-	s.options.Log.Warn("a token that the control plane does not know was sent", "peer", c.peer, "route", route(c.pattern))
+	s.options.Log.Warn("a request had an unknown token", "peer", c.peer, "route", route(c.pattern))
 	select {
 	case <-time.After(s.options.Penalty):
 	case <-c.request.Context().Done():

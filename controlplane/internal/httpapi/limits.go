@@ -15,7 +15,7 @@ import (
 type limits struct {
 	Global      *config.Limit            `json:"global"`
 	PerIP       *config.IPLimit          `json:"per_ip"`
-	PerProvider map[string]*config.Limit `json:"per_provider" doc:"By provider; one that is not there is unlimited."`
+	PerProvider map[string]*config.Limit `json:"per_provider" doc:"The limit of each provider. A provider that is not listed is unlimited."`
 	config.RateLimit
 }
 

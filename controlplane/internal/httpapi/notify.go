@@ -8,7 +8,7 @@ import (
 
 // Delivery is the result of posting to one webhook.
 type Delivery struct {
-	Webhook   string `json:"webhook" doc:"Its place in the configuration." example:"notify[0]"`
+	Webhook   string `json:"webhook" doc:"The webhook's position in the configuration." example:"notify[0]"`
 	Delivered bool   `json:"delivered"`
 	Error     string `json:"error,omitempty"`
 	Note      string `json:"note,omitempty" doc:"Why a message that the webhook accepted may still not appear."`

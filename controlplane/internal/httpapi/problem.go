@@ -97,7 +97,7 @@ func answerTo(err error) (answer *Problem, logged bool) {
 	case errors.Is(err, ErrConflict):
 		return refuse(http.StatusConflict, "%v", err), false
 	case errors.Is(err, ErrUnavailable):
-		return refuse(http.StatusServiceUnavailable, "Nothing was changed: %v. Try again in a moment; if it stays so, look at /ready and at NATS.", err).
+		return refuse(http.StatusServiceUnavailable, "Nothing was changed: %v. Try again in a moment; if the error persists, check /ready and NATS.", err).
 			with("Retry-After", "1"), true
 	case errors.Is(err, ErrDeposed):
 		return refuse(http.StatusServiceUnavailable, "Nothing was changed: %v. Try again in a moment.", err).with("Retry-After", "1").with(passedOn, "1"), true

@@ -22,10 +22,10 @@ type published struct {
 // outcome is what became of a change.
 type outcome struct {
 	Revision  uint64                 `json:"revision" doc:"The revision in force: the new one or, for a dry run or a change that changes nothing, the one that was there."`
-	Unchanged bool                   `json:"unchanged,omitempty" doc:"The document already says this, and nothing was published."`
+	Unchanged bool                   `json:"unchanged,omitempty" doc:"The configuration already has these values, so nothing was published."`
 	Nodes     *int                   `json:"nodes,omitempty" doc:"With wait: the nodes that were live at publishing."`
 	Applied   *int                   `json:"applied,omitempty" doc:"With wait: how many of them run the revision."`
-	Pending   []Pending              `json:"pending,omitempty" doc:"With wait: the others."`
+	Pending   []Pending              `json:"pending,omitempty" doc:"With wait: the nodes that have not applied the revision."`
 	DryRun    bool                   `json:"dry_run,omitempty" doc:"Nothing was published."`
 	Changes   *[]document.Difference `json:"changes,omitempty" doc:"With dry_run: what the change would change. A reload always has it."`
 	Warnings  []config.Problem       `json:"warnings,omitempty" doc:"Settings that are valid, but may be mistakes."`

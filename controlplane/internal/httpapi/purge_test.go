@@ -23,9 +23,9 @@ func TestPurge(t *testing.T) {
 func TestPurgeIncomplete(t *testing.T) {
 	s := start(t, nil)
 	s.do(t, "POST", "/api/v1/cache/purge", `{"exact":"/zerion/x?secret=1"}`)
-	s.pending = []Pending{{ID: "n3", Reason: "it has not been heard for 3s"}}
+	s.pending = []Pending{{ID: "n3", Reason: "it has not reported for 3s"}}
 	got := s.do(t, "POST", "/api/v1/cache/purge", `{"exact":"/zerion/x?secret=1"}`)
-	const want = `{"id":"K3","nodes":3,"acknowledged":2,"entries":42,"done":[{"id":"n1","entries":40},{"id":"n2","entries":2}],"pending":[{"id":"n3","reason":"it has not been heard for 3s"}]}`
+	const want = `{"id":"K3","nodes":3,"acknowledged":2,"entries":42,"done":[{"id":"n1","entries":40},{"id":"n2","entries":2}],"pending":[{"id":"n3","reason":"it has not reported for 3s"}]}`
 	if got.status != 200 || strings.TrimSpace(got.body) != want {
 		t.Errorf("%d %s", got.status, got.body)
 	}

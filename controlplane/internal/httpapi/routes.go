@@ -49,7 +49,7 @@ func (s *Server) registerConfig(a *api) {
 	handle(a, patch, s.patchConfig)
 	a.body(patch, true, &huma.Schema{
 		Type: huma.TypeObject, AdditionalProperties: true,
-		Description: "The parts of the document to change; null takes a part out.",
+		Description: "The parts of the document to change; null removes a field.",
 	}, "application/merge-patch+json")
 
 	handle(a, a.operation("adopt-config", "POST /api/v1/config/adopt", "config", "Adopt the newer versions of presets and built-in plans", publishing...), s.adopt)
@@ -109,7 +109,7 @@ func (s *Server) registerCluster(a *api) {
 
 func describeEvents() string {
 	var b strings.Builder
-	b.WriteString("The data of an event is a JSON object. Last-Event-ID brings what is still kept of later events first, and then a comment. A reader that is too slow is disconnected.\n\n")
+	b.WriteString("The data of an event is a JSON object. With Last-Event-ID, the retained later events are replayed first, followed by a comment. A reader that is too slow is disconnected.\n\n")
 	for _, k := range events.Kinds {
 		fmt.Fprintf(&b, "- `%s`: %s (%s)\n", k.Name, k.Meaning, strings.Join(k.Fields(), ", "))
 	}
@@ -125,7 +125,7 @@ func (s *Server) registerProcess(a *api) {
 	show := a.operation("status", "GET /status", "process", "The whole cluster: a page for a browser, JSON for everybody else")
 	show.Parameters = []*huma.Param{
 		{Name: "format", In: "query", Schema: &huma.Schema{Type: huma.TypeString, Enum: []any{"json", "html"}}, Description: "Overrules Accept."},
-		{Name: "lang", In: "query", Schema: text, Description: "The language of the page, en or zh-CN. Overrules Accept-Language."},
+		{Name: "lang", In: "query", Schema: text, Description: "The language of the page, en or zh-CN. Overrides Accept-Language."},
 	}
 	a.handleRaw(show, s.serveStatus, map[string]*huma.Schema{"application/json": statusDocument, "text/html": text})
 

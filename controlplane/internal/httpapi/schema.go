@@ -53,7 +53,7 @@ type unitsText struct{}
 func (unitsText) Schema(huma.Registry) *huma.Schema {
 	zero := 0.0
 	return &huma.Schema{
-		Description: "An amount of what a plan counts, at most 3 decimals; or text with k, M or G.",
+		Description: "An amount in the plan's unit, at most 3 decimals; or text with k, M or G.",
 		OneOf:       []*huma.Schema{{Type: huma.TypeNumber, Minimum: &zero}, {Type: huma.TypeString, Pattern: `^[0-9.]+[kMG]$`}},
 		Examples:    []any{26, "30M"},
 	}
@@ -77,7 +77,7 @@ type perText struct{}
 
 // Schema implements huma.SchemaProvider.
 func (perText) Schema(huma.Registry) *huma.Schema {
-	return &huma.Schema{Type: huma.TypeString, Description: "A time from 1s on, or minute, hour, day, week or month.", Examples: []any{"10s", "month"}}
+	return &huma.Schema{Type: huma.TypeString, Description: "A duration of at least 1s, or minute, hour, day, week or month.", Examples: []any{"10s", "month"}}
 }
 
 type clockText struct{}

@@ -144,7 +144,7 @@ func (s *Server) route(c *call) *Problem {
 }
 
 func notFound() *Problem {
-	return refuse(http.StatusNotFound, "There is nothing at this path; /openapi.json lists what there is.")
+	return refuse(http.StatusNotFound, "Unknown path; /openapi.json lists the endpoints.")
 }
 
 // unmatched takes down what http.ServeMux says when no pattern matches: only that
@@ -166,7 +166,7 @@ func (s *Server) readBody(c *call) *Problem {
 		return tooLarge
 	}
 	if err != nil {
-		return refuse(http.StatusBadRequest, "The body could not be read to its end; send it again.")
+		return refuse(http.StatusBadRequest, "The request body is incomplete; send it again.")
 	}
 	c.body = body
 	return nil

@@ -115,10 +115,10 @@ func isRead(r *http.Request) bool { return r.Method == http.MethodGet || r.Metho
 // unreached answers a request that the leader has not answered.
 func unreached(w http.ResponseWriter, r *http.Request, err error) {
 	if unsent(err) || isRead(r) {
-		refuse(http.StatusServiceUnavailable, "The controller that leads cannot be reached, and nothing was changed. Try again in a moment.").with("Retry-After", "1").write(w)
+		refuse(http.StatusServiceUnavailable, "The leader cannot be reached, and nothing was changed. Try again in a moment.").with("Retry-After", "1").write(w)
 		return
 	}
-	refuse(http.StatusGatewayTimeout, "The controller that leads did not respond: the change may or may not have been made. Look at the current state before you repeat it.").write(w)
+	refuse(http.StatusGatewayTimeout, "The leader did not respond: the change may or may not have been made. Look at the current state before you repeat it.").write(w)
 }
 
 // ServeHTTP answers one request.
@@ -139,7 +139,7 @@ func (s *Standby) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		_ = http.NewResponseController(w).SetWriteDeadline(time.Time{}) // the leader has its own
 		body, err := io.ReadAll(http.MaxBytesReader(w, r.Body, maxBody))
 		if err != nil {
-			refuse(http.StatusRequestEntityTooLarge, "The body is larger than 1 MiB or has no end; shorten it.").write(w)
+			refuse(http.StatusRequestEntityTooLarge, "The body is larger than 1 MiB or incomplete; shorten it or send it again.").write(w)
 			return
 		}
 		if r.URL.Path == eventsPath {

@@ -48,8 +48,8 @@ type suspendOutput struct {
 		State   string     `json:"state" enum:"ok,paused,disabled,draining"`
 		Reason  string     `json:"reason"`
 		Author  string     `json:"author"`
-		Until   *time.Time `json:"until" doc:"null: until an operator ends it."`
-		Pending []string   `json:"pending" nullable:"false" doc:"Live nodes that do not know it yet."`
+		Until   *time.Time `json:"until" doc:"When the override expires; null if an operator must end it."`
+		Pending []string   `json:"pending" nullable:"false" doc:"Live nodes that have not applied the change yet."`
 	} `nameHint:"Suspension"`
 }
 

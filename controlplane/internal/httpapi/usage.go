@@ -18,7 +18,7 @@ import (
 
 // Usage is what was used of accounts from one day to another, both included.
 type Usage struct {
-	From string      `json:"from" format:"date" doc:"UTC, as all dates."`
+	From string      `json:"from" format:"date" doc:"The first day. All dates are in UTC."`
 	To   string      `json:"to" format:"date"`
 	By   string      `json:"by"`
 	Rows []usage.Row `json:"rows" nullable:"false"`
@@ -109,7 +109,7 @@ func (s *Server) registerUsage(a *api) {
 		return schema
 	}
 	day := &huma.Schema{Type: huma.TypeString, Format: "date"}
-	op := a.operation("get-usage", "GET /api/v1/usage", "accounts", "What was used of accounts, by day, provider, account, rule of a plan or caller; of the last 400 days", http.StatusBadRequest, http.StatusServiceUnavailable)
+	op := a.operation("get-usage", "GET /api/v1/usage", "accounts", "Usage in the last 400 days, by day, provider, account, cost rule or caller", http.StatusBadRequest, http.StatusServiceUnavailable)
 	op.Parameters = []*huma.Param{
 		parameter("by", "day if absent.", words(usageWays...)),
 		parameter("from", "The first day (UTC); 29 days before the last if absent.", day),

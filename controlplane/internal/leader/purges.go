@@ -75,7 +75,7 @@ func (l *Leader) Purging(now time.Time, id string) (all []Purging) {
 		if p.Done = last >= 0 && last >= at; p.Done {
 			p.Entries = l.forgotBy(said.Purged, at)
 		} else if silence := time.Duration(l.clock(now) - m.Seen); silence >= membership.SuspectAfter {
-			p.Pending = fmt.Sprintf("it has not been heard for %v; it goes on with its copies and purges as soon as it hears the controller", silence.Truncate(100*time.Millisecond))
+			p.Pending = fmt.Sprintf("it has not reported for %v; it keeps serving from its cache, and purges when it reconnects to the controller", silence.Truncate(100*time.Millisecond))
 		} else {
 			p.Pending = "it has not purged yet"
 		}

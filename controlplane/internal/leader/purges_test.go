@@ -110,7 +110,7 @@ func TestPurge(t *testing.T) {
 
 	// A silent node is named, waited for while it may be back, and in the end not.
 	s.pass(3*time.Second, func() { s.report("n1", "1", did("b")); s.report("n3", "1", did("b")) })
-	if got := progress(); got[1].Done || got[1].Gone || !strings.Contains(got[1].Pending, "not been heard for 3") {
+	if got := progress(); got[1].Done || got[1].Gone || !strings.Contains(got[1].Pending, "not reported for 3") {
 		t.Errorf("after 3 s: %+v", got[1])
 	}
 	s.pass(9*time.Second, func() { s.report("n1", "1", did("b")); s.report("n3", "1", did("b")) })

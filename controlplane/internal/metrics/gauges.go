@@ -17,8 +17,8 @@ func describe(name, help string, labels ...string) *prometheus.Desc {
 
 var (
 	leaderDesc       = describe("leader", "1 while this controller leads, 0 while it only stands by.")
-	writableDesc     = describe("store_writable", "1 while this controller finds that the store takes changes; 0 without a majority of the servers of NATS, or without space.")
-	storesDesc       = describe("stores", "Servers of the NATS cluster that keep what controllers store, by state; the leader counts them.", "state")
+	writableDesc     = describe("store_writable", "1 while this controller can write to the store; 0 without a NATS quorum or disk space.")
+	storesDesc       = describe("stores", "NATS servers that replicate the controllers' store, by state; the leader counts them.", "state")
 	epochDesc        = describe("epoch", "Number of the leader's term; it grows with each new leader.")
 	revisionDesc     = describe("config_revision", "Newest published revision of the configuration.")
 	pendingDesc      = describe("config_pending_nodes", "Live nodes that do not run the newest revision.")
@@ -26,9 +26,9 @@ var (
 	nodeStateDesc    = describe("node_state", "1 for the state that a node is in; absent once the node has left.", "node", "state")
 	nodeRevisionDesc = describe("node_config_revision", "Revision of the configuration that a node has last reported.", "node")
 	breakerDesc      = describe("breaker_state", "1 for the state that the cluster's circuit breaker is in, 0 for the others.", "provider", "state")
-	utilisationDesc  = describe("limit_utilisation", "Requests admitted per second as a part of the limit's rate, 0 to 1.", "limit")
+	utilisationDesc  = describe("limit_utilisation", "Requests admitted per second as a fraction of the limit's rate, 0 to 1.", "limit")
 	overshootDesc    = describe("limit_overshoot_bound", "Requests beyond rate x T + burst that could be admitted at most; above 0 while a node has not returned its part of a lowered limit, and while a node is disconnected for longer than hold from a limit with on_disconnect: open.", "limit")
-	withheldDesc     = describe("withheld_ratio", "Largest part of any limit that is reserved for a node because it is silent, 0 to 1.", "node")
+	withheldDesc     = describe("withheld_ratio", "Largest fraction of any limit that is reserved for a node because it is silent, 0 to 1.", "node")
 	quotaDescs       = [...]*prometheus.Desc{
 		quotaGauge("limit", "Limit of an account's window, in units."),
 		quotaGauge("used", "Used units of an account's window, foreign use included."),

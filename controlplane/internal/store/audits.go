@@ -145,7 +145,7 @@ func (a *Audits) store(ctx context.Context, one httpapi.Audit) {
 			return
 		}
 		if !failed {
-			a.log.Warn("the audit cannot be stored; it is tried again, and this log has it, too", "error", err.Error())
+			a.log.Warn("the audit cannot be stored; retrying, and this log also has its entries", "error", err.Error())
 		}
 		select {
 		case <-ctx.Done():

@@ -40,7 +40,7 @@ func ReturnCredits(ctx context.Context, dataDir string, periods kv.Bucket, log *
 	if err != nil && !errors.Is(err, os.ErrNotExist) {
 		// A credit that was decoded only in part would return units that are spent.
 		credits = nil
-		log.Warn("up to 0.2 % of each period is lost: the note of unspent units cannot be read", "error", err.Error())
+		log.Warn("up to 0.2 % of each period is lost: the record of unspent units cannot be read", "error", err.Error())
 	}
 	b := stored.Bucket{Bucket: periods, Name: wire.PeriodsBucket, Named: true}
 	for window, credit := range credits {

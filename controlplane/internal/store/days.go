@@ -50,7 +50,7 @@ func (s *Store) lastCounts(ctx context.Context, b stored.Bucket) (wire.Day, erro
 
 // day reads what is stored of a day, or what was there before if that cannot be used.
 func (s *Store) day(ctx context.Context, b stored.Bucket, e kv.Entry) (wire.Day, error) {
-	day, _, err := Load(ctx, s, b, e, stored.Decode[wire.Day], Fallback{Earlier: "what was stored before of the usage of that day"})
+	day, _, err := Load(ctx, s, b, e, stored.Decode[wire.Day], Fallback{Earlier: "the previously stored usage of that day"})
 	return day, err
 }
 
@@ -65,7 +65,7 @@ func (s *Store) WriteUsage(ctx context.Context, ledger *usage.Ledger, epoch uint
 		day.Head, day.Epoch = wire.Now(), epoch
 		err := stored.Replace(ctx, b, date, wire.EncodeAt(b.Name, date, day), func(there wire.Day) bool { return there.Epoch > epoch })
 		if err != nil {
-			s.log.Warn("the usage of accounts cannot be stored; it is tried again", "date", date, "error", err.Error())
+			s.log.Warn("the usage of accounts cannot be stored; retrying", "date", date, "error", err.Error())
 			return
 		}
 		done(date)

@@ -27,15 +27,15 @@ const (
 // Row is a sum. Amounts are in units of the longest window of the accounts.
 type Row struct {
 	Key      string       `json:"key" doc:"The date, provider, account or caller; by cost the plan and the present index of the rule in its costs, such as alchemy-free/3, alchemy-free/removed/RULE, or alchemy-free/none for requests that no rule fits or that were refused before they had a price."`
-	Provider string       `json:"provider,omitempty" doc:"By day and by caller: whose units these are. A key has a row for each provider."`
+	Provider string       `json:"provider,omitempty" doc:"The provider, when grouped by day or caller. A key has a row for each provider."`
 	Requests int64        `json:"requests" doc:"Requests from callers, whatever their outcome. A JSON-RPC batch is one."`
 	Charged  config.Units `json:"charged" doc:"Units that the provider has charged."`
-	Refused  config.Units `json:"refused" doc:"What requests would have cost that were refused because a window was used up or closed. At a provider without a plan: all requests that the proxy has refused."`
+	Refused  config.Units `json:"refused" doc:"The cost of the requests that were refused because a window was used up or closed. At a provider without a plan: all requests that the proxy has refused."`
 	Saved    config.Units `json:"saved" doc:"Units saved by cache hits and merged requests."`
-	Unpriced int64        `json:"unpriced,omitempty" doc:"How many of the requests were sent under an unpriced rule. Charged lacks what the provider bills for them."`
-	Rule     string       `json:"rule,omitempty" doc:"By cost: what the rule matches, such as eth_call."`
+	Unpriced int64        `json:"unpriced,omitempty" doc:"How many of the requests were sent under an unpriced rule. Their cost is not included in charged."`
+	Rule     string       `json:"rule,omitempty" doc:"When grouped by cost: what the rule matches, such as eth_call."`
 	Unit     string       `json:"unit" doc:"The unit of charged, refused and saved. A key has a row for each unit and currency."`
-	Money    *Money       `json:"money,omitempty" doc:"Absent if the plan has no price."`
+	Money    *Money       `json:"money,omitempty" doc:"The amounts in the plan's currency; absent if the plan has no price."`
 }
 
 // Money is what units are worth at the present prices.
@@ -43,7 +43,7 @@ type Money struct {
 	Currency string   `json:"currency"`
 	Spent    float64  `json:"spent"`
 	Saved    float64  `json:"saved"`
-	Forecast *float64 `json:"forecast,omitempty" doc:"For the whole present month (UTC), at the pace of yesterday and today. Absent by day, and if the days do not include today."`
+	Forecast *float64 `json:"forecast,omitempty" doc:"The forecast for the current month (UTC), at the pace of yesterday and today. Absent by day, and if the days do not include today."`
 }
 
 // Query asks for the days From to To, both included.

@@ -200,7 +200,7 @@ async function publish(form, preview, method, url, body, headers) {
 }
 async function changeLimit(form, preview) {
   const rate = form.elements.rate.value.trim(), burst = form.elements.burst.value.trim();
-  if (!rate || burst && !/^\d+$/.test(burst)) return say(form, "bad", rate ? t("The burst is a whole number.") : t("Give a rate."));
+  if (!rate || burst && !/^\d+$/.test(burst)) return say(form, "bad", rate ? t("The burst must be a whole number.") : t("Give a rate."));
   const body = { rate: /^\d+(\.\d+)?$/.test(rate) ? Number(rate) : rate };
   if (burst) body.burst = Number(burst);
   return publish(form, preview, "PUT", "api/v1/limits/" + form.dataset.subject, body, {});
@@ -209,7 +209,7 @@ async function purge(form) {
   const body = { provider: form.dataset.subject }, prefix = form.elements.prefix.value.trim();
   if (prefix) body.prefix = prefix;
   const got = await send(form, "POST", "api/v1/cache/purge", body, because(form));
-  if (got) say(form, got.pending ? "warn" : "ok", t("%s stored responses are gone, on %s of %s nodes.", got.entries, got.acknowledged, got.nodes),
+  if (got) say(form, got.pending ? "warn" : "ok", t("%s cached responses were removed, on %s of %s nodes.", got.entries, got.acknowledged, got.nodes),
     ...(got.pending || []).map((p) => t("Not yet: %s (%s)", p.id, p.reason)));
 }
 // choice is a row of a list of which one is chosen.
@@ -268,7 +268,7 @@ async function changeAccount(form, preview) {
   const got = await send(form, "POST", url, body, because(form));
   if (!got) return;
   const pending = got.pending || [];
-  say(form, pending.length ? "warn" : "ok", pending.length ? t("Not known yet to %s.", pending.join(", ")) : t("Done on all nodes."), change);
+  say(form, pending.length ? "warn" : "ok", pending.length ? t("Not yet applied on %s.", pending.join(", ")) : t("Done on all nodes."), change);
   await listOrders(form);
 }
 
@@ -283,7 +283,7 @@ async function changeCaller(form) {
   const got = await send(form, "POST", "api/v1/callers/" + encodeURIComponent(subject) + "/" + action + "?wait=2s", ttl ? { ttl } : {}, because(form));
   if (!got) return;
   const pending = got.pending || [];
-  say(form, pending.length ? "warn" : "ok", pending.length ? t("Not known yet to %s.", pending.join(", ")) : t("Done on all nodes."));
+  say(form, pending.length ? "warn" : "ok", pending.length ? t("Not yet applied on %s.", pending.join(", ")) : t("Done on all nodes."));
 }
 // openBudget changes one window of a budget, or adds one if none is given.
 function openBudget(caller, { provider = "", window = "", limit = "" }) {

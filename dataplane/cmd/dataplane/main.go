@@ -39,7 +39,7 @@ func run(args []string, stdout, stderr io.Writer) int {
 	fs.StringVar(&o.LogDir, "log-dir", o.LogDir, "`DIR` of access.log and error.log; - is standard output")
 	fs.DurationVar(&o.DrainDelay, "drain-delay", o.DrainDelay, "`TIME` from \"not ready\" to closing the port, for the balancer to notice")
 	fs.DurationVar(&o.DrainTimeout, "drain-timeout", o.DrainTimeout, "`TIME` that requests in flight get after the port closes; a clustered node uses the rest of it to return its shares to a controller")
-	fs.StringVar(&o.NATSURL, "nats-url", "", "`URL`[,URL] of NATS, over which nodes and the controller talk; without it the node works alone")
+	fs.StringVar(&o.NATSURL, "nats-url", "", "`URL`[,URL] of NATS, which connects nodes and controllers; without it the node runs standalone")
 	secretFile := fs.String("nats-secret-file", "", "`FILE` with the secret that all nodes share; "+cli.EnvName("nats-secret")+" may hold it instead")
 	natsCA := fs.String("nats-tls-ca", "", "PEM `FILE` with the authorities that sign the certificate of NATS")
 	natsCert := fs.String("nats-tls-cert", "", "PEM `FILE` with the node's client certificate for NATS")

@@ -133,7 +133,7 @@ providers:
 		{"version", []string{"--version"}, 0, []string{"dataplane ", " go1."}, nil},
 		{"an unknown flag", []string{"--lisden", ":1"}, 2, nil, []string{"-lisden"}},
 		{"a wrong value", []string{"--drain-delay", "soon"}, 2, nil, []string{"drain-delay"}},
-		{"a stray argument", []string{"start"}, 2, nil, []string{"argument 1 belongs to no flag"}},
+		{"a stray argument", []string{"start"}, 2, nil, []string{"argument 1 is unexpected"}},
 		{"a good check", []string{"--check", "--config", good}, 0, []string{"configuration ok", "rate_limit.global: there is no limit", "rate_limit.per_provider.up: there is no limit"}, nil},
 		{"a bad check", []string{"--check", "--config", bad}, 1, append([]string{"configuration refused"}, badPlaces...), nil},
 		{"a check of the presets", []string{"--check"}, 0, []string{"configuration ok", "ZERION_API_KEY is not set", "COINGECKO_API_KEY is not set", "ALCHEMY_API_KEY is not set"}, nil},

@@ -47,7 +47,7 @@ func (u *Usage) Limit() config.Units { return u.window.Limit }
 // errNoKey is told where there is no key to ask with, errNotTold where the answer does not
 // have what was asked for.
 var (
-	errNoKey   = errors.New("there is no key to ask with")
+	errNoKey   = errors.New("there is no usable key for the usage probe")
 	errNotTold = errors.New("the provider's response has no figure for the used units; check usage.used of the account")
 )
 

@@ -25,7 +25,7 @@ const (
 
 var (
 	errBodyTooLarge = errors.New("proxy: the request body exceeds the limit")
-	errBatchTooLong = errors.New("proxy: the batch holds more calls than max_batch allows")
+	errBatchTooLong = errors.New("proxy: the batch has more calls than max_batch allows")
 	errUnpaid       = errors.New("proxy: the account has no units for the calls in the rest of the body")
 )
 

@@ -39,7 +39,7 @@ var (
 
 	upgradeValue = []byte("websocket")
 
-	errHandshake = errors.New("the 101 does not fit the WebSocket handshake")
+	errHandshake = errors.New("the 101 response does not match the WebSocket handshake")
 )
 
 // offersSocket checks a request that has Upgrade: websocket.

@@ -36,7 +36,7 @@ var (
 	refusalLoop       = refusal{status: 508, kind: outcome.Loop, detail: "request loop: the upstream of a provider leads back here", close: true}
 	refusalExpect     = refusal{status: 417, kind: outcome.Malformed, detail: "only Expect: 100-continue is supported", close: true}
 	refusalLargeBody  = refusal{status: 413, kind: outcome.RequestTooLarge, detail: "the request body is larger than the provider's max_body_size or, without one, proxy.max_body_size", close: true}
-	refusalLongBatch  = refusal{status: 413, kind: outcome.RequestTooLarge, detail: "the batch holds more calls than jsonrpc.max_batch allows; send fewer at a time", close: true}
+	refusalLongBatch  = refusal{status: 413, kind: outcome.RequestTooLarge, detail: "the batch has more calls than jsonrpc.max_batch allows; send fewer at a time", close: true}
 	refusalSlowBody   = refusal{status: 408, kind: outcome.ClientGone, detail: "the request did not arrive in time", close: true}
 	refusalCutBody    = refusal{status: 400, kind: outcome.ClientGone, detail: "the connection ended within the request body", close: true}
 	refusalBadBody    = refusal{status: 400, kind: outcome.Malformed, detail: "the request body is malformed or ended early", close: true}

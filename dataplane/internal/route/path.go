@@ -9,9 +9,9 @@ import (
 // Errors of Split. The client sees them, so they name the fault only.
 var (
 	ErrForm     = errors.New("the request target is not an absolute path")
-	ErrByte     = errors.New("the request target holds a control byte, a space or a fragment")
-	ErrEscape   = errors.New("the path holds a malformed or forbidden percent escape")
-	ErrSegments = errors.New("the path holds a dot segment")
+	ErrByte     = errors.New("the request target contains a control byte, a space or a fragment")
+	ErrEscape   = errors.New("the path contains a malformed or forbidden percent escape")
+	ErrSegments = errors.New("the path contains a dot segment")
 )
 
 // OriginForm is a request target in absolute-form without its scheme and authority,

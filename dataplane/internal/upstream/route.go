@@ -29,7 +29,7 @@ func ProxyRoute(doc *config.Document, lookup func(string) (string, bool)) Route 
 	proxy, err := egress.Resolve(doc.Proxy.EgressProxy, lookup)
 	r := Route{proxy: proxy}
 	if err != nil {
-		r.proxyProblem = config.Problem{Path: "proxy.egress_proxy", Message: err.Error(), Remedy: "correct it at this node; nothing is sent past the proxy"}
+		r.proxyProblem = config.Problem{Path: "proxy.egress_proxy", Message: err.Error(), Remedy: "correct it at this node; no request bypasses the proxy"}
 	}
 	return r
 }

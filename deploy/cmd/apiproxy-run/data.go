@@ -17,7 +17,7 @@ import (
 func lockData(dir string) (*os.File, error) {
 	err := os.MkdirAll(dir, 0o750)
 	if err != nil {
-		return nil, fmt.Errorf("cannot make the data directory: %w; choose another one with --data-dir", err)
+		return nil, fmt.Errorf("cannot create the data directory: %w; choose another one with --data-dir", err)
 	}
 	folder, err := os.Open(dir)
 	if err != nil {

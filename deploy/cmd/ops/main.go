@@ -15,7 +15,7 @@ import (
 	"apiproxy.internal/deploy/internal/balance"
 )
 
-const usage = `ops does in a container what a shell would be needed for.
+const usage = `ops runs maintenance tasks in containers that have no shell.
 
   ops health PATH [ADDR]   exit 0 if http://ADDR/PATH returns 200. ADDR is that of
                            APIPROXY_LISTEN, if set; https if APIPROXY_TLS_CERT is set

@@ -79,7 +79,7 @@ func Run(ctx context.Context, s Settings, hangups <-chan os.Signal, log *slog.Lo
 				continue
 			}
 			if err := b.write("back.conf", Back(s, next)); err != nil {
-				log.Error("nginx goes on with the old nodes", "error", err)
+				log.Error("nginx keeps the previous list of nodes", "error", err)
 				continue
 			}
 			state = next

@@ -64,7 +64,7 @@ func FromEnv(getenv func(string) string) (Settings, error) {
 		errs = append(errs, fmt.Errorf("LB_METHOD %q: use least_conn, or hash for one node per client address", method))
 	}
 	if (s.TLSCert == "") != (s.TLSKey == "") {
-		errs = append(errs, errors.New("LB_TLS_CERT and LB_TLS_KEY belong together; set both or none"))
+		errs = append(errs, errors.New("LB_TLS_CERT and LB_TLS_KEY must be set together; set both or neither"))
 	}
 	return s, errors.Join(errs...)
 }

@@ -105,7 +105,7 @@ func TestNATSWithoutGossipWorksAsBefore(t *testing.T) {
 		return regexp.MustCompile(`(?m)^.*gossip.*\n`).ReplaceAllString(users, "")
 	})
 	b := start(t, 2, clustertest.HighLimits, s.use)
-	const warning = "nodes cannot hear each other"
+	const warning = "nodes cannot reach each other"
 	requests := b.StartTraffic(20, b.URLs("/zerion/test")...)
 	b.Eventually("the node warns", func() bool { return strings.Contains(b.Log("node-1", "error.log"), warning) })
 	b.MustStopController()

@@ -57,7 +57,7 @@ func HasCopy(dir string) bool {
 // openCopy reads the file. One that cannot be understood is moved aside.
 func openCopy(dir string, now func() time.Time, log *slog.Logger) (*copyFile, error) {
 	if err := os.MkdirAll(dir, 0o750); err != nil {
-		return nil, fmt.Errorf("configstore: cannot make the data directory: %w; check --data-dir and its permissions", err)
+		return nil, fmt.Errorf("configstore: cannot create the data directory: %w; check --data-dir and its permissions", err)
 	}
 	c := &copyFile{path: copyPath(dir)}
 	data, err := os.ReadFile(c.path)

@@ -73,7 +73,7 @@ var (
 	// ErrFull: the disk has no room; nothing was published.
 	ErrFull = kv.ErrFull
 	// ErrUnknown: the store did not answer, so the change may have been made or not.
-	ErrUnknown = errors.New("it is not known whether the change was made; read the configuration and see")
+	ErrUnknown = errors.New("it is not known whether the change was made; read the configuration to check")
 )
 
 // Store is safe for simultaneous use.
@@ -220,7 +220,7 @@ func published(m wire.ConfigEntry) (document.Published, error) {
 		return document.Published{}, fmt.Errorf("revision %d: %w: %w", m.Revision, errInvalid, err)
 	}
 	if m.Revision == 0 || m.Revision > config.MaxRevision {
-		return document.Published{}, errors.New("a configuration without a sensible revision")
+		return document.Published{}, errors.New("the configuration has an invalid revision number")
 	}
 	doc = doc.WithPresets(decodePresets(m)).WithCommands(decodeCommands(m))
 	doc.Revision = m.Revision

@@ -57,7 +57,7 @@ func (b *Bus) isGossipDenied(err error) bool {
 	}
 	b.gossip.denied.Store(true)
 	if !b.gossip.warned.Swap(true) {
-		b.options.Trouble("nodes cannot hear each other without a controller; add the lines for gossip of deploy/nats/users.conf to NATS", err)
+		b.options.Trouble("nodes cannot reach each other without a controller; add the lines for gossip of deploy/nats/users.conf to NATS", err)
 	}
 	return true
 }

@@ -270,13 +270,13 @@ func stored(m *nats.Msg) (sequence uint64, err error) {
 	}
 	switch err := json.Unmarshal(m.Data, &ack); {
 	case err != nil:
-		return 0, fmt.Errorf("NATS does not store for the shared cache: %s %s", m.Header.Get("Status"), m.Header.Get("Description"))
+		return 0, fmt.Errorf("NATS refuses to write to the shared cache: %s %s", m.Header.Get("Status"), m.Header.Get("Description"))
 	case ack.Error == nil:
 		return ack.Seq, nil
 	case ack.Error.Code == wrongLastSequence:
 		return 0, errOvertaken
 	}
-	return 0, errors.New("NATS does not store for the shared cache: " + ack.Error.Description)
+	return 0, errors.New("NATS refuses to write to the shared cache: " + ack.Error.Description)
 }
 
 // Claim implements tier.Store.

@@ -15,7 +15,7 @@ import (
 // what is wrong with it.
 var (
 	ErrSyntax = errSyntax
-	ErrCall   = errors.New("jsonrpc: not a call, or one that two readers could read differently")
+	ErrCall   = errors.New("jsonrpc: the call is invalid or ambiguous")
 )
 
 // Call is one call. Its slices point into the body.

@@ -122,7 +122,7 @@ func compileBasic(a config.Auth, resolve Resolver) (*Credential, error) {
 		return nil, err
 	}
 	if strings.Contains(user, ":") {
-		return nil, errors.New("the user name holds a colon, which basic auth does not allow (RFC 7617 §2); use another name")
+		return nil, errors.New("the user name contains a colon, which basic auth does not allow (RFC 7617 §2); use another name")
 	}
 	password := ""
 	if a.Password != nil {

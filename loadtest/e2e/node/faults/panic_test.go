@@ -72,7 +72,7 @@ func TestPanic(t *testing.T) {
 			if _, open := up.counts(); !row.dial {
 				eventually(t, "the node closes the connection", func() bool { _, open = up.counts(); return open == 0 })
 			}
-			if !row.cut && !strings.Contains(b.Log.String(), "bug of the proxy") {
+			if !row.cut && !strings.Contains(b.Log.String(), "bug in the proxy") {
 				t.Error("there is no report of the panic")
 			}
 			b.sinks(up.seen())

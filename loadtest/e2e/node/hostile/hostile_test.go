@@ -61,7 +61,7 @@ providers:
 	})
 	tb.Cleanup(func() {
 		b.Stop()
-		if log := b.Log.String(); strings.Contains(log, "bug of the proxy") || strings.Contains(log, "panic") {
+		if log := b.Log.String(); strings.Contains(log, "bug in the proxy") || strings.Contains(log, "panic") {
 			tb.Errorf("a request failed by a bug: %s", log)
 		}
 	})

@@ -146,7 +146,7 @@ func FuzzHostile(f *testing.F) {
 		if _, _, err := try(b, raw, min(int(split), len(raw))); err != nil {
 			t.Errorf("%v\nsent %q", err, raw)
 		}
-		if log := b.Log.String(); bytes.Contains([]byte(log), []byte("bug of the proxy")) {
+		if log := b.Log.String(); bytes.Contains([]byte(log), []byte("bug in the proxy")) {
 			t.Fatal(log)
 		}
 	})

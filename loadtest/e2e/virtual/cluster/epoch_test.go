@@ -42,7 +42,7 @@ func testStoreLostSomeEpochsLater(t *testing.T) {
 	for i := range b.Nodes {
 		b.Eventually("a request is served", func() bool { return b.Get(b.URL(i)+"/zerion/test").Status == 200 })
 	}
-	if n := strings.Count(b.Log("controller", "control.log"), "leading again above it"); n != 1 {
+	if n := strings.Count(b.Log("controller", "control.log"), "starting a newer epoch"); n != 1 {
 		t.Errorf("it was said %d times", n)
 	}
 }

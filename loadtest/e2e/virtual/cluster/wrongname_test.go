@@ -16,7 +16,7 @@ plans: {small: {windows: {month: {limit: 1000, per: month}}}}
 providers: {ai: {upstream: "http://127.0.0.1:1", plan: small}}
 callers: {anonymous: {budgets: {ai: {month: {limit: 100, per: month}}}}}`)
 		for path, want := range map[string]string{
-			"budgets/typo/ai/windows/month":        "no budget belongs to a caller",
+			"budgets/typo/ai/windows/month":        "there is no budget for the caller",
 			"budgets/anonymous/typo/windows/month": "anonymous has no budget at a provider",
 			"budgets/anonymous/ai/windows/typo":    "the budget anonymous/ai has no window",
 			"accounts/typo/default/windows/month":  "there is no provider",
