@@ -34,9 +34,12 @@ func newPage(hub *events.Hub) *page {
 	return &page{hub: hub, months: func() []usage.Month { return nil }}
 }
 
+// sampleEvery is the step of the recorder, which would drop any sample that came sooner.
+const sampleEvery = 4 * time.Second
+
 // record keeps samples of the status until ctx ends.
 func (p *page) record(ctx context.Context, source func() status.Document) {
-	t := time.NewTicker(time.Second)
+	t := time.NewTimer(time.Second)
 	defer t.Stop()
 	for {
 		select {
@@ -48,6 +51,7 @@ func (p *page) record(ctx context.Context, source func() status.Document) {
 		p.mu.Lock()
 		p.recorder.Add(&doc)
 		p.mu.Unlock()
+		t.Reset(sampleEvery)
 	}
 }
 

@@ -21,12 +21,12 @@ var kindNames = [...]string{"null", "true or false", "a number", "text", "a list
 
 // node is what YAML and JSON have in common: the one form that binder reads.
 type node struct {
-	kind   kind
 	text   string  // of a scalar; "true" or "false", or the decimal digits of a number
 	items  []*node // of a list
 	fields []field // of an object, in the order of the document, duplicates included
 	line   int
 
+	kind    kind
 	omitted bool // It is the null of a YAML key with nothing after it.
 }
 

@@ -114,15 +114,30 @@ func Pushed(message []byte) (e Evidence, transaction uint64) {
 	switch {
 	case !bytes.Contains(message, []byte(`"eth_subscription"`)):
 		return e, 0
-	case bytes.Contains(message, []byte(`"parentHash"`)):
+	case containsName(message, `"parent`, `Hash"`):
 		return Header(lookup(lookup(bytes.TrimSpace(message), "params"), "result")), 0
-	case !bytes.Contains(message, []byte(`"blockNumber"`)):
+	case !containsName(message, `"block`, `Number"`):
 		return e, 0
 	}
 	if at := bytes.Index(message, transactionHash); at >= 0 {
 		transaction = digest(memberValue(message[at:]))
 	}
 	return placedList.evidence(message), transaction
+}
+
+// containsName reports whether text contains prefix+suffix. It searches for the suffix, whose capital
+// letter is rare among quotes and hexadecimal digits, because that is several times faster.
+func containsName(text []byte, prefix, suffix string) bool {
+	for from := 0; ; {
+		at := bytes.Index(text[from:], []byte(suffix))
+		if at < 0 {
+			return false
+		}
+		if bytes.HasSuffix(text[:from+at], []byte(prefix)) {
+			return true
+		}
+		from += at + 1
+	}
 }
 
 // Header reads a result that is a block.
