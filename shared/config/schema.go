@@ -18,7 +18,9 @@ const (
 var schemaHistory string
 
 // SchemaLevel is the level of this program: it reads the settings of all levels up to it.
-func SchemaLevel() int { return strings.Count(schemaHistory, "\nlevel ") }
+func SchemaLevel() int { return schemaLevel }
+
+var schemaLevel = strings.Count(schemaHistory, "\nlevel ")
 
 // setting is a place in a document. In its pattern, "*" stands for a name that the document
 // chooses, and the items of a list have the pattern of the list.

@@ -167,13 +167,11 @@ func (s *sums) cache() Cache {
 	}
 }
 
-var schemaLevel = config.SchemaLevel()
-
 func describe(n Member) Node {
 	out := n.Node
 	if s := n.Stats; s != nil && n.State != Gone {
 		out.Mode, out.InFlight = s.Mode, s.InFlight
-		out.OlderSchema = s.Schema < schemaLevel
+		out.OlderSchema = s.Schema < config.SchemaLevel()
 		var all sums
 		for _, p := range s.Providers {
 			all.addToNode(&p)

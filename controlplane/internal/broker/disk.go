@@ -65,7 +65,7 @@ func (s *Server) recoverStore() {
 		select {
 		case <-s.closing.Done():
 			return
-		case <-time.After(500 * time.Millisecond):
+		case <-time.After(time.Second):
 		}
 		if !s.broken.Load() {
 			if reason := storeFailure(s.current()); reason != "" {

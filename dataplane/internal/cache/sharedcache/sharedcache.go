@@ -195,6 +195,7 @@ func (c *Cache) tried(now int64, o Operation, do func() error) {
 		}
 		c.counts.errors[o].Add(1)
 		changed = c.breaker.Done(now, permit, breaker.Failure)
+		c.writer.speedUp()
 	}
 	switch {
 	case !changed.Changed() || changed.To == outcome.HalfOpen:

@@ -38,6 +38,9 @@ type writer struct {
 	changed     atomic.Bool   // there are some
 	noticeBytes int           // in changes
 	round       chan struct{} // closed after the next attempt to write them
+
+	renew *time.Ticker // see slowDown
+	slow  bool
 }
 
 // job is an answer to be written, the end of a claim, or a request to be told.
@@ -53,9 +56,11 @@ func (w *writer) init() {
 	w.queue, w.urgent = make(chan job, maxWaiting), make(chan struct{}, 1)
 	w.claims, w.changes = map[tier.Key]bool{}, map[tier.Key]change{}
 	w.round = make(chan struct{})
+	w.renew = time.NewTicker(renewEvery)
 }
 
 func (w *writer) hold(key tier.Key) {
+	defer w.speedUp()
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.claims[key] = true
@@ -179,8 +184,7 @@ func (c *Cache) Flush(ctx context.Context) {
 // nobody has asked for a while.
 func (c *Cache) write(ctx context.Context) {
 	c.reach(ctx)
-	renew := time.NewTicker(renewEvery)
-	defer renew.Stop()
+	defer c.writer.renew.Stop()
 	for wasUp := false; ; {
 		isUp := c.isUp(c.options.Clock())
 		if isUp && !wasUp && c.options.Invalidate != nil {
@@ -201,10 +205,11 @@ func (c *Cache) write(ctx context.Context) {
 			if c.writeBacklog(ctx) {
 				c.backlog.wake()
 			}
-		case <-renew.C:
+		case <-c.writer.renew.C:
 			c.try(ctx)
 			c.renewClaims(ctx)
 			c.writeChanges(ctx)
+			c.slowDown()
 		}
 	}
 }
@@ -313,6 +318,7 @@ func (c *Cache) writeChanges(ctx context.Context) {
 	}
 	w.mu.Unlock()
 	if !c.put(ctx, records) {
+		w.speedUp()
 		return // the next tick tries again
 	}
 	if len(notices) > 0 { // after the marks: else a node would replace its copy with the store's old one
