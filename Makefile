@@ -28,7 +28,7 @@ install: ## install the programs and the manual below PREFIX (/usr/local); DESTD
 run: build ## run three nodes with fake providers: no keys, no network, no Docker
 	@exec $(BIN)/allinone --nodes 3 --demo $(ARGS)
 
-test: skips check unit ## what a newcomer runs, about six minutes; says what it skips
+test: skips check unit ## what a newcomer runs, about five minutes; says what it skips
 	@$(MAKE) --no-print-directory skips
 
 bare: ## make test as on a fresh Debian machine, then the tests that were skipped there
@@ -49,7 +49,7 @@ TEST_GC := GOGC=400 GOMEMLIMIT=1500MiB
 # Many tests wait more than they compute, so more of them run at once than there are processors.
 # The longest suites begin first, or they would end alone. make check runs vet.
 LONGEST := ./loadtest/sim ./loadtest/e2e/cluster ./loadtest/e2e/virtual/cluster ./dataplane/internal/proxy ./loadtest/e2e/process \
-	./loadtest/browser ./loadtest/accuracy ./loadtest/e2e/node/... ./dataplane/node ./loadtest/e2e/scenario ./shared/config
+	./loadtest/browser ./loadtest/e2e/node/... ./dataplane/node ./loadtest/e2e/scenario ./shared/config
 unit: ## all tests
 	@echo "building and running the tests; the first results take a minute or two, and the first build minutes more"
 	$(TEST_GC) go test -count=1 -vet=off -p $$((2 * $$(getconf _NPROCESSORS_ONLN))) $(TESTFLAGS) $(or $(PACKAGES),$(LONGEST) work)
@@ -74,10 +74,10 @@ race: ## the tests again under the race detector, but for those of programs as p
 		go test $(RACE_FLAGS) -count=1 -vet=off -skip '^TestSeeds$$/^[0-9]{2}' $(RACE_PACKAGES); fi
 
 # The names of the tests that call e2e.Slow.
-SLOW = $$(awk '/^func Test/ { sub(/\(.*/, "", $$2); name = $$2 } /e2e\.Slow\(t\)/ { print name }' loadtest/e2e/*/*_test.go | paste -s -d '|' -)
+SLOW = $$(awk '/^func Test/ { sub(/\(.*/, "", $$2); name = $$2 } /e2e\.Slow\(t\)/ { print name }' loadtest/accuracy/*_test.go loadtest/e2e/*/*_test.go | paste -s -d '|' -)
 
 slow: ## what make test leaves out or tries in part only: long outages, more random faults, and the scripts of deploy/ ended at each step in each way
-	APIPROXY_SLOW=1 go test -count=1 -vet=off -run "BrokenOff|RandomFaults|^($(SLOW))$$" ./deploy ./loadtest/sim ./loadtest/e2e/...
+	APIPROXY_SLOW=1 go test -count=1 -vet=off -run "BrokenOff|RandomFaults|^($(SLOW))$$" ./deploy ./loadtest/accuracy ./loadtest/sim ./loadtest/e2e/...
 
 utilisation: ## a cluster of processes uses 95 % of its limit; needs the machine for itself, for 15 s
 	go vet -tags alone ./loadtest/accuracy

@@ -10,6 +10,7 @@ import (
 
 	"go.uber.org/goleak"
 
+	"apiproxy.internal/loadtest/e2e"
 	"apiproxy.internal/loadtest/internal/rig"
 )
 
@@ -24,9 +25,7 @@ func TestMain(m *testing.M) {
 
 // A cluster of processes admits not one token too many, whatever is done to it.
 func TestClusterOfProcesses(t *testing.T) {
-	if testing.Short() {
-		t.Skip("SKIP: half a minute with real processes")
-	}
+	e2e.Slow(t)
 	if raceEnabled {
 		t.Skip("the programs under test are processes of their own, without the race detector")
 	}

@@ -6,18 +6,23 @@ import (
 	"strings"
 	"testing"
 
+	"apiproxy.internal/loadtest/e2e"
 	"apiproxy.internal/loadtest/e2e/internal/clustertest"
 	"apiproxy.internal/shared/config"
 )
 
 // The largest document that may be published runs on every node, can be changed, and
-// is there after a restart of a node and of the controller. Under the race detector it
-// has a tenth of the size: reading the largest one takes half a minute there.
+// is there after a restart of a node and of the controller.
 func TestLargestDocument(t *testing.T) {
-	count := 1210
-	if raceEnabled {
-		count /= 10
-	}
+	e2e.Slow(t)
+	publishProviders(t, mostProviders)
+}
+
+func TestLargeDocument(t *testing.T) { publishProviders(t, mostProviders/10) }
+
+const mostProviders = 1210
+
+func publishProviders(t *testing.T, count int) {
 	const limits = "rate_limit: {global: {rate: 1000000}, per_ip: {rate: 1000000}}\n"
 	b := start(t, 2, limits, relays)
 	var providers strings.Builder
@@ -32,7 +37,7 @@ func TestLargestDocument(t *testing.T) {
 		b.Converged(2) // the answer leaves out a node that a busy machine has kept from reporting
 	}
 	everywhere(b.Change("PUT", "/api/v1/config?wait=60s", limits+"providers:\n"+providers.String(), "If-Match", "*", "Content-Type", "application/yaml"))
-	if size := len(b.API("GET", "/api/v1/config", "").Body); !raceEnabled && size < config.MaxSize*95/100 || size > config.MaxSize {
+	if size := len(b.API("GET", "/api/v1/config", "").Body); count == mostProviders && size < config.MaxSize*95/100 || size > config.MaxSize {
 		t.Errorf("it has %d bytes of %d", size, config.MaxSize)
 	}
 	everywhere(b.Change("PUT", "/api/v1/limits/per_ip?wait=60s", `{"rate":800000}`))

@@ -95,7 +95,10 @@ func killClaimer(t *testing.T, nodes []*program, provider *fakeprovider.Server) 
 // What one node has asked another one finds, also of many keys. The log has what that costs
 // in processor time, compared with a hit in the node's own cache: each some keys long, in
 // turns, so that what else the machine does weighs the same on all.
-func TestSharedHits(t *testing.T) { sharing(t, 2, compareHits) }
+func TestSharedHits(t *testing.T) {
+	e2e.Slow(t)
+	sharing(t, 2, compareHits)
+}
 
 func compareHits(t *testing.T, nodes []*program, provider *fakeprovider.Server) {
 	const keys, turn = 10_000, 500
