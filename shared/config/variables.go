@@ -14,6 +14,8 @@ var (
 	variable = lazyRegexp(`\$\{([A-Za-z_][A-Za-z0-9_]*)(:-[^{}]*)?\}`)
 	// placeholder is how templates and shells name a variable.
 	placeholder = lazyRegexp(`\$\{[A-Za-z_][^}]*\}|^\$[A-Za-z_][A-Za-z0-9_]*$|\$\(|\{\{|<%`)
+	// unquotedInFlow is a variable whose brace YAML takes for its own.
+	unquotedInFlow = lazyRegexp(`[{\[](.*,)?[^"']*\$\{`)
 	// forSecrets are words in the names of variables that hold keys, and places for keys.
 	forSecrets     = lazyRegexp(`(?i)key|token|secret|passw|credential`)
 	placesOfSecret = lazyRegexp(`_env$|_file$|(^|\.)(auth|keys)[.\[]`)
@@ -31,11 +33,14 @@ func (r *report) expand(path string, n *node, asText bool) (*node, *Problem) {
 	if r.accepted(path, n) {
 		return n, nil
 	}
-	if r.lookup == nil || placeholder().MatchString(variable().ReplaceAllString(n.text, "")) {
+	if r.lookup == nil {
 		return nil, &Problem{Message: "variables are not replaced in a document", Remedy: noVariables}
 	}
 	if placesOfSecret().MatchString(path) {
 		return nil, &Problem{Message: "variables are not replaced where a key is named", Remedy: noVariables}
+	}
+	if placeholder().MatchString(variable().ReplaceAllString(n.text, "")) {
+		return nil, &Problem{Message: "variables are not replaced in this form", Remedy: `write "${NAME}" or "${NAME:-default}", or the value itself`}
 	}
 	var wrong *Problem
 	text := variable().ReplaceAllStringFunc(n.text, func(match string) string {

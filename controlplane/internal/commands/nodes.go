@@ -59,7 +59,7 @@ func (a *app) nodes() *cobra.Command {
 				return err
 			}
 			return a.show(response.Text, func(t *table) {
-				t.line("%d nodes are gone; their shares are free, and nothing is unaccounted.", len(response.Value.Nodes))
+				t.line("%d nodes are gone; their shares are free. Units that the backup shows as unaccounted remain so.", len(response.Value.Nodes))
 				t.line("What they spent after the backup is in no total. Enter the provider's figures with apiproxy accounts used.")
 			})
 		},
