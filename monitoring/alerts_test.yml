@@ -150,6 +150,8 @@ tests:
       - {series: 'api_proxy_quota_unaccounted{provider="zerion", account="soon", window="day"}', values: '30x30'}
       - {series: 'api_proxy_quota_limit{provider="zerion", account="soon", window="day"}', values: '300x30'}
       - {series: 'api_proxy_quota_resets_in_seconds{provider="zerion", account="soon", window="day"}', values: '900-30x30'}
+      - {series: 'api_proxy_quota_resets_in_seconds{provider="zerion", account="few", window="day"}', values: '30000x30'}
+      - {series: 'api_proxy_quota_resets_in_seconds{provider="alchemy", account="main", window="month"}', values: '1000000x30'}
       - {series: 'api_proxy_quota_limit{provider="alchemy", account="main", window="month"}', values: '10000x30'}
     alert_rule_test:
       - eval_time: 6m

@@ -165,7 +165,7 @@ spec:
         - alert: QuotaUnaccounted
           expr: |
             max by (provider, account, window) (api_proxy_quota_unaccounted > 0.01 * api_proxy_quota_limit
-              unless api_proxy_quota_resets_in_seconds <= 900)
+              and api_proxy_quota_resets_in_seconds > 900)
           for: 5m
           labels: {severity: warning}
           annotations:
