@@ -34,7 +34,7 @@ providers:
 		"providers: {web: {upstream: 'https://x', auth: {type: header, header: X, value_env: '${HOST}'}}}":       "where a key is named",
 		"providers: {web: {upstream: 'https://x', auth: {type: header, header: '${HOST}', value_env: API_KEY}}}": "where a key is named",
 		"providers: {web: {upstream: 'https://x', accounts: {a: {keys: [{value_env: '${HOST}'}]}}}}":             "where a key is named",
-		"providers: {web: {upstream: 'https://{{host}}'}}":                                                       "not replaced in a document",
+		"providers: {web: {upstream: 'https://{{host}}'}}":                                                       "not replaced in this form",
 		"rate_limit: {global: {rate: '${HOST}'}}":                                                                "is not a rate",
 	} {
 		if _, _, err := ParseFile([]byte(text), lookup); err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "canary") {
