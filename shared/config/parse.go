@@ -88,10 +88,8 @@ var (
 // empty = it has not. The parser finds a no-break space after a name in the next line only.
 func slip(lines [][]byte, at int) string {
 	switch line := lines[at]; {
-	case unquotedInFlow().Match(line):
-		return `inside { } or [ ], a variable needs quotes: "${NAME}"`
 	case placeholder().Match(line):
-		return noVariables
+		return variableSyntax
 	case bytes.HasPrefix(line, []byte("```")):
 		return "remove the lines with ```"
 	case tabIndent().Match(line):

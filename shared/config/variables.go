@@ -14,14 +14,15 @@ var (
 	variable = lazyRegexp(`\$\{([A-Za-z_][A-Za-z0-9_]*)(:-[^{}]*)?\}`)
 	// placeholder is how templates and shells name a variable.
 	placeholder = lazyRegexp(`\$\{[A-Za-z_][^}]*\}|^\$[A-Za-z_][A-Za-z0-9_]*$|\$\(|\{\{|<%`)
-	// unquotedInFlow is a variable whose brace YAML takes for its own.
-	unquotedInFlow = lazyRegexp(`[{\[](.*,)?[^"']*\$\{`)
 	// forSecrets are words in the names of variables that hold keys, and places for keys.
 	forSecrets     = lazyRegexp(`(?i)key|token|secret|passw|credential`)
 	placesOfSecret = lazyRegexp(`_env$|_file$|(^|\.)(auth|keys)[.\[]`)
 )
 
 const noVariables = "write the value itself; for a key write the name of its variable, without $ and braces, in *_env"
+
+// variableSyntax asks for quotes, because YAML cannot read a bare ${NAME} inside { } or [ ].
+const variableSyntax = `write "${NAME}" with its quotes, or the value itself`
 
 // expand is the node with the values of its variables. asText says that it is for a field
 // that takes text; for others the value has the type that it would have in the file.
@@ -40,7 +41,7 @@ func (r *report) expand(path string, n *node, asText bool) (*node, *Problem) {
 		return nil, &Problem{Message: "variables are not replaced where a key is named", Remedy: noVariables}
 	}
 	if placeholder().MatchString(variable().ReplaceAllString(n.text, "")) {
-		return nil, &Problem{Message: "variables are not replaced in this form", Remedy: `write "${NAME}" or "${NAME:-default}", or the value itself`}
+		return nil, &Problem{Message: "variables are not replaced in this form", Remedy: variableSyntax}
 	}
 	var wrong *Problem
 	text := variable().ReplaceAllStringFunc(n.text, func(match string) string {
