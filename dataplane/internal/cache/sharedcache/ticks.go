@@ -2,7 +2,7 @@ package sharedcache
 
 import "time"
 
-// slowDown skips the writer's ticks until the store is to be tried again, if there is nothing to
+// slowDown skips the writer's ticks until the next health check, if there is nothing to
 // renew or retry. Waking up is most of what an idle node costs.
 func (c *Cache) slowDown() {
 	w := &c.writer

@@ -39,8 +39,8 @@ type writer struct {
 	noticeBytes int           // in changes
 	round       chan struct{} // closed after the next attempt to write them
 
-	renew *time.Ticker // see slowDown
-	slow  bool
+	renew *time.Ticker // It drives renewals, retries and health checks.
+	slow  bool         // slowDown has lengthened the interval of renew.
 }
 
 // job is an answer to be written, the end of a claim, or a request to be told.
@@ -60,10 +60,10 @@ func (w *writer) init() {
 }
 
 func (w *writer) hold(key tier.Key) {
-	defer w.speedUp()
 	w.mu.Lock()
-	defer w.mu.Unlock()
 	w.claims[key] = true
+	w.mu.Unlock()
+	w.speedUp()
 }
 
 // release stops renewing a claim, and reports whether it was held.
