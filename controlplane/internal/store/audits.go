@@ -100,7 +100,8 @@ func (a *Audits) keep(one httpapi.Audit) {
 		if isNoop(a.newest[i]) != isNoop(one) {
 			continue
 		}
-		if kept++; kept > maxAudits {
+		kept++
+		if kept > maxAudits {
 			a.newest = slices.Delete(a.newest, i, i+1)
 		}
 	}
