@@ -31,15 +31,7 @@ const streamEvents, streamRate = 20_000, 4000
 
 // streamRuns is how many runs a median is taken of, by the number of connections. Each run has new
 // processes. Their memory depends on when they collect garbage, most of all while it is small.
-var streamRuns = map[int]int{200: 13, 2000: 5}
-
-// streamCount spreads the runs evenly around n connections, over about one cycle of the garbage
-// collector. With one count, the last collection would fall just before the end in every run of one
-// build, and just after it in those of the other.
-func streamCount(n, run int) int {
-	runs := streamRuns[n]
-	return n + (run-runs/2)*n/(6*runs)
-}
+var streamRuns = map[int]int{200: 9, 2000: 5}
 
 var headEvent = fmt.Appendf(nil, `{"jsonrpc":"2.0","method":"eth_subscription","params":{"subscription":"0x1","result":{"logsBloom":"0x%0900d"}}}`, 0)
 
@@ -75,8 +67,8 @@ func (e *Efficiency) streams(ctx context.Context, l streamLoad, provider ...stri
 	}
 	for _, n := range slices.Sorted(maps.Keys(streamRuns)) {
 		var cpu, memory comparison
-		for run := range streamRuns[n] {
-			micros, kib, err := e.streamCosts(ctx, l, fronts, streamCount(n, run))
+		for range streamRuns[n] {
+			micros, kib, err := e.streamCosts(ctx, l, fronts, n)
 			if err != nil {
 				return err
 			}
@@ -141,7 +133,7 @@ func (e *Efficiency) streamCosts(ctx context.Context, l streamLoad, fronts []fro
 		return nil, nil, err
 	}
 	for i := range all {
-		micros = append(micros, float64((after[i].CPU-before[i].CPU).Microseconds())/float64(streamEvents/n*n))
+		micros = append(micros, float64((after[i].CPU-before[i].CPU).Microseconds())/streamEvents)
 		kib = append(kib, float64(after[i].Anonymous-idle[i].Anonymous)/1024/float64(n))
 	}
 	return micros, kib, nil
