@@ -44,8 +44,12 @@ rate_limit:
 	var late map[int]int
 	waiting.Go(func() { late = c.CountStatuses(200, f.NodeURLs[richest]+"/zerion/test") })
 	others := map[int]int{}
+	// Refusals alone do not show an empty limit: on a busy machine, grants can come too late.
+	drained := func() bool {
+		return others[429] >= 30 && c.Status(f.ControlURL).Providers["zerion"].Limit.Available < burst/10
+	}
 	// Single requests would not outrun the refill on a busy machine.
-	for i := 0; others[429] < 30; i++ {
+	for i := 0; !drained(); i++ {
 		if i%3 == richest {
 			continue
 		}
