@@ -78,25 +78,47 @@ func (a *app) read(file string) ([]byte, error) {
 	return config.ReadFile(file)
 }
 
+// configFile is a configuration as it is sent to the controller.
+type configFile struct {
+	text []byte
+	// lines has the line of each warning in the user's file, by path. It is nil if text is that file.
+	lines map[string]int
+}
+
+// send replaces the configuration in force with f.
+func (f configFile) send(ctx context.Context, c *client.Client, ch client.Change) (client.Answer[client.Outcome], error) {
+	done, err := c.Replace(ctx, f.text, ch)
+	if f.lines != nil {
+		for i, w := range done.Value.Warnings {
+			done.Value.Warnings[i].Line = f.lines[w.Path]
+		}
+	}
+	return done, err
+}
+
 // readConfig reads a configuration for the API, which knows no variables.
-func (a *app) readConfig(file string) ([]byte, error) {
+func (a *app) readConfig(file string) (configFile, error) {
 	text, err := a.read(file)
 	if err != nil {
-		return nil, err
+		return configFile{}, err
 	}
 	variables := a.variablesOf(file)
 	hasVariables := false
-	doc, _, err := config.ParseFile(text, func(name string) (string, bool) {
+	doc, warnings, err := config.ParseFile(text, func(name string) (string, bool) {
 		hasVariables = true
 		return variables(name)
 	})
 	switch {
 	case !hasVariables:
-		return text, nil // what is wrong with it, the controller says
+		return configFile{text: text}, nil // what is wrong with it, the controller says
 	case err != nil: // The controller would blame the variables instead.
-		return nil, fmt.Errorf("%s:\n%w", file, err)
+		return configFile{}, fmt.Errorf("%s:\n%w", file, err)
 	}
-	return doc.File(), nil
+	lines := map[string]int{}
+	for _, w := range warnings {
+		lines[w.Path] = w.Line
+	}
+	return configFile{text: doc.File(), lines: lines}, nil
 }
 
 func (a *app) diff() *cobra.Command {
@@ -115,11 +137,11 @@ func (a *app) diff() *cobra.Command {
 			defer c.Close()
 			var answer client.Answer[client.Outcome]
 			if file != "" {
-				text, err := a.readConfig(file)
+				f, err := a.readConfig(file)
 				if err != nil {
 					return err
 				}
-				answer, err = c.Replace(cmd.Context(), text, client.Change{DryRun: true})
+				answer, err = f.send(cmd.Context(), c, client.Change{DryRun: true})
 				if err != nil {
 					return err
 				}
@@ -155,13 +177,13 @@ func (a *app) apply() *cobra.Command {
 			if file == "" {
 				return misuse("name the file with -f")
 			}
-			text, err := a.readConfig(file)
+			f, err := a.readConfig(file)
 			if err != nil {
 				return err
 			}
 			p.keepCallers = !removeCallers
 			p.namesRemovals = true
-			return a.replace(cmd.Context(), text, p)
+			return a.replace(cmd.Context(), f, p)
 		},
 	}
 	cmd.Flags().BoolVar(&removeCallers, "remove-callers", false, "accept a file without callers although there are some")
@@ -170,13 +192,13 @@ func (a *app) apply() *cobra.Command {
 	return cmd
 }
 
-func (a *app) replace(ctx context.Context, text []byte, p publishing) error {
+func (a *app) replace(ctx context.Context, f configFile, p publishing) error {
 	c, err := a.connect()
 	if err != nil {
 		return err
 	}
 	defer c.Close()
-	return a.publish(p, func(ch client.Change) (client.Answer[client.Outcome], error) { return c.Replace(ctx, text, ch) })
+	return a.publish(p, func(ch client.Change) (client.Answer[client.Outcome], error) { return f.send(ctx, c, ch) })
 }
 
 func (a *app) history() *cobra.Command {

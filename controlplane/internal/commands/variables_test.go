@@ -9,6 +9,8 @@ import (
 	"strings"
 	"testing"
 	"testing/fstest"
+
+	"apiproxy.internal/shared/config"
 )
 
 func folderWith(t *testing.T, configuration, env string) string {
@@ -54,5 +56,28 @@ func TestInitAsksOnlyForMissingKeys(t *testing.T) {
 	_, out, _ := newShell(t).run("init zerion-demo alchemy-free")
 	if strings.Contains(out, "ZERION_API_KEY") || !strings.Contains(out, "ALCHEMY_API_KEY") {
 		t.Error(out)
+	}
+}
+
+func TestWarningsNameTheLinesOfTheFile(t *testing.T) {
+	controller := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		sent, _ := io.ReadAll(r.Body)
+		_, warnings, _ := config.Parse(sent)
+		_, _ = w.Write(encode(object{"warnings": warnings}))
+	}))
+	defer controller.Close()
+	for _, port := range []string{"1", "${PORT}"} {
+		dir := folderWith(t, `providers:
+  p:
+    upstream: "http://127.0.0.1:`+port+`"
+    auth: {type: header, header: X-Key, value_env: P_KEY, template: "{{key}}"}`, "PORT=1")
+		s := newShell(t)
+		s.env = map[string]string{"APIPROXY_SERVER": controller.URL}
+		for _, command := range []string{"config diff -f ", "config apply -f "} {
+			_, _, problems := s.run(command + filepath.Join(dir, "c.yaml"))
+			if !strings.Contains(problems, "line 4: providers.p.auth.template") {
+				t.Errorf("%swith port %s: %s", command, port, problems)
+			}
+		}
 	}
 }
