@@ -157,7 +157,8 @@ func (c *Client) send(ctx context.Context, r request) (*http.Response, error) {
 		return nil, fmt.Errorf("%w at %s: the server there returns %s; is this the address of a controller's API?", ErrUnreachable, c.base, response.Status)
 	}
 	if refusal.ErrorType != "" {
-		return nil, fmt.Errorf("%w at %s: a node is there; the API of a controller is at port 8090 by default", ErrUnreachable, c.base)
+		return nil, fmt.Errorf("%w at %s: a node is there; the API of a controller is at port 8090 by default. "+
+			"A standalone node has no controller: edit its file (--config) and send it SIGHUP", ErrUnreachable, c.base)
 	}
 	refusal.Status = response.StatusCode
 	return nil, &refusal.Error

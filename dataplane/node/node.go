@@ -58,6 +58,7 @@ type Node struct {
 	totals      *totals.Totals               // of periods; nil in a cluster
 	refused     atomic.Pointer[wire.Refusal] // of a published configuration; nil = none
 	refusals    atomic.Uint64
+	fileProblem atomic.Pointer[string] // why a standalone node refused its last reload; nil = it did not
 
 	mu          sync.Mutex // guards the two below
 	main, admin *port      // nil before Start; admin is nil if main serves all

@@ -3,6 +3,7 @@ package node
 import (
 	"bytes"
 	"encoding/json"
+	"strings"
 	"time"
 
 	"github.com/valyala/fasthttp"
@@ -113,7 +114,7 @@ func (n *Node) answer(ctx *fasthttp.RequestCtx, serve fasthttp.RequestHandler) {
 		serve(ctx)
 	} else {
 		ctx.Response.Header.Set("Allow", "GET, HEAD")
-		serveProblem(ctx, fasthttp.StatusMethodNotAllowed, "use GET or HEAD")
+		serveProblem(ctx, fasthttp.StatusMethodNotAllowed, n.withAPIAdvice(ctx, "use GET or HEAD"))
 	}
 	if n.draining.Load() {
 		ctx.SetConnectionClose()
@@ -202,10 +203,19 @@ func (n *Node) serveBreakers(ctx *fasthttp.RequestCtx) {
 
 func (n *Node) serveNotFound(ctx *fasthttp.RequestCtx) {
 	detail := "this port serves /health /ready /metrics /status /circuit-breaker-stats /api/v1/explain /api/v1/cache/purge"
-	if !n.clustered() {
-		detail = "a standalone node is configured through its file (--config), so make changes there; " + detail
+	serveProblem(ctx, fasthttp.StatusNotFound, n.withAPIAdvice(ctx, detail))
+}
+
+// withAPIAdvice replaces detail if the request was meant for a controller, as those of apiproxy are.
+func (n *Node) withAPIAdvice(ctx *fasthttp.RequestCtx, detail string) string {
+	at := string(path(ctx))
+	switch {
+	case !strings.HasPrefix(at, "/api/") || at == explain.Path || at == purgePath:
+		return detail
+	case n.clustered():
+		return "this is a node; use the API of its controller, which is at port 8090 by default"
 	}
-	serveProblem(ctx, fasthttp.StatusNotFound, detail)
+	return "this is a standalone node, which has no admin API and is configured through its file (--config); edit the file and send the node SIGHUP, or use apiproxy run, which has a controller"
 }
 
 // serveProblem writes a problem document (RFC 9457).

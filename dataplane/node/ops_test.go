@@ -70,6 +70,12 @@ func TestAdminListen(t *testing.T) {
 	if resp, body := b.do("GET", admin+"/up/x"); resp.StatusCode != 404 || resp.Header.Get("Content-Type") != problemType {
 		t.Errorf("the admin port proxies: %d %s", resp.StatusCode, body)
 	}
+	for _, method := range []string{"GET", "POST", "PUT", "PATCH", "DELETE"} {
+		_, body := b.do(method, admin+"/api/v1/config/reload")
+		if !strings.Contains(body, "this is a standalone node") || !strings.Contains(body, "SIGHUP") {
+			t.Errorf("%s of a controller's route: %s", method, body)
+		}
+	}
 	if _, body := b.do("GET", admin+"/api/v1/config"); !strings.Contains(body, "configured through its file") {
 		t.Errorf("no advice for a standalone node: %s", body)
 	}

@@ -32,8 +32,12 @@ func (n *Node) Reload() error {
 	}
 	if err := load(); err != nil {
 		n.log.Error("configuration refused, the old one stays in force", "error", err.Error())
+		if !n.clustered() {
+			n.fileProblem.Store(new(config.FirstProblem(err)))
+		}
 		return err
 	}
+	n.fileProblem.Store(nil)
 	if !n.clustered() {
 		n.state.Closures().Open()
 	}

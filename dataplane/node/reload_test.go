@@ -168,3 +168,25 @@ func TestCheck(t *testing.T) {
 		}
 	}
 }
+
+func TestStatusShowsARefusedEdit(t *testing.T) {
+	for _, hidden := range []bool{false, true} {
+		b := start(t, func(o *Options) { o.HideCallerMetrics = hidden })
+		good := b.yaml.get()
+		b.yaml.set("callers: {payroll: 1}\n" + good)
+		err := b.Reload()
+		_, body := b.get("/status")
+		if err == nil || !strings.Contains(body, `"file_problem"`) || !strings.Contains(body, "SIGHUP") || strings.Contains(body, "apiproxy reload") {
+			t.Errorf("after a refusal: %v, %s", err, body)
+		}
+		if strings.Contains(body, "line 1: callers.payroll") == hidden {
+			t.Errorf("callers are hidden: %t, but the status is %s", hidden, body)
+		}
+		b.yaml.set(good)
+		err = b.Reload()
+		_, body = b.get("/status")
+		if err != nil || strings.Contains(body, `"file_`) {
+			t.Errorf("after the correction: %v, %s", err, body)
+		}
+	}
+}

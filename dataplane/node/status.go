@@ -68,6 +68,9 @@ func (n *Node) Status() status.Document {
 	// This node comes first, where programs find it that know only lists of one node.
 	i := slices.IndexFunc(doc.Nodes, func(listed status.Node) bool { return listed.ID == self.ID })
 	doc.Nodes = slices.Concat(doc.Nodes[i:i+1], doc.Nodes[:i], doc.Nodes[i+1:])
+	if problem := n.fileProblem.Load(); problem != nil {
+		doc.Config.FileProblem = *problem
+	}
 	doc.Problems = doc.FindProblems()
 	return doc
 }

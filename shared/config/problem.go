@@ -1,6 +1,7 @@
 package config
 
 import (
+	"errors"
 	"slices"
 	"sort"
 	"strconv"
@@ -52,6 +53,20 @@ func (ps Problems) Error() string {
 // Is makes errors.Is find ErrTooLarge.
 func (ps Problems) Is(target error) bool {
 	return target == ErrTooLarge && slices.ContainsFunc(ps, func(p Problem) bool { return p.large })
+}
+
+// FirstProblem is the beginning of err in one line, for the status.
+func FirstProblem(err error) string {
+	const maxBytes = 500
+	text := err.Error()
+	if problems, ok := errors.AsType[Problems](err); ok && len(problems) > 0 {
+		text = problems[0].Error()
+	}
+	text = strings.Join(strings.Fields(text), " ")
+	if len(text) > maxBytes {
+		text = strings.ToValidUTF8(text[:maxBytes], "") + "..."
+	}
+	return text
 }
 
 // report collects what is found while a document is read.

@@ -93,6 +93,9 @@ func latestUnserved(nodes []*wire.Stats) (latest []UnservedRequest) {
 // HideCallers removes all that names a caller or one of its requests.
 func (d *Document) HideCallers() {
 	d.Budgets, d.Callers, d.Unserved = nil, nil, nil
+	if d.Config.FileProblem != "" { // It may name a caller.
+		d.Config.FileProblem = "the edit was refused; the node's log says why"
+	}
 	for i := range d.Attention {
 		d.Attention[i].Callers = nil
 	}

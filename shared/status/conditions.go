@@ -25,6 +25,10 @@ func (f *finder) findOutages() {
 	if f.doc.Config.FileProblem != "" {
 		p := newProblem("file_not_applied")
 		p.Detail = f.doc.Config.FileProblem
+		if len(f.doc.Nodes) == 1 && f.doc.Nodes[0].Mode == Standalone {
+			p.Remedy = "The previous configuration is still in force. Correct the edit, then send the node SIGHUP."
+			p.Command = ""
+		}
 		f.found = append(f.found, p)
 	}
 	f.providers("breaker_open", func(p *Provider) bool { return p.State == "open" && p.Breaker.Forced == nil })

@@ -117,7 +117,7 @@ type Config struct {
 	UpdatedAt time.Time `json:"updated_at"`
 	Author    string    `json:"author"`
 
-	FileProblem string `json:"file_problem,omitempty" doc:"Why an edit of the leader's configuration file is not applied; absent if there is no such edit."`
+	FileProblem string `json:"file_problem,omitempty" doc:"Why an edit of the configuration file of the leader or of a standalone node is not applied; absent if there is no such edit."`
 	Drift       *Drift `json:"drift,omitempty" doc:"Where commands have made the configuration differ from the file that was applied last; absent if nowhere."`
 }
 
