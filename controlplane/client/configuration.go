@@ -44,6 +44,8 @@ type Outcome struct {
 	Changes   []Difference `json:"changes"` // of a dry run
 	Warnings  []Problem    `json:"warnings"`
 	Token     *Token       `json:"token"` // of AddCaller and RotateToken
+
+	KeysReloaded bool `json:"keys_reloaded"` // by a Reload that published nothing
 }
 
 // Difference is one value that a change changes; nil is a value that is not there.

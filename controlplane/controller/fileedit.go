@@ -21,10 +21,7 @@ import (
 
 const reloadFailed = "reload failed, everything stays as it was"
 
-const (
-	maxFileProblem = 500 // bytes in the status
-	maxNamedPaths  = 20  // in the audit
-)
+const maxNamedPaths = 20 // in the audit
 
 // applyFile reads the configuration file and publishes what was edited in it.
 func (c *Controller) applyFile(ctx context.Context, cause rollout.Cause) (httpapi.Reloaded, error) {
@@ -49,7 +46,24 @@ func (c *Controller) reloadFile(ctx context.Context, dryRun bool) (result httpap
 	if fileWaits(err) || err != nil && c.file.Load().err != nil {
 		return result, fmt.Errorf("%w: %w", httpapi.ErrConflict, err)
 	}
-	return result, backend.ForAPI(err)
+	if err != nil || dryRun {
+		return result, backend.ForAPI(err)
+	}
+	result.KeysReloaded, err = c.reloadKeys(result)
+	if err != nil {
+		return result, fmt.Errorf("%w: the keys were not reloaded: %w", httpapi.ErrConflict, err)
+	}
+	return result, nil
+}
+
+// reloadKeys does nothing after a new revision, with which a node reads its keys anyway. Until the
+// node has that revision, it may need a variable that the edit has renamed.
+func (c *Controller) reloadKeys(result httpapi.Reloaded) (reloaded bool, err error) {
+	if c.options.ReloadKeys == nil || result.To != result.From {
+		return false, nil
+	}
+	err = c.options.ReloadKeys()
+	return err == nil, err
 }
 
 // fileWaits reports whether err only postpones an edit.
@@ -110,14 +124,7 @@ func (c *Controller) reportRefusal(v *fileVersion, cause rollout.Cause, err erro
 
 // setFileProblem shows the beginning of err in the status, and returns that text.
 func (c *Controller) setFileProblem(err error) string {
-	text := err.Error()
-	if problems, ok := errors.AsType[config.Problems](err); ok && len(problems) > 0 {
-		text = problems[0].Error()
-	}
-	text = strings.Join(strings.Fields(text), " ")
-	if len(text) > maxFileProblem {
-		text = strings.ToValidUTF8(text[:maxFileProblem], "") + "..."
-	}
+	text := config.FirstProblem(err)
 	c.fileProblem.Store(&text)
 	return text
 }

@@ -119,7 +119,7 @@ func (c *Controller) checkFile(ctx context.Context, cause rollout.Cause) {
 	c.applyingFile.Lock()
 	defer c.applyingFile.Unlock()
 	v := c.stableFile()
-	if v == nil || c.appliedFile != nil && v.seed == c.appliedFile.seed {
+	if v == nil || c.isApplied(v) {
 		return
 	}
 	pause := recheckFileEvery
@@ -137,7 +137,19 @@ func (c *Controller) checkFile(ctx context.Context, cause rollout.Cause) {
 		c.showEdit(ctx, v)
 		return
 	}
-	_, _ = c.applyVersion(ctx, v, cause) // The status and the log tell of a failure.
+	result, err := c.applyVersion(ctx, v, cause)
+	if err != nil {
+		return // The status and the log tell of it.
+	}
+	_, _ = c.reloadKeys(result) // The node logs a failure.
+}
+
+// isApplied reports whether v has nothing new. A changed key shows only in the stamp.
+func (c *Controller) isApplied(v *fileVersion) bool {
+	if c.appliedFile == nil || v.seed != c.appliedFile.seed {
+		return false
+	}
+	return c.options.ReloadKeys == nil || v.stamp == c.appliedFile.stamp
 }
 
 // showEdit says in the status what a reload would find.

@@ -32,6 +32,9 @@ type Options struct {
 	WatchConfig bool
 	// SourceFiles are the paths that Source reads.
 	SourceFiles []string
+	// ReloadKeys makes a node in the same process read its keys again. It is called when apiproxy
+	// reload or WatchConfig has read the source and found nothing to publish. It may be nil.
+	ReloadKeys func() error
 
 	Listen string // address of the API, /status and /metrics
 	// Advertise is the host:port at which other controllers reach it; empty = the port of

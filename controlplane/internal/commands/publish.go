@@ -82,6 +82,8 @@ func (a *app) showOutcome(answer client.Answer[client.Outcome], changes []client
 			}
 		}
 		switch {
+		case o.KeysReloaded:
+			t.line("Reloaded the keys. The configuration is unchanged; revision %d is in force.", o.Revision)
 		case o.Unchanged:
 			t.line("Nothing changes; revision %d is in force.", o.Revision)
 		case dryRun:

@@ -16,7 +16,9 @@ func (a *app) reload() *cobra.Command {
 	var p publishing
 	cmd := &cobra.Command{
 		Use: "reload", Short: "Apply the edits of the controller's configuration file, and print the result", Args: words(0, 0),
-		Long:    "The leading controller reads its own file. Changes that commands made elsewhere in the configuration stay.\nTo read changed keys, admin tokens and certificates, send SIGHUP.",
+		Long: "The leading controller reads its own file. Changes that commands made elsewhere in the configuration stay.\n" +
+			"With apiproxy run, it also loads the keys in .env, which --dry-run does not compare.\n" +
+			"Other nodes and controllers read changed key files, admin tokens and certificates at SIGHUP.",
 		Example: "  apiproxy reload --dry-run\n  apiproxy reload --wait",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			c, err := a.connect()

@@ -18,7 +18,7 @@ func (a *app) runCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "run", Short: "Run the proxy on this machine, in one process", Args: words(0, 0),
 		Long: "run starts a node, a controller and the status page. It reads apiproxy.yaml and, for the keys, .env.\n" +
-			"Variables of the environment win over .env. SIGHUP reads both files again.\n" +
+			"Variables of the environment win over .env. apiproxy reload or SIGHUP reads both files again.\n" +
 			"Each flag of run also has a variable: --listen is APIPROXY_LISTEN.",
 		Example: "  apiproxy init coingecko-demo\n  apiproxy run",
 		RunE: func(cmd *cobra.Command, _ []string) error {

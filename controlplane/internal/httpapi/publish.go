@@ -30,6 +30,8 @@ type outcome struct {
 	Changes   *[]document.Difference `json:"changes,omitempty" doc:"With dry_run: what the change would change. A reload always has it."`
 	Warnings  []config.Problem       `json:"warnings,omitempty" doc:"Settings that are valid, but may be mistakes."`
 
+	KeysReloaded bool `json:"keys_reloaded,omitempty" doc:"A reload published nothing, but the node of apiproxy run has read its keys again."`
+
 	Token *issuedToken `json:"token,omitempty" doc:"The caller's new token. It is shown only here."`
 }
 

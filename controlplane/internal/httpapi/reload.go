@@ -13,6 +13,8 @@ type Reloaded struct {
 	From, To uint64 // These revisions are equal if nothing was published.
 	Changes  []document.Difference
 	Warnings []config.Problem
+
+	KeysReloaded bool
 }
 
 func (s *Server) reload(ctx context.Context, _ *PublishParams) (*published, error) {
@@ -30,6 +32,7 @@ func (s *Server) reload(ctx context.Context, _ *PublishParams) (*published, erro
 	changes := append([]document.Difference{}, done.Changes...)
 	out := &published{ETag: etag(done.To), Body: outcome{
 		Revision: done.To, DryRun: c.change.dryRun, Unchanged: len(changes) == 0, Changes: &changes, Warnings: done.Warnings,
+		KeysReloaded: done.KeysReloaded,
 	}}
 	switch {
 	case c.change.dryRun:

@@ -85,7 +85,7 @@ func TestFlagsWinOverTheEnvironmentAndThatOverTheFile(t *testing.T) {
 	var p proxy
 	_, err := p.readSettings([]string{"--listen=:1", "--config=a/b.yml"})
 	if err != nil || p.listen != ":1" || p.controlListen != ":2" || p.logDir != "-" || p.dataDir != "a/b-data" {
-		t.Errorf("%+v, %v", p, err)
+		t.Errorf("%+v, %v", &p, err)
 	}
 }
 

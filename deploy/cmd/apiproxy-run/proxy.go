@@ -11,6 +11,7 @@ import (
 	"maps"
 	"os"
 	"slices"
+	"sync/atomic"
 
 	"apiproxy.internal/controlplane/controller"
 	"apiproxy.internal/dataplane/node"
@@ -32,6 +33,8 @@ type proxy struct {
 	env            *cli.EnvFile
 	stdout, stderr io.Writer
 	logLevel       slog.Leveler
+
+	started atomic.Pointer[node.Node] // The controller serves before the node exists.
 }
 
 func (p *proxy) serve() error {
@@ -74,6 +77,15 @@ func (p *proxy) readConfig() (*config.Document, []config.Problem, error) {
 	return controller.FileSource(p.configFile)()
 }
 
+// reloadKeys gives the node the variables that readConfig has loaded.
+func (p *proxy) reloadKeys() error {
+	n := p.started.Load()
+	if n == nil {
+		return nil // It reads them when it starts.
+	}
+	return n.Reload()
+}
+
 func (p *proxy) controllerOptions(common oneprocess.Common) controller.Options {
 	o := common.ControllerOptions(p.controlListen)
 	o.Source = p.readConfig
@@ -82,6 +94,7 @@ func (p *proxy) controllerOptions(common oneprocess.Common) controller.Options {
 		o.SourceFiles = append(o.SourceFiles, p.env.Path)
 	}
 	o.WatchConfig = p.watchConfig
+	o.ReloadKeys = p.reloadKeys
 	o.ApplyFileAtStart = true
 	o.AdminToken = p.adminToken
 	return o
@@ -100,6 +113,7 @@ func (p *proxy) start(ctx context.Context) (g oneprocess.Group, err error) {
 	if err != nil {
 		return g, err
 	}
+	p.started.Store(n)
 	g.Nodes = []*node.Node{n}
 	err = retireOtherNodes(ctx, common, g)
 	if err != nil {

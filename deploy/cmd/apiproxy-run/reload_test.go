@@ -1,0 +1,74 @@
+package main
+
+import (
+	"context"
+	"io"
+	"net/http"
+	"os"
+	"strings"
+	"testing"
+	"time"
+
+	"apiproxy.internal/controlplane/client"
+)
+
+// startProxy returns the node's address and a client of the controller.
+func startProxy(t *testing.T, flags ...string) (string, *client.Client) {
+	newFolder(t)
+	p := &proxy{stdout: io.Discard, stderr: io.Discard}
+	_, err := p.readSettings(append(flags, anyPorts...))
+	must(t, err)
+	p.adminToken = "token-of-the-operator"
+	g, err := p.start(t.Context())
+	must(t, err)
+	t.Cleanup(func() { must(t, g.Stop(context.Background())) })
+	must(t, g.WaitConverged(t.Context(), 1))
+	c, err := client.New(client.Options{URL: "http://" + g.Controller.Addr().String(), Token: p.adminToken})
+	must(t, err)
+	t.Cleanup(c.Close)
+	return g.Nodes[0].Addr().String(), c
+}
+
+func TestReloadCommandLoadsKeys(t *testing.T) {
+	t.Setenv("NEW_KEY", "")
+	addr, c := startProxy(t)
+	file, err := os.ReadFile("apiproxy.yaml")
+	must(t, err)
+	for _, step := range []struct {
+		variable, env, want       string
+		dryRun, reloaded, refused bool
+	}{
+		{variable: "WEATHER_KEY", env: "WEATHER_KEY=secret-two", dryRun: true, want: "one"},
+		{variable: "WEATHER_KEY", env: "WEATHER_KEY=secret-two", reloaded: true, want: "two"},
+		{variable: "WEATHER_KEY", env: "no assignment", refused: true, want: "two"},
+		{variable: "[", env: "NEW_KEY=secret-three", refused: true, want: "two"},
+		{variable: "NEW_KEY", env: "NEW_KEY=secret-three", want: "three"},
+	} {
+		write(t, "apiproxy.yaml", strings.ReplaceAll(string(file), "WEATHER_KEY", step.variable))
+		write(t, ".env", step.env)
+		done, err := c.Reload(t.Context(), client.Change{DryRun: step.dryRun, Wait: time.Minute})
+		if (err != nil) != step.refused || done.Value.KeysReloaded != step.reloaded {
+			t.Errorf("%+v: %s, %v", step, done.Text, err)
+		}
+		expectKey(t, addr, step.want)
+	}
+}
+
+func TestWatchConfigLoadsKeys(t *testing.T) {
+	addr, _ := startProxy(t, "--watch-config")
+	write(t, ".env", "WEATHER_KEY=secret-two")
+	deadline := time.Now().Add(time.Minute)
+	for now := range time.Tick(100 * time.Millisecond) {
+		response, err := http.Get("http://" + addr + "/weather/today")
+		must(t, err)
+		body, err := io.ReadAll(response.Body)
+		must(t, err)
+		must(t, response.Body.Close())
+		if string(body) == "two" {
+			return
+		}
+		if now.After(deadline) {
+			t.Fatalf("got %s, want the new key", body)
+		}
+	}
+}
