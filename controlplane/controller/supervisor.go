@@ -149,6 +149,8 @@ func (s *Supervisor) lead(c *Controller) error {
 	if err := c.lead(s.running); err != nil {
 		return err
 	}
+	// Building the API can take seconds on a busy machine, and /ready succeeds once there is a leader.
+	c.api()
 	s.waiting.Store(&waiting{leader: c.self(0)}) // for requests that wait for a leader
 	if err := c.serveAPI(); err != nil {
 		return err

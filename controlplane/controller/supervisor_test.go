@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"net"
 	"strings"
 	"syscall"
@@ -62,6 +63,39 @@ func TestSupervisorLeads(t *testing.T) {
 		if code, text := ask(t, s, path); code != 200 {
 			t.Errorf("%s: %d %s", path, code, text)
 		}
+	}
+}
+
+// logHook calls a function with each line of a log.
+type logHook func(line string)
+
+func (h logHook) Write(line []byte) (int, error) {
+	h(string(line))
+	return len(line), nil
+}
+
+// A controller that leads is not ready while it still builds its API.
+func TestNotReadyBeforeTheAPI(t *testing.T) {
+	var s *Supervisor
+	var whileBuilding int
+	o := options(t, t.TempDir())
+	o.AdminToken = ""
+	o.Log = slog.NewTextHandler(logHook(func(line string) {
+		if strings.Contains(line, "there is no admin token") { // httpapi.New logs this.
+			whileBuilding, _ = ask(t, s, "/ready")
+		}
+	}), nil)
+	s, err := NewSupervisor(o)
+	if err != nil {
+		t.Fatal(err)
+	}
+	s.patience = startTime
+	err = errors.Join(s.Start(t.Context()), s.Stop(t.Context()))
+	if err != nil {
+		t.Fatal(err)
+	}
+	if whileBuilding != 503 {
+		t.Errorf("/ready returns %d, want 503", whileBuilding)
 	}
 }
 
