@@ -144,7 +144,8 @@ func TestGoAPI(t *testing.T) {
 	}
 	export := func(t *testing.T, b *build, module string) (file string) {
 		file = filepath.Join(t.TempDir(), "api")
-		_, err := run(filepath.Join(b.source, module), apidiff, "-m", "-w", file, "apiproxy.internal/"+module)
+		// With a cold cache this compiles each release, which must not starve the clusters of other tests.
+		_, err := run(filepath.Join(b.source, module), "nice", "-n", "19", apidiff, "-m", "-w", file, "apiproxy.internal/"+module)
 		must(t, err)
 		return file
 	}
