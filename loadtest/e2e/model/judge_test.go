@@ -33,7 +33,7 @@ func (r *run) judge() {
 		for _, name := range budgets() {
 			w := r.total(doc, name)
 			interrupted := min(w.Unaccounted, float64(2*len(r.nodes))) // A crash leaves the last requests unaccounted.
-			if int(w.Used)+int(math.Ceil(interrupted)) < r.budget {
+			if usedRequests(w)+int(math.Ceil(interrupted)) < r.budget {
 				return fmt.Errorf("%s: %+v", name, w)
 			}
 		}
@@ -45,6 +45,10 @@ func (r *run) judge() {
 	r.crashed, r.lossyStops = false, 0
 	r.note("  ok: %+v, lost %v", r.state, r.lost)
 }
+
+// usedRequests is the total in whole requests. Up to a tenth of a unit stays spare when a leader
+// claims it, so a request that is lost in a crash can show as 0.901.
+func usedRequests(w status.Window) int { return int(w.Used + 0.1) }
 
 // expect waits for a check of the status to pass. A violation ends the test at once.
 func (r *run) expect(what string, check func(status.Document) error) {
@@ -167,7 +171,7 @@ func (r *run) totals() func(status.Document) error {
 				least, most = -int(w.Unaccounted), most+int(w.Limit)/500+len(r.nodes)
 			}
 			most += r.lossyStops * int(w.Limit) / 500
-			lost[p] = int(w.Used) - count
+			lost[p] = usedRequests(w) - count
 			if lost[p] < least || lost[p] > most {
 				return fmt.Errorf("%s: the provider counts %d, the API shows %v used and %v reserved; %d to %d may be lost", p, count, w.Used, w.Reserved, least, most)
 			}
