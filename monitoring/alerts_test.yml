@@ -26,7 +26,7 @@ tests:
         alertname: HighErrorRate
         exp_alerts:
           - exp_labels: {severity: warning, provider: zerion}
-            exp_annotations: {runbook: monitoring/runbooks/HighErrorRate.md, summary: "25% of the requests to zerion fail"}
+            exp_annotations: {runbook: monitoring/runbooks/HighErrorRate.md, summary: "25% of requests to zerion are failing"}
   - name: slow, and slow for a moment only
     interval: 30s
     input_series:
@@ -44,7 +44,7 @@ tests:
         alertname: HighLatency
         exp_alerts:
           - exp_labels: {severity: warning, provider: zerion, instance: a}
-            exp_annotations: {runbook: monitoring/runbooks/HighLatency.md, summary: "zerion takes 1.5k ms on average at a"}
+            exp_annotations: {runbook: monitoring/runbooks/HighLatency.md, summary: "Average latency for zerion is 1.5k ms on a"}
   - name: a breaker that stays open on one node, one that is half open
     interval: 30s
     input_series:
@@ -61,7 +61,7 @@ tests:
         alertname: CircuitBreakerOpen
         exp_alerts:
           - exp_labels: {severity: critical, provider: zerion}
-            exp_annotations: {runbook: monitoring/runbooks/CircuitBreakerOpen.md, summary: "The circuit breaker of zerion is open"}
+            exp_annotations: {runbook: monitoring/runbooks/CircuitBreakerOpen.md, summary: "The circuit breaker for zerion is open"}
   - name: stored responses
     interval: 30s
     input_series:
@@ -72,7 +72,7 @@ tests:
         alertname: DegradedAnswers
         exp_alerts:
           - exp_labels: {severity: warning, provider: zerion, reason: upstream_error}
-            exp_annotations: {runbook: monitoring/runbooks/DegradedAnswers.md, summary: "Callers of zerion get stored responses (upstream_error)"}
+            exp_annotations: {runbook: monitoring/runbooks/DegradedAnswers.md, summary: "Cached responses are being served as a fallback for zerion (upstream_error)"}
   - name: a limit that is nearly used up, one that is not
     interval: 30s
     input_series:
@@ -86,7 +86,7 @@ tests:
         alertname: LimitSaturated
         exp_alerts:
           - exp_labels: {severity: warning, limit: global}
-            exp_annotations: {runbook: monitoring/runbooks/LimitSaturated.md, summary: "95% of the limit global is used"}
+            exp_annotations: {runbook: monitoring/runbooks/LimitSaturated.md, summary: "Rate limit global is at 95% of capacity"}
   - name: a key that is missing
     interval: 30s
     input_series:
@@ -97,7 +97,7 @@ tests:
         alertname: CredentialMissing
         exp_alerts:
           - exp_labels: {severity: critical, provider: zerion, instance: a}
-            exp_annotations: {runbook: monitoring/runbooks/CredentialMissing.md, summary: "a has no key for zerion and returns 503"}
+            exp_annotations: {runbook: monitoring/runbooks/CredentialMissing.md, summary: "a has no usable API key for zerion and is returning 503"}
   - name: a node at its caps
     interval: 30s
     input_series:
@@ -108,7 +108,7 @@ tests:
         alertname: Overload
         exp_alerts:
           - exp_labels: {severity: critical, instance: a}
-            exp_annotations: {runbook: monitoring/runbooks/Overload.md, summary: "a refuses requests because it is overloaded"}
+            exp_annotations: {runbook: monitoring/runbooks/Overload.md, summary: "a is overloaded and is shedding requests"}
   - name: a node that does not answer, one that was away for a scrape
     interval: 30s
     input_series:
@@ -126,7 +126,7 @@ tests:
         alertname: NodeLost
         exp_alerts:
           - exp_labels: {severity: critical, job: api-proxy, instance: a}
-            exp_annotations: {runbook: monitoring/runbooks/NodeLost.md, summary: "A node does not respond (a)"}
+            exp_annotations: {runbook: monitoring/runbooks/NodeLost.md, summary: "A node is down or unreachable (a)"}
   - name: a silent node holds a share, another one only during a takeover
     interval: 30s
     input_series:
@@ -137,7 +137,7 @@ tests:
         alertname: ShareWithheld
         exp_alerts:
           - exp_labels: {severity: warning, node: a}
-            exp_annotations: {runbook: monitoring/runbooks/ShareWithheld.md, summary: "Silent node a holds 25% of a limit. If it no longer runs: apiproxy nodes forget a"}
+            exp_annotations: {runbook: monitoring/runbooks/ShareWithheld.md, summary: "Unresponsive node a still holds 25% of a rate limit. If it is no longer running: apiproxy nodes forget a"}
       - eval_time: 8m
         alertname: ShareWithheld
         exp_alerts: []
@@ -158,7 +158,7 @@ tests:
         alertname: QuotaUnaccounted
         exp_alerts:
           - exp_labels: {severity: warning, provider: alchemy, account: main, window: month}
-            exp_annotations: {runbook: monitoring/runbooks/QuotaUnaccounted.md, summary: "Lost nodes may have spent up to 400 more units of alchemy/main (month) than are counted"}
+            exp_annotations: {runbook: monitoring/runbooks/QuotaUnaccounted.md, summary: "Quota usage of alchemy/main (month) may be undercounted by up to 400 units because nodes were lost"}
       - eval_time: 13m
         alertname: QuotaUnaccounted
         exp_alerts: []
@@ -173,7 +173,7 @@ tests:
         alertname: NodeLost
         exp_alerts:
           - exp_labels: {severity: critical, node: c, state: gone}
-            exp_annotations: {runbook: monitoring/runbooks/NodeLost.md, summary: "A node does not respond (c)"}
+            exp_annotations: {runbook: monitoring/runbooks/NodeLost.md, summary: "A node is down or unreachable (c)"}
   - name: no control plane
     interval: 30s
     input_series:
@@ -183,7 +183,7 @@ tests:
         alertname: ControlPlaneLost
         exp_alerts:
           - exp_labels: {severity: critical, job: control-plane, instance: c}
-            exp_annotations: {runbook: monitoring/runbooks/ControlPlaneLost.md, summary: "No controller leads: nodes keep serving, but limits and configuration cannot change"}
+            exp_annotations: {runbook: monitoring/runbooks/ControlPlaneLost.md, summary: "The control plane has no leader: nodes keep serving, but limits and configuration cannot change"}
   - name: controllers, but no leader
     interval: 30s
     input_series:
@@ -195,7 +195,7 @@ tests:
         alertname: ControlPlaneLost
         exp_alerts:
           - exp_labels: {severity: critical, job: control-plane}
-            exp_annotations: {runbook: monitoring/runbooks/ControlPlaneLost.md, summary: "No controller leads: nodes keep serving, but limits and configuration cannot change"}
+            exp_annotations: {runbook: monitoring/runbooks/ControlPlaneLost.md, summary: "The control plane has no leader: nodes keep serving, but limits and configuration cannot change"}
   - name: one leads, one stands by
     interval: 30s
     input_series:
@@ -235,7 +235,7 @@ tests:
         alertname: NodeClosed
         exp_alerts:
           - exp_labels: {severity: critical, instance: a, mode: closed}
-            exp_annotations: {runbook: monitoring/runbooks/NodeClosed.md, summary: "a has no share of the limits and refuses requests"}
+            exp_annotations: {runbook: monitoring/runbooks/NodeClosed.md, summary: "a has no rate limit lease and is refusing requests"}
   - name: a configuration that a node does not run, one that took a moment
     interval: 30s
     input_series:
@@ -252,7 +252,7 @@ tests:
         alertname: ConfigNotApplied
         exp_alerts:
           - exp_labels: {severity: warning, node: a}
-            exp_annotations: {runbook: monitoring/runbooks/ConfigNotApplied.md, summary: "a does not run the newest configuration"}
+            exp_annotations: {runbook: monitoring/runbooks/ConfigNotApplied.md, summary: "a has not applied the latest configuration"}
   - name: a configuration that a node could not use
     interval: 30s
     input_series:
@@ -263,7 +263,7 @@ tests:
         alertname: ConfigRefused
         exp_alerts:
           - exp_labels: {severity: warning, instance: a}
-            exp_annotations: {runbook: monitoring/runbooks/ConfigRefused.md, summary: "a could not use a published configuration"}
+            exp_annotations: {runbook: monitoring/runbooks/ConfigRefused.md, summary: "a rejected a configuration update"}
       - eval_time: 30m
         alertname: ConfigRefused
         exp_alerts: []
@@ -283,7 +283,7 @@ tests:
         alertname: OverAdmission
         exp_alerts:
           - exp_labels: {severity: warning, limit: zerion}
-            exp_annotations: {runbook: monitoring/runbooks/OverAdmission.md, summary: "Up to 120 requests beyond the limit zerion may pass"}
+            exp_annotations: {runbook: monitoring/runbooks/OverAdmission.md, summary: "Rate limit zerion may be exceeded by up to 120 requests"}
   - name: log lines that were dropped now, and long ago
     interval: 30s
     input_series:
@@ -311,7 +311,7 @@ tests:
         alertname: StoreDamaged
         exp_alerts:
           - exp_labels: {severity: warning, instance: c, event: store_damaged}
-            exp_annotations: {runbook: monitoring/runbooks/StoreDamaged.md, summary: "c found an entry of the store that it cannot use"}
+            exp_annotations: {runbook: monitoring/runbooks/StoreDamaged.md, summary: "c found a corrupt or invalid entry in the store"}
       - eval_time: 45m
         alertname: StoreDamaged
         exp_alerts: []
@@ -325,7 +325,7 @@ tests:
         alertname: StoreDamaged
         exp_alerts:
           - exp_labels: {severity: warning, instance: c, event: store_damaged}
-            exp_annotations: {runbook: monitoring/runbooks/StoreDamaged.md, summary: "c found an entry of the store that it cannot use"}
+            exp_annotations: {runbook: monitoring/runbooks/StoreDamaged.md, summary: "c found a corrupt or invalid entry in the store"}
       - eval_time: 20m
         alertname: StoreDamaged
         exp_alerts: []
@@ -370,22 +370,22 @@ tests:
         alertname: KeyOut
         exp_alerts:
           - exp_labels: {severity: critical, provider: alchemy, account: main, key: b}
-            exp_annotations: {runbook: monitoring/runbooks/KeyOut.md, summary: "alchemy does not accept the key b of account main"}
+            exp_annotations: {runbook: monitoring/runbooks/KeyOut.md, summary: "alchemy has rejected API key b of account main"}
       - eval_time: 40m
         alertname: QuotaForecast
         exp_alerts:
           - exp_labels: {severity: warning, provider: alchemy, account: main, window: month}
-            exp_annotations: {runbook: monitoring/runbooks/QuotaForecast.md, summary: "At this pace the month of alchemy/main is spent in 5d 0h 0m 0s, before it resets"}
+            exp_annotations: {runbook: monitoring/runbooks/QuotaForecast.md, summary: "The quota of alchemy/main (month) will run out in 5d 0h 0m 0s, before it resets"}
       - eval_time: 40m
         alertname: QuotaSpent
         exp_alerts:
           - exp_labels: {severity: critical, provider: zerion, account: default, window: day}
-            exp_annotations: {runbook: monitoring/runbooks/QuotaSpent.md, summary: "The day of zerion/default is spent"}
+            exp_annotations: {runbook: monitoring/runbooks/QuotaSpent.md, summary: "The quota of zerion/default (day) is exhausted"}
       - eval_time: 40m
         alertname: ForeignUse
         exp_alerts:
           - exp_labels: {severity: warning, provider: alchemy, account: main, window: month}
-            exp_annotations: {runbook: monitoring/runbooks/ForeignUse.md, summary: "Others have used 15% of the month of alchemy/main"}
+            exp_annotations: {runbook: monitoring/runbooks/ForeignUse.md, summary: "15% of the quota of alchemy/main (month) was used outside this proxy"}
   - name: a budget that keeps refusing, one that refused once, and another limit
     interval: 30s
     input_series:
@@ -397,7 +397,7 @@ tests:
         alertname: BudgetSpent
         exp_alerts:
           - exp_labels: {severity: warning, provider: zerion}
-            exp_annotations: {runbook: monitoring/runbooks/BudgetSpent.md, summary: "A caller's budget at zerion refuses requests"}
+            exp_annotations: {runbook: monitoring/runbooks/BudgetSpent.md, summary: "A caller has exceeded its budget for zerion and is being rate limited"}
   - name: most requests rejected, a few rejected, and callers without a token
     interval: 30s
     input_series:
@@ -412,12 +412,12 @@ tests:
         alertname: RequestsRejected
         exp_alerts:
           - exp_labels: {severity: critical, provider: zerion}
-            exp_annotations: {runbook: monitoring/runbooks/RequestsRejected.md, summary: "zerion rejects 75% of the requests"}
+            exp_annotations: {runbook: monitoring/runbooks/RequestsRejected.md, summary: "zerion is rejecting 75% of requests with a 4xx status"}
       - eval_time: 15m
         alertname: CallersRefused
         exp_alerts:
           - exp_labels: {severity: warning, provider: zerion, error_type: unauthorized}
-            exp_annotations: {runbook: monitoring/runbooks/CallersRefused.md, summary: "The proxy refuses requests to zerion as unauthorized"}
+            exp_annotations: {runbook: monitoring/runbooks/CallersRefused.md, summary: "The proxy is denying requests to zerion (unauthorized)"}
   - name: one request in four minutes, with gaps of up to six
     interval: 30s
     input_series:
@@ -436,32 +436,32 @@ tests:
         alertname: HighErrorRate
         exp_alerts:
           - exp_labels: {severity: warning, provider: zerion}
-            exp_annotations: {runbook: monitoring/runbooks/HighErrorRate.md, summary: "100% of the requests to zerion fail"}
+            exp_annotations: {runbook: monitoring/runbooks/HighErrorRate.md, summary: "100% of requests to zerion are failing"}
       - eval_time: 31m30s
         alertname: RequestsRejected
         exp_alerts:
           - exp_labels: {severity: critical, provider: zerion}
-            exp_annotations: {runbook: monitoring/runbooks/RequestsRejected.md, summary: "zerion rejects 100% of the requests"}
+            exp_annotations: {runbook: monitoring/runbooks/RequestsRejected.md, summary: "zerion is rejecting 100% of requests with a 4xx status"}
       - eval_time: 31m30s
         alertname: CallersRefused
         exp_alerts:
           - exp_labels: {severity: warning, error_type: forbidden, provider: zerion}
-            exp_annotations: {runbook: monitoring/runbooks/CallersRefused.md, summary: "The proxy refuses requests to zerion as forbidden"}
+            exp_annotations: {runbook: monitoring/runbooks/CallersRefused.md, summary: "The proxy is denying requests to zerion (forbidden)"}
       - eval_time: 31m30s
         alertname: BudgetSpent
         exp_alerts:
           - exp_labels: {severity: warning, provider: zerion}
-            exp_annotations: {runbook: monitoring/runbooks/BudgetSpent.md, summary: "A caller's budget at zerion refuses requests"}
+            exp_annotations: {runbook: monitoring/runbooks/BudgetSpent.md, summary: "A caller has exceeded its budget for zerion and is being rate limited"}
       - eval_time: 31m30s
         alertname: HighLatency
         exp_alerts:
           - exp_labels: {severity: warning, instance: a, provider: zerion}
-            exp_annotations: {runbook: monitoring/runbooks/HighLatency.md, summary: "zerion takes 2k ms on average at a"}
+            exp_annotations: {runbook: monitoring/runbooks/HighLatency.md, summary: "Average latency for zerion is 2k ms on a"}
       - eval_time: 31m30s
         alertname: CircuitBreakerOpen
         exp_alerts:
           - exp_labels: {severity: critical, provider: zerion}
-            exp_annotations: {runbook: monitoring/runbooks/CircuitBreakerOpen.md, summary: "The circuit breaker of zerion is open"}
+            exp_annotations: {runbook: monitoring/runbooks/CircuitBreakerOpen.md, summary: "The circuit breaker for zerion is open"}
   - name: nothing is there
     interval: 30s
     input_series:
@@ -516,12 +516,12 @@ tests:
         alertname: NodeLost
         exp_alerts:
           - exp_labels: {severity: critical, job: api-proxy}
-            exp_annotations: {runbook: monitoring/runbooks/NodeLost.md, summary: "A node does not respond (none is found)"}
+            exp_annotations: {runbook: monitoring/runbooks/NodeLost.md, summary: "A node is down or unreachable (no scrape targets)"}
       - eval_time: 15m
         alertname: ControlPlaneLost
         exp_alerts:
           - exp_labels: {severity: critical, job: control-plane}
-            exp_annotations: {runbook: monitoring/runbooks/ControlPlaneLost.md, summary: "No controller leads: nodes keep serving, but limits and configuration cannot change"}
+            exp_annotations: {runbook: monitoring/runbooks/ControlPlaneLost.md, summary: "The control plane has no leader: nodes keep serving, but limits and configuration cannot change"}
       - eval_time: 15m
         alertname: ControllerLost
         exp_alerts: []
@@ -732,7 +732,7 @@ tests:
         alertname: ControlPlaneLost
         exp_alerts:
           - exp_labels: {severity: critical, job: control-plane}
-            exp_annotations: {runbook: monitoring/runbooks/ControlPlaneLost.md, summary: "No controller leads: nodes keep serving, but limits and configuration cannot change"}
+            exp_annotations: {runbook: monitoring/runbooks/ControlPlaneLost.md, summary: "The control plane has no leader: nodes keep serving, but limits and configuration cannot change"}
   - name: a control plane that answers and says nothing of a leader
     interval: 30s
     input_series:
@@ -742,7 +742,7 @@ tests:
         alertname: ControlPlaneLost
         exp_alerts:
           - exp_labels: {severity: critical, job: control-plane}
-            exp_annotations: {runbook: monitoring/runbooks/ControlPlaneLost.md, summary: "No controller leads: nodes keep serving, but limits and configuration cannot change"}
+            exp_annotations: {runbook: monitoring/runbooks/ControlPlaneLost.md, summary: "The control plane has no leader: nodes keep serving, but limits and configuration cannot change"}
   - name: nodes that are each on their own need no control plane
     interval: 30s
     input_series:
@@ -766,7 +766,7 @@ tests:
         alertname: NodeLost
         exp_alerts:
           - exp_labels: {severity: critical, job: api-proxy}
-            exp_annotations: {runbook: monitoring/runbooks/NodeLost.md, summary: "A node does not respond (none is found)"}
+            exp_annotations: {runbook: monitoring/runbooks/NodeLost.md, summary: "A node is down or unreachable (no scrape targets)"}
   - name: the shared cache does not answer, in Redis and in NATS
     interval: 30s
     input_series:
@@ -779,12 +779,12 @@ tests:
         alertname: RedisDown
         exp_alerts:
           - exp_labels: {severity: warning, job: api-proxy, instance: a}
-            exp_annotations: {runbook: monitoring/runbooks/RedisDown.md, summary: "a cannot reach Redis and uses its own cache only"}
+            exp_annotations: {runbook: monitoring/runbooks/RedisDown.md, summary: "a cannot reach Redis and is using only its local cache"}
       - eval_time: 2m
         alertname: SharedCacheDown
         exp_alerts:
           - exp_labels: {severity: warning, job: api-proxy, instance: b}
-            exp_annotations: {runbook: monitoring/runbooks/SharedCacheDown.md, summary: "b cannot reach the shared cache and uses its own cache only"}
+            exp_annotations: {runbook: monitoring/runbooks/SharedCacheDown.md, summary: "b cannot reach the shared cache and is using only its local cache"}
   - name: one of three controllers is lost, and its store with it
     interval: 30s
     input_series:
@@ -805,9 +805,9 @@ tests:
         alertname: ControllerLost
         exp_alerts:
           - exp_labels: {severity: warning, job: control-plane, instance: a}
-            exp_annotations: {runbook: monitoring/runbooks/ControllerLost.md, summary: "a does not respond; another controller leads"}
+            exp_annotations: {runbook: monitoring/runbooks/ControllerLost.md, summary: "a is down; the cluster still has a leader"}
           - exp_labels: {severity: warning, state: away}
-            exp_annotations: {runbook: monitoring/runbooks/ControllerLost.md, summary: "A server of the store does not respond; another controller leads"}
+            exp_annotations: {runbook: monitoring/runbooks/ControllerLost.md, summary: "A NATS server is down; the cluster still has a leader"}
       - eval_time: 10m
         alertname: ControlPlaneLost
         exp_alerts: []
@@ -827,7 +827,7 @@ tests:
         alertname: NoQuorum
         exp_alerts:
           - exp_labels: {severity: critical, job: control-plane}
-            exp_annotations: {runbook: monitoring/runbooks/NoQuorum.md, summary: "The store accepts no writes; nodes keep serving with their current shares and configuration"}
+            exp_annotations: {runbook: monitoring/runbooks/NoQuorum.md, summary: "The control plane's store is not writable; nodes keep serving with their current rate limit shares and configuration"}
       - eval_time: 5m
         alertname: ControlPlaneLost
         exp_alerts: []

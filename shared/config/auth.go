@@ -61,7 +61,7 @@ type KeyText struct {
 
 // SecretText is the places of secrets as the document has them.
 type SecretText struct {
-	UsernameEnv  string `json:"username_env,omitempty" doc:"The environment variable of the nodes that holds the secret; or the same with _file."`
+	UsernameEnv  string `json:"username_env,omitempty" doc:"The environment variable that holds the secret on each node. To read it from a file, use the corresponding _file field."`
 	UsernameFile string `json:"username_file,omitempty"`
 	PasswordEnv  string `json:"password_env,omitempty"`
 	PasswordFile string `json:"password_file,omitempty"`

@@ -12,8 +12,8 @@ import (
 // Question is a request that somebody might send. Nothing is sent.
 type Question struct {
 	Method string   `json:"method,omitempty" required:"false" maxLength:"32" doc:"The HTTP method; GET by default." example:"GET"`
-	Target string   `json:"target" maxLength:"65536" doc:"Path and query as a caller writes them, with the prefix of the provider." example:"/zerion/v1/chains?page=2"`
-	Fields []string `json:"fields,omitempty" required:"false" maxItems:"256" doc:"Header fields, each as Name: value." example:"[\"Accept: application/json\"]"`
+	Target string   `json:"target" maxLength:"65536" doc:"The request path and query, including the provider's prefix." example:"/zerion/v1/chains?page=2"`
+	Fields []string `json:"fields,omitempty" required:"false" maxItems:"256" doc:"Request headers, each as Name: value." example:"[\"Accept: application/json\"]"`
 	Body   string   `json:"body,omitempty" required:"false" doc:"The request body. For JSON-RPC it determines the price and the cache key."`
 	From   string   `json:"from,omitempty" required:"false" doc:"The address of the caller; 127.0.0.1 by default." example:"203.0.113.7"`
 	Node   string   `json:"node,omitempty" required:"false" doc:"The id of the node to query; any node by default."`
@@ -46,7 +46,7 @@ type Request struct {
 	RequestID string    `json:"request_id,omitempty" doc:"The request id; empty for a preview."`
 	Method    string    `json:"method"`
 	Path      string    `json:"path" doc:"The first 256 bytes of the path, with the provider's prefix and without the query."`
-	Client    string    `json:"client" doc:"The caller's address without its last part."`
+	Client    string    `json:"client" doc:"The client's IP address, truncated for privacy."`
 	Caller    string    `json:"caller,omitempty" doc:"The caller's name, if the configuration has callers."`
 	Provider  string    `json:"provider" doc:"The provider's name; none if no prefix matches."`
 
@@ -55,32 +55,32 @@ type Request struct {
 	Detail    string  `json:"detail,omitempty" doc:"The error message, if the proxy generated the response."`
 	Limit     string  `json:"limit,omitempty" doc:"The kind of the limit that refused the request, as in the access log."`
 	Latency   float64 `json:"latency_ms"`
-	Waited    float64 `json:"waited_ms,omitempty" doc:"How long it waited for the provider's quota, or would wait."`
-	Waiting   int64   `json:"waiting,omitempty" doc:"Other requests that wait for the provider's quota on this node."`
-	Attempts  int     `json:"attempts" doc:"How often it was sent to the provider."`
-	Hedge     string  `json:"hedge,omitempty" doc:"won, lost or skipped, if a hedge was due."`
+	Waited    float64 `json:"waited_ms,omitempty" doc:"How long the request waited, or would wait, for provider quota."`
+	Waiting   int64   `json:"waiting,omitempty" doc:"Other requests queued for the provider's quota on this node."`
+	Attempts  int     `json:"attempts" doc:"The number of upstream attempts."`
+	Hedge     string  `json:"hedge,omitempty" doc:"The result of hedging, if it was triggered: won, lost or skipped."`
 	Tries     []Try   `json:"tries,omitempty" doc:"The last 8 attempts, the newest last."`
 	Account   string  `json:"account,omitempty" doc:"The account that was charged, or would be."`
 	Key       string  `json:"key,omitempty" doc:"The name of the account's key."`
-	Units     float64 `json:"units,omitempty" doc:"What it has cost the account, or would cost it."`
+	Units     float64 `json:"units,omitempty" doc:"Quota units that were, or would be, charged to the account."`
 	// Destination is where the request would be sent, without the key.
-	Destination string `json:"destination,omitempty" doc:"Where it would be sent, with the key hidden."`
+	Destination string `json:"destination,omitempty" doc:"The upstream URL that the request would be sent to, with the API key redacted."`
 
 	Limits   []Limit   `json:"limits,omitempty" doc:"The limits, in the order in which they are checked."`
 	Cache    Cache     `json:"cache"`
-	Chain    *Chain    `json:"chain,omitempty" doc:"The blockchain that a JSON-RPC request is about."`
-	Accounts []Account `json:"accounts,omitempty" doc:"The accounts that could have served it."`
+	Chain    *Chain    `json:"chain,omitempty" doc:"The state of the blockchain that a JSON-RPC request targets."`
+	Accounts []Account `json:"accounts,omitempty" doc:"The accounts that could have served the request."`
 	Breaker  Breaker   `json:"breaker"`
 
-	Cause string `json:"cause" doc:"Why it got this response, in a sentence."`
-	Said  []Said `json:"said" nullable:"false" doc:"What each stage has decided, in the order of processing."`
+	Cause string `json:"cause" doc:"A one-sentence explanation of the response."`
+	Said  []Said `json:"said" nullable:"false" doc:"The decision of each stage, in processing order."`
 }
 
 // Try is one attempt to have the provider answer.
 type Try struct {
 	Account string  `json:"account,omitempty"`
 	Key     string  `json:"key,omitempty"`
-	Status  int     `json:"status" doc:"The status of the provider's response; 0 if none came."`
+	Status  int     `json:"status" doc:"The upstream status code; 0 if no response was received."`
 	Outcome string  `json:"outcome" doc:"The attempt's outcome, as in the metric api_proxy_upstream_attempts_total." example:"timeout"`
 	Latency float64 `json:"latency_ms"`
 	Hedge   bool    `json:"hedge,omitempty" doc:"The attempt ran concurrently with the previous one."`
@@ -104,7 +104,7 @@ const (
 type Limit struct {
 	Name    string  `json:"name" example:"per_ip"`
 	Verdict string  `json:"verdict" enum:"passed,refused,delayed,waived," doc:"The limit's decision; empty if it was not checked or the request was not charged to it."`
-	Left    int64   `json:"left" doc:"Remaining requests or units on this node. For a day or month, the remainder of the whole cluster."`
+	Left    int64   `json:"left" doc:"Remaining requests or units on this node. For a daily or monthly quota, the amount remaining cluster-wide."`
 	Wait    float64 `json:"wait_s,omitempty" doc:"Seconds until the limit admits a request again."`
 	Closed  bool    `json:"closed,omitempty" doc:"The provider has reported that the quota is exhausted."`
 }
@@ -113,10 +113,10 @@ type Limit struct {
 type Cache struct {
 	Answer   string `json:"answer" enum:"hit,stale,merged,miss,bypass," doc:"The cache result, as in the access log; empty without a lookup."`
 	Why      string `json:"why,omitempty" doc:"Why the request was forwarded, as in Cache-Status."`
-	Degraded string `json:"degraded,omitempty" doc:"Why a stored response was served in place of the provider's."`
-	Age      int64  `json:"age_s,omitempty" doc:"The age of the stored response, in seconds."`
+	Degraded string `json:"degraded,omitempty" doc:"Why a cached response was served as a fallback."`
+	Age      int64  `json:"age_s,omitempty" doc:"The age of the cached response, in seconds."`
 
-	Assembled bool `json:"assembled,omitempty" doc:"The response was assembled from stored items."`
+	Assembled bool `json:"assembled,omitempty" doc:"True if the response was assembled from cached items."`
 	AddedIDs  int  `json:"added_ids,omitempty" doc:"How many ids were added to the upstream request."`
 }
 
@@ -126,9 +126,9 @@ type Chain struct {
 	HeadAge      float64  `json:"head_age_s" doc:"Seconds since the node learned of that block."`
 	Confirmed    bool     `json:"confirmed" doc:"A poll has confirmed that block within latest_ttl."`
 	Finalized    uint64   `json:"finalized,omitempty"`
-	PollRequests uint64   `json:"poll_requests" doc:"Requests that this node has sent to follow the provider's chains, since it started."`
-	PollUnits    float64  `json:"poll_units" doc:"What those requests have cost."`
-	OwnFields    bool     `json:"own_fields,omitempty" doc:"The request has header fields that could choose the network, so chain: evm does not apply to it."`
+	PollRequests uint64   `json:"poll_requests" doc:"Requests that this node has sent since startup to track the provider's chain heads."`
+	PollUnits    float64  `json:"poll_units" doc:"Quota units used by those requests."`
+	OwnFields    bool     `json:"own_fields,omitempty" doc:"True if the request has headers that could select a different network, so chain: evm does not apply."`
 	WrongChain   []string `json:"wrong_chain,omitempty" doc:"Upstreams that are not used because they serve another chain."`
 }
 
@@ -149,7 +149,7 @@ type Key struct {
 // Breaker is the provider's breaker when the request ended.
 type Breaker struct {
 	State    string  `json:"state" enum:"closed,open,half_open," doc:"The breaker's state; empty if no provider matches."`
-	Failures int     `json:"failures,omitempty" doc:"Failed attempts in a row."`
+	Failures int     `json:"failures,omitempty" doc:"Consecutive failed attempts."`
 	Wait     float64 `json:"wait_s,omitempty" doc:"Seconds until the provider is tried again."`
-	Forced   string  `json:"forced,omitempty" doc:"Who has set the state, and why."`
+	Forced   string  `json:"forced,omitempty" doc:"The author and reason of a manual override."`
 }

@@ -12,10 +12,10 @@ import (
 // Account is whose quota the requests to a provider use. Amounts are in the plan's unit.
 type Account struct {
 	Name    string   `json:"name" doc:"The account's name at this provider."`
-	Shared  string   `json:"shared,omitempty" doc:"The account's own name, if providers refer to it by use. All that do have one quota."`
+	Shared  string   `json:"shared,omitempty" doc:"The name of the shared account, if providers reference it with the use setting. Those providers share one quota."`
 	Plan    string   `json:"plan"`
 	Unit    string   `json:"unit" doc:"The name of the plan's unit, such as credits."`
-	State   string   `json:"state" enum:"ok,paused,spent,no_key,throttled,unaccounted" doc:"paused: by an operator. unaccounted: it serves, but a window has unaccounted units. throttled: the provider has closed a short window. spent: a window has less left than most requests cost, or the provider says that it is used up, until it resets. no_key: none of its keys can be used at all nodes."`
+	State   string   `json:"state" enum:"ok,paused,spent,no_key,throttled,unaccounted" doc:"paused: paused by an operator. unaccounted: serving, but lost nodes may have used quota without reporting it. throttled: temporarily rate limited by the provider. spent: a window's remaining quota is below the cost of a typical request, or the provider reports it as exhausted. no_key: no key is usable on all nodes."`
 	Windows []Window `json:"windows" nullable:"false" doc:"The windows, longest first."`
 	Keys    []Key    `json:"keys" nullable:"false" doc:"The account's keys, in order of use."`
 	Breaker *Breaker `json:"breaker" doc:"The account's circuit breaker, or null if it has no upstream of its own."`
@@ -43,20 +43,20 @@ type Window struct {
 	Name        string     `json:"name"`
 	Limit       float64    `json:"limit"`
 	Used        float64    `json:"used" doc:"Used units. For a window that refills continuously, its capacity minus the available units."`
-	Foreign     float64    `json:"foreign" doc:"The part of used that was spent outside this cluster, according to an operator. Negative if the entered total is below the cluster's count."`
+	Foreign     float64    `json:"foreign" doc:"The portion of used that an operator or the provider reported as consumed outside this cluster. Negative if the reported total is below the cluster's count."`
 	Reserved    float64    `json:"reserved" doc:"Unspent units that are allocated to nodes, or about to be. Not included in used."`
-	Standby     float64    `json:"standby,omitempty" doc:"Units of a period that nodes may still spend without a controller. Not included in used or reserved."`
-	Unaccounted float64    `json:"unaccounted,omitempty" doc:"Units of a period that lost or crashed nodes may have spent. Not included in used. They are withheld, except for standby shares if cluster.lost_after is set, and estimates beyond a tenth of the limit."`
-	NoStandby   int        `json:"nodes_without_standby,omitempty" doc:"How many nodes refuse all requests without a controller, because the window is too small to give each node a standby share."`
+	Standby     float64    `json:"standby,omitempty" doc:"Quota units that nodes may still spend in this period if no controller is reachable. Not included in used or reserved."`
+	Unaccounted float64    `json:"unaccounted,omitempty" doc:"Quota units that lost or crashed nodes may have spent in this period. Not included in used. They are not reallocated, except for standby shares if cluster.lost_after is set, and estimates above 10% of the limit."`
+	NoStandby   int        `json:"nodes_without_standby,omitempty" doc:"The number of nodes that would refuse all requests during a controller outage, because the quota is too small to give each node a standby share."`
 	ResetsAt    *time.Time `json:"resets_at" doc:"When the window resets; null if it refills continuously."`
-	Forecast    *time.Time `json:"forecast_at" doc:"When it will be spent at the pace of the last day, or of the last hour for windows of up to a day; null if not before resets_at."`
-	Closed      *Closed    `json:"closed,omitempty" doc:"Present while a response of the provider keeps the window closed."`
-	Stated      *Stated    `json:"stated,omitempty" doc:"The limit that the provider states, if it differs from the configured one. The lower of the two applies, and is shown in limit."`
+	Forecast    *time.Time `json:"forecast_at" doc:"When the quota will run out at the usage rate of the last day (the last hour for windows of up to a day); null if it lasts until resets_at."`
+	Closed      *Closed    `json:"closed,omitempty" doc:"Present while requests are blocked because the provider reported this window's quota or rate limit as exceeded."`
+	Stated      *Stated    `json:"stated,omitempty" doc:"The limit reported by the provider, if it differs from the configured one. The lower of the two applies, and is shown in limit."`
 
 	BeganAt time.Time `json:"began_at,omitzero" doc:"When the window was last reset; absent if it refills continuously."`
 
-	Pacing        *Pacing `json:"pacing,omitempty" doc:"Present while older data is served so that the window lasts."`
-	PacingCommand string  `json:"pacing_command,omitempty" doc:"The command that turns pacing on, if the window will be spent early and pacing can help."`
+	Pacing        *Pacing `json:"pacing,omitempty" doc:"Present while pacing extends cache TTLs to make the quota last until it resets."`
+	PacingCommand string  `json:"pacing_command,omitempty" doc:"The command that enables pacing, if the quota will run out early and pacing can help."`
 }
 
 // Stated is a limit that the provider has stated for a window.
@@ -64,7 +64,7 @@ type Stated struct {
 	Limit      float64 `json:"limit"`
 	Configured float64 `json:"configured"`
 	Source     string  `json:"source" doc:"The source of the limit: a header name, or the text 'usage probe'."`
-	Adopt      string  `json:"adopt,omitempty" doc:"The command that makes a higher limit the configured one."`
+	Adopt      string  `json:"adopt,omitempty" doc:"The command that raises the configured limit to the one that the provider reports."`
 }
 
 // IsHigher reports whether the provider allows more than is used of it.
@@ -86,8 +86,8 @@ func describeStated(c wire.StoredClosure, plan string, w config.Window) *Stated 
 type Closed struct {
 	Reason  string     `json:"reason" doc:"slow_down, spent or bad_key; total_unknown on a standalone node whose periods.json was damaged."`
 	Message string     `json:"message,omitempty" doc:"The provider's error message."`
-	Until   *time.Time `json:"until" doc:"null: until a trial succeeds."`
-	TrialAt *time.Time `json:"trial_at" doc:"When a trial request is next allowed; null if the closure ends earlier."`
+	Until   *time.Time `json:"until" doc:"When the block expires; null if it lasts until a trial request succeeds."`
+	TrialAt *time.Time `json:"trial_at" doc:"When the next trial request is allowed; null if the block expires first."`
 }
 
 func describeClosed(c wire.StoredClosure) *Closed {
@@ -101,12 +101,12 @@ func describeClosed(c wire.StoredClosure) *Closed {
 // Key is a key of an account, by its name.
 type Key struct {
 	Name   string     `json:"name"`
-	State  string     `json:"state" enum:"ok,missing,disabled,rejected" doc:"missing: a node does not have it. disabled: by an operator. rejected: the provider does not accept it."`
+	State  string     `json:"state" enum:"ok,missing,disabled,rejected" doc:"missing: not set on at least one node. disabled: disabled by an operator. rejected: rejected by the provider."`
 	Since  *time.Time `json:"since" doc:"When the key entered this state; null if unknown."`
 	Reason string     `json:"reason"`
 	Closed *Closed    `json:"closed,omitempty" doc:"Why the provider has rejected the key, and when it is tried again."`
 
-	Verdict Verdict `json:"verdict,omitzero" doc:"Whether the provider accepts the key. Absent if the key is not in use or has no secret, or the nodes are of an older release."`
+	Verdict Verdict `json:"verdict,omitzero" doc:"Whether the provider accepts the key. Absent if the key is not in use or has no secret, or the nodes run an older release."`
 }
 
 // The states of a key.

@@ -15,8 +15,8 @@ type Adoptable struct {
 	Plan     string   `json:"plan,omitempty"`
 	Provider string   `json:"provider,omitempty"`
 	Preset   string   `json:"preset,omitempty" doc:"The provider's recorded preset."`
-	Possible []string `json:"possible_presets,omitempty" doc:"The presets that the provider resembles, if none is recorded. Nothing is adopted until a command names one."`
-	Command  string   `json:"command" doc:"The command that adopts the settings. It has the word PRESET if several presets are possible."`
+	Possible []string `json:"possible_presets,omitempty" doc:"Candidate presets for a provider without a recorded preset. Choose one with apiproxy config adopt."`
+	Command  string   `json:"command" doc:"The command that adopts the settings. It contains the placeholder PRESET if there are several candidates."`
 }
 
 // AdoptableIn lists what a configuration can adopt: plans, providers with a recorded preset, and

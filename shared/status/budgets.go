@@ -6,14 +6,14 @@ import "apiproxy.internal/shared/period"
 type Budget struct {
 	Caller   string         `json:"caller"`
 	Provider string         `json:"provider"`
-	Unit     string         `json:"unit" doc:"The unit of the provider's plan; requests without one."`
+	Unit     string         `json:"unit" doc:"The unit of the provider's plan, or requests if it has no plan."`
 	Windows  []BudgetWindow `json:"windows" nullable:"false" doc:"The windows, longest first."`
 }
 
 // BudgetWindow is a window of a budget.
 type BudgetWindow struct {
 	Window
-	Enforced bool `json:"enforced" doc:"false: requests beyond the limit are only counted and logged."`
+	Enforced bool `json:"enforced" doc:"If false, requests over the limit are counted and logged, but not refused."`
 }
 
 func describeBudgets(c Cluster) (all []Budget) {

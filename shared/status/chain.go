@@ -14,8 +14,8 @@ type Chain struct {
 	Head           uint64   `json:"head,omitempty" doc:"The newest block that a node knows of; absent if it is unknown."`
 	HeadAgeSeconds float64  `json:"head_age_seconds,omitempty" doc:"Time since a node learned of that block. It also grows while the provider has no traffic."`
 	Finalized      uint64   `json:"finalized,omitempty" doc:"The newest finalized block; absent if it is unknown."`
-	PollRequests   uint64   `json:"poll_requests" doc:"Requests that the running nodes have sent to follow the chain, since each started."`
-	PollUnits      float64  `json:"poll_units" doc:"What those requests have cost in the unit of the plan; 0 without a plan."`
+	PollRequests   uint64   `json:"poll_requests" doc:"Requests that the running nodes have sent since startup to track the chain head."`
+	PollUnits      float64  `json:"poll_units" doc:"Quota units used by those requests; 0 if the provider has no plan."`
 	WrongChain     []string `json:"wrong_chain,omitempty" doc:"Upstreams that are not used because their chain id differs from that of the first account."`
 }
 

@@ -10,8 +10,8 @@ import (
 
 // Pacing says how old the data is that the cache serves so that a window lasts.
 type Pacing struct {
-	AgeSeconds   float64 `json:"age_seconds" doc:"Stored responses are served up to this age, or for their own lifetime if that is longer."`
-	Insufficient bool    `json:"insufficient" doc:"max_age is not enough: at its recent pace, or with one request per max_age, the window is spent before it resets."`
+	AgeSeconds   float64 `json:"age_seconds" doc:"The maximum age of cached responses under pacing; a longer TTL still applies."`
+	Insufficient bool    `json:"insufficient" doc:"True if the quota will run out before it resets despite pacing, either at the recent usage rate or at one request per max_age."`
 }
 
 // Minutes is the age, rounded up.

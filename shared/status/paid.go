@@ -16,9 +16,9 @@ type Paid struct {
 	Reason    string  `json:"reason"`
 	Header    string  `json:"header,omitempty" doc:"The header's name, if the reason is header. Omitted if there are too many names or this one is unusual."`
 	Requests  int64   `json:"requests"`
-	Units     float64 `json:"units" doc:"The cost of these requests; one for each request without a plan."`
-	Ratio     float64 `json:"ratio" doc:"Their fraction of the provider's units, 0 to 1."`
-	Avoidable bool    `json:"avoidable,omitempty" doc:"There is a remedy that the configuration does not have yet."`
+	Units     float64 `json:"units" doc:"The cost of these requests in quota units; 1 per request if the provider has no plan."`
+	Ratio     float64 `json:"ratio" doc:"These requests' fraction of the units charged by the provider, 0 to 1."`
+	Avoidable bool    `json:"avoidable,omitempty" doc:"True if a configuration change could avoid these upstream requests."`
 }
 
 // addPaid adds the counts of one node to sums.

@@ -19,9 +19,9 @@ type Problem struct {
 	Level    string      `json:"level" enum:"bad,warn"`
 	Text     string      `json:"text"`
 	About    string      `json:"about" doc:"provider, caller, node, plan, store, config or requests."`
-	Subjects []string    `json:"subjects,omitempty" doc:"Names, such as alchemy or alchemy/main."`
+	Subjects []string    `json:"subjects,omitempty" doc:"The names of the affected resources, such as alchemy or alchemy/main."`
 	Detail   string      `json:"detail,omitempty"`
-	Effects  []Attention `json:"effects,omitempty" doc:"What callers experience because of it."`
+	Effects  []Attention `json:"effects,omitempty" doc:"The problem's impact on callers."`
 	Remedy   string      `json:"remedy,omitempty"`
 	Command  string      `json:"command,omitempty"`
 }

@@ -17,15 +17,15 @@ type Document struct {
 	Nodes       []Node              `json:"nodes"`
 	Limits      Limits              `json:"limits"`
 	Providers   map[string]Provider `json:"providers"`
-	Budgets     []Budget            `json:"budgets,omitempty" doc:"What callers may use, by caller and provider."`
+	Budgets     []Budget            `json:"budgets,omitempty" doc:"Budgets and their usage, by caller and provider."`
 
-	Outcomes       Outcomes          `json:"outcomes_per_second,omitzero" doc:"All requests, also those that match no provider. Absent without requests."`
-	Attention      []Attention       `json:"attention,omitempty" doc:"The causes that keep many requests of a provider or caller from being served."`
-	Unresolved     []Attention       `json:"unresolved,omitempty" doc:"Why the last requests of providers or callers were not served. An entry stays until one is served, for at most a day."`
+	Outcomes       Outcomes          `json:"outcomes_per_second,omitzero" doc:"Outcomes of all requests, including those that match no provider. Absent if there is no traffic."`
+	Attention      []Attention       `json:"attention,omitempty" doc:"Error causes that affect a large fraction of a provider's or caller's requests."`
+	Unresolved     []Attention       `json:"unresolved,omitempty" doc:"Why the most recent requests of a provider or caller were not served. An entry is cleared by a successful request, or after a day."`
 	Problems       []Problem         `json:"problems,omitempty" doc:"The problems that need attention, most severe first, as the page and apiproxy status show them. Absent if there are none."`
 	Callers        []Caller          `json:"callers,omitempty" doc:"Sorted by name."`
-	CallersPartial bool              `json:"callers_partial,omitempty" doc:"The rates of callers may be too low: a node has more than 50 active callers, or is of an older release."`
-	Unserved       []UnservedRequest `json:"recent_unserved,omitempty" doc:"The latest request of each caller, provider and cause that was not served; the newest 10."`
+	CallersPartial bool              `json:"callers_partial,omitempty" doc:"True if per-caller rates may be underreported, because a node has more than 50 active callers or runs an older release."`
+	Unserved       []UnservedRequest `json:"recent_unserved,omitempty" doc:"The latest unsuccessful request for each combination of caller, provider and cause; limited to the 10 most recent."`
 
 	// Controllers are those on an external NATS, the one that leads first.
 	Controllers []Controller `json:"controllers,omitempty"`
@@ -33,7 +33,7 @@ type Document struct {
 	// where there is one server.
 	Stores []Store `json:"stores,omitempty"`
 	// Withheld are the shares of silent nodes.
-	Withheld []Withheld `json:"withheld,omitempty" doc:"Shares of silent nodes, which the other nodes cannot use."`
+	Withheld []Withheld `json:"withheld,omitempty" doc:"Rate limit shares held by unresponsive nodes, which other nodes cannot use."`
 
 	Adoptable []Adoptable `json:"adoptable,omitempty" doc:"Plans and providers for which the controller's catalog has newer settings; at most 50."`
 }
@@ -42,9 +42,9 @@ type Document struct {
 type Withheld struct {
 	Node          string  `json:"node"`
 	Limit         string  `json:"limit"`
-	Rate          float64 `json:"rate" doc:"Requests or units per second, at most."`
+	Rate          float64 `json:"rate" doc:"The maximum rate, in requests or units per second."`
 	Ratio         float64 `json:"ratio" doc:"Fraction of the limit's rate, 0 to 1."`
-	EndsInSeconds float64 `json:"ends_in_seconds" doc:"Time until the node's lease ends and the share is free."`
+	EndsInSeconds float64 `json:"ends_in_seconds" doc:"Time until the node's lease expires and its share is released."`
 }
 
 // WithheldByNode is the largest Ratio of each node that has not left; 0 if it withholds nothing.
@@ -117,8 +117,8 @@ type Config struct {
 	UpdatedAt time.Time `json:"updated_at"`
 	Author    string    `json:"author"`
 
-	FileProblem string `json:"file_problem,omitempty" doc:"Why an edit of the configuration file of the leader or of a standalone node is not applied; absent if there is no such edit."`
-	Drift       *Drift `json:"drift,omitempty" doc:"Where commands have made the configuration differ from the file that was applied last; absent if nowhere."`
+	FileProblem string `json:"file_problem,omitempty" doc:"Why the edited configuration file of the leader or standalone node has not been applied; absent if no edit is pending."`
+	Drift       *Drift `json:"drift,omitempty" doc:"Settings changed through the CLI or API that differ from the last applied file; absent if there are none."`
 }
 
 // The states of a node.
@@ -213,11 +213,11 @@ type Provider struct {
 	RequestsPerSecond float64  `json:"requests_per_second"`
 	AttemptsPerSecond float64  `json:"attempts_per_second"` // that were sent to the provider
 	// Outcomes divide RequestsPerSecond by what callers have experienced.
-	Outcomes Outcomes `json:"outcomes_per_second,omitzero" doc:"Requests per second by outcome; absent without requests."`
+	Outcomes Outcomes `json:"outcomes_per_second,omitzero" doc:"Requests per second by outcome; absent if there is no traffic."`
 	// LastHour and LastSuccess tell whether a provider with few requests works.
-	LastHour        Counts    `json:"last_hour,omitzero" doc:"The requests of the last hour, at the nodes that run now. Absent without requests."`
+	LastHour        Counts    `json:"last_hour,omitzero" doc:"Requests in the last hour on the currently running nodes. Absent if there were none."`
 	LastSuccess     time.Time `json:"last_success_at,omitzero" doc:"When the provider last served a request. Cache hits do not count. Absent if it has not since the nodes started."`
-	UnresolvedCause string    `json:"unresolved_cause,omitempty" doc:"Why its last requests were not served."`
+	UnresolvedCause string    `json:"unresolved_cause,omitempty" doc:"Why the caller's most recent requests were not served."`
 	// SuccessRatio is the part of the attempts of the last seconds that did not fail by
 	// the provider's fault; 1 without attempts. What we refuse is not in it.
 	SuccessRatio     float64 `json:"success_ratio"`
@@ -235,13 +235,13 @@ type Provider struct {
 
 	Chain *Chain `json:"chain,omitempty" doc:"The blockchain behind a JSON-RPC provider."`
 	// ItemBackOffs are paths of cache_items.
-	ItemBackOffs []string `json:"item_backoffs,omitempty" doc:"Routes of cache_items on which a node adds no ids for a while, because the provider rejected an enlarged request."`
+	ItemBackOffs []string `json:"item_backoffs,omitempty" doc:"cache_items routes on which a node has temporarily stopped adding ids to upstream requests, because the provider rejected such a request."`
 	// Accounts are whose quotas the requests use; none if the provider has no plan.
 	Accounts []Account `json:"accounts" nullable:"false" doc:"The provider's accounts; none if the provider has no plan."`
 
 	URL      string `json:"url,omitempty" doc:"The provider's base URL at a live node, or only its prefix if no node is live."`
-	Upstream string `json:"upstream,omitempty" doc:"Scheme and host. An ellipsis replaces what could be a secret, such as the path."`
-	Paid     []Paid `json:"paid_last_day,omitempty" doc:"Why the cache could not serve the charged requests of the last 24 hours, the most expensive reason first. A node's counts begin at its start."`
+	Upstream string `json:"upstream,omitempty" doc:"The upstream's scheme and host. Parts that may contain a secret, such as the path, are replaced by an ellipsis."`
+	Paid     []Paid `json:"paid_last_day,omitempty" doc:"Billed requests of the last 24 hours by cache miss reason, most expensive first. A node's counts reset when it restarts."`
 }
 
 // Refused are the requests to a provider that we refused, per second, by cause.

@@ -14,8 +14,8 @@ import (
 // Difference is one value that differs between two documents.
 type Difference struct {
 	Path string          `json:"path" example:"rate_limit.global.rate"` // as in the problems of package config
-	Old  json.RawMessage `json:"old,omitempty" doc:"The value in force; absent if there is none."`
-	New  json.RawMessage `json:"new,omitempty" doc:"The value that the change would bring into force; absent if there would be none."`
+	Old  json.RawMessage `json:"old,omitempty" doc:"The current value; absent if unset."`
+	New  json.RawMessage `json:"new,omitempty" doc:"The value after the change; absent if it would be unset."`
 }
 
 // String is one line for a log: "rate_limit.per_ip.rate: 100 -> 5". It does not have

@@ -36,18 +36,18 @@ type Kind struct {
 // Kinds are all events that there are. The API's description is made from them, and a
 // test compares docs/reference/observability.md with them.
 var Kinds = []Kind{
-	{Breaker, "a breaker of the cluster changed its state", BreakerData{}, ""},
+	{Breaker, "a cluster-wide circuit breaker changed state", BreakerData{}, ""},
 	{ConfigPublished, "a revision was published", ConfigPublishedData{}, ""},
-	{ConfigApplied, "a node runs a revision, or refused a newer one", ConfigAppliedData{}, ""},
+	{ConfigApplied, "a node applied a revision, or rejected a newer one", ConfigAppliedData{}, ""},
 	{NodeJoined, "a node has started or reconnected", NodeData{}, ""},
 	{NodeLeft, "a node is gone", NodeData{}, "warn"},
 	{NodeRefused, "a process uses the id of another live node", NodeData{}, "warn"},
-	{LimitExhausted, "a limit began to refuse; again only after 30 s without a refusal", LimitExhaustedData{}, "warn"},
+	{LimitExhausted, "a limit started refusing requests; repeated only after 30 s without a refusal", LimitExhaustedData{}, "warn"},
 	{QuotaWarning, "a window has reached the warning level of its plan or budget; once in each period", QuotaWarningData{}, "warn"},
-	{AccountClosed, "an account, one of its keys or windows is not used for a minute or more, because of the provider's response or an operator's command; also a disabled caller or token, as `callers/NAME`", AccountData{}, "warn"},
-	{AccountOpened, "an operator has brought an account, a key, a window, a caller or a token back", AccountData{}, ""},
-	{CachePurged, "an operator purged stored responses", CachePurgedData{}, ""},
-	{StoreDamaged, "an entry of NATS's store could not be used and was replaced", StoreDamagedData{}, "bad"},
+	{AccountClosed, "an account, key or quota window is blocked for a minute or more, because of the provider's response or an operator's command; also a disabled caller or token, as `callers/NAME`", AccountData{}, "warn"},
+	{AccountOpened, "an operator re-enabled an account, key, quota window, caller or token", AccountData{}, ""},
+	{CachePurged, "an operator purged cached responses", CachePurgedData{}, ""},
+	{StoreDamaged, "a corrupt or invalid entry in the NATS store was replaced", StoreDamagedData{}, "bad"},
 }
 
 // KindOf is the kind of that name, the zero Kind if there is none.

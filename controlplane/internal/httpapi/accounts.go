@@ -38,7 +38,7 @@ func (s *Server) getAccounts(context.Context, *struct{}) (*accountsOutput, error
 
 // use is the body of a correction.
 type use struct {
-	Used config.Units `json:"used" range:"0..1000G" doc:"Units that are used since the window began, by the provider's count."`
+	Used config.Units `json:"used" range:"0..1000G" doc:"Quota units used since the start of the window, as counted by the provider."`
 }
 
 type usedInput struct {
@@ -104,8 +104,8 @@ func (s *Server) putUsed(ctx context.Context, in *usedInput) (*usedOutput, error
 }
 
 func (s *Server) registerAccounts(a *api) {
-	handle(a, a.operation("list-accounts", "GET /api/v1/accounts", "accounts", "The accounts of the providers that have a plan: the usage of each window, and the keys by name"), s.getAccounts)
-	put := a.operation("put-used", "PUT /api/v1/accounts/{provider}/{account}/windows/{window}/used", "accounts", "Set the used total of a window to the provider's figure",
+	handle(a, a.operation("list-accounts", "GET /api/v1/accounts", "accounts", "List the accounts of providers with a plan, with quota usage and key names"), s.getAccounts)
+	put := a.operation("put-used", "PUT /api/v1/accounts/{provider}/{account}/windows/{window}/used", "accounts", "Set a quota window's usage to the value reported by the provider",
 		http.StatusNotFound, http.StatusConflict, http.StatusServiceUnavailable, http.StatusGatewayTimeout)
 	handle(a, put, s.putUsed)
 	a.body(put, true, a.schemaOf(reflect.TypeFor[use]()))

@@ -9,8 +9,8 @@ import (
 
 type adoptInput struct {
 	PublishParams
-	IfMatch string `header:"If-Match" doc:"The ETag of the configuration that the change is meant for; without it, for whatever is in force." example:"\"3\""`
-	Name    string `query:"name" doc:"One plan, or one provider with its plan; without it, all built-in plans and all providers with a recorded preset."`
+	IfMatch string `header:"If-Match" doc:"Apply the change only if this ETag is current. If omitted, the change is unconditional." example:"\"3\""`
+	Name    string `query:"name" doc:"The plan to update, or the provider to update along with its plan. Defaults to all built-in plans and all providers with a recorded preset."`
 	Preset  string `query:"preset" doc:"The preset of that provider, if none is recorded."`
 }
 

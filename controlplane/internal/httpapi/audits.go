@@ -30,7 +30,7 @@ type Audits interface {
 
 type auditsOutput struct {
 	Body struct {
-		Entries []Audit `json:"entries" nullable:"false" doc:"The last writes, newest first."`
+		Entries []Audit `json:"entries" nullable:"false" doc:"The most recent write requests, newest first."`
 	} `nameHint:"Audits"`
 }
 

@@ -145,11 +145,11 @@ type Purged struct {
 // PurgedNode is a node that has purged.
 type PurgedNode struct {
 	ID      string `json:"id"`
-	Entries int    `json:"entries" doc:"Cached responses that the node has removed: by this purge, or because it was cut off before and has cleared its cache."`
+	Entries int    `json:"entries" doc:"Cached responses that the node removed, either in this purge or by clearing its cache after a disconnection."`
 }
 
 // Node is a node of the cluster and what it may spend.
 type Node struct {
 	status.Node
-	Shares map[string]status.Share `json:"shares" doc:"The node's part of each limit, by the name of the limit: global, per_ip or a provider."`
+	Shares map[string]status.Share `json:"shares" doc:"The node's share of each rate limit, keyed by limit name: global, per_ip or a provider."`
 }

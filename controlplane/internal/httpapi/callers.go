@@ -31,7 +31,7 @@ type callerTokenInput struct {
 type SuspendCallerInput struct {
 	ChangeHeaders
 	Caller string `path:"caller" doc:"The name of a caller." example:"checkout"`
-	Wait   string `query:"wait" doc:"Wait up to this long (at most 60s) until every live node has the change." example:"5s"`
+	Wait   string `query:"wait" doc:"Wait up to this long (at most 60s) until every live node has applied the change." example:"5s"`
 }
 
 type suspendTokenInput struct {
@@ -57,7 +57,7 @@ func (s *Server) addCaller(ctx context.Context, in *CallerInput) (*published, er
 	}
 	return s.patchCaller(ctx, in.Caller, token, func(doc *config.Document) (any, error) {
 		if doc.Callers[in.Caller] != nil {
-			return nil, refuse(http.StatusConflict, "There is a caller of this name already; rotate gives it a new token, and its settings are in the configuration.")
+			return nil, refuse(http.StatusConflict, "A caller with this name already exists; use apiproxy callers rotate to issue a new token, or edit its settings in the configuration.")
 		}
 		return settings, nil
 	})
@@ -173,7 +173,7 @@ func (s *Server) patchCaller(ctx context.Context, name string, token *issuedToke
 
 func (s *Server) registerCallers(a *api) {
 	const one, token = callersPath + "/{caller}", callersPath + "/{caller}/tokens/{token}"
-	handle(a, a.operation("list-callers", "GET "+callersPath, "callers", "The callers, their tokens by name, and their budgets", http.StatusServiceUnavailable), s.getCallers)
+	handle(a, a.operation("list-callers", "GET "+callersPath, "callers", "List callers with their token names and budgets", http.StatusServiceUnavailable), s.getCallers)
 
 	add := a.operation("add-caller", "POST "+one, "callers", "Add a caller; its token is shown once", with(publishing, http.StatusConflict)...)
 	handle(a, add, s.addCaller)
@@ -185,13 +185,13 @@ func (s *Server) registerCallers(a *api) {
 
 	codes := []int{http.StatusNotFound, http.StatusServiceUnavailable, http.StatusGatewayTimeout, http.StatusInsufficientStorage}
 	body := a.schemaOf(reflect.TypeFor[order]())
-	for _, c := range []struct{ verb, state, summary string }{{"disable", "disabled", "Refuse the requests"}, {"enable", "ok", "Accept the requests"}} {
-		whole := a.operation(c.verb+"-caller", "POST "+one+"/"+c.verb, "callers", c.summary+" of a caller", codes...)
+	for _, c := range []struct{ verb, state, summary string }{{"disable", "disabled", "Disable"}, {"enable", "ok", "Enable"}} {
+		whole := a.operation(c.verb+"-caller", "POST "+one+"/"+c.verb, "callers", c.summary+" a caller", codes...)
 		handle(a, whole, func(ctx context.Context, in *SuspendCallerInput) (*suspendOutput, error) {
 			return s.suspend(ctx, Holder{Caller: in.Caller}, c.state)
 		})
 		a.body(whole, false, body)
-		single := a.operation(c.verb+"-token", "POST "+token+"/"+c.verb, "callers", c.summary+" with a token", codes...)
+		single := a.operation(c.verb+"-token", "POST "+token+"/"+c.verb, "callers", c.summary+" a token", codes...)
 		handle(a, single, func(ctx context.Context, in *suspendTokenInput) (*suspendOutput, error) {
 			return s.suspend(ctx, Holder{Caller: in.Caller, Token: in.Token}, c.state)
 		})

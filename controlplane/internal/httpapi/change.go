@@ -36,7 +36,7 @@ type ChangeHeaders struct {
 // PublishParams are what is taken by what leads to a new revision.
 type PublishParams struct {
 	ChangeHeaders
-	DryRun bool   `query:"dry_run" doc:"Check the change and show what it would change; publish nothing."`
+	DryRun bool   `query:"dry_run" doc:"Validate the change and return the diff without publishing it."`
 	Wait   string `query:"wait" doc:"Wait up to this long (at most 60s) until every live node has applied or refused the revision, and has returned its excess share of a lowered limit." example:"5s"`
 }
 
@@ -65,7 +65,7 @@ func (c *change) read(header http.Header, query url.Values) (problems []config.P
 	if query.Has("wait") {
 		wait, err := time.ParseDuration(query.Get("wait"))
 		if err != nil || wait < 0 || wait > maxWait {
-			bad("query.wait", "is not a time from 0s to 60s", "write a number with a unit, such as wait=5s")
+			bad("query.wait", "is not a duration from 0s to 60s", "write a number with a unit, such as wait=5s")
 		} else {
 			c.wait = wait
 		}

@@ -56,7 +56,7 @@ func (s *Server) deleteNode(ctx context.Context, in *nodeInput) (*nodeOutput, er
 
 type forgottenOutput struct {
 	Body struct {
-		Nodes []string `json:"nodes" nullable:"false" doc:"The ids of the nodes that were listed."`
+		Nodes []string `json:"nodes" nullable:"false" doc:"The ids of the restored nodes that were confirmed dead."`
 	} `nameHint:"ForgottenNodes"`
 }
 
@@ -79,7 +79,7 @@ type breaker struct {
 	State    string     `json:"state" enum:"closed,open,half_open"`
 	Failures int        `json:"failures" doc:"Consecutive failed requests."`
 	OpenedAt *time.Time `json:"opened_at"`
-	RetryAt  *time.Time `json:"retry_at" doc:"When probes begin."`
+	RetryAt  *time.Time `json:"retry_at" doc:"When the circuit breaker starts to allow probe requests."`
 	Forced   *hold      `json:"forced" doc:"The manual override, if an operator has set one."`
 }
 
@@ -120,7 +120,7 @@ func (s *Server) getBreakers(context.Context, *struct{}) (*breakersOutput, error
 // order is the body of an order to a breaker.
 type order struct {
 	Reason string          `json:"reason" required:"false" maxLength:"256" doc:"The reason, which is shown with the breaker."`
-	TTL    config.Duration `json:"ttl" required:"false" range:"1ms..720h" doc:"How long a trip holds; without it, until auto or reset. The other commands ignore it."`
+	TTL    config.Duration `json:"ttl" required:"false" range:"1ms..720h" doc:"How long a trip keeps the breaker open; if omitted, until auto or reset is called. Other operations ignore it."`
 }
 
 type orderInput struct {

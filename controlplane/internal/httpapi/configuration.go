@@ -20,7 +20,7 @@ func (d shownDocument) MarshalJSON() ([]byte, error) { return d.JSON(), nil }
 
 // Degraded is in the header of an answer that may lack the newest changes.
 type Degraded struct {
-	Degraded string `header:"X-Degraded" doc:"copy: the NATS store is unavailable, and this is the controller's copy, which may lack changes of other controllers. Without this field the response has every change that was acknowledged before the request."`
+	Degraded string `header:"X-Degraded" doc:"Set to copy if the NATS store is unavailable and the response comes from the controller's local copy, which may lack changes made through other controllers. If absent, the response includes every change acknowledged before the request."`
 }
 
 func degraded(p document.Published) (d Degraded) {
@@ -37,7 +37,7 @@ func showDocument(r document.Published) shownDocument {
 }
 
 type configInput struct {
-	IfNoneMatch string `header:"If-None-Match" doc:"The ETag of the document that the client has; the response is 304 if it is still in force."`
+	IfNoneMatch string `header:"If-None-Match" doc:"The ETag of the client's cached configuration; the response is 304 if it is still current."`
 }
 
 type configOutput struct {
@@ -62,7 +62,7 @@ func (s *Server) getConfig(ctx context.Context, _ *configInput) (*configOutput, 
 // PutInput is what a change needs that says what it is based on.
 type PutInput struct {
 	PublishParams
-	IfMatch string `header:"If-Match" required:"true" doc:"The ETag of the document that this one is based on; * for any." example:"\"3\""`
+	IfMatch string `header:"If-Match" required:"true" doc:"The ETag of the configuration being replaced; * matches any revision." example:"\"3\""`
 }
 
 func (s *Server) putConfig(ctx context.Context, _ *PutInput) (*published, error) {
@@ -90,7 +90,7 @@ func (s *Server) putConfig(ctx context.Context, _ *PutInput) (*published, error)
 
 type patchInput struct {
 	PublishParams
-	IfMatch string `header:"If-Match" doc:"The ETag of the document that the patch is meant for; without it the patch is for whatever is in force." example:"\"3\""`
+	IfMatch string `header:"If-Match" doc:"Apply the patch only if this ETag is current. If omitted, the patch is unconditional." example:"\"3\""`
 }
 
 func (s *Server) patchConfig(ctx context.Context, _ *patchInput) (*published, error) {
@@ -156,7 +156,7 @@ func (s *Server) getRevisions(ctx context.Context, _ *struct{}) (*revisionsOutpu
 
 // RevisionParam names a revision.
 type RevisionParam struct {
-	N string `path:"n" doc:"The number of a revision." pattern:"^[0-9]+$" example:"3"`
+	N string `path:"n" doc:"The revision number." pattern:"^[0-9]+$" example:"3"`
 }
 
 type revisionOutput struct {
@@ -164,7 +164,7 @@ type revisionOutput struct {
 		Entry
 		Changes *[]document.Difference `json:"changes,omitempty" doc:"The changes from the previous revision; absent if that revision is no longer stored."`
 		Config  shownDocument          `json:"config"`
-		Presets []config.PresetRecord  `json:"presets,omitempty" doc:"The presets that its providers were expanded from, as far as they are recorded."`
+		Presets []config.PresetRecord  `json:"presets,omitempty" doc:"The recorded presets that this revision's providers were expanded from."`
 	} `nameHint:"RevisionWithConfig"`
 }
 

@@ -30,7 +30,7 @@ func (s *Server) serveEvents(w http.ResponseWriter, r *http.Request) {
 	}
 	defer s.streams.Add(-1)
 	if s.streams.Add(1) > maxStreams {
-		refuse(http.StatusServiceUnavailable, "There are %d readers of events already; close some of them, such as open status pages.", maxStreams).
+		refuse(http.StatusServiceUnavailable, "The limit of %d event streams is reached; close some, such as open status pages.", maxStreams).
 			with("Retry-After", "10").write(w)
 		return
 	}

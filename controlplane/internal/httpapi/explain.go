@@ -50,7 +50,7 @@ func (s *Server) postExplain(ctx context.Context, _ *struct{}) (*previewOutput, 
 
 func (s *Server) registerExplain(a *api) {
 	handle(a, a.operation("explain-request", "GET "+explain.Path, "explain", "Explain the response to a request", http.StatusBadRequest, http.StatusUnauthorized, http.StatusNotFound), s.getExplain)
-	preview := a.operation("preview-request", "POST "+explain.Path, "explain", "Preview a request; nothing is sent and nothing charged", http.StatusNotFound, http.StatusServiceUnavailable)
+	preview := a.operation("preview-request", "POST "+explain.Path, "explain", "Preview a request without sending it or using quota", http.StatusNotFound, http.StatusServiceUnavailable)
 	handle(a, preview, s.postExplain)
 	a.body(preview, true, a.schemaOf(reflect.TypeFor[explain.Question]()))
 }

@@ -41,7 +41,7 @@ func (s *Server) getLimits(ctx context.Context, _ *struct{}) (*limitsOutput, err
 // LimitInput is what a change of a limit takes beside its body.
 type LimitInput struct {
 	PublishParams
-	IfMatch string `header:"If-Match" doc:"The ETag of the configuration that the change is meant for; without it, for whatever is in force." example:"\"3\""`
+	IfMatch string `header:"If-Match" doc:"Apply the change only if this ETag is current. If omitted, the change is unconditional." example:"\"3\""`
 }
 
 type providerLimitInput struct {

@@ -40,13 +40,13 @@ func newAPI(s *Server) *api {
 			// The version of the paths, not of the program: a description that
 			// changes with each build cannot be compared.
 			Version:     "v1",
-			Description: "Configuration, limits, accounts, nodes, breakers and caches of one API Proxy cluster. Every write needs the admin token, or one with a role that permits it; every refusal is a problem document (RFC 9457) that says what to do.",
+			Description: "Manages the configuration, rate limits, accounts, nodes, circuit breakers and caches of an API Proxy cluster. Writes require the admin token or a token with a sufficient role. Errors are returned as problem details (RFC 9457).",
 		},
 		Servers: []*huma.Server{{URL: "/", Description: "this control plane"}},
 		Components: &huma.Components{
 			Schemas: schemas,
 			SecuritySchemes: map[string]*huma.SecurityScheme{
-				bearerScheme: {Type: "http", Scheme: "bearer", Description: "The admin token, or that of a person. If none is configured, the control plane's own machine may write without one."},
+				bearerScheme: {Type: "http", Scheme: "bearer", Description: "The admin token or a personal token. If none is configured, writes from localhost need no token."},
 			},
 		},
 	}
@@ -147,7 +147,7 @@ func (a *api) body(op huma.Operation, required bool, schema *huma.Schema, types 
 		content[name] = &huma.MediaType{Schema: schema}
 	}
 	a.operationOf(op).RequestBody = &huma.RequestBody{
-		Description: fmt.Sprintf("At most 1 MiB; a document with all defaults written out at most %d bytes. JSON unless the Content-Type is application/yaml.", config.MaxSize),
+		Description: fmt.Sprintf("At most 1 MiB, and at most %d bytes after defaults are expanded. Parsed as JSON unless the Content-Type is application/yaml.", config.MaxSize),
 		Required:    required, Content: content,
 	}
 }

@@ -21,8 +21,8 @@ type Problem struct {
 	Title    string           `json:"title" example:"Bad Request"`
 	Status   int              `json:"status" example:"400"`
 	Detail   string           `json:"detail" doc:"What is wrong and what to do about it."`
-	Revision uint64           `json:"revision,omitempty" doc:"The revision in force, where the request named another one."`
-	Problems []config.Problem `json:"problems,omitempty" doc:"Everything that is wrong with the input, each with its path."`
+	Revision uint64           `json:"revision,omitempty" doc:"The current revision, if the request specified a different one."`
+	Problems []config.Problem `json:"problems,omitempty" doc:"All validation errors, each with the path of its field."`
 
 	header http.Header
 }
@@ -108,7 +108,7 @@ func answerTo(err error) (answer *Problem, logged bool) {
 	case errors.Is(err, ErrFull):
 		return refuse(http.StatusInsufficientStorage, "Nothing was changed: %v. Free space in the data folder of the control plane; reads still work.", err), true
 	}
-	return refuse(http.StatusInternalServerError, "The control plane could not do this; its log says why."), true
+	return refuse(http.StatusInternalServerError, "Internal error; see the control plane's log."), true
 }
 
 func writeJSON(w io.Writer, v any) error {

@@ -15,22 +15,22 @@ import (
 
 // published is the answer to a change of the configuration.
 type published struct {
-	ETag string `header:"ETag" doc:"The revision in force, for If-Match."`
+	ETag string `header:"ETag" doc:"The current revision, for If-Match."`
 	Body outcome
 }
 
 // outcome is what became of a change.
 type outcome struct {
-	Revision  uint64                 `json:"revision" doc:"The revision in force: the new one or, for a dry run or a change that changes nothing, the one that was there."`
+	Revision  uint64                 `json:"revision" doc:"The current revision: the new one, or the existing one after a dry run or a no-op."`
 	Unchanged bool                   `json:"unchanged,omitempty" doc:"The configuration already has these values, so nothing was published."`
-	Nodes     *int                   `json:"nodes,omitempty" doc:"With wait: the nodes that were live at publishing."`
-	Applied   *int                   `json:"applied,omitempty" doc:"With wait: how many of them run the revision."`
+	Nodes     *int                   `json:"nodes,omitempty" doc:"With wait: the number of nodes that were live when the revision was published."`
+	Applied   *int                   `json:"applied,omitempty" doc:"With wait: the number of those nodes that have applied the revision."`
 	Pending   []Pending              `json:"pending,omitempty" doc:"With wait: the nodes that have not applied the revision."`
-	DryRun    bool                   `json:"dry_run,omitempty" doc:"Nothing was published."`
-	Changes   *[]document.Difference `json:"changes,omitempty" doc:"With dry_run: what the change would change. A reload always has it."`
+	DryRun    bool                   `json:"dry_run,omitempty" doc:"True for a dry run, which publishes nothing."`
+	Changes   *[]document.Difference `json:"changes,omitempty" doc:"The configuration diff; returned for dry runs and reloads."`
 	Warnings  []config.Problem       `json:"warnings,omitempty" doc:"Settings that are valid, but may be mistakes."`
 
-	KeysReloaded bool `json:"keys_reloaded,omitempty" doc:"A reload published nothing, but the node of apiproxy run has read its keys again."`
+	KeysReloaded bool `json:"keys_reloaded,omitempty" doc:"True if a reload published no revision, but reloaded the API keys under apiproxy run."`
 
 	Token *issuedToken `json:"token,omitempty" doc:"The caller's new token. It is shown only here."`
 }

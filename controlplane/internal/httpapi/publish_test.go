@@ -110,7 +110,7 @@ func TestFailures(t *testing.T) {
 		{fmt.Errorf("%w: timeout", ErrUncertain), 504, "may or may not"},
 		{fmt.Errorf("%w: 12 bytes free", ErrFull), 507, "12 bytes free"},
 		{fmt.Errorf("%w: 700000 bytes", ErrTooLarge), 413, "max_payload"},
-		{errors.New("canary of the inside"), 500, "its log says why"},
+		{errors.New("canary of the inside"), 500, "see the control plane's log"},
 	} {
 		s.fake = newFake()
 		s.fail = row.fail

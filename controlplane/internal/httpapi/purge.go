@@ -17,11 +17,11 @@ type PurgeInput struct {
 
 type purgeOutput struct {
 	Body struct {
-		ID           string       `json:"id" doc:"The id of the purge, as logs and events name it."`
-		Nodes        int          `json:"nodes" doc:"The nodes that may be serving: all that are not confirmed dead."`
-		Acknowledged int          `json:"acknowledged" doc:"How many of them have purged."`
+		ID           string       `json:"id" doc:"The purge id, as shown in logs and events."`
+		Nodes        int          `json:"nodes" doc:"The number of nodes that may be serving traffic, that is, all nodes not confirmed dead."`
+		Acknowledged int          `json:"acknowledged" doc:"The number of nodes that have acknowledged the purge."`
 		Entries      int          `json:"entries" doc:"Cached responses that these nodes have removed."`
-		Done         []PurgedNode `json:"done" nullable:"false" doc:"The nodes that have purged."`
+		Done         []PurgedNode `json:"done" nullable:"false" doc:"The nodes that have completed the purge."`
 		Pending      []Pending    `json:"pending,omitempty" doc:"The nodes that have not purged yet. A node purges as soon as it reconnects to the controller; until then it keeps serving from its cache."`
 	} `nameHint:"Purged"`
 }

@@ -37,15 +37,15 @@ func (s *Server) register() {
 
 func (s *Server) registerConfig(a *api) {
 	whole := a.schemaOf(reflect.TypeFor[config.Document]())
-	get := a.operation("get-config", "GET /api/v1/config", "config", "The configuration in force", http.StatusServiceUnavailable)
-	get.Responses["304"] = &huma.Response{Description: "The document that the client has is still in force."}
+	get := a.operation("get-config", "GET /api/v1/config", "config", "Get the current configuration", http.StatusServiceUnavailable)
+	get.Responses["304"] = &huma.Response{Description: "Not modified: the ETag in If-None-Match is current."}
 	handle(a, get, s.getConfig)
 
 	put := a.operation("put-config", "PUT /api/v1/config", "config", "Replace the configuration", with(publishing, http.StatusPreconditionRequired)...)
 	handle(a, put, s.putConfig)
 	a.body(put, true, whole)
 
-	patch := a.operation("patch-config", "PATCH /api/v1/config", "config", "Change parts of the configuration (RFC 7396)", publishing...)
+	patch := a.operation("patch-config", "PATCH /api/v1/config", "config", "Update the configuration with a JSON merge patch (RFC 7396)", publishing...)
 	handle(a, patch, s.patchConfig)
 	a.body(patch, true, &huma.Schema{
 		Type: huma.TypeObject, AdditionalProperties: true,
@@ -53,55 +53,55 @@ func (s *Server) registerConfig(a *api) {
 	}, "application/merge-patch+json")
 
 	handle(a, a.operation("adopt-config", "POST /api/v1/config/adopt", "config", "Adopt the newer versions of presets and built-in plans", publishing...), s.adopt)
-	handle(a, a.operation("reload-config", "POST /api/v1/config/reload", "config", "Apply the edits of the leader's configuration file",
+	handle(a, a.operation("reload-config", "POST /api/v1/config/reload", "config", "Reload the leader's configuration file",
 		http.StatusConflict, http.StatusServiceUnavailable, http.StatusGatewayTimeout, http.StatusInsufficientStorage), s.reload)
-	handle(a, a.operation("list-revisions", "GET /api/v1/config/revisions", "config", "The history: who, when, why", http.StatusServiceUnavailable), s.getRevisions)
-	handle(a, a.operation("get-revision", "GET /api/v1/config/revisions/{n}", "config", "One revision with its configuration", http.StatusNotFound, http.StatusServiceUnavailable), s.getRevision)
-	handle(a, a.operation("restore-revision", "POST /api/v1/config/revisions/{n}/restore", "config", "Publish an old configuration again, as a new revision",
+	handle(a, a.operation("list-revisions", "GET /api/v1/config/revisions", "config", "List configuration revisions with their author, time and reason", http.StatusServiceUnavailable), s.getRevisions)
+	handle(a, a.operation("get-revision", "GET /api/v1/config/revisions/{n}", "config", "Get a revision and its configuration", http.StatusNotFound, http.StatusServiceUnavailable), s.getRevision)
+	handle(a, a.operation("restore-revision", "POST /api/v1/config/revisions/{n}/restore", "config", "Restore an earlier configuration as a new revision",
 		with(publishing, http.StatusNotFound, http.StatusPreconditionRequired)...), s.restore)
 }
 
 func (s *Server) registerLimits(a *api) {
 	limit, ipLimit := a.schemaOf(reflect.TypeFor[config.Limit]()), a.schemaOf(reflect.TypeFor[config.IPLimit]())
-	handle(a, a.operation("get-limits", "GET /api/v1/limits", "limits", "The limits in force", http.StatusServiceUnavailable), s.getLimits)
+	handle(a, a.operation("get-limits", "GET /api/v1/limits", "limits", "Get the current rate limits", http.StatusServiceUnavailable), s.getLimits)
 
-	global := a.operation("put-global-limit", "PUT /api/v1/limits/global", "limits", "Change the limit of the whole cluster", publishing...)
+	global := a.operation("put-global-limit", "PUT /api/v1/limits/global", "limits", "Set the global rate limit", publishing...)
 	handle(a, global, s.putGlobal)
 	a.body(global, true, limit)
 
-	perIP := a.operation("put-per-ip-limit", "PUT /api/v1/limits/per_ip", "limits", "Change the limit of each client address", publishing...)
+	perIP := a.operation("put-per-ip-limit", "PUT /api/v1/limits/per_ip", "limits", "Set the per-IP rate limit", publishing...)
 	handle(a, perIP, s.putPerIP)
 	a.body(perIP, true, ipLimit)
 
-	perProvider := a.operation("put-provider-limit", "PUT /api/v1/limits/per_provider/{provider}", "limits", "Change the limit of a provider", with(publishing, http.StatusNotFound)...)
+	perProvider := a.operation("put-provider-limit", "PUT /api/v1/limits/per_provider/{provider}", "limits", "Set a provider's rate limit", with(publishing, http.StatusNotFound)...)
 	handle(a, perProvider, s.putPerProvider)
 	a.body(perProvider, true, limit)
 }
 
 func (s *Server) registerCluster(a *api) {
 	changing := []int{http.StatusNotFound, http.StatusConflict, http.StatusServiceUnavailable, http.StatusGatewayTimeout, http.StatusInsufficientStorage}
-	handle(a, a.operation("list-nodes", "GET /api/v1/nodes", "nodes", "Nodes, their state, revision and shares"), s.getNodes)
-	handle(a, a.operation("forget-restored", "POST /api/v1/nodes/forget-restored", "nodes", "After the restore of a backup: confirm that all its nodes are dead, and that its totals are complete", changing...), s.forgetRestored)
+	handle(a, a.operation("list-nodes", "GET /api/v1/nodes", "nodes", "List nodes with their state, revision and rate limit shares"), s.getNodes)
+	handle(a, a.operation("forget-restored", "POST /api/v1/nodes/forget-restored", "nodes", "Confirm that all nodes in a restored backup are dead and that its usage totals are complete", changing...), s.forgetRestored)
 	handle(a, a.operation("confirm-death", "DELETE /api/v1/nodes/{id}", "nodes", "Confirm that a node is dead, so that the other nodes get its share", changing...), s.deleteNode)
-	handle(a, a.operation("list-breakers", "GET /api/v1/breakers", "breakers", "The breakers of all providers, and of accounts with an upstream of their own"), s.getBreakers)
+	handle(a, a.operation("list-breakers", "GET /api/v1/breakers", "breakers", "List the circuit breakers of providers, and of accounts with their own upstream"), s.getBreakers)
 
 	body := a.schemaOf(reflect.TypeFor[order]())
-	trip := a.operation("trip-breaker", "POST /api/v1/breakers/{provider}/trip", "breakers", "Hold a breaker open", changing...)
+	trip := a.operation("trip-breaker", "POST /api/v1/breakers/{provider}/trip", "breakers", "Force a circuit breaker open", changing...)
 	handle(a, trip, s.trip)
 	a.body(trip, false, body)
-	reset := a.operation("reset-breaker", "POST /api/v1/breakers/{provider}/reset", "breakers", "Close a breaker now; automatic from then on", changing...)
+	reset := a.operation("reset-breaker", "POST /api/v1/breakers/{provider}/reset", "breakers", "Close a circuit breaker and resume automatic operation", changing...)
 	handle(a, reset, s.reset)
 	a.body(reset, false, body)
-	auto := a.operation("auto-breaker", "POST /api/v1/breakers/{provider}/auto", "breakers", "Release a held breaker; any other stays as it is", changing...)
+	auto := a.operation("auto-breaker", "POST /api/v1/breakers/{provider}/auto", "breakers", "Clear a circuit breaker's manual override, if it has one", changing...)
 	handle(a, auto, s.auto)
 	a.body(auto, false, body)
 
-	purge := a.operation("purge-cache", "POST /api/v1/cache/purge", "cache", "Purge cached responses on all nodes, and wait until that is done", http.StatusServiceUnavailable, http.StatusGatewayTimeout, http.StatusInsufficientStorage)
+	purge := a.operation("purge-cache", "POST /api/v1/cache/purge", "cache", "Purge cached responses on all nodes and wait for completion", http.StatusServiceUnavailable, http.StatusGatewayTimeout, http.StatusInsufficientStorage)
 	handle(a, purge, s.purge)
 	a.body(purge, true, a.schemaOf(reflect.TypeFor[Purge]()))
 
 	text := &huma.Schema{Type: huma.TypeString}
-	stream := a.operation("events", "GET /api/v1/events", "events", "The cluster's events, as server-sent events", http.StatusServiceUnavailable)
+	stream := a.operation("events", "GET /api/v1/events", "events", "Stream cluster events as server-sent events", http.StatusServiceUnavailable)
 	stream.Description = describeEvents()
 	stream.Parameters = []*huma.Param{{Name: "Last-Event-ID", In: "header", Schema: text, Description: "The id of the last event that was read."}}
 	a.handleRaw(stream, s.serveEvents, map[string]*huma.Schema{"text/event-stream": text})
@@ -118,13 +118,13 @@ func describeEvents() string {
 
 func (s *Server) registerProcess(a *api) {
 	if s.options.Audits != nil {
-		handle(a, a.operation("list-audits", "GET "+auditPath, "audit", "Who has changed what", http.StatusUnauthorized), s.getAudits)
+		handle(a, a.operation("list-audits", "GET "+auditPath, "audit", "List audit log entries", http.StatusUnauthorized), s.getAudits)
 	}
 	text, object := &huma.Schema{Type: huma.TypeString}, &huma.Schema{Type: huma.TypeObject, AdditionalProperties: true}
 	statusDocument := a.schemaOf(reflect.TypeFor[status.Document]())
-	show := a.operation("status", "GET /status", "process", "The whole cluster: a page for a browser, JSON for everybody else")
+	show := a.operation("status", "GET /status", "process", "Get the cluster status, as HTML for browsers and JSON otherwise")
 	show.Parameters = []*huma.Param{
-		{Name: "format", In: "query", Schema: &huma.Schema{Type: huma.TypeString, Enum: []any{"json", "html"}}, Description: "Overrules Accept."},
+		{Name: "format", In: "query", Schema: &huma.Schema{Type: huma.TypeString, Enum: []any{"json", "html"}}, Description: "Overrides the Accept header."},
 		{Name: "lang", In: "query", Schema: text, Description: "The language of the page, en or zh-CN. Overrides Accept-Language."},
 	}
 	a.handleRaw(show, s.serveStatus, map[string]*huma.Schema{"application/json": statusDocument, "text/html": text})
@@ -132,9 +132,9 @@ func (s *Server) registerProcess(a *api) {
 	handle(a, a.operation("health", "GET /health", "process", "Liveness check"), s.getHealth)
 	handle(a, a.operation("ready", "GET /ready", "process", "Readiness check", http.StatusServiceUnavailable), s.getReady)
 	if s.options.Metrics != nil {
-		a.handleRaw(a.operation("metrics", "GET /metrics", "process", "Metrics for Prometheus"), s.options.Metrics.ServeHTTP, map[string]*huma.Schema{"text/plain": text})
+		a.handleRaw(a.operation("metrics", "GET /metrics", "process", "Get Prometheus metrics"), s.options.Metrics.ServeHTTP, map[string]*huma.Schema{"text/plain": text})
 	}
-	a.handleRaw(a.operation("openapi", "GET /openapi.json", "process", "This description"), s.serveSpec, map[string]*huma.Schema{"application/json": object})
+	a.handleRaw(a.operation("openapi", "GET /openapi.json", "process", "Get the OpenAPI specification"), s.serveSpec, map[string]*huma.Schema{"application/json": object})
 
 	s.routes.HandleFunc("GET /{$}", func(w http.ResponseWriter, r *http.Request) {
 		http.Redirect(w, r, "/status", http.StatusFound)

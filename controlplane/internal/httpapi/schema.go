@@ -31,7 +31,7 @@ type durationText struct{}
 func (durationText) Schema(huma.Registry) *huma.Schema {
 	return &huma.Schema{
 		Type: huma.TypeString, Pattern: `^\+?([0-9.]+(ns|us|µs|μs|ms|s|m|h))+$`,
-		Description: "A time with a unit, such as 100ms, 5s or 10m.", Examples: []any{"5s"},
+		Description: "A duration, such as 100ms, 5s or 10m.", Examples: []any{"5s"},
 	}
 }
 
@@ -41,7 +41,7 @@ type sizeText struct{}
 func (sizeText) Schema(huma.Registry) *huma.Schema {
 	zero := 0.0
 	return &huma.Schema{
-		Description: "Bytes, or text with KiB, MiB, GiB, TiB, KB, MB, GB or TB.",
+		Description: "A number of bytes, or a string with the suffix KiB, MiB, GiB, TiB, KB, MB, GB or TB.",
 		OneOf:       []*huma.Schema{{Type: huma.TypeInteger, Minimum: &zero}, {Type: huma.TypeString, Pattern: `^[0-9]+([KMGT]i?)?B$`}},
 		Examples:    []any{"10MiB"},
 	}
@@ -53,7 +53,7 @@ type unitsText struct{}
 func (unitsText) Schema(huma.Registry) *huma.Schema {
 	zero := 0.0
 	return &huma.Schema{
-		Description: "An amount in the plan's unit, at most 3 decimals; or text with k, M or G.",
+		Description: "An amount in the plan's unit: a number with at most 3 decimals, or a string with the suffix k, M or G.",
 		OneOf:       []*huma.Schema{{Type: huma.TypeNumber, Minimum: &zero}, {Type: huma.TypeString, Pattern: `^[0-9.]+[kMG]$`}},
 		Examples:    []any{26, "30M"},
 	}
@@ -84,7 +84,7 @@ type clockText struct{}
 
 // Schema implements huma.SchemaProvider.
 func (clockText) Schema(huma.Registry) *huma.Schema {
-	return &huma.Schema{Type: huma.TypeString, Description: "A time of day; for a week a day, or both.", Examples: []any{"06:30", "sunday 06:30"}}
+	return &huma.Schema{Type: huma.TypeString, Description: "A time of day. Weekly windows also accept a weekday, with or without a time.", Examples: []any{"06:30", "sunday 06:30"}}
 }
 
 type wordsText struct{}
@@ -93,7 +93,7 @@ type wordsText struct{}
 func (wordsText) Schema(huma.Registry) *huma.Schema {
 	word := []*huma.Schema{{Type: huma.TypeString}, {Type: huma.TypeNumber}, {Type: huma.TypeBoolean}}
 	return &huma.Schema{
-		Description: "Text, a number, true or false; or a list of them.",
+		Description: "A string, number or boolean, or a list of these.",
 		AnyOf:       append(word, &huma.Schema{Type: huma.TypeArray, Items: &huma.Schema{AnyOf: word}}),
 	}
 }

@@ -224,7 +224,7 @@ func (s *Server) recovered(c *call, thrown any) {
 	if c.status != 0 {
 		return
 	}
-	c.problem = refuse(http.StatusInternalServerError, "The control plane could not do this; its log says why.")
+	c.problem = refuse(http.StatusInternalServerError, "Internal error; see the control plane's log.")
 	c.problem.write(c)
 }
 

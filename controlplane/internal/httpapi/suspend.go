@@ -29,7 +29,7 @@ type SuspendInput struct {
 	ChangeHeaders
 	Provider string `path:"provider" doc:"The name of a provider." example:"alchemy"`
 	Account  string `path:"account" doc:"The name of one of its accounts." example:"default"`
-	Wait     string `query:"wait" doc:"Wait up to this long (at most 60s) until every live node has the change." example:"5s"`
+	Wait     string `query:"wait" doc:"Wait up to this long (at most 60s) until every live node has applied the change." example:"5s"`
 }
 
 type suspendKeyInput struct {
@@ -40,7 +40,7 @@ type suspendKeyInput struct {
 type drainInput struct {
 	ChangeHeaders
 	ID   string `path:"id" doc:"The id of a node." example:"node-1"`
-	Wait string `query:"wait" doc:"Wait up to this long (at most 60s) until every live node has the change." example:"5s"`
+	Wait string `query:"wait" doc:"Wait up to this long (at most 60s) until every live node has applied the change." example:"5s"`
 }
 
 type suspendOutput struct {

@@ -60,7 +60,7 @@ func readUsage(r *http.Request, now time.Time) (u Usage, asCSV bool, problems []
 	}
 	asCSV = word("format", "json", "json", "csv") == "csv"
 	if problems == nil && u.From > u.To {
-		problems = append(problems, config.Problem{Path: "from", Message: "is later than to", Remedy: "exchange them"})
+		problems = append(problems, config.Problem{Path: "from", Message: "is later than to", Remedy: "swap them"})
 	}
 	return u, asCSV, problems
 }
@@ -109,14 +109,14 @@ func (s *Server) registerUsage(a *api) {
 		return schema
 	}
 	day := &huma.Schema{Type: huma.TypeString, Format: "date"}
-	op := a.operation("get-usage", "GET /api/v1/usage", "accounts", "Usage in the last 400 days, by day, provider, account, cost rule or caller", http.StatusBadRequest, http.StatusServiceUnavailable)
+	op := a.operation("get-usage", "GET /api/v1/usage", "accounts", "Get usage for up to the last 400 days, by day, provider, account, cost rule or caller", http.StatusBadRequest, http.StatusServiceUnavailable)
 	op.Parameters = []*huma.Param{
-		parameter("by", "day if absent.", words(usageWays...)),
-		parameter("from", "The first day (UTC); 29 days before the last if absent.", day),
-		parameter("to", "The last day; today if absent.", day),
-		parameter("provider", "Only the usage at this provider.", text),
-		parameter("caller", "Only the usage of this caller; not with by=cost.", text),
-		parameter("format", "json if absent.", words("json", "csv")),
+		parameter("by", "How to group the results. Defaults to day.", words(usageWays...)),
+		parameter("from", "The start date (UTC). Defaults to 29 days before the end date.", day),
+		parameter("to", "The end date, inclusive. Defaults to today.", day),
+		parameter("provider", "Filter by provider.", text),
+		parameter("caller", "Filter by caller. Cannot be combined with by=cost.", text),
+		parameter("format", "The response format. Defaults to json.", words("json", "csv")),
 	}
 	a.handleRaw(op, s.serveUsage, map[string]*huma.Schema{"application/json": a.schemaOf(reflect.TypeFor[Usage]()), "text/csv": text})
 }

@@ -16,31 +16,31 @@ func describe(name, help string, labels ...string) *prometheus.Desc {
 }
 
 var (
-	leaderDesc       = describe("leader", "1 while this controller leads, 0 while it only stands by.")
+	leaderDesc       = describe("leader", "1 if this controller is the leader, 0 if it is a standby.")
 	writableDesc     = describe("store_writable", "1 while this controller can write to the store; 0 without a NATS quorum or disk space.")
-	storesDesc       = describe("stores", "NATS servers that replicate the controllers' store, by state; the leader counts them.", "state")
-	epochDesc        = describe("epoch", "Number of the leader's term; it grows with each new leader.")
+	storesDesc       = describe("stores", "NATS servers that replicate the controllers' store, by state, as seen by the leader.", "state")
+	epochDesc        = describe("epoch", "Current leader term; increases with each new leader.")
 	revisionDesc     = describe("config_revision", "Newest published revision of the configuration.")
-	pendingDesc      = describe("config_pending_nodes", "Live nodes that do not run the newest revision.")
+	pendingDesc      = describe("config_pending_nodes", "Live nodes that have not applied the latest configuration revision.")
 	nodesDesc        = describe("nodes", "Nodes by state; left means that the node was stopped, or that an operator removed it.", "state")
-	nodeStateDesc    = describe("node_state", "1 for the state that a node is in; absent once the node has left.", "node", "state")
-	nodeRevisionDesc = describe("node_config_revision", "Revision of the configuration that a node has last reported.", "node")
-	breakerDesc      = describe("breaker_state", "1 for the state that the cluster's circuit breaker is in, 0 for the others.", "provider", "state")
+	nodeStateDesc    = describe("node_state", "1 for the node's current state; absent once the node has left.", "node", "state")
+	nodeRevisionDesc = describe("node_config_revision", "Configuration revision last reported by the node.", "node")
+	breakerDesc      = describe("breaker_state", "1 for the current state of the cluster-wide circuit breaker, 0 for other states.", "provider", "state")
 	utilisationDesc  = describe("limit_utilisation", "Requests admitted per second as a fraction of the limit's rate, 0 to 1.", "limit")
-	overshootDesc    = describe("limit_overshoot_bound", "Requests beyond rate x T + burst that could be admitted at most; above 0 while a node has not returned its part of a lowered limit, and while a node is disconnected for longer than hold from a limit with on_disconnect: open.", "limit")
-	withheldDesc     = describe("withheld_ratio", "Largest fraction of any limit that is reserved for a node because it is silent, 0 to 1.", "node")
+	overshootDesc    = describe("limit_overshoot_bound", "Upper bound on requests admitted in excess of rate x T + burst. Above 0 while a node has not released its share of a lowered limit, or has been disconnected for longer than hold under a limit with on_disconnect: open.", "limit")
+	withheldDesc     = describe("withheld_ratio", "Largest fraction of any rate limit held by an unresponsive node, 0 to 1.", "node")
 	quotaDescs       = [...]*prometheus.Desc{
-		quotaGauge("limit", "Limit of an account's window, in units."),
-		quotaGauge("used", "Used units of an account's window, foreign use included."),
-		quotaGauge("foreign", "Units of an account's window that were used outside this cluster."),
+		quotaGauge("limit", "Quota limit of an account's window, in the plan's units."),
+		quotaGauge("used", "Quota units used in an account's window, including usage outside this proxy."),
+		quotaGauge("foreign", "Quota units used outside this proxy in an account's window."),
 		quotaGauge("resets_in_seconds", "Time until the window resets; absent if it refills continuously."),
-		quotaGauge("forecast_seconds", "Time until the window is spent at the pace of the last day, or hour for windows of up to a day; absent if it lasts until it resets."),
-		quotaGauge("closed", "1 while a response of the provider keeps the window closed."),
-		quotaGauge("unaccounted", "Units that lost nodes may or may not have spent; they are not in used."),
+		quotaGauge("forecast_seconds", "Time until the quota runs out at the usage rate of the last day (the last hour for windows of up to a day); absent if it lasts until the reset."),
+		quotaGauge("closed", "1 while requests are blocked because the provider reported this window's quota or rate limit as exceeded."),
+		quotaGauge("unaccounted", "Quota units that lost nodes may have spent; not included in api_proxy_quota_used."),
 	}
 )
 
-var keyDesc = prometheus.NewDesc("api_proxy_key_state", "1 for the state that a key of an account is in, 0 for the others.",
+var keyDesc = prometheus.NewDesc("api_proxy_key_state", "1 for the API key's current state, 0 for other states.",
 	[]string{"provider", "account", "key", "state"}, nil)
 
 func quotaGauge(name, help string) *prometheus.Desc {

@@ -90,16 +90,16 @@ func New(version string, state func() State) *Metrics {
 		m.registry.MustRegister(c)
 		return c
 	}
-	m.Reports = counter("reports_total", "Reports that nodes have sent.")
+	m.Reports = counter("reports_total", "Reports received from nodes.")
 	m.Answers = counter("answers_total", "Responses to the nodes' reports.")
-	m.ReportsOvertaken = counter("reports_overtaken_total", "Reports that were not read because a newer one of the same node had arrived; if there are many, the controller needs more processor time.")
+	m.ReportsOvertaken = counter("reports_overtaken_total", "Reports skipped because a newer one from the same node had arrived; a high rate means that the controller needs more CPU.")
 	m.ReportsRefused = vector("reports_refused_total", "Reports that were refused, by reason.", "reason")
-	m.NATSRefused = vector("nats_refused_total", "Log-ins and publications that NATS refused, by reason.", "reason")
+	m.NATSRefused = vector("nats_refused_total", "Authentication and publish attempts denied by NATS, by reason.", "reason")
 	m.Publications = vector("config_publications_total", "Attempts to publish a configuration, by result.", "result")
 	m.Transitions = vector("breaker_transitions_total", "Transitions of the cluster's circuit breakers, by the state entered.", "provider", "to")
 	m.Events = vector("events_total", "Events, by kind.", "event")
-	m.Purges = vector("cache_purges_total", "Purges of the nodes' caches that operators asked for, by result: acknowledged by all nodes, incomplete (a node did not respond in time) or failed (not stored, nothing purged).", "result")
-	m.Notifications = vector("notifications_total", "Posts to webhooks, by result: delivered, failed (it is tried again), refused (dropped at once) or expired (given up after a day).", "result")
+	m.Purges = vector("cache_purges_total", "Cache purges requested by operators, by result: acknowledged (by all nodes), incomplete (a node timed out) or failed (not stored, nothing purged).", "result")
+	m.Notifications = vector("notifications_total", "Webhook deliveries, by result: delivered, failed (will be retried), refused (not retried) or expired (dropped after a day).", "result")
 	m.requests = vector("http_requests_total", "Requests to the control plane's API.", "method", "route", "code")
 	m.requestDuration = prometheus.NewHistogramVec(prometheus.HistogramOpts{Namespace: namespace,
 		Name: "http_request_duration_seconds", Help: "Time to respond to a request to the control plane's API.",

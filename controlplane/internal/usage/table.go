@@ -26,12 +26,12 @@ const (
 
 // Row is a sum. Amounts are in units of the longest window of the accounts.
 type Row struct {
-	Key      string       `json:"key" doc:"The date, provider, account or caller; by cost the plan and the present index of the rule in its costs, such as alchemy-free/3, alchemy-free/removed/RULE, or alchemy-free/none for requests that no rule fits or that were refused before they had a price."`
+	Key      string       `json:"key" doc:"The grouping key: a date, provider, account or caller. With by=cost, the plan and the current index of its cost rule, such as alchemy-free/3; alchemy-free/removed/RULE for a removed rule; or alchemy-free/none for requests that matched no rule or were refused before pricing."`
 	Provider string       `json:"provider,omitempty" doc:"The provider, when grouped by day or caller. A key has a row for each provider."`
-	Requests int64        `json:"requests" doc:"Requests from callers, whatever their outcome. A JSON-RPC batch is one."`
+	Requests int64        `json:"requests" doc:"Requests from callers, regardless of outcome. A JSON-RPC batch counts as one request."`
 	Charged  config.Units `json:"charged" doc:"Units that the provider has charged."`
-	Refused  config.Units `json:"refused" doc:"The cost of the requests that were refused because a window was used up or closed. At a provider without a plan: all requests that the proxy has refused."`
-	Saved    config.Units `json:"saved" doc:"Units saved by cache hits and merged requests."`
+	Refused  config.Units `json:"refused" doc:"The cost of requests refused because a quota window was exhausted or blocked. For a provider without a plan, the number of all requests that the proxy refused."`
+	Saved    config.Units `json:"saved" doc:"Quota units saved by cache hits and request coalescing."`
 	Unpriced int64        `json:"unpriced,omitempty" doc:"How many of the requests were sent under an unpriced rule. Their cost is not included in charged."`
 	Rule     string       `json:"rule,omitempty" doc:"When grouped by cost: what the rule matches, such as eth_call."`
 	Unit     string       `json:"unit" doc:"The unit of charged, refused and saved. A key has a row for each unit and currency."`
@@ -43,7 +43,7 @@ type Money struct {
 	Currency string   `json:"currency"`
 	Spent    float64  `json:"spent"`
 	Saved    float64  `json:"saved"`
-	Forecast *float64 `json:"forecast,omitempty" doc:"The forecast for the current month (UTC), at the pace of yesterday and today. Absent by day, and if the days do not include today."`
+	Forecast *float64 `json:"forecast,omitempty" doc:"The forecast for the current month (UTC), based on usage yesterday and today. Absent with by=day, or if the date range excludes today."`
 }
 
 // Query asks for the days From to To, both included.
