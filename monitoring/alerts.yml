@@ -64,9 +64,12 @@ groups:
         annotations:
           summary: "The quota of {{ $labels.provider }}/{{ $labels.account }} ({{ $labels.window }}) will run out in {{ $value | humanizeDuration }}, before it resets"
           runbook: monitoring/runbooks/QuotaForecast.md
+      # The provider may report exhaustion at any count, and failed trials leave the window closed.
+      # A plan without a rate window has its quota closed by any 429, so short closures are ignored.
       - alert: QuotaSpent
         expr: |
-          max by (provider, account, window) (api_proxy_quota_used / api_proxy_quota_limit) >= 0.999
+          (max by (provider, account, window) (api_proxy_quota_used / api_proxy_quota_limit) >= 0.999
+            or max by (provider, account, window) (min_over_time(api_proxy_quota_closed[2m]) and api_proxy_quota_closed) == 1)
             and max by (provider, account, window) (api_proxy_quota_resets_in_seconds) > 600
         for: 1m
         labels: {severity: critical}

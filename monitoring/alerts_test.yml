@@ -386,6 +386,35 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, provider: alchemy, account: main, window: month}
             exp_annotations: {runbook: monitoring/runbooks/ForeignUse.md, summary: "15% of the quota of alchemy/main (month) was used outside this proxy"}
+  - name: a quota that the provider reports as exhausted, closed rate windows, and a short pause
+    interval: 30s
+    input_series:
+      - {series: 'api_proxy_quota_used{provider="coingecko", account="main", window="month"}', values: '101x60'}
+      - {series: 'api_proxy_quota_limit{provider="coingecko", account="main", window="month"}', values: '10000x60'}
+      - {series: 'api_proxy_quota_closed{provider="coingecko", account="main", window="month"}', values: '0x9 1x39 0x10'}
+      - {series: 'api_proxy_quota_resets_in_seconds{provider="coingecko", account="main", window="month"}', values: '864000-30x60'}
+      - {series: 'api_proxy_quota_closed{provider="coingecko", account="main", window="minute"}', values: '1x60'}
+      - {series: 'api_proxy_quota_resets_in_seconds{provider="coingecko", account="main", window="minute"}', values: '30x60'}
+      - {series: 'api_proxy_quota_closed{provider="alchemy", account="main", window="second"}', values: '1x60'}
+      - {series: 'api_proxy_quota_closed{provider="zerion", account="main", window="day"}', values: '0x14 1x3 0x41'}
+      - {series: 'api_proxy_quota_resets_in_seconds{provider="zerion", account="main", window="day"}', values: '36000-30x60'}
+    alert_rule_test:
+      - eval_time: 4m
+        alertname: QuotaSpent
+        exp_alerts: []
+      - eval_time: 9m
+        alertname: QuotaSpent
+        exp_alerts:
+          - exp_labels: {severity: critical, provider: coingecko, account: main, window: month}
+            exp_annotations: {runbook: monitoring/runbooks/QuotaSpent.md, summary: "The quota of coingecko/main (month) is exhausted"}
+      - eval_time: 24m
+        alertname: QuotaSpent
+        exp_alerts:
+          - exp_labels: {severity: critical, provider: coingecko, account: main, window: month}
+            exp_annotations: {runbook: monitoring/runbooks/QuotaSpent.md, summary: "The quota of coingecko/main (month) is exhausted"}
+      - eval_time: 25m
+        alertname: QuotaSpent
+        exp_alerts: []
   - name: a budget that keeps refusing, one that refused once, and another limit
     interval: 30s
     input_series:

@@ -21,7 +21,7 @@ spec:
           for: 5m
           labels: {severity: warning}
           annotations:
-            summary: "{{ $value | humanizePercentage }} of the requests to {{ $labels.provider }} fail"
+            summary: "{{ $value | humanizePercentage }} of requests to {{ $labels.provider }} are failing"
             runbook: monitoring/runbooks/HighErrorRate.md
         # A request stays in the mean for a minute, so three slow ones make six samples.
         - alert: HighLatency
@@ -32,7 +32,7 @@ spec:
           for: 5m
           labels: {severity: warning}
           annotations:
-            summary: "{{ $labels.provider }} takes {{ $value | humanize }} ms on average at {{ $labels.instance }}"
+            summary: "Average latency for {{ $labels.provider }} is {{ $value | humanize }} ms on {{ $labels.instance }}"
             runbook: monitoring/runbooks/HighLatency.md
         - alert: CircuitBreakerOpen
           expr: |
@@ -42,21 +42,21 @@ spec:
           for: 1m
           labels: {severity: critical}
           annotations:
-            summary: "The circuit breaker of {{ $labels.provider }} is open"
+            summary: "The circuit breaker for {{ $labels.provider }} is open"
             runbook: monitoring/runbooks/CircuitBreakerOpen.md
         - alert: DegradedAnswers
           expr: sum by (provider, reason) (rate(api_proxy_degraded_responses_total[5m])) > 0
           for: 2m
           labels: {severity: warning}
           annotations:
-            summary: "Callers of {{ $labels.provider }} get stored responses ({{ $labels.reason }})"
+            summary: "Cached responses are being served as a fallback for {{ $labels.provider }} ({{ $labels.reason }})"
             runbook: monitoring/runbooks/DegradedAnswers.md
         - alert: LimitSaturated
           expr: max by (limit) (api_proxy_control_limit_utilisation) > 0.9
           for: 5m
           labels: {severity: warning}
           annotations:
-            summary: "{{ $value | humanizePercentage }} of the limit {{ $labels.limit }} is used"
+            summary: "Rate limit {{ $labels.limit }} is at {{ $value | humanizePercentage }} of capacity"
             runbook: monitoring/runbooks/LimitSaturated.md
         # A day and longer: shorter windows are used up and given anew all the time.
         - alert: QuotaForecast
@@ -66,16 +66,19 @@ spec:
           for: 30m
           labels: {severity: warning}
           annotations:
-            summary: "At this pace the {{ $labels.window }} of {{ $labels.provider }}/{{ $labels.account }} is spent in {{ $value | humanizeDuration }}, before it resets"
+            summary: "The quota of {{ $labels.provider }}/{{ $labels.account }} ({{ $labels.window }}) will run out in {{ $value | humanizeDuration }}, before it resets"
             runbook: monitoring/runbooks/QuotaForecast.md
+        # The provider may report exhaustion at any count, and failed trials leave the window closed.
+        # A plan without a rate window has its quota closed by any 429, so short closures are ignored.
         - alert: QuotaSpent
           expr: |
-            max by (provider, account, window) (api_proxy_quota_used / api_proxy_quota_limit) >= 0.999
+            (max by (provider, account, window) (api_proxy_quota_used / api_proxy_quota_limit) >= 0.999
+              or max by (provider, account, window) (min_over_time(api_proxy_quota_closed[2m]) and api_proxy_quota_closed) == 1)
               and max by (provider, account, window) (api_proxy_quota_resets_in_seconds) > 600
           for: 1m
           labels: {severity: critical}
           annotations:
-            summary: "The {{ $labels.window }} of {{ $labels.provider }}/{{ $labels.account }} is spent"
+            summary: "The quota of {{ $labels.provider }}/{{ $labels.account }} ({{ $labels.window }}) is exhausted"
             runbook: monitoring/runbooks/QuotaSpent.md
         # Not by caller: nodes may hide those labels, and the page names the caller.
         - alert: BudgetSpent
@@ -86,7 +89,7 @@ spec:
           for: 10m
           labels: {severity: warning}
           annotations:
-            summary: "A caller's budget at {{ $labels.provider }} refuses requests"
+            summary: "A caller has exceeded its budget for {{ $labels.provider }} and is being rate limited"
             runbook: monitoring/runbooks/BudgetSpent.md
         - alert: RequestsRejected
           expr: |
@@ -97,7 +100,7 @@ spec:
           for: 5m
           labels: {severity: critical}
           annotations:
-            summary: "{{ $labels.provider }} rejects {{ $value | humanizePercentage }} of the requests"
+            summary: "{{ $labels.provider }} is rejecting {{ $value | humanizePercentage }} of requests with a 4xx status"
             runbook: monitoring/runbooks/RequestsRejected.md
         - alert: CallersRefused
           expr: |
@@ -107,35 +110,35 @@ spec:
           for: 10m
           labels: {severity: warning}
           annotations:
-            summary: "The proxy refuses requests to {{ $labels.provider }} as {{ $labels.error_type }}"
+            summary: "The proxy is denying requests to {{ $labels.provider }} ({{ $labels.error_type }})"
             runbook: monitoring/runbooks/CallersRefused.md
         - alert: KeyOut
           expr: max by (provider, account, key) (api_proxy_key_state{state="rejected"}) > 0
           for: 1m
           labels: {severity: critical}
           annotations:
-            summary: "{{ $labels.provider }} does not accept the key {{ $labels.key }} of account {{ $labels.account }}"
+            summary: "{{ $labels.provider }} has rejected API key {{ $labels.key }} of account {{ $labels.account }}"
             runbook: monitoring/runbooks/KeyOut.md
         - alert: ForeignUse
           expr: max by (provider, account, window) (api_proxy_quota_foreign / api_proxy_quota_limit) > 0.1
           for: 10m
           labels: {severity: warning}
           annotations:
-            summary: "Others have used {{ $value | humanizePercentage }} of the {{ $labels.window }} of {{ $labels.provider }}/{{ $labels.account }}"
+            summary: "{{ $value | humanizePercentage }} of the quota of {{ $labels.provider }}/{{ $labels.account }} ({{ $labels.window }}) was used outside this proxy"
             runbook: monitoring/runbooks/ForeignUse.md
         - alert: CredentialMissing
           expr: sum by (provider, instance) (rate(api_proxy_requests_error_total{error_type="credential_missing"}[5m])) > 0
           for: 1m
           labels: {severity: critical}
           annotations:
-            summary: "{{ $labels.instance }} has no key for {{ $labels.provider }} and returns 503"
+            summary: "{{ $labels.instance }} has no usable API key for {{ $labels.provider }} and is returning 503"
             runbook: monitoring/runbooks/CredentialMissing.md
         - alert: Overload
           expr: sum by (instance) (rate(api_proxy_requests_error_total{error_type="overload"}[5m])) > 0
           for: 1m
           labels: {severity: critical}
           annotations:
-            summary: "{{ $labels.instance }} refuses requests because it is overloaded"
+            summary: "{{ $labels.instance }} is overloaded and is shedding requests"
             runbook: monitoring/runbooks/Overload.md
 
     # What goes wrong between the parts.
@@ -151,7 +154,7 @@ spec:
           for: 1m
           labels: {severity: critical}
           annotations:
-            summary: 'A node does not respond ({{ or $labels.instance $labels.node "none is found" }})'
+            summary: 'A node is down or unreachable ({{ or $labels.instance $labels.node "no scrape targets" }})'
             runbook: monitoring/runbooks/NodeLost.md
 
         - alert: ShareWithheld
@@ -159,7 +162,7 @@ spec:
           for: 1m
           labels: {severity: warning}
           annotations:
-            summary: 'Silent node {{ $labels.node }} holds {{ $value | humanizePercentage }} of a limit. If it no longer runs: apiproxy nodes forget {{ $labels.node }}'
+            summary: 'Unresponsive node {{ $labels.node }} still holds {{ $value | humanizePercentage }} of a rate limit. If it is no longer running: apiproxy nodes forget {{ $labels.node }}'
             runbook: monitoring/runbooks/ShareWithheld.md
         # Each crash leaves a few units unaccounted, which is not worth an alert.
         - alert: QuotaUnaccounted
@@ -169,7 +172,7 @@ spec:
           for: 5m
           labels: {severity: warning}
           annotations:
-            summary: 'Lost nodes may have spent up to {{ $value | humanize }} more units of {{ $labels.provider }}/{{ $labels.account }} ({{ $labels.window }}) than are counted'
+            summary: 'Quota usage of {{ $labels.provider }}/{{ $labels.account }} ({{ $labels.window }}) may be undercounted by up to {{ $value | humanize }} units because nodes were lost'
             runbook: monitoring/runbooks/QuotaUnaccounted.md
         - alert: ControlPlaneLost
           # absent: see above; nodes that are all on their own need no control plane.
@@ -182,7 +185,7 @@ spec:
           for: 1m
           labels: {severity: critical}
           annotations:
-            summary: "No controller leads: nodes keep serving, but limits and configuration cannot change"
+            summary: "The control plane has no leader: nodes keep serving, but limits and configuration cannot change"
             runbook: monitoring/runbooks/ControlPlaneLost.md
         # Stores: a target that is found by its name or pod is gone with the controller.
         - alert: ControllerLost
@@ -192,14 +195,14 @@ spec:
           for: 1m
           labels: {severity: warning}
           annotations:
-            summary: '{{ with $labels.instance }}{{ . }}{{ else }}A server of the store{{ end }} does not respond; another controller leads'
+            summary: '{{ with $labels.instance }}{{ . }}{{ else }}A NATS server{{ end }} is down; the cluster still has a leader'
             runbook: monitoring/runbooks/ControllerLost.md
         - alert: NoQuorum
           expr: max by (job) (api_proxy_control_store_writable) == 0
           for: 1m
           labels: {severity: critical}
           annotations:
-            summary: "The store accepts no writes; nodes keep serving with their current shares and configuration"
+            summary: "The control plane's store is not writable; nodes keep serving with their current rate limit shares and configuration"
             runbook: monitoring/runbooks/NoQuorum.md
         - alert: NATSLost
           expr: api_proxy_nats_connected == 0 unless on (instance) api_proxy_coordination_mode{mode="standalone"} == 1
@@ -213,21 +216,21 @@ spec:
           for: 1m
           labels: {severity: warning}
           annotations:
-            summary: "{{ $labels.instance }} cannot reach Redis and uses its own cache only"
+            summary: "{{ $labels.instance }} cannot reach Redis and is using only its local cache"
             runbook: monitoring/runbooks/RedisDown.md
         - alert: SharedCacheDown
           expr: api_proxy_shared_cache_up == 0 unless on (instance) api_proxy_redis_connected
           for: 1m
           labels: {severity: warning}
           annotations:
-            summary: "{{ $labels.instance }} cannot reach the shared cache and uses its own cache only"
+            summary: "{{ $labels.instance }} cannot reach the shared cache and is using only its local cache"
             runbook: monitoring/runbooks/SharedCacheDown.md
         - alert: NodeClosed
           expr: api_proxy_coordination_mode{mode="closed"} == 1
           for: 30s
           labels: {severity: critical}
           annotations:
-            summary: "{{ $labels.instance }} has no share of the limits and refuses requests"
+            summary: "{{ $labels.instance }} has no rate limit lease and is refusing requests"
             runbook: monitoring/runbooks/NodeClosed.md
         - alert: ConfigNotApplied
           expr: |
@@ -236,20 +239,20 @@ spec:
           for: 1m
           labels: {severity: warning}
           annotations:
-            summary: "{{ $labels.node }} does not run the newest configuration"
+            summary: "{{ $labels.node }} has not applied the latest configuration"
             runbook: monitoring/runbooks/ConfigNotApplied.md
         - alert: ConfigRefused
           expr: increase(api_proxy_config_refused_total[10m]) > 0
           labels: {severity: warning}
           annotations:
-            summary: "{{ $labels.instance }} could not use a published configuration"
+            summary: "{{ $labels.instance }} rejected a configuration update"
             runbook: monitoring/runbooks/ConfigRefused.md
         - alert: OverAdmission
           expr: max by (limit) (api_proxy_control_limit_overshoot_bound) > 0
           for: 30s # a limit that is lowered while a node is silent for a moment is no news
           labels: {severity: warning}
           annotations:
-            summary: "Up to {{ $value | humanize }} requests beyond the limit {{ $labels.limit }} may pass"
+            summary: "Rate limit {{ $labels.limit }} may be exceeded by up to {{ $value | humanize }} requests"
             runbook: monitoring/runbooks/OverAdmission.md
         - alert: LogLinesDropped
           expr: increase(api_proxy_log_dropped_total[5m]) > 0
@@ -273,5 +276,5 @@ spec:
                 and on (instance) time() - process_start_time_seconds{job="control-plane"} < 900)
           labels: {severity: warning}
           annotations:
-            summary: "{{ $labels.instance }} found an entry of the store that it cannot use"
+            summary: "{{ $labels.instance }} found a corrupt or invalid entry in the store"
             runbook: monitoring/runbooks/StoreDamaged.md
