@@ -71,7 +71,13 @@ func TestIncidents(t *testing.T) {
 			c.provider.Credential, c.provider.UnusedKeys = false, []string{"main/a"}
 			c.Closed[wire.RejectionClosure(wire.KeyClosure("api/main", "a"), "1234")] = wire.StoredClosure{}
 			c.unserved("", "no_key", 503, 10)
-		}, []string{"API key rejected by the provider: api/main/a", "100 %", "Replace the key", "apiproxy keys enable api/main/a"}},
+		}, []string{"API key rejected by the provider: api/main/a", "100 %", "Replace the key", "apiproxy reload", "apiproxy keys enable api/main/a"}},
+		"disabled key": {func(c *incident) {
+			c.provider.UnusedKeys = []string{"main/a"}
+			c.Closed[wire.KeyClosure("api/main", "a")] = wire.StoredClosure{}
+			c.unserved("", "no_key", 503, 10)
+		}, []string{"API key disabled by an operator: api/main/a", "100 %", "apiproxy keys enable api/main/a"}},
+		"no usable key": {func(c *incident) { c.unserved("", "no_key", 503, 10) }, []string{"edit .env and run apiproxy reload"}},
 		"provider's 403": {func(c *incident) { c.unserved("", "credential", 403, 10) },
 			[]string{"denies access with our API key", "rejected by the provider (403)", "provider's dashboard"}},
 		"spent budget": {func(c *incident) { c.window("day", 100, 0); c.unserved("job", "budget", 429, 1) },

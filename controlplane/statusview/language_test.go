@@ -151,7 +151,7 @@ func TestNothingIsLeftInEnglish(t *testing.T) {
 	}
 	page.Languages = "zh"
 	word := regexp.MustCompile(`[A-Za-z]{3,}`)
-	withoutCommands := regexp.MustCompile(`<code>[^<]*</code>`).ReplaceAllString(render(t, page), "")
+	withoutCommands := regexp.MustCompile(`<code>[^<]*</code>|apiproxy (run|reload)|\.env`).ReplaceAllString(render(t, page), "")
 	for _, m := range regexp.MustCompile(`>([^<>]+)<|(?:title|aria-label|placeholder|data-label)="([^"]*)"`).FindAllStringSubmatch(withoutCommands, -1) {
 		for _, w := range word.FindAllString(html.UnescapeString(m[1]+m[2]), -1) {
 			if !strings.Contains(names, w) {

@@ -119,7 +119,7 @@ func (f *finder) findStatedLimits() {
 }
 
 func (f *finder) findKeys() {
-	var out, rejected []string
+	var out, disabled, rejected []string
 	for _, name := range f.names {
 		p := f.doc.Providers[name]
 		var keys []string
@@ -131,6 +131,8 @@ func (f *finder) findKeys() {
 				switch {
 				case k.State == KeyRejected:
 					out = append(out, name+"/"+a.Name+"/"+k.Name)
+				case k.State == KeyDisabled && a.State == AccountNoKey:
+					disabled = append(disabled, name+"/"+a.Name+"/"+k.Name)
 				case k.Verdict.isRejected(f.doc.GeneratedAt):
 					keys = append(keys, name+"/"+a.Name+"/"+k.Name)
 				}
@@ -144,8 +146,11 @@ func (f *finder) findKeys() {
 		problem.Detail = "(" + strings.Join(p.KeyRejectedOn, ", ") + ")"
 		f.found = append(f.found, problem)
 	}
-	f.accounts("account_without_key", func(a *Account) bool { return a.State == AccountNoKey && !a.HasRejectedKey() })
+	f.accounts("account_without_key", func(a *Account) bool {
+		return a.State == AccountNoKey && !a.HasRejectedKey() && !a.hasOnlyDisabledKeys()
+	})
 	f.add("key_out", out)
+	f.add("key_disabled", disabled)
 	f.add("key_rejected", rejected)
 }
 

@@ -10,6 +10,10 @@ func (a *Account) HasRejectedKey() bool {
 	return slices.ContainsFunc(a.Keys, func(k Key) bool { return k.State == KeyRejected })
 }
 
+func (a *Account) hasOnlyDisabledKeys() bool {
+	return len(a.Keys) > 0 && !slices.ContainsFunc(a.Keys, func(k Key) bool { return k.State != KeyDisabled })
+}
+
 // KeyState says in a word how the provider's API key is. Unlike the field credential, which says
 // whether the nodes have one, it also tells what the provider makes of it.
 func (p *Provider) KeyState() string {
