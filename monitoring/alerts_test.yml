@@ -604,6 +604,7 @@ tests:
       - {series: 'api_proxy_quota_used{provider="alchemy", account="main", window="month"}', values: '0x60'}
       - {series: 'api_proxy_quota_unaccounted{provider="alchemy", account="main", window="month"}', values: '0x60'}
       - {series: 'api_proxy_quota_foreign{provider="alchemy", account="main", window="month"}', values: '0x60'}
+      - {series: 'api_proxy_quota_closed{provider="alchemy", account="main", window="month"}', values: '0x60'}
       - {series: 'api_proxy_quota_resets_in_seconds{provider="alchemy", account="main", window="month"}', values: '1000000x60'}
       - {series: 'api_proxy_quota_forecast_seconds{provider="alchemy", account="main", window="month"}', values: '0x60'}
       - {series: 'up{job="api-proxy", instance="a"}', values: '1x60'}
