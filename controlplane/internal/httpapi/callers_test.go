@@ -69,3 +69,22 @@ func TestChangesOfCallers(t *testing.T) {
 		}
 	}
 }
+
+func TestLastCallerWarning(t *testing.T) {
+	t.Parallel()
+	s := start(t, func(*Options) {})
+	for _, c := range []struct {
+		patch string
+		warns bool
+	}{
+		{`{"proxy":{"unknown_callers":"refuse"}}`, false},
+		{`{"proxy":{"unknown_callers":null}}`, false},
+		{`{"proxy":{"unknown_callers":"refuse"},"callers":{"a":{"addresses":["192.0.2.0/24"]}}}`, false},
+		{`{"callers":null}`, true},
+	} {
+		got := s.do(t, "PATCH", "/api/v1/config", c.patch)
+		if got.status != 200 || strings.Contains(got.body, "the last caller") != c.warns {
+			t.Errorf("%s: %d %s", c.patch, got.status, got.body)
+		}
+	}
+}
