@@ -14,7 +14,7 @@ work='' stopped=''
 start() {
   # shellcheck disable=SC2086 # they are several
   $COMPOSE start $controllers prometheus >/dev/null 2>&1 || $COMPOSE start $controllers prometheus ||
-    fail "the control plane does not start again; requests go on. Start it with: $COMPOSE up -d"
+    fail "the control plane failed to restart; the nodes are still serving requests. Start it with: $COMPOSE up -d"
   stopped=''
 }
 finish() {
@@ -22,7 +22,7 @@ finish() {
   uninterrupted
   [ -z "$work" ] || rm -rf "$work"
   [ -z "$stopped" ] || start
-  [ "$status" = 0 ] || echo "backup: broken off; no file was written" >&2
+  [ "$status" = 0 ] || echo "backup: aborted; no file was written" >&2
   exit "$status"
 }
 catch

@@ -9,7 +9,7 @@ set -eu
 . "$(dirname -- "$0")/stack.sh"
 [ $# = 1 ] || { echo "usage: deploy/restore.sh FILE" >&2; exit 2; }
 file=$(absolute "$1")
-[ -f "$file" ] || { echo "restore: there is no file $file; usage: deploy/restore.sh FILE" >&2; exit 2; }
+[ -f "$file" ] || { echo "restore: $file does not exist; usage: deploy/restore.sh FILE" >&2; exit 2; }
 work='' doing=''
 
 finish() {
@@ -18,27 +18,27 @@ finish() {
   [ -z "$work" ] || rm -rf "$work"
   if [ "$status" = 0 ]; then exit; fi
   if [ -z "$doing" ]; then
-    echo "restore: broken off; nothing was changed" >&2
+    echo "restore: aborted; nothing was changed" >&2
   else
-    echo "restore: failed while $doing. What is here is half restored; remove the cause and run it again: deploy/restore.sh \"$file\"" >&2
+    echo "restore: failed while $doing. The stack is only partially restored; fix the cause and run it again: deploy/restore.sh \"$file\"" >&2
   fi
   exit "$status"
 }
 catch
 workplace "$PWD/.restore"
-tar -C "$work" -xzf "$file" || fail "$file cannot be read; it is no backup, or a part of one"
+tar -C "$work" -xzf "$file" || fail "$file cannot be read; it is truncated or not a backup"
 format=1
 [ ! -f "$work/format" ] || format=$(cat "$work/format")
 [ "$format" = 1 ] || fail "$file has format version $format, and this release reads up to 1; restore it with the release that wrote it"
 for part in config secrets control-plane-data prometheus-data; do
-  [ -f "$work/$part.tar" ] || fail "$file has no $part; it is no backup of this stack"
+  [ -f "$work/$part.tar" ] || fail "$file has no $part; it is not a backup of this stack"
   tar -tf "$work/$part.tar" >/dev/null || fail "$part in $file cannot be read"
 done
 mkdir "$work/config"
 tar -C "$work/config" -xf "$work/config.tar"
 
 uninterrupted
-echo "restore: $file is whole; replacing what is here, to the end"
+echo "restore: $file is valid; replacing the current data"
 doing="taking the stack down"
 [ -f .env ] || : >.env # compose wants one even to stop
 $COMPOSE down
@@ -84,7 +84,7 @@ forget() {
 }
 waited=0
 until forget; do
-  [ "$waited" -lt 120 ] || fail "the control plane does not remove them"
+  [ "$waited" -lt 120 ] || fail "timed out waiting for the control plane to remove the backup's nodes"
   sleep 1
   waited=$((waited + 1))
 done

@@ -43,7 +43,7 @@ catch
 $COMPOSE rm -f -v api-proxy >/dev/null 2>&1
 if [ -s "$wanted" ] && [ "$count" -gt "$(cat "$wanted")" ]; then
   count=$(cat "$wanted")
-  echo "rollout: the run before was killed; back to $count nodes"
+  echo "rollout: the previous run was killed; scaling back to $count nodes"
   step=draining
   for node in $(echo "$old" | tail -n "+$((count + 1))"); do drain "$node"; done
   step=''
@@ -57,12 +57,12 @@ for node in $old; do
   $COMPOSE up -d --no-deps --no-recreate --scale api-proxy=$((count + 1)) api-proxy >/dev/null 2>&1 ||
     $COMPOSE up -d --no-deps --no-recreate --scale api-proxy=$((count + 1)) api-proxy
   new=$(nodes | grep -vxF "$before" || true)
-  [ -n "$new" ] || fail "no new node was started; the old ones go on"
+  [ -n "$new" ] || fail "no new node was started; the old nodes keep running"
   waited=0
   # health is /health; /ready, which a node without a configuration refuses, too.
   until docker exec "$new" ops health /ready >/dev/null 2>&1; do
     if [ "$waited" -ge "$patience" ]; then
-      echo "rollout: the new node does not become ready; the old ones go on. Its last words:" >&2
+      echo "rollout: the new node did not become ready; the old nodes keep running. Its last log lines:" >&2
       docker logs --tail 20 "$new" >&2
       exit 1
     fi

@@ -29,7 +29,7 @@ workplace() {
   if [ -e "$1" ]; then
     other=$(cat "$1/pid" 2>/dev/null || true)
     if [ -n "$other" ] && kill -0 "$other" 2>/dev/null; then
-      fail "process $other is at work in $1; wait for it, or remove the folder if it is not one of these scripts"
+      fail "process $other is using $1; wait for it, or remove the directory if that process is not one of the deploy scripts"
     fi
     rm -rf "$1"
   fi
@@ -42,7 +42,7 @@ workplace() {
 # container SERVICE: its first container, running or not.
 container() {
   ids=$($COMPOSE ps -aq "$1")
-  [ -n "$ids" ] || fail "there is no container of $1; start the stack with: $COMPOSE up -d"
+  [ -n "$ids" ] || fail "no container found for $1; start the stack with: $COMPOSE up -d"
   echo "$ids" | head -n 1
 }
 

@@ -42,7 +42,7 @@ const (
 func New(o Options) (*Client, error) {
 	u, err := url.Parse(o.URL)
 	if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == "" || u.User != nil || u.RawQuery != "" {
-		return nil, errors.New("the address of the controller cannot be used; write http://HOST:PORT or https://HOST, without user and password")
+		return nil, errors.New("invalid controller address; use http://HOST:PORT or https://HOST, without a user name or password")
 	}
 	transport := http.DefaultTransport.(*http.Transport).Clone()
 	transport.TLSClientConfig, transport.ResponseHeaderTimeout = o.TLS, headerTimeout
@@ -107,7 +107,7 @@ func (e *Error) Error() string {
 }
 
 // ErrUnreachable says that no controller has answered.
-var ErrUnreachable = errors.New("no controller responds")
+var ErrUnreachable = errors.New("cannot reach a controller")
 
 // request is what differs between calls.
 type request struct {
@@ -154,10 +154,10 @@ func (c *Client) send(ctx context.Context, r request) (*http.Response, error) {
 	}{}
 	text, err := io.ReadAll(io.LimitReader(response.Body, maxAnswer))
 	if err != nil || json.Unmarshal(text, refusal) != nil || refusal.Detail == "" {
-		return nil, fmt.Errorf("%w at %s: the server there returns %s; is this the address of a controller's API?", ErrUnreachable, c.base, response.Status)
+		return nil, fmt.Errorf("%w at %s: the server returned %s; check that this is the controller's API address", ErrUnreachable, c.base, response.Status)
 	}
 	if refusal.ErrorType != "" {
-		return nil, fmt.Errorf("%w at %s: a node is there; the API of a controller is at port 8090 by default. "+
+		return nil, fmt.Errorf("%w at %s: this address belongs to a node; the controller's API listens on port 8090 by default. "+
 			"A standalone node has no controller: edit its file (--config) and send it SIGHUP", ErrUnreachable, c.base)
 	}
 	refusal.Status = response.StatusCode
@@ -172,7 +172,7 @@ func call[T any](ctx context.Context, c *Client, r request) (a Answer[T], err er
 	}
 	defer func() { _ = response.Body.Close() }()
 	if a.Text, err = io.ReadAll(io.LimitReader(response.Body, maxAnswer)); err != nil {
-		return a, fmt.Errorf("%w at %s: the response was cut off: %w", ErrUnreachable, c.base, err)
+		return a, fmt.Errorf("%w at %s: the response was truncated: %w", ErrUnreachable, c.base, err)
 	}
 	if err := json.Unmarshal(a.Text, &a.Value); err != nil {
 		return a, fmt.Errorf("%w at %s: the response is not from a controller's API: %w", ErrUnreachable, c.base, err)

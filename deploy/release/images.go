@@ -51,10 +51,10 @@ var images = []image{
 
 func main() {
 	log.SetFlags(0)
-	programs := flag.String("programs", "", "`FOLDER` with the programs, for Linux")
-	arch := flag.String("arch", "amd64", "`ARCH` that they are built for")
-	version := flag.String("version", "", "`VERSION`, the images' tag")
-	epoch := flag.Int64("time", 0, "`SECONDS` since 1970 that all files and images carry")
+	programs := flag.String("programs", "", "`DIR` with the Linux binaries")
+	arch := flag.String("arch", "amd64", "target `ARCH` of the binaries")
+	version := flag.String("version", "", "`VERSION` to tag the images with")
+	epoch := flag.Int64("time", 0, "timestamp of all files and images, in Unix `SECONDS`")
 	out := flag.String("out", "", "`FILE` to write")
 	flag.Parse()
 	if err := write(*out, *programs, *arch, *version, time.Unix(*epoch, 0).UTC()); err != nil {

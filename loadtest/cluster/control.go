@@ -52,7 +52,7 @@ func (c *Cluster) StartController() error {
 		// The controller names --listen, which here is the nodes' flag.
 		_, port, _ := net.SplitHostPort(co.Listen)
 		if op, ok := errors.AsType[*net.OpError](err); ok && op.Op == "listen" && strings.HasSuffix(fmt.Sprint(op.Addr), ":"+port) {
-			return fmt.Errorf("--control-listen %s: %w; stop what uses the port or choose another address", co.Listen, op)
+			return fmt.Errorf("--control-listen %s: %w; stop the process that uses the port or choose another address", co.Listen, op)
 		}
 		return err
 	}

@@ -105,7 +105,7 @@ func TestAllInOneOpensData(t *testing.T) {
 	c.api("PUT", "/limits/global", `{"rate":4321}`)
 	must(t, p.Stop())
 	p = start(current)
-	if text := c.api("GET", "/config", ""); !strings.Contains(text, `"rate":4321`) || !strings.Contains(p.Output(), "warning: opening ./data") {
+	if text := c.api("GET", "/config", ""); !strings.Contains(text, `"rate":4321`) || !strings.Contains(p.Output(), "warning: reusing ./data") {
 		t.Errorf("%s\n%s", text, p.Output())
 	}
 }

@@ -21,16 +21,16 @@ func CheckListen(flagName, addr string) error {
 	if err == nil && notNumber == nil && host != "*" && !strings.Contains(host, "/") {
 		return nil
 	}
-	remedy := "write HOST:PORT, such as 127.0.0.1:8080, or :8080 for all addresses"
+	remedy := "use HOST:PORT, such as 127.0.0.1:8080, or :8080 for all interfaces"
 	if bare, notBare := strconv.ParseUint(addr, 10, 16); notBare == nil {
-		remedy = fmt.Sprintf("write :%d for all addresses, or 127.0.0.1:%d for this machine alone", bare, bare)
+		remedy = fmt.Sprintf("use :%d for all interfaces, or 127.0.0.1:%d for localhost only", bare, bare)
 	} else if host == "*" && notNumber == nil {
-		remedy = fmt.Sprintf("write :%d for all addresses", number)
+		remedy = fmt.Sprintf("use :%d for all interfaces", number)
 	}
-	return fmt.Errorf("--%s %q is not an address to listen on; %s", flagName, addr, remedy)
+	return fmt.Errorf("--%s %q is not a valid listen address; %s", flagName, addr, remedy)
 }
 
-var errURLs = errors.New("write nats://HOST:4222, several separated by commas; in a name or password write %2F for /, %3A for :, %40 for @ and %20 for a blank")
+var errURLs = errors.New("use nats://HOST:4222, or a comma-separated list; in a user name or password, use %2F for /, %3A for :, %40 for @ and %20 for a space")
 
 // WarnEmptyURL warns of an empty entry among the URLs of a flag, which the NATS client skips:
 // it may be a variable that was not set.
@@ -57,7 +57,7 @@ func CheckURLs(flagName, urls string) error {
 			text = "nats://" + text
 		}
 		if u, err := url.Parse(text); err != nil || u.Hostname() == "" {
-			return fmt.Errorf("--%s: URL %d cannot be read; %w", flagName, i+1, errURLs)
+			return fmt.Errorf("--%s: URL %d is invalid; %w", flagName, i+1, errURLs)
 		}
 	}
 	return nil

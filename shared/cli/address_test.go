@@ -8,7 +8,7 @@ import (
 func TestCheckListen(t *testing.T) {
 	for addr, want := range map[string]string{
 		"": "", ":8080": "", "127.0.0.1:0": "", "localhost:8080": "", "[::1]:80": "", "0.0.0.0:65535": "",
-		"8080": "write :8080 for", "*:8080": "write :8080 for", "0.0.0.0": "HOST:PORT", "http://0.0.0.0:8080": "HOST:PORT",
+		"8080": "use :8080 for", "*:8080": "use :8080 for", "0.0.0.0": "HOST:PORT", "http://0.0.0.0:8080": "HOST:PORT",
 		":99999": "HOST:PORT", "::1:8080": "HOST:PORT", "unix:/run/x": "HOST:PORT", "8080 ssl": "HOST:PORT",
 	} {
 		err := CheckListen("listen", addr)

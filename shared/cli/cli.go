@@ -57,7 +57,7 @@ func explain(err error) error {
 	if !strings.HasSuffix(err.Error(), "parse error") {
 		return err
 	}
-	return fmt.Errorf("%w: a time has a unit, as in 5s, and a number has none", err)
+	return fmt.Errorf("%w: durations need a unit, such as 5s; numbers must not have one", err)
 }
 
 // parseQuietly is fs.Parse without its printing the whole usage under each error.

@@ -10,7 +10,7 @@ import (
 // LogLevel adds the flag --log-level, which applies to the standard error.
 func LogLevel(fs *flag.FlagSet, standard slog.Level) slog.Leveler {
 	level := &logLevel{level: standard}
-	fs.Var(level, "log-level", "lowest `LEVEL` that is logged to the standard error: debug, info, warn or error")
+	fs.Var(level, "log-level", "minimum `LEVEL` logged to standard error: debug, info, warn or error")
 	return level
 }
 

@@ -24,7 +24,7 @@ func Secret(name, path string, lookup func(string) (string, bool)) (string, erro
 		if detail, ok := errors.AsType[*fs.PathError](err); ok {
 			err = detail.Err // the path may be the secret, given in the wrong place
 		}
-		return "", fmt.Errorf("--%s-file: the file cannot be read: %w", name, err)
+		return "", fmt.Errorf("--%s-file: cannot read the file: %w", name, err)
 	}
 	secret := plain.Trim(string(data))
 	if secret == "" {

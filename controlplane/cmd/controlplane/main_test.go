@@ -59,7 +59,7 @@ func TestFlags(t *testing.T) {
 		want []string // in the output, both streams together
 	}{
 		{"version", []string{"--version"}, 0, []string{"controlplane "}},
-		{"help", []string{"--help"}, 0, []string{"the controller of API Proxy", "--nats-listen", "--admin-token-file", "APIPROXY_ADMIN_TOKEN", "127.0.0.1:4222", ":8090"}},
+		{"help", []string{"--help"}, 0, []string{"the API Proxy controller", "--nats-listen", "--admin-token-file", "APIPROXY_ADMIN_TOKEN", "127.0.0.1:4222", ":8090"}},
 		{"a message in JSON", []string{"--show-message", write(t, "json", `{"v":1}`)}, 0, []string{`{"v":1}`}},
 		{"a binary message", []string{"--show-message", write(t, "cbor", "\xa1\x61v\x01")}, 0, []string{`{"v":1}`}},
 		{"no message", []string{"--show-message", write(t, "text", "hello")}, 1, []string{"text", "neither JSON nor CBOR"}},

@@ -18,12 +18,12 @@ const accountWords = "ACCOUNT is PROVIDER/ACCOUNT, or PROVIDER alone for its acc
 
 func (a *app) accounts() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "accounts", Short: "Show the quota usage of accounts; pause or correct an account",
+		Use: "accounts", Short: "Show quota usage by account; pause an account or correct its usage",
 		RunE: func(cmd *cobra.Command, _ []string) error { return a.showAccounts(cmd, drawAccounts) },
 	}
 	group(cmd)
 	correct := &cobra.Command{
-		Use: "used ACCOUNT WINDOW UNITS", Short: "Set the used total of a window to the provider's figure", Args: words(3, 3),
+		Use: "used ACCOUNT WINDOW UNITS", Short: "Set a quota window's usage to the value that the provider reports", Args: words(3, 3),
 		Long: accountWords, Example: "  apiproxy accounts used alchemy/main month 12.5M --reason \"their dashboard\"",
 	}
 	var wait time.Duration
@@ -84,16 +84,16 @@ func accountWindow(accounts []client.Account, h client.Holder, window string) *s
 }
 
 func (a *app) keys() *cobra.Command {
-	const about = "KEY is PROVIDER/ACCOUNT/KEY, by the name of the key: keys without one are 1, 2, ..."
+	const about = "KEY is PROVIDER/ACCOUNT/KEY, where the last part is the key's name. Unnamed keys are numbered 1, 2, ..."
 	cmd := &cobra.Command{
-		Use: "keys", Short: "Show the keys of the providers' accounts by name; add, disable or enable one",
+		Use: "keys", Short: "List provider API keys by name; add, disable or enable a key",
 		RunE: func(cmd *cobra.Command, _ []string) error { return a.showAccounts(cmd, drawKeys) },
 	}
 	group(cmd)
 	cmd.AddCommand(
 		a.addKey(),
 		a.suspend(client.Disable, "KEY", "Disable a key", about, keyOf),
-		a.suspend(client.Enable, "KEY", "Enable a key that was disabled, or that the provider has refused", about, keyOf),
+		a.suspend(client.Enable, "KEY", "Enable a key that was disabled or that the provider rejected", about, keyOf),
 	)
 	return cmd
 }
@@ -128,7 +128,7 @@ func (a *app) suspend(order, what, short, long string, holder func(string) clien
 			}
 			h := holder(args[0])
 			if h == (client.Holder{}) {
-				return misuse("%q names no key; %s", args[0], long)
+				return misuse("%q does not specify a key; %s", args[0], long)
 			}
 			c, err := a.connect()
 			if err != nil {
@@ -147,14 +147,14 @@ func (a *app) suspend(order, what, short, long string, holder func(string) clien
 		},
 	}
 	if order != client.Resume && order != client.Enable {
-		cmd.Flags().Var((*duration)(&ttl), "for", "`TIME` until the command expires; default: until you undo it")
+		cmd.Flags().Var((*duration)(&ttl), "for", "revert automatically after this `TIME`; default: never")
 	}
 	waitFlag(cmd, &wait)
 	a.because(cmd)
 	return cmd
 }
 
-const negativeTTL = "--for %v is negative; give a time such as 10m, or leave it out for no end"
+const negativeTTL = "--for %v is negative; use a duration such as 10m, or omit the flag for no expiry"
 
 // showHeard tells what was done and, if that was waited for, which nodes do not know it.
 func (a *app) showHeard(text []byte, done string, wait time.Duration, pending []string) error {

@@ -10,13 +10,13 @@ import (
 	"apiproxy.internal/controlplane/client"
 )
 
-var errCannotAdopt = errors.New("the controller is of an older release; upgrade it first, or use the apiproxy of its release")
+var errCannotAdopt = errors.New("the controller runs an older release; upgrade it first, or use the matching version of apiproxy")
 
 func (a *app) adopt() *cobra.Command {
 	var p publishing
 	cmd := &cobra.Command{
-		Use: "adopt [NAME [preset=PRESET]]", Short: "Publish the newer versions of the presets and built-in plans in use; your own changes stay", Args: words(0, 2),
-		Long:    "NAME is one plan, or one provider with its plan.\nA provider whose preset is not recorded stays as it is until you name the preset. apiproxy status shows the commands.",
+		Use: "adopt [NAME [preset=PRESET]]", Short: "Update the presets and built-in plans in use to their latest versions, keeping your overrides", Args: words(0, 2),
+		Long:    "NAME is one plan, or one provider with its plan.\nA provider without a recorded preset is skipped unless you specify preset=PRESET. apiproxy status shows the commands.",
 		Example: "  apiproxy config adopt --dry-run\n  apiproxy config adopt zerion preset=zerion-developer --wait",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			name, preset, err := parseAdopted(args)
@@ -52,5 +52,5 @@ func parseAdopted(args []string) (name, preset string, err error) {
 		preset = strings.TrimPrefix(args[1], "preset=")
 		return args[0], preset, checkPreset(preset)
 	}
-	return "", "", misuse("name a plan, a provider, or a provider and its preset, such as zerion preset=zerion-developer")
+	return "", "", misuse("specify a plan, a provider, or a provider and its preset, such as zerion preset=zerion-developer")
 }

@@ -14,7 +14,7 @@ import (
 
 func (a *app) breaker() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "breaker", Short: "Show the circuit breakers; open, close or release one",
+		Use: "breaker", Short: "Show the circuit breakers; trip or reset one, or return it to automatic mode",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			c, err := a.connect()
 			if err != nil {
@@ -30,12 +30,12 @@ func (a *app) breaker() *cobra.Command {
 	}
 	group(cmd)
 	var ttl time.Duration
-	trip := a.order(client.Trip, "Hold a breaker open: nothing is sent to the provider", &ttl)
+	trip := a.order(client.Trip, "Force a circuit breaker open, so that no requests are sent to the provider", &ttl)
 	trip.Example = "  apiproxy breaker trip zerion --for 10m --reason maintenance"
 	trip.Flags().Var((*duration)(&ttl), "for", "`TIME` to hold the breaker open; default: until reset or auto")
 	cmd.AddCommand(trip,
-		a.order(client.Reset, "Close a breaker now; automatic operation resumes", new(time.Duration)),
-		a.order(client.Auto, "Release a held breaker; it begins with a few probes", new(time.Duration)))
+		a.order(client.Reset, "Close a circuit breaker and return it to automatic mode", new(time.Duration)),
+		a.order(client.Auto, "Return a forced-open circuit breaker to automatic mode, starting with probe requests", new(time.Duration)))
 	return cmd
 }
 

@@ -12,7 +12,7 @@ import (
 
 func (a *app) budgets() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "budgets", Short: "Show what callers have used of their budgets; set or correct one",
+		Use: "budgets", Short: "Show budget usage by caller; set a budget or correct its usage",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			c, err := a.connect()
 			if err != nil {
@@ -27,7 +27,7 @@ func (a *app) budgets() *cobra.Command {
 		},
 	}
 	group(cmd)
-	cmd.AddCommand(&cobra.Command{Use: "list", Short: "Show what callers have used of their budgets", Args: words(0, 0), RunE: cmd.RunE})
+	cmd.AddCommand(&cobra.Command{Use: "list", Short: "Show budget usage by caller", Args: words(0, 0), RunE: cmd.RunE})
 	cmd.AddCommand(a.setBudget(), a.correctBudget())
 	return cmd
 }
@@ -35,12 +35,12 @@ func (a *app) budgets() *cobra.Command {
 func (a *app) correctBudget() *cobra.Command {
 	var wait time.Duration
 	cmd := &cobra.Command{
-		Use: "used CALLER/PROVIDER WINDOW UNITS", Short: "Set the used total of a budget's window", Args: words(3, 3),
+		Use: "used CALLER/PROVIDER WINDOW UNITS", Short: "Set the recorded usage of a budget window", Args: words(3, 3),
 		Example: "  apiproxy budgets used backfill/alchemy month 0 --reason \"rerun approved\"",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			caller, provider, _ := strings.Cut(args[0], "/")
 			if caller == "" || provider == "" {
-				return misuse("%q names no budget; write CALLER/PROVIDER", args[0])
+				return misuse("invalid budget %q; use CALLER/PROVIDER", args[0])
 			}
 			c, err := a.connect()
 			if err != nil {

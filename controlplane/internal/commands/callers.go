@@ -11,7 +11,7 @@ import (
 	"apiproxy.internal/shared/config"
 )
 
-const callerWords = "CALLER/TOKEN stands for one token of the caller, by its name."
+const callerWords = "Use CALLER/TOKEN to select a single token, where TOKEN is the token's name."
 
 func (a *app) callers() *cobra.Command {
 	list := func(cmd *cobra.Command, _ []string) error { return a.listCallers(cmd) }
@@ -19,14 +19,14 @@ func (a *app) callers() *cobra.Command {
 	group(cmd)
 	for _, sub := range []*cobra.Command{
 		a.addCaller(), a.rotateToken(), a.removeCaller(),
-		a.suspend(client.Disable, "CALLER[/TOKEN]", "Refuse the requests of a caller, or those with one token", callerWords, callerOf),
-		a.suspend(client.Enable, "CALLER[/TOKEN]", "Accept the requests of a caller or a token again", callerWords, callerOf),
+		a.suspend(client.Disable, "CALLER[/TOKEN]", "Disable a caller or token, so that its requests are rejected", callerWords, callerOf),
+		a.suspend(client.Enable, "CALLER[/TOKEN]", "Enable a disabled caller or token", callerWords, callerOf),
 	} {
 		sub.Args = cobra.MatchAll(words(1, 1), namesCaller)
 		cmd.AddCommand(sub)
 	}
 	cmd.AddCommand(a.setCaller())
-	cmd.AddCommand(&cobra.Command{Use: "list", Short: "Show the callers, their tokens by name, and their budget usage", Args: words(0, 0), RunE: list})
+	cmd.AddCommand(&cobra.Command{Use: "list", Short: "List callers with their token names and budget usage", Args: words(0, 0), RunE: list})
 	return cmd
 }
 
@@ -38,7 +38,7 @@ func callerOf(word string) client.Holder {
 // namesCaller keeps a secret out of the audit, and an empty variable from meaning the whole caller.
 func namesCaller(_ *cobra.Command, args []string) error {
 	if word := args[0]; len(word) >= config.TokenLength && strings.Contains(word, config.TokenPrefix) || callerOf(word).Caller == "" || strings.HasSuffix(word, "/") {
-		return misuse("write the name of a caller, or CALLER/TOKEN with the name of a token; apiproxy callers list shows them")
+		return misuse("expected a caller name, or CALLER/TOKEN with a token name; see apiproxy callers list")
 	}
 	return nil
 }
@@ -51,11 +51,11 @@ type callerFlags struct {
 
 func (f *callerFlags) add(cmd *cobra.Command) {
 	flags := cmd.Flags()
-	flags.StringVar(&f.priority, "priority", "", "`LEVEL`: high, normal or low; default: normal")
-	flags.StringVar(&f.maxWait, "max-wait", "", "`TIME` that its requests may wait for quota; default: the provider's")
-	flags.StringSliceVar(&f.providers, "provider", nil, "`NAME` of a provider that it may use, repeatable; default: all")
-	flags.StringSliceVar(&f.addresses, "address", nil, "`RANGE` of addresses that identifies the caller if a request has no token, repeatable")
-	flags.StringSliceVar(&f.budgets, "budget", nil, "`PROVIDER=UNITS/PER` such as alchemy=5M/month or zerion=10/1s, repeatable")
+	flags.StringVar(&f.priority, "priority", "", "priority `LEVEL`: high, normal or low; default: normal")
+	flags.StringVar(&f.maxWait, "max-wait", "", "maximum `TIME` that the caller's requests wait for quota; default: the provider's max_wait")
+	flags.StringSliceVar(&f.providers, "provider", nil, "`NAME` of a provider that the caller may use, repeatable; default: all")
+	flags.StringSliceVar(&f.addresses, "address", nil, "IP address `RANGE` that identifies the caller if a request has no token, repeatable")
+	flags.StringSliceVar(&f.budgets, "budget", nil, "budget as `PROVIDER=UNITS/PER`, such as alchemy=5M/month or zerion=10/1s, repeatable")
 	flags.StringSliceVar(&f.warnAt, "warn", nil, "`PERCENT` of each budget, such as 80%, that triggers a notification, repeatable")
 }
 
@@ -123,17 +123,17 @@ func parseBudgets(all, warnAt []string) (map[string]map[string]any, error) {
 		provider, window, _ := strings.Cut(text, "=")
 		limit, per, _ := strings.Cut(window, "/")
 		if provider == "" || limit == "" || per == "" {
-			return nil, misuse("--budget %q: write PROVIDER=UNITS/PER, such as alchemy=5M/month", text)
+			return nil, misuse("--budget %q: expected PROVIDER=UNITS/PER, such as alchemy=5M/month", text)
 		}
 		if per == "m" {
-			return nil, misuse("--budget %q: write minute or month", text)
+			return nil, misuse("--budget %q: the period is ambiguous; use minute or month", text)
 		}
 		if budgets[provider] == nil {
 			budgets[provider] = map[string]any{}
 		}
 		name, length := windowOf(per)
 		if budgets[provider][name] != nil {
-			return nil, misuse("--budget %q: %s has a budget per %s already", text, provider, per)
+			return nil, misuse("--budget %q: %s already has a budget per %s", text, provider, per)
 		}
 		settings := map[string]any{"limit": numberOrText(limit), "per": length}
 		if len(warnAt) > 0 {
@@ -155,8 +155,8 @@ func windowOf(per string) (name, length string) {
 func (a *app) rotateToken() *cobra.Command {
 	var p publishing
 	cmd := &cobra.Command{
-		Use: "rotate CALLER", Short: "Give a caller a new token, and show it once",
-		Long:    "The other tokens keep working. Remove them when the service sends the new one.",
+		Use: "rotate CALLER", Short: "Issue a new token for a caller, and show it once",
+		Long:    "Existing tokens remain valid. Remove them once the service uses the new one.",
 		Example: "  apiproxy callers rotate checkout --wait\n  apiproxy callers remove checkout/1",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return a.issue(p, args[0], func(c *client.Client, ch client.Change) (client.Answer[client.Outcome], error) {

@@ -18,18 +18,18 @@ func checkCaller(doc *config.Document, name string) error {
 		return nil
 	}
 	if strings.Contains(name, config.TokenPrefix) {
-		return misuse("write the name of a caller, not its token; apiproxy callers list shows the names")
+		return misuse("expected a caller name, not a token; see apiproxy callers list")
 	}
 	hint := didYouMean(name, slices.Sorted(maps.Keys(doc.Callers)))
-	return fmt.Errorf("there is no caller %q%s", name, cmp.Or(hint, "; apiproxy callers add adds one"))
+	return fmt.Errorf("unknown caller %q%s", name, cmp.Or(hint, "; create it with apiproxy callers add"))
 }
 
 func (a *app) setCaller() *cobra.Command {
 	var p publishing
 	var given callerFlags
 	cmd := &cobra.Command{
-		Use: "set CALLER [FIELD=VALUE]...", Short: "Change settings of a caller; its tokens stay", Args: cobra.MatchAll(words(1, maxFields), namesCaller),
-		Long:    "The flags are those of callers add. FIELD is any setting of a caller; VALUE is YAML, and an empty one removes the field.",
+		Use: "set CALLER [FIELD=VALUE]...", Short: "Change a caller's settings, keeping its tokens", Args: cobra.MatchAll(words(1, maxFields), namesCaller),
+		Long:    "Accepts the same flags as callers add. FIELD is any caller setting. VALUE is YAML; an empty value removes the field.",
 		Example: "  apiproxy callers set checkout --priority high --wait\n  apiproxy callers set support 'deny.openai=[{path: /files*}]'",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			fields, err := parseFields(args[1:])
@@ -42,7 +42,7 @@ func (a *app) setCaller() *cobra.Command {
 			}
 			fields = overridden(asObject(settings), fields)
 			if len(fields) == 0 {
-				return misuse("say what to change, such as --priority high; see apiproxy callers set --help")
+				return misuse("specify what to change, such as --priority high; see apiproxy callers set --help")
 			}
 			return a.withConfig(cmd.Context(), func(c *client.Client, doc *config.Document, revision uint64) error {
 				err := checkCaller(doc, args[0])
@@ -64,12 +64,12 @@ func (a *app) setBudget() *cobra.Command {
 	var enforce bool
 	cmd := &cobra.Command{
 		Use: "set CALLER/PROVIDER WINDOW UNITS", Short: "Set the limit of a budget's window, or add the window", Args: words(3, 3),
-		Long:    "WINDOW is a window that apiproxy budgets shows, or a length such as month, day or 10s.\nA window is added only if none has that length. Its usage is kept.",
+		Long:    "WINDOW is a window name from apiproxy budgets, or a period such as month, day or 10s.\nAn existing window with that period is updated and keeps its usage; otherwise a window is added.",
 		Example: "  apiproxy budgets set backfill/alchemy month 5M --warn 80% --wait",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			caller, provider, _ := strings.Cut(args[0], "/")
 			if caller == "" || provider == "" || args[1] == "" || args[2] == "" {
-				return misuse("write CALLER/PROVIDER WINDOW UNITS, such as backfill/alchemy month 5M")
+				return misuse("expected CALLER/PROVIDER WINDOW UNITS, such as backfill/alchemy month 5M")
 			}
 			return a.withConfig(cmd.Context(), func(c *client.Client, doc *config.Document, revision uint64) error {
 				err := cmp.Or(checkCaller(doc, caller), checkProvider(doc, provider))
@@ -93,7 +93,7 @@ func (a *app) setBudget() *cobra.Command {
 		},
 	}
 	cmd.Flags().StringSliceVar(&warnAt, "warn", nil, "`PERCENT` of the limit, such as 80%, that triggers a notification, repeatable")
-	cmd.Flags().BoolVar(&enforce, "enforce", true, "with --enforce=false the window only counts what it would refuse")
+	cmd.Flags().BoolVar(&enforce, "enforce", true, "reject requests over the limit; with --enforce=false they are only counted")
 	p.flags(a, cmd)
 	return cmd
 }
@@ -111,7 +111,7 @@ func budgetWindowPatch(windows map[string]config.PlanWindow, word string) (name 
 	case 1:
 		return names[0], object{}, nil
 	default:
-		return "", nil, fmt.Errorf("several windows have that length; name one of them: %s", strings.Join(names, ", "))
+		return "", nil, fmt.Errorf("several windows have that period; specify one by name: %s", strings.Join(names, ", "))
 	}
 }
 

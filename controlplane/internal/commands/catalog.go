@@ -26,9 +26,9 @@ func checkPreset(name string) error {
 		return nil
 	}
 	if same := slices.DeleteFunc(slices.Clone(all), func(s string) bool { return vendorOf(s) != vendorOf(name) }); len(same) > 0 {
-		return misuse("there is no such preset; did you mean %s?", strings.Join(same, " or "))
+		return misuse("unknown preset; did you mean %s?", strings.Join(same, " or "))
 	}
-	return misuse("there is no such preset%s", cmp.Or(didYouMean(name, all), "; apiproxy providers list --catalog shows them"))
+	return misuse("unknown preset%s", cmp.Or(didYouMean(name, all), "; see apiproxy providers list --catalog"))
 }
 
 // presetOf is the provider that a name of the catalog stands for.

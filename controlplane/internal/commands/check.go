@@ -9,7 +9,7 @@ import (
 
 func (a *app) check() *cobra.Command {
 	return &cobra.Command{
-		Use: "check FILE", Short: "Print every problem of a configuration file; needs no controller", Args: words(1, 1),
+		Use: "check FILE", Short: "Validate a configuration file offline and print all problems", Args: words(1, 1),
 		RunE: func(_ *cobra.Command, args []string) error {
 			text, err := a.read(args[0])
 			if err != nil {

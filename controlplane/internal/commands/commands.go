@@ -33,18 +33,18 @@ const (
 	Different   = 7 // config diff --exit-code has found differences
 )
 
-const about = `apiproxy shows and changes a cluster of API Proxy through the API of its controller.
+const about = `apiproxy manages an API Proxy cluster through the controller's API.
 
-Without further settings it connects to http://127.0.0.1:8090. For other clusters
-give --server, or store their addresses and tokens with "apiproxy context add".
-Changes need a token of the controller, in APIPROXY_TOKEN, in a file named by
---token-file, or in the context; a controller without a token takes changes from
-its own machine only.
+By default it connects to http://127.0.0.1:8090. For other clusters, use
+--server, or save their addresses and tokens with "apiproxy context add".
+Changes require a controller token, from APIPROXY_TOKEN, --token-file or the
+context. A controller with no token configured accepts changes only from
+localhost.
 
-Exit codes: 0 done; 1 refused or failed; 2 wrong command line; 3 no controller
-responds; 4 the token is missing or wrong, or may not do this; 5 somebody else has
-changed the configuration meanwhile; 6 done, but not on all nodes within the time of
---wait; 7 differences were found (config diff --exit-code).`
+Exit codes: 0 success; 1 rejected or failed; 2 usage error; 3 controller
+unreachable; 4 token missing, invalid or not authorized; 5 conflict with a
+concurrent configuration change; 6 applied, but --wait timed out before all nodes
+confirmed; 7 differences found (config diff --exit-code).`
 
 // Process is what a command has of its surroundings.
 type Process struct {
@@ -73,7 +73,7 @@ func Run(ctx context.Context, p Process, args []string) int {
 	if err != nil && !errors.Is(err, errQuiet) {
 		fmt.Fprintln(a.Err, "apiproxy:", cli.Printable(err.Error()))
 		if refusal, ok := errors.AsType[*client.Error](err); ok && refusal.Status == http.StatusUnauthorized {
-			fmt.Fprintln(a.Err, "Give the token with --token-file or in "+cli.EnvName("token")+", or store it: apiproxy context add --help")
+			fmt.Fprintln(a.Err, "Pass the token with --token-file or in "+cli.EnvName("token")+", or save it in a context: apiproxy context add --help")
 		}
 	}
 	return exitCode(err)
@@ -81,7 +81,7 @@ func Run(ctx context.Context, p Process, args []string) int {
 
 func (a *app) root() *cobra.Command {
 	root := &cobra.Command{
-		Use: "apiproxy", Short: "Show and change a cluster of API Proxy", Long: about,
+		Use: "apiproxy", Short: "Manage an API Proxy cluster", Long: about,
 		Version: cli.Version(), SilenceUsage: true, SilenceErrors: true,
 		PersistentPreRunE: func(cmd *cobra.Command, _ []string) error { return a.readEnvironment(cmd.Root().PersistentFlags()) },
 	}
@@ -94,11 +94,11 @@ func (a *app) root() *cobra.Command {
 	flags.SortFlags = false
 	s := &a.settings
 	flags.StringVar(&s.context, "context", "", "`NAME` of the context to use instead of the current one")
-	flags.StringVar(&s.server, "server", "", "`URL` of a controller, instead of a context")
-	flags.StringVar(&s.tokenFile, "token-file", "", "`FILE` with the token; "+cli.EnvName("token")+" may hold it instead")
-	flags.StringVar(&s.tlsCA, "tls-ca", "", "PEM `FILE` with the authority that signs the controller's certificate")
-	flags.StringVar(&s.author, "author", "", "`NAME` for the history of changes; default: your login name")
-	flags.StringVarP(&s.output, "output", "o", "table", "`FORMAT`: table, json or yaml")
+	flags.StringVar(&s.server, "server", "", "controller `URL`; overrides the current context")
+	flags.StringVar(&s.tokenFile, "token-file", "", "`FILE` with the controller token; alternatively, set "+cli.EnvName("token"))
+	flags.StringVar(&s.tlsCA, "tls-ca", "", "PEM `FILE` with the CA certificates for verifying the controller and, in providers test, the node")
+	flags.StringVar(&s.author, "author", "", "author `NAME` recorded in the change history; default: your login name")
+	flags.StringVarP(&s.output, "output", "o", "table", "output `FORMAT`: table, json or yaml")
 	flags.VisitAll(func(f *pflag.Flag) { f.Usage += " [" + cli.EnvName(f.Name) + "]" })
 
 	group(root)
@@ -109,7 +109,7 @@ func (a *app) root() *cobra.Command {
 
 func (a *app) version() *cobra.Command {
 	return &cobra.Command{
-		Use: "version", Short: "Print the version, as --version does", Args: words(0, 0),
+		Use: "version", Short: "Print the version", Args: words(0, 0),
 		Run: func(cmd *cobra.Command, _ []string) { fmt.Fprintln(a.Out, "apiproxy", cmd.Root().Version) },
 	}
 }
@@ -131,7 +131,7 @@ func (a *app) readEnvironment(flags *pflag.FlagSet) (err error) {
 	case "table", "json", "yaml":
 		return err
 	}
-	return misuse("--output %q: write table, json or yaml", a.settings.output)
+	return misuse("--output %q: use table, json or yaml", a.settings.output)
 }
 
 // misused is an error of the command line.
@@ -216,7 +216,7 @@ func words(least, most int) cobra.PositionalArgs {
 		}
 		if wait := cmd.Flags().Lookup("wait"); wait != nil && wait.Changed && len(args) > most {
 			if _, err := time.ParseDuration(args[most]); err == nil {
-				return misuse("write --wait=%s, with an equals sign", args[most])
+				return misuse("use --wait=%s, with an equals sign", args[most])
 			}
 		}
 		return misuse("write %s; see %s --help", cmd.UseLine(), cmd.CommandPath())
@@ -225,5 +225,5 @@ func words(least, most int) cobra.PositionalArgs {
 
 // because adds the flag for the reason of a change.
 func (a *app) because(cmd *cobra.Command) {
-	cmd.Flags().StringVar(&a.reason, "reason", "", "`TEXT` that the history records as the reason")
+	cmd.Flags().StringVar(&a.reason, "reason", "", "`TEXT` recorded in the history as the reason for the change")
 }

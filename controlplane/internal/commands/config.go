@@ -12,7 +12,7 @@ import (
 )
 
 func (a *app) config() *cobra.Command {
-	cmd := &cobra.Command{Use: "config", Short: "Read and change the configuration, with its history"}
+	cmd := &cobra.Command{Use: "config", Short: "View, change or roll back the configuration"}
 	group(cmd)
 	cmd.AddCommand(a.getConfig(), a.diff(), a.apply(), a.edit(), a.setConfig(), a.unsetConfig(), a.adopt(), a.history(), a.restore())
 	return cmd
@@ -21,7 +21,7 @@ func (a *app) config() *cobra.Command {
 func (a *app) getConfig() *cobra.Command {
 	var short bool
 	cmd := &cobra.Command{
-		Use: "get [REVISION]", Short: "Print the configuration in force, or an older one, as YAML or with -o json", Args: words(0, 1),
+		Use: "get [REVISION]", Short: "Print the current configuration or an earlier revision as YAML (or JSON with -o json)", Args: words(0, 1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			c, err := a.connect()
 			if err != nil {
@@ -41,7 +41,7 @@ func (a *app) getConfig() *cobra.Command {
 			return a.show(text, nil)
 		},
 	}
-	cmd.Flags().BoolVar(&short, "short", false, "print a file for version control: with presets by name, and without defaults")
+	cmd.Flags().BoolVar(&short, "short", false, "print a compact form for version control: reference presets by name and omit defaults")
 	return cmd
 }
 
@@ -61,14 +61,14 @@ func document(ctx context.Context, c *client.Client, args []string) (text []byte
 func number(word string) (uint64, error) {
 	n, err := strconv.ParseUint(word, 10, 64)
 	if err != nil {
-		return 0, misuse("%q is not the number of a revision; see apiproxy config history", word)
+		return 0, misuse("invalid revision number %q; see apiproxy config history", word)
 	}
 	return n, nil
 }
 
 // fileFlag adds -f.
 func fileFlag(cmd *cobra.Command, file *string) {
-	cmd.Flags().StringVarP(file, "file", "f", "", "`FILE` with a whole configuration, YAML or JSON; - is the standard input")
+	cmd.Flags().StringVarP(file, "file", "f", "", "complete configuration `FILE`, YAML or JSON; use - for standard input")
 }
 
 func (a *app) read(file string) ([]byte, error) {
@@ -128,7 +128,7 @@ func (a *app) diff() *cobra.Command {
 		Use: "diff (-f FILE | REVISION)", Short: "Show what apply or restore would change", Args: words(0, 1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if (file == "") == (len(args) == 0) {
-				return misuse("name a file with -f, or a revision")
+				return misuse("specify either -f FILE or a revision")
 			}
 			c, err := a.connect()
 			if err != nil {
@@ -162,7 +162,7 @@ func (a *app) diff() *cobra.Command {
 		},
 	}
 	fileFlag(cmd, &file)
-	cmd.Flags().BoolVar(&exitCode, "exit-code", false, "exit with 7 if there are differences")
+	cmd.Flags().BoolVar(&exitCode, "exit-code", false, "exit with code 7 if there are differences")
 	return cmd
 }
 
@@ -171,11 +171,11 @@ func (a *app) apply() *cobra.Command {
 	var file string
 	var removeCallers bool
 	cmd := &cobra.Command{
-		Use: "apply -f FILE", Short: "Publish a whole configuration and show what it changes", Args: words(0, 0),
-		Example: "  apiproxy config get --short > config.yaml\n  apiproxy config apply -f config.yaml --wait --reason \"more for one address\"",
+		Use: "apply -f FILE", Short: "Replace the configuration with a file and show the changes", Args: words(0, 0),
+		Example: "  apiproxy config get --short > config.yaml\n  apiproxy config apply -f config.yaml --wait --reason \"raise the per-IP limit\"",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if file == "" {
-				return misuse("name the file with -f")
+				return misuse("specify the file with -f")
 			}
 			f, err := a.readConfig(file)
 			if err != nil {
@@ -186,7 +186,7 @@ func (a *app) apply() *cobra.Command {
 			return a.replace(cmd.Context(), f, p)
 		},
 	}
-	cmd.Flags().BoolVar(&removeCallers, "remove-callers", false, "accept a file without callers although there are some")
+	cmd.Flags().BoolVar(&removeCallers, "remove-callers", false, "allow a file that removes all existing callers")
 	fileFlag(cmd, &file)
 	p.flags(a, cmd)
 	return cmd
@@ -203,7 +203,7 @@ func (a *app) replace(ctx context.Context, f configFile, p publishing) error {
 
 func (a *app) history() *cobra.Command {
 	return &cobra.Command{
-		Use: "history", Short: "List the last 64 revisions: who, when, why", Args: words(0, 0),
+		Use: "history", Short: "List the last 64 revisions with author, time and reason", Args: words(0, 0),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			c, err := a.connect()
 			if err != nil {
@@ -229,7 +229,7 @@ const timeLayout = "2006-01-02 15:04:05"
 func (a *app) restore() *cobra.Command {
 	var p publishing
 	cmd := &cobra.Command{
-		Use: "restore REVISION", Short: "Publish an older configuration again, as a new revision", Args: words(1, 1),
+		Use: "restore REVISION", Short: "Roll back to an earlier configuration, as a new revision", Args: words(1, 1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			n, err := number(args[0])
 			if err != nil {

@@ -17,13 +17,13 @@ import (
 func (a *app) setConfig() *cobra.Command {
 	var p publishing
 	cmd := &cobra.Command{
-		Use: "set (PATH VALUE | PATH=VALUE...)", Short: "Change single settings, such as a limit of a plan", Args: words(1, maxFields),
-		Long:    "PATH is a setting, with dots between levels, and VALUE is YAML. PATH= without a value removes the setting.",
+		Use: "set (PATH VALUE | PATH=VALUE...)", Short: "Change individual settings, such as a plan's limit", Args: words(1, maxFields),
+		Long:    "PATH is the dot-separated path of a setting, and VALUE is YAML. PATH= without a value removes the setting.",
 		Example: "  apiproxy config set plans.coingecko-basic.windows.month.limit 500k --wait\n  apiproxy config set proxy.cache_ttl=30s proxy.cache_size=128MiB",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if !strings.Contains(args[0], "=") {
 				if len(args) != 2 || args[1] == "" {
-					return misuse("write PATH VALUE, or PATH=VALUE for each of several settings; apiproxy config unset PATH removes one")
+					return misuse("expected PATH VALUE, or one or more PATH=VALUE; to remove a setting, use apiproxy config unset PATH")
 				}
 				args = []string{args[0] + "=" + args[1]}
 			}
@@ -51,14 +51,14 @@ func (a *app) setConfig() *cobra.Command {
 func (a *app) unsetConfig() *cobra.Command {
 	var p publishing
 	cmd := &cobra.Command{
-		Use: "unset PATH...", Short: "Remove single settings, so that the preset's values or the defaults apply", Args: words(1, maxFields),
-		Long:    "To remove a value that the preset has, use apiproxy config set PATH= instead.",
+		Use: "unset PATH...", Short: "Reset individual settings to their preset or default values", Args: words(1, maxFields),
+		Long:    "To remove a value inherited from a preset, use apiproxy config set PATH= instead.",
 		Example: "  apiproxy config unset callers.backfill.budgets.coingecko.day --wait",
 		RunE: func(cmd *cobra.Command, paths []string) error {
 			var removals []string
 			for _, path := range paths {
 				if strings.Contains(path, "=") || slices.Contains(strings.Split(path, "."), "") {
-					return misuse("write only the path of each setting, such as proxy.cache_ttl")
+					return misuse("expected paths without values, such as proxy.cache_ttl")
 				}
 				removals = append(removals, path+"=")
 			}
@@ -99,7 +99,7 @@ func (a *app) returnToPreset(doc *config.Document, patch object, path string) er
 		return nil
 	}
 	if !differs {
-		a.warn("%s has the value of its preset; to remove that, run apiproxy config set %[1]s=", path)
+		a.warn("%s is inherited from its preset; to remove it, run apiproxy config set %[1]s=", path)
 	}
 	last := len(names) - 1
 	for _, name := range names[:last] {

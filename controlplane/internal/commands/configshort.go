@@ -30,7 +30,7 @@ func (a *app) shorten(ctx context.Context, c *client.Client, text []byte, revisi
 		return nil, err
 	}
 	for _, name := range doc.OutdatedProviders() {
-		a.warn("%s is written out, because its preset has changed since; see apiproxy config adopt", name)
+		a.warn("%s is printed in full, because its preset has a newer version; see apiproxy config adopt", name)
 	}
 	return doc.Short(), nil
 }

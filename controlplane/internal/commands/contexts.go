@@ -16,15 +16,15 @@ import (
 
 func (a *app) contexts() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "context", Short: "List the clusters that are stored; add, use or remove one",
-		Long: `Contexts are the clusters that you work with: the address of a controller and,
-if you like, its token. They are stored in apiproxy/contexts.json in your
-configuration folder, readable by you alone. No command shows a token.`,
+		Use: "context", Short: "List the saved contexts; add, switch to or remove one",
+		Long: `A context is a controller's address and, optionally, a token, saved under a name.
+Contexts are stored in apiproxy/contexts.json in your configuration directory,
+readable only by you. Saved tokens are never printed.`,
 		RunE: func(*cobra.Command, []string) error { return a.listContexts() },
 	}
 	group(cmd)
 	cmd.AddCommand(a.addContext(), &cobra.Command{
-		Use: "use NAME", Short: "Make a context the current one", Args: words(1, 1),
+		Use: "use NAME", Short: "Switch the current context", Args: words(1, 1),
 		RunE: func(_ *cobra.Command, args []string) error {
 			return a.changeStore(func(s *store) error {
 				_, err := s.find(args[0])
@@ -33,7 +33,7 @@ configuration folder, readable by you alone. No command shows a token.`,
 			})
 		},
 	}, &cobra.Command{
-		Use: "remove NAME", Short: "Forget a context and its token", Args: words(1, 1),
+		Use: "remove NAME", Short: "Remove a context and its saved token", Args: words(1, 1),
 		RunE: func(_ *cobra.Command, args []string) error {
 			return a.changeStore(func(s *store) error {
 				_, err := s.find(args[0])
@@ -62,9 +62,9 @@ func (a *app) changeStore(change func(s *store) error) error {
 func (a *app) addContext() *cobra.Command {
 	var tokenStdin bool
 	cmd := &cobra.Command{
-		Use: "add NAME --server URL", Short: "Store a cluster and make it the current one", Args: words(1, 1),
-		Long: `add stores a cluster, or replaces the one of that name, and makes it the current one.
-With --token-file the file is read again by each command, so that the token may change.
+		Use: "add NAME --server URL", Short: "Save a controller's address and token as a context, and switch to it", Args: words(1, 1),
+		Long: `add creates or replaces a context and switches to it.
+With --token-file every command reads the file, so the token can be rotated.
 With --token-stdin the token itself is stored.`,
 		Example: `  apiproxy context add test --server http://127.0.0.1:8090
   apiproxy context add live --server https://control.example.com --token-file ~/live-token
@@ -75,7 +75,7 @@ With --token-stdin the token itself is stored.`,
 				return misuse("--server: %w", err)
 			}
 			if a.settings.tokenFile != "" && tokenStdin {
-				return misuse("give --token-file or --token-stdin, not both")
+				return misuse("use --token-file or --token-stdin, not both")
 			}
 			for _, path := range []struct {
 				from string
@@ -95,10 +95,10 @@ With --token-stdin the token itself is stored.`,
 					return err
 				}
 				if len(text) > secretfile.MaxSecret {
-					return misuse("the standard input is larger than the limit of %d KiB; give only the token", secretfile.MaxSecret>>10)
+					return misuse("standard input is larger than the limit of %d KiB; pass only the token", secretfile.MaxSecret>>10)
 				}
 				if c.Token = plain.Trim(string(plain.Text(text))); c.Token == "" {
-					return misuse("there is no token in the standard input")
+					return misuse("no token was provided on standard input")
 				}
 			}
 			return a.changeStore(func(s *store) error {
@@ -107,7 +107,7 @@ With --token-stdin the token itself is stored.`,
 			})
 		},
 	}
-	cmd.Flags().BoolVar(&tokenStdin, "token-stdin", false, "read the token from the standard input and store it")
+	cmd.Flags().BoolVar(&tokenStdin, "token-stdin", false, "read the token from standard input and store it")
 	return cmd
 }
 

@@ -11,7 +11,7 @@ import (
 type duration time.Duration
 
 func (d *duration) Set(text string) error {
-	wrong := errors.New("write a number with a unit, such as 90s, 10m, 12h or 2d")
+	wrong := errors.New("expected a duration with a unit, such as 90s, 10m, 12h or 2d")
 	if count, rest, found := strings.Cut(text, "d"); found {
 		days, err := strconv.ParseUint(count, 10, 32)
 		if err != nil {

@@ -45,7 +45,7 @@ func (a *app) edit() *cobra.Command {
 				return c.Replace(cmd.Context(), after, ch)
 			})
 			if err != nil && !errors.Is(err, errQuiet) {
-				return fmt.Errorf("%w\nYour text is still in %s; correct it, then run apiproxy config apply -f %[2]s", err, file)
+				return fmt.Errorf("%w\nYour edits are saved in %s; fix the file, then run apiproxy config apply -f %[2]s", err, file)
 			}
 			return errors.Join(err, os.Remove(file))
 		},
@@ -74,7 +74,7 @@ func (a *app) inEditor(ctx context.Context, text []byte) (changed []byte, file s
 	cmd := exec.CommandContext(ctx, "sh", "-c", editor+` "$1"`, "sh", f.Name())
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = a.In, a.Out, a.Err
 	if err := cmd.Run(); err != nil {
-		return nil, "", fmt.Errorf("the editor %s has failed, and nothing was changed: %w", editor, err)
+		return nil, "", fmt.Errorf("the editor %s failed, and nothing was changed: %w", editor, err)
 	}
 	changed, err = os.ReadFile(f.Name())
 	return changed, f.Name(), err

@@ -18,9 +18,9 @@ func (a *app) events() *cobra.Command {
 	var follow bool
 	var since time.Duration
 	cmd := &cobra.Command{
-		Use: "events", Short: "Show what has happened: breakers, revisions, nodes, limits", Args: words(0, 0),
-		Long: `events shows the last events that the controller keeps, 256 at most, one a line; with
--f also those that happen from then on. With -o json each line is an object.`,
+		Use: "events", Short: "Show recent cluster events: circuit breakers, revisions, nodes and limits", Args: words(0, 0),
+		Long: `events prints the controller's most recent events (up to 256), one per line.
+With -f it also streams new events. With -o json each line is a JSON object.`,
 		Example: "  apiproxy events -f --since 10m\n  apiproxy events -o json | jq 'select(.event == \"breaker\")'",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			c, err := a.connect()
@@ -36,13 +36,13 @@ func (a *app) events() *cobra.Command {
 		},
 	}
 	cmd.Flags().BoolVarP(&follow, "follow", "f", false, "keep printing new events, until Ctrl-C")
-	cmd.Flags().Var((*duration)(&since), "since", "only the events of the last `TIME`, such as 10m")
+	cmd.Flags().Var((*duration)(&since), "since", "show only events newer than `TIME`, such as 10m")
 	return cmd
 }
 
 func (a *app) audit() *cobra.Command {
 	return &cobra.Command{
-		Use: "audit", Short: "Show who has changed what", Args: words(0, 0),
+		Use: "audit", Short: "Show the audit log", Args: words(0, 0),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			c, err := a.connect()
 			if err != nil {
@@ -80,7 +80,7 @@ func (a *app) printEvents(ctx context.Context, c *client.Client, follow bool, fr
 		if !follow || !lost {
 			return err
 		}
-		a.warn("%v; trying again", err)
+		a.warn("%v; retrying", err)
 		connected = true
 		select {
 		case <-ctx.Done():
@@ -93,7 +93,7 @@ func (a *app) printEvents(ctx context.Context, c *client.Client, follow bool, fr
 func (a *app) printEvent(e client.Event, from time.Time) error {
 	var at struct{ Time time.Time }
 	if err := json.Unmarshal(e.Data, &at); err != nil {
-		return fmt.Errorf("event %d cannot be read: %w", e.ID, err)
+		return fmt.Errorf("cannot decode event %d: %w", e.ID, err)
 	}
 	if at.Time.Before(from) {
 		return nil

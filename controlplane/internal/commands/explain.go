@@ -16,13 +16,14 @@ func (a *app) explain() *cobra.Command {
 	var q explain.Question
 	cmd := &cobra.Command{
 		Use: "explain REQUEST_ID | TARGET", Short: "Explain the response to a request, or preview a request without sending it", Args: words(1, 1),
-		Long: `explain REQUEST_ID says why a request got its response: what each limit, the
-cache, the accounts, the breaker and the provider have said. The id is in the response's
-X-Proxy-Request-ID, in the body of a refusal, and in access.log. Each node remembers
-500 requests of each error type, at most 100 of a second, and one of 128 others.
+		Long: `explain REQUEST_ID shows why a request got its response: the result at each rate limit,
+the cache, the accounts, the circuit breaker and the provider. The ID is in the
+X-Proxy-Request-ID response header, in the proxy's error responses, and in access.log.
+Each node keeps the last 500 requests of each error type, recording at most 100 per
+second, and samples 1 in 128 of the other requests.
 
-explain TARGET, a URL of the proxy or its path and query, says how such a request would be
-handled now. Nothing is sent to the provider, and nothing is charged.`,
+explain TARGET shows how a request would be handled now. TARGET is a proxy URL, or a
+path and query. Nothing is sent to the provider, and no quota is used.`,
 		Example: "  apiproxy explain 4f1c2a9be07d5d3e8a6b90c1d2e3f405\n  apiproxy explain /zerion/v1/chains -H 'Accept: application/json' --from 203.0.113.7",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if q.Target = withoutOrigin(args[0]); strings.HasPrefix(q.Target, "/") {
@@ -30,7 +31,7 @@ handled now. Nothing is sent to the provider, and nothing is charged.`,
 			}
 			for _, name := range []string{"method", "header", "data", "from", "node"} {
 				if cmd.Flags().Changed(name) {
-					return misuse("--%s is for a TARGET, which begins with /", name)
+					return misuse("--%s applies only to a TARGET, which begins with /", name)
 				}
 			}
 			return a.explainID(cmd, args[0])
@@ -38,10 +39,10 @@ handled now. Nothing is sent to the provider, and nothing is charged.`,
 	}
 	flags := cmd.Flags()
 	flags.SortFlags = false
-	flags.StringVarP(&q.Method, "method", "X", "", "`METHOD` of the request; default: GET, with --data POST")
-	flags.StringArrayVarP(&q.Fields, "header", "H", nil, "header field as `'NAME: VALUE'`; may be repeated")
-	flags.StringVarP(&q.Body, "data", "d", "", "`BODY` of the request; JSON-RPC calls are priced and cached by it")
-	flags.StringVar(&q.From, "from", "", "`ADDRESS` of the caller; default: 127.0.0.1")
+	flags.StringVarP(&q.Method, "method", "X", "", "HTTP `METHOD`; default: GET, or POST with --data")
+	flags.StringArrayVarP(&q.Fields, "header", "H", nil, "request header as `'NAME: VALUE'`; may be repeated")
+	flags.StringVarP(&q.Body, "data", "d", "", "request `BODY`; determines the cost and cache key of JSON-RPC calls")
+	flags.StringVar(&q.From, "from", "", "client IP `ADDRESS`; default: 127.0.0.1")
 	flags.StringVar(&q.Node, "node", "", "`ID` of the node to query; default: any")
 	return cmd
 }

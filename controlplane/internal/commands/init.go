@@ -39,14 +39,14 @@ proxy:
 func (a *app) initialize() *cobra.Command {
 	var file, upstream string
 	cmd := &cobra.Command{
-		Use: "init PRESET...", Short: "Write a configuration that protects your keys, and print the command that runs it", Args: words(0, maxFields),
-		Long: "init needs no controller, sends nothing and overwrites no file. Without PRESET it lists the presets.\n" +
-			"For a provider without a preset, write NAME=URL.",
+		Use: "init PRESET...", Short: "Create a starter configuration and print the command that runs it", Args: words(0, maxFields),
+		Long: "init works offline and never overwrites a file. Without PRESET it lists the presets.\n" +
+			"For a provider without a preset, use NAME=URL.",
 		Example:   "  apiproxy init zerion-demo coingecko-demo alchemy-free\n  apiproxy init weather=https://api.example.com",
 		ValidArgs: config.Catalog(),
 		RunE: func(_ *cobra.Command, args []string) error {
 			if len(args) == 0 {
-				return errors.Join(a.showCatalog(), misuse("choose from these: apiproxy init PRESET...; for another provider, write NAME=URL"))
+				return errors.Join(a.showCatalog(), misuse("choose a preset from the list: apiproxy init PRESET...; for another provider, use NAME=URL"))
 			}
 			providers, err := firstProviders(args, upstream)
 			if err != nil {
@@ -59,8 +59,8 @@ func (a *app) initialize() *cobra.Command {
 			return a.writeFirstFiles(providers, path)
 		},
 	}
-	cmd.Flags().StringVarP(&file, "file", "f", defaultConfigFile, "`FILE` to write; the data is kept in a folder beside it")
-	cmd.Flags().StringVar(&upstream, "upstream", "", "`URL` instead of the preset's; with several presets, write PRESET=URL")
+	cmd.Flags().StringVarP(&file, "file", "f", defaultConfigFile, "configuration `FILE` to create; data is stored in a directory next to it")
+	cmd.Flags().StringVar(&upstream, "upstream", "", "upstream `URL` that overrides the preset's; with several presets, use PRESET=URL")
 	return cmd
 }
 
@@ -73,11 +73,11 @@ func (a *app) writeFirstFiles(providers []firstProvider, file string) error {
 	text := fmt.Sprintf(firstConfig, entries)
 	_, _, err := config.Parse([]byte(text))
 	if err != nil {
-		return misuse("check the names, and the URLs after = or --upstream: %w", err)
+		return misuse("invalid provider name or upstream URL: %w", err)
 	}
 	err = writeNew(file, text, 0o644)
 	if errors.Is(err, fs.ErrExist) {
-		return fmt.Errorf("%s exists; start it with %s. For another preset, edit the file, or delete it and repeat this command", file, startCommand(file))
+		return fmt.Errorf("%s already exists; start it with %s. For another preset, edit the file, or delete it and repeat this command", file, startCommand(file))
 	}
 	if err != nil {
 		return err
@@ -90,7 +90,7 @@ func (a *app) writeFirstFiles(providers []firstProvider, file string) error {
 	data := strings.TrimSuffix(file, filepath.Ext(file)) + "-data"
 	_, err = os.Stat(data)
 	if err == nil {
-		a.warn("the proxy continues with the totals, callers and other changes in %s; delete that folder to start without them", data)
+		a.warn("the proxy will reuse the quota usage, callers and other changes stored in %s; delete that directory to start fresh", data)
 	}
 	return a.showFirstSteps(providers, file, env)
 }

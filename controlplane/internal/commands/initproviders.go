@@ -36,7 +36,7 @@ type firstProvider struct {
 // firstProviders reads the words of init: PRESET, PRESET=URL or NAME=URL.
 func firstProviders(args []string, upstreamFlag string) (all []firstProvider, err error) {
 	if upstreamFlag != "" && (len(args) > 1 || strings.Contains(args[0], "=")) {
-		return nil, misuse("--upstream is for a single provider; write PRESET=URL or NAME=URL instead")
+		return nil, misuse("--upstream requires a single provider; use PRESET=URL or NAME=URL instead")
 	}
 	for _, arg := range args {
 		word, upstream, _ := strings.Cut(arg, "=")
@@ -45,7 +45,7 @@ func firstProviders(args []string, upstreamFlag string) (all []firstProvider, er
 			return nil, err
 		}
 		if slices.ContainsFunc(all, func(other firstProvider) bool { return other.name == p.name }) {
-			return nil, misuse("%s is named twice; choose one preset for each provider", p.name)
+			return nil, misuse("%s is specified twice; choose one preset for each provider", p.name)
 		}
 		all = append(all, p)
 	}
@@ -60,7 +60,7 @@ func newFirstProvider(word, upstream string) (firstProvider, error) {
 	case vendorOf(word) != word: // A misspelled plan must not become a provider without a quota.
 		return firstProvider{}, err
 	case upstream == "" || !plainWord.MatchString(word):
-		return firstProvider{}, fmt.Errorf("%w\nFor a provider without a preset, write NAME=URL", err)
+		return firstProvider{}, fmt.Errorf("%w\nFor a provider without a preset, use NAME=URL", err)
 	}
 	key := strings.ToUpper(strings.ReplaceAll(word, "-", "_")) + "_API_KEY"
 	if key[0] < 'A' { // A variable cannot begin with a digit, as 1inch does.
@@ -68,7 +68,7 @@ func newFirstProvider(word, upstream string) (firstProvider, error) {
 	}
 	return firstProvider{
 		name: word, upstream: upstream, key: key, entry: fmt.Sprintf(ownEntry, word, upstream, key),
-		warning: word + " is no preset: check its auth in the file. No quota is enforced until it has a plan; see docs/guides/plans.md",
+		warning: word + " is not a preset: check its auth settings in the file. No quota is enforced until it has a plan; see docs/guides/plans.md",
 	}, nil
 }
 
@@ -78,7 +78,7 @@ func fromPreset(preset, upstream string) (firstProvider, error) {
 		return firstProvider{}, err
 	}
 	if upstream == "" && strings.Contains(values.Upstream, "your-endpoint") {
-		return firstProvider{}, misuse("%s has a host for each customer; add --upstream %s, or write %[1]s=URL", preset, values.Upstream)
+		return firstProvider{}, misuse("%s uses a customer-specific host; add --upstream %s, or use %[1]s=URL", preset, values.Upstream)
 	}
 	p := firstProvider{name: vendorOf(preset), upstream: cmp.Or(upstream, values.Upstream), key: keyPlace(&values)}
 	ownUpstream := ""

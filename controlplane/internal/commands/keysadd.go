@@ -19,12 +19,12 @@ func (a *app) addKey() *cobra.Command {
 	var name string
 	var place config.SecretRef
 	cmd := &cobra.Command{
-		Use: "add ACCOUNT (--env VARIABLE | --file FILE)", Short: "Add a key to an account; the other keys stay", Args: words(1, 1),
-		Long:    accountWords + "\nThe nodes read the key from the variable or the file. The key itself is never an argument.",
+		Use: "add ACCOUNT (--env VARIABLE | --file FILE)", Short: "Add an API key to an account, keeping the existing keys", Args: words(1, 1),
+		Long:    accountWords + "\nThe nodes read the key from the variable or the file. Never pass the key itself as an argument.",
 		Example: "  apiproxy keys add coingecko --name new --file /run/secrets/coingecko --wait",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if (place.Env == "") == (place.File == "") {
-				return misuse("say where the nodes find the key, with either --env VARIABLE or --file FILE")
+				return misuse("specify the key's source with either --env VARIABLE or --file FILE")
 			}
 			if looksLikeKey(place.Env + place.File) {
 				return misplacedKey()
@@ -39,7 +39,7 @@ func (a *app) addKey() *cobra.Command {
 		},
 	}
 	cmd.Flags().StringVar(&name, "name", "", "`NAME` of the key; default: the next number")
-	cmd.Flags().StringVar(&place.Env, "env", "", "environment `VARIABLE` of the nodes that holds the key")
+	cmd.Flags().StringVar(&place.Env, "env", "", "environment `VARIABLE` on the nodes that holds the key")
 	cmd.Flags().StringVar(&place.File, "file", "", "`FILE` on the nodes that holds the key")
 	p.flags(a, cmd)
 	return cmd
@@ -58,7 +58,7 @@ func keyPatch(doc *config.Document, h client.Holder, key config.Key) (object, er
 	p := doc.Providers[h.Provider]
 	accounts := p.Accounts
 	if accounts == nil && p.Plan == "" {
-		return nil, fmt.Errorf("%s has no plan, so it has only one key; replace that with apiproxy providers set %[1]s auth.value_env=VARIABLE, or give it a plan", h.Provider)
+		return nil, fmt.Errorf("%s has no plan, so it supports only one key; replace the key with apiproxy providers set %[1]s auth.value_env=VARIABLE, or assign a plan", h.Provider)
 	}
 	if accounts == nil {
 		accounts = map[string]*config.Account{config.DefaultAccount: {Auth: &p.Auth}}
@@ -94,7 +94,7 @@ func keyPatch(doc *config.Document, h client.Holder, key config.Key) (object, er
 	}
 	for _, other := range keys {
 		if other.Password != nil {
-			return nil, fmt.Errorf("the keys of %s have a user name and a password; list them with apiproxy providers set", h.Provider)
+			return nil, fmt.Errorf("the keys of %s consist of a user name and a password; configure them with apiproxy providers set", h.Provider)
 		}
 		if place := cmp.Or(other.Value, other.Username); place != nil && *place == *key.Value {
 			return nil, fmt.Errorf("the account already has this key, as %q", other.Name)

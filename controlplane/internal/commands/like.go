@@ -47,14 +47,14 @@ func (a *app) likePatch(doc *config.Document, name, like, network string, fields
 		patch["rate_limit"] = object{"per_provider": object{name: limit}}
 	}
 	if original.Plan == "" && original.Accounts == nil {
-		a.warn("%s has no plan, so there is no quota to share; to have one, first run apiproxy providers set %[1]s preset=PRESET", like)
+		a.warn("%s has no plan, so there is no quota to share; to add a plan, first run apiproxy providers set %[1]s preset=PRESET", like)
 	} else {
 		s := shareAccounts(doc, like)
 		if len(s.uses) == 0 {
-			return nil, misuse("every account of %s has an upstream or auth of its own, so none can be shared", like)
+			return nil, misuse("every account of %s overrides upstream or auth, so none can be shared", like)
 		}
 		for _, label := range s.skipped {
-			a.warn("%s does not get the account %s, which has an upstream or auth of its own", name, label)
+			a.warn("%s will not share the account %s, which overrides upstream or auth", name, label)
 		}
 		added.Accounts = s.uses
 		added.Order = slices.DeleteFunc(slices.Clone(original.Order), func(label string) bool { return s.uses[label] == nil })
@@ -106,11 +106,11 @@ func (a *app) warnOfCallers(doc *config.Document, name, like string) {
 // atNetwork replaces the first label of an upstream's host, which is where vendors name the network.
 func atNetwork(upstream, network string) (string, error) {
 	if !hostLabel.MatchString(network) {
-		return "", misuse("--network is the first label of the network's host, such as base-mainnet; give a whole address as upstream=URL")
+		return "", misuse("--network must be the first DNS label of the host name, such as base-mainnet; for a full URL, use upstream=URL")
 	}
 	u, err := url.Parse(upstream)
 	if err != nil || strings.Count(u.Hostname(), ".") < 2 || net.ParseIP(u.Hostname()) != nil {
-		return "", misuse("the host of %s names no network; give upstream=URL instead of --network", upstream)
+		return "", misuse("the host name of %s has no network label; use upstream=URL instead of --network", upstream)
 	}
 	_, domain, _ := strings.Cut(u.Host, ".")
 	u.Host = network + "." + domain

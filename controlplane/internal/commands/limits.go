@@ -15,12 +15,12 @@ import (
 
 func (a *app) limits() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "limits", Short: "Show the limits, or change one",
+		Use: "limits", Short: "Show or change rate limits",
 		RunE: func(cmd *cobra.Command, _ []string) error { return a.getLimits(cmd, "") },
 	}
 	group(cmd)
 	cmd.AddCommand(&cobra.Command{
-		Use: "get [NAME]", Short: "Show the limits, or one: global, per_ip or a provider", Args: words(0, 1),
+		Use: "get [NAME]", Short: "Show all rate limits, or one (global, per_ip or a provider's)", Args: words(0, 1),
 		ValidArgsFunction: a.completeLimit,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if len(args) == 0 {
@@ -48,7 +48,7 @@ func (a *app) getLimits(cmd *cobra.Command, name string) error {
 	if name != "" {
 		limit, exists := all[name]
 		if !exists {
-			return fmt.Errorf("there is no limit %q%s", name, didYouMean(name, names))
+			return fmt.Errorf("unknown rate limit %q%s", name, didYouMean(name, names))
 		}
 		names, text = []string{name}, encode(limit)
 	}
@@ -77,10 +77,10 @@ func (a *app) setLimit() *cobra.Command {
 	var p publishing
 	var burst int64
 	cmd := &cobra.Command{
-		Use: "set NAME RATE", Short: "Change a limit: global, per_ip or that of a provider", Args: words(2, 2),
-		Long: `set changes a limit on all nodes at once. No bucket is refilled by that.
-NAME is global, per_ip or a provider; RATE is a number per second or, such as 5/m
-and 100/h, per minute or hour. Without --burst, the burst is the rate of one second.`,
+		Use: "set NAME RATE", Short: "Set a rate limit (global, per_ip or a provider's)", Args: words(2, 2),
+		Long: `set changes a rate limit on all nodes at once, without refilling the token buckets.
+NAME is global, per_ip or a provider. RATE is in requests per second (400), per minute
+(5/m) or per hour (100/h). The burst defaults to one second's worth of requests.`,
 		Example:           "  apiproxy limits set zerion 400 --burst 600 --wait\n  apiproxy limits set per_ip 300/m --dry-run",
 		ValidArgsFunction: a.completeLimit,
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -96,7 +96,7 @@ and 100/h, per minute or hour. Without --burst, the burst is the rate of one sec
 			})
 		},
 	}
-	cmd.Flags().Var((*decimal)(&burst), "burst", "`N` requests at once; default: the rate of one second")
+	cmd.Flags().Var((*decimal)(&burst), "burst", "allow bursts of `N` requests; default: one second's worth")
 	p.flags(a, cmd)
 	return cmd
 }

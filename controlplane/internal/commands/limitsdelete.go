@@ -10,7 +10,7 @@ import (
 func (a *app) deleteLimit() *cobra.Command {
 	var p publishing
 	cmd := &cobra.Command{
-		Use: "delete NAME", Short: "Remove a limit: global, per_ip or that of a provider, whose plan still holds", Args: words(1, 1),
+		Use: "delete NAME", Short: "Remove a rate limit (global, per_ip or a provider's); the provider's plan still applies", Args: words(1, 1),
 		ValidArgsFunction: a.completeLimit,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			name := args[0]

@@ -12,7 +12,7 @@ import (
 
 func (a *app) man() *cobra.Command {
 	return &cobra.Command{
-		Use: "man FOLDER", Short: "Write the manual pages into a folder, one for each command", Args: words(1, 1),
+		Use: "man FOLDER", Short: "Generate a man page for each command in a directory", Args: words(1, 1),
 		Example: "  apiproxy man /usr/local/share/man/man1 && man apiproxy-limits-set",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if err := os.MkdirAll(args[0], 0o755); err != nil {

@@ -10,8 +10,8 @@ import (
 // configuration can be read without a token, so such a word must not reach the controller.
 
 func misplacedKey() error {
-	return misuse("that looks like a key itself, and nothing was sent; write the name of its variable without a $, or the path of its file. " +
-		"If it is such a name, set it with apiproxy config edit")
+	return misuse("the value looks like an API key, so nothing was sent; pass the name of its environment variable (without $) or the path of its file. " +
+		"If the value really is a name or path, set it with apiproxy config edit")
 }
 
 // hasMisplacedKey searches the *_env and *_file fields of decoded JSON.

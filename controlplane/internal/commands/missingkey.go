@@ -17,7 +17,7 @@ func (a *app) warnOfMissingKey(ctx context.Context, c *client.Client, provider s
 			return
 		}
 		if state.Value.Providers[provider].Credential == "missing" {
-			a.warn("the key of %s is missing, so its requests get 503. apiproxy providers list names the variable; "+
+			a.warn("the key of %s is missing, so its requests get 503. apiproxy providers list shows the variable; "+
 				"with apiproxy run, set it in .env and run apiproxy reload; otherwise set it in the environment of the nodes and restart them", provider)
 			return
 		}

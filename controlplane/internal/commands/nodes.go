@@ -9,7 +9,7 @@ import (
 
 func (a *app) nodes() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "nodes", Short: "Show the nodes; take one out of service, or forget one that is dead",
+		Use: "nodes", Short: "List the nodes; drain, resume or forget a node",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			c, err := a.connect()
 			if err != nil {
@@ -31,7 +31,7 @@ func (a *app) nodes() *cobra.Command {
 	}
 	group(cmd)
 	forget := &cobra.Command{
-		Use: "forget ID", Short: "Confirm that a silent node is dead, so that the others get its share", Args: words(1, 1),
+		Use: "forget ID", Short: "Declare an unresponsive node dead and release its share of the limits", Args: words(1, 1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			c, err := a.connect()
 			if err != nil {
@@ -47,7 +47,7 @@ func (a *app) nodes() *cobra.Command {
 	}
 	a.because(forget)
 	restored := &cobra.Command{
-		Use: "forget-restored", Short: "After a restore: confirm that the backup's nodes are dead, and its totals complete", Args: words(0, 0),
+		Use: "forget-restored", Short: "After a restore, declare the backup's nodes dead and accept its usage totals as complete", Args: words(0, 0),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			c, err := a.connect()
 			if err != nil {
@@ -67,29 +67,29 @@ func (a *app) nodes() *cobra.Command {
 	a.because(restored)
 	node := func(id string) client.Holder { return client.Holder{Node: id} }
 	cmd.AddCommand(forget, restored,
-		a.suspend(client.Drain, "ID", "Take a node out of service: load balancers send it no more requests",
-			"drain makes the node's /ready return 503, so that load balancers stop sending it requests.\nIt still serves those that arrive. It stays drained until you resume it, also after a restart.", node),
+		a.suspend(client.Drain, "ID", "Drain a node, so that load balancers stop sending it requests",
+			"drain makes the node's /ready return 503, so that load balancers stop sending it requests.\nIt still serves requests that reach it. It stays drained until you resume it, even after a restart.", node),
 		a.suspend(client.Resume, "ID", "Bring a node back into service", "", node))
 	return cmd
 }
 
 func (a *app) cache() *cobra.Command {
-	cmd := &cobra.Command{Use: "cache", Short: "Remove stored responses"}
+	cmd := &cobra.Command{Use: "cache", Short: "Manage the response cache"}
 	group(cmd)
 	var p client.Purge
 	var all bool
 	purge := &cobra.Command{
 		Use: "purge [PROVIDER]", Short: "Purge cached responses on all nodes", Args: words(0, 1), ValidArgsFunction: a.completeProvider,
-		Long: `purge removes cached responses on all nodes: those of a provider, those whose path
-begins with --prefix, or those of one path and query, --exact. Paths are written as
-clients write them, with the prefix of the provider.`,
+		Long: `purge removes cached responses on all nodes, by provider, by path prefix (--prefix) or
+by exact path and query (--exact). Specify paths as clients send them, including the
+provider's prefix.`,
 		Example: "  apiproxy cache purge coingecko --prefix /coingecko/api/v3/simple/\n  apiproxy cache purge --all",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if len(args) > 0 {
 				p.Provider = args[0]
 			}
 			if all == (p != client.Purge{}) {
-				return misuse("say what to purge: a provider, --prefix or --exact; or --all alone")
+				return misuse("specify what to purge: a provider, --prefix or --exact, or --all by itself")
 			}
 			if all {
 				p.Prefix = "/"
@@ -98,8 +98,8 @@ clients write them, with the prefix of the provider.`,
 		},
 	}
 	purge.Flags().StringVar(&p.Prefix, "prefix", "", "`PATH` prefix to purge, which may include a query")
-	purge.Flags().StringVar(&p.Exact, "exact", "", "whole `PATH` and query")
-	purge.Flags().BoolVar(&all, "all", false, "everything that is stored")
+	purge.Flags().StringVar(&p.Exact, "exact", "", "exact `PATH` and query to purge")
+	purge.Flags().BoolVar(&all, "all", false, "purge the entire cache")
 	a.because(purge)
 	cmd.AddCommand(purge)
 	return cmd

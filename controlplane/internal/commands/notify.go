@@ -9,10 +9,10 @@ import (
 )
 
 func (a *app) notify() *cobra.Command {
-	cmd := &cobra.Command{Use: "notify", Short: "Try the webhooks"}
+	cmd := &cobra.Command{Use: "notify", Short: "Test notification webhooks"}
 	group(cmd)
 	cmd.AddCommand(&cobra.Command{
-		Use: "test", Short: "Have the leader post a test message to each webhook", Args: words(0, 0),
+		Use: "test", Short: "Send a test notification from the leader to each webhook", Args: words(0, 0),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			c, err := a.connect()
 			if err != nil {
@@ -24,7 +24,7 @@ func (a *app) notify() *cobra.Command {
 				return err
 			}
 			if len(result.Value.Webhooks) == 0 {
-				return errors.New("the configuration has no webhook; add notify: [{url_env: NAME}]")
+				return errors.New("no webhook is configured; add notify: [{url_env: NAME}]")
 			}
 			// The type of client.Deliveries is fixed, and has no notes.
 			var notes struct{ Webhooks []struct{ Note string } }

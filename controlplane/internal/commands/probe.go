@@ -25,7 +25,7 @@ type probe struct {
 var probes = map[string]probe{
 	"alchemy":       {method: "eth_blockNumber"},
 	"anthropic":     {target: "/v1/models", header: "anthropic-version: 2023-06-01"},
-	"cloudflare":    {target: "/client/v4/user/tokens/verify", want: `"active"`, caveat: "an account's token needs --path /accounts/ID/tokens/verify"},
+	"cloudflare":    {target: "/client/v4/user/tokens/verify", want: `"active"`, caveat: "an account-owned token requires --path /accounts/ID/tokens/verify"},
 	"coingecko":     {target: "/api/v3/simple/price?ids=bitcoin&vs_currencies=usd", account: "/api/v3/key", limits: map[string]string{"minute": "rate_limit_request_per_minute", "month": "monthly_call_credit"}},
 	"coinmarketcap": {target: "/v1/key/info", account: "/v1/key/info", limits: map[string]string{"minute": "data.plan.rate_limit_minute", "month": "data.plan.credit_limit_monthly"}},
 	"etherscan":     {target: "/v2/api?chainid=1&module=getapilimit&action=getapilimit", want: `"OK"`},

@@ -15,8 +15,8 @@ import (
 	"apiproxy.internal/shared/config"
 )
 
-const fieldWords = `FIELD is a setting of a provider, with dots between levels; VALUE is YAML, and an empty
-one removes the field. Keys are named by their variable or file on the nodes.`
+const fieldWords = `FIELD is the dot-separated path of a provider setting. VALUE is YAML; an empty value
+removes the field. API keys are referenced by environment variable or file on the nodes.`
 
 const maxFields = 64
 
@@ -32,8 +32,8 @@ func (a *app) providers() *cobra.Command {
 	}
 	cmd := &cobra.Command{Use: "providers", Short: "Show the providers; add, change, test or remove one", RunE: list}
 	group(cmd)
-	listing := &cobra.Command{Use: "list", Short: "Show the providers, or the presets of the catalog", Args: words(0, 0), RunE: list}
-	listing.Flags().BoolVar(&catalog, "catalog", false, "show the presets; needs no controller")
+	listing := &cobra.Command{Use: "list", Short: "List the configured providers or the built-in presets", Args: words(0, 0), RunE: list}
+	listing.Flags().BoolVar(&catalog, "catalog", false, "list the built-in presets; works offline")
 	cmd.AddCommand(listing, a.addProvider(), a.setProvider(), a.removeProvider(), a.testProvider())
 	return cmd
 }
@@ -59,7 +59,7 @@ func (a *app) withConfig(ctx context.Context, do func(*client.Client, *config.Do
 func parseRevision(text []byte) (*config.Document, error) {
 	doc, _, err := config.ParsePublished(text)
 	if err != nil {
-		return nil, fmt.Errorf("this apiproxy cannot read the configuration; use that of the controller's release: %w", err)
+		return nil, fmt.Errorf("this version of apiproxy cannot parse the configuration; use the same version as the controller: %w", err)
 	}
 	return doc, nil
 }
@@ -69,7 +69,7 @@ func checkProvider(doc *config.Document, name string) error {
 		return nil
 	}
 	hint := didYouMean(name, slices.Sorted(maps.Keys(doc.Providers)))
-	return fmt.Errorf("there is no provider %q%s", name, cmp.Or(hint, "; see apiproxy providers list"))
+	return fmt.Errorf("unknown provider %q%s", name, cmp.Or(hint, "; see apiproxy providers list"))
 }
 
 func (a *app) listProviders(ctx context.Context, c *client.Client, doc *config.Document) error {
@@ -97,9 +97,9 @@ func (a *app) addProvider() *cobra.Command {
 	var p publishing
 	var like, network string
 	cmd := &cobra.Command{
-		Use: "add NAME [FIELD=VALUE]...", Short: "Add a provider, from the catalog or with an upstream of your own", Args: words(1, maxFields),
-		Long: "If NAME is a preset and no other is given, the provider has that preset and its vendor's name.\n" +
-			"With --like it is a copy of another provider at another host, and both share their accounts and quotas.\n" + fieldWords,
+		Use: "add NAME [FIELD=VALUE]...", Short: "Add a provider from a preset or with a custom upstream", Args: words(1, maxFields),
+		Long: "If NAME is a preset and preset= is omitted, the provider uses that preset and is named after its vendor.\n" +
+			"--like copies another provider with a different host; the two share accounts and quotas.\n" + fieldWords,
 		Example: "  apiproxy providers add github-token\n  apiproxy providers add prices preset=coingecko-demo auth.value_env=PRICES_KEY\n" +
 			"  apiproxy providers add base --like alchemy --network base-mainnet\n" +
 			"  apiproxy providers add weather upstream=https://api.example.com auth.type=bearer auth.value_env=WEATHER_KEY",
@@ -111,21 +111,21 @@ func (a *app) addProvider() *cobra.Command {
 			}
 			switch {
 			case like == "" && network != "":
-				return misuse("--network needs --like PROVIDER, whose account the network shares")
+				return misuse("--network requires --like PROVIDER, the provider whose accounts are shared")
 			case like != "" && fields["preset"] != nil:
-				return misuse("give either --like or preset")
+				return misuse("use either --like or preset, not both")
 			case like != "" && (network == "") == (fields["upstream"] == nil):
 				return misuse("--like needs either --network, such as base-mainnet, or upstream=URL")
 			case like == "" && fields["preset"] == nil:
 				if err := checkPreset(name); err == nil {
 					fields["preset"], name = name, vendorOf(name)
 				} else if fields["upstream"] == nil {
-					return misuse("give preset=NAME or upstream=URL, or a preset as the name: %w", err)
+					return misuse("specify preset=NAME or upstream=URL, or use a preset as the name: %w", err)
 				}
 			}
 			return a.withConfig(cmd.Context(), func(c *client.Client, doc *config.Document, revision uint64) error {
 				if _, exists := doc.Providers[name]; exists {
-					return fmt.Errorf("the provider %s exists; change it with apiproxy providers set, or add another with NAME preset=PRESET", name)
+					return fmt.Errorf("the provider %s already exists; change it with apiproxy providers set, or add another with NAME preset=PRESET", name)
 				}
 				patch := object{"providers": object{name: fields}}
 				if like != "" {
@@ -143,7 +143,7 @@ func (a *app) addProvider() *cobra.Command {
 		},
 	}
 	cmd.Flags().StringVar(&like, "like", "", "`PROVIDER` whose settings are copied and whose accounts are shared")
-	cmd.Flags().StringVar(&network, "network", "", "`NAME` that replaces the first label of that provider's host, such as base-mainnet")
+	cmd.Flags().StringVar(&network, "network", "", "network `NAME`, such as base-mainnet; replaces the first DNS label of the --like provider's host")
 	_ = cmd.RegisterFlagCompletionFunc("like", func(cmd *cobra.Command, _ []string, begun string) ([]string, cobra.ShellCompDirective) {
 		return a.completeProvider(cmd, nil, begun)
 	}) // it fails only for an unknown flag
@@ -154,7 +154,7 @@ func (a *app) addProvider() *cobra.Command {
 func (a *app) setProvider() *cobra.Command {
 	var p publishing
 	cmd := &cobra.Command{
-		Use: "set NAME FIELD=VALUE...", Short: "Change settings of a provider", Args: words(2, maxFields), Long: fieldWords,
+		Use: "set NAME FIELD=VALUE...", Short: "Change a provider's settings", Args: words(2, maxFields), Long: fieldWords,
 		Example: "  apiproxy providers set coingecko preset=coingecko-analyst max_wait=10s --wait", ValidArgsFunction: a.completeProvider,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			fields, err := parseFields(args[1:])
@@ -176,7 +176,7 @@ func (a *app) setProvider() *cobra.Command {
 func (a *app) removeProvider() *cobra.Command {
 	var p publishing
 	cmd := &cobra.Command{
-		Use: "remove NAME", Short: "Remove a provider and its limit", Args: words(1, 1), ValidArgsFunction: a.completeProvider,
+		Use: "remove NAME", Short: "Remove a provider and its rate limit", Args: words(1, 1), ValidArgsFunction: a.completeProvider,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			gone := object{args[0]: nil}
 			return a.patchProvider(cmd.Context(), p, args[0], object{"providers": gone, "rate_limit": object{"per_provider": gone}})
@@ -213,14 +213,14 @@ func parseFields(words []string) (object, error) {
 		path, text, found := strings.Cut(word, "=")
 		names := strings.Split(path, ".")
 		if !found || slices.Contains(names, "") {
-			return nil, misuse("setting %d: write FIELD=VALUE, such as cache_ttl=30s", i+1)
+			return nil, misuse("setting %d: expected FIELD=VALUE, such as cache_ttl=30s", i+1)
 		}
 		var value any
 		if text != "" {
 			converted, err := config.ToJSON([]byte("value: " + text))
 			var parsed struct{ Value json.RawMessage }
 			if err != nil || json.Unmarshal(converted, &parsed) != nil {
-				return nil, misuse("setting %d: the value is not YAML; put text in double quotes", i+1)
+				return nil, misuse("setting %d: the value is not valid YAML; put strings in double quotes", i+1)
 			}
 			value = parsed.Value
 		}
@@ -230,7 +230,7 @@ func parseFields(words []string) (object, error) {
 			inner, isLevel := old.(object)
 			switch last := level == len(names)-1; {
 			case given && (last || !isLevel):
-				return nil, misuse("setting %d: this field is given twice", i+1)
+				return nil, misuse("setting %d: this field is specified twice", i+1)
 			case last:
 				at[name] = value
 			case !given:

@@ -3,6 +3,7 @@ package commands
 import (
 	"cmp"
 	"context"
+	"crypto/tls"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -43,9 +44,9 @@ type verdict struct {
 func (a *app) testProvider() *cobra.Command {
 	var f testFlags
 	cmd := &cobra.Command{
-		Use: "test NAME", Short: "Send one cheap request through a node, and say what is wrong with key, host or plan", Args: words(1, 1),
-		Long: "The request reaches the provider with the node's key, and is charged like any other. Where the provider\n" +
-			"states the key's limits, which may take a second request, test compares them with the plan and names the preset that fits.",
+		Use: "test NAME", Short: "Check a provider's key, host and plan by sending a low-cost request through a node", Args: words(1, 1),
+		Long: "The request uses the node's API key and counts against the quota. If the provider reports the key's limits\n" +
+			"(which may take a second request), test compares them with the plan and suggests the matching preset.",
 		Example: "  apiproxy providers test coingecko\n  apiproxy providers test weather --path /v1/today", ValidArgsFunction: a.completeProvider,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if f.path != "" && f.path[0] != '/' {
@@ -65,10 +66,10 @@ func (a *app) testProvider() *cobra.Command {
 		},
 	}
 	flags := cmd.Flags()
-	flags.StringVar(&f.path, "path", "", "`PATH` and query below the provider's prefix; default: a cheap one, for vendors of the catalog")
+	flags.StringVar(&f.path, "path", "", "request `PATH` and query, without the provider's prefix; default: a low-cost endpoint, for providers in the catalog")
 	flags.StringVarP(&f.data, "data", "d", "", "JSON `BODY` to POST")
 	flags.StringVar(&f.proxy, "proxy", "", "`URL` of a node or of the load balancer; default: the address of a live node")
-	flags.StringVar(&f.tokenFile, "caller-token-file", "", "`FILE` with a caller's token; "+cli.EnvName("caller-token")+" may hold it instead")
+	flags.StringVar(&f.tokenFile, "caller-token-file", "", "`FILE` with a caller's token; alternatively, set "+cli.EnvName("caller-token"))
 	return cmd
 }
 
@@ -79,7 +80,7 @@ func (a *app) test(ctx context.Context, c *client.Client, doc *config.Document, 
 	if f.path != "" || f.data != "" {
 		cheap = probe{target: f.path, header: cheap.header}
 	} else if !known {
-		return verdict{}, misuse("no cheap request is known for %s; name one with --path, or --data for JSON-RPC", name)
+		return verdict{}, misuse("%s has no default test request; specify one with --path, or --data for JSON-RPC", name)
 	}
 	if f.proxy == "" {
 		state, err := c.Status(ctx)
@@ -88,7 +89,7 @@ func (a *app) test(ctx context.Context, c *client.Client, doc *config.Document, 
 		}
 		live := slices.IndexFunc(state.Value.Nodes, func(n status.Node) bool { return n.State == status.Live })
 		if live < 0 {
-			return verdict{}, errors.New("no node is live; see apiproxy nodes")
+			return verdict{}, errors.New("no live nodes; see apiproxy nodes")
 		}
 		f.proxy = "http://" + state.Value.Nodes[live].Address
 	}
@@ -121,7 +122,7 @@ func (a *app) sendProbe(ctx context.Context, p *config.Provider, cheap probe, f 
 	target := strings.TrimSuffix(f.proxy, "/") + strings.TrimSuffix(p.Prefix, "/") + cheap.target
 	r, err := http.NewRequestWithContext(ctx, method, target, strings.NewReader(body))
 	if err != nil {
-		return nil, nil, misuse("--proxy and --path do not form a valid URL; write --proxy http://HOST:PORT")
+		return nil, nil, misuse("--proxy and --path do not form a valid URL; use --proxy http://HOST:PORT")
 	}
 	r.Header.Set("Accept", "application/json")
 	r.Header.Set("Cache-Control", "no-cache")
@@ -136,8 +137,11 @@ func (a *app) sendProbe(ctx context.Context, p *config.Provider, cheap probe, f 
 		r.Header.Set("X-Proxy-Token", token)
 	}
 	response, text, err := a.sendToNode(r)
+	if _, ok := errors.AsType[*tls.CertificateVerificationError](err); ok {
+		return nil, nil, fmt.Errorf("cannot verify the node at %s: %w; pass its CA certificate with --tls-ca FILE, and check the certificate's host names and expiry", r.URL.Host, err)
+	}
 	if err != nil {
-		return nil, nil, fmt.Errorf("no response from the node at %s: %w; give a node or the load balancer with --proxy URL", r.URL.Host, err)
+		return nil, nil, fmt.Errorf("no response from the node at %s: %w; specify a node or the load balancer with --proxy URL", r.URL.Host, err)
 	}
 	return response, text, nil
 }
@@ -181,9 +185,9 @@ func judge(p *config.Provider, cheap probe, r *http.Response, text []byte) verdi
 		v.Problem, v.Advice = judgeRefusal(p, body.ErrorType)
 		said = body.Detail
 	case r.Header.Get("X-Degraded") != "":
-		v.Problem, v.Advice = "provider", "it failed or its quota is spent, and a cached response was served instead; see apiproxy explain "+v.RequestID
+		v.Problem, v.Advice = "provider", "the provider failed or its quota is exhausted, so a cached response was served instead; see apiproxy explain "+v.RequestID
 	case strings.Contains(cached[strings.LastIndexByte(cached, ',')+1:], "; hit"):
-		v.Problem, v.Advice = "request", "the cache responded, so the key was not tried; choose another --path"
+		v.Problem, v.Advice = "request", "the response came from the cache, so the key was not tested; choose another --path"
 	case r.StatusCode/100 == 2 && body.Error == nil && strings.Contains(said, cheap.want) && !strings.Contains(r.Header.Get("Content-Type"), "html"):
 		return v
 	default:
@@ -200,15 +204,15 @@ func judge(p *config.Provider, cheap probe, r *http.Response, text []byte) verdi
 func judgeRefusal(p *config.Provider, errorType string) (problem, advice string) {
 	switch errorType {
 	case "credential_missing":
-		return "key", "the node's key is missing, disabled or rejected; see apiproxy keys, and set " + cmp.Or(keyPlace(p), "the accounts' keys") + " where it starts"
+		return "key", "the node's key is missing, disabled or rejected; see apiproxy keys, and set " + cmp.Or(keyPlace(p), "the accounts' keys") + " on the node"
 	case "timeout", "connection_refused", "connect_failure", "connection_broken", "ssl_error", "loop":
-		return "host", "the node gets no response from " + p.Upstream + "; check upstream, and run dataplane --diagnose there"
+		return "host", "the node gets no response from " + p.Upstream + "; check upstream, and run dataplane --diagnose on the node"
 	case "rate_limit", "over_plan":
-		return "plan", "a limit of the proxy refused the request; see apiproxy accounts and apiproxy limits"
+		return "plan", "the request exceeded a rate limit or quota in the proxy; see apiproxy accounts and apiproxy limits"
 	case "circuit_breaker":
 		return "provider", "its circuit breaker is open; see apiproxy breaker"
 	case "unauthorized", "forbidden":
-		return "proxy", "the node does not admit this caller; give a token with --caller-token-file, and check proxy.allowed_ips"
+		return "proxy", "the node denied access to this caller; pass a token with --caller-token-file, and check proxy.allowed_ips"
 	}
 	return "proxy", "the node refused the request; see " + errorType + " in docs/errors.md"
 }
@@ -220,17 +224,17 @@ func judgeProvider(p *config.Provider, code int, said string) (problem, advice s
 	}
 	switch {
 	case code >= 500:
-		return "provider", "it reports an internal error; try again later"
+		return "provider", "the provider returned a server error; try again later"
 	case has("root url"): // CoinGecko has one host for Demo keys and one for paid keys
 		return "host", "the key belongs to another host or plan of this provider; choose its preset with apiproxy providers set NAME preset=PRESET"
 	case code == http.StatusPaymentRequired, code == http.StatusTooManyRequests, code != http.StatusUnauthorized && has("limit", "quota", "credit", "upgrade", "not enabled"):
-		return "plan", "the provider's quota is spent, or its plan lacks this request; compare apiproxy accounts with its dashboard"
+		return "plan", "the provider's quota is exhausted, or the plan does not cover this request; compare apiproxy accounts with the provider's dashboard"
 	case code == http.StatusUnauthorized, code == http.StatusForbidden, has("api key", "api_key", "apikey", "access key", "authenticat", `"expired"`, `"disabled"`):
-		return "key", "the provider rejects the key; check " + cmp.Or(keyPlace(p), "auth and the accounts' keys") + " on the node"
+		return "key", "the provider rejected the key; check " + cmp.Or(keyPlace(p), "auth and the accounts' keys") + " on the node"
 	case code == http.StatusNotFound, code/100 == 3, has("<html"):
 		return "host", p.Upstream + " does not serve this API path; check upstream and --path"
 	}
-	return "request", "the provider rejects this request; try another with --path"
+	return "request", "the provider rejected this request; try another with --path"
 }
 
 func (a *app) showVerdict(name string, p *config.Provider, v verdict) error {

@@ -22,19 +22,19 @@ type publishing struct {
 	namesRemovals bool
 }
 
-var errRemovesCallers = errors.New("the file has no callers and would remove all that are in force, with their tokens and budgets; nothing was changed. " +
-	"Copy them into it from apiproxy config get, or add --remove-callers")
+var errRemovesCallers = errors.New("the file has no callers and would remove all existing callers, with their tokens and budgets; nothing was changed. " +
+	"Copy them into the file from apiproxy config get, or add --remove-callers")
 
 func removesCallers(d client.Difference) bool { return d.Path == "callers" && d.New == nil }
 
 func (p *publishing) flags(a *app, cmd *cobra.Command) {
 	a.because(cmd)
-	cmd.Flags().BoolVar(&p.dryRun, "dry-run", false, "show what would change, and change nothing")
+	cmd.Flags().BoolVar(&p.dryRun, "dry-run", false, "show the changes without applying them")
 	waitFlag(cmd, &p.wait)
 }
 
 func waitFlag(cmd *cobra.Command, wait *time.Duration) {
-	cmd.Flags().DurationVar(wait, "wait", 0, "wait until all nodes have the change, for 10s or `TIME` at most; exit code 6 if some do not")
+	cmd.Flags().DurationVar(wait, "wait", 0, "wait up to `TIME` (10s if no value is given) for all nodes to apply the change; exit code 6 on timeout")
 	cmd.Flags().Lookup("wait").NoOptDefVal = "10s"
 }
 

@@ -10,15 +10,15 @@ import (
 	"apiproxy.internal/controlplane/client"
 )
 
-var errCannotReload = errors.New("the controller is of an older release; send it SIGHUP, or upgrade it first")
+var errCannotReload = errors.New("the controller runs an older release; send it SIGHUP, or upgrade it first")
 
 func (a *app) reload() *cobra.Command {
 	var p publishing
 	cmd := &cobra.Command{
-		Use: "reload", Short: "Apply the edits of the controller's configuration file, and print the result", Args: words(0, 0),
-		Long: "The leading controller reads its own file. Changes that commands made elsewhere in the configuration stay.\n" +
+		Use: "reload", Short: "Reload the controller's configuration file and print the result", Args: words(0, 0),
+		Long: "The leader reads its local file and applies the edits. Changes made to other settings with apiproxy are kept.\n" +
 			"With apiproxy run, it also loads the keys in .env, which --dry-run does not compare.\n" +
-			"Other nodes and controllers read changed key files, admin tokens and certificates at SIGHUP.",
+			"Other nodes and controllers reload key files, admin tokens and certificates on SIGHUP.",
 		Example: "  apiproxy reload --dry-run\n  apiproxy reload --wait",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			c, err := a.connect()
@@ -52,6 +52,6 @@ func (a *app) reload() *cobra.Command {
 func (a *app) warnOfDrift(ctx context.Context, c *client.Client) {
 	state, err := c.Status(ctx)
 	if err == nil && state.Value.Config.Drift != nil {
-		a.warn("the file has no new edit, but the configuration differs from it in: %s. To put the whole file in force, run apiproxy config apply -f FILE", state.Value.Config.Drift)
+		a.warn("the file is unchanged, but the active configuration differs from it in: %s. To apply the whole file, run apiproxy config apply -f FILE", state.Value.Config.Drift)
 	}
 }

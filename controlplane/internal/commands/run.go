@@ -18,8 +18,8 @@ func (a *app) runCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "run", Short: "Run the proxy on this machine, in one process", Args: words(0, 0),
 		Long: "run starts a node, a controller and the status page. It reads apiproxy.yaml and, for the keys, .env.\n" +
-			"Variables of the environment win over .env. apiproxy reload or SIGHUP reads both files again.\n" +
-			"Each flag of run also has a variable: --listen is APIPROXY_LISTEN.",
+			"Environment variables take precedence over .env. apiproxy reload or SIGHUP reloads both files.\n" +
+			"Each flag can also be set by an environment variable, such as APIPROXY_LISTEN for --listen.",
 		Example: "  apiproxy init coingecko-demo\n  apiproxy run",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			program, err := findRunProgram()
@@ -39,26 +39,26 @@ func (a *app) runCommand() *cobra.Command {
 	}
 	flags := cmd.Flags()
 	flags.String("config", defaultConfigFile, "configuration `FILE`")
-	flags.Bool("watch-config", false, "apply edits of the configuration file whenever it or .env has changed")
-	flags.String("listen", "127.0.0.1:8080", "`ADDR` that applications call")
-	flags.String("control-listen", "127.0.0.1:8090", "`ADDR` of the status page and the admin API")
-	flags.String("data-dir", "", "`DIR` of the totals and the configuration in force; default: NAME-data beside NAME.yaml")
-	flags.String("log-dir", "", "`DIR` of the logs; - is standard output; default: logs in the data directory")
-	flags.String("log-level", "warn", "lowest `LEVEL` that is logged to the standard error: debug, info, warn or error")
-	flags.String("admin-token-file", "", "`FILE` with the token for changes; without one only this machine may change anything")
+	flags.Bool("watch-config", false, "reload automatically when the configuration file or .env changes")
+	flags.String("listen", "127.0.0.1:8080", "`ADDR` to listen on for proxied requests")
+	flags.String("control-listen", "127.0.0.1:8090", "`ADDR` to listen on for the status page and the admin API")
+	flags.String("data-dir", "", "`DIR` for quota usage and the active configuration; default: NAME-data next to NAME.yaml")
+	flags.String("log-dir", "", "`DIR` for logs; use - for standard output; default: logs in the data directory")
+	flags.String("log-level", "warn", "minimum `LEVEL` logged to standard error: debug, info, warn or error")
+	flags.String("admin-token-file", "", "`FILE` with the admin token; without a token, changes are accepted only from localhost")
 	addNodeFlags(flags)
 	return cmd
 }
 
 func addNodeFlags(flags *pflag.FlagSet) {
-	flags.String("admin-listen", "", "`ADDR` of a separate port for the node's /metrics, /status and /circuit-breaker-stats")
-	flags.Bool("hide-caller-metrics", false, "leave what each caller has used out of /metrics and /status at --listen")
-	flags.String("tls-cert", "", "PEM `FILE` with the certificate of --listen and its intermediate certificates")
-	flags.String("tls-key", "", "PEM `FILE` with its private key; SIGHUP reads both again")
-	flags.String("tls-min", "1.2", "oldest TLS `VERSION` of clients, 1.2 or 1.3")
+	flags.String("admin-listen", "", "`ADDR` of a separate listener for the node's /metrics, /status and /circuit-breaker-stats")
+	flags.Bool("hide-caller-metrics", false, "omit per-caller usage from /metrics and /status on --listen")
+	flags.String("tls-cert", "", "PEM `FILE` with the TLS certificate chain for --listen")
+	flags.String("tls-key", "", "PEM `FILE` with the private key for --tls-cert; both are reloaded on SIGHUP")
+	flags.String("tls-min", "1.2", "minimum TLS `VERSION` accepted from clients: 1.2 or 1.3")
 	flags.String("cluster-id", "", "`ID` that the node uses to detect request loops; default: a random one")
-	flags.Duration("drain-delay", 0, "`TIME` from \"not ready\" to closing the port, for a balancer to notice")
-	flags.Duration("drain-timeout", 30*time.Second, "`TIME` that requests in flight get after the port closes")
+	flags.Duration("drain-delay", 0, "`TIME` to keep accepting connections after /ready starts failing at shutdown, so that load balancers can react")
+	flags.Duration("drain-timeout", 30*time.Second, "maximum `TIME` to wait for in-flight requests after the listener closes")
 }
 
 // findRunProgram looks where the archive, make build, make install and the package put it. It does
@@ -79,5 +79,5 @@ func findRunProgram() (string, error) {
 			return path, nil
 		}
 	}
-	return "", fmt.Errorf("run needs the program %s in %s; it comes with the archives, the Debian package and make install", runProgram, dir)
+	return "", fmt.Errorf("run requires the %s binary in %s; it comes with the release archives, the Debian package and make install", runProgram, dir)
 }

@@ -48,21 +48,21 @@ func openStore() (*store, error) {
 		return nil, err
 	}
 	if info.Mode().Perm()&0o077 != 0 {
-		return nil, fmt.Errorf("%s can be read by others, and it may hold tokens; run chmod 600 %[1]s", s.path)
+		return nil, fmt.Errorf("%s is accessible to other users and may contain tokens; run chmod 600 %[1]s", s.path)
 	}
 	err = durable.Read(s.path, s, contextsFormat)
 	if errors.Is(err, durable.ErrNewerFormat) {
 		return nil, err
 	}
 	if err != nil {
-		return nil, fmt.Errorf("the file of contexts cannot be read; correct or remove it: %w", err)
+		return nil, fmt.Errorf("cannot read the contexts file; fix or remove it: %w", err)
 	}
 	return s, nil
 }
 
 func (s *store) save() error {
 	if s.path == "" {
-		return errors.New("there is no directory to store contexts in: set HOME or XDG_CONFIG_HOME")
+		return errors.New("cannot determine the directory for contexts: set HOME or XDG_CONFIG_HOME")
 	}
 	if err := os.MkdirAll(filepath.Dir(s.path), 0o700); err != nil {
 		return err
@@ -92,7 +92,7 @@ func (s *store) find(name string) (Context, error) {
 	}
 	names := slices.Sorted(maps.Keys(s.Contexts))
 	if meant := config.Nearest(name, names); meant != "" {
-		return Context{}, misuse("there is no context %q; did you mean %s?", name, meant)
+		return Context{}, misuse("unknown context %q; did you mean %s?", name, meant)
 	}
-	return Context{}, misuse("there is no context %q; see apiproxy context", name)
+	return Context{}, misuse("unknown context %q; see apiproxy context", name)
 }

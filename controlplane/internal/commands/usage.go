@@ -16,20 +16,20 @@ func (a *app) usage() *cobra.Command {
 	var by, from, to, month, provider, caller string
 	var asCSV bool
 	cmd := &cobra.Command{
-		Use: "usage", Short: "Show the usage history of the providers' plans",
+		Use: "usage", Short: "Show the history of quota usage",
 		Args: func(cmd *cobra.Command, args []string) error {
 			if month == thisMonth && len(args) == 1 { // a flag with an optional value does not take the next word
 				month, args = args[0], nil
 			}
 			return words(0, 0)(cmd, args)
 		},
-		Long: `usage shows what was used in the last 30 days, or in others up to 400 days ago. Saved is
-what the cache has served. Plans with a price also show money, and a forecast for this month.`,
+		Long: `usage shows quota usage for the last 30 days, or for any range within the last 400 days. SAVED is
+the usage that the cache avoided. Plans with a price also show costs and a forecast for this month.`,
 		Example: "  apiproxy usage --month --by caller\n  apiproxy usage --month 2026-11 --csv > november.csv",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if month != "" {
 				if from != "" || to != "" {
-					return misuse("give --month, or --from and --to")
+					return misuse("use either --month, or --from and --to")
 				}
 				var err error
 				if from, to, err = daysOf(month, time.Now().UTC()); err != nil {
@@ -62,13 +62,13 @@ what the cache has served. Plans with a price also show money, and a forecast fo
 		},
 	}
 	flags := cmd.Flags()
-	flags.StringVar(&by, "by", "day", "`WORD`: day, provider, account, cost or caller")
-	flags.StringVar(&month, "month", "", "a whole `MONTH`, such as 2026-11; without a value this one")
+	flags.StringVar(&by, "by", "day", "group by `FIELD`: day, provider, account, cost or caller")
+	flags.StringVar(&month, "month", "", "calendar `MONTH` to show, such as 2026-11; the current month if no value is given")
 	flags.Lookup("month").NoOptDefVal = thisMonth
 	flags.StringVar(&from, "from", "", "first `DAY`, such as 2026-12-01")
 	flags.StringVar(&to, "to", "", "last `DAY`")
-	flags.StringVar(&provider, "provider", "", "only the usage at the provider `NAME`")
-	flags.StringVar(&caller, "caller", "", "only the usage of the caller `NAME`")
+	flags.StringVar(&provider, "provider", "", "filter by provider `NAME`")
+	flags.StringVar(&caller, "caller", "", "filter by caller `NAME`")
 	flags.BoolVar(&asCSV, "csv", false, "write CSV")
 	return cmd
 }
@@ -80,7 +80,7 @@ func daysOf(month string, now time.Time) (from, to string, err error) {
 	first := time.Date(now.Year(), now.Month(), 1, 0, 0, 0, 0, time.UTC)
 	if month != thisMonth {
 		if first, err = time.Parse("2006-01", month); err != nil {
-			return "", "", misuse("--month %q: write it as %s", month, now.Format("2006-01"))
+			return "", "", misuse("--month %q: expected a month such as %s", month, now.Format("2006-01"))
 		}
 	}
 	last := first.AddDate(0, 1, -1)

@@ -13,7 +13,7 @@ func (a *app) variablesOf(file string) func(string) (string, bool) {
 	fromFile := sync.OnceValue(func() map[string]string {
 		variables, err := cli.FindEnvFile(filepath.Dir(file)).Read()
 		if err != nil {
-			a.warn("the variables of .env are ignored: %v", err)
+			a.warn("ignoring .env: %v", err)
 		}
 		return variables
 	})

@@ -27,7 +27,7 @@ func lockData(dir string) (*os.File, error) {
 	err = syscall.Flock(int(folder.Fd()), syscall.LOCK_EX|syscall.LOCK_NB)
 	if errors.Is(err, syscall.EWOULDBLOCK) {
 		_ = folder.Close()
-		return nil, fmt.Errorf("API Proxy is already running with the data in %s; use that one, or stop it first", dir)
+		return nil, fmt.Errorf("API Proxy is already running with the data directory %s; use that instance, or stop it first", dir)
 	}
 	return folder, nil
 }
@@ -52,7 +52,7 @@ func retireOtherNodes(ctx context.Context, common oneprocess.Common, g oneproces
 	defer cancel()
 	g.Nodes = slices.Concat(g.Nodes, others.Nodes)
 	if err == nil && g.WaitConverged(ctx, len(g.Nodes)) != nil {
-		err = errors.New("they have not reported to the controller in time")
+		err = errors.New("timed out waiting for them to report to the controller")
 	}
 	err = errors.Join(err, others.Stop(context.WithoutCancel(ctx)))
 	if err != nil {

@@ -51,7 +51,7 @@ func keyProblem(c config.Credential, envPath string) string {
 	if plainName.MatchString(ref.Env) {
 		place = ref.Env
 		if os.Getenv(ref.Env) == "" {
-			return fmt.Sprintf("%[1]s is not set; write %[1]s=%[2]s into %[3]s, with your key", ref.Env, placeholder, envPath)
+			return fmt.Sprintf("%[1]s is not set; add %[1]s=%[2]s to %[3]s, using your API key", ref.Env, placeholder, envPath)
 		}
 	}
 	key, err := ref.Resolve(os.LookupEnv)
@@ -59,7 +59,7 @@ func keyProblem(c config.Credential, envPath string) string {
 	case err != nil:
 		return fmt.Sprintf("%s: %v", place, err)
 	case key == placeholder:
-		return fmt.Sprintf("%s is still %s; replace that with the key from your provider", place, placeholder)
+		return fmt.Sprintf("%s is still %s; replace the placeholder with the key from your provider", place, placeholder)
 	}
 	return ""
 }

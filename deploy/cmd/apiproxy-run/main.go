@@ -46,12 +46,12 @@ func (p *proxy) readSettings(args []string) (version bool, err error) {
 	fs := flag.NewFlagSet("apiproxy run", flag.ContinueOnError)
 	fs.Usage = func() { cli.Usage(fs, p.stdout, about, "version") }
 	fs.StringVar(&p.configFile, "config", "apiproxy.yaml", "configuration `FILE`")
-	fs.BoolVar(&p.watchConfig, "watch-config", false, "apply edits of the configuration file whenever it or .env has changed")
-	fs.StringVar(&p.listen, "listen", "127.0.0.1:8080", "`ADDR` that applications call")
-	fs.StringVar(&p.controlListen, "control-listen", defaultControlListen, "`ADDR` of the status page and the admin API")
-	fs.StringVar(&p.dataDir, "data-dir", "", "`DIR` of the totals and the configuration in force; default: NAME-data beside NAME.yaml")
-	fs.StringVar(&p.logDir, "log-dir", "", "`DIR` of the logs; - is standard output; default: logs in the data directory")
-	tokenFile := fs.String("admin-token-file", "", "`FILE` with the token for changes; without one only this machine may change anything")
+	fs.BoolVar(&p.watchConfig, "watch-config", false, "reload automatically when the configuration file or .env changes")
+	fs.StringVar(&p.listen, "listen", "127.0.0.1:8080", "`ADDR` to listen on for proxied requests")
+	fs.StringVar(&p.controlListen, "control-listen", defaultControlListen, "`ADDR` to listen on for the status page and the admin API")
+	fs.StringVar(&p.dataDir, "data-dir", "", "`DIR` for quota usage and the active configuration; default: NAME-data next to NAME.yaml")
+	fs.StringVar(&p.logDir, "log-dir", "", "`DIR` for logs; use - for standard output; default: logs in the data directory")
+	tokenFile := fs.String("admin-token-file", "", "`FILE` with the admin token; without a token, changes are accepted only from localhost")
 	p.logLevel = cli.LogLevel(fs, slog.LevelWarn)
 	p.nodeFlags(fs)
 	fs.BoolVar(&version, "version", false, "print the version and exit")
@@ -69,7 +69,7 @@ func (p *proxy) readSettings(args []string) (version bool, err error) {
 		return false, err
 	}
 	if p.listen == "" || p.controlListen == "" {
-		return false, errors.New("--listen and --control-listen must not be empty; leave them out for the defaults")
+		return false, errors.New("--listen and --control-listen must not be empty; omit them to use the defaults")
 	}
 	p.dataDir = cmp.Or(p.dataDir, strings.TrimSuffix(p.configFile, filepath.Ext(p.configFile))+"-data")
 	p.logDir = cmp.Or(p.logDir, filepath.Join(p.dataDir, "logs"))

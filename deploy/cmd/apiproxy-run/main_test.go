@@ -38,20 +38,20 @@ providers:
 
 func TestErrorsSayWhatToDo(t *testing.T) {
 	for want, spoil := range map[string]func(t *testing.T, usedAddr string) (args []string){
-		"apiproxy.yaml does not exist; write one with apiproxy init": func(t *testing.T, _ string) []string {
+		"apiproxy.yaml does not exist; create it with apiproxy init": func(t *testing.T, _ string) []string {
 			must(t, os.Remove("apiproxy.yaml"))
 			return nil
 		},
-		"write WEATHER_KEY=YOUR_KEY into .env": withEnvFile("OTHER="),
-		"WEATHER_KEY is still YOUR_KEY":        withEnvFile("WEATHER_KEY=YOUR_KEY"),
-		".env: line 1: write NAME=value":       withEnvFile("secret-one"),
+		"add WEATHER_KEY=YOUR_KEY to .env": withEnvFile("OTHER="),
+		"WEATHER_KEY is still YOUR_KEY":    withEnvFile("WEATHER_KEY=YOUR_KEY"),
+		".env: line 1: write NAME=value":   withEnvFile("secret-one"),
 		"providers.p.auth: the environment variable that it names is not set": func(t *testing.T, _ string) []string {
 			write(t, "apiproxy.yaml", "providers: {p: {upstream: 'http://127.0.0.1:1', auth: {type: query, param: k, value_env: secret1}}}")
 			return nil
 		},
 		"run: --listen 127.0.0.1:":         func(_ *testing.T, used string) []string { return []string{"--listen", used} },
 		"run: --control-listen 127.0.0.1:": func(_ *testing.T, used string) []string { return []string{"--control-listen", used} },
-		"already running with the data in apiproxy-data": func(t *testing.T, used string) []string {
+		"already running with the data directory apiproxy-data": func(t *testing.T, used string) []string {
 			lock, err := lockData("apiproxy-data")
 			must(t, err)
 			t.Cleanup(func() { lock.Close() })

@@ -10,14 +10,14 @@ import (
 func (p *proxy) nodeFlags(fs *flag.FlagSet) {
 	p.node = node.DefaultOptions()
 	o := &p.node
-	fs.StringVar(&o.AdminListen, "admin-listen", "", "`ADDR` of a separate port for the node's /metrics, /status and /circuit-breaker-stats")
-	fs.BoolVar(&o.HideCallerMetrics, "hide-caller-metrics", false, "leave what each caller has used out of /metrics and /status at --listen")
-	fs.StringVar(&o.TLSCert, "tls-cert", "", "PEM `FILE` with the certificate of --listen and its intermediate certificates")
-	fs.StringVar(&o.TLSKey, "tls-key", "", "PEM `FILE` with its private key; SIGHUP reads both again")
-	fs.StringVar(&o.TLSMin, "tls-min", o.TLSMin, "oldest TLS `VERSION` of clients, 1.2 or 1.3")
+	fs.StringVar(&o.AdminListen, "admin-listen", "", "`ADDR` of a separate listener for the node's /metrics, /status and /circuit-breaker-stats")
+	fs.BoolVar(&o.HideCallerMetrics, "hide-caller-metrics", false, "omit per-caller usage from /metrics and /status on --listen")
+	fs.StringVar(&o.TLSCert, "tls-cert", "", "PEM `FILE` with the TLS certificate chain for --listen")
+	fs.StringVar(&o.TLSKey, "tls-key", "", "PEM `FILE` with the private key for --tls-cert; both are reloaded on SIGHUP")
+	fs.StringVar(&o.TLSMin, "tls-min", o.TLSMin, "minimum TLS `VERSION` accepted from clients: 1.2 or 1.3")
 	fs.StringVar(&o.ClusterID, "cluster-id", "", "`ID` that the node uses to detect request loops; default: a random one")
-	fs.DurationVar(&o.DrainDelay, "drain-delay", 0, "`TIME` from \"not ready\" to closing the port, for a balancer to notice")
-	fs.DurationVar(&o.DrainTimeout, "drain-timeout", o.DrainTimeout, "`TIME` that requests in flight get after the port closes")
+	fs.DurationVar(&o.DrainDelay, "drain-delay", 0, "`TIME` to keep accepting connections after /ready starts failing at shutdown, so that load balancers can react")
+	fs.DurationVar(&o.DrainTimeout, "drain-timeout", o.DrainTimeout, "maximum `TIME` to wait for in-flight requests after the listener closes")
 }
 
 // withNodeFlags returns the options with the values of nodeFlags.

@@ -42,7 +42,7 @@ func (p *proxy) serve() error {
 	file, _, err := controller.FileSource(p.configFile)()
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
-		return fmt.Errorf("%s does not exist; write one with apiproxy init PRESET, or name yours with --config", p.configFile)
+		return fmt.Errorf("%s does not exist; create it with apiproxy init PRESET, or specify another file with --config", p.configFile)
 	case err != nil && stored == nil: // With a stored configuration, the controller deals with an invalid file.
 		return err
 	}
@@ -117,7 +117,7 @@ func (p *proxy) start(ctx context.Context) (g oneprocess.Group, err error) {
 	g.Nodes = []*node.Node{n}
 	err = retireOtherNodes(ctx, common, g)
 	if err != nil {
-		fmt.Fprintln(p.stderr, "warning: the shares of allinone's other nodes may be withheld until the next start:", err)
+		fmt.Fprintln(p.stderr, "warning: the quota shares of allinone's other nodes may be unavailable until the next start:", err)
 	}
 	// The node refuses requests until it has its shares.
 	ctx, cancel := context.WithTimeout(ctx, oneprocess.StartPatience)
@@ -149,7 +149,7 @@ func (p *proxy) welcome(g oneprocess.Group) {
 	controlAddr := oneprocess.Reachable(g.Controller.Addr().String())
 	doc := oneprocess.Stored(p.dataDir)
 	if doc != nil && doc.Proxy.CORS == nil {
-		fmt.Fprintf(p.stderr, "warning: proxy.cors is not set, so every site that you visit can spend your quota; write proxy: {cors: {origins: []}} into %s, and list your own pages there\n", p.configFile)
+		fmt.Fprintf(p.stderr, "warning: proxy.cors is not set, so every site that you visit can spend your quota; add proxy: {cors: {origins: []}} to %s, and list your own origins there\n", p.configFile)
 	}
 	fmt.Fprint(p.stdout, "API Proxy is running.\n\n")
 	if doc != nil {

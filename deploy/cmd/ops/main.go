@@ -17,15 +17,15 @@ import (
 
 const usage = `ops runs maintenance tasks in containers that have no shell.
 
-  ops health PATH [ADDR]   exit 0 if http://ADDR/PATH returns 200. ADDR is that of
+  ops health PATH [ADDR]   exit 0 if http://ADDR/PATH returns 200. ADDR is overridden by
                            APIPROXY_LISTEN, if set; https if APIPROXY_TLS_CERT is set
-  ops init DIR             make the secrets of nodes and controllers in DIR unless
-                           they are there. OPS_OWN=PATH:UID:GID[,...] are folders to
-                           make and to hand over
+  ops init DIR             generate missing node and controller secrets in DIR.
+                           OPS_OWN=PATH:UID:GID[,...] lists directories to
+                           create and chown
   ops print FILE           print a file, such as the admin token
   ops balance              run nginx in front of the nodes; LB_NODES, LB_CONTROL,
-                           LB_METHOD, LB_TLS_CERT, LB_TLS_KEY say how. With
-                           LB_CONTROL=none LB_NODES are controllers
+                           LB_METHOD, LB_TLS_CERT, LB_TLS_KEY configure it. With
+                           LB_CONTROL=none, LB_NODES lists controllers
 `
 
 func main() { os.Exit(run(os.Args[1:], os.Stdout, os.Stderr)) }
@@ -60,7 +60,7 @@ func run(args []string, stdout, stderr io.Writer) int {
 	return 0
 }
 
-var errUsage = errors.New("wrong words")
+var errUsage = errors.New("invalid arguments")
 
 // maxShown bounds a file that is printed.
 const maxShown = 1 << 20
@@ -89,7 +89,7 @@ func runBalancer(stderr io.Writer) error {
 	log := slog.New(slog.NewTextHandler(stderr, nil))
 	err = passOnFileLimit()
 	if err != nil {
-		log.Warn("cannot raise the limit of open files for nginx; set ulimits.nofile for this container", "error", err)
+		log.Warn("cannot raise the open file limit for nginx; set ulimits.nofile for this container", "error", err)
 	}
 	return balance.Run(ctx, settings, hangups, log)
 }

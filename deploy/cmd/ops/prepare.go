@@ -70,7 +70,7 @@ var flush = (*os.File).Sync
 func makeSecret(path string, mode fs.FileMode) (made bool, err error) {
 	if info, err := os.Stat(path); err == nil {
 		if info.Size() == 0 {
-			return false, errors.New("the file is empty; delete it, and the next start makes a new one")
+			return false, errors.New("the file is empty; delete it to generate a new one at the next start")
 		}
 		return false, nil
 	} else if !errors.Is(err, fs.ErrNotExist) {
@@ -125,7 +125,7 @@ func handOver(entry string, stdout io.Writer) error {
 	err := chown(words[0], uid, gid)
 	if err != nil {
 		// Some shared folders of a virtual machine refuse chown, but let every user write.
-		fmt.Fprintf(stdout, "warning: %v; if user %d cannot write there, run \"chmod a+w\" on the host's folder\n", err, uid)
+		fmt.Fprintf(stdout, "warning: %v; if user %d cannot write there, run \"chmod a+w\" on the host directory\n", err, uid)
 		inheritPublicMode(words[0])
 		return nil
 	}

@@ -184,7 +184,7 @@ http {{"{"}}{{template "proxy"}}
 {{end}}
     location @none {
       default_type application/problem+json;
-      return 502 '{"type":"about:blank","title":"Bad Gateway","status":502,"detail":"the balancer reaches no node"}\n';
+      return 502 '{"type":"about:blank","title":"Bad Gateway","status":502,"detail":"the load balancer cannot reach any node"}\n';
     }
   }
 }

@@ -68,9 +68,9 @@ func Run(ctx context.Context, s Settings, hangups <-chan os.Signal, log *slog.Lo
 		case <-ctx.Done():
 			return nil
 		case <-front.done:
-			return fmt.Errorf("the front nginx ended: %w", front.err)
+			return fmt.Errorf("the frontend nginx exited: %w", front.err)
 		case <-back.done:
-			return fmt.Errorf("the back nginx ended: %w", back.err)
+			return fmt.Errorf("the backend nginx exited: %w", back.err)
 		case <-hangups:
 			front.signal(syscall.SIGHUP)
 		case <-ticker.C:
@@ -101,7 +101,7 @@ func (b *balancer) listens(ctx context.Context, back *process) error {
 		case <-ctx.Done():
 			return nil
 		case <-back.done:
-			return fmt.Errorf("the back nginx ended: %w", back.err)
+			return fmt.Errorf("the backend nginx exited: %w", back.err)
 		case <-look.C:
 		}
 	}
@@ -187,7 +187,7 @@ func (b *balancer) write(name, text string) error {
 		return err
 	}
 	if out, err := exec.Command(b.settings.Nginx, "-t", "-q", "-p", b.settings.Dir, "-c", path+".new").CombinedOutput(); err != nil {
-		return fmt.Errorf("nginx refuses its configuration: %w: %s", err, out)
+		return fmt.Errorf("nginx rejected its configuration: %w: %s", err, out)
 	}
 	return os.Rename(path+".new", path)
 }
@@ -211,7 +211,7 @@ func (b *balancer) start(conf string) (*process, error) {
 	go func() {
 		defer close(p.done)
 		if p.err = cmd.Wait(); p.err == nil {
-			p.err = errors.New("it stopped by itself")
+			p.err = errors.New("unexpected exit")
 		}
 	}()
 	return p, nil
@@ -227,7 +227,7 @@ func (p *process) stop(log *slog.Logger) {
 	select {
 	case <-p.done:
 	case <-timer.C:
-		log.Warn("requests are cut off: they did not end in time")
+		log.Warn("drain timed out; aborting in-flight requests")
 		_ = p.cmd.Process.Kill()
 		<-p.done
 	}

@@ -203,7 +203,7 @@ func (s *stand) reaches(want ...string) {
 
 func TestFollowsTheNodes(t *testing.T) {
 	s := start(t, "least_conn")
-	if code, body := s.get("/zerion/x"); code != 502 || !strings.Contains(body, "reaches no node") {
+	if code, body := s.get("/zerion/x"); code != 502 || !strings.Contains(body, "cannot reach any node") {
 		t.Errorf("without nodes: %d %s", code, body)
 	}
 	one := s.node(2, "nodes")

@@ -61,7 +61,7 @@ func FromEnv(getenv func(string) string) (Settings, error) {
 	case "hash":
 		s.ByClient = true
 	default:
-		errs = append(errs, fmt.Errorf("LB_METHOD %q: use least_conn, or hash for one node per client address", method))
+		errs = append(errs, fmt.Errorf("LB_METHOD %q: use least_conn, or hash for client IP affinity", method))
 	}
 	if (s.TLSCert == "") != (s.TLSKey == "") {
 		errs = append(errs, errors.New("LB_TLS_CERT and LB_TLS_KEY must be set together; set both or neither"))

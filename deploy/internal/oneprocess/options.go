@@ -76,7 +76,7 @@ func StartController(ctx context.Context, o controller.Options) (*controller.Con
 	_, port, _ := net.SplitHostPort(o.Listen)
 	op, ok := errors.AsType[*net.OpError](err)
 	if ok && op.Op == "listen" && strings.HasSuffix(fmt.Sprint(op.Addr), ":"+port) {
-		return nil, fmt.Errorf("--control-listen %s: %w; stop what uses the port or choose another address", o.Listen, op)
+		return nil, fmt.Errorf("--control-listen %s: %w; stop the process that uses the port or choose another address", o.Listen, op)
 	}
 	return nil, err
 }

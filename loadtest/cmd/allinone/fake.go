@@ -49,7 +49,7 @@ func separateFakes(o *cluster.Options, stderr io.Writer) error {
 		o.Control = func(co *controller.Options) { co.Source = source }
 	default:
 		o.Dir = filepath.Join(o.Dir, fakeFolder)
-		fmt.Fprintf(stderr, "warning: this run has fake providers, so it keeps its configuration and totals apart from yours, in %s\n", o.Dir)
+		fmt.Fprintf(stderr, "warning: this run uses fake providers, so its configuration and quota usage are stored separately, in %s\n", o.Dir)
 	}
 	return nil
 }

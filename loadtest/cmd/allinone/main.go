@@ -31,18 +31,18 @@ func run(args []string, stdout, stderr io.Writer) int {
 	fs := flag.NewFlagSet("allinone", flag.ContinueOnError)
 	fs.SetOutput(stderr)
 	fs.Usage = func() { cli.Usage(fs, stderr, about, "version") }
-	fs.IntVar(&o.Nodes, "nodes", 3, "how many nodes, `N`")
-	fs.StringVar(&o.Listen, "listen", "127.0.0.1:8080", "`ADDR` of the first node; the ports of the next ones count up")
+	fs.IntVar(&o.Nodes, "nodes", 3, "run `N` nodes")
+	fs.StringVar(&o.Listen, "listen", "127.0.0.1:8080", "`ADDR` of the first node; the other nodes use consecutive ports")
 	fs.StringVar(&o.ControlListen, "control-listen", "127.0.0.1:8090", "`ADDR` of the controller's API and /status")
-	fs.StringVar(&o.ConfigFile, "config", "", "configuration `FILE`, YAML or JSON, published if nothing has been published before; default: the three presets")
-	tokenFile := fs.String("admin-token-file", "", "`FILE` with the token for changes; without one only this machine may change anything")
+	fs.StringVar(&o.ConfigFile, "config", "", "initial configuration `FILE`, YAML or JSON, used if no configuration is stored yet; default: the Zerion, CoinGecko and Alchemy presets")
+	tokenFile := fs.String("admin-token-file", "", "`FILE` with the admin token; without a token, changes are accepted only from localhost")
 	providers := fs.String("providers", "fake", "`fake|config`: fake providers in this process, or the upstreams and keys of the configuration")
-	demo := fs.Bool("demo", false, "with fake providers and without --config: plans, two callers and some requests of theirs")
+	demo := fs.Bool("demo", false, "add sample plans, two callers and sample traffic; requires fake providers and no --config")
 	fs.StringVar(&o.ProviderListen, "provider-listen", "127.0.0.1:9100", "`ADDR` of the fake providers")
-	fs.StringVar(&o.Dir, "data-dir", "", "`DIR` for the data that must survive a restart, one folder for the controller and for each node; default: ./data if an earlier run has used it, else a temporary folder, removed at the end")
-	fs.StringVar(&o.LogDir, "log-dir", "", "`DIR` of the logs, one folder for each; default: logs in the data folder; - is standard output")
+	fs.StringVar(&o.Dir, "data-dir", "", "`DIR` for persistent data, with a subdirectory for the controller and each node; default: ./data if an earlier run used it, otherwise a temporary directory that is removed on exit")
+	fs.StringVar(&o.LogDir, "log-dir", "", "`DIR` for logs, with a subdirectory for the controller and each node; use - for standard output; default: logs in the data directory")
 	drain := fs.Duration("drain-delay", 0, "`TIME` that each node keeps its port open after a stop signal")
-	admitted := fs.Bool("debug-admitted-at", false, "send X-Proxy-Admitted-At upstream, for measuring")
+	admitted := fs.Bool("debug-admitted-at", false, "send the X-Proxy-Admitted-At header upstream, for benchmarks")
 	logLevel := cli.LogLevel(fs, slog.LevelWarn)
 	version := fs.Bool("version", false, "print the version and exit")
 	if err := cli.Parse(fs, args, os.LookupEnv, "version"); err != nil {
@@ -70,10 +70,10 @@ func run(args []string, stdout, stderr io.Writer) int {
 	o.Node = func(_ int, no *node.Options) { no.DrainDelay, no.DebugAdmittedAt = *drain, *admitted }
 	if info, err := os.Stat(filepath.Join("data", "controller")); o.Dir == "" && err == nil && info.IsDir() {
 		o.Dir = "data"
-		fmt.Fprintln(stderr, "warning: opening ./data of an earlier run; set --data-dir to choose a folder")
+		fmt.Fprintln(stderr, "warning: reusing ./data from an earlier run; set --data-dir to choose a directory")
 	}
 	if o.RealProviders && o.Dir == "" {
-		fmt.Fprintln(stderr, "warning: what is used of the plans is forgotten at exit; set --data-dir to keep it")
+		fmt.Fprintln(stderr, "warning: quota usage is lost on exit; set --data-dir to keep it")
 	}
 	if !o.RealProviders {
 		err = separateFakes(&o, stderr)
@@ -101,7 +101,7 @@ func run(args []string, stdout, stderr io.Writer) int {
 func serveIn(o cluster.Options, stdout io.Writer) (err error) {
 	if o.Dir == "" {
 		if o.Dir, err = os.MkdirTemp("", "apiproxy-"); err != nil {
-			return fmt.Errorf("no folder for the data: %w; set --data-dir", err)
+			return fmt.Errorf("cannot create the data directory: %w; set --data-dir", err)
 		}
 		defer func() { err = errors.Join(err, os.RemoveAll(o.Dir)) }()
 	}

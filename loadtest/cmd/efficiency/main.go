@@ -25,19 +25,19 @@ func main() {
 
 func run() error {
 	var e efficiency.Efficiency
-	flag.StringVar(&e.Bin, "bin", "bin", "`DIR` with the programs controlplane and dataplane")
+	flag.StringVar(&e.Bin, "bin", "bin", "`DIR` with the controlplane and dataplane binaries")
 	flag.StringVar(&e.Dir, "dir", "", "`DIR` for data and logs; default: a temporary one")
 	parts := flag.String("parts", strings.Join(efficiency.Parts, ","), "the workloads to run")
-	flag.StringVar(&e.Chain, "chain", "evm", "the provider's jsonrpc.chain; empty leaves it out")
-	flag.DurationVar(&e.Hedge, "hedge", 40*time.Millisecond, "tail: the provider's hedge.after; 0 leaves it out")
-	nodes := flag.String("nodes", "1,3", "bill, dapp, watchers, wallet: numbers of nodes")
+	flag.StringVar(&e.Chain, "chain", "evm", "the provider's jsonrpc.chain; empty leaves it unset")
+	flag.DurationVar(&e.Hedge, "hedge", 40*time.Millisecond, "tail: the provider's hedge.after; 0 disables hedging")
+	nodes := flag.String("nodes", "1,3", "bill, dapp, watchers, wallet: node counts")
 	flag.DurationVar(&e.Length, "length", time.Minute, "bill, dapp, watchers: duration of each run")
 	flag.DurationVar(&e.BlockTime, "block-time", 2*time.Second, "bill: time between blocks; dapp has 12s and 2s")
 	flag.DurationVar(&e.LatestTTL, "latest-ttl", 500*time.Millisecond, "bill, dapp: the provider's jsonrpc.latest_ttl")
 	flag.Int64Var(&e.ReorgEvery, "reorg-every", 7, "bill, dapp: blocks between reorganisations; 0 = none")
 	flag.Int64Var(&e.Finality, "finality", 16, "bill, dapp: depth of the finalized block; 0 = the chain has no such tag")
 	flag.StringVar(&e.Mix, "mix", "", "bill, dapp: changes to "+efficiency.DefaultMix+" and to "+efficiency.DappMix+" (calls per second, and the number of followers)")
-	flag.Uint64Var(&e.Seed, "seed", 1, "of the calls in bill, dapp and wallet, and the latencies in tail")
+	flag.Uint64Var(&e.Seed, "seed", 1, "random seed for the calls in bill, dapp and wallet, and the latencies in tail")
 	flag.Parse()
 	e.Parts = strings.Split(*parts, ",")
 	for text := range strings.SplitSeq(*nodes, ",") {

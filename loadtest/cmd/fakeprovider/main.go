@@ -18,17 +18,17 @@ import (
 	"apiproxy.internal/shared/config"
 )
 
-const usage = `fakeprovider stands in for Zerion, CoinGecko, Alchemy and Etherscan on one port
-and counts what really arrived. It is for tests: it checks keys but keeps no secrets.
+const usage = `fakeprovider mocks Zerion, CoinGecko, Alchemy and Etherscan on one port
+and counts the requests it receives. For tests only: it checks keys but does not protect them.
 
   --listen ADDR         address to listen on (APIPROXY_LISTEN; default :9100)
   --zerion-key KEY      (APIPROXY_ZERION_KEY, ZERION_API_KEY; default ` + fakeprovider.DemoZerionKey + `)
   --coingecko-key KEY   (APIPROXY_COINGECKO_KEY, COINGECKO_API_KEY; default ` + fakeprovider.DemoCoinGeckoKey + `)
   --alchemy-key KEY     (APIPROXY_ALCHEMY_KEY, ALCHEMY_API_KEY; default ` + fakeprovider.DemoAlchemyKey + `)
   --etherscan-key KEY   (APIPROXY_ETHERSCAN_KEY, ETHERSCAN_API_KEY; default ` + fakeprovider.DemoEtherscanKey + `)
-  --config FILE         a configuration of API Proxy (APIPROXY_CONFIG): count units by its plans,
-                        and refuse what they do not pay for. The keys are those of its accounts.
-  --tiers LIST          instead, the limits, prices, headers and errors of real tiers, separated
+  --config FILE         an API Proxy configuration (APIPROXY_CONFIG): count units by its plans,
+                        reject requests over quota, and accept its accounts' keys.
+  --tiers LIST          instead of --config, emulate the limits, prices, headers and errors of real tiers, separated
                         by commas: zerion-developer, etherscan-free, zerion-demo, coingecko-demo, coingecko-basic,
                         alchemy-free
 
@@ -36,9 +36,9 @@ As an upstream, use http://ADDR for every provider, or http://ADDR/zerion,
 /coingecko, /alchemy, /etherscan. Every provider also has /test /get /status/{code}
 /delay/{ms} /bytes/{n} /stream/{n} /headers /echo /redirect?to=URL.
 
-  curl ADDR/_control/stats                         what arrived
-  curl 'ADDR/_control/arrivals?provider=zerion'    each arrival and its time
-  curl ADDR/_control/usage                         what each account has used, with --config
+  curl ADDR/_control/stats                         request counts
+  curl 'ADDR/_control/arrivals?provider=zerion'    each request and its arrival time
+  curl ADDR/_control/usage                         usage by account, with --config
   curl ADDR/_control/faults -d '{"provider":"zerion","error_rate":0.5,"status":503}'
   curl ADDR/_control/faults -X DELETE
   curl ADDR/_control/reset -X POST                 zero the counters
@@ -72,7 +72,7 @@ func run(ctx context.Context, args []string, getenv func(string) string, stdout,
 	case err != nil:
 		return fmt.Errorf("%w; see --help", err)
 	case flags.NArg() > 0:
-		return errors.New("there are words that belong to no flag; see --help") // they may be keys
+		return errors.New("unexpected positional arguments; see --help") // they may be keys
 	}
 
 	server := fakeprovider.New(fakeprovider.Options{

@@ -65,7 +65,7 @@ func TestArguments(t *testing.T) {
 	}{
 		{[]string{"--help"}, "--listen ADDR", ""},
 		{[]string{"--unknown"}, "", "see --help"},
-		{[]string{"--zerion-key", "a", "stray-secret"}, "", "belong to no flag"},
+		{[]string{"--zerion-key", "a", "stray-secret"}, "", "unexpected positional arguments"},
 		{[]string{"--listen", "256.0.0.1:0"}, "", "256.0.0.1"},
 	} {
 		var stdout bytes.Buffer

@@ -65,7 +65,7 @@ func run(ctx context.Context, match string, verbose bool) error {
 	}
 	fmt.Printf("%d rules, %d not guarded\n", rules, bad)
 	if bad > 0 {
-		return fmt.Errorf("%d rules have no test that misses them", bad)
+		return fmt.Errorf("%d mutations were not caught by any test", bad)
 	}
 	return nil
 }

@@ -14,7 +14,7 @@ import (
 )
 
 func main() {
-	seeds := flag.Uint64("seeds", 3000, "random runs with faults")
+	seeds := flag.Uint64("seeds", 3000, "number of random runs with fault injection")
 	from := flag.Uint64("from", 1, "the first seed")
 	tables := flag.Bool("tables", true, "print the tables")
 	flag.Parse()

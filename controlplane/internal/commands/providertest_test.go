@@ -1,0 +1,38 @@
+package commands
+
+import (
+	"encoding/pem"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"apiproxy.internal/shared/config"
+)
+
+func TestUntrustedNodeAdvisesTLSCA(t *testing.T) {
+	node := httptest.NewTLSServer(http.NotFoundHandler())
+	defer node.Close()
+	a := &app{Process: Process{Lookup: func(string) (string, bool) { return "", false }}}
+	send := func() error {
+		doc := &config.Document{Providers: map[string]config.Provider{"weather": {}}}
+		_, err := a.test(t.Context(), nil, doc, "weather", testFlags{proxy: node.URL, path: "/"})
+		return err
+	}
+	err := send()
+	if err == nil || !strings.Contains(err.Error(), "--tls-ca") || strings.Contains(err.Error(), "--proxy") {
+		t.Errorf("without the CA: %v", err)
+	}
+
+	a.settings.tlsCA = filepath.Join(t.TempDir(), "ca.pem")
+	err = os.WriteFile(a.settings.tlsCA, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: node.Certificate().Raw}), 0o600)
+	if err != nil {
+		t.Fatal(err)
+	}
+	err = send()
+	if err != nil {
+		t.Errorf("with the CA: %v", err)
+	}
+}
