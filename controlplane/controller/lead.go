@@ -125,7 +125,7 @@ func (c *Controller) renew() {
 		c.effects.diskFailed.Store(c.broker.DiskError() != nil)
 		err := c.confirm(c.running)
 		if errors.Is(err, kv.ErrConflict) {
-			c.failed <- errors.New("another controller has taken the lead")
+			c.failed <- errors.New("another controller has become the leader")
 			return
 		}
 		c.troubled(err)

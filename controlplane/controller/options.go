@@ -97,13 +97,13 @@ func (o *Options) validate() error {
 		errs = append(errs, errors.New("--listen must not be empty; \":8090\" is the default"))
 	}
 	if o.DataDir == "" {
-		errs = append(errs, errors.New("--data-dir must not be empty; what is published would be lost"))
+		errs = append(errs, errors.New("--data-dir must not be empty; the published configuration would be lost"))
 	}
 	if o.ClusterID != "" && !wire.ValidNode(o.ClusterID) {
 		errs = append(errs, fmt.Errorf("--cluster-id %q: use 1 to 64 letters, digits, dashes and underscores", o.ClusterID))
 	}
 	if len(o.peers()) > 0 && o.NATSURL != "" {
-		errs = append(errs, errors.New("--cluster-peers is for the embedded NATS, --nats-url for another one; set one of them"))
+		errs = append(errs, errors.New("--cluster-peers is for the embedded NATS, --nats-url for an external one; set one of them"))
 	}
 	if len(o.peers()) > 0 && o.Host != nil {
 		errs = append(errs, errors.New("controller: clustered NATS needs real sockets; leave out Options.Host or ClusterPeers"))

@@ -107,7 +107,7 @@ func (p *process) openPort() (err error) {
 	l := net.ListenConfig{}
 	l.SetMultipathTCP(false) // settle has no power over it
 	if p.main, err = host.Listen(context.Background(), p.options.Host, l, p.options.Listen); err != nil {
-		return fmt.Errorf("--listen %s: %w; stop what uses the port or choose another address", p.options.Listen, err)
+		return fmt.Errorf("--listen %s: %w; stop the process that uses the port or choose another address", p.options.Listen, err)
 	}
 	return nil
 }
@@ -117,7 +117,7 @@ func (p *process) openPort() (err error) {
 func (p *process) serve() (net.Listener, error) {
 	l, err := duplicate(p.main)
 	if err != nil {
-		return nil, fmt.Errorf("the port of the API: %w", err)
+		return nil, fmt.Errorf("cannot open the API port: %w", err)
 	}
 	return p.certificate.listener(l, p.options.TLSMin), nil
 }

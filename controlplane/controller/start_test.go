@@ -61,7 +61,7 @@ func TestFailedStartLeavesNothing(t *testing.T) {
 				return presets()
 			}
 		}, "", "it is gone"},
-		{"the port of the API is in use", func(o *Options) { o.Listen = used.Addr().String() }, "", "--listen"},
+		{"cannot open the API port is in use", func(o *Options) { o.Listen = used.Addr().String() }, "", "--listen"},
 		{"the lock cannot be taken", nil, fileUnchanged, ""},
 		{"the lead cannot be confirmed", nil, "event", ""},
 	} {

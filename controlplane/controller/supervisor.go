@@ -248,7 +248,7 @@ func (s *Supervisor) reach() http.RoundTripper {
 			InsecureSkipVerify: true, //nolint:gosec // see VerifyConnection
 			VerifyConnection: func(c tls.ConnectionState) error {
 				if fingerprint(c.PeerCertificates[0].Raw) != s.waiting.Load().leader.Certificate {
-					return errors.New("this is not the certificate of the leader")
+					return errors.New("the TLS certificate does not match the leader's")
 				}
 				return nil
 			},

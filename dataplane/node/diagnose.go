@@ -89,7 +89,7 @@ func (o *Options) diagnose(ctx context.Context, p config.Provider, route upstrea
 	}
 	secure := tls.Client(conn, settings)
 	if err := secure.HandshakeContext(ctx); err != nil {
-		return fmt.Errorf("tls: %w; check the clock, the root certificates and what is in between", err)
+		return fmt.Errorf("tls: %w; check the clock, the root certificates and any TLS-intercepting proxy", err)
 	}
 	// TLS 1.3 refuses a client only after the handshake, one round trip later.
 	_ = conn.SetReadDeadline(time.Now().Add(took() + 200*time.Millisecond))

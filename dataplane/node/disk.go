@@ -23,7 +23,7 @@ func (n *Node) logDiskProblem(p datadir.Problem) {
 	log.Error("cannot write a file of the data directory; check --data-dir")
 }
 
-const totalUnknown = "this node does not know what is used of the period, because its periods.json was damaged; " +
+const totalUnknown = "this node does not know the period's usage, because its periods.json was damaged; " +
 	"it refuses requests until the period ends; " + datadir.PeriodsRemedy
 
 // diskRefusal finds out whether a disk is why a period has refused a request. The result is zero

@@ -39,7 +39,7 @@ const maxQuestion = 1 << 20
 // machine may ask.
 func (n *Node) serveExplain(ctx *fasthttp.RequestCtx) {
 	if !isLocal(ctx) {
-		serveProblem(ctx, fasthttp.StatusForbidden, "only the node's own machine may ask this; from elsewhere, ask a controller with a token")
+		serveProblem(ctx, fasthttp.StatusForbidden, "this endpoint accepts local requests only; from other hosts, use the controller's API with a token")
 		return
 	}
 	if !ctx.IsPost() {

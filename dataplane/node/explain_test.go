@@ -35,15 +35,15 @@ func TestExplainAtTheAdminPort(t *testing.T) {
 		want              string
 	}{
 		{"GET", admin + "?request_id=lost", "", nil, 200, `"cause":"no provider has a prefix that matches this path"`},
-		{"GET", admin + "?request_id=other", "", nil, 404, "No node remembers"},
-		{"GET", admin, "", nil, 404, "No node remembers"},
+		{"GET", admin + "?request_id=other", "", nil, 404, "No node has a record of"},
+		{"GET", admin, "", nil, 404, "No node has a record of"},
 		{"POST", admin, `{"target":"/up/a"}`, nil, 200, "no limit or rule stops it"},
 		{"POST", admin, `{"target":"/up/a","from":"me"}`, nil, 400, "is not an IP address"},
 		{"POST", admin, `target`, nil, 400, "does not describe a request"},
 		{"POST", admin, ``, nil, 400, "does not describe a request"},
 		{"PUT", admin, `{}`, nil, 405, ""},
-		{"GET", admin + "?request_id=lost", "", []string{"X-Forwarded-For", "203.0.113.7"}, 403, "own machine"},
-		{"POST", admin, `{"target":"/up/a"}`, []string{"Origin", "https://example.com"}, 403, "own machine"},
+		{"GET", admin + "?request_id=lost", "", []string{"X-Forwarded-For", "203.0.113.7"}, 403, "local requests only"},
+		{"POST", admin, `{"target":"/up/a"}`, []string{"Origin", "https://example.com"}, 403, "local requests only"},
 		{"GET", b.url(explain.Path) + "?request_id=lost", "", nil, 404, `"error_type":"not_found"`}, // callers are not answered
 	} {
 		if status, body := ask(row.method, row.url, row.body, row.header...); status != row.status || !strings.Contains(body, row.want) {

@@ -19,7 +19,7 @@ func (n *Node) Start() error {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	if n.main != nil || n.draining.Load() {
-		return errors.New("the node was started or stopped before; make a new one")
+		return errors.New("the node cannot be started twice or after a stop; create a new one")
 	}
 	main, err := listen(n.options.Host, "listen", n.options.Listen)
 	if err != nil {

@@ -73,7 +73,7 @@ const capsReached = "(connections)"
 
 func tooManyConnections(id string) []byte {
 	body := `{"type":"` + outcome.ErrorDocs + `overload","title":"Service Unavailable","status":503,` +
-		`"detail":"the node has as many connections as server.max_connections or max_connections_per_ip allows",` +
+		`"detail":"the node has reached server.max_connections or max_connections_per_ip",` +
 		`"error_type":"overload","provider":"none","request_id":"` + id + `","retry_after":1}` + "\n"
 	return []byte("HTTP/1.1 503 Service Unavailable\r\nContent-Type: application/problem+json\r\nConnection: close\r\n" +
 		"Retry-After: 1\r\nX-Proxy-Request-ID: " + id + "\r\nContent-Length: " + strconv.Itoa(len(body)) + "\r\n\r\n" + body)

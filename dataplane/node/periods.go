@@ -35,7 +35,7 @@ func (n *Node) totalsProblems(doc *config.Document) (all []config.Problem) {
 	if n.totals != nil {
 		for _, g := range n.totals.Gaps(doc) {
 			all = append(all, config.Problem{Path: "providers", Message: g.Message(),
-				Remedy: "if it is the same quota, go back, then change the names and the variable or file of the key in separate reloads"})
+				Remedy: "if it is the same quota, revert the change, then change the names and the variable or file of the key in separate reloads"})
 		}
 	}
 	if len(n.imports) == 0 {

@@ -38,7 +38,7 @@ func listen(h host.Host, flag, addr string) (net.Listener, error) {
 	lc.SetMultipathTCP(false) // its connections do not inherit what Control sets
 	l, err := host.Listen(context.Background(), h, lc, addr)
 	if err != nil {
-		return nil, fmt.Errorf("--%s %s: %w; stop what uses the port or choose another address", flag, addr, err)
+		return nil, fmt.Errorf("--%s %s: %w; stop the process that uses the port or choose another address", flag, addr, err)
 	}
 	return l, nil
 }

@@ -38,7 +38,7 @@ func (n *Node) servePurge(ctx *fasthttp.RequestCtx) {
 		serveProblem(ctx, fasthttp.StatusMethodNotAllowed, "use POST")
 		return
 	case !isLocal(ctx):
-		serveProblem(ctx, fasthttp.StatusForbidden, "only the node's own machine may purge its cache")
+		serveProblem(ctx, fasthttp.StatusForbidden, "a node accepts cache purges from its own host only")
 		return
 	case n.clustered():
 		serveProblem(ctx, fasthttp.StatusConflict, "this node is part of a cluster and would get the entries back; send the purge to the controller")

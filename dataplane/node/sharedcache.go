@@ -156,7 +156,7 @@ func redisOptions(lookup func(string) (string, bool)) (o redistier.Options, enab
 		return otherwise
 	}
 	problem := func(name, remedy string) {
-		problems = append(problems, config.Problem{Path: "REDIS_" + name, Message: "the value cannot be used", Remedy: remedy})
+		problems = append(problems, config.Problem{Path: "REDIS_" + name, Message: "invalid value", Remedy: remedy})
 	}
 	number := func(name string, otherwise, least, most int) int {
 		n, err := strconv.Atoi(text(name, strconv.Itoa(otherwise)))

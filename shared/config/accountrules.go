@@ -38,7 +38,7 @@ func (r *report) accounts(doc *Document) {
 		}
 		r.account(path, a, doc.Plans[plan])
 		if a.Upstream != "" || a.Auth != nil {
-			r.refuse(path, "has an upstream or auth, though providers share it", "define the account at the provider, or leave them out: each provider has its own")
+			r.refuse(path, "a shared account cannot set upstream or auth", "define the account at the provider, or leave them out: each provider has its own")
 		}
 		if use == nil {
 			r.warn(path, "no provider uses this account", "write `accounts: {main: {use: "+name+"}}` at a provider, or remove it")
@@ -86,9 +86,9 @@ func (r *report) sameSecrets(doc *Document) {
 					first[*ref] = this
 				case other == this: // the account is used by several providers
 				case other.account == this.account:
-					r.warn(path, "is the same secret as key "+other.key, "remove it, or name the place of another one")
+					r.warn(path, "is the same secret as key "+other.key, "remove it, or refer to a different secret")
 				default:
-					r.warn(path, "is also the key of account "+other.account+": what it may use is counted twice", "define the account once, in the accounts of the document, and refer to it with `use`")
+					r.warn(path, "is also the key of account "+other.account+": its quota is counted twice", "define the account once, under the top-level accounts, and refer to it with `use`")
 				}
 			}
 		}
@@ -109,7 +109,7 @@ func (r *report) providerAccounts(path string, p *Provider, doc *Document, share
 	}
 	at, names := child(path, "accounts"), sortedKeys(p.Accounts)
 	if r.given(at) && len(names) == 0 {
-		r.refuse(at, "there is no account", "add one, or remove the section: the key of auth is then the only one")
+		r.refuse(at, "no accounts are defined", "add one, or remove the section: the provider then uses only the key in auth")
 	}
 	if len(names) == 0 && (p.Order != nil || p.Pick != "") {
 		r.warn(path, "order and pick have no effect without accounts", "remove them")
@@ -135,10 +135,10 @@ func (r *report) providerAccounts(path string, p *Provider, doc *Document, share
 			r.unknown(child(where, "use"), "account", a.Use, func() []string { return sortedKeys(doc.Accounts) })
 		}
 		if a.Plan != "" || a.Renews != nil || a.Order != nil || a.Keys != nil || a.Usage != nil || a.Upstream != "" || a.Auth != nil {
-			r.refuse(where, "has settings beside use", "write them at accounts."+child("", a.Use))
+			r.refuse(where, "cannot combine use with other settings", "write them at accounts."+child("", a.Use))
 		}
 		if other, twice := uses[a.Use]; twice {
-			r.refuse(child(where, "use"), "account "+other+" is the same one", "use it once")
+			r.refuse(child(where, "use"), "account "+other+" already refers to the same account", "use it once")
 		}
 		uses[a.Use] = name
 		r.sharedAccount(child(where, "use"), a.Use, p, doc, shared)
@@ -204,7 +204,7 @@ func (r *report) account(path string, a *Account, plan *Plan) {
 	if a.Renews != nil {
 		at := child(path, "renews")
 		if a.Renews.At.Weekday > 0 {
-			r.refuse(child(at, "at"), "has a day of the week", "write the time alone")
+			r.refuse(child(at, "at"), "must not include a day of the week", "write the time alone")
 		}
 		if !isZone(a.Renews.Zone) {
 			r.refuse(child(at, "zone"), "is not a time zone", `write UTC, or a name such as "Europe/Berlin"`)
@@ -219,7 +219,7 @@ func (r *report) account(path string, a *Account, plan *Plan) {
 		at := item(child(path, "keys"), i)
 		r.planWord(child(at, "name"), key.Name)
 		if slices.Contains(names, key.Name) {
-			r.refuse(child(at, "name"), "another key has this name", "give each key its own; keys without one are called 1, 2, ...")
+			r.refuse(child(at, "name"), "another key has this name", "give each key a unique name; unnamed keys are numbered 1, 2, ...")
 		}
 		names = append(names, key.Name)
 		for _, s := range key.secrets() {
@@ -239,7 +239,7 @@ func (r *report) keys(path string, a *Account, auth Auth) {
 	at := child(path, "keys")
 	switch {
 	case auth.Type == AuthNone && len(a.Keys) > 0:
-		r.refuse(at, "auth type none has no keys", "say in auth how they are sent, or remove them")
+		r.refuse(at, "auth type none has no keys", "set auth.type to define how keys are sent, or remove them")
 	case auth.Type != AuthNone && len(a.Keys) == 0:
 		r.refuse(at, "there is no key", "write `keys: [{value_env: NAME_OF_THE_VARIABLE}]`")
 	}
@@ -262,7 +262,7 @@ func (r *report) order(path, what string, order, names []string) {
 			r.unknown(item(path, i), what, name, func() []string { return names })
 		}
 		if slices.Contains(order[:i], name) {
-			r.refuse(item(path, i), "is named a second time", "name each once")
+			r.refuse(item(path, i), "is listed twice", "name each once")
 		}
 	}
 }

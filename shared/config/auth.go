@@ -170,7 +170,7 @@ func (r *report) authShape(path string, a *Auth, secrets, others bool) {
 	}
 	for _, name := range sortedKeys(present) {
 		if !slices.Contains(shape.needs, name) && !slices.Contains(shape.may, name) {
-			r.refuse(child(path, present[name]), "does not belong to auth type "+a.Type, "remove it or correct auth.type")
+			r.refuse(child(path, present[name]), "does not apply to auth type "+a.Type, "remove it or correct auth.type")
 		}
 	}
 }
@@ -184,7 +184,7 @@ func (r *report) secret(path string, s namedSecret) {
 		r.refuse(file, "cannot be combined with "+s.name+"_env", "keep one of the two")
 	case r.given(file):
 		if s.ref.File == "" || strings.ContainsFunc(s.ref.File, isControl) {
-			r.refuse(file, "is not the path of a file", "write the path of the file that holds the secret")
+			r.refuse(file, "is not a valid file path", "write the path of the file that holds the secret")
 		}
 	case !isVariable(s.ref.Env):
 		r.refuse(env, "is not the name of an environment variable", "write the variable's name, never the secret itself")
@@ -205,9 +205,9 @@ func (r *report) authHeader(path string, a *Auth) {
 	switch {
 	case a.Header == "": // reported as missing
 	case !isToken(a.Header):
-		r.refuse(at, "is not the name of a header", "use letters, digits and dashes")
+		r.refuse(at, "is not a valid header name", "use letters, digits and dashes")
 	case slices.Contains(reservedHeaders, strings.ToLower(a.Header)):
-		r.refuse(at, "this header belongs to the connection, not to the credential", "name the header in which the provider expects its key")
+		r.refuse(at, "this header is reserved for the connection and cannot carry a credential", "name the header in which the provider expects its key")
 	}
 	if !r.given(child(path, "template")) {
 		return
@@ -217,7 +217,7 @@ func (r *report) authHeader(path string, a *Auth) {
 		r.refuse(at, "needs {key} exactly once", `write where the key goes, such as "Bearer {key}"`)
 	}
 	if strings.Trim(a.Template, " ") != a.Template || strings.ContainsFunc(a.Template, notVisible) {
-		r.refuse(at, "cannot be the value of a header", "use visible ASCII, with spaces only inside")
+		r.refuse(at, "is not a valid header value", "use visible ASCII, with spaces only inside")
 	}
 }
 
@@ -225,7 +225,7 @@ func notVisible(c rune) bool { return c < ' ' || c > '~' }
 
 func (r *report) authParam(path string, a *Auth) {
 	if a.Param != "" && !isQueryParam(a.Param) {
-		r.refuse(child(path, "param"), "is not the name of a query parameter", "use letters, digits and - . _ ~")
+		r.refuse(child(path, "param"), "is not a valid query parameter name", "use letters, digits and - . _ ~")
 	}
 }
 

@@ -165,7 +165,7 @@ func (b binder) bounds(path string, v reflect.Value, tag reflect.StructTag) {
 		}
 	}
 	if choice, ok := tag.Lookup("oneof"); ok && !slices.Contains(strings.Fields(choice), v.String()) {
-		b.unreadable(path, &Problem{Message: quote(v.String()) + " is not a choice", Remedy: choiceRemedy(path, choice)})
+		b.unreadable(path, &Problem{Message: quote(v.String()) + " is not an allowed value", Remedy: choiceRemedy(path, choice)})
 	}
 }
 
@@ -182,7 +182,7 @@ func bound(text string, t reflect.Type) int64 {
 
 func (b binder) list(path string, n *node, v reflect.Value, tag reflect.StructTag) {
 	if n.kind != kindList {
-		b.unreadable(path, wrongType(n, "a list", "write [a, b] or one `- a` a line"))
+		b.unreadable(path, wrongType(n, "a list", "write [a, b] or one `- a` per line"))
 		return
 	}
 	list := reflect.MakeSlice(v.Type(), len(n.items), len(n.items))
@@ -264,7 +264,7 @@ func (b binder) fields(path string, n *node) []field {
 func (b binder) duplicate(path string, line, first int) {
 	b.problems = append(b.problems, Problem{
 		Path:    path,
-		Message: "is given a second time",
+		Message: "is set twice",
 		Remedy:  "keep one of them; the first is on line " + strconv.Itoa(first),
 		Line:    line,
 	})

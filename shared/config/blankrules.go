@@ -7,7 +7,7 @@ package config
 const blankField = "x-blank"
 
 func blankRule(path string, line int) Problem {
-	return Problem{Path: path, Line: line, Message: "has nothing after it",
+	return Problem{Path: path, Line: line, Message: "has no value",
 		Remedy: "add an entry; to permit everything, remove this line too; to permit nothing, list the caller's other providers, or write providers: []"}
 }
 

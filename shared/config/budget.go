@@ -144,7 +144,7 @@ func (r *report) budgetEffects(doc *Document) {
 		}
 		for _, w := range b.Windows {
 			if _, highest := b.Rules.usual(w.Of, maxBucket); highest > w.Most {
-				r.warn(child(path, w.Of), "gives at most "+w.Most.String()+" at once, and some requests cost "+highest.String()+": those are always refused", "raise its limit or burst")
+				r.warn(child(path, w.Of), "allows at most "+w.Most.String()+" at once, and some requests cost "+highest.String()+": those are always refused", "raise its limit or burst")
 			}
 		}
 		if a := doc.Callers[Anonymous]; doc.Proxy.UnknownCallers != UnknownRefuse && (a == nil || a.MayUse(b.Provider) && a.Budgets[b.Provider] == nil) {
@@ -152,7 +152,7 @@ func (r *report) budgetEffects(doc *Document) {
 		}
 	}
 	if names := sortedKeys(bypassed); len(names) > 0 {
-		r.warn("callers."+Anonymous, "is unrestricted at "+strings.Join(names, ", ")+": a caller that omits its token escapes its budget",
+		r.warn("callers."+Anonymous, "is unrestricted at "+strings.Join(names, ", ")+": a caller that omits its token bypasses its budget",
 			"set proxy.unknown_callers: refuse, or give anonymous a budget or fewer providers")
 	}
 }

@@ -22,8 +22,8 @@ func (r *report) itemRoute(path string, route ItemRoute, prefix string) {
 	for _, required := range [][2]string{
 		{"path", `name the route, such as "/simple/price"`},
 		{"param", "name the query parameter with the ids, such as ids"},
-		{"max_ids", "say how many ids the provider accepts in one request, such as 100"},
-		{"max_url_length", "say how many bytes the provider accepts in a URL, such as 2000"},
+		{"max_ids", "set the maximum number of ids that the provider accepts in one request, such as 100"},
+		{"max_url_length", "set the provider's maximum URL length in bytes, such as 2000"},
 	} {
 		if at := child(path, required[0]); !r.given(at) {
 			r.refuse(at, "is missing", required[1])
@@ -41,12 +41,12 @@ func (r *report) itemRoute(path string, route ItemRoute, prefix string) {
 		r.parameterName(item(child(path, "other_params"), i), name)
 	}
 	if slices.Contains(route.OtherParams, route.Param) {
-		r.refuse(child(path, "other_params"), "has the parameter with the ids", "remove it from this list")
+		r.refuse(child(path, "other_params"), "includes the id parameter (param)", "remove it from this list")
 	}
 }
 
 func (r *report) parameterName(path, name string) {
 	if name == "" || strings.ContainsAny(name, "?&=;,#%* ") {
-		r.refuse(path, "is not the name of a query parameter", "write one name, without a value or escapes")
+		r.refuse(path, "is not a valid query parameter name", "write one name, without a value or escapes")
 	}
 }

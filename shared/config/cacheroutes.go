@@ -23,7 +23,7 @@ func (r *report) cacheRoutes(path string, p *Provider) {
 			r.refuse(child(at, "match"), "is missing", `list the paths, such as ["/coins/list"]`)
 		}
 		if !r.given(child(at, "ttl")) {
-			r.refuse(child(at, "ttl"), "is missing", "say how long the responses are fresh, such as 5m")
+			r.refuse(child(at, "ttl"), "is missing", "set the cache TTL, such as 5m")
 		}
 		r.requestPatterns(child(at, "match"), lifetime.Match, p.Prefix)
 	}

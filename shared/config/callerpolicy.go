@@ -43,7 +43,7 @@ func (r *report) requestRules(path string, byProvider map[string][]RequestRule, 
 			r.unknown(at, "provider", provider, doc.providerNames)
 		case r.broken[at]:
 		case len(rules) == 0 || len(rules) > MaxCosts:
-			r.refuse(at, "needs 1 to "+strconv.Itoa(MaxCosts)+" rules", "write rules such as [{http_method: DELETE}]; to keep the caller from a whole provider, use providers")
+			r.refuse(at, "needs 1 to "+strconv.Itoa(MaxCosts)+" rules", "write rules such as [{http_method: DELETE}]; to deny the caller a whole provider, use providers")
 		default:
 			roots := rootsOf(doc, provider)
 			for i, rule := range rules {
@@ -88,7 +88,7 @@ func (r *report) restrictionEffects(doc *Document) {
 		}
 	}
 	if len(escaped) > 0 {
-		r.warn("callers."+Anonymous, "may do more than another caller at "+strings.Join(sortedKeys(escaped), ", ")+": a caller that omits its token escapes its allow, deny or providers",
+		r.warn("callers."+Anonymous, "has more permissions than another caller at "+strings.Join(sortedKeys(escaped), ", ")+": a caller that omits its token bypasses its allow, deny or providers",
 			"set proxy.unknown_callers: refuse, or give anonymous the same rules or fewer providers")
 	}
 }

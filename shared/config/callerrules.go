@@ -19,17 +19,17 @@ func (r *report) callers(doc *Document) {
 		c, path := doc.Callers[name], child("callers", name)
 		switch identified := len(c.Tokens)+len(c.Addresses) > 0; {
 		case !isProviderName(name):
-			r.refuse(path, "is not a name for a caller", "use 1 to 63 of a-z 0-9 _ -, the first a letter or digit")
+			r.refuse(path, "is not a valid caller name", "use 1 to 63 of a-z 0-9 _ -, the first a letter or digit")
 		case name == Anonymous && identified:
 			r.refuse(path, "stands for all requests that identify no caller, so it has no tokens or addresses", "give them to a caller with another name")
 		case name != Anonymous && !identified:
-			r.warn(path, "has no token and no address, so no request can belong to it", "add tokens or addresses")
+			r.warn(path, "has no token and no address, so no request can match it", "add tokens or addresses")
 		}
 		r.tokens(child(path, "tokens"), c, tokens)
 		for i, prefix := range c.Addresses {
 			at := item(child(path, "addresses"), i)
 			if other, taken := addresses[prefix.Masked()]; taken && prefix.IsValid() {
-				r.refuse(at, "is also at "+other, "give a range to one caller; a narrower one within it may belong to another")
+				r.refuse(at, "is also listed at "+other, "give a range to one caller; a narrower one within it may belong to another")
 			}
 			addresses[prefix.Masked()] = at
 		}
@@ -54,14 +54,14 @@ func (r *report) tokens(path string, c *Caller, seen map[string]string) {
 		at := item(path, i)
 		switch name := c.TokenName(i); {
 		case !isPlanWord(name):
-			r.refuse(child(at, "name"), "is not a name for a token", "use 1 to 32 of a-z 0-9 -")
+			r.refuse(child(at, "name"), "is not a valid token name", "use 1 to 32 of a-z 0-9 -")
 		case c.TokenIndex(name) != i:
-			r.refuse(child(at, "name"), "another token of this caller has the same name", "give each its own; one without a name has its position, from 1")
+			r.refuse(child(at, "name"), "another token of this caller has the same name", "give each token a unique name; unnamed tokens are numbered 1, 2, ...")
 		}
 		hash, hashed := t.Hash()
 		switch {
 		case (t.SHA256 == "") == (t.Value == nil):
-			r.refuse(at, "needs exactly one of sha256, value_env and value_file", "let apiproxy callers add make a token, or name the place of your own")
+			r.refuse(at, "needs exactly one of sha256, value_env and value_file", "generate a token with apiproxy callers add, or refer to your own by hash, variable or file")
 			continue
 		case t.Value != nil && generatedToken().MatchString(t.Value.Env+t.Value.File):
 			r.refuse(child(at, namedSecret{"value", t.Value}.field()), "holds the token itself, which every reader of the configuration would see", "write the name of its variable or file, or use sha256")

@@ -11,7 +11,7 @@ func TestCallerRules(t *testing.T) {
 	const budget = "a: {addresses: [10.0.0.0/8], budgets: {p: {day: {limit: 5, per: day}}}}"
 	hash := HashedToken("", "secret-of-a").SHA256
 	for callers, want := range map[string]string{
-		"A: {}":                                "not a name for a caller",
+		"A: {}":                                "not a valid caller name",
 		"a: {}":                                "no token and no address",
 		"anonymous: {addresses: [10.0.0.0/8]}": "has no tokens or addresses",
 		"anonymous: {providers: [p], priority: low}":                    "",
@@ -20,11 +20,11 @@ func TestCallerRules(t *testing.T) {
 		"a: {tokens: [{sha256: canary}]}":                               "not the SHA-256",
 		"a: {tokens: [{sha256: " + HashedToken("", "").SHA256 + "}]}":   "not the SHA-256",
 		"a: {tokens: [{value_env: canary-1}]}":                          "not the name of an environment variable",
-		"a: {tokens: [{name: a/b, value_env: X}]}":                      "not a name for a token",
+		"a: {tokens: [{name: a/b, value_env: X}]}":                      "not a valid token name",
 		`a: {tokens: [{value_env: X}, {name: "1", value_env: Y}]}`:      "the same name",
 		"a: {tokens: [" + strings.Repeat("{value_env: X}, ", 17) + "]}": "more than 16",
 		"a: {tokens: [{value_env: X}]}, b: {tokens: [{value_env: X}]}":  "the same token as callers.a",
-		"a: {addresses: [10.0.0.0/8]}, b: {addresses: [10.0.0.0/8]}":    "is also at callers.a",
+		"a: {addresses: [10.0.0.0/8]}, b: {addresses: [10.0.0.0/8]}":    "is also listed at callers.a",
 		"a: {addresses: [10.0.0.0/8]}, b: {addresses: [10.1.0.0/16]}":   "",
 		"a: {addresses: [10.0.0.0/8], providers: [q]}":                  "no provider of this name",
 		budget:                                  "is unrestricted",

@@ -52,7 +52,7 @@ func TestPresetProblems(t *testing.T) {
 		"preset: [alchemy]":                                                       "expected text",
 		"preset: alchemy, auth: 5":                                                "expected an object",
 		"preset: gemini, auth: {bearer_paths: [x]}":                               "bearer_paths[0]",
-		"preset: alchemy, auth: {bearer_paths: [/x]}":                             "does not belong to auth type path",
+		"preset: alchemy, auth: {bearer_paths: [/x]}":                             "does not apply to auth type path",
 		"preset: alchemy, auth: {key_after: [x]}":                                 "key_after[0]",
 		"preset: alchemy, cache_bypass: [jobs]":                                   "cache_bypass[0]",
 		`preset: alchemy, signals: [{status: 400, means: pending, hint: "a\nb"}]`: "signals[0].hint",

@@ -49,7 +49,7 @@ func (r CommandRecord) Revived(doc *Document) (warnings []Problem) {
 	secrets := secretsIn(doc.tree())
 	for _, mark := range r.RemovedSecrets {
 		if secrets[mark] != "" {
-			warnings = append(warnings, Problem{Path: secrets[mark], Message: "a command had removed this token or key, and this change brings it back",
+			warnings = append(warnings, Problem{Path: secrets[mark], Message: "a command had removed this token or key, and this change restores it",
 				Remedy: "if it has leaked, delete it from the file and apply that"})
 		}
 	}

@@ -30,7 +30,7 @@ func (r *report) condition(path string, c Condition) {
 func (r *report) providerSignals(path string, all []Signal) {
 	for i := range all {
 		if means := all[i].Means; means == MeansSlowDown || means == MeansSpent || means == MeansBadKey {
-			r.refuse(child(item(path, i), "means"), means+" is about an account", "move the signal into a plan; here use pending, not_in_plan, busy or failure")
+			r.refuse(child(item(path, i), "means"), means+" applies only to accounts", "move the signal into a plan; here use pending, not_in_plan, busy or failure")
 			continue
 		}
 		r.signal(item(path, i), &all[i], &Plan{})

@@ -49,14 +49,14 @@ func (r *report) patterns(path string, c Cost) {
 		r.refuse(child(path, "path"), "has a query", "write it in query, as a pattern of its own")
 	}
 	if name, _, _ := strings.Cut(c.Header, ":"); c.Header != "" && !isFieldPattern(name) {
-		r.refuse(child(path, "header"), "is not the name of a header", `write "x-name", or "x-name: value" with * for any text`)
+		r.refuse(child(path, "header"), "is not a valid header name", `write "x-name", or "x-name: value" with * for any text`)
 	}
 	c = c.Patterns()
 	if pathParameter().MatchString(c.Path) {
 		r.warn(child(path, "path"), "has a placeholder, which is matched literally", "write * for any text, such as /coins/*")
 	}
 	if strings.ContainsAny(c.RPC, ",| ") {
-		r.warn(path, "names several methods, which are compared as one", "write a rule for each")
+		r.warn(path, "lists several methods, but is matched as a single string", "write a rule for each")
 	}
 	if known := strings.Fields("GET HEAD POST PUT PATCH DELETE OPTIONS QUERY"); !slices.ContainsFunc(known, func(m string) bool { return includes(c.HTTPMethod, m) }) {
 		r.warn(child(path, "http_method"), "is not a common method", "check it against "+strings.Join(known, ", "))
@@ -66,7 +66,7 @@ func (r *report) patterns(path string, c Cost) {
 // reachable warns of a rule that no request can get its price from.
 func (r *report) reachable(path string, before []Cost, c Cost) {
 	if i := slices.IndexFunc(before, func(rule Cost) bool { return rule.Patterns().covers(c) }); i >= 0 {
-		r.warn(path, "is never reached: costs["+strconv.Itoa(i)+"] matches all its requests", "write it before that")
+		r.warn(path, "is never reached: costs["+strconv.Itoa(i)+"] matches all its requests", "move it above that rule")
 	}
 }
 

@@ -45,10 +45,10 @@ func (r *report) egressProxy(path string, e *EgressProxy) {
 	case e == nil:
 		return
 	case e.FromEnv && (e.URL != "" || e.NoProxy != nil):
-		r.refuse(path, "from_env takes the place of url and no_proxy", remedy)
+		r.refuse(path, "from_env cannot be combined with url or no_proxy", remedy)
 	case e.FromEnv:
 	case strings.Contains(e.URL, "@"):
-		r.refuse(child(path, "url"), "holds user information", "use username_env and password_env")
+		r.refuse(child(path, "url"), "must not contain a user name or password", "use username_env and password_env")
 	default:
 		if u, problem := parseUpstream(strings.TrimSuffix(e.URL, "/")); problem != nil || u.Scheme != "http" || u.Path != "" {
 			r.refuse(child(path, "url"), "is not the http URL of a proxy", remedy)
@@ -64,7 +64,7 @@ func (r *report) egressProxy(path string, e *EgressProxy) {
 	}
 	for i, host := range e.NoProxy {
 		if !madeOf(host, alphanumeric+"-_.:/*[]", 260) || strings.Contains(host, "://") {
-			r.refuse(item(child(path, "no_proxy"), i), "is no host", "write one such as example.com, 10.0.0.0/8 or host:8443")
+			r.refuse(item(child(path, "no_proxy"), i), "is not a valid host", "write one such as example.com, 10.0.0.0/8 or host:8443")
 		}
 	}
 }
@@ -75,7 +75,7 @@ func (r *report) upstreamTLS(path string, p *Provider) {
 		return
 	}
 	if (t.CertFile == "") != (t.KeyFile == "") {
-		r.refuse(path, "cert_file and key_file belong together", "write both or none")
+		r.refuse(path, "cert_file and key_file must be set together", "set both or neither")
 	}
 	if strings.ContainsFunc(t.CAFile+t.CertFile+t.KeyFile, isControl) || strings.Contains(t.CAFile+t.CertFile+t.KeyFile, "-----") {
 		r.refuse(path, "takes paths of files, not their contents", "put each PEM text into a file on the nodes")

@@ -56,9 +56,9 @@ func (r *report) fields(path string, p *Provider) {
 	switch {
 	case name == "":
 	case !isToken(name):
-		r.refuse(at, "is not the name of a header", `use letters, digits and dashes, such as "X-Request-ID"`)
+		r.refuse(at, "is not a valid header name", `use letters, digits and dashes, such as "X-Request-ID"`)
 	case slices.Contains(neverPassed, name), name == strings.ToLower(p.Auth.Header):
-		r.refuse(at, "this header has another purpose", `name one of its own, such as "X-Request-ID"`)
+		r.refuse(at, "this header is reserved", `use a dedicated header, such as "X-Request-ID"`)
 	}
 }
 
@@ -72,9 +72,9 @@ func (r *report) fieldRules(path string, rules *FieldRules) {
 		if slices.Contains(neverPassed, strings.ToLower(pattern)) && !strings.HasSuffix(path, ".response_fields") {
 			remedy := "remove it"
 			if strings.EqualFold(pattern, "authorization") {
-				remedy = "remove it; to let the caller's own pass, write auth: {type: none, pass_authorization: true}"
+				remedy = "remove it; to forward the caller's Authorization header, write auth: {type: none, pass_authorization: true}"
 			}
-			r.warn(child(path, "pass")+"["+strconv.Itoa(i)+"]", "has no effect: this field never passes", remedy)
+			r.warn(child(path, "pass")+"["+strconv.Itoa(i)+"]", "has no effect: this header is never forwarded", remedy)
 		}
 	}
 }
@@ -87,6 +87,6 @@ func (r *report) fieldPatterns(path string, patterns []string) {
 
 func (r *report) fieldPattern(path string, i int, pattern string) {
 	if !isFieldPattern(pattern) {
-		r.refuse(path+"["+strconv.Itoa(i)+"]", "is not the name of a header", `write a name, with * for any text, such as "X-RateLimit-*"`)
+		r.refuse(path+"["+strconv.Itoa(i)+"]", "is not a valid header name", `write a name, with * for any text, such as "X-RateLimit-*"`)
 	}
 }

@@ -88,7 +88,7 @@ func (e FileEdit) asWritten() (v versions, err error) {
 		v.wasWritten = wasWritten
 	}
 	if v.wasWritten.get("providers") != nil && !written.has("providers") {
-		return v, Problems{{Path: "providers", Message: "is gone, so the file may be incomplete", Remedy: "write the whole file; for no providers write providers: {}"}}
+		return v, Problems{{Path: "providers", Message: "is missing, so the file may be incomplete", Remedy: "write the whole file; for no providers write providers: {}"}}
 	}
 	return v, nil
 }
@@ -232,7 +232,7 @@ func (m *merger) value(path string, t reflect.Type, v versions, restore bool) *n
 	case v.next == nil && m.additive:
 		return v.current
 	case t == reflect.TypeFor[Caller]() && m.onlyAmended(path, v):
-		m.withheld = append(m.withheld, Problem{Path: path, Message: "stays without the file's settings, because a command has added it", Remedy: "to remove it, run apiproxy callers remove"})
+		m.withheld = append(m.withheld, Problem{Path: path, Message: "is kept without the file's settings, because a command has added it", Remedy: "to remove it, run apiproxy callers remove"})
 		return m.object(path, t, v, false)
 	}
 	if !restore && !same(v.current, v.base) && !same(v.current, v.next) {

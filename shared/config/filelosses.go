@@ -40,7 +40,7 @@ func (m *merger) refuseCutSections(v versions, merged *node) {
 			continue
 		}
 		onPurpose := map[string]string{"notify": "write notify: []", "tracing": "run apiproxy config unset tracing first"}[f.key]
-		m.problems = append(m.problems, Problem{Path: f.key, Message: "is gone although commands have changed it, so the file may be incomplete",
+		m.problems = append(m.problems, Problem{Path: f.key, Message: "is missing although commands have changed it, so the file may be incomplete",
 			Remedy: "write the whole file; to remove what the section had, " + cmp.Or(onPurpose, "write "+f.key+": {}")})
 	}
 }
@@ -151,6 +151,6 @@ func (m *merger) refuseRemovedKeys(merged *node) {
 }
 
 func removedSecret(path string) Problem {
-	return Problem{Path: path, Message: "a command has removed this token or key, and the file cannot bring it back",
+	return Problem{Path: path, Message: "a command has removed this token or key, and the file cannot restore it",
 		Remedy: "write those in force, which apiproxy config get --short shows; to use it again, run apiproxy config apply, or apiproxy keys add for a key"}
 }

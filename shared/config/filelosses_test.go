@@ -83,7 +83,7 @@ func TestEditsBetweenCommands(t *testing.T) {
 		"that provider is removed meanwhile":    {steps: []string{p, "$ " + ai, slow, "$ " + p, "providers: {}"}, want: "providers: {}"},
 		"a provider that nobody has added":      {steps: []string{p, p + namesQ}, refused: "no such provider"},
 		"a provider that the edit deletes":      {steps: []string{pq + namesQ, p + namesQ}, refused: "no such provider"},
-		"a blank list":                          {steps: []string{low, "callers: {c: {providers: }}"}, refused: "callers.c.providers: has nothing after it"},
+		"a blank list":                          {steps: []string{low, "callers: {c: {providers: }}"}, refused: "callers.c.providers: has no value"},
 		"a blank list is filled":                {steps: []string{pq + ", rate_limit: {}, callers: {c: {allow: {q: }}}", pq + namesQ}, want: pq + namesQ},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -115,7 +115,7 @@ func TestBlankRules(t *testing.T) {
 		_, _, byAPI := Parse(file)
 		_, _, byCheck := ParseFile(file, noEnvironment)
 		for i, report := range []error{Problems(warnings), doc.BlankRules(), byAPI, byCheck} {
-			if strings.Contains(fmt.Sprint(report), "nothing after it") != (closed != "") {
+			if strings.Contains(fmt.Sprint(report), "has no value") != (closed != "") {
 				t.Errorf("%s: report %d is %v", text, i, report)
 			}
 		}

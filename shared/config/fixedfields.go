@@ -35,15 +35,15 @@ func (r *report) fixedFields(path string, p *Provider) {
 		perRequest := slices.ContainsFunc(perRequestFields, func(prefix string) bool { return strings.HasPrefix(lower, prefix) })
 		switch {
 		case !isToken(name) || strings.Contains(name, "*"):
-			r.refuse(at, "is not the name of a header", `use letters, digits and dashes, as in {Origin: "https://app.example"}`)
+			r.refuse(at, "is not a valid header name", `use letters, digits and dashes, as in {Origin: "https://app.example"}`)
 		case seen[lower]:
-			r.refuse(at, "is set a second time", "name each header once")
+			r.refuse(at, "is set twice", "name each header once")
 		case lower == "authorization" || lower == "cookie" || strings.EqualFold(name, p.Auth.Header):
 			r.refuse(at, "carries a credential, and the configuration is not secret", "send the key with auth")
 		case perRequest || slices.Contains(neverPassed, lower) || strings.EqualFold(name, p.RequestIDHeader):
-			r.refuse(at, "is decided for each request", "remove it")
+			r.refuse(at, "is set per request and cannot have a fixed value", "remove it")
 		case value == "" || len(value) > maxFixedValue || strings.ContainsFunc(value, notVisible):
-			r.refuse(at, "cannot be the value of a header", fmt.Sprintf("use one line of 1 to %d ASCII characters", maxFixedValue))
+			r.refuse(at, "is not a valid header value", fmt.Sprintf("use one line of 1 to %d ASCII characters", maxFixedValue))
 		}
 		seen[lower] = true
 	}

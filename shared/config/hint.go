@@ -12,7 +12,7 @@ func (r *report) hints(doc *Document) {
 	check := func(path string, signals []Signal) {
 		for i, s := range signals {
 			if len(s.Hint) > maxHint || strings.ContainsFunc(s.Hint, notVisible) {
-				r.refuse(child(item(child(path, "signals"), i), "hint"), "cannot be the value of a header", "use one line of at most "+strconv.Itoa(maxHint)+" ASCII characters")
+				r.refuse(child(item(child(path, "signals"), i), "hint"), "is not a valid header value", "use one line of at most "+strconv.Itoa(maxHint)+" ASCII characters")
 			}
 		}
 	}

@@ -73,11 +73,11 @@ func (r *report) jsonrpc(path string, p *Provider) {
 		at := child(path, "cache_methods") + "[" + strconv.Itoa(i) + "]"
 		switch {
 		case !isMethodName(name):
-			r.refuse(at, quote(name)+" is not the name of a method", "use 1 to 64 of A-Z a-z 0-9 _ .")
+			r.refuse(at, quote(name)+" is not a valid method name", "use 1 to 64 of A-Z a-z 0-9 _ .")
 		case seen[name]:
-			r.refuse(at, name+" is named a second time", "name each method once")
+			r.refuse(at, name+" is listed twice", "name each method once")
 		case changes(name):
-			r.refuse(at, name+" does more than read, or gives each caller a different result", "remove it; only the results of read-only methods can be stored")
+			r.refuse(at, name+" is not read-only, or gives each caller a different result", "remove it; only the results of read-only methods can be cached")
 		}
 		seen[name] = true
 	}

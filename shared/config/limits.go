@@ -117,7 +117,7 @@ func CanonicalLimits(canonical []byte) (*Document, error) {
 		return nil, err
 	}
 	if text.RateLimit == nil {
-		return nil, errors.New("not the canonical form of a document")
+		return nil, errors.New("the configuration is not in canonical form")
 	}
 	doc := new(Document)
 	err := decodeStored(text.RateLimit, "rate_limit", &doc.RateLimit)

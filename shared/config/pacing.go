@@ -31,7 +31,7 @@ func (r *report) pacing(path string, p *Provider) {
 	case s.Below != 0 || s.Times != 0:
 		r.refuse(path, "mixes two forms", example+" without below and times")
 	case !r.given(child(path, "max_age")):
-		r.refuse(child(path, "max_age"), "is missing", "say how old data may be: "+example)
+		r.refuse(child(path, "max_age"), "is missing", "set the maximum age of cached responses: "+example)
 	case !s.Auto:
 		r.warn(path, "has no effect without auto", example+", or remove it")
 	case p.JSONRPC != nil:

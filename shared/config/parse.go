@@ -125,7 +125,7 @@ func (r *report) document(tree *node) *Document {
 	if tree.kind == kindNull {
 		// What a full disk or a slip with ">" leaves behind must not bring the
 		// presets into force.
-		r.refuse("", "the document is empty", "write {} for the defaults, or name no document")
+		r.refuse("", "the document is empty", "write {} for the defaults, or omit the configuration file")
 		return doc
 	}
 	binder{r}.value("", r.expandPresets(tree, doc), reflect.ValueOf(doc).Elem(), "")

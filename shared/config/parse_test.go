@@ -248,7 +248,7 @@ func TestDuplicates(t *testing.T) {
 		"providers:\n  a: {upstream: https://example.org}\n  a: {upstream: https://example.org}\n",
 		"server: {}\n\"server\": null\n",
 	} {
-		if problems := refusal(t, text); !strings.Contains(problems.Error(), "second time") {
+		if problems := refusal(t, text); !strings.Contains(problems.Error(), "set twice") {
 			t.Errorf("%s: %v", text, problems)
 		}
 	}

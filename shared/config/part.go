@@ -18,7 +18,7 @@ func decode(data []byte, path string, target any) (*report, error) {
 	}
 	r := newReport()
 	if tree.kind == kindNull {
-		r.refuse(path, "there is nothing", "write an object with its fields")
+		r.refuse(path, "must not be null", "write an object with its fields")
 	} else {
 		binder{r}.value(path, tree, reflect.ValueOf(target).Elem(), "")
 	}

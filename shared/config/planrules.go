@@ -20,9 +20,9 @@ var matcherWords = []string{"rpc", "path", "query", "header", "cost", "status", 
 func (r *report) planWord(path, name string) {
 	switch {
 	case !isPlanWord(name):
-		r.refuse(path, "is not a name", "use 1 to 32 of a-z 0-9 -")
+		r.refuse(path, "is not a valid name", "use 1 to 32 of a-z 0-9 -")
 	case slices.Contains(matcherWords, name):
-		r.refuse(path, "this name has a meaning in the rules of plans", "choose another name")
+		r.refuse(path, "this name is a reserved word in plan rules", "choose another name")
 	}
 }
 
@@ -64,7 +64,7 @@ func (r *report) plan(path string, p *Plan) {
 		return
 	}
 	if strings.ContainsFunc(p.Unit, notVisible) || p.Unit == "" || len(p.Unit) > 32 {
-		r.refuse(child(path, "unit"), "is not a word", "write a short word such as CU or credits")
+		r.refuse(child(path, "unit"), "is not a valid unit name", "write a short word such as CU or credits")
 	}
 	for _, name := range p.WindowNames() {
 		at := child(child(path, "windows"), name)
@@ -72,7 +72,7 @@ func (r *report) plan(path string, p *Plan) {
 		r.window(at, p.Windows[name])
 		r.windowName(at, name, p.Windows[name].Per)
 		if p.Windows[name].Enforce != nil {
-			r.refuse(child(at, "enforce"), "belongs to budgets and rate limits: the provider enforces its plan anyway", "remove it")
+			r.refuse(child(at, "enforce"), "applies only to budgets and rate limits: the provider enforces its plan anyway", "remove it")
 		}
 	}
 	r.costs(child(path, "costs"), p)
@@ -135,13 +135,13 @@ func (r *report) window(path string, w PlanWindow) {
 	length := w.Per.Length()
 	switch kind := w.Kind(); {
 	case kind == ShapePeriod && length%time.Second != 0:
-		r.refuse(child(path, "per"), "a period has whole seconds", "use another length, or shape: bucket")
+		r.refuse(child(path, "per"), "a period must be a whole number of seconds", "use another length, or shape: bucket")
 	case kind != ShapePeriod && (length == 0 || length > time.Duration(longestBucket)):
-		r.refuse(child(path, "shape"), kind+" is for up to 1m", "remove it: a longer window is a period")
+		r.refuse(child(path, "shape"), kind+" supports only windows of up to 1m", "remove it: a longer window is a period")
 	case kind != ShapePeriod && w.Limit > maxBucket:
 		r.refuse(child(path, "limit"), w.Limit.String()+" is out of range", "use 1 to 1G for a window of up to 1m")
 	case kind != ShapeRolling && w.Burst > 0:
-		r.refuse(child(path, "burst"), "belongs to shape rolling", "remove it; a bucket's burst is its limit")
+		r.refuse(child(path, "burst"), "applies only to shape rolling", "remove it; a bucket's burst is its limit")
 	case kind == ShapeRolling && w.Limit < 2*Unit && r.given(child(path, "limit")):
 		r.refuse(child(path, "shape"), "a limit of one unit cannot be divided into a burst and a refill rate", "remove it: a bucket for one unit has the same effect")
 	case w.Burst >= w.Limit && w.Burst > 0:
@@ -149,7 +149,7 @@ func (r *report) window(path string, w PlanWindow) {
 	case kind == ShapePeriod:
 		r.period(path, w)
 	case w.At != ClockTime{}:
-		r.refuse(child(path, "at"), "belongs to periods", "remove it")
+		r.refuse(child(path, "at"), "applies only to periods", "remove it")
 	}
 }
 
@@ -162,13 +162,13 @@ func (r *report) period(path string, w PlanWindow) {
 		r.refuse(child(path, "at"), "only a week begins on a day of the week", "write the time alone")
 	}
 	if w.OnDisconnect == DisconnectOpen {
-		r.refuse(child(path, "on_disconnect"), "a period is never open: what is beyond its limit is refused or costs money", "remove it")
+		r.refuse(child(path, "on_disconnect"), "a period cannot fail open: requests over its limit are refused or cost money", "remove it")
 	}
 }
 
 func (r *report) costs(path string, p *Plan) {
 	if len(p.Costs) > MaxCosts {
-		r.refuse(path, "has more than "+strconv.Itoa(MaxCosts)+" rules", "join some with *")
+		r.refuse(path, "has more than "+strconv.Itoa(MaxCosts)+" rules", "combine rules with * wildcards")
 		return
 	}
 	for i := range p.Costs {
@@ -198,14 +198,14 @@ func (r *report) dear(path string, c *Cost, p *Plan) {
 			most = w.Burst
 		}
 		if most > 0 && price > most {
-			r.warn(path, "costs "+price.String()+" of "+name+", which gives at most "+most.String()+" at once: such requests are always refused", "correct the price, or raise the window's limit or burst")
+			r.warn(path, "costs "+price.String()+" of "+name+", which allows at most "+most.String()+" at once: such requests are always refused", "correct the price, or raise the window's limit or burst")
 		}
 	}
 }
 
 func (r *report) header(path, name string) {
 	if !isToken(name) {
-		r.refuse(path, "is not the name of a header", "use letters, digits and dashes")
+		r.refuse(path, "is not a valid header name", "use letters, digits and dashes")
 	}
 }
 
@@ -253,7 +253,7 @@ func (r *report) signal(path string, s *Signal, p *Plan) {
 func (r *report) signalEffect(path string, s *Signal, p *Plan) {
 	closes := s.Means == MeansSlowDown || s.Means == MeansSpent
 	if !closes && !r.broken[child(path, "means")] && (s.Window != "" || s.Until != nil || s.Else != 0) {
-		r.refuse(path, "window, until and else do not belong to "+s.Means, "remove them; only slow_down and spent close a window")
+		r.refuse(path, "window, until and else do not apply to "+s.Means, "remove them; only slow_down and spent close a window")
 	}
 	if s.Means == MeansSpent && s.Window == "" {
 		periods := 0
@@ -263,14 +263,14 @@ func (r *report) signalEffect(path string, s *Signal, p *Plan) {
 			}
 		}
 		if periods != 1 {
-			r.refuse(child(path, "window"), "is missing: the plan has several windows that could be spent, or none", "name the one that is meant")
+			r.refuse(child(path, "window"), "is missing: the plan has several windows that could be spent, or none", "specify which window the signal applies to")
 		}
 	}
 	if u := s.Until; u != nil {
 		at := child(path, "until")
 		switch {
 		case (u.Header == "") == (u.JSON == ""):
-			r.refuse(at, "needs header or json", "write where the time is, such as {header: retry-after}")
+			r.refuse(at, "needs header or json", "specify where to read the reset time, such as {header: retry-after}")
 		case u.Header != "":
 			r.header(child(at, "header"), u.Header)
 		default:

@@ -45,7 +45,7 @@ func (d *Document) AdoptPresets(presets map[string]string) (doc *Document, warni
 		providers = providers.with(name, merged)
 		versions[name] = latestPreset(base.name)
 		if presets[name] != "" && d.Providers[name].Plan != stockProviders()[base.name].Plan {
-			kept = append(kept, Problem{Path: "plan", Message: "is not that of the preset, and stays", Remedy: "apiproxy providers set changes it"})
+			kept = append(kept, Problem{Path: "plan", Message: "differs from the preset's plan and is kept", Remedy: "apiproxy providers set changes it"})
 		}
 		for _, w := range kept {
 			w.Path = child("providers", name) + "." + w.Path
@@ -136,7 +136,7 @@ func (m *presetMerger) merge(path string, have, base, latest *node) *node {
 			}
 		}
 	case latest != nil:
-		m.kept = append(m.kept, Problem{Path: path, Message: "your own value stays", Remedy: "compare it with the preset's new one: " + string(latest.appendJSON(nil))})
+		m.kept = append(m.kept, Problem{Path: path, Message: "your custom value is kept", Remedy: "compare it with the preset's new one: " + string(latest.appendJSON(nil))})
 	}
 	return have
 }

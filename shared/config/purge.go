@@ -31,11 +31,11 @@ func (d *Document) CheckPurge(name, prefix, exact string) (all []Problem) {
 		case len(t.target) > maxPurgeTarget:
 			bad(t.path, fmt.Sprintf("is longer than %d bytes", maxPurgeTarget), "give a prefix that is shorter")
 		case strings.ContainsFunc(t.target, notInTarget):
-			bad(t.path, "holds a space, a control character or a fragment", "write path and query as clients send them, with escapes")
+			bad(t.path, "contains a space, a control character or a fragment", "write path and query as clients send them, with escapes")
 		case named && !leadsTo(provider, t.target, t.path == "prefix"):
-			bad(t.path, "does not lead to that provider", "begin the path with "+provider.Prefix)
+			bad(t.path, "does not route to that provider", "begin the path with "+provider.Prefix)
 		case !named && !leadsAnywhere(d, t.target, t.path == "prefix"):
-			bad(t.path, "leads to no provider", "begin the path with the prefix of a provider, such as /zerion/")
+			bad(t.path, "matches no provider", "begin the path with the prefix of a provider, such as /zerion/")
 		}
 	}
 	return all

@@ -49,10 +49,10 @@ func (r *report) quantities(path string, p *Plan) {
 	for _, name := range p.QuantityNames() {
 		q, at := p.Quantities[name], child(child(path, "quantities"), name)
 		if !madeOf(name, lower+"-_", 32) {
-			r.refuse(at, "is not a name", "use 1 to 32 of a-z 0-9 - _")
+			r.refuse(at, "is not a valid name", "use 1 to 32 of a-z 0-9 - _")
 		}
 		if len(q.At) == 0 && !r.broken[child(at, "at")] {
-			r.refuse(child(at, "at"), "is missing", "write where responses state it, such as [usage.total_tokens]")
+			r.refuse(child(at, "at"), "is missing", "specify its JSON path in the response, such as [usage.total_tokens]")
 		}
 		r.bodyPaths(child(at, "at"), q.At)
 		r.bodyPaths(child(at, "sum"), q.Sum)

@@ -187,7 +187,7 @@ plans:
 func TestUnits(t *testing.T) {
 	for text, want := range map[string]string{
 		"26": "26", "0.1": "0.1", "1e3": "1000", `"30M"`: "30000000", `"1.5k"`: "1500", `"0.0001M"`: "100", `"1G"`: "1000000000",
-		"0.001": "0.001", "1.0": "1", `"0.0012345k"`: "finer", "0.0001": "finer", `"5"`: "5", `"1m"`: "not an amount",
+		"0.001": "0.001", "1.0": "1", `"0.0012345k"`: "more than three decimals", "0.0001": "more than three decimals", `"5"`: "5", `"1m"`: "not an amount",
 		"-1": "negative", "1e17": "too large", `"99999999999G"`: "too large", ".nan": "number", "true": "expected",
 	} {
 		var got struct {

@@ -43,7 +43,7 @@ func (r *report) samePlans(doc *Document) {
 		warned[h.provider] = true
 		r.warn(child("providers", h.provider),
 			"has the plan "+h.account.Plan+" like "+other.provider+", but a quota of its own: if both use one account at the vendor, its limits can be exceeded",
-			"add it with `apiproxy providers add NAME --like "+other.provider+" --network NETWORK`, or define each real account once in the accounts of the document and refer to it with `use`")
+			"add it with `apiproxy providers add NAME --like "+other.provider+" --network NETWORK`, or define each real account once under the top-level accounts and refer to it with `use`")
 	}
 }
 

@@ -27,11 +27,11 @@ type SecretRef struct {
 func (s SecretRef) String() string {
 	switch {
 	case s.File != "":
-		return "the file that it names"
+		return "the referenced file"
 	case slices.Contains(presetVariables, s.Env):
 		return "environment variable " + s.Env
 	}
-	return "the environment variable that it names"
+	return "the referenced environment variable"
 }
 
 // GoString is String.
@@ -76,7 +76,7 @@ func (s SecretRef) resolve(lookup func(string) (string, bool)) (string, *Problem
 		return "", &Problem{Message: s.String() + " is not set or empty", Remedy: remedy}
 	case strings.ContainsFunc(value, isControl):
 		return "", &Problem{
-			Message: s.String() + " holds a line break or another control character",
+			Message: s.String() + " contains a line break or another control character",
 			Remedy:  "remove it: it would break the request that carries the secret",
 		}
 	}

@@ -145,7 +145,7 @@ func TestSecretsAreNeverPrinted(t *testing.T) {
 }
 
 func TestSecretRefForms(t *testing.T) {
-	for want, ref := range map[string]SecretRef{"the environment variable that it names": {Env: "OTHER"}, "environment variable ZERION_API_KEY": {Env: "ZERION_API_KEY"}, "the file that it names": {File: "/run/key"}} {
+	for want, ref := range map[string]SecretRef{"the referenced environment variable": {Env: "OTHER"}, "environment variable ZERION_API_KEY": {Env: "ZERION_API_KEY"}, "the referenced file": {File: "/run/key"}} {
 		encoded, _ := json.Marshal(ref)
 		if got := fmt.Sprintf("%v|%s|%+v|%#v|%s", ref, ref, &ref, ref, encoded); got != want+"|"+want+"|"+want+"|"+want+`|"`+want+`"` {
 			t.Error(got)

@@ -19,8 +19,8 @@ func UnitChanges(before, after *Document) (warnings []Problem) {
 		}
 		warnings = append(warnings, Problem{
 			Path:    child(child(child("callers", b.Caller), "budgets"), b.Provider),
-			Message: "now counts " + b.Rules.Unit + " instead of " + unit + ": neither its limits nor what is used are converted",
-			Remedy:  "write its limits in " + b.Rules.Unit + ", and correct what is used",
+			Message: "now counts " + b.Rules.Unit + " instead of " + unit + ": neither its limits nor its recorded usage are converted",
+			Remedy:  "write its limits in " + b.Rules.Unit + ", and correct the recorded usage",
 		})
 	}
 	return warnings

@@ -59,7 +59,7 @@ func (u *Units) read(n *node) *Problem {
 	}
 	switch {
 	case decimals > 0:
-		return &Problem{Message: quote(n.text) + " is finer than a thousandth", Remedy: "use at most three decimals"}
+		return &Problem{Message: quote(n.text) + " has more than three decimals", Remedy: "use at most three decimals"}
 	case mantissa > math.MaxInt64/uint64(scale):
 		return &Problem{Message: quote(n.text) + " " + errTooLarge.Error(), Remedy: remedy}
 	}

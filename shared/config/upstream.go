@@ -35,7 +35,7 @@ func parseUpstream(text string) (*url.URL, *Problem) {
 	switch i := strings.IndexFunc(text, notUpstreamChar); {
 	case i < 0:
 	case text[i] == '@':
-		return refuse("holds user information", "remove it; credentials belong to auth, as references")
+		return refuse("must not contain a user name or password", "remove it; configure credentials in auth, by variable or file")
 	case text[i] == '?', text[i] == '#':
 		return refuse("has a query or a fragment", upstreamRemedy)
 	default:
@@ -101,7 +101,7 @@ func checkHost(u *url.URL) string {
 		return "has no valid host name"
 	}
 	if slices.Contains(metadataHosts, name) {
-		return "leads to a cloud's metadata service"
+		return "points to a cloud's metadata service"
 	}
 	return ""
 }
@@ -138,7 +138,7 @@ func RefusedUpstream(addr netip.Addr) (reason string) {
 	case addr == metadataAddrs[0], addr == metadataAddrs[1]:
 		return "a cloud's metadata service"
 	case !addr.IsValid(), addr.IsUnspecified():
-		return "no address at all"
+		return "an unspecified or invalid address"
 	case addr.IsMulticast(), addr == broadcast:
 		return "a multicast or broadcast address"
 	}

@@ -52,16 +52,16 @@ func (r *report) hedge(path string, p *Provider) {
 	case !r.given(after):
 		r.refuse(after, "is missing", "write a delay that few responses exceed, such as {after: 200ms}")
 	case p.Hedge.After >= p.Timeout.Read, p.Timeout.Total > 0 && p.Hedge.After >= p.Timeout.Total:
-		r.warn(after, "has no effect: the first attempt times out before", "make it shorter than timeout.read and timeout.total")
+		r.warn(after, "has no effect: the first attempt times out before the hedge is sent", "make it shorter than timeout.read and timeout.total")
 	}
 }
 
 func (r *report) providerName(path, name string) {
 	switch {
 	case !isProviderName(name):
-		r.refuse(path, "is not a name for a provider", "use 1 to 63 of a-z 0-9 _ -, the first a letter or digit")
+		r.refuse(path, "is not a valid provider name", "use 1 to 63 of a-z 0-9 _ -, the first a letter or digit")
 	case slices.Contains(reservedNames, name):
-		r.refuse(path, "this name is taken by the limits and the metrics", "choose another name")
+		r.refuse(path, "this name is reserved for limits and metrics", "choose another name")
 	}
 }
 
@@ -74,7 +74,7 @@ func (r *report) prefix(path, name, prefix string, prefixes map[string]string) {
 	}
 	for _, endpoint := range ownEndpoints {
 		if strings.HasPrefix(endpoint+"/", prefix) {
-			r.refuse(path, prefix+" would capture our own endpoint "+endpoint, `choose another prefix, such as "/api/"`)
+			r.refuse(path, prefix+" would shadow the proxy's own endpoint "+endpoint, `choose another prefix, such as "/api/"`)
 			return
 		}
 	}
@@ -134,7 +134,7 @@ func badByte(b byte) string {
 	case '#':
 		return "# begins a fragment"
 	case '%':
-		return "% begins an escape"
+		return "% starts a percent-encoded byte"
 	}
 	return fmt.Sprintf("%#02x", b)
 }

@@ -35,13 +35,13 @@ func (r *report) expand(path string, n *node, asText bool) (*node, *Problem) {
 		return n, nil
 	}
 	if r.lookup == nil {
-		return nil, &Problem{Message: "variables are not replaced in a document", Remedy: noVariables}
+		return nil, &Problem{Message: "variables are not expanded in this document", Remedy: noVariables}
 	}
 	if placesOfSecret().MatchString(path) {
-		return nil, &Problem{Message: "variables are not replaced where a key is named", Remedy: noVariables}
+		return nil, &Problem{Message: "variables are not expanded in secret references", Remedy: noVariables}
 	}
 	if placeholder().MatchString(variable().ReplaceAllString(n.text, "")) {
-		return nil, &Problem{Message: "variables are not replaced in this form", Remedy: variableSyntax}
+		return nil, &Problem{Message: "variables are not expanded in this form", Remedy: variableSyntax}
 	}
 	var wrong *Problem
 	text := variable().ReplaceAllStringFunc(n.text, func(match string) string {

@@ -31,10 +31,10 @@ providers:
 	for text, want := range map[string]string{
 		"providers: {web: {upstream: 'https://x/${API_KEY}'}}":                                                   "API_KEY looks like a key",
 		"providers: {web: {upstream: 'https://${NOWHERE}'}}":                                                     "NOWHERE is not set",
-		"providers: {web: {upstream: 'https://x', auth: {type: header, header: X, value_env: '${HOST}'}}}":       "where a key is named",
-		"providers: {web: {upstream: 'https://x', auth: {type: header, header: '${HOST}', value_env: API_KEY}}}": "where a key is named",
-		"providers: {web: {upstream: 'https://x', accounts: {a: {keys: [{value_env: '${HOST}'}]}}}}":             "where a key is named",
-		"providers: {web: {upstream: 'https://{{host}}'}}":                                                       "not replaced in this form",
+		"providers: {web: {upstream: 'https://x', auth: {type: header, header: X, value_env: '${HOST}'}}}":       "in secret references",
+		"providers: {web: {upstream: 'https://x', auth: {type: header, header: '${HOST}', value_env: API_KEY}}}": "in secret references",
+		"providers: {web: {upstream: 'https://x', accounts: {a: {keys: [{value_env: '${HOST}'}]}}}}":             "in secret references",
+		"providers: {web: {upstream: 'https://{{host}}'}}":                                                       "not expanded in this form",
 		"rate_limit: {global: {rate: '${HOST}'}}":                                                                "is not a rate",
 	} {
 		if _, _, err := ParseFile([]byte(text), lookup); err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "canary") {

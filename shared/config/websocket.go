@@ -91,7 +91,7 @@ func (r *report) webSocket(path string, p *Provider) {
 	switch at := child(path, "auth"); {
 	case w.Auth == nil:
 	case w.Auth.Type == "":
-		r.refuse(child(at, "type"), "is missing", "say where the key goes, such as {type: query, param: key}")
+		r.refuse(child(at, "type"), "is missing", "specify where the key goes, such as {type: query, param: key}")
 	case w.HasSecret() && p.Accounts != nil:
 		r.refuse(at, "names a secret, but the provider's keys are those of its accounts", "remove the secret: the account's key is sent")
 	default:

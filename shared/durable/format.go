@@ -49,7 +49,7 @@ func Read(path string, v any, newest int) error {
 	}
 	version, body, err := split(data)
 	if version > newest {
-		return fmt.Errorf("%s was %w: it has format version %d, and this release reads up to %d; run the newer release, or move the file away to go on without its data",
+		return fmt.Errorf("%s was %w: it has format version %d, and this release reads up to %d; run the newer release, or move the file away to continue without its data",
 			path, ErrNewerFormat, version, newest)
 	}
 	if err == nil {

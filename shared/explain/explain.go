@@ -31,7 +31,7 @@ type Answer struct {
 
 // Forgotten says that nobody remembers a request.
 func Forgotten(id string, silent []string) string {
-	text := fmt.Sprintf("No node remembers the request %.64q. Each remembers 500 of each error type, at most 100 of a second, and one of 128 others; access.log has them all.", id)
+	text := fmt.Sprintf("No node has a record of the request %.64q. Each node keeps 500 requests per error type (at most 100 per second) and samples 1 in 128 of the rest; access.log has them all.", id)
 	if len(silent) > 0 {
 		text += " These nodes did not respond: " + strings.Join(silent, ", ") + "."
 	}

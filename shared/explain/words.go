@@ -61,7 +61,7 @@ func (r *Request) did(past, would string) string {
 var failures = map[string]string{
 	"timeout":            "the provider did not respond in time",
 	"connection_refused": "the provider's address refused the connection",
-	"connect_failure":    "no connection to the provider could be made: its name does not resolve, or no route leads there",
+	"connect_failure":    "cannot connect to the provider: its host name does not resolve, or there is no route to it",
 	"ssl_error":          "the TLS handshake with the provider failed",
 	"connection_broken":  "the provider ended the connection before its response was complete, or the response was not valid HTTP",
 }
@@ -99,7 +99,7 @@ func (r *Request) times() string {
 	if r.Attempts < 2 {
 		return ""
 	}
-	return fmt.Sprintf(", the last one of %d times", r.Attempts)
+	return fmt.Sprintf(", on the last of %d attempts", r.Attempts)
 }
 
 // unusable says why no account serves the request; empty if the provider has none.

@@ -31,7 +31,7 @@ func TestWords(t *testing.T) {
 			Request{RequestID: "a", Provider: "zerion", Status: 504, ErrorType: "timeout", Detail: "the provider did not respond in time", Attempts: 3,
 				Tries: []Try{{Status: 502, Outcome: "status_5xx", Latency: 12.3}, {Outcome: "connection_broken", Latency: 0.1}, {Outcome: "timeout", Latency: 30_000}},
 				Cache: Cache{Answer: "miss", Why: "miss"}, Breaker: Breaker{State: "closed", Failures: 3}},
-			`the provider did not respond in time, the last one of 3 times
+			`the provider did not respond in time, on the last of 3 attempts
 			cache: had nothing stored for it
 			breaker: is closed after 3 failures in a row
 			provider: was sent the request 3 times: status 502 after 12ms, then connection broken after 1ms, then timeout after 30s`,

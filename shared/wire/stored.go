@@ -10,13 +10,13 @@ import (
 
 // ErrMisplaced is in the error of a message that names another key than the one at
 // which it was found, or that was stored and is found on the way.
-var ErrMisplaced = errors.New("the message belongs elsewhere")
+var ErrMisplaced = errors.New("the message key does not match its location")
 
 // ErrUnnamed is in the error of a stored message that names no key, as the first
 // release wrote them. Nothing else is wrong with the message, which is returned
 // beside the error: whoever knows that nobody but that release can have written
 // there may use it.
-var ErrUnnamed = errors.New("the message does not name its key")
+var ErrUnnamed = errors.New("the message has no key")
 
 // Stored is a pointer to a message of this package, which can be given the name of
 // its key.
@@ -51,7 +51,7 @@ func DecodeAt[T any, P Stored[T]](bucket, key string, data []byte) (T, error) {
 	case "":
 		return m, fmt.Errorf("wire: a %T at %s: %w", m, place(bucket, key), ErrUnnamed)
 	}
-	return *new(T), fmt.Errorf("wire: a %T that belongs at %.100q, found at %s: %w", m, named, place(bucket, key), ErrMisplaced)
+	return *new(T), fmt.Errorf("wire: stored %T has the key %.100q, but was found under %s: %w", m, named, place(bucket, key), ErrMisplaced)
 }
 
 // Name gives a stored message that names no key the name of the one at which it

@@ -152,7 +152,7 @@ func Decode[T Message](data []byte) (T, error) {
 	}
 	err := read(data, &m, unmarshal, func() Head { return m.head() })
 	if key := m.head().Key; err == nil && key != "" {
-		err = fmt.Errorf("wire: a %T that belongs at %.100q: %w", m, key, ErrMisplaced)
+		err = fmt.Errorf("wire: received %T has the storage key %.100q: %w", m, key, ErrMisplaced)
 	}
 	return m, err
 }

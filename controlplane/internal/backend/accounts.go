@@ -37,7 +37,7 @@ func (b *Backend) SetUsed(ctx context.Context, name httpapi.WindowName, used con
 			return fmt.Errorf("%w: the nodes have the change, but the next leader may not", httpapi.ErrUncertain)
 		}
 		if err := b.store.MirrorPeriods(ctx); err != nil {
-			return fmt.Errorf("%w: the store has it, but config.json does not: %w", httpapi.ErrUncertain, err)
+			return fmt.Errorf("%w: the change was saved in the store, but not in config.json: %w", httpapi.ErrUncertain, err)
 		}
 		b.log.Info("the usage of a window was set", "window", w.Name, "used", used.String(), "author", author)
 		return nil

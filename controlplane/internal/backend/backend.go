@@ -119,6 +119,8 @@ func foreseen(err error) error {
 	switch {
 	case err == nil:
 		return nil
+	case errors.Is(err, httpapi.ErrUnavailable):
+		return err // The leadership check has already translated it.
 	case errors.Is(err, configstore.ErrFull):
 		return fmt.Errorf("%w: %w", httpapi.ErrFull, err)
 	case errors.Is(err, kv.ErrTooLarge):

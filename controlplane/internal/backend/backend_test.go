@@ -31,3 +31,12 @@ func TestForeseen(t *testing.T) {
 		t.Error("an unforeseen error changed")
 	}
 }
+
+// A write without a quorum is translated by the leadership check, and again by Update.
+func TestUnavailableStoreIsReportedOnce(t *testing.T) {
+	once := foreseen(kv.ErrUnavailable)
+	twice := foreseen(once)
+	if twice.Error() != once.Error() {
+		t.Errorf("got %q, want %q", twice, once)
+	}
+}

@@ -40,7 +40,7 @@ func (b *Backend) ForgetRestored(context.Context) (ids []string, err error) {
 		return err
 	})
 	if errors.Is(err, leader.ErrAlive) {
-		return nil, fmt.Errorf("%w: a node is reporting, or was until a moment ago; this is for a restored controller before any node is started; if no node runs, try again in a few seconds", httpapi.ErrConflict)
+		return nil, fmt.Errorf("%w: a node is reporting, or was until a moment ago; use this command only on a restored controller, before any node starts; if no node runs, try again in a few seconds", httpapi.ErrConflict)
 	}
 	return ids, err
 }
@@ -147,7 +147,7 @@ func (b *Backend) leading(do func() error) error {
 		return err
 	}
 	if err := b.confirm(b.running); err != nil {
-		return fmt.Errorf("%w: another controller may have taken the lead", httpapi.ErrUncertain)
+		return fmt.Errorf("%w: another controller may have become the leader", httpapi.ErrUncertain)
 	}
 	return nil
 }

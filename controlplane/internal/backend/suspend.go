@@ -29,7 +29,7 @@ func (b *Backend) Suspend(ctx context.Context, h httpapi.Holder, out bool, s htt
 			return stored
 		})
 		if !stored {
-			return fmt.Errorf("%w: the store has not confirmed it; it takes effect if it does, so look at the state or repeat the command", httpapi.ErrUncertain)
+			return fmt.Errorf("%w: the store has not confirmed the change, which may still take effect; check the state or repeat the command", httpapi.ErrUncertain)
 		}
 		return nil
 	})

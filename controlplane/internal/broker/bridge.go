@@ -14,7 +14,7 @@ func (s *Server) openBridge(ctx context.Context) error {
 	}
 	listener, err := s.opts.Host.Listen(ctx, net.ListenConfig{}, s.opts.Listen)
 	if err != nil {
-		return fmt.Errorf("broker: the NATS server does not start: %w; check --nats-listen", err)
+		return fmt.Errorf("broker: the NATS server failed to start: %w; check --nats-listen", err)
 	}
 	s.bridge = listener
 	s.tasks.Go(func() {

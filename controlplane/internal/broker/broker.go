@@ -244,11 +244,11 @@ func (b *Broker) OnReport(fn func(node string, data []byte)) error {
 		fn(node, m.Data)
 	})
 	if err != nil {
-		return failure("listen to reports", err)
+		return failure("subscribe to node reports", err)
 	}
 	// A second's worth of reports of 1,000 nodes; older ones are superseded anyway.
 	if err := sub.SetPendingLimits(20_000, 64<<20); err != nil {
-		return failure("listen to reports", err)
+		return failure("subscribe to node reports", err)
 	}
 	return nil
 }

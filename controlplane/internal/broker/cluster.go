@@ -80,7 +80,7 @@ func (c *Cluster) position(ctx context.Context) (int, error) {
 		return 0, nil
 	}
 	if len(c.Peers) != 3 && len(c.Peers) != 5 {
-		return 0, fmt.Errorf("--cluster-peers names %d controllers: name 1, 3 or 5; an even number survives no more losses than one less", len(c.Peers))
+		return 0, fmt.Errorf("--cluster-peers names %d controllers: name 1, 3 or 5; an even number adds no fault tolerance", len(c.Peers))
 	}
 	_, port, err := address("--cluster-listen", c.Listen)
 	if err != nil {
@@ -105,7 +105,7 @@ func (c *Cluster) position(ctx context.Context) (int, error) {
 		case err != nil:
 			unknown = errors.Join(unknown, err)
 		case local && found >= 0:
-			return 0, fmt.Errorf("--cluster-peers: %s and %s are both this machine; write in --cluster-listen which one this controller is", c.Peers[found], peer)
+			return 0, fmt.Errorf("--cluster-peers: %s and %s are both this machine; set --cluster-listen to this controller's address", c.Peers[found], peer)
 		case local:
 			found = i
 		}
@@ -116,7 +116,7 @@ func (c *Cluster) position(ctx context.Context) (int, error) {
 	case unknown != nil:
 		return 0, fmt.Errorf("it is not known yet which of --cluster-peers is this controller: %w: %w", unknown, kv.ErrUnavailable)
 	}
-	return 0, fmt.Errorf("--cluster-peers %s: none of them is this controller; add host:port by which the others reach its --cluster-listen %s, or write that address there", strings.Join(c.Peers, ","), c.Listen)
+	return 0, fmt.Errorf("--cluster-peers %s: none of them is this controller; add the host:port at which its peers reach --cluster-listen %s, or set --cluster-listen to one of the listed addresses", strings.Join(c.Peers, ","), c.Listen)
 }
 
 // isLocal reports whether a name or an address is this machine's.
@@ -202,10 +202,10 @@ func (b *Broker) begins(ctx context.Context) (bool, error) {
 		return false, err
 	}
 	if away := b.server.away(); away != "" {
-		return false, fmt.Errorf("a new cluster begins when all its controllers are there, and %s: %w", away, kv.ErrUnavailable)
+		return false, fmt.Errorf("a new cluster needs all its controllers to start, and %s: %w", away, kv.ErrUnavailable)
 	}
 	if b.server.position > 0 {
-		return false, fmt.Errorf("%s, the first controller of this new cluster, has not made the store yet: %w", b.server.opts.Cluster.Peers[0], kv.ErrUnavailable)
+		return false, fmt.Errorf("%s, the first controller of this new cluster, has not created the store yet: %w", b.server.opts.Cluster.Peers[0], kv.ErrUnavailable)
 	}
 	return true, nil
 }
@@ -214,7 +214,7 @@ func (b *Broker) begins(ctx context.Context) (bool, error) {
 func (b *Broker) begun(ctx context.Context) (bool, error) {
 	away := b.server.away()
 	if len(b.server.absent()) > len(b.server.opts.Cluster.Peers)/2 {
-		return false, fmt.Errorf("most controllers of the cluster are needed, and %s: %w", away, kv.ErrUnavailable)
+		return false, fmt.Errorf("a majority of the controllers is required, and %s: %w", away, kv.ErrUnavailable)
 	}
 	ctx, cancel := context.WithTimeout(ctx, 10*gatherEvery) // servers that have chosen nobody to speak for all answer nothing
 	defer cancel()

@@ -132,7 +132,7 @@ func (d *dialer) done() bool {
 // hideUser makes sure that a URL with a password in it is not repeated.
 func hideUser(err error) error {
 	if strings.Contains(err.Error(), "@") {
-		return errors.New("the address or log-in is wrong")
+		return errors.New("the address or credentials are invalid")
 	}
 	return err
 }

@@ -134,7 +134,7 @@ func start(ctx context.Context, config *server.Options, auth *authenticator, log
 	for end := time.Now().Add(startTime); !ready && logger.fatal() == "" && ctx.Err() == nil && time.Now().Before(end); {
 		ready = s.ReadyForConnections(100 * time.Millisecond)
 	}
-	text := cmp.Or(logger.fatal(), "it is not ready in time")
+	text := cmp.Or(logger.fatal(), "startup timed out")
 	if ready && s.JetStreamEnabled() {
 		return s, nil
 	}
@@ -144,15 +144,15 @@ func start(ctx context.Context, config *server.Options, auth *authenticator, log
 		return nil, fmt.Errorf("broker: the NATS server was not ready: %w", ctx.Err())
 	}
 	if strings.Contains(text, "no space left") {
-		return nil, fmt.Errorf("broker: the NATS server does not start: %w: %s", kv.ErrFull, text)
+		return nil, fmt.Errorf("broker: the NATS server failed to start: %w: %s", kv.ErrFull, text)
 	}
 	if strings.Contains(text, "JetStream") {
 		return nil, fmt.Errorf("broker: %w", &damagedError{text})
 	}
 	if strings.Contains(text, "router port") {
-		return nil, fmt.Errorf("broker: the NATS server does not start: %s; check --cluster-listen", text)
+		return nil, fmt.Errorf("broker: the NATS server failed to start: %s; check --cluster-listen", text)
 	}
-	return nil, fmt.Errorf("broker: the NATS server does not start: %s; check --nats-listen, --data-dir and the disk", text)
+	return nil, fmt.Errorf("broker: the NATS server failed to start: %s; check --nats-listen, --data-dir and the disk", text)
 }
 
 // readable looks for a store that no server could use: a file in its place, or
@@ -166,7 +166,7 @@ func readable(dir string) error {
 	case statErr != nil:
 		return &damagedError{statErr.Error()}
 	case !info.IsDir():
-		return &damagedError{"it is not a folder"}
+		return &damagedError{"it is not a directory"}
 	case err != nil && !errors.Is(err, os.ErrNotExist):
 		return &damagedError{err.Error()}
 	}

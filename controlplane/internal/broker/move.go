@@ -85,7 +85,7 @@ func exists(path ...string) bool {
 
 // errTwoStores is for the operator, who knows which data are wanted.
 func errTwoStores(dataDir string) error {
-	return fmt.Errorf("broker: this controller has data of its own in %s, from when it was alone, which would be lost in the cluster: only the first of --cluster-peers brings its data, and only to a new cluster. Name this controller first everywhere and remove %s at the others, or move %[1]s away", filepath.Join(dataDir, ownStore), clusterStore)
+	return fmt.Errorf("broker: this controller has data of its own in %s, from running as a single controller, which would be lost in the cluster: only the first of --cluster-peers brings its data, and only to a new cluster. Name this controller first everywhere and remove %s at the others, or move %[1]s away", filepath.Join(dataDir, ownStore), clusterStore)
 }
 
 // bring fills a cluster that begins with what this server kept while it was alone.
@@ -161,7 +161,7 @@ func (b *Broker) takeOver(ctx context.Context, m *membership, dir string) error 
 		case !begun && m.Joining:
 			return nil // the own store still counts
 		case !begun:
-			return errors.New("it has no data, because another controller moved the data when it left")
+			return errors.New("the cluster's store is empty, because a controller that left the cluster took over its data")
 		}
 		if err := cluster.ensureBuckets(soon); err != nil {
 			return err
@@ -295,7 +295,7 @@ func (k *Bucket) copyTo(ctx context.Context, to *Bucket) error {
 // putAside renames a store that counts no more; whoever wants to may delete it.
 func putAside(dir string) error {
 	if err := os.Rename(dir, dir+".moved-"+time.Now().UTC().Format("20060102T150405Z")); err != nil {
-		return fmt.Errorf("broker: cannot put the old store aside: %w", err)
+		return fmt.Errorf("broker: cannot move the old store aside: %w", err)
 	}
 	return nil
 }

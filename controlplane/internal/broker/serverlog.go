@@ -33,8 +33,8 @@ type strange struct {
 // to connect: in lines about a route, with these parts.
 var route = regexp.MustCompile(`^\S+ - rid:\d+ - `)
 var differences = []struct{ part, why string }{
-	{"Authorization Violation", "another secret in --cluster-secret-file"},
-	{"authentication error", "another secret in --cluster-secret-file"},
+	{"Authorization Violation", "a different secret in --cluster-secret-file"},
+	{"authentication error", "a different secret in --cluster-secret-file"},
 	{"cluster name", "another --cluster-name"},
 	{"TLS", "mismatched or missing TLS certificates"},
 }

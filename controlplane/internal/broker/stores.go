@@ -27,7 +27,7 @@ func (b *Broker) Stores(ctx context.Context) ([]status.Store, error) {
 		}
 		stream, err := b.js.Stream(ctx, wire.Stream(name)) // asked for news, the handle of Bucket would read anywhere
 		if err != nil {
-			return nil, failure("ask for the state of the bucket "+name, err)
+			return nil, failure("read the state of the bucket "+name, err)
 		}
 		info := stream.CachedInfo()
 		if info.Cluster == nil {

@@ -28,7 +28,7 @@ func Adopt(old *config.Document, name, preset string) (*config.Document, []confi
 		possible := doc.PossiblePresets(provider)
 		if possible != nil {
 			warnings = append(warnings, config.Problem{
-				Path: "providers." + provider, Message: "is left as it is, because its preset is not recorded",
+				Path: "providers." + provider, Message: "was not updated, because its preset is not recorded",
 				Remedy: "if that is " + strings.Join(possible, " or ") + ", run " + config.AdoptCommand(provider, possible),
 			})
 		}
@@ -51,7 +51,7 @@ func chooseAdopted(doc *config.Document, name, preset string) (plans []string, p
 	case doc.Plans[name] != nil && preset == "" && doc.PresetOf(name) == "":
 		return []string{name}, nil, nil
 	case !isProvider:
-		return nil, nil, config.Problems{{Path: "name", Message: "there is no such plan or provider", Remedy: "apiproxy status shows what there is to adopt"}}
+		return nil, nil, config.Problems{{Path: "name", Message: "there is no such plan or provider", Remedy: "apiproxy status lists the available updates"}}
 	}
 	presets[name] = preset
 	used := []string{name, doc.Providers[name].Plan} // A preset's settings may depend on those of its plan.

@@ -49,7 +49,7 @@ func TestChangesOfCallers(t *testing.T) {
 		{operator, "POST", checkout, "", 403, "needs admin"},
 		{token, "POST", checkout, `{"budgets":{"zerion":{"day":{"limit":5,"per":"day"}}}}`, 200, "is unrestricted"},
 		{token, "POST", checkout, "", 409, "already"},
-		{token, "POST", callersPath + "/Upper", "", 400, "not a name"},
+		{token, "POST", callersPath + "/Upper", "", 400, "not a valid caller name"},
 		{token, "POST", callersPath + "/a", `{"providers":["zerio"]}`, 400, "did you mean zerion"},
 		{token, "POST", callersPath + "/anonymous/tokens", "", 404, "no caller"},
 		{operator, "POST", checkout + "/tokens", "", 403, "needs admin"},

@@ -25,7 +25,7 @@ var (
 	// ErrNotFound: the key does not exist or is deleted.
 	ErrNotFound = errors.New("no such key")
 	// ErrConflict: somebody else was faster; read again.
-	ErrConflict = errors.New("the key has changed")
+	ErrConflict = errors.New("the key was modified concurrently")
 	// ErrFull: the disk or the bucket has no room; nothing was written.
 	ErrFull = errors.New("no space left for the store")
 	// ErrTooLarge: the store takes no value of this size; nothing was written.

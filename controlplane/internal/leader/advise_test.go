@@ -17,7 +17,7 @@ func TestAdvise(t *testing.T) {
 		s.report(fmt.Sprintf("node-%d", i), "x", nil)
 	}
 	for burst, want := range map[int]string{
-		59: "is thin for this many nodes: burst 59 is below 6 × nodes = 6 × 10 = 60",
+		59: "is too small to divide among this many nodes: burst 59 is below 6 × nodes = 6 × 10 = 60",
 		60: "",
 	} {
 		doc, _, err := config.Parse([]byte(strings.Replace(text, "up: {rate: 100, burst: 200}", fmt.Sprintf("up: {rate: 5, burst: %d}", burst), 1)))
@@ -30,7 +30,7 @@ func TestAdvise(t *testing.T) {
 			if len(all) > 0 {
 				t.Errorf("burst %d: %+v", burst, all)
 			}
-		case len(all) != 1 || all[0].Path != "rate_limit.per_provider.up" || all[0].Message != want || !strings.Contains(all[0].Remedy, "without a controller each node keeps a part that follows its traffic"):
+		case len(all) != 1 || all[0].Path != "rate_limit.per_provider.up" || all[0].Message != want || !strings.Contains(all[0].Remedy, "without a controller each node keeps a share in proportion to its traffic"):
 			t.Errorf("burst %d: %+v, want %q", burst, all, want)
 		}
 	}
@@ -42,8 +42,8 @@ func TestAdviseOfWindowsWithoutStandby(t *testing.T) {
 		s.report(fmt.Sprintf("node-%d", i), "x", nil)
 	}
 	for window, want := range map[string]string{
-		"{limit: 3, per: 1s, shape: rolling}":                        "without a controller 7 of them refuse all",
-		"{limit: 5, per: minute}":                                    "without a controller 10 of them refuse all",
+		"{limit: 3, per: 1s, shape: rolling}":                        "without a controller 7 of them refuse all requests",
+		"{limit: 5, per: minute}":                                    "without a controller 10 of them refuse all requests",
 		"{limit: 3, per: 1s, shape: rolling, on_disconnect: closed}": "",
 		"{limit: 10, per: 1s, shape: rolling}":                       "",
 		"{limit: 100, per: minute}":                                  "",

@@ -233,14 +233,14 @@ func (l *Leader) Advise(doc *config.Document) (all []config.Problem) {
 	for _, limit := range doc.RateLimit.Shared() {
 		p := params(limit.Limit)
 		if thin, why := quota.Thin(p, nodes); thin {
-			without := "each node keeps a part that follows its traffic"
+			without := "each node keeps a share in proportion to its traffic"
 			if n := nodes - quota.Owners(p.Capacity(), p.One(), nodes); n > 0 || p.OnDisconnect == quota.Closed {
-				without = "some nodes admit nothing"
+				without = "some nodes reject all requests"
 			}
 			all = append(all, config.Problem{
 				Path:    limit.Path(),
-				Message: "is thin for this many nodes: " + why,
-				Remedy:  "nodes keep few of its tokens or none: a request that finds none waits for the controller, and without a controller " + without + "; raise the burst to spread it",
+				Message: "is too small to divide among this many nodes: " + why,
+				Remedy:  "nodes hold few or no tokens locally: a request that finds no token waits for the controller, and without a controller " + without + "; raise the burst to spread it",
 			})
 		}
 	}
@@ -249,7 +249,7 @@ func (l *Leader) Advise(doc *config.Document) (all []config.Problem) {
 			provider, _ := accountLabel(doc, w.Account)
 			all = append(all, config.Problem{
 				Path:    "providers." + provider,
-				Message: fmt.Sprintf("the window %s of account %s is too small to give each of %d nodes one request: without a controller %d of them refuse all", w.Of, w.Account, nodes, n),
+				Message: fmt.Sprintf("the window %s of account %s is too small to give each of %d nodes one request: without a controller %d of them refuse all requests", w.Of, w.Account, nodes, n),
 				Remedy:  "run three controllers, or fewer nodes",
 			})
 		}

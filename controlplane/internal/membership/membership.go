@@ -165,7 +165,7 @@ func (m *Members) join(r Report, now int64, out *Outcome) {
 		return // it was not known
 	}
 	if len(m.nodes) >= MaxNodes && !m.forgetOldest(out) {
-		out.Rejected = "the cluster has reached its maximum number of nodes; remove some, or confirm the death of those that are gone"
+		out.Rejected = "the cluster has reached its maximum number of nodes; remove some, or run apiproxy nodes forget for those that no longer run"
 		out.Events = append(out.Events, Event{Kind: Refused, Node: r.Node, Incarnation: r.Incarnation, Address: r.Address, Reason: ReasonFull})
 		return
 	}

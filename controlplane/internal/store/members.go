@@ -64,7 +64,7 @@ func (s *Store) boundsSince(ctx context.Context) (uint64, error) {
 func member(b stored.Bucket, e kv.Entry) (wire.Member, error) {
 	m, err := stored.Decode[wire.Member](b, e)
 	if err == nil && (m.Node != e.Key || m.Incarnation == "") {
-		err = fmt.Errorf("it is about %.100q in incarnation %.100q", m.Node, m.Incarnation)
+		err = fmt.Errorf("the entry belongs to node %.100q, process instance %.100q", m.Node, m.Incarnation)
 	}
 	if err == nil && m.Bounds != nil && !m.Bounds.Possible() {
 		err = errors.New("its bounds are out of range")

@@ -137,11 +137,11 @@ providers:
 		{"a good check", []string{"--check", "--config", good}, 0, []string{"configuration ok", "rate_limit.global: there is no limit", "rate_limit.per_provider.up: there is no limit"}, nil},
 		{"a bad check", []string{"--check", "--config", bad}, 1, append([]string{"configuration refused"}, badPlaces...), nil},
 		{"a check of the presets", []string{"--check"}, 0, []string{"configuration ok", "ZERION_API_KEY is not set", "COINGECKO_API_KEY is not set", "ALCHEMY_API_KEY is not set"}, nil},
-		{"a check of plans", []string{"--check", "--config", planned}, 0, []string{"configuration ok", "plan alchemy-free: 3,000 CU in 10 s, 30,000,000 CU a month from the 15th 00:00 UTC; eth_call costs 26", "accounts.main.keys[0].value_env: the environment variable that it names is not set"}, nil},
+		{"a check of plans", []string{"--check", "--config", planned}, 0, []string{"configuration ok", "plan alchemy-free: 3,000 CU in 10 s, 30,000,000 CU a month from the 15th 00:00 UTC; eth_call costs 26", "accounts.main.keys[0].value_env: the referenced environment variable is not set"}, nil},
 		{"the plans", []string{"--print-plans"}, 0, []string{"\nplans:\n", "  zerion-developer:\n"}, nil},
 		{"a check of nothing", []string{"--check", "--config", "missing.yaml"}, 1, []string{"missing.yaml: no such file", "check --config"}, nil},
 		{"a bad start", []string{"--config", bad}, 1, nil, append([]string{"dataplane: "}, badPlaces...)},
-		{"a port in use", []string{"--config", good, "--listen", inUse}, 1, nil, []string{"dataplane: --listen " + inUse, "address already in use; stop what uses the port or choose another address"}},
+		{"a port in use", []string{"--config", good, "--listen", inUse}, 1, nil, []string{"dataplane: --listen " + inUse, "address already in use; stop the process that uses the port or choose another address"}},
 		{"a diagnosis", []string{"--diagnose", "--config", good}, 1, []string{"up\n  dns  127.0.0.1", "FAILED: tcp"}, []string{"1 of 1 providers cannot be reached"}},
 	} {
 		code, stdout, stderr := p.run(row.args...)

@@ -69,7 +69,7 @@ func (w *Window) Blocks(now int64, cost config.Units) int64 {
 }
 
 // ResumeAdvice ends the refusals of a period that the provider has capped.
-const ResumeAdvice = "; a larger plan is noticed within minutes, or at once after apiproxy accounts resume"
+const ResumeAdvice = "; a plan upgrade is detected within minutes, or at once after apiproxy accounts resume"
 
 // Refusal is the message for a caller whose request the window cannot pay. left is in whole units.
 func (w *Window) Refusal(cost config.Units, left int64, resets time.Time) string {

@@ -111,7 +111,7 @@ func (p *Provider) NoKey(now int64) string {
 			case status.KeyMissing:
 				why = "the keys of the provider are disabled by an operator or missing at this node; apiproxy keys says which"
 			case status.KeyRejected:
-				return k.rejected.Explain("the provider has rejected its key") + "; it is tried again within minutes, and apiproxy keys says which it is"
+				return k.rejected.Explain("the provider has rejected its key") + "; the key is retried within minutes, and apiproxy keys identifies it"
 			}
 		}
 	}

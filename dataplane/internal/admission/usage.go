@@ -48,7 +48,7 @@ func (u *Usage) Limit() config.Units { return u.window.Limit }
 // have what was asked for.
 var (
 	errNoKey   = errors.New("there is no usable key for the usage probe")
-	errNotTold = errors.New("the provider's response has no figure for the used units; check usage.used of the account")
+	errNotTold = errors.New("the provider's response contains no usage value; check usage.used of the account")
 )
 
 // Ask asks a provider what an account has used, and corrects its window.

@@ -32,21 +32,21 @@ var (
 	nodeIDFile = &file{
 		name: "node-id", safety: synced,
 		holds:          "the node's id, unless --node-id is set",
-		ifDamaged:      "the node takes a new id",
+		ifDamaged:      "the node generates a new id",
 		ifWriteFailure: "a node that never had an id does not start",
 	}
 	clusterIDFile = &file{
 		name: "cluster-id", safety: synced,
 		holds:          "the id by which request loops are detected",
 		ifDamaged:      "the node takes the controller's id, or a new one",
-		ifWriteFailure: "the id is not kept for a restart",
+		ifWriteFailure: "the id will not survive a restart",
 	}
 	// Its version is that of package wire.
 	appliedFile = &file{
 		name: "applied.json", safety: synced,
 		holds:          "the last published configuration",
 		ifDamaged:      "the last configuration cannot be used, so the node uses --config or waits for a controller",
-		ifWriteFailure: "the node cannot keep the configuration for a restart without the controller",
+		ifWriteFailure: "the node cannot save the configuration for a restart without the controller",
 	}
 	// A write need not wait for the disk: after a power failure the boot id differs, and no lease counts.
 	leasesFile = &file{
@@ -59,19 +59,19 @@ var (
 		name: "standby.json", version: 1, safety: copied,
 		holds:          "what the node has spent of its standby shares of periods",
 		ifDamaged:      "the standby shares of the last run are unaccounted; correct the totals with apiproxy accounts used",
-		ifWriteFailure: "periods are not served while the controller is unavailable",
+		ifWriteFailure: "requests that are charged to a period are refused while the controller is unavailable",
 	}
 	resumeFile = &file{
 		name: "resume.json", version: 1, safety: copied,
 		holds:          "breakers that an operator holds, and units that a stopping node could not return",
 		ifDamaged:      "breaker holds are unknown until a controller is available, and the units count as used",
-		ifWriteFailure: "breaker holds and unspent units are not kept for a restart",
+		ifWriteFailure: "breaker holds and unspent units will not survive a restart",
 	}
 	closuresFile = &file{
 		name: "closures.json", version: 1, safety: copied,
 		holds:          "accounts, keys and windows that an operator or a provider has closed",
-		ifDamaged:      "what was closed is open until a controller or the provider closes it again",
-		ifWriteFailure: "closures are not kept for a restart",
+		ifDamaged:      "blocked accounts, keys and windows are used until a controller or the provider blocks them again",
+		ifWriteFailure: "blocks on accounts, keys and windows will not survive a restart",
 	}
 	periodsFile = &file{
 		name: "periods.json", version: 1, safety: copied,

@@ -44,7 +44,7 @@ func (d *Dir) newIdentity() (string, error) {
 	host = notInNodeID.ReplaceAllString(host, "-")
 	id := host[:min(len(host), 55)] + "-" + randomHex(4)
 	if err := d.saveBytes(nodeIDFile, []byte(id+"\n")); err != nil {
-		return id, fmt.Errorf("cannot keep the node id: %w; check --data-dir and its permissions, or set --node-id", err)
+		return id, fmt.Errorf("cannot save the node id: %w; check --data-dir and its permissions, or set --node-id", err)
 	}
 	return id, nil
 }
@@ -67,7 +67,7 @@ func (d *Dir) ClusterID() string {
 // the same: its id has to be its own, not the one of yesterday.
 func (d *Dir) SaveClusterID(id string) { _ = d.saveBytes(clusterIDFile, []byte(id+"\n")) }
 
-var errNoID = errors.New("does not hold an id")
+var errNoID = errors.New("does not contain a valid id")
 
 func (d *Dir) readID(f *file) (string, error) {
 	text, err := os.ReadFile(d.pathOf(f))

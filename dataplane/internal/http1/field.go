@@ -21,7 +21,7 @@ type Field struct {
 // Errors of the parsers. Each names one fault, so that a log line tells an
 // operator what the peer did.
 var (
-	ErrLineEnd    = errors.New("http1: a line of the head does not end in CRLF")
+	ErrLineEnd    = errors.New("http1: a start line or header line does not end in CRLF")
 	ErrFold       = errors.New("http1: folded header line")
 	ErrNoColon    = errors.New("http1: header line without a colon")
 	ErrFieldName  = errors.New("http1: header name is empty or not a token")

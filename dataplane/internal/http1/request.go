@@ -8,7 +8,7 @@ import (
 // Errors of CheckRequest besides ErrFraming.
 var (
 	ErrVersion = errors.New("http1: the version is neither HTTP/1.1 nor HTTP/1.0")
-	ErrHost    = errors.New("http1: the Host field is missing, repeated or not a host with an optional port")
+	ErrHost    = errors.New("http1: the Host header is missing, repeated or not a host with an optional port")
 )
 
 // CheckRequest refuses a request head that two servers on its way could take for

@@ -9,9 +9,9 @@ import (
 // Errors of a response head.
 var (
 	ErrStatusLine   = errors.New("http1: malformed status line")
-	ErrHeadTooLarge = errors.New("http1: response head is too large")
+	ErrHeadTooLarge = errors.New("http1: response headers are too large")
 	ErrTooMany1xx   = errors.New("http1: too many interim responses")
-	ErrUpgrade      = errors.New("http1: upstream switched protocols without being asked")
+	ErrUpgrade      = errors.New("http1: upstream switched protocols without an Upgrade request")
 )
 
 // MaxHead bounds a response head in bytes, maxInterim the 1xx responses before

@@ -50,7 +50,7 @@ func (p *Proxy) unanswered(o outcome.AttemptOutcome) refusal {
 	case o == outcome.AttemptCanceled:
 		return refusalLeft
 	}
-	r := refusal{status: 502, kind: kindOf[o], detail: "the provider gave no usable response"}
+	r := refusal{status: 502, kind: kindOf[o], detail: "the provider returned no valid response"}
 	if o == outcome.AttemptTimeout {
 		r.status, r.detail = 504, "the provider did not respond in time"
 	}

@@ -26,7 +26,7 @@ const (
 var (
 	errBodyTooLarge = errors.New("proxy: the request body exceeds the limit")
 	errBatchTooLong = errors.New("proxy: the batch has more calls than max_batch allows")
-	errUnpaid       = errors.New("proxy: the account has no units for the calls in the rest of the body")
+	errUnpaid       = errors.New("proxy: the account has too little quota left for the rest of the request body")
 )
 
 // readBody takes a small request body into memory, so that the request can be

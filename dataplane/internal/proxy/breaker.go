@@ -57,9 +57,9 @@ func (p *Proxy) refuseOpen(x *exchange, s *upstream.Server, wait time.Duration) 
 	if p.fallBack(x, decision.NoPermit) {
 		return
 	}
-	detail := "the provider fails and its circuit breaker is open; wait for Retry-After"
+	detail := "the provider is failing and its circuit breaker is open; wait for Retry-After"
 	if s.Breaker.Stats(p.Clock()).Forced != nil {
-		detail = "the provider's circuit breaker is open because an operator holds it; apiproxy breaker says who and why"
+		detail = "the provider's circuit breaker is open because an operator tripped it; apiproxy breaker says who and why"
 	}
 	p.refuse(x, refusal{status: 503, kind: outcome.CircuitBreaker, retryAfter: int64(wait), detail: detail})
 }

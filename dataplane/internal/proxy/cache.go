@@ -13,7 +13,7 @@ import (
 )
 
 var (
-	refusalNotCached = refusal{status: 504, kind: outcome.NotFound, detail: "the request asks for a stored response only, and there is none that may be used"}
+	refusalNotCached = refusal{status: 504, kind: outcome.NotFound, detail: "the request has Cache-Control: only-if-cached, and no usable response is cached"}
 
 	refusalUnjoinable = refusal{status: 502, kind: outcome.ConnectionBroken,
 		detail: "the provider's response to the batch cannot be split: an id is wrong, missing or repeated, or it is too large, in an unknown encoding or not JSON; a batch whose ids differ is passed on as a whole with Cache-Control: no-cache"}

@@ -87,7 +87,7 @@ func TestDateIsTheOrigins(t *testing.T) {
 func TestHTTP2IsRefusedReadably(t *testing.T) {
 	b := newBench(t, replies(nil, ""), nil)
 	got := b.raw("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n" + strings.Repeat("\x00", 100))
-	if !strings.HasPrefix(got, "HTTP/1.1 400 ") || !strings.Contains(got, "this is HTTP/2") {
+	if !strings.HasPrefix(got, "HTTP/1.1 400 ") || !strings.Contains(got, "HTTP/2 is not supported") {
 		t.Errorf("got %q", got)
 	}
 }

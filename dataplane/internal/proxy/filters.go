@@ -11,7 +11,7 @@ import (
 // maxEdited bounds a response in which filter ids are tagged, or that is joined of parts, in bytes.
 const maxEdited = 8 << 20
 
-const filterUnavailable = "the accounts at the upstream that made the filter are paused or have no usable key; wait, or create the filter again"
+const filterUnavailable = "the accounts at the upstream that created the filter are paused or have no usable key; wait, or create the filter again"
 
 // routeFilters keeps calls that use a filter with the upstream that made it. It returns false if
 // it has served a batch that needs several.

@@ -34,7 +34,7 @@ func (p *Proxy) takeFormTokens(x *exchange) bool {
 	err := p.holdBody(x)
 	x.waited = p.Clock()
 	if err != nil {
-		return p.refuse(x, *holdRefusal(err, "the form cannot be searched for tokens: "+err.Error()))
+		return p.refuse(x, *holdRefusal(err, "the form cannot be checked for caller tokens: "+err.Error()))
 	}
 	x.shortenBody(x.tokens.TakeForm(&x.plan.KeyPlaces, x.wholeBody))
 	return true

@@ -30,10 +30,10 @@ const protocolField = "sec-websocket-protocol"
 
 var (
 	refusalHandshake = refusal{status: 400, kind: outcome.Malformed, close: true,
-		detail: "a WebSocket handshake is a GET of HTTP/1.1 without a body, with Connection: upgrade, a Sec-WebSocket-Key and Sec-WebSocket-Version: 13"}
+		detail: "a WebSocket handshake must be an HTTP/1.1 GET without a body, with Connection: upgrade, a Sec-WebSocket-Key and Sec-WebSocket-Version: 13"}
 	refusalOrigin = refusal{status: 403, kind: outcome.Forbidden, detail: "the page's origin is not in the provider's websocket.origins"}
 	refusalFull   = refusal{status: 429, kind: outcome.RateLimit, retryAfter: int64(time.Second),
-		detail: "the cluster has as many sockets to the provider as websocket.max_connections allows"}
+		detail: "the cluster has reached websocket.max_connections for this provider"}
 	refusalNoShare = refusal{status: 429, kind: outcome.RateLimit, retryAfter: int64(time.Second),
 		detail: "no_lease: this node has used its share of websocket.max_connections, and the controller has not given it more"}
 

@@ -10,10 +10,10 @@ import (
 var (
 	refusalNoToken = refusal{status: 401, kind: outcome.Unauthorized,
 		detail: "the proxy serves known callers only; send your token in X-Proxy-Token, as the Bearer token, or in place of the provider's key"}
-	refusalUnknownToken = refusal{status: 401, kind: outcome.Unauthorized, detail: "the token belongs to no caller of the proxy; it may be incomplete, or have been removed"}
+	refusalUnknownToken = refusal{status: 401, kind: outcome.Unauthorized, detail: "the token does not match any caller; it may be incomplete, or have been removed"}
 	refusalTokenInPath  = refusal{status: 401, kind: outcome.Unauthorized, detail: "a token in the path would reach the provider; send it in the parameter proxy_token"}
 	refusalDisabled     = refusal{status: 401, kind: outcome.Unauthorized, detail: "an operator has disabled this caller or its token"}
-	refusalNotAllowed   = refusal{status: 403, kind: outcome.Forbidden, detail: "this provider is not among the caller's providers"}
+	refusalNotAllowed   = refusal{status: 403, kind: outcome.Forbidden, detail: "the caller is not allowed to use this provider"}
 )
 
 // identify sets the caller and takes its tokens out of the request, before anything else reads

@@ -73,7 +73,7 @@ func (x *exchange) hideAddedIDs() {
 	switch {
 	case body == nil || len(body) > maxSearched || items.Mentions(cleaned, added):
 		x.replaceBody(nil)
-		x.Meter.Hint = cmp.Or(x.Meter.Hint, "the body is left out: it may name ids that the proxy added to the request")
+		x.Meter.Hint = cmp.Or(x.Meter.Hint, "the body is omitted: it may contain ids that the proxy added to the request")
 	case !bytes.Equal(cleaned, body):
 		x.replaceBody(cleaned)
 	}

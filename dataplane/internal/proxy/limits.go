@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"apiproxy.internal/dataplane/internal/admission"
+	"apiproxy.internal/dataplane/internal/admission/closure"
 	"apiproxy.internal/dataplane/internal/outcome"
 	"apiproxy.internal/shared/config"
 )
@@ -144,12 +145,16 @@ func (p *Proxy) refuseQuota(x *exchange) bool {
 			return p.refuseNoKey(x) // without any key it would not be here
 		}
 		x.refusedBy, r.detail, r.policy = outcome.Window, "the provider's accounts are paused by an operator", x.Account.Name
+		if r.retryAfter == closure.Forever {
+			r.detail += " until further notice; apiproxy accounts resume ends the pause"
+			r.tellWait = false
+		}
 	case admission.OverPlan:
 		r = refusal{status: 422, kind: outcome.OverPlan, detail: w.TooExpensive}
 	case admission.Closed:
 		r.detail = w.Closure.Explain(w.Closed)
 		if x.attempts > 0 && x.request.Streamed && x.plan.HasSpare(p.Clock(), x.Account) {
-			r.detail += "; another account has room, but the body is too large to replay: send the request again"
+			r.detail += "; another account has quota left, but the body is too large to replay: send the request again"
 			r.retryAfter = int64(time.Second)
 		}
 	case admission.NoLease:
@@ -162,11 +167,11 @@ func (p *Proxy) refuseQuota(x *exchange) bool {
 		if w != nil {
 			r.detail = windowRefusal(by, p.Clock())
 			if w.Kind == config.Period && by.Remaining > int64(by.Cost/config.Unit) && by.Estimate == 0 && !x.ticket.Yields() {
-				r.detail += "; other requests are waiting for the rest"
+				r.detail += "; other requests are waiting for the remaining quota"
 			}
 		}
 		if x.ticket.Yields() {
-			r.detail += "; this caller has had its share, and the rest is for callers with a higher priority or less traffic"
+			r.detail += "; this caller has used its fair share, and the rest is for callers with a higher priority or less traffic"
 		}
 		if by.Quota.Part != nil && by.Quota.Part.OnItsShare(p.Clock()) {
 			r.detail += "; this node has only its own share while the controller is unavailable"

@@ -71,7 +71,7 @@ func (x *exchange) mask(most int, hide func([]byte) []byte) {
 	case encoded:
 		x.replaceBody(nil)
 		s.Head.Body = http1.UntilClose // Such a response is never stored.
-		x.Meter.Hint = "the body is left out: it has a key of the provider, and could not be decoded as a whole"
+		x.Meter.Hint = "the body is omitted: it contains a provider key and could not be fully decoded for redaction"
 	default:
 		s.Held = masked
 		if s.Head.Body == http1.Fixed {

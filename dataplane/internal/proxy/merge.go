@@ -157,7 +157,7 @@ func (p *Proxy) passShared(x *exchange, s *turn.Shared) {
 		return
 	case !s.HasAnswer():
 		p.refuse(x, refusal{status: s.Status, kind: outcome.Upstream5xx, retryAfter: int64(s.RetryAfter),
-			detail: "the provider failed; its response to another request like this one cannot be shared"})
+			detail: "the provider failed; its response to an identical concurrent request cannot be shared"})
 		return
 	}
 	x.passStatus(s.Status)

@@ -19,10 +19,10 @@ const maxChecked = 64 << 20
 
 var (
 	errTooLongToCheck = errors.New("it is longer than 64 MiB")
-	errNoMemory       = errors.New("proxy: no memory to hold the request body")
+	errNoMemory       = errors.New("proxy: not enough memory to buffer the request body")
 
 	refusalNoMemory = refusal{status: 503, kind: outcome.Overload, retryAfter: int64(time.Second), close: true,
-		detail: "the node has no memory to spare for checking a body of this size; nothing was sent, send it again"}
+		detail: "the node has too little free memory to inspect a body of this size; nothing was sent, send it again"}
 )
 
 func forbidden(reason string) *refusal {

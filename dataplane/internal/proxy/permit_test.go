@@ -79,7 +79,7 @@ func TestLongBodyIsCheckedBeforeItIsSent(t *testing.T) {
 				t.Errorf("%d bytes are still claimed", used)
 			}
 			q.proxy.memory.Size = 1
-			q.sendBody("POST", "/api/chat", longBody("small"), asShop).want(t, 503, 0, "no memory")
+			q.sendBody("POST", "/api/chat", longBody("small"), asShop).want(t, 503, 0, "too little free memory")
 		})
 	}
 }

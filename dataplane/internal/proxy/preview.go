@@ -77,7 +77,7 @@ func questionSession(q *explain.Question) (*downstream.Memory, error) {
 	head := append([]string{cmp.Or(q.Method, "GET") + " " + q.Target + " HTTP/1.1", "Host: api-proxy"}, q.Fields...)
 	for _, line := range head {
 		if strings.ContainsAny(line, "\r\n") {
-			return nil, errors.New("method, target and fields are one line each")
+			return nil, errors.New("method, target and fields must not contain line breaks")
 		}
 	}
 	s := &downstream.Memory{Head: downstream.Request{Peer: from}}

@@ -32,7 +32,7 @@ type binding struct {
 
 var (
 	endingRemoved  = ownEnding(websocket.Restart, outcome.NotFound, "the provider or its websocket setting was removed")
-	endingReplaced = ownEnding(websocket.Restart, outcome.None, "the key or the upstream of this socket was replaced; connect again")
+	endingReplaced = ownEnding(websocket.Restart, outcome.None, "the key or the upstream of this socket was replaced; reconnect")
 	endingNoKey    = ownEnding(websocket.Policy, outcome.CredentialMissing, "an operator has disabled the key of this socket, or paused its account")
 	endingDisabled = refusalDisabled.ending()
 )

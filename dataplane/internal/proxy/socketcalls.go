@@ -18,7 +18,7 @@ var (
 	callMethod = []byte("POST")
 
 	refusalQueueFull = refusal{status: 429, kind: outcome.RateLimit,
-		detail: "too many calls wait for quota on this socket (4096 messages or 4 MiB at most); the call was not sent, send it again later"}
+		detail: "too many calls are waiting for quota on this socket (4096 messages or 4 MiB at most); the call was not sent, send it again later"}
 )
 
 // fromClient passes a message on. On a JSON-RPC socket it goes through the queue, so that control

@@ -30,7 +30,7 @@ func ownEnding(code int, kind outcome.ErrorType, reason string) *ending {
 }
 
 var (
-	endingDrain        = ownEnding(websocket.GoingAway, outcome.None, "the node is draining; connect again")
+	endingDrain        = ownEnding(websocket.GoingAway, outcome.None, "the node is draining; reconnect")
 	endingClientLost   = ownEnding(websocket.GoingAway, outcome.ClientGone, "the connection to the client was lost")
 	endingSlowClient   = ownEnding(websocket.GoingAway, outcome.ClientGone, "the client has read nothing for server.write_timeout")
 	endingProviderLost = ownEnding(websocket.InternalError, outcome.ConnectionBroken, "the connection to the provider was lost")

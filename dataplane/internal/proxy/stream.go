@@ -118,7 +118,7 @@ func (s *stream) CloseWithError(failed error) (err error) {
 }
 
 // errBug breaks off an answer that a bug of ours has cut short.
-var errBug = errors.New("the proxy has a bug; its log says more")
+var errBug = errors.New("internal proxy error; see the error log")
 
 // guard turns a bug into one answer that is broken off. What comes while the session writes is
 // outside of the handler, and would end the process.

@@ -125,7 +125,7 @@ func (s *State) applyWindow(w config.Window, plan *config.Plan, now int64) *admi
 		},
 		PolicyName:   policy,
 		Closed:       of + " is closed: the provider reports that it is exhausted" + advice,
-		TooExpensive: fmt.Sprintf("the request costs more than %s can ever pay at once, which is %s %s; a JSON-RPC batch may be sent in parts", of, w.Most, plan.Unit),
+		TooExpensive: fmt.Sprintf("the request costs more than %s allows at once, which is %s %s; a JSON-RPC batch may be sent in parts", of, w.Most, plan.Unit),
 	}
 }
 

@@ -238,7 +238,7 @@ func checkPeer(a net.Addr) error {
 		return nil
 	}
 	if reason := config.RefusedUpstream(peer.AddrPort().Addr()); reason != "" {
-		return fmt.Errorf("the name leads to %s, which is refused as an upstream; correct its DNS record", reason)
+		return fmt.Errorf("the host name resolves to %s, which is refused as an upstream; correct its DNS record", reason)
 	}
 	return nil
 }

@@ -85,7 +85,7 @@ func (r *Route) trust(c *tls.Config) error {
 	if r.ca != "" {
 		c.RootCAs = x509.NewCertPool()
 		if !c.RootCAs.AppendCertsFromPEM([]byte(r.ca)) {
-			return errors.New("ca_file holds no certificate in PEM")
+			return errors.New("ca_file contains no PEM certificate")
 		}
 	}
 	if r.cert != "" {

@@ -46,11 +46,11 @@ func (t Target) Tunnel(ctx context.Context, c net.Conn) error {
 	case err != nil:
 		return fmt.Errorf("egress proxy: %w", err)
 	case head.Status == 407:
-		return errors.New("egress proxy: status 407: it rejects the credentials")
+		return errors.New("egress proxy: status 407: authentication failed")
 	case head.Status >= 300:
-		return fmt.Errorf("egress proxy: status %d: it does not allow or reach %s", head.Status, t.Addr)
+		return fmt.Errorf("egress proxy: status %d: it denies or cannot reach %s", head.Status, t.Addr)
 	case in.Buffered() > 0: // the client speaks first, in HTTP as in TLS
-		return errors.New("egress proxy: bytes follow its response")
+		return errors.New("egress proxy: unexpected data after the CONNECT response")
 	}
 	return c.SetDeadline(time.Time{})
 }

@@ -45,7 +45,7 @@ func TestErrorsSayWhatToDo(t *testing.T) {
 		"add WEATHER_KEY=YOUR_KEY to .env": withEnvFile("OTHER="),
 		"WEATHER_KEY is still YOUR_KEY":    withEnvFile("WEATHER_KEY=YOUR_KEY"),
 		".env: line 1: write NAME=value":   withEnvFile("secret-one"),
-		"providers.p.auth: the environment variable that it names is not set": func(t *testing.T, _ string) []string {
+		"providers.p.auth: the referenced environment variable is not set": func(t *testing.T, _ string) []string {
 			write(t, "apiproxy.yaml", "providers: {p: {upstream: 'http://127.0.0.1:1', auth: {type: query, param: k, value_env: secret1}}}")
 			return nil
 		},

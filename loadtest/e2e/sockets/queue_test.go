@@ -65,7 +65,7 @@ func TestQueueIsBoundedAndGetsErrorsAtAClose(t *testing.T) {
 			for id := range row.fit + 1 {
 				s.send(c, row.call(id+1))
 			}
-			s.expect(c, fmt.Sprintf(`"id":%d,"error":{"code":-32005`, row.fit+1), "too many calls wait")
+			s.expect(c, fmt.Sprintf(`"id":%d,"error":{"code":-32005`, row.fit+1), "too many calls are waiting")
 			s.drain()
 			for id := range row.fit + 1 {
 				s.expect(c, fmt.Sprintf(`"id":%d,"error"`, id))

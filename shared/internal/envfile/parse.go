@@ -19,7 +19,7 @@ var (
 	substitution = regexp.MustCompile(`\$[{(]|^\$[A-Za-z_]\w*$`)
 	lineEnds     = strings.NewReplacer("\r\n", "\n", "\r", "\n")
 
-	errSubstitution = errors.New("variables and commands are not replaced; write the value itself, in single quotes if it has a $")
+	errSubstitution = errors.New("variables and commands are not expanded; write the value itself, in single quotes if it has a $")
 )
 
 // parse returns the variables of a file. Of two lines for one name, the later one counts.

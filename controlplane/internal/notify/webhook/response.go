@@ -57,7 +57,7 @@ var errorCodes = map[string]map[int]errorCode{
 	config.FormatWeCom: {-1: busy, 45009: throttled, 45033: throttled, 93000: unknownBot, 40058: malformed},
 	config.FormatDingTalk: {
 		-1: busy, 130101: throttled, 410100: throttled, 660026: throttled,
-		90030:  {"the organisation has spent its messages for this month", true},
+		90030:  {"the organisation's monthly message quota is exhausted", true},
 		300005: unknownBot, 400101: unknownBot, 400102: unknownBot, 400106: unknownBot,
 		310000: {`the bot's security settings refuse it; use the keyword "API Proxy" or allow the controller's IP address`, false},
 	},

@@ -36,7 +36,7 @@ func readURL(w config.Webhook, lookup func(string) (string, bool)) (*url.URL, er
 	}
 	u, err := url.Parse(text)
 	if err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https" {
-		return nil, errors.New(w.URL.String() + " holds no http or https URL")
+		return nil, errors.New(w.URL.String() + " does not contain an http or https URL")
 	}
 	return u, nil
 }

@@ -33,7 +33,7 @@ func TestErrorsHideTheURL(t *testing.T) {
 		plain.URL + "/gone/secret":               "status 404",
 		private.URL + "/ok/secret":               "certificate",
 		"http://" + porttest.Addr(t) + "/secret": "refused",
-		"127.0.0.1/secret":                       "no http or https URL",
+		"127.0.0.1/secret":                       "does not contain an http or https URL",
 		"":                                       "not set",
 	} {
 		lookup := func(string) (string, bool) { return target, true }

@@ -30,7 +30,7 @@ func (s *Store) NextEpoch(ctx context.Context, atLeast uint64) (uint64, error) {
 		held := s.copy.held()
 		last := max(now.Epoch, held.Epoch, atLeast)
 		if last >= maxEpoch {
-			return 0, fmt.Errorf("configstore: no epoch comes after %d", last)
+			return 0, fmt.Errorf("configstore: the leader epoch cannot be increased beyond %d", last)
 		}
 		next := wire.Epoch{
 			Head:    wire.Now(),
@@ -50,10 +50,10 @@ func (s *Store) NextEpoch(ctx context.Context, atLeast uint64) (uint64, error) {
 			return next.Epoch, nil
 		}
 		if !errors.Is(err, kv.ErrConflict) {
-			return 0, unknown("begin an epoch", err)
+			return 0, unknown("record the new leader's epoch", err)
 		}
 	}
-	return 0, fmt.Errorf("configstore: cannot begin an epoch: %w", kv.ErrConflict)
+	return 0, fmt.Errorf("configstore: cannot record the new leader's epoch: %w", kv.ErrConflict)
 }
 
 // Cluster is the id of the cluster (wire.Epoch); empty before NextEpoch.

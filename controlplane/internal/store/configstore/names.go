@@ -33,7 +33,7 @@ func (s *Store) NameAll(ctx context.Context, others ...stored.Bucket) error {
 	}
 	for _, b := range append(others, s.bucket()) {
 		if err := stored.NameAll(ctx, b); err != nil {
-			return fmt.Errorf("configstore: cannot name the values of %s: %w", b.Name, err)
+			return fmt.Errorf("configstore: cannot add key names to the entries of %s: %w", b.Name, err)
 		}
 	}
 	return nil

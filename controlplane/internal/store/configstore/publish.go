@@ -69,7 +69,7 @@ func (s *Store) publish(ctx context.Context, now found, doc *config.Document, ch
 	entry.Commands, _ = json.Marshal(record) // Lists of strings always encode.
 	value := wire.EncodeAt(wire.ConfigBucket, wire.ConfigKey, entry)
 	if _, err := published(entry); err != nil {
-		return document.Published{}, fmt.Errorf("configstore: what would be published could not be read: %w", err)
+		return document.Published{}, fmt.Errorf("configstore: the new revision failed validation: %w", err)
 	}
 	err := s.write(func(c *copied) { c.ConfigEntry = entry }, func() error {
 		_, err := s.opts.Bucket.Update(ctx, wire.ConfigKey, value, now.seq)

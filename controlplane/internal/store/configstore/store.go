@@ -69,7 +69,7 @@ var (
 	// ErrNone: nothing has been published yet.
 	ErrNone = errors.New("no configuration has been published")
 	// ErrNoRevision: it is not among the last 64.
-	ErrNoRevision = errors.New("is not among those that are kept")
+	ErrNoRevision = errors.New("is not in the revision history")
 	// ErrFull: the disk has no room; nothing was published.
 	ErrFull = kv.ErrFull
 	// ErrUnknown: the store did not answer, so the change may have been made or not.
@@ -154,7 +154,7 @@ func (s *Store) Reconcile(ctx context.Context) error {
 	return err
 }
 
-var errSeeded = errors.New("another controller was faster")
+var errSeeded = errors.New("another controller published the initial configuration first")
 
 // Seed publishes a document if nothing has been published. Otherwise it changes
 // nothing and returns how the document differs from the current one.

@@ -14,7 +14,7 @@ import (
 // changed.
 
 // ErrLater: what is stored is a later leader's.
-var ErrLater = errors.New("a later leader has stored something else; this controller does not lead any more")
+var ErrLater = errors.New("a newer leader has overwritten the entry; this controller is no longer the leader")
 
 // Replace stores a value, unless what is there is later by the word of its message.
 // What cannot be read is replaced.

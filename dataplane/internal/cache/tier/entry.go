@@ -53,7 +53,7 @@ var (
 )
 
 // ErrForeign is the error of Decode: what was read is no whole entry of this format.
-var ErrForeign = errors.New("not an entry of this format")
+var ErrForeign = errors.New("invalid cache entry format")
 
 // Encode writes an entry.
 func (e *Entry) Encode() []byte {

@@ -49,9 +49,9 @@ func (p *Policy) Refusal(request []http1.Field, rebindable bool) string {
 	case hasOrigin && !p.Lists(page) && !origin.IsOwn(string(page), string(host)):
 		return "the request's Origin is not in proxy.cors.origins; add it there if the page is yours"
 	case !hasOrigin && hasSite && string(site) != "same-origin" && string(site) != "none":
-		return "a page of another site has caused this request without naming its Origin; call the proxy with fetch from a page in proxy.cors.origins"
+		return "this cross-site request has no Origin header; call the proxy with fetch from a page in proxy.cors.origins"
 	case rebindable && isFromBrowser(request) && !p.knows(hostname(string(host))):
-		return "another site may have pointed this host name at the proxy; use the proxy's address, or add an origin with this host to proxy.cors.origins"
+		return "this Host is not allowed (DNS rebinding protection); use the proxy's address, or add an origin with this host to proxy.cors.origins"
 	}
 	return ""
 }

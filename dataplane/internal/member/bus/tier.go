@@ -254,7 +254,7 @@ func atLeast(version, least string) bool {
 }
 
 // errOvertaken says that a key has changed since it was looked at.
-var errOvertaken = errors.New("the key has changed")
+var errOvertaken = errors.New("the key was modified concurrently")
 
 // wrongLastSequence is JetStream's error for that.
 const wrongLastSequence = 10071

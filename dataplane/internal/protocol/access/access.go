@@ -40,7 +40,7 @@ type Pending struct {
 }
 
 const (
-	severalOverrides = "the request cannot be checked against the caller's rules: it overrides its method with several others; send one"
+	severalOverrides = "the request cannot be checked against the caller's rules: it has conflicting method overrides; send only one"
 	sentAsForm       = "it is sent as a form; send JSON with Content-Type: application/json"
 )
 

@@ -74,7 +74,7 @@ func (d *document) at(path string) value {
 func find(text []byte, path string) value {
 	for name := range strings.SplitSeq(path, ".") {
 		if text[0] == '[' {
-			return value{err: fmt.Errorf("there is a list on the way to %s", path)}
+			return value{err: fmt.Errorf("the JSON path %s passes through an array", path)}
 		}
 		if text[0] != '{' {
 			return value{}

@@ -71,7 +71,7 @@ func (l *List) checkForm(r reading, content Content, form []byte) (reason string
 		queries = append(queries, form, slices.Concat(r.query, []byte{'&'}, form), slices.Concat(form, []byte{'&'}, r.query))
 	}
 	if len(r.rivals) > maxConflicts {
-		return l.unreadable("the form gives the parameters of the query more than 32 other values")
+		return l.unreadable("the form has more than 32 values that conflict with query parameters")
 	}
 	for _, query := range queries {
 		r.query = query

@@ -74,7 +74,7 @@ func (keepOpen) Close() error { return nil }
 
 func openFile(path string) (*os.File, error) {
 	if err := os.MkdirAll(filepath.Dir(path), 0o750); err != nil {
-		return nil, fmt.Errorf("cannot create the folder of log file %q: %w; check --log-dir and its permissions", path, err)
+		return nil, fmt.Errorf("cannot create the directory of log file %q: %w; check --log-dir and its permissions", path, err)
 	}
 	flags := os.O_APPEND | os.O_CREATE | os.O_WRONLY
 	if info, err := os.Stat(path); err == nil && info.Mode()&os.ModeNamedPipe != 0 {

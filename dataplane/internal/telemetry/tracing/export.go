@@ -141,5 +141,5 @@ func (e *exporter) postTo(ctx context.Context, path string) (rejected int, wait 
 	default:
 		wait = -1
 	}
-	return 0, wait, fmt.Errorf("the collector responds with status %d", answer.Status)
+	return 0, wait, fmt.Errorf("the collector responded with status %d", answer.Status)
 }

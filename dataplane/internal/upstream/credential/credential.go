@@ -111,7 +111,7 @@ func Compile(a config.Auth, resolve Resolver) (*Credential, error) {
 
 func (resolve Resolver) secret(ref *config.SecretRef) (string, error) {
 	if ref == nil {
-		return "", errors.New("the configuration names no secret")
+		return "", errors.New("no secret is configured")
 	}
 	return resolve(*ref)
 }
@@ -187,7 +187,7 @@ func compilePath(a config.Auth, resolve Resolver) (*Credential, error) {
 		return nil, err
 	}
 	if key == "." || key == ".." {
-		return nil, errors.New("the key is a dot segment, which a path would lose")
+		return nil, errors.New("the key is a dot segment, which path normalization would remove")
 	}
 	prefix := strings.Replace(a.Template, "{key}", url.PathEscape(key), 1)
 	c := &Credential{

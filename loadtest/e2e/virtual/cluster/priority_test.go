@@ -25,7 +25,7 @@ callers:
 	flood := b.StartTrafficAccepting([]int{http.StatusOK, http.StatusTooManyRequests}, 200, batch)
 	defer flood.End(t, 100)
 	b.Get(web)
-	b.Cluster.Client.Eventually("the batch job is paced", func() bool { return strings.Contains(b.Get(batch).Body, "has had its share") })
+	b.Cluster.Client.Eventually("the batch job is paced", func() bool { return strings.Contains(b.Get(batch).Body, "has used its fair share") })
 	served := 0
 	for range 12 {
 		<-time.After(time.Second / 6)

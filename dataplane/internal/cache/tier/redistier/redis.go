@@ -73,7 +73,7 @@ func (s *Store) use(c *connection) {
 // fail makes every operation return err, until there is a new connection.
 func (s *Store) fail(err error) {
 	if refused(err, "READONLY ") {
-		err = fmt.Errorf("%w; REDIS_HOST must lead to the primary, or to sentinels with REDIS_SENTINEL_MASTER", err)
+		err = fmt.Errorf("%w; REDIS_HOST must point to the primary, or to sentinels with REDIS_SENTINEL_MASTER", err)
 	} else {
 		err = fmt.Errorf("%w; check REDIS_HOST, REDIS_PORT, REDIS_USERNAME, REDIS_PASSWORD and REDIS_TLS", err)
 	}
