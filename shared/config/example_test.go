@@ -33,7 +33,7 @@ providers:
 	}
 	// Output:
 	// <nil> 1 2
-	// rate_limit.per_ip there is no limit: it is unlimited
+	// rate_limit.per_ip no rate limit is set
 	// rate_limit.global.rate "-1" is negative
 	// rate_limit.globl unknown field
 }

@@ -210,7 +210,7 @@ func (r *report) limitTargets(doc *Document) {
 func (r *report) unlimited(doc *Document) {
 	warn := func(path string, limited bool) {
 		if !limited {
-			r.warn(path, "there is no limit: it is unlimited", "set a rate and a burst")
+			r.warn(path, "no rate limit is set", "set a rate and a burst")
 		}
 	}
 	warn("rate_limit.global", doc.RateLimit.Global != nil)

@@ -50,7 +50,7 @@ func (c *change) read(header http.Header, query url.Values) (problems []config.P
 		c.author = "admin"
 	} else if !isLine(c.author, maxAuthor) {
 		c.author = ""
-		bad("header.X-Change-Author", "is not a name", "use at most 64 printable characters")
+		bad("header.X-Change-Author", "is not a valid name", "use at most 64 printable characters")
 	}
 	if c.reason = header.Get("X-Change-Reason"); !isLine(c.reason, maxReason) {
 		c.reason = ""

@@ -66,8 +66,8 @@ func (s *Server) publish(ctx context.Context, match tags, edit edit) (*published
 			return nil, err
 		}
 		warnings = slices.Concat(warnings, mixed, s.options.Backend.Advise(doc))
-		if current.Config != nil && len(current.Config.Callers) > 0 && len(doc.Callers) == 0 {
-			warnings = append(warnings, config.Problem{Path: "callers", Message: "the last caller is removed, so tokens are no longer taken out of requests", Remedy: "remove them from the clients"})
+		if current.Config != nil && current.Config.HasCallers() && !doc.HasCallers() {
+			warnings = append(warnings, config.Problem{Path: "callers", Message: "no callers are configured, so caller tokens are no longer removed from requests", Remedy: "remove them from the clients"})
 		}
 		conditional := match.given && !match.any
 		if !c.change.dryRun && !conditional && document.Same(doc, current.Config) {
