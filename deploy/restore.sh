@@ -38,7 +38,7 @@ mkdir "$work/config"
 tar -C "$work/config" -xf "$work/config.tar"
 
 uninterrupted
-echo "restore: $file is valid; replacing the current data"
+echo "restore: $file is valid; replacing the current data (this step cannot be interrupted)"
 doing="taking the stack down"
 [ -f .env ] || : >.env # compose wants one even to stop
 $COMPOSE down

@@ -426,7 +426,7 @@ tests:
         alertname: BudgetSpent
         exp_alerts:
           - exp_labels: {severity: warning, provider: zerion}
-            exp_annotations: {runbook: monitoring/runbooks/BudgetSpent.md, summary: "A caller has exceeded its budget for zerion and is being rate limited"}
+            exp_annotations: {runbook: monitoring/runbooks/BudgetSpent.md, summary: "A caller has reached its budget for zerion and is being rate limited"}
   - name: most requests rejected, a few rejected, and callers without a token
     interval: 30s
     input_series:
@@ -480,7 +480,7 @@ tests:
         alertname: BudgetSpent
         exp_alerts:
           - exp_labels: {severity: warning, provider: zerion}
-            exp_annotations: {runbook: monitoring/runbooks/BudgetSpent.md, summary: "A caller has exceeded its budget for zerion and is being rate limited"}
+            exp_annotations: {runbook: monitoring/runbooks/BudgetSpent.md, summary: "A caller has reached its budget for zerion and is being rate limited"}
       - eval_time: 31m30s
         alertname: HighLatency
         exp_alerts:
@@ -835,9 +835,9 @@ tests:
         alertname: ControllerLost
         exp_alerts:
           - exp_labels: {severity: warning, job: control-plane, instance: a}
-            exp_annotations: {runbook: monitoring/runbooks/ControllerLost.md, summary: "a is down; the cluster still has a leader"}
+            exp_annotations: {runbook: monitoring/runbooks/ControllerLost.md, summary: "a is down or unreachable; the cluster still has a leader"}
           - exp_labels: {severity: warning, state: away}
-            exp_annotations: {runbook: monitoring/runbooks/ControllerLost.md, summary: "A NATS server is down; the cluster still has a leader"}
+            exp_annotations: {runbook: monitoring/runbooks/ControllerLost.md, summary: "A NATS server is down or unreachable; the cluster still has a leader"}
       - eval_time: 10m
         alertname: ControlPlaneLost
         exp_alerts: []

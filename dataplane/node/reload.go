@@ -175,7 +175,7 @@ func keyProblems(doc *config.Document, lookup func(string) (string, bool)) []con
 // gave it. It is asked at the start and at each reload.
 type Source func() (doc *config.Document, warnings []config.Problem, author string, err error)
 
-var errUndefinedProviders = errors.New("such a file needs a controller, which supplies the providers that were added through the API")
+var errUndefinedProviders = errors.New("a file that refers to providers added through the API requires a controller")
 
 // FileSource reads a YAML or JSON file.
 func FileSource(path string) Source {

@@ -190,7 +190,7 @@ func TestRefusals(t *testing.T) {
 		want        string
 	}{
 		{"5", "5", Change{Token: "wrong"}, "Refused: the token is missing or wrong"},
-		{"many", "5", Change{Token: token}, "Refused: the document is refused\n\nrate_limit.global.rate: \"many\" is not a rate (write a number per second)\n\nrate_limit.global.burst: is too small"},
+		{"many", "5", Change{Token: token}, "Refused: the document is refused\n\nrate_limit.global.rate: \"many\" is not a valid rate (write a number per second)\n\nrate_limit.global.burst: is too small"},
 		{"", "5", Change{Token: token}, "Give a rate."},
 		{"5", "-1", Change{Token: token}, "The burst must be a whole number."},
 		{"5", "", Change{Token: token, Author: "金", Reason: "für Zoë"}, "Applied on 3 of 3 nodes, revision 8."},

@@ -177,7 +177,7 @@ func (c *controller) putLimit(w http.ResponseWriter, r *http.Request) {
 		}
 	}
 	if rate == 0 {
-		refuse(w, http.StatusBadRequest, `{"title":"the document is refused","problems":[{"path":"rate_limit.global.rate","message":"\"many\" is not a rate","remedy":"write a number per second"},{"path":"rate_limit.global.burst","message":"is too small","remedy":""}]}`)
+		refuse(w, http.StatusBadRequest, `{"title":"the document is refused","problems":[{"path":"rate_limit.global.rate","message":"\"many\" is not a valid rate","remedy":"write a number per second"},{"path":"rate_limit.global.burst","message":"is too small","remedy":""}]}`)
 		return
 	}
 	limit := &status.Limit{Rate: rate, Burst: in.Burst, Available: in.Burst}

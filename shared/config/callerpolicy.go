@@ -88,7 +88,7 @@ func (r *report) restrictionEffects(doc *Document) {
 		}
 	}
 	if len(escaped) > 0 {
-		r.warn("callers."+Anonymous, "has more permissions than another caller at "+strings.Join(sortedKeys(escaped), ", ")+": a caller that omits its token bypasses its allow, deny or providers",
+		r.warn("callers."+Anonymous, "can send requests that another caller is denied at "+strings.Join(sortedKeys(escaped), ", ")+": a caller that omits its token bypasses its allow, deny or providers",
 			"set proxy.unknown_callers: refuse, or give anonymous the same rules or fewer providers")
 	}
 }

@@ -54,7 +54,7 @@ func TestWarningIfAnonymousEscapes(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		_, got, _ := strings.Cut(fmt.Sprint(warnings), "has more permissions than another caller at ")
+		_, got, _ := strings.Cut(fmt.Sprint(warnings), "can send requests that another caller is denied at ")
 		got, _, _ = strings.Cut(got, ":")
 		if got != c.escapes {
 			t.Errorf("%+v: anonymous escapes at %q", c, got)

@@ -24,7 +24,7 @@ type Rate struct {
 var rateUnits = map[byte]uint64{'s': 1, 'm': 60, 'h': 3600, 'd': 86400}
 
 var (
-	errRateForm     = errors.New("is not a rate")
+	errRateForm     = errors.New("is not a valid rate")
 	errRateDecimals = errors.New("has more than 6 decimals")
 	errRateRange    = errors.New("is more than 1e9 per second")
 )

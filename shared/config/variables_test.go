@@ -35,7 +35,7 @@ providers:
 		"providers: {web: {upstream: 'https://x', auth: {type: header, header: '${HOST}', value_env: API_KEY}}}": "in secret references",
 		"providers: {web: {upstream: 'https://x', accounts: {a: {keys: [{value_env: '${HOST}'}]}}}}":             "in secret references",
 		"providers: {web: {upstream: 'https://{{host}}'}}":                                                       "not expanded in this form",
-		"rate_limit: {global: {rate: '${HOST}'}}":                                                                "is not a rate",
+		"rate_limit: {global: {rate: '${HOST}'}}":                                                                "is not a valid rate",
 	} {
 		if _, _, err := ParseFile([]byte(text), lookup); err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "canary") {
 			t.Errorf("%s: %v, want %s", text, err, want)

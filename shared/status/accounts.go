@@ -15,7 +15,7 @@ type Account struct {
 	Shared  string   `json:"shared,omitempty" doc:"The name of the shared account, if providers reference it with the use setting. Those providers share one quota."`
 	Plan    string   `json:"plan"`
 	Unit    string   `json:"unit" doc:"The name of the plan's unit, such as credits."`
-	State   string   `json:"state" enum:"ok,paused,spent,no_key,throttled,unaccounted" doc:"paused: paused by an operator. unaccounted: serving, but lost nodes may have used quota without reporting it. throttled: temporarily rate limited by the provider. spent: a window's remaining quota is below the cost of a typical request, or the provider reports it as exhausted. no_key: no key is usable on all nodes."`
+	State   string   `json:"state" enum:"ok,paused,spent,no_key,throttled,unaccounted" doc:"paused: paused by an operator. unaccounted: serving, but lost nodes may have used quota without reporting it. throttled: temporarily rate limited by the provider. spent: a window's remaining quota is below the cost of a typical request, or the provider reports it as exhausted, until it resets. no_key: no key is usable on all nodes."`
 	Windows []Window `json:"windows" nullable:"false" doc:"The windows, longest first."`
 	Keys    []Key    `json:"keys" nullable:"false" doc:"The account's keys, in order of use."`
 	Breaker *Breaker `json:"breaker" doc:"The account's circuit breaker, or null if it has no upstream of its own."`
@@ -84,7 +84,7 @@ func describeStated(c wire.StoredClosure, plan string, w config.Window) *Stated 
 
 // Closed says why a provider's response has closed a window or a key, and for how long.
 type Closed struct {
-	Reason  string     `json:"reason" doc:"slow_down, spent or bad_key; total_unknown on a standalone node whose periods.json was damaged."`
+	Reason  string     `json:"reason" doc:"Why requests are blocked: slow_down (rate limited), spent (quota exhausted), bad_key (key rejected) or total_unknown (a standalone node's periods.json was corrupt)."`
 	Message string     `json:"message,omitempty" doc:"The provider's error message."`
 	Until   *time.Time `json:"until" doc:"When the block expires; null if it lasts until a trial request succeeds."`
 	TrialAt *time.Time `json:"trial_at" doc:"When the next trial request is allowed; null if the block expires first."`

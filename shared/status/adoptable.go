@@ -15,7 +15,7 @@ type Adoptable struct {
 	Plan     string   `json:"plan,omitempty"`
 	Provider string   `json:"provider,omitempty"`
 	Preset   string   `json:"preset,omitempty" doc:"The provider's recorded preset."`
-	Possible []string `json:"possible_presets,omitempty" doc:"Candidate presets for a provider without a recorded preset. Choose one with apiproxy config adopt."`
+	Possible []string `json:"possible_presets,omitempty" doc:"Candidate presets for a provider without a recorded preset. Nothing is adopted until you choose one with apiproxy config adopt."`
 	Command  string   `json:"command" doc:"The command that adopts the settings. It contains the placeholder PRESET if there are several candidates."`
 }
 

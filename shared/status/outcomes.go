@@ -23,7 +23,7 @@ type Outcomes struct {
 type Cause struct {
 	Class     string  `json:"class" doc:"refused, rejected or failed."`
 	Cause     string  `json:"cause"`
-	Provider  string  `json:"provider,omitempty" doc:"The provider's name; present only in a caller's causes."`
+	Provider  string  `json:"provider,omitempty" doc:"The provider's name; present only in per-caller error breakdowns."`
 	Status    int     `json:"status,omitempty" doc:"The most frequent status code."`
 	PerSecond float64 `json:"per_second"`
 }

@@ -22,7 +22,7 @@ type Document struct {
 	Outcomes       Outcomes          `json:"outcomes_per_second,omitzero" doc:"Outcomes of all requests, including those that match no provider. Absent if there is no traffic."`
 	Attention      []Attention       `json:"attention,omitempty" doc:"Error causes that affect a large fraction of a provider's or caller's requests."`
 	Unresolved     []Attention       `json:"unresolved,omitempty" doc:"Why the most recent requests of a provider or caller were not served. An entry is cleared by a successful request, or after a day."`
-	Problems       []Problem         `json:"problems,omitempty" doc:"The problems that need attention, most severe first, as the page and apiproxy status show them. Absent if there are none."`
+	Problems       []Problem         `json:"problems,omitempty" doc:"The problems that need attention, most severe first, as shown on the status page and by apiproxy status. Absent if there are none."`
 	Callers        []Caller          `json:"callers,omitempty" doc:"Sorted by name."`
 	CallersPartial bool              `json:"callers_partial,omitempty" doc:"True if per-caller rates may be underreported, because a node has more than 50 active callers or runs an older release."`
 	Unserved       []UnservedRequest `json:"recent_unserved,omitempty" doc:"The latest unsuccessful request for each combination of caller, provider and cause; limited to the 10 most recent."`
@@ -217,7 +217,7 @@ type Provider struct {
 	// LastHour and LastSuccess tell whether a provider with few requests works.
 	LastHour        Counts    `json:"last_hour,omitzero" doc:"Requests in the last hour on the currently running nodes. Absent if there were none."`
 	LastSuccess     time.Time `json:"last_success_at,omitzero" doc:"When the provider last served a request. Cache hits do not count. Absent if it has not since the nodes started."`
-	UnresolvedCause string    `json:"unresolved_cause,omitempty" doc:"Why the caller's most recent requests were not served."`
+	UnresolvedCause string    `json:"unresolved_cause,omitempty" doc:"Why the most recent requests to this provider were not served."`
 	// SuccessRatio is the part of the attempts of the last seconds that did not fail by
 	// the provider's fault; 1 without attempts. What we refuse is not in it.
 	SuccessRatio     float64 `json:"success_ratio"`

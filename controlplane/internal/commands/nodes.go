@@ -31,7 +31,7 @@ func (a *app) nodes() *cobra.Command {
 	}
 	group(cmd)
 	forget := &cobra.Command{
-		Use: "forget ID", Short: "Declare an unresponsive node dead and release its share of the limits", Args: words(1, 1),
+		Use: "forget ID", Short: "Confirm that an unresponsive node is dead and release its share of the limits", Args: words(1, 1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			c, err := a.connect()
 			if err != nil {
@@ -47,7 +47,7 @@ func (a *app) nodes() *cobra.Command {
 	}
 	a.because(forget)
 	restored := &cobra.Command{
-		Use: "forget-restored", Short: "After a restore, declare the backup's nodes dead and accept its usage totals as complete", Args: words(0, 0),
+		Use: "forget-restored", Short: "After a restore, confirm that the backup's nodes are dead and its usage totals are complete", Args: words(0, 0),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			c, err := a.connect()
 			if err != nil {

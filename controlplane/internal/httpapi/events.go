@@ -30,7 +30,7 @@ func (s *Server) serveEvents(w http.ResponseWriter, r *http.Request) {
 	}
 	defer s.streams.Add(-1)
 	if s.streams.Add(1) > maxStreams {
-		refuse(http.StatusServiceUnavailable, "The limit of %d event streams is reached; close some, such as open status pages.", maxStreams).
+		refuse(http.StatusServiceUnavailable, "Too many event streams (limit %d); close unused status pages or other event clients.", maxStreams).
 			with("Retry-After", "10").write(w)
 		return
 	}

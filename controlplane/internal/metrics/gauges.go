@@ -16,7 +16,7 @@ func describe(name, help string, labels ...string) *prometheus.Desc {
 }
 
 var (
-	leaderDesc       = describe("leader", "1 if this controller is the leader, 0 if it is a standby.")
+	leaderDesc       = describe("leader", "1 if this controller is the leader, 0 if it is a follower.")
 	writableDesc     = describe("store_writable", "1 while this controller can write to the store; 0 without a NATS quorum or disk space.")
 	storesDesc       = describe("stores", "NATS servers that replicate the controllers' store, by state, as seen by the leader.", "state")
 	epochDesc        = describe("epoch", "Current leader term; increases with each new leader.")

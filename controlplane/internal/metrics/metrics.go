@@ -93,7 +93,7 @@ func New(version string, state func() State) *Metrics {
 	m.Reports = counter("reports_total", "Reports received from nodes.")
 	m.Answers = counter("answers_total", "Responses to the nodes' reports.")
 	m.ReportsOvertaken = counter("reports_overtaken_total", "Reports skipped because a newer one from the same node had arrived; a high rate means that the controller needs more CPU.")
-	m.ReportsRefused = vector("reports_refused_total", "Reports that were refused, by reason.", "reason")
+	m.ReportsRefused = vector("reports_refused_total", "Node reports rejected by the leader, by reason.", "reason")
 	m.NATSRefused = vector("nats_refused_total", "Authentication and publish attempts denied by NATS, by reason.", "reason")
 	m.Publications = vector("config_publications_total", "Attempts to publish a configuration, by result.", "result")
 	m.Transitions = vector("breaker_transitions_total", "Transitions of the cluster's circuit breakers, by the state entered.", "provider", "to")

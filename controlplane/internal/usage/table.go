@@ -27,7 +27,7 @@ const (
 // Row is a sum. Amounts are in units of the longest window of the accounts.
 type Row struct {
 	Key      string       `json:"key" doc:"The grouping key: a date, provider, account or caller. With by=cost, the plan and the current index of its cost rule, such as alchemy-free/3; alchemy-free/removed/RULE for a removed rule; or alchemy-free/none for requests that matched no rule or were refused before pricing."`
-	Provider string       `json:"provider,omitempty" doc:"The provider, when grouped by day or caller. A key has a row for each provider."`
+	Provider string       `json:"provider,omitempty" doc:"The provider, when grouped by day or caller. Each day or caller has one row per provider."`
 	Requests int64        `json:"requests" doc:"Requests from callers, regardless of outcome. A JSON-RPC batch counts as one request."`
 	Charged  config.Units `json:"charged" doc:"Units that the provider has charged."`
 	Refused  config.Units `json:"refused" doc:"The cost of requests refused because a quota window was exhausted or blocked. For a provider without a plan, the number of all requests that the proxy refused."`

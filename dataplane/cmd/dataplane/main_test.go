@@ -134,7 +134,7 @@ providers:
 		{"an unknown flag", []string{"--lisden", ":1"}, 2, nil, []string{"-lisden"}},
 		{"a wrong value", []string{"--drain-delay", "soon"}, 2, nil, []string{"drain-delay"}},
 		{"a stray argument", []string{"start"}, 2, nil, []string{"argument 1 is unexpected"}},
-		{"a good check", []string{"--check", "--config", good}, 0, []string{"configuration ok", "rate_limit.global: there is no limit", "rate_limit.per_provider.up: there is no limit"}, nil},
+		{"a good check", []string{"--check", "--config", good}, 0, []string{"configuration ok", "rate_limit.global: no rate limit is set", "rate_limit.per_provider.up: no rate limit is set"}, nil},
 		{"a bad check", []string{"--check", "--config", bad}, 1, append([]string{"configuration refused"}, badPlaces...), nil},
 		{"a check of the presets", []string{"--check"}, 0, []string{"configuration ok", "ZERION_API_KEY is not set", "COINGECKO_API_KEY is not set", "ALCHEMY_API_KEY is not set"}, nil},
 		{"a check of plans", []string{"--check", "--config", planned}, 0, []string{"configuration ok", "plan alchemy-free: 3,000 CU in 10 s, 30,000,000 CU a month from the 15th 00:00 UTC; eth_call costs 26", "accounts.main.keys[0].value_env: the referenced environment variable is not set"}, nil},

@@ -67,7 +67,7 @@ const maxShown = 1 << 20
 
 func show(path string, w io.Writer) error {
 	if info, err := os.Stat(path); err == nil && (!info.Mode().IsRegular() || info.Size() > maxShown) {
-		return fmt.Errorf("%s is not a regular file of at most 1 MiB", path)
+		return fmt.Errorf("%s must be a regular file no larger than 1 MiB", path)
 	}
 	text, err := os.ReadFile(path)
 	if err == nil {

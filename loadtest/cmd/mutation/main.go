@@ -65,7 +65,7 @@ func run(ctx context.Context, match string, verbose bool) error {
 	}
 	fmt.Printf("%d rules, %d not guarded\n", rules, bad)
 	if bad > 0 {
-		return fmt.Errorf("%d mutations were not caught by any test", bad)
+		return fmt.Errorf("%d mutations survived or could not be run", bad)
 	}
 	return nil
 }

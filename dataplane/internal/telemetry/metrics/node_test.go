@@ -100,7 +100,7 @@ func TestEveryFamilyOfTheContractIsDescribedAndWritten(t *testing.T) {
 func TestTableAndExpositionAgree(t *testing.T) {
 	written := scrape(t, busy()).kinds
 	for _, f := range families {
-		if written[f.name] == "" && !strings.Contains(f.help, "Linux with control groups") {
+		if written[f.name] == "" && !strings.Contains(f.help, "Requires Linux cgroups") {
 			t.Errorf("%s is described but never written", f.name)
 		}
 		if f.help == "" || strings.ContainsAny(f.help, "\\\n") {

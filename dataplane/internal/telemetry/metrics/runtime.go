@@ -13,7 +13,7 @@ var runtimeFamilies = []family{
 	{"go_gomaxprocs", "gauge", "Threads that may run Go code at once."},
 	{"go_goroutines", "gauge", "Number of goroutines."},
 	{"go_info", "gauge", "Always 1; the version of Go is a label."},
-	{"go_info_ext", "gauge", "Always 1; compiler and platform are labels."},
+	{"go_info_ext", "gauge", "Go compiler and platform information, as labels; always 1."},
 	{"go_memlimit_bytes", "gauge", "Soft memory limit of the Go runtime (GOMEMLIMIT)."},
 	{"go_memstats_alloc_bytes", "gauge", "Bytes of allocated heap objects."},
 	{"go_memstats_alloc_bytes_total", "counter", "Bytes allocated for heap objects, freed ones included."},

@@ -45,7 +45,7 @@ func headerLine(entry string) (string, error) {
 	}
 	switch strings.ToLower(name) {
 	case "host", "connection", "content-type", "content-length", "content-encoding", "transfer-encoding":
-		return "", errors.New("the exporter sets this header itself; remove it")
+		return "", errors.New("this header is reserved for the exporter; remove it")
 	}
 	value, err := url.PathUnescape(strings.TrimSpace(encoded))
 	if err != nil {

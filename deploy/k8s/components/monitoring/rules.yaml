@@ -89,7 +89,7 @@ spec:
           for: 10m
           labels: {severity: warning}
           annotations:
-            summary: "A caller has exceeded its budget for {{ $labels.provider }} and is being rate limited"
+            summary: "A caller has reached its budget for {{ $labels.provider }} and is being rate limited"
             runbook: monitoring/runbooks/BudgetSpent.md
         - alert: RequestsRejected
           expr: |
@@ -195,7 +195,7 @@ spec:
           for: 1m
           labels: {severity: warning}
           annotations:
-            summary: '{{ with $labels.instance }}{{ . }}{{ else }}A NATS server{{ end }} is down; the cluster still has a leader'
+            summary: '{{ with $labels.instance }}{{ . }}{{ else }}A NATS server{{ end }} is down or unreachable; the cluster still has a leader'
             runbook: monitoring/runbooks/ControllerLost.md
         - alert: NoQuorum
           expr: max by (job) (api_proxy_control_store_writable) == 0
