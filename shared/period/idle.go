@@ -77,6 +77,6 @@ func (l *Ledger) Unpromised(now time.Time) quota.IdlePeriod {
 		Next:    max(l.params.Limit-promised.withheldNext, 0),
 		Hold:    l.promiseHold(),
 	})
-	terms.Step = min(l.batch(), mostPiece)
+	terms.Step = min(l.batch(1), mostPiece)
 	return quota.IdlePeriod{Terms: *terms, Number: l.period.Number, End: l.period.End.UnixNano()}
 }

@@ -176,7 +176,7 @@ func (l *Ledger) promiseHold() int64 {
 // reserve at a time, and the numbers that advance will give to the coming periods.
 func (l *Ledger) terms(p quota.Promise) *quota.PromiseTerms {
 	t := &quota.PromiseTerms{Promise: p, Limit: l.params.Limit}
-	t.Step = min(l.batch()/int64(max(l.standby.liveShares, 1))/unit*unit, mostPiece)
+	t.Step = min(l.batch(1)/int64(max(l.standby.liveShares, 1))/unit*unit, mostPiece)
 	if p.Next == 0 {
 		return t
 	}

@@ -27,21 +27,22 @@ const (
 // reserve is how much is reserved and unspent, beside the stocks and what requests wait for.
 func (l *Ledger) reserve() int64 {
 	if !l.hasStock() { // Without stock, each rare request would wait for a write.
-		return l.batch()
+		return l.batch(max(l.users, 1))
 	}
 	room := max(l.params.Limit/ahead-l.allStocks(), 0) / unit * unit
 	return min(l.forRecentUse(0), room)
 }
 
-// batch is a reserve that does not shrink to nothing while the window is idle.
-func (l *Ledger) batch() int64 {
+// batch is a reserve that does not shrink to nothing while the window is idle. It grows with the
+// nodes that share it, or each one's piece would be too small to hand out.
+func (l *Ledger) batch(nodes int) int64 {
 	if l.params.Estimated {
 		return l.forRecentUse(0)
 	}
 	if l.olderUsers > 0 { // They may have no standby share, so what they hold must outlast a change of leader.
 		return l.forRecentUse(l.params.Limit)
 	}
-	return l.forRecentUse(batchRequests * l.usual())
+	return l.forRecentUse(int64(nodes) * batchRequests * l.usual())
 }
 
 // forRecentUse is in whole units, because a lost fraction would cost a small window a whole request.

@@ -56,3 +56,34 @@ providers: {api: {upstream: %q, plan: p, max_wait: 20s, auth: {type: none}}}`
 		})
 	}
 }
+
+// An active caller's budget rests at the nodes, however many of them share its requests.
+func TestBudgetsAreDecidedLocally(t *testing.T) {
+	const (
+		document = `
+providers: {api: {upstream: %q, cache_mode: "off", auth: {type: none}}}
+callers: {anonymous: {budgets: {api: {month: {limit: 5M, per: month}}}}}`
+		requests = 100
+	)
+	for _, nodes := range []int{3, 10} {
+		e2e.RunVirtual(t, fmt.Sprint(nodes, " nodes"), func(t *testing.T) {
+			provider := e2e.NewServer(t, http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
+			c := e2e.Start(t, nodes, fmt.Sprintf(document, provider.URL), e2e.Controlled)
+			time.Sleep(6 * time.Second) // virtual
+			for i := range requests {
+				a := c.Client.Get(c.URL(i%nodes) + "/api/")
+				if a.Status != http.StatusOK {
+					t.Fatalf("request %d: %d %s", i+1, a.Status, a.Body)
+				}
+				time.Sleep(200 * time.Millisecond) // virtual
+			}
+			for i := range nodes {
+				series := e2e.Series(t, c.Client.Get(c.URL(i)+"/metrics").Body)
+				waits := series[`api_proxy_leader_waits_total{provider="api"}`]
+				if waits != 1 {
+					t.Errorf("%v requests at node %d waited for the leader, want only the first", waits, i)
+				}
+			}
+		})
+	}
+}
