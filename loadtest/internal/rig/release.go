@@ -15,6 +15,7 @@ var Releases = []string{
 	"8555a26",
 	"f43711ad",
 	"10831ba7",
+	"cf7b2108",
 }
 
 // ErrNoHistory means that git cannot provide a commit.
