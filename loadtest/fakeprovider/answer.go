@@ -27,6 +27,10 @@ type answer struct {
 	bill     bill
 	tier     string // of the provider, see Subscribe
 	now      func() int64
+
+	// These are nil unless the provider follows a timeline.
+	timed        *timedRequest
+	beforeHeader func(status int)
 }
 
 func (a *answer) Unwrap() http.ResponseWriter { return a.ResponseWriter }
@@ -35,6 +39,9 @@ func (a *answer) WriteHeader(status int) {
 	if !a.begun && status >= 200 {
 		a.begun = true
 		a.bill.settleAll(a.Header(), status, a.now())
+		if a.beforeHeader != nil {
+			a.beforeHeader(status)
+		}
 		a.book.answered(a.seq, status)
 	}
 	a.ResponseWriter.WriteHeader(status)

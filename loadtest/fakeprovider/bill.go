@@ -26,9 +26,10 @@ type bill struct {
 }
 
 type item struct {
-	costs  meter.Costs // by the list
-	ticket meter.Ticket
-	full   *spent // the window that refuses it
+	costs   meter.Costs // by the list
+	charged meter.Costs // once it is settled
+	ticket  meter.Ticket
+	full    *spent // the window that refuses it
 }
 
 // charge counts a request with that key, if its account has a plan. It reports false if
@@ -64,6 +65,7 @@ func (s *Server) charge(a *answer, r *http.Request, t target, key string, admitt
 	a.bill = b
 	if full := b.refused(); full != nil {
 		drain(r)
+		chargeThrottled(a, t.provider, *full)
 		tooMany(a, t.provider, *full)
 		return false
 	}
@@ -156,7 +158,8 @@ func (b *bill) cancel() {
 
 func (b *bill) settle(i *item, status int) {
 	if i.full == nil {
-		b.meter.Settle(&i.ticket, b.tariff.charged(i.costs, status))
+		i.charged = b.tariff.charged(i.costs, status)
+		b.meter.Settle(&i.ticket, i.charged)
 	}
 }
 

@@ -3,7 +3,8 @@
 // shapes of Zerion, CoinGecko, Alchemy and Etherscan, checks that the right
 // credential came in the right place and nowhere else, fails on request, and
 // remembers the arrival time of every request. With a [Contract] it also counts
-// units and refuses what a plan does not pay for.
+// units and refuses what a plan does not pay for. With [Server.Follow] its data
+// moves, and it fails by target and time.
 //
 // It is built on net/http on purpose. The proxy under test uses another HTTP
 // implementation, so a misreading of the protocol cannot hide on both sides.
@@ -197,6 +198,7 @@ func (s *Server) serve(w http.ResponseWriter, r *http.Request) {
 	a.tier = s.accounts.Load().tiers[t.provider]
 	tierHeaders(a.Header(), t.provider, a.tier)
 	switch {
+	case authorized && s.joinTimeline(a, r, t):
 	case authorized && !s.charge(a, r, t, key, admitted), s.inflict(a, r, t):
 	default:
 		s.respond(a, r, t, authorized)
@@ -211,6 +213,9 @@ func (s *Server) respond(a *answer, r *http.Request, t target, authorized bool) 
 	switch {
 	case authorized && t.path == "/echo":
 		echo(a, r)
+		return
+	case a.timed != nil:
+		a.timed.serve(a, r, t)
 		return
 	case authorized && t.isRPC() && r.Method == http.MethodPost:
 		serveRPC(a, r)

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"apiproxy.internal/loadtest/fakeprovider/meter"
+	"apiproxy.internal/loadtest/internal/timeline"
 	"apiproxy.internal/shared/config"
 )
 
@@ -15,6 +16,7 @@ type account struct {
 	name    string // as the cluster names it: PROVIDER/ACCOUNT
 	tariff  *tariff
 	meter   *meter.Account
+	windows []meter.Window
 	refuses bool // what there is no room for; else it only counts
 }
 
@@ -35,7 +37,8 @@ type accounts struct {
 	all  []*account
 	keys map[secret]holder
 
-	tiers [numProviders]string // see Subscribe
+	tiers     [numProviders]string             // see Subscribe
+	timelines [numProviders]*timeline.Timeline // see Follow
 }
 
 // Enforce makes the providers count units by the plans of a document, for the accounts
@@ -118,6 +121,7 @@ func newAccount(r config.ResolvedAccount, refuse bool) *account {
 		windows, names = append(windows, own), append(names, w.Of)
 	}
 	a.tariff, a.meter = newTariff(r.Rules, names), meter.New(windows)
+	a.windows = windows
 	return a
 }
 

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"apiproxy.internal/loadtest/fakeprovider/meter"
 	"apiproxy.internal/shared/config"
 )
 
@@ -60,6 +61,19 @@ func tierHeaders(h http.Header, p Provider, tier string) {
 	h.Set("Set-Cookie", "__cf_bm=bot; path=/; HttpOnly; Secure; SameSite=None")
 	if p == Zerion {
 		h.Set("Ratelimit-Org-Tier", tier)
+	}
+}
+
+// chargeThrottled takes one request of the day for one that Zerion throttles on a demo key, as
+// its users report.
+func chargeThrottled(a *answer, p Provider, full spent) {
+	if p != Zerion || a.tier != "demo" || full.long {
+		return
+	}
+	var costs meter.Costs
+	costs[slices.Index(a.bill.tariff.windows, "day")] = config.Unit
+	if _, refused := a.bill.meter.Take(a.now(), 0, a.bill.key, costs, true); refused < 0 {
+		a.bill.items[0].charged = costs
 	}
 }
 

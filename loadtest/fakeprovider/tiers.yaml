@@ -36,6 +36,10 @@ plans:
       - {rpc: eth_gasPrice, cost: 20}
       - {rpc: eth_getBalance, cost: 20}
       - {rpc: eth_getBlockByNumber, cost: 20}
+      - {rpc: eth_getBlockByHash, cost: 20}
+      - {rpc: eth_getTransactionByHash, cost: 20}
+      - {rpc: eth_getTransactionReceipt, cost: 20}
+      - {rpc: alchemy_getAssetTransfers, cost: 120}
       - {rpc: eth_call, cost: 26}
       - {rpc: eth_getLogs, cost: 60}
       - {rpc: eth_getBlockReceipts, cost: 20, throughput: 500}
