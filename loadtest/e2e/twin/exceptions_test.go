@@ -1,0 +1,102 @@
+package twin
+
+import (
+	"net/http"
+	"slices"
+	"strings"
+	"time"
+)
+
+// exception is a fault that the product still has. It must be as narrow as its cause, so that it
+// hides no other fault. The correction deletes it.
+type exception struct {
+	cause    string
+	findings []string // They are prefixes of the names that it can explain.
+	applies  func(j *judge, f finding) bool
+}
+
+var exceptions = []exception{
+	// The ledger:
+	{
+		cause:    "the provider's count does not take back failures that it did not charge",
+		findings: []string{"withheld", "status/overcounts"},
+		applies: func(j *judge, f finding) bool {
+			old, _ := j.freeFailures()
+			return f.units <= old
+		},
+	},
+	{
+		cause:    "the provider's count does not free the units that a killed node held",
+		findings: []string{"withheld"},
+		applies:  func(j *judge, f finding) bool { return j.statesCount() && j.wasDown(0, f.attempt.sent) },
+	},
+
+	// The cache:
+	{
+		cause:    "a refresh does not end the stored copies of its page",
+		findings: []string{"backwards/"},
+		applies:  func(_ *judge, f finding) bool { return f.previous != nil && f.previous.op.isRefresh() },
+	},
+	{
+		cause:    "a node serves its paced copy although another node has a newer one",
+		findings: []string{"backwards/paced"},
+		applies:  func(_ *judge, f finding) bool { return f.previous.node != f.attempt.node },
+	},
+	{
+		cause:    "the status does not notice that pacing cannot reach requests that bypass the cache",
+		findings: []string{"status/day-will-not-last"},
+		applies: func(j *judge, f finding) bool {
+			all, _ := j.ended(f.at-10*time.Minute, f.at)
+			return slices.ContainsFunc(all, func(a *attempt) bool { return a.op.noCache || a.op.isRefresh() })
+		},
+	},
+
+	// The status:
+	{
+		cause:    "a served request clears the errors before it",
+		findings: []string{"status/forgets-errors"},
+		applies: func(j *judge, f finding) bool {
+			_, errors := j.ended(f.at-recentSpan, f.at)
+			return j.servedAfter(errors, f.at)
+		},
+	},
+	{
+		cause:    "a cache hit or a degraded response clears the provider's failures",
+		findings: []string{"status/hides-outage"},
+		applies: func(j *judge, f finding) bool {
+			_, errors := j.ended(0, f.at)
+			return j.servedAfter(errors, f.at)
+		},
+	},
+	{
+		cause:    "a period is not called spent while units of a killed node are unaccounted",
+		findings: []string{"status/not-spent"},
+		applies:  func(j *judge, f finding) bool { return j.wasDown(0, f.at) },
+	},
+}
+
+// servedAfter reports that a caller got a 200 by some time, and that at most two errors followed it.
+func (j *judge) servedAfter(errors []*attempt, by time.Duration) bool {
+	all, _ := j.ended(0, by)
+	return slices.ContainsFunc(all, func(a *attempt) bool {
+		later := 0
+		for _, e := range errors {
+			if e.end > a.end && e.end <= by-reportDelay {
+				later++
+			}
+		}
+		return a.status == http.StatusOK && later <= 2
+	})
+}
+
+func (j *judge) markExceptions() {
+	for i, f := range j.findings {
+		for _, e := range slices.Concat(exceptions, pendingExceptions) {
+			named := slices.ContainsFunc(e.findings, func(prefix string) bool { return strings.HasPrefix(f.name, prefix) })
+			if named && e.applies(j, f) {
+				j.findings[i].exception = e.cause
+				break
+			}
+		}
+	}
+}

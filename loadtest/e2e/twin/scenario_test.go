@@ -1,0 +1,143 @@
+package twin
+
+import (
+	"cmp"
+	"fmt"
+	"math/rand/v2"
+	"net/http"
+	"slices"
+	"time"
+
+	"apiproxy.internal/loadtest/fakeprovider"
+	"apiproxy.internal/loadtest/internal/timeline"
+)
+
+// plan is a preset of the proxy. The fake provider has a tier of the same name, with its own figures.
+type plan struct {
+	preset   string
+	provider fakeprovider.Provider
+	// backfillGap is a pause between requests that keeps them within the short window.
+	backfillGap time.Duration
+}
+
+var (
+	coinGecko  = plan{"coingecko-demo", fakeprovider.CoinGecko, 750 * ms}
+	zerion     = plan{"zerion-developer", fakeprovider.Zerion, 125 * ms}
+	zerionDemo = plan{"zerion-demo", fakeprovider.Zerion, 0}
+	alchemy    = plan{"alchemy-free", fakeprovider.Alchemy, 0}
+)
+
+// statesCount reports whether responses say how much of the long window is left.
+func (p plan) statesCount() bool { return p.provider == fakeprovider.Zerion }
+
+// scenario is fixed before either run. Its times count from the start of the traffic.
+type scenario struct {
+	plan
+	seed       int
+	begin      time.Duration // The clients start then, after a backfill.
+	length     time.Duration
+	tempo      time.Duration // Habits and troubles are so many times slower, to outlast long lifetimes.
+	latency    time.Duration
+	blockTime  time.Duration
+	warmEdge   bool // Other customers keep short lists in the provider's edge cache.
+	paced      bool
+	left       int           // If set, another program has left only so much of the long window.
+	killAt     time.Duration // If set, a standalone node is killed soon afterwards.
+	habits     []string
+	operations []*operation
+	troubles   []timeline.Trouble
+	neighbours []neighbour
+}
+
+// neighbour is another program that takes a share of the short window once in each of its lengths.
+type neighbour struct {
+	From, To time.Duration
+	Share    float64
+}
+
+func (s *scenario) String() string {
+	return fmt.Sprintf("%v, %d operations in %v, latency %v, blocks %v, warm edge %v, paced %v, left %d, kill %v, troubles %v, neighbours %v",
+		s.habits, len(s.operations), s.length.Round(time.Second), s.latency, s.blockTime, s.warmEdge, s.paced, s.left,
+		s.killAt.Round(ms), s.troubles, s.neighbours)
+}
+
+type random struct{ *rand.Rand }
+
+func (r random) oneIn(n int) bool { return r.IntN(n) == 0 }
+
+func (r random) upTo(most time.Duration) time.Duration { return time.Duration(r.Int64N(int64(most))) }
+
+// popular prefers low numbers, so that clients overlap.
+func (r random) popular(n int) int { return r.IntN(1 + r.IntN(n)) }
+
+func pick[T any](r random, choices ...T) T { return choices[r.IntN(len(choices))] }
+
+func drawScenario(seed int) *scenario {
+	r := random{rand.New(rand.NewPCG(uint64(seed), 1))}
+	s := &scenario{seed: seed, tempo: 1}
+	s.plan = pick(r, coinGecko, coinGecko, coinGecko, zerion, zerion, zerionDemo, alchemy, alchemy, alchemy, alchemy)
+	s.latency = pick(r, 40*ms, 150*ms, 400*ms)
+	s.length = 3*time.Minute + r.upTo(3*time.Minute)
+	if s.plan == alchemy {
+		s.blockTime = pick(r, 250*ms, 2*time.Second, 12*time.Second)
+		s.length /= 3
+	} else {
+		s.warmEdge = s.plan == coinGecko && r.oneIn(2)
+		s.tempo = pick[time.Duration](r, 1, 1, 1, 1, 10)
+		s.length *= s.tempo
+		s.paced = s.backfillGap > 0 && r.oneIn(4)
+	}
+	if s.paced {
+		s.begin = s.addBackfill()
+		s.length += s.begin
+	} else if s.statesCount() && r.oneIn(3) {
+		s.left = 10 + r.IntN(60)
+	}
+	backfill := len(s.operations)
+	for range 1 + r.IntN(4) {
+		s.addClient(r)
+	}
+	for range pick(r, 0, 1, 1, 2) {
+		s.addTrouble(r, pick(r, s.operations[backfill:]...))
+	}
+	if r.oneIn(8) || s.left > 0 && r.oneIn(2) {
+		s.killAt = s.begin + r.upTo(s.length-s.begin)
+	}
+	slices.SortStableFunc(s.operations, func(a, b *operation) int { return cmp.Compare(a.at, b.at) })
+	for i, op := range s.operations {
+		op.id = i
+	}
+	return s
+}
+
+// addTrouble aims at something that the application requests.
+func (s *scenario) addTrouble(r random, victim *operation) {
+	subject := pick(r, victim.parts...).Subject
+	byTarget := timeline.Trouble{Target: subject.Target}
+	byRoute := timeline.Trouble{Route: subject.Route}
+	kind := pick(r, "outage", "failing", "failing", "slow", "neighbour")
+	from := max(victim.at-r.upTo(10*time.Second), 0)
+	to := victim.at + pick(r, 2*time.Second, 20*time.Second, 90*time.Second)*s.tempo
+	var t timeline.Trouble
+	switch kind {
+	case "outage":
+		t.Status = pick(r, 500, 502, 503)
+	case "failing":
+		t = pick(r, byTarget, byTarget, byRoute)
+		t.Status = pick(r, 500, 503, 504)
+		t.Plain = r.oneIn(2)
+		// Zerion limits some routes to a part of the plan.
+		if s.provider == fakeprovider.Zerion && t.Route != "" && r.oneIn(2) {
+			t.Status = http.StatusTooManyRequests
+			t.Plain = false
+		}
+	case "slow":
+		t = pick(r, byTarget, byRoute)
+		t.Delay = pick(r, 3*time.Second, 7*time.Second)
+	case "neighbour":
+		s.neighbours = append(s.neighbours, neighbour{from, to, pick(r, 0.1, 0.5, 1)})
+		return
+	}
+	t.From, t.To = from, to
+	s.troubles = append(s.troubles, t)
+}

@@ -1,0 +1,200 @@
+package twin
+
+import (
+	"net/http"
+	"slices"
+	"time"
+
+	"apiproxy.internal/loadtest/internal/timeline"
+)
+
+// checkLost demands that each part which the direct run got is served through the proxy too. An
+// outdated degraded result does not count. The excuses are a failing provider, a spent day or
+// month, and a limit or timeout in a crowded span in which the provider was not left idle.
+func (j *judge) checkLost(i int) {
+	a, twin := j.last(i), j.direct.last(i)
+	k := j.firstLostPart(a, twin)
+	if k < 0 || j.wasFailing(a.op, a.op.at, a.end) || a.isRefusedUntilReset() {
+		return
+	}
+	if a.wasLimited(k) && (j.isSpentFor(a.op) || j.wasCrowded(a.op.at, a.end) && !j.wasIdle(a)) {
+		return
+	}
+	j.add(finding{name: "lost/" + a.result(k), attempt: a}, "directly it was %v", twin)
+}
+
+func (j *judge) firstLostPart(a, twin *attempt) int {
+	for k := range a.parts {
+		outdated := a.isDegraded() && j.isOld(a, k)
+		if twin.parts[k].served && (!a.parts[k].served || outdated) {
+			return k
+		}
+	}
+	return -1
+}
+
+// wasLimited reports that a limit or the caller's timeout ended part k.
+func (a *attempt) wasLimited(k int) bool {
+	const throttled = http.StatusTooManyRequests
+	return a.status == throttled || a.status == 0 || a.parts[k].code == throttled || a.result(k) == "degraded-quota"
+}
+
+// isSpentFor reports that the long window has no room at the end of the run, or that the proxy has
+// said so, which checkWithheld judges.
+func (j *judge) isSpentFor(op *operation) bool {
+	return j.line.Room().Long < j.fullPrice(op).Long || len(j.attemptsWhere((*attempt).isRefusedUntilReset)) > 0
+}
+
+// wasIdle reports that the provider had room for the attempt, plus a tenth of the window, all through
+// the next window and wait. So sending it would have cost no other request its turn. A node that was
+// killed rightly starts with an empty bucket, and stays behind the provider's while demand is high.
+func (j *judge) wasIdle(a *attempt) bool {
+	need := j.fullPrice(a.op).Short + j.line.Limit().Short/10
+	until := a.end + j.shortWindow() + maxWait
+	if a.room.Short < need || j.hadNeighbour(a.sent, until) || j.wasDown(0, a.sent) {
+		return false
+	}
+	return !slices.ContainsFunc(j.charges, func(c timeline.Charge) bool { return c.At >= a.sent && c.At < until && c.Room.Short < need })
+}
+
+// checkLargeBatch demands that a batch beyond the short window gets as many units as it does
+// directly, less one call. Such a batch crowds its own span, so checkLost would excuse any loss.
+// It applies if other demand is below a tenth of the window, which is then tolerated too.
+func (j *judge) checkLargeBatch(i int) {
+	a, twin := j.last(i), j.direct.last(i)
+	price, limit := j.fullPrice(a.op).Short, j.line.Limit().Short
+	if price <= limit || a.status == 0 || j.wasFailing(a.op, a.op.at, a.end) || j.hadNeighbour(a.op.at, a.end) || j.wasDown(0, a.end) {
+		return
+	}
+	others := j.demand(a.op.at, a.end) - price*len(j.attempts[i])
+	oneCall := 0
+	for _, p := range a.op.parts {
+		oneCall = max(oneCall, j.listPrice(p).Short)
+	}
+	if others <= limit/10 && j.servedPrice(a) < j.servedPrice(twin)-oneCall-others {
+		j.add(finding{name: "lost/large-batch", attempt: a}, "directly it was %v", twin)
+	}
+}
+
+// checkFewer demands 90 % of the units that the direct run got of the short window, less half a
+// window or five requests. It counts the operations that met no failure.
+func (j *judge) checkFewer() {
+	var served, direct int
+	for i, op := range j.operations {
+		a, twin := j.last(i), j.direct.last(i)
+		end := max(a.end, twin.end)
+		judgedAsLost := !slices.Contains([]int{0, http.StatusOK, http.StatusTooManyRequests}, a.status)
+		if !judgedAsLost && !j.wasDown(op.at, end) && !j.wasFailing(op, op.at, end) {
+			served += j.servedPrice(a)
+			direct += j.servedPrice(twin)
+		}
+	}
+	if served < direct*9/10-max(j.line.Limit().Short/2, 5) && j.line.Room().Long > 0 {
+		j.add(finding{name: "fewer"}, "%d units of the short window were served instead of %d", served, direct)
+	}
+}
+
+// checkWithheld demands that nothing is refused until the reset if the provider has room for it
+// when the run ends. Room at an earlier time may belong to queued requests. Failures that the
+// provider's last count could not settle are excused.
+func (j *judge) checkWithheld() {
+	_, unsettled := j.freeFailures()
+	room := j.line.Room().Long - unsettled
+	for i, op := range j.operations {
+		if a := j.last(i); a.isRefusedUntilReset() && room >= j.fullPrice(op).Long {
+			j.add(finding{name: "withheld", attempt: a, units: room}, "%d are left at the end", room)
+		}
+	}
+}
+
+// checkSlower demands that an operation which both runs got completely takes at most its twin's
+// time, one more round trip and 250 ms. In a crowded span it may also wait for max_wait.
+func (j *judge) checkSlower(i int) {
+	a, twin := j.last(i), j.direct.last(i)
+	op := a.op
+	if !a.isComplete() || !twin.isComplete() || j.wasFailing(op, op.at, a.end) {
+		return
+	}
+	took := a.end - op.at
+	allowed := max(twin.end-op.at, j.providerTime(op, op.at, a.end)) + j.latency + 250*ms
+	if took <= allowed {
+		return
+	}
+	retried := len(j.attempts[i]) > 1
+	kind := "calm"
+	if j.wasCrowded(op.at, a.end) {
+		// The pauses of a client that retries in a crowd are chance.
+		if retried || took <= allowed+maxWait {
+			return
+		}
+		kind = "crowded"
+	} else if retried {
+		kind = "after-" + j.attempts[i][0].result(0)
+	}
+	j.add(finding{name: "slower/" + kind, attempt: a}, "directly it was %v", twin)
+}
+
+// checkRepeats demands that a read which the provider has throttled is sent again, alone or in a
+// batch, if max_wait has room for the provider's pause and for the units.
+func (j *judge) checkRepeats() {
+	const pause = 2 * time.Second
+	if j.plan != alchemy {
+		return // The windows of the others do not refill steadily.
+	}
+	for i, op := range j.operations {
+		a := j.last(i)
+		charges := j.chargesOf(a)
+		firstThrottled := slices.IndexFunc(charges, func(c timeline.Charge) bool { return c.Throttled > 0 })
+		if op.isWrite() || firstThrottled < 0 || firstThrottled < len(charges)-1 || j.wasFailing(op, a.sent, a.end) {
+			continue
+		}
+		refused := j.price(op, func(k int) bool {
+			return a.status == http.StatusTooManyRequests || a.parts[k].code == http.StatusTooManyRequests
+		})
+		refill := j.shortWindow() * time.Duration(refused.Short) / time.Duration(j.line.Limit().Short)
+		if refused.Short > 0 && a.end-a.sent+pause+refill < maxWait {
+			j.add(finding{name: "promise/throttled-call-not-repeated", attempt: a}, "its calls needed %v", refill.Round(ms))
+		}
+	}
+}
+
+// checkCopies demands that a page which a node has served stands in there for a failing provider,
+// for one cache_ttl beyond its lifetime, and with pacing until max_age.
+func (j *judge) checkCopies() {
+	const margin = 2 * time.Second // The header Age has whole seconds.
+	type place struct {
+		node int
+		page string
+	}
+	copies := map[place]*attempt{}
+	for i, op := range j.operations {
+		a := j.last(i)
+		where := place{a.node, op.parts[0].Target}
+		stored := copies[where]
+		switch {
+		case op.isRPC():
+		case op.isRefresh():
+			for node := range j.urls {
+				delete(copies, place{node, where.page})
+			}
+		case a.isComplete() && !a.isDegraded():
+			copies[where] = a
+		case a.status >= 500 && stored != nil && stored.end < op.at && !j.wasDown(stored.oldestStamp(), a.end):
+			keptFor := j.ordinaryLifetime(op) + cacheTTL
+			if j.paced {
+				keptFor = max(keptFor, maxAge)
+			}
+			if age := a.end - stored.oldestStamp(); age < keptFor-margin {
+				j.add(finding{name: "promise/no-copy-stands-in", attempt: a, previous: stored}, "the copy was %v old", age.Round(ms))
+			}
+		}
+	}
+}
+
+func (a *attempt) oldestStamp() time.Duration {
+	oldest := a.end
+	for _, o := range a.parts {
+		oldest = min(oldest, o.stamp)
+	}
+	return oldest
+}
