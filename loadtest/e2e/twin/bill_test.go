@@ -1,10 +1,13 @@
 package twin
 
 import (
+	"cmp"
 	"net/http"
 	"slices"
+	"strings"
 	"time"
 
+	"apiproxy.internal/loadtest/fakeprovider/market"
 	"apiproxy.internal/loadtest/internal/timeline"
 )
 
@@ -40,6 +43,34 @@ func (j *judge) checkPrices() {
 			case cost > 0 && a.status > http.StatusOK:
 				j.add(finding{name: "price/paid-and-refused", attempt: a}, "it cost %d", cost)
 			}
+		}
+	}
+}
+
+// checkRetries demands that a node does not retry a page or a call that has failed all its attempts
+// there, until it has succeeded. Batches and lists are left out, because they can take several requests.
+func (j *judge) checkRetries() {
+	type place struct {
+		node           int
+		target, params string
+	}
+	attempts := j.attemptsWhere(func(a *attempt) bool { return len(a.parts) == 1 && !strings.HasPrefix(a.op.target, market.PricePath) })
+	slices.SortStableFunc(attempts, func(a, b *attempt) int { return cmp.Compare(a.end, b.end) })
+	failedLast := map[place]*attempt{}
+	for _, a := range attempts {
+		charges := j.chargesOf(a)
+		if len(charges) == 0 {
+			continue
+		}
+		where := place{a.node, a.op.target, a.op.parts[0].Target}
+		previous := failedLast[where]
+		if previous != nil && previous.end < a.sent && len(charges) > 1 && charges[0].Failed() && !j.wasDown(previous.sent, a.sent) {
+			j.add(finding{name: "price/broken-target-retried", attempt: a, previous: previous}, "it was sent %d times", len(charges))
+		}
+		if !charges[len(charges)-1].Failed() {
+			delete(failedLast, where)
+		} else if a.status != 0 {
+			failedLast[where] = a
 		}
 	}
 }

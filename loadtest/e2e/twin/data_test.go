@@ -3,6 +3,8 @@ package twin
 import (
 	"slices"
 	"time"
+
+	"apiproxy.internal/loadtest/fakeprovider/market"
 )
 
 // These rules need no twin: a direct call is never old, and never goes backwards.
@@ -42,6 +44,10 @@ func (j *judge) ordinaryLifetime(op *operation) time.Duration {
 // outlived reports that part k was older than a lifetime plus a round trip when it was requested.
 // A page gets 6 s more, in which it is served while it is refreshed.
 func (j *judge) outlived(a *attempt, k int, lifetime time.Duration) bool {
+	if j.warmEdge && lifetime > cacheTTL {
+		// A configured lifetime begins at the proxy, after the data has aged at the provider's edge.
+		lifetime += market.Demo.Prices
+	}
 	roundTrip := j.latency
 	if !a.op.isRPC() {
 		roundTrip = 6*time.Second + j.providerTime(a.op, a.sent-2*cacheTTL, a.sent)

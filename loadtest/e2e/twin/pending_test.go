@@ -15,7 +15,7 @@ var pendingExceptions = []exception{
 	},
 	{
 		cause:    "failures of one route open the breaker, which then stays open for 30 s, and a broken page is retried",
-		findings: []string{"lost/503-circuit_breaker", "lost/degraded-circuit_breaker", "slower/after-503-circuit_breaker", "bill/retries"},
+		findings: []string{"lost/503-circuit_breaker", "lost/degraded-circuit_breaker", "slower/after-503-circuit_breaker", "bill/retries", "price/broken-target-retried"},
 		applies: func(j *judge, _ finding) bool {
 			return slices.ContainsFunc(j.troubles, func(t timeline.Trouble) bool { return t.Status >= 500 })
 		},

@@ -47,6 +47,7 @@ type scenario struct {
 	operations []*operation
 	troubles   []timeline.Trouble
 	neighbours []neighbour
+	setting    string // It is appended to the configuration, which ends with the provider.
 }
 
 // neighbour is another program that takes a share of the short window once in each of its lengths.

@@ -1,0 +1,53 @@
+package twin
+
+import (
+	"slices"
+	"testing"
+	"time"
+
+	"apiproxy.internal/loadtest/internal/timeline"
+)
+
+// A setting that makes the proxy worse than the manual says must cause a finding, and the same
+// traffic without the setting must not.
+func TestJudgeFindsBadSettings(t *testing.T) {
+	samePage := func(int) operation { return wallet(0, "portfolio") }
+	newPages := func(n int) operation { return wallet(n, "portfolio") }
+	outage := []timeline.Trouble{{From: 20 * time.Second, To: 30 * time.Second, Status: 503}}
+	longOutage := []timeline.Trouble{{From: 50 * time.Second, To: 100 * time.Second, Status: 503}}
+	oneRequestPer := func(length string) string {
+		return "plans: {zerion-developer: {windows: {second: {limit: 1, per: " + length + "}, day: {limit: 2000, per: day}}}}"
+	}
+	for _, c := range []struct {
+		finding, setting string
+		request          func(n int) operation
+		every            time.Duration
+		troubles         []timeline.Trouble
+	}{
+		{"lost/503-circuit_breaker", "    circuit_breaker: {failure_threshold: 1, timeout: 30s}", newPages, 3 * time.Second, outage},
+		{"lost/429-rate_limit", oneRequestPer("20s"), newPages, 3 * time.Second, nil},
+		{"fewer", oneRequestPer("20s"), newPages, 3 * time.Second, nil},
+		{"slower/calm", oneRequestPer("3100ms"), newPages, 3 * time.Second, nil},
+		{"old/hit", "    cache_ttl: 10m", samePage, 7 * time.Second, nil},
+		{"promise/no-copy-stands-in", "    cache_ttl: 1s", samePage, 3 * time.Second, longOutage},
+	} {
+		t.Run(c.finding, func(t *testing.T) {
+			s := &scenario{plan: zerion, latency: 100 * ms, length: 2 * time.Minute, troubles: c.troubles}
+			for n := range int(s.length / c.every) {
+				op := c.request(n)
+				op.id, op.at, op.sdk = n, time.Duration(n)*c.every, sdks[0]
+				s.operations = append(s.operations, &op)
+			}
+			found := func() bool {
+				return slices.ContainsFunc(play(t, s, standalone, false), func(f finding) bool { return f.name == c.finding })
+			}
+			if found() {
+				t.Error("it is found with the preset alone")
+			}
+			s.setting = c.setting
+			if !found() {
+				t.Errorf("it is not found with %s", c.setting)
+			}
+		})
+	}
+}
