@@ -22,7 +22,11 @@ type Directives struct {
 	// the response says, in nanoseconds; 0 = it does not.
 	Lifetime int64
 
+	// IsCall says that the copy is the result of a JSON-RPC call, whose lifetime follows the chain.
+	IsCall bool
+
 	NoStore, NoCache, OnlyIfCached bool
+	pragmaNoCache                  bool  // it does not keep a copy from being served (§5.4)
 	maxAge, minFresh, ifError      int64 // seconds or absent
 	maxStale                       int64 // seconds or absent; maxDelta without a number
 
@@ -55,6 +59,8 @@ func ParseDirectives(method outcome.Method, fields []http1.Field) Directives {
 			w.cookie = w.cookie || http1.EqualFold(f.Name, "cookie")
 		case 'i':
 			w.precondition(f)
+		case 'p':
+			w.pragmaNoCache = w.pragmaNoCache || http1.EqualFold(f.Name, "pragma") && http1.EqualFold(f.Value, "no-cache")
 		case 'r':
 			if http1.EqualFold(f.Name, "range") {
 				w.Ranged, w.ranges = true, f.Value

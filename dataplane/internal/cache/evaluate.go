@@ -84,8 +84,9 @@ func use(m *Meta, w *Directives, j *Evaluation) Use {
 }
 
 // fallback: no directive of the answer forbids it, and the copy is fresh, or no
-// older than twice the configured freshness, or no staler than stale-if-error
-// allows (§4.2.4, RFC 5861 §4). What the request would have liked does not
+// older than twice the configured freshness, or within that freshness after its
+// last ordinary use, or no staler than stale-if-error allows
+// (§4.2.4, RFC 5861 §4). What the request would have liked does not
 // matter then: a labelled copy is better than none.
 func (r *Rules) fallback(m *Meta, w *Directives, j *Evaluation) bool {
 	if m.NoCache {
@@ -98,6 +99,9 @@ func (r *Rules) fallback(m *Meta, w *Directives, j *Evaluation) bool {
 		return false
 	}
 	if j.Kept <= 2*int64(r.TTL) {
+		return true
+	}
+	if !w.IsCall && j.Age <= r.servedAge(m, w)+int64(r.TTL) {
 		return true
 	}
 	return -j.TTL <= max(m.IfError, second*w.ifError)

@@ -562,11 +562,13 @@ func TestRFC5861_4_StaleIfError(t *testing.T) {
 		{"Cache-Control: max-age=10|Age: 100", "", 120},
 		{"Cache-Control: max-age=0", "", 120},
 		// What stale-if-error allows beyond, in the answer or the request.
-		{"Cache-Control: max-age=100, stale-if-error=50", "", 150},
+		{"Cache-Control: max-age=100, stale-if-error=70", "", 170},
 		{"Cache-Control: max-age=10, stale-if-error=50", "", 120},
 		{"Cache-Control: max-age=100", "Cache-Control: stale-if-error=200", 300},
-		// As long as it is fresh anyway.
-		{"Cache-Control: max-age=500", "", 499},
+		// The configured freshness beyond its own lifetime.
+		{"Cache-Control: max-age=500", "", 560},
+		{"Cache-Control: max-age=500|Age: 100", "", 460},
+		{"Cache-Control: max-age=100, stale-while-revalidate=50", "", 210},
 		// Whatever the request would have liked better.
 		{"", "Cache-Control: no-cache", 120},
 		{"", "Cache-Control: max-age=1, min-fresh=500", 120},
@@ -831,8 +833,8 @@ func TestWhatIsLeftAlone(t *testing.T) {
 
 func TestKeepUntil(t *testing.T) {
 	for fields, want := range map[string]int64{
-		"": 120, "Cache-Control: max-age=500": 500, "Cache-Control: max-age=500|Age: 100": 400,
-		"Cache-Control: max-age=100, stale-if-error=100": 200, "Cache-Control: max-age=100, stale-while-revalidate=50": 150,
+		"": 120, "Cache-Control: max-age=500": 560, "Cache-Control: max-age=500|Age: 100": 460,
+		"Cache-Control: max-age=100, stale-if-error=100": 200, "Cache-Control: max-age=100, stale-while-revalidate=50": 210,
 		"Cache-Control: max-age=10, must-revalidate": 10, `ETag: "a"`: 3600, `Cache-Control: no-cache|ETag: "a"`: 3600,
 	} {
 		m := stored(t, &byDefault, fields)

@@ -56,6 +56,7 @@ func (x *exchange) ask() {
 	if body := x.turn.Ask(); body != nil {
 		x.request.Body, x.bodyLength = body, int64(len(body))
 	}
+	x.auditPolls()
 }
 
 // lookUp finds what is stored for the request and what that is good for, unless the cache
@@ -69,7 +70,8 @@ func (p *Proxy) lookUp(x *exchange) (step decision.Step, takesPart bool) {
 	now := max(x.now, x.waited)
 	x.ended = p.flights.Ended()
 	t.Directives.Stretch = x.plan.Stretch(now)
-	if !x.plan.BodyIsQuestion(x.method) {
+	t.Directives.IsCall = x.plan.BodyIsQuestion(x.method)
+	if !t.Directives.IsCall {
 		t.Directives.PacedAge = x.plan.PacedAge(now)
 	}
 	t.Look(now)

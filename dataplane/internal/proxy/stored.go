@@ -13,6 +13,9 @@ import (
 // serveStored writes the stored response, or as much of it as the request wants.
 func (p *Proxy) serveStored(x *exchange, step decision.Step) {
 	t, stored := &x.turn, &x.turn.Stored
+	if step == decision.Fresh {
+		x.auditPolls()
+	}
 	t.Respond()
 	stored.Fields, stored.Body = x.compressForCaller(stored.Fields, x.absoluteLinks(stored.Body))
 	t.Status.Step, t.Status.TTL = step, stored.Evaluation.TTL
