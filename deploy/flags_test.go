@@ -10,7 +10,7 @@ import (
 	"testing"
 )
 
-var update = flag.Bool("update", false, "write docs/reference/flags.md")
+var update = flag.Bool("update", false, "write docs/reference/flags.md and THIRD_PARTY_NOTICES")
 
 // helpEntry is a flag as cli.Usage prints it.
 var helpEntry = regexp.MustCompile(`(?m)^  (--\S+(?: \S+)?)(  \[\w+\])?\n +(.*)$`)

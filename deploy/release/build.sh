@@ -63,7 +63,7 @@ archive() {
   local name=api-proxy_${VERSION}_$1_$2 built=$work/$1-$2 program; shift 2
   mkdir -p "$work/archives/$name"
   for program; do cp "$built/$program" "$work/archives/$name/"; done
-  cp -R LICENSE "$work/doc" "$work/archives/$name/"
+  cp -R LICENSE THIRD_PARTY_NOTICES "$work/doc" "$work/archives/$name/"
   pack "$name" "$name"
 }
 
@@ -96,7 +96,7 @@ for arch in "${arches[@]}"; do
   (cd "$work" && ARCH=$arch tools/nfpm package --packager deb --target "$out/" >/dev/null)
   archive linux "$arch" apiproxy apiproxy-run controlplane dataplane
   [ ! -d "$work/darwin-$arch" ] || archive darwin "$arch" apiproxy apiproxy-run
-  "$work/tools/release" -programs "$work/linux-$arch" -arch "$arch" -version "$VERSION" -time "$epoch" -out "$out/api-proxy_${VERSION}_images_linux_$arch.tar"
+  "$work/tools/release" -programs "$work/linux-$arch" -doc "$work/doc" -arch "$arch" -version "$VERSION" -time "$epoch" -out "$out/api-proxy_${VERSION}_images_linux_$arch.tar"
 done
 # Compose names its volumes after the folder, so that name must not change with the version.
 deploy/release/compose.sh "$work/archives/api-proxy" "$VERSION"
@@ -112,6 +112,7 @@ for file in "$work"/{linux,darwin}-*/*; do
   mv "$file" "$out/${name}_${VERSION}_${platform/-/_}"
 done
 rm -rf "$work"
+cp LICENSE THIRD_PARTY_NOTICES "$out/" # for the programs that are published by themselves
 (cd "$out" && sha256sum -- * >SHA256SUMS)
 echo "made in dist/:"
 (cd "$out" && du -h --apparent-size -- *)

@@ -20,5 +20,6 @@ echo '*' >"$to/.dockerignore"
   for image in dataplane controlplane fakeprovider; do
     echo "FROM api-proxy/$image:$version AS $image"
   done
-  sed -n -e 's#--from=build /out/bin#--from=dataplane /usr/local/bin#' -e '/AS nginx-lb$/,/^ENTRYPOINT/p' deploy/Dockerfile
+  sed -n -e 's#--from=build /out/bin#--from=dataplane /usr/local/bin#' \
+    -e 's#--from=build /out/doc#--from=dataplane /usr/share/doc/api-proxy#' -e '/AS nginx-lb$/,/^ENTRYPOINT/p' deploy/Dockerfile
 } >"$to/deploy/Dockerfile"

@@ -14,4 +14,5 @@ done
 cp -R loadtest/k6 "$to/loadtest/"
 rm -rf "$to/loadtest/k6/out" "$to/loadtest/k6/run.sh" # The script needs a checkout.
 cp deploy/config/config.schema.json deploy/examples/haproxy.cfg "$to/"
+cp LICENSE THIRD_PARTY_NOTICES "$to/"
 cp LICENSE "$to/copyright"

@@ -48,6 +48,8 @@ func TestComposeFromRelease(t *testing.T) {
 		return code == http.StatusOK
 	})
 
+	wantLicencesInContainer(t, strings.TrimSpace(s.compose("ps", "-q", "nginx-lb")))
+
 	s.holdStreams(1200)
 
 	s.run("make", "rollout")

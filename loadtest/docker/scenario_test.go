@@ -108,6 +108,7 @@ func (s *stack) promises() {
 		if out := s.run("docker", "inspect", "--format", "{{.Config.User}} {{.HostConfig.ReadonlyRootfs}} {{.HostConfig.CapDrop}}", c); strings.HasPrefix(out, "0") || !strings.Contains(out, "true [ALL]") {
 			t.Errorf("%s runs as %s", c, out)
 		}
+		wantLicencesInContainer(t, c)
 	}
 	// A large upload that is refused gets its answer.
 	resp, err := http.Post("http://"+s.proxy+"/alchemy", "application/json", strings.NewReader(strings.Repeat("x", 20<<20)))

@@ -112,7 +112,7 @@ export function ok(res, what, conditions) {
 // arrival is a scenario of a constant rate.
 export function arrival(defaultRate, defaultDuration) {
   const r = rate || defaultRate;
-  return { executor: 'constant-arrival-rate', rate: r, timeUnit: '1s', duration: duration || defaultDuration, preAllocatedVUs: Math.min(200, 20 + r / 10), maxVUs: 500 };
+  return { executor: 'constant-arrival-rate', rate: r, timeUnit: '1s', duration: duration || defaultDuration, preAllocatedVUs: Math.min(200, 20 + Math.ceil(r / 10)), maxVUs: 500 };
 }
 
 // seconds of a duration such as 1h30m.

@@ -2,13 +2,20 @@
 # Starts the all-in-one on ports of its own, runs scripts against it, stops it:
 #   loadtest/k6/run.sh smoke load        (make load)
 #   RATE=500 DURATION=1m loadtest/k6/run.sh load
+#   loadtest/k6/run.sh --find-k6         (only checks that k6 is there)
+# It uses the k6 on the PATH, or the one that K6 names.
 # Against something that runs already: PROXY=http://localhost:8080 k6 run load.js
 # Summaries: loadtest/k6/out/<script>.json. per_ip is raised (config.yaml).
 set -eu
+k6=$(command -v "${K6:-k6}" || true)
+if [ ! -f "$k6" ] || [ ! -x "$k6" ]; then
+  echo "cannot run ${K6:-k6}: install k6 (https://grafana.com/docs/k6/latest/set-up/install-k6/), or set K6 to the path of the program" >&2
+  exit 1
+fi
+[ "${1:-}" != --find-k6 ] || exit 0
+case $k6 in /*) ;; *) k6=$PWD/$k6 ;; esac
 cd "$(dirname "$0")"
 root=$(cd ../.. && pwd)
-k6=$(command -v k6 || echo "$root/bin/k6")
-[ -x "$k6" ] || { echo "k6 is not installed; make bin/k6 builds it into bin/" >&2; exit 1; }
 [ $# -gt 0 ] || set -- smoke load
 nodes=${NODE_COUNT:-3}
 port=${PORT:-18080}
