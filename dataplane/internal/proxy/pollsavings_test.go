@@ -72,9 +72,9 @@ func TestPollsThatSaveNothingStop(t *testing.T) {
 	const trial = 25 * 20 // The node may spend so many polls on finding out.
 	for name, h := range map[string]habit{
 		"a call that saves a little less": {every: 2100 * time.Millisecond, body: repeats(readLatest)},
-		"hits that would share a request":    {every: 250 * time.Millisecond, body: repeats(balances(1)...)},
-		"fewer calls than polls":             {every: 2100 * time.Millisecond, body: repeats(balances(1)...)},
-		"no-cache":                           {every: 2100 * time.Millisecond, body: repeats(balances(20)...), fields: []string{"Cache-Control: no-cache"}},
+		"hits that would share a request": {every: 250 * time.Millisecond, body: repeats(balances(1)...)},
+		"fewer calls than polls":          {every: 2100 * time.Millisecond, body: repeats(balances(1)...)},
+		"no-cache":                        {every: 2100 * time.Millisecond, body: repeats(balances(20)...), fields: []string{"Cache-Control: no-cache"}},
 		"a batch that is never pinned": {every: 2100 * time.Millisecond, body: func(n int) string {
 			return repeats(readLatest, receiptIn(uint64(1<<20+n)))(n)
 		}},
