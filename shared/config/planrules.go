@@ -55,6 +55,7 @@ func (r *report) plans(doc *Document) {
 	}
 	for _, name := range doc.providerNames() {
 		r.providerSignals(child(child("providers", name), "signals"), doc.Providers[name].Signals)
+		r.isolation(child(child("providers", name), "isolate_failures"), doc.Providers[name].IsolateFailures)
 	}
 }
 

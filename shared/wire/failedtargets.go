@@ -4,6 +4,9 @@ import "strings"
 
 // FailedTargets counts the nodes at which each GET target has failed, so that one broken page is one
 // failure in the cluster too. A node lists its targets as hashes, separated by spaces.
+//
+// An entry ROUTES/TARGET or ROUTES/ also names the routes of the request, as hashes joined by "+". The
+// second form is listed once for each failure. An older release counts each different entry once.
 type FailedTargets map[string]int
 
 // Count adds a node's failures and their targets, or takes them out with sign -1. It returns by how
@@ -21,4 +24,27 @@ func (t FailedTargets) Count(failures int, targets string, sign int) int {
 		}
 	}
 	return sign*failures + len(t) - before
+}
+
+// RouteCorrection is to be added to the sum of Count. With it every failure of a route counts, except
+// that those of the route with the most failures count as one.
+func (t FailedTargets) RouteCorrection() int {
+	repeats := 0
+	most := 1
+	byRoute := map[string]int{}
+	for entry, failures := range t {
+		routes, target, hasRoutes := strings.Cut(entry, "/")
+		if !hasRoutes {
+			continue
+		}
+		if target != "" {
+			failures = 1
+		}
+		repeats += failures - 1
+		for route := range strings.SplitSeq(routes, "+") {
+			byRoute[route] += failures
+			most = max(most, byRoute[route])
+		}
+	}
+	return repeats - (most - 1)
 }

@@ -16,6 +16,7 @@ import (
 func (l *Leader) configureBreakers(now time.Time) {
 	for _, u := range l.doc.Upstreams() {
 		name, c := u.Name, breakerConfig(l.doc.Breaker(u.Provider), l.doc.Providers[u.Provider].Timeout)
+		c.FirstProbe = time.Duration(l.doc.FirstProbe(u.Provider))
 		if b := l.breakers[name]; b != nil {
 			b.Configure(c)
 			continue

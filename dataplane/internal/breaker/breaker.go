@@ -32,7 +32,8 @@ type Config struct {
 	FailureThreshold int           // consecutive failures that open it
 	SuccessThreshold int           // successes while half-open that close it
 	HalfOpenRequests int           // most probes in flight at once
-	Timeout          time.Duration // pause between opening and the first probe; constant
+	Timeout          time.Duration // pause between opening and the first probe
+	FirstProbe       time.Duration // if not 0, the first pause, which doubles up to Timeout
 }
 
 // Outcome is what an attempt says about the provider.
@@ -51,6 +52,7 @@ type Permit struct {
 	generation uint64 // of the breaker when it was granted
 	probe      uint64 // key in Breaker.probes; 0 = granted while closed
 	target     uint32 // see ForTarget; 0 = none
+	routes     Routes // see ForRoutes
 }
 
 // IsProbe reports whether a half-open breaker has granted the permit.
@@ -96,7 +98,10 @@ type Breaker struct {
 	generation uint64 // from 1
 	failures   int    // consecutive ones, among the outcomes that counted
 
-	targets []uint32 // of those failures; void while there are none
+	targets []string // of those failures; void while there are none
+
+	reopenings int // since it was closed
+	suspicion  suspicion
 
 	lastFailure int64 // when it came; 0 = never
 	successes   int   // of this half-open generation
@@ -240,11 +245,12 @@ func (b *Breaker) countLocked(now int64, o Outcome) Transition {
 		b.touch(now)
 		b.failures++
 		b.lastFailure = now
-		if b.state == outcome.HalfOpen || b.failures >= b.config.FailureThreshold {
+		if b.state == outcome.HalfOpen || b.weightLocked() >= b.config.FailureThreshold {
 			b.urgentLocked()
 			b.openedAt = now
+			t := b.enterLocked(outcome.Open)
 			b.failedLocked(now)
-			return b.enterLocked(outcome.Open)
+			return t
 		}
 		b.newsLocked(now)
 	}
@@ -255,10 +261,15 @@ func (b *Breaker) countLocked(now int64, o Outcome) Transition {
 // goes through it too, and must publish.
 func (b *Breaker) enterLocked(to outcome.BreakerState) Transition {
 	b.generation++
-	t := Transition{From: b.state, To: to, Failures: b.failures, Generation: b.generation}
+	t := Transition{From: b.state, To: to, Failures: b.weightLocked(), Generation: b.generation}
 	b.state, b.successes = to, 0
 	if to == outcome.Closed {
 		b.cluster.openedWithPeers = false
+		b.reopenings = 0
+		b.suspicion = suspicion{}
+	}
+	if t.From == outcome.HalfOpen && to == outcome.Open {
+		b.reopenings++
 	}
 	return t
 }

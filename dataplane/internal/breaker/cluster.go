@@ -107,7 +107,7 @@ func (b *Breaker) Follow(heard bool, nodes int) Transition {
 	c.own = false
 	b.urgentLocked()
 	if b.state == outcome.Open {
-		c.retryAt = b.openedAt + int64(b.config.Timeout)
+		c.retryAt = b.openedAt + b.pauseLocked()
 		return Transition{}
 	}
 	if b.state == c.state {
@@ -148,7 +148,7 @@ func (b *Breaker) failedLocked(now int64) {
 	c.bad++
 	c.giveBack()
 	if !c.own {
-		c.retryAt = now + int64(b.config.Timeout)
+		c.retryAt = now + b.pauseLocked()
 	}
 }
 

@@ -1,6 +1,7 @@
 package breaker
 
 import (
+	"strings"
 	"time"
 
 	"apiproxy.internal/dataplane/internal/outcome"
@@ -48,8 +49,10 @@ func (b *Breaker) HearPeers(now int64, peers []Peer) Transition {
 		if b.closedAt != 0 && failedAt <= b.closedAt {
 			p.Failures = 0 // this node's probes have succeeded since
 		}
-		count(&tally, failed, min(max(p.Failures, 0), b.config.FailureThreshold), p.Targets)
+		most := b.config.FailureThreshold + strings.Count(p.Targets, "/") // Failures of routes may count as one.
+		count(&tally, failed, min(max(p.Failures, 0), most), p.Targets)
 	}
+	tally.Failures += failed.RouteCorrection()
 	if !tally.Opens(b.config.FailureThreshold) {
 		return Transition{}
 	}

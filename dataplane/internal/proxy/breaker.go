@@ -23,6 +23,9 @@ func (p *Proxy) passBreaker(x *exchange) bool {
 		}
 		a.began = p.Clock()
 		wait, ok := p.acquire(x, a)
+		if !ok {
+			wait, ok = p.awaitProbes(x, a, wait)
+		}
 		if ok {
 			return true
 		}
@@ -44,6 +47,9 @@ func (p *Proxy) acquire(x *exchange, a *attempt) (wait time.Duration, ok bool) {
 	permit, ok, wait, changed := a.Server.Breaker.Acquire(a.began)
 	a.permit = permit
 	p.tell(a, changed)
+	if !ok && x.countsRoutes() {
+		a.Server.Breaker.Refused(x.routes())
+	}
 	return wait, ok
 }
 
@@ -76,12 +82,12 @@ func (p *Proxy) conclude(x *exchange, a *attempt, ended outcome.AttemptOutcome, 
 	case ended == outcome.AttemptSuccess:
 		p.releasePermit(a, breaker.Success, now)
 	default:
-		p.countFailure(x, a, now)
+		p.countFailure(x, a, ended, now)
 	}
 }
 
 // countFailure tells each breaker of one failure for a request: our own retries prove no outage.
-func (p *Proxy) countFailure(x *exchange, a *attempt, now int64) {
+func (p *Proxy) countFailure(x *exchange, a *attempt, ended outcome.AttemptOutcome, now int64) {
 	request := x
 	if s, ok := x.session.(*part); ok {
 		request = s.whole
@@ -94,6 +100,10 @@ func (p *Proxy) countFailure(x *exchange, a *attempt, now int64) {
 	if x.plan.CountsTargets && x.method == outcome.MethodGet && a.answered && a.stream.Head.Status == 500 {
 		target := x.plan.AppendTarget(nil, x.path, x.request.Path, x.request.Query) // Its spelling does not count.
 		a.permit = a.permit.ForTarget(target)
+	}
+	// While a spare can take over, an open breaker stops no request, and saves each one the failed attempt.
+	if x.countsRoutes() && a.mayBeOwnFailure(ended) && !x.plan.HasSpareUpstream(now, request.failedAt) {
+		a.permit = a.permit.ForRoutes(x.routes())
 	}
 	p.releasePermit(a, breaker.Failure, now)
 }

@@ -183,7 +183,7 @@ func (p *Proxy) joinAnswer(x *exchange) bool {
 // forCache is what the answer means for stored responses.
 func (x *exchange) forCache() turn.Verdict {
 	switch t := &x.Meter; {
-	case t.Part, t.Means == signal.None:
+	case t.Part, t.Means == signal.None, t.HasRoom: // The status decides.
 		return turn.Pass
 	case t.Means == signal.Failure:
 		return turn.Failed

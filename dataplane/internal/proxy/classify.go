@@ -58,6 +58,9 @@ func (x *exchange) cause() outcome.Cause {
 // errors with status 200, which only the signals of the plan reveal.
 func (x *exchange) responseCause() outcome.Cause {
 	if x.attempts > 0 && x.Meter.Means != 0 && !x.turn.Status.Step.FromStore() {
+		if x.Meter.HasRoom {
+			return outcome.CauseRouteLimit
+		}
 		switch x.Meter.Means {
 		case signal.BadKey:
 			return outcome.CauseCredential

@@ -40,19 +40,19 @@ func TestWhatCountsAsOneFailure(t *testing.T) {
 			"one page":       {"", 500, 8, 1, 1},
 			"pages in turn":  {"", 500, 8, 3, 3},
 			"all pages":      {"", 500, 5, 5, 5},
-			"another status": {"", 502, 5, 1, 5},
+			"another status": {"", 502, 5, 1, 1},
 			"switched off":   {", count_500s: per_request", 500, 5, 1, 5},
 		} {
 			inBubble(t, preset+"/"+name, func(t *testing.T) {
 				q := presetBench(t, preset+row.setting)
 				q.respondTo("/broken", says(row.status, "", "{}"))
 				for i := range row.requests {
-					c := q.start(numbered("/api/broken?page=", i%row.targets))
+					c := q.start(numbered("/api/broken", i%row.targets))
 					<-c.done
 					if c.status != row.status {
 						t.Fatalf("request %d: status %d", i, c.status)
 					}
-					time.Sleep(2 * time.Second) // virtual
+					time.Sleep(time.Second) // virtual
 				}
 				if got := q.snap.Plans[0].Breaker.Stats(q.proxy.Clock()).Failures; got != row.failures {
 					t.Errorf("%d failures, want %d", got, row.failures)

@@ -19,14 +19,21 @@ func (p *Proxy) another(x *exchange) bool {
 	if x.request.Preflight {
 		return false
 	}
-	if plan.Accounts != nil && p.moveOn(x) {
+	if plan.Accounts != nil && p.moveOn(x) || p.retryFailure(x) {
 		return true
 	}
+	p.rememberResult(x)
+	return false
+}
+
+// retryFailure charges another attempt after a failure that may pass, and waits for its time.
+func (p *Proxy) retryFailure(x *exchange) bool {
+	plan := x.plan
 	if x.retries >= plan.Retry.Times || !x.isRetryable() || x.session.Gone() {
 		return false
 	}
 	now := p.Clock()
-	if plan.State(now) != outcome.Closed {
+	if plan.State(now) != outcome.Closed || x.hasFailedBefore(now) {
 		return false
 	}
 	pause, ok := retry.WithRetryAfter(plan.Retry.Backoff(x.retries+1, rand.Uint64()), x.retryAfter())

@@ -31,7 +31,8 @@ type Config struct {
 	FailureThreshold int           // consecutive failures, summed over the nodes, that open it
 	SuccessThreshold int           // successes while half-open that close it
 	HalfOpenRequests int           // most permits outstanding in the cluster
-	Timeout          time.Duration // from opening to half-open; constant
+	Timeout          time.Duration // from opening to half-open
+	FirstProbe       time.Duration // if not 0, the first such pause, which doubles up to Timeout
 
 	// Attempt is the longest that an attempt takes, its timeouts together. The
 	// permits of a node that fell silent are taken to be in use for as long; a
@@ -86,14 +87,15 @@ type Machine struct {
 	epoch  uint64
 	random *rand.Rand
 
-	gen      wire.Generation
-	state    string
-	since    time.Time // of the state
-	openedAt time.Time // last opening; zero if closed
-	retryAt  time.Time // when the open state ends; zero = until an operator ends it
-	failures int       // those that opened it; 0 if closed
-	forced   *wire.Forced
-	inherits bool // an earlier leader opened it, and its nodes know better when that ends
+	gen        wire.Generation
+	state      string
+	since      time.Time // of the state
+	openedAt   time.Time // last opening; zero if closed
+	retryAt    time.Time // when the open state ends; zero = until an operator ends it
+	failures   int       // those that opened it; 0 if closed
+	reopenings int       // since it was closed, under this leader
+	forced     *wire.Forced
+	inherits   bool // an earlier leader opened it, and its nodes know better when that ends
 
 	nodes      map[string]*node
 	recent     [ages]list.List    // those that are recent than each age, the oldest first
@@ -170,14 +172,19 @@ func known(state string) string {
 // the next report or tick applies the new ones. An open breaker follows the new
 // timeout, counted from its opening.
 func (m *Machine) Configure(config Config) {
-	old, silence := m.config, m.silence()
+	pause, silence := m.pause(), m.silence()
 	m.setConfig(config)
 	if m.silence() > silence {
 		m.refresh()
 	}
 	if m.state == wire.BreakerOpen && m.forced == nil {
-		m.retryAt = m.retryAt.Add(m.config.Timeout - old.Timeout)
+		m.retryAt = m.retryAt.Add(m.pause() - pause)
 	}
+}
+
+// pause is how long the present opening lasts.
+func (m *Machine) pause() time.Duration {
+	return wire.ProbeWait(m.config.FirstProbe, m.config.Timeout, m.reopenings)
 }
 
 func (m *Machine) setConfig(config Config) {
@@ -281,7 +288,7 @@ func (m *Machine) View(now time.Time) View {
 	v := View{State: m.state, Failures: m.failures, OpenedAt: m.openedAt, Forced: m.forced}
 	if m.state == wire.BreakerClosed {
 		m.expire(now)
-		v.Failures = m.tally.failures
+		v.Failures = m.tally.failures + m.targets.RouteCorrection()
 	}
 	if m.state == wire.BreakerOpen {
 		v.RetryAt = m.retryAt

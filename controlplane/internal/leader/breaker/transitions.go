@@ -15,6 +15,7 @@ func (m *Machine) evaluate(now time.Time) Effect {
 			break
 		}
 		t := m.tally
+		t.failures += m.targets.RouteCorrection()
 		if (wire.BreakerTally{Failures: t.failures, Attempted: t.attempted, Failing: t.failing}).Opens(m.config.FailureThreshold) {
 			m.failures = t.failures
 			return m.enter(now, wire.BreakerOpen, wire.CauseFailures)
@@ -80,8 +81,12 @@ func (m *Machine) enter(now time.Time, state, cause string) Effect {
 	switch state {
 	case wire.BreakerClosed:
 		m.failures, m.openedAt = 0, time.Time{}
+		m.reopenings = 0
 	case wire.BreakerOpen:
-		m.openedAt, m.retryAt = now, now.Add(m.config.Timeout)
+		if cause == wire.CauseProbeFailed {
+			m.reopenings++
+		}
+		m.openedAt, m.retryAt = now, now.Add(m.pause())
 	}
 	entry := m.Entry(now)
 	entry.Cause = cause

@@ -73,6 +73,14 @@ func (c *Counter) Tells(fields []http1.Field) (told, spent bool) {
 	return told, string(value) == "0" || told && c.format == "ietf" && c.Read(fields, time.Time{}).Remaining == 0
 }
 
+// Remaining is what a response says is left of the window; negative if it does not say.
+func (c *Counter) Remaining(fields []http1.Field) config.Units {
+	if !c.isMeant(fields) {
+		return -1
+	}
+	return c.Read(fields, time.Time{}).Remaining
+}
+
 // isMeant reports whether the fields describe this counter's quota, and not another one.
 func (c *Counter) isMeant(fields []http1.Field) bool {
 	if c.when == nil {

@@ -6,6 +6,7 @@ import (
 
 	"apiproxy.internal/loadtest/e2e"
 	"apiproxy.internal/loadtest/e2e/internal/clustertest"
+	"apiproxy.internal/loadtest/fakeprovider"
 )
 
 func TestBrokenPagesCountOnceInTheCluster(t *testing.T) {
@@ -14,8 +15,9 @@ func TestBrokenPagesCountOnceInTheCluster(t *testing.T) {
 
 func testBrokenPagesCountOnceInTheCluster(t *testing.T) {
 	b := start(t, 3, clustertest.HighLimits)
+	b.Fault(fakeprovider.Fault{Provider: "coingecko", ErrorRate: 1})
 	page := func(node, n int) {
-		a := b.Get(fmt.Sprintf("%s/coingecko/status/500?page=%d", b.URL(node), n))
+		a := b.Get(fmt.Sprintf("%s/coingecko/page%d", b.URL(node), n))
 		if a.Status != 500 {
 			t.Fatalf("page %d at node %d: %d %s", n, node, a.Status, a.Body)
 		}
