@@ -62,7 +62,7 @@ func TestGossipIsInTheBucket(t *testing.T) {
 // No node reaches the threshold of 5 alone.
 func TestBreakersOpenTogetherWithoutALeader(t *testing.T) {
 	t.Parallel()
-	b := start(t, 3, clustertest.HighLimits, startNATS(t).use)
+	b := start(t, 3, clustertest.Breakers("1h"), startNATS(t).use)
 	b.MustStopController()
 	b.hearEachOther()
 	b.Fault(fakeprovider.Fault{Provider: "zerion", ErrorRate: 1, Status: http.StatusInsufficientStorage})

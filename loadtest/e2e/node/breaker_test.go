@@ -12,11 +12,19 @@ rate_limit:
   per_provider: {zerion: {rate: 100000}, coingecko: {rate: 100000}, alchemy: {rate: 100000}}
 `
 
+// plainBreakers are the default providers with breakers that count every failure and wait the whole timeout.
+const plainBreakers = `
+providers:
+  zerion: {preset: zerion, count_500s: per_request, isolate_failures: {first_probe: 24h}}
+  coingecko: {preset: coingecko}
+  alchemy: {preset: alchemy, count_500s: per_request, isolate_failures: {first_probe: 24h}}
+`
+
 // A provider that always fails: five attempts open the breaker, then nothing is
 // sent; after the timeout at most three probes are out at once; two successes
 // close it.
 func TestBreakerLifeCycle(t *testing.T) {
-	b := start(t, 1, openLimits+`
+	b := start(t, 1, openLimits+plainBreakers+`
 circuit_breaker: {failure_threshold: 5, success_threshold: 2, timeout: 1s, half_open_requests: 3}
 `)
 	b.Fault(fakeprovider.Fault{Provider: "zerion", ErrorRate: 1, Status: 507})

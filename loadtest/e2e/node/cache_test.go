@@ -30,7 +30,7 @@ func TestEqualFailuresAreAskedTwice(t *testing.T) {
 
 // The operator's walk: a miss, a hit, and copies while the breaker is open.
 func TestOperatorsCacheWalk(t *testing.T) {
-	b := start(t, 1, "circuit_breaker: {failure_threshold: 3, timeout: 10m}\nproxy: {cache_ttl: 10m}\n")
+	b := start(t, 1, plainBreakers+"circuit_breaker: {failure_threshold: 3, timeout: 10m}\nproxy: {cache_ttl: 10m}\n")
 	for i, want := range []string{"api-proxy; fwd=miss; stored", "api-proxy; hit; ttl="} {
 		a := b.get("/zerion/v1/test")
 		if got := a.Header.Get("Cache-Status"); !strings.HasPrefix(got, want) {

@@ -60,7 +60,7 @@ func TestEqualFailingCallsAreAskedTwice(t *testing.T) {
 // The operator's walk with the preset: a miss, a hit, a batch of which a part is
 // there, and copies while the provider fails and while its breaker is open.
 func TestOperatorsCallWalk(t *testing.T) {
-	b := start(t, 1, "circuit_breaker: {failure_threshold: 2, timeout: 10m}\nproxy: {cache_ttl: 10m}\n")
+	b := start(t, 1, plainBreakers+"circuit_breaker: {failure_threshold: 2, timeout: 10m}\nproxy: {cache_ttl: 10m}\n")
 	chain := func(id any) string { return rpcCall(id, "eth_chainId", "") }
 	price := func(id any) string { return rpcCall(id, "eth_gasPrice", "") }
 	balance := func(id any) string { return rpcCall(id, "eth_getBalance", `"0xa","0x10"`) }

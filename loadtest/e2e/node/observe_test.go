@@ -21,7 +21,7 @@ func (b *bench) series() map[string]float64 {
 
 // scripted sends one request of each kind that a node knows.
 func scripted(t *testing.T) *bench {
-	b := start(t, 1, `
+	b := start(t, 1, plainBreakers+`
 rate_limit:
   global: {rate: 100000}
   per_ip: {rate: 100000}
