@@ -95,7 +95,8 @@ func (j *judge) checkBackwards() {
 			step := earlier.stamp() - r.stamp()
 			applies := earlier.end+50*ms < r.sent && (earlier.node == r.node || beyondLifetime)
 			if applies && step > 200*ms && !j.wasDown(earlier.sent, r.end) {
-				j.add(finding{name: "backwards/" + r.source(), attempt: r.attempt, previous: earlier.attempt}, "%.80s by %v", r.resource(), step)
+				f := finding{name: "backwards/" + r.source(), attempt: r.attempt, stamp: r.stamp(), previous: earlier.attempt}
+				j.add(f, "%.80s by %v", r.resource(), step)
 				break
 			}
 		}
