@@ -36,7 +36,11 @@ func (j *judge) firstLostPart(a, twin *attempt) int {
 // wasLimited reports that a limit or the caller's timeout ended part k.
 func (a *attempt) wasLimited(k int) bool {
 	const throttled = http.StatusTooManyRequests
-	return a.status == throttled || a.status == 0 || a.parts[k].code == throttled || a.result(k) == "degraded-quota"
+	if a.isDegraded() {
+		// In a batch that is sent in parts, a copy can stand in for one call while others are refused.
+		return a.result(k) == "degraded-quota" || slices.ContainsFunc(a.parts, func(o outcome) bool { return o.code == throttled })
+	}
+	return a.status == throttled || a.status == 0 || a.parts[k].code == throttled
 }
 
 // isSpentFor reports that the long window has no room at the end of the run, or that the proxy has
@@ -85,13 +89,26 @@ func (j *judge) checkFewer() {
 		end := max(a.end, twin.end)
 		judgedAsLost := !slices.Contains([]int{0, http.StatusOK, http.StatusTooManyRequests}, a.status)
 		if !judgedAsLost && !j.wasDown(op.at, end) && !j.wasFailing(op, op.at, end) {
-			served += j.servedPrice(a)
+			served += j.servedPrice(a) + j.servedTooLate(i)
 			direct += j.servedPrice(twin)
 		}
 	}
 	if served < direct*9/10-max(j.line.Limit().Short/2, 5) && j.line.Room().Long > 0 {
 		j.add(finding{name: "fewer"}, "%d units of the short window were served instead of %d", served, direct)
 	}
+}
+
+// servedTooLate is what the provider has served for attempts whose caller had left, because max_wait
+// and a slow provider together exceeded its timeout. The manual states that a request may wait so long.
+func (j *judge) servedTooLate(i int) (units int) {
+	for _, a := range j.attempts[i] {
+		tooSlow := maxWait+j.providerTime(a.op, a.sent, a.end) > a.op.sdk.timeout
+		if a.status == 0 && tooSlow {
+			price := j.fullPrice(a.op)
+			units += price.Short * billed(j.chargesOf(a), anyCharge) / price.Long
+		}
+	}
+	return units
 }
 
 // checkWithheld demands that nothing is refused until the reset if the provider has room for it
