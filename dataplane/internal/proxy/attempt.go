@@ -83,6 +83,7 @@ func (p *Proxy) try(x *exchange) {
 		p.tryHandshake(x)
 		return
 	}
+	x.setBody(x.turn.Send(p.Clock()))
 	if x.mayHedge() {
 		p.race(x)
 		return

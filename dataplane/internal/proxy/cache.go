@@ -3,6 +3,7 @@ package proxy
 import (
 	"time"
 
+	"apiproxy.internal/dataplane/internal/cache"
 	"apiproxy.internal/dataplane/internal/cache/decision"
 	"apiproxy.internal/dataplane/internal/cache/turn"
 	"apiproxy.internal/dataplane/internal/downstream"
@@ -52,8 +53,11 @@ func (p *Proxy) askCache(x *exchange) bool {
 }
 
 // ask makes the body what the provider is asked. A batch may be decided more than once.
-func (x *exchange) ask() {
-	if body := x.turn.Ask(); body != nil {
+func (x *exchange) ask() { x.setBody(x.turn.Ask()) }
+
+// setBody replaces the body that the provider is sent, unless the new one is nil.
+func (x *exchange) setBody(body []byte) {
+	if body != nil {
 		x.request.Body, x.bodyLength = body, int64(len(body))
 	}
 	x.auditPolls()
@@ -85,6 +89,8 @@ func (x *exchange) question() turn.Request {
 		Method: x.method, Path: x.path, Rest: x.request.Path, Query: x.request.Query, Fields: x.request.Fields, HasBody: length != 0 && length != downstream.NoBody,
 	}
 	r.Preview = x.mode == forPreview
+	r.Part = x.mode == forPart
+	r.Unpinned = r.Part && x.asPart().unpinned
 	r.MayCompress = x.mode == forCaller && len(x.plan.Links) == 0
 	if !x.request.Streamed {
 		r.Body = x.request.Body
@@ -112,6 +118,8 @@ func (p *Proxy) settleCache(x *exchange) bool {
 	case !t.TakesPart():
 		if t.IsWatched() {
 			t.Learn(x.settled(), p.Clock())
+		} else if x.answered && x.request.Calls && x.request.Streamed {
+			t.LearnOfUnreadCalls(p.Clock())
 		}
 		if x.answered {
 			c := p.sharedCache()
@@ -122,7 +130,7 @@ func (p *Proxy) settleCache(x *exchange) bool {
 				c.AwaitChanges()
 			}
 		}
-		return false
+		return p.completeBatch(x)
 	case t.IsRewritten() && p.resend(x):
 		return true
 	}
@@ -140,7 +148,7 @@ func (p *Proxy) settleCache(x *exchange) bool {
 			return true
 		}
 	}
-	return x.answered && p.joinAnswer(x)
+	return x.answered && (p.completeBatch(x) || p.joinAnswer(x))
 }
 
 // settled is what the last attempt came to, as the cache sees it.
@@ -149,6 +157,9 @@ func (x *exchange) settled() turn.Answer {
 	if x.answered {
 		a.Means, a.Upstream = x.forCache(), x.Server.Name
 		a.Head, a.Fields, a.Streamed = &x.stream.Head, x.clientFields(), x.mustStream()
+		if x.Meter.WasThrottled() {
+			a.Throttled = x.Meter.IsThrottled
+		}
 		if outcome.StatusOf(x.stream.Head.Status).Failure {
 			a.RetryAfter = x.retryAfter()
 		}
@@ -167,6 +178,12 @@ func (p *Proxy) joinAnswer(x *exchange) bool {
 	if x.turn.Joins() {
 		x.stream.Held = x.turn.Join(&x.stream.Head, x.stream.Held)
 		x.stream.Whole, x.passing = true, x.passing[:0]
+		return false
+	}
+	if j := x.turn.StreamJoiner(); j != nil {
+		x.joined = j.Reader(&x.stream)
+		x.stream.Head.Fields = cache.DropValidators(x.stream.Head.Fields)
+		x.passing = x.passing[:0]
 		return false
 	}
 	if x.turn.PassesAsItCame() {

@@ -30,6 +30,9 @@ var causeOf = [outcome.ErrorTypes]outcome.Cause{
 
 // cause says why a finished request was not served, as its caller has experienced it.
 func (x *exchange) cause() outcome.Cause {
+	if x.parts != nil {
+		return x.parts.cause
+	}
 	switch x.kind {
 	case outcome.None, outcome.DegradedCache, outcome.Upstream4xx:
 		return x.responseCause()

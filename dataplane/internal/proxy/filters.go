@@ -8,7 +8,7 @@ import (
 	"apiproxy.internal/dataplane/internal/protocol/jsonrpc"
 )
 
-// maxEdited bounds a response in which filter ids are tagged, or that is joined of parts, in bytes.
+// maxEdited bounds a response in which filter ids are tagged, in bytes.
 const maxEdited = 8 << 20
 
 const filterUnavailable = "the accounts at the upstream that created the filter are paused or have no usable key; wait, or create the filter again"
@@ -32,15 +32,33 @@ func (p *Proxy) routeFilters(x *exchange) bool {
 	}
 	x.turn.Memory.Needed = x.tags || len(homes) > 1
 	if len(homes) > 1 && x.mode == forCaller {
-		p.serveParts(x, &b, homes)
+		p.serveByHome(x, &b, homes)
 		return false
 	}
 	if homes != nil {
 		x.ticket.Pin(&x.plan.Provider, homes[0])
 		x.bodyBuf = filter.Untag(x.request.Body, b.Calls, x.plan.Serves)
-		x.request.Body, x.bodyLength = x.bodyBuf, int64(len(x.bodyBuf))
+		x.setBody(x.bodyBuf)
 	}
 	return true
+}
+
+// serveByHome serves a batch that uses filters of several homes as one request for each. Other calls
+// go with the first. A part that fails becomes an error for each of its calls: a poll consumes its
+// changes, so the results of the other parts must reach the caller.
+func (p *Proxy) serveByHome(x *exchange, calls *jsonrpc.Batch, homes []filter.Home) {
+	b := p.splitBatch(x, calls, nil)
+	b.limitCode = limitExceeded
+	places := make([][]int, len(homes))
+	for i := range calls.Calls {
+		h, _ := filter.HomeOf(&calls.Calls[i])
+		home := max(slices.Index(homes, h), 0)
+		places[home] = append(places[home], i)
+	}
+	for _, ofHome := range places {
+		b.send(ofHome, x.maxWait())
+	}
+	b.respond()
 }
 
 // tagFilters adds the account's home to the ids of the filters that it has made.

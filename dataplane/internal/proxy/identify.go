@@ -69,6 +69,9 @@ func (x *exchange) callerName() string {
 
 // maxWait is how long the request may wait for quota; 0 = it is refused at once.
 func (x *exchange) maxWait() time.Duration {
+	if x.mode == forPart {
+		return x.asPart().maxWait
+	}
 	if x.caller != nil && x.caller.MaxWait != nil {
 		return *x.caller.MaxWait
 	}

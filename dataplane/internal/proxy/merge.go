@@ -23,7 +23,7 @@ func (p *Proxy) merge(x *exchange) bool {
 		return true
 	}
 	if t.IsBatch() {
-		return p.mergeBatch(x, nil)
+		return p.mergeBatch(x, true)
 	}
 	if p.flights.Lead(&t.Flight, t.Key()) {
 		return !p.cameLate(x)
@@ -91,10 +91,10 @@ func (p *Proxy) follow(x *exchange, key []byte) (_ coalesce.Outcome, _ turn.Shar
 	inBatch := false
 	how, result := p.flights.Wait(&x.turn.Flight, key, x.left(), timer.C, func(d coalesce.Delay) bool {
 		p.leaveRoom(x)
-		inBatch = d.InBatch
+		inBatch = d.Batch.Calls > 0
 		if inBatch {
 			timer.Reset(x.batchPatienceLeft())
-			return true
+			return !d.Batch.Slow || x.turn.Missing().Slow
 		}
 		if delayed = d.Until != 0; !delayed {
 			timer.Reset(patience(x.plan))

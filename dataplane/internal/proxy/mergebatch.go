@@ -1,7 +1,6 @@
 package proxy
 
 import (
-	"bytes"
 	"time"
 
 	"apiproxy.internal/dataplane/internal/cache/coalesce"
@@ -11,9 +10,11 @@ import (
 )
 
 const (
-	// batchPatience is how long in all a batch waits for other requests, and a single call for batches.
+	// batchPatience is the most that a batch waits in all for other requests, and a single call for batches.
 	// A batch is as slow as its slowest call, which the other request may not want.
 	batchPatience = 2 * time.Second
+	// roundTripMargin is how much longer than the provider's quickest responses such a wait may last.
+	roundTripMargin = 150 * time.Millisecond
 	// maxFailedWaits is how often a batch waits for a leader that fails or leaves.
 	maxFailedWaits = 2
 )
@@ -30,20 +31,21 @@ func (x *exchange) patienceLeft() time.Duration {
 }
 
 func (x *exchange) batchPatienceLeft() time.Duration {
-	return min(batchPatience, patience(x.plan)) - x.batchWait
+	most := min(batchPatience, patience(x.plan))
+	if roundTrip := x.turn.RoundTrip(); roundTrip > 0 {
+		most = min(most, roundTrip+roundTripMargin)
+	}
+	return most - x.batchWait
 }
 
 // mergeBatch waits for the calls that other requests have sent, and then leads the rest. It returns true
-// if there is a rest. beforeWait, if not nil, is called before each wait.
-func (p *Proxy) mergeBatch(x *exchange, beforeWait func()) bool {
+// if there is a rest.
+func (p *Proxy) mergeBatch(x *exchange, mayWait bool) bool {
 	t := &x.turn
 	for failed := 0; x.plan.State(p.Clock()) == outcome.Closed; {
-		watches := t.LeadOrWatch(&p.flights, failed < maxFailedWaits && x.patienceLeft() > 0)
+		watches := t.LeadOrWatch(&p.flights, mayWait && failed < maxFailedWaits && x.patienceLeft() > 0)
 		if watches == nil {
 			return x.ended == p.flights.Ended() || !p.serveIfComplete(x)
-		}
-		if beforeWait != nil {
-			beforeWait()
 		}
 		failed += p.awaitCalls(x, watches)
 		switch {
@@ -62,7 +64,11 @@ func (p *Proxy) mergeBatch(x *exchange, beforeWait func()) bool {
 func (p *Proxy) awaitCalls(x *exchange, watches []coalesce.Watch[turn.Shared]) (failed int) {
 	begin := time.Now()
 	expired := make(chan time.Time)
-	timer := time.AfterFunc(x.patienceLeft(), func() { close(expired) })
+	most := x.patienceLeft()
+	if len(watches) == x.turn.Missing().Calls && coalesce.AreWhole(watches) { // Sending them would take no less.
+		most = patience(x.plan)
+	}
+	timer := time.AfterFunc(most, func() { close(expired) })
 	defer timer.Stop()
 	for _, w := range watches {
 		how, result := w.Wait(x.left(), expired)
@@ -86,21 +92,23 @@ func (p *Proxy) serveIfComplete(x *exchange) bool {
 	return p.serveFound(x, decision.Merged)
 }
 
-// mergeAgain follows a batch's wait for quota, during which others may have sent its calls. If so, the
-// reservation goes back, and only the rest is reserved.
+// mergeAgain follows a batch's wait for quota, during which others may have sent its calls. It keeps
+// its reservation for the rest, because a new one might come too late.
 func (p *Proxy) mergeAgain(x *exchange) (reserved, responded bool) {
-	before := bytes.Clone(x.request.Body)
-	reserved = true
-	refund := func() {
-		p.close(x, x.attempt)
-		reserved = false
+	if p.serveIfComplete(x) {
+		return false, true
 	}
-	if p.serveIfComplete(x) || !p.mergeBatch(x, refund) {
+	waits := x.patienceLeft() > 0 && x.turn.IsUnderway(&p.flights)
+	if waits {
+		p.close(x, x.attempt)
+	}
+	if !p.mergeBatch(x, waits) {
 		return false, true
 	}
 	x.ask()
-	if !bytes.Equal(before, x.request.Body) {
-		refund()
+	if !waits && x.Reprice(&x.request) {
+		return true, false
 	}
-	return reserved || p.reserve(x, p.Clock(), false), false
+	p.close(x, x.attempt)
+	return p.reserve(x, p.Clock(), false), false
 }

@@ -161,7 +161,7 @@ func TestMergedBatchesAndBudgets(t *testing.T) {
 		q.expect(t, reads(0, "[x y]"), 0.5, asShop)
 		first := q.postCalls(reads(1, "[a b]"), asShop)
 		second := q.postCalls(reads(2, "[a b]"), asShop)
-		time.Sleep(time.Second) // virtual
+		time.Sleep(1200 * time.Millisecond) // virtual
 		q.expect(t, reads(3, "[a]"), 0.5)
 		paid := q.paidCalls()
 		if paid != 4 || first.body != echoRPC(reads(1, "[a b]")) || second.body != echoRPC(reads(2, "[a b]")) {

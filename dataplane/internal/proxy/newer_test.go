@@ -33,7 +33,7 @@ func TestBatchIsNotOlderThanABlockThatItNames(t *testing.T) {
 		calls    []string
 		requests int64
 	}{
-		"a stored result": {[]string{call("1", receiptIn(5001)), call("2", readLatest)}, 2},
+		"a stored result": {[]string{call("1", receiptIn(5001)), call("2", readLatest)}, 1},
 		"a pinned call":   {[]string{call("1", receiptIn(5001)), call("2", `eth_call [{"to":"0x1"},"latest"]`)}, 1},
 		"a transaction":   {[]string{call("1", `eth_sendRawTransactionSync ["0x1389"]`), call("2", readLatest)}, 1},
 	} {

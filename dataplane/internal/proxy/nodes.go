@@ -47,7 +47,7 @@ func (p *Proxy) askNodes(x *exchange) bool {
 	}
 	if held := x.claim; held.from != nil && x.turn.IsBatch() {
 		// Single calls at other nodes cannot tell that they wait for a batch.
-		x.claim.expiry = time.AfterFunc(batchPatience-lastLook, func() { c.End(held.key, tier.Alone) })
+		x.claim.expiry = time.AfterFunc(x.batchPatienceLeft()+x.batchWait-lastLook, func() { c.End(held.key, tier.Alone) })
 	}
 	x.waited = p.Clock() // the provider's limit is asked now
 	return true

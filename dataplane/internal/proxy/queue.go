@@ -64,6 +64,9 @@ func (p *Proxy) queueFirst(x *exchange) bool {
 			return reserved
 		}
 	}
+	if b := p.oversizedBatch(x); b != nil {
+		return b.serveOversized()
+	}
 	wanted := x.queue.denial != callerLeft && x.queue.denial != callerRevoked
 	if wanted && x.ticket.Refusal.Cause != admission.OverPlan && p.fallBack(x, decision.NoQuota) {
 		return false

@@ -1,6 +1,7 @@
 package proxy
 
 import (
+	"apiproxy.internal/dataplane/internal/cache"
 	"apiproxy.internal/dataplane/internal/downstream/cors"
 	"apiproxy.internal/dataplane/internal/http1"
 	"apiproxy.internal/dataplane/internal/outcome"
@@ -18,7 +19,7 @@ func (x *exchange) writeFields(status int, fields []http1.Field, only func(name 
 	lines := h.Lines
 	for i := range fields {
 		name, value := fields[i].Name, fields[i].Value
-		if !only(name) || x.snap.CORS != nil && cors.IsGrant(name) {
+		if !only(name) || x.snap.CORS != nil && cors.IsGrant(name) || x.mode == forPart && cache.IsOfBytes(name) {
 			continue
 		}
 		if http1.EqualFold(name, "content-length") {
@@ -42,6 +43,9 @@ func (x *exchange) writeFields(status int, fields []http1.Field, only func(name 
 
 // ownHeaders adds what every proxied response carries.
 func (p *Proxy) ownHeaders(x *exchange) {
+	if x.mode == forPart { // The batch adds its own.
+		return
+	}
 	h := &x.reply
 	h.Lines = append(h.Name("X-Proxy-Request-ID"), x.requestID...)
 	if x.plan != nil {

@@ -26,7 +26,7 @@ func (p *Proxy) startStream(x *exchange) {
 	x.boundWaiting()
 	x.releaseBody()
 	size := int64(downstream.Chunked) // each piece is flushed then, as events need it
-	if x.stream.Head.Body == http1.Fixed && !http1.IsEventStream(x.stream.Head.Fields) {
+	if x.joined == nil && x.stream.Head.Body == http1.Fixed && !http1.IsEventStream(x.stream.Head.Fields) {
 		size = x.stream.Head.Length
 	}
 	x.session.Stream(&x.reply, size, &stream{p: p, x: x, since: x.clientTurn()})
@@ -41,7 +41,11 @@ func (s *stream) Read(b []byte) (n int, err error) {
 	defer s.guard(x, &err)
 	x.clientDone(s.since)
 	x.bytesOut += s.handed
-	n, err = x.stream.Read(b)
+	if x.joined != nil {
+		n, err = x.joined.Read(b)
+	} else {
+		n, err = x.stream.Read(b)
+	}
 	x.turn.Collect(b[:n])
 	if x.measured {
 		x.Meter.Streamed(b[:n], err == io.EOF)

@@ -17,7 +17,9 @@ func (x *exchange) tally() {
 		return
 	case x.Account != nil:
 		saved, refused := x.saved(), config.Units(0)
-		if exhausted {
+		if exhausted && x.parts != nil {
+			refused = x.parts.unserved
+		} else if exhausted {
 			refused = x.Meter.Price[0]
 		}
 		x.Account.Units.Save(int64(saved))

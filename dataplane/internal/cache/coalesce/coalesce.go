@@ -1,7 +1,7 @@
 // Package coalesce lets requests that would ask a provider the same question at
 // the same time ask it once (RFC 9111 §4: one answer may satisfy several
 // requests that were waiting for it). The first one leads, the others wait; each
-// waits only as long as it wants to. It starts no goroutine and reads no clock.
+// waits only as long as it wants to. It starts no goroutine.
 package coalesce
 
 import (
@@ -38,10 +38,13 @@ const maxFailures = 2
 // Safe for simultaneous use.
 type Group[T any] struct {
 	Stop <-chan struct{} // closed when all who wait must give up; nil = never
+	// Clock is read only for flights with a limit on joining; see Ticket.JoinableUntil.
+	Clock func() int64
 
 	ended   atomic.Uint64
 	mu      sync.Mutex
 	flights map[string]*flight[T]
+	batches uint64 // counts the batches that have led
 }
 
 // Ended counts the flights that have ended. Whoever looks for an answer before he
@@ -66,6 +69,7 @@ type flight[T any] struct {
 	lead     chan struct{} // one token: whoever takes it leads
 	done     chan struct{} // closed once outcome and result stand; nil = nobody has waited
 	delay    Delay
+	until    int64         // see Ticket.JoinableUntil; 0 = no limit
 	changed  chan struct{} // closed when delay changes; nil = nobody listens
 	outcome  Outcome
 	result   *T // allocated with done, because nobody waits for most flights
@@ -77,11 +81,20 @@ func (g *Group[T]) Lead(t *Ticket[T], key []byte) bool {
 	t.Abandon()
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	if g.flights[string(key)] != nil {
+	if g.joinableLocked(g.flights[string(key)]) != nil {
 		return false
 	}
 	g.beginLocked(t, string(key))
 	return true
+}
+
+// joinableLocked returns f, or nil if it is too old to be joined. f may be nil.
+func (g *Group[T]) joinableLocked(f *flight[T]) *flight[T] {
+	if f != nil && f.until != 0 && g.Clock() > f.until {
+		f.closeLocked()
+		return nil
+	}
+	return f
 }
 
 func (g *Group[T]) beginLocked(t *Ticket[T], key string) {
@@ -148,7 +161,7 @@ func (f *flight[T]) watch() (d Delay, changed <-chan struct{}) {
 func (g *Group[T]) join(t *Ticket[T], key []byte) *flight[T] {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	f := g.flights[string(key)]
+	f := g.joinableLocked(g.flights[string(key)])
 	if f == nil {
 		g.beginLocked(t, string(key))
 		return nil
@@ -218,7 +231,7 @@ func (f *flight[T]) handOverLocked() {
 		f.vacateLocked()
 		return
 	}
-	if f.delay.InBatch {
+	if f.delay.Batch.Calls > 0 {
 		f.delayLocked(Delay{})
 	}
 	f.lead <- struct{}{} // has room: the one before was taken by the leader who calls this

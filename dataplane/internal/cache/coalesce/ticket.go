@@ -84,9 +84,9 @@ func (t *Ticket[T]) Retry() bool {
 type Delay struct {
 	Until    int64 // about when the request will be sent, on the node's clock
 	Caller   string
-	Rank     int  // of the caller's priority
-	Personal bool // other callers might not have to wait
-	InBatch  bool // set alone, by LeadOrWatch
+	Rank     int   // of the caller's priority
+	Personal bool  // other callers might not have to wait
+	Batch    Batch // set alone, by LeadOrWatch
 }
 
 // Delay tells those who wait. A leader ends its delay before it ends its lead.
@@ -97,6 +97,17 @@ func (t *Ticket[T]) Delay(d Delay) {
 	}
 	defer f.group.mu.Unlock()
 	f.delayLocked(d)
+}
+
+// JoinableUntil keeps requests that arrive later from waiting for a response that would be too old
+// for them. Those that wait already go on waiting.
+func (t *Ticket[T]) JoinableUntil(until int64) {
+	f := t.leads()
+	if f == nil {
+		return
+	}
+	defer f.group.mu.Unlock()
+	f.until = until
 }
 
 // IsWaitedFor reports whether somebody waits for this leader.

@@ -3,6 +3,7 @@ package turn
 import (
 	"bytes"
 	"encoding/binary"
+	"slices"
 	"time"
 
 	"apiproxy.internal/dataplane/internal/cache"
@@ -44,7 +45,12 @@ func (t *Turn) UseTier(shared Tier, purges *tier.Purges) {
 
 // MayClaim reports whether nodes may wait for the answer to this request as other requests
 // may. To HEAD they have none of their own: the one to GET is as good.
-func (t *Turn) MayClaim() bool { return t.Mergeable() && t.request.Method != outcome.MethodHead }
+func (t *Turn) MayClaim() bool {
+	if t.IsBatch() && len(t.shared.calls) > 0 && t.Missing().Slow && !t.batch.calls.Calls[t.shared.calls[0]].IsSlow() {
+		return false // A quick call must not wait for a slow one.
+	}
+	return t.Mergeable() && t.request.Method != outcome.MethodHead
+}
 
 // FirstWanted finds what this node lacks for the request, and returns the first of its keys. It
 // reports false if none of it can be in the shared cache.
@@ -64,6 +70,9 @@ func (t *Turn) FirstWanted() (first tier.Key, ok bool) {
 	}
 	if len(s.calls) == 0 {
 		return first, false
+	}
+	if slow := slices.IndexFunc(s.calls, func(i int) bool { return t.batch.calls.Calls[i].IsSlow() }); slow > 0 {
+		s.calls[0], s.calls[slow] = s.calls[slow], s.calls[0] // The first one is claimed; see MayClaim.
 	}
 	t.batch.appendKey(t, s.calls[0])
 	s.wanted = append(s.wanted, t.answerKey())

@@ -171,6 +171,11 @@ func (m *Matcher) match(a *Answer, b *body) *Signal {
 	return nil
 }
 
+// MatchCall is Match for the response to one call of a batch, whose body is plain JSON.
+func (m *Matcher) MatchCall(call *Answer) *Signal {
+	return m.match(call, &body{read: true, marked: len(call.Body) <= MaxBody, text: call.Body})
+}
+
 // MatchCalls is Match for each answer in that to a batch of JSON-RPC calls, of which only the
 // single ones need to be short. It calls f with those that have a signal, and returns how
 // many there are in all; 0 = it is no such answer, or has no signal.
@@ -186,7 +191,7 @@ func (m *Matcher) MatchCalls(a *Answer, f func(s *Signal, call *Answer)) (calls 
 	jsonrpc.Elements(all.text, func(v []byte) bool {
 		calls++
 		call.Body = v
-		if s := m.match(&call, &body{read: true, marked: len(v) <= MaxBody, text: v}); s != nil {
+		if s := m.MatchCall(&call); s != nil {
 			f(s, &call)
 		}
 		return true

@@ -1,0 +1,151 @@
+package jsonrpc
+
+import (
+	"bytes"
+	"io"
+	"slices"
+	"strconv"
+)
+
+// Joiner does for a response that is too large to be held what ParseAnswer and AppendAnswers do for
+// others: it puts the caller's ids in place of ours, and adds the stored results. Those come last,
+// which JSON-RPC allows.
+type Joiner struct {
+	ids    [][]byte // the caller's, by place; nil if no response is expected, or no further one
+	stored []byte   // the responses to the calls that were not sent, each behind a comma
+
+	depth             int
+	inString, escaped bool
+	ended             bool
+	name              []byte // the beginning of the last string
+	inID              bool
+	id                []byte // our id, as far as it has come
+	joined            bool   // The provider has sent a response to some call.
+}
+
+// maxOwnID bounds an id of ours with the white space around it, in bytes.
+const maxOwnID = 64
+
+// NewJoiner is for the response to AppendRequest. answers has the results of the calls that are not Asked.
+func (b *Batch) NewJoiner(answers []Answer) *Joiner {
+	j := &Joiner{ids: make([][]byte, len(b.Calls))}
+	for i := range b.Calls {
+		if c := &b.Calls[i]; c.Asked {
+			j.ids[i] = c.ID
+		} else if c.ID != nil {
+			j.stored = c.AppendAnswer(append(j.stored, ','), &answers[i])
+		}
+	}
+	return j
+}
+
+// Append appends the next piece of the provider's response in the caller's form.
+func (j *Joiner) Append(dst, piece []byte) (_ []byte, err error) {
+	for _, c := range piece {
+		switch {
+		case j.inString:
+			j.readString(c)
+		case j.inID && c != ',' && c != '}':
+			if j.id = append(j.id, c); len(j.id) > maxOwnID {
+				return dst, ErrAnswer
+			}
+			continue
+		default:
+			if dst, err = j.readToken(dst, c); err != nil {
+				return dst, err
+			}
+		}
+		dst = append(dst, c)
+	}
+	return dst, nil
+}
+
+func (j *Joiner) readString(c byte) {
+	j.inString = j.escaped || c != '"'
+	j.escaped = !j.escaped && c == '\\'
+	if j.inString && len(j.name) <= len("id") {
+		j.name = append(j.name, c)
+	}
+}
+
+// readToken takes a byte outside of strings, and appends what has to come before it.
+func (j *Joiner) readToken(dst []byte, c byte) ([]byte, error) {
+	const inArray, inResponse = 1, 2
+	if j.inID {
+		id := j.callersID()
+		if id == nil {
+			return dst, ErrAnswer
+		}
+		dst = append(dst, id...)
+	}
+	switch {
+	case c == ' ', c == '\t', c == '\r', c == '\n':
+	case j.ended, j.depth == 0 && c != '[':
+		return dst, ErrAnswer
+	case c == '"':
+		j.inString, j.name = true, j.name[:0]
+	case c == ':':
+		j.inID = j.depth == inResponse && string(j.name) == "id"
+	case c == '[', c == '{':
+		j.depth++
+	case c == ']' && j.depth == inArray:
+		if !j.joined || slices.ContainsFunc(j.ids, func(id []byte) bool { return id != nil }) {
+			return dst, ErrAnswer
+		}
+		j.ended = true
+		dst = append(dst, j.stored...)
+	case c == ']', c == '}':
+		j.depth--
+	}
+	return dst, nil
+}
+
+// callersID ends an id. It returns nil for one that is not of a call, or has come before.
+func (j *Joiner) callersID() (id []byte) {
+	place, err := strconv.ParseUint(string(bytes.TrimSpace(j.id)), 10, 31)
+	j.inID, j.id = false, j.id[:0]
+	if err != nil || int(place) >= len(j.ids) {
+		return nil
+	}
+	id, j.ids[place], j.joined = j.ids[place], nil, true
+	return id
+}
+
+// Reader reads the joined response. One that does not fit the calls ends with an error, so that the
+// caller never takes it for complete.
+func (j *Joiner) Reader(response io.Reader) io.Reader {
+	return &joinedReader{Joiner: j, from: response}
+}
+
+type joinedReader struct {
+	*Joiner
+	from   io.Reader
+	buffer []byte
+	unread []byte // in buffer
+	err    error
+}
+
+func (r *joinedReader) Read(p []byte) (int, error) {
+	if len(r.unread) == 0 && r.err == nil {
+		r.fill(p)
+	}
+	if len(r.unread) == 0 {
+		return 0, r.err
+	}
+	n := copy(p, r.unread)
+	r.unread = r.unread[n:]
+	return n, nil
+}
+
+func (r *joinedReader) fill(scratch []byte) {
+	n, readErr := r.from.Read(scratch)
+	r.buffer, r.err = r.Append(r.buffer[:0], scratch[:n])
+	r.unread = r.buffer
+	switch {
+	case r.err != nil:
+	case readErr == io.EOF && !r.ended:
+		r.err = ErrAnswer
+	default:
+		r.err = readErr
+	}
+}
