@@ -53,12 +53,28 @@ func (j *judge) isSpentFor(op *operation) bool {
 // the next window and wait. So sending it would have cost no other request its turn. A node that was
 // killed rightly starts with an empty bucket, and stays behind the provider's while demand is high.
 func (j *judge) wasIdle(a *attempt) bool {
-	need := j.fullPrice(a.op).Short + j.line.Limit().Short/10
+	need := j.fullPrice(a.op).Short + j.line.Limit().Short/10 + j.spentInOutages(a.sent)
 	until := a.end + j.shortWindow() + maxWait
 	if a.room.Short < need || j.hadNeighbour(a.sent, until) || j.wasDown(0, a.sent) {
 		return false
 	}
 	return !slices.ContainsFunc(j.charges, func(c timeline.Charge) bool { return c.At >= a.sent && c.At < until && c.Room.Short < need })
+}
+
+// spentInOutages is what the proxy has taken from its bucket by some time for requests that were
+// free in an outage. No counter tells it that, so it stays behind by those units while demand is high.
+func (j *judge) spentInOutages(by time.Duration) (units int) {
+	if j.plan != alchemy {
+		return 0
+	}
+	for _, a := range j.attemptsWhere(func(a *attempt) bool { return a.sent < by }) {
+		for _, c := range j.chargesOf(a) {
+			if c.Outage {
+				units += j.fullPrice(a.op).Short
+			}
+		}
+	}
+	return units
 }
 
 // checkLargeBatch demands that a batch beyond the short window gets as many units as it does
