@@ -3,6 +3,7 @@ package twin
 import (
 	"net/http"
 	"slices"
+	"strings"
 	"time"
 
 	"apiproxy.internal/loadtest/internal/timeline"
@@ -212,20 +213,28 @@ func (j *judge) checkCopies() {
 			}
 		case a.isComplete() && !a.isDegraded():
 			copies[where] = a
-		case a.status >= 500 && stored != nil && stored.end < op.at && !j.wasDown(stored.oldestStamp(), a.end):
+		case a.status >= 500 && stored != nil && stored.end < op.at && !j.wasDown(j.oldestStamp(stored), a.end):
 			keptFor := j.ordinaryLifetime(op) + cacheTTL
 			if j.paced {
 				keptFor = max(keptFor, maxAge)
 			}
-			if age := a.end - stored.oldestStamp(); age < keptFor-margin {
+			if age := a.end - j.oldestStamp(stored); age < keptFor-margin {
 				j.add(finding{name: "promise/no-copy-stands-in", attempt: a, previous: stored}, "the copy was %v old", age.Round(ms))
 			}
 		}
 	}
 }
 
-func (a *attempt) oldestStamp() time.Duration {
+// oldestStamp is when the oldest data of a complete page was read.
+func (j *judge) oldestStamp(a *attempt) time.Duration {
 	oldest := a.end
+	if strings.Contains(a.op.target, unlistedCoin) {
+		// That an id is unlisted is stored too, but has no stamp.
+		oldest = a.sent - cacheTTL
+		if j.paced {
+			oldest = a.sent - maxAge
+		}
+	}
 	for _, o := range a.parts {
 		oldest = min(oldest, o.stamp)
 	}
