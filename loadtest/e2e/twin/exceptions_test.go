@@ -103,7 +103,7 @@ func (j *judge) servedAfter(errors []*attempt, by time.Duration) bool {
 
 func (j *judge) markExceptions() {
 	for i, f := range j.findings {
-		for _, e := range slices.Concat(exceptions, pendingExceptions) {
+		for _, e := range exceptions {
 			named := slices.ContainsFunc(e.findings, func(prefix string) bool { return strings.HasPrefix(f.name, prefix) })
 			if named && e.applies(j, f) {
 				j.findings[i].exception = e.cause
