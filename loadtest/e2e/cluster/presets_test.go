@@ -121,7 +121,8 @@ func TestNetworksShareOneQuota(t *testing.T) {
 // networksOfTheGuide is the guide's file, with the mock in place of every host.
 func networksOfTheGuide(t *testing.T, mock string) string {
 	page, err := os.ReadFile("../../../docs/guides/add-a-provider.md")
-	_, text, found := strings.Cut(string(page), "```yaml\n")
+	_, section, _ := strings.Cut(string(page), "## Several networks")
+	_, text, found := strings.Cut(section, "```yaml\n")
 	if err != nil || !found {
 		t.Fatal("the guide has no file: ", err)
 	}
