@@ -6,6 +6,7 @@ import (
 	"os"
 	"os/exec"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -21,6 +22,7 @@ func TestFlagsPage(t *testing.T) {
 	var want strings.Builder
 	want.WriteString("# Flags\n\nGenerated from `--help` by `make docs`. Each flag has an environment variable: `--log-dir` is `APIPROXY_LOG_DIR`. " +
 		"The flag wins. Flags that only print something and exit have none. For `apiproxy` see [the command line](cli.md).\n")
+	flags := map[string][]string{}
 	for _, program := range []string{"dataplane", "controlplane"} {
 		cmd := exec.CommandContext(t.Context(), "go", "run", "-ldflags=-s", ".", "--help")
 		cmd.Dir = "../" + program + "/cmd/" + program
@@ -29,10 +31,18 @@ func TestFlagsPage(t *testing.T) {
 		if err != nil || len(entries) == 0 || len(entries) != strings.Count(string(help), "\n  --") {
 			t.Fatalf("%s --help: %v, %d flags read of\n%s", program, err, len(entries), help)
 		}
-		fmt.Fprintf(&want, "\n## %s\n\n", program)
 		for _, m := range entries {
-			fmt.Fprintf(&want, "- `%s`: %s\n", m[1], m[3])
+			line := fmt.Sprintf("- `%s`: %s\n", m[1], m[3])
+			section := program
+			if i := slices.Index(flags["dataplane"], line); i >= 0 {
+				flags["dataplane"] = slices.Delete(flags["dataplane"], i, i+1)
+				section = "Both programs"
+			}
+			flags[section] = append(flags[section], line)
 		}
+	}
+	for _, section := range []string{"Both programs", "dataplane", "controlplane"} {
+		fmt.Fprintf(&want, "\n## %s\n\n%s", section, strings.Join(flags[section], ""))
 	}
 	const page = "../docs/reference/flags.md"
 	if *update {
