@@ -127,6 +127,7 @@ func networksOfTheGuide(t *testing.T, mock string) string {
 		t.Fatal("the guide has no file: ", err)
 	}
 	text, _, _ = strings.Cut(text, "```")
+	text = regexp.MustCompile(`(?m)^   `).ReplaceAllString(text, "") // The block is in a list.
 	text = strings.ReplaceAll(text, "}}}\n", `}}, upstream: "https://eth-mainnet.g.alchemy.com"}`+"\n")
 	text = regexp.MustCompile(`https://([a-z-]+)\.g\.alchemy\.com`).ReplaceAllString(text, mock+"/$1")
 	if strings.Count(text, "preset:") != strings.Count(text, mock) {
