@@ -44,6 +44,10 @@ func (p *Proxy) mergeBatch(x *exchange, mayWait bool) bool {
 	t := &x.turn
 	for failed := 0; x.plan.State(p.Clock()) == outcome.Closed; {
 		watches := t.LeadOrWatch(&p.flights, mayWait && failed < maxFailedWaits && x.patienceLeft() > 0)
+		hasWaited := x.batchWait > 0 && failed == 0
+		if watches != nil && (!t.GainsFrom(watches) || hasWaited && !x.isCoveredBy(watches)) {
+			watches = t.LeadOrWatch(&p.flights, false)
+		}
 		if watches == nil {
 			return x.ended == p.flights.Ended() || !p.serveIfComplete(x)
 		}
@@ -60,12 +64,18 @@ func (p *Proxy) mergeBatch(x *exchange, mayWait bool) bool {
 	return true
 }
 
+// isCoveredBy reports whether the flights have just the calls that the batch lacks. Waiting for them
+// then takes no longer than sending them.
+func (x *exchange) isCoveredBy(watches []coalesce.Watch[turn.Shared]) bool {
+	return len(watches) == x.turn.Missing().Calls && coalesce.AreWhole(watches)
+}
+
 // awaitCalls gives the batch the results of those flights. It returns what counts towards maxFailedWaits.
 func (p *Proxy) awaitCalls(x *exchange, watches []coalesce.Watch[turn.Shared]) (failed int) {
 	begin := time.Now()
 	expired := make(chan time.Time)
 	most := x.patienceLeft()
-	if len(watches) == x.turn.Missing().Calls && coalesce.AreWhole(watches) { // Sending them would take no less.
+	if x.isCoveredBy(watches) {
 		most = patience(x.plan)
 	}
 	timer := time.AfterFunc(most, func() { close(expired) })

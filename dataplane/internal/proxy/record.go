@@ -1,6 +1,7 @@
 package proxy
 
 import (
+	"cmp"
 	"net"
 	"time"
 
@@ -90,8 +91,12 @@ func (p *Proxy) record(x *exchange) {
 	if x.span.Sampled {
 		p.trace(x, entry)
 	}
-	if p.recent.Wants(x.kind, x.now) {
-		p.recent.Add(x.kind, p.explain(x, entry))
+	kind := x.kind
+	if x.parts != nil && cause != outcome.Served { // It must not be sampled like a success.
+		kind = cmp.Or(kind, outcome.Upstream4xx)
+	}
+	if p.recent.Wants(kind, x.now) {
+		p.recent.Add(kind, p.explain(x, entry))
 		if cause != outcome.Served { // Only here, so that every listed request can be explained.
 			p.recent.Unserved.Add(recent.Request{
 				Time: time.Now(), ID: string(x.hide(x.requestID)), Caller: entry.Caller, Provider: entry.Provider, Cause: cause, Status: x.status,

@@ -423,3 +423,26 @@ func TestPartIsNeverDegraded(t *testing.T) {
 		}
 	})
 }
+
+func TestBatchDoesNotWaitForStateThatItWouldSendAlong(t *testing.T) {
+	inBubble(t, "", func(t *testing.T) {
+		b := newBucketBench(t, "")
+		b.postCalls(batchOf([]string{readLatest}))
+		b.wantWhole(t, batchOf([]string{"eth_blockNumber", readLatest}), 0.1)
+	})
+}
+
+// The held block number is older than the head, and so than the block of the logs.
+func TestHeldResultsAreSentAlongAfterAWait(t *testing.T) {
+	inBubble(t, "", func(t *testing.T) {
+		b := newBucketBench(t, "")
+		b.wantWhole(t, batchOf(many(149, someReceipt)), 0.1)
+		b.wantWhole(t, call("1", "eth_blockNumber"), 0.1)
+		b.newBlock()
+		b.postCalls(call("1", receiptIn(5001)))
+		b.postCalls(batchOf([]string{"eth_blockNumber", blockAt(5001)}, many(10, someState))).want(t, 200, 0.87, `"result":"0x1389"`)
+		if last := b.sent()[len(b.sent())-1].text; !strings.Contains(last, "eth_call") {
+			t.Errorf("the block number is requested after the state: %s", last)
+		}
+	})
+}

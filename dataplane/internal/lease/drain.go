@@ -1,0 +1,52 @@
+package lease
+
+import "apiproxy.internal/shared/quota"
+
+// drainTime is how long a node collects the tokens that are elsewhere in the cluster. That takes the
+// leader two round trips.
+const drainTime = quota.Second / 2
+
+// drain is a debt by which a node takes a bucket's tokens out of the cluster. Several nodes may do
+// that at once for the same tokens, so what is unpaid at the end is forgiven.
+type drain struct {
+	debt  int64 // micro-tokens
+	until int64
+}
+
+// Drain spends what a bucket has beyond keep, at this node and in the rest of the cluster.
+func (w *Window) Drain(now, keep int64) {
+	w = w.current()
+	if w.limiter.sliding() {
+		return
+	}
+	keep = min(keep, maxCost) * micro
+	if w.lease != nil {
+		w.lease.drainCluster(now, keep)
+	} else if excess := w.limiter.level(now) - keep; excess > 0 {
+		w.limiter.bucket.Owe(now, excess)
+	}
+}
+
+func (l *Lease) drainCluster(now, keep int64) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	excess := l.bucket.Balance(now) - keep
+	if now-l.renewed < quota.Fresh {
+		excess += l.freeElsewhere()
+	}
+	if excess <= 0 {
+		return
+	}
+	l.bucket.Owe(now, excess)
+	l.drain = drain{debt: l.drain.debt + excess, until: now + drainTime}
+}
+
+func (l *Lease) endDrain(now int64) {
+	if l.drain.debt == 0 || now < l.drain.until {
+		return
+	}
+	if unpaid := min(-l.bucket.Balance(now), l.drain.debt); unpaid > 0 {
+		l.bucket.RefundAmount(unpaid)
+	}
+	l.drain = drain{}
+}
