@@ -32,7 +32,8 @@ func (l *Lease) drainCluster(now, keep int64) {
 	defer l.mu.Unlock()
 	excess := l.bucket.Balance(now) - keep
 	if now-l.renewed < quota.Fresh {
-		excess += l.freeElsewhere()
+		earnedSince, _ := quota.Earned(l.last.Pace, now-l.renewed, 0)
+		excess += l.freeElsewhere() + earnedSince
 	}
 	if excess <= 0 {
 		return
