@@ -71,15 +71,23 @@ func (c *Charge) settleEstimate(now int64) {
 }
 
 // refund gives micro-tokens back to the charge's bucket. A node returns the capacity of borrowed
-// tokens long before their request ends, so the refund of an estimate goes to the leader instead.
-func (c *Charge) refund(amount int64) {
+// tokens long before their request ends, so what the bucket has no room for goes to the leader
+// instead. So does the whole refund of an estimate.
+func (c *Charge) refund(now, amount int64) {
 	l, isLimiter := c.queue.source.(*limiter)
-	if !isLimiter || !l.estimated.Load() || !l.borrows.Load() {
+	if !isLimiter || !l.borrows.Load() {
 		c.bucket.RefundAmount(amount)
 		return
 	}
-	l.refundedToPool.Add(amount)
-	c.bucket.SignalLowWater()
+	if !l.estimated.Load() {
+		kept := min(amount, c.bucket.Room(now))
+		c.bucket.RefundAmount(kept)
+		amount -= kept
+	}
+	if amount > 0 {
+		l.refundedToPool.Add(amount)
+		c.bucket.SignalLowWater()
+	}
 }
 
 // allRefunds is the sum of the micro-tokens that the lease has refunded to the leader so far.

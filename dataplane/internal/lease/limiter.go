@@ -19,7 +19,7 @@ type limiter struct {
 	// queue holds the requests that wait for tokens or slots.
 	queue queue
 	// estimated is true if costs are estimates, and borrows while all tokens come from the leader's
-	// pool. If both are, refunds go to that pool, and refundedToPool is their sum so far.
+	// pool. refundedToPool is the sum of the refunds that have gone to that pool; see Charge.refund.
 	estimated, borrows atomic.Bool
 	refundedToPool     atomic.Int64
 	// estimates and theirEstimates are what requests in flight have taken, here and at other nodes.

@@ -137,6 +137,12 @@ func (b *Bucket) Balance(now int64) int64 {
 	}
 }
 
+// Room is how many micro-tokens the bucket can take in before it is full.
+func (b *Bucket) Room(now int64) int64 {
+	e := b.epoch.Load()
+	return max(e.burst*(finestUnit/e.unit)-b.Balance(now), 0)
+}
+
 // Missed are the micro-tokens that were refused so far.
 func (b *Bucket) Missed() int64 { return int64(b.refused.Load())*finestUnit + b.dearer.Load() }
 

@@ -120,7 +120,8 @@ func (c *caller) codes(t *testing.T) (codes []int, served int) {
 		t.Fatalf("%d: %.300s", c.status, c.body)
 	}
 	for i, r := range responses {
-		if codes = append(codes, r.Error.Code); r.Error.Code == 0 {
+		codes = append(codes, r.Error.Code)
+		if r.Error.Code == 0 {
 			served++
 		}
 		if r.ID != 1000+i {
@@ -311,7 +312,8 @@ func TestDeniedUnitsAreNotCountedOn(t *testing.T) {
 		}
 		whole := 0
 		for _, c := range callers {
-			if <-c.done; c.status == 429 {
+			<-c.done
+			if c.status == 429 {
 				continue
 			}
 			if codes, served := c.codes(t); served != 10 {

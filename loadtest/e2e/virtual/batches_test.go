@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -23,10 +24,10 @@ func startAlchemy(t *testing.T, nodes int) (*e2e.Cluster, *timeline.Timeline) {
 }
 
 // readBalances sends a batch of n different calls that cost 20 CU each, and counts its results.
-func readBalances(t *testing.T, c *e2e.Cluster, node, n int) int {
+func readBalances(t *testing.T, c *e2e.Cluster, node, first, n int) int {
 	calls := make([]string, n)
 	for i := range calls {
-		calls[i] = fmt.Sprintf(`{"jsonrpc":"2.0","id":%d,"method":"eth_getBalance","params":["0x%020x%020x","latest"]}`, i, node, i)
+		calls[i] = fmt.Sprintf(`{"jsonrpc":"2.0","id":%d,"method":"eth_getBalance","params":["0x%040x","latest"]}`, i, first+i)
 	}
 	got, err := c.Client.Try("POST", c.URL(node)+"/alchemy/", "["+strings.Join(calls, ",")+"]")
 	if err != nil || got.Status != 200 {
@@ -54,7 +55,7 @@ func TestBatchesInACluster(t *testing.T) {
 					time.Sleep(12 * time.Second) // virtual
 				}
 				line.SpendForeign(timeline.Units{Short: tc.foreign})
-				if served := readBalances(t, c, 0, tc.calls); served < tc.least {
+				if served := readBalances(t, c, 0, 0, tc.calls); served < tc.least {
 					t.Errorf("%d of %d calls are served, want %d", served, tc.calls, tc.least)
 				}
 			})
@@ -68,9 +69,33 @@ func TestNodesAreThrottledTogether(t *testing.T) {
 		c, line := startAlchemy(t, 3)
 		line.SpendForeign(timeline.Units{Short: 3000})
 		e2e.Together(3, func(node int) {
-			if served := readBalances(t, c, node, 10); served != 10 {
+			if served := readBalances(t, c, node, 100*node, 10); served != 10 {
 				t.Errorf("node %d serves %d calls", node, served)
 			}
 		})
+	})
+}
+
+// The second batch reserves its whole price, and at its turn finds nearly all of its calls stored.
+func TestRefundOfAQueuedBatchIsNotLost(t *testing.T) {
+	e2e.Virtual(t, func(t *testing.T) {
+		c, line := startAlchemy(t, 1)
+		readBalances(t, c, 0, 0, 150)
+		var callers sync.WaitGroup
+		for _, n := range []int{20, 21} {
+			callers.Go(func() { readBalances(t, c, 0, 1000, n) })
+			time.Sleep(time.Millisecond) // virtual
+		}
+		callers.Go(func() { readBalances(t, c, 0, 2000, 25) })
+		for range 400 {
+			c.Client.Get(c.URL(0) + "/status") // It looks into the bucket.
+			time.Sleep(10 * time.Millisecond)  // virtual
+		}
+		callers.Wait()
+		readBalances(t, c, 0, 3000, 60)
+		charges := line.Charges()
+		if unused := charges[len(charges)-1].Room.Short; unused > 50 {
+			t.Errorf("a batch has waited although the provider had %d CU more", unused)
+		}
 	})
 }

@@ -46,7 +46,8 @@ func (j *Joiner) Append(dst, piece []byte) (_ []byte, err error) {
 		case j.inString:
 			j.readString(c)
 		case j.inID && c != ',' && c != '}':
-			if j.id = append(j.id, c); len(j.id) > maxOwnID {
+			j.id = append(j.id, c)
+			if len(j.id) > maxOwnID {
 				return dst, ErrAnswer
 			}
 			continue

@@ -47,7 +47,8 @@ func CompileCounters(plan *config.Plan) (all []Counter) {
 			one.LimitField = c.Limit
 		}
 		if w := plan.Windows[c.Window]; w.Kind() != config.ShapePeriod {
-			if one.below = w.Limit; c.Limit == "" {
+			one.below = w.Limit
+			if c.Limit == "" {
 				continue
 			}
 		}
@@ -64,7 +65,8 @@ func (c *Counter) Tells(fields []http1.Field) (told, spent bool) {
 		return false, false
 	}
 	if c.below > 0 {
-		if spent = string(value) == "0"; spent {
+		spent = string(value) == "0"
+		if spent {
 			limit := c.Read(fields, time.Time{}).Limit
 			spent = limit > 0 && limit < c.below
 		}
