@@ -76,7 +76,13 @@ func (b *Broker) ensureBuckets(ctx context.Context) error {
 			return err
 		}
 	}
-	return nil
+	if !b.clustered() {
+		return nil
+	}
+	patience, cancel := b.appear(ctx)
+	defer cancel()
+	_, err := untilKnown(patience, b.formed)
+	return err
 }
 
 // awaitBucket is openBucket, again while the own cluster cannot answer for the bucket: its

@@ -59,6 +59,38 @@ func testReports(t *testing.T, all []*Broker) {
 	}
 }
 
+func TestNewClusterNeedsEachBucketEverywhere(t *testing.T) {
+	t.Parallel()
+	at, all := porttest.Addrs(t, 3), make([]*Broker, 3)
+	var starts sync.WaitGroup
+	for i := range all {
+		dir := t.TempDir()
+		starts.Go(func() { all[i] = member(t, at, i, dir) })
+	}
+	starts.Wait()
+	if t.Failed() {
+		return
+	}
+	for _, c := range all[0].buckets() {
+		for i, b := range all {
+			if _, err := os.Stat(filepath.Join(b.server.current().StoreDir(), "$G", "streams", wire.Stream(c.Bucket))); err != nil {
+				t.Errorf("server %d lacks the bucket %s: %v", i, c.Bucket, err)
+			}
+		}
+	}
+	all[1].Close()
+	all[1].server.Stop()
+	poll(t, "a missing server is noticed", func() bool {
+		_, err := all[2].formed(within(t))
+		return err != nil && strings.Contains(err.Error(), "2 of 3")
+	})
+	poll(t, "a cluster that has had a leader needs only a majority", func() bool {
+		_, _ = all[2].Bucket(wire.ControlBucket).Put(within(t), "k", nil) // The result shows whether it has worked.
+		formed, _ := all[2].formed(within(t))
+		return formed
+	})
+}
+
 // TestCluster: what one server has stored, all have; a lost disk is filled again.
 func TestCluster(t *testing.T) {
 	t.Parallel()

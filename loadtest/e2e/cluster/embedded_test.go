@@ -80,7 +80,7 @@ func TestEmbeddedClusterOutage(t *testing.T) {
 	all := make([]*supervised, 3)
 	begin := func(i int) { all[i] = peer(t, at, i, func(o *controller.Options) { o.DataDir = dirs[i] }) }
 	e2e.Together(3, begin)
-	all[2].ready()
+	all[2].ready() // Each controller has each bucket by then.
 	all[2].Change("PUT", "/api/v1/limits/global", `{"rate":4321}`)
 	e2e.Together(3, func(i int) { _ = all[i].Stop(context.Background()) })
 	e2e.Together(2, begin)
