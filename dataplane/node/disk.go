@@ -39,11 +39,11 @@ func (n *Node) diskRefusal(by *admission.Refusal) proxy.OtherCause {
 	if by.Cause == admission.Exhausted && part.Rest+part.Level < int64(by.Cost) {
 		return proxy.OtherCause{} // the period is used up
 	}
-	return proxy.OtherCause{Disk: true, Detail: n.whyUnitsAreNotRecorded(by.Cause), RetryAfter: time.Second}
+	return proxy.OtherCause{Disk: true, Detail: n.whyUnitsAreNotRecorded(by), RetryAfter: time.Second}
 }
 
 // whyUnitsAreNotRecorded is empty if no disk keeps units that are left from being spent.
-func (n *Node) whyUnitsAreNotRecorded(cause admission.Cause) string {
+func (n *Node) whyUnitsAreNotRecorded(by *admission.Refusal) string {
 	const rule = "; the quota is not used up, but units are recorded before they are spent"
 	if n.cluster != nil {
 		if n.cluster.leaderDiskFailed.Load() {
@@ -52,12 +52,15 @@ func (n *Node) whyUnitsAreNotRecorded(cause admission.Cause) string {
 		if failure := n.dir.StandbyFailure(); failure != "" && !n.cluster.member.Led(n.clock()) {
 			return "the controller is unavailable, and " + failure + rule
 		}
+		if by.Window.Part.IsWriting() {
+			return "this node's disk is too slow to write standby.json in time" + rule
+		}
 		return ""
 	}
 	if failure := n.dir.PeriodsFailure(); failure != "" {
 		return failure + rule
 	}
-	if cause == admission.NoLease {
+	if by.Cause == admission.NoLease {
 		return "this node's disk is too slow to write periods.json in time" + rule
 	}
 	return ""

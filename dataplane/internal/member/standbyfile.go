@@ -88,6 +88,8 @@ func (m *Member) writeStandbyFile(now int64, parts []named[*lease.Period]) {
 		if d, _ := n.x.Record(now); d != (lease.Draws{}) {
 			file.Windows[n.name] = d
 		}
+		n.x.BeginWrite()
+		defer n.x.EndWrite()
 	}
 	f.failed = !f.write(file)
 	if f.failed {
