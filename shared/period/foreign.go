@@ -1,0 +1,65 @@
+package period
+
+import (
+	"time"
+
+	"apiproxy.internal/shared/quota"
+)
+
+// foreignUse is the part of a period's total that no ledger has reserved in this record. See
+// quota.PeriodRecord for the fields. Only the methods below change them, one for each reason.
+//
+// Invariant: Carried and Counted say where Foreign came from, so they change together with it. A
+// provider's count takes back only what is in Counted. It therefore never lowers an operator's figure,
+// or what was used under another name.
+type foreignUse struct {
+	Foreign, Carried, Counted, Corrected int64
+}
+
+func foreignUseOf(r quota.PeriodRecord) foreignUse {
+	return foreignUse{Foreign: r.Foreign, Carried: r.Carried, Counted: r.Counted, Corrected: r.Corrected}
+}
+
+// applyOperatorFigure adds the difference to an operator's figure, which replaces all earlier counts.
+// countedElsewhere is Counted under the window's other names.
+func (f *foreignUse) applyOperatorFigure(now time.Time, difference, countedElsewhere int64) {
+	f.Foreign += difference
+	f.Counted = -countedElsewhere
+	f.Corrected = max(f.Corrected+1, now.UnixMilli())
+}
+
+// addFinal adds use that no count takes back.
+func (f *foreignUse) addFinal(used int64) { f.Foreign += used }
+
+// raiseToCount applies the least foreign use that a provider's count proves.
+func (f *foreignUse) raiseToCount(least int64) { f.addCounted(max(least-f.Foreign, 0)) }
+
+// takeBackCounted lowers the use by up to an amount, as far as counts have added it.
+func (f *foreignUse) takeBackCounted(amount, countedElsewhere int64) {
+	f.addCounted(-max(min(amount, f.Counted+countedElsewhere), 0))
+}
+
+func (f *foreignUse) addCounted(amount int64) {
+	f.Foreign += amount
+	f.Counted += amount
+}
+
+// keepCounted makes all counts final, because they were about another account.
+func (f *foreignUse) keepCounted() { f.Counted = 0 }
+
+// carryOver adds use under the window's other names. Counts have added the part known already.
+func (f *foreignUse) carryOver(used, known int64) {
+	f.addCounted(-known)
+	f.Foreign += used
+	f.Carried += used
+}
+
+// repair takes over the figures that a node has kept of a lost record, except for what was carried
+// over. It returns the change.
+func (f *foreignUse) repair(r quota.PeriodReport) (added int64) {
+	added = r.Foreign - r.Carried - (f.Foreign - f.Carried)
+	f.Foreign += added
+	f.Corrected = max(f.Corrected, r.Corrected)
+	f.Counted = min(f.Counted, max(f.Foreign-f.Carried, 0))
+	return added
+}
