@@ -94,13 +94,16 @@ func TestSmallShares(t *testing.T) {
 		{10, 100, 200, 5, 9, 10.2, 6},
 		{3, 10, 100, 1, 3, 3.4, 6},
 		{10, 5, 60, 0, 0.4, 0.6, 4}, // just not thin
-		{10, 5, 59, 0, 0, 0, 0},     // thin
+		{10, 5, 59, 0, 0.4, 0.6, 4}, // thin, so these are a standby share and its stock
 		{10, 1000, 2000, 0, 98, 102, 30},
 	} {
 		l := New(0, quota.Params{Num: row.rate, Den: 1, Burst: row.burst}, Takeover{Epoch: 1, New: true})
 		nodes := unused(t, l, row.nodes, row.demand)
 		for _, n := range nodes {
 			h := n.report.Holding()
+			if pooled := n.report.Stamp != 0; pooled != (row.burst < 6*int64(row.nodes)) {
+				t.Errorf("burst %d on %d nodes: pooled is %v", row.burst, row.nodes, pooled)
+			}
 			rate := float64(h.Rate) / quota.PerSecond
 			if rate < row.least || rate > row.most || h.Capacity/quota.Token < row.capacity {
 				t.Errorf("%d/s, burst %d on %d nodes of %d/s each: %.2f/s and a capacity of %d micro-tokens; want %g/s to %g/s and %d tokens",

@@ -13,7 +13,9 @@ var dear = quota.Params{Num: 50, Den: 1, Burst: 500, Hold: 10 * second, Costs: q
 // Of a thin limit each node gets what its waiting requests cost, first come, first served,
 // and nobody a part of a request. What was given back without room returns to the pool.
 func TestWaitsOfAThinLimit(t *testing.T) {
-	l := New(0, dear, Takeover{Epoch: 1, New: true})
+	withoutStock := dear
+	withoutStock.OnDisconnect = quota.Closed
+	l := New(0, withoutStock, Takeover{Epoch: 1, New: true})
 	nodes := []*node{join(l, "a", 0, 0), join(l, "b", 0, 0), join(l, "c", 0, 0)}
 	for _, n := range nodes { // the first one had all while it was alone
 		n.report.Returned = n.report.Received
