@@ -100,7 +100,9 @@ func (n *fleetNode) Self() simapi.Self {
 	return simapi.Self{State: status.Live, Revision: n.revision.Load()}
 }
 
-func (n *fleetNode) Stats() *wire.Stats                       { return &wire.Stats{Version: "fleet", Mode: status.Leased} }
+func (n *fleetNode) Stats() *wire.Stats {
+	return &wire.Stats{Version: "fleet", Schema: config.SchemaLevel(), Mode: status.Leased}
+}
 func (n *fleetNode) Purge(wire.Purge, bool) (int, bool)       { return 0, true }
 func (n *fleetNode) HearPurges([]wire.Purge)                  {}
 func (n *fleetNode) Keep(simapi.Saved) bool                   { return true }

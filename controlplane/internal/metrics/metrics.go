@@ -20,7 +20,7 @@ type Metrics struct {
 	Reports          prometheus.Counter     // that nodes have sent
 	Answers          prometheus.Counter     // that nodes were sent
 	ReportsOvertaken prometheus.Counter     // of the first, not read because a newer one was there
-	ReportsRefused   *prometheus.CounterVec // by reason: unreadable, foreign, duplicate_id
+	ReportsRefused   *prometheus.CounterVec // by reason: unreadable, foreign, duplicate_id, too_old
 	NATSRefused      *prometheus.CounterVec // by reason: login, permission
 	Publications     *prometheus.CounterVec // of configurations, by result: published, refused, failed
 	Transitions      *prometheus.CounterVec // of breakers, by provider and to
@@ -110,7 +110,7 @@ func New(version string, state func() State) *Metrics {
 	m.registry.MustRegister(m.requestDuration, info, gauges(state),
 		collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	// An alert on a rate needs a zero to start from.
-	for _, reason := range []string{"unreadable", "foreign", "duplicate_id"} {
+	for _, reason := range []string{"unreadable", "foreign", "duplicate_id", "too_old"} {
 		m.ReportsRefused.WithLabelValues(reason)
 	}
 	for _, reason := range []string{"login", "permission"} {
