@@ -44,10 +44,6 @@ func departNode(i int, grace int64) func(*World) {
 		if !n.up || n.left || n.departing {
 			return
 		}
-		if w.isOlder(n) {
-			DrainNode(i)(w)
-			return
-		}
 		incarnation := n.incarnation
 		exit := func() {
 			if n.incarnation == incarnation && n.up {

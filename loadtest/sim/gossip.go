@@ -23,7 +23,7 @@ type gossiper interface {
 
 // gossiperOf is nil for a node that does not gossip.
 func (w *World) gossiperOf(n *node) gossiper {
-	if !w.Gossips || w.isOlder(n) {
+	if !w.Gossips {
 		return nil
 	}
 	return n

@@ -86,7 +86,7 @@ func (w *World) receive(l *leader, n *node, r wire.Report) {
 	if w.Broken {
 		r.Limits = w.forged(n, r.Limits)
 	}
-	l.core.Report(l.time(), n.id, w.asRelease(n, r))
+	l.core.Report(l.time(), n.id, r)
 }
 
 // forged makes the leader believe that its cuts have been obeyed already.

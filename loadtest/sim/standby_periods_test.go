@@ -196,18 +196,6 @@ func TestRandomFaultsOfStandbyPeriods(t *testing.T) {
 	neverOverStillServed(t, seeds, RandomStandbyPeriod)
 }
 
-func TestOlderNodeHasNoStandbyShareOfAPeriod(t *testing.T) {
-	w := periodWorld(2, Window{Limit: 100, Per: minute})
-	Release(0, false)(w)
-	w.runTo(w.now + 3*second)
-	KillLeader(w)
-	w.runTo(w.now + 2*second)
-	if older, present := w.exhaust(0), w.exhaust(1); older > 0 || present == 0 {
-		t.Errorf("the older node served %d, the other %d", older, present)
-	}
-	w.neverOver(t)
-}
-
 // A node of a small period has nothing in hand, and its standby share begins only after a second.
 func TestPeriodsInTheFirstSecondWithoutALeader(t *testing.T) {
 	w := periodWorld(3, Window{Limit: 300, Per: hour})

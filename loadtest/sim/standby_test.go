@@ -129,25 +129,6 @@ func TestNobodyStarvesBesideAQueue(t *testing.T) {
 	})
 }
 
-func TestRollingIsABucketBesideOlderNodes(t *testing.T) {
-	c := plan(100, config.ShapeRolling)
-	c.Older = 1
-	w := started(c)
-	if got := job(w, 1, 100, 1, 2*second); got < 5 || got > 25 {
-		t.Errorf("%d served at once of a bucket with a burst of 20", got)
-	}
-	Release(0, true)(w)
-	w.runTo(w.now + 5*second)
-	if got := job(w, 1, 100, 1, 2*second); got != 100 {
-		t.Errorf("%d served at once after the upgrade", got)
-	}
-	Release(0, false)(w)
-	w.runTo(w.now + 5*second)
-	if got := job(w, 0, 3, 1, second); got != 3 || w.result.First != "" {
-		t.Errorf("%d served after the rollback; %s", got, w.result.First)
-	}
-}
-
 func TestClosedThinLimitStaysClosed(t *testing.T) {
 	c := Base()
 	c.Nodes, c.Params = 3, quota.Params{Num: 3, Den: 1, Burst: 3, OnDisconnect: quota.Closed}
@@ -212,17 +193,5 @@ func TestBurstLeavesStandbySharesEqual(t *testing.T) {
 	w.runTo(w.now + 2*second)
 	if got := job(w, 1, 30, 1, second); got != 20 {
 		t.Errorf("another node serves %d of its 20", got)
-	}
-}
-
-func TestRollbackClosesASlidingWindowForOneLength(t *testing.T) {
-	c := plan(120, config.ShapeRolling)
-	c.Window.Per = 10 * second
-	w := started(c)
-	job(w, 1, 60, 1, second)
-	Release(0, false)(w)
-	w.runTo(w.now + 12*second)
-	if got := job(w, 0, 2, 1, second); got != 2 || w.result.First != "" {
-		t.Errorf("%d served; %s", got, w.result.First)
 	}
 }

@@ -100,32 +100,12 @@ func (b *bench) expect(what string, did ...string) {
 	b.did = nil
 }
 
-// Reports are binary while a leader says that it reads them: the next leader may be of
-// another version, which reads none and so gives no answer.
-func TestBinaryReports(t *testing.T) {
+func TestReportsAreBinaryFromTheStart(t *testing.T) {
 	b := newBench(t, Saved{})
-	said := func(what string, want bool) {
-		t.Helper()
-		b.after(quota.Tick)
-		if got := b.reports[len(b.reports)-1].Binary; got != want {
-			t.Errorf("%s: binary %v", what, got)
-		}
+	b.after(quota.Tick)
+	if !b.reports[0].Binary {
+		t.Error("the first report is JSON")
 	}
-	said("before an answer", false)
-	a := b.answer()
-	b.Hear(b.now, a)
-	said("after an answer of the release before", false)
-	a = b.answer()
-	a.TakesBinary = true
-	b.Hear(b.now, a)
-	said("after an answer that allows it", true)
-	b.after(binaryFor)
-	said("after a second without an answer", false)
-	a.Nonce = b.reports[len(b.reports)-1].Nonce
-	b.Hear(b.now, a)
-	said("again", true)
-	b.Hear(b.now, b.answer())
-	said("after an answer of an older leader", false)
 }
 
 // A report goes every 50 ms, and in between when something is urgent, but never two
