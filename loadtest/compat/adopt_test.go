@@ -20,8 +20,8 @@ providers:
   prices: {preset: coingecko-basic, upstream: UPSTREAM, auth: {value_env: LEAKED}, cache_ttl: 7s}
   chain: {preset: alchemy-free, upstream: UPSTREAM, auth: {value_env: PAUSED}, jsonrpc: {chain: none}, timeout: {connect: 2s}}`
 
-// The data of a release reaches today's presets by the commands that the status gives: during a
-// rolling upgrade, and again after a rollback.
+// The data of a release reaches today's presets by the commands that the status gives: after a
+// stopped upgrade, or during a rolling one and again after a rollback.
 func TestAdoptPresets(t *testing.T) {
 	eachRelease(t, func(t *testing.T, old *build) {
 		if old.schema < schemaCaps {
@@ -29,12 +29,21 @@ func TestAdoptPresets(t *testing.T) {
 		}
 		c := startCluster(t, old, 1, 1, withPresets)
 		released := c.configuration()
-		c.replace(current, c.controllers...)
+		if old.canMix() {
+			c.replace(current, c.controllers...)
+		} else {
+			c.stopAndReplace(current)
+		}
 		c.reload(c.servers.Seed)
 		if doc := c.status(); doc.Config.Revision != 1 || doc.Config.FileProblem != "" || doc.Config.Drift != nil || !c.configuration().Equal(released) {
 			t.Fatalf("the unchanged file counts as edited: %+v", doc.Config)
 		}
 		c.editFile("8s")
+		if !old.canMix() {
+			c.adopt(true)
+			c.expectTodaysPresets()
+			return
+		}
 		c.adopt(old.schema >= config.SchemaLevel()) // The old node gets what it can read.
 		c.replace(current, c.nodes...)
 		c.adopt(true)

@@ -89,6 +89,21 @@ func (c *cluster) replace(b *build, servers ...*server) {
 	}
 }
 
+// stopAndReplace stops all servers, the nodes first, and starts them with a build.
+func (c *cluster) stopAndReplace(b *build) {
+	c.Transport.CloseIdleConnections()
+	must(c.t, c.servers.Stop())
+	for _, group := range [][]*server{c.controllers, c.nodes} {
+		for _, s := range group {
+			s.Program = b.program(s.program)
+			must(c.t, s.Launch())
+		}
+		for _, s := range group {
+			c.awaitStatus(s.URL()+"/ready", http.StatusOK)
+		}
+	}
+}
+
 func (c *cluster) restart(s *server, b *build, whileStopped func()) {
 	s.inRotation.Lock()
 	defer s.inRotation.Unlock()

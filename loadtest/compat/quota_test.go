@@ -15,6 +15,21 @@ import (
 	"apiproxy.internal/shared/status"
 )
 
+// In smallMonth, 0.2 % of the month is less than a unit, so at most the stock is reserved ahead.
+const (
+	smallMonthLimit = 160
+	smallMonth      = `
+plans:
+  small: {windows: {month: {limit: 160, per: month}}}
+providers:
+  paid: {upstream: UPSTREAM, cache_mode: "off", plan: small, auth: {type: header, header: X-Key, value_env: KEY}}`
+)
+
+// month is the first window of the first account.
+func (c *cluster) month() status.Window {
+	return decode[struct{ Accounts []status.Account }](c.t, c.api("GET", "/accounts", "")).Accounts[0].Windows[0]
+}
+
 // eachDirection runs a test for the upgrade from, and the rollback to, each release with callers.
 func eachDirection(t *testing.T, test func(t *testing.T, from, to *build)) {
 	eachRelease(t, func(t *testing.T, old *build) {
@@ -81,28 +96,22 @@ callers:
 // A node is replaced while it lives on its standby share. It serves the rest of the share and no
 // more, and the next controller counts exactly what the upstream did.
 func TestStandbyShares(t *testing.T) {
-	// 0.2 % of the month is less than a unit, so at most the stock is reserved ahead.
-	const document = `
-plans:
-  small: {windows: {month: {limit: 160, per: month}}}
-providers:
-  paid: {upstream: UPSTREAM, cache_mode: "off", plan: small, auth: {type: header, header: X-Key, value_env: KEY}}`
-	const share = 160 / 4
+	const share = smallMonthLimit / 4
 	eachDirection(t, func(t *testing.T, from, to *build) {
-		c := startCluster(t, from, 1, 1, document)
+		if from == current && !to.canMix() {
+			t.Skip("a cluster rolls back only to the previous release")
+		}
+		c := startCluster(t, from, 1, 1, smallMonth)
 		controller, n := c.controllers[0], c.nodes[0]
 		url := n.URL() + "/paid/paid"
-		month := func() status.Window {
-			return decode[struct{ Accounts []status.Account }](t, c.api("GET", "/accounts", "")).Accounts[0].Windows[0]
-		}
-		c.Eventually("the share is stored", func() bool { return month().Standby == share })
+		c.Eventually("the share is stored", func() bool { return c.month().Standby == share })
 		responses := func() float64 {
 			return e2e.Series(t, c.Get(controller.URL()+"/metrics").Body)["api_proxy_control_answers_total"]
 		}
 		enough := responses() + 5
 		c.Eventually("the leader has told the node", func() bool { return responses() >= enough })
 
-		stock := int(month().Reserved) // The releases keep none in so small a window.
+		stock := int(c.month().Reserved) // The releases keep none in so small a window.
 		controller.Kill()
 		c.spend(url, stock+share/2)
 		c.replace(to, n)
@@ -112,14 +121,16 @@ providers:
 		c.replace(to, controller)
 		c.spend(url, 1)
 		c.Eventually("the controller has counted all", func() bool {
-			w := month() // An older node cannot say that the stock was spent.
+			w := c.month() // An older node cannot say that the stock was spent.
 			return w.Used+w.Unaccounted == float64(stock+share+1) && w.Unaccounted <= float64(stock)
 		})
 		if sent := c.sent.Load(); int(sent) != stock+share+1 {
 			t.Errorf("the upstream counts %d, want %d", sent, stock+share+1)
 		}
-		c.checkFileVersions(from, to, n, "standby.json", "resume.json")
-		c.checkFileVersions(from, to, controller, "seed.json")
+		if from.canMix() {
+			c.checkFileVersions(from, to, n, "standby.json", "resume.json")
+			c.checkFileVersions(from, to, controller, "seed.json")
+		}
 	})
 }
 
@@ -169,21 +180,18 @@ providers:
 			t.Skip("it stores neither")
 		}
 		c := startCluster(t, old, 1, 1, document)
-		month := func() status.Window {
-			return decode[struct{ Accounts []status.Account }](t, c.api("GET", "/accounts", "")).Accounts[0].Windows[0]
-		}
 		c.spend(c.nodes[0].URL()+"/paid/capped", 5)
 		c.Eventually("the controller knows the limit and the total", func() bool {
-			w := month()
+			w := c.month()
 			return w.Limit == 160 && w.Used == 5 && w.Standby > 0
 		})
 		c.restart(c.controllers[0], old, c.nodes[0].Kill)
-		c.Eventually("its share is unaccounted", func() bool { return month().Unaccounted > 0 })
-		want := month()
+		c.Eventually("its share is unaccounted", func() bool { return c.month().Unaccounted > 0 })
+		want := c.month()
 		for _, next := range []*build{current, old} {
 			c.replace(next, c.controllers...)
-			c.Eventually("the node is still missed", func() bool { return month().Unaccounted > 0 })
-			if got := month(); got.Limit != want.Limit || got.Used != want.Used || got.Unaccounted != want.Unaccounted {
+			c.Eventually("the node is still missed", func() bool { return c.month().Unaccounted > 0 })
+			if got := c.month(); got.Limit != want.Limit || got.Used != want.Used || got.Unaccounted != want.Unaccounted {
 				t.Errorf("%s has %+v, want %+v", next.name, got, want)
 			}
 		}

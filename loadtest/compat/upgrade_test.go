@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net/http"
 	"os"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -56,23 +57,30 @@ func documentFor(old *build) string {
 	return withPlan
 }
 
-// It runs alone, because a node that is starved of CPU time is ready before it has its shares.
-// For the same reason only a few of its clusters run at once.
-func TestUpgradeAndRollback(t *testing.T) {
+// The upgrades run alone, because a node that is starved of CPU time is ready before it has its
+// shares. For the same reason only a few clusters run at once.
+func TestUpgrade(t *testing.T) {
 	running := make(chan struct{}, 4)
-	eachReleaseAlone(t, func(t *testing.T, old *build) {
-		for _, controllers := range []int{1, 3} {
+	try := func(path string, old *build, controllers int, steps func(*upgrade)) {
+		t.Run(fmt.Sprintf("%s/%s/%d controllers", path, old.name, controllers), func(t *testing.T) {
+			t.Parallel()
+			running <- struct{}{}
+			t.Cleanup(func() { <-running })
+			u := &upgrade{cluster: startCluster(t, old, controllers, 3, documentFor(old)), old: old, rates: map[int]int{1: 1000}}
+			u.fill()
+			steps(u)
+		})
+	}
+	for _, old := range slices.Backward(releases) {
+		for _, controllers := range []int{3, 1} {
+			if old.canMix() {
+				try("rolling", old, controllers, (*upgrade).rollAndRollBack)
+			}
 			if controllers == 1 || !old.first() {
-				t.Run(fmt.Sprint(controllers, " controllers"), func(t *testing.T) {
-					t.Parallel()
-					running <- struct{}{}
-					t.Cleanup(func() { <-running })
-					u := &upgrade{cluster: startCluster(t, old, controllers, 3, documentFor(old)), old: old, rates: map[int]int{1: 1000}}
-					u.run()
-				})
+				try("stopped", old, controllers, (*upgrade).stopAndStart)
 			}
 		}
-	})
+	}
 }
 
 // upgrade is a cluster and what it has acknowledged.
@@ -83,8 +91,21 @@ type upgrade struct {
 	requests atomic.Int64
 }
 
-func (u *upgrade) run() {
-	u.fill()
+func (u *upgrade) stopAndStart() {
+	stop := u.load()
+	u.check("before the upgrade")
+	stop()
+
+	u.stopAndReplace(current)
+	u.awaitService()
+	stop = u.load()
+	defer stop()
+	u.check("upgraded")
+	u.setLimit(700)
+	u.api("PATCH", "/config?dry_run=true", newFeature)
+}
+
+func (u *upgrade) rollAndRollBack() {
 	stop := u.load()
 	defer stop()
 	u.check("before the upgrade")
@@ -100,9 +121,7 @@ func (u *upgrade) run() {
 	u.check("mixed nodes")
 	u.replace(current, u.nodes[1:]...)
 	u.check("upgraded")
-	if feature, known := newFeatures[u.old.schema]; known {
-		u.api("PATCH", "/config?dry_run=true", feature.patch)
-	}
+	u.api("PATCH", "/config?dry_run=true", newFeature)
 
 	u.replace(u.old, u.nodes...)
 	u.replace(u.old, u.controllers...)
@@ -124,6 +143,10 @@ func (u *upgrade) fill() {
 		u.api("POST", "/callers/barred/disable?wait=30s", `{"reason":"test"}`)
 		u.api("PUT", "/budgets/job/paid/windows/month/used?wait=30s", fmt.Sprintf(`{"used":%d}`, usedByJob))
 	}
+	u.awaitService()
+}
+
+func (u *upgrade) awaitService() {
 	for _, n := range u.nodes {
 		u.awaitStatus(n.URL()+"/paid/paid", http.StatusOK)
 	}
@@ -175,22 +198,19 @@ func (u *upgrade) setLimit(rate int) {
 	u.rates[outcome.Revision] = rate
 }
 
-// newFeatures has for a schema level a change that its nodes cannot read.
-var newFeatures = map[int]struct{ field, patch string }{
-	config.SchemaFirst: {"providers.paid.request_fields", `{"providers":{"paid":{"request_fields":{"drop":["X-Private"]}}}}`},
-	config.SchemaPlans: {"providers.paid.auth.template", `{"providers":{"paid":{"auth":{"template":"v1${key}"}}}}`},
-	schemaCallers:      {"cluster", `{"cluster":{"lost_after":"20s"}}`},
-	schemaCaps:         {"rate_limit.per_ip.max_wait", `{"rate_limit":{"per_ip":{"max_wait":"5s"}}}`},
-}
+// newFeature is a change that the nodes of the previous release cannot read.
+const (
+	newFeature      = `{"providers":{"paid":{"isolate_failures":{"first_probe":"2s"}}}}`
+	newFeatureField = "providers.paid.isolate_failures"
+)
 
 func (u *upgrade) refusesNewFeature() {
-	feature, known := newFeatures[u.old.schema]
-	if !known {
+	if u.old.schema >= config.SchemaLevel() {
 		return
 	}
 	for _, path := range []string{"/config?dry_run=true", "/config"} {
-		r := u.call("PATCH", path, feature.patch)
-		if r.Status/100 != 4 || !strings.Contains(r.Body, feature.field) || !strings.Contains(r.Body, "node-") {
+		r := u.call("PATCH", path, newFeature)
+		if r.Status/100 != 4 || !strings.Contains(r.Body, newFeatureField) || !strings.Contains(r.Body, "node-") {
 			u.t.Fatalf("PATCH %s is not refused with node and field: %d %s", path, r.Status, r.Body)
 		}
 	}
@@ -251,11 +271,11 @@ func (u *upgrade) checkAccounts() {
 	}
 }
 
-// The seed has settings of the catalog that the releases lack.
+// The seed has settings of the catalog that the release lacks.
 func TestOldNodeJoinsNewCluster(t *testing.T) {
-	eachRelease(t, func(t *testing.T, old *build) {
-		c := startCluster(t, current, 1, 1, "providers: {zerion: {preset: zerion, upstream: UPSTREAM, auth: {username_env: KEY}}}")
-		c.restart(c.nodes[0], old, func() { must(t, os.RemoveAll(c.nodes[0].Dir)) })
-		c.awaitStatus(c.nodes[0].URL()+"/zerion/x", http.StatusOK)
-	})
+	t.Parallel()
+	old := previousRelease(t)
+	c := startCluster(t, current, 1, 1, "providers: {zerion: {preset: zerion, upstream: UPSTREAM, auth: {username_env: KEY}}}")
+	c.restart(c.nodes[0], old, func() { must(t, os.RemoveAll(c.nodes[0].Dir)) })
+	c.awaitStatus(c.nodes[0].URL()+"/zerion/x", http.StatusOK)
 }

@@ -15,23 +15,22 @@ import (
 
 // action is something that an operator does without stopping a process.
 type action struct {
-	name  string
-	since int // the schema level that it needs of all nodes
-	do    func(*run)
+	name string
+	do   func(*run)
 }
 
 var actions = []action{
-	{"edit the limits", sinceFirst, (*run).editLimits},
-	{"rename the providers", sinceFirst, func(r *run) { r.providers++; r.publishKeyNames() }},
-	{"rename the accounts", sincePlans, func(r *run) { r.accounts++; r.publishKeyNames() }},
-	{"rename the windows", sincePlans, func(r *run) { r.windows++; r.publish() }},
-	{"rename the callers", sinceCallers, func(r *run) { r.callers++; r.publish() }},
-	{"disable the other guest", sinceCallers, (*run).disableGuest},
-	{"pause or resume", sincePlans, (*run).togglePause},
-	{"shorten a pause", sinceCallers, (*run).shortenPause},
-	{"disable the other key", sincePlans, (*run).disableKey},
-	{"restore a revision", sinceFirst, (*run).restoreRevision},
-	{"SIGHUP", sinceFirst, (*run).hangUp},
+	{"edit the limits", (*run).editLimits},
+	{"rename the providers", func(r *run) { r.providers++; r.publish() }},
+	{"rename the accounts", func(r *run) { r.accounts++; r.publish() }},
+	{"rename the windows", func(r *run) { r.windows++; r.publish() }},
+	{"rename the callers", func(r *run) { r.callers++; r.publish() }},
+	{"disable the other guest", (*run).disableGuest},
+	{"pause or resume", (*run).togglePause},
+	{"shorten a pause", (*run).shortenPause},
+	{"disable the other key", (*run).disableKey},
+	{"restore a revision", (*run).restoreRevision},
+	{"SIGHUP", (*run).hangUp},
 }
 
 const (
@@ -65,12 +64,6 @@ func (r *run) publish() (revision uint64) {
 	return revision
 }
 
-// publishKeyNames publishes a change that gives keys and accounts other names.
-func (r *run) publishKeyNames() {
-	r.excuseForgetful(r.nodes...)
-	r.publish()
-}
-
 func (r *run) editLimits() {
 	r.rate, r.budget = 6+r.random.IntN(12), r.budget+10
 	r.publish()
@@ -80,7 +73,7 @@ func (r *run) restoreRevision() {
 	r.budget += 10
 	before, revision := r.settings, r.publish()
 	r.rate, r.accounts = r.rate+1, r.accounts+1
-	r.publishKeyNames()
+	r.publish()
 	r.settings = before
 	r.operate(func(api *client.Client) error {
 		_, err := api.Restore(r.t.Context(), revision, client.Change{Wait: forNodes})

@@ -15,7 +15,6 @@ import (
 // running again. It calls act once, while the cluster is degraded if the API works then.
 type event struct {
 	name        string
-	since       int  // the schema level that it needs of all nodes
 	controllers int  // that it needs; 0 = any number
 	crash       bool // reserved units may be lost
 	do          func(r *run, act func())
@@ -27,37 +26,28 @@ const (
 )
 
 var events = []event{
-	{"restart a node", sinceFirst, 0, false, func(r *run, act func()) { r.withoutNode(r.stop, act) }},
-	{"restart the leader", sinceFirst, 3, false, func(r *run, act func()) { r.withoutLeader(r.stop, act) }},
-	{"restart the only controller", sinceFirst, 1, false, func(r *run, act func()) { r.withoutLeader(r.stop, act) }},
-	{grow, sinceFirst, 1, false, func(r *run, act func()) { r.resize(3); act() }},
-	{"shrink to one controller", sinceFirst, 3, false, func(r *run, act func()) { r.resize(1); act() }},
-	{"add a node and remove another", sinceFirst, 0, false, (*run).replaceNode},
-	{"replace a node and its disk without a leader", sinceLostAfter, 1, false, (*run).disposeOfNode},
-	{"lose a node's machine", sinceLostAfter, 0, true, (*run).loseNode},
-	{"restore a backup", sinceFirst, 1, true, (*run).restoreBackup},
-	{"kill a node", sinceFirst, 0, true, func(r *run, act func()) { r.withoutNode((*server).Kill, act) }},
-	{"kill the leader", sinceFirst, 3, true, func(r *run, act func()) { r.withoutLeader((*server).Kill, act) }},
-	{"kill all controllers and a node", sinceFirst, 0, true, (*run).blackout},
-	{"freeze a node", sinceFirst, 0, true, func(r *run, act func()) { r.freeze(act, r.anyNode()) }},
-	{"freeze the leader and a node", sinceFirst, 3, true, func(r *run, act func()) { r.freeze(act, r.leader(), r.anyNode()) }},
-	{"lose the only store", sinceFirst, 1, true, (*run).loseStore},
-	{"lose the leader's machine", sinceFirst, 3, true, func(r *run, act func()) { r.withoutLeader(r.destroy, act) }},
-	{"lose two controllers", sinceFirst, 3, true, (*run).loseMajority},
-	{fullDisk, sinceFirst, 3, true, (*run).fillDisk},
+	{"restart a node", 0, false, func(r *run, act func()) { r.withoutNode(r.stop, act) }},
+	{"restart the leader", 3, false, func(r *run, act func()) { r.withoutLeader(r.stop, act) }},
+	{"restart the only controller", 1, false, func(r *run, act func()) { r.withoutLeader(r.stop, act) }},
+	{grow, 1, false, func(r *run, act func()) { r.resize(3); act() }},
+	{"shrink to one controller", 3, false, func(r *run, act func()) { r.resize(1); act() }},
+	{"add a node and remove another", 0, false, (*run).replaceNode},
+	{"replace a node and its disk without a leader", 1, false, (*run).disposeOfNode},
+	{"lose a node's machine", 0, true, (*run).loseNode},
+	{"restore a backup", 1, true, (*run).restoreBackup},
+	{"kill a node", 0, true, func(r *run, act func()) { r.withoutNode((*server).Kill, act) }},
+	{"kill the leader", 3, true, func(r *run, act func()) { r.withoutLeader((*server).Kill, act) }},
+	{"kill all controllers and a node", 0, true, (*run).blackout},
+	{"freeze a node", 0, true, func(r *run, act func()) { r.freeze(act, r.anyNode()) }},
+	{"freeze the leader and a node", 3, true, func(r *run, act func()) { r.freeze(act, r.leader(), r.anyNode()) }},
+	{"lose the only store", 1, true, (*run).loseStore},
+	{"lose the leader's machine", 3, true, func(r *run, act func()) { r.withoutLeader(r.destroy, act) }},
+	{"lose two controllers", 3, true, (*run).loseMajority},
+	{fullDisk, 3, true, (*run).fillDisk},
 }
 
-func (r *run) startNode(n *server) {
-	r.excuseForgetful(n)
-	r.must(n.Start())
-}
-
-func (r *run) stop(s *server) {
-	if *schema < sinceCallers && slices.Contains(r.controllers, s) {
-		r.lossyStops++
-	}
-	r.must(s.Stop())
-}
+func (r *run) startNode(n *server) { r.must(n.Start()) }
+func (r *run) stop(s *server)      { r.must(s.Stop()) }
 
 // destroy kills a server and empties its data directory, which may be a mount point.
 func (r *run) destroy(s *server) {

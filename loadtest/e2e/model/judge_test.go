@@ -24,9 +24,7 @@ func (r *run) judge() {
 		for _, p := range []string{keyed, metered, rated} {
 			r.expect(n.Name+" serves "+p, func(status.Document) error { return r.serves(n, p) })
 		}
-		if hasCallers() {
-			r.expect(n.Name+" tells the guests apart", func(status.Document) error { return r.servesGuests(n) })
-		}
+		r.expect(n.Name+" tells the guests apart", func(status.Document) error { return r.servesGuests(n) })
 		r.oracle.heard(n.Name, r.state)
 	}
 	r.expect("the whole budget is served", func(doc status.Document) error {
@@ -42,7 +40,7 @@ func (r *run) judge() {
 	r.load.Lock()
 	defer r.load.Unlock()
 	r.expect("the totals are exact", r.totals())
-	r.crashed, r.lossyStops = false, 0
+	r.crashed = false
 	r.note("  ok: %+v, lost %v", r.state, r.lost)
 }
 
@@ -94,9 +92,7 @@ func (r *run) shown(doc status.Document) error {
 	}
 	got := state{settings: r.settings, paused: account.State == status.AccountPaused}
 	got.rate = int(limit.Rate)
-	if hasPlans() {
-		got.budget = int(r.total(doc, capped).Limit)
-	}
+	got.budget = int(r.total(doc, capped).Limit)
 	for _, k := range account.Keys {
 		if k.State == status.KeyDisabled {
 			got.disabled += strings.ToUpper(k.Name)
@@ -155,8 +151,8 @@ func (r *run) servesGuests(n *server) error {
 	return nil
 }
 
-// totals compares the API with the provider's count while the load rests. Only a crash or a lossy
-// stop may cost units: 0.2 % of the total, or one request of each caller. Nothing may refund any,
+// totals compares the API with the provider's count while the load rests. Only a crash
+// may cost units: 0.2 % of the total, or one request of each caller. Nothing may refund any,
 // but a process that was frozen may hand in its unspent units late.
 func (r *run) totals() func(status.Document) error {
 	const steady = 10 // readings, so that every node has reported
@@ -170,7 +166,6 @@ func (r *run) totals() func(status.Document) error {
 			if r.crashed {
 				least, most = -int(w.Unaccounted), most+int(w.Limit)/500+len(r.nodes)
 			}
-			most += r.lossyStops * int(w.Limit) / 500
 			lost[p] = usedRequests(w) - count
 			if lost[p] < least || lost[p] > most {
 				return fmt.Errorf("%s: the provider counts %d, the API shows %v used and %v reserved; %d to %d may be lost", p, count, w.Used, w.Reserved, least, most)
@@ -180,7 +175,7 @@ func (r *run) totals() func(status.Document) error {
 		if !maps.Equal(lost, last) {
 			last, same = lost, 0
 		}
-		if (r.crashed || r.lossyStops > 0) && same < steady {
+		if r.crashed && same < steady {
 			return fmt.Errorf("the loss still changes: %v", lost)
 		}
 		r.lost = lost

@@ -39,8 +39,8 @@ func shuffled[T any](r *rand.Rand, all []T) []T {
 
 // round has every event once, and every action at least once.
 func round(r *rand.Rand) (steps []step) {
-	before, during := shuffled(r, possibleActions()), shuffled(r, possibleActions())
-	for i, e := range shuffled(r, possibleEvents()) {
+	before, during := shuffled(r, actions), shuffled(r, actions)
+	for i, e := range shuffled(r, events) {
 		steps = append(steps, step{e, before[i%len(before)], during[i%len(during)]})
 	}
 	return steps
@@ -105,9 +105,6 @@ type run struct {
 	lost    map[string]int // units that crashes have cost, by provider, and of job
 	gone    map[string]int // of those, what was lost before any process was frozen
 	thawed  bool
-	// lossyStops counts the controllers that have stopped beside nodes of 8555a26 since the last
-	// judgement. Those nodes ignore wire.Answer.Stopping, so units that they return may be lost.
-	lossyStops int
 }
 
 func newRun(t *testing.T, seed uint64) *run {
@@ -144,12 +141,8 @@ func (r *run) play(steps []step) {
 		r.t.Cleanup(func() { traffic.Stop() })
 	}
 	r.t.Cleanup(r.cluster.Close) // It runs first, because a request may wait for a frozen node.
-	if hasPlans() {
-		r.disableKey() // so that every event has a command to lose
-	}
-	if hasCallers() {
-		r.disableGuest()
-	}
+	r.disableKey()               // so that every event has a command to lose
+	r.disableGuest()
 	r.judge()
 	for _, s := range steps {
 		r.resize(s.controllers)
@@ -173,9 +166,7 @@ func (r *run) request(n *server, provider string) (e2e.Answer, error) {
 
 func (r *run) requestAs(caller string, n *server, provider string) (e2e.Answer, error) {
 	url := fmt.Sprintf("http://%s/%s/test?node=%s&caller=%s&began=%d", n.Addr, provider, n.Name, caller, time.Now().UnixNano())
-	if hasCallers() {
-		url += "&proxy_token=" + tokenOf(caller)
-	}
+	url += "&proxy_token=" + tokenOf(caller)
 	return r.http.Try("GET", url, "")
 }
 
@@ -188,12 +179,10 @@ func (r *run) call(n *server) *rig.Traffic {
 		for _, p := range providers() {
 			_, _ = r.request(n, p)
 		}
-		if hasCallers() {
-			for _, guest := range guests {
-				_, _ = r.requestAs(guest, n, keyed)
-			}
-			_, _ = r.requestAs(job, n, keyed)
+		for _, guest := range guests {
+			_, _ = r.requestAs(guest, n, keyed)
 		}
+		_, _ = r.requestAs(job, n, keyed)
 		return rig.Response{} // The oracle judges what arrives.
 	}}.Start(r.t.Context())
 }

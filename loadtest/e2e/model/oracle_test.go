@@ -5,7 +5,6 @@ package model
 import (
 	"errors"
 	"fmt"
-	"maps"
 	"net/http"
 	"net/http/httptest"
 	"slices"
@@ -59,9 +58,6 @@ func newOracle(t *testing.T, s settings) *oracle {
 	o.url = server.URL
 	// The provider accepts only keys of accounts, so for it every provider has a plan.
 	text := strings.Replace(s.document(o.url), "prefix: /rated/,", "prefix: /rated/, plan: wide,", 1)
-	if !hasPlans() {
-		text = strings.ReplaceAll(s.fill(plans+withoutPlans, o.url), "prefix:", "plan: wide, prefix:")
-	}
 	doc := e2e.Document(t, text)
 	if err := o.provider.Enforce(doc, func(key string) (string, bool) { return secretPrefix + key, true }, false); err != nil {
 		t.Fatal(err)
@@ -124,13 +120,6 @@ func (o *oracle) heard(node string, s state) {
 			o.forbidden[u] = time.Now().UnixNano()
 		}
 	}
-}
-
-// excuse frees a node from all commands until it has heard them again.
-func (o *oracle) excuse(node string) {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	maps.DeleteFunc(o.forbidden, func(u use, _ int64) bool { return u.node == node })
 }
 
 // inForce holds the cluster to a rate from now on.

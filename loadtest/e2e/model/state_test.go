@@ -19,31 +19,13 @@ const (
 )
 
 // providers are those that get load.
-func providers() []string {
-	if !hasPlans() {
-		return []string{keyed, metered, rated}
-	}
-	return []string{keyed, metered, capped, rated}
-}
+func providers() []string { return []string{keyed, metered, capped, rated} }
 
 // budgets are the totals that the load uses up.
-func budgets() (names []string) {
-	if hasPlans() {
-		names = append(names, capped)
-	}
-	if hasCallers() {
-		names = append(names, job)
-	}
-	return names
-}
+func budgets() []string { return []string{capped, job} }
 
 // periods are all totals.
-func periods() []string {
-	if !hasPlans() {
-		return nil
-	}
-	return append(budgets(), metered)
-}
+func periods() []string { return append(budgets(), metered) }
 
 // keys are the variables of the secrets: A and B of keyed's first account, C of its second.
 var keys = []string{"A", "B", "C", "METERED", "CAPPED", "RATED"}
@@ -84,20 +66,8 @@ func (s settings) month() string               { return fmt.Sprint("month", s.wi
 // renewalDay is far from today, so that no period ends during a run.
 var renewalDay = (time.Now().UTC().Day()+13)%28 + 1
 
-// document is the configuration, without what a node could not read.
+// document is the configuration.
 func (s settings) document(upstream string) string {
-	template := rateLimit + withoutPlans
-	if hasPlans() {
-		template = rateLimit + plans + withPlans
-	}
-	if hasCallers() {
-		template += callers
-	}
-	return s.fill(template, upstream)
-}
-
-// fill replaces the variables of a template.
-func (s settings) fill(template, upstream string) string {
 	cluster := ""
 	if s.lostAfter > 0 {
 		cluster = fmt.Sprintf("cluster: {lost_after: %v}", s.lostAfter)
@@ -110,7 +80,7 @@ func (s settings) fill(template, upstream string) string {
 		"$C", s.caller(""), "$APP", config.HashedToken("", tokenOf(app)).SHA256, "$Y", config.HashedToken("", tokenOf("y")).SHA256,
 		"$JOB", config.HashedToken("", tokenOf(job)).SHA256,
 		"$AUTH", "type: header, header: "+keyHeader,
-	).Replace(template)
+	).Replace(rateLimit + plans + withPlans + callers)
 }
 
 // The parts of the configuration.
@@ -136,11 +106,6 @@ providers:
     $MAIN: {renews: {day: $DAY}, keys: [{name: a, value_env: A}, {name: b, value_env: B}]}, spare: {keys: [{name: c, value_env: C}]}}}
   metered$N: {prefix: /metered/, $UPSTREAM, auth: {$AUTH}, plan: large, accounts: {$MAIN: {renews: {day: $DAY}, keys: [{value_env: METERED}]}}}
   capped$N: {prefix: /capped/, $UPSTREAM, auth: {$AUTH}, plan: small, accounts: {$MAIN: {renews: {day: $DAY}, keys: [{value_env: CAPPED}]}}}
-  rated: {prefix: /rated/, $UPSTREAM, auth: {$AUTH, value_env: RATED}}`
-	withoutPlans = `
-providers:
-  keyed$N: {prefix: /keyed/, $UPSTREAM, auth: {$AUTH, value_env: A}}
-  metered$N: {prefix: /metered/, $UPSTREAM, auth: {$AUTH, value_env: METERED}}
   rated: {prefix: /rated/, $UPSTREAM, auth: {$AUTH, value_env: RATED}}`
 )
 

@@ -21,8 +21,8 @@ var Releases = []string{
 // ErrNoHistory means that git cannot provide a commit.
 var ErrNoHistory = errors.New("run this in a git clone, not a source archive; a shallow clone needs git fetch --unshallow")
 
-// CompileRelease builds the node and the controller of a commit, and returns their directory. That is
-// where make compat keeps them below bin, so that they are linked only once.
+// CompileRelease builds the node and the controller of a commit, and returns their directory. It is
+// below bin, so that they are linked only once.
 func CompileRelease(commit, bin, tempDir string) (string, error) {
 	source, err := os.MkdirTemp(tempDir, "release-")
 	if err != nil {
@@ -32,7 +32,7 @@ func CompileRelease(commit, bin, tempDir string) (string, error) {
 	if err := Unpack(commit, source); err != nil {
 		return "", err
 	}
-	dir, err := filepath.Abs(filepath.Join(bin, "compat", commit))
+	dir, err := filepath.Abs(filepath.Join(bin, "release", commit))
 	if err != nil {
 		return "", err
 	}

@@ -1,0 +1,94 @@
+//go:build compat
+
+package compat
+
+import (
+	"net/http"
+	"slices"
+	"strings"
+	"testing"
+
+	"apiproxy.internal/loadtest/internal/rig"
+	"apiproxy.internal/shared/status"
+)
+
+// The controller and one node are upgraded, and another node of a release that is too old stays.
+// That one learns both upgrade paths and exits, also after a restart, and the month is not exceeded.
+func TestOldNodeIsRefused(t *testing.T) {
+	eachRelease(t, func(t *testing.T, old *build) {
+		if i := slices.Index(rig.Releases, old.name); i >= 0 && old.canMix() != (i == len(rig.Releases)-1) {
+			t.Fatal("only the last release may mix: raise schemaPrevious, and previousSchema of the controller")
+		}
+		if old.canMix() {
+			t.Skip("it may join")
+		}
+		document := smallMonth
+		if old.first() {
+			document = withoutPlan
+		}
+		c := startCluster(t, old, 1, 2, document)
+		outdated, upgraded := c.nodes[0], c.nodes[1]
+		c.spend(outdated.URL()+"/paid/paid", 10)
+		c.restart(upgraded, current, func() { c.replace(current, c.controllers...) })
+
+		c.expectExit(outdated)
+		must(t, outdated.Launch())
+		c.expectExit(outdated)
+		c.Eventually("the status names the node and both paths", func() bool { return c.showsAsTooOld(outdated) })
+		if !old.first() {
+			c.expectExactBill(upgraded)
+		}
+
+		c.replace(current, outdated)
+		c.Eventually("the upgraded node has joined", func() bool { return !c.showsAsTooOld(outdated) })
+	})
+}
+
+func namesBothPaths(text string) bool {
+	return strings.Contains(text, "upgrade the cluster through") && strings.Contains(text, "stop all programs")
+}
+
+// expectExit sends a node requests until it has exited as refused, or has got many.
+func (c *cluster) expectExit(n *server) {
+	c.t.Helper()
+	requests := 0
+	c.Eventually("the old node exits", func() bool {
+		if requests < smallMonthLimit/8 {
+			if _, err := c.Try("GET", n.URL()+"/paid/paid", ""); err == nil {
+				requests++
+			}
+		}
+		return n.Ended()
+	})
+	if code, _ := n.Wait(); code == 0 || !namesBothPaths(n.Output()) {
+		c.t.Errorf("want a failure that names both paths, got exit code %d:\n%s", code, n.Output())
+	}
+}
+
+func (c *cluster) showsAsTooOld(n *server) bool {
+	return slices.ContainsFunc(c.status().Problems, func(p status.Problem) bool {
+		return p.Kind == "node_too_old" && slices.Contains(p.Subjects, n.Name) && namesBothPaths(p.Remedy)
+	})
+}
+
+// expectExactBill uses the month up through a node. The upstream must not get more, and the
+// controller must show all that it got as used or unaccounted.
+func (c *cluster) expectExactBill(n *server) {
+	c.t.Helper()
+	url := n.URL() + "/paid/paid"
+	c.awaitStatus(url, http.StatusOK)
+	c.Eventually("the month is used up", func() bool {
+		for c.sent.Load() <= smallMonthLimit {
+			if c.Get(url).Status != http.StatusOK {
+				break
+			}
+		}
+		w := c.month()
+		return w.Used+w.Unaccounted >= smallMonthLimit-1 // A stop of 8555a26 loses a part of a unit.
+	})
+	w, sent := c.month(), float64(c.sent.Load())
+	c.t.Logf("the upstream counts %v; %v are used and %v unaccounted", sent, w.Used, w.Unaccounted)
+	if sent > smallMonthLimit || sent < smallMonthLimit/2 || w.Used > sent+1 {
+		c.t.Errorf("the upstream counts %v of %d, and the controller shows %+v", sent, smallMonthLimit, w)
+	}
+}
