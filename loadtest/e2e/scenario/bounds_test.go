@@ -1,6 +1,7 @@
 package scenario
 
 import (
+	"cmp"
 	"math"
 	"slices"
 	"time"
@@ -10,6 +11,9 @@ import (
 )
 
 // Each term in this file is a statement of docs/internals/limit-model.md.
+
+// rounding allows for the writes that raise a total by a thousandth.
+const rounding = 0.1
 
 // allowedExcess is "When a limit can be exceeded".
 func (r *run) allowedExcess(w window) (excess float64) {
@@ -33,7 +37,116 @@ func (r *run) allowedExcess(w window) (excess float64) {
 	if r.lostAfter && w.kind == meter.Periods {
 		excess += r.spentByReplaced(w)
 	}
-	return excess + r.inTransit(w)
+	if w.kind == meter.Periods {
+		excess += r.lostWithStore(w) + r.countedTooLate(w)
+	}
+	return excess + r.spentByLost(w) + r.inTransit(w)
+}
+
+// highestLimit is the highest limit of window i under which a request may have been admitted. A
+// former limit holds until all nodes have heard of the change, which any other fault may delay.
+func (r *run) highestLimit(i int, c charge) (highest int) {
+	for n, rev := range r.revisions {
+		replaced := time.Now()
+		if n+1 < len(r.revisions) && len(r.without(edits...)) > 0 {
+			replaced = r.recovered
+		} else if n+1 < len(r.revisions) {
+			replaced = r.revisions[n+1].since.Add(time.Second + r.reportTime())
+		}
+		if !c.at.Before(rev.since.Add(-r.reportTime())) && !c.sent.After(replaced) {
+			highest = max(highest, rev.limits[i])
+		}
+	}
+	return highest
+}
+
+// lostWithStore is what a lost store or a restored backup lacks and no node may know. Nothing is lost
+// if all nodes keep running and are heard.
+func (r *run) lostWithStore(w window) (sum float64) {
+	for _, loss := range r.faults {
+		if !slices.Contains(storeLosses, loss.kind) {
+			continue
+		}
+		heard := loss.end() + unknownNodesWait
+		missesNode := slices.ContainsFunc(r.faults, func(f fault) bool {
+			return f.silencesNode() && f.at < heard && f.end() > loss.at-2*time.Second
+		})
+		sum += r.sum(w, func(x *exchange) bool {
+			inBackup := loss.kind == restoreBackup && x.ended.Before(r.backup.since.Add(-r.longestOutage()))
+			return missesNode && !inBackup && !x.arrived.IsZero() && x.sent.Before(r.started.Add(heard))
+		})
+	}
+	return sum
+}
+
+// spentByLost is what nodes have served that were silent for so long that their shares went to others.
+func (r *run) spentByLost(w window) float64 {
+	return r.sum(w, func(x *exchange) bool {
+		return r.lostAfter && !x.arrived.IsZero() && slices.ContainsFunc(r.faults, func(f fault) bool {
+			return f.silencesNode() && f.node == x.node && f.length >= lostAfter-time.Second && x.sent.Before(r.started.Add(f.end()))
+		})
+	})
+}
+
+// countedTooLate is what a provider that counts more than 10 s late may not show yet when its count
+// settles a guess: billed failures, and the last requests of a process that has crashed.
+func (r *run) countedTooLate(w window) float64 {
+	const tolerated = 10 * time.Second
+	if r.plan.countsLate <= tolerated {
+		return 0
+	}
+	return r.sum(w, func(x *exchange) bool {
+		unseen := func(c crash) bool { return c.node == x.node && x.overlaps(c.at.Add(tolerated-r.plan.countsLate), c.at) }
+		return x.failure == failBilled || !x.arrived.IsZero() && slices.ContainsFunc(r.crashes, unseen)
+	})
+}
+
+// reserve is what "Stock" says is reserved and unspent at most, without the requests in flight.
+func (r *run) reserve(w window) float64 {
+	ahead := float64(w.limit) / 500
+	if r.nodes == 0 || w.budget || r.plan.hasEstimates() {
+		return ahead
+	}
+	return max(ahead, float64(3*r.nodes*r.usualCost()))
+}
+
+// usualCost is the middle one of the plan's prices.
+func (r *run) usualCost() int {
+	calls := slices.SortedFunc(slices.Values(r.plan.calls), func(a, b call) int { return a.cost - b.cost })
+	return calls[len(calls)/2].cost
+}
+
+// allowedUnaccounted is a reserve for each crash of a node in the current period, and the standby
+// share of each node that has lost its disk.
+func (r *run) allowedUnaccounted(w window) (most float64) {
+	most = float64(r.count(replaceNode)) * r.standbyShares(w)
+	crashes := 0
+	for _, c := range r.crashes {
+		if c.node != controller && !c.at.Before(w.begin(time.Now())) {
+			crashes++
+		}
+	}
+	if crashes == 0 {
+		return most
+	}
+	if r.count(linkFaults...)+r.count(controllerOutages...) > 0 {
+		most += float64(crashes*w.limit) / 500 // "Known losses" has one step of the standby share.
+	}
+	if r.plan.hasEstimates() {
+		most += r.billedJustBeforeCrashes() + r.refundedOnStandby()
+	}
+	return most + float64(crashes)*r.reserve(w) + r.interrupted(w) + rounding
+}
+
+// standbyShares is the most of a long period that all nodes together may spend without a leader.
+func (r *run) standbyShares(w window) float64 {
+	const hold = 10 * time.Minute
+	limit := float64(w.limit)
+	most := limit / 4
+	if short := r.plan.windows[0]; short.isShort() && !w.budget {
+		most = min(most, float64(short.limit)*(2+hold.Seconds()/short.length.Seconds()))
+	}
+	return max(most, 3*limit*hold.Seconds()/cmp.Or(w.length, 28*day).Seconds())
 }
 
 // deadNodeRestartsWithoutNATS reports whether a node may be proven dead and then find its saved lease.
@@ -41,7 +154,7 @@ func (r *run) deadNodeRestartsWithoutNATS() bool {
 	for _, crash := range r.faults {
 		restart := crash.at + crash.length
 		for _, f := range r.faults {
-			stopsNATS := f.kind == crashController || f.kind == restartController
+			stopsNATS := slices.Contains(controllerStops, f.kind)
 			if crash.kind == crashNode && stopsNATS && crash.at < f.at && f.at < restart && restart < f.at+f.length {
 				return true
 			}
@@ -54,12 +167,12 @@ func (r *run) deadNodeRestartsWithoutNATS() bool {
 func (r *run) idleShares() (count int) {
 	for _, f := range r.faults {
 		for node := range r.nodes {
-			cutOff := slices.Contains(controllerFaults, f.kind) || slices.Contains(linkFaults, f.kind) && f.node == node
+			cutOff := slices.Contains(controllerOutages, f.kind) || slices.Contains(linkFaults, f.kind) && f.node == node
 			inUse := slices.ContainsFunc(r.requests, func(req request) bool {
 				age := f.at - req.at
 				return req.node%r.nodes == node && age > 2*r.reportTime() && age < time.Minute
 			})
-			if cutOff && (!inUse || r.count(nodeCrashes...)+r.count(restartNode) > 0) {
+			if cutOff && (!inUse || r.count(nodeCrashes...)+r.count(restartNode, crashAll) > 0) {
 				count++
 			}
 		}
@@ -104,13 +217,31 @@ func (r *run) earnedBeforeWrite(w window) float64 {
 
 // allowedOvercount is how much more than the bill the status may show as used.
 func (r *run) allowedOvercount(w window) float64 {
-	return r.interrupted(w) + r.refundedOnStandby()
+	unbilled := r.sum(w, func(x *exchange) bool { return x.failure == failUnbilled })
+	return r.interrupted(w) + r.refundedOnStandby() + unbilled + r.reservedAtLosses(w)
+}
+
+// reservedAtLosses is the one reserve that a lost store or a restored backup counts as used, with
+// the requests that were in flight then.
+func (r *run) reservedAtLosses(w window) (sum float64) {
+	for _, f := range r.faults {
+		at := r.started.Add(f.at)
+		if !slices.Contains(storeLosses, f.kind) || at.Before(w.begin(time.Now())) {
+			continue
+		}
+		since := at.Add(-r.reportTime())
+		if r.plan.hasEstimates() {
+			since = at.Add(-5 * time.Second) // Refunded estimates count too, see docs/guides/token-costs.md.
+		}
+		sum += r.reserve(w) + r.sum(w, func(x *exchange) bool { return x.overlaps(since, at) })
+	}
+	return sum
 }
 
 // refundedOnStandby bounds the estimates that a node has taken from its standby share and refunded
 // to itself before it crashed.
 func (r *run) refundedOnStandby() (sum float64) {
-	if r.count(linkFaults...)+r.count(controllerFaults...) == 0 {
+	if r.count(linkFaults...)+r.count(controllerOutages...) == 0 {
 		return 0
 	}
 	for _, x := range r.exchanges {
@@ -130,10 +261,10 @@ func (r *run) allowedUndercount(w window) (missing float64) {
 	if w.budget {
 		missing += r.spentByReplaced(w) // An idle share is recorded only on the node's disk.
 	}
-	if r.count(nodeCrashes...) > 0 && r.plan.hasEstimates() {
+	if r.count(nodeCrashes...)+r.count(crashAll) > 0 && r.plan.hasEstimates() {
 		missing += r.beyondEstimates() + float64(r.highestCost()) // An oversized request reserves less than it costs.
 	}
-	return missing + r.inTransit(w)
+	return missing + r.lostWithStore(w) + r.countedTooLate(w) + r.inTransit(w)
 }
 
 // allowedReserve is the part of a window that may be out of one node's reach, see "Known losses".
@@ -179,8 +310,7 @@ func (r *run) inTransit(w window) float64 {
 		if w.kind != meter.Periods || x.arrived.IsZero() {
 			return false
 		}
-		begin, _ := meter.Calendar{Length: w.length}.Period(x.arrived)
-		return x.arrived.Sub(begin) < e2e.LinkDelay
+		return x.arrived.Sub(w.begin(x.arrived)) < e2e.LinkDelay
 	})
 }
 

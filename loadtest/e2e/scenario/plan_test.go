@@ -16,6 +16,8 @@ type plan struct {
 	calls   []call // The first is the usual one.
 	// counters is the prefix of the header fields in which responses state what is left.
 	counters string
+	// countsLate is how long it takes until a request shows in the counters of a long window.
+	countsLate time.Duration
 }
 
 type window struct {
@@ -110,6 +112,12 @@ func drawPlan(d dice) plan {
 
 func (w window) isShort() bool { return w.length > 0 && w.length <= time.Minute }
 
+// begin is the start of the period that includes a time.
+func (w window) begin(at time.Time) time.Time {
+	begin, _ := meter.Calendar{Length: w.length}.Period(at)
+	return begin
+}
+
 func (c call) costIn(w window) int {
 	if c.throughput > 0 && w.kind == meter.Bucket {
 		return c.throughput
@@ -131,9 +139,9 @@ func (p plan) perSecond() float64 {
 	return float64(w.limit) / float64(p.calls[0].costIn(w)) / w.length.Seconds()
 }
 
-// yaml configures the plan as the provider "api". Chain tracking is off, because the provider
+// yaml configures the plan below the path /api/. Chain tracking is off, because the provider
 // could not tell its requests from a caller's.
-func (p plan) yaml(upstream string) string {
+func (p plan) yaml(upstream string, s setup) string {
 	settings := "plan: drawn"
 	if p.preset != "" {
 		settings = "preset: " + p.preset
@@ -144,14 +152,22 @@ func (p plan) yaml(upstream string) string {
 	if p.maxWait > 0 {
 		settings += fmt.Sprint(", max_wait: ", p.maxWait)
 	}
-	text := fmt.Sprintf("providers:\n  api: {%s, upstream: %q, auth: {type: none}}\n", settings, upstream)
-	if budget := p.windowsYAML(true); budget != "" {
-		text += "callers:\n  anonymous: {budgets: {api: {" + budget + "}}}\n"
+	if s.account == "" {
+		settings += ", auth: {type: none}"
+	} else {
+		settings += ", auth: {type: header, header: X-Key}, accounts: {" + s.account + ": {keys: [{value_env: ZERION_API_KEY}]}}"
+	}
+	text := fmt.Sprintf("providers:\n  %s: {%s, prefix: /api/, upstream: %q}\n", s.provider, settings, upstream)
+	if budget := p.windowsYAML(s, true); budget != "" {
+		text += "callers:\n  anonymous: {budgets: {" + s.provider + ": {" + budget + "}}}\n"
 	}
 	if p.preset != "" {
 		return text
 	}
-	text += "plans:\n  drawn:\n    windows: {" + p.windowsYAML(false) + "}\n"
+	text += "plans:\n  drawn:\n    windows: {" + p.windowsYAML(s, false) + "}\n"
+	if p.counters != "" {
+		text += fmt.Sprintf("    counters: [{window: long%s, limit: %[2]s-Limit, remaining: %[2]s-Remaining, reset: %[2]s-Reset, format: seconds}]\n", s.suffix, p.counters+"long")
+	}
 	if p.hasEstimates() {
 		return text + "    quantities: {output: {at: [usage.completion_tokens], estimate: {request: [max_tokens], else: 100}}}\n" +
 			"    costs: [{path: '*', cost_per: {output: 1}}]\n"
@@ -163,16 +179,16 @@ func (p plan) yaml(upstream string) string {
 	return text + fmt.Sprintf("      - {path: '*', cost: %d}\n", p.calls[0].cost)
 }
 
-func (p plan) windowsYAML(budget bool) string {
+func (p plan) windowsYAML(s setup, budget bool) string {
 	shapes := map[meter.Kind]string{meter.Bucket: "bucket", meter.Rolling: "rolling", meter.Periods: "period"}
 	var all []string
-	for _, w := range p.windows {
+	for i, w := range p.windows {
 		per := w.length.String()
 		if w.length == 0 {
 			per = "month"
 		}
 		if w.budget == budget {
-			all = append(all, fmt.Sprintf("%s: {limit: %d, per: %s, shape: %s}", w.name, w.limit, per, shapes[w.kind]))
+			all = append(all, fmt.Sprintf("%s: {limit: %d, per: %s, shape: %s}", w.name+s.suffix, s.limits[i], per, shapes[w.kind]))
 		}
 	}
 	return strings.Join(all, ", ")

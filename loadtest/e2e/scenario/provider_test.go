@@ -13,6 +13,12 @@ import (
 // unit is one unit as the meter counts it.
 const unit = 1000
 
+// charge is an attempt that the provider has billed.
+type charge struct {
+	*exchange
+	at time.Time
+}
+
 func newBill(p plan) *meter.Account {
 	var windows []meter.Window
 	for _, w := range p.windows {
@@ -34,8 +40,22 @@ func (r *run) provide(w http.ResponseWriter, req *http.Request) {
 	now := time.Now()
 	r.mu.Lock()
 	x := r.exchanges[serial]
-	x.arrived = now
+	// Few attempts fail, so that no breaker opens.
+	var failure faultKind
+	if serial%4 == 0 && x.failure == "" {
+		failure = r.failure
+		x.failure = failure
+	}
+	if failure != failUnbilled {
+		x.arrived = now
+		r.charges = append(r.charges, charge{x, now})
+	}
 	r.mu.Unlock()
+	if failure == failUnbilled {
+		r.note("#%d from node %d fails, and is not billed", serial, x.node+1)
+		w.WriteHeader(http.StatusBadGateway)
+		return
+	}
 	var costs meter.Costs
 	for i, window := range r.plan.windows {
 		costs[i] = meter.Units(x.call.costIn(window) * unit)
@@ -46,16 +66,44 @@ func (r *run) provide(w http.ResponseWriter, req *http.Request) {
 		r.stateCounters(w.Header(), now)
 	}
 	time.Sleep(r.latency) // virtual
+	if failure == failBilled {
+		r.note("#%d fails", serial)
+		w.WriteHeader(http.StatusBadGateway)
+		return
+	}
 	w.Header().Set("Content-Type", "application/json")
 	fmt.Fprintf(w, `{"jsonrpc":"2.0","id":1,"result":"0x1","usage":{"prompt_tokens":0,"completion_tokens":%d}}`, x.call.cost)
+}
+
+func (r *run) setFailure(kind faultKind) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.failure = kind
+}
+
+// charged is what the provider has billed to the period that includes until, up to that time.
+func (r *run) charged(w window, until time.Time, matches func(charge) bool) (sum int) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	begin := w.begin(until)
+	for _, c := range r.charges {
+		if !c.at.Before(begin) && !c.at.After(until) && matches(c) {
+			sum += c.call.costIn(w)
+		}
+	}
+	return sum
 }
 
 func (r *run) stateCounters(header http.Header, now time.Time) {
 	for i, left := range r.bill.Left(now.UnixNano()) {
 		w := r.plan.windows[i]
+		remaining := int(left.Units / unit)
+		if !w.isShort() {
+			remaining = w.limit - r.charged(w, now, func(c charge) bool { return now.Sub(c.at) >= r.plan.countsLate })
+		}
 		reset := time.Unix(0, left.Frees).Sub(now) + time.Second - 1
 		header.Set(r.plan.counters+w.name+"-Limit", strconv.Itoa(w.limit))
-		header.Set(r.plan.counters+w.name+"-Remaining", strconv.Itoa(max(int(left.Units/unit), 0)))
+		header.Set(r.plan.counters+w.name+"-Remaining", strconv.Itoa(max(remaining, 0)))
 		header.Set(r.plan.counters+w.name+"-Reset", strconv.Itoa(int(reset/time.Second)))
 	}
 }
@@ -71,7 +119,7 @@ func (r *run) left() (all []int) {
 // billed is the provider's total for the current period of window i.
 func (r *run) billed(i int) float64 {
 	usage, _ := r.bill.Usage(false)
-	begin, _ := meter.Calendar{Length: r.plan.windows[i].length}.Period(time.Now())
+	begin := r.plan.windows[i].begin(time.Now())
 	for _, p := range usage[i].Periods {
 		if p.Begin == begin.UnixNano() {
 			return float64(p.Used) / unit

@@ -58,7 +58,39 @@ func pick[T any](d dice, choices ...T) T { return choices[d.IntN(len(choices))] 
 
 const ms = time.Millisecond
 
+// draw is a long scenario or a short one, to which it may add an operator, crashes of everything and
+// a provider whose counters are late.
 func draw(seed int) scenario {
+	d := newDice(-seed)
+	s := drawShort(seed)
+	const length = 12 * time.Second
+	switch kind := d.IntN(10); {
+	case kind == 0:
+		s = drawLong(d)
+	case kind == 1:
+		s.nodes = pick(d, 1, 1, 3)
+		s.faults = drawCrashesOfAll(d, length)
+	case kind < 5:
+		if s.nodes == 0 || d.oneIn(2) {
+			s.faults = nil
+		}
+		s.faults = append(s.without(controllerFaults...), drawOperator(d, s, length)...)
+	}
+	if s.plan.preset == "" && !s.plan.hasEstimates() && d.oneIn(2) {
+		s.plan.counters = zerionDemo.counters
+	}
+	if s.plan.counters == "" {
+		return s
+	}
+	s.plan.countsLate = pick(d, 0, 0, 2*time.Second, 9*time.Second, 30*time.Second)
+	if d.oneIn(3) {
+		s.faults = append(s.faults, fault{kind: pick(d, failUnbilled, failBilled), at: d.upTo(length / 2), length: d.upTo(length / 2)})
+	}
+	return s
+}
+
+// drawShort has faults of up to 6 s. Tests name its seeds, so it must keep drawing the same.
+func drawShort(seed int) scenario {
 	d := newDice(seed)
 	s := scenario{
 		plan:      drawPlan(d),
