@@ -24,6 +24,7 @@ func TestNothingOutlivesTheMonth(t *testing.T) {
 		"units kept by a node that is down at the boundary": {1, []fault{during(restartController, 1, 26), during(restartNode, 3, 22)}, []time.Duration{0, 24}},
 		"units kept by a node that is back before it":       {1, []fault{during(restartController, 1, 26), during(restartNode, 3, 10)}, []time.Duration{0, 24}},
 		"standby use that the leader has counted":           {1, []fault{during(partition, 1, 6), during(partition, 21, 26)}, []time.Duration{4, 24}},
+		"standby use before an outage across the boundary":  {1, []fault{during(partition, 1, 6), during(partition, 18, 26)}, []time.Duration{4, 24}},
 		"standby use of a node that is cut off":             {3, []fault{during(partition, 14, 26)}, []time.Duration{17, 23}},
 		"standby use without a controller":                  {1, []fault{during(crashController, 14, 26)}, []time.Duration{17, 23}},
 		"standby use of a node that stopped":                {1, []fault{during(restartController, 1, 22), during(restartNode, 6, 24)}, []time.Duration{4, 27}},
@@ -32,6 +33,7 @@ func TestNothingOutlivesTheMonth(t *testing.T) {
 		"balances of a crashed leader":                      {3, []fault{during(crashController, 18, 22)}, []time.Duration{16, 25}},
 		"units that a crash left unaccounted":               {1, []fault{during(crashAll, 2, 3)}, []time.Duration{0, 24}},
 		"use under a former name":                           {1, []fault{during(renameProvider, 2, 2)}, []time.Duration{0, 4, 24}},
+		"a former name that a new leader finds":             {1, []fault{during(renameProvider, 2, 2), during(restartController, 18, 22)}, []time.Duration{0, 4, 24}},
 		"a backup":                                          {1, []fault{during(backUp, 2, 3), during(restoreBackup, 24, 25)}, []time.Duration{0, 22}},
 	} {
 		t.Run(name, func(t *testing.T) {

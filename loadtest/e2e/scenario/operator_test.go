@@ -140,7 +140,10 @@ func drawOperator(d dice, s scenario, length time.Duration) (all []fault) {
 	var at time.Duration
 	for _, f := range faults {
 		f.at = at + d.upTo(pick(d, time.Second, length/time.Duration(len(faults))))
-		at = f.at + f.length
+		at = f.end()
+		if f.kind == loseStore {
+			at += 5 * time.Second // A rename before the nodes are heard still begins the total at 0.
+		}
 		all = append(all, f)
 	}
 	return all
