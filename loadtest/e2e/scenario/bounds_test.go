@@ -116,6 +116,15 @@ func (r *run) usualCost() int {
 	return calls[len(calls)/2].cost
 }
 
+// justRefunded is what requests had reserved that were refused or settled in the second before a
+// time. The leader keeps those units beside its reserve for that long.
+func (r *run) justRefunded(w window, at time.Time) float64 {
+	return r.sum(w, func(x *exchange) bool {
+		refunded := x.arrived.IsZero() || x.call.estimate > 0
+		return refunded && x.ended.Before(at) && at.Sub(x.ended) < time.Second+r.reportTime()
+	})
+}
+
 // allowedUnaccounted is a reserve for each crash of a node in the current period, and the standby
 // share of each node that has lost its disk.
 func (r *run) allowedUnaccounted(w window) (most float64) {
@@ -124,6 +133,7 @@ func (r *run) allowedUnaccounted(w window) (most float64) {
 	for _, c := range r.crashes {
 		if c.node != controller && !c.at.Before(w.begin(time.Now())) {
 			crashes++
+			most += r.justRefunded(w, c.at)
 		}
 	}
 	if crashes == 0 {
@@ -233,7 +243,7 @@ func (r *run) reservedAtLosses(w window) (sum float64) {
 		if r.plan.hasEstimates() {
 			since = at.Add(-5 * time.Second) // Refunded estimates count too, see docs/guides/token-costs.md.
 		}
-		sum += r.reserve(w) + r.sum(w, func(x *exchange) bool { return x.overlaps(since, at) })
+		sum += r.reserve(w) + r.justRefunded(w, at) + r.sum(w, func(x *exchange) bool { return x.overlaps(since, at) })
 	}
 	return sum
 }
