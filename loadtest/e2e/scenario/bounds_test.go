@@ -71,9 +71,15 @@ func (r *run) lostWithStore(w window) (sum float64) {
 		missesNode := slices.ContainsFunc(r.faults, func(f fault) bool {
 			return f.silencesNode() && f.at < heard && f.end() > loss.at-2*time.Second
 		})
+		// Nodes report nothing under a name that the restored configuration lacks.
+		dropsName := loss.kind == restoreBackup && slices.ContainsFunc(r.faults, func(f fault) bool {
+			return slices.Contains(renames, f.kind) && f.at <= loss.at && r.started.Add(f.at).After(r.backup.since)
+		})
 		sum += r.sum(w, func(x *exchange) bool {
+			onStandby := x.overlaps(r.started.Add(loss.at+time.Second), r.started.Add(loss.end()+2*time.Second))
 			inBackup := loss.kind == restoreBackup && x.ended.Before(r.backup.since.Add(-r.longestOutage()))
-			return missesNode && !inBackup && !x.arrived.IsZero() && x.sent.Before(r.started.Add(heard))
+			unknown := missesNode && !inBackup && x.sent.Before(r.started.Add(heard)) || dropsName && onStandby
+			return unknown && !x.arrived.IsZero()
 		})
 	}
 	return sum
@@ -125,27 +131,32 @@ func (r *run) justRefunded(w window, at time.Time) float64 {
 	})
 }
 
-// allowedUnaccounted is a reserve for each crash of a node in the current period, and the standby
-// share of each node that has lost its disk.
+// allowedUnaccounted is what the crashes of the current period leave, and the standby share of each
+// node that has lost its disk.
 func (r *run) allowedUnaccounted(w window) (most float64) {
-	most = float64(r.count(replaceNode)) * r.standbyShares(w)
-	crashes := 0
 	for _, c := range r.crashes {
-		if c.node != controller && !c.at.Before(w.begin(time.Now())) {
-			crashes++
-			most += r.justRefunded(w, c.at)
+		if c.at.Before(w.begin(time.Now())) || c.node == controller && !r.missesBalance(c) {
+			continue
+		}
+		lastSecond := r.sum(w, func(x *exchange) bool { return x.overlaps(c.at.Add(-time.Second-r.reportTime()), c.at) })
+		most += r.reserve(w) + lastSecond + rounding
+		if c.node != controller && r.count(linkFaults...)+r.count(controllerOutages...) > 0 {
+			most += float64(w.limit) / 500 // A crash during an outage also leaves one step of the standby share.
+		}
+		if r.plan.hasEstimates() {
+			most += float64(w.limit)/100 + r.refundedOnStandby() // See "Crashes" in docs/guides/token-costs.md.
 		}
 	}
-	if crashes == 0 {
-		return most
-	}
-	if r.count(linkFaults...)+r.count(controllerOutages...) > 0 {
-		most += float64(crashes*w.limit) / 500 // "Known losses" has one step of the standby share.
-	}
-	if r.plan.hasEstimates() {
-		most += r.billedJustBeforeCrashes() + r.refundedOnStandby()
-	}
-	return most + float64(crashes)*r.reserve(w) + r.interrupted(w) + rounding
+	return most + float64(r.count(replaceNode))*r.standbyShares(w)
+}
+
+// missesBalance reports whether the successor of a crashed controller may find a node stopped or
+// silent for a minute. It cannot recover the pool without that node's net.
+func (r *run) missesBalance(c crash) bool {
+	return slices.ContainsFunc(r.faults, func(f fault) bool {
+		absent := f.kind == restartNode || f.kind == partition && f.length >= lostAfter
+		return absent && r.started.Add(f.end()).After(c.at)
+	})
 }
 
 // standbyShares is the most of a long period that all nodes together may spend without a leader.
