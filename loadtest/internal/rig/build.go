@@ -29,12 +29,6 @@ func Compile(source, bin string, packages ...string) error {
 	return runGo(source, append([]string{"build", "-ldflags=-s", "-o", bin + string(filepath.Separator)}, packages...)...)
 }
 
-// CompileQuickly is [Compile] for programs whose speed does not matter. Only the libraries are
-// optimized, because other builds share them in the cache.
-func CompileQuickly(source, bin string, packages ...string) error {
-	return Compile(source, bin, append([]string{"-gcflags=apiproxy.internal/...=-N -l -dwarf=false"}, packages...)...)
-}
-
 // copyCached is [Compile] for one package of this source. Unlike go build, go run keeps the program
 // in the build cache, so that the tests of each package need not link it again.
 func copyCached(bin, pkg string) error {
