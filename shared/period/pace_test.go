@@ -115,7 +115,7 @@ func TestNodesHearOfCorrections(t *testing.T) {
 	l := New(Params{Limit: 1_000_000_000, Rule: june}, "a", quota.PeriodRecord{}, 0)
 	l.Open()
 	number, _ := june(noon)
-	report := quota.PeriodReport{Number: number}
+	report := quota.PeriodReport{Series: 1, Number: number}
 	l.Report(noon, "n", 1, true, report)
 	l.SetUsed(noon, 1_000_000_000)
 	if l.Informed("n") || !l.Informed("nobody") {
@@ -136,7 +136,7 @@ func TestDebtIsUsed(t *testing.T) {
 	l := New(Params{Limit: 1000 * unit, Rule: june}, "a", quota.PeriodRecord{}, 0)
 	l.Open()
 	number, _ := june(noon)
-	owed := quota.PeriodReport{Number: number, Owed: 30 * unit}
+	owed := quota.PeriodReport{Series: 1, Number: number, Owed: 30 * unit}
 	used := func(want int64) {
 		t.Helper()
 		if s := l.Status(noon); s.Used != want*unit {
@@ -151,7 +151,7 @@ func TestDebtIsUsed(t *testing.T) {
 	}
 	l.Stored(noon, r, 1)
 	used(30)
-	l.Report(noon, "n", 1, true, quota.PeriodReport{Number: number, Received: 30 * unit})
+	l.Report(noon, "n", 1, true, quota.PeriodReport{Series: 1, Number: number, Received: 30 * unit})
 	used(30)
 	l.Forget("n")
 	used(30)

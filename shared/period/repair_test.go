@@ -15,9 +15,9 @@ import (
 func (s *shelf) heard() map[string]quota.PeriodReport {
 	all := map[string]quota.PeriodReport{}
 	for _, name := range s.Names() {
-		a, _ := s.Ledger(name).Report(s.now, "n", 1, true, quota.PeriodReport{})
+		a, _ := s.Ledger(name).Report(s.now, "n", 1, true, quota.PeriodReport{Series: 1})
 		s.Ledger(name).Forget("n")
-		all[name] = quota.PeriodReport{Number: a.Number, Total: a.Total, Foreign: a.Foreign, Carried: a.Carried, Corrected: a.Corrected}
+		all[name] = quota.PeriodReport{Series: 1, Number: a.Number, Total: a.Total, Foreign: a.Foreign, Carried: a.Carried, Corrected: a.Corrected}
 	}
 	return all
 }

@@ -132,7 +132,7 @@ func TestNumbersOfComingPeriods(t *testing.T) {
 func TestPromiseUnderAFormerName(t *testing.T) {
 	s, before, after := newShelf(), layout(t, "p/a=X"), layout(t, "p/b=X")
 	s.Configure(s.now, before)
-	report := quota.PeriodReport{Standby: &quota.PromiseReport{Holder: "1"}}
+	report := quota.PeriodReport{Series: 1, Standby: &quota.PromiseReport{Holder: "1"}}
 	for range 3 {
 		a, _ := s.Ledger(before.Windows()[0].Name).Report(s.now, "cut off", 1, true, report)
 		report.Number = a.Number
@@ -142,8 +142,8 @@ func TestPromiseUnderAFormerName(t *testing.T) {
 		s.write(-1)
 	}
 	s.Configure(s.now, after)
-	if name := after.Windows()[0].Name; !s.spend(name, 750) || s.spend(name, 1) {
-		t.Errorf("want the 750 units served that are not promised, and no more: %+v", s.Ledger(name).Status(s.now))
+	if name := after.Windows()[0].Name; !s.spend(name, 750-stockRequests) || s.spend(name, 1) {
+		t.Errorf("want the units served that are neither promised nor in stock, and no more: %+v", s.Ledger(name).Status(s.now))
 	}
 }
 

@@ -13,4 +13,10 @@ func TestOlderNodeHoldsEnoughForAChangeOfLeader(t *testing.T) {
 	if node.level < 750*unit || node.level > 2000*unit {
 		t.Errorf("the node holds %d units, want about a thousandth of the limit", node.level/unit)
 	}
+
+	// Nothing can be recovered without a series, so what a vanished node held counts as used.
+	m.request(node, 100*unit)
+	m.exchange(0, node)
+	m.leaders[0].Forget("a")
+	m.want(t, 0, 100+node.level/unit, 0, 0)
 }

@@ -9,11 +9,7 @@ import (
 )
 
 // served reports whether a request gets its unit.
-func (b *bench) served() bool {
-	before := b.l.accounts["n"].granted
-	b.spend(1)
-	return b.l.accounts["n"].granted > before
-}
+func (b *bench) served() bool { return b.spend(1) }
 
 func TestCountersAreTriedAgain(t *testing.T) {
 	b := newBench(t)
