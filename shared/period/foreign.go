@@ -10,8 +10,7 @@ import (
 // quota.PeriodRecord for the fields. Only the methods below change them, one for each reason.
 //
 // Invariant: Carried and Counted say where Foreign came from, so they change together with it. A
-// provider's count takes back only what is in Counted. It therefore never lowers an operator's figure,
-// or what was used under another name.
+// provider's count takes back only what is in Counted. It therefore never lowers an operator's figure.
 type foreignUse struct {
 	Foreign, Carried, Counted, Corrected int64
 }

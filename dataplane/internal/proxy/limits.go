@@ -101,7 +101,7 @@ func windowRefusal(by *admission.Refusal, now int64) string {
 		detail += "; requests whose estimate exceeds what is left are served one at a time"
 	}
 	if s.Unsettled > 0 {
-		detail += "; " + config.Units(s.Unsettled).String() + " are unaccounted after a crash, until an operator corrects the total"
+		detail += "; " + config.Units(s.Unsettled).String() + " are unaccounted after a crash, until the provider's count or an operator corrects the total"
 	}
 	return detail
 }
