@@ -46,6 +46,7 @@ func (b *Backend) Update(ctx context.Context, author, reason string, next func(d
 
 // Publish makes a new revision and brings it into force here.
 func (b *Backend) Publish(ctx context.Context, change configstore.Change, edit func(document.Published) (*config.Document, error)) (p document.Published, err error) {
+	b.awaitTotals(ctx)
 	refused := false
 	var warnings []config.Problem
 	err = b.leading(func() error {
@@ -75,6 +76,26 @@ func (b *Backend) Publish(ctx context.Context, change configstore.Change, edit f
 		b.log.Warn("configuration", "path", w.Path, "problem", w.Message, "remedy", w.Remedy)
 	}
 	return p, nil
+}
+
+// awaitTotals lets a new leader hear the nodes before a change. After a lost store only they know the
+// totals, and under names that the change might end.
+func (b *Backend) awaitTotals(ctx context.Context) {
+	const step, longest = 50 * time.Millisecond, 3 * time.Second
+	for range longest / step {
+		known := true
+		b.ask(func(l *leader.Leader, now time.Time) {
+			known = !l.HasPeriods() || l.KnowsTotals(now) && l.Outranked() == 0
+		})
+		if known {
+			return
+		}
+		select {
+		case <-ctx.Done():
+			return
+		case <-time.After(step):
+		}
+	}
 }
 
 // InForce tells the leader and the listeners of a revision, unless they know it.
