@@ -18,21 +18,6 @@ type exception struct {
 }
 
 var exceptions = []exception{
-	// The ledger:
-	{
-		cause:    "the provider's count does not take back failures that it did not charge",
-		findings: []string{"withheld", "status/overcounts"},
-		applies: func(j *judge, f finding) bool {
-			old, _ := j.freeFailures()
-			return f.units <= old
-		},
-	},
-	{
-		cause:    "the provider's count does not free the units that a killed node held",
-		findings: []string{"withheld"},
-		applies:  func(j *judge, f finding) bool { return j.statesCount() && j.wasDown(0, f.attempt.sent) },
-	},
-
 	// The cache:
 	{
 		cause:    "a refresh does not end the stored copies of its page",

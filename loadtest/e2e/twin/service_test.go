@@ -130,12 +130,12 @@ func (j *judge) servedTooLate(i int) (units int) {
 
 // checkWithheld demands that nothing is refused until the reset if the provider has room for it
 // when the run ends. Room at an earlier time may belong to queued requests. Failures that the
-// provider's last count could not settle are excused.
+// provider's last count before the refusal could not settle are excused.
 func (j *judge) checkWithheld() {
-	_, unsettled := j.freeFailures()
-	room := j.line.Room().Long - unsettled
 	for i, op := range j.operations {
-		if a := j.last(i); a.isRefusedUntilReset() && room >= j.fullPrice(op).Long {
+		a := j.last(i)
+		room := j.line.Room().Long - j.unsettledFailures(a.end)
+		if a.isRefusedUntilReset() && room >= j.fullPrice(op).Long {
 			j.add(finding{name: "withheld", attempt: a, units: room}, "%d are left at the end", room)
 		}
 	}
