@@ -141,9 +141,6 @@ func drawOperator(d dice, s scenario, length time.Duration) (all []fault) {
 	for _, f := range faults {
 		f.at = at + d.upTo(pick(d, time.Second, length/time.Duration(len(faults))))
 		at = f.end()
-		if f.kind == loseStore {
-			at += 5 * time.Second // A rename before the nodes are heard still begins the total at 0.
-		}
 		all = append(all, f)
 	}
 	return all
