@@ -160,3 +160,44 @@ func TestTheRecordWithholdsWhatNodesHold(t *testing.T) {
 		t.Errorf("the nodes never held more than %d, so the runs say little", mostHeld)
 	}
 }
+
+// promisedCluster has a node that has confirmed a promise of its only leader.
+func promisedCluster() (*cluster, *leader, *node) {
+	n := &node{name: "a"}
+	c := &cluster{now: time.Unix(1_800_000_000, 0), nodes: map[string]*node{"a": n}}
+	c.lead()
+	for range 4 {
+		c.exchange(c.leaders[0], n, 0)
+		n.receive(n.inTransit[len(n.inTransit)-1])
+		c.write(c.leaders[0], 0, true, true)
+	}
+	return c, c.leaders[0], n
+}
+
+func TestARivalsRecordEndsTheFence(t *testing.T) {
+	c, l, n := promisedCluster()
+	share := l.shares[n]
+	c.now = c.now.Add(2 * time.Hour)
+	l.EndWrite(c.record, 0, reservation.Overtaken, false)
+	if l.Draft(c.now, c.window(l, 0), share, false).response.Terms != nil {
+		t.Error("a promise is sent before the next write")
+	}
+	if share.followsThisLedger() {
+		t.Error("a confirmation from before that record still counts")
+	}
+	l.Review(c.now)
+	if l.Expired(c.now, share) {
+		t.Error("the promise has expired, although the rival may just have renewed it")
+	}
+}
+
+func TestALaterPeriodHasNoStandbyUse(t *testing.T) {
+	entries := []quota.PromiseEntry{{Node: "a", Promise: quota.Promise{Ceiling: 50, Next: 20, Hold: 1}, Drawn: 30, Released: 5}}
+	s := New(quota.PeriodRecord{Promises: &entries}, func(string) Process { return nil })
+	s.MarkAbsent(func(string) (gone, dead bool) { return true, false }, false)
+	s.BeginPeriod()
+	want := Totals{Withheld: 20, WithheldNext: 20, Silent: 20, SilentNext: 20, Absent: 20}
+	if s.Totals() != want || s.Uncounted() != 0 {
+		t.Errorf("%+v, and %d uncounted", s.Totals(), s.Uncounted())
+	}
+}
