@@ -133,3 +133,16 @@ func TestOutdatedBalancesFreeNothing(t *testing.T) {
 		}
 	}
 }
+
+// The node has stopped cleanly, and has also kept units from its standby share.
+func TestAReturningNodeSettlesOnlyItsOwnUnits(t *testing.T) {
+	entry := quota.NodeBalance{Node: "a", Series: 1, Net: 10, Unspent: 3}
+	b := New(quota.PeriodRecord{Reserved: total, Balances: &quota.Balances{Free: 70, Nodes: []quota.NodeBalance{entry}}})
+	b.MarkDead(func(string) bool { return true })
+	b.Tick(time.Unix(1, 0), total)
+	entry.Unspent = 9
+	b.Reconcile(entry, false, total)
+	if b.Unsettled() != 70 {
+		t.Errorf("%d are unsettled, want the earlier leader's 70", b.Unsettled())
+	}
+}
