@@ -19,6 +19,9 @@ func rpcRules(p *config.Provider, fixed time.Duration, chains *chain.Set) *turn.
 		return nil
 	}
 	r := &turn.RPC{Methods: jsonrpc.NewMethods(p.JSONRPC.CacheMethods), MaxBatch: p.JSONRPC.MaxBatch, Chains: chains, EVM: p.JSONRPC.Chain == config.ChainEVM}
+	if r.EVM {
+		r.Methods.AddPastNonces()
+	}
 	r.NetworkByURL = p.JSONRPC.NetworkByURL
 	r.TTL[jsonrpc.Fixed] = fixed
 	r.TTL[jsonrpc.Latest] = time.Duration(p.JSONRPC.LatestTTL)
