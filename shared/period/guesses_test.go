@@ -120,3 +120,14 @@ func TestACountSettlesFailuresUnderAFormerName(t *testing.T) {
 		t.Errorf("%+v", got)
 	}
 }
+
+func TestLaterUseIsNeverUnaccounted(t *testing.T) {
+	b := newBench(t)
+	b.spend(12)
+	b.l.recovery.AddUnsettled(100 * unit)
+	b.report(nil)
+	b.spend(9)
+	if s := b.l.Status(b.now); s.Used/unit != 9 || s.Unaccounted/unit != 12 {
+		t.Errorf("%d are used and %d unaccounted", s.Used, s.Unaccounted)
+	}
+}
