@@ -27,7 +27,8 @@ type Meta struct {
 	Stamp Stamp
 }
 
-// Stamp ties the result of a call to a block, see package chain; zero = none.
+// Stamp ties the result of a call to a block, see package chain, or a response to the refreshes
+// before it, see turn.RefreshRule; zero = none.
 type Stamp [4]uint64
 
 // stampMark begins a stamp in a head. Releases without stamps read it as a field that is too long,
@@ -134,3 +135,6 @@ func ParseHead(head []byte) (m Meta, block []byte, ok bool) {
 // StoredAt is Meta.Stored of a head; of two responses that would do the later one is
 // taken (RFC 9111 §4).
 func StoredAt(head []byte) int64 { return int64(binary.LittleEndian.Uint64(head[4:])) }
+
+// ReadAt is when the provider has read the data, at the earliest.
+func (m *Meta) ReadAt() int64 { return m.Stored - m.InitialAge }

@@ -29,6 +29,9 @@ func (p *Proxy) askCache(x *exchange) bool {
 	t := &x.turn
 	p.noteLookup(x)
 	step, takesPart := p.lookUp(x)
+	if step == decision.Paced {
+		step = p.takeNewer(x)
+	}
 	switch {
 	case !takesPart:
 		return true

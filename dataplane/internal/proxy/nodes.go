@@ -53,6 +53,25 @@ func (p *Proxy) askNodes(x *exchange) bool {
 	return true
 }
 
+// takeNewer comes before a paced copy is served, because another node may have paid for a newer one.
+// It claims nothing, and a lookup that fails leaves this node's copy.
+func (p *Proxy) takeNewer(x *exchange) decision.Step {
+	c := p.sharedCache()
+	if c == nil || x.mode == forPreview {
+		return decision.Paced
+	}
+	t := &x.turn
+	t.Forward()
+	t.UseTier(c, c.Purges())
+	t.FirstWanted()
+	c.Reused(t.ReuseClass())
+	patience := c.Patience()
+	values := c.Get(&patience, t.Wanted(false))
+	now := p.Clock()
+	t.Take(values, now, time.Now())
+	return t.Arrive(x.plan.State(now))
+}
+
 // sharedCache is the one in use, if this node may use it; nil if not.
 func (p *Proxy) sharedCache() *sharedcache.Cache {
 	if p.SharedCache == nil {

@@ -5,8 +5,6 @@ import (
 	"slices"
 	"strings"
 	"time"
-
-	"apiproxy.internal/loadtest/internal/timeline"
 )
 
 // exception is a fault that the product still has. It must be as narrow as its cause, so that it
@@ -18,27 +16,6 @@ type exception struct {
 }
 
 var exceptions = []exception{
-	// The cache:
-	{
-		cause:    "a refresh does not end the stored copies of its page",
-		findings: []string{"backwards/"},
-		applies:  func(_ *judge, f finding) bool { return f.previous != nil && f.previous.op.isRefresh() },
-	},
-	{
-		cause:    "older data from the provider's edge wins over a newer copy, because it arrives later",
-		findings: []string{"backwards/"},
-		applies: func(j *judge, f finding) bool {
-			return j.warmEdge && slices.ContainsFunc(j.charges, func(c timeline.Charge) bool {
-				between := c.End >= f.previous.sent && c.End <= f.attempt.end
-				return between && j.line.AtEdge(c.Target) && j.line.ReadAt(c.Target, c.At) == f.stamp
-			})
-		},
-	},
-	{
-		cause:    "a node serves its paced copy although another node has a newer one",
-		findings: []string{"backwards/paced"},
-		applies:  func(_ *judge, f finding) bool { return f.previous.node != f.attempt.node },
-	},
 	{
 		cause:    "the status does not notice that pacing cannot reach requests that bypass the cache",
 		findings: []string{"status/day-will-not-last"},

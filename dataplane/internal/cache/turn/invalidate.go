@@ -16,6 +16,10 @@ import (
 // and the segments that its key has put in front of the path. It reports whether other
 // nodes may be serving copies until they have heard of it.
 func (t *Turn) Invalidate(answer *http1.Response, to *upstream.Target, keyPath []byte) bool {
+	if t.store != nil && t.isRefresh && answer.Status < 400 {
+		t.endCopies()
+		return true
+	}
 	if t.store == nil || !cache.Unsafe(t.request.Method, answer.Status) {
 		return false
 	}

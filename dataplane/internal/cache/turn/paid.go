@@ -20,7 +20,7 @@ type siblingFinder Turn
 // Choose implements store.Chooser. It chooses nothing, so that nothing is copied or counts as used.
 func (f *siblingFinder) Choose(entry, head []byte) (rank int64, ok bool) {
 	meta, _, ok := cache.ParseHead(head)
-	if !ok || f.plan.Cache.Evaluate(&meta, &f.Directives, f.lookedAt).Use == cache.Questioned {
+	if !ok || (*Turn)(f).isRefreshed(head) || f.plan.Cache.Evaluate(&meta, &f.Directives, f.lookedAt).Use == cache.Questioned {
 		return 0, false
 	}
 	d, ok := f.parts.Compare(entry, f.key, f.resource)

@@ -27,6 +27,7 @@ type Rules struct {
 	Normalize  bool         // cache_key.normalize
 	Bypass     Patterns     // of the requests in which the cache takes no part
 	Lifetimes  []Lifetime
+	Refreshes  []RefreshRule
 	ItemRoutes []*ItemRoute
 	CacheOwner store.Owner
 	RPC        *RPC // nil = the provider does not speak JSON-RPC

@@ -96,6 +96,7 @@ func (t *Turn) Wanted(onlySamples bool) []tier.Key {
 		if t.list != nil {
 			s.wanted = append(s.wanted, t.itemsKey())
 		}
+		s.wanted = t.appendTopicKeys(s.wanted)
 		return s.wanted
 	}
 	later := s.calls[1:]
@@ -131,12 +132,15 @@ func (t *Turn) Take(values [][]byte, now int64, wall time.Time) (taken bool) {
 			t.batch.appendKey(t, i)
 			r := &t.batch.results[i]
 			t.changes = t.store.Changes(t.key[:t.resource])
-			taken = t.adopt(values[n], r.found, r.meta.Stored, now, wall) || taken
+			taken = t.adopt(values[n], r.found, &r.meta, now, wall) || taken
 		}
 	} else {
 		s.change = parseChange(values[1])
+		for _, refresh := range values[len(values)-len(t.topics):] {
+			s.change += parseChange(refresh)
+		}
 		t.appendKey(outcome.MethodGet)
-		taken = t.adopt(values[0], t.Stored.Found, t.Stored.Meta.Stored, now, wall)
+		taken = t.adopt(values[0], t.Stored.Found, &t.Stored.Meta, now, wall)
 		taken = t.list != nil && t.adoptItems(values[2], now, wall) || taken
 		t.appendKey(t.request.Method)
 	}
@@ -150,14 +154,18 @@ func (t *Turn) Take(values [][]byte, now int64, wall time.Time) (taken bool) {
 // adopt stores an answer of another node for the request with t.key, unless this node has
 // one of its own that is not older. The rules that hold for a response of its own decide
 // what it is good for. What it finds is not trusted: see package tier.
-func (t *Turn) adopt(value []byte, has bool, newest, now int64, wall time.Time) bool {
+func (t *Turn) adopt(value []byte, has bool, own *cache.Meta, now int64, wall time.Time) bool {
 	e, until, ok := t.decodeShared(value, t.key, t.resource, now, wall)
 	if !ok ||
 		t.shared.change != 0 && e.Change != t.shared.change ||
-		has && newest >= cache.StoredAt(e.Head) {
+		has && t.prefersOwn(own, e.Head, now) {
 		return false
 	}
-	t.batch.adopted(e.Head, now)
+	if t.topics != nil {
+		e.Head = t.restamp(e.Head)
+	} else {
+		t.batch.adopted(e.Head, now)
+	}
 	return t.store.Put(store.Key{Bytes: e.Key, Group: e.Resource}, &store.Entry{
 		Owner: t.plan.CacheOwner, Head: e.Head, Body: e.Body, Until: until, Generation: t.generation, Changes: t.changes,
 	}, now)

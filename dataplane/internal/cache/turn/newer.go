@@ -1,0 +1,48 @@
+package turn
+
+import "apiproxy.internal/dataplane/internal/cache"
+
+// keeps reports whether a stored copy stays in place of one that arrives with older data. It gives way
+// only if it cannot be served and the other can, because every request would otherwise be paid.
+func (t *Turn) keeps(held, arrived *cache.Meta, now int64) bool {
+	if held.ReadAt() <= arrived.ReadAt() {
+		return false
+	}
+	ordinary := t.plan.Cache.Directives(t.request.Method, nil)
+	ordinary.Lifetime = t.Directives.Lifetime
+	ordinary.PacedAge = t.Directives.PacedAge
+	return t.plan.Cache.Evaluate(held, &ordinary, now).Use != cache.Questioned ||
+		t.plan.Cache.Evaluate(arrived, &ordinary, now).Use == cache.Questioned
+}
+
+// isOutdated reports whether a refresh or a copy with newer data has overtaken t.entry.
+func (t *Turn) isOutdated() bool {
+	if t.kind == &t.batch {
+		return false // The chain orders the results of calls.
+	}
+	t.hasNewer = false
+	t.store.Get(t.key[:t.resource], (*newerFinder)(t), t.entry.meta.Stored, nil, nil)
+	return t.hasNewer || t.isRefreshed(t.entry.head)
+}
+
+// newerFinder is a Turn that looks for a copy that stays in place of its entry.
+type newerFinder Turn
+
+// Choose implements store.Chooser. It chooses nothing, so that nothing is copied.
+func (f *newerFinder) Choose(entry, head []byte) (rank int64, ok bool) {
+	t := (*Turn)(f)
+	held, _, valid := cache.ParseHead(head)
+	if valid && string(entry) == string(t.entry.key) && !t.isRefreshed(head) {
+		t.hasNewer = t.keeps(&held, &t.entry.meta, t.entry.meta.Stored)
+	}
+	return 0, false
+}
+
+// prefersOwn reports whether this node's copy stays in place of another node's.
+func (t *Turn) prefersOwn(own *cache.Meta, head []byte, now int64) bool {
+	other, _, _ := cache.ParseHead(head)
+	if t.kind != &t.batch && other.ReadAt() > own.ReadAt() {
+		return !t.keeps(&other, own, now)
+	}
+	return own.Stored >= other.Stored || t.kind != &t.batch && t.keeps(own, &other, now)
+}
