@@ -119,7 +119,7 @@ const (
 
 // describeAccounts are the accounts of a provider. unused are the keys that a node does not
 // use, as ACCOUNT/KEY.
-func describeAccounts(c Cluster, provider string, unused map[string]bool) []Account {
+func describeAccounts(c Cluster, provider string, unused map[string]bool, effect *wire.Pacing) []Account {
 	all, nodes := []Account{}, 0
 	for i := range c.Members {
 		if c.Window != nil && c.Members[i].State != Gone {
@@ -148,6 +148,7 @@ func describeAccounts(c Cluster, provider string, unused map[string]bool) []Acco
 			a.Windows[len(a.Windows)-1].NoStandby = period.WithoutStandby(w, nodes)
 			a.Windows[len(a.Windows)-1].Stated = describeStated(c.Closed[wire.LimitStatement(w.Name)], r.Plan, w)
 			a.Windows[len(a.Windows)-1].describePacing(c.Document, provider, w, known)
+			a.Windows[len(a.Windows)-1].describeEffect(effect, known)
 			by, closed := c.Closed[w.Name]
 			if closed {
 				a.Windows[len(a.Windows)-1].Closed = describeClosed(by)

@@ -1,21 +1,29 @@
 package status
 
 import (
+	"cmp"
 	"math"
 	"time"
 
 	"apiproxy.internal/shared/config"
 	"apiproxy.internal/shared/period"
+	"apiproxy.internal/shared/wire"
 )
 
 // Pacing says how old the data is that the cache serves so that a window lasts.
 type Pacing struct {
 	AgeSeconds   float64 `json:"age_seconds" doc:"The maximum age of cached responses under pacing; a longer TTL still applies."`
 	Insufficient bool    `json:"insufficient" doc:"True if the quota will run out before it resets despite pacing, either at the recent usage rate or at one request per max_age."`
+
+	ServedAgeSeconds *float64 `json:"served_age_seconds,omitempty" doc:"The age of the oldest paced response of the last 15 to 30 minutes; 0 if there was none. Absent if the nodes run an older release."`
+	Unreached        string   `json:"unreached,omitempty" enum:"no_cache,must_revalidate,uncached" doc:"Present if the quota will run out and pacing cannot reach a third or more of the recent cost: the main reason."`
+	Setting          string   `json:"setting,omitempty" doc:"With unreached: the setting that lets pacing reach this traffic, or that may keep it out of the cache."`
 }
 
-// Minutes is the age, rounded up.
-func (p *Pacing) Minutes() int { return int(math.Ceil(p.AgeSeconds / 60)) }
+// Minutes is the age that was served, rounded up. If nodes do not report it, it is the allowed age.
+func (p *Pacing) Minutes() int {
+	return int(math.Ceil(*cmp.Or(p.ServedAgeSeconds, &p.AgeSeconds) / 60))
+}
 
 // PacingCommand is the command that turns pacing on. It is empty if the provider has a stretch_ttl,
 // or if pacing would do little for the window.
@@ -39,6 +47,33 @@ func (w *Window) describePacing(doc *config.Document, provider string, window co
 		maxAge := time.Duration(stretch.MaxAge)
 		age := s.Pressure.Age(maxAge)
 		w.Pacing = &Pacing{AgeSeconds: math.Ceil(age.Seconds()), Insufficient: w.Forecast != nil && !s.Unpaced || s.Spacing > maxAge}
+	}
+}
+
+// describeEffect adds what the nodes report of pacing. Traffic that it cannot reach keeps its forecast.
+func (w *Window) describeEffect(effect *wire.Pacing, s period.Status) {
+	p := w.Pacing
+	if p == nil || effect == nil {
+		return
+	}
+	served := math.Ceil(time.Duration(effect.Age).Seconds())
+	p.ServedAgeSeconds = &served
+	unreached := effect.NoCache + effect.MustRevalidate + effect.Uncached
+	if s.Trend.IsZero() || unreached == 0 || 3*unreached < effect.Paid {
+		return
+	}
+	w.Forecast = moment(s.Trend)
+	p.Insufficient = true
+	switch max(effect.NoCache, effect.MustRevalidate, effect.Uncached) {
+	case effect.NoCache:
+		p.Unreached = "no_cache"
+		p.Setting = "cache_lifetimes.ignore_no_cache"
+	case effect.MustRevalidate:
+		p.Unreached = "must_revalidate"
+		p.Setting = "cache_ignore: [must-revalidate]"
+	default:
+		p.Unreached = "uncached"
+		p.Setting = "cache_bypass"
 	}
 }
 

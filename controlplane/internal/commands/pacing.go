@@ -15,8 +15,12 @@ func drawPacing(t *table, accounts []client.Account) {
 			case w.PacingCommand != "":
 				t.line("%s: the %s will not last. To make it last with older data: %s", name, w.Name, w.PacingCommand)
 			case w.Pacing == nil:
+			case w.Pacing.Unreached != "":
+				t.line("%s: the %s will not last, because pacing does not reach much of the traffic (%s). See the setting %s.", name, w.Name, w.Pacing.Unreached, w.Pacing.Setting)
 			case w.Pacing.Insufficient:
 				t.line("%s: max_age is not enough for the %s to last. Raise stretch_ttl.max_age, or add quota.", name, w.Name)
+			case w.Pacing.Minutes() == 0:
+				t.line("%s: pacing has not served older data recently.", name)
 			default:
 				t.line("%s: data is up to %s old so that the %s lasts.", name, minuteWords(w.Pacing.Minutes()), w.Name)
 			}

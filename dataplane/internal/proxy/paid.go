@@ -1,6 +1,7 @@
 package proxy
 
 import (
+	"apiproxy.internal/dataplane/internal/cache/decision"
 	"apiproxy.internal/dataplane/internal/outcome"
 	"apiproxy.internal/shared/config"
 )
@@ -11,6 +12,9 @@ func (x *exchange) countPaid() {
 	cost := x.ticket.Charged
 	if x.Account == nil && x.attempts > 0 && x.answered {
 		cost = config.Unit
+	}
+	if x.plan.StretchTTL.Auto && (cost > 0 || x.turn.Status.Step == decision.Paced) {
+		x.plan.Metrics.Pacing.Add(x.now, x.turn.PacingEffect(int64(cost)))
 	}
 	if cost <= 0 {
 		return

@@ -17,16 +17,6 @@ type exception struct {
 
 var exceptions = []exception{
 	{
-		cause:    "the status does not notice that pacing cannot reach requests that bypass the cache",
-		findings: []string{"status/day-will-not-last"},
-		applies: func(j *judge, f finding) bool {
-			all, _ := j.ended(f.at-10*time.Minute, f.at)
-			return slices.ContainsFunc(all, func(a *attempt) bool { return a.op.noCache || a.op.isRefresh() })
-		},
-	},
-
-	// The status:
-	{
 		cause:    "a served request clears the errors before it",
 		findings: []string{"status/forgets-errors"},
 		applies: func(j *judge, f finding) bool {

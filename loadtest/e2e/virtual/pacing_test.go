@@ -21,7 +21,7 @@ const (
 rate_limit: {}
 proxy: {cache_ttl: 1m}
 plans:
-  short: {unit: credits, windows: {month: {limit: %d, per: 4m}}}
+  short: {unit: credits, windows: {month: {limit: %d, per: %s}}}
 providers:
   market: {preset: coingecko-demo, upstream: "%s", plan: short, auth: {type: none}, %s}
 `
@@ -34,6 +34,10 @@ type market struct {
 }
 
 func startMarket(t *testing.T, nodes, credits int, settings string) *market {
+	return startMarketPer(t, nodes, credits, "4m", settings)
+}
+
+func startMarketPer(t *testing.T, nodes, credits int, period, settings string) *market {
 	m := new(market)
 	provider := e2e.NewServer(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		m.billed.Add(1)
@@ -53,7 +57,7 @@ func startMarket(t *testing.T, nodes, credits int, settings string) *market {
 	if nodes > 1 {
 		options = append(options, e2e.Controlled)
 	}
-	m.Cluster = e2e.Start(t, nodes, fmt.Sprintf(shortMonth, credits, provider.URL, settings), options...)
+	m.Cluster = e2e.Start(t, nodes, fmt.Sprintf(shortMonth, credits, period, provider.URL, settings), options...)
 	return m
 }
 

@@ -1,9 +1,12 @@
 package turn
 
 import (
+	"time"
+
 	"apiproxy.internal/dataplane/internal/cache"
 	"apiproxy.internal/dataplane/internal/cache/decision"
 	"apiproxy.internal/dataplane/internal/outcome"
+	"apiproxy.internal/shared/wire"
 )
 
 // sibling is a fresh response that is stored for the same resource, but for other header fields. It
@@ -77,4 +80,22 @@ func (t *Turn) WhyPaid() (reason outcome.PaidReason, header []byte) {
 		return t.sibling.Reason, t.sibling.Header
 	}
 	return outcome.PaidMiss, nil
+}
+
+// PacingEffect says what pacing did for a finished request, or why it could not have saved its cost.
+func (t *Turn) PacingEffect(cost int64) wire.Pacing {
+	effect := wire.Pacing{Paid: cost}
+	w, unstored := &t.Directives, t.Status.Unstored
+	isCurrent := w.IsCall || w.Lifetime > 0 && w.Lifetime <= int64(time.Second)
+	switch {
+	case t.Status.Step == decision.Paced:
+		effect.Age = t.Stored.Evaluation.Age
+	case !t.TakesPart(), isCurrent, unstored != cache.Stored && unstored != cache.Overtaken:
+		effect.Uncached = cost
+	case t.plan.Cache.WantsNewer(w):
+		effect.NoCache = cost
+	case t.Status.Stored && t.entry.meta.MustRevalidate:
+		effect.MustRevalidate = cost
+	}
+	return effect
 }

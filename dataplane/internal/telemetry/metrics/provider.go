@@ -110,6 +110,7 @@ type Provider struct {
 	cacheMisses *vm.Counter
 	paid        counters[outcome.PaidReason]
 	paidDay     *paidDay
+	Pacing      RecentPacing
 	degraded    counters[Degraded]
 	latency     latency.Histogram
 	exemplars   exemplars         // of latency
