@@ -13,7 +13,7 @@ func (x *exchange) countPaid() {
 	if x.Account == nil && x.attempts > 0 && x.answered {
 		cost = config.Unit
 	}
-	if x.plan.StretchTTL.Auto && (cost > 0 || x.turn.Status.Step == decision.Paced) {
+	if (cost > 0 || x.turn.Status.Step == decision.Paced) && x.plan.StretchTTL.Auto {
 		x.plan.Metrics.Pacing.Add(x.now, x.turn.PacingEffect(int64(cost)))
 	}
 	if cost <= 0 {

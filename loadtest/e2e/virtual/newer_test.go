@@ -96,7 +96,9 @@ func TestOlderDataThatArrivesLaterReplacesNothing(t *testing.T) {
 			m.Client.Get(m.URL(0) + chartPath)
 			time.Sleep(4 * time.Second) // virtual
 			m.edgeAge.Store(15)
-			m.getNoCache(t, m.URL(nodes-1)+chartPath)
+			if age := m.getNoCache(t, m.URL(nodes-1)+chartPath); age != "4" {
+				t.Errorf("the older response was passed on, with Age %s", age)
+			}
 			for i := range nodes {
 				if age := m.Client.Get(m.URL(i) + chartPath).Header.Get("Age"); age != "4" {
 					t.Errorf("node %d of %d: Age is %s", i, nodes, age)
@@ -106,10 +108,11 @@ func TestOlderDataThatArrivesLaterReplacesNothing(t *testing.T) {
 	}
 }
 
-func (m *market) getNoCache(t *testing.T, url string) {
+func (m *market) getNoCache(t *testing.T, url string) (age string) {
 	t.Helper()
-	_, err := m.Client.Try(http.MethodGet, url, "", "Cache-Control", "no-cache")
+	got, err := m.Client.Try(http.MethodGet, url, "", "Cache-Control", "no-cache")
 	if err != nil {
 		t.Fatal(err)
 	}
+	return got.Header.Get("Age")
 }

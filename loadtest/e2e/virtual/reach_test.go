@@ -41,3 +41,12 @@ func TestStatusHasTheAgeThatWasServed(t *testing.T) {
 		m.expectAccounts(t, `"served_age_seconds":7`)
 	})
 }
+
+func TestRequestWithoutAProviderIsNotCountedForPacing(t *testing.T) {
+	e2e.Virtual(t, func(t *testing.T) {
+		m := startMarket(t, 1, 100, "stretch_ttl: {auto: true, max_age: 30s}")
+		if got := m.Client.Get(m.URL(0) + "/unknown"); got.Status != http.StatusNotFound {
+			t.Error(got)
+		}
+	})
+}

@@ -46,3 +46,13 @@ func (t *Turn) prefersOwn(own *cache.Meta, head []byte, now int64) bool {
 	}
 	return own.Stored >= other.Stored || t.kind != &t.batch && t.keeps(own, &other, now)
 }
+
+// findNewer reports whether the caller gets the stored copy, because the provider's response has older data.
+func (t *Turn) findNewer(now int64) bool {
+	if !t.hasNewer || t.answer.Streamed || t.answer.status() != 200 {
+		return false
+	}
+	t.kind.find(t, now)
+	s := &t.Stored
+	return s.Found && s.Meta.Status == 200 && s.Meta.ReadAt() > t.entry.meta.ReadAt()
+}
