@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"apiproxy.internal/dataplane/internal/cache/deflated"
+	"apiproxy.internal/dataplane/internal/cache/items"
 	"apiproxy.internal/dataplane/internal/protocol/signal"
 	"apiproxy.internal/dataplane/internal/snapshot"
 	"apiproxy.internal/shared/config"
@@ -104,10 +105,10 @@ func TestItemsAreRequestedTogether(t *testing.T) {
 	b.prices("a,b,x", "a,b,x")
 	b.prices("b")
 	b.skip(61 * time.Second)
-	b.prices("c", "c,b,a")
-	b.prices("a,c")
+	b.prices("c", "c,b,x,a")
+	b.prices("a,c,x")
 	b.prices("x1,x2,x3,x4,x5,x6", "x1,x2,x3,x4,x5,x6")
-	b.prices("d,e,f,g", "d,e,f,g,a,c")
+	b.prices("d,e,f,g", "d,e,f,g,x1,a")
 	b.prices("b,g")
 	long := strings.Repeat("h", 100)
 	b.prices(long, long)
@@ -207,8 +208,13 @@ func TestItemsBackOffAndRecover(t *testing.T) {
 			b.serve(pricesReply)
 			b.skip(5 * time.Minute)
 			b.wantBackOff(false)
-			b.prices("d", "d,c,b")
-			b.prices("e", "e,d,c,b")
+			if name == "empty" { // It has left out a, which is no longer added.
+				b.prices("d", "d,c")
+				b.prices("e", "e,b,d,c")
+				return
+			}
+			b.prices("d", "d,a")
+			b.prices("e", "e,c,b,d,a")
 		})
 	}
 }
@@ -264,10 +270,9 @@ func TestItemsConfirmUnknownIDsOnce(t *testing.T) {
 	b.prices("x1", "x1,a,b,c", "x1")
 	b.prices("x2", "x2,a,b")
 	b.prices("a,x1,x2")
-	b.wantBackOff(true)
 	b.skip(5 * time.Minute)
 	b.prices("x3", "x3,a,b")
-	b.prices("a2", "a2,a,b,c")
+	b.prices("a2", "a2,c,a,x1,b")
 	b.wantBackOff(false)
 }
 
@@ -275,7 +280,7 @@ func TestItemsPayOnceForUnknownIDs(t *testing.T) {
 	b := newItemBench(t)
 	b.prices("a,b", "a,b")
 	b.prices("x1,y", "x1,y,a,b")
-	b.prices("x2", "x2,y,a,b")
+	b.prices("x2", "x2,y,a,x1,b")
 	b.prices("a,x1,x2")
 	b.wantBackOff(false)
 }
@@ -432,7 +437,7 @@ func TestItemsKeepTheirBackOffOverAReload(t *testing.T) {
 		}
 	}
 	apply(6)
-	b.snap.Plans[0].ItemRoutes[0].BackOff.Pause(b.proxy.Clock())
+	b.snap.Plans[0].ItemRoutes[0].Plan.Reject(&items.Order{}, b.proxy.Clock())
 	apply(6)
 	b.wantBackOff(true)
 	apply(3)

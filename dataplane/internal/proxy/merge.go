@@ -25,8 +25,11 @@ func (p *Proxy) merge(x *exchange) bool {
 	if t.IsBatch() {
 		return p.mergeBatch(x, true)
 	}
+	if t.IsList() && !p.mergeList(x) {
+		return false
+	}
 	if p.flights.Lead(&t.Flight, t.Key()) {
-		return !p.cameLate(x)
+		return !p.cameLate(x, decision.Fresh)
 	}
 	if t.Stored.Found && x.plan.State(p.Clock()) == outcome.HalfOpen {
 		// Somebody is trying the provider, which may take as long as it fails to answer.
@@ -46,7 +49,7 @@ func (p *Proxy) merge(x *exchange) bool {
 	now := p.Clock()
 	switch how {
 	case coalesce.Lead:
-		if p.cameLate(x) {
+		if p.cameLate(x, decision.Fresh) {
 			return false
 		}
 	case coalesce.Shared:
@@ -66,16 +69,21 @@ func (p *Proxy) merge(x *exchange) bool {
 		p.passFailure(x, &result)
 		return false
 	case coalesce.GaveUp:
-		if x.left().happened() || p.isCutOff() {
-			return p.refuse(x, p.unanswered(outcome.AttemptCanceled))
-		}
-		if !p.fallBack(x, decision.Failed) {
-			p.refuse(x, p.unanswered(outcome.AttemptTimeout))
-		}
-		return false
+		return p.giveUp(x)
 	}
 	x.waited = now // the provider's limit is asked now
 	return true
+}
+
+// giveUp responds to a request that has waited for another one in vain.
+func (p *Proxy) giveUp(x *exchange) bool {
+	if x.left().happened() || p.isCutOff() {
+		return p.refuse(x, p.unanswered(outcome.AttemptCanceled))
+	}
+	if !p.fallBack(x, decision.Failed) {
+		p.refuse(x, p.unanswered(outcome.AttemptTimeout))
+	}
+	return false
 }
 
 func (x *exchange) mayMerge() bool { return x.turn.Mergeable() && x.mode != forPreview }
@@ -124,8 +132,8 @@ func (x *exchange) delay(o *admission.Obstacle, until int64) coalesce.Delay {
 }
 
 // cameLate looks again if a flight has ended since, whose answer is stored now,
-// and answers with that.
-func (p *Proxy) cameLate(x *exchange) bool {
+// and answers with that. A fresh response is reported as the given step.
+func (p *Proxy) cameLate(x *exchange, fresh decision.Step) bool {
 	if x.ended == p.flights.Ended() {
 		return false
 	}
@@ -134,6 +142,9 @@ func (p *Proxy) cameLate(x *exchange) bool {
 	step := x.turn.Arrive(x.plan.State(now))
 	if step != decision.Fresh && step != decision.Paced {
 		return false
+	}
+	if step == decision.Fresh {
+		step = fresh
 	}
 	x.turn.ShareStored()
 	p.serveStored(x, step)

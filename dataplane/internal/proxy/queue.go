@@ -54,6 +54,9 @@ func (p *Proxy) queueFirst(x *exchange) bool {
 		if !p.awaitQuota(x, false, x.waitLeft(x.maxWait())) {
 			break
 		}
+		if x.turn.IsList() && x.mayMerge() && p.listAgain(x) {
+			return false
+		}
 		again := p.claimAgain
 		if x.turn.IsBatch() && x.mayMerge() {
 			again = p.mergeAgain
@@ -148,7 +151,7 @@ func (p *Proxy) awaitTurn(x *exchange, o *admission.Obstacle, deadline int64) (g
 		if o.Known {
 			turn += o.Wait
 		}
-		x.turn.Flight.Delay(x.delay(o, max(turn, 1)))
+		x.turn.Delay(x.delay(o, max(turn, 1)))
 		x.releaseClaim()
 	}
 	if o.Closed {
@@ -178,7 +181,7 @@ func (p *Proxy) afterWait(x *exchange, goesOn bool) bool {
 // endQueueing releases what a waiting request holds, and moves its deadline by the time since begin.
 func (p *Proxy) endQueueing(x *exchange, deadline, begin time.Time) {
 	x.ticket.LeaveQueue(p.Clock())
-	x.turn.Flight.Delay(coalesce.Delay{})
+	x.turn.Delay(coalesce.Delay{})
 	p.leaveRoom(x)
 	x.deadline = deadline
 	x.clientDone(begin)

@@ -24,7 +24,7 @@ func (s *State) itemRoutes(plan *Plan, p *config.Provider) (compiled []*turn.Ite
 		if i >= 0 {
 			compiled = append(compiled, before[i])
 		} else {
-			compiled = append(compiled, &turn.ItemRoute{Path: r.Path, Patterns: turn.CompilePatterns([]string{r.Path}), Syntax: syntax})
+			compiled = append(compiled, &turn.ItemRoute{Path: r.Path, Patterns: turn.CompilePatterns([]string{r.Path, r.Path + "/"}), Syntax: syntax})
 		}
 	}
 	return compiled
@@ -33,7 +33,7 @@ func (s *State) itemRoutes(plan *Plan, p *config.Provider) (compiled []*turn.Ite
 // ItemBackOffs are the paths of cache_items that are backing off.
 func (p *Plan) ItemBackOffs(now int64) (paths []string) {
 	for _, route := range p.ItemRoutes {
-		if route.BackOff.Active(now) {
+		if route.Plan.IsBackingOff(now) {
 			paths = append(paths, route.Path)
 		}
 	}

@@ -34,6 +34,14 @@ func Coin(rank int) string { return fmt.Sprint(coinPrefix, rank) }
 // Contract is the address of a listed token.
 func Contract(rank int) string { return fmt.Sprintf("%s%038x", contractPrefix, rank) }
 
+// Unlisted is an id without a price, of the same kind as the listed one. It sorts after all of those.
+func Unlisted(like string, number int) string {
+	if strings.HasPrefix(like, contractPrefix) {
+		return fmt.Sprintf("0xff%038x", number)
+	}
+	return fmt.Sprint("unlisted-", number)
+}
+
 // Query is what a request asks for. Any route under CoinsPath has a single placeholder item.
 type Query struct {
 	Group  string // the target without its ids

@@ -112,9 +112,9 @@ func (r *testbed) getItems(ctx context.Context, node int, plan market.Plan, targ
 
 func (e *Efficiency) printWallet(w *walletRun) {
 	name := fmt.Sprintf("wallet, %s, %d online, nodes=%d: ", w.preset, w.online, w.nodes)
-	most := 1.15
+	most := 1.1
 	if w.nodes > 1 {
-		most = 1.35
+		most = 1.3
 	}
 	ideal := idealCredits(w.plan, w.requests)
 	e.row(name+"credits against direct calls", float64(w.credits)/float64(len(w.requests)), 1, "%d against %d; an assumed mix", w.credits, len(w.requests))

@@ -20,6 +20,9 @@ const (
 	maxHoldings   = 11
 	euroShare     = 0.15
 	contractShare = 0.1 // of users, whose holdings are named by address
+	checksumShare = 0.5 // of those, who write them with capital letters
+	unpricedShare = 0.5 // of users, who hold a token without a price
+	singlyShare   = 0.1 // of users, whose page requests each price by itself
 	meanVisit     = 3 * time.Minute
 	screenRefresh = 30 * time.Second
 	tickerRefresh = time.Minute
@@ -32,8 +35,8 @@ type walletRequest struct {
 
 type walletUser struct {
 	currency string
-	favorite string // the coin whose chart the user opens
-	prices   string // the target for the prices of all holdings
+	favorite string   // the coin whose chart the user opens
+	prices   []string // the targets for the prices of all holdings
 }
 
 // walletMix collects the requests of one run.
@@ -54,7 +57,7 @@ func walletRequests(seed uint64, online int) []walletRequest {
 		m.visit(users[m.random.IntN(len(users))], at)
 	}
 	top := []string{market.Coin(0), market.Coin(1), market.Coin(2)}
-	m.poll(priceTarget(coinRoute, top, "usd"), m.uniform(tickerRefresh), walletLength, tickerRefresh)
+	m.poll([]string{priceTarget(coinRoute, top, "usd")}, m.uniform(tickerRefresh), walletLength, tickerRefresh)
 	slices.SortFunc(m.requests, func(a, b walletRequest) int { return cmp.Compare(a.at, b.at) })
 	return m.requests
 }
@@ -84,7 +87,21 @@ func (m *walletMix) newUser() walletUser {
 			holdings = append(holdings, id)
 		}
 	}
-	user.prices = priceTarget(route, holdings, user.currency)
+	if m.random.Float64() < unpricedShare {
+		holdings = append(holdings, market.Unlisted(holdings[0], m.random.IntN(walletUsers)))
+	}
+	if route == contractRoute && m.random.Float64() < checksumShare {
+		for i, address := range holdings {
+			holdings[i] = "0x" + strings.ToUpper(address[2:])
+		}
+	}
+	perRequest := len(holdings)
+	if m.random.Float64() < singlyShare {
+		perRequest = 1
+	}
+	for ids := range slices.Chunk(holdings, perRequest) {
+		user.prices = append(user.prices, priceTarget(route, ids, user.currency))
+	}
 	return user
 }
 
@@ -103,9 +120,11 @@ func (m *walletMix) visit(user walletUser, start time.Duration) {
 }
 
 // poll adds one to two seconds to each interval, for the reason given at programGap.
-func (m *walletMix) poll(target string, start, end, interval time.Duration) {
+func (m *walletMix) poll(targets []string, start, end, interval time.Duration) {
 	for at := start; at < end; at += interval + time.Second + m.uniform(time.Second) {
-		m.add(at, target)
+		for _, target := range targets {
+			m.add(at, target)
+		}
 	}
 }
 

@@ -25,13 +25,13 @@ func (sh *shard) reserve(size int, now int64) int {
 		case sh.tail-sh.head >= size:
 			return sh.head
 		}
-		budget -= sh.passTail(now, budget > 0)
+		budget -= sh.passTail(now, budget > 0, sh.liveBytes+size <= len(sh.arena)/2)
 	}
 }
 
 // passTail takes the oldest block out of the log or moves it to the head, and
-// returns how many bytes it moved.
-func (sh *shard) passTail(now int64, mayMove bool) (moved int) {
+// returns how many bytes it moved. A sparse log is mostly dead blocks, so it evicts nothing.
+func (sh *shard) passTail(now int64, mayMove, sparse bool) (moved int) {
 	at := sh.tail
 	b := sh.block(at)
 	size := b.size()
@@ -39,8 +39,10 @@ func (sh *shard) passTail(now int64, mayMove bool) (moved int) {
 	case !b.isLive():
 	case sh.store.beingPurged(b.key()):
 		sh.purged(at) // at the head the purge would not see it any more
-	case mayMove && b.heat() > 0 && b.until() >= now:
-		b.cool()
+	case b.until() >= now && (sparse || mayMove && b.heat() > 0):
+		if !sparse {
+			b.cool()
+		}
 		sh.relink(at, sh.head)
 		copy(sh.arena[sh.head:], b) // what it overwrites is its own old place at most
 		sh.head += size
@@ -67,6 +69,7 @@ func (sh *shard) drop(at int) {
 	sh.relink(at, -1)
 	b.kill()
 	sh.live--
+	sh.liveBytes -= b.size()
 	sh.store.usage(b.owner()).add(-1, -int64(b.size()))
 }
 

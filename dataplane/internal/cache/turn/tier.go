@@ -60,6 +60,9 @@ func (t *Turn) FirstWanted() (first tier.Key, ok bool) {
 	if t.kind != &t.batch {
 		t.appendKey(outcome.MethodGet)
 		s.wanted = append(s.wanted, t.answerKey())
+		if t.list != nil {
+			s.wanted[0], _ = t.list.sharedKeys(t)
+		}
 		t.appendKey(t.request.Method)
 		return s.wanted[0], true
 	}
@@ -94,7 +97,8 @@ func (t *Turn) Wanted(onlySamples bool) []tier.Key {
 	if t.kind != &t.batch {
 		s.wanted = append(s.wanted, tier.ChangeKey(t.plan.Origin, t.unscoped()))
 		if t.list != nil {
-			s.wanted = append(s.wanted, t.itemsKey())
+			_, second := t.list.sharedKeys(t)
+			s.wanted = append(s.wanted, second)
 		}
 		s.wanted = t.appendTopicKeys(s.wanted)
 		return s.wanted
@@ -138,6 +142,9 @@ func (t *Turn) Take(values [][]byte, now int64, wall time.Time) (taken bool) {
 		s.change = parseChange(values[1])
 		for _, refresh := range values[len(values)-len(t.topics):] {
 			s.change += parseChange(refresh)
+		}
+		if t.list != nil && t.list.claimsGroup {
+			values = [][]byte{values[2], values[1], values[0]}
 		}
 		t.appendKey(outcome.MethodGet)
 		taken = t.adopt(values[0], t.Stored.Found, &t.Stored.Meta, now, wall)
@@ -212,7 +219,7 @@ func (t *Turn) share(until int64, body []byte) {
 		Origin: t.plan.Origin, Purge: s.purges.Last(), Change: s.change,
 		Stored: wall, Until: wall + until - e.meta.Stored,
 		Key: key, Resource: t.resource, Head: head, Body: all[len(e.key)+len(e.head):],
-		EndsClaim: t.MayClaim() && !t.IsBatch(), // That of a batch ends after its last result.
+		EndsClaim: t.MayClaim() && !t.IsBatch() && (t.list == nil || !t.list.claimsGroup), // That of a batch ends after its last result.
 		Deflated:  isDeflated,
 	})
 }
