@@ -35,13 +35,13 @@ func (p *Proxy) merge(x *exchange) bool {
 		// Somebody is trying the provider, which may take as long as it fails to answer.
 		return !p.fallBack(x, decision.NoPermit)
 	}
-	how, result, parted := p.follow(x, t.Key())
+	how, result, parted := p.follow(x, t.Key(), patience(x.plan))
 	if parted { // equal requests of one caller still merge
 		key := slices.Concat(t.Key(), []byte{0})
 		if x.caller != nil {
 			key = append(key, x.caller.Name...)
 		}
-		how, result, _ = p.follow(x, key)
+		how, result, _ = p.follow(x, key, patience(x.plan))
 	}
 	if p.isRevoked(x) {
 		return p.refuseRevoked(x)
@@ -69,21 +69,16 @@ func (p *Proxy) merge(x *exchange) bool {
 		p.passFailure(x, &result)
 		return false
 	case coalesce.GaveUp:
-		return p.giveUp(x)
+		if x.left().happened() || p.isCutOff() {
+			return p.refuse(x, p.unanswered(outcome.AttemptCanceled))
+		}
+		if !p.fallBack(x, decision.Failed) {
+			p.refuse(x, p.unanswered(outcome.AttemptTimeout))
+		}
+		return false
 	}
 	x.waited = now // the provider's limit is asked now
 	return true
-}
-
-// giveUp responds to a request that has waited for another one in vain.
-func (p *Proxy) giveUp(x *exchange) bool {
-	if x.left().happened() || p.isCutOff() {
-		return p.refuse(x, p.unanswered(outcome.AttemptCanceled))
-	}
-	if !p.fallBack(x, decision.Failed) {
-		p.refuse(x, p.unanswered(outcome.AttemptTimeout))
-	}
-	return false
 }
 
 func (x *exchange) mayMerge() bool { return x.turn.Mergeable() && x.mode != forPreview }
@@ -92,8 +87,8 @@ func (x *exchange) mayMerge() bool { return x.turn.Mergeable() && x.mode != forP
 // within its own max wait and the bounds of the room; beyond them it is Alone. Its patience with
 // the provider begins when the leader's wait ends. It parts from a leader that waits for what is
 // no obstacle to this caller, and from a batch after batchPatience.
-func (p *Proxy) follow(x *exchange, key []byte) (_ coalesce.Outcome, _ turn.Shared, parted bool) {
-	timer, delayed := time.NewTimer(patience(x.plan)), false
+func (p *Proxy) follow(x *exchange, key []byte, most time.Duration) (_ coalesce.Outcome, _ turn.Shared, parted bool) {
+	timer, delayed := time.NewTimer(most), false
 	defer timer.Stop()
 	defer p.leaveRoom(x)
 	inBatch := false
@@ -105,7 +100,7 @@ func (p *Proxy) follow(x *exchange, key []byte) (_ coalesce.Outcome, _ turn.Shar
 			return !d.Batch.Slow || x.turn.Missing().Slow
 		}
 		if delayed = d.Until != 0; !delayed {
-			timer.Reset(patience(x.plan))
+			timer.Reset(most)
 			return true
 		}
 		if c := x.caller; c != nil && c.Name != d.Caller && (d.Personal || c.Rank > d.Rank) {

@@ -22,6 +22,8 @@ const (
 // patienceLeft is how much longer the request may wait for the response to another one.
 func (x *exchange) patienceLeft() time.Duration {
 	switch {
+	case x.turn.IsList() && x.turn.AwaitsOthers():
+		return x.listPatience()
 	case !x.turn.IsBatch():
 		return patience(x.plan)
 	case x.turn.HasWrites(): // A transaction is not delayed to save a read.

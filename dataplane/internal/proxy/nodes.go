@@ -158,12 +158,12 @@ func (p *Proxy) awaitNode(x *exchange, c *sharedcache.Cache) bool {
 			return p.refuse(x, p.unanswered(outcome.AttemptCanceled))
 		}
 		if time.Since(begin) >= most { // whoever claims and never answers costs time, but no request
-			return x.turn.IsBatch() || !p.fallBack(x, decision.Failed)
+			return x.turn.AwaitsOthers() || !p.fallBack(x, decision.Failed)
 		}
 		if p.lookAndClaim(x, c) {
 			return !p.serveFound(x, decision.Merged)
 		}
-		if f, failed := failedSince(before, x.failure); failed && !x.turn.IsBatch() {
+		if f, failed := failedSince(before, x.failure); failed && !x.turn.AwaitsOthers() {
 			result := turn.Shared{Outcome: outcome.AttemptStatus5xx, Status: f.Status, RetryAfter: f.RetryAfter}
 			x.turn.Flight.FailAll(result)
 			p.passFailure(x, &result)
