@@ -98,7 +98,7 @@ func (t *Turn) Wanted(onlySamples bool) []tier.Key {
 		s.wanted = append(s.wanted, tier.ChangeKey(t.plan.Origin, t.unscoped()))
 		if t.list != nil {
 			_, second := t.list.sharedKeys(t)
-			s.wanted = append(s.wanted, second)
+			s.wanted = t.list.appendItemKeys(t, append(s.wanted, second))
 		}
 		s.wanted = t.appendTopicKeys(s.wanted)
 		return s.wanted
@@ -144,11 +144,15 @@ func (t *Turn) Take(values [][]byte, now int64, wall time.Time) (taken bool) {
 			s.change += parseChange(refresh)
 		}
 		if t.list != nil && t.list.claimsGroup {
-			values = [][]byte{values[2], values[1], values[0]}
+			values = slices.Concat([][]byte{values[2], values[1], values[0]}, values[3:])
 		}
 		t.appendKey(outcome.MethodGet)
 		taken = t.adopt(values[0], t.Stored.Found, &t.Stored.Meta, now, wall)
-		taken = t.list != nil && t.adoptItems(values[2], now, wall) || taken
+		if t.list != nil {
+			for _, value := range values[2 : len(values)-len(t.topics)] {
+				taken = t.adoptItems(value, now, wall) || taken
+			}
+		}
 		t.appendKey(t.request.Method)
 	}
 	if taken {
