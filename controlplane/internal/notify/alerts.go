@@ -35,6 +35,8 @@ type Cluster struct {
 	History  func(window string) period.History // nil = windows are known by name only
 	// RejectedKeys are still in use: PROVIDER/ACCOUNT/KEY, or PROVIDER/ without a plan.
 	RejectedKeys []string
+	// Status is called only for a paced window that would run out; nil = pacing reaches all traffic.
+	Status func() status.Document
 }
 
 // Watch is the periods of one configuration.
@@ -133,12 +135,19 @@ func (x *watched) alerts(all []Alert, s period.Status, c Cluster) []Alert {
 	if c.History != nil {
 		history = c.History(x.Name)
 	}
+	var unreached *status.Pacing
+	if x.Paced && !s.Trend.IsZero() && c.Status != nil {
+		unreached = x.unreached(c.Status())
+	}
+	if unreached != nil {
+		s.Forecast = s.Trend
+	}
 	add := func(event string, threshold config.Percent, what string) {
 		n := x.about
 		n.Event, n.Threshold, n.Used, n.ResetsAt, n.Forecast = event, int(threshold), units(s.Used), s.End.UTC(), s.Forecast.UTC()
 		n.Text = fmt.Sprintf("%s %s: %s of %s %s are used. It resets on %s.", x.subject, what, config.Units(s.Used), x.Limit, inert.Replace(n.Unit), moment(s.End))
 		if event == config.EventForecast {
-			n.Text += x.pacingAdvice()
+			n.Text += x.pacingAdvice(unreached)
 		}
 		about := fmt.Sprint(" ", s.End.Unix(), " ", event, " ", int(threshold), " ", int64(x.Limit))
 		if event == config.EventSpent && history.Corrected != 0 {
@@ -185,9 +194,23 @@ func forecastStage(s period.Status) string {
 	return ""
 }
 
+// unreached is the window's pacing if the status says that it cannot reach the traffic, or else nil.
+func (x *watched) unreached(doc status.Document) *status.Pacing {
+	for _, a := range doc.Providers[x.about.Provider].Accounts {
+		for _, w := range a.Windows {
+			if a.Name == x.about.Account && w.Name == x.Of && w.Pacing != nil && w.Pacing.Unreached != "" {
+				return w.Pacing
+			}
+		}
+	}
+	return nil
+}
+
 // pacingAdvice is the last sentence of a forecast. It may be empty.
-func (x *watched) pacingAdvice() string {
+func (x *watched) pacingAdvice(unreached *status.Pacing) string {
 	switch {
+	case unreached != nil:
+		return " Pacing does not reach much of the traffic. See the setting " + unreached.Setting + "."
 	case x.Paced:
 		return " Pacing is on, but stretch_ttl.max_age is not enough."
 	case x.pacing != "":

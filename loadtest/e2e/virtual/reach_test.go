@@ -2,6 +2,7 @@ package virtual
 
 import (
 	"net/http"
+	"strings"
 	"testing"
 	"time"
 
@@ -26,6 +27,9 @@ func TestStatusSaysWhatPacingCannotReach(t *testing.T) {
 				time.Sleep(1100 * time.Millisecond) // virtual
 			}
 			m.expectAccounts(t, c.want, `"forecast_at":"`, `"served_age_seconds":0`)
+			if !strings.Contains(m.Client.Get(m.ControlURL()+"/metrics").Body, "api_proxy_quota_forecast_seconds{") {
+				t.Error("the metrics have no forecast")
+			}
 		})
 	}
 }
