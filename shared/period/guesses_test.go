@@ -131,3 +131,39 @@ func TestLaterUseIsNeverUnaccounted(t *testing.T) {
 		t.Errorf("%d are used and %d unaccounted", s.Used, s.Unaccounted)
 	}
 }
+
+// Units that looked spent 10 s ago may have reached the provider only since.
+func TestALateCountFreesNoBilledFailure(t *testing.T) {
+	const former, current = "window/p/a/month", "window/p/b/month"
+	s := newShelf()
+	s.Configure(s.now, layout(t, "p/a=X"))
+	s.spend(former, 20)
+	report := quota.PeriodReport{Series: 2, Number: s.Ledger(former).period.Number, Idle: true}
+	send := func(name string, failed, inFlight int64, count *quota.PeriodCount) {
+		report.Failed, report.InFlight, report.Count = failed*unit, inFlight*unit, count
+		s.Ledger(name).Report(s.now, "n", 2, true, report)
+	}
+	send(former, 4, 6, nil)
+	s.Configure(s.now, layout(t, "p/b=X"))
+	s.now = s.now.Add(time.Second)
+	send(current, 0, 0, nil)
+	s.now = s.now.Add(late + time.Second)
+	send(former, 0, 0, nil)
+	send(current, 0, 0, &quota.PeriodCount{Used: 14 * unit, HasLimit: true})
+	if got := s.Ledger(current).Status(s.now); got.Used != 20*unit {
+		t.Errorf("requests had waited under a former name: %+v", got)
+	}
+}
+
+func TestTheStockOfASilentNodeIsNotCertainlySpent(t *testing.T) {
+	a, b := &part{id: "a"}, &part{id: "b"}
+	m := &model{now: minute, params: Params{Limit: 10_000 * unit, Rule: hours}, spent: map[int64]int64{}, nodes: []*part{a, b}}
+	m.lead(0)
+	m.settle(0, a, b)
+	l := m.leaders[0]
+	l.lose(l.accounts["a"])
+	l.remember(m.now.Add(late))
+	if got := l.marks[0]; got.spent < unit || got.certain >= unit {
+		t.Errorf("no request was sent: %+v", got)
+	}
+}
