@@ -1,0 +1,25 @@
+package period
+
+import (
+	"testing"
+	"time"
+
+	"apiproxy.internal/shared/quota"
+)
+
+// After a restore, the former name may be the only one that the leader accepts from a node.
+func TestANodeLearnsLaterUseUnderAFormerName(t *testing.T) {
+	const former, current = "window/p/a/month", "window/p/b/month"
+	s := newShelf()
+	s.Configure(s.now, layout(t, "p/a=X"))
+	s.spend(former, 20)
+	s.Configure(s.now, layout(t, "p/b=X"))
+	report := quota.PeriodReport{Series: 2, Number: s.Ledger(former).period.Number, Idle: true}
+	s.Ledger(former).Report(s.now, "other", 1, true, report)
+	s.spend(current, 7)
+	s.now = s.now.Add(50 * time.Millisecond)
+	response, sent := s.Ledger(former).Report(s.now, "other", 1, true, report)
+	if !sent || response.Carried < 7*unit {
+		t.Errorf("sent is %v: %+v", sent, response)
+	}
+}
