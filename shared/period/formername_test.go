@@ -16,7 +16,7 @@ func TestANodeLearnsLaterUseUnderAFormerName(t *testing.T) {
 	s.Configure(s.now, layout(t, "p/b=X"))
 	report := quota.PeriodReport{Series: 2, Number: s.Ledger(former).period.Number, Idle: true}
 	s.Ledger(former).Report(s.now, "other", 1, true, report)
-	s.spend(current, 7)
+	s.Ledger(current).SetUsed(s.now, 27*unit)
 	s.now = s.now.Add(50 * time.Millisecond)
 	response, sent := s.Ledger(former).Report(s.now, "other", 1, true, report)
 	if !sent || response.Carried < 7*unit {
