@@ -4,6 +4,7 @@ import (
 	"testing"
 	"time"
 
+	"apiproxy.internal/shared/internal/standby"
 	"apiproxy.internal/shared/quota"
 )
 
@@ -21,5 +22,20 @@ func TestANodeLearnsLaterUseUnderAFormerName(t *testing.T) {
 	response, sent := s.Ledger(former).Report(s.now, "other", 1, true, report)
 	if !sent || response.Carried < 7*unit {
 		t.Errorf("sent is %v: %+v", sent, response)
+	}
+}
+
+func TestAShareUnderANameThatItsNodeHasForgottenIsUnaccounted(t *testing.T) {
+	const former, current = "window/p/a/month", "window/p/b/month"
+	s := newShelf()
+	s.Configure(s.now, layout(t, "p/a=X"))
+	s.spend(former, 20)
+	record := quota.PeriodRecord{Promises: &[]quota.PromiseEntry{{Node: "replaced", Promise: quota.Promise{Ceiling: 3 * unit}}}}
+	s.Ledger(former).standby = standby.New(record, s.Ledger(former).process)
+	s.Configure(s.now, layout(t, "p/b=X"))
+	s.Ledger(current).Report(s.now, "replaced", 2, true, quota.PeriodReport{Series: 2, Idle: true})
+	s.Ledger(former).MarkAbsent(func(string) (gone, dead bool) { return false, false })
+	if got := s.Ledger(current).Status(s.now); got.Unaccounted != 3*unit {
+		t.Errorf("%+v", got)
 	}
 }
