@@ -195,3 +195,17 @@ func TestItemsWithNewerDataStay(t *testing.T) {
 	b.want("/api/price?ids=a,b", 200, `{"a":3,"b":1}`, "", 3)
 	b.want("/api/price?ids=c,a", 200, `{"a":3,"c":2}`, "", 3)
 }
+
+func TestItemsThatWaitedDoNotTryARejectedLength(t *testing.T) {
+	inBubble(t, "", func(t *testing.T) {
+		b := newPriceBench(t, "providers: {api: {UP, preset: coingecko-demo}}")
+		b.most = 30
+		lists := portfolios(12, 5, "0x%040x")
+		b.round(tokenList, lists, true)
+		time.Sleep(61 * time.Second) // virtual
+		paid := b.round(tokenList, lists, true)
+		if rejected := int64(len(b.sent())-len(lists)) - paid; rejected != 1 {
+			t.Errorf("%d lists are rejected, want 1", rejected)
+		}
+	})
+}

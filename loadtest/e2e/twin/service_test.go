@@ -1,7 +1,9 @@
 package twin
 
 import (
+	"maps"
 	"net/http"
+	"path"
 	"slices"
 	"strings"
 	"time"
@@ -207,10 +209,9 @@ func (j *judge) checkCopies() {
 		stored := copies[where]
 		switch {
 		case op.isRPC():
-		case op.isRefresh():
-			for node := range j.urls {
-				delete(copies, place{node, where.page})
-			}
+		case op.isRefresh(): // It ends the copies of all pages of its wallet.
+			wallet := path.Dir(path.Clean(where.page)) + "/"
+			maps.DeleteFunc(copies, func(p place, _ *attempt) bool { return strings.HasPrefix(p.page, wallet) })
 		case a.isComplete() && !a.isDegraded():
 			copies[where] = a
 		case a.status >= 500 && stored != nil && stored.end < op.at && !j.wasDown(j.oldestStamp(stored), a.end):

@@ -5,6 +5,8 @@ import "time"
 const (
 	firstPause = int64(5 * time.Minute)
 	lastPause  = int64(time.Hour)
+	// suspectFor bounds lengths.suspectUntil, because the original list may fail too.
+	suspectFor = int64(5 * time.Second)
 	// maxStrikes is how often in a row an enlarged request may fail where the next unchanged one succeeds.
 	maxStrikes = 3
 )
@@ -19,6 +21,9 @@ type lengths struct {
 	strikes  int
 	pause    int64
 	until    int64 // no longer list is tried before
+	// suspectUntil keeps the requests that waited for a rejected list from trying its length too,
+	// while the original list has yet to show whether that was the cause.
+	suspectUntil int64
 }
 
 // limit is the length up to which a list may be enlarged.
@@ -26,10 +31,10 @@ func (l *lengths) limit(most int, now int64) int {
 	switch {
 	case l.failed > 0:
 		return 0
+	case now < l.suspectUntil, l.rejected > 0 && now < l.until:
+		return l.accepted
 	case l.rejected == 0:
 		return most
-	case now < l.until:
-		return l.accepted
 	}
 	return min(most, (l.accepted+l.rejected+1)/2)
 }
