@@ -28,8 +28,10 @@ type Conn struct {
 	limit     time.Time // no exchange goes on after it; zero = no limit
 	born      time.Time
 	idleFrom  time.Duration // since born
+	idleFor   time.Duration // before this exchange
 	reused    bool
 	rested    bool
+	attempted bool // this exchange has called Write
 	wrote     bool // any request byte of this exchange left
 	received  bool // any response byte of this exchange arrived
 	filled    bool // the last read got all that it had room for: there may be more
@@ -53,9 +55,8 @@ func newConn(transport *socket.Conn, raw net.Conn, p *Pool) *Conn {
 // upstream may have closed it meanwhile.
 func (c *Conn) Reused() bool { return c.reused }
 
-// Rested reports that the connection was idle for so long before this exchange that
-// the upstream may well close it just now. Only a request that can be sent again
-// should use it.
+// Rested reports that the connection was idle for longer before this exchange than the
+// upstream is known to keep one. Only a request that can be sent again should use it.
 func (c *Conn) Rested() bool { return c.rested }
 
 // Wrote reports that a byte of this exchange's request was handed to the
@@ -73,7 +74,7 @@ func (c *Conn) begin(t Timeouts, limit time.Time) {
 		c.readArmed, c.writeArmed = 0, 0
 	}
 	c.timeouts, c.limit = t, limit
-	c.wrote, c.received = false, false
+	c.attempted, c.wrote, c.received = false, false, false
 	c.inUse.Store(true)
 	// A deadline that is set by the read itself, deep in the parser, costs a client's
 	// connection twice the stack. An error comes again there.
@@ -98,6 +99,7 @@ func (c *Conn) Pauses(n int, d time.Duration) bool {
 // Write implements io.Writer. The send timeout holds for each piece of a long
 // write, so that an upstream that takes it slowly is not taken for a silent one.
 func (c *Conn) Write(p []byte) (written int, err error) {
+	c.attempted = true
 	for {
 		piece := p[written:min(written+maxPiece, len(p))]
 		if err = c.arm(&c.writeArmed, c.timeouts.Send, c.raw.SetWriteDeadline); err != nil {
@@ -138,6 +140,9 @@ func (r reader) Read(p []byte) (int, error) {
 		n += c.readHeld(p[n:])
 	}
 	if n > 0 {
+		if !c.received {
+			c.pool.trust.prove(c.idleFor)
+		}
 		c.received, c.filled = true, n == len(p)
 	}
 	return n, err
