@@ -1,12 +1,12 @@
 #!/usr/bin/env bash
-# What a request costs a node with everything on, beside nginx in the same run: processor
+# What a small GET costs a node with everything on, beside nginx in the same run: processor
 # time for each request, added latency, memory. docs/reference/performance.md explains the rows.
 # Only the ratios count: absolute numbers depend on the machine and on what else it does.
 #
-#   loadtest/bench/peers.sh [rounds] [seconds]        (default 5 rounds of 2 s, 3 minutes)
-#   BEFORE=COMMIT loadtest/bench/peers.sh             (also the node of that commit, 5 minutes)
+#   loadtest/bench/peers.sh [rounds] [seconds]        (default 5 rounds of 2 s, 2 minutes)
+#   BEFORE=COMMIT loadtest/bench/peers.sh             (also the node of that commit, 3 minutes)
 #
-# Needs Linux with two cores, openssl, Debian's packages nginx-light and wrk (installed if
+# Needs Linux with two cores, Debian's packages nginx-light and wrk (installed if
 # missing and root), and Go. Everything listens on loopback. Proxies are pinned to one
 # core, the load and the backend to another.
 set -euo pipefail
@@ -40,9 +40,7 @@ if [ -n "${BEFORE:-}" ]; then
   nodes+=(19187)
 fi
 
-# Ports: 19180 and 19186 the backend, plain and with TLS; 19183 and 19187 nodes; the others nginx.
-openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:prime256v1 -nodes -days 2 -subj /CN=bench \
-  -addext subjectAltName=IP:127.0.0.1 -keyout "$dir/key.pem" -out "$dir/cert.pem" 2>/dev/null
+# Ports: 19180 the backend; 19181 and 19182 nginx; 19183 and 19187 nodes.
 body=$(head -c 562 /dev/zero | tr '\0' x)
 nginx_conf() { # name, and what its http block has
   cat > "$dir/$1.conf" <<C
@@ -50,17 +48,13 @@ pid "$dir/$1.pid"; daemon off; master_process off; error_log "$dir/error.log"; e
 http { keepalive_requests 1000000000; keepalive_timeout 1h; $2 }
 C
 }
-nginx_conf backend "access_log off; server { listen 127.0.0.1:19180; listen 127.0.0.1:19186 ssl;
-  ssl_certificate $dir/cert.pem; ssl_certificate_key $dir/key.pem; ssl_protocols TLSv1.3;
+nginx_conf backend "access_log off; server { listen 127.0.0.1:19180;
   location / { default_type application/json; return 200 '$body'; } }"
 upstream() { # port, and more for its block
   echo "upstream up$1 { server 127.0.0.1:$1; keepalive 128; keepalive_requests 1000000000; keepalive_timeout 1h; }
     proxy_http_version 1.1; proxy_set_header Connection ''; proxy_set_header x-api-key secret-key;"
 }
 nginx_conf plain "access_log off; $(upstream 19180) server { listen 127.0.0.1:19181; location / { proxy_pass http://up19180; } }"
-nginx_conf tls "access_log off; $(upstream 19186) proxy_ssl_protocols TLSv1.3; server { listen 127.0.0.1:19185; location / { proxy_pass https://up19186; } }"
-nginx_conf cache "access_log off; $(upstream 19180) proxy_cache_path $dir/nginx-cache keys_zone=c:10m max_size=64m; proxy_cache c;
-  proxy_cache_valid 200 1h; add_header X-Cache \$upstream_cache_status; server { listen 127.0.0.1:19184; location / { proxy_pass http://up19180; } }"
 nginx_conf full "$(upstream 19180) $(cat <<'C'
   log_format j escape=json '{"time":"$time_iso8601","request_id":"$request_id","method":"$request_method","path":"$uri","status":$status,"latency":$request_time,"upstream":"$upstream_response_time","bytes":$body_bytes_sent,"client":"$remote_addr","ua":"$http_user_agent"}';
   limit_req_zone $binary_remote_addr zone=ip:10m rate=900000r/s;
@@ -79,14 +73,8 @@ rate_limit:
   per_provider: {api: {rate: 900000000, burst: 1000000000}}
 providers:
   api: {prefix: /api/, upstream: "http://127.0.0.1:19180", cache_mode: off, $auth}
-  tls: {prefix: /tls/, upstream: "https://127.0.0.1:19186", cache_mode: off, $auth}
-  cached: {prefix: /cached/, upstream: "http://127.0.0.1:19180", cache_ttl: 1h, $auth}
 C
-# A path of its own for each request; and 1,000 requests a second, a few ms apart.
-cat > "$dir/fresh.lua" <<'C'
-local n, seed = 0, os.time() .. math.random(1e9)
-request = function() n = n + 1; return wrk.format("GET", wrk.path .. seed .. "/" .. n) end
-C
+# 1,000 requests a second, a few ms apart.
 echo 'delay = function() return math.random(0, 2 * DELAY) end' > "$dir/delay.lua"
 sed 's/DELAY/15.5/' "$dir/delay.lua" > "$dir/paced16.lua"     # of 16 connections
 sed 's/DELAY/1000/' "$dir/delay.lua" > "$dir/paced1000.lua"   # of 1,000 connections
@@ -94,11 +82,11 @@ sed 's/DELAY/1000/' "$dir/delay.lua" > "$dir/paced1000.lua"   # of 1,000 connect
 declare -A pid
 start() { taskset -c "$2" "${@:3}" >"$dir/$1.out" 2>&1 & pid[$1]=$!; pids+=($!); }
 start backend $load_core nginx -c "$dir/backend.conf"
-for name in plain full cache tls; do start $name $proxy_core nginx -c "$dir/$name.conf"; done
-export SSL_CERT_FILE="$dir/cert.pem" BENCH_KEY=secret-key GOMAXPROCS=1
+for name in plain full; do start $name $proxy_core nginx -c "$dir/$name.conf"; done
+export BENCH_KEY=secret-key GOMAXPROCS=1
 start node $proxy_core "$dir/dataplane" --config "$dir/node.yaml" --listen 127.0.0.1:19183 --data-dir "$dir/data" --log-dir "$dir/logs"
 [ -z "${BEFORE:-}" ] || start before $proxy_core "$dir/before" --config "$dir/node.yaml" --listen 127.0.0.1:19187 --data-dir "$dir/data0" --log-dir "$dir/logs0"
-for port in $(seq 19180 19186) "${nodes[@]}"; do
+for port in 19180 19181 19182 "${nodes[@]}"; do
   for _ in $(seq 100); do (exec 3<>/dev/tcp/127.0.0.1/"$port") 2>/dev/null && break; sleep 0.05; done
 done
 
@@ -111,10 +99,10 @@ check() { # ends the run if an answer was wrong or missing: such a figure means 
   ! grep -E 'Non-2xx|(connect|read|write) [1-9]' "$dir/wrk" >&2 || { echo "wrong answers from $1" >&2; exit 1; }
 }
 cpu() { cat /proc/"$1"/task/*/schedstat | awk '{s+=$1} END {printf "%d", s/1000}'; } # microseconds
-cost() { # process, URL, script -> microseconds of processor time for each request
+cost() { # process, URL -> microseconds of processor time for each request
   local before
   before=$(cpu "${pid[$1]}")
-  load -c$connections -d"${seconds}s" ${3:+-s "$dir/$3"} "http://127.0.0.1:$2"
+  load -c$connections -d"${seconds}s" "http://127.0.0.1:$2"
   check "$1"
   awk -v t=$(($(cpu "${pid[$1]}") - before)) '/requests in/ {printf "%.2f", t/$1}' "$dir/wrk"
 }
@@ -132,30 +120,21 @@ memory() { # process, URL -> MB with 1,000 clients, each of which asks about onc
   check "$1"
 }
 theirs_memory=$(memory plain 19181/t)
-ours_memory=$(memory node 19183/api/t) # before there is a cache
+ours_memory=$(memory node 19183/api/t)
 old_memory=${BEFORE:+$(memory before 19187/api/t)}
 
-rows=( # target; what; of nginx: process, URL; of the node: URL; script
-  '1.15|passed on / nginx|plain|19181/t|19183/api/t|'
-  '0.97|passed on / nginx with limits and log|full|19182/t|19183/api/t|'
-  '1.35|miss that is stored / nginx|plain|19181/|19183/cached/|fresh.lua'
-  '0.50|hit / nginx proxy_cache|cache|19184/t|19183/cached/t|'
-  '1.00|https provider / nginx|tls|19185/t|19183/tls/t|'
+rows=( # target; what; of nginx: process, URL; of the node: URL
+  '1.15|small GET / nginx|plain|19181/t|19183/api/t'
+  '0.97|small GET / nginx with limits and log|full|19182/t|19183/api/t'
 )
-echo "filling the node's cache" >&2
-for port in "${nodes[@]}"; do
-  while grep -q . <<<"$(curl -s "127.0.0.1:$port/metrics" | awk '/^api_proxy_cache_evictions_total/ {s+=$2} END {if (s == 0) print "not full"}')"; do
-    load -c$connections -d2s -s "$dir/fresh.lua" "http://127.0.0.1:$port/cached/"
-  done
-done
 for round in $(seq 0 "$rounds"); do
   if [ "$round" = 1 ]; then rm "$dir"/row* "$dir"/latency; fi # round 0 warms up
   echo "round $round of $rounds" >&2
   for i in "${!rows[@]}"; do
-    IFS='|' read -r _ _ name theirs ours script <<<"${rows[i]}"
-    a=$(cost "$name" "$theirs" "$script")
-    b=$(cost node "$ours" "$script")
-    c=${BEFORE:+$(cost before "${ours/19183/19187}" "$script")}
+    IFS='|' read -r _ _ name theirs ours <<<"${rows[i]}"
+    a=$(cost "$name" "$theirs")
+    b=$(cost node "$ours")
+    c=${BEFORE:+$(cost before "${ours/19183/19187}")}
     echo "$a $b $c" >> "$dir/row$i"
   done
   direct=$(latency 19180/t)
