@@ -10,6 +10,10 @@ import (
 	"apiproxy.internal/dataplane/internal/telemetry/metrics"
 )
 
+// maxHandedOver is the size in bytes above which a compressed hit keeps its buffer for the next one.
+// The server's pool of buffers adapts to the usual response, and would drop it.
+const maxHandedOver = 16 << 10
+
 // serveStored writes the stored response, or as much of it as the request wants.
 func (p *Proxy) serveStored(x *exchange, step decision.Step) {
 	t, stored := &x.turn, &x.turn.Stored
@@ -53,6 +57,10 @@ func (p *Proxy) serveStored(x *exchange, step decision.Step) {
 	if stored.Gzip != nil && status == 200 {
 		h.Add("Content-Encoding", "gzip")
 		p.respondHeld(x, stored.Gzip...)
+		return
+	}
+	if len(body) > maxHandedOver && x.mode == forCaller && x.method != outcome.MethodHead && cache.Encoded(stored.Fields) {
+		p.respondHeld(x, body)
 		return
 	}
 	if len(body) == len(stored.Body) {
