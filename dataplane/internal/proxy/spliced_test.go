@@ -13,26 +13,30 @@ import (
 
 	"github.com/valyala/fasthttp"
 
-	"apiproxy.internal/dataplane/internal/cache/tier/tiertest"
 	"apiproxy.internal/dataplane/internal/downstream/fast"
 	"apiproxy.internal/shared/config"
-	"apiproxy.internal/shared/wire"
 )
 
 func portfolio(origin, data string) string {
 	return `{"links":{"self":"` + origin + `/items","next":"` + origin + `/items?page=2"},"data":"` + data + `"}`
 }
 
+func withPortfolioLinks(doc *config.Document) {
+	api := doc.Providers["api"]
+	api.Links = []string{"links.next", "links.self", "links.prev"}
+	api.CacheKey = &config.KeyRules{Normalize: true}
+	doc.Providers["api"] = api
+}
+
+func (c *cachedBench) respondWithPortfolio(status, data string) {
+	body := fasthttp.AppendGzipBytes(nil, []byte(portfolio("http://"+c.upstream.addr, data)))
+	c.answer(reply(status, string(body), "Content-Type: application/json", "Content-Encoding: gzip", `ETag: "1"`))
+}
+
 func newPortfolioBench(t *testing.T, status, data string) *cachedBench {
 	t.Helper()
-	b := newCachedBench(t, func(doc *config.Document) {
-		api := doc.Providers["api"]
-		api.Links = []string{"links.next", "links.self", "links.prev"}
-		api.CacheKey = &config.KeyRules{Normalize: true}
-		doc.Providers["api"] = api
-	})
-	body := fasthttp.AppendGzipBytes(nil, []byte(portfolio("http://"+b.upstream.addr, data)))
-	b.answer(fmt.Sprintf("HTTP/1.1 %s\r\nContent-Type: application/json\r\nContent-Encoding: gzip\r\nETag: \"1\"\r\nContent-Length: %d\r\n\r\n%s", status, len(body), body))
+	b := newCachedBench(t, withPortfolioLinks)
+	b.respondWithPortfolio(status, data)
 	return b
 }
 
@@ -57,11 +61,6 @@ func TestSplicedLinksLeadToEachCallersHost(t *testing.T) {
 	for _, size := range []int{20 << 10, 300 << 10} {
 		data := strings.Repeat("x", size)
 		b := newPortfolioBench(t, "200 OK", data)
-		if b.store == nil {
-			b.store = new(tiertest.Memory)
-			b.share(t, b.store)
-			b.purge(wire.Purge{Exact: "/"})
-		}
 		check := func(host, coding string) {
 			got := b.getPortfolio(host, coding)
 			if got != portfolio("http://"+host+"/api", data) {
@@ -115,5 +114,24 @@ func TestKeyIsMaskedBesideLinks(t *testing.T) {
 	got := b.getPortfolio("first.test", "gzip")
 	if strings.Contains(got, "canary") || !strings.Contains(got, "http://first.test/api/items") {
 		t.Errorf("body %.100s...%s", got, got[max(0, len(got)-40):])
+	}
+}
+
+func TestSplicedCopiesFromTheSharedCache(t *testing.T) {
+	for secret, want := range map[string]int64{"": 1, " canary-key-1234": 3} {
+		data := strings.Repeat("x", 20<<10) + secret
+		n := newNodes(t, 3, withPortfolioLinks)
+		n.all[0].respondWithPortfolio("200 OK", data)
+		for i, coding := range []string{"gzip", "gzip", "identity"} {
+			host := fmt.Sprintf("node%d.test", i)
+			got := n.all[i].getPortfolio(host, coding)
+			if got != portfolio("http://"+host+"/api", data) {
+				t.Errorf("%s: %.150s", host, got)
+			}
+			n.all[i].shared.Load().Flush(t.Context())
+		}
+		if n.asked() != want {
+			t.Errorf("secret %q: %d upstream requests, want %d", secret, n.asked(), want)
+		}
 	}
 }
