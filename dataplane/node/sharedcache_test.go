@@ -111,3 +111,21 @@ func TestSharedCacheAwaitsPurges(t *testing.T) {
 		}
 	}
 }
+
+func TestLoneNodeStoresNoSecondCopyUnlessAsked(t *testing.T) {
+	for _, tc := range []struct{ setting, redis, want string }{
+		{config.SharedAuto, "false", config.SharedOff},
+		{config.SharedAuto, "true", config.SharedRedis},
+		{config.SharedRedis, "false", config.SharedRedis},
+		{config.SharedNATS, "false", config.SharedNATS},
+	} {
+		lookup := environment(map[string]string{"REDIS_ENABLED": tc.redis})
+		n := &Node{options: Options{Alone: true, NATSURL: "nats://127.0.0.1:1", Lookup: lookup}}
+		doc := config.Default()
+		doc.Proxy.SharedCache = tc.setting
+		got := n.sharedIn(doc).kind
+		if got != tc.want {
+			t.Errorf("%+v: %s", tc, got)
+		}
+	}
+}

@@ -56,6 +56,15 @@ func (d *demand) changed(now int64, one float64) bool {
 	return d.fast-d.slow > 6*noise
 }
 
+// sustained is the demand to reserve units for. One request after a pause raises the fast average
+// as if ten came each second, and units reserved for those would take another write to release.
+func (d *demand) sustained(one float64) float64 {
+	if d.usual < one && d.fast <= one*quota.Second/fastSpan {
+		return d.slow
+	}
+	return max(d.fast, d.slow)
+}
+
 // rate is what came since the last sample, per second. A count that went back
 // a little (see limit.Bucket.Counts) reads as nothing.
 func (d *demand) rate(now, count int64) float64 {

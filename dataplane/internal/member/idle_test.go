@@ -51,3 +51,26 @@ func TestRequestsWakeOtherNodes(t *testing.T) {
 		t.Errorf("a woken node sends %d reports in a second, or wakes others", len(sent))
 	}
 }
+
+func TestReportsCausedByOneRequest(t *testing.T) {
+	for _, row := range []struct{ nodes, least, most int }{{1, 17, 20}, {2, 100, 102}} {
+		b := newBench(t, Saved{})
+		b.activity.busy = func() bool { return false }
+		led := func(span int64) {
+			for range span / quota.Tick {
+				b.after(quota.Tick)
+				a := b.answer()
+				a.Nodes = row.nodes
+				b.Hear(b.now, a)
+			}
+		}
+		led(2 * idleAfter)
+		before := len(b.reports)
+		b.Touch()
+		led(idleAfter)
+		n := len(b.reports) - before
+		if n < row.least || n > row.most {
+			t.Errorf("%d nodes: %d reports in five seconds, want %d to %d", row.nodes, n, row.least, row.most)
+		}
+	}
+}
