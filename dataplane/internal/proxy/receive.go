@@ -27,7 +27,7 @@ func (x *exchange) receive() error {
 		return x.inflate()
 	}
 	if x.turn.AddedIDs() != nil || x.turn.IsList() && x.isJSONDocument() {
-		return x.stream.Hold(x.session.Buffer(), int(x.plan.Cache.MaxBody), false, &x.turn.Memory)
+		return x.holdItems()
 	}
 	if x.mayHaveLinks() {
 		return x.stream.Hold(x.session.Buffer(), maxLinkedBody, false, &x.turn.Memory)
