@@ -23,7 +23,7 @@ const (
 func (x *exchange) patienceLeft() time.Duration {
 	switch {
 	case x.turn.IsList() && x.turn.AwaitsOthers():
-		return x.listPatience()
+		return x.listPatience() - x.batchWait
 	case !x.turn.IsBatch():
 		return patience(x.plan)
 	case x.turn.HasWrites(): // A transaction is not delayed to save a read.
