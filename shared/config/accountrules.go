@@ -118,6 +118,9 @@ func (r *report) providerAccounts(path string, p *Provider, doc *Document, share
 		r.refuse(at, "has more than "+strconv.Itoa(maxAccounts)+" accounts", "use fewer")
 		return
 	}
+	if len(names) > 0 && slices.Contains(p.Order, DefaultAccount) && p.Accounts[DefaultAccount] == nil {
+		r.unreadable(child(path, "order"), &Problem{Message: "names the account default, which accounts does not list", Remedy: "add `default: {}` to accounts; it takes the provider's key"})
+	}
 	r.order(child(path, "order"), "account", p.Order, names)
 	r.splitConversations(path, p, doc)
 	if len(names) > 0 {

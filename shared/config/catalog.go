@@ -14,7 +14,7 @@ var catalogFiles embed.FS
 
 // BuiltInPlans is the text of the plans of the catalog, a document by itself, with their sources.
 var BuiltInPlans = func() string {
-	parts := []string{"# The built-in plans. A plan of the same name in a configuration replaces one.\n# Compare the numbers with your contract.\nplans:\n"}
+	parts := []string{"# The built-in plans. To change one, write a plan with extends: NAME in your configuration.\n# Compare the numbers with your contract.\nplans:\n"}
 	for _, text := range catalogTexts() {
 		_, plans, _ := strings.Cut(text, "\nplans:\n")
 		parts = append(parts, plans)

@@ -3,6 +3,7 @@ package config
 import (
 	"bytes"
 	"encoding/json"
+	"strings"
 )
 
 // File is what a configuration file says, as JSON: its variables have their values, but presets
@@ -101,6 +102,9 @@ func (r *report) withValues(path string, n *node) *node {
 		out.items = append(out.items, r.withValues(item(path, i), element))
 	}
 	for _, f := range n.fields {
+		if f.value.omitted && strings.HasPrefix(path, "plans.") { // As null, it would remove what the plan inherits.
+			continue
+		}
 		out.fields = append(out.fields, field{key: f.key, value: r.withValues(child(path, f.key), f.value)})
 	}
 	return out

@@ -64,11 +64,14 @@ func (e FileEdit) Apply(current *Document) (MergedEdit, error) {
 	if len(m.problems) > 0 {
 		return MergedEdit{}, m.problems
 	}
-	doc, warnings, err := current.ParseRevised(tree.appendJSON(nil))
+	doc, warnings, err := current.parseRevised(tree.appendJSON(nil))
 	if err != nil {
 		return MergedEdit{}, withoutLines(err)
 	}
 	doc.recordFilePresets(base, next)
+	file := newReport()
+	file.droppedByFile(v.written, next)
+	warnings = append(warnings, file.warnings...)
 	_ = withoutLines(Problems(warnings)) // It changes them in place.
 	return MergedEdit{Document: doc, Warnings: warnings, Conflicts: m.conflicts, Removed: m.removed, Withheld: m.withheld}, nil
 }

@@ -5,6 +5,9 @@ import "strings"
 // Plan is how a provider counts what is used of an account: windows that limit it,
 // what requests cost, and what answers say about it.
 type Plan struct {
+	// Extends names the plan that supplies the fields not given. It is input only: Parse writes
+	// those fields out and leaves it empty.
+	Extends string `json:"extends,omitempty" bind:"-"`
 	// Unit is a word for people, such as CU or credits.
 	Unit    string                `json:"unit"`
 	Windows map[string]PlanWindow `json:"windows"`

@@ -8,15 +8,27 @@ import "reflect"
 // storedReport is for reading a document that has been published.
 func storedReport() *report {
 	r := newReport()
+	r.stored = true
 	r.accepted = func(string, *node) bool { return true }
 	return r
 }
 
 // ParseRevised is Parse for an edited copy of d: the values that it keeps are not new input.
 func (d *Document) ParseRevised(data []byte) (doc *Document, warnings []Problem, err error) {
+	doc, warnings, err = d.parseRevised(data)
+	if err != nil {
+		return nil, warnings, err
+	}
+	r := newReport()
+	r.droppedByCommand(d, doc)
+	return doc, append(warnings, r.warnings...), nil
+}
+
+func (d *Document) parseRevised(data []byte) (doc *Document, warnings []Problem, err error) {
 	kept := map[string]string{}
 	d.tree().collectTexts("", kept)
 	r := newReport()
+	r.revised = true
 	r.accepted = func(path string, n *node) bool { return n.text != "" && kept[path] == n.text }
 	doc, warnings, err = r.parseFitting(data)
 	if err != nil {

@@ -44,6 +44,7 @@ func (d *Document) FindProblems() []Problem {
 	f.findUpstreams()
 	f.findMembers()
 	f.findAvoidableCosts()
+	f.add("plan_without_prices", d.PlansWithoutPrices)
 	f.findAdoptable()
 	for i := range f.found {
 		if f.found[i].stopsProvider(d) {
