@@ -238,7 +238,9 @@ func (m *merger) value(path string, t reflect.Type, v versions, restore bool) *n
 		m.withheld = append(m.withheld, Problem{Path: path, Message: "is kept without the file's settings, because a command has added it", Remedy: "to remove it, run apiproxy callers remove"})
 		return m.object(path, t, v, false)
 	}
-	if !restore && !same(v.current, v.base) && !same(v.current, v.next) {
+	// Earlier releases have stored the file's cache rules without the preset's, which is no command.
+	asWritten := v.current != nil && v.current.kind == kindList && same(v.current, v.wasWritten)
+	if !restore && !asWritten && !same(v.current, v.base) && !same(v.current, v.next) {
 		m.conflicts = append(m.conflicts, path)
 	}
 	builtIn := t == reflect.TypeFor[Plan]() && v.wasWritten == nil // It comes back while it is in use.
