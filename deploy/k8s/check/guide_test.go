@@ -128,3 +128,20 @@ func must(t *testing.T, err error) {
 		t.Fatal(err)
 	}
 }
+
+func TestGuideIsPrivateAndProductionKeepsItsBalancer(t *testing.T) {
+	dir := t.TempDir()
+	followGuide(t, dir)
+	for overlay, want := range map[string]bool{filepath.Join(dir, "my-proxy"): false, "../overlays/production": true} {
+		exposed := false
+		for _, o := range build(t, overlay) {
+			service, ok := o.(*corev1.Service)
+			if ok && service.Spec.Type != "" && service.Spec.Type != corev1.ServiceTypeClusterIP {
+				exposed = true
+			}
+		}
+		if exposed != want {
+			t.Errorf("%s is reachable from outside the cluster: %t, want %t", overlay, exposed, want)
+		}
+	}
+}

@@ -1,5 +1,6 @@
 # The nodes' shared cache in a Redis of its own in place of NATS. The password is in the
 # Secret api-proxy-redis, key password.
+# It has the load balancer of overlays/production; read the warning there.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 namespace: api-proxy

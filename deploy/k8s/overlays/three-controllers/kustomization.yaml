@@ -2,6 +2,7 @@
 # The Secret api-proxy-secrets needs a third key, cluster-secret. From one controller to
 # three: apply this, then kubectl -n api-proxy delete pod control-plane-0, once: Kubernetes
 # waits for the new pods before it replaces that one, and they wait for it.
+# It has the load balancer of overlays/production; read the warning there.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 namespace: api-proxy
