@@ -93,6 +93,7 @@ func (m machine) service(deb string) {
 	m.sh("systemctl enable --now api-proxy")
 	m.sh(price)
 	m.sh("systemctl reload api-proxy && systemctl is-active api-proxy")
+	m.sh("cd /etc/api-proxy && echo '[' >>apiproxy.yaml && ! systemctl reload api-proxy && sed -i '$d' apiproxy.yaml && systemctl reload api-proxy")
 	m.sh("logrotate --force /etc/logrotate.d/api-proxy && ls /var/log/api-proxy/run/controller/control.log.1")
 	m.sh("dpkg -i /dist/" + deb) // An upgrade restarts the service, and keeps its keys readable.
 	m.sh(price)

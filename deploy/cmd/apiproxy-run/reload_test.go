@@ -54,6 +54,25 @@ func TestReloadCommandLoadsKeys(t *testing.T) {
 	}
 }
 
+// A node reads its keys again with each revision, so the environment must not have the new ones.
+func TestDryRunAndRefusedReloadLeaveTheKeys(t *testing.T) {
+	t.Setenv("LIMIT", "")
+	_, c := startProxy(t)
+	file, err := os.ReadFile("apiproxy.yaml")
+	must(t, err)
+	write(t, "apiproxy.yaml", strings.Replace(string(file), "100000", `"${LIMIT}"`, 1))
+	write(t, ".env", "WEATHER_KEY=secret-two\nLIMIT=777")
+	done, err := c.Reload(t.Context(), client.Change{DryRun: true})
+	if err != nil || !strings.Contains(string(done.Text), "777") {
+		t.Errorf("the dry run does not show the new variable: %s, %v", done.Text, err)
+	}
+	write(t, "apiproxy.yaml", "[")
+	_, err = c.Reload(t.Context(), client.Change{})
+	if err == nil || os.Getenv("WEATHER_KEY") != "secret-one" || os.Getenv("LIMIT") != "" {
+		t.Errorf("%v; the key is %s, the limit %q", err, os.Getenv("WEATHER_KEY"), os.Getenv("LIMIT"))
+	}
+}
+
 func TestWatchConfigLoadsKeys(t *testing.T) {
 	addr, _ := startProxy(t, "--watch-config")
 	write(t, ".env", "WEATHER_KEY=secret-two")

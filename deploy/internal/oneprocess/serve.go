@@ -22,7 +22,7 @@ type Program struct {
 	// Ready is called when the group serves requests.
 	Ready func(Group)
 	// Reload is called for SIGHUP.
-	Reload func(Group)
+	Reload func(Group) error
 	// Stopping is called for SIGTERM and SIGINT.
 	Stopping func()
 }
@@ -111,9 +111,7 @@ func keepUp(ctx context.Context, p Program, g Group, signals <-chan os.Signal) {
 				_ = g.ReopenLogs() // Each part logs its failure.
 				continue
 			}
-			cli.Notify(cli.ServiceReloading)
-			p.Reload(g)
-			cli.Notify(cli.ServiceReady)
+			cli.Reload(func() error { return p.Reload(g) })
 		}
 	}
 }

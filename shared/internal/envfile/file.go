@@ -47,6 +47,23 @@ func (f *File) Read() (map[string]string, error) {
 	return variables, nil
 }
 
+// Preview returns a lookup of the environment as Load would leave it, and changes nothing.
+func (f *File) Preview() (func(string) (string, bool), error) {
+	variables, err := f.Read()
+	if err != nil {
+		return nil, err
+	}
+	return func(name string) (string, bool) {
+		f.mu.Lock()
+		defer f.mu.Unlock()
+		value, inFile := variables[name]
+		if f.set[name] || inFile && os.Getenv(name) == "" {
+			return value, inFile
+		}
+		return os.LookupEnv(name)
+	}, nil
+}
+
 // Load sets the variables of the file that the real environment leaves unset or empty. A later
 // call follows the edits of the file. On an error the environment stays as it was.
 func (f *File) Load() error {
