@@ -45,6 +45,7 @@ type Request struct {
 	Section                  []byte // the header section
 	Length                   int64  // of the body, or Chunked or NoBody
 	Peer                     netip.Addr
+	Local                    net.Addr // that the peer has connected to; nil without a connection
 	TLS                      bool
 }
 

@@ -40,6 +40,7 @@ func (p *Proxy) admit(x *exchange) bool {
 		if r.detail = strings.TrimPrefix(err.Error(), "http1: "); errors.Is(err, http1.ErrTooMany) {
 			r.status = 431
 		}
+		r.hint = errors.Is(err, errNoForwardProxy)
 		return p.refuse(x, r)
 	}
 	p.joinTrace(x)
@@ -78,7 +79,11 @@ func (x *exchange) parse() (err error) {
 	}
 	x.idBuf = x.requestID
 	host, _ := http1.Get(x.request.Fields, "host")
-	x.path, x.request.Query, err = route.Split(route.OriginForm(x.raw.Target, host, x.raw.TLS))
+	target := route.OriginForm(x.raw.Target, host, x.raw.TLS)
+	if err = x.checkForwardProxyUse(target); err != nil {
+		return err
+	}
+	x.path, x.request.Query, err = route.Split(target)
 	return err
 }
 

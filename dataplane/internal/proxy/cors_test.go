@@ -29,6 +29,8 @@ func TestWhichPagesMayCall(t *testing.T) {
 		{"127.0.0.1:8080", "Sec-Fetch-Site: cross-site", 403, ""},
 		{"127.0.0.1:8080", "Sec-Fetch-Site: same-site", 403, ""},
 		{"other.example:8080", "Origin: http://other.example:8080", 403, ""},
+		{"api.app.example", "Origin: https://app.example|Sec-Fetch-Site: same-site", 200, "https://app.example"},
+		{"api.app.example", "Referer: https://app.example/", 403, ""},
 		{"other.example:8080", "User-Agent: Mozilla/5.0", 403, ""},
 		{"other.example:8080", "Accept-Language: *|Sec-Fetch-Mode: cors", 200, ""},
 		{"app.example:8080", "User-Agent: Mozilla/5.0", 200, ""},

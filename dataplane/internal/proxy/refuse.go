@@ -21,6 +21,7 @@ type refusal struct {
 	retryAfter int64  // nanoseconds; 0 = the header is not sent
 	policy     string // of the account's window that is used up; empty = it is no such refusal
 	exactWait  bool   // retryAfter gets no jitter
+	hint       bool   // the detail is also a header, because clients discard the body of a failed CONNECT
 	close      bool   // the connection cannot be trusted to be in step
 }
 
@@ -69,6 +70,9 @@ func (p *Proxy) refuse(x *exchange, r refusal) bool {
 	h.Add("Content-Type", "application/problem+json")
 	if r.kind == outcome.Unauthorized {
 		h.Add("WWW-Authenticate", `Bearer realm="api-proxy"`)
+	}
+	if r.hint {
+		h.Add("X-Proxy-Hint", r.detail)
 	}
 	wait := int64(0)
 	if r.retryAfter > 0 {

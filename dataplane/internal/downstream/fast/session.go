@@ -42,6 +42,7 @@ func (s session) Request(r *downstream.Request) {
 		r.Length = downstream.Chunked
 	}
 	r.Peer, r.TLS = downstream.PeerAddr(s.ctx.RemoteAddr()), s.ctx.IsTLS()
+	r.Local = s.ctx.LocalAddr()
 }
 
 func (s session) Body() io.Reader             { return s.ctx.RequestBodyStream() }

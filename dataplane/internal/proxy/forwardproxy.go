@@ -1,0 +1,73 @@
+package proxy
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"maps"
+	"net/url"
+	"slices"
+	"strings"
+)
+
+const maxSuggestedURLs = 10
+
+var errNoForwardProxy = errors.New("this is not a forward proxy")
+
+// checkForwardProxyUse tells a client that has HTTPS_PROXY or HTTP_PROXY set which base URL to use.
+// originForm is the result of route.OriginForm. The error never quotes the target, which may have a key.
+func (x *exchange) checkForwardProxyUse(originForm []byte) error {
+	if bytes.HasPrefix(x.raw.Target, []byte("/")) {
+		return nil
+	}
+	target := string(x.raw.Target)
+	if string(x.raw.Method) == "CONNECT" {
+		target = "//" + target
+	}
+	host := hostOf(target)
+	if host == "" {
+		return nil // It is malformed, which route.Split reports.
+	}
+	var providers []string
+	for _, upstream := range x.snap.Document.Upstreams() {
+		if hostOf(upstream.URL) == host && !slices.Contains(providers, upstream.Provider) {
+			providers = append(providers, upstream.Provider)
+		}
+	}
+	if len(providers) == 0 {
+		if bytes.HasPrefix(originForm, []byte("/")) {
+			return nil // The URL names this node.
+		}
+		providers = slices.Sorted(maps.Keys(x.snap.Document.Providers))
+	}
+	if len(providers) == 0 || !x.snap.Allows(x.client) {
+		return errNoForwardProxy
+	}
+	var urls []string
+	for _, name := range providers[:min(len(providers), maxSuggestedURLs)] {
+		urls = append(urls, x.ownOrigin()+strings.TrimSuffix(x.snap.Document.Providers[name].Prefix, "/"))
+	}
+	return fmt.Errorf("%w; remove it from HTTPS_PROXY and HTTP_PROXY, and use %s as the base URL", errNoForwardProxy, strings.Join(urls, " or "))
+}
+
+// hostOf returns the host of a URL with its port, unless that is a default one.
+func hostOf(rawURL string) string {
+	u, err := url.Parse(rawURL)
+	if err != nil {
+		return ""
+	}
+	return strings.ToLower(strings.TrimSuffix(strings.TrimSuffix(u.Host, ":443"), ":80"))
+}
+
+// ownOrigin has a placeholder unless the client is on this machine. Others may know the node only
+// by the address of a load balancer or of a published port.
+func (x *exchange) ownOrigin() string {
+	scheme := "http://"
+	if x.raw.TLS {
+		scheme = "https://"
+	}
+	if !x.client.IsLoopback() || x.raw.Local == nil {
+		return scheme + "PROXY_ADDRESS"
+	}
+	return scheme + x.raw.Local.String()
+}
