@@ -47,7 +47,7 @@ var shippedPlans = []*plan{
 	{"coingecko-demo", fakeprovider.CoinGecko, "", "value_env", call{target: "/api/v3/simple/price?ids=bitcoin&vs_currencies=usd&n={n}"},
 		window{config.ShapePeriod, 100, time.Minute}, window{config.ShapePeriod, 10_000, month}},
 	{"zerion-developer", fakeprovider.Zerion, "", "username_env", call{target: "/v1/wallets/0x{n}/portfolio"},
-		window{config.ShapeRolling, 10, sec}, window{config.ShapePeriod, 2000, day}},
+		window{config.ShapeRolling, 3, sec}, window{config.ShapePeriod, 2000, day}},
 	{"etherscan-free", fakeprovider.Etherscan, "/v2/api", "value_env", call{target: "?module=account&action=balance&address=0x{n}"},
 		window{config.ShapeRolling, 3, sec}, window{config.ShapePeriod, 100_000, day}},
 }

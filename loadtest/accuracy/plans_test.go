@@ -242,7 +242,7 @@ func TestChoosingPlanRows(t *testing.T) {
 			t.Errorf("%s: the long window can run out", r.account())
 		}
 	}
-	for account, want := range map[string][]int{"zerion-developer-killed": {1, 3, 10}, "etherscan-free-half": {1, 3}, "request-limit-queue-spread": {3, 10}} {
+	for account, want := range map[string][]int{"zerion-developer-killed": {1, 3}, "coingecko-demo-killed": {1, 3, 10}, "etherscan-free-half": {1, 3}, "request-limit-queue-spread": {3, 10}} {
 		if !slices.Equal(sizes[account], want) {
 			t.Errorf("%s on %v nodes, want %v", account, sizes[account], want)
 		}

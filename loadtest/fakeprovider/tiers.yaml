@@ -4,7 +4,7 @@ plans:
   # developers.zerion.io, "Rate limits". Demo keys state their limits in the same headers.
   fake-zerion-developer:
     unit: units
-    windows: {second: {limit: 10, per: 1s}, day: {limit: 2000, per: day}, month: {limit: 60000, per: month}}
+    windows: {second: {limit: 3, per: 1s}, day: {limit: 2000, per: day}, month: {limit: 60000, per: month}}
     counters:
       - &second {window: second, limit: RateLimit-Org-Second-Limit, remaining: RateLimit-Org-Second-Remaining, reset: RateLimit-Org-Second-Reset, format: seconds}
       - &day {window: day, limit: RateLimit-Org-Day-Limit, remaining: RateLimit-Org-Day-Remaining, reset: RateLimit-Org-Day-Reset, format: seconds}

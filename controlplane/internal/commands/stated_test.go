@@ -19,7 +19,7 @@ func TestStatedLimits(t *testing.T) {
 	}{
 		{"zerion", free, "", `{"preset":"zerion-demo","preset_command":"apiproxy providers set p preset=zerion-demo"}`},
 		{"zerion-demo", free, "", `{"preset":"zerion-demo"}`},
-		{"zerion-developer", free, "", `{"limits":[{"window":"day","stated":300,"configured":2000},{"window":"second","stated":1,"configured":10}],` +
+		{"zerion-developer", free, "", `{"limits":[{"window":"day","stated":300,"configured":2000},{"window":"second","stated":1,"configured":3}],` +
 			`"preset":"zerion-demo","preset_command":"apiproxy providers set p preset=zerion-demo"}`},
 		{two, free, "", `{"preset":"zerion-demo","unknown_account":true}`},
 		{two, paid, "", `{"limits":[{"window":"day","stated":2000,"configured":300,"command":"apiproxy config set plans.zerion-demo.windows.day.limit=2000"}],` +

@@ -14,6 +14,9 @@ func TestKeyAtTheWrongHostNamesTheSetting(t *testing.T) {
 			if resp.StatusCode != 400 || got != body || !strings.Contains(resp.Header.Get("X-Proxy-Hint"), "COINGECKO_PLAN") {
 				t.Errorf("%s: %d %v %s", preset, resp.StatusCode, resp.Header, got)
 			}
+			if !strings.HasSuffix(resp.Header.Get("X-Proxy-Hint"), "coingecko-basic, coingecko-analyst, coingecko-lite or coingecko-pro-5m") {
+				t.Errorf("%s: the hint does not list the plans: %v", preset, resp.Header)
+			}
 		}
 		b.answer(okReply)
 		if resp, _ := b.get("/api/ping"); resp.StatusCode != 200 || resp.Header.Get("X-Proxy-Hint") != "" {

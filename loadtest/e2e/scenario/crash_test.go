@@ -43,7 +43,7 @@ func TestCrashesLeaveLittleUnaccounted(t *testing.T) {
 
 func TestRequestsAreServedAfterSleep(t *testing.T) {
 	noWaiting := plan{windows: []window{bucket("minute", 60, time.Minute), period("day", 1000, day)}, calls: []call{fixed(1)}}
-	for _, p := range []plan{alchemyFree, coinGeckoDemo, zerionDeveloper, noWaiting} {
+	for _, p := range []plan{alchemyFree, coinGeckoDemo, tenASecond, noWaiting} {
 		for _, nodes := range []int{1, 3} {
 			t.Run(fmt.Sprintf("%s/%d nodes", p.preset, nodes), func(t *testing.T) {
 				var requests []request

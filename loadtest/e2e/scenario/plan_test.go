@@ -46,7 +46,7 @@ var (
 	}
 	zerionDeveloper = plan{
 		preset: "zerion-developer", counters: "RateLimit-Org-", calls: zerionDemo.calls,
-		windows: []window{rolling("second", 10, time.Second), period("day", 2000, day), period("month", 60_000, 0)},
+		windows: []window{rolling("second", 3, time.Second), period("day", 2000, day), period("month", 60_000, 0)},
 	}
 	coinGeckoDemo = plan{
 		preset: "coingecko-demo", calls: []call{{path: "/api/v3/ping", cost: 1}},
@@ -62,6 +62,12 @@ var (
 		windows: []window{{name: "budget", kind: meter.Periods, limit: 50_000, budget: true}},
 	}
 )
+
+// tenASecond is no preset. It has room for bursts, and for a stock at each of three nodes.
+var tenASecond = plan{
+	maxWait: 5 * time.Second, calls: []call{fixed(1)},
+	windows: []window{rolling("second", 10, time.Second), period("day", 2000, day), period("month", 60_000, 0)},
+}
 
 func bucket(name string, limit int, length time.Duration) window {
 	return window{name: name, kind: meter.Bucket, limit: limit, length: length}

@@ -27,7 +27,7 @@ func TestJudgeFindsBadSettings(t *testing.T) {
 		{"lost/503-circuit_breaker", "    circuit_breaker: {failure_threshold: 1, timeout: 30s}", newPages, 3 * time.Second, outage},
 		{"lost/429-rate_limit", oneRequestPer("20s"), newPages, 3 * time.Second, nil},
 		{"fewer", oneRequestPer("20s"), newPages, 3 * time.Second, nil},
-		{"slower/calm", oneRequestPer("3100ms"), newPages, 3 * time.Second, nil},
+		{"slower/calm", oneRequestPer("10500ms"), newPages, 10 * time.Second, nil},
 		{"old/hit", "    cache_ttl: 10m", samePage, 7 * time.Second, nil},
 		{"promise/no-copy-stands-in", "    cache_ttl: 1s", samePage, 3 * time.Second, longOutage},
 	} {

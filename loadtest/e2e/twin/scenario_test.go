@@ -22,7 +22,7 @@ type plan struct {
 
 var (
 	coinGecko  = plan{"coingecko-demo", fakeprovider.CoinGecko, 750 * ms}
-	zerion     = plan{"zerion-developer", fakeprovider.Zerion, 125 * ms}
+	zerion     = plan{"zerion-developer", fakeprovider.Zerion, 420 * ms}
 	zerionDemo = plan{"zerion-demo", fakeprovider.Zerion, 0}
 	alchemy    = plan{"alchemy-free", fakeprovider.Alchemy, 0}
 )

@@ -20,6 +20,8 @@ func TestCatalogPrices(t *testing.T) {
 			"zks_L1ChainId": {10, 10}, "getAssetsByOwner": {480, 200}, "getAssetProof": {160, 200}, "getCompressedBalance": {120, 100},
 			"/nft/v3/getNFTsForContract": {600, 50}, "/nft/v3/getNFTMetadataBatch": {480, 100}, "/nft/v3/isSpamContract": {80, 10},
 			"/nft/v3/reportSpam": {0, 10}, "/assets/nfts/by-address": {1000, 1000}, "/tokens/by-address": {40, 40},
+			"/data/v1/transfers/by-address": {480, 480}, "alchemy_simulateExecution": {2500, 2500},
+			"alchemy_simulateExecutionBundle": {4500, 2500}, "alchemy_simulateAssetChangesBundle": {4500, 2500},
 		},
 		"infura-core":  {"eth_getBlockReceipts": {1000, 500}, "eth_estimateGas": {300, 300}, "eth_chainId": {5, 5}, "eth_call": {80, 80}},
 		"github-token": {"/rate_limit": {0, 1}, "/search/issues": {0, 1}, "/user": {1, 1}},
