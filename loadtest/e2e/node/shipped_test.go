@@ -97,6 +97,9 @@ func (s *shipped) expect(status int, path string) e2e.Answer {
 	var a e2e.Answer
 	s.Eventually("room in Zerion's second", func() bool {
 		a = s.Get(s.url + path)
+		if !s.plans {
+			return !strings.Contains(a.Body, "Your request had been throttled") // Only Zerion enforces the window.
+		}
 		return !strings.Contains(a.Body, `"zerion/default/second"`)
 	})
 	if a.Status != status {
@@ -130,7 +133,7 @@ func TestShippedConfigurations(t *testing.T) {
 
 // limits asks each provider for more than its shortest free window holds.
 func (s *shipped) limits() {
-	zerion := 10
+	zerion := 3
 	if s.plans {
 		zerion = 2 // a rolling window gives a fifth at once, and the rest over its length
 	}
