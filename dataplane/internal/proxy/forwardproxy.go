@@ -8,6 +8,8 @@ import (
 	"net/url"
 	"slices"
 	"strings"
+
+	"apiproxy.internal/dataplane/internal/route"
 )
 
 const maxSuggestedURLs = 10
@@ -19,6 +21,11 @@ var errNoForwardProxy = errors.New("this is not a forward proxy")
 func (x *exchange) checkForwardProxyUse(originForm []byte) error {
 	if bytes.HasPrefix(x.raw.Target, []byte("/")) {
 		return nil
+	}
+	if path, _, err := route.Split(originForm); err == nil {
+		if _, _, routed := x.snap.Routes.Match(path); routed {
+			return nil // Whatever host the URL names, its path has a provider.
+		}
 	}
 	target := string(x.raw.Target)
 	if string(x.raw.Method) == "CONNECT" {

@@ -16,7 +16,7 @@ func TestForwardProxyUseGetsTheBaseURL(t *testing.T) {
 		known, outside bool
 	}{
 		{line: "CONNECT UPSTREAM", host: "UPSTREAM", known: true},
-		{line: "GET http://UPSTREAM/api/own-secret?key=own-secret", host: "UPSTREAM", known: true},
+		{line: "GET http://UPSTREAM/v2/own-secret?key=own-secret", host: "UPSTREAM", known: true},
 		{line: "GET https://UPSTREAM/v2/own-secret", host: "UPSTREAM", known: true},
 		{line: "CONNECT other.test:443", host: "other.test:443"},
 		{line: "GET https://other.test/v2/own-secret", host: "other.test"},
@@ -46,5 +46,13 @@ func TestForwardProxyUseGetsTheBaseURL(t *testing.T) {
 		if strings.Contains(written, "own-secret") {
 			t.Errorf("%+v: the caller's key is in %s", row, written)
 		}
+	}
+}
+
+func TestFullURLWithAProvidersPrefixIsForwarded(t *testing.T) {
+	b := newBench(t, replies(nil, okReply), nil)
+	response, body := b.do("GET http://" + b.upstream.addr + "/api/prices HTTP/1.1\r\nHost: " + b.upstream.addr + "\r\n\r\n")
+	if response.StatusCode != http.StatusOK {
+		t.Errorf("%d %s", response.StatusCode, body)
 	}
 }
