@@ -12,7 +12,7 @@ import (
 // A node in Compose gets all of .env. A controller must not see the providers' keys, so it gets
 // only the variables that are listed for it. Kubernetes and systemd pass any variable to both.
 func TestControllersGetTheirVariables(t *testing.T) {
-	notFromEnv := []string{"ZERION_API_KEY", "COINGECKO_API_KEY", "ALCHEMY_API_KEY", "NOTIFY_SOCKET", "WATCHDOG_USEC", "GOGC"}
+	notFromEnv := []string{"ZERION_API_KEY", "COINGECKO_API_KEY", "ALCHEMY_API_KEY", "NOTIFY_SOCKET", "RUNTIME_DIRECTORY", "WATCHDOG_USEC", "GOGC"}
 	needed := []string{"SSL_CERT_FILE"} // Go itself reads it.
 	for _, module := range []string{"../controlplane", "../shared"} {
 		needed = append(needed, namesIn(t, module, ".go", `(?:"|\$\{)([A-Z]+(?:_[A-Z]+)+|GOGC)(?:"|:-)`)...)
