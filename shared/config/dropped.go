@@ -39,17 +39,19 @@ func (r *report) droppedByFile(written *node, doc *Document) {
 
 // droppedByCommand warns of the built-in list entries that before has and after lacks.
 func (r *report) droppedByCommand(before, after *Document) {
-	old, now := before.tree(), after.tree()
 	for _, name := range sortedKeys(after.Plans) {
 		if plan := builtInPlan(name); plan != nil {
 			original := treeOf(plan)
-			r.droppedEntries(child("plans", name), listPaths(original), original, now.at("plans", name), old.at("plans", name))
+			r.droppedEntries(child("plans", name), listPaths(original), original, treeOf(after.Plans[name]), entryTree(before.Plans, name))
 		}
 	}
 	for _, name := range after.providerNames() {
 		preset := catalog().presets[after.PresetOf(name)]
-		was, is := old.at("providers", name), now.at("providers", name)
-		if preset == nil || same(was, is) {
+		if preset == nil {
+			continue
+		}
+		was, is := entryTree(before.Providers, name), treeOf(after.Providers[name])
+		if same(was, is) {
 			continue
 		}
 		if before.presets[name] != after.presets[name] {
@@ -60,6 +62,15 @@ func (r *report) droppedByCommand(before, after *Document) {
 		}
 		r.droppedEntries(child("providers", name), listPaths(preset), after.presets[name].tree(), is, was)
 	}
+}
+
+// entryTree returns the tree of one entry, or nil if it is absent. That of a whole document is expensive.
+func entryTree[T any](entries map[string]T, name string) *node {
+	entry, exists := entries[name]
+	if !exists {
+		return nil
+	}
+	return treeOf(entry)
 }
 
 // listPaths returns the paths of the lists in an object, at any depth.
