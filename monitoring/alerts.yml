@@ -47,8 +47,11 @@ groups:
         annotations:
           summary: "Cached responses are being served as a fallback for {{ $labels.provider }} ({{ $labels.reason }})"
           runbook: monitoring/runbooks/DegradedAnswers.md
+      # A scrape sees one moment of a plan's window, so several are averaged.
       - alert: LimitSaturated
-        expr: max by (limit) (api_proxy_control_limit_utilisation) > 0.9
+        expr: |
+          max by (limit) (api_proxy_control_limit_utilisation) > 0.9
+          or max by (limit) (label_join(avg_over_time(api_proxy_quota_utilisation[3m]), "limit", "/", "provider", "account", "window")) > 0.9
         for: 5m
         labels: {severity: warning}
         annotations:
@@ -64,12 +67,9 @@ groups:
         annotations:
           summary: "The quota of {{ $labels.provider }}/{{ $labels.account }} ({{ $labels.window }}) will run out in {{ $value | humanizeDuration }}, before it resets"
           runbook: monitoring/runbooks/QuotaForecast.md
-      # The provider may report exhaustion at any count, and failed trials leave the window closed.
-      # A plan without a rate window has its quota closed by any 429, so short closures are ignored.
       - alert: QuotaSpent
         expr: |
-          (max by (provider, account, window) (api_proxy_quota_used / api_proxy_quota_limit) >= 0.999
-            or max by (provider, account, window) (min_over_time(api_proxy_quota_closed[2m]) and api_proxy_quota_closed) == 1)
+          max by (provider, account, window) (api_proxy_quota_spent) == 1
             and max by (provider, account, window) (api_proxy_quota_resets_in_seconds) > 600
         for: 1m
         labels: {severity: critical}

@@ -78,6 +78,8 @@ tests:
     input_series:
       - {series: 'api_proxy_control_limit_utilisation{limit="global"}', values: '0.95x40'}
       - {series: 'api_proxy_control_limit_utilisation{limit="zerion"}', values: '0.9x40'}
+      - {series: 'api_proxy_quota_utilisation{provider="zerion", account="default", window="second"}', values: '1x40'}
+      - {series: 'api_proxy_quota_utilisation{provider="alchemy", account="default", window="throughput"}', values: '0x8 1x3 0x29'}
     alert_rule_test:
       - eval_time: 4m
         alertname: LimitSaturated
@@ -87,6 +89,8 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, limit: global}
             exp_annotations: {runbook: monitoring/runbooks/LimitSaturated.md, summary: "Rate limit global is at 95% of capacity"}
+          - exp_labels: {severity: warning, limit: zerion/default/second}
+            exp_annotations: {runbook: monitoring/runbooks/LimitSaturated.md, summary: "Rate limit zerion/default/second is at 100% of capacity"}
   - name: a key that is missing
     interval: 30s
     input_series:
@@ -353,12 +357,12 @@ tests:
       - {series: 'api_proxy_quota_resets_in_seconds{provider="alchemy", account="main", window="month"}', values: '1000000x60'}
       - {series: 'api_proxy_quota_forecast_seconds{provider="alchemy", account="main", window="month"}', values: '432000x60'}
       - {series: 'api_proxy_quota_limit{provider="zerion", account="default", window="day"}', values: '2000x60'}
-      - {series: 'api_proxy_quota_used{provider="zerion", account="default", window="day"}', values: '1000 2000x60'}
+      - {series: 'api_proxy_quota_spent{provider="zerion", account="default", window="day"}', values: '0 1x60'}
       - {series: 'api_proxy_quota_foreign{provider="zerion", account="default", window="day"}', values: '0x60'}
       - {series: 'api_proxy_quota_resets_in_seconds{provider="zerion", account="default", window="day"}', values: '30000x60'}
       - {series: 'api_proxy_quota_forecast_seconds{provider="zerion", account="default", window="day"}', values: '0x60'}
       - {series: 'api_proxy_quota_limit{provider="coingecko", account="default", window="minute"}', values: '30x60'}
-      - {series: 'api_proxy_quota_used{provider="coingecko", account="default", window="minute"}', values: '30x60'}
+      - {series: 'api_proxy_quota_spent{provider="coingecko", account="default", window="minute"}', values: '1x60'}
       - {series: 'api_proxy_quota_foreign{provider="coingecko", account="default", window="minute"}', values: '0x60'}
       - {series: 'api_proxy_quota_resets_in_seconds{provider="coingecko", account="default", window="minute"}', values: '30x60'}
       - {series: 'api_proxy_quota_forecast_seconds{provider="coingecko", account="default", window="minute"}', values: '10x60'}
@@ -391,9 +395,9 @@ tests:
     input_series:
       - {series: 'api_proxy_quota_used{provider="coingecko", account="main", window="month"}', values: '101x60'}
       - {series: 'api_proxy_quota_limit{provider="coingecko", account="main", window="month"}', values: '10000x60'}
-      - {series: 'api_proxy_quota_closed{provider="coingecko", account="main", window="month"}', values: '0x9 1x39 0x10'}
+      - {series: 'api_proxy_quota_spent{provider="coingecko", account="main", window="month"}', values: '0x9 1x39 0x10'}
       - {series: 'api_proxy_quota_resets_in_seconds{provider="coingecko", account="main", window="month"}', values: '864000-30x60'}
-      - {series: 'api_proxy_quota_closed{provider="coingecko", account="main", window="minute"}', values: '1x60'}
+      - {series: 'api_proxy_quota_spent{provider="coingecko", account="main", window="minute"}', values: '1x60'}
       - {series: 'api_proxy_quota_resets_in_seconds{provider="coingecko", account="main", window="minute"}', values: '30x60'}
       - {series: 'api_proxy_quota_closed{provider="alchemy", account="main", window="second"}', values: '1x60'}
       - {series: 'api_proxy_quota_closed{provider="zerion", account="main", window="day"}', values: '0x14 1x3 0x41'}
@@ -604,7 +608,7 @@ tests:
       - {series: 'api_proxy_quota_used{provider="alchemy", account="main", window="month"}', values: '0x60'}
       - {series: 'api_proxy_quota_unaccounted{provider="alchemy", account="main", window="month"}', values: '0x60'}
       - {series: 'api_proxy_quota_foreign{provider="alchemy", account="main", window="month"}', values: '0x60'}
-      - {series: 'api_proxy_quota_closed{provider="alchemy", account="main", window="month"}', values: '0x60'}
+      - {series: 'api_proxy_quota_spent{provider="alchemy", account="main", window="month"}', values: '0x60'}
       - {series: 'api_proxy_quota_resets_in_seconds{provider="alchemy", account="main", window="month"}', values: '1000000x60'}
       - {series: 'api_proxy_quota_forecast_seconds{provider="alchemy", account="main", window="month"}', values: '0x60'}
       - {series: 'up{job="api-proxy", instance="a"}', values: '1x60'}
@@ -650,6 +654,7 @@ tests:
       - {series: 'api_proxy_control_nodes{state="gone"}', values: '0x60'}
       - {series: 'api_proxy_control_config_pending_nodes', values: '0x60'}
       - {series: 'api_proxy_control_limit_utilisation{limit="zerion"}', values: '0x60'}
+      - {series: 'api_proxy_quota_utilisation{provider="zerion", account="default", window="second"}', values: '0x60'}
       - {series: 'api_proxy_control_limit_overshoot_bound{limit="zerion"}', values: '0x60'}
       - {series: 'api_proxy_control_withheld_ratio{node="a"}', values: '0x60'}
       - {series: 'api_proxy_control_nats_refused_total{instance="c", reason="login"}', values: '0x60'}

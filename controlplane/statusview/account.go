@@ -40,7 +40,7 @@ func (lang *language) newAccountViews(p *Page, provider string) (views []account
 		case a.Serves() && a.IsOpen():
 			v.State = lang.say("breaker %s", lang.state(a.Breaker.State))
 		case !a.Serves(), a.NeedsCorrection(now):
-			v.State = lang.state(a.State)
+			v.State = lang.accountState(a)
 		}
 		for _, k := range a.Keys {
 			if k.State != status.KeyOK || k.ShownState() == status.KeyRejected {
@@ -56,6 +56,13 @@ func (lang *language) newAccountViews(p *Page, provider string) (views []account
 		views = append(views, v)
 	}
 	return views, ""
+}
+
+func (lang *language) accountState(a *status.Account) string {
+	if a.State == status.AccountNoKey && a.HasRejectedKey() {
+		return lang.say("key rejected")
+	}
+	return lang.state(a.State)
 }
 
 func (lang *language) keyText(now time.Time, k *status.Key) string {
@@ -108,18 +115,21 @@ func (lang *language) newWindowView(now time.Time, unit string, w status.Window)
 	case w.Closed != nil:
 		v.Level, v.Text = bad, lang.closedText(now, lang.join(v.Text, lang.say("closed by the provider")), w.Closed)
 	case w.ResetsAt == nil:
+	case w.Spent, w.Forecast != nil && !w.Forecast.After(now):
+		v.Level = bad
+		v.Text = lang.join(v.Text, lang.say("spent until %s", lang.when(now, *w.ResetsAt)))
 	case w.Forecast == nil:
+		if w.Low {
+			v.Level = warn
+		}
 		renews := "renews on %s"
 		if isNear(now, *w.ResetsAt) {
 			renews = "renews at %s"
 		}
 		v.Text = lang.join(v.Text, lang.say(renews, lang.when(now, *w.ResetsAt)))
-	case w.Forecast.After(now):
+	default:
 		v.Level = warn
 		v.Text = lang.join(v.Text, lang.say("lasts until %s", lang.when(now, *w.Forecast)))
-	default:
-		v.Level = bad
-		v.Text = lang.join(v.Text, lang.say("spent until %s", lang.when(now, *w.ResetsAt)))
 	}
 	if w.Pacing != nil {
 		v.Text = lang.join(v.Text, lang.pacingText(w))

@@ -46,7 +46,7 @@ func link(place, name string) string {
 func (lang *language) effect(now time.Time, a *status.Attention) string {
 	class := lang.classText(a.Class, a.Status)
 	text := lang.say("%s of the requests to %s: %s.", lang.wholePercent(a.Ratio), a.Provider, class)
-	if !a.LastAt.IsZero() {
+	if a.Ratio == 0 {
 		text = lang.say("Requests to %s: %s.", a.Provider, class)
 	}
 	if a.Provider == status.NoProvider {

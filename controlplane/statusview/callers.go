@@ -58,7 +58,7 @@ func (lang *language) newCallerViews(p *Page) (views []callerView, count string)
 			switch {
 			case c.Outcomes.MostlyUnserved():
 				urgency[c.Name] = 2
-			case c.Disabled || c.UnresolvedCause != "" || slices.ContainsFunc(budgets[c.Name], status.Budget.IsSpent):
+			case c.Disabled || c.AttentionCause != "" || c.UnresolvedCause != "" || slices.ContainsFunc(budgets[c.Name], status.Budget.IsSpent):
 				urgency[c.Name] = 1
 			}
 		}
@@ -89,12 +89,14 @@ func (lang *language) newCallerView(doc *status.Document, c *status.Caller, budg
 	switch {
 	case c.Disabled:
 		v.Level, v.State = warn, lang.say("disabled")
-	case c.Outcomes.MostlyUnserved():
+	case c.Outcomes.MostlyUnserved() && cmp.Or(c.AttentionCause, c.UnresolvedCause) != "":
 		v.Level, v.State = bad, lang.say("mostly not served")
 	case c.UnresolvedCause != "":
 		v.Level, v.State = bad, lang.say("last requests not served")
 	case slices.ContainsFunc(budgets, status.Budget.IsSpent):
 		v.Level, v.State = warn, lang.say("budget spent")
+	case c.AttentionCause != "":
+		v.Level, v.State = warn, lang.say("partly not served")
 	}
 	for _, b := range budgets {
 		for _, w := range b.Windows {

@@ -1,6 +1,8 @@
 package statusview
 
 import (
+	"cmp"
+	"slices"
 	"strings"
 
 	"apiproxy.internal/shared/status"
@@ -15,8 +17,8 @@ func (lang *language) health(p *status.Provider) (level, text string) {
 	case p.HasNoServingAccount() && p.Accounts[0].Serves():
 		return bad, lang.say("breaker %s", lang.state("open"))
 	case p.HasNoServingAccount():
-		return bad, lang.state(p.Accounts[0].State)
-	case p.Outcomes.MostlyUnserved():
+		return bad, lang.accountState(&p.Accounts[0])
+	case p.Outcomes.MostlyUnserved() && cmp.Or(p.AttentionCause, p.UnresolvedCause) != "":
 		return bad, lang.say("mostly not served")
 	case p.UnresolvedCause != "":
 		return bad, lang.say("last requests not served")
@@ -26,10 +28,12 @@ func (lang *language) health(p *status.Provider) (level, text string) {
 		return bad, lang.say("no working key")
 	case len(p.OpenOn) > 0:
 		return warn, lang.say("breaker open on %s", lang.plural(len(p.OpenOn), "node"))
-	case p.SuccessRatio < status.HealthyRatio:
+	case p.IsFailing():
 		return warn, lang.say("failing")
-	case p.Outcomes.Served < status.HealthyRatio*p.Outcomes.Total():
+	case p.AttentionCause != "":
 		return warn, lang.say("partly not served")
+	case slices.ContainsFunc(p.Accounts, func(a status.Account) bool { return a.IsLow() }):
+		return warn, lang.say("quota nearly spent")
 	case p.KeyState() == status.KeyUntried:
 		return ok, lang.state(status.KeyUntried)
 	}

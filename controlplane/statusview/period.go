@@ -37,7 +37,7 @@ func expectedUse(now time.Time, w *status.Window, m *Month) (more float64, known
 	const leastElapsed = 0.25
 	left := max(w.Limit-w.Used, 0)
 	switch {
-	case w.Forecast != nil:
+	case w.Spent, w.Forecast != nil:
 		return left, true
 	case m != nil:
 		return m.StillToBeCharged, hasHistory(m) && m.StillToBeCharged < left
@@ -83,7 +83,7 @@ func (lang *language) newPeriodView(now time.Time, w *status.Window, m *Month) *
 		end = *w.Forecast
 		v.Forecast = lang.say("lasts until %s", lang.when(now, end))
 	}
-	if !end.After(now) {
+	if w.Spent || !end.After(now) {
 		v.Forecast = lang.state(status.AccountSpent)
 		return v
 	}

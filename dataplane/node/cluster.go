@@ -42,6 +42,7 @@ type cluster struct {
 	// These two are from the last response of a leader.
 	leaderDiskFailed atomic.Bool
 	withheld         atomic.Pointer[[]wire.Withheld]
+	refilling        atomic.Pointer[[]string]
 }
 
 // newCluster makes a node's part in its cluster. It does nothing before start.

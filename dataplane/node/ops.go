@@ -171,6 +171,10 @@ func (n *Node) serveMetrics(ctx *fasthttp.RequestCtx) {
 }
 
 func (n *Node) serveStatus(ctx *fasthttp.RequestCtx) {
+	if n.cluster != nil && wantsPage(ctx) {
+		n.serveStatusNotice(ctx)
+		return
+	}
 	doc := n.Status()
 	if n.options.hidesCallers() {
 		doc.HideCallers()

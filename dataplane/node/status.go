@@ -30,11 +30,13 @@ func (n *Node) Status() status.Document {
 	if n.isLeaving() {
 		self.State = status.Draining
 	}
+	stats := n.stats()
 	c := status.Cluster{
 		Now:      time.Now().UTC(),
 		Config:   status.Config{Revision: pub.Document.Revision, UpdatedAt: pub.at.UTC(), Author: pub.author},
 		Document: pub.Document,
-		Members:  append(n.peers(), status.Member{Node: self, Stats: n.stats()}),
+		Members:  append(n.peers(), status.Member{Node: self, Stats: stats}),
+		Refusals: stats.Refusals,
 		Breakers: make(map[string]status.Breaker, len(pub.Plans)),
 		Limits:   make(map[string]status.Tokens, len(pub.Limits)),
 		Closed:   make(map[string]wire.StoredClosure),
@@ -84,7 +86,7 @@ func (n *Node) windows(snap *snapshot.Snapshot, now time.Time) map[string]period
 	add := func(windows []*admission.Window) {
 		for _, w := range windows {
 			if _, known := all[w.Name]; !known {
-				all[w.Name] = partStatus(w, now, n.clock())
+				all[w.Name] = partStatus(w, now, n.clock(), n.state.AssumedTaken(n.clock(), w.Window))
 			}
 		}
 	}
@@ -101,22 +103,28 @@ func (n *Node) windows(snap *snapshot.Snapshot, now time.Time) map[string]period
 	return all
 }
 
-// partStatus is what the part of this node says of a window.
-func partStatus(w *admission.Window, now time.Time, clock int64) period.Status {
+// partStatus is what the part of this node says of a window. assumed is what a bucket lacks only
+// because the node has crashed.
+func partStatus(w *admission.Window, now time.Time, clock, assumed int64) period.Status {
 	part, limit := w.Part.Status(clock), int64(w.Limit)
 	s := period.Status{Limit: limit, Unspent: part.Level, Foreign: part.Foreign}
 	switch {
 	case w.Kind == config.Bucket:
 		full := int64(w.Most)
+		used := full - part.Level - assumed
 		if l := w.Part.Lease(); l != nil { // the node knows of its own share only
-			full = l.Status(clock).Held.Capacity / (quota.Token / int64(config.Unit))
+			const thousandth = quota.Token / int64(config.Unit)
+			share := l.Status(clock)
+			full = share.Held.Capacity / thousandth
+			used = min(full-part.Level, share.Admitted/thousandth)
 		}
-		if full > part.Level {
-			s.Used = int64(float64(limit) * (1 - float64(part.Level)/float64(full)))
+		if used > 0 && full > 0 {
+			s.Used = int64(float64(limit) * float64(used) / float64(full))
 		}
 	case part.Number != 0: // the leader has told of it
 		s.Used, s.Unspent = max(limit-part.Rest-part.Level-part.Estimates-part.Unsettled, 0), part.Level+part.Estimates
 		s.Unaccounted = part.Unsettled
+		s.Unavailable = part.Unsettled
 		s.End = now.Add(time.Duration(part.Left)).Round(time.Second)
 	}
 	return s

@@ -57,6 +57,10 @@ func (c *Cluster) crash(name string, disconnect, abort func()) {
 	disconnect()
 	abort()
 	synctest.Wait()
+	// A controller knows a restored directory by a copy of this file, which only a start writes.
+	if origin := filepath.Join(dir, "origin.json"); name == "controller" {
+		c.must(os.Rename(origin, filepath.Join(saved, "origin.json")))
+	}
 	c.must(os.RemoveAll(dir))
 	c.must(os.Rename(saved, dir))
 }

@@ -15,7 +15,7 @@ type Account struct {
 	Shared  string   `json:"shared,omitempty" doc:"The name of the shared account, if providers reference it with the use setting. Those providers share one quota."`
 	Plan    string   `json:"plan"`
 	Unit    string   `json:"unit" doc:"The name of the plan's unit, such as credits."`
-	State   string   `json:"state" enum:"ok,paused,spent,no_key,throttled,unaccounted" doc:"paused: paused by an operator. unaccounted: serving, but lost nodes may have used quota without reporting it. throttled: temporarily rate limited by the provider. spent: a window's remaining quota is below the cost of a typical request, or the provider reports it as exhausted, until it resets. no_key: no key is usable on all nodes."`
+	State   string   `json:"state" enum:"ok,paused,spent,no_key,throttled,unaccounted" doc:"paused: paused by an operator. unaccounted: serving, but lost nodes may have used quota without reporting it. throttled: temporarily rate limited by the provider. spent: a window refuses requests until it resets. no_key: no key is usable on all nodes."`
 	Windows []Window `json:"windows" nullable:"false" doc:"The windows, longest first."`
 	Keys    []Key    `json:"keys" nullable:"false" doc:"The account's keys, in order of use."`
 	Breaker *Breaker `json:"breaker" doc:"The account's circuit breaker, or null if it has no upstream of its own."`
@@ -54,6 +54,10 @@ type Window struct {
 	Stated      *Stated    `json:"stated,omitempty" doc:"The limit reported by the provider, if it differs from the configured one. The lower of the two applies, and is shown in limit."`
 
 	BeganAt time.Time `json:"began_at,omitzero" doc:"When the window was last reset; absent if it refills continuously."`
+
+	Spent       bool      `json:"spent,omitempty" doc:"The window refuses requests until it resets."`
+	Low         bool      `json:"low,omitempty" doc:"The window is beyond its warn, and its use is ahead of the elapsed share of the period."`
+	CorrectedAt time.Time `json:"corrected_at,omitzero" doc:"When an operator last entered the total of this period."`
 
 	Pacing        *Pacing `json:"pacing,omitempty" doc:"Present while pacing extends cache TTLs to make the quota last until it resets."`
 	PacingCommand string  `json:"pacing_command,omitempty" doc:"The command that enables pacing, if the quota will run out early and pacing can help."`
@@ -144,19 +148,18 @@ func describeAccounts(c Cluster, provider string, unused map[string]bool, effect
 			if c.Window != nil {
 				known, _ = c.Window(w)
 			}
-			a.Windows = append(a.Windows, describeWindow(w, known))
-			a.Windows[len(a.Windows)-1].NoStandby = period.WithoutStandby(w, nodes)
-			a.Windows[len(a.Windows)-1].Stated = describeStated(c.Closed[wire.LimitStatement(w.Name)], r.Plan, w)
-			a.Windows[len(a.Windows)-1].describePacing(c.Document, provider, w, known)
-			a.Windows[len(a.Windows)-1].describeEffect(effect, known)
-			by, closed := c.Closed[w.Name]
-			if closed {
-				a.Windows[len(a.Windows)-1].Closed = describeClosed(by)
+			window := c.describeWindow(w, known)
+			window.NoStandby = period.WithoutStandby(w, nodes)
+			window.Stated = describeStated(c.Closed[wire.LimitStatement(w.Name)], r.Plan, w)
+			window.describePacing(c.Document, provider, w, known)
+			window.describeEffect(effect, known)
+			if by, closed := c.Closed[w.Name]; closed {
+				window.Closed = describeClosed(by)
 			}
-			spent := !known.End.IsZero() && known.Limit-known.Used < int64(w.Usual)
-			if a.State == AccountOK && (spent || closed && w.Kind == config.Period) {
+			if a.State == AccountOK && window.Spent {
 				a.State = AccountSpent
 			}
+			a.Windows = append(a.Windows, window)
 		}
 		if a.State == AccountOK && slices.ContainsFunc(a.Windows, func(w Window) bool { return w.Closed != nil }) {
 			a.State = AccountThrottled
@@ -192,19 +195,6 @@ func describeKey(c Cluster, name string, unused bool) Key {
 		}
 	}
 	return Key{State: KeyMissing}
-}
-
-func describeWindow(w config.Window, s period.Status) Window {
-	out := Window{Name: w.Of, Limit: units(int64(w.Limit)), Used: units(s.Used), Foreign: units(s.Foreign), ResetsAt: moment(s.End), Forecast: moment(s.Forecast)}
-	if w.Kind == config.Period && !s.End.IsZero() {
-		out.BeganAt = w.Calendar.Period(s.End.Add(-time.Nanosecond)).Begin.UTC()
-	}
-	if w.Kind == config.Period {
-		out.Reserved = units(min(s.Unspent, max(int64(w.Limit)-s.Used, 0)))
-		out.Unaccounted = units(min(s.Unaccounted, max(int64(w.Limit)-s.Used, 0)))
-		out.Standby = units(min(s.Standby, max(int64(w.Limit)-s.Used, 0)))
-	}
-	return out
 }
 
 // units are thousandths as people write them.

@@ -43,7 +43,7 @@ providers:
 			{Name: "burst", Limit: 100, Used: 75},
 		}},
 		{Name: "spare", Shared: "shared", Plan: "p", Unit: "CU", State: AccountSpent, Keys: []Key{{Name: "1", State: KeyOK}}, Windows: []Window{
-			{Name: "month", Limit: 1000, Used: 995.001, BeganAt: renewal.AddDate(0, -1, 0), ResetsAt: &renewal},
+			{Name: "month", Limit: 1000, Used: 995.001, BeganAt: renewal.AddDate(0, -1, 0), ResetsAt: &renewal, Spent: true},
 			{Name: "burst", Limit: 100},
 		}},
 	}

@@ -24,7 +24,7 @@ func describeBudgets(c Cluster) (all []Budget) {
 			if c.Window != nil {
 				known, _ = c.Window(w)
 			}
-			out.Windows = append(out.Windows, BudgetWindow{describeWindow(w, known), !w.Unenforced})
+			out.Windows = append(out.Windows, BudgetWindow{c.describeWindow(w, known), !w.Unenforced})
 		}
 		all = append(all, out)
 	}
@@ -34,7 +34,7 @@ func describeBudgets(c Cluster) (all []Budget) {
 // IsSpent reports whether a period of the budget refuses requests until it resets.
 func (b Budget) IsSpent() bool {
 	for _, w := range b.Windows {
-		if w.Enforced && w.ResetsAt != nil && w.Used >= w.Limit {
+		if w.Enforced && (w.Spent || w.ResetsAt != nil && w.Used >= w.Limit) {
 			return true
 		}
 	}

@@ -16,6 +16,7 @@ type Caller struct {
 	Disabled bool     `json:"disabled,omitempty" doc:"Disabled by an operator."`
 	Outcomes Outcomes `json:"outcomes_per_second,omitzero" doc:"Requests per second by outcome; absent if no node has reported requests of this caller."`
 
+	AttentionCause  string `json:"attention_cause,omitempty" doc:"Why many recent requests of the caller were not served."`
 	UnresolvedCause string `json:"unresolved_cause,omitempty" doc:"Why the caller's most recent requests were not served."`
 }
 

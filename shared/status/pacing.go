@@ -37,7 +37,7 @@ func PacingCommand(doc *config.Document, provider string, w config.Window) strin
 
 // describePacing adds what pacing does for the window, or how to turn it on.
 func (w *Window) describePacing(doc *config.Document, provider string, window config.Window, s period.Status) {
-	if s.Limit-s.Used < max(int64(window.Usual), 1) {
+	if IsSpent(window, s, wire.StoredClosure{}, wire.PeriodRefusal{}) {
 		return // No age makes a spent window last.
 	}
 	if w.Forecast != nil {

@@ -39,6 +39,8 @@ func (d *Document) FindProblems() []Problem {
 	f.findOutages()
 	f.findLimits()
 	f.findForecasts()
+	f.findLowWindows()
+	f.findRestoredTotals()
 	f.findStatedLimits()
 	f.findKeys()
 	f.findUpstreams()
@@ -112,39 +114,31 @@ func (p *Problem) stopsProvider(doc *Document) bool {
 
 // findEffects adds what callers experience.
 func (f *finder) findEffects() {
-	for _, a := range slices.Concat(f.doc.Attention, f.doc.Unresolved) {
-		f.addEffect(LevelBad, a)
-	}
-	for _, name := range f.names {
-		o := f.doc.Providers[name].Outcomes
-		for _, c := range o.Causes {
-			part := ratio(c.PerSecond, o.Total(), 0)
-			if part >= notablePart && c.PerSecond >= strayRate && !canBeStray(c.Cause) {
-				f.addEffect(LevelWarn, newAttention(name, nil, c, part))
-			}
-		}
+	all := slices.Concat(f.doc.Attention, f.doc.Unresolved)
+	slices.SortStableFunc(all, func(a, b Attention) int { return b.LastAt.Compare(a.LastAt) })
+	for _, a := range all {
+		f.addEffect(a)
 	}
 }
 
 // addEffect adds a to the problem that explains it, or as a problem of its own.
-func (f *finder) addEffect(level string, a Attention) {
-	for _, p := range f.found {
-		if i := indexOfCause(p.Effects, a.Provider, a.Cause); i >= 0 {
-			callers := slices.Concat(p.Effects[i].Callers, a.Callers)
-			slices.Sort(callers)
-			p.Effects[i].Callers = slices.Compact(callers)
-			return
-		}
-	}
+func (f *finder) addEffect(a Attention) {
 	i := slices.IndexFunc(f.found, func(p Problem) bool { return p.explains(&a) })
 	if i < 0 {
 		i = len(f.found)
 		f.found = append(f.found, notServed(&a))
 	}
 	p := &f.found[i]
+	p.Level = worse(p.Level, a.Level)
+	if j := indexOfCause(p.Effects, a.Provider, a.Cause); j >= 0 {
+		callers := slices.Concat(p.Effects[j].Callers, a.Callers)
+		slices.Sort(callers)
+		p.Effects[j].Callers = slices.Compact(callers)
+		return
+	}
 	p.Effects = append(p.Effects, a)
-	if level == LevelBad {
-		p.Level = LevelBad
+	if p.Kind == kindNotServed && a.Window != "" {
+		p.Detail = strings.TrimPrefix(p.Detail+", "+a.Provider+" ("+a.Window+")", ", ")
 	}
 }
 

@@ -26,12 +26,14 @@ callers: {job: {addresses: [192.0.2.0/24]}}`))
 		providerServed, callerServed int   // minutes ago, at a node that has stopped
 		want                         int
 	}{
-		"a failure":                {"", "timeout", []int{3}, 7, never, 1},
-		"served since":             {"job", "timeout", []int{3}, 2, 2, 0},
-		"only others served since": {"job", "denied", []int{3}, 2, 7, 1},
-		"a removed caller":         {"former", "denied", []int{3}, 2, never, 0},
-		"almost a day":             {"", "timeout", []int{1439}, never, never, 1},
-		"over a day":               {"", "timeout", []int{1441}, never, never, 0},
+		"three failures":           {"", "timeout", []int{3, 4, 5}, 7, never, 1},
+		"two failures":             {"", "timeout", []int{3, 4}, 7, never, 0},
+		"only a cache hit since":   {"job", "timeout", []int{3, 4, 5}, 2, 2, 1},
+		"served since":             {"job", "denied", []int{3, 4, 5}, 2, 2, 0},
+		"only others served since": {"job", "denied", []int{3, 4, 5}, 2, 7, 1},
+		"a removed caller":         {"former", "denied", []int{3, 4, 5}, 2, never, 0},
+		"almost a day":             {"", "timeout", []int{1437, 1438, 1439}, never, never, 1},
+		"over a day":               {"", "timeout", []int{1439, 1440, 1441}, never, never, 0},
 		"three 404s":               {"", "provider_4xx", []int{3, 7, 11}, 15, never, 1},
 		"404s between successes":   {"", "provider_4xx", []int{3, 7, 11}, 5, never, 0},
 		"a stranger keeps coming":  {"", "unknown_caller", []int{3, 7, 11}, 1, never, 1},
@@ -43,7 +45,7 @@ callers: {job: {addresses: [192.0.2.0/24]}}`))
 			Outcomes:  &wire.Outcomes{CallersServedAt: map[string]int64{"job": ago(row.callerServed)}},
 		})
 		for i, minutes := range row.missed {
-			missed := []wire.Unresolved{{Provider: "api", Caller: row.caller, Cause: row.cause, At: []int64{ago(minutes)}}}
+			missed := []wire.Unresolved{{Provider: "api", Caller: row.caller, Class: Describe(row.cause).Class, Cause: row.cause, At: []int64{ago(minutes)}}}
 			c.Members = append(c.Members, Member{Node: Node{State: []string{Live, Gone}[i%2], Left: i%2 == 1}, Stats: &wire.Stats{Outcomes: &wire.Outcomes{Unresolved: missed}}})
 		}
 		got := Summarize(c)

@@ -43,8 +43,10 @@ type Outcomes struct {
 	Latest []UnservedRequest `json:"latest,omitempty"`
 	// Unresolved are the newest MaxReportedUnresolved of each provider.
 	Unresolved []Unresolved `json:"unresolved,omitempty"`
-	// CallersServedAt has Unix microseconds for the MaxReportedCallers that were served last.
-	CallersServedAt map[string]int64 `json:"served_at,omitempty"`
+	// CallersServedAt has Unix microseconds, and CallerRequests the requests of all classes. Both are
+	// of at most MaxReportedCallers: first those in Unresolved, then those that were served last.
+	CallersServedAt map[string]int64  `json:"served_at,omitempty"`
+	CallerRequests  map[string]Recent `json:"recent,omitempty"`
 }
 
 // The bounds of Outcomes.

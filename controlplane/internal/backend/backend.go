@@ -82,7 +82,7 @@ func (b *Backend) Gauges() (s metrics.State) {
 				if a.Breaker != nil {
 					s.Breakers[name+"/"+a.Name] = a.Breaker.State
 				}
-				s.Windows = append(s.Windows, quotas(doc.GeneratedAt, name, a)...)
+				s.Windows = append(s.Windows, quotas(l, now, name, a)...)
 				for _, k := range a.Keys {
 					s.Keys = append(s.Keys, metrics.Key{Provider: name, Account: a.Name, Key: k.Name, State: k.State})
 				}
@@ -98,7 +98,7 @@ func (b *Backend) Gauges() (s metrics.State) {
 }
 
 // quotas are the windows of an account.
-func quotas(now time.Time, provider string, a *status.Account) (all []metrics.Window) {
+func quotas(l *leader.Leader, now time.Time, provider string, a *status.Account) (all []metrics.Window) {
 	until := func(t *time.Time) *float64 {
 		if t == nil {
 			return nil
@@ -107,6 +107,7 @@ func quotas(now time.Time, provider string, a *status.Account) (all []metrics.Wi
 	}
 	for _, w := range a.Windows {
 		all = append(all, metrics.Window{
+			Spent: w.Spent, Utilisation: l.Utilisation(now, provider, a.Name, w.Name),
 			Provider: provider, Account: a.Name, Window: w.Name,
 			Limit: w.Limit, Used: w.Used, Foreign: w.Foreign, Unaccounted: w.Unaccounted, ResetsIn: until(w.ResetsAt), Forecast: until(w.Forecast), Closed: w.Closed != nil,
 		})

@@ -3,6 +3,7 @@ package commands
 import (
 	"encoding/json"
 	"maps"
+	"math"
 	"slices"
 	"strconv"
 	"strings"
@@ -209,25 +210,37 @@ func usedWords(w *status.Window) string {
 
 // spentBy is the forecast in words. That of a spent window is merely the time of the status.
 func spentBy(w *status.Window, now time.Time) string {
-	if w.Forecast != nil && (w.Used >= w.Limit || !w.Forecast.After(now)) {
+	if w.Spent || w.Forecast != nil && (w.Used >= w.Limit || !w.Forecast.After(now)) {
 		return "already spent"
 	}
 	return moment(w.Forecast)
 }
 
+// remainder is what is certain to be left of a window.
+func remainder(w *status.Window) string {
+	left := max(w.Limit-w.Used-w.Unaccounted, 0)
+	if left < exactBelow {
+		return exactly(left)
+	}
+	return units(left)
+}
+
 func drawAccounts(t *table, accounts []client.Account) {
-	t.row("ACCOUNT", "STATE", "WINDOW", "USED", "LIMIT", "RESETS", "SPENT BY")
+	t.row("ACCOUNT", "STATE", "WINDOW", "USED", "LIMIT", "RESETS", "SPENT BY", "LEFT")
 	for _, a := range accounts {
 		name, state := a.Provider+"/"+a.Name, strings.ReplaceAll(a.State, "_", " ")
 		if a.Serves() && a.IsOpen() {
 			state = "breaker open"
+		}
+		if a.State == status.AccountNoKey && a.HasRejectedKey() {
+			state = "key rejected"
 		}
 		for _, w := range a.Windows {
 			used := usedWords(&w)
 			if w.Closed != nil {
 				used += ", closed by the provider" + closedWords(w.Closed)
 			}
-			t.row(name, state, w.Name, used, units(w.Limit)+" "+a.Unit, moment(w.ResetsAt), spentBy(&w, time.Now()))
+			t.row(name, state, w.Name, used, units(w.Limit)+" "+a.Unit, moment(w.ResetsAt), spentBy(&w, time.Now()), remainder(&w))
 			name, state = "", ""
 		}
 	}
@@ -295,7 +308,15 @@ func moment(t *time.Time) string {
 	return t.Local().Format(timeLayout)
 }
 
-// units is an amount as a configuration writes it, with two decimals at most: 30M, 12.5k.
+// exactBelow is the amount below which no whole unit is rounded away.
+const exactBelow = 10_000
+
+// exactly writes two decimals at most.
+func exactly(x float64) string {
+	return strconv.FormatFloat(float64(int64(x*100+1e-6))/100, 'f', -1, 64)
+}
+
+// units is an amount as a configuration writes it, with two decimals at most: 30M, 12.5k, 9993.
 func units(x float64) string {
 	of, word := 1., ""
 	switch {
@@ -303,10 +324,10 @@ func units(x float64) string {
 		of, word = 1e9, "G"
 	case x >= 1e6:
 		of, word = 1e6, "M"
-	case x >= 1e3:
+	case x >= exactBelow, x >= 1e3 && math.Mod(x, 100) == 0:
 		of, word = 1e3, "k"
 	}
-	return strconv.FormatFloat(float64(int64(x/of*100))/100, 'f', -1, 64) + word
+	return exactly(x/of) + word
 }
 
 // numberOrText is a word of the command line as JSON: a number if it is one.

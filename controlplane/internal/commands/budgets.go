@@ -80,7 +80,7 @@ func drawBudgetWindows(t *table, budgets []status.Budget) {
 		t.line("No caller has a budget; docs/guides/budgets.md explains budgets.")
 		return
 	}
-	t.row("BUDGET", "WINDOW", "USED", "LIMIT", "RESETS", "SPENT BY")
+	t.row("BUDGET", "WINDOW", "USED", "LIMIT", "RESETS", "SPENT BY", "LEFT")
 	for _, b := range budgets {
 		name := b.Caller + "/" + b.Provider
 		for _, w := range b.Windows {
@@ -88,7 +88,7 @@ func drawBudgetWindows(t *table, budgets []status.Budget) {
 			if !w.Enforced {
 				limit += ", not enforced"
 			}
-			t.row(name, w.Name, usedWords(&w.Window), limit, moment(w.ResetsAt), spentBy(&w.Window, time.Now()))
+			t.row(name, w.Name, usedWords(&w.Window), limit, moment(w.ResetsAt), spentBy(&w.Window, time.Now()), remainder(&w.Window))
 			name = ""
 		}
 	}

@@ -72,6 +72,21 @@ func (l *Leader) reviewWithheld(now time.Time) {
 	l.withheldNotices = all
 }
 
+// refillingLimits are for the same purpose. They are found once a tick, because that soon changes.
+func (l *Leader) refillingLimits(now time.Time) []string {
+	if now.Sub(l.refillingAt) < time.Duration(quota.Tick) {
+		return l.refilling
+	}
+	l.refilling, l.refillingAt = nil, now
+	for name, b := range l.limits {
+		if !config.IsBudget(name) && b.IsRefilling(l.clock(now)) {
+			l.refilling = append(l.refilling, name)
+		}
+	}
+	slices.Sort(l.refilling)
+	return l.refilling
+}
+
 // withheldForUnlisted is for a leader whose store may have lost some nodes. It gives nothing away
 // until they have had time to report.
 func (l *Leader) withheldForUnlisted(now time.Time) (all []wire.Withheld) {

@@ -12,6 +12,7 @@ type Status struct {
 	Held      quota.Holding // by all nodes, at most
 	Unknown   quota.Holding // reserved after a takeover
 	InHand    int64         // micro-tokens at the nodes by their last reports
+	MostUsed  int64         // micro-tokens; the bucket lacks more after a restart, but no request took that
 	Admitted  uint64        // sum over nodes, each in its incarnation
 	Refused   uint64
 	Demand    int64 // micro-tokens per second
@@ -47,7 +48,7 @@ func (l *Ledger) Status(now int64) Status {
 	s := Status{
 		Capacity: l.capacity, Window: l.params.Window,
 		Pool: l.free(), Level: l.level, Held: l.held, Unknown: l.unknown,
-		Demand: l.demand, Live: l.live, Unheard: l.unheard,
+		MostUsed: l.mostUsed(now), Demand: l.demand, Live: l.live, Unheard: l.unheard,
 		Accounts: make([]Account, 0, len(l.order)),
 	}
 	s.Waits = l.raised > l.confirmed

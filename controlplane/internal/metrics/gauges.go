@@ -37,6 +37,8 @@ var (
 		quotaGauge("forecast_seconds", "Time until the quota runs out at the usage rate of the last day (the last hour for windows of up to a day); absent if it lasts until the reset."),
 		quotaGauge("closed", "1 while requests are blocked because the provider reported this window's quota or rate limit as exceeded."),
 		quotaGauge("unaccounted", "Quota units that lost nodes may have spent; not included in api_proxy_quota_used."),
+		quotaGauge("spent", "1 while the window refuses requests until it resets."),
+		quotaGauge("utilisation", "How much of a plan's rate window is in use, 0 to 1; 0 for periods of over a minute."),
 	}
 )
 
@@ -104,7 +106,7 @@ func (g gauges) Collect(ch chan<- prometheus.Metric) {
 		}
 	}
 	for _, w := range s.Windows {
-		for i, value := range []*float64{&w.Limit, &w.Used, &w.Foreign, w.ResetsIn, w.Forecast, new(oneIf(w.Closed)), &w.Unaccounted} {
+		for i, value := range []*float64{&w.Limit, &w.Used, &w.Foreign, w.ResetsIn, w.Forecast, new(oneIf(w.Closed)), &w.Unaccounted, new(oneIf(w.Spent)), &w.Utilisation} {
 			if value != nil {
 				send(quotaDescs[i], *value, w.Provider, w.Account, w.Window)
 			}

@@ -67,7 +67,8 @@ type Window struct {
 	Limit, Used, Foreign      float64
 	Unaccounted               float64
 	ResetsIn, Forecast        *float64 // nil = never, or not before that
-	Closed                    bool
+	Closed, Spent             bool
+	Utilisation               float64
 }
 
 // Limit is how much of a cluster-wide limit is used.

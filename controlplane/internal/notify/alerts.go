@@ -168,16 +168,20 @@ func (x *watched) alerts(all []Alert, s period.Status, c Cluster) []Alert {
 			add(config.EventThreshold, t, "has reached "+t.String())
 		}
 	}
-	switch length := x.Calendar.Length; {
-	case length > 0 && length <= time.Minute: // using it up is no news
-	case c.Closed[x.Name].Reason == config.MeansSpent:
+	s.Corrected = history.Corrected
+	closed := c.Closed[x.Name]
+	switch {
+	case x.IsShort(): // Using it up is no news.
+	case !status.IsSpent(x.Window, s, closed, refusal):
+		if !s.Forecast.IsZero() {
+			add(config.EventForecast, 0, "will be spent on "+moment(s.Forecast)+" by the current forecast")
+		}
+	case closed.Reason != "":
 		add(config.EventSpent, 0, "is spent, says the provider")
-	case s.Used > 0 && s.Limit-s.Used < max(int64(x.Usual), s.Needed):
-		add(config.EventSpent, 0, "is spent")
-	case refusal.At > history.Corrected && s.Limit-s.Used-s.Unaccounted < refusal.Cost: // and nothing has made room since
+	case !status.IsSpent(x.Window, s, closed, wire.PeriodRefusal{}):
 		add(config.EventSpent, 0, "is spent for requests that cost "+config.Units(refusal.Cost).String())
-	case !s.Forecast.IsZero():
-		add(config.EventForecast, 0, "will be spent on "+moment(s.Forecast)+" at the present pace")
+	default:
+		add(config.EventSpent, 0, "is spent")
 	}
 	return all
 }

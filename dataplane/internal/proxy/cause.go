@@ -3,7 +3,6 @@ package proxy
 import (
 	"time"
 
-	"apiproxy.internal/dataplane/internal/admission"
 	"apiproxy.internal/dataplane/internal/outcome"
 )
 
@@ -13,14 +12,21 @@ type OtherCause struct {
 	RetryAfter time.Duration
 	// Disk says that a total cannot be read or written. That is a fault of the proxy, not a limit.
 	Disk bool
+	// NoShare says that the quota has room, but not at this node.
+	NoShare bool
 }
 
 // refusalByOtherCause reports false if the quota's own words are right.
-func (p *Proxy) refusalByOtherCause(by *admission.Refusal) (refusal, bool) {
+func (p *Proxy) refusalByOtherCause(x *exchange) (refusal, bool) {
 	if p.OtherCause == nil {
 		return refusal{}, false
 	}
+	by := &x.ticket.Refusal
 	cause := p.OtherCause(by)
+	if cause.Detail == "" {
+		return refusal{}, false
+	}
+	x.lacksShare = cause.NoShare
 	r := refusalLimit
 	if cause.Disk {
 		r = refusal{status: 503, kind: outcome.Overload}
@@ -28,5 +34,5 @@ func (p *Proxy) refusalByOtherCause(by *admission.Refusal) (refusal, bool) {
 	r.detail = cause.Detail
 	r.retryAfter = int64(cause.RetryAfter)
 	r.exactWait = true
-	return r, cause.Detail != ""
+	return r, true
 }

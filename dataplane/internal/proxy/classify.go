@@ -6,7 +6,6 @@ import (
 	"apiproxy.internal/dataplane/internal/admission"
 	"apiproxy.internal/dataplane/internal/outcome"
 	"apiproxy.internal/dataplane/internal/protocol/signal"
-	"apiproxy.internal/shared/config"
 )
 
 // causeOf has the error types that are one cause.
@@ -91,7 +90,7 @@ func (x *exchange) responseCause() outcome.Cause {
 func (x *exchange) limitCause() outcome.Cause {
 	by := &x.ticket.Refusal
 	switch {
-	case by.Cause == admission.NoLease:
+	case by.Cause == admission.NoLease, x.lacksShare:
 		return outcome.CauseNoShare
 	case x.refusedBy == outcome.Global:
 		return outcome.CauseGlobal
@@ -105,7 +104,7 @@ func (x *exchange) limitCause() outcome.Cause {
 		return outcome.CauseProviderLimit
 	case by.Window == nil:
 		return outcome.CauseNoAccount
-	case by.Window.Kind == config.Period:
+	case x.refusedUntilReset:
 		return outcome.CauseQuota
 	case by.Cause == admission.Closed:
 		return outcome.CauseThrottled

@@ -162,6 +162,7 @@ func (p *Proxy) refuseQuota(x *exchange) bool {
 	case admission.Exhausted:
 		if lacksController(by, p.Clock()) {
 			r.detail = shareTooSmall
+			x.lacksShare = true
 			break
 		}
 		if w != nil {
@@ -180,13 +181,13 @@ func (p *Proxy) refuseQuota(x *exchange) bool {
 	if x.queue.denial == roomFull {
 		r.detail += "; the queue of waiting requests is full"
 	}
-	if other, ok := p.refusalByOtherCause(by); ok {
+	if other, ok := p.refusalByOtherCause(x); ok {
 		r = other
 	}
 	if r.kind == outcome.Overload {
 		x.refusedBy = outcome.NoLimit
 	}
-	p.notePeriodRefusal(x, r.retryAfter)
+	p.noteRefusingWindow(x, r.retryAfter)
 	x.ticket.Refund()
 	r.close = x.failedBody != nil // the rest of it is still on its way
 	return p.refuse(x, r)

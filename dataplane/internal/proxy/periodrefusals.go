@@ -5,13 +5,17 @@ import (
 	"time"
 
 	"apiproxy.internal/dataplane/internal/admission"
+	"apiproxy.internal/dataplane/internal/admission/closure"
+	"apiproxy.internal/dataplane/internal/lease"
 	"apiproxy.internal/shared/config"
 	"apiproxy.internal/shared/wire"
 )
 
 const (
-	// refusalMemory is how long a refusal is reported, so that a new leader hears of it too.
-	refusalMemory = time.Minute
+	// refusalMemory is how long a refusal is reported at most.
+	refusalMemory = wire.HistorySpan
+	// leastRefusalMemory lets a new leader hear of it too.
+	leastRefusalMemory = 30 * time.Second
 	// maxReportedRefusals bounds a report. With more, each report has another random choice.
 	maxReportedRefusals = 256
 )
@@ -19,41 +23,68 @@ const (
 // periodRefusals has the last refusal of each period, by the name of its window.
 type periodRefusals struct {
 	mu   sync.Mutex
-	last map[string]wire.PeriodRefusal
+	last map[string]periodRefusal
 }
 
-// notePeriodRefusal remembers the ticket's refusal if it tells the caller to wait until a period ends.
-func (p *Proxy) notePeriodRefusal(x *exchange, wait int64) {
+type periodRefusal struct {
+	wire.PeriodRefusal
+	part   *lease.Window
+	status lease.PeriodStatus // at that time
+}
+
+// isOutdated reports whether the period has ended, or has served cheaper requests since.
+func (r *periodRefusal) isOutdated(now time.Time, clock int64) bool {
+	s := r.part.Status(clock)
+	hasServed := s.Rest+s.Level <= r.status.Rest+r.status.Level-int64(config.Unit)
+	age := now.Sub(time.UnixMilli(r.At))
+	return s.Number != r.status.Number || hasServed && age > leastRefusalMemory || age > refusalMemory
+}
+
+// noteRefusingWindow tells the status which window has refused, and whether that lasts until a reset.
+// wait is what the caller is told.
+func (p *Proxy) noteRefusingWindow(x *exchange, wait int64) {
 	by := &x.ticket.Refusal
-	if by.Cause != admission.Exhausted || by.Window == nil || by.Window.Kind != config.Period || x.mode == forPreview || x.mode == forRefresh {
+	w := by.Window
+	if w == nil || x.mode == forPreview || x.mode == forRefresh {
 		return
 	}
-	if wait < by.Window.Part.Status(p.Clock()).Left-int64(time.Second) {
+	var s lease.PeriodStatus
+	if !w.IsShort() {
+		s = w.Part.Status(p.Clock())
+	}
+	nearlyLeft := s.Left - s.Left/100 - int64(time.Second) // The two allow for clock drift differently.
+	isUsedUp := !w.IsShort() && by.Cause == admission.Exhausted && wait >= nearlyLeft
+	isClosed := !w.IsShort() && by.Cause == admission.Closed && w.Closure.SpentAt() != closure.Forever
+	x.refusedUntilReset = isUsedUp || isClosed
+	if x.refusedUntilReset || w.Caller == "" {
+		x.refusingWindow = w.Name
+	}
+	if !isUsedUp {
 		return
 	}
 	r := &p.refusals
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.last == nil {
-		r.last = map[string]wire.PeriodRefusal{}
+		r.last = map[string]periodRefusal{}
 	}
-	r.last[by.Window.Name] = wire.PeriodRefusal{Cost: int64(by.Cost), At: time.Now().UnixMilli()}
+	r.last[w.Name] = periodRefusal{wire.PeriodRefusal{Cost: int64(by.Cost), At: time.Now().UnixMilli()}, w.Part, s}
 }
 
-// PeriodRefusals are the recent ones, for the leader's notifications; nil if there are none.
-func (p *Proxy) PeriodRefusals(now time.Time) (recent map[string]wire.PeriodRefusal) {
+// PeriodRefusals are those that still hold, for the status and notifications; nil if there are none.
+func (p *Proxy) PeriodRefusals(now time.Time) (current map[string]wire.PeriodRefusal) {
 	r := &p.refusals
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for name, refusal := range r.last {
 		switch {
-		case now.Sub(time.UnixMilli(refusal.At)) > refusalMemory:
+		case refusal.isOutdated(now, p.Clock()):
 			delete(r.last, name)
-		case recent == nil:
-			recent = map[string]wire.PeriodRefusal{name: refusal}
-		case len(recent) < maxReportedRefusals:
-			recent[name] = refusal
+		case current == nil:
+			current = map[string]wire.PeriodRefusal{name: refusal.PeriodRefusal}
+		case len(current) < maxReportedRefusals:
+			current[name] = refusal.PeriodRefusal
 		}
 	}
-	return recent
+	return current
 }

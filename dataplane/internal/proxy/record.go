@@ -19,38 +19,8 @@ import (
 // only place that sees both.
 func (p *Proxy) record(x *exchange) {
 	latency := time.Duration(p.Clock() - x.now)
-	counters := p.none
-	if x.plan != nil {
-		counters = x.plan.Metrics
-	}
 	cause := x.cause()
-	var at int64
-	if !x.request.Preflight { // It succeeds also where the request behind it does not.
-		at = time.Now().UnixMicro()
-	}
-	counters.Observe(metrics.Observation{
-		At:      at,
-		Fetched: x.attempts > 0 && x.kind == outcome.None,
-		Caller:  x.callerName(),
-		Cause:   cause,
-		Method:  x.method,
-		Status:  x.status,
-		Latency: latency - x.queue.spent,
-		Waited:  x.queue.spent,
-		Error:   x.kind,
-		Limit:   x.refusedBy,
-		Waived:  x.ticket.Waived,
-		Passed:  x.ticket.Admitted(),
-		Hedge:   x.hedge,
-
-		Forwarded:       x.attempts > 0,
-		WaitedForLeader: x.ticket.WaitedForLeader,
-
-		Cache:    x.cacheMetric(),
-		Degraded: x.degradedMetric(),
-
-		Trace: x.exemplar(),
-	})
+	p.observe(x, cause, latency)
 	entry := &record.Entry{
 		Time:            time.Unix(0, p.Epoch+x.now),
 		RequestID:       x.requestID,
@@ -102,6 +72,65 @@ func (p *Proxy) record(x *exchange) {
 				Time: time.Now(), ID: string(x.hide(x.requestID)), Caller: entry.Caller, Provider: entry.Provider, Cause: cause, Status: x.status,
 			})
 		}
+	}
+}
+
+// observe counts the request. It is separate from record to keep the stack of a connection small.
+func (p *Proxy) observe(x *exchange, cause outcome.Cause, latency time.Duration) {
+	counters := p.none
+	if x.plan != nil {
+		counters = x.plan.Metrics
+	}
+	var at int64
+	if !x.request.Preflight { // It succeeds also where the request behind it does not.
+		at = time.Now().UnixMicro()
+	}
+	counters.Observe(metrics.Observation{
+		At:      at,
+		Fetched: x.attempts > 0 && x.kind == outcome.None,
+		Caller:  x.callerName(),
+		Cause:   cause,
+		Window:  x.refusingWindow,
+		Method:  x.method,
+		Status:  x.status,
+		Latency: latency - x.queue.spent,
+		Waited:  x.queue.spent,
+		Error:   x.kind,
+		Limit:   x.refusedBy,
+		Waived:  x.ticket.Waived,
+		Passed:  x.ticket.Admitted(),
+		Hedge:   x.hedge,
+
+		Forwarded:       x.attempts > 0,
+		WaitedForLeader: x.ticket.WaitedForLeader,
+
+		Cache:    x.cacheMetric(),
+		Degraded: x.degradedMetric(),
+
+		Trace: x.exemplar(),
+	})
+	x.recordMaskedFailure()
+}
+
+// recordMaskedFailure notes that the provider has failed although the caller got a stored response.
+func (x *exchange) recordMaskedFailure() {
+	if x.turn.Status.Step == decision.FailureFallback {
+		failure := cmp.Or(causeOf[kindOf[x.result.Outcome]], outcome.CauseProviderError)
+		x.plan.Metrics.NoteMaskedFailure(failure, time.Now().UnixMicro())
+	}
+}
+
+// recordBackground notes whether the provider has served a request that no caller waited for.
+func (x *exchange) recordBackground() {
+	if x.mode != forRefresh || x.attempts == 0 {
+		return
+	}
+	failure := causeOf[kindOf[x.result.Outcome]]
+	switch {
+	case failure != outcome.Served && failure != outcome.CauseClientGone:
+		x.plan.Metrics.NoteMaskedFailure(failure, time.Now().UnixMicro())
+	case x.kind == outcome.None && x.status != 0 && x.cause() == outcome.Served:
+		x.plan.Metrics.NoteSuccess(time.Now().UnixMicro())
 	}
 }
 

@@ -73,7 +73,16 @@ type PastSlots struct {
 // ResumeSlots comes before the first Apply.
 func (s *State) ResumeSlots(past PastSlots) { s.past = past }
 
-func (p *PastSlots) restore(now int64, w config.Window, part *lease.Window) {
+// AssumedTaken is what a window still lacks because the process before may have taken all of it.
+func (s *State) AssumedTaken(now int64, w config.Window) int64 {
+	if !s.past.Unknown {
+		return 0
+	}
+	return s.past.remainder(now, w).Units
+}
+
+// remainder is what is still taken at now.
+func (p *PastSlots) remainder(now int64, w config.Window) lease.Taken {
 	refillTime := float64(w.Sliding)
 	if w.Sliding == 0 {
 		refillTime = float64(w.Most/config.Unit) * float64(w.Den) / float64(max(w.Num, 1)) * float64(time.Second)
@@ -84,14 +93,14 @@ func (p *PastSlots) restore(now int64, w config.Window, part *lease.Window) {
 	}
 	taken.Left -= now - p.At
 	if taken.Left <= 0 {
-		return
+		return lease.Taken{}
 	}
 	if w.Sliding == 0 {
 		taken.Units = int64(math.Ceil(float64(w.Most) * min(float64(taken.Left)/refillTime, 1)))
 	} else if taken.Units == 0 { // The process before had a bucket, and saved only the time.
 		taken.Units = int64(w.Most)
 	}
-	part.Occupy(now, taken)
+	return taken
 }
 
 // TakenSlots is what is taken of each sliding window and bucket of a standalone node.
@@ -135,8 +144,8 @@ func (s *State) window(w config.Window, now int64) *lease.Window {
 	}
 	isNew := s.cluster == nil && s.buckets[w.Name] == nil
 	part := s.part(w.Name, limit.Params{Num: w.Num, Den: w.Den, Burst: int64(w.Most / config.Unit)}, int64(w.Sliding), now)
-	if isNew {
-		s.past.restore(now, w, part)
+	if taken := s.past.remainder(now, w); isNew && taken.Left > 0 {
+		part.Occupy(now, taken)
 	}
 	return part
 }

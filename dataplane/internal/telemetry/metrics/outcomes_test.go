@@ -12,7 +12,7 @@ func TestEndingsCoverTheWindowOfTheRates(t *testing.T) {
 	p.Observe(Observation{Status: 429, Caller: "job", Cause: outcome.CauseBudget})
 	for tick := range int64(rateTicks + 2) {
 		n.Tick(tick + 1)
-		got, want := p.Endings()[Ending{"job", outcome.CauseBudget, 429}], p.Stats().Recent.Requests
+		got, want := p.Endings()[Ending{Caller: "job", Cause: outcome.CauseBudget, Status: 429}], p.Stats().Recent.Requests
 		if got != want {
 			t.Errorf("tick %d: %d endings of %d requests", tick, got, want)
 		}

@@ -76,6 +76,7 @@ type Observation struct {
 	Forwarded bool
 	Caller    string // empty if there is none
 	Cause     outcome.Cause
+	Window    string // see wire.Unresolved
 	// WaitedForLeader says that the node could not decide on quota from local state.
 	WaitedForLeader bool
 }

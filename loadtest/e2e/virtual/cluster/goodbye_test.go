@@ -97,7 +97,7 @@ func testUnaccountedUnitsAreWithheldAndNamed(t *testing.T) {
 	})
 	b.Eventually("they are shown", func() bool {
 		account := b.Status(b.ControlURL()).Providers["alchemy"].Accounts[0]
-		return account.State == status.AccountUnaccounted && account.Windows[0].Unaccounted == 13 && account.Windows[0].Used == 27
+		return account.State == status.AccountSpent && account.Windows[0].Unaccounted == 13 && account.Windows[0].Used == 27
 	})
 	if got := b.Metric(b.ControlURL(), `api_proxy_quota_unaccounted{account="default",provider="alchemy",window="units"}`); got != 13 { // These are the promise of 10 and the stock of 3.
 		t.Errorf("the metric is %v", got)

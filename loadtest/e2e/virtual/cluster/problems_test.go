@@ -134,6 +134,9 @@ func (b *bench) checkRecovery(t *testing.T, read func() status.Document) {
 	for _, name := range []string{"oneurl", "forbidden", "denied"} {
 		response := b.Get(b.URL(0) + "/" + name + "/200")
 		time.Sleep(15 * time.Second) // virtual
+		if name == "denied" {
+			time.Sleep(12 * time.Minute) // virtual; refusals stay listed for 15 minutes
+		}
 		doc := read()
 		p := doc.Providers[name]
 		if kind, _ := problemAt(&doc, name); response.Status != http.StatusOK || kind != "" || p.KeyState() != status.KeyOK {

@@ -1,0 +1,59 @@
+package origin
+
+import (
+	"os"
+	"path/filepath"
+	"testing"
+	"time"
+)
+
+func TestOnlyACopyIsARestore(t *testing.T) {
+	replace := func(dir string, backup []byte) error {
+		if err := os.RemoveAll(dir); err != nil {
+			return err
+		}
+		if err := os.Mkdir(dir, 0o750); err != nil {
+			return err
+		}
+		return os.WriteFile(filepath.Join(dir, fileName), backup, 0o600)
+	}
+	for name, row := range map[string]struct {
+		change     func(dir string, backup []byte) error
+		isRestored bool
+	}{
+		"a restart":       {func(string, []byte) error { return nil }, false},
+		"new permissions": {func(dir string, _ []byte) error { return os.Chmod(filepath.Join(dir, fileName), 0o600) }, false},
+		"an upgrade":      {func(dir string, _ []byte) error { return os.Remove(filepath.Join(dir, fileName)) }, false},
+		"a damaged file":  {func(dir string, _ []byte) error { return replace(dir, []byte("{")) }, false},
+		"a new directory": {replace, true},
+		"copied over": {func(dir string, backup []byte) error {
+			return os.WriteFile(filepath.Join(dir, fileName), backup, 0o600)
+		}, true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			dir, now := filepath.Join(t.TempDir(), "data"), time.Date(2026, time.March, 9, 10, 0, 0, 0, time.UTC)
+			start := func() time.Time {
+				now = now.Add(time.Hour)
+				restoredAt, err := Check(dir, now)
+				if err != nil {
+					t.Fatal(err)
+				}
+				return restoredAt
+			}
+			start()
+			backup, err := os.ReadFile(filepath.Join(dir, fileName))
+			if err != nil {
+				t.Fatal(err)
+			}
+			time.Sleep(20 * time.Millisecond) // File times advance with the kernel's tick.
+			start()
+			if err := row.change(dir, backup); err != nil {
+				t.Fatal(err)
+			}
+			first := start()
+			if first.Equal(now) != row.isRestored || first.IsZero() == row.isRestored || !start().Equal(first) {
+				t.Errorf("restored at %v", first)
+			}
+		})
+	}
+}
