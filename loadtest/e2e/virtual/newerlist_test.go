@@ -63,3 +63,25 @@ func TestPacedItemsGiveWayToNewerOnesOfOtherLists(t *testing.T) {
 		}
 	})
 }
+
+// Both copies have the same age in whole seconds, so the proxy cannot know which one is newer.
+func TestNoCacheGetsTheProvidersItemInDoubt(t *testing.T) {
+	e2e.Virtual(t, func(t *testing.T) {
+		m := new(market)
+		provider := e2e.NewServer(t, http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+			price := m.billed.Add(1)
+			w.Header().Set("Content-Type", "application/json")
+			w.Header().Set("Cache-Control", "public, s-maxage=60")
+			w.Header().Set("Age", fmt.Sprint(30+8*price))
+			fmt.Fprintf(w, `{"a":{"usd":%d}}`, price)
+		}))
+		m.Cluster = e2e.Start(t, 1, fmt.Sprintf(shortMonth, 100, "4m", provider.URL, ""))
+		url := m.URL(0) + "/market/api/v3/simple/price?vs_currencies=usd&ids=a"
+		m.Client.Get(url)
+		time.Sleep(7700 * time.Millisecond) // virtual
+		got, err := m.Client.Try("GET", url+",b", "", "Cache-Control", "no-cache")
+		if err != nil || got.Body != `{"a":{"usd":2}}` {
+			t.Errorf("%v, %s", err, got.Body)
+		}
+	})
+}
