@@ -218,7 +218,7 @@ func spentBy(w *status.Window, now time.Time) string {
 
 // remainder is what is certain to be left of a window.
 func remainder(w *status.Window) string {
-	left := max(w.Limit-w.Used-w.Unaccounted, 0)
+	left := math.Round(100*max(w.Limit-w.Used-w.Unaccounted, 0)) / 100
 	if left < exactBelow {
 		return exactly(left)
 	}

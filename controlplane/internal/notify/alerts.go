@@ -146,6 +146,9 @@ func (x *watched) alerts(all []Alert, s period.Status, c Cluster) []Alert {
 		n := x.about
 		n.Event, n.Threshold, n.Used, n.ResetsAt, n.Forecast = event, int(threshold), units(s.Used), s.End.UTC(), s.Forecast.UTC()
 		n.Text = fmt.Sprintf("%s %s: %s of %s %s are used. It resets on %s.", x.subject, what, config.Units(s.Used), x.Limit, inert.Replace(n.Unit), moment(s.End))
+		if event == config.EventSpent && s.Unavailable > 0 {
+			n.Text += fmt.Sprintf(" Another %s are unaccounted after a crash; enter the real total to free them.", config.Units(s.Unavailable))
+		}
 		if event == config.EventForecast {
 			n.Text += x.pacingAdvice(unreached)
 		}

@@ -90,7 +90,7 @@ func (x *exchange) responseCause() outcome.Cause {
 func (x *exchange) limitCause() outcome.Cause {
 	by := &x.ticket.Refusal
 	switch {
-	case by.Cause == admission.NoLease, x.lacksShare:
+	case by.Cause == admission.NoLease, x.lacksShare && !x.refusedUntilReset:
 		return outcome.CauseNoShare
 	case x.refusedBy == outcome.Global:
 		return outcome.CauseGlobal
