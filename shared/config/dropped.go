@@ -25,6 +25,7 @@ func (r *report) droppedByFile(written *node, doc *Document) {
 			r.replacedPlan(f.key, f.value)
 		case base != nil && catalog().plans[base.text] != nil:
 			r.droppedEntries(path, listPaths(f.value), treeOf(builtInPlan(base.text)), treeOf(doc.Plans[f.key]), nil)
+			r.planNamedAfterProvider(f.key, base.text, doc)
 		}
 	}
 	for _, f := range fieldsOf(written.get("providers")) {
@@ -34,6 +35,15 @@ func (r *report) droppedByFile(written *node, doc *Document) {
 		if len(lists) > 0 {
 			r.droppedEntries(child("providers", f.key), lists, doc.presets[f.key].tree(), treeOf(doc.Providers[f.key]), nil)
 		}
+	}
+}
+
+// planNamedAfterProvider warns of a plan whose name suggests that a provider has it.
+func (r *report) planNamedAfterProvider(name, base string, doc *Document) {
+	p, isProvider := doc.Providers[name]
+	if isProvider && p.Plan == base && base != name && len(p.Accounts) == 0 {
+		r.warn(child("plans", name), "does not apply to the provider "+name+", which has the plan "+base,
+			"name it "+base+", or give the provider `plan: "+name+"`")
 	}
 }
 
