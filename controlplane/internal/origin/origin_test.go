@@ -7,6 +7,15 @@ import (
 	"time"
 )
 
+func writtenAt(t *testing.T, dir string) time.Time {
+	t.Helper()
+	info, err := os.Stat(filepath.Join(dir, fileName))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return info.ModTime()
+}
+
 func TestOnlyACopyIsARestore(t *testing.T) {
 	replace := func(dir string, backup []byte) error {
 		if err := os.RemoveAll(dir); err != nil {
@@ -45,8 +54,9 @@ func TestOnlyACopyIsARestore(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			time.Sleep(20 * time.Millisecond) // File times advance with the kernel's tick.
-			start()
+			for backedUp := writtenAt(t, dir); !writtenAt(t, dir).After(backedUp); {
+				start() // File times advance only with the kernel's tick.
+			}
 			if err := row.change(dir, backup); err != nil {
 				t.Fatal(err)
 			}
