@@ -186,11 +186,16 @@ providers:
 			return w.Limit == 160 && w.Used == 5 && w.Standby > 0
 		})
 		c.restart(c.controllers[0], old, c.nodes[0].Kill)
-		c.Eventually("its share is unaccounted", func() bool { return c.month().Unaccounted > 0 })
+		// The node's stock is unaccounted at once, and its standby share when the node is found to be gone.
+		isMissed := func() bool {
+			w := c.month()
+			return w.Unaccounted > 0 && w.Standby == 0
+		}
+		c.Eventually("its share is unaccounted", isMissed)
 		want := c.month()
 		for _, next := range []*build{current, old} {
 			c.replace(next, c.controllers...)
-			c.Eventually("the node is still missed", func() bool { return c.month().Unaccounted > 0 })
+			c.Eventually("the node is still missed", isMissed)
 			if got := c.month(); got.Limit != want.Limit || got.Used != want.Used || got.Unaccounted != want.Unaccounted {
 				t.Errorf("%s has %+v, want %+v", next.name, got, want)
 			}

@@ -98,6 +98,7 @@ func (u *upgrade) stopAndStart() {
 
 	u.stopAndReplace(current)
 	u.awaitService()
+	u.awaitRefill()
 	stop = u.load()
 	defer stop()
 	u.check("upgraded")
@@ -150,6 +151,18 @@ func (u *upgrade) awaitService() {
 	for _, n := range u.nodes {
 		u.awaitStatus(n.URL()+"/paid/paid", http.StatusOK)
 	}
+}
+
+// awaitRefill waits because a limit may start empty, and a refusal is right until it has refilled.
+func (u *upgrade) awaitRefill() {
+	u.Eventually("the provider's limit has refilled", func() bool {
+		response := u.Get(u.controllers[0].URL() + "/status")
+		if response.Status != http.StatusOK {
+			return false
+		}
+		limit := decode[status.Document](u.t, response.Body).Providers["paid"].Limit
+		return limit != nil && limit.Available >= limit.Burst/2
+	})
 }
 
 // load sends 20 requests a second to each node in rotation. Each must be served, which stop checks.
