@@ -21,11 +21,24 @@ func planStandby(p *Plan, windows []Window) {
 		most := limit / 4
 		for j := range windows {
 			if other := &windows[j]; j != i {
-				requests := float64(other.Limit) / float64(other.Usual) * (hold/length(other) + 2) // partial periods at both ends
-				most = min(most, requests*float64(w.Usual))
+				admitted := float64(other.Limit) * (hold/length(other) + 2) // partial periods at both ends
+				most = min(most, admitted*p.priceRatio(w, other))
 			}
 		}
 		// Twice the even pace, with room for requests that spread unevenly over the nodes.
 		w.Standby = Units(min(max(most, 3*limit*hold/length(w)), limit))
 	}
+}
+
+// priceRatio is what a request usually costs in w for each unit that it costs in other. The two
+// usual prices may be those of different requests, so the cost rules bound it.
+func (p *Plan) priceRatio(w, other *Window) float64 {
+	usual := float64(w.Usual) / float64(other.Usual)
+	highest := 0.0
+	for i := range p.Costs {
+		if price := p.Costs[i].In(other.Of); price > 0 {
+			highest = max(highest, float64(p.Costs[i].In(w.Of))/float64(price))
+		}
+	}
+	return min(usual, cmp.Or(highest, usual))
 }
