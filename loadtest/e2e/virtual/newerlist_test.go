@@ -83,5 +83,8 @@ func TestNoCacheGetsTheProvidersItemInDoubt(t *testing.T) {
 		if err != nil || got.Body != `{"a":{"usd":2}}` {
 			t.Errorf("%v, %s", err, got.Body)
 		}
+		if again := m.Client.Get(url); again.Body != `{"a":{"usd":1}}` {
+			t.Errorf("the first list got an item that may be older than its own: %s", again.Body)
+		}
 	})
 }
