@@ -182,6 +182,9 @@ func (p *Proxy) refuseQuota(x *exchange) bool {
 		r.detail += "; the queue of waiting requests is full"
 	}
 	if other, ok := p.refusalByOtherCause(x); ok {
+		if other.kind == outcome.RateLimit {
+			other.policy = r.policy
+		}
 		r = other
 	}
 	if r.kind == outcome.Overload {
