@@ -2,6 +2,7 @@ package config
 
 import (
 	"cmp"
+	"slices"
 	"time"
 )
 
@@ -30,15 +31,19 @@ func planStandby(p *Plan, windows []Window) {
 	}
 }
 
-// priceRatio is what a request usually costs in w for each unit that it costs in other. The two
-// usual prices may be those of different requests, so the cost rules bound it.
+// priceRatio is what a request usually costs in w for each unit that it costs in other. It is the
+// median over the cost rules, because the two windows' usual prices may be those of different requests.
 func (p *Plan) priceRatio(w, other *Window) float64 {
-	usual := float64(w.Usual) / float64(other.Usual)
-	highest := 0.0
+	var ratios []float64
 	for i := range p.Costs {
-		if price := p.Costs[i].In(other.Of); price > 0 {
-			highest = max(highest, float64(p.Costs[i].In(w.Of))/float64(price))
+		price, otherPrice := p.Costs[i].In(w.Of), p.Costs[i].In(other.Of)
+		if price > 0 && otherPrice > 0 {
+			ratios = append(ratios, float64(price)/float64(otherPrice))
 		}
 	}
-	return min(usual, cmp.Or(highest, usual))
+	if len(ratios) == 0 {
+		return float64(w.Usual) / float64(other.Usual)
+	}
+	slices.Sort(ratios)
+	return ratios[len(ratios)/2]
 }
