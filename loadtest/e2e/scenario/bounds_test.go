@@ -135,7 +135,7 @@ func (r *run) justRefunded(w window, at time.Time) float64 {
 // node that has lost its disk.
 func (r *run) allowedUnaccounted(w window) (most float64) {
 	for _, c := range r.crashes {
-		if c.at.Before(w.begin(time.Now())) || c.node == controller && !r.missesBalance(c) {
+		if c.at.Before(w.begin(time.Now())) || c.node == controller && !r.missesBalance(c, w) {
 			continue
 		}
 		lastSecond := r.sum(w, func(x *exchange) bool { return x.overlaps(c.at.Add(-time.Second-r.reportTime()), c.at) })
@@ -150,11 +150,15 @@ func (r *run) allowedUnaccounted(w window) (most float64) {
 	return most + float64(r.count(replaceNode))*r.standbyShares(w)
 }
 
-// missesBalance reports whether the successor of a crashed controller may find a node stopped or
-// silent for a minute. It cannot recover the pool without that node's net.
-func (r *run) missesBalance(c crash) bool {
+// missesBalance reports whether the successor of a crashed controller may find a node stopped, silent
+// for a minute, or vanished just before the period began. It cannot recover the pool without that
+// node's net.
+func (r *run) missesBalance(c crash, w window) bool {
+	const noticedAfter = 2 * time.Second
 	return slices.ContainsFunc(r.faults, func(f fault) bool {
-		absent := f.kind == restartNode || f.kind == partition && f.length >= lostAfter
+		untilPeriod := w.begin(time.Now()).Sub(r.started.Add(f.at))
+		stillListed := (f.kind == vanishNode || f.kind == replaceNode) && untilPeriod > 0 && untilPeriod <= noticedAfter
+		absent := stillListed || f.kind == restartNode || f.kind == partition && f.length >= lostAfter
 		return absent && r.started.Add(f.end()).After(c.at)
 	})
 }
