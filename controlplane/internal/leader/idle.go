@@ -41,8 +41,8 @@ func (l *Leader) sweepPeriods(now time.Time) {
 	l.provideFor(now, p.book.Names()...)
 }
 
-// requestReports asks restarted nodes for the budgets of which they had standby shares. A node
-// reports a budget only while its caller sends requests, so those shares would stay withheld.
+// requestReports asks restarted nodes for the windows of which they had standby shares. A node leaves
+// idle budgets and former names out of its reports, so those shares would stay withheld.
 func (l *Leader) requestReports() {
 	for _, n := range l.nodes {
 		n.wanted = nil
@@ -54,9 +54,6 @@ func (l *Leader) requestReports() {
 		return 0
 	}
 	for _, name := range l.periods.book.Names() {
-		if !config.IsBudget(name) {
-			continue
-		}
 		for _, id := range l.periods.book.Ledger(name).UnreportedNodes(incarnation) {
 			if n := l.nodes[id]; n != nil && n.heard {
 				n.wanted = append(n.wanted, name)

@@ -1,12 +1,15 @@
 package member
 
 import (
+	"cmp"
+	"maps"
 	"math"
 	"slices"
 	"sync"
 
 	"apiproxy.internal/dataplane/internal/lease"
 	"apiproxy.internal/shared/config"
+	"apiproxy.internal/shared/period"
 	"apiproxy.internal/shared/quota"
 )
 
@@ -20,6 +23,45 @@ type Periods struct {
 	mu     sync.Mutex
 	parts  []named[*lease.Period] // by name; replaced, never changed
 	active awake[*lease.Period]
+	// successors has quota.PeriodReport.Successor, by former name.
+	successors map[string]string
+}
+
+// Rename notes the windows that a new configuration continues under other names.
+func (p *Periods) Rename(moves []period.Move) {
+	renamed := map[string]string{}
+	for _, m := range moves {
+		if m.From.Period {
+			renamed[m.From.Window] = m.To.Window
+		}
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	successors := maps.Clone(renamed)
+	for former, name := range p.successors {
+		if _, ok := renamed[former]; !ok {
+			successors[former] = cmp.Or(renamed[name], name)
+		}
+	}
+	p.successors = successors
+}
+
+func (p *Periods) successor(name string) string {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.successors[name]
+}
+
+// forgetRenames ends the renames to names that a leader has responded about, because each response
+// includes the use under former names.
+func (p *Periods) forgetRenames(responses map[string]quota.PeriodAnswer) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for former, name := range p.successors {
+		if _, ok := responses[name]; ok {
+			delete(p.successors, former)
+		}
+	}
 }
 
 // Period is the part of a window, made at its first use.
@@ -67,7 +109,9 @@ func (p *Periods) report(said func(*lease.Period) quota.PeriodReport) map[string
 	}
 	reports := make(map[string]quota.PeriodReport, len(all))
 	for _, n := range all {
-		reports[n.name] = said(n.x)
+		report := said(n.x)
+		report.Successor = p.successor(n.name)
+		reports[n.name] = report
 	}
 	return reports
 }
@@ -85,16 +129,14 @@ func (p *Periods) apply(now, nonce int64, answers map[string]quota.PeriodAnswer)
 			n.x.Apply(now, nonce, a)
 		}
 	}
+	p.forgetRenames(answers)
 }
 
-// resumeReports makes the next reports include the idle budgets that the leader wants.
-func (p *Periods) resumeReports(names []string) {
+// resumeReports makes the next reports include the windows that the leader wants, even under a
+// former name that this process has never used.
+func (p *Periods) resumeReports(now int64, names []string) {
 	for _, name := range names {
-		all := p.all()
-		i, found := place(all, name)
-		if found {
-			all[i].x.ResumeReports()
-		}
+		p.Period(now, config.Window{Name: name}).ResumeReports()
 	}
 }
 

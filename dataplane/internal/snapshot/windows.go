@@ -54,8 +54,12 @@ func (s *State) followAccounts(doc *config.Document, now int64) {
 // handOver sends requests that began under a window's former name to the new one. For a name that is
 // still in force, part undoes it.
 func (s *State) handOver(moves []period.Move, now int64) {
+	if s.cluster == nil {
+		return
+	}
+	s.cluster.Periods.Rename(moves)
 	for _, m := range moves {
-		if s.cluster != nil && !m.From.Period {
+		if !m.From.Period {
 			to := s.cluster.Limits.Lease(now, m.To.Window)
 			to.HandOver(nil)
 			s.cluster.Limits.Lease(now, m.From.Window).HandOver(to)
