@@ -9,7 +9,6 @@ import (
 
 	"apiproxy.internal/dataplane/internal/lease"
 	"apiproxy.internal/shared/config"
-	"apiproxy.internal/shared/period"
 	"apiproxy.internal/shared/quota"
 )
 
@@ -27,20 +26,15 @@ type Periods struct {
 	successors map[string]string
 }
 
-// Rename notes the windows that a new configuration continues under other names.
-func (p *Periods) Rename(moves []period.Move) {
-	renamed := map[string]string{}
-	for _, m := range moves {
-		if m.From.Period {
-			renamed[m.From.Window] = m.To.Window
-		}
-	}
+// Rename notes the new names that a configuration gives to windows, by former name.
+func (p *Periods) Rename(renamed map[string]string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	successors := maps.Clone(renamed)
 	for former, name := range p.successors {
-		if _, ok := renamed[former]; !ok {
-			successors[former] = cmp.Or(renamed[name], name)
+		name = cmp.Or(renamed[name], name)
+		if successors[former] == "" && name != former { // A window may get its former name back.
+			successors[former] = name
 		}
 	}
 	p.successors = successors

@@ -57,14 +57,17 @@ func (s *State) handOver(moves []period.Move, now int64) {
 	if s.cluster == nil {
 		return
 	}
-	s.cluster.Periods.Rename(moves)
+	renamedPeriods := map[string]string{}
 	for _, m := range moves {
-		if !m.From.Period {
-			to := s.cluster.Limits.Lease(now, m.To.Window)
-			to.HandOver(nil)
-			s.cluster.Limits.Lease(now, m.From.Window).HandOver(to)
+		if m.From.Period {
+			renamedPeriods[m.From.Window] = m.To.Window
+			continue
 		}
+		to := s.cluster.Limits.Lease(now, m.To.Window)
+		to.HandOver(nil)
+		s.cluster.Limits.Lease(now, m.From.Window).HandOver(to)
 	}
+	s.cluster.Periods.Rename(renamedPeriods)
 }
 
 // PastSlots is what the process before had taken of the sliding windows and buckets of a standalone node.
