@@ -27,6 +27,10 @@ func (f *foreignUse) applyOperatorFigure(now time.Time, difference, countedElsew
 	f.Corrected = max(f.Corrected+1, now.UnixMilli())
 }
 
+// noteCorrection applies the time of an operator's figure under a former name of the window. Nodes
+// keep it, so a later leader can tell whether their totals are older than that figure.
+func (f *foreignUse) noteCorrection(at int64) { f.Corrected = max(f.Corrected, at) }
+
 // addFinal adds use that no count takes back.
 func (f *foreignUse) addFinal(used int64) { f.Foreign += used }
 

@@ -46,18 +46,6 @@ func (p *Periods) successor(name string) string {
 	return p.successors[name]
 }
 
-// forgetRenames ends the renames to names that a leader has responded about, because each response
-// includes the use under former names.
-func (p *Periods) forgetRenames(responses map[string]quota.PeriodAnswer) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	for former, name := range p.successors {
-		if _, ok := responses[name]; ok {
-			delete(p.successors, former)
-		}
-	}
-}
-
 // Period is the part of a window, made at its first use.
 func (p *Periods) Period(now int64, w config.Window) *lease.Period {
 	p.mu.Lock()
@@ -123,7 +111,6 @@ func (p *Periods) apply(now, nonce int64, answers map[string]quota.PeriodAnswer)
 			n.x.Apply(now, nonce, a)
 		}
 	}
-	p.forgetRenames(answers)
 }
 
 // resumeReports makes the next reports include the windows that the leader wants, even under a
