@@ -29,6 +29,9 @@ func TestOldNodeIsRefused(t *testing.T) {
 		c := startCluster(t, old, 1, 2, document)
 		outdated, upgraded := c.nodes[0], c.nodes[1]
 		c.spend(outdated.URL()+"/paid/paid", 10)
+		// The old node may get all of a limit while the other one is stopped. Without its address, the
+		// next controller could not prove that it has exited, and would withhold that share for hold.
+		c.Eventually("the controller knows the nodes' addresses", c.knowsAllAddresses)
 		c.restart(upgraded, current, func() { c.replace(current, c.controllers...) })
 
 		c.expectExit(outdated)
@@ -42,6 +45,11 @@ func TestOldNodeIsRefused(t *testing.T) {
 		c.replace(current, outdated)
 		c.Eventually("the upgraded node has joined", func() bool { return !c.showsAsTooOld(outdated) })
 	})
+}
+
+func (c *cluster) knowsAllAddresses() bool {
+	nodes := c.status().Nodes
+	return len(nodes) == len(c.nodes) && !slices.ContainsFunc(nodes, func(n status.Node) bool { return n.Address == "" })
 }
 
 func namesBothPaths(text string) bool {
