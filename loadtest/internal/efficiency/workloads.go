@@ -101,8 +101,11 @@ type cpuLoad struct {
 	receipts int // bytes of each result; 0 = a small call
 }
 
+// costRounds is how many rounds a median is taken of. Single rounds differ by up to a fifth.
+const costRounds = 7
+
 // costs is the median CPU time per call of each front. They take turns, so that other work
-// on the machine affects all alike. The first of four rounds is a warm-up.
+// on the machine affects all alike. One more round comes first, as a warm-up.
 func (e *Efficiency) costs(ctx context.Context, l cpuLoad, fronts ...front) ([]time.Duration, error) {
 	var testbeds []*testbed
 	for _, f := range fronts {
@@ -114,7 +117,7 @@ func (e *Efficiency) costs(ctx context.Context, l cpuLoad, fronts ...front) ([]t
 		testbeds = append(testbeds, r)
 	}
 	rounds := make([][]time.Duration, len(testbeds))
-	for range 4 {
+	for range 1 + costRounds {
 		for i, r := range testbeds {
 			next := r.unique
 			if l.receipts > 0 {
