@@ -33,6 +33,8 @@ type Ticket struct {
 	Estimated bool
 	// KeepsPlace lets later attempts of the request pass requests that arrived after it.
 	KeepsPlace bool
+	// Repeats is true once the provider has throttled the request. See lease.Turn.
+	Repeats bool
 	// WaitedForLeader is true if the request has waited for the leader to grant quota.
 	WaitedForLeader bool
 

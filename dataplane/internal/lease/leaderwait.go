@@ -23,7 +23,7 @@ func (w *Window) AwaitsLeader(now int64, a *Ask) bool {
 	if l.last.Pace == 0 && !a.patient { // The node has no figures for the whole window.
 		return true
 	}
-	return l.waitTime(now, a.cost, min(ahead, quota.MaxCapacity)) == 0
+	return l.waitTime(now, a.cost, min(ahead, quota.MaxCapacity), l.last.Rivals) == 0
 }
 
 // isQueued is false if the request has been served, or waits only for its caller's pace.

@@ -33,7 +33,7 @@ func (l *Lease) Queue(now, cost int64, d limit.Decision, t Turn) *Ask {
 	}
 	if t.Deadline != 0 || l.sliding() || l.queue.patient.Load() > 0 {
 		maxWait = max(maxWait, t.Deadline-now, 0)
-		if l.waitTime(now, cost, min(l.queue.ahead(t.Arrived), quota.MaxCapacity)) > maxWait {
+		if l.waitTime(now, cost, min(l.queue.ahead(t.Arrived), quota.MaxCapacity), l.rivalsOf(t)) > maxWait {
 			return nil
 		}
 	} else if maxWait <= 0 && l.level(now) < cost {
@@ -76,9 +76,18 @@ func (l *Lease) loanWait(now int64) int64 {
 	return 0
 }
 
+// rivalsOf is how many other nodes are expected to take turns with a request. Their turns are a
+// guess, which is no reason to give up a request that the provider has throttled.
+func (l *Lease) rivalsOf(t Turn) int64 {
+	if t.Repeats {
+		return 0
+	}
+	return l.last.Rivals
+}
+
 // waitTime estimates the time until a request is served. ahead is the cost of the requests before
 // it in the queue.
-func (l *Lease) waitTime(now, cost, ahead int64) int64 {
+func (l *Lease) waitTime(now, cost, ahead, rivals int64) int64 {
 	cost, ahead = l.afterRefunds(cost, ahead)
 	own, silent := l.estimate(now, cost, ahead), now-l.start
 	if l.leased {
@@ -88,7 +97,7 @@ func (l *Lease) waitTime(now, cost, ahead int64) int64 {
 	case now < l.renewalDue:
 		return 0
 	case l.last.Pace > 0 && silent < quota.StandbyAfter+quota.Tick && !l.standby.active:
-		return min(own, l.clusterWaitTime(now, cost, ahead))
+		return min(own, l.clusterWaitTime(now, cost, ahead, rivals))
 	case own == limit.Never && silent < failoverTime && !l.leaving && (l.last.Seq == 0 || l.last.Every != limit.Never):
 		return 0 // Only a leader can serve the request, and one is expected.
 	}
@@ -97,9 +106,9 @@ func (l *Lease) waitTime(now, cost, ahead int64) int64 {
 
 // clusterWaitTime is waitTime by the leader's last figures for the whole limit. Nodes with waiting
 // requests take turns, so each of the others gets as much in the meantime as this node does.
-func (l *Lease) clusterWaitTime(now, cost, ahead int64) int64 {
+func (l *Lease) clusterWaitTime(now, cost, ahead, rivals int64) int64 {
 	last, since := &l.last, now-l.renewed
-	missing := cost + ahead + min(int64(min(float64(last.Rivals)*float64(cost+ahead), quota.MaxCapacity)), last.Backlog) - l.freeElsewhere()
+	missing := cost + ahead + min(int64(min(float64(rivals)*float64(cost+ahead), quota.MaxCapacity)), last.Backlog) - l.freeElsewhere()
 	if !l.sliding() {
 		return max(quota.TimeFor(missing-l.bucket.Balance(now), last.Pace)-since, 0)
 	}

@@ -125,6 +125,7 @@ func (p *Proxy) retryAfterSlowDown(x *exchange) bool {
 	if !next.TakeRetry(p.Clock(), x.plan.Budget) {
 		return false
 	}
+	x.ticket.Repeats = true
 	if !p.reserve(x, p.Clock(), false) && (!p.awaitQuota(x, false, patience) || !next.TakeRetry(p.Clock(), x.plan.Budget)) {
 		p.close(x, next)
 		return false
