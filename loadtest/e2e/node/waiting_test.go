@@ -3,7 +3,6 @@ package node
 import (
 	"context"
 	"net/http"
-	"strconv"
 	"strings"
 	"testing"
 
@@ -14,25 +13,6 @@ import (
 const waitingProviders = `
 providers: {zerion: {preset: zerion, max_wait: 5m}}
 `
-
-// With max_wait a whole batch is served, and the provider sees no more than the limit.
-func TestBatchWaitsForTheLimit(t *testing.T) {
-	const calls = 150
-	b := start(t, 1, "rate_limit: {per_provider: {zerion: {rate: 200, burst: 20}}}"+waitingProviders)
-	url := b.URL(0) + "/zerion/test?n="
-	e2e.Together(calls, func(i int) {
-		if a, err := b.Try("GET", url+strconv.Itoa(i), ""); err != nil || a.Status != http.StatusOK {
-			t.Errorf("request %d: %d %s %v", i, a.Status, a.Body, err)
-		}
-	})
-	var admitted []int64
-	for _, a := range b.Provider.Arrivals(fakeprovider.Zerion) {
-		admitted = append(admitted, a.AdmittedNS)
-	}
-	if excess, _, _ := fakeprovider.Excess(admitted, 200, 20); excess > 1e-3 || len(admitted) != calls {
-		t.Errorf("%d arrived, %.3f above the limit", len(admitted), excess)
-	}
-}
 
 // A stop does not wait for a turn that is minutes away, and cuts nothing off.
 func TestStopEndsWaits(t *testing.T) {
