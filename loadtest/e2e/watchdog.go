@@ -8,8 +8,13 @@ import (
 	"time"
 )
 
-// watchdogPatience is the real time that one virtual second may take.
-const watchdogPatience = 30 * time.Second
+const (
+	// watchdogPatience is the real time that one virtual second may take.
+	watchdogPatience = 30 * time.Second
+	// watchdogStep is the most that one look adds to that time. A process with a low priority looks
+	// rarely on a busy machine, so its wait for a processor does not count.
+	watchdogStep = 20 * time.Millisecond
+)
 
 // watchdog ends the process if virtual time stands still, because no timeout in a bubble fires then.
 type watchdog struct {
@@ -20,8 +25,13 @@ type watchdog struct {
 // startWatchdog must be called outside the bubble.
 func startWatchdog(test string) *watchdog {
 	w := &watchdog{stopped: make(chan struct{})}
-	go every(watchdogPatience, w.stopped, func() {
-		if !w.advanced.Swap(false) {
+	var stalled time.Duration
+	go every(watchdogStep, w.stopped, func() {
+		stalled += watchdogStep
+		if w.advanced.Swap(false) {
+			stalled = 0
+		}
+		if stalled >= watchdogPatience {
 			debug.SetTraceback("all")
 			panic(fmt.Sprintf("%s: virtual time has not advanced by a second in %v; look below for a goroutine "+
 				"of the bubble that is not marked durable: it loops, or waits for a mutex or a real socket", test, watchdogPatience))
