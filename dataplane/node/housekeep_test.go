@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"apiproxy.internal/dataplane/internal/clock"
+	"apiproxy.internal/dataplane/internal/clock/clocktest"
 	"apiproxy.internal/dataplane/internal/proxy"
 	"apiproxy.internal/dataplane/internal/snapshot"
 	"apiproxy.internal/dataplane/internal/telemetry/metrics"
@@ -21,7 +22,7 @@ import (
 // long is closed, without any traffic that would notice.
 func TestHousekeeping(t *testing.T) {
 	dir := t.TempDir()
-	synctest.Test(t, func(t *testing.T) {
+	clocktest.Virtual(t, func(t *testing.T) {
 		n := &Node{started: time.Now(), time: clock.New(DefaultOptions().clocks), metrics: metrics.New(metrics.Info{}), options: Options{LogDir: dir}}
 		if err := n.openLogs(); err != nil {
 			t.Fatal(err)

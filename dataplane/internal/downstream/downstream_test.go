@@ -8,9 +8,9 @@ import (
 	"reflect"
 	"sync"
 	"testing"
-	"testing/synctest"
 	"time"
 
+	"apiproxy.internal/dataplane/internal/clock/clocktest"
 	"apiproxy.internal/shared/host/hosttest"
 )
 
@@ -82,7 +82,7 @@ func TestLiveStreamIsNeverCut(t *testing.T) {
 		time.Millisecond: 101, // 10,000 writes in 10 s
 		d - 1:            10_000,
 	} {
-		synctest.Test(t, func(t *testing.T) {
+		clocktest.Virtual(t, func(t *testing.T) {
 			c, below := accept(t, d, func(client net.Conn) {
 				for {
 					time.Sleep(pause) // virtual
@@ -107,7 +107,7 @@ func TestLiveStreamIsNeverCut(t *testing.T) {
 // moment after the last deadline it stops.
 func TestStalledClientIsCut(t *testing.T) {
 	for since := time.Duration(0); since < d/2; since += d / 50 {
-		synctest.Test(t, func(t *testing.T) {
+		clocktest.Virtual(t, func(t *testing.T) {
 			c, _ := accept(t, d, func(client net.Conn) { _, _ = io.ReadFull(client, make([]byte, 1)) })
 			_, _ = c.Write([]byte{'a'}) // arms the deadline
 			time.Sleep(since)           // virtual
@@ -124,7 +124,7 @@ func TestStalledClientIsCut(t *testing.T) {
 
 // Pauses of the server do not count: only writing does.
 func TestQuietServerIsNotCut(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	clocktest.Virtual(t, func(t *testing.T) {
 		c, _ := accept(t, d, func(client net.Conn) { _, _ = io.Copy(io.Discard, client) })
 		for range 3 {
 			if _, err := c.Write([]byte{'.'}); err != nil {

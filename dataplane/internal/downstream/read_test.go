@@ -5,9 +5,9 @@ import (
 	"net"
 	"os"
 	"testing"
-	"testing/synctest"
 	"time"
 
+	"apiproxy.internal/dataplane/internal/clock/clocktest"
 	"apiproxy.internal/dataplane/internal/socket"
 )
 
@@ -27,7 +27,7 @@ func TestReadDeadlines(t *testing.T) {
 		{"one in the past", d, -time.Second},
 	} {
 		t.Run(row.name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
+			clocktest.Virtual(t, func(t *testing.T) {
 				c, _ := accept(t, d, func(client net.Conn) {
 					if row.first != 0 {
 						_, _ = client.Write([]byte{'a'})
@@ -54,7 +54,7 @@ func TestReadDeadlines(t *testing.T) {
 
 // ReadTimeout and KeepAlive are what the listener says when the wait begins.
 func TestTimeoutsFollowTheListener(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	clocktest.Virtual(t, func(t *testing.T) {
 		c, _ := accept(t, d, func(client net.Conn) {
 			for range 4 {
 				_, _ = client.Write([]byte{'a'})
@@ -96,7 +96,7 @@ func (c *countingReads) Read(p []byte) (int, error)      { return len(p), nil }
 // A keep-alive connection sets two deadlines a request; hardly any reach the
 // network poller.
 func TestBusyConnectionRarelySetsDeadlines(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	clocktest.Virtual(t, func(t *testing.T) {
 		below := &countingReads{}
 		c := &conn{Conn: socket.New(below)}
 		for range 10_000 { // 1,000 requests a second for ten seconds

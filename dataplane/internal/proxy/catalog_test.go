@@ -12,11 +12,11 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/valyala/fasthttp"
 
+	"apiproxy.internal/dataplane/internal/clock/clocktest"
 	"apiproxy.internal/dataplane/internal/downstream/fast"
 	"apiproxy.internal/shared/config"
 	"apiproxy.internal/shared/quota"
@@ -94,7 +94,7 @@ func TestNoResponseTakesProviderAway(t *testing.T) {
 			for range r.IntN(doc.CircuitBreaker.FailureThreshold - 1) {
 				script = append(script, []string{first, odd[r.IntN(len(odd))]}[r.IntN(2)])
 			}
-			synctest.Test(t, func(t *testing.T) { recovers(t, preset, doc, script) })
+			clocktest.Virtual(t, func(t *testing.T) { recovers(t, preset, doc, script) })
 		}
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"apiproxy.internal/dataplane/internal/admission"
+	"apiproxy.internal/dataplane/internal/clock/clocktest"
 	"apiproxy.internal/dataplane/internal/downstream"
 	"apiproxy.internal/dataplane/internal/downstream/fast"
 	"apiproxy.internal/dataplane/internal/lease"
@@ -27,7 +28,7 @@ func TestAdmittedWhenTheTokenCame(t *testing.T) {
 	answer.Seq = 1
 	l.Apply(1, answer)
 
-	synctest.Test(t, func(t *testing.T) {
+	clocktest.Virtual(t, func(t *testing.T) {
 		go func() {
 			synctest.Wait() // until the request waits
 			answer.Seq, answer.Granted = 2, quota.Sum{Capacity: quota.Token, Tokens: quota.Token}

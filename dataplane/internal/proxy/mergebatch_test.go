@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"apiproxy.internal/dataplane/internal/cache/tier/tiertest"
+	"apiproxy.internal/dataplane/internal/clock/clocktest"
 	"apiproxy.internal/shared/explain"
 )
 
@@ -133,7 +134,7 @@ func TestOthersAreServedWhenABatchFails(t *testing.T) {
 }
 
 func TestCallersOfMergedBatchesLeave(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	clocktest.Virtual(t, func(t *testing.T) {
 		q := newBatchBench(t, alchemyFree, time.Second)
 		leader := q.postCalls(reads(0, "[a b]"))
 		waiter := q.postCalls(reads(1, "[a b c]"))
@@ -209,7 +210,7 @@ func newBatchNodes(t *testing.T, latency time.Duration) (nodes []*queueBench) {
 }
 
 func TestNodesMergeBatches(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	clocktest.Virtual(t, func(t *testing.T) {
 		nodes := newBatchNodes(t, 1200*time.Millisecond)
 		callers := map[string]*caller{}
 		for i := range 8 {

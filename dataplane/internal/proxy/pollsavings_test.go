@@ -4,9 +4,9 @@ import (
 	"fmt"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
+	"apiproxy.internal/dataplane/internal/clock/clocktest"
 	"apiproxy.internal/shared/explain"
 )
 
@@ -31,7 +31,7 @@ func alchemyUnits(text string) int {
 
 // billsOf runs habits one after the other on a chain with blocks of 12 s, and returns what each has cost.
 func billsOf(t *testing.T, preset string, habits ...habit) (bills []int) {
-	synctest.Test(t, func(t *testing.T) {
+	clocktest.Virtual(t, func(t *testing.T) {
 		q := newQueueBench(t, strings.Replace(alchemyFree, "alchemy-free", preset, 1))
 		chain := new(chainBench)
 		q.script(func(request string, _ int) string {

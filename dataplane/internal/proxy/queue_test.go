@@ -10,6 +10,7 @@ import (
 
 	"apiproxy.internal/dataplane/internal/breaker"
 	"apiproxy.internal/dataplane/internal/cache/tier/tiertest"
+	"apiproxy.internal/dataplane/internal/clock/clocktest"
 	"apiproxy.internal/shared/explain"
 )
 
@@ -117,7 +118,7 @@ func TestMaxWaitField(t *testing.T) {
 }
 
 func TestCheapRequestsDoNotStarveAnExpensiveOne(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	clocktest.Virtual(t, func(t *testing.T) {
 		q := newQueueBench(t, planned(`windows: {second: {limit: 10, per: 1s}}, costs: [{path: "/big*", cost: 10}, {path: "*", cost: 1}]`, "max_wait: 5s"))
 		q.start("/api/big1")
 		expensive := q.start("/api/big2")
@@ -134,7 +135,7 @@ func TestCheapRequestsDoNotStarveAnExpensiveOne(t *testing.T) {
 
 // The provider's limit is asked first and would have room in a second.
 func TestNobodyWaitsForASpentMonth(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	clocktest.Virtual(t, func(t *testing.T) {
 		q := newQueueBench(t, planned("windows: {month: {limit: 1, per: month}, second: {limit: 1, per: 1s}}", "max_wait: 5s")+
 			"rate_limit: {per_provider: {api: {rate: 1, burst: 1}}}")
 		q.start("/api/1").want(t, 200, 0)
@@ -155,7 +156,7 @@ providers: {api: {UP, max_wait: 5s, show_account: true, auth: {type: header, hea
   a: {plan: slow, keys: [{value_env: KEY_A}]}, b: {plan: quick, keys: [{value_env: KEY_B}]}}}}`
 
 func TestAccountWithRoomComesBeforeWaiting(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	clocktest.Virtual(t, func(t *testing.T) {
 		q := newQueueBench(t, twoSlowAccounts)
 		q.start("/api/1").want(t, 200, 0, "Account: a")
 		q.start("/api/2").want(t, 200, 0, "Account: b")
@@ -225,7 +226,7 @@ func TestSlowDownIsWaitedFor(t *testing.T) {
 }
 
 func TestDegradedOnlyIfTheTurnIsTooLate(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	clocktest.Virtual(t, func(t *testing.T) {
 		q := newQueueBench(t, onePerSecond("max_wait: 5s, cache_ttl: 10s")+"proxy: {serve_stale_when_limited: true}")
 		q.start("/api/x")
 		time.Sleep(11 * time.Second) // virtual
@@ -287,7 +288,7 @@ func TestEqualRequestsTakeOnePlace(t *testing.T) {
 }
 
 func TestEqualRequestsWaitAtSeveralNodes(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	clocktest.Virtual(t, func(t *testing.T) {
 		doc, store := onePerSecond("max_wait: 5s, timeout: {total: 200ms}"), new(tiertest.Memory)
 		a, b := newQueueBench(t, doc), newQueueBench(t, doc)
 		a.share(t, store)
@@ -364,7 +365,7 @@ server: {max_in_flight: 8}`
 }
 
 func TestStoppingEndsWaits(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	clocktest.Virtual(t, func(t *testing.T) {
 		q := newQueueBench(t, onePerSecond("max_wait: 5s"))
 		q.start("/api/first")
 		all := []*caller{q.start("/api/x"), q.start("/api/x"), q.start("/api/y")}
@@ -379,7 +380,7 @@ func TestStoppingEndsWaits(t *testing.T) {
 }
 
 func TestRefreshDoesNotWait(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	clocktest.Virtual(t, func(t *testing.T) {
 		q := newQueueBench(t, onePerSecond("max_wait: 5s"))
 		q.script(func(string, int) string {
 			return reply("200 OK", "{}", "Cache-Control: max-age=1, stale-while-revalidate=60")
@@ -395,7 +396,7 @@ func TestRefreshDoesNotWait(t *testing.T) {
 }
 
 func TestWaitingIsReported(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	clocktest.Virtual(t, func(t *testing.T) {
 		q := newQueueBench(t, planned(slowWindow, "max_wait: 5s"))
 		q.start("/api/first")
 		c := q.start("/api/x")

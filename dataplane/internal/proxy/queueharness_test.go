@@ -13,6 +13,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"apiproxy.internal/dataplane/internal/clock/clocktest"
 	"apiproxy.internal/dataplane/internal/downstream"
 	"apiproxy.internal/shared/config"
 	"apiproxy.internal/shared/explain"
@@ -38,7 +39,7 @@ type arrival struct {
 }
 
 func inBubble(t *testing.T, name string, test func(*testing.T)) {
-	t.Run(name, func(t *testing.T) { synctest.Test(t, test) })
+	t.Run(name, func(t *testing.T) { clocktest.Virtual(t, test) })
 }
 
 // newQueueBench takes a document in which UP stands for upstream and key. Only the limits that it

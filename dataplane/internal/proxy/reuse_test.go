@@ -8,9 +8,9 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 
+	"apiproxy.internal/dataplane/internal/clock/clocktest"
 	"apiproxy.internal/dataplane/internal/downstream/fast"
 	"apiproxy.internal/shared/config"
 )
@@ -70,7 +70,7 @@ func TestRestedConnections(t *testing.T) {
 		{"POST", call("1", `eth_sendRawTransaction ["0x1"]`), 10 * time.Second, 1},
 		{"PATCH", "new", time.Minute, 2},
 	} {
-		synctest.Test(t, func(t *testing.T) {
+		clocktest.Virtual(t, func(t *testing.T) {
 			var connections atomic.Int64
 			b := newProxyOn(t, newMemoryNetwork(), func(c net.Conn) {
 				connections.Add(1)

@@ -2,15 +2,15 @@ package proxy
 
 import (
 	"testing"
-	"testing/synctest"
 	"time"
 
+	"apiproxy.internal/dataplane/internal/clock/clocktest"
 	"apiproxy.internal/dataplane/internal/downstream"
 )
 
 func TestWhatEndsAWait(t *testing.T) {
 	for cause, goesOn := range map[string]bool{"ready": true, "deadline": true, "disconnect": false, "shutdown": false} {
-		synctest.Test(t, func(t *testing.T) {
+		clocktest.Virtual(t, func(t *testing.T) {
 			ready, cutOff, begin := make(chan struct{}), make(chan struct{}), time.Now()
 			p, x := &Proxy{Options: Options{CutOff: cutOff}}, new(exchange)
 			x.begin(new(downstream.Memory), nil, 0)

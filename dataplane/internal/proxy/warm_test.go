@@ -8,9 +8,9 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 
+	"apiproxy.internal/dataplane/internal/clock/clocktest"
 	"apiproxy.internal/dataplane/internal/downstream/fast"
 )
 
@@ -78,7 +78,7 @@ func TestWritesUseProvenConnections(t *testing.T) {
 	for story, steps := range stories {
 		for loss, lose := range losses {
 			t.Run(story+"/"+loss, func(t *testing.T) {
-				synctest.Test(t, func(t *testing.T) {
+				clocktest.Virtual(t, func(t *testing.T) {
 					u := &idleUpstream{lose: lose}
 					b := newProxyOn(t, newMemoryNetwork(), u.serve, nil)
 					for i, s := range append([]step{{99, 0, read, cold}}, steps...) {
@@ -110,7 +110,7 @@ func TestMostWritesAreWarmInTheSecondPeriod(t *testing.T) {
 	gaps := []int{12, 30, 18, 24, 21}
 	var writes, cold int64
 	for lane := range 10 {
-		synctest.Test(t, func(t *testing.T) {
+		clocktest.Virtual(t, func(t *testing.T) {
 			u := &idleUpstream{}
 			u.timeout.Store(int64(time.Hour))
 			b := newProxyOn(t, newMemoryNetwork(), u.serve, nil)

@@ -6,9 +6,9 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"testing/synctest"
 	"time"
 
+	"apiproxy.internal/dataplane/internal/clock/clocktest"
 	"apiproxy.internal/dataplane/internal/protocol/jsonrpc"
 	"apiproxy.internal/shared/explain"
 )
@@ -26,7 +26,7 @@ const watchTime = 3 * time.Minute
 
 // bill is what they pay at Alchemy's prices.
 func (w watchers) bill(t *testing.T, preset string) (units int) {
-	synctest.Test(t, func(t *testing.T) {
+	clocktest.Virtual(t, func(t *testing.T) {
 		q := newQueueBench(t, strings.Replace(alchemyFree, "alchemy-free", preset, 1))
 		chain := new(chainBench)
 		q.script(func(request string, _ int) string {

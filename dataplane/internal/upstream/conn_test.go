@@ -6,9 +6,9 @@ import (
 	"net"
 	"sync"
 	"testing"
-	"testing/synctest"
 	"time"
 
+	"apiproxy.internal/dataplane/internal/clock/clocktest"
 	"apiproxy.internal/dataplane/internal/outcome"
 )
 
@@ -42,7 +42,7 @@ func metered(t *testing.T, timeouts Timeouts, limit time.Time, upstream func(net
 
 // A stream of 10,000 small reads, 1 ms apart, sets a deadline every d/8 only.
 func TestBusyConnectionRarelySetsDeadlines(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	clocktest.Virtual(t, func(t *testing.T) {
 		const reads = 10_000
 		c, counted := metered(t, Timeouts{Connect: 1, Send: 1, Read: 800 * time.Millisecond}, time.Time{}, func(peer net.Conn) {
 			for range reads {
@@ -73,7 +73,7 @@ func TestSilence(t *testing.T) {
 			d*9/8 + 1: false,
 			2 * d:     false,
 		} {
-			synctest.Test(t, func(t *testing.T) {
+			clocktest.Virtual(t, func(t *testing.T) {
 				c, _ := metered(t, Timeouts{Connect: 1, Send: 1, Read: d}, time.Time{}, func(peer net.Conn) {
 					_, _ = peer.Write([]byte{'a'}) // arms the deadline
 					time.Sleep(before)             // virtual
@@ -104,7 +104,7 @@ func TestSilence(t *testing.T) {
 
 // The total limit ends the exchange, however busy, and costs one deadline.
 func TestLimitEndsABusyExchange(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	clocktest.Virtual(t, func(t *testing.T) {
 		begin := time.Now()
 		c, counted := metered(t, Timeouts{Connect: 1, Send: 1, Read: time.Second}, begin.Add(500*time.Millisecond), func(peer net.Conn) {
 			for {
@@ -181,7 +181,7 @@ func TestSendTimeout(t *testing.T) {
 		"stalled": {pause: 1, pieces: 3, timeout: true},
 		"silent":  {pieces: 0, timeout: true},
 	} {
-		synctest.Test(t, func(t *testing.T) {
+		clocktest.Virtual(t, func(t *testing.T) {
 			c, _ := metered(t, Timeouts{Connect: 1, Send: d, Read: d}, time.Time{}, func(peer net.Conn) {
 				buf := make([]byte, maxPiece)
 				for range row.pieces {

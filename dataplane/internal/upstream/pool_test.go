@@ -6,15 +6,15 @@ import (
 	"net"
 	"sync"
 	"testing"
-	"testing/synctest"
 	"time"
 
+	"apiproxy.internal/dataplane/internal/clock/clocktest"
 	"apiproxy.internal/dataplane/internal/outcome"
 )
 
 // inBubble runs f on a pool of in-memory connections, in virtual time.
 func inBubble(t *testing.T, f func(t *testing.T, p *Pool, net *memoryUpstream)) {
-	synctest.Test(t, func(t *testing.T) {
+	clocktest.Virtual(t, func(t *testing.T) {
 		net := newMemoryUpstream(t)
 		p := newPool(plain, net.dial)
 		defer p.Close()
@@ -247,7 +247,7 @@ func TestConnectTimeout(t *testing.T) {
 		"connect is":            {connect: time.Second, total: 5 * time.Second, want: time.Second},
 		"total is over already": {connect: time.Second, total: -1, want: 0},
 	} {
-		synctest.Test(t, func(t *testing.T) {
+		clocktest.Virtual(t, func(t *testing.T) {
 			hang := func(ctx context.Context, _, _ string) (net.Conn, error) {
 				<-ctx.Done()
 				return nil, ctx.Err()

@@ -13,9 +13,9 @@ import (
 	"math/big"
 	"net"
 	"testing"
-	"testing/synctest"
 	"time"
 
+	"apiproxy.internal/dataplane/internal/clock/clocktest"
 	"apiproxy.internal/dataplane/internal/outcome"
 )
 
@@ -258,7 +258,7 @@ func TestEndOfTLS(t *testing.T) {
 // Rare requests cost no handshakes: at one a minute there is a new connection only when
 // the old one has reached its age, and that resumes the session.
 func TestHandshakesAreRare(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	clocktest.Virtual(t, func(t *testing.T) {
 		ca := newAuthority(t)
 		config := &tls.Config{Certificates: []tls.Certificate{ca.issue(t, &x509.Certificate{DNSNames: []string{"api.test"}}, newKey(t))}}
 		var full, resumed int

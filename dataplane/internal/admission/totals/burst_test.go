@@ -2,9 +2,9 @@ package totals
 
 import (
 	"testing"
-	"testing/synctest"
 	"time"
 
+	"apiproxy.internal/dataplane/internal/clock/clocktest"
 	"apiproxy.internal/shared/config"
 )
 
@@ -20,7 +20,7 @@ func (d *disk) atRisk(spent int64) (units int64) {
 // stays within 0.2 % of the limit, and is the stock alone soon after the last burst.
 func TestBurstsShareTheirReserve(t *testing.T) {
 	const limit, bursts, requests = 1_000_000, 20, 60
-	synctest.Test(t, func(t *testing.T) {
+	clocktest.Virtual(t, func(t *testing.T) {
 		d := newDisk()
 		spend := d.processWithLimit(t, "a", limit)
 		var spent int64

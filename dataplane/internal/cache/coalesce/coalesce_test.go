@@ -4,8 +4,9 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
+
+	"apiproxy.internal/dataplane/internal/clock/clocktest"
 )
 
 var question = []byte("question")
@@ -37,7 +38,7 @@ func crowd(g *Group[int], n int, patience time.Duration, lead func(*Ticket[int])
 }
 
 func TestOneQuestionForAll(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	clocktest.Virtual(t, func(t *testing.T) {
 		var g Group[int]
 		asked := 0
 		o := crowd(&g, 500, time.Second, func(f *Ticket[int]) {
@@ -54,7 +55,7 @@ func TestOneQuestionForAll(t *testing.T) {
 // A failed leader is followed by one more; then everybody hears of the failure,
 // all at the same moment.
 func TestAtMostOneMoreTry(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	clocktest.Virtual(t, func(t *testing.T) {
 		var g Group[int]
 		asked, start := 0, time.Now()
 		o := crowd(&g, 500, time.Second, func(f *Ticket[int]) {
@@ -73,7 +74,7 @@ func TestAtMostOneMoreTry(t *testing.T) {
 
 // Where the provider asks for a long wait the first failure is the last one.
 func TestFailureForAll(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	clocktest.Virtual(t, func(t *testing.T) {
 		var g Group[int]
 		asked := 0
 		o := crowd(&g, 50, time.Second, func(f *Ticket[int]) {
@@ -88,7 +89,7 @@ func TestFailureForAll(t *testing.T) {
 }
 
 func TestSecondTrySucceeds(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	clocktest.Virtual(t, func(t *testing.T) {
 		var g Group[int]
 		asked := 0
 		o := crowd(&g, 50, time.Second, func(f *Ticket[int]) {
@@ -107,7 +108,7 @@ func TestSecondTrySucceeds(t *testing.T) {
 
 // A leader that tries again itself uses up the one more try.
 func TestRetriesOfALeaderCount(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	clocktest.Virtual(t, func(t *testing.T) {
 		var g Group[int]
 		asked := 0
 		o := crowd(&g, 50, time.Hour, func(f *Ticket[int]) {
@@ -136,7 +137,7 @@ func TestRetriesOfALeaderCount(t *testing.T) {
 
 // A stream cannot be shared: all go on alone as soon as that is known.
 func TestStreamsLeave(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	clocktest.Virtual(t, func(t *testing.T) {
 		var g Group[int]
 		start := time.Now()
 		o := crowd(&g, 50, time.Hour, func(f *Ticket[int]) {
@@ -151,7 +152,7 @@ func TestStreamsLeave(t *testing.T) {
 
 // Waiters keep their own deadlines.
 func TestWaitersGiveUp(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	clocktest.Virtual(t, func(t *testing.T) {
 		var g Group[int]
 		o := crowd(&g, 50, 100*time.Millisecond, func(f *Ticket[int]) {
 			time.Sleep(time.Second) // virtual
@@ -166,7 +167,7 @@ func TestWaitersGiveUp(t *testing.T) {
 // An answer that turns out not to be good for the others is nobody's but the
 // leader's.
 func TestAnswerForOne(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	clocktest.Virtual(t, func(t *testing.T) {
 		var g Group[int]
 		o := crowd(&g, 50, time.Hour, func(f *Ticket[int]) {
 			time.Sleep(time.Millisecond) // virtual
@@ -181,7 +182,7 @@ func TestAnswerForOne(t *testing.T) {
 // A leader that leaves or panics leaves nobody behind, and does not count as a
 // failure of the provider.
 func TestAbandonedFlights(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	clocktest.Virtual(t, func(t *testing.T) {
 		var g Group[int]
 		asked := 0
 		o := crowd(&g, 50, time.Second, func(f *Ticket[int]) {
@@ -262,7 +263,7 @@ func TestTheLeadPassesWhoIsGone(t *testing.T) {
 // Should a leader be lost, nobody joins his flight any more after the first one
 // waited in vain; who waits for it already is still told what comes of it.
 func TestLostLeader(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	clocktest.Virtual(t, func(t *testing.T) {
 		var g Group[int]
 		var lost Ticket[int]
 		g.Lead(&lost, question)

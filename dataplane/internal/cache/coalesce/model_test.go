@@ -3,10 +3,11 @@ package coalesce
 import (
 	"sync"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"pgregory.net/rapid"
+
+	"apiproxy.internal/dataplane/internal/clock/clocktest"
 )
 
 // visit is one request of the model.
@@ -43,7 +44,7 @@ func drawVisits(t *rapid.T) []visit {
 func TestFlightsAgainstModel(t *testing.T) {
 	rapid.Check(t, func(rt *rapid.T) {
 		visits := drawVisits(rt)
-		synctest.Test(t, func(t *testing.T) {
+		clocktest.Virtual(t, func(t *testing.T) {
 			m := model{rt: rt, leaders: map[*flight[int]]int{}}
 			var all sync.WaitGroup
 			for i := range visits {

@@ -11,6 +11,7 @@ import (
 
 	"apiproxy.internal/dataplane/internal/cache/tier"
 	"apiproxy.internal/dataplane/internal/cache/tier/tiertest"
+	"apiproxy.internal/dataplane/internal/clock/clocktest"
 )
 
 // hold leaves a response of class 1 in the backlog.
@@ -22,7 +23,7 @@ func (s *stage) hold(name, body string) {
 }
 
 func withBacklog(t *testing.T, run func(t *testing.T, s *stage)) {
-	synctest.Test(t, func(t *testing.T) {
+	clocktest.Virtual(t, func(t *testing.T) {
 		start, s := time.Now(), &stage{store: new(tiertest.Memory)}
 		s.Cache = New(s.store, Options{
 			Wait: time.Second, Write: time.Second, Backlog: true,

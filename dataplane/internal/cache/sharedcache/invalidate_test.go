@@ -8,11 +8,12 @@ import (
 
 	"apiproxy.internal/dataplane/internal/cache/tier"
 	"apiproxy.internal/dataplane/internal/cache/tier/tiertest"
+	"apiproxy.internal/dataplane/internal/clock/clocktest"
 )
 
 // A write waits for the other nodes, but only once for one that is gone.
 func TestAwaitChanges(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	clocktest.Virtual(t, func(t *testing.T) {
 		const wait = 20 * time.Millisecond
 		store := new(tiertest.Memory)
 		var dropped []string

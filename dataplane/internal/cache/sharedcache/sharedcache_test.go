@@ -9,6 +9,7 @@ import (
 
 	"apiproxy.internal/dataplane/internal/cache/tier"
 	"apiproxy.internal/dataplane/internal/cache/tier/tiertest"
+	"apiproxy.internal/dataplane/internal/clock/clocktest"
 )
 
 // stage is a Cache in virtual time.
@@ -20,7 +21,7 @@ type stage struct {
 
 func test(t *testing.T, run func(t *testing.T, s *stage)) {
 	t.Helper()
-	synctest.Test(t, func(t *testing.T) {
+	clocktest.Virtual(t, func(t *testing.T) {
 		start := time.Now()
 		s := &stage{store: new(tiertest.Memory)}
 		s.Cache = New(s.store, Options{

@@ -16,6 +16,8 @@ import (
 
 	"go.uber.org/goleak"
 	"pgregory.net/rapid"
+
+	"apiproxy.internal/dataplane/internal/clock/clocktest"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -299,7 +301,7 @@ func TestGapsNotGarbage(t *testing.T) {
 }
 
 func TestFlushTimer(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	clocktest.Virtual(t, func(t *testing.T) {
 		d := &disk{}
 		w := start("", d, Options{})
 		defer w.Close()
@@ -318,7 +320,7 @@ func TestFlushTimer(t *testing.T) {
 }
 
 func TestAFillingBufferDoesNotWaitForTheTimer(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	clocktest.Virtual(t, func(t *testing.T) {
 		d := &disk{}
 		w := start("", d, Options{MaxBuffered: 40, FlushEvery: time.Hour})
 		defer w.Close()
