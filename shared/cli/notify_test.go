@@ -12,8 +12,10 @@ func TestNotify(t *testing.T) {
 	t.Setenv("NOTIFY_SOCKET", filepath.Join(t.TempDir(), "missing"))
 	Notify(ServiceReady)
 
+	var conn *net.UnixConn
 	for _, name := range []string{filepath.Join(t.TempDir(), "notify"), "@api-proxy-notify-test"} {
-		conn, err := net.ListenUnixgram("unixgram", &net.UnixAddr{Name: name, Net: "unixgram"})
+		var err error
+		conn, err = net.ListenUnixgram("unixgram", &net.UnixAddr{Name: name, Net: "unixgram"})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -21,18 +23,19 @@ func TestNotify(t *testing.T) {
 		t.Setenv("NOTIFY_SOCKET", name)
 		Notify(ServiceReady)
 		expect(t, conn, "READY=1")
-
-		t.Setenv("WATCHDOG_USEC", "3000")
-		asked := make(chan struct{}, 1)
-		Watchdog(func() {
-			select {
-			case asked <- struct{}{}:
-			default:
-			}
-		})
-		expect(t, conn, "WATCHDOG=1")
-		<-asked
 	}
+
+	// The watchdog starts last, because it never stops and would write to any later socket.
+	t.Setenv("WATCHDOG_USEC", "3000")
+	asked := make(chan struct{}, 1)
+	Watchdog(func() {
+		select {
+		case asked <- struct{}{}:
+		default:
+		}
+	})
+	expect(t, conn, "WATCHDOG=1")
+	<-asked
 }
 
 func expect(t *testing.T, conn *net.UnixConn, want string) {
