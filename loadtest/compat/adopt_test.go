@@ -120,12 +120,17 @@ func (c *cluster) adopt(isUpgraded bool) {
 	c.awaitRevision()
 }
 
-// awaitRevision waits until the node runs the revision in force, and serves.
+// awaitRevision waits until the node runs the revision in force, and serves. It also waits for the
+// node's mode, which arrives with its schema level up to a second after its first report.
 func (c *cluster) awaitRevision() {
 	c.t.Helper()
 	c.Eventually("the node runs the revision in force", func() bool {
 		doc := c.status()
-		return len(doc.Nodes) == 1 && doc.Nodes[0].State == status.Live && doc.Nodes[0].Revision == doc.Config.Revision
+		if len(doc.Nodes) != 1 {
+			return false
+		}
+		node := doc.Nodes[0]
+		return node.State == status.Live && node.Mode == status.Leased && node.Revision == doc.Config.Revision
 	})
 	c.awaitStatus(c.nodes[0].URL()+"/wallets/v1/chains/", http.StatusOK)
 }
