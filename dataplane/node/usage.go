@@ -2,17 +2,26 @@ package node
 
 import (
 	"context"
+	"maps"
 	"time"
 
 	"apiproxy.internal/dataplane/internal/admission"
 	"apiproxy.internal/shared/config"
 )
 
+// probeDelivery is how long after a probe the loss of the leader may also be that of the probe's count.
+const probeDelivery = 5 * time.Second
+
+// usageProbe is the last probe of an account.
+type usageProbe struct {
+	began, ended time.Time
+	limit        config.Units // that the window had
+}
+
 // readUsage asks providers what accounts have used, as often as the configuration says. In a
 // cluster the leader names one node that does so.
 func (n *Node) readUsage(ctx context.Context) {
-	asked := make(map[string]time.Time) // by account
-	limits := make(map[string]config.Units)
+	probes := make(map[string]usageProbe) // by account
 	t := time.NewTicker(time.Second)
 	defer t.Stop()
 	for {
@@ -21,16 +30,19 @@ func (n *Node) readUsage(ctx context.Context) {
 			return
 		case now := <-t.C:
 			if n.cluster != nil && !n.cluster.member.AsksUsage(n.clock()) {
+				maps.DeleteFunc(probes, func(_ string, p usageProbe) bool { return now.Sub(p.ended) < probeDelivery })
 				continue
 			}
 			for _, u := range n.usages() {
-				if now.Sub(asked[u.Name]) < time.Duration(u.Every) && limits[u.Name] == u.Limit() {
+				last := probes[u.Name]
+				isDue := now.Sub(last.began) >= time.Duration(u.Every) || last.limit != u.Limit()
+				if !isDue || !u.IsReady(n.clock()) {
 					continue
 				}
-				asked[u.Name], limits[u.Name] = now, u.Limit()
 				if err := n.state.AskUsage(u); err != nil {
 					n.log.Warn("cannot read an account's usage from the provider", "account", u.Name, "error", err.Error())
 				}
+				probes[u.Name] = usageProbe{began: now, ended: time.Now(), limit: u.Limit()}
 			}
 		}
 	}

@@ -44,6 +44,9 @@ func NewUsage(a *Account, r *config.ResolvedAccount) *Usage {
 // Limit is that of the window which the provider is asked about.
 func (u *Usage) Limit() config.Units { return u.window.Limit }
 
+// IsReady reports whether the window could apply the result of a probe.
+func (u *Usage) IsReady(now int64) bool { return !u.window.Part.AwaitsPeriod(now) }
+
 // errNoKey is told where there is no key to ask with, errNotTold where the answer does not
 // have what was asked for.
 var (

@@ -23,6 +23,12 @@ func (w *Window) Listens(now int64) bool {
 	return w.period != nil && now >= w.period.listens.Load()
 }
 
+// AwaitsPeriod reports whether the leader has yet to name the current period. A count that is told
+// until then is dropped, because it belongs to no period.
+func (w *Window) AwaitsPeriod(now int64) bool {
+	return w.period != nil && now >= w.period.piece.Load().end.Load()
+}
+
 // Tell takes in what an answer tells that has come at now. Only periods can use it.
 func (w *Window) Tell(now int64, t Told) {
 	p := w.period
