@@ -98,3 +98,19 @@ func TestProbeIsRepeatedIfItsCountWasLost(t *testing.T) {
 		p.wantCounted(t, b.Cluster.Client, b.ControlURL(), 2)
 	})
 }
+
+func TestFirstProbeAfterARestartInTheNextMonthCounts(t *testing.T) {
+	e2e.VirtualAt(t, time.Date(2030, time.March, 31, 23, 0, 0, 0, time.UTC), func(t *testing.T) {
+		p := newProbedProvider(t)
+		c := e2e.Start(t, 1, p.withAccount(), realProviders)
+		p.wantCounted(t, c.Client, c.URL(0), 1)
+		if err := c.Nodes[0].Stop(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+		time.Sleep(2 * time.Hour)
+		if err := c.RestartNode(0); err != nil {
+			t.Fatal(err)
+		}
+		p.wantCounted(t, c.Client, c.URL(0), 2)
+	})
+}
