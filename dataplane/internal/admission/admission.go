@@ -301,11 +301,11 @@ func (t *Ticket) take(now int64, h *hold, q *Quota, w *Window, cost config.Units
 		h.ask = t.ask(part, cost, d, true)
 	case *h == hold{}:
 		h.charge, d = part.Take(now, int64(cost))
-		if q.Part.IsLocalBucket() && t.overtaken(now, d) {
-			h.charge, d = part.Take(t.At, int64(cost))
-		}
 		if !d.OK {
 			h.ask = t.ask(part, cost, d, false)
+		}
+		if h.ask == nil && t.overtaken(now, d) { // This comes last, because ask may wait for a lock.
+			h.charge, d = part.Take(t.At, int64(cost))
 		}
 	case h.ask == nil:
 		return Granted // This quota was charged before the request waited for another.

@@ -1,6 +1,7 @@
 package admission
 
 import (
+	"net/netip"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -41,6 +42,31 @@ func thinProvider(t *testing.T) (p *Provider, lend []func()) {
 	}
 	bucket := limit.NewBucket(1, limit.Params{Num: 1, Den: 1, Burst: 5})
 	return &Provider{Accounts: []*Account{a}, Limit: &Limit{Bucket: bucket, Quota: Quota{Part: lease.NewBucketWindow(bucket, nil)}}}, lend
+}
+
+// A request may lose its processor, or wait for a lock, just after it has read the clock again.
+func TestRequestIsOvertakenTwice(t *testing.T) {
+	const earlier, later = quota.Second / 10, quota.Second / 5
+	l := lease.New(1, nil)
+	grant := quota.Answer{Term: 1, Nonce: 1, Lease: quota.Second}
+	l.Apply(1, grant)
+	grant.Seq = 1
+	grant.Granted = quota.Sum{Rate: 1000 * quota.PerSecond, Capacity: 3 * quota.Token}
+	l.Apply(1, grant)
+	limits := &Fairness{Global: &Limit{Quota: Quota{Part: lease.NewBucketWindow(l.Bucket(), l)}}}
+	l.Bucket().Take(later)
+	for i, want := range []Verdict{Granted, Granted, Refused} {
+		next := int64(earlier)
+		clock := func() int64 {
+			now := next
+			next = later
+			return now
+		}
+		ticket := Ticket{Options: Options{Clock: clock}}
+		if got := ticket.Admit(earlier, limits, netip.Addr{}); got != want {
+			t.Errorf("request %d: verdict %d, want %d", i+1, got, want)
+		}
+	}
 }
 
 // However often Reserve is repeated, it charges everything once, or nothing.
