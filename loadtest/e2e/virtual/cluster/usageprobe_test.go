@@ -44,7 +44,7 @@ providers: {api: {upstream: %q, auth: {type: none}, plan: p,
 // wantCounted fails unless the status shows the provider's count long before the next regular probe.
 func (p *probedProvider) wantCounted(t *testing.T, c *e2e.Client, base string, probes int64) {
 	t.Helper()
-	time.Sleep(15 * time.Second)
+	time.Sleep(15 * time.Second) // virtual
 	if month := shownWindow(c, base, "api", "month"); month.Foreign != 40000 {
 		t.Errorf("others have used 40000, and the status shows %v", month.Foreign)
 	}
@@ -65,7 +65,7 @@ func TestFirstProbeOfANewAccountCounts(t *testing.T) {
 			p := newProbedProvider(t)
 			b := start(t, 1, p.withoutAccount(), realProviders)
 			b.Link(0).Delay(100 * time.Millisecond)
-			time.Sleep(offset)
+			time.Sleep(offset) // virtual
 			b.API("PUT", "/api/v1/config?wait=30s", p.withAccount(), "Content-Type", "application/yaml", "If-Match", "*")
 			p.wantCounted(t, b.Cluster.Client, b.ControlURL(), 1)
 		})
@@ -86,13 +86,13 @@ func TestProbeIsRepeatedIfItsCountWasLost(t *testing.T) {
 		b := start(t, 1, p.withoutAccount(), realProviders)
 		p.afterProbe.Store(new(b.Link(0).Cut))
 		b.API("PUT", "/api/v1/config", p.withAccount(), "Content-Type", "application/yaml", "If-Match", "*")
-		time.Sleep(10 * time.Second)
+		time.Sleep(10 * time.Second) // virtual
 		b.Heal()
 		b.Converged(1)
 		p.wantCounted(t, b.Cluster.Client, b.ControlURL(), 2)
 
-		b.Cut() // The count has arrived, so this outage needs no probe.
-		time.Sleep(10 * time.Second)
+		b.Cut()                      // The count has arrived, so this outage needs no probe.
+		time.Sleep(10 * time.Second) // virtual
 		b.Heal()
 		b.Converged(1)
 		p.wantCounted(t, b.Cluster.Client, b.ControlURL(), 2)
@@ -107,7 +107,7 @@ func TestFirstProbeAfterARestartInTheNextMonthCounts(t *testing.T) {
 		if err := c.Nodes[0].Stop(t.Context()); err != nil {
 			t.Fatal(err)
 		}
-		time.Sleep(2 * time.Hour)
+		time.Sleep(2 * time.Hour) // virtual
 		if err := c.RestartNode(0); err != nil {
 			t.Fatal(err)
 		}
