@@ -9,13 +9,14 @@ import (
 	"apiproxy.internal/shared/config"
 )
 
-// probeDelivery is how long after a probe the loss of the leader may also be that of the probe's count.
+// probeDelivery is how long a probe's count may take to reach the leader. If the node loses the leader
+// within that time, the count may be lost too, so the probe is repeated.
 const probeDelivery = 5 * time.Second
 
 // usageProbe is the last probe of an account.
 type usageProbe struct {
 	began, ended time.Time
-	limit        config.Units // that the window had
+	limit        config.Units // It is the window's limit at that time.
 }
 
 // readUsage asks providers what accounts have used, as often as the configuration says. In a
