@@ -168,18 +168,3 @@ func accountLabel(doc *config.Document, name string) (provider, label string) {
 	}
 	return "", ""
 }
-
-// repairRenamed takes in the totals that a node knows only under names of which the store has no record.
-func (l *Leader) repairRenamed(now time.Time, r *wire.Report) {
-	for name, report := range r.Periods {
-		successor := l.periods.book.Ledger(report.Successor)
-		if successor == nil || l.periods.book.Ledger(name) != nil {
-			continue
-		}
-		// Nodes are told an account's total under all its names. An idle budget's may be outdated.
-		known := r.Periods[report.Successor]
-		if config.IsBudget(name) || known.Total == 0 && known.Foreign == 0 {
-			successor.Repair(l.wall(now), report)
-		}
-	}
-}

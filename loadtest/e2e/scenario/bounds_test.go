@@ -71,14 +71,9 @@ func (r *run) lostWithStore(w window) (sum float64) {
 		missesNode := slices.ContainsFunc(r.faults, func(f fault) bool {
 			return f.silencesNode() && f.at < heard && f.end() > loss.at-2*time.Second
 		})
-		// Nodes report nothing under a name that the restored configuration lacks.
-		dropsName := loss.kind == restoreBackup && slices.ContainsFunc(r.faults, func(f fault) bool {
-			return slices.Contains(renames, f.kind) && f.at <= loss.at && r.started.Add(f.at).After(r.backup.since)
-		})
 		sum += r.sum(w, func(x *exchange) bool {
-			onStandby := x.overlaps(r.started.Add(loss.at+time.Second), r.started.Add(loss.end()+2*time.Second))
 			inBackup := loss.kind == restoreBackup && x.ended.Before(r.backup.since.Add(-r.longestOutage()))
-			unknown := missesNode && !inBackup && x.sent.Before(r.started.Add(heard)) || dropsName && onStandby
+			unknown := missesNode && !inBackup && x.sent.Before(r.started.Add(heard))
 			return unknown && !x.arrived.IsZero()
 		})
 	}

@@ -1,0 +1,71 @@
+package leader
+
+import (
+	"slices"
+	"time"
+
+	"apiproxy.internal/shared/config"
+	"apiproxy.internal/shared/period"
+	"apiproxy.internal/shared/quota"
+	"apiproxy.internal/shared/wire"
+)
+
+// recoverFormerNames recreates the ledgers of renamed windows that a lost or restored store lacks,
+// if a node reports use under such a name that would not be counted otherwise.
+func (l *Leader) recoverFormerNames(now time.Time, r *wire.Report) {
+	book := l.periods.book
+	var owners []quota.Owner
+	var recovered []string
+	for name, report := range r.Periods {
+		successor := book.Ledger(report.Successor)
+		if successor == nil || book.Ledger(name) != nil || !hasUncountedUse(r, name) {
+			continue
+		}
+		current := successor.Status(l.wall(now))
+		if report.Number != current.Number {
+			continue
+		}
+		if owners == nil {
+			owners = period.Owners(l.doc)
+		}
+		i := slices.IndexFunc(owners, func(o quota.Owner) bool { return o.Window == report.Successor })
+		if i < 0 {
+			continue
+		}
+		book.Restore(name, quota.PeriodRecord{End: current.End, Ownership: &quota.Ownership{Owner: owners[i]}}, 0)
+		recovered = append(recovered, name)
+	}
+	if len(recovered) == 0 {
+		return
+	}
+	book.Configure(l.wall(now), l.doc)
+	for _, name := range recovered {
+		book.Ledger(name).Repair(l.wall(now), r.Periods[name])
+		book.Ledger(name).Tick(l.wall(now)) // Other names count its total only once it knows the period's end.
+	}
+	l.repairFromLastReports(now, recovered)
+	l.periods.listActive()
+}
+
+// hasUncountedUse reports whether a node may know of use under a former name that its total under
+// the present name lacks.
+func hasUncountedUse(r *wire.Report, former string) bool {
+	report := r.Periods[former]
+	if report.Owed > 0 || report.Standby != nil && report.Standby.Drawn > report.Standby.Counted {
+		return true
+	}
+	// Nodes are told an account's total under all its names. An idle budget's may be outdated.
+	present := r.Periods[report.Successor]
+	return config.IsBudget(former) || present.Total == 0 && present.Foreign == 0
+}
+
+// repairFromLastReports gives new ledgers the totals that live nodes know from before the store was lost.
+func (l *Leader) repairFromLastReports(now time.Time, names []string) {
+	for _, name := range names {
+		for _, id := range l.live() {
+			if n := l.nodes[id]; n != nil {
+				l.periods.book.Ledger(name).Repair(l.wall(now), n.last.Periods[name])
+			}
+		}
+	}
+}
