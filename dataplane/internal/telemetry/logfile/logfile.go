@@ -20,7 +20,7 @@ type Options struct {
 	// node that writes 4 MB/s survives a stall of one second with the default,
 	// 4 MiB.
 	MaxBuffered int
-	// FlushEvery is the longest time that a line waits, 100 ms by default. More
+	// FlushEvery is the longest time that a line waits, 250 ms by default. More
 	// makes larger and fewer writes; a crash loses what waits. Lines are also
 	// written when a quarter of MaxBuffered waits.
 	FlushEvery time.Duration
@@ -92,7 +92,7 @@ func start(path string, file io.WriteCloser, o Options) *Writer {
 		o.MaxBuffered = 4 << 20
 	}
 	if o.FlushEvery <= 0 {
-		o.FlushEvery = 100 * time.Millisecond
+		o.FlushEvery = 250 * time.Millisecond
 	}
 	w := &Writer{
 		path:        path,

@@ -306,7 +306,7 @@ func TestFlushTimer(t *testing.T) {
 		w := start("", d, Options{})
 		defer w.Close()
 		w.Write([]byte("line"))
-		<-time.After(99 * time.Millisecond)
+		<-time.After(249 * time.Millisecond)
 		synctest.Wait()
 		if got := d.String(); got != "" {
 			t.Errorf("written %q before the timer", got)
