@@ -19,6 +19,9 @@ type stream struct {
 	broken error     // the upstream's failure
 	handed int64     // bytes of the last Read
 	since  time.Time // the last Read, see clientTurn
+
+	// gathers is true for a body of known length, of which the session holds back small pieces anyway.
+	gathers bool
 }
 
 func (p *Proxy) startStream(x *exchange) {
@@ -29,7 +32,7 @@ func (p *Proxy) startStream(x *exchange) {
 	if x.joined == nil && x.stream.Head.Body == http1.Fixed && !http1.IsEventStream(x.stream.Head.Fields) {
 		size = x.stream.Head.Length
 	}
-	x.session.Stream(&x.reply, size, &stream{p: p, x: x, since: x.clientTurn()})
+	x.session.Stream(&x.reply, size, &stream{p: p, x: x, since: x.clientTurn(), gathers: size != downstream.Chunked})
 	x.streaming = true
 }
 
@@ -41,9 +44,12 @@ func (s *stream) Read(b []byte) (n int, err error) {
 	defer s.guard(x, &err)
 	x.clientDone(s.since)
 	x.bytesOut += s.handed
-	if x.joined != nil {
+	switch {
+	case x.joined != nil:
 		n, err = x.joined.Read(b)
-	} else {
+	case s.gathers:
+		n, err = x.stream.Gather(b)
+	default:
 		n, err = x.stream.Read(b)
 	}
 	x.turn.Collect(b[:n])

@@ -2,8 +2,10 @@ package upstream
 
 import (
 	"bytes"
+	"encoding/binary"
 	"errors"
 	"io"
+	"math"
 	"slices"
 	"sync"
 
@@ -36,13 +38,12 @@ func (s *Stream) PlainHead() http1.Response {
 
 var ofCodedBytes = []string{"content-encoding", "content-length", "etag", "content-md5", "digest", "content-digest", "repr-digest"}
 
-// sample is how much is inflated to see whether the rest is worth it. The decoder reads ahead, so
-// a smaller one underestimates the size by half.
-const sample = 64 << 10
+// largeBody is the plain size from which a body gets a buffer of its own, in bytes.
+const largeBody = 64 << 10
 
 type inflater struct {
 	gzip.Reader
-	sample [sample]byte
+	first [largeBody]byte
 }
 
 var (
@@ -69,26 +70,25 @@ func (s *Stream) Inflate(head http1.Response, buf []byte, most int, mayPass bool
 			return err
 		}
 	}
-	if mayPass && !s.Whole {
+	stated := 0
+	if s.Whole {
+		stated = statedSize(s.Held)
+	}
+	if stated >= largeBody {
+		ratio.observe(stated / len(s.Held))
+	}
+	if mayPass && (!s.Whole || stated > most) {
 		return nil
 	}
-	packed := bytes.NewReader(s.Held)
-	from := io.Reader(packed)
+	from := io.Reader(bytes.NewReader(s.Held))
 	if !s.Whole {
-		from = io.MultiReader(packed, &s.Body)
+		from = io.MultiReader(from, &s.Body)
 	}
 	z, _ := inflaters.Get().(*inflater)
 	if err := z.Reset(from); err != nil {
 		return unexpected(err)
 	}
-	plain, whole, err := z.inflate(buf, most, claim, func() (expected int, ok bool) {
-		if s.Whole {
-			used := max(len(s.Held)-packed.Len(), 1)
-			expected = sample * len(s.Held) / used
-			ratio.observe(sample / used)
-		}
-		return expected, !mayPass || expected/2 <= most
-	})
+	plain, whole, err := z.inflate(buf, most, stated, claim)
 	if whole || mayPass || err != nil {
 		inflaters.Put(z)
 	}
@@ -97,7 +97,7 @@ func (s *Stream) Inflate(head http1.Response, buf []byte, most int, mayPass bool
 		return unexpected(err)
 	case whole:
 		head.Body, head.Length = http1.Fixed, int64(len(plain))
-		if s.Whole && len(plain) >= sample {
+		if s.Whole && len(plain) >= largeBody {
 			s.both = inflation{packed: s.Held, plain: plain, mayPass: mayPass}
 		}
 	case mayPass:
@@ -107,6 +107,20 @@ func (s *Stream) Inflate(head http1.Response, buf []byte, most int, mayPass bool
 	}
 	s.Head, s.Held, s.Whole = head, plain, whole
 	return nil
+}
+
+// statedSize is the plain size that a gzip body states at its end (RFC 1952 §2.3.1). A body of several
+// members is larger. It is 0 if the body cannot be that large, as when it was cut short.
+func statedSize(packed []byte) int {
+	const fieldSize, deflateMaxRatio = 4, 1032
+	if len(packed) < fieldSize {
+		return 0
+	}
+	size := int64(binary.LittleEndian.Uint32(packed[len(packed)-fieldSize:]))
+	if size > min(int64(len(packed))*deflateMaxRatio, math.MaxInt32) {
+		return 0
+	}
+	return int(size)
 }
 
 // Original returns the gzip bytes of a large body that Inflate has decompressed and that nothing
@@ -145,20 +159,16 @@ func roomFor(size int) []byte {
 	return make([]byte, 0, size)
 }
 
-// inflate reads up to most bytes, unless a sample shows that there are far more.
-func (z *inflater) inflate(buf []byte, most int, claim *limit.Claim, project func() (expected int, ok bool)) (plain []byte, whole bool, err error) {
-	if most < sample {
+// inflate reads up to most bytes. expected is how many there probably are, or 0.
+func (z *inflater) inflate(buf []byte, most, expected int, claim *limit.Claim) (plain []byte, whole bool, err error) {
+	if most < largeBody {
 		return buf, false, nil
 	}
-	first, err := http1.ReadUpTo(z, z.sample[:0], sample)
-	if err != nil || len(first) < sample {
+	first, err := http1.ReadUpTo(z, z.first[:0], largeBody)
+	if err != nil || len(first) < largeBody {
 		return append(buf, first...), true, err
 	}
-	expected, ok := project()
-	if !ok {
-		return nil, false, nil
-	}
-	plain = append(roomFor(sample+min(expected+expected/8, most)), first...)
+	plain = append(roomFor(largeBody+min(expected, most)), first...)
 	plain, err = http1.ReadUpTo(&claimedBody{z, claim}, plain, most+1)
 	if errors.Is(err, errPaused) {
 		return plain, false, nil

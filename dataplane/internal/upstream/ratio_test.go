@@ -16,7 +16,7 @@ func TestRatioBoundsWhatIsHeld(t *testing.T) {
 		"one repetitive body": {high[:1], most, most},
 		"many":                {high, most, most / 4},
 		"then a dense one":    {append(slices.Clone(high), 2), most, most},
-		"small ones are held": {high, sample, sample},
+		"small ones are held": {high, largeBody, largeBody},
 	} {
 		var r Ratio
 		for _, times := range row.seen {

@@ -117,6 +117,21 @@ func (s *Stream) Read(b []byte) (int, error) {
 	return n, nil
 }
 
+// gatherTime bounds how long Gather goes on, so that a slow body is still passed on as it arrives.
+const gatherTime = 10 * time.Millisecond
+
+// Gather is Read, but goes on to fill b while the body arrives fast. TLS yields one record at a time,
+// and passing on each by itself would cost a system call.
+func (s *Stream) Gather(b []byte) (n int, err error) {
+	begin := time.Now()
+	for err == nil && n < len(b) && (n == 0 || time.Since(begin) < gatherTime) {
+		var read int
+		read, err = s.Read(b[n:])
+		n += read
+	}
+	return n, err
+}
+
 // Close releases the connection, which serves again only if the response was read to its end.
 func (s *Stream) Close() {
 	if s.Conn != nil {

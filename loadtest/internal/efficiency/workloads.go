@@ -102,7 +102,7 @@ type cpuLoad struct {
 }
 
 // costRounds is how many rounds a median is taken of. Single rounds differ by up to a fifth.
-const costRounds = 7
+const costRounds = 15
 
 // costs is the median CPU time per call of each front. They take turns, so that other work
 // on the machine affects all alike. One more round comes first, as a warm-up.
