@@ -14,6 +14,7 @@ import (
 // if a node reports use under such a name that would not be counted otherwise.
 func (l *Leader) recoverFormerNames(now time.Time, r *wire.Report) {
 	book := l.periods.book
+	wall := l.wall(now) // It is read once, because Configure leaves out a record whose period has ended.
 	var owners []quota.Owner
 	var recovered []string
 	for name, report := range r.Periods {
@@ -21,7 +22,7 @@ func (l *Leader) recoverFormerNames(now time.Time, r *wire.Report) {
 		if successor == nil || book.Ledger(name) != nil || !hasUncountedUse(r, name) {
 			continue
 		}
-		current := successor.Status(l.wall(now))
+		current := successor.Status(wall)
 		if report.Number != current.Number {
 			continue
 		}
@@ -38,10 +39,10 @@ func (l *Leader) recoverFormerNames(now time.Time, r *wire.Report) {
 	if len(recovered) == 0 {
 		return
 	}
-	book.Configure(l.wall(now), l.doc)
+	book.Configure(wall, l.doc)
 	for _, name := range recovered {
-		book.Ledger(name).Repair(l.wall(now), r.Periods[name])
-		book.Ledger(name).Tick(l.wall(now)) // Other names count its total only once it knows the period's end.
+		book.Ledger(name).Repair(wall, r.Periods[name])
+		book.Ledger(name).Tick(wall) // Other names count its total only once it knows the period's end.
 	}
 	l.repairFromLastReports(now, recovered)
 	l.periods.listActive()

@@ -26,16 +26,19 @@ type Periods struct {
 	successors map[string]string
 }
 
-// Rename notes the new names that a configuration gives to windows, by former name.
-func (p *Periods) Rename(renamed map[string]string) {
+// Rename notes the new names that a configuration gives to windows, by former name. inForce has all
+// windows of that configuration.
+func (p *Periods) Rename(renamed map[string]string, inForce []config.Window) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	successors := maps.Clone(renamed)
 	for former, name := range p.successors {
-		name = cmp.Or(renamed[name], name)
-		if successors[former] == "" && name != former { // A window may get its former name back.
-			successors[former] = name
+		if successors[former] == "" {
+			successors[former] = cmp.Or(renamed[name], name)
 		}
+	}
+	for _, w := range inForce { // A former name may have returned, or may belong to another account now.
+		delete(successors, w.Name)
 	}
 	p.successors = successors
 }

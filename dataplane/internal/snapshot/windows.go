@@ -67,7 +67,7 @@ func (s *State) handOver(moves []period.Move, now int64) {
 		to.HandOver(nil)
 		s.cluster.Limits.Lease(now, m.From.Window).HandOver(to)
 	}
-	s.cluster.Periods.Rename(renamedPeriods)
+	s.cluster.Periods.Rename(renamedPeriods, s.doc.Windows())
 }
 
 // PastSlots is what the process before had taken of the sliding windows and buckets of a standalone node.
