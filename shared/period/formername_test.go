@@ -39,3 +39,18 @@ func TestAShareUnderANameThatItsNodeHasForgottenIsUnaccounted(t *testing.T) {
 		t.Errorf("%+v", got)
 	}
 }
+
+// No leader has told the node of that standby use, so its total under the former name cannot include it.
+func TestARepairedFormerNameAddsToUncountedStandbyUse(t *testing.T) {
+	const former, current = "window/p/a/month", "window/p/b/month"
+	s := newShelf()
+	s.Configure(s.now, layout(t, "p/a=X"))
+	number := s.Ledger(former).Status(s.now).Number
+	s.Configure(s.now, layout(t, "p/b=X"))
+	onStandby := quota.PeriodReport{Series: 2, Number: number, Standby: &quota.PromiseReport{Holder: "file", Drawn: 30 * unit}}
+	s.Ledger(current).Report(s.now, "one", 1, false, onStandby)
+	s.Ledger(former).Repair(s.now, quota.PeriodReport{Number: number, Total: 20 * unit})
+	if got := s.Ledger(current).Status(s.now).Used; got != 50*unit {
+		t.Errorf("%d thousandths are used, want 50 units", got)
+	}
+}
