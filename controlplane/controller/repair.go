@@ -61,7 +61,7 @@ func (c *Controller) raise(ctx context.Context, revision uint64) error {
 			return nil
 		}
 	}
-	c.log.Error("a node runs a revision that the store does not know; republishing the current configuration with a higher revision", "revision", revision)
+	c.log.Warn("a node runs a revision that the store does not know, as happens after a restore; republishing the current configuration with a higher revision", "revision", revision)
 	c.store.AtLeast(p.Revision + 1) // the node's may have the same number
 	_, _, err = c.store.Raise(ctx, raised)
 	return err

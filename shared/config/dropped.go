@@ -19,6 +19,9 @@ func (r *report) droppedByFile(written *node, doc *Document) {
 	for _, f := range fieldsOf(written.get("plans")) {
 		path := child("plans", f.key)
 		base := f.value.get("extends")
+		if base != nil && doc.Plans[f.key] != nil {
+			r.suggestInheritedWindows(path, f.value, doc.Plans[f.key])
+		}
 		switch {
 		case doc.Plans[f.key] == nil:
 		case base == nil && catalog().plans[f.key] != nil:

@@ -82,6 +82,28 @@ func (e planExpander) base(name string, chain []string) *node {
 	return nil
 }
 
+// suggestInheritedWindows corrects the advice for an incomplete window whose name is close to an
+// inherited one, because the entry most likely meant to change that window.
+func (r *report) suggestInheritedWindows(path string, entry *node, plan *Plan) {
+	own := entry.get("windows")
+	if own == nil || len(r.problems) >= maxSuggested {
+		return
+	}
+	inherited := slices.DeleteFunc(plan.WindowNames(), own.has)
+	for _, f := range own.fields {
+		similar := Nearest(f.key, inherited)
+		if similar == "" {
+			continue
+		}
+		at := child(child(path, "windows"), f.key)
+		for i, p := range r.problems {
+			if strings.HasPrefix(p.Path, at+".") && p.Message == "is missing" {
+				r.problems[i].Remedy = "did you mean the window " + child("", similar) + "? A new window needs both limit and per"
+			}
+		}
+	}
+}
+
 // patched is overlay in which null removes a field, as in a merge patch. A key with nothing after
 // it removes nothing, because that is what remains when its lines are commented out.
 func patched(base, own *node) *node {
