@@ -25,7 +25,7 @@ func TestCommandLine(t *testing.T) {
 			e2e.Unavailable(t, tool+" is not installed")
 		}
 	}
-	c := start(t, 3, "{}", func(o *cluster.Options) { o.Version = "0.6.0" })
+	c := start(t, 3, "{}", func(o *cluster.Options) { o.Version = "0.7.0" })
 	dir := t.TempDir()
 	bin, err := rig.CurrentBin("apiproxy.internal/controlplane/cmd/apiproxy")
 	if err != nil {

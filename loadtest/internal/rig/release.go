@@ -16,6 +16,7 @@ var Releases = []string{
 	"f43711ad",
 	"10831ba7",
 	"cf7b2108",
+	"f67d8f16",
 }
 
 // ErrNoHistory means that git cannot provide a commit.
