@@ -21,6 +21,9 @@ func problemLink(p *status.Problem) string {
 		name, _, _ := strings.Cut(p.Subjects[0], "/")
 		return link(p.About, name)
 	}
+	if len(p.Effects) == 0 {
+		return ""
+	}
 	a := &p.Effects[0]
 	switch {
 	case a.Cause == "unknown_caller" || strings.HasPrefix(p.Command, "apiproxy explain "):

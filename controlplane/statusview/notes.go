@@ -30,13 +30,30 @@ const maxNames = 6
 // notes are the document's problems in the language; none is good news.
 func (lang *language) notes(doc *status.Document) (found []note) {
 	for _, p := range doc.FindProblems() {
-		n := note{Level: p.Level, What: lang.say(p.Text), Who: lang.who(doc, &p), Link: problemLink(&p), Remedy: lang.say(p.Remedy), Command: p.Command}
-		for _, a := range p.Effects[:min(len(p.Effects), maxNames)] {
-			n.Effects = append(n.Effects, lang.effect(doc.GeneratedAt, &a))
-		}
+		found = append(found, lang.note(doc, &p))
+	}
+	return found
+}
+
+// advice is shown like the problems, but does not count for the headline.
+func (lang *language) advice(doc *status.Document) (found []note) {
+	for i := range doc.Advice {
+		n := lang.note(doc, &doc.Advice[i])
+		n.What = lang.say("Advice: %s", n.What)
 		found = append(found, n)
 	}
 	return found
+}
+
+func (lang *language) note(doc *status.Document, p *status.Problem) note {
+	n := note{Level: p.Level, What: lang.say(p.Text), Who: lang.who(doc, p), Link: problemLink(p), Remedy: lang.say(p.Remedy), Command: p.Command}
+	for _, a := range p.Effects[:min(len(p.Effects), maxNames)] {
+		n.Effects = append(n.Effects, lang.effect(doc.GeneratedAt, &a))
+	}
+	if len(p.Nodes) > 0 {
+		n.Effects = append(n.Effects, lang.say("Affected nodes: %s.", lang.list(p.Nodes)))
+	}
+	return n
 }
 
 func (lang *language) who(doc *status.Document, p *status.Problem) string {
@@ -45,6 +62,8 @@ func (lang *language) who(doc *status.Document, p *status.Problem) string {
 		return lang.withheld(doc, p.Subjects[0])
 	case "store_incomplete":
 		return lang.list(lang.lacking(doc))
+	case "too_few_slots":
+		return lang.say("%s (%s would refuse requests)", lang.list(p.Subjects), lang.plural(len(p.Nodes), "node"))
 	}
 	return strings.TrimSpace(lang.list(p.Subjects) + " " + p.Detail)
 }

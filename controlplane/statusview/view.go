@@ -117,6 +117,7 @@ func (lang *language) newView(p Page) view {
 	}
 	v.Controllers = lang.controllers(doc)
 	v.Level, v.Headline = lang.headline(v.Notes)
+	v.Notes = append(v.Notes, lang.advice(doc)...)
 	v.Filter, v.Filtered = p.Filter, p.Filter != "" || len(names) > fewProviders || len(p.Usage) > maxMonths || len(doc.Callers) > maxCallers
 	v.Callers, v.CallerCount = lang.newCallerViews(&p)
 	v.Unserved = lang.newUnservedViews(doc)

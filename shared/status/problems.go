@@ -11,15 +11,17 @@ import (
 const (
 	LevelBad  = "bad"
 	LevelWarn = "warn"
+	LevelInfo = "info" // Only advice has this level.
 )
 
-// Problem is something that needs an operator's attention.
+// Problem is something that needs an operator's attention, or a piece of advice.
 type Problem struct {
 	Kind     string      `json:"kind" doc:"A stable identifier, such as breaker_open or quota_spent; not_served if only the effects are known."`
-	Level    string      `json:"level" enum:"bad,warn"`
+	Level    string      `json:"level" enum:"bad,warn,info" doc:"bad or warn for a problem, info for advice."`
 	Text     string      `json:"text"`
 	About    string      `json:"about" doc:"provider, caller, node, plan, store, config or requests."`
 	Subjects []string    `json:"subjects,omitempty" doc:"The names of the affected resources, such as alchemy or alchemy/main."`
+	Nodes    []string    `json:"nodes,omitempty" doc:"For too_few_slots: the ids of the nodes that have no slot at present."`
 	Detail   string      `json:"detail,omitempty"`
 	Effects  []Attention `json:"effects,omitempty" doc:"The problem's impact on callers."`
 	Remedy   string      `json:"remedy,omitempty"`

@@ -93,3 +93,18 @@ func (l *Ledger) Lowering() bool {
 // Deposed is the epoch of a later leader with whom a node was seen to have an account;
 // 0 = none was. This one answers nobody any more.
 func (l *Ledger) Deposed() uint64 { return l.later }
+
+// NodesWithoutStandby lists the live nodes whose standby share does not pay for one usual request.
+// It goes by the share that each node is due, so a share that is still moving changes nothing.
+func (l *Ledger) NodesWithoutStandby() (ids []string) {
+	if !l.isPooled() || l.rate == 0 || l.params.OnDisconnect == quota.Closed {
+		return nil
+	}
+	one := l.roundDown(min(l.params.One(), l.capacity))
+	for _, m := range l.order {
+		if m.live && l.standbyFor(l.standbyRate(m), l.capacity) < one {
+			ids = append(ids, m.id)
+		}
+	}
+	return ids
+}

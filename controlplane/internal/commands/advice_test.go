@@ -1,0 +1,27 @@
+package commands
+
+import (
+	"strings"
+	"testing"
+
+	"apiproxy.internal/shared/status"
+)
+
+func TestStatusShowsAdvice(t *testing.T) {
+	advice := status.NewAdvice("too_few_slots", "zerion/default/second")
+	advice.Nodes = []string{"node-4", "node-5"}
+	advice.Detail = "(2 of 5 nodes would refuse requests)"
+	doc := status.Document{Nodes: []status.Node{{State: status.Live}}, Advice: []status.Problem{advice}}
+	var out strings.Builder
+	if err := drawTo(&out, func(to *table) { drawProblems(to, &doc) }); err != nil {
+		t.Fatal(err)
+	}
+	const want = `
+Advice: Too few slots for all nodes while the controller is unavailable: zerion/default/second (2 of 5 nodes would refuse requests)
+  Affected nodes: node-4, node-5
+  Run fewer nodes, choose a larger plan or burst, or run three controllers.
+`
+	if out.String() != want {
+		t.Errorf("got:%swant:%s", &out, want)
+	}
+}
