@@ -1,6 +1,7 @@
 package statusview
 
 import (
+	"math"
 	"slices"
 	"strings"
 	"testing"
@@ -31,19 +32,31 @@ callers: {job: {addresses: [192.0.2.0/24], budgets: {api: {day: {limit: 100, per
 	if err != nil {
 		t.Fatal(err)
 	}
-	stats := &wire.Stats{Mode: status.Leased, Outcomes: &wire.Outcomes{}, Providers: []wire.ProviderStats{{Name: "api", Requests: 10, Credential: true}}}
+	provider := wire.ProviderStats{Name: "api", Requests: 10, Credential: true, History: wire.History{Requests: inTenSeconds(10)}}
+	stats := &wire.Stats{Mode: status.Leased, Outcomes: &wire.Outcomes{}, Providers: []wire.ProviderStats{provider}}
 	return &incident{stats: stats, provider: &stats.Providers[0], Cluster: status.Cluster{
 		Now: at, Config: status.Config{Revision: 2}, Document: doc, Closed: map[string]wire.StoredClosure{},
 		Members: []status.Member{{Node: status.Node{ID: "n1", State: status.Live, Revision: 2}, Stats: stats}},
 	}}
 }
 
+// inTenSeconds is the count of a node that has had a rate of requests for ten seconds.
+func inTenSeconds(rate float64) wire.Recent {
+	count := int64(math.Round(10 * rate))
+	return wire.Recent{Short: count, Long: count}
+}
+
 // unserved gives some requests a cause. They are all that the caller sends, if there is one.
 func (c *incident) unserved(caller, cause string, code int, rate float64) {
 	u := wire.Unserved{Class: status.Describe(cause).Class, Cause: cause, Status: code, Rate: rate}
 	c.provider.Unserved = append(c.provider.Unserved, u)
+	c.stats.Outcomes.Unresolved = append(c.stats.Outcomes.Unresolved, wire.Unresolved{
+		Provider: "api", Caller: caller, Class: u.Class, Cause: cause, Status: code,
+		At: []int64{at.UnixMicro()}, Count: inTenSeconds(rate),
+	})
 	if caller != "" {
 		u.Provider = "api"
+		c.stats.Outcomes.CallerRequests = map[string]wire.Recent{caller: inTenSeconds(rate)}
 		c.stats.Outcomes.Callers = []wire.CallerStats{{Name: caller, Refused: rate, Main: &u}}
 	}
 }
@@ -64,9 +77,12 @@ func TestIncidents(t *testing.T) {
 		stage func(c *incident)
 		want  []string // nil = nothing needs attention
 	}{
-		"all is well":  {func(*incident) {}, nil},
-		"a few 404s":   {func(c *incident) { c.unserved("", "provider_4xx", 404, 2) }, nil},
-		"a single 404": {func(c *incident) { c.provider.Requests = 0.1; c.unserved("job", "provider_4xx", 404, 0.1) }, nil},
+		"all is well": {func(*incident) {}, nil},
+		"a few 404s":  {func(c *incident) { c.unserved("", "provider_4xx", 404, 2) }, nil},
+		"a single 404": {func(c *incident) {
+			c.provider.Requests, c.provider.History.Requests = 0.1, inTenSeconds(0.1)
+			c.unserved("job", "provider_4xx", 404, 0.1)
+		}, nil},
 		"wrong key": {func(c *incident) {
 			c.provider.Credential, c.provider.UnusedKeys = false, []string{"main/a"}
 			c.Closed[wire.RejectionClosure(wire.KeyClosure("api/main", "a"), "1234")] = wire.StoredClosure{}
@@ -102,7 +118,7 @@ func TestIncidents(t *testing.T) {
 		"a few unaccounted units": {func(c *incident) { c.window("month", 10, 9) }, nil},
 		"a third refused":         {func(c *incident) { c.unserved("", "plan_rate", 429, 3.7) }, []string{"provider's plan reached", "37 %"}},
 		"file not applied":        {func(c *incident) { c.Config.FileProblem = "line 3: no such field" }, []string{"not applied: line 3: no such field", "apiproxy reload"}},
-		"an older node": {func(c *incident) { c.stats.Outcomes, c.provider.Success = nil, 1 },
+		"a cause of a newer node": {func(c *incident) { c.unserved("", "new_cause", 429, 9) },
 			[]string{"Cause not reported", "90 %", "access log"}},
 	} {
 		t.Run(name, func(t *testing.T) {

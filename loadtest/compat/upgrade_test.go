@@ -211,7 +211,8 @@ func (u *upgrade) setLimit(rate int) {
 	u.rates[outcome.Revision] = rate
 }
 
-// newFeature is a change that the nodes of the previous release cannot read.
+// newFeature is a change that the nodes of the previous release cannot read, once this source has a
+// higher schema level. Replace it with a setting of that level then.
 const (
 	newFeature      = `{"providers":{"paid":{"isolate_failures":{"first_probe":"2s"}}}}`
 	newFeatureField = "providers.paid.isolate_failures"

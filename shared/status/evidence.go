@@ -2,7 +2,6 @@ package status
 
 import (
 	"cmp"
-	"math"
 	"slices"
 	"time"
 
@@ -114,11 +113,7 @@ func (d *Document) noteRecentService(all map[subject]*evidence, served *Successe
 // reportedUnserved lists the entries of all nodes, the newest first.
 func reportedUnserved(d *Document, c *Cluster) (all []*unserved) {
 	for _, m := range c.Members {
-		if m.Stats == nil {
-			continue
-		}
-		all = append(all, unservedOfOlderNode(c.Now, &m)...)
-		if m.Stats.Outcomes == nil {
+		if m.Stats == nil || m.Stats.Outcomes == nil {
 			continue
 		}
 		for _, u := range m.Stats.Outcomes.Unresolved {
@@ -147,40 +142,6 @@ func stillRecent(count wire.Recent, age time.Duration) wire.Recent {
 	return count
 }
 
-// reportsOnlyRates is true for a running node of 0.5.0. Its last ten seconds stand for both spans.
-func reportsOnlyRates(m *Member, p *wire.ProviderStats) bool {
-	return m.State != Gone && p.History.Requests == wire.Recent{}
-}
-
-func fromRate(perSecond float64) wire.Recent {
-	count := int64(math.Round(perSecond * rateSpan.Seconds()))
-	return wire.Recent{Short: count, Long: count}
-}
-
-func unservedOfOlderNode(now time.Time, m *Member) (all []*unserved) {
-	for i := range m.Stats.Providers {
-		p := &m.Stats.Providers[i]
-		if !reportsOnlyRates(m, p) {
-			continue
-		}
-		add := func(caller string, r wire.Unserved) {
-			u := wire.Unresolved{Provider: p.Name, Caller: caller, Class: r.Class, Cause: r.Cause, Status: r.Status, Count: fromRate(r.Rate)}
-			all = append(all, &unserved{Unresolved: u, last: now.UnixMicro()})
-		}
-		_, rates := classify(m.Stats, p)
-		for _, r := range rates {
-			for _, c := range cmp.Or(m.Stats.Outcomes, &wire.Outcomes{}).Callers {
-				if c.Main != nil && c.Main.Provider == p.Name && c.Main.Cause == r.Cause {
-					add(c.Name, *c.Main)
-					r.Rate = max(r.Rate-c.Main.Rate, 0)
-				}
-			}
-			add("", r)
-		}
-	}
-	return all
-}
-
 // addRequests adds a node's totals. Requests that match no provider are compared with all others.
 func addRequests(all map[subject]*evidence, m *Member) {
 	silence := time.Duration(m.LastSeenMS) * time.Millisecond
@@ -191,23 +152,14 @@ func addRequests(all map[subject]*evidence, m *Member) {
 	}
 	for i := range m.Stats.Providers {
 		p := &m.Stats.Providers[i]
-		count := p.History.Requests
-		if reportsOnlyRates(m, p) {
-			count = fromRate(p.Requests)
-		}
-		add(subject{ofProvider, p.Name}, count)
-		add(subject{ofProvider, NoProvider}, count)
+		add(subject{ofProvider, p.Name}, p.History.Requests)
+		add(subject{ofProvider, NoProvider}, p.History.Requests)
 	}
 	if m.Stats.Outcomes == nil {
 		return
 	}
 	for name, count := range m.Stats.Outcomes.CallerRequests {
 		add(subject{ofCaller, name}, count)
-	}
-	if m.Stats.Outcomes.CallerRequests == nil { // It is a node of 0.5.0.
-		for _, c := range m.Stats.Outcomes.Callers {
-			add(subject{ofCaller, c.Name}, fromRate(c.Served+c.Refused+c.Rejected+c.Failed))
-		}
 	}
 	for _, u := range m.Stats.Outcomes.Unresolved {
 		if u.Provider == NoProvider {

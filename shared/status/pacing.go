@@ -15,7 +15,7 @@ type Pacing struct {
 	AgeSeconds   float64 `json:"age_seconds" doc:"The maximum age of cached responses under pacing; a longer TTL still applies."`
 	Insufficient bool    `json:"insufficient" doc:"True if the quota will run out before it resets despite pacing, either at the recent usage rate or at one request per max_age."`
 
-	ServedAgeSeconds *float64 `json:"served_age_seconds,omitempty" doc:"The age of the oldest paced response of the last 15 to 30 minutes; 0 if there was none. Absent if the nodes run an older release."`
+	ServedAgeSeconds *float64 `json:"served_age_seconds,omitempty" doc:"The age of the oldest paced response of the last 15 to 30 minutes; 0 if there was none. Absent until a node reports it."`
 	Unreached        string   `json:"unreached,omitempty" enum:"no_cache,must_revalidate,uncached" doc:"Present if the quota will run out and pacing cannot reach a third or more of the recent cost: the main reason."`
 	Setting          string   `json:"setting,omitempty" doc:"With unreached: the setting that lets pacing reach this traffic, or that may keep it out of the cache."`
 }

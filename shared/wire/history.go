@@ -11,7 +11,7 @@ type History struct {
 	Rejected int64 `json:"rej,omitempty"`
 	Failed   int64 `json:"failed,omitempty"`
 
-	Requests Recent `json:"recent,omitzero"` // of all classes; zero from a node of 0.5.0
+	Requests Recent `json:"recent,omitzero"` // of all classes
 
 	ServedAt  int64 `json:"served_at,omitempty"`  // by the provider or from the cache
 	SuccessAt int64 `json:"success_at,omitempty"` // by the provider
