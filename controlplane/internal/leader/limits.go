@@ -158,14 +158,6 @@ func (l *Leader) lowered(name string) {
 	}
 }
 
-// reportAddresses adds up what heavy hitters took on all nodes.
-func (l *Leader) reportAddresses(now time.Time, r *wire.Report) []quota.Balance {
-	if l.addresses == nil || len(r.HeavyHitters) == 0 {
-		return nil
-	}
-	return l.addresses.Report(l.clock(now), r.HeavyHitters, nil)
-}
-
 // exhausted tells when a limit begins to refuse: once, and again after it has not
 // refused for a while.
 func (l *Leader) exhausted(now time.Time) {

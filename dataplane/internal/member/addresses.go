@@ -44,8 +44,13 @@ func (a *Addresses) report(nodes int) []quota.HeavyHitter {
 		a.HeavyHitters.Fade()
 		return nil // nobody else can have served them
 	}
+	return a.HeavyHitters.Report(nil, addressRate(l), nodes, l.IPv6Prefix)
+}
+
+// addressRate is the rate of one address, in nano-tokens per second.
+func addressRate(l *config.IPLimit) int64 {
 	num, den := l.Rate.PerSecond()
-	return a.HeavyHitters.Report(nil, quota.Params{Num: num, Den: den, Burst: l.Burst}.Rate(), nodes, l.IPv6Prefix)
+	return quota.Params{Num: num, Den: den, Burst: l.Burst}.Rate()
 }
 
 // Busiest are the n addresses that took most lately, the first one most.
@@ -57,9 +62,19 @@ func (a *Addresses) Busiest(n int) []quota.Client {
 	return a.HeavyHitters.Busiest(n, l.IPv6Prefix)
 }
 
-// apply charges the heavy hitters with what other nodes admitted.
-func (a *Addresses) apply(now int64, balances []quota.Balance) {
-	if _, table := a.inForce(); table != nil && len(balances) > 0 {
-		a.HeavyHitters.Apply(now, table, balances)
+// apply charges the heavy hitters with what other nodes admitted. The balances respond to the
+// report that left at reportedAt.
+func (a *Addresses) apply(now, reportedAt int64, balances []quota.Balance) {
+	l, table := a.inForce()
+	if l == nil || table == nil || len(balances) == 0 {
+		return
 	}
+	// The leader charges a request up to a tick after its admission, and its response takes time
+	// too. Without the tokens earned meanwhile, a client that uses its whole burst would be refused.
+	earned, _ := quota.Earned(addressRate(l), quota.Tick+quota.Delay+now-reportedAt, 0)
+	current := make([]quota.Balance, len(balances))
+	for i, b := range balances {
+		current[i] = quota.Balance{Hash: b.Hash, Level: min(b.Level, quota.MaxCapacity) + earned}
+	}
+	a.HeavyHitters.Apply(now, table, current)
 }

@@ -1,0 +1,48 @@
+package leader
+
+import (
+	"time"
+
+	"apiproxy.internal/shared/quota"
+	"apiproxy.internal/shared/wire"
+)
+
+const (
+	// maxReportDelay is the delay beyond which a report's requests are not charged to their addresses.
+	// After a stall, the reports of many seconds arrive together, and would look like one burst.
+	maxReportDelay = 4 * quota.Tick
+	// transitGrowth lets the usual transit time grow by a hundredth of the time between two reports.
+	// That follows a clock's drift, and a route that stays slower.
+	transitGrowth = 100
+)
+
+// reportAddresses adds up the requests of heavy hitters on all nodes, and returns their balances.
+func (l *Leader) reportAddresses(now time.Time, n *node, r *wire.Report) []quota.Balance {
+	delay := n.transit.observe(r.Nonce, l.clock(now))
+	// A report for an earlier leader may have waited for any length of time.
+	isCurrent := r.Epoch == l.epoch && delay <= maxReportDelay
+	if l.addresses == nil || len(r.HeavyHitters) == 0 || !isCurrent {
+		return nil
+	}
+	return l.addresses.Report(l.clock(now), r.HeavyHitters, nil)
+}
+
+// transitTime is how long a node's reports usually travel. It includes the unknown difference
+// between the two clocks, so only a comparison with it has a meaning.
+type transitTime struct {
+	known    bool
+	usual    int64
+	lastSent int64
+}
+
+// observe returns how much longer than usual a report has travelled. sent is a time of the node's
+// clock, and received one of the leader's.
+func (t *transitTime) observe(sent, received int64) (delay int64) {
+	transit := received - sent
+	if !t.known {
+		*t = transitTime{known: true, usual: transit, lastSent: sent}
+	}
+	t.usual = min(t.usual+(sent-t.lastSent)/transitGrowth, transit)
+	t.lastSent = sent
+	return transit - t.usual
+}
