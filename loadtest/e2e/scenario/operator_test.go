@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"apiproxy.internal/loadtest/e2e"
+	"apiproxy.internal/loadtest/e2e/internal/seeded"
 	"apiproxy.internal/shared/config"
 )
 
@@ -79,7 +80,7 @@ func (r *run) edit(f fault) {
 	case changeLimit:
 		next.limits = slices.Clone(next.limits)
 		next.limits[f.window] = f.limit
-		r.note("the limit of %s becomes %d", r.plan.windows[f.window].name, f.limit)
+		r.Note("the limit of %s becomes %d", r.plan.windows[f.window].name, f.limit)
 	}
 	r.revisions = append(r.revisions, revision{next, time.Now()})
 	if r.nodes == 0 {
@@ -115,20 +116,20 @@ func (r *run) restore() {
 
 // drawOperator draws what happens to the configuration and the store. The faults follow each other,
 // and may overlap those of links and nodes.
-func drawOperator(d dice, s scenario, length time.Duration) (all []fault) {
+func drawOperator(d seeded.Dice, s scenario, length time.Duration) (all []fault) {
 	kinds := []faultKind{renameProvider, renameAccount}
 	if s.plan.preset == "" {
 		kinds = append(kinds, renameWindows, changeLimit, changeLimit)
 	}
 	var faults []fault
 	for range 1 + d.IntN(2) {
-		f := fault{kind: pick(d, kinds...), window: d.IntN(len(s.plan.windows))}
-		f.limit = s.plan.windows[f.window].limit * pick(d, 3, 8) / 4
+		f := fault{kind: seeded.Pick(d, kinds...), window: d.IntN(len(s.plan.windows))}
+		f.limit = s.plan.windows[f.window].limit * seeded.Pick(d, 3, 8) / 4
 		faults = append(faults, f)
 	}
 	if s.nodes > 0 {
-		for _, kind := range pick(d, nil, []faultKind{crashController}, []faultKind{loseStore}, []faultKind{backUp, restoreBackup}) {
-			faults = append(faults, fault{kind: kind, length: d.upTo(3 * time.Second)})
+		for _, kind := range seeded.Pick(d, nil, []faultKind{crashController}, []faultKind{loseStore}, []faultKind{backUp, restoreBackup}) {
+			faults = append(faults, fault{kind: kind, length: d.UpTo(3 * time.Second)})
 		}
 	}
 	d.Shuffle(len(faults), func(i, j int) { faults[i], faults[j] = faults[j], faults[i] })
@@ -139,7 +140,7 @@ func drawOperator(d dice, s scenario, length time.Duration) (all []fault) {
 	}
 	var at time.Duration
 	for _, f := range faults {
-		f.at = at + d.upTo(pick(d, time.Second, length/time.Duration(len(faults))))
+		f.at = at + d.UpTo(seeded.Pick(d, time.Second, length/time.Duration(len(faults))))
 		at = f.end()
 		all = append(all, f)
 	}

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"time"
 
+	"apiproxy.internal/loadtest/e2e/internal/seeded"
 	"apiproxy.internal/loadtest/fakeprovider/meter"
 )
 
@@ -91,25 +92,25 @@ func chat(estimate, cost int) call {
 
 func fixed(cost int) call { return call{path: fmt.Sprint("/costs/", cost), cost: cost} }
 
-func drawPlan(d dice) plan {
+func drawPlan(d seeded.Dice) plan {
 	if d.IntN(5) < 2 {
-		return pick(d, zerionDemo, zerionDeveloper, coinGeckoDemo, alchemyFree, openAIWithBudget)
+		return seeded.Pick(d, zerionDemo, zerionDeveloper, coinGeckoDemo, alchemyFree, openAIWithBudget)
 	}
-	p := plan{maxWait: pick(d, 0, 2*time.Second, 5*time.Second)}
-	usual := pick(d, 1, 20)
-	p.calls = []call{fixed(usual), fixed(usual * pick(d, 1, 3))}
-	if d.oneIn(3) {
+	p := plan{maxWait: seeded.Pick(d, 0, 2*time.Second, 5*time.Second)}
+	usual := seeded.Pick(d, 1, 20)
+	p.calls = []call{fixed(usual), fixed(usual * seeded.Pick(d, 1, 3))}
+	if d.OneIn(3) {
 		usual = 100
-		p.calls = []call{chat(pick(d, 150, 400), usual), chat(300, pick(d, 10, 300, 350))}
+		p.calls = []call{chat(seeded.Pick(d, 150, 400), usual), chat(300, seeded.Pick(d, 10, 300, 350))}
 	}
-	if !d.oneIn(4) {
-		shape := pick(d, bucket, rolling, period)
-		seconds := pick(d, 1, 5, 10)
-		p.windows = append(p.windows, shape("short", usual*max(seconds*pick(d, 1, 4, 10), 4), time.Duration(seconds)*time.Second))
+	if !d.OneIn(4) {
+		shape := seeded.Pick(d, bucket, rolling, period)
+		seconds := seeded.Pick(d, 1, 5, 10)
+		p.windows = append(p.windows, shape("short", usual*max(seconds*seeded.Pick(d, 1, 4, 10), 4), time.Duration(seconds)*time.Second))
 	}
-	p.windows = append(p.windows, period("long", usual*pick(d, 7, 40, 150, 20_000), pick(d, day, 0)))
-	if d.oneIn(4) {
-		budget := pick(d, period("budget", usual*30, 0), period("budget", usual*5000, day), bucket("budget", usual*20, 5*time.Second))
+	p.windows = append(p.windows, period("long", usual*seeded.Pick(d, 7, 40, 150, 20_000), seeded.Pick(d, day, 0)))
+	if d.OneIn(4) {
+		budget := seeded.Pick(d, period("budget", usual*30, 0), period("budget", usual*5000, day), bucket("budget", usual*20, 5*time.Second))
 		budget.budget = true
 		p.windows = append(p.windows, budget)
 	}

@@ -52,7 +52,7 @@ func (r *run) provide(w http.ResponseWriter, req *http.Request) {
 	}
 	r.mu.Unlock()
 	if failure == failUnbilled {
-		r.note("#%d from node %d fails, and is not billed", serial, x.node+1)
+		r.Note("#%d from node %d fails, and is not billed", serial, x.node+1)
 		w.WriteHeader(http.StatusBadGateway)
 		return
 	}
@@ -61,13 +61,13 @@ func (r *run) provide(w http.ResponseWriter, req *http.Request) {
 		costs[i] = meter.Units(x.call.costIn(window) * unit)
 	}
 	r.bill.Take(now.UnixNano(), 0, "", costs, false)
-	r.note("#%d from node %d is billed %d, which leaves %v", serial, x.node+1, x.call.cost, r.left())
+	r.Note("#%d from node %d is billed %d, which leaves %v", serial, x.node+1, x.call.cost, r.left())
 	if r.plan.counters != "" {
 		r.stateCounters(w.Header(), now)
 	}
 	time.Sleep(r.latency) // virtual
 	if failure == failBilled {
-		r.note("#%d fails", serial)
+		r.Note("#%d fails", serial)
 		w.WriteHeader(http.StatusBadGateway)
 		return
 	}

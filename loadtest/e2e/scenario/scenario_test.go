@@ -3,26 +3,19 @@
 package scenario
 
 import (
-	"flag"
-	"math/rand/v2"
-	"strconv"
 	"testing"
 	"time"
 
 	"apiproxy.internal/loadtest/e2e"
+	"apiproxy.internal/loadtest/e2e/internal/seeded"
 )
 
-var (
-	firstSeed = flag.Int("first", 1, "the first seed")
-	seeds     = flag.Int("seeds", 50, "how many seeds to run")
-)
+var seeds = seeded.Flags(50)
 
 func TestMain(m *testing.M) { e2e.Main(m) }
 
 func TestSeeds(t *testing.T) {
-	for seed := *firstSeed; seed < *firstSeed+*seeds; seed++ {
-		t.Run(strconv.Itoa(seed), func(t *testing.T) { play(t, draw(seed)) })
-	}
+	seeds.Run(t, func(t *testing.T, seed int) { play(t, draw(seed)) })
 }
 
 // scenario is all that happens in one run. Its times count from the start of the traffic.
@@ -45,87 +38,76 @@ type request struct {
 	call call
 }
 
-// dice adds the draws that scenarios need to a seeded generator.
-type dice struct{ *rand.Rand }
-
-func newDice(seed int) dice { return dice{rand.New(rand.NewPCG(uint64(seed), 0))} }
-
-func (d dice) oneIn(n int) bool { return d.IntN(n) == 0 }
-
-func (d dice) upTo(most time.Duration) time.Duration { return time.Duration(d.Int64N(int64(most))) }
-
-func pick[T any](d dice, choices ...T) T { return choices[d.IntN(len(choices))] }
-
 const ms = time.Millisecond
 
 // draw is a long scenario or a short one, to which it may add an operator, crashes of everything and
 // a provider whose counters are late.
 func draw(seed int) scenario {
-	d := newDice(-seed)
+	d := seeded.NewDice(-seed, 0)
 	s := drawShort(seed)
 	const length = 12 * time.Second
 	switch kind := d.IntN(10); {
 	case kind == 0:
 		s = drawLong(d)
 	case kind == 1:
-		s.nodes = pick(d, 1, 1, 3)
+		s.nodes = seeded.Pick(d, 1, 1, 3)
 		s.faults = drawCrashesOfAll(d, length)
 	case kind < 5:
-		if s.nodes == 0 || d.oneIn(2) {
+		if s.nodes == 0 || d.OneIn(2) {
 			s.faults = nil
 		}
 		s.faults = append(s.without(controllerFaults...), drawOperator(d, s, length)...)
 	}
-	if s.plan.preset == "" && !s.plan.hasEstimates() && d.oneIn(2) {
+	if s.plan.preset == "" && !s.plan.hasEstimates() && d.OneIn(2) {
 		s.plan.counters = zerionDemo.counters
 	}
 	if s.plan.counters == "" {
 		return s
 	}
-	s.plan.countsLate = pick(d, 0, 0, 2*time.Second, 9*time.Second, 30*time.Second)
-	if d.oneIn(3) {
-		s.faults = append(s.faults, fault{kind: pick(d, failUnbilled, failBilled), at: d.upTo(length / 2), length: d.upTo(length / 2)})
+	s.plan.countsLate = seeded.Pick(d, 0, 0, 2*time.Second, 9*time.Second, 30*time.Second)
+	if d.OneIn(3) {
+		s.faults = append(s.faults, fault{kind: seeded.Pick(d, failUnbilled, failBilled), at: d.UpTo(length / 2), length: d.UpTo(length / 2)})
 	}
 	return s
 }
 
 // drawShort has faults of up to 6 s. Tests name its seeds, so it must keep drawing the same.
 func drawShort(seed int) scenario {
-	d := newDice(seed)
+	d := seeded.NewDice(seed, 0)
 	s := scenario{
 		plan:      drawPlan(d),
-		nodes:     pick(d, 0, 1, 3, 3, 3),
-		connect:   pick(d, 0, 0, 20*ms, 200*ms),
-		latency:   pick(d, ms, 50*ms, 800*ms),
-		natsDelay: pick(d, 0, 0, 5*ms, 75*ms),
+		nodes:     seeded.Pick(d, 0, 1, 3, 3, 3),
+		connect:   seeded.Pick(d, 0, 0, 20*ms, 200*ms),
+		latency:   seeded.Pick(d, ms, 50*ms, 800*ms),
+		natsDelay: seeded.Pick(d, 0, 0, 5*ms, 75*ms),
 	}
-	s.lostAfter = s.nodes > 0 && d.oneIn(4)
-	length := 8*time.Second + d.upTo(16*time.Second)
-	perSecond := s.plan.perSecond() * pick(d, 0.1, 0.33, 1, 2, 2)
-	if d.oneIn(20) {
+	s.lostAfter = s.nodes > 0 && d.OneIn(4)
+	length := 8*time.Second + d.UpTo(16*time.Second)
+	perSecond := s.plan.perSecond() * seeded.Pick(d, 0.1, 0.33, 1, 2, 2)
+	if d.OneIn(20) {
 		length = 3 * time.Minute
 		perSecond = 1.0 / 60
 	}
-	s.untilMonthEnd = d.upTo(length)
-	if !d.oneIn(3) {
-		s.untilMonthEnd = 252*time.Hour + d.upTo(time.Minute)
+	s.untilMonthEnd = d.UpTo(length)
+	if !d.OneIn(3) {
+		s.untilMonthEnd = 252*time.Hour + d.UpTo(time.Minute)
 	}
-	s.requests = arrivals(d, s.plan.calls, pick(d, 1, 3, 3), perSecond, length)
-	for range pick(d, 0, 0, 1, 2) {
-		s.requests = append(s.requests, burst(s.plan.calls[0], pick(d, 1, 3), pick(d, 5, 40, 120), d.upTo(length))...)
+	s.requests = arrivals(d, s.plan.calls, seeded.Pick(d, 1, 3, 3), perSecond, length)
+	for range seeded.Pick(d, 0, 0, 1, 2) {
+		s.requests = append(s.requests, burst(s.plan.calls[0], seeded.Pick(d, 1, 3), seeded.Pick(d, 5, 40, 120), d.UpTo(length))...)
 	}
-	if !d.oneIn(4) {
+	if !d.OneIn(4) {
 		s.faults = drawFaults(d, s, length)
 	}
 	return s
 }
 
 // arrivals is a Poisson process over the first nodes. Most requests make the first of the calls.
-func arrivals(d dice, calls []call, nodes int, perSecond float64, length time.Duration) (all []request) {
+func arrivals(d seeded.Dice, calls []call, nodes int, perSecond float64, length time.Duration) (all []request) {
 	for at := time.Duration(0); at < length; at += time.Duration(d.ExpFloat64() / perSecond * float64(time.Second)) {
 		r := request{at: at, node: d.IntN(nodes), call: calls[0]}
-		if d.oneIn(4) {
-			r.call = pick(d, calls...)
+		if d.OneIn(4) {
+			r.call = seeded.Pick(d, calls...)
 		}
 		all = append(all, r)
 	}

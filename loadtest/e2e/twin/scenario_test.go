@@ -3,11 +3,11 @@ package twin
 import (
 	"cmp"
 	"fmt"
-	"math/rand/v2"
 	"net/http"
 	"slices"
 	"time"
 
+	"apiproxy.internal/loadtest/e2e/internal/seeded"
 	"apiproxy.internal/loadtest/fakeprovider"
 	"apiproxy.internal/loadtest/internal/timeline"
 )
@@ -62,47 +62,39 @@ func (s *scenario) String() string {
 		s.killAt.Round(ms), s.troubles, s.neighbours)
 }
 
-type random struct{ *rand.Rand }
-
-func (r random) oneIn(n int) bool { return r.IntN(n) == 0 }
-
-func (r random) upTo(most time.Duration) time.Duration { return time.Duration(r.Int64N(int64(most))) }
-
 // popular prefers low numbers, so that clients overlap.
-func (r random) popular(n int) int { return r.IntN(1 + r.IntN(n)) }
-
-func pick[T any](r random, choices ...T) T { return choices[r.IntN(len(choices))] }
+func popular(r seeded.Dice, n int) int { return r.IntN(1 + r.IntN(n)) }
 
 func drawScenario(seed int) *scenario {
-	r := random{rand.New(rand.NewPCG(uint64(seed), 1))}
+	r := seeded.NewDice(seed, 1)
 	s := &scenario{seed: seed, tempo: 1}
-	s.plan = pick(r, coinGecko, coinGecko, coinGecko, zerion, zerion, zerionDemo, alchemy, alchemy, alchemy, alchemy)
-	s.latency = pick(r, 40*ms, 150*ms, 400*ms)
-	s.length = 3*time.Minute + r.upTo(3*time.Minute)
+	s.plan = seeded.Pick(r, coinGecko, coinGecko, coinGecko, zerion, zerion, zerionDemo, alchemy, alchemy, alchemy, alchemy)
+	s.latency = seeded.Pick(r, 40*ms, 150*ms, 400*ms)
+	s.length = 3*time.Minute + r.UpTo(3*time.Minute)
 	if s.plan == alchemy {
-		s.blockTime = pick(r, 250*ms, 2*time.Second, 12*time.Second)
+		s.blockTime = seeded.Pick(r, 250*ms, 2*time.Second, 12*time.Second)
 		s.length /= 3
 	} else {
-		s.warmEdge = s.plan == coinGecko && r.oneIn(2)
-		s.tempo = pick[time.Duration](r, 1, 1, 1, 1, 10)
+		s.warmEdge = s.plan == coinGecko && r.OneIn(2)
+		s.tempo = seeded.Pick[time.Duration](r, 1, 1, 1, 1, 10)
 		s.length *= s.tempo
-		s.paced = s.backfillGap > 0 && r.oneIn(4)
+		s.paced = s.backfillGap > 0 && r.OneIn(4)
 	}
 	if s.paced {
 		s.begin = s.addBackfill()
 		s.length += s.begin
-	} else if s.statesCount() && r.oneIn(3) {
+	} else if s.statesCount() && r.OneIn(3) {
 		s.left = 10 + r.IntN(60)
 	}
 	backfill := len(s.operations)
 	for range 1 + r.IntN(4) {
 		s.addClient(r)
 	}
-	for range pick(r, 0, 1, 1, 2) {
-		s.addTrouble(r, pick(r, s.operations[backfill:]...))
+	for range seeded.Pick(r, 0, 1, 1, 2) {
+		s.addTrouble(r, seeded.Pick(r, s.operations[backfill:]...))
 	}
-	if r.oneIn(8) || s.left > 0 && r.oneIn(2) {
-		s.killAt = s.begin + r.upTo(s.length-s.begin)
+	if r.OneIn(8) || s.left > 0 && r.OneIn(2) {
+		s.killAt = s.begin + r.UpTo(s.length-s.begin)
 	}
 	slices.SortStableFunc(s.operations, func(a, b *operation) int { return cmp.Compare(a.at, b.at) })
 	for i, op := range s.operations {
@@ -112,31 +104,31 @@ func drawScenario(seed int) *scenario {
 }
 
 // addTrouble aims at something that the application requests.
-func (s *scenario) addTrouble(r random, victim *operation) {
-	subject := pick(r, victim.parts...).Subject
+func (s *scenario) addTrouble(r seeded.Dice, victim *operation) {
+	subject := seeded.Pick(r, victim.parts...).Subject
 	byTarget := timeline.Trouble{Target: subject.Target}
 	byRoute := timeline.Trouble{Route: subject.Route}
-	kind := pick(r, "outage", "failing", "failing", "slow", "neighbour")
-	from := max(victim.at-r.upTo(10*time.Second), 0)
-	to := victim.at + pick(r, 2*time.Second, 20*time.Second, 90*time.Second)*s.tempo
+	kind := seeded.Pick(r, "outage", "failing", "failing", "slow", "neighbour")
+	from := max(victim.at-r.UpTo(10*time.Second), 0)
+	to := victim.at + seeded.Pick(r, 2*time.Second, 20*time.Second, 90*time.Second)*s.tempo
 	var t timeline.Trouble
 	switch kind {
 	case "outage":
-		t.Status = pick(r, 500, 502, 503)
+		t.Status = seeded.Pick(r, 500, 502, 503)
 	case "failing":
-		t = pick(r, byTarget, byTarget, byRoute)
-		t.Status = pick(r, 500, 503, 504)
-		t.Plain = r.oneIn(2)
+		t = seeded.Pick(r, byTarget, byTarget, byRoute)
+		t.Status = seeded.Pick(r, 500, 503, 504)
+		t.Plain = r.OneIn(2)
 		// Zerion limits some routes to a part of the plan.
-		if s.provider == fakeprovider.Zerion && t.Route != "" && r.oneIn(2) {
+		if s.provider == fakeprovider.Zerion && t.Route != "" && r.OneIn(2) {
 			t.Status = http.StatusTooManyRequests
 			t.Plain = false
 		}
 	case "slow":
-		t = pick(r, byTarget, byRoute)
-		t.Delay = pick(r, 3*time.Second, 7*time.Second)
+		t = seeded.Pick(r, byTarget, byRoute)
+		t.Delay = seeded.Pick(r, 3*time.Second, 7*time.Second)
 	case "neighbour":
-		s.neighbours = append(s.neighbours, neighbour{from, to, pick(r, 0.1, 0.5, 1)})
+		s.neighbours = append(s.neighbours, neighbour{from, to, seeded.Pick(r, 0.1, 0.5, 1)})
 		return
 	}
 	t.From, t.To = from, to
