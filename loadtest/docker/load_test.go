@@ -18,16 +18,17 @@ type load struct {
 	*rig.Traffic
 	t    *testing.T
 	kept *rig.Connections
+	rate int // requests a second
 
 	// These are counted at the end.
 	posts, limited, limitedPosts int64
 }
 
-const rate = 300 // requests a second
+func startLoad(t *testing.T, addr string) *load { return startLoadAt(t, addr, 300) }
 
-func startLoad(t *testing.T, addr string) *load {
+func startLoadAt(t *testing.T, addr string, rate int) *load {
 	const keptConns, otherConns = 32, 16
-	l := &load{t: t, kept: rig.NewConnections(addr, keptConns)}
+	l := &load{t: t, rate: rate, kept: rig.NewConnections(addr, keptConns)}
 	once, began := rig.NewConnections(addr, otherConns), time.Now().UnixNano()
 	l.Traffic = rig.Load{Schedule: rig.Rate(rate), MaxOpen: keptConns + otherConns, Send: func(r rig.Request) rig.Response {
 		conns, header := l.kept, []string(nil)
@@ -63,7 +64,7 @@ func (l *load) end(atLeast int64) {
 	l.kept.Close()
 	limited, lost := sent.With(http.StatusTooManyRequests), sent.Without(http.StatusOK, http.StatusTooManyRequests)
 	l.posts, l.limited, l.limitedPosts = countPosts(sent), int64(len(limited)), countPosts(limited)
-	l.t.Logf("%d requests at %d/s (%d POST): %d answered 200, %d answered 429, %d lost", len(sent), rate, l.posts, len(sent.With(http.StatusOK)), len(limited), len(lost))
+	l.t.Logf("%d requests at %d/s (%d POST): %d answered 200, %d answered 429, %d lost", len(sent), l.rate, l.posts, len(sent.With(http.StatusOK)), len(limited), len(lost))
 	if len(limited) > 0 {
 		l.t.Logf("the first 429:\n%s", limited.First())
 	}

@@ -25,12 +25,9 @@ func TestScenario(t *testing.T) {
 	if os.Getenv("CLUSTER") == "no" { // nodes on their own
 		s.env = append(s.env, "NATS_URL=")
 	}
-	// One client is the whole load here: its own limit is not what is tried.
-	demo := s.read("deploy/config/demo.yaml")
-	s.write("deploy/config/demo.yaml", strings.Replace(demo, "per_ip:       {rate: 100, burst: 200", "per_ip:       {rate: 10000, burst: 20000", 1))
 	s.compose("build", "-q")
-	s.compose("up", "-d", "--scale", "api-proxy=3")
-	s.answering(3)
+	s.compose("up", "-d")
+	s.answering(1)
 
 	stage := func(name string, f func(*stack)) {
 		if t.Failed() {
@@ -42,6 +39,8 @@ func TestScenario(t *testing.T) {
 			f(&inner)
 		})
 	}
+	stage("roll out and scale with the shipped limits", (*stack).shippedLimits)
+	stage("raise per_ip, and run three nodes", (*stack).prepareHeavyLoad)
 	stage("what the guide promises", (*stack).promises)
 	stage("rotation", (*stack).rotation)
 	stage("scale under load", (*stack).scaleUnderLoad)

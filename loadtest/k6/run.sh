@@ -5,7 +5,7 @@
 #   loadtest/k6/run.sh --find-k6         (only checks that k6 is there)
 # It uses the k6 on the PATH, or the one that K6 names.
 # Against something that runs already: PROXY=http://localhost:8080 k6 run load.js
-# Summaries: loadtest/k6/out/<script>.json. per_ip is raised (config.yaml).
+# Summaries: loadtest/k6/out/<script>.json. per_ip is raised (config.yaml), unless scale_out runs alone.
 set -eu
 k6=$(command -v "${K6:-k6}" || true)
 if [ ! -f "$k6" ] || [ ! -x "$k6" ]; then
@@ -38,8 +38,10 @@ trap 'exit 130' INT
 trap 'exit 143' TERM
 work=$(mktemp -d)
 mkdir -p out
+config=config.yaml
+[ "$*" != scale_out ] || config=$root/deploy/config/config.yaml
 "$root/bin/allinone" --nodes "$nodes" --listen "127.0.0.1:$port" --provider-listen "127.0.0.1:$((port + 900))" \
-  --control-listen "127.0.0.1:$((port + 90))" --config config.yaml --data-dir "$work/data" --log-dir "$work/logs" >"$work/out" 2>&1 &
+  --control-listen "127.0.0.1:$((port + 90))" --config "$config" --data-dir "$work/data" --log-dir "$work/logs" >"$work/out" 2>&1 &
 pid=$!
 
 PROXY=
@@ -59,7 +61,7 @@ until curl -fs "${PROXY##*,}/ready" >/dev/null && curl -fs "$CONTROL/ready" >/de
   fi
   sleep 0.2
 done
-echo "configuration: config.yaml (per_ip raised), $nodes nodes and a controller"
+echo "configuration: $config, $nodes nodes and a controller"
 failed=
 for script; do
   "$k6" run --quiet --no-color "$script.js" & # waiting for it, unlike running it, ends with a signal
