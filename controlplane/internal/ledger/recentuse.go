@@ -45,7 +45,8 @@ func (l *Ledger) mostUsed(now int64) int64 {
 func (l *Ledger) IsRefilling(now int64) bool {
 	lack := l.capacity - l.Spare()
 	isTakingOver := l.isInherited && now-l.began < l.refillTime()
-	if isTakingOver && l.mostUsed(now) == 0 { // What there is may be at another node.
+	isWarmingUp := l.isInherited && now-l.began < warmUp+quota.Second
+	if isWarmingUp || (isTakingOver && l.mostUsed(now) == 0) { // What there is may be at another node.
 		lack = l.capacity
 	}
 	return lack > l.capacity/2 && l.mostUsed(now) < lack/2

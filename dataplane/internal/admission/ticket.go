@@ -107,7 +107,7 @@ type Cause uint8
 // The causes.
 const (
 	Exhausted Cause = iota
-	NoLease         // The node has no share and no leader.
+	NoLease         // The node has no leader, and no share or none left of a period.
 	Closed          // The provider has closed the window.
 	OverPlan        // The window can never pay that much.
 	NoAccount       // All accounts are paused or have no key.
@@ -149,6 +149,9 @@ func (t *Ticket) refuse(cause Cause, w *Window, cost config.Units) Verdict {
 		r.Decision = t.Decisions[len(t.Decisions)-1]
 	}
 	t.softenRefusal(&r)
+	if cause == NoLease && w != nil && w.Part.OnItsShare(t.Clock()) {
+		_, r.RetryAfter = lease.ShortageOf(w.Part, t.Clock(), int64(cost))
+	}
 	if was := &t.Refusal; was.Window == nil || was.Cause == OverPlan || cause != OverPlan && r.RetryAfter < was.RetryAfter {
 		*was = r
 	}

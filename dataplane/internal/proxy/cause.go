@@ -14,6 +14,8 @@ type OtherCause struct {
 	Disk bool
 	// NoShare says that the quota has room, but not at this node.
 	NoShare bool
+	// WaitUnknown says that RetryAfter is only a time to try again, which the detail must not promise.
+	WaitUnknown bool
 }
 
 // refusalByOtherCause reports false if the quota's own words are right.
@@ -34,5 +36,9 @@ func (p *Proxy) refusalByOtherCause(x *exchange) (refusal, bool) {
 	r.detail = cause.Detail
 	r.retryAfter = int64(cause.RetryAfter)
 	r.exactWait = true
+	if !cause.Disk {
+		r.tellWait = !cause.WaitUnknown
+		by.RetryAfter = r.retryAfter // The RateLimit field and JSON-RPC errors state the same wait.
+	}
 	return r, true
 }

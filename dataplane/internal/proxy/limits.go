@@ -171,21 +171,18 @@ func (p *Proxy) refuseQuota(x *exchange) bool {
 				r.detail += "; other requests are waiting for the remaining quota"
 			}
 		}
-		if x.ticket.Yields() {
-			r.detail += "; this caller has used its fair share, and the rest is for callers with a higher priority or less traffic"
-		}
-		if by.Quota.Part != nil && by.Quota.Part.OnItsShare(p.Clock()) {
-			r.detail += "; this node has only its own share while the controller is unavailable"
-		}
-	}
-	if x.queue.denial == roomFull {
-		r.detail += "; the queue of waiting requests is full"
 	}
 	if other, ok := p.refusalByOtherCause(x); ok {
 		if other.kind == outcome.RateLimit {
 			other.policy = r.policy
 		}
 		r = other
+	}
+	if by.Cause == admission.Exhausted && r.kind == outcome.RateLimit && x.ticket.Yields() {
+		r.detail += "; this caller has used its fair share, and the rest is for callers with a higher priority or less traffic"
+	}
+	if x.queue.denial == roomFull {
+		r.detail += "; the queue of waiting requests is full"
 	}
 	if r.kind == outcome.Overload {
 		x.refusedBy = outcome.NoLimit

@@ -68,7 +68,9 @@ func TestAdviceNamesTheNodesWithoutASlot(t *testing.T) {
 			for i := range b.Nodes {
 				answer := b.uncached(i)
 				lacksSlot := slices.Contains(row.withoutSlot, fmt.Sprint("node-", i+1))
-				if lacksSlot != (answer.Status != http.StatusOK) {
+				if lacksSlot {
+					wantShareRefusal(t, answer, "this node has no share of ", "")
+				} else if answer.Status != http.StatusOK {
 					t.Errorf("node-%d: %d %s", i+1, answer.Status, answer.Body)
 				}
 			}
