@@ -18,8 +18,9 @@ const wakeTimeout = 300 * quota.Second / 1000
 // a restarted node cannot take the same share again. All fields are from the current leader.
 type idleBudgets struct {
 	mu sync.Mutex
-	// left has every change up to version, by the name of the window.
-	left    map[string]quota.IdleBudget
+	// left has every change up to version, by the name of the window; nil if there is none. It is a
+	// pointer because a released Roster supports ==, which a map would prevent.
+	left    *map[string]quota.IdleBudget
 	version uint64
 	newest  idleResponse
 }
@@ -53,10 +54,10 @@ func (r *Roster) ApplyIdleBudgets(now, nonce int64, nodes int, response *quota.I
 	}
 	b.version = response.Version
 	if b.left == nil {
-		b.left = make(map[string]quota.IdleBudget)
+		b.left = &map[string]quota.IdleBudget{}
 	}
 	for name, left := range response.Changed {
-		b.left[name] = left.Sane()
+		(*b.left)[name] = left.Sane()
 	}
 }
 
@@ -65,7 +66,7 @@ func (r *Roster) ResetIdleBudgets() {
 	b := &r.idle
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	clear(b.left)
+	b.left = nil
 	b.version = 0
 	b.newest = idleResponse{}
 }
@@ -91,7 +92,10 @@ func (a *activity) leftWithoutLeader(now int64) (quota.IdleBudget, idleResponse)
 	if !silent && !timedOut {
 		return quota.IdleBudget{}, idleResponse{}
 	}
-	return b.left[a.name], b.newest
+	if b.left == nil {
+		return quota.IdleBudget{}, b.newest
+	}
+	return (*b.left)[a.name], b.newest
 }
 
 // AllowIdleShare lets a sparse Period take its idle share of the window with that name. Call it
