@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"apiproxy.internal/loadtest/e2e"
 	"apiproxy.internal/loadtest/internal/rig"
@@ -70,6 +71,45 @@ func (c *cluster) expectClosed(n *server, provider string) {
 	if r := c.Get(n.URL() + "/" + provider + "/"); r.Status != http.StatusTooManyRequests {
 		c.t.Errorf("%s: %d %s", provider, r.Status, r.Body)
 	}
+}
+
+// An upgrade does not count as a restore. A restored backup of a release does, and each build keeps
+// the time of the restore that the other one has stored.
+func TestOriginOfTheStore(t *testing.T) {
+	eachRelease(t, func(t *testing.T, old *build) {
+		if old.schema < schemaOrigin {
+			t.Skip("it does not store its origin")
+		}
+		c := startCluster(t, old, 1, 0, smallMonth)
+		controller := c.controllers[0]
+		restoredAt := func() time.Time {
+			c.awaitStatus(controller.URL()+"/status", http.StatusOK)
+			return c.status().RestoredAt
+		}
+		restoreBackup := func() {
+			original := controller.Dir + ".original"
+			must(t, os.Rename(controller.Dir, original))
+			_, err := run(".", "cp", "-Rp", original, controller.Dir)
+			must(t, err)
+		}
+		for _, next := range []*build{current, old} {
+			c.replace(next, controller)
+			if got := restoredAt(); !got.IsZero() {
+				t.Fatalf("%s takes the directory for a copy since %v", next.name, got)
+			}
+		}
+		c.restart(controller, current, restoreBackup)
+		want := restoredAt()
+		if want.IsZero() {
+			t.Fatal("the restored backup is not noticed")
+		}
+		for _, next := range []*build{old, current} {
+			c.replace(next, controller)
+			if got := restoredAt(); !got.Equal(want) {
+				t.Errorf("%s has the restore at %v, want %v", next.name, got, want)
+			}
+		}
+	})
 }
 
 func TestContexts(t *testing.T) {
