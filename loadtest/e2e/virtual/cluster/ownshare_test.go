@@ -86,7 +86,8 @@ func TestUsedUpShareStatesTheTrueWait(t *testing.T) {
 				}
 				wantShareRefusal(t, answer, ownShare, usedUp)
 				time.Sleep(early) // virtual
-				if answer = b.uncached(0); answer.Status != http.StatusOK {
+				answer = b.uncached(0)
+				if answer.Status != http.StatusOK {
 					t.Errorf("after %s: %d %s", wait, answer.Status, answer.Body)
 				}
 			})
