@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"net/netip"
 	"strings"
+
+	"apiproxy.internal/shared/secretfile"
 )
 
 // maxTokens bounds the tokens of one caller: each is looked at when a request is checked.
@@ -93,7 +95,7 @@ func (r *report) allowedProviders(path string, names []string, doc *Document) {
 }
 
 // tokenProblems tells of the tokens that cannot be read here, or that two callers have.
-func (d *Document) tokenProblems(lookup func(string) (string, bool)) (warnings, refused []Problem) {
+func (d *Document) tokenProblems(lookup func(string) (string, bool), files *secretfile.Watcher) (warnings, refused []Problem) {
 	owners := map[[sha256.Size]byte]string{}
 	for _, name := range sortedKeys(d.Callers) {
 		for i, t := range d.Callers[name].Tokens {
@@ -101,7 +103,7 @@ func (d *Document) tokenProblems(lookup func(string) (string, bool)) (warnings, 
 			hash, _ := t.Hash()
 			if t.Value != nil {
 				path = child(path, namedSecret{"value", t.Value}.field())
-				value, p := t.Value.resolve(lookup)
+				value, p := t.Value.resolve(lookup, files)
 				if p != nil {
 					p.Path = path
 					warnings = append(warnings, *p)

@@ -45,7 +45,12 @@ func (s SecretRef) MarshalText() ([]byte, error) { return []byte(s.String()), ni
 // A secret that is missing, empty or holds a control character is an error, which
 // shows neither it nor the name of the place.
 func (s SecretRef) Resolve(lookup func(string) (string, bool)) (string, error) {
-	value, p := s.resolve(lookup)
+	return s.ResolveWith(lookup, nil)
+}
+
+// ResolveWith is Resolve, but reads a file through files, which may be nil.
+func (s SecretRef) ResolveWith(lookup func(string) (string, bool), files *secretfile.Watcher) (string, error) {
+	value, p := s.resolve(lookup, files)
 	if p != nil {
 		return "", p
 	}
@@ -57,7 +62,7 @@ func Resolver(lookup func(string) (string, bool)) func(SecretRef) (string, error
 	return func(s SecretRef) (string, error) { return s.Resolve(lookup) }
 }
 
-func (s SecretRef) resolve(lookup func(string) (string, bool)) (string, *Problem) {
+func (s SecretRef) resolve(lookup func(string) (string, bool), files *secretfile.Watcher) (string, *Problem) {
 	remedy := "set that variable to the secret; if the secret itself is written here, move it there and replace it at the provider"
 	if slices.Contains(presetVariables, s.Env) {
 		remedy = "set " + s.Env + " to the key"
@@ -67,7 +72,7 @@ func (s SecretRef) resolve(lookup func(string) (string, bool)) (string, *Problem
 		value, _ = lookup(s.Env)
 	} else {
 		remedy = "write the secret, and nothing else, into that file"
-		if value, err = readSecret(s.File); err != nil {
+		if value, err = readSecret(s.File, files); err != nil {
 			return "", &Problem{Message: s.String() + " cannot be read: " + err.Error(), Remedy: remedy}
 		}
 	}
@@ -86,8 +91,8 @@ func (s SecretRef) resolve(lookup func(string) (string, bool)) (string, *Problem
 func isControl(c rune) bool { return c < ' ' || c == 0x7f }
 
 // readSecret returns errors without the path.
-func readSecret(path string) (string, error) {
-	text, err := secretfile.Read(path, secretfile.MaxSecret)
+func readSecret(path string, files *secretfile.Watcher) (string, error) {
+	text, err := files.Read(path, secretfile.MaxSecret)
 	return string(text), withoutPath(err)
 }
 
@@ -102,14 +107,19 @@ func withoutPath(err error) error {
 // perhaps not as it was meant. A refused one works, but must not be relied on. It
 // reads files and asks lookup for the variables.
 func (d *Document) SecretProblems(lookup func(string) (string, bool)) (warnings, refused []Problem) {
-	warnings, refused = d.tokenProblems(lookup)
+	return d.SecretProblemsWith(lookup, nil)
+}
+
+// SecretProblemsWith is SecretProblems, but reads files through files, which may be nil.
+func (d *Document) SecretProblemsWith(lookup func(string) (string, bool), files *secretfile.Watcher) (warnings, refused []Problem) {
+	warnings, refused = d.tokenProblems(lookup, files)
 	for _, a := range d.Credentials() {
 		for _, s := range a.Auth.secrets() {
 			if s.ref == nil {
 				continue
 			}
 			path := child(a.Path, s.field())
-			value, p := s.ref.resolve(lookup)
+			value, p := s.ref.resolve(lookup, files)
 			switch {
 			case p != nil:
 				p.Path = path

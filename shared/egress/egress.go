@@ -12,6 +12,7 @@ import (
 
 	"apiproxy.internal/shared/config"
 	"apiproxy.internal/shared/plain"
+	"apiproxy.internal/shared/secretfile"
 )
 
 // Proxy is an HTTP proxy with its credentials. It can be compared with ==.
@@ -27,6 +28,11 @@ func (p Proxy) String() string { return cmp.Or(p.Addr, "direct") }
 
 // Resolve reads the variables and files that e names; e may be nil. Bypasses works after an error, too.
 func Resolve(e *config.EgressProxy, lookup func(string) (string, bool)) (Proxy, error) {
+	return ResolveWith(e, lookup, nil)
+}
+
+// ResolveWith is Resolve, but reads files through files, which may be nil.
+func ResolveWith(e *config.EgressProxy, lookup func(string) (string, bool), files *secretfile.Watcher) (Proxy, error) {
 	if e == nil {
 		return Proxy{}, nil
 	}
@@ -52,7 +58,7 @@ func Resolve(e *config.EgressProxy, lookup func(string) (string, bool)) (Proxy, 
 		if ref == nil {
 			continue
 		}
-		*secret, err = ref.Resolve(lookup)
+		*secret, err = ref.ResolveWith(lookup, files)
 		if err != nil {
 			return p, errors.New("its user name or password is not set or cannot be read")
 		}

@@ -65,26 +65,8 @@ func read(path string, limit int, timeout time.Duration) ([]byte, error) {
 
 // KeyPair reads a certificate and its key from PEM files.
 func KeyPair(certFile, keyFile string) (tls.Certificate, error) {
-	cert, err := Read(certFile, MaxBundle)
-	if err != nil {
-		return tls.Certificate{}, err
-	}
-	key, err := Read(keyFile, MaxBundle)
-	if err != nil {
-		return tls.Certificate{}, err
-	}
-	return tls.X509KeyPair(cert, key)
+	return (*Watcher)(nil).KeyPair(certFile, keyFile)
 }
 
 // Authorities reads certificate authorities from a PEM file.
-func Authorities(path string) (*x509.CertPool, error) {
-	pem, err := Read(path, MaxBundle)
-	if err != nil {
-		return nil, err
-	}
-	pool := x509.NewCertPool()
-	if !pool.AppendCertsFromPEM(pem) {
-		return nil, fmt.Errorf("%s: there is no PEM certificate in it", path)
-	}
-	return pool, nil
-}
+func Authorities(path string) (*x509.CertPool, error) { return (*Watcher)(nil).Authorities(path) }
