@@ -40,7 +40,7 @@ func (b *Backend) Current(ctx context.Context) (p document.Published, err error)
 
 // Update publishes what next makes of the configuration in force.
 func (b *Backend) Update(ctx context.Context, author, reason string, next func(document.Published) (*config.Document, error)) (uint64, error) {
-	p, err := b.Publish(ctx, configstore.Change{Author: author, Reason: reason}, next)
+	p, err := b.Publish(ctx, configstore.Change{Author: author, Reason: reason, FromAPI: true}, next)
 	return p.Revision, foreseen(err)
 }
 

@@ -40,29 +40,6 @@ With -f it also streams new events. With -o json each line is a JSON object.`,
 	return cmd
 }
 
-func (a *app) audit() *cobra.Command {
-	return &cobra.Command{
-		Use: "audit", Short: "Show the audit log", Args: words(0, 0),
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			c, err := a.connect()
-			if err != nil {
-				return err
-			}
-			defer c.Close()
-			answer, err := c.Audits(cmd.Context())
-			if err != nil {
-				return err
-			}
-			return a.show(answer.Text, func(t *table) {
-				t.row("TIME", "AUTHOR", "RESULT", "CHANGE", "REASON")
-				for _, e := range answer.Value.Entries {
-					t.row(e.Time.Local().Format(timeLayout), e.Author, e.Result, e.Method+" "+e.Path, e.Reason)
-				}
-			})
-		},
-	}
-}
-
 const reconnect = 2 * time.Second
 
 // printEvents follows a controller also over its restart.

@@ -26,7 +26,7 @@ func (a *app) addKey() *cobra.Command {
 			if (place.Env == "") == (place.File == "") {
 				return misuse("specify the key's source with either --env VARIABLE or --file FILE")
 			}
-			if looksLikeKey(place.Env + place.File) {
+			if config.LooksLikeKey(place.Env + place.File) {
 				return misplacedKey()
 			}
 			return a.withConfig(cmd.Context(), func(c *client.Client, doc *config.Document, revision uint64) error {

@@ -3,6 +3,8 @@ package commands
 import (
 	"math/rand/v2"
 	"testing"
+
+	"apiproxy.internal/shared/config"
 )
 
 func TestNamesDoNotLookLikeKeys(t *testing.T) {
@@ -10,7 +12,7 @@ func TestNamesDoNotLookLikeKeys(t *testing.T) {
 		"COINGECKO_API_KEY_2", "WEB3_L2_E2E_ALCHEMY_KEY_2027Q1", "alchemy_key_team_b", "coingeckoProApiKey", "COINMARKETCAPAPIKEY",
 		"zerion-2027-01.key", "/run/secrets/0f3a9c17be5d4c2a8e61",
 	} {
-		if looksLikeKey(name) {
+		if config.LooksLikeKey(name) {
 			t.Errorf("%s is taken for a key", name)
 		}
 	}
@@ -36,7 +38,7 @@ func TestRandomKeysAreRecognized(t *testing.T) {
 			for range form.length {
 				key = append(key, form.alphabet[random.IntN(len(form.alphabet))])
 			}
-			if !looksLikeKey(string(key)) {
+			if !config.LooksLikeKey(string(key)) {
 				missed++
 			}
 		}

@@ -77,30 +77,23 @@ func (s *Server) correct(ctx context.Context, name WindowName) (*usedOutput, err
 	}
 	acting, cancel := act(ctx)
 	defer cancel()
+	before := s.findWindow(name).Used
 	heard, err := s.options.Backend.SetUsed(acting, name, u.Used, c.change.author, c.change.reason)
 	if err != nil {
 		return nil, s.fail(ctx, err)
 	}
 	c.result = "done"
+	c.changed(before, float64(u.Used)/float64(config.Unit), name.auditPath()...)
 	waiting, cancel := s.waiting(ctx, c.change.wait)
 	defer cancel()
 	out := &usedOutput{}
 	out.Body.Pending = append([]string{}, heard(waiting)...)
+	out.Body.Window = s.findWindow(name)
 	return out, nil
 }
 
 func (s *Server) putUsed(ctx context.Context, in *usedInput) (*usedOutput, error) {
-	out, err := s.correct(ctx, WindowName{Provider: in.Provider, Account: in.Account, Window: in.Window})
-	if err != nil {
-		return nil, err
-	}
-	for _, a := range s.options.Backend.Status().Providers[in.Provider].Accounts {
-		i := slices.IndexFunc(a.Windows, func(w status.Window) bool { return w.Name == in.Window })
-		if a.Name == in.Account && i >= 0 {
-			out.Body.Window = a.Windows[i]
-		}
-	}
-	return out, nil
+	return s.correct(ctx, WindowName{Provider: in.Provider, Account: in.Account, Window: in.Window})
 }
 
 func (s *Server) registerAccounts(a *api) {

@@ -21,7 +21,8 @@ func (s *Server) audit(c *call) {
 		s.options.Audits.Add(Audit{
 			Time: time.Now().UTC(), Author: c.author(), Method: method(c.request.Method), Path: shorten(c.request.URL.Path),
 			Result: result, Status: c.status, Revision: c.to, Reason: c.change.reason, Peer: c.peer,
-		})
+			Token: c.tokenName(), ClaimedAuthor: c.claimedAuthor(),
+		}.WithChanges(c.changes))
 	}
 	attrs := []slog.Attr{
 		slog.String("result", result),
@@ -29,6 +30,7 @@ func (s *Server) audit(c *call) {
 		slog.String("method", method(c.request.Method)),
 		slog.String("path", shorten(c.request.URL.Path)),
 		slog.String("author", c.author()),
+		slog.String("token", c.tokenName()),
 		slog.String("peer", c.peer),
 		slog.Bool("dry_run", c.change.dryRun),
 		slog.Uint64("revision_from", c.from),
@@ -50,6 +52,19 @@ func (c *call) author() string {
 	if c.change.author != "" {
 		return c.change.author
 	}
+	return c.claimedAuthor()
+}
+
+// tokenName is empty if the request needed no token. A name of the tokens file has no space, so it
+// cannot be mistaken for the admin token.
+func (c *call) tokenName() string {
+	if c.identity.Name != "" || !c.hasToken {
+		return c.identity.Name
+	}
+	return "admin token"
+}
+
+func (c *call) claimedAuthor() string {
 	if name := c.request.Header.Get("X-Change-Author"); isLine(name, maxAuthor) {
 		return name
 	}

@@ -29,18 +29,7 @@ type budgetUsedInput struct {
 }
 
 func (s *Server) putBudgetUsed(ctx context.Context, in *budgetUsedInput) (*usedOutput, error) {
-	out, err := s.correct(ctx, WindowName{Provider: in.Provider, Window: in.Window, Caller: in.Caller})
-	if err != nil {
-		return nil, err
-	}
-	for _, b := range s.options.Backend.Status().Budgets {
-		for _, w := range b.Windows {
-			if b.Caller == in.Caller && b.Provider == in.Provider && w.Name == in.Window {
-				out.Body.Window = w.Window
-			}
-		}
-	}
-	return out, nil
+	return s.correct(ctx, WindowName{Provider: in.Provider, Window: in.Window, Caller: in.Caller})
 }
 
 func (s *Server) registerBudgets(a *api) {

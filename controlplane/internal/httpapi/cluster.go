@@ -45,10 +45,12 @@ func (s *Server) deleteNode(ctx context.Context, in *nodeInput) (*nodeOutput, er
 	c := callOf(ctx)
 	acting, cancel := act(ctx)
 	defer cancel()
+	before := s.nodeState(in.ID)
 	if err := s.options.Backend.ConfirmDeath(acting, in.ID, c.change.author, c.change.reason); err != nil {
 		return nil, s.fail(ctx, err)
 	}
 	c.result = "done"
+	c.changed(before, status.Gone, "nodes", in.ID, "state")
 	out := &nodeOutput{}
 	out.Body.ID, out.Body.State = in.ID, status.Gone
 	return out, nil
@@ -68,6 +70,7 @@ func (s *Server) forgetRestored(ctx context.Context, _ *struct{ ChangeHeaders })
 		return nil, s.fail(ctx, err)
 	}
 	callOf(ctx).result = "done"
+	callOf(ctx).changed(nil, ids, "nodes", "forgotten")
 	out := &forgottenOutput{}
 	out.Body.Nodes = ids
 	return out, nil
@@ -133,25 +136,25 @@ type orderOutput struct {
 }
 
 func (s *Server) trip(ctx context.Context, in *orderInput) (*orderOutput, error) {
-	return s.order(ctx, func(ctx context.Context, ttl time.Duration, author, reason string) (status.Breaker, error) {
+	return s.order(ctx, in.Provider, func(ctx context.Context, ttl time.Duration, author, reason string) (status.Breaker, error) {
 		return s.options.Backend.Trip(ctx, in.Provider, ttl, author, reason)
 	})
 }
 
 func (s *Server) reset(ctx context.Context, in *orderInput) (*orderOutput, error) {
-	return s.order(ctx, func(ctx context.Context, _ time.Duration, author, reason string) (status.Breaker, error) {
+	return s.order(ctx, in.Provider, func(ctx context.Context, _ time.Duration, author, reason string) (status.Breaker, error) {
 		return s.options.Backend.Reset(ctx, in.Provider, author, reason)
 	})
 }
 
 func (s *Server) auto(ctx context.Context, in *orderInput) (*orderOutput, error) {
-	return s.order(ctx, func(ctx context.Context, _ time.Duration, author, reason string) (status.Breaker, error) {
+	return s.order(ctx, in.Provider, func(ctx context.Context, _ time.Duration, author, reason string) (status.Breaker, error) {
 		return s.options.Backend.Auto(ctx, in.Provider, author, reason)
 	})
 }
 
 // order reads the body, which may be empty, and gives the order.
-func (s *Server) order(ctx context.Context, give func(ctx context.Context, ttl time.Duration, author, reason string) (status.Breaker, error)) (*orderOutput, error) {
+func (s *Server) order(ctx context.Context, name string, give func(ctx context.Context, ttl time.Duration, author, reason string) (status.Breaker, error)) (*orderOutput, error) {
 	c := callOf(ctx)
 	o := order{Reason: c.change.reason}
 	if err := s.readOrder(ctx, &o); err != nil {
@@ -160,11 +163,13 @@ func (s *Server) order(ctx context.Context, give func(ctx context.Context, ttl t
 	c.change.reason = o.Reason
 	acting, cancel := act(ctx)
 	defer cancel()
+	before := s.options.Backend.Breakers()[name]
 	b, err := give(acting, time.Duration(o.TTL), c.change.author, o.Reason)
 	if err != nil {
 		return nil, s.fail(ctx, err)
 	}
 	c.result = "done"
+	c.changed(breakerState(before), breakerState(b), "breakers", name)
 	return &orderOutput{Body: breakerOf(b)}, nil
 }
 

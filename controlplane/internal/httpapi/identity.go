@@ -170,7 +170,7 @@ func (s *Server) authorize(c *call) *Problem {
 		return refuse(http.StatusUnauthorized, "The control plane does not know this token.").
 			with("WWW-Authenticate", access.challenge(c))
 	}
-	c.identity = who
+	c.identity, c.hasToken = who, true
 	if who.Role < need {
 		return refuse(http.StatusForbidden, "%s may not do this: the token has the role %s, and this needs %s.", who.Name, who.Role, need)
 	}

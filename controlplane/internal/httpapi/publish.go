@@ -50,6 +50,7 @@ type edit func(current document.Published) (*config.Document, []config.Problem, 
 func (s *Server) publish(ctx context.Context, match tags, edit edit) (*published, error) {
 	c := callOf(ctx)
 	var warnings []config.Problem
+	var before, after *config.Document
 	next := func(current document.Published) (doc *config.Document, err error) {
 		c.from = current.Revision
 		if match.given && !match.match(current.Revision) {
@@ -75,6 +76,7 @@ func (s *Server) publish(ctx context.Context, match tags, edit edit) (*published
 		}
 		fresh := *doc // it may be a document that was published before, with its number
 		fresh.Revision = 0
+		before, after = current.Config, &fresh
 		return &fresh, nil
 	}
 	if c.change.dryRun {
@@ -84,6 +86,9 @@ func (s *Server) publish(ctx context.Context, match tags, edit edit) (*published
 	defer cancel()
 	revision, err := s.options.Backend.Update(acting, c.change.author, c.change.reason, next)
 	unchanged := errors.Is(err, errUnchanged)
+	if after != nil && (err == nil || errors.Is(err, ErrUncertain)) {
+		c.changes = document.Changes(before, after)
+	}
 	if err != nil && !unchanged {
 		return nil, s.fail(ctx, err)
 	}

@@ -39,6 +39,7 @@ func (s *Server) purge(ctx context.Context, _ *PurgeInput) (*purgeOutput, error)
 	if err != nil {
 		return nil, s.fail(ctx, err)
 	}
+	c.changed(nil, purgedPath(p), "cache", "purged")
 	wait := c.change.wait
 	if query, _ := queryOf(c.request); !query.Has("wait") {
 		wait = purgeWait

@@ -41,6 +41,7 @@ func (s *Server) reload(ctx context.Context, _ *PublishParams) (*published, erro
 		c.result = "unchanged"
 	default:
 		c.result = "published"
+		c.changes = changes
 	}
 	if c.change.wait > 0 && !c.change.dryRun {
 		s.await(ctx, &out.Body)

@@ -13,6 +13,7 @@ import (
 	"strings"
 	"time"
 
+	"apiproxy.internal/controlplane/internal/document"
 	"apiproxy.internal/shared/config"
 	"apiproxy.internal/shared/explain"
 )
@@ -29,11 +30,13 @@ type call struct {
 	status  int // of the answer; 0 = none yet
 	problem *Problem
 	change  change
-	from    uint64 // revision that a change was based on
-	to      uint64 // revision that it led to
-	result  string // for the audit; empty = refused or failed, by status
+	from    uint64                // revision that a change was based on
+	to      uint64                // revision that it led to
+	result  string                // for the audit; empty = refused or failed, by status
+	changes []document.Difference // for the audit
 
 	identity Identity // zero = none was needed, or it was refused
+	hasToken bool     // A known token has given the identity.
 }
 
 type callKey struct{}

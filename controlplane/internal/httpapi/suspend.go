@@ -91,11 +91,13 @@ func (s *Server) suspend(ctx context.Context, h Holder, state string) (*suspendO
 	}
 	acting, cancel := act(ctx)
 	defer cancel()
+	before, path := s.stateOf(h)
 	heard, err := s.options.Backend.Suspend(acting, h, state != "ok", order)
 	if err != nil {
 		return nil, s.fail(ctx, err)
 	}
 	c.result = "done"
+	c.changed(before, withEnd(state, order.Until), path...)
 	waiting, cancel := s.waiting(ctx, c.change.wait)
 	defer cancel()
 	out := &suspendOutput{}

@@ -25,27 +25,49 @@ const (
 
 // Audits keeps who has changed what: the keys 0 to maxAudits-1 of a bucket are a ring, and
 // the newest entry takes the place of the oldest. Whoever leads next finds them there.
-// Calls without effect have a ring of their own, so that no number of them displaces a change.
+// Each class of entries has a ring of its own, so that no number of entries displaces another class.
 type Audits struct {
 	bucket stored.Bucket
 	log    *slog.Logger
 	queue  chan httpapi.Audit
 
-	changes, noops ring // the writer's
+	rings map[string]*ring // the writer's, by prefix
 
 	mu     sync.Mutex
-	newest []httpapi.Audit // newest last
+	newest []keptAudit // newest last
+}
+
+// keptAudit is an entry in memory, with the prefix of its ring.
+type keptAudit struct {
+	httpapi.Audit
+	ring string
 }
 
 // ring is the state of maxAudits keys.
 type ring struct {
-	prefix string
-	place  int               // of the next entry
-	seqs   [maxAudits]uint64 // of what is at each place
+	place int               // of the next entry
+	seqs  [maxAudits]uint64 // of what is at each place
 }
 
 // isNoop reports whether a call has certainly changed nothing.
 func isNoop(one httpapi.Audit) bool { return one.Result == "refused" || one.Result == "unchanged" }
+
+// These prefixes of keys name the rings.
+const (
+	routineRing   = ""           // It has limits, totals and breakers, and all changes that 0.6.0 recorded.
+	sensitiveRing = "sensitive-" // It has upstreams, keys, callers and other settings.
+	noopRing      = "noop-"
+)
+
+func ringOf(one httpapi.Audit) string {
+	switch {
+	case isNoop(one):
+		return noopRing
+	case one.IsRoutine():
+		return routineRing
+	}
+	return sensitiveRing
+}
 
 // storedAudit is an entry in the bucket.
 type storedAudit struct {
@@ -62,10 +84,17 @@ func NewAudits(log *slog.Logger) *Audits {
 func (a *Audits) open(ctx context.Context, bucket stored.Bucket) error {
 	a.bucket = bucket
 	entries, err := a.look(ctx)
+	a.mu.Lock()
+	added := a.newest // The first revision is published before the audit is opened.
+	a.newest = nil
+	a.mu.Unlock()
 	for _, e := range entries {
 		if m, err := stored.Decode[storedAudit](a.bucket, e); err == nil {
 			a.keep(m.Audit)
 		}
+	}
+	for _, one := range added {
+		a.keep(one.Audit)
 	}
 	return err
 }
@@ -77,13 +106,11 @@ func (a *Audits) look(ctx context.Context) ([]kv.Entry, error) {
 		return nil, err
 	}
 	slices.SortFunc(entries, func(x, y kv.Entry) int { return cmp.Compare(x.Seq, y.Seq) })
-	a.changes, a.noops = ring{}, ring{prefix: "noop-"}
+	a.rings = map[string]*ring{routineRing: {}, sensitiveRing: {}, noopRing: {}}
 	for _, e := range entries {
-		r := &a.changes
-		if strings.HasPrefix(e.Key, a.noops.prefix) {
-			r = &a.noops
-		}
-		if place, err := strconv.Atoi(e.Key[len(r.prefix):]); err == nil && place >= 0 && place < maxAudits {
+		prefix := strings.TrimRight(e.Key, "0123456789")
+		r := a.rings[prefix]
+		if place, err := strconv.Atoi(e.Key[len(prefix):]); err == nil && r != nil && place < maxAudits {
 			r.seqs[place] = e.Seq
 			r.place = (place + 1) % maxAudits
 		}
@@ -94,10 +121,11 @@ func (a *Audits) look(ctx context.Context) ([]kv.Entry, error) {
 func (a *Audits) keep(one httpapi.Audit) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	a.newest = append(a.newest, one)
+	ring := ringOf(one)
+	a.newest = append(a.newest, keptAudit{one, ring})
 	kept := 0
 	for i := len(a.newest) - 1; i >= 0; i-- {
-		if isNoop(a.newest[i]) != isNoop(one) {
+		if a.newest[i].ring != ring {
 			continue
 		}
 		kept++
@@ -157,12 +185,10 @@ func (a *Audits) store(ctx context.Context, one httpapi.Audit) {
 }
 
 func (a *Audits) try(ctx context.Context, one httpapi.Audit) error {
-	r := &a.changes
-	if isNoop(one) {
-		r = &a.noops
-	}
+	prefix := ringOf(one)
 	for {
-		key := r.prefix + strconv.Itoa(r.place)
+		r := a.rings[prefix]
+		key := prefix + strconv.Itoa(r.place)
 		value := wire.EncodeAt(a.bucket.Name, key, storedAudit{wire.Now(), one})
 		seq, err := a.bucket.Update(ctx, key, value, r.seqs[r.place])
 		if err == nil {
@@ -184,7 +210,9 @@ func (a *Audits) try(ctx context.Context, one httpapi.Audit) error {
 func (a *Audits) Newest() []httpapi.Audit {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	all := slices.Clone(a.newest)
-	slices.Reverse(all)
+	all := make([]httpapi.Audit, 0, len(a.newest))
+	for _, one := range slices.Backward(a.newest) {
+		all = append(all, one.Audit)
+	}
 	return all
 }

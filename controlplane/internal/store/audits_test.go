@@ -9,6 +9,7 @@ import (
 	"testing"
 	"testing/synctest"
 
+	"apiproxy.internal/controlplane/internal/document"
 	"apiproxy.internal/controlplane/internal/httpapi"
 	"apiproxy.internal/controlplane/internal/kv"
 	"apiproxy.internal/controlplane/internal/kv/kvtest"
@@ -124,4 +125,21 @@ func TestAuditsSurviveRefusals(t *testing.T) {
 			}
 		}
 	})
+}
+
+func TestRoutineChangesDisplaceNoUpstream(t *testing.T) {
+	store := &kvtest.Memory{}
+	a, end := auditsIn(t, store)
+	a.Add(httpapi.Audit{Author: "upstream", Changes: []document.Difference{{Path: "providers.p.upstream"}}})
+	for range maxAudits + 10 {
+		a.Add(httpapi.Audit{Author: "limit", Changes: []document.Difference{{Path: "rate_limit.global.rate"}}})
+	}
+	end()
+	next, end := auditsIn(t, store)
+	defer end()
+	for _, got := range [][]string{authors(a), authors(next)} {
+		if len(got) != maxAudits+1 || got[maxAudits] != "upstream" {
+			t.Errorf("%d entries, and the oldest is by %s", len(got), got[len(got)-1])
+		}
+	}
 }

@@ -82,7 +82,11 @@ func (s *Store) publish(ctx context.Context, now found, doc *config.Document, ch
 		return document.Published{}, fmt.Errorf("configstore: cannot publish: %w", err)
 	}
 	s.seen(entry.Revision)
-	return document.Published{Revision: entry.Revision, Time: entry.Time, Author: entry.Author, Reason: entry.Reason, Config: next.WithCommands(record)}, nil
+	p := document.Published{Revision: entry.Revision, Time: entry.Time, Author: entry.Author, Reason: entry.Reason, Config: next.WithCommands(record)}
+	if s.opts.OnOwnRevision != nil && !change.FromAPI && !change.FromFile {
+		s.opts.OnOwnRevision(now.Config, p)
+	}
+	return p, nil
 }
 
 // next is 1 + the highest revision known.

@@ -42,6 +42,9 @@ type Options struct {
 	// OnDamage is told of each entry that cannot be used, once while it is the same
 	// one. It must not block. The store goes on with the newest that can be used.
 	OnDamage func(Damage)
+	// OnOwnRevision, if set, is called for each revision that came from neither the API nor an edit of
+	// the file. before is nil if the store had no configuration. It must not block.
+	OnOwnRevision func(before *config.Document, p document.Published)
 }
 
 // Damage is an entry that cannot be used: it cannot be read, belongs elsewhere, or is
@@ -55,8 +58,9 @@ type Damage struct {
 
 // Change says who changes something and why; both are cut to 256 bytes.
 type Change struct {
-	Author string
-	Reason string
+	FromAPI bool // The request has an audit entry of its own.
+	Author  string
+	Reason  string
 	// FromFile says that it is an edit of the configuration file, and no command.
 	FromFile bool
 

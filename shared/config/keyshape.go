@@ -1,0 +1,59 @@
+package config
+
+import (
+	"slices"
+	"strings"
+	"unicode"
+)
+
+// keyInURL warns of a key that was pasted with the URL from a provider's dashboard.
+func (r *report) keyInURL(path, url string) {
+	if URLHasKey(url) {
+		r.warn(path, "the URL seems to contain a key, which everyone who reads the configuration can see",
+			"if so, remove it from the URL, and put it into the variable or file that auth names")
+	}
+}
+
+// URLHasKey reports whether a part of the path or query looks like a key. A host may be random too.
+func URLHasKey(url string) bool {
+	_, afterScheme, _ := strings.Cut(url, "://")
+	_, afterHost, _ := strings.Cut(afterScheme, "/")
+	parts := strings.FieldsFunc(afterHost, func(c rune) bool { return strings.ContainsRune("/?&=", c) })
+	return slices.ContainsFunc(parts, func(part string) bool { return !strings.ContainsAny(part, ".:") && LooksLikeKey(part) })
+}
+
+// LooksLikeKey tells random text from a name or a path. Names consist of words, within which
+// digits, capitals and small letters seldom alternate.
+func LooksLikeKey(text string) bool {
+	const (
+		shortestKey = 16
+		longestWord = 23
+		mostChanges = 3
+	)
+	if len(text) < shortestKey || strings.Contains(text, "/") {
+		return false
+	}
+	isCapitals := text == strings.ToUpper(text)
+	changes := 0
+	for word := range strings.FieldsFuncSeq(text, unicode.IsPunct) {
+		if len(word) > longestWord {
+			return true
+		}
+		if !isCapitals || len(word) >= shortestKey { // WEB3_L2_E2E_KEY is a name.
+			changes += alternations(word)
+		}
+	}
+	return changes > mostChanges
+}
+
+// alternations counts where digits begin or end inside a word, or a capital follows a small letter.
+func alternations(word string) (count int) {
+	for i := 1; i < len(word); i++ {
+		before := rune(word[i-1])
+		current := rune(word[i])
+		if unicode.IsDigit(before) != unicode.IsDigit(current) || (unicode.IsLower(before) && unicode.IsUpper(current)) {
+			count++
+		}
+	}
+	return count
+}
