@@ -58,6 +58,7 @@ services:
       # Empty: each node is on its own. The name is of all controllers, should there be three.
       APIPROXY_NATS_URL: ${NATS_URL-nats://controllers:4222}
       APIPROXY_NATS_SECRET_FILE: /secrets/nats-secret
+      APIPROXY_BALANCER_ADDRESS: ${PROXY_BIND:-}
     volumes:
       - ./deploy/config:/etc/api-proxy:ro
       - ./logs:/logs
@@ -88,6 +89,11 @@ services:
       HTTPS_PROXY: ${HTTPS_PROXY:-}
       NO_PROXY: ${NO_PROXY:-}
       APIPROXY_PUBLIC_URL: http://localhost:${PROXY_PORT:-8080}
+      APIPROXY_SECURE_LINK: ${APIPROXY_SECURE_LINK:-}
+      APIPROXY_SECURE_ROUTES: ${APIPROXY_SECURE_ROUTES:-}
+      APIPROXY_BIND_KEYS: ${APIPROXY_BIND_KEYS:-}
+      APIPROXY_REFUSE_WEB_PAGES: ${APIPROXY_REFUSE_WEB_PAGES:-}
+      APIPROXY_ALLOWED_HOSTS: ${APIPROXY_ALLOWED_HOSTS:-}
       APIPROXY_NATS_LISTEN: 0.0.0.0:4222
       APIPROXY_NATS_SECRET_FILE: /secrets/nats-secret
       APIPROXY_ADMIN_TOKEN_FILE: /secrets/admin-token
@@ -112,7 +118,8 @@ services:
     environment:
       LB_METHOD: ${LB_METHOD:-least_conn}
       LB_CONTROL: controllers:8090
-    ports: ["${PROXY_PORT:-8080}:8080", "${PROXY_PORT_80:-80}:8080"]
+      LB_PUBLISHED_AT: ${PROXY_BIND:-}
+    ports: ["${PROXY_BIND:-0.0.0.0}:${PROXY_PORT:-8080}:8080", "${PROXY_BIND:-0.0.0.0}:${PROXY_PORT_80:-80}:8080"]
     depends_on: [api-proxy, control-plane]
     stop_grace_period: 70s
 

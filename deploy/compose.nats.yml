@@ -40,12 +40,14 @@ services:
       # Of .env, what would let a node act as another.
       NATS_CONTROLLER_PASSWORD: ""
       NATS_ROUTE_PASSWORD: ""
+      APIPROXY_SECURE_LINK: "" # This NATS has no TLS.
       APIPROXY_NATS_URL: nats://node:${NATS_NODE_PASSWORD}@nats-1:4222,nats://node:${NATS_NODE_PASSWORD}@nats-2:4222,nats://node:${NATS_NODE_PASSWORD}@nats-3:4222
 
   control-plane:
     environment:
       APIPROXY_NATS_URL: nats://controller:${NATS_CONTROLLER_PASSWORD}@nats-1:4222,nats://controller:${NATS_CONTROLLER_PASSWORD}@nats-2:4222,nats://controller:${NATS_CONTROLLER_PASSWORD}@nats-3:4222
       APIPROXY_NATS_LISTEN: ""
+      APIPROXY_SECURE_LINK: ""
     depends_on: # so that NATS stops last
       nats-1: {condition: service_started}
       nats-2: {condition: service_started}

@@ -1,15 +1,20 @@
 package node
 
 import (
+	"cmp"
 	"net"
 	"net/netip"
 
+	"github.com/valyala/fasthttp"
+
+	"apiproxy.internal/dataplane/internal/downstream/cors"
+	"apiproxy.internal/dataplane/internal/http1"
 	"apiproxy.internal/shared/config"
 )
 
 // warnExposed warns, once in a node's life, that strangers can spend its keys.
 func (n *Node) warnExposed(doc *config.Document) {
-	if exposed(n.options.Listen, doc) {
+	if n.options.servesStrangers(doc) {
 		n.exposedOnce.Do(func() {
 			n.log.Warn("anyone who reaches this address can use the providers' keys", "listen", n.options.Listen,
 				"remedy", "set proxy.allowed_ips, or add callers and set proxy.unknown_callers to refuse, or listen on 127.0.0.1")
@@ -17,8 +22,52 @@ func (n *Node) warnExposed(doc *config.Document) {
 	}
 }
 
-func exposed(listen string, doc *config.Document) bool {
-	host, _, _ := net.SplitHostPort(listen)
+// exposures lists the kinds of advice about the ways in which strangers can use this node.
+func (o *Options) exposures(doc *config.Document) (kinds []string) {
+	if o.servesStrangers(doc) {
+		kinds = append(kinds, "proxy_open")
+	}
+	// Compose's balancer keeps these pages to itself if it has an address.
+	if !isLoopback(o.Listen) && o.AdminListen == "" && o.BalancerAddress == "" {
+		kinds = append(kinds, "status_open")
+	}
+	if !o.RefuseWebPages && doc.Proxy.CORS == nil {
+		kinds = append(kinds, "web_pages_allowed")
+	}
+	return kinds
+}
+
+func (o *Options) servesStrangers(doc *config.Document) bool {
+	refusesStrangers := doc.Proxy.UnknownCallers == config.UnknownRefuse || len(doc.Proxy.AllowedIPs) > 0
+	return !refusesStrangers && !isLoopback(cmp.Or(o.BalancerAddress, o.Listen))
+}
+
+// isLoopback takes a host with or without a port.
+func isLoopback(address string) bool {
+	host, _, err := net.SplitHostPort(address)
+	if err != nil {
+		host = address
+	}
 	addr, _ := netip.ParseAddr(host)
-	return host != "localhost" && !addr.IsLoopback() && !doc.HasCallers() && len(doc.Proxy.AllowedIPs) == 0
+	return host == "localhost" || addr.IsLoopback()
+}
+
+// refusingWebPages keeps a page from reading an endpoint under a name that its owner has pointed at
+// this machine (DNS rebinding).
+func (n *Node) refusingWebPages(serve fasthttp.RequestHandler) fasthttp.RequestHandler {
+	if !n.options.RefuseWebPages {
+		return serve
+	}
+	return func(ctx *fasthttp.RequestCtx) {
+		policy := cors.New(nil)
+		if snap := n.snapshot(); snap != nil {
+			policy = snap.CORS
+		}
+		fields, _ := http1.ParseFields(nil, ctx.Request.Header.RawHeaders()) // A malformed head was refused before.
+		if reason := policy.HostRefusal(fields); reason != "" && !ctx.IsTLS() {
+			serveProblem(ctx, fasthttp.StatusForbidden, reason)
+			return
+		}
+		serve(ctx)
+	}
 }

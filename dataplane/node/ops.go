@@ -68,11 +68,11 @@ func (n *Node) endpoint(ctx *fasthttp.RequestCtx) fasthttp.RequestHandler {
 func (n *Node) operatorEndpoint(path []byte) fasthttp.RequestHandler {
 	switch string(path) {
 	case "/metrics":
-		return n.serveMetrics
+		return n.refusingWebPages(n.serveMetrics)
 	case "/status":
-		return n.serveStatus
+		return n.refusingWebPages(n.serveStatus)
 	case "/circuit-breaker-stats":
-		return n.serveBreakers
+		return n.refusingWebPages(n.serveBreakers)
 	}
 	return nil
 }

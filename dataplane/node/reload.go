@@ -86,6 +86,9 @@ func (n *Node) swap(doc *config.Document, origin published) error {
 	doc = doc.WithStatements(n.state.Statements())
 	n.noteSlots(doc)
 	return n.state.Apply(doc, n.clock(), func(s *snapshot.Snapshot) {
+		if n.options.RefuseWebPages {
+			s.CORS = s.CORS.Strict()
+		}
 		origin.Snapshot = s
 		origin.inventory = &wire.Inventory{Revision: doc.Revision, Published: origin.at.UTC(), Secrets: s.SecretIDs(), Imports: n.imports}
 		n.current.Store(&origin)

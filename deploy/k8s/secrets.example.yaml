@@ -2,7 +2,8 @@
 #   kubectl -n api-proxy create secret generic api-keys \
 #     --from-literal=zerion=... --from-literal=coingecko=... --from-literal=alchemy=...
 #   kubectl -n api-proxy create secret generic api-proxy-secrets \
-#     --from-literal=nats-secret="$(openssl rand -hex 32)" --from-literal=admin-token="$(openssl rand -hex 32)"
+#     --from-literal=nats-secret="$(openssl rand -hex 32)" --from-literal=admin-token="$(openssl rand -hex 32)" \
+#     --from-literal=app-token="$(openssl rand -hex 32)"
 apiVersion: v1
 kind: Secret
 metadata:
@@ -23,3 +24,4 @@ type: Opaque
 stringData:
   nats-secret: replace-with-random-text
   admin-token: replace-with-other-random-text
+  app-token: replace-with-a-third-random-text

@@ -101,6 +101,8 @@ func (m machine) service(deb string) {
 
 	m.sh("cp -a /var/lib/api-proxy/run/controller /var/lib/api-proxy/controlplane && chown -R api-proxy-control: /var/lib/api-proxy/controlplane")
 	m.sh("sed -i 's#^APIPROXY_CONFIG=.*#APIPROXY_CONFIG=/etc/api-proxy/apiproxy.yaml#' /etc/api-proxy/controlplane.env")
+	m.sh("echo APIPROXY_CONFIG=/etc/api-proxy/apiproxy.yaml >>/etc/api-proxy/dataplane.env")
+	m.sh("grep ^COINGECKO_API_KEY /etc/api-proxy/.env >>/etc/api-proxy/dataplane.env")
 	m.sh("systemctl enable --now api-proxy-controlplane api-proxy-dataplane")
 	m.sh(curl + "http://127.0.0.1:8080/ready")
 	var doc status.Document
@@ -166,6 +168,7 @@ func TestRelease(t *testing.T) {
 	m.sh("logrotate --force /etc/logrotate.d/api-proxy && ls /var/log/api-proxy/controlplane/control.log.1")
 	m.sh("dpkg -i /dist/" + deb) // an upgrade starts what runs anew
 	m.sh("curl -sS --fail-with-body --retry 20 --retry-delay 1 --retry-all-errors http://127.0.0.1:8080/ready && apiproxy limits get | grep 7/s")
+	m.letOthersIn()
 
 	m.sh("dpkg -P api-proxy")
 	if left := m.try("find / -xdev -name '*api-proxy*' -not -path '/proc/*' -not -path '/var/log/journal/*'; getent passwd api-proxy api-proxy-control; pgrep plane; pgrep apiproxy"); left != "" {

@@ -42,6 +42,7 @@ func TestScenario(t *testing.T) {
 	stage("roll out and scale with the shipped limits", (*stack).shippedLimits)
 	stage("raise per_ip, and run three nodes", (*stack).prepareHeavyLoad)
 	stage("what the guide promises", (*stack).promises)
+	stage("a new installation is closed", (*stack).closed)
 	stage("rotation", (*stack).rotation)
 	stage("scale under load", (*stack).scaleUnderLoad)
 	stage("stop a node", (*stack).stopNode)
@@ -56,6 +57,9 @@ func TestScenario(t *testing.T) {
 		stage("backup, destroy, restore", (*stack).backup)
 	}
 	stage("HTTPS and HTTP/2 at the balancer", (*stack).https)
+	if os.Getenv("CLUSTER") != "no" {
+		stage("let other machines in", (*stack).letOthersIn)
+	}
 	stage("down", (*stack).down)
 }
 

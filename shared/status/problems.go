@@ -21,7 +21,7 @@ type Problem struct {
 	Text     string      `json:"text"`
 	About    string      `json:"about" doc:"provider, caller, node, plan, store, config or requests."`
 	Subjects []string    `json:"subjects,omitempty" doc:"The names of the affected resources, such as alchemy or alchemy/main."`
-	Nodes    []string    `json:"nodes,omitempty" doc:"For too_few_slots: the ids of the nodes that have no slot at present."`
+	Nodes    []string    `json:"nodes,omitempty" doc:"For advice: the ids of the nodes that it concerns at present."`
 	Detail   string      `json:"detail,omitempty"`
 	Effects  []Attention `json:"effects,omitempty" doc:"The problem's impact on callers."`
 	Remedy   string      `json:"remedy,omitempty"`

@@ -19,7 +19,7 @@ func TestStatusShowsAdvice(t *testing.T) {
 	const want = `
 Advice: Too few slots for all nodes while the controller is unavailable: zerion/default/second (2 of 5 nodes would refuse requests)
   Affected nodes: node-4, node-5
-  Run fewer nodes, choose a larger plan or burst, or run three controllers.
+  Run fewer nodes, choose a larger plan, or run three controllers. For a rate_limit, a larger burst helps too.
 `
 	if out.String() != want {
 		t.Errorf("got:%swant:%s", &out, want)

@@ -36,12 +36,24 @@ func checkOrigin(r *http.Request, pattern string) *Problem {
 // mean this machine (DNS rebinding). To the browser such a page is ours, so its
 // requests name no other site, and without TLS, which would check the name, often no
 // site at all. Pages that a balancer shows to everybody, such as /status, may have any
-// name.
+// name, unless Options.RefuseWebPages is set.
 func (s *Server) checkHost(r *http.Request, pattern string) *Problem {
-	if r.TLS != nil || !strings.HasPrefix(route(pattern), "/api/") || !fromBrowser(r) || s.knows(hostname(r.Host)) {
+	at := route(pattern)
+	hosts := []string{r.Host}
+	guarded := strings.HasPrefix(at, "/api/")
+	if s.options.RefuseWebPages && (at == "/status" || at == "/metrics") {
+		guarded = true
+		hosts = append(hosts, r.Header.Values("X-Forwarded-Host")...) // Compose's balancer replaces the Host.
+	}
+	if r.TLS != nil || !guarded || !fromBrowser(r) {
 		return nil
 	}
-	return refuse(http.StatusForbidden, "This control plane does not know the name %.100q, and a browser may have been led to it by another site; use its address, or add the name to --allowed-hosts.", hostname(r.Host))
+	for _, host := range hosts {
+		if !s.knows(hostname(host)) {
+			return refuse(http.StatusForbidden, "This control plane does not know the name %.100q, and a browser may have been led to it by another site; use its address, or add the name to --allowed-hosts.", hostname(host))
+		}
+	}
+	return nil
 }
 
 // fromBrowser goes by what a page cannot keep its browser from sending.

@@ -27,11 +27,13 @@ type Options struct {
 
 	// Token may do everything. Without it and without Tokens, this machine alone may
 	// change anything.
-	Token   string
-	Tokens  Tokens   // see SetTokens
-	Audits  Audits   // of GET /api/v1/audit; nil = none
-	Hosts   []string // names under which browsers may use the API, beside addresses and private names
-	Version string   // shown by /health and /openapi.json
+	Token  string
+	Tokens Tokens   // see SetTokens
+	Audits Audits   // of GET /api/v1/audit; nil = none
+	Hosts  []string // names under which browsers may use the API, beside addresses and private names
+	// RefuseWebPages applies Hosts to /status and /metrics too.
+	RefuseWebPages bool
+	Version        string // shown by /health and /openapi.json
 
 	// Disk says why the data directory takes no writes; nil = it always does. /health shows it.
 	// /ready does not: reads and nodes are still served.

@@ -17,7 +17,7 @@ func (p *Proxy) applyCORS(x *exchange) bool {
 	if policy == nil || x.socket == socketHandshake && x.isSocketOrigin() {
 		return true
 	}
-	reason := policy.Refusal(x.request.Fields, x.raw.Peer.IsLoopback() && !x.raw.TLS)
+	reason := policy.Refusal(x.request.Fields, policy.IsRebindable(x.raw.Peer, x.raw.TLS))
 	if reason != "" {
 		return p.refuse(x, *forbidden(reason))
 	}

@@ -12,6 +12,7 @@ func (p *proxy) nodeFlags(fs *flag.FlagSet) {
 	o := &p.node
 	fs.StringVar(&o.AdminListen, "admin-listen", "", "`ADDR` of a separate listener for the node's /metrics, /status and /circuit-breaker-stats")
 	fs.BoolVar(&o.HideCallerMetrics, "hide-caller-metrics", false, "omit per-caller usage from /metrics and /status on --listen")
+	fs.BoolVar(&o.RefuseWebPages, "refuse-web-pages", false, "refuse requests that web pages of other sites cause, also for /status and /metrics; proxy.cors lists your own pages")
 	fs.StringVar(&o.TLSCert, "tls-cert", "", "PEM `FILE` with the TLS certificate chain for --listen")
 	fs.StringVar(&o.TLSKey, "tls-key", "", "PEM `FILE` with the private key for --tls-cert; both are reloaded on SIGHUP")
 	fs.StringVar(&o.TLSMin, "tls-min", o.TLSMin, "minimum TLS `VERSION` accepted from clients: 1.2 or 1.3")
@@ -25,6 +26,7 @@ func (p *proxy) withNodeFlags(o node.Options) node.Options {
 	o.AdminListen, o.HideCallerMetrics, o.ClusterID = p.node.AdminListen, p.node.HideCallerMetrics, p.node.ClusterID
 	o.TLSCert, o.TLSKey, o.TLSMin = p.node.TLSCert, p.node.TLSKey, p.node.TLSMin
 	o.DrainDelay, o.DrainTimeout = p.node.DrainDelay, p.node.DrainTimeout
+	o.RefuseWebPages = p.node.RefuseWebPages
 	return o
 }
 

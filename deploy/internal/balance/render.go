@@ -110,12 +110,19 @@ http {{"{"}}{{template "proxy"}}
       default_type application/json;
       return 200 '{"status":"ok"}\n';
     }
+{{- if .HidesPages}}
+    location ~ ^/(status(/.*)?|metrics|circuit-breaker-stats)$ {
+      default_type application/problem+json;
+      return 403 '{"type":"about:blank","title":"Forbidden","status":403,"detail":"other machines can reach this port; the status is at the port of the controller, 8090 by default"}\n';
+    }
+{{- else}}
     location = /metrics {
       allow 127.0.0.0/8; allow 10.0.0.0/8; allow 172.16.0.0/12; allow 192.168.0.0/16;
       allow ::1; allow fc00::/7; allow fe80::/10;
       deny all;
       proxy_pass http://unix:{{.Dir}}/back.sock;
     }
+{{- end}}
     location / { proxy_pass http://unix:{{.Dir}}/back.sock; }
   }
 }
@@ -160,6 +167,7 @@ http {{"{"}}{{template "proxy"}}
     location = /status {
       proxy_pass http://{{.Control}};
       proxy_set_header Host $proxy_host;     # a controller refuses names that it does not know
+      proxy_set_header X-Forwarded-Host $http_host; # for its --refuse-web-pages
       proxy_connect_timeout 1s;
       proxy_read_timeout 5s;
       error_page 502 504 = @node;

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net"
 	"net/netip"
+	"strings"
 )
 
 // Settings say what to balance and how.
@@ -21,6 +22,10 @@ type Settings struct {
 
 	Listen, ListenTLS string // ADDR:PORT or PORT, as nginx has it
 	TLSCert, TLSKey   string // PEM files; empty = no HTTPS
+
+	// HidesPages refuses /status, /metrics and /circuit-breaker-stats, because other machines reach
+	// the balancer. They list callers, budgets and upstreams.
+	HidesPages bool
 
 	Dir   string // of the files made here; of this process alone
 	Nginx string // the program
@@ -46,6 +51,10 @@ func FromEnv(getenv func(string) string) (Settings, error) {
 	}
 	if s.Control == "none" {
 		s.Control = ""
+	}
+	if published := getenv("LB_PUBLISHED_AT"); published != "" {
+		addr, _ := netip.ParseAddr(strings.Trim(published, "[]"))
+		s.HidesPages = !addr.IsLoopback()
 	}
 	var errs []error
 	for name, addr := range map[string]string{"LB_NODES": s.Nodes, "LB_CONTROL": s.Control} {

@@ -304,3 +304,14 @@ func references(t *testing.T, all []any) {
 		}
 	}
 }
+
+func TestSecureConfigOnlyAddsCallers(t *testing.T) {
+	var base, secure map[string]any
+	must(t, yaml.Unmarshal([]byte(readFile(t, "../base/config.yaml")), &base))
+	must(t, yaml.Unmarshal([]byte(readFile(t, "../overlays/secure/config.yaml")), &secure))
+	base["callers"] = secure["callers"]
+	base["proxy"].(map[string]any)["unknown_callers"] = "refuse"
+	if fmt.Sprint(base) != fmt.Sprint(secure) {
+		t.Errorf("got %v, want %v", secure, base)
+	}
+}

@@ -51,6 +51,8 @@ func TestGuideLeadsToAServedRequest(t *testing.T) {
 	overlay := filepath.Join(dir, "my-proxy")
 	replaceIn(t, filepath.Join(overlay, "config.yaml"), "    preset:", "    upstream: "+upstream.URL+"\n    preset:")
 	k := newKubelet(t, commands)
+	replaceIn(t, filepath.Join(overlay, "config.yaml"), "/secrets/", filepath.Join(k.dir, nodes)+"/secrets/")
+	token := regexp.MustCompile(`curl .*X-Proxy-Token: (\w+)`).FindStringSubmatch(commands)[1]
 
 	// The second round changes a plan, which the controller must apply to its stored configuration.
 	for _, plan := range []string{"zerion-demo", "zerion-developer"} {
@@ -72,7 +74,9 @@ func TestGuideLeadsToAServedRequest(t *testing.T) {
 			for _, inForce := range []string{plan, "coingecko-demo", "alchemy-free"} {
 				awaitText(t, k.address[controllers]+"/api/v1/accounts", `"plan":"`+inForce+`"`)
 			}
-			awaitText(t, k.address[nodes]+"/coingecko/api/v3/ping", "/api/v3/ping has the key: true")
+			awaitText(t, k.address[nodes]+"/coingecko/api/v3/ping?proxy_token="+token, "/api/v3/ping has the key: true")
+			awaitText(t, k.address["admin"]+"/metrics", "api_proxy_build_info")
+			wantRefused(t, k.address[nodes], "/coingecko/api/v3/ping", "/status", "/metrics")
 		})
 	}
 }
@@ -105,6 +109,19 @@ func awaitText(t *testing.T, target, text string) {
 		<-polls
 	}
 	t.Fatalf("%s does not return %q, but %s", target, text, body)
+}
+
+func wantRefused(t *testing.T, address string, paths ...string) {
+	for _, path := range paths {
+		request, err := http.NewRequestWithContext(t.Context(), http.MethodGet, "http://"+address+path, nil)
+		must(t, err)
+		response, err := http.DefaultClient.Do(request)
+		must(t, err)
+		_ = response.Body.Close()
+		if response.StatusCode/100 != 4 {
+			t.Errorf("a stranger gets %d from %s", response.StatusCode, path)
+		}
+	}
 }
 
 func replaceIn(t *testing.T, file, old, replacement string) {

@@ -20,7 +20,7 @@ type kubelet struct {
 	dir      string
 	commands string                       // What the guide has run.
 	data     map[string]map[string]string // ConfigMaps and Secrets, by name.
-	address  map[string]string            // By app, and "nats".
+	address  map[string]string            // By app, and "nats" and "admin".
 }
 
 func newKubelet(t *testing.T, commands string) *kubelet {
@@ -37,10 +37,10 @@ func newKubelet(t *testing.T, commands string) *kubelet {
 			k.data[secret[1]][key] = value
 		}
 	}
-	for _, name := range []string{nodes, controllers, "nats"} {
+	for _, name := range []string{nodes, controllers, "nats", "admin"} {
 		listener, err := new(net.ListenConfig).Listen(t.Context(), "tcp", "127.0.0.1:0")
 		must(t, err)
-		defer listener.Close() // All three stay open until the end, so that they differ.
+		defer listener.Close() // All stay open until the end, so that they differ.
 		k.address[name] = listener.Addr().String()
 	}
 	return k
@@ -64,7 +64,7 @@ func (k *kubelet) start(t *testing.T, app string, pod corev1.PodSpec) {
 	k.mount(t, root, pod)
 	program, _, _ := strings.Cut(path.Base(container.Image), ":")
 	process := exec.Command(filepath.Join(k.dir, program), container.Args...)
-	network := strings.NewReplacer("0.0.0.0:4222", k.address["nats"], "control-plane-nats:4222", k.address["nats"])
+	network := strings.NewReplacer("0.0.0.0:4222", k.address["nats"], "control-plane-nats:4222", k.address["nats"], "0.0.0.0:8081", k.address["admin"])
 	for name, value := range k.variables(container) {
 		if path.IsAbs(value) {
 			value = root + value

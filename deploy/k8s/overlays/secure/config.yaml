@@ -1,0 +1,36 @@
+# What all nodes run. The controller applies your edits after kubectl apply -k.
+# Changes made over the API stay, unless you edit the same field here.
+rate_limit:
+  global:       {rate: 1000, burst: 2000}
+  per_ip:       {rate: 100, burst: 200, ipv6_prefix: 64, max_wait: 5s}
+  per_provider:
+    zerion:     {rate: 300, burst: 500}
+    coingecko:  {rate: 300, burst: 500}
+    alchemy:    {rate: 400, burst: 800}
+# A node that is silent and unreachable for so long is given up, and the others get its shares.
+# If it still serves, it exceeds the limits by its shares. Remove the line to rule that out.
+cluster: {lost_after: 20s}
+circuit_breaker: {failure_threshold: 5, success_threshold: 2, timeout: 30s, half_open_requests: 3}
+proxy:
+  max_body_size: 10MiB # unless a provider or its preset has its own
+  cache_ttl: 60s
+  cache_max_body_size: 256KiB
+  cache_size: 64MiB
+  # Peers whose X-Forwarded-For is believed. List only an ingress that overwrites it:
+  # any peer in the list can pose as another caller (docs/install/kubernetes.md).
+  trusted_proxies: []
+  # From which addresses the proxy may be used; empty is all: [10.0.0.0/8, 192.168.0.0/16]
+  allowed_ips: []
+  unknown_callers: refuse
+# Only these may use the proxy. The file is the key app-token of the Secret api-proxy-secrets.
+callers:
+  app: {tokens: [{value_file: /secrets/app-token}]}
+# A preset has the host, the key's variable, the protocol and the cache rules; those named
+# after a plan also have its quota. Any field beside it overrides it.
+providers:
+  zerion:
+    preset: ${ZERION_PLAN:-zerion} # or zerion-demo, zerion-developer
+  coingecko:
+    preset: ${COINGECKO_PLAN:-coingecko} # or coingecko-demo, coingecko-basic, coingecko-analyst, coingecko-lite, coingecko-pro-5m
+  alchemy:
+    preset: ${ALCHEMY_PLAN:-alchemy} # or alchemy-free, alchemy-payg
