@@ -133,7 +133,7 @@ func (s *share) take(now time.Time) {
 	}
 }
 
-// excuse reports whether an outage explains that a request was delayed or refused.
+// excuse reports whether an outage explains that a request was delayed, degraded or refused.
 func (r *run) excuse(x exchange) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
