@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"apiproxy.internal/controlplane/internal/broker"
 	"apiproxy.internal/controlplane/internal/kv"
 	"apiproxy.internal/controlplane/internal/membership"
 	"apiproxy.internal/controlplane/internal/prober"
@@ -39,6 +40,8 @@ type peerEntry struct {
 	// File is its configuration file, and Watched is that field of its seedFile.
 	File    rollout.Copy `json:"config_file,omitzero"`
 	Watched bool         `json:"watched,omitempty"`
+	// WeakLinks are those of the nodes at a follower's NATS server.
+	WeakLinks broker.WeakLinks `json:"weak_links,omitzero"`
 }
 
 // takeLock becomes the leader, as soon as no other controller is: when it has given the
@@ -90,8 +93,9 @@ func (c *Controller) takeLock(ctx context.Context) error {
 // announce lets the leader know of this controller, and reports whether it does.
 func (c *Controller) announce(ctx context.Context) bool {
 	c.api() // which takes time that is missing when this one is to lead
-	key := wire.StandbyKey(c.incarnation)
-	_, err := c.broker.Bucket(wire.ControlBucket).Put(ctx, key, wire.EncodeAt(wire.ControlBucket, key, c.self(0)))
+	key, own := wire.StandbyKey(c.incarnation), c.self(0)
+	own.WeakLinks = c.nats.WeakLinks()
+	_, err := c.broker.Bucket(wire.ControlBucket).Put(ctx, key, wire.EncodeAt(wire.ControlBucket, key, own))
 	return err == nil
 }
 
@@ -134,10 +138,13 @@ func (c *Controller) listControllers(ctx context.Context) {
 	}
 	own := c.self(0)
 	all := []status.Controller{{Address: own.Controller, Version: own.Version, Leads: true, Since: own.Since}}
+	var weak broker.WeakLinks
 	for _, m := range followers {
+		weak = weak.Merge(m.WeakLinks)
 		all = append(all, status.Controller{Address: m.Controller, Version: m.Version, Since: m.Since})
 	}
 	c.controllers.Store(&all)
+	c.weakLinks.Store(&weak)
 }
 
 // listStores asks NATS which servers keep what this controller stores, and what they lack.

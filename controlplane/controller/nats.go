@@ -3,6 +3,7 @@ package controller
 import (
 	"cmp"
 	"context"
+	"errors"
 	"strings"
 	"time"
 
@@ -18,11 +19,26 @@ func (o *Options) peers() []string {
 	return strings.FieldsFunc(o.ClusterPeers, func(r rune) bool { return r == ',' || r == ' ' })
 }
 
+// validateLink refuses switches that lack their secret.
+func (o *Options) validateLink() error {
+	switch {
+	case o.NATSURL != "":
+		return nil
+	case o.NATSSecret == "" && o.SecureLink:
+		return errors.New("--secure-link needs a secret; set --nats-secret-file or APIPROXY_NATS_SECRET")
+	case o.NATSSecret == "" && o.NATSPreviousSecret != "":
+		return errors.New("there is a previous NATS secret, but no current one; set --nats-secret-file or APIPROXY_NATS_SECRET")
+	case o.SecureRoutes && len(o.peers()) > 1 && cmp.Or(o.ClusterSecret, o.NATSSecret) == "":
+		return errors.New("--secure-routes needs a secret; set --cluster-secret-file or APIPROXY_CLUSTER_SECRET")
+	}
+	return nil
+}
+
 // brokerOptions are about NATS, embedded or not.
 func (p *process) brokerOptions() broker.Options {
 	o := &p.options
 	return broker.Options{
-		URL: o.NATSURL, User: "controller", Secret: o.NATSSecret,
+		URL: o.NATSURL, User: "controller", Secret: o.NATSSecret, Keys: p.natsSecrets.keys, SecureRoutes: o.SecureRoutes,
 		TLS:    broker.TLS{CA: o.NATSCA, Cert: o.NATSCert, Key: o.NATSKey},
 		Listen: o.NATSListen, DataDir: o.DataDir, Host: o.Host,
 		Cluster: broker.Cluster{Name: o.ClusterName, Listen: o.ClusterListen, Peers: o.peers(), Secret: cmp.Or(o.ClusterSecret, o.NATSSecret)},
@@ -49,6 +65,7 @@ func (c *Controller) connect(ctx context.Context) (err error) {
 	if err := c.startNATS(ctx); err != nil {
 		return err
 	}
+	c.watchNATSSecrets()
 	o := c.brokerOptions()
 	if c.options.several() {
 		o.Patience = c.patience

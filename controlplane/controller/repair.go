@@ -8,6 +8,7 @@ import (
 
 	"apiproxy.internal/controlplane/internal/httpapi"
 	"apiproxy.internal/controlplane/internal/leader"
+	"apiproxy.internal/shared/link"
 	"apiproxy.internal/shared/wire"
 )
 
@@ -31,6 +32,10 @@ const raised = "a node ran a higher revision"
 // may replace that. At other times no node can change the configuration.
 const recoveryTime = time.Hour
 
+// reconnectTime is how long the cluster's own nodes get to offer a lost configuration, before a
+// foreign node causes a new revision, which ends the recovery.
+const reconnectTime = 5 * time.Second
+
 // raise ends a disagreement with the nodes. What an operator has published or restored wins,
 // and is published again above theirs. A seed or a file copy yields to what they ran before.
 func (c *Controller) raise(ctx context.Context, revision uint64) error {
@@ -47,7 +52,8 @@ func (c *Controller) raise(ctx context.Context, revision uint64) error {
 	}
 	c.store.AtLeast(revision)
 	if p.Author == wire.ControllerAuthor && p.Reason != raised {
-		node, running := c.newestRunning(ctx, nodes)
+		node, running, foreign := c.newestRunning(ctx, nodes)
+		onlyForeign := len(foreign) > 0 && len(foreign) == len(nodes)
 		restored := running != nil && running.Config.Time.After(p.Time) // from a backup
 		switch {
 		case running != nil && !restored && time.Since(p.Time) < recoveryTime:
@@ -55,6 +61,11 @@ func (c *Controller) raise(ctx context.Context, revision uint64) error {
 				c.pause(retryEvery)
 			}
 			return err
+		case onlyForeign && time.Since(p.Time) < reconnectTime:
+			c.pause(retryEvery)
+			return nil
+		case onlyForeign:
+			c.log.Warn("nodes run a configuration that they did not receive with --secure-link and an accepted secret; they get this cluster's instead", "nodes", foreign)
 		case !restored && p.Revision == 1:
 			c.log.Error("nodes run a configuration that the store has lost, and keep it; publish the right one with apiproxy config apply: a node has it as config in its applied.json", "nodes", nodes)
 			c.pause(5 * retryEvery)
@@ -76,14 +87,28 @@ func (c *Controller) pause(d time.Duration) {
 }
 
 // newestRunning asks nodes what they run. It is nil if none says it, as older releases do not.
-func (c *Controller) newestRunning(ctx context.Context, nodes []string) (from string, newest *wire.Running) {
+// Nodes whose configuration is from another cluster are only listed.
+func (c *Controller) newestRunning(ctx context.Context, nodes []string) (from string, newest *wire.Running, foreign []string) {
 	for _, node := range nodes {
 		response, err := c.backend.AskNode(ctx, node, wire.Explain{Head: wire.Now(), Running: true})
-		if r := response.Running; err == nil && r != nil && (newest == nil || r.Config.Revision > newest.Config.Revision) {
+		switch r := response.Running; {
+		case err != nil || r == nil:
+		case c.isForeign(r.Config):
+			foreign = append(foreign, node)
+		case newest == nil || r.Config.Revision > newest.Config.Revision:
 			from, newest = node, r
 		}
 	}
-	return from, newest
+	return from, newest, foreign
+}
+
+// isForeign reports whether a node's configuration lacks the stamp that SecureLink demands. With an
+// external NATS the controller does not know the nodes' passwords, so it cannot check stamps.
+func (c *Controller) isForeign(e wire.ConfigEntry) bool {
+	if !c.options.SecureLink || c.options.NATSURL != "" {
+		return false
+	}
+	return !slices.ContainsFunc(c.natsSecrets.keys(), func(k *link.Key) bool { return k.Stamp() == e.Stamp })
 }
 
 // recoverFrom publishes what a node runs, with the holds that it knows.

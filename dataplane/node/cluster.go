@@ -58,8 +58,9 @@ func newCluster(n *Node) *cluster {
 		Gossip:     c,
 	}, c)
 	c.loop = member.NewLoop(c.member, n.time)
+	o := &n.options
 	c.bus = bus.New(bus.Options{
-		URL: n.options.NATSURL, Node: n.id, Secret: n.options.NATSSecret, TLS: n.options.NATSTLS, Host: n.options.Host,
+		URL: o.NATSURL, Node: n.id, Key: n.natsKey, Secure: o.SecureLink, TLS: o.NATSTLS, Host: o.Host,
 		Answer: func(a wire.Answer) {
 			c.loop.Tell(func(m *member.Member, now int64) {
 				m.Hear(now, a)
@@ -99,6 +100,7 @@ func (c *cluster) start() error {
 	}
 	c.resume()
 	c.tasks.Go(func() { c.loop.Run(c.ending) })
+	c.tasks.Go(func() { c.node.watchNATSSecret(c.ending) })
 	return nil
 }
 

@@ -77,6 +77,7 @@ func (n *Node) follow(e wire.ConfigEntry) {
 	n.reloading.Lock()
 	defer n.reloading.Unlock()
 	if e.Revision <= n.revision() {
+		n.restamp(e)
 		return
 	}
 	if err := n.applyEntry(e); err != nil {
@@ -93,4 +94,17 @@ func (n *Node) follow(e wire.ConfigEntry) {
 	n.log.Info("configuration applied", "revision", e.Revision, "author", e.Author)
 	_ = n.dir.SaveApplied(e)
 	n.urge() // whoever hears of it may rely on it that a restart keeps it
+}
+
+// restamp stores the entry in force again when it arrives under a new secret, or for the first
+// time with SecureLink. Otherwise a controller would not recover it from this node.
+func (n *Node) restamp(e wire.ConfigEntry) {
+	p := *n.inForce()
+	isInForce := p.entry != nil && p.entry.Revision == e.Revision && p.entry.Time.Equal(e.Time)
+	if !isInForce || e.Stamp == "" || e.Stamp == p.entry.Stamp {
+		return
+	}
+	p.entry = &e
+	n.current.Store(&p)
+	_ = n.dir.SaveApplied(e) // The data directory reports its own failures.
 }

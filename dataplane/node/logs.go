@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"apiproxy.internal/dataplane/internal/telemetry/logfile"
-	"apiproxy.internal/dataplane/internal/upstream/credential"
 )
 
 // logPatience bounds the wait for a disk that does not take the last log lines.
@@ -32,12 +31,12 @@ func (n *Node) openLogs() (err error) {
 	if n.options.Log != nil {
 		handler = slog.NewMultiHandler(handler, n.options.Log)
 	}
-	own := credential.NewMask(nil, n.options.NATSSecret)
+	n.natsSecret.Store(newNATSSecret(n.options.NATSSecret))
 	n.log = slog.New(logfile.Hiding(handler, func(text []byte) []byte {
 		if s := n.snapshot(); s != nil {
 			text = s.Hide(text)
 		}
-		return own.Hide(text)
+		return n.natsSecret.Load().mask.Hide(text)
 	})).With("node", n.id)
 	return nil
 }

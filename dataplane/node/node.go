@@ -52,6 +52,7 @@ type Node struct {
 	certificate certificate
 	shared      shared // the cache that the nodes have together
 	traces      traces
+	natsSecret  atomic.Pointer[natsSecret]
 	via         atomic.Pointer[string]       // the entry of Options.ClusterID, see package forward
 	cluster     *cluster                     // nil: the node is on its own
 	usesSlots   bool                         // slots.json says that the node runs; guarded by reloading

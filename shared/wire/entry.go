@@ -19,6 +19,9 @@ type ConfigEntry struct {
 	Presets json.RawMessage `json:"presets,omitempty"`
 	// Commands is a config.CommandRecord. The same releases ignore it and write none.
 	Commands json.RawMessage `json:"commands,omitempty"`
+	// Stamp is link.Key.Stamp of the secret under which a node has received the entry. Only nodes
+	// with --secure-link write it, and releases up to 0.6.0 ignore it.
+	Stamp string `json:"stamp,omitempty"`
 }
 
 // LastFile is the configuration file as a leader has last read it, at LastFileKey. The next edit

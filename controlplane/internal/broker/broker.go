@@ -21,6 +21,7 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 
 	"apiproxy.internal/shared/host"
+	"apiproxy.internal/shared/link"
 	"apiproxy.internal/shared/wire"
 )
 
@@ -35,6 +36,11 @@ type Options struct {
 	// Secret is the password of every node, and of the controller at an external
 	// server. It is never logged.
 	Secret string
+	// Keys returns the secrets that the own server accepts now, which replace Secret. The first is
+	// the current one, and a secret that stays keeps its Key. Nil: Secret never changes.
+	Keys func() []*link.Key
+	// SecureRoutes derives TLS between the servers of a cluster from Cluster.Secret, unless TLS is set.
+	SecureRoutes bool
 	// TLS is for the listener of the own server, or for the connection to the
 	// external one.
 	TLS TLS
@@ -66,6 +72,20 @@ type Options struct {
 	// OnState is told when the connection is lost (false) and is back (true), in
 	// order. It must not block.
 	OnState func(connected bool)
+}
+
+// setDefaults fills in the fields that may be nil.
+func (o *Options) setDefaults() {
+	if o.Log == nil {
+		o.Log = slog.DiscardHandler
+	}
+	if o.OnRefused == nil {
+		o.OnRefused = func(Refused) {}
+	}
+	if o.Keys == nil {
+		fixed := []*link.Key{link.NewKey(o.Secret)}
+		o.Keys = func() []*link.Key { return fixed }
+	}
 }
 
 // TLS names PEM files. For the own server Cert and Key are its certificate, and
@@ -159,9 +179,7 @@ func Open(ctx context.Context, opts Options) (*Broker, error) {
 
 // attach is a connection, and a server if it is to have one, whatever the store holds.
 func attach(ctx context.Context, opts Options) (_ *Broker, err error) {
-	if opts.Log == nil {
-		opts.Log = slog.DiscardHandler
-	}
+	opts.setDefaults()
 	b := &Broker{opts: opts, log: slog.New(opts.Log), streams: map[string]jetstream.Stream{}, events: make(chan bool, 64), resized: make(chan struct{}, 1)}
 	b.closing, b.close = context.WithCancel(context.Background())
 	defer func() {

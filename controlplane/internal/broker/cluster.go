@@ -41,7 +41,7 @@ func (c *Cluster) several() bool { return len(c.Peers) > 1 }
 func (c *Cluster) serverName(position int) string { return fmt.Sprintf("%s-%d", c.Name, position+1) }
 
 // join adds to the settings of the server at a position what it needs in the cluster.
-func (c *Cluster) join(o *server.Options, t TLS, position int) (err error) {
+func (c *Cluster) join(o *server.Options, t TLS, secureRoutes bool, position int) (err error) {
 	o.ServerName, o.StoreDir = c.serverName(position), filepath.Join(filepath.Dir(o.StoreDir), clusterStore)
 	o.Cluster = server.ClusterOpts{Name: c.Name, PingInterval: time.Second, MaxPingsOut: 2, AuthTimeout: 2}
 	if o.Cluster.Host, o.Cluster.Port, err = address("--cluster-listen", c.Listen); err != nil {
@@ -63,6 +63,8 @@ func (c *Cluster) join(o *server.Options, t TLS, position int) (err error) {
 		}
 		o.Cluster.TLSConfig.RootCAs = o.Cluster.TLSConfig.ClientCAs // each is a client of the others, too
 		o.Cluster.TLSTimeout = 2
+	} else if secureRoutes && c.Secret != "" {
+		o.Cluster.TLSConfig, o.Cluster.TLSTimeout = routeTLS(c.Secret), 2
 	}
 	if !o.DontListen && net.ParseIP(o.Host).IsUnspecified() {
 		o.ClientAdvertise, _, _ = net.SplitHostPort(c.Peers[position]) // nodes learn the addresses of all servers from any

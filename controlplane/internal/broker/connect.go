@@ -50,7 +50,7 @@ func (b *Broker) connect(ctx context.Context) (*nats.Conn, error) {
 			user = "controller"
 		}
 		if b.opts.Secret != "" {
-			opts = append(opts, nats.UserInfo(user, b.opts.Secret))
+			opts = append(opts, nats.UserInfoHandler(func() (string, string) { return user, b.opts.Keys()[0].Secret() }))
 		}
 		if b.opts.TLS.CA != "" || b.opts.TLS.Cert != "" {
 			opts = append(opts, clientTLS(b.opts.TLS))

@@ -36,6 +36,7 @@ type Server struct {
 	server *server.Server // guarded by mu; restart replaces it
 
 	said    atomic.Pointer[serverLog]
+	logins  atomic.Pointer[logins]
 	broken  atomic.Bool // it can write no more
 	closing context.Context
 	close   context.CancelFunc
@@ -48,9 +49,7 @@ const startTime = 30 * time.Second
 // StartServer starts a server that Options.Server names then. Of opts it takes what is
 // about the own server.
 func StartServer(ctx context.Context, opts Options) (*Server, error) {
-	if opts.Log == nil {
-		opts.Log = slog.DiscardHandler
-	}
+	opts.setDefaults()
 	if opts.DataDir == "" {
 		return nil, errors.New("broker: the embedded server needs a data directory")
 	}
@@ -79,7 +78,14 @@ func StartServer(ctx context.Context, opts Options) (*Server, error) {
 	s.start = func(ctx context.Context) (*server.Server, error) {
 		said := &serverLog{log: s.log.With("from", "nats"), refused: opts.OnRefused}
 		s.said.Store(said)
-		return start(ctx, config, &authenticator{secret: opts.Secret, token: s.token, refused: opts.OnRefused}, said)
+		auth := &authenticator{token: s.token, open: opts.Secret == "", refused: opts.OnRefused}
+		auth.logins = &logins{keys: opts.Keys, byID: map[uint64]login{}}
+		started, err := start(ctx, config, auth, said)
+		if err == nil {
+			s.logins.Store(auth.logins)
+			s.Evict() // A secret may have ended during the start.
+		}
+		return started, err
 	}
 	s.server, err = s.start(ctx)
 	if damaged := (*damagedError)(nil); errors.As(err, &damaged) {
@@ -127,7 +133,7 @@ func start(ctx context.Context, config *server.Options, auth *authenticator, log
 	if auth.nodes, err = s.LookupAccount(nodesAccount); err != nil {
 		return nil, fmt.Errorf("broker: cannot find the account of the nodes: %w", err)
 	}
-	auth.system = s.SystemAccount
+	auth.system, auth.logins.server = s.SystemAccount, s
 	s.SetLoggerV2(logger, false, false, false)
 	s.Start()
 	ready := false

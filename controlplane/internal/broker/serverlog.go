@@ -36,7 +36,7 @@ var differences = []struct{ part, why string }{
 	{"Authorization Violation", "a different secret in --cluster-secret-file"},
 	{"authentication error", "a different secret in --cluster-secret-file"},
 	{"cluster name", "another --cluster-name"},
-	{"TLS", "mismatched or missing TLS certificates"},
+	{"TLS", "mismatched or missing TLS certificates, or another --secure-routes or cluster secret"},
 }
 
 // differs notes what a line says of a difference.
@@ -73,7 +73,7 @@ func (l *serverLog) Errorf(format string, v ...any) {
 		l.log.Debug("NATS server", "message", short(text)) // again and again; the controller tells once
 		return
 	}
-	if strings.Contains(text, "authentication error") {
+	if strings.Contains(text, "authentication error") || strings.Contains(text, errOtherSecret.Error()) {
 		return // the authenticator has reported it, without the user's text
 	}
 	if m := violation.FindStringSubmatch(text); m != nil {

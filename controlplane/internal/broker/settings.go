@@ -36,7 +36,7 @@ func serverOptions(opts Options, position int) (*server.Options, error) {
 		return nil, err
 	}
 	if opts.Cluster.several() {
-		return o, opts.Cluster.join(o, opts.TLS, position)
+		return o, opts.Cluster.join(o, opts.TLS, opts.SecureRoutes, position)
 	}
 	return o, nil
 }
@@ -62,6 +62,9 @@ func listen(o *server.Options, opts Options) (err error) {
 		}
 		o.TLSTimeout = 2
 		o.TLSVerify = opts.TLS.CA != ""
+	} else if opts.Secret != "" { // TLS is optional, so that nodes can switch to --secure-link one by one.
+		o.AllowNonTLS, o.TLSTimeout = true, 2
+		o.TLSConfig = linkTLS(opts.Keys, func() { opts.OnRefused(Refused{Kind: RefusedLogin}) })
 	}
 	return nil
 }
@@ -102,6 +105,12 @@ func clientTLS(t TLS) nats.Option {
 		authorities = func() (*x509.CertPool, error) { return secretfile.Authorities(t.CA) }
 	}
 	return nats.ClientTLSConfig(certificate, authorities)
+}
+
+// Exposed reports whether other machines can reach a server that listens on host:port.
+func Exposed(listen string) bool {
+	host, _, err := net.SplitHostPort(listen)
+	return err == nil && !loopback(host)
 }
 
 func loopback(host string) bool {

@@ -13,6 +13,7 @@ func (p *proxy) nodeFlags(fs *flag.FlagSet) {
 	fs.StringVar(&o.AdminListen, "admin-listen", "", "`ADDR` of a separate listener for the node's /metrics, /status and /circuit-breaker-stats")
 	fs.BoolVar(&o.HideCallerMetrics, "hide-caller-metrics", false, "omit per-caller usage from /metrics and /status on --listen")
 	fs.BoolVar(&o.RefuseWebPages, "refuse-web-pages", false, "refuse requests that web pages of other sites cause, also for /status and /metrics; proxy.cors lists your own pages")
+	fs.Bool("secure-link", false, "accepted and ignored: the node and the controller share a process and a random secret")
 	fs.StringVar(&o.TLSCert, "tls-cert", "", "PEM `FILE` with the TLS certificate chain for --listen")
 	fs.StringVar(&o.TLSKey, "tls-key", "", "PEM `FILE` with the private key for --tls-cert; both are reloaded on SIGHUP")
 	fs.StringVar(&o.TLSMin, "tls-min", o.TLSMin, "minimum TLS `VERSION` accepted from clients: 1.2 or 1.3")

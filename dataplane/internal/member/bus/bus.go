@@ -19,6 +19,7 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 
 	"apiproxy.internal/shared/host"
+	"apiproxy.internal/shared/link"
 	"apiproxy.internal/shared/wire"
 )
 
@@ -37,9 +38,10 @@ const (
 // Options are what a Bus connects with and tells. The functions are called from
 // several goroutines, Answer and Connection at most once at a time, and must return soon.
 type Options struct {
-	URL    string // one or several, separated by commas
-	Node   string // id, which is the user name
-	Secret string // password; empty = none
+	URL    string           // one or several, separated by commas
+	Node   string           // id, which is the user name
+	Key    func() *link.Key // returns the current password, which may be empty
+	Secure bool             // without TLS, the server must prove that it knows the password
 	TLS    *tls.Config
 	Host   host.Host // nil = the real machine
 
@@ -67,10 +69,11 @@ type Bus struct {
 	dialer  *dialer
 	nc      *nats.Conn
 	js      jetstream.JetStream
-	up      atomic.Bool            // there is a connection
-	local   atomic.Pointer[string] // our end of the newest one, host:port
-	reports chan []byte            // the newest one that is not sent yet
-	lost    atomic.Bool            // one could not be sent
+	up      atomic.Bool              // there is a connection
+	key     atomic.Pointer[link.Key] // of the newest attempt to connect
+	local   atomic.Pointer[string]   // our end of the newest one, host:port
+	reports chan []byte              // the newest one that is not sent yet
+	lost    atomic.Bool              // one could not be sent
 	gossip  gossip
 	stop    context.CancelFunc
 	tasks   sync.WaitGroup
@@ -109,6 +112,7 @@ func (b *Bus) Connect() error {
 	b.tasks.Go(func() { b.send(ctx) })
 	b.tasks.Go(func() { b.follow(ctx) })
 	b.tasks.Go(func() { b.followGossip(ctx) })
+	b.tasks.Go(func() { b.followSecret(ctx, nc) })
 	return nil
 }
 
@@ -124,11 +128,8 @@ func (b *Bus) natsOptions() []nats.Option {
 		nats.IgnoreAuthErrorAbort(), // a secret may be corrected at the other end
 		nats.PingInterval(pingEvery),
 		nats.MaxPingsOutstanding(pingsMissed),
-		nats.Timeout(o.patience),
 		nats.FlusherTimeout(writeTimeout),
 		nats.NoEcho(),
-		nats.SetCustomDialer(b.dialer),
-		nats.SkipHostLookup(), // the dialer does it, in its time
 		nats.CustomInboxPrefix(wire.InboxPrefix(o.Node)),
 		nats.ConnectHandler(b.connected),
 		nats.ReconnectHandler(b.connected),
@@ -147,15 +148,7 @@ func (b *Bus) natsOptions() []nats.Option {
 			}
 		}),
 	}
-	if o.Secret != "" {
-		options = append(options, nats.UserInfo(o.Node, o.Secret))
-	} else {
-		options = append(options, nats.UserInfo(o.Node, ""))
-	}
-	if o.TLS != nil {
-		options = append(options, nats.Secure(o.TLS))
-	}
-	return options
+	return append(options, b.loginOptions()...)
 }
 
 // connected is told first, then what is stored is read anew: nobody knows what was
@@ -264,6 +257,10 @@ func plain(err error) error {
 	switch {
 	case errors.Is(err, nats.ErrAuthorization):
 		return errors.New("the server refused the node id or the secret; check --nats-secret-file")
+	case errors.Is(err, nats.ErrSecureConnWanted):
+		return errors.New("the server offers no TLS; give a controller the secret and release 0.7.0 or later; for an external NATS, enable its TLS and set --nats-tls-ca, or remove --secure-link")
+	case errors.Is(err, nats.ErrTLS):
+		return fmt.Errorf("%w; with --secure-link the controller needs the same secret, and a server with its own certificate needs --nats-tls-ca", err)
 	case err == nil:
 		return errors.New("unknown")
 	}

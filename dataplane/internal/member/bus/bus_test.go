@@ -12,6 +12,7 @@ import (
 	"github.com/nats-io/nats.go"
 	"go.uber.org/goleak"
 
+	"apiproxy.internal/shared/link"
 	"apiproxy.internal/shared/wire"
 )
 
@@ -28,7 +29,7 @@ type heard struct {
 
 func (h *heard) options(url string) Options {
 	return Options{
-		URL: url, Node: "n1", Secret: "s3cret",
+		URL: url, Node: "n1", Key: fixedKey("s3cret"),
 		Answer:     func(a wire.Answer) { h.answers = append(h.answers, a) },
 		Config:     func(e wire.ConfigEntry) { h.configs = append(h.configs, e) },
 		Breaker:    func(p string, _ wire.BreakerEntry) { h.breakers = append(h.breakers, p) },
@@ -315,4 +316,9 @@ func TestPlain(t *testing.T) {
 	if err := errors.New("x"); plain(err) != err || reason(err) != "x" {
 		t.Error("changed")
 	}
+}
+
+func fixedKey(secret string) func() *link.Key {
+	key := link.NewKey(secret)
+	return func() *link.Key { return key }
 }

@@ -18,6 +18,7 @@ type dialer struct {
 	host    host.Host
 	timeout time.Duration
 	begun   atomic.Bool
+	prepare func() // runs before each attempt
 	ctx     context.Context
 	abort   context.CancelFunc // also closes the newest connection
 	detach  func() bool        // that connection from abort; the library makes one attempt at a time
@@ -25,7 +26,7 @@ type dialer struct {
 
 func newDialer(h host.Host, timeout time.Duration) *dialer {
 	ctx, abort := context.WithCancel(context.Background())
-	return &dialer{host: h, timeout: timeout, ctx: ctx, abort: abort, detach: func() bool { return false }}
+	return &dialer{host: h, timeout: timeout, ctx: ctx, abort: abort, prepare: func() {}, detach: func() bool { return false }}
 }
 
 var errTooEarly = errors.New("the node is still starting")
@@ -35,6 +36,7 @@ func (d *dialer) Dial(network, address string) (net.Conn, error) {
 	if !d.begun.Load() {
 		return nil, errTooEarly
 	}
+	d.prepare()
 	c, err := host.Dialer(d.host, net.Dialer{Timeout: d.timeout})(d.ctx, network, address)
 	if err != nil {
 		return nil, err

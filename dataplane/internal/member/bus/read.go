@@ -70,7 +70,9 @@ func (b *Bus) follow(ctx context.Context) {
 // explain tells that the server does not let this node in: the library keeps that
 // to itself until it was let in once.
 func (b *Bus) explain() {
-	if err := b.nc.LastError(); errors.Is(err, nats.ErrAuthorization) && !b.nc.IsConnected() {
+	err := b.nc.LastError()
+	refused := errors.Is(err, nats.ErrAuthorization) || errors.Is(err, nats.ErrSecureConnWanted) || errors.Is(err, nats.ErrTLS)
+	if refused && !b.nc.IsConnected() {
 		b.options.Trouble("cannot connect to NATS", plain(err))
 	}
 }
@@ -147,6 +149,7 @@ func (b *Bus) config(key string, value []byte, read bool) {
 		b.options.Trouble("the published configuration cannot be read", err)
 		return
 	}
+	entry.Stamp = b.stamp()
 	b.options.Config(entry)
 }
 

@@ -43,7 +43,7 @@ type call struct {
 }
 
 // OpenTier returns at once; the connection is sought from the first use until Close. Of the
-// options it needs URL, Node, Secret and TLS. Trouble, if set, is told of a missing permission.
+// options it needs URL, Node, Key, Secure and TLS. Trouble, if set, is told of a missing permission.
 func OpenTier(o Options) (*Tier, error) {
 	t, trouble := &Tier{calls: map[uint64]*call{}}, o.Trouble
 	o.Connection = func(connected bool, _ string) {
@@ -65,10 +65,17 @@ func OpenTier(o Options) (*Tier, error) {
 		_ = nc.ForceReconnect() // now, and not after a pause
 		b.dialer.begun.Store(true)
 	})
-	t.nc, t.inbox, t.abort = nc, nc.NewInbox()+".", b.abortAttempt
+	t.nc, t.inbox = nc, nc.NewInbox()+"."
 	if _, err := nc.Subscribe(t.inbox+"*", t.reply); err != nil {
 		nc.Close()
 		return nil, fmt.Errorf("--nats-url: %w", err)
+	}
+	ctx, stop := context.WithCancel(context.Background())
+	b.tasks.Go(func() { b.followSecret(ctx, nc) })
+	t.abort = func() {
+		stop()
+		b.abortAttempt()
+		b.tasks.Wait()
 	}
 	return t, nil
 }

@@ -73,7 +73,7 @@ func TestTierContract(t *testing.T) {
 	n := 0
 	tiertest.Contract(t, func(t *testing.T) tier.Store {
 		n++
-		s, err := OpenTier(Options{URL: url, Node: fmt.Sprint("n", n)})
+		s, err := OpenTier(Options{URL: url, Node: fmt.Sprint("n", n), Key: fixedKey("")})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -95,7 +95,7 @@ func TestTierContract(t *testing.T) {
 func TestOpenTierDoesNotWait(t *testing.T) {
 	for range 50 {
 		url, greet := silentServer(t)
-		s, err := OpenTier(Options{URL: url, Node: "n", patience: testPatience})
+		s, err := OpenTier(Options{URL: url, Node: "n", Key: fixedKey(""), patience: testPatience})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -124,7 +124,7 @@ authorization {users: [{user: admin, password: x}, {user: n, password: x, permis
 		t.Fatal(err)
 	}
 	told := make(chan string, 8)
-	s, err := OpenTier(Options{URL: startNATS(t, "-c", conf), Node: "n", Secret: "x", Trouble: func(what string, _ error) { told <- what }})
+	s, err := OpenTier(Options{URL: startNATS(t, "-c", conf), Node: "n", Key: fixedKey("x"), Trouble: func(what string, _ error) { told <- what }})
 	if err != nil {
 		t.Fatal(err)
 	}
