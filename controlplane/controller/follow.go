@@ -42,6 +42,8 @@ type peerEntry struct {
 	Watched bool         `json:"watched,omitempty"`
 	// WeakLinks are those of the nodes at a follower's NATS server.
 	WeakLinks broker.WeakLinks `json:"weak_links,omitzero"`
+	// Certificates are the expiry times of its certificates, by name.
+	Certificates map[string]time.Time `json:"certificates,omitempty"`
 }
 
 // takeLock becomes the leader, as soon as no other controller is: when it has given the
@@ -145,6 +147,7 @@ func (c *Controller) listControllers(ctx context.Context) {
 	}
 	c.controllers.Store(&all)
 	c.weakLinks.Store(&weak)
+	c.lastFollowers.Store(&followers)
 }
 
 // listStores asks NATS which servers keep what this controller stores, and what they lack.
@@ -183,12 +186,12 @@ func (c *Controller) hasEnded(ctx context.Context, other wire.Leader) bool {
 // self is what this controller says of itself to the others.
 func (c *Controller) self(epoch uint64) peerEntry {
 	m := wire.Leader{Head: wire.Now(), Controller: c.advertised(), Incarnation: c.incarnation, Epoch: epoch, Version: c.options.Version, Since: c.since}
-	if pair := c.certificate.current.Load(); pair != nil {
+	if pair := c.certificates.listen.Certificate(); pair != nil {
 		m.Certificate = fingerprint(pair.Certificate[0])
 	}
 	return peerEntry{
 		Leader: m, DiskFailed: c.broker.DiskError() != nil, ForwardKey: c.forwardKey,
-		File: c.ownCopy(c.file.Load()), Watched: c.lastSeed.Load().Watched,
+		File: c.ownCopy(c.file.Load()), Watched: c.lastSeed.Load().Watched, Certificates: c.certificates.expiry(),
 	}
 }
 

@@ -1,12 +1,12 @@
 package controller
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"io/fs"
 	"os"
 	"slices"
+	"sync"
 	"sync/atomic"
 
 	"apiproxy.internal/shared/link"
@@ -19,7 +19,7 @@ type natsSecrets struct {
 	// files has both files, so that one edit of both applies in one step.
 	files    secretfile.Watcher
 	accepted atomic.Pointer[[]*link.Key] // The current secret is the first.
-	stop     func()                      // It ends the polling, and is nil before that begins.
+	watching sync.Once
 }
 
 func (s *natsSecrets) keys() []*link.Key { return *s.accepted.Load() }
@@ -87,19 +87,12 @@ func (s *natsSecrets) load(o *Options) (changed bool, err error) {
 // server, if any, has started.
 func (p *process) watchNATSSecrets() {
 	o, s := &p.options, &p.natsSecrets
-	if s.stop != nil || (o.NATSSecretFile == "" && o.NATSPreviousSecretFile == "") {
+	if o.NATSSecretFile == "" && o.NATSPreviousSecretFile == "" {
 		return
 	}
-	ctx, cancel := context.WithCancel(context.Background())
-	ended := make(chan struct{})
-	s.stop = func() {
-		cancel()
-		<-ended
-	}
-	go func() {
-		defer close(ended)
-		s.files.Run(ctx, func([]string) { p.reloadNATSSecrets() })
-	}()
+	s.watching.Do(func() {
+		p.polling.begin(func() { s.files.Run(p.polling.running, func([]string) { p.reloadNATSSecrets() }) })
+	})
 }
 
 func (p *process) reloadNATSSecrets() {
@@ -109,6 +102,7 @@ func (p *process) reloadNATSSecrets() {
 		return
 	}
 	p.log.Info("the NATS secret files have changed", "accepted_secrets", len(s.keys()))
+	p.warnIfShort("NATS secret", s.keys()[0].Secret())
 	if len(o.peers()) > 1 && o.ClusterSecret == "" && s.keys()[0].Secret() != o.NATSSecret {
 		p.log.Warn("the controllers still authenticate each other with the NATS secret that they started with, so a restarted one cannot join; set --cluster-secret-file and restart all of them together")
 	}

@@ -73,6 +73,7 @@ func NewSupervisor(o Options) (*Supervisor, error) {
 // Start opens the port. It returns when a controller leads, or when it waits for something
 // that passes. An error says which flag or file is wrong; then nothing is left behind.
 func (s *Supervisor) Start(ctx context.Context) error {
+	s.followFiles()
 	err := s.openPort()
 	if err == nil {
 		err = s.standBy()
@@ -248,7 +249,8 @@ func (s *Supervisor) reach() http.RoundTripper {
 			InsecureSkipVerify: true, //nolint:gosec // see VerifyConnection
 			VerifyConnection: func(c tls.ConnectionState) error {
 				if fingerprint(c.PeerCertificates[0].Raw) != s.waiting.Load().leader.Certificate {
-					return errors.New("the TLS certificate does not match the leader's")
+					// A failed dial is retried, and a leader names a renewed certificate within a second.
+					return &net.OpError{Op: "dial", Net: "tcp", Err: errors.New("the TLS certificate does not match the leader's")}
 				}
 				return nil
 			},
@@ -269,12 +271,8 @@ func (s *Supervisor) Reload() error {
 	if c := s.active.Load(); c != nil {
 		return c.Reload()
 	}
-	err := s.loadFiles()
-	if err != nil {
-		s.log.Error(reloadFailed, "error", err.Error())
-		return err
-	}
+	err := errors.Join(s.reloadTokens(), s.reloadCertificates())
 	s.readFile()
 	s.log.Warn("this controller does not lead and publishes no configuration; apiproxy reload reaches the one that does")
-	return nil
+	return err
 }

@@ -61,6 +61,7 @@ func newCluster(n *Node) *cluster {
 	o := &n.options
 	c.bus = bus.New(bus.Options{
 		URL: o.NATSURL, Node: n.id, Key: n.natsKey, Secure: o.SecureLink, TLS: o.NATSTLS, Host: o.Host,
+		Authorities: n.certificates.nats.Authorities,
 		Answer: func(a wire.Answer) {
 			c.loop.Tell(func(m *member.Member, now int64) {
 				m.Hear(now, a)

@@ -30,7 +30,7 @@ func Diagnose(ctx context.Context, o Options, w io.Writer) error {
 	failed := 0
 	for _, name := range slices.Sorted(maps.Keys(doc.Providers)) {
 		fmt.Fprintln(w, name)
-		if err := o.diagnose(ctx, doc.Providers[name], upstream.NewRoute(doc, name, o.Lookup), w); err != nil {
+		if err := o.diagnose(ctx, doc.Providers[name], upstream.NewRoute(doc, name, o.Lookup, nil), w); err != nil {
 			fmt.Fprintln(w, "  FAILED:", err)
 			failed++
 		}

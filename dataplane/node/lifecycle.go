@@ -42,7 +42,7 @@ func (n *Node) Start() error {
 		}
 	}
 	// Nothing below can fail.
-	n.main = n.serve(main, n.certificate.config(n.options.TLSMin), n.equipMain)
+	n.main = n.serve(main, n.certificates.listenConfig(n.options.TLSMin), n.equipMain)
 	if admin != nil {
 		n.admin = n.serve(admin, nil, n.equipAdmin)
 	}
@@ -52,6 +52,9 @@ func (n *Node) Start() error {
 	n.housekeeper.Go(func() { n.readUsage(ctx) })
 	n.housekeeper.Go(func() { n.followChains(ctx) })
 	n.housekeeper.Go(func() { n.followStatements(ctx) })
+	n.housekeeper.Go(func() { n.followSecretFiles(ctx) })
+	n.housekeeper.Go(func() { n.followCertificate(ctx, "listen", n.certificates.listen) })
+	n.housekeeper.Go(func() { n.followCertificate(ctx, "nats", n.certificates.nats) })
 	if n.totals != nil {
 		n.housekeeper.Go(func() { n.totals.Run(ctx) })
 	}

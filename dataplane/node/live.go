@@ -31,9 +31,7 @@ func (n *Node) loadFirst() error {
 		}
 		n.log.Warn("this node waits for the controller's configuration", "reason", err.Error())
 	}
-	cert, err := n.options.loadCertificate()
-	n.certificate.current.Store(cert)
-	return err
+	return nil
 }
 
 // unconfigured is what a node looks like from outside before it has a
@@ -61,8 +59,7 @@ func (n *Node) applyEntry(e wire.ConfigEntry) error {
 	return n.apply(doc, warnings, published{at: e.Time, author: e.Author, entry: &e})
 }
 
-// loadAgain applies what is in force once more, with the keys and certificates
-// as they are now.
+// loadAgain applies what is in force once more, with the keys as they are now.
 func (n *Node) loadAgain() error {
 	p := n.current.Load()
 	if p == nil {

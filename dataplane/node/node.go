@@ -46,10 +46,11 @@ type Node struct {
 	upstreams *conns // in use and idle
 	failures  failures
 
+	certificates certificates
+
 	reloading   sync.Mutex      // one Reload at a time: the file read last is in force last
 	state       *snapshot.State // outlives a configuration
 	current     atomic.Pointer[published]
-	certificate certificate
 	shared      shared // the cache that the nodes have together
 	traces      traces
 	natsSecret  atomic.Pointer[natsSecret]
@@ -89,6 +90,8 @@ type published struct {
 
 	entry     *wire.ConfigEntry // nil = no controller has published it
 	inventory *wire.Inventory
+
+	clientCertificates map[string]time.Time // expiry times, by name
 }
 
 // New wires a node and compiles its configuration, but opens no port. On an
@@ -98,6 +101,13 @@ func New(o Options) (*Node, error) {
 		return nil, err
 	}
 	o.useHost()
+	certs := newCertificates(&o)
+	if err := certs.load(); err != nil {
+		return nil, err
+	}
+	if o.hasNATSFiles() {
+		o.NATSTLS = certs.natsConfig()
+	}
 	dir, err := datadir.Open(o.DataDir)
 	if err != nil {
 		return nil, err
@@ -120,6 +130,7 @@ func New(o Options) (*Node, error) {
 		retire:      func() {},
 		serveErr:    make(chan error, 3), // one for each port and one from the controller
 	}
+	n.certificates = certs
 	if err := n.openLogs(); err != nil {
 		return nil, err
 	}
@@ -259,6 +270,7 @@ func (n *Node) gauges() metrics.NodeGauges {
 	}
 	g.SharedCache, g.Chains = n.shared.gauges(), n.chainGauges(snap.Plans)
 	g.SpansExported, g.SpansDropped = n.traces.counts.Exported.Load(), n.traces.counts.Dropped.Load()
+	g.Certificates = n.certificateExpiry(snap)
 	cached := n.state.Cache().Total()
 	g.CacheEvicted, g.CachePurged = cached.Evictions, cached.Purged
 	if snap.PerIP != nil {

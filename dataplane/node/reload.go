@@ -16,18 +16,30 @@ import (
 	"apiproxy.internal/dataplane/internal/upstream"
 	"apiproxy.internal/dataplane/internal/upstream/credential"
 	"apiproxy.internal/shared/config"
+	"apiproxy.internal/shared/secretfile"
 	"apiproxy.internal/shared/wire"
 )
 
 // Reload reads the keys and the TLS files again and, in a node that is on its
 // own, the configuration. Buckets, breakers and connections keep their state; a node on its
-// own uses again what providers have closed of their accounts. On an error, which is logged,
-// everything stays as it was.
+// own uses again what providers have closed of their accounts. A key whose file is empty or
+// missing is revoked. Errors are logged. After an error in the configuration the old one stays in
+// force, and after one in a certificate the old certificate.
 func (n *Node) Reload() error {
 	n.reloading.Lock()
 	defer n.reloading.Unlock()
+	err := n.certificates.load()
+	if err != nil {
+		n.log.Error("TLS files not reloaded; the previous ones stay in force", "error", err.Error())
+	}
+	n.reportCertificates()
+	return errors.Join(err, n.reloadConfiguration())
+}
+
+func (n *Node) reloadConfiguration() error {
 	load := n.load
 	if n.clustered() {
+		n.state.Files().Reload()
 		load = n.loadAgain
 	}
 	if err := load(); err != nil {
@@ -54,27 +66,25 @@ func (n *Node) load() error {
 	if err != nil {
 		return err
 	}
+	n.state.Files().Reload()
 	return n.apply(doc, warnings, published{at: time.Now(), author: author})
 }
 
 // apply does all that can fail, then swaps. origin says where doc comes from.
 func (n *Node) apply(doc *config.Document, warnings []config.Problem, origin published) error {
-	cert, err := n.options.loadCertificate()
-	if err != nil {
-		return err
-	}
 	warnings = slices.Concat(warnings, n.totalsProblems(doc))
 	if before := n.snapshot(); before != nil {
 		warnings = append(warnings, config.UnitChanges(before.Document, doc)...)
 	}
+	origin.clientCertificates = n.clientCertificateExpiry(doc)
 	if err := n.swap(doc, origin); err != nil {
 		return err
 	}
-	n.certificate.current.Store(cert)
 	n.useSharedCache(doc)
 	n.useTracing(doc)
 	n.warnExposed(doc)
-	unsuitable, refused := environmentProblems(doc, n.options.Lookup)
+	unsuitable, refused := environmentProblems(doc, n.options.Lookup, n.state.Files())
+	n.state.Files().Prune()
 	for _, p := range slices.Concat(warnings, unsuitable, refused) { // a node that runs does not stop for them
 		n.log.Warn("configuration", "path", p.Path, "problem", p.Message, "remedy", p.Remedy)
 	}
@@ -91,6 +101,7 @@ func (n *Node) swap(doc *config.Document, origin published) error {
 		}
 		origin.Snapshot = s
 		origin.inventory = &wire.Inventory{Revision: doc.Revision, Published: origin.at.UTC(), Secrets: s.SecretIDs(), Imports: n.imports}
+		origin.inventory.Certificates = n.certificateExpiry(&origin)
 		n.current.Store(&origin)
 	})
 }
@@ -120,8 +131,7 @@ func Check(o Options) (*config.Document, []config.Problem, error) {
 		return nil, nil, err
 	}
 	if o.Source == nil {
-		_, err := o.loadCertificate() // the controller checks what it publishes
-		return nil, nil, err
+		return nil, nil, newCertificates(&o).load() // the controller checks what it publishes
 	}
 	doc, warnings, _, err := o.read()
 	if err == nil {
@@ -130,19 +140,18 @@ func Check(o Options) (*config.Document, []config.Problem, error) {
 	if err != nil {
 		return doc, warnings, err
 	}
-	unsuitable, refused := environmentProblems(doc, o.Lookup)
+	unsuitable, refused := environmentProblems(doc, o.Lookup, new(secretfile.Watcher))
 	warnings = append(warnings, unsuitable...)
 	if len(refused) > 0 {
 		return doc, warnings, config.Problems(refused)
 	}
-	_, err = o.loadCertificate()
-	return doc, warnings, err
+	return doc, warnings, newCertificates(&o).load()
 }
 
 // environmentProblems are what the environment lacks, and what it holds in vain; what
 // is refused is so by Check alone.
-func environmentProblems(doc *config.Document, lookup func(string) (string, bool)) (warnings, refused []config.Problem) {
-	warnings = keyProblems(doc, lookup)
+func environmentProblems(doc *config.Document, lookup func(string) (string, bool), files *secretfile.Watcher) (warnings, refused []config.Problem) {
+	warnings = keyProblems(doc, lookup, files)
 	if _, err := tracing.ReadHeaders(lookup); err != nil && doc.Tracing != nil {
 		warnings = append(warnings, config.Problem{Path: "tracing", Message: err.Error()})
 	}
@@ -156,16 +165,17 @@ func environmentProblems(doc *config.Document, lookup func(string) (string, bool
 
 // keyProblems are the keys that are missing or unusable here: their providers
 // answer 503.
-func keyProblems(doc *config.Document, lookup func(string) (string, bool)) []config.Problem {
-	warnings, short := doc.SecretProblems(lookup)
+func keyProblems(doc *config.Document, lookup func(string) (string, bool), files *secretfile.Watcher) []config.Problem {
+	warnings, short := doc.SecretProblemsWith(lookup, files)
+	resolve := func(ref config.SecretRef) (string, error) { return ref.ResolveWith(lookup, files) }
 	for _, c := range doc.Credentials() {
 		told := slices.ContainsFunc(warnings, func(p config.Problem) bool { return strings.HasPrefix(p.Path, c.Path+".") })
-		if _, err := credential.Compile(c.Auth, config.Resolver(lookup)); err != nil && !told {
+		if _, err := credential.Compile(c.Auth, resolve); err != nil && !told {
 			warnings = append(warnings, config.Problem{Path: c.Path, Message: err.Error()})
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(doc.Providers)) {
-		for _, p := range upstream.NewRoute(doc, name, lookup).Problems() {
+		for _, p := range upstream.NewRoute(doc, name, lookup, files).Problems() {
 			if !slices.Contains(warnings, p) {
 				warnings = append(warnings, p)
 			}

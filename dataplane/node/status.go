@@ -74,6 +74,7 @@ func (n *Node) Status() status.Document {
 		doc.Config.FileProblem = *problem
 	}
 	doc.Problems = doc.FindProblems()
+	doc.Advice = append(doc.Advice, status.CertificateAdvice(c.Now, n.id, n.certificateExpiry(pub))...)
 	return doc
 }
 

@@ -93,9 +93,12 @@ func TestTLS(t *testing.T) {
 	if err := os.WriteFile(certFile, []byte("no certificate"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	b.yaml.set("rate_limit: {global: {rate: 0}}\n" + b.upstream.provider())
+	b.yaml.set("rate_limit: {global: {rate: 77}}\n" + b.upstream.provider())
 	if err := b.Reload(); err == nil || !strings.Contains(err.Error(), "--tls-cert") {
 		t.Errorf("a broken certificate: %v", err)
+	}
+	if global := b.Status().Limits.Global; global == nil || global.Rate != 77 {
+		t.Errorf("a broken certificate has blocked the configuration: %+v", global)
 	}
 	if n, answer, err := serial(roots, 0); n != 2 || err != nil || !strings.HasPrefix(answer, "HTTP/1.1 200 ") {
 		t.Errorf("after a refused reload: %d %v %.60q", n, err, answer)

@@ -25,7 +25,7 @@ func (n *Node) useTracing(doc *config.Document) {
 	var route upstream.Route
 	if doc.Tracing != nil {
 		want = *doc.Tracing
-		route = upstream.ProxyRoute(doc, n.options.Lookup)
+		route = upstream.ProxyRoute(doc, n.options.Lookup, n.state.Files())
 	}
 	t := &n.traces
 	if want.Endpoint != t.endpoint || route != t.route {

@@ -39,6 +39,7 @@ type watched struct {
 	limit    int
 	pipe     bool
 	used     bool    // It was read since the last Prune.
+	appeared bool    // Read has found the first value, which earlier readers lack.
 	accepted content // Read returns it.
 	polled   content // The last poll found it.
 }
@@ -65,8 +66,10 @@ func (w *Watcher) Read(path string, limit int) ([]byte, error) {
 	defer w.mu.Unlock()
 	f := w.files[path]
 	if f == nil || (!w.Optional && !f.accepted.hasValue()) {
+		known := f != nil
 		f = &watched{limit: limit, pipe: isPipe(path)}
 		f.accepted.text, f.accepted.err = Read(path, limit)
+		f.appeared = known && f.accepted.hasValue()
 		f.polled = f.accepted
 		if w.files == nil {
 			w.files = map[string]*watched{}
@@ -118,6 +121,10 @@ func (w *Watcher) Run(ctx context.Context, changed func(paths []string)) {
 
 func (w *Watcher) poll() (changed []string) {
 	w.readAll(func(path string, f *watched, now content) {
+		if f.appeared {
+			f.appeared = false
+			changed = append(changed, path)
+		}
 		stable := now.equal(f.polled)
 		f.polled = now
 		if !stable || now.equal(f.accepted) {
@@ -130,7 +137,7 @@ func (w *Watcher) poll() (changed []string) {
 		}
 	})
 	slices.Sort(changed)
-	return changed
+	return slices.Compact(changed)
 }
 
 // Reload accepts the files as they are now, so that an empty or missing one revokes its value.

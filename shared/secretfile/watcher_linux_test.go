@@ -106,3 +106,15 @@ func TestWatcherReadsAPipeOnce(t *testing.T) {
 		w.Reload()
 	}
 }
+
+// The first reader found no value, so it must learn of the one that the second reader found.
+func TestWatcherReportsAFileThatReadFound(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "late")
+	var w Watcher
+	w.Read(path, MaxSecret)
+	must(t, os.WriteFile(path, []byte("secret"), 0o600))
+	w.Read(path, MaxSecret)
+	if first, second := w.poll(), w.poll(); len(first) != 1 || len(second) != 0 {
+		t.Errorf("the polls report %q and %q", first, second)
+	}
+}

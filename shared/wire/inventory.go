@@ -15,6 +15,8 @@ type Inventory struct {
 	// tokens that the document has only the place of, by TokenClosure.
 	Secrets map[string]string `json:"secrets,omitempty"`
 	Imports []quota.Import    `json:"imports,omitempty"`
+	// Certificates are the expiry times of the certificates that the node shows, by name.
+	Certificates map[string]time.Time `json:"certificates,omitempty"`
 }
 
 // Running is what a controller that has lost its data recovers from a node.

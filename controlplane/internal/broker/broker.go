@@ -22,6 +22,7 @@ import (
 
 	"apiproxy.internal/shared/host"
 	"apiproxy.internal/shared/link"
+	"apiproxy.internal/shared/secretfile"
 	"apiproxy.internal/shared/wire"
 )
 
@@ -41,9 +42,10 @@ type Options struct {
 	Keys func() []*link.Key
 	// SecureRoutes derives TLS between the servers of a cluster from Cluster.Secret, unless TLS is set.
 	SecureRoutes bool
-	// TLS is for the listener of the own server, or for the connection to the
-	// external one.
-	TLS TLS
+	// TLS has been loaded, and is nil if there are no files. For the own server Cert and Key are its
+	// certificate, and CA, if given, must have signed that of each client. For an external one CA
+	// verifies the server, and Cert and Key are the client certificate.
+	TLS *secretfile.TLS
 	// Host has the port and the connections; nil is the real machine.
 	Host host.Host
 
@@ -87,11 +89,6 @@ func (o *Options) setDefaults() {
 		o.Keys = func() []*link.Key { return fixed }
 	}
 }
-
-// TLS names PEM files. For the own server Cert and Key are its certificate, and
-// CA, if given, must have signed that of each client. For an external one CA
-// verifies the server, and Cert and Key show who we are.
-type TLS struct{ CA, Cert, Key string }
 
 // Refused is something that the own server did not let a client do.
 type Refused struct {

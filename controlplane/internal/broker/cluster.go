@@ -17,6 +17,7 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 
 	"apiproxy.internal/controlplane/internal/kv"
+	"apiproxy.internal/shared/secretfile"
 	"apiproxy.internal/shared/wire"
 )
 
@@ -41,7 +42,7 @@ func (c *Cluster) several() bool { return len(c.Peers) > 1 }
 func (c *Cluster) serverName(position int) string { return fmt.Sprintf("%s-%d", c.Name, position+1) }
 
 // join adds to the settings of the server at a position what it needs in the cluster.
-func (c *Cluster) join(o *server.Options, t TLS, secureRoutes bool, position int) (err error) {
+func (c *Cluster) join(o *server.Options, t *secretfile.TLS, secureRoutes bool, position int) (err error) {
 	o.ServerName, o.StoreDir = c.serverName(position), filepath.Join(filepath.Dir(o.StoreDir), clusterStore)
 	o.Cluster = server.ClusterOpts{Name: c.Name, PingInterval: time.Second, MaxPingsOut: 2, AuthTimeout: 2}
 	if o.Cluster.Host, o.Cluster.Port, err = address("--cluster-listen", c.Listen); err != nil {
@@ -57,11 +58,10 @@ func (c *Cluster) join(o *server.Options, t TLS, secureRoutes bool, position int
 	for _, peer := range c.Peers { // itself too: the server counts them to know how many there are to be
 		o.Routes = append(o.Routes, &url.URL{Scheme: "nats-route", User: user, Host: peer})
 	}
-	if t != (TLS{}) {
+	if t != nil {
 		if o.Cluster.TLSConfig, err = serverTLS(t); err != nil {
 			return err
 		}
-		o.Cluster.TLSConfig.RootCAs = o.Cluster.TLSConfig.ClientCAs // each is a client of the others, too
 		o.Cluster.TLSTimeout = 2
 	} else if secureRoutes && c.Secret != "" {
 		o.Cluster.TLSConfig, o.Cluster.TLSTimeout = routeTLS(c.Secret), 2

@@ -52,7 +52,7 @@ func (b *Broker) connect(ctx context.Context) (*nats.Conn, error) {
 		if b.opts.Secret != "" {
 			opts = append(opts, nats.UserInfoHandler(func() (string, string) { return user, b.opts.Keys()[0].Secret() }))
 		}
-		if b.opts.TLS.CA != "" || b.opts.TLS.Cert != "" {
+		if b.opts.TLS != nil && (b.opts.TLS.CA != "" || b.opts.TLS.Cert != "") {
 			opts = append(opts, clientTLS(b.opts.TLS))
 		}
 	}

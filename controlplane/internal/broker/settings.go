@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"crypto/tls"
 	"crypto/x509"
+	"errors"
 	"fmt"
 	"net"
 	"path/filepath"
@@ -55,7 +56,7 @@ func listen(o *server.Options, opts Options) (err error) {
 	if opts.Secret == "" && !loopback(o.Host) {
 		return fmt.Errorf("without a secret the NATS server must not listen on %s: set --nats-secret-file or APIPROXY_NATS_SECRET, or --nats-listen 127.0.0.1:4222", opts.Listen)
 	}
-	if opts.TLS != (TLS{}) {
+	if opts.TLS != nil {
 		o.TLS = true
 		if o.TLSConfig, err = serverTLS(opts.TLS); err != nil {
 			return err
@@ -81,28 +82,35 @@ func address(flag, text string) (host string, port int, err error) {
 	return cmp.Or(host, "0.0.0.0"), port, nil
 }
 
-func serverTLS(t TLS) (*tls.Config, error) {
-	pair, err := secretfile.KeyPair(t.Cert, t.Key)
-	c := &tls.Config{MinVersion: tls.VersionTLS12, Certificates: []tls.Certificate{pair}}
-	if err == nil && t.CA != "" {
-		c.ClientAuth = tls.RequireAndVerifyClientCert
-		c.ClientCAs, err = secretfile.Authorities(t.CA)
+// serverTLS gives each connection the certificate and the authorities that are current then.
+func serverTLS(t *secretfile.TLS) (*tls.Config, error) {
+	if t.Certificate() == nil {
+		return nil, errors.New("the NATS server has no certificate; set --nats-tls-cert and --nats-tls-key")
 	}
-	if err != nil {
-		return nil, fmt.Errorf("TLS of the NATS server: %w; check --nats-tls-cert, --nats-tls-key and --nats-tls-ca", err)
+	current := func(*tls.ClientHelloInfo) (*tls.Config, error) {
+		c := &tls.Config{MinVersion: tls.VersionTLS12, Certificates: []tls.Certificate{*t.Certificate()}, ClientCAs: t.Authorities()}
+		if c.ClientCAs != nil {
+			c.ClientAuth = tls.RequireAndVerifyClientCert
+		}
+		return c, nil
 	}
-	return c, nil
+	return &tls.Config{
+		MinVersion: tls.VersionTLS12, GetConfigForClient: current,
+		// Each server of a cluster is a client of the others, too.
+		RootCAs:              t.Authorities(),
+		GetClientCertificate: func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return t.Certificate(), nil },
+	}, nil
 }
 
-// clientTLS is for an external server. The files are read at each connection, so they can be renewed.
-func clientTLS(t TLS) nats.Option {
+// clientTLS is for an external server.
+func clientTLS(t *secretfile.TLS) nats.Option {
 	var certificate nats.TLSCertHandler
 	var authorities nats.RootCAsHandler
 	if t.Cert != "" {
-		certificate = func() (tls.Certificate, error) { return secretfile.KeyPair(t.Cert, t.Key) }
+		certificate = func() (tls.Certificate, error) { return *t.Certificate(), nil }
 	}
 	if t.CA != "" {
-		authorities = func() (*x509.CertPool, error) { return secretfile.Authorities(t.CA) }
+		authorities = func() (*x509.CertPool, error) { return t.Authorities(), nil }
 	}
 	return nats.ClientTLSConfig(certificate, authorities)
 }

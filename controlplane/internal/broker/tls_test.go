@@ -17,6 +17,7 @@ import (
 
 	"github.com/nats-io/nats.go"
 
+	"apiproxy.internal/shared/secretfile"
 	"apiproxy.internal/shared/wire"
 )
 
@@ -61,11 +62,20 @@ func (a *authority) write(name, kind string, der []byte) {
 	}
 }
 
+// load reads the files of the certificate "server".
+func (a *authority) load(caFile string) *secretfile.TLS {
+	files := &secretfile.TLS{CA: caFile, Cert: a.path("server.pem"), Key: a.path("server.key")}
+	if err := files.Load(); err != nil {
+		a.t.Fatal(err)
+	}
+	return files
+}
+
 func TestTLS(t *testing.T) {
 	ca := newAuthority(t)
 	ca.issue("server", ca)
 	ca.issue("node", ca)
-	server := TLS{Cert: ca.path("server.pem"), Key: ca.path("server.key")}
+	server := ca.load("")
 	trust, show := nats.RootCAs(ca.path("ca.pem")), nats.ClientCert(ca.path("node.pem"), ca.path("node.key"))
 
 	s := open(t, Options{Listen: "127.0.0.1:0", Secret: secret, TLS: server})
@@ -81,7 +91,7 @@ func TestTLS(t *testing.T) {
 		t.Fatal("the controller's own connection needs none")
 	}
 
-	server.CA = ca.path("ca.pem")
+	server = ca.load(ca.path("ca.pem"))
 	s = open(t, Options{Listen: "127.0.0.1:0", Secret: secret, TLS: server})
 	if _, err := dial(s.url, "node-1", secret, trust); err == nil {
 		t.Fatal("a client without a certificate")
@@ -94,7 +104,7 @@ func TestTLS(t *testing.T) {
 		t.Fatal("a certificate is no secret")
 	}
 
-	_, err = Open(within(t), Options{Listen: "127.0.0.1:0", Secret: secret, DataDir: t.TempDir(), TLS: TLS{Cert: "absent", Key: "absent"}})
+	_, err = Open(within(t), Options{Listen: "127.0.0.1:0", Secret: secret, DataDir: t.TempDir(), TLS: &secretfile.TLS{Cert: "absent", Key: "absent"}})
 	if err == nil || !strings.Contains(err.Error(), "--nats-tls-cert") {
 		t.Fatalf("no such file: %v", err)
 	}

@@ -119,7 +119,7 @@ func New(options Options) *Server {
 		routes:  http.NewServeMux(),
 		queries: map[string][]string{},
 	}
-	s.SetTokens(options.Tokens)
+	s.SetTokens(options.Token, options.Tokens)
 	s.stopping, s.stop = context.WithCancel(context.Background())
 	s.register()
 	s.http = newHTTP(s, options.Log)

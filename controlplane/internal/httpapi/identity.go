@@ -104,14 +104,14 @@ type access struct {
 	replaced chan struct{} // closed when other tokens are in force
 }
 
-// SetTokens replaces the named tokens; the single admin token stays. nil = none.
-func (s *Server) SetTokens(named Tokens) {
+// SetTokens replaces the admin token and the named tokens. Either may be empty.
+func (s *Server) SetTokens(admin string, named Tokens) {
 	all := maps.Clone(named)
 	if all == nil {
 		all = Tokens{}
 	}
-	if s.options.Token != "" {
-		all[sha256.Sum256([]byte(s.options.Token))] = Identity{Role: Admin}
+	if admin != "" {
+		all[sha256.Sum256([]byte(admin))] = Identity{Role: Admin}
 	}
 	if old := s.access.Swap(&access{named: len(named) > 0, tokens: all, replaced: make(chan struct{})}); old != nil {
 		close(old.replaced)

@@ -86,7 +86,7 @@ func TestRoles(t *testing.T) {
 	}
 
 	// A token that is taken back is of no use any more.
-	s.api.SetTokens(nil)
+	s.api.SetTokens(s.api.options.Token, nil)
 	if got := s.do(t, "PUT", "/api/v1/limits/global", `{"rate":7}`, "Authorization: Bearer "+omar); got.status != 401 {
 		t.Errorf("a withdrawn token: %d", got.status)
 	}

@@ -20,7 +20,7 @@ func TestTokensInAReasonAreMasked(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	s.api.SetTokens(named)
+	s.api.SetTokens(s.api.options.Token, named)
 	added := s.do(t, "PUT", "/api/v1/config", `{"callers":{"job":{"tokens":[{"sha256":"`+config.HashedToken("", own).SHA256+`"}]}}}`, "If-Match: *")
 	if added.status != 200 {
 		t.Fatalf("%d %s", added.status, added.body)

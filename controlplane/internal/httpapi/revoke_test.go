@@ -25,7 +25,7 @@ func TestEventStreamFollowsTokens(t *testing.T) {
 			s := start(t, func(o *Options) { o.Tokens = row.before })
 			_, from := s.listen(t, t.Context(), "Authorization: Bearer mine")
 			block(t, from)
-			s.api.SetTokens(row.after)
+			s.api.SetTokens(s.api.options.Token, row.after)
 			s.events <- events.Event{ID: 42, Name: "breaker", Data: json.RawMessage("{}")}
 			if got := block(t, from); strings.Contains(got, "id: 42") == row.ends {
 				t.Fatalf("the stream continues with %q", got)

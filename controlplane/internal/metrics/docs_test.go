@@ -24,7 +24,7 @@ func TestMetricsAreDocumented(t *testing.T) {
 		}
 	}
 	m := New("v", func() State {
-		return State{Members: []Member{{ID: "n", State: "live"}}, Breakers: map[string]string{"p": "open"}, Limits: map[string]Limit{"p": {}}, Keys: []Key{{}}, Withheld: map[string]float64{"n": 0}, Windows: []Window{{ResetsIn: new(1.0), Forecast: new(1.0)}}}
+		return State{Certificates: map[string]time.Time{"listen": {}}, Members: []Member{{ID: "n", State: "live"}}, Breakers: map[string]string{"p": "open"}, Limits: map[string]Limit{"p": {}}, Keys: []Key{{}}, Withheld: map[string]float64{"n": 0}, Windows: []Window{{ResetsIn: new(1.0), Forecast: new(1.0)}}}
 	})
 	m.Transitions.WithLabelValues("p", "open")
 	m.Events.WithLabelValues("breaker")

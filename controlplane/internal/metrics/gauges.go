@@ -29,6 +29,7 @@ var (
 	utilisationDesc  = describe("limit_utilisation", "Requests admitted per second as a fraction of the limit's rate, 0 to 1.", "limit")
 	overshootDesc    = describe("limit_overshoot_bound", "Upper bound on requests admitted in excess of rate x T + burst. Above 0 while a node has not released its share of a lowered limit, or has been disconnected for longer than hold under a limit with on_disconnect: open.", "limit")
 	withheldDesc     = describe("withheld_ratio", "Largest fraction of any rate limit held by an unresponsive node, 0 to 1.", "node")
+	certificateDesc  = describe("certificate_expiry_timestamp_seconds", "When a certificate that the controller shows expires, in Unix time: listen or nats.", "certificate")
 	quotaDescs       = [...]*prometheus.Desc{
 		quotaGauge("limit", "Quota limit of an account's window, in the plan's units."),
 		quotaGauge("used", "Quota units used in an account's window, including usage outside this proxy."),
@@ -62,6 +63,7 @@ func (gauges) Describe(ch chan<- *prometheus.Desc) {
 		ch <- d
 	}
 	ch <- keyDesc
+	ch <- certificateDesc
 	for _, d := range quotaDescs {
 		ch <- d
 	}
@@ -99,6 +101,9 @@ func (g gauges) Collect(ch chan<- prometheus.Metric) {
 	}
 	for node, ratio := range s.Withheld {
 		send(withheldDesc, ratio, node)
+	}
+	for name, expiry := range s.Certificates {
+		send(certificateDesc, float64(expiry.Unix()), name)
 	}
 	for _, k := range s.Keys {
 		for _, state := range keyStates {

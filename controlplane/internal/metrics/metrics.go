@@ -50,6 +50,7 @@ type State struct {
 	Keys         []Key
 	Withheld     map[string]float64 // by node, the largest part of a limit
 	Members      []Member
+	Certificates map[string]time.Time // expiry times, by name
 }
 
 // Member is a node that has not left the cluster.

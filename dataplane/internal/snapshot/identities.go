@@ -106,7 +106,7 @@ func (s *State) readTokens(c *config.Caller, ids map[string]string) (tokens []to
 	for _, t := range c.Tokens {
 		if hash, ok := t.Hash(); ok {
 			tokens = append(tokens, token{hash, []string{t.ID()}})
-		} else if value, err := t.Value.Resolve(s.lookup); err == nil {
+		} else if value, err := s.resolve(*t.Value); err == nil {
 			id := config.HashedToken("", value).ID()
 			ids[wire.TokenClosure(t.ID())] = id
 			tokens, values = append(tokens, token{sha256.Sum256([]byte(value)), []string{t.ID(), id}}), append(values, value)

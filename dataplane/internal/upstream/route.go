@@ -16,7 +16,9 @@ import (
 // system's certificates. Routes are compared with ==, so changed files give new connections.
 type Route struct {
 	proxy         egress.Proxy
-	ca, cert, key string // PEM
+	ca, cert, key string    // PEM
+	paths         [3]string // of these
+	unparsable    bool      // They were read, but are invalid or do not belong together.
 	// What cannot be read fails the connections that need it, and no other provider's.
 	proxyProblem, tlsProblem config.Problem
 }
@@ -25,8 +27,8 @@ type Route struct {
 func (r Route) String() string { return r.proxy.String() }
 
 // ProxyRoute is the route to a host that is no provider's: through the egress proxy, if there is one.
-func ProxyRoute(doc *config.Document, lookup func(string) (string, bool)) Route {
-	proxy, err := egress.Resolve(doc.Proxy.EgressProxy, lookup)
+func ProxyRoute(doc *config.Document, lookup func(string) (string, bool), files *secretfile.Watcher) Route {
+	proxy, err := egress.ResolveWith(doc.Proxy.EgressProxy, lookup, files)
 	r := Route{proxy: proxy}
 	if err != nil {
 		r.proxyProblem = config.Problem{Path: "proxy.egress_proxy", Message: err.Error(), Remedy: "correct it at this node; no request bypasses the proxy"}
@@ -34,13 +36,23 @@ func ProxyRoute(doc *config.Document, lookup func(string) (string, bool)) Route 
 	return r
 }
 
-// NewRoute reads what a document names for a provider.
-func NewRoute(doc *config.Document, provider string, lookup func(string) (string, bool)) Route {
-	r := ProxyRoute(doc, lookup)
+// NewRoute reads what a document names for a provider. files may be nil.
+func NewRoute(doc *config.Document, provider string, lookup func(string) (string, bool), files *secretfile.Watcher) Route {
+	r := ProxyRoute(doc, lookup, files)
 	if t := doc.Providers[provider].TLS; t != nil {
-		if err := r.readTLS(t); err != nil {
-			r.tlsProblem = config.Problem{Path: "providers." + provider + ".tls", Message: err.Error(), Remedy: "put the PEM files on this node, then send it SIGHUP"}
+		if err := r.readTLS(t, files); err != nil {
+			r.tlsProblem = config.Problem{Path: "providers." + provider + ".tls", Message: err.Error(), Remedy: "put the PEM files on this node"}
 		}
+	}
+	return r
+}
+
+// KeepingTLS is r with the certificates of the previous route if the same files have become
+// unusable, as between the replacement of a certificate and that of its key.
+func (r Route) KeepingTLS(previous Route) Route {
+	if r.unparsable && r.paths == previous.paths && previous.tlsProblem.Message == "" {
+		r.ca, r.cert, r.key = previous.ca, previous.cert, previous.key
+		r.unparsable, r.tlsProblem = false, config.Problem{}
 	}
 	return r
 }
@@ -55,7 +67,8 @@ func (r Route) Problems() (all []config.Problem) {
 	return all
 }
 
-func (r *Route) readTLS(t *config.UpstreamTLS) (err error) {
+func (r *Route) readTLS(t *config.UpstreamTLS, files *secretfile.Watcher) (err error) {
+	r.paths = [3]string{t.CAFile, t.CertFile, t.KeyFile}
 	for _, f := range []struct {
 		name, path string
 		text       *string
@@ -63,15 +76,17 @@ func (r *Route) readTLS(t *config.UpstreamTLS) (err error) {
 		if f.path == "" {
 			continue
 		}
-		if *f.text, err = readPEM(f.path); err != nil {
+		if *f.text, err = readPEM(f.path, files); err != nil {
 			return fmt.Errorf("%s cannot be read: %w", f.name, err)
 		}
 	}
-	return r.trust(new(tls.Config))
+	err = r.trust(new(tls.Config))
+	r.unparsable = err != nil
+	return err
 }
 
-func readPEM(path string) (string, error) {
-	text, err := secretfile.Read(path, secretfile.MaxBundle)
+func readPEM(path string, files *secretfile.Watcher) (string, error) {
+	text, err := files.Read(path, secretfile.MaxBundle)
 	if detail, ok := errors.AsType[*fs.PathError](err); ok {
 		return "", detail.Err
 	}

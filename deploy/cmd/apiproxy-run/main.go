@@ -51,7 +51,7 @@ func (p *proxy) readSettings(args []string) (version bool, err error) {
 	fs.StringVar(&p.controlListen, "control-listen", defaultControlListen, "`ADDR` to listen on for the status page and the admin API")
 	fs.StringVar(&p.dataDir, "data-dir", "", "`DIR` for quota usage and the active configuration; default: NAME-data next to NAME.yaml")
 	fs.StringVar(&p.logDir, "log-dir", "", "`DIR` for logs; use - for standard output; default: logs in the data directory")
-	tokenFile := fs.String("admin-token-file", "", "`FILE` with the admin token; without a token, changes are accepted only from localhost")
+	fs.StringVar(&p.adminTokenFile, "admin-token-file", "", "`FILE` with the admin token, read again when it changes; without a token, changes are accepted only from localhost")
 	p.logLevel = cli.LogLevel(fs, slog.LevelWarn)
 	p.nodeFlags(fs)
 	fs.BoolVar(&version, "version", false, "print the version and exit")
@@ -73,6 +73,6 @@ func (p *proxy) readSettings(args []string) (version bool, err error) {
 	}
 	p.dataDir = cmp.Or(p.dataDir, strings.TrimSuffix(p.configFile, filepath.Ext(p.configFile))+"-data")
 	p.logDir = cmp.Or(p.logDir, filepath.Join(p.dataDir, "logs"))
-	p.adminToken, err = cli.Secret("admin-token", *tokenFile, os.LookupEnv)
+	p.adminToken, err = cli.Secret("admin-token", p.adminTokenFile, os.LookupEnv)
 	return false, errors.Join(err, cli.CheckListen("listen", p.listen), cli.CheckListen("control-listen", p.controlListen), cli.CheckListen("admin-listen", p.node.AdminListen))
 }

@@ -15,7 +15,7 @@ func (p *proxy) nodeFlags(fs *flag.FlagSet) {
 	fs.BoolVar(&o.RefuseWebPages, "refuse-web-pages", false, "refuse requests that web pages of other sites cause, also for /status and /metrics; proxy.cors lists your own pages")
 	fs.Bool("secure-link", false, "accepted and ignored: the node and the controller share a process and a random secret")
 	fs.StringVar(&o.TLSCert, "tls-cert", "", "PEM `FILE` with the TLS certificate chain for --listen")
-	fs.StringVar(&o.TLSKey, "tls-key", "", "PEM `FILE` with the private key for --tls-cert; both are reloaded on SIGHUP")
+	fs.StringVar(&o.TLSKey, "tls-key", "", "PEM `FILE` with the private key for --tls-cert; both are read again when they change")
 	fs.StringVar(&o.TLSMin, "tls-min", o.TLSMin, "minimum TLS `VERSION` accepted from clients: 1.2 or 1.3")
 	fs.StringVar(&o.ClusterID, "cluster-id", "", "`ID` that the node uses to detect request loops; default: a random one")
 	fs.DurationVar(&o.DrainDelay, "drain-delay", 0, "`TIME` to keep accepting connections after /ready starts failing at shutdown, so that load balancers can react")

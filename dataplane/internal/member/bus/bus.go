@@ -8,6 +8,7 @@ import (
 	"cmp"
 	"context"
 	"crypto/tls"
+	"crypto/x509"
 	"errors"
 	"fmt"
 	"strings"
@@ -44,6 +45,9 @@ type Options struct {
 	Secure bool             // without TLS, the server must prove that it knows the password
 	TLS    *tls.Config
 	Host   host.Host // nil = the real machine
+
+	// Authorities replaces those of TLS at each connection, unless it is nil or returns nil.
+	Authorities func() *x509.CertPool
 
 	patience time.Duration // for an attempt to connect; 0 = dialTimeout
 

@@ -38,6 +38,9 @@ func (b *Bus) loginOptions() []nats.Option {
 	case o.Secure:
 		options = append(options, nats.Secure(derived))
 	}
+	if o.Authorities != nil && o.Authorities() != nil {
+		options = append(options, nats.ClientTLSConfig(nil, func() (*x509.CertPool, error) { return o.Authorities(), nil }))
+	}
 	return options
 }
 

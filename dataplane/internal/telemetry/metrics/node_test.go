@@ -64,7 +64,8 @@ func busy() *Node {
 	n := New(Info{Version: "1.2.3", NodeID: "node-1"})
 	n.Gauges(func() NodeGauges {
 		return NodeGauges{
-			DiskErrors: map[string]uint64{"full": 2},
+			DiskErrors:   map[string]uint64{"full": 2},
+			Certificates: map[string]time.Time{"listen": time.Unix(1800000000, 0)},
 
 			ConfigRevision: 7, Mode: "leased", NATSConnected: true, LogDropped: 3, InFlight: 5, AddrEvicted: 9, CacheEvicted: 11, CachePurged: 12,
 			Limits: []LimitGauge{
