@@ -56,6 +56,9 @@ func (n *Node) applyEntry(e wire.ConfigEntry) error {
 		return err
 	}
 	doc.Revision = e.Revision
+	if n.keysAwaitRevision.Swap(false) {
+		n.state.Files().Reload()
+	}
 	return n.apply(doc, warnings, published{at: e.Time, author: e.Author, entry: &e})
 }
 

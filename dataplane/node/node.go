@@ -46,7 +46,8 @@ type Node struct {
 	upstreams *conns // in use and idle
 	failures  failures
 
-	certificates certificates
+	certificates      certificates
+	keysAwaitRevision atomic.Bool // see ReloadKeysWithNextRevision
 
 	reloading   sync.Mutex      // one Reload at a time: the file read last is in force last
 	state       *snapshot.State // outlives a configuration

@@ -39,6 +39,7 @@ func (n *Node) Reload() error {
 func (n *Node) reloadConfiguration() error {
 	load := n.load
 	if n.clustered() {
+		n.keysAwaitRevision.Store(false)
 		n.state.Files().Reload()
 		load = n.loadAgain
 	}

@@ -16,3 +16,7 @@ func (n *Node) followSecretFiles(ctx context.Context) {
 		n.urge()
 	})
 }
+
+// ReloadKeysWithNextRevision makes the next revision revoke keys whose files are empty or missing,
+// as Reload does. It is for a reload that publishes an edit, which the keys must not precede.
+func (n *Node) ReloadKeysWithNextRevision() { n.keysAwaitRevision.Store(true) }
