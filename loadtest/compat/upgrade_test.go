@@ -123,11 +123,27 @@ func (u *upgrade) rollAndRollBack() {
 	u.replace(current, u.nodes[1:]...)
 	u.check("upgraded")
 	u.api("PATCH", "/config?dry_run=true", newFeature)
+	if len(u.controllers) == 1 {
+		u.secureLink()
+	}
 
 	u.replace(u.old, u.nodes...)
 	u.replace(u.old, u.controllers...)
 	u.check("rolled back")
 	u.setLimit(700)
+}
+
+// secureLink follows UPGRADING.md. The variable stays during a rollback, where 0.6.0 ignores it.
+func (u *upgrade) secureLink() {
+	env := slices.Concat(environment, []string{"APIPROXY_SECURE_LINK=true"})
+	u.servers.NodeEnv = env
+	u.replace(current, u.nodes...)
+	u.servers.ControllerEnv = env
+	u.replace(current, u.controllers...)
+	u.check("secure link")
+	if text := u.Get(u.controllers[0].URL() + "/status").Body; strings.Contains(text, "node_unencrypted") {
+		u.t.Errorf("a node connects unencrypted: %s", text)
+	}
 }
 
 // fill stores one of everything that an operator can store.
