@@ -1,6 +1,7 @@
 package broker
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -152,6 +153,11 @@ func (b *Broker) makeBucket(ctx context.Context, c jetstream.KeyValueConfig) err
 		switch stream, err := b.js.Stream(ctx, wire.Stream(c.Bucket)); {
 		case err == nil:
 			is := stream.CachedInfo().Config
+			// Even an update that changes nothing is a replicated write. On a slow cluster it times
+			// out, and each new attempt of a starting controller slows the cluster further.
+			if hasSettings(is, c) {
+				return nil
+			}
 			c.Replicas, c.Storage = is.Replicas, is.Storage
 		case !errors.Is(err, jetstream.ErrStreamNotFound):
 			return err
@@ -159,4 +165,11 @@ func (b *Broker) makeBucket(ctx context.Context, c jetstream.KeyValueConfig) err
 	}
 	_, err := b.js.CreateOrUpdateKeyValue(ctx, c)
 	return err
+}
+
+// hasSettings reports whether a bucket's stream has the settings that buckets asks for.
+func hasSettings(is jetstream.StreamConfig, want jetstream.KeyValueConfig) bool {
+	sameLimits := is.MaxMsgsPerSubject == int64(want.History) && is.MaxAge == want.TTL &&
+		is.MaxMsgSize == cmp.Or(want.MaxValueSize, -1) && is.MaxBytes == cmp.Or(want.MaxBytes, -1)
+	return sameLimits && is.AllowDirect && is.RePublish == nil
 }

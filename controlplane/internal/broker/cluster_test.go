@@ -59,6 +59,28 @@ func testReports(t *testing.T, all []*Broker) {
 	}
 }
 
+// A controller that joins a running cluster must not wait for needless replicated writes.
+func testOnlyOutdatedBucketsAreUpdated(t *testing.T, b *Broker) {
+	outdated := b.buckets()[0]
+	outdated.History--
+	must(b.js.UpdateKeyValue(within(t), outdated))
+	updates := must(b.conn.SubscribeSync("$JS.API.STREAM.UPDATE.*"))
+	defer updates.Unsubscribe()
+	if err := errors.Join(b.ensureBuckets(within(t)), b.conn.Flush()); err != nil {
+		t.Fatal(err)
+	}
+	updated := map[string]bool{}
+	pending, _, _ := updates.Pending()
+	for range pending {
+		updated[strings.TrimPrefix(must(updates.NextMsg(time.Minute)).Subject, "$JS.API.STREAM.UPDATE.")] = true
+	}
+	for _, c := range b.buckets() {
+		if got, want := updated[wire.Stream(c.Bucket)], c.Bucket == outdated.Bucket; got != want {
+			t.Errorf("the bucket %s was updated: %v, want %v", c.Bucket, got, want)
+		}
+	}
+}
+
 func TestNewClusterNeedsEachBucketEverywhere(t *testing.T) {
 	t.Parallel()
 	at, all := porttest.Addrs(t, 3), make([]*Broker, 3)
@@ -78,6 +100,7 @@ func TestNewClusterNeedsEachBucketEverywhere(t *testing.T) {
 			}
 		}
 	}
+	testOnlyOutdatedBucketsAreUpdated(t, all[0])
 	all[1].Close()
 	all[1].server.Stop()
 	poll(t, "a missing server is noticed", func() bool {
