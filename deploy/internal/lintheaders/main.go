@@ -5,7 +5,9 @@
 // A reader takes such a line for a test and misses the change. A header may only declare
 // variables with :=, or assign err for the check that follows.
 //
-// The arguments are Go files. The exit status is 1 if a header is refused or a file cannot be
+// It also refuses && mixed with || without brackets: write (a && b) || c.
+//
+// The arguments are Go files. The exit status is 1 if anything is refused or a file cannot be
 // parsed. `make lint` runs the command.
 package main
 
@@ -35,6 +37,11 @@ func run(paths []string, out io.Writer) int {
 			continue
 		}
 		for node := range ast.Preorder(file) {
+			for _, operand := range unbracketed(node) {
+				fmt.Fprintf(out, "%s: && is mixed with ||; put brackets around the operands that && joins\n",
+					positions.Position(operand.Pos()))
+				status = 1
+			}
 			keyword, statement, condition := header(node)
 			if statement == nil || allowed(statement, condition) {
 				continue
@@ -45,6 +52,21 @@ func run(paths []string, out io.Writer) int {
 		}
 	}
 	return status
+}
+
+// unbracketed returns the operands of an || that are && expressions without brackets.
+func unbracketed(node ast.Node) []ast.Expr {
+	or, ok := node.(*ast.BinaryExpr)
+	if !ok || or.Op != token.LOR {
+		return nil
+	}
+	var found []ast.Expr
+	for _, operand := range []ast.Expr{or.X, or.Y} {
+		if and, ok := operand.(*ast.BinaryExpr); ok && and.Op == token.LAND {
+			found = append(found, and)
+		}
+	}
+	return found
 }
 
 // header returns the parts of an if or switch: its keyword, the statement before the semicolon,

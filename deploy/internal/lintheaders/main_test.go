@@ -61,6 +61,26 @@ func TestRefusedHeaders(t *testing.T) {
 	}
 }
 
+func TestMixedOperators(t *testing.T) {
+	for body, want := range map[string]int{
+		"if a && b && c {}":                   0,
+		"if a || b || c {}":                   0,
+		"if (a && b) || c {}":                 0,
+		"if a && (b || c) {}":                 0,
+		"if f(a && b) || c {}":                0,
+		"if a && b || c {}":                   1,
+		"for a || b && c {}":                  1,
+		"return !(a || b && c && d)":          1,
+		"x := a && b || c || d && e":          2,
+		"switch { case (a && b || c) && d: }": 1,
+	} {
+		status, output := check(t, body)
+		if status != min(want, 1) || strings.Count(output, "&& is mixed with ||") != want {
+			t.Errorf("%s: status %d, %s", body, status, output)
+		}
+	}
+}
+
 func TestFileThatDoesNotParse(t *testing.T) {
 	if status, output := check(t, "if {"); status != 1 || !strings.Contains(output, "a.go:4") {
 		t.Errorf("status %d, %s", status, output)
