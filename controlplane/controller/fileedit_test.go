@@ -59,7 +59,7 @@ func (b *fileBench) shows(request, body string, wants ...string) {
 
 func (b *fileBench) hasProblem(want string) {
 	b.t.Helper()
-	if got := b.Status().Config.FileProblem; !strings.Contains(got, want) || want == "" && got != "" {
+	if got := b.Status().Config.FileProblem; !strings.Contains(got, want) || (want == "" && got != "") {
 		b.t.Errorf("file_problem is %q, want %q", got, want)
 	}
 }

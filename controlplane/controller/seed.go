@@ -175,7 +175,7 @@ func (c *Controller) noteFile(ctx context.Context, v *fileVersion, inForce bool)
 		return err
 	}
 	merged, err := edit.Apply(current.Config)
-	if inForce || err == nil && merged.Document.Equal(current.Config) {
+	if inForce || (err == nil && merged.Document.Equal(current.Config)) {
 		return c.markRead(ctx, v)
 	}
 	if !c.options.appliesUnasked() {

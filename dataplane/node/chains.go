@@ -55,7 +55,7 @@ func (n *Node) wrongChain(w chain.WrongChain) {
 // chainStats is nil for a provider without a chain that this node knows of.
 func (n *Node) chainStats(p *snapshot.Plan, all map[string]chain.Stats) *wire.ChainStats {
 	s, used := all[p.Name]
-	if !used || p.RPC == nil || s.Head == 0 && s.Requests == 0 {
+	if !used || p.RPC == nil || (s.Head == 0 && s.Requests == 0) {
 		return nil
 	}
 	stats := &wire.ChainStats{Head: s.Head, Final: s.Final, Requests: s.Requests, Units: s.Units, WrongChain: s.WrongChain}

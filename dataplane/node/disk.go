@@ -29,7 +29,7 @@ const totalUnknown = "this node does not know the period's usage, because its pe
 // diskRefusal finds out whether a disk is why a period has refused a request. The result is zero
 // if it is not.
 func (n *Node) diskRefusal(by *admission.Refusal) proxy.OtherCause {
-	if by.Window == nil || by.Window.Kind != config.Period || by.Cause != admission.Exhausted && by.Cause != admission.NoLease {
+	if by.Window == nil || by.Window.Kind != config.Period || (by.Cause != admission.Exhausted && by.Cause != admission.NoLease) {
 		return proxy.OtherCause{}
 	}
 	part := by.Window.Part.Status(n.clock())

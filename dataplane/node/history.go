@@ -108,7 +108,7 @@ func reportUnresolved(o *wire.Outcomes, byProvider map[string]*metrics.Past) {
 func unresolvedAt(provider string, past *metrics.Past, callers map[string]callerHistory) (all []wire.Unresolved) {
 	for e, ended := range past.Endings {
 		last, isRecent := slices.Max(ended.Times), ended.Count.Long > 0
-		if c, reported := callers[e.Caller]; !reported || !isRecent && last <= c.servedAt {
+		if c, reported := callers[e.Caller]; !reported || (!isRecent && last <= c.servedAt) {
 			e.Caller = "" // It can still be the provider's problem.
 		}
 		matters := isRecent || last > past.SuccessAt || e.Caller != "" || e.Cause == outcome.CauseUnknownCaller

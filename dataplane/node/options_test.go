@@ -13,7 +13,7 @@ func TestNodeID(t *testing.T) {
 		o := DefaultOptions()
 		o.NodeID = given
 		err := o.validate()
-		if want == "" && (err == nil || !strings.Contains(err.Error(), "--node-id")) || want != "" && (err != nil || o.NodeID != want) {
+		if (want == "" && (err == nil || !strings.Contains(err.Error(), "--node-id"))) || (want != "" && (err != nil || o.NodeID != want)) {
 			t.Errorf("%q: %q %v", given, o.NodeID, err)
 		}
 	}

@@ -24,7 +24,7 @@ func (sums callerSums) add(provider string, endings map[metrics.Ending]uint64, m
 	for e, count := range endings {
 		of := &byCause[e.Cause]
 		of.total += count
-		if count > of.most || count == of.most && e.Status < of.status {
+		if count > of.most || (count == of.most && e.Status < of.status) {
 			of.most, of.status = count, e.Status
 		}
 		if e.Caller != "" {

@@ -49,7 +49,7 @@ callers: {job: {addresses: [127.0.0.0/8], deny: {up: [{path: /secret/*}]}, budge
 		eventually(t, "the request is recorded", func() bool { return b.proxy.InFlight() == 0 })
 		latest := b.Status().Unserved[0]
 		listed := latest.RequestID == response.Header.Get("X-Proxy-Request-ID")
-		if listed != (row.cause != "") || listed && (latest.Class != row.class || latest.Cause != row.cause) {
+		if listed != (row.cause != "") || (listed && (latest.Class != row.class || latest.Cause != row.cause)) {
 			t.Errorf("%+v: %d %s is listed as %+v", row, response.StatusCode, body, latest)
 		}
 	}

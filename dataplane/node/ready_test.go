@@ -26,7 +26,7 @@ func TestReadinessWithoutALeader(t *testing.T) {
 			o.NATSURL, o.Source, o.clocks, o.DrainTimeout = noNATS, doc.source, m.clocks(), 0
 		})
 		m.slept.Add(int64(time.Minute))
-		if why := b.Unready(); (why == "") != ready || !ready && !strings.Contains(why, "no controller") {
+		if why := b.Unready(); (why == "") != ready || (!ready && !strings.Contains(why, "no controller")) {
 			t.Errorf("%s: %q", yaml, why)
 		}
 		// A leader that gives it nothing does not keep it unready, and neither does losing that leader.

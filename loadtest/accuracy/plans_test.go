@@ -95,7 +95,7 @@ func TestIdealWindowsAreTight(t *testing.T) {
 				}
 				continue
 			}
-			if turn < arrived || turn > deadline || !fitsAt(turn) || turn-ms >= arrived && fitsAt(turn-ms) {
+			if turn < arrived || turn > deadline || !fitsAt(turn) || (turn-ms >= arrived && fitsAt(turn-ms)) {
 				t.Fatalf("seed %d: request %d waits %v, which is not its first turn", seed, i, time.Duration(turn-arrived))
 			}
 			admitted = append(admitted, turn)

@@ -109,7 +109,7 @@ func (j *judge) delivered(a answer) time.Time {
 }
 
 func namesHead(c rpcCall) bool {
-	return c.Method == "eth_blockNumber" || c.Method == "eth_getBlockByNumber" && strings.Contains(string(c.Params), "latest")
+	return c.Method == "eth_blockNumber" || (c.Method == "eth_getBlockByNumber" && strings.Contains(string(c.Params), "latest"))
 }
 
 // faultySources is the faulty answers to the same call that r may have got its reply from.
@@ -118,7 +118,7 @@ func (j *judge) faultySources(r read) (sources []answer) {
 		if !a.faulty || a.reply != r.reply || a.at.After(r.to) {
 			continue
 		}
-		if sameCall(a.call, r.call.rpcCall) || a.serial != 0 && sameCall(j.bySerial[a.serial].call.rpcCall, r.call.rpcCall) {
+		if sameCall(a.call, r.call.rpcCall) || (a.serial != 0 && sameCall(j.bySerial[a.serial].call.rpcCall, r.call.rpcCall)) {
 			sources = append(sources, a)
 		}
 	}
@@ -144,7 +144,7 @@ func (j *judge) mayReuse(r read, a answer, agreeing []answer, asked time.Time) b
 	}
 	// What proves nothing about a final block lives on only if the response after its expiry agrees.
 	confirmed := slices.ContainsFunc(agreeing, func(b answer) bool { return b.at.Sub(j.bySerial[a.serial].from) >= cacheTTL })
-	return age <= cacheTTL || j.followsChain && a.serial != 0 && confirmed
+	return age <= cacheTTL || (j.followsChain && a.serial != 0 && confirmed)
 }
 
 // sawTransaction reports whether the node that got the null a had passed on the transaction's block before.

@@ -53,7 +53,7 @@ func (j *judge) describe(r read) string {
 	}
 	var sources []string
 	for _, a := range j.answers {
-		if a.serial == r.serial || a.reply == r.reply && a.serial != 0 && j.bySerial[a.serial].call == r.call && a.at.Before(r.to) {
+		if a.serial == r.serial || (a.reply == r.reply && a.serial != 0 && j.bySerial[a.serial].call == r.call && a.at.Before(r.to)) {
 			sources = append(sources, fmt.Sprintf("\n  %v: %s for this read: %t, faulty: %t, %s: %.60s", since(a.at), a.from, a.serial == r.serial, a.faulty, a.call.Params, a.reply))
 		}
 	}

@@ -106,7 +106,7 @@ func (s *script) addCalls() {
 	add(atLatest, "eth_getLogs", `{"fromBlock":"%#x","toBlock":"latest","blockHash":null}`, firstHeight-finality-1)
 	add(atLatest, "eth_blockNumber", "")
 	add(atLatest, "eth_getBlockByNumber", `"latest",false`)
-	isRead := func(n int) bool { return n > 2 && n <= oldBlocks || n > firstHeight-finality }
+	isRead := func(n int) bool { return (n > 2 && n <= oldBlocks) || n > firstHeight-finality }
 	for n := range heightAt(len(s.blocks)) + 1 {
 		if isRead(n) {
 			add(n, "eth_getBlockByNumber", `"%#x",false`, n)

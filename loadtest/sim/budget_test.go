@@ -303,7 +303,7 @@ func (w *World) excuseIdleRates() {
 	watch = func() {
 		parts := 2 * w.fewestNodes()
 		for _, n := range w.nodes {
-			if excused[n] != 0 && excused[n] <= parts || !n.mayTakeIdleRate() {
+			if (excused[n] != 0 && excused[n] <= parts) || !n.mayTakeIdleRate() {
 				continue
 			}
 			m := w.meters[n.main]

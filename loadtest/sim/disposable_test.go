@@ -178,7 +178,7 @@ func TestSharesOutlastHold(t *testing.T) {
 		if name == "a day, without lost_after" { // Units in hand last until their period ends.
 			stock = 3 * 3
 		}
-		if got := int64(w.result.Admitted); w.result.First != "" || row.serves && got < 54 || !row.serves && got != stock {
+		if got := int64(w.result.Admitted); w.result.First != "" || (row.serves && got < 54) || (!row.serves && got != stock) {
 			t.Errorf("%s: %d of 60 were served; %s", name, got, w.result.First)
 		}
 	}

@@ -8,7 +8,7 @@ type event struct {
 }
 
 func (e event) before(other event) bool {
-	return e.at < other.at || e.at == other.at && e.id < other.id
+	return e.at < other.at || (e.at == other.at && e.id < other.id)
 }
 
 // events is a binary heap with the next event first. container/heap would allocate twice for

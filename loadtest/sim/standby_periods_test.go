@@ -178,7 +178,7 @@ func TestStandbyShareAtTheEndOfANode(t *testing.T) {
 			counted := used + int(window.Unaccounted/1000) - w.result.Admitted
 			w.exhaust(0)
 			lost := limit - w.result.Admitted
-			if lost < row.least || lost > row.most || name != "vanishes" && counted != lost {
+			if lost < row.least || lost > row.most || (name != "vanishes" && counted != lost) {
 				t.Errorf("%d units are lost, and the leader counted %d; want %d to %d", lost, counted, row.least, row.most)
 			}
 			w.neverOver(t)

@@ -147,7 +147,7 @@ func (r *report) budgetEffects(doc *Document) {
 				r.warn(child(path, w.Of), "allows at most "+w.Most.String()+" at once, and some requests cost "+highest.String()+": those are always refused", "raise its limit or burst")
 			}
 		}
-		if a := doc.Callers[Anonymous]; doc.Proxy.UnknownCallers != UnknownRefuse && (a == nil || a.MayUse(b.Provider) && a.Budgets[b.Provider] == nil) {
+		if a := doc.Callers[Anonymous]; doc.Proxy.UnknownCallers != UnknownRefuse && (a == nil || (a.MayUse(b.Provider) && a.Budgets[b.Provider] == nil)) {
 			bypassed[b.Provider] = true
 		}
 	}

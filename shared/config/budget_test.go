@@ -61,7 +61,7 @@ func TestBudgetProblems(t *testing.T) {
 	} {
 		_, warnings, err := config.Parse([]byte(budgeted + c.text))
 		said := fmt.Sprint(warnings, err)
-		if !strings.Contains(said, c.says) || c.says == "" && (err != nil || strings.Contains(said, "unrestricted")) {
+		if !strings.Contains(said, c.says) || (c.says == "" && (err != nil || strings.Contains(said, "unrestricted"))) {
 			t.Errorf("%s: %s, want %q", c.text, said, c.says)
 		}
 	}

@@ -61,14 +61,14 @@ func (r *report) cacheRoutes(path string, p *Provider) {
 func (r *report) requestPatterns(path string, patterns []string, prefix string) {
 	for i, pattern := range patterns {
 		r.patternAfterPrefix(item(path, i), pattern, prefix)
-		if !strings.HasPrefix(pattern, "/") && !strings.Contains(pattern, "=") || strings.ContainsAny(pattern, "?&") {
+		if (!strings.HasPrefix(pattern, "/") && !strings.Contains(pattern, "=")) || strings.ContainsAny(pattern, "?&") {
 			r.refuse(item(path, i), "is neither a path nor one query parameter", `write "/jobs/*" or "tag=pending"`)
 		}
 	}
 }
 
 func (r *report) patternAfterPrefix(path, pattern, prefix string) {
-	if pathParameter().MatchString(pattern) || prefix != "/" && strings.HasPrefix(pattern, prefix) {
+	if pathParameter().MatchString(pattern) || (prefix != "/" && strings.HasPrefix(pattern, prefix)) {
 		r.warn(path, "has a placeholder or the provider's prefix", "write only what follows the prefix, with * for any text")
 	}
 }

@@ -34,7 +34,7 @@ func TestCallerRules(t *testing.T) {
 	} {
 		_, warnings, err := Parse([]byte(`providers: {p: {upstream: "https://example.com"}}` + "\nrate_limit: {global: {rate: 5}, per_ip: {rate: 5}, per_provider: {p: {rate: 5}}}\ncallers: {" + callers + "}"))
 		got := fmt.Sprint(warnings, err)
-		if !strings.Contains(got, want) || want == "" && (err != nil || len(warnings) > 0) || strings.Contains(got, "canary") {
+		if !strings.Contains(got, want) || (want == "" && (err != nil || len(warnings) > 0)) || strings.Contains(got, "canary") {
 			t.Errorf("%s: %s, want %q", callers, got, want)
 		}
 	}

@@ -54,7 +54,7 @@ func TestChainAndHedgeProblems(t *testing.T) {
 		if err != nil {
 			got = err.Error()
 		}
-		if !strings.Contains(got, want) || want == "" && got != "" || strings.Contains(got, "\n") {
+		if !strings.Contains(got, want) || (want == "" && got != "") || strings.Contains(got, "\n") {
 			t.Errorf("%s: %q, want %q", own, got, want)
 		}
 	}

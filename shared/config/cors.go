@@ -18,7 +18,7 @@ func (r *report) origins(path string, origins []string) {
 		switch {
 		case err != nil || u.Host == "" || origin != u.Scheme+"://"+u.Host || strings.Contains(origin, "*"):
 			r.refuse(item(path, i), "is not a valid origin", `write scheme, host and optional port, such as "https://app.example"`)
-		case u.Scheme == "https" && u.Port() == "443" || u.Scheme == "http" && u.Port() == "80":
+		case (u.Scheme == "https" && u.Port() == "443") || (u.Scheme == "http" && u.Port() == "80"):
 			r.refuse(item(path, i), "never matches: browsers leave out the default port", "remove :"+u.Port())
 		}
 	}

@@ -146,7 +146,7 @@ func (v versions) at(path []string) versions {
 	return v
 }
 
-func same(a, b *node) bool { return a == b || a != nil && a.equal(b) }
+func same(a, b *node) bool { return a == b || (a != nil && a.equal(b)) }
 
 // merger is the state of one Apply.
 type merger struct {
@@ -184,7 +184,7 @@ func (m *merger) withChosenPresets(v versions) *node {
 			continue
 		}
 		chosen := !same(plan.base, plan.next)
-		if p.base == nil || chosen && (m.additive || !same(plan.base, plan.current)) {
+		if p.base == nil || (chosen && (m.additive || !same(plan.base, plan.current))) {
 			preset := catalog().presets[name.text]
 			if auth := preset.get("auth"); auth != nil {
 				preset = preset.with("auth", auth.without("value_env", "username_env"))

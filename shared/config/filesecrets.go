@@ -91,9 +91,9 @@ func (m *merger) secrets(path string, v versions) *node {
 	}
 	for _, s := range next {
 		was, is := base.indexOfID(s.id), merged.indexOfID(s.id)
-		removed := m.revoked[secretMark(s.entry)] || was >= 0 && current.indexOfID(s.id) < 0
+		removed := m.revoked[secretMark(s.entry)] || (was >= 0 && current.indexOfID(s.id) < 0)
 		unedited := was >= 0 && base[was].name == s.name
-		if removed || unedited || is >= 0 && !s.named {
+		if removed || unedited || (is >= 0 && !s.named) {
 			continue
 		}
 		if is >= 0 {
@@ -101,7 +101,7 @@ func (m *merger) secrets(path string, v versions) *node {
 		}
 		// An entry without a name keeps its position as one if it takes the place of an old entry.
 		old := base.indexOfName(s.name)
-		replaces := s.named || old >= 0 && next.indexOfID(base[old].id) < 0
+		replaces := s.named || (old >= 0 && next.indexOfID(base[old].id) < 0)
 		for n := len(merged) + 1; !replaces && merged.indexOfName(s.name) >= 0; n++ {
 			s.name = strconv.Itoa(n)
 		}

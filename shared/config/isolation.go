@@ -17,7 +17,7 @@ type Isolation struct {
 // A timeout that the provider has of its own is always meant in full.
 func (d *Document) FirstProbe(provider string) Duration {
 	p := d.Providers[provider]
-	if p.IsolateFailures == nil || p.CircuitBreaker != nil && p.CircuitBreaker.Timeout != nil {
+	if p.IsolateFailures == nil || (p.CircuitBreaker != nil && p.CircuitBreaker.Timeout != nil) {
 		return 0
 	}
 	return p.IsolateFailures.FirstProbe
@@ -28,7 +28,7 @@ func (r *report) isolation(path string, isolation *Isolation) {
 		return
 	}
 	isInvalid := func(segment string) bool {
-		return segment == "" || segment != "*" && strings.ContainsAny(segment, "*?{} ")
+		return segment == "" || (segment != "*" && strings.ContainsAny(segment, "*?{} "))
 	}
 	for i, route := range isolation.Routes {
 		if slices.ContainsFunc(strings.Split(strings.Trim(route, "/"), "/"), isInvalid) {

@@ -57,5 +57,5 @@ func leadsAnywhere(doc *Document, target string, more bool) bool {
 // begin with it, whether some of these are.
 func leadsTo(p Provider, target string, more bool) bool {
 	rest, below := strings.CutPrefix(target, strings.TrimSuffix(p.Prefix, "/"))
-	return below && (rest == "" || rest[0] == '/' || rest[0] == '?') || more && strings.HasPrefix(p.Prefix, target)
+	return (below && (rest == "" || rest[0] == '/' || rest[0] == '?')) || (more && strings.HasPrefix(p.Prefix, target))
 }

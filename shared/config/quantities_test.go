@@ -24,7 +24,7 @@ func TestQuantityRules(t *testing.T) {
 		input + "costs: [{request_json: {at: m, is: a}, cost_per: {input: 1}}, {request_json: {at: m, is: a}, cost: 1}]": "never reached",
 	} {
 		doc, warnings, err := Parse([]byte("plans: {p: {windows: {day: {limit: 100, per: day}}, " + plan + "}}"))
-		if said := fmt.Sprint(warnings, err); !strings.Contains(said, want) || want == "" && said != "[] <nil>" {
+		if said := fmt.Sprint(warnings, err); !strings.Contains(said, want) || (want == "" && said != "[] <nil>") {
 			t.Errorf("%s: %s, want %q", plan, said, want)
 		}
 		if want != "" || err != nil {

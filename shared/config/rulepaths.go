@@ -37,7 +37,7 @@ func rootsOf(doc *Document, provider string) []string {
 func (r *report) rulePath(at, pattern string, p *Provider, roots []string) {
 	start, _, isOpen := strings.Cut(strings.ToLower(pattern)+"/", "*")
 	isRooted := slices.ContainsFunc(roots, func(root string) bool {
-		return strings.HasPrefix(start, root) || isOpen && strings.HasPrefix(root, start)
+		return strings.HasPrefix(start, root) || (isOpen && strings.HasPrefix(root, start))
 	})
 	switch base := repeatedBase(pattern, p); {
 	case base != "" && (!isRooted || start == ""):

@@ -21,7 +21,7 @@ func (r *report) samePlans(doc *Document) {
 		for _, a := range doc.ProviderAccounts(provider) {
 			before, known := first[a.Plan]
 			shared := !strings.Contains(a.Name, "/")
-			if !known || shared && strings.Contains(before.account.Name, "/") {
+			if !known || (shared && strings.Contains(before.account.Name, "/")) {
 				first[a.Plan] = holder{provider, a}
 			}
 			if !shared {

@@ -62,7 +62,7 @@ func newSchema(history string) schema {
 
 // add registers the setting whose default is v, and all below it.
 func (s schema) add(pattern string, v reflect.Value, tag reflect.StructTag) {
-	at := &setting{tag: tag, zero: v.IsZero() || v.Kind() == reflect.Slice && v.Len() == 0}
+	at := &setting{tag: tag, zero: v.IsZero() || (v.Kind() == reflect.Slice && v.Len() == 0)}
 	if !strings.HasSuffix(pattern, "*") {
 		text, _ := encode(v.Interface()) // no type of a document can fail to encode
 		at.fallback = string(text)

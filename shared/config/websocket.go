@@ -129,7 +129,7 @@ func fitWebSocket(preset, own *node) *node {
 	if own.get("upstream") != nil {
 		w = w.without("upstream")
 	}
-	if t := own.get("auth").get("type"); own.get("websocket").get("auth").get("type") != nil || t != nil && !t.equal(preset.get("auth").get("type")) {
+	if t := own.get("auth").get("type"); own.get("websocket").get("auth").get("type") != nil || (t != nil && !t.equal(preset.get("auth").get("type"))) {
 		w = w.without("auth")
 	}
 	return preset.with("websocket", w)

@@ -33,7 +33,7 @@ func TestFormatVersions(t *testing.T) {
 				t.Errorf("%s: read %v, %v", text, got.Elem(), err)
 			}
 			err := CheckFormat(path, 1)
-			if errors.Is(err, ErrNewerFormat) != (version > 1) || err != nil && !strings.Contains(err.Error(), path) {
+			if errors.Is(err, ErrNewerFormat) != (version > 1) || (err != nil && !strings.Contains(err.Error(), path)) {
 				t.Errorf("%s for a reader of version 1: %v", text, err)
 			}
 		}

@@ -85,7 +85,7 @@ func (p Proxy) Bypasses(scheme, addr string) bool {
 		}
 		domain := strings.Trim(entry, "*.[]")
 		network, _ := netip.ParsePrefix(entry)
-		if entry == "*" || host == domain || !ip.IsValid() && strings.HasSuffix(host, "."+domain) || network.Contains(ip) {
+		if entry == "*" || host == domain || (!ip.IsValid() && strings.HasSuffix(host, "."+domain)) || network.Contains(ip) {
 			return true
 		}
 	}

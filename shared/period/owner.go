@@ -148,7 +148,7 @@ func Successors(before, after []quota.Owner) []int {
 		return overlap(o.Keys, after[j].Keys) && (s.from[j] == nil || overlap(o.Providers, after[j].Providers))
 	})
 	for i, o := range before {
-		if j, ok := named[o.Window]; ok && s.next[i] < 0 && (s.from[j] == nil || s.from[j][0].Window == o.Window && s.from[j][0].Lineage == o.Lineage) {
+		if j, ok := named[o.Window]; ok && s.next[i] < 0 && (s.from[j] == nil || (s.from[j][0].Window == o.Window && s.from[j][0].Lineage == o.Lineage)) {
 			s.link(i, j)
 		}
 	}

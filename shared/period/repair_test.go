@@ -95,7 +95,7 @@ func TestTotalsSurviveALostStore(t *testing.T) {
 				t.Errorf("%s, mode %d: used %v, want %v", row.steps, mode, got, row.want)
 			}
 			for i, w := range doc.Windows() {
-				if got := s.Ledger(w.Name).Status(s.now).Foreign / unit; got > row.foreign || got < 0 && !strings.Contains(row.steps, "=5") {
+				if got := s.Ledger(w.Name).Status(s.now).Foreign / unit; got > row.foreign || (got < 0 && !strings.Contains(row.steps, "=5")) {
 					t.Errorf("%s, mode %d: %d units of %s are foreign", row.steps, mode, got, w.Name)
 				}
 				if !s.spend(w.Name, 100-row.want[i]) || s.spend(w.Name, 1) {

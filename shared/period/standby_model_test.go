@@ -122,7 +122,7 @@ func (m *model) standbyActions(node func(*rapid.T) *part, leader func(*rapid.T) 
 func (m *model) pass(d time.Duration) {
 	m.now = m.now.Add(d)
 	for i, l := range m.leaders {
-		l.dead = l.dead || i+1 < len(m.leaders) && m.now.Sub(m.leaders[i+1].began) >= Lead
+		l.dead = l.dead || (i+1 < len(m.leaders) && m.now.Sub(m.leaders[i+1].began) >= Lead)
 		l.Tick(l.time(m))
 	}
 }

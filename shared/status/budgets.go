@@ -34,7 +34,7 @@ func describeBudgets(c Cluster) (all []Budget) {
 // IsSpent reports whether a period of the budget refuses requests until it resets.
 func (b Budget) IsSpent() bool {
 	for _, w := range b.Windows {
-		if w.Enforced && (w.Spent || w.ResetsAt != nil && w.Used >= w.Limit) {
+		if w.Enforced && (w.Spent || (w.ResetsAt != nil && w.Used >= w.Limit)) {
 			return true
 		}
 	}

@@ -25,7 +25,7 @@ func addChain(sum, node *wire.ChainStats) *wire.ChainStats {
 		return cmp.Or(sum, node)
 	}
 	both := *sum
-	if node.Head > sum.Head || node.Head == sum.Head && node.HeadSince < sum.HeadSince {
+	if node.Head > sum.Head || (node.Head == sum.Head && node.HeadSince < sum.HeadSince) {
 		both.Head, both.HeadSince = node.Head, node.HeadSince
 	}
 	both.Final = max(sum.Final, node.Final)

@@ -41,7 +41,7 @@ func (u *unserved) isAboutKey() bool { return u.Cause == "credential" || u.Cause
 // needsSuccess reports whether only a response of the provider shows that the cause has ended.
 func (u *unserved) needsSuccess() bool {
 	isOfProvider := u.Class == ClassFailed || u.Class == ClassRejected
-	return isOfProvider && isFault(u) || u.Cause == "circuit_breaker" || u.isAboutKey()
+	return (isOfProvider && isFault(u)) || u.Cause == "circuit_breaker" || u.isAboutKey()
 }
 
 // isOver reports whether the cause is known to have ended: the key was accepted, or the period has

@@ -46,7 +46,7 @@ func (w *Window) describePacing(doc *config.Document, provider string, window co
 	if stretch := doc.Providers[provider].StretchTTL; stretch != nil && stretch.Auto && s.Pressure > 0 {
 		maxAge := time.Duration(stretch.MaxAge)
 		age := s.Pressure.Age(maxAge)
-		w.Pacing = &Pacing{AgeSeconds: math.Ceil(age.Seconds()), Insufficient: w.Forecast != nil && !s.Unpaced || s.Spacing > maxAge}
+		w.Pacing = &Pacing{AgeSeconds: math.Ceil(age.Seconds()), Insufficient: (w.Forecast != nil && !s.Unpaced) || s.Spacing > maxAge}
 	}
 }
 

@@ -109,7 +109,7 @@ func (f *finder) findStatedLimits() {
 			if w.Stated.IsHigher() && !slices.Contains(commands, w.Stated.Adopt) {
 				commands = append(commands, w.Stated.Adopt)
 			}
-			lower = lower || w.Stated != nil && !w.Stated.IsHigher()
+			lower = lower || (w.Stated != nil && !w.Stated.IsHigher())
 		}
 		return lower
 	})

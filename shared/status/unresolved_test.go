@@ -50,7 +50,7 @@ callers: {job: {addresses: [192.0.2.0/24]}}`))
 		}
 		got := Summarize(c)
 		got.Problems = got.FindProblems()
-		if len(got.Problems) != row.want || row.want > 0 && got.Unresolved[0].LastAt.UnixMicro() != ago(row.missed[0]) {
+		if len(got.Problems) != row.want || (row.want > 0 && got.Unresolved[0].LastAt.UnixMicro() != ago(row.missed[0])) {
 			t.Errorf("%s: %+v", name, got.Problems)
 		}
 		got.HideCallers()

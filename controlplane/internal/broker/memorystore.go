@@ -13,7 +13,7 @@ var errNoMemoryStore = errors.New("the external NATS needs JetStream with a max_
 
 // lacksMemory reports whether an external NATS has refused a stream in memory for lack of room.
 func (b *Broker) lacksMemory(err error) bool {
-	return b.server == nil && (hasCode(err, codeMemoryLimit) || hasCode(err, codeNoPeers) && strings.Contains(err.Error(), "insufficient storage"))
+	return b.server == nil && (hasCode(err, codeMemoryLimit) || (hasCode(err, codeNoPeers) && strings.Contains(err.Error(), "insufficient storage")))
 }
 
 // lacksJetStream reports whether a request has failed because an external NATS runs without JetStream.

@@ -37,7 +37,7 @@ func callerOf(word string) client.Holder {
 
 // namesCaller keeps a secret out of the audit, and an empty variable from meaning the whole caller.
 func namesCaller(_ *cobra.Command, args []string) error {
-	if word := args[0]; len(word) >= config.TokenLength && strings.Contains(word, config.TokenPrefix) || callerOf(word).Caller == "" || strings.HasSuffix(word, "/") {
+	if word := args[0]; (len(word) >= config.TokenLength && strings.Contains(word, config.TokenPrefix)) || callerOf(word).Caller == "" || strings.HasSuffix(word, "/") {
 		return misuse("expected a caller name, or CALLER/TOKEN with a token name; see apiproxy callers list")
 	}
 	return nil

@@ -113,7 +113,7 @@ func reachesIntoList(doc *config.Document, names []string) bool {
 	level := asObject(doc)
 	for i, name := range names {
 		_, isList := level[name].([]any)
-		if strings.Contains(name, "[") || isList && i < len(names)-1 {
+		if strings.Contains(name, "[") || (isList && i < len(names)-1) {
 			return true
 		}
 		level, _ = level[name].(object)
@@ -142,7 +142,7 @@ func firstMissing(doc *config.Document, names []string) (path, hint string) {
 // such a name for a new plan or provider, and only lists the fields that it lacks.
 func withMissingName(err error, doc *config.Document, settings []string) error {
 	refusal, ok := errors.AsType[*client.Error](err)
-	if !ok || refusal.Status != http.StatusBadRequest && refusal.Status != http.StatusUnprocessableEntity {
+	if !ok || (refusal.Status != http.StatusBadRequest && refusal.Status != http.StatusUnprocessableEntity) {
 		return err
 	}
 	for _, setting := range settings {

@@ -93,7 +93,7 @@ callers: {job: {addresses: [10.0.0.0/8], priority: low, budgets: {coingecko: {mo
 		if strings.HasSuffix(row.line, "json") {
 			out = strings.Join(strings.Fields(out), "")
 		}
-		if code != row.code || !strings.Contains(out+problems, row.says) || code == Done && strings.Contains(problems, "is not used") {
+		if code != row.code || !strings.Contains(out+problems, row.says) || (code == Done && strings.Contains(problems, "is not used")) {
 			t.Errorf("%s: exit code %d, want %d and %q\n%s%s", row.line, code, row.code, row.says, out, problems)
 		}
 	}

@@ -121,7 +121,7 @@ func moveKeys(doc *config.Document, patch object) object {
 		}
 		auth, places := levelOf(fields["auth"]), asObject(key)
 		_, hasAuth := fields["auth"]
-		isChanged, isPlaced := auth["type"] != nil || hasAuth && len(auth) == 0, false
+		isChanged, isPlaced := auth["type"] != nil || (hasAuth && len(auth) == 0), false
 		for field, place := range places {
 			_, given := auth[field]
 			isChanged = isChanged || given
@@ -130,7 +130,7 @@ func moveKeys(doc *config.Document, patch object) object {
 		first, isNamed := levelOf(accounts[config.DefaultAccount]), accounts[config.DefaultAccount] != nil
 		hasKey := first["keys"] != nil || first["auth"] != nil || first["use"] != nil
 		needsKey := !hasKey && (isNamed || !isPlaced)
-		if isChanged || needsKey && !isNamed && p.Plan == "" {
+		if isChanged || (needsKey && !isNamed && p.Plan == "") {
 			continue
 		}
 		if needsKey {

@@ -155,7 +155,7 @@ func (s *statement) preset() (fitting string) {
 				equal, different = equal || stated == w.Limit, different || stated != w.Limit
 			}
 		}
-		if equal && !different && (fitting == "" || s.account != nil && s.account.Plan == preset) {
+		if equal && !different && (fitting == "" || (s.account != nil && s.account.Plan == preset)) {
 			fitting = preset
 		}
 	}

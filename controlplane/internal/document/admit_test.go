@@ -22,7 +22,7 @@ func TestAdmit(t *testing.T) {
 		{plain, 0, "", ""},
 	} {
 		_, warnings, err := Admit(plain, c.next, map[int][]string{c.level: {"a"}, config.SchemaLevel() + 1: {"b"}})
-		if (err == nil) != (c.refusal == "") || err != nil && !strings.Contains(err.Error(), c.refusal) ||
+		if (err == nil) != (c.refusal == "") || (err != nil && !strings.Contains(err.Error(), c.refusal)) ||
 			(warnings == nil) != (c.warning == "") || !strings.Contains(config.Problems(warnings).Error(), c.warning) {
 			t.Errorf("level %d: %v, %v; want %q, %q", c.level, warnings, err, c.warning, c.refusal)
 		}

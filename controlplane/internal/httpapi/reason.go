@@ -79,4 +79,4 @@ func leadingToken(text string, known map[[sha256.Size]byte]bool) int {
 	return 0
 }
 
-func isAlphanumeric(c byte) bool { return 'a' <= c|0x20 && c|0x20 <= 'z' || '0' <= c && c <= '9' }
+func isAlphanumeric(c byte) bool { return ('a' <= c|0x20 && c|0x20 <= 'z') || ('0' <= c && c <= '9') }

@@ -48,7 +48,7 @@ func (l *Leader) Diverged(id string) bool {
 		return false
 	}
 	return n.last.Revision > l.origin.Revision ||
-		n.inventory != nil && n.inventory.Revision == l.origin.Revision && !n.inventory.Published.Equal(l.origin.UpdatedAt)
+		(n.inventory != nil && n.inventory.Revision == l.origin.Revision && !n.inventory.Published.Equal(l.origin.UpdatedAt))
 }
 
 // bindKeys ties the commands on keys to the secrets that nodes have under their names.

@@ -52,12 +52,12 @@ func (l *Leader) recoverFormerNames(now time.Time, r *wire.Report) {
 // the present name lacks.
 func hasUncountedUse(r *wire.Report, former string) bool {
 	report := r.Periods[former]
-	if report.Owed > 0 || report.Standby != nil && report.Standby.Drawn > report.Standby.Counted {
+	if report.Owed > 0 || (report.Standby != nil && report.Standby.Drawn > report.Standby.Counted) {
 		return true
 	}
 	// Nodes are told an account's total under all its names. An idle budget's may be outdated.
 	present := r.Periods[report.Successor]
-	return config.IsBudget(former) || present.Total == 0 && present.Foreign == 0
+	return config.IsBudget(former) || (present.Total == 0 && present.Foreign == 0)
 }
 
 // repairFromLastReports gives new ledgers the totals that live nodes know from before the store was lost.

@@ -20,7 +20,7 @@ func (l *Leader) HearGossip(now time.Time, entries []wire.Gossip) (unheard []wir
 	slices.SortFunc(entries, func(a, b wire.Gossip) int { return strings.Compare(a.Node, b.Node) })
 	for _, g := range entries {
 		n := l.nodes[g.Node]
-		if g.Epoch >= l.epoch || n != nil && n.last.Nonce != 0 {
+		if g.Epoch >= l.epoch || (n != nil && n.last.Nonce != 0) {
 			continue // its reports say more
 		}
 		listed := n != nil && n.incarnation == g.Incarnation

@@ -51,7 +51,7 @@ func (l *Leader) reportSockets(now time.Time, n *node, r *wire.Report) (shares m
 	for provider, limit := range l.socketLimits {
 		reported := r.Sockets[provider].Sane()
 		was, known := n.sockets[provider]
-		confirmed := !known || reported.Stamp >= was.since && reported.Share == was.share
+		confirmed := !known || (reported.Stamp >= was.since && reported.Share == was.share)
 		if confirmed {
 			was.share, was.most = reported.Share, reported.Share
 		}
@@ -90,7 +90,7 @@ func (l *Leader) countSockets(now time.Time, self *node, provider string) socket
 		reported := n.last.Sockets[provider].Sane()
 		bound := max(reported.Open, reported.Share, n.sockets[provider].most)
 		c.bound += bound
-		c.unknown = c.unknown || n.inherited && n.last.Epoch != l.epoch
+		c.unknown = c.unknown || (n.inherited && n.last.Epoch != l.epoch)
 		if silent > time.Duration(quota.Fresh) {
 			c.taken += bound
 			continue

@@ -78,7 +78,7 @@ func (l *Ledger) allowedRate(m *member, wanted int64) int64 {
 		l.outdated = m.allowed.Rate > 0
 	} else {
 		l.outdated = need > m.allowed.Rate || l.params.Reclaim() > m.allowed.Hold ||
-			l.needsUsual(m) && l.params.One() > m.allowed.Usual || l.standbyFor(wanted, l.capacity) > m.allowed.Standby
+			(l.needsUsual(m) && l.params.One() > m.allowed.Usual) || l.standbyFor(wanted, l.capacity) > m.allowed.Standby
 	}
 	if l.needsUsual(m) && m.allowed.Usual == 0 {
 		return min(wanted, m.held.Rate)
@@ -87,7 +87,7 @@ func (l *Ledger) allowedRate(m *member, wanted int64) int64 {
 }
 
 // needsUsual reports whether a node may keep the capacity that goes with an ordinary share.
-func (l *Ledger) needsUsual(m *member) bool { return !l.isPooled() || !m.pooled && m.held.Rate > 0 }
+func (l *Ledger) needsUsual(m *member) bool { return !l.isPooled() || (!m.pooled && m.held.Rate > 0) }
 
 // restrict delays a longer lease or a higher usual cost until it is stored.
 func (l *Ledger) restrict(m *member, a *quota.Answer) {

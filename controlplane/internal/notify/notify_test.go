@@ -148,7 +148,7 @@ func TestAnOutageIsPostedOnce(t *testing.T) {
 	var ids []string
 	for minute := range 60 {
 		now, alerts := begin.Add(time.Duration(minute)*time.Minute), open
-		if minute%2 == 1 || minute > 20 && minute < 30 { // it flaps, then it is calm for nine minutes
+		if minute%2 == 1 || (minute > 20 && minute < 30) { // it flaps, then it is calm for nine minutes
 			alerts = nil
 		}
 		o = takeOver(t, o)

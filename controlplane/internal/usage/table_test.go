@@ -14,7 +14,7 @@ func TestNamedProviderWithoutPlan(t *testing.T) {
 	days := map[string]wire.Day{date: {Usage: []wire.Usage{used}}}
 	for by, want := range map[string]int{ByDay: 1, ByProvider: 1, ByAccount: 0, ByCost: 0} {
 		rows := Table(Query{By: by, From: date, To: date, Provider: "own"}, days, &config.Document{})
-		if len(rows) != want || want > 0 && rows[0].Requests != 3 {
+		if len(rows) != want || (want > 0 && rows[0].Requests != 3) {
 			t.Errorf("by %s: %+v", by, rows)
 		}
 	}

@@ -62,7 +62,7 @@ func (w *Window) Blocks(now int64, cost config.Units) int64 {
 	if left >= int64(quota.FirstTrial) && w.Part.ResetSince(w.Closure.SpentAt()) {
 		w.Closure.Reopen(now)
 	}
-	if left == 0 || cost > 0 && w.Closure.Admits(now) {
+	if left == 0 || (cost > 0 && w.Closure.Admits(now)) {
 		return 0
 	}
 	return w.Closure.Left(now)

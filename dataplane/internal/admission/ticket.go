@@ -128,7 +128,7 @@ type Refusal struct {
 func (r *Refusal) opensLaterThan(s *upstream.Server, now int64) bool {
 	known := r.Window != nil && r.Cause != OverPlan && r.Cause != NoLease
 	probes := s.Breaker.Stats(now).RetryAt
-	return !known || probes != 0 && probes < now+r.RetryAfter
+	return !known || (probes != 0 && probes < now+r.RetryAfter)
 }
 
 func (t *Ticket) decide(q *Quota, d limit.Decision, cost config.Units) {
@@ -152,7 +152,7 @@ func (t *Ticket) refuse(cause Cause, w *Window, cost config.Units) Verdict {
 	if cause == NoLease && w != nil && w.Part.OnItsShare(t.Clock()) {
 		_, r.RetryAfter = lease.ShortageOf(w.Part, t.Clock(), int64(cost))
 	}
-	if was := &t.Refusal; was.Window == nil || was.Cause == OverPlan || cause != OverPlan && r.RetryAfter < was.RetryAfter {
+	if was := &t.Refusal; was.Window == nil || was.Cause == OverPlan || (cause != OverPlan && r.RetryAfter < was.RetryAfter) {
 		*was = r
 	}
 	return Refused
@@ -221,7 +221,7 @@ func (t *Ticket) Tightest() (tightest *Decision) {
 // granted was not used.
 func (t *Ticket) LastDecision(q *Quota) *Decision {
 	for i := len(t.Decisions) - 1; i >= 0; i-- {
-		if d := &t.Decisions[i]; d.Quota == q && (t.counts(d) || !d.OK && (t.denied || t.granted == 0 || d.round == t.granted)) {
+		if d := &t.Decisions[i]; d.Quota == q && (t.counts(d) || (!d.OK && (t.denied || t.granted == 0 || d.round == t.granted))) {
 			return d
 		}
 	}

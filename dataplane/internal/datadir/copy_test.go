@@ -60,7 +60,7 @@ func TestDamageToOneOfTwoLosesNothing(t *testing.T) {
 		for _, damaged := range variants(intact) {
 			must(t, os.WriteFile(path, damaged, 0o600))
 			second, ok := readCopy[totals.Records](d, periodsFile)
-			if ok && second["w"].Reserved != 5000 || !ok && name == "periods.json" {
+			if (ok && second["w"].Reserved != 5000) || (!ok && name == "periods.json") {
 				t.Errorf("%s as %q: the copy has %+v", name, damaged, second)
 			}
 		}

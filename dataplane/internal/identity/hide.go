@@ -28,7 +28,7 @@ func generated(text []byte) []byte {
 	return nil
 }
 
-func isDigit32(c byte) bool { return 'A' <= c && c <= 'Z' || '2' <= c && c <= '7' }
+func isDigit32(c byte) bool { return ('A' <= c && c <= 'Z') || ('2' <= c && c <= '7') }
 
 // Leaks reports whether text holds a generated token.
 func Leaks(text []byte) bool { return generated(text) != nil }

@@ -120,7 +120,7 @@ func FuzzTake(f *testing.F) {
 		if len(s.Found) == 0 && !s.Unknown && (len(fields) != 1 || string(rest) != query) {
 			t.Errorf("a request without a token became %q ?%s", fields, rest)
 		}
-		if bytes.Contains(rest, []byte(made)) || len(fields) > 0 && strings.Contains(value, made) {
+		if bytes.Contains(rest, []byte(made)) || (len(fields) > 0 && strings.Contains(value, made)) {
 			t.Errorf("the token stays: %q ?%s", fields, rest)
 		}
 	})

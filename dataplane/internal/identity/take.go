@@ -99,7 +99,7 @@ func (s *Search[C]) takeWithin(text []byte) bool {
 // other field.
 func (s *Search[C]) takeProtocol(value []byte) bool {
 	_, key, named := bytes.Cut(value, []byte("."))
-	return s.take(value, false) || named && s.take(key, false)
+	return s.take(value, false) || (named && s.take(key, false))
 }
 
 func (s *Search[C]) takeAuthorization(value []byte) bool {
@@ -149,7 +149,7 @@ func (s *Search[C]) takeParam(at *Places, part []byte) bool {
 		part = s.plain
 	}
 	name, value, _ := bytes.Cut(part, []byte("="))
-	if own := string(name) == ownParam; (own || at.param != "" && string(name) == at.param || at.vendor.HasParam(name)) && s.take(value, own) {
+	if own := string(name) == ownParam; (own || (at.param != "" && string(name) == at.param) || at.vendor.HasParam(name)) && s.take(value, own) {
 		return true
 	}
 	return s.takeWithin(part)

@@ -40,7 +40,7 @@ func (w *Window) Compete(shape quota.Shape) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	q.callers.shape = shape
-	q.callers.standalone.Store(w.IsLocalBucket() || w.period != nil && w.period.alone)
+	q.callers.standalone.Store(w.IsLocalBucket() || (w.period != nil && w.period.alone))
 	q.callers.byCaller.CompareAndSwap(nil, &map[Caller]*pacer{})
 }
 

@@ -28,7 +28,7 @@ func (w *Window) Unused(now int64) (amount int64, known, led bool) {
 	balance := x.bucket.Balance(now) / micro
 	amount = p.elsewhere.Load() - p.answer.Deficit + balance + max(before, p.estimates())
 	known = now < x.end.Load() && !p.outdated.Load()
-	led = p.alone || now-max(p.answered, p.expected) < quota.Fresh && !p.standby.hasBegun(now)
+	led = p.alone || (now-max(p.answered, p.expected) < quota.Fresh && !p.standby.hasBegun(now))
 	return amount, known, led
 }
 

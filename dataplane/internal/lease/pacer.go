@@ -151,7 +151,7 @@ func (p *pacer) enter(now, cost int64, d limit.Decision, t Turn) (a *Ask) {
 	if !waitsForTurn && p.is(preferred) {
 		t.Deadline = now + preferredWait
 	}
-	if !p.is(paced) || p.wouldPass(now) || waitsForTurn && now+p.estimate(now) <= t.Deadline {
+	if !p.is(paced) || p.wouldPass(now) || (waitsForTurn && now+p.estimate(now) <= t.Deadline) {
 		a = p.window.enter(now, cost, d, t)
 	}
 	if a == nil || waitsForTurn {

@@ -50,7 +50,7 @@ func TestSlidingWindowAgainstAList(t *testing.T) {
 		for now := ms; now < 10*quota.Second; now += 1 + r.Int64N(40*ms) {
 			cost := 1 + r.Int64N(3000)
 			c, d := w.Take(now, cost)
-			if d.OK && sum(now-quota.Second-quota.Margin)+cost > units*1000 || !d.OK && sum(now-quota.Second-quota.Margin-2*ms)+cost <= units*1000 {
+			if (d.OK && sum(now-quota.Second-quota.Margin)+cost > units*1000) || (!d.OK && sum(now-quota.Second-quota.Margin-2*ms)+cost <= units*1000) {
 				t.Fatalf("seed %d at %d: %+v", seed, now, d)
 			}
 			if d.OK {

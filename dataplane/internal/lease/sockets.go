@@ -63,7 +63,7 @@ func (s *Sockets) Take(provider string, maxConnections int, waiting bool) (again
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	c := s.count(provider)
-	if maxConnections == 0 || c.Open < maxConnections && (s.requestReport == nil || c.Open < c.Share) {
+	if maxConnections == 0 || (c.Open < maxConnections && (s.requestReport == nil || c.Open < c.Share)) {
 		c.Open++
 		if waiting {
 			c.Want--

@@ -22,7 +22,7 @@ func TestSocketsKeepToTheirShare(t *testing.T) {
 		room := func() bool { return want.Open < most && (standalone || want.Open < want.Share) }
 		take := func(waited bool) {
 			again, full := s.Take("a", most, waited)
-			if (again == nil) != room() || want.Open == most && !full {
+			if (again == nil) != room() || (want.Open == most && !full) {
 				t.Fatalf("seed %d: passed %t, full %t with %+v", seed, again == nil, full, want)
 			}
 			if again == nil {

@@ -117,7 +117,7 @@ func (l *Lease) clusterWaitTime(now, cost, ahead, rivals int64) int64 {
 	if missing <= 0 {
 		return 0
 	}
-	if elsewhere := max(last.Next-since, 0); next == 0 || last.Next > 0 && elsewhere < next {
+	if elsewhere := max(last.Next-since, 0); next == 0 || (last.Next > 0 && elsewhere < next) {
 		next = elsewhere
 	}
 	perWindow, _ := quota.Earned(last.Pace, last.Window, 0)

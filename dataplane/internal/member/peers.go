@@ -118,7 +118,7 @@ func (p *peers) put(at int64, g wire.Gossip) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	before, known := p.entries[g.Node]
-	if known && before.Incarnation == g.Incarnation && before.Nonce > g.Nonce || !known && len(p.entries) >= maxPeers {
+	if (known && before.Incarnation == g.Incarnation && before.Nonce > g.Nonce) || (!known && len(p.entries) >= maxPeers) {
 		return
 	}
 	if p.entries == nil {

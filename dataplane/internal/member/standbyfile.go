@@ -59,7 +59,7 @@ func (m *Member) restoreStandby(now int64, o Options) {
 // after the promise has been removed from the file.
 func (m *Member) reserveFromStandby(now int64) {
 	f, parts := &m.standbyFile, m.Periods.all()
-	if f.write == nil || len(parts) == 0 || f.failed && now < f.retryAt {
+	if f.write == nil || len(parts) == 0 || (f.failed && now < f.retryAt) {
 		return
 	}
 	due := f.failed || !f.exists

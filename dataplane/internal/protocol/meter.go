@@ -141,7 +141,7 @@ func (m *Meter) pricesCalls() bool { return m.tariff.Prices != nil && m.request.
 // Deposit is what an attempt takes from a window in advance. One whose cost only the response
 // tells takes the least amount, so that it stops when the window is spent.
 func (m *Meter) Deposit(window int) config.Units {
-	if m.Price[window] == 0 && (m.tariff.Terms.HasActual(window) || m.gauges && m.gauge.MeasuresIn(window)) {
+	if m.Price[window] == 0 && (m.tariff.Terms.HasActual(window) || (m.gauges && m.gauge.MeasuresIn(window))) {
 		return 1
 	}
 	return m.Price[window]

@@ -113,7 +113,7 @@ func isDigit(c byte) bool { return '0' <= c && c <= '9' }
 func isWord(text []byte, withDigits bool) bool {
 	for _, c := range text {
 		letter := 'a' <= c|0x20 && c|0x20 <= 'z'
-		allowed := letter || c == '_' || c == '-' || c == '.' || withDigits && isDigit(c)
+		allowed := letter || c == '_' || c == '-' || c == '.' || (withDigits && isDigit(c))
 		if !allowed {
 			return false
 		}

@@ -15,7 +15,7 @@ const onlyWrongChains = "the provider's accounts are paused, have no usable key,
 // whose chain id is known to differ from that of the primary one.
 func (p *Proxy) avoidWrongChains(x *exchange) {
 	rpc := x.plan.RPC
-	if rpc == nil || !rpc.EVM || rpc.Upstreams == nil || !x.request.Calls && x.socket == noSocket || x.socket == socketCall {
+	if rpc == nil || !rpc.EVM || rpc.Upstreams == nil || (!x.request.Calls && x.socket == noSocket) || x.socket == socketCall {
 		return
 	}
 	x.network = x.turn.PlainChain(x.now)

@@ -14,7 +14,7 @@ func (p *Proxy) applyCORS(x *exchange) bool {
 	hasBody := x.raw.Length != 0 && x.raw.Length != downstream.NoBody
 	x.request.Preflight = x.method == outcome.MethodOptions && !hasBody && cors.IsPreflight(x.request.Fields)
 	policy := x.snap.CORS
-	if policy == nil || x.socket == socketHandshake && x.isSocketOrigin() {
+	if policy == nil || (x.socket == socketHandshake && x.isSocketOrigin()) {
 		return true
 	}
 	reason := policy.Refusal(x.request.Fields, policy.IsRebindable(x.raw.Peer, x.raw.TLS))

@@ -38,7 +38,7 @@ func TestWhichPagesMayCall(t *testing.T) {
 	} {
 		response, body := b.do("GET /api/x HTTP/1.1\r\nHost: " + row.host + "\r\n" + strings.ReplaceAll(row.fields, "|", "\r\n") + "\r\n\r\n")
 		grant := strings.Join(response.Header.Values("Access-Control-Allow-Origin"), " ")
-		if response.StatusCode != row.status || grant != row.grant || row.status == 403 && !strings.Contains(body, "proxy.cors.origins") {
+		if response.StatusCode != row.status || grant != row.grant || (row.status == 403 && !strings.Contains(body, "proxy.cors.origins")) {
 			t.Errorf("%+v: %d, grant %q, %s", row, response.StatusCode, grant, body)
 		}
 	}

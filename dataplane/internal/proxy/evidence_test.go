@@ -65,7 +65,7 @@ func TestWhatCountsAsEvidence(t *testing.T) {
 		b := newBench(t, replies(nil, row.response), withPlan(t, wordyPlan))
 		_, body := b.do(row.request)
 		got, _, _ := strings.Cut(b.closed(), " ")
-		if want := row.closed; got != want || want == "" && !strings.HasSuffix(row.response, body) {
+		if want := row.closed; got != want || (want == "" && !strings.HasSuffix(row.response, body)) {
 			t.Errorf("%s: closed %q, want %q; the caller got %s", name, got, want, body)
 		}
 	}

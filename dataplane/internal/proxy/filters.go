@@ -25,7 +25,7 @@ func (p *Proxy) routeFilters(x *exchange) bool {
 	}
 	var homes []filter.Home
 	for i := range b.Calls {
-		x.tags = x.tags || len(x.plan.Accounts) > 1 && filter.Creates(&b.Calls[i])
+		x.tags = x.tags || (len(x.plan.Accounts) > 1 && filter.Creates(&b.Calls[i]))
 		if h, ok := filter.HomeOf(&b.Calls[i]); ok && x.plan.Serves(h) && !slices.Contains(homes, h) {
 			homes = append(homes, h)
 		}

@@ -16,7 +16,7 @@ func (x *exchange) mayHaveFormToken() bool {
 	if length == 0 || length == downstream.NoBody || x.mode == forRefresh || x.mode == forPart {
 		return false
 	}
-	return protocol.FormType(fields, protocol.URLEncoded) != nil || length <= maxBuffered && protocol.FormType(fields, protocol.Multipart) != nil
+	return protocol.FormType(fields, protocol.URLEncoded) != nil || (length <= maxBuffered && protocol.FormType(fields, protocol.Multipart) != nil)
 }
 
 // takeFormTokens follows readBody, and takes the tokens out of a form as out of the query.

@@ -64,7 +64,7 @@ func TestFormsInEveryFraming(t *testing.T) {
 			"Transfer-Encoding: chunked\r\n\r\n%x\r\n%s\r\n0\r\n\r\n",
 		} {
 			response, text := b.do("POST /api/ HTTP/1.1\r\nHost: proxy\r\n" + c.fields + "\r\n" + fmt.Sprintf(framing, len(c.body), c.body))
-			if response.StatusCode != c.status || c.status == 200 && text != c.sent {
+			if response.StatusCode != c.status || (c.status == 200 && text != c.sent) {
 				t.Errorf("%.8s, %.70q: %d %.200q", framing, c.body, response.StatusCode, text)
 			}
 		}

@@ -48,7 +48,7 @@ func (x *exchange) offersSocket() *refusal {
 		return &refusalWebSocket
 	}
 	_, expects := http1.Get(x.request.Fields, "expect")
-	if x.method != outcome.MethodGet || string(x.raw.Protocol) != "HTTP/1.1" || expects || x.raw.Length != 0 && x.raw.Length != downstream.NoBody ||
+	if x.method != outcome.MethodGet || string(x.raw.Protocol) != "HTTP/1.1" || expects || (x.raw.Length != 0 && x.raw.Length != downstream.NoBody) ||
 		!hasToken(x.request.Fields, "connection", "upgrade") || len(x.field("sec-websocket-key")) != 24 || string(x.field("sec-websocket-version")) != "13" {
 		return &refusalHandshake
 	}
@@ -93,7 +93,7 @@ func (x *exchange) protocols() (offered []string) {
 func (x *exchange) originAllowed() bool {
 	origin, given := http1.Get(x.request.Fields, "origin")
 	_, host, _ := bytes.Cut(origin, []byte("://"))
-	return !given || len(host) > 0 && bytes.EqualFold(host, x.field("host")) || x.isSocketOrigin() || x.snap.CORS.Lists(origin)
+	return !given || (len(host) > 0 && bytes.EqualFold(host, x.field("host"))) || x.isSocketOrigin() || x.snap.CORS.Lists(origin)
 }
 
 // isSocketOrigin reports whether the page is in the provider's websocket.origins.
@@ -241,7 +241,7 @@ func (x *exchange) checkUpgrade() error {
 	chosen, _ := http1.Get(fields, protocolField)
 	extensions, _ := http1.Get(fields, "sec-websocket-extensions")
 	if !hasToken(fields, "upgrade", "websocket") || string(accept) != websocket.Accept(x.field("sec-websocket-key")) ||
-		len(extensions) > 0 || len(chosen) > 0 && !slices.Contains(x.protocols(), string(chosen)) {
+		len(extensions) > 0 || (len(chosen) > 0 && !slices.Contains(x.protocols(), string(chosen))) {
 		return errHandshake
 	}
 	return nil

@@ -25,7 +25,7 @@ func (r *race) reserveHedge() bool {
 	failed, refusal := x.ticket.Failed, x.ticket.Refusal
 	defer func() { x.ticket.Failed, x.ticket.Refusal = failed, refusal }()
 	for _, s := range x.plan.Servers {
-		if s.Breaker.State(now) != outcome.Closed || s != x.Server && x.isUnchecked(s) {
+		if s.Breaker.State(now) != outcome.Closed || (s != x.Server && x.isUnchecked(s)) {
 			x.ticket.Failed.AddServer(&x.plan.Provider, s)
 		}
 	}

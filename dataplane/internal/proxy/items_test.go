@@ -161,7 +161,7 @@ func TestItemsAgreeWithDirectResponses(t *testing.T) {
 			})
 			age, _ := strconv.ParseInt(resp.Header.Get("Age"), 10, 64)
 			tag := resp.Header.Get("ETag")
-			if body != direct || oldest > 6000 || age < oldest || tag != "" && tag != fmt.Sprintf(`"%x"`, body) {
+			if body != direct || oldest > 6000 || age < oldest || (tag != "" && tag != fmt.Sprintf(`"%x"`, body)) {
 				t.Fatalf("seed %d, %s: %s, want %s with age %d; %v", seed, query, body, direct, oldest, resp.Header)
 			}
 			if r.IntN(25) == 0 {

@@ -54,7 +54,7 @@ func TestKeyInASmallErrorUnder200IsMasked(t *testing.T) {
 			expected := strings.Replace(text, "KEY", want, 1)
 			for range 2 { // The second response is from the cache.
 				got, body := b.do(request("GET /api/x", "Accept-Encoding: gzip"))
-				if got.StatusCode != 200 || body != expected && body != gzipText(expected) {
+				if got.StatusCode != 200 || (body != expected && body != gzipText(expected)) {
 					t.Errorf("%s, %s: %d %q", text, name, got.StatusCode, body)
 				}
 			}

@@ -47,7 +47,7 @@ func (p *Proxy) mergeBatch(x *exchange, mayWait bool) bool {
 	for failed := 0; x.plan.State(p.Clock()) == outcome.Closed; {
 		watches := t.LeadOrWatch(&p.flights, mayWait && failed < maxFailedWaits && x.patienceLeft() > 0)
 		hasWaited := x.batchWait > 0 && failed == 0
-		if watches != nil && (!t.GainsFrom(watches) || hasWaited && !x.isCoveredBy(watches)) {
+		if watches != nil && (!t.GainsFrom(watches) || (hasWaited && !x.isCoveredBy(watches))) {
 			watches = t.LeadOrWatch(&p.flights, false)
 		}
 		if watches == nil {

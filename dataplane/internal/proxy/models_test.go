@@ -49,7 +49,7 @@ func TestBusyModelIsAskedAtTheNextAccount(t *testing.T) {
 	for _, preset := range modelPresets {
 		b := newCachedBench(t, withPreset(t, preset+mainAndSpare))
 		b.script.Store(new(func(request string) string {
-			if strings.Contains(request, "secret-main") && strings.Contains(request, "large") || strings.Contains(request, "huge") {
+			if (strings.Contains(request, "secret-main") && strings.Contains(request, "large")) || strings.Contains(request, "huge") {
 				return chunkedAs(529, "", "{}")
 			}
 			return okReply

@@ -37,7 +37,7 @@ func (r *periodRefusal) isOutdated(now time.Time, clock int64) bool {
 	s := r.part.Status(clock)
 	hasServed := s.Rest+s.Level <= r.status.Rest+r.status.Level-int64(config.Unit)
 	age := now.Sub(time.UnixMilli(r.At))
-	return s.Number != r.status.Number || hasServed && age > leastRefusalMemory || age > refusalMemory
+	return s.Number != r.status.Number || (hasServed && age > leastRefusalMemory) || age > refusalMemory
 }
 
 // noteRefusingWindow tells the status which window has refused, and whether that lasts until a reset.

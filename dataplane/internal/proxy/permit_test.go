@@ -191,7 +191,7 @@ func TestRevocationEndsWaitingRequests(t *testing.T) {
 			q.revoke(providers, c.callers, inForce.Store)
 			for _, w := range waiting {
 				<-w.done
-				if w.status != c.status || c.status == 401 && w.took > 2*revocationInterval {
+				if w.status != c.status || (c.status == 401 && w.took > 2*revocationInterval) {
 					t.Errorf("%s: %d after %v of virtual time: %s", w.Head.Target, w.status, w.took, w.body)
 				}
 			}
@@ -244,7 +244,7 @@ func TestNewRuleEndsWaitingRequests(t *testing.T) {
 			q.revoke(providers, twoCallers(c.rule, ""), inForce.Store)
 			for _, w := range waiting {
 				<-w.done
-				if w.status != c.status || c.status == 403 && w.took > 2*revocationInterval {
+				if w.status != c.status || (c.status == 403 && w.took > 2*revocationInterval) {
 					t.Errorf("%d after %v of virtual time: %s", w.status, w.took, w.body)
 				}
 			}

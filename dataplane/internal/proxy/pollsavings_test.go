@@ -80,7 +80,7 @@ func TestPollsThatSaveNothingStop(t *testing.T) {
 		}},
 	} {
 		with, without := billsOf(t, "alchemy-free", h, h), billsOf(t, "alchemy", h, h)
-		if with[0] > without[0]+trial || with[1] > without[1] || h.fields != nil && with[0] > without[0] {
+		if with[0] > without[0]+trial || with[1] > without[1] || (h.fields != nil && with[0] > without[0]) {
 			t.Errorf("%s: %d units with chain: evm, and %d without", name, with, without)
 		}
 	}

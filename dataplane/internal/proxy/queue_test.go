@@ -104,7 +104,7 @@ func TestMaxWaitField(t *testing.T) {
 					t.Errorf("forwarded: %s", a.text)
 				}
 			}
-			if second.status != want.second || third.status != want.third || want.third == 400 && !strings.Contains(third.body, "X-Proxy-Max-Wait is not") {
+			if second.status != want.second || third.status != want.third || (want.third == 400 && !strings.Contains(third.body, "X-Proxy-Max-Wait is not")) {
 				t.Errorf("%d and %d, want %v: %s", second.status, third.status, want, third.body)
 			}
 			if want.second != 400 {
@@ -462,7 +462,7 @@ func TestWaitingAgainstAnIdealQueue(t *testing.T) {
 				}
 			}
 			for _, c := range all {
-				if c.took > 2*time.Second+5*time.Millisecond || c.status != 200 && c.status != 429 {
+				if c.took > 2*time.Second+5*time.Millisecond || (c.status != 200 && c.status != 429) {
 					t.Errorf("%s: %d after %v", c.Head.Target, c.status, c.took)
 				}
 			}

@@ -68,7 +68,7 @@ func (r *race) run() {
 			if !r.advance(e) {
 				continue
 			}
-			if r.best.merit == good || e.runner.result.Outcome == outcome.AttemptCanceled && r.x.session.Gone() {
+			if r.best.merit == good || (e.runner.result.Outcome == outcome.AttemptCanceled && r.x.session.Gone()) {
 				return
 			}
 			if e.runner == &r.first && r.first.merit == doubtful {
@@ -175,7 +175,7 @@ func (r *race) advance(e event) (ended bool) {
 	if a == &r.hedge && a.merit == good && r.mayLag() {
 		a.merit = doubtful
 	}
-	if r.best == nil || a.merit > r.best.merit || a.merit == r.best.merit && a == &r.first {
+	if r.best == nil || a.merit > r.best.merit || (a.merit == r.best.merit && a == &r.first) {
 		r.best = a
 	}
 	return true

@@ -23,10 +23,10 @@ func (x *exchange) receive() error {
 	if x.stream.Whole {
 		return nil
 	}
-	if (x.request.Calls && x.turn.AskedForGzip() || x.Meter.Measures()) && x.stream.IsGzip() {
+	if ((x.request.Calls && x.turn.AskedForGzip()) || x.Meter.Measures()) && x.stream.IsGzip() {
 		return x.inflate()
 	}
-	if x.turn.AddedIDs() != nil || x.turn.IsList() && x.isJSONDocument() {
+	if x.turn.AddedIDs() != nil || (x.turn.IsList() && x.isJSONDocument()) {
 		return x.holdItems()
 	}
 	if x.mayHaveLinks() {
@@ -43,7 +43,7 @@ func (x *exchange) receive() error {
 	if most == 0 && head.Status < 300 && !x.request.Calls && x.Key.Credential.HasSecret() && x.isJSONDocument() {
 		most = maxSmallError
 	}
-	if most == 0 || head.Body == http1.Fixed && head.Length > int64(most) {
+	if most == 0 || (head.Body == http1.Fixed && head.Length > int64(most)) {
 		return nil
 	}
 	return x.stream.Hold(x.session.Buffer(), most, head.Status < 300 && !x.request.Calls, &x.turn.Memory)

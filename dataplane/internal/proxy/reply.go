@@ -19,7 +19,7 @@ func (x *exchange) writeFields(status int, fields []http1.Field, only func(name 
 	lines := h.Lines
 	for i := range fields {
 		name, value := fields[i].Name, fields[i].Value
-		if !only(name) || x.snap.CORS != nil && cors.IsGrant(name) || x.mode == forPart && cache.IsOfBytes(name) {
+		if !only(name) || (x.snap.CORS != nil && cors.IsGrant(name)) || (x.mode == forPart && cache.IsOfBytes(name)) {
 			continue
 		}
 		if http1.EqualFold(name, "content-length") {

@@ -26,7 +26,7 @@ func (p *Proxy) isRevoked(x *exchange) bool {
 	snap := p.Snapshot()
 	for _, who := range x.tokens.Found {
 		now := p.Clock()
-		if who.IsDisabled(now) || snap != x.snap && snap.Revokes(who, x.client, now) {
+		if who.IsDisabled(now) || (snap != x.snap && snap.Revokes(who, x.client, now)) {
 			x.revocation = &refusalRevoked
 		}
 	}

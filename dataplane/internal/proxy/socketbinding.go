@@ -56,7 +56,7 @@ func (s *socket) current() *binding {
 		b = next
 	}
 	now := s.p.Clock()
-	if b.Key.Disabled(now) || b.sent.Disabled(now) || b.Account != nil && b.Account.IsPaused(now) {
+	if b.Key.Disabled(now) || b.sent.Disabled(now) || (b.Account != nil && b.Account.IsPaused(now)) {
 		s.finish(endingNoKey)
 	}
 	for _, who := range b.identities {

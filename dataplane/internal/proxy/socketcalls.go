@@ -122,7 +122,7 @@ func (s *socket) admitCall(b *binding, c queuedCall, queued bool) *exchange {
 	ids, batch := protocol.IDs(c.Payload)
 	s.down.to.Send(x.callError().response(ids, batch))
 	if by := &x.ticket.Refusal; x.refusedBy != outcome.NoLimit && by.Window != nil && by.Window.Kind == config.Period &&
-		(by.Cause == admission.Closed || by.Cause == admission.Exhausted && by.Remaining == 0) {
+		(by.Cause == admission.Closed || (by.Cause == admission.Exhausted && by.Remaining == 0)) {
 		s.finish(p.spentEnding(x))
 	}
 	return nil

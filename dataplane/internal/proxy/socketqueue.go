@@ -63,7 +63,7 @@ func (s *socket) enqueue(c queuedCall) bool {
 
 // makeRoom counts a call behind the first one, if it fits.
 func (q *callQueue) makeRoom(size int) bool {
-	if len(q.calls) > maxQueuedCalls || len(q.calls) > 1 && q.bytes+size > maxQueuedBytes || !q.memory.Take(size) {
+	if len(q.calls) > maxQueuedCalls || (len(q.calls) > 1 && q.bytes+size > maxQueuedBytes) || !q.memory.Take(size) {
 		return false
 	}
 	q.bytes += size

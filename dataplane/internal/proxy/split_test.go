@@ -189,7 +189,7 @@ func TestOversizedBatchIsSentInParts(t *testing.T) {
 			c := b.postCalls(batchOf(tc.calls))
 			c.want(t, 200, tc.seconds, "Access-Control-Allow-Origin: *")
 			codes, served := c.codes(t)
-			if served != tc.served || len(b.executed) != served || b.throttled != 0 || served < len(codes) && codes[len(codes)-1] != 429 {
+			if served != tc.served || len(b.executed) != served || b.throttled != 0 || (served < len(codes) && codes[len(codes)-1] != 429) {
 				t.Errorf("%d calls served, %d paid, %d throttled; want %d: %v", served, len(b.executed), b.throttled, tc.served, codes)
 			}
 			if lines := b.lines(1); len(lines) != 1 || strings.Count(c.fields, "X-Proxy-Request-ID") != 1 {

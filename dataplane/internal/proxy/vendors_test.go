@@ -48,7 +48,7 @@ func TestAlchemyTakesBatchesOfAThousand(t *testing.T) {
 		}
 		b.answer(says(200, "Content-Type: application/json", "["+strings.Join(results, ",")+"]"))
 		status, body := b.post(postTo("/", "["+strings.Join(calls, ",")+"]"))
-		if status != want || want == 200 && strings.Count(body, "result") != size {
+		if status != want || (want == 200 && strings.Count(body, "result") != size) {
 			t.Errorf("%d calls: %d %.200s", size, status, body)
 		}
 	}

@@ -52,7 +52,7 @@ func (s *Snapshot) Revokes(was *Identity, client netip.Addr, now int64) bool {
 		return !wasAnonymous
 	}
 	who := s.Successor(was, client)
-	return who == nil || who == s.anonymous && !wasAnonymous || who.IsDisabled(now)
+	return who == nil || (who == s.anonymous && !wasAnonymous) || who.IsDisabled(now)
 }
 
 // token is a config.Token that could be read.
@@ -132,5 +132,5 @@ func (s *Snapshot) Hide(text []byte) []byte {
 
 // Leaks reports whether Hide would change text.
 func (s *Snapshot) Leaks(text []byte) bool {
-	return s.Callers != nil && identity.Leaks(text) || s.Secrets.Leaks(text)
+	return (s.Callers != nil && identity.Leaks(text)) || s.Secrets.Leaks(text)
 }

@@ -81,7 +81,7 @@ func TestNetworksShareOneQuota(t *testing.T) {
 			b := start(t, 3, "rate_limit: {global: {rate: 1000}, per_ip: {rate: 1000}}\n"+text, ownMocks)
 			call := func(node int, provider, wait string) bool {
 				a, err := b.Try("POST", b.URL(node%3)+"/"+provider, `{"jsonrpc":"2.0","id":1,"method":"alchemy_getTransactionReceipts","params":[]}`, "X-Proxy-Max-Wait", wait)
-				if err != nil || a.Status != 429 && !strings.Contains(a.Body, networks[provider]) {
+				if err != nil || (a.Status != 429 && !strings.Contains(a.Body, networks[provider])) {
 					t.Errorf("%s: %d %s %v", provider, a.Status, a.Body, err)
 				}
 				return a.Status == 200

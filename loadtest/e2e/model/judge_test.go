@@ -179,7 +179,7 @@ func (r *run) totals() func(status.Document) error {
 			return fmt.Errorf("the loss still changes: %v", lost)
 		}
 		r.lost = lost
-		if !r.thawed || r.crashed && r.gone[metered] > lost[metered] {
+		if !r.thawed || (r.crashed && r.gone[metered] > lost[metered]) {
 			r.gone = lost
 		}
 		return nil

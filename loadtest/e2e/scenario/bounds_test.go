@@ -98,7 +98,7 @@ func (r *run) countedTooLate(w window) float64 {
 	}
 	return r.sum(w, func(x *exchange) bool {
 		unseen := func(c crash) bool { return c.node == x.node && x.overlaps(c.at.Add(tolerated-r.plan.countsLate), c.at) }
-		return x.failure == failBilled || !x.arrived.IsZero() && slices.ContainsFunc(r.crashes, unseen)
+		return x.failure == failBilled || (!x.arrived.IsZero() && slices.ContainsFunc(r.crashes, unseen))
 	})
 }
 
@@ -130,7 +130,7 @@ func (r *run) justRefunded(w window, at time.Time) float64 {
 // node that has lost its disk.
 func (r *run) allowedUnaccounted(w window) (most float64) {
 	for _, c := range r.crashes {
-		if c.at.Before(w.begin(time.Now())) || c.node == controller && !r.missesBalance(c, w) {
+		if c.at.Before(w.begin(time.Now())) || (c.node == controller && !r.missesBalance(c, w)) {
 			continue
 		}
 		lastSecond := r.sum(w, func(x *exchange) bool { return x.overlaps(c.at.Add(-time.Second-r.reportTime()), c.at) })
@@ -153,7 +153,7 @@ func (r *run) missesBalance(c crash, w window) bool {
 	return slices.ContainsFunc(r.faults, func(f fault) bool {
 		untilPeriod := w.begin(time.Now()).Sub(r.started.Add(f.at))
 		stillListed := (f.kind == vanishNode || f.kind == replaceNode) && untilPeriod > 0 && untilPeriod <= noticedAfter
-		absent := stillListed || f.kind == restartNode || f.kind == partition && f.length >= lostAfter
+		absent := stillListed || f.kind == restartNode || (f.kind == partition && f.length >= lostAfter)
 		return absent && r.started.Add(f.end()).After(c.at)
 	})
 }
@@ -187,7 +187,7 @@ func (r *run) deadNodeRestartsWithoutNATS() bool {
 func (r *run) idleShares() (count int) {
 	for _, f := range r.faults {
 		for node := range r.nodes {
-			cutOff := slices.Contains(controllerOutages, f.kind) || slices.Contains(linkFaults, f.kind) && f.node == node
+			cutOff := slices.Contains(controllerOutages, f.kind) || (slices.Contains(linkFaults, f.kind) && f.node == node)
 			inUse := slices.ContainsFunc(r.requests, func(req request) bool {
 				age := f.at - req.at
 				return req.node%r.nodes == node && age > 2*r.reportTime() && age < time.Minute

@@ -83,7 +83,7 @@ func (r *run) perform(op *operation) (attempts []*attempt) {
 		attempts = append(attempts, a)
 		throttled := a.status == http.StatusTooManyRequests
 		failed := a.status >= 500 || a.status == 0
-		repeats := throttled && op.sdk.on429 || failed && op.sdk.on5xx
+		repeats := (throttled && op.sdk.on429) || (failed && op.sdk.on5xx)
 		pause := op.sdk.pause << n
 		if op.sdk.retryAfter && a.header.Get("Retry-After") != "" {
 			pause = a.retryAfter()

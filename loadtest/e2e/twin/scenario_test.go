@@ -93,7 +93,7 @@ func drawScenario(seed int) *scenario {
 	for range seeded.Pick(r, 0, 1, 1, 2) {
 		s.addTrouble(r, seeded.Pick(r, s.operations[backfill:]...))
 	}
-	if r.OneIn(8) || s.left > 0 && r.OneIn(2) {
+	if r.OneIn(8) || (s.left > 0 && r.OneIn(2)) {
 		s.killAt = s.begin + r.UpTo(s.length-s.begin)
 	}
 	slices.SortStableFunc(s.operations, func(a, b *operation) int { return cmp.Compare(a.at, b.at) })

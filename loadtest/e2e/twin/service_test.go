@@ -20,7 +20,7 @@ func (j *judge) checkLost(i int) {
 	if k < 0 || j.wasFailing(a.op, a.op.at, a.end) || a.isRefusedUntilReset() {
 		return
 	}
-	if a.wasLimited(k) && (j.isSpentFor(a.op) || j.wasCrowded(a.op.at, a.end) && !j.wasIdle(a)) {
+	if a.wasLimited(k) && (j.isSpentFor(a.op) || (j.wasCrowded(a.op.at, a.end) && !j.wasIdle(a))) {
 		return
 	}
 	j.add(finding{name: "lost/" + a.result(k), attempt: a}, "directly it was %v", twin)

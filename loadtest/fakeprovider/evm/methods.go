@@ -86,7 +86,7 @@ func (c Chain) transaction(call Call, head int64) []byte {
 	number, index := id/maxTransactions, int(id%maxTransactions)
 	receipt, pending := call.Method == "eth_getTransactionReceipt", number > head
 	switch {
-	case !ok || index >= c.Transactions || receipt && pending:
+	case !ok || index >= c.Transactions || (receipt && pending):
 		return []byte("null")
 	case receipt:
 		return c.at(number, head).appendReceipt(nil, index)

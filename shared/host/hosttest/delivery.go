@@ -84,7 +84,7 @@ func (c *conn) closeWith(end error) {
 
 // earlier treats the zero time as never.
 func earlier(a, b time.Time) time.Time {
-	if a.IsZero() || !b.IsZero() && b.Before(a) {
+	if a.IsZero() || (!b.IsZero() && b.Before(a)) {
 		return b
 	}
 	return a

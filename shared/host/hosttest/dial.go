@@ -85,11 +85,11 @@ func (l *Link) connect(number uint16) (net.Conn, error) {
 	defer l.network.mu.Unlock()
 	remote := l.from != l.to
 	// A broken link must not refuse, because a refusal proves to a controller that a node is dead.
-	if l.cut || l.isSilent() || remote && l.from.state == killed {
+	if l.cut || l.isSilent() || (remote && l.from.state == killed) {
 		return nil, syscall.EHOSTUNREACH
 	}
 	p := l.to.ports[number]
-	if p == nil || len(p.queue) == backlog || remote && l.to.state == killed {
+	if p == nil || len(p.queue) == backlog || (remote && l.to.state == killed) {
 		return nil, syscall.ECONNREFUSED
 	}
 	l.counts.Connections++

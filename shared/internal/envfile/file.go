@@ -57,7 +57,7 @@ func (f *File) Preview() (func(string) (string, bool), error) {
 		f.mu.Lock()
 		defer f.mu.Unlock()
 		value, inFile := variables[name]
-		if f.set[name] || inFile && os.Getenv(name) == "" {
+		if f.set[name] || (inFile && os.Getenv(name) == "") {
 			return value, inFile
 		}
 		return os.LookupEnv(name)

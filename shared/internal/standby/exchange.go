@@ -63,7 +63,7 @@ func (s *Shares) Receive(now time.Time, report Report, open bool) (*Share, Booki
 		changed = true
 	}
 	if report.Follows && r.Stamp > share.confirmedStamp && r.Stamp <= s.lastStamp {
-		changed = changed || share.isSilent() || !share.followsThisLedger() || share.draining && r.Promise != share.confirmed
+		changed = changed || share.isSilent() || !share.followsThisLedger() || (share.draining && r.Promise != share.confirmed)
 		share.confirmedStamp = r.Stamp
 		share.confirmed = r.Promise
 		share.confirmedAt = now
@@ -133,7 +133,7 @@ type Draft struct {
 // Draft prepares a response. overdue says that the previous one would have been confirmed by now.
 func (s *Shares) Draft(now time.Time, w *Window, share *Share, overdue bool) Draft {
 	d := Draft{response: quota.PromiseAnswer{Counted: share.counted}}
-	if w.Closed || share.ended || !w.TryingSince.IsZero() && now.Sub(w.TryingSince) > storeTimeout {
+	if w.Closed || share.ended || (!w.TryingSince.IsZero() && now.Sub(w.TryingSince) > storeTimeout) {
 		share.confirmedAt = now // A node that gets no stamp cannot confirm one, so it is not silent.
 		return d
 	}

@@ -72,7 +72,7 @@ func (s *Shares) Plan(now time.Time, w *Window, amount int64) Plan {
 	room := quota.Promise{Ceiling: min(current, reachable-w.OtherNames.Withheld-plan.Amount) - live.Ceiling, Next: next - live.Next}
 	for i, share := range s.all {
 		p := &plan.promises[i]
-		if w.Closed || !share.followsThisLedger() || share.isSilent() || share.ended || p.Hold == 0 && entries >= maxShares {
+		if w.Closed || !share.followsThisLedger() || share.isSilent() || share.ended || (p.Hold == 0 && entries >= maxShares) {
 			continue
 		}
 		if p.Hold == 0 {
@@ -85,7 +85,7 @@ func (s *Shares) Plan(now time.Time, w *Window, amount int64) Plan {
 	// raised again would be written unchanged, over and over.
 	for i, share := range s.all {
 		p := plan.promises[i]
-		plan.Due = plan.Due || (share.ended || share.isSilent() || p.Hold == 0) && p != share.stored
+		plan.Due = plan.Due || ((share.ended || share.isSilent() || p.Hold == 0) && p != share.stored)
 	}
 	s.plannedAt = now
 	return plan
@@ -165,7 +165,7 @@ func (s *Shares) Expired(now time.Time, share *Share) bool {
 // cannot reserve all that it should until they confirm.
 func (s *Shares) recall(now time.Time, w *Window, blocked bool) (nodes []string) {
 	s.recalling = blocked
-	if now.Sub(s.recalledAt).Abs() < time.Duration(quota.Delay) || !blocked && !w.OtherNamesWait {
+	if now.Sub(s.recalledAt).Abs() < time.Duration(quota.Delay) || (!blocked && !w.OtherNamesWait) {
 		return nil
 	}
 	s.recalledAt = now

@@ -19,7 +19,7 @@ func (s *Shares) BeginWrite(plan Plan) *[]quota.PromiseEntry {
 		}
 		// An entry is kept even without a promise. If the node has missed the response, a later
 		// leader can then tell which of its reserved units are counted already.
-		if share.writing != (quota.Promise{}) || plan.released[i] > 0 || share.reserved > share.counted || share.reserved > 0 && !share.abandoned {
+		if share.writing != (quota.Promise{}) || plan.released[i] > 0 || share.reserved > share.counted || (share.reserved > 0 && !share.abandoned) {
 			entries = append(entries, quota.PromiseEntry{
 				Node: share.node, Holder: share.fileID, Promise: share.writing, Drawn: share.reserved, Released: plan.released[i],
 			})

@@ -94,7 +94,7 @@ func (s *Closures) Bind(now time.Time, key string, secrets []string) {
 		}
 	}
 	mirror.Name, mirror.Secrets = key, strings.Join(disabled, ",")
-	if mirror.holds(now) != named.holds(now) || !mirror.opened && (mirror.Secrets != named.Secrets || !mirror.until.Equal(named.until)) {
+	if mirror.holds(now) != named.holds(now) || (!mirror.opened && (mirror.Secrets != named.Secrets || !mirror.until.Equal(named.until))) {
 		s.propose(now, mirror)
 	}
 }

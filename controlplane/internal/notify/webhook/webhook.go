@@ -35,7 +35,7 @@ func readURL(w config.Webhook, lookup func(string) (string, bool)) (*url.URL, er
 		return nil, errors.New(problem.Message + " at the controller")
 	}
 	u, err := url.Parse(text)
-	if err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https" {
+	if err != nil || u.Host == "" || (u.Scheme != "http" && u.Scheme != "https") {
 		return nil, errors.New(w.URL.String() + " does not contain an http or https URL")
 	}
 	return u, nil

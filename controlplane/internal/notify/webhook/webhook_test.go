@@ -38,7 +38,7 @@ func TestErrorsHideTheURL(t *testing.T) {
 	} {
 		lookup := func(string) (string, bool) { return target, true }
 		err := (&Sender{Lookup: lookup}).Post(t.Context(), config.Webhook{URL: &config.SecretRef{Env: "secret"}}, nil, wire.Notification{}).Err
-		if (err == nil) != (want == "") || err != nil && (!strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "secret") || strings.Contains(err.Error(), "127.")) {
+		if (err == nil) != (want == "") || (err != nil && (!strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "secret") || strings.Contains(err.Error(), "127."))) {
 			t.Errorf("%s: %v, want %q", target, err, want)
 		}
 	}

@@ -95,7 +95,7 @@ func (s *Store) periods() stored.Bucket {
 
 // isLater reports whether a was written after b.
 func isLater(a, b quota.PeriodRecord) bool {
-	return cmp.Or(cmp.Compare(a.Number, b.Number), cmp.Compare(a.Reserved, b.Reserved)) > 0 || a.Writer == b.Writer && a.Write > b.Write
+	return cmp.Or(cmp.Compare(a.Number, b.Number), cmp.Compare(a.Reserved, b.Reserved)) > 0 || (a.Writer == b.Writer && a.Write > b.Write)
 }
 
 // MirrorPeriods brings the totals in the file copy up to what the bucket has.

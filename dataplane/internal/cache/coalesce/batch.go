@@ -49,7 +49,7 @@ func (g *Group[T]) LeadOrWatch(tickets []Ticket[T], keys []string, b Batch, mayW
 // watchableLocked is the flight of a key, unless its leader waits for quota or is slower than b.
 func (g *Group[T]) watchableLocked(key string, b Batch) *flight[T] {
 	f := g.joinableLocked(g.flights[key])
-	if f == nil || f.delay.Until != 0 || f.delay.Batch.Slow && !b.Slow {
+	if f == nil || f.delay.Until != 0 || (f.delay.Batch.Slow && !b.Slow) {
 		return nil
 	}
 	return f

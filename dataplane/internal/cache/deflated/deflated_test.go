@@ -57,7 +57,7 @@ func FuzzAppendPlain(f *testing.F) {
 			return
 		}
 		plain, ok := text.AppendPlain(nil)
-		if ok && len(plain) != text.Len() || !ok && len(plain) > 0 {
+		if (ok && len(plain) != text.Len()) || (!ok && len(plain) > 0) {
 			t.Errorf("%d bytes of %d, %t", len(plain), text.Len(), ok)
 		}
 	})

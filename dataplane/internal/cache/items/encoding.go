@@ -26,7 +26,7 @@ func Decode(encoded []byte) (all []Item) {
 		}
 		idle, err := strconv.ParseUint(string(parts[1]), 10, 62)
 		item := Item{ID: string(parts[0]), Idle: int64(idle), Value: parts[2]}
-		if err != nil || isUnusual(item.ID) || len(item.Value) > 0 && !json.Valid(item.Value) {
+		if err != nil || isUnusual(item.ID) || (len(item.Value) > 0 && !json.Valid(item.Value)) {
 			return nil
 		}
 		all = append(all, item)

@@ -41,7 +41,7 @@ func FuzzSplitAgreesWithEncodingJSON(f *testing.F) {
 		want, ok := decodeItems(body, []string{"a", "b", "c"})
 		got := Split(body, &List{IDs: []string{"a", "b"}}, []string{"c"})
 		clear(body) // Items outlive the buffer of the response.
-		if ok != (got != nil) || ok && len(got.Items)+len(want) > 0 && !reflect.DeepEqual(got.Items, want) {
+		if ok != (got != nil) || (ok && len(got.Items)+len(want) > 0 && !reflect.DeepEqual(got.Items, want)) {
 			t.Fatalf("got %v, want %v, %t", got, want, ok)
 		}
 	})

@@ -55,7 +55,7 @@ func (c *Cache) Defer(class tier.Class, resource []byte, lookup Lookup) *Deferre
 // Share implements turn.Tier. A response that was not looked up stays in the backlog until another
 // node may want it.
 func (d *Deferred) Share(key tier.Key, e *tier.Entry) {
-	lookedUp := d.lookup == AllKeys || d.lookup == SampleKeys && key.IsSample()
+	lookedUp := d.lookup == AllKeys || (d.lookup == SampleKeys && key.IsSample())
 	if lookedUp || !d.options.Backlog || !d.reuse.Unique(d.class) {
 		d.reuse.Written(d.class, len(e.Body))
 		d.Cache.Share(key, e)

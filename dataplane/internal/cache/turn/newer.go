@@ -44,7 +44,7 @@ func (t *Turn) prefersOwn(own *cache.Meta, head []byte, now int64) bool {
 	if t.kind != &t.batch && other.ReadAt() > own.ReadAt() {
 		return !t.keeps(&other, own, now)
 	}
-	return own.Stored >= other.Stored || t.kind != &t.batch && t.keeps(own, &other, now)
+	return own.Stored >= other.Stored || (t.kind != &t.batch && t.keeps(own, &other, now))
 }
 
 // findNewer reports whether the caller gets the stored copy, because the provider's response has older data.

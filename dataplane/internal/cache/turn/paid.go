@@ -28,7 +28,7 @@ func (f *siblingFinder) Choose(entry, head []byte) (rank int64, ok bool) {
 	}
 	d, ok := f.parts.Compare(entry, f.key, f.resource)
 	best := &f.sibling
-	if ok && (!best.found || d.Fields < best.Fields || d.Fields == best.Fields && meta.Stored > best.meta.Stored) {
+	if ok && (!best.found || d.Fields < best.Fields || (d.Fields == best.Fields && meta.Stored > best.meta.Stored)) {
 		*best = sibling{Difference: d, found: true, meta: meta}
 	}
 	return 0, false
@@ -86,7 +86,7 @@ func (t *Turn) WhyPaid() (reason outcome.PaidReason, header []byte) {
 func (t *Turn) PacingEffect(cost int64) wire.Pacing {
 	effect := wire.Pacing{Paid: cost}
 	w, unstored := &t.Directives, t.Status.Unstored
-	isCurrent := w.IsCall || w.Lifetime > 0 && w.Lifetime <= int64(time.Second)
+	isCurrent := w.IsCall || (w.Lifetime > 0 && w.Lifetime <= int64(time.Second))
 	switch {
 	case t.Status.Step == decision.Paced:
 		effect.Age = t.Stored.Evaluation.Age

@@ -52,7 +52,7 @@ func (b *Bus) publishGossip(entry []byte) {
 
 // isGossipDenied handles the server's refusal of a subject of the bucket, with one warning.
 func (b *Bus) isGossipDenied(err error) bool {
-	if err == nil || !strings.Contains(err.Error(), wire.KeySubject(wire.GossipBucket, "")) && !strings.Contains(err.Error(), wire.Stream(wire.GossipBucket)) {
+	if err == nil || (!strings.Contains(err.Error(), wire.KeySubject(wire.GossipBucket, "")) && !strings.Contains(err.Error(), wire.Stream(wire.GossipBucket))) {
 		return false
 	}
 	b.gossip.denied.Store(true)

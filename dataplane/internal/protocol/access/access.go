@@ -175,7 +175,7 @@ func (c *candidates) fits(rule int, d *document) (bool, error) {
 		return true, nil
 	}
 	v := d.at(r.RequestJSON.At)
-	return v.exists && (m.FitsValue(rule, []byte(v.text)) || v.number != "" && m.FitsValue(rule, []byte(v.number))), v.err
+	return v.exists && (m.FitsValue(rule, []byte(v.text)) || (v.number != "" && m.FitsValue(rule, []byte(v.number)))), v.err
 }
 
 // candidates finds those of a reading.
@@ -190,7 +190,7 @@ func (l *List) candidates(r *reading, content Content) candidates {
 	}
 	for _, rule := range m.Request(r.method, r.path, r.query, r.fields).Candidates() {
 		onCall, onValue := l.rules[rule].RPC != "", l.rules[rule].RequestJSON != nil
-		if onCall && !seesCalls || onValue && !seesValues || l.kind == allow && r.contradicts(m, rule) {
+		if (onCall && !seesCalls) || (onValue && !seesValues) || (l.kind == allow && r.contradicts(m, rule)) {
 			continue
 		}
 		c.rules = append(c.rules, rule)

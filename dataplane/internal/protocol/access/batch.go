@@ -43,7 +43,7 @@ func (l *List) batchCandidates(r reading) candidates {
 // checkMessages decides on each request of a message batch. One without requests is an ordinary body.
 func (c *candidates) checkMessages(batch *document, what string) (reason string) {
 	requests, ok := onlyMember(batch.text, "requests")
-	if !ok || requests != nil && requests[0] != '[' {
+	if !ok || (requests != nil && requests[0] != '[') {
 		return c.list.unreadable(errNoBatch.Error())
 	}
 	place := 0

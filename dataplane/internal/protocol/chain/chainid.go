@@ -52,7 +52,7 @@ func (c *Chain) CheckDue(now int64, attempted string) bool {
 	isNew := !c.established
 	c.established = true
 	urgent := c.isSpare(attempted) && !c.upstream(attempted).responded
-	if c.checking != nil || isNew && !urgent {
+	if c.checking != nil || (isNew && !urgent) {
 		return false
 	}
 	disputed, due := c.wrongChains() != nil, false
@@ -162,5 +162,5 @@ func (c *Chain) Unchecked(name string) (unchecked bool, done <-chan struct{}, de
 		return false, nil, 0
 	}
 	u, primary := c.upstream(name), c.upstream(c.settings.Upstreams[0])
-	return !u.responded || u.due && c.checking != nil && !primary.responded, c.checking, c.checkBegan + checkPatience
+	return !u.responded || (u.due && c.checking != nil && !primary.responded), c.checking, c.checkBegan + checkPatience
 }

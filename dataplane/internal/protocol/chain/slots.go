@@ -71,7 +71,7 @@ func (s *slots) note(now, sent int64, e jsonrpc.Evidence, isHead bool) {
 		if s.gap.blocks < 0 {
 			s.gap = gap{-s.gap.blocks, -s.gap.seconds}
 		}
-		contradicts = contradicts || s.length > 0 && !s.gap.fits(s.length)
+		contradicts = contradicts || (s.length > 0 && !s.gap.fits(s.length))
 	}
 	if contradicts {
 		s.ignoredTo = now + slotMemory
@@ -132,7 +132,7 @@ func (c *Chain) followSlots(now, sent int64, t *tracer, final, head jsonrpc.Evid
 	s.note(now, sent, head, true)
 	due := false
 	for _, length := range slotSeconds {
-		due = due || c.usesSlots() && !s.idChecked && s.gap.fits(length)
+		due = due || (c.usesSlots() && !s.idChecked && s.gap.fits(length))
 	}
 	request := c.request("eth_chainId", "[]")
 	c.mu.Unlock()

@@ -72,7 +72,7 @@ func (c *Chain) Covers(now int64, name string, s jsonrpc.Subject, e jsonrpc.Evid
 	case jsonrpc.Constant:
 		return true
 	case jsonrpc.Numbered:
-		return conclusive && !s.IsList || e.Number >= s.Number || u.height >= s.Number && !c.lags(now, name)
+		return (conclusive && !s.IsList) || e.Number >= s.Number || (u.height >= s.Number && !c.lags(now, name))
 	case jsonrpc.Hashed, jsonrpc.Mined:
 		if conclusive && (!s.IsList || e.Number != 0) && !e.Provisional {
 			return true

@@ -152,7 +152,7 @@ func (s *Scanner) structure(p *Paths, piece []byte) []byte {
 			s.inList(c)
 		case c == '[' && s.member > 0 && p.nodes[s.member].list:
 			s.open[s.depth], s.depth, s.member = -int32(s.member), s.depth+1, 0
-		case c == '{' && (s.depth == 0 || s.member > 0 && p.nodes[s.member].names != nil):
+		case c == '{' && (s.depth == 0 || (s.member > 0 && p.nodes[s.member].names != nil)):
 			s.open[s.depth], s.depth, s.member, s.wantKey = int32(s.member), s.depth+1, 0, true
 		case s.depth == 0, c <= ' ', c == ':':
 		case c == '{', c == '[':

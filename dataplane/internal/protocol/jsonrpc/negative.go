@@ -58,7 +58,7 @@ var nullable = []string{`"to"`, `"contractAddress"`, `"creates"`, `"chainId"`}
 // MayBeIncomplete reports whether a result is empty, as those of a pruned backend are, or has a null
 // member that the chain may fill in later, as zkSync does with l1BatchNumber.
 func MayBeIncomplete(result []byte) bool {
-	if string(result) == `"0x"` || len(result) >= 2 && result[0] != '"' && len(skipSpace(inner(result))) == 0 {
+	if string(result) == `"0x"` || (len(result) >= 2 && result[0] != '"' && len(skipSpace(inner(result))) == 0) {
 		return true
 	}
 	for rest := result; ; {

@@ -41,7 +41,7 @@ func appendSorted(dst, v []byte) []byte {
 		if !ok {
 			break
 		}
-		repeats := slices.ContainsFunc(members, func(m pair) bool { return bytes.EqualFold(m.name, name) || isCallData(m.name) && isCallData(name) })
+		repeats := slices.ContainsFunc(members, func(m pair) bool { return bytes.EqualFold(m.name, name) || (isCallData(m.name) && isCallData(name)) })
 		if repeats || len(members) == maxSorted || bytes.IndexByte(name, '\\') >= 0 {
 			return appendCompact(dst, v)
 		}

@@ -14,7 +14,7 @@ func TestEveryByteAtEveryPlaceOfAString(t *testing.T) {
 				b := bytes.Repeat([]byte{filler}, 21)
 				b[0], b[place], b[20] = '"', byte(c), '"'
 				n, err := text(b)
-				if whole := err == nil && n == len(b); whole != json.Valid(b) || c == '"' && n != place+1 {
+				if whole := err == nil && n == len(b); whole != json.Valid(b) || (c == '"' && n != place+1) {
 					t.Fatalf("%q: %d, %v", b, n, err)
 				}
 			}

@@ -47,6 +47,6 @@ func (m *Matcher) Contradicts(rule int, query []byte, fields []http1.Field) bool
 	}
 	return c.header != nil && slices.ContainsFunc(fields, func(f http1.Field) bool {
 		dropped := http1.EqualFold(f.Name, "connection") && c.header[0] != "upgrade" && http1.HasToken(f.Value, c.header[0])
-		return dropped || http1.MatchesAny(c.header, f.Name) && !c.value.Matches(f.Value)
+		return dropped || (http1.MatchesAny(c.header, f.Name) && !c.value.Matches(f.Value))
 	})
 }

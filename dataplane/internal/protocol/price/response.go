@@ -43,7 +43,7 @@ func (r *response) scan(b *bodies, data []byte) {
 		r.output.add(data)
 	}
 	for v, rest, found := r.scanner.Next(&b.response, data); found; v, rest, found = r.scanner.Next(&b.response, rest) {
-		if v.Path == b.eventType && string(v.Text) == "error" || v.Quoted && len(v.Text) > 0 && slices.Contains(b.errors, v.Path) {
+		if (v.Path == b.eventType && string(v.Text) == "error") || (v.Quoted && len(v.Text) > 0 && slices.Contains(b.errors, v.Path)) {
 			r.hasError = true
 		}
 		for q := range b.quantities {

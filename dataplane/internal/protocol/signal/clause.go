@@ -35,7 +35,7 @@ func (m *Matcher) compile(conditions []config.Condition) (all []clause) {
 
 func (m *Matcher) holds(s *Signal, a *Answer, b *body) bool {
 	for _, c := range s.all {
-		if !m.fits(c, a, b, &a.Asked) || c.json != nil && isExecutionError(b.text) {
+		if !m.fits(c, a, b, &a.Asked) || (c.json != nil && isExecutionError(b.text)) {
 			return false
 		}
 	}
@@ -48,7 +48,7 @@ func (m *Matcher) holds(s *Signal, a *Answer, b *body) bool {
 }
 
 func (m *Matcher) fits(c clause, a *Answer, b *body, asked *Asked) bool {
-	if c.status != 0 && c.status != a.Status || c.header != nil && !c.header.fitsField(a) {
+	if (c.status != 0 && c.status != a.Status) || (c.header != nil && !c.header.fitsField(a)) {
 		return false
 	}
 	if c.path != nil && !c.path.fits(a.Asked.Path, nothing) {
@@ -57,7 +57,7 @@ func (m *Matcher) fits(c clause, a *Answer, b *body, asked *Asked) bool {
 	if c.readsBody() && !b.read {
 		b.open(a, m.marks)
 	}
-	return (c.json == nil || b.marked && c.json.fitsJSON(b.text, asked)) && (c.text == nil || b.plain && c.text.fits(b.text, asked))
+	return (c.json == nil || (b.marked && c.json.fitsJSON(b.text, asked))) && (c.text == nil || (b.plain && c.text.fits(b.text, asked)))
 }
 
 // executionWords mark the messages in which chain nodes quote a contract.

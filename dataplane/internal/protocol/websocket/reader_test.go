@@ -166,7 +166,7 @@ func compare(t *testing.T, stream []byte, fromClient bool, most, early int, size
 			got, end = got[:len(got)-1], endMalformed
 		}
 	}
-	if end != wantEnd || len(got)+len(want) > 0 && !reflect.DeepEqual(got, want) {
+	if end != wantEnd || (len(got)+len(want) > 0 && !reflect.DeepEqual(got, want)) {
 		t.Fatalf("got %.40v, %s; want %.40v, %s", got, end, want, wantEnd)
 	}
 }

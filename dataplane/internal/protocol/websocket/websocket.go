@@ -40,7 +40,7 @@ const (
 // maySend reports whether a close frame may have that code (RFC 6455 §7.4). 1004 is reserved, 1005,
 // 1006 and 1015 are for reports within an endpoint, and the rest below 3000 is not assigned.
 func maySend(code uint16) bool {
-	return 1000 <= code && code <= 1003 || 1007 <= code && code <= 1014 || 3000 <= code && code <= 4999
+	return (1000 <= code && code <= 1003) || (1007 <= code && code <= 1014) || (3000 <= code && code <= 4999)
 }
 
 const (

@@ -25,7 +25,7 @@ func (c *Credential) keyPosition(path []byte) int {
 func (c *Credential) CutKeyAfter(path []byte) ([]byte, bool) {
 	at := c.keyPosition(path)
 	rest, found := bytes.CutPrefix(path[at:], []byte("/"+c.segment))
-	if at == 0 || !found || len(rest) > 0 && !bytes.ContainsAny(rest[:1], "/?#") {
+	if at == 0 || !found || (len(rest) > 0 && !bytes.ContainsAny(rest[:1], "/?#")) {
 		return path, false
 	}
 	return slices.Concat(path[:at], rest), true

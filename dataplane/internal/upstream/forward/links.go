@@ -41,7 +41,7 @@ func (m *Mount) Path(ref []byte) []byte {
 func (m *Mount) cutOrigin(ref []byte) (path []byte, ok bool) {
 	scheme, rest, ok := bytes.Cut(ref, []byte("//"))
 	plain := http1.EqualFold(scheme, "http:")
-	if !ok || len(scheme) > 0 && !plain && !http1.EqualFold(scheme, m.Scheme+":") {
+	if !ok || (len(scheme) > 0 && !plain && !http1.EqualFold(scheme, m.Scheme+":")) {
 		return ref, false
 	}
 	end := bytes.IndexAny(rest, "/?#")

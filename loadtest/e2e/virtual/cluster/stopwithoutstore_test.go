@@ -36,7 +36,7 @@ func TestStopWithoutStore(t *testing.T) {
 				k.must(k.StartController())
 				time.Sleep(75 * time.Second) // virtual
 				w := k.Controller.Status().Providers["up"].Accounts[0].Windows[0]
-				if w.Used > sent || w.Used+w.Unaccounted < sent || row.exact && (w.Used != sent || w.Unaccounted != 0) {
+				if w.Used > sent || w.Used+w.Unaccounted < sent || (row.exact && (w.Used != sent || w.Unaccounted != 0)) {
 					t.Errorf("%v used and %v unaccounted after %d requests", w.Used, w.Unaccounted, sent)
 				}
 			})

@@ -128,7 +128,7 @@ func (w *watchers) expect(after time.Duration, revision uint64, ttl, problem str
 	w.must(json.Unmarshal([]byte(w.API("GET", "/status", "").Body), &doc))
 	got := doc.Config
 	inForce := strings.Contains(w.API("GET", "/api/v1/config", "").Body, `"cache_ttl":"`+ttl+`"`)
-	if got.Revision != revision || !inForce || !strings.Contains(got.FileProblem, problem) || problem == "" && got.FileProblem != "" {
+	if got.Revision != revision || !inForce || !strings.Contains(got.FileProblem, problem) || (problem == "" && got.FileProblem != "") {
 		w.t.Fatalf("%+v, want revision %d with %s (%t) and the problem %q", got, revision, ttl, inForce, problem)
 	}
 }

@@ -120,7 +120,7 @@ func (c *connection) probe(ctx context.Context) error {
 // check returns err, and has the connection replaced if err shows that it leads to the wrong
 // server. A demoted primary keeps its connections open, while its name moves on.
 func (c *connection) check(err error) error {
-	if refused(err, "READONLY ") || !c.cluster && refused(err, "MOVED ", "CROSSSLOT ") {
+	if refused(err, "READONLY ") || (!c.cluster && refused(err, "MOVED ", "CROSSSLOT ")) {
 		select {
 		case c.lost <- err:
 		default:
