@@ -40,7 +40,7 @@ func (r *report) fields(path string, p *Provider) {
 		at := child(path, "cache_key")
 		r.fieldPatterns(child(at, "ignore"), key.Ignore)
 		r.fieldPatterns(child(at, "add"), key.Add)
-		if p.CacheMode != CacheDefault && len(key.Ignore)+len(key.Add) > 0 {
+		if p.CacheMode != CacheDefault && len(key.Ignore) > 0 { // add may come from a preset.
 			r.warn(at, "has no effect with this cache_mode", "remove it")
 		}
 	}

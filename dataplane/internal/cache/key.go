@@ -85,6 +85,9 @@ func (k *Key) AppendFields(dst []byte) []byte {
 func (k *Key) AppendEntry(dst, key []byte, n int, byVary bool, answer []http1.Field) []byte {
 	if byVary && key[n+1] == allFields {
 		dst = append(append(dst, key[:n+1]...), variesOnly)
+		if k.Names != nil { // A provider may forget a field in Vary that the configuration knows of.
+			dst = k.appendVariant(dst, k.Names.asVary)
+		}
 	} else {
 		dst = append(append(dst, key...), 0)
 	}

@@ -85,12 +85,22 @@ func kindOfExtension(name []byte) kind {
 }
 
 // Names changes which fields are left out of a key. Immutable; nil changes nothing.
-type Names struct{ ignore, add []string }
+type Names struct {
+	ignore, add []string
+	// asVary has the names of add that are no patterns, as a response would list them.
+	asVary []http1.Field
+}
 
 // NewNames makes Names of patterns in any case, in which "*" stands for any text. add
 // counts more than ignore.
 func NewNames(ignore, add []string) *Names {
-	return &Names{ignore: lowered(ignore), add: lowered(add)}
+	n := &Names{ignore: lowered(ignore), add: lowered(add)}
+	for _, name := range n.add {
+		if !strings.Contains(name, "*") && n.kindOf([]byte(name)) == keyed {
+			n.asVary = append(n.asVary, http1.Field{Name: []byte("vary"), Value: []byte(name)})
+		}
+	}
+	return n
 }
 
 func lowered(patterns []string) []string {
