@@ -21,7 +21,8 @@ const (
 
 var errorMember = []byte(`"error"`)
 
-// maskBody hides the keys in an error or a redirect. Other responses are not searched.
+// maskBody hides the keys in an error, a redirect, or a result that may quote a URL with the key.
+// Other responses are not searched.
 func (x *exchange) maskBody() {
 	head := &x.stream.Head
 	switch {
@@ -30,9 +31,19 @@ func (x *exchange) maskBody() {
 		x.mask(maxSearched, x.snap.Secrets.Hide)
 	case x.request.Calls && !x.isPlainlyResult():
 		x.mask(maxBuffered, x.hideInCallErrors)
+	case x.mayQuoteKeyedURL():
+		x.mask(0, x.snap.Secrets.Hide)
 	case x.mayBeSmallError():
 		x.mask(0, x.hideInSmallError)
 	}
+}
+
+// mayQuoteKeyedURL reports whether the key was in the URL, which a JSON result may repeat in its
+// link to the next page. Only the bytes in memory are searched, so that no stream waits.
+func (x *exchange) mayQuoteKeyedURL() bool {
+	c := x.Key.Credential
+	isInURL := c != nil && (len(c.Query) > 0 || len(c.PathPrefix) > 0)
+	return isInURL && !x.request.Calls && len(x.stream.Held) > 0 && x.isJSONDocument()
 }
 
 // isPlainlyResult reports whether a JSON-RPC response is a stream, or too large for the error of a

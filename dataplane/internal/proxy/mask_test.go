@@ -62,6 +62,29 @@ func TestKeyInASmallErrorUnder200IsMasked(t *testing.T) {
 	}
 }
 
+func TestKeyOfTheURLIsMaskedInAResult(t *testing.T) {
+	for _, auth := range []config.Auth{{Type: config.AuthQuery, Param: "key"}, {Type: config.AuthPath, Template: "/{key}"}} {
+		for _, padding := range []string{"", strings.Repeat(" ", 2*maxSmallError)} {
+			text := `{"next":"https://api.example.com/x?page=2&key=KEY"}` + padding
+			for name, response := range framings(200, strings.Replace(text, "KEY", benchKey, 1)) {
+				b := newCachedBench(t, func(doc *config.Document) {
+					api := doc.Providers["api"]
+					auth.Value = api.Auth.Value
+					api.Auth = auth
+					doc.Providers["api"] = api
+				})
+				b.answer(strings.Replace(response, "\r\n", "\r\nContent-Type: application/json\r\n", 1))
+				for range 2 { // The second response may be from the cache.
+					got, body := b.do(request("GET /api/x", "Accept-Encoding: gzip"))
+					if got.StatusCode != 200 || body != strings.Replace(text, "KEY", "redacted", 1) {
+						t.Errorf("%s, %s, %d bytes: %d %.80q", auth.Type, name, len(text), got.StatusCode, body)
+					}
+				}
+			}
+		}
+	}
+}
+
 func TestResponsesThatAreNotMasked(t *testing.T) {
 	packed := gzipText("no key here")
 	for name, row := range map[string]struct{ response, want string }{
