@@ -55,6 +55,7 @@ func (p *process) readFile() *fileVersion {
 	}
 	if v.err == nil {
 		v.seed = p.describeSeed(v.doc)
+		p.binding.Trust(v.doc)
 	}
 	p.file.Store(v)
 	return v

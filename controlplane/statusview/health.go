@@ -24,7 +24,7 @@ func (lang *language) health(p *status.Provider) (level, text string) {
 		return bad, lang.say("last requests not served")
 	case len(p.KeyRejectedOn) > 0 && p.KeyState() == status.KeyRejected:
 		return bad, lang.say("key rejected on %s", lang.plural(len(p.KeyRejectedOn), "node"))
-	case p.KeyState() == status.KeyRejected || p.KeyState() == status.KeyMissing:
+	case p.KeyState() == status.KeyRejected || p.KeyState() == status.KeyMissing || p.KeyState() == status.KeyNotPermitted:
 		return bad, lang.say("no working key")
 	case len(p.OpenOn) > 0:
 		return warn, lang.say("breaker open on %s", lang.plural(len(p.OpenOn), "node"))

@@ -109,6 +109,7 @@ func said() (list []string) {
 	for _, s := range []status.Store{{State: status.StoreAgrees}, {State: status.StoreBehind, Behind: 1}, {State: status.StoreAway}, {State: status.StoreUnknown}} {
 		list = append(list, s.Text())
 	}
+	list = append(list, status.KeyNotPermitted)
 	list = append(list, status.ProblemTexts()...)
 	for _, cause := range status.Causes() {
 		list = append(list, status.Describe(cause).Text, status.Describe(cause).Remedy)

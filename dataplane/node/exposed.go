@@ -34,6 +34,9 @@ func (o *Options) exposures(doc *config.Document) (kinds []string) {
 	if !o.RefuseWebPages && doc.Proxy.CORS == nil {
 		kinds = append(kinds, "web_pages_allowed")
 	}
+	if !o.BindKeys && o.NATSURL != "" {
+		kinds = append(kinds, "keys_unbound")
+	}
 	return kinds
 }
 

@@ -23,6 +23,7 @@ import (
 	"apiproxy.internal/dataplane/internal/telemetry/logfile"
 	"apiproxy.internal/dataplane/internal/telemetry/metrics"
 	"apiproxy.internal/dataplane/internal/upstream/forward"
+	"apiproxy.internal/shared/keybinding"
 	"apiproxy.internal/shared/quota"
 	"apiproxy.internal/shared/wire"
 )
@@ -54,6 +55,7 @@ type Node struct {
 	current     atomic.Pointer[published]
 	shared      shared // the cache that the nodes have together
 	traces      traces
+	binding     *keybinding.Policy // nil without Options.BindKeys
 	natsSecret  atomic.Pointer[natsSecret]
 	via         atomic.Pointer[string]       // the entry of Options.ClusterID, see package forward
 	cluster     *cluster                     // nil: the node is on its own
@@ -139,6 +141,7 @@ func New(o Options) (*Node, error) {
 	entry := forward.Via(n.clusterID())
 	n.via.Store(&entry)
 	n.state = snapshot.NewState(n.metrics, n.upstreams.dialer(o.Dial), o.Lookup, n.clock)
+	n.bindKeys()
 	if n.clustered() {
 		n.cluster = newCluster(n)
 		m := n.cluster.member

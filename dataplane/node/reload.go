@@ -68,6 +68,7 @@ func (n *Node) load() error {
 		return err
 	}
 	n.state.Files().Reload()
+	n.binding.Trust(doc)
 	return n.apply(doc, warnings, published{at: time.Now(), author: author})
 }
 
@@ -78,9 +79,11 @@ func (n *Node) apply(doc *config.Document, warnings []config.Problem, origin pub
 		warnings = append(warnings, config.UnitChanges(before.Document, doc)...)
 	}
 	origin.clientCertificates = n.clientCertificateExpiry(doc)
+	n.trustOwnFile()
 	if err := n.swap(doc, origin); err != nil {
 		return err
 	}
+	warnings = append(warnings, refusalProblems(n.snapshot().Refusals)...)
 	n.useSharedCache(doc)
 	n.useTracing(doc)
 	n.warnExposed(doc)
@@ -103,6 +106,7 @@ func (n *Node) swap(doc *config.Document, origin published) error {
 		origin.Snapshot = s
 		origin.inventory = &wire.Inventory{Revision: doc.Revision, Published: origin.at.UTC(), Secrets: s.SecretIDs(), Imports: n.imports}
 		origin.inventory.Certificates = n.certificateExpiry(&origin)
+		origin.inventory.NotPermitted = s.NotPermitted()
 		n.current.Store(&origin)
 	})
 }

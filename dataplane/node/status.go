@@ -40,6 +40,8 @@ func (n *Node) Status() status.Document {
 		Breakers: make(map[string]status.Breaker, len(pub.Plans)),
 		Limits:   make(map[string]status.Tokens, len(pub.Limits)),
 		Closed:   make(map[string]wire.StoredClosure),
+
+		NotPermitted: pub.NotPermitted(),
 	}
 	for _, closed := range n.state.Closures().All(now) {
 		c.Closed[closed.Name] = dated(closed, c.Now)

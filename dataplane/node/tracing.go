@@ -23,9 +23,9 @@ type traces struct {
 func (n *Node) useTracing(doc *config.Document) {
 	var want config.Tracing
 	var route upstream.Route
-	if doc.Tracing != nil {
+	if refusals := n.snapshot().Refusals; doc.Tracing != nil && refusals.Reason("tracing") == "" {
 		want = *doc.Tracing
-		route = upstream.ProxyRoute(doc, n.options.Lookup, n.state.Files())
+		route = upstream.ProxyRoute(doc, n.options.Lookup, n.state.Files()).Bound(refusals)
 	}
 	t := &n.traces
 	if want.Endpoint != t.endpoint || route != t.route {

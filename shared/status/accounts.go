@@ -105,7 +105,7 @@ func describeClosed(c wire.StoredClosure) *Closed {
 // Key is a key of an account, by its name.
 type Key struct {
 	Name   string     `json:"name"`
-	State  string     `json:"state" enum:"ok,missing,disabled,rejected" doc:"missing: not set on at least one node. disabled: disabled by an operator. rejected: rejected by the provider."`
+	State  string     `json:"state" enum:"ok,missing,disabled,rejected,not permitted" doc:"missing: not set on at least one node. not permitted: --bind-keys keeps it from its destination on at least one node. disabled: disabled by an operator. rejected: rejected by the provider."`
 	Since  *time.Time `json:"since" doc:"When the key entered this state; null if unknown."`
 	Reason string     `json:"reason"`
 	Closed *Closed    `json:"closed,omitempty" doc:"Why the provider has rejected the key, and when it is tried again."`

@@ -11,6 +11,8 @@ type Inventory struct {
 	Revision uint64 `json:"rev"`
 	// Published tells apart revisions of one number, before and after a store was lost.
 	Published time.Time `json:"at,omitzero"`
+	// NotPermitted has the reasons for which --bind-keys disables keys and settings, by their names.
+	NotPermitted map[string]string `json:"not_permitted,omitempty"`
 	// Secrets are hashes that identify the secrets of the keys, by KeyClosure, and of the
 	// tokens that the document has only the place of, by TokenClosure.
 	Secrets map[string]string `json:"secrets,omitempty"`

@@ -17,6 +17,7 @@ import (
 	"apiproxy.internal/controlplane/internal/store"
 	"apiproxy.internal/controlplane/internal/usage"
 	"apiproxy.internal/shared/host"
+	"apiproxy.internal/shared/keybinding"
 	"apiproxy.internal/shared/status"
 )
 
@@ -27,6 +28,7 @@ type Backend struct {
 	// These are the fields of Parts, and never change after Attach.
 	running   context.Context
 	host      host.Host
+	binding   *keybinding.Policy
 	broker    *broker.Broker
 	store     *store.Store
 	usage     *usage.Ledger
@@ -54,6 +56,8 @@ type Parts struct {
 	Running context.Context
 	// Host is nil on the real machine.
 	Host host.Host
+	// Binding is nil without --bind-keys.
+	Binding *keybinding.Policy
 
 	Broker  *broker.Broker
 	Store   *store.Store
@@ -83,7 +87,7 @@ func (b *Backend) Attach(p Parts) {
 	*b = Backend{
 		running: p.Running, broker: p.Broker, store: p.Store, usage: p.Usage, hub: p.Hub, metrics: p.Metrics, log: p.Log,
 		loop: p.Loop, confirm: p.Confirm, configure: p.Configure, event: p.Event,
-		status: p.Status, trouble: p.Trouble, stores: p.Stores, host: p.Host,
+		status: p.Status, trouble: p.Trouble, stores: p.Stores, host: p.Host, binding: p.Binding,
 	}
 }
 

@@ -28,7 +28,7 @@ func (a *app) adopt() *cobra.Command {
 				return err
 			}
 			defer c.Close()
-			err = a.publish(p, func(ch client.Change) (client.Answer[client.Outcome], error) {
+			err = a.publish(cmd.Context(), c, p, func(ch client.Change) (client.Answer[client.Outcome], error) {
 				return c.Adopt(cmd.Context(), name, preset, ch)
 			})
 			refusal, refused := errors.AsType[*client.Error](err)

@@ -205,7 +205,7 @@ func (a *app) removeCaller() *cobra.Command {
 			}
 			defer c.Close()
 			h := callerOf(args[0])
-			return a.publish(p, func(ch client.Change) (client.Answer[client.Outcome], error) {
+			return a.publish(cmd.Context(), c, p, func(ch client.Change) (client.Answer[client.Outcome], error) {
 				ch.Revision = 0 // a change of something else is no conflict
 				return c.RemoveCaller(cmd.Context(), h.Caller, h.Token, ch)
 			})

@@ -198,7 +198,7 @@ func (a *app) replace(ctx context.Context, f configFile, p publishing) error {
 		return err
 	}
 	defer c.Close()
-	return a.publish(p, func(ch client.Change) (client.Answer[client.Outcome], error) { return f.send(ctx, c, ch) })
+	return a.publish(ctx, c, p, func(ch client.Change) (client.Answer[client.Outcome], error) { return f.send(ctx, c, ch) })
 }
 
 func (a *app) history() *cobra.Command {
@@ -240,7 +240,7 @@ func (a *app) restore() *cobra.Command {
 				return err
 			}
 			defer c.Close()
-			return a.publish(p, func(ch client.Change) (client.Answer[client.Outcome], error) { return c.Restore(cmd.Context(), n, ch) })
+			return a.publish(cmd.Context(), c, p, func(ch client.Change) (client.Answer[client.Outcome], error) { return c.Restore(cmd.Context(), n, ch) })
 		},
 	}
 	p.flags(a, cmd)

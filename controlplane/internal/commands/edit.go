@@ -40,7 +40,7 @@ func (a *app) edit() *cobra.Command {
 					t.line("Nothing changes; revision %d is in force.", revision)
 				}))
 			}
-			err = a.publish(p, func(ch client.Change) (client.Answer[client.Outcome], error) {
+			err = a.publish(cmd.Context(), c, p, func(ch client.Change) (client.Answer[client.Outcome], error) {
 				ch.Revision = revision // what was shown in the editor
 				return c.Replace(cmd.Context(), after, ch)
 			})

@@ -15,7 +15,7 @@ import (
 )
 
 func (a *app) addKey() *cobra.Command {
-	var p publishing
+	p := publishing{addsKey: true}
 	var name string
 	var place config.SecretRef
 	cmd := &cobra.Command{

@@ -90,7 +90,7 @@ NAME is global, per_ip or a provider. RATE is in requests per second (400), per 
 			}
 			defer c.Close()
 			l := client.Limit{Rate: numberOrText(args[1]), Burst: burst}
-			return a.publish(p, func(ch client.Change) (client.Answer[client.Outcome], error) {
+			return a.publish(cmd.Context(), c, p, func(ch client.Change) (client.Answer[client.Outcome], error) {
 				ch.Revision = 0 // a change of something else is no conflict
 				return c.SetLimit(cmd.Context(), args[0], l, ch)
 			})

@@ -24,7 +24,7 @@ func (a *app) deleteLimit() *cobra.Command {
 				} else {
 					doc.RateLimit.PerIP = nil
 				}
-				return a.publish(p, func(ch client.Change) (client.Answer[client.Outcome], error) {
+				return a.publish(cmd.Context(), c, p, func(ch client.Change) (client.Answer[client.Outcome], error) {
 					ch.Revision = revision
 					return c.Replace(cmd.Context(), doc.JSON(), ch)
 				})

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"apiproxy.internal/controlplane/client"
+	"apiproxy.internal/shared/status"
 )
 
 // warnOfMissingKey waits for the nodes' next report, which they send once a second, because only
@@ -13,7 +14,7 @@ func (a *app) warnOfMissingKey(ctx context.Context, c *client.Client, provider s
 	const polls, interval = 8, 200 * time.Millisecond
 	for range polls {
 		state, err := c.Status(ctx)
-		if err != nil || len(state.Value.Nodes) == 0 {
+		if err != nil || len(state.Value.Nodes) == 0 || state.Value.Providers[provider].Credential == status.KeyNotPermitted {
 			return
 		}
 		if state.Value.Providers[provider].Credential == "missing" {

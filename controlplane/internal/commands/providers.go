@@ -13,6 +13,7 @@ import (
 
 	"apiproxy.internal/controlplane/client"
 	"apiproxy.internal/shared/config"
+	"apiproxy.internal/shared/status"
 )
 
 const fieldWords = `FIELD is the dot-separated path of a provider setting. VALUE is YAML; an empty value
@@ -85,8 +86,8 @@ func (a *app) listProviders(ctx context.Context, c *client.Client, doc *config.D
 			if p.Accounts != nil {
 				key = "by account"
 			}
-			if state.Value.Providers[name].Credential == "missing" {
-				key += " (missing)"
+			if credential := state.Value.Providers[name].Credential; credential != "" && credential != status.KeyOK {
+				key += " (" + credential + ")"
 			}
 			t.row(name, p.Prefix, cmp.Or(p.Plan, "-"), key, p.Upstream)
 		}
@@ -94,7 +95,7 @@ func (a *app) listProviders(ctx context.Context, c *client.Client, doc *config.D
 }
 
 func (a *app) addProvider() *cobra.Command {
-	var p publishing
+	p := publishing{addsKey: true}
 	var like, network string
 	cmd := &cobra.Command{
 		Use: "add NAME [FIELD=VALUE]...", Short: "Add a provider from a preset or with a custom upstream", Args: words(1, maxFields),
@@ -200,7 +201,7 @@ func (a *app) patchProvider(ctx context.Context, p publishing, name string, patc
 }
 
 func (a *app) patch(ctx context.Context, c *client.Client, p publishing, revision uint64, patch object) error {
-	return a.publish(p, func(ch client.Change) (client.Answer[client.Outcome], error) {
+	return a.publish(ctx, c, p, func(ch client.Change) (client.Answer[client.Outcome], error) {
 		ch.Revision = revision // the one in which the name was looked up
 		return c.Patch(ctx, encode(patch), ch)
 	})

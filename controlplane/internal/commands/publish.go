@@ -1,6 +1,7 @@
 package commands
 
 import (
+	"context"
 	"encoding/json"
 	"errors"
 	"slices"
@@ -20,6 +21,8 @@ type publishing struct {
 	keepCallers bool
 	// namesRemovals repeats the removed providers and callers at the end, where they are not overlooked.
 	namesRemovals bool
+	// addsKey checks that the nodes may send their keys, also without --wait.
+	addsKey bool
 }
 
 var errRemovesCallers = errors.New("the file has no callers and would remove all existing callers, with their tokens and budgets; nothing was changed. " +
@@ -40,7 +43,7 @@ func waitFlag(cmd *cobra.Command, wait *time.Duration) {
 
 // publish asks what a change would change, makes it unless another revision has come
 // in between, and says how far it is.
-func (a *app) publish(p publishing, change func(client.Change) (client.Answer[client.Outcome], error)) error {
+func (a *app) publish(ctx context.Context, c *client.Client, p publishing, change func(client.Change) (client.Answer[client.Outcome], error)) error {
 	ch := client.Change{Reason: a.reason, DryRun: true}
 	preview, err := change(ch)
 	if err != nil {
@@ -62,6 +65,9 @@ func (a *app) publish(p publishing, change func(client.Change) (client.Answer[cl
 	}
 	if p.namesRemovals {
 		a.showRemovals(preview.Value.Changes, preview.Value.Revision)
+	}
+	if p.addsKey || p.wait > 0 {
+		a.warnOfKeysNotPermitted(ctx, c, done.Value.Revision)
 	}
 	if len(done.Value.Pending) > 0 {
 		return end(Incomplete)

@@ -53,6 +53,9 @@ func (a *app) runCommand() *cobra.Command {
 func addNodeFlags(flags *pflag.FlagSet) {
 	flags.String("admin-listen", "", "`ADDR` of a separate listener for the node's /metrics, /status and /circuit-breaker-stats")
 	flags.Bool("hide-caller-metrics", false, "omit per-caller usage from /metrics and /status on --listen")
+	flags.Bool("secure-link", false, "accepted and ignored: the node and the controller share a process and a random secret")
+	flags.Bool("bind-keys", false, "send a secret only to its preset's hosts, to where --config sends it, or to the hosts in NAME_HOSTS or FILE.hosts")
+	flags.Bool("refuse-web-pages", false, "refuse requests that web pages of other sites cause, also for /status and /metrics; proxy.cors lists your own pages")
 	flags.String("tls-cert", "", "PEM `FILE` with the TLS certificate chain for --listen")
 	flags.String("tls-key", "", "PEM `FILE` with the private key for --tls-cert; both are reloaded on SIGHUP")
 	flags.String("tls-min", "1.2", "minimum TLS `VERSION` accepted from clients: 1.2 or 1.3")

@@ -19,6 +19,8 @@ type Key struct {
 	// Credential is nil while the secret is missing. CredentialError then says what to set.
 	Credential      *credential.Credential
 	CredentialError error
+	// NotPermitted is why --bind-keys leaves the key without a Credential. It may be shown to callers.
+	NotPermitted string
 	// RequestFields selects the header fields that go to the provider with this key. It is nil
 	// while the secret is missing.
 	RequestFields *forward.Filter
@@ -46,6 +48,11 @@ func NewKey(name string, auth config.Auth, resolve func(config.SecretRef) (strin
 	k.secretID = k.Credential.SecretID()
 	k.secret = closures.Get(wire.SecretClosure(k.secretID))
 	return k
+}
+
+// WithheldKey makes a key whose secret is not permitted for its destination, and so is never read.
+func WithheldKey(name, reason string, closures *closure.Set) *Key {
+	return &Key{Name: name, NotPermitted: reason, secret: closures.Get(wire.SecretClosure(""))}
 }
 
 // Assign makes it a key of an account, which can also be rejected, or disabled by its name.
@@ -89,6 +96,8 @@ func (k *Key) State(now int64) string {
 	switch {
 	case k.Disabled(now):
 		return status.KeyDisabled
+	case k.NotPermitted != "":
+		return status.KeyNotPermitted
 	case k.Credential == nil:
 		return status.KeyMissing
 	case k.rejected.Left(now) > 0:
@@ -108,6 +117,8 @@ func (p *Provider) NoKey(now int64) string {
 	for _, a := range p.Accounts {
 		for _, k := range a.Keys {
 			switch k.State(now) {
+			case status.KeyNotPermitted:
+				return k.NotPermitted
 			case status.KeyMissing:
 				why = "the keys of the provider are disabled by an operator or missing at this node; apiproxy keys says which"
 			case status.KeyRejected:

@@ -153,7 +153,7 @@ func (p *Proxy) accept(x *exchange) bool {
 		return p.refuse(x, refusalMaxWait)
 	}
 	if plan.Credential == nil {
-		return p.refuse(x, refusalNoKey)
+		return p.refuseWithoutCredential(x, plan.Key)
 	}
 	if !plan.HasKey(x.now) {
 		return p.refuseNoKey(x)

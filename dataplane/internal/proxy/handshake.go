@@ -109,7 +109,7 @@ func (p *Proxy) handshake(x *exchange) bool {
 		return p.refuse(x, refusalOrigin)
 	}
 	if _, key := x.plan.Handshake(x.Destination); key.Credential == nil {
-		return p.refuse(x, refusalNoKey)
+		return p.refuseWithoutCredential(x, key)
 	} else if x.plan.Accounts == nil && key.Disabled(x.now) {
 		return p.refuseNoKey(x)
 	}

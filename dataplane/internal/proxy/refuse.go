@@ -2,10 +2,12 @@ package proxy
 
 import (
 	"bytes"
+	"cmp"
 	"math/rand/v2"
 	"strconv"
 	"time"
 
+	"apiproxy.internal/dataplane/internal/admission"
 	"apiproxy.internal/dataplane/internal/downstream/fast"
 	"apiproxy.internal/dataplane/internal/limit"
 	"apiproxy.internal/dataplane/internal/outcome"
@@ -52,6 +54,12 @@ var (
 	refusalNoKey      = refusal{status: 503, kind: outcome.CredentialMissing, detail: "this node has no key for the provider; its log and --check say what to set"}
 	refusalForbidden  = refusal{status: 403, kind: outcome.Forbidden, detail: "the client address is not in proxy.allowed_ips"}
 )
+
+func (p *Proxy) refuseWithoutCredential(x *exchange, key *admission.Key) bool {
+	r := refusalNoKey
+	r.detail = cmp.Or(key.NotPermitted, r.detail)
+	return p.refuse(x, r)
+}
 
 func (p *Proxy) refuseNoKey(x *exchange) bool {
 	return p.refuse(x, refusal{status: 503, kind: outcome.CredentialMissing, detail: x.plan.NoKey(p.Clock())})

@@ -74,7 +74,7 @@ func (s *State) applyIdentities(snap *Snapshot, doc *config.Document) (secrets [
 	owners := map[[sha256.Size]byte]string{}
 	for name, caller := range snap.Callers {
 		c := doc.Caller(name)
-		tokens, values := s.readTokens(c, snap.tokenIDs)
+		tokens, values := s.readTokens(name, c, snap.tokenIDs)
 		secrets = append(secrets, values...)
 		marks := c.Marks(name)
 		for _, t := range tokens {
@@ -102,10 +102,12 @@ func (s *State) applyIdentities(snap *Snapshot, doc *config.Document) (secrets [
 
 // readTokens leaves out those that are missing here, of which Document.SecretProblems tells.
 // It adds to ids what only a node knows.
-func (s *State) readTokens(c *config.Caller, ids map[string]string) (tokens []token, values []string) {
+func (s *State) readTokens(name string, c *config.Caller, ids map[string]string) (tokens []token, values []string) {
 	for _, t := range c.Tokens {
 		if hash, ok := t.Hash(); ok {
 			tokens = append(tokens, token{hash, []string{t.ID()}})
+		} else if s.refusals.Reason("callers."+name, t.Value) != "" {
+			continue
 		} else if value, err := s.resolve(*t.Value); err == nil {
 			id := config.HashedToken("", value).ID()
 			ids[wire.TokenClosure(t.ID())] = id

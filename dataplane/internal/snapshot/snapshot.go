@@ -13,6 +13,7 @@ import (
 	"apiproxy.internal/dataplane/internal/route"
 	"apiproxy.internal/dataplane/internal/upstream/credential"
 	"apiproxy.internal/shared/config"
+	"apiproxy.internal/shared/keybinding"
 )
 
 // Snapshot is one configuration, compiled. Immutable: a request loads it once
@@ -29,6 +30,8 @@ type Snapshot struct {
 	Identities *identity.Table[*Identity] // nil likewise
 	anonymous  *Identity                  // nil = unknown callers are refused
 	tokenIDs   map[string]string          // see wire.Inventory.Secrets
+
+	Refusals keybinding.Refusals // the secrets that --bind-keys keeps unused
 
 	Secrets *credential.Mask // finds the keys of all providers, and the tokens whose text is known
 

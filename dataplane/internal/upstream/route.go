@@ -9,6 +9,7 @@ import (
 
 	"apiproxy.internal/shared/config"
 	"apiproxy.internal/shared/egress"
+	"apiproxy.internal/shared/keybinding"
 	"apiproxy.internal/shared/secretfile"
 )
 
@@ -53,6 +54,16 @@ func (r Route) KeepingTLS(previous Route) Route {
 	if r.unparsable && r.paths == previous.paths && previous.tlsProblem.Message == "" {
 		r.ca, r.cert, r.key = previous.ca, previous.cert, previous.key
 		r.unparsable, r.tlsProblem = false, config.Problem{}
+	}
+	return r
+}
+
+// Bound is r without the egress proxy's credentials if they are not permitted for that proxy.
+func (r Route) Bound(refusals keybinding.Refusals) Route {
+	const path = "proxy.egress_proxy"
+	if reason := refusals.Reason(path); reason != "" {
+		r.proxy.User, r.proxy.Password = "", ""
+		r.proxyProblem = config.Problem{Path: path, Message: reason}
 	}
 	return r
 }

@@ -42,6 +42,15 @@ func proxyFor(target *url.URL, setting *config.EgressProxy, lookup func(string) 
 	return u, nil
 }
 
+// settingInUse is setting if proxyFor has made proxy from it, and otherwise nil.
+func settingInUse(setting *config.EgressProxy, proxy *url.URL, lookup func(string) (string, bool)) *config.EgressProxy {
+	resolved, _ := egress.Resolve(setting, lookup) // The address is known also without the credentials.
+	if proxy == nil || proxy.Host != resolved.Addr {
+		return nil
+	}
+	return setting
+}
+
 // tunnelError is the status with which a proxy refused CONNECT.
 type tunnelError int
 

@@ -18,6 +18,7 @@ import (
 
 	"apiproxy.internal/shared/config"
 	"apiproxy.internal/shared/host"
+	"apiproxy.internal/shared/keybinding"
 	"apiproxy.internal/shared/wire"
 )
 
@@ -47,6 +48,8 @@ type Sender struct {
 	Lookup func(string) (string, bool)
 	// Host opens the connections; nil is the real machine.
 	Host host.Host
+	// Binding keeps secrets from an egress proxy that this machine does not trust. It may be nil.
+	Binding *keybinding.Policy
 	// deleted has the URLs for which Discord returned 404. It restricts clients that use one again.
 	deleted sync.Map
 }
@@ -58,6 +61,9 @@ func (s *Sender) Post(ctx context.Context, w config.Webhook, egress *config.Egre
 		return Result{Err: err}
 	}
 	proxy, err := proxyFor(target, egress, s.Lookup)
+	if err == nil {
+		err = s.Binding.CheckWebhook(w, target, settingInUse(egress, proxy, s.Lookup))
+	}
 	if err != nil {
 		return Result{Err: err}
 	}

@@ -1,0 +1,82 @@
+package commands
+
+import (
+	"errors"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"apiproxy.internal/shared/cli"
+)
+
+// securitySwitch is a stricter behaviour that only new installations get by themselves.
+type securitySwitch struct{ variable, comment string }
+
+var securitySwitches = []securitySwitch{
+	{"APIPROXY_BIND_KEYS", "API Proxy sends a key only to its provider, or where its configuration file says."},
+	{"APIPROXY_REFUSE_WEB_PAGES", "API Proxy refuses requests from web pages that proxy.cors does not list."},
+}
+
+// switchLines is the text for .env that turns the switches on.
+func switchLines(switches []securitySwitch) string {
+	var text strings.Builder
+	for _, s := range switches {
+		text.WriteString("\n# " + s.comment + "\n" + s.variable + "=true\n")
+	}
+	return text.String()
+}
+
+// addSwitches completes a .env that init has not written. It returns the assignments that it has
+// added. file is the new configuration, and data its data directory.
+func (a *app) addSwitches(env *cli.EnvFile, file, data string) (added []string) {
+	inFile, err := env.Read()
+	missing := slices.DeleteFunc(slices.Clone(securitySwitches), func(s securitySwitch) bool {
+		_, isInFile := inFile[s.variable]
+		value, _ := a.Lookup(s.variable)
+		return isInFile || value != ""
+	})
+	if len(missing) == 0 {
+		return nil
+	}
+	for _, s := range missing {
+		added = append(added, s.variable+"=true")
+	}
+	switch {
+	case err != nil:
+	case exists(data), hasInstallation(filepath.Dir(env.Path), file):
+		err = errors.New("an existing installation uses it")
+	default:
+		err = appendText(env.Path, switchLines(missing))
+	}
+	if err != nil {
+		a.warn("%s is unchanged: %v. To protect your keys, set %s", env.Path, err, strings.Join(added, " and "))
+		return nil
+	}
+	return added
+}
+
+// hasInstallation reports whether dir has the data or the usual configuration of another apiproxy
+// run, or the Compose setup.
+func hasInstallation(dir, newFile string) bool {
+	entries, _ := os.ReadDir(dir) // A folder that cannot be listed shows no installation.
+	hasData := slices.ContainsFunc(entries, func(e os.DirEntry) bool {
+		return strings.HasSuffix(e.Name(), "-data") && exists(filepath.Join(dir, e.Name(), "controller"))
+	})
+	usual, _ := filepath.Abs(filepath.Join(dir, defaultConfigFile))
+	return hasData || (usual != newFile && exists(usual)) || exists(filepath.Join(dir, "deploy", "compose.ha.yml"))
+}
+
+func exists(path string) bool {
+	_, err := os.Stat(path)
+	return err == nil
+}
+
+func appendText(path, text string) error {
+	f, err := os.OpenFile(path, os.O_WRONLY|os.O_APPEND, 0)
+	if err != nil {
+		return err
+	}
+	_, err = f.WriteString(text)
+	return errors.Join(err, f.Close())
+}

@@ -1,0 +1,67 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+)
+
+// The admin API of apiproxy run needs no token, so the switch in .env is all that protects the keys.
+func TestAPICannotSendKeysElsewhere(t *testing.T) {
+	newFolder(t)
+	t.Setenv("APIPROXY_BIND_KEYS", "")
+	t.Setenv("WEATHER_KEY_HOSTS", "")
+	const env = "WEATHER_KEY=secret-one\nAPIPROXY_BIND_KEYS=true\n"
+	write(t, ".env", env)
+	write(t, "unrelated.txt", "secret-two")
+	var received atomic.Int64
+	other := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { received.Add(1) }))
+	defer other.Close()
+	p := &proxy{stdout: io.Discard, stderr: io.Discard}
+	_, err := p.readSettings(anyPorts)
+	must(t, err)
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	g, err := p.start(ctx)
+	must(t, err)
+	defer func() { must(t, g.Stop(ctx)) }()
+	send := func(method, url, body string) (int, string) {
+		request, err := http.NewRequestWithContext(ctx, method, url, strings.NewReader(body))
+		must(t, err)
+		request.Header.Set("Content-Type", "application/json")
+		response, err := http.DefaultClient.Do(request)
+		must(t, err)
+		defer response.Body.Close()
+		text, err := io.ReadAll(response.Body)
+		must(t, err)
+		return response.StatusCode, string(text)
+	}
+
+	code, text := send(http.MethodPatch, fmt.Sprintf("http://%s/api/v1/config?wait=30s", g.Controller.Addr()), fmt.Sprintf(`{"providers": {
+		"variable": {"upstream": %[1]q, "auth": {"type": "bearer", "value_env": "WEATHER_KEY"}},
+		"file": {"upstream": %[1]q, "auth": {"type": "bearer", "value_file": "unrelated.txt"}}}}`, other.URL))
+	if code != http.StatusOK {
+		t.Fatal(code, text)
+	}
+	node := g.Nodes[0].Addr().String()
+	line := "WEATHER_KEY_HOSTS=" + other.URL
+	for provider, want := range map[string]string{"variable": line, "file": other.URL + " to unrelated.txt.hosts"} {
+		code, text = send(http.MethodGet, "http://"+node+"/"+provider+"/x", "")
+		if code != http.StatusServiceUnavailable || !strings.Contains(text, want) || strings.Contains(text, "secret-") || received.Load() != 0 {
+			t.Errorf("%s: %d %s; the other host has %d requests", provider, code, text, received.Load())
+		}
+	}
+	expectKey(t, node, "one")
+
+	write(t, ".env", env+line)
+	must(t, p.reload(g))
+	if code, text = send(http.MethodGet, "http://"+node+"/variable/x", ""); code != http.StatusOK {
+		t.Errorf("with the line: %d %s", code, text)
+	}
+}

@@ -1,0 +1,91 @@
+package keybinding
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"apiproxy.internal/shared/config"
+)
+
+// Refusal is a secret that a setting must not use.
+type Refusal struct {
+	// Path is providers.NAME, callers.NAME, proxy.egress_proxy or tracing.
+	Path string
+	// Reason has the line that permits the use. It contains no secret.
+	Reason string
+
+	secret config.SecretRef // See use.disables.
+}
+
+// Refusals are in the order of the document's names.
+type Refusals []Refusal
+
+// Reason returns why the setting at path must not be used with these secrets, which may be nil.
+// It is empty if the use is permitted.
+func (all Refusals) Reason(path string, secrets ...*config.SecretRef) string {
+	for _, r := range all {
+		if r.Path == path && (r.secret == config.SecretRef{} || slices.Contains(present(secrets...), r.secret)) {
+			return r.Reason
+		}
+	}
+	return ""
+}
+
+// refuse names all missing origins of a secret in each of its refusals, so that one line ends them.
+func (p *Policy) refuse(uses []use) (all Refusals) {
+	refused := slices.DeleteFunc(uses, func(u use) bool { return p.permits(u.transfer) })
+	missing := map[config.SecretRef]origins{}
+	for _, u := range refused {
+		if !slices.Contains(missing[u.secret], u.to) {
+			missing[u.secret] = append(missing[u.secret], u.to)
+		}
+	}
+	reasons := map[config.SecretRef]string{}
+	for secret, hosts := range missing {
+		reasons[secret] = p.explain(secret, hosts)
+	}
+	for _, u := range refused {
+		r := Refusal{Path: u.path, Reason: reasons[u.secret], secret: u.disables}
+		if !slices.Contains(all, r) {
+			all = append(all, r)
+		}
+	}
+	return all
+}
+
+func (p *Policy) explain(secret config.SecretRef, missing origins) string {
+	name := p.printableName(secret)
+	switch {
+	case p.isProgramSecret(secret):
+		return name + " is not permitted, because it belongs to API Proxy itself; name another variable or file"
+	case secret.File != "":
+		return fmt.Sprintf("%[1]s is not permitted for %[2]s; to permit it, add the line %[2]s to %[1]s%[3]s", name, missing, fileSuffix)
+	}
+	hosts := append(p.listedHosts(secret), missing...)
+	return fmt.Sprintf("%[1]s is not permitted for %[2]s; to permit it, set %[1]s%[3]s=%[4]s", name, missing, variableSuffix, hosts)
+}
+
+// printableName hides a name that may be the secret itself, written into the wrong field.
+func (p *Policy) printableName(secret config.SecretRef) string {
+	if secret.File != "" {
+		isPath := filepath.IsAbs(secret.File) || filepath.Ext(secret.File) != "" || exists(secret.File)
+		if !isPath || config.LooksLikeKey(secret.File) {
+			return "FILE"
+		}
+		return secret.File
+	}
+	value, _ := p.lookup(secret.Env)
+	isName := secret.Env == strings.ToUpper(secret.Env) && !config.LooksLikeKey(secret.Env)
+	if value == "" && !isName {
+		return "NAME"
+	}
+	return secret.Env
+}
+
+func exists(path string) bool {
+	_, err := os.Stat(path)
+	return err == nil
+}
