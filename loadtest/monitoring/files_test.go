@@ -83,6 +83,24 @@ func panels(t *testing.T) (all []query) {
 	return all
 }
 
+// A panel that names a data source finds none in a Grafana that calls it otherwise.
+func TestUserChoosesTheDataSource(t *testing.T) {
+	text := read(t, "grafana/dashboards/api-proxy.json")
+	type variable struct{ Name, Type, Query string }
+	var dashboard struct{ Templating struct{ List []variable } }
+	if err := json.Unmarshal(text, &dashboard); err != nil {
+		t.Fatal(err)
+	}
+	if !slices.Contains(dashboard.Templating.List, variable{"datasource", "datasource", "prometheus"}) {
+		t.Errorf("no variable chooses the data source: %v", dashboard.Templating.List)
+	}
+	for _, source := range regexp.MustCompile(`"datasource": (\{[^}]*\}|"[^"]*")`).FindAllString(string(text), -1) {
+		if !strings.Contains(source, "${datasource}") {
+			t.Fatalf("the dashboard has a fixed data source: %s", source)
+		}
+	}
+}
+
 func queries(t *testing.T) []query {
 	all := panels(t)
 	for _, a := range alerts(t) {
