@@ -79,16 +79,11 @@ func Run(ctx context.Context, root, dir string, r Rule) (Verdict, error) {
 	return v, nil
 }
 
-// Document is the list of rules, as docs/internals/rules.md has it.
+// Document returns the rules as a Markdown list.
+//
+// Deprecated: The manual links to the source of [Rules] instead.
 func Document() string {
 	var b strings.Builder
-	b.WriteString(`# Rules that the code keeps
-
-A test guards each rule below. ` + "`make mutation`" + ` takes the rules out of the code one by one, and reports
-those whose test still passes. ` + "`make rules`" + ` generates this page from
-[rules.go](../../loadtest/mutation/rules.go), which names the code and the test of each rule.
-
-`)
 	for _, r := range Rules {
 		fmt.Fprintf(&b, "- %s.\n", r.Text)
 	}

@@ -1,14 +1,11 @@
 package mutation
 
 import (
-	"flag"
 	"os"
 	"path/filepath"
 	"regexp"
 	"testing"
 )
-
-var update = flag.Bool("update", false, "write docs/internals/rules.md")
 
 const root = "../.."
 
@@ -34,21 +31,5 @@ func TestRulesAreThere(t *testing.T) {
 		if !found {
 			t.Errorf("%s: %s has no %s", r.Text, r.Package, r.Test)
 		}
-	}
-}
-
-func TestDocument(t *testing.T) {
-	file := filepath.Join(root, "docs", "internals", "rules.md")
-	if *update {
-		if err := os.WriteFile(file, []byte(Document()), 0o644); err != nil {
-			t.Fatal(err)
-		}
-	}
-	text, err := os.ReadFile(file)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if string(text) != Document() {
-		t.Error("docs/internals/rules.md differs from the list; run make rules")
 	}
 }
