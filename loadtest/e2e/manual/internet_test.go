@@ -24,6 +24,7 @@ import (
 var secrets = []string{
 	"ALCHEMY_API_KEY=secret-of-alchemy", "COINGECKO_API_KEY=secret-of-coingecko", "OPENAI_API_KEY=secret-of-openai", "ZERION_API_KEY=secret-of-zerion",
 	"WEATHER_API_KEY=secret-of-weather", "SPARE_RPC_KEY=secret-of-spare", "SLACK_WEBHOOK=https://hooks.slack.com/services/secret-of-slack",
+	"WEATHER_API_KEY_HOSTS=api.example.com", "SPARE_RPC_KEY_HOSTS=rpc.example.com",
 }
 
 // internet is an egress proxy that leads every tunnel to [respond].
