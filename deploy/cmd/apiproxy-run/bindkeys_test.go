@@ -61,7 +61,8 @@ func TestAPICannotSendKeysElsewhere(t *testing.T) {
 
 	write(t, ".env", env+line)
 	must(t, p.reload(g))
-	if code, text = send(http.MethodGet, "http://"+node+"/variable/x", ""); code != http.StatusOK {
+	code, text = send(http.MethodGet, "http://"+node+"/variable/x", "")
+	if code != http.StatusOK {
 		t.Errorf("with the line: %d %s", code, text)
 	}
 }
