@@ -150,6 +150,7 @@ var areas = []area{
 			only("dataplane/internal/telemetry/record", "TestFieldsAreDocumented"),
 			only("loadtest/e2e/cluster", "TestCommandLine"),
 			only("loadtest/e2e/manual", "TestBlocks"),
+			only("loadtest/e2e/trust", "TestSecurityPage", "TestEverythingHasARow"),
 			only("loadtest/monitoring", "TestRunbooks"),
 			only("loadtest/mutation", "TestDocument"),
 		},

@@ -3,6 +3,7 @@ package relay
 
 import (
 	"context"
+	"io"
 	"net"
 	"sync"
 	"time"
@@ -20,6 +21,7 @@ type Relay struct {
 	cut   bool                  // new connections are closed at once
 	held  chan struct{}         // closed when bytes may pass; nil = they pass
 	conns map[net.Conn]struct{} // of both sides
+	copy  io.Writer             // gets all bytes that pass; may be nil
 	done  sync.WaitGroup
 }
 
@@ -44,6 +46,13 @@ func (r *Relay) Retarget(target string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.target = target
+}
+
+// Record writes all later bytes of both directions to w too, which must be safe for concurrent use.
+func (r *Relay) Record(w io.Writer) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.copy = w
 }
 
 // Cut closes all connections and refuses new ones.
@@ -154,8 +163,11 @@ func (r *Relay) pass(to, from net.Conn) {
 	for {
 		n, err := from.Read(buf)
 		r.mu.Lock()
-		held := r.held
+		held, recording := r.held, r.copy
 		r.mu.Unlock()
+		if recording != nil {
+			_, _ = recording.Write(buf[:n])
+		}
 		if held != nil {
 			<-held
 		}

@@ -1,0 +1,231 @@
+package trust
+
+import (
+	"crypto/rand"
+	"fmt"
+	"io"
+	"net/http"
+	"net/http/httputil"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync"
+	"testing"
+
+	"apiproxy.internal/loadtest/e2e"
+	"apiproxy.internal/loadtest/internal/relay"
+	"apiproxy.internal/loadtest/internal/rig"
+	"apiproxy.internal/shared/porttest"
+)
+
+const (
+	markerInfix      = "-marker-"
+	requestSeparator = "\n--- request\n"
+)
+
+const configuration = `
+plans: {any: {windows: {day: {limit: 1M, per: day}}}}
+proxy:
+  cache_size: 0
+  unknown_callers: refuse
+  egress_proxy: {url: EGRESS, no_proxy: [127.0.0.1], username_file: DIR/user, password_file: DIR/egress}
+callers:
+  app: {tokens: [{value_file: DIR/caller}, {value_file: DIR/second-caller}]}
+providers:
+  keyed: {upstream: PROVIDER/keyed, plan: any, auth: {type: bearer, value_file: DIR/filekey}}
+  second: {upstream: PROVIDER/second, auth: {type: query, param: key, value_env: ENV_KEY}}
+  far: {upstream: "https://far.test"}
+notify: [{url_file: DIR/webhook}]
+tracing: {endpoint: COLLECTOR, sample: 100%}
+`
+
+// lab is a cluster whose secrets are markers, with a mock at each place that it may contact.
+type lab struct {
+	*rig.Cluster
+	t         *testing.T
+	client    *e2e.Client
+	leader    *rig.Server
+	adminPort string   // It is the first node's. The second node has TLS.
+	natsURLs  []string // They bypass the recording of the link.
+	secretDir string
+	urls      map[string]string   // by place
+	seen      map[string]*e2e.Log // by place
+	values    map[string][]string // These are all that a secret has had, by its id.
+
+	mu         sync.Mutex
+	tokens     map[party]string
+	revokedKey string // The provider rejects it.
+}
+
+func startLab(t *testing.T, controllers int, switches bool) *lab {
+	l := &lab{
+		t: t, client: e2e.NewClient(t), secretDir: t.TempDir(), tokens: map[party]string{},
+		urls: map[string]string{}, seen: map[string]*e2e.Log{inResponses: {}, inFiles: {}, onLink: {}}, values: map[string][]string{},
+	}
+	l.client.Transport.DisableKeepAlives = true
+	for _, place := range []string{atProvider, atChat, atEgress, atCollector, atThief} {
+		l.startMock(place)
+	}
+	l.writeSecrets()
+	common := []string{"ENV_KEY=" + l.newValue("envkey"), "OTEL_EXPORTER_OTLP_HEADERS=x-key=" + l.newValue("tracing")}
+	for _, name := range []string{"SECURE_LINK", "SECURE_ROUTES", "BIND_KEYS", "REFUSE_WEB_PAGES"} {
+		common = append(common, fmt.Sprint("APIPROXY_", name, "=", switches))
+	}
+	seed := strings.NewReplacer("DIR", l.secretDir, "PROVIDER", l.urls[atProvider], "EGRESS", l.urls[atEgress], "COLLECTOR", l.urls[atCollector]).Replace(configuration)
+	l.Cluster = rig.NewForTest(t, rig.Options{
+		Seed: []byte(seed), SeedNodes: true, Token: l.tokenOf(admin),
+		NodeEnv: common, ControllerEnv: common, NodeFlags: []string{"--nats-secret-file", l.path("nats")},
+	}, controllers, 2)
+	for _, c := range l.Controllers {
+		c.Flags = []string{
+			"--admin-token-file", l.path("admin"), "--tokens-file", l.path("named"), "--cluster-secret-file", l.path("cluster"),
+			"--nats-secret-file", l.path("controller-nats"), "--nats-previous-secret-file", l.path("previous-nats"),
+		}
+	}
+	l.adminPort = fmt.Sprint("127.0.0.1:", porttest.Port(t))
+	l.Nodes[0].Flags = []string{"--admin-listen", l.adminPort}
+	l.Nodes[1].Flags = []string{"--tls-cert", l.path("certificate"), "--tls-key", l.path("private")}
+	l.recordLink()
+	l.must(l.Start())
+	l.must(l.AwaitNodes(t.Context(), len(l.Nodes)))
+	l.leader = l.Controllers[0]
+	l.useSecrets()
+	return l
+}
+
+func (l *lab) writeSecrets() {
+	l.replace(l.path("user"), "user")
+	for _, id := range []string{"filekey", "egress", "cluster"} {
+		l.replace(l.path(id), l.newValue(id))
+	}
+	l.replace(l.path("webhook"), l.urls[atChat]+"/"+l.newValue("webhook"))
+	l.replace(l.path("caller"), l.newToken(caller, "caller"))
+	l.replace(l.path("second-caller"), l.newValue("caller"))
+	l.replace(l.path("nats"), l.newToken(node, "nats"))
+	l.replace(l.path("controller-nats"), l.tokenOf(node))
+	l.writeAPITokens()
+	l.writeCertificate()
+}
+
+func (l *lab) writeAPITokens() {
+	l.replace(l.path("admin"), l.newToken(admin, "admin"))
+	l.replace(l.path("named"), "vera viewer "+l.newToken(viewer, "named")+"\nomar operator "+l.newToken(operator, "named")+"\n")
+}
+
+// useSecrets sends each secret to its destination.
+func (l *lab) useSecrets() {
+	for _, provider := range []string{"keyed", "second", "far"} {
+		l.statusOf(caller, l.Nodes[0].URL(), "GET /"+provider+"/data")
+	}
+	l.call(http.MethodPost, "/api/v1/notify/test", "")
+	l.await("a trace", func() bool { return l.seen[atCollector].String() != "" })
+}
+
+// startMock records all requests. Like some real providers, it repeats its credential in an error.
+func (l *lab) startMock(place string) {
+	log := new(e2e.Log)
+	l.seen[place] = log
+	l.urls[place] = e2e.NewServer(l.t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		text, _ := httputil.DumpRequest(r, true)
+		log.Write(append([]byte(requestSeparator), text...))
+		l.mu.Lock()
+		defer l.mu.Unlock()
+		credential := r.Header.Get("Authorization")
+		switch {
+		case r.Method == http.MethodConnect:
+			w.WriteHeader(http.StatusForbidden)
+		case place == atProvider && (r.URL.Query().Has("key") || credential == "Bearer "+l.revokedKey):
+			http.Error(w, "rejected: "+credential+r.URL.RawQuery, http.StatusBadRequest)
+		default:
+			io.WriteString(w, `{"used":0}`)
+		}
+	})).URL
+}
+
+func (l *lab) recordLink() {
+	l.natsURLs = strings.Split(l.NATSURL(), ",")
+	var relayed []string
+	for _, url := range l.natsURLs {
+		r, err := relay.New("127.0.0.1:0", strings.TrimPrefix(url, "nats://"))
+		l.must(err)
+		l.t.Cleanup(r.Close)
+		r.Record(l.seen[onLink])
+		relayed = append(relayed, "nats://"+r.Addr())
+	}
+	l.NodeNATS = strings.Join(relayed, ",")
+}
+
+func (l *lab) path(name string) string { return filepath.Join(l.secretDir, name) }
+
+// replace changes a file in one step, as a secret manager does.
+func (l *lab) replace(path, text string) {
+	l.must(os.WriteFile(path+".new", []byte(text), 0o600))
+	l.must(os.Rename(path+".new", path))
+}
+
+func (l *lab) newValue(id string) string {
+	value := id + markerInfix + rand.Text()
+	l.values[id] = append(l.values[id], value)
+	return value
+}
+
+func (l *lab) newToken(who party, id string) string {
+	value := l.newValue(id)
+	l.setToken(who, value)
+	return value
+}
+
+func (l *lab) setToken(who party, value string) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.tokens[who] = value
+}
+
+func (l *lab) tokenOf(who party) string {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.tokens[who]
+}
+
+// do records the response. It reads no stream.
+func (l *lab) do(r *http.Request) (status int, body string) {
+	response, err := l.client.Do(r)
+	if err != nil {
+		return 0, err.Error()
+	}
+	defer response.Body.Close()
+	text, _ := httputil.DumpResponse(response, response.Header.Get("Content-Type") != "text/event-stream")
+	l.seen[inResponses].Write(text)
+	return response.StatusCode, string(text)
+}
+
+// try is a request of the admin.
+func (l *lab) try(method, path, yaml string) (status int, body string) {
+	r, err := http.NewRequestWithContext(l.t.Context(), method, l.leader.URL()+path, strings.NewReader(yaml))
+	l.must(err)
+	r.Header.Set("Authorization", "Bearer "+l.tokenOf(admin))
+	r.Header.Set("Content-Type", "application/yaml")
+	return l.do(r)
+}
+
+// call is a request of the admin that has to succeed.
+func (l *lab) call(method, path, yaml string) string {
+	l.t.Helper()
+	status, body := l.try(method, path, yaml)
+	if status != http.StatusOK {
+		l.t.Fatalf("%s %s\n%s\n%s", method, path, yaml, body)
+	}
+	return body
+}
+
+func (l *lab) await(event string, ok func() bool) {
+	l.t.Helper()
+	e2e.Eventually(l.t, event, ok, nil)
+}
+
+func (l *lab) must(err error) {
+	l.t.Helper()
+	if err != nil {
+		l.t.Fatal(err)
+	}
+}
