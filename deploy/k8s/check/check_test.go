@@ -192,7 +192,13 @@ func node(t *testing.T, p *corev1.PodTemplateSpec, c *corev1.Container) {
 	if grace := *p.Spec.TerminationGracePeriodSeconds; grace <= needs || needs < 30 {
 		t.Errorf("the grace period is %d s; preStop and drain take %d s", grace, needs)
 	}
-	if p.Annotations["prometheus.io/scrape"] != "true" || p.Annotations["prometheus.io/port"] != "8080" || p.Annotations["prometheus.io/path"] != "/metrics" {
+	metricsPort := "8080"
+	for _, variable := range p.Spec.Containers[0].Env {
+		if variable.Name == "APIPROXY_ADMIN_LISTEN" {
+			_, metricsPort, _ = strings.Cut(variable.Value, ":")
+		}
+	}
+	if p.Annotations["prometheus.io/scrape"] != "true" || p.Annotations["prometheus.io/port"] != metricsPort || p.Annotations["prometheus.io/path"] != "/metrics" {
 		t.Errorf("Prometheus does not find a node: %v", p.Annotations)
 	}
 }

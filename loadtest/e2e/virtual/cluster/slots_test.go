@@ -82,6 +82,9 @@ func wantSlotAdvice(t *testing.T, all []status.Problem, subject string, nodes []
 	t.Helper()
 	var got, want []string
 	for _, a := range all {
+		if a.Kind != "too_few_slots" { // The test's cluster also lacks the security switches.
+			continue
+		}
 		got = append(got, fmt.Sprint(a.Kind, a.Subjects, a.Nodes))
 		if !strings.HasPrefix(a.Detail, fmt.Sprintf("(%d of ", len(a.Nodes))) || a.Level != status.LevelInfo || a.Remedy == "" {
 			t.Errorf("incomplete advice: %+v", a)
