@@ -55,8 +55,8 @@ func (p *Proxy) admit(x *exchange) bool {
 	if x.raw.Length > x.snap.BodyLimit(x.plan) {
 		return p.refuse(x, refusalLargeBody)
 	}
-	if x.inFlight > x.snap.MaxInFlight {
-		return p.refuse(x, refusalOverload)
+	if r := x.takePlace(); r != nil {
+		return p.refuse(x, *r)
 	}
 	return true
 }

@@ -39,6 +39,7 @@ type socket struct {
 	unpaid   bool         // a pushed message could not be paid for; of the down direction
 	inBurst  bool         // the calls of one read are being taken; of the up direction
 	quiet    atomic.Int32 // sweeps since the client was last sent a message
+	pinged   atomic.Bool  // The provider has not responded to the client's ping yet.
 
 	// owed counts what a graceful close waits for: queued calls, due responses, and a burst.
 	owed      atomic.Int64
@@ -115,6 +116,7 @@ func (s *socket) relay(d *direction, src io.Reader) {
 			s.passClose(d, m)
 			return
 		case m.Opcode.IsControl():
+			s.notePing(d, m.Opcode)
 			d.to.Add(m)
 		case d == &s.up:
 			s.fromClient(m)

@@ -98,6 +98,7 @@ func (s *socket) admitCall(b *binding, c queuedCall, queued bool) *exchange {
 	s.describeCall(x, b, c.Payload)
 	var calls jsonrpc.Counter
 	denied := b.permitMessage(c.Payload)
+	overloaded := x.takePlace()
 	switch most, e := b.plan.RPC.MaxBatch, s.refusing.Load(); {
 	case e != nil:
 		p.refuseClosing(x, e)
@@ -107,8 +108,8 @@ func (s *socket) admitCall(b *binding, c queuedCall, queued bool) *exchange {
 		p.refuse(x, refusalQueueFull)
 	case most > 0 && calls.Add(c.Payload) > most:
 		p.refuse(x, refusalLongBatch)
-	case x.inFlight > x.snap.MaxInFlight:
-		p.refuse(x, refusalOverload)
+	case overloaded != nil:
+		p.refuse(x, *overloaded)
 	case !s.takeFairness(x, c.arrived) || !s.takeQuota(x, c.arrived):
 	case p.isRevoked(x):
 		p.refuseRevoked(x)

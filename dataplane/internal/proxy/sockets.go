@@ -57,8 +57,27 @@ func (p *Proxy) StopSockets() {
 }
 
 // heartbeat is after how many sweeps without a message the client gets a pong, which needs no
-// reply (RFC 6455 §5.5.3). It keeps balancers from closing an idle socket.
+// reply (RFC 6455 §5.5.3). It keeps balancers from closing an idle socket. The client gets none while
+// its ping is unanswered, because it would take that for a sign of the provider.
 const heartbeat = 25
+
+// ackTimeout ends a socket whose ping the provider's machine does not acknowledge. TCP's keepalive
+// probes take as long, but they pause while data is unacknowledged.
+const ackTimeout = 30 * time.Second
+
+// notePing follows the client's pings and the provider's pongs.
+func (s *socket) notePing(d *direction, opcode websocket.Opcode) {
+	switch {
+	case d == &s.up && opcode == websocket.Ping:
+		if !s.pinged.Swap(true) {
+			s.provider.SetAckTimeout(ackTimeout)
+		}
+	case d == &s.down && opcode == websocket.Pong:
+		if s.pinged.Swap(false) {
+			s.provider.SetAckTimeout(0) // A provider that reads slowly acknowledges nothing either.
+		}
+	}
+}
 
 // SweepSockets does for idle sockets what a message does for the others. Call it every second.
 func (p *Proxy) SweepSockets() {
@@ -67,7 +86,7 @@ func (p *Proxy) SweepSockets() {
 		if s.finishing.Load() == nil { // a graceful close has its own bound
 			s.giveUpCalls(b.plan.Timeouts.Read)
 		}
-		if s.quiet.Add(1)%heartbeat == 0 {
+		if s.quiet.Add(1)%heartbeat == 0 && !s.pinged.Load() {
 			go s.down.to.Send(websocket.Message{Opcode: websocket.Pong})
 		}
 	}

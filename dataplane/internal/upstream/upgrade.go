@@ -26,3 +26,6 @@ func (t Upgraded) Read(p []byte) (int, error) {
 	}
 	return n, err
 }
+
+// SetAckTimeout makes reads fail when written bytes stay unacknowledged for d. Zero is the system's default.
+func (t Upgraded) SetAckTimeout(d time.Duration) { t.transport.SetAckTimeout(d) }

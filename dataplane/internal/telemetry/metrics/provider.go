@@ -118,6 +118,7 @@ type Provider struct {
 	forwarded   latency.Histogram // the part of latency that the provider has a part in
 	waited      latency.Histogram // of requests that waited for quota
 	waiting     atomic.Int64
+	InFlight    atomic.Int64 // It is counted only while the node has other providers too.
 	leaderWaits *vm.Counter
 	Sockets     Sockets
 	passed      atomic.Uint64 // for Counts only

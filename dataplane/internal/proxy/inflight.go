@@ -1,0 +1,49 @@
+package proxy
+
+import (
+	"sync/atomic"
+	"time"
+
+	"apiproxy.internal/dataplane/internal/outcome"
+)
+
+// maxHeldPerFree is how many places a provider may hold for each free one. A provider that hangs
+// thus gets four fifths of server.max_in_flight, and the next one four fifths of the rest.
+const maxHeldPerFree = 4
+
+var refusalProviderOverload = refusal{
+	status: 503, kind: outcome.Overload, retryAfter: int64(time.Second),
+	detail: "this provider's requests hold most of server.max_in_flight, and the rest is kept for other providers; try again, or add nodes",
+}
+
+// place is a request's part of server.max_in_flight.
+type place struct {
+	atNode int64 // This many requests were in flight when the request began, itself included.
+	// ofProvider counts the provider's requests. It is nil until the request is counted there.
+	ofProvider *atomic.Int64
+}
+
+// takePlace counts the request for its provider, and returns a refusal if there is no room for it.
+func (x *exchange) takePlace() *refusal {
+	if x.place.atNode > x.snap.MaxInFlight {
+		return &refusalOverload
+	}
+	if x.plan == nil || len(x.snap.Plans) == 1 || x.place.ofProvider != nil {
+		return nil
+	}
+	x.place.ofProvider = &x.plan.Metrics.InFlight
+	held := x.place.ofProvider.Add(1) - 1
+	free := x.snap.MaxInFlight - x.place.atNode + 1
+	if held > maxHeldPerFree*free {
+		return &refusalProviderOverload
+	}
+	return nil
+}
+
+func (p *Proxy) releasePlace(x *exchange) {
+	if x.place.ofProvider != nil {
+		x.place.ofProvider.Add(-1)
+	}
+	x.place = place{}
+	p.inFlight.Add(-1)
+}

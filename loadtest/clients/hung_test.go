@@ -1,0 +1,49 @@
+package clients
+
+import (
+	"fmt"
+	"net/http"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/ethereum/go-ethereum/core/types"
+	"github.com/ethereum/go-ethereum/ethclient"
+	"github.com/gorilla/websocket"
+
+	"apiproxy.internal/loadtest/cluster"
+	"apiproxy.internal/loadtest/e2e"
+)
+
+// go-ethereum sends a ping after 30 s of silence, and gives up 30 s later.
+func TestEthereumNoticesAHungProvider(t *testing.T) {
+	t.Parallel()
+	upstream := serve(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		conn, err := new(websocket.Upgrader).Upgrade(w, r, nil)
+		if err != nil {
+			return
+		}
+		defer func() { _ = conn.Close() }()
+		var call struct{ ID int }
+		if conn.ReadJSON(&call) == nil && conn.WriteJSON(map[string]any{"jsonrpc": "2.0", "id": call.ID, "result": "0x1"}) == nil {
+			<-t.Context().Done()
+		}
+	}))
+	proxy := e2e.Start(t, 1, fmt.Sprintf("providers: {api: {preset: alchemy-free, prefix: /api/, upstream: %q}}", upstream), func(o *cluster.Options) {
+		o.RealProviders = true
+		o.Lookup = func(name string) (string, bool) { return providerKey, name == "ALCHEMY_API_KEY" }
+	})
+	client, err := ethclient.Dial("ws" + strings.TrimPrefix(proxy.URL(0), "http") + "/api/")
+	check(t, err)
+	defer client.Close()
+	subscription, err := client.SubscribeNewHead(t.Context(), make(chan *types.Header))
+	check(t, err)
+	select {
+	case err := <-subscription.Err():
+		if err == nil {
+			t.Error("the subscription has ended without an error")
+		}
+	case <-time.After(3 * time.Minute):
+		t.Error("the client still waits for events")
+	}
+}
