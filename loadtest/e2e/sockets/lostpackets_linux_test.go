@@ -41,7 +41,7 @@ func TestLostPingEndsTheSocket(t *testing.T) {
 		conn, err := new(websocket.Upgrader).Upgrade(w, r, nil)
 		if err == nil {
 			defer conn.Close()
-			err = dropAllPackets(conn.NetConn().(*net.TCPConn))
+			err = dropAllPackets(conn.UnderlyingConn().(*net.TCPConn))
 		}
 		silent <- err
 		<-ctx.Done()
