@@ -57,7 +57,7 @@ func explain(err error) error {
 	if !strings.HasSuffix(err.Error(), "parse error") {
 		return err
 	}
-	return fmt.Errorf("%w: durations need a unit, such as 5s; numbers must not have one", err)
+	return fmt.Errorf("%w: switches are true or false; durations need a unit, such as 5s; numbers must not have one", err)
 }
 
 // parseQuietly is fs.Parse without its printing the whole usage under each error.

@@ -26,7 +26,7 @@ var (
 
 // originOf takes a URL, or a host, which means https.
 func originOf(text string) origin {
-	if !strings.Contains(text, "://") {
+	if !strings.Contains(text, "//") {
 		text = "https://" + text
 	}
 	text, _, _ = strings.Cut(text, "?")
@@ -54,15 +54,13 @@ func (o origin) String() string {
 
 type origins []origin
 
-// parseOrigins reads entries between commas, blanks or line ends, and leaves out invalid ones. A
-// "#" begins a comment, so that a host that was commented out is not permitted.
+// parseOrigins reads entries between commas, blanks or line ends. A "#" begins a comment, so that a
+// host that was commented out is not permitted.
 func parseOrigins(text string) (all origins) {
 	for line := range strings.Lines(text) {
 		line, _, _ = strings.Cut(line, "#")
 		for entry := range strings.FieldsFuncSeq(line, isSeparator) {
-			if o := originOf(entry); o != invalid {
-				all = append(all, o)
-			}
+			all = append(all, originOf(entry))
 		}
 	}
 	return all
@@ -75,7 +73,7 @@ func (list origins) contain(o origin) bool {
 		if domain, isWildcard := strings.CutPrefix(entry.host, "*."); isWildcard {
 			return entry.scheme == o.scheme && entry.port == o.port && domain != "" && strings.HasSuffix(o.host, "."+domain)
 		}
-		return entry == o
+		return entry == o && o != invalid
 	})
 }
 

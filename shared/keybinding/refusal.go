@@ -58,14 +58,19 @@ func (p *Policy) refuse(uses []use) (all Refusals) {
 
 func (p *Policy) explain(secret config.SecretRef, missing origins) string {
 	name := p.printableName(secret)
-	switch {
-	case p.isProgramSecret(secret):
+	if p.isProgramSecret(secret) {
 		return name + " is not permitted, because it belongs to API Proxy itself; name another variable or file"
-	case secret.File != "":
-		return fmt.Sprintf("%[1]s is not permitted for %[2]s; to permit it, add the line %[2]s to %[1]s%[3]s", name, missing, fileSuffix)
 	}
-	hosts := append(p.listedHosts(secret), missing...)
-	return fmt.Sprintf("%[1]s is not permitted for %[2]s; to permit it, set %[1]s%[3]s=%[4]s", name, missing, variableSuffix, hosts)
+	cause := fmt.Sprintf("%s is not permitted for %s", name, missing)
+	listed := p.listedHosts(secret)
+	if i := slices.Index(listed, invalid); i >= 0 { // Its text is left out, because it could be the key.
+		cause += fmt.Sprintf(", and entry %d of its list is neither a host nor an http or https URL", i+1)
+	}
+	if secret.File != "" {
+		return fmt.Sprintf("%s; to permit it, add the line %s to %s%s", cause, missing, name, fileSuffix)
+	}
+	hosts := append(slices.DeleteFunc(listed, func(o origin) bool { return o == invalid }), missing...)
+	return fmt.Sprintf("%s; to permit it, set %s%s=%s", cause, name, variableSuffix, hosts)
 }
 
 // printableName hides a name that may be the secret itself, written into the wrong field.

@@ -138,7 +138,7 @@ func TestReplacedAdminTokens(t *testing.T) {
 		}
 		request, _ := http.NewRequestWithContext(t.Context(), "GET", b.ControlURL()+"/api/v1/events", nil)
 		request.Header.Set("Authorization", "Bearer "+clustertest.Token)
-		stream, err := b.Admin.Do(request)
+		stream, err := b.Do(request)
 		if err != nil || stream.StatusCode != 200 {
 			t.Fatal(stream, err)
 		}
