@@ -495,6 +495,18 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, provider: zerion}
             exp_annotations: {runbook: monitoring/runbooks/CircuitBreakerOpen.md, summary: "The circuit breaker for zerion is open"}
+  - name: the only route fails while the upstream's breaker is closed
+    interval: 30s
+    input_series:
+      - {series: 'api_proxy_provider_health{provider="coingecko",instance="busy"}', values: '0x10'}
+      - {series: 'api_proxy_provider_health{provider="coingecko",instance="idle"}', values: '1x10'}
+      - {series: 'api_proxy_provider_health{provider="zerion",instance="busy"}', values: '0.5x10'}
+    alert_rule_test:
+      - eval_time: 2m
+        alertname: CircuitBreakerOpen
+        exp_alerts:
+          - exp_labels: {severity: critical, provider: coingecko}
+            exp_annotations: {runbook: monitoring/runbooks/CircuitBreakerOpen.md, summary: "The circuit breaker for coingecko is open"}
   - name: nothing is there
     interval: 30s
     input_series:

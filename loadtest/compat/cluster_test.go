@@ -79,6 +79,9 @@ func (c *cluster) upstream(w http.ResponseWriter, r *http.Request) {
 	case "/spent":
 		w.WriteHeader(http.StatusPaymentRequired)
 	}
+	if strings.HasPrefix(r.URL.Path, "/failing/") {
+		w.WriteHeader(http.StatusBadGateway)
+	}
 }
 
 // replace restarts servers with a build, one after the other. As behind a balancer, a node

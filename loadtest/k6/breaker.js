@@ -21,7 +21,7 @@ export default function () {
   http.setResponseCallback(null);
   ok(ask(), 'before', { 'is 200': (r) => r.status === 200 });
   fault({ provider: 'coingecko', error_rate: 1, status: 503 });
-  for (let i = 0; i < 60 * proxies.length && !all('open'); i++) { ask('route' + i); sleep(0.05); } // One route is no outage.
+  for (let i = 0; i < 60 * proxies.length && !all('open'); i++) { ask('route' + Date.now()); sleep(0.05); } // Only new routes count against the upstream.
   ok(null, 'after failures', { 'every node is open': () => all('open') });
   const before = arrivals('coingecko').arrivals;
   for (let i = 0; i < 20; i++) {

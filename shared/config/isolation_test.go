@@ -28,6 +28,20 @@ func TestIsolationIsWithheldFromOlderNodesAndAdoptedLater(t *testing.T) {
 	}
 }
 
+func TestEveryPresetIsolatesFailuresOnThePreviousRelease(t *testing.T) {
+	const level = 18 // 0.6.0
+	for preset := range latestPresets() {
+		doc, _, err := Parse([]byte("providers: {api: {preset: " + preset + ", upstream: 'https://api.example.com'}}"))
+		if err != nil {
+			t.Fatal(err)
+		}
+		older, _ := doc.WithBuiltInsFor(level)
+		if older.FirstProbe("api") != Duration(2*time.Second) {
+			t.Errorf("%s: nodes of the previous release get %+v", preset, older.Providers["api"].IsolateFailures)
+		}
+	}
+}
+
 func TestInvalidRoutesAreRefused(t *testing.T) {
 	for _, route := range []string{"", "coins//list", "coins/{id}", "coins/bit*"} {
 		_, _, err := Parse([]byte(`providers: {api: {preset: coingecko, isolate_failures: {routes: ["` + route + `"]}}}`))

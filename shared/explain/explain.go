@@ -152,4 +152,7 @@ type Breaker struct {
 	Failures int     `json:"failures,omitempty" doc:"Consecutive failed attempts."`
 	Wait     float64 `json:"wait_s,omitempty" doc:"Seconds until the provider is tried again."`
 	Forced   string  `json:"forced,omitempty" doc:"The author and reason of a manual override."`
+	// FailingRoute and OpenFor are set only with isolate_failures.
+	FailingRoute string `json:"failing_route,omitempty" doc:"The request's route, if its last requests on this node have all failed."`
+	OpenFor      string `json:"open_for,omitempty" enum:"request,route" doc:"Set if the request or its route has an open breaker of its own."`
 }

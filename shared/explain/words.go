@@ -260,6 +260,12 @@ func (b *Breaker) words() string {
 	if b.Forced != "" {
 		return text + ", by order of " + b.Forced
 	}
+	if b.FailingRoute != "" {
+		text += "; the route " + b.FailingRoute + " keeps failing"
+	}
+	if b.OpenFor != "" {
+		text += "; the breaker of this " + b.OpenFor + " is open"
+	}
 	if b.Wait > 0 {
 		text += "; the provider is tried again in " + wait(b.Wait)
 	}

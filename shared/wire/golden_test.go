@@ -75,6 +75,10 @@ var golden = map[string]Message{
 			Latest:      []UnservedRequest{{At: noon.UnixMilli(), ID: "4f1c", Caller: "job", Provider: "zerion", Class: "refused", Cause: "budget", Status: 429}},
 		},
 	}},
+	"report_routes.json": &Report{
+		Head: Now(), Node: "node-1", Incarnation: "b2", Nonce: 123456789, Epoch: 7, State: "live", Revision: 12,
+		Stats: &Stats{Providers: []ProviderStats{{Name: "alchemy", FailingRoutes: []FailingRoute{{Name: "eth_getLogs", Account: "spare", ForMS: 31000}}}}},
+	},
 	"report_chains.json": &Report{
 		Head: Now(), Node: "node-1", Incarnation: "b2", Nonce: 123456789, Epoch: 7, State: "live", Revision: 12,
 		Chains: []ChainNews{{Chain: 9, Seen: Block{101, 7}, IsHead: true}, {Chain: 9, Lineage: []Block{{100, 6}, {101, 7}}, Final: 37, Age: 20_000_000}}, Polls: []uint64{9},

@@ -1,6 +1,7 @@
 package leader
 
 import (
+	"slices"
 	"time"
 
 	"apiproxy.internal/controlplane/internal/events"
@@ -11,14 +12,21 @@ import (
 )
 
 // configureBreakers gives each provider its machine, and each account that has a server of
-// its own. One whose provider is taken out stays as it is, so that putting it back closes
-// nothing.
-func (l *Leader) configureBreakers(now time.Time) {
+// its own. An upstream that the previous document did not have begins with a closed breaker,
+// unless an operator holds it open.
+func (l *Leader) configureBreakers(now time.Time, previous *config.Document) {
+	var known []config.Upstream
+	if previous != nil {
+		known = previous.Upstreams()
+	}
 	for _, u := range l.doc.Upstreams() {
 		name, c := u.Name, breakerConfig(l.doc.Breaker(u.Provider), l.doc.Providers[u.Provider].Timeout)
 		c.FirstProbe = time.Duration(l.doc.FirstProbe(u.Provider))
 		if b := l.breakers[name]; b != nil {
 			b.Configure(c)
+			if v := b.View(now); v.State != wire.BreakerClosed && v.Forced == nil && !slices.Contains(known, u) {
+				l.breaker(now, name, b.Reset(now, "the upstream has changed", ""))
+			}
 			continue
 		}
 		r := breaker.Restored{Epoch: l.epoch, Nodes: l.live()}

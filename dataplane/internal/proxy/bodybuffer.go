@@ -26,6 +26,9 @@ func (x *exchange) releaseBody() {
 	if x.request.Calls || cap(x.bodyBuf) < largeBody {
 		return
 	}
+	if x.plan.Isolation != nil {
+		x.describeRequest() // The end of the stream counts for the model that the body names.
+	}
 	if cap(x.bodyBuf) == maxBuffered+1 {
 		bodyBuffers.Put((*[maxBuffered + 1]byte)(x.bodyBuf[:maxBuffered+1]))
 	}

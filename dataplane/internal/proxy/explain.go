@@ -76,6 +76,7 @@ func (p *Proxy) describeState(x *exchange, r *explain.Request, now int64) {
 	if b.RetryAt != 0 {
 		r.Breaker.Wait = seconds(b.RetryAt - now)
 	}
+	x.explainBlame(&r.Breaker, now)
 	if f := b.Forced; f != nil {
 		r.Breaker.Forced = f.Author
 		if f.Reason != "" {

@@ -53,6 +53,9 @@ func TestWhatCountsAsOneFailure(t *testing.T) {
 						t.Fatalf("request %d: status %d", i, c.status)
 					}
 					time.Sleep(time.Second) // virtual
+					if row.setting == "" && i >= 5 {
+						time.Sleep(time.Second) // virtual: the page's own breaker may be open until its next probe
+					}
 				}
 				if got := q.snap.Plans[0].Breaker.Stats(q.proxy.Clock()).Failures; got != row.failures {
 					t.Errorf("%d failures, want %d", got, row.failures)

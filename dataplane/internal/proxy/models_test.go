@@ -66,9 +66,9 @@ func TestBusyModelIsAskedAtTheNextAccount(t *testing.T) {
 // A busy model is no success either, which would hide an outage of the others.
 func TestBusyModelDoesNotResetTheBreaker(t *testing.T) {
 	b := newCachedBench(t, withPreset(t, "openai, circuit_breaker: {failure_threshold: 2}"))
-	for _, status := range []int{500, 429, 500} {
+	for i, status := range []int{500, 429, 500} {
 		b.answer(says(status, "", "{}"))
-		b.post(postTo("/models", "{}"))
+		b.post(postTo("/models", fmt.Sprintf(`{"model":"m%d"}`, i)))
 	}
 	if status, body := b.post(postTo("/models", "{}")); status != 503 || b.asked.Load() != 3 {
 		t.Errorf("%d %s", status, body)

@@ -108,7 +108,7 @@ server: {max_in_flight: 7}
 	}
 }
 
-// A provider that goes away and comes back finds its breaker as it was.
+// A breaker keeps its state for as long as its upstream stays.
 func TestBreakersKeepTheirState(t *testing.T) {
 	b := newBench(t)
 	const tripsAtOnce = "circuit_breaker: {failure_threshold: 1, timeout: 30s}\n"
@@ -123,10 +123,9 @@ func TestBreakersKeepTheirState(t *testing.T) {
 	}{
 		{"the same document", tripsAtOnce + providers, second, outcome.Open},
 		{"a higher threshold closes nothing", "circuit_breaker: {failure_threshold: 9, timeout: 30s}\n" + providers, second, outcome.Open},
-		{"without the provider", `providers: {b: {upstream: "http://127.0.0.1:2"}}`, second, outcome.Open},
-		{"with it again", tripsAtOnce + providers, second, outcome.Open},
-		{"another upstream", strings.ReplaceAll(tripsAtOnce+providers, "127.0.0.1:1", "127.0.0.1:3"), second, outcome.Open},
 		{"a shorter timeout counts from the opening", "circuit_breaker: {timeout: 1s}\n" + providers, second, outcome.HalfOpen},
+		{"without the provider", `providers: {b: {upstream: "http://127.0.0.1:2"}}`, second, outcome.HalfOpen},
+		{"with it again", tripsAtOnce + providers, second, outcome.Closed},
 	} {
 		snap := b.apply(row.now, row.yaml)
 		if p := snap.plan("a"); p != nil && p.Breaker != a {

@@ -42,6 +42,10 @@ func TestRetriesAsTheOracleSeesThem(t *testing.T) {
 func TestRetryBudgetHolds(t *testing.T) {
 	b := start(t, 1, openLimits+`
 circuit_breaker: {failure_threshold: 1000000, success_threshold: 1, timeout: 1s, half_open_requests: 1}
+providers: # Without a preset, only the budget limits the retries.
+  zerion: {upstream: "http://127.0.0.1:1", auth: {type: basic, username_env: ZERION_API_KEY}}
+  coingecko: {preset: coingecko}
+  alchemy: {preset: alchemy}
 `)
 	b.Fault(fakeprovider.Fault{Provider: "zerion", ErrorRate: 1, Status: 503})
 	const requests = 200

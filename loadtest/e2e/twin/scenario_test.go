@@ -96,6 +96,7 @@ func drawScenario(seed int) *scenario {
 	if r.OneIn(8) || (s.left > 0 && r.OneIn(2)) {
 		s.killAt = s.begin + r.UpTo(s.length-s.begin)
 	}
+	s.addBrokenWallets(seeded.NewDice(seed, 5))
 	slices.SortStableFunc(s.operations, func(a, b *operation) int { return cmp.Compare(a.at, b.at) })
 	for i, op := range s.operations {
 		op.id = i
@@ -133,4 +134,38 @@ func (s *scenario) addTrouble(r seeded.Dice, victim *operation) {
 	}
 	t.From, t.To = from, to
 	s.troubles = append(s.troubles, t)
+}
+
+// addBrokenWallets may fail all pages of one or several wallets. Their owners keep loading them, and
+// after each load another user requests a healthy wallet.
+func (s *scenario) addBrokenWallets(r seeded.Dice) {
+	if s.plan != zerion || s.left > 0 || r.OneIn(2) { // A nearly spent day would end before the loads do.
+		return
+	}
+	const gap = 600 * ms // It keeps these requests within the short window.
+	s.habits = append(s.habits, "broken wallets")
+	broken := seeded.Pick(r, 1, 1, 3, 5)
+	at := s.begin + r.UpTo((s.length-s.begin)/2)
+	trouble := timeline.Trouble{From: at, Status: seeded.Pick(r, 500, 503)}
+	add := func(n int, route string) {
+		op := wallet(n, route)
+		op.at, op.sdk = at, sdks[0]
+		s.operations = append(s.operations, &op)
+		at += gap
+	}
+	pages := []string{"portfolio", "positions", "transactions", "nft-positions"}
+	for load := range 4 {
+		for n := range broken {
+			for _, route := range pages {
+				add(n, route)
+			}
+		}
+		add(100+load, seeded.Pick(r, pages...))
+		at += r.UpTo(3 * time.Second)
+	}
+	trouble.To = at
+	for n := range broken {
+		trouble.Wallet = walletAddress(n)
+		s.troubles = append(s.troubles, trouble)
+	}
 }

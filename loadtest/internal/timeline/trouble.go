@@ -29,12 +29,13 @@ func Call(method string, params []byte) Subject {
 }
 
 // Trouble makes requests fail or take longer if they arrive in [From, To). It concerns one
-// target, one route, or everything if it names neither.
+// target, one route, all pages of one wallet, or everything if it names none of these.
 //
 // A failure of everything is an outage, which is free. A status of 429 is a limit that no counter
 // shows, and is free too. Other failures are charged by the rules of the plan.
 type Trouble struct {
 	Target, Route string
+	Wallet        string
 	From, To      time.Duration
 	Status        int  // Zero is no failure. In a batch, only the calls that it concerns get an error.
 	Plain         bool // The whole response fails, with text instead of JSON.
@@ -42,19 +43,19 @@ type Trouble struct {
 }
 
 func (t Trouble) String() string {
-	return fmt.Sprintf("{%.60q %v..%v status %d plain %v delay %v}", t.Target+t.Route,
+	return fmt.Sprintf("{%.60q %v..%v status %d plain %v delay %v}", t.Target+t.Route+t.Wallet,
 		t.From.Round(time.Millisecond), t.To.Round(time.Millisecond), t.Status, t.Plain, t.Delay)
 }
 
 // IsOutage reports whether everything fails.
-func (t Trouble) IsOutage() bool { return t.Status >= 500 && t.Target == "" && t.Route == "" }
+func (t Trouble) IsOutage() bool { return t.Status >= 500 && t.Target+t.Route+t.Wallet == "" }
 
 // During reports whether the trouble overlaps a span.
 func (t Trouble) During(from, to time.Duration) bool { return t.From <= to && from < t.To }
 
 // Concerns reports whether the trouble applies to a subject.
 func (t Trouble) Concerns(s Subject) bool {
-	return (t.Target == "" || t.Target == s.Target) && (t.Route == "" || t.Route == s.Route)
+	return (t.Target == "" || t.Target == s.Target) && (t.Route == "" || t.Route == s.Route) && strings.Contains(s.Target, t.Wallet)
 }
 
 // TroubleAt returns the failure and the delay that a subject meets at a moment. An outage wins

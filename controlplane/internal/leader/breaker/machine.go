@@ -89,11 +89,12 @@ type Machine struct {
 
 	gen        wire.Generation
 	state      string
-	since      time.Time // of the state
-	openedAt   time.Time // last opening; zero if closed
-	retryAt    time.Time // when the open state ends; zero = until an operator ends it
-	failures   int       // those that opened it; 0 if closed
-	reopenings int       // since it was closed, under this leader
+	resetIn    wire.Generation // the last one that began with a reset
+	since      time.Time       // of the state
+	openedAt   time.Time       // last opening; zero if closed
+	retryAt    time.Time       // when the open state ends; zero = until an operator ends it
+	failures   int             // those that opened it; 0 if closed
+	reopenings int             // since it was closed, under this leader
 	forced     *wire.Forced
 	inherits   bool // an earlier leader opened it, and its nodes know better when that ends
 
@@ -276,6 +277,9 @@ func (m *Machine) Entry(now time.Time) wire.BreakerEntry {
 		Since:      m.since.UTC(),
 		OpenedAt:   m.openedAt.UTC(),
 		Forced:     m.forced,
+	}
+	if m.gen == m.resetIn && m.gen.Gen > 0 {
+		e.Cause = wire.CauseReset // Nodes then close the breakers of requests and routes too.
 	}
 	if m.state == wire.BreakerOpen && !m.retryAt.IsZero() {
 		e.RetryMS = max(1, (m.retryAt.Sub(now) + time.Millisecond - 1).Milliseconds())

@@ -17,6 +17,7 @@ func (m *Machine) Trip(now time.Time, reason, author string, until time.Time) Ef
 func (m *Machine) Reset(now time.Time, reason, author string) Effect {
 	held := m.forced
 	eff := m.enter(now, wire.BreakerClosed, wire.CauseReset)
+	m.resetIn = m.gen
 	eff.DropHold = held
 	eff.Event.Author, eff.Event.Reason = author, reason
 	return m.withPermits(now, eff)

@@ -37,6 +37,7 @@ spec:
         - alert: CircuitBreakerOpen
           expr: |
             max by (provider) (api_proxy_circuit_breaker_state{state="open"}) == 1
+            or min by (provider) (api_proxy_provider_health) == 0
             or max by (provider) (max_over_time(api_proxy_circuit_breaker_state{state="open"}[10m])) == 1
               and max by (provider) (max_over_time(api_proxy_circuit_breaker_state{state="closed"}[10m])) == 0
           for: 1m

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -52,10 +53,15 @@ func (b *bench) wallet(node, n int, route string) int {
 	return b.Get(fmt.Sprintf("%s/api/v1/wallets/0x%x/%s/", b.URL(node%len(b.Nodes)), n, route)).Status
 }
 
-// failRoutes gives each of three nodes a route of its own, so that only their sum shows an outage.
+// newRoute has not failed before, so its failure counts against the upstream.
+func newRoute() string { return fmt.Sprint("route", routeCount.Add(1)) }
+
+var routeCount atomic.Int64
+
+// failRoutes gives each of three nodes two new routes, so that only their sum shows an outage.
 func (b *bench) failRoutes() {
 	for n := range 6 {
-		b.wallet(n, n, []string{"positions", "portfolio", "transactions"}[n%3])
+		b.wallet(n, 900+n, newRoute())
 	}
 }
 
@@ -65,7 +71,7 @@ func TestBrokenRouteIsNoOutageOfTheCluster(t *testing.T) {
 			b, z := startZerion(t, nodes, "zerion")
 			z.set("positions", 502)
 			for n := range 30 {
-				if got := b.wallet(n, n, "positions"); got != 502 {
+				if got := b.wallet(n, n, "positions"); got != 502 && (n < 5 || got != 503) {
 					t.Fatalf("request %d: status %d", n, got)
 				}
 				time.Sleep(300 * time.Millisecond) // virtual
@@ -89,7 +95,7 @@ func TestClusterProbesSoonAndThenLessOften(t *testing.T) {
 			b.Everywhere("api", "open")
 			before := z.set("", 502)
 			for n := range 650 {
-				b.wallet(0, n, "positions")
+				b.wallet(0, n, newRoute())
 				time.Sleep(100 * time.Millisecond) // virtual
 			}
 			last := before[len(before)-1]

@@ -1,0 +1,138 @@
+package proxy
+
+import (
+	"bytes"
+	"hash/crc32"
+	"hash/maphash"
+	"net/url"
+	"regexp"
+	"slices"
+	"strings"
+
+	"apiproxy.internal/dataplane/internal/breaker"
+	"apiproxy.internal/dataplane/internal/protocol/jsonpath"
+	"apiproxy.internal/dataplane/internal/protocol/jsonrpc"
+	"apiproxy.internal/dataplane/internal/snapshot"
+)
+
+const (
+	// maxMethods is how many different JSON-RPC methods of one batch are told apart.
+	maxMethods = 16
+	// maxRouteName bounds the name of a route, in bytes.
+	maxRouteName = 128
+)
+
+var (
+	requestSeed = maphash.MakeSeed()
+
+	// plainWord matches the path segments that are shown. Any other may be an id that no pattern names.
+	plainWord = regexp.MustCompile(`^(v\d[a-z\d.]{0,7}|[a-z]+([A-Z_:-][a-z]+)*)$`)
+	// plainName matches the methods and models that are shown. It admits no markup or control character.
+	plainName = regexp.MustCompile(`^[A-Za-z][\w.:/-]{0,63}$`)
+
+	modelPath = func() *jsonpath.Paths {
+		paths := new(jsonpath.Paths)
+		paths.Add("model")
+		return paths
+	}()
+)
+
+// describeRequest returns the things that a failure of the request can be blamed on.
+func (x *exchange) describeRequest() *breaker.Request {
+	if x.blame.request != nil {
+		return x.blame.request
+	}
+	var hash maphash.Hash
+	hash.SetSeed(requestSeed)
+	_, _ = hash.Write(x.plan.AppendTarget(nil, x.path, x.request.Path, x.request.Query))
+	var r breaker.Request
+	var batch jsonrpc.Batch
+	if x.request.Calls && batch.Parse(x.request.Body) == nil && len(batch.Calls) > 0 {
+		r = x.describeCalls(&batch, &hash)
+	} else {
+		r = x.describePath(&hash)
+	}
+	if r.Subject == 0 { // Requests without parameters have no subject in common.
+		r.Subject = crc32.ChecksumIEEE([]byte(strings.Join(r.Routes, "+")))
+	}
+	r.Name = strings.Clone(r.Name[:min(len(r.Name), maxRouteName)])
+	r.Hash = hash.Sum64()
+	x.blame.request = &r
+	return &r
+}
+
+// describeCalls leaves the ids of the calls out, because clients change them with each request.
+func (x *exchange) describeCalls(batch *jsonrpc.Batch, hash *maphash.Hash) breaker.Request {
+	var r breaker.Request
+	for i := range batch.Calls {
+		call := &batch.Calls[i]
+		if len(r.Routes) < maxMethods && !slices.Contains(r.Routes, string(call.Method)) {
+			r.Routes = append(r.Routes, string(call.Method))
+		}
+		_, _ = hash.Write(call.Method)
+		_, _ = hash.Write(call.Params)
+		r.Subject = crc32.Update(r.Subject, crc32.IEEETable, bytes.Trim(call.Params, "[]"))
+	}
+	slices.Sort(r.Routes)
+	var names []string
+	for _, method := range r.Routes {
+		names = append(names, x.showIfPlain(method, plainName))
+	}
+	r.Name = strings.Join(names, "+")
+	return r
+}
+
+func (x *exchange) describePath(hash *maphash.Hash) breaker.Request {
+	_, _ = hash.Write(x.request.Method)
+	_, _ = hash.Write(x.request.Body)
+	route, id := x.plan.Isolation.Route(string(x.request.Path))
+	r := breaker.Request{Routes: []string{route}, Name: x.nameRoute(route)}
+	if operation := x.operation(); operation != "" {
+		r.Routes[0] += " " + operation
+		r.Name += " " + x.showIfPlain(operation, plainName)
+	}
+	if id != "" {
+		r.Subject = crc32.ChecksumIEEE([]byte(strings.ToLower(id)))
+	} else {
+		r.Subject = crc32.Update(crc32.ChecksumIEEE(x.request.Query), crc32.IEEETable, x.request.Body)
+	}
+	return r
+}
+
+// operation is the model that the body names, or else the action in the query, as Etherscan has it.
+// Such APIs have one path for operations that fail independently.
+func (x *exchange) operation() string {
+	var scanner jsonpath.Scanner
+	if model, _, found := scanner.Next(modelPath, x.request.Body); found {
+		return string(model.Text)
+	}
+	query, _ := url.ParseQuery(string(x.request.Query)) // The valid parameters are enough.
+	return query.Get("action")
+}
+
+// nameRoute masks the segments of a route that may be ids, because the status and chats show the name.
+func (x *exchange) nameRoute(route string) string {
+	var name strings.Builder
+	plain := plainWord
+	for segment := range strings.SplitSeq(route, "/") {
+		if name.Len() >= maxRouteName {
+			break
+		}
+		name.WriteByte('/')
+		if segment != "" {
+			name.WriteString(x.showIfPlain(segment, plain))
+		}
+		plain = plainWord
+		if segment == snapshot.ModelsSegment {
+			plain = plainName
+		}
+	}
+	return name.String()
+}
+
+func (x *exchange) showIfPlain(text string, plain *regexp.Regexp) string {
+	if !plain.MatchString(text) || string(x.hide([]byte(text))) != text {
+		return "*"
+	}
+	return text
+}
