@@ -29,5 +29,11 @@ func (c *Chain) words() string {
 	if len(c.WrongChain) > 0 {
 		parts = append(parts, "on another chain and not used: "+strings.Join(c.WrongChain, ", "))
 	}
+	if len(c.Stalled) > 0 {
+		parts = append(parts, "the head has stalled at "+strings.Join(c.Stalled, ", "))
+	}
+	if len(c.Ahead) > 0 {
+		parts = append(parts, "reads go to "+strings.Join(c.Ahead, ", "))
+	}
 	return strings.Join(parts, "; ")
 }

@@ -84,6 +84,8 @@ type Try struct {
 	Outcome string  `json:"outcome" doc:"The attempt's outcome, as in the metric api_proxy_upstream_attempts_total." example:"timeout"`
 	Latency float64 `json:"latency_ms"`
 	Hedge   bool    `json:"hedge,omitempty" doc:"The attempt ran concurrently with the previous one."`
+
+	NotInPlan bool `json:"not_in_plan,omitempty" doc:"The account's plan could not serve the request, or calls of its batch."`
 }
 
 // Said is what one part of the proxy has to say of a request.
@@ -130,6 +132,8 @@ type Chain struct {
 	PollUnits    float64  `json:"poll_units" doc:"Quota units used by those requests."`
 	OwnFields    bool     `json:"own_fields,omitempty" doc:"True if the request has headers that could select a different network, so chain: evm does not apply."`
 	WrongChain   []string `json:"wrong_chain,omitempty" doc:"Upstreams that are not used because they serve another chain."`
+	Stalled      []string `json:"stalled,omitempty" doc:"Upstreams whose head has stopped under traffic, and has not caught up."`
+	Ahead        []string `json:"ahead,omitempty" doc:"Upstreams that serve reads in place of a stalled one."`
 }
 
 // Account is an account of the provider when the request ended.

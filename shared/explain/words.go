@@ -154,6 +154,9 @@ func (t *Try) words() string {
 	if t.Status != 0 {
 		end = fmt.Sprint("status ", t.Status)
 	}
+	if t.NotInPlan {
+		end += " (not in the plan of " + t.Account + ")"
+	}
 	if t.Hedge {
 		end = "as a hedge " + end
 	}

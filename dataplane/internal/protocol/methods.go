@@ -75,6 +75,9 @@ func (m *Meter) Methods(charged config.Units, each func(name []byte, rule int, p
 	}
 }
 
+// PathShape is the beginning of the request's path, without identifiers.
+func (q *Request) PathShape() []byte { return appendPathShape(nil, q.Path) }
+
 // appendPathShape appends the beginning of a path with "*" in place of identifiers, such as
 // /v1/wallets/*/portfolio. Only a few plain words remain, so it has nobody's data in it.
 func appendPathShape(dst, path []byte) []byte {

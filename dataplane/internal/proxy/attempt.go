@@ -24,6 +24,9 @@ type attempt struct {
 	measured  bool // its cost is settled by close, when the response body has ended
 	exhausted bool // the node could not open a connection, for want of its own
 	unpaid    bool // It was not sent, because its period had ended and the next one refused it.
+
+	// planError is the earlier attempt whose response the caller gets unless this one serves the read.
+	planError *attempt
 }
 
 // upcoming is the attempt to reserve. The last one keeps its response meanwhile, in case no
@@ -65,6 +68,7 @@ func (a *attempt) reset() {
 	a.stream.Open(nil)
 	a.number, a.result, a.answered, a.exhausted = 0, retry.Result{}, false, false
 	a.unpaid = false
+	a.planError = nil
 }
 
 // try makes the upcoming attempt and leaves the result in x: the head of the
@@ -73,6 +77,9 @@ func (p *Proxy) try(x *exchange) {
 	if x.attempts > 0 {
 		x.noteEnlargedFailure()
 		p.close(x, x.attempt)
+		if x.next.planError == x.attempt {
+			x.attempt = new(attempt)
+		}
 		x.reset()
 		x.attempt, x.next = x.next, x.attempt
 		x.plan.Metrics.Retry()
@@ -85,7 +92,9 @@ func (p *Proxy) try(x *exchange) {
 	}
 	x.setBody(x.turn.Send(p.Clock()))
 	if x.mayHedge() {
+		planError := x.planError
 		p.race(x)
+		x.planError = planError // The hedge may have won.
 		return
 	}
 	x.result, x.answered = p.once(x, false)

@@ -29,6 +29,7 @@ func (p *Proxy) askCache(x *exchange) bool {
 	t := &x.turn
 	p.noteLookup(x)
 	step, takesPart := p.lookUp(x)
+	p.checkHeads(x, t.Followed(), true)
 	if step == decision.Paced {
 		step = p.takeNewer(x)
 	}

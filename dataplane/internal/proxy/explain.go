@@ -32,7 +32,7 @@ func (p *Proxy) explain(x *exchange, e *record.Entry) *explain.Request {
 	r.Cache.Assembled = x.turn.IsAssembled() && x.turn.Status.Step.FromStore()
 	r.Cache.AddedIDs = len(x.turn.AddedIDs())
 	for _, a := range x.tried[max(0, len(x.tried)-maxExplained):] {
-		r.Tries = append(r.Tries, explain.Try{Account: a.Account, Key: a.Key, Status: a.Status, Outcome: a.Outcome.String(), Latency: float64(a.End-a.Begin) / 1e6, Hedge: a.Hedge})
+		r.Tries = append(r.Tries, explain.Try{Account: a.Account, Key: a.Key, Status: a.Status, Outcome: a.Outcome.String(), Latency: float64(a.End-a.Begin) / 1e6, Hedge: a.Hedge, NotInPlan: a.NotInPlan})
 	}
 	if x.plan != nil {
 		p.describeState(x, r, p.Clock())

@@ -31,6 +31,7 @@ func (p *Proxy) tryFairness(x *exchange) bool {
 func (p *Proxy) takeProvider(x *exchange) bool {
 	x.ticket.KeepsPlace = x.maxWait() > 0
 	p.avoidWrongChains(x)
+	p.avoidStalledHeads(x)
 	return p.reserve(x, max(x.now, x.waited), false) || p.queueFirst(x)
 }
 

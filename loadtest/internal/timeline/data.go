@@ -54,7 +54,13 @@ func (t *Timeline) chain(transactions int) evm.Chain {
 
 // Result is the result of a call at a moment. The value of any state is the height of its block.
 func (t *Timeline) Result(call evm.Call, at time.Duration) ([]byte, *evm.Error) {
+	if t.StallFrom <= at && at < t.StallTo {
+		at = t.StallFrom
+	}
 	head := t.Head(at)
+	if t.LimitsLogs && call.Method == "eth_getLogs" {
+		return nil, &evm.Error{Code: -32600, Message: "Under the Free tier plan, you can make eth_getLogs requests with up to a 1 block range."}
+	}
 	switch call.Method {
 	case "eth_call", "eth_getBalance":
 		return t.height(call.Params[min(1, len(call.Params)):], head)

@@ -27,6 +27,10 @@ type Timeline struct {
 	Latency   time.Duration // Data is read on arrival, and the response follows after this time.
 	BlockTime time.Duration // Only Alchemy needs it.
 	Troubles  []Trouble
+	// The head stands still in [StallFrom, StallTo), and then jumps to the chain's.
+	StallFrom, StallTo time.Duration
+	// LimitsLogs makes every eth_getLogs exceed the range that the plan allows.
+	LimitsLogs bool
 	// AtEdge reports whether other customers keep a target in the provider's edge cache. It may be nil.
 	AtEdge func(target string) bool
 

@@ -1,6 +1,9 @@
 package chain
 
-import "apiproxy.internal/dataplane/internal/protocol/jsonrpc"
+import (
+	"apiproxy.internal/dataplane/internal/protocol/jsonrpc"
+	"apiproxy.internal/dataplane/internal/protocol/stall"
+)
 
 // upstreams is what is known of the servers of a provider.
 type upstreams struct {
@@ -10,6 +13,7 @@ type upstreams struct {
 	// checking is closed when the running check of chain ids ends. It is nil if none runs.
 	checking   chan struct{}
 	checkBegan int64
+	stalls     stall.Detector
 }
 
 type upstream struct {

@@ -24,7 +24,7 @@ const (
 	SlowDown          // too many requests for a short window
 	Spent             // a window is used up until its boundary
 	BadKey            // the key is not accepted
-	NotInPlan         // the account does not have this; nothing follows
+	NotInPlan         // the account does not have this; a read goes to the next one
 	Pending           // still being put together: ask again
 	Failure           // the provider failed, whatever the status says
 	Busy              // what was asked for, such as one model, is limited or overloaded; the rest is not

@@ -12,4 +12,5 @@ type Attempt struct {
 	Status     int    // of the answer; 0 = none came
 	Outcome    outcome.AttemptOutcome
 	Hedge      bool // it ran beside the attempt before it
+	NotInPlan  bool // The account's plan could not serve it.
 }

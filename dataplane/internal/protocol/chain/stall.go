@@ -1,0 +1,104 @@
+package chain
+
+import (
+	"slices"
+	"sync"
+
+	"apiproxy.internal/dataplane/internal/protocol/jsonrpc"
+	"apiproxy.internal/shared/wire"
+)
+
+// HeadsDue counts a request, and reports whether CheckHeads has to be called. One that the cache may
+// serve counts only during a stall, so that hits alone cause no polls.
+func (c *Chain) HeadsDue(now int64, mayHit bool) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if !c.settings.EVM || len(c.settings.Upstreams) == 0 || (mayHit && !c.stalls.HasStall()) {
+		return false
+	}
+	return c.stalls.BeginCheck(now, c.settings.Upstreams[0])
+}
+
+// CheckHeads requests the head of the first upstream, and those of the others only while one is
+// stalled. These heights do not move the chain's head, because they may be false.
+func (c *Chain) CheckHeads(clock func() int64, source Source) {
+	c.mu.Lock()
+	names := c.settings.Upstreams
+	c.mu.Unlock()
+	first := min(1, len(names)) // A new configuration may have removed the spares.
+	c.requestHeads(clock, source, names[:first])
+
+	c.mu.Lock()
+	var spares []string
+	if c.stalls.HasStall() {
+		spares = slices.DeleteFunc(slices.Clone(names[first:]), func(name string) bool { return !c.hasSameChain(name) })
+	}
+	c.mu.Unlock()
+	c.requestHeads(clock, source, spares)
+
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.stalls.EndCheck(slices.Concat(names[:first], spares))
+}
+
+func (c *Chain) hasSameChain(name string) bool {
+	return c.primaryID() != 0 && c.upstream(name).chainID == c.primaryID()
+}
+
+func (c *Chain) requestHeads(clock func() int64, source Source, names []string) {
+	var requests sync.WaitGroup
+	for _, name := range names {
+		requests.Go(func() {
+			c.mu.Lock()
+			request := c.request("eth_blockNumber", "[]")
+			c.mu.Unlock()
+			request.Upstream = name
+			height := jsonrpc.Quantity(c.set.send(source, request).Result)
+			c.mu.Lock()
+			defer c.mu.Unlock()
+			c.stalls.Observe(clock(), name, height, c.head.Number)
+			news := wire.ChainNews{Chain: c.id}
+			c.addHeight(&news, name, height)
+			c.set.tell(news)
+		})
+	}
+	requests.Wait()
+}
+
+// addHeight lets the other nodes watch an upstream too. They need that only to choose a spare.
+func (c *Chain) addHeight(news *wire.ChainNews, name string, height uint64) {
+	if len(c.settings.Upstreams) > 0 {
+		news.Upstream, news.Height = name, height
+	}
+}
+
+func (c *Chain) hearHeight(now int64, news wire.ChainNews) {
+	if slices.Contains(c.settings.Upstreams, news.Upstream) {
+		c.stalls.Observe(now, news.Upstream, news.Height, c.head.Number)
+	}
+}
+
+// Ahead names the upstreams that serve reads in place of a stalled one. It is nil if there are none.
+func (c *Chain) Ahead() []string {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.stalls.Ahead()
+}
+
+// Stalled names the upstreams whose head has stopped under traffic.
+func (c *Chain) Stalled(now int64) []string {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.stalls.Stalled(now)
+}
+
+// Stalled names the stalled upstreams of all chains of a provider.
+func (s *Set) Stalled(now int64, provider string) (names []string) {
+	s.each(func(c *Chain) {
+		if c.settings.Provider == provider {
+			names = append(names, c.stalls.Stalled(now)...)
+		}
+	})
+	slices.Sort(names)
+	return slices.Compact(names)
+}

@@ -1,0 +1,158 @@
+package twin
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"sync"
+	"testing"
+	"time"
+
+	"apiproxy.internal/loadtest/e2e"
+	"apiproxy.internal/loadtest/e2e/internal/seeded"
+	"apiproxy.internal/loadtest/fakeprovider"
+	"apiproxy.internal/loadtest/internal/timeline"
+)
+
+// The layout with a spare needs no direct run: one of its two upstreams is always healthy and has
+// quota, so every read must be served.
+
+const (
+	spareStream = 77
+	// rhythmTime lets a node see that blocks come regularly, even if no caller asks for the head.
+	rhythmTime = 3 * time.Minute
+	hang       = time.Hour
+)
+
+const spareAccounts = `    order: [default]
+    accounts:
+      default: {keys: [{value_env: ALCHEMY_API_KEY}]}
+      spare: {plan: alchemy-payg, upstream: %q, keys: [{value_env: ALCHEMY_API_KEY}]}
+`
+
+// spareScenario has troubles at the first upstream only.
+type spareScenario struct {
+	*scenario
+	layout             string
+	stallFrom, stallTo time.Duration
+	limitsLogs         bool
+}
+
+func TestSpareSeeds(t *testing.T) {
+	for seed := 1; seed <= 4; seed++ {
+		t.Run(strconv.Itoa(seed), func(t *testing.T) { judgeSpare(t, seed) })
+	}
+}
+
+// staleBound is the manual's bound on how far a read is behind.
+func (s *spareScenario) staleBound() time.Duration {
+	return max(time.Minute, 10*s.blockTime) + 90*time.Second
+}
+
+func drawSpareScenario(seed int) *spareScenario {
+	r := seeded.NewDice(seed, spareStream)
+	s := &spareScenario{scenario: &scenario{seed: seed, plan: alchemy, tempo: 1, length: 90 * time.Second}}
+	s.layout = seeded.Pick(r, standalone, standalone, standalone, fleet)
+	s.latency = seeded.Pick(r, 40*ms, 150*ms, 400*ms)
+	s.blockTime = seeded.Pick(r, 250*ms, 2*time.Second, 12*time.Second)
+	s.limitsLogs = r.OneIn(2)
+	kind := []string{"outage", "stall", "route", "stall", "hang"}[seed%5]
+	from := 10*time.Second + r.UpTo(20*time.Second)
+	trouble := timeline.Trouble{From: from, To: from + seeded.Pick(r, 2*time.Second, 20*time.Second, 50*time.Second)}
+	if kind == "stall" {
+		s.stallFrom = rhythmTime + from
+		s.stallTo = s.stallFrom + s.staleBound() + 30*time.Second
+		s.begin = s.stallTo - time.Minute // The heavy traffic comes when it matters.
+		s.length += s.begin
+	}
+	for range 1 + r.IntN(2) {
+		s.addClient(r)
+	}
+	s.addSteadyReader(r)
+	switch kind {
+	case "outage":
+		trouble.Status = seeded.Pick(r, 500, 502, 503)
+	case "route":
+		trouble.Route = seeded.Pick(r, s.operations...).parts[0].Route
+		trouble.Status = seeded.Pick(r, 500, 503, 504)
+		trouble.Plain = true
+	case "hang":
+		trouble.Delay = hang
+	}
+	if kind != "stall" {
+		s.troubles = append(s.troubles, trouble)
+	}
+	slices.SortStableFunc(s.operations, func(a, b *operation) int { return cmp.Compare(a.at, b.at) })
+	for i, op := range s.operations {
+		op.id = i
+	}
+	return s
+}
+
+// addSteadyReader keeps the chain under traffic, with calls that may never name a block.
+func (s *spareScenario) addSteadyReader(r seeded.Dice) {
+	namesHead := r.OneIn(2)
+	for at := time.Second; at < s.length; at += time.Second + r.UpTo(time.Second) {
+		p := read("eth_getBalance", len(s.operations), 0)
+		if namesHead && r.OneIn(2) {
+			p = call("eth_blockNumber", "")
+		}
+		s.operations = append(s.operations, &operation{at: at, parts: []part{p}, sdk: sdks[0]})
+	}
+}
+
+func judgeSpare(t *testing.T, seed int) {
+	s := drawSpareScenario(seed)
+	e2e.VirtualAt(t, time.Date(2026, time.December, 1, 0, 10, seed%60, 0, time.UTC), func(t *testing.T) {
+		r := newRun(t, s.scenario, time.Now().Add(20*time.Second))
+		r.line.StallFrom, r.line.StallTo = s.stallFrom, s.stallTo
+		r.line.LimitsLogs = s.limitsLogs
+		spare := fakeprovider.New(fakeprovider.Options{})
+		line := &timeline.Timeline{Start: r.line.Start, Latency: s.latency, BlockTime: s.blockTime}
+		// The spare refuses nothing, like a plan that is far larger than the traffic.
+		if err := errors.Join(spare.Subscribe(false, s.preset), spare.Follow(s.provider, line)); err != nil {
+			t.Fatal(err)
+		}
+		s.setting = fmt.Sprintf(spareAccounts, e2e.NewServer(t, spare.Handler()).URL)
+		r.startProxy(t, s.layout)
+		var traffic sync.WaitGroup
+		r.start(&traffic, 0)
+		traffic.Wait()
+		r.collectCharges()
+		if problems := s.check(r); problems != nil {
+			t.Errorf("%d findings, first %s\nseed %d is %s, stall %v..%v, limits logs %v, %v",
+				len(problems), problems[0], seed, s.layout, s.stallFrom, s.stallTo, s.limitsLogs, s.scenario)
+		}
+	})
+}
+
+// check demands that no read is further behind than the bound, and that none fails. It judges every
+// attempt, so a client's retries hide nothing. A missing block counts as being behind.
+func (s *spareScenario) check(r *run) (problems []string) {
+	for _, a := range slices.Concat(r.attempts...) {
+		mayBeBehind := a.end >= s.stallFrom && a.sent < min(s.stallFrom+s.staleBound(), s.stallTo)
+		for k, o := range a.parts {
+			lacksBlock := a.status == 200 && mayBeBehind && a.op.parts[k].resource == "" && o.code != -32600
+			switch {
+			case a.op.isWrite():
+			case !o.served && !lacksBlock && !s.metHang(r, a):
+				problems = append(problems, fmt.Sprintf("spare/failed: %v at %v..%v got %s %s", a.op, a.sent, a.end, a.result(k), a.detail))
+			case o.served && a.op.parts[k].resource != "" && a.sent-o.stamp > s.staleBound():
+				problems = append(problems, fmt.Sprintf("spare/behind: %v at %v by %v", a.op, a.sent, a.sent-o.stamp))
+			}
+		}
+	}
+	return problems
+}
+
+// metHang reports whether the hung upstream got the attempt, or a simultaneous one with an equal call.
+func (s *spareScenario) metHang(r *run, a *attempt) bool {
+	return slices.ContainsFunc(slices.Concat(r.attempts...), func(sent *attempt) bool {
+		hung := slices.ContainsFunc(r.chargesByID[sent.id], func(c timeline.Charge) bool { return c.End-c.At >= hang })
+		return hung && sent.sent <= a.end && a.sent <= sent.end && slices.ContainsFunc(sent.op.parts, func(p part) bool {
+			return slices.Contains(a.op.parts, p)
+		})
+	})
+}
