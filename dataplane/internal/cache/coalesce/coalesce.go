@@ -28,6 +28,8 @@ const (
 	GaveUp
 	// Vacant: the flight has no result to wait for. Only a Watch has this outcome.
 	Vacant
+	// Woken: see Group.Wake. The request has left the flight, which goes on.
+	Woken
 )
 
 // maxFailures is how many leaders may fail before all who wait hear of it: the
@@ -71,6 +73,7 @@ type flight[T any] struct {
 	delay    Delay
 	until    int64         // see Ticket.JoinableUntil; 0 = no limit
 	changed  chan struct{} // closed when delay changes; nil = nobody listens
+	woken    chan struct{} // closed by Group.Wake; nil = nobody listens
 	outcome  Outcome
 	result   *T // allocated with done, because nobody waits for most flights
 }
@@ -121,6 +124,7 @@ func (g *Group[T]) Wait(t *Ticket[T], key []byte, gone <-chan struct{}, deadline
 	if f == nil {
 		return Lead, result
 	}
+	woken := f.awaitWake()
 	for heard := (Delay{}); ; {
 		d, changed := f.watch()
 		if d != heard && delayed != nil && !delayed(d) {
@@ -133,6 +137,9 @@ func (g *Group[T]) Wait(t *Ticket[T], key []byte, gone <-chan struct{}, deadline
 			return f.outcome, *f.result
 		case <-f.lead:
 			return f.takeOver(t, gone, deadline), result
+		case <-woken:
+			f.leave(false)
+			return Woken, result
 		case <-gone:
 			return f.leave(false), result
 		case <-g.Stop:
@@ -145,6 +152,25 @@ func (g *Group[T]) Wait(t *Ticket[T], key []byte, gone <-chan struct{}, deadline
 			heard = d
 		}
 	}
+}
+
+// Wake ends the present waits for the flight of a key, because another flight may have served them.
+func (g *Group[T]) Wake(key []byte) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if f := g.flights[string(key)]; f != nil && f.woken != nil {
+		close(f.woken)
+		f.woken = nil
+	}
+}
+
+func (f *flight[T]) awaitWake() <-chan struct{} {
+	f.group.mu.Lock()
+	defer f.group.mu.Unlock()
+	if f.woken == nil {
+		f.woken = make(chan struct{})
+	}
+	return f.woken
 }
 
 func (f *flight[T]) watch() (d Delay, changed <-chan struct{}) {

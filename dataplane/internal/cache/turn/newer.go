@@ -33,9 +33,15 @@ func (f *newerFinder) Choose(entry, head []byte) (rank int64, ok bool) {
 	t := (*Turn)(f)
 	held, _, valid := cache.ParseHead(head)
 	if valid && string(entry) == string(t.entry.key) && !t.isRefreshed(head) {
-		t.hasNewer = t.keeps(&held, &t.entry.meta, t.entry.meta.Stored)
+		t.hasNewer = !t.wasRequestedAfter(&held) && t.keeps(&held, &t.entry.meta, t.entry.meta.Stored)
 	}
 	return 0, false
+}
+
+// wasRequestedAfter reports whether the response has newer data than a stored copy whatever its Date:
+// the request was sent after the copy had arrived, and no cache on the way has served it.
+func (t *Turn) wasRequestedAfter(held *cache.Meta) bool {
+	return t.answer.Head != nil && t.answer.Asked >= held.Stored && cache.StatedAge(t.answer.Head.Fields) == 0
 }
 
 // prefersOwn reports whether this node's copy stays in place of another node's.
