@@ -13,6 +13,8 @@ import (
 // only the variables that are listed for it. Kubernetes and systemd pass any variable to both.
 func TestControllersGetTheirVariables(t *testing.T) {
 	notFromEnv := []string{"ZERION_API_KEY", "COINGECKO_API_KEY", "ALCHEMY_API_KEY", "NOTIFY_SOCKET", "RUNTIME_DIRECTORY", "WATCHDOG_USEC", "GOGC"}
+	// Package keybinding names these secrets of the nodes, but reads none of them.
+	notFromEnv = append(notFromEnv, "HELIUS_API_KEY", "INFURA_API_KEY", "REDIS_PASSWORD", "OTEL_EXPORTER_OTLP_HEADERS", "OTEL_EXPORTER_OTLP_TRACES_HEADERS")
 	needed := []string{"SSL_CERT_FILE"} // Go itself reads it.
 	for _, module := range []string{"../controlplane", "../shared"} {
 		needed = append(needed, namesIn(t, module, ".go", `(?:"|\$\{)([A-Z]+(?:_[A-Z]+)+|GOGC)(?:"|:-)`)...)
