@@ -152,7 +152,6 @@ var areas = []area{
 			only("loadtest/e2e/manual", "TestBlocks"),
 			only("loadtest/e2e/trust", "TestSecurityPage", "TestEverythingHasARow"),
 			only("loadtest/monitoring", "TestRunbooks"),
-			only("loadtest/mutation", "TestDocument"),
 		},
 	},
 }
