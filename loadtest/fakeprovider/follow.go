@@ -109,7 +109,11 @@ func (t *timedRequest) serve(a *answer, r *http.Request, where target) {
 		a.Header().Set("Vary", "Accept-Encoding, Origin")
 		a.Header().Set("Age", strconv.Itoa(int((t.charge.At-readAt)/time.Second)))
 	}
-	writeJSON(a, http.StatusOK, t.line.Items(t.charge.Target, readAt))
+	items := t.line.Items(t.charge.Target, readAt)
+	for member, item := range items {
+		t.charge.Contents = append(t.charge.Contents, timeline.NewContent(timeline.Member(t.charge.Target, member), item))
+	}
+	writeJSON(a, http.StatusOK, items)
 }
 
 func failPage(a *answer, p Provider, failure timeline.Trouble) {
@@ -160,7 +164,8 @@ func (t *timedRequest) respondTo(call evm.Call, full *spent) (*rpcResponse, time
 		return &rpcResponse{ID: call.ID, Error: rpcTooMany(*full)}, timeline.Trouble{}
 	}
 	params, _ := json.Marshal(call.Params) // They have just been parsed.
-	failure := t.meet(timeline.Call(call.Method, params))
+	subject := timeline.Call(call.Method, params)
+	failure := t.meet(subject)
 	if failure.Status != 0 {
 		return rpcFailure(call.ID, -32001, "Unable to complete request at this time."), failure
 	}
@@ -168,5 +173,6 @@ func (t *timedRequest) respondTo(call evm.Call, full *spent) (*rpcResponse, time
 	if err != nil {
 		return rpcFailure(call.ID, err.Code, err.Message), failure
 	}
+	t.charge.Contents = append(t.charge.Contents, timeline.NewContent(subject.Target, result))
 	return &rpcResponse{ID: call.ID, Result: json.RawMessage(result)}, failure
 }

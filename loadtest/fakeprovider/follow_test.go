@@ -25,7 +25,7 @@ func TestFollow(t *testing.T) {
 		batch   = "[" + balance + "," + logs + "]"
 		stamp   = `"last_updated_at":946684805000`
 	)
-	height := fmt.Sprintf(`"result":"%#x"`, evm.FirstHead+2)
+	height := fmt.Sprintf(`%08x"`, evm.FirstHead+2)
 	type trouble = timeline.Trouble
 	for _, c := range []struct {
 		name, tier, target, body string

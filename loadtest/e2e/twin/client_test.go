@@ -28,6 +28,7 @@ type attempt struct {
 	cause     string // It is the proxy's code for a refusal, or "provider".
 	detail    string
 	parts     []outcome
+	surplus   []string // The response has these members or ids, although they were not requested, or has them twice.
 }
 
 // outcome is what became of a part.
@@ -35,6 +36,8 @@ type outcome struct {
 	served bool
 	code   int           // Only a call's error has one.
 	stamp  time.Duration // The data was the provider's newest until then.
+	// content is set for every result or member, also for null.
+	content timeline.Content
 }
 
 func (a *attempt) isDegraded() bool { return a.header.Get("X-Degraded") != "" }
@@ -167,11 +170,19 @@ func (a *attempt) readError(body []byte) {
 
 // readPage leaves all parts unserved if the body does not parse.
 func (a *attempt) readPage(body []byte, line *timeline.Timeline) {
-	var items map[string]timeline.Item
-	json.Unmarshal(body, &items)
-	for i, p := range a.op.parts {
-		if item, found := items[p.member]; found {
-			a.parts[i] = outcome{served: true, stamp: time.UnixMilli(item.ReadAt).Sub(line.Start)}
+	var members map[string]json.RawMessage
+	json.Unmarshal(body, &members)
+	for member, value := range members {
+		k := slices.IndexFunc(a.op.parts, func(p part) bool { return p.member == member })
+		if k < 0 {
+			a.surplus = append(a.surplus, member)
+			continue
+		}
+		var item timeline.Item
+		json.Unmarshal(value, &item) // checkContent finds a member of another shape.
+		a.parts[k] = outcome{
+			served: true, stamp: time.UnixMilli(item.ReadAt).Sub(line.Start),
+			content: timeline.NewContent(timeline.Member(a.op.target, member), value),
 		}
 	}
 }
@@ -187,12 +198,22 @@ func (a *attempt) readCalls(body []byte, line *timeline.Timeline) {
 		Error  struct{ Code int }
 	}
 	json.Unmarshal(body, &responses)
+	seen := make([]bool, len(a.parts))
 	for _, response := range responses {
+		k := response.ID
+		if k < 0 || k >= len(seen) || seen[k] {
+			a.surplus = append(a.surplus, strconv.Itoa(k))
+			continue
+		}
+		seen[k] = true
 		result := string(response.Result)
 		o := outcome{served: result != "" && result != "null", code: response.Error.Code}
-		if height, err := strconv.ParseInt(strings.Trim(result, `"`), 0, 64); err == nil {
+		if result != "" {
+			o.content = timeline.NewContent(a.op.parts[k].Target, response.Result)
+		}
+		if height, ok := timeline.Height(response.Result); ok {
 			o.stamp = line.ReplacedAt(height)
 		}
-		a.parts[response.ID] = o
+		a.parts[k] = o
 	}
 }

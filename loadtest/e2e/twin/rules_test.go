@@ -33,11 +33,7 @@ func TestJudgeFindsBadSettings(t *testing.T) {
 	} {
 		t.Run(c.finding, func(t *testing.T) {
 			s := &scenario{plan: zerion, latency: 100 * ms, length: 2 * time.Minute, troubles: c.troubles}
-			for n := range int(s.length / c.every) {
-				op := c.request(n)
-				op.id, op.at, op.sdk = n, time.Duration(n)*c.every, sdks[0]
-				s.operations = append(s.operations, &op)
-			}
+			s.addEvery(c.every, c.request)
 			found := func() bool {
 				return slices.ContainsFunc(play(t, s, standalone, false), func(f finding) bool { return f.name == c.finding })
 			}
@@ -49,5 +45,14 @@ func TestJudgeFindsBadSettings(t *testing.T) {
 				t.Errorf("it is not found with %s", c.setting)
 			}
 		})
+	}
+}
+
+// addEvery fills an empty scenario with requests at a fixed interval.
+func (s *scenario) addEvery(interval time.Duration, request func(n int) operation) {
+	for n := range int(s.length / interval) {
+		op := request(n)
+		op.id, op.at, op.sdk = n, time.Duration(n)*interval, sdks[0]
+		s.operations = append(s.operations, &op)
 	}
 }

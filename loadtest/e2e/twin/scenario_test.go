@@ -48,7 +48,11 @@ type scenario struct {
 	troubles   []timeline.Trouble
 	neighbours []neighbour
 	setting    string // It is appended to the configuration, which ends with the provider.
+	// sabotage stands before the provider of the second run, in tests of the judge. It may be nil.
+	sabotage middleware
 }
+
+type middleware func(provider http.Handler) http.Handler
 
 // neighbour is another program that takes a share of the short window once in each of its lengths.
 type neighbour struct {

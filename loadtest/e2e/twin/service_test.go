@@ -181,7 +181,7 @@ func (j *judge) checkRepeats() {
 		a := j.last(i)
 		charges := j.chargesOf(a)
 		firstThrottled := slices.IndexFunc(charges, func(c timeline.Charge) bool { return c.Throttled > 0 })
-		if op.isWrite() || firstThrottled < 0 || firstThrottled < len(charges)-1 || j.wasFailing(op, a.sent, a.end) {
+		if op.hasWrite() || firstThrottled < 0 || firstThrottled < len(charges)-1 || j.wasFailing(op, a.sent, a.end) {
 			continue
 		}
 		refused := j.price(op, func(k int) bool {

@@ -106,7 +106,7 @@ func (s *spareScenario) addSteadyReader(r seeded.Dice) {
 func judgeSpare(t *testing.T, seed int) {
 	s := drawSpareScenario(seed)
 	e2e.VirtualAt(t, time.Date(2026, time.December, 1, 0, 10, seed%60, 0, time.UTC), func(t *testing.T) {
-		r := newRun(t, s.scenario, time.Now().Add(20*time.Second))
+		r := newRun(t, s.scenario, time.Now().Add(20*time.Second), nil)
 		r.line.StallFrom, r.line.StallTo = s.stallFrom, s.stallTo
 		r.line.LimitsLogs = s.limitsLogs
 		spare := fakeprovider.New(fakeprovider.Options{})
@@ -121,6 +121,11 @@ func judgeSpare(t *testing.T, seed int) {
 		r.start(&traffic, 0)
 		traffic.Wait()
 		r.collectCharges()
+		j := &judge{run: r}
+		j.charges = append(j.charges, line.Charges()...)
+		j.checkContent()
+		j.checkWrites()
+		report(t, s.scenario, j.findings)
 		if problems := s.check(r); problems != nil {
 			t.Errorf("%d findings, first %s\nseed %d is %s, stall %v..%v, limits logs %v, %v",
 				len(problems), problems[0], seed, s.layout, s.stallFrom, s.stallTo, s.limitsLogs, s.scenario)
@@ -136,7 +141,7 @@ func (s *spareScenario) check(r *run) (problems []string) {
 		for k, o := range a.parts {
 			lacksBlock := a.status == 200 && mayBeBehind && a.op.parts[k].resource == "" && o.code != -32600
 			switch {
-			case a.op.isWrite():
+			case a.op.hasWrite():
 			case !o.served && !lacksBlock && !s.metHang(r, a):
 				problems = append(problems, fmt.Sprintf("spare/failed: %v at %v..%v got %s %s", a.op, a.sent, a.end, a.result(k), a.detail))
 			case o.served && a.op.parts[k].resource != "" && a.sent-o.stamp > s.staleBound():

@@ -4,6 +4,8 @@ import (
 	"encoding/json"
 	"fmt"
 	"hash/crc32"
+	"math"
+	"strconv"
 	"strings"
 	"time"
 
@@ -18,6 +20,8 @@ const transactionsPerBlock = 200
 type Item struct {
 	// ReadAt is in Unix milliseconds, because seconds are too coarse to order responses.
 	ReadAt int64 `json:"last_updated_at"`
+	// Page makes the data of two pages differ. The items of package market differ by their figures.
+	Page string `json:"page"`
 }
 
 // ReadAt is when the provider has read the data that it serves for a target at a moment.
@@ -32,12 +36,27 @@ func (t *Timeline) ReadAt(target string, at time.Duration) time.Duration {
 
 // Items returns the body of a page. The routes of package market are served by it, so a price
 // needs an id of market.Coin, and has its time with include_last_updated_at=true.
-func (t *Timeline) Items(target string, readAt time.Duration) any {
+func (t *Timeline) Items(target string, readAt time.Duration) map[string]json.RawMessage {
 	stamp := t.Start.Add(readAt).UnixMilli()
 	if query, known := market.Parse(target); known {
 		return query.Items(func(string) int64 { return stamp })
 	}
-	return map[string]Item{"data": {ReadAt: stamp}}
+	item, _ := json.Marshal(Item{ReadAt: stamp, Page: Page(target).Target}) // Numbers and strings do not fail.
+	return map[string]json.RawMessage{"data": item}
+}
+
+// Member names one member of a page. A price has the same name in every list that contains its id.
+func Member(target, member string) string {
+	if query, known := market.Parse(target); known {
+		return member + " of " + query.Group
+	}
+	return member + " of " + Page(target).Target
+}
+
+// Height returns the block of a result that is a block number or state.
+func Height(result []byte) (height int64, ok bool) {
+	value, err := strconv.ParseUint(strings.Trim(string(result), `"`), 0, 64)
+	return int64(value & math.MaxUint32), err == nil
 }
 
 // Head is the height of the newest block at a moment.
@@ -52,7 +71,7 @@ func (t *Timeline) chain(transactions int) evm.Chain {
 	return evm.Chain{Start: t.Start, BlockTime: t.BlockTime, Finality: 64, Transactions: transactions}
 }
 
-// Result is the result of a call at a moment. The value of any state is the height of its block.
+// Result is the result of a call at a moment. Different calls have different results.
 func (t *Timeline) Result(call evm.Call, at time.Duration) ([]byte, *evm.Error) {
 	if t.StallFrom <= at && at < t.StallTo {
 		at = t.StallFrom
@@ -63,16 +82,31 @@ func (t *Timeline) Result(call evm.Call, at time.Duration) ([]byte, *evm.Error) 
 	}
 	switch call.Method {
 	case "eth_call", "eth_getBalance":
-		return t.height(call.Params[min(1, len(call.Params)):], head)
+		return t.state(call, head)
 	case "alchemy_getAssetTransfers":
-		return []byte(`{"transfers":[]}`), nil
+		return fmt.Appendf(nil, `{"transfers":[{"uniqueId":"%x"}]}`, checksum(call.Method, call.Params)), nil
 	case "eth_sendRawTransaction":
-		return fmt.Appendf(nil, `"0x%064x"`, crc32.ChecksumIEEE(fmt.Appendf(nil, "%s", call.Params))), nil
+		return fmt.Appendf(nil, `"0x%064x"`, checksum(call.Method, call.Params)), nil
 	case "eth_getTransactionReceipt", "eth_getTransactionByHash":
 		return t.chain(transactionsPerBlock).Result(call, head)
 	}
 	// Whole blocks list one transaction, which saves CPU time.
 	return t.chain(1).Result(call, head)
+}
+
+func checksum(method string, params []json.RawMessage) uint32 {
+	return crc32.ChecksumIEEE(fmt.Appendf(nil, "%s%s", method, params))
+}
+
+// state is a value whose upper half depends on the address or call, and whose lower half is the height of its block.
+func (t *Timeline) state(call evm.Call, head int64) ([]byte, *evm.Error) {
+	split := min(1, len(call.Params))
+	number, failure := t.height(call.Params[split:], head)
+	if failure != nil {
+		return nil, failure
+	}
+	height, _ := Height(number) // The chain has just written it.
+	return fmt.Appendf(nil, `"%#x%08x"`, checksum(call.Method, call.Params[:split]), height), nil
 }
 
 // height resolves an optional block parameter.

@@ -1,5 +1,5 @@
 // Package timeline describes what happens at a fake provider over time: its data moves, it has
-// troubles, and other programs use its key. It also logs what each request was charged.
+// troubles, and other programs use its key. It also logs the charge and the content of each response.
 //
 // Nothing in a timeline depends on how many requests have arrived, so two providers with equal
 // timelines can be compared although they get different requests. In a test in virtual time:
@@ -12,6 +12,7 @@
 package timeline
 
 import (
+	"crypto/sha256"
 	"slices"
 	"sync"
 	"time"
@@ -61,7 +62,19 @@ type Charge struct {
 	Throttled int   // So many of its calls exceeded a window. A request without calls counts as one.
 	Outage    bool  // The provider has neither counted it nor stated its counters.
 	Room      Units // This was left afterwards.
+	// Contents are the members of its page, or the results of the calls that were executed. They were
+	// sent only if Status is 200.
+	Contents []Content
 }
+
+// Content identifies a result or a member of a page, byte for byte.
+type Content struct {
+	Of     string // It is the Target of a call, or a name from Member.
+	Digest [sha256.Size]byte
+}
+
+// NewContent identifies the JSON value that a call or a member has.
+func NewContent(of string, value []byte) Content { return Content{of, sha256.Sum256(value)} }
 
 // Failed reports a server error.
 func (c Charge) Failed() bool { return c.Status >= 500 }
