@@ -3,7 +3,6 @@
 package protocol
 
 import (
-	"bytes"
 	"hash/maphash"
 
 	"apiproxy.internal/dataplane/internal/http1"
@@ -210,24 +209,25 @@ func (m *Meter) Due(cut bool) price.Prices {
 	return m.dueByCode(r.Body)
 }
 
-var errorName = []byte(`"error"`)
-
 // dueByCode is what the calls cost whose answers came with status 200: each has a code of
 // its own. A batch that cannot be taken apart costs all of it.
 func (m *Meter) dueByCode(answer []byte) price.Prices {
 	terms := m.tariff.Terms
-	if !bytes.Contains(answer, errorName) {
+	if !jsonrpc.MayHaveError(answer) {
 		return terms.Due(m.Price, 200)
 	}
 	var batch jsonrpc.Batch
 	if !m.calls.IsBatch() || batch.Parse(m.request.Body) != nil {
 		return terms.Due(m.Price, jsonrpc.Code(answer))
 	}
-	for i := range batch.Calls {
-		batch.Calls[i].Asked = true
-	}
+	batch.AskAll()
 	answers := make([]jsonrpc.Answer, len(batch.Calls))
-	if refused, err := batch.ParseAnswer(answer, answers); refused || err != nil {
+	refused, err := batch.ParseAnswer(answer, answers)
+	fits := err == nil && !refused
+	if err != nil || (refused && m.WasThrottled()) {
+		fits, _ = batch.FillGaps(answer, answers)
+	}
+	if !fits {
 		return terms.Due(m.Price, jsonrpc.Code(answer))
 	}
 	due := terms.Due(m.tariff.Prices.BatchExtra(), 200)

@@ -1,7 +1,10 @@
 package proxy
 
 import (
+	"encoding/json"
 	"io"
+	"reflect"
+	"slices"
 	"strconv"
 	"strings"
 	"sync/atomic"
@@ -46,7 +49,7 @@ func TestCachedAnswersAreTheProvidersOwn(t *testing.T) {
 	}
 }
 
-// The provider misbehaves: an answer is complete and right, or it is a failure, or
+// The provider misbehaves: an answer is right but for one call's error, or it is a failure, or
 // it is what the provider said to the caller's own words; what is right under one id
 // is never given under another one.
 func TestCallsOfAProviderThatMisbehaves(t *testing.T) {
@@ -66,12 +69,27 @@ func TestCallsOfAProviderThatMisbehaves(t *testing.T) {
 			case fault == "" && (resp.StatusCode >= 400 || got != want):
 				t.Fatalf("%s, without a fault\n%d %v %s, want\n%s", body, resp.StatusCode, resp.Header, got, want)
 			case resp.StatusCode >= 400, got == want, strings.HasSuffix(got, io.ErrUnexpectedEOF.Error()+"]"):
+			case slices.Contains([]string{"drop", "rename", "hide"}, fault) && lacksOneResponse(got, want):
 			case passedOn && got == misbehaviour(fault, n, want): // the provider's own words
 			default:
 				t.Fatalf("%s, fault %s %d\n%v %s, want\n%s", body, fault, n, resp.Header, got, want)
 			}
 		}
 	})
+}
+
+// lacksOneResponse reports whether two batches are equal, except that one call has the proxy's error.
+func lacksOneResponse(got, want string) bool {
+	var have, all []map[string]json.RawMessage
+	if json.Unmarshal([]byte(got), &have) != nil || json.Unmarshal([]byte(want), &all) != nil || len(have) != len(all) {
+		return false
+	}
+	i := slices.IndexFunc(have, func(r map[string]json.RawMessage) bool { return strings.Contains(string(r["error"]), "-32603") })
+	if i < 0 || string(have[i]["id"]) != string(all[i]["id"]) {
+		return false
+	}
+	have[i] = all[i]
+	return reflect.DeepEqual(have, all)
 }
 
 // drawRequest draws the body of a request.

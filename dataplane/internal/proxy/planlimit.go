@@ -122,7 +122,7 @@ func (p *Proxy) completeBeyondPlan(x *exchange) bool {
 	if body := x.plainBody(maxBuffered); jsonrpc.At(body, idMember) != nil { // One error stands for all calls.
 		answers = slices.Repeat([]jsonrpc.Answer{{Raw: body}}, len(calls.Calls))
 	} else if answers == nil {
-		answers = x.readAnswers(calls)
+		answers, _ = x.readAnswers(calls)
 	}
 	if answers == nil {
 		return false
@@ -139,7 +139,7 @@ func (p *Proxy) completeBeyondPlan(x *exchange) bool {
 
 // planLimited lists the places of the reads that the plan has refused.
 func (b *splitBatch) planLimited() []int {
-	return b.inOrder(func(i int) bool {
+	return b.placesOf(func(i int) bool {
 		refused := b.answers[i].Result == nil && b.x.Meter.IsPlanLimited(b.answers[i].Raw)
 		return refused && !b.isWrite(i) && b.calls.Calls[i].ID != nil
 	})

@@ -80,9 +80,7 @@ func (b *splitBatch) record() {
 	}
 	if unserved != nil && x.Account != nil {
 		var m protocol.Meter
-		request := x.request
-		request.Body = b.request(unserved)
-		m.Estimate(&x.Account.Tariff, &request)
+		m.Estimate(&x.Account.Tariff, b.priced(unserved))
 		x.parts.unserved = m.Price[0]
 	}
 }

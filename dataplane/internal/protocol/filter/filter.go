@@ -102,7 +102,7 @@ func Tag(request, response []byte, h Home) []byte {
 		b.Calls[i].Asked = true
 	}
 	answers := make([]jsonrpc.Answer, len(b.Calls))
-	_, _ = b.ParseAnswer(response, answers) // those before a malformed one are still usable
+	_, _ = b.ParseAnswer(response, answers) // those beside a malformed one are still usable
 	var places []int
 	for i := range answers {
 		if id := digits(answers[i].Result); id != nil && Creates(&b.Calls[i]) {

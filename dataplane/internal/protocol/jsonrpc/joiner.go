@@ -3,7 +3,6 @@ package jsonrpc
 import (
 	"bytes"
 	"io"
-	"slices"
 	"strconv"
 )
 
@@ -21,7 +20,15 @@ type Joiner struct {
 	inID              bool
 	id                []byte // our id, as far as it has come
 	joined            bool   // The provider has sent a response to some call.
+	element           []byte // the beginning of the present element of the array
+	failure           []byte // the first error without an id
 }
+
+// maxLooseError bounds an error without an id that the Joiner gives to the calls that are left, in bytes.
+const maxLooseError = 1 << 10
+
+// These are the depths of nesting in a response.
+const inArray, inResponse = 1, 2
 
 // maxOwnID bounds an id of ours with the white space around it, in bytes.
 const maxOwnID = 64
@@ -42,6 +49,9 @@ func (b *Batch) NewJoiner(answers []Answer) *Joiner {
 // Append appends the next piece of the provider's response in the caller's form.
 func (j *Joiner) Append(dst, piece []byte) (_ []byte, err error) {
 	for _, c := range piece {
+		if j.depth > inArray && len(j.element) < maxLooseError {
+			j.element = append(j.element, c)
+		}
 		switch {
 		case j.inString:
 			j.readString(c)
@@ -71,7 +81,6 @@ func (j *Joiner) readString(c byte) {
 
 // readToken takes a byte outside of strings, and appends what has to come before it.
 func (j *Joiner) readToken(dst []byte, c byte) ([]byte, error) {
-	const inArray, inResponse = 1, 2
 	if j.inID {
 		id := j.callersID()
 		if id == nil {
@@ -88,31 +97,57 @@ func (j *Joiner) readToken(dst []byte, c byte) ([]byte, error) {
 	case c == ':':
 		j.inID = j.depth == inResponse && string(j.name) == "id"
 	case c == '[', c == '{':
+		if j.depth == inArray {
+			j.element = append(j.element[:0], c)
+		}
 		j.depth++
 	case c == ']' && j.depth == inArray:
-		if !j.joined || slices.ContainsFunc(j.ids, func(id []byte) bool { return id != nil }) {
+		if !j.joined && j.failure == nil {
 			return dst, ErrAnswer
 		}
 		j.ended = true
-		dst = append(dst, j.stored...)
+		dst = append(j.appendGaps(dst), j.stored...)
 	case c == ']', c == '}':
 		j.depth--
+		if j.depth == inArray && j.failure == nil && OtherErrorForm(j.element) != nil {
+			j.failure = bytes.Clone(errorObject(j.element))
+		}
 	}
 	return dst, nil
 }
 
-// callersID ends an id. It returns nil for one that is not of a call, or has come before.
+// appendGaps appends an error for each call that has no response, each behind a comma.
+func (j *Joiner) appendGaps(dst []byte) []byte {
+	gap := Answer{Error: noResponse}
+	if j.failure != nil {
+		gap.Error = j.failure
+	}
+	for _, id := range j.ids {
+		if id != nil {
+			call := Call{ID: id}
+			dst = call.AppendAnswer(append(dst, ','), &gap)
+		}
+	}
+	return dst
+}
+
+// callersID ends an id. One that is not of a call, or has come before, becomes null. It returns nil for
+// an id that is not valid JSON.
 func (j *Joiner) callersID() (id []byte) {
-	place, err := strconv.ParseUint(string(bytes.TrimSpace(j.id)), 10, 31)
+	ours := bytes.TrimSpace(j.id)
 	j.inID, j.id = false, j.id[:0]
-	if err != nil || int(place) >= len(j.ids) {
+	if _, rest, err := value(ours); err != nil || len(rest) > 0 {
 		return nil
+	}
+	place, err := strconv.ParseUint(string(ours), 10, 31)
+	if err != nil || int(place) >= len(j.ids) || j.ids[place] == nil {
+		return null
 	}
 	id, j.ids[place], j.joined = j.ids[place], nil, true
 	return id
 }
 
-// Reader reads the joined response. One that does not fit the calls ends with an error, so that the
+// Reader reads the joined response. One that is malformed or fits no call ends with an error, so that the
 // caller never takes it for complete.
 func (j *Joiner) Reader(response io.Reader) io.Reader {
 	return &joinedReader{Joiner: j, from: response}

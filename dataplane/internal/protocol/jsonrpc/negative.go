@@ -20,7 +20,7 @@ var backendErrors = []string{"timeout", "missing trie", "missingtrie", "header n
 
 // FailedExecution reports whether the response says that the call was executed and failed.
 func (c *Call) FailedExecution(a *Answer) bool {
-	if string(c.Method) != "eth_call" && string(c.Method) != "eth_estimateGas" {
+	if a.assigned || (string(c.Method) != "eth_call" && string(c.Method) != "eth_estimateGas") {
 		return false
 	}
 	failure := lookup(a.Raw, "error")

@@ -66,6 +66,9 @@ var executionWords = []string{"revert", "vm exception", "execution error", "exec
 // isExecutionError reports whether a response is a JSON-RPC error whose text a contract has
 // written. Anybody can deploy one that says what a provider would.
 func isExecutionError(response []byte) bool {
+	if jsonrpc.At(response, []string{"code"}) != nil && jsonrpc.Code(response) == 200 {
+		response = jsonrpc.OtherErrorForm(response)
+	}
 	switch code := jsonrpc.Code(response); {
 	case code == 3, code == -32015: // go-ethereum; Nethermind and Parity
 		return true

@@ -171,9 +171,42 @@ func (m *Matcher) match(a *Answer, b *body) *Signal {
 	return nil
 }
 
-// MatchCall is Match for the response to one call of a batch, whose body is plain JSON.
+// MatchCall is Match for the response to one call of a batch, whose body is plain JSON. Providers send
+// an error without an id either bare or within a response, so it is matched in both forms. The form
+// that fits replaces call.Body.
 func (m *Matcher) MatchCall(call *Answer) *Signal {
-	return m.match(call, &body{read: true, marked: len(call.Body) <= MaxBody, text: call.Body})
+	short := len(call.Body) <= MaxBody
+	var other []byte
+	if short && jsonrpc.MayHaveError(call.Body) {
+		other = jsonrpc.OtherErrorForm(call.Body)
+	}
+	s := m.match(call, &body{read: true, marked: short, text: call.Body})
+	if s != nil || other == nil || isExecutionError(call.Body) {
+		return s
+	}
+	s = m.match(call, &body{read: true, marked: true, text: other})
+	if s != nil {
+		call.Body = other
+	}
+	return s
+}
+
+// maxLoneError bounds the body that MatchLoneError reads, in bytes as it is sent.
+const maxLoneError = 1 << 10
+
+// MatchLoneError is MatchCall for a whole body that is a JSON-RPC error without an id.
+func (m *Matcher) MatchLoneError(a *Answer) *Signal {
+	if !m.Concerns(a.Status) || m.marks == nil || len(a.Body) > maxLoneError {
+		return nil
+	}
+	var b body
+	b.open(a, nil)
+	if !jsonrpc.MayHaveError(b.text) {
+		return nil
+	}
+	call := *a
+	call.Body = b.text
+	return m.MatchCall(&call)
 }
 
 // MatchCalls is Match for each answer in that to a batch of JSON-RPC calls, of which only the
@@ -184,7 +217,8 @@ func (m *Matcher) MatchCalls(a *Answer, f func(s *Signal, call *Answer)) (calls 
 		return 0
 	}
 	var all body
-	if all.open(a, m.marks); !all.marked {
+	all.open(a, m.marks)
+	if !all.marked && (m.marks == nil || !jsonrpc.MayHaveError(all.text)) {
 		return 0
 	}
 	call := *a

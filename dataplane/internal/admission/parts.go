@@ -1,0 +1,147 @@
+package admission
+
+import (
+	"cmp"
+	"slices"
+	"sort"
+	"time"
+
+	"apiproxy.internal/dataplane/internal/protocol"
+	"apiproxy.internal/shared/config"
+)
+
+// This file has the estimates for a batch that is sent in parts. None of them takes quota.
+
+// ExceedsShortWindow reports whether the request was refused for costing more than a short window of an
+// account can hold, or than this node's share of it can while the controller is unavailable.
+func (t *Ticket) ExceedsShortWindow(now int64) bool {
+	by := &t.Refusal
+	if by.Window == nil || !by.Window.IsShort() || by.Window.Caller != "" {
+		return false
+	}
+	return by.Cause == OverPlan || (by.Cause == Exhausted && by.Window.Part.ExceedsShare(now, int64(by.Cost)))
+}
+
+// CanPayOnlyPart reports whether some account is too small for the whole request, but is expected to
+// pay for a part of it within maxWait nanoseconds. The refusal cannot tell that: it names one window,
+// which may be closed or belong to another account.
+func (t *Ticket) CanPayOnlyPart(now, maxWait int64, p *Provider, whole, part *protocol.Request) bool {
+	if by := t.Refusal.Window; by != nil && by.Caller != "" {
+		return false
+	}
+	if l := p.Limit; l != nil && !l.Quota.Unenforced && t.obstacle(now, maxWait, &l.Quota, nil, config.Unit).Wait > maxWait {
+		return false
+	}
+	return slices.ContainsFunc(t.usableAccounts(now, p), func(a *Account) bool {
+		return a.isTooSmall(now, whole) && t.canPayAt(now, maxWait, a, part)
+	})
+}
+
+// CanPay reports whether some account is expected to pay for another request of the same caller
+// within maxWait nanoseconds.
+func (t *Ticket) CanPay(now, maxWait int64, p *Provider, q *protocol.Request) bool {
+	return p.Accounts == nil || slices.ContainsFunc(t.usableAccounts(now, p), func(a *Account) bool {
+		return t.canPayAt(now, maxWait, a, q)
+	})
+}
+
+// PayableCalls estimates how many of the first calls of a batch all accounts together will pay for
+// within maxWait nanoseconds, in any number of parts. request returns the request for a range of calls.
+func (t *Ticket) PayableCalls(now, maxWait int64, p *Provider, calls int, request func(from, to int) *protocol.Request) (paid int) {
+	if p.Accounts == nil {
+		return calls
+	}
+	for _, a := range t.usableAccounts(now, p) {
+		from := paid
+		paid += sort.Search(calls-from, func(last int) bool {
+			return !t.canPayInParts(now, maxWait, a, request(from, from+last+1))
+		})
+	}
+	return paid
+}
+
+func (t *Ticket) usableAccounts(now int64, p *Provider) (accounts []*Account) {
+	var tried Tried
+	t.pin.restrict(&tried)
+	for a, _ := p.Pick(now, &tried, false); a != nil; a, _ = p.Pick(now, &tried, false) {
+		accounts = append(accounts, a)
+	}
+	return accounts
+}
+
+func (t *Ticket) canPayAt(now, maxWait int64, a *Account, q *protocol.Request) bool {
+	other := Ticket{Options: t.Options, Repeats: t.Repeats}
+	var m protocol.Meter
+	m.Estimate(&a.Tariff, q)
+	o, ok := other.slowest(now, maxWait, Obstacle{}, a, &m)
+	return ok && o.Wait <= maxWait && !a.exceedsShare(now, &m)
+}
+
+func (t *Ticket) canPayInParts(now, maxWait int64, a *Account, q *protocol.Request) bool {
+	other := Ticket{Options: t.Options, Repeats: t.Repeats}
+	var m protocol.Meter
+	m.Estimate(&a.Tariff, q)
+	for i, w := range slices.Concat(a.Windows, t.Budget) {
+		if i >= len(a.Windows) {
+			i = 0 // A budget has the prices of the longest window.
+		}
+		cost := m.Least(i)
+		if w.Caller == "" && w.Blocks(now, cost) > maxWait {
+			return false
+		}
+		if cost == 0 || w.Quota.Unenforced {
+			continue
+		}
+		most := w.largestPart(now)
+		wait := other.obstacle(now, maxWait, &w.Quota, w, min(cost, most)).Wait
+		if wait > maxWait || cost > most+w.refill(time.Duration(maxWait-wait), most) {
+			return false
+		}
+	}
+	return true
+}
+
+// largestPart is the highest cost that one request can have on this node.
+func (w *Window) largestPart(now int64) config.Units {
+	if !w.Part.ExceedsShare(now, int64(w.Most)) {
+		return w.Most
+	}
+	units := sort.Search(int(w.Most/config.Unit), func(n int) bool {
+		return w.Part.ExceedsShare(now, int64(n+1)*int64(config.Unit))
+	})
+	return config.Units(max(units, 1)) * config.Unit
+}
+
+// refill is the cost that further parts can have within d after a part of the largest size.
+func (w *Window) refill(d time.Duration, largest config.Units) config.Units {
+	length := cmp.Or(time.Duration(w.Sliding), w.Calendar.Length)
+	if w.Kind == config.Bucket && w.Sliding == 0 {
+		return config.Units(d.Seconds() * float64(w.Num) / float64(w.Den) * float64(config.Unit) * float64(largest) / float64(w.Most))
+	}
+	if length == 0 {
+		return 0
+	}
+	// Other windows do not carry units over, and calls may fill only half of each part.
+	return largest / 2 * config.Units(d/length)
+}
+
+// isTooSmall reports whether a short window can never pay for the request at once.
+func (a *Account) isTooSmall(now int64, q *protocol.Request) bool {
+	var m protocol.Meter
+	m.Estimate(&a.Tariff, q)
+	for i, w := range a.Windows {
+		if w.IsShort() && m.Least(i) > w.largestPart(now) {
+			return true
+		}
+	}
+	return false
+}
+
+func (a *Account) exceedsShare(now int64, m *protocol.Meter) bool {
+	for i, w := range a.Windows {
+		if w.Part.ExceedsShare(now, int64(m.Least(i))) {
+			return true
+		}
+	}
+	return false
+}
