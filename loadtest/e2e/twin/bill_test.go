@@ -27,17 +27,22 @@ func billed(charges []timeline.Charge, match func(timeline.Charge) bool) (sum in
 func anyCharge(timeline.Charge) bool { return true }
 
 // checkPrices demands that no attempt costs more than its list price, and that none is paid and
-// then refused, unless the provider has failed it. Savings elsewhere would hide that in the bill.
+// then refused. If the provider has failed or throttled it, each of retry.times may cost that price
+// again. Savings elsewhere would hide a breach in the bill.
 func (j *judge) checkPrices() {
 	for i, op := range j.operations {
 		for _, a := range j.attempts[i] {
 			charges := j.chargesOf(a)
+			price := j.fullPrice(op).Long
+			if total := billed(charges, anyCharge); total > (1+retryTimes)*price {
+				j.add(finding{name: "price/above-retries", attempt: a}, "it cost %d, and its list price is %d", total, price)
+			}
 			if slices.ContainsFunc(charges, timeline.Charge.Failed) {
 				continue
 			}
 			// Zerion's demo keys pay for a throttled request.
 			cost := billed(charges, func(c timeline.Charge) bool { return c.Status != http.StatusTooManyRequests })
-			switch price := j.fullPrice(op).Long; {
+			switch {
 			case cost > price:
 				j.add(finding{name: "price/above-list", attempt: a}, "it cost %d instead of %d", cost, price)
 			case cost > 0 && a.status > http.StatusOK:

@@ -15,9 +15,6 @@ func TestJudgeFindsBadSettings(t *testing.T) {
 	newPages := func(n int) operation { return wallet(n, "portfolio") }
 	outage := []timeline.Trouble{{From: 20 * time.Second, To: 30 * time.Second, Status: 503}}
 	longOutage := []timeline.Trouble{{From: 50 * time.Second, To: 100 * time.Second, Status: 503}}
-	oneRequestPer := func(length string) string {
-		return "plans: {zerion-developer: {windows: {second: {limit: 1, per: " + length + "}, day: {limit: 2000, per: day}}}}"
-	}
 	for _, c := range []struct {
 		finding, setting string
 		request          func(n int) operation
@@ -55,4 +52,17 @@ func (s *scenario) addEvery(interval time.Duration, request func(n int) operatio
 		op.id, op.at, op.sdk = n, time.Duration(n)*interval, sdks[0]
 		s.operations = append(s.operations, &op)
 	}
+}
+
+// The day is spent near the end of the run. That must not excuse the earlier refusals of a short window.
+func TestSpentDayExcusesNothingEarlier(t *testing.T) {
+	s := &scenario{plan: zerion, latency: 100 * ms, length: 3 * time.Minute, left: 7, setting: oneRequestPer("20s")}
+	s.addEvery(3*time.Second, func(n int) operation { return wallet(n, "portfolio") })
+	if !slices.ContainsFunc(play(t, s, standalone, false), func(f finding) bool { return f.name == "lost/429-rate_limit" }) {
+		t.Error("no request counts as lost")
+	}
+}
+
+func oneRequestPer(length string) string {
+	return "plans: {zerion-developer: {windows: {second: {limit: 1, per: " + length + "}, day: {limit: 2000, per: day}}}}"
 }

@@ -27,6 +27,7 @@ func TestJudgeFindsPlantedFaults(t *testing.T) {
 	}
 	wallets := func(n int) operation { return wallet(n, "portfolio") }
 	prices := func(n int) operation { return priceList(2*n, 2, false) }
+	brokenWallet := []timeline.Trouble{{Wallet: walletAddress(1), To: time.Minute, Status: 500}}
 	for _, c := range []struct {
 		name, finding string
 		plan          plan
@@ -40,6 +41,7 @@ func TestJudgeFindsPlantedFaults(t *testing.T) {
 		{"added member", "content/surplus", zerion, wallets, editBody(addMember), nil},
 		{"doubled bill", "bill/other", zerion, wallets, sendTwice, nil},
 		{"doubled price", "price/above-list", zerion, wallets, sendTwice, nil},
+		{"doubled failures", "price/above-retries", zerion, wallets, sendTwice, brokenWallet},
 		{"repeated write", "write/repeated", alchemy, writes, sendTwice, nil},
 	} {
 		t.Run(c.name, func(t *testing.T) {

@@ -20,7 +20,7 @@ func (j *judge) checkLost(i int) {
 	if k < 0 || j.wasFailing(a.op, a.op.at, a.end) || a.isRefusedUntilReset() {
 		return
 	}
-	if a.wasLimited(k) && (j.isSpentFor(a.op) || (j.wasCrowded(a.op.at, a.end) && !j.wasIdle(a))) {
+	if a.wasLimited(k) && (j.wasSpent(a) || (j.wasCrowded(a.op.at, a.end) && !j.wasIdle(a))) {
 		return
 	}
 	j.add(finding{name: "lost/" + a.result(k), attempt: a}, "directly it was %v", twin)
@@ -46,10 +46,17 @@ func (a *attempt) wasLimited(k int) bool {
 	return a.status == throttled || a.status == 0 || a.parts[k].code == throttled
 }
 
-// isSpentFor reports that the long window has no room at the end of the run, or that the proxy has
-// said so, which checkWithheld judges.
-func (j *judge) isSpentFor(op *operation) bool {
-	return j.line.Room().Long < j.fullPrice(op).Long || len(j.attemptsWhere((*attempt).isRefusedUntilReset)) > 0
+// wasSpent reports that the long window explains a limit which an attempt has met. Either the
+// provider had no room for it by the time that the queued requests were sent, or the proxy had begun
+// to refuse until the reset, which checkWithheld judges. That refusal excuses no other window.
+func (j *judge) wasSpent(a *attempt) bool {
+	if j.longRoom(a.end+maxWait) < j.fullPrice(a.op).Long {
+		return true
+	}
+	if a.status != http.StatusOK {
+		return false // Its own Retry-After would name the reset.
+	}
+	return len(j.attemptsWhere(func(other *attempt) bool { return other.isRefusedUntilReset() && other.sent <= a.end })) > 0
 }
 
 // wasIdle reports that the provider had room for the attempt, plus a tenth of the window, all through
@@ -100,19 +107,20 @@ func (j *judge) checkLargeBatch(i int) {
 }
 
 // checkFewer demands 90 % of the units that the direct run got of the short window, less half a
-// window or five requests. It counts the operations that met no failure.
+// window or five requests. It counts the operations that met no failure, until the long window is spent.
 func (j *judge) checkFewer() {
 	var served, direct int
 	for i, op := range j.operations {
 		a, twin := j.last(i), j.direct.last(i)
 		end := max(a.end, twin.end)
 		judgedAsLost := !slices.Contains([]int{0, http.StatusOK, http.StatusTooManyRequests}, a.status)
-		if !judgedAsLost && !j.wasDown(op.at, end) && !j.wasFailing(op, op.at, end) {
+		spent := j.longRoom(end+maxWait) < j.fullPrice(op).Long
+		if !judgedAsLost && !spent && !j.wasDown(op.at, end) && !j.wasFailing(op, op.at, end) {
 			served += j.servedPrice(a) + j.servedTooLate(i)
 			direct += j.servedPrice(twin)
 		}
 	}
-	if served < direct*9/10-max(j.line.Limit().Short/2, 5) && j.line.Room().Long > 0 {
+	if served < direct*9/10-max(j.line.Limit().Short/2, 5) {
 		j.add(finding{name: "fewer"}, "%d units of the short window were served instead of %d", served, direct)
 	}
 }

@@ -39,7 +39,7 @@ type Timeline struct {
 
 	mu      sync.Mutex
 	charges []Charge
-	foreign int
+	foreign []Charge // They have only At and Billed.
 }
 
 // Account is how the provider counts. Its windows are ordered from the longest to the shortest.
@@ -124,14 +124,30 @@ func (t *Timeline) SpendForeign(u Units) {
 	t.account.Meter.Take(time.Now().UnixNano(), 0, "foreign", costs, false)
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.foreign += u.Long
+	t.foreign = append(t.foreign, Charge{At: t.Now(), Billed: u.Long})
 }
 
 // Foreign is what other programs have spent of the long window.
 func (t *Timeline) Foreign() int {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	return t.foreign
+	return billedBy(t.foreign, t.Now())
+}
+
+// LongRoomAt is what the long window had left at a moment, if it has not been reset.
+func (t *Timeline) LongRoomAt(at time.Duration) int {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.Limit().Long - billedBy(t.foreign, at) - billedBy(t.charges, at)
+}
+
+func billedBy(charges []Charge, at time.Duration) (sum int) {
+	for _, c := range charges {
+		if c.At <= at {
+			sum += c.Billed
+		}
+	}
+	return sum
 }
 
 // Record completes a charge with what it was billed and what is left, and logs it.
