@@ -230,8 +230,8 @@ func (u *upgrade) setLimit(rate int) {
 // newFeature is a change that the nodes of the previous release cannot read, once this source has a
 // higher schema level. Replace it with a setting of that level then.
 const (
-	newFeature      = `{"providers":{"paid":{"isolate_failures":{"first_probe":"2s"}}}}`
-	newFeatureField = "providers.paid.isolate_failures"
+	newFeature      = `{"providers":{"paid":{"cache_ignore":["private"]}}}`
+	newFeatureField = "providers.paid.cache_ignore"
 )
 
 func (u *upgrade) refusesNewFeature() {

@@ -54,7 +54,11 @@ func (s *Server) Subscribe(refuse bool, tiers ...string) error {
 
 // tierHeaders sets what every response of a subscribed provider has.
 func tierHeaders(h http.Header, p Provider, tier string) {
-	if tier == "" || p == Alchemy || p == Etherscan {
+	if tier == "" || p == Alchemy {
+		return
+	}
+	if p == Etherscan {
+		h.Set("Cache-Control", "private")
 		return
 	}
 	h.Set("Server", "cloudflare")

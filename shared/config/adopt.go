@@ -75,6 +75,8 @@ func adopted(name string, plan *Plan) *node {
 	for _, part := range sortedKeys(parts) {
 		switch window, isWindow := strings.CutPrefix(part, windowPart); {
 		case have[part] != origin[part]:
+		case isWindow && have[part] == "" && have["costs"] != origin["costs"]:
+			// The operator's own prices would be charged in full to a new window.
 		case isWindow:
 			tree = tree.with("windows", tree.get("windows").withFieldOf(latest.get("windows"), window))
 		default:

@@ -10,7 +10,7 @@ import (
 func TestPresetsAreWrittenOut(t *testing.T) {
 	for _, name := range Catalog() {
 		doc, warnings, err := Parse([]byte("providers: {alchemy: {preset: " + name + "}}"))
-		if err != nil || len(warnings) > 0 {
+		if _, hasEnded := endedPlans[name]; err != nil || (len(warnings) > 0) != hasEnded {
 			t.Fatal(name, warnings, err)
 		}
 		stored, _, err := ParsePublished(doc.PublishedJSON())

@@ -51,10 +51,30 @@ func (e planExpander) plan(name string, chain []string) *node {
 	}
 	e.expanded[name] = nil
 	if base := e.base(name, append(chain, name)); base != nil {
-		e.expanded[name] = patched(base, own.without("extends"))
+		e.expanded[name] = patched(withoutMethodWindows(base, own), own.without("extends"))
 	}
 	return e.expanded[name]
 }
+
+// withoutMethodWindows removes the windows that limit only some methods from the base of a plan that
+// replaces the prices and does not name these windows. Every request would be charged to them.
+func withoutMethodWindows(base, own *node) *node {
+	rules := itemsOf(base.get("costs"))
+	if len(rules) == 0 || len(itemsOf(own.get("costs"))) == 0 || !base.has("windows") {
+		return base
+	}
+	for _, window := range methodWindows {
+		isNamed := func(rule *node) bool { return rule.has(window) }
+		isKept := own.at("windows", window) != nil || slices.ContainsFunc(own.get("costs").items, isNamed)
+		if !isKept && isNamed(rules[len(rules)-1]) {
+			base = base.with("windows", base.get("windows").without(window))
+		}
+	}
+	return base
+}
+
+// methodWindows are those of helius-free, which release 0.6.0 did not have.
+var methodWindows = []string{"das", "programs", "sends"}
 
 // base returns the plan that an entry extends, or reports why there is none.
 func (e planExpander) base(name string, chain []string) *node {

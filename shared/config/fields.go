@@ -46,6 +46,9 @@ func (r *report) fields(path string, p *Provider) {
 	}
 	r.fixedFields(path, p)
 	r.cacheRoutes(path, p)
+	if base := p.RepeatablePath; base != "" && (base[0] != '/' || strings.HasSuffix(base, "/")) {
+		r.refuse(child(path, "repeatable_path"), "must begin with a slash, and not end with one", "write the end of the upstream, such as /api/v2")
+	}
 	if len(p.Links) > maxLinks {
 		r.refuse(child(path, "links"), "has more than "+strconv.Itoa(maxLinks)+" paths", "keep those that clients follow")
 	}

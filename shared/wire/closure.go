@@ -31,6 +31,9 @@ type Closure struct {
 	TrialMS int64  `json:"trial,omitempty"`
 	Trier   string `json:"trier,omitempty"`
 	Message string `json:"says,omitempty"` // the provider's own words, without secrets
+	// ErrorCode and ErrorType are the provider's names for a spent account, on which applications stop.
+	ErrorCode string `json:"code,omitempty"`
+	ErrorType string `json:"type,omitempty"`
 	// Guessed says that the provider has not named the end, so that a trial may well open it sooner.
 	Guessed bool `json:"guess,omitempty"`
 	// Stated is the limit that the provider has stated for a window whose configured limit was

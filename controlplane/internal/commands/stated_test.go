@@ -28,8 +28,8 @@ func TestStatedLimits(t *testing.T) {
 		{"coingecko-pro", nil, `{"monthly_call_credit":100000}`, `{"preset":"coingecko-pro"}`},
 		{"coingecko", nil, `{"monthly_call_credit":100000}`, `{"preset":"coingecko-basic","preset_command":"apiproxy providers set p preset=coingecko-basic"}`},
 		{"coingecko", nil, `{"rate_limit_request_per_minute":500}`, `{}`},
-		{"coinmarketcap-basic", nil, `{"data":{"plan":{"credit_limit_monthly":15000,"rate_limit_minute":30}}}`,
-			`{"limits":[{"window":"month","stated":15000,"configured":10000,"command":"apiproxy config set plans.coinmarketcap-basic.windows.month.limit=15000"}]}`},
+		{"coinmarketcap-basic", nil, `{"data":{"plan":{"credit_limit_monthly":20000,"rate_limit_minute":50}}}`,
+			`{"limits":[{"window":"month","stated":20000,"configured":15000,"command":"apiproxy config set plans.coinmarketcap-basic.windows.month.limit=20000"}]}`},
 		{"github-token", http.Header{"X-Ratelimit-Limit": {"30"}, "X-Ratelimit-Resource": {"search"}}, "", `{}`},
 	} {
 		doc, _, err := config.Parse([]byte("providers: {p: {preset: " + row.preset + "}}"))

@@ -15,12 +15,13 @@ func TestCacheIgnore(t *testing.T) {
 		control      string
 		hit, stale   bool
 	}{
-		"default":        {nil, nil, "max-age=60", false, false},
-		"cookie ignored": {both[1:], nil, "max-age=60", true, true},
-		"cookie dropped": {nil, []string{"Set-Cookie"}, "max-age=60", true, true},
-		"revalidated":    {both[1:], nil, cdn, true, false},
-		"both":           {both, nil, cdn, true, true},
-		"private":        {both, nil, "private, max-age=60", false, false},
+		"default":         {nil, nil, "max-age=60", false, false},
+		"cookie ignored":  {both[1:], nil, "max-age=60", true, true},
+		"cookie dropped":  {nil, []string{"Set-Cookie"}, "max-age=60", true, true},
+		"revalidated":     {both[1:], nil, cdn, true, false},
+		"both":            {both, nil, cdn, true, true},
+		"private ignored": {[]string{config.IgnoreSetCookie, config.IgnorePrivate}, nil, "private, max-age=60", true, true},
+		"private":         {both, nil, "private, max-age=60", false, false},
 	} {
 		b := newCachedBench(t, func(doc *config.Document) {
 			api := doc.Providers["api"]
@@ -38,5 +39,22 @@ func TestCacheIgnore(t *testing.T) {
 		if resp, _ := b.get("/api/x"); (resp.Header.Get("X-Degraded") == "cache") != row.stale {
 			t.Errorf("%s: want stale %t, got %v", name, row.stale, resp.Header)
 		}
+	}
+}
+
+func TestResponseToACallersCredentialsStaysPrivate(t *testing.T) {
+	b := newCachedBench(t, func(doc *config.Document) {
+		api := doc.Providers["api"]
+		api.CacheIgnore = []string{config.IgnorePrivate}
+		api.Auth = config.Auth{Type: config.AuthNone, PassAuthorization: true}
+		doc.Providers["api"] = api
+	})
+	b.answer(reply("200 OK", "{}", "Cache-Control: private, max-age=60, s-maxage=60"))
+	for _, fields := range [][]string{{"Authorization: Bearer ann"}, nil, {"Authorization: Bearer bob"}} {
+		b.do(request("GET /api/x", fields...))
+		b.proxyIdle()
+	}
+	if got := b.asked.Load(); got != 3 {
+		t.Errorf("%d of 3 requests were sent", got)
 	}
 }

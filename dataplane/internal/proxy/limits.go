@@ -154,6 +154,7 @@ func (p *Proxy) refuseQuota(x *exchange) bool {
 		r = refusal{status: 422, kind: outcome.OverPlan, detail: w.TooExpensive}
 	case admission.Closed:
 		r.detail = w.Closure.Explain(w.Closed)
+		r.names = w.Closure.Names()
 		if x.attempts > 0 && x.request.Streamed && x.plan.HasSpare(p.Clock(), x.Account) {
 			r.detail += "; another account has quota left, but the body is too large to replay: send the request again"
 			r.retryAfter = int64(time.Second)

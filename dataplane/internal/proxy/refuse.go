@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"apiproxy.internal/dataplane/internal/admission"
+	"apiproxy.internal/dataplane/internal/admission/closure"
 	"apiproxy.internal/dataplane/internal/downstream/fast"
 	"apiproxy.internal/dataplane/internal/limit"
 	"apiproxy.internal/dataplane/internal/outcome"
@@ -25,6 +26,8 @@ type refusal struct {
 	exactWait  bool   // retryAfter gets no jitter
 	hint       bool   // the detail is also a header, because clients discard the body of a failed CONNECT
 	close      bool   // the connection cannot be trusted to be in step
+
+	names closure.ErrorNames // the provider's own, on which applications stop
 }
 
 // The refusals that do not depend on the request.
@@ -144,7 +147,10 @@ func appendProblem(dst []byte, x *exchange, r refusal, wait int64) []byte {
 	if wait > longWait && x.isSingleCall() {
 		dst = append(dst, "-32005"...) // limit exceeded (EIP-1474); only with a number viem ignores Retry-After
 	} else {
-		dst = logfile.AppendString(dst, r.kind.String())
+		dst = logfile.AppendString(dst, cmp.Or(r.names.Code, r.kind.String()))
+	}
+	if r.names.Type != "" {
+		dst = logfile.AppendString(append(dst, `,"type":`...), r.names.Type)
 	}
 	dst = append(append(dst, `,"message":`...), message...)
 	dst = append(dst, `},"error_type":"`...)

@@ -7,7 +7,7 @@ import (
 
 // The clock of a bubble begins at 2000-01-01, which is 946684800.
 func TestStatedWaitCountsInEveryForm(t *testing.T) {
-	for _, preset := range []string{"alchemy-free", "cloudflare-api", "coingecko-demo", "coinmarketcap-basic", "helius-free", "infura-core", "quicknode", "zerion-developer"} {
+	for _, preset := range []string{"alchemy-free", "coingecko-demo", "coinmarketcap-basic", "helius-free", "infura-core", "quicknode", "zerion-developer"} {
 		for field, seconds := range map[string]float64{
 			"Retry-After: 3":   3,
 			"Retry-After: 2.5": 2.5,
@@ -55,7 +55,7 @@ func TestRefusalThatCostsQuotaIsNotRepeated(t *testing.T) {
 		"room in the second":             {"zerion-developer", second + "9\r\nRetry-After: 1", 1},
 		"too fast":                       {"zerion-developer", second + "0", 2},
 		"a stated wait":                  {"zerion-developer", "Retry-After: 1", 2},
-		"no counters":                    {"infura-core", "", 2},
+		"no counters":                    {"helius-free", "", 2},
 		"a free refusal":                 {"coingecko-demo", "Retry-After: 1", 3},
 	} {
 		inBubble(t, name, func(t *testing.T) {

@@ -67,10 +67,10 @@ func TestZerionSwapQuotesAreNotCached(t *testing.T) {
 	}
 }
 
-// The month has 10,000 credits, so the second expensive call uses it up.
+// The month has 15,000 credits, so the second expensive call uses it up.
 func TestCoinMarketCapChargesItsStatedPrice(t *testing.T) {
 	b := newCachedBench(t, withPreset(t, "coinmarketcap-basic, max_wait: 0s"))
-	b.answer(says(200, "Content-Type: application/json", `{"status":{"error_code":0,"credit_count":5000},"data":[]}`))
+	b.answer(says(200, "Content-Type: application/json", `{"status":{"error_code":0,"credit_count":7500},"data":[]}`))
 	for i, row := range []struct{ start, status, asked int }{{1, 200, 1}, {1, 200, 1}, {2, 200, 2}, {3, 429, 2}} {
 		response, body := b.get(fmt.Sprint("/api/v1/cryptocurrency/listings/latest?start=", row.start))
 		b.proxyIdle()

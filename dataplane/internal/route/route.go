@@ -16,24 +16,29 @@ type Table[P any] struct {
 type entry[P any] struct {
 	prefix string // without its trailing slash
 	plan   P
-	// versioned is true if the upstream ends in Version.
-	versioned bool
+	base   string // the Path of its Repeatable; empty if it has none
 }
 
-// Version is the last segment of an upstream that callers may repeat after the prefix. Some SDKs
-// expect it in their base URL, and others add it themselves.
+// Version is the end of an upstream that callers may repeat unless the provider names another. Some
+// SDKs expect it in their base URL, and others add it themselves.
 const Version = "/v1"
 
-// New builds a table from prefixes such as "/zerion/". versioned are those whose upstream ends in
-// Version.
-func New[P any](plans map[string]P, versioned ...string) *Table[P] {
+// Repeatable is the end of an upstream's path that callers may repeat after a prefix.
+type Repeatable struct{ Prefix, Path string }
+
+// New builds a table from prefixes such as "/zerion/".
+func New[P any](plans map[string]P, repeatable ...Repeatable) *Table[P] {
+	bases := make(map[string]string, len(repeatable))
+	for _, r := range repeatable {
+		bases[r.Prefix] = r.Path
+	}
 	t := &Table[P]{entries: make([]entry[P], 0, len(plans))}
 	for prefix, plan := range plans {
-		isVersioned := slices.Contains(versioned, prefix)
+		base := bases[prefix]
 		if n := len(prefix); n > 0 && prefix[n-1] == '/' {
 			prefix = prefix[:n-1]
 		}
-		t.entries = append(t.entries, entry[P]{prefix, plan, isVersioned})
+		t.entries = append(t.entries, entry[P]{prefix, plan, base})
 	}
 	slices.SortFunc(t.entries, func(a, b entry[P]) int {
 		return cmp.Or(cmp.Compare(len(b.prefix), len(a.prefix)), cmp.Compare(a.prefix, b.prefix))
@@ -48,7 +53,7 @@ func (t *Table[P]) Match(path []byte) (plan P, rest []byte, ok bool) {
 }
 
 // Resolve finds the plan of path and what follows the prefix: empty for both "/zerion" and
-// "/zerion/", otherwise beginning with a slash. canonical is path without a repeated Version, which
+// "/zerion/", otherwise beginning with a slash. canonical is path without a repeated base, which
 // is not in rest either, so that prices, rules and cache keys see one path for one resource.
 func (t *Table[P]) Resolve(path []byte) (plan P, canonical, rest []byte, ok bool) {
 	for i := range t.entries {
@@ -57,8 +62,8 @@ func (t *Table[P]) Resolve(path []byte) (plan P, canonical, rest []byte, ok bool
 		if len(path) < n || string(path[:n]) != e.prefix || len(path) > n && path[n] != '/' {
 			continue
 		}
-		if e.versioned {
-			path = withoutVersion(path, n)
+		if e.base != "" {
+			path = withoutBase(path, n, e.base)
 		}
 		if len(path) <= n+1 {
 			return e.plan, path, nil, true
@@ -68,9 +73,9 @@ func (t *Table[P]) Resolve(path []byte) (plan P, canonical, rest []byte, ok bool
 	return plan, path, nil, false
 }
 
-// withoutVersion removes the segment Version at an offset. It changes no byte of path.
-func withoutVersion(path []byte, at int) []byte {
-	rest, found := bytes.CutPrefix(path[at:], []byte(Version))
+// withoutBase removes the segments of base at an offset. It changes no byte of path.
+func withoutBase(path []byte, at int, base string) []byte {
+	rest, found := bytes.CutPrefix(path[at:], []byte(base))
 	if !found || len(rest) > 0 && rest[0] != '/' {
 		return path
 	}

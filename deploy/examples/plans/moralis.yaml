@@ -2,3 +2,10 @@
 providers:
   moralis:
     preset: moralis-free
+    plan: moralis
+plans:
+  moralis:
+    extends: moralis-free # This plan has ended. Replace its limits with those of yours.
+    windows:
+      throughput: {limit: 4000}
+      day: {limit: 40k}

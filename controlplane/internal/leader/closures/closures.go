@@ -146,6 +146,7 @@ func (s *Closures) Report(now time.Time, r *wire.ClosureReport, known func(name 
 			until = before.until // only the trial is postponed
 		}
 		s.put(now, wire.Closure{Name: c.Name, Reason: shorten(c.Reason), Author: shorten(c.Author), Since: c.Since, TrialMS: c.TrialMS, Guessed: c.Guessed,
+			ErrorCode: shorten(c.ErrorCode), ErrorType: shorten(c.ErrorType),
 			Stated: c.Stated, Configured: c.Configured, StatedFor: shorten(c.StatedFor), Message: strings.ToValidUTF8(c.Message[:min(len(c.Message), maxName)], "")}, until)
 		changed = true
 		if c.IsCommand() || until.IsZero() || until.Sub(now) >= lasting {

@@ -35,6 +35,7 @@ type Closure struct {
 	// Guarded by the mutex of the set:
 	reason   string
 	message  string
+	names    ErrorNames
 	guessed  bool      // see wire.Closure
 	author   string    // of the command that has closed it; empty = a provider's response
 	since    time.Time // of the newest command
@@ -139,7 +140,24 @@ func (c *Closure) close(now, until int64, stated time.Duration, reason string, g
 func (c *Closure) Quote(message string) {
 	c.set.mu.Lock()
 	defer c.set.mu.Unlock()
-	c.message = message
+	c.message, c.names = message, ErrorNames{}
+}
+
+// ErrorNames are error.code and error.type of a provider's refusal. Either may be empty.
+type ErrorNames struct{ Code, Type string }
+
+// QuoteNames adds the names of the error to the last Quote.
+func (c *Closure) QuoteNames(names ErrorNames) {
+	c.set.mu.Lock()
+	defer c.set.mu.Unlock()
+	c.names = names
+}
+
+// Names returns the names of the error that has closed it.
+func (c *Closure) Names() ErrorNames {
+	c.set.mu.Lock()
+	defer c.set.mu.Unlock()
+	return c.names
 }
 
 // Explain appends the provider's words, if there are any, to a text.
@@ -173,6 +191,7 @@ func (s *Set) Report(now int64) (r wire.ClosureReport) {
 
 func (c *Closure) describe(now int64) wire.Closure {
 	d := wire.Closure{Name: c.name, LeftMS: leftMS(c.Left(now)), Reason: c.reason, Author: c.author, Message: c.message, Guessed: c.guessed}
+	d.ErrorCode, d.ErrorType = c.names.Code, c.names.Type
 	if s := c.statement.Load(); s != nil {
 		d.Stated, d.Configured = s.Limit, s.Configured
 		d.StatedFor = s.SecretID
@@ -275,6 +294,7 @@ func (c *Closure) apply(now int64, d wire.Closure) {
 		c.bridged.Store(before)
 	}
 	c.reason, c.author, c.message, c.guessed = d.Reason, d.Author, d.Message, d.Guessed
+	c.names = ErrorNames{Code: d.ErrorCode, Type: d.ErrorType}
 	c.until.Store(until)
 }
 

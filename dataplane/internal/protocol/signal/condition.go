@@ -2,6 +2,7 @@ package signal
 
 import (
 	"bytes"
+	"slices"
 	"strings"
 
 	"apiproxy.internal/dataplane/internal/http1"
@@ -65,6 +66,10 @@ func (c *condition) fitsJSON(text []byte, asked *Asked) bool {
 		return c.fits(v, nothing)
 	}
 	v = v[1 : len(v)-1]
+	isCode := len(v) > 0 && len(bytes.Trim(v, "0123456789")) == 0
+	if isCode && slices.ContainsFunc(c.patterns, func(p glob.Pattern) bool { return p == nil }) {
+		return true // The pattern "*" fits a number also in quotes.
+	}
 	if bytes.IndexByte(v, '\\') >= 0 {
 		v = unescape(nil, v)
 	}

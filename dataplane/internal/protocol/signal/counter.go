@@ -43,6 +43,9 @@ func CompileCounters(plan *config.Plan) (all []Counter) {
 			Window: slices.Index(plan.WindowNames(), c.Window), name: c.Window, format: c.Format, when: compileAt(c.When),
 			limit: strings.ToLower(c.Limit), remaining: strings.ToLower(c.Remaining), reset: strings.ToLower(c.Reset),
 		}
+		if c.When != nil && strings.EqualFold(c.When.At, c.Remaining) && len(c.When.Has) == 1 {
+			one.name = strings.Trim(c.When.Has[0].Text, `"`) // The field may list other policies beside this one.
+		}
 		if !http1.MatchesAny(modelFields, []byte(c.Limit)) {
 			one.LimitField = c.Limit
 		}

@@ -35,6 +35,9 @@ func TestExamples(t *testing.T) {
 			{200, "", `{"status":"0","message":"NOTOK","result":"Free API access is not supported for this chain"}`, "not_in_plan"},
 		},
 		"infura": {
+			{200, "", `{"code":-32005,"message":"Too Many Requests"}`, "slow_down second 1s"},
+			{200, "", `{"id":null,"error":{"code":-32005,"message":"Too Many Requests"}}`, "slow_down second 1s"},
+			{200, "", `{"id":1,"error":{"code":-32005,"message":"query returned more than 10000 results"}}`, "-"},
 			{200, "", `{"jsonrpc":"2.0","id":1,"result":"0x1"}`, "-"},
 			{402, "", `{"jsonrpc":"2.0","id":1,"error":{"code":-32005,"message":"daily request count exceeded, request rate limited"}}`, "spent day"},
 			{429, "", `{"jsonrpc":"2.0","id":1,"error":{"code":-32005,"message":"project ID request rate exceeded"}}`, "slow_down second 1s"},
@@ -56,6 +59,7 @@ func TestExamples(t *testing.T) {
 			{401, "", `{"jsonrpc":"2.0","error":{"code":-32401,"message":"invalid api key provided"}}`, "bad_key"},
 		},
 		"moralis": {
+			{401, "", `{"message":"Your Moralis Free usage is paused"}`, "spent day"},
 			{429, "", `{"message":"Rate limit exceeded."}`, "slow_down throughput 1s"},
 			{401, "", `{"message":"Your included usage has been consumed, please upgrade"}`, "spent day"},
 			{401, "", `{"message":"Token is invalid format"}`, "bad_key"},
@@ -110,7 +114,11 @@ func TestExamples(t *testing.T) {
 		},
 		"cloudflare": {
 			{403, "", `{"errors":[{"code":9109,"message":"Unauthorized to access requested resource"}]}`, "-"},
-			{429, "", ``, "slow_down five-minutes 5m0s"},
+			{429, `Ratelimit: "default";r=0`, ``, "slow_down five-minutes 5m0s"},
+			{429, `Ratelimit: "rtwo_gw_apigw";r=0;t=300`, ``, "busy"},
+			{429, "", ``, "busy"},
+			{200, `Ratelimit: "list_zones";r=0;t=9`, `{"success":true}`, "-"},
+			{200, `Ratelimit: "list_zones";r=0;t=9, "default";r=50;t=30`, `{"success":true}`, "- five-minutes -0.001 50 30s"},
 			{200, `Ratelimit: "default";r=50;t=30`, `{"success":true}`, "- five-minutes -0.001 50 30s"},
 			{403, "", `{"success":false,"errors":[{"code":9109,"message":"Invalid access token"}]}`, "bad_key"},
 		},

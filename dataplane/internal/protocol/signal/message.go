@@ -3,6 +3,7 @@ package signal
 import (
 	"bytes"
 	"encoding/json"
+	"regexp"
 	"strings"
 	"unicode"
 
@@ -34,4 +35,22 @@ func Message(a *Answer, hide func([]byte) []byte) string {
 	}
 	text = strings.Join(strings.FieldsFunc(string(hide([]byte(text))), func(r rune) bool { return !unicode.IsPrint(r) }), " ")
 	return strings.ToValidUTF8(text[:min(len(text), maxMessage)], "")
+}
+
+// errorName is the form of a name such as insufficient_quota, in its quotes.
+var errorName = regexp.MustCompile(`^"[A-Za-z][\w.-]{0,63}"$`)
+
+// ErrorNames returns error.code and error.type of a refusal. Each is empty unless it is a short name
+// without a secret.
+func ErrorNames(a *Answer, hide func([]byte) []byte) (code, kind string) {
+	var b body
+	b.open(a, nil)
+	name := func(member string) string {
+		value := jsonrpc.At(b.text, []string{"error", member})
+		if !errorName.Match(value) || !bytes.Equal(hide(bytes.Clone(value)), value) {
+			return ""
+		}
+		return string(value[1 : len(value)-1])
+	}
+	return name("code"), name("type")
 }
