@@ -220,3 +220,23 @@ func TestThrottledTraceIsRepeated(t *testing.T) {
 		}
 	})
 }
+
+func TestPresetsRecogniseAThrottleWithoutAnID(t *testing.T) {
+	for name, row := range map[string]struct{ preset, throttle string }{
+		"Infura, bare":  {"infura-core", bareThrottle},
+		"Infura, null":  {"infura-core", nullThrottle},
+		"Alchemy, bare": {"alchemy-free", `{"code":429,"message":"capacity"}`},
+		"Alchemy, null": {"alchemy-free", `{"jsonrpc":"2.0","id":null,"error":{"code":429,"message":"capacity"}}`},
+	} {
+		inBubble(t, name, func(t *testing.T) {
+			q := newOddBench(t, strings.Replace(alchemyFree, "alchemy-free", row.preset, 1), func(r []string) string {
+				return batch(r[0], row.throttle)
+			})
+			c := q.postCalls(batchOf([]string{"eth_chainId"}, many(2, `eth_getBalance ["%#x","0x1"]`)))
+			c.want(t, 200, 1)
+			if _, served := c.codes(t); served != 3 || q.timesSent("eth_getBalance") != 3 {
+				t.Errorf("%d reads were sent for %s", q.timesSent("eth_getBalance"), c.body)
+			}
+		})
+	}
+}
