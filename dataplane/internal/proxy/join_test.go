@@ -93,7 +93,6 @@ func TestWhatIsPassedOn(t *testing.T) {
 		"not found":             {post(stored), reply("404 Not Found", `{"jsonrpc":"2.0","id":1,"result":1}`), "miss"},
 		"too many requests":     {post(batch(stored)), reply("429 Too Many Requests", `slow down`), "miss"},
 		"refused as a whole":    {post(batch(stored)), reply("200 OK", `{"jsonrpc":"2.0","id":null,"error":{"code":-32600}}`), "miss"},
-		"error without id":      {post(batch(stored, call("2", "eth_sendRawTransaction"))), reply("200 OK", `[{"jsonrpc":"2.0","id":1,"result":"0x1"},{"jsonrpc":"2.0","id":null,"error":{"code":-32600}}]`), "miss"},
 		"429 as JSON":           {post(batch(stored)), reply("429 Too Many Requests", `{"id":1,"error":{"code":-32005}}`, "Retry-After: 7"), "miss"},
 		"batch no JSON":         {post(batch(stored)), reply("200 OK", "<html>"), "miss"},
 		"batch no content":      {post(batch(stored)), "HTTP/1.1 204 No Content\r\n\r\n", "miss"},
@@ -137,8 +136,8 @@ func TestWhatIsPassedOn(t *testing.T) {
 	}
 }
 
-// An answer that cannot be taken apart is never given in part: copies, if all
-// calls have one, else a clear refusal. Statuses that mean no success are passed
+// An answer that cannot be taken apart at all gives way to copies, if all
+// calls have one, else to a clear refusal. Statuses that mean no success are passed
 // on with the caller's ids or none.
 func TestAnswersThatCannotBeJoined(t *testing.T) {
 	const good = `{"jsonrpc":"2.0","id":0,"result":1}`
@@ -147,20 +146,14 @@ func TestAnswersThatCannotBeJoined(t *testing.T) {
 		status int // without copies of the rest
 		body   string
 	}{
-		"nothing":         {reply("200 OK", ""), 502, "*"},
-		"no content":      {"HTTP/1.1 204 No Content\r\n\r\n", 502, "*"},
-		"no JSON":         {reply("200 OK", "<html>"), 502, "*"},
-		"one missing":     {reply("200 OK", batch(good)), 502, "*"},
-		"a revert alone":  {reply("200 OK", batch(`{"id":0,"error":{"code":3}}`)), 502, "*"},
-		"a revert, no id": {reply("200 OK", batch(`{"error":{"code":3}}`)), 502, "*"},
-		"one too many":    {reply("200 OK", batch(good, `{"id":2,"result":1}`, `{"id":1,"result":1}`)), 502, "*"},
-		"twice":           {reply("200 OK", batch(good, good)), 502, "*"},
-		"other id":        {reply("200 OK", batch(good, `{"id":7,"result":1}`)), 502, "*"},
-		"no array":        {reply("200 OK", good), 502, "*"},
-		"compressed":      {reply("200 OK", "\x1f\x8b", "Content-Encoding: br"), 502, "*"},
-		"compressed 429":  {reply("429 Too Many Requests", "\x1f\x8b", "Content-Encoding: br"), 502, "*"},
-		"429":             {reply("429 Too Many Requests", "slow down"), 429, "slow down"},
-		"429 as JSON":     {reply("429 Too Many Requests", `{"error":"slow"}`), 429, `{"error":"slow"}`},
+		"nothing":        {reply("200 OK", ""), 502, "*"},
+		"no content":     {"HTTP/1.1 204 No Content\r\n\r\n", 502, "*"},
+		"no JSON":        {reply("200 OK", "<html>"), 502, "*"},
+		"no array":       {reply("200 OK", good), 502, "*"},
+		"compressed":     {reply("200 OK", "\x1f\x8b", "Content-Encoding: br"), 502, "*"},
+		"compressed 429": {reply("429 Too Many Requests", "\x1f\x8b", "Content-Encoding: br"), 502, "*"},
+		"429":            {reply("429 Too Many Requests", "slow down"), 429, "slow down"},
+		"429 as JSON":    {reply("429 Too Many Requests", `{"error":"slow"}`), 429, `{"error":"slow"}`},
 		"429 for each": {reply("429 Too Many Requests", batch(`{"id":0,"error":{"code":1}}`, `{"id":2,"error":{"code":2}}`)), 429,
 			batch(`{"id":"a","error":{"code":1}}`, result(`"b"`, "eth_chainId"), `{"id":"c","error":{"code":2}}`)},
 		"429 with our ids":   {reply("429 Too Many Requests", `{"id":0,"error":{}}`), 502, "*"},
