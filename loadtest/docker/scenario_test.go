@@ -94,17 +94,18 @@ func (s *stack) promises() {
 	if err := json.Unmarshal([]byte(first), &line); err != nil || line.Provider == "" || line.Node == "" || line.Status == 0 {
 		t.Errorf("logs/access.log: %v: %s", err, first)
 	}
-	if out := s.compose("exec", "-T", "api-proxy", "dataplane", "--check"); !strings.Contains(out, "configuration ok") {
+	node := s.nodes()[0] // Compose 1.29 finds no node for exec after a rollout, because none has the number 1.
+	if out := s.run("docker", "exec", node, "dataplane", "--check"); !strings.Contains(out, "configuration ok") {
 		t.Errorf("--check: %s", out)
 	}
-	if out := s.try("docker-compose", "exec", "-T", "api-proxy", "dataplane", "--diagnose"); strings.Count(out, "tcp") < 3 {
+	if out := s.try("docker", "exec", node, "dataplane", "--diagnose"); strings.Count(out, "tcp") < 3 {
 		t.Errorf("--diagnose: %s", out)
 	}
 	secret := s.compose("exec", "-T", "control-plane", "ops", "print", "/secrets/admin-token")
 	if len(strings.TrimSpace(secret)) < 40 {
 		t.Errorf("the admin token is %d characters long", len(secret))
 	}
-	if out, err := s.command("docker-compose", "exec", "-T", "api-proxy", "ops", "print", "/secrets/admin-token").CombinedOutput(); err == nil {
+	if out, err := s.command("docker", "exec", node, "ops", "print", "/secrets/admin-token").CombinedOutput(); err == nil {
 		t.Errorf("a node can read the admin token: %d bytes", len(out))
 	}
 	for _, c := range append(s.nodes(), strings.Fields(s.try("docker-compose", "ps", "-q", "control-plane", "nginx-lb"))...) {
