@@ -24,13 +24,17 @@ func (t *Ticket) ExceedsShortWindow(now int64) bool {
 
 // CanPayOnlyPart reports whether some account is too small for the whole request, but is expected to
 // pay for a part of it within maxWait nanoseconds. The refusal cannot tell that: it names one window,
-// which may be closed or belong to another account.
+// which may be closed or belong to another account. If that is a long window, any account counts
+// whose turn comes much earlier, so that the caller is not told to wait for the reset.
 func (t *Ticket) CanPayOnlyPart(now, maxWait int64, p *Provider, whole, part *protocol.Request) bool {
 	if by := t.Refusal.Window; by != nil && by.Caller != "" {
 		return false
 	}
 	if l := p.Limit; l != nil && !l.Quota.Unenforced && t.obstacle(now, maxWait, &l.Quota, nil, config.Unit).Wait > maxWait {
 		return false
+	}
+	if by := &t.Refusal; by.Window != nil && !by.Window.IsShort() {
+		maxWait = max(maxWait, by.RetryAfter/2)
 	}
 	return slices.ContainsFunc(t.usableAccounts(now, p), func(a *Account) bool {
 		return a.isTooSmall(now, whole) && t.canPayAt(now, maxWait, a, part)

@@ -169,6 +169,27 @@ func TestOversizedBatchAfterARefusal(t *testing.T) {
 			t.Errorf("%d calls are served", served)
 		}
 	})
+	inBubble(t, "it is not refused until the reset while a spare is busy", func(t *testing.T) {
+		b := newBucketBench(t, `order: [main, spare], accounts: {main: {}, spare: {upstream: "http://127.0.0.1:2"}},`)
+		b.script(func(request string, n int) string {
+			switch {
+			case strings.Contains(request, "eth_chainId"):
+				return reply("200 OK", `{"jsonrpc":"2.0","id":1,"result":"0x1"}`, jsonType)
+			case strings.Contains(request, "127.0.0.1:2"):
+				return b.serve(bodyOf(request), n)
+			}
+			return reply("429 Too Many Requests", `{"error":{"code":429,"message":"Monthly capacity limit exceeded"}}`, jsonType)
+		})
+		b.wantWhole(t, batchOf(many(150, `eth_getTransactionReceipt ["0xf%x"]`)), 0)
+		queued := b.postCalls(batchOf(many(74, `eth_getTransactionReceipt ["0xe%x"]`)))
+		time.Sleep(time.Millisecond) // virtual
+		c := b.postCalls(batchOf(many(20, someLogs), many(180, someReceipt)))
+		<-c.done
+		<-queued.done
+		if c.status != 200 || strings.Contains(c.fields, "Retry-After") {
+			t.Errorf("status %d, with the fields %s", c.status, c.fields)
+		}
+	})
 	inBubble(t, "it gets 429 if every account is spent", func(t *testing.T) {
 		b := newBucketBench(t, "")
 		b.script(func(string, int) string {
