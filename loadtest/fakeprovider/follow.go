@@ -144,6 +144,9 @@ func (t *timedRequest) serveCalls(a *answer, r *http.Request) {
 		var failure timeline.Trouble
 		responses[i], failure = t.respondTo(call, a.bill.refusedCall(i))
 		a.bill.settleCall(i, responses[i].code())
+		if t.line.OmitsErrorIDs && a.bill.batch && responses[i].Error != nil {
+			responses[i].ID = nil
+		}
 		if failure.Status != 0 && !worst.Plain {
 			worst = failure
 		}

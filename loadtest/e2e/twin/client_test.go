@@ -193,14 +193,19 @@ func (a *attempt) readCalls(body []byte, line *timeline.Timeline) {
 		body = fmt.Appendf(nil, "[%s]", body)
 	}
 	var responses []struct {
-		ID     int
+		ID     *int
 		Result json.RawMessage
 		Error  struct{ Code int }
 	}
 	json.Unmarshal(body, &responses)
+	var codeWithoutID int
 	seen := make([]bool, len(a.parts))
 	for _, response := range responses {
-		k := response.ID
+		if response.ID == nil {
+			codeWithoutID = response.Error.Code
+			continue
+		}
+		k := *response.ID
 		if k < 0 || k >= len(seen) || seen[k] {
 			a.surplus = append(a.surplus, strconv.Itoa(k))
 			continue
@@ -215,5 +220,10 @@ func (a *attempt) readCalls(body []byte, line *timeline.Timeline) {
 			o.stamp = line.ReplacedAt(height)
 		}
 		a.parts[k] = o
+	}
+	for k := range seen {
+		if !seen[k] {
+			a.parts[k].code = codeWithoutID
+		}
 	}
 }

@@ -29,11 +29,18 @@ func (j *judge) checkLost(i int) {
 func (j *judge) firstLostPart(a, twin *attempt) int {
 	for k := range a.parts {
 		outdated := a.isDegraded() && j.isOld(a, k)
-		if twin.parts[k].served && (!a.parts[k].served || outdated) {
+		if twin.parts[k].served && (!a.parts[k].served || outdated) && !j.mustNotResend(a, k) {
 			return k
 		}
 	}
 	return -1
+}
+
+// mustNotResend reports that part k is a write, and that a spent account has refused its batch with
+// errors that name no call. Those do not prove that the write was not executed.
+func (j *judge) mustNotResend(a *attempt, k int) bool {
+	spent := func(c timeline.Charge) bool { return c.Throttled > 0 && c.Room.Long == 0 }
+	return j.omitsIDs && len(a.parts) > 1 && a.op.parts[k].isWrite() && slices.ContainsFunc(j.chargesOf(a), spent)
 }
 
 // wasLimited reports that a limit or the caller's timeout ended part k.
@@ -68,7 +75,7 @@ func (j *judge) wasIdle(a *attempt) bool {
 	if a.room.Short < need || j.hadNeighbour(a.sent, until) || j.wasDown(0, a.sent) {
 		return false
 	}
-	return !slices.ContainsFunc(j.charges, func(c timeline.Charge) bool { return c.At >= a.sent && c.At < until && c.Room.Short < need })
+	return !slices.ContainsFunc(j.defaultCharges, func(c timeline.Charge) bool { return c.At >= a.sent && c.At < until && c.Room.Short < need })
 }
 
 // spentInOutages is what the proxy has taken from its bucket by some time for requests that were
@@ -144,7 +151,7 @@ func (j *judge) servedTooLate(i int) (units int) {
 func (j *judge) checkWithheld() {
 	for i, op := range j.operations {
 		a := j.last(i)
-		room := j.line.Room().Long - j.unsettledFailures(a.end)
+		room := j.longRoom(j.line.Now()) - j.unsettledFailures(a.end)
 		if a.isRefusedUntilReset() && room >= j.fullPrice(op).Long {
 			j.add(finding{name: "withheld", attempt: a, units: room}, "%d are left at the end", room)
 		}
@@ -179,7 +186,8 @@ func (j *judge) checkSlower(i int) {
 }
 
 // checkRepeats demands that a read which the provider has throttled is sent again, alone or in a
-// batch, if max_wait has room for the provider's pause and for the units.
+// batch, if max_wait has room for the provider's pause and for the units. A spent month has no such
+// pause, so checkLost judges its refusals.
 func (j *judge) checkRepeats() {
 	const pause = 2 * time.Second
 	if j.plan != alchemy {
@@ -188,7 +196,7 @@ func (j *judge) checkRepeats() {
 	for i, op := range j.operations {
 		a := j.last(i)
 		charges := j.chargesOf(a)
-		firstThrottled := slices.IndexFunc(charges, func(c timeline.Charge) bool { return c.Throttled > 0 })
+		firstThrottled := slices.IndexFunc(charges, func(c timeline.Charge) bool { return c.Throttled > 0 && c.Room.Long > 0 })
 		if op.hasWrite() || firstThrottled < 0 || firstThrottled < len(charges)-1 || j.wasFailing(op, a.sent, a.end) {
 			continue
 		}

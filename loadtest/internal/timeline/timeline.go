@@ -32,6 +32,8 @@ type Timeline struct {
 	StallFrom, StallTo time.Duration
 	// LimitsLogs makes every eth_getLogs exceed the range that the plan allows.
 	LimitsLogs bool
+	// OmitsErrorIDs gives the errors in a batch the id null.
+	OmitsErrorIDs bool
 	// AtEdge reports whether other customers keep a target in the provider's edge cache. It may be nil.
 	AtEdge func(target string) bool
 
