@@ -129,6 +129,9 @@ func readScalar(target any, n *node) (p *Problem, scalar bool) {
 }
 
 func readString(s *string, n *node) *Problem {
+	if n.kind == kindList {
+		return wrongType(n, "text", "write one value, and put it in quotes if it begins with a bracket")
+	}
 	if n.kind != kindString {
 		return wrongType(n, "text", "put it in quotes")
 	}

@@ -14,3 +14,4 @@ providers:
     upstream: https://example.org
     cache_mode: rfc9111
     cache_key: {ignore: ["a b", x-ok], add: [""], drop: [x]}
+    request_id_header: [X-Request-ID]
