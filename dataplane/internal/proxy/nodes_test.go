@@ -121,8 +121,9 @@ func TestNodesAskOnce(t *testing.T) {
 	var crowd sync.WaitGroup
 	for i := range 50 {
 		crowd.Go(func() {
-			if _, body := n.all[i%5].get("/api/x"); body != "one" {
-				t.Errorf("%q", body)
+			resp, body := n.all[i%5].get("/api/x")
+			if status := resp.Header.Get("Cache-Status"); body != "one" || strings.Contains(status, "bypass") {
+				t.Errorf("%q with Cache-Status %q", body, status)
 			}
 		})
 	}

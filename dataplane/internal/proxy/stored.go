@@ -24,6 +24,8 @@ func (p *Proxy) serveStored(x *exchange, step decision.Step) {
 	stored.Fields, stored.Body = x.compressForCaller(stored.Fields, x.absoluteLinks(stored.Body))
 	t.Status.Step, t.Status.TTL = step, stored.Evaluation.TTL
 	switch {
+	case step == decision.Merged && t.Status.Why == decision.Probe:
+		t.Status.Why = decision.Miss // The fresh response came from another node during the wait.
 	case step == decision.Forward, step == decision.Merged, step == decision.FailureFallback, t.Status.FwdStatus != 0:
 	default:
 		t.Status.Why = decision.NotForwarded
