@@ -141,7 +141,7 @@ func testAlchemyRefuses(t *testing.T) {
 }
 
 // Of a batch whose second call is refused the others are paid for and stored. One error for a
-// whole batch is passed on, and nothing of it is paid for or stored.
+// whole batch goes to each call, and nothing of it is paid for or stored.
 func TestAlchemyRefusesInABatch(t *testing.T) { e2e.Virtual(t, testAlchemyRefusesInABatch) }
 
 func testAlchemyRefusesInABatch(t *testing.T) {
@@ -179,7 +179,8 @@ func testAlchemyRefusesInABatch(t *testing.T) {
 	const one = `{"jsonrpc":"2.0","id":null,"error":{"code":429,"message":"compute units per second capacity"}}`
 	a.Fault(fakeprovider.Fault{Provider: "alchemy", ErrorRate: 1, Count: 1, Status: 200, Body: one})
 	chain, balance := call(4, "eth_chainId", ""), call(5, "eth_getBalance", `"0xa","latest"`)
-	if got := batch(chain, balance); strings.TrimSpace(got) != one {
+	forEachCall := "[" + strings.Replace(one, "null", "4", 1) + "," + strings.Replace(one, "null", "5", 1) + "]"
+	if got := batch(chain, balance); strings.TrimSpace(got) != forEachCall {
 		t.Error(got)
 	}
 	expect("one error for all", 3, 50)
