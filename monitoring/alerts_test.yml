@@ -628,6 +628,7 @@ tests:
       - {series: 'api_proxy_requests_total{provider="zerion", method="GET", instance="a"}', values: '0x60'}
       - {series: 'api_proxy_latency_avg_ms{provider="zerion", instance="a"}', values: '0x60'}
       - {series: 'api_proxy_circuit_breaker_state{provider="zerion", state="open", instance="a"}', values: '0x60'}
+      - {series: 'api_proxy_provider_health{provider="zerion", instance="a"}', values: '1x60'}
       - {series: 'api_proxy_degraded_responses_total{provider="zerion", reason="circuit_breaker", instance="a"}', values: '0x60'}
       - {series: 'api_proxy_requests_error_total{provider="zerion", error_type="credential_missing", instance="a"}', values: '0x60'}
       - {series: 'api_proxy_requests_error_total{provider="zerion", error_type="overload", instance="a"}', values: '0x60'}
