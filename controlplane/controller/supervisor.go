@@ -7,6 +7,7 @@ import (
 	"net"
 	"net/http"
 	"net/url"
+	"strings"
 	"sync"
 	"syscall"
 	"time"
@@ -204,6 +205,7 @@ func (s *Supervisor) standBy() error {
 	standby := httpapi.NewStandby(httpapi.StandbyOptions{
 		Leader: s.leader, Reach: s.reach(), Patience: takeover, Metrics: s.metrics.Handler(), Version: s.options.Version, Log: s.log,
 		ForwardKey: func() string { return s.waiting.Load().leader.ForwardKey },
+		Hosts:      strings.Split(s.options.AllowedHosts, ","), RefuseWebPages: s.options.RefuseWebPages,
 	})
 	s.serving.Go(func() {
 		if err := standby.Serve(l); err != nil {

@@ -39,17 +39,32 @@ func checkOrigin(r *http.Request, pattern string) *Problem {
 // name, unless Options.RefuseWebPages is set.
 func (s *Server) checkHost(r *http.Request, pattern string) *Problem {
 	at := route(pattern)
-	hosts := []string{r.Host}
-	guarded := strings.HasPrefix(at, "/api/")
-	if s.options.RefuseWebPages && (at == "/status" || at == "/metrics") {
-		guarded = true
-		hosts = append(hosts, r.Header.Values("X-Forwarded-Host")...) // Compose's balancer replaces the Host.
+	if strings.HasPrefix(at, "/api/") {
+		return checkNames(r, []string{r.Host}, s.options.Hosts)
 	}
-	if r.TLS != nil || !guarded || !fromBrowser(r) {
+	if s.options.RefuseWebPages {
+		return checkPageHost(r, at, s.options.Hosts)
+	}
+	return nil
+}
+
+// checkPageHost applies the allowed hosts to /status and /metrics.
+func checkPageHost(r *http.Request, path string, allowed []string) *Problem {
+	if path != "/status" && path != "/metrics" {
+		return nil
+	}
+	// Compose's balancer replaces the Host.
+	hosts := append([]string{r.Host}, r.Header.Values("X-Forwarded-Host")...)
+	return checkNames(r, hosts, allowed)
+}
+
+// checkNames refuses a browser's request without TLS if one of its hosts is unknown.
+func checkNames(r *http.Request, hosts, allowed []string) *Problem {
+	if r.TLS != nil || !fromBrowser(r) {
 		return nil
 	}
 	for _, host := range hosts {
-		if !s.knows(hostname(host)) {
+		if !knows(hostname(host), allowed) {
 			return refuse(http.StatusForbidden, "This control plane does not know the name %.100q, and a browser may have been led to it by another site; use its address, or add the name to --allowed-hosts.", hostname(host))
 		}
 	}
@@ -68,8 +83,8 @@ func fromBrowser(r *http.Request) bool {
 
 // knows reports whether a host is ours for certain: an address, a name that nobody can
 // register, or one that was configured.
-func (s *Server) knows(host string) bool {
-	return origin.IsPrivateHost(host) || slices.ContainsFunc(s.options.Hosts, func(own string) bool { return strings.EqualFold(own, host) })
+func knows(host string, allowed []string) bool {
+	return origin.IsPrivateHost(host) || slices.ContainsFunc(allowed, func(own string) bool { return strings.EqualFold(own, host) })
 }
 
 // bearer is the token of a request that has exactly one.

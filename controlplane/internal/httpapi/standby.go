@@ -14,7 +14,7 @@ import (
 	"time"
 )
 
-// StandbyOptions are what a Standby is made of; all but ForwardKey are required.
+// StandbyOptions are what a Standby is made of; the fields up to Log are required.
 type StandbyOptions struct {
 	// Leader is the base URL of the controller that leads; nil = there is none, and waits
 	// says what for.
@@ -28,6 +28,10 @@ type StandbyOptions struct {
 
 	// ForwardKey is the leader's Options.ForwardKey; nil = it sees this controller as the caller.
 	ForwardKey func() string
+	// Hosts and RefuseWebPages are as in Options. The leader cannot apply them for a standby, which
+	// serves its own metrics and replaces X-Forwarded-Host.
+	Hosts          []string
+	RefuseWebPages bool
 }
 
 // Standby answers while a controller does not lead: it passes requests on to the one that
@@ -125,6 +129,12 @@ func unreached(w http.ResponseWriter, r *http.Request, err error) {
 func (s *Standby) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	leader, waits := s.options.Leader()
 	w.Header().Set("Cache-Control", "no-store")
+	if s.options.RefuseWebPages {
+		if problem := checkPageHost(r, r.URL.Path, s.options.Hosts); problem != nil {
+			problem.write(w)
+			return
+		}
+	}
 	switch {
 	case r.URL.Path == "/health":
 		answerHealth(w, healthy{cmp.Or(waits, "ok"), s.options.Version})

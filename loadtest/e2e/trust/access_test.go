@@ -12,6 +12,7 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"apiproxy.internal/loadtest/e2e"
+	"apiproxy.internal/loadtest/internal/rig"
 )
 
 func TestNewInstallation(t *testing.T) {
@@ -44,7 +45,10 @@ func (l *lab) tryActions() {
 			}
 			for _, request := range a.api {
 				// The unknown parameter ends a permitted write before it changes anything.
-				check(request, l.isServed(who, l.leader.URL(), pathParameter.ReplaceAllString(request, "1")+"?unknown"))
+				harmless := pathParameter.ReplaceAllString(request, "1") + "?unknown"
+				for _, controller := range l.Controllers {
+					check(request, l.isServed(who, controller.URL(), harmless))
+				}
 			}
 			for _, request := range a.proxy {
 				check(request, l.statusOf(who, l.Nodes[0].URL(), request) == http.StatusOK)
@@ -69,7 +73,7 @@ func (l *lab) statusOf(who party, base, request string) int {
 	method, path, _ := strings.Cut(request, " ")
 	r, err := http.NewRequestWithContext(l.t.Context(), method, base+path, nil)
 	l.must(err)
-	isAPI := base == l.leader.URL()
+	isAPI := slices.ContainsFunc(l.Controllers, func(c *rig.Server) bool { return c.URL() == base })
 	// A wrong token costs a second at the API, so the rotation tries those.
 	if token := l.tokenOf(who); token != "" && (!isAPI || (who != caller && who != node)) {
 		r.Header.Set("Authorization", "Bearer "+token)

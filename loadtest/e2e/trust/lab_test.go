@@ -42,15 +42,15 @@ tracing: {endpoint: COLLECTOR, sample: 100%}
 // lab is a cluster whose secrets are markers, with a mock at each place that it may contact.
 type lab struct {
 	*rig.Cluster
-	t         *testing.T
-	client    *e2e.Client
-	leader    *rig.Server
-	adminPort string   // It is the first node's. The second node has TLS.
-	natsURLs  []string // They bypass the recording of the link.
-	secretDir string
-	urls      map[string]string   // by place
-	seen      map[string]*e2e.Log // by place
-	values    map[string][]string // These are all that a secret has had, by its id.
+	t          *testing.T
+	client     *e2e.Client
+	controller *rig.Server // It is the first one, which may forward to the leader.
+	adminPort  string      // It is the first node's. The second node has TLS.
+	natsURLs   []string    // They bypass the recording of the link.
+	secretDir  string
+	urls       map[string]string   // by place
+	seen       map[string]*e2e.Log // by place
+	values     map[string][]string // These are all that a secret has had, by its id.
 
 	mu         sync.Mutex
 	tokens     map[party]string
@@ -88,7 +88,7 @@ func startLab(t *testing.T, controllers int, switches bool) *lab {
 	l.recordLink()
 	l.must(l.Start())
 	l.must(l.AwaitNodes(t.Context(), len(l.Nodes)))
-	l.leader = l.Controllers[0]
+	l.controller = l.Controllers[0]
 	l.useSecrets()
 	return l
 }
@@ -201,7 +201,7 @@ func (l *lab) do(r *http.Request) (status int, body string) {
 
 // try is a request of the admin.
 func (l *lab) try(method, path, yaml string) (status int, body string) {
-	r, err := http.NewRequestWithContext(l.t.Context(), method, l.leader.URL()+path, strings.NewReader(yaml))
+	r, err := http.NewRequestWithContext(l.t.Context(), method, l.controller.URL()+path, strings.NewReader(yaml))
 	l.must(err)
 	r.Header.Set("Authorization", "Bearer "+l.tokenOf(admin))
 	r.Header.Set("Content-Type", "application/yaml")

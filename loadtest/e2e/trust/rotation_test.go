@@ -98,7 +98,7 @@ func (l *lab) rotateNATSSecret() {
 	l.awaitLogin("the new secret", secret, true)
 	l.replace(l.path("nats"), secret)
 	l.await("all nodes to use the new secret", func() bool {
-		doc, err := l.leader.Status(l.t.Context())
+		doc, err := l.controller.Status(l.t.Context())
 		return err == nil && !slices.ContainsFunc(doc.Advice, func(p status.Problem) bool { return p.Kind == "node_previous_secret" })
 	})
 	l.must(os.Remove(l.path("previous-nats")))
