@@ -109,9 +109,9 @@ func (t *timedRequest) serve(a *answer, r *http.Request, where target) {
 		a.Header().Set("Vary", "Accept-Encoding, Origin")
 		a.Header().Set("Age", strconv.Itoa(int((t.charge.At-readAt)/time.Second)))
 	}
-	items := t.line.Items(t.charge.Target, readAt)
+	items := t.line.Members(t.charge.Target, readAt)
 	for member, item := range items {
-		t.charge.Contents = append(t.charge.Contents, timeline.NewContent(timeline.Member(t.charge.Target, member), item))
+		t.charge = t.charge.WithContent(timeline.Member(t.charge.Target, member), item)
 	}
 	writeJSON(a, http.StatusOK, items)
 }
@@ -176,6 +176,6 @@ func (t *timedRequest) respondTo(call evm.Call, full *spent) (*rpcResponse, time
 	if err != nil {
 		return rpcFailure(call.ID, err.Code, err.Message), failure
 	}
-	t.charge.Contents = append(t.charge.Contents, timeline.NewContent(subject.Target, result))
+	t.charge = t.charge.WithContent(subject.Target, result)
 	return &rpcResponse{ID: call.ID, Result: json.RawMessage(result)}, failure
 }

@@ -18,7 +18,7 @@ var stateCall = regexp.MustCompile(`^((?:eth_call|eth_getBalance)\[(?:\{[^}]*\}|
 func (j *judge) checkContent() {
 	firstSent := map[timeline.Content]time.Duration{}
 	for _, c := range j.charges {
-		for _, content := range c.Contents {
+		for _, content := range c.Contents() {
 			content.Of = stateCall.ReplaceAllString(content.Of, `${1}"latest"]`)
 			if at, known := firstSent[content]; c.Status == http.StatusOK && (!known || c.End < at) {
 				firstSent[content] = c.End
@@ -41,7 +41,7 @@ func (j *judge) checkContent() {
 func (j *judge) checkWrites() {
 	executions := map[string][]string{} // It has the ids of the attempts, by call.
 	for _, c := range j.charges {
-		for _, content := range c.Contents {
+		for _, content := range c.Contents() {
 			executions[content.Of] = append(executions[content.Of], c.ID)
 		}
 	}

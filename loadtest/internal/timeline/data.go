@@ -36,7 +36,10 @@ func (t *Timeline) ReadAt(target string, at time.Duration) time.Duration {
 
 // Items returns the body of a page. The routes of package market are served by it, so a price
 // needs an id of market.Coin, and has its time with include_last_updated_at=true.
-func (t *Timeline) Items(target string, readAt time.Duration) map[string]json.RawMessage {
+func (t *Timeline) Items(target string, readAt time.Duration) any { return t.Members(target, readAt) }
+
+// Members returns the body of a page by its members, as Items does.
+func (t *Timeline) Members(target string, readAt time.Duration) map[string]json.RawMessage {
 	stamp := t.Start.Add(readAt).UnixMilli()
 	if query, known := market.Parse(target); known {
 		return query.Items(func(string) int64 { return stamp })

@@ -64,9 +64,23 @@ type Charge struct {
 	Throttled int   // So many of its calls exceeded a window. A request without calls counts as one.
 	Outage    bool  // The provider has neither counted it nor stated its counters.
 	Room      Units // This was left afterwards.
-	// Contents are the members of its page, or the results of the calls that were executed. They were
-	// sent only if Status is 200.
-	Contents []Content
+
+	contents *[]Content // The pointer keeps Charge comparable, as it was released.
+}
+
+// Contents returns the members of the page, or the results of the calls that were executed. They were
+// sent only if Status is 200.
+func (c Charge) Contents() []Content {
+	if c.contents == nil {
+		return nil
+	}
+	return *c.contents
+}
+
+// WithContent returns the charge with one more result or member.
+func (c Charge) WithContent(of string, value []byte) Charge {
+	c.contents = new(append(c.Contents(), NewContent(of, value)))
+	return c
 }
 
 // Content identifies a result or a member of a page, byte for byte.
