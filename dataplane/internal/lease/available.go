@@ -48,15 +48,25 @@ func (p *Period) Spent(now, cost int64) bool {
 	return p.isCurrent(now) && cost > p.obtainable(now)
 }
 
+// recoverable is the amount that a crash has left unaccounted, for as long as the provider's count may
+// be about to free it: a request is in flight, or its count is on the way to the leader.
+func (p *Period) recoverable(now int64) int64 {
+	x := p.piece.Load()
+	if x.inFlight.Load() == 0 && now >= p.listens.Load() {
+		return 0
+	}
+	return x.withheld.Load()
+}
+
 // needsReset reports whether the cost cannot be paid before the next boundary, even if all
-// estimates are refunded.
+// estimates are refunded and all recoverable units are freed.
 func (p *Period) needsReset(now, cost int64) bool {
 	if !p.isCurrent(now) {
 		return false
 	}
 	before := p.estimates() // See levelAndEstimates.
 	units := p.obtainable(now)
-	return cost > units+max(before, p.estimates())
+	return cost > units+max(before, p.estimates())+p.recoverable(now)
 }
 
 // describe turns the decision of the node's bucket into one for the whole window.
@@ -74,4 +84,25 @@ func (p *Period) describe(now, cost int64, d limit.Decision) limit.Decision {
 		d.RetryAfter = quota.Second
 	}
 	return d
+}
+
+// PeriodStatus is a part at one moment, in thousandths of a unit.
+type PeriodStatus struct {
+	Number  int64 // of the period; 0 = none is known
+	Level   int64 // in hand
+	Rest    int64 // what there is for the node beside, by the newest answer
+	Left    int64 // nanoseconds until the boundary
+	Foreign int64 // see quota.PeriodRecord
+	// Estimates are what requests in flight at all nodes have taken and may give back.
+	Estimates int64
+	// Unsettled is what no request gets because crashed nodes may have spent it.
+	Unsettled int64
+}
+
+// Status is the part at now. It changes nothing.
+func (p *Period) Status(now int64) PeriodStatus {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	x := p.piece.Load()
+	return PeriodStatus{Number: x.number, Level: x.bucket.Level(now) / micro, Rest: p.elsewhere.Load(), Left: max(p.answered+p.answer.Left-now, x.end.Load()-now, 0), Foreign: p.answer.Foreign, Estimates: p.estimates(), Unsettled: p.answer.Unsettled}
 }

@@ -149,10 +149,7 @@ func (s *scenario) addTrouble(r seeded.Dice, victim *operation) {
 // addBrokenWallets may fail all pages of one or several wallets. Their owners keep loading them, and
 // after each load another user requests a healthy wallet.
 func (s *scenario) addBrokenWallets(r seeded.Dice) {
-	// A known fault is left out: while a trial frees the units that a crash has left unaccounted,
-	// simultaneous requests are refused until the reset. Seed 96 shows it.
-	killedOnSpentDay := s.left > 0 && s.killAt > 0
-	if s.plan != zerion || killedOnSpentDay || r.OneIn(2) {
+	if s.plan != zerion || r.OneIn(2) {
 		return
 	}
 	const gap = 600 * ms // It keeps these requests within the short window.
