@@ -1,0 +1,56 @@
+package turn
+
+import "apiproxy.internal/dataplane/internal/protocol/jsonrpc"
+
+// A response may name a block that the node did not know. Stored or pinned results of the same batch
+// would then show the caller an older chain than that response does. This file detects such batches.
+
+// mayRevealBlock reports whether the response may name a block above the head.
+func (b *batch) mayRevealBlock() bool { return b.asksAbove(b.view.Head.Number) }
+
+// asksAbove reports whether the result of any call that is sent may name a block above number.
+func (b *batch) asksAbove(number uint64) bool {
+	for i := range b.results {
+		if b.calls.Calls[i].Asked && b.mayNameAbove(i, number) {
+			return true
+		}
+	}
+	return false
+}
+
+// mayNameAbove reports whether the result of the call at place i may name a block above number.
+func (b *batch) mayNameAbove(i int, number uint64) bool {
+	s := &b.results[i].subject
+	return b.calls.Calls[i].NamesBlock() && (s.About != jsonrpc.Numbered || s.Number > number)
+}
+
+// dropInvalid reports a response with status 200 to the chain, and drops the results that must not reach
+// the caller: those of failed pins, and stored ones whose block the response shows to be replaced or
+// outdated. The proxy requests only those again; see Turn.Results.
+func (b *batch) dropInvalid(t *Turn, now int64) {
+	if b.hasPins() && b.survivesFailedPins(&t.answer) {
+		b.checkPins(&t.answer, now)
+	}
+	b.observe(t, now)
+	newest := b.newestNamed()
+	if newest == 0 {
+		return
+	}
+	b.dropOutdated() // This checks the results that came from other requests, and clears found for outdated ones.
+	for i := range b.results {
+		r := &b.results[i]
+		if b.calls.Calls[i].Asked || r.subject.About == jsonrpc.Constant || r.held != nil {
+			continue
+		}
+		if !r.found || b.isOutdated(r, newest, now) {
+			b.answers[i] = jsonrpc.Answer{}
+		}
+	}
+}
+
+// isOutdated reports whether a stored result must not be served beside a result that names block newest.
+func (b *batch) isOutdated(r *result, newest uint64, now int64) bool {
+	stamp := stampOf(&r.meta)
+	life := b.chain.Life(now, stamp, r.meta.Stored, false)
+	return life.Replaced || (life.Ended && newest > stamp.Anchor.Number)
+}
