@@ -6,16 +6,17 @@ import (
 	"apiproxy.internal/shared/quota"
 )
 
+// Requests and promises compete for the units of a period, and each change costs a write to the
+// store. This file divides the units for the next record, and decides whether to write that record.
+
 // planEvery is how often the promises are reviewed while nothing else is to be written.
 const planEvery = 250 * time.Millisecond
 
-// Plan is what the next write does to the promises.
+// Plan describes the next write.
 type Plan struct {
-	// promises are the new entries, in the order of Shares.all.
-	promises []quota.Promise
-	// released are the new values of quota.PromiseEntry.Released, in the same order.
-	released []int64
-	// Amount is what the write can reserve for requests without touching promised units.
+	// entries are in the order of Shares.all.
+	entries []entry
+	// Amount is the number of units that the write can reserve for requests without touching promises.
 	Amount int64
 	// Due is true if the change to the promises is worth a write even if Amount is 0.
 	Due bool
@@ -23,12 +24,29 @@ type Plan struct {
 	Recall []string
 }
 
+// entry is the plan for one share. The record stores promise and released; see quota.PromiseEntry.
+type entry struct {
+	promise  quota.Promise
+	released int64
+	goal     goal
+	target   quota.Promise // the promise that the node should have, if the goal is grant
+}
+
+// goal is the leader's intention for a node's promise.
+type goal uint8
+
+const (
+	keep     goal = iota // The node cannot be given a promise now, so its entry stays at the minimum.
+	withdraw             // The node should have no promise.
+	grant                // The promise is raised towards its target, as far as units are free.
+)
+
 // NeedsPlan reports whether the promises have to be planned although nothing else is to be written.
 func (s *Shares) NeedsPlan(now time.Time) bool {
 	return s.recalling || now.Sub(s.plannedAt).Abs() >= planEvery
 }
 
-// IsRecalling reports whether the last plan could not reserve all that it should, because the units
+// IsRecalling reports whether the last plan could not reserve the full amount, because the units
 // are promised to nodes that have not confirmed a smaller promise yet.
 func (s *Shares) IsRecalling() bool { return s.recalling }
 
@@ -36,103 +54,144 @@ func (s *Shares) IsRecalling() bool { return s.recalling }
 // requests. It keeps the sum of reserved and promised units within the limit, and gives requests
 // priority over larger promises. Call Review before w is made, because silent nodes change it.
 func (s *Shares) Plan(now time.Time, w *Window, amount int64) Plan {
-	// First, lower each entry to what its node may still hold.
-	plan := s.lowestEntries(now, w)
-	var all, live quota.Promise // These sum what stays withheld, for all nodes and for those that are not silent.
-	entries := 0
+	// First, lower each entry to the promise that its node may still hold.
+	plan := Plan{entries: s.lowestEntries(now, w)}
 	for i, share := range s.all {
-		p := plan.promises[i]
-		share.unrecorded = minPromise(share.unrecorded, p)
-		plan.Due = plan.Due || share.unrecorded != quota.Promise{}
-		plan.Due = plan.Due || plan.released[i] != share.released
-		left := max(p.Ceiling-share.reserved, 0)
-		all.Ceiling += left
-		all.Next += p.Next
-		if !share.isSilent() {
-			live.Ceiling += left
-			live.Next += p.Next
-		}
-		if p.Hold > 0 {
-			entries++
-		}
+		share.unrecorded = minPromise(share.unrecorded, plan.entries[i].promise) // See rule 5 of Share.
 	}
+	lowest := s.sum(plan.entries)
 
-	// After a higher total or a lower limit, the stored promises can block the units that are free.
-	if w.Rest < s.totals.Withheld+w.OtherNames.Withheld && all.Ceiling < s.totals.Withheld {
-		plan.Due = true
-	}
-
-	// Second, reserve what the entries leave, and recall promises if that is too little.
-	plan.Amount = max(min(amount, w.Rest-all.Ceiling-w.OtherNames.Withheld), 0)
+	// Second, reserve units for requests, and recall promises if too few are free.
+	plan.Amount = max(min(amount, w.Rest-lowest.Withheld-w.OtherNames.Withheld), 0)
 	plan.Recall = s.recall(now, w, plan.Amount < amount)
 
-	// Third, raise the entries with what is left.
-	current, next := s.targetTotals(now, w)
-	reachable := w.Rest - s.totals.Silent - w.OtherNames.Silent
-	room := quota.Promise{Ceiling: min(current, reachable-w.OtherNames.Withheld-plan.Amount) - live.Ceiling, Next: next - live.Next}
-	for i, share := range s.all {
-		p := &plan.promises[i]
-		if w.Closed || !share.followsThisLedger() || share.isSilent() || share.ended || (p.Hold == 0 && entries >= maxShares) {
-			continue
-		}
-		if p.Hold == 0 {
-			entries++
-		}
-		plan.Due = s.raise(now, w, share, p, &room) || plan.Due
-	}
+	// Third, raise the entries with the remaining units.
+	s.raiseEntries(now, w, plan.entries, s.roomToRaise(now, w, lowest, plan.Amount))
 
-	// An entry that is given up is worth a write. That is decided last, because an entry that was
-	// raised again would be written unchanged, over and over.
-	for i, share := range s.all {
-		p := plan.promises[i]
-		plan.Due = plan.Due || ((share.ended || share.isSilent() || p.Hold == 0) && p != share.stored)
-	}
+	plan.Due = s.isWorthWriting(w, plan.entries, lowest)
 	s.plannedAt = now
 	return plan
 }
 
-// lowestEntries is a plan in which each share has the least that the record has to show for it.
-func (s *Shares) lowestEntries(now time.Time, w *Window) Plan {
-	merged := s.mergeTarget(now)
-	plan := Plan{promises: make([]quota.Promise, len(s.all)), released: make([]int64, len(s.all)), Due: s.uncounted > 0}
+// lowestEntries returns the smallest entry that the record may show for each share.
+func (s *Shares) lowestEntries(now time.Time, w *Window) []entry {
+	merged := s.mergeTarget(now) // This may add a share.
+	entries := make([]entry, len(s.all))
 	for i, share := range s.all {
 		p := share.upperBound()
 		if s.Expired(now, share) {
 			p.Next = 0
 		}
-		p, plan.released[i] = share.entryWhileAbsent(p)
-		if p.Ceiling <= share.reserved && p.Next == 0 && (share.isSilent() || w.Most == 0 || w.Retired) {
+		p, entries[i].released = share.entryWhileAbsent(p)
+		if share.isUsedUp(p) && (share.isSilent() || w.Most == 0 || w.Retired) {
 			p = quota.Promise{}
 		}
-		plan.promises[i] = p
+		entries[i].promise = p
 	}
 	for i, share := range s.all {
 		if merged >= 0 && s.isMergeable(now, share) {
-			plan.promises[merged].Ceiling += max(plan.promises[i].Ceiling-share.reserved, 0)
-			plan.released[merged] += plan.released[i]
-			plan.promises[i] = quota.Promise{}
-			plan.released[i] = 0
+			entries[merged].promise.Ceiling += max(entries[i].promise.Ceiling-share.reserved, 0)
+			entries[merged].released += entries[i].released
+			entries[i] = entry{}
 		}
 	}
-	return plan
+	return entries
 }
 
-// raise moves the promise p towards its target, and takes the increase out of room. It reports
-// whether the change is worth a write.
-func (s *Shares) raise(now time.Time, w *Window, share *Share, p, room *quota.Promise) (due bool) {
-	target := s.target(now, w, share)
-	if target.Ceiling <= share.reserved && target.Next == 0 {
-		// The node should have nothing, but its promise can be recalled only after a fencing write.
-		return share.fence != fenced && *p != quota.Promise{}
+// isUsedUp reports whether the node could reserve nothing more with the promise p.
+func (share *Share) isUsedUp(p quota.Promise) bool { return p.Ceiling <= share.reserved && p.Next == 0 }
+
+// sum returns the units that the entries withhold, and the part that belongs to silent nodes.
+func (s *Shares) sum(entries []entry) (t Totals) {
+	for i, share := range s.all {
+		p := entries[i].promise
+		left := max(p.Ceiling-share.reserved, 0)
+		t.Withheld += left
+		t.WithheldNext += p.Next
+		if share.isSilent() {
+			t.Silent += left
+			t.SilentNext += p.Next
+		}
 	}
-	p.Ceiling = max(p.Ceiling, share.reserved)
-	more := quota.Promise{Ceiling: max(min(target.Ceiling-p.Ceiling, room.Ceiling), 0), Next: max(min(target.Next-p.Next, room.Next), 0)}
-	room.Ceiling -= more.Ceiling
-	room.Next -= more.Next
-	*p = quota.Promise{Ceiling: p.Ceiling + more.Ceiling, Next: p.Next + more.Next, Hold: max(p.Hold, target.Hold)}
-	gains := func(before, after, target int64) bool { return after-max(before, 0) > target/8 }
-	return share.fence != fenced || p.Hold > share.stored.Hold || gains(share.stored.Next, p.Next, target.Next) ||
-		gains(share.stored.Ceiling-share.reserved, p.Ceiling-share.reserved, target.Ceiling-share.reserved)
+	return t
+}
+
+// roomToRaise is how much the lowest entries may grow in all, if the write reserves amount for requests.
+func (s *Shares) roomToRaise(now time.Time, w *Window, lowest Totals, amount int64) quota.Promise {
+	current, next := s.targetTotals(now, w)
+	available := w.Rest - s.totals.Silent - w.OtherNames.Silent - w.OtherNames.Withheld - amount
+	return quota.Promise{
+		Ceiling: min(current, available) - (lowest.Withheld - lowest.Silent),
+		Next:    next - (lowest.WithheldNext - lowest.SilentNext),
+	}
+}
+
+// raiseEntries sets the goal of each entry, and moves promises towards their targets until room is spent.
+func (s *Shares) raiseEntries(now time.Time, w *Window, entries []entry, room quota.Promise) {
+	freeSlots := maxShares
+	for _, e := range entries {
+		if e.promise.Hold > 0 {
+			freeSlots--
+		}
+	}
+	for i, share := range s.all {
+		e, p := &entries[i], &entries[i].promise
+		isNew := p.Hold == 0
+		if w.Closed || !share.followsThisLedger() || share.isSilent() || share.ended || (isNew && freeSlots <= 0) {
+			continue
+		}
+		if isNew {
+			freeSlots--
+		}
+		e.target = s.target(now, w, share)
+		if share.isUsedUp(e.target) {
+			e.goal = withdraw
+			continue
+		}
+		e.goal = grant
+		p.Ceiling = max(p.Ceiling, share.reserved)
+		p.Ceiling += take(&room.Ceiling, e.target.Ceiling-p.Ceiling)
+		p.Next += take(&room.Next, e.target.Next-p.Next)
+		p.Hold = max(p.Hold, e.target.Hold)
+	}
+}
+
+// take removes up to wanted units from room, and returns their number.
+func take(room *int64, wanted int64) int64 {
+	taken := max(min(wanted, *room), 0)
+	*room -= taken
+	return taken
+}
+
+// isWorthWriting decides Plan.Due. It needs the final entries: an entry that was lowered and raised
+// again would otherwise be written unchanged, over and over.
+func (s *Shares) isWorthWriting(w *Window, entries []entry, lowest Totals) bool {
+	for i, share := range s.all {
+		if share.needsWrite(entries[i]) {
+			return true
+		}
+	}
+	// After a higher total or a lower limit, the stored promises can block the units that are free.
+	overcommitted := w.Rest < s.totals.Withheld+w.OtherNames.Withheld
+	return s.uncounted > 0 || (overcommitted && lowest.Withheld < s.totals.Withheld)
+}
+
+// needsWrite reports whether the share's planned entry justifies a write by itself.
+func (share *Share) needsWrite(e entry) bool {
+	p, stored := e.promise, share.stored
+	switch {
+	case share.unrecorded != quota.Promise{}, e.released != share.released:
+		return true // The record lacks units that the node may spend, or has the wrong released units.
+	case (share.ended || share.isSilent() || p.Hold == 0) && p != stored:
+		return true // The promise is given up in part or in full.
+	case e.goal == withdraw: // A promise can be recalled only after a fencing write.
+		return share.fence != fenced && p != quota.Promise{}
+	case e.goal == grant: // A promise can be sent only after a fencing write. A small gain can wait.
+		gainsCurrent := p.Ceiling-max(stored.Ceiling, share.reserved) > (e.target.Ceiling-share.reserved)/8
+		gainsNext := p.Next-max(stored.Next, 0) > e.target.Next/8
+		return share.fence != fenced || p.Hold > stored.Hold || gainsCurrent || gainsNext
+	}
+	return false
 }
 
 // Review marks the shares of nodes that have fallen silent.
@@ -162,7 +221,7 @@ func (s *Shares) Expired(now time.Time, share *Share) bool {
 }
 
 // recall lists the nodes that are to be sent their smaller promises at once. blocked says that a write
-// cannot reserve all that it should until they confirm.
+// cannot reserve the full amount until they confirm.
 func (s *Shares) recall(now time.Time, w *Window, blocked bool) (nodes []string) {
 	s.recalling = blocked
 	if now.Sub(s.recalledAt).Abs() < time.Duration(quota.Delay) || (!blocked && !w.OtherNamesWait) {

@@ -20,7 +20,7 @@ func TestUnchangedPromisesAreNotWrittenAgain(t *testing.T) {
 			break
 		}
 		if write > 2 {
-			t.Fatalf("write %d has the promises %+v", write, plan.promises)
+			t.Fatalf("write %d has the promises %+v", write, plan.entries)
 		}
 		s.EndWrite(quota.PeriodRecord{Promises: s.BeginWrite(plan)}, 0, reservation.Succeeded, false)
 	}

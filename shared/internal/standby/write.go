@@ -13,15 +13,15 @@ import (
 func (s *Shares) BeginWrite(plan Plan) *[]quota.PromiseEntry {
 	var entries []quota.PromiseEntry
 	for i, share := range s.all {
-		share.writing = plan.promises[i]
+		share.writing = plan.entries[i].promise
 		if share.fence == unfenced && share.followsThisLedger() {
 			share.fence = fencing
 		}
 		// An entry is kept even without a promise. If the node has missed the response, a later
 		// leader can then tell which of its reserved units are counted already.
-		if share.writing != (quota.Promise{}) || plan.released[i] > 0 || share.reserved > share.counted || (share.reserved > 0 && !share.abandoned) {
+		if share.writing != (quota.Promise{}) || plan.entries[i].released > 0 || share.reserved > share.counted || (share.reserved > 0 && !share.abandoned) {
 			entries = append(entries, quota.PromiseEntry{
-				Node: share.node, Holder: share.fileID, Promise: share.writing, Drawn: share.reserved, Released: plan.released[i],
+				Node: share.node, Holder: share.fileID, Promise: share.writing, Drawn: share.reserved, Released: plan.entries[i].released,
 			})
 		}
 	}
