@@ -2,52 +2,60 @@ package ledger
 
 import "apiproxy.internal/shared/quota"
 
-// recentUse is what nodes have admitted in the last one or two refill times. A restart also empties
-// a limit, and neither the status nor a refusal may call that use.
+// A bucket is empty after a restart although nobody has used it. The ledger sums the tokens that
+// requests have really taken, so that the status and refusals can tell the two cases apart.
+
+// recentUse sums the admitted micro-tokens in two consecutive intervals of one refillTime each.
+// Older use does not matter, because the bucket has earned it back.
 type recentUse struct {
-	current, previous int64 // micro-tokens
-	since             int64 // when current began
+	current, previous int64
+	since             int64 // the start of the current interval
 }
 
-// at returns the sums as they are at now.
-func (u recentUse) at(now, span int64) recentUse {
+// advanced returns the sums without the intervals that are too old at now.
+func (u recentUse) advanced(now, interval int64) recentUse {
 	switch elapsed := now - u.since; {
-	case elapsed >= 2*span:
+	case elapsed >= 2*interval:
 		return recentUse{since: now}
-	case elapsed >= span:
-		return recentUse{previous: u.current, since: u.since + span}
+	case elapsed >= interval:
+		return recentUse{previous: u.current, since: u.since + interval}
 	}
 	return u
 }
 
-// refillTime is how long the limit takes to fill, with a second for reports.
+// refillTime is how long an empty bucket takes to fill, and at least the limit's window. One second
+// is added, because reports arrive late.
 func (l *Ledger) refillTime() int64 {
-	const longest = 1e6 // seconds
+	const maxSeconds = 1e6 // The bound prevents an overflow.
 	seconds := float64(l.capacity) / quota.Token / (float64(max(l.rate, 1)) / quota.PerSecond)
-	return max(int64(min(seconds, longest)*quota.Second), l.params.Window) + quota.Second
+	return max(int64(min(seconds, maxSeconds)*quota.Second), l.params.Window) + quota.Second
 }
 
 // noteUse counts the tokens that a node has admitted since its previous report.
 func (l *Ledger) noteUse(now, tokens int64) {
 	if tokens > 0 {
-		l.use = l.use.at(now, l.refillTime())
-		l.use.current = min(l.use.current+min(tokens, quota.MaxCapacity/quota.Token)*quota.Token, l.capacity)
+		microTokens := min(tokens, quota.MaxCapacity/quota.Token) * quota.Token
+		l.use = l.use.advanced(now, l.refillTime())
+		l.use.current = min(l.use.current+microTokens, l.capacity)
 	}
 }
 
-// mostUsed is the most that the limit can lack because of requests.
+// mostUsed is an upper bound of the micro-tokens that the bucket lacks because of requests.
 func (l *Ledger) mostUsed(now int64) int64 {
-	use := l.use.at(now, l.refillTime())
+	use := l.use.advanced(now, l.refillTime())
 	return min(use.current+use.previous, l.capacity)
 }
 
-// IsRefilling reports whether the limit is nearly empty, and requests explain less than half of that.
+// IsRefilling reports whether the bucket is low for another reason than requests, such as a restart:
+// more than half of its tokens are missing, and requests explain less than half of the missing ones.
 func (l *Ledger) IsRefilling(now int64) bool {
-	lack := l.capacity - l.Spare()
-	isTakingOver := l.isInherited && now-l.began < l.refillTime()
-	isWarmingUp := l.isInherited && now-l.began < warmUp+quota.Second
-	if isWarmingUp || (isTakingOver && l.mostUsed(now) == 0) { // What there is may be at another node.
-		lack = l.capacity
+	used := l.mostUsed(now)
+	missing := l.capacity - l.Spare()
+	// Soon after a takeover the few tokens may be at another node than the request, so the bucket
+	// counts as empty: during the warm-up, and for one refill time if no use has been reported.
+	age := now - l.began
+	if l.isInherited && (age < warmUp+quota.Second || (used == 0 && age < l.refillTime())) {
+		missing = l.capacity
 	}
-	return lack > l.capacity/2 && l.mostUsed(now) < lack/2
+	return missing > l.capacity/2 && used < missing/2
 }
