@@ -1,11 +1,13 @@
 package proxy
 
 import (
+	"slices"
 	"time"
 
 	"apiproxy.internal/dataplane/internal/admission"
 	"apiproxy.internal/dataplane/internal/admission/closure"
 	"apiproxy.internal/dataplane/internal/outcome"
+	"apiproxy.internal/dataplane/internal/protocol/signal"
 	"apiproxy.internal/shared/config"
 )
 
@@ -122,6 +124,20 @@ const shareTooSmall = "no_lease: the controller is unavailable, and this node's 
 
 const noLease = "no_lease: this node has no share of the limit: the controller is unavailable, or has not given it one yet"
 
+// expectsUnixReset reports whether the window is an account's, and callers get that provider's
+// X-RateLimit-Reset. GitHub's SDKs recognize a spent quota only by those headers, not by Retry-After.
+func (x *exchange) expectsUnixReset(w *admission.Window) bool {
+	if w == nil {
+		return false
+	}
+	for _, a := range x.plan.Accounts {
+		if slices.Contains(a.Windows, w) {
+			return signal.HasUnixReset(a.Counters) && x.plan.AnswerFields.Passes([]byte("X-RateLimit-Reset"))
+		}
+	}
+	return false
+}
+
 // refuseQuota answers with the ticket's refusal, and gives back the tokens of per_ip and global.
 func (p *Proxy) refuseQuota(x *exchange) bool {
 	x.ticket.Deny()
@@ -189,6 +205,7 @@ func (p *Proxy) refuseQuota(x *exchange) bool {
 	if r.kind == outcome.Overload {
 		x.refusedBy = outcome.NoLimit
 	}
+	r.unixReset = r.kind == outcome.RateLimit && x.expectsUnixReset(by.Window)
 	p.noteRefusingWindow(x, r.retryAfter)
 	x.ticket.Refund()
 	r.close = x.failedBody != nil // the rest of it is still on its way

@@ -24,6 +24,7 @@ type refusal struct {
 	retryAfter int64  // nanoseconds; 0 = the header is not sent
 	policy     string // of the account's window that is used up; empty = it is no such refusal
 	exactWait  bool   // retryAfter gets no jitter
+	unixReset  bool   // the wait is also in X-RateLimit-Reset
 	hint       bool   // the detail is also a header, because clients discard the body of a failed CONNECT
 	close      bool   // the connection cannot be trusted to be in step
 
@@ -93,6 +94,11 @@ func (p *Proxy) refuse(x *exchange, r refusal) bool {
 		}
 		wait = limit.RetryAfterSeconds(r.retryAfter, jitter)
 		h.Lines = strconv.AppendInt(h.Name("Retry-After"), wait, 10)
+	}
+	if wait > 0 && r.unixReset {
+		reset := time.Now().Add(time.Duration(r.retryAfter)).Add(time.Second - 1) // Unix rounds down.
+		h.Add("X-RateLimit-Remaining", "0")
+		h.Lines = strconv.AppendInt(h.Name("X-RateLimit-Reset"), reset.Unix(), 10)
 	}
 	if wait > longWait {
 		h.Add("X-Should-Retry", "false")

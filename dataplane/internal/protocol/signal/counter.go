@@ -95,6 +95,12 @@ func (c *Counter) isMeant(fields []http1.Field) bool {
 	return named && c.when.fits(quota, nothing)
 }
 
+// HasUnixReset reports whether the provider states the reset as GitHub does: as a Unix time in
+// X-RateLimit-Reset.
+func HasUnixReset(counters []Counter) bool {
+	return slices.ContainsFunc(counters, func(c Counter) bool { return c.reset == "x-ratelimit-reset" && c.format == "epoch" })
+}
+
 // HasLimit reports whether a response has a number, even 0, in the field for the limit.
 func (c *Counter) HasLimit(fields []http1.Field) bool {
 	if c.LimitField == "" {

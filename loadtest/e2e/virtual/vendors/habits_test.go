@@ -78,6 +78,45 @@ func TestGitHubRefusalKeepsItsReset(t *testing.T) {
 	}
 }
 
+// Octokit and go-github ignore Retry-After for the hourly quota. They recognize it by a remainder
+// of 0, and wait for the reset.
+func TestOwnRefusalHasGitHubsReset(t *testing.T) {
+	const spent = `{"message":"API rate limit exceeded for user ID 1."}`
+	for name, row := range map[string]struct {
+		preset, response, remaining string
+		status                      int
+		hasReset                    bool
+	}{
+		"spent":           {"github-token", spent, "0", 403, true},
+		"spent, with 429": {"github-token", spent, "0", 429, true},
+		"last request":    {"github-token", "{}", "0", 200, true},
+		"secondary limit": {"github-token", `{"message":"You have exceeded a secondary rate limit."}`, "9", 403, true},
+		"headers dropped": {"github-token, response_fields: {pass: [Alt-Svc]}", spent, "0", 403, false},
+		"another format":  {`coingecko-demo, response_fields: {pass: ["X-RateLimit-*"]}`, "{}", "0", 429, false},
+	} {
+		e2e.RunVirtual(t, name, func(t *testing.T) {
+			reset := time.Now().Unix() + 45
+			v := start(t, row.preset, always(row.status, row.response, "Cache-Control: private", "Retry-After: 45",
+				"X-RateLimit-Remaining: "+row.remaining, "X-RateLimit-Resource: core", fmt.Sprint("X-RateLimit-Reset: ", reset)))
+			if row.status == http.StatusOK {
+				v.send("/user", "")
+				time.Sleep(time.Second) // virtual
+			}
+			for range 2 {
+				got := v.send("/user", "")
+				remaining, stated := got.Header.Get("X-RateLimit-Remaining"), got.Header.Get("X-RateLimit-Reset")
+				want := []string{""}
+				if row.hasReset { // Date has whole seconds, so the proxy may wait a second longer.
+					want = []string{fmt.Sprint(reset), fmt.Sprint(reset + 1)}
+				}
+				if got.Status != 429 || (remaining == "0") != row.hasReset || !slices.Contains(want, stated) {
+					t.Errorf("status %d with %q left until %q, want %q", got.Status, remaining, stated, want)
+				}
+			}
+		})
+	}
+}
+
 func TestOnlyCloudflaresDefaultPolicyClosesTheAccount(t *testing.T) {
 	for name, row := range map[string]struct {
 		headers []string
