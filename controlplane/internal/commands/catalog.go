@@ -39,13 +39,21 @@ func presetOf(name string) (config.Provider, error) {
 
 // presetWithPlan also returns the preset's plan; nil if it has none.
 func presetWithPlan(name string) (config.Provider, *config.Plan, error) {
-	doc, _, err := config.Parse(fmt.Appendf(nil, "providers: {p: {preset: %q}}", name))
+	doc, _, err := parsePreset(name)
 	if err != nil {
 		return config.Provider{}, nil, err
 	}
 	p := doc.Providers["p"]
 	return p, doc.Plans[p.Plan], nil
 }
+
+// parsePreset parses a document whose only provider, p, has the preset.
+func parsePreset(name string) (*config.Document, []config.Problem, error) {
+	return config.Parse(fmt.Appendf(nil, "providers: {p: {preset: %q}}", name))
+}
+
+// isEndedPlan reports whether a warning about an unchanged preset says that its plan has ended.
+func isEndedPlan(warning config.Problem) bool { return strings.HasSuffix(warning.Path, ".plan") }
 
 // keyPlace is the variable or file that holds a provider's key; empty if there is none.
 func keyPlace(p *config.Provider) string {
@@ -61,18 +69,23 @@ func (a *app) showCatalog() error {
 		Upstream string `json:"upstream"`
 		Plan     string `json:"plan"`
 		Key      string `json:"key_env"`
+		Ended    bool   `json:"plan_ended,omitempty"`
 	}
 	var entries []entry
 	for _, name := range config.Catalog() {
-		p, err := presetOf(name)
+		doc, warnings, err := parsePreset(name)
 		if err != nil {
 			return err
 		}
-		entries = append(entries, entry{name, p.Upstream, p.Plan, keyPlace(&p)})
+		p := doc.Providers["p"]
+		entries = append(entries, entry{name, p.Upstream, p.Plan, keyPlace(&p), slices.ContainsFunc(warnings, isEndedPlan)})
 	}
 	return a.show(encode(map[string]any{"presets": entries}), func(t *table) {
 		t.row("PRESET", "UPSTREAM", "PLAN", "KEY")
 		for _, e := range entries {
+			if e.Ended {
+				e.Plan += " (ended)"
+			}
 			t.row(e.Preset, e.Upstream, cmp.Or(e.Plan, "-"), e.Key)
 		}
 	})

@@ -18,3 +18,17 @@ func TestInitAndCheckNameAnEndedPlan(t *testing.T) {
 		}
 	}
 }
+
+func TestListOfPresetsMarksEndedPlans(t *testing.T) {
+	s := newShell(t)
+	for _, line := range []string{"init", "providers list --catalog"} {
+		_, out, _ := s.run(line)
+		if strings.Count(out, "(ended)") != 2 || !strings.Contains(out, "moralis-free (ended)") || !strings.Contains(out, "anthropic-tier-1 (ended)") {
+			t.Errorf("%s: %s", line, out)
+		}
+		_, out, _ = s.run(line + " -o json")
+		if strings.Count(out, `"plan_ended": true`) != 2 || strings.Contains(out, "(ended)") {
+			t.Errorf("%s as JSON: %s", line, out)
+		}
+	}
+}
