@@ -33,6 +33,12 @@ var neverPassed = append([]string{"authorization", "cookie", "expect", "via"}, r
 // maxLinks bounds the work for each response.
 const maxLinks = 8
 
+// isPresetPath reports whether a preset has this repeatable_path. Such a path is no typing error,
+// also if the operator has replaced the upstream.
+func isPresetPath(base string) bool {
+	return slices.ContainsFunc(Catalog(), func(name string) bool { return presetProvider(name).RepeatablePath == base })
+}
+
 func (r *report) fields(path string, p *Provider) {
 	r.fieldRules(child(path, "request_fields"), p.RequestFields)
 	r.fieldRules(child(path, "response_fields"), p.ResponseFields)
@@ -48,6 +54,8 @@ func (r *report) fields(path string, p *Provider) {
 	r.cacheRoutes(path, p)
 	if base := p.RepeatablePath; base != "" && (base[0] != '/' || strings.HasSuffix(base, "/")) {
 		r.refuse(child(path, "repeatable_path"), "must begin with a slash, and not end with one", "write the end of the upstream, such as /api/v2")
+	} else if !strings.HasSuffix(strings.TrimRight(p.Upstream, "/"), base) && !isPresetPath(base) {
+		r.warn(child(path, "repeatable_path"), "has no effect, because the upstream does not end in it", "write the end of the upstream, or remove it")
 	}
 	if len(p.Links) > maxLinks {
 		r.refuse(child(path, "links"), "has more than "+strconv.Itoa(maxLinks)+" paths", "keep those that clients follow")

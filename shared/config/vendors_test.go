@@ -46,6 +46,20 @@ func TestRepeatablePathIsAPath(t *testing.T) {
 	}
 }
 
+func TestRepeatablePathWithoutEffectWarns(t *testing.T) {
+	for fields, want := range map[string]bool{
+		"upstream: 'https://a.example/api/v2', repeatable_path: /api/v3":  true,
+		"upstream: 'https://a.example/api/v2/', repeatable_path: /api/v2": false,
+		"preset: etherscan-free, repeatable_path: /v2":                    true,
+		"preset: etherscan-free, upstream: 'https://a.example/api'":       false,
+	} {
+		_, warnings, err := Parse([]byte("providers: {p: {" + fields + "}}"))
+		if err != nil || strings.Contains(Problems(warnings).Error(), "repeatable_path: has no effect") != want {
+			t.Errorf("%s: %v %v", fields, warnings, err)
+		}
+	}
+}
+
 func TestPreviousReleaseReadsEveryPreset(t *testing.T) {
 	const previous = 18
 	for _, name := range Catalog() {
