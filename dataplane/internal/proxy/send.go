@@ -42,7 +42,10 @@ func (p *Proxy) once(x *exchange, fresh bool) (res retry.Result, answered bool) 
 		err = x.receiveLastWord(sendErr)
 	} else {
 		res.Phase = retry.PhaseRead
-		if err = x.receive(); err == nil && x.tags {
+		if err = x.awaitUnlessSuperseded(conn); err == nil {
+			err = x.receive()
+		}
+		if err == nil && x.tags {
 			err = x.holdCalls(maxEdited)
 		}
 	}

@@ -39,12 +39,13 @@ func TestPageOfPricesAtASlowProvider(t *testing.T) {
 	for name, row := range map[string]struct {
 		first, later time.Duration // The provider takes so long for the page's requests.
 		credits      int64
-		servedWithin time.Duration // This holds for all requests but those that were sent.
+		servedWithin time.Duration
+		late         int64 // Only a request whose own attempt is slower may take longer.
 	}{
-		"as fast as usual":       {150 * ms, 150 * ms, 1, 160 * ms},
-		"slower":                 {400 * ms, 400 * ms, 2, 410 * ms},
-		"much slower":            {1500 * ms, 1500 * ms, 3, 1510 * ms},
-		"only the first is slow": {10 * time.Second, 150 * ms, 2, 470 * ms},
+		"as fast as usual":       {150 * ms, 150 * ms, 1, 160 * ms, 0},
+		"slower":                 {400 * ms, 400 * ms, 2, 410 * ms, 0},
+		"much slower":            {1500 * ms, 1500 * ms, 3, 1510 * ms, 0},
+		"only the first is slow": {10 * time.Second, 150 * ms, 2, 470 * ms, 1},
 	} {
 		standaloneAndOnThree(t, name, func(t *testing.T, launch func(string) *e2e.Cluster) {
 			var requests atomic.Int64
@@ -75,7 +76,7 @@ func TestPageOfPricesAtASlowProvider(t *testing.T) {
 					late.Add(1)
 				}
 			})
-			if credits := requests.Load() - 1; credits != row.credits || late.Load() >= row.credits {
+			if credits := requests.Load() - 1; credits != row.credits || late.Load() > row.late {
 				t.Errorf("the page cost %d credits, want %d; %d requests were late", credits, row.credits, late.Load())
 			}
 		})
