@@ -22,6 +22,8 @@ const (
 	maxListed = 8
 	// retriedFailures is how many failures of a route in a row may be retried.
 	retriedFailures = 2
+	// retriedInAll is that bound for all routes together, so that the cost of retries does not grow with their number.
+	retriedInAll = 5
 )
 
 // Request describes a request by the things that its failure can be blamed on.
@@ -70,12 +72,13 @@ type record struct {
 type Blame struct {
 	emptyAt atomic.Int64 // It saves the requests to a healthy upstream the lock and the hashes.
 
-	mu        sync.Mutex
-	threshold int
-	interval  int64 // It is the time between probes.
-	requests  map[uint64]*record
-	routes    map[uint64]*record
-	failures  int // They are the consecutive ones of the upstream, whatever they were blamed on.
+	mu          sync.Mutex
+	threshold   int
+	interval    int64 // It is the time between probes.
+	requests    map[uint64]*record
+	routes      map[uint64]*record
+	failures    int // They are the consecutive ones of the upstream, whatever they were blamed on.
+	newlyFailed int // So many requests have begun to fail since the last success.
 }
 
 func (b *Blame) configure(c Config) {
@@ -154,6 +157,9 @@ func (b *Blame) Failed(now int64, r *Request) (isNew, mayRetry bool) {
 	if b.requests == nil {
 		b.requests, b.routes = map[uint64]*record{}, map[uint64]*record{}
 	}
+	if b.IsEmpty(now) {
+		b.newlyFailed = 0
+	}
 	b.failures++
 	b.emptyAt.Store(now + rememberedFor)
 	route := addFailure(b.routes, r.routeHash(), now)
@@ -161,6 +167,7 @@ func (b *Blame) Failed(now int64, r *Request) (isNew, mayRetry bool) {
 	if addFailure(b.requests, r.Hash, now).failures > 1 {
 		return false, false
 	}
+	b.newlyFailed++
 	route.requests++
 	if !slices.Contains(route.subjects, r.Subject) {
 		route.weight++
@@ -168,7 +175,7 @@ func (b *Blame) Failed(now int64, r *Request) (isNew, mayRetry bool) {
 			route.subjects = append(route.subjects, r.Subject)
 		}
 	}
-	return route.requests == 1, route.requests <= retriedFailures
+	return route.requests == 1, route.requests <= retriedFailures && b.newlyFailed <= retriedInAll
 }
 
 // Succeeded closes the breakers of a request and of its route.
@@ -177,7 +184,7 @@ func (b *Blame) Succeeded(r *Request) {
 	defer b.mu.Unlock()
 	delete(b.requests, r.Hash)
 	delete(b.routes, r.routeHash())
-	b.failures = 0
+	b.failures, b.newlyFailed = 0, 0
 	if len(b.requests)+len(b.routes) == 0 {
 		b.emptyAt.Store(0)
 	}
