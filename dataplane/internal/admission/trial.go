@@ -1,9 +1,11 @@
 package admission
 
 import (
+	"slices"
 	"time"
 
 	"apiproxy.internal/dataplane/internal/admission/closure"
+	"apiproxy.internal/dataplane/internal/protocol"
 	"apiproxy.internal/dataplane/internal/protocol/price"
 	"apiproxy.internal/shared/config"
 )
@@ -24,6 +26,25 @@ type claim struct {
 	index int
 	// decided is closed when the leader has decided.
 	decided <-chan struct{}
+}
+
+// HasClosedPeriod reports whether the provider has closed a day, a month or another period of the account.
+func (a *Account) HasClosedPeriod(now int64) bool {
+	return slices.ContainsFunc(a.Windows, func(w *Window) bool { return w.Kind == config.Period && w.Closure.Left(now) > 0 })
+}
+
+// AvoidTrials keeps the request from being the trial of a closed period, if an open account is
+// expected to pay for it within maxWait nanoseconds.
+func (t *Ticket) AvoidTrials(now, maxWait int64, p *Provider, q *protocol.Request) {
+	canServe := func(a *Account) bool { return !a.HasClosedPeriod(now) && t.canPayInParts(now, maxWait, a, q) }
+	if !slices.ContainsFunc(t.usableAccounts(now, p), canServe) {
+		return
+	}
+	for _, a := range p.Accounts {
+		if a.HasClosedPeriod(now) {
+			t.AvoidAccount(p, a)
+		}
+	}
 }
 
 // takeTrials lets an attempt that is paid for pass what the provider has closed, unless another

@@ -34,7 +34,18 @@ func (p *Proxy) takeProvider(x *exchange) bool {
 	x.ticket.KeepsPlace = x.maxWait() > 0
 	p.avoidWrongChains(x)
 	p.avoidStalledHeads(x)
-	return p.reserve(x, max(x.now, x.waited), false) || p.queueFirst(x)
+	now := max(x.now, x.waited)
+	x.keepWritesFromTrials(now)
+	return p.reserve(x, now, false) || p.queueFirst(x)
+}
+
+// keepWritesFromTrials leaves the trial of a spent account to other requests than a batch with a
+// write. If the refusal named no call, the write could not be sent again to a spare.
+func (x *exchange) keepWritesFromTrials(now int64) {
+	isClosed := func(a *admission.Account) bool { return a.HasClosedPeriod(now) }
+	if x.request.Calls && slices.ContainsFunc(x.plan.Accounts, isClosed) && x.callersBatch() != nil && !x.onlyReads() {
+		x.ticket.AvoidTrials(now, int64(max(x.waitLeft(x.maxWait()), 0)), &x.plan.Provider, &x.request)
+	}
 }
 
 // reserve charges the upcoming attempt; elsewhere leaves out the accounts that have failed.

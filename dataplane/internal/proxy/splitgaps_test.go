@@ -159,6 +159,49 @@ func TestOversizedBatchGoesToTheAccountThatCanPay(t *testing.T) {
 	}
 }
 
+// A refusal without ids would cost the write, because it must not be sent again.
+func TestBatchWithAWriteIsNoTrialBesideASpare(t *testing.T) {
+	const spent = `{"jsonrpc":"2.0","id":null,"error":{"code":429,"message":"Monthly capacity limit exceeded"}}`
+	for name, row := range map[string]struct {
+		body         string
+		spareIsSpent bool
+		trials       int
+	}{
+		"a batch with a write":    {batchOf(many(1, someWrite), []string{readLatest}), false, 0},
+		"one that is split":       {batchOf(many(1, someWrite), many(160, someReceipt)), false, 0},
+		"a batch of reads":        {batchOf(many(2, someReceipt)), false, 1},
+		"a single write":          {call("1", many(1, someWrite)[0]), false, 1},
+		"the spare is spent, too": {batchOf(many(1, someWrite), []string{readLatest}), true, 1},
+	} {
+		inBubble(t, name, func(t *testing.T) {
+			b := newBucketBench(t, `order: [main, spare], accounts: {main: {upstream: "http://127.0.0.1:2"}, spare: {}},`)
+			b.script(func(request string, n int) string {
+				body := bodyOf(request)
+				switch {
+				case strings.Contains(body, "eth_chainId"):
+					return reply("200 OK", `{"jsonrpc":"2.0","id":1,"result":"0x1"}`, jsonType)
+				case !row.spareIsSpent && !strings.Contains(request, "127.0.0.1:2"):
+					return b.serve(body, n)
+				case body[0] != '[':
+					return reply("200 OK", spent, jsonType)
+				}
+				return reply("200 OK", batch(slices.Repeat([]string{spent}, strings.Count(body, `"method"`))...), jsonType)
+			})
+			<-b.postCalls(call("1", readLatest)).done
+			time.Sleep(time.Minute) // virtual
+			before := b.timesSent("127.0.0.1:2")
+			c := b.postCalls(row.body)
+			<-c.done
+			if trials := b.timesSent("127.0.0.1:2") - before; trials != row.trials {
+				t.Errorf("the spent account got %d requests, want %d", trials, row.trials)
+			}
+			if refused := strings.Contains(c.body, `"error"`); refused != row.spareIsSpent {
+				t.Errorf("status %d: %.200s", c.status, c.body)
+			}
+		})
+	}
+}
+
 func TestOversizedBatchAfterARefusal(t *testing.T) {
 	inBubble(t, "it waits for a throttled account", func(t *testing.T) {
 		b := newBucketBench(t, "retry: {times: 0},")
