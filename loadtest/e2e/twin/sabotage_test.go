@@ -14,6 +14,7 @@ import (
 
 	"apiproxy.internal/loadtest/fakeprovider/market"
 	"apiproxy.internal/loadtest/internal/timeline"
+	"apiproxy.internal/shared/status"
 )
 
 // A fault between the proxy and the provider looks like a fault of the proxy. The judge must find
@@ -55,6 +56,32 @@ func TestJudgeFindsPlantedFaults(t *testing.T) {
 				t.Errorf("the judge does not find %s", c.finding)
 			}
 		})
+	}
+}
+
+// The judge must find a wrong status, also after paid and free failures that have ended.
+func TestJudgeFindsWrongStatus(t *testing.T) {
+	s := &scenario{plan: zerion, latency: 40 * ms, length: 32 * time.Minute, paced: true, left: 1400}
+	s.troubles = []timeline.Trouble{
+		{From: 5 * time.Minute, To: 6 * time.Minute, Status: 503},
+		{From: 15 * time.Minute, To: 17 * time.Minute, Status: 504, Route: "portfolio"},
+	}
+	s.addEvery(10*time.Second, func(n int) operation { return wallet(n, "portfolio") })
+	if findings := play(t, s, standalone, false); findings != nil {
+		t.Errorf("with the true status, the judge finds %s: %v", findings[0].name, findings[0])
+	}
+	s.misreport = func(w *status.Window) {
+		w.Used++
+		w.Forecast = nil
+		if w.Pacing != nil {
+			w.Pacing.Insufficient = false
+		}
+	}
+	findings := play(t, s, standalone, false)
+	for _, name := range []string{"status/day-will-not-last", "status/overcounts", "status/inexact"} {
+		if !slices.ContainsFunc(findings, func(f finding) bool { return f.name == name }) {
+			t.Errorf("the judge does not find %s", name)
+		}
 	}
 }
 

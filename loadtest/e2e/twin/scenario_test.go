@@ -10,6 +10,7 @@ import (
 	"apiproxy.internal/loadtest/e2e/internal/seeded"
 	"apiproxy.internal/loadtest/fakeprovider"
 	"apiproxy.internal/loadtest/internal/timeline"
+	"apiproxy.internal/shared/status"
 )
 
 // plan is a preset of the proxy. The fake provider has a tier of the same name, with its own figures.
@@ -52,6 +53,8 @@ type scenario struct {
 	setting    string // It is appended to the configuration, which ends with the provider.
 	// sabotage stands before the provider of the second run, in tests of the judge. It may be nil.
 	sabotage middleware
+	// misreport changes the long window in each status, in tests of the judge. It may be nil.
+	misreport func(*status.Window)
 }
 
 type middleware func(provider http.Handler) http.Handler

@@ -37,10 +37,16 @@ func (j *judge) firstLostPart(a, twin *attempt) int {
 }
 
 // mustNotResend reports that part k is a write, and that a spent account has refused its batch with
-// errors that name no call. Those do not prove that the write was not executed.
+// errors that name no call. Those do not prove that the write was not executed. Once a refusal has
+// arrived, the proxy knows that the account is spent, and must not risk another write there.
 func (j *judge) mustNotResend(a *attempt, k int) bool {
-	spent := func(c timeline.Charge) bool { return c.Throttled > 0 && c.Room.Long == 0 }
-	return j.omitsIDs && len(a.parts) > 1 && a.op.parts[k].isWrite() && slices.ContainsFunc(j.chargesOf(a), spent)
+	if !j.omitsIDs || j.accounts != spentFirstAccount || !a.op.parts[k].isWrite() || a.parts[k].code != http.StatusTooManyRequests {
+		return false
+	}
+	refusals := j.otherLine.Charges()
+	return slices.ContainsFunc(refusals, func(c timeline.Charge) bool {
+		return c.ID == a.id && c.Throttled > 1 && c.At <= refusals[0].End
+	})
 }
 
 // wasLimited reports that a limit or the caller's timeout ended part k.
@@ -151,7 +157,7 @@ func (j *judge) servedTooLate(i int) (units int) {
 func (j *judge) checkWithheld() {
 	for i, op := range j.operations {
 		a := j.last(i)
-		room := j.longRoom(j.line.Now()) - j.unsettledFailures(a.end)
+		room := j.longRoom(j.endedAt) - j.unsettledFailures(a.end)
 		if a.isRefusedUntilReset() && room >= j.fullPrice(op).Long {
 			j.add(finding{name: "withheld", attempt: a, units: room}, "%d are left at the end", room)
 		}
@@ -186,8 +192,8 @@ func (j *judge) checkSlower(i int) {
 }
 
 // checkRepeats demands that a read which the provider has throttled is sent again, alone or in a
-// batch, if max_wait has room for the provider's pause and for the units. A spent month has no such
-// pause, so checkLost judges its refusals.
+// batch, if max_wait has room for the provider's pause and for the units. A read that a spent account
+// has refused joins the queue of the next one, so it needs the units of all demand beyond the window.
 func (j *judge) checkRepeats() {
 	const pause = 2 * time.Second
 	if j.plan != alchemy {
@@ -197,13 +203,21 @@ func (j *judge) checkRepeats() {
 		a := j.last(i)
 		charges := j.chargesOf(a)
 		firstThrottled := slices.IndexFunc(charges, func(c timeline.Charge) bool { return c.Throttled > 0 && c.Room.Long > 0 })
-		if op.hasWrite() || firstThrottled < 0 || firstThrottled < len(charges)-1 || j.wasFailing(op, a.sent, a.end) {
+		if op.hasWrite() || len(charges) == 0 || j.wasFailing(op, a.sent, a.end) {
 			continue
 		}
 		refused := j.price(op, func(k int) bool {
 			return a.status == http.StatusTooManyRequests || a.parts[k].code == http.StatusTooManyRequests
 		})
-		refill := j.shortWindow() * time.Duration(refused.Short) / time.Duration(j.line.Limit().Short)
+		needed := refused.Short
+		switch last := charges[len(charges)-1]; {
+		case firstThrottled == len(charges)-1:
+		case last.Throttled > 0 && last.Room.Long == 0 && !j.hadNeighbour(a.sent, a.end) && !j.wasDown(a.sent-j.shortWindow(), a.end):
+			needed = max(j.demand(a.sent, a.end)-j.line.Limit().Short, 0)
+		default:
+			continue
+		}
+		refill := j.shortWindow() * time.Duration(needed) / time.Duration(j.line.Limit().Short)
 		if refused.Short > 0 && a.end-a.sent+pause+refill < maxWait {
 			j.add(finding{name: "promise/throttled-call-not-repeated", attempt: a}, "its calls needed %v", refill.Round(ms))
 		}
