@@ -1,6 +1,7 @@
 package twin
 
 import (
+	"cmp"
 	"maps"
 	"net/http"
 	"path"
@@ -174,6 +175,7 @@ func (j *judge) checkSlower(i int) {
 	}
 	took := a.end - op.at
 	allowed := max(twin.end-op.at, j.providerTime(op, op.at, a.end)) + j.latency + 250*ms
+	allowed += j.detour(op.at, a.end) + j.untilProbe(op)
 	if took <= allowed {
 		return
 	}
@@ -189,6 +191,48 @@ func (j *judge) checkSlower(i int) {
 		kind = "after-" + j.attempts[i][0].result(0)
 	}
 	j.add(finding{name: "slower/" + kind, attempt: a}, "directly it was %v", twin)
+}
+
+// detour is the round trip in which a spent first account refused a request in a span. The direct run
+// does not have that account, and only its refusal can tell the proxy that it is spent.
+func (j *judge) detour(from, to time.Duration) time.Duration {
+	refused := func(c timeline.Charge) bool { return c.Throttled > 0 && c.At < to && c.End > from }
+	if j.accounts == spentFirstAccount && j.otherLine != nil && slices.ContainsFunc(j.otherLine.Charges(), refused) {
+		return j.latency
+	}
+	return 0
+}
+
+// untilProbe is the time from an operation's start until its own breaker lets the next probe pass.
+// It is 0 unless the provider has failed the last five equal requests, the latest within that interval.
+func (j *judge) untilProbe(op *operation) time.Duration {
+	const threshold = 5
+	var earlier []timeline.Charge
+	for _, a := range j.attemptsWhere(func(a *attempt) bool { return a.sent < op.at && a.op.isEqual(op) }) {
+		earlier = append(earlier, j.chargesOf(a)...)
+	}
+	earlier = slices.DeleteFunc(earlier, func(c timeline.Charge) bool { return c.At > op.at })
+	if len(earlier) < threshold {
+		return 0
+	}
+	slices.SortFunc(earlier, func(a, b timeline.Charge) int { return cmp.Compare(b.At, a.At) })
+	if slices.ContainsFunc(earlier[:threshold], func(c timeline.Charge) bool { return c.Status < 500 }) {
+		return 0
+	}
+	return max(earlier[0].At+firstProbe-op.at, 0)
+}
+
+// repeatedAhead is the units of earlier attempts that the provider had throttled too, and served
+// after this attempt had ended. Their repeats come first.
+func (j *judge) repeatedAhead(a *attempt) (units int) {
+	for _, other := range j.attemptsWhere(func(other *attempt) bool { return other.sent <= a.sent && other.end > a.end }) {
+		charges := j.chargesOf(other)
+		if len(charges) > 0 && charges[0].Throttled > 0 {
+			price := j.fullPrice(other.op)
+			units += price.Short * billed(charges, func(c timeline.Charge) bool { return c.At > a.end }) / price.Long
+		}
+	}
+	return units
 }
 
 // checkRepeats demands that a read which the provider has throttled is sent again, alone or in a
@@ -212,6 +256,7 @@ func (j *judge) checkRepeats() {
 		needed := refused.Short
 		switch last := charges[len(charges)-1]; {
 		case firstThrottled == len(charges)-1:
+			needed += j.repeatedAhead(a)
 		case last.Throttled > 0 && last.Room.Long == 0 && !j.hadNeighbour(a.sent, a.end) && !j.wasDown(a.sent-j.shortWindow(), a.end):
 			needed = max(j.demand(a.sent, a.end)-j.line.Limit().Short, 0)
 		default:
