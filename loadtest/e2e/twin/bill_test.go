@@ -99,6 +99,7 @@ func (j *judge) checkBill() {
 	if j.plan == alchemy {
 		tolerance += pollsPerMinute * int(1+j.length/time.Minute)
 	}
+	tolerance += j.retriesOfOtherNodes()
 	total, direct := billed(j.charges, anyCharge), billed(j.direct.charges, anyCharge)
 	if total <= (direct+additional)*105/100+tolerance {
 		return
@@ -111,6 +112,21 @@ func (j *judge) checkBill() {
 		kind = "retries"
 	}
 	j.add(finding{name: "bill/" + kind}, "%d instead of %d, of which %d are for more service", total, direct, additional)
+}
+
+// retriesOfOtherNodes is what repeated attempts have cost, as far as further nodes explain that. Each
+// node finds out by itself that requests fail, and stops its retries after five different ones.
+func (j *judge) retriesOfOtherNodes() (units int) {
+	const requestsPerNode = 5
+	failedAt := map[int]int{}
+	for _, a := range j.attemptsWhere(func(a *attempt) bool { return a.node != j.last(0).node }) {
+		charges := j.chargesOf(a)
+		if len(charges) > 1 && charges[0].Failed() && failedAt[a.node] < requestsPerNode {
+			failedAt[a.node]++
+			units += billed(charges[1:], timeline.Charge.Failed)
+		}
+	}
+	return units
 }
 
 // worth is what the response to an attempt would have cost directly. The proxy's own refusal is worth nothing.
