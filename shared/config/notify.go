@@ -11,7 +11,7 @@ type Webhook struct {
 	// URL is a secret of the controllers.
 	URL *SecretRef `json:"url"`
 	// Events are those that are posted; nil = all.
-	Events []string `json:"events" oneof:"threshold forecast spent key_out breaker_open"`
+	Events []string `json:"events" oneof:"threshold forecast spent key_out breaker_open problem"`
 	// Format is the service whose messages and responses are used; empty = as the URL shows.
 	Format string `json:"format" oneof:"json feishu wecom dingtalk discord teams"`
 }
@@ -20,7 +20,7 @@ type Webhook struct {
 type WebhookText struct {
 	URLEnv  string   `json:"url_env,omitempty"`
 	URLFile string   `json:"url_file,omitempty"`
-	Events  []string `json:"events,omitempty" oneof:"threshold forecast spent key_out breaker_open"`
+	Events  []string `json:"events,omitempty" oneof:"threshold forecast spent key_out breaker_open problem"`
 	Format  string   `json:"format,omitempty" oneof:"json feishu wecom dingtalk discord teams"`
 }
 
@@ -38,6 +38,7 @@ const (
 	EventKeyOut      = "key_out"
 	EventKeyRejected = "key_rejected" // goes to the webhooks that want EventKeyOut
 	EventBreakerOpen = "breaker_open"
+	EventProblem     = "problem"
 )
 
 // The values of Webhook.Format.

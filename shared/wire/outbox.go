@@ -18,6 +18,15 @@ type WebhookQueue struct {
 	// Seen are the conditions that were queued, by hash, and until when in Unix seconds.
 	Seen    map[string]int64 `json:"seen,omitempty"`
 	Pending []Notification   `json:"pending,omitempty"`
+	// Open are the problems that were announced, and whose end has not been queued.
+	Open []ProblemID `json:"open,omitempty"`
+}
+
+// ProblemID identifies one subject of a problem of the status.
+type ProblemID struct {
+	Kind    string `json:"kind,omitempty"`
+	Subject string `json:"subject,omitempty"`
+	Cause   string `json:"cause,omitempty"` // only with the kind not_served
 }
 
 // Notification is the body that a webhook gets.
@@ -38,4 +47,7 @@ type Notification struct {
 	Unit      string    `json:"unit,omitempty"`
 	ResetsAt  time.Time `json:"resets_at,omitzero"`
 	Forecast  time.Time `json:"forecast_at,omitzero"`
+
+	ProblemID
+	Resolved bool `json:"resolved,omitempty"` // The problem has ended.
 }

@@ -16,6 +16,8 @@ import (
 const (
 	MaxPending = 100
 	MaxSeen    = 5000
+	// openWeight is how many of MaxSeen an open problem takes, because it is stored in full.
+	openWeight = 10
 	// GiveUp is for how long a delivery is tried.
 	GiveUp = 24 * time.Hour
 	// linger is how long a condition has to be over before it is news again.
@@ -30,7 +32,8 @@ type Outbox struct {
 	queues map[string]*wire.WebhookQueue
 	// tries has an entry for a webhook from Next until a delivery is settled. It is not stored,
 	// so a new leader tries at once.
-	tries map[string]try
+	tries  map[string]try
+	timers timers
 	// Changed says that the outbox has to be stored. Whoever stores it resets that.
 	Changed bool
 }
@@ -47,7 +50,18 @@ type try struct {
 func NewOutbox(stored wire.Outbox) *Outbox {
 	o := &Outbox{queues: map[string]*wire.WebhookQueue{}, tries: map[string]try{}}
 	maps.Copy(o.queues, stored.Webhooks)
+	maps.DeleteFunc(o.queues, func(_ string, q *wire.WebhookQueue) bool { return q == nil })
 	return o
+}
+
+// Resume keeps the remembered conditions until a new leader has had time to hear the nodes, however
+// long there was no leader.
+func (o *Outbox) Resume(now time.Time) {
+	for _, q := range o.queues {
+		for key, until := range q.Seen {
+			q.Seen[key] = max(until, now.Add(linger).Unix())
+		}
+	}
 }
 
 // Stored is what outlives a leader. It is valid until the next call of another method.
@@ -99,7 +113,7 @@ func (o *Outbox) observe(now time.Time, q *wire.WebhookQueue, a Alert) {
 		_, seen = q.Seen[former]
 		delete(q.Seen, former) // The name may go to another window.
 	}
-	if !seen && (len(q.Pending) >= MaxPending || len(q.Seen) >= MaxSeen) {
+	if !seen && !hasRoom(q) {
 		return
 	}
 	if !seen {
@@ -110,6 +124,10 @@ func (o *Outbox) observe(now time.Time, q *wire.WebhookQueue, a Alert) {
 	}
 	q.Seen[key] = until.Add(linger).Unix()
 	o.Changed = o.Changed || q.Seen[key] != before
+}
+
+func hasRoom(q *wire.WebhookQueue) bool {
+	return len(q.Pending) < MaxPending && len(q.Seen)+openWeight*len(q.Open) < MaxSeen
 }
 
 // Next is what has to be posted to a webhook now, in order and one at a time. Done follows.

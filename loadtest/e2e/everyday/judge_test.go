@@ -17,11 +17,12 @@ import (
 	"time"
 
 	"apiproxy.internal/shared/status"
+	"apiproxy.internal/shared/wire"
 )
 
 // The rules:
 //  1. Every request is served, and waits no longer than the manual says.
-//  2. After each calm, the status lists no problem.
+//  2. After each calm, the status lists no problem. The chat gets no message.
 //  3. The totals of days and months equal the provider's, and no unit is unaccounted.
 //  4. Goroutines, the heap and the stored bytes do not grow from night to night.
 const (
@@ -102,6 +103,20 @@ func (r *run) checkStatus() status.Document {
 		r.find("problem/"+p.Kind, "%.500s", text)
 	}
 	return doc
+}
+
+// checkNotification is the chat. It has the excuses of checkStatus, and no others.
+func (r *run) checkNotification(_ http.ResponseWriter, request *http.Request) {
+	var n wire.Notification
+	_ = json.NewDecoder(request.Body).Decode(&n) // An unreadable message is a finding too.
+	r.mu.Lock()
+	// A refusal that was not excused is a finding of its own.
+	followsFromOutage := status.Describe(n.Cause).Class == status.ClassRefused && !r.lastExcused[n.Subject].IsZero()
+	r.mu.Unlock()
+	if n.Event == "forecast" || n.Kind == "quota_runs_out" || followsFromOutage {
+		return
+	}
+	r.find("posted/"+n.Event+"/"+n.Kind, "%s", n.Text)
 }
 
 // inspect pauses the traffic, so that both sides have counted everything.

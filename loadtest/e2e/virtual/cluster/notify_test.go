@@ -109,6 +109,65 @@ providers:
 	}
 }
 
+// The chat gets all events, the pager only problems, and the third webhook has a list from before that event.
+func TestOutageAndItsEndArePostedAcrossLeaders(t *testing.T) {
+	e2e.Virtual(t, func(t *testing.T) {
+		all, pager, old := &chat{}, &chat{}, &chat{}
+		urlFile := func(c *chat) string { return fileWith(t, e2e.NewServer(t, c).URL) }
+		api := &brokenAPI{status: http.StatusServiceUnavailable}
+		b := start(t, 1, api.document(t, "coingecko-demo, plan: fast")+"plans: {fast: {windows: {second: {limit: 100, per: second}}}}\n"+fmt.Sprintf(
+			"notify: [{url_file: %q}, {url_file: %q, events: [problem]}, {url_file: %q, events: [breaker_open]}]", urlFile(all), urlFile(pager), urlFile(old)))
+		sent := 0
+		send := func(count int, pause time.Duration) {
+			for range count {
+				sent++
+				sendNumbered(b.Cluster, coinPrice, sent, pause)
+			}
+		}
+		expect := func(when string, want ...string) {
+			t.Helper()
+			for i, hook := range []*chat{all, pager, old} {
+				var got []string
+				_, posted := hook.got()
+				for _, n := range posted {
+					if n.Resolved {
+						n.Event = "resolved"
+					}
+					got = append(got, strings.TrimSpace(n.Event+" "+n.Kind+" "+n.Subject))
+				}
+				if strings.Join(got, ", ") != want[i] {
+					t.Fatalf("%s: webhook %d got %+v, want %s", when, i, posted, want[i])
+				}
+			}
+		}
+		changeLeader := func() {
+			b.CrashController()
+			if err := b.StartController(); err != nil {
+				t.Fatal(err)
+			}
+			b.Converged(1)
+		}
+		const problem, end = "problem route_failing api", ", resolved route_failing api"
+		send(40, 1500*time.Millisecond)
+		expect("after a minute", "breaker_open", problem, "breaker_open")
+		changeLeader()
+		send(20, 2*time.Second)
+		expect("under the next leader", "breaker_open", problem, "breaker_open")
+		api.repaired.Store(true)
+		for b.Controller.Status().Problems != nil && sent < 600 {
+			send(10, 100*time.Millisecond)
+		}
+		changeLeader()
+		time.Sleep(290 * time.Second) // virtual
+		expect("before five minutes have passed", "breaker_open", problem, "breaker_open")
+		time.Sleep(15 * time.Second) // virtual
+		expect("after five minutes", "breaker_open"+end, problem+end, "breaker_open")
+		api.repaired.Store(false)
+		send(40, 1500*time.Millisecond)
+		expect("after the return", "breaker_open"+end+", breaker_open", problem+end+", "+problem, "breaker_open, breaker_open")
+	})
+}
+
 func TestRefusedNotificationHoldsUpNoOther(t *testing.T) {
 	e2e.RunVirtual(t, "permanent", func(t *testing.T) { testRefusedNotificationHoldsUpNoOther(t, "40058", 0, 0) })
 	e2e.RunVirtual(t, "unknown", func(t *testing.T) { testRefusedNotificationHoldsUpNoOther(t, "777", 10, 14*time.Minute) })
