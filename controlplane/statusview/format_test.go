@@ -85,7 +85,7 @@ func TestNumbers(t *testing.T) {
 func TestNotes(t *testing.T) {
 	p := troubled()
 	want := []string{
-		"bad Breaker held open: zerion", "bad API key missing: alchemy", "bad Node gone: node-2", "bad Refusing limited traffic, no lease: node-3",
+		"bad Breaker held open: zerion", "bad API key missing: alchemy", "bad Node gone: node-2", "bad Refusing limited traffic, no share: node-3",
 		"bad Quota of the account spent: alchemy/main", "bad Budget of a caller spent: backfill/alchemy", "bad API key rejected by the provider: alchemy/spare/b",
 		"warn Rate limit reached: alchemy", "warn Breaker of an account open: alchemy/elsewhere", "warn Breaker half open: coingecko",
 		"warn Node silent: node-3", "warn Node draining: node-4",

@@ -30,6 +30,8 @@ func (lang *language) health(p *status.Provider) (level, text string) {
 		return warn, lang.say("breaker open on %s", lang.plural(len(p.OpenOn), "node"))
 	case p.IsFailing():
 		return warn, lang.say("failing")
+	case p.MostlyWaits:
+		return warn, lang.say("requests wait")
 	case p.AttentionCause != "":
 		return warn, lang.say("partly not served")
 	case slices.ContainsFunc(p.Accounts, func(a status.Account) bool { return a.IsLow() }):

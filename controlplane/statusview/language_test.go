@@ -88,7 +88,7 @@ func used(t *testing.T) map[string]bool {
 func said() (list []string) {
 	states := []string{
 		"open", "closed", "half_open", status.Live, status.Suspect, status.Gone, nodeLeft, status.Draining,
-		status.Leased, status.Holding, status.ClosedMode, status.Standalone,
+		modeWords[status.Leased], modeWords[status.Holding], modeWords[status.ClosedMode], status.Standalone,
 		status.AccountPaused, status.AccountThrottled, status.AccountUnaccounted, status.AccountSpent, status.AccountNoKey, status.KeyMissing, status.KeyDisabled, status.KeyRejected, status.KeyNoneUsable, status.KeyUntried, "ok", "missing",
 	}
 	causes := []string{

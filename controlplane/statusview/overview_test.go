@@ -26,7 +26,7 @@ func TestIdleCard(t *testing.T) {
 	for text, want := range map[string]bool{
 		"http://node/p/": true, "https://example.com": true, "14 served, 1 failed": true, "3 min ago": true, "25 credits (20 %)": true,
 		"even pace 150": true, "lasts, about 200": true, "X-Job-Id": true, `data-f="limit" hidden`: true,
-		"median latency": false, "cache hits": false,
+		"provider’s median latency": false, "cache hits": false,
 	} {
 		if strings.Contains(page, text) != want {
 			t.Errorf("the page has %q: %v", text, !want)

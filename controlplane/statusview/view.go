@@ -41,6 +41,7 @@ type summary struct {
 	Revision, Running          string // 7, "on 3 of 3 nodes"
 	Author, Changed, ChangedAt string
 	Drift                      string
+	NodesRunning               string
 	LastHour, LastHourServed   string
 	HasRates                   bool
 }
@@ -74,6 +75,7 @@ type providerView struct {
 	Requests         string
 	Avg, P50         string
 	P95, P99         string
+	ForCallers       string // the median and the 95th percentile
 	Retries          string
 	Hits             string
 	Entries, Bytes   string
@@ -91,10 +93,12 @@ type providerView struct {
 // nodeLeft is shown for a node that is gone on purpose, as in the commands and the metrics.
 const nodeLeft = "left"
 
+// modeWords say a node's mode without the terms of the protocol.
+var modeWords = map[string]string{status.Leased: "connected", status.Holding: "disconnected", status.ClosedMode: "refusing"}
+
 type nodeView struct {
 	ID, State         string
 	Address, Version  string
-	Incarnation       string
 	Revision          string
 	RevisionLevel     string
 	Mode, ModeLevel   string
@@ -166,6 +170,7 @@ func (lang *language) newSummary(doc *status.Document) summary {
 		Revision: revision(doc.Config.Revision), Running: lang.say("on %s of %s", lang.count(int64(running)), lang.plural(here, "node")),
 		Author: cmp.Or(doc.Config.Author, none), Drift: doc.Config.Drift.String(),
 	}
+	s.NodesRunning = lang.say("%s of %s running", s.Live, lang.plural(doc.ExpectedNodes(), "node"))
 	s.HasRates = requests > 0 || inFlight > 0
 	s.LastHour, s.LastHourServed = lang.lastHourOfAll(doc)
 	if !doc.Config.UpdatedAt.IsZero() {
@@ -216,6 +221,9 @@ func (lang *language) newProviderView(now time.Time, name string, p status.Provi
 		Limit: lang.newLimitView(name, lang.say("Our rate limit"), "per_provider/"+name, p.Limit),
 	}
 	v.HasRates, v.HasLatency = p.RequestsPerSecond > 0 || p.Outcomes.Total() > 0, p.LatencyMS.P99 > 0
+	if seen := p.CallerLatencyMS; seen.P99 > 0 {
+		v.ForCallers = lang.say("%s at the median, 95 %% within %s", lang.millis(seen.P50), lang.millis(seen.P95))
+	}
 	v.Limit.Hidden = p.Limit == nil && len(p.Accounts) > 0
 	v.Level, v.StateWord = lang.health(&p)
 	if p.KeyState() == status.KeyUntried {
@@ -305,8 +313,8 @@ func (lang *language) holdText(now time.Time, f *status.Forced) string {
 
 func (lang *language) newNodeView(n *status.Node, current uint64) nodeView {
 	v := nodeView{
-		ID: n.ID, State: n.State, Address: n.Address, Version: n.Version, Incarnation: n.Incarnation,
-		Revision: revision(n.Revision), RevisionLevel: ok, Mode: n.Mode, ModeLevel: ok,
+		ID: n.ID, State: n.State, Address: n.Address, Version: n.Version,
+		Revision: revision(n.Revision), RevisionLevel: ok, Mode: cmp.Or(modeWords[n.Mode], n.Mode), ModeLevel: ok,
 		Requests: lang.perSecond(n.RequestsPerSecond), InFlight: lang.count(n.InFlight),
 		Cache: lang.size(n.Cache.Bytes), CacheMore: lang.join(lang.say("%s hits", lang.percent(n.Cache.HitRatio)), lang.entries(&n.Cache)), LastSee: lang.say("%s ago", lang.span(n.LastSeenMS)),
 	}

@@ -52,7 +52,7 @@ func anyCause(*unserved) bool { return true }
 
 // isFault excludes what is normal now and then, such as a 404.
 func isFault(u *unserved) bool {
-	return !slices.Contains([]string{"provider_4xx", "client_gone", "no_provider", "bad_request", causeUnknown}, u.Cause)
+	return !slices.Contains([]string{"provider_4xx", "not_in_plan", "client_gone", "no_provider", "bad_request", causeUnknown}, u.Cause)
 }
 
 // isRefusal includes those of the provider.

@@ -40,6 +40,7 @@ func (d *Document) FindProblems() []Problem {
 	f := finder{doc: d, names: slices.Sorted(maps.Keys(d.Providers))}
 	f.findOutages()
 	f.findLimits()
+	f.findDemand()
 	f.findForecasts()
 	f.findLowWindows()
 	f.findRestoredTotals()

@@ -167,12 +167,15 @@ func drawStatus(t *table, doc *status.Document) {
 		t.row(l.Name, limitRate(l.Rate), strconv.FormatInt(l.Burst, 10), perSecond(l.AdmittedPerSecond), perSecond(l.RejectedPerSecond))
 	}
 	t.line("")
-	t.row("PROVIDER", "BREAKER", "REQUESTS", "SERVED", "REFUSED", "REJECTED", "FAILED", "P50", "P99", "CACHE HITS", "KEY")
+	t.row("PROVIDER", "BREAKER", "REQUESTS", "SERVED", "REFUSED", "REJECTED", "FAILED", "P50", "P99", "CALLERS P50", "CACHE HITS", "KEY")
 	for _, name := range slices.Sorted(maps.Keys(doc.Providers)) {
 		p := doc.Providers[name]
-		p50, p99, hits := "-", "-", "-"
+		p50, p99, hits, seen := "-", "-", "-", "-"
 		if p.RequestsPerSecond > 0 {
 			hits = percent(p.Cache.HitRatio)
+		}
+		if p.RequestsPerSecond > 0 && p.CallerLatencyMS.P99 > 0 {
+			seen = milliseconds(p.CallerLatencyMS.P50)
 		}
 		if p.AttemptsPerSecond > 0 {
 			p50, p99 = milliseconds(p.LatencyMS.P50), milliseconds(p.LatencyMS.P99)
@@ -181,7 +184,7 @@ func drawStatus(t *table, doc *status.Document) {
 		if len(p.OpenOn) > 0 {
 			breaker += ", open on " + strings.Join(p.OpenOn, " ")
 		}
-		t.row(slices.Concat([]string{name, breaker, perSecond(p.RequestsPerSecond)}, classCells(&p.Outcomes), []string{p50, p99, hits, p.KeyState()})...)
+		t.row(slices.Concat([]string{name, breaker, perSecond(p.RequestsPerSecond)}, classCells(&p.Outcomes), []string{p50, p99, seen, hits, p.KeyState()})...)
 	}
 	drawCauses(t, doc)
 	drawActiveCallers(t, doc)

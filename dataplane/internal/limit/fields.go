@@ -13,10 +13,11 @@ const maxInteger = 999_999_999_999_999
 // RetryAfterSeconds is the value of Retry-After (RFC 9110 §10.2.3) for a wait
 // in nanoseconds: whole seconds rounded up, at least 1, and up to a tenth more
 // so that the refused do not all come back at once. jitter is uniformly random
-// over its whole range. Never is told as one day.
+// over its whole range. Never is told as a minute, because an operator
+// may end it at any time, and some clients sleep through all of the wait.
 func RetryAfterSeconds(ns int64, jitter uint32) int64 {
 	if ns == Never {
-		return day
+		return 60
 	}
 	s := max(1, ceilSeconds(ns))
 	extra, _ := bits.Mul64(uint64(s/10+1), uint64(jitter)<<32)

@@ -22,7 +22,7 @@ func TestRetryAfterSeconds(t *testing.T) {
 		{10 * second, 0, 10}, {10 * second, most/2 - 1, 10}, {10 * second, most/2 + 1, 11}, {10 * second, most, 11},
 		{100 * second, 0, 100}, {100 * second, most, 110},
 		// never is a day
-		{Never, 0, 86400}, {Never, most, 86400},
+		{Never, 0, 60}, {Never, most, 60},
 		// the longest wait that ends
 		{Never - 1, 0, 9223372037}, {Never - 1, most, 10145709240},
 	} {

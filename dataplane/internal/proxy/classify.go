@@ -69,7 +69,7 @@ func (x *exchange) responseCause() outcome.Cause {
 		case signal.SlowDown, signal.Spent, signal.Busy:
 			return outcome.CauseProviderLimit
 		case signal.NotInPlan:
-			return outcome.CauseProvider4xx
+			return outcome.CauseNotInPlan
 		case signal.Failure:
 			if !x.Meter.Garbled {
 				return outcome.CauseProviderError

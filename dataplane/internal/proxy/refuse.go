@@ -73,6 +73,9 @@ func (p *Proxy) refuseNoKey(x *exchange) bool {
 // through all of it.
 const longWait = 60
 
+// isLong reports whether the stated wait in seconds is long, or stands for one whose end is unknown.
+func (r *refusal) isLong(wait int64) bool { return wait > longWait || r.retryAfter == limit.Never }
+
 // refuse writes a problem document (RFC 9457) in place of an upstream answer.
 // It returns false, so that a stage can end with it.
 func (p *Proxy) refuse(x *exchange, r refusal) bool {
@@ -100,7 +103,7 @@ func (p *Proxy) refuse(x *exchange, r refusal) bool {
 		h.Add("X-RateLimit-Remaining", "0")
 		h.Lines = strconv.AppendInt(h.Name("X-RateLimit-Reset"), reset.Unix(), 10)
 	}
-	if wait > longWait {
+	if r.isLong(wait) {
 		h.Add("X-Should-Retry", "false")
 	}
 	h.Close, h.Linger = r.close, r.close && x.raw.Length != 0 // there may be a body on its way
@@ -144,13 +147,13 @@ func appendProblem(dst []byte, x *exchange, r refusal, wait int64) []byte {
 	dst = append(dst, `,"detail":`...)
 	detail := len(dst)
 	dst = logfile.AppendString(dst, r.detail)
-	if r.tellWait {
+	if r.tellWait && r.retryAfter != limit.Never {
 		dst = append(dst[:len(dst)-1], "; wait "...)
 		dst = append(appendWait(dst, wait), '"')
 	}
 	message := dst[detail:]
 	dst = append(dst, `,"error":{"code":`...) // where SDKs look
-	if wait > longWait && x.isSingleCall() {
+	if r.isLong(wait) && x.isSingleCall() {
 		dst = append(dst, "-32005"...) // limit exceeded (EIP-1474); only with a number viem ignores Retry-After
 	} else {
 		dst = logfile.AppendString(dst, cmp.Or(r.names.Code, r.kind.String()))

@@ -39,8 +39,8 @@ func TestOnlyTimedPauseStatesWait(t *testing.T) {
 		if resp.StatusCode != 429 || !strings.Contains(body, want) {
 			t.Errorf("got %d %s, want 429 with %s", resp.StatusCode, body, want)
 		}
-		if indefinite && resp.Header.Get("Retry-After") != "86400" {
-			t.Errorf("Retry-After is %q, want 86400", resp.Header.Get("Retry-After"))
+		if indefinite && resp.Header.Get("Retry-After") != "60" {
+			t.Errorf("Retry-After is %q, want 60", resp.Header.Get("Retry-After"))
 		}
 	}
 }

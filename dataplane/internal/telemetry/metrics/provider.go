@@ -117,6 +117,7 @@ type Provider struct {
 	exemplars   exemplars         // of latency
 	forwarded   latency.Histogram // the part of latency that the provider has a part in
 	waited      latency.Histogram // of requests that waited for quota
+	forCallers  latency.Histogram // It includes waits, but no refusals.
 	waiting     atomic.Int64
 	InFlight    atomic.Int64 // It is counted only while the node has other providers too.
 	leaderWaits *vm.Counter
@@ -185,6 +186,9 @@ func (p *Provider) Observe(o Observation) {
 	if o.Waited > 0 {
 		p.waited.Observe(o.Waited)
 	}
+	if !o.Cause.IsRefusal() {
+		p.forCallers.Observe(o.Latency + o.Waited)
+	}
 	if o.WaitedForLeader {
 		p.leaderWaits.Inc()
 	}
@@ -235,7 +239,7 @@ func (p *Provider) Waiting(by int64) { p.waiting.Add(by) }
 // of the last minute.
 func (p *Provider) Stats() Stats {
 	l := p.recentLatencies()
-	s := Stats{Total: p.counts(), Latency: l.all, Forwarded: l.forwarded, Waited: l.waited, Waiting: p.waiting.Load()}
+	s := Stats{Total: p.counts(), Latency: l.all, Forwarded: l.forwarded, Waited: l.waited, ForCallers: l.forCallers, Waiting: p.waiting.Load()}
 	s.Recent, s.Window = p.history.recent()
 	return s
 }
@@ -270,9 +274,10 @@ func (p *Provider) recentLatencies() latencies {
 	s.all.Subtract(&base.all)
 	s.forwarded.Subtract(&base.forwarded)
 	s.waited.Subtract(&base.waited)
+	s.forCallers.Subtract(&base.forCallers)
 	return s
 }
 
 func (p *Provider) latencies() latencies {
-	return latencies{p.latency.Snapshot(), p.forwarded.Snapshot(), p.waited.Snapshot()}
+	return latencies{p.latency.Snapshot(), p.forwarded.Snapshot(), p.waited.Snapshot(), p.forCallers.Snapshot()}
 }

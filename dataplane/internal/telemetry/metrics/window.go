@@ -49,13 +49,14 @@ func (c Counts) since(earlier Counts) Counts {
 
 // Stats is what a status page shows of a provider. It is a plain copy.
 type Stats struct {
-	Total     Counts           // since the node started
-	Recent    Counts           // of the last Window
-	Window    time.Duration    // up to the last Tick: 10 s, less while the history is shorter
-	Latency   latency.Snapshot // of the last minute
-	Forwarded latency.Snapshot // of these, the requests that were sent to the provider
-	Waited    latency.Snapshot // waits for quota that ended in the last minute
-	Waiting   int64            // requests that wait for quota now
+	Total      Counts           // since the node started
+	Recent     Counts           // of the last Window
+	Window     time.Duration    // up to the last Tick: 10 s, less while the history is shorter
+	Latency    latency.Snapshot // of the last minute
+	Forwarded  latency.Snapshot // of these, the requests that were sent to the provider
+	Waited     latency.Snapshot // waits for quota that ended in the last minute
+	ForCallers latency.Snapshot // See wire.ProviderStats.CallerLatency.
+	Waiting    int64            // requests that wait for quota now
 }
 
 // PerSecond is the rate at which n events of Recent came; 0 before the first
@@ -74,7 +75,7 @@ type history struct {
 	latency ring[latencies] // one every latencyEvery ticks
 }
 
-type latencies struct{ all, forwarded, waited latency.Snapshot }
+type latencies struct{ all, forwarded, waited, forCallers latency.Snapshot }
 
 type sample struct {
 	at int64

@@ -1,0 +1,109 @@
+package status
+
+import (
+	"fmt"
+	"math"
+	"slices"
+
+	"apiproxy.internal/shared/config"
+	"apiproxy.internal/shared/wire"
+)
+
+// A longer max_wait absorbs a burst. If the demand stays above a plan's rate, it only makes all
+// requests wait. This file tells the two cases apart.
+
+const (
+	// longWaitMS is the median wait for quota from which callers notice it.
+	longWaitMS = 1000
+	// leastLongWaits keeps the burst of one page from counting.
+	leastLongWaits = 20
+)
+
+// describeWaits says whether most requests of the last minute have waited long for quota.
+func (p *Provider) describeWaits(s *sums) {
+	p.CallerLatencyMS = percentiles(&s.CallerLatency)
+	p.MostlyWaits = s.Waited.Count() >= leastLongWaits && p.WaitedMS.P50 >= longWaitMS && p.CallerLatencyMS.P50 >= longWaitMS
+	if p.MostlyWaits && p.Waiting > 0 {
+		// At this rate the present queue would be empty after a second.
+		p.NeededRate = math.Ceil(max(float64(p.Waiting), p.AttemptsPerSecond))
+	}
+}
+
+// describeDemand notes the rate that each provider needs, if its plans keep refusing requests.
+func (d *Document) describeDemand(doc *config.Document, all map[subject]*evidence) {
+	for name, p := range d.Providers {
+		e := all[subject{ofProvider, name}]
+		refused := p.refusedByPlanRate()
+		if e == nil || refused == 0 || !e.refusedEarlier(refused) {
+			continue
+		}
+		if demand := p.AttemptsPerSecond + refused; demand > requestRate(doc.ProviderAccounts(name)) {
+			p.NeededRate = math.Ceil(demand)
+			d.Providers[name] = p
+		}
+	}
+}
+
+func (p *Provider) refusedByPlanRate() float64 {
+	i := slices.IndexFunc(p.Outcomes.Causes, func(c Cause) bool { return c.Cause == "plan_rate" })
+	if i < 0 {
+		return 0
+	}
+	return p.Outcomes.Causes[i].PerSecond
+}
+
+// refusedEarlier reports whether the plan refused at least half as many requests before the span of
+// the current rates as within it. A single burst falls into only one of the two.
+func (e *evidence) refusedEarlier(perSecond float64) bool {
+	var refused int64
+	for _, u := range e.unserved {
+		if u.Cause == "plan_rate" {
+			refused += u.Count.Short
+		}
+	}
+	current := perSecond * rateSpan.Seconds()
+	earlierSpan := wire.ShortSpan - rateSpan
+	return float64(refused)-current >= perSecond*earlierSpan.Seconds()/2
+}
+
+// requestRate is how many usual requests per second the short windows of all accounts admit.
+func requestRate(accounts []config.ResolvedAccount) (sum float64) {
+	for _, a := range accounts {
+		tightest := math.Inf(1)
+		for _, w := range a.Windows {
+			if w.IsShort() {
+				tightest = min(tightest, unitRate(&w)/units(int64(max(w.Usual, 1))))
+			}
+		}
+		sum += tightest
+	}
+	return sum
+}
+
+// unitRate is how many units per second a short window admits.
+func unitRate(w *config.Window) float64 {
+	if w.Kind == config.Period {
+		return units(int64(w.Limit)) / w.Calendar.Length.Seconds()
+	}
+	return float64(w.Num) / float64(w.Den)
+}
+
+// findDemand lists each provider that needs a higher rate, or whose requests mostly wait.
+func (f *finder) findDemand() {
+	for _, name := range f.names {
+		p := f.doc.Providers[name]
+		var problem Problem
+		switch {
+		case p.NeededRate > 0 && p.refusedByPlanRate() > 0:
+			problem = newProblem("demand_above_limit", name)
+		case p.MostlyWaits:
+			problem = newProblem("long_waits", name)
+		default:
+			continue
+		}
+		if p.NeededRate > 0 {
+			problem.Detail = fmt.Sprintf("(%.0f requests a second would serve the demand)", p.NeededRate)
+		}
+		f.found = append(f.found, problem)
+	}
+}
