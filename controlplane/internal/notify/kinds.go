@@ -31,14 +31,15 @@ var kindRules = map[string]rule{
 	"account_breaker_open":  {group: "outage", stage: 2, event: config.EventBreakerOpen},
 	"breaker_open":          {group: "outage", stage: 2, event: config.EventBreakerOpen},
 
-	"quota_low":         {group: "quota", stage: 1, event: config.EventThreshold},
-	"quota_runs_out":    {group: "quota", stage: 2, event: config.EventForecast},
-	"quota_spent":       {group: "quota", stage: 3, event: config.EventSpent},
-	"budget_low":        {group: "budget", stage: 1, event: config.EventThreshold},
-	"budget_spent":      {group: "budget", stage: 2, event: config.EventSpent},
-	"rate_limit":        {group: "rate", stage: 1},
-	"account_throttled": {group: "throttled", stage: 1},
-	"route_limited":     {group: "route", stage: 1},
+	"quota_low":          {group: "quota", stage: 1, event: config.EventThreshold},
+	"quota_runs_out":     {group: "quota", stage: 2, event: config.EventForecast},
+	"quota_spent":        {group: "quota", stage: 3, event: config.EventSpent},
+	"budget_low":         {group: "budget", stage: 1, event: config.EventThreshold},
+	"budget_spent":       {group: "budget", stage: 2, event: config.EventSpent},
+	"rate_limit":         {group: "rate", stage: 1},
+	"demand_above_limit": {group: "plan rate", stage: 1},
+	"account_throttled":  {group: "throttled", stage: 1},
+	"route_limited":      {group: "route", stage: 1},
 
 	"key_rejected_on_nodes": {group: "key", stage: 1, event: config.EventKeyRejected},
 	"key_rejected":          {group: "key", stage: 2, event: config.EventKeyRejected},
@@ -63,6 +64,9 @@ var kindRules = map[string]rule{
 	"node_draining":       {muted: true},
 	"no_account":          {muted: true},
 
+	// All requests are served.
+	"long_waits": {muted: true},
+
 	// Newer presets can wait.
 	"preset_outdated": {muted: true},
 	"preset_unknown":  {muted: true},
@@ -77,13 +81,14 @@ var causeRules = map[string]rule{
 	"global":         {group: "rate"},
 	"per_ip":         {group: "rate"},
 	"per_provider":   {group: "rate"},
+	"plan_rate":      {group: "plan rate"},
 	"throttled":      {group: "throttled"},
 	"provider_limit": {group: "throttled"},
 	"route_limit":    {group: "route"},
 	"quota":          {group: "quota"},
 	"credential":     {group: "key"},
 
-	"plan_rate": {}, "budget": {}, "no_share": {}, "overload": {}, "client_gone": {},
+	"not_in_plan": {}, "budget": {}, "no_share": {}, "overload": {}, "client_gone": {},
 
 	// An operator has caused these, or they remain of a state that has a kind of its own.
 	"circuit_breaker": {muted: true, group: "outage"},

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -111,13 +112,24 @@ func TestNetworkThatIsSwitchedOffIsNoWrongPath(t *testing.T) {
 	})
 }
 
-func TestRateOfZeroStatesAMinute(t *testing.T) {
-	e2e.Virtual(t, func(t *testing.T) {
-		b := start(t, 1, withStatusProvider(t, "providers: {api: {COMMON}}"))
-		b.Change("PUT", "/api/v1/limits/per_provider/api?wait=30s", `{"rate":0}`)
-		got := b.Get(b.URL(0) + "/api/200")
+func TestRateOfZeroStatesAMinuteAtMost(t *testing.T) {
+	e2e.RunVirtual(t, "standalone", func(t *testing.T) {
+		c := e2e.Start(t, 1, withStatusProvider(t, "rate_limit: {per_provider: {api: {rate: 0}}}\nproviders: {api: {COMMON}}"))
+		got := c.Client.Get(c.URL(0) + "/api/200")
 		if got.Status != http.StatusTooManyRequests || got.Header.Get("Retry-After") != "60" || got.Header.Get("X-Should-Retry") != "false" {
 			t.Errorf("got %d %v %s", got.Status, got.Header, got.Body)
+		}
+	})
+	e2e.RunVirtual(t, "three nodes", func(t *testing.T) {
+		b := start(t, 3, withStatusProvider(t, "providers: {api: {COMMON}}"))
+		b.Change("PUT", "/api/v1/limits/per_provider/api?wait=30s", `{"rate":0}`)
+		for range 5 {
+			got := b.Get(b.URL(0) + "/api/200")
+			wait, err := strconv.Atoi(got.Header.Get("Retry-After"))
+			if got.Status != http.StatusTooManyRequests || err != nil || wait > 60 {
+				t.Errorf("got %d %v %s", got.Status, got.Header, got.Body)
+			}
+			time.Sleep(time.Second) // virtual
 		}
 	})
 }
