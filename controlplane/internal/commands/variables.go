@@ -11,9 +11,14 @@ import (
 // cannot be read is only a warning, because it may belong to Compose or another program.
 func (a *app) variablesOf(file string) func(string) (string, bool) {
 	fromFile := sync.OnceValue(func() map[string]string {
-		variables, err := cli.FindEnvFile(filepath.Dir(file)).Read()
+		env := cli.FindEnvFile(filepath.Dir(file))
+		variables, err := env.Read()
 		if err != nil {
 			a.warn("ignoring .env: %v", err)
+		}
+		warnings, _ := env.Check(nil) // Its error is that of Read.
+		for _, warning := range warnings {
+			a.warn("%s", warning)
 		}
 		return variables
 	})

@@ -36,6 +36,7 @@ func TestCommandsReadVariablesAsRunDoes(t *testing.T) {
 		{preset: "${PLAN:-zerion}", env: "PLAN=zerion-demo\nZERION_API_KEY=canary", want: "zerion-demo"},
 		{preset: "${PLAN}", env: "PLAN=zerion-demo", shell: "zerion-developer", want: "zerion-developer"},
 		{preset: "${PLAN:-zerion}", env: "canary", want: ".env: line 1"},
+		{preset: "${PLAN}", env: "URL=${canary}\nPLAN=zerion-demo", want: "zerion-demo"},
 		{preset: "${PLAN}", want: "the variable PLAN is not set", code: Failed},
 		{preset: "${A_KEY}", env: "A_KEY=canary", want: "looks like a key", code: Failed},
 	} {

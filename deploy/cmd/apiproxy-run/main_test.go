@@ -44,7 +44,7 @@ func TestErrorsSayWhatToDo(t *testing.T) {
 		},
 		"add WEATHER_KEY=YOUR_KEY to .env": withEnvFile("OTHER="),
 		"WEATHER_KEY is still YOUR_KEY":    withEnvFile("WEATHER_KEY=YOUR_KEY"),
-		".env: line 1: write NAME=value":   withEnvFile("secret-one"),
+		".env: line 1: write NAME=value":   withEnvFile("WEATHER_KEY: secret-one"),
 		"providers.p.auth: the referenced environment variable is not set": func(t *testing.T, _ string) []string {
 			write(t, "apiproxy.yaml", "providers: {p: {upstream: 'http://127.0.0.1:1', auth: {type: query, param: k, value_env: secret1}}}")
 			return nil
@@ -110,7 +110,11 @@ func TestReloadAndRestart(t *testing.T) {
 	}
 	must(t, first.WaitConverged(ctx, 2))
 	expectKey(t, first.Nodes[1].Addr().String(), "one")
-	write(t, ".env", "WEATHER_KEY=secret-two")
+	write(t, ".env", "WEATHER_KEY=${OTHER}")
+	if p.reload(first) == nil || os.Getenv("WEATHER_KEY") != "secret-one" {
+		t.Error("an unreadable key did not stop the reload")
+	}
+	write(t, ".env", "WEATHER_KEY=secret-two\nURL=${OTHER}")
 	p.reload(first)
 	expectKey(t, first.Nodes[0].Addr().String(), "two")
 	must(t, first.Stop(ctx))

@@ -40,7 +40,9 @@ func TestReloadCommandLoadsKeys(t *testing.T) {
 	}{
 		{variable: "WEATHER_KEY", env: "WEATHER_KEY=secret-two", dryRun: true, want: "one"},
 		{variable: "WEATHER_KEY", env: "WEATHER_KEY=secret-two", reloaded: true, want: "two"},
-		{variable: "WEATHER_KEY", env: "no assignment", refused: true, want: "two"},
+		{variable: "WEATHER_KEY", env: "WEATHER_KEY no assignment", refused: true, want: "two"},
+		{variable: "WEATHER_KEY", env: "URL=${OTHER}\nWEATHER_KEY=secret-two", reloaded: true, want: "two"},
+		{variable: "NEW_KEY", env: "WEATHER_KEY=${OTHER}\nNEW_KEY=secret-three", refused: true, want: "two"}, // The stored configuration names it.
 		{variable: "[", env: "NEW_KEY=secret-three", refused: true, want: "two"},
 		{variable: "NEW_KEY", env: "NEW_KEY=secret-three", want: "three"},
 	} {

@@ -28,8 +28,8 @@ var readable = map[string]string{
 
 func TestParse(t *testing.T) {
 	for text, want := range readable {
-		got, err := parse(text)
-		if err != nil || !maps.Equal(got, map[string]string{"K": want}) {
+		got, skipped, err := parse(text)
+		if err != nil || len(skipped) > 0 || !maps.Equal(got, map[string]string{"K": want}) {
 			t.Errorf("%q: got %q, %v; want %q", text, got, err, want)
 		}
 	}
@@ -47,9 +47,54 @@ func TestErrorsNameTheLineAndNoValue(t *testing.T) {
 		`K="$(cat secret)"`:     "line 1: variables and commands",
 		"K\x00=\x00secret":      "save it as UTF-8",
 	} {
-		_, err := parse(text)
+		f := Find(t.TempDir())
+		write(t, f.Path, text)
+		_, err := f.Check(func(string) bool { return true })
 		if err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "secret") {
 			t.Errorf("%q: got %v, want %q", text, err, want)
+		}
+	}
+}
+
+func TestLinesOfAnApplicationOnlyWarn(t *testing.T) {
+	f := Find(t.TempDir())
+	for text, want := range map[string]int{
+		"URL=https://rpc.example/secret/${K}": 1,
+		`NAME="${secret}"`:                    1,
+		"secret":                              1,
+		`JSON="{"secret": 1}"`:                1,
+		"URL: https://secret/${K}":            1,
+		"MY_HTTP_PROXY=${secret}":             1,
+		"NAME=old\nNAME=${secret}":            1,
+		`NAME="secret`:                        1,
+		"NAME='secret":                        1,
+		"NAME=\"${secret}\nHTTP_PROXY=a\n\"":  1,
+		"JSON=\"{\n\"secret\": 1\n}\"":        3,
+		strings.Repeat("secret\n", 100):       maxWarnings + 1,
+	} {
+		write(t, f.Path, "A=1\n"+text+"\nAPIPROXY_BIND_KEYS=true\nK=\"v\"")
+		warnings, err := f.Check(func(name string) bool { return name == "K" })
+		all := strings.Join(warnings, "\n")
+		if err != nil || len(warnings) != want || strings.Contains(all, "secret") {
+			t.Errorf("%q: %s, %v", text, all, err)
+		}
+		got, err := f.Read()
+		if !maps.Equal(got, map[string]string{"A": "1", "APIPROXY_BIND_KEYS": "true", "K": "v"}) {
+			t.Errorf("%q: got %q, %v", text, got, err)
+		}
+	}
+}
+
+func TestLinesOfTheProxyAreErrors(t *testing.T) {
+	f := Find(t.TempDir())
+	for _, name := range []string{"APIPROXY_BIND_KEYS", "HTTPS_PROXY", "http_proxy", "NO_PROXY", "SSL_CERT_FILE", "SSL_CERT_DIR", "K"} {
+		for _, form := range []string{"@=${A}", "@", "@: v", "@ v", "@：v", `"@"=v`, "- @=v", "export @", "SET @=v", "$env:@='v'", `@="v`} {
+			line := strings.ReplaceAll(form, "@", name)
+			write(t, f.Path, "other\n"+line)
+			_, err := f.Check(func(name string) bool { return name == "K" })
+			if err == nil || !strings.Contains(err.Error(), "line 2: ") {
+				t.Errorf("%s: %v", line, err)
+			}
 		}
 	}
 }
@@ -60,7 +105,7 @@ func FuzzParse(f *testing.F) {
 	}
 	settable := regexp.MustCompile(`^[\w.-]+$`)
 	f.Fuzz(func(t *testing.T, text string) {
-		variables, _ := parse(text)
+		variables, _, _ := parse(text)
 		for name, value := range variables {
 			if !settable.MatchString(name) || strings.Contains(value, "\x00") {
 				t.Errorf("%q=%q cannot be set", name, value)
@@ -79,8 +124,8 @@ func TestLoadFollowsEditsAndTheEnvironmentWins(t *testing.T) {
 		refused    bool
 	}{
 		{text: "REAL=file\nEDITED=1\nREMOVED=1", want: "real,1,1"},
-		{text: "EDITED=2\nbroken", want: "real,1,1", refused: true},
-		{text: "EDITED=3", want: "real,3,"},
+		{text: "EDITED=2\nAPIPROXY_LISTEN", want: "real,1,1", refused: true},
+		{text: "EDITED=3\nbroken", want: "real,3,"},
 	} {
 		write(t, f.Path, c.text)
 		err := f.Load()

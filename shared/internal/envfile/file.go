@@ -6,6 +6,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"regexp"
 	"sync"
 	"syscall"
 
@@ -33,18 +34,49 @@ func isFile(path string) bool {
 	return err == nil && !info.IsDir()
 }
 
-// Read returns the variables of the file, and leaves the environment as it is.
+// ownVariable matches the variables that the proxy uses with any configuration. Without one of them
+// it might be open to others, or bypass an egress proxy.
+var ownVariable = regexp.MustCompile(`^(APIPROXY_.*|(?i:https?_proxy|no_proxy)|SSL_CERT_(FILE|DIR))$`)
+
+// maxWarnings keeps a long value without quotes, such as a certificate, from filling the screen.
+const maxWarnings = 5
+
+// Read returns the variables of the file, and leaves the environment as it is. An application may
+// share the file, so an unreadable line is an error only if it sets one of the proxy's own variables.
 func (f *File) Read() (map[string]string, error) {
+	variables, _, err := f.read(nil)
+	return variables, err
+}
+
+// Check returns warnings for the lines that Read leaves out, or an error if one of them sets a
+// needed variable. needed may be nil.
+func (f *File) Check(needed func(name string) bool) (warnings []string, err error) {
+	_, skipped, err := f.read(needed)
+	for i, line := range skipped {
+		if i == maxWarnings {
+			return append(warnings, fmt.Sprintf("%s: more lines are ignored, %d in all", f.Path, len(skipped))), nil
+		}
+		warnings = append(warnings, fmt.Sprintf("%s: line %d is ignored; if the proxy needs it: %v", f.Path, line.number, line.reason))
+	}
+	return warnings, err
+}
+
+func (f *File) read(needed func(name string) bool) (map[string]string, []unreadable, error) {
 	text, err := secretfile.Read(f.Path, secretfile.MaxBundle)
 	// A folder named .env is usually a virtual environment of Python.
 	if err != nil && !errors.Is(err, fs.ErrNotExist) && !errors.Is(err, syscall.EISDIR) {
-		return nil, err
+		return nil, nil, err
 	}
-	variables, err := parse(string(text))
+	variables, skipped, err := parse(string(text))
 	if err != nil {
-		return nil, fmt.Errorf("%s: %w", f.Path, err)
+		return nil, nil, fmt.Errorf("%s: %w", f.Path, err)
 	}
-	return variables, nil
+	for _, line := range skipped {
+		if ownVariable.MatchString(line.name) || (needed != nil && needed(line.name)) {
+			return nil, nil, fmt.Errorf("%s: line %d: %w", f.Path, line.number, line.reason)
+		}
+	}
+	return variables, skipped, nil
 }
 
 // Preview returns a lookup of the environment as Load would leave it, and changes nothing.

@@ -4,7 +4,6 @@ package envfile
 
 import (
 	"errors"
-	"fmt"
 	"regexp"
 	"strings"
 
@@ -18,16 +17,27 @@ var (
 	// substitution matches what a shell would replace. A $ within a word may be part of a key.
 	substitution = regexp.MustCompile(`\$[{(]|^\$[A-Za-z_]\w*$`)
 	lineEnds     = strings.NewReplacer("\r\n", "\n", "\r", "\n")
+	// intendedName matches every line. It finds the variable in the syntax of YAML or another shell.
+	intendedName = regexp.MustCompile(`^\W*(?i:(?:export|set|setx|setenv|env|readonly|declare -x)\W+)?(\w*)`)
 
+	errNoAssignment = errors.New("write NAME=value, or begin a comment with #")
 	errSubstitution = errors.New("variables and commands are not expanded; write the value itself, in single quotes if it has a $")
 )
 
-// parse returns the variables of a file. Of two lines for one name, the later one counts.
-func parse(text string) (map[string]string, error) {
+// unreadable is a line that parse has left out.
+type unreadable struct {
+	number int
+	name   string // The line seems to set this variable. It may be a secret, so no message shows it.
+	reason error
+}
+
+// parse returns the variables of a file, and the lines that it cannot read. Of two lines for one
+// name, the later one counts.
+func parse(text string) (variables map[string]string, skipped []unreadable, err error) {
 	if strings.Contains(text, "\x00") {
-		return nil, errors.New("it is not text; save it as UTF-8")
+		return nil, nil, errors.New("it is not text; save it as UTF-8")
 	}
-	variables := map[string]string{}
+	variables = map[string]string{}
 	lines := strings.Split(lineEnds.Replace(text), "\n")
 	for i := 0; i < len(lines); i++ {
 		line := plain.Trim(lines[i])
@@ -36,16 +46,21 @@ func parse(text string) (map[string]string, error) {
 		}
 		match := assignment.FindStringSubmatch(line)
 		if match == nil {
-			return nil, fmt.Errorf("line %d: write NAME=value, or begin a comment with #", i+1)
+			skipped = append(skipped, unreadable{i + 1, intendedName.FindStringSubmatch(line)[1], errNoAssignment})
+			continue
 		}
 		value, continued, err := readValue(match[2], lines[i+1:])
-		if err != nil {
-			return nil, fmt.Errorf("line %d: %w", i+1, err)
-		}
 		variables[match[1]] = value
-		i += continued
+		if err != nil {
+			delete(variables, match[1])
+			skipped = append(skipped, unreadable{i + 1, match[1], err})
+		}
+		// After a stray quote the value has no known end, and must not swallow the next variables.
+		if err == nil || errors.Is(err, errSubstitution) {
+			i += continued
+		}
 	}
-	return variables, nil
+	return variables, skipped, nil
 }
 
 // readValue reads what follows the equals sign. continued counts the following lines that it took.
