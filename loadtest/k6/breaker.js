@@ -3,12 +3,13 @@
 // configuration's, in seconds.
 import http from 'k6/http';
 import { sleep } from 'k6';
-import { get, ok, fault, noFaults, arrivals, proxies, percentiles, summary } from './lib.js';
+import { get, ok, fault, noFaults, arrivals, proxies, guard, percentiles, summary } from './lib.js';
 
 const timeout = Number(__ENV.BREAKER_TIMEOUT || 30);
 
 export const options = { vus: 1, iterations: 1, summaryTrendStats: percentiles, thresholds: { checks: ['rate==1'] } };
 export const handleSummary = summary('breaker');
+export const setup = guard;
 
 // A balancer asks another node each time.
 const asked = proxies.length > 1 ? proxies : Array(12).fill(proxies[0]);

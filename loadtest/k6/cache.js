@@ -1,7 +1,7 @@
 // Repeated GETs: each of the PATHS reaches the provider once for each node (HOLDERS)
 // and cache_ttl; the other answers are from memory. DURATION is at most one cache_ttl.
 import { Counter, Gauge } from 'k6/metrics';
-import { get, arrival, reset, arrivals, percentiles, summary } from './lib.js';
+import { get, arrival, reset, arrivals, guard, percentiles, summary } from './lib.js';
 
 const hits = new Counter('our_hits'), arrived = new Gauge('our_arrivals_at_the_provider');
 const paths = Number(__ENV.PATHS || 50), holders = Number(__ENV.HOLDERS || 3);
@@ -12,7 +12,7 @@ export const options = {
 };
 export const handleSummary = summary('cache');
 
-export function setup() { reset(); }
+export function setup() { guard(); reset(); }
 export default function () {
   const res = get('/coingecko/test?n=' + Math.floor(Math.random() * paths), { tags: { name: 'coingecko' } });
   if ((res.headers['Cache-Status'] || '').includes('; hit')) hits.add(1);

@@ -2,7 +2,7 @@
 // change is in force on every node within seconds. Needs CONTROL and TOKEN.
 import { sleep } from 'k6';
 import { Trend } from 'k6/metrics';
-import { mixed, arrival, borrow, giveBack, change, ok, duration, percentiles, summary } from './lib.js';
+import { mixed, arrival, borrow, giveBack, change, ok, duration, guard, percentiles, summary } from './lib.js';
 
 const applied = new Trend('our_ms_until_applied_everywhere', true);
 
@@ -16,7 +16,7 @@ export const options = {
 };
 export const handleSummary = summary('config_change');
 
-export function setup() { return borrow('global', { rate: 1000, burst: 2000 }); }
+export function setup() { guard(); return borrow('global', { rate: 1000, burst: 2000 }); }
 export function load() { mixed(); }
 export function changes() {
   const res = change('PUT', '/api/v1/limits/global?wait=5s', { rate: 1000 + (__ITER % 2) * 100, burst: 2000 });

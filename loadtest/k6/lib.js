@@ -3,10 +3,11 @@
 //   ORACLE    URL of the fake providers, which count what really arrived
 //   CONTROL   URL of the control plane; TOKEN its admin token
 //   RATE      requests a second; DURATION such as 30s
+//   ALLOW_REAL  1 skips the check that PROXY leads to the fake providers
 //   OUT       folder of the summaries
 // Nothing here is sent again: a request that is lost counts.
 import http from 'k6/http';
-import { check } from 'k6';
+import { check, sleep } from 'k6';
 import { Counter, Rate } from 'k6/metrics';
 
 export const proxies = (__ENV.PROXY || 'http://127.0.0.1:8080').split(',');
@@ -83,6 +84,42 @@ export function noFaults() { http.del(oracle + '/_control/faults', null, quiet);
 
 // quiet keeps our own questions out of the figures of the proxy.
 const quiet = { responseCallback: null, tags: { name: 'oracle' } };
+
+/**
+ * Gives the user time to stop a script that might spend real quota. Every setup begins with it.
+ * The wait and the requests' timeouts together stay below the 60 s that k6 allows for setup.
+ * @returns {void}
+ */
+export function guard() {
+  if (__ENV.ALLOW_REAL === '1') return;
+  for (const node of proxies) {
+    const real = ['zerion', 'coingecko', 'alchemy'].find((provider) => !reachesFake(node, provider));
+    if (!real) continue;
+    console.warn(`${node}/${real} does not lead to the fake provider at ${oracle}, so this test may spend real quota. ` +
+      'It begins in 30 s: press Ctrl-C, and check PROXY, ORACLE and CONTROL. ALLOW_REAL=1 skips this check.');
+    sleep(30);
+    return;
+  }
+}
+
+/**
+ * Sends a request with a unique path, so that neither a cache nor other traffic can deceive it.
+ * @param {string} node
+ * @param {string} provider
+ * @returns {boolean} whether the request has arrived at the fake provider
+ */
+function reachesFake(node, provider) {
+  const params = { ...quiet, timeout: '5s' };
+  const path = '/k6-guard-' + Math.random().toString(36).slice(2);
+  const list = `${oracle}/_control/arrivals?provider=${provider}&since=`;
+  try {
+    const next = http.get(list + Number.MAX_SAFE_INTEGER, params).json().next;
+    http.get(`${node}/${provider}${path}`, params);
+    return http.get(list + next, params).json().arrivals.some((a) => a.path.endsWith(path));
+  } catch (_) {
+    return false; // No fake provider responds at ORACLE.
+  }
+}
 
 // change is a write at the control plane.
 export function change(method, path, body) {

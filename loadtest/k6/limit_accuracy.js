@@ -2,7 +2,7 @@
 // limit says, and what is refused is the rest. LIMIT_RATE and LIMIT_BURST are the
 // limit's; HOLDERS is how many nodes hold it each by itself: 1 in a cluster.
 import { Gauge } from 'k6/metrics';
-import { get, arrival, expectLimits, reset, arrivals, transit, seconds, duration, percentiles, summary } from './lib.js';
+import { get, arrival, expectLimits, reset, arrivals, transit, seconds, duration, guard, percentiles, summary } from './lib.js';
 
 const r = Number(__ENV.LIMIT_RATE || 300), holders = Number(__ENV.HOLDERS || 1), burst = Number(__ENV.LIMIT_BURST || 500);
 const excess = new Gauge('our_arrivals_beyond_the_limit'), unused = new Gauge('our_percent_of_the_limit_unused'), got = new Gauge('our_arrivals');
@@ -16,7 +16,7 @@ export const options = {
 };
 export const handleSummary = summary('limit_accuracy');
 
-export const setup = reset;
+export function setup() { guard(); reset(); }
 export default function () { expectLimits(); get('/zerion/test?n=' + __VU + '.' + __ITER + '.' + Date.now(), { tags: { name: 'zerion' } }); } // never from the cache
 export function teardown() {
   const a = arrivals('zerion');

@@ -5,7 +5,7 @@ import crypto from 'k6/crypto';
 import http from 'k6/http';
 import exec from 'k6/execution';
 import { Counter, Gauge, Rate } from 'k6/metrics';
-import { proxy, proxies, rate, seen, expectLimits, reset, beyond, arrivals, borrow, giveBack, change, duration, seconds, percentiles, summary } from './lib.js';
+import { proxy, proxies, rate, seen, expectLimits, reset, beyond, arrivals, borrow, giveBack, change, duration, seconds, guard, percentiles, summary } from './lib.js';
 
 const limit = { rate: 100, burst: 100 }, length = duration || '20s', priority = __ENV.PRIORITY || 'high';
 const greedy = rate > limit.rate / 2, equalPart = (limit.rate / 2) * (seconds(length) - 1);
@@ -41,6 +41,7 @@ function send(caller) {
 
 /** @returns {object} what giveBack needs */
 export function setup() {
+  guard();
   /** @param {string} name @param {string} rank @returns {object} */
   const caller = (name, rank) => ({ tokens: [{ name: 'k6', sha256: crypto.sha256(token(name), 'hex') }], priority: rank });
   setCallers({ 'k6-batch': caller('batch', priority === 'high' ? 'low' : priority), 'k6-interactive': caller('interactive', priority) });

@@ -4,7 +4,7 @@
 // per_ip, so leave that limit as it is.
 import http from 'k6/http';
 import { Gauge } from 'k6/metrics';
-import { mixed, arrival, proxies, percentiles, summary } from './lib.js';
+import { mixed, arrival, proxies, guard, percentiles, summary } from './lib.js';
 
 const nodes = new Gauge('our_nodes');
 
@@ -13,6 +13,7 @@ export const options = {
   thresholds: { http_req_failed: ['rate==0'], answered_5xx_or_nothing: ['rate==0'], our_nodes: ['value>=' + (__ENV.NODES || 1)] },
 };
 export const handleSummary = summary('scale_out');
+export const setup = guard;
 export default mixed;
 export function teardown() {
   const seen = {};

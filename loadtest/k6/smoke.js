@@ -1,12 +1,13 @@
 // Everything once: each provider, each endpoint, each kind of refusal.
 import http from 'k6/http';
-import { get, rpc, ok, proxies, percentiles, summary } from './lib.js';
+import { get, rpc, ok, proxies, guard, percentiles, summary } from './lib.js';
 
 export const options = {
   vus: 1, iterations: Number(__ENV.ITERATIONS || 10), summaryTrendStats: percentiles,
   thresholds: { checks: ['rate==1'], http_req_duration: ['p(95)<500'] },
 };
 export const handleSummary = summary('smoke');
+export const setup = guard;
 
 export default function () {
   http.setResponseCallback(http.expectedStatuses({ min: 200, max: 299 }, 404));

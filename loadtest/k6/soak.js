@@ -4,7 +4,7 @@
 import http from 'k6/http';
 import { sleep } from 'k6';
 import { Counter, Gauge } from 'k6/metrics';
-import { mixed, arrival, seconds, proxies, percentiles, summary } from './lib.js';
+import { mixed, arrival, seconds, proxies, guard, percentiles, summary } from './lib.js';
 
 const growth = new Gauge('our_memory_growth_percent'), files = new Gauge('our_more_open_files'), measurements = new Counter('our_measurements');
 const soak = arrival(200, '30m');
@@ -14,11 +14,12 @@ export const options = {
   thresholds: { http_req_failed: ['rate<0.0001'], http_req_duration: ['p(99)<500'], our_memory_growth_percent: ['value<50'], our_more_open_files: ['value<50'], our_measurements: ['count==1'] },
 };
 export const handleSummary = summary('soak');
+export const setup = guard;
 export default mixed;
 
 function sum(name) {
   if (__ENV.PROMETHEUS) return Number(http.get(__ENV.PROMETHEUS + '/api/v1/query?query=sum(' + name + '{job="api-proxy"})').json().data.result[0].value[1]);
-  return proxies.map((p) => Number((http.get(p + '/metrics').body.match(new RegExp('^' + name + ' (\\S+)', 'm')) || [0, 0])[1])).reduce((a, b) => a + b, 0);
+  return proxies.map((p) => Number((http.get(p + '/metrics').body.match(new RegExp('^' + name + ' (\\S+)', 'm')) || [])[1])).reduce((a, b) => a + b, 0);
 }
 
 export function watch() {

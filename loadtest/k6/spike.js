@@ -2,7 +2,7 @@
 // the limit the rest. RATE is the height of the spike; the global limit is a quarter
 // of it meanwhile. Needs CONTROL and TOKEN.
 import { Gauge } from 'k6/metrics';
-import { mixed, ramp, expectLimits, borrow, giveBack, reset, beyond, rate, percentiles, summary } from './lib.js';
+import { mixed, ramp, expectLimits, borrow, giveBack, reset, beyond, rate, guard, percentiles, summary } from './lib.js';
 
 const top = rate || 2000, limit = { rate: top / 4, burst: top / 2 };
 const excess = new Gauge('our_arrivals_beyond_the_limit');
@@ -12,6 +12,6 @@ export const options = {
   thresholds: { answered_5xx_or_nothing: ['rate==0'], http_req_failed: ['rate==0'], answered_429: ['rate>0'], our_arrivals_beyond_the_limit: ['value<=0'], http_req_duration: ['p(99)<1000'] },
 };
 export const handleSummary = summary('spike');
-export function setup() { const before = borrow('global', limit); reset(); return before; }
+export function setup() { guard(); const before = borrow('global', limit); reset(); return before; }
 export default function () { expectLimits(); mixed(); }
 export function teardown(before) { excess.add(beyond(limit)); giveBack(before); }

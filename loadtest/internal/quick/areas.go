@@ -117,7 +117,7 @@ var areas = []area{
 			"Makefile", "go.work", "go.work.sum", ".ci", ".github", ".editorconfig", ".gitattributes", ".gitignore", ".golangci.yml",
 			"loadtest/k6",
 		},
-		also: []suite{judge(everyday, 2)},
+		also: []suite{judge(everyday, 2), only("loadtest/cmd/allinone", "TestK6Scripts")},
 	},
 	{
 		name:  "monitoring",
