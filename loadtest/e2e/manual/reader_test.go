@@ -40,6 +40,7 @@ func newReader(t *testing.T, bin, setup string) *reader {
 		process, err := rig.LaunchDemo(bin, t.TempDir(), r.controller)
 		r.await(process, err, 3)
 	default:
+		must(t, os.Mkdir(filepath.Join(r.dir, "apiproxy-data"), 0o700)) // The proxy's own is in another folder.
 		process, err := r.launch(r.configuration(setup))
 		r.await(process, err, 1)
 	}
