@@ -40,7 +40,6 @@ func newReader(t *testing.T, bin, setup string) *reader {
 		process, err := rig.LaunchDemo(bin, t.TempDir(), r.controller)
 		r.await(process, err, 3)
 	default:
-		must(t, os.Mkdir(filepath.Join(r.dir, "apiproxy-data"), 0o700)) // The proxy's own is in another folder.
 		process, err := r.launch(r.configuration(setup))
 		r.await(process, err, 1)
 	}
@@ -115,6 +114,9 @@ func (r *reader) run(command string) string {
 	command = strings.ReplaceAll(command, "apxc_...", r.token)
 	if unsafe.MatchString(command) {
 		r.t.Fatalf("this command might reach a server that is not the test's: %s", command)
+	}
+	if strings.Contains(command, "apiproxy-data/") { // The test's proxy has made its own in another folder.
+		must(r.t, os.MkdirAll(filepath.Join(r.dir, "apiproxy-data"), 0o700))
 	}
 	ctx, cancel := context.WithTimeout(r.t.Context(), e2e.Patience)
 	defer cancel()
