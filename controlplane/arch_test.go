@@ -22,6 +22,7 @@ var cores = map[string][]string{
 	"document":        {shared + "config"},
 	"events":          nil,
 	"kv":              nil,
+	"limitlist":       {shared + "config"},
 	"ledger":          {shared + "quota"},
 	"membership":      {shared + "status", shared + "wire"},
 	"notify":          {shared + "config", shared + "period", shared + "status", shared + "wire"},
@@ -65,7 +66,7 @@ func TestImports(t *testing.T) {
 		},
 		{
 			Packages: []string{internal + "httpapi"},
-			Forbid:   []string{module + "...", shared + "wire"}, Allow: []string{internal + "document", internal + "events", internal + "usage"},
+			Forbid:   []string{module + "...", shared + "wire"}, Allow: []string{internal + "document", internal + "events", internal + "limitlist", internal + "usage"},
 			Because: "handlers decide nothing: whatever they need of the control plane is in their Backend, in plain types",
 		},
 		{

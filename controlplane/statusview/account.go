@@ -131,6 +131,9 @@ func (lang *language) newWindowView(now time.Time, unit string, w status.Window)
 		v.Level = warn
 		v.Text = lang.join(v.Text, lang.say("lasts until %s", lang.when(now, *w.Forecast)))
 	}
+	if w.Tightest {
+		v.Text = lang.join(v.Text, lang.say("tightest rate"))
+	}
 	if w.Pacing != nil {
 		v.Text = lang.join(v.Text, lang.pacingText(w))
 	}

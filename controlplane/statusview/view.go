@@ -197,6 +197,9 @@ func (lang *language) newLimitView(name, title, path string, l *status.Limit) li
 	case l.Utilisation >= 0.8:
 		v.Level = warn
 	}
+	if l.Tightest {
+		v.Title = lang.join(title, lang.say("tightest rate"))
+	}
 	v.Used = lang.say("%s of %s", lang.perSecond(l.AdmittedPerSecond), lang.limitRate(l.Rate))
 	v.Idle = l.AdmittedPerSecond == 0 && l.RejectedPerSecond == 0
 	v.Percent = lang.percent(l.Utilisation)

@@ -27,7 +27,7 @@ func (r *report) droppedByFile(written *node, doc *Document) {
 		case base == nil && catalog().plans[f.key] != nil:
 			r.replacedPlan(f.key, f.value)
 		case base != nil && catalog().plans[base.text] != nil:
-			r.droppedEntries(path, listPaths(f.value), treeOf(builtInPlan(base.text)), treeOf(doc.Plans[f.key]), nil)
+			r.droppedEntries(path, listPaths(f.value), builtInFor(base.text, doc.Plans[f.key]), treeOf(doc.Plans[f.key]), nil)
 			r.planNamedAfterProvider(f.key, base.text, doc)
 		}
 	}
@@ -53,8 +53,8 @@ func (r *report) planNamedAfterProvider(name, base string, doc *Document) {
 // droppedByCommand warns of the built-in list entries that before has and after lacks.
 func (r *report) droppedByCommand(before, after *Document) {
 	for _, name := range sortedKeys(after.Plans) {
-		if plan := builtInPlan(name); plan != nil {
-			original := treeOf(plan)
+		if catalog().plans[name] != nil {
+			original := builtInFor(name, after.Plans[name])
 			r.droppedEntries(child("plans", name), listPaths(original), original, treeOf(after.Plans[name]), entryTree(before.Plans, name))
 		}
 	}

@@ -256,16 +256,8 @@ func (r *report) signalEffect(path string, s *Signal, p *Plan) {
 	if !closes && !r.broken[child(path, "means")] && (s.Window != "" || s.Until != nil || s.Else != 0) {
 		r.refuse(path, "window, until and else do not apply to "+s.Means, "remove them; only slow_down and spent close a window")
 	}
-	if s.Means == MeansSpent && s.Window == "" {
-		periods := 0
-		for _, w := range p.Windows {
-			if w.Kind() == ShapePeriod {
-				periods++
-			}
-		}
-		if periods != 1 {
-			r.refuse(child(path, "window"), "is missing: the plan has several windows that could be spent, or none", "specify which window the signal applies to")
-		}
+	if s.Means == MeansSpent && s.Window == "" && p.periods() != 1 {
+		r.refuse(child(path, "window"), "is missing: the plan has several windows that could be spent, or none", "specify which window the signal applies to")
 	}
 	if u := s.Until; u != nil {
 		at := child(path, "until")

@@ -77,6 +77,7 @@ type report struct {
 	lookup             func(string) (string, bool)     // of environment variables; nil = there are none
 	accepted           func(path string, n *node) bool // whether a value has been published before
 	values             map[string]*node                // of the variables, by path; nil = the File is not kept
+	plansBefore        map[string]*Plan                // of the document that is revised
 
 	stored  bool // It has been accepted before, with its warnings.
 	revised bool // It is an edited copy of a published document, so its lists are complete.

@@ -29,6 +29,7 @@ func (d *Document) parseRevised(data []byte) (doc *Document, warnings []Problem,
 	d.tree().collectTexts("", kept)
 	r := newReport()
 	r.revised = true
+	r.plansBefore = d.Plans
 	r.accepted = func(path string, n *node) bool { return n.text != "" && kept[path] == n.text }
 	doc, warnings, err = r.parseFitting(data)
 	if err != nil {

@@ -53,6 +53,8 @@ type Window struct {
 	Closed      *Closed    `json:"closed,omitempty" doc:"Present while requests are blocked because the provider reported this window's quota or rate limit as exceeded."`
 	Stated      *Stated    `json:"stated,omitempty" doc:"The limit reported by the provider, if it differs from the configured one. The lower of the two applies, and is shown in limit."`
 
+	Tightest bool `json:"tightest,omitempty" doc:"The window is the account's lowest rate, and the provider's rate limit allows more."`
+
 	BeganAt time.Time `json:"began_at,omitzero" doc:"When the window was last reset; absent if it refills continuously."`
 
 	Spent       bool      `json:"spent,omitempty" doc:"The window refuses requests until it resets."`
@@ -130,6 +132,7 @@ func describeAccounts(c Cluster, provider string, unused map[string]bool, effect
 			nodes++
 		}
 	}
+	tightest := c.Document.TightestRates(provider)
 	for _, r := range c.Document.ProviderAccounts(provider) {
 		a := Account{Name: r.Label, Plan: r.Plan, Unit: r.Rules.Unit, State: AccountNoKey}
 		if r.Name != provider+"/"+r.Label {
@@ -149,6 +152,7 @@ func describeAccounts(c Cluster, provider string, unused map[string]bool, effect
 				known, _ = c.Window(w)
 			}
 			window := c.describeWindow(w, known)
+			window.Tightest = slices.Contains(tightest, w.Name)
 			window.NoStandby = period.WithoutStandby(w, nodes)
 			window.Stated = describeStated(c.Closed[wire.LimitStatement(w.Name)], r.Plan, w)
 			window.describePacing(c.Document, provider, w, known)

@@ -40,11 +40,11 @@ providers:
 		{Name: "main", Plan: "p", Unit: "CU", State: AccountOK, Keys: []Key{{Name: "a", State: KeyOK}, {Name: "b", State: KeyOK}}, Windows: []Window{
 			{Name: "month", Limit: 1000, Used: 600.5, Foreign: 0.5, Reserved: 2, BeganAt: renewal.AddDate(0, -1, 0), ResetsAt: &renewal, Forecast: &spent,
 				PacingCommand: "apiproxy providers set own stretch_ttl.auto=true stretch_ttl.max_age=30m"},
-			{Name: "burst", Limit: 100, Used: 75},
+			{Name: "burst", Limit: 100, Used: 75, Tightest: true},
 		}},
 		{Name: "spare", Shared: "shared", Plan: "p", Unit: "CU", State: AccountSpent, Keys: []Key{{Name: "1", State: KeyOK}}, Windows: []Window{
 			{Name: "month", Limit: 1000, Used: 995.001, BeganAt: renewal.AddDate(0, -1, 0), ResetsAt: &renewal, Spent: true},
-			{Name: "burst", Limit: 100},
+			{Name: "burst", Limit: 100, Tightest: true},
 		}},
 	}
 	got := Summarize(c).Providers

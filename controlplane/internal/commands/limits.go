@@ -15,12 +15,12 @@ import (
 
 func (a *app) limits() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "limits", Short: "Show or change rate limits",
+		Use: "limits", Short: "Show or change rate limits and the windows of plans, such as a monthly quota",
 		RunE: func(cmd *cobra.Command, _ []string) error { return a.getLimits(cmd, "") },
 	}
 	group(cmd)
 	cmd.AddCommand(&cobra.Command{
-		Use: "get [NAME]", Short: "Show all rate limits, or one (global, per_ip or a provider's)", Args: words(0, 1),
+		Use: "get [NAME]", Short: "Show all limits, or those of one name (global, per_ip or a provider)", Args: words(0, 1),
 		ValidArgsFunction: a.completeLimit,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if len(args) == 0 {
@@ -42,23 +42,39 @@ func (a *app) getLimits(cmd *cobra.Command, name string) error {
 	if err != nil {
 		return err
 	}
-	all := map[string]*client.Limit{client.Global: answer.Value.Global, client.PerIP: answer.Value.PerIP}
+	var plans listedWindows
+	if err := json.Unmarshal(answer.Text, &plans); err != nil {
+		return err
+	}
+	all := map[string]*client.Limit{}
+	for _, w := range plans.Windows {
+		all[w.Provider] = nil
+	}
 	maps.Copy(all, answer.Value.PerProvider)
-	names, text := append([]string{client.Global, client.PerIP}, slices.Sorted(maps.Keys(answer.Value.PerProvider))...), answer.Text
+	names, text := append([]string{client.Global, client.PerIP}, slices.Sorted(maps.Keys(all))...), answer.Text
+	all[client.Global], all[client.PerIP] = answer.Value.Global, answer.Value.PerIP
 	if name != "" {
 		limit, exists := all[name]
+		if provider, _, isWindow := strings.Cut(name, "/"); isWindow {
+			return misuse("windows are shown with their provider: apiproxy limits get %s", provider)
+		}
 		if !exists {
 			return fmt.Errorf("unknown rate limit %q%s", name, didYouMean(name, names))
 		}
 		names, text = []string{name}, encode(limit)
 	}
 	return a.show(text, func(t *table) {
-		t.row("LIMIT", "RATE", "BURST", "WITHOUT CONTROLLER")
+		t.row("LIMIT", "RATE", "BURST", "WITHOUT CONTROLLER", "NOTE")
 		for _, name := range names {
 			if l := all[name]; l == nil {
-				t.row(name, "unlimited")
+				t.row(name, "unlimited", "", "", "")
 			} else {
-				t.row(name, rate(l.Rate), strconv.FormatInt(l.Burst, 10), l.OnDisconnect+" "+l.Hold)
+				t.row(name, rate(l.Rate), strconv.FormatInt(l.Burst, 10), l.OnDisconnect+" "+l.Hold, plans.note(name))
+			}
+			for _, w := range plans.Windows {
+				if w.Provider == name {
+					t.row(w.Name, fmt.Sprintf("%s %s/%s", w.Limit, w.Unit, w.Per), w.Burst.String(), "", plans.note(w.Name, "plan "+w.Plan))
+				}
 			}
 		}
 	})
@@ -76,14 +92,26 @@ func rate(v any) string {
 func (a *app) setLimit() *cobra.Command {
 	var p publishing
 	var burst int64
+	var all bool
 	cmd := &cobra.Command{
-		Use: "set NAME RATE", Short: "Set a rate limit (global, per_ip or a provider's)", Args: words(2, 2),
+		Use: "set NAME RATE", Short: "Set a rate limit (global, per_ip or a provider's), or a window of a plan", Args: words(2, 2),
 		Long: `set changes a rate limit on all nodes at once, without refilling the token buckets.
 NAME is global, per_ip or a provider. RATE is in requests per second (400), per minute
-(5/m) or per hour (100/h). The burst defaults to one second's worth of requests.`,
-		Example:           "  apiproxy limits set zerion 400 --burst 600 --wait\n  apiproxy limits set per_ip 300/m --dry-run",
+(5/m) or per hour (100/h). The burst defaults to one second's worth of requests.
+
+A provider's plan applies beside its rate limit; "apiproxy limits" lists both. To change
+a window of the plan, NAME is PROVIDER/WINDOW or PROVIDER/ACCOUNT/WINDOW, and RATE is an
+amount in the plan's unit (50, 2k, 1M). A missing second, minute, hour, day, week or month
+is added. "apiproxy limits delete" removes a window that your contract does not have.`,
+		Example:           "  apiproxy limits set zerion 400 --burst 600 --wait\n  apiproxy limits set per_ip 300/m --dry-run\n  apiproxy limits set zerion/second 50\n  apiproxy limits set zerion/month 1M",
 		ValidArgsFunction: a.completeLimit,
 		RunE: func(cmd *cobra.Command, args []string) error {
+			if strings.Contains(args[0], "/") {
+				return a.changeWindow(cmd.Context(), p, args[0], client.WindowChange{Limit: numberOrText(args[1]), Burst: burst, All: all})
+			}
+			if amount, per, _ := strings.Cut(args[1], "/"); (per == "month" || per == "week") && args[0] != client.Global && args[0] != client.PerIP {
+				return misuse("a total for a %s is a window of the provider's plan: apiproxy limits set %s/%[1]s %[3]s", per, args[0], amount)
+			}
 			c, err := a.connect()
 			if err != nil {
 				return err
@@ -97,6 +125,7 @@ NAME is global, per_ip or a provider. RATE is in requests per second (400), per 
 		},
 	}
 	cmd.Flags().Var((*decimal)(&burst), "burst", "allow bursts of `N` requests; default: one second's worth")
+	allFlag(cmd, &all)
 	p.flags(a, cmd)
 	return cmd
 }

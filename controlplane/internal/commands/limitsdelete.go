@@ -1,6 +1,8 @@
 package commands
 
 import (
+	"strings"
+
 	"github.com/spf13/cobra"
 
 	"apiproxy.internal/controlplane/client"
@@ -9,11 +11,17 @@ import (
 
 func (a *app) deleteLimit() *cobra.Command {
 	var p publishing
+	var all bool
 	cmd := &cobra.Command{
-		Use: "delete NAME", Short: "Remove a rate limit (global, per_ip or a provider's); the provider's plan still applies", Args: words(1, 1),
+		Use: "delete NAME", Short: "Remove a rate limit (global, per_ip or a provider's), or a window of a plan", Args: words(1, 1),
+		Long:              "Without its rate limit, a provider's plan still applies. Removing a window also removes its counters and its own prices.",
+		Example:           "  apiproxy limits delete zerion\n  apiproxy limits delete zerion/day",
 		ValidArgsFunction: a.completeLimit,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			name := args[0]
+			if strings.Contains(name, "/") {
+				return a.changeWindow(cmd.Context(), p, name, client.WindowChange{All: all})
+			}
 			if name != client.Global && name != client.PerIP {
 				return a.patchProvider(cmd.Context(), p, name, object{"rate_limit": object{"per_provider": object{name: nil}}})
 			}
@@ -31,6 +39,7 @@ func (a *app) deleteLimit() *cobra.Command {
 			})
 		},
 	}
+	allFlag(cmd, &all)
 	p.flags(a, cmd)
 	return cmd
 }

@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"apiproxy.internal/shared/config"
-	"apiproxy.internal/shared/status"
 )
 
 // maxStated is the highest limit that a window can have, in units.
@@ -25,6 +24,7 @@ type statement struct {
 	label    string                  // of the account, if the node names it
 	account  *config.ResolvedAccount // nil without a plan, or if one of several has responded
 	limits   map[string]config.Units // by window
+	absent   []string                // windows whose counter was missing beside another one
 }
 
 // comparison is how the configuration compares with a statement.
@@ -32,6 +32,8 @@ type comparison struct {
 	Limits        []statedLimit `json:"limits,omitempty"` // those that differ from the plan
 	Preset        string        `json:"preset,omitempty"`
 	PresetCommand string        `json:"preset_command,omitempty"` // empty if its plan is in use
+	// Unstated names the windows whose counter was absent while another arrived.
+	Unstated []string `json:"unstated,omitempty"`
 	// UnknownAccount says that limits were stated for one of several accounts.
 	UnknownAccount bool `json:"unknown_account,omitempty"`
 }
@@ -52,6 +54,7 @@ func newStatement(doc *config.Document, provider string, usual probe, header htt
 	if i >= 0 {
 		s.account = &accounts[i]
 		s.readCounters(s.account.Rules, header)
+		s.findAbsentCounters(header)
 		s.useProbeOfAccount()
 	}
 	if len(s.limits) == 0 {
@@ -97,6 +100,22 @@ func (s *statement) readCounters(plan *config.Plan, header http.Header) {
 	}
 }
 
+// findAbsentCounters notes the windows that the contract may not have.
+func (s *statement) findAbsentCounters(header http.Header) {
+	for _, w := range s.account.Windows {
+		isExpected, hasArrived := false, false
+		for _, c := range s.account.Rules.Counters {
+			if c.Window == w.Of && c.Limit != "" {
+				isExpected = isExpected || c.When == nil
+				hasArrived = hasArrived || header.Get(c.Limit) != ""
+			}
+		}
+		if isExpected && !hasArrived && len(s.limits) > 0 {
+			s.absent = append(s.absent, w.Of)
+		}
+	}
+}
+
 // readBody reads the response to probe.account, unless it is that of another account.
 func (s *statement) readBody(r *http.Response, body []byte) {
 	if r.StatusCode != http.StatusOK || r.Header.Get("X-Provider-Account") != s.label {
@@ -132,10 +151,18 @@ func (s *statement) compare() comparison {
 	if s.account == nil {
 		return c
 	}
+	prefix := s.provider + "/"
+	if len(s.doc.Providers[s.provider].Accounts) > 1 {
+		prefix += s.account.Label + "/"
+	}
 	for _, w := range s.account.Windows {
+		name := prefix + w.Of
 		limit := statedLimit{Window: w.Of, Stated: s.limits[w.Of], Configured: w.Limit}
 		if limit.Stated > w.Limit {
-			limit.Command = status.RaiseCommand(s.account.Plan, w, limit.Stated)
+			limit.Command = "apiproxy limits set " + name + " " + limit.Stated.String()
+		}
+		if limit.Stated == 0 && slices.Contains(s.absent, w.Of) {
+			c.Unstated = append(c.Unstated, name)
 		}
 		if limit.Stated > 0 && limit.Stated != w.Limit {
 			c.Limits = append(c.Limits, limit)
@@ -188,6 +215,10 @@ func (c *comparison) draw(t *table) {
 		}
 		t.line("The provider states a higher limit for the window %s: %s instead of %s. To adopt it:", l.Window, l.Stated, l.Configured)
 		t.line("  %s", l.Command)
+	}
+	for _, name := range c.Unstated {
+		t.line("The provider states other limits, but none for the window %s. Check your contract first. If it has no such limit:", name)
+		t.line("  apiproxy limits delete %s", name)
 	}
 	switch {
 	case c.PresetCommand != "":

@@ -56,10 +56,10 @@ func (c *change) read(header http.Header, query url.Values) (problems []config.P
 		c.reason = ""
 		bad("header.X-Change-Reason", "is not one line of text", "use at most 256 printable characters")
 	}
-	if query.Has("dry_run") {
-		c.dryRun = query.Get("dry_run") == "true"
-		if !c.dryRun && query.Get("dry_run") != "false" {
-			bad("query.dry_run", "is neither true nor false", "write dry_run=true, or leave it out")
+	c.dryRun = query.Get("dry_run") == "true"
+	for _, name := range []string{"dry_run", "all"} {
+		if value := query.Get(name); query.Has(name) && value != "true" && value != "false" {
+			bad("query."+name, "is neither true nor false", "write "+name+"=true, or leave it out")
 		}
 	}
 	if query.Has("wait") {

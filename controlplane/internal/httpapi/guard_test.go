@@ -15,7 +15,9 @@ import (
 // writes is one request for each route that changes something.
 var writes = []struct{ method, path, body string }{
 	{"PUT", "/api/v1/config", "{}"},
-	{"PATCH", "/api/v1/config", `{"server":{"max_in_flight":5}}`},
+	{"PATCH", "/api/v1/config", `{"server":{"max_in_flight":5},"providers":{"zerion":{"plan":"zerion-demo"}}}`},
+	{"PUT", "/api/v1/limits/per_provider/zerion/windows/day", `{"limit":5}`},
+	{"DELETE", "/api/v1/limits/per_provider/zerion/windows/day", ""},
 	{"POST", "/api/v1/config/revisions/1/restore", ""},
 	{"POST", "/api/v1/config/adopt", ""},
 	{"POST", "/api/v1/config/reload", ""},

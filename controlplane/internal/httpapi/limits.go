@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"apiproxy.internal/controlplane/internal/document"
+	"apiproxy.internal/controlplane/internal/limitlist"
 	"apiproxy.internal/shared/config"
 )
 
@@ -17,6 +18,7 @@ type limits struct {
 	PerIP       *config.IPLimit          `json:"per_ip"`
 	PerProvider map[string]*config.Limit `json:"per_provider" doc:"The limit of each provider. A provider that is not listed is unlimited."`
 	config.RateLimit
+	limitlist.List
 }
 
 type limitsOutput struct {
@@ -31,7 +33,7 @@ func (s *Server) getLimits(ctx context.Context, _ *struct{}) (*limitsOutput, err
 		return nil, s.fail(ctx, err)
 	}
 	in := current.Config.RateLimit
-	out := limits{Global: in.Global, PerIP: in.PerIP, PerProvider: in.PerProvider, RateLimit: in}
+	out := limits{Global: in.Global, PerIP: in.PerIP, PerProvider: in.PerProvider, RateLimit: in, List: limitlist.Of(current.Config)}
 	if out.PerProvider == nil {
 		out.PerProvider = map[string]*config.Limit{}
 	}
@@ -54,21 +56,21 @@ type providerLimitInput struct {
 // not want to lose what the limit does when the leader is silent.
 
 func (s *Server) putGlobal(ctx context.Context, _ *LimitInput) (*published, error) {
-	return s.putLimit(ctx, func(text []byte, _ *config.Document, limits *config.RateLimit) error {
+	return s.putLimit(ctx, "", func(text []byte, _ *config.Document, limits *config.RateLimit) error {
 		return decodeLimit(text, "rate_limit.global", &limits.Global, config.NewLimit())
 	})
 }
 
 func (s *Server) putPerIP(ctx context.Context, _ *LimitInput) (*published, error) {
-	return s.putLimit(ctx, func(text []byte, _ *config.Document, limits *config.RateLimit) error {
+	return s.putLimit(ctx, "", func(text []byte, _ *config.Document, limits *config.RateLimit) error {
 		return decodeLimit(text, "rate_limit.per_ip", &limits.PerIP, config.NewIPLimit())
 	})
 }
 
 func (s *Server) putPerProvider(ctx context.Context, in *providerLimitInput) (*published, error) {
-	return s.putLimit(ctx, func(text []byte, doc *config.Document, limits *config.RateLimit) error {
+	return s.putLimit(ctx, in.Provider, func(text []byte, doc *config.Document, limits *config.RateLimit) error {
 		if _, exists := doc.Providers[in.Provider]; !exists {
-			return unknownProvider(in.Provider, doc)
+			return unknownProvider(in.Provider, doc, "global", "per_ip")
 		}
 		limit := limits.PerProvider[in.Provider]
 		if err := decodeLimit(text, "rate_limit.per_provider."+in.Provider, &limit, config.NewLimit()); err != nil {
@@ -83,16 +85,18 @@ func (s *Server) putPerProvider(ctx context.Context, in *providerLimitInput) (*p
 	})
 }
 
-func unknownProvider(name string, doc *config.Document) *Problem {
-	if meant := config.Nearest(name, slices.Sorted(maps.Keys(doc.Providers))); meant != "" {
+// unknownProvider suggests a provider, or one of the other names that are valid in its place.
+func unknownProvider(name string, doc *config.Document, others ...string) *Problem {
+	if meant := config.Nearest(name, append(slices.Sorted(maps.Keys(doc.Providers)), others...)); meant != "" {
 		return refuse(http.StatusNotFound, "The configuration has no provider of this name; did you mean %s?", meant)
 	}
 	return refuse(http.StatusNotFound, "The configuration has no provider of this name; /api/v1/config lists them.")
 }
 
 // putLimit publishes the document in force with one limit changed. set gets a
-// copy of the limits that it may write to, though not through its pointers.
-func (s *Server) putLimit(ctx context.Context, set func(text []byte, doc *config.Document, limits *config.RateLimit) error) (*published, error) {
+// copy of the limits that it may write to, though not through its pointers. provider is
+// empty for the limits of all providers.
+func (s *Server) putLimit(ctx context.Context, provider string, set func(text []byte, doc *config.Document, limits *config.RateLimit) error) (*published, error) {
 	c := callOf(ctx)
 	match, problem := precondition(c.request.Header, false)
 	if problem != nil {
@@ -107,7 +111,7 @@ func (s *Server) putLimit(ctx context.Context, set func(text []byte, doc *config
 		if err := set(text, &doc, &doc.RateLimit); err != nil {
 			return nil, nil, err
 		}
-		return &doc, nil, nil
+		return &doc, limitlist.RateWarnings(&doc, provider), nil
 	})
 }
 

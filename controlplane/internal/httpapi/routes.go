@@ -9,6 +9,7 @@ import (
 	"github.com/danielgtaylor/huma/v2"
 
 	"apiproxy.internal/controlplane/internal/events"
+	"apiproxy.internal/controlplane/internal/limitlist"
 	"apiproxy.internal/shared/config"
 	"apiproxy.internal/shared/status"
 )
@@ -63,7 +64,7 @@ func (s *Server) registerConfig(a *api) {
 
 func (s *Server) registerLimits(a *api) {
 	limit, ipLimit := a.schemaOf(reflect.TypeFor[config.Limit]()), a.schemaOf(reflect.TypeFor[config.IPLimit]())
-	handle(a, a.operation("get-limits", "GET /api/v1/limits", "limits", "Get the current rate limits", http.StatusServiceUnavailable), s.getLimits)
+	handle(a, a.operation("get-limits", "GET /api/v1/limits", "limits", "Get the rate limits and the windows of plans", http.StatusServiceUnavailable), s.getLimits)
 
 	global := a.operation("put-global-limit", "PUT /api/v1/limits/global", "limits", "Set the global rate limit", publishing...)
 	handle(a, global, s.putGlobal)
@@ -76,6 +77,13 @@ func (s *Server) registerLimits(a *api) {
 	perProvider := a.operation("put-provider-limit", "PUT /api/v1/limits/per_provider/{provider}", "limits", "Set a provider's rate limit", with(publishing, http.StatusNotFound)...)
 	handle(a, perProvider, s.putPerProvider)
 	a.body(perProvider, true, limit)
+
+	const window = "/api/v1/limits/per_provider/{provider}/windows/{window}"
+	refusals := with(publishing, http.StatusNotFound, http.StatusConflict)
+	setWindow := a.operation("put-window", "PUT "+window, "limits", "Set or add a window of a provider's plan", refusals...)
+	handle(a, setWindow, s.putWindow)
+	a.body(setWindow, true, a.schemaOf(reflect.TypeFor[limitlist.WindowLimit]()))
+	handle(a, a.operation("delete-window", "DELETE "+window, "limits", "Remove a window of a provider's plan", refusals...), s.deleteWindow)
 }
 
 func (s *Server) registerCluster(a *api) {

@@ -137,17 +137,51 @@ function open(dialog, title, subject) {
 }
 async function openLimit(name, path) {
   const form = open($("limit-dialog"), t("Limit of %s", name), path), { rate, burst } = form.elements;
+  offerWindows(form, {}, name);
   rate.focus();
   try {
     const answer = await ask("api/v1/limits");
     const all = await answer.json();
     const l = path.startsWith("per_provider/") ? (all.per_provider || {})[name] : all[name];
+    if (answer.ok && form.dataset.subject === path && path.startsWith("per_provider/")) offerWindows(form, all, name);
     if (answer.ok && l && form.dataset.subject === path && !rate.value && !burst.value) {
       rate.value = String(l.rate); // as it was written: 5/m
       burst.value = String(l.burst);
       rate.select();
     }
   } catch { /* then the form begins empty */ }
+}
+/**
+ * offerWindows lets the form choose among a provider's rate limit, its windows and those that can be added.
+ * @param {HTMLFormElement} form
+ * @param {{windows?: Object<string, string|number>[], tightest?: string[]}} limits
+ * @param {string} provider
+ */
+function offerWindows(form, { windows = [], tightest = [] }, provider) {
+  const own = windows.filter((w) => w.provider === provider);
+  const option = (label, name, data) => {
+    const e = new Option(label + (tightest.includes(name) ? " · " + t("tightest rate") : ""), name);
+    Object.assign(e.dataset, data);
+    return e;
+  };
+  const options = own.map((w) => option(`${w.name} (${w.unit}/${w.per})`, w.name, { account: w.account, window: w.window, limit: w.limit }));
+  for (const [account, name] of new Map(own.map((w) => [w.account, w.name]))) {
+    for (const window of ["second", "minute", "hour", "day", "week", "month"]) {
+      const added = name.replace(/[^/]+$/, window);
+      if (!own.some((w) => w.name === added)) options.push(option(t("Add %s", added), added, { account, window }));
+    }
+  }
+  form.elements.which.replaceChildren(option(t("Our rate limit"), provider, {}), ...options);
+  form.querySelector(".which").hidden = !own.length;
+  showChosenLimit(form);
+}
+/** @param {HTMLFormElement} form */
+function showChosenLimit(form) {
+  const { window, limit = "" } = form.elements.which.selectedOptions[0].dataset;
+  for (const e of form.querySelectorAll(".of-rate")) e.hidden = !!window;
+  for (const e of form.querySelectorAll(".of-window")) e.hidden = !window;
+  form.elements.amount.value = limit;
+  form.elements.removal.checked = form.elements.all.checked = false;
 }
 // bytes writes a text in the way in which a header can carry it: as UTF-8.
 const bytes = (text) => String.fromCharCode(...new TextEncoder().encode(text));
@@ -186,19 +220,28 @@ const plain = (value) => value === undefined ? t("none") : typeof value === "str
 const differences = (changes) => changes.map((c) => c.path + ": " + plain(c.old) + " → " + plain(c.new));
 // publish makes a change that leads to a new revision, or shows what it would change.
 async function publish(form, preview, method, url, body, headers) {
-  const got = await send(form, method, url + (preview ? "?dry_run=true" : "?wait=2s"), body, { ...headers, ...because(form) });
+  const got = await send(form, method, url + (url.includes("?") ? "&" : "?") + (preview ? "dry_run=true" : "wait=2s"), body, { ...headers, ...because(form) });
   if (!got) return null;
-  const restoring = form.parentElement.id === "history-dialog"; // only a restore can bring back a removed token
-  const warnings = (restoring && got.warnings || []).map((w) => w.path + ": " + w.message + (w.remedy ? " (" + w.remedy + ")" : ""));
+  const warns = form.parentElement.id !== "budget-dialog"; // A patch repeats the warnings of the whole document.
+  const warnings = (warns && got.warnings || []).map((w) => w.path + ": " + w.message + (w.remedy ? " (" + w.remedy + ")" : ""));
   if (preview) return say(form, "", got.changes.length ? t("This would change:") : t("Nothing would change."), ...differences(got.changes), ...warnings);
   const pending = (got.pending || []).map((p) => p.id + (p.reason ? ": " + p.reason : ""));
   const all = got.applied >= got.nodes;
-  say(form, all ? "ok" : "warn", got.nodes === 1 ? t("Applied on %s of %s node, revision %s.", got.applied, 1, got.revision)
+  say(form, all && !warnings.length ? "ok" : "warn", got.nodes === 1 ? t("Applied on %s of %s node, revision %s.", got.applied, 1, got.revision)
     : t("Applied on %s of %s nodes, revision %s.", got.applied, got.nodes, got.revision),
     !all && t("The others follow when they can:"), ...pending, ...warnings);
   return got;
 }
+/** @param {HTMLFormElement} form @param {boolean} preview */
+function changeWindow(form, preview) {
+  const { which, removal, all } = form.elements, { account, window } = which.selectedOptions[0].dataset, amount = form.elements.amount.value.trim();
+  const url = `api/v1/limits/${form.dataset.subject}/windows/${window}?account=${account}&all=${all.checked}`;
+  if (removal.checked) return publish(form, preview, "DELETE", url, undefined, {});
+  if (!amount) return say(form, "bad", t("Give an amount."));
+  return publish(form, preview, "PUT", url, { limit: /^\d+(\.\d+)?$/.test(amount) ? Number(amount) : amount }, {});
+}
 async function changeLimit(form, preview) {
+  if (form.elements.which.selectedIndex > 0) return changeWindow(form, preview);
   const rate = form.elements.rate.value.trim(), burst = form.elements.burst.value.trim();
   if (!rate || burst && !/^\d+$/.test(burst)) return say(form, "bad", rate ? t("The burst must be a whole number.") : t("Give a rate."));
   const body = { rate: /^\d+(\.\d+)?$/.test(rate) ? Number(rate) : rate };
@@ -383,6 +426,9 @@ document.addEventListener("input", ({ target }) => {
   const url = new URL(location);
   url.searchParams.set("filter", target.value);
   history.replaceState(null, "", url);
+});
+$("limit-dialog").addEventListener("change", (event) => {
+  if (event.target.name === "which") showChosenLimit(event.target.form);
 });
 $("history-dialog").addEventListener("change", (event) => {
   if (event.target.name === "revision") showRevision(event.target.form, event.target.value);

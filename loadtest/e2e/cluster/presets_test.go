@@ -151,7 +151,7 @@ func TestLargerPlanIsNamedAndAdopted(t *testing.T) {
 	}))
 	t.Cleanup(mock.Close)
 	for _, command := range []string{
-		"config set plans.coingecko-basic.windows.month.limit=500000",
+		"limits set coingecko/month 500000",
 		"providers set coingecko preset=coingecko-analyst upstream=" + mock.URL,
 	} {
 		b := start(t, 1, "providers: {coingecko: {preset: coingecko-basic, upstream: '"+mock.URL+"'}}", ownMocks)

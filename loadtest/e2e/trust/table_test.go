@@ -87,6 +87,7 @@ var actions = []action{
 		text: "Change limits and totals", permitted: []party{operator, admin},
 		api: []string{
 			"PUT /api/v1/limits/global", "PUT /api/v1/limits/per_ip", "PUT /api/v1/limits/per_provider/{provider}",
+			"PUT /api/v1/limits/per_provider/{provider}/windows/{window}", "DELETE /api/v1/limits/per_provider/{provider}/windows/{window}",
 			"PUT /api/v1/accounts/{provider}/{account}/windows/{window}/used", "PUT /api/v1/budgets/{caller}/{provider}/windows/{window}/used",
 		},
 	},

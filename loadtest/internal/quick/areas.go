@@ -67,7 +67,7 @@ var areas = []area{
 		name: "admin",
 		paths: []string{
 			"shared/status", "shared/explain", "controlplane/client", "controlplane/cmd/apiproxy", "controlplane/statusview",
-			"controlplane/internal/httpapi", "controlplane/internal/commands", "controlplane/internal/document",
+			"controlplane/internal/httpapi", "controlplane/internal/commands", "controlplane/internal/document", "controlplane/internal/limitlist",
 			"controlplane/internal/events", "controlplane/internal/notify", "controlplane/internal/usage",
 		},
 		also: []suite{whole("loadtest/e2e/virtual/headline"), only("loadtest/e2e/cluster", "TestCommandLine"), judge(everyday, 1)},
