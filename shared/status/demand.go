@@ -72,20 +72,12 @@ func requestRate(accounts []config.ResolvedAccount) (sum float64) {
 		tightest := math.Inf(1)
 		for _, w := range a.Windows {
 			if w.IsShort() {
-				tightest = min(tightest, unitRate(&w)/units(int64(max(w.Usual, 1))))
+				tightest = min(tightest, a.RequestRate(w))
 			}
 		}
 		sum += tightest
 	}
 	return sum
-}
-
-// unitRate is how many units per second a short window admits.
-func unitRate(w *config.Window) float64 {
-	if w.Kind == config.Period {
-		return units(int64(w.Limit)) / w.Calendar.Length.Seconds()
-	}
-	return float64(w.Num) / float64(w.Den)
 }
 
 // findDemand lists each provider that needs a higher rate, or whose requests mostly wait.
