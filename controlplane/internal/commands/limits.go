@@ -109,7 +109,7 @@ is added. "apiproxy limits delete" removes a window that your contract does not 
 			if strings.Contains(args[0], "/") {
 				return a.changeWindow(cmd.Context(), p, args[0], client.WindowChange{Limit: numberOrText(args[1]), Burst: burst, All: all})
 			}
-			if amount, per, _ := strings.Cut(args[1], "/"); (per == "month" || per == "week") && args[0] != client.Global && args[0] != client.PerIP {
+			if amount, per, _ := strings.Cut(args[1], "/"); slices.Contains([]string{"day", "week", "month"}, per) && args[0] != client.Global && args[0] != client.PerIP {
 				return misuse("a total for a %s is a window of the provider's plan: apiproxy limits set %s/%[1]s %[3]s", per, args[0], amount)
 			}
 			c, err := a.connect()

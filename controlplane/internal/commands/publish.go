@@ -82,8 +82,13 @@ func (a *app) showOutcome(answer client.Answer[client.Outcome], changes []client
 	}
 	return a.show(answer.Text, func(t *table) {
 		for _, c := range changes {
-			t.line("%s: %s -> %s", c.Path, value(c.Old), value(c.New))
-			for _, line := range changedRules(c.Old, c.New) {
+			rules := changedRules(c.Old, c.New)
+			if len(rules) > 0 && value(c.Old) == value(c.New) {
+				t.line("%s:", c.Path) // The lists differ only in the part that is cut off.
+			} else {
+				t.line("%s: %s -> %s", c.Path, value(c.Old), value(c.New))
+			}
+			for _, line := range rules {
 				t.line("  %s", line)
 			}
 		}

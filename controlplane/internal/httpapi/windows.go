@@ -25,6 +25,9 @@ func (s *Server) putWindow(ctx context.Context, in *planWindowInput) (*published
 	}
 	var to limitlist.WindowLimit
 	err := config.Decode(text, "", &to)
+	if problems, ok := errors.AsType[config.Problems](err); ok {
+		err = withoutLines(problems)
+	}
 	if err == nil && to.Limit == 0 {
 		err = config.Problem{Path: "limit", Message: "is missing", Remedy: `write an amount, such as {"limit": "1M"}`}
 	}

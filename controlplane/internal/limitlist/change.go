@@ -1,6 +1,7 @@
 package limitlist
 
 import (
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -60,6 +61,13 @@ func (c Change) Apply(current *config.Document) (*config.Document, []config.Prob
 	if set := slices.IndexFunc(windows, func(w PlanWindow) bool { return w.Window == c.Window }); set >= 0 {
 		warnings = append(warnings, windowWarnings(doc, c.Provider, windows, set)...)
 	}
+	if _, existed := account.Rules.Windows[c.Window]; !existed && plan.Windows[c.Window].Kind() == config.ShapePeriod {
+		warnings = append(warnings, config.Problem{
+			Path:    "plans." + account.Plan + ".windows." + c.Window,
+			Message: "is new, so its total may lack earlier requests",
+			Remedy:  fmt.Sprintf("enter the usage from the provider's dashboard: apiproxy accounts used %s/%s %s UNITS", c.Provider, account.Label, c.Window),
+		})
+	}
 	return doc, warnings, nil
 }
 
@@ -91,7 +99,14 @@ func (c Change) plan(old *config.Plan) (*config.Plan, error) {
 	plan.Windows = maps.Clone(old.Windows)
 	w, exists := plan.Windows[c.Window]
 	if !exists && (c.To == nil || newWindows[c.Window] == "") {
-		return nil, UnknownError{fmt.Errorf("the plan has no such window, only %s. To add one, set second, minute, hour, day, week or month", strings.Join(old.WindowNames(), ", "))}
+		text := "the plan has no such window, only " + strings.Join(old.WindowNames(), ", ")
+		if c.To != nil {
+			text += ". To add one, set second, minute, hour, day, week or month"
+		}
+		return nil, UnknownError{errors.New(text)}
+	}
+	if c.To == nil && len(plan.Windows) == 1 {
+		return nil, config.Problems{{Message: c.Window + " is the plan's last window", Remedy: "raise its limit, or add another window first"}}
 	}
 	if c.To == nil {
 		delete(plan.Windows, c.Window)

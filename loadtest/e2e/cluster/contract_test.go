@@ -29,8 +29,10 @@ func TestMessagesLeadToTheContract(t *testing.T) {
 		{"limits", `zerion +50/s +100 .*\nzerion/second +3 requests/1s .*tightest rate\nzerion/day `},
 		{"limits set zerion/second 50", `^plans.zerion-developer.windows.second.limit: 3 -> 50\n`},
 		{"limits set zerion 1M/month", `apiproxy limits set zerion/month 1M`},
+		{"limits set zerion 5000/day", `apiproxy limits set zerion/day 5000`},
+		{"limits set zerion/month 1m", `nothing was changed: limit: "1m" is not an amount`},
 		{"limits set zerion/month 1M", `warning: .* only 2000 requests per day .*apiproxy limits delete zerion/day`},
-		{"limits delete zerion/day --wait=30s", `^plans.*(\n.*)+1 of 1 nodes`},
+		{"limits delete zerion/day --wait=30s", `^plans.zerion-developer.counters:\n  - .*Day-Limit.*(\n.*)+1 of 1 nodes`},
 		{"audit", `DELETE .*/zerion/windows/day`},
 		{"limits get zerion", `tightest rate\nzerion/second +50 requests/1s .*\nzerion/month +1000000 requests/month .*\n$`},
 	} {
