@@ -1,6 +1,7 @@
 package proxy
 
 import (
+	"io"
 	"net"
 
 	"apiproxy.internal/dataplane/internal/cache"
@@ -70,18 +71,30 @@ func (x *exchange) inflate() error {
 // respondHeld is respond for a body in pieces. The request, and so its claim on the node's memory,
 // lasts until they are written.
 func (p *Proxy) respondHeld(x *exchange, pieces ...[]byte) {
+	var length int64
+	for _, piece := range pieces {
+		length += int64(len(piece))
+	}
+	p.respondFrom(x, length, new(net.Buffers(pieces)))
+}
+
+// bodySource is a body of a known length that needs no upstream.
+type bodySource interface {
+	io.Reader
+	io.WriterTo
+}
+
+func (p *Proxy) respondFrom(x *exchange, length int64, body bodySource) {
 	p.ownHeaders(x)
 	p.close(x, x.attempt)
-	for _, piece := range pieces {
-		x.bytesOut += int64(len(piece))
-	}
-	x.session.Stream(&x.reply, x.bytesOut, &heldBody{pieces, p, x})
+	x.bytesOut += length
+	x.session.Stream(&x.reply, x.bytesOut, &heldBody{body, p, x})
 	x.streaming = true
 }
 
 // heldBody is a downstream.Body that is in memory.
 type heldBody struct {
-	net.Buffers
+	bodySource
 	p *Proxy
 	x *exchange
 }

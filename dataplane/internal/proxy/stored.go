@@ -21,7 +21,7 @@ func (p *Proxy) serveStored(x *exchange, step decision.Step) {
 		x.auditPolls()
 	}
 	t.Respond()
-	stored.Fields, stored.Body = x.compressForCaller(stored.Fields, x.absoluteLinks(stored.Body))
+	length, decodes := p.prepareStored(x)
 	t.Status.Step, t.Status.TTL = step, stored.Evaluation.TTL
 	switch {
 	case step == decision.Merged && t.Status.Why == decision.Probe:
@@ -38,13 +38,16 @@ func (p *Proxy) serveStored(x *exchange, step decision.Step) {
 	status, body, only := stored.Meta.Status, stored.Body, everyField
 	if t.Directives.NotModified(status, stored.Fields) {
 		status, body, only = 304, nil, cache.In304
+		length, decodes = 0, false
 	}
-	part, first, end := t.Directives.Cut(status, stored.Fields, int64(len(body)))
+	part, first, end := t.Directives.Cut(status, stored.Fields, length)
 	if part != cache.Whole {
-		x.scratch = cache.AppendContentRange(x.scratch[:0], first, end, int64(len(body)))
-		if status, body = 206, body[first:end]; part == cache.Unsatisfiable {
+		x.scratch = cache.AppendContentRange(x.scratch[:0], first, end, length)
+		if status = 206; part == cache.Unsatisfiable {
 			status = 416
 		}
+	} else {
+		first, end = 0, length
 	}
 	x.writeFields(status, stored.Fields, only)
 	if part != cache.Whole {
@@ -56,6 +59,11 @@ func (p *Proxy) serveStored(x *exchange, step decision.Step) {
 		h.Add("X-Degraded", "cache")
 	}
 	x.status = status
+	if decodes {
+		p.respondDecoding(x, body, first, end)
+		return
+	}
+	body = body[first:end]
 	if stored.Gzip != nil && status == 200 {
 		h.Add("Content-Encoding", "gzip")
 		p.respondHeld(x, stored.Gzip...)

@@ -78,8 +78,9 @@ spec:
             httpGet: {path: /health, port: http}
             periodSeconds: 1
             failureThreshold: 30
+          # At server.max_connections /health returns 503, which must not end a busy pod.
           livenessProbe:
-            httpGet: {path: /health, port: http}
+            tcpSocket: {port: http}
             periodSeconds: 10
             timeoutSeconds: 3
           readinessProbe:

@@ -176,7 +176,7 @@ func pod(t *testing.T, name string, p *corev1.PodTemplateSpec) {
 
 func node(t *testing.T, p *corev1.PodTemplateSpec, c *corev1.Container) {
 	t.Helper()
-	if c.LivenessProbe.HTTPGet.Path != "/health" || c.ReadinessProbe.HTTPGet.Path != "/ready" {
+	if c.LivenessProbe.TCPSocket == nil || c.ReadinessProbe.HTTPGet.Path != "/ready" {
 		t.Error("a node is asked for its health and readiness elsewhere")
 	}
 	if c.Lifecycle == nil || c.Lifecycle.PreStop == nil || c.Lifecycle.PreStop.Sleep == nil {

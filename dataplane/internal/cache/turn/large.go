@@ -75,15 +75,16 @@ func (t *Turn) extract(bodies []byte, start int, now int64) (extracted []byte, o
 	return append(bodies[:start], text...), true
 }
 
-// staysDeflated reports whether a stored result goes to the caller without being decompressed.
+// staysDeflated reports whether a stored result goes to the caller without being decompressed as a
+// whole. The largest are decoded as they are written, for a caller that accepts no gzip.
 func (t *Turn) staysDeflated(stored []byte, meta *cache.Meta) bool {
-	_, isDeflated := deflated.Parse(stored)
+	text, isDeflated := deflated.Parse(stored)
 	if !isDeflated || !t.request.MayCompress || t.batch.calls.IsArray || t.Directives.Ranged {
 		return false
 	}
 	id := t.batch.calls.Calls[0].ID
 	return id != nil && len(id) < deflated.MaxAffix/2 && stampOf(meta).Kind != chain.Negative &&
-		cache.AcceptsGzip(t.request.Fields) && t.Memory.Take(len(stored))
+		(text.Len() > largeResponse || cache.AcceptsGzip(t.request.Fields)) && t.Memory.Take(len(stored))
 }
 
 // unpack inflates the stored result at the end of bodies, from start on, if it is compressed.

@@ -42,6 +42,7 @@ func (s single) find(t *Turn, now int64) {
 func (s single) take(t *Turn, method outcome.Method, now int64) (found bool) {
 	stored := &t.Stored
 	stored.Found = false
+	stored.NeedsDecoding = false
 	t.appendKey(method)
 	if stored.head, stored.Body, found = t.get(now, stored.head[:0], stored.Body[:0]); !found {
 		t.findSibling(now)

@@ -9,7 +9,7 @@ patches:
         path: /spec/template/spec/containers/0/ports
         value: [{name: proxy, containerPort: 8080}, {name: api, containerPort: 8081}]
       - {op: replace, path: /spec/template/spec/containers/0/startupProbe/httpGet/port, value: proxy}
-      - {op: replace, path: /spec/template/spec/containers/0/livenessProbe/httpGet/port, value: proxy}
+      - {op: replace, path: /spec/template/spec/containers/0/livenessProbe/tcpSocket/port, value: proxy}
       - {op: replace, path: /spec/template/spec/containers/0/readinessProbe/httpGet/port, value: proxy}
   - patch: |
       apiVersion: apps/v1
