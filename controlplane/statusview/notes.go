@@ -64,7 +64,7 @@ func (lang *language) who(doc *status.Document, p *status.Problem) string {
 		return lang.list(lang.lacking(doc))
 	case "demand_above_limit", "long_waits":
 		if rate := doc.Providers[p.Subjects[0]].NeededRate; rate > 0 {
-			return lang.say("%s (%s requests a second would serve the demand)", p.Subjects[0], lang.count(int64(rate)))
+			return lang.say("%s (about %s requests a second would serve the demand)", p.Subjects[0], lang.count(int64(rate)))
 		}
 	case "too_few_slots":
 		return lang.say("%s (%s would refuse requests)", lang.list(p.Subjects), lang.plural(len(p.Nodes), "node"))

@@ -23,8 +23,12 @@ const (
 func (p *Provider) describeWaits(s *sums) {
 	p.CallerLatencyMS = percentiles(&s.CallerLatency)
 	p.MostlyWaits = s.Waited.Count() >= leastLongWaits && p.WaitedMS.P50 >= longWaitMS && p.CallerLatencyMS.P50 >= longWaitMS
-	if p.MostlyWaits && p.Waiting > 0 {
-		// At this rate the present queue would be empty after a second.
+	switch refused := p.refusedByPlanRate(); {
+	case !p.MostlyWaits:
+	case refused > 0:
+		p.NeededRate = math.Ceil(p.AttemptsPerSecond + refused)
+	case p.Waiting > 0:
+		// Workers send as fast as they are served. At this rate their queue would last a second.
 		p.NeededRate = math.Ceil(max(float64(p.Waiting), p.AttemptsPerSecond))
 	}
 }
@@ -94,7 +98,7 @@ func (f *finder) findDemand() {
 			continue
 		}
 		if p.NeededRate > 0 {
-			problem.Detail = fmt.Sprintf("(%.0f requests a second would serve the demand)", p.NeededRate)
+			problem.Detail = fmt.Sprintf("(about %.0f requests a second would serve the demand)", p.NeededRate)
 		}
 		f.found = append(f.found, problem)
 	}
