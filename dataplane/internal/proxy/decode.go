@@ -45,6 +45,7 @@ func (x *exchange) needsDecoder() bool {
 
 // respondDecoded is respond for a body that the node may have decoded without claiming memory.
 func (p *Proxy) respondDecoded(x *exchange, body []byte) {
+	x.turn.DropBody()
 	if x.mode != forCaller || len(body) <= smallDecoded || x.turn.Memory.Take(len(body)) {
 		p.respond(x, body)
 		return
