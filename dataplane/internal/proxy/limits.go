@@ -175,6 +175,7 @@ func (p *Proxy) refuseQuota(x *exchange) bool {
 		x.refusedBy, r.detail, r.policy = outcome.Window, "the provider's accounts are paused by an operator", x.Account.Name
 		if r.retryAfter == closure.Forever {
 			r.detail += " until further notice; apiproxy accounts resume ends the pause"
+			r.tellWait = false
 		}
 	case admission.OverPlan:
 		r = refusal{status: 422, kind: outcome.OverPlan, detail: w.TooExpensive}

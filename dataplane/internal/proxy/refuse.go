@@ -147,7 +147,7 @@ func appendProblem(dst []byte, x *exchange, r refusal, wait int64) []byte {
 	dst = append(dst, `,"detail":`...)
 	detail := len(dst)
 	dst = logfile.AppendString(dst, r.detail)
-	if r.tellWait && r.retryAfter != limit.Never {
+	if r.tellWait {
 		dst = append(dst[:len(dst)-1], "; wait "...)
 		dst = append(appendWait(dst, wait), '"')
 	}
