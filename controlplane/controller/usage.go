@@ -3,9 +3,9 @@ package controller
 import (
 	"context"
 	"maps"
-	"sync"
 	"time"
 
+	"apiproxy.internal/controlplane/internal/kv"
 	"apiproxy.internal/controlplane/internal/leader"
 	"apiproxy.internal/controlplane/internal/usage"
 	"apiproxy.internal/shared/wire"
@@ -22,10 +22,9 @@ func (c *Controller) keepUsage(first usage.Rules) {
 	t := time.NewTicker(usageEvery)
 	defer t.Stop()
 	var epoch uint64
-	cleaned := ""
-	var month map[string]wire.Day
+	month := &shownDays{}
 	for {
-		month = c.showUsage(month)
+		c.showUsage(month)
 		c.ask(func(l *leader.Leader, _ time.Time) { epoch = l.Epoch() })
 		select {
 		case <-c.running.Done():
@@ -33,30 +32,57 @@ func (c *Controller) keepUsage(first usage.Rules) {
 			return
 		case now := <-t.C:
 			c.store.WriteUsage(c.running, c.usage, epoch)
-			if today := usage.Date(now); today != cleaned && c.store.DropDays(c.running, now) == nil {
-				cleaned = today
-			}
-			if month != nil {
-				maps.Copy(month, c.usage.Recent())
-			}
+			month.update(now, c.usage)
 			c.usage.Forget(now)
 		}
 	}
 }
 
-// showUsage hands the last days to the page and returns them. They are read from the store
-// while month is nil.
-func (c *Controller) showUsage(month map[string]wire.Day) map[string]wire.Day {
-	now := time.Now()
-	oldest := usage.Date(now.AddDate(0, 0, -usage.MonthDays))
-	if month == nil {
-		var err error
-		if month, err = c.store.Days(c.running, c.usage, func(date string) bool { return date >= oldest }); err != nil {
-			return nil
-		}
+// shownDays are the days that the status page shows.
+type shownDays struct {
+	mu   kv.Mutex
+	days map[string]wire.Day // nil until somebody looks at the page
+}
+
+func isShown(date string, now time.Time) bool {
+	return date >= usage.Date(now.AddDate(0, 0, -usage.MonthDays))
+}
+
+func (s *shownDays) update(now time.Time, ledger *usage.Ledger) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.days != nil {
+		maps.Copy(s.days, ledger.Recent())
+		maps.DeleteFunc(s.days, func(date string, _ wire.Day) bool { return !isShown(date, now) })
 	}
-	maps.DeleteFunc(month, func(date string, _ wire.Day) bool { return date < oldest })
-	days, doc := maps.Clone(month), c.usage.Document()
-	c.page.setUsage(sync.OnceValue(func() []usage.Month { return usage.Months(now, days, doc) }), usage.SavingsToday(now, days, doc))
-	return month
+}
+
+// showUsage hands the usage to the page. Earlier days are read when the page first needs them.
+func (c *Controller) showUsage(month *shownDays) {
+	now, doc := time.Now(), c.usage.Document()
+	var months []usage.Month
+	computed := false
+	c.page.setUsage(func() []usage.Month {
+		month.mu.Lock()
+		defer month.mu.Unlock()
+		if !computed && month.days == nil && c.trouble.Load() == nil {
+			month.days = c.readShownDays(now)
+		}
+		if !computed {
+			months, computed = usage.Months(now, month.days, doc), true
+		}
+		return months
+	}, usage.SavingsToday(now, c.usage.Recent(), doc))
+}
+
+// readShownDays returns nil if the store does not respond.
+func (c *Controller) readShownDays(now time.Time) map[string]wire.Day {
+	ctx, cancel := context.WithTimeout(c.running, usageEvery)
+	defer cancel()
+	days := map[string]wire.Day{}
+	wanted := func(date string) bool { return isShown(date, now) }
+	if c.store.Days(ctx, c.usage, wanted, func(date string, day wire.Day) { days[date] = day }) != nil {
+		return nil
+	}
+	return days
 }

@@ -6,7 +6,6 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 	"sync"
@@ -106,14 +105,14 @@ func (k *Bucket) DeleteAt(ctx context.Context, key string, seq uint64) error {
 func (k *Bucket) History(ctx context.Context, key string) (all []kv.Entry, err error) {
 	ctx, cancel := context.WithTimeout(ctx, answerTimeout)
 	defer cancel()
-	err = k.each(ctx, key, func(e kv.Entry) error { all = append(all, e); return nil })
+	err = k.each(ctx, key, 0, func(e kv.Entry) error { all = append(all, e); return nil })
 	return all, err
 }
 
-// each calls do with every entry of the keys that match, marks too, oldest first. An error
-// of do ends it.
-func (k *Bucket) each(ctx context.Context, pattern string, do func(kv.Entry) error) error {
-	for seq := uint64(0); ; {
+// each calls do with every entry of the keys that match, marks too, that is newer than seq,
+// oldest first. An error of do ends it.
+func (k *Bucket) each(ctx context.Context, pattern string, seq uint64, do func(kv.Entry) error) error {
+	for {
 		m, err := k.after(ctx, k.subject(pattern), seq)
 		if errors.Is(err, jetstream.ErrMsgNotFound) {
 			return nil
@@ -135,27 +134,55 @@ func (k *Bucket) after(ctx context.Context, subject string, seq uint64) (*jetstr
 	})
 }
 
-// List implements kv.Bucket.
-func (k *Bucket) List(ctx context.Context, pattern string) (all []kv.Entry, err error) {
+// Keys implements kv.Bucket.
+func (k *Bucket) Keys(ctx context.Context) ([]string, error) {
+	keys, err := k.keys(ctx, ">")
+	return keys, k.failure("read", ">", err)
+}
+
+// keys lists the keys that match, in order. It includes deleted ones.
+func (k *Bucket) keys(ctx context.Context, pattern string) (keys []string, err error) {
+	info, err := k.info(ctx, jetstream.WithSubjectFilter(k.subject(pattern)))
+	if err != nil {
+		return nil, err
+	}
+	for subject := range info.State.Subjects {
+		keys = append(keys, strings.TrimPrefix(subject, k.subject("")))
+	}
+	slices.Sort(keys)
+	return keys, nil
+}
+
+func (k *Bucket) info(ctx context.Context, opts ...jetstream.StreamInfoOpt) (*jetstream.StreamInfo, error) {
 	ctx, cancel := context.WithTimeout(ctx, answerTimeout)
 	defer cancel()
-	info, err := answered(ctx, k, func(ctx context.Context, _ jetstream.Stream) (*jetstream.StreamInfo, error) {
+	return answered(ctx, k, func(ctx context.Context, _ jetstream.Stream) (*jetstream.StreamInfo, error) {
 		stream, err := k.b.js.Stream(ctx, wire.Stream(k.name)) // Info would have the other handle read anywhere
 		if err != nil {
 			return nil, err
 		}
-		return stream.Info(ctx, jetstream.WithSubjectFilter(k.subject(pattern)))
+		if len(opts) == 0 {
+			return stream.CachedInfo(), nil
+		}
+		return stream.Info(ctx, opts...)
 	})
+}
+
+// List implements kv.Bucket.
+func (k *Bucket) List(ctx context.Context, pattern string) (all []kv.Entry, err error) {
+	keys, err := k.candidates(ctx, pattern)
 	if err != nil {
 		return nil, k.failure("read", pattern, err)
 	}
-	found, errs := make([]kv.Entry, len(info.State.Subjects)), make([]error, len(info.State.Subjects))
+	ctx, cancel := context.WithTimeout(ctx, answerTimeout)
+	defer cancel()
+	found, errs := make([]kv.Entry, len(keys)), make([]error, len(keys))
 	var reads sync.WaitGroup
 	turn := make(chan struct{}, readsAtOnce)
-	for i, subject := range slices.Collect(maps.Keys(info.State.Subjects)) {
+	for i, key := range keys {
 		turn <- struct{}{}
 		reads.Go(func() {
-			found[i], errs[i] = k.latest(ctx, strings.TrimPrefix(subject, k.subject("")))
+			found[i], errs[i] = k.latest(ctx, key)
 			<-turn
 		})
 	}

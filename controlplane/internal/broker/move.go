@@ -276,13 +276,10 @@ func copyStore(ctx context.Context, from, to *Broker) error {
 }
 
 func (k *Bucket) copyTo(ctx context.Context, to *Bucket) error {
-	_, err := answered(ctx, to, func(ctx context.Context, stream jetstream.Stream) (any, error) {
-		return nil, stream.Purge(ctx) // of a copy that was not finished
-	})
-	if err != nil {
+	if err := to.purge(ctx); err != nil { // of a copy that was not finished
 		return to.failure("empty", "", err)
 	}
-	return k.each(ctx, ">", func(e kv.Entry) error {
+	return k.each(ctx, ">", 0, func(e kv.Entry) error {
 		m := to.deletion(e.Key)
 		if !e.Deleted {
 			m.Header, m.Data = nil, e.Value

@@ -51,6 +51,11 @@ type Bucket interface {
 	Delete(ctx context.Context, key string) error
 	// DeleteAt is Delete if the key's newest Seq is the given one, else ErrConflict.
 	DeleteAt(ctx context.Context, key string, seq uint64) error
+	// Purge removes the values and marks of a key up to seq, and leaves no mark. Later
+	// writes stay. With 0 it removes all.
+	Purge(ctx context.Context, key string, seq uint64) error
+	// Keys lists the keys in order, deleted ones too, without reading their values.
+	Keys(ctx context.Context) ([]string, error)
 	// History is all that is kept of a key, marks too, oldest first.
 	History(ctx context.Context, key string) ([]Entry, error)
 	// List is the newest value of each key that matches, deleted ones left out. In a

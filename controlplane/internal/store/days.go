@@ -5,7 +5,6 @@ import (
 	"errors"
 	"maps"
 	"slices"
-	"strings"
 	"time"
 
 	"apiproxy.internal/controlplane/internal/kv"
@@ -17,11 +16,8 @@ import (
 // OpenUsage continues the day.
 func (s *Store) OpenUsage(ctx context.Context, members []wire.Member, rules usage.Rules) (*usage.Ledger, error) {
 	now, b := time.Now(), s.bucket(wire.DaysBucket)
-	var day wire.Day
-	e, err := b.Get(ctx, usage.Date(now))
-	if err == nil {
-		day, err = s.day(ctx, b, e)
-	} else if errors.Is(err, kv.ErrNotFound) {
+	day, err := s.day(ctx, b, usage.Date(now))
+	if errors.Is(err, kv.ErrNotFound) {
 		day, err = s.lastCounts(ctx, b)
 	}
 	if err != nil {
@@ -38,18 +34,25 @@ func (s *Store) OpenUsage(ctx context.Context, members []wire.Member, rules usag
 // lastCounts is a day without usage, in which nodes go on from the counts of the newest stored day.
 // If no day was ever stored, no leader has counted anything of them.
 func (s *Store) lastCounts(ctx context.Context, b stored.Bucket) (wire.Day, error) {
-	entries, err := b.List(ctx, ">")
-	if err != nil || len(entries) == 0 {
-		return wire.Day{Counted: map[string][]wire.Usage{}}, err
+	dates, err := b.Keys(ctx)
+	if err != nil {
+		return wire.Day{}, err
 	}
-	newest := slices.MaxFunc(entries, func(a, b kv.Entry) int { return strings.Compare(a.Key, b.Key) })
-	day, err := s.day(ctx, b, newest)
-	day.Usage, day.Callers, day.Methods = nil, nil, nil
-	return day, err
+	for _, date := range slices.Backward(dates) {
+		if day, err := s.day(ctx, b, date); !errors.Is(err, kv.ErrNotFound) {
+			day.Usage, day.Callers, day.Methods = nil, nil, nil
+			return day, err
+		}
+	}
+	return wire.Day{Counted: map[string][]wire.Usage{}}, nil
 }
 
 // day reads what is stored of a day, or what was there before if that cannot be used.
-func (s *Store) day(ctx context.Context, b stored.Bucket, e kv.Entry) (wire.Day, error) {
+func (s *Store) day(ctx context.Context, b stored.Bucket, date string) (wire.Day, error) {
+	e, err := b.Get(ctx, date)
+	if err != nil {
+		return wire.Day{}, err
+	}
 	day, _, err := Load(ctx, s, b, e, stored.Decode[wire.Day], Fallback{Earlier: "the previously stored usage of that day"})
 	return day, err
 }
@@ -73,56 +76,67 @@ func (s *Store) WriteUsage(ctx context.Context, ledger *usage.Ledger, epoch uint
 }
 
 // NameRules migrates days that know cost rules by index only, before an edit moves the rules.
+// Such days are the oldest or, after a rollback, the newest. So the days between are read only
+// if one of the two ends needs names.
 func (s *Store) NameRules(ctx context.Context, rules usage.Rules) error {
 	b := s.bucket(wire.DaysBucket)
-	all, err := b.List(ctx, ">")
-	for _, e := range all {
-		if day, unreadable := stored.Decode[wire.Day](b, e); unreadable == nil && rules.Name(day.Usage) {
-			if _, err := b.Update(ctx, e.Key, wire.EncodeAt(b.Name, e.Key, day), e.Seq); err != nil {
-				return err
-			}
+	dates, err := b.Keys(ctx)
+	dates = slices.DeleteFunc(dates, func(date string) bool { return usage.IsExpired(date, time.Now()) })
+	if err != nil || len(dates) == 0 {
+		return err
+	}
+	oldest, _, errOldest := withNames(ctx, b, dates[0], rules)
+	newest, _, errNewest := withNames(ctx, b, dates[len(dates)-1], rules)
+	if oldest == nil && newest == nil {
+		return errors.Join(errOldest, errNewest)
+	}
+	for _, date := range slices.Backward(dates) { // The oldest is last, so the next leader resumes.
+		value, seq, err := withNames(ctx, b, date, rules)
+		if value != nil {
+			_, err = b.Update(ctx, date, value, seq)
+		}
+		if err != nil {
+			return err
 		}
 	}
-	return err
+	return nil
 }
 
-// DropDays deletes what is older than usage.Days.
-func (s *Store) DropDays(ctx context.Context, now time.Time) error {
-	ctx, cancel := context.WithTimeout(ctx, Timeout)
-	defer cancel()
-	b := s.bucket(wire.DaysBucket)
-	all, err := b.List(ctx, ">")
-	oldest := usage.Date(now.AddDate(0, 0, -usage.Days))
-	for _, e := range all {
-		if e.Key < oldest {
-			err = errors.Join(err, b.DeleteAt(ctx, e.Key, e.Seq))
-		}
+// withNames returns a day with the names of its rules, and the sequence that it replaces. The value
+// is nil if there is nothing to change.
+func withNames(ctx context.Context, b stored.Bucket, date string, rules usage.Rules) ([]byte, uint64, error) {
+	e, err := b.Get(ctx, date)
+	if err != nil && !errors.Is(err, kv.ErrNotFound) {
+		return nil, 0, err
 	}
-	return err
+	if day, unreadable := stored.Decode[wire.Day](b, e); unreadable == nil && rules.Name(day.Usage) {
+		return wire.EncodeAt(b.Name, date, day), e.Seq, nil
+	}
+	return nil, 0, nil
 }
 
-// Days are the wanted ones, with what is not stored yet.
-func (s *Store) Days(ctx context.Context, ledger *usage.Ledger, wanted func(date string) bool) (map[string]wire.Day, error) {
-	bucket := s.bucket(wire.DaysBucket)
-	all, err := bucket.List(ctx, ">")
+// Days calls visit with each wanted day, including usage that is not stored yet. It reads one day
+// at a time.
+func (s *Store) Days(ctx context.Context, ledger *usage.Ledger, wanted func(date string) bool, visit func(date string, day wire.Day)) error {
+	b, recent := s.bucket(wire.DaysBucket), ledger.Recent()
+	dates, err := b.Keys(ctx)
 	if err != nil {
-		return nil, err
+		return err
 	}
-	days := map[string]wire.Day{}
-	for _, e := range all {
-		if !wanted(e.Key) {
+	for _, date := range dates {
+		if _, inMemory := recent[date]; inMemory || !wanted(date) {
 			continue
 		}
-		day, err := s.day(ctx, bucket, e)
-		if err != nil {
-			return nil, err
+		day, err := s.day(ctx, b, date)
+		if err != nil && !errors.Is(err, kv.ErrNotFound) {
+			return err
 		}
-		days[e.Key] = wire.Day{Usage: day.Usage, Callers: day.Callers, Methods: day.Methods}
+		visit(date, wire.Day{Usage: day.Usage, Callers: day.Callers, Methods: day.Methods})
 	}
-	for date, recent := range ledger.Recent() {
+	for date, day := range recent {
 		if wanted(date) {
-			days[date] = recent
+			visit(date, day)
 		}
 	}
-	return days, nil
+	return nil
 }

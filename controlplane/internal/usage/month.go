@@ -22,6 +22,7 @@ type Month = status.Month
 // without a plan is like an account.
 func Months(now time.Time, days map[string]wire.Day, doc *config.Document) []Month {
 	months, rules := openMonths(now, doc), RulesOf(doc)
+	usedYesterday := len(days[Date(now.UTC().AddDate(0, 0, -1))].Usage) > 0
 	for date, d := range days {
 		day, err := time.Parse(time.DateOnly, date)
 		if err != nil || day.After(now) {
@@ -41,7 +42,7 @@ func Months(now time.Time, days map[string]wire.Day, doc *config.Document) []Mon
 				m.Saved += units(u.Saved)
 				m.Unpriced += u.Unpriced
 				m.Methods[rules.name(u)] += units(u.Charged)
-				if factor, since := pace(days, now, m.End); date >= since {
+				if factor, since := pace(usedYesterday, now, m.End); date >= since {
 					m.StillToBeCharged += units(u.Charged) * factor
 				}
 			}

@@ -63,17 +63,44 @@ func (q Query) includesPlanless() bool {
 	return q.By == ByProvider || q.By == ByCaller || q.By == ByDay && q.Provider+q.Caller != ""
 }
 
-// Needs reports whether Table looks at a day.
+// Needs reports whether a day has to be added to the Sums. For the days of Earlier, their Total will do.
 func (q Query) Needs(date string) bool {
-	month := calendar.Rule{}.Period(q.Now)
-	return date >= q.From && date <= q.To || q.forecasts() && date >= Date(month.Begin.AddDate(0, 0, -1))
+	return (date >= q.From && date <= q.To) || (q.forecasts() && date >= q.yesterday())
 }
 
+// Earlier returns the range of days of which the forecast needs only the total. It includes from and
+// excludes until, and is empty if no plan has a price.
+func (q Query) Earlier(doc *config.Document) (from, until string) {
+	for _, plan := range doc.Plans {
+		if plan.Price != nil && q.forecasts() {
+			return Date(calendar.Rule{}.Period(q.Now).Begin), min(q.From, q.yesterday())
+		}
+	}
+	return "", ""
+}
+
+func (q Query) yesterday() string { return Date(q.Now.UTC().AddDate(0, 0, -1)) }
+
+// Total adds up days.
+type Total struct{ rows, callers map[row]wire.Amounts }
+
+// NewTotal returns the total of no days.
+func NewTotal() Total { return Total{map[row]wire.Amounts{}, map[row]wire.Amounts{}} }
+
+// Add adds a day.
+func (t Total) Add(_ string, d wire.Day) {
+	addRows(t.rows, d.Usage)
+	addRows(t.callers, byCaller(d))
+}
+
+// Day returns the total as one day.
+func (t Total) Day() wire.Day { return wire.Day{Usage: list(t.rows), Callers: list(t.callers)} }
+
 // pace is by how much to multiply the use of yesterday and today to get that from now to end.
-func pace(days map[string]wire.Day, now, end time.Time) (factor float64, since string) {
+func pace(usedYesterday bool, now, end time.Time) (factor float64, since string) {
 	begin := now.UTC().Truncate(24 * time.Hour)
-	if yesterday := begin.AddDate(0, 0, -1); len(days[Date(yesterday)].Usage) > 0 {
-		begin = yesterday
+	if usedYesterday {
+		begin = begin.AddDate(0, 0, -1)
 	}
 	return float64(end.Sub(now)) / float64(max(now.Sub(begin), time.Hour)), Date(begin)
 }
@@ -103,40 +130,57 @@ type sum struct {
 	month, lately int64 // charged
 }
 
-// Table sums up days.
-func Table(q Query, days map[string]wire.Day, doc *config.Document) []Row {
-	rules, month := RulesOf(doc), calendar.Rule{}.Period(q.Now)
-	factor, since := pace(days, q.Now, month.End)
-	sums := map[group]map[*config.Price]sum{}
-	for date, d := range days {
-		all, asked, thisMonth := d.Usage, date >= q.From && date <= q.To, date >= Date(month.Begin)
-		if q.By == ByCaller || q.Caller != "" {
-			all = byCaller(d)
-		}
-		for _, u := range all {
-			if u.Plan == "" && !q.includesPlanless() {
-				continue
-			}
-			if q.Provider != "" && u.Provider != q.Provider || q.Caller != "" && u.Caller != q.Caller {
-				continue
-			}
-			g, price := groupOf(q.By, date, u, rules, doc)
-			if sums[g] == nil {
-				sums[g] = map[*config.Price]sum{}
-			}
-			s := sums[g][price]
-			if asked {
-				s.asked = s.asked.Plus(u.Amounts)
-			}
-			if thisMonth {
-				s.month += u.Charged
-			}
-			if date >= since {
-				s.lately += u.Charged
-			}
-			sums[g][price] = s
-		}
+// Sums computes the response to a query day by day, so that a long range is never in memory at once.
+type Sums struct {
+	query         Query
+	doc           *config.Document
+	rules         Rules
+	groups        map[group]map[*config.Price]sum
+	usedYesterday bool
+}
+
+// NewSums returns the sums of no days.
+func NewSums(q Query, doc *config.Document) *Sums {
+	return &Sums{query: q, doc: doc, rules: RulesOf(doc), groups: map[group]map[*config.Price]sum{}}
+}
+
+// Add adds a day. The order of days does not matter.
+func (t *Sums) Add(date string, d wire.Day) {
+	q, sums, yesterday := t.query, t.groups, t.query.yesterday()
+	t.usedYesterday = t.usedYesterday || (date == yesterday && len(d.Usage) > 0)
+	all, asked, thisMonth := d.Usage, date >= q.From && date <= q.To, date >= Date(calendar.Rule{}.Period(q.Now).Begin)
+	if q.By == ByCaller || q.Caller != "" {
+		all = byCaller(d)
 	}
+	for _, u := range all {
+		if u.Plan == "" && !q.includesPlanless() {
+			continue
+		}
+		if (q.Provider != "" && u.Provider != q.Provider) || (q.Caller != "" && u.Caller != q.Caller) {
+			continue
+		}
+		g, price := groupOf(q.By, date, u, t.rules, t.doc)
+		if sums[g] == nil {
+			sums[g] = map[*config.Price]sum{}
+		}
+		s := sums[g][price]
+		if asked {
+			s.asked = s.asked.Plus(u.Amounts)
+		}
+		if thisMonth {
+			s.month += u.Charged
+		}
+		if date >= yesterday {
+			s.lately += u.Charged
+		}
+		sums[g][price] = s
+	}
+}
+
+// Rows returns the response.
+func (t *Sums) Rows() []Row {
+	q, sums := t.query, t.groups
+	factor, _ := pace(t.usedYesterday, q.Now, calendar.Rule{}.Period(q.Now).End)
 	rows := make([]Row, 0, len(sums))
 	for _, g := range slices.SortedFunc(maps.Keys(sums), func(a, b group) int {
 		return cmp.Or(cmp.Compare(a.name, b.name), a.rule-b.rule, cmp.Compare(a.ruleName, b.ruleName), cmp.Compare(a.unit, b.unit), cmp.Compare(a.currency, b.currency), cmp.Compare(a.provider, b.provider))

@@ -19,3 +19,12 @@ func TestNamedProviderWithoutPlan(t *testing.T) {
 		}
 	}
 }
+
+// Table sums up all the days.
+func Table(q Query, days map[string]wire.Day, doc *config.Document) []Row {
+	sums := NewSums(q, doc)
+	for date, day := range days {
+		sums.Add(date, day)
+	}
+	return sums.Rows()
+}

@@ -16,6 +16,9 @@ import (
 // Days is how long a day is kept.
 const Days = 400
 
+// IsExpired reports whether a day is no longer kept.
+func IsExpired(date string, now time.Time) bool { return date < Date(now.AddDate(0, 0, -Days)) }
+
 // maxRows bounds a day. What would be one more row counts as if no rule had fitted.
 const maxRows = 5000
 
@@ -69,10 +72,14 @@ func New(now time.Time, stored wire.Day, known []string) *Ledger {
 
 func rowsOf(all []wire.Usage) map[row]wire.Amounts {
 	rows := make(map[row]wire.Amounts, len(all))
+	addRows(rows, all)
+	return rows
+}
+
+func addRows(rows map[row]wire.Amounts, all []wire.Usage) {
 	for _, u := range all {
 		rows[rowOf(u)] = rows[rowOf(u)].Plus(u.Amounts)
 	}
-	return rows
 }
 
 func rowOf(u wire.Usage) row {

@@ -4,6 +4,7 @@ package kvtest
 import (
 	"context"
 	"errors"
+	"slices"
 	"testing"
 	"time"
 
@@ -69,10 +70,39 @@ func Bucket(t *testing.T, b kv.Bucket) {
 	if list, err := b.List(ctx, ">"); err != nil || len(list) != 0 {
 		t.Fatalf("after all is deleted: %+v, %v", list, err)
 	}
+	purges(ctx, t, b)
 	over, end := context.WithCancel(ctx)
 	end()
 	if _, err := b.Get(over, "k"); !errors.Is(err, kv.ErrUnavailable) {
 		t.Fatalf("a cancelled read: %v", err)
+	}
+}
+
+// purges checks that a purge leaves nothing of a key, except a write that has overtaken it.
+func purges(ctx context.Context, t *testing.T, b kv.Bucket) {
+	t.Helper()
+	old, errOld := b.Put(ctx, "k", []byte("old"))
+	returned, errNew := b.Put(ctx, "k", []byte("new"))
+	if err := errors.Join(errOld, errNew, b.Purge(ctx, "k", old)); err != nil {
+		t.Fatal(err)
+	}
+	last, err := b.Update(ctx, "k", []byte("last"), returned)
+	if err != nil {
+		t.Fatalf("an update after the purge of an older value: %v", err)
+	}
+	if err := errors.Join(b.Purge(ctx, "k", last), b.Purge(ctx, "never", 0)); err != nil {
+		t.Fatal(err)
+	}
+	keys, err := b.Keys(ctx)
+	if err != nil || slices.Contains(keys, "k") || slices.Contains(keys, "never") || !slices.Contains(keys, "p.x") {
+		t.Fatalf("keys after the purges: %q, %v", keys, err)
+	}
+	if _, err := b.Update(ctx, "k", []byte("x"), last); !errors.Is(err, kv.ErrConflict) {
+		t.Fatalf("a stale writer has updated a purged key: %v", err)
+	}
+	again, err := b.Create(ctx, "k", []byte("again"))
+	if err := errors.Join(err, b.Purge(ctx, "k", again)); err != nil || again <= last {
+		t.Fatalf("created after a purge: %d, %v", again, err)
 	}
 }
 

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"sync"
@@ -116,6 +117,28 @@ func (m *Memory) DeleteAt(ctx context.Context, key string, seq uint64) error {
 	}
 	m.add(key, nil, true)
 	return nil
+}
+
+// Purge implements Bucket.
+func (m *Memory) Purge(ctx context.Context, key string, seq uint64) error {
+	if err := m.begin(ctx, "purge", key); err != nil {
+		return err
+	}
+	defer m.mu.Unlock()
+	m.keys[key] = slices.DeleteFunc(m.keys[key], func(e kv.Entry) bool { return seq == 0 || e.Seq <= seq })
+	if len(m.keys[key]) == 0 {
+		delete(m.keys, key)
+	}
+	return nil
+}
+
+// Keys implements Bucket.
+func (m *Memory) Keys(ctx context.Context) ([]string, error) {
+	if err := m.begin(ctx, "keys", ""); err != nil {
+		return nil, err
+	}
+	defer m.mu.Unlock()
+	return slices.Sorted(maps.Keys(m.keys)), nil
 }
 
 // History implements Bucket.

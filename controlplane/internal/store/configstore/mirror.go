@@ -133,6 +133,9 @@ func (s *Store) restorePeriods(ctx context.Context) error {
 		newest[e.Key] = e
 	}
 	for window, r := range copies {
+		if newest[window].Seq == 0 && r.End.Before(s.opts.Now()) {
+			continue // A leader removes such records on purpose.
+		}
 		if err := s.restorePeriod(ctx, window, r, newest[window]); err != nil {
 			return fmt.Errorf("configstore: cannot restore the total of %s: %w", window, err)
 		}

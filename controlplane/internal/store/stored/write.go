@@ -25,13 +25,14 @@ func Replace[T any, P wire.Stored[T]](ctx context.Context, b Bucket, key string,
 	})
 }
 
-// Drop deletes a key, unless what is there is later.
+// Drop removes a key without leaving a mark, unless what is there is later. A value that is
+// written meanwhile stays.
 func Drop[T any, P wire.Stored[T]](ctx context.Context, b Bucket, key string, later func(stored T) bool) error {
 	return change[T, P](ctx, b, key, later, func(seq uint64) error {
 		if seq == 0 {
 			return nil
 		}
-		return b.DeleteAt(ctx, key, seq)
+		return b.Purge(ctx, key, seq)
 	})
 }
 

@@ -1,0 +1,40 @@
+package controller
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"apiproxy.internal/shared/wire"
+)
+
+// The first clean-up waits until the nodes have found the new leader.
+const (
+	firstCleanUp = 5 * time.Second
+	cleanUpEvery = time.Hour
+)
+
+// keepClean calls cleanUp for as long as this controller leads.
+func (c *Controller) keepClean() {
+	for pause := firstCleanUp; ; {
+		select {
+		case <-c.running.Done():
+			return
+		case <-time.After(pause):
+		}
+		pause = cleanUpEvery
+		if err := c.cleanUp(c.running, time.Now()); err != nil && c.running.Err() == nil {
+			c.log.Warn("expired entries stay in the store; retrying in a minute", "error", err.Error())
+			pause = time.Minute
+		}
+	}
+}
+
+// cleanUp removes the entries of the store that no leader needs any more.
+func (c *Controller) cleanUp(ctx context.Context, now time.Time) error {
+	return errors.Join(
+		c.broker.Bucket(wire.MembersBucket).Compact(ctx),
+		c.store.DropDays(ctx, now),
+		c.store.DropPeriods(ctx, now, c.usage.Document()),
+	)
+}
