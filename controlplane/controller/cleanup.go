@@ -32,9 +32,11 @@ func (c *Controller) keepClean() {
 
 // cleanUp removes the entries of the store that no leader needs any more.
 func (c *Controller) cleanUp(ctx context.Context, now time.Time) error {
+	doc := c.usage.Document()
 	return errors.Join(
 		c.broker.Bucket(wire.MembersBucket).Compact(ctx),
 		c.store.DropDays(ctx, now),
-		c.store.DropPeriods(ctx, now, c.usage.Document()),
+		c.store.DropPeriods(ctx, now, doc),
+		c.store.DropBreakers(ctx, now.Add(-cleanUpEvery), doc),
 	)
 }

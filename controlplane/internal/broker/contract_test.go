@@ -36,6 +36,7 @@ func testBuckets(t *testing.T, s *stage) {
 	for _, name := range []string{wire.ConfigBucket, wire.MembersBucket, wire.ControlBucket, wire.BreakerBucket} {
 		t.Run(name, func(t *testing.T) { kvtest.Bucket(t, s.Bucket(name)) })
 	}
+	testFormerNodes(t, s.Broker)
 	cfg := s.Bucket(wire.ConfigBucket)
 	kvtest.History(t, cfg)
 	if _, err := cfg.Put(within(t), "big", make([]byte, wire.MaxMessage)); err != nil {

@@ -3,6 +3,8 @@ package store
 import (
 	"context"
 	"errors"
+	"slices"
+	"strings"
 	"time"
 
 	"apiproxy.internal/controlplane/internal/store/stored"
@@ -48,4 +50,30 @@ func (s *Store) DropPeriods(ctx context.Context, now time.Time, doc *config.Docu
 		}
 	}
 	return err
+}
+
+// DropBreakers removes the breakers of upstreams that doc no longer has, and the marks of holds
+// that have ended. It leaves entries that were written after a time: doc may be older than they
+// are, and followers learn from a mark that a hold has ended.
+func (s *Store) DropBreakers(ctx context.Context, before time.Time, doc *config.Document) error {
+	breakers, commands, upstreams := s.buckets(wire.BreakerBucket), s.buckets(wire.ConfigBucket), doc.Upstreams()
+	entries, errList := breakers.List(ctx, ">")
+	keys, errKeys := commands.Keys(ctx)
+	errs := []error{errList, errKeys}
+	for _, e := range entries {
+		if e.Time.Before(before) && !slices.ContainsFunc(upstreams, func(u config.Upstream) bool { return u.Name == e.Key }) {
+			errs = append(errs, breakers.Purge(ctx, e.Key, e.Seq))
+		}
+	}
+	for _, key := range keys {
+		if !strings.HasPrefix(key, wire.HoldKey("")) {
+			continue
+		}
+		history, err := commands.History(ctx, key)
+		if last := len(history) - 1; err == nil && last >= 0 && history[last].Deleted && history[last].Time.Before(before) {
+			err = commands.Purge(ctx, key, history[last].Seq)
+		}
+		errs = append(errs, err)
+	}
+	return errors.Join(errs...)
 }

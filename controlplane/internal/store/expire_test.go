@@ -59,13 +59,39 @@ func TestOnlyWantedDaysAreRead(t *testing.T) {
 	expect("a long range", err, 0, 0)
 }
 
-func TestRemovedWindowsGoAfterTheirPeriod(t *testing.T) {
+func oneProvider(t *testing.T) *config.Document {
+	t.Helper()
 	doc, _, err := config.Parse([]byte(`
 plans: {p: {windows: {day: {limit: 10, per: day}}}}
 providers: {up: {upstream: "http://127.0.0.1:1", plan: p}}`))
 	if err != nil {
 		t.Fatal(err)
 	}
+	return doc
+}
+
+func TestRemovedBreakersAndEndedHoldsGo(t *testing.T) {
+	s, ctx := newTestStore(t), t.Context()
+	for _, name := range []string{"up", "removed"} {
+		s.put(t, wire.BreakerBucket, name, nil)
+		s.put(t, wire.ConfigBucket, wire.HoldKey(name), nil)
+	}
+	if err := s.DropHold(ctx, "removed"); err != nil {
+		t.Fatal(err)
+	}
+	for _, before := range []time.Time{{}, time.Now()} {
+		err := s.DropBreakers(ctx, before, oneProvider(t))
+		for bucket, prefix := range map[string]string{wire.BreakerBucket: "", wire.ConfigBucket: wire.HoldKey("")} {
+			keys, errKeys := s.buckets(bucket).Keys(ctx)
+			if err != nil || errKeys != nil || !slices.Contains(keys, prefix+"up") || slices.Contains(keys, prefix+"removed") != before.IsZero() {
+				t.Errorf("before %v: %s has %q; %v, %v", before, bucket, keys, err, errKeys)
+			}
+		}
+	}
+}
+
+func TestRemovedWindowsGoAfterTheirPeriod(t *testing.T) {
+	doc := oneProvider(t)
 	s, now, configured := newTestStore(t), time.Now(), doc.Windows()[0].Name
 	promises := &[]quota.PromiseEntry{{}}
 	for window, record := range map[string]quota.PeriodRecord{

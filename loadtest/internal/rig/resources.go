@@ -12,6 +12,7 @@ import (
 type Resources struct {
 	Resident    int64 // bytes of memory, with the pages of the program
 	Anonymous   int64 // bytes of Resident that no file backs
+	Peak        int64 // the most that Resident has been
 	Descriptors int
 	CPU         time.Duration
 	BytesRead   int64 // from files and sockets; 0 where the kernel does not count them
@@ -27,6 +28,8 @@ func ReadResources(pid int) (r Resources, err error) {
 	if err != nil {
 		return r, fmt.Errorf("process %d has ended, or this is not Linux: %w", pid, err)
 	}
+	r.Peak, _ = readNumber(dir+"/status", "VmHWM:")
+	r.Peak <<= 10
 	r.Resident <<= 10
 	r.Anonymous <<= 10
 	r.BytesRead, _ = readNumber(dir+"/io", "rchar:")
