@@ -5,6 +5,7 @@ import (
 	"errors"
 	"time"
 
+	"apiproxy.internal/controlplane/internal/usage"
 	"apiproxy.internal/shared/wire"
 )
 
@@ -21,6 +22,9 @@ func (c *Controller) keepClean() {
 		case <-c.running.Done():
 			return
 		case <-time.After(pause):
+		}
+		if pause == cleanUpEvery { // A start does not pay for it.
+			c.addUpMonth(time.Now())
 		}
 		pause = cleanUpEvery
 		if err := c.cleanUp(c.running, time.Now()); err != nil && c.running.Err() == nil {
@@ -39,4 +43,12 @@ func (c *Controller) cleanUp(ctx context.Context, now time.Time) error {
 		c.store.DropPeriods(ctx, now, doc),
 		c.store.DropBreakers(ctx, now.Add(-cleanUpEvery), doc),
 	)
+}
+
+// addUpMonth keeps the stored total of the month current while nobody asks for usage.
+func (c *Controller) addUpMonth(now time.Time) {
+	today := usage.Query{From: usage.Date(now), To: usage.Date(now), Now: now}
+	if from, until := today.Earlier(c.usage.Document()); from < until {
+		_, _ = c.store.Total(c.running, c.usage, from, until, now) // The next query does it otherwise.
+	}
 }

@@ -5,7 +5,6 @@ package backend
 import (
 	"context"
 	"log/slog"
-	"sync/atomic"
 	"time"
 
 	"apiproxy.internal/controlplane/internal/broker"
@@ -47,8 +46,6 @@ type Backend struct {
 	// orders lets one command run at a time, so that the store and the leader see commands in
 	// the same order. Publishing does not take it, because it uses compare-and-set.
 	orders kv.Mutex
-
-	pastUsage atomic.Pointer[pastUsage] // see totalOf
 }
 
 var _ httpapi.Backend = (*Backend)(nil)

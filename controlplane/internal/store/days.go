@@ -39,7 +39,7 @@ func (s *Store) lastCounts(ctx context.Context, b stored.Bucket) (wire.Day, erro
 		return wire.Day{}, err
 	}
 	for _, date := range slices.Backward(dates) {
-		if day, err := s.day(ctx, b, date); !errors.Is(err, kv.ErrNotFound) {
+		if day, err := s.day(ctx, b, date); date != totalKey && !errors.Is(err, kv.ErrNotFound) {
 			day.Usage, day.Callers, day.Methods = nil, nil, nil
 			return day, err
 		}
@@ -124,7 +124,7 @@ func (s *Store) Days(ctx context.Context, ledger *usage.Ledger, wanted func(date
 		return err
 	}
 	for _, date := range dates {
-		if _, inMemory := recent[date]; inMemory || !wanted(date) {
+		if _, inMemory := recent[date]; inMemory || date == totalKey || !wanted(date) {
 			continue
 		}
 		day, err := s.day(ctx, b, date)

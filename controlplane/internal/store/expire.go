@@ -21,7 +21,7 @@ func (s *Store) DropDays(ctx context.Context, now time.Time) error {
 	b := s.buckets(wire.DaysBucket)
 	dates, err := b.Keys(ctx)
 	for _, date := range dates {
-		if err == nil && usage.IsExpired(date, now) {
+		if err == nil && date != totalKey && usage.IsExpired(date, now) {
 			err = b.Purge(ctx, date, 0)
 		}
 	}

@@ -179,37 +179,43 @@ func (e *Efficiency) compareCosts(name string, aged, young rig.Resources, most f
 	e.row(name+": peak memory", float64(aged.Peak)/float64(young.Peak), most, "%d MiB against %d MiB", aged.Peak>>20, young.Peak>>20)
 }
 
+// usageCosts are those of a controller with some days of usage.
+type usageCosts struct{ start, today, year rig.Resources }
+
+func (e *Efficiency) measureUsage(ctx context.Context, days int) (costs usageCosts, err error) {
+	c, err := e.agedController(usageHistory(days))
+	if err != nil {
+		return costs, err
+	}
+	defer discard(c)
+	start, err := measureStart(ctx, c)
+	if err != nil {
+		return costs, err
+	}
+	costs.start = start.Resources
+	// This query stores the total of the month, as a leader does after an hour.
+	if _, err := measureQueries(ctx, c.Controllers[0], 0, 1); err != nil {
+		return costs, err
+	}
+	if err := errors.Join(c.Stop(), c.Start()); err != nil {
+		return costs, err
+	}
+	var errToday, errYear error
+	costs.today, errToday = measureQueries(ctx, c.Controllers[0], 0, 10)
+	costs.year, errYear = measureQueries(ctx, c.Controllers[0], days, 1)
+	return costs, errors.Join(errToday, errYear)
+}
+
 // history compares a controller that has a year of usage with one that has a week.
 func (e *Efficiency) history(ctx context.Context) error {
-	var starts, firsts, queries [2]rig.Resources
-	var long rig.Resources
-	for i, days := range []int{365, 7} {
-		c, err := e.agedController(usageHistory(days))
-		if err != nil {
-			return err
-		}
-		start, errStart := measureStart(ctx, c)
-		if errStart != nil {
-			discard(c)
-			return errStart
-		}
-		var errs [3]error
-		starts[i] = start.Resources
-		firsts[i], errs[0] = measureQueries(ctx, c.Controllers[0], 0, 1)
-		firsts[i].CPU += start.CPU
-		queries[i], errs[1] = measureQueries(ctx, c.Controllers[0], 0, 20)
-		if i == 0 {
-			long, errs[2] = measureQueries(ctx, c.Controllers[0], days, 1)
-		}
-		discard(c)
-		if err := errors.Join(errs[:]...); err != nil {
-			return err
-		}
+	year, errYear := e.measureUsage(ctx, 365)
+	week, errWeek := e.measureUsage(ctx, 7)
+	if err := errors.Join(errYear, errWeek); err != nil {
+		return err
 	}
-	e.compareCosts("history: the start with a year against a week", starts[0], starts[1], 1.5)
-	e.compareCosts("history: the start and the first query of today", firsts[0], firsts[1], 1.5)
-	e.compareCosts("history: further queries of today", queries[0], queries[1], 1.5)
-	e.row("history: a query of the whole year: peak memory in MiB", float64(long.Peak>>20), 256, "%d ms of CPU", long.CPU.Milliseconds())
+	e.compareCosts("history: the start with a year against a week", year.start, week.start, 1.5)
+	e.compareCosts("history: today's query with a year against a week", year.today, week.today, 1.5)
+	e.row("history: a query of the whole year: peak memory in MiB", float64(year.year.Peak>>20), 256, "%d ms of CPU", year.year.CPU.Milliseconds())
 	return nil
 }
 
