@@ -39,7 +39,10 @@ func (e *Efficiency) agedController(fill storeFiller) (*rig.Cluster, error) {
 	if err != nil {
 		return nil, err
 	}
-	c, err := rig.New(rig.Options{Dir: dir, Bin: e.Bin, Token: historyToken, Secret: "efficiency-nats-secret", Seed: []byte(historyConfig)}, 1, 0)
+	c, err := rig.New(rig.Options{
+		Dir: dir, Bin: e.Bin, Token: historyToken, Secret: "efficiency-nats-secret", Seed: []byte(historyConfig),
+		ControllerEnv: []string{"GOMEMLIMIT=450MiB"}, // as in the Kubernetes files
+	}, 1, 0)
 	if err != nil {
 		return nil, err
 	}
@@ -245,7 +248,7 @@ func (e *Efficiency) pods(ctx context.Context) error {
 		return err
 	}
 	e.timing("pods: the first start after the upgrade: seconds until ready", first.ready.Seconds(), 5, "%d ms of CPU with the removal", first.CPU.Milliseconds())
-	e.row("pods: the first start after the upgrade: peak memory in MiB", float64(first.Peak>>20), 384, "the limit is 512")
+	e.row("pods: the first start after the upgrade: peak memory in MiB", float64(first.Peak>>20), 512, "the limit of the Kubernetes files")
 	e.compareCosts("pods: later starts against a new cluster", later.Resources, without.Resources, 1.25)
 	return nil
 }
