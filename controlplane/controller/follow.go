@@ -35,6 +35,8 @@ type peerEntry struct {
 	wire.Leader
 	// DiskFailed says that it cannot write to its data directory, and should not lead.
 	DiskFailed bool `json:"disk_failed,omitempty"`
+	// Disk is the state of its disks for the status.
+	Disk string `json:"disk,omitempty"`
 	// ForwardKey is the secret with which followers sign the callers of forwarded requests.
 	ForwardKey string `json:"forward_key,omitempty"`
 	// File is its configuration file, and Watched is that field of its seedFile.
@@ -73,7 +75,7 @@ func (c *Controller) takeLock(ctx context.Context) error {
 			}
 			c.joinWatching(other)
 			own := c.self(0)
-			news := own.DiskFailed != announced.DiskFailed || own.File != announced.File
+			news := own.DiskFailed != announced.DiskFailed || own.Disk != announced.Disk || own.File != announced.File
 			if (news || seen.Sub(told) >= listEvery) && c.announce(ctx) {
 				told, announced = seen, own
 			}
@@ -190,7 +192,7 @@ func (c *Controller) self(epoch uint64) peerEntry {
 		m.Certificate = fingerprint(pair.Certificate[0])
 	}
 	return peerEntry{
-		Leader: m, DiskFailed: c.broker.DiskError() != nil, ForwardKey: c.forwardKey,
+		Leader: m, DiskFailed: c.broker.DiskError() != nil, Disk: c.diskState(), ForwardKey: c.forwardKey,
 		File: c.ownCopy(c.file.Load()), Watched: c.lastSeed.Load().Watched, Certificates: c.certificates.expiry(),
 	}
 }

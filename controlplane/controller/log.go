@@ -4,29 +4,35 @@ import (
 	"bytes"
 	"encoding/json"
 	"fmt"
+	"io"
 	"log/slog"
 	"os"
 	"path/filepath"
 	"sync"
+	"sync/atomic"
+	"time"
 )
 
 // logFile is control.log: one JSON object a line, each written by one call in
 // append mode, so that it can be rotated and shared. Safe for simultaneous use.
 type logFile struct {
-	path string // empty = standard output
+	path string                        // empty = standard output
+	wrap func(*os.File) io.WriteCloser // It may be nil.
 
 	mu   sync.Mutex
-	file *os.File
+	file io.WriteCloser
+
+	failedAt atomic.Int64 // It is the Unix time of the last failed write.
 }
 
-func openLog(dir string) (*logFile, error) {
+func openLog(dir string, wrap func(*os.File) io.WriteCloser) (*logFile, error) {
 	if dir == "-" {
 		return &logFile{file: os.Stdout}, nil
 	}
 	if err := os.MkdirAll(dir, 0o750); err != nil {
 		return nil, fmt.Errorf("--log-dir: %w", err)
 	}
-	l := &logFile{path: filepath.Join(dir, "control.log")}
+	l := &logFile{path: filepath.Join(dir, "control.log"), wrap: wrap}
 	return l, l.reopen()
 }
 
@@ -45,6 +51,9 @@ func (l *logFile) reopen() error {
 		_ = l.file.Close()
 	}
 	l.file = file
+	if l.wrap != nil {
+		l.file = l.wrap(file)
+	}
 	return nil
 }
 
@@ -53,10 +62,15 @@ func (l *logFile) Write(p []byte) (int, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.file != nil {
-		_, _ = l.file.Write(p)
+		if _, err := l.file.Write(p); err != nil {
+			l.failedAt.Store(time.Now().Unix())
+		}
 	}
 	return len(p), nil
 }
+
+// hasJustFailed forgets a failure after ten seconds, because the next line may be days away.
+func (l *logFile) hasJustFailed() bool { return time.Now().Unix()-l.failedAt.Load() < 10 }
 
 func (l *logFile) close() {
 	l.mu.Lock()

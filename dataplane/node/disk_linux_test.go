@@ -23,9 +23,11 @@ func TestFullAndReadOnlyDisksAreNamed(t *testing.T) {
 	}
 	b := startWithPlan(t, dir, fivePerPeriod)
 	b.served(1)
+	b.wantDiskProblem("disk_low")
 
 	remount(syscall.MS_RDONLY)
 	b.wantDiskRefusal("its disk or data directory is read-only", "read_only")
+	b.wantDiskProblem("disk_failing")
 	remount(0)
 	if b.served(1) != 1 {
 		t.Error("refused although the disk is writable again")

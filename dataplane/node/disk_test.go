@@ -174,6 +174,20 @@ func (b *bench) wantDiskRefusal(words, cause string) (served int) {
 	return served
 }
 
+// wantDiskProblem waits until the status lists the node's disk as that kind, or not at all.
+func (b *bench) wantDiskProblem(kind string) {
+	b.t.Helper()
+	eventually(b.t, "the disk's problem is "+kind, func() bool {
+		listed := ""
+		for _, p := range b.Status().Problems {
+			if strings.HasPrefix(p.Kind, "disk_") && p.Subjects[0] == b.ID() {
+				listed += p.Kind
+			}
+		}
+		return listed == kind
+	})
+}
+
 func TestAFailingWriteIsNamedAndCostsNothing(t *testing.T) {
 	b := startWithPlan(t, t.TempDir(), fivePerPeriod)
 	b.served(2)
@@ -183,10 +197,15 @@ func TestAFailingWriteIsNamedAndCostsNothing(t *testing.T) {
 		return os.Mkdir(obstacle, 0o700) == nil
 	})
 	b.wantDiskRefusal("cannot write periods.json because of a disk error", "failing")
+	b.wantDiskProblem("disk_failing")
+	if latest := b.Status().Unserved; len(latest) == 0 || latest[0].Cause != "disk" {
+		t.Errorf("the refusal is not attributed to the disk: %+v", latest)
+	}
 	if err := os.Remove(obstacle); err != nil {
 		t.Fatal(err)
 	}
 	if got := b.served(10); got != 3 {
 		t.Errorf("%d served after 2 of 5, once the disk works", got)
 	}
+	b.wantDiskProblem("")
 }

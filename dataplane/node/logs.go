@@ -20,10 +20,11 @@ func (n *Node) openLogs() (err error) {
 		}
 		return filepath.Join(n.options.LogDir, name)
 	}
-	if n.accessLog, err = logfile.Open(path("access.log"), logfile.Options{}); err != nil {
+	options := logfile.Options{Wrap: n.options.WrapLog}
+	if n.accessLog, err = logfile.Open(path("access.log"), options); err != nil {
 		return err
 	}
-	if n.errorLog, err = logfile.Open(path("error.log"), logfile.Options{}); err != nil {
+	if n.errorLog, err = logfile.Open(path("error.log"), options); err != nil {
 		_ = n.accessLog.Close()
 		return err
 	}

@@ -46,6 +46,7 @@ type Node struct {
 	proxy     *proxy.Proxy
 	upstreams *conns // in use and idle
 	failures  failures
+	disks     diskState
 
 	certificates      certificates
 	keysAwaitRevision atomic.Bool // see ReloadKeysWithNextRevision
@@ -239,6 +240,7 @@ func (n *Node) housekeep(ctx context.Context) {
 			n.sweepSockets()
 			n.saveClosures()
 			n.reviewLostTotals()
+			n.checkDisks()
 			n.tellLost(lost.since(n.logDropped()))
 		}
 	}

@@ -48,6 +48,7 @@ func (d *Document) FindProblems() []Problem {
 	f.findKeys()
 	f.findUpstreams()
 	f.findMembers()
+	f.findDisks()
 	f.findAvoidableCosts()
 	f.add("plan_without_prices", d.PlansWithoutPrices)
 	f.findAdoptable()
@@ -165,6 +166,8 @@ func (p *Problem) explains(a *Attention) bool {
 		switch a.Cause {
 		case "global", "per_ip":
 			return name == a.Cause
+		case "disk":
+			return true // A disk stops the requests of every provider.
 		case "budget":
 			return rest == a.Provider && (a.Callers == nil || slices.Contains(a.Callers, name))
 		}

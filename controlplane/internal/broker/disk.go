@@ -9,6 +9,7 @@ import (
 	"github.com/nats-io/nats-server/v2/server"
 
 	"apiproxy.internal/controlplane/internal/kv"
+	"apiproxy.internal/shared/durable"
 )
 
 // The server's store does not survive a write that fails: from then on it answers
@@ -23,7 +24,7 @@ const margin = 256 << 10
 
 // checkSpace says kv.ErrFull if a value should not be written now.
 func (s *Server) checkSpace(size int) error {
-	if s.broken.Load() || !s.current().JetStreamEnabled() || free(s.opts.DataDir) < int64(2*size+margin) {
+	if s.broken.Load() || !s.current().JetStreamEnabled() || durable.Free(s.opts.DataDir) < int64(2*size+margin) {
 		return kv.ErrFull
 	}
 	return nil
@@ -34,7 +35,7 @@ const minFree = 2 * margin
 
 // DiskError says why this controller cannot write to its data directory; nil if it can.
 func (b *Broker) DiskError() error {
-	if free(b.opts.DataDir) < minFree {
+	if durable.Free(b.opts.DataDir) < minFree {
 		return fmt.Errorf("the disk of --data-dir has less than %d KiB free", minFree>>10)
 	}
 	if b.server != nil && b.server.broken.Load() {
@@ -74,7 +75,7 @@ func (s *Server) recoverStore() {
 			}
 			continue
 		}
-		if free(s.opts.DataDir) < minFree {
+		if durable.Free(s.opts.DataDir) < minFree {
 			continue
 		}
 		if err := s.restart(s.closing); err != nil {

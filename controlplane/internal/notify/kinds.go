@@ -51,6 +51,9 @@ var kindRules = map[string]rule{
 	"node_silent":  {group: "node", stage: 3},
 	"node_gone":    {group: "node", stage: 3},
 
+	"disk_low":     {group: "disk", stage: 1},
+	"disk_failing": {group: "disk", stage: 2},
+
 	"no_nodes": {}, "node_too_old": {}, "share_withheld": {}, "store_incomplete": {}, "file_not_applied": {},
 	"key_missing": {}, "key_not_permitted": {}, "account_without_key": {}, "wrong_chain": {}, "head_stalled": {},
 	"units_unaccounted": {}, "totals_restored": {}, "lower_limit_stated": {}, "higher_limit_stated": {},
@@ -88,7 +91,7 @@ var causeRules = map[string]rule{
 	"quota":          {group: "quota"},
 	"credential":     {group: "key"},
 
-	"not_in_plan": {}, "budget": {}, "no_share": {}, "overload": {}, "client_gone": {},
+	"not_in_plan": {}, "budget": {}, "no_share": {}, "overload": {}, "disk": {}, "client_gone": {},
 
 	// An operator has caused these, or they remain of a state that has a kind of its own.
 	"circuit_breaker": {muted: true, group: "outage"},

@@ -29,6 +29,8 @@ type Dir struct {
 	early     []Problem       // those from before Observe
 	counts    [causes]uint64  // of all problems so far
 	lastWrite map[*file]error // nil or absent if the last write succeeded
+	// checksToPass is how often CheckFailing must still succeed after a failed write.
+	checksToPass int
 	// periodsDamagedAt is set from when periods.json is found damaged until it is set aside.
 	periodsDamagedAt time.Time
 }

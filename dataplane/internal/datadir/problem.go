@@ -3,6 +3,8 @@ package datadir
 import (
 	"errors"
 	"io/fs"
+	"os"
+	"path/filepath"
 	"syscall"
 )
 
@@ -83,11 +85,35 @@ func (d *Dir) reportDamage(f *file, err error) {
 func (d *Dir) noteWrite(f *file, err error) error {
 	d.mu.Lock()
 	d.lastWrite[f] = err
+	if err != nil {
+		d.checksToPass = recoveryChecks
+	}
 	d.mu.Unlock()
 	if err != nil {
 		d.report(Problem{File: f.name, Cause: causeOfWriteError(err), Err: err, Consequence: f.ifWriteFailure})
 	}
 	return err
+}
+
+// recoveryChecks outlasts the pause before a failed write is repeated, so that the status is steady.
+const recoveryChecks = 3
+
+// CheckFailing reports whether writes fail, and is called every second. Most files are written
+// rarely, so after a failure a scratch file shows when the disk works again.
+func (d *Dir) CheckFailing() bool {
+	d.mu.Lock()
+	hasFailed := d.checksToPass > 0
+	d.mu.Unlock()
+	if !hasFailed {
+		return false
+	}
+	scratch := filepath.Join(d.path, ".write-check")
+	if errors.Join(os.WriteFile(scratch, []byte{'\n'}, fileMode), os.Remove(scratch)) == nil {
+		d.mu.Lock()
+		d.checksToPass--
+		d.mu.Unlock()
+	}
+	return true
 }
 
 // writeFailure says why the last write of a file failed; it is empty if that succeeded. The text is

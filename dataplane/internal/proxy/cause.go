@@ -29,6 +29,7 @@ func (p *Proxy) refusalByOtherCause(x *exchange) (refusal, bool) {
 		return refusal{}, false
 	}
 	x.lacksShare = cause.NoShare
+	x.refusedByDisk = cause.Disk
 	r := refusalLimit
 	if cause.Disk {
 		r = refusal{status: 503, kind: outcome.Overload}

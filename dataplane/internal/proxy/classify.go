@@ -37,6 +37,10 @@ func (x *exchange) cause() outcome.Cause {
 		return x.responseCause()
 	case outcome.RateLimit:
 		return x.limitCause()
+	case outcome.Overload:
+		if x.refusedByDisk {
+			return outcome.CauseDisk
+		}
 	case outcome.Unauthorized:
 		if x.detail == refusalDisabled.detail || x.detail == refusalRevoked.detail {
 			return outcome.CauseCallerDisabled

@@ -72,6 +72,7 @@ func (p *proxy) readSettings(args []string) (version bool, err error) {
 		return false, errors.New("--listen and --control-listen must not be empty; omit them to use the defaults")
 	}
 	p.dataDir = cmp.Or(p.dataDir, strings.TrimSuffix(p.configFile, filepath.Ext(p.configFile))+"-data")
+	p.boundsLogs = p.logDir == ""
 	p.logDir = cmp.Or(p.logDir, filepath.Join(p.dataDir, "logs"))
 	p.adminToken, err = cli.Secret("admin-token", p.adminTokenFile, os.LookupEnv)
 	return false, errors.Join(err, p.checkEnv(), cli.CheckListen("listen", p.listen), cli.CheckListen("control-listen", p.controlListen), cli.CheckListen("admin-listen", p.node.AdminListen))

@@ -8,9 +8,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"log/slog"
 	"net"
 	"net/netip"
+	"os"
 	"path/filepath"
 	"strconv"
 	"strings"
@@ -27,7 +29,8 @@ type Common struct {
 	LogDir  string // It has the same folders; "-" is standard output.
 	Secret  string // The nodes log in to NATS with it.
 	Version string
-	Log     slog.Handler // It may be nil.
+	Log     slog.Handler                  // It may be nil.
+	WrapLog func(*os.File) io.WriteCloser // It may be nil.
 }
 
 // NodeID is the id of node i, counted from 0, and the name of its folders.
@@ -41,6 +44,7 @@ func (c Common) ControllerOptions(listen string) controller.Options {
 	o.DataDir, o.LogDir = c.folders(controllerFolder)
 	o.Version = cmp.Or(c.Version, o.Version)
 	o.Log = c.Log
+	o.WrapLog = c.WrapLog
 	return o
 }
 
@@ -52,6 +56,7 @@ func (c Common) NodeOptions(i int, listen, natsAddr string) node.Options {
 	o.DataDir, o.LogDir = c.folders(o.NodeID)
 	o.Version = cmp.Or(c.Version, o.Version)
 	o.Log = c.Log
+	o.WrapLog = c.WrapLog
 	return o
 }
 

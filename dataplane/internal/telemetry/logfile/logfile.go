@@ -24,6 +24,8 @@ type Options struct {
 	// makes larger and fewer writes; a crash loses what waits. Lines are also
 	// written when a quarter of MaxBuffered waits.
 	FlushEvery time.Duration
+	// Wrap, if set, takes over each file that is opened, for instance to rotate it.
+	Wrap func(*os.File) io.WriteCloser
 }
 
 // Writer appends lines to one file. Each batch of lines is a single write with
@@ -31,6 +33,7 @@ type Options struct {
 // simultaneous use.
 type Writer struct {
 	path        string // empty: not a file that Reopen could open
+	wrap        func(*os.File) io.WriteCloser
 	maxBuffered int
 	dropped     atomic.Uint64
 	first       chan struct{} // a line waits; an idle writer has no timer
@@ -60,7 +63,7 @@ func Open(path string, o Options) (*Writer, error) {
 	if path == stdout {
 		return start("", keepOpen{os.Stdout}, o), nil
 	}
-	file, err := openFile(path)
+	file, err := openFile(path, o.Wrap)
 	if err != nil {
 		return nil, err
 	}
@@ -72,7 +75,7 @@ type keepOpen struct{ io.Writer }
 
 func (keepOpen) Close() error { return nil }
 
-func openFile(path string) (*os.File, error) {
+func openFile(path string, wrap func(*os.File) io.WriteCloser) (io.WriteCloser, error) {
 	if err := os.MkdirAll(filepath.Dir(path), 0o750); err != nil {
 		return nil, fmt.Errorf("cannot create the directory of log file %q: %w; check --log-dir and its permissions", path, err)
 	}
@@ -83,6 +86,9 @@ func openFile(path string) (*os.File, error) {
 	file, err := os.OpenFile(path, flags, 0o640)
 	if err != nil {
 		return nil, fmt.Errorf("cannot open log file %q: %w; check --log-dir and its permissions", path, err)
+	}
+	if wrap != nil {
+		return wrap(file), nil
 	}
 	return file, nil
 }
@@ -96,6 +102,7 @@ func start(path string, file io.WriteCloser, o Options) *Writer {
 	}
 	w := &Writer{
 		path:        path,
+		wrap:        o.Wrap,
 		maxBuffered: o.MaxBuffered,
 		wake:        make(chan struct{}, 1),
 		first:       make(chan struct{}, 1),
@@ -164,7 +171,7 @@ func (w *Writer) Reopen() error {
 		w.Flush()
 		return nil
 	}
-	file, err := openFile(w.path)
+	file, err := openFile(w.path, w.wrap)
 	if err != nil {
 		return err
 	}
