@@ -9,8 +9,6 @@ import (
 	"os"
 	"path/filepath"
 	"sync"
-	"sync/atomic"
-	"time"
 )
 
 // logFile is control.log: one JSON object a line, each written by one call in
@@ -22,7 +20,7 @@ type logFile struct {
 	mu   sync.Mutex
 	file io.WriteCloser
 
-	failedAt atomic.Int64 // It is the Unix time of the last failed write.
+	failure writeFailure
 }
 
 func openLog(dir string, wrap func(*os.File) io.WriteCloser) (*logFile, error) {
@@ -63,14 +61,11 @@ func (l *logFile) Write(p []byte) (int, error) {
 	defer l.mu.Unlock()
 	if l.file != nil {
 		if _, err := l.file.Write(p); err != nil {
-			l.failedAt.Store(time.Now().Unix())
+			l.failure.note()
 		}
 	}
 	return len(p), nil
 }
-
-// hasJustFailed forgets a failure after ten seconds, because the next line may be days away.
-func (l *logFile) hasJustFailed() bool { return time.Now().Unix()-l.failedAt.Load() < 10 }
 
 func (l *logFile) close() {
 	l.mu.Lock()

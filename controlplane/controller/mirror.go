@@ -2,6 +2,8 @@ package controller
 
 import (
 	"context"
+	"errors"
+	"io/fs"
 	"path/filepath"
 	"sync"
 	"time"
@@ -78,6 +80,9 @@ func (c *Controller) mirror(ctx context.Context, bucket string, update func(cont
 			copied, pause = changed, min(max(pause, 10*time.Since(began)), 10*mirrorEvery) // thousands of windows take a while
 		} else if !failed && ctx.Err() == nil {
 			c.log.Warn("config.json is not up to date; retrying", "error", err.Error())
+		}
+		if _, isFileError := errors.AsType[*fs.PathError](err); isFileError {
+			c.copyFailure.note()
 		}
 		failed = err != nil
 	}

@@ -2,12 +2,14 @@ package cluster
 
 import (
 	"net/http"
+	"slices"
 	"strings"
 	"testing"
 
 	"apiproxy.internal/controlplane/controller"
 	"apiproxy.internal/loadtest/cluster"
 	"apiproxy.internal/loadtest/e2e/internal/clustertest"
+	"apiproxy.internal/shared/status"
 )
 
 func TestRefusalNamesTheControllersFullDisk(t *testing.T) {
@@ -23,6 +25,11 @@ func TestRefusalNamesTheControllersFullDisk(t *testing.T) {
 	b.Eventually("a refusal names the disk", func() bool {
 		a := b.Get(url)
 		return a.Status == http.StatusServiceUnavailable && strings.Contains(a.Body, "its disk is full") && !strings.Contains(a.Body, "quota-exceeded")
+	})
+	b.Eventually("the status blames the disk", func() bool {
+		return !serves() && slices.ContainsFunc(b.Controller.Status().Problems, func(p status.Problem) bool {
+			return p.Kind == "disk_failing" && len(p.Effects) > 0 && p.Effects[0].Cause == "disk"
+		})
 	})
 	free()
 	b.Eventually("the node serves again", serves)

@@ -131,6 +131,9 @@ func TestLeaderWithFullDisk(t *testing.T) {
 		return !slices.ContainsFunc(doc.Stores, func(s status.Store) bool { return s.State != status.StoreAgrees })
 	}
 	next.Eventually("the status shows the failed store", func() bool { return !agree() })
+	next.Eventually("the status lists the follower's disk", func() bool {
+		return strings.Contains(next.API("GET", "/status", "").Body, `"disk_failing"`)
+	})
 
 	free()
 	full.Eventually("it has recovered", func() bool {
