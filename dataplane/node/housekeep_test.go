@@ -10,6 +10,7 @@ import (
 
 	"apiproxy.internal/dataplane/internal/clock"
 	"apiproxy.internal/dataplane/internal/clock/clocktest"
+	"apiproxy.internal/dataplane/internal/datadir"
 	"apiproxy.internal/dataplane/internal/proxy"
 	"apiproxy.internal/dataplane/internal/snapshot"
 	"apiproxy.internal/dataplane/internal/telemetry/metrics"
@@ -24,6 +25,7 @@ func TestHousekeeping(t *testing.T) {
 	dir := t.TempDir()
 	clocktest.Virtual(t, func(t *testing.T) {
 		n := &Node{started: time.Now(), time: clock.New(DefaultOptions().clocks), metrics: metrics.New(metrics.Info{}), options: Options{LogDir: dir}}
+		n.dir = new(datadir.Dir)
 		if err := n.openLogs(); err != nil {
 			t.Fatal(err)
 		}
