@@ -3,7 +3,6 @@ package node
 import (
 	"sync/atomic"
 
-	"apiproxy.internal/shared/durable"
 	"apiproxy.internal/shared/status"
 )
 
@@ -50,7 +49,7 @@ func (n *Node) checkDisks() {
 	if d.isMeasuring.CompareAndSwap(false, true) {
 		go func() { // A log disk that hangs must not stop the housekeeping.
 			defer d.isMeasuring.Store(false)
-			d.isLow.Store(min(durable.Free(n.options.DataDir), durable.Free(n.options.LogDir)) < status.LowDiskBytes)
+			d.isLow.Store(n.dir.LeastFree(n.options.LogDir) < status.LowDiskBytes)
 		}()
 	}
 }

@@ -48,6 +48,9 @@ func Open(path string) (*Dir, error) {
 	return d, errors.Join(errs...)
 }
 
+// LeastFree returns the free bytes of the directory's disk, or of the logs' disk if that has fewer.
+func (d *Dir) LeastFree(logDir string) int64 { return min(durable.Free(d.path), durable.Free(logDir)) }
+
 func (d *Dir) pathOf(f *file) string { return filepath.Join(d.path, f.name) }
 
 // load reads a JSON file. On an error the value is zero. The error is fs.ErrNotExist if the file
