@@ -192,6 +192,7 @@ circuit_breaker: {failure_threshold: 1}
 	add(".providers.up.breaker.", "state", "failures", "opened_at", "retry_at", "forced")
 	add(".providers.up.refused_per_second.", "global", "per_ip", "per_provider", "window", "circuit_breaker")
 	add(".providers.up.latency_ms.", "avg", "p50", "p95", "p99")
+	add(".providers.up.caller_latency_ms.", "avg", "p50", "p95", "p99")
 	for _, of := range []string{".providers.up.", ".nodes[]."} {
 		add(of+"cache.", "hit_ratio", "entries", "bytes", "evictions")
 	}
