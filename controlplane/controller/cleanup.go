@@ -9,13 +9,12 @@ import (
 	"apiproxy.internal/shared/wire"
 )
 
-// The first clean-up waits until the nodes have found the new leader.
 const (
-	firstCleanUp = 5 * time.Second
+	firstCleanUp = 5 * time.Second // By then the nodes have found the new leader.
 	cleanUpEvery = time.Hour
 )
 
-// keepClean calls cleanUp for as long as this controller leads.
+// keepClean cleans the store and updates the month's total, for as long as this controller leads.
 func (c *Controller) keepClean() {
 	for pause := firstCleanUp; ; {
 		select {
@@ -23,7 +22,8 @@ func (c *Controller) keepClean() {
 			return
 		case <-time.After(pause):
 		}
-		if pause == cleanUpEvery { // A start does not pay for it.
+		// Adding up may read every day of the month, which is too expensive for a start or a retry.
+		if pause == cleanUpEvery {
 			c.addUpMonth(time.Now())
 		}
 		pause = cleanUpEvery
@@ -45,10 +45,12 @@ func (c *Controller) cleanUp(ctx context.Context, now time.Time) error {
 	)
 }
 
-// addUpMonth keeps the stored total of the month current while nobody asks for usage.
+// addUpMonth keeps the stored total of the month current, so that a forecast reads few days even
+// if nobody has requested usage for weeks.
 func (c *Controller) addUpMonth(now time.Time) {
 	today := usage.Query{From: usage.Date(now), To: usage.Date(now), Now: now}
 	if from, until := today.Earlier(c.usage.Document()); from < until {
-		_, _ = c.store.Total(c.running, c.usage, from, until, now) // The next query does it otherwise.
+		// Total stores its result. If it fails, the next query adds up the missing days.
+		_, _ = c.store.Total(c.running, c.usage, from, until, now)
 	}
 }

@@ -6,7 +6,7 @@ import (
 	"apiproxy.internal/shared/status"
 )
 
-// logFailureChecks is for how many checks a failed write of a log stays in the status.
+// logFailureChecks is the number of checks during which the status lists a failed write of a log.
 const logFailureChecks = 5
 
 // diskState holds the results of checkDisks, so that reports never wait for a disk.
@@ -15,8 +15,8 @@ type diskState struct {
 	isMeasuring                atomic.Bool
 
 	// Only checkDisks uses these.
-	droppedLines  uint64
-	logChecksLeft int
+	droppedLines  uint64 // The logs had dropped this many lines at the previous check.
+	logChecksLeft int    // logFails stays set for this many checks.
 }
 
 // String is the value of wire.Stats.Disk.
@@ -24,7 +24,7 @@ func (d *diskState) String() string {
 	switch {
 	case d.dataFails.Load():
 		return status.DiskFailing
-	case d.isLow.Load(): // This also explains a log that has paused.
+	case d.isLow.Load(): // Logs pause on a nearly full disk, so the cause is reported instead.
 		return status.DiskLow
 	case d.logFails.Load():
 		return status.DiskFailing
@@ -32,7 +32,7 @@ func (d *diskState) String() string {
 	return ""
 }
 
-// checkDisks is called every second.
+// checkDisks updates the diskState, and is called every second.
 func (n *Node) checkDisks() {
 	d := &n.disks
 	d.dataFails.Store(n.dir.CheckFailing())
@@ -40,7 +40,8 @@ func (n *Node) checkDisks() {
 	// A log keeps its last error until its next line, so only new losses count.
 	dropped := n.logDropped()
 	d.logChecksLeft = max(d.logChecksLeft-1, 0)
-	if dropped > d.droppedLines && !d.isLow.Load() && (n.accessLog.Err() != nil || n.errorLog.Err() != nil) {
+	hasWriteError := n.accessLog.Err() != nil || n.errorLog.Err() != nil
+	if dropped > d.droppedLines && hasWriteError && !d.isLow.Load() {
 		d.logChecksLeft = logFailureChecks
 	}
 	d.droppedLines = dropped

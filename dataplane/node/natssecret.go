@@ -13,8 +13,10 @@ import (
 
 // natsSecret is the node's current password for NATS.
 type natsSecret struct {
-	key  *link.Key
-	mask *credential.Mask // It also hides the starting and the previous secret, which may still be valid.
+	key *link.Key
+	// mask hides the secret in logs. It also hides the node's first and previous secrets, which may
+	// still be valid.
+	mask *credential.Mask
 }
 
 func newNATSSecret(secret string, earlier ...string) *natsSecret {
@@ -31,15 +33,16 @@ func (n *Node) watchNATSSecret(ctx context.Context) {
 	}
 	var file secretfile.Watcher
 	apply := func([]string) {
-		text, _ := file.Read(path, secretfile.MaxSecret) // Without a value, the secret stays.
+		text, _ := file.Read(path, secretfile.MaxSecret) // An unreadable file changes nothing, like an empty one.
 		secret, previous := plain.Trim(string(text)), n.natsKey().Secret()
 		if secret == "" || secret == previous {
 			return
 		}
 		n.natsSecret.Store(newNATSSecret(secret, n.options.NATSSecret, previous))
+		// Nodes report client addresses as hashes, which match only if all derive them from one secret.
 		lease.Rekey(n.cluster.member.Addresses.HeavyHitters, addrKey(secret))
 		n.log.Info("the NATS secret has changed; reconnecting as soon as the server accepts it")
 	}
-	apply(nil)
+	apply(nil) // The watcher polls only files that it has read once.
 	file.Run(ctx, apply)
 }

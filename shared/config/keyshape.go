@@ -14,7 +14,8 @@ func (r *report) keyInURL(path, url string) {
 	}
 }
 
-// URLHasKey reports whether a part of the path or query looks like a key. A host may be random too.
+// URLHasKey reports whether a part of the path or query looks like a key. It ignores the host, which
+// may be random without being secret, and parts with a dot or a colon, such as file names.
 func URLHasKey(url string) bool {
 	_, afterScheme, _ := strings.Cut(url, "://")
 	_, afterHost, _ := strings.Cut(afterScheme, "/")
@@ -26,24 +27,25 @@ func URLHasKey(url string) bool {
 // digits, capitals and small letters seldom alternate.
 func LooksLikeKey(text string) bool {
 	const (
-		shortestKey = 16
-		longestWord = 23
-		mostChanges = 3
+		shortestKey     = 16
+		longestWord     = 23
+		maxAlternations = 3
 	)
 	if len(text) < shortestKey || strings.Contains(text, "/") {
 		return false
 	}
 	isCapitals := text == strings.ToUpper(text)
-	changes := 0
+	total := 0
 	for word := range strings.FieldsFuncSeq(text, unicode.IsPunct) {
 		if len(word) > longestWord {
 			return true
 		}
-		if !isCapitals || len(word) >= shortestKey { // WEB3_L2_E2E_KEY is a name.
-			changes += alternations(word)
+		// In a variable's name, such as WEB3_L2_E2E_KEY, short words often mix digits and capitals.
+		if !isCapitals || len(word) >= shortestKey {
+			total += alternations(word)
 		}
 	}
-	return changes > mostChanges
+	return total > maxAlternations
 }
 
 // alternations counts where digits begin or end inside a word, or a capital follows a small letter.

@@ -5,7 +5,8 @@ import (
 	"slices"
 )
 
-// adviseOfExposures has one entry for each exposure that running nodes report, with those nodes.
+// adviseOfExposures returns advice for each exposure that running nodes report, and names those
+// nodes. An exposure is a risky setting of a node, such as proxy_open.
 func adviseOfExposures(members []Member) (all []Problem) {
 	nodes := map[string][]string{}
 	for _, m := range members {
@@ -13,7 +14,8 @@ func adviseOfExposures(members []Member) (all []Problem) {
 			continue
 		}
 		for _, kind := range m.Stats.Exposures {
-			if advices[kind].level == LevelInfo { // A newer node may report kinds that this release lacks.
+			isKnownAdvice := advices[kind].level == LevelInfo // A newer node may report other kinds.
+			if isKnownAdvice {
 				nodes[kind] = append(nodes[kind], m.ID)
 			}
 		}

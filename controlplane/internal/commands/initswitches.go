@@ -10,7 +10,7 @@ import (
 	"apiproxy.internal/shared/cli"
 )
 
-// securitySwitch is a stricter behaviour that only new installations get by themselves.
+// securitySwitch is a stricter behaviour that init turns on only for new installations.
 type securitySwitch struct{ variable, comment string }
 
 var securitySwitches = []securitySwitch{
@@ -27,9 +27,9 @@ func switchLines(switches []securitySwitch) string {
 	return text.String()
 }
 
-// addSwitches completes a .env that init has not written. It returns the assignments that it has
-// added. file is the new configuration, and data its data directory.
-func (a *app) addSwitches(env *cli.EnvFile, file, data string) (added []string) {
+// addSwitches appends the missing switches to a .env that existed before init, and returns the added
+// assignments. If an installation already uses the file, it only warns: a switch could stop its requests.
+func (a *app) addSwitches(env *cli.EnvFile, configFile, dataDir string) (added []string) {
 	inFile, err := env.Read()
 	missing := slices.DeleteFunc(slices.Clone(securitySwitches), func(s securitySwitch) bool {
 		_, isInFile := inFile[s.variable]
@@ -43,8 +43,8 @@ func (a *app) addSwitches(env *cli.EnvFile, file, data string) (added []string) 
 		added = append(added, s.variable+"=true")
 	}
 	switch {
-	case err != nil:
-	case exists(data), hasInstallation(filepath.Dir(env.Path), file):
+	case err != nil: // The file could not be read.
+	case exists(dataDir), hasInstallation(filepath.Dir(env.Path), configFile):
 		err = errors.New("an existing installation uses it")
 	default:
 		err = appendText(env.Path, switchLines(missing))
@@ -56,15 +56,16 @@ func (a *app) addSwitches(env *cli.EnvFile, file, data string) (added []string) 
 	return added
 }
 
-// hasInstallation reports whether dir has the data or the usual configuration of another apiproxy
-// run, or the Compose setup.
+// hasInstallation reports whether dir has the Compose files, a data directory of "apiproxy run", or
+// a configuration with the default name that is not newFile.
 func hasInstallation(dir, newFile string) bool {
 	entries, _ := os.ReadDir(dir) // A folder that cannot be listed shows no installation.
 	hasData := slices.ContainsFunc(entries, func(e os.DirEntry) bool {
 		return strings.HasSuffix(e.Name(), "-data") && exists(filepath.Join(dir, e.Name(), "controller"))
 	})
-	usual, _ := filepath.Abs(filepath.Join(dir, defaultConfigFile))
-	return hasData || (usual != newFile && exists(usual)) || exists(filepath.Join(dir, "deploy", "compose.ha.yml"))
+	defaultFile, _ := filepath.Abs(filepath.Join(dir, defaultConfigFile))
+	hasOtherConfig := defaultFile != newFile && exists(defaultFile)
+	return hasData || hasOtherConfig || exists(filepath.Join(dir, "deploy", "compose.ha.yml"))
 }
 
 func exists(path string) bool {

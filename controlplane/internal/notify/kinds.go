@@ -8,7 +8,7 @@ import (
 	"apiproxy.internal/shared/wire"
 )
 
-// notServed is the kind of problem of which only the effects on requests are known.
+// notServed is the kind of problem that reports unserved requests. Its cause selects the rule.
 const notServed = "not_served"
 
 // rule says whether and how a kind of problem is posted. The zero value posts it.
@@ -16,9 +16,10 @@ type rule struct {
 	muted bool
 	// event is the other event that announces the problem, if there is one.
 	event string
-	// The kinds of a group are stages of one incident. The status lists a later stage in place of
-	// an earlier one, so the earlier one has not ended. Stage 0 is a symptom of the others.
+	// group joins the kinds that belong to one incident, such as quota_low and quota_spent.
 	group string
+	// stage orders a group. The status lists a higher stage in place of a lower one, which must then
+	// not be posted as resolved. Stage 0 is a symptom, and is not posted beside the rest of its group.
 	stage int
 }
 
@@ -54,6 +55,7 @@ var kindRules = map[string]rule{
 	"disk_low":     {group: "disk", stage: 1},
 	"disk_failing": {group: "disk", stage: 2},
 
+	// These are posted, and belong to no group.
 	"no_nodes": {}, "node_too_old": {}, "share_withheld": {}, "store_incomplete": {}, "file_not_applied": {},
 	"key_missing": {}, "key_not_permitted": {}, "account_without_key": {}, "wrong_chain": {}, "head_stalled": {},
 	"units_unaccounted": {}, "totals_restored": {}, "lower_limit_stated": {}, "higher_limit_stated": {},
@@ -91,15 +93,16 @@ var causeRules = map[string]rule{
 	"quota":          {group: "quota"},
 	"credential":     {group: "key"},
 
+	// These are posted, and belong to no group.
 	"not_in_plan": {}, "budget": {}, "no_share": {}, "overload": {}, "disk": {}, "client_gone": {},
 
-	// An operator has caused these, or they remain of a state that has a kind of its own.
+	// An operator has caused these, or they follow from a state that has its own entry in kindRules.
 	"circuit_breaker": {muted: true, group: "outage"},
 	"no_key":          {muted: true},
 	"no_account":      {muted: true},
 	"caller_disabled": {muted: true},
 
-	// These are the callers' own 4xx, which older nodes report as unknown.
+	// These are the callers' own 4xx. Older nodes report them with the cause "unknown".
 	"provider_4xx":   {muted: true},
 	"bad_request":    {muted: true},
 	"no_provider":    {muted: true},

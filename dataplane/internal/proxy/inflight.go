@@ -7,8 +7,8 @@ import (
 	"apiproxy.internal/dataplane/internal/outcome"
 )
 
-// maxHeldPerFree is how many places a provider may hold for each free one. A provider that hangs
-// thus gets four fifths of server.max_in_flight, and the next one four fifths of the rest.
+// maxHeldPerFree keeps a provider that hangs from filling server.max_in_flight. A provider may hold
+// this many places for each free one: four fifths of all, and a second provider four fifths of the rest.
 const maxHeldPerFree = 4
 
 var refusalProviderOverload = refusal{
@@ -28,10 +28,13 @@ func (x *exchange) takePlace() *refusal {
 	if x.place.atNode > x.snap.MaxInFlight {
 		return &refusalOverload
 	}
-	if x.plan == nil || len(x.snap.Plans) == 1 || x.place.ofProvider != nil {
+	hasOtherProviders := x.plan != nil && len(x.snap.Plans) != 1
+	isCounted := x.place.ofProvider != nil
+	if !hasOtherProviders || isCounted {
 		return nil
 	}
 	x.place.ofProvider = &x.plan.Metrics.InFlight
+	// Both figures are those from before this request.
 	held := x.place.ofProvider.Add(1) - 1
 	free := x.snap.MaxInFlight - x.place.atNode + 1
 	if held > maxHeldPerFree*free {

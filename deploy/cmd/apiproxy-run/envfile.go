@@ -31,8 +31,8 @@ func (p *proxy) checkEnv() error {
 	return nil
 }
 
-// namedVariables returns the variables of the file and of the stored configuration, which also has
-// the changes by commands. The start or the reload reports a file that cannot be read.
+// namedVariables returns the variables that the configuration file or the stored configuration names.
+// Commands change only the stored one. Errors are ignored, because the start or the reload reports them.
 func (p *proxy) namedVariables() map[string]bool {
 	lookup, err := p.env.Preview()
 	if err != nil {
@@ -41,7 +41,7 @@ func (p *proxy) namedVariables() map[string]bool {
 	names := map[string]bool{}
 	data, _ := config.ReadFile(p.configFile)
 	file, _, _ := config.ParseOwnFile(data, func(name string) (string, bool) {
-		names[name] = true
+		names[name] = true // The parser looks up each ${NAME} of the file.
 		return lookup(name)
 	})
 	for _, doc := range []*config.Document{file, oneprocess.Stored(p.dataDir)} {
