@@ -78,7 +78,8 @@ func fillStore(dir string, fill storeFiller) error {
 	defer conn.Close()
 	unconfirmed := 0
 	fill(func(m *nats.Msg) {
-		if unconfirmed += len(m.Data) + 100; err == nil && unconfirmed < 200_000 {
+		unconfirmed += len(m.Data) + 100
+		if err == nil && unconfirmed < 200_000 {
 			err = conn.PublishMsg(m)
 		} else if err == nil {
 			_, err = conn.RequestMsg(m, time.Minute)
