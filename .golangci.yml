@@ -51,7 +51,9 @@ linters:
         api:
           files: ["**/controlplane/internal/httpapi/**", "!$test"]
           list-mode: lax
-          allow: [apiproxy.internal/controlplane/internal/document] # as in arch_test.go
+          allow: # as in arch_test.go
+            - apiproxy.internal/controlplane/internal/document
+            - apiproxy.internal/controlplane/internal/limitlist
           deny:
             - {pkg: github.com/nats-io, desc: the API asks a Backend}
             - {pkg: github.com/prometheus, desc: the API reports to a hook}

@@ -46,10 +46,11 @@ func TestLogsLeaveRoomAndTheStatusNamesTheDisk(t *testing.T) {
 	await := func(what string, holds func() bool) {
 		t.Helper()
 		for !holds() {
-			if ctx.Err() != nil {
+			select {
+			case <-ctx.Done():
 				t.Fatalf("never: %s; problems: %+v", what, g.Controller.Status().Problems)
+			case <-time.After(20 * time.Millisecond):
 			}
-			time.Sleep(20 * time.Millisecond)
 		}
 	}
 	get := func(path string) string {
