@@ -45,6 +45,9 @@ type Report struct {
 
 	// Estimates is what requests in flight have taken and may give back.
 	Estimates int64 `json:"m,omitempty"`
+
+	// Steady says that the entry has not changed since a report that the leader has responded to.
+	Steady bool `json:"r,omitempty"`
 }
 
 // Rejected is how many requests were refused in the end.
@@ -108,6 +111,9 @@ type Answer struct {
 	Backlog int64 `json:"z,omitempty"` // and what those cost
 	// Estimates is the sum of the other nodes' Report.Estimates.
 	Estimates int64 `json:"k,omitempty"`
+
+	// MayOmit lets the node leave the entry out of its reports for almost a second, unless it changes.
+	MayOmit bool `json:"om,omitempty"`
 }
 
 // maxWindow is longer than any sliding window.

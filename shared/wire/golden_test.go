@@ -41,7 +41,15 @@ var golden = map[string]Message{
 		},
 	}},
 	"report_idle_budgets.json": &Report{Head: Now(), Node: "n", Incarnation: "i", Nonce: 5, Epoch: 7, State: "live", IdleVersion: 4},
-	"epoch.json":               &Epoch{Head: Now(), Epoch: 7},
+	"report_omitted.json": &Report{
+		Head: Now(), Node: "n", Incarnation: "i", Nonce: 5, Epoch: 7, State: "live", Stamp: 900,
+		Limits: LimitReports{"global": {Seq: 3, Nonce: 5, Steady: true}}, Periods: map[string]quota.PeriodReport{"window/zerion/main/day": {Steady: true}},
+	},
+	"answer_omitted.json": &Answer{
+		Head: Now(), Incarnation: "i", Nonce: 5, Epoch: 7, Nodes: 3, Stamp: 950, InUse: []string{"per_provider/zerion"},
+		Limits: map[string]quota.Answer{"global": {Nonce: 5, MayOmit: true}}, Periods: map[string]quota.PeriodAnswer{"window/zerion/main/day": {MayOmit: true}},
+	},
+	"epoch.json": &Epoch{Head: Now(), Epoch: 7},
 	"purges.json": &Purges{Head: Now(), Last: []Purge{
 		{ID: "K3", Time: noon, Author: "controller", Reason: "a new list"},
 		{ID: "Q7", Provider: "zerion", Prefix: "/zerion/v1/", Time: noon, Author: "ann", Reason: "wrong prices"},

@@ -78,6 +78,8 @@ func (s *scanner) report() (r quota.Report) {
 			r.Pools = s.expect(string(s.take(1)) == binaryTrue)
 		case 'c':
 			r.Stocks = s.expect(string(s.take(1)) == binaryTrue)
+		case 'r':
+			r.Steady = s.expect(string(s.take(1)) == binaryTrue)
 		case 't':
 			r.Stamp = s.amount()
 		case 's':

@@ -38,6 +38,7 @@ func (l *Leader) configureBreakers(now time.Time, previous *config.Document) {
 		}
 		b, eff := breaker.New(now, c, r)
 		l.breakers[name] = b
+		l.usedBreakers[name] = now
 		l.breaker(now, name, eff)
 	}
 }
@@ -64,15 +65,31 @@ func (l *Leader) reportBreakers(now time.Time, r *wire.Report) {
 		name := r.Breakers[i].Provider
 		if _, twice := l.places[name]; l.breakers[name] != nil && !twice {
 			l.places[name] = i
+			l.usedBreakers[name] = now
 		}
 	}
 	n := breaker.Node{ID: r.Node, Incarnation: r.Incarnation, Nonce: r.Nonce, Epoch: r.Epoch, Draining: r.State != status.Live}
-	for name, b := range l.breakers {
+	for name := range l.usedBreakers {
 		e := wire.Evidence{Provider: name}
 		if i, told := l.places[name]; told {
 			e = r.Breakers[i]
 		}
-		l.breaker(now, name, b.Report(now, n, e))
+		l.breaker(now, name, l.breakers[name].Report(now, n, e))
+	}
+}
+
+// unusedAfter is the time without evidence after which a breaker that has never changed is left alone.
+const unusedAfter = 2 * time.Second
+
+// tickBreakers ticks the breakers in use. The others need neither ticks nor reports until a report
+// names them or an operator changes them.
+func (l *Leader) tickBreakers(now time.Time) {
+	for name, usedAt := range l.usedBreakers {
+		b := l.breakers[name]
+		l.breaker(now, name, b.Tick(now))
+		if now.Sub(usedAt) > unusedAfter && b.IsBlank() {
+			delete(l.usedBreakers, name)
+		}
 	}
 }
 
@@ -82,6 +99,7 @@ func (l *Leader) breaker(now time.Time, name string, eff breaker.Effect) {
 		l.effects.EndHold(name, h.Until)
 	}
 	if eff.Write != nil {
+		l.usedBreakers[name] = now
 		l.effects.WriteBreaker(name, *eff.Write)
 	}
 	if e := eff.Event; e != nil {

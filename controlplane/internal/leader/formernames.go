@@ -56,8 +56,9 @@ func hasUncountedUse(r *wire.Report, former string) bool {
 		return true
 	}
 	// Nodes are told an account's total under all its names. An idle budget's may be outdated.
-	present := r.Periods[report.Successor]
-	return config.IsBudget(former) || (present.Total == 0 && present.Foreign == 0)
+	present, named := r.Periods[report.Successor]
+	mayBeOmitted := !named && r.Stamp != 0
+	return config.IsBudget(former) || (!mayBeOmitted && present.Total == 0 && present.Foreign == 0)
 }
 
 // repairFromLastReports gives new ledgers the totals that live nodes know from before the store was lost.

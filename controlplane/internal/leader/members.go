@@ -75,6 +75,9 @@ func (l *Leader) dead(now time.Time, id string) {
 		l.breaker(now, name, b.Dead(now, id))
 	}
 	for _, name := range l.periods.book.Names() {
+		if n := l.nodes[id]; n != nil {
+			l.renewOmittedPeriod(now, n, name)
+		}
 		l.periods.book.Ledger(name).Dead(l.wall(now), id)
 	}
 	if n := l.nodes[id]; n != nil {

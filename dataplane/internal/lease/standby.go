@@ -90,3 +90,16 @@ func (l *Lease) tidyPooled(now int64, urgent bool) {
 	l.giveBack(now, left, tokens)
 	l.updateExpiry()
 }
+
+// PostponeStandby prepares a report that omits the lease and confirms the response that arrived at
+// heardAt. It reports false if the lease has to be named, because its standby share has begun.
+func (l *Lease) PostponeStandby(heardAt int64) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.standby.active {
+		return false
+	}
+	l.standby.beginsAt = max(l.standby.beginsAt, heardAt+quota.StandbyAfter)
+	l.waiting = false // An urgent report gets no response about a lease that it omits.
+	return true
+}

@@ -104,7 +104,7 @@ func (s *Shares) Left(share *Share, stamp int64) {
 // Died says that a process is proven to have ended. A node uses its promise only after
 // quota.StandbyAfter without a response. If it died sooner, it has reserved nothing more.
 func (s *Shares) Died(now time.Time, share *Share) {
-	if since := now.UnixNano() - share.confirmedStamp; since >= 0 && quota.Stretch(since) < quota.StandbyAfter {
+	if since := now.UnixNano() - share.ConfirmedStamp(); since >= 0 && quota.Stretch(since) < quota.StandbyAfter {
 		s.end(share)
 	}
 }

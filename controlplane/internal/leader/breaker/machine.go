@@ -249,6 +249,9 @@ func (m *Machine) Dead(now time.Time, id string) Effect {
 	return m.act(now, Effect{})
 }
 
+// IsBlank reports whether the breaker has never changed its state and awaits no node.
+func (m *Machine) IsBlank() bool { return m.gen == wire.Generation{} && len(m.missing) == 0 }
+
 // Tick does what the time brings: call it about every 50 ms.
 func (m *Machine) Tick(now time.Time) Effect {
 	m.expire(now)

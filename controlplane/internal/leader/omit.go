@@ -1,0 +1,144 @@
+package leader
+
+import (
+	"maps"
+	"slices"
+	"time"
+
+	"apiproxy.internal/shared/quota"
+	"apiproxy.internal/shared/wire"
+)
+
+// A limit or period that no node uses would cost as much as one in use. So the leader lets nodes omit
+// its entry between repetitions. A ledger hears of the reports that omit it only when that matters,
+// because visiting every ledger is most of the cost. The node's side is in omit.go of package member.
+
+const (
+	// quietAfter is how long the entries of all nodes must be steady before any may be omitted. A node
+	// of an older release never says that its entry is steady.
+	quietAfter = quota.Second
+	// renewLoansEvery keeps the standby shares of omitted limits on loan to their pools.
+	renewLoansEvery = quota.StandbyAfter / 4
+)
+
+// omissions is the leader's view of the entries that a node may omit.
+type omissions struct {
+	// limits and periods have the names of the entries that were steady when they were last named.
+	limits, periods map[string]bool
+	// arrived is when the node's last report came, and renewed when all its limits last heard of one.
+	arrived, renewed time.Time
+}
+
+// noteChange makes all nodes name a limit or period for a while.
+func (l *Leader) noteChange(now time.Time, name string) {
+	if l.isQuiet(name) && l.limits[name] != nil { // The first request may need the others' shares.
+		for _, n := range l.nodes {
+			l.renewOmittedLimit(n, name)
+		}
+	}
+	l.changedAt[name] = l.clock(now)
+	delete(l.periods.omitted, name)
+}
+
+func (l *Leader) isQuiet(name string) bool {
+	_, changed := l.changedAt[name]
+	return !changed
+}
+
+// expireChanges finds the limits and periods that have become quiet.
+func (l *Leader) expireChanges(now time.Time) {
+	at := l.clock(now)
+	maps.DeleteFunc(l.changedAt, func(_ string, changedAt int64) bool { return at-changedAt >= quietAfter })
+}
+
+// isOmitting reports whether a valid stamp stands for the entries that the node's last report lacks.
+func (l *Leader) isOmitting(n *node) bool {
+	return n.last.Stamp > 0 && n.last.Stamp <= l.clock(n.omissions.arrived) && n.last.Epoch == l.epoch
+}
+
+// renewOmittedLimit tells a limit's ledger of the node's last report, and reports whether that omitted it.
+func (l *Leader) renewOmittedLimit(n *node, name string) bool {
+	if _, named := n.last.Limits[name]; named || !n.omissions.limits[name] || !l.isOmitting(n) {
+		return false
+	}
+	l.limits[name].Omitted(l.clock(n.omissions.arrived), n.last.Node, n.last.Nonce, n.last.Stamp)
+	if l.idle.holds[name] != 0 { // The node still has its share of this budget.
+		l.idle.changing[name] = true
+	}
+	return true
+}
+
+// renewOmittedPeriod is the same for a period.
+func (l *Leader) renewOmittedPeriod(now time.Time, n *node, name string) bool {
+	b := l.periods.book.Ledger(name)
+	if _, named := n.last.Periods[name]; named || b == nil || !n.omissions.periods[name] || !l.isOmitting(n) {
+		return false
+	}
+	wall := l.wall(now)
+	b.Omitted(wall.Add(n.omissions.arrived.Sub(now)), n.last.Node, wall.Add(time.Duration(n.last.Stamp-l.clock(now))))
+	return true
+}
+
+// reportOmissions records which entries of a report are steady. It returns the omitted ones that are
+// in use again.
+func (l *Leader) reportOmissions(now time.Time, n *node, r *wire.Report) (inUse []string) {
+	o := &n.omissions
+	if o.limits == nil {
+		o.limits = make(map[string]bool)
+		o.periods = make(map[string]bool)
+	}
+	o.arrived = now
+	for name, entry := range r.Limits {
+		if l.limits[name] != nil {
+			l.noteEntry(now, o.limits, name, entry.Steady)
+		}
+	}
+	for name, entry := range r.Periods {
+		if l.periods.book.Ledger(name) != nil {
+			l.noteEntry(now, o.periods, name, entry.Steady)
+		}
+	}
+	if !l.isOmitting(n) {
+		return nil
+	}
+	if now.Sub(o.renewed) >= time.Duration(renewLoansEvery) {
+		o.renewed = now
+		for name := range o.limits {
+			l.renewOmittedLimit(n, name)
+		}
+	}
+	for name := range l.changedAt {
+		if l.renewOmittedLimit(n, name) || l.renewOmittedPeriod(now, n, name) {
+			inUse = append(inUse, name)
+		}
+	}
+	slices.Sort(inUse) // A simulation has to repeat.
+	return inUse
+}
+
+func (l *Leader) noteEntry(now time.Time, steady map[string]bool, name string, isSteady bool) {
+	if isSteady {
+		steady[name] = true
+		return
+	}
+	delete(steady, name)
+	l.noteChange(now, name)
+}
+
+// permitOmissions marks the responses whose entries the node may omit. A response that needs a
+// confirmation at once gives no permission.
+func (l *Leader) permitOmissions(n *node, t limitAnswers) {
+	if !n.heard || n.last.Epoch != l.epoch || l.periods.stopping {
+		return
+	}
+	for name, a := range t.limits {
+		a.MayOmit = n.omissions.limits[name] && l.isQuiet(name) && !a.Now && l.limits[name].IsAmple()
+		t.limits[name] = a
+	}
+	for name, a := range t.periods {
+		recalls := a.Standby != nil && a.Standby.Recall
+		a.MayOmit = n.omissions.periods[name] && l.isQuiet(name) && !recalls && l.periods.book.Ledger(name).IsAmple(n.last.Node)
+		t.periods[name] = a
+		l.periods.omitted[name] = a.MayOmit
+	}
+}

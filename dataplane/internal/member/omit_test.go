@@ -1,0 +1,105 @@
+package member
+
+import (
+	"testing"
+
+	"apiproxy.internal/shared/config"
+	"apiproxy.internal/shared/quota"
+	"apiproxy.internal/shared/wire"
+)
+
+const omittedPeriod = "window/up/main/day"
+
+// omitBench has a pooled limit and a period, and a leader that responds to every report.
+type omitBench struct {
+	*bench
+	edit func(*wire.Answer) // changes each response
+}
+
+func newOmitBench(t *testing.T) *omitBench {
+	b := &omitBench{bench: newBench(t, Saved{}), edit: func(*wire.Answer) {}}
+	b.Limits.Lease(b.now, config.GlobalLimit)
+	b.Periods.Period(b.now, config.Window{Name: omittedPeriod})
+	return b
+}
+
+// exchange runs for a time, and counts the reports that name the limit, and those that name the period.
+func (b *omitBench) exchange(d int64) (limits, periods int) {
+	for end := b.now + d; b.now < end; {
+		b.after(quota.Tick)
+		r, a := b.reports[len(b.reports)-1], b.answer()
+		a.Stamp = b.now
+		if entry, named := r.Limits[config.GlobalLimit]; named {
+			limits++
+			a.Limits = map[string]quota.Answer{config.GlobalLimit: {
+				Term: 7 << 32, Seq: entry.Seq, Nonce: r.Nonce, Lease: 60 * second, Stamp: b.now, Standby: quota.Token, MayOmit: entry.Steady,
+			}}
+		}
+		if entry, named := r.Periods[omittedPeriod]; named {
+			periods++
+			a.Periods = map[string]quota.PeriodAnswer{omittedPeriod: {Number: 1, Left: 3600 * second, MayOmit: entry.Steady}}
+		}
+		b.edit(&a)
+		b.Hear(b.now, a)
+	}
+	return limits, periods
+}
+
+func TestReportsOmitOnlyWithPermission(t *testing.T) {
+	const all = int(2 * second / quota.Tick)
+	for name, row := range map[string]struct {
+		edit        func(*wire.Answer)
+		least, most int
+	}{
+		"permitted":        {func(*wire.Answer) {}, 2, 3},
+		"in use elsewhere": {func(a *wire.Answer) { a.InUse = []string{config.GlobalLimit, omittedPeriod} }, all, all},
+		"a new leader":     {func(a *wire.Answer) { a.Epoch, a.Limits, a.Periods = 8, nil, nil }, all, all},
+		"an older leader":  {func(a *wire.Answer) { a.Epoch, a.Stamp = 8, 0 }, all, all},
+		// The entries return after omitFor at the latest, and stay until a response has them.
+		"lost responses": {func(a *wire.Answer) { a.Limits, a.Periods = nil, nil }, all - int(omitFor/quota.Tick), all},
+	} {
+		b := newOmitBench(t)
+		b.exchange(second)
+		b.edit = row.edit
+		b.exchange(quota.Tick)
+		limits, periods := b.exchange(2 * second)
+		if min(limits, periods) < row.least || max(limits, periods) > row.most {
+			t.Errorf("%s: %d reports name the limit and %d the period, want %d to %d", name, limits, periods, row.least, row.most)
+		}
+	}
+}
+
+func TestLatePermissionDoesNotHideAChange(t *testing.T) {
+	b := newOmitBench(t)
+	var late wire.Answer
+	b.edit = func(a *wire.Answer) {
+		if a.Limits[config.GlobalLimit].MayOmit {
+			late = *a
+		}
+	}
+	b.exchange(second)
+	b.Limits.Lease(b.now, config.GlobalLimit).Bucket().TakeAmount(b.now, quota.Token)
+	for range 5 {
+		b.after(quota.Tick)
+		if entry := b.reports[len(b.reports)-1].Limits[config.GlobalLimit]; entry.Refused != 1 || entry.Steady {
+			t.Fatalf("the report has %+v", entry)
+		}
+		b.Hear(b.now, late)
+	}
+}
+
+// The leader lends the share for quota.StandbyAfter from the stamp that a report repeats.
+func TestOmissionPostponesStandby(t *testing.T) {
+	b := newOmitBench(t)
+	b.exchange(second)
+	for b.reports[len(b.reports)-1].Limits[config.GlobalLimit].Seq == 0 {
+		b.exchange(quota.Tick)
+	}
+	b.exchange(omitFor / 2)
+	b.after(quota.Tick)
+	stamp := b.reports[len(b.reports)-1].Stamp
+	b.after(stamp + quota.StandbyAfter - quota.Tick - b.now)
+	if s := b.Limits.Lease(b.now, config.GlobalLimit).Bucket().Room(b.now); stamp == 0 || s != 0 {
+		t.Errorf("%d ms after stamp %d, the node has taken back a capacity of %d", (b.now-stamp)/ms, stamp, s)
+	}
+}
