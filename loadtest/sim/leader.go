@@ -91,7 +91,10 @@ func (w *World) receive(l *leader, n *node, r wire.Report) {
 
 // forged makes the leader believe that its cuts have been obeyed already.
 func (w *World) forged(n *node, limits wire.LimitReports) wire.LimitReports {
-	r := limits[mainLimit]
+	r, named := limits[mainLimit]
+	if !named {
+		return limits
+	}
 	if int64(n.forged.Rate-r.Returned.Rate) > 0 {
 		r.Returned.Rate = n.forged.Rate
 	}

@@ -32,8 +32,10 @@ type omissions struct {
 // noteChange makes all nodes name a limit or period for a while.
 func (l *Leader) noteChange(now time.Time, name string) {
 	if l.isQuiet(name) && l.limits[name] != nil { // The first request may need the others' shares.
-		for _, n := range l.nodes {
-			l.renewOmittedLimit(n, name)
+		for _, id := range slices.Sorted(maps.Keys(l.nodes)) {
+			if n := l.nodes[id]; !n.dead && l.renewOmittedLimit(n, name) {
+				l.answer(now, n, limitAnswers{inUse: []string{name}}, true)
+			}
 		}
 	}
 	l.changedAt[name] = l.clock(now)
@@ -88,9 +90,9 @@ func (l *Leader) reportOmissions(now time.Time, n *node, r *wire.Report) (inUse 
 		o.periods = make(map[string]bool)
 	}
 	o.arrived = now
-	for name, entry := range r.Limits {
+	for _, name := range slices.Sorted(maps.Keys(r.Limits)) { // A simulation has to repeat.
 		if l.limits[name] != nil {
-			l.noteEntry(now, o.limits, name, entry.Steady)
+			l.noteEntry(now, o.limits, name, r.Limits[name].Steady)
 		}
 	}
 	for name, entry := range r.Periods {
