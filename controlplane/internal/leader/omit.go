@@ -33,7 +33,8 @@ type omissions struct {
 func (l *Leader) noteChange(now time.Time, name string) {
 	if l.isQuiet(name) && l.limits[name] != nil { // The first request may need the others' shares.
 		for _, id := range slices.Sorted(maps.Keys(l.nodes)) {
-			if n := l.nodes[id]; !n.dead && l.renewOmittedLimit(n, name) {
+			if n := l.nodes[id]; !n.dead && n.omissions.limits[name] { // It may have a permission that it has not used yet.
+				l.renewOmittedLimit(n, name)
 				l.answer(now, n, limitAnswers{inUse: []string{name}}, true)
 			}
 		}

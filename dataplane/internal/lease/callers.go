@@ -182,7 +182,7 @@ func (l *Lease) Contention(now int64) (quota.Contention, bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	var own quota.Holding
-	if now-l.renewed > quota.StandbyAfter {
+	if l.silence(now) > quota.StandbyAfter {
 		own = quota.Holding{Rate: l.held.Rate, Capacity: max(l.held.Capacity, l.reclaimedCapacity())}
 	}
 	return l.queue.reportContention(now, own)

@@ -92,14 +92,16 @@ func (l *Lease) tidyPooled(now int64, urgent bool) {
 }
 
 // PostponeStandby prepares a report that omits the lease and confirms the response that arrived at
-// heardAt. It reports false if the lease has to be named, because its standby share has begun.
-func (l *Lease) PostponeStandby(heardAt int64) bool {
+// heardAt, to the report at answered. It reports false if the lease has to be named, because its
+// standby share has begun.
+func (l *Lease) PostponeStandby(heardAt, answered int64) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.standby.active {
 		return false
 	}
 	l.standby.beginsAt = max(l.standby.beginsAt, heardAt+quota.StandbyAfter)
+	l.omitted = answered
 	l.waiting = false // An urgent report gets no response about a lease that it omits.
 	return true
 }

@@ -69,7 +69,7 @@ func (l *Lease) loanWait(now int64) int64 {
 	case l.last.Seq == 0:
 		// The limit is new at this node. If there is a leader, the first share is on its way.
 		return l.start + unheard - now
-	case l.last.Lends && now-l.renewed < quota.Fresh/4+unheard:
+	case l.last.Lends && l.silence(now) < quota.Fresh/4+unheard:
 		// The leader responds this rarely to an idle node, so the silence is no sign of failure.
 		return 4 * quota.Delay
 	}
@@ -91,7 +91,7 @@ func (l *Lease) waitTime(now, cost, ahead, rivals int64) int64 {
 	cost, ahead = l.afterRefunds(cost, ahead)
 	own, silent := l.estimate(now, cost, ahead), now-l.start
 	if l.leased {
-		silent = now - l.renewed
+		silent = l.silence(now)
 	}
 	switch {
 	case now < l.renewalDue:
@@ -107,7 +107,7 @@ func (l *Lease) waitTime(now, cost, ahead, rivals int64) int64 {
 // clusterWaitTime is waitTime by the leader's last figures for the whole limit. Nodes with waiting
 // requests take turns, so each of the others gets as much in the meantime as this node does.
 func (l *Lease) clusterWaitTime(now, cost, ahead, rivals int64) int64 {
-	last, since := &l.last, now-l.renewed
+	last, since := &l.last, l.silence(now)
 	missing := cost + ahead + min(int64(min(float64(rivals)*float64(cost+ahead), quota.MaxCapacity)), last.Backlog) - l.freeElsewhere()
 	if !l.sliding() {
 		return max(quota.TimeFor(missing-l.bucket.Balance(now), last.Pace)-since, 0)
@@ -130,3 +130,6 @@ func (l *Lease) clusterWaitTime(now, cost, ahead, rivals int64) int64 {
 func (l *Lease) freeElsewhere() int64 {
 	return l.last.Spare + l.loanReturns.unconfirmed(l.returned.Tokens+l.allRefunds())
 }
+
+// silence is the age of the leader's last figures. They stay current while it lets the node omit the lease.
+func (l *Lease) silence(now int64) int64 { return now - max(l.renewed, l.omitted) }

@@ -107,7 +107,7 @@ func (m *Member) limitsToName(now int64, complete wire.LimitReports) wire.LimitR
 		content := r
 		content.Seq, content.Nonce, content.Urgent, content.Demand, content.Stamp = 0, 0, false, 0, min(r.Stamp, 1)
 		e := o.limits.update(now, name, content, r.Last || r.Patient || r.Owed > 0 || len(r.Waits) > 0)
-		if !e.isOmittable(now) || !m.Limits.Lease(now, name).PostponeStandby(o.heardAt) {
+		if !e.isOmittable(now) || !m.Limits.Lease(now, name).PostponeStandby(o.heardAt, m.roster.Heard.Load()) {
 			r.Steady = e.changedAt <= m.roster.Heard.Load()
 			named[name] = r
 		}
