@@ -2,8 +2,9 @@ package ledger
 
 import "apiproxy.internal/shared/quota"
 
-// IsAmple reports whether at least half of the limit is available, so that nodes need no prompt news of it.
-func (l *Ledger) IsAmple() bool { return l.Spare() >= l.capacity/2 }
+// IsAmple reports whether at least half of the limit is available and no silent node withholds a part,
+// so that nodes need no prompt news of it.
+func (l *Ledger) IsAmple() bool { return l.silent == 0 && l.Spare() >= l.capacity/2 }
 
 // Omitted applies the report at nonce, which has omitted the limit because its entry is unchanged.
 // The node has postponed its standby share for the response that was sent at stamp.
