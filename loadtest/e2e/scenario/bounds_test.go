@@ -142,6 +142,7 @@ func (r *run) allowedUnaccounted(w window) (most float64) {
 			most += float64(w.limit)/100 + r.refundedOnStandby() // See "Crashes" in docs/guides/token-costs.md.
 		}
 	}
+	most += r.guessedFromBackup(w) + r.sharesUnderTwoNames(w)
 	return most + float64(r.count(replaceNode))*r.standbyShares(w)
 }
 
@@ -238,7 +239,7 @@ func (r *run) earnedBeforeWrite(w window) float64 {
 // allowedOvercount is how much more than the bill the status may show as used.
 func (r *run) allowedOvercount(w window) float64 {
 	unbilled := r.sum(w, func(x *exchange) bool { return x.failure == failUnbilled })
-	return r.interrupted(w) + r.refundedOnStandby() + unbilled + r.reservedAtLosses(w)
+	return r.interrupted(w) + r.refundedOnStandby() + unbilled + r.reservedAtLosses(w) + r.standbyCountedAtLosses(w)
 }
 
 // reservedAtLosses is the one reserve that a lost store or a restored backup counts as used, with

@@ -111,7 +111,33 @@ func (r *run) backUp() {
 func (r *run) restore() {
 	r.must(os.RemoveAll(r.storeDir()))
 	r.must(os.CopyFS(r.storeDir(), os.DirFS(r.backupDir())))
-	r.revisions = append(r.revisions, revision{r.backup.setup, time.Now()})
+	r.restored = time.Now()
+	r.revisions = append(r.revisions, revision{r.backup.setup, r.restored})
+}
+
+// dropLostRevisions goes back to the setup that the controller has recovered from the nodes, or read
+// from its file. It never goes back beyond a revision that a node must have kept.
+func (r *run) dropLostRevisions(loss fault) {
+	newest := len(r.revisions) - 1
+	kept := newest
+	for kept > 0 && r.mayBeLost(r.revisions[kept], loss) && !r.isInForce(r.revisions[kept].setup) {
+		kept--
+	}
+	if kept < newest {
+		r.Note("the last %d changes were lost with the store", newest-kept)
+		r.revisions = append(r.revisions, revision{r.revisions[kept].setup, r.started.Add(loss.end())})
+	}
+}
+
+// isInForce reports whether the controller's windows have the names and limits of a setup.
+func (r *run) isInForce(s setup) bool {
+	response, err := r.cluster.Client.Try(http.MethodGet, r.cluster.ControlURL()+"/api/v1/config", "", "Authorization", "Bearer "+adminToken)
+	r.must(err)
+	got, _, err := config.Parse([]byte(response.Body))
+	r.must(err)
+	want, _, err := config.Parse([]byte(r.plan.yaml(r.provider.URL, s)))
+	r.must(err)
+	return slices.EqualFunc(got.Windows(), want.Windows(), func(a, b config.Window) bool { return a.Name == b.Name && a.Limit == b.Limit })
 }
 
 // drawOperator draws what happens to the configuration and the store. The faults follow each other,
