@@ -16,6 +16,7 @@ const (
 
 // keepClean cleans the store and updates the month's total, for as long as this controller leads.
 func (c *Controller) keepClean() {
+	began := time.Now()
 	for pause := firstCleanUp; ; {
 		select {
 		case <-c.running.Done():
@@ -27,18 +28,23 @@ func (c *Controller) keepClean() {
 			c.addUpMonth(time.Now())
 		}
 		pause = cleanUpEvery
-		if err := c.cleanUp(c.running, time.Now()); err != nil && c.running.Err() == nil {
+		if err := c.cleanUp(c.running, began, time.Now()); err != nil && c.running.Err() == nil {
 			c.log.Warn("expired entries stay in the store; retrying in a minute", "error", err.Error())
 			pause = time.Minute
 		}
 	}
 }
 
-// cleanUp removes the entries of the store that no leader needs any more.
-func (c *Controller) cleanUp(ctx context.Context, now time.Time) error {
+// cleanUp removes the entries of the store that no leader needs any more. In the first hour of its
+// lead it ignores dates, because a machine may start with a wrong one.
+func (c *Controller) cleanUp(ctx context.Context, began, now time.Time) error {
+	err := c.broker.Bucket(wire.MembersBucket).Compact(ctx)
+	if now.Sub(began) < cleanUpEvery {
+		return err
+	}
 	doc := c.usage.Document()
 	return errors.Join(
-		c.broker.Bucket(wire.MembersBucket).Compact(ctx),
+		err,
 		c.store.DropDays(ctx, now),
 		c.store.DropPeriods(ctx, now, doc),
 		c.store.DropBreakers(ctx, now.Add(-cleanUpEvery), doc),

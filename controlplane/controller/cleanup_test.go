@@ -32,11 +32,32 @@ func TestForgottenNodesLeaveNothing(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if err := c.cleanUp(t.Context(), time.Now()); err != nil {
+	if err := c.cleanUp(t.Context(), time.Now(), time.Now()); err != nil {
 		t.Fatal(err)
 	}
 	expect("after the clean-up", "stays")
 	if after := get(t, c, wire.MembersBucket, "stays"); after != before {
 		t.Errorf("the entry has changed from %s to %s", before, after)
+	}
+}
+
+func TestAStartWithAFutureDateDeletesNoUsage(t *testing.T) {
+	c := startController(t, options(t, t.TempDir()))
+	days := c.broker.Bucket(wire.DaysBucket)
+	today := time.Now().UTC().Format(time.DateOnly)
+	if _, err := days.Put(t.Context(), today, []byte("{}")); err != nil {
+		t.Fatal(err)
+	}
+	began := time.Now().AddDate(2, 0, 0)
+	for _, step := range []struct {
+		after time.Duration
+		stays bool
+	}{{firstCleanUp, true}, {cleanUpEvery, false}} {
+		if err := c.cleanUp(t.Context(), began, began.Add(step.after)); err != nil {
+			t.Fatal(err)
+		}
+		if keys, _ := days.Keys(t.Context()); slices.Contains(keys, today) != step.stays {
+			t.Errorf("after %v the days are %q", step.after, keys)
+		}
 	}
 }

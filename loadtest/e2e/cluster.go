@@ -57,7 +57,7 @@ func Launch(t testing.TB, nodes int, yaml string, changes ...func(o *cluster.Opt
 	for _, change := range changes {
 		change(&o)
 	}
-	c := &Cluster{Client: NewClient(t), Dir: dir, hosts: &hosts{byName: map[string]*hosttest.Host{}}}
+	c := &Cluster{Client: NewClient(t), Dir: o.Dir, hosts: &hosts{byName: map[string]*hosttest.Host{}}}
 	if bubbleOf(t) != nil {
 		o.Relays = false // Links take their place.
 		o.Host = func(name string) host.Host {

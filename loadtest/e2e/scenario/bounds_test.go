@@ -38,7 +38,7 @@ func (r *run) allowedExcess(w window) (excess float64) {
 		excess += r.spentByReplaced(w)
 	}
 	if w.kind == meter.Periods {
-		excess += r.lostWithStore(w) + r.countedTooLate(w)
+		excess += r.lostWithStore(w) + r.countedTooLate(w) + r.lostWithClock(w) + r.servedAhead(w)
 	}
 	return excess + r.spentByLost(w) + r.inTransit(w)
 }
@@ -98,7 +98,7 @@ func (r *run) countedTooLate(w window) float64 {
 	}
 	return r.sum(w, func(x *exchange) bool {
 		unseen := func(c crash) bool { return c.node == x.node && x.overlaps(c.at.Add(tolerated-r.plan.countsLate), c.at) }
-		return x.failure == failBilled || (!x.arrived.IsZero() && slices.ContainsFunc(r.crashes, unseen))
+		return (x.failure == failBilled && r.mayBeSettled(x)) || (!x.arrived.IsZero() && slices.ContainsFunc(r.crashes, unseen))
 	})
 }
 
@@ -285,7 +285,7 @@ func (r *run) allowedUndercount(w window) (missing float64) {
 	if r.count(nodeCrashes...)+r.count(crashAll) > 0 && r.plan.hasEstimates() {
 		missing += r.beyondEstimates() + float64(r.highestCost()) // An oversized request reserves less than it costs.
 	}
-	return missing + r.lostWithStore(w) + r.countedTooLate(w) + r.inTransit(w)
+	return missing + r.lostWithStore(w) + r.countedTooLate(w) + r.lostWithClock(w) + r.inTransit(w)
 }
 
 // allowedReserve is the part of a window that may be out of one node's reach, see "Known losses".

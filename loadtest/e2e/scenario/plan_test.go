@@ -19,6 +19,8 @@ type plan struct {
 	counters string
 	// countsLate is how long it takes until a request shows in the counters of a long window.
 	countsLate time.Duration
+	// wrongReset is the number of a response, from 1, whose counters say that they reset in 2 s.
+	wrongReset int
 }
 
 type window struct {

@@ -62,8 +62,8 @@ func (r *run) provide(w http.ResponseWriter, req *http.Request) {
 	}
 	r.bill.Take(now.UnixNano(), 0, "", costs, false)
 	r.Note("#%d from node %d is billed %d, which leaves %v", serial, x.node+1, x.call.cost, r.left())
-	if r.plan.counters != "" {
-		r.stateCounters(w.Header(), now)
+	if r.plan.counters != "" && !r.omitsCounters {
+		r.stateCounters(w.Header(), now, serial)
 	}
 	time.Sleep(r.latency) // virtual
 	if failure == failBilled {
@@ -94,7 +94,7 @@ func (r *run) charged(w window, until time.Time, matches func(charge) bool) (sum
 	return sum
 }
 
-func (r *run) stateCounters(header http.Header, now time.Time) {
+func (r *run) stateCounters(header http.Header, now time.Time, serial int) {
 	for i, left := range r.bill.Left(now.UnixNano()) {
 		w := r.plan.windows[i]
 		remaining := int(left.Units / unit)
@@ -102,6 +102,9 @@ func (r *run) stateCounters(header http.Header, now time.Time) {
 			remaining = w.limit - r.charged(w, now, func(c charge) bool { return now.Sub(c.at) >= r.plan.countsLate })
 		}
 		reset := time.Unix(0, left.Frees).Sub(now) + time.Second - 1
+		if serial+1 == r.plan.wrongReset {
+			reset = 2 * time.Second
+		}
 		header.Set(r.plan.counters+w.name+"-Limit", strconv.Itoa(w.limit))
 		header.Set(r.plan.counters+w.name+"-Remaining", strconv.Itoa(max(remaining, 0)))
 		header.Set(r.plan.counters+w.name+"-Reset", strconv.Itoa(int(reset/time.Second)))

@@ -30,6 +30,7 @@ type scenario struct {
 	natsDelay     time.Duration // A message to or from NATS travels so long.
 	requests      []request
 	faults        []fault
+	earlierStarts []earlierStart
 }
 
 type request struct {
@@ -43,6 +44,18 @@ const ms = time.Millisecond
 // draw is a long scenario or a short one, to which it may add an operator, crashes of everything and
 // a provider whose counters are late.
 func draw(seed int) scenario {
+	s := drawWithOperator(seed)
+	d := seeded.NewDice(seed, 1)
+	if d.OneIn(8) {
+		s.earlierStarts = drawEarlierStarts(d)
+	}
+	if s.plan.counters != "" && d.OneIn(6) {
+		s.plan.countsLate = seeded.Pick(d, 2*time.Minute, 5*time.Minute)
+	}
+	return s
+}
+
+func drawWithOperator(seed int) scenario {
 	d := seeded.NewDice(-seed, 0)
 	s := drawShort(seed)
 	const length = 12 * time.Second

@@ -181,7 +181,7 @@ func testStandaloneTotalsJoinCluster(t *testing.T) {
 	}
 	k.must(k.Stop(t.Context()))
 	dir := k.Dir
-	k.bench = start(t, 2, k.yaml(strings.Replace(soleKey, "main", "other", 1)), ownKeys, func(o *cluster.Options) { o.Dir = dir })
+	k.bench = start(t, 2, k.yaml(strings.Replace(soleKey, "main", "other", 1)), ownKeys, func(o *cluster.Options) { o.Dir, o.LogDir = dir, dir })
 	k.shows("other:ok:6:ok")
 	k.must(k.StopController(t.Context()), k.StartController())
 	k.Converged(2)
