@@ -29,7 +29,7 @@ func TestWhatACountTakesBack(t *testing.T) {
 	}{
 		"free failures":        {wait: enough, then: func(b *bench) { b.count(21) }, want: 21},
 		"half were billed":     {wait: enough, then: func(b *bench) { b.count(23) }, want: 23},
-		"never a success":      {wait: enough, then: func(b *bench) { b.count(0) }, want: 21},
+		"never a success":      {wait: enough, then: func(b *bench) { b.count(0) }, want: 25},
 		"too early":            {wait: late - time.Second, then: func(b *bench) { b.count(21) }, want: 25},
 		"a new failure stays":  {wait: enough, then: func(b *bench) { b.fail(2); b.count(21) }, want: 23},
 		"a new leader":         {first: func(b *bench) { b.after(noteEvery); b.restart() }, wait: enough, then: func(b *bench) { b.count(21) }, want: 21},

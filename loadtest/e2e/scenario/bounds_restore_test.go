@@ -16,7 +16,7 @@ const reconnectTime = 2 * time.Second
 // were using their standby shares just before.
 func (r *run) standbyCountedAtLosses(w window) (sum float64) {
 	for _, loss := range r.faults {
-		if slices.Contains(storeLosses, loss.kind) && !r.lostAt(loss).Before(w.begin(time.Now())) {
+		if slices.Contains(storeLosses, loss.kind) && !r.lostAt(loss).Before(r.countsSince(w)) {
 			sum += r.returnedUnheard(w, loss) + r.drawnTwice(w, loss)
 		}
 	}
@@ -35,7 +35,7 @@ func (r *run) returnedUnheard(w window, loss fault) float64 {
 // drawnTwice is what nodes had reserved from their standby shares and may not know to be recorded.
 // Another node's total can include these units already.
 func (r *run) drawnTwice(w window, loss fault) float64 {
-	drawn := r.sum(w, func(x *exchange) bool { return !x.ended.Before(w.begin(time.Now())) && r.usedStandbyBefore(x, loss) })
+	drawn := r.sum(w, func(x *exchange) bool { return !x.ended.Before(r.countsSince(w)) && r.usedStandbyBefore(x, loss) })
 	if r.nodes < 2 || drawn == 0 {
 		return 0
 	}
@@ -66,7 +66,7 @@ func (r *run) lostAt(loss fault) time.Time {
 // leader takes that for a crash at the time of the backup, and keeps the guess when it learns more.
 func (r *run) guessedFromBackup(w window) (sum float64) {
 	for _, restore := range r.faults {
-		if restore.kind != restoreBackup || r.backup.since.Before(w.begin(time.Now())) {
+		if restore.kind != restoreBackup || r.backup.since.Before(r.countsSince(w)) {
 			continue
 		}
 		backup := r.faults[slices.IndexFunc(r.faults, func(f fault) bool { return f.kind == backUp })]

@@ -130,7 +130,7 @@ func (r *run) justRefunded(w window, at time.Time) float64 {
 // node that has lost its disk.
 func (r *run) allowedUnaccounted(w window) (most float64) {
 	for _, c := range r.crashes {
-		if c.at.Before(w.begin(time.Now())) || (c.node == controller && !r.missesBalance(c, w)) {
+		if c.at.Before(r.countsSince(w)) || (c.node == controller && !r.missesBalance(c, w)) {
 			continue
 		}
 		lastSecond := r.sum(w, func(x *exchange) bool { return x.overlaps(c.at.Add(-time.Second-r.reportTime()), c.at) })
@@ -247,7 +247,7 @@ func (r *run) allowedOvercount(w window) float64 {
 func (r *run) reservedAtLosses(w window) (sum float64) {
 	for _, f := range r.faults {
 		at := r.started.Add(f.at)
-		if !slices.Contains(storeLosses, f.kind) || at.Before(w.begin(time.Now())) {
+		if !slices.Contains(storeLosses, f.kind) || at.Before(r.countsSince(w)) {
 			continue
 		}
 		since := at.Add(-r.reportTime())

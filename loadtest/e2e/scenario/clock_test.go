@@ -139,6 +139,14 @@ func (r *run) staysAhead(w window) bool {
 	return isLate && slices.ContainsFunc(r.earlier, func(u earlierUse) bool { return u.isAhead(w) })
 }
 
+// countsSince is when the proxy began to count the current period.
+func (r *run) countsSince(w window) time.Time {
+	if r.staysAhead(w) {
+		return r.started.Add(-warmUp)
+	}
+	return w.begin(time.Now())
+}
+
 // countedAhead is the use of the previous period that counts in the current one, because that began early.
 func (r *run) countedAhead(w window) float64 {
 	if !r.staysAhead(w) {
