@@ -37,6 +37,7 @@ func testBuckets(t *testing.T, s *stage) {
 		t.Run(name, func(t *testing.T) { kvtest.Bucket(t, s.Bucket(name)) })
 	}
 	testFormerNodes(t, s.Broker)
+	testListSince(t, s.Bucket(wire.PeriodsBucket))
 	cfg := s.Bucket(wire.ConfigBucket)
 	kvtest.History(t, cfg)
 	if _, err := cfg.Put(within(t), "big", make([]byte, wire.MaxMessage)); err != nil {

@@ -20,6 +20,13 @@ type Entry struct {
 	Deleted bool // then there is no Value
 }
 
+// Position identifies a write of a bucket. The time tells it from a write with the same sequence
+// after the bucket has lost data.
+type Position struct {
+	Seq  uint64
+	Time time.Time
+}
+
 // Errors of a Bucket; look for them with errors.Is.
 var (
 	// ErrNotFound: the key does not exist or is deleted.
@@ -61,4 +68,7 @@ type Bucket interface {
 	// List is the newest value of each key that matches, deleted ones left out. In a
 	// pattern "*" is one token between dots and a last ">" all the rest.
 	List(ctx context.Context, pattern string) ([]Entry, error)
+	// ListSince returns, oldest first, at least the newest value of each key that was written after
+	// a position, and the position for the next call. The zero Position lists all keys.
+	ListSince(ctx context.Context, since Position) ([]Entry, Position, error)
 }

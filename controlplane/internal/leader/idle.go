@@ -26,6 +26,27 @@ func (p *periods) activate(r *wire.Report) {
 
 func (p *periods) listActive() {
 	p.active = slices.DeleteFunc(slices.Clone(p.book.Names()), func(name string) bool { return config.IsBudget(name) && !p.reported[name] })
+	p.unomitted = nil
+	clear(p.places)
+	for i, name := range p.active {
+		p.places[name] = i
+	}
+}
+
+// namedBy lists the active windows that a report names, in the book's order.
+func (p *periods) namedBy(r *wire.Report) []string {
+	places := make([]int, 0, len(r.Periods))
+	for name := range r.Periods {
+		if i, active := p.places[name]; active {
+			places = append(places, i)
+		}
+	}
+	slices.Sort(places)
+	names := make([]string, len(places))
+	for i, place := range places {
+		names[i] = p.active[place]
+	}
+	return names
 }
 
 // sweepPeriods does for all windows what provide does for the active ones, and drops idle budgets

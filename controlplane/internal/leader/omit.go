@@ -40,7 +40,14 @@ func (l *Leader) noteChange(now time.Time, name string) {
 		}
 	}
 	l.changedAt[name] = l.clock(now)
-	delete(l.periods.omitted, name)
+	l.periods.setOmitted(name, false)
+}
+
+func (p *periods) setOmitted(name string, omitted bool) {
+	if p.omitted[name] != omitted {
+		p.omitted[name] = omitted
+		p.unomitted = nil
+	}
 }
 
 func (l *Leader) isQuiet(name string) bool {
@@ -142,6 +149,6 @@ func (l *Leader) permitOmissions(n *node, t limitAnswers) {
 		recalls := a.Standby != nil && a.Standby.Recall
 		a.MayOmit = n.omissions.periods[name] && l.isQuiet(name) && !recalls && l.periods.book.Ledger(name).IsAmple(n.last.Node)
 		t.periods[name] = a
-		l.periods.omitted[name] = a.MayOmit
+		l.periods.setOmitted(name, a.MayOmit)
 	}
 }

@@ -166,6 +166,12 @@ func (m *Memory) List(ctx context.Context, pattern string) ([]kv.Entry, error) {
 	return all, nil
 }
 
+// ListSince implements Bucket. It always lists all keys.
+func (m *Memory) ListSince(ctx context.Context, _ kv.Position) ([]kv.Entry, kv.Position, error) {
+	all, err := m.List(ctx, ">")
+	return all, kv.Position{}, err
+}
+
 func matches(pattern, key []string) bool {
 	for i, token := range pattern {
 		if token == ">" && i < len(key) {

@@ -31,6 +31,9 @@ type copied struct {
 	LastFile wire.LastFile                 `json:"last_file,omitzero"`
 	Closures wire.StoredClosures           `json:"closures,omitzero"`
 	Periods  map[string]quota.PeriodRecord `json:"periods,omitempty"` // by window; replaced, never changed
+
+	// periodsAt is the write of the bucket up to which Periods is complete. It is not stored.
+	periodsAt kv.Position
 }
 
 func (c copied) document() (*config.Document, error) {

@@ -100,7 +100,7 @@ func isLater(a, b quota.PeriodRecord) bool {
 
 // MirrorPeriods brings the totals in the file copy up to what the bucket has.
 func (s *Store) MirrorPeriods(ctx context.Context) error {
-	entries, err := s.periods().List(ctx, ">")
+	entries, position, err := s.periods().ListSince(ctx, s.copy.held().periodsAt)
 	if err != nil || len(entries) == 0 {
 		return err
 	}
@@ -114,6 +114,7 @@ func (s *Store) MirrorPeriods(ctx context.Context) error {
 		}
 		maps.DeleteFunc(all, func(_ string, r quota.PeriodRecord) bool { return r.End.Before(s.opts.Now()) })
 		c.Periods = all
+		c.periodsAt = position
 	}, func() error { return nil })
 }
 
