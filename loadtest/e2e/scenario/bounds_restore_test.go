@@ -9,8 +9,12 @@ import (
 
 // Each term in this file is a statement of "After a restore" in docs/internals/limit-model.md.
 
-// reconnectTime is how long a node may need to reach the controller after an outage.
-const reconnectTime = 2 * time.Second
+const (
+	// reconnectTime is how long a node may need to reach the controller after an outage.
+	reconnectTime = 2 * time.Second
+	// takeoverTime is how long a controller needs after a clean restart until it leads the nodes.
+	takeoverTime = 300 * ms
+)
 
 // standbyCountedAtLosses is what a lost store or a restored backup counts as used because nodes
 // were using their standby shares just before.
@@ -28,33 +32,34 @@ func (r *run) standbyCountedAtLosses(w window) (sum float64) {
 func (r *run) returnedUnheard(w window, loss fault) float64 {
 	at := r.lostAt(loss)
 	return r.sum(w, func(x *exchange) bool {
-		return x.overlaps(at.Add(-time.Second-r.reportTime()), at) && r.usedStandbyBefore(x, loss)
+		return x.overlaps(at.Add(-time.Second-r.reportTime()), at) && r.usedStandby(x, x.sent, at)
 	})
 }
 
 // drawnTwice is what nodes had reserved from their standby shares and may not know to be recorded.
 // Another node's total can include these units already.
 func (r *run) drawnTwice(w window, loss fault) float64 {
-	drawn := r.sum(w, func(x *exchange) bool { return !x.ended.Before(r.countsSince(w)) && r.usedStandbyBefore(x, loss) })
+	at := r.lostAt(loss)
+	drawn := r.sum(w, func(x *exchange) bool { return x.overlaps(r.countsSince(w), at) && r.usedStandby(x, at, at) })
 	if r.nodes < 2 || drawn == 0 {
 		return 0
 	}
 	return drawn + float64(w.limit)/500 // Nodes reserve in steps.
 }
 
-// usedStandbyBefore reports whether a request's node had no leader, in an outage from which it may
-// not have recovered when the store was lost. A controller that is stopping can still record reports.
-func (r *run) usedStandbyBefore(x *exchange, loss fault) bool {
-	at := r.lostAt(loss)
-	return x.sent.Before(at) && slices.ContainsFunc(r.faults, func(f fault) bool {
+// usedStandby reports whether a request may have used its node's standby share, in a time without a
+// leader that reaches into the span from since to until.
+func (r *run) usedStandby(x *exchange, since, until time.Time) bool {
+	return slices.ContainsFunc(r.faults, func(f fault) bool {
 		cutOff := slices.Contains(controllerOutages, f.kind) || (f.node == x.node && (f.kind == stallLink || f.kind == partition))
 		from := r.started.Add(f.at + time.Duration(quota.StandbyAfter-quota.RenewStandby) - r.reportTime())
-		to := r.started.Add(f.end() + reconnectTime)
-		return cutOff && from.Before(at) && to.After(at.Add(-time.Second)) && x.overlaps(from, to)
+		to := r.started.Add(r.firstContact(x.node, f.end()+takeoverTime))
+		return cutOff && from.Before(until) && to.After(since) && x.overlaps(from, to)
 	})
 }
 
-// lostAt is when the store was lost. A restore first waits until the controller has stopped.
+// lostAt is when the store was lost. A restore first waits for the controller, which can still
+// record reports while it stops.
 func (r *run) lostAt(loss fault) time.Time {
 	if loss.kind == restoreBackup {
 		return r.restored
