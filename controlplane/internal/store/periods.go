@@ -31,12 +31,22 @@ func (s *Store) Periods(ctx context.Context) (map[string]leader.StoredPeriod, er
 	return all, nil
 }
 
+// maxPeriodWrites bounds the writes in flight. The store syncs them one by one, so in a burst of
+// hundreds most would time out and be sent again, which delays the store further.
+const maxPeriodWrites = 32
+
 // WritePeriod writes a record in place of the one at a sequence, and returns what the
 // store has then: it asks until it knows, or ctx ends.
 func (s *Store) WritePeriod(ctx context.Context, window string, r quota.PeriodRecord, seq uint64) (leader.StoredPeriod, error) {
 	b := s.named(wire.PeriodsBucket)
 	value := wire.EncodeAt(b.Name, window, wire.Period{Head: wire.Now(), PeriodRecord: r})
+	select {
+	case s.periodWrites <- struct{}{}:
+	case <-ctx.Done():
+		return leader.StoredPeriod{}, ctx.Err()
+	}
 	next, err := within(ctx, func(ctx context.Context) (uint64, error) { return b.Update(ctx, window, value, seq) })
+	<-s.periodWrites
 	if err == nil {
 		return leader.StoredPeriod{Record: r, Seq: next}, nil
 	}

@@ -27,6 +27,8 @@ type Store struct {
 	buckets  func(name string) kv.Bucket
 	log      *slog.Logger
 	onDamage OnDamage
+
+	periodWrites chan struct{} // a semaphore; see maxPeriodWrites
 }
 
 // OnDamage is called for an entry that cannot be used, with a description of what is used
@@ -35,7 +37,7 @@ type OnDamage func(bucket, key string, problem error, instead string)
 
 // New returns a store over the buckets, which have the names of package wire.
 func New(config *configstore.Store, buckets func(name string) kv.Bucket, log *slog.Logger, onDamage OnDamage) *Store {
-	return &Store{Store: config, buckets: buckets, log: log, onDamage: onDamage}
+	return &Store{Store: config, buckets: buckets, log: log, onDamage: onDamage, periodWrites: make(chan struct{}, maxPeriodWrites)}
 }
 
 // named is a bucket for the leader's writes. These follow Restore, which has given every value
