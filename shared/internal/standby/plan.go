@@ -216,6 +216,9 @@ func (s *Shares) Review(now time.Time) {
 
 // Expired reports whether a node's last promise has ended, whichever leader made it.
 func (s *Shares) Expired(now time.Time, share *Share) bool {
+	if s.otherWriterAt.IsZero() { // Another leader may have renewed it just now.
+		return false
+	}
 	hold := time.Duration(quota.Stretch(maxPromise(share.stored, share.unrecorded).Hold))
 	return share.isSilent() && now.Sub(share.promisedAt) > hold && now.Sub(s.otherWriterAt) > hold+Lead
 }

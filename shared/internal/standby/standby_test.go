@@ -1,182 +1,117 @@
 package standby
 
 import (
-	"fmt"
+	"slices"
 	"testing"
 	"time"
-
-	"pgregory.net/rapid"
 
 	"apiproxy.internal/shared/internal/reservation"
 	"apiproxy.internal/shared/quota"
 )
 
-const limit = 1000
-
-// node holds the promise of the newest response that it has received.
-type node struct {
-	name      string
-	leader    int
-	report    quota.PromiseReport
-	inTransit []response
-}
-
-type response struct {
-	leader int
-	*quota.PromiseAnswer
-}
-
-func (*node) IsHeard() bool { return true }
-
-func (*node) Spent() int64 { return 0 }
-
-func (n *node) receive(r response) {
-	if r.leader > n.leader {
-		n.leader = r.leader
-		n.report.Stamp = 0
-	}
-	if r.leader < n.leader || r.Stamp <= n.report.Stamp {
-		return
-	}
-	n.report.Stamp = r.Stamp
-	if r.Terms != nil {
-		n.report.Promise = r.Terms.Promise
-	}
-}
-
-type leader struct {
-	Shares
-	number int
-	units  reservation.Units
-	shares map[*node]*Share
-	// write is the newest one, which replaces the record at seq.
-	write quota.PeriodRecord
-	seq   uint64
-}
-
-// cluster has leaders that all believe that they lead.
-type cluster struct {
-	now     time.Time
-	nodes   map[string]*node
-	leaders []*leader
-	record  quota.PeriodRecord
-	seq     uint64
-}
-
-func (c *cluster) lead() {
-	l := &leader{number: len(c.leaders), shares: map[*node]*Share{}}
-	l.units = reservation.New(fmt.Sprint("leader ", l.number), c.record, c.seq)
-	l.Shares = New(c.record, func(name string) Process { return c.nodes[name] })
-	c.leaders = append(c.leaders, l)
-}
-
-func (c *cluster) window(l *leader, wanted int64) *Window {
-	return &Window{
-		Limit: limit, Most: limit, Usual: 1, Hold: time.Hour, Valid: time.Hour, End: c.now.Add(time.Hour), Length: time.Hour,
-		Rest: limit - l.units.Total(), KeptBack: wanted, Writing: l.units.IsWriting(),
-	}
-}
-
-// exchange sends a report, and leaves the response in transit.
-func (c *cluster) exchange(l *leader, n *node, wanted int64) {
-	report := Report{PromiseReport: n.report, Node: n.name, Process: n, Share: l.shares[n], Follows: n.leader == l.number}
-	l.shares[n], _ = l.Receive(c.now, report, true)
-	draft := l.Draft(c.now, c.window(l, wanted), l.shares[n], false)
-	n.inTransit = append(n.inTransit, response{l.number, l.Send(c.now, l.shares[n], draft)})
-}
-
-// write begins or continues a write, which may not arrive and may not end yet.
-func (c *cluster) write(l *leader, wanted int64, arrives, ends bool) {
-	if !l.units.IsWriting() {
-		l.Review(c.now)
-		plan := l.Plan(c.now, c.window(l, wanted), wanted)
-		l.seq = l.units.BeginWrite(c.now, reservation.Change{Reserve: plan.Amount}, &l.write)
-		l.write.Promises = l.BeginWrite(plan)
-	}
-	if arrives && l.seq == c.seq {
-		c.record = l.write
-		c.seq++
-	}
-	if !ends {
-		return
-	}
-	outcome := l.units.EndWrite(c.record, c.seq)
-	l.EndWrite(c.record, 0, outcome, false)
-	if outcome == reservation.Succeeded {
-		l.units.Confirm(c.record)
-	} else {
-		l.units.Merge(c.record, outcome)
-	}
-}
-
-func (c *cluster) check(t *rapid.T) (held int64) {
-	withheld := map[string]quota.Promise{}
-	if c.record.Promises != nil {
-		for _, e := range *c.record.Promises {
-			withheld[e.Node] = e.Promise
+func TestTheRecordWithholdsWhatNodesHold(t *testing.T) {
+	var drawn int64
+	for seed := range uint64(1200) {
+		c := newCluster(t, seed)
+		for range 300 {
+			c.step()
+			c.check()
 		}
+		drawn += c.nodes[0].report.Drawn
+	}
+	if drawn < 10*limit {
+		t.Errorf("a node has drawn only %d in all, so the runs say little", drawn)
+	}
+}
+
+// check requires that the record withholds or counts all that each node may spend.
+func (c *cluster) check() {
+	current, next := c.granted, int64(0)
+	for _, n := range c.nodes {
+		p, e := c.usable(n), entryOf(c.record, n)
+		most := max(p.Ceiling, n.report.Drawn)
+		needsEntry := !c.abandons || p.Ceiling > n.report.Drawn
+		if !n.unrecorded && ((needsEntry && most > max(e.Ceiling, e.Drawn)) || p.Next > e.Next) {
+			c.t.Fatalf("seed %d: %s holds %+v and has drawn %d, and the record has %+v", c.seed, n.name, p, n.report.Drawn, e)
+		}
+		current += most
+		next += p.Next
+	}
+	if !c.restores && max(current, next) > limit {
+		c.t.Fatalf("seed %d: of %d, %d can be spent in this period and %d in the next", c.seed, limit, current, next)
+	}
+	for _, l := range c.leaders {
+		c.checkWithheld(l)
+	}
+}
+
+// checkWithheld requires that a leader keeps from requests the promises that it knows of, even if
+// the store has lost them, and those of its write in progress.
+func (c *cluster) checkWithheld(l *leader) {
+	var needed int64
+	for _, n := range c.nodes {
+		var ceiling int64
+		if l.seq == c.seq && (!n.unrecorded || slices.Contains(l.informed, n)) {
+			ceiling = c.usable(n).Ceiling
+		}
+		if l.units.IsWriting() {
+			ceiling = max(ceiling, entryOf(l.writes[len(l.writes)-1].record, n).Ceiling)
+		}
+		needed += max(ceiling-n.report.Drawn, 0)
+	}
+	if l.Totals().Withheld < needed {
+		c.t.Fatalf("seed %d: nodes may draw %d, and the leader withholds %d", c.seed, needed, l.Totals().Withheld)
+	}
+}
+
+// checkLowering requires that a write keeps the entry of a node that may follow another leader,
+// as long as no promise can have expired.
+func (c *cluster) checkLowering(l *leader, next quota.PeriodRecord) {
+	if !c.overlaps || l.seq != c.seq || c.now.Sub(l.rivalAt) > Lead {
+		return
 	}
 	for _, n := range c.nodes {
-		if p := withheld[n.name]; n.report.Promise.Ceiling > p.Ceiling || n.report.Promise.Next > p.Next {
-			t.Fatalf("%s holds %+v, and the record withholds %+v", n.name, n.report.Promise, p)
+		before, after := entryOf(c.record, n), entryOf(next, n)
+		if l.followers[n] == nil && before.Ceiling > max(after.Ceiling, n.report.Drawn) {
+			c.t.Fatalf("seed %d: %s has confirmed nothing, and its entry falls from %+v to %+v", c.seed, n.name, before, after)
 		}
-		held += n.report.Promise.Ceiling
 	}
-	if c.record.Reserved+held > limit {
-		t.Fatalf("%d of %d are reserved, and nodes hold %d more", c.record.Reserved, limit, held)
-	}
-	return held
 }
 
-func TestTheRecordWithholdsWhatNodesHold(t *testing.T) {
-	var mostHeld int64
-	rapid.Check(t, func(t *rapid.T) {
-		c := &cluster{now: time.Unix(1_800_000_000, 0), nodes: map[string]*node{"a": {name: "a"}, "b": {name: "b"}}}
-		c.lead()
-		for range 150 {
-			c.now = c.now.Add(rapid.SampledFrom([]time.Duration{1, 1, 1, planEvery, Silence}).Draw(t, "pause"))
-			l := c.leaders[len(c.leaders)-1-rapid.IntRange(0, min(len(c.leaders)-1, 1)).Draw(t, "leader")]
-			n := c.nodes[rapid.SampledFrom([]string{"a", "b"}).Draw(t, "node")]
-			wanted := rapid.SampledFrom([]int64{0, 0, 10, limit / 3}).Draw(t, "wanted")
-			switch step := rapid.IntRange(0, 12).Draw(t, "step"); {
-			case step < 5:
-				c.exchange(l, n, wanted)
-				n.receive(n.inTransit[len(n.inTransit)-1])
-			case step < 8:
-				c.write(l, wanted, true, true)
-			case step < 10:
-				c.write(l, wanted, rapid.Bool().Draw(t, "arrives"), rapid.Bool().Draw(t, "ends"))
-			case step == 10:
-				c.exchange(l, n, wanted)
-			case step == 11 && len(n.inTransit) > 0:
-				n.receive(rapid.SampledFrom(n.inTransit).Draw(t, "response"))
-			case step == 12 && len(c.leaders) < 3:
-				c.lead()
-			}
-			mostHeld = max(mostHeld, c.check(t))
+// checkSilence requires that only a new stamp of the leader's own counts as a confirmation. A node
+// without one may be spending its share, so the leader must not count on recalling it.
+func (c *cluster) checkSilence(l *leader) {
+	for _, n := range c.nodes {
+		p := l.peers[n.name]
+		if p == nil || p.process != n.process {
+			continue
 		}
-	})
-	if mostHeld < limit/2 {
-		t.Errorf("the nodes never held more than %d, so the runs say little", mostHeld)
+		mayDraw := c.usable(n).Ceiling - n.report.Drawn
+		if c.now.Sub(p.confirmedAt) > Silence && l.seq == c.seq && !n.unrecorded && min(l.Totals().Silent, p.share.Unrecallable()) < mayDraw {
+			c.t.Fatalf("seed %d: %s is silent and may draw %d, and the leader has %+v", c.seed, n.name, mayDraw, l.Totals())
+		}
+		if p.share.ConfirmedStamp() != p.confirmed {
+			c.t.Fatalf("seed %d: %s has confirmed the stamp %d, not %d", c.seed, n.name, p.confirmed, p.share.ConfirmedStamp())
+		}
 	}
 }
 
 // promisedCluster has a node that has confirmed a promise of its only leader.
-func promisedCluster() (*cluster, *leader, *node) {
-	n := &node{name: "a"}
-	c := &cluster{now: time.Unix(1_800_000_000, 0), nodes: map[string]*node{"a": n}}
-	c.lead()
+func promisedCluster(t *testing.T) (*cluster, *leader, *node) {
+	c := newCluster(t, 0)
+	l, n := c.leaders[0], c.nodes[0]
 	for range 4 {
-		c.exchange(c.leaders[0], n, 0)
-		n.receive(n.inTransit[len(n.inTransit)-1])
-		c.write(c.leaders[0], 0, true, true)
+		c.now = c.now.Add(time.Millisecond)
+		c.exchange(l, n, c.report(l, n), 0)
+		c.receive(n, n.inTransit[len(n.inTransit)-1])
+		c.write(l, 0, true, true)
 	}
-	return c, c.leaders[0], n
+	return c, l, n
 }
 
 func TestARivalsRecordEndsTheFence(t *testing.T) {
-	c, l, n := promisedCluster()
-	share := l.shares[n]
+	c, l, n := promisedCluster(t)
+	share := l.peers[n.name].share
 	c.now = c.now.Add(2 * time.Hour)
 	l.EndWrite(c.record, 0, reservation.Overtaken, false)
 	if l.Draft(c.now, c.window(l, 0), share, false).response.Terms != nil {
