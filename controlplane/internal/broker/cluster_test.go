@@ -138,7 +138,7 @@ func TestCluster(t *testing.T) {
 	for _, s := range all { // a server that does not write the bucket, too
 		kvtest.Bucket(t, s.Bucket(wire.MembersBucket))
 	}
-	testFormerNodes(t, all[1])
+	testFormerNodes(t, all[1], all...)
 	kvtest.History(t, all[2].Bucket(wire.ConfigBucket))
 	testReports(t, all)
 	end := func(b *Broker) {

@@ -6,11 +6,25 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/nats-io/nats-server/v2/server"
+
 	"apiproxy.internal/shared/wire"
 )
 
+// storedMembers is the newest sequence of the members' bucket in this server's own replica.
+func storedMembers(b *Broker) uint64 {
+	for _, account := range must(b.server.current().Jsz(&server.JSzOptions{Accounts: true, Streams: true})).AccountDetails {
+		for _, stream := range account.Streams {
+			if stream.Name == wire.Stream(wire.MembersBucket) {
+				return stream.State.LastSeq
+			}
+		}
+	}
+	return 0
+}
+
 // testFormerNodes fills the list of members with the marks of earlier releases.
-func testFormerNodes(t *testing.T, b *Broker) {
+func testFormerNodes(t *testing.T, b *Broker, replicas ...*Broker) {
 	t.Helper()
 	ctx, members := within(t), b.Bucket(wire.MembersBucket)
 	must(members.Put(ctx, "oldest", []byte("1")))
@@ -18,7 +32,11 @@ func testFormerNodes(t *testing.T, b *Broker) {
 		must(b.js.PublishMsgAsync(members.deletion(fmt.Sprint("pod-", i))))
 	}
 	<-b.js.PublishAsyncComplete()
-	must(members.Put(ctx, "pod-7", []byte("returned")))
+	last := must(members.Put(ctx, "pod-7", []byte("returned")))
+	// A scan may read any replica, and each entry that this lacks costs a request.
+	for _, replica := range replicas {
+		poll(t, "each replica has the marks", func() bool { return storedMembers(replica) >= last })
+	}
 
 	reads := must(b.conn.SubscribeSync("$JS.API.STREAM.MSG.GET." + wire.Stream(wire.MembersBucket)))
 	list := must(members.List(ctx, ">"))
