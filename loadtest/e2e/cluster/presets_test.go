@@ -60,7 +60,7 @@ func (b *bench) firstAccount(provider string) status.Account {
 // Alchemy's free account has 3,000 CU at once and 300 a second, over all its networks.
 func TestNetworksShareOneQuota(t *testing.T) {
 	const price = 250
-	networks := map[string]string{"alchemy": "eth-mainnet", "base": "base-mainnet", "arbitrum": "arb-mainnet"}
+	networks := map[string]string{"alchemy": "eth-mainnet", "base": "base-mainnet", "solana": "solana-mainnet"}
 	for _, way := range []string{"commands", "file"} {
 		t.Run(way, func(t *testing.T) {
 			t.Parallel()
@@ -92,7 +92,7 @@ func TestNetworksShareOneQuota(t *testing.T) {
 					t.Fatal(out)
 				}
 				b.mustRun("providers add base --like alchemy --wait=30s upstream=" + mock.URL + "/base-mainnet")
-				b.mustRun("providers add arbitrum --like alchemy --wait=30s upstream=" + mock.URL + "/arb-mainnet")
+				b.mustRun("providers add solana --like alchemy --wait=30s upstream=" + mock.URL + "/solana-mainnet")
 			}
 			begin, before := time.Now(), spent.Load()
 			for provider := range networks {
@@ -100,7 +100,7 @@ func TestNetworksShareOneQuota(t *testing.T) {
 					b.Eventually(provider+" is served", func() bool { return call(node, provider, "5s") })
 				}
 			}
-			e2e.Together(90, func(i int) { call(i/3, []string{"alchemy", "base", "arbitrum"}[i%3], "1s") })
+			e2e.Together(90, func(i int) { call(i/3, []string{"alchemy", "base", "solana"}[i%3], "1s") })
 			got, most := spent.Load()-before, 3000+int64(300*time.Since(begin).Seconds())
 			t.Logf("%d CU arrived, and the account allows %d", got, most)
 			if got > most {
@@ -110,7 +110,7 @@ func TestNetworksShareOneQuota(t *testing.T) {
 				return b.firstAccount("base").Windows[0].Used >= float64(spent.Load()) && b.firstAccount("alchemy").Windows[0].Used >= float64(spent.Load())
 			})
 			b.mustRun("providers set base preset=alchemy-payg --wait=30s")
-			if plan := b.firstAccount("arbitrum").Plan; plan != "alchemy-payg" {
+			if plan := b.firstAccount("solana").Plan; plan != "alchemy-payg" {
 				t.Errorf("another network has the plan %s", plan)
 			}
 			b.Eventually("the network keeps its host", func() bool { return call(0, "base", "5s") })
