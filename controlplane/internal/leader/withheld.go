@@ -77,11 +77,9 @@ func (l *Leader) refillingLimits(now time.Time) []string {
 	if now.Sub(l.refillingAt) < time.Duration(quota.Tick) {
 		return l.refilling
 	}
-	before := l.refilling
 	l.refilling, l.refillingAt = nil, now
 	for name, b := range l.limits {
-		mayRefill := !l.isQuiet(name) || slices.Contains(before, name) // A restart changes the nodes' entries.
-		if mayRefill && !config.IsBudget(name) && b.IsRefilling(l.clock(now)) {
+		if !config.IsBudget(name) && b.IsRefilling(l.clock(now)) {
 			l.refilling = append(l.refilling, name)
 		}
 	}
