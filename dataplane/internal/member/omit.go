@@ -120,6 +120,10 @@ func (m *Member) periodsToName(now int64, complete map[string]quota.PeriodReport
 	for name, r := range complete {
 		content := r
 		content.Demand = 0
+		// Units go back in several steps as demand fades. No other node needs them while omissions
+		// are permitted, so the next repetition reports them early enough.
+		content.Level += content.Returned
+		content.Returned = 0
 		if r.Standby != nil {
 			content.Standby = new(*r.Standby)
 			content.Standby.Stamp = min(r.Standby.Stamp, 1)

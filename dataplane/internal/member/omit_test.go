@@ -69,6 +69,24 @@ func TestReportsOmitOnlyWithPermission(t *testing.T) {
 	}
 }
 
+func TestReturnedUnitsWaitForTheNextRepetition(t *testing.T) {
+	const granted = 64_000
+	b := newOmitBench(t)
+	var keep, returned int64 = granted, 0
+	b.edit = func(a *wire.Answer) {
+		if entry, named := a.Periods[omittedPeriod]; named {
+			entry.Granted, entry.Keep = granted, keep
+			a.Periods[omittedPeriod] = entry
+			returned = b.reports[len(b.reports)-1].Periods[omittedPeriod].Returned
+		}
+	}
+	b.exchange(second)
+	keep = granted / 4
+	if _, named := b.exchange(2 * second); named > 3 || returned != granted-keep {
+		t.Errorf("%d reports name the period and return %d, want at most 3 and %d", named, returned, granted-keep)
+	}
+}
+
 func TestLatePermissionDoesNotHideAChange(t *testing.T) {
 	b := newOmitBench(t)
 	var late wire.Answer
