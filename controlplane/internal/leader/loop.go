@@ -10,9 +10,14 @@ import (
 
 const tickEvery = 20 * time.Millisecond
 
-// While all nodes are idle, with fewer than idleWorks messages a second each, ticks are made up
-// for with the next message, and the loop wakes for them only after idleSteps.
-const idleWorks, idleSteps = 8, 10
+// Waking up costs more than a tick, so due ticks run after the next message. Without one, the loop
+// wakes after busySteps ticks, which is longer than a busy node's interval between reports. It waits
+// for idleSteps while all nodes are idle, with fewer than idleWorks messages a second each.
+const (
+	busySteps = 3
+	idleSteps = 10
+	idleWorks = 8
+)
 
 // Loop gives a Leader its one goroutine. Safe for simultaneous use.
 type Loop struct {
@@ -69,7 +74,7 @@ func (l *Loop) run(ctx context.Context) {
 			for range min(due, steps) {
 				l.leader.Tick(l.now())
 				if l.leader.ticks%ticksPerSecond == 0 {
-					if steps = 1; l.leader.present > 0 && works < idleWorks*(l.leader.present+1) {
+					if steps = busySteps; l.leader.present > 0 && works < idleWorks*(l.leader.present+1) {
 						steps = idleSteps
 					}
 					works = 0

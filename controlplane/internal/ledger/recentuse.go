@@ -49,8 +49,11 @@ func (l *Ledger) mostUsed(now int64) int64 {
 // IsRefilling reports whether the bucket is low for another reason than requests, such as a restart:
 // more than half of its tokens are missing, and requests explain less than half of the missing ones.
 func (l *Ledger) IsRefilling(now int64) bool {
-	used := l.mostUsed(now)
 	missing := l.capacity - l.Spare()
+	if !l.isInherited && missing <= l.capacity/2 { // The leader asks this of every limit, many times a second.
+		return false
+	}
+	used := l.mostUsed(now)
 	// Soon after a takeover the few tokens may be at another node than the request, so the bucket
 	// counts as empty: during the warm-up, and for one refill time if no use has been reported.
 	age := now - l.began
