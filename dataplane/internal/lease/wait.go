@@ -25,8 +25,8 @@ func (l *Lease) Queue(now, cost int64, d limit.Decision, t Turn) *Ask {
 	defer l.mu.Unlock()
 	l.expire(now) // A late tick must not cause a refusal of what the node may still spend.
 	maxWait, slowLeaderWait := l.loanWait(now), int64(unheard)
-	if !l.sliding() && l.last.Spare > 0 {
-		slowLeaderWait *= 2 // A recall of stock takes a second round trip.
+	if l.last.Spare > 0 {
+		slowLeaderWait *= 2 // A recall of stock or slots takes a second round trip.
 	}
 	if l.pooled() && !l.sliding() && quota.TimeFor(cost+l.queue.ahead(t.Arrived), l.last.Pace) <= handoverWait {
 		maxWait, slowLeaderWait = max(maxWait, l.handoverAt+handoverWait-now), quota.StandbyAfter+handoverWait
