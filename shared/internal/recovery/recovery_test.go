@@ -118,10 +118,10 @@ func (w *takeover) report(n *node) {
 	}
 }
 
-// restart replaces the listed process. If it was awaited, the next one may bring some of its units.
+// restart replaces the listed process. If it has not reported, the next one may bring some of its units.
 func (w *takeover) restart(n *node) {
 	next := quota.NodeBalance{Node: n.Node, Series: 2}
-	if n.state == awaited {
+	if n.state == awaited || n.state == atLarge {
 		next.Unspent = w.upTo(n.Unspent)
 	}
 	w.giveUp(n)
@@ -271,6 +271,19 @@ func TestAnOperatorFreesHeldUnitsOnce(t *testing.T) {
 				t.Fatalf("seed %d: %d were held, and %d are free: %+v", seed, unreported, freed, b)
 			}
 		}
+	}
+}
+
+func TestFreedHeldUnitsAreNotOrphanedLater(t *testing.T) {
+	const silent = 30
+	held := map[string]int64{"a": 50}
+	b := New(quota.PeriodRecord{Reserved: total, Held: &held, Unsettled: silent})
+	b.MarkDead(func(string) bool { return true })
+	b.Tick(time.Unix(1, 0), total)
+	b.RecoverHeld()
+	b.Reconcile(quota.NodeBalance{Node: "a", Series: 1}, false, total)
+	if b.Unsettled() != silent || b.Orphaned() != 0 {
+		t.Errorf("%d are unsettled and %d orphaned, want a silent node's %d and 0", b.Unsettled(), b.Orphaned(), silent)
 	}
 }
 
