@@ -129,6 +129,7 @@ func TestSecretExample(t *testing.T) {
 }
 
 // The configurations are those of compose, but trust no proxy: nothing overwrites X-Forwarded-For here.
+// They also cap the connections at what fits a pod's memory.
 func TestConfigs(t *testing.T) {
 	for _, pair := range [][2]string{{"../base/config.yaml", "../../config/config.yaml"}, {"../overlays/demo/config.yaml", "../../config/demo.yaml"}} {
 		var texts [2]map[string]any
@@ -143,6 +144,7 @@ func TestConfigs(t *testing.T) {
 		}
 		proxy, _ := texts[1]["proxy"].(map[string]any)
 		proxy["trusted_proxies"] = []any{}
+		texts[1]["server"] = map[string]any{"max_connections": 8000}
 		if fmt.Sprint(texts[0]) != fmt.Sprint(texts[1]) {
 			t.Errorf("%s and %s differ", pair[0], pair[1])
 		}
