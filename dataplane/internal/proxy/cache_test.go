@@ -439,6 +439,18 @@ func TestStaleWhileRevalidate(t *testing.T) {
 	}
 }
 
+// A request finds the stale response, and another one's refresh ends before its own begins.
+func TestLateRefreshAsksNothing(t *testing.T) {
+	c := newCachedBench(t, nil)
+	c.answer(reply("200 OK", "new", "Cache-Control: max-age=10, stale-while-revalidate=60"))
+	c.want("/api/x", 200, "new", miss, 1)
+	x := new(exchange)
+	x.begin(fast.Session(requestCtx(t, request("GET /api/x"))), c.proxy.Snapshot(), c.proxy.Clock())
+	if !c.proxy.admit(x) || c.proxy.needsRefresh(x) {
+		t.Errorf("a fresh response is refreshed: %+v", x.turn.Status)
+	}
+}
+
 // The stranger of the poisoning suite, end to end: what he sends never comes
 // back to somebody else.
 func TestPoisonedAnswersStayWithTheirSender(t *testing.T) {

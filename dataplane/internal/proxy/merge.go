@@ -233,7 +233,9 @@ func (p *Proxy) needsRefresh(x *exchange) bool {
 		return false
 	}
 	x.turn.Refresh(x.now)
-	if p.isAskedFor(x) {
+	// Another refresh may have ended since the request found the stale response.
+	isFresh := x.turn.Stored.Found && x.turn.Stored.Evaluation.Use == cache.Fresh
+	if isFresh || p.isAskedFor(x) {
 		return false
 	}
 	x.turn.Ask()
