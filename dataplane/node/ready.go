@@ -17,6 +17,9 @@ const (
 	waitWithLeader    = 3 * time.Second
 )
 
+// waitForOwnLeader replaces waitWithoutLeader if the controller is known to run, in the same process.
+const waitForOwnLeader = 10 * time.Second
+
 // awaitedShares says why a node is not ready for lack of shares; it is empty if the node is ready.
 // A node that was ready stays so: its load would go to nodes whose shares cannot grow.
 func (n *Node) awaitedShares() string {
@@ -26,6 +29,9 @@ func (n *Node) awaitedShares() string {
 	now := n.clock()
 	ledAt, led := n.cluster.member.FirstLed()
 	switch {
+	case n.options.Alone && now < int64(waitForOwnLeader) && !n.cluster.member.Led(now):
+		// A restarted node knows its periods and so looks settled, but has returned all their units.
+		return "waiting for a share of the limits"
 	case n.Settled():
 	case led && now-ledAt < int64(waitWithLeader), now < int64(waitWithoutLeader):
 		return "waiting for a share of the limits"

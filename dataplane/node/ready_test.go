@@ -37,3 +37,30 @@ func TestReadinessWithoutALeader(t *testing.T) {
 		}
 	}
 }
+
+func TestReadinessWaitsForTheControllerOfTheSameProcess(t *testing.T) {
+	for name, c := range map[string]struct {
+		alone, led, ready bool
+		after             time.Duration
+	}{
+		"a node of a cluster":        {ready: true},
+		"before the first response":  {alone: true, after: waitWithoutLeader},
+		"after the first response":   {alone: true, led: true, ready: true},
+		"a controller that is stuck": {alone: true, after: waitForOwnLeader, ready: true},
+	} {
+		m := new(machine)
+		b := start(t, func(o *Options) {
+			o.NATSURL, o.Alone, o.clocks, o.DrainTimeout = noNATS, c.alone, m.clocks(), 0
+		})
+		if !b.Settled() {
+			t.Fatalf("%s: the node must look settled, as after a restart", name)
+		}
+		m.slept.Add(int64(c.after))
+		if c.led {
+			b.hear(wire.Answer{Incarnation: b.incarnation, Epoch: 1, Nonce: b.clock(), Nodes: 1})
+		}
+		if why := b.Unready(); (why == "") != c.ready {
+			t.Errorf("%s: %q", name, why)
+		}
+	}
+}
