@@ -107,7 +107,7 @@ func (b *Broker) openBucket(ctx context.Context, c jetstream.KeyValueConfig, exi
 			if b.lacksJetStream(err) || c.Storage == jetstream.MemoryStorage && b.lacksMemory(err) {
 				return fmt.Errorf("%w: %w", kv.ErrUnavailable, errNoMemoryStore) // The controller waits until NATS is corrected.
 			}
-			return failure("create the bucket "+c.Bucket, err)
+			return failure("create the bucket "+c.Bucket, b.nameFullDisk(err))
 		}
 	}
 	name := c.Bucket

@@ -44,6 +44,18 @@ func (b *Broker) DiskError() error {
 	return nil
 }
 
+// nameFullDisk adds the cause to the own server's failure to create a stream, because NATS omits it.
+func (b *Broker) nameFullDisk(err error) error {
+	if b.server == nil || !hasCode(err, codeNotCreated) {
+		return err
+	}
+	cause := b.DiskError()
+	if cause == nil {
+		return err
+	}
+	return fmt.Errorf("%w: %w (%w)", kv.ErrFull, cause, err)
+}
+
 // storeFailure asks the server for a fault that only a restart clears; empty if it has none.
 // Elections and catching up also fail its health check, but pass.
 func storeFailure(s *server.Server) string {

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"strings"
 	"syscall"
 	"testing"
 	"time"
@@ -13,17 +14,37 @@ import (
 	"apiproxy.internal/shared/wire"
 )
 
-// TestDiskFillsUnderTheStore: a write that fails inside the server, because others took
-// the space that was there a moment ago.
-func TestDiskFillsUnderTheStore(t *testing.T) {
+func mountDisk(t *testing.T, size string) string {
+	t.Helper()
 	dir := t.TempDir()
-	if err := syscall.Mount("tmpfs", dir, "tmpfs", 0, "size=4m"); err != nil {
+	if err := syscall.Mount("tmpfs", dir, "tmpfs", 0, "size="+size); err != nil {
 		if os.Getenv("CI") != "" {
 			t.Fatalf("cannot mount a small disk: %v; in CI nothing is skipped", err)
 		}
 		t.Skipf("SKIP: cannot mount a small disk: %v", err)
 	}
 	t.Cleanup(func() { _ = syscall.Unmount(dir, 0) })
+	return dir
+}
+
+func TestFirstStartNamesAFullDisk(t *testing.T) {
+	dir := mountDisk(t, "4k")
+	if err := os.WriteFile(filepath.Join(dir, "ballast"), []byte("x"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	b, err := Open(within(t), Options{DataDir: dir})
+	if err == nil {
+		b.Close()
+	}
+	if !errors.Is(err, kv.ErrFull) || !strings.Contains(err.Error(), "the disk of --data-dir") {
+		t.Errorf("error: %v", err)
+	}
+}
+
+// TestDiskFillsUnderTheStore: a write that fails inside the server, because others took
+// the space that was there a moment ago.
+func TestDiskFillsUnderTheStore(t *testing.T) {
+	dir := mountDisk(t, "4m")
 	s := open(t, Options{DataDir: dir})
 	t.Cleanup(s.Close) // before the disk goes
 	ctx := within(t)

@@ -69,6 +69,7 @@ const (
 	codeNoResources jetstream.ErrorCode = 10023
 	codeMemoryLimit jetstream.ErrorCode = 10028
 	codeStoreLimit  jetstream.ErrorCode = 10047
+	codeNotCreated  jetstream.ErrorCode = 10049
 	codeNoPeers     jetstream.ErrorCode = 10005
 	codeNoLeader    jetstream.ErrorCode = 10008
 	codeInProcess   jetstream.ErrorCode = 10158
