@@ -101,8 +101,19 @@ func (l *lostLines) since(dropped uint64) uint64 {
 // tellLost writes to error.log and Options.Log, of which the second may be the
 // only one that still works.
 func (n *Node) tellLost(lines uint64) {
-	if lines > 0 {
-		n.log.Warn("log lines were dropped; look at the disk of --log-dir",
-			"dropped", lines, "access_log", fmt.Sprint(n.accessLog.Err()), "error_log", fmt.Sprint(n.errorLog.Err()))
+	if lines == 0 {
+		return
 	}
+	where := n.options.LogDir
+	if where == "-" {
+		where = "standard output"
+	}
+	details := []any{"dropped", lines, "logs", where}
+	if err := n.accessLog.Err(); err != nil {
+		details = append(details, "access_log", err.Error())
+	}
+	if err := n.errorLog.Err(); err != nil {
+		details = append(details, "error_log", err.Error())
+	}
+	n.log.Warn("log lines were dropped; check whether the disk of the logs is full or slow", details...)
 }

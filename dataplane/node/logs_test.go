@@ -3,6 +3,7 @@ package node
 import (
 	"context"
 	"encoding/json"
+	"io"
 	"os"
 	"path/filepath"
 	"strings"
@@ -124,4 +125,29 @@ func TestCloseLogsGivesUp(t *testing.T) {
 	_ = b.accessLog.Close()
 	_ = pipe.Close()
 	<-emptied
+}
+
+// fullLog is a log file on a full disk.
+type fullLog struct{ io.Closer }
+
+func (fullLog) Write([]byte) (int, error) { return 0, syscall.ENOSPC }
+
+func TestDroppedLinesNameTheFolderAndOnlyTheLogThatFails(t *testing.T) {
+	b := newBench(t, func(o *Options) {
+		o.WrapLog = func(file *os.File) io.WriteCloser {
+			if filepath.Base(file.Name()) == "access.log" {
+				return fullLog{file}
+			}
+			return file
+		}
+	})
+	_, _ = b.accessLog.Write([]byte("lost\n"))
+	b.accessLog.Flush()
+	b.tellLost(b.logDropped())
+	_, said, _ := strings.Cut(b.stderr.get(), "log lines were dropped")
+	for part, want := range map[string]bool{b.options.LogDir: true, "no space left": true, "error_log": false, "--log-dir": false} {
+		if strings.Contains(said, part) != want {
+			t.Errorf("contains %q: want %v in %q", part, want, said)
+		}
+	}
 }
