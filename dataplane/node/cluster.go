@@ -51,7 +51,7 @@ func newCluster(n *Node) *cluster {
 	c := &cluster{node: n}
 	c.ending, c.stop = context.WithCancel(context.Background())
 	c.member = member.New(n.clock(), member.Options{
-		Node: n.id, Incarnation: n.incarnation, AddrKey: addrKey(n.options.NATSSecret), Alone: n.options.Alone,
+		Node: n.id, Incarnation: n.incarnation, AddrKey: addrKey(n.options.NATSSecret),
 		Busy:  func() bool { return n.proxy.InFlight() > 0 },
 		Saved: n.dir.Leases(origin), Draws: n.dir.Standby(origin),
 		WriteDraws: func(f member.DrawFile) bool { return n.dir.SaveStandby(f, n.time.Origin()) == nil },

@@ -108,20 +108,6 @@ func TestReportsAreBinaryFromTheStart(t *testing.T) {
 	}
 }
 
-func TestStatsFollowOnlyTheFirstResponseAtOnce(t *testing.T) {
-	b := newBench(t, Saved{})
-	b.alone = true
-	b.after(quota.Tick)
-	for i, want := range []bool{true, false} {
-		b.Hear(b.now, b.answer())
-		b.reports = nil
-		b.after(quota.Tick)
-		if got := b.reports[0].Stats != nil; got != want {
-			t.Errorf("stats after response %d: %v, want %v", i, got, want)
-		}
-	}
-}
-
 // A report goes every 50 ms, and in between when something is urgent, but never two
 // within 2 ms. Figures go with one a second, and again if a report was lost.
 func TestWhenToReport(t *testing.T) {

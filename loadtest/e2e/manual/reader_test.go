@@ -95,6 +95,10 @@ func (r *reader) await(process *rig.Process, err error, nodes int) {
 		return leased == nodes
 	}, process.Output)
 	for i, n := range status.Nodes {
+		e2e.Eventually(r.t, "the node is ready", func() bool {
+			a, err := client.Try("GET", "http://"+n.Address+"/ready", "", "Connection", "close")
+			return err == nil && a.Status == 200
+		}, process.Output)
 		r.actual = append(r.actual, fmt.Sprint("127.0.0.1:", 8080+i), n.Address)
 	}
 }
