@@ -45,7 +45,7 @@ func newHost(t *testing.T) *host {
 	for _, name := range []string{"stack.sh", "backup.sh", "restore.sh", "rollout.sh"} {
 		text, err := os.ReadFile(name)
 		h.must(err)
-		h.must(os.WriteFile(filepath.Join(h.root, "deploy", name), text, 0o700))
+		h.writeExecutable(filepath.Join(h.root, "deploy", name), text)
 	}
 	self, err := os.Executable()
 	h.must(err)
@@ -64,6 +64,15 @@ func (h *host) must(err error) {
 	if err != nil {
 		h.t.Fatal(err)
 	}
+}
+
+// writeExecutable writes a file that the test will run. No process may be started meanwhile: a child
+// of a parallel test would inherit the open file, and running it would fail with "text file busy".
+func (h *host) writeExecutable(path string, text []byte) {
+	h.t.Helper()
+	syscall.ForkLock.RLock()
+	defer syscall.ForkLock.RUnlock()
+	h.must(os.WriteFile(path, text, 0o700))
 }
 
 // at is the path of a file of the stack.

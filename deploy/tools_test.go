@@ -54,7 +54,7 @@ func (h *host) script(path string) {
 	h.must(err)
 	at := filepath.Join(h.root, path)
 	h.must(os.MkdirAll(filepath.Dir(at), 0o700))
-	h.must(os.WriteFile(at, text, 0o700))
+	h.writeExecutable(at, text)
 	self, err := os.Executable()
 	h.must(err)
 	for name := range tools {
@@ -98,7 +98,7 @@ func TestInstall(t *testing.T) {
 	h := newHost(t)
 	h.script(".ci/install")
 	const own = "#!/bin/sh\n# the machine's own\nexit 101\n"
-	h.must(os.WriteFile(h.policy(), []byte(own), 0o700))
+	h.writeExecutable(h.policy(), []byte(own))
 	h.run("../.ci/install", "a")
 	if text, err := os.ReadFile(h.policy()); err != nil || string(text) != own {
 		t.Errorf("the machine's own policy: %q %v", text, err)
@@ -115,7 +115,7 @@ func TestChecksEnd(t *testing.T) {
 		h.script(".ci/run")
 		h.script(".ci/stand-ins")
 		// Whatever this machine lacks, installing it does nothing.
-		h.must(os.WriteFile(filepath.Join(h.root, ".ci", "install"), []byte("#!/bin/sh\n"), 0o700))
+		h.writeExecutable(filepath.Join(h.root, ".ci", "install"), []byte("#!/bin/sh\n"))
 		reached, finished := h.broken(way, 2, "after", "../.ci/run")
 		if !reached || finished || h.alive("make") {
 			t.Errorf("%s: reached %v, finished %v, make is alive: %v", way, reached, finished, h.alive("make"))
