@@ -28,18 +28,28 @@ func (n *Node) awaitedShares() string {
 	}
 	now := n.clock()
 	ledAt, led := n.cluster.member.FirstLed()
+	deadline := int64(waitWithoutLeader)
+	if led {
+		deadline = ledAt + int64(waitWithLeader)
+	} else if n.options.Alone {
+		deadline = int64(waitForOwnLeader)
+	}
 	switch {
-	case n.options.Alone && now < int64(waitForOwnLeader) && !n.cluster.member.Led(now):
-		// A restarted node knows its periods and so looks settled, but has returned all their units.
-		return "waiting for a share of the limits"
-	case n.Settled():
-	case led && now-ledAt < int64(waitWithLeader), now < int64(waitWithoutLeader):
+	case n.Settled() && (led || !n.needsLeader()):
+	case now < deadline:
 		return "waiting for a share of the limits"
 	case !led && n.refusesEverything(now):
 		return "waiting for a share of the limits: no controller is available, and this node has none saved"
 	}
 	n.hadShares.Store(true)
 	return ""
+}
+
+// needsLeader reports whether a node that looks settled must hear a leader first. After a restart it
+// knows its periods, but has returned all their units.
+func (n *Node) needsLeader() bool {
+	hasAccounts := func(p *snapshot.Plan) bool { return len(p.Accounts) > 0 }
+	return n.options.Alone || slices.ContainsFunc(n.inForce().Plans, hasAccounts)
 }
 
 // refusesEverything reports whether every provider needs a share that the node does not have.
