@@ -64,6 +64,10 @@ func newCluster(n *Node) *cluster {
 		Authorities: n.certificates.nats.Authorities,
 		Answer: func(a wire.Answer) {
 			c.loop.Tell(func(m *member.Member, now int64) {
+				if a.Revision > 0 && n.awaitsFirstRevision() {
+					c.Fetch() // The leader responds again to the next report.
+					return
+				}
 				m.Hear(now, a)
 				if slices.ContainsFunc(a.Closures, wire.Closure.IsCommand) {
 					n.saveClosures() // before the next report confirms them
@@ -83,6 +87,12 @@ func newCluster(n *Node) *cluster {
 		Trouble:    n.troubled,
 	})
 	return c
+}
+
+// awaitsFirstRevision reports whether the node still runs its own file, which lacks what commands have
+// changed. It takes no shares meanwhile: it would spend them on callers that the cluster refuses.
+func (n *Node) awaitsFirstRevision() bool {
+	return n.snapshot() != nil && n.revision() == 0 && n.refused.Load() == nil
 }
 
 // addrKey is the key of client addresses on the wire. All nodes share the secret,

@@ -1,0 +1,76 @@
+package cluster
+
+import (
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"path/filepath"
+	"sync"
+	"testing"
+	"time"
+
+	"apiproxy.internal/dataplane/node"
+	"apiproxy.internal/loadtest/cluster"
+	"apiproxy.internal/loadtest/e2e"
+	"apiproxy.internal/shared/config"
+)
+
+// A new node starts with its own file, which lacks all that commands have changed since. The leader's
+// responses can arrive before the published configuration is applied. The test runs in real time,
+// because it stalls the node while that holds a mutex.
+func TestNewNodeWaitsForThePublishedConfiguration(t *testing.T) {
+	t.Parallel()
+	upstream := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+		t.Errorf("%s reached the provider without a token", r.URL)
+	}))
+	defer upstream.Close()
+	file := fmt.Sprintf(`
+rate_limit: {global: {rate: 1000}}
+providers: {api: {upstream: %q, auth: {type: none}}}`, upstream.URL)
+
+	var keyAccess sync.RWMutex // Only the published configuration has a key.
+	b := start(t, 1, file, func(o *cluster.Options) {
+		o.Node = func(_ int, o *node.Options) {
+			o.DrainDelay = 0
+			o.Source = func() (*config.Document, []config.Problem, string, error) {
+				return e2e.Document(t, file), nil, "file", nil
+			}
+			o.Lookup = func(name string) (string, bool) {
+				if name != "API_KEY" {
+					return "", false
+				}
+				keyAccess.RLock()
+				defer keyAccess.RUnlock()
+				return "the-key", true
+			}
+		}
+	})
+	b.Change("PATCH", "/api/v1/config?wait=10s",
+		`{"proxy": {"unknown_callers": "refuse"}, "providers": {"api": {"auth": {"type": "bearer", "value_env": "API_KEY"}}}}`)
+	if err := b.Nodes[0].Stop(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	if err := os.RemoveAll(filepath.Join(b.Dir, "node-1")); err != nil {
+		t.Fatal(err)
+	}
+
+	keyAccess.Lock()
+	resume := sync.OnceFunc(keyAccess.Unlock)
+	defer resume()
+	if err := b.RestartNode(0); err != nil {
+		t.Fatal(err)
+	}
+	client := b.Cluster.Client
+	time.Sleep(500 * time.Millisecond) // A leader hands out shares within a few reports.
+	if client.Get(b.URL(0)+"/ready").Status == http.StatusOK {
+		t.Error("the node is ready with its own file")
+	}
+	client.Get(b.URL(0) + "/api/early")
+
+	resume()
+	b.Converged(1)
+	if got := client.Get(b.URL(0) + "/api/later"); got.Status != http.StatusUnauthorized {
+		t.Errorf("a request without a token got %d %s", got.Status, got.Body)
+	}
+}
