@@ -52,6 +52,6 @@ func (a *app) reload() *cobra.Command {
 func (a *app) warnOfDrift(ctx context.Context, c *client.Client) {
 	state, err := c.Status(ctx)
 	if err == nil && state.Value.Config.Drift != nil {
-		a.warn("the file has no new changes to apply, but the active configuration differs from it in: %s. To apply the whole file, run apiproxy config apply -f FILE", state.Value.Config.Drift)
+		a.warn("the file has no new changes to apply, but the active configuration differs from it in: %s. To apply the whole file, run apiproxy config apply -f FILE, which discards these differences", state.Value.Config.Drift)
 	}
 }

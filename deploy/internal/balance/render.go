@@ -181,7 +181,8 @@ http {{"{"}}{{template "proxy"}}
     location @node { proxy_pass http://api-proxy; }
     location / {
       proxy_pass http://api-proxy;
-      error_page 502 504 @none;
+      error_page 502 @none;
+      error_page 504 @timeout;
     }
 {{else}}
     location @node { return 502; }
@@ -193,6 +194,10 @@ http {{"{"}}{{template "proxy"}}
     location @none {
       default_type application/problem+json;
       return 502 '{"type":"about:blank","title":"Bad Gateway","status":502,"detail":"the load balancer cannot reach any node"}\n';
+    }
+    location @timeout {
+      default_type application/problem+json;
+      return 504 '{"type":"about:blank","title":"Gateway Timeout","status":504,"detail":"no node responded to the load balancer in time"}\n';
     }
   }
 }
