@@ -1,7 +1,9 @@
 package clients
 
 import (
+	"context"
 	"fmt"
+	"net"
 	"net/http"
 	"strings"
 	"testing"
@@ -9,11 +11,31 @@ import (
 
 	"github.com/ethereum/go-ethereum/core/types"
 	"github.com/ethereum/go-ethereum/ethclient"
+	"github.com/ethereum/go-ethereum/rpc"
 	"github.com/gorilla/websocket"
 
 	"apiproxy.internal/loadtest/cluster"
 	"apiproxy.internal/loadtest/e2e"
 )
+
+// earlyDeadlineConn lets reads time out two seconds early. go-ethereum's next ping is due at the moment
+// of the deadline and moves it, so on a busy machine the client never gives up, with or without a proxy.
+type earlyDeadlineConn struct{ net.Conn }
+
+func (c earlyDeadlineConn) SetReadDeadline(deadline time.Time) error {
+	if !deadline.IsZero() {
+		deadline = deadline.Add(-2 * time.Second)
+	}
+	return c.Conn.SetReadDeadline(deadline)
+}
+
+func dialWithEarlyDeadline(ctx context.Context, network, address string) (net.Conn, error) {
+	conn, err := new(net.Dialer).DialContext(ctx, network, address)
+	if err != nil {
+		return nil, err
+	}
+	return earlyDeadlineConn{conn}, nil
+}
 
 // go-ethereum sends a ping after 30 s of silence, and gives up 30 s later.
 func TestEthereumNoticesAHungProvider(t *testing.T) {
@@ -33,8 +55,10 @@ func TestEthereumNoticesAHungProvider(t *testing.T) {
 		o.RealProviders = true
 		o.Lookup = func(name string) (string, bool) { return providerKey, name == "ALCHEMY_API_KEY" }
 	})
-	client, err := ethclient.Dial("ws" + strings.TrimPrefix(proxy.URL(0), "http") + "/api/")
+	dialer := rpc.WithWebsocketDialer(websocket.Dialer{NetDialContext: dialWithEarlyDeadline})
+	conn, err := rpc.DialOptions(t.Context(), "ws"+strings.TrimPrefix(proxy.URL(0), "http")+"/api/", dialer)
 	check(t, err)
+	client := ethclient.NewClient(conn)
 	defer client.Close()
 	subscription, err := client.SubscribeNewHead(t.Context(), make(chan *types.Header))
 	check(t, err)
