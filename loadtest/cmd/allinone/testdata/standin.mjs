@@ -18,6 +18,16 @@ const timedScripts = ['breaker.js'];
 const servers = ['PROXY', 'ORACLE', 'CONTROL'].flatMap((name) => process.env[name]?.split(',') ?? []);
 const send = connect();
 
+// Node 20 can crash if it collects a module that another one still imports, so all are kept.
+/** @type {vm.Module[]} */
+const loadedModules = [];
+
+/** @param {vm.Module} module @returns {vm.Module} */
+function keep(module) {
+  loadedModules.push(module);
+  return module;
+}
+
 /** @param {*} value @returns {*} the value, whose objects throw when a missing field is read */
 function strict(value) {
   if (value === null || typeof value !== 'object') return value;
@@ -118,14 +128,14 @@ class Run {
   async load() {
     const options = { context: this.globals };
     const modules = this.modules();
-    const source = (file) => new vm.SourceTextModule(readFileSync(file, 'utf8'), { ...options, identifier: file });
+    const source = (file) => keep(new vm.SourceTextModule(readFileSync(file, 'utf8'), { ...options, identifier: file }));
     const script = source(this.file);
     await script.link((name) => {
       if (name.startsWith('./')) return source(path.join(path.dirname(this.file), name));
       if (!modules[name]) throw new Error(`the stand-in has no module ${name}`);
-      return new vm.SyntheticModule(Object.keys(modules[name]), function () {
+      return keep(new vm.SyntheticModule(Object.keys(modules[name]), function () {
         for (const [key, value] of Object.entries(modules[name])) this.setExport(key, value);
-      }, options);
+      }, options));
     });
     await script.evaluate();
     return script.namespace;
