@@ -48,6 +48,9 @@ type Report struct {
 
 	// Steady says that the entry has not changed since a report that the leader has responded to.
 	Steady bool `json:"r,omitempty"`
+	// Postponed is set if the previous report omitted the entry, whose own Stamp is old by then. It is
+	// the leader's newest stamp, which has postponed the standby share as for another omission.
+	Postponed int64 `json:"+,omitempty"`
 }
 
 // Rejected is how many requests were refused in the end.

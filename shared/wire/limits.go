@@ -80,6 +80,8 @@ func (s *scanner) report() (r quota.Report) {
 			r.Stocks = s.expect(string(s.take(1)) == binaryTrue)
 		case 'r':
 			r.Steady = s.expect(string(s.take(1)) == binaryTrue)
+		case '+':
+			r.Postponed = s.amount()
 		case 't':
 			r.Stamp = s.amount()
 		case 's':

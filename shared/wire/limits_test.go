@@ -11,7 +11,7 @@ import (
 
 var usualReport = quota.Report{
 	Term: 1 << 40, Seq: 300, Nonce: 1e17, Received: quota.Sum{Rate: math.MaxUint64, Capacity: 23, Tokens: 24}, Returned: quota.Sum{Rate: 4, Capacity: 5, Tokens: 1 << 16},
-	Level: quota.MaxCapacity, Demand: quota.MaxDemand, Now: 9, Urgent: true, Admitted: 10, Refused: 11, Waited: 12, Owed: 13, Refunded: 14, Steady: true,
+	Level: quota.MaxCapacity, Demand: quota.MaxDemand, Now: 9, Urgent: true, Admitted: 10, Refused: 11, Waited: 12, Owed: 13, Refunded: 14, Steady: true, Postponed: 19,
 }
 
 // The scanner reads what the library reads, and refuses what it refuses.

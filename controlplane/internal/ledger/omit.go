@@ -15,6 +15,12 @@ func (l *Ledger) Omitted(now int64, id string, nonce, stamp int64) {
 	}
 	m.heard = now
 	m.nonce = nonce
+	l.extendLoan(m, stamp)
+}
+
+// extendLoan keeps a standby share in the pool. The node has postponed it for the response that was
+// sent at stamp.
+func (l *Ledger) extendLoan(m *member, stamp int64) {
 	if until := stamp + quota.StandbyAfter - quota.StandbyAfter/quota.Drift; m.lentUntil != 0 && until > m.lentUntil {
 		l.setStandby(m, m.reclaimable, until, m.pooled)
 	}

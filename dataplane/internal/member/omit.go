@@ -38,6 +38,8 @@ type entry[T any] struct {
 	// answeredAt is the newest report whose entry has got a response, and mayOmit its permission.
 	answeredAt int64
 	mayOmit    bool
+	// omitted says that the last report lacked this entry of a limit.
+	omitted bool
 }
 
 // update records the content of an entry in the report at now. A busy entry counts as changed.
@@ -107,10 +109,18 @@ func (m *Member) limitsToName(now int64, complete wire.LimitReports) wire.LimitR
 		content := r
 		content.Seq, content.Nonce, content.Urgent, content.Demand, content.Stamp = 0, 0, false, 0, min(r.Stamp, 1)
 		e := o.limits.update(now, name, content, r.Last || r.Patient || r.Owed > 0 || len(r.Waits) > 0)
-		if !e.isOmittable(now) || !m.Limits.Lease(now, name).PostponeStandby(o.heardAt, m.roster.Heard.Load()) {
-			r.Steady = e.changedAt <= m.roster.Heard.Load()
-			named[name] = r
+		// The first repetition postpones the standby share too. Otherwise its loan could end before the
+		// next report of an idle node, and the leader would take the share for used.
+		postponed := (e.isOmittable(now) || e.omitted) && m.Limits.Lease(now, name).PostponeStandby(o.heardAt, m.roster.Heard.Load())
+		e.omitted = postponed && e.isOmittable(now)
+		if e.omitted {
+			continue
 		}
+		if postponed {
+			r.Postponed = o.stamp
+		}
+		r.Steady = e.changedAt <= m.roster.Heard.Load()
+		named[name] = r
 	}
 	return named
 }

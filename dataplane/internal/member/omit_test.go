@@ -121,3 +121,30 @@ func TestOmissionPostponesStandby(t *testing.T) {
 		t.Errorf("%d ms after stamp %d, the node has taken back a capacity of %d", (b.now-stamp)/ms, stamp, s)
 	}
 }
+
+// A repeated entry has a stamp of almost a second ago, which would not keep its share on loan.
+func TestFirstRepetitionPostponesStandby(t *testing.T) {
+	b := newOmitBench(t)
+	b.exchange(second)
+	lastEntry := func() quota.Report { return b.reports[len(b.reports)-1].Limits[config.GlobalLimit] }
+	b.exchange(omitFor / 2)
+	if lastEntry().Seq != 0 {
+		t.Fatalf("the entry is not omitted: %+v", lastEntry())
+	}
+	b.edit = func(a *wire.Answer) { a.Limits = nil }
+	for lastEntry().Seq == 0 {
+		b.exchange(quota.Tick)
+	}
+	stamp := lastEntry().Postponed
+	if age := b.now - stamp; age > quota.Tick {
+		t.Fatalf("the first repetition has a stamp of %d ms ago", age/ms)
+	}
+	b.exchange(quota.Tick)
+	if lastEntry().Postponed != 0 {
+		t.Error("the second repetition postpones the share too, although the leader does not respond about it")
+	}
+	b.after(stamp + quota.StandbyAfter - quota.Tick/2 - b.now)
+	if room := b.Limits.Lease(b.now, config.GlobalLimit).Bucket().Room(b.now); room != 0 {
+		t.Errorf("%d ms after its stamp, the node has taken back a capacity of %d", (b.now-stamp)/ms, room)
+	}
+}
