@@ -70,6 +70,27 @@ func TestTakeoverIsNotScarce(t *testing.T) {
 	}
 }
 
+// A refilling pool lends all that it has as stock. The node must keep those tokens for its next burst.
+func TestLendingStockIsNotScarce(t *testing.T) {
+	l := New(0, thousand, Takeover{Epoch: 1, New: true})
+	a := join(l, "a", 0, 20)
+	for now := 50 * ms; now < second; now += 50 * ms {
+		a.say(l, now)
+	}
+	a.report.Level = 100 * quota.Token
+	spent := a.report.Holding().Capacity - a.report.Level
+	a.report.Returned = a.report.Returned.Plus(quota.Part{Holding: quota.Holding{Capacity: spent}})
+	a.say(l, second)
+	l.level = l.capacity/low + quota.Token
+	answer, ok := a.say(l, second+ms)
+	if !ok || l.level >= l.capacity/scarce {
+		t.Fatalf("the pool has kept %d tokens; response %v", l.level/quota.Token, ok)
+	}
+	if answer.Scarce {
+		t.Error("the only node is told to return its tokens")
+	}
+}
+
 // Members that a new leader never hears keep everything until every lease that
 // the old one may have promised is over.
 func TestTakeoverOfTheSilent(t *testing.T) {
