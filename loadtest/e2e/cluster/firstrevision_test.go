@@ -13,6 +13,7 @@ import (
 	"apiproxy.internal/dataplane/node"
 	"apiproxy.internal/loadtest/cluster"
 	"apiproxy.internal/loadtest/e2e"
+	"apiproxy.internal/loadtest/internal/rig"
 	"apiproxy.internal/shared/config"
 )
 
@@ -62,8 +63,8 @@ providers: {api: {upstream: %q, auth: {type: none}}}`, upstream.URL)
 		t.Fatal(err)
 	}
 	client := b.Cluster.Client
-	time.Sleep(500 * time.Millisecond) // A leader hands out shares within a few reports.
-	if client.Get(b.URL(0)+"/ready").Status == http.StatusOK {
+	ready := func() bool { return client.Get(b.URL(0)+"/ready").Status == http.StatusOK }
+	if rig.Poll(t.Context(), 500*time.Millisecond, 20*time.Millisecond, ready) { // A leader hands out shares within a few reports.
 		t.Error("the node is ready with its own file")
 	}
 	client.Get(b.URL(0) + "/api/early")
