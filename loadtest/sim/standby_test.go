@@ -147,7 +147,7 @@ func TestClosedThinLimitStaysClosed(t *testing.T) {
 // `make sim` runs thousands.
 func TestRandomFaultsOfStandbyShares(t *testing.T) {
 	skipUnderRace(t)
-	seeds := []uint64{38, 69, 365} // a grant is under way while its node takes its share back
+	seeds := []uint64{38, 69, 365, 1363} // a grant is under way while its node takes its share back
 	for seed := range randomRuns(60) {
 		seeds = append(seeds, seed)
 	}
