@@ -15,6 +15,8 @@ import (
 const (
 	// manyMembers is the number of keys above which one request for each takes longer than a scan.
 	manyMembers = 1000
+	// scanAttempts is how often a scan is begun before each key is read instead.
+	scanAttempts = 3
 	// purgeStep is how many messages Compact removes at a time. Writes wait during a step.
 	purgeStep = 20_000
 )
@@ -76,6 +78,10 @@ func (k *Bucket) candidates(ctx context.Context, pattern string) ([]string, erro
 	}
 	if info.State.NumSubjects > manyMembers {
 		keys, err := k.scan(ctx, pattern)
+		// In a cluster, a new consumer sometimes delivers nothing. Another scan is far quicker than the fallback.
+		for attempt := 1; attempt < scanAttempts && errors.Is(err, kv.ErrUnavailable) && ctx.Err() == nil; attempt++ {
+			keys, err = k.scan(ctx, pattern)
+		}
 		if err == nil {
 			return keys, nil
 		}
