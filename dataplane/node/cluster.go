@@ -37,6 +37,7 @@ type cluster struct {
 	ending   context.Context // of the tasks
 	fetching atomic.Bool
 	rejected atomic.Bool
+	deferred atomic.Bool          // A leader has responded before the published configuration was applied.
 	holds    map[string]wire.Hold // as saved; of the loop alone
 
 	// These two are from the last response of a leader.
@@ -65,6 +66,7 @@ func newCluster(n *Node) *cluster {
 		Answer: func(a wire.Answer) {
 			c.loop.Tell(func(m *member.Member, now int64) {
 				if a.Revision > 0 && n.awaitsFirstRevision() {
+					c.deferred.Store(true)
 					c.Fetch() // The leader responds again to the next report.
 					return
 				}

@@ -39,6 +39,9 @@ func (n *Node) awaitedShares() string {
 	case now < deadline:
 		return "waiting for a share of the limits"
 	case !led && n.refusesEverything(now):
+		if n.cluster.deferred.Load() && n.awaitsFirstRevision() {
+			return "waiting for the published configuration: a controller responds, but this node has not read the configuration from NATS yet"
+		}
 		return "waiting for a share of the limits: no controller is available, and this node has none saved"
 	}
 	n.hadShares.Store(true)

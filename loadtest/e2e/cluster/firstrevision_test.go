@@ -6,14 +6,13 @@ import (
 	"net/http/httptest"
 	"os"
 	"path/filepath"
+	"strings"
 	"sync"
 	"testing"
-	"time"
 
 	"apiproxy.internal/dataplane/node"
 	"apiproxy.internal/loadtest/cluster"
 	"apiproxy.internal/loadtest/e2e"
-	"apiproxy.internal/loadtest/internal/rig"
 	"apiproxy.internal/shared/config"
 )
 
@@ -63,10 +62,13 @@ providers: {api: {upstream: %q, auth: {type: none}}}`, upstream.URL)
 		t.Fatal(err)
 	}
 	client := b.Cluster.Client
-	ready := func() bool { return client.Get(b.URL(0)+"/ready").Status == http.StatusOK }
-	if rig.Poll(t.Context(), 500*time.Millisecond, 20*time.Millisecond, ready) { // A leader hands out shares within a few reports.
-		t.Error("the node is ready with its own file")
-	}
+	e2e.Eventually(t, "/ready names the missing configuration", func() bool {
+		got := client.Get(b.URL(0) + "/ready")
+		if got.Status == http.StatusOK {
+			t.Fatal("the node is ready with its own file")
+		}
+		return strings.Contains(string(got.Body), "waiting for the published configuration")
+	}, nil)
 	client.Get(b.URL(0) + "/api/early")
 
 	resume()
