@@ -55,13 +55,7 @@ func start(t *testing.T, method string) *stand {
 	if runtime.GOOS != "linux" {
 		t.Skip("SKIP: the nodes need several loopback addresses")
 	}
-	nginx, err := exec.LookPath("nginx")
-	if err != nil {
-		if os.Getenv("CI") != "" {
-			t.Fatal("nginx is not installed")
-		}
-		t.Skip("SKIP: nginx is not installed")
-	}
+	nginx := findNginx(t)
 	s := &stand{t: t, port: porttest.Port(t), names: map[string][]netip.Addr{}}
 	cert, key := certificate(t)
 	front, frontTLS := porttest.Port(t), porttest.Port(t)
@@ -94,6 +88,18 @@ func start(t *testing.T, method string) *stand {
 	})
 	s.eventually("the balancer answers", func() bool { code, _ := s.get("/lb-health"); return code == 200 })
 	return s
+}
+
+func findNginx(t *testing.T) string {
+	t.Helper()
+	nginx, err := exec.LookPath("nginx")
+	if err != nil {
+		if os.Getenv("CI") != "" {
+			t.Fatal("nginx is not installed")
+		}
+		t.Skip("SKIP: nginx is not installed")
+	}
+	return nginx
 }
 
 // shortDir is a folder whose name leaves room for a socket's 107 bytes.
