@@ -12,7 +12,10 @@ import (
 
 func TestMain(m *testing.M) { e2e.Main(m) }
 
-func TestBudgets(t *testing.T) { budgettest.Run(t, oneProcess) }
+func TestBudgetsOfOneProcess(t *testing.T) {
+	e2e.Slow(t)
+	budgettest.Run(t, oneProcess)
+}
 
 func oneProcess(t *testing.T, yaml string, env map[string]string) *budgettest.Deployment {
 	o := rig.Options{Seed: []byte(yaml)}

@@ -8,6 +8,7 @@ import (
 	"flag"
 	"fmt"
 	"slices"
+	"strconv"
 	"testing"
 	"time"
 
@@ -15,8 +16,11 @@ import (
 	"apiproxy.internal/loadtest/e2e/internal/seeded"
 )
 
+// quickSeeds is the number of seeds in make test. Each takes about five seconds.
+const quickSeeds = 2
+
 var (
-	seeds    = seeded.Flags(7)
+	seeds    = seeded.Flags(quickSeeds)
 	days     = flag.Int("days", 1, "how many nights, each with its morning")
 	night    = flag.Duration("night", 2*time.Minute, "the length of a night")
 	actions  = flag.Int("actions", 3, "how many tasks the operator has in a morning")
@@ -39,6 +43,15 @@ func TestSeeds(t *testing.T) {
 		t.Fatalf("-deployment is %q; use init, or compose or kubernetes with /none, /free or /mixed", *shipment)
 	}
 	seeds.Run(t, func(t *testing.T, seed int) { play(t, draw(seed, all)) })
+}
+
+// Consecutive seeds draw the deployments in turn, so these complete the default seeds of TestSeeds.
+func TestRemainingDeployments(t *testing.T) {
+	e2e.Slow(t)
+	all := deployments(t)
+	for seed := quickSeeds + 1; seed <= len(all); seed++ {
+		t.Run(strconv.Itoa(seed), func(t *testing.T) { play(t, draw(seed, all)) })
+	}
 }
 
 // story holds the draws that a seed makes before the run.

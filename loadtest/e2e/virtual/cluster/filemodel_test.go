@@ -212,6 +212,7 @@ func (g *gitTeam) step(n string) {
 }
 
 func TestEditsAndCommandsFollowTheModel(t *testing.T) {
+	e2e.Slow(t)
 	for seed := range uint64(3) {
 		e2e.RunVirtual(t, fmt.Sprint("seed=", seed), func(t *testing.T) {
 			g := &gitTeam{watchers: startWatchers(t, 2, true), random: rand.New(rand.NewPCG(seed, 1)), live: facts{}, removed: facts{}}
