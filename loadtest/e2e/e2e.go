@@ -77,11 +77,11 @@ func Unavailable(t testing.TB, why string) {
 	t.Skip("SKIP: " + why)
 }
 
-// Slow leaves a test of more than ten seconds to the runs that take long anyway.
+// Slow leaves a long test to the runs that take long anyway.
 func Slow(t testing.TB) {
 	t.Helper()
 	if os.Getenv("APIPROXY_SLOW") == "" {
-		t.Skip("takes over 10 s; make slow runs it")
+		t.Skip("takes long; make slow runs it")
 	}
 }
 

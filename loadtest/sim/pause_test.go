@@ -1,10 +1,15 @@
 package sim
 
-import "testing"
+import (
+	"testing"
+
+	"apiproxy.internal/loadtest/e2e"
+)
 
 // What is earned while nobody asks is there for the next peak, wherever it comes: a
 // bucket in pieces fills like one. The mean is 98 %.
 func TestPeakAfterPause(t *testing.T) {
+	e2e.Slow(t)
 	skipUnderRace(t)
 	for _, p := range PausedLimits {
 		for _, nodes := range []int{3, 10} {

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"testing"
 
+	"apiproxy.internal/loadtest/e2e"
 	"apiproxy.internal/shared/quota"
 )
 
@@ -118,6 +119,7 @@ func TestScenarios(t *testing.T) {
 // A node's share of a small limit is worth having while the leader is away: it is
 // more than a bucket for less than one token.
 func TestSmallLimitsInSilence(t *testing.T) {
+	e2e.Slow(t)
 	skipUnderRace(t)
 	for _, s := range Silences() {
 		sum, seeds := 0.0, uint64(4)

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"testing"
 
+	"apiproxy.internal/loadtest/e2e"
 	"apiproxy.internal/shared/config"
 )
 
@@ -24,6 +25,7 @@ func twenty() *Window {
 // What is promised about totals: never too much, 99 % of what one central counter admits,
 // and less than one request in 10,000 refused while what it costs is left.
 func TestPeriods(t *testing.T) {
+	e2e.Slow(t)
 	skipUnderRace(t)
 	offered, wrongly := 0, 0
 	for _, load := range Loads {

@@ -5,10 +5,13 @@ import (
 	"slices"
 	"testing"
 	"time"
+
+	"apiproxy.internal/loadtest/e2e"
 )
 
 // No request is in flight at these crashes, so the judge allows nothing above the bill as used.
 func TestCrashesLeaveLittleUnaccounted(t *testing.T) {
+	e2e.Slow(t)
 	const crashes = 10
 	for _, test := range []struct {
 		plan     plan

@@ -161,6 +161,7 @@ func TestSlowIncidentsAtAStandaloneNode(t *testing.T) {
 }
 
 func TestSlowIncidentsInACluster(t *testing.T) {
+	e2e.Slow(t)
 	var page, document string
 	e2e.Virtual(t, func(t *testing.T) {
 		hook := &chat{}
@@ -228,6 +229,7 @@ func statusCommand(t *testing.T, document string) string {
 }
 
 func TestHealthyDayRaisesNothing(t *testing.T) {
+	e2e.Slow(t)
 	e2e.Virtual(t, func(t *testing.T) {
 		c := e2e.Start(t, 1, withStatusProvider(t, `
 plans: {small: {windows: {month: {limit: 10000, per: month}, day: {limit: 330, per: day}, minute: {limit: 30, per: minute}}}}
