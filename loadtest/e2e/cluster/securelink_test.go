@@ -153,9 +153,11 @@ func TestThreeControllersRotateTheSecretAndRecover(t *testing.T) {
 		a, _ := c.Try("GET", c.BaseURL()+"/api/v1/audit", "", "Authorization", "Bearer "+clustertest.Token)
 		return strings.Contains(a.Body, "recovered revision")
 	})
-	if got := c.Status(c.BaseURL()).Limits.Global; got == nil || got.Rate != 777 {
-		t.Errorf("the recovered limit is %+v", got)
-	}
+	// The audit shows a revision when it is stored, and the status when it is in force.
+	c.Eventually("the recovered limit is in force", func() bool {
+		global := c.Status(c.BaseURL()).Limits.Global
+		return global != nil && global.Rate == 777
+	})
 }
 
 // restartNodesWithOwnFile lets a test replace the controllers' secret before that of the nodes.
