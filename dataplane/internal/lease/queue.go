@@ -49,7 +49,8 @@ func (q *queue) enter(now, cost int64, d limit.Decision, t Turn, until, grace in
 		a.pacer.backlog += cost
 	}
 	if a.pacer.is(paced) {
-		if a.paced = a.pacer.tryCharge(now, cost); !a.paced {
+		a.paced = a.pacer.tryCharge(now, cost)
+		if !a.paced {
 			a.pacer.hold(a)
 			return a
 		}
@@ -70,7 +71,8 @@ func insert(asks *list.List, a *Ask) *list.Element {
 }
 
 func (q *queue) link(a *Ask) {
-	if a.place = insert(&q.asks, a); a.patient {
+	a.place = insert(&q.asks, a)
+	if a.patient {
 		q.patient.Add(1)
 	}
 	q.cost += a.cost
@@ -92,7 +94,8 @@ func (q *queue) unlink(a *Ask) {
 		if a.oversized {
 			q.oversized--
 		}
-		if q.cost -= a.cost; a.patient {
+		q.cost -= a.cost
+		if a.patient {
 			q.patient.Add(-1)
 		}
 	}
@@ -116,7 +119,8 @@ func (q *queue) ahead(arrived int64) int64 {
 }
 
 func (q *queue) remove(a *Ask) {
-	if q.unlink(a); a.pacer != nil {
+	q.unlink(a)
+	if a.pacer != nil {
 		a.pacer.backlog -= a.cost
 	}
 	if a.paced && a.decision.OK {
@@ -145,7 +149,8 @@ func (q *queue) serveLocked(now int64) {
 	level := q.source.level(now)
 	for e := first; e != nil && level > 0; {
 		a := askAt(e)
-		if e = e.Next(); a.cost <= level && q.grant(now, a) {
+		e = e.Next()
+		if a.cost <= level && q.grant(now, a) {
 			level -= a.cost
 		} else if q.patient.Load() > 0 && !q.refunds.Load() {
 			break
@@ -244,10 +249,12 @@ func (q *queue) responded(now, report int64) {
 	defer q.mu.Unlock()
 	for e, n := q.asks.Front(), 0; e != nil && n < quota.MaxWaits; n++ {
 		a := askAt(e)
-		if e = e.Next(); a.grace == 0 || a.told == 0 || a.told > report {
+		e = e.Next()
+		if a.grace == 0 || a.told == 0 || a.told > report {
 			continue
 		}
-		if a.grace = 0; now >= a.until {
+		a.grace = 0
+		if now >= a.until {
 			q.remove(a)
 			close(a.done)
 		}
