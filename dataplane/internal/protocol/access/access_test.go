@@ -34,8 +34,8 @@ func decide(p Policy, head, body string, content Content) string {
 		name, value, _ := strings.Cut(line, ": ")
 		q.Fields = append(q.Fields, http1.Field{Name: []byte(name), Value: []byte(value)})
 	}
-	pending, reason := p.Check(&q, content)
-	return cmp.Or(reason, pending.Body([]byte(body), q.Fields), p.Form(&q, content, []byte(body)))
+	pending, denial := p.Check(&q, content)
+	return cmp.Or(denial, pending.Body([]byte(body), q.Fields), p.Form(&q, content, []byte(body)), &Denial{}).Reason
 }
 
 const (

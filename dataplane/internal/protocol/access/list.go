@@ -95,24 +95,34 @@ func (l *List) refuses(rule int) bool {
 
 func (l *List) passes(rule int) bool { return !l.refuses(rule) }
 
+// Denial says why a request may not be sent.
+type Denial struct {
+	Reason   string // for the caller
+	Unpriced bool   // An unpriced rule of the plan is the cause, not a rule of the caller.
+}
+
+func (l *List) denyf(format string, args ...any) *Denial {
+	return &Denial{Reason: fmt.Sprintf(format, args...), Unpriced: l.kind == unpriced}
+}
+
 // reason tells the caller why a rule refuses what it has sent, and what to do.
-func (l *List) reason(rule int, what string) string {
+func (l *List) reason(rule int, what string) *Denial {
 	if l.kind == allow {
-		return fmt.Sprintf("no rule of %s permits %s; an operator can add one", l.path, what)
+		return l.denyf("no rule of %s permits %s; an operator can add one", l.path, what)
 	}
 	named := fmt.Sprintf("%s[%d] (%s)", l.path, rule, l.names[rule])
 	if l.kind == deny {
-		return fmt.Sprintf("the rule %s denies %s", named, what)
+		return l.denyf("the rule %s denies %s", named, what)
 	}
-	return fmt.Sprintf("%s is unpriced by the rule %s: the proxy cannot see what it costs, so the caller's budget could not count it; "+
+	return l.denyf("%s is unpriced by the rule %s: the proxy cannot see what it costs, so the caller's budget could not count it; "+
 		"an operator can permit it with allow_unpriced: true on the caller", what, named)
 }
 
 // unreadable is the reason for refusing a body that cannot be checked.
-func (l *List) unreadable(why string) string {
+func (l *List) unreadable(why string) *Denial {
 	against := "the caller's rules"
 	if l.kind == unpriced {
 		against = "the plan's unpriced rules, which the caller's budget requires"
 	}
-	return "the body cannot be checked against " + against + ": " + why
+	return l.denyf("the body cannot be checked against %s: %s", against, why)
 }
