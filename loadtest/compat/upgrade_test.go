@@ -133,7 +133,7 @@ func (u *upgrade) rollAndRollBack() {
 	u.setLimit(700)
 }
 
-// secureLink follows UPGRADING.md. The variable stays during a rollback, where 0.6.0 ignores it.
+// secureLink follows UPGRADING.md. The variable stays during a rollback.
 func (u *upgrade) secureLink() {
 	env := slices.Concat(environment, []string{"APIPROXY_SECURE_LINK=true"})
 	u.servers.NodeEnv = env

@@ -20,8 +20,10 @@ const (
 	controllerRate  = 50
 	// controllerLength ends before the first budget has been unused for a minute.
 	controllerLength = 8 * time.Second
-	// maxControllerCPU bounds the controller's CPU time, as a part of that of the last release.
+	// maxControllerCPU bounds the controller's CPU time, as a part of that of controllerBaseline.
 	maxControllerCPU = 0.4
+	// controllerBaseline is 0.6.0, the last release whose reports name all unused limits.
+	controllerBaseline = "f67d8f16"
 )
 
 const controllerConfig = `rate_limit: {per_ip: {rate: 10000, burst: 10000}, global: {rate: 10000, burst: 10000}}
@@ -54,10 +56,10 @@ func (e *Efficiency) providers(ctx context.Context) error {
 	})
 }
 
-// controllerCPU compares this build with the last release. The clusters run one after the other,
+// controllerCPU compares this build with controllerBaseline. The clusters run one after the other,
 // because two of them would saturate a small machine. more continues controllerConfig.
 func (e *Efficiency) controllerCPU(ctx context.Context, name string, callers int, more func(upstream string) string) error {
-	release, err := e.releaseBin(name)
+	release, err := e.releaseBin(controllerBaseline, name)
 	if release == "" {
 		return err
 	}
@@ -76,7 +78,7 @@ func (e *Efficiency) controllerCPU(ctx context.Context, name string, callers int
 			return err
 		}
 	}
-	e.timing(name+", against "+lastRelease, cores[0]/cores[1], maxControllerCPU, "%.3f core against %.3f", cores[0], cores[1])
+	e.timing(name+", against "+controllerBaseline, cores[0]/cores[1], maxControllerCPU, "%.3f core against %.3f", cores[0], cores[1])
 	return nil
 }
 

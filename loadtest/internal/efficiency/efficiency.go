@@ -11,8 +11,6 @@ import (
 	"sync"
 	"time"
 
-	"apiproxy.internal/loadtest/internal/rig"
-
 	"apiproxy.internal/loadtest/fakeprovider/evm"
 )
 
@@ -38,7 +36,7 @@ type Efficiency struct {
 	missed  int
 	timings []figure // of the part that is running
 
-	compileReleaseOnce func() (bin string, err error)
+	releaseBins map[string]string // the directories of compiled releases, by commit
 }
 
 // Run prints a Markdown table, row by row. It fails if a target is missed, except one
@@ -55,7 +53,7 @@ func (e *Efficiency) Run(ctx context.Context, out io.Writer) error {
 		return err
 	}
 	e.out = out
-	e.compileReleaseOnce = sync.OnceValues(func() (string, error) { return rig.CompileRelease(lastRelease, e.Bin, e.Dir) })
+	e.releaseBins = map[string]string{}
 	fmt.Fprint(out, "| figure | result | at most | | note |\n|---|---|---|---|---|\n")
 	var failures []error
 	for _, name := range e.Parts {

@@ -18,7 +18,7 @@ const (
 // idle watches clusters whose last call was at least ten seconds ago. Those of the last release run
 // at the same time, so that other work on the machine affects both builds alike.
 func (e *Efficiency) idle(ctx context.Context) error {
-	release, err := e.releaseBin("idle: CPU")
+	release, err := e.releaseBin(lastRelease, "idle: CPU")
 	if err != nil {
 		return err
 	}

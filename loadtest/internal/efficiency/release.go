@@ -12,13 +12,20 @@ const maxGrowth = 1.1
 
 var lastRelease = rig.Releases[len(rig.Releases)-1]
 
-// releaseBin returns the directory with the programs of the last release. Without git history it
+// releaseBin returns the directory with the programs of a release. Without git history it
 // prints that the comparison is skipped, and returns "".
-func (e *Efficiency) releaseBin(comparison string) (string, error) {
-	bin, err := e.compileReleaseOnce()
+func (e *Efficiency) releaseBin(commit, comparison string) (string, error) {
+	if bin := e.releaseBins[commit]; bin != "" {
+		return bin, nil
+	}
+	bin, err := rig.CompileRelease(commit, e.Bin, e.Dir)
 	if errors.Is(err, rig.ErrNoHistory) {
-		fmt.Fprintf(e.out, "| %s, against %s | | | skipped | %v |\n", comparison, lastRelease, err)
+		fmt.Fprintf(e.out, "| %s, against %s | | | skipped | %v |\n", comparison, commit, err)
 		return "", nil
 	}
-	return bin, err
+	if err != nil {
+		return "", err
+	}
+	e.releaseBins[commit] = bin
+	return bin, nil
 }

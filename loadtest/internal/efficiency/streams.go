@@ -57,7 +57,7 @@ func openSocket(ctx context.Context, r *testbed, events *atomic.Int64) error {
 // streams compares a standalone node with that of the last release, at 200 and 2,000 connections.
 // If nginx is installed, the notes show its costs too.
 func (e *Efficiency) streams(ctx context.Context, l streamLoad, provider ...string) error {
-	release, err := e.releaseBin(l.name)
+	release, err := e.releaseBin(lastRelease, l.name)
 	if err != nil || release == "" {
 		return err
 	}

@@ -17,6 +17,7 @@ var Releases = []string{
 	"10831ba7",
 	"cf7b2108",
 	"f67d8f16",
+	"eb5e78be",
 }
 
 // ErrNoHistory means that git cannot provide a commit.
