@@ -3,9 +3,6 @@
 package compat
 
 import (
-	"go/ast"
-	"go/parser"
-	gotoken "go/token"
 	"go/types"
 	"slices"
 	"strings"
@@ -55,6 +52,20 @@ func excusedChanges() []change {
 	}
 }
 
+// internalAPI reads the compiler's export data, which the build cache shares with apidiff.
+func (b *build) internalAPI(t *testing.T) internalAPI {
+	listing, err := b.runTool(".", append([]string{"nice", "-n", "19"}, listCommand()...)...)
+	must(t, err)
+	packages := publicPackages(t, listing)
+	if b == current {
+		return walk(packages, nil).api
+	}
+	if b.first() {
+		packages = slices.DeleteFunc(packages, func(pkg *types.Package) bool { return slices.Contains(removedPackages, pkg.Path()) })
+	}
+	return walk(packages, movedTypes).api
+}
+
 func TestGoAPIBehindAliases(t *testing.T) {
 	t.Parallel()
 	now := current.internalAPI(t)
@@ -91,7 +102,7 @@ type Charge struct { Effects map[string][]Effects }
 func (c *Charge) Settle(costs []int64) {}
 type Effects interface { Send() }
 type Unreachable struct { Field int }`
-	before := apiOfAlias(t, released)
+	before := walkAlias(t, released).api
 	for name, row := range map[string]struct {
 		from, to string
 		want     []string
@@ -111,25 +122,11 @@ type Unreachable struct { Field int }`
 		"an unreachable type":       {"Field int", "", nil},
 	} {
 		var got []string
-		for _, c := range before.changesIn(apiOfAlias(t, strings.Replace(released, row.from, row.to, 1))) {
+		for _, c := range before.changesIn(walkAlias(t, strings.Replace(released, row.from, row.to, 1)).api) {
 			got = append(got, strings.TrimPrefix(c.name, "internal/core."))
 		}
 		if !slices.Equal(got, row.want) {
 			t.Errorf("%s: the changes are %q, want %q", name, got, row.want)
 		}
 	}
-}
-
-// apiOfAlias compiles an internal package, and a public one that has only an alias of its type Window.
-func apiOfAlias(t *testing.T, declarations string) internalAPI {
-	files := gotoken.NewFileSet()
-	file, err := parser.ParseFile(files, "core.go", "package core\n"+declarations, 0)
-	must(t, err)
-	core, err := new(types.Config).Check(modulePrefix+"internal/core", files, []*ast.File{file}, nil)
-	must(t, err)
-	public := types.NewPackage(modulePrefix+"simapi", "simapi")
-	alias := types.NewTypeName(gotoken.NoPos, public, "Window", nil)
-	types.NewAlias(alias, core.Scope().Lookup("Window").Type())
-	public.Scope().Insert(alias)
-	return reachableFrom([]*types.Package{public}, nil)
 }

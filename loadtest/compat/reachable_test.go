@@ -1,19 +1,13 @@
-//go:build compat
-
 package compat
 
 import (
 	"cmp"
 	"fmt"
-	"go/importer"
 	gotoken "go/token"
 	"go/types"
-	"io"
 	"maps"
-	"os"
 	"slices"
 	"strings"
-	"testing"
 )
 
 // apidiff compares a type of an internal package only by its name. Programs still use its methods and
@@ -38,62 +32,31 @@ func (api internalAPI) changesIn(now internalAPI) (changes []change) {
 	return changes
 }
 
-// internalAPI reads the compiler's export data, which the build cache shares with apidiff.
-func (b *build) internalAPI(t *testing.T) internalAPI {
-	args := []string{"nice", "-n", "19", "go", "list", "-export", "-deps", "-f", "{{.ImportPath}} {{.Name}} {{.Export}}"}
-	for _, module := range modules {
-		args = append(args, "./"+module+"/...")
-	}
-	listing, err := b.runTool(".", args...)
-	must(t, err)
-	files := map[string]string{}
-	var public []string
-	for line := range strings.Lines(listing) {
-		path, rest, _ := strings.Cut(strings.TrimSuffix(line, "\n"), " ")
-		name, file, _ := strings.Cut(rest, " ")
-		files[path] = file
-		isLibrary := name != "main" && file != ""
-		isExcused := b.first() && slices.Contains(removedPackages, path)
-		if isLibrary && !isExcused && strings.HasPrefix(path, modulePrefix) && !isInternal(path) {
-			public = append(public, path)
-		}
-	}
-	compiled := importer.ForCompiler(gotoken.NewFileSet(), "gc", func(path string) (io.ReadCloser, error) { return os.Open(files[path]) })
-	var packages []*types.Package
-	for _, path := range public {
-		pkg, err := compiled.Import(path)
-		must(t, err)
-		packages = append(packages, pkg)
-	}
-	if b == current {
-		return reachableFrom(packages, nil)
-	}
-	return reachableFrom(packages, movedTypes)
-}
-
 func isInternal(path string) bool {
 	return strings.HasPrefix(path, modulePrefix) && slices.Contains(strings.Split(path, "/"), "internal")
 }
 
-// reachableFrom collects the internal types that the exported names of public packages lead to.
+// walk visits the exported names of public packages, and the types that they lead to.
 // moved has the present names of types that have moved since.
-func reachableFrom(packages []*types.Package, moved map[string]string) internalAPI {
-	w := typeWalker{api: internalAPI{}, moved: moved, seen: map[*types.Named]bool{}}
+func walk(packages []*types.Package, moved map[string]string) typeWalker {
+	w := typeWalker{api: internalAPI{}, public: names{}, moved: moved, seen: map[*types.Named]bool{}}
 	for _, pkg := range packages {
 		for _, name := range pkg.Scope().Names() {
 			if gotoken.IsExported(name) {
+				w.public[strings.TrimPrefix(pkg.Path(), modulePrefix)+"."+name] = true
 				w.describe(pkg.Scope().Lookup(name).Type())
 			}
 		}
 	}
-	return w.api
+	return w
 }
 
 // typeWalker visits each type once.
 type typeWalker struct {
-	api   internalAPI
-	moved map[string]string
-	seen  map[*types.Named]bool
+	api    internalAPI
+	public names // of declarations, reachable types, and their methods and fields
+	moved  map[string]string
+	seen   map[*types.Named]bool
 }
 
 // describe returns a type's text without aliases and parameter names, which may change freely. It
@@ -165,13 +128,15 @@ func (w typeWalker) name(t *types.Named) string {
 	return cmp.Or(w.moved[name], name)
 }
 
-// visit records an internal type. It only passes through a public type, which apidiff compares.
+// visit records the names of a type. It keeps the properties only of an internal type, because apidiff
+// compares the others.
 func (w typeWalker) visit(t *types.Named) {
 	pkg := t.Obj().Pkg()
 	if w.seen[t] || pkg == nil || !strings.HasPrefix(pkg.Path(), modulePrefix) {
 		return
 	}
 	w.seen[t] = true
+	w.public[w.name(t)] = true
 	properties := w.properties(t)
 	if isInternal(pkg.Path()) {
 		for suffix, text := range properties {
@@ -188,11 +153,13 @@ func (w typeWalker) properties(t *types.Named) map[string]string {
 	}
 	for method := range types.NewMethodSet(types.NewPointer(t)).Methods() {
 		if method.Obj().Exported() {
+			w.addMember(t, method.Obj())
 			all["."+method.Obj().Name()] = w.describe(method.Type())
 		}
 	}
 	for method := range types.NewMethodSet(t).Methods() {
 		if method.Obj().Exported() {
+			w.addMember(t, method.Obj())
 			all["."+method.Obj().Name()+" on a value"] = w.describe(method.Type())
 		}
 	}
@@ -205,10 +172,19 @@ func (w typeWalker) properties(t *types.Named) map[string]string {
 	for _, name := range fieldNames(t, map[types.Type]bool{}) {
 		member, _, _ := types.LookupFieldOrMethod(t, true, nil, name)
 		if field, isField := member.(*types.Var); isField {
+			w.addMember(t, field)
 			all["."+name] = "field " + w.describe(field.Type())
 		}
 	}
 	return all
+}
+
+// addMember records the name of a method or field. It leaves out those promoted from a library's type,
+// which change with the library's version.
+func (w typeWalker) addMember(t *types.Named, member types.Object) {
+	if member.Pkg() != nil && strings.HasPrefix(member.Pkg().Path(), modulePrefix) {
+		w.public[w.name(t)+"."+member.Name()] = true
+	}
 }
 
 // fieldNames lists the exported fields of a struct and of the structs that it embeds.
