@@ -14,8 +14,7 @@ import (
 // because visiting every ledger is most of the cost. The node's side is in omit.go of package member.
 
 const (
-	// quietAfter is how long the entries of all nodes must be steady before any may be omitted. A node
-	// of an older release never says that its entry is steady.
+	// quietAfter is how long the entries of all nodes must be steady before any may be omitted.
 	quietAfter = quota.Second
 	// renewLoansEvery keeps the standby shares of omitted limits on loan to their pools.
 	renewLoansEvery = quota.StandbyAfter / 4

@@ -19,8 +19,6 @@ type cluster struct {
 	heldOpen bool                 // by an operator, without an end
 	forced   *wire.Forced
 
-	lastReset wire.Generation // of the newest entry that has cleared Blame
-
 	alone bool // the leader is silent
 	own   bool // in this generation the node has probed by itself, and its own state counts
 	nodes int  // that share the probes when all are alone, at least 1
@@ -55,13 +53,11 @@ func (b *Breaker) Impose(now int64, e wire.BreakerEntry) Transition {
 	b.mu.Lock()
 	defer b.unlockAndTell()
 	c := &b.cluster
-	// A leader of 0.6.0 names the cause only in the stored entry, which may arrive after its response.
-	if e.Cause == wire.CauseReset && e.Compare(c.lastReset) > 0 {
-		c.lastReset = e.Generation
-		b.Blame.clear()
-	}
 	if e.Compare(c.gen) <= 0 {
 		return Transition{}
+	}
+	if e.Cause == wire.CauseReset {
+		b.Blame.clear()
 	}
 	c.giveBack()
 	c.alone, c.own = false, false

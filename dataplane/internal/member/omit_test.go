@@ -54,7 +54,7 @@ func TestReportsOmitOnlyWithPermission(t *testing.T) {
 		"permitted":        {func(*wire.Answer) {}, 2, 3},
 		"in use elsewhere": {func(a *wire.Answer) { a.InUse = []string{config.GlobalLimit, omittedPeriod} }, all, all},
 		"a new leader":     {func(a *wire.Answer) { a.Epoch, a.Limits, a.Periods = 8, nil, nil }, all, all},
-		"an older leader":  {func(a *wire.Answer) { a.Epoch, a.Stamp = 8, 0 }, all, all},
+		"no stamp":         {func(a *wire.Answer) { a.Epoch, a.Stamp = 8, 0 }, all, all},
 		// The entries return after omitFor at the latest, and stay until a response has them.
 		"lost responses": {func(a *wire.Answer) { a.Limits, a.Periods = nil, nil }, all - int(omitFor/quota.Tick), all},
 	} {
