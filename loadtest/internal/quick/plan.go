@@ -84,6 +84,7 @@ func newPlan(names, packages []string) plan {
 func (p plan) add(s suite) {
 	if earlier, ok := p[s.dir]; ok {
 		s.seeds = max(s.seeds, earlier.seeds)
+		s.rows = slices.Concat(earlier.rows, s.rows)
 		if len(s.tests) == 0 || len(earlier.tests) == 0 {
 			s.tests = nil
 		} else {
@@ -99,6 +100,10 @@ func (p plan) commands() [][]string {
 	var commands [][]string
 	for _, dir := range slices.Sorted(maps.Keys(p)) {
 		s := p[dir]
+		if len(s.rows) > 0 {
+			commands = append(commands, []string{"./" + dir, "-tags=scorecard", "-ldflags=-checklinkname=0", "-rows", strings.Join(s.rows, "|")})
+			continue
+		}
 		if len(s.tests) == 0 {
 			together = append(together, "./"+dir)
 			continue

@@ -138,10 +138,15 @@ func TestSuitesOfOnePackageAreMerged(t *testing.T) {
 		only("a", "TestA"), whole("a"),
 		whole("b"), only("b", "TestB"),
 		judge("c", 9), only("c", "TestC"), judge("c", 2),
+		score("x"), score("y"),
 	} {
 		p.add(s)
 	}
-	want := [][]string{{"./a", "./b"}, {"./c", "-run", "^(TestC|TestSeeds)$", "-seeds", "9"}}
+	want := [][]string{
+		{"./a", "./b"},
+		{"./c", "-run", "^(TestC|TestSeeds)$", "-seeds", "9"},
+		{"./" + scorecard, "-tags=scorecard", "-ldflags=-checklinkname=0", "-rows", "x|y"},
+	}
 	if got := p.commands(); !slices.EqualFunc(got, want, slices.Equal) {
 		t.Errorf("got %q, want %q", got, want)
 	}
