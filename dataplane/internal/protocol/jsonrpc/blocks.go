@@ -104,6 +104,15 @@ func logsSubject(params []byte) Subject {
 	return Subject{About: Newest, IsList: true}
 }
 
+// LogsEnd is the last block of an eth_getLogs call that names it by number. It is 0 for other calls.
+func (c *Call) LogsEnd() uint64 {
+	if string(c.Method) != "eth_getLogs" {
+		return 0
+	}
+	end, _ := quantity(present(parameter(c.Params, 1), "toBlock"))
+	return end
+}
+
 // present is lookup for parameters, where null means the same as no member.
 func present(object []byte, name string) []byte {
 	v := lookup(object, name)

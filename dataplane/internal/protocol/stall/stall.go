@@ -26,6 +26,8 @@ const (
 	// maxPause is also how long requests may flow without any response naming the head.
 	minPause = 5 * second
 	maxPause = 30 * second
+	// requestsPerCheck bounds the cost of watching a head that has not stalled.
+	requestsPerCheck = 10
 )
 
 // Detector watches the upstreams of one chain. The zero value knows nothing.
@@ -35,6 +37,7 @@ type Detector struct {
 
 	checking  bool
 	checkedAt int64
+	requests  int // since the last check
 	// Requests have come without a long pause from busySince to requestedAt.
 	busySince, requestedAt int64
 }
@@ -89,6 +92,10 @@ func (d *Detector) BeginCheck(now int64, first string) bool {
 		d.busySince = now
 	}
 	d.requestedAt = now
+	d.requests++
+	if d.requests < requestsPerCheck && !d.HasStall() {
+		return false
+	}
 	due := max(d.busySince, d.checkedAt, d.head(first).seenAt) + maxPause
 	for _, h := range d.heads {
 		if h.stall != nil {
@@ -101,6 +108,7 @@ func (d *Detector) BeginCheck(now int64, first string) bool {
 	}
 	d.checking = true
 	d.checkedAt = now
+	d.requests = 0
 	return true
 }
 
