@@ -347,3 +347,29 @@ func TestDialErrorIsReturned(t *testing.T) {
 		t.Errorf("Get = %v, want the dialler's error", err)
 	}
 }
+
+func TestSilentConnectionDropsOlderOnes(t *testing.T) {
+	for _, row := range []struct {
+		waited            time.Duration
+		received, dropped bool
+	}{
+		{waited: suspectSilence, dropped: true},
+		{waited: suspectSilence - 1},
+		{waited: suspectSilence, received: true},
+	} {
+		inBubble(t, func(t *testing.T, p *Pool, _ *memoryUpstream) {
+			older, silent, newer := get(t, p), get(t, p), get(t, p)
+			older.Release(true)
+			silent.Release(true)
+			time.Sleep(5 * time.Second) // virtual
+			silent = get(t, p)
+			newer.Release(true)
+			silent.attempted, silent.received = true, row.received
+			time.Sleep(row.waited) // virtual
+			silent.Release(false)
+			if closed(older) != row.dropped || closed(newer) {
+				t.Errorf("%+v: the older connection is closed: %v, the newer: %v", row, closed(older), closed(newer))
+			}
+		})
+	}
+}
