@@ -66,7 +66,7 @@ func (s *Server) charge(a *answer, r *http.Request, t target, key string, admitt
 	if full := b.refused(); full != nil {
 		drain(r)
 		chargeThrottled(a, t.provider, *full)
-		tooMany(a, t.provider, *full)
+		refuseForQuota(a, t, *full)
 		return false
 	}
 	return true

@@ -226,7 +226,7 @@ func (s *Server) respond(a *answer, r *http.Request, t target, authorized bool) 
 	drain(r)
 	switch {
 	case !authorized:
-		unauthorized(a, t.provider)
+		refuseKey(a, t)
 	case serveTier(a, r, t, a.tier), s.generic(a, r, t), serveAPI(a, r, t):
 	default:
 		fail(a, t.provider, http.StatusNotFound, "no such path")

@@ -43,7 +43,7 @@ type timedRequest struct {
 }
 
 // joinTimeline makes the response late and logs its charge, if the provider follows a timeline.
-// It reports whether an outage has ended the request, before anything was counted.
+// It reports whether an outage or a revoked key has ended the request, before anything was counted.
 func (s *Server) joinTimeline(a *answer, r *http.Request, t target) bool {
 	line := s.accounts.Load().timelines[t.provider]
 	if line == nil {
@@ -57,6 +57,11 @@ func (s *Server) joinTimeline(a *answer, r *http.Request, t target) bool {
 	a.timed = timed
 	a.beforeHeader = func(status int) { s.pause(r, timed.record(&a.bill, status)) }
 	failure, _ := line.TroubleAt(timed.charge.At, timeline.Subject{})
+	if failure.Status == http.StatusUnauthorized {
+		drain(r)
+		refuseKey(a, t)
+		return true
+	}
 	if !failure.IsOutage() {
 		return false
 	}
@@ -142,7 +147,7 @@ func (t *timedRequest) serveCalls(a *answer, r *http.Request) {
 	responses := make([]*rpcResponse, len(calls))
 	for i, call := range calls {
 		var failure timeline.Trouble
-		responses[i], failure = t.respondTo(call, a.bill.refusedCall(i))
+		responses[i], failure = t.respondTo(call, a.callRefusal(i, call.Method))
 		a.bill.settleCall(i, responses[i].code())
 		if t.line.OmitsErrorIDs && a.bill.batch && responses[i].Error != nil {
 			responses[i].ID = nil
@@ -156,15 +161,17 @@ func (t *timedRequest) serveCalls(a *answer, r *http.Request) {
 		http.Error(a, "internal error", worst.Status)
 	case a.bill.batch:
 		writeJSON(a, http.StatusOK, responses)
+	case responses[0].code() == rpcInvalidRequest:
+		writeJSON(a, http.StatusBadRequest, responses[0])
 	default:
 		writeJSON(a, max(worst.Status, http.StatusOK), responses[0])
 	}
 }
 
 // respondTo returns the response to one call, and the failure that it has met.
-func (t *timedRequest) respondTo(call evm.Call, full *spent) (*rpcResponse, timeline.Trouble) {
-	if full != nil {
-		return &rpcResponse{ID: call.ID, Error: rpcTooMany(*full)}, timeline.Trouble{}
+func (t *timedRequest) respondTo(call evm.Call, refusal *rpcError) (*rpcResponse, timeline.Trouble) {
+	if refusal != nil {
+		return &rpcResponse{ID: call.ID, Error: refusal}, timeline.Trouble{}
 	}
 	params, _ := json.Marshal(call.Params) // They have just been parsed.
 	subject := timeline.Call(call.Method, params)

@@ -22,6 +22,8 @@ func TestFollow(t *testing.T) {
 		rpc     = "/v2/" + DemoAlchemyKey
 		balance = `{"id":1,"method":"eth_getBalance","params":["0x1","latest"]}`
 		logs    = `{"id":2,"method":"eth_getLogs","params":[{}]}`
+		trace   = `{"id":3,"method":"trace_transaction","params":["0x1"]}`
+		nfts    = "/nft/v3/" + DemoAlchemyKey + "/getNFTsForOwner"
 		batch   = "[" + balance + "," + logs + "]"
 		stamp   = `"last_updated_at":946684805000`
 	)
@@ -49,6 +51,8 @@ func TestFollow(t *testing.T) {
 		{name: "failing call", tier: "alchemy-free", target: rpc, body: logs, trouble: trouble{Route: "eth_getLogs", Status: 503}, status: 503, has: "-32001", billed: 60},
 		{name: "failing call of a batch", tier: "alchemy-free", target: rpc, body: batch, trouble: trouble{Route: "eth_getLogs", Status: 503}, status: 200, has: "-32001", billed: 80},
 		{name: "failing batch", tier: "alchemy-free", target: rpc, body: batch, trouble: trouble{Route: "eth_getLogs", Status: 500, Plain: true}, status: 500, billed: 80},
+		{name: "paid method", tier: "alchemy-free", target: rpc, body: trace, status: 400, has: "not available on the Free tier", billed: 40},
+		{name: "revoked key", tier: "alchemy-free", target: nfts, trouble: trouble{Status: 401}, status: 401, has: "Must be authenticated!"},
 		{name: "throttled call", tier: "alchemy-free", target: rpc, body: batch, foreign: 2950, status: 200, has: `"code":429`, billed: 20, throttled: 1},
 	} {
 		t.Run(c.name, func(t *testing.T) {

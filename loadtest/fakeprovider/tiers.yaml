@@ -43,6 +43,8 @@ plans:
       - {rpc: eth_call, cost: 26}
       - {rpc: eth_getLogs, cost: 60}
       - {rpc: eth_getBlockReceipts, cost: 20, throughput: 500}
+      - {rpc: trace_transaction, cost: 40}
+      - {rpc: debug_traceTransaction, cost: 40, throughput: 1000}
       - {rpc: eth_sendRawTransaction, cost: 40, throughput: 250}
       - {rpc: eth_estimateUserOperationGas, cost: 500, throughput: 50}
       - {rpc: alchemy_requestGasAndPaymasterAndData, cost: 1250, throughput: 125}

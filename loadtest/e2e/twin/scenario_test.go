@@ -42,6 +42,7 @@ type scenario struct {
 	blockTime  time.Duration
 	warmEdge   bool // Other customers keep short lists in the provider's edge cache.
 	paced      bool
+	planless   bool          // The proxy has the preset without a plan, so it does not know the limits.
 	left       int           // If set, another program has left only so much of the long window.
 	killAt     time.Duration // If set, a standalone node is killed soon afterwards.
 	omitsIDs   bool          // The errors in a batch have no id.
@@ -69,6 +70,14 @@ func (s *scenario) String() string {
 	return fmt.Sprintf("%v, %d operations in %v, latency %v, blocks %v, warm edge %v, paced %v, left %d, omits ids %v, %v, kill %v, troubles %v, neighbours %v",
 		s.habits, len(s.operations), s.length.Round(time.Second), s.latency, s.blockTime, s.warmEdge, s.paced, s.left,
 		s.omitsIDs, s.accounts, s.killAt.Round(ms), s.troubles, s.neighbours)
+}
+
+// proxyPreset is the preset in the proxy's configuration.
+func (s *scenario) proxyPreset() string {
+	if s.planless {
+		return s.provider.String()
+	}
+	return s.preset
 }
 
 // popular prefers low numbers, so that clients overlap.
@@ -110,6 +119,7 @@ func drawScenario(seed int) *scenario {
 	s.addReloads(seeded.NewDice(seed, 7))
 	s.omitsIDs = s.plan == alchemy && seeded.NewDice(seed, 8).OneIn(3)
 	s.accounts = seeded.Pick(seeded.NewDice(seed, 9), oneAccount, oneAccount, oneAccount, oneAccount, withSpareAccount, spentFirstAccount)
+	s.planless = !s.paced && s.accounts == oneAccount && seeded.NewDice(seed, 10).OneIn(4)
 	slices.SortStableFunc(s.operations, func(a, b *operation) int { return cmp.Compare(a.at, b.at) })
 	for i, op := range s.operations {
 		op.id = i

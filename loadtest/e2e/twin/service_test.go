@@ -183,7 +183,7 @@ func (j *judge) checkSlower(i int) {
 	kind := "calm"
 	if j.wasCrowded(op.at, a.end) {
 		// The pauses of a client that retries in a crowd are chance.
-		if retried || took <= allowed+maxWait {
+		if retried || took <= allowed+j.quotaWait() {
 			return
 		}
 		kind = "crowded"
@@ -263,7 +263,7 @@ func (j *judge) checkRepeats() {
 			continue
 		}
 		refill := j.shortWindow() * time.Duration(needed) / time.Duration(j.line.Limit().Short)
-		if refused.Short > 0 && a.end-a.sent+pause+refill < maxWait {
+		if refused.Short > 0 && a.end-a.sent+pause+refill < j.quotaWait() {
 			j.add(finding{name: "promise/throttled-call-not-repeated", attempt: a}, "its calls needed %v", refill.Round(ms))
 		}
 	}

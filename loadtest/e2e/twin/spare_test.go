@@ -38,10 +38,12 @@ type spareScenario struct {
 	layout             string
 	stallFrom, stallTo time.Duration
 	limitsLogs         bool
+	spentAt            time.Duration // If set, another program spends the month then.
 }
 
+// Seed 22 has a revoked key, and seed 57 has server errors for some calls of a batch.
 func TestSpareSeeds(t *testing.T) {
-	for seed := 1; seed <= 4; seed++ {
+	for _, seed := range []int{1, 2, 3, 4, 22, 57} {
 		t.Run(strconv.Itoa(seed), func(t *testing.T) { judgeSpare(t, seed) })
 	}
 }
@@ -84,6 +86,9 @@ func drawSpareScenario(seed int) *spareScenario {
 	if kind != "stall" {
 		s.troubles = append(s.troubles, trouble)
 	}
+	s.addTraces(seeded.NewDice(seed, spareStream+1))
+	s.addAccountFault(seeded.NewDice(seed, spareStream+2))
+	s.addNFTReader(seeded.NewDice(seed, spareStream+3))
 	slices.SortStableFunc(s.operations, func(a, b *operation) int { return cmp.Compare(a.at, b.at) })
 	for i, op := range s.operations {
 		op.id = i
@@ -119,6 +124,7 @@ func judgeSpare(t *testing.T, seed int) {
 		r.startProxy(t, s.layout)
 		var traffic sync.WaitGroup
 		r.start(&traffic, 0)
+		s.spendMonth(r)
 		traffic.Wait()
 		r.collectCharges()
 		j := &judge{run: r}
@@ -127,8 +133,8 @@ func judgeSpare(t *testing.T, seed int) {
 		j.checkWrites()
 		report(t, s.scenario, j.findings)
 		if problems := s.check(r); problems != nil {
-			t.Errorf("%d findings, first %s\nseed %d is %s, stall %v..%v, limits logs %v, %v",
-				len(problems), problems[0], seed, s.layout, s.stallFrom, s.stallTo, s.limitsLogs, s.scenario)
+			t.Errorf("%d findings, first %s\nseed %d is %s, stall %v..%v, limits logs %v, spent at %v, %v",
+				len(problems), problems[0], seed, s.layout, s.stallFrom, s.stallTo, s.limitsLogs, s.spentAt, s.scenario)
 		}
 	})
 }

@@ -32,7 +32,8 @@ func Call(method string, params []byte) Subject {
 // target, one route, all pages of one wallet, or everything if it names none of these.
 //
 // A failure of everything is an outage, which is free. A status of 429 is a limit that no counter
-// shows, and is free too. Other failures are charged by the rules of the plan.
+// shows, and is free too. So is 401 for everything, which is a revoked key.
+// Other failures are charged by the rules of the plan.
 type Trouble struct {
 	Target, Route string
 	Wallet        string
