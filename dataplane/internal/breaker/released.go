@@ -38,3 +38,9 @@ func (p Permit) ForRoutes(routes Routes) Permit {
 
 // Refused has no effect. Blame keeps a failing route from taking the probes.
 func (*Breaker) Refused(Routes) {}
+
+// Failed is CountFailure for a failure that is no timeout.
+func (b *Blame) Failed(now int64, r *Request) (isNew, mayRetry bool) {
+	isNew, ban := CountFailure(b, now, r, false)
+	return isNew, !ban.Applies
+}
