@@ -139,7 +139,8 @@ func TestOutageOfTheOnlyRoute(t *testing.T) {
 		for n := range 100 {
 			sendNumbered(c, coinPrice, n, 20*time.Millisecond)
 		}
-		if got, most := api.attempts.Load(), int64(12*len(c.Nodes)); got > most {
+		// Each node sends five requests, four retries, and the probes of the 10 s in which requests wait.
+		if got, most := api.attempts.Load(), int64((5+4+20)*len(c.Nodes)); got > most {
 			t.Errorf("%d attempts, want at most %d", got, most)
 		}
 		time.Sleep(3 * time.Second) // virtual
