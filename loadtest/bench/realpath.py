@@ -44,7 +44,7 @@ CASES = [
     Case("Zerion hit, 20 kB, caller without gzip", 1.3, "zerion", True, 640, 20_000, plain=True),
     Case("Zerion hit, 200 kB", 1.0, "zerion", True, 320, 200_000),
     Case("Zerion hit, 200 kB, after 50,000 small hits", 1.1, "zerion", True, 320, 200_000, aged=True),
-    Case("Zerion hit, 2 MB", 4, "zerion", True, 24, 2_000_000, connections=4),
+    Case("Zerion hit, 2 MB", 1.5, "zerion", True, 24, 2_000_000, connections=4),
     Case("Zerion miss, 20 kB", None, "zerion", False, 320, 20_000),
     Case("`eth_call` miss", None, "eth_call", False, 640),
     Case("hit of ten combined ids", None, "ids", True, 960),
