@@ -22,6 +22,7 @@ func TestVersionsAgree(t *testing.T) {
 		"docker-compose.yml":                          composeTag,
 		"deploy/compose.demo.yml":                     composeTag,
 		"deploy/compose.ha.yml":                       composeTag,
+		"docs/guides/fixed-address.md":                `controlplane:\D*([\d.]+)`,
 		"deploy/k8s/base/kustomization.yaml":          kustomizeTag,
 		"deploy/k8s/overlays/demo/kustomization.yaml": kustomizeTag,
 		"CHANGELOG.md":                                `(?s)^.*?\n## (\d\S+)`,

@@ -17,7 +17,7 @@ import (
 const providerKey = "provider-key-1234"
 
 // serve starts an upstream and returns its URL.
-func serve(t *testing.T, h http.Handler) string {
+func serve(t testing.TB, h http.Handler) string {
 	t.Helper()
 	s := httptest.NewServer(h)
 	t.Cleanup(s.Close)
@@ -37,7 +37,7 @@ func withBearer(next http.Handler) http.Handler {
 }
 
 // startNode runs a catalog entry against a local upstream and returns the clients' base URL.
-func startNode(t *testing.T, preset, upstream string, settings ...string) string {
+func startNode(t testing.TB, preset, upstream string, settings ...string) string {
 	t.Helper()
 	o := node.DefaultOptions()
 	o.Source = func() (*config.Document, []config.Problem, string, error) {
@@ -58,7 +58,7 @@ func startNode(t *testing.T, preset, upstream string, settings ...string) string
 	return "http://" + n.Addr().String() + "/api/"
 }
 
-func check(t *testing.T, err error) {
+func check(t testing.TB, err error) {
 	t.Helper()
 	if err != nil {
 		t.Fatal(err)

@@ -324,6 +324,9 @@ func TestDocumentation(t *testing.T) {
 		}
 		for _, block := range strings.Split(string(text), "```yaml\n")[1:] {
 			block, _, _ = strings.Cut(block, "```")
+			if strings.Contains(block, " image: ") { // for Compose or Kubernetes
+				continue
+			}
 			mustParse(t, block)
 			examples++
 		}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net"
 	"net/http"
+	"strings"
 	"time"
 )
 
@@ -23,7 +24,8 @@ func health(args []string, getenv func(string) string) error {
 	if listen := getenv("APIPROXY_LISTEN"); listen != "" {
 		addr = listen
 	}
-	url, err := local(addr, args[0], getenv("APIPROXY_TLS_CERT") != "")
+	addr, secure := strings.CutPrefix(addr, "https://")
+	url, err := local(addr, args[0], secure || getenv("APIPROXY_TLS_CERT") != "")
 	if err != nil {
 		return err
 	}

@@ -65,6 +65,7 @@ func TestEverythingHasARow(t *testing.T) {
 	for _, p := range ports {
 		numbers = append(numbers, p.numbers...)
 	}
+	const interceptSource = "controlplane/internal/commands/intercept.go"
 	composeFiles := []string{"docker-compose.yml", "deploy/compose.*.yml"}
 	for kind, lists := range map[string]struct{ rows, product []string }{
 		// Other tests keep this page and schema.txt equal to the code.
@@ -76,8 +77,10 @@ func TestEverythingHasARow(t *testing.T) {
 		"subject or bucket": {subjects, slices.Concat(
 			find(t, `(?m)^func (\w+Subject|InboxPrefix)\(`, "shared/wire/*.go"),
 			find(t, `(?m)^\s+(\w+Bucket) += "`, "shared/wire/*.go"))},
-		"flag": {flags, find(t, "\"([\\w-]+)\", \"\", \"[^\"]*`FILE`", "dataplane/cmd/dataplane/*.go", "controlplane/cmd/controlplane/*.go")},
+		"flag":              {flags, find(t, "\"([\\w-]+)\", \"\", \"[^\"]*`FILE`", "dataplane/cmd/dataplane/*.go", "controlplane/cmd/controlplane/*.go")},
+		"flag of intercept": {flags, find(t, "\"([\\w-]+)\", \"[^\"]*\", \"`(?:FILE|DIR)`", interceptSource)},
 		"port": {numbers, slices.Concat(
+			find(t, `"listen", "127.0.0.1:(\d+)"`, interceptSource),
 			find(t, `\}:(\d+)"`, composeFiles...),
 			find(t, `containerPort: (\d+)`, "deploy/k8s/base/*.yaml", "deploy/k8s/*/*/*.yaml"))},
 	} {

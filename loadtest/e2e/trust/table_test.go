@@ -164,16 +164,16 @@ var secrets = []secret{
 	{"webhook", "A webhook's URL", atChat, nil},
 	{"egress", "The egress proxy's password", atEgress, nil},
 	{"tracing", "The trace collector's headers", atCollector, nil},
-	{"caller", "A caller's token", "", nil},
+	{"caller", "A caller's token", "", []string{"caller-token-file"}},
 	{"admin", "The admin token", "", []string{"admin-token-file"}},
 	{"named", "The tokens of viewers and operators", "", []string{"tokens-file"}},
 	{"nats", "The nodes' secret", "", []string{"nats-secret-file", "nats-previous-secret-file"}},
 	{"cluster", "The controllers' secret", "", []string{"cluster-secret-file"}},
-	{"private", "The private key of a certificate", "", []string{"tls-key", "nats-tls-key"}},
+	{"private", "The private key of a certificate, also `server.pem` of `apiproxy intercept`", "", []string{"tls-key", "nats-tls-key", "dir"}},
 }
 
 // publicFiles are the flags whose files hold no secret.
-var publicFiles = []string{"config", "show-message", "tls-cert", "nats-tls-cert", "nats-tls-ca"}
+var publicFiles = []string{"config", "show-message", "tls-cert", "nats-tls-cert", "nats-tls-ca", "trust-dir"}
 
 // A port is a row of the third table. The numbers are those inside the containers.
 type port struct {
@@ -183,6 +183,7 @@ type port struct {
 
 var ports = []port{
 	{[]string{"8080", "8443"}, "the proxy", "Compose and Debian: loopback. Kubernetes: the cluster, with a caller's token."},
+	{[]string{"443"}, "`apiproxy intercept`, as its caller", "Only if you run it: loopback, or the networks of its container."},
 	{[]string{"8081"}, "a node's status and metrics", "Kubernetes: the namespace `monitoring`."},
 	{[]string{"8090"}, "the controller's API and status", "Compose and Debian: loopback. Kubernetes: `monitoring` and labelled pods."},
 	{[]string{"4222", "6222"}, "NATS, for nodes and for controllers", "Only with the secret. Never published."},

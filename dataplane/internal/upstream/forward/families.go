@@ -35,7 +35,7 @@ type family struct {
 // counts: names before beginnings, beginnings before ends.
 var requestFamilies = []family{
 	{hop, "connection keep-alive proxy-* te trailer transfer-encoding upgrade http2-settings"},
-	{written, "host content-length expect via x-proxy-admitted-at x-proxy-max-wait x-proxy-request-id x-proxy-show-limits"},
+	{written, "host content-length expect via x-proxy-admitted-at x-proxy-max-wait x-proxy-request-id x-proxy-show-limits x-forwarded-origin"},
 	{authorization, "authorization"},
 	{secret, "cookie cookie2"},
 	// What sign-on proxies put in for the application behind them.
