@@ -9,15 +9,19 @@ import (
 	"apiproxy.internal/shared/wire"
 )
 
-// relay passes a node's news about chains, and its Wake, to the others at once.
+// relay passes a node's news about chains and probes, and its Wake, to the others at once.
 func (l *Leader) relay(now time.Time, r *wire.Report) {
-	if len(r.Chains) == 0 && !r.Wake {
+	if len(r.Chains) == 0 && len(r.RouteProbes) == 0 && !r.Wake {
 		return
 	}
 	news := r.Chains[:min(len(r.Chains), wire.MaxChainNews)]
+	probes := slices.Clone(r.RouteProbes[:min(len(r.RouteProbes), wire.MaxRouteProbes)])
+	for i := range probes {
+		probes[i].Node = r.Node
+	}
 	for _, id := range slices.Sorted(maps.Keys(l.nodes)) {
 		if n := l.nodes[id]; id != r.Node && !n.dead && n.last.Node == id && n.last.State != status.Gone {
-			l.answer(now, n, limitAnswers{chains: news, wake: r.Wake}, true)
+			l.answer(now, n, limitAnswers{chains: news, probes: probes, wake: r.Wake}, true)
 		}
 	}
 }

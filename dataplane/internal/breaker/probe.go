@@ -31,6 +31,8 @@ func (s *streak) add(now int64) {
 
 func (s *streak) duration() int64 { return s.failedAt - s.since }
 
+func (s *streak) isBrief(now int64) bool { return now-s.since < briefFor }
+
 // probePace bounds the time between probes.
 type probePace struct{ least, most int64 }
 
@@ -48,6 +50,7 @@ func (p probePace) interval(duration int64) int64 { return min(max(duration/4, p
 // probe schedules the requests that test whether a streak has ended. The first is due at once.
 type probe struct {
 	streak
+	turn
 	sentAt int64 // It is 0 before the first probe.
 	dueAt  int64
 }
@@ -56,13 +59,15 @@ func (p *probe) wait(now int64) time.Duration { return time.Duration(max(p.dueAt
 
 func (p *probe) take(now int64, pace probePace) {
 	p.sentAt = now
+	p.turn = turn{yieldsUntil: now + maxYieldedIntervals*pace.most}
 	p.dueAt = now + pace.interval(p.duration())
 }
 
-// maySucceedSoon reports whether the failure is new, or a recent probe is still in flight.
+// maySucceedSoon reports whether the failure is new, or a recent probe of any node is still in flight.
 func (p *probe) maySucceedSoon(now int64, pace probePace) bool {
 	inFlight := p.sentAt > p.failedAt && now-p.sentAt < pace.most
-	return inFlight || now-p.since < briefFor
+	inFlightAtPeer := p.peerSentAt != 0 && now-p.peerSentAt < pace.most
+	return inFlight || inFlightAtPeer || p.isBrief(now)
 }
 
 // sharedProbe is the one probe of all requests that have timed out, while nothing succeeds.
