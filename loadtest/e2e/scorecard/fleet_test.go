@@ -25,9 +25,9 @@ var fleetColumns = []column{
 	{name: "requests"},
 }
 
-// fleetGroupColumns apply to the sum of a workload's rows. The bill of chain-dapp varies most, by 15 %.
+// fleetGroupColumns apply to the sum of a workload's rows. The bill of chain-at-once varies most, by 7 %.
 var fleetGroupColumns = []column{
-	{"bill", 1.2, 5},
+	{"bill", 1.15, 5},
 	{"failed", 1.25, 30},
 	{"refused", 1.1, 10},
 	{"went_back", 1.25, 5},
@@ -43,6 +43,7 @@ func fleetSuite() suite {
 		card:      card{name: "fleet", columns: fleetColumns, groupColumns: fleetGroupColumns},
 		measure:   measureFleet,
 		summarize: printBehindOneNode,
+		faults:    judgeBesideOneNode,
 	}
 	for _, w := range workloads {
 		for _, nodes := range fleetSizes {

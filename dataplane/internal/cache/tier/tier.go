@@ -53,6 +53,14 @@ type Record struct {
 	Keep  time.Duration // how long it may be of use, from 1 ms to MaxKeep; a store may keep it for longer
 }
 
+// Pushed has the encoded entries that other nodes have sent for one key.
+type Pushed struct {
+	Values [][]byte // Other requests read them too.
+	Whole  bool     // They leave the inbox, so all of their items must be adopted.
+	Now    int64    // the node's clock, after their arrival
+	Wall   time.Time
+}
+
 // MaxKeep bounds how long anything is kept.
 const MaxKeep = 24 * time.Hour
 
