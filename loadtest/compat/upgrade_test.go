@@ -230,7 +230,7 @@ func (u *upgrade) setLimit(rate int) {
 // newFeature is a change that the nodes of the previous release cannot read, once this source has a
 // higher schema level. Replace it with a setting of that level then.
 const (
-	newFeature      = `{"providers":{"paid":{"cache_ignore":["private"]}}}`
+	newFeature      = `{"providers":{"paid":{"cache_ignore":["no-cache"]}}}`
 	newFeatureField = "providers.paid.cache_ignore"
 )
 

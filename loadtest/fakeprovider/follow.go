@@ -106,6 +106,12 @@ func (t *timedRequest) serve(a *answer, r *http.Request, where target) {
 	failure := t.meet(timeline.Page(t.charge.Target))
 	if failure.Status != 0 {
 		a.Header().Del("Cache-Control")
+		// Zerion states a spent part of the day in the general headers, while its counters show room.
+		left := failure.To - t.charge.At
+		if where.provider == Zerion && failure.Status == http.StatusTooManyRequests && left > time.Hour {
+			a.Header().Set("Ratelimit-Remaining", "0")
+			a.Header().Set("Ratelimit-Reset", strconv.Itoa(int(left/time.Second)))
+		}
 		failPage(a, where.provider, failure)
 		return
 	}
@@ -113,6 +119,9 @@ func (t *timedRequest) serve(a *answer, r *http.Request, where target) {
 	if where.provider == CoinGecko {
 		a.Header().Set("Vary", "Accept-Encoding, Origin")
 		a.Header().Set("Age", strconv.Itoa(int((t.charge.At-readAt)/time.Second)))
+	}
+	if t.line.SendsNoCache {
+		a.Header().Set("Cache-Control", "no-cache")
 	}
 	items := t.line.Members(t.charge.Target, readAt)
 	for member, item := range items {

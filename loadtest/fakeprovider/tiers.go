@@ -143,5 +143,8 @@ var tierResults = map[string]any{
 	"eth_getBlockReceipts":                  []object{},
 	"eth_sendRawTransaction":                "0x" + strings.Repeat("ab", 32),
 	"eth_estimateUserOperationGas":          object{"callGasLimit": "0x5208"},
+	"alchemy_getAssetTransfers":             object{"transfers": []object{}},
+	"alchemy_getTokenBalances":              object{"tokenBalances": []object{}},
+	"alchemy_getTokenMetadata":              object{"name": "Token", "symbol": "TOK", "decimals": 18, "logo": nil},
 	"alchemy_requestGasAndPaymasterAndData": object{"paymasterAndData": "0x"},
 }

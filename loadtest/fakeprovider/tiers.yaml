@@ -39,6 +39,8 @@ plans:
       - {rpc: eth_getBlockByHash, cost: 20}
       - {rpc: eth_getTransactionByHash, cost: 20}
       - {rpc: eth_getTransactionReceipt, cost: 20}
+      - {rpc: alchemy_getTokenBalances, cost: 20}
+      - {rpc: alchemy_getTokenMetadata, cost: 10}
       - {rpc: alchemy_getAssetTransfers, cost: 120}
       - {rpc: eth_call, cost: 26}
       - {rpc: eth_getLogs, cost: 60}

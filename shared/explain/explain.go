@@ -120,6 +120,7 @@ type Cache struct {
 
 	Assembled bool `json:"assembled,omitempty" doc:"True if the response was assembled from cached items."`
 	AddedIDs  int  `json:"added_ids,omitempty" doc:"How many ids were added to the upstream request."`
+	NoCache   bool `json:"no_cache,omitempty" doc:"True if the provider's no-cache prevents hits."`
 }
 
 // Chain is what the node knew of a block chain when the request ended.

@@ -211,6 +211,9 @@ func (c *Cache) words(r *Request) string {
 	case "merged":
 		return "merged it with an identical request"
 	}
+	if c.NoCache {
+		return misses[c.Why] + "; the provider sends Cache-Control: no-cache; to reuse its responses, add no-cache to cache_ignore"
+	}
 	if c.AddedIDs > 0 {
 		return fmt.Sprintf("%s; added %d of the recently wanted ids to the request", misses[c.Why], c.AddedIDs)
 	}

@@ -61,16 +61,17 @@ func TestEveryPresetIsPermittedForItsOwnHostsOnly(t *testing.T) {
 
 func TestPresetHosts(t *testing.T) {
 	for provider, want := range map[string]bool{
-		`alchemy-free, upstream: "https://base-mainnet.g.alchemy.com"`:  true,
-		`alchemy-free, upstream: "https://A.G.Alchemy.com:443"`:         true,
-		`alchemy-free, auth: {value_env: ALCHEMY_API_KEY_2}`:            true,
-		`infura-core, upstream: "https://sepolia.infura.io"`:            true,
-		`alchemy-free, auth: {value_env: ALCHEMY_API_KEYRING}`:          false,
-		`alchemy-free, upstream: "http://base-mainnet.g.alchemy.com"`:   false,
-		`alchemy-free, upstream: "https://a.g.alchemy.com:8443"`:        false,
-		`alchemy-free, upstream: "https://a.g.alchemy.com.example.com"`: false,
-		`alchemy-free, upstream: "https://evilg.alchemy.com"`:           false,
-		`alchemy-free, tls: {ca_file: /nowhere/ca.pem}`:                 false,
+		`alchemy-free, upstream: "https://base-mainnet.g.alchemy.com"`:    true,
+		`alchemy-free, upstream: "https://A.G.Alchemy.com:443"`:           true,
+		`alchemy-free, auth: {value_env: ALCHEMY_API_KEY_2}`:              true,
+		`infura-core, upstream: "https://sepolia.infura.io"`:              true,
+		`alchemy-free, auth: {value_env: ALCHEMY_API_KEYRING}`:            false,
+		`alchemy, websocket: {upstream: "wss://a.streaming.alchemy.com"}`: true,
+		`alchemy-free, upstream: "http://base-mainnet.g.alchemy.com"`:     false,
+		`alchemy-free, upstream: "https://a.g.alchemy.com:8443"`:          false,
+		`alchemy-free, upstream: "https://a.g.alchemy.com.example.com"`:   false,
+		`alchemy-free, upstream: "https://evilg.alchemy.com"`:             false,
+		`alchemy-free, tls: {ca_file: /nowhere/ca.pem}`:                   false,
 	} {
 		refusals := New(environment(), nil).Check(parse(t, "providers: {p: {preset: "+provider+"}}"))
 		if (refusals == nil) != want {

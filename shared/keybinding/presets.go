@@ -10,7 +10,7 @@ import (
 // otherNetworks are the hosts of the networks that the presets do not name. QuickNode has no entry,
 // because every customer has a host in its domain.
 var otherNetworks = map[string]string{
-	"ALCHEMY_API_KEY": "*.g.alchemy.com",
+	"ALCHEMY_API_KEY": "*.g.alchemy.com *.streaming.alchemy.com",
 	"HELIUS_API_KEY":  "devnet.helius-rpc.com",
 	"INFURA_API_KEY":  "*.infura.io",
 }

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"apiproxy.internal/shared/config"
 )
 
 const (
@@ -20,6 +22,25 @@ func (a *Account) isSpentForLong() bool {
 	isSpentShort := func(w Window) bool { return w.Spent && !w.isLong() }
 	isSpentLong := func(w Window) bool { return w.Spent && w.isLong() }
 	return a.State == AccountSpent && (slices.ContainsFunc(a.Windows, isSpentLong) || !slices.ContainsFunc(a.Windows, isSpentShort))
+}
+
+// findSpentQuotas names the command that lets the first account serve again with a new key.
+func (f *finder) findSpentQuotas() {
+	var spent []Window
+	f.accounts("quota_spent", func(a *Account) bool {
+		if spent == nil && a.isSpentForLong() {
+			spent = slices.DeleteFunc(slices.Clone(a.Windows), func(w Window) bool { return !w.Spent || !w.isLong() })
+		}
+		return a.isSpentForLong()
+	})
+	if len(spent) == 0 {
+		return
+	}
+	p, w := &f.found[len(f.found)-1], spent[0]
+	p.Command = "apiproxy accounts used " + p.Subjects[0] + " " + w.Name + " UNITS"
+	if w.Closed != nil && w.Closed.Reason == config.MeansSpent && w.Used < w.Limit {
+		p.Command = "apiproxy accounts resume " + p.Subjects[0]
+	}
 }
 
 // IsLow reports whether an account that serves has a window beyond its warn, and ahead of its period.

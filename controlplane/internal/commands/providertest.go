@@ -183,6 +183,7 @@ func judge(p *config.Provider, cheap probe, r *http.Response, text []byte) verdi
 		v.Problem, v.Advice = "proxy", "this response is not from a node; check --proxy"
 	case body.ErrorType != "" && strings.HasPrefix(r.Header.Get("Content-Type"), "application/problem+json"):
 		v.Problem, v.Advice = judgeRefusal(p, body.ErrorType)
+		v.Advice += newKeyAdvice(body.Detail)
 		said = body.Detail
 	case r.Header.Get("X-Degraded") != "":
 		v.Problem, v.Advice = "provider", "the provider failed or its quota is exhausted, so a cached response was served instead; see apiproxy explain "+v.RequestID
@@ -199,6 +200,19 @@ func judge(p *config.Provider, cheap probe, r *http.Response, text []byte) verdi
 	}
 	v.Said = strings.ToValidUTF8(said[:min(len(said), maxQuoted)], "")
 	return v
+}
+
+// newKeyAdvice names the command that ends a refusal which a new key has inherited from the old one.
+func newKeyAdvice(detail string) string {
+	const advice = "; if a new key has quota left, run apiproxy accounts "
+	switch {
+	case !strings.Contains(detail, " of account "):
+	case strings.Contains(detail, " is closed"):
+		return advice + "resume ACCOUNT"
+	case strings.Contains(detail, " left, resets "):
+		return advice + "used ACCOUNT WINDOW UNITS"
+	}
+	return ""
 }
 
 func judgeRefusal(p *config.Provider, errorType string) (problem, advice string) {

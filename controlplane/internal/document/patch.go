@@ -22,7 +22,11 @@ func Merge(old *config.Document, patch []byte) (merged *config.Document, warning
 	if err != nil {
 		return nil, nil, config.Problems{{Message: strings.TrimPrefix(err.Error(), "the patch: ")}}
 	}
-	return old.ParseRevised(outcome)
+	merged, warnings, err = old.ParseRevised(outcome)
+	if err != nil {
+		return nil, warnings, err
+	}
+	return merged, append(warnings, replacedByPresets(old, merged, patch, outcome)...), nil
 }
 
 // MergePatch applies a merge patch (RFC 7396) to a JSON object. It refuses a patch that

@@ -1,10 +1,12 @@
 package proxy
 
 import (
+	"strings"
 	"testing"
 	"time"
 
 	"apiproxy.internal/shared/config"
+	"apiproxy.internal/shared/explain"
 )
 
 func TestCacheIgnore(t *testing.T) {
@@ -15,13 +17,16 @@ func TestCacheIgnore(t *testing.T) {
 		control      string
 		hit, stale   bool
 	}{
-		"default":         {nil, nil, "max-age=60", false, false},
-		"cookie ignored":  {both[1:], nil, "max-age=60", true, true},
-		"cookie dropped":  {nil, []string{"Set-Cookie"}, "max-age=60", true, true},
-		"revalidated":     {both[1:], nil, cdn, true, false},
-		"both":            {both, nil, cdn, true, true},
-		"private ignored": {[]string{config.IgnoreSetCookie, config.IgnorePrivate}, nil, "private, max-age=60", true, true},
-		"private":         {both, nil, "private, max-age=60", false, false},
+		"default":          {nil, nil, "max-age=60", false, false},
+		"cookie ignored":   {both[1:], nil, "max-age=60", true, true},
+		"cookie dropped":   {nil, []string{"Set-Cookie"}, "max-age=60", true, true},
+		"revalidated":      {both[1:], nil, cdn, true, false},
+		"both":             {both, nil, cdn, true, true},
+		"private ignored":  {[]string{config.IgnoreSetCookie, config.IgnorePrivate}, nil, "private, max-age=60", true, true},
+		"no-cache":         {both, nil, "no-cache", false, false},
+		"no-cache ignored": {[]string{config.IgnoreSetCookie, "no-cache"}, nil, "no-cache", true, true},
+		"no-store":         {[]string{config.IgnoreSetCookie, "no-cache"}, nil, "no-cache, no-store", false, false},
+		"private":          {both, nil, "private, max-age=60", false, false},
 	} {
 		b := newCachedBench(t, func(doc *config.Document) {
 			api := doc.Providers["api"]
@@ -56,5 +61,21 @@ func TestResponseToACallersCredentialsStaysPrivate(t *testing.T) {
 	}
 	if got := b.asked.Load(); got != 3 {
 		t.Errorf("%d of 3 requests were sent", got)
+	}
+}
+
+func TestExplainNamesCacheIgnore(t *testing.T) {
+	for control, want := range map[string]bool{"no-cache": true, "no-cache\r\nETag: \"a\"": true, "no-cache, no-store": false, "max-age=0": false} {
+		b := newCachedBench(t, func(*config.Document) {})
+		b.answer(reply("200 OK", "{}", "Cache-Control: "+control))
+		resp, _ := b.get("/api/x")
+		b.proxyIdle()
+		if want && !b.explained(resp.Header.Get("X-Proxy-Request-Id")).Cache.NoCache {
+			t.Errorf("%s: the request's explanation lacks the header", control)
+		}
+		said := say(b.preview(explain.Question{Target: "/api/x"}))
+		if strings.Contains(said, "cache_ignore") != want {
+			t.Errorf("%s: %s", control, said)
+		}
 	}
 }

@@ -46,9 +46,11 @@ func (a *attempt) isComplete() bool {
 	return !slices.ContainsFunc(a.parts, func(o outcome) bool { return !o.served })
 }
 
-// isRefusedUntilReset reports a 429 whose wait is too long for a short window.
+// isRefusedUntilReset reports a 429 whose wait is too long for a short window. The provider's own
+// refusal of a spent route says nothing about the account.
 func (a *attempt) isRefusedUntilReset() bool {
-	return a.status == http.StatusTooManyRequests && a.retryAfter() > 15*time.Minute
+	isOfRoute := a.op.routeSpent && a.cause == "provider"
+	return !isOfRoute && a.status == http.StatusTooManyRequests && a.retryAfter() > 15*time.Minute
 }
 
 func (a *attempt) retryAfter() time.Duration {

@@ -34,24 +34,25 @@ func (p plan) statesCount() bool { return p.provider == fakeprovider.Zerion }
 // scenario is fixed before either run. Its times count from the start of the traffic.
 type scenario struct {
 	plan
-	seed       int
-	begin      time.Duration // The clients start then, after a backfill.
-	length     time.Duration
-	tempo      time.Duration // Habits and troubles are so many times slower, to outlast long lifetimes.
-	latency    time.Duration
-	blockTime  time.Duration
-	warmEdge   bool // Other customers keep short lists in the provider's edge cache.
-	paced      bool
-	planless   bool          // The proxy has the preset without a plan, so it does not know the limits.
-	left       int           // If set, another program has left only so much of the long window.
-	killAt     time.Duration // If set, a standalone node is killed soon afterwards.
-	omitsIDs   bool          // The errors in a batch have no id.
-	accounts   accounts
-	habits     []string
-	operations []*operation
-	troubles   []timeline.Trouble
-	neighbours []neighbour
-	setting    string // It is appended to the configuration, which ends with the provider.
+	seed         int
+	begin        time.Duration // The clients start then, after a backfill.
+	length       time.Duration
+	tempo        time.Duration // Habits and troubles are so many times slower, to outlast long lifetimes.
+	latency      time.Duration
+	blockTime    time.Duration
+	warmEdge     bool // Other customers keep short lists in the provider's edge cache.
+	paced        bool
+	planless     bool          // The proxy has the preset without a plan, so it does not know the limits.
+	left         int           // If set, another program has left only so much of the long window.
+	killAt       time.Duration // If set, a standalone node is killed soon afterwards.
+	omitsIDs     bool          // The errors in a batch have no id.
+	sendsNoCache bool          // All pages have no-cache, which the proxy is told to ignore.
+	accounts     accounts
+	habits       []string
+	operations   []*operation
+	troubles     []timeline.Trouble
+	neighbours   []neighbour
+	setting      string // It is appended to the configuration, which ends with the provider.
 	// sabotage stands before the provider of the second run, in tests of the judge. It may be nil.
 	sabotage middleware
 	// misreport changes the long window in each status, in tests of the judge. It may be nil.
@@ -117,6 +118,13 @@ func drawScenario(seed int) *scenario {
 	s.addBrokenWallets(seeded.NewDice(seed, 5))
 	s.addWriteBatches(seeded.NewDice(seed, 6))
 	s.addReloads(seeded.NewDice(seed, 7))
+	s.addTokenViews(seeded.NewDice(seed, 31))
+	s.prolongRouteLimits(seeded.NewDice(seed, 32))
+	if s.provider == fakeprovider.Zerion && seeded.NewDice(seed, 33).OneIn(4) {
+		s.habits = append(s.habits, "provider's no-cache")
+		s.sendsNoCache = true
+		s.setting = "    cache_ignore: [set-cookie, authorization, cookie, no-cache]\n"
+	}
 	s.omitsIDs = s.plan == alchemy && seeded.NewDice(seed, 8).OneIn(3)
 	s.accounts = seeded.Pick(seeded.NewDice(seed, 9), oneAccount, oneAccount, oneAccount, oneAccount, withSpareAccount, spentFirstAccount)
 	s.planless = !s.paced && s.accounts == oneAccount && seeded.NewDice(seed, 10).OneIn(4)
@@ -232,6 +240,36 @@ func (s *scenario) addReloads(r seeded.Dice) {
 			op.at, op.sdk, op.noCache = at, sdks[0], n == 1
 			s.operations = append(s.operations, &op)
 			at += s.latency + 60*ms + r.UpTo(300*ms)
+		}
+	}
+}
+
+// addTokenViews may read the tokens of a few wallets repeatedly, at times together with the head.
+func (s *scenario) addTokenViews(r seeded.Dice) {
+	if s.plan != alchemy || r.OneIn(2) {
+		return
+	}
+	s.habits = append(s.habits, "token views")
+	at := r.UpTo(s.length / 2)
+	for range 12 {
+		method := seeded.Pick(r, "alchemy_getTokenBalances", "alchemy_getTokenBalances", "alchemy_getTokenMetadata", "alchemy_getAssetTransfers")
+		op := operation{at: at, sdk: sdks[0], parts: []part{read(method, popular(r, 2), 0)}}
+		if r.OneIn(4) {
+			op.parts = append(op.parts, call("eth_blockNumber", ""))
+		}
+		s.operations = append(s.operations, &op)
+		at += r.UpTo(1500 * ms)
+	}
+}
+
+// prolongRouteLimits may make a route's limit last for hours. Zerion then states its reset.
+func (s *scenario) prolongRouteLimits(r seeded.Dice) {
+	for i, t := range s.troubles {
+		if t.Status == http.StatusTooManyRequests && r.OneIn(2) {
+			s.troubles[i].To = 9 * time.Hour
+			for _, op := range s.operations {
+				op.routeSpent = op.routeSpent || op.meets(t)
+			}
 		}
 	}
 }

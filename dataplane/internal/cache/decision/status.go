@@ -38,6 +38,7 @@ type Status struct {
 	Why       Why          // NotForwarded unless the provider, or the request merged with, was asked
 	FwdStatus int          // what the provider answered; 0 = nothing, or it is the answer's own status
 	Stored    bool         // the answer is stored now
+	NoCache   bool         // the provider's no-cache prevents hits
 	Unstored  cache.Reason // why it is not; cache.Stored if that is not known yet, or goes without saying
 	TTL       int64        // nanoseconds the stored response stays fresh, negative = stale; for steps from a stored response
 }

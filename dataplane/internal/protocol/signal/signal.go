@@ -53,7 +53,7 @@ type Signal struct {
 	status      int // 0 = any
 	all, unless []clause
 	until       *config.Until
-	resets      []resetField  // where a slow_down may state its wait beside until
+	resets      resetHeaders  // where a slow_down may state its wait beside until
 	instead     time.Duration // see config.Signal.Else
 }
 

@@ -77,6 +77,10 @@ func TestProviders(t *testing.T) {
 		{"alchemy-free", 403, "", `{"error":{"code":-32600,"message":"App is inactive"}}`, "bad_key"},
 		{"alchemy-free", 403, "", `{"error":{"message":"OPT_MAINNET is not enabled for this app. Visit this page to enable ..."}}`, "not_in_plan"},
 
+		{"zerion-demo", 429, "ratelimit-reset: 30|ratelimit-org-second-reset: 2", `{}`, "slow_down second 2s"},
+		{"zerion-demo", 429, "ratelimit-reset: 32400", `{}`, "slow_down second 1s"},
+		{"zerion-demo", 429, "retry-after: 600|ratelimit-org-second-reset: 2", `{}`, "slow_down second 10m0s"},
+
 		{"coingecko-demo", 200, "", `{"bitcoin":{"usd":1}}`, "-"},
 		{"coingecko-demo", 404, "", `{"error":"coin not found"}`, "-"},
 		{"coingecko-demo", 429, "x-ratelimit-reset: 2025-07-25 14:54:00 +0000", `{"status":{"error_code":429}}`, "slow_down minute 40s"},
@@ -100,7 +104,7 @@ func TestProviders(t *testing.T) {
 		{"etherscan-free", 200, "", `{"status":"0","message":"NOTOK","result":"Invalid API Key (#err2)"}`, "bad_key"},
 		{"etherscan-free", 200, "", `{"status":"0","message":"NOTOK","result":"Free API access is not supported for this chain"}`, "not_in_plan"},
 	} {
-		a := &Answer{Status: row.status, Fields: fields(row.field), Body: []byte(row.body)}
+		a := &Answer{Status: row.status, Fields: fields(strings.Split(row.field, "|")...), Body: []byte(row.body)}
 		if got := show(plan(t, row.plan, ""), a, now); got != row.want {
 			t.Errorf("%s: %d %s %s: %s, want %s", row.plan, row.status, row.field, row.body, got, row.want)
 		}

@@ -46,7 +46,7 @@ func (s *Signal) told(a *Answer, now time.Time) (time.Duration, bool) {
 	}
 	wait = max(wait, RetryAfter(a.Fields, now))
 	if wait == 0 {
-		wait = latestReset(s.resets, a.Fields, now)
+		wait = s.resets.wait(a.Fields, now)
 	}
 	return wait, wait > 0
 }

@@ -51,7 +51,26 @@ func (r *Requests) Wants(kind outcome.ErrorType, now int64) bool {
 	if kind == outcome.None && uint64(now)*spread/(1<<64/sampled) != 0 {
 		return false
 	}
+	return r.WantsUnsampled(kind, now)
+}
+
+// WantsUnsampled is Wants for a request that is worth explaining even if it has succeeded.
+func (r *Requests) WantsUnsampled(kind outcome.ErrorType, now int64) bool {
 	return r.rings[kind].pace.Take(now).OK
+}
+
+// HadNoCache reports whether the provider's no-cache applied to the last remembered success at a path.
+func (r *Requests) HadNoCache(method, path string) bool {
+	of := &r.rings[outcome.None]
+	of.mu.Lock()
+	defer of.mu.Unlock()
+	for i := len(of.last) - 1; i >= 0; i-- {
+		q := &of.last[(of.next+i)%len(of.last)]
+		if q.Method == method && q.Path == path {
+			return q.Cache.NoCache
+		}
+	}
+	return false
 }
 
 // Add remembers a request in place of the oldest one of its kind.
