@@ -15,6 +15,8 @@ func TestControllersGetTheirVariables(t *testing.T) {
 	notFromEnv := []string{"ZERION_API_KEY", "COINGECKO_API_KEY", "ALCHEMY_API_KEY", "NOTIFY_SOCKET", "RUNTIME_DIRECTORY", "WATCHDOG_USEC", "GOGC"}
 	// Package keybinding names these secrets of the nodes, but reads none of them.
 	notFromEnv = append(notFromEnv, "HELIUS_API_KEY", "INFURA_API_KEY", "REDIS_PASSWORD", "OTEL_EXPORTER_OTLP_HEADERS", "OTEL_EXPORTER_OTLP_TRACES_HEADERS")
+	// Only apiproxy intercept reads these.
+	notFromEnv = append(notFromEnv, "REQUESTS_CA_BUNDLE", "CURL_CA_BUNDLE", "NODE_EXTRA_CA_CERTS")
 	needed := []string{"SSL_CERT_FILE"} // Go itself reads it.
 	for _, module := range []string{"../controlplane", "../shared"} {
 		needed = append(needed, namesIn(t, module, ".go", `(?:"|\$\{)([A-Z]+(?:_[A-Z]+)+|GOGC)(?:"|:-)`)...)

@@ -2,6 +2,7 @@
 package origin
 
 import (
+	"bytes"
 	"net/netip"
 	"net/url"
 	"strings"
@@ -34,4 +35,16 @@ func IsPrivateHost(host string) bool {
 		}
 	}
 	return false
+}
+
+// IsBrowser goes by the headers that a page cannot keep its browser from sending. has reports whether
+// the request has a header, whose name is in lower case.
+func IsBrowser(has func(name string) bool, userAgent []byte) bool {
+	switch {
+	case has("sec-fetch-site"), has("origin"), has("referer"):
+		return true
+	case has("sec-fetch-mode"):
+		return false // This is Node's fetch. A browser sends both Sec-Fetch fields or neither.
+	}
+	return has("accept-language") || bytes.HasPrefix(userAgent, []byte("Mozilla/"))
 }

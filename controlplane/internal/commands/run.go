@@ -55,6 +55,7 @@ func addNodeFlags(flags *pflag.FlagSet) {
 	flags.Bool("hide-caller-metrics", false, "omit per-caller usage from /metrics and /status on --listen")
 	flags.Bool("secure-link", false, "accepted and ignored: the node and the controller share a process and a random secret")
 	flags.Bool("bind-keys", false, "send a secret only to its preset's hosts, to where --config sends it, or to the hosts in NAME_HOSTS or FILE.hosts")
+	flags.String("allowed-hosts", "", "host `NAME`[,NAME] under which a browser may open the status page and the API")
 	flags.Bool("refuse-web-pages", false, "refuse requests that web pages of other sites cause, also for /status and /metrics; proxy.cors lists your own pages")
 	flags.String("tls-cert", "", "PEM `FILE` with the TLS certificate chain for --listen")
 	flags.String("tls-key", "", "PEM `FILE` with the private key for --tls-cert; both are reloaded on SIGHUP")

@@ -152,7 +152,7 @@ func TestUnknownHost(t *testing.T) {
 		{"/status", []string{"Host: www.example", browser}, 200},                // over the balancer
 		{"/health", []string{"Host: www.example", browser}, 200},
 	} {
-		if got := s.do(t, "GET", row.path, "", row.head...); got.status != row.status {
+		if got := s.do(t, "GET", row.path, "", append(row.head, "Authorization:")...); got.status != row.status {
 			t.Errorf("%s %v: %d %s, want %d", row.path, row.head, got.status, got.body, row.status)
 		}
 	}

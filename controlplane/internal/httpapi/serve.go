@@ -112,8 +112,8 @@ func (s *Server) admit(c *call) *Problem {
 		return p
 	}
 	if !c.isWrite() {
-		if p := s.checkHost(c.request, c.pattern); p != nil {
-			return p
+		if p := s.checkHost(c.request, c.pattern); p != nil && !s.access.Load().tokens.verify(c.request) {
+			return s.refuseHost(c, p)
 		}
 		return s.authorize(c)
 	}

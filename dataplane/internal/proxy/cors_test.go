@@ -9,7 +9,14 @@ import (
 )
 
 func TestWhichPagesMayCall(t *testing.T) {
+	const browser = "User-Agent: Mozilla/5.0|Accept-Language: en"
+	const navigation = browser + "|Upgrade-Insecure-Requests: 1"
+	known, _, err := config.Parse([]byte("callers: {shop: {tokens: [{value_env: KEY_SHOP}]}, local: {addresses: [0.0.0.0/0]}}"))
+	if err != nil {
+		t.Fatal(err)
+	}
 	b := newCachedBench(t, func(doc *config.Document) {
+		doc.Callers = known.Callers
 		doc.Proxy.CORS = &config.CORS{Origins: []string{"https://app.example", "http://localhost:3000"}}
 	})
 	b.answer(reply("200 OK", "{}", "Access-Control-Allow-Origin: *"))
@@ -33,6 +40,20 @@ func TestWhichPagesMayCall(t *testing.T) {
 		{"api.app.example", "Referer: https://app.example/", 403, ""},
 		{"other.example:8080", "User-Agent: Mozilla/5.0", 403, ""},
 		{"other.example:8080", "Accept-Language: *|Sec-Fetch-Mode: cors", 200, ""},
+		{"127.0.0.1:8080", "Sec-Fetch-Site: none|Sec-Purpose: prefetch", 403, ""},
+		{"127.0.0.1:8080", browser, 200, ""},
+		{"0.0.0.0:8080", "User-Agent: Mozilla/5.0", 200, ""},
+		{"0.0.0.0:8080", navigation, 403, ""},
+		{"[::ffff:7f00:1]:8080", navigation, 403, ""},
+		{"laptop:8080", navigation, 200, ""},
+		{"laptop:8080", navigation + "|Referer: http://other.example/", 403, ""},
+		{"laptop:8080", browser, 403, ""},
+		{"laptop:8080", browser + "|Referer: http://laptop:8080/page", 200, ""},
+		{"other.example:8080", "Origin: http://other.example:8080|X-Proxy-Token: secret-shop", 200, ""},
+		{"other.example:8080", browser + "|Authorization: Bearer secret-shop", 200, ""},
+		{"other.example:8080", browser + "|X-Proxy-Token: wrong", 403, ""},
+		{"other.example:8080", "Origin: https://third.example|X-Proxy-Token: secret-shop", 403, ""},
+		{"other.example:8080", "Sec-Fetch-Site: cross-site|X-Proxy-Token: secret-shop", 403, ""},
 		{"app.example:8080", "User-Agent: Mozilla/5.0", 200, ""},
 		{"127.0.0.1:8080", "Origin: https://app.example|Content-Length: 99999999", 413, "https://app.example"},
 	} {

@@ -1,0 +1,55 @@
+package main
+
+import (
+	"bytes"
+	"context"
+	"io"
+	"net/http"
+	"os"
+	"strings"
+	"testing"
+	"time"
+)
+
+func TestOwnerSeesReplacedKeyAndNamedStatusPage(t *testing.T) {
+	newFolder(t)
+	file, err := os.ReadFile("apiproxy.yaml")
+	must(t, err)
+	write(t, "apiproxy.yaml", strings.Replace(string(file), "value_env: WEATHER_KEY", "value_file: weather.key", 1))
+	write(t, "weather.key", "secret-one")
+	t.Setenv("APIPROXY_ALLOWED_HOSTS", "status.example.com")
+	stderr, err := os.Create("stderr")
+	must(t, err)
+	defer stderr.Close()
+	p := &proxy{stdout: io.Discard, stderr: stderr}
+	_, err = p.readSettings(append([]string{"--refuse-web-pages"}, anyPorts...))
+	must(t, err)
+	g, err := p.start(t.Context())
+	must(t, err)
+	defer g.Stop(context.Background())
+	must(t, g.WaitConverged(t.Context(), 1))
+
+	for host, want := range map[string]int{"status.example.com": 200, "other.example.com": 403} {
+		request, _ := http.NewRequest(http.MethodGet, "http://"+g.Controller.Addr().String()+"/status", nil)
+		request.Host = host
+		request.Header.Set("User-Agent", "Mozilla/5.0")
+		response, err := http.DefaultClient.Do(request)
+		must(t, err)
+		response.Body.Close()
+		if response.StatusCode != want {
+			t.Errorf("%s: got %d, want %d", host, response.StatusCode, want)
+		}
+	}
+
+	write(t, "weather.key", "secret-two")
+	var printed []byte
+	for deadline := time.Now().Add(time.Minute); !bytes.Contains(printed, []byte("secret files replaced")); <-time.After(50 * time.Millisecond) {
+		printed, _ = os.ReadFile("stderr")
+		if time.Now().After(deadline) {
+			t.Fatalf("no confirmation in %q", printed)
+		}
+	}
+	if bytes.Count(printed, []byte("level=INFO")) != bytes.Count(printed, []byte(" replaced")) {
+		t.Errorf("other lines below the log level are printed: %s", printed)
+	}
+}
