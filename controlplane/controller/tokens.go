@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"os"
+	"strings"
 	"unicode/utf8"
 
 	"apiproxy.internal/controlplane/internal/httpapi"
@@ -36,6 +37,21 @@ func readTokens(path string, files *secretfile.Watcher) (httpapi.Tokens, error) 
 		return nil, fmt.Errorf("--tokens-file %s: %w", path, err)
 	}
 	return tokens, nil
+}
+
+// tokensProblem says why the tokens file cannot be applied, or is empty. It reads the file itself,
+// because the watcher hides one that is empty or missing.
+func tokensProblem(path string) string {
+	info, err := os.Stat(path)
+	if err == nil && !info.Mode().IsRegular() && !info.IsDir() {
+		return "" // A pipe is read only once.
+	}
+	_, err = readTokens(path, nil)
+	if err == nil {
+		return ""
+	}
+	first, _, _ := strings.Cut(err.Error(), "\n")
+	return first
 }
 
 // readAdminToken returns current if the file has no token: without one, the API would accept

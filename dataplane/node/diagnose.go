@@ -63,13 +63,13 @@ func (o *Options) diagnose(ctx context.Context, p config.Provider, route upstrea
 	}
 	addrs, err := net.DefaultResolver.LookupHost(ctx, host)
 	if err != nil {
-		return fmt.Errorf("dns: %w; check the name and this machine's resolver", err)
+		return target.FirstHopError(fmt.Errorf("dns: %w; check the name and this machine's resolver", err))
 	}
 	fmt.Fprintf(w, "  dns  %s is %s (%v)\n", host, strings.Join(addrs, ", "), took())
 
 	conn, err := o.Dial(ctx, "tcp", addr)
 	if err != nil {
-		return fmt.Errorf("tcp: %w; check the route and the firewalls", err)
+		return target.FirstHopError(fmt.Errorf("tcp: %w; check the route and the firewalls", err))
 	}
 	defer func() { _ = conn.Close() }()
 	fmt.Fprintf(w, "  tcp  connected to %s (%v)\n", conn.RemoteAddr(), took())
@@ -89,7 +89,7 @@ func (o *Options) diagnose(ctx context.Context, p config.Provider, route upstrea
 	}
 	secure := tls.Client(conn, settings)
 	if err := secure.HandshakeContext(ctx); err != nil {
-		return fmt.Errorf("tls: %w; check the clock, the root certificates and any TLS-intercepting proxy", err)
+		return target.DirectError(fmt.Errorf("tls: %w; check the clock, the root certificates and any TLS-intercepting proxy", err))
 	}
 	// TLS 1.3 refuses a client only after the handshake, one round trip later.
 	_ = conn.SetReadDeadline(time.Now().Add(took() + 200*time.Millisecond))

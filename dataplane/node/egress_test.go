@@ -2,6 +2,7 @@ package node
 
 import (
 	"bytes"
+	"context"
 	"crypto/tls"
 	"fmt"
 	"io"
@@ -12,6 +13,7 @@ import (
 	"path/filepath"
 	"strings"
 	"sync/atomic"
+	"syscall"
 	"testing"
 )
 
@@ -99,6 +101,41 @@ func TestCorporateEgress(t *testing.T) {
 			}
 			if strings.Contains(out.String(), "the egress proxy at "+proxy) != (c.tunnelled || c.failure == "status 407") {
 				t.Errorf("the first hop is misnamed:\n%s", &out)
+			}
+		})
+	}
+}
+
+func TestFailedConnectionNamesTheEgressSetting(t *testing.T) {
+	for name, c := range map[string]struct{ egress, noProxy, want string }{
+		"ignored":  {"null", "", "set proxy.egress_proxy.from_env"},
+		"dead":     {"{from_env: true}", "", "cannot connect to the egress proxy"},
+		"bypassed": {"null", "127.0.0.1", ""},
+	} {
+		t.Run(name, func(t *testing.T) {
+			yaml := new(text)
+			yaml.set("proxy: {egress_proxy: " + c.egress + "}\nproviders: {api: {upstream: 'https://127.0.0.1:1', retry: {times: 0}}}")
+			var options Options
+			b := start(t, func(o *Options) {
+				o.Source = yaml.source
+				o.Lookup = environment(map[string]string{"https_proxy": "name:hidden@127.0.0.1:2", "no_proxy": c.noProxy})
+				o.Dial = func(context.Context, string, string) (net.Conn, error) { return nil, syscall.ECONNREFUSED }
+				options = *o
+			})
+			response, err := (&http.Client{Transport: &http.Transport{DisableKeepAlives: true}}).Get("http://" + b.Addr().String() + "/api/x")
+			if err != nil {
+				t.Fatal(err)
+			}
+			defer response.Body.Close()
+			body, _ := io.ReadAll(response.Body)
+			var diagnosis bytes.Buffer
+			if Diagnose(t.Context(), options, &diagnosis) == nil {
+				t.Error("the diagnosis finds nothing")
+			}
+			for _, said := range []string{string(body), diagnosis.String()} {
+				if !strings.Contains(said, c.want) || strings.Contains(said, "proxy.egress_proxy") != (c.want != "") || strings.Contains(said, "hidden") {
+					t.Error(said)
+				}
 			}
 		})
 	}

@@ -13,6 +13,7 @@ import (
 	"net/netip"
 	"path/filepath"
 	"strconv"
+	"strings"
 	"sync"
 	"time"
 
@@ -154,7 +155,7 @@ func (c *Cluster) startNode(i int) (*node.Node, error) {
 		no.Version = o.Version
 	}
 	if no.Lookup = o.Lookup; c.Provider != nil {
-		no.Lookup = demoKeys(o.Lookup)
+		no.Lookup = demoKeys(o.Lookup, c.ProviderURL())
 	}
 	if o.Node != nil {
 		o.Node(i, &no)
@@ -209,13 +210,16 @@ func ToFake(doc *config.Document, addr string) *config.Document {
 
 // demoKeys is an environment with the keys that the fake providers know. Everything else
 // comes from lookup, if there is one: somebody may add a provider of their own.
-func demoKeys(lookup func(string) (string, bool)) func(string) (string, bool) {
+func demoKeys(lookup func(string) (string, bool), providerURL string) func(string) (string, bool) {
 	demo := map[string]string{
 		"ZERION_API_KEY":    fakeprovider.DemoZerionKey,
 		"COINGECKO_API_KEY": fakeprovider.DemoCoinGeckoKey,
 		"ALCHEMY_API_KEY":   fakeprovider.DemoAlchemyKey,
 	}
 	return func(name string) (string, bool) {
+		if variable, isList := strings.CutSuffix(name, "_HOSTS"); isList && demo[variable] != "" {
+			return providerURL, true // For node.Options.BindKeys.
+		}
 		if key, ok := demo[name]; ok || lookup == nil {
 			return key, ok
 		}

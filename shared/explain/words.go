@@ -74,6 +74,8 @@ var standIns = map[string]string{
 
 func (r *Request) cause() string {
 	switch failure := failures[r.ErrorType]; {
+	case failure != "" && strings.Contains(r.Detail, "proxy.egress_proxy"): // The provider may not be at fault.
+		return r.Detail
 	case failure != "" && r.Attempts > 0 && r.Status != http.StatusInternalServerError:
 		return failure + r.times()
 	case r.ErrorType == "degraded_cache":

@@ -26,12 +26,13 @@ type Refusals []Refusal
 // Reason returns why the setting at path must not be used with these secrets, which may be nil.
 // It is empty if the use is permitted.
 func (all Refusals) Reason(path string, secrets ...*config.SecretRef) string {
+	var reasons []string
 	for _, r := range all {
 		if r.Path == path && (r.secret == config.SecretRef{} || slices.Contains(present(secrets...), r.secret)) {
-			return r.Reason
+			reasons = append(reasons, r.Reason)
 		}
 	}
-	return ""
+	return strings.Join(slices.Compact(reasons), "; ")
 }
 
 // refuse names all missing origins of a secret in each of its refusals, so that one line ends them.

@@ -85,6 +85,7 @@ func collectEvidence(d *Document, c *Cluster, served *Successes) map[subject]*ev
 		}
 	}
 	d.noteRecentService(all, served)
+	dropEndedOutages(all)
 	return all
 }
 

@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 )
 
 // The levels of a problem.
@@ -21,7 +22,7 @@ type Problem struct {
 	Text     string      `json:"text"`
 	About    string      `json:"about" doc:"provider, caller, node, plan, store, config or requests."`
 	Subjects []string    `json:"subjects,omitempty" doc:"The names of the affected resources, such as alchemy or alchemy/main."`
-	Nodes    []string    `json:"nodes,omitempty" doc:"For advice: the ids of the nodes that it concerns at present."`
+	Nodes    []string    `json:"nodes,omitempty" doc:"The ids of the nodes that it concerns at present."`
 	Detail   string      `json:"detail,omitempty"`
 	Effects  []Attention `json:"effects,omitempty" doc:"The problem's impact on callers."`
 	Remedy   string      `json:"remedy,omitempty"`
@@ -49,6 +50,8 @@ func (d *Document) FindProblems() []Problem {
 	f.findUpstreams()
 	f.findMembers()
 	f.findDisks()
+	f.findSharedCache()
+	f.findTokensFile()
 	f.findAvoidableCosts()
 	f.add("plan_without_prices", d.PlansWithoutPrices)
 	f.findAdoptable()
@@ -130,7 +133,7 @@ func (f *finder) addEffect(a Attention) {
 	i := slices.IndexFunc(f.found, func(p Problem) bool { return p.explains(&a) })
 	if i < 0 {
 		i = len(f.found)
-		f.found = append(f.found, notServed(&a))
+		f.found = append(f.found, notServed(f.doc.GeneratedAt, &a))
 	}
 	p := &f.found[i]
 	p.Level = worse(p.Level, a.Level)
@@ -148,12 +151,12 @@ func (f *finder) addEffect(a Attention) {
 
 const kindNotServed = "not_served"
 
-func notServed(a *Attention) Problem {
+func notServed(now time.Time, a *Attention) Problem {
 	d, caller := Describe(a.Cause), ""
 	if len(a.Callers) > 0 {
 		caller = a.Callers[0]
 	}
-	return Problem{Kind: kindNotServed, Level: LevelWarn, Text: d.Text, About: "requests", Remedy: d.Remedy, Command: d.CommandFor(a.Provider, caller)}
+	return Problem{Kind: kindNotServed, Level: LevelWarn, Text: a.textAt(now), About: "requests", Remedy: d.Remedy, Command: d.CommandFor(a.Provider, caller)}
 }
 
 // explains reports whether the problem is about the state that causes a.

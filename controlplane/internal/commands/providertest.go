@@ -184,6 +184,9 @@ func judge(p *config.Provider, cheap probe, r *http.Response, text []byte) verdi
 	case body.ErrorType != "" && strings.HasPrefix(r.Header.Get("Content-Type"), "application/problem+json"):
 		v.Problem, v.Advice = judgeRefusal(p, body.ErrorType)
 		v.Advice += newKeyAdvice(body.Detail)
+		if strings.Contains(body.Detail, "proxy.egress_proxy") { // The node knows more than the error type says.
+			v.Advice = body.Detail
+		}
 		said = body.Detail
 	case r.Header.Get("X-Degraded") != "":
 		v.Problem, v.Advice = "provider", "the provider failed or its quota is exhausted, so a cached response was served instead; see apiproxy explain "+v.RequestID

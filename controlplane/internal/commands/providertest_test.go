@@ -50,3 +50,12 @@ func TestNewKeyAdvice(t *testing.T) {
 		}
 	}
 }
+
+func TestAdviceNamesTheEgressSetting(t *testing.T) {
+	const detail = "cannot connect; check proxy.egress_proxy"
+	response := &http.Response{Header: http.Header{"X-Proxy-Request-Id": {"1"}, "Content-Type": {"application/problem+json"}}}
+	v := judge(&config.Provider{}, probe{}, response, []byte(`{"error_type":"timeout","detail":"`+detail+`"}`))
+	if v.Problem != "host" || v.Advice != detail {
+		t.Errorf("%+v", v)
+	}
+}

@@ -30,7 +30,7 @@ const (
 type Outbox struct {
 	// queues holds the stored state, by Name. After Observe it has exactly the configured webhooks.
 	queues map[string]*wire.WebhookQueue
-	// tries has an entry for a webhook from Next until a delivery is settled. It is not stored,
+	// tries has an entry for a webhook during a delivery or a pause. It is not stored,
 	// so a new leader tries at once.
 	tries  map[string]try
 	timers timers
@@ -113,7 +113,7 @@ func (o *Outbox) observe(now time.Time, q *wire.WebhookQueue, a Alert) {
 		_, seen = q.Seen[former]
 		delete(q.Seen, former) // The name may go to another window.
 	}
-	if !seen && !hasRoom(q) {
+	if !seen && (!hasRoom(q) || isPostedOutage(a.outage, q.Open)) {
 		return
 	}
 	if !seen {

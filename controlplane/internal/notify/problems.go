@@ -60,7 +60,8 @@ func (o *Outbox) ObserveProblems(now time.Time, hooks []config.Webhook, alerts [
 		}
 		q.Open = slices.DeleteFunc(q.Open, func(p wire.ProblemID) bool { return o.end(now, q, p) })
 		for _, p := range all {
-			if !p.muted && hasRoom(q) && !slices.Contains(q.Open, p.ProblemID) && !isSymptom(p.ProblemID, q.Open, all) {
+			isPosted := slices.Contains(q.Open, p.ProblemID) || isPostedOutage(p.ProblemID, q.Open)
+			if !p.muted && hasRoom(q) && !isPosted && !isSymptom(p.ProblemID, q.Open, all) {
 				o.open(now, hook, alerts, p)
 			}
 		}

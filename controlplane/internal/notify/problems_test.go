@@ -223,3 +223,21 @@ func TestOpenProblemsAreBounded(t *testing.T) {
 		t.Errorf("%d problems are open", open)
 	}
 }
+
+func TestPostedOutageCoversOnlyItsOwnScope(t *testing.T) {
+	route, upstream := wire.ProblemID{Kind: "route_failing", Subject: "api"}, wire.ProblemID{Kind: "breaker_open", Subject: "api"}
+	for _, row := range []struct {
+		posted, next wire.ProblemID
+		want         bool
+	}{
+		{wire.ProblemID{Kind: notServed, Cause: "timeout", Subject: "api"}, upstream, true},
+		{upstream, route, true},
+		{route, upstream, false},
+		{wire.ProblemID{Kind: "account_breaker_open", Subject: "api/main"}, upstream, false},
+		{wire.ProblemID{Kind: "breaker_open", Subject: "other"}, upstream, false},
+	} {
+		if isPostedOutage(row.next, []wire.ProblemID{row.posted}) != row.want {
+			t.Errorf("%+v", row)
+		}
+	}
+}

@@ -1,6 +1,7 @@
 package snapshot
 
 import (
+	"cmp"
 	"strings"
 
 	"apiproxy.internal/dataplane/internal/admission"
@@ -26,7 +27,7 @@ func (s *Snapshot) NotPermitted() map[string]string {
 	}
 	for _, r := range s.Refusals {
 		if !strings.HasPrefix(r.Path, "providers.") {
-			add(r.Path, r.Reason)
+			add(r.Path, cmp.Or(s.Refusals.Reason(r.Path), r.Reason)) // The egress proxy can have two reasons.
 		}
 	}
 	for _, p := range s.Plans {

@@ -44,7 +44,7 @@ func (s *State) applyWebSocket(plan *Plan, p *config.Provider, accounts []config
 	}
 	add := func(k *admission.Key, auth config.Auth) {
 		if c.Auth != nil {
-			w.keys[k] = s.newKey(plan.Name, k.Name, c.AuthFor(auth), p)
+			w.keys[k] = s.newKey(plan.Name, k.Name, c.AuthFor(auth), p, plan.Server)
 		}
 	}
 	if accounts == nil {

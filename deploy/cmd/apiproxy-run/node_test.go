@@ -30,9 +30,10 @@ func TestNodeServesTLSAndHidesCallers(t *testing.T) {
 	g, err := p.start(t.Context())
 	must(t, err)
 	defer func() { must(t, g.Stop(t.Context())) }()
+	t.Setenv("https_proxy", issuer.URL)
 	p.welcome(g)
 	base := "https://" + g.Nodes[0].Addr().String()
-	if !strings.Contains(said.String(), base+"/weather/") {
+	if !strings.Contains(said.String(), base+"/weather/") || !strings.Contains(said.String(), "egress_proxy.from_env") {
 		t.Errorf("it says %s", &said)
 	}
 	for _, path := range []string{"/weather/today", "/metrics"} {

@@ -20,6 +20,7 @@ func TestDemoSurvivesARestart(t *testing.T) {
 	const anyPort = "127.0.0.1:0"
 	o := cluster.Options{Nodes: 1, Config: doc, Listen: anyPort, ControlListen: anyPort, ProviderListen: anyPort, Dir: t.TempDir(), LogDir: t.TempDir()}
 	o.Node = func(_ int, no *node.Options) { no.DrainDelay = 0 }
+	secureDemo(&o)
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	for _, first := range []bool{true, false} {
@@ -32,6 +33,9 @@ func TestDemoSurvivesARestart(t *testing.T) {
 		}
 		if first {
 			demoTraffic(ctx, c)
+			if state := c.Controller.Status(); len(state.Advice)+len(state.NotPermitted) > 0 {
+				t.Errorf("the demo has advice %+v, and refuses %v", state.Advice, state.NotPermitted)
+			}
 		} else {
 			var month float64
 			for _, w := range c.Controller.Status().Providers["alchemy"].Accounts[0].Windows {

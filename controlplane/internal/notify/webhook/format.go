@@ -4,6 +4,7 @@ import (
 	"net/url"
 	"regexp"
 	"strings"
+	"time"
 
 	"apiproxy.internal/shared/config"
 	"apiproxy.internal/shared/wire"
@@ -31,6 +32,15 @@ func formatOf(w config.Webhook, target *url.URL) string {
 		}
 	}
 	return config.FormatJSON
+}
+
+// intervalOf is the pause between two messages. DingTalk and WeCom block a bot that gets more than 20
+// in a minute. The pause leaves room for a test message and for the first one of a new leader.
+func intervalOf(format string) time.Duration {
+	if format == config.FormatDingTalk || format == config.FormatWeCom {
+		return time.Minute / 17
+	}
+	return 0
 }
 
 type object = map[string]any

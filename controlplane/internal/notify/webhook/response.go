@@ -27,6 +27,8 @@ type Result struct {
 	Unknown bool
 	// RetryAfter is the pause that the webhook asked for.
 	RetryAfter time.Duration
+	// Interval is the pause that the service needs after any message.
+	Interval time.Duration
 	// Note says why an accepted message may still not appear.
 	Note string
 }

@@ -214,3 +214,27 @@ func TestOtherKeysOfTheAccountGoOn(t *testing.T) {
 		}
 	})
 }
+
+func TestEgressProxyThatIsNotPermittedIsNoOutage(t *testing.T) {
+	e2e.Virtual(t, func(t *testing.T) {
+		b := startBound(t, true)
+		b.patch(`{"proxy": {"egress_proxy": {"url": "STRANGER", "username_env": "NAME", "password_env": "PASSWORD", "no_proxy": ["` + strings.TrimPrefix(b.provider.URL, "http://") + `"]}},
+			"providers": {"new": {"upstream": "STRANGER", "auth": {"type": "none"}}}}`)
+		hasBothLines := func(text string) bool {
+			return strings.Contains(text, "NAME_HOSTS=") && strings.Contains(text, "PASSWORD_HOSTS=")
+		}
+		for i := range 12 {
+			if got := b.Get(fmt.Sprint(b.URL(0), "/new/", i)); got.Status != 503 || !hasBothLines(got.Body) {
+				t.Fatalf("the refusal is %+v", got)
+			}
+		}
+		if got := b.Get(b.URL(0) + "/api/x"); got.Status != 200 {
+			t.Errorf("a provider in no_proxy: %+v", got)
+		}
+		time.Sleep(2 * time.Second) // virtual
+		state := b.Controller.Status()
+		if len(state.Problems) != 1 || !hasBothLines(state.Problems[0].Detail) || state.Providers["new"].Breaker.Failures != 0 {
+			t.Errorf("the problems are %+v", state.Problems)
+		}
+	})
+}

@@ -1,0 +1,10 @@
+package explain
+
+import "testing"
+
+func TestDeadEgressProxyIsNotTheProvidersFault(t *testing.T) {
+	r := Request{Status: 502, ErrorType: "connection_refused", Attempts: 1, Detail: "cannot connect; check proxy.egress_proxy"}
+	if got := r.cause(); got != r.Detail {
+		t.Errorf("the cause is %q", got)
+	}
+}
