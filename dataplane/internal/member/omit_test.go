@@ -1,6 +1,7 @@
 package member
 
 import (
+	"math/rand/v2"
 	"testing"
 
 	"apiproxy.internal/shared/config"
@@ -146,5 +147,75 @@ func TestFirstRepetitionPostponesStandby(t *testing.T) {
 	b.after(stamp + quota.StandbyAfter - quota.Tick/2 - b.now)
 	if room := b.Limits.Lease(b.now, config.GlobalLimit).Bucket().Room(b.now); room != 0 {
 		t.Errorf("%d ms after its stamp, the node has taken back a capacity of %d", (b.now-stamp)/ms, room)
+	}
+}
+
+// Responses arrive late, twice or never, while the entry changes.
+func TestOnlyPermittedContentIsOmitted(t *testing.T) {
+	omitted := 0
+	for seed := range uint64(200) {
+		dice := rand.New(rand.NewPCG(seed, 0))
+		all := entries[int]{}
+		type report struct {
+			nonce   int64
+			version int
+			mayOmit bool
+		}
+		var sent []report
+		var newestAnswered report
+		version := 1
+		for now := int64(quota.Tick); now < 5*second; now += quota.Tick {
+			if dice.IntN(8) == 0 {
+				version++
+			}
+			if all.update(now, "limit", version, false).isOmittable(now) {
+				omitted++
+				if a := newestAnswered; a.version != version || !a.mayOmit || now-a.nonce >= omitFor {
+					t.Fatalf("seed %d: version %d is omitted at %d after %+v", seed, version, now, a)
+				}
+			} else {
+				sent = append(sent, report{now, version, dice.IntN(3) > 0})
+			}
+			answered := sent[max(len(sent)-1-dice.IntN(4), 0)]
+			all.permit("limit", answered.nonce, answered.mayOmit)
+			if answered.nonce > newestAnswered.nonce {
+				newestAnswered = answered
+			}
+		}
+	}
+	if omitted == 0 {
+		t.Error("nothing was omitted")
+	}
+}
+
+// Whenever the leader falls silent, the share begins quota.StandbyAfter after its last response. Earlier
+// the leader may still lend it, and later the node would refuse requests needlessly.
+func TestOmittedPeriodBeginsStandbyOnTime(t *testing.T) {
+	for silentAt := int64(second); silentAt < 2*second; silentAt += quota.Tick {
+		b := newOmitBench(t)
+		period := b.Periods.Period(b.now, config.Window{Name: omittedPeriod})
+		period.Hold("file")
+		var lastNamed int64
+		b.edit = func(a *wire.Answer) {
+			if entry, named := a.Periods[omittedPeriod]; named {
+				terms := &quota.PromiseTerms{Promise: quota.Promise{Ceiling: 1e6, Hold: 60 * second}}
+				entry.Standby = &quota.PromiseAnswer{Stamp: b.now, Terms: terms}
+				a.Periods[omittedPeriod] = entry
+				lastNamed = b.now
+			}
+		}
+		b.exchange(silentAt)
+		b.after(quota.StandbyAfter / 2)
+		acknowledged := lastNamed
+		for _, r := range b.reports {
+			if _, named := r.Periods[omittedPeriod]; !named {
+				acknowledged = max(acknowledged, r.Stamp)
+			}
+		}
+		// Reports confirm the leader's stamp only until the share begins.
+		hasBegun := func(at int64) bool { return period.Report(at, false).Standby.Stamp == 0 }
+		if begins := acknowledged + quota.StandbyAfter; hasBegun(begins-1) || !hasBegun(begins) {
+			t.Errorf("silent after %d ms: the share does not begin a second after the acknowledged stamp", silentAt/ms)
+		}
 	}
 }
