@@ -33,8 +33,8 @@ var excused = []string{
 	"limit-zerion/refused",
 	// A single node loses its cache in a rollout, and so pays for newer data.
 	"rollout/mean_age_ms",
-	// Probes and bursts are judged only by their recorded figures.
-	"outage-*/*", "burst-*/*",
+	// Each node probes by itself at first, and requests wait for the probes of other nodes later.
+	"outage-*/failed", "outage-*/mean_ms", "outage-*/p99_ms",
 }
 
 // judgeBesideOneNode finds the figures in which a cluster is worse than one node without an excuse.
