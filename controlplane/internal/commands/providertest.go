@@ -208,12 +208,19 @@ func judge(p *config.Provider, cheap probe, r *http.Response, text []byte) verdi
 // newKeyAdvice names the command that ends a refusal which a new key has inherited from the old one.
 func newKeyAdvice(detail string) string {
 	const advice = "; if a new key has quota left, run apiproxy accounts "
+	before, after, found := strings.Cut(detail, " of account ")
+	window := before[strings.LastIndexByte(before, ' ')+1:]
+	account, _, _ := strings.Cut(after, " ")
+	account = strings.TrimSuffix(account, ",")
+	if !strings.Contains(account, "/") {
+		account = "PROVIDER/ACCOUNT" // The commands do not take a shared account's own name.
+	}
 	switch {
-	case !strings.Contains(detail, " of account "):
+	case !found:
 	case strings.Contains(detail, " is closed"):
-		return advice + "resume ACCOUNT"
+		return advice + "resume " + account
 	case strings.Contains(detail, " left, resets "):
-		return advice + "used ACCOUNT WINDOW UNITS"
+		return advice + "used " + account + " " + window + " UNITS"
 	}
 	return ""
 }

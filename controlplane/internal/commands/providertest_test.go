@@ -39,8 +39,9 @@ func TestUntrustedNodeAdvisesTLSCA(t *testing.T) {
 
 func TestNewKeyAdvice(t *testing.T) {
 	for detail, want := range map[string]string{
-		"the window month of account a is closed: the provider reports that it is exhausted":       "resume ACCOUNT",
-		"the window day of account a, 9 requests per day, is used up: 0 left, resets on 2 May":     "used ACCOUNT WINDOW UNITS",
+		"the window month of account p/a is closed: the provider reports that it is exhausted":     "resume p/a",
+		"the window month of account shared is closed":                                             "resume PROVIDER/ACCOUNT",
+		"the window day of account p/a, 9 requests per day, is used up: 0 left, resets on 2 May":   "used p/a day UNITS",
 		"the window second of account a, 3 requests per 1s, is used up":                            "",
 		"the budget day of caller c at a, 9 requests per day, is used up: 0 left, resets on 2 May": "",
 	} {
