@@ -2,6 +2,7 @@ package sharedcache
 
 import (
 	"slices"
+	"strconv"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -89,8 +90,8 @@ func TestReplaceBesideTheLastRelease(t *testing.T) {
 			s.Share(key("x"), entry("new"))
 		}
 		began := time.Now()
-		s.Replace([]byte("x"))
-		s.Replace([]byte("secret"))
+		s.Replace(key("change"), []byte("x"))
+		s.Replace(key("change"), []byte("secret"))
 		if took := time.Since(began); took != s.options.Wait {
 			t.Errorf("waited %v for a silent node, want %v once", took, s.options.Wait)
 		}
@@ -100,6 +101,33 @@ func TestReplaceBesideTheLastRelease(t *testing.T) {
 		}
 		if string(got) != "pnss" {
 			t.Errorf("messages %q", got)
+		}
+	})
+}
+
+func TestUnwrittenReplacementsAreRetriedAndBounded(t *testing.T) {
+	test(t, func(t *testing.T, s *stage) {
+		s.store.Fail(tiertest.Away)
+		s.Share(key("x"), entry("new"))
+		synctest.Wait()
+		s.Replace(key("change"), []byte("x"))
+		synctest.Wait()
+		s.store.Fail(nil)
+		time.Sleep(2 * time.Second) // virtual
+		s.store.Do(func(values map[tier.Key][]byte) {
+			if values[key("change")] == nil {
+				t.Error("the store's old copy is still valid")
+			}
+		})
+
+		s.store.Fail(tiertest.Hang)
+		for i := range maxChanges {
+			s.invalidateInstead(job{key: key(strconv.Itoa(i)), replaced: []byte("x")})
+		}
+		s.writer.mu.Lock()
+		defer s.writer.mu.Unlock()
+		if got := len(s.writer.changes); got != maxChanges/2 {
+			t.Errorf("%d changes wait, want %d", got, maxChanges/2)
 		}
 	})
 }
