@@ -144,6 +144,9 @@ func (n *fakeNode) serve(w http.ResponseWriter, r *http.Request) {
 	case strings.HasSuffix(r.URL.Path, "/host"):
 		fmt.Fprint(w, r.Host)
 		return
+	case r.URL.Path == "/scheme":
+		fmt.Fprint(w, r.Header.Get("X-Forwarded-Proto"))
+		return
 	case r.URL.Path == "/token":
 		fmt.Fprint(w, r.Header.Get("X-CMC_PRO_API_KEY"))
 		return
@@ -250,6 +253,11 @@ func TestFollowsTheNodes(t *testing.T) {
 	}
 	if _, body := s.get("/x", "X-Forwarded-For", "9.9.9.9"); !strings.Contains(body, "for=127.0.0.1 ") {
 		t.Errorf("a client chose its address: %s", body)
+	}
+	for sent, want := range map[string]string{"": "http", "http": "http", "https": "https", "HTTPS": "https", "ftp": "http"} {
+		if _, got := s.get("/scheme", "X-Forwarded-Proto", sent); got != want {
+			t.Errorf("X-Forwarded-Proto %q reaches the node as %q, want %q", sent, got, want)
+		}
 	}
 
 	client := &http.Client{Transport: &http.Transport{TLSClientConfig: &tls.Config{InsecureSkipVerify: true}, ForceAttemptHTTP2: true}}
