@@ -32,6 +32,7 @@ func TestBlocks(t *testing.T) {
 }
 
 func TestPages(t *testing.T) {
+	rig.RequireCertFile(t)
 	if !*update {
 		e2e.Slow(t)
 	}
