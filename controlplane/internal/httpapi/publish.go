@@ -6,11 +6,13 @@ import (
 	"errors"
 	"mime"
 	"net/http"
+	"os"
 	"slices"
 	"time"
 
 	"apiproxy.internal/controlplane/internal/document"
 	"apiproxy.internal/shared/config"
+	"apiproxy.internal/shared/keybinding"
 )
 
 // published is the answer to a change of the configuration.
@@ -120,10 +122,28 @@ func (s *Server) preview(ctx context.Context, next func(document.Published) (*co
 		return nil, s.fail(ctx, err)
 	}
 	changes := document.Changes(current.Config, doc)
+	if s.options.BindKeys {
+		*warnings = append(*warnings, newKeyDestinations(current.Config, doc)...)
+	}
 	callOf(ctx).result = "dry_run"
 	return &published{ETag: etag(current.Revision), Body: outcome{
 		Revision: current.Revision, DryRun: true, Unchanged: len(changes) == 0, Changes: &changes, Warnings: *warnings,
 	}}, nil
+}
+
+// newKeyDestinations warns of secrets that a change sends to further hosts. It cannot be certain,
+// because the nodes may have other variables and files than the controller.
+func newKeyDestinations(before, after *config.Document) (warnings []config.Problem) {
+	policy := keybinding.New(os.LookupEnv, nil)
+	policy.Trust(before)
+	for _, refusal := range policy.Check(after) {
+		warnings = append(warnings, config.Problem{
+			Path:    refusal.Path,
+			Message: refusal.Reason,
+			Remedy:  "do that on every node before this change, unless the nodes permit it already",
+		})
+	}
+	return warnings
 }
 
 // await fills in how far a revision has come within the time that the client

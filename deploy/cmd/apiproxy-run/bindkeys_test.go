@@ -65,4 +65,12 @@ func TestAPICannotSendKeysElsewhere(t *testing.T) {
 	if code != http.StatusOK {
 		t.Errorf("with the line: %d %s", code, text)
 	}
+
+	dryRun := fmt.Sprintf("http://%s/api/v1/config?dry_run=true", g.Controller.Addr())
+	for upstream, warns := range map[string]bool{other.URL + "/v2": false, "https://new.example.com": true} {
+		code, text = send(http.MethodPatch, dryRun, fmt.Sprintf(`{"providers": {"variable": {"upstream": %q}}}`, upstream))
+		if code != http.StatusOK || strings.Contains(text, "not permitted") != warns || strings.Contains(text, line+",new.example.com") != warns {
+			t.Errorf("a dry run for %s: %d %s", upstream, code, text)
+		}
+	}
 }
