@@ -25,12 +25,13 @@ curl() { echo "curl $*"; }
 `
 
 // followGuide runs the guide's steps in a folder, and returns what the stand-ins were given.
-func followGuide(t *testing.T, dir string) string {
+// edits are pairs of a text of the guide and its replacement.
+func followGuide(t *testing.T, dir string, edits ...string) string {
 	must(t, os.CopyFS(filepath.Join(dir, "deploy/k8s"), os.DirFS("..")))
 	steps, _, _ := strings.Cut(readFile(t, "../../../docs/install/kubernetes.md"), "\n## Other overlays")
 	script := standIns
 	for _, block := range regexp.MustCompile("(?s)```bash\n(.*?)```").FindAllStringSubmatch(steps, -1) {
-		script += block[1]
+		script += strings.NewReplacer(edits...).Replace(block[1])
 	}
 	shell := exec.CommandContext(t.Context(), "bash", "-c", script)
 	shell.Dir = dir
@@ -160,5 +161,18 @@ func TestGuideIsPrivateAndProductionKeepsItsBalancer(t *testing.T) {
 		if exposed != want {
 			t.Errorf("%s is reachable from outside the cluster: %t, want %t", overlay, exposed, want)
 		}
+	}
+}
+
+func TestMonitoringKeepsOtherComponents(t *testing.T) {
+	dir := t.TempDir()
+	followGuide(t, dir, "overlays/secure]", "overlays/three-controllers]", "components: []", "components: [../deploy/k8s/components/secure]")
+	all := build(t, filepath.Join(dir, "my-proxy"))
+	pod := find[*appsv1.Deployment](t, all).Spec.Template
+	if !find[*podMonitor](t, all).scrapes(pod, nodes) {
+		t.Error("the nodes are not scraped")
+	}
+	if !strings.Contains(pod.String(), "APIPROXY_ADMIN_LISTEN") {
+		t.Error("the nodes have lost the settings of components/secure")
 	}
 }

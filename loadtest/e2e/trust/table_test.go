@@ -182,10 +182,10 @@ type port struct {
 }
 
 var ports = []port{
-	{[]string{"8080", "8443"}, "the proxy", "Compose and Debian: loopback. Kubernetes: the cluster, with a caller's token."},
+	{[]string{"8080", "8443"}, "the proxy", "Compose and Debian: loopback. Kubernetes: the cluster, with a caller's token. Compose also publishes `PROXY_PORT_80` (8880, or 80 if unset), and 443 with TLS."},
 	{[]string{"443"}, "`apiproxy intercept`, as its caller", "Only if you run it: loopback, or the networks of its container."},
 	{[]string{"8081"}, "a node's status and metrics", "Kubernetes: the namespace `monitoring`."},
-	{[]string{"8090"}, "the controller's API and status", "Compose and Debian: loopback. Kubernetes: `monitoring` and labelled pods."},
+	{[]string{"8090"}, "the controller's API and status", "Compose and Debian: loopback. Kubernetes: `monitoring` and labelled pods. With three controllers, Compose also publishes 8091."},
 	{[]string{"4222", "6222"}, "NATS, for nodes and for controllers", "Only with the secret. Never published."},
 	{[]string{"6379"}, "Redis, if you use it", "Never published."},
 	{[]string{"9090", "3000", "9100"}, "Prometheus, Grafana and the fake providers", "Compose: loopback."},
