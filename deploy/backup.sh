@@ -30,7 +30,7 @@ workplace "$folder/.unfinished"
 umask 077
 
 set -- .env deploy/config monitoring
-for path in certs docker-compose.override.yml; do # what only some have
+for path in certs docker-compose.override.yml compose.*.yml; do # what only some have
   [ ! -e "$path" ] || set -- "$@" "$path"
 done
 tar -c --exclude=runbooks -f "$work/config.tar" "$@"

@@ -41,7 +41,9 @@ uninterrupted
 echo "restore: $file is valid; replacing the current data (this step cannot be interrupted)"
 doing="taking the stack down"
 [ -f .env ] || : >.env # compose wants one even to stop
-$COMPOSE down
+# The network stays, because applications may be attached to it.
+$COMPOSE stop
+$COMPOSE rm -f -v
 doing="replacing the configuration"
 # First and each at once: compose reads them, also when this is run again.
 for path in .env docker-compose.override.yml; do
@@ -50,8 +52,9 @@ done
 cp -pR "$work/config/." .
 doing="making the volumes"
 # Started and stopped again, so that all volumes are there: creating alone would
-# wait for the one-shot service that others depend on.
-$COMPOSE up -d
+# wait for the one-shot service that others depend on. The port stays closed meanwhile,
+# because empty volumes lack the backup's rules for callers.
+PROXY_BIND=127.0.0.1 $COMPOSE up -d
 $COMPOSE stop
 image=$(image)
 secrets=$(volume control-plane /secrets)
@@ -89,5 +92,9 @@ until forget; do
   waited=$((waited + 1))
 done
 doing="starting the stack"
+# A stack that was started with --profile redis has no such profile in .env.
+if grep -qx REDIS_ENABLED=true .env && ! grep '^REDIS_HOST=.' .env | grep -qvx REDIS_HOST=redis; then
+  $COMPOSE --profile redis up -d redis
+fi
 $COMPOSE up -d
 echo "restore: done; check with: $COMPOSE ps"
