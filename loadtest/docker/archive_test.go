@@ -50,10 +50,14 @@ func TestComposeFromRelease(t *testing.T) {
 
 	wantLicencesInContainer(t, strings.TrimSpace(s.compose("ps", "-q", "nginx-lb")))
 
+	s.closed()
 	s.holdStreams(1200)
+	s.statusWithoutController()
 
-	s.run("make", "rollout")
+	s.compose("build", "api-proxy") // as in a rollout without BUILD=no
+	token := s.letOthersIn()
 	s.answering(1)
+	s.leaveDemo(version, token)
 }
 
 // holdStreams opens streams through the balancer, which must keep them all and still serve.

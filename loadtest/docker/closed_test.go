@@ -46,6 +46,13 @@ func (m machine) letOthersIn() {
 
 // closed checks a stack that has the shipped .env.
 func (s *stack) closed() {
+	s.awaitPage(s.proxy+"/metrics", "api_proxy_build_info")
+	s.awaitPage(s.proxy+"/circuit-breaker-stats", `"zerion":{"state":"closed"`)
+	s.awaitPage(s.prometheus+"/-/ready", "")
+	query := s.run("curl", "-si", "-H", "Origin: https://other.example.com", "http://"+s.prometheus+"/api/v1/query?query=up")
+	if strings.Contains(query, "Access-Control-Allow-Origin") {
+		s.t.Errorf("a page of another site may read Prometheus:\n%s", query)
+	}
 	for ports := range strings.Lines(s.run("docker", "ps", "--filter", "label=com.docker.compose.project=apiproxy-test", "--format", "{{.Ports}}")) {
 		if strings.Contains(ports, "0.0.0.0:") || strings.Contains(ports, "::") {
 			s.t.Errorf("other machines reach %s", ports)
@@ -65,9 +72,17 @@ func (s *stack) closed() {
 	}
 }
 
+// statusWithoutController checks that the balancer then shows a node's status.
+func (s *stack) statusWithoutController() {
+	s.compose("stop", "control-plane")
+	s.awaitPage(s.proxy+"/status", `"nodes"`)
+	s.compose("start", "control-plane")
+	s.awaitPage(s.control+"/api/v1/nodes", `"leased"`)
+}
+
 // letOthersIn follows the page. The stack has only fake providers, and refuses strangers first.
-func (s *stack) letOthersIn() {
-	token := callerToken.FindString(s.run("bash", "-c", stepsToLetOthersIn(s.t, "compose.md")))
+func (s *stack) letOthersIn() (token string) {
+	token = callerToken.FindString(s.run("bash", "-c", stepsToLetOthersIn(s.t, "compose.md")))
 	s.eventually("the token is served", func() bool {
 		code, _ := get("http://"+s.proxy+pingPath, "X-Proxy-Token", token)
 		return code == http.StatusOK
@@ -80,4 +95,5 @@ func (s *stack) letOthersIn() {
 			s.t.Errorf("a stranger gets %d from %s", code, path)
 		}
 	}
+	return token
 }

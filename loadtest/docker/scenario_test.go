@@ -22,12 +22,9 @@ import (
 // change it, under load that must not notice.
 func TestScenario(t *testing.T) {
 	s := newStack(t)
-	if os.Getenv("CLUSTER") == "no" { // nodes on their own
+	if standalone() { // nodes on their own
 		s.env = append(s.env, "NATS_URL=")
 	}
-	s.compose("build", "-q")
-	s.compose("up", "-d")
-	s.answering(1)
 
 	stage := func(name string, f func(*stack)) {
 		if t.Failed() {
@@ -39,27 +36,31 @@ func TestScenario(t *testing.T) {
 			f(&inner)
 		})
 	}
+	stage("migrate from OpenResty", (*stack).migrate)
+	stage("connect a container", (*stack).connectApplication)
+	if !standalone() {
+		stage("an application with a fixed address", (*stack).fixedAddress)
+	}
 	stage("roll out and scale with the shipped limits", (*stack).shippedLimits)
 	stage("raise per_ip, and run three nodes", (*stack).prepareHeavyLoad)
 	stage("what the guide promises", (*stack).promises)
-	stage("a new installation is closed", (*stack).closed)
 	stage("rotation", (*stack).rotation)
 	stage("scale under load", (*stack).scaleUnderLoad)
 	stage("stop a node", (*stack).stopNode)
 	stage("stop and restart the control plane", (*stack).stopControl)
 	stage("rollout", (*stack).rollout)
-	if os.Getenv("CLUSTER") != "no" {
+	if !standalone() {
 		stage("limits hold", (*stack).limitsHold)
+		stage("runbooks", (*stack).runbooks)
+		stage("replace the secrets", (*stack).replaceSecrets)
+		stage("a rollout that would lose a key", (*stack).refusedRollout)
 	}
 	stage("two clients, two buckets", (*stack).twoClients)
 	stage("redis", (*stack).redis)
-	if os.Getenv("CLUSTER") != "no" {
+	if !standalone() {
 		stage("backup, destroy, restore", (*stack).backup)
 	}
 	stage("HTTPS and HTTP/2 at the balancer", (*stack).https)
-	if os.Getenv("CLUSTER") != "no" {
-		stage("let other machines in", (*stack).letOthersIn)
-	}
 	stage("down", (*stack).down)
 }
 
@@ -68,8 +69,6 @@ func (s *stack) promises() {
 	for _, row := range []struct{ url, want string }{
 		{s.proxy + "/health", `"status":"ok"`},
 		{s.proxy80 + "/health", `"status":"ok"`},
-		{s.proxy + "/metrics", "api_proxy_build_info"},
-		{s.proxy + "/circuit-breaker-stats", `"zerion":{"state":"closed"`},
 		{s.proxy + "/coingecko/api/v3/ping", ""},
 		{s.proxy + "/zerion/v1/wallets/0x42b9df65b219b3dd36ff330a4dd8f327a6ada990/portfolio", "portfolio"},
 		{s.control + "/health", ""},
@@ -165,10 +164,7 @@ func (s *stack) stopNode() {
 func (s *stack) stopControl() {
 	l := startLoad(s.t, s.proxy)
 	s.compose("stop", "control-plane")
-	s.eventually("/status is a node's meanwhile", func() bool {
-		code, body := get("http://" + s.proxy + "/status")
-		return code == 200 && strings.Contains(body, `"nodes"`)
-	})
+	s.answering(3)
 	s.compose("start", "control-plane")
 	s.eventually("the control plane is back", func() bool { code, _ := get("http://" + s.control + "/health"); return code == 200 })
 	s.compose("restart", "control-plane")
@@ -183,8 +179,7 @@ func (s *stack) stopControl() {
 func (s *stack) rollout() {
 	before, old := s.arrivals("alchemy"), s.nodes()
 	l := startLoad(s.t, s.proxy)
-	s.env = append(s.env, "BUILD=no")
-	s.t.Log(s.run("make", "rollout"))
+	s.changePlan()
 	rig.Poll(s.t.Context(), time.Minute, 100*time.Millisecond, func() bool { return l.Completed() >= 6000 })
 	l.end(6000)
 	if arrived := s.arrivals("alchemy") - before; arrived != l.posts-l.limitedPosts {
@@ -256,9 +251,8 @@ func (s *stack) change(method, path, body string) {
 func (s *stack) twoClients() {
 	s.scale(1)
 	s.answering(1)
-	config := s.read("deploy/config/demo.yaml")
-	s.write("deploy/config/demo.yaml", strings.Replace(config, "per_ip:       {rate: 10000, burst: 20000", "per_ip:       {rate: 1/h, burst: 5", 1))
-	defer s.write("deploy/config/demo.yaml", config)
+	config := s.read(configFile)
+	s.edit(configFile, "per_ip: .*", "per_ip: {rate: 1/h, burst: 5}")
 	s.reload()
 	s.eventually("the limit is in force", func() bool {
 		code, _ := get("http://" + s.proxy + "/coingecko/test")
@@ -267,43 +261,34 @@ func (s *stack) twoClients() {
 	if code, _ := get("http://"+s.proxy+"/coingecko/test", "X-Forwarded-For", "9.9.9.9"); code != http.StatusTooManyRequests {
 		s.t.Errorf("a client that says it is another gets %d, want 429", code)
 	}
-	other := func() string {
-		out, _ := s.command("docker", "run", "--rm", "--network", "apiproxy-test_default", "--entrypoint", "ops", "api-proxy/dataplane:test",
-			"health", "/coingecko/test", "nginx-lb:8080").CombinedOutput()
-		return string(out)
-	}
-	if out := other(); out != "" {
-		s.t.Errorf("another client: %s", out)
-	}
-	s.write("deploy/config/demo.yaml", config)
+	s.applicationGet("/coingecko/test")
+	s.write(configFile, config)
 	s.reload()
 }
 
 // reload puts the file into force.
 func (s *stack) reload() {
-	if os.Getenv("CLUSTER") == "no" {
+	if standalone() {
 		s.compose("kill", "-s", "SIGHUP", "api-proxy")
 		return
 	}
 	s.compose("kill", "-s", "SIGHUP", "control-plane")
 }
 
-// redis: a line in .env and the profile lead the nodes to it, and nobody depends on it.
+// redisConnected returns a check of the only node's gauge.
+func (s *stack) redisConnected(want string) func() bool {
+	return func() bool {
+		page := s.try("docker", "exec", application, "curl", "-s", "-m", "10", "http://api-proxy:8080/metrics")
+		return strings.Contains(page, "\napi_proxy_redis_connected "+want+"\n")
+	}
+}
+
+// redis: the migration has led the nodes to it, and nobody depends on it.
 func (s *stack) redis() {
-	env := s.read(".env")
-	s.write(".env", strings.Replace(env, "REDIS_ENABLED=false", "REDIS_ENABLED=true", 1))
-	s.compose("--profile", "redis", "up", "-d")
-	s.answering(1)
-	connected := func(want string) func() bool {
-		return func() bool {
-			_, page := get("http://" + s.proxy + "/metrics")
-			return strings.Contains(page, "\napi_proxy_redis_connected "+want+"\n")
-		}
-	}
 	cli := func(args ...string) string {
-		return s.try("docker-compose", append([]string{"--profile", "redis", "exec", "-T", "redis", "redis-cli"}, args...)...)
+		return s.try("docker-compose", append([]string{"--profile", "redis", "exec", "-T", "redis", "redis-cli", "-a", "old=password"}, args...)...)
 	}
-	s.eventually("the node reaches Redis", connected("1"))
+	s.eventually("the node reaches Redis", s.redisConnected("1"))
 	if out := cli("ping"); !strings.Contains(out, "PONG") {
 		s.t.Errorf("ping: %s", out)
 	}
@@ -312,15 +297,12 @@ func (s *stack) redis() {
 		return code == 200 && strings.Contains(cli("keys", "api-proxy:*"), "api-proxy:")
 	})
 	s.compose("--profile", "redis", "stop", "redis")
-	s.eventually("the node misses Redis", connected("0"))
+	s.eventually("the node misses Redis", s.redisConnected("0"))
 	if code, body := get("http://" + s.proxy + "/coingecko/test?without-redis"); code != 200 {
 		s.t.Errorf("without Redis: %d %s", code, body)
 	}
 	s.compose("--profile", "redis", "start", "redis")
-	s.eventually("Redis is back", connected("1"))
-	s.write(".env", env)
-	s.compose("up", "-d")
-	s.answering(1)
+	s.eventually("Redis is back", s.redisConnected("1"))
 }
 
 // backup: what was published over the API, the secrets and the files survive the
@@ -328,26 +310,31 @@ func (s *stack) redis() {
 func (s *stack) backup() {
 	s.put("/api/v1/limits/per_provider/alchemy?wait=10s", `{"rate":123,"burst":456}`)
 	print := []string{"exec", "-T", "control-plane", "ops", "print", "/secrets/admin-token"}
-	token, config := s.compose(print...), s.read("deploy/config/demo.yaml")
+	token, config := s.compose(print...), s.read(configFile)
 	s.usePlan()
+	s.setVariable("COMPOSE_PROFILES", "") // as in a stack that was started with --profile
 	s.run("make", "backup")
 	files, err := filepath.Glob(filepath.Join(s.dir, "backups", "*.tar.gz"))
 	if err != nil || len(files) != 1 {
 		s.t.Fatalf("%v, %v", files, err)
 	}
-	s.compose("--profile", "redis", "down", "-v")
-	s.run("rm", "-r", "deploy/config", ".env")
+	s.compose("--profile", "redis", "rm", "-s", "-f", "-v") // The application stays attached to the network.
+	s.follow("docker volume rm $(docker volume ls -q --filter label=com.docker.compose.project=apiproxy-test)")
+	s.run("rm", "-r", "deploy/config", ".env", "compose.ticker.yml")
 	s.run("deploy/restore.sh", files[0])
 	s.eventually("the published limit is back", func() bool {
 		code, body := get("http://" + s.control + "/api/v1/limits")
 		return code == 200 && strings.Contains(strings.ReplaceAll(body, " ", ""), `"rate":123,"burst":456`)
 	})
-	if s.compose(print...) != token || s.read("deploy/config/demo.yaml") != config {
+	if s.compose(print...) != token || s.read(configFile) != config {
 		s.t.Error("the token or the configuration is another one")
 	}
 	s.answering(1)
 	s.eventually("a node runs it", func() bool { code, _ := get("http://" + s.proxy + "/coingecko/test"); return code == 200 })
 	s.checkRestoredPlan()
+	s.eventually("the node reaches Redis", s.redisConnected("1"))
+	s.applicationGet(pingPath)
+	s.tickerGet("/api/v3/ping")
 }
 
 // https adds a certificate to the balancer.
@@ -356,7 +343,8 @@ func (s *stack) https() {
 	s.run("mkdir", "-p", "certs")
 	s.run("openssl", "req", "-x509", "-newkey", "rsa:2048", "-nodes", "-days", "1", "-subj", "/CN=localhost", "-keyout", "certs/tls.key", "-out", "certs/tls.crt")
 	s.run("chmod", "644", "certs/tls.key")
-	s.env = append(s.env, "PROXY_PORT_TLS="+port, "COMPOSE_FILE=docker-compose.yml:deploy/compose.demo.yml:deploy/compose.tls.yml")
+	s.env = append(s.env, "PROXY_PORT_TLS="+port)
+	s.edit(".env", "^COMPOSE_FILE=.*", "$0:deploy/compose.tls.yml")
 	s.compose("up", "-d", "--no-deps", "nginx-lb")
 	client := &http.Client{Timeout: 10 * time.Second, Transport: &http.Transport{ForceAttemptHTTP2: true, TLSClientConfig: &tls.Config{InsecureSkipVerify: true}}}
 	s.eventually("HTTP/2 over TLS", func() bool {
@@ -370,6 +358,7 @@ func (s *stack) https() {
 }
 
 func (s *stack) down() {
+	s.run("docker", "rm", "-f", application)
 	s.compose("--profile", "redis", "down", "-v")
 	for _, list := range [][]string{{"ps", "-aq"}, {"volume", "ls", "-q"}, {"network", "ls", "-q"}} {
 		cmd := exec.Command("docker", append(list, "--filter", "label=com.docker.compose.project=apiproxy-test")...)

@@ -19,8 +19,10 @@ func (s *stack) shippedLimits() {
 	before := int64(rate * warmUp.Seconds())
 	l := startLoadAt(s.t, s.proxy, rate)
 	rig.Poll(s.t.Context(), *warmUp+time.Minute, 100*time.Millisecond, func() bool { return int64(l.Completed()) >= before })
-	s.env = append(s.env, "BUILD=no")
-	s.t.Log(s.run("make", "rollout"))
+	out := s.run("make", "rollout", "BUILD=no")
+	if strings.Contains(out, outdatedController) {
+		s.t.Errorf("no variable of the controller has changed:\n%s", out)
+	}
 	for _, nodes := range []int{4, 1} {
 		s.scale(nodes)
 		s.answering(nodes)
@@ -33,8 +35,7 @@ func (s *stack) shippedLimits() {
 
 // prepareHeavyLoad raises per_ip, because one address sends the whole load of the later stages.
 func (s *stack) prepareHeavyLoad() {
-	demo := s.read("deploy/config/demo.yaml")
-	s.write("deploy/config/demo.yaml", strings.Replace(demo, "per_ip:       {rate: 100, burst: 200", "per_ip:       {rate: 10000, burst: 20000", 1))
+	s.edit(configFile, "per_ip: .*", "per_ip: {rate: 10000, burst: 20000}")
 	s.reload()
 	s.scale(3)
 	s.answering(3)

@@ -41,9 +41,10 @@ func newStack(t *testing.T) *stack {
 	files.Dir = root
 	must(t, files)
 	s := stackIn(t, dir)
-	s.env = append(s.env,
-		"COMPOSE_FILE=docker-compose.yml:deploy/compose.demo.yml",
-		"VERSION=test", "BUILD_NETWORK=host")
+	for _, file := range []string{".env", ".env.example"} {
+		s.edit(file, "^COMPOSE_FILE=.*", "$0:deploy/compose.demo.yml")
+	}
+	s.env = append(s.env, "VERSION=test", "BUILD_NETWORK=host")
 	for _, name := range []string{"GOPROXY", "GOSUMDB"} {
 		s.env = append(s.env, name+"="+strings.TrimSpace(must(t, exec.Command("go", "env", name))))
 	}
@@ -67,6 +68,7 @@ func stackIn(t *testing.T, dir string) *stack {
 		if t.Failed() {
 			t.Logf("the last words of the services:\n%s", s.try("docker-compose", "logs", "--tail", "40"))
 		}
+		s.try("docker", "rm", "-f", application)
 		s.try("docker-compose", "--profile", "redis", "down", "-v", "--remove-orphans")
 		// The logs are the images' users'.
 		s.try("rm", "-rf", "logs")
