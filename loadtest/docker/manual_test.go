@@ -88,6 +88,7 @@ func (s *stack) migrate() {
 	s.run("mkdir", "../predecessor")
 	s.write("../predecessor/.env", predecessorEnv)
 	s.follow(copyFiles)
+	s.edit(configFile, "per_ip: .*", regexp.MustCompile("per_ip: .*").FindString(s.read("deploy/config/demo.yaml")))
 	s.setVariable("NODES", "3")
 	s.setVariable("ZERION_PLAN", "zerion-developer")
 	s.setVariable("COMPOSE_PROFILES", "redis")
