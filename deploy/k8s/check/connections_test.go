@@ -46,11 +46,12 @@ var connections = map[string][]connection{
 	"controlplane/internal/notify/webhook/webhook.go": {
 		{"", controllers, public, 443}, {"", controllers, private, 3128}, {"", controllers, "proxies/squid", 3128}, {"", controllers, "kube-system/dns", 53},
 	},
-	"controlplane/client/client.go":            nil, // loopback
-	"shared/cli/notify.go":                     nil, // a Unix socket
-	"controlplane/internal/broker/embedded.go": nil, // its own listener
-	"shared/host/host.go":                      nil, // dials for the files above
-	"shared/host/hosttest/dial.go":             nil, // in memory
+	"controlplane/client/client.go":              nil, // loopback
+	"shared/cli/notify.go":                       nil, // a Unix socket
+	"controlplane/internal/intercept/forward.go": nil, // runs in the pod of an application
+	"controlplane/internal/broker/embedded.go":   nil, // its own listener
+	"shared/host/host.go":                        nil, // dials for the files above
+	"shared/host/hosttest/dial.go":               nil, // in memory
 }
 
 func TestEveryClientIsListed(t *testing.T) {

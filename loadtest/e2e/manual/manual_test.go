@@ -77,7 +77,7 @@ func read(t *testing.T, page string) (lines []string, steps []step) {
 	if err != nil {
 		t.Fatalf("%s: %v", page, err)
 	}
-	if len(steps) == 0 {
+	if len(steps) == 0 && filepath.Base(page) != "fixed-address.md" { // The Docker test runs that page.
 		t.Fatalf("%s has no command to try", page)
 	}
 	return lines, steps
