@@ -6,6 +6,7 @@ import (
 	"slices"
 	"sync"
 	"testing"
+	"time"
 
 	"apiproxy.internal/loadtest/e2e"
 	"apiproxy.internal/loadtest/e2e/internal/clustertest"
@@ -60,6 +61,9 @@ func testManyChanges(t *testing.T) {
 			t.Errorf("revision %d follows %d", o.Revision, last)
 		}
 		last = o.Revision
+		if i%20 == 10 { // On a busy machine, the watchdog would take 100 changes in one second for a hang.
+			time.Sleep(time.Second) // virtual
+		}
 	}
 	b.Eventually("the last revision everywhere", func() bool {
 		return !slices.ContainsFunc(b.URLs(""), func(url string) bool {
