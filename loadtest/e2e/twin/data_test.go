@@ -35,7 +35,7 @@ func (j *judge) ordinaryLifetime(op *operation) time.Duration {
 	switch {
 	case op.isRPC():
 		return latestTTL
-	case op.target == coinList:
+	case op.target == coinList && !j.planless:
 		return coinListTTL
 	}
 	return cacheTTL
