@@ -56,6 +56,33 @@ func TestProbesSlowDownAsAFailureLasts(t *testing.T) {
 	}
 }
 
+func TestOnlyAFirstRetrySkipsTheSharedProbe(t *testing.T) {
+	const failedAt = int64(time.Minute)
+	for _, c := range []struct {
+		name     string
+		timeouts int
+		pause    time.Duration
+		want     Scope
+	}{
+		{"an immediate retry", 1, 0, ""},
+		{"a retry after a backoff", 1, time.Second, ""},
+		{"a second retry", 2, time.Second, RequestScope},
+		{"a later poll", 1, 3 * time.Second, RequestScope},
+		{"a request that waited for the failed one", 1, -time.Second, RequestScope},
+	} {
+		b := newBlame(5)
+		for n := range 5 * c.timeouts {
+			CountFailure(b, failedAt, walletPage(n%5, 0), true)
+		}
+		request := walletPage(1, 0)
+		SetArrival(request, failedAt+int64(c.pause))
+		scope, _ := b.Wait(failedAt+int64(3*time.Second), request)
+		if scope != c.want {
+			t.Errorf("%s: the open breaker is %q, want %q", c.name, scope, c.want)
+		}
+	}
+}
+
 func TestFirstWalletLeavesTheSharedProbeToOthers(t *testing.T) {
 	b := newBlame(5)
 	for wallet := range 5 {

@@ -10,6 +10,8 @@ const (
 	maxRecords = 4096
 	// rememberedFor is how long after its last failure a request or a route is remembered.
 	rememberedFor = int64(time.Hour)
+	// maxBackoff covers the usual pause of a caller before its first retry.
+	maxBackoff = int64(2 * time.Second)
 )
 
 // record holds the consecutive failures of a request or a route. A success deletes it.
@@ -22,6 +24,13 @@ type record struct {
 	requests int      // So many different requests have failed.
 	weight   int      // So many different subjects have failed.
 	subjects []uint32 // They are the first maxTargets of those. Further ones always count.
+}
+
+// isFirstRetry reports whether an equal request is likely to be the caller's first retry. Refusing it
+// would use up the caller's retries in seconds, while direct calls outlast a hang of a minute.
+func (r *record) isFirstRetry(equal *Request) bool {
+	pause := equal.arrivedAt - r.failedAt
+	return r.failures == 1 && pause >= 0 && pause < maxBackoff
 }
 
 // addRequest counts a request of a route that has begun to fail.
