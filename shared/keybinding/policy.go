@@ -30,6 +30,7 @@ type Policy struct {
 	mu      sync.Mutex
 	inFile  map[transfer]bool // The own file has these now.
 	inForce map[transfer]bool // The own file had these, and the last checked document still does.
+	hasFile bool              // Trust was called. If inFile is nil, the file has never been valid.
 }
 
 // New returns a policy that trusts no file yet. It reads lists of hosts through lookup and files,
@@ -39,9 +40,15 @@ func New(lookup func(string) (string, bool), files *secretfile.Watcher, programF
 }
 
 // Trust permits the transfers of the machine's own configuration file, in place of those of its
-// previous version. A nil document, as of a file that is being edited, changes nothing.
+// previous version. A nil document, as of a file that is being edited, changes no permission.
 func (p *Policy) Trust(own *config.Document) {
-	if p == nil || own == nil {
+	if p == nil {
+		return
+	}
+	p.mu.Lock()
+	p.hasFile = true
+	p.mu.Unlock()
+	if own == nil {
 		return
 	}
 	uses := p.nodeUses(own)

@@ -224,3 +224,23 @@ func TestWebhooks(t *testing.T) {
 		}
 	}
 }
+
+func TestRefusalNamesAFileThatWasNeverValid(t *testing.T) {
+	policy := New(environment(), nil)
+	blamesFile := func() bool {
+		refusals := policy.Check(parse(t, weather("https://a.example", "")))
+		return strings.Contains(refusals[0].Reason, "configuration file cannot be used")
+	}
+	if blamesFile() {
+		t.Error("a node without a file blames it")
+	}
+	policy.Trust(nil)
+	if !blamesFile() {
+		t.Error("the invalid file is not named")
+	}
+	policy.Trust(parse(t, weather("https://b.example", "")))
+	policy.Trust(nil)
+	if blamesFile() {
+		t.Error("the file is blamed although its last valid version applies")
+	}
+}

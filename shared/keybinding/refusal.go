@@ -67,6 +67,9 @@ func (p *Policy) explain(secret config.SecretRef, missing origins) string {
 	if i := slices.Index(listed, invalid); i >= 0 { // Its text is left out, because it could be the key.
 		cause += fmt.Sprintf(", and entry %d of its list is neither a host nor an http or https URL", i+1)
 	}
+	if p.hasFile && p.inFile == nil {
+		cause += ", and the node's configuration file cannot be used (correct that first)"
+	}
 	if secret.File != "" {
 		return fmt.Sprintf("%s; to permit it, add the line %s to %s%s", cause, missing, name, fileSuffix)
 	}

@@ -142,8 +142,8 @@ func TestReadTokens(t *testing.T) {
 	for text, want := range map[string]string{
 		"":                            "there is no token",
 		"ann admin":                   "line 1 does not have",
-		"\nann boss 0123456789abcdef": "line 2 has no role",
-		"ann nobody 0123456789abcdef": "line 1 has no role",
+		"\nann boss 0123456789abcdef": "line 2 has an unknown role",
+		"ann nobody 0123456789abcdef": "line 1 has an unknown role",
 		"ann admin canary":            "fewer than 16",
 		"ann admin sha256:canary":     "no SHA-256",
 		"a admin 0123456789canary\na viewer 1123456789canary": "line 2 repeats",
