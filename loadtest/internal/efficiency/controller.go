@@ -18,6 +18,8 @@ const (
 	unusedProviders = 299
 	controllerNodes = 3
 	controllerRate  = 50
+	// controllerRuns gives a median, because single ratios vary by a tenth.
+	controllerRuns = 3
 	// controllerLength ends before the first budget has been unused for a minute.
 	controllerLength = 8 * time.Second
 	// maxControllerCPU bounds the controller's CPU time, as a part of that of controllerBaseline.
@@ -63,22 +65,25 @@ func (e *Efficiency) controllerCPU(ctx context.Context, name string, callers int
 	if release == "" {
 		return err
 	}
-	var cores [2]float64
-	for i, bin := range []string{e.Bin, release} {
-		r, err := e.startTestbed(ctx, steadyProvider(0, nil), func(ctx context.Context, r *testbed) error {
-			config := fmt.Sprintf(controllerConfig, r.upstream) + more(r.upstream)
-			return r.startCluster(ctx, bin, controllerNodes, []byte(config), "/eth/")
-		})
-		if err != nil {
-			return err
-		}
-		cores[i], err = r.controllerCores(ctx, callers)
-		r.stop()
-		if err != nil {
-			return err
+	percents := make(comparison, controllerRuns)
+	for run := range percents {
+		for _, bin := range []string{e.Bin, release} {
+			r, err := e.startTestbed(ctx, steadyProvider(0, nil), func(ctx context.Context, r *testbed) error {
+				config := fmt.Sprintf(controllerConfig, r.upstream) + more(r.upstream)
+				return r.startCluster(ctx, bin, controllerNodes, []byte(config), "/eth/")
+			})
+			if err != nil {
+				return err
+			}
+			cores, err := r.controllerCores(ctx, callers)
+			r.stop()
+			if err != nil {
+				return err
+			}
+			percents[run] = append(percents[run], 100*cores)
 		}
 	}
-	e.timing(name+", against "+controllerBaseline, cores[0]/cores[1], maxControllerCPU, "%.3f core against %.3f", cores[0], cores[1])
+	e.timing(name+", against "+controllerBaseline, middle(percents.ratios(releaseColumn)), maxControllerCPU, "%s", percents.note("% of a core"))
 	return nil
 }
 
