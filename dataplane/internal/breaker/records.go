@@ -10,8 +10,8 @@ const (
 	maxRecords = 4096
 	// rememberedFor is how long after its last failure a request or a route is remembered.
 	rememberedFor = int64(time.Hour)
-	// maxBackoff covers the usual pause of a caller before its first retry.
-	maxBackoff = int64(2 * time.Second)
+	// callerBackoff covers the usual pause of a caller before its first retry.
+	callerBackoff = int64(2 * time.Second)
 )
 
 // record holds the consecutive failures of a request or a route. A success deletes it.
@@ -30,7 +30,7 @@ type record struct {
 // would use up the caller's retries in seconds, while direct calls outlast a hang of a minute.
 func (r *record) isFirstRetry(equal *Request) bool {
 	pause := equal.arrivedAt - r.failedAt
-	return r.failures == 1 && pause >= 0 && pause < maxBackoff
+	return r.failures == 1 && pause >= 0 && pause < callerBackoff
 }
 
 // addRequest counts a request of a route that has begun to fail.
