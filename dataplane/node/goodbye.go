@@ -10,6 +10,14 @@ import (
 // goodbyeNotice is after what time a node logs that it waits for a controller.
 const goodbyeNotice = time.Second
 
+// awaitDrainAcknowledgement waits until the leader knows of the drain that began at since, or counts as
+// silent. A leader that found the port closed first would treat the stop as a crash.
+func (c *cluster) awaitDrainAcknowledgement(ctx context.Context, since int64) {
+	for ctx.Err() == nil && c.bus.Connected() && c.member.Led(c.node.clock()) && !member.HasResponseSince(c.member, since) {
+		wait(ctx, time.Millisecond)
+	}
+}
+
 // awaitGoodbye reports whether the member has departed before ctx ended.
 func (c *cluster) awaitGoodbye(ctx context.Context) bool {
 	if c.rejected.Load() || ctx.Err() != nil {

@@ -84,11 +84,15 @@ func (n *Node) stop(ctx context.Context) error {
 	n.mu.Lock()
 	n.draining.Store(true) // and no Start comes after
 	n.mu.Unlock()
+	began := n.clock()
 	n.urge()
 	var err error
 	if main, admin := n.ports(); main != nil {
 		n.log.Info("draining", "in_flight", n.proxy.InFlight())
 		wait(ctx, n.options.DrainDelay)
+		if n.cluster != nil {
+			n.cluster.awaitDrainAcknowledgement(ctx, began)
+		}
 		close(n.stopping)
 		limit := n.options.DrainTimeout
 		ctx, cancel := context.WithTimeoutCause(ctx, limit, fmt.Errorf("they took longer than --drain-timeout %v", limit))

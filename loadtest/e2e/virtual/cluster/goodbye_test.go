@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"apiproxy.internal/loadtest/e2e"
 	"apiproxy.internal/loadtest/e2e/internal/clustertest"
@@ -111,5 +112,52 @@ func testUnaccountedUnitsAreWithheldAndNamed(t *testing.T) {
 	})
 	if a, m := b.Get(url), b.Month(); a.Status != http.StatusTooManyRequests || m.Unaccounted != 0 {
 		t.Errorf("after the whole month: %d, %+v", a.Status, m)
+	}
+}
+
+// The leader probes the port of a node whose reports are late, and takes a closed port for a crash.
+func TestCleanStopWithLateReportsIsNoCrash(t *testing.T) {
+	for _, delay := range []time.Duration{0, 200 * time.Millisecond, 500 * time.Millisecond, time.Second} {
+		e2e.RunVirtual(t, delay.String(), func(t *testing.T) {
+			b := start(t, 1, clustertest.HighLimits)
+			events := b.ListenToEvents()
+			b.Link(0).Delay(delay)
+			if err := b.Nodes[0].Stop(t.Context()); err != nil {
+				t.Fatal(err)
+			}
+			if e := events.Wait(t, "node_left", "node-1"); e.Reason != "left" {
+				t.Errorf("the node left with the reason %q", e.Reason)
+			}
+		})
+	}
+}
+
+func TestPortClosesPromptlyAtAStop(t *testing.T) {
+	for _, c := range []struct {
+		name   string
+		before func(*bench)
+		within time.Duration
+	}{
+		{"responsive leader", func(*bench) {}, 20 * time.Millisecond},
+		{"idle node", func(*bench) { time.Sleep(time.Minute) }, 20 * time.Millisecond},
+		{"stopped controller", func(b *bench) { b.MustStopController() }, 20 * time.Millisecond},
+		{"silent leader", func(b *bench) { b.Link(0).Delay(time.Minute) }, 2020 * time.Millisecond},
+	} {
+		for limits, yaml := range map[string]string{"with limits": clustertest.HighLimits, "without limits": "rate_limit: {}"} {
+			e2e.RunVirtual(t, c.name+" "+limits, func(t *testing.T) {
+				b := start(t, 1, yaml)
+				c.before(b)
+				b.Transport.CloseIdleConnections()
+				stopped := make(chan error)
+				go func() { stopped <- b.Nodes[0].Stop(t.Context()) }()
+				time.Sleep(c.within)
+				if _, err := b.Try("GET", b.URL(0)+"/health", ""); err == nil {
+					t.Errorf("the port is open after %v", c.within)
+				}
+				if err := <-stopped; err != nil {
+					t.Error(err)
+				}
+			})
+		}
 	}
 }
