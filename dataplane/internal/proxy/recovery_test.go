@@ -179,6 +179,29 @@ providers: {api: {UP, preset: zerion, plan: slow, max_wait: 5s}}`
 	})
 }
 
+func TestQuotaRefusalAfterAProbeDoesNotBlameTheProvider(t *testing.T) {
+	const document = `
+plans: {slow: {windows: {minute: {limit: 20, per: minute}}}}
+providers: {api: {UP, preset: zerion, plan: slow, max_wait: 5s}}`
+	inBubble(t, "", func(t *testing.T) {
+		q := newQueueBench(t, document)
+		q.failFor(200*time.Millisecond, says(502, "", "failed"))
+		var reads []*caller
+		for n := range 40 {
+			reads = append(reads, q.readWallet(n))
+			time.Sleep(20 * time.Millisecond) // virtual
+		}
+		statuses := map[int]int{}
+		for _, c := range reads {
+			<-c.done
+			statuses[c.status]++
+		}
+		if statuses[503] > 0 || statuses[429] == 0 || statuses[200] == 0 {
+			t.Errorf("the statuses are %v; want 429 for the reads beyond the limit", statuses)
+		}
+	})
+}
+
 func TestFailedConnectionsCostOnlyTheFirstPause(t *testing.T) {
 	inBubble(t, "", func(t *testing.T) {
 		q := presetBench(t, "zerion")
