@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"net/http"
 	"net/http/httptest"
-	"os"
 	"strconv"
 	"strings"
 	"sync/atomic"
@@ -16,9 +15,6 @@ import (
 
 func withCoinGecko(t *testing.T, more string) string {
 	t.Helper()
-	if os.Getenv("APIPROXY_SLOW") == "" {
-		t.Skip("SKIP: set APIPROXY_SLOW=1")
-	}
 	return more + fmt.Sprintf(`
 providers: {coingecko: {upstream: "http://%s/coingecko", auth: {type: header, header: x-cg-pro-api-key, value_env: COINGECKO_API_KEY}}}
 `, startProvider(t).Addr())
@@ -26,6 +22,7 @@ providers: {coingecko: {upstream: "http://%s/coingecko", auth: {type: header, he
 
 // A Redis that became a replica shows in both gauges and the log, and requests are still served.
 func TestRedisBecomesReplica(t *testing.T) {
+	e2e.Slow(t)
 	configuration := withCoinGecko(t, "proxy: {shared_cache_wait: 1s, cache_ttl: 10m}")
 	redis := e2e.StartRedis(t)
 	p := runIn(t, redis.Environment(), configuration, "-")
@@ -50,6 +47,7 @@ func TestRedisBecomesReplica(t *testing.T) {
 }
 
 func TestCollectorWithCredentials(t *testing.T) {
+	e2e.Slow(t)
 	var got atomic.Value
 	collector := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) { got.Store(r.Header.Get("Authorization")) }))
 	t.Cleanup(collector.Close)

@@ -3,7 +3,6 @@ package redistier
 import (
 	"context"
 	"fmt"
-	"os"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -18,13 +17,6 @@ import (
 
 // acl is the rule that docs/operate/redis.md gives.
 const acl = "~api-proxy:* &api-proxy:invalidate:* +@connection +select +mget +get +set +eval +evalsha +publish +subscribe +unsubscribe +role +cluster|slots +cluster|shards"
-
-func slow(t *testing.T) {
-	t.Helper()
-	if os.Getenv("APIPROXY_SLOW") == "" {
-		t.Skip("SKIP: set APIPROXY_SLOW=1")
-	}
-}
 
 func (r *redis) address() string { return fmt.Sprint("127.0.0.1:", r.port) }
 
@@ -143,7 +135,6 @@ func TestDemotedPrimary(t *testing.T) {
 }
 
 func TestSentinel(t *testing.T) {
-	slow(t)
 	t.Parallel()
 	a := withUser(t)
 	b := withUser(t, "--replicaof", "127.0.0.1", fmt.Sprint(a.port))
@@ -168,7 +159,6 @@ func TestSentinel(t *testing.T) {
 }
 
 func TestCluster(t *testing.T) {
-	slow(t)
 	t.Parallel()
 	var all []*redis
 	for range 4 {
