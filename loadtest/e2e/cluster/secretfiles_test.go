@@ -45,6 +45,9 @@ func TestReplacedFilesOfThreeControllers(t *testing.T) {
 	followers := slices.Delete(slices.Clone(all), leader, leader+1)
 	change := func(c *supervised, token string) int {
 		a, _ := c.Try("POST", c.BaseURL()+"/api/v1/breakers/zerion/auto", "", "Authorization", "Bearer "+token)
+		if a.Status >= 500 {
+			t.Log(a.Body)
+		}
 		return a.Status
 	}
 	logged := func(text string) int {
