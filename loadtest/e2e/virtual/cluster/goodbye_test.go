@@ -161,3 +161,47 @@ func TestPortClosesPromptlyAtAStop(t *testing.T) {
 		}
 	}
 }
+
+// A leader whose store is lost or outdated sends no responses about periods for its first 15 s.
+func TestCleanStopAfterARestoreWithholdsNothing(t *testing.T) {
+	for _, store := range []string{"restored", "lost"} {
+		for _, after := range []time.Duration{0, 2 * time.Second, 14 * time.Second} {
+			e2e.RunVirtual(t, store+" "+after.String(), func(t *testing.T) {
+				must := func(err error) {
+					t.Helper()
+					if err != nil {
+						t.Fatal(err)
+					}
+				}
+				b := start(t, 2, clustertest.Plan("alchemy", "{limit: 480, per: month}", []int{1}))
+				data, backup := filepath.Join(b.Dir, "controller"), filepath.Join(b.Dir, "backup")
+				b.AwaitPromises(480 / 4)
+				b.MustStopController()
+				must(os.CopyFS(backup, os.DirFS(data)))
+				must(b.StartController())
+				time.Sleep(5 * time.Second)
+				for i := range 10 {
+					b.Eventually("the node serves", func() bool { return b.Get(b.URL(i%2)+"/alchemy/bytes/1").Status == http.StatusOK })
+				}
+				b.MustStopController()
+				b.forget(t)
+				if store == "restored" {
+					must(os.Rename(backup, data))
+				}
+				must(b.StartController())
+				time.Sleep(after)
+
+				b.Transport.CloseIdleConnections()
+				began := time.Now()
+				must(b.Nodes[0].Stop(t.Context()))
+				if took := time.Since(began); took > 18*time.Second-after {
+					t.Errorf("the stop took %v:\n%s", took, b.Log("node-1", "error.log"))
+				}
+				time.Sleep(20 * time.Second)
+				if m := b.Month(); m.Used != 10 || m.Unaccounted != 0 {
+					t.Errorf("%v units are used and %v unaccounted, want 10 and 0", m.Used, m.Unaccounted)
+				}
+			})
+		}
+	}
+}
