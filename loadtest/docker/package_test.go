@@ -131,6 +131,7 @@ func systemdInContainer() (flag, command string) {
 
 // What "make dist" has made works on a Debian machine that has nothing else.
 func TestRelease(t *testing.T) {
+	t.Parallel() // It shares no container, port or image tag with TestScenario.
 	dir, deb := release(t, "*.deb")
 	m := machine{t, "apiproxy-test-machine"}
 	remove := func() { _ = exec.Command("docker", "rm", "-f", m.name, m.name+"-image").Run() }

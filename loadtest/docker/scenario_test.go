@@ -21,6 +21,7 @@ import (
 // The stages build on one another: one stack, changed like an operator would
 // change it, under load that must not notice.
 func TestScenario(t *testing.T) {
+	t.Parallel()
 	s := newStack(t)
 	if standalone() { // nodes on their own
 		s.env = append(s.env, "NATS_URL=")
