@@ -139,7 +139,7 @@ func TestPortClosesPromptlyAtAStop(t *testing.T) {
 		within time.Duration
 	}{
 		{"responsive leader", func(*bench) {}, 20 * time.Millisecond},
-		{"idle node", func(*bench) { time.Sleep(time.Minute) }, 20 * time.Millisecond},
+		{"idle node", func(*bench) { time.Sleep(time.Minute) }, 20 * time.Millisecond}, // virtual
 		{"stopped controller", func(b *bench) { b.MustStopController() }, 20 * time.Millisecond},
 		{"silent leader", func(b *bench) { b.Link(0).Delay(time.Minute) }, 2020 * time.Millisecond},
 	} {
@@ -150,7 +150,7 @@ func TestPortClosesPromptlyAtAStop(t *testing.T) {
 				b.Transport.CloseIdleConnections()
 				stopped := make(chan error)
 				go func() { stopped <- b.Nodes[0].Stop(t.Context()) }()
-				time.Sleep(c.within)
+				time.Sleep(c.within) // virtual
 				if _, err := b.Try("GET", b.URL(0)+"/health", ""); err == nil {
 					t.Errorf("the port is open after %v", c.within)
 				}
@@ -179,7 +179,7 @@ func TestCleanStopAfterARestoreWithholdsNothing(t *testing.T) {
 				b.MustStopController()
 				must(os.CopyFS(backup, os.DirFS(data)))
 				must(b.StartController())
-				time.Sleep(5 * time.Second)
+				time.Sleep(5 * time.Second) // virtual
 				for i := range 10 {
 					b.Eventually("the node serves", func() bool { return b.Get(b.URL(i%2)+"/alchemy/bytes/1").Status == http.StatusOK })
 				}
@@ -189,7 +189,7 @@ func TestCleanStopAfterARestoreWithholdsNothing(t *testing.T) {
 					must(os.Rename(backup, data))
 				}
 				must(b.StartController())
-				time.Sleep(after)
+				time.Sleep(after) // virtual
 
 				b.Transport.CloseIdleConnections()
 				began := time.Now()
@@ -197,7 +197,7 @@ func TestCleanStopAfterARestoreWithholdsNothing(t *testing.T) {
 				if took := time.Since(began); took > 18*time.Second-after {
 					t.Errorf("the stop took %v:\n%s", took, b.Log("node-1", "error.log"))
 				}
-				time.Sleep(20 * time.Second)
+				time.Sleep(20 * time.Second) // virtual
 				if m := b.Month(); m.Used != 10 || m.Unaccounted != 0 {
 					t.Errorf("%v units are used and %v unaccounted, want 10 and 0", m.Used, m.Unaccounted)
 				}
