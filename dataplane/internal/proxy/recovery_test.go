@@ -26,19 +26,23 @@ func (q *queueBench) readWallet(n int, fields ...string) *caller {
 }
 
 // lostWallets reads count wallets at an interval, and returns how many were not served.
-func (q *queueBench) lostWallets(first, count int, interval time.Duration) (lost int) {
+func (q *queueBench) lostWallets(first, count int, interval time.Duration) int {
+	return count - q.walletStatuses(first, count, interval)[200]
+}
+
+// walletStatuses reads count wallets at an interval, and counts the responses by status.
+func (q *queueBench) walletStatuses(first, count int, interval time.Duration) map[int]int {
 	var reads []*caller
 	for n := range count {
 		reads = append(reads, q.readWallet(first+n))
 		time.Sleep(interval) // virtual
 	}
+	statuses := map[int]int{}
 	for _, c := range reads {
 		<-c.done
-		if c.status != 200 {
-			lost++
-		}
+		statuses[c.status]++
 	}
-	return lost
+	return statuses
 }
 
 func TestBriefFailureCostsNoMoreThanDirectCalls(t *testing.T) {
@@ -186,16 +190,7 @@ providers: {api: {UP, preset: zerion, plan: slow, max_wait: 5s}}`
 	inBubble(t, "", func(t *testing.T) {
 		q := newQueueBench(t, document)
 		q.failFor(200*time.Millisecond, says(502, "", "failed"))
-		var reads []*caller
-		for n := range 40 {
-			reads = append(reads, q.readWallet(n))
-			time.Sleep(20 * time.Millisecond) // virtual
-		}
-		statuses := map[int]int{}
-		for _, c := range reads {
-			<-c.done
-			statuses[c.status]++
-		}
+		statuses := q.walletStatuses(0, 40, 20*time.Millisecond)
 		if statuses[503] > 0 || statuses[429] == 0 || statuses[200] == 0 {
 			t.Errorf("the statuses are %v; want 429 for the reads beyond the limit", statuses)
 		}
