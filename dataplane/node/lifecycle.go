@@ -70,7 +70,7 @@ func (n *Node) Failed() <-chan error { return n.serveErr }
 var ErrCutOff = errors.New("requests were cut off")
 
 // Stop drains the node: it is not ready any more and asks its clients to leave,
-// waits DrainDelay for the balancer to notice, closes the listener and the idle
+// waits DrainDelay for the balancer to notice and up to 2 s for the leader, closes the listener and the idle
 // connections, ends waits for quota, lets requests in flight finish for at most DrainTimeout, waits
 // for the rest of that time until a leader has stored its goodbye, and closes everything.
 // The end of ctx makes it hurry. Idempotent; the error says
