@@ -18,6 +18,7 @@ type Chain struct {
 	PollUnits      float64  `json:"poll_units" doc:"Quota units used by those requests; 0 if the provider has no plan."`
 	WrongChain     []string `json:"wrong_chain,omitempty" doc:"Upstreams that are not used because their chain id differs from that of the first account."`
 	Stalled        []string `json:"stalled,omitempty" doc:"Upstreams whose head has stopped under traffic, and has not caught up."`
+	Behind         []string `json:"behind,omitempty" doc:"Spare upstreams that have served older state within the last minute."`
 }
 
 // addChain combines the statistics of two nodes. Either may be nil.
@@ -34,6 +35,7 @@ func addChain(sum, node *wire.ChainStats) *wire.ChainStats {
 	both.Units += node.Units
 	both.WrongChain = slices.Compact(slices.Sorted(slices.Values(slices.Concat(sum.WrongChain, node.WrongChain))))
 	both.Stalled = slices.Compact(slices.Sorted(slices.Values(slices.Concat(sum.Stalled, node.Stalled))))
+	both.Behind = slices.Compact(slices.Sorted(slices.Values(slices.Concat(sum.Behind, node.Behind))))
 	return &both
 }
 
@@ -41,7 +43,7 @@ func describeChain(now time.Time, s *wire.ChainStats) *Chain {
 	if s == nil {
 		return nil
 	}
-	c := &Chain{Head: s.Head, Finalized: s.Final, PollRequests: s.Requests, PollUnits: float64(s.Units) / float64(config.Unit), WrongChain: s.WrongChain, Stalled: s.Stalled}
+	c := &Chain{Head: s.Head, Finalized: s.Final, PollRequests: s.Requests, PollUnits: float64(s.Units) / float64(config.Unit), WrongChain: s.WrongChain, Stalled: s.Stalled, Behind: s.Behind}
 	if s.Head != 0 {
 		c.HeadAgeSeconds = round(max(now.Sub(time.UnixMilli(s.HeadSince)).Seconds(), 0))
 	}

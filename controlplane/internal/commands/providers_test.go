@@ -37,6 +37,7 @@ func TestJudge(t *testing.T) {
 		{200, "", "", `{"error":{"message":"Must be authenticated!"}}`, "key"},
 		{200, "Cache-Status", "api-proxy; hit", `{}`, "request"},
 		{200, "X-Degraded", "cache", `{}`, "provider"},
+		{200, "X-Degraded", "spare", `{}`, "provider"},
 		{200, "Content-Type", "text/html", `<html>`, "host"},
 		{400, "", "", `please change your root URL`, "host"},
 		{401, "", "", ``, "key"},
