@@ -18,6 +18,7 @@ var Releases = []string{
 	"cf7b2108",
 	"f67d8f16",
 	"eb5e78be",
+	"7fe239ef",
 }
 
 // ErrNoHistory means that git cannot provide a commit.
