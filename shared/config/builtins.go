@@ -95,18 +95,12 @@ func (a Auth) method() Auth {
 	return Auth{Type: a.Type, Header: a.Header, Param: a.Param, Template: a.Template}
 }
 
-// handledSince has the levels of list entries that older nodes can read, but handle wrongly. Those
-// nodes would cache a token's metadata while it is still empty.
-var handledSince = map[string]int{"alchemy_getTokenMetadata": 21}
-
 // withhold removes from n what a level cannot read and original has too. Of a list it removes
 // whole items: a rule without one of its conditions is another rule.
 func (s schema) withhold(path, pattern string, n, original *node, level int) (paths []string) {
 	var kept []*node
 	for i, element := range n.items {
-		isUnreadable := s.unreadable("", pattern, element, level) != nil && slices.ContainsFunc(original.items, element.equal)
-		isMishandled := level < handledSince[element.text] && n.equal(original)
-		if isUnreadable || isMishandled {
+		if s.unreadable("", pattern, element, level) != nil && slices.ContainsFunc(original.items, element.equal) {
 			paths = append(paths, item(path, i))
 		} else {
 			kept = append(kept, element)

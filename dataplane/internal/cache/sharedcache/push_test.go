@@ -71,8 +71,8 @@ func TestInboxIsBounded(t *testing.T) {
 	}
 }
 
-// The peer speaks as a node of 0.7.0, which knows notices and ignores pushes. It never confirms.
-func TestReplaceBesideTheLastRelease(t *testing.T) {
+// The notice follows all earlier pushes and writes, and a peer that never confirms is awaited once.
+func TestReplaceBesideASilentNode(t *testing.T) {
 	test(t, func(t *testing.T, s *stage) {
 		const peer = "AAAAAAAAAAAAAAAA"
 		const entries = 3 * maxTogether
