@@ -62,9 +62,11 @@ func (r *report) splitConversations(path string, p *Provider, doc *Document) {
 	}
 }
 
-// servesModels guesses from a plan, which may be nil, whether it is for language models.
+// servesModels guesses from a plan, which may be nil, whether it is for language models. Only they are
+// overloaded one at a time; a 429 that is busy may be the limit of any single route.
 func servesModels(plan *Plan) bool {
-	return plan != nil && (plan.Unit == "tokens" || slices.ContainsFunc(plan.Signals, func(s Signal) bool { return s.Means == MeansBusy }))
+	isOverload := func(s Signal) bool { return s.Means == MeansBusy && s.Status >= 500 }
+	return plan != nil && (plan.Unit == "tokens" || slices.ContainsFunc(plan.Signals, isOverload))
 }
 
 // sameSecrets warns of a secret that is named twice. In two accounts its quota would be

@@ -12,6 +12,8 @@ func TestMostLeftWarnsOfSplitConversations(t *testing.T) {
 		"preset: openai, pick: most_left, " + two:                                  true,
 		"preset: anthropic-tier-1, pick: most_left, " + two:                        true,
 		"preset: openai, pick: in_order, " + two:                                   false,
+		"preset: openai-tier-1, pick: most_left, " + two:                           true,
+		"preset: cloudflare-api, pick: most_left, " + two:                          false,
 		"preset: alchemy-free, pick: most_left, " + two:                            false,
 		"preset: gemini, pick: most_left, accounts: {a: {keys: [{value_env: A}]}}": false,
 	} {
