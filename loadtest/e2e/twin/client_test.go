@@ -40,7 +40,8 @@ type outcome struct {
 	content timeline.Content
 }
 
-func (a *attempt) isDegraded() bool { return a.header.Get("X-Degraded") != "" }
+// isDegraded reports that a stored copy replaces an error. The value "spare" excuses nothing.
+func (a *attempt) isDegraded() bool { return a.header.Get("X-Degraded") == "cache" }
 
 func (a *attempt) isComplete() bool {
 	return !slices.ContainsFunc(a.parts, func(o outcome) bool { return !o.served })

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"apiproxy.internal/loadtest/fakeprovider/market"
+	"apiproxy.internal/shared/status"
 )
 
 // These rules need no twin: a direct call is never old, and never goes backwards.
@@ -99,6 +100,18 @@ func (j *judge) checkBackwards() {
 				j.add(f, "%.80s by %v", r.resource(), step)
 				break
 			}
+		}
+	}
+}
+
+// checkSpareIsLevel demands that no response and no status says that a spare is behind. No scenario has such a spare.
+func (j *judge) checkSpareIsLevel() {
+	for _, a := range j.attemptsWhere(func(a *attempt) bool { return a.header.Get("X-Degraded") != "" && !a.isDegraded() }) {
+		j.add(finding{name: "behind/marked", attempt: a}, "X-Degraded is %q", a.header.Get("X-Degraded"))
+	}
+	for _, s := range j.snapshots {
+		if slices.ContainsFunc(s.problems, func(p status.Problem) bool { return p.Kind == "spare_behind" }) {
+			j.add(finding{name: "behind/listed", at: s.at}, "the status lists %s", s.kinds())
 		}
 	}
 }

@@ -30,7 +30,22 @@ const spareAccounts = `    order: [default]
     accounts:
       default: {keys: [{value_env: ALCHEMY_API_KEY}]}
       spare: {plan: alchemy-payg, upstream: %q, keys: [{value_env: ALCHEMY_API_KEY}]}
+plans: {alchemy-payg: {extends: alchemy-payg, windows: {throughput: {limit: %d}}}}
 `
+
+// spareThroughput is the limit of the spare's short window: that of alchemy-payg, or the demand of
+// the busiest ten seconds if that is more. Otherwise the proxy would be right to refuse reads.
+func (j *judge) spareThroughput() int {
+	limit, demand, oldest := 100_000, 0, 0
+	for _, op := range j.operations {
+		demand += j.fullPrice(op).Short
+		for ; j.operations[oldest].at < op.at-j.shortWindow(); oldest++ {
+			demand -= j.fullPrice(j.operations[oldest]).Short
+		}
+		limit = max(limit, demand)
+	}
+	return limit
+}
 
 // spareScenario has troubles at the first upstream only.
 type spareScenario struct {
@@ -120,17 +135,19 @@ func judgeSpare(t *testing.T, seed int) {
 		if err := errors.Join(spare.Subscribe(false, s.preset), spare.Follow(s.provider, line)); err != nil {
 			t.Fatal(err)
 		}
-		s.setting = fmt.Sprintf(spareAccounts, e2e.NewServer(t, spare.Handler()).URL)
-		r.startProxy(t, s.layout)
+		j := &judge{run: r, prices: map[string]timeline.Units{}}
+		s.setting = fmt.Sprintf(spareAccounts, e2e.NewServer(t, spare.Handler()).URL, j.spareThroughput())
+		c := r.startProxy(t, s.layout)
 		var traffic sync.WaitGroup
 		r.start(&traffic, 0)
 		s.spendMonth(r)
 		traffic.Wait()
 		r.collectCharges()
-		j := &judge{run: r}
+		r.snapshots = append(r.snapshots, r.readStatus(c))
 		j.charges = append(j.charges, line.Charges()...)
 		j.checkContent()
 		j.checkWrites()
+		j.checkSpareIsLevel()
 		report(t, s.scenario, j.findings)
 		if problems := s.check(r); problems != nil {
 			t.Errorf("%d findings, first %s\nseed %d is %s, stall %v..%v, limits logs %v, spent at %v, %v",
