@@ -3,6 +3,7 @@
 //
 // The table "outages" (outage*_test.go) has kinds of traffic under kinds of failure, beside direct
 // calls. The table "fleet" (fleet*_test.go) has the same traffic on 1, 3 and 10 nodes.
+// The table "spares" (spare*_test.go) has the same traffic without a spare and with imperfect ones.
 // judge_test.go decides which differences fail, and scorecard_test.go has the flags.
 //
 // Without the build tag scorecard, only the judge and the file format are tested.
