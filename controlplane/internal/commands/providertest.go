@@ -189,7 +189,7 @@ func judge(p *config.Provider, cheap probe, r *http.Response, text []byte) verdi
 		}
 		said = body.Detail
 	case r.Header.Get("X-Degraded") == "spare":
-		v.Problem, v.Advice = "provider", "the first account could not serve, and the spare that did is behind its chain; see apiproxy explain "+v.RequestID
+		v.Problem, v.Advice = "provider", "the first account could not serve, and the spare that did is behind its chain; see apiproxy status"
 	case r.Header.Get("X-Degraded") != "":
 		v.Problem, v.Advice = "provider", "the provider failed or its quota is exhausted, so a cached response was served instead; see apiproxy explain "+v.RequestID
 	case strings.Contains(cached[strings.LastIndexByte(cached, ',')+1:], "; hit"):
