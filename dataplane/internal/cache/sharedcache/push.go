@@ -85,6 +85,9 @@ func (c *Cache) announce(ctx context.Context, jobs []job) {
 		}
 		awaited = true
 		defer close(j.announced)
+		if j.message != nil {
+			notices = append(notices, j.message)
+		}
 		if j.replaced == nil {
 			continue
 		}
