@@ -1,0 +1,15 @@
+package leader
+
+import (
+	"time"
+
+	"golang.org/x/sys/unix"
+)
+
+// slept is how long the machine has slept since it was started. As on Linux, it is never too much.
+func slept() time.Duration {
+	var all, awake unix.Timespec
+	_ = unix.ClockGettime(unix.CLOCK_MONOTONIC_RAW, &all) // both are available since macOS 10.12
+	_ = unix.ClockGettime(unix.CLOCK_UPTIME_RAW, &awake)
+	return time.Duration(all.Nano() - awake.Nano())
+}
