@@ -25,9 +25,8 @@ func (o *Options) useHost() {
 	o.clocks.Boot = o.Host.BootClock
 	read := o.clocks.Read
 	o.clocks.Read = func() (wall, mono int64) {
-		wall = o.Host.BootClock() // The wall clock is only read to notice a sleep.
-		_, mono = read()
-		return wall, mono
+		wall, mono = read()
+		return wall - mono + o.Host.BootClock(), mono // Only the steps of the wall clock matter.
 	}
 	dial := o.Dial
 	o.Dial = func(ctx context.Context, network, address string) (net.Conn, error) {

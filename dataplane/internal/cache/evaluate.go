@@ -40,7 +40,7 @@ func (j Evaluation) And(o Evaluation) Evaluation {
 // Evaluate decides what a stored answer is good for (RFC 9111 §4). now is the
 // node's clock.
 func (r *Rules) Evaluate(m *Meta, w *Directives, now int64) Evaluation {
-	j := Evaluation{Kept: max(0, now-m.Stored)}
+	j := Evaluation{Kept: max(0, now-m.Stored) + r.Jumps.Since(m.Stored)}
 	j.Age = m.InitialAge + j.Kept
 	j.TTL = m.Lifetime - j.Age
 	if !r.mayReuse(m, w) {

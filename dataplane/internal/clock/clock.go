@@ -9,8 +9,8 @@
 // difference stays the same the machine has not slept. When it changes, because
 // of a sleep or because somebody has set the wall clock, the boot clock decides.
 //
-// What no clock of the machine shows cannot be seen here either: a virtual
-// machine that was paused together with all its clocks.
+// A Clock misses the pause of a virtual machine whose boot clock stops too. If the
+// wall clock is corrected afterwards, that is one of the Jumps.
 package clock
 
 import (
@@ -42,7 +42,8 @@ type Clock struct {
 	distance atomic.Int64 // wall clock minus monotonic clock at the last comparison
 	slept    atomic.Int64 // since the start; never more than the machine has
 
-	mu sync.Mutex // one comparison at a time
+	mu    sync.Mutex // one comparison at a time
+	jumps *Jumps     // nil = nobody watches
 }
 
 // New returns a Clock that begins with 0.
@@ -74,12 +75,16 @@ func (c *Clock) Now() int64 {
 func (c *Clock) Check() int64 {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	r := c.compare()
+	r, known := c.compare(), c.distance.Load()-c.slept.Load()
 	if slept := r.boot - r.after - c.ahead; slept > c.slept.Load()+Tolerance {
 		c.slept.Store(slept) // rather too short than too long
 	}
+	now := r.after - c.start + c.slept.Load()
+	if c.jumps != nil { // before distance, which lets other readings pass
+		c.jumps.record(now, r.wall-r.before-c.slept.Load()-known)
+	}
 	c.distance.Store(r.wall - r.before)
-	return r.after - c.start + c.slept.Load()
+	return now
 }
 
 // comparison is the boot clock between two readings of the others.

@@ -128,7 +128,7 @@ func newProxyOn(t testing.TB, on network, serve func(net.Conn), change func(*con
 		NodeID:         "test",
 		Snapshot:       func() *snapshot.Snapshot { return b.snap },
 		Clock:          clock,
-		Epoch:          start.UnixNano(),
+		Epoch:          start.UnixNano,
 		Metrics:        b.metrics,
 		AccessLog:      b.log,
 		BreakerChanged: func(string, breaker.Transition) {},

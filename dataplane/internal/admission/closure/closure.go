@@ -29,6 +29,7 @@ type Closure struct {
 	closedAt atomic.Int64 // the latest response or decision that said so
 
 	bridged atomic.Int64 // see PauseLeft
+	skipped atomic.Int64 // how much earlier than until it ends by the time of day; see Shorten
 
 	statement atomic.Pointer[statement] // of a wire.LimitStatement
 
@@ -90,8 +91,11 @@ func (c *Closure) Left(now int64) int64 {
 	if until == 0 || until == Forever {
 		return until
 	}
-	return max(until-now, 0)
+	return max(until-now-c.skipped.Load(), min(until-now, untilTrial), 0)
 }
+
+// untilTrial is the time left of a closure that only a jump has ended.
+const untilTrial = int64(time.Second)
 
 // slack is how much longer a closure must last to be worth telling: the answers to requests
 // that were in flight together say the same a little later each.
@@ -119,18 +123,19 @@ func (c *Closure) close(now, until int64, stated time.Duration, reason string, g
 	}
 	c.set.mu.Lock()
 	c.closedAt.Store(max(now, c.closedAt.Load()))
-	before := c.until.Load()
+	skipped := c.skipped.Swap(0) // A new refusal replaces the part that a jump has put in doubt.
+	before := c.until.Load() - skipped
 	if before <= now {
 		c.trial.reset(now + int64(quota.FirstTrial))
 	}
-	if postponed := c.trial.postpone(now, stated); !postponed && before > now && until-slack <= before {
+	if postponed := c.trial.postpone(now, stated); !postponed && skipped == 0 && before > now && until-slack <= before {
 		c.set.mu.Unlock()
 		return
 	}
 	if until > before {
 		c.guessed = guessed
 	}
-	c.until.Store(max(until, c.until.Load()))
+	c.until.Store(max(until, before))
 	c.reason, c.author, c.news, c.reported = reason, "", true, 0
 	c.set.mu.Unlock()
 	c.set.notify()
@@ -279,6 +284,9 @@ func (c *Closure) apply(now int64, d wire.Closure) {
 		if c.news && before == 0 {
 			return // a trial has succeeded here, and the leader will hear of it
 		}
+		if c.skipped.Load() > 0 && until-slack <= before {
+			return // this node has shortened it, and the leader knows no later end
+		}
 		c.applyTrialSchedule(now, d, before <= now)
 		until = max(until, before)
 	case d.IsCommand() && d.Since.Equal(c.since) && d.LeftMS == 0 && c.author == "":
@@ -295,6 +303,7 @@ func (c *Closure) apply(now int64, d wire.Closure) {
 	}
 	c.reason, c.author, c.message, c.guessed = d.Reason, d.Author, d.Message, d.Guessed
 	c.names = ErrorNames{Code: d.ErrorCode, Type: d.ErrorType}
+	c.skipped.Store(0)
 	c.until.Store(until)
 }
 

@@ -14,7 +14,7 @@ import (
 
 func observerWith(tracer *tracing.Tracer) *Observer {
 	return &Observer{
-		env: &env.Options{Tracer: func() *tracing.Tracer { return tracer }},
+		env: &env.Options{Tracer: func() *tracing.Tracer { return tracer }, Epoch: func() int64 { return 0 }},
 		in:  new(inbound.Request), up: new(dispatch.Dispatcher), lookup: new(lookup.Lookup),
 	}
 }
