@@ -53,7 +53,7 @@ func TestLaggingSpareLeavesTheWaitAndTheRetry(t *testing.T) {
 }
 
 func TestBalancesBeforeAReceiptReplaceNoError(t *testing.T) {
-	run(t, "", 1, func(t *testing.T, b *bench) {
+	onOneAndThree(t, "", func(t *testing.T, b *bench) {
 		b.first.failIf(unavailable, func(c call) bool { return c.Method == tokenBalances && (c.repeats == 1 || c.repeats == 2) })
 		b.startWith("preset: alchemy-free")
 		b.wantServed(b.post(about(tokenBalances, 0)), b.post(about(sendRaw, 0)))
