@@ -38,6 +38,8 @@ type outcome struct {
 	stamp  time.Duration // The data was the provider's newest until then.
 	// content is set for every result or member, also for null.
 	content timeline.Content
+	// These say on which side of its transaction's block a manager's result is.
+	showsMined, showsPending bool
 }
 
 // isDegraded reports that a stored copy replaces an error. The value "spare" excuses nothing.
@@ -198,7 +200,10 @@ func (a *attempt) readCalls(body []byte, line *timeline.Timeline) {
 	var responses []struct {
 		ID     *int
 		Result json.RawMessage
-		Error  struct{ Code int }
+		Error  struct {
+			Code    int
+			Message string
+		}
 	}
 	json.Unmarshal(body, &responses)
 	var codeWithoutID int
@@ -221,6 +226,9 @@ func (a *attempt) readCalls(body []byte, line *timeline.Timeline) {
 		}
 		if height, ok := timeline.Height(response.Result); ok {
 			o.stamp = line.ReplacedAt(height)
+		}
+		if p := a.op.parts[k]; p.isManaged() {
+			o.readManaged(p, result, response.Error.Message, line)
 		}
 		a.parts[k] = o
 	}

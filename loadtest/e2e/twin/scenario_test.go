@@ -50,6 +50,7 @@ type scenario struct {
 	accounts     accounts
 	habits       []string
 	operations   []*operation
+	transactions []timeline.Transaction
 	troubles     []timeline.Trouble
 	neighbours   []neighbour
 	setting      string // It is appended to the configuration, which ends with the provider.
@@ -119,6 +120,7 @@ func drawScenario(seed int) *scenario {
 	s.addWriteBatches(seeded.NewDice(seed, 6))
 	s.addReloads(seeded.NewDice(seed, 7))
 	s.addTokenViews(seeded.NewDice(seed, 31))
+	s.drawManager()
 	s.prolongRouteLimits(seeded.NewDice(seed, 32))
 	if s.provider == fakeprovider.Zerion && seeded.NewDice(seed, 33).OneIn(4) {
 		s.habits = append(s.habits, "provider's no-cache")

@@ -104,6 +104,9 @@ func drawSpareScenario(seed int) *spareScenario {
 	s.addTraces(seeded.NewDice(seed, spareStream+1))
 	s.addAccountFault(seeded.NewDice(seed, spareStream+2))
 	s.addNFTReader(seeded.NewDice(seed, spareStream+3))
+	if kind != "stall" { // A stalled upstream itself contradicts the spare's nonces.
+		s.drawManager()
+	}
 	slices.SortStableFunc(s.operations, func(a, b *operation) int { return cmp.Compare(a.at, b.at) })
 	for i, op := range s.operations {
 		op.id = i
@@ -130,7 +133,7 @@ func judgeSpare(t *testing.T, seed int) {
 		r.line.StallFrom, r.line.StallTo = s.stallFrom, s.stallTo
 		r.line.LimitsLogs = s.limitsLogs
 		spare := fakeprovider.New(fakeprovider.Options{})
-		line := &timeline.Timeline{Start: r.line.Start, Latency: s.latency, BlockTime: s.blockTime}
+		line := &timeline.Timeline{Start: r.line.Start, Latency: s.latency, BlockTime: s.blockTime, Transactions: s.transactions}
 		// The spare refuses nothing, like a plan that is far larger than the traffic.
 		if err := errors.Join(spare.Subscribe(false, s.preset), spare.Follow(s.provider, line)); err != nil {
 			t.Fatal(err)
@@ -147,6 +150,7 @@ func judgeSpare(t *testing.T, seed int) {
 		j.charges = append(j.charges, line.Charges()...)
 		j.checkContent()
 		j.checkWrites()
+		j.checkMined()
 		j.checkSpareIsLevel()
 		report(t, s.scenario, j.findings)
 		if problems := s.check(r); problems != nil {
