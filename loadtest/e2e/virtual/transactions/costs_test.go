@@ -1,0 +1,56 @@
+package transactions
+
+import (
+	"testing"
+	"time"
+
+	"apiproxy.internal/loadtest/e2e"
+)
+
+func TestFastChainIsAsQuickAndCheapAsDirectly(t *testing.T) {
+	script := func(b *bench) (took time.Duration, units int64) {
+		began := time.Now()
+		for range 25 {
+			b.awaitReceipt(b.submit(address(0), 1))
+		}
+		_, units = b.upstream.bill()
+		return time.Since(began), units
+	}
+	onOneAndThree(t, "", func(t *testing.T, nodes int) {
+		directTime, directUnits := script(direct(t, 250*ms))
+		took, units := script(start(t, nodes, 250*ms))
+		t.Logf("%v and %d units; directly %v and %d units", took, units, directTime, directUnits)
+		if took > directTime*3/2 || units > directUnits*11/10 {
+			t.Error("want at most 150 % of the time and 110 % of the units")
+		}
+	})
+}
+
+// A wallet's backend reads five prices 20 times a second, and four nonces a second.
+func TestOtherWalletsNoncesKeepPricesCached(t *testing.T) {
+	const ticks, nonces = 24 * 20, 24 * 4
+	// These are the calls while nonces ended nothing, by the number of nodes.
+	before := map[int]int64{1: 142, 3: 138}
+	for name, wallets := range map[string]int{"new wallets": nonces, "the same wallets": 4} {
+		onOneAndThree(t, name, func(t *testing.T, nodes int) {
+			b := start(t, nodes, 12*time.Second)
+			e2e.Together(ticks, func(i int) {
+				time.Sleep(time.Duration(i) * 50 * ms) // virtual
+				requests := []string{rpc("eth_call", `{"to":%q,"data":"0x50d25bcd"},"latest"`, address(1000+i%5))}
+				if i%5 == 0 {
+					requests = append(requests, nonce(address(i/5%wallets)))
+				}
+				for _, request := range requests {
+					if r := b.post(request); r.result() == "" {
+						t.Errorf("got %v", r)
+					}
+				}
+			})
+			calls, _ := b.upstream.bill()
+			t.Logf("%d calls", calls)
+			if limit := before[nodes] * 11 / 10; calls > limit {
+				t.Errorf("want at most %d calls", limit)
+			}
+		})
+	}
+}
