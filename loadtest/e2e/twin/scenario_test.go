@@ -120,7 +120,9 @@ func drawScenario(seed int) *scenario {
 	s.addWriteBatches(seeded.NewDice(seed, 6))
 	s.addReloads(seeded.NewDice(seed, 7))
 	s.addTokenViews(seeded.NewDice(seed, 31))
-	s.drawManager()
+	if s.hasRoomForManager() {
+		s.drawManager()
+	}
 	s.prolongRouteLimits(seeded.NewDice(seed, 32))
 	if s.provider == fakeprovider.Zerion && seeded.NewDice(seed, 33).OneIn(4) {
 		s.habits = append(s.habits, "provider's no-cache")
