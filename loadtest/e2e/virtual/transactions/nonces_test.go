@@ -81,7 +81,6 @@ func TestFirstNonceEndsNullReceipts(t *testing.T) {
 			tx := b.submit(address(i), 2)
 			b.pollUntilMined(tx)
 			b.wantUsedNonce(tx, b.postAt(i, nonce(tx.Sender)))
-			time.Sleep(5 * ms) // virtual
 			b.wantIncluded(tx, b.postAtAll(receipt(tx))...)
 		}
 	})
@@ -133,9 +132,6 @@ func TestRequestAfterANonceJoinsNoEarlierOne(t *testing.T) {
 			time.Sleep(100 * ms) // virtual
 			b.upstream.with(func() { b.upstream.delay = 0 })
 			b.wantUsedNonce(tx, b.post(nonce(tx.Sender)))
-			if c.isFirst {
-				time.Sleep(5 * ms) // virtual
-			}
 			b.wantIncluded(tx, b.postAtAll(request)...)
 			earlier.Wait() // The late response must not be stored either.
 			b.wantIncluded(tx, b.postAtAll(request)...)
