@@ -35,6 +35,9 @@ plans:
       - {rpc: eth_blockNumber, cost: 10}
       - {rpc: eth_gasPrice, cost: 20}
       - {rpc: eth_getBalance, cost: 20}
+      - {rpc: getBalance, cost: 10} # Solana: compute-unit-costs.mdx at 3f37365
+      - {rpc: getAccountInfo, cost: 10}
+      - {rpc: getTokenAccountsByOwner, cost: 10}
       - {rpc: eth_getBlockByNumber, cost: 20}
       - {rpc: eth_getBlockByHash, cost: 20}
       - {rpc: eth_getTransactionByHash, cost: 20}

@@ -133,6 +133,20 @@ func (r *report) budget(path string, windows map[string]PlanWindow) {
 	}
 }
 
+// uncountedRequests warns if the window that prices a budget leaves out requests that an equally long one charges.
+func (r *report) uncountedRequests(path string, accounts []ResolvedAccount) {
+	for _, a := range accounts {
+		first := a.Windows[0].Of
+		for _, w := range a.Windows[1:] {
+			if a.Rules.Windows[w.Of].Per.Length() == a.Rules.Windows[first].Per.Length() && a.Rules.leavesOut(first, w.Of) {
+				r.warn(path, "counts the prices of the window "+first+", in which some requests that "+w.Of+" charges are free",
+					"if it should count those of "+w.Of+", give that window the name that sorts first")
+				return
+			}
+		}
+	}
+}
+
 // budgetEffects warns of budgets that do not do what they seem to. The document has no problems.
 func (r *report) budgetEffects(doc *Document) {
 	bypassed := map[string]bool{}
@@ -147,6 +161,7 @@ func (r *report) budgetEffects(doc *Document) {
 				r.warn(child(path, w.Of), "allows at most "+w.Most.String()+" at once, and some requests cost "+highest.String()+": those are always refused", "raise its limit or burst")
 			}
 		}
+		r.uncountedRequests(path, doc.ProviderAccounts(b.Provider))
 		if a := doc.Callers[Anonymous]; doc.Proxy.UnknownCallers != UnknownRefuse && (a == nil || (a.MayUse(b.Provider) && a.Budgets[b.Provider] == nil)) {
 			bypassed[b.Provider] = true
 		}

@@ -22,6 +22,8 @@ func (s schema) withBuiltInsFor(d *Document, level int) (doc *Document, withheld
 			case s.since(section.key) > level:
 			case section.key == "plans" && reflect.DeepEqual(d.Plans[f.key], builtInPlan(f.key)):
 				originals = []*node{treeOf(builtInPlan(f.key))}
+			case section.key == "plans":
+				originals = []*node{stockMethodLists()}
 			case section.key == "providers":
 				originals = presets[d.Providers[f.key].Auth.method()]
 				if d.PresetOf(f.key) != "" {
@@ -44,6 +46,15 @@ func (s schema) withBuiltInsFor(d *Document, level int) (doc *Document, withheld
 		doc.record(name, s.withheldVersion(version, level, treeOf(d.Providers[name]), treeOf(doc.Providers[name])))
 	}
 	return doc, withheld
+}
+
+// stockMethodLists is a plan of the catalog's rules with rpc_methods, which a plan with extends inherits.
+func stockMethodLists() *node {
+	var rules []Cost
+	for _, name := range builtInNames() {
+		rules = append(rules, slices.DeleteFunc(builtInPlan(name).Costs, func(c Cost) bool { return len(c.RPCMethods) == 0 })...)
+	}
+	return (&node{kind: kindObject}).with("costs", treeOf(&Plan{Costs: rules}).get("costs"))
 }
 
 // withheldVersion removes from a record what its provider has lost between before and after.

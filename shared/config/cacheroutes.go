@@ -38,7 +38,8 @@ func (r *report) cacheRefresh(path string, refresh CacheRefresh, prefix string) 
 }
 
 // cacheRoutes checks the settings that select requests by path or parameter.
-func (r *report) cacheRoutes(path string, p *Provider) {
+func (r *report) cacheRoutes(path string, written *Provider) {
+	p := written.Rebased()
 	r.requestPatterns(child(path, "cache_bypass"), p.CacheBypass, p.Prefix)
 	for i, route := range p.CacheItems {
 		r.itemRoute(item(child(path, "cache_items"), i), route, p.Prefix)

@@ -82,7 +82,7 @@ func (p *Plan) explainCosts() []string {
 // what is the rule's patterns.
 func (c *Cost) what() string {
 	var parts []string
-	for _, pattern := range []string{c.RPC, c.HTTPMethod, c.Path, c.Query, c.Header, c.bodyPattern()} {
+	for _, pattern := range []string{c.RPC, strings.Join(c.RPCMethods, ","), c.HTTPMethod, c.Path, c.Query, c.Header, c.bodyPattern()} {
 		if pattern != "" {
 			parts = append(parts, pattern)
 		}

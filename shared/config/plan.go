@@ -66,6 +66,8 @@ type PlanWindow struct {
 // pattern "*" is any text.
 type Cost struct {
 	RPC string `json:"rpc,omitempty"` // the method of a JSON-RPC call
+	// RPCMethods are the names of several methods, one of which the call must have.
+	RPCMethods []string `json:"rpc_methods,omitempty"`
 	// HTTPMethod, Path, Query and Header are of the HTTP request. Path is what follows
 	// the provider's prefix, from "/" on and without the query. Query is one parameter,
 	// "name=value", or the whole query; Header is "name" or "name: value".

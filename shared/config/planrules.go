@@ -177,7 +177,7 @@ func (r *report) costs(path string, p *Plan) {
 		for _, name := range sortedKeys(c.Windows) {
 			if _, known := p.Windows[name]; !known {
 				r.unknown(child(at, name), "window or pattern", name, func() []string {
-					return append(p.WindowNames(), "rpc", "http_method", "path", "query", "header", "request_json", "cost", "cost_per", "unpriced")
+					return append(p.WindowNames(), "rpc", "rpc_methods", "http_method", "path", "query", "header", "request_json", "cost", "cost_per", "unpriced")
 				})
 			}
 		}
@@ -185,6 +185,7 @@ func (r *report) costs(path string, p *Plan) {
 			r.refuse(child(at, "cost"), "is missing", "write what such a request costs, 0 for nothing")
 		}
 		r.patterns(at, *c)
+		r.rpcMethods(child(at, "rpc_methods"), c.RPCMethods)
 		r.reachable(at, p.Costs[:i], c.Patterns())
 		r.dear(at, c, p)
 	}

@@ -69,7 +69,7 @@ func (r *report) quantities(path string, p *Plan) {
 }
 
 func (r *report) bodyCost(path string, c *Cost, p *Plan) {
-	if c.RPC != "" && (c.RequestJSON != nil || c.CostPer != nil) {
+	if c.Patterns().RPC != "" && (c.RequestJSON != nil || c.CostPer != nil) {
 		r.refuse(child(path, "rpc"), "cannot be combined with request_json or cost_per", "give JSON-RPC calls a fixed cost")
 	}
 	for _, name := range sortedKeys(c.CostPer) {

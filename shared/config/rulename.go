@@ -19,7 +19,7 @@ func (p *Plan) RuleNames() []string {
 		if c.Header != "" {
 			c.Header = "[" + c.Header + "]"
 		}
-		parts := slices.DeleteFunc([]string{c.RPC, c.HTTPMethod, c.Path, c.Query, c.Header, c.bodyPattern()}, func(s string) bool { return s == "" })
+		parts := slices.DeleteFunc([]string{c.RPC, strings.Join(c.RPCMethods, ","), c.HTTPMethod, c.Path, c.Query, c.Header, c.bodyPattern()}, func(s string) bool { return s == "" })
 		names[i] = cmp.Or(strings.Join(parts, " "), "*")
 		if len(names[i]) > maxRuleName {
 			names[i] = fmt.Sprintf("%s~%08x", strings.ToValidUTF8(names[i][:maxRuleName-9], ""), crc32.ChecksumIEEE([]byte(names[i])))

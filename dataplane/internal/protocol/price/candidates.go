@@ -19,7 +19,9 @@ func (r Request) Candidates() (rules []int) {
 }
 
 // FitsCall reports whether a rule fits the method of a JSON-RPC call.
-func (m *Matcher) FitsCall(rule int, method []byte) bool { return m.methods[rule].Matches(method) }
+func (m *Matcher) FitsCall(rule int, method []byte) bool {
+	return m.methods[rule].Matches(method) && (len(m.listed[rule]) == 0 || m.listed[rule][string(method)])
+}
 
 // FitsValue reports whether a rule that has request_json fits the value at its path.
 func (m *Matcher) FitsValue(rule int, text []byte) bool {
