@@ -2,6 +2,7 @@ package jsonrpc
 
 import (
 	"bytes"
+	"hash/fnv"
 	"slices"
 )
 
@@ -27,6 +28,16 @@ func (c *Call) HasUsedNonce(a *Answer) bool {
 	}
 	failure := bytes.ToLower(lookup(a.Raw, "error"))
 	return slices.ContainsFunc(usedNonceErrors, func(part string) bool { return bytes.Contains(failure, []byte(part)) })
+}
+
+// SignedTransaction returns a digest of the transaction that the call sends; 0 if the upstream may choose its nonce.
+func (c *Call) SignedTransaction() uint64 {
+	if !bytes.HasPrefix(c.Method, []byte("eth_sendRawTransaction")) {
+		return 0
+	}
+	sum := fnv.New64a()
+	_, _ = sum.Write(c.Params) // It cannot fail.
+	return sum.Sum64()
 }
 
 func (c *Call) sendsTransaction() bool { return bytes.HasPrefix(c.Method, []byte("eth_send")) }

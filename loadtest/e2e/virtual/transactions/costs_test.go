@@ -54,3 +54,64 @@ func TestOtherWalletsNoncesKeepPricesCached(t *testing.T) {
 		})
 	}
 }
+
+func TestRebroadcastOfAMinedTransactionKeepsStateCached(t *testing.T) {
+	e2e.RunVirtual(t, "", func(t *testing.T) {
+		b := start(t, 1, 12*time.Second)
+		tx := b.upstream.schedule(address(0), 0)
+		b.post(send(tx))
+		b.post(balance(tx))
+		before, _ := b.upstream.bill()
+		b.post(send(tx))
+		b.wantIncluded(tx, b.post(balance(tx)))
+		if calls, _ := b.upstream.bill(); calls != before+1 {
+			t.Errorf("got %d calls, want only the rebroadcast", calls-before)
+		}
+	})
+}
+
+// Five receipts are awaited, while two new wallets a second read their nonces.
+func TestFirstNoncesLeaveNullReceiptsReusable(t *testing.T) {
+	const ticks, directly = 12 * 20, 12 * 22
+	onOneAndThree(t, "", func(t *testing.T, nodes int) {
+		b := start(t, nodes, 12*time.Second)
+		var pending []string
+		for i := range 5 {
+			pending = append(pending, receipt(b.upstream.schedule(address(i), int64(100+i))))
+		}
+		e2e.Together(ticks, func(i int) {
+			time.Sleep(time.Duration(i) * 50 * ms) // virtual
+			b.post(pending[i%5])
+			if i%10 == 0 {
+				b.post(nonce(address(1000 + i)))
+			}
+		})
+		calls, _ := b.upstream.bill()
+		t.Logf("%d calls; directly %d", calls, directly)
+		if calls > directly*3/4 {
+			t.Error("want at most 75 % of the calls")
+		}
+	})
+}
+
+// Prices are read while 24 senders each have a transaction in every block, and read their nonces in turn.
+func TestRisingNoncesLeaveMostReadsCached(t *testing.T) {
+	const ticks, senders = 36 * 20, 24
+	const directly = ticks*26 + ticks/10*20
+	onOneAndThree(t, "", func(t *testing.T, nodes int) {
+		b := start(t, nodes, 12*time.Second)
+		for i := range 3 * senders {
+			b.upstream.schedule(address(i%senders), int64(1+i/senders))
+		}
+		e2e.Together(ticks, func(i int) {
+			time.Sleep(time.Duration(i) * 50 * ms) // virtual
+			b.post(rpc("eth_call", `{"to":%q,"data":"0x50d25bcd"},"latest"`, address(1000+i%5)))
+			if i%10 == 0 {
+				b.post(nonce(address(i / 10 % senders)))
+			}
+		})
+		if _, units := b.upstream.bill(); units > directly*2/5 {
+			t.Errorf("%d units, want at most 40 %% of %d", units, directly)
+		}
+	})
+}
