@@ -15,7 +15,8 @@ func (m *recentMap) set(key, value uint64) {
 }
 
 func (m *recentMap) get(key uint64) (value uint64, found bool) {
-	if value, found = m.newer[key]; !found {
+	value, found = m.newer[key]
+	if !found {
 		value, found = m.older[key]
 	}
 	return value, found
