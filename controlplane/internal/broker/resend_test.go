@@ -62,7 +62,7 @@ func testResend(t *testing.T, s *stage) {
 					must(direct.Put(ctx, key, value))
 				}
 			}}
-			b := &Broker{js: server, conn: s.conn, streams: streams}
+			b := &Broker{writeTimes: newWriteTimes(), js: server, conn: s.conn, streams: streams}
 			b.connected.Store(true)
 			slow := b.Bucket(wire.ConfigBucket)
 			var old, seq uint64
