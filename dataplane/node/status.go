@@ -75,6 +75,9 @@ func (n *Node) Status() status.Document {
 	if problem := n.fileProblem.Load(); problem != nil {
 		doc.Config.FileProblem = *problem
 	}
+	if n.cluster != nil {
+		doc.WriteDelayMS = n.cluster.writeDelayMS(now)
+	}
 	doc.Problems = doc.FindProblems()
 	doc.Advice = append(doc.Advice, status.CertificateAdvice(c.Now, n.id, n.certificateExpiry(pub))...)
 	return doc

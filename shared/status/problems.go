@@ -50,6 +50,7 @@ func (d *Document) FindProblems() []Problem {
 	f.findUpstreams()
 	f.findMembers()
 	f.findDisks()
+	f.findSlowController()
 	f.findSharedCache()
 	f.findTokensFile()
 	f.findAvoidableCosts()
@@ -164,7 +165,11 @@ func (p *Problem) explains(a *Attention) bool {
 	if p.Kind == kindNotServed {
 		return p.Effects[0].Cause == a.Cause
 	}
-	return slices.Contains(advices[p.Kind].causes, a.Cause) && slices.ContainsFunc(p.Subjects, func(subject string) bool {
+	if !slices.Contains(advices[p.Kind].causes, a.Cause) {
+		return false
+	}
+	// A problem without subjects, such as a slow controller, concerns every provider.
+	return len(p.Subjects) == 0 || slices.ContainsFunc(p.Subjects, func(subject string) bool {
 		name, rest, _ := strings.Cut(subject, "/")
 		switch a.Cause {
 		case "global", "per_ip":

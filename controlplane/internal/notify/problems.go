@@ -153,8 +153,11 @@ func list(doc *status.Document) (all []listed) {
 		all = append(all, p)
 	}
 	for _, p := range doc.Problems {
-		if len(p.Subjects) == 0 && p.Kind != notServed { // Its detail may quote the configuration file.
-			add(listed{ProblemID: wire.ProblemID{Kind: p.Kind}, remedy: p.Remedy, command: p.Command})
+		if len(p.Subjects) == 0 && p.Kind != notServed {
+			if p.About == "config" { // Its detail may quote the configuration file.
+				p.Detail = ""
+			}
+			add(listed{ProblemID: wire.ProblemID{Kind: p.Kind}, detail: p.Detail, remedy: p.Remedy, command: p.Command})
 		}
 		for i, subject := range p.Subjects {
 			one := listed{ProblemID: wire.ProblemID{Kind: p.Kind, Subject: subject}, remedy: p.Remedy, command: p.Command}

@@ -41,12 +41,41 @@ func (c *Cache) try(ctx context.Context) {
 	c.tried(now, Get, func() error { return c.ping(ctx) })
 }
 
-// ping asks the store for nothing.
+// ping asks the store for nothing. A response that comes too late is still timed.
 func (c *Cache) ping(ctx context.Context) error {
 	patience := c.Patience()
 	bounded, end := c.bound(&patience)
 	defer end()
 	defer context.AfterFunc(ctx, end)()
-	_, err := within(bounded, func() ([][]byte, error) { return c.store.Get(bounded, nil) })
+	_, err := within(bounded, func() ([][]byte, error) {
+		longest, cancel := context.WithTimeout(ctx, maxWait)
+		defer cancel()
+		began := c.options.Clock()
+		values, err := c.store.Get(longest, nil)
+		c.timeTrip(began, err)
+		return values, err
+	})
 	return err
+}
+
+const (
+	// maxWait is the upper bound of proxy.shared_cache_wait. A slower store counts as unreachable.
+	maxWait = time.Second
+	// tripGap is the silence after which the store is unreachable rather than slow.
+	tripGap = 5 * time.Second
+)
+
+func (c *Cache) timeTrip(began int64, err error) {
+	if now := c.options.Clock(); err == nil {
+		c.trips.Observe(now, time.Duration(now-began))
+	}
+}
+
+// Delay is the round trip to the store if it stays too long for Options.Wait, and a longer wait can
+// be set. Otherwise it is 0.
+func (c *Cache) Delay() time.Duration {
+	if c.options.Wait >= maxWait {
+		return 0
+	}
+	return c.trips.Delay(c.options.Clock())
 }

@@ -107,11 +107,13 @@ func (c *Cache) read(r *read) {
 	defer close(r.done)
 	left := r.patience
 	bounded, end := c.bound(&left)
-	c.tried(c.options.Clock(), Get, func() (err error) {
+	began := c.options.Clock()
+	c.tried(began, Get, func() (err error) {
 		r.lookup, err = within(bounded, func() (l lookup, err error) {
 			l.values, l.won, err = c.store.GetAndClaim(bounded, r.keys, r.claims)
 			return l, err
 		})
+		c.timeTrip(began, err)
 		return err
 	})
 	end()
