@@ -13,7 +13,7 @@ const unit = 16
 //	 0  size in units     4  reference of the next block of the bucket
 //	 8  sum              16  until
 //	24  length of key    28  of its group   32  of head   36  of body
-//	40  owner            42  heat           43  live
+//	40  owner            42  heat           43  live        44  serial
 type block []byte
 
 const fixedPart = 48
@@ -64,6 +64,9 @@ func (b block) heat() uint8        { return b[42] }
 func (b block) isLive() bool       { return b[43] == 1 }
 func (b block) kill()              { b[43] = 0 }
 func (b block) cool()              { b[42]-- }
+
+// id tells an entry from all others, and from earlier ones with its key.
+func (b block) id() uint64 { return b.sum()<<32 | uint64(little.Uint32(b[44:])) }
 
 func (b block) touch() { b[42] = min(b[42]+1, maxHeat) }
 
