@@ -15,7 +15,7 @@ import (
 )
 
 // Parts are the workloads of Efficiency.
-var Parts = []string{"bill", "dapp", "watchers", "wallet", "merge", "flaky", "tail", "bursts", "cpu", "large", "idle", "sockets", "events", "history", "pods", "budgets", "providers"}
+var Parts = []string{"bill", "dapp", "watchers", "wallet", "merge", "flaky", "tail", "bursts", "cpu", "large", "idle", "sockets", "events", "history", "pods", "budgets", "providers", "memory"}
 
 // Efficiency measures what traffic costs in units, bytes, latency and CPU time.
 type Efficiency struct {
@@ -47,7 +47,7 @@ func (e *Efficiency) Run(ctx context.Context, out io.Writer) error {
 	parts := map[string]func(context.Context) error{
 		"bill": both, "dapp": both, "merge": e.merge, "flaky": e.flaky, "tail": e.tail, "bursts": e.bursts, "cpu": e.cpu, "large": e.large, "idle": e.idle,
 		"sockets": e.sockets, "events": e.events, "watchers": e.watchers, "wallet": e.wallet,
-		"history": e.history, "pods": e.pods, "budgets": e.budgets, "providers": e.providers,
+		"history": e.history, "pods": e.pods, "budgets": e.budgets, "providers": e.providers, "memory": e.memory,
 	}
 	if err := e.check(); err != nil {
 		return err
