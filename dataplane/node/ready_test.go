@@ -29,10 +29,10 @@ func TestReadinessWithoutALeader(t *testing.T) {
 		if why := b.Unready(); (why == "") != ready || (!ready && !strings.Contains(why, "no controller")) {
 			t.Errorf("%s: %q", yaml, why)
 		}
-		// A leader that gives it nothing does not keep it unready, and neither does losing that leader.
+		// A leader that gives it nothing is no better than none.
 		b.hear(wire.Answer{Incarnation: b.incarnation, Epoch: 1, Nonce: b.clock(), Nodes: 1})
 		m.slept.Add(int64(time.Minute))
-		if why := b.Unready(); why != "" {
+		if why := b.Unready(); (why == "") != ready || (!ready && !strings.Contains(why, "has not given")) {
 			t.Errorf("%s, after a leader: %q", yaml, why)
 		}
 	}
