@@ -85,10 +85,27 @@ func random(seed uint64, window *Window) Config {
 	for range r.IntN(5) {
 		c.addFault(r, span)
 	}
+	c.addSlowLeader(span)
 	if long {
 		c.calm()
 	}
 	return c
+}
+
+// addSlowLeader gives one run in four a time with round trips of 0.3 to 2 s, for one node or for all.
+// Such responses are still valid, but too late for loans.
+func (c *Config) addSlowLeader(span int64) {
+	r := rand.New(rand.NewPCG(c.Seed, 27))
+	if r.IntN(4) > 0 {
+		return
+	}
+	node := -1
+	if r.IntN(3) == 0 {
+		node = r.IntN(c.Nodes)
+	}
+	at, roundTrip := Start+r.Int64N(span), 300*ms+r.Int64N(1700*ms)
+	out := ms + r.Int64N(roundTrip-2*ms)
+	c.Faults = append(c.Faults, Fault{at, Slow(node, out, roundTrip-out)}, Fault{at + second + r.Int64N(5*second), Slow(node, 0, 0)})
 }
 
 // calm ends all faults and lets the run go on for as long as it may take until everybody
