@@ -125,6 +125,8 @@ func callRPC(raw json.RawMessage, tier string) *rpcResponse {
 		return &rpcResponse{ID: call.ID, Result: "0x134e82a"}
 	case "eth_chainId":
 		return &rpcResponse{ID: call.ID, Result: "0x1"}
+	case "eth_sendRawTransaction":
+		return &rpcResponse{ID: call.ID, Result: tierResults[call.Method]}
 	case "eth_gasPrice":
 		return &rpcResponse{ID: call.ID, Result: "0x37e11d600"}
 	case "eth_getBalance":

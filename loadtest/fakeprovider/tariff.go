@@ -33,7 +33,13 @@ func newTariff(plan *config.Plan, windows []string) *tariff {
 				r.costs[i] = own
 			}
 		}
-		t.rules = append(t.rules, r)
+		if len(c.RPCMethods) == 0 {
+			t.rules = append(t.rules, r)
+		}
+		for _, method := range c.RPCMethods {
+			r.rpc = glob(method)
+			t.rules = append(t.rules, r)
+		}
 	}
 	return t
 }

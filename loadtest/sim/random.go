@@ -85,7 +85,9 @@ func random(seed uint64, window *Window) Config {
 	for range r.IntN(5) {
 		c.addFault(r, span)
 	}
-	c.addSlowLeader(span)
+	if window == nil || window.Shape != config.ShapePeriod { // Periods have no loans.
+		c.addSlowLeader(span)
+	}
 	if long {
 		c.calm()
 	}
