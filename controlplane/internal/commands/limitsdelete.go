@@ -15,10 +15,13 @@ func (a *app) deleteLimit() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "delete NAME", Short: "Remove a rate limit (global, per_ip or a provider's), or a window of a plan", Args: words(1, 1),
 		Long:              "Without its rate limit, a provider's plan still applies. Removing a window also removes its counters and its own prices.",
-		Example:           "  apiproxy limits delete zerion\n  apiproxy limits delete zerion/day",
+		Example:           "  apiproxy limits delete zerion\n  apiproxy limits delete zerion/day\n  apiproxy limits delete zerion/per_user",
 		ValidArgsFunction: a.completeLimit,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			name := args[0]
+			if provider, ok := userLimitOf(name); ok {
+				return a.patchUserLimit(cmd.Context(), p, provider, nil)
+			}
 			if strings.Contains(name, "/") {
 				return a.changeWindow(cmd.Context(), p, name, client.WindowChange{All: all})
 			}
