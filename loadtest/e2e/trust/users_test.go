@@ -35,10 +35,10 @@ func TestUserIDs(t *testing.T) {
 	l.await("a refusal", func() bool { return l.asUser(refused+notText, "/keyed/data") == http.StatusTooManyRequests })
 	l.asUser(passed, "/second/data")
 	l.await("the refusal in the status", func() bool {
-		return strings.Contains(l.call(http.MethodGet, "/api/v1/status", ""), `"cause":"per_user"`)
+		return strings.Contains(l.call(http.MethodGet, "/status", ""), `"cause":"per_user"`)
 	})
 	l.await("the refusal's trace", func() bool { return strings.Contains(l.seen[atCollector].String(), "per_user") })
-	for _, path := range []string{"/status", "/metrics", "/api/v1/limits"} {
+	for _, path := range []string{"/metrics", "/api/v1/limits"} {
 		l.call(http.MethodGet, path, "")
 	}
 	if l.statusOf(caller, "http://"+l.adminPort, "GET /metrics") != http.StatusOK {
