@@ -51,7 +51,7 @@ groups:
           summary: "The circuit breaker for {{ $labels.provider }} is open"
           runbook: monitoring/runbooks/CircuitBreakerOpen.md
       - alert: DegradedAnswers
-        expr: sum by (provider, reason) (rate(api_proxy_degraded_responses_total{reason!="per_user"}[5m])) > 0
+        expr: sum by (provider, reason) (rate(api_proxy_degraded_responses_total[5m])) > 0
         for: 2m
         labels: {severity: warning}
         annotations:

@@ -34,7 +34,6 @@ tests:
       - {series: 'api_proxy_requests_failure_total{provider="zerion"}', values: '0+300x60'}
       - {series: 'api_proxy_rate_limited_total{provider="zerion", limit="per_user"}', values: '0+300x60'}
       - {series: 'api_proxy_requests_error_total{provider="zerion", error_type="rate_limit"}', values: '0+300x60'}
-      - {series: 'api_proxy_degraded_responses_total{provider="zerion", reason="per_user"}', values: '0+10x60'}
       # The only user of a small plan.
       - {series: 'api_proxy_requests_total{provider="coingecko"}', values: '0+1x60'}
       - {series: 'api_proxy_requests_failure_total{provider="coingecko"}', values: '0+1x60'}
@@ -49,7 +48,6 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, provider: alchemy}
             exp_annotations: {runbook: monitoring/runbooks/HighErrorRate.md, summary: "25% of requests to alchemy are failing"}
-      - {eval_time: 25m, alertname: DegradedAnswers, exp_alerts: []}
       - {eval_time: 25m, alertname: BudgetSpent, exp_alerts: []}
       - {eval_time: 25m, alertname: CallersRefused, exp_alerts: []}
       - {eval_time: 25m, alertname: RequestsRejected, exp_alerts: []}
