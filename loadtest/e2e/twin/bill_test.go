@@ -81,7 +81,7 @@ func (j *judge) checkRetries() {
 }
 
 // checkBill demands a total of at most 105 % of the direct bill plus the price of the additional
-// responses. Two average requests and the announced polls are tolerated.
+// responses. Two average requests and the announced polls are tolerated. checkScanner judges the scanner.
 func (j *judge) checkBill() {
 	var requested, additional int
 	for i, op := range j.operations {
@@ -100,7 +100,7 @@ func (j *judge) checkBill() {
 		tolerance += pollsPerMinute * int(1+j.length/time.Minute)
 	}
 	tolerance += j.retriesOfOtherNodes()
-	total, direct := billed(j.charges, anyCharge), billed(j.direct.charges, anyCharge)
+	total, direct := billed(j.charges, anyCharge)-billed(j.charges, isOfScanner), billed(j.direct.charges, anyCharge)
 	if total <= (direct+additional)*105/100+tolerance {
 		return
 	}

@@ -137,6 +137,7 @@ func (r *run) newRequest(ctx context.Context, a *attempt) *http.Request {
 	}
 	request, _ := http.NewRequestWithContext(ctx, method, r.urls[a.node]+a.op.target, strings.NewReader(body))
 	request.Header.Set("X-Correlation-Id", a.id) // It reaches the provider, and is in no cache key.
+	r.nameUser(request, a)
 	if a.op.noCache {
 		request.Header.Set("Cache-Control", "no-cache")
 	}

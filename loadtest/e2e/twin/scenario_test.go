@@ -53,7 +53,8 @@ type scenario struct {
 	transactions []timeline.Transaction
 	troubles     []timeline.Trouble
 	neighbours   []neighbour
-	setting      string // It is appended to the configuration, which ends with the provider.
+	scanner      *scanner // If set, the provider has per_user.
+	setting      string   // It is appended to the configuration, which ends with the provider.
 	// sabotage stands before the provider of the second run, in tests of the judge. It may be nil.
 	sabotage middleware
 	// misreport changes the long window in each status, in tests of the judge. It may be nil.

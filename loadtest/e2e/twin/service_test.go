@@ -154,11 +154,11 @@ func (j *judge) servedTooLate(i int) (units int) {
 
 // checkWithheld demands that nothing is refused until the reset if the provider has room for it
 // when the run ends. Room at an earlier time may belong to queued requests. Failures that the
-// provider's last count before the refusal could not settle are excused.
+// provider's last count before the refusal could not settle are excused. The scanner's excess counts as room.
 func (j *judge) checkWithheld() {
 	for i, op := range j.operations {
 		a := j.last(i)
-		room := j.longRoom(j.endedAt) - j.unsettledFailures(a.end)
+		room := j.longRoom(j.endedAt) + j.scannerExcess - j.unsettledFailures(a.end)
 		if a.isRefusedUntilReset() && room >= j.fullPrice(op).Long {
 			j.add(finding{name: "withheld", attempt: a, units: room}, "%d are left at the end", room)
 		}
