@@ -161,7 +161,8 @@ func (e *Efficiency) meetCrowd(ctx context.Context, bin string, c crowd, list []
 	for done := false; !done; rig.Sleep(running, 50*time.Millisecond) {
 		done = running.Err() != nil
 		used, _ := rig.ReadResources(node.PID()) // The requests show whether it has ended.
-		if result.peak = max(result.peak, used.Peak); result.peak >= limit<<20 {
+		result.peak = max(result.peak, used.Peak)
+		if result.peak >= limit<<20 {
 			break
 		}
 	}

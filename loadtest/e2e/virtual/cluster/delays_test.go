@@ -133,7 +133,8 @@ func TestAdvisedCacheWaitRestoresTheBill(t *testing.T) {
 			time.Sleep(25 * time.Second) // virtual
 			after := bill("/api/after")
 			t.Logf("%s with %s: %d upstream requests before, %d after", problems[0].Detail, wait, before, after)
-			if problems = b.Controller.Status().Problems; before <= items || after != items || problems != nil {
+			problems = b.Controller.Status().Problems
+			if before <= items || after != items || problems != nil {
 				t.Errorf("want %d upstream requests after; the problems are %+v", items, problems)
 			}
 		})
