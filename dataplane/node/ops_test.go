@@ -166,6 +166,7 @@ circuit_breaker: {failure_threshold: 1}
 	}
 	b.get("/up/x")
 	eventually(t, "the request is recorded", func() bool { return b.proxy.InFlight() == 0 })
+	eventually(t, "a tick has counted it", func() bool { return b.Status().Providers["up"].LastHour.Served == 1 })
 	_, body := b.get("/status")
 	var doc any
 	if err := json.Unmarshal([]byte(body), &doc); err != nil {
@@ -188,6 +189,9 @@ circuit_breaker: {failure_threshold: 1}
 	add(".providers.up.limit.", limit...)
 	add(".providers.up.", "state", "failures", "requests_per_second", "attempts_per_second", "success_ratio", "retries_per_second", "credential")
 	add(".providers.up.", "last_success_at", "upstream", "url")
+	for _, of := range []string{".providers.up.last_hour.", ".providers.up.outcomes_per_second.", ".outcomes_per_second."} {
+		add(of, "served", "refused", "rejected", "failed")
+	}
 	add(".providers.up.paid_last_day[].", "ratio", "reason", "requests", "units")
 	add(".providers.up.breaker.", "state", "failures", "opened_at", "retry_at", "forced")
 	add(".providers.up.refused_per_second.", "global", "per_ip", "per_provider", "window", "circuit_breaker")
