@@ -5,6 +5,7 @@ import (
 	"io"
 	"net/http"
 	"net/http/httptest"
+	"net/netip"
 	"strconv"
 	"strings"
 	"testing"
@@ -41,6 +42,8 @@ func TestInterceptedURLs(t *testing.T) {
 		alchemy + "/nft/v3/getNFTsForOwner":                          "/alchemy/nft/v3/getNFTsForOwner",
 		alchemy + "/prices/v1/KEY/tokens/by-symbol":                  "/alchemy/prices/v1/tokens/by-symbol",
 		alchemy + "/prices/v1/tokens/by-symbol":                      "/alchemy/prices/v1/tokens/by-symbol",
+		alchemy + "/data/v1/transfers/by-address":                    "/alchemy/data/v1/transfers/by-address",
+		alchemy + "/data/v1/KEY/transfers/by-address":                "/alchemy/data/v1/transfers/by-address",
 		alchemy + "/starknet/version/rpc/v0_8/KEY":                   "/alchemy/starknet/version/rpc/v0_8",
 		"base-mainnet.g.alchemy.com/v2/KEY":                          "/base",
 		"mainnet.infura.io/ws/v3/KEY":                                "/infura",
@@ -91,6 +94,17 @@ func TestInterceptNamesTheRemedy(t *testing.T) {
 		code := Run(t.Context(), process, strings.Fields("intercept "+arguments))
 		if got := output.String(); code == Done || !strings.Contains(got, want) || strings.Contains(got, "SECRET") {
 			t.Errorf("%s: exit code %d and %q, want %q", arguments, code, got, want)
+		}
+	}
+}
+
+func TestInterceptStepsCoverJavaAndPHP(t *testing.T) {
+	var output strings.Builder
+	a := &app{Process: Process{Out: &output}}
+	a.printInterceptSteps(intercept.Options{Routes: new(intercept.Routes)}, netip.MustParseAddrPort("127.0.0.1:443"), "/trust", false)
+	for _, want := range []string{"JAVA_TOOL_OPTIONS=-Djavax.net.ssl.trustStore=/trust/ca.jks\n", "PHP's curl and wget, mount ca.pem over"} {
+		if !strings.Contains(output.String(), want) {
+			t.Errorf("no %q in %s", want, output.String())
 		}
 	}
 }

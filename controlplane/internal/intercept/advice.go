@@ -118,7 +118,9 @@ func (f *Forwarder) watchConnection(conn net.Conn, state http.ConnState) {
 	}
 	switch host := hostname(secure.ConnectionState().ServerName); {
 	case slices.Contains(f.Routes.Hosts(), host):
-		f.warnf("a client of %s left without a request, and may not trust the certificate; restart it with ca.pem in %s", host, strings.Join(BundleVariables, ", "))
+		f.warnf("a client of %s left without a request, and may not trust the certificate; restart it with ca.pem in %s; "+
+			"for Java, set %s/PATH/ca.jks; for %s; if the client is a node, remove its hosts entry instead",
+			host, strings.Join(BundleVariables, ", "), JavaVariable, MountAdvice)
 	case host != "": // A check of the port names no host.
 		f.warnf("a client wants %.100q, which is not intercepted; add it as PROVIDER=URL", host)
 	}

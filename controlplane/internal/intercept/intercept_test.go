@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"crypto/tls"
 	"encoding/json"
+	"errors"
 	"log"
 	"net/http"
 	"net/http/httptest"
@@ -68,6 +69,44 @@ func TestUnavailableNodeAndUnusedProvider(t *testing.T) {
 	want := regexp.MustCompile(`^the proxy at .* is unavailable.*\nb: no request has arrived.*\n$`)
 	if !want.MatchString(logged.String()) || strings.Contains(logged.String(), "SECRET") {
 		t.Errorf("the log is %q", logged.String())
+	}
+}
+
+func TestRejectedCertificateGetsAdviceForEachClient(t *testing.T) {
+	var logged strings.Builder
+	routes := new(Routes)
+	routes.Add("a", "https://a.example", config.Auth{})
+	f := NewForwarder(Options{Routes: routes, Log: log.New(&logged, "", 0)})
+	cert, err := newCertificate(routes.Hosts())
+	if err != nil {
+		t.Fatal(err)
+	}
+	listener, err := tls.Listen("tcp", "127.0.0.1:0", &tls.Config{Certificates: []tls.Certificate{cert}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer func() { _ = listener.Close() }()
+	rejected := make(chan error, 1)
+	go func() {
+		_, err := tls.Dial("tcp", listener.Addr().String(), &tls.Config{ServerName: "a.example"})
+		rejected <- err
+	}()
+	conn, err := listener.Accept()
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer func() { _ = conn.Close() }()
+	f.watchConnection(conn, http.StateNew)
+	_, _ = conn.Read(make([]byte, 1))
+	f.watchConnection(conn, http.StateClosed)
+	for _, want := range []string{"SSL_CERT_FILE", "JAVA_TOOL_OPTIONS=", "ca.jks", "wget, mount ca.pem", "hosts entry"} {
+		if !strings.Contains(logged.String(), want) {
+			t.Errorf("no %q in %s", want, logged.String())
+		}
+	}
+	refusal, ok := errors.AsType[*tls.CertificateVerificationError](<-rejected)
+	if !ok || !strings.HasPrefix(refusal.UnverifiedCertificates[0].Issuer.CommonName, "API Proxy ") {
+		t.Errorf("a node would not recognize the issuer: %v", refusal)
 	}
 }
 
