@@ -3,6 +3,8 @@ package node
 import (
 	"context"
 	"crypto/tls"
+	"crypto/x509"
+	"errors"
 	"fmt"
 	"io"
 	"maps"
@@ -81,7 +83,7 @@ func (o *Options) diagnose(ctx context.Context, p config.Provider, route upstrea
 	}
 	if target.Scheme != "https" {
 		fmt.Fprintln(w, "  tls  none: the upstream is plain http")
-		return nil
+		return reportMisdirection(w, target, conn.RemoteAddr(), nil)
 	}
 	settings, err := target.TLSConfig()
 	if err != nil {
@@ -89,7 +91,7 @@ func (o *Options) diagnose(ctx context.Context, p config.Provider, route upstrea
 	}
 	secure := tls.Client(conn, settings)
 	if err := secure.HandshakeContext(ctx); err != nil {
-		return target.DirectError(fmt.Errorf("tls: %w; check the clock, the root certificates and any TLS-intercepting proxy", err))
+		return target.DirectError(conn.RemoteAddr(), fmt.Errorf("tls: %w; check the clock, the root certificates and any TLS-intercepting proxy", err))
 	}
 	// TLS 1.3 refuses a client only after the handshake, one round trip later.
 	_ = conn.SetReadDeadline(time.Now().Add(took() + 200*time.Millisecond))
@@ -99,5 +101,17 @@ func (o *Options) diagnose(ctx context.Context, p config.Provider, route upstrea
 	state := secure.ConnectionState()
 	fmt.Fprintf(w, "  tls  %s, certificate valid until %s (%v)\n",
 		tls.VersionName(state.Version), state.PeerCertificates[0].NotAfter.Format(time.DateOnly), took())
+	return reportMisdirection(w, target, conn.RemoteAddr(), state.PeerCertificates)
+}
+
+// reportMisdirection checks a connection that works, as one to intercept does if the node trusts ca.pem.
+func reportMisdirection(w io.Writer, target upstream.Target, peer net.Addr, chain []*x509.Certificate) error {
+	detail, isCertain := target.Misdirection(peer, chain)
+	if isCertain {
+		return errors.New(detail)
+	}
+	if detail != "" {
+		fmt.Fprintln(w, "  WARNING:", detail)
+	}
 	return nil
 }

@@ -184,7 +184,8 @@ func judge(p *config.Provider, cheap probe, r *http.Response, text []byte) verdi
 	case body.ErrorType != "" && strings.HasPrefix(r.Header.Get("Content-Type"), "application/problem+json"):
 		v.Problem, v.Advice = judgeRefusal(p, body.ErrorType)
 		v.Advice += newKeyAdvice(body.Detail)
-		if strings.Contains(body.Detail, "proxy.egress_proxy") { // The node knows more than the error type says.
+		// The node knows more than the error type says.
+		if strings.Contains(body.Detail, "proxy.egress_proxy") || strings.Contains(body.Detail, "hosts entry") {
 			v.Advice = body.Detail
 		}
 		said = body.Detail

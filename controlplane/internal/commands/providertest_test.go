@@ -60,3 +60,14 @@ func TestAdviceNamesTheEgressSetting(t *testing.T) {
 		t.Errorf("%+v", v)
 	}
 }
+
+func TestAdviceNamesTheHostsEntry(t *testing.T) {
+	const detail = "remove the node's hosts entry"
+	response := &http.Response{Header: http.Header{"X-Proxy-Request-Id": {"1"}, "Content-Type": {"application/problem+json"}}}
+	for _, errorType := range []string{"ssl_error", "connection_refused", "loop"} {
+		v := judge(&config.Provider{}, probe{}, response, []byte(`{"error_type":"`+errorType+`","detail":"`+detail+`"}`))
+		if v.Problem != "host" || v.Advice != detail {
+			t.Errorf("%s: %+v", errorType, v)
+		}
+	}
+}

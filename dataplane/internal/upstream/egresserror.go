@@ -1,6 +1,9 @@
 package upstream
 
-import "errors"
+import (
+	"errors"
+	"net"
+)
 
 // These details may be shown to callers, so they have no address. Explanations and the command
 // "providers test" recognize them by the name of the setting.
@@ -10,7 +13,7 @@ const (
 	proxyIgnored     = "cannot connect to the provider, and the node ignores https_proxy; to use it, set proxy.egress_proxy.from_env to true"
 )
 
-// egressError is a failed connection that an egress proxy, or the lack of one, may explain.
+// egressError is a failed connection that an egress proxy, the lack of one, or a hosts entry may explain.
 type egressError struct {
 	detail string
 	err    error
@@ -20,7 +23,7 @@ func (e *egressError) Error() string { return e.detail + ": " + e.err.Error() }
 
 func (e *egressError) Unwrap() error { return e.err }
 
-// EgressDetail says what an egress proxy has to do with a failed connection. It may be empty.
+// EgressDetail says what an egress proxy or a hosts entry has to do with a failed connection. It may be empty.
 func EgressDetail(err error) string {
 	if e, ok := errors.AsType[*egressError](err); ok {
 		return e.detail
@@ -34,13 +37,18 @@ func (t Target) FirstHopError(err error) error {
 	if _, proxied, _ := t.FirstHop(); proxied {
 		return &egressError{proxyUnreachable, err}
 	}
-	return t.DirectError(err)
+	return t.DirectError(nil, err)
 }
 
-// DirectError adds to the error of a connection or handshake that https_proxy is ignored, if it is.
-func (t Target) DirectError(err error) error {
-	if ignored := t.Route.ignored; ignored.Addr != "" && !ignored.Bypasses(t.Scheme, t.Addr) {
-		return &egressError{proxyIgnored, err}
+// DirectError adds to the error of a connection or handshake that the name leads to the wrong
+// server, or that https_proxy is ignored. peer is nil if there was no connection.
+func (t Target) DirectError(peer net.Addr, err error) error {
+	detail, isCertain := t.misdirectionOf(peer, err)
+	if ignored := t.Route.ignored; !isCertain && ignored.Addr != "" && !ignored.Bypasses(t.Scheme, t.Addr) {
+		detail = proxyIgnored
 	}
-	return err
+	if detail == "" {
+		return err
+	}
+	return &egressError{detail, err}
 }
