@@ -66,6 +66,8 @@ func panels(t *testing.T) (all []query) {
 	if dashboard.Title != "API Proxy Dashboard" {
 		t.Errorf("the dashboard is called %q", dashboard.Title)
 	}
+	variables := strings.NewReplacer("$provider", ".*", "$__rate_interval", "1m")
+	tooShort := regexp.MustCompile(`\[(\d+s|[1-3]m)\]`) // Grafana's own range is four scrapes.
 	var rows []string
 	for _, p := range dashboard.Panels {
 		if p.Type == "row" {
@@ -74,7 +76,10 @@ func panels(t *testing.T) (all []query) {
 			t.Errorf("panel %q: no query, or out of the grid", p.Title)
 		}
 		for _, target := range p.Targets {
-			all = append(all, query{"panel " + p.Title, strings.ReplaceAll(target.Expr, "$provider", ".*")})
+			if tooShort.MatchString(target.Expr) {
+				t.Errorf("panel %q is empty if Prometheus scrapes once a minute; use $__rate_interval", p.Title)
+			}
+			all = append(all, query{"panel " + p.Title, variables.Replace(target.Expr)})
 		}
 	}
 	if want := []string{"Overview", "Performance", "Reliability", "Shared cache", "Limits", "Accounts", "Callers", "Cluster"}; !slices.Equal(rows, want) {
