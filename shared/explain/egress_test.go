@@ -8,3 +8,10 @@ func TestDeadEgressProxyIsNotTheProvidersFault(t *testing.T) {
 		t.Errorf("the cause is %q", got)
 	}
 }
+
+func TestHostsEntryIsNotTheProvidersFault(t *testing.T) {
+	r := Request{Status: 502, ErrorType: "ssl_error", Attempts: 1, Detail: "remove the node's hosts entry"}
+	if got := r.cause(); got != r.Detail {
+		t.Errorf("the cause is %q", got)
+	}
+}

@@ -73,8 +73,9 @@ var standIns = map[string]string{
 }
 
 func (r *Request) cause() string {
+	namesOwnNetwork := strings.Contains(r.Detail, "proxy.egress_proxy") || strings.Contains(r.Detail, "hosts entry")
 	switch failure := failures[r.ErrorType]; {
-	case failure != "" && strings.Contains(r.Detail, "proxy.egress_proxy"): // The provider may not be at fault.
+	case failure != "" && namesOwnNetwork: // The provider may not be at fault.
 		return r.Detail
 	case failure != "" && r.Attempts > 0 && r.Status != http.StatusInternalServerError:
 		return failure + r.times()
@@ -262,7 +263,13 @@ func (b *Breaker) words() string {
 		return ""
 	}
 	text := "is " + strings.ReplaceAll(b.State, "_", "-")
-	if b.Failures > 0 {
+	switch {
+	case b.State == "closed" && b.OpenFor != "" && b.Forced == "":
+		// The upstream's breaker did not stop the request, and counts a failing route only once.
+		text = "is open for this " + b.OpenFor + " only"
+	case b.Failures == 1:
+		text += " after 1 failure"
+	case b.Failures > 1:
 		text += fmt.Sprintf(" after %d failures in a row", b.Failures)
 	}
 	if b.Forced != "" {
@@ -271,7 +278,7 @@ func (b *Breaker) words() string {
 	if b.FailingRoute != "" {
 		text += "; the route " + b.FailingRoute + " keeps failing"
 	}
-	if b.OpenFor != "" {
+	if b.OpenFor != "" && b.State != "closed" {
 		text += "; the breaker of this " + b.OpenFor + " is open"
 	}
 	if b.Wait > 0 {

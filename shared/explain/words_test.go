@@ -41,6 +41,12 @@ func TestWords(t *testing.T) {
 			`its circuit breaker is open
 			breaker: is open after 5 failures in a row; the provider is tried again in 12.3s`,
 		},
+		"route's breaker open": {
+			Request{RequestID: "a", Status: 503, ErrorType: "circuit_breaker", Detail: "its circuit breaker is open",
+				Breaker: Breaker{State: "closed", Failures: 1, FailingRoute: "eth_call", OpenFor: "route", Wait: 2}},
+			`its circuit breaker is open
+			breaker: is open for this route only; the route eth_call keeps failing; the provider is tried again in 2s`,
+		},
 		"breaker held open": {
 			Request{RequestID: "a", Status: 503, ErrorType: "circuit_breaker", Detail: "its circuit breaker is open", Breaker: Breaker{State: "open", Wait: 600, Forced: "ann: maintenance"}},
 			`its circuit breaker is open

@@ -54,6 +54,8 @@ type Cluster interface {
 	Status() status.Document
 	Nodes() []Node
 	Breakers() map[string]status.Breaker // by provider
+	// FailingRoutes are those that the nodes report, by the keys of Breakers.
+	FailingRoutes() map[string][]string
 	// DisabledCallers are the commands in force, by CALLER and CALLER/TOKEN.
 	DisabledCallers() map[string]Suspension
 	// Ready is nil if the controller can do its work; else the error says what is

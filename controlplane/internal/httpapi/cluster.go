@@ -84,6 +84,8 @@ type breaker struct {
 	OpenedAt *time.Time `json:"opened_at"`
 	RetryAt  *time.Time `json:"retry_at" doc:"When the circuit breaker starts to allow probe requests."`
 	Forced   *hold      `json:"forced" doc:"The manual override, if an operator has set one."`
+
+	FailingRoutes []string `json:"failing_routes,omitempty" doc:"Routes or JSON-RPC methods that keep failing on a node; at most 8. Their own breakers can be open while state is closed. Only the list of breakers has this field."`
 }
 
 type hold struct {
@@ -111,11 +113,13 @@ type breakersOutput struct {
 }
 
 func (s *Server) getBreakers(context.Context, *struct{}) (*breakersOutput, error) {
-	all := s.options.Backend.Breakers()
+	all, routes := s.options.Backend.Breakers(), s.options.Backend.FailingRoutes()
 	out := &breakersOutput{}
 	out.Body.Breakers = make(map[string]breaker, len(all))
 	for name, b := range all {
-		out.Body.Breakers[name] = breakerOf(b)
+		entry := breakerOf(b)
+		entry.FailingRoutes = routes[name]
+		out.Body.Breakers[name] = entry
 	}
 	return out, nil
 }

@@ -172,6 +172,8 @@ func (f *fake) Breakers() map[string]status.Breaker {
 	return maps.Clone(f.breakers)
 }
 
+func (f *fake) FailingRoutes() map[string][]string { return nil }
+
 func (f *fake) set(provider string, b status.Breaker) (status.Breaker, error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()

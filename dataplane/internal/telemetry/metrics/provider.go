@@ -63,7 +63,7 @@ type Observation struct {
 	Method   outcome.Method
 	Status   int           // any number; one outside 100..999 is counted as "other"
 	Latency  time.Duration // without Waited
-	Waited   time.Duration // for the provider's quota
+	Waited   time.Duration // for the provider's quota, or for its recovery
 	Error    outcome.ErrorType
 	Limit    outcome.LimitScope // the limit that refused the request
 	Hedge    outcome.Hedge
@@ -79,6 +79,8 @@ type Observation struct {
 	Window    string // see wire.Unresolved
 	// WaitedForLeader says that the node could not decide on quota from local state.
 	WaitedForLeader bool
+
+	ForRecovery time.Duration // the part of Waited that was for a probe or retry of another request
 }
 
 // The places of a status in a table: 100 to 999, then all other numbers.
@@ -183,8 +185,8 @@ func (p *Provider) Observe(o Observation) {
 	if o.Forwarded {
 		p.forwarded.Observe(o.Latency)
 	}
-	if o.Waited > 0 {
-		p.waited.Observe(o.Waited)
+	if forQuota := o.Waited - o.ForRecovery; forQuota > 0 {
+		p.waited.Observe(forQuota)
 	}
 	if !o.Cause.IsRefusal() {
 		p.forCallers.Observe(o.Latency + o.Waited)

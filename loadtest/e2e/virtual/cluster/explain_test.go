@@ -54,7 +54,7 @@ func testExplainNamesTheCause(t *testing.T) {
 		want   []string // in the cause, then in what was said
 	}{
 		{"timeout", nil, "/silent/a", "", 504, "timeout", []string{"the provider did not respond in time, on the last of 2 attempts", "provider was sent the request 2 times: timeout after"}},
-		{"reset", fault(fakeprovider.Fault{ResetRate: 1}), again, "", 502, "connection_broken", []string{"ended the connection", "breaker is closed after 1 failures in a row"}},
+		{"reset", fault(fakeprovider.Fault{ResetRate: 1}), again, "", 502, "connection_broken", []string{"ended the connection", "breaker is closed after 1 failure"}},
 		{"bad gateway", fault(fakeprovider.Fault{ErrorRate: 1, Status: 502}), again, "", 502, "upstream_5xx", []string{"the provider returned 502"}},
 		{"not found there", b.Provider.ClearFaults, "/zerion/status/404", "", 404, "upstream_4xx", []string{"the provider returned 404"}},
 		{"connection refused", nil, "/absent/a", "", 502, "connection_refused", []string{"refused the connection"}},

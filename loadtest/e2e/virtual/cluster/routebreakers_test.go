@@ -149,6 +149,15 @@ func TestOutageOfTheOnlyRoute(t *testing.T) {
 		if p := doc.Providers["api"]; !isListed || p.State != clustertest.Closed || !slices.Equal(p.FailingRoutes, []string{"/api/v3/simple/price"}) {
 			t.Errorf("the breaker is %s, the failing routes are %q, the problems are %+v", p.State, p.FailingRoutes, doc.Problems)
 		}
+		if p := doc.Providers["api"]; p.WaitedMS.P99 != 0 || p.MostlyWaits {
+			t.Errorf("waits for a probe count as waits for quota: %+v", p.WaitedMS)
+		}
+		if c.Controller != nil {
+			listed := clustertest.NewBench(c).API("GET", "/api/v1/breakers", "").Body
+			if !strings.Contains(string(listed), `"failing_routes":["/api/v3/simple/price"]`) {
+				t.Errorf("the breakers are %s", listed)
+			}
+		}
 		if got := apiHealth(t, c); got != 0 {
 			t.Errorf("health is %v during the outage", got)
 		}
