@@ -226,7 +226,7 @@ func remainder(w *status.Window) string {
 }
 
 func drawAccounts(t *table, accounts []client.Account) {
-	t.row("ACCOUNT", "STATE", "WINDOW", "USED", "LIMIT", "RESETS", "SPENT BY", "LEFT")
+	t.row("ACCOUNT", "STATE", "WINDOW", "USED", "LIMIT", "RESETS", "RUNS OUT", "LEFT")
 	for _, a := range accounts {
 		name, state := a.Provider+"/"+a.Name, strings.ReplaceAll(a.State, "_", " ")
 		if a.Serves() && a.IsOpen() {

@@ -80,7 +80,7 @@ func drawBudgetWindows(t *table, budgets []status.Budget) {
 		t.line("No caller has a budget; docs/guides/budgets.md explains budgets.")
 		return
 	}
-	t.row("BUDGET", "WINDOW", "USED", "LIMIT", "RESETS", "SPENT BY", "LEFT")
+	t.row("BUDGET", "WINDOW", "USED", "LIMIT", "RESETS", "RUNS OUT", "LEFT")
 	for _, b := range budgets {
 		name := b.Caller + "/" + b.Provider
 		for _, w := range b.Windows {

@@ -10,7 +10,7 @@ import (
 	"apiproxy.internal/shared/config"
 )
 
-// maxAnswer is how much is held of the answer to a batch, see docs/guides/json-rpc.md.
+// maxAnswer is how much is held of the answer to a batch, see docs/reference/json-rpc.md.
 const maxAnswer = 8 << 20
 
 // What is stored is taken from there, the rest is sent as one batch with ids of
