@@ -50,7 +50,7 @@ func (lang *language) effect(now time.Time, a *status.Attention) string {
 	class := lang.classText(a.Class, a.Status)
 	text := lang.say("%s of the requests to %s: %s.", lang.wholePercent(a.Ratio), a.Provider, class)
 	if a.Ratio == 0 {
-		text = lang.say("Requests to %s: %s.", a.Provider, class)
+		text = lang.say("Earlier requests to %s: %s.", a.Provider, class)
 	}
 	if a.Provider == status.NoProvider {
 		text = lang.say("Requests that reach no provider: %s.", class)
