@@ -94,7 +94,7 @@ func (e *Efficiency) memory(ctx context.Context) error {
 
 // coinList has 2.6 MB, and about a third of that in gzip.
 func coinList() []byte {
-	list, random := []byte("["), rand.New(rand.NewPCG(1, 2))
+	list, random := []byte("["), rand.New(rand.NewPCG(1, 2)) //nolint:gosec // The same list in every run.
 	for len(list) < 2_600_000 {
 		list = fmt.Appendf(list, `{"id":"%016x","symbol":"%08x","name":"Coin %d"},`, random.Uint64(), random.Uint32(), random.Uint32())
 	}
