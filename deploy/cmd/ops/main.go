@@ -25,8 +25,8 @@ const usage = `ops runs maintenance tasks in containers that have no shell.
                            create and chown
   ops print FILE           print a file, such as the admin token
   ops balance              run nginx in front of the nodes; LB_NODES, LB_CONTROL,
-                           LB_METHOD, LB_TLS_CERT, LB_TLS_KEY configure it. With
-                           LB_CONTROL=none, LB_NODES lists controllers
+                           LB_METHOD, LB_TRUSTED_PROXIES, LB_TLS_CERT, LB_TLS_KEY
+                           configure it. With LB_CONTROL=none, LB_NODES lists controllers
 `
 
 func main() { os.Exit(run(os.Args[1:], os.Stdout, os.Stderr)) }

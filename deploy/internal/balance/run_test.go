@@ -50,7 +50,7 @@ type fakeNode struct {
 }
 
 // start runs the balancer; method is LB_METHOD.
-func start(t *testing.T, method string) *stand {
+func start(t *testing.T, method string, trusted ...netip.Prefix) *stand {
 	t.Helper()
 	if runtime.GOOS != "linux" {
 		t.Skip("SKIP: the nodes need several loopback addresses")
@@ -62,7 +62,7 @@ func start(t *testing.T, method string) *stand {
 	settings := Settings{
 		Nodes: fmt.Sprintf("nodes:%d", s.port), Control: fmt.Sprintf("control:%d", s.port), ByClient: method == "hash",
 		Listen: fmt.Sprintf("127.0.0.1:%d", front), ListenTLS: fmt.Sprintf("127.0.0.1:%d", frontTLS),
-		TLSCert: cert, TLSKey: key, Dir: shortDir(t), Nginx: nginx,
+		TLSCert: cert, TLSKey: key, Dir: shortDir(t), Nginx: nginx, Trusted: trusted,
 		lookup: func(_ context.Context, _, host string) ([]netip.Addr, error) {
 			s.mu.Lock()
 			defer s.mu.Unlock()
@@ -268,6 +268,20 @@ func TestFollowsTheNodes(t *testing.T) {
 	defer resp.Body.Close()
 	if resp.ProtoMajor != 2 || resp.StatusCode != 200 {
 		t.Errorf("HTTPS: %s %d", resp.Proto, resp.StatusCode)
+	}
+}
+
+func TestTrustedProxies(t *testing.T) {
+	for trusted, want := range map[string]string{"127.0.0.1/32": "for=203.0.113.5 ", "10.0.0.7/32": "for=127.0.0.1 "} {
+		t.Run(trusted, func(t *testing.T) {
+			s := start(t, "", netip.MustParsePrefix(trusted))
+			s.node(2, "nodes")
+			s.eventually("a node responds", func() bool { code, _ := s.get("/x"); return code == 200 })
+			// The client has claimed a private address, and the proxy has appended the real one.
+			if _, body := s.get("/x", "X-Forwarded-For", "10.1.1.1, 203.0.113.5"); !strings.Contains(body, want) {
+				t.Errorf("got %s, want %s", body, want)
+			}
+		})
 	}
 }
 

@@ -16,11 +16,15 @@ func TestFromEnv(t *testing.T) {
 	if s, err = FromEnv(getenv); err != nil || !s.ByClient {
 		t.Errorf("hash: %+v, %v", s, err)
 	}
+	env["LB_TRUSTED_PROXIES"] = "10.0.0.7/24 fc00::/7"
+	if s, err = FromEnv(getenv); err != nil || !strings.Contains(Front(s), "from 10.0.0.0/24;\n    set_real_ip_from fc00::/7;") {
+		t.Errorf("trusted proxies: %+v, %v", s, err)
+	}
 	env = map[string]string{"LB_CONTROL": "none"}
 	if s, err = FromEnv(getenv); err != nil || !s.KeepHost() || !strings.Contains(Front(s)+Back(s, State{}), "Host $http_host;") {
 		t.Errorf("in front of controllers: %+v, %v", s, err)
 	}
-	for name, value := range map[string]string{"LB_METHOD": "round_robin", "LB_NODES": "api-proxy", "LB_CONTROL": "x", "LB_TLS_KEY": "k"} {
+	for name, value := range map[string]string{"LB_METHOD": "round_robin", "LB_NODES": "api-proxy", "LB_CONTROL": "x", "LB_TLS_KEY": "k", "LB_TRUSTED_PROXIES": "10.0.0.7;"} {
 		env = map[string]string{name: value}
 		if _, err = FromEnv(getenv); err == nil || !strings.Contains(err.Error(), name) {
 			t.Errorf("%s=%s: %v", name, value, err)
