@@ -4,6 +4,7 @@ import (
 	"os"
 	"os/exec"
 	"regexp"
+	"strings"
 	"testing"
 )
 
@@ -47,5 +48,22 @@ func TestPasswordsThatLookLikeNumbers(t *testing.T) {
 		if out, err := check.CombinedOutput(); err != nil {
 			t.Errorf("%s: %v: %s", password, err, out)
 		}
+	}
+}
+
+// Otherwise Compose asks Docker Hub for a name that is not ours there.
+func TestNoRegistryIsAskedForOurImages(t *testing.T) {
+	for _, file := range []string{"../docker-compose.yml", "compose.demo.yml", "compose.ha.yml"} {
+		text := readText(t, file)
+		images, never := strings.Count(text, "image: api-proxy/"), strings.Count(text, "pull_policy: never")
+		if images != never {
+			t.Errorf("%s has %d of our images, and %d with pull_policy: never", file, images, never)
+		}
+	}
+}
+
+func TestClonesKeepTheLineEndings(t *testing.T) {
+	if !strings.HasPrefix(readText(t, "../.gitattributes"), "* -text\n") {
+		t.Error("Git for Windows would convert the scripts")
 	}
 }

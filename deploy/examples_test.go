@@ -87,7 +87,7 @@ func TestLoadProjectSharesNothingWithTheRealStack(t *testing.T) {
 	if err != nil || function == "" {
 		t.Fatalf("%v; the manual's function is %q", err, function)
 	}
-	cmd := exec.CommandContext(t.Context(), "sh", "-c", function+"load config")
+	cmd := exec.CommandContext(t.Context(), "sh", "-c", strings.Replace(function, "docker compose ", "docker-compose ", 1)+"load config")
 	cmd.Dir = dir
 	cmd.Env = append(os.Environ(), "NATS_URL=canary")
 	out, err := cmd.CombinedOutput()

@@ -68,6 +68,8 @@ fill secrets "$secrets"
 fill prometheus-data "$metrics"
 controllers=$(controllers)
 for service in $controllers; do fill "$service-data" "$(volume "$service" /data)"; done
+# Otherwise Compose would recreate those with another PROXY_BIND, which Compose 1 cannot do from Docker 26 on.
+$COMPOSE rm -f -v
 doing="removing the nodes of the backup"
 # They are dead, all of them: their shares of the limits would be kept for them until their
 # leases have ended. A controller leads after some seconds, and then misses them.
@@ -98,3 +100,4 @@ if grep -qx REDIS_ENABLED=true .env && ! grep '^REDIS_HOST=.' .env | grep -qvx R
 fi
 $COMPOSE up -d
 echo "restore: done; check with: $COMPOSE ps"
+echo "restore: the backup's admin token and NATS secret are valid again. If you have replaced them since, do so again: docs/install/compose.md#replace-the-secrets"

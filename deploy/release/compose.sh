@@ -11,7 +11,7 @@ cp deploy/*.sh "$to/deploy/"
 for file in docker-compose.yml deploy/compose.*.yml; do
   sed "s/{VERSION:-[^}]*}/{VERSION:-$version}/" "$file" >"$to/$file"
 done
-printf '.PHONY: help backup rollout\nhelp:\n\t@echo "make backup, or make rollout"\nbackup rollout:\n\t@deploy/$@.sh\n' >"$to/Makefile"
+printf '.PHONY: help apply backup rollout\nhelp:\n\t@echo "make apply, make backup, or make rollout"\napply backup rollout:\n\t@deploy/$@.sh\n' >"$to/Makefile"
 
 # A release does not redistribute nginx, so Compose adds ops to the official image.
 echo '*' >"$to/.dockerignore"

@@ -40,7 +40,7 @@ func (s *stack) fixedAddress() {
 	s.write(".env", s.read(".env")+"TICKER_TOKEN="+token+"\n")
 	s.write(file, blocks[0])
 	s.edit(file, "your-application", imageWithCurl+"\n    command: sleep 3600\n    user: nobody\n    stop_signal: SIGKILL")
-	s.edit(file, `^networks: \{ticker: \{\}\}`, "networks: {ticker: {internal: true}}")
+	s.edit(file, `ticker: \{ipam:`, "ticker: {internal: true, ipam:")
 	s.edit(".env", "^COMPOSE_FILE=.*", "$0:"+file)
 	for _, command := range regexp.MustCompile(`(?m)^\$ (.*)`).FindAllStringSubmatch(blocks[1], -1) {
 		s.follow(command[1])
@@ -60,6 +60,31 @@ func (s *stack) fixedAddress() {
 		s.t.Log(usage)
 		return regexp.MustCompile(`(?m)\bticker\b.* 2\b`).MatchString(usage)
 	})
+	// Without the variables, curl reads the system's bundle, as PHP and wget do.
+	s.compose("exec", "-T", "ticker", "env", "-i", "curl", "-fsS", "-m", "10", "https://api.coingecko.com/api/v3/ping")
+	s.recreateIntercept()
+}
+
+// recreateIntercept checks that the provider's name never leads elsewhere. In an internal network,
+// a name that would lead to the real provider is not resolved.
+func (s *stack) recreateIntercept() {
+	const unresolved = "exit 6\n"
+	const calls = `for i in $(seq 600); do
+		[ ! -e /tmp/recreated ] || break
+		curl -fs -o /dev/null -m 1 https://api.coingecko.com/api/v3/ping; echo "exit $?"; sleep 0.1
+	done >/tmp/calls`
+	inTicker := func(script string) string { return s.compose("exec", "-T", "ticker", "sh", "-c", script) }
+	inTicker(": >/tmp/calls")
+	s.compose("exec", "-d", "ticker", "sh", "-c", calls)
+	served := func() bool { return strings.HasSuffix(inTicker("cat /tmp/calls"), "exit 0\n") }
+	s.eventually("the application is served", served)
+	s.compose("up", "-d", "--no-deps", "--force-recreate", "--wait", "intercept")
+	s.eventually("the application is served again", served)
+	results := inTicker("touch /tmp/recreated; cat /tmp/calls")
+	if strings.Contains(results, unresolved) {
+		s.t.Errorf("the application has asked DNS for the provider:\n%s", results)
+	}
+	inTicker("getent -s files hosts api.coingecko.com") // in case no call fell into the gap
 }
 
 // tickerGet is a client with the provider's address built in, and a placeholder as its key.

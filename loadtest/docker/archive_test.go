@@ -8,8 +8,6 @@ import (
 	"fmt"
 	"io"
 	"net/http"
-	"os/exec"
-	"path/filepath"
 	"strings"
 	"sync"
 	"testing"
@@ -23,41 +21,38 @@ const fewFiles = `services:
   api-proxy: *limited
 `
 
-// The manual's commands work with nothing but the files of "make dist".
-func TestComposeFromRelease(t *testing.T) {
-	dist, archive := release(t, "*_compose.tar.gz")
-	_, images := release(t, "*_images_*.tar")
-	version := strings.Split(archive, "_")[1]
-	home := t.TempDir()
-	must(t, exec.CommandContext(t.Context(), "tar", "-xzf", dist+archive, "-C", home))
-
-	s := stackIn(t, filepath.Join(home, "api-proxy"))
-	// The images of an earlier run would hide that these cannot be made.
-	s.try("docker", "rmi", "api-proxy/init:"+version, "api-proxy/nginx-lb:"+version)
-	s.run("docker", "load", "-i", dist+images)
+// A clone works with Compose 1.29, and can move to the current Compose.
+func TestOldComposeFromSource(t *testing.T) {
+	t.Parallel()
+	s := sourceStack(t, "apiproxy-test-source")
 	s.write("docker-compose.override.yml", fewFiles)
-	s.run("sed", "-i.bak", "s#^COMPOSE_FILE=.*#&:deploy/compose.demo.yml:docker-compose.override.yml#", ".env")
+	s.edit(".env", "^COMPOSE_FILE=.*", "$0:docker-compose.override.yml")
+	s.compose("build", "-q")
 	s.compose("up", "-d")
 	s.answering(1)
-	s.eventually("the status shows version "+version, func() bool {
-		_, body := get("http://" + s.control + "/status")
-		return strings.Contains(body, `"`+version+" ")
-	})
-	s.eventually("a request is served", func() bool {
-		code, _ := get("http://" + s.proxy + "/zerion/v1/test")
-		return code == http.StatusOK
-	})
-
+	s.awaitPage(s.proxy+"/zerion/v1/test", "")
 	wantLicencesInContainer(t, strings.TrimSpace(s.compose("ps", "-q", "nginx-lb")))
+	s.sameImagesAsRelease()
 
 	s.closed()
 	s.holdStreams(1200)
 	s.statusWithoutController()
 
-	s.compose("build", "api-proxy") // as in a rollout without BUILD=no
+	const nodeHash = " docker compose config --hash api-proxy"
+	if s.follow(nodeHash) != s.follow("COMPOSE_FILE=$(sed -n 's/^COMPOSE_FILE=//p' .env):deploy/compose.ha.yml"+nodeHash) {
+		t.Error("a switch to three controllers would replace all nodes at once")
+	}
+
 	token := s.letOthersIn()
+	s.keepsContainers("docker compose up -d")
+	s.follow("make backup && deploy/restore.sh backups/*.tar.gz")
+	s.awaitPage(s.proxy+"/coingecko/test?restored", "", "X-Proxy-Token", token)
+
+	s.follow(s.blocks(composePage, "Compose 1.29")[0])
+	s.program = "docker compose"
+	s.keepsContainers("docker compose up -d")
 	s.answering(1)
-	s.leaveDemo(version, token)
+	s.leaveDemo(token)
 }
 
 // holdStreams opens streams through the balancer, which must keep them all and still serve.

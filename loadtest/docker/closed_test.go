@@ -53,7 +53,7 @@ func (s *stack) closed() {
 	if strings.Contains(query, "Access-Control-Allow-Origin") {
 		s.t.Errorf("a page of another site may read Prometheus:\n%s", query)
 	}
-	for ports := range strings.Lines(s.run("docker", "ps", "--filter", "label=com.docker.compose.project=apiproxy-test", "--format", "{{.Ports}}")) {
+	for ports := range strings.Lines(s.run("docker", "ps", "--filter", "label=com.docker.compose.project="+s.project, "--format", "{{.Ports}}")) {
 		if strings.Contains(ports, "0.0.0.0:") || strings.Contains(ports, "::") {
 			s.t.Errorf("other machines reach %s", ports)
 		}
@@ -82,7 +82,7 @@ func (s *stack) statusWithoutController() {
 
 // letOthersIn follows the page. The stack has only fake providers, and refuses strangers first.
 func (s *stack) letOthersIn() (token string) {
-	token = callerToken.FindString(s.run("bash", "-c", stepsToLetOthersIn(s.t, "compose.md")))
+	token = callerToken.FindString(s.follow(stepsToLetOthersIn(s.t, "compose.md")))
 	s.eventually("the token is served", func() bool {
 		code, _ := get("http://"+s.proxy+pingPath, "X-Proxy-Token", token)
 		return code == http.StatusOK

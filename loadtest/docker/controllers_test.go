@@ -19,9 +19,9 @@ import (
 // an empty one; a backup brings all of them back; and one of them goes on alone. The
 // configuration is changed all the time, and requests come but while the stack is restored.
 func TestThreeControllers(t *testing.T) {
-	s := newStack(t)
+	s := releaseStack(t, "apiproxy-test-ha")
 	balancer := "127.0.0.1:" + freePort(t)
-	s.env = append(s.env, "NODES=2", "CONTROL_LB_PORT="+strings.TrimPrefix(balancer, "127.0.0.1:"))
+	s.env = append(s.env, "VERSION=test-ha", "NODES=2", "CONTROL_LB_PORT="+strings.TrimPrefix(balancer, "127.0.0.1:"))
 	// One client is the whole load here; and whichever controller leads first publishes this.
 	demo := strings.Replace(s.read("deploy/config/demo.yaml"), "per_ip:       {rate: 100, burst: 200", "per_ip:       {rate: 10000, burst: 20000", 1)
 	s.write("deploy/config/demo.yaml", demo)
@@ -32,6 +32,7 @@ func TestThreeControllers(t *testing.T) {
 	h := &history{stack: s, api: s.control, token: strings.TrimSpace(s.compose("exec", "-T", "control-plane", "ops", "print", "/secrets/admin-token"))}
 	requests := startLoad(t, s.proxy)
 	h.change("one controller")
+	nodes := s.nodes()
 
 	one := s.env
 	three := append(slices.Clone(one), "COMPOSE_FILE=docker-compose.yml:deploy/compose.demo.yml:deploy/compose.ha.yml")
@@ -40,9 +41,18 @@ func TestThreeControllers(t *testing.T) {
 	h.api = balancer
 	h.change("one has become three")
 	s.complete(balancer)
+	if !slices.Equal(s.nodes(), nodes) {
+		t.Error("the switch has replaced a node")
+	}
+	s.setVariable("SLACK_WEBHOOK", "http://127.0.0.1:1/unused") // only controllers get it
+	if out := s.run("make", "apply"); strings.Count(out, "apply: replacing control-") != 3 || !slices.Equal(s.nodes(), nodes) {
+		t.Errorf("want three new controllers and the same nodes:\n%s", out)
+	}
+	s.complete(balancer)
+	h.change("all three have a new variable")
 	for service, volume := range map[string]string{"control-plane": "control-data", "control-2": "control-2", "control-3": "control-3"} {
 		s.compose("rm", "-s", "-f", service)
-		s.run("docker", "volume", "rm", "apiproxy-test_"+volume)
+		s.run("docker", "volume", "rm", s.project+"_"+volume)
 		h.change(service + " is gone")
 		s.compose("up", "-d")
 		s.complete(balancer)

@@ -32,7 +32,8 @@ func (s *stack) blocks(page, heading string) (all []string) {
 // follow runs commands of the manual with this stack's ports and project name.
 func (s *stack) follow(commands string) string {
 	s.t.Helper()
-	own := strings.NewReplacer("localhost:8080", s.proxy, "localhost:8090", s.control, "localhost:9090", s.prometheus, "api-proxy_", "apiproxy-test_")
+	own := strings.NewReplacer("localhost:8080", s.proxy, "localhost:8090", s.control, "localhost:9090", s.prometheus, "api-proxy_", s.project+"_",
+		"docker compose ", s.program+" ")
 	return s.run("bash", "-e", "-o", "pipefail", "-c", own.Replace(commands))
 }
 
@@ -96,7 +97,6 @@ func (s *stack) migrate() {
 	// Of the demo, only the fake provider remains: the keys and the file are those of the page.
 	s.edit("deploy/compose.demo.yml", `(?s)^  api-proxy:.*`, "")
 	s.useUpstream("fakeprovider")
-	s.compose("build", "-q")
 	s.compose("up", "-d", "fakeprovider")
 
 	s.follow(startNodes)
@@ -119,18 +119,33 @@ func (s *stack) migrate() {
 	s.answering(1)
 }
 
-const outdatedController = "the controller has outdated variables"
+const (
+	outdatedController = "the controller has outdated variables"
+	balancerRestarts   = "apply: the balancer will restart"
+)
 
-// changePlan follows the page, whose first step is a rollout.
+// changePlan follows the page. After that, neither it nor Compose finds anything to replace.
 func (s *stack) changePlan() {
 	s.setVariable("NODES", "3")
 	s.setVariable("ZERION_PLAN", "zerion-demo")
-	out := s.follow(s.blocks(composePage, "Change a variable")[0])
-	if !strings.Contains(out, outdatedController) {
-		s.t.Errorf("the rollout does not mention the controller:\n%s", out)
+	apply := s.blocks(composePage, "Change a variable")[0]
+	out := s.follow(apply)
+	if strings.Contains(out, outdatedController) || strings.Contains(out, balancerRestarts) {
+		s.t.Errorf("a needless warning:\n%s", out)
 	}
 	s.awaitPage(s.control+"/api/v1/accounts", `"plan":"zerion-demo"`)
+	s.keepsContainers(apply + "docker compose up -d")
 	s.setVariable("NODES", "1")
+}
+
+// keepsContainers runs commands that must replace nothing.
+func (s *stack) keepsContainers(commands string) {
+	s.t.Helper()
+	before := s.containers()
+	out := s.follow("exec 2>&1\n" + commands)
+	if !slices.Equal(s.containers(), before) {
+		s.t.Errorf("a container was replaced without a change:\n%s", out)
+	}
 }
 
 // refusedRollout edits a host without a reload, so that only the old node may send the key.
@@ -176,8 +191,8 @@ func (s *stack) runbooks() {
 }
 
 // leaveDemo follows the page. A second fake provider stands for the real ones.
-func (s *stack) leaveDemo(version, token string) {
-	s.write("docker-compose.override.yml", fewFiles+"  provider: {image: 'api-proxy/fakeprovider:"+version+"', command: --coingecko-key own-key}\n")
+func (s *stack) leaveDemo(token string) {
+	s.write("docker-compose.override.yml", fewFiles+"  provider: {image: 'api-proxy/fakeprovider:test', command: --coingecko-key own-key}\n")
 	s.useUpstream("provider")
 	s.setVariable("COINGECKO_API_KEY", "own-key")
 	s.follow(s.blocks(composePage, "Leave the demo")[0])

@@ -11,6 +11,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -19,10 +20,13 @@ import (
 )
 
 // The stages build on one another: one stack, changed like an operator would
-// change it, under load that must not notice.
+// change it, under load that must not notice. It has only a release's files and the current Compose.
 func TestScenario(t *testing.T) {
 	t.Parallel()
-	s := newStack(t)
+	s := releaseStack(t, "apiproxy-test")
+	t.Cleanup(func() { s.try("docker", "rm", "-f", application) })
+	// The images of an earlier run would hide that these cannot be made.
+	s.try("docker", "rmi", "api-proxy/init:"+releaseVersion(t), "api-proxy/nginx-lb:"+releaseVersion(t))
 	if standalone() { // nodes on their own
 		s.env = append(s.env, "NATS_URL=")
 	}
@@ -62,6 +66,7 @@ func TestScenario(t *testing.T) {
 		stage("backup, destroy, restore", (*stack).backup)
 	}
 	stage("HTTPS and HTTP/2 at the balancer", (*stack).https)
+	stage("build, as a rollout does", func(s *stack) { s.compose("build", "api-proxy") })
 	stage("down", (*stack).down)
 }
 
@@ -73,6 +78,7 @@ func (s *stack) promises() {
 		{s.proxy + "/coingecko/api/v3/ping", ""},
 		{s.proxy + "/zerion/v1/wallets/0x42b9df65b219b3dd36ff330a4dd8f327a6ada990/portfolio", "portfolio"},
 		{s.control + "/health", ""},
+		{s.control + "/status", `"` + releaseVersion(t) + " "},
 		{s.prometheus + "/-/ready", ""},
 		{s.grafana + "/", ""},
 	} {
@@ -94,7 +100,7 @@ func (s *stack) promises() {
 	if err := json.Unmarshal([]byte(first), &line); err != nil || line.Provider == "" || line.Node == "" || line.Status == 0 {
 		t.Errorf("logs/access.log: %v: %s", err, first)
 	}
-	node := s.nodes()[0] // Compose 1.29 finds no node for exec after a rollout, because none has the number 1.
+	node := s.nodes()[0]
 	if out := s.run("docker", "exec", node, "dataplane", "--check"); !strings.Contains(out, "configuration ok") {
 		t.Errorf("--check: %s", out)
 	}
@@ -108,7 +114,7 @@ func (s *stack) promises() {
 	if out, err := s.command("docker", "exec", node, "ops", "print", "/secrets/admin-token").CombinedOutput(); err == nil {
 		t.Errorf("a node can read the admin token: %d bytes", len(out))
 	}
-	for _, c := range append(s.nodes(), strings.Fields(s.try("docker-compose", "ps", "-q", "control-plane", "nginx-lb"))...) {
+	for _, c := range append(s.nodes(), strings.Fields(s.compose("ps", "-q", "control-plane", "nginx-lb"))...) {
 		if out := s.run("docker", "inspect", "--format", "{{.Config.User}} {{.HostConfig.ReadonlyRootfs}} {{.HostConfig.CapDrop}}", c); strings.HasPrefix(out, "0") || !strings.Contains(out, "true [ALL]") {
 			t.Errorf("%s runs as %s", c, out)
 		}
@@ -287,7 +293,7 @@ func (s *stack) redisConnected(want string) func() bool {
 // redis: the migration has led the nodes to it, and nobody depends on it.
 func (s *stack) redis() {
 	cli := func(args ...string) string {
-		return s.try("docker-compose", append([]string{"--profile", "redis", "exec", "-T", "redis", "redis-cli", "-a", "old=password"}, args...)...)
+		return s.tryCompose(append([]string{"--profile", "redis", "exec", "-T", "redis", "redis-cli", "-a", "old=password"}, args...)...)
 	}
 	s.eventually("the node reaches Redis", s.redisConnected("1"))
 	if out := cli("ping"); !strings.Contains(out, "PONG") {
@@ -322,7 +328,9 @@ func (s *stack) backup() {
 	s.compose("--profile", "redis", "rm", "-s", "-f", "-v") // The application stays attached to the network.
 	s.follow("docker volume rm $(docker volume ls -q --filter label=com.docker.compose.project=apiproxy-test)")
 	s.run("rm", "-r", "deploy/config", ".env", "compose.ticker.yml")
-	s.run("deploy/restore.sh", files[0])
+	if out := s.run("deploy/restore.sh", files[0]); !strings.Contains(out, "admin token") {
+		s.t.Errorf("the restore does not mention the admin token:\n%s", out)
+	}
 	s.eventually("the published limit is back", func() bool {
 		code, body := get("http://" + s.control + "/api/v1/limits")
 		return code == 200 && strings.Contains(strings.ReplaceAll(body, " ", ""), `"rate":123,"burst":456`)
@@ -346,7 +354,10 @@ func (s *stack) https() {
 	s.run("chmod", "644", "certs/tls.key")
 	s.env = append(s.env, "PROXY_PORT_TLS="+port)
 	s.edit(".env", "^COMPOSE_FILE=.*", "$0:deploy/compose.tls.yml")
-	s.compose("up", "-d", "--no-deps", "nginx-lb")
+	nodes := s.nodes()
+	if out := s.run("make", "apply"); !strings.Contains(out, balancerRestarts) || !slices.Equal(s.nodes(), nodes) {
+		s.t.Errorf("want a warning and the same nodes:\n%s", out)
+	}
 	client := &http.Client{Timeout: 10 * time.Second, Transport: &http.Transport{ForceAttemptHTTP2: true, TLSClientConfig: &tls.Config{InsecureSkipVerify: true}}}
 	s.eventually("HTTP/2 over TLS", func() bool {
 		resp, err := client.Get("https://127.0.0.1:" + port + "/coingecko/test")

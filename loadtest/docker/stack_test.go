@@ -12,6 +12,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -27,12 +28,35 @@ type stack struct {
 	dir string
 	env []string
 
+	project string
+	program string // "docker compose" or "docker-compose"
+
 	proxy, proxy80, control, prometheus, grafana, fake string // host:port
 }
 
-// newStack copies what the repository holds, as a clone would, and prepares it as
-// the README says.
-func newStack(t *testing.T) *stack {
+// releaseStack unpacks the files of "make dist", on a machine whose only Compose is the current one.
+func releaseStack(t *testing.T, project string) *stack {
+	t.Helper()
+	dist, archive := release(t, "*_compose.tar.gz")
+	_, images := release(t, "*_images_*.tar")
+	home := t.TempDir()
+	must(t, exec.CommandContext(t.Context(), "tar", "-xzf", dist+archive, "-C", home))
+	must(t, exec.CommandContext(t.Context(), "docker", "load", "-i", dist+images))
+	must(t, exec.CommandContext(t.Context(), "ln", "-s", "/bin/false", filepath.Join(home, "docker-compose")))
+	s := stackIn(t, filepath.Join(home, "api-proxy"), project, "docker compose")
+	s.env = append(s.env, "PATH="+home+":"+os.Getenv("PATH"))
+	return s
+}
+
+func releaseVersion(t *testing.T) string {
+	t.Helper()
+	_, archive := release(t, "*_compose.tar.gz")
+	return strings.Split(archive, "_")[1]
+}
+
+// sourceStack copies what the repository holds, as a clone would. The machine has both kinds of
+// Compose, and the operator uses the old one.
+func sourceStack(t *testing.T, project string) *stack {
 	t.Helper()
 	root := strings.TrimSpace(must(t, exec.Command("git", "rev-parse", "--show-toplevel")))
 	dir := t.TempDir()
@@ -40,10 +64,7 @@ func newStack(t *testing.T) *stack {
 	files := exec.Command("sh", "-c", `git ls-files -z --cached --others --exclude-standard | xargs -0 ls -d 2>/dev/null | tar -c -T - | tar -x -C "$0"`, dir)
 	files.Dir = root
 	must(t, files)
-	s := stackIn(t, dir)
-	for _, file := range []string{".env", ".env.example"} {
-		s.edit(file, "^COMPOSE_FILE=.*", "$0:deploy/compose.demo.yml")
-	}
+	s := stackIn(t, dir, project, "docker-compose")
 	s.env = append(s.env, "VERSION=test", "BUILD_NETWORK=host")
 	for _, name := range []string{"GOPROXY", "GOSUMDB"} {
 		s.env = append(s.env, name+"="+strings.TrimSpace(must(t, exec.Command("go", "env", name))))
@@ -51,10 +72,22 @@ func newStack(t *testing.T) *stack {
 	return s
 }
 
-// stackIn prepares the Compose files of a folder, and removes their stack when the test ends.
-func stackIn(t *testing.T, dir string) *stack {
+// withPlugin returns a DOCKER_CONFIG in which "docker compose" is the one that the Makefile builds.
+func withPlugin(t *testing.T) string {
 	t.Helper()
-	s := &stack{t: t, dir: dir, env: append(os.Environ(), "COMPOSE_PROJECT_NAME=apiproxy-test")}
+	plugin, config := os.Getenv("COMPOSE_PLUGIN"), t.TempDir()
+	if plugin == "" {
+		t.Fatal("COMPOSE_PLUGIN is not set; run make docker-test")
+	}
+	must(t, exec.CommandContext(t.Context(), "sh", "-c", `mkdir "$0" && ln -s "$1" "$0/docker-compose"`, filepath.Join(config, "cli-plugins"), plugin))
+	return config
+}
+
+// stackIn prepares the demo in a folder with the Compose files, and removes it when the test ends.
+func stackIn(t *testing.T, dir, project, program string) *stack {
+	t.Helper()
+	s := &stack{t: t, dir: dir, project: project, program: program}
+	s.env = append(os.Environ(), "COMPOSE_PROJECT_NAME="+project, "DOCKER_CONFIG="+withPlugin(t))
 	for name, addr := range map[string]*string{
 		"PROXY_PORT": &s.proxy, "PROXY_PORT_80": &s.proxy80, "CONTROL_PORT": &s.control,
 		"PROMETHEUS_PORT": &s.prometheus, "GRAFANA_PORT": &s.grafana, "FAKEPROVIDER_PORT": &s.fake,
@@ -63,13 +96,13 @@ func stackIn(t *testing.T, dir string) *stack {
 		*addr = "127.0.0.1:" + port
 		s.env = append(s.env, name+"="+port)
 	}
+	s.edit(".env.example", "^COMPOSE_FILE=.*", "$0:deploy/compose.demo.yml")
 	s.run("cp", ".env.example", ".env")
 	t.Cleanup(func() {
 		if t.Failed() {
-			t.Logf("the last words of the services:\n%s", s.try("docker-compose", "logs", "--tail", "40"))
+			t.Logf("the last words of the services:\n%s", s.tryCompose("logs", "--tail", "40"))
 		}
-		s.try("docker", "rm", "-f", application)
-		s.try("docker-compose", "--profile", "redis", "down", "-v", "--remove-orphans")
+		s.tryCompose("--profile", "redis", "down", "-v", "--remove-orphans")
 		// The logs are the images' users'.
 		s.try("rm", "-rf", "logs")
 	})
@@ -106,7 +139,19 @@ func (s *stack) run(name string, args ...string) string {
 	return out
 }
 
-func (s *stack) compose(args ...string) string { s.t.Helper(); return s.run("docker-compose", args...) }
+func (s *stack) compose(args ...string) string {
+	s.t.Helper()
+	return s.run("env", append(strings.Fields(s.program), args...)...)
+}
+
+func (s *stack) tryCompose(args ...string) string {
+	return s.try("env", append(strings.Fields(s.program), args...)...)
+}
+
+// containers are the ids of all that the stack has, in a fixed order.
+func (s *stack) containers() []string {
+	return slices.Sorted(strings.FieldsSeq(s.compose("ps", "-aq")))
+}
 
 func (s *stack) try(name string, args ...string) string {
 	out, _ := s.command(name, args...).CombinedOutput()
@@ -115,7 +160,7 @@ func (s *stack) try(name string, args ...string) string {
 
 // nodes are the ids of the node containers, oldest first.
 func (s *stack) nodes() []string {
-	return strings.Fields(s.try("docker-compose", "ps", "-q", "api-proxy"))
+	return strings.Fields(s.compose("ps", "-q", "api-proxy"))
 }
 
 func (s *stack) scale(n int) {

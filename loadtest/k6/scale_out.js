@@ -1,5 +1,5 @@
 // Load on the balancer while nodes are added and taken away by somebody else:
-//   docker-compose up -d --no-recreate --scale api-proxy=5
+//   docker compose up -d --no-recreate --scale api-proxy=5
 // Nothing is lost, and NODES different nodes answer at the end. The rate stays within the shipped
 // per_ip, so leave that limit as it is.
 import http from 'k6/http';
