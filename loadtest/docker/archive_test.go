@@ -21,9 +21,9 @@ const fewFiles = `services:
   api-proxy: *limited
 `
 
-// A clone works with Compose 1.29, and can move to the current Compose.
+// A clone works with Compose 1.29, and can move to the current Compose. The test runs alone, because
+// its build would starve the balancer of TestScenario.
 func TestOldComposeFromSource(t *testing.T) {
-	t.Parallel()
 	s := sourceStack(t, "apiproxy-test-source")
 	s.write("docker-compose.override.yml", fewFiles)
 	s.edit(".env", "^COMPOSE_FILE=.*", "$0:docker-compose.override.yml")
