@@ -68,7 +68,7 @@ With --token-file every command reads the file, so the token can be rotated.
 With --token-stdin the token itself is stored.`,
 		Example: `  apiproxy context add test --server http://127.0.0.1:8090
   apiproxy context add live --server https://control.example.com --token-file ~/live-token
-  docker-compose exec -T control-plane ops print /secrets/admin-token | apiproxy context add compose --server http://localhost:8090 --token-stdin`,
+  docker compose exec -T control-plane ops print /secrets/admin-token | apiproxy context add compose --server http://localhost:8090 --token-stdin`,
 		RunE: func(_ *cobra.Command, args []string) error {
 			c := Context{Server: a.settings.server, CAFile: a.settings.tlsCA}
 			if _, err := client.New(client.Options{URL: c.Server}); err != nil {
