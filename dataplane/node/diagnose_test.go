@@ -15,7 +15,7 @@ func TestDiagnoseNamesTheHostsEntryOfAWorkingConnection(t *testing.T) {
 		host, issuer string
 		warns, fails bool
 	}{
-		{"api.example", "API Proxy ABC", false, true},
+		{"api.example", "API Proxy ABCDEFGHIJKLMNOP", false, true},
 		{"api.example", "Other", true, false},
 		{"localhost", "Other", false, false},
 	} {

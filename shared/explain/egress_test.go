@@ -15,3 +15,10 @@ func TestHostsEntryIsNotTheProvidersFault(t *testing.T) {
 		t.Errorf("the cause is %q", got)
 	}
 }
+
+func TestIntendedLoopbackKeepsItsCause(t *testing.T) {
+	r := Request{Status: 502, ErrorType: "ssl_error", Attempts: 1, Detail: "unless that is intended, remove the node's hosts entry"}
+	if got, want := r.cause(), failures["ssl_error"]+"; "+r.Detail; got != want {
+		t.Errorf("the cause is %q, want %q", got, want)
+	}
+}

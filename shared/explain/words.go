@@ -75,6 +75,8 @@ var standIns = map[string]string{
 func (r *Request) cause() string {
 	namesOwnNetwork := strings.Contains(r.Detail, "proxy.egress_proxy") || strings.Contains(r.Detail, "hosts entry")
 	switch failure := failures[r.ErrorType]; {
+	case failure != "" && strings.Contains(r.Detail, "unless that is intended"): // A tunnel on loopback can fail too.
+		return failure + r.times() + "; " + r.Detail
 	case failure != "" && namesOwnNetwork: // The provider may not be at fault.
 		return r.Detail
 	case failure != "" && r.Attempts > 0 && r.Status != http.StatusInternalServerError:

@@ -184,8 +184,10 @@ func judge(p *config.Provider, cheap probe, r *http.Response, text []byte) verdi
 	case body.ErrorType != "" && strings.HasPrefix(r.Header.Get("Content-Type"), "application/problem+json"):
 		v.Problem, v.Advice = judgeRefusal(p, body.ErrorType)
 		v.Advice += newKeyAdvice(body.Detail)
-		// The node knows more than the error type says.
-		if strings.Contains(body.Detail, "proxy.egress_proxy") || strings.Contains(body.Detail, "hosts entry") {
+		// The node knows more than the error type says. A loopback address may be intended, though.
+		if strings.Contains(body.Detail, "unless that is intended") {
+			v.Advice += "; " + body.Detail
+		} else if strings.Contains(body.Detail, "proxy.egress_proxy") || strings.Contains(body.Detail, "hosts entry") {
 			v.Advice = body.Detail
 		}
 		said = body.Detail

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"net"
 	"net/netip"
+	"regexp"
 	"slices"
 	"strings"
 )
@@ -18,8 +19,8 @@ const (
 	leadsToLoopback  = "the provider's name leads the node to a loopback address; unless that is intended, remove the node's hosts entry for that name"
 )
 
-// interceptIssuer begins the name of each authority that "apiproxy intercept" creates.
-const interceptIssuer = "API Proxy "
+// interceptIssuer matches the name of each authority that "apiproxy intercept" creates.
+var interceptIssuer = regexp.MustCompile(`^API Proxy [A-Z2-7]{16}$`)
 
 // Misdirection says how the target's name has led to peer, with these certificates, and not to the
 // provider. It is empty if nothing suggests that. isCertain is false for a loopback address,
@@ -38,7 +39,7 @@ func (t Target) Misdirection(peer net.Addr, chain []*x509.Certificate) (detail s
 }
 
 func isOfIntercept(c *x509.Certificate) bool {
-	return strings.HasPrefix(c.Issuer.CommonName, interceptIssuer)
+	return interceptIssuer.MatchString(c.Issuer.CommonName)
 }
 
 // isExplicitAddress reports whether the upstream is written as an IP address or as localhost.

@@ -22,8 +22,9 @@ func TestFailedConnectionNamesTheHostsEntry(t *testing.T) {
 		err  error
 		want string
 	}{
-		"intercept on loopback":  {"api.example", loopback, issuedBy("API Proxy ABC"), leadsToIntercept},
-		"intercept by an alias":  {"api.example", remote, issuedBy("API Proxy ABC"), leadsToIntercept},
+		"intercept on loopback":  {"api.example", loopback, issuedBy("API Proxy ABCDEFGHIJKLMNOP"), leadsToIntercept},
+		"an own authority":       {"api.example", remote, issuedBy("API Proxy Internal CA"), ""},
+		"intercept by an alias":  {"api.example", remote, issuedBy("API Proxy ABCDEFGHIJKLMNOP"), leadsToIntercept},
 		"another local server":   {"api.example", loopback, issuedBy("Other"), leadsToLoopback},
 		"intercept has stopped":  {"api.example", nil, refused(loopback), leadsToLoopback},
 		"provider's certificate": {"api.example", remote, issuedBy("Other"), ""},
