@@ -12,12 +12,21 @@ spec:
     - name: api_proxy_alerts
       interval: 30s
       rules:
+        # The refusals of per_user count neither as failures nor as requests. Their series may be absent.
         - alert: HighErrorRate
           expr: |
-            sum by (provider) (rate(api_proxy_requests_failure_total[5m]))
-              / sum by (provider) (rate(api_proxy_requests_total[5m])) > 0.1
-            or (sum by (provider) (increase(api_proxy_requests_failure_total[20m])) > 2.5)
-              / (sum by (provider) (increase(api_proxy_requests_total[20m])) < 200) > 0.1
+            (sum by (provider) (rate(api_proxy_requests_failure_total[5m]))
+                - (sum by (provider) (rate(api_proxy_rate_limited_total{limit="per_user"}[5m]))
+                  or 0 * sum by (provider) (rate(api_proxy_requests_failure_total[5m]))))
+              / (sum by (provider) (rate(api_proxy_requests_total[5m]))
+                - (sum by (provider) (rate(api_proxy_rate_limited_total{limit="per_user"}[5m]))
+                  or 0 * sum by (provider) (rate(api_proxy_requests_total[5m])))) > 0.1
+            or ((sum by (provider) (increase(api_proxy_requests_failure_total[20m]))
+                - (sum by (provider) (increase(api_proxy_rate_limited_total{limit="per_user"}[20m]))
+                  or 0 * sum by (provider) (increase(api_proxy_requests_failure_total[20m])))) > 2.5)
+              / ((sum by (provider) (increase(api_proxy_requests_total[20m]))
+                - (sum by (provider) (increase(api_proxy_rate_limited_total{limit="per_user"}[20m]))
+                  or 0 * sum by (provider) (increase(api_proxy_requests_total[20m])))) < 200) > 0.1
           for: 5m
           labels: {severity: warning}
           annotations:
