@@ -1,4 +1,5 @@
-# Publishes the files of "make dist" as a release of this repository when a version is tagged.
+# Publishes the files of "make dist" as a release of this repository when a version is tagged,
+# and its images in the repository's container registry.
 name: release
 on:
   push:
@@ -6,6 +7,7 @@ on:
 
 permissions:
   contents: write
+  packages: write
 
 jobs:
   publish:
@@ -29,10 +31,19 @@ jobs:
           check-latest: true
           cache: false
       - run: make dist
+      # Before the release, whose notes name the images.
+      - name: push the images
+        env:
+          GH_TOKEN: ${{ github.token }}
+        run: |
+          images=ghcr.io/${GITHUB_REPOSITORY,,}
+          echo "IMAGES=$images" >>"$GITHUB_ENV"
+          docker login "${images%%/*}" --username "$GITHUB_ACTOR" --password-stdin <<<"$GH_TOKEN"
+          GOWORK=off go -C deploy/release run ./push "$images" "$PWD"/dist/*_images_*.tar
       - name: publish
         env:
           GH_TOKEN: ${{ github.token }}
         run: |
           files=$GITHUB_SERVER_URL/$GITHUB_REPOSITORY/blob/$GITHUB_REF_NAME
           gh release create "$GITHUB_REF_NAME" dist/* --repo "$GITHUB_REPOSITORY" --verify-tag --title "${GITHUB_REF_NAME#v}" \
-            --notes "See [what has changed]($files/CHANGELOG.md), [how to install]($files/docs/deploy.md) and [how to upgrade]($files/UPGRADING.md)."
+            --notes "See [what has changed]($files/CHANGELOG.md), [how to install]($files/docs/deploy.md) and [how to upgrade]($files/UPGRADING.md). The registry of the images is \`$IMAGES\`."
