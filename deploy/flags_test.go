@@ -11,7 +11,7 @@ import (
 	"testing"
 )
 
-var update = flag.Bool("update", false, "write docs/reference/flags.md and THIRD_PARTY_NOTICES")
+var update = flag.Bool("update", false, "write the generated files of make docs")
 
 // helpEntry is a flag as cli.Usage prints it.
 var helpEntry = regexp.MustCompile(`(?m)^  (--\S+(?: \S+)?)(  \[\w+\])?\n +(.*)$`)

@@ -1,5 +1,5 @@
 # Generated from monitoring/alerts.yml, because Kustomize reads no file outside this folder:
-#   GOWORK=off go -C deploy/k8s/check test -run TestRules -update
+#   make docs
 apiVersion: monitoring.coreos.com/v1
 kind: PrometheusRule
 metadata:
