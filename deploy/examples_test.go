@@ -83,7 +83,7 @@ func TestLoadProjectSharesNothingWithTheRealStack(t *testing.T) {
 			err = os.WriteFile(filepath.Join(dir, file), []byte(text), 0o600)
 		}
 	}
-	function := regexp.MustCompile(`(?s)\nload\(\) \{.* -p api-proxy-load .*?\n\}\n`).FindString(readText(t, "../docs/operations.md"))
+	function := regexp.MustCompile(`(?s)\nload\(\) \{.* -p api-proxy-load .*?\n\}\n`).FindString(readText(t, "../docs/operate/load-tests.md"))
 	if err != nil || function == "" {
 		t.Fatalf("%v; the manual's function is %q", err, function)
 	}

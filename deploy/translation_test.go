@@ -17,6 +17,7 @@ var translated = []string{
 	"operate/high-availability",
 	"operate/redis",
 	"operate/security",
+	"operate/load-tests",
 	"operate/migrate-from-openresty",
 }
 

@@ -4,7 +4,7 @@
 #   RATE=500 DURATION=1m loadtest/k6/run.sh load
 #   loadtest/k6/run.sh --find-k6         (only checks that k6 is there)
 # It uses the k6 on the PATH, or the one that K6 names.
-# Against something that runs already: see "Load tests" in docs/operations.md.
+# Against something that runs already: see docs/operate/load-tests.md.
 # Summaries: loadtest/k6/out/<script>.json. per_ip is raised (config.yaml), unless scale_out runs alone.
 set -eu
 k6=$(command -v "${K6:-k6}" || true)
