@@ -16,7 +16,8 @@ import (
 	"apiproxy.internal/shared/quota"
 )
 
-// Account is a contract with a provider. Requests use its quota, at the prices of its plan.
+// Account is a contract with a provider. Requests use its quota, at the prices of its plan. Its Closures
+// suspend it, or one of its windows, for a time.
 type Account struct {
 	// Name is unique among the provider's accounts.
 	Name   string
@@ -32,7 +33,8 @@ type Account struct {
 	Pushed *protocol.Pushed
 	Units  *metrics.Units
 	Tally  *tally.Tally
-	// Usage asks the provider what the account has used. It is nil if the plan has no such probe.
+	// Usage is the probe that requests the account's usage from the provider. It is nil if the plan has
+	// none.
 	Usage *Usage
 	// Pause is closed while an operator has paused the account.
 	Pause *closure.Closure
@@ -54,9 +56,9 @@ type Window struct {
 	Closed, TooExpensive string
 }
 
-// Blocks returns for how long the provider has closed the window to a request of that cost. It
-// returns 0 if the window is open, or if the request could be its trial. A free request cannot be
-// the trial, because it proves nothing about the quota.
+// Blocks returns for how long the provider has closed the window to a request of that cost. It returns 0
+// if the window is open, or if the request could be the trial that tests whether the provider still
+// refuses. A free request cannot be the trial, because it proves nothing about the quota.
 func (w *Window) Blocks(now int64, cost config.Units) int64 {
 	left := w.Closure.Left(now)
 	if left >= int64(quota.FirstTrial) && w.Part.ResetSince(w.Closure.SpentAt()) {
@@ -68,7 +70,7 @@ func (w *Window) Blocks(now int64, cost config.Units) int64 {
 	return w.Closure.Left(now)
 }
 
-// ResumeAdvice ends the refusals of a period that the provider has capped.
+// ResumeAdvice is appended to refusals if the provider states a lower limit than the configured one.
 const ResumeAdvice = "; a plan upgrade is detected within minutes, or at once after apiproxy accounts resume"
 
 // Refusal is the message for a caller whose request the window cannot pay. left is in whole units.
@@ -106,7 +108,7 @@ func (w *Window) CloseFor(wait, retryAfter time.Duration, begin, now int64, reas
 	w.Closure.CloseStated(now, now+left, retryAfter, reason)
 }
 
-// closeBy closes the window as a signal says that matches the response. date is the provider's time.
+// closeBy closes the window for the time that a matching signal specifies. date is the provider's time.
 func (w *Window) closeBy(s *signal.Signal, a *signal.Answer, date time.Time, begin, now int64) {
 	wait, stated := s.Wait(a, date), s.Stated(a, date)
 	if s.Guesses(a, date) {
@@ -116,8 +118,9 @@ func (w *Window) closeBy(s *signal.Signal, a *signal.Answer, date time.Time, beg
 	w.CloseFor(wait, stated, begin, now, s.Means.String())
 }
 
-// believe takes a limit that the provider has stated, and reports whether the window has it in force
-// as far as it may. Until then the leader would misread what the provider says is left.
+// believe records a limit that the provider has stated. It reports whether the window already uses that
+// limit, or the configured one if that is lower. Until then the leader would misread the provider's
+// count of remaining units.
 func (w *Window) believe(now int64, limit config.Units, source, secretID string) (inForce bool) {
 	if limit < config.Unit {
 		return true
@@ -127,14 +130,14 @@ func (w *Window) believe(now int64, limit config.Units, source, secretID string)
 	return w.Limit == min(limit, w.Configured()) && (settled || w.Capped == 0)
 }
 
-// used is what the provider's figures say is used, as the leader expects it: a stated limit below the
-// configured one counts as used too, and the leader takes its cap off again. limit is not above 0 if
-// the provider states none.
+// used converts the provider's remaining units to used ones. The gap between a lower stated limit and
+// the configured one counts as used, because the leader subtracts it again. limit is 0 or less if the
+// provider states none.
 func (w *Window) used(limit, remaining config.Units) int64 {
 	return int64(max(max(limit, w.Configured())-remaining, 0))
 }
 
-// higherLimit is what the provider has stated, if that is above the configured limit; otherwise 0.
+// higherLimit returns the provider's stated limit if it is above the configured one, and otherwise 0.
 func (w *Window) higherLimit() config.Units {
 	if w.Statement == nil {
 		return 0

@@ -5,14 +5,14 @@ import (
 	"apiproxy.internal/shared/config"
 )
 
-// Caller is who sends a request, as far as quotas need to know.
+// Caller is the client program that sends a request, with its priority and its budgets.
 type Caller struct {
 	lease.Caller
 	// Budgets has the windows of the caller's budget at each provider, the longest first.
 	Budgets map[string][]*Window
 }
 
-// part is a quota as the request's caller uses it.
+// part returns the node's share of a quota, behind the throttle for the request's caller.
 func (t *Ticket) part(q *Quota) *lease.Window {
 	if t.Caller == nil {
 		return q.Part
@@ -20,8 +20,8 @@ func (t *Ticket) part(q *Quota) *lease.Window {
 	return q.Part.For(&t.Caller.Caller)
 }
 
-// Yields reports whether the request was refused because its caller is paced, so that other callers
-// get the quota.
+// Yields reports whether the request was refused because its caller is throttled in favour of other
+// callers.
 func (t *Ticket) Yields() bool {
 	q := t.Refusal.Quota
 	return q != nil && q.Part != nil && t.part(q).IsPaced()

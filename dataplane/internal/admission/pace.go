@@ -2,6 +2,8 @@ package admission
 
 import "time"
 
+// These checks decide whether a request that the provider has throttled (slow_down) is worth a retry.
+
 // WasCharged reports whether the plan charges the attempt's response in a period of more than a minute.
 func (r *Reservation) WasCharged() bool {
 	due := r.Meter.Due(false)
@@ -13,8 +15,8 @@ func (r *Reservation) WasCharged() bool {
 	return false
 }
 
-// KeptPace reports whether a slow_down, received at now, has another cause than our pace, so that
-// waiting does not help. Only a provider with counters can show that.
+// KeptPace reports whether the provider has throttled although we kept to its rate, so that waiting does
+// not help. Only a provider whose headers count the remaining quota can show that.
 func (r *Reservation) KeptPace(now time.Time) bool {
 	_, fields := r.Meter.Response()
 	kept := len(r.Account.Counters) > 0 && r.Meter.RetryAfter(now) == 0

@@ -6,8 +6,11 @@ import (
 	"apiproxy.internal/shared/quota"
 )
 
-// PacedAge is the age in nanoseconds up to which stored responses are served so that the quota
-// lasts, or 0. The usable account with the most room decides, because requests fail over to it.
+// To make a quota last until its reset, the cache serves older responses. The leader's pressure figure
+// for each window says how much older.
+
+// PacedAge is the age in nanoseconds up to which responses are served for that reason, or 0. The usable
+// account with the least pressure decides, because requests fail over to it.
 func (p *Provider) PacedAge(now int64) int64 {
 	if !p.StretchTTL.Auto {
 		return 0
@@ -25,7 +28,7 @@ func (p *Provider) PacedAge(now int64) int64 {
 	return int64(least.Age(time.Duration(p.StretchTTL.MaxAge)))
 }
 
-// pressure is that of the account's tightest window.
+// pressure is the highest pressure among the account's windows.
 func (a *Account) pressure(now int64) (highest quota.Pressure) {
 	for _, w := range a.Windows {
 		if w.Paced && w.Blocks(now, w.Usual) > 0 {

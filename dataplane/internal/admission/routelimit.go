@@ -7,9 +7,12 @@ import (
 	"apiproxy.internal/dataplane/internal/protocol/signal"
 )
 
-// isRefusedWithRoom reports whether a 429 is about a limit that the plan does not have, such as one
-// for some routes. Such a response names no wait, and its counters show room for the request: in the
-// windows that the signal would close, and in all others that they describe.
+// A provider may throttle single routes. Such a 429 must not suspend the account's windows, which other
+// routes can still use.
+
+// isRefusedWithRoom reports whether a 429 is about a limit that the plan does not have. Such a response
+// has no Retry-After, and its quota headers show room for the request: in the windows that the signal
+// would close, and in all others that they describe.
 func (r *Reservation) isRefusedWithRoom(s *signal.Signal, a *signal.Answer) bool {
 	if a.Status != 429 || s.Means != signal.SlowDown {
 		return false

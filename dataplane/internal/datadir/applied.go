@@ -10,12 +10,14 @@ import (
 	"apiproxy.internal/shared/wire"
 )
 
-// earlierApplied is where earlier builds had applied.json. A controller in the same folder has its
-// own copy of the configuration there, which reads the same.
-const earlierApplied = "config.json"
+// applied.json has the last published configuration, so that a node can restart without a controller.
 
-// Applied passes the last published configuration to apply, and reports whether that succeeded.
-// The only error is that a newer release wrote the file.
+// legacyAppliedName is the file's name in earlier builds. A controller in the same folder keeps its own
+// copy under that name, in the same format.
+const legacyAppliedName = "config.json"
+
+// Applied passes the saved configuration to apply, and reports whether that succeeded. It returns an
+// error only if a newer release wrote the file.
 func (d *Dir) Applied(apply func(wire.ConfigEntry) error) (bool, error) {
 	entry, err := d.readApplied()
 	if err == nil {
@@ -33,7 +35,7 @@ func (d *Dir) Applied(apply func(wire.ConfigEntry) error) (bool, error) {
 func (d *Dir) readApplied() (wire.ConfigEntry, error) {
 	data, err := os.ReadFile(d.pathOf(appliedFile))
 	if errors.Is(err, fs.ErrNotExist) {
-		data, err = os.ReadFile(filepath.Join(d.path, earlierApplied))
+		data, err = os.ReadFile(filepath.Join(d.path, legacyAppliedName))
 	}
 	if err != nil {
 		return wire.ConfigEntry{}, err

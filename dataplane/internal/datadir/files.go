@@ -12,8 +12,8 @@ type file struct {
 
 	// These three are for operators. They appear in the log and in the manual.
 	holds          string
-	ifDamaged      string // what follows when neither the file nor a second copy can be read
-	ifWriteFailure string // what follows while the file cannot be written
+	ifDamaged      string // the consequence if neither the file nor a second copy can be read
+	ifWriteFailure string // the consequence while the file cannot be written
 }
 
 // safety is how much a write does to protect a file. Each level includes those before it.

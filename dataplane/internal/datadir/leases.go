@@ -10,17 +10,16 @@ import (
 	"apiproxy.internal/shared/quota"
 )
 
-// leaseFile is what a node may go on with that is started again while the controller is
-// away. Its times are of the machine's boot clock, and the boot id tells whether they
-// still mean something.
+// leaseFile has the node's shares of rate limits, for a restart while the controller is unavailable. Its
+// times are on the machine's boot clock, so they are valid only with the same boot id.
 type leaseFile struct {
 	Boot   string                 `json:"boot"`
 	Holder string                 `json:"holder"`
 	Leases map[string]quota.Saved `json:"leases"`
 }
 
-// Leases are the leases of the process before, on a clock that began at origin of the boot
-// clock; none without a file or after a reboot.
+// Leases returns the leases of the previous process, or none without a file or after a reboot. Their
+// times are converted to the node's clock, which began at origin on the boot clock.
 func (d *Dir) Leases(origin int64) member.Saved {
 	file, err := load[leaseFile](d, leasesFile)
 	if boot := bootID(); err != nil || boot == "" || file.Boot != boot {
@@ -29,7 +28,7 @@ func (d *Dir) Leases(origin int64) member.Saved {
 	return member.Saved{Holder: file.Holder, Leases: shifted(file.Leases, -origin)}
 }
 
-// shifted are leases whose ends are told on another clock, which shows by more.
+// shifted converts the leases' expiry times to a clock that is ahead by the given amount.
 func shifted(leases map[string]quota.Saved, by int64) map[string]quota.Saved {
 	all := make(map[string]quota.Saved, len(leases))
 	for name, s := range leases {
@@ -54,8 +53,7 @@ func (d *Dir) RemoveLeases() {
 	}
 }
 
-// bootID is the machine's name for the time since it was started; empty where
-// there is none.
+// bootID changes with each boot of the machine. It is empty if the system has none.
 func bootID() string {
 	id, err := os.ReadFile("/proc/sys/kernel/random/boot_id")
 	if err != nil {

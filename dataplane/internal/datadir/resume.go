@@ -7,16 +7,18 @@ import (
 	"apiproxy.internal/shared/wire"
 )
 
-// Resume is what a clustered node needs after a restart, also of its machine, if no controller is
+// Resume is the state that a clustered node needs after a restart or reboot if no controller is
 // available.
 type Resume struct {
+	// Holds are the breakers that an operator holds open.
 	Holds map[string]wire.Hold `json:"holds,omitempty"`
-	// Units are written by a clean stop, at the time Stopped, and removed before they are used.
+	// Units is the unspent quota that a clean stop saved at the time Stopped. It is removed from the
+	// file before use.
 	Units   map[string]lease.Unspent `json:"units,omitempty"`
 	Stopped time.Time                `json:"stopped,omitzero"`
 }
 
-// Resume is what the previous process left; it is zero if the file is missing or damaged.
+// Resume returns the saved state, or zero if the file is missing or damaged.
 func (d *Dir) Resume() Resume {
 	r, _ := load[Resume](d, resumeFile)
 	return r

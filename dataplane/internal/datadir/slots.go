@@ -8,15 +8,17 @@ import (
 	"apiproxy.internal/dataplane/internal/lease"
 )
 
-// Slots keeps a restart of a standalone node from refilling the sliding windows and buckets of plans.
+// Slots has a standalone node's usage of sliding windows and buckets, so that a restart does not refill
+// them.
 type Slots struct {
-	// Stopped is zero while the node runs: after a crash any slot may just have been used.
+	// Stopped is the time of a clean stop. It is zero while the node runs, because after a crash any
+	// unit may just have been used.
 	Stopped time.Time              `json:"stopped,omitzero"`
 	Taken   map[string]lease.Taken `json:"taken,omitempty"`
 }
 
-// Slots is what the previous process left; false if it had no such window. A damaged file reads
-// as that of a crash.
+// Slots returns the usage that the previous process saved, or false if it had no such window. A damaged
+// file counts as a crash.
 func (d *Dir) Slots() (Slots, bool) {
 	s, err := load[Slots](d, slotsFile)
 	return s, !errors.Is(err, fs.ErrNotExist)

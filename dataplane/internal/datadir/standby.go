@@ -5,16 +5,16 @@ import (
 	"apiproxy.internal/dataplane/internal/member"
 )
 
-// standbyRecord is what the node has spent of its standby shares of periods. Its times are of the
-// machine's boot clock, as in leaseFile.
+// standbyRecord has the units that the node has reserved without a leader, from its standby shares of
+// periods, so that a restart cannot spend them again. Its times are on the machine's boot clock.
 type standbyRecord struct {
 	Boot    string                 `json:"boot"`
 	Holder  string                 `json:"holder"`
 	Windows map[string]lease.Draws `json:"windows,omitempty"`
 }
 
-// Standby is the record of the previous process, on a clock that began at origin of the boot
-// clock. After a reboot its promises have no valid times, and only the amounts remain.
+// Standby returns the record of the previous process, on the node's clock, which began at origin on the
+// boot clock. After a reboot the shares' expiry times are invalid, so only the amounts remain.
 func (d *Dir) Standby(origin int64) member.DrawFile {
 	record, err := load[standbyRecord](d, standbyFile)
 	if err != nil {

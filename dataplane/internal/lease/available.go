@@ -8,7 +8,9 @@ import (
 	"apiproxy.internal/shared/quota"
 )
 
-// This file says what a period has left. Requests read that without the period's lock.
+// The unspent units of a period are partly in the node's bucket (Period.piece), and partly at the leader
+// or other nodes (Period.elsewhere). This file adds them up without the period's lock, to decide whether
+// a request has to wait for the reset. Amounts are thousandths of a unit.
 
 // transfers is a sequence lock, which is odd while units move between the leader's pool and the
 // node's bucket. The writer holds Period.mu. Readers spin, some with the queue's lock, so the writer
@@ -18,7 +20,7 @@ type transfers struct{ sequence atomic.Uint64 }
 func (t *transfers) begin() { t.sequence.Add(1) }
 func (t *transfers) end()   { t.sequence.Add(1) }
 
-// available returns what the node can still get and what its bucket has, as of one moment.
+// available returns the units that the node can still get and its bucket's balance, as of one moment.
 // Separate reads could miss units in transfer, and refuse a request until the period ends.
 func (p *Period) available(now int64) (elsewhere, balance int64) {
 	for {
@@ -43,13 +45,13 @@ func (p *Period) obtainable(now int64) int64 {
 	return elsewhere + max(balance, 0)
 }
 
-// Spent reports whether the node cannot get that much any more before the next boundary.
+// Spent reports whether the node cannot get cost units before the period resets.
 func (p *Period) Spent(now, cost int64) bool {
 	return p.isCurrent(now) && cost > p.obtainable(now)
 }
 
-// recoverable is the amount that a crash has left unaccounted, for as long as the provider's count may
-// be about to free it: a request is in flight, or its count is on the way to the leader.
+// recoverable returns the units that are withheld after a crash, if the provider's usage counter may
+// soon free them: a request is in flight, or its counter is on the way to the leader.
 func (p *Period) recoverable(now int64) int64 {
 	x := p.piece.Load()
 	if x.inFlight.Load() == 0 && now >= p.listens.Load() {
@@ -77,7 +79,7 @@ func (p *Period) describe(now, cost int64, d limit.Decision) limit.Decision {
 	d.Remaining = max(elsewhere+balance, 0) / 1000
 	d.Reset, d.RetryAfter = left+left/quota.Drift, 0
 	switch {
-	case d.OK && cost <= d.Remaining*1000: // the same again
+	case d.OK && cost <= d.Remaining*1000: // An equal request would pass too.
 	case p.needsReset(now, cost):
 		d.RetryAfter = d.Reset
 	case !d.OK, p.Spent(now, cost):
@@ -86,20 +88,20 @@ func (p *Period) describe(now, cost int64, d limit.Decision) limit.Decision {
 	return d
 }
 
-// PeriodStatus is a part at one moment, in thousandths of a unit.
+// PeriodStatus is the node's view of a period, in thousandths of a unit.
 type PeriodStatus struct {
 	Number  int64 // of the period; 0 = none is known
-	Level   int64 // in hand
-	Rest    int64 // what there is for the node beside, by the newest answer
+	Level   int64 // in the node's bucket
+	Rest    int64 // available elsewhere, by the leader's newest response
 	Left    int64 // nanoseconds until the boundary
-	Foreign int64 // see quota.PeriodRecord
-	// Estimates are what requests in flight at all nodes have taken and may give back.
+	Foreign int64 // used by others than this cluster
+	// Estimates is the sum of the estimated costs in flight at all nodes, which may be refunded.
 	Estimates int64
-	// Unsettled is what no request gets because crashed nodes may have spent it.
+	// Unsettled is withheld from requests, because crashed nodes may have spent it.
 	Unsettled int64
 }
 
-// Status is the part at now. It changes nothing.
+// Status returns the state at now. It changes nothing.
 func (p *Period) Status(now int64) PeriodStatus {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -2,18 +2,21 @@ package lease
 
 import "apiproxy.internal/shared/quota"
 
+// When a provider throttles a request, its bucket is emptier than ours. The node then discards the
+// surplus tokens, also those at other nodes.
+
 // drainTime is how long a node collects the tokens that are elsewhere in the cluster. That takes the
 // leader two round trips.
 const drainTime = quota.Second / 2
 
-// drain is a debt by which a node takes a bucket's tokens out of the cluster. Several nodes may do
-// that at once for the same tokens, so what is unpaid at the end is forgiven.
+// drain is a debt in the node's bucket, which the leader pays with the cluster's tokens. Several nodes
+// may drain the same tokens at once, so the unpaid rest is cancelled at the end.
 type drain struct {
 	debt  int64 // micro-tokens
 	until int64
 }
 
-// Drain spends what a bucket has beyond keep, at this node and in the rest of the cluster.
+// Drain discards a bucket's tokens beyond keep, at this node and in the rest of the cluster.
 func (w *Window) Drain(now, keep int64) {
 	w = w.current()
 	if w.limiter.sliding() {

@@ -2,8 +2,9 @@ package lease
 
 import "apiproxy.internal/shared/quota"
 
-// Some requests take an estimate of their cost, and get most of it back when they are settled. A
-// Period therefore counts the estimates of requests in flight separately.
+// Some requests reserve an estimate of their cost, and get most of it refunded when they are settled. A
+// window that only looks spent because of estimates must not refuse for long, so the estimates of
+// requests in flight are counted separately.
 
 // ExpectRefunds says that costs are estimates. A period then does not count as spent if refunds
 // could still pay for a request, and a lease sends refunds back to the leader's pool.
@@ -16,9 +17,9 @@ func (w *Window) ExpectRefunds() {
 	p.queue.refunds.Store(true)
 }
 
-// Unused is what a period has left if all estimates in flight are refunded. known is false if the
-// node has to ask the leader first. led says that a leader responds.
-func (w *Window) Unused(now int64) (amount int64, known, led bool) {
+// Unused returns the units that a period has left if all estimates in flight are refunded. known is
+// false if the node has to ask the leader first.
+func (w *Window) Unused(now int64) (amount int64, known, hasLeader bool) {
 	p := w.period
 	p.queue.activity.use(now)
 	p.mu.Lock()
@@ -28,19 +29,19 @@ func (w *Window) Unused(now int64) (amount int64, known, led bool) {
 	balance := x.bucket.Balance(now) / micro
 	amount = p.elsewhere.Load() - p.answer.Deficit + balance + max(before, p.estimates())
 	known = now < x.end.Load() && !p.outdated.Load()
-	led = p.alone || (now-max(p.answered, p.expected) < quota.Fresh && !p.standby.hasBegun(now))
-	return amount, known, led
+	hasLeader = p.alone || (now-max(p.answered, p.expected) < quota.Fresh && !p.standby.hasBegun(now))
+	return amount, known, hasLeader
 }
 
 // unsettled is a value of Charge.free that marks the charge as an estimate in a period. A separate
 // field would make Charge larger, and that would double the stack size of each connection.
 const unsettled = -1
 
-// oversized is unsettled for a charge that also holds the permit.
+// oversized replaces unsettled if the estimate exceeds the rest of the period; see permit.go.
 const oversized = -2
 
-// ReduceEstimate refunds what an oversized request has taken beyond cost. It changes no other
-// charge, because only the permit allows a request to hold less than its estimate.
+// ReduceEstimate lowers the charge of an oversized request to cost. It changes no other charge, because
+// only the permit allows a request to reserve less than its estimate.
 func (c *Charge) ReduceEstimate(now, cost int64) {
 	if !c.IsOversized() || c.cost <= cost {
 		return
@@ -64,15 +65,15 @@ func (c *Charge) settleEstimate(now int64) {
 	}
 	x.estimates.Add(-c.cost)
 	balance := x.bucket.Balance(now) / micro
-	if balance < 0 || balance > p.keep.Load() { // Requests at other nodes may be waiting for this.
+	if balance < 0 || balance > p.keep.Load() { // Requests at other nodes may be waiting for the refund.
 		p.mustReport.Store(true)
 		p.signal()
 	}
 }
 
-// refund gives micro-tokens back to the charge's bucket. A node returns the capacity of borrowed
-// tokens long before their request ends, so what the bucket has no room for goes to the leader
-// instead. So does the whole refund of an estimate.
+// refund gives micro-tokens back to the charge's bucket. A node returns the capacity of borrowed tokens
+// long before their request ends, so tokens that no longer fit go to the leader instead. So does the
+// whole refund of an estimate.
 func (c *Charge) refund(now, amount int64) {
 	l, isLimiter := c.queue.source.(*limiter)
 	if !isLimiter || !l.borrows.Load() {
@@ -101,11 +102,11 @@ func (c *Charge) settleInLimiter() {
 	}
 }
 
-// inFlight is what requests at all nodes may give back, in micro-tokens.
+// inFlight is the sum of the estimates in flight at all nodes, in micro-tokens.
 func (l *limiter) inFlight() int64 { return l.estimates.Load() + l.theirEstimates.Load() }
 
-// afterRefunds is what a request and those ahead of it lack if all estimates are refunded. A wait
-// is computed from that, because a refusal must not rest on an estimate.
+// afterRefunds reduces the cost of a request, and of those queued ahead of it, as if all estimates were
+// refunded. Waits are computed from the result, because a refusal must not rest on an estimate.
 func (l *limiter) afterRefunds(cost, ahead int64) (lacking, stillAhead int64) {
 	refunds := l.inFlight()
 	if refunds == 0 {
@@ -114,19 +115,20 @@ func (l *limiter) afterRefunds(cost, ahead int64) (lacking, stillAhead int64) {
 	return max(cost-refunds, 0), 0
 }
 
-// estimates is what requests in flight at all nodes may give back.
+// estimates is the sum of the estimates in flight at all nodes.
 func (p *Period) estimates() int64 { return p.theirEstimates.Load() + p.piece.Load().estimates.Load() }
 
-// levelAndEstimates misses no units that move between the bucket and a request meanwhile. A request
-// counts its estimate before it takes it, and until after its refund.
+// levelAndEstimates reads the estimates before and after the bucket's level, so that no units in
+// transfer are missed. A request counts its estimate from before it takes the units until after the
+// refund.
 func (p *Period) levelAndEstimates(now int64) (level, estimates int64) {
 	before := p.estimates()
 	level = p.piece.Load().bucket.Level(now)
 	return level, max(before, p.estimates())
 }
 
-// refundTransit is how long even a request without a deadline waits for a refund at another node.
-// Its caller may have seen the end of that response before the leader has heard of it.
+// refundTransit is how long even a request without a deadline waits for a refund at another node. The
+// caller may have received the earlier response before its refund has reached the leader.
 const refundTransit = 4 * quota.Delay
 
 // cannotGetSoon reports whether a request without a deadline has no reason to ask the leader.

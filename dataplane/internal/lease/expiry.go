@@ -2,7 +2,8 @@ package lease
 
 import "apiproxy.internal/shared/quota"
 
-// Without responses from a leader, a lease loses its burst tokens and then ends.
+// A node that is cut off must stop using its share before the leader reassigns it. Without responses, a
+// lease first gives up its burst tokens (it is then "aged"), and later ends.
 
 // expire applies the effects of the leader's silence that are due at now.
 func (l *Lease) expire(now int64) {
@@ -35,14 +36,14 @@ func (l *Lease) keptWithoutLeader() quota.Holding {
 	return l.held.Aged(l.last.Reserve, l.one())
 }
 
-// updateExpiry tells the bucket and the slots until when they may be used. Call it after the lease
-// or the bucket has changed.
+// updateExpiry sets until when the bucket and the slots may be used. Call it after the lease or the
+// bucket has changed.
 func (l *Lease) updateExpiry() {
 	end := l.until
 	l.slots.setExpiry(end)
 	switch {
 	case l.sliding(), l.standby.active:
-	case l.pooled() && l.last.Reserve > 0 && l.held.Capacity <= l.last.Standby: // No other node owns the stock's capacity.
+	case l.pooled() && l.last.Reserve > 0 && l.held.Capacity <= l.last.Standby: // The tokens fit into the node's own standby share.
 	case l.pooled():
 		end = min(end, l.standby.loanEnd)
 	case !l.aged:
@@ -51,7 +52,7 @@ func (l *Lease) updateExpiry() {
 	l.bucket.End(end)
 }
 
-// drop returns the whole share, including the standby share.
+// drop gives the whole share back to the leader, including the standby share.
 func (l *Lease) drop(now int64) {
 	if l.last.Standby > 0 {
 		l.last.Standby = 0
@@ -60,7 +61,8 @@ func (l *Lease) drop(now int64) {
 	l.shrink(now, quota.Holding{})
 }
 
-// shrink reduces the share to left. It returns the rest, and the tokens that no longer fit.
+// shrink reduces the share to left. The rest goes back to the leader, with the tokens that no longer
+// fit.
 func (l *Lease) shrink(now int64, left quota.Holding) {
 	l.giveBack(now, left, l.withdraw(now, max(left.Capacity, l.reclaimedCapacity())))
 }

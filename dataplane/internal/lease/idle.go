@@ -8,9 +8,9 @@ import (
 	"apiproxy.internal/shared/quota"
 )
 
-// Most budgets are idle, so reports leave out their Leases and Periods until a request uses them.
-// Such a Lease or Period is called sparse. After IdleAfter without a request it returns all that it
-// holds. Once the leader has confirmed that, reports leave it out again.
+// Most callers' budgets are idle, and would bloat the node's reports to the leader. So a budget's Lease
+// or Period is "sparse": omitted from reports while idle. After IdleAfter without a request it returns
+// its whole share. Once the leader has confirmed that, it is omitted ("asleep") until the next request.
 
 // IdleAfter is how long a node keeps its share of a budget that no request uses.
 const IdleAfter = 60 * quota.Second
@@ -19,7 +19,7 @@ const IdleAfter = 60 * quota.Second
 type Roster struct {
 	// Changes counts how often one of them has entered or left the reports.
 	Changes atomic.Uint64
-	// Heard is when the newest report was sent that a leader has responded to, or 0 if there is none.
+	// Heard is the send time of the newest report that a leader has responded to, or 0.
 	Heard atomic.Int64
 
 	idle idleBudgets
@@ -49,7 +49,7 @@ type activity struct {
 	// owner is the owner's mutex. It guards since, and every change of state except those between
 	// used and unused.
 	owner *sync.Mutex
-	// revive prepares the owner for requests after it was idle. It is called with the mutex held.
+	// revive prepares an idle owner for requests. It is called with the mutex held.
 	revive func(now int64)
 	// since is the time of the last report that found the owner in use, or when returning began.
 	since int64
@@ -114,9 +114,9 @@ func (a *activity) hasLeader(now int64) bool {
 	return a.roster != nil && now-a.roster.Heard.Load() < quota.Fresh
 }
 
-// sleep applies the leader's confirmation of the report that was sent at nonce.
-func (a *activity) sleep(nonce int64) {
-	if nonce >= a.since && a.state.CompareAndSwap(returning, asleep) {
+// sleep applies the leader's confirmation of a report.
+func (a *activity) sleep(sentAt int64) {
+	if sentAt >= a.since && a.state.CompareAndSwap(returning, asleep) {
 		a.roster.Changes.Add(1)
 	}
 }
@@ -143,7 +143,8 @@ func (l *Lease) revive(now int64) {
 	l.takeIdleShare(now)
 }
 
-// reviewUse returns everything once the lease is idle. Until then it may take an idle share.
+// reviewUse gives up the share once the lease is idle. A lease in use may take an idle share; see
+// idleshare.go.
 func (l *Lease) reviewUse(now int64) {
 	a := &l.queue.activity
 	if a.roster == nil {
@@ -161,12 +162,12 @@ func (l *Lease) reviewUse(now int64) {
 // IsAsleep reports whether the lease is left out of reports.
 func (l *Lease) IsAsleep() bool { return l.queue.activity.state.Load() == asleep }
 
-// Sleep leaves the lease out of later reports. The leader has confirmed that the node held nothing
-// when it sent the report at nonce.
-func (l *Lease) Sleep(nonce int64) {
+// Sleep omits the lease from later reports. The leader has confirmed that the node held nothing at
+// sentAt.
+func (l *Lease) Sleep(sentAt int64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.queue.activity.sleep(nonce)
+	l.queue.activity.sleep(sentAt)
 }
 
 // Sparse makes reports leave a new Period out while it is idle. It is used for budgets.
@@ -208,7 +209,7 @@ func (p *Period) reportToNewLeader() {
 	}
 }
 
-// ResumeReports puts a sleeping Period back into the reports until the leader dismisses it again.
+// ResumeReports puts a sleeping Period back into the reports until the next Sleep.
 func (p *Period) ResumeReports() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -218,10 +219,9 @@ func (p *Period) ResumeReports() {
 // IsAsleep reports whether the Period is left out of reports.
 func (p *Period) IsAsleep() bool { return p.queue.activity.state.Load() == asleep }
 
-// Sleep leaves the Period out of later reports. The leader has confirmed that the node held nothing
-// when it sent the report at nonce.
-func (p *Period) Sleep(nonce int64) {
+// Sleep is Lease.Sleep for a Period.
+func (p *Period) Sleep(sentAt int64) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.queue.activity.sleep(nonce)
+	p.queue.activity.sleep(sentAt)
 }

@@ -2,6 +2,9 @@ package lease
 
 import "apiproxy.internal/shared/quota"
 
+// A queued request waits either because the limit is used up, or because the free units are at the
+// leader. This file tells the two apart.
+
 // AwaitsLeader reports whether a request that has just entered the window's queue waits for a
 // message from the leader. It does not if, by the node's last figures, the whole window is used up.
 func (w *Window) AwaitsLeader(now int64, a *Ask) bool {

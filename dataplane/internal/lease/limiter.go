@@ -18,11 +18,11 @@ type limiter struct {
 	slots slots
 	// queue holds the requests that wait for tokens or slots.
 	queue queue
-	// estimated is true if costs are estimates, and borrows while all tokens come from the leader's
-	// pool. refundedToPool is the sum of the refunds that have gone to that pool; see Charge.refund.
+	// estimated is true if costs are estimates. borrows is true while all tokens come from the leader's
+	// pool. refundedToPool is the sum of the refunds to that pool; see Charge.refund.
 	estimated, borrows atomic.Bool
 	refundedToPool     atomic.Int64
-	// estimates and theirEstimates are what requests in flight have taken, here and at other nodes.
+	// estimates and theirEstimates are the estimated costs in flight, here and at other nodes.
 	estimates, theirEstimates atomic.Int64
 }
 

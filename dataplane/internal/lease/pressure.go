@@ -2,7 +2,8 @@ package lease
 
 import "apiproxy.internal/shared/quota"
 
-// Pressure is what the leader has last said about the present period. It is 0 for other windows.
+// Pressure returns how much the cache has to save so that the period's quota lasts, by the leader's last
+// response. It is 0 for other windows.
 func (w *Window) Pressure() quota.Pressure {
 	if w.period == nil {
 		return 0

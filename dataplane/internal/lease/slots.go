@@ -32,7 +32,7 @@ type slots struct {
 	pending int64
 	// uses has the slots of written requests, by the time at which they become free.
 	uses quota.Uses
-	// taken is the sum of all that was ever taken and not refunded.
+	// taken is the running total of the slots taken, less refunds.
 	taken int64
 }
 
@@ -106,10 +106,9 @@ func (s *slots) dueLocked(now, cost int64) int64 {
 	return rounds*cycle + wait
 }
 
-// settle replaces the oldCost that a request has taken by cost, and returns when the new slots
-// become free. freeAt is when the old ones would, or 0 if they are pending. The time starts at now
-// if they are pending, if rewritten says that the request has just been written, or if it costs
-// more than before.
+// settle replaces a request's oldCost by cost, and returns when the new slots become free. freeAt is
+// that time for the old slots, or 0 if they are pending. The window starts again at now if they are
+// pending, if the request has just been written (rewritten), or if it costs more than before.
 func (s *slots) settle(now, freeAt, oldCost, cost int64, rewritten bool) int64 {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -154,7 +153,7 @@ func (s *slots) withdraw(now, keep int64) int64 {
 	return n
 }
 
-// surplusAt is when withdraw next finds something beyond the node's own slots.
+// surplusAt is when a borrowed slot is next free, so that withdraw can return it.
 func (s *slots) surplusAt(now int64) int64 {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -180,8 +179,8 @@ func (s *slots) setExpiry(until int64) {
 	s.expiry = until
 }
 
-// state returns the number of free slots (negative for a debt), the time until another becomes
-// free, and the sum of all that was taken.
+// state returns the number of free slots (negative for a debt), the time until another becomes free, and
+// the running total.
 func (s *slots) state(now int64) (balance, next, taken int64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

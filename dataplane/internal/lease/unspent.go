@@ -12,7 +12,8 @@ type Unspent struct {
 	Number int64 `json:"period"`
 	// Level is the units that the node holds. Below 0 it is a debt.
 	Level int64 `json:"level"`
-	// Series and Net continue the node's balance, so that a leader can tell the restart from a crash.
+	// Series identifies the node's balance at the leader, and Net is its units received less returned.
+	// With them a leader can tell the restart from a crash.
 	Series uint64 `json:"series,omitempty"`
 	Net    int64  `json:"net,omitempty"`
 	// Left is the time until the boundary, in nanoseconds.
@@ -26,14 +27,14 @@ type Unspent struct {
 	Corrected int64 `json:"corrected,omitempty"`
 }
 
-// Keep stops returning units until Follow is called, because no leader would receive them.
+// Keep stops returning units while no leader would receive them. Follow ends that for a new leader.
 func (p *Period) Keep() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.keeping = true
 }
 
-// Unspent removes and returns the units that are left after Return.
+// Unspent removes and returns the units that remain after the last report (Return).
 func (p *Period) Unspent(now int64) Unspent {
 	p.mu.Lock()
 	defer p.mu.Unlock()

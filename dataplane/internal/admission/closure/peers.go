@@ -7,8 +7,8 @@ import (
 	"apiproxy.internal/shared/wire"
 )
 
-// HearPeer closes what a provider has closed for another node, so long ago. A peer can close only
-// windows and keys that this node knows and has open. It can open nothing.
+// HearPeer adopts the suspensions that a provider has caused at another node, whose list is age old. A
+// peer can close only windows and keys that this node knows and has open. It can open nothing.
 func (s *Set) HearPeer(now int64, age time.Duration, closed []wire.Closure) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -1,11 +1,13 @@
 package closure
 
-// When a paused account is renamed, the configuration and the leader's decision to move the
-// pause reach a node in either order. The node bridges the time between them by itself.
+// A paused account must stay paused when it is renamed. But the new configuration and the leader's
+// decision to move the pause reach a node in either order. Closure.bridged keeps the pause in force
+// between the two.
 
-// PauseLeft is Left for an account, also while its pause moves to another name.
+// PauseLeft is how long an account stays paused, also during a rename.
 func (c *Closure) PauseLeft(now int64) int64 {
-	// until is read twice because a pause moves both ways, set before it is cleared.
+	// A pause moves between until and bridged in both directions, and is set in one before it is cleared
+	// in the other. Reading until twice cannot miss it.
 	until := max(c.until.Load(), c.bridged.Load(), c.until.Load())
 	if until == 0 || until == Forever {
 		return until
@@ -13,8 +15,8 @@ func (c *Closure) PauseLeft(now int64) int64 {
 	return max(until-now, 0)
 }
 
-// Configure comes before a revision is in force. accounts has the closure name of each of its
-// accounts, with the names that the account had in the revision before, if it was renamed.
+// Configure is called before a revision takes effect. accounts maps the closure name of each account to
+// its names in the previous revision, if it was renamed.
 func (s *Set) Configure(revision uint64, accounts map[string][]string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -32,8 +34,8 @@ func (s *Set) Configure(revision uint64, accounts map[string][]string) {
 	}
 }
 
-// LeaderRuns follows Answered, with the leader's revision. If the node runs the same one, the
-// leader's decisions are about the names that the node uses.
+// LeaderRuns is called after Answered, with the leader's revision. If the node runs the same one, the
+// leader's decisions use the node's names, so the bridged pauses end.
 func (s *Set) LeaderRuns(revision uint64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

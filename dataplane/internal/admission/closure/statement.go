@@ -7,6 +7,9 @@ import (
 	"apiproxy.internal/shared/wire"
 )
 
+// A provider's responses may state another limit than the configured one. Such a statement is kept in a
+// Closure, so that it is shared and stored like a suspension.
+
 // raiseAfter is how long a stated limit stands before a higher one replaces it. Each change
 // reconfigures all nodes, so a provider that alternates must not cause one with every response.
 const raiseAfter = int64(5 * time.Second)
@@ -23,8 +26,8 @@ type statement struct {
 	at int64
 }
 
-// State notes a limit that the provider has stated for a window, and where. It is meant for each
-// response. It reports whether the statement is settled: this node and its leader both know it.
+// State records a stated limit and its source, such as a header. It is called for each response, and
+// reports whether both this node and its leader know the statement.
 func (c *Closure) State(now int64, s Statement, source string) (settled bool) {
 	before := c.statement.Load()
 	known := before != nil && before.Configured == s.Configured
@@ -54,14 +57,14 @@ func (c *Closure) Stated() Statement {
 	return Statement{}
 }
 
-// applyStatement takes in what the leader has decided, or what the process before had stored.
+// applyStatement applies a statement from the leader, or from the previous process.
 func (c *Closure) applyStatement(now int64, d wire.Closure) {
 	switch {
 	case d.LeftMS == 0:
 		c.news = false
 		c.until.Store(0)
 		c.setStatement(nil)
-	case !c.news && d.Stated > 0: // Otherwise this node has a newer statement, which the leader will hear of.
+	case !c.news && d.Stated > 0: // Otherwise this node has a newer statement, which it has yet to report.
 		c.reason = d.Reason
 		c.until.Store(Forever)
 		c.setStatement(&statement{Statement{Limit: d.Stated, Configured: d.Configured, SecretID: d.StatedFor}, now})
@@ -94,7 +97,7 @@ func (s *Set) EndStatementsExcept(secretIDs []string) {
 	}
 }
 
-// Restated delivers when Statements may have changed.
+// Restated signals that Statements may have changed.
 func (s *Set) Restated() <-chan struct{} { return s.restated }
 
 // Statements are the limits that providers have stated, by window.

@@ -7,8 +7,8 @@ import (
 	"apiproxy.internal/shared/wire"
 )
 
-// trial schedules the one request that may pass a closure, to test whether the provider still
-// refuses. The mutex of the Set guards it.
+// trial schedules the one request that may pass a suspension (a Closure), to test whether the provider
+// still refuses. The mutex of the Set guards it.
 type trial struct {
 	// at is when the next trial is due.
 	at int64
@@ -16,8 +16,8 @@ type trial struct {
 	count int
 	// shared is true if a leader schedules the trials for all nodes.
 	shared bool
-	// permit is true if this node may send a trial without asking.
-	permit bool
+	// mayTry is true if this node may send a trial without asking the leader.
+	mayTry bool
 	// claim is not nil while a request waits for the leader's decision, and is closed when that
 	// arrives. Only one request waits at a time.
 	claim chan struct{}
@@ -41,7 +41,7 @@ func (t *trial) postpone(now int64, retryAfter time.Duration) bool {
 		return false
 	}
 	changed := at-slack > t.at
-	t.at, t.permit = at, false
+	t.at, t.mayTry = at, false
 	return changed
 }
 
@@ -66,14 +66,14 @@ func (c *Closure) applyTrialSchedule(now int64, d wire.Closure, wasOpen bool) {
 	if !c.news || at > t.at { // Otherwise the leader does not know the latest Retry-After.
 		t.at = at
 	}
-	t.permit = d.Trier != "" && d.Trier == c.set.incarnation
+	t.mayTry = d.Trier != "" && d.Trier == c.set.incarnation
 	if d.Trier != "" {
 		t.count++
 	}
 	t.wake()
 }
 
-// Admits reports whether a request may pass at now: it is open, or a trial is due.
+// Admits reports whether a request may pass at now: the closure is open, or a trial is due.
 func (c *Closure) Admits(now int64) bool {
 	if c.Left(now) == 0 {
 		return true
@@ -84,7 +84,7 @@ func (c *Closure) Admits(now int64) bool {
 }
 
 func (c *Closure) due(now int64) bool {
-	return c.author == "" && c.trial.claim == nil && (c.trial.permit || now >= c.trial.at)
+	return c.author == "" && c.trial.claim == nil && (c.trial.mayTry || now >= c.trial.at)
 }
 
 // Claim makes a request the trial. If the leader has to decide, it returns a channel to wait
@@ -95,8 +95,8 @@ func (c *Closure) Claim(now int64) (ok bool, decided <-chan struct{}) {
 	switch t := &c.trial; {
 	case !c.due(now):
 		return c.Left(now) == 0, nil
-	case t.permit:
-		t.permit = false
+	case t.mayTry:
+		t.mayTry = false
 	case t.shared && c.set.led(now):
 		t.claim = make(chan struct{})
 		c.set.notify()
@@ -113,7 +113,7 @@ func (c *Closure) EndClaim(now int64) (ok bool) {
 	c.set.mu.Lock()
 	defer c.set.mu.Unlock()
 	c.trial.wake()
-	ok, c.trial.permit = c.trial.permit, false
+	ok, c.trial.mayTry = c.trial.mayTry, false
 	return ok || c.Left(now) == 0
 }
 
@@ -121,7 +121,7 @@ func (c *Closure) EndClaim(now int64) (ok bool) {
 func (c *Closure) Unclaim() {
 	c.set.mu.Lock()
 	defer c.set.mu.Unlock()
-	c.trial.permit = true
+	c.trial.mayTry = true
 }
 
 // SpentAt is when the provider last said that the window is spent; Forever if it is closed for
@@ -135,7 +135,7 @@ func (c *Closure) SpentAt() int64 {
 	return c.closedAt.Load()
 }
 
-// Reopen opens a closure of the provider on all nodes, after a request that was sent at the given
+// Reopen lifts a suspension by the provider on all nodes, after a request that was sent at the given
 // time has succeeded. It does nothing if the provider has refused again since that time.
 func (c *Closure) Reopen(sent int64) {
 	c.set.mu.Lock()
@@ -148,8 +148,8 @@ func (c *Closure) Reopen(sent int64) {
 	}
 }
 
-// RetryAfter is when a caller should come back to a closure that lasts for left. If that end is only
-// a guess, it is the next trial.
+// RetryAfter is how long a caller should wait if the closure lasts for left. If that end is only a
+// guess, the wait ends with the next trial.
 func (c *Closure) RetryAfter(now, left int64) int64 {
 	c.set.mu.Lock()
 	defer c.set.mu.Unlock()

@@ -11,20 +11,21 @@ import (
 	"apiproxy.internal/shared/wire"
 )
 
-// Callers choose the names of methods and paths, so a tally keeps only so many. Beyond maxExact it
-// counts a path with its siblings, as /coins/*, and beyond maxMethods it names nothing more.
+// A catch-all price rule hides which methods and paths are expensive, so a tally also counts them by
+// name. Callers choose the names, so their number is bounded. Beyond maxExact a path is grouped with its
+// siblings, as /coins/*, and beyond maxMethods new names are not counted.
 const (
 	maxExact   = 24
 	maxMethods = 32
 )
 
-// method is the part that one method or path has in a catch-all rule.
+// method is the usage of one method or path under a catch-all rule.
 type method struct {
 	rule    int
 	charged atomic.Int64
 }
 
-// ChargeMethod counts what a method has cost under a catch-all rule. Only its first use allocates.
+// ChargeMethod counts a method's cost under a catch-all rule. Only its first use allocates.
 func (t *Tally) ChargeMethod(name []byte, rule int, cost config.Units) {
 	known := *t.methods.Load()
 	m := known[string(name)]
@@ -53,7 +54,7 @@ func (t *Tally) addMethod(name string, rule int) *method {
 	return methods[name]
 }
 
-// Methods is the part that named methods have in Usage.
+// Methods returns the usage by method name. Usage includes these amounts.
 func (b *Book) Methods() []wire.Usage {
 	b.mu.Lock()
 	defer b.mu.Unlock()

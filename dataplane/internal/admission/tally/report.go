@@ -7,14 +7,16 @@ import (
 	"apiproxy.internal/shared/wire"
 )
 
+// The node reports its usage to the leader, by price rule and by caller. A caller's counters (a Share)
+// are omitted while idle, to keep reports small.
+
 // idleAfter is for how long a share is reported unchanged before reports leave it out. A leader
 // stores usage every five seconds.
 const idleAfter = int64(20 * time.Second)
 
-// series is what reports say about one caller's share: its usage since it was last idle, which is
-// last less base.
+// series is a share's usage since it was last idle: last minus base.
 type series struct {
-	// id tells the leader one series from the next. It is 0 while the share is idle.
+	// id distinguishes one series from the next. It is 0 while the share is idle.
 	id uint64
 	// base is the share's total when the series began, and last is its total in the newest report.
 	base, last wire.Amounts
@@ -26,11 +28,11 @@ func (c *counts) load() wire.Amounts {
 	return wire.Amounts{Requests: c.requests.Load(), Charged: c.charged.Load(), Refused: c.refused.Load(), Saved: c.saved.Load(), Unpriced: c.unpriced.Load()}
 }
 
-// Usage is what was counted since the start, by rule.
+// Usage returns the counts since the start, by rule.
 func (b *Book) Usage() []wire.Usage { return b.read(func(*Share, wire.Amounts) {}) }
 
-// Report is Usage, and the part that active callers other than config.Anonymous have in it.
-// hasLeader says that a leader receives this node's reports.
+// Report returns Usage, and the usage of each active caller other than config.Anonymous. hasLeader says
+// that a leader receives this node's reports.
 func (b *Book) Report(now int64, hasLeader bool) (usage, callers []wire.Usage) {
 	usage = b.read(func(s *Share, total wire.Amounts) {
 		sent := &s.sent
@@ -81,7 +83,7 @@ func (b *Book) read(each func(s *Share, total wire.Amounts)) (all []wire.Usage) 
 	return all
 }
 
-// Totals tells what each share has counted since the start, in the order of their first use.
+// Totals calls each with every share's counts since the start, in the order of first use.
 func (b *Book) Totals(each func(caller, provider, unit string, total wire.Amounts, limited int64)) {
 	b.read(func(s *Share, total wire.Amounts) {
 		each(s.caller, s.tally.provider, s.tally.unit, total, s.limited.Load())

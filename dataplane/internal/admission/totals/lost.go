@@ -6,9 +6,11 @@ import (
 	"apiproxy.internal/shared/quota"
 )
 
-// SetLostAt says when the records of earlier processes were lost. A period that had begun by then
-// may be used up, so nothing of it is handed out. Nothing is booked as used either: the zero time
-// lifts the restriction.
+// If a standalone node has lost its usage records, a period that had begun by then may be used up. Its
+// requests are refused until it resets.
+
+// SetLostAt sets when the records were lost. Nothing is booked as used, so the zero time lifts the
+// restriction.
 func (t *Totals) SetLostAt(at time.Time) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -16,19 +18,19 @@ func (t *Totals) SetLostAt(at time.Time) {
 	if !at.IsZero() {
 		t.withholdsUpTo = at.Unix()
 	}
-	// The parts learn of it first, or a refusal in between would say that the period is used up.
+	// The windows are updated first, or a refusal in between would say that the period is used up.
 	t.exchangeAll()
 	t.lostAt.Store(t.withholdsUpTo)
 }
 
-// HasLoss reports whether the last SetLostAt had a time.
+// HasLoss reports whether records are lost.
 func (t *Totals) HasLoss() bool { return t.lostAt.Load() != 0 }
 
-// IsUnknown reports whether the total of a period was lost. The number of a period is the time of
-// its beginning. It does not wait for a write.
+// IsUnknown reports whether the total of a period was lost. A period's number is its start in Unix
+// seconds. IsUnknown never waits for a disk write.
 func (t *Totals) IsUnknown(number int64) bool { return number != 0 && number <= t.lostAt.Load() }
 
-// withholdUnknown reports whether the total of a window was lost, and then lets its part refuse
+// withholdUnknown reports whether the total of a window was lost, and if so makes the window refuse
 // every request until the period ends.
 func (t *Totals) withholdUnknown(name string, now int64) bool {
 	if t.withholdsUpTo == 0 {
