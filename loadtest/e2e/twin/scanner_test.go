@@ -135,6 +135,14 @@ func (j *judge) scannerDemand(from, to time.Duration) (sum int) {
 	return sum
 }
 
+// scannerMetQuota reports that the provider's quota, not per_user, has refused the scanner in a span.
+// That is an error like any other user's.
+func (j *judge) scannerMetQuota(from, to time.Duration) bool {
+	return slices.ContainsFunc(j.scans, func(a *attempt) bool {
+		return a.end > from && a.end <= to && a.status == http.StatusTooManyRequests && strings.HasPrefix(a.detail, "the window ")
+	})
+}
+
 // Without enforcement, the scanner spends the day, and the other users are refused.
 func TestJudgeFindsUnlimitedScanner(t *testing.T) {
 	s := &scenario{plan: zerion, latency: 100 * ms, length: time.Minute, left: 60, scanner: &scanner{gap: 300 * ms}}

@@ -77,12 +77,14 @@ func (j *judge) wasSpent(a *attempt) bool {
 // the next window and wait. So sending it would have cost no other request its turn. A node that was
 // killed rightly starts with an empty bucket, and stays behind the provider's while demand is high.
 func (j *judge) wasIdle(a *attempt) bool {
-	need := j.fullPrice(a.op).Short + j.line.Limit().Short/10 + j.spentInOutages(a.sent)
+	need := float64(j.fullPrice(a.op).Short+j.spentInOutages(a.sent)) + float64(j.line.Limit().Short)/10
 	until := a.end + j.shortWindow() + maxWait
-	if a.room.Short < need || j.hadNeighbour(a.sent, until) || j.wasDown(0, a.sent) {
+	if a.room.Short < int(need) || j.hadNeighbour(a.sent, until) || j.wasDown(0, a.sent) {
 		return false
 	}
-	return !slices.ContainsFunc(j.defaultCharges, func(c timeline.Charge) bool { return c.At >= a.sent && c.At < until && c.Room.Short < need })
+	return !slices.ContainsFunc(j.defaultCharges, func(c timeline.Charge) bool {
+		return c.At >= a.sent && c.At < until && timeline.ExactShortRoom(c) < need
+	})
 }
 
 // spentInOutages is what the proxy has taken from its bucket by some time for requests that were
