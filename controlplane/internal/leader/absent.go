@@ -10,8 +10,10 @@ import (
 	"apiproxy.internal/shared/wire"
 )
 
-// markAbsent tells the ledger of a period which nodes are gone. It waits until the nodes have had
-// time to report to this leader.
+// A node that is gone may have spent units of a period that it never reported.
+
+// markAbsent tells a period's ledger which nodes are gone, once they have had time to report to this
+// leader.
 func (l *Leader) markAbsent(now time.Time, b *period.Ledger) {
 	if !l.periods.open || !l.Leads(now) {
 		return
@@ -25,7 +27,7 @@ func (l *Leader) markAbsent(now time.Time, b *period.Ledger) {
 	})
 }
 
-// ForgetRestored takes an operator's word that the store is from a backup: every listed node is
+// ForgetRestored applies an operator's confirmation that the store is from a backup: every listed node is
 // dead, and the stored totals are complete. It returns the ids of those nodes.
 func (l *Leader) ForgetRestored(now time.Time) ([]string, error) {
 	nodes := l.members.List()
@@ -47,7 +49,7 @@ func (l *Leader) ForgetRestored(now time.Time) ([]string, error) {
 	return ids, nil
 }
 
-// confirmGoodbye tells a node that has said goodbye that it may exit, once all of that is stored.
+// confirmGoodbye lets a stopping node exit, once its departure and its last usage are stored.
 func (l *Leader) confirmGoodbye(now time.Time, r *wire.Report) {
 	if n := l.nodes[r.Node]; n != nil && (n.incarnation != r.Incarnation || !n.deathStored) {
 		return

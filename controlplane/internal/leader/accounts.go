@@ -13,7 +13,9 @@ import (
 	"apiproxy.internal/shared/wire"
 )
 
-// reportInventory takes in which secrets a node has, and what it used while it was standalone.
+// An edit can rename accounts and keys. Their usage and closures (suspensions) must follow them.
+
+// reportInventory records a node's secrets, and its usage from when it was standalone.
 func (l *Leader) reportInventory(now time.Time, n *node, r *wire.Report) {
 	for _, reported := range r.Periods {
 		if reported.Carried != 0 && r.Epoch != l.epoch {
@@ -51,12 +53,12 @@ func (l *Leader) Diverged(id string) bool {
 		(n.inventory != nil && n.inventory.Revision == l.origin.Revision && !n.inventory.Published.Equal(l.origin.UpdatedAt))
 }
 
-// bindKeys ties the commands on keys to the secrets that nodes have under their names.
+// bindKeys ties operators' commands on keys to the secrets that nodes have under those names.
 func (l *Leader) bindKeys(now time.Time) {
 	l.bindCallers(now)
 	secrets := map[string][]string{}
 	ids := l.live()
-	if len(ids) == 0 { // then what stopped nodes had
+	if len(ids) == 0 { // Fall back on stopped nodes.
 		ids = slices.Collect(maps.Keys(l.nodes))
 	}
 	for _, id := range ids {
@@ -76,8 +78,8 @@ func (l *Leader) bindKeys(now time.Time) {
 	}
 }
 
-// followAccounts keeps closures and short windows with accounts and keys whose names differ
-// from those in an earlier document, which may be nil.
+// followAccounts moves closures and rate limits to the new names of accounts and keys. earlier is the
+// previous document, or nil.
 func (l *Leader) followAccounts(now time.Time, earlier *config.Document) {
 	names, spent := map[string]string{}, map[string]int64{}
 	for from, to := range period.KeyMoves(earlier, l.doc) { // for commands that no node has bound to a secret yet
@@ -119,13 +121,13 @@ func (l *Leader) followAccounts(now time.Time, earlier *config.Document) {
 	}
 }
 
-// isRename reports whether a window moves to a name that no other has or had.
+// isRename reports whether a window moves to a name that no other window has or had.
 func isRename(m period.Move, all []period.Move, former []config.Window) bool {
 	return !slices.ContainsFunc(all, func(x period.Move) bool { return x.To.Window == m.To.Window && x.From.Window != m.From.Window }) &&
 		!slices.ContainsFunc(former, func(w config.Window) bool { return w.Name == m.To.Window })
 }
 
-// adviseAccounts warns of totals and holds that would not follow a change.
+// adviseAccounts warns of totals and tripped breakers that an edit would leave behind.
 func (l *Leader) adviseAccounts(doc *config.Document) (all []config.Problem) {
 	for _, g := range l.periods.book.Gaps(l.wall(l.ticked), doc) {
 		if config.IsBudget(g.To.Window) {
@@ -157,7 +159,7 @@ func (l *Leader) adviseAccounts(doc *config.Document) (all []config.Problem) {
 	return all
 }
 
-// accountLabel is how the API addresses an account.
+// accountLabel returns an account's name in the API.
 func accountLabel(doc *config.Document, name string) (provider, label string) {
 	for _, provider := range slices.Sorted(maps.Keys(doc.Providers)) {
 		for _, a := range doc.ProviderAccounts(provider) {

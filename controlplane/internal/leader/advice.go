@@ -10,10 +10,11 @@ import (
 	"apiproxy.internal/shared/status"
 )
 
-// TooFewSlots is the kind of advice about a limit of which some nodes have no standby share.
+// TooFewSlots is the kind of advice about a limit that is too small to give every node a standby share,
+// the part that it uses without a controller.
 const TooFewSlots = "too_few_slots"
 
-// slotAdvice has one entry for each limit that some nodes cannot use without a controller.
+// slotAdvice has one entry for each such limit.
 func (l *Leader) slotAdvice(now time.Time) (all []status.Problem) {
 	var serving []string
 	for _, m := range l.members.List() {
@@ -40,7 +41,6 @@ func (l *Leader) slotAdvice(now time.Time) (all []status.Problem) {
 	return all
 }
 
-// nodesWithoutStandby asks the ledger of a rate or a period.
 func (l *Leader) nodesWithoutStandby(now time.Time, name string) []string {
 	if ledger := l.periods.book.Ledger(name); ledger != nil {
 		return ledger.NodesWithoutStandby(l.wall(now))

@@ -11,9 +11,9 @@ import (
 	"apiproxy.internal/shared/wire"
 )
 
-// A node's entry in the list of members bounds what the node can hold. A lower bound
-// applies before it is written. A higher one applies once it is stored and the lock was
-// renewed after that: only then is the next leader certain to read it.
+// The next leader must know how much a silent node can hold, so each node's stored entry has upper bounds
+// of its shares. A lower bound applies before it is written. A higher one applies once it is stored and
+// the leader's lock was renewed after that: only then is the next leader certain to read it.
 
 const (
 	// maxStoring limits concurrent writes of bounds, which share a queue with breakers.
@@ -22,24 +22,24 @@ const (
 	lowerEvery = 10 * quota.Second
 )
 
-// bounds is the state of one incarnation's entry. Times are on the leader's clock.
+// bounds is the state of the entry of one node process. Times are on the leader's clock.
 //
 // A change passes three steps: propose sets written, boundsStored sets stored, and confirmBounds
 // copies written to allowed. The node is in Leader.storing from the first step to the last, and
 // written does not change meanwhile. allowed never exceeds written, so whichever entry the next
-// leader reads covers all that this one promises.
+// leader reads covers all that this one grants.
 type bounds struct {
 	// written is the newest value that was handed to the store. It is replaced, never modified.
 	written *wire.Bounds
-	// writtenAt is when the last write of it began, which decides when a failed one is repeated.
+	// writtenAt is when its last write began, which decides when a failed write is retried.
 	writtenAt int64
 	// loweredAt is when the bounds last had a chance to fall; see lowerEvery.
 	loweredAt int64
 	// stored says that the store has confirmed written, which it did at storedAt.
 	stored   bool
 	storedAt int64
-	// allowed is what the ledgers may promise, by limit. It is nil until the first bounds are
-	// confirmed and while written is silent; the node then gets no lease at all.
+	// allowed caps the ledgers' grants, by limit. It is nil until the first bounds are confirmed and
+	// while written marks the node as silent; the node then gets no lease at all.
 	allowed map[string]wire.Bound
 }
 
@@ -62,7 +62,7 @@ func (l *Leader) propose(now int64, id string, n *node) *wire.Bounds {
 	if l.storing[id] == n {
 		return b.written // one change at a time, or a slow store would never catch up
 	}
-	next := l.needed(now, id, n)
+	next := l.requiredBounds(now, id, n)
 	lower := next.Silent || now-b.loweredAt >= lowerEvery
 	if lower {
 		b.loweredAt = now
@@ -83,8 +83,8 @@ func (l *Leader) propose(now int64, id string, n *node) *wire.Bounds {
 	return next
 }
 
-// needed covers what this leader and earlier ones have promised to a node.
-func (l *Leader) needed(now int64, id string, n *node) *wire.Bounds {
+// requiredBounds covers the shares that this leader and earlier ones have granted to a node.
+func (l *Leader) requiredBounds(now int64, id string, n *node) *wire.Bounds {
 	b := &wire.Bounds{Limits: make(map[string]wire.Bound), Silent: l.isSilent(id, n)}
 	left := func(x ledger.Bound) int64 { return ledger.Inherited{Bound: x, Silent: n.past.Silent}.End() - now }
 	if d := left(ledger.Unbounded(n.past.Unknown)); n.past.Unknown > 0 && d > 0 {
@@ -155,7 +155,7 @@ func (l *Leader) updateBounds(now time.Time, id string) {
 	}
 }
 
-// reviewBounds repeats a failed write, and lowers bounds that have become too high.
+// reviewBounds retries a failed write, and lowers bounds that have become too high.
 func (l *Leader) reviewBounds(now time.Time, m membership.Node, n *node) {
 	b, clock := &n.bounds, l.clock(now)
 	switch {
@@ -164,7 +164,7 @@ func (l *Leader) reviewBounds(now time.Time, m membership.Node, n *node) {
 			l.writeMember(now, m.Entry())
 		}
 	case b.written == nil, b.written.Silent != l.isSilent(m.ID, n),
-		clock-b.loweredAt >= lowerEvery && tooHigh(b.written, l.needed(clock, m.ID, n)):
+		clock-b.loweredAt >= lowerEvery && tooHigh(b.written, l.requiredBounds(clock, m.ID, n)):
 		l.updateBounds(now, m.ID)
 	}
 }

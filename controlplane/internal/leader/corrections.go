@@ -7,8 +7,8 @@ import (
 	"apiproxy.internal/shared/wire"
 )
 
-// SetUsed takes an operator's word for how much is used of a window, in thousandths of a
-// unit. It reports false if there is no such window. Correction says when that is done.
+// SetUsed lets an operator correct a period's total, in thousandths of a unit. It reports false if there
+// is no such window. Correction tracks its progress.
 func (l *Leader) SetUsed(now time.Time, window string, used int64, author, reason string) bool {
 	b := l.periods.book.Ledger(window)
 	if b == nil {
@@ -26,13 +26,13 @@ func (l *Leader) SetUsed(now time.Time, window string, used int64, author, reaso
 	return true
 }
 
-// correction is what SetUsed has changed beside the sum.
+// correction records the side effect of SetUsed: a suspended window is reopened.
 type correction struct {
 	opened wire.Generation // the decision that has opened the window; zero = it was open
 }
 
-// Correction reports whether the store has what SetUsed was told, and which live nodes do
-// not know it yet.
+// Correction reports whether the total of SetUsed is stored, and which live nodes have not received it
+// yet.
 func (l *Leader) Correction(window string) (stored bool, pending []string) {
 	b, c := l.periods.book.Ledger(window), l.periods.corrections[window]
 	if b == nil {
@@ -47,7 +47,7 @@ func (l *Leader) Correction(window string) (stored bool, pending []string) {
 	return b.Saved() && l.AreClosuresStored(c.opened), pending
 }
 
-// corrected lets those look who wait for a correction.
+// corrected wakes the API calls that wait for a correction.
 func (l *Leader) corrected(window string) {
 	if _, awaited := l.periods.corrections[window]; !awaited {
 		return

@@ -11,11 +11,12 @@ import (
 	"apiproxy.internal/shared/wire"
 )
 
-// A command on a caller closes each of its marks, and nodes refuse a caller with any closed mark.
-// So a renamed caller is never open, in whichever order a node hears of revision and closures.
+// A disabled caller must stay disabled through a rename, in whichever order a node receives the revision
+// and the command. So a command closes (suspends) each of the caller's marks: its name, and hashes of its
+// tokens or addresses. Nodes refuse a caller with any closed mark.
 
-// CallerClosures are the names that disable a caller or, if token is not empty, that token
-// alone; nil if there is no such one.
+// CallerClosures returns the names to close to disable a caller or, if token is not empty, only that
+// token. It is nil if either is unknown.
 func (l *Leader) CallerClosures(caller, token string) (names []string) {
 	if l.doc == nil || l.doc.Caller(caller) == nil {
 		return nil
@@ -37,7 +38,7 @@ func (l *Leader) CallerClosures(caller, token string) (names []string) {
 	return names
 }
 
-// valueIDs identify what the nodes have found at the place of a token.
+// valueIDs returns the hashes of the values that nodes have read from a token's variable or file.
 func (l *Leader) valueIDs(t config.Token) (ids []string) {
 	if t.Value == nil {
 		return nil
@@ -52,7 +53,7 @@ func (l *Leader) valueIDs(t config.Token) (ids []string) {
 	return slices.Compact(ids)
 }
 
-// DisableCaller is Close for the names of CallerClosures; shown is what events call them.
+// DisableCaller closes the names from CallerClosures. shown is the caller's name in events.
 func (l *Leader) DisableCaller(now time.Time, shown string, names []string, until time.Time, author, reason string) wire.Generation {
 	for _, name := range names {
 		l.closures.Close(now, name, until, author, reason)
@@ -68,8 +69,8 @@ func (l *Leader) EnableCaller(now time.Time, shown string, names []string, autho
 	return l.ordered(now, events.AccountOpened, events.AccountData{Name: wire.CallerClosure(shown), Author: author, Reason: reason})
 }
 
-// bindCallers extends the command on a caller to the marks that it has gained since, and frees
-// the names of callers that are gone. Their tokens stay disabled, should a revision bring them back.
+// bindCallers extends the command on a caller to its new marks, and reopens the names of removed callers.
+// Their tokens stay disabled, in case a revision brings them back.
 func (l *Leader) bindCallers(now time.Time) {
 	closed := l.closures.Commanded(now, wire.CallerClosure(""))
 	if len(closed) == 0 || l.doc == nil {

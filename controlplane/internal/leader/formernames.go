@@ -10,8 +10,8 @@ import (
 	"apiproxy.internal/shared/wire"
 )
 
-// recoverFormerNames recreates the ledgers of renamed windows that a lost or restored store lacks,
-// if a node reports use under such a name that would not be counted otherwise.
+// recoverFormerNames keeps usage from being forgotten when a lost or restored store lacks a renamed
+// window. If a node reports uncounted use under the former name, it recreates that name's ledger.
 func (l *Leader) recoverFormerNames(now time.Time, r *wire.Report) {
 	book := l.periods.book
 	wall := l.wall(now) // It is read once, because Configure leaves out a record whose period has ended.
@@ -55,7 +55,8 @@ func hasUncountedUse(r *wire.Report, former string) bool {
 	if report.Owed > 0 || (report.Standby != nil && report.Standby.Drawn > report.Standby.Counted) {
 		return true
 	}
-	// Nodes are told an account's total under all its names. An idle budget's may be outdated.
+	// The total that nodes receive covers all of an account's names, but an idle budget's may be
+	// outdated.
 	present, named := r.Periods[report.Successor]
 	mayBeOmitted := !named && r.Stamp != 0
 	return config.IsBudget(former) || (!mayBeOmitted && present.Total == 0 && present.Foreign == 0)

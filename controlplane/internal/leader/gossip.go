@@ -10,9 +10,9 @@ import (
 	"apiproxy.internal/shared/wire"
 )
 
-// HearGossip takes the nodes' entries as lower bounds of what this leader has not heard. An entry
-// is no sign of life, and only a goodbye frees a share. It returns the entries of listed nodes that
-// have not reported since, whose usage is not known otherwise.
+// HearGossip gives a new leader the usage of nodes that have not reported to it. Their gossip entries in
+// NATS are lower bounds. An entry is no sign of life, and only a goodbye frees a share. It returns the
+// entries of the listed nodes, whose usage is not known otherwise.
 func (l *Leader) HearGossip(now time.Time, entries []wire.Gossip) (unheard []wire.Gossip) {
 	if !l.Leads(now) {
 		return nil
@@ -21,7 +21,7 @@ func (l *Leader) HearGossip(now time.Time, entries []wire.Gossip) (unheard []wir
 	for _, g := range entries {
 		n := l.nodes[g.Node]
 		if g.Epoch >= l.epoch || (n != nil && n.last.Nonce != 0) {
-			continue // its reports say more
+			continue // This leader has newer data.
 		}
 		listed := n != nil && n.incarnation == g.Incarnation
 		left := listed && g.State == status.Gone

@@ -8,10 +8,10 @@ import (
 	"apiproxy.internal/shared/wire"
 )
 
-// Idle budgets cost a report nothing: nodes leave them out, and their ledgers are looked at once a
-// second.
+// Idle budgets must not slow down every report. Nodes omit them, and the leader visits their ledgers only
+// once a second. The other periods are called active.
 
-// activate makes sure that the budgets which a report names are among the active windows.
+// activate marks the budgets in a report as active.
 func (p *periods) activate(r *wire.Report) {
 	changed := false
 	for name := range r.Periods {
@@ -33,7 +33,7 @@ func (p *periods) listActive() {
 	}
 }
 
-// namedBy lists the active windows that a report names, in the book's order.
+// namedBy lists the active windows in a report, in the order of periods.active.
 func (p *periods) namedBy(r *wire.Report) []string {
 	places := make([]int, 0, len(r.Periods))
 	for name := range r.Periods {
@@ -43,14 +43,13 @@ func (p *periods) namedBy(r *wire.Report) []string {
 	}
 	slices.Sort(places)
 	names := make([]string, len(places))
-	for i, place := range places {
-		names[i] = p.active[place]
+	for i, index := range places {
+		names[i] = p.active[index]
 	}
 	return names
 }
 
-// sweepPeriods does for all windows what provide does for the active ones, and drops idle budgets
-// from those.
+// sweepPeriods deactivates idle budgets, and then reserves and grants units for all periods.
 func (l *Leader) sweepPeriods(now time.Time) {
 	p := &l.periods
 	for name := range p.reported {
@@ -62,8 +61,8 @@ func (l *Leader) sweepPeriods(now time.Time) {
 	l.provideFor(now, p.book.Names()...)
 }
 
-// requestReports asks restarted nodes for the windows of which they had standby shares. A node leaves
-// idle budgets and former names out of its reports, so those shares would stay withheld.
+// requestReports asks restarted nodes to report the windows of which they had standby shares. Nodes omit
+// idle budgets and former names, so those shares would otherwise stay withheld.
 func (l *Leader) requestReports() {
 	for _, n := range l.nodes {
 		n.wanted = nil
@@ -83,7 +82,8 @@ func (l *Leader) requestReports() {
 	}
 }
 
-// dismiss lists the idle budgets that a node may leave out from now on, after its report was taken in.
+// dismiss lists the idle budgets that a node may omit from now on. Call it after applying the node's
+// report.
 func (l *Leader) dismiss(now time.Time, n *node, r *wire.Report) []string {
 	names := l.periods.dismissed
 	l.periods.dismissed = nil
@@ -100,6 +100,6 @@ func (l *Leader) dismiss(now time.Time, n *node, r *wire.Report) []string {
 			names = append(names, name)
 		}
 	}
-	slices.Sort(names) // a simulation has to repeat
+	slices.Sort(names) // A simulation has to repeat.
 	return names
 }

@@ -10,20 +10,20 @@ import (
 	"apiproxy.internal/shared/wire"
 )
 
-// The leader tells all nodes what is left of each budget, so that they can serve its caller if they
-// lose their leader while it is idle. See quota.IdleBudget.
+// Nodes hold no share of an idle budget, but must serve its caller if they lose their leader. So the
+// leader sends all nodes the remainder of each budget. See quota.IdleBudget.
 
-// idleBudgets is what the leader tells them, and when it has to look at each window again. A window
-// that nobody uses is looked at only when its period ends.
+// idleBudgets has those remainders, and schedules their reviews. An unused window is reviewed only when
+// its period ends.
 type idleBudgets struct {
 	log idleLog
 	// periods has the names of the budgets' periods, in order. periodEnds has the end of each as of
 	// its last review, in nanoseconds since 1970.
 	periods    []string
 	periodEnds map[string]int64
-	// holds has the buckets and sliding windows that may be served without a leader, and for how long.
-	holds map[string]int64
-	// changing has those of holds that are not full or not entirely in the pool. The value is true
+	// leases has the buckets and sliding windows that may be served without a leader, and for how long.
+	leases map[string]int64
+	// changing has the windows in leases that are not full or not entirely in the pool. The value is true
 	// if a report has named the window since the last review.
 	changing map[string]bool
 }
@@ -32,21 +32,21 @@ func newIdleBudgets() idleBudgets {
 	return idleBudgets{log: idleLog{byName: make(map[string]*idleChange)}, periodEnds: make(map[string]int64)}
 }
 
-// configureIdleBudgets follows a new document.
+// configureIdleBudgets applies a new configuration.
 func (l *Leader) configureIdleBudgets(now time.Time) {
 	idle := &l.idle
 	idle.periods = slices.DeleteFunc(slices.Clone(l.periods.book.Names()), func(name string) bool { return !config.IsBudget(name) })
 	clear(idle.periodEnds)
-	idle.holds = make(map[string]int64)
+	idle.leases = make(map[string]int64)
 	idle.changing = make(map[string]bool)
 	for name, p := range limitsOf(l.doc) {
 		if config.IsBudget(name) && p.OnDisconnect != quota.Closed {
-			idle.holds[name] = p.Lease()
+			idle.leases[name] = p.Lease()
 			idle.changing[name] = false
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(idle.log.byName)) {
-		if idle.holds[name] == 0 && idle.log.get(name).Rate != (quota.IdleRate{}) {
+		if idle.leases[name] == 0 && idle.log.get(name).Rate != (quota.IdleRate{}) {
 			idle.log.set(name, quota.IdleBudget{})
 		}
 	}
@@ -72,7 +72,7 @@ func (l *Leader) reviewIdleBudgets(now time.Time) {
 
 func (l *Leader) reviewIdlePeriod(now time.Time, name string) {
 	idle := &l.idle
-	if !l.periods.open || idle.holds[name] != 0 { // The name may have passed to a bucket.
+	if !l.periods.open || idle.leases[name] != 0 { // The name may have passed to a bucket.
 		return
 	}
 	left := l.periods.book.Ledger(name).Unpromised(l.wall(now))
@@ -82,14 +82,14 @@ func (l *Leader) reviewIdlePeriod(now time.Time, name string) {
 	}
 }
 
-// refillSteps is how often nodes are told of a window while it fills.
+// refillSteps is how many updates nodes get while a window refills.
 const refillSteps = 8
 
 func (l *Leader) reviewIdleRate(now time.Time, name string) {
 	s := l.limits[name].Status(l.clock(now))
 	var left quota.IdleRate
 	if s.Pool.Rate > 0 && s.Pool.Capacity > 0 {
-		left = quota.IdleRate{Rate: s.Pool.Rate, Capacity: s.Pool.Capacity, Tokens: s.Pool.Capacity, Window: s.Window, Hold: l.idle.holds[name]}
+		left = quota.IdleRate{Rate: s.Pool.Rate, Capacity: s.Pool.Capacity, Tokens: s.Pool.Capacity, Window: s.Window, Hold: l.idle.leases[name]}
 	}
 	if level := max(s.Level, 0); level < left.Capacity {
 		left.Tokens = level - level%max(left.Capacity/refillSteps, 1)
@@ -100,16 +100,16 @@ func (l *Leader) reviewIdleRate(now time.Time, name string) {
 	}
 }
 
-// withdrawIdleRates ends the idle shares of the rates that a report names, because the nodes that
-// use a rate get all of it.
+// withdrawIdleRates sets the remainders of the rates in a report to zero, because the nodes that use a
+// rate get all of it.
 func (l *Leader) withdrawIdleRates(r *wire.Report) {
 	idle := &l.idle
-	if len(idle.holds) == 0 {
+	if len(idle.leases) == 0 {
 		return
 	}
 	var names []string
 	for name := range r.Limits {
-		if idle.holds[name] != 0 && !idle.changing[name] {
+		if idle.leases[name] != 0 && !idle.changing[name] {
 			names = append(names, name)
 		}
 	}
@@ -120,7 +120,7 @@ func (l *Leader) withdrawIdleRates(r *wire.Report) {
 	}
 }
 
-// idleBudgetsFor is the part of the response to a report. It is nil if there is nothing to serve.
+// idleBudgetsFor returns the remainders that a node lacks. It is nil if no budget ever had one.
 func (l *Leader) idleBudgetsFor(now time.Time, r *wire.Report) *quota.IdleBudgets {
 	if len(l.idle.log.changes) == 0 {
 		return nil

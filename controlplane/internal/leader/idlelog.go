@@ -7,6 +7,9 @@ import (
 	"apiproxy.internal/shared/quota"
 )
 
+// Sending every idle budget in every response would be expensive. Changes are versioned, and a node gets
+// only those after its version.
+
 // maxIdleChanges bounds the changes in one response. A new node gets the rest with later ones.
 const maxIdleChanges = 256
 
@@ -14,8 +17,7 @@ const maxIdleChanges = 256
 // of older releases report.
 const emptyVersion = 1
 
-// idleLog has the newest quota.IdleBudget of each window, in the order of their changes. Finding
-// what a node lacks therefore costs next to nothing while no budget changes.
+// idleLog has the newest quota.IdleBudget of each window, in the order of their changes.
 type idleLog struct {
 	// changes has one element for each window that ever had a value, by ascending version.
 	changes []*idleChange
@@ -54,7 +56,7 @@ func (g *idleLog) set(name string, budget quota.IdleBudget) {
 	g.byName[name] = change
 }
 
-// search is the index of the first change of that version or a later one.
+// search returns the index of the first change with at least the given version.
 func (g *idleLog) search(version uint64) int {
 	i, _ := slices.BinarySearchFunc(g.changes, version, func(c *idleChange, v uint64) int { return cmp.Compare(c.version, v) })
 	return i

@@ -9,12 +9,12 @@ import (
 	"apiproxy.internal/shared/wire"
 )
 
-// A limit or period that no node uses would cost as much as one in use. So the leader lets nodes omit
-// its entry between repetitions. A ledger hears of the reports that omit it only when that matters,
-// because visiting every ledger is most of the cost. The node's side is in omit.go of package member.
+// An unused limit or period would cost each report as much as one in use. So the leader lets nodes omit
+// its entry from most reports. A ledger learns of those reports only when necessary, because visiting
+// every ledger is most of the cost. The node's side is in omit.go of package member.
 
 const (
-	// quietAfter is how long the entries of all nodes must be steady before any may be omitted.
+	// quietAfter is how long all nodes' entries must be steady (unchanged) before any may be omitted.
 	quietAfter = quota.Second
 	// renewLoansEvery keeps the standby shares of omitted limits on loan to their pools.
 	renewLoansEvery = quota.StandbyAfter / 4
@@ -22,13 +22,13 @@ const (
 
 // omissions is the leader's view of the entries that a node may omit.
 type omissions struct {
-	// limits and periods have the names of the entries that were steady when they were last named.
+	// limits and periods have the names of the entries that were steady when last reported.
 	limits, periods map[string]bool
-	// arrived is when the node's last report came, and renewed when all its limits last heard of one.
+	// arrived is when the node's last report came, and renewed when its omitted limits were last renewed.
 	arrived, renewed time.Time
 }
 
-// noteChange makes all nodes name a limit or period for a while.
+// noteChange makes all nodes report a limit or period for a while.
 func (l *Leader) noteChange(now time.Time, name string) {
 	if l.isQuiet(name) && l.limits[name] != nil { // The first request may need the others' shares.
 		for _, id := range slices.Sorted(maps.Keys(l.nodes)) {
@@ -60,18 +60,20 @@ func (l *Leader) expireChanges(now time.Time) {
 	maps.DeleteFunc(l.changedAt, func(_ string, changedAt int64) bool { return at-changedAt >= quietAfter })
 }
 
-// isOmitting reports whether a valid stamp stands for the entries that the node's last report lacks.
+// isOmitting reports whether the node's last report omits entries. It must then acknowledge a response of
+// this leader by its stamp (send time).
 func (l *Leader) isOmitting(n *node) bool {
 	return n.last.Stamp > 0 && n.last.Stamp <= l.clock(n.omissions.arrived) && n.last.Epoch == l.epoch
 }
 
-// renewOmittedLimit tells a limit's ledger of the node's last report, and reports whether that omitted it.
+// renewOmittedLimit passes the node's last report on to a limit's ledger if it omitted the limit, and
+// reports whether it did.
 func (l *Leader) renewOmittedLimit(n *node, name string) bool {
 	if _, named := n.last.Limits[name]; named || !n.omissions.limits[name] || !l.isOmitting(n) {
 		return false
 	}
 	l.limits[name].Omitted(l.clock(n.omissions.arrived), n.last.Node, n.last.Nonce, n.last.Stamp)
-	if l.idle.holds[name] != 0 { // The node still has its share of this budget.
+	if l.idle.leases[name] != 0 { // The node still has its share of this budget.
 		l.idle.changing[name] = true
 	}
 	return true
@@ -134,8 +136,8 @@ func (l *Leader) noteEntry(now time.Time, steady map[string]bool, name string, i
 	l.noteChange(now, name)
 }
 
-// permitOmissions marks the responses whose entries the node may omit. A response that needs a
-// confirmation at once gives no permission.
+// permitOmissions marks the responses whose entries the node may omit, except those that need an
+// immediate acknowledgement.
 func (l *Leader) permitOmissions(n *node, t limitAnswers) {
 	if !n.heard || n.last.Epoch != l.epoch || l.periods.stopping {
 		return

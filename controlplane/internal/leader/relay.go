@@ -9,7 +9,8 @@ import (
 	"apiproxy.internal/shared/wire"
 )
 
-// relay passes a node's news about chains and probes, and its Wake, to the others at once.
+// relay forwards a node's blockchain news, route probes and Wake flag (it has requests) to the
+// other nodes, without waiting for their reports.
 func (l *Leader) relay(now time.Time, r *wire.Report) {
 	if len(r.Chains) == 0 && len(r.RouteProbes) == 0 && !r.Wake {
 		return

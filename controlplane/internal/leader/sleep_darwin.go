@@ -6,7 +6,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// slept is how long the machine has slept since it was started. As on Linux, it is never too much.
+// slept is how long the machine has been suspended since it booted. As on Linux, it never overestimates.
 func slept() time.Duration {
 	var all, awake unix.Timespec
 	_ = unix.ClockGettime(unix.CLOCK_MONOTONIC_RAW, &all) // both are available since macOS 10.12

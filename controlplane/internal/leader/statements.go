@@ -10,7 +10,10 @@ import (
 	"apiproxy.internal/shared/wire"
 )
 
-// statements are the limits that providers have stated, by window.
+// A provider can state a lower limit than the configured one. This statement caps the window, and is
+// stored as a closure.
+
+// statements returns the statements in force, by window.
 func (l *Leader) statements(now time.Time) map[string]config.Statement {
 	all := map[string]config.Statement{}
 	for _, c := range l.closures.Closed(now) {
@@ -21,8 +24,8 @@ func (l *Leader) statements(now time.Time) map[string]config.Statement {
 	return all
 }
 
-// withStatements is a new configuration with the caps of the one before, also where their windows
-// get other names. A window must not open wide for the moment until its statement has moved.
+// withStatements applies the current caps to a new configuration, also to renamed windows. Those would
+// otherwise be uncapped until their statements have moved.
 func (l *Leader) withStatements(now time.Time, doc *config.Document) *config.Document {
 	stated := l.statements(now)
 	moved := l.statements(now)
@@ -34,7 +37,8 @@ func (l *Leader) withStatements(now time.Time, doc *config.Document) *config.Doc
 	return doc.WithStatements(moved)
 }
 
-// endOutdatedStatements forgets those of windows that are gone or have another configured limit.
+// endOutdatedStatements ends the statements of windows that were removed or have another configured
+// limit.
 func (l *Leader) endOutdatedStatements(now time.Time) {
 	stated := l.statements(now)
 	if len(stated) == 0 {
@@ -53,7 +57,7 @@ func (l *Leader) endOutdatedStatements(now time.Time) {
 	}
 }
 
-// endStatementsOfFormerKeys forgets what was stated for a secret that no live node has any longer.
+// endStatementsOfFormerKeys ends the statements for secrets that no live node has any longer.
 func (l *Leader) endStatementsOfFormerKeys(now time.Time) {
 	ended := false
 	for _, c := range l.closures.Closed(now) {
@@ -81,7 +85,7 @@ func (l *Leader) mayHaveSecret(secretID string) bool {
 	return len(live) == 0
 }
 
-// followStatements gives the windows the limits that providers have stated now.
+// followStatements applies the current statements to the windows.
 func (l *Leader) followStatements(now time.Time) {
 	before := l.doc
 	l.doc = before.WithStatements(l.statements(now))

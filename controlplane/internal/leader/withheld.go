@@ -13,7 +13,9 @@ import (
 	"apiproxy.internal/shared/wire"
 )
 
-// withheld lists what silent nodes keep from the others, by node and limit.
+// A limit can refuse requests although it is not used up. The status and refusals should name the cause.
+
+// withheld lists the shares that silent nodes keep from the others, by node and limit.
 func (l *Leader) withheld(now time.Time) (all []status.Withheld) {
 	nodes := l.members.List()
 	nodes = slices.DeleteFunc(nodes, func(m membership.Node) bool {
@@ -45,8 +47,7 @@ func (l *Leader) withheld(now time.Time) (all []status.Withheld) {
 	return all
 }
 
-// reviewWithheld prepares what responses say of withheld shares, so that a node's refusal can name
-// the cause.
+// reviewWithheld prepares the responses' notices of withheld shares.
 func (l *Leader) reviewWithheld(now time.Time) {
 	if l.window != 0 {
 		l.withheldNotices = l.withheldForUnlisted(now)
@@ -72,7 +73,8 @@ func (l *Leader) reviewWithheld(now time.Time) {
 	l.withheldNotices = all
 }
 
-// refillingLimits are for the same purpose. They are found once a tick, because that soon changes.
+// refillingLimits lists the buckets that are low because of a restart. The list is cached for only one
+// tick, because it changes quickly.
 func (l *Leader) refillingLimits(now time.Time) []string {
 	if now.Sub(l.refillingAt) < time.Duration(quota.Tick) {
 		return l.refilling
@@ -87,8 +89,8 @@ func (l *Leader) refillingLimits(now time.Time) []string {
 	return l.refilling
 }
 
-// withheldForUnlisted is for a leader whose store may have lost some nodes. It gives nothing away
-// until they have had time to report.
+// withheldForUnlisted returns the notices of a leader whose store may have lost some nodes. Such a leader
+// grants nothing until they have had time to report.
 func (l *Leader) withheldForUnlisted(now time.Time) (all []wire.Withheld) {
 	left := max(time.Duration(l.window-l.clock(now)).Milliseconds(), 1000)
 	for _, name := range slices.Sorted(maps.Keys(l.limits)) {

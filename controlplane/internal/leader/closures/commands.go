@@ -11,16 +11,16 @@ import (
 	"apiproxy.internal/shared/wire"
 )
 
-// An operator's command is stored before it takes effect: Close and Open only propose it,
-// Stored includes it, and Commit applies it.
+// An operator's command to close (suspend) or open a name must survive the leader. So Close and Open only
+// propose it, Stored includes it, and Commit applies it once it is stored.
 
-// Close proposes to close something until a time, zero = until somebody opens it. That
-// replaces what was decided before, also if it lasted longer.
+// Close proposes to close a name until a time; zero means indefinitely. It replaces any earlier decision,
+// even a longer one.
 func (s *Closures) Close(now time.Time, name string, until time.Time, author, reason string) {
 	s.propose(now, closed{Closure: wire.Closure{Name: name, Author: author, Reason: reason}, until: until})
 }
 
-// Open proposes to open something; for a key, also its disabled and rejected secrets.
+// Open proposes to open a name; for a key, also its disabled and rejected secrets.
 func (s *Closures) Open(now time.Time, name, author, reason string) {
 	names := []string{name}
 	if ids := s.latest(name).Secrets; ids != "" {
@@ -49,7 +49,7 @@ func (s *Closures) propose(now time.Time, c closed) {
 	s.pending = append(s.pending, c)
 }
 
-// latest is what holds for a name once all commands are stored.
+// latest is a name's state once all commands are stored.
 func (s *Closures) latest(name string) closed {
 	for _, c := range slices.Backward(s.pending) {
 		if c.Name == name {
@@ -69,18 +69,18 @@ func (c *closed) holds(now time.Time) bool { return !c.opened && !c.isOver(now) 
 func (s *Closures) Commit(stored wire.Generation) (changed bool) {
 	for len(s.pending) > 0 && s.pending[0].Compare(stored) <= 0 {
 		c := s.pending[0]
-		c.Generation = s.next() // nodes may have heard later decisions meanwhile
+		c.Generation = s.next() // nodes may have received later generations meanwhile
 		s.all[c.Name], s.applied, s.pending, changed = c, c.Generation, s.pending[1:], true
 	}
 	s.forget()
 	return changed
 }
 
-// Applied is the decision that a node has heard if it obeys all commands in force.
+// Applied is the generation that a node needs to follow all commands in force.
 func (s *Closures) Applied() wire.Generation { return s.applied }
 
-// Bind ties commands on a key to the secrets that nodes have for it, and keeps the closure of
-// the key's name a mirror of theirs.
+// Bind ties commands on a key to the secrets that nodes have for it. The key's own closure then mirrors
+// those of its secrets.
 func (s *Closures) Bind(now time.Time, key string, secrets []string) {
 	named := s.latest(key)
 	mirror := closed{Closure: named.Closure, opened: true}
@@ -99,8 +99,8 @@ func (s *Closures) Bind(now time.Time, key string, secrets []string) {
 	}
 }
 
-// Rename moves closures to the names that their accounts, keys and windows have now; empty
-// means removed. The new names are closed at once: the configuration that has them is stored already.
+// Rename moves closures to the new names of their accounts, keys and windows; an empty name means
+// removed. The new names close at once, because their configuration is already stored.
 func (s *Closures) Rename(now time.Time, names map[string]string) {
 	names = maps.Clone(names)
 	for name, c := range s.all {
@@ -126,7 +126,8 @@ func (s *Closures) Rename(now time.Time, names map[string]string) {
 	}
 }
 
-// Commanded are the names, without the prefix and sorted, that are closed once all commands are stored.
+// Commanded lists the names with a prefix that are closed once all commands are stored, sorted and
+// without the prefix.
 func (s *Closures) Commanded(now time.Time, prefix string) (names []string) {
 	for _, c := range slices.AppendSeq(slices.Clone(s.pending), maps.Values(s.all)) {
 		if name, ok := strings.CutPrefix(c.Name, prefix); ok {
@@ -140,7 +141,7 @@ func (s *Closures) Commanded(now time.Time, prefix string) (names []string) {
 	return slices.Compact(names)
 }
 
-// Spread proposes to close all the names that are open, if one of them is closed, and for as long.
+// Spread proposes to close all the names if one is closed, until the same time.
 func (s *Closures) Spread(now time.Time, names []string) {
 	holds := func(name string) bool {
 		c := s.latest(name)

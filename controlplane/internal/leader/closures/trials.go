@@ -7,15 +7,17 @@ import (
 	"apiproxy.internal/shared/wire"
 )
 
-// halfOpen reports whether trials may open the closure. What an operator closed is never tried.
+// A provider may lift a closure (suspension) early. Occasional trial requests find that out.
+
+// halfOpen reports whether trials may end the closure. An operator's closure gets none.
 func (c *closed) halfOpen(now time.Time) bool { return c.holds(now) && !c.IsCommand() }
 
 func trialTime(now time.Time, c wire.Closure) time.Time {
 	return now.Add(time.Duration(min(c.TrialMS, quota.MaxRetryAfter.Milliseconds())) * time.Millisecond)
 }
 
-// Claim lets a node's process send the trials that are due, and schedules the next ones. A
-// trial that is lost costs one interval, so there is nothing to take back.
+// Claim lets a node's process send the due trials, and schedules the next ones. A lost trial only costs
+// one interval, so claims are never revoked.
 func (s *Closures) Claim(now time.Time, incarnation string, names []string) (granted bool) {
 	for _, name := range names {
 		if c, ok := s.all[name]; ok && c.halfOpen(now) && c.trialAt.Sub(now) <= slack {
@@ -27,7 +29,7 @@ func (s *Closures) Claim(now time.Time, incarnation string, names []string) (gra
 	return granted
 }
 
-// Reopen opens what a provider has closed, and reports whether it was closed.
+// Reopen ends a provider's closure, and reports whether there was one.
 func (s *Closures) Reopen(now time.Time, name string) bool {
 	if c, ok := s.all[name]; !ok || !c.halfOpen(now) {
 		return false

@@ -2,7 +2,7 @@ package rollout
 
 import "slices"
 
-// Forget also removes a node from the revisions that had to reach it.
+// Forget is Gone, and also removes the node from every revision's expected nodes.
 func (r *Rollout) Forget(id string) {
 	r.Gone(id)
 	for i, a := range r.aimed {
