@@ -13,8 +13,10 @@ import (
 	"apiproxy.internal/shared/wire"
 )
 
-// standbyOutlasts is the longest time after the end of a period for which its standby shares are used.
-const standbyOutlasts = 25 * time.Hour
+// The store would grow without bound unless obsolete entries were removed.
+
+// standbyGrace is the longest that nodes use a period's standby shares after its end.
+const standbyGrace = 25 * time.Hour
 
 // DropDays removes the days that are older than usage.Days. It needs only their names.
 func (s *Store) DropDays(ctx context.Context, now time.Time) error {
@@ -43,7 +45,7 @@ func (s *Store) DropPeriods(ctx context.Context, now time.Time, doc *config.Docu
 			continue
 		}
 		if record.Promises != nil {
-			record.End = record.End.Add(standbyOutlasts)
+			record.End = record.End.Add(standbyGrace)
 		}
 		if record.End.Before(now) {
 			err = errors.Join(err, b.Purge(ctx, e.Key, e.Seq))
@@ -52,9 +54,9 @@ func (s *Store) DropPeriods(ctx context.Context, now time.Time, doc *config.Docu
 	return err
 }
 
-// DropBreakers removes the breakers of upstreams that doc no longer has, and the marks of holds
-// that have ended. It leaves entries that were written after a time: doc may be older than they
-// are, and followers learn from a mark that a hold has ended.
+// DropBreakers removes the breakers of upstreams that doc no longer has, and the tombstones of ended
+// holds (manual trips). It keeps entries written after the given time: doc may be older than they are,
+// and followers learn from a tombstone that a hold has ended.
 func (s *Store) DropBreakers(ctx context.Context, before time.Time, doc *config.Document) error {
 	breakers, commands, upstreams := s.buckets(wire.BreakerBucket), s.buckets(wire.ConfigBucket), doc.Upstreams()
 	entries, errList := breakers.List(ctx, ">")

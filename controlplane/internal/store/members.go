@@ -12,9 +12,8 @@ import (
 	"apiproxy.internal/shared/wire"
 )
 
-// Members is the list of members. Where an entry cannot be used, the one before
-// it is put back. If there is none, somebody who is not known any more may hold a
-// share: then the node counts as one that was heard a moment ago.
+// Members lists the nodes that may hold shares from earlier leaders. A damaged entry is replaced by its
+// previous value. Without one, the node's share is unknown, so it counts as live a moment ago.
 func (s *Store) Members(ctx context.Context) (all []wire.Member, err error) {
 	b := s.bucket(wire.MembersBucket)
 	entries, err := b.List(ctx, ">")
@@ -26,7 +25,7 @@ func (s *Store) Members(ctx context.Context) (all []wire.Member, err error) {
 		return nil, err
 	}
 	for _, e := range entries {
-		m, err := member(b, e)
+		m, err := decodeMember(b, e)
 		if errors.Is(err, wire.ErrVersion) {
 			return nil, fmt.Errorf("the member %s: %w", e.Key, err)
 		}
@@ -60,8 +59,8 @@ func (s *Store) boundsSince(ctx context.Context) (uint64, error) {
 	return 0, nil // configstore reports the damage
 }
 
-// member reads the entry of a node.
-func member(b stored.Bucket, e kv.Entry) (wire.Member, error) {
+// decodeMember decodes and validates a node's entry.
+func decodeMember(b stored.Bucket, e kv.Entry) (wire.Member, error) {
 	m, err := stored.Decode[wire.Member](b, e)
 	if err == nil && (m.Node != e.Key || m.Incarnation == "") {
 		err = fmt.Errorf("the entry belongs to node %.100q, process instance %.100q", m.Node, m.Incarnation)
@@ -72,9 +71,9 @@ func member(b stored.Bucket, e kv.Entry) (wire.Member, error) {
 	return m, err
 }
 
-// restoreMember puts a node's entry back in the place of one that cannot be used.
+// restoreMember replaces a node's damaged entry.
 func (s *Store) restoreMember(ctx context.Context, b stored.Bucket, e kv.Entry) (wire.Member, error) {
-	m, ok, err := Load(ctx, s, b, e, member, Fallback{
+	m, ok, err := Load(ctx, s, b, e, decodeMember, Fallback{
 		Earlier: "the entry that was there before",
 		None:    "the node may hold a share of the limits, until it is heard or its lease ends",
 	})
@@ -89,5 +88,5 @@ func (s *Store) restoreMember(ctx context.Context, b stored.Bucket, e kv.Entry) 
 	return m, err
 }
 
-// UnknownIncarnation is that of a node whose entry is lost. No process has it.
+// UnknownIncarnation is the incarnation of a node whose entry is lost. No real process has it.
 const UnknownIncarnation = "unknown"

@@ -9,7 +9,8 @@ import (
 	"apiproxy.internal/shared/wire"
 )
 
-// Outbox reads the notifications. It is empty if no usable one is stored.
+// Outbox reads the notifications, which must survive a change of leader. It is empty without a usable
+// entry.
 func (s *Store) Outbox(ctx context.Context) (wire.Outbox, error) {
 	b := s.bucket(wire.ConfigBucket)
 	e, err := b.Get(ctx, wire.OutboxKey)
@@ -23,7 +24,7 @@ func (s *Store) Outbox(ctx context.Context) (wire.Outbox, error) {
 	return found, err
 }
 
-// WriteOutbox stores the notifications, unless a leader after that epoch has stored its own.
+// WriteOutbox stores the notifications, unless a later leader has stored its own.
 func (s *Store) WriteOutbox(ctx context.Context, o wire.Outbox, epoch uint64) error {
 	b := s.bucket(wire.ConfigBucket)
 	o.Head, o.Epoch = wire.Now(), epoch

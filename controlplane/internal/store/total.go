@@ -9,6 +9,9 @@ import (
 	"apiproxy.internal/shared/wire"
 )
 
+// A forecast needs the month's usage, and reading every day is slow. So the sum of finished days is
+// cached.
+
 // totalKey is the key of a storedTotal in the bucket of days. It sorts before all dates, so releases
 // up to 0.6.0 delete it as an expired day.
 const totalKey = "0-total"
@@ -20,8 +23,8 @@ type storedTotal struct {
 	Until string `json:"until"`
 }
 
-// Total adds up the days from one date until before another. It continues the stored total, so that
-// a forecast does not read the whole month. A total that is missing or damaged is computed again.
+// Total adds up the days in [from, until), continuing the cached sum. A missing or damaged sum is
+// computed again.
 func (s *Store) Total(ctx context.Context, ledger *usage.Ledger, from, until string, now time.Time) (wire.Day, error) {
 	b := s.bucket(wire.DaysBucket)
 	e, _ := b.Get(ctx, totalKey) // After an error the entry is empty, and cannot be decoded.

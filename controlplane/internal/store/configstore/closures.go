@@ -10,16 +10,16 @@ import (
 	"apiproxy.internal/shared/wire"
 )
 
-// Closures are the accounts, keys, windows and nodes that are out of use. A value that cannot
-// be read is replaced by the newer of the one before it and the file copy's.
+// Closures reads which accounts, keys, windows and nodes are suspended. A damaged entry is replaced by
+// its previous value or the file copy (config.json), whichever is newer.
 func (s *Store) Closures(ctx context.Context) (wire.StoredClosures, error) {
-	held := s.copy.held().Closures
+	inFile := s.copy.held().Closures
 	e, err := s.opts.Bucket.Get(ctx, wire.ClosuresKey)
 	if errors.Is(err, kv.ErrNotFound) {
-		return held, nil
+		return inFile, nil
 	}
 	if err != nil {
-		return held, fmt.Errorf("configstore: %w", err)
+		return inFile, fmt.Errorf("configstore: %w", err)
 	}
 	m, problem := stored.Decode[wire.StoredClosures](s.bucket(), e)
 	if errors.Is(problem, wire.ErrVersion) {
@@ -30,27 +30,27 @@ func (s *Store) Closures(ctx context.Context) (wire.StoredClosures, error) {
 	}
 	s.tell(e.Key, e.Seq, problem, "what was closed before, and what the nodes know")
 	m, _, err = stored.Before(ctx, s.bucket(), e.Key, stored.Decode[wire.StoredClosures])
-	if held.Compare(m.Generation) > 0 {
-		m = held
+	if inFile.Compare(m.Generation) > 0 {
+		m = inFile
 	}
 	return m, err
 }
 
-// SetClosures stores them in the bucket and the file copy, unless a later leader has stored
-// its own: stored.ErrLater.
+// SetClosures writes to the bucket and the file copy. It returns stored.ErrLater if a later leader has
+// stored closures.
 func (s *Store) SetClosures(ctx context.Context, all wire.StoredClosures) error {
 	return s.write(func(c *copied) { c.Closures = all }, func() error { return s.putClosures(ctx, all) })
 }
 
 func (s *Store) putClosures(ctx context.Context, all wire.StoredClosures) error {
 	return stored.Replace(ctx, s.bucket(), wire.ClosuresKey, wire.EncodeAt(wire.ConfigBucket, wire.ClosuresKey, all),
-		func(there wire.StoredClosures) bool { return there.Compare(all.Generation) > 0 })
+		func(existing wire.StoredClosures) bool { return existing.Compare(all.Generation) > 0 })
 }
 
-// restoreClosures puts those of the file copy into a bucket that has older ones, or none.
+// restoreClosures writes the file copy's closures to a bucket that has older ones, or none.
 func (s *Store) restoreClosures(ctx context.Context) error {
-	if held := s.copy.held().Closures; len(held.Closures) > 0 {
-		if err := s.putClosures(ctx, held); !errors.Is(err, stored.ErrLater) {
+	if inFile := s.copy.held().Closures; len(inFile.Closures) > 0 {
+		if err := s.putClosures(ctx, inFile); !errors.Is(err, stored.ErrLater) {
 			return err
 		}
 	}

@@ -12,33 +12,33 @@ import (
 	"apiproxy.internal/shared/wire"
 )
 
-// LastFile is the configuration file as any controller has last read it; nil if none is known.
-// The file copy stands in for an entry that is lost, damaged or outdated.
+// LastFile returns the configuration file as any controller last read it, for detecting edits; nil if
+// none is known. The file copy (config.json) replaces a lost, damaged or outdated entry.
 func (s *Store) LastFile(ctx context.Context) (config.File, error) {
 	last, _, err := s.lastFile(ctx)
 	return last.File, err
 }
 
 func (s *Store) lastFile(ctx context.Context) (last wire.LastFile, seq uint64, err error) {
-	held := s.copy.held().LastFile
+	inFile := s.copy.held().LastFile
 	e, err := s.opts.Bucket.Get(ctx, wire.LastFileKey)
 	if errors.Is(err, kv.ErrNotFound) {
-		return held, 0, nil
+		return inFile, 0, nil
 	}
 	if err != nil {
-		return held, 0, fmt.Errorf("configstore: %w", err)
+		return inFile, 0, fmt.Errorf("configstore: %w", err)
 	}
 	last, problem := stored.Decode[wire.LastFile](s.bucket(), e)
 	if problem != nil {
 		s.tell(e.Key, e.Seq, problem, "the last configuration file of the file copy")
 	}
-	if problem != nil || held.Number > last.Number {
-		return held, e.Seq, nil
+	if problem != nil || inFile.Number > last.Number {
+		return inFile, e.Seq, nil
 	}
 	return last, e.Seq, nil
 }
 
-// SetLastFile stores the file in the bucket and the file copy, unless it is the last one already.
+// SetLastFile stores the file in the bucket and the file copy, unless it is unchanged.
 func (s *Store) SetLastFile(ctx context.Context, file config.File) error {
 	s.writing.Lock()
 	defer s.writing.Unlock()
@@ -58,7 +58,7 @@ func (s *Store) putLastFile(ctx context.Context, last wire.LastFile, seq uint64)
 	return err
 }
 
-// restoreLastFile puts that of the file copy into a bucket that has none, for the other controllers.
+// restoreLastFile refills an empty entry from the file copy, for the other controllers.
 func (s *Store) restoreLastFile(ctx context.Context) error {
 	last, seq, err := s.lastFile(ctx)
 	if err != nil || seq != 0 || last.File == nil {
