@@ -260,12 +260,20 @@ func (n *node) serveQueue(onResponse bool) {
 		n.take(cost)
 		n.admitted++
 		n.totals.Admitted += uint64(cost / token)
-		if p := n.cl.provider; p != nil && !p.accepts(n.cl.now, cost) {
-			n.cl.t.Fatalf("%s exceeds the limit at %d ms", n.ID, n.cl.now/ms)
-		}
+		n.sendUpstream(cost)
 		return true
 	})
 	n.patient = n.patient && len(n.queue) > 0
+}
+
+func (n *node) sendUpstream(cost int64) {
+	if n.cl.provider == nil {
+		return
+	}
+	accepted := n.cl.provider.accepts(n.cl.now, cost)
+	if !accepted {
+		n.cl.t.Fatalf("%s exceeds the limit at %d ms", n.ID, n.cl.now/ms)
+	}
 }
 
 func (n *node) take(cost int64) {

@@ -102,14 +102,14 @@ func TestSlotsThatWereReturnedBeforeAnOutageCountAsUsed(t *testing.T) {
 
 // The node has earned and spent tokens in the same capacity since.
 func TestStockThatWasReturnedBeforeAnOutageIsDropped(t *testing.T) {
-	cl, a, b := twoNodes(t, thin)
+	cl, a, b := twoNodes(t, bucket(10, 8))
 	a.arrive(8)
 	a.exchange(a.urgentReport())
 	a.giveUp()
 	cl.sendNews()
 	b.urgentReport() // It returns three tokens, and is lost.
 	b.cut = true
-	cl.run(4 * second)
+	cl.run(18 * second / 10)
 	a.burst(8)
 	b.burst(8)
 	b.cut = false
@@ -154,6 +154,7 @@ func TestLargerShareIsWithheldAlthoughAnOlderReportLacksIt(t *testing.T) {
 	b.leave()
 	first, crossing := a.urgentReport(), a.urgentReport()
 	cl.now += ms
+	cl.tick()
 	a.exchange(first)
 	equal(t, "its standby share", a.last.Standby/token, 8)
 	cl.join("d").report()
