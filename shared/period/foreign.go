@@ -6,8 +6,9 @@ import (
 	"apiproxy.internal/shared/quota"
 )
 
-// foreignUse is the part of a period's total that no ledger has reserved in this record. See
-// quota.PeriodRecord for the fields. Only the methods below change them, one for each reason.
+// foreignUse is the part of a period's total that was not reserved in this record, such as other
+// programs' use of the account. See quota.PeriodRecord for the fields. Only the methods below change
+// them, one for each reason.
 //
 // Invariant: Carried and Counted say where Foreign came from, so they change together with it. A
 // provider's count takes back only what is in Counted. It therefore never lowers an operator's figure.
@@ -31,7 +32,7 @@ func (f *foreignUse) applyOperatorFigure(now time.Time, difference, countedElsew
 // keep it, so a later leader can tell whether their totals are older than that figure.
 func (f *foreignUse) noteCorrection(at int64) { f.Corrected = max(f.Corrected, at) }
 
-// addFinal adds use that no count takes back.
+// addFinal adds use that no provider's count can take back.
 func (f *foreignUse) addFinal(used int64) { f.Foreign += used }
 
 // raiseToCount applies the least foreign use that a provider's count proves.
@@ -50,15 +51,15 @@ func (f *foreignUse) addCounted(amount int64) {
 // keepCounted makes all counts final, because they were about another account.
 func (f *foreignUse) keepCounted() { f.Counted = 0 }
 
-// carryOver adds use under the window's other names. Counts have added the part known already.
+// carryOver adds use under the window's other names. known is the part that counts have added already.
 func (f *foreignUse) carryOver(used, known int64) {
 	f.addCounted(-known)
 	f.Foreign += used
 	f.Carried += used
 }
 
-// repair takes over the figures that a node has kept of a lost record, except for what was carried
-// over. It returns the change.
+// repair restores a node's copy of a lost record's figures, except for the use under other names. It
+// returns the change.
 func (f *foreignUse) repair(r quota.PeriodReport) (added int64) {
 	added = r.Foreign - r.Carried - (f.Foreign - f.Carried)
 	f.Foreign += added

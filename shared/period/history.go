@@ -2,15 +2,15 @@ package period
 
 import "time"
 
-// History is what a window keeps through renames.
+// History identifies a window and its last correction across renames.
 type History struct {
-	// Lineage is that of the window's owner. It is empty while there is none.
+	// Lineage is the permanent id of the window's owner, or empty without an owner.
 	Lineage string
 	// Corrected is when an operator last corrected the total, in Unix milliseconds; 0 = never.
 	Corrected int64
 }
 
-// History includes the window's former names in the period that runs at now.
+// History covers all names that the window has had in the current period.
 func (l *Ledger) History(now time.Time) History {
 	h := History{Corrected: l.period.Corrected}
 	if l.period.Ownership == nil {

@@ -14,6 +14,10 @@ import (
 	"apiproxy.internal/shared/quota"
 )
 
+// Usage must survive the renaming of accounts, providers and keys, which have no permanent ids. So a
+// quota.Owner describes each window by its keys and upstreams, and this file matches the windows of two
+// configurations.
+
 // maxHashes bounds each list of an Owner, which is stored with every reservation.
 const maxHashes = 32
 
@@ -129,9 +133,9 @@ func overlap(a, b []string) bool {
 
 func sameKindAndLength(a, b quota.Owner) bool { return a.Period == b.Period && a.Length == b.Length }
 
-// Successors finds for each earlier window the index of the one that continues it, or -1.
-// Keys decide before names, so that totals survive renames and swaps; names decide when the
-// keys were replaced. Several windows may merge into one.
+// Successors finds for each earlier window the index of the window that continues it, or -1. Keys decide
+// before names, so that totals survive renames and swaps; names decide when the keys were replaced.
+// Several windows may merge into one.
 func Successors(before, after []quota.Owner) []int {
 	s := succession{before: before, after: after, next: slices.Repeat([]int{-1}, len(before)), from: make([][]quota.Owner, len(after))}
 	named := make(map[string]int, len(after))

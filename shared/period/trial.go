@@ -16,8 +16,8 @@ type trial struct {
 	at time.Time
 	// count is the number of trials so far. The interval between them grows with it.
 	count int
-	// allowance is what may be spent beyond the provider's figure. The cluster's own count still
-	// stays within the configured limit.
+	// allowance is the amount that may be spent beyond the provider's figure. The cluster's own count
+	// still stays within the configured limit.
 	allowance int64
 	// spent is Ledger.spent at the time when the allowance was given.
 	spent int64
@@ -43,7 +43,7 @@ func (l *Ledger) reviewTrial(now time.Time) {
 	}
 }
 
-// TryNow makes a trial due, if the provider's counters are all that keeps the window spent.
+// TryNow makes a trial due, if only the provider's counters keep the window spent.
 func (l *Ledger) TryNow(now time.Time) {
 	l.trial.at, l.trial.count = now, 0
 	l.advance(now)

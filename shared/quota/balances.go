@@ -2,25 +2,25 @@ package quota
 
 import "slices"
 
-// Balances say where the reserved but unspent units of a period were when its record was written.
-// Package period explains how the next leader uses them.
+// Balances say who held the reserved but unspent units of a period when its record was written. After a
+// crash, the next leader recovers those units from them; see package period.
 type Balances struct {
-	// Free is what the leader had, including what it had inherited and not yet recovered.
+	// Free is the leader's units, including inherited ones that it had not yet recovered.
 	Free int64 `json:"free,omitempty"`
 	// Doubtful says that Free may include units that a crashed node has spent.
 	Doubtful bool `json:"doubtful,omitempty"`
-	// Nodes are all to which the leader may grant units.
+	// Nodes lists every node to which the leader may grant units.
 	Nodes []NodeBalance `json:"nodes,omitempty"`
 }
 
 // NodeBalance is one node's entry in Balances.
 type NodeBalance struct {
 	Node string `json:"node"`
-	// Series is that of the node's reports. See PeriodReport.
+	// Series identifies the process that counts Net. See PeriodReport.
 	Series uint64 `json:"series,omitempty"`
-	// Net is what the node had received from all leaders, less what it had returned.
+	// Net is the units that the node had received from all leaders, less those returned.
 	Net int64 `json:"net,omitempty"`
-	// Unspent is what it had in hand, and the estimates of its requests in flight.
+	// Unspent is the units that the node held, plus the estimates of its requests in flight.
 	Unspent int64 `json:"unspent,omitempty"`
 }
 

@@ -30,8 +30,8 @@ type Ownership struct {
 	Portions []Portion `json:"portions,omitempty"`
 }
 
-// Portion is a fixed amount of usage that counts for an owner until the record's period ends. An
-// example is what an account had used before its name was given to another account.
+// Portion is a fixed amount of usage that counts for an owner until the record's period ends, such as an
+// account's usage before another account took its name.
 type Portion struct {
 	Owner Owner `json:"owner"`
 	Used  int64 `json:"used"`
@@ -40,7 +40,7 @@ type Portion struct {
 	Source string `json:"source,omitempty"`
 }
 
-// Import is what a node used of a window while it was standalone.
+// Import is a node's usage of a window from when it was standalone.
 type Import struct {
 	Portion
 	End time.Time `json:"end"`

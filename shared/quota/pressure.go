@@ -2,7 +2,8 @@ package quota
 
 import "time"
 
-// Pressure says how hard a paced window has to save, from 0 to FullPressure.
+// Pressure says how hard a paced window has to save quota by serving older cached responses, from 0 to
+// FullPressure.
 type Pressure int64
 
 // FullPressure asks for the oldest data that the operator allows.

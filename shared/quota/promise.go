@@ -1,9 +1,10 @@
 package quota
 
-// A node's standby share of a period takes the form of a promise, which the leader stores before
-// it sends it: "if you get no response from me for StandbyAfter, you may spend this much". The node
-// reserves units from the promise in a file on its own disk before it spends them. The names in this
-// file call those units "drawn". docs/internals/limit-model.md explains why the limit holds.
+// Nodes must keep serving a period, such as a monthly quota, while the leader is unavailable. So each
+// node has a standby share. The leader stores and then sends a lease on it, a "promise": "if you get no
+// response from me for StandbyAfter, you may spend this much". The node reserves ("draws") units from it
+// in a file on its own disk before it spends them. docs/internals/limit-model.md explains why the limit
+// holds.
 //
 // Amounts are in thousandths of a unit.
 
@@ -11,10 +12,9 @@ package quota
 // cluster.lost_after is set.
 const LongHold = 24 * 60 * 60 * Second
 
-// Promise bounds what a node may reserve for itself while it has no leader.
+// Promise bounds the units that a node may reserve for itself while it has no leader.
 type Promise struct {
-	// Ceiling bounds the sum of all that the node reserves in the current period, including what
-	// it has reserved already.
+	// Ceiling bounds the node's reservations in the current period, including past ones.
 	Ceiling int64 `json:"ceiling,omitempty"`
 	// Next is the ceiling for each later period.
 	Next int64 `json:"next,omitempty"`
@@ -23,24 +23,24 @@ type Promise struct {
 	Hold int64 `json:"hold,omitempty"`
 }
 
-// PromiseEntry is what a PeriodRecord withholds for one node.
+// PromiseEntry is one node's promise in the stored PeriodRecord. No other node gets these units.
 type PromiseEntry struct {
 	Node string `json:"node"`
 	// Holder identifies the node's file. See PromiseReport.
 	Holder string `json:"holder"`
 	Promise
-	// Drawn is what the node has reserved from the promise, as far as PeriodRecord.Reserved
-	// includes it. Ceiling less Drawn is still withheld.
+	// Drawn is the node's reservations from the promise, as far as PeriodRecord.Reserved includes them.
+	// Ceiling less Drawn is still withheld.
 	Drawn int64 `json:"drawn,omitempty"`
-	// Released is what was left of the promise when the node was given up as lost. The node may have
-	// spent it, but it is not withheld.
+	// Released is the rest of the promise when the node was given up as lost. The node may have spent it,
+	// but it is not withheld.
 	Released int64 `json:"released,omitempty"`
 }
 
-// PromiseReport is what a node reports about its standby share, for the period of its report.
+// PromiseReport is the state of a node's standby share, in the period of its report.
 type PromiseReport struct {
-	// Holder identifies the file in which the node records what it reserves. It stays the same
-	// across restarts, and changes if the file is lost.
+	// Holder identifies the file in which the node records its reservations. It stays the same across
+	// restarts, and changes if the file is lost.
 	Holder string `json:"i"`
 	// Stamp repeats the newest PromiseAnswer.Stamp, which confirms that response. It is 0 while
 	// the node uses its share, or its file may hold a promise that a later process could use.
@@ -72,7 +72,7 @@ type PromiseAnswer struct {
 	Recall bool `json:"r,omitempty"`
 }
 
-// PromiseTerms are a promise together with what a node needs to use it without a leader.
+// PromiseTerms are a promise and the details that a node needs to use it without a leader.
 type PromiseTerms struct {
 	Promise
 	// Step is how much the node reserves at a time, beyond the cost of its waiting requests.
@@ -95,12 +95,12 @@ const (
 	maxSpan = 2 * 366 * 24 * 60 * 60
 )
 
-// Sane is the promise with everything in its range.
+// Sane returns a copy with every field in its range.
 func (p Promise) Sane() Promise {
 	return Promise{clamp(p.Ceiling, MaxTotal), clamp(p.Next, MaxTotal), clamp(p.Hold, maxSpan*Second)}
 }
 
-// Sane is the report with everything in its range.
+// Sane returns a copy with every field in its range.
 func (r PromiseReport) Sane() PromiseReport {
 	r.Holder, r.Promise = r.Holder[:min(len(r.Holder), maxFileID)], r.Promise.Sane()
 	r.Drawn = clamp(r.Drawn, MaxTotal)
@@ -109,7 +109,7 @@ func (r PromiseReport) Sane() PromiseReport {
 	return r
 }
 
-// Sane are the terms with everything in its range.
+// Sane returns a copy with every field in its range.
 func (t PromiseTerms) Sane() PromiseTerms {
 	t.Promise, t.Step, t.Limit = t.Promise.Sane(), clamp(t.Step, MaxTotal), clamp(t.Limit, MaxTotal)
 	t.First, t.Seconds = clamp(t.First, Forever), clamp(t.Seconds, maxSpan)
@@ -121,10 +121,10 @@ func (t PromiseTerms) Sane() PromiseTerms {
 	return t
 }
 
-// IdleBudget is what no node holds of a window of a budget. A node that has no share of the window
-// when it loses its leader takes 1/(2N) of that, its idle share. The leader withholds nothing for
-// it; docs/internals/limit-model.md has the bound. At most one field is set, and the zero value
-// gives nothing.
+// IdleBudget is the part of a budget's window that no node holds. A node that loses its leader while it
+// has no share takes 1/(2N) of that, its idle share. The leader withholds nothing for it;
+// docs/internals/limit-model.md has the bound. At most one field is set, and the zero value gives
+// nothing.
 type IdleBudget struct {
 	Period IdlePeriod `json:"p,omitzero"`
 	Rate   IdleRate   `json:"r,omitzero"`
@@ -132,7 +132,7 @@ type IdleBudget struct {
 
 // IdlePeriod is the IdleBudget of a period.
 type IdlePeriod struct {
-	// Terms have the amounts for all nodes together. Their Ceiling is what is neither used nor
+	// Terms have the amounts for all nodes together. Their Ceiling is the units neither used nor
 	// promised.
 	Terms PromiseTerms `json:"t"`
 	// Number identifies the period. It ends at End, in nanoseconds since 1970 on the leader's clock.
@@ -170,7 +170,7 @@ type IdleRate struct {
 	Hold int64 `json:"h,omitempty"`
 }
 
-// Sane is the budget with everything in its range.
+// Sane returns a copy with every field in its range.
 func (b IdleBudget) Sane() IdleBudget {
 	p, r := &b.Period, &b.Rate
 	p.Terms = p.Terms.Sane()

@@ -2,14 +2,14 @@ package quota
 
 import "time"
 
-// A window or key that a provider's response has closed is checked again from time to time by one
-// real request, a trial, as in a half-open circuit breaker.
+// A provider's response can suspend a window or key wrongly or for too long. So one real request, a
+// trial, checks it from time to time, as in a half-open circuit breaker.
 const (
-	// FirstTrial is the time until the first trial. Shorter closures simply expire.
+	// FirstTrial is the time until the first trial. Shorter suspensions simply expire.
 	FirstTrial = 5 * time.Second
 	// MaxTrialInterval is the longest time between two trials.
 	MaxTrialInterval = 5 * time.Minute
-	// MaxRetryAfter is how long a wait that the provider states can delay a trial.
+	// MaxRetryAfter is the longest that a provider's stated wait can delay a trial.
 	MaxRetryAfter = time.Hour
 )
 

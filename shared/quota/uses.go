@@ -5,6 +5,9 @@ import (
 	"slices"
 )
 
+// A sliding window allows a number of requests in any interval of its length. Each request takes a slot,
+// which becomes free one window later.
+
 const (
 	// Margin is how much longer than its window a slot of a sliding window stays taken. It
 	// covers the difference between the times that two requests need to reach the provider.
@@ -61,7 +64,7 @@ func (u *Uses) Remove(free, amount int64) {
 	}
 }
 
-// Expire frees what is due at now, and returns how much that is.
+// Expire frees the slots that are due at now, and returns their amount.
 func (u *Uses) Expire(now int64) (freed int64) {
 	n := 0
 	for ; n < len(u.entries) && u.entries[n].free <= now; n++ {

@@ -20,7 +20,7 @@ type File struct {
 	set  map[string]bool // These variables come from the file, not from the real environment.
 }
 
-// Find returns the .env in dir or, if only the current folder has one, that one.
+// Find returns the .env file in dir, or in the current folder if only that has one.
 func Find(dir string) *File {
 	path := filepath.Join(dir, ".env")
 	if !isFile(path) && isFile(".env") {
