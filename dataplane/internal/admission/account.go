@@ -40,13 +40,15 @@ type Account struct {
 	Pause *closure.Closure
 }
 
-// Window is a limit of an account or a budget, in units over a time.
+// Window is a limit of an account or a budget, in units over a time. Its Part (from Quota) is this node's
+// share. If the provider states a lower limit than the configured one, Limit is lowered by Capped.
 type Window struct {
 	config.Window
 	Quota
 	// Closure is closed while the provider says that the window is spent. It is nil for a budget.
 	Closure *closure.Closure
-	// Statement has the limit that the provider has stated. It is nil for a budget.
+	// Statement has the limit that the provider has stated. It closes nothing, and is a Closure only to be
+	// shared and stored like one. It is nil for a budget.
 	Statement *closure.Closure
 	// Reassigned is true once a later configuration has given Part to another account.
 	Reassigned *atomic.Bool
@@ -59,6 +61,9 @@ type Window struct {
 // Blocks returns for how long the provider has closed the window to a request of that cost. It returns 0
 // if the window is open, or if the request could be the trial that tests whether the provider still
 // refuses. A free request cannot be the trial, because it proves nothing about the quota.
+//
+// Blocks also reopens a spent window if a new period has begun since. A suspension that ends within
+// FirstTrial, the delay before a first trial, is left to expire.
 func (w *Window) Blocks(now int64, cost config.Units) int64 {
 	left := w.Closure.Left(now)
 	if left >= int64(quota.FirstTrial) && w.Part.ResetSince(w.Closure.SpentAt()) {
@@ -85,7 +90,7 @@ func (w *Window) Refusal(cost config.Units, left int64, resets time.Time) string
 	if w.Capped > 0 {
 		when += ResumeAdvice
 	}
-	if cost <= 1 { // The smallest amount also stands for a price that only the response will state.
+	if cost <= 1 { // 1, a thousandth of a unit, is the sentinel for a price that only the response states.
 		return fmt.Sprintf("%s: %d left, resets %s", w.Exhausted, left, when)
 	}
 	if w.Estimated {
@@ -119,8 +124,8 @@ func (w *Window) closeBy(s *signal.Signal, a *signal.Answer, date time.Time, beg
 }
 
 // believe records a limit that the provider has stated. It reports whether the window already uses that
-// limit, or the configured one if that is lower. Until then the leader would misread the provider's
-// count of remaining units.
+// limit, or the configured one if that is lower. A lowered limit must also be known to the leader
+// (settled), which would otherwise take the gap that used adds for real usage.
 func (w *Window) believe(now int64, limit config.Units, source, secretID string) (inForce bool) {
 	if limit < config.Unit {
 		return true
@@ -130,9 +135,9 @@ func (w *Window) believe(now int64, limit config.Units, source, secretID string)
 	return w.Limit == min(limit, w.Configured()) && (settled || w.Capped == 0)
 }
 
-// used converts the provider's remaining units to used ones. The gap between a lower stated limit and
-// the configured one counts as used, because the leader subtracts it again. limit is 0 or less if the
-// provider states none.
+// used converts the provider's remaining units to used ones. The result includes the gap between a lower
+// stated limit and the configured one, because the leader subtracts that gap (Capped) from every reported
+// usage. limit is 0 or less if the provider states none.
 func (w *Window) used(limit, remaining config.Units) int64 {
 	return int64(max(max(limit, w.Configured())-remaining, 0))
 }

@@ -3,7 +3,9 @@ package lease
 import "apiproxy.internal/shared/quota"
 
 // A node that is cut off must stop using its share before the leader reassigns it. Without responses, a
-// lease first gives up its burst tokens (it is then "aged"), and later ends.
+// lease first gives up its burst tokens (it is then "aged"), and later ends at l.until. Aging
+// counts from l.renewed, the send time of the last report that got a response (l.last). For pooled limits
+// and standby shares, see standby.go.
 
 // expire applies the effects of the leader's silence that are due at now.
 func (l *Lease) expire(now int64) {
@@ -36,17 +38,17 @@ func (l *Lease) keptWithoutLeader() quota.Holding {
 	return l.held.Aged(l.last.Reserve, l.one())
 }
 
-// updateExpiry sets until when the bucket and the slots may be used. Call it after the lease or the
-// bucket has changed.
+// updateExpiry sets until when the bucket and the slots may be used, so that requests stop in time even
+// if expire runs late. Call it after the lease or the bucket has changed.
 func (l *Lease) updateExpiry() {
 	end := l.until
 	l.slots.setExpiry(end)
 	switch {
-	case l.sliding(), l.standby.active:
+	case l.sliding(), l.standby.active: // These last as long as the lease.
 	case l.pooled() && l.last.Reserve > 0 && l.held.Capacity <= l.last.Standby: // The tokens fit into the node's own standby share.
-	case l.pooled():
+	case l.pooled(): // The tokens are borrowed.
 		end = min(end, l.standby.loanEnd)
-	case !l.aged:
+	case !l.aged: // The bucket still has burst tokens.
 		end = min(end, l.renewed+quota.Fresh)
 	}
 	l.bucket.End(end)

@@ -191,7 +191,7 @@ func (p *Period) reviewUse(now int64) (idle bool) {
 	owes := p.piece.Load().bucket.Balance(now) < 0 && p.elsewhere.Load() > 0
 	a.review(now, waiting || owes || p.piece.Load().estimates.Load() > 0, p.alone || a.hasLeader(now))
 	if a.isIdle() {
-		p.answer.Keep = 0
+		p.answer.Keep = 0 // The report then returns all units.
 	}
 	return a.isIdle()
 }
@@ -203,7 +203,7 @@ func (p *Period) reportToNewLeader() {
 	if a.state.Load() != asleep {
 		return
 	}
-	p.recap = true
+	p.recap = true // Reports mark the figures as an earlier leader's.
 	if p.total > 0 || p.answer.Foreign != 0 || p.answer.Corrected != 0 {
 		a.resumeReports()
 	}

@@ -16,7 +16,6 @@ type limiter struct {
 	bucket *limit.Bucket
 	// slots holds the node's part of a sliding window.
 	slots slots
-	// queue holds the requests that wait for tokens or slots.
 	queue queue
 	// estimated is true if costs are estimates. borrows is true while all tokens come from the leader's
 	// pool. refundedToPool is the sum of the refunds to that pool; see Charge.refund.

@@ -43,7 +43,6 @@ func (r *loanReturns) report(now int64, givenBack uint64, borrows bool) {
 	r.reported = givenBack
 }
 
-// confirm applies the leader's response to a report.
 func (r *loanReturns) confirm(sentAt int64) { r.inTransit = r.inTransit.after(sentAt) }
 
 // unconfirmed is the part of givenBack that the leader's last response does not include.

@@ -58,7 +58,7 @@ func (p *Period) Resume(now int64, u Unspent) {
 		return
 	case u.Number == x.number: // Restore has begun this period already.
 		x.finish(now + u.Left)
-		p.standby.unsettled = 0
+		p.standby.unsettled = 0 // The stop was clean, so no unit is unaccounted.
 	default:
 		p.begin(now, u.Number, now+u.Left)
 	}

@@ -31,6 +31,6 @@ func (s *Set) HearPeer(now int64, age time.Duration, closed []wire.Closure) {
 
 // IsByProvider reports whether a provider's response has closed a window or a key.
 func IsByProvider(d wire.Closure) bool {
-	isRejectedKey := d.RejectedKey() != "" && strings.Count(d.Name, "/") > 2
+	isRejectedKey := d.RejectedKey() != "" && strings.Count(d.Name, "/") > 2 // key/ACCOUNT/KEY/SECRET
 	return !d.IsCommand() && d.Secrets == "" && d.LeftMS != 0 && (strings.HasPrefix(d.Name, "window/") || isRejectedKey)
 }

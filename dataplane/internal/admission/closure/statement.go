@@ -40,7 +40,7 @@ func (c *Closure) State(now int64, s Statement, source string) (settled bool) {
 	c.set.mu.Lock()
 	defer c.set.mu.Unlock()
 	if known && s.Limit == before.Limit {
-		return !c.news || !c.set.led(now)
+		return !c.news || !c.set.led(now) // It has been reported, or there is no leader.
 	}
 	c.reason, c.news, c.reported = source, true, 0
 	c.until.Store(Forever)

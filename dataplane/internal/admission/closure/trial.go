@@ -63,7 +63,7 @@ func (c *Closure) applyTrialSchedule(now int64, d wire.Closure, wasOpen bool) {
 		return
 	}
 	at := now + min(d.TrialMS, quota.MaxRetryAfter.Milliseconds())*int64(time.Millisecond)
-	if !c.news || at > t.at { // Otherwise the leader does not know the latest Retry-After.
+	if !c.news || at > t.at { // With unreported news, the leader may lack the latest Retry-After.
 		t.at = at
 	}
 	t.mayTry = d.Trier != "" && d.Trier == c.set.incarnation
@@ -83,6 +83,7 @@ func (c *Closure) Admits(now int64) bool {
 	return c.due(now)
 }
 
+// due reports whether a trial may begin. An operator's command, which has an author, is never tested.
 func (c *Closure) due(now int64) bool {
 	return c.author == "" && c.trial.claim == nil && (c.trial.mayTry || now >= c.trial.at)
 }
