@@ -15,10 +15,10 @@ import (
 
 // An edit can rename accounts and keys. Their usage and closures (suspensions) must follow them.
 
-// reportInventory records a node's secrets, and its usage from when it was standalone.
+// reportInventory records the hashes of a node's secrets, and its usage from when it was standalone (Imports).
 func (l *Leader) reportInventory(now time.Time, n *node, r *wire.Report) {
 	for _, reported := range r.Periods {
-		if reported.Carried != 0 && r.Epoch != l.epoch {
+		if reported.Carried != 0 && r.Epoch != l.epoch { // An earlier leader has counted its imports.
 			l.periods.rejoined[r.Node] = true
 		}
 	}
@@ -93,7 +93,7 @@ func (l *Leader) followAccounts(now time.Time, earlier *config.Document) {
 		former = earlier.Windows()
 	}
 	for _, m := range moves {
-		if l.closable[m.From.Window] {
+		if l.closable[m.From.Window] { // The old name is still configured, now for another window.
 			l.periods.reused[m.From.Window] = l.origin.Revision
 		}
 		names[m.From.Window] = m.To.Window
@@ -106,7 +106,7 @@ func (l *Leader) followAccounts(now time.Time, earlier *config.Document) {
 		case !l.closable[m.From.Window] && isRename(m, moves, former):
 			l.renamed[m.From.Window] = l.origin.Revision
 			l.limits[m.To.Window].Succeed(l.clock(now), b)
-		default:
+		default: // Windows are merged or swapped, so only their spent tokens move.
 			spent[m.To.Window] += b.Spent(l.clock(now))
 		}
 	}

@@ -11,15 +11,18 @@ import (
 	"apiproxy.internal/shared/wire"
 )
 
-// The next leader must know how much a silent node can hold, so each node's stored entry has upper bounds
-// of its shares. A lower bound applies before it is written. A higher one applies once it is stored and
-// the leader's lock was renewed after that: only then is the next leader certain to read it.
+// The next leader must know how much an unreachable node can hold, so each node's stored entry has upper
+// bounds of its shares: the Rate, a request's Usual cost, the lease's length (Hold) and the capacity kept for
+// an outage (Standby).
+//
+// A decrease applies before it is written. An increase applies once it is stored and the leader's lock was
+// renewed after that (at Leader.confirmed): only then is the next leader certain to read it.
 
 const (
 	// maxStoring limits concurrent writes of bounds, which share a queue with breakers.
 	maxStoring = 64
-	// lowerEvery is how often a bound follows a shrinking share or an expiring lease.
-	lowerEvery = 10 * quota.Second
+	// reduceEvery is how often a bound follows a shrinking share or an expiring lease.
+	reduceEvery = 10 * quota.Second
 )
 
 // bounds is the state of the entry of one node process. Times are on the leader's clock.
@@ -33,13 +36,13 @@ type bounds struct {
 	written *wire.Bounds
 	// writtenAt is when its last write began, which decides when a failed write is retried.
 	writtenAt int64
-	// loweredAt is when the bounds last had a chance to fall; see lowerEvery.
-	loweredAt int64
+	// reducedAt is when the bounds last had a chance to fall; see reduceEvery.
+	reducedAt int64
 	// stored says that the store has confirmed written, which it did at storedAt.
 	stored   bool
 	storedAt int64
 	// allowed caps the ledgers' grants, by limit. It is nil until the first bounds are confirmed and
-	// while written marks the node as silent; the node then gets no lease at all.
+	// while written is Silent (see isSilent); the node then gets no lease at all.
 	allowed map[string]wire.Bound
 }
 
@@ -55,7 +58,7 @@ func (l *Leader) writeMember(now time.Time, m wire.Member) {
 	l.effects.WriteMember(m)
 }
 
-// propose returns the bounds to write, and applies those that are lower.
+// propose returns the bounds to write, and applies their decreases.
 func (l *Leader) propose(now int64, id string, n *node) *wire.Bounds {
 	b := &n.bounds
 	b.writtenAt = now
@@ -63,13 +66,15 @@ func (l *Leader) propose(now int64, id string, n *node) *wire.Bounds {
 		return b.written // one change at a time, or a slow store would never catch up
 	}
 	next := l.requiredBounds(now, id, n)
-	lower := next.Silent || now-b.loweredAt >= lowerEvery
-	if lower {
-		b.loweredAt = now
+	mayReduce := next.Silent || now-b.reducedAt >= reduceEvery
+	if mayReduce {
+		b.reducedAt = now
 	}
 	for name, old := range b.allowed {
 		x := next.Limits[name]
-		if !lower && x.Rate > 0 && old.Rate < quota.MaxRate {
+		// Rate and Standby follow the load, so a brief dip must not cause writes. MaxRate only stands for an
+		// unknown share, and is replaced at once.
+		if !mayReduce && x.Rate > 0 && old.Rate < quota.MaxRate {
 			x.Rate, x.Standby = max(x.Rate, old.Rate), max(x.Standby, old.Standby)
 			next.Limits[name] = x
 		}
@@ -83,10 +88,12 @@ func (l *Leader) propose(now int64, id string, n *node) *wire.Bounds {
 	return next
 }
 
-// requiredBounds covers the shares that this leader and earlier ones have granted to a node.
+// requiredBounds covers the shares that this leader and earlier ones have granted to a node. n.past has
+// the bounds from the earlier ones; their remaining leases are carried over.
 func (l *Leader) requiredBounds(now int64, id string, n *node) *wire.Bounds {
 	b := &wire.Bounds{Limits: make(map[string]wire.Bound), Silent: l.isSilent(id, n)}
 	left := func(x ledger.Bound) int64 { return ledger.Inherited{Bound: x, Silent: n.past.Silent}.End() - now }
+	// For the duration Unknown, the node may hold any part of any limit. 0 would mean that this has ended.
 	if d := left(ledger.Unbounded(n.past.Unknown)); n.past.Unknown > 0 && d > 0 {
 		b.Unknown = max(ledger.HoldFor(d, b.Silent), 1)
 	}
@@ -104,15 +111,18 @@ func (l *Leader) requiredBounds(now int64, id string, n *node) *wire.Bounds {
 	return b
 }
 
-// isSilent reports whether all tokens that any leader lent to a node have expired.
+// isSilent reports whether a node is gone and all tokens that any leader lent to it have expired.
 func (l *Leader) isSilent(id string, n *node) bool {
 	m, _ := l.members.Get(id)
 	switch {
 	case m.State != status.Gone:
 		return false
-	case n.past.Silent && n.last.Nonce == 0:
+	case n.past.Silent && n.last.Nonce == 0: // It has sent this leader no report.
 		return true
 	}
+	// Tokens expire Fresh after the last report, plus clock drift (Stretch). Unless the node follows this
+	// leader (heard), a deposed one may lend it more, valid until End. Only time up to l.confirmed counts,
+	// because a successor may have lent tokens since.
 	return l.confirmed >= m.Seen+quota.Stretch(quota.Fresh) && (n.heard || l.confirmed >= ledger.Inherited{}.End())
 }
 
@@ -145,7 +155,7 @@ func (l *Leader) confirmBounds() {
 	}
 }
 
-// updateBounds rewrites a node's entry, unless the store is busy or unavailable.
+// updateBounds rewrites a node's entry, unless the store is busy or unavailable, or a later leader exists.
 func (l *Leader) updateBounds(now time.Time, id string) {
 	if l.storing[id] != nil || len(l.storing) >= maxStoring || l.later != 0 || l.clock(now)-l.confirmed > quota.Fresh {
 		return
@@ -155,7 +165,7 @@ func (l *Leader) updateBounds(now time.Time, id string) {
 	}
 }
 
-// reviewBounds retries a failed write, and lowers bounds that have become too high.
+// reviewBounds retries a failed write, and reduces bounds that have become too high.
 func (l *Leader) reviewBounds(now time.Time, m membership.Node, n *node) {
 	b, clock := &n.bounds, l.clock(now)
 	switch {
@@ -164,12 +174,13 @@ func (l *Leader) reviewBounds(now time.Time, m membership.Node, n *node) {
 			l.writeMember(now, m.Entry())
 		}
 	case b.written == nil, b.written.Silent != l.isSilent(m.ID, n),
-		clock-b.loweredAt >= lowerEvery && tooHigh(b.written, l.requiredBounds(clock, m.ID, n)):
+		clock-b.reducedAt >= reduceEvery && tooHigh(b.written, l.requiredBounds(clock, m.ID, n)):
 		l.updateBounds(now, m.ID)
 	}
 }
 
-// tooHigh reports whether lowering the bounds is worth a write.
+// tooHigh reports whether reducing the bounds is worth a write. The margins only save writes; safety does
+// not depend on them.
 func tooHigh(written, needed *wire.Bounds) bool {
 	for name, x := range written.Limits {
 		if y := needed.Limits[name]; y.Rate < x.Rate-x.Rate/4 || y.Hold < x.Hold-x.Hold/20 || y.Usual < x.Usual || y.Standby < x.Standby-x.Standby/4 {

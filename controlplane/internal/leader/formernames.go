@@ -11,7 +11,8 @@ import (
 )
 
 // recoverFormerNames keeps usage from being forgotten when a lost or restored store lacks a renamed
-// window. If a node reports uncounted use under the former name, it recreates that name's ledger.
+// window. If a node reports uncounted use under the former name, it recreates that name's ledger, whose
+// total then counts for the present name (Successor).
 func (l *Leader) recoverFormerNames(now time.Time, r *wire.Report) {
 	book := l.periods.book
 	wall := l.wall(now) // It is read once, because Configure leaves out a record whose period has ended.
@@ -23,7 +24,7 @@ func (l *Leader) recoverFormerNames(now time.Time, r *wire.Report) {
 			continue
 		}
 		current := successor.Status(wall)
-		if report.Number != current.Number {
+		if report.Number != current.Number { // another period
 			continue
 		}
 		if owners == nil {
@@ -49,7 +50,7 @@ func (l *Leader) recoverFormerNames(now time.Time, r *wire.Report) {
 }
 
 // hasUncountedUse reports whether a node may know of use under a former name that its total under
-// the present name lacks.
+// the present name lacks: a debt, units spent without a leader (Drawn), or any use if it has no such total.
 func hasUncountedUse(r *wire.Report, former string) bool {
 	report := r.Periods[former]
 	if report.Owed > 0 || (report.Standby != nil && report.Standby.Drawn > report.Standby.Counted) {

@@ -10,9 +10,10 @@ import (
 	"apiproxy.internal/shared/wire"
 )
 
-// HearGossip gives a new leader the usage of nodes that have not reported to it. Their gossip entries in
-// NATS are lower bounds. An entry is no sign of life, and only a goodbye frees a share. It returns the
-// entries of the listed nodes, whose usage is not known otherwise.
+// HearGossip gives a new leader the usage of nodes that have not reported to it, from the entries that nodes
+// keep in NATS. An entry may be old: the node may have spent more, or died. So its share is freed only if
+// the entry says that it has stopped. The entries of known node processes are returned, for the usage
+// statistics.
 func (l *Leader) HearGossip(now time.Time, entries []wire.Gossip) (unheard []wire.Gossip) {
 	if !l.Leads(now) {
 		return nil
@@ -24,13 +25,14 @@ func (l *Leader) HearGossip(now time.Time, entries []wire.Gossip) (unheard []wir
 			continue // This leader has newer data.
 		}
 		listed := n != nil && n.incarnation == g.Incarnation
-		left := listed && g.State == status.Gone
+		stopped := listed && g.State == status.Gone
 		for name, r := range g.Periods {
+			// Before the revision in reused, the name meant another account.
 			if b := l.periods.book.Ledger(name); b != nil && g.Revision >= l.periods.reused[name] {
-				b.Overhear(l.wall(now), g.Node, r, left)
+				b.Overhear(l.wall(now), g.Node, r, stopped)
 			}
 		}
-		if left {
+		if stopped {
 			goodbye := membership.Report{Node: g.Node, Incarnation: g.Incarnation, Nonce: g.Nonce, State: status.Gone}
 			l.membership(now, l.members.Observe(goodbye, l.clock(now)))
 		}

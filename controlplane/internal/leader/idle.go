@@ -100,6 +100,6 @@ func (l *Leader) dismiss(now time.Time, n *node, r *wire.Report) []string {
 			names = append(names, name)
 		}
 	}
-	slices.Sort(names) // A simulation has to repeat.
+	slices.Sort(names) // for deterministic simulations
 	return names
 }

@@ -10,8 +10,8 @@ import (
 	"apiproxy.internal/shared/wire"
 )
 
-// Nodes hold no share of an idle budget, but must serve its caller if they lose their leader. So the
-// leader sends all nodes the remainder of each budget. See quota.IdleBudget.
+// Nodes hold no share of an idle budget (a caller's quota), but must serve that caller if they lose their
+// leader. So the leader sends all nodes the remainder of each budget. See quota.IdleBudget.
 
 // idleBudgets has those remainders, and schedules their reviews. An unused window is reviewed only when
 // its period ends.
@@ -61,7 +61,7 @@ func (l *Leader) reviewIdleBudgets(now time.Time) {
 			l.reviewIdlePeriod(now, name)
 		}
 	}
-	for _, name := range slices.Sorted(maps.Keys(idle.changing)) { // A simulation has to repeat.
+	for _, name := range slices.Sorted(maps.Keys(idle.changing)) { // for deterministic simulations
 		if idle.changing[name] {
 			idle.changing[name] = false
 		} else {
@@ -113,7 +113,7 @@ func (l *Leader) withdrawIdleRates(r *wire.Report) {
 			names = append(names, name)
 		}
 	}
-	slices.Sort(names) // A simulation has to repeat.
+	slices.Sort(names) // for deterministic simulations
 	for _, name := range names {
 		idle.changing[name] = true
 		idle.log.set(name, quota.IdleBudget{})

@@ -9,14 +9,18 @@ import (
 	"apiproxy.internal/shared/wire"
 )
 
-// An unused limit or period would cost each report as much as one in use. So the leader lets nodes omit
-// its entry from most reports. A ledger learns of those reports only when necessary, because visiting
-// every ledger is most of the cost. The node's side is in omit.go of package member.
+// An unused limit or period would cost the leader as much CPU time as a busy one, so nodes may omit its
+// entry from most reports. The node's side is in omit.go of package member.
+//
+// Visiting every ledger is most of the cost, so a ledger learns of such a report in only two cases:
+//   - Its limit or period is needed again. Otherwise it would take the node for unreachable.
+//   - Every renewLoansEvery, for a limit. A node lends its standby share (its part during an outage) to the
+//     leader's pool for a second at a time. Without renewal, other nodes could not use that share.
 
 const (
 	// quietAfter is how long all nodes' entries must be steady (unchanged) before any may be omitted.
 	quietAfter = quota.Second
-	// renewLoansEvery keeps the standby shares of omitted limits on loan to their pools.
+	// renewLoansEvery leaves time for several renewals before a loan ends.
 	renewLoansEvery = quota.StandbyAfter / 4
 )
 
@@ -30,11 +34,11 @@ type omissions struct {
 
 // noteChange makes all nodes report a limit or period for a while.
 func (l *Leader) noteChange(now time.Time, name string) {
-	if l.isQuiet(name) && l.limits[name] != nil { // The first request may need the others' shares.
+	if l.isQuiet(name) && l.limits[name] != nil { // A client's first request may need other nodes' tokens.
 		for _, id := range slices.Sorted(maps.Keys(l.nodes)) {
-			if n := l.nodes[id]; !n.dead && n.omissions.limits[name] { // It may have a permission that it has not used yet.
+			if n := l.nodes[id]; !n.dead && n.omissions.limits[name] { // It may have MayOmit, even if it has omitted nothing yet.
 				l.renewOmittedLimit(n, name)
-				l.answer(now, n, limitAnswers{inUse: []string{name}}, true)
+				l.answer(now, n, limitAnswers{inUse: []string{name}}, true) // true: send at once
 			}
 		}
 	}
@@ -45,7 +49,7 @@ func (l *Leader) noteChange(now time.Time, name string) {
 func (p *periods) setOmitted(name string, omitted bool) {
 	if p.omitted[name] != omitted {
 		p.omitted[name] = omitted
-		p.unomitted = nil
+		p.unomitted = nil // provide rebuilds this cache
 	}
 }
 
@@ -60,8 +64,9 @@ func (l *Leader) expireChanges(now time.Time) {
 	maps.DeleteFunc(l.changedAt, func(_ string, changedAt int64) bool { return at-changedAt >= quietAfter })
 }
 
-// isOmitting reports whether the node's last report omits entries. It must then acknowledge a response of
-// this leader by its stamp (send time).
+// isOmitting reports whether the node's last report omits entries. Its Stamp is then the send time of the
+// last response that it received. Loans run from that time, so one in the future or on another leader's
+// clock is ignored.
 func (l *Leader) isOmitting(n *node) bool {
 	return n.last.Stamp > 0 && n.last.Stamp <= l.clock(n.omissions.arrived) && n.last.Epoch == l.epoch
 }
@@ -73,13 +78,13 @@ func (l *Leader) renewOmittedLimit(n *node, name string) bool {
 		return false
 	}
 	l.limits[name].Omitted(l.clock(n.omissions.arrived), n.last.Node, n.last.Nonce, n.last.Stamp)
-	if l.idle.leases[name] != 0 { // The node still has its share of this budget.
+	if l.idle.leases[name] != 0 { // A budget of which a node has a share is not idle; see idlebudgets.go.
 		l.idle.changing[name] = true
 	}
 	return true
 }
 
-// renewOmittedPeriod is the same for a period.
+// renewOmittedPeriod is the same for a period, whose ledger uses the time of day.
 func (l *Leader) renewOmittedPeriod(now time.Time, n *node, name string) bool {
 	b := l.periods.book.Ledger(name)
 	if _, named := n.last.Periods[name]; named || b == nil || !n.omissions.periods[name] || !l.isOmitting(n) {
@@ -99,7 +104,7 @@ func (l *Leader) reportOmissions(now time.Time, n *node, r *wire.Report) (inUse 
 		o.periods = make(map[string]bool)
 	}
 	o.arrived = now
-	for _, name := range slices.Sorted(maps.Keys(r.Limits)) { // A simulation has to repeat.
+	for _, name := range slices.Sorted(maps.Keys(r.Limits)) { // Sorted, to keep simulations deterministic.
 		if l.limits[name] != nil {
 			l.noteEntry(now, o.limits, name, r.Limits[name].Steady)
 		}
@@ -123,7 +128,7 @@ func (l *Leader) reportOmissions(now time.Time, n *node, r *wire.Report) (inUse 
 			inUse = append(inUse, name)
 		}
 	}
-	slices.Sort(inUse) // A simulation has to repeat.
+	slices.Sort(inUse) // for deterministic simulations
 	return inUse
 }
 
@@ -136,8 +141,8 @@ func (l *Leader) noteEntry(now time.Time, steady map[string]bool, name string, i
 	l.noteChange(now, name)
 }
 
-// permitOmissions marks the responses whose entries the node may omit, except those that need an
-// immediate acknowledgement.
+// permitOmissions sets MayOmit in the responses for quiet entries with plenty left (IsAmple), unless the
+// leader awaits an acknowledgement (Now, Recall).
 func (l *Leader) permitOmissions(n *node, t limitAnswers) {
 	if !n.heard || n.last.Epoch != l.epoch || l.periods.stopping {
 		return
@@ -150,6 +155,6 @@ func (l *Leader) permitOmissions(n *node, t limitAnswers) {
 		recalls := a.Standby != nil && a.Standby.Recall
 		a.MayOmit = n.omissions.periods[name] && l.isQuiet(name) && !recalls && l.periods.book.Ledger(name).IsAmple(n.last.Node)
 		t.periods[name] = a
-		l.periods.setOmitted(name, a.MayOmit)
+		l.periods.setOmitted(name, a.MayOmit) // provide skips omitted periods
 	}
 }

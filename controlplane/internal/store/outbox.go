@@ -9,8 +9,8 @@ import (
 	"apiproxy.internal/shared/wire"
 )
 
-// Outbox reads the notifications, which must survive a change of leader. It is empty without a usable
-// entry.
+// Outbox reads the notifications, which must survive a change of leader. A damaged entry is reported, with
+// the Fallback's text, and replaced by its previous value. Without one the outbox is empty.
 func (s *Store) Outbox(ctx context.Context) (wire.Outbox, error) {
 	b := s.bucket(wire.ConfigBucket)
 	e, err := b.Get(ctx, wire.OutboxKey)

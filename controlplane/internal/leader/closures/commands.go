@@ -79,8 +79,8 @@ func (s *Closures) Commit(stored wire.Generation) (changed bool) {
 // Applied is the generation that a node needs to follow all commands in force.
 func (s *Closures) Applied() wire.Generation { return s.applied }
 
-// Bind ties commands on a key to the secrets that nodes have for it. The key's own closure then mirrors
-// those of its secrets.
+// Bind moves a command on a key's name to the key's secrets, so that it survives a rename. The name's
+// closure then only mirrors theirs, for /status and older nodes, and lists them in Secrets.
 func (s *Closures) Bind(now time.Time, key string, secrets []string) {
 	named := s.latest(key)
 	mirror := closed{Closure: named.Closure, opened: true}
