@@ -142,20 +142,24 @@ func Successors(before, after []quota.Owner) []int {
 	for j, o := range after {
 		named[o.Window] = j
 	}
+	// 1. Same name and a common key.
 	for i, o := range before {
 		if j, ok := named[o.Window]; ok && overlap(o.Keys, after[j].Keys) {
 			s.link(i, j)
 		}
 	}
+	// 2. A common key.
 	s.linkBest(func(o quota.Owner, j int) bool {
 		// Providers may share a key and have quotas of their own: removing one changes no other.
 		return overlap(o.Keys, after[j].Keys) && (s.from[j] == nil || overlap(o.Providers, after[j].Providers))
 	})
+	// 3. Same name, unless another account continues there.
 	for i, o := range before {
 		if j, ok := named[o.Window]; ok && s.next[i] < 0 && (s.from[j] == nil || (s.from[j][0].Window == o.Window && s.from[j][0].Lineage == o.Lineage)) {
 			s.link(i, j)
 		}
 	}
+	// 4. A renamed window of the same account.
 	s.linkBest(func(o quota.Owner, j int) bool {
 		return o.Window != "" && o.Account == after[j].Account && s.from[j] == nil
 	})
@@ -165,10 +169,8 @@ func Successors(before, after []quota.Owner) []int {
 // succession is the state of Successors. next[i] == j exactly if from[j] contains before[i].
 type succession struct {
 	before, after []quota.Owner
-	// next has the index of the successor of each window in before, or -1.
-	next []int
-	// from has the predecessors of each window in after.
-	from [][]quota.Owner
+	next          []int
+	from          [][]quota.Owner
 }
 
 func (s *succession) link(i, j int) { s.next[i], s.from[j] = j, append(s.from[j], s.before[i]) }
@@ -190,7 +192,7 @@ func (s *succession) linkBest(fits func(o quota.Owner, j int) bool) {
 	sort.SliceStable(pairs, func(i, j int) bool { return pairs[i].score > pairs[j].score })
 	for _, p := range pairs {
 		o := s.before[p.i]
-		// Two windows of one account have counted the same requests.
+		// Two windows of one account have counted the same requests, so merging would double them.
 		twice := slices.ContainsFunc(s.from[p.j], func(x quota.Owner) bool { return x.Account == o.Account && x.Window != o.Window })
 		if s.next[p.i] < 0 && !twice {
 			s.link(p.i, p.j)
@@ -198,6 +200,7 @@ func (s *succession) linkBest(fits func(o quota.Owner, j int) bool) {
 	}
 }
 
+// similarity weighs each criterion above all later ones together.
 func similarity(a, b quota.Owner) (score int) {
 	for _, same := range []bool{overlap(a.Providers, b.Providers), overlap(a.Upstreams, b.Upstreams), path.Base(a.Window) == path.Base(b.Window), a.Limit == b.Limit} {
 		score *= 2

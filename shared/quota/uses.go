@@ -29,8 +29,7 @@ func FreeAt(now, window int64) int64 {
 type Uses struct {
 	// entries are ordered by the time at which they become free, and no two have the same time.
 	entries []use
-	// total is the sum of their amounts.
-	total int64
+	total   int64
 }
 
 type use struct{ free, amount int64 }
