@@ -8,7 +8,7 @@ import (
 )
 
 // The parts of a batch keep the batch's place, and so overtake requests that are waiting already.
-func TestOvertakenRequestLeavesTheQueueIfItsTurnComesTooLate(t *testing.T) {
+func TestRequestsThatWillTimeOutDoNotFillTheQueue(t *testing.T) {
 	type enqueue func(tokens int64, turn Turn) *Ask
 	const now, maxWait = 3 * ms, 5 * quota.Second
 	for name, oneTokenASecond := range map[string]func(t *testing.T) enqueue{
@@ -26,17 +26,15 @@ func TestOvertakenRequestLeavesTheQueueIfItsTurnComesTooLate(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			queue := oneTokenASecond(t)
-			small := queue(1, Turn{Arrived: 2 * ms, Deadline: now + maxWait})
-			large := queue(3, Turn{Arrived: 2 * ms, Deadline: now + maxWait})
-			queue(2, Turn{Arrived: ms, Deadline: now + maxWait})
-			if !served(large) || large.End().OK {
-				t.Error("the request whose turn is now 6 s away was not refused at once")
+			queue(4, Turn{Arrived: 2 * ms, Deadline: now + maxWait})
+			queue(4, Turn{Arrived: ms, Deadline: now + maxWait})
+
+			// The queue holds 8 s of work, but is empty after 5 s.
+			if queue(2, Turn{Arrived: now, Deadline: now + 6*quota.Second + ms}) != nil {
+				t.Error("a request waits 6 s, although its turn can take 7 s")
 			}
-			if served(small) {
-				t.Error("the request whose turn is 3 s away no longer waits")
-			}
-			if queue(1, Turn{Arrived: now, Deadline: now + maxWait}) == nil {
-				t.Error("a new request is refused, although its turn is 4 s away")
+			if queue(1, Turn{Arrived: now, Deadline: now + 6*quota.Second + ms}) == nil {
+				t.Error("a request is refused, although its turn comes within 6 s")
 			}
 		})
 	}
