@@ -45,7 +45,7 @@ func (l *Lease) updateExpiry() {
 	l.slots.setExpiry(end)
 	switch {
 	case l.sliding(), l.standby.active: // These last as long as the lease.
-	case l.pooled() && l.last.Reserve > 0 && l.held.Capacity <= l.last.Standby: // The tokens fit into the node's own standby share.
+	case l.pooled() && l.held.Capacity <= l.last.Standby: // No other node can claim the node's own standby share.
 	case l.pooled(): // The tokens are borrowed.
 		end = min(end, l.standby.loanEnd)
 	case !l.aged: // The bucket still has burst tokens.
