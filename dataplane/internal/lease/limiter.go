@@ -4,6 +4,7 @@ import (
 	"sync/atomic"
 
 	"apiproxy.internal/dataplane/internal/limit"
+	"apiproxy.internal/shared/quota"
 )
 
 // limiter admits requests from what this node has of a token bucket or of a sliding window.
@@ -75,6 +76,22 @@ func (l *limiter) estimate(now, cost, ahead int64) int64 {
 		return limit.Never
 	}
 	return l.slots.due(now, cost+ahead)
+}
+
+// untilTurn estimates the time until a request's turn. Requests that were overtaken may
+// not be served in time. They leave at their deadline, so they must not make the queue look full.
+func (l *limiter) untilTurn(now, cost int64, t Turn, estimate func(cost, ahead int64) int64) int64 {
+	ahead := min(l.queue.ahead(t.Arrived), quota.MaxCapacity)
+	wait := estimate(cost, ahead)
+	// A sliding window frees its slots in rounds, however soon the queue is empty.
+	if l.queue.patient.Load() == 0 || wait >= limit.Never || l.sliding() {
+		return wait
+	}
+	pastDeadlines := estimate(0, ahead) - max(l.queue.drained.Load()-now, 0)
+	if pastDeadlines <= 0 {
+		return wait
+	}
+	return min(wait, max(wait-pastDeadlines, estimate(cost, 0))) // A debt of the source stays.
 }
 
 // withdraw removes the free tokens or slots beyond keep, and returns how many it removed.

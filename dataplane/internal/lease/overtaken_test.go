@@ -39,3 +39,17 @@ func TestRequestsThatWillTimeOutDoNotFillTheQueue(t *testing.T) {
 		})
 	}
 }
+
+func TestTimeoutsInTheQueueDoNotHelpWhileOtherNodesWait(t *testing.T) {
+	const now, maxWait = 3 * ms, 5 * quota.Second
+	l, f := thin(t, quota.Token)
+	f.answer.Pace = quota.PerSecond
+	l.Apply(ms, f.give(l.Report(ms, false), 0, 0, 0))
+	l.Queue(now, 4*quota.Token, limit.Decision{}, Turn{Arrived: now, Deadline: now + maxWait})
+
+	f.answer.Rivals, f.answer.Backlog = 1, 4*quota.Token
+	l.Apply(now, f.give(l.Report(now, false), 0, 0, 0))
+	if l.Queue(now, quota.Token, limit.Decision{}, Turn{Arrived: now, Deadline: now + 8*quota.Second}) != nil {
+		t.Error("a request waits 8 s, although its turn is 9 s away")
+	}
+}
