@@ -1,0 +1,221 @@
+package proxy
+
+import (
+	"bufio"
+	"cmp"
+	"context"
+	"encoding/json"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"strings"
+	"syscall"
+	"time"
+)
+
+// mockAccount is the provider's side of one account. Its results and errors begin with its name, so a
+// test sees whose response the caller has got.
+type mockAccount struct {
+	steps       []mockStep // one for each request of a caller; the last one repeats
+	head        uint64     // 0 = requests for the head fail
+	chainID     uint64
+	checkTakes  time.Duration // the latency of eth_chainId and eth_blockNumber
+	unreachable bool
+}
+
+// mockStep responds to one request.
+type mockStep func(*mockRequest)
+
+type mockCall struct {
+	ID     json.RawMessage
+	Method string
+}
+
+// mockRequest is a request that has reached an account.
+type mockRequest struct {
+	*http.Request
+	account string
+	head    uint64
+	body    string
+	calls   []mockCall // nil = it is not JSON-RPC
+	conn    net.Conn
+	testEnd <-chan struct{}
+}
+
+func (r *mockRequest) write(text string) { _, _ = io.WriteString(r.conn, text) }
+
+func (r *mockRequest) sleep(d time.Duration) {
+	select {
+	case <-time.After(d):
+	case <-r.testEnd:
+	}
+}
+
+func (r *mockRequest) reply(status int, body string, fields ...string) {
+	text := reply(fmt.Sprint(status, " Status"), body, fields...)
+	if r.Method == "HEAD" {
+		text = strings.TrimSuffix(text, body)
+	}
+	r.write(text)
+}
+
+func (r *mockRequest) errorMember(code int, message string) string {
+	return fmt.Sprintf(`"error":{"code":%d,"message":"%s: %s"}`, code, r.account, message)
+}
+
+// results is the body of a success. member may return an error or another result for a call.
+func (r *mockRequest) results(member func(method string) string) string {
+	own := `"result":"` + r.account + `"`
+	if r.calls == nil {
+		return "{" + cmp.Or(member(""), own) + "}"
+	}
+	var all []string
+	for _, c := range r.calls {
+		usual := own
+		if c.Method == "eth_blockNumber" {
+			usual = fmt.Sprintf(`"result":"%#x"`, r.head)
+		}
+		if c.ID != nil {
+			all = append(all, fmt.Sprintf(`{"jsonrpc":"2.0","id":%s,%s}`, c.ID, cmp.Or(member(c.Method), usual)))
+		}
+	}
+	if r.body[0] == '[' {
+		return batch(all...)
+	}
+	return strings.Join(all, "")
+}
+
+func (r *mockRequest) success() string { return r.results(func(string) string { return "" }) }
+
+func succeeds(r *mockRequest) { r.reply(200, r.success(), jsonType) }
+func hangsUp(r *mockRequest)  { _ = r.conn.Close() }
+
+func inTurn(steps ...mockStep) []mockStep { return steps }
+
+func slowly(seconds float64, step mockStep) mockStep {
+	return func(r *mockRequest) {
+		r.sleep(time.Duration(seconds * float64(time.Second)))
+		step(r)
+	}
+}
+
+// plainStatus is the error page of a gateway.
+func plainStatus(status int, fields ...string) mockStep {
+	return func(r *mockRequest) { r.reply(status, r.account+": page", fields...) }
+}
+
+// wholeError is one JSON error for the whole request.
+func wholeError(status, code int, message string, fields ...string) mockStep {
+	return func(r *mockRequest) {
+		id := "null"
+		if r.calls != nil && r.body[0] != '[' {
+			id = string(r.calls[0].ID)
+		}
+		r.reply(status, `{"jsonrpc":"2.0","id":`+id+`,`+r.errorMember(code, message)+`}`, append(fields, jsonType)...)
+	}
+}
+
+// errorOfCalls fails the calls whose method contains a word, and serves the others.
+func errorOfCalls(status int, word string, code int, message string) mockStep {
+	return func(r *mockRequest) {
+		r.reply(status, r.results(func(method string) string {
+			if strings.Contains(method, word) {
+				return r.errorMember(code, message)
+			}
+			return ""
+		}), jsonType)
+	}
+}
+
+// resultIs gives every call this JSON value.
+func resultIs(value string) mockStep {
+	return func(r *mockRequest) {
+		r.reply(200, r.results(func(string) string { return `"result":` + value }), jsonType)
+	}
+}
+
+// inChunks sends a response of unknown length, with a pause after each piece but the last.
+func inChunks(status int, fields string, pause time.Duration, pieces ...string) mockStep {
+	return func(r *mockRequest) {
+		r.write(fmt.Sprintf("HTTP/1.1 %d Status\r\n%s\r\nTransfer-Encoding: chunked\r\n\r\n", status, fields))
+		for i, piece := range pieces {
+			if i > 0 {
+				r.sleep(pause)
+			}
+			r.write(fmt.Sprintf("%x\r\n%s\r\n", len(piece), piece))
+		}
+		r.write("0\r\n\r\n")
+	}
+}
+
+// These steps match the signals of the plans in failoverPlans.
+var (
+	isDown       = plainStatus(503)
+	isSpent      = wholeError(402, -32000, "spent")
+	throttles    = wholeError(429, -32000, "throttled")
+	isBeyondPlan = wholeError(400, -32000, "upgrade")
+)
+
+func (b *failoverBench) listen() (net.Listener, error) { return b.host.listen() }
+
+func (b *failoverBench) dial(ctx context.Context, network, address string) (net.Conn, error) {
+	b.mu.Lock()
+	unreachable := b.accounts[accountAtPort[address[len(address)-1:]]].unreachable
+	b.mu.Unlock()
+	if unreachable {
+		return nil, &net.OpError{Op: "dial", Err: syscall.ECONNREFUSED}
+	}
+	return b.host.dial(ctx, network, address)
+}
+
+var accountAtPort = map[string]string{"1": "main", "2": "spare", "3": "third"}
+
+func (b *failoverBench) serveAccounts(conn net.Conn) {
+	for reader := bufio.NewReader(conn); ; {
+		request, err := http.ReadRequest(reader)
+		if err != nil {
+			return
+		}
+		r := &mockRequest{Request: request, conn: conn, testEnd: b.testEnd}
+		r.account = cmp.Or(strings.TrimPrefix(request.Header.Get("X-Key"), "secret-"), "main")
+		if request.Header.Get("X-Unread") == "" {
+			body, _ := io.ReadAll(request.Body)
+			r.body = string(body)
+		}
+		if strings.Contains(r.body, `"jsonrpc"`) {
+			_ = json.Unmarshal([]byte("["+strings.Trim(r.body, "[]")+"]"), &r.calls)
+		}
+		b.nextStep(r)(r)
+		if request.Header.Get("X-Unread") != "" {
+			return
+		}
+	}
+}
+
+// nextStep records a request. The node's own checks of chain ids and heads take no step of the script.
+func (b *failoverBench) nextStep(r *mockRequest) mockStep {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	a := b.accounts[r.account]
+	r.head = a.head
+	if len(r.calls) == 1 && r.body[0] != '[' && (r.calls[0].Method == "eth_chainId" || r.calls[0].Method == "eth_blockNumber") {
+		b.checks = append(b.checks, r.account+" "+r.calls[0].Method)
+		switch {
+		case r.calls[0].Method == "eth_chainId":
+			return slowly(a.checkTakes.Seconds(), resultIs(fmt.Sprintf(`"%#x"`, a.chainID)))
+		case a.head == 0:
+			return plainStatus(404)
+		}
+		return slowly(a.checkTakes.Seconds(), succeeds)
+	}
+	b.received = append(b.received, r)
+	if len(a.steps) == 0 {
+		return succeeds
+	}
+	step := a.steps[0]
+	if len(a.steps) > 1 {
+		a.steps = a.steps[1:]
+	}
+	return step
+}
