@@ -33,24 +33,50 @@ func TestAccountWithTheSameLimitIsNotPaidAgain(t *testing.T) {
 		},
 		"an error that breaks off": {
 			main: beyond, tried: "main spare", got: refused, then: nextRequest("GET /x?page=2", "main spare", "200 spare", 0),
-			spare: inTurn(func(r *mockRequest) {
-				r.write("HTTP/1.1 400 Bad Request\r\nContent-Length: 9\r\n\r\ncut")
-				hangsUp(r)
-			}, succeeds),
+			spare: inTurn(breaksOff(400), succeeds),
 		},
 		"an outage of both is no limit": {
 			main: inTurn(isDown, wholeError(503, 0, "upgrade")), spare: inTurn(isDown, succeeds), tried: "main spare", got: "503 main: page",
 			then: nextRequest("GET /x?page=2", "main spare", "200 spare", 0),
 		},
-		"another method": {
-			provider: asRPC, request: rpcBody(ethCall), main: beyond, spare: inTurn(isBeyondPlan, succeeds), tried: "main spare", got: refused,
-			then: nextRequest(rpcBody(getBalance), "main spare", "200 spare", 0),
-		},
-		"a limit on batches": {
-			provider: asRPC, request: rpcBody(ethCall, getBalance), main: beyond, spare: inTurn(isBeyondPlan, succeeds), tried: "main spare", got: refused,
-			then: nextRequest(rpcBody(ethCall), "main spare", "200 spare", 0),
-		},
 	})
+}
+
+func TestLimitOfAPlanIsRememberedByMethod(t *testing.T) {
+	const refused = "400 main: upgrade"
+	sameError := func(r *mockRequest) {
+		r.reply(400, `{"jsonrpc":"2.0","id":null,"error":{"code":-32000,"message":"main: upgrade"}}`, jsonType)
+	}
+	all := map[string]situation{
+		"the same method":    {request: rpcBody(ethCall), then: nextRequest(rpcBody(`eth_call [{"to":"0xb"}]`), "main", refused, 0)},
+		"another method":     {request: rpcBody(ethCall), then: nextRequest(rpcBody(getBalance), "main spare", "200 spare", 0)},
+		"a limit on batches": {request: rpcBody(ethCall, getBalance), then: nextRequest(rpcBody(ethCall), "main spare", "200 spare", 0)},
+	}
+	for name, s := range all {
+		s.provider, s.main, s.spare, s.tried, s.got = asRPC, inTurn(sameError), inTurn(sameError, succeeds), "main spare", refused
+		all[name] = s
+	}
+	playSituations(t, all)
+}
+
+func TestRefusalOfAListWithAddedIDs(t *testing.T) {
+	prices := func(r *mockRequest) {
+		r.reply(200, directPrices(r.URL.Query(), func(string) int64 { return 0 }), jsonType, "Cache-Control: max-age=60")
+	}
+	inOneChunk := func(r *mockRequest) {
+		inChunks(200, "Cache-Control: max-age=60", 0, directPrices(r.URL.Query(), func(string) int64 { return 0 }))(r)
+	}
+	ownPrice := func(t *testing.T, _ *failoverBench, c *timedCaller) {
+		if c.body != pricesOf("c") {
+			t.Errorf("the caller has got %s", c.body)
+		}
+	}
+	const list = "GET /price?ids=c"
+	playSituations(t, with(map[string]situation{
+		"a plan may limit the number of ids": {request: list, main: inTurn(isBeyondPlan, prices), tried: "main main", got: "200 proxy", then: ownPrice},
+		"a busy provider does not":           {accounts: "main", request: list, main: inTurn(wholeError(409, 0, "overloaded")), tried: "main", got: "409 main: overloaded"},
+		"a list without a content type":      {accounts: "main:bare", request: list, main: inTurn(inOneChunk), tried: "main", got: "200 proxy", then: ownPrice},
+	}, "cache_key: {normalize: true}, cache_items: [{path: /price, param: ids, max_ids: 6, max_url_length: 2000}], ", inOrder(earlier(1, "GET /price?ids=a,b", "main", prices), elapse(61*time.Second))))
 }
 
 func TestCallBeyondThePlan(t *testing.T) {

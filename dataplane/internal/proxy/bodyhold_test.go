@@ -3,6 +3,7 @@ package proxy
 import (
 	"bytes"
 	"compress/gzip"
+	"compress/zlib"
 	"fmt"
 	"strings"
 	"testing"
@@ -114,10 +115,10 @@ func TestCompressionThatTheNodeHasNotAskedForPasses(t *testing.T) {
 			t.Errorf("the caller has got %q", c.body)
 		}
 	}
-	all := with(map[string]situation{
+	all := map[string]situation{
 		"a REST response":         {},
 		"the response to a write": {provider: asRPC, request: rpcBody(otherWrite)},
-	}, "", nil)
+	}
 	for name, s := range all {
 		s.accounts, s.fields, s.main = "main:bare", []string{"Accept-Encoding: gzip"}, inTurn(func(r *mockRequest) { r.reply(200, packed, jsonType, gzipCoding) })
 		s.tried, s.got, s.then = "main", "200 proxy", keepsCoding
@@ -141,7 +142,7 @@ func TestNodeAsksForACodingThatItCanRead(t *testing.T) {
 	exotic, result := []string{"Accept-Encoding: exotic", "Cache-Control: no-store"}, inTurn(inBestCoding(firstHalf+secondHalf))
 	playSituations(t, map[string]situation{
 		"for the error codes of calls": {accounts: "main:lenient", provider: asRPC, request: rpcBody(otherWrite), fields: exotic, main: result, tried: "main", got: "200 main"},
-		"for a receipt's block":        {accounts: "main:bare", provider: asEVM, request: rpcBody(receiptIn(5)), fields: exotic, main: result, tried: "main", got: "200 main"},
+		"for a receipt's block":        {accounts: "main:bare", provider: asEVM, request: rpcBody(sendTx, receiptIn(5)), fields: exotic[:1], main: result, tried: "main", got: "200 main"},
 		"for a filter's id": {
 			accounts: "main:bare spare:bare", provider: asRPC, request: rpcBody("eth_newBlockFilter []"), fields: exotic, main: result, tried: "main",
 			got: "200 f17e10d8ebaf5fmain", // The id names its upstream.
@@ -150,27 +151,15 @@ func TestNodeAsksForACodingThatItCanRead(t *testing.T) {
 			accounts: "main:metered", request: "POST /x {}", fields: exotic, main: inTurn(inBestCoding(`{"result":"main","usage":{"out":7}}`)),
 			tried: "main", got: "200 main", then: billed("main", 7),
 		},
-		"an error in another coding is still judged": {
+		"a deflated error of a spare is still judged": {
 			provider: asRPC, request: rpcBody(getBalance), main: inTurn(isDown), tried: "main spare", got: "503 main: page",
 			spare: inTurn(func(r *mockRequest) {
-				r.reply(200, gzipText(firstHalf+r.errorMember(-32601, "unknown")+"}"), jsonType, gzipCoding)
+				r.reply(200, packed(zlib.NewWriter, firstHalf+r.errorMember(-32601, "unknown")+"}"), jsonType, "Content-Encoding: deflate")
 			}),
 		},
+		"a large result for a caller without gzip": {
+			accounts: "main:bare", provider: asRPC, request: rpcBody(getBalance), main: inTurn(inBestCoding(firstHalf + strings.Repeat(" ", 3<<20) + secondHalf)),
+			tried: "main", got: "200 main",
+		},
 	})
-}
-
-func TestProviderRefusesAnUploadEarly(t *testing.T) {
-	upload, unread := "POST /x "+strings.Repeat("x", 900<<10), []string{"X-Unread: yes"}
-	smallBuffer := func(b *failoverBench) { b.host.machine.Link(b.host.machine).Buffer(16 << 10) }
-	all := with(map[string]situation{
-		"with a response":  {main: inTurn(plainStatus(413)), got: "413 main: page"},
-		"without one":      {main: inTurn(hangsUp), got: "502 proxy"},
-		"and stops taking": {provider: "timeout: {send: 2s}, ", main: inTurn(slowly(20, hangsUp)), got: "504 proxy", seconds: 2.5},
-		"within the total": {provider: "timeout: {total: 2s}, ", main: inTurn(slowly(20, hangsUp)), got: "504 proxy", seconds: 2},
-	}, "", smallBuffer)
-	for name, s := range all {
-		s.accounts, s.request, s.fields, s.tried = "main:bare", upload, unread, "main"
-		all[name] = s
-	}
-	playSituations(t, all)
 }

@@ -45,7 +45,9 @@ var failoverPlans = map[string]string{
 	"hourly":  "windows: {second: {limit: 1, per: 1h}, day: {limit: 1M, per: day}}, " + failoverSignals,
 	"paced":   "windows: {second: {limit: 1, per: 1s}, day: {limit: 1M, per: day}}, " + failoverSignals,
 	"small":   "windows: {second: {limit: 2, per: 1s}, day: {limit: 1M, per: day}}, " + failoverSignals,
-	"lenient": "windows: {second: {limit: 1M, per: 1s}, day: {limit: 1M, per: day}}, charge: {day: {except: [429]}}, " + failoverSignals,
+	"lenient": "windows: {second: {limit: 1M, per: 1s}, day: {limit: 1M, per: day}}, charge: {day: {except: [429]}}, " + strings.Replace(failoverSignals, "else: 1s", "else: 100ms", 1),
+	"terse":   "windows: {second: {limit: 1M, per: 1s}, day: {limit: 1M, per: day}}, signals: [{status: 429, means: slow_down, else: 1s}]",
+	"hour":    "windows: {hour: {limit: 1, per: hour}}",
 	"strict":  "windows: {second: {limit: 1M, per: 1s}, day: {limit: 1M, per: day}}, charge: {day: {except: [403]}}, " + failoverSignals,
 	"metered": `windows: {second: {limit: 1M, per: 1s}, day: {limit: 1M, per: day}},
   quantities: {output: {at: [usage.out], estimate: {else: 1000}}}, costs: [{path: "*", cost_per: {output: 1}}]`,
@@ -124,6 +126,7 @@ type failoverBench struct {
 	accounts map[string]*mockAccount
 	received []*mockRequest // the callers' requests
 	checks   []string       // the node's own requests, as "ACCOUNT METHOD"
+	dials    int
 }
 
 func newFailoverBench(t *testing.T, s situation) *failoverBench {
@@ -234,10 +237,18 @@ func questionOf(request string, fields ...string) *explain.Question {
 
 // send returns when the request is served or waits.
 func (b *failoverBench) send(request string, fields ...string) *timedCaller {
+	return b.serve(b.session(request, fields...))
+}
+
+func (b *failoverBench) session(request string, fields ...string) *downstream.Memory {
 	session, err := questionSession(questionOf(request, fields...))
 	if err != nil {
 		b.t.Fatal(err)
 	}
+	return session
+}
+
+func (b *failoverBench) serve(session *downstream.Memory) *timedCaller {
 	c := &timedCaller{caller: &caller{Memory: *session, done: make(chan struct{})}, sentAt: time.Now()}
 	b.callers.Go(func() {
 		defer close(c.done)
@@ -283,105 +294,4 @@ func (c *timedCaller) describe() string {
 		sources = append(sources, "degraded by "+reason[1])
 	}
 	return strings.TrimSpace(fmt.Sprint(c.status, " ", strings.Join(sources, ", ")))
-}
-
-func inOrder(steps ...preparation) preparation {
-	return func(b *failoverBench) {
-		for _, step := range steps {
-			step(b)
-		}
-	}
-}
-
-func elapse(d time.Duration) preparation {
-	return func(*failoverBench) { time.Sleep(d) } // virtual
-}
-
-// outOfQuota is the state after an account has said to slow down for that long.
-func outOfQuota(account string, d time.Duration) preparation {
-	return func(b *failoverBench) {
-		now := b.proxy.Clock()
-		b.state.Closures().Get("window/api/"+account+"/second").Close(now, now+int64(d), "a test")
-	}
-}
-
-func unreachable(account string) preparation {
-	return func(b *failoverBench) { b.edit(account, func(a *mockAccount) { a.unreachable = true }) }
-}
-
-// earlier sends requests, in which "#" is their number, while an account responds with a step.
-func earlier(count int, request, account string, step mockStep) preparation {
-	return func(b *failoverBench) {
-		b.set(account, step)
-		for i := range count {
-			b.finish(strings.ReplaceAll(request, "#", fmt.Sprint(i)))
-		}
-		b.set(account)
-	}
-}
-
-// mainOutage opens the breaker of the first upstream, which is half open 30 s later.
-var mainOutage = earlier(5, "GET /outage#", "main", isDown)
-
-// spareOutage does that for the spare, and takes a second.
-var spareOutage = inOrder(outOfQuota("main", time.Second), func(b *failoverBench) {
-	b.set("spare", isDown)
-	for i := range 5 {
-		b.finish(numbered("GET /outage", i), noWait)
-	}
-}, elapse(time.Second))
-
-// atSecond runs steps while the request is under way.
-func atSecond(seconds float64, steps ...preparation) func(*failoverBench, *caller) {
-	return func(b *failoverBench, _ *caller) {
-		time.Sleep(time.Duration(seconds * float64(time.Second))) // virtual
-		inOrder(steps...)(b)
-	}
-}
-
-// callerLeaves closes the caller's connection after half a second. A sweep may notice that at once, or not.
-func callerLeaves(noticed bool) func(*failoverBench, *caller) {
-	return func(_ *failoverBench, c *caller) {
-		time.Sleep(time.Second / 2) // virtual
-		c.leave(noticed)
-	}
-}
-
-func nodeStops(b *failoverBench)   { close(b.stopping) }
-func nodeCutsOff(b *failoverBench) { close(b.cutOff) }
-
-// nextRequest checks a further request, for which the accounts go on with their steps.
-func nextRequest(request, tried, got string, seconds float64) func(*testing.T, *failoverBench, *timedCaller) {
-	return func(t *testing.T, b *failoverBench, _ *timedCaller) { b.check(t, b.send(request), tried, got, seconds) }
-}
-
-// billed checks the units that an account has spent today.
-func billed(account string, units int64) func(*testing.T, *failoverBench, *timedCaller) {
-	return func(t *testing.T, b *failoverBench, _ *timedCaller) {
-		for _, a := range b.preview(explain.Question{Target: "/api/bill"}).Accounts {
-			for _, w := range a.Windows {
-				if a.Name == account && strings.HasSuffix(w.Name, "day") {
-					if spent := 1e6 - w.Left; spent != units {
-						t.Errorf("%s has spent %d units, want %d", account, spent, units)
-					}
-					return
-				}
-			}
-		}
-		t.Errorf("%s has no daily quota", account)
-	}
-}
-
-// with adds settings to each situation, and a preparation ahead of its own.
-func with(all map[string]situation, provider string, before preparation) map[string]situation {
-	for name, s := range all {
-		s.provider += provider
-		if s.before == nil {
-			s.before = before
-		} else if before != nil {
-			s.before = inOrder(before, s.before)
-		}
-		all[name] = s
-	}
-	return all
 }

@@ -18,17 +18,6 @@ func lastingFailure(request string) preparation {
 	}
 }
 
-// alone gives each situation the account main and no spare, unless it names accounts.
-func alone(all map[string]situation) map[string]situation {
-	for name, s := range all {
-		if s.accounts == "" {
-			s.accounts = "main"
-		}
-		all[name] = s
-	}
-	return all
-}
-
 func TestWhatEndsTheWaitForAProbe(t *testing.T) {
 	const page = "GET /page/99"
 	playSituations(t, alone(with(map[string]situation{
@@ -50,7 +39,7 @@ func TestAlternativesToTheWaitForAProbe(t *testing.T) {
 		"a stale copy is worse than a wait": {before: inOrder(stored("Cache-Control: max-age=1, stale-if-error=600"), lasting), request: page, tried: "main", got: "200 main", seconds: 2},
 		"a spare is better": {
 			accounts: "main spare", request: page, tried: "spare", got: "200 spare",
-			before: inOrder(func(b *failoverBench) { b.set("spare", plainStatus(403)) }, lasting),
+			before: inOrder(brokenSpare, lasting),
 		},
 	}, isolating+mayQueue, nil)))
 }
@@ -73,6 +62,10 @@ func TestHalfOpenUpstreamWithAllProbesInFlight(t *testing.T) {
 		},
 		"or is refused for quota": {provider: mayQueue + isolating, before: probesBusy, meanwhile: atSecond(0.5, outOfQuota("main", time.Hour)), got: "429 proxy", seconds: 1},
 		"a spare takes it":        {accounts: "main spare", provider: mayQueue + isolating, before: probesBusy, tried: "spare", got: "200 spare"},
+		"a fresh copy is served at once": {
+			provider: mayQueue + isolating, got: "200 stored, degraded by cache",
+			before: inOrder(earlier(1, "GET /x", "main", func(r *mockRequest) { r.reply(200, `{"result":"stored"}`, "Cache-Control: max-age=600") }), probesBusy),
+		},
 	}))
 }
 
@@ -106,21 +99,26 @@ func TestPreviewAgreesWithTheBreaker(t *testing.T) {
 
 func TestWhichRepeatedFailuresOpenTheBreaker(t *testing.T) {
 	const perTarget = "count_500s: per_target, "
-	breaksOff := func(r *mockRequest) {
-		r.write("HTTP/1.1 500 Oops\r\nContent-Length: 9\r\n\r\ncut")
-		hangsUp(r)
-	}
 	playSituations(t, alone(map[string]situation{
 		"not the 500s of one GET":    {provider: perTarget, before: earlier(5, "GET /y", "main", plainStatus(500)), tried: "main", got: "200 main"},
 		"those with per_request":     {before: earlier(5, "GET /y", "main", plainStatus(500)), got: "503 proxy"},
 		"its 503s":                   {provider: perTarget, before: earlier(5, "GET /y", "main", isDown), got: "503 proxy"},
-		"its 500s that break off":    {provider: perTarget, before: earlier(5, "GET /y", "main", breaksOff), got: "503 proxy"},
+		"its 500s that break off":    {provider: perTarget, before: earlier(5, "GET /y", "main", breaksOff(500)), got: "503 proxy"},
 		"the 500s of one POST":       {provider: perTarget, before: earlier(5, "POST /y #", "main", plainStatus(500)), got: "503 proxy"},
 		"one route with per_request": {provider: "isolate_failures: {}, count_500s: per_request, ", before: earlier(5, "GET /page/1#", "main", isDown), got: "503 proxy"},
 		"a retry that fails as a probe": {
 			provider: oneRetry, main: inTurn(plainStatus(503, "Retry-After: 2"), isDown), document: "circuit_breaker: {timeout: 1s}",
 			meanwhile: atSecond(0.5, earlier(4, "POST /y {}", "main", isDown), func(b *failoverBench) { b.set("main", isDown) }),
 			tried:     "main main main main main main", got: "503 main: page", seconds: 2, then: nextRequest("GET /z", "", "503 proxy", 0),
+		},
+		"one route's connections that time out": {provider: isolating, before: inOrder(connectTakes(time.Minute), earlier(5, "GET /page/1#", "main", succeeds)), got: "503 proxy"},
+		"not one request between successes with per_request": {
+			provider: "isolate_failures: {}, count_500s: per_request, ", tried: "main", got: "200 main",
+			before: func(b *failoverBench) {
+				for range 5 {
+					inOrder(earlier(1, "POST /y {}", "main", succeeds), earlier(1, "GET /x", "main", isDown))(b)
+				}
+			},
 		},
 	}))
 }
@@ -156,7 +154,7 @@ func TestWaitForTheRetriesOfOthersEnds(t *testing.T) {
 	all := with(map[string]situation{
 		"after a second":           {seconds: 1},
 		"when the caller leaves":   {meanwhile: callerLeaves(true), seconds: 0.5},
-		"at once without time":     {provider: "timeout: {total: 2500ms}, ", main: inTurn(slowly(1.6, isDown)), seconds: 1.6},
+		"at once without time":     {provider: "timeout: {total: 500ms}, "},
 		"at once without max_wait": {fields: []string{noWait}},
 	}, isolating+oneRetry, retrying)
 	for name, s := range alone(all) {
@@ -178,6 +176,7 @@ func TestNameOfAFailingRoute(t *testing.T) {
 		"each method once":      {asRPC, rpcBody(ethCall, getBalance, ethCall), "eth_call+eth_getBalance"},
 		"sixteen methods":       {asRPC, rpcBody(methods...), strings.Join(methods[:16], "+")},
 		"no key":                {"", "GET /keys/secret-main", "/keys/*"},
+		"no id":                 {"", "GET /users/Ann_B", "/users/*"},
 		"the root":              {"", "GET /", "/"},
 		"calls in a REST body":  {"", "POST /queue " + rpcBody(ethCall), "/queue"},
 		"a body that is no RPC": {asRPC, `{"query":1`, "/"},
@@ -190,4 +189,15 @@ func TestNameOfAFailingRoute(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestRequestThatHasFailedBeforeGetsNoRetry(t *testing.T) {
+	down := inTurn(isDown)
+	playSituations(t, with(map[string]situation{
+		"at a spare": {before: inOrder(outOfQuota("main", time.Hour), earlier(1, "GET /x", "spare", isDown)), spare: down, tried: "spare", got: "503 spare: page"},
+		"at the first upstream, after a spare": {
+			provider: mayQueue, before: inOrder(brokenSpare, earlier(1, "GET /x", "main", isDown), outOfQuota("main", time.Second)), spare: down, main: down,
+			tried: "spare main", got: "503 main: page", seconds: 1,
+		},
+	}, isolating+oneRetry, nil))
 }

@@ -1,6 +1,7 @@
 package proxy
 
 import (
+	"strings"
 	"testing"
 	"time"
 )
@@ -27,7 +28,7 @@ func TestNothingMoreIsSentForACallerWhoIsGone(t *testing.T) {
 
 func TestNothingMoreIsSentAfterTheTotalTimeout(t *testing.T) {
 	playSituations(t, with(map[string]situation{
-		"no failover": {main: slowSuccess, tried: "main", got: "504 proxy", seconds: 2, then: billed("spare", 0)},
+		"no failover": {main: slowSuccess, fields: []string{traced}, tried: "main", got: "504 proxy", seconds: 2, then: explainedAs("main 0 timeout")},
 		"no pause that would outlast it": {
 			accounts: "main", provider: oneRetry, main: inTurn(slowly(1.5, plainStatus(503, "Retry-After: 1"))), tried: "main", got: "503 main: page", seconds: 1.5,
 		},
@@ -58,6 +59,7 @@ func TestRetryNeedsQuotaBudgetAndAClosedBreaker(t *testing.T) {
 		"a call's garbled 500 is not retried": {
 			accounts: "main", provider: asRPC, request: rpcBody(getBalance), main: inTurn(plainStatus(500), succeeds), tried: "main", got: "500 main: page",
 		},
+		"the last error replaces the first": {accounts: "main sibling", main: inTurn(isDown, plainStatus(500)), tried: "main main", got: "500 main: page"},
 	}, oneRetry, nil))
 }
 
@@ -77,6 +79,16 @@ func TestWhichRefusalsMoveToAnotherAccount(t *testing.T) {
 			tried: "main spare", got: "200 spare", seconds: 2,
 		},
 		"a bad key with no other one": {accounts: "main", main: inTurn(wholeError(401, 0, "invalid key")), tried: "main", got: "401 main: invalid key"},
+		"a POST after a signal of unknown length": {
+			accounts: "main:terse spare:terse", request: "POST /x {}", main: inTurn(inChunks(429, "Server: a", 0, "main: page")), tried: "main spare", got: "200 spare",
+		},
+		"a sibling account gets the only place for a probe": {
+			accounts: "main:bare sibling:bare", document: "circuit_breaker: {half_open_requests: 1}", before: inOrder(mainOutage, elapse(30*time.Second)),
+			main: inTurn(inChunks(429, "Server: a", 0, "main: page")), tried: "main sibling", got: "200 sibling",
+		},
+		"a throttle with a long text and status 200": {
+			main: inTurn(inChunks(200, jsonType, 0, `{"error":{"message":"throttled`+strings.Repeat("!", 10<<10)+`"}}`)), tried: "main spare", got: "200 spare",
+		},
 	})
 }
 
@@ -85,15 +97,15 @@ func TestHowOftenAThrottledRequestIsRepeated(t *testing.T) {
 	reads, throttled := rpcBody(getBalance, ethCall), inTurn(errorOfCalls(200, "eth_call", 429, "throttled"))
 	someCalls := "200 main, main: throttled"
 	playSituations(t, map[string]situation{
-		"retry.times if that is free": {accounts: "main:lenient", provider: threeRetries + mayQueue, main: inTurn(throttles), tried: "main main main main", got: "429 proxy", seconds: 3},
+		"retry.times if that is free": {accounts: "main:lenient", provider: threeRetries + mayQueue, main: inTurn(throttles), tried: "main main main main", got: "429 proxy", seconds: 0.3},
 		"once if it is charged":       {accounts: "main:strict", provider: threeRetries + mayQueue, main: inTurn(throttles), tried: "main main", got: "429 proxy", seconds: 1},
 		"free calls of a batch four times": {
 			accounts: "main:lenient", provider: asRPC + oneRetry + mayQueue, request: rpcBody(getBalance, ethCall, `eth_getCode ["0x1"]`, `eth_getCode ["0x2"]`, `eth_getCode ["0x3"]`, `eth_getCode ["0x4"]`, `eth_getCode ["0x5"]`),
-			main: inTurn(servesOneCall), tried: "main main main main main", got: "200 main, main, main, main, main, main: throttled, main: throttled", seconds: 4,
+			main: inTurn(servesOneCall), tried: "main main main main main", got: "200 main, main, main, main, main, main: throttled, main: throttled", seconds: 0.4,
 		},
 		"those only with max_wait": {
 			accounts: "main:lenient", provider: asRPC + oneRetry, request: rpcBody(getBalance, ethCall, balanceAt(1), balanceAt(2)),
-			main: inTurn(servesOneCall), tried: "main main", got: "200 main, main, main: throttled, main: throttled", seconds: 1,
+			main: inTurn(servesOneCall), tried: "main main", got: "200 main, main, main: throttled, main: throttled", seconds: 0.1,
 		},
 		"charged calls of a batch once": {
 			accounts: "main", provider: asRPC + threeRetries + mayQueue, request: rpcBody(getBalance, ethCall, balanceAt(1), balanceAt(2)),

@@ -26,10 +26,7 @@ func TestRESTErrorOfTheSpareItselfLeavesTheFirstError(t *testing.T) {
 		"a failure with status 400":  wholeError(400, 0, "failed"),
 		"a failure with status 200":  wholeError(200, 0, "failed"),
 		"a throttle with status 200": wholeError(200, 0, "throttled"),
-		"a 400 that breaks off": func(r *mockRequest) {
-			r.write("HTTP/1.1 400 Bad Request\r\nContent-Length: 9\r\n\r\ncut")
-			hangsUp(r)
-		},
+		"a 400 that breaks off":      breaksOff(400),
 	} {
 		all[name] = situation{main: inTurn(isDown), spare: inTurn(step), tried: "main spare", got: "503 main: page"}
 	}
@@ -58,6 +55,7 @@ func TestRequestGoesOnAsIfThereWereNoSpare(t *testing.T) {
 		"the spare's breaker is open": {
 			provider: oneRetry, before: spareOutage, main: inTurn(isDown, succeeds), tried: "main main", got: "200 main",
 		},
+		"the spare has no place for a probe": {provider: oneRetry, before: spareProbesBusy, main: inTurn(isDown, succeeds), tried: "main main", got: "200 main"},
 	})
 }
 
@@ -76,6 +74,7 @@ func TestRESTOverflowToABrokenSpare(t *testing.T) {
 		"a retry at the spare replaces its first error": {
 			provider: oneRetry, before: long, spare: inTurn(isDown, plainStatus(500)), tried: "spare spare", got: "500 spare: page",
 		},
+		"the spare has no place for a probe": {before: inOrder(spareProbesBusy, long), got: "503 proxy"},
 	})
 }
 
@@ -187,5 +186,16 @@ func TestServerErrorOfASpareIsRetriedAfterARefusal(t *testing.T) {
 		"a broken spare gets no second chance": {
 			provider: oneRetry + mayQueue, main: inTurn(throttles, isSpent), spare: inTurn(plainStatus(403)), tried: "main spare main", got: "429 proxy", seconds: 1,
 		},
+		"the spare gets all retries": {provider: "retry: {times: 2, delay: 1ms}, ", main: inTurn(isSpent), spare: inTurn(isDown), tried: "main spare spare spare", got: "503 spare: page"},
 	})
+}
+
+// spareProbesBusy fills the spare's three places for probes.
+func spareProbesBusy(b *failoverBench) {
+	inOrder(spareOutage, elapse(30*time.Second), outOfQuota("main", time.Second))(b)
+	b.set("spare", slowly(9, succeeds))
+	for i := range 3 {
+		b.send(numbered("GET /probe", i))
+	}
+	time.Sleep(time.Second) // virtual
 }

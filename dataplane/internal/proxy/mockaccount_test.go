@@ -10,18 +10,18 @@ import (
 	"net"
 	"net/http"
 	"strings"
-	"syscall"
 	"time"
 )
 
 // mockAccount is the provider's side of one account. Its results and errors begin with its name, so a
 // test sees whose response the caller has got.
 type mockAccount struct {
-	steps       []mockStep // one for each request of a caller; the last one repeats
-	head        uint64     // 0 = requests for the head fail
-	chainID     uint64
-	checkTakes  time.Duration // the latency of eth_chainId and eth_blockNumber
-	unreachable bool
+	steps        []mockStep // one for each request of a caller; the last one repeats
+	head         uint64     // 0 = requests for the head fail
+	chainID      uint64
+	checkTakes   time.Duration // the latency of eth_chainId and eth_blockNumber
+	connectTakes time.Duration
+	dialError    error
 }
 
 // mockStep responds to one request.
@@ -128,6 +128,14 @@ func errorOfCalls(status int, word string, code int, message string) mockStep {
 	}
 }
 
+// breaksOff closes the connection in the middle of the body.
+func breaksOff(status int) mockStep {
+	return func(r *mockRequest) {
+		r.write(fmt.Sprintf("HTTP/1.1 %d Status\r\nContent-Length: 9\r\n\r\ncut", status))
+		hangsUp(r)
+	}
+}
+
 // resultIs gives every call this JSON value.
 func resultIs(value string) mockStep {
 	return func(r *mockRequest) {
@@ -161,10 +169,16 @@ func (b *failoverBench) listen() (net.Listener, error) { return b.host.listen() 
 
 func (b *failoverBench) dial(ctx context.Context, network, address string) (net.Conn, error) {
 	b.mu.Lock()
-	unreachable := b.accounts[accountAtPort[address[len(address)-1:]]].unreachable
+	a := *b.accounts[accountAtPort[address[len(address)-1:]]]
+	b.dials++
 	b.mu.Unlock()
-	if unreachable {
-		return nil, &net.OpError{Op: "dial", Err: syscall.ECONNREFUSED}
+	if a.dialError != nil {
+		return nil, &net.OpError{Op: "dial", Err: a.dialError}
+	}
+	select {
+	case <-time.After(a.connectTakes):
+	case <-ctx.Done():
+		return nil, ctx.Err()
 	}
 	return b.host.dial(ctx, network, address)
 }
