@@ -40,9 +40,12 @@ func TestOnlyAClosedIdleConnectionIsWorthAResend(t *testing.T) {
 		"the response breaks off": {
 			fields: []string{traced}, main: inTurn(breaksOff(200), succeeds), tried: "main", got: "502 proxy", then: explainedAs("main 0 connection_broken"),
 		},
-		"the provider is silent":             {provider: "timeout: {read: 2s}, ", main: slowSuccess, tried: "main", got: "504 proxy", seconds: 2.25},
-		"the first sending is paid":          {main: closesLate, meanwhile: goesDown, tried: "main", got: "502 proxy", seconds: 1, then: billed("main", 2)},
-		"the first sending of a hedged read": {provider: "hedge: {after: 5s}, ", main: closesLate, meanwhile: goesDown, tried: "main", got: "502 proxy", seconds: 1, then: billed("main", 2)},
+		"the provider is silent":    {provider: "timeout: {read: 2s}, ", main: slowSuccess, tried: "main", got: "504 proxy", seconds: 2.25},
+		"the first sending is paid": {main: closesLate, meanwhile: goesDown, tried: "main", got: "502 proxy", seconds: 1, then: billed("main", 2)},
+		"the first sending of a hedged read": {
+			provider: "hedge: {after: 5s}, ", main: closesLate, meanwhile: goesDown, tried: "main", got: "502 proxy", seconds: 1,
+			then: billed("main", 2),
+		},
 		"a write takes a connection that was just used": {
 			request: "POST /x {}", tried: "main", got: "200 main",
 			then: func(t *testing.T, b *failoverBench, _ *timedCaller) {
@@ -57,8 +60,11 @@ func TestOnlyAClosedIdleConnectionIsWorthAResend(t *testing.T) {
 func TestTraceTimeoutOnlyLengthensTraces(t *testing.T) {
 	trace := rpcBody(`debug_traceTransaction ["0x1"]`)
 	playSituations(t, alone(with(map[string]situation{
-		"a trace":           {provider: "timeout: {read: 2s}, trace_timeout: 1m, ", request: trace, main: slowSuccess, tried: "main", got: "200 main", seconds: 20},
-		"another call":      {provider: "timeout: {read: 2s}, trace_timeout: 1m, ", request: rpcBody(ethCall), main: slowSuccess, tried: "main", got: "504 proxy", seconds: 2.25},
+		"a trace": {provider: "timeout: {read: 2s}, trace_timeout: 1m, ", request: trace, main: slowSuccess, tried: "main", got: "200 main", seconds: 20},
+		"another call": {
+			provider: "timeout: {read: 2s}, trace_timeout: 1m, ", request: rpcBody(ethCall), main: slowSuccess, tried: "main",
+			got: "504 proxy", seconds: 2.25,
+		},
 		"a shorter setting": {provider: "trace_timeout: 2s, ", request: trace, main: slowSuccess, tried: "main", got: "200 main", seconds: 20},
 	}, asRPC, nil)))
 }
@@ -68,7 +74,10 @@ func TestPeriodEndsDuringTheConnect(t *testing.T) {
 	lastSecond := inOrder(elapse(time.Hour-2*time.Second), connectTakes(2*time.Second))
 	overtaken := atSecond(1.5, connectTakes(0), func(b *failoverBench) { b.finish("GET /other", asShop) })
 	playSituations(t, map[string]situation{
-		"an account's period": {accounts: "main:hour", document: shopOnly, fields: []string{asShop}, before: lastSecond, meanwhile: overtaken, tried: "main", got: "429 proxy", seconds: 2},
+		"an account's period": {
+			accounts: "main:hour", document: shopOnly, fields: []string{asShop}, before: lastSecond, meanwhile: overtaken, tried: "main",
+			got: "429 proxy", seconds: 2,
+		},
 		"a caller's budget": {
 			accounts: "none", document: twoCallers(budgetOf("limit: 1, per: hour"), ""), fields: []string{asShop}, before: lastSecond, meanwhile: overtaken,
 			tried: "main", got: "429 proxy", seconds: 2,
@@ -87,10 +96,20 @@ func TestOddRequestsReachTheirEnd(t *testing.T) {
 				}
 			}),
 		},
-		"a new filter without a response": {provider: asRPC, request: rpcBody("eth_newBlockFilter []"), main: inTurn(hangsUp), tried: "main", got: "502 proxy"},
+		"a new filter without a response": {
+			provider: asRPC, request: rpcBody("eth_newBlockFilter []"), main: inTurn(hangsUp), tried: "main", got: "502 proxy",
+		},
 		"a caller with no max_wait of its own waits for per_ip": {
 			document: shopOnly + "rate_limit: {per_ip: {rate: 1, burst: 1, max_wait: 5s}}", before: func(b *failoverBench) { b.finish("GET /first", asShop) },
 			fields: []string{asShop}, tried: "main", got: "200 main", seconds: 1,
+		},
+		"a result that arrives slowly is cached": {
+			provider: asRPC, request: rpcBody(balanceAt(5)), main: inTurn(inChunks(200, jsonType, time.Second, firstHalf, secondHalf)),
+			tried: "main", got: "200 main", seconds: 1, then: nextRequest(rpcBody(balanceAt(5)), "", "200 main", 0),
+		},
+		"a load test gets the time of admission": {
+			before: func(b *failoverBench) { b.proxy.AdmittedAt = true }, tried: "main", got: "200 946684801000000000",
+			main: inTurn(func(r *mockRequest) { resultIs(r.Header.Get("X-Proxy-Admitted-At"))(r) }),
 		},
 	})
 }

@@ -20,6 +20,10 @@ func TestRESTReadBeyondThePlan(t *testing.T) {
 		"a sibling account fails":   {accounts: "main sibling", main: beyond, sibling: inTurn(isDown), tried: "main sibling", got: "400 main: upgrade"},
 		"the spare has no quota":    {before: outOfQuota("spare", time.Hour), main: beyond, tried: "main", got: "400 main: upgrade"},
 		"the caller has left":       {main: inTurn(slowly(1, isBeyondPlan)), meanwhile: callerLeaves(false), tried: "main", got: "400 main: upgrade", seconds: 1},
+		"an error that is too large to keep": {
+			accounts: "main:terse spare", main: inTurn(inChunks(402, "Server: a", 0, "main: page"+strings.Repeat("!", 100<<10))),
+			tried: "main", got: "402 main: page",
+		},
 	})
 }
 
@@ -27,7 +31,10 @@ func TestAccountWithTheSameLimitIsNotPaidAgain(t *testing.T) {
 	beyond, refused := inTurn(isBeyondPlan), "400 main: upgrade"
 	playSituations(t, map[string]situation{
 		"the same route": {main: beyond, spare: beyond, tried: "main spare", got: refused, then: nextRequest("GET /x?page=2", "main", refused, 0)},
-		"another route":  {main: beyond, spare: inTurn(isBeyondPlan, succeeds), tried: "main spare", got: refused, then: nextRequest("GET /y", "main spare", "200 spare", 0)},
+		"another route": {
+			main: beyond, spare: inTurn(isBeyondPlan, succeeds), tried: "main spare", got: refused,
+			then: nextRequest("GET /y", "main spare", "200 spare", 0),
+		},
 		"another error": {
 			main: beyond, spare: inTurn(isDown, succeeds), tried: "main spare", got: refused, then: nextRequest("GET /x?page=2", "main spare", "200 spare", 0),
 		},
@@ -73,9 +80,11 @@ func TestRefusalOfAListWithAddedIDs(t *testing.T) {
 	}
 	const list = "GET /price?ids=c"
 	playSituations(t, with(map[string]situation{
-		"a plan may limit the number of ids": {request: list, main: inTurn(isBeyondPlan, prices), tried: "main main", got: "200 proxy", then: ownPrice},
-		"a busy provider does not":           {accounts: "main", request: list, main: inTurn(wholeError(409, 0, "overloaded")), tried: "main", got: "409 main: overloaded"},
-		"a list without a content type":      {accounts: "main:bare", request: list, main: inTurn(inOneChunk), tried: "main", got: "200 proxy", then: ownPrice},
+		"a plan may limit the number of ids": {request: list, main: inTurn(isBeyondPlan, prices), tried: "main main", got: "200 data", then: ownPrice},
+		"a busy provider does not": {
+			accounts: "main", request: list, main: inTurn(wholeError(409, 0, "overloaded")), tried: "main", got: "409 main: overloaded",
+		},
+		"a list without a content type": {accounts: "main:bare", request: list, main: inTurn(inOneChunk), tried: "main", got: "200 data", then: ownPrice},
 	}, "cache_key: {normalize: true}, cache_items: [{path: /price, param: ids, max_ids: 6, max_url_length: 2000}], ", inOrder(earlier(1, "GET /price?ids=a,b", "main", prices), elapse(61*time.Second))))
 }
 

@@ -121,7 +121,7 @@ func TestCompressionThatTheNodeHasNotAskedForPasses(t *testing.T) {
 	}
 	for name, s := range all {
 		s.accounts, s.fields, s.main = "main:bare", []string{"Accept-Encoding: gzip"}, inTurn(func(r *mockRequest) { r.reply(200, packed, jsonType, gzipCoding) })
-		s.tried, s.got, s.then = "main", "200 proxy", keepsCoding
+		s.tried, s.got, s.then = "main", "200 data", keepsCoding
 		all[name] = s
 	}
 	playSituations(t, all)
@@ -141,8 +141,14 @@ func inBestCoding(body string) mockStep {
 func TestNodeAsksForACodingThatItCanRead(t *testing.T) {
 	exotic, result := []string{"Accept-Encoding: exotic", "Cache-Control: no-store"}, inTurn(inBestCoding(firstHalf+secondHalf))
 	playSituations(t, map[string]situation{
-		"for the error codes of calls": {accounts: "main:lenient", provider: asRPC, request: rpcBody(otherWrite), fields: exotic, main: result, tried: "main", got: "200 main"},
-		"for a receipt's block":        {accounts: "main:bare", provider: asEVM, request: rpcBody(sendTx, receiptIn(5)), fields: exotic[:1], main: result, tried: "main", got: "200 main"},
+		"for the error codes of calls": {
+			accounts: "main:lenient", provider: asRPC, request: rpcBody(otherWrite), fields: exotic, main: result, tried: "main",
+			got: "200 main",
+		},
+		"for a receipt's block": {
+			accounts: "main:bare", provider: asEVM, request: rpcBody(sendTx, receiptIn(5)), fields: exotic[:1], main: result,
+			tried: "main", got: "200 main",
+		},
 		"for a filter's id": {
 			accounts: "main:bare spare:bare", provider: asRPC, request: rpcBody("eth_newBlockFilter []"), fields: exotic, main: result, tried: "main",
 			got: "200 f17e10d8ebaf5fmain", // The id names its upstream.

@@ -40,15 +40,16 @@ type preparation = func(*failoverBench)
 
 // failoverPlans are written out only if a situation uses them, because parsing takes most of a test's time.
 var failoverPlans = map[string]string{
-	"ample":   "windows: {second: {limit: 1M, per: 1s}, day: {limit: 1M, per: day}}, " + failoverSignals,
-	"bare":    "windows: {second: {limit: 1M, per: 1s}, day: {limit: 1M, per: day}}",
-	"hourly":  "windows: {second: {limit: 1, per: 1h}, day: {limit: 1M, per: day}}, " + failoverSignals,
-	"paced":   "windows: {second: {limit: 1, per: 1s}, day: {limit: 1M, per: day}}, " + failoverSignals,
-	"small":   "windows: {second: {limit: 2, per: 1s}, day: {limit: 1M, per: day}}, " + failoverSignals,
-	"lenient": "windows: {second: {limit: 1M, per: 1s}, day: {limit: 1M, per: day}}, charge: {day: {except: [429]}}, " + strings.Replace(failoverSignals, "else: 1s", "else: 100ms", 1),
-	"terse":   "windows: {second: {limit: 1M, per: 1s}, day: {limit: 1M, per: day}}, signals: [{status: 429, means: slow_down, else: 1s}]",
-	"hour":    "windows: {hour: {limit: 1, per: hour}}",
-	"strict":  "windows: {second: {limit: 1M, per: 1s}, day: {limit: 1M, per: day}}, charge: {day: {except: [403]}}, " + failoverSignals,
+	"ample":    "windows: {second: {limit: 1M, per: 1s}, day: {limit: 1M, per: day}}, " + failoverSignals,
+	"bare":     "windows: {second: {limit: 1M, per: 1s}, day: {limit: 1M, per: day}}",
+	"hourly":   "windows: {second: {limit: 1, per: 1h}, day: {limit: 1M, per: day}}, " + failoverSignals,
+	"paced":    "windows: {second: {limit: 1, per: 1s}, day: {limit: 1M, per: day}}, " + failoverSignals,
+	"small":    "windows: {second: {limit: 2, per: 1s}, day: {limit: 1M, per: day}}, " + failoverSignals,
+	"lenient":  "windows: {second: {limit: 1M, per: 1s}, day: {limit: 1M, per: day}}, charge: {day: {except: [429]}}, " + strings.Replace(failoverSignals, "else: 1s", "else: 100ms", 1),
+	"terse":    "windows: {second: {limit: 1M, per: 1s}, day: {limit: 1M, per: day}}, signals: [{status: 429, means: slow_down, else: 1s}, {status: 402, means: not_in_plan}]",
+	"unpriced": `windows: {day: {limit: 1M, per: day}}, costs: [{path: "*", unpriced: true, cost: 3}]`,
+	"hour":     "windows: {hour: {limit: 1, per: hour}}",
+	"strict":   "windows: {second: {limit: 1M, per: 1s}, day: {limit: 1M, per: day}}, charge: {day: {except: [403]}}, " + failoverSignals,
 	"metered": `windows: {second: {limit: 1M, per: 1s}, day: {limit: 1M, per: day}},
   quantities: {output: {at: [usage.out], estimate: {else: 1000}}}, costs: [{path: "*", cost_per: {output: 1}}]`,
 }
@@ -272,8 +273,8 @@ var (
 	degradedField = regexp.MustCompile(`X-Degraded: (\S+)`)
 )
 
-// describe is the status and, for each call, its result or error. A response that the proxy has made
-// itself is "proxy".
+// describe is the status and, for each call, its result or error. The proxy's own error is "proxy",
+// and any other successful body is "data".
 func (c *timedCaller) describe() string {
 	<-c.done
 	var bodies []json.RawMessage
@@ -288,7 +289,11 @@ func (c *timedCaller) describe() string {
 		}
 		_ = json.Unmarshal(body, &one) // An error page is no JSON.
 		result := fmt.Sprintf("%.20s", strings.Trim(string(one.Result), `" `))
-		sources = append(sources, cmp.Or(result, fromAccount.FindString(one.Error.Message), fromAccount.FindString(string(body)), "proxy"))
+		other := "proxy"
+		if c.status == 200 && one.Error.Message == "" {
+			other = "data"
+		}
+		sources = append(sources, cmp.Or(result, fromAccount.FindString(one.Error.Message), fromAccount.FindString(string(body)), other))
 	}
 	if reason := degradedField.FindStringSubmatch(c.fields); reason != nil {
 		sources = append(sources, "degraded by "+reason[1])

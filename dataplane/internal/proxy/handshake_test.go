@@ -56,11 +56,17 @@ func TestProvidersUpgradeIsChecked(t *testing.T) {
 				acceptsSocket(r)
 			}),
 		},
-		"another protocol":  {accounts: "main", main: inTurn(switchesWith("Upgrade: h2c", "ACCEPT")), tried: "main", got: "502 proxy"},
-		"a wrong accept":    {accounts: "main", main: inTurn(switchesWith("Upgrade: websocket", "Sec-WebSocket-Accept: x")), tried: "main", got: "502 proxy"},
-		"an extension":      {accounts: "main", main: inTurn(switchesWith("Upgrade: websocket", "ACCEPT", "Sec-WebSocket-Extensions: permessage-deflate")), tried: "main", got: "502 proxy"},
+		"another protocol": {accounts: "main", main: inTurn(switchesWith("Upgrade: h2c", "ACCEPT")), tried: "main", got: "502 proxy"},
+		"a wrong accept":   {accounts: "main", main: inTurn(switchesWith("Upgrade: websocket", "Sec-WebSocket-Accept: x")), tried: "main", got: "502 proxy"},
+		"an extension": {
+			accounts: "main", main: inTurn(switchesWith("Upgrade: websocket", "ACCEPT", "Sec-WebSocket-Extensions: permessage-deflate")),
+			tried: "main", got: "502 proxy",
+		},
 		"a subprotocol":     {accounts: "main", fields: offers, main: inTurn(switchesWith("Upgrade: websocket", "ACCEPT", offers[0])), tried: "main", got: "101"},
 		"one never offered": {accounts: "main", main: inTurn(switchesWith("Upgrade: websocket", "ACCEPT", offers[0])), tried: "main", got: "502 proxy"},
+		"it is charged if its messages have no price": {
+			accounts: "main:unpriced", main: inTurn(acceptsSocket), tried: "main", got: "101", then: billed("main", 3),
+		},
 	})
 }
 
@@ -86,16 +92,22 @@ func TestRefusedHandshake(t *testing.T) {
 		}
 	}
 	playHandshakes(t, map[string]situation{
-		"a body in chunks loses the key":   {main: inTurn(inChunks(403, "Server: a", 0, "main: page, secret-", "main")), tried: "main", got: "403 main: page", then: hidesKey},
-		"a compressed body is left out":    {main: inTurn(plainStatus(403, "Content-Encoding: br")), tried: "main", got: "403"},
-		"a huge body is left out":          {main: inTurn(inChunks(403, "Server: a", 0, "main: page"+strings.Repeat("!", 100<<10))), tried: "main", got: "403"},
-		"a server error fails over":        {main: inTurn(isDown), spare: accepts, tried: "main spare", got: "101"},
-		"a broken connection fails over":   {main: inTurn(hangsUp), spare: accepts, tried: "main spare", got: "101"},
-		"the spare's refusal stands":       {main: inTurn(isDown), spare: inTurn(plainStatus(403)), tried: "main spare", got: "403 spare: page"},
-		"no socket on another chain":       {provider: asEVM, before: onAnotherChain("spare"), main: inTurn(isDown), spare: accepts, tried: "main", got: "503 main: page"},
+		"a body in chunks loses the key": {
+			main: inTurn(inChunks(403, "Server: a", 0, "main: page, secret-", "main")), tried: "main", got: "403 main: page",
+			then: hidesKey,
+		},
+		"a compressed body is left out":  {main: inTurn(plainStatus(403, "Content-Encoding: br")), tried: "main", got: "403"},
+		"a huge body is left out":        {main: inTurn(inChunks(403, "Server: a", 0, "main: page"+strings.Repeat("!", 100<<10))), tried: "main", got: "403"},
+		"a server error fails over":      {main: inTurn(isDown), spare: accepts, tried: "main spare", got: "101"},
+		"a broken connection fails over": {main: inTurn(hangsUp), spare: accepts, tried: "main spare", got: "101"},
+		"the spare's refusal stands":     {main: inTurn(isDown), spare: inTurn(plainStatus(403)), tried: "main spare", got: "403 spare: page"},
+		"no socket on another chain": {
+			provider: asEVM, before: onAnotherChain("spare"), main: inTurn(isDown), spare: accepts, tried: "main", got: "503 main: page",
+		},
 		"a 500 is the provider's response": {main: inTurn(plainStatus(500)), spare: accepts, tried: "main", got: "500 main: page"},
 		"the caller is revoked during the connect": {
-			document: shopOnly, fields: []string{asShop}, before: connectTakes(time.Second), meanwhile: atSecond(0.5, revokeShop), main: accepts, got: "401 proxy", seconds: 1,
+			document: shopOnly, fields: []string{asShop}, before: connectTakes(time.Second), meanwhile: atSecond(0.5, revokeShop),
+			main: accepts, got: "401 proxy", seconds: 1,
 		},
 	})
 }

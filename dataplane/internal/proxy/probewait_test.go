@@ -36,7 +36,10 @@ func TestAlternativesToTheWaitForAProbe(t *testing.T) {
 	}
 	lasting := lastingFailure("GET /page/#")
 	playSituations(t, alone(with(map[string]situation{
-		"a stale copy is worse than a wait": {before: inOrder(stored("Cache-Control: max-age=1, stale-if-error=600"), lasting), request: page, tried: "main", got: "200 main", seconds: 2},
+		"a stale copy is worse than a wait": {
+			before: inOrder(stored("Cache-Control: max-age=1, stale-if-error=600"), lasting), request: page, tried: "main",
+			got: "200 main", seconds: 2,
+		},
 		"a spare is better": {
 			accounts: "main spare", request: page, tried: "spare", got: "200 spare",
 			before: inOrder(brokenSpare, lasting),
@@ -55,13 +58,19 @@ func probesBusy(b *failoverBench) {
 
 func TestHalfOpenUpstreamWithAllProbesInFlight(t *testing.T) {
 	playSituations(t, alone(map[string]situation{
-		"a request is refused":            {provider: mayQueue, before: probesBusy, got: "503 proxy"},
-		"with isolate_failures, it waits": {provider: mayQueue + isolating, before: probesBusy, tried: "main", got: "200 main", seconds: 1, then: billed("main", 9)},
-		"and then waits for its quota": {
-			provider: mayQueue + isolating, before: probesBusy, meanwhile: atSecond(0.5, outOfQuota("main", 2*time.Second)), tried: "main", got: "200 main", seconds: 2.5,
+		"a request is refused": {provider: mayQueue, before: probesBusy, got: "503 proxy"},
+		"with isolate_failures, it waits": {
+			provider: mayQueue + isolating, before: probesBusy, tried: "main", got: "200 main", seconds: 1, then: billed("main", 9),
 		},
-		"or is refused for quota": {provider: mayQueue + isolating, before: probesBusy, meanwhile: atSecond(0.5, outOfQuota("main", time.Hour)), got: "429 proxy", seconds: 1},
-		"a spare takes it":        {accounts: "main spare", provider: mayQueue + isolating, before: probesBusy, tried: "spare", got: "200 spare"},
+		"and then waits for its quota": {
+			provider: mayQueue + isolating, before: probesBusy, meanwhile: atSecond(0.5, outOfQuota("main", 2*time.Second)),
+			tried: "main", got: "200 main", seconds: 2.5,
+		},
+		"or is refused for quota": {
+			provider: mayQueue + isolating, before: probesBusy, meanwhile: atSecond(0.5, outOfQuota("main", time.Hour)), got: "429 proxy",
+			seconds: 1,
+		},
+		"a spare takes it": {accounts: "main spare", provider: mayQueue + isolating, before: probesBusy, tried: "spare", got: "200 spare"},
 		"a fresh copy is served at once": {
 			provider: mayQueue + isolating, got: "200 stored, degraded by cache",
 			before: inOrder(earlier(1, "GET /x", "main", func(r *mockRequest) { r.reply(200, `{"result":"stored"}`, "Cache-Control: max-age=600") }), probesBusy),
@@ -100,18 +109,24 @@ func TestPreviewAgreesWithTheBreaker(t *testing.T) {
 func TestWhichRepeatedFailuresOpenTheBreaker(t *testing.T) {
 	const perTarget = "count_500s: per_target, "
 	playSituations(t, alone(map[string]situation{
-		"not the 500s of one GET":    {provider: perTarget, before: earlier(5, "GET /y", "main", plainStatus(500)), tried: "main", got: "200 main"},
-		"those with per_request":     {before: earlier(5, "GET /y", "main", plainStatus(500)), got: "503 proxy"},
-		"its 503s":                   {provider: perTarget, before: earlier(5, "GET /y", "main", isDown), got: "503 proxy"},
-		"its 500s that break off":    {provider: perTarget, before: earlier(5, "GET /y", "main", breaksOff(500)), got: "503 proxy"},
-		"the 500s of one POST":       {provider: perTarget, before: earlier(5, "POST /y #", "main", plainStatus(500)), got: "503 proxy"},
-		"one route with per_request": {provider: "isolate_failures: {}, count_500s: per_request, ", before: earlier(5, "GET /page/1#", "main", isDown), got: "503 proxy"},
+		"not the 500s of one GET": {provider: perTarget, before: earlier(5, "GET /y", "main", plainStatus(500)), tried: "main", got: "200 main"},
+		"those with per_request":  {before: earlier(5, "GET /y", "main", plainStatus(500)), got: "503 proxy"},
+		"its 503s":                {provider: perTarget, before: earlier(5, "GET /y", "main", isDown), got: "503 proxy"},
+		"its 500s that break off": {provider: perTarget, before: earlier(5, "GET /y", "main", breaksOff(500)), got: "503 proxy"},
+		"the 500s of one POST":    {provider: perTarget, before: earlier(5, "POST /y #", "main", plainStatus(500)), got: "503 proxy"},
+		"one route with per_request": {
+			provider: "isolate_failures: {}, count_500s: per_request, ", before: earlier(5, "GET /page/1#", "main", isDown),
+			got: "503 proxy",
+		},
 		"a retry that fails as a probe": {
 			provider: oneRetry, main: inTurn(plainStatus(503, "Retry-After: 2"), isDown), document: "circuit_breaker: {timeout: 1s}",
 			meanwhile: atSecond(0.5, earlier(4, "POST /y {}", "main", isDown), func(b *failoverBench) { b.set("main", isDown) }),
 			tried:     "main main main main main main", got: "503 main: page", seconds: 2, then: nextRequest("GET /z", "", "503 proxy", 0),
 		},
-		"one route's connections that time out": {provider: isolating, before: inOrder(connectTakes(time.Minute), earlier(5, "GET /page/1#", "main", succeeds)), got: "503 proxy"},
+		"one route's connections that time out": {
+			provider: isolating, before: inOrder(connectTakes(time.Minute), earlier(5, "GET /page/1#", "main", succeeds)),
+			got: "503 proxy",
+		},
 		"not one request between successes with per_request": {
 			provider: "isolate_failures: {}, count_500s: per_request, ", tried: "main", got: "200 main",
 			before: func(b *failoverBench) {
@@ -127,7 +142,8 @@ func TestWhatClosesTheBreakerOfARoute(t *testing.T) {
 	failingCall := lastingFailure(rpcBody(`eth_call [{"to":"0x#"}]`))
 	playSituations(t, alone(with(map[string]situation{
 		"a batch in which the method succeeds": {
-			before: failingCall, request: rpcBody(getBalance, ethCall), tried: "main", got: "200 main, main", then: nextRequest(rpcBody(`eth_call [{"to":"0xb"}]`), "main", "200 main", 0),
+			before: failingCall, request: rpcBody(getBalance, ethCall), tried: "main", got: "200 main, main",
+			then: nextRequest(rpcBody(`eth_call [{"to":"0xb"}]`), "main", "200 main", 0),
 		},
 		"not one in which it fails": {
 			before: failingCall, request: rpcBody(getBalance, ethCall), main: inTurn(errorOfCalls(200, "eth_call", -32000, "failed")),
@@ -194,7 +210,10 @@ func TestNameOfAFailingRoute(t *testing.T) {
 func TestRequestThatHasFailedBeforeGetsNoRetry(t *testing.T) {
 	down := inTurn(isDown)
 	playSituations(t, with(map[string]situation{
-		"at a spare": {before: inOrder(outOfQuota("main", time.Hour), earlier(1, "GET /x", "spare", isDown)), spare: down, tried: "spare", got: "503 spare: page"},
+		"at a spare": {
+			before: inOrder(outOfQuota("main", time.Hour), earlier(1, "GET /x", "spare", isDown)), spare: down, tried: "spare",
+			got: "503 spare: page",
+		},
 		"at the first upstream, after a spare": {
 			provider: mayQueue, before: inOrder(brokenSpare, earlier(1, "GET /x", "main", isDown), outOfQuota("main", time.Second)), spare: down, main: down,
 			tried: "spare main", got: "503 main: page", seconds: 1,

@@ -30,7 +30,8 @@ func TestNothingMoreIsSentAfterTheTotalTimeout(t *testing.T) {
 	playSituations(t, with(map[string]situation{
 		"no failover": {main: slowSuccess, fields: []string{traced}, tried: "main", got: "504 proxy", seconds: 2, then: explainedAs("main 0 timeout")},
 		"no pause that would outlast it": {
-			accounts: "main", provider: oneRetry, main: inTurn(slowly(1.5, plainStatus(503, "Retry-After: 1"))), tried: "main", got: "503 main: page", seconds: 1.5,
+			accounts: "main", provider: oneRetry, main: inTurn(slowly(1.5, plainStatus(503, "Retry-After: 1"))), tried: "main",
+			got: "503 main: page", seconds: 1.5,
 		},
 		"no wait for the end of a throttle": {
 			accounts: "main", provider: oneRetry, main: inTurn(slowly(1.5, throttles)), tried: "main", got: "429 proxy", seconds: 1.5,
@@ -50,7 +51,9 @@ func TestRetryNeedsQuotaBudgetAndAClosedBreaker(t *testing.T) {
 		"no budget after a throttle": {
 			accounts: "main", before: spendRetryBudget, main: inTurn(throttles, succeeds), tried: "main", got: "429 proxy",
 		},
-		"its failure opens the breaker": {accounts: "main", before: earlier(4, "POST /y {}", "main", isDown), main: once, tried: "main", got: "503 main: page"},
+		"its failure opens the breaker": {
+			accounts: "main", before: earlier(4, "POST /y {}", "main", isDown), main: once, tried: "main", got: "503 main: page",
+		},
 		"the breaker opens during the pause": {
 			accounts: "main", main: once, meanwhile: atSecond(0.5, earlier(4, "POST /y {}", "main", isDown)),
 			tried: "main main main main main", got: "503 main: page", seconds: 1,
@@ -60,6 +63,9 @@ func TestRetryNeedsQuotaBudgetAndAClosedBreaker(t *testing.T) {
 			accounts: "main", provider: asRPC, request: rpcBody(getBalance), main: inTurn(plainStatus(500), succeeds), tried: "main", got: "500 main: page",
 		},
 		"the last error replaces the first": {accounts: "main sibling", main: inTurn(isDown, plainStatus(500)), tried: "main main", got: "500 main: page"},
+		"the budget is spent during a throttle": {
+			accounts: "main", main: inTurn(throttles, succeeds), meanwhile: atSecond(0.5, spendRetryBudget), tried: "main", got: "429 proxy", seconds: 1,
+		},
 	}, oneRetry, nil))
 }
 
@@ -80,7 +86,8 @@ func TestWhichRefusalsMoveToAnotherAccount(t *testing.T) {
 		},
 		"a bad key with no other one": {accounts: "main", main: inTurn(wholeError(401, 0, "invalid key")), tried: "main", got: "401 main: invalid key"},
 		"a POST after a signal of unknown length": {
-			accounts: "main:terse spare:terse", request: "POST /x {}", main: inTurn(inChunks(429, "Server: a", 0, "main: page")), tried: "main spare", got: "200 spare",
+			accounts: "main:terse spare:terse", request: "POST /x {}", main: inTurn(inChunks(429, "Server: a", 0, "main: page")),
+			tried: "main spare", got: "200 spare",
 		},
 		"a sibling account gets the only place for a probe": {
 			accounts: "main:bare sibling:bare", document: "circuit_breaker: {half_open_requests: 1}", before: inOrder(mainOutage, elapse(30*time.Second)),
@@ -88,6 +95,9 @@ func TestWhichRefusalsMoveToAnotherAccount(t *testing.T) {
 		},
 		"a throttle with a long text and status 200": {
 			main: inTurn(inChunks(200, jsonType, 0, `{"error":{"message":"throttled`+strings.Repeat("!", 10<<10)+`"}}`)), tried: "main spare", got: "200 spare",
+		},
+		"a refusal that arrives slowly": {
+			main: inTurn(inChunks(403, jsonType, time.Second, `{"error":`, `{"message":"spent"}}`)), tried: "main spare", got: "200 spare", seconds: 1,
 		},
 	})
 }
@@ -97,11 +107,19 @@ func TestHowOftenAThrottledRequestIsRepeated(t *testing.T) {
 	reads, throttled := rpcBody(getBalance, ethCall), inTurn(errorOfCalls(200, "eth_call", 429, "throttled"))
 	someCalls := "200 main, main: throttled"
 	playSituations(t, map[string]situation{
-		"retry.times if that is free": {accounts: "main:lenient", provider: threeRetries + mayQueue, main: inTurn(throttles), tried: "main main main main", got: "429 proxy", seconds: 0.3},
-		"once if it is charged":       {accounts: "main:strict", provider: threeRetries + mayQueue, main: inTurn(throttles), tried: "main main", got: "429 proxy", seconds: 1},
+		"retry.times if that is free": {
+			accounts: "main:lenient", provider: threeRetries + mayQueue, main: inTurn(throttles), tried: "main main main main",
+			got: "429 proxy", seconds: 0.3,
+		},
+		"once if it is charged": {
+			accounts: "main:strict", provider: threeRetries + mayQueue, main: inTurn(throttles), tried: "main main", got: "429 proxy",
+			seconds: 1,
+		},
 		"free calls of a batch four times": {
-			accounts: "main:lenient", provider: asRPC + oneRetry + mayQueue, request: rpcBody(getBalance, ethCall, `eth_getCode ["0x1"]`, `eth_getCode ["0x2"]`, `eth_getCode ["0x3"]`, `eth_getCode ["0x4"]`, `eth_getCode ["0x5"]`),
-			main: inTurn(servesOneCall), tried: "main main main main main", got: "200 main, main, main, main, main, main: throttled, main: throttled", seconds: 0.4,
+			accounts: "main:lenient", provider: asRPC + oneRetry + mayQueue,
+			request: rpcBody(getBalance, ethCall, `eth_getCode ["0x1"]`, `eth_getCode ["0x2"]`, `eth_getCode ["0x3"]`, `eth_getCode ["0x4"]`, `eth_getCode ["0x5"]`),
+			main:    inTurn(servesOneCall), tried: "main main main main main",
+			got: "200 main, main, main, main, main, main: throttled, main: throttled", seconds: 0.4,
 		},
 		"those only with max_wait": {
 			accounts: "main:lenient", provider: asRPC + oneRetry, request: rpcBody(getBalance, ethCall, balanceAt(1), balanceAt(2)),
@@ -119,9 +137,24 @@ func TestHowOftenAThrottledRequestIsRepeated(t *testing.T) {
 func servesOneCall(r *mockRequest) {
 	calls := 0
 	r.reply(200, r.results(func(string) string {
-		if calls++; calls > 1 {
+		calls++
+		if calls > 1 {
 			return r.errorMember(429, "throttled")
 		}
 		return ""
 	}), jsonType)
+}
+
+func TestOneRequestTriesEightKeysAtMost(t *testing.T) {
+	inBubble(t, "", func(t *testing.T) {
+		var keys []string
+		for i := range 10 {
+			keys = append(keys, numbered("{value_env: KEY_K", i)+"}")
+		}
+		q := newQueueBench(t, `providers: {api: {UP, auth: {type: header, header: X-Key}, plan: p, accounts: {main: {keys: [`+strings.Join(keys, ", ")+`]}}}}
+plans: {p: {`+failoverPlans["ample"]+`}}`)
+		q.respondTo("", says(401, jsonType, `{"error":{"message":"invalid key"}}`))
+		q.start("/api/x").want(t, 401, 0)
+		q.wantPaid(8)
+	})
 }

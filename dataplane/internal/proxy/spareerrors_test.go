@@ -55,7 +55,9 @@ func TestRequestGoesOnAsIfThereWereNoSpare(t *testing.T) {
 		"the spare's breaker is open": {
 			provider: oneRetry, before: spareOutage, main: inTurn(isDown, succeeds), tried: "main main", got: "200 main",
 		},
-		"the spare has no place for a probe": {provider: oneRetry, before: spareProbesBusy, main: inTurn(isDown, succeeds), tried: "main main", got: "200 main"},
+		"the spare has no place for a probe": {
+			provider: oneRetry, before: spareProbesBusy, main: inTurn(isDown, succeeds), tried: "main main", got: "200 main",
+		},
 	})
 }
 
@@ -126,13 +128,22 @@ func TestCallerNeverGetsASparesRefusalOfItsKey(t *testing.T) {
 func TestOverflowToASpareThatLacksAFeature(t *testing.T) {
 	reads, noBatches := rpcBody(getBalance, ethCall), wholeError(200, -32600, "invalid")
 	all := map[string]situation{
-		"an unknown method":         {request: rpcBody(ethCall), spare: inTurn(wholeError(200, -32601, "unknown")), tried: "spare main", got: "200 main", seconds: 1},
-		"an unknown write":          {request: rpcBody(otherWrite), spare: inTurn(wholeError(200, -32601, "unknown")), tried: "spare main", got: "200 main", seconds: 1},
-		"one method of a batch":     {request: reads, spare: inTurn(errorOfCalls(200, "eth_call", -32601, "unknown")), tried: "spare main", got: "200 spare, main", seconds: 1},
+		"an unknown method": {request: rpcBody(ethCall), spare: inTurn(wholeError(200, -32601, "unknown")), tried: "spare main", got: "200 main", seconds: 1},
+		"an unknown write": {
+			request: rpcBody(otherWrite), spare: inTurn(wholeError(200, -32601, "unknown")), tried: "spare main", got: "200 main",
+			seconds: 1,
+		},
+		"one method of a batch": {
+			request: reads, spare: inTurn(errorOfCalls(200, "eth_call", -32601, "unknown")), tried: "spare main", got: "200 spare, main",
+			seconds: 1,
+		},
 		"no batches":                {request: reads, spare: inTurn(noBatches), tried: "spare main", got: "200 main, main", seconds: 1},
 		"a batch may have executed": {request: rpcBody(getBalance, otherWrite), spare: inTurn(noBatches), tried: "spare", got: "200 spare: invalid"},
 		"a batch does not parse":    {request: reads, spare: inTurn(wholeError(200, -32700, "syntax")), tried: "spare", got: "200 spare: syntax"},
-		"one call's bad parameters": {request: reads, spare: inTurn(errorOfCalls(200, "eth_call", -32602, "invalid")), tried: "spare", got: "200 spare, spare: invalid"},
+		"one call's bad parameters": {
+			request: reads, spare: inTurn(errorOfCalls(200, "eth_call", -32602, "invalid")), tried: "spare",
+			got: "200 spare, spare: invalid",
+		},
 		"an invalid single call": {
 			request: rpcBody(ethCall), tried: "spare", got: "200 spare: invalid",
 			spare: inTurn(func(r *mockRequest) {
@@ -155,7 +166,10 @@ func TestMissingMethodStandsOnlyIfNobodyElseCanServe(t *testing.T) {
 	playSituations(t, with(map[string]situation{
 		"the first account is spent":  {request: rpcBody(ethCall), main: inTurn(isSpent), spare: unknown, tried: "main spare", got: "200 spare: unknown"},
 		"a batch keeps other results": {request: reads, main: inTurn(isSpent), spare: oneUnknown, tried: "main spare", got: "200 spare, spare: unknown"},
-		"a retry can serve the batch": {provider: oneRetry, request: reads, main: inTurn(isDown, succeeds), spare: oneUnknown, tried: "main spare main", got: "200 main, main"},
+		"a retry can serve the batch": {
+			provider: oneRetry, request: reads, main: inTurn(isDown, succeeds), spare: oneUnknown, tried: "main spare main",
+			got: "200 main, main",
+		},
 		"another spare has it": {
 			accounts: "main spare third", request: rpcBody(ethCall), main: inTurn(isSpent), spare: unknown, tried: "main spare third", got: "200 third",
 		},
@@ -176,7 +190,10 @@ func TestServerErrorOfASpareIsRetriedAfterARefusal(t *testing.T) {
 		"retries are off":             {main: inTurn(isSpent), spare: once, tried: "main spare", got: "429 proxy"},
 		"an error that will not pass": {provider: oneRetry, main: inTurn(isSpent), spare: inTurn(plainStatus(500)), tried: "main spare", got: "429 proxy"},
 		"no response":                 {provider: oneRetry, main: inTurn(isSpent), spare: inTurn(hangsUp), tried: "main spare", got: "429 proxy"},
-		"a failure is no refusal":     {provider: oneRetry, accounts: "main:hourly spare", main: inTurn(isDown), spare: once, tried: "main spare", got: "503 main: page"},
+		"a failure is no refusal": {
+			provider: oneRetry, accounts: "main:hourly spare", main: inTurn(isDown), spare: once, tried: "main spare",
+			got: "503 main: page",
+		},
 		"the first account's repeat comes first": {
 			provider: oneRetry + mayQueue, main: inTurn(throttles, succeeds), spare: once, tried: "main spare main", got: "200 main", seconds: 1,
 		},
@@ -184,9 +201,13 @@ func TestServerErrorOfASpareIsRetriedAfterARefusal(t *testing.T) {
 			provider: oneRetry + mayQueue, main: inTurn(throttles, isSpent), spare: once, tried: "main spare main spare", got: "200 spare", seconds: 1,
 		},
 		"a broken spare gets no second chance": {
-			provider: oneRetry + mayQueue, main: inTurn(throttles, isSpent), spare: inTurn(plainStatus(403)), tried: "main spare main", got: "429 proxy", seconds: 1,
+			provider: oneRetry + mayQueue, main: inTurn(throttles, isSpent), spare: inTurn(plainStatus(403)), tried: "main spare main",
+			got: "429 proxy", seconds: 1,
 		},
-		"the spare gets all retries": {provider: "retry: {times: 2, delay: 1ms}, ", main: inTurn(isSpent), spare: inTurn(isDown), tried: "main spare spare spare", got: "503 spare: page"},
+		"the spare gets all retries": {
+			provider: "retry: {times: 2, delay: 1ms}, ", main: inTurn(isSpent), spare: inTurn(isDown), tried: "main spare spare spare",
+			got: "503 spare: page",
+		},
 	})
 }
 
