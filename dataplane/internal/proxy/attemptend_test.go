@@ -147,8 +147,8 @@ func TestCallerIsSlowToUpload(t *testing.T) {
 		b.check(t, b.serve(session), "main", "200 main", 5)
 	})
 	inBubble(t, "calls that break off cost nothing", func(t *testing.T) {
-		b := newFailoverBench(t, situation{accounts: "main", provider: asRPC + "max_body_size: 8MiB, "})
-		body := rpcBody(`eth_sendRawTransaction ["0x` + strings.Repeat("1", 5<<20) + `"]`)
+		b := newFailoverBench(t, situation{accounts: "main", provider: asRPC})
+		body := rpcBody(`eth_sendRawTransaction ["0x` + strings.Repeat("1", 200<<10) + `"]`)
 		session := b.session(body)
 		session.Content = io.MultiReader(strings.NewReader(body[:len(body)-9]), iotest.ErrReader(errors.New("reset")))
 		b.set("main", func(*mockRequest) {})
