@@ -85,6 +85,16 @@ func TestRefusalOfAListWithAddedIDs(t *testing.T) {
 			accounts: "main", request: list, main: inTurn(wholeError(409, 0, "overloaded")), tried: "main", got: "409 main: overloaded",
 		},
 		"a list without a content type": {accounts: "main:bare", request: list, main: inTurn(inOneChunk), tried: "main", got: "200 data", then: ownPrice},
+		"the retry of a failure adds no ids": {
+			accounts: "main", provider: oneRetry, request: list, tried: "main main", got: "200 data", then: ownPrice,
+			main: inTurn(func(r *mockRequest) {
+				if r.URL.Query().Get("ids") == "c" {
+					prices(r)
+				} else {
+					isDown(r)
+				}
+			}),
+		},
 	}, "cache_key: {normalize: true}, cache_items: [{path: /price, param: ids, max_ids: 6, max_url_length: 2000}], ", inOrder(earlier(1, "GET /price?ids=a,b", "main", prices), elapse(61*time.Second))))
 }
 

@@ -220,3 +220,16 @@ func TestRequestThatHasFailedBeforeGetsNoRetry(t *testing.T) {
 		},
 	}, isolating+oneRetry, nil))
 }
+
+func TestFullRoomRefusesTheWaitForRetries(t *testing.T) {
+	failTogether := func(b *failoverBench) {
+		b.set("main", slowly(1, plainStatus(503, "Retry-After: 2")))
+		for i := range 14 {
+			b.send(numbered("GET /page/1", i))
+		}
+	}
+	playSituations(t, map[string]situation{"": {
+		accounts: "main", provider: isolating + oneRetry, document: "server: {max_in_flight: 16}", before: failTogether,
+		request: "GET /page/99", main: inTurn(slowly(1.1, isDown)), tried: "main", got: "503 main: page", seconds: 1.1,
+	}})
+}

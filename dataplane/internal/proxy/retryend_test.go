@@ -99,6 +99,7 @@ func TestWhichRefusalsMoveToAnotherAccount(t *testing.T) {
 		"a refusal that arrives slowly": {
 			main: inTurn(inChunks(403, jsonType, time.Second, `{"error":`, `{"message":"spent"}}`)), tried: "main spare", got: "200 spare", seconds: 1,
 		},
+		"not the first upstream's 403 without a signal": {main: inTurn(plainStatus(403)), tried: "main", got: "403 main: page"},
 	})
 }
 
