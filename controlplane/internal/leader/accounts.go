@@ -14,11 +14,12 @@ import (
 )
 
 // An edit can rename accounts and keys. Their usage and closures (suspensions) must follow them.
+// l.closable has the names of all windows and keys in the current configuration.
 
 // reportInventory records the hashes of a node's secrets, and its usage from when it was standalone (Imports).
 func (l *Leader) reportInventory(now time.Time, n *node, r *wire.Report) {
 	for _, reported := range r.Periods {
-		if reported.Carried != 0 && r.Epoch != l.epoch { // An earlier leader has counted its imports.
+		if reported.Carried != 0 && r.Epoch != l.epoch { // An earlier leader has added its imports to the total.
 			l.periods.rejoined[r.Node] = true
 		}
 	}
@@ -28,12 +29,12 @@ func (l *Leader) reportInventory(now time.Time, n *node, r *wire.Report) {
 	}
 	n.inventory = inventory
 	if l.Diverged(r.Node) {
-		l.effects.Ahead(inventory.Revision)
+		l.effects.Ahead(inventory.Revision) // The store has lost revisions.
 		return
 	}
 	switch {
 	case len(inventory.Imports) == 0:
-	case l.periods.rejoined[r.Node]:
+	case l.periods.rejoined[r.Node]: // They must not count twice.
 		l.periods.book.Reimport(l.wall(now), inventory.Imports)
 	default:
 		l.periods.book.Import(l.wall(now), inventory.Imports)
@@ -53,7 +54,7 @@ func (l *Leader) Diverged(id string) bool {
 		(n.inventory != nil && n.inventory.Revision == l.origin.Revision && !n.inventory.Published.Equal(l.origin.UpdatedAt))
 }
 
-// bindKeys ties operators' commands on keys to the secrets that nodes have under those names.
+// bindKeys ties commands that disable a key or a caller to its secret, so that a rename cannot enable it.
 func (l *Leader) bindKeys(now time.Time) {
 	l.bindCallers(now)
 	secrets := map[string][]string{}
@@ -81,6 +82,7 @@ func (l *Leader) bindKeys(now time.Time) {
 // followAccounts moves closures and rate limits to the new names of accounts and keys. earlier is the
 // previous document, or nil.
 func (l *Leader) followAccounts(now time.Time, earlier *config.Document) {
+	// names maps each closure's old name to its new one, which is empty for a replaced key.
 	names, spent := map[string]string{}, map[string]int64{}
 	for from, to := range period.KeyMoves(earlier, l.doc) { // for commands that no node has bound to a secret yet
 		if to != "" {
@@ -93,17 +95,17 @@ func (l *Leader) followAccounts(now time.Time, earlier *config.Document) {
 		former = earlier.Windows()
 	}
 	for _, m := range moves {
-		if l.closable[m.From.Window] { // The old name is still configured, now for another window.
+		if l.closable[m.From.Window] { // The old name now means another window, so older reports must not count for it.
 			l.periods.reused[m.From.Window] = l.origin.Revision
 		}
 		names[m.From.Window] = m.To.Window
-		names[wire.LimitStatement(m.From.Window)] = wire.LimitStatement(m.To.Window)
+		names[wire.LimitStatement(m.From.Window)] = wire.LimitStatement(m.To.Window) // the limit that the provider has stated
 		if m.From.Account != m.To.Account {
 			names[wire.AccountClosure(m.From.Account)] = wire.AccountClosure(m.To.Account)
 		}
 		switch b := l.limits[m.From.Window]; {
-		case b == nil || m.To.Period:
-		case !l.closable[m.From.Window] && isRename(m, moves, former):
+		case b == nil || m.To.Period: // Only rates have a ledger here. The totals of periods are in l.periods.book.
+		case !l.closable[m.From.Window] && isRename(m, moves, former): // The new ledger inherits the shares; see ledger/rename.go.
 			l.renamed[m.From.Window] = l.origin.Revision
 			l.limits[m.To.Window].Succeed(l.clock(now), b)
 		default: // Windows are merged or swapped, so only their spent tokens move.
@@ -113,10 +115,10 @@ func (l *Leader) followAccounts(now time.Time, earlier *config.Document) {
 	for name, tokens := range spent {
 		l.limits[name].Spend(l.clock(now), tokens)
 	}
-	before := l.closures.Decided()
+	lastDecision := l.closures.Decided()
 	l.closures.Rename(now, names)
 	l.bindKeys(now)
-	if l.closures.Decided() != before {
+	if l.closures.Decided() != lastDecision {
 		l.storeClosures(now)
 	}
 }

@@ -78,20 +78,22 @@ func (l *limiter) estimate(now, cost, ahead int64) int64 {
 	return l.slots.due(now, cost+ahead)
 }
 
-// untilTurn estimates the time until a request's turn. Requests that were overtaken may
-// not be served in time. They leave at their deadline, so they must not make the queue look full.
+// untilTurn estimates a new request's wait in the queue. Priorities and the parts of batches jump the queue,
+// so requests in it may time out unserved. The time beyond their last deadline therefore does not count.
 func (l *limiter) untilTurn(now, cost int64, t Turn, estimate func(cost, ahead int64) int64) int64 {
 	ahead := min(l.queue.ahead(t.Arrived), quota.MaxCapacity)
 	wait := estimate(cost, ahead)
-	// A sliding window frees its slots in rounds, however soon the queue is empty.
-	if l.queue.patient.Load() == 0 || wait >= limit.Never || l.sliding() {
+	hasDeadlines := l.queue.patient.Load() > 0
+	// The slots of a sliding window become free no sooner if the queue is empty.
+	if !hasDeadlines || wait >= limit.Never || l.sliding() {
 		return wait
 	}
-	pastDeadlines := estimate(0, ahead) - max(l.queue.drained.Load()-now, 0)
-	if pastDeadlines <= 0 {
+	beyondDeadlines := estimate(0, ahead) - max(l.queue.lastDeadline.Load()-now, 0)
+	if beyondDeadlines <= 0 {
 		return wait
 	}
-	return min(wait, max(wait-pastDeadlines, estimate(cost, 0))) // A debt of the source stays.
+	withEmptyQueue := estimate(cost, 0) // The bucket may be in debt.
+	return min(wait, max(wait-beyondDeadlines, withEmptyQueue))
 }
 
 // withdraw removes the free tokens or slots beyond keep, and returns how many it removed.
