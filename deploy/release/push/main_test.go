@@ -51,7 +51,7 @@ func archives(t *testing.T) (paths []string) {
 	t.Helper()
 	for _, arch := range architectures {
 		dir := t.TempDir()
-		for _, file := range strings.Fields("dataplane controlplane apiproxy ops fakeprovider allinone LICENSE THIRD_PARTY_NOTICES") {
+		for file := range strings.FieldsSeq("dataplane controlplane apiproxy ops fakeprovider allinone LICENSE THIRD_PARTY_NOTICES") {
 			must(t, os.WriteFile(filepath.Join(dir, file), []byte(arch), 0o600))
 		}
 		archive := filepath.Join(dir, "images.tar")
