@@ -23,9 +23,7 @@ func (b binder) value(path string, n *node, v reflect.Value, tag reflect.StructT
 			return
 		}
 		n = expanded
-		if b.values != nil {
-			b.values[path] = n
-		}
+		b.storeAs(path, n)
 	}
 	if n = b.respell(path, n, v.Addr().Interface()); n == nil {
 		return

@@ -218,6 +218,6 @@ func (r *report) unlimited(doc *Document) {
 	for _, name := range doc.providerNames() {
 		p := doc.Providers[name]
 		planned := p.Plan != "" || p.Accounts != nil // its windows are limits
-		warn(child("rate_limit.per_provider", name), doc.RateLimit.PerProvider[name] != nil || planned)
+		warn(child("rate_limit.per_provider", name), doc.RateLimit.PerProvider[name] != nil || planned || p.MaxConcurrent > 0)
 	}
 }

@@ -37,7 +37,7 @@ func (d *Document) AdoptPresets(presets map[string]string) (doc *Document, warni
 	providers := tree.get("providers")
 	versions := map[string]presetVersion{}
 	for _, name := range sortedKeys(presets) {
-		base, err := d.adoptionBase(name, presets[name])
+		base, err := d.adoptionBase(name, cleanPreset(presets[name]))
 		if err != nil {
 			return nil, nil, err
 		}

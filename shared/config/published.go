@@ -44,6 +44,9 @@ func (s schema) omitDefaults(pattern string, n *node, omitted func(pattern strin
 	}
 	n.fields = slices.DeleteFunc(n.fields, func(f field) bool {
 		at := s.below(pattern, f.key)
+		if at == "providers.*.max_wait" { // Its default varies; see Provider.MarshalJSON.
+			return false
+		}
 		if s[at] != nil && s.since(at) > s.since(pattern) && string(f.value.appendJSON(nil)) == s[at].fallback {
 			omitted(at)
 			return true

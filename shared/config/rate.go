@@ -34,7 +34,7 @@ const rateRemedy = `write a number per second such as 300 or 0.5, or text such a
 // ParseRate reads a number per second ("300", "0.5") or a count with a unit
 // ("10/s", "5/m", "100/h", "1000/d"). It refuses whatever Parse refuses.
 func ParseRate(text string) (Rate, error) {
-	r, p := parseRate(text)
+	r, p := parseRate(cleanRate(text))
 	if p != nil {
 		return Rate{}, p
 	}
@@ -52,9 +52,6 @@ func parseRate(text string) (Rate, *Problem) {
 	return Rate{}, &Problem{Message: quote(text) + " " + err.Error(), Remedy: rateHelp(text)}
 }
 
-// foreignRate is a rate as others write it: 5r/s, 100 requests/minute, 10rps.
-var foreignRate = lazyRegexp(`(?i)^([0-9.]+) *(?:r|req|reqs|requests?|q)? *(?:/|p|per) *(s|secs?|seconds?|m|mins?|minutes?|h|hrs?|hours?|d|days?)$`)
-
 // quotaRate is over a time for which a provider sells a total.
 var quotaRate = lazyRegexp(`(?i)(?:/|per) *(?:mo|mon|months?|w|weeks?)$`)
 
@@ -63,10 +60,8 @@ func rateHelp(text string) string {
 	if quotaRate().MatchString(text) {
 		return "a total for a week or a month is a window of a plan, such as {limit: 10000, per: month}"
 	}
-	if m := foreignRate().FindStringSubmatch(strings.TrimSpace(text)); m != nil {
-		if r, err := newRate(m[1], strings.ToLower(m[2])[0]); err == nil {
-			return `write "` + r.String() + `"`
-		}
+	if strings.HasSuffix(strings.ReplaceAll(text, " ", ""), "/M") {
+		return `M may be a minute or a month; write "/m" for a minute, or a window of a plan for a month`
 	}
 	if _, err := newRate(text, 0); err == nil {
 		return "write it without quotes"

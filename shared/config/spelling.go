@@ -24,6 +24,43 @@ var (
 
 // respell returns n as the reader of target expects it, or nil after a problem.
 func (b binder) respell(path string, n *node, target any) *node {
+	n = b.respellForm(path, n, target)
+	if n == nil || n.kind != kindString {
+		return n
+	}
+	switch target.(type) {
+	case *Rate:
+		return b.respellUnit(path, n, new(Rate).read, cleanRate)
+	case *ByteSize:
+		return b.respellUnit(path, n, new(ByteSize).read, cleanSize)
+	case *Duration, *Per:
+		return b.respellUnit(path, n, new(Duration).read, cleanDuration)
+	}
+	return n
+}
+
+// respellUnit changes n only if that makes it readable, so that an error quotes the text as it was typed.
+func (b binder) respellUnit(path string, n *node, read func(*node) *Problem, clean func(string) string) *node {
+	if read(n) == nil {
+		return n
+	}
+	cleaned := &node{kind: kindString, text: clean(strings.Join(strings.Fields(n.text), " ")), line: n.line}
+	if read(cleaned) != nil {
+		return n
+	}
+	b.storeAs(path, cleaned)
+	return cleaned
+}
+
+// storeAs replaces a value in the stored copy of the file, which the previous release must read too.
+func (r *report) storeAs(path string, n *node) {
+	if r.values != nil {
+		r.values[path] = n
+	}
+}
+
+// respellForm handles the spellings that the previous release knows too.
+func (b binder) respellForm(path string, n *node, target any) *node {
 	text := func(s string) *node { return &node{kind: kindString, text: s, line: n.line} }
 	switch target.(type) {
 	case *Units, *Rate, *Money, *ByteSize, *int, *int64:

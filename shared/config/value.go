@@ -97,9 +97,6 @@ func (s *ByteSize) read(n *node) *Problem {
 	case kindString:
 		bytes, ok := parseByteSize(n.text)
 		if !ok {
-			if m := foreignSize().FindStringSubmatch(n.text); m != nil {
-				return &Problem{Message: quote(n.text) + " is not a size", Remedy: `write "` + m[1] + strings.ToUpper(m[2]) + `iB"`}
-			}
 			return &Problem{Message: quote(n.text) + " is not a size", Remedy: remedy}
 		}
 		*s = bytes
@@ -107,9 +104,6 @@ func (s *ByteSize) read(n *node) *Problem {
 	}
 	return wrongType(n, "a size", remedy)
 }
-
-// foreignSize is a size as others write it: 10m, 256k, 1Gi.
-var foreignSize = lazyRegexp(`^([0-9]+) ?([kKmMgGtT])(?:i|b|ib)?$`)
 
 func parseByteSize(text string) (ByteSize, bool) {
 	for _, unit := range byteUnits {

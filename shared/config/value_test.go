@@ -25,6 +25,7 @@ func TestRate(t *testing.T) {
 		// other units are exact: 5/m is one in 12 s
 		{"5/m", 1, 12, "5/m"}, {"100/h", 1, 36, "100/h"}, {"1/d", 1, 86400, "1/d"}, {"10/s", 10, 1, "10/s"}, {"0/m", 0, 1, "0/m"},
 		{"0.1/m", 1, 600, "0.1/m"}, {"0.000001/d", 1, 86400e6, "0.000001/d"}, {"90/m", 3, 2, "90/m"},
+		{"5/min", 1, 12, "5/m"}, {"5 /m", 1, 12, "5/m"}, {"5/ m", 1, 12, "5/m"},
 	} {
 		r, err := ParseRate(row.text)
 		if err != nil {
@@ -38,7 +39,7 @@ func TestRate(t *testing.T) {
 	for _, text := range []string{
 		"", "x", ".", "e", "1e", "1e+", "-1", "-0", "NaN", ".nan", "Inf", "inf", ".inf", "-.inf", "1e308", "1e309", "1e-400", "1e99999999999999999999",
 		"1000000001", "1e10", "0.0000001", "1e-7", "1_000", "0x10", "1,5", " 1", "1 ", "1.2.3", "1e1e1", "99999999999999999999", "18446744073709551616",
-		"/m", "5/", "5/min", "5/M", "5/w", "5/m/h", "5 /m", "5/ m", "-5/m", "NaN/m", "1/\x00", "５",
+		"/m", "5/", "5/M", "5/w", "5/m/h", "-5/m", "NaN/m", "1/\x00", "５",
 	} {
 		if r, err := ParseRate(text); err == nil {
 			t.Errorf("%q accepted as %s", text, r)
@@ -98,14 +99,14 @@ func TestRateIsExact(t *testing.T) {
 func TestDuration(t *testing.T) {
 	for text, want := range map[string]string{
 		"5s": "5s", "100ms": "100ms", "60s": "1m", "1h30m": "1h30m", "600s": "10m", "24h": "24h", "1m10s": "1m10s", "1h0m5s": "1h0m5s",
-		"1.5s": "1.5s", "1h10m": "1h10m", "20m": "20m", "1500us": "1.5ms", "0.5h": "30m", "1d": "24h",
+		"1.5s": "1.5s", "1h10m": "1h10m", "20m": "20m", "1500us": "1.5ms", "0.5h": "30m", "1d": "24h", "5 s": "5s", "5S": "5s", "5sec": "5s",
 	} {
 		doc := mustParse(t, fmt.Sprintf("proxy: {cache_ttl: %s}", text))
 		if got := doc.Proxy.CacheTTL.String(); got != want {
 			t.Errorf("%s: %s, want %s", text, got, want)
 		}
 	}
-	for _, text := range []string{"5", "0", "5.5", `""`, "5 s", "5S", "s", "5sec", "-5s", "9999999999h", "true", "2001-01-01", "1:30", "[5s]"} {
+	for _, text := range []string{"5", "0", "5.5", `""`, "5M", "s", "-5s", "9999999999h", "true", "2001-01-01", "1:30", "[5s]"} {
 		refusal(t, fmt.Sprintf("proxy: {cache_ttl: %s}", text))
 	}
 	rapid.Check(t, func(t *rapid.T) {
@@ -119,7 +120,7 @@ func TestDuration(t *testing.T) {
 func TestByteSize(t *testing.T) {
 	for text, want := range map[string]ByteSize{
 		"0": 0, "1000": 1000, "0x10": 16, "256KiB": 256 << 10, "10MiB": 10 << 20, "1GiB": 1 << 30, "5B": 5, "0B": 0,
-		"3KB": 3000, "7MB": 7e6, "1GB": 1e9, "1e3": 1000,
+		"3KB": 3000, "7MB": 7e6, "1GB": 1e9, "1e3": 1000, "10m": 10 << 20, "10 MiB": 10 << 20, "10mib": 10 << 20, "1K": 1024,
 	} {
 		doc := mustParse(t, fmt.Sprintf("proxy: {max_body_size: %s}", text))
 		if doc.Proxy.MaxBodySize != want {
@@ -127,7 +128,7 @@ func TestByteSize(t *testing.T) {
 		}
 	}
 	for _, text := range []string{
-		"10m", "10 MiB", "10mib", "1.5MiB", "1.5", "-1KiB", "+1KiB", "KiB", `""`, "B", "1K", "1KiBKiB", "9223372036854775807KiB", "16777216TiB", "1e30", ".inf", "true", "[1]",
+		"1.5MiB", "1.5", "-1KiB", "+1KiB", "KiB", `""`, "B", "1KiBKiB", "9223372036854775807KiB", "16777216TiB", "1e30", ".inf", "true", "[1]",
 	} {
 		refusal(t, fmt.Sprintf("proxy: {max_body_size: %s}", text))
 	}

@@ -22,3 +22,10 @@ func TestIntendedLoopbackKeepsItsCause(t *testing.T) {
 		t.Errorf("the cause is %q, want %q", got, want)
 	}
 }
+
+func TestDepartureFromTheQueueIsNotTheProvidersFault(t *testing.T) {
+	r := Request{Status: 499, ErrorType: "client_gone", Waited: 2000, Detail: "the client disconnected before the provider responded"}
+	if got := r.cause(); got != "the client disconnected while the request waited for its turn; nothing was sent" {
+		t.Errorf("the cause is %q", got)
+	}
+}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"net/http"
+	"slices"
 	"strings"
 	"time"
 )
@@ -41,7 +42,11 @@ func (r *Request) say(by, text string) {
 
 func (r *Request) sayLimits(limits []Limit) {
 	for i := range limits {
-		r.say("limit "+limits[i].Name, limits[i].words(r, " on this node")) // nodes share them
+		text := limits[i].words(r, " on this node") // nodes share them
+		if limits[i].Name == "per_user" && r.Caller != "" && !r.happened() {
+			text += "; assumes a user of the caller " + r.Caller + " (for another caller, add its X-Proxy-Token or address)"
+		}
+		r.say("limit "+limits[i].Name, text)
 	}
 }
 
@@ -85,8 +90,12 @@ func (r *Request) cause() string {
 		return r.did("a stored response was served in place of the provider's", "a stored response would be served in place of the provider's") + ", because " + standIns[r.Cache.Degraded]
 	case r.ErrorType == "credential_missing":
 		return cmp.Or(r.unusable(), r.Detail)
+	case r.ErrorType == "client_gone" && r.Attempts == 0 && r.Waited > 0:
+		return "the client disconnected while the request waited for its turn; nothing was sent"
 	case r.Detail != "":
 		return r.Detail
+	case r.wouldWaitAtCap():
+		return "it would wait up to " + wait(r.Waited/1e3) + " for max_concurrent, and be sent to the provider if its turn comes"
 	case r.Status == 0 && r.Waited > 0:
 		return "it would wait about " + wait(r.Waited/1e3) + " for quota, and then be sent to the provider"
 	case r.Status == 0:
@@ -119,9 +128,16 @@ func (r *Request) unusable() string {
 	return "no account of the provider can be used: " + strings.Join(all, "; ")
 }
 
+// wouldWaitAtCap reports whether Waited is only a bound, because nobody knows when an open request will end.
+func (r *Request) wouldWaitAtCap() bool {
+	return slices.ContainsFunc(r.Limits, func(l Limit) bool { return l.Name == "max_concurrent" && l.Verdict == Delayed })
+}
+
 func (r *Request) queue() string {
 	var parts []string
-	if r.Waited > 0 {
+	if r.wouldWaitAtCap() {
+		parts = append(parts, "would hold it for up to "+wait(r.Waited/1e3))
+	} else if r.Waited > 0 {
 		parts = append(parts, r.did("held it for ", "would hold it for about ")+wait(r.Waited/1e3))
 	}
 	if r.Waiting > 0 {

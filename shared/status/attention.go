@@ -44,15 +44,18 @@ var thresholds = []threshold{
 	{longSpan, isRefusal, 3, 0.1},
 	{longSpan, isFault, 5, 0.2},
 	{longSpan, anyCause, 5, 0.5},
+	{longSpan, hasLeftQueue, 20, 0.1}, // One closed page stays below that number.
 	{shortSpan, isFault, 5, 0.2},
 	mostlyUnserved,
 }
 
 func anyCause(*unserved) bool { return true }
 
+func hasLeftQueue(u *unserved) bool { return u.Cause == causeLeftQueue }
+
 // isFault excludes what is normal now and then, such as a 404.
 func isFault(u *unserved) bool {
-	return !slices.Contains([]string{"provider_4xx", "not_in_plan", "client_gone", "no_provider", "bad_request", causeUnknown}, u.Cause)
+	return !slices.Contains([]string{"provider_4xx", "not_in_plan", "client_gone", causeLeftQueue, "no_provider", "bad_request", causeUnknown}, u.Cause)
 }
 
 // isRefusal includes those of the provider.

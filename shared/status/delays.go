@@ -10,12 +10,53 @@ import (
 const maxCacheWaitMS = 1000
 
 func (f *finder) findSlowController() {
+	before := len(f.found)
 	if nodes, ms := f.delayedNodes(func(n *Node) int64 { return n.ControllerDelayMS }); ms > 0 {
 		f.found = append(f.found, delayProblem("controller_slow", nodes, ms))
 	}
 	if ms := f.doc.WriteDelayMS; ms > 0 {
 		f.found = append(f.found, delayProblem("store_slow", nil, ms))
 	}
+	if len(f.found) > before { // Distant controllers that delay nothing may stay.
+		f.add("one_controller_slow", f.controllerToStop())
+	}
+}
+
+// controllerToStop has the address of the one slow controller, if the others can go on without it.
+func (f *finder) controllerToStop() []string {
+	all := f.doc.Controllers
+	if len(all) < 3 || slices.ContainsFunc(f.doc.Stores, func(s Store) bool { return s.State == StoreAway }) {
+		return nil
+	}
+	var slow, others []string
+	for _, c := range all {
+		if c.DelayMS > 0 {
+			slow = append(slow, c.Address)
+		} else {
+			others = append(others, c.Address)
+		}
+	}
+	switch {
+	case len(slow) == 1:
+		return slow
+	case len(others) == 1: // A leader that finds all followers slow is the slow one.
+		return others
+	}
+	return nil
+}
+
+// lacksOnlyShares reports whether a limit's refusals are all for lack of a share. Raising it would not help.
+func (f *finder) lacksOnlyShares(limit string) bool {
+	providers, usedUp := []string{limit}, "per_provider"
+	if limit == "global" {
+		providers, usedUp = f.names, "global"
+	}
+	had := func(cause string) bool {
+		return slices.ContainsFunc(providers, func(name string) bool {
+			return slices.ContainsFunc(f.doc.Providers[name].Outcomes.Causes, func(c Cause) bool { return c.Cause == cause })
+		})
+	}
+	return had("no_share") && !had(usedUp)
 }
 
 // findSharedCache adds one problem for all nodes, so that it is posted once.

@@ -21,13 +21,13 @@ const (
 
 // describeWaits says whether most requests of the last minute have waited long for quota.
 func (p *Provider) describeWaits(s *sums) {
-	p.CallerLatencyMS = percentiles(&s.CallerLatency)
+	p.CallerLatencyMS, p.WaitsAtCap = percentiles(&s.CallerLatency), s.WaitsAtCap
 	p.MostlyWaits = s.Waited.Count() >= leastLongWaits && p.WaitedMS.P50 >= longWaitMS && p.CallerLatencyMS.P50 >= longWaitMS
 	switch refused := p.refusedByPlanRate(); {
 	case !p.MostlyWaits:
 	case refused > 0:
 		p.NeededRate = math.Ceil(p.AttemptsPerSecond + refused)
-	case p.Waiting > 0:
+	case p.Waiting > 0 && !p.WaitsAtCap:
 		// Workers send as fast as they are served. At this rate their queue would last a second.
 		p.NeededRate = math.Ceil(max(float64(p.Waiting), p.AttemptsPerSecond))
 	}
@@ -92,6 +92,8 @@ func (f *finder) findDemand() {
 		switch {
 		case p.NeededRate > 0 && p.refusedByPlanRate() > 0:
 			problem = newProblem("demand_above_limit", name)
+		case p.MostlyWaits && p.WaitsAtCap:
+			problem = newProblem("waits_at_cap", name)
 		case p.MostlyWaits:
 			problem = newProblem("long_waits", name)
 		default:

@@ -1,19 +1,31 @@
 package status
 
-import "testing"
+import (
+	"slices"
+	"testing"
 
-func TestRefusedUsersAreNoOutage(t *testing.T) {
-	users := []Cause{{Class: ClassRefused, Cause: "per_user", PerSecond: 50}}
-	for name, c := range map[string]struct {
-		outcomes Outcomes
-		want     bool
+	"apiproxy.internal/shared/wire"
+)
+
+func TestAdviceOfUnnamedUsers(t *testing.T) {
+	for name, row := range map[string]struct {
+		otherNode wire.ProviderStats
+		want      []string
 	}{
-		"only the refused user":  {Outcomes{Refused: 50, Causes: users}, false},
-		"other users are served": {Outcomes{Served: 2, Refused: 50, Failed: 1, Causes: users}, false},
-		"other users fail":       {Outcomes{Served: 1, Refused: 50, Failed: 2, Causes: users}, true},
+		"has seen a user":        {wire.ProviderStats{Name: "api", UsersNamed: new(true)}, nil},
+		"has seen one elsewhere": {wire.ProviderStats{Name: "other", UsersNamed: new(true)}, []string{"api"}},
+		"is idle":                {wire.ProviderStats{Name: "api"}, []string{"api"}},
+		"is too old to say":      {wire.ProviderStats{Name: "api", Requests: 1}, nil},
 	} {
-		if got := c.outcomes.MostlyUnserved(); got != c.want {
-			t.Errorf("%s: mostly unserved is %v, want %v", name, got, c.want)
+		var got []string
+		for _, advice := range adviseOfUnnamedUsers([]Member{
+			{Stats: &wire.Stats{Providers: []wire.ProviderStats{{Name: "api", UsersNamed: new(false)}}}},
+			{Stats: &wire.Stats{Providers: []wire.ProviderStats{row.otherNode}}},
+		}) {
+			got = append(got, advice.Subjects...)
+		}
+		if !slices.Equal(got, row.want) {
+			t.Errorf("the other node %s: advice for %v, want %v", name, got, row.want)
 		}
 	}
 }
