@@ -165,3 +165,18 @@ func (c *Client) SetLimit(ctx context.Context, name string, l Limit, ch Change) 
 	}
 	return call[Outcome](ctx, c, ch.request(http.MethodPut, path, encode(l)))
 }
+
+// ChangeLimit sets fields of a limit, or removes the limit if fields is nil. name is as for SetLimit.
+// setting is empty for the rate limit, or a provider's per_user or max_concurrent.
+func (c *Client) ChangeLimit(ctx context.Context, name, setting string, fields map[string]any, ch Change) (Answer[Outcome], error) {
+	path := "/api/v1/limits/per_provider/" + url.PathEscape(name)
+	if setting != "" {
+		path += "/" + url.PathEscape(setting)
+	} else if name == Global || name == PerIP {
+		path = "/api/v1/limits/" + name
+	}
+	if fields == nil {
+		return call[Outcome](ctx, c, ch.request(http.MethodDelete, path, nil))
+	}
+	return call[Outcome](ctx, c, ch.request(http.MethodPut, path, encode(fields)))
+}

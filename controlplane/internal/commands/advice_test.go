@@ -25,3 +25,13 @@ Advice: Too few slots for all nodes while the controller is unavailable: zerion/
 		t.Errorf("got:%swant:%s", &out, want)
 	}
 }
+
+func TestStatusShortensListsOfNodes(t *testing.T) {
+	advice := status.NewAdvice("node_unencrypted", strings.Fields("a b c d e f g")...)
+	advice.Nodes = strings.Fields("a b c d e f g h")
+	var out strings.Builder
+	err := drawTo(&out, func(to *table) { drawProblems(to, &status.Document{Advice: []status.Problem{advice}}) })
+	if err != nil || !strings.Contains(out.String(), ": a, b, c, d, e, f and 1 more\n  Affected nodes: a, b, c, d, e, f and 2 more\n") {
+		t.Errorf("%v: %s", err, &out)
+	}
+}

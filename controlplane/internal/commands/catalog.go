@@ -31,6 +31,15 @@ func checkPreset(name string) error {
 	return misuse("unknown preset%s", cmp.Or(didYouMean(name, all), "; see apiproxy providers list --catalog"))
 }
 
+// cleanPreset returns the catalog's spelling of a preset, such as CoinGecko_Demo, and any other word as it is.
+func cleanPreset(word string) string {
+	doc, _, err := parsePreset(word)
+	if err != nil {
+		return word
+	}
+	return doc.PresetOf("p")
+}
+
 // presetOf is the provider that a name of the catalog stands for.
 func presetOf(name string) (config.Provider, error) {
 	p, _, err := presetWithPlan(name)

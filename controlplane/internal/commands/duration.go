@@ -5,25 +5,21 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"apiproxy.internal/shared/config"
 )
 
 // duration is a flag that also takes days, as in 2d or 1d12h.
 type duration time.Duration
 
 func (d *duration) Set(text string) error {
-	wrong := errors.New("expected a duration with a unit, such as 90s, 10m, 12h or 2d")
-	if count, rest, found := strings.Cut(text, "d"); found {
-		days, err := strconv.ParseUint(count, 10, 32)
-		if err != nil {
-			return wrong
-		}
-		text = strconv.FormatUint(24*days, 10) + "h" + rest
+	count, rest, hasDays := strings.Cut(text, "d")
+	if days, err := strconv.ParseUint(count, 10, 32); hasDays && err == nil && !strings.HasPrefix(rest, "ay") {
+		text = strconv.FormatUint(24*days, 10) + "h" + rest // The configuration knows 2days, but not 1d12h.
 	}
-	value, err := time.ParseDuration(text)
-	if err != nil {
-		return wrong
+	if config.Decode(encode(text), "", (*config.Duration)(d)) != nil {
+		return errors.New("expected a duration with a unit, such as 90s, 10m, 12h or 2d")
 	}
-	*d = duration(value)
 	return nil
 }
 

@@ -6,7 +6,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"apiproxy.internal/controlplane/client"
-	"apiproxy.internal/shared/config"
 )
 
 func (a *app) deleteLimit() *cobra.Command {
@@ -18,28 +17,11 @@ func (a *app) deleteLimit() *cobra.Command {
 		Example:           "  apiproxy limits delete zerion\n  apiproxy limits delete zerion/day\n  apiproxy limits delete zerion/per_user",
 		ValidArgsFunction: a.completeLimit,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			name := args[0]
-			if provider, ok := userLimitOf(name); ok {
-				return a.patchUserLimit(cmd.Context(), p, provider, nil)
+			name, setting, hasSetting := strings.Cut(args[0], "/")
+			if hasSetting && setting != "per_user" && setting != "max_concurrent" {
+				return a.changeWindow(cmd.Context(), p, args[0], client.WindowChange{All: all})
 			}
-			if strings.Contains(name, "/") {
-				return a.changeWindow(cmd.Context(), p, name, client.WindowChange{All: all})
-			}
-			if name != client.Global && name != client.PerIP {
-				return a.patchProvider(cmd.Context(), p, name, object{"rate_limit": object{"per_provider": object{name: nil}}})
-			}
-			// In a merge patch, null would bring back the default limit.
-			return a.withConfig(cmd.Context(), func(c *client.Client, doc *config.Document, revision uint64) error {
-				if name == client.Global {
-					doc.RateLimit.Global = nil
-				} else {
-					doc.RateLimit.PerIP = nil
-				}
-				return a.publish(cmd.Context(), c, p, func(ch client.Change) (client.Answer[client.Outcome], error) {
-					ch.Revision = revision
-					return c.Replace(cmd.Context(), doc.JSON(), ch)
-				})
-			})
+			return a.changeLimit(cmd.Context(), p, name, setting, nil)
 		},
 	}
 	allFlag(cmd, &all)

@@ -118,6 +118,9 @@ func (a *app) addProvider() *cobra.Command {
 			case like != "" && (network == "") == (fields["upstream"] == nil):
 				return misuse("--like needs either --network, such as base-mainnet, or upstream=URL")
 			case like == "" && fields["preset"] == nil:
+				if fields["upstream"] == nil { // With a URL, coingecko_demo is a name of the user's own.
+					name = cleanPreset(name)
+				}
 				if err := checkPreset(name); err == nil {
 					fields["preset"], name = name, vendorOf(name)
 				} else if fields["upstream"] == nil {
@@ -179,8 +182,13 @@ func (a *app) removeProvider() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "remove NAME", Short: "Remove a provider and its rate limit", Args: words(1, 1), ValidArgsFunction: a.completeProvider,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			gone := object{args[0]: nil}
-			return a.patchProvider(cmd.Context(), p, args[0], object{"providers": gone, "rate_limit": object{"per_provider": gone}})
+			return a.withConfig(cmd.Context(), func(c *client.Client, doc *config.Document, revision uint64) error {
+				if err := checkProvider(doc, args[0]); err != nil {
+					return err
+				}
+				gone := object{args[0]: nil}
+				return a.patch(cmd.Context(), c, p, revision, object{"providers": gone, "rate_limit": object{"per_provider": gone}})
+			})
 		},
 	}
 	p.flags(a, cmd)
@@ -189,16 +197,6 @@ func (a *app) removeProvider() *cobra.Command {
 
 // object is a level of a merge patch.
 type object = map[string]any
-
-// patchProvider publishes a patch if the provider exists.
-func (a *app) patchProvider(ctx context.Context, p publishing, name string, patch object) error {
-	return a.withConfig(ctx, func(c *client.Client, doc *config.Document, revision uint64) error {
-		if err := checkProvider(doc, name); err != nil {
-			return err
-		}
-		return a.patch(ctx, c, p, revision, patch)
-	})
-}
 
 func (a *app) patch(ctx context.Context, c *client.Client, p publishing, revision uint64, patch object) error {
 	return a.publish(ctx, c, p, func(ch client.Change) (client.Answer[client.Outcome], error) {

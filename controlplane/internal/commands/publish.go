@@ -37,7 +37,7 @@ func (p *publishing) flags(a *app, cmd *cobra.Command) {
 }
 
 func waitFlag(cmd *cobra.Command, wait *time.Duration) {
-	cmd.Flags().DurationVar(wait, "wait", 0, "wait up to `TIME` (10s if no value is given) for all nodes to apply the change; exit code 6 on timeout")
+	cmd.Flags().Var((*duration)(wait), "wait", "wait up to `TIME` (10s if no value is given) for all nodes to apply the change; exit code 6 on timeout")
 	cmd.Flags().Lookup("wait").NoOptDefVal = "10s"
 }
 

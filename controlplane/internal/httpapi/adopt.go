@@ -15,11 +15,7 @@ type adoptInput struct {
 }
 
 func (s *Server) adopt(ctx context.Context, in *adoptInput) (*published, error) {
-	match, problem := precondition(callOf(ctx).request.Header, false)
-	if problem != nil {
-		return nil, s.fail(ctx, problem)
-	}
-	return s.publish(ctx, match, func(current document.Published) (*config.Document, []config.Problem, error) {
+	return s.publish(ctx, func(current document.Published) (*config.Document, []config.Problem, error) {
 		return document.Adopt(current.Config, in.Name, in.Preset)
 	})
 }

@@ -146,11 +146,7 @@ func unknownCaller(name string, doc *config.Document) *Problem {
 
 // patchCaller publishes a merge patch of one caller, and shows the token if it is in force then.
 func (s *Server) patchCaller(ctx context.Context, name string, token *issuedToken, patch func(*config.Document) (any, error)) (*published, error) {
-	match, problem := precondition(callOf(ctx).request.Header, false)
-	if problem != nil {
-		return nil, s.fail(ctx, problem)
-	}
-	out, err := s.publish(ctx, match, func(current document.Published) (*config.Document, []config.Problem, error) {
+	out, err := s.publish(ctx, func(current document.Published) (*config.Document, []config.Problem, error) {
 		change, err := patch(current.Config)
 		if err != nil {
 			return nil, nil, err

@@ -3,6 +3,7 @@ package httpapi
 import (
 	"net/http"
 	"net/url"
+	"strconv"
 	"strings"
 	"time"
 	"unicode"
@@ -64,6 +65,9 @@ func (c *change) read(header http.Header, query url.Values) (problems []config.P
 	}
 	if query.Has("wait") {
 		wait, err := time.ParseDuration(query.Get("wait"))
+		if err != nil { // It may be spelled as in the configuration, such as 5sec.
+			err = config.Decode([]byte(strconv.Quote(query.Get("wait"))), "", (*config.Duration)(&wait))
+		}
 		if err != nil || wait < 0 || wait > maxWait {
 			bad("query.wait", "is not a duration from 0s to 60s", "write a number with a unit, such as wait=5s")
 		} else {

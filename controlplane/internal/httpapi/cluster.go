@@ -164,7 +164,6 @@ func (s *Server) order(ctx context.Context, name string, give func(ctx context.C
 	if err := s.readOrder(ctx, &o); err != nil {
 		return nil, s.fail(ctx, err)
 	}
-	c.change.reason = o.Reason
 	acting, cancel := act(ctx)
 	defer cancel()
 	before := s.options.Backend.Breakers()[name]
@@ -194,6 +193,7 @@ func (s *Server) readOrder(ctx context.Context, o *order) error {
 	}
 	if o.Reason != c.change.reason { // That of the header is masked already.
 		o.Reason = s.hideTokens(ctx, o.Reason)
+		c.change.reason = o.Reason
 	}
 	return nil
 }

@@ -67,8 +67,7 @@ type PutInput struct {
 
 func (s *Server) putConfig(ctx context.Context, _ *PutInput) (*published, error) {
 	c := callOf(ctx)
-	match, problem := precondition(c.request.Header, true)
-	if problem != nil {
+	if _, problem := precondition(c.request.Header, true); problem != nil {
 		return nil, s.fail(ctx, problem)
 	}
 	text, problem := c.text()
@@ -79,7 +78,7 @@ func (s *Server) putConfig(ctx context.Context, _ *PutInput) (*published, error)
 	if err != nil {
 		return nil, s.fail(ctx, err)
 	}
-	return s.publish(ctx, match, func(current document.Published) (*config.Document, []config.Problem, error) {
+	return s.publish(ctx, func(current document.Published) (*config.Document, []config.Problem, error) {
 		var revived []config.Problem
 		if current.Config != nil {
 			revived = current.Config.Commands().Revived(doc)
@@ -94,12 +93,7 @@ type patchInput struct {
 }
 
 func (s *Server) patchConfig(ctx context.Context, _ *patchInput) (*published, error) {
-	c := callOf(ctx)
-	match, problem := precondition(c.request.Header, false)
-	if problem != nil {
-		return nil, s.fail(ctx, problem)
-	}
-	text, problem := c.text()
+	text, problem := callOf(ctx).text()
 	if problem != nil {
 		return nil, s.fail(ctx, problem)
 	}
@@ -107,7 +101,7 @@ func (s *Server) patchConfig(ctx context.Context, _ *patchInput) (*published, er
 	if err != nil {
 		return nil, s.fail(ctx, err)
 	}
-	return s.publish(ctx, match, func(current document.Published) (*config.Document, []config.Problem, error) {
+	return s.publish(ctx, func(current document.Published) (*config.Document, []config.Problem, error) {
 		doc, warnings, err := document.Merge(current.Config, patch)
 		if problems, ok := errors.AsType[config.Problems](err); ok {
 			err = withoutLines(problems)
@@ -215,8 +209,7 @@ type restoreInput struct {
 }
 
 func (s *Server) restore(ctx context.Context, in *restoreInput) (*published, error) {
-	match, problem := precondition(callOf(ctx).request.Header, true)
-	if problem != nil {
+	if _, problem := precondition(callOf(ctx).request.Header, true); problem != nil {
 		return nil, s.fail(ctx, problem)
 	}
 	old, err := s.findRevision(ctx, in.N)
@@ -226,7 +219,7 @@ func (s *Server) restore(ctx context.Context, in *restoreInput) (*published, err
 	if c := callOf(ctx); c.change.reason == "" {
 		c.change.reason = "restored revision " + strconv.FormatUint(old.Revision, 10)
 	}
-	return s.publish(ctx, match, func(current document.Published) (*config.Document, []config.Problem, error) {
+	return s.publish(ctx, func(current document.Published) (*config.Document, []config.Problem, error) {
 		return old.Config, revivedTokens(current.Config, old.Config), nil
 	})
 }

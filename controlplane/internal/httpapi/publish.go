@@ -49,8 +49,12 @@ type edit func(current document.Published) (*config.Document, []config.Problem, 
 // if the documents are equal: of two writers who name the same revision exactly
 // one wins. Any other change that changes nothing publishes nothing, so that a
 // job which repeats a setting does not fill the history.
-func (s *Server) publish(ctx context.Context, match tags, edit edit) (*published, error) {
+func (s *Server) publish(ctx context.Context, edit edit) (*published, error) {
 	c := callOf(ctx)
+	match, problem := precondition(c.request.Header, false)
+	if problem != nil {
+		return nil, s.fail(ctx, problem)
+	}
 	var warnings []config.Problem
 	var before, after *config.Document
 	next := func(current document.Published) (doc *config.Document, err error) {

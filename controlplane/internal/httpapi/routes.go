@@ -78,6 +78,22 @@ func (s *Server) registerLimits(a *api) {
 	handle(a, perProvider, s.putPerProvider)
 	a.body(perProvider, true, limit)
 
+	const provider = "/api/v1/limits/per_provider/{provider}"
+	known := with(publishing, http.StatusNotFound)
+	perUser := a.operation("put-per-user-limit", "PUT "+provider+"/per_user", "limits", "Set each end user's limit", known...)
+	handle(a, perUser, s.changePerUser)
+	a.body(perUser, true, a.schemaOf(reflect.TypeFor[config.UserLimit]()))
+
+	concurrent := a.operation("put-max-concurrent", "PUT "+provider+"/max_concurrent", "limits", "Set the limit on open requests", known...)
+	handle(a, concurrent, s.changeMaxConcurrent)
+	a.body(concurrent, true, a.schemaOf(reflect.TypeFor[concurrencyLimit]()))
+
+	handle(a, a.operation("delete-global-limit", "DELETE /api/v1/limits/global", "limits", "Remove the global rate limit", publishing...), s.putGlobal)
+	handle(a, a.operation("delete-per-ip-limit", "DELETE /api/v1/limits/per_ip", "limits", "Remove the per-IP rate limit", publishing...), s.putPerIP)
+	handle(a, a.operation("delete-provider-limit", "DELETE "+provider, "limits", "Remove a provider's rate limit", known...), s.deletePerProvider)
+	handle(a, a.operation("delete-per-user-limit", "DELETE "+provider+"/per_user", "limits", "Remove each end user's limit", known...), s.changePerUser)
+	handle(a, a.operation("delete-max-concurrent", "DELETE "+provider+"/max_concurrent", "limits", "Remove the limit on open requests", known...), s.changeMaxConcurrent)
+
 	const window = "/api/v1/limits/per_provider/{provider}/windows/{window}"
 	refusals := with(publishing, http.StatusNotFound, http.StatusConflict)
 	setWindow := a.operation("put-window", "PUT "+window, "limits", "Set or add a window of a provider's plan", refusals...)

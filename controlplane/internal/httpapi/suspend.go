@@ -84,7 +84,6 @@ func (s *Server) suspend(ctx context.Context, h Holder, state string) (*suspendO
 	if err := s.readOrder(ctx, &o); err != nil {
 		return nil, s.fail(ctx, err)
 	}
-	c.change.reason = o.Reason
 	order := Suspension{Author: c.change.author, Reason: o.Reason}
 	if o.TTL > 0 && state != "ok" {
 		order.Until = time.Now().Add(time.Duration(o.TTL)).UTC().Round(time.Millisecond)

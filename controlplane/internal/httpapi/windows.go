@@ -42,12 +42,8 @@ func (s *Server) deleteWindow(ctx context.Context, in *planWindowInput) (*publis
 }
 
 func (s *Server) changeWindow(ctx context.Context, in *planWindowInput, to *limitlist.WindowLimit) (*published, error) {
-	match, problem := precondition(callOf(ctx).request.Header, false)
-	if problem != nil {
-		return nil, s.fail(ctx, problem)
-	}
 	change := limitlist.Change{Provider: in.Provider, Account: in.Account, Window: in.Window, To: to, ForAll: in.All}
-	return s.publish(ctx, match, func(current document.Published) (*config.Document, []config.Problem, error) {
+	return s.publish(ctx, func(current document.Published) (*config.Document, []config.Problem, error) {
 		if _, exists := current.Config.Providers[in.Provider]; !exists {
 			return nil, nil, unknownProvider(in.Provider, current.Config)
 		}

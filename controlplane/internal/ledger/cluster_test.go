@@ -69,7 +69,7 @@ type cluster struct {
 	// running has ledger, and the ledgers of the limit's former names.
 	running []*ledger.Ledger
 	nodes   []*node
-	// provider is nil after an edit, because the old limit may then apply for a while.
+	// provider is nil from an edit until the new limit is in force.
 	provider *provider
 }
 
@@ -134,6 +134,14 @@ func (cl *cluster) tick() {
 		l.Confirm(cl.now)
 		l.Tick(cl.now)
 	}
+	if cl.provider == nil && cl.isEditInForce() {
+		cl.provider = &provider{limit: cl.params, tokens: cl.params.Capacity(), at: cl.now}
+	}
+}
+
+// isEditInForce is false while nodes hold more than the new limit, or parts of the old shape.
+func (cl *cluster) isEditInForce() bool {
+	return !cl.ledger.Lowering() && cl.status().Window == cl.params.Window
 }
 
 // deliver sends the leader's news, and the reports that responses have asked for at once.

@@ -14,11 +14,13 @@ func TestLoweredLimitIsInForceWithinAFewTicks(t *testing.T) {
 		"the rate by a hundredth": bucket(990, 2000),
 		"the burst":               bucket(1000, 200),
 	} {
-		cl, _, _ := twoNodes(t, large)
+		cl, a, b := twoNodes(t, large)
 		cl.edit(lower)
 		equal(t, name+": pending at first", cl.ledger.Lowering(), true)
 		cl.run(4 * tick)
 		equal(t, name+": pending afterwards", cl.ledger.Lowering(), false)
+		a.load, b.load = 2000, 2000 // The provider checks the new limit.
+		cl.run(10 * second)
 	}
 }
 
