@@ -36,6 +36,7 @@ func (n *Node) diskRefusal(by *admission.Refusal) proxy.OtherCause {
 	if n.totals != nil && n.totals.IsUnknown(part.Number) {
 		return proxy.OtherCause{Disk: true, Detail: totalUnknown, RetryAfter: time.Duration(part.Left)}
 	}
+	part = by.Window.Part.Status(n.clock()) // The loss may have been accepted meanwhile.
 	if by.Cause == admission.Exhausted && part.Rest+part.Level < int64(by.Cost) {
 		return proxy.OtherCause{} // the period is used up
 	}
@@ -63,6 +64,9 @@ func (n *Node) whyUnitsAreNotRecorded(by *admission.Refusal) string {
 	if by.Cause == admission.NoLease {
 		return "this node's disk is too slow to write periods.json in time" + rule
 	}
+	if n.clock() < n.lossGrace.Load() {
+		return "the period's usage was unknown until a moment ago; send the request again"
+	}
 	return ""
 }
 
@@ -85,6 +89,7 @@ func (n *Node) reviewLostTotals() {
 	if n.totals == nil || !n.totals.HasLoss() || !n.dir.PeriodsLostAt().IsZero() {
 		return
 	}
+	n.lossGrace.Store(n.clock() + int64(10*time.Second))
 	n.totals.SetLostAt(time.Time{})
 	n.log.Warn("periods.json.damaged was deleted, so the periods whose totals were lost count from 0")
 }

@@ -10,6 +10,9 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"apiproxy.internal/dataplane/internal/admission"
+	"apiproxy.internal/shared/config"
 )
 
 // Windows of 5 units. The period is long enough that no test meets its boundary by chance.
@@ -127,8 +130,22 @@ func TestLostTotalsRefuseAndSayHowToGoOn(t *testing.T) {
 		}
 		return resp.StatusCode == http.StatusOK
 	})
+	// The node may notice the deletion between a refusal and its explanation.
+	late := admission.Refusal{Cause: admission.Exhausted, Cost: config.Unit}
+	for _, p := range b.inForce().Plans {
+		if p.Name == "up" {
+			late.Window = p.Accounts[0].Windows[0]
+		}
+	}
+	eventually(t, "the loss is accepted", func() bool { return !b.totals.HasLoss() })
+	if cause := b.diskRefusal(&late); cause.Detail == "" || cause.RetryAfter != time.Second {
+		t.Errorf("a refusal from before the deletion: %+v", cause)
+	}
 	if got := b.served(10); got != 4 {
 		t.Errorf("%d more served after 1 of 5", got)
+	}
+	if resp, body := b.get("/up/x"); resp.StatusCode != http.StatusTooManyRequests {
+		t.Errorf("after 5 of 5: %d %s", resp.StatusCode, body)
 	}
 	b.wantMetric("api_proxy_unknown_totals 0")
 }

@@ -98,6 +98,7 @@ func (n *Node) stop(ctx context.Context) error {
 		ctx, cancel := context.WithTimeoutCause(ctx, limit, fmt.Errorf("they took longer than --drain-timeout %v", limit))
 		defer cancel()
 		err = n.drain(ctx, main, admin)
+		wait(ctx, n.snapshot().ClosingTime(n.clock()))
 		if n.cluster != nil {
 			n.retire() // probes and polls take from the shares too
 			n.cluster.leave(ctx)

@@ -405,7 +405,7 @@ func TestHeadRoundTrip(t *testing.T) {
 		head := AppendHead(nil, &m, fields)
 		got, block, ok := ParseHead(head)
 		parsed := StoredFields(nil, block)
-		if !ok || got != m || text(parsed) != text(fields) || StoredAt(head) != m.Stored {
+		if !ok || got != m || text(parsed) != text(fields) {
 			t.Fatalf("%+v %q", got, block)
 		}
 		for n := range block { // a cut block gives fewer fields

@@ -132,9 +132,5 @@ func ParseHead(head []byte) (m Meta, block []byte, ok bool) {
 	return m, block[stampSize:], true
 }
 
-// StoredAt is Meta.Stored of a head; of two responses that would do the later one is
-// taken (RFC 9111 §4).
-func StoredAt(head []byte) int64 { return int64(binary.LittleEndian.Uint64(head[4:])) }
-
 // ReadAt is when the provider has read the data, at the earliest.
 func (m *Meta) ReadAt() int64 { return m.Stored - m.InitialAge }

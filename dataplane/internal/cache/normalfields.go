@@ -16,7 +16,7 @@ var jsonType = []byte("application/json")
 func (k *Key) appendNormalFields(dst []http1.Field) []http1.Field {
 	for _, f := range k.Fields {
 		switch {
-		case hidesOthers(f):
+		case http1.NamesOthers(f):
 		case k.Names.kindOf(f.Name) != keyed, !k.Seen.Passes(f.Name), k.servesEveryCoding(f.Name):
 			continue
 		case k.Names != nil && http1.MatchesAny(k.Names.add, f.Name):

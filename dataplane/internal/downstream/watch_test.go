@@ -40,7 +40,7 @@ func TestSweepCancelsForClientsThatLeft(t *testing.T) {
 				}
 			}
 			if row.unwatch {
-				Unwatch(c)
+				Watch(c, nil)
 			}
 			l.Sweep() // the first one spares what has only just begun
 			l.Sweep()

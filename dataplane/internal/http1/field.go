@@ -163,6 +163,22 @@ func NextItem(list []byte) (item, rest []byte) {
 	return trimOWS(list), nil
 }
 
+// NamesOthers reports whether f is a Connection field that names other fields, which are then not
+// forwarded (RFC 9110 §7.6.1).
+func NamesOthers(f Field) bool {
+	if !EqualFold(f.Name, "connection") {
+		return false
+	}
+	for list := f.Value; len(list) > 0; {
+		var item []byte
+		item, list = NextItem(list)
+		if len(item) > 0 && !EqualFold(item, "close") && !EqualFold(item, "keep-alive") {
+			return true
+		}
+	}
+	return false
+}
+
 func trimOWS(b []byte) []byte { return trimEnd(trimStart(b)) }
 
 func trimStart(b []byte) []byte {

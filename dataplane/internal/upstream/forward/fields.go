@@ -144,21 +144,7 @@ const maxNamed = 32
 
 // NamesFields reports whether a Connection field names other fields, so that
 // the usual message is spared a search per field.
-func NamesFields(fields []http1.Field) bool {
-	for _, f := range fields {
-		if !http1.EqualFold(f.Name, "connection") {
-			continue
-		}
-		for list := f.Value; len(list) > 0; {
-			var item []byte
-			item, list = http1.NextItem(list)
-			if len(item) > 0 && !http1.EqualFold(item, "close") && !http1.EqualFold(item, "keep-alive") {
-				return true
-			}
-		}
-	}
-	return false
-}
+func NamesFields(fields []http1.Field) bool { return slices.ContainsFunc(fields, http1.NamesOthers) }
 
 // IsNamed reports whether a Connection field names this one, which then belongs
 // to one hop (RFC 9110 §7.6.1). With more than 32 names in all it says that of

@@ -3,6 +3,7 @@ package redistier
 import (
 	"context"
 	"crypto/tls"
+	"errors"
 	"fmt"
 	"net"
 	"slices"
@@ -91,6 +92,10 @@ func (o Options) connectTo(ctx context.Context, address string) (*connection, er
 func open(o rueidis.ClientOption, cluster bool) (*connection, error) {
 	client, err := rueidis.NewClient(o)
 	if err != nil {
+		// A server that does not know AUTH or HELLO quotes their arguments, which include the password.
+		if reason, _, quotes := strings.Cut(err.Error(), ", with args"); quotes {
+			err = errors.New(reason)
+		}
 		return nil, err
 	}
 	return &connection{client, cluster, make(chan error, 1)}, nil

@@ -165,3 +165,14 @@ func TestFullRedis(t *testing.T) {
 		t.Errorf("full after %d; %d and %d bytes, %v", i, len(got[0]), len(got[1]), err)
 	}
 }
+
+func TestServerWithoutAuthDoesNotEchoThePassword(t *testing.T) {
+	r := startRedis(t, "--rename-command", "AUTH", "OTHER1", "--rename-command", "HELLO", "OTHER2")
+	s := Open(Options{Host: "127.0.0.1", Port: r.port, Password: "s3cret", Timeout: time.Second, PoolSize: 1, Keepalive: time.Minute})
+	defer s.Close()
+	var err error
+	eventually(t, func() bool { err = ping(s); return err != nil && strings.Contains(err.Error(), "unknown command") })
+	if strings.Contains(err.Error(), "s3cret") {
+		t.Error(err)
+	}
+}
