@@ -164,7 +164,7 @@ func TestShellcheck(t *testing.T) {
 		}
 		t.Skip("SKIP: shellcheck is not installed (apt-get install shellcheck)")
 	}
-	for _, script := range []string{"deploy/backup.sh", "deploy/restore.sh", "deploy/rollout.sh", ".ci/run", ".ci/bare", ".ci/lint", ".ci/install", ".ci/stand-ins", "loadtest/k6/run.sh", "loadtest/bench/peers.sh"} {
+	for _, script := range []string{"deploy/backup.sh", "deploy/restore.sh", "deploy/rollout.sh", "deploy/apply.sh", "deploy/preflight.sh", ".ci/run", ".ci/bare", ".ci/lint", ".ci/install", ".ci/stand-ins", "loadtest/k6/run.sh", "loadtest/bench/peers.sh"} {
 		cmd := exec.Command(tool, "-x", "-P", "SCRIPTDIR", "-S", "warning", filepath.Base(script))
 		cmd.Dir = filepath.Join("..", filepath.Dir(script))
 		if out, err := cmd.CombinedOutput(); err != nil {

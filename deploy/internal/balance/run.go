@@ -14,6 +14,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"reflect"
+	"slices"
 	"strconv"
 	"sync"
 	"syscall"
@@ -121,7 +122,7 @@ func (b *balancer) look(ctx context.Context) State {
 		b.last.Nodes = b.members.Observe(b.ask(ctx, addrs))
 	}
 	if addrs := b.resolve(ctx, b.settings.Control); addrs != nil {
-		b.last.Control = addrs[0].String()
+		b.last.Control = slices.MinFunc(addrs, netip.AddrPort.Compare).String() // Docker shuffles them, and each change is a reload.
 	}
 	return b.last
 }

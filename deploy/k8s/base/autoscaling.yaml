@@ -11,10 +11,12 @@ spec:
       resource:
         name: cpu
         target: {type: Utilization, averageUtilization: 70}
-    - type: Resource
-      resource:
-        name: memory
-        target: {type: Utilization, averageUtilization: 80}
+    # A full cache counts as load, and is never given back. Scale on memory only if
+    # proxy.cache_size is below half of the memory that node.yaml requests.
+    # - type: Resource
+    #   resource:
+    #     name: memory
+    #     target: {type: Utilization, averageUtilization: 80}
   behavior:
     scaleDown:
       stabilizationWindowSeconds: 300

@@ -60,8 +60,6 @@ spec:
               value: 10s
             - name: APIPROXY_DRAIN_TIMEOUT
               value: 30s
-            - name: GOMEMLIMIT
-              value: 900MiB
             - name: ZERION_API_KEY
               valueFrom:
                 secretKeyRef: {name: api-keys, key: zerion, optional: true}

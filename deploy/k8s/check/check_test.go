@@ -237,8 +237,8 @@ func selectors(t *testing.T, all []any) {
 				check("NetworkPolicy "+o.Name, app)
 			}
 		case *autoscalingv2.HorizontalPodAutoscaler:
-			if *o.Spec.MinReplicas != 3 || o.Spec.MaxReplicas != 10 || len(o.Spec.Metrics) != 2 ||
-				*o.Spec.Metrics[0].Resource.Target.AverageUtilization != 70 || *o.Spec.Metrics[1].Resource.Target.AverageUtilization != 80 {
+			if *o.Spec.MinReplicas != 3 || o.Spec.MaxReplicas != 10 || len(o.Spec.Metrics) != 1 ||
+				*o.Spec.Metrics[0].Resource.Target.AverageUtilization != 70 || o.Spec.Metrics[0].Resource.Name != "cpu" {
 				t.Errorf("the autoscaler differs: %+v", o.Spec)
 			}
 			check("HorizontalPodAutoscaler", o.Spec.ScaleTargetRef.Name)
