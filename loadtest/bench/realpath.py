@@ -34,21 +34,23 @@ class Case:
     plain: bool = False  # the caller does not accept gzip
     aged: bool = False  # the node has served AGEING before
     program: str = NODE
+    query: str = ""
 
 
 CASES = [
-    Case("CoinGecko hit, 8 kB", 0.9, "coingecko", True, 1600, 8_000),
-    Case("stored miss, 8 kB", 1.3, "coingecko", False, 480, 8_000),
-    Case("stored miss, 8 kB, `apiproxy run`", 1.5, "coingecko", False, 480, 8_000, program=RUN),
+    Case("CoinGecko hit, 8 kB", 0.81, "coingecko", True, 1600, 8_000),
+    Case("stored miss, 8 kB", 1.22, "coingecko", False, 480, 8_000),
+    Case("stored miss, 8 kB, `apiproxy run`", 1.3, "coingecko", False, 480, 8_000, program=RUN),
     Case("Zerion hit, 20 kB", 1.0, "zerion", True, 960, 20_000),
-    Case("Zerion hit, 20 kB, caller without gzip", 1.3, "zerion", True, 640, 20_000, plain=True),
+    Case("Zerion hit, 20 kB, caller without gzip", 1.1, "zerion", True, 640, 20_000, plain=True),
     Case("Zerion hit, 200 kB", 1.0, "zerion", True, 320, 200_000),
-    Case("Zerion hit, 200 kB, after 50,000 small hits", 1.1, "zerion", True, 320, 200_000, aged=True),
-    Case("Zerion hit, 2 MB", 1.5, "zerion", True, 24, 2_000_000, connections=4),
-    Case("Zerion miss, 20 kB", None, "zerion", False, 320, 20_000),
-    Case("`eth_call` miss", None, "eth_call", False, 640),
-    Case("hit of ten combined ids", None, "ids", True, 960),
-    Case("miss enlarged to 500 ids", 14, "ids", False, 48, connections=4),
+    Case("Zerion hit, 200 kB, after 50,000 small hits", 1.04, "zerion", True, 320, 200_000, aged=True),
+    Case("Zerion hit, 2 MB", 0.77, "zerion", True, 24, 2_000_000, connections=4),
+    Case("Zerion miss, 20 kB", 2.3, "zerion", False, 320, 20_000),
+    Case("Zerion miss, 20 kB, `%5B` in its link", 2.3, "zerion", False, 320, 20_000, query="?filter%5Bpositions%5D=only_simple"),
+    Case("`eth_call` miss", 1.75, "eth_call", False, 640),
+    Case("hit of ten combined ids", 1.1, "ids", True, 960),
+    Case("miss enlarged to 500 ids", 12, "ids", False, 48, connections=4),
 ]
 ROUNDS, MIN_ROUNDS = 15, 3  # A busy machine gets fewer rounds.
 
@@ -84,7 +86,7 @@ def wrong_cell(error: Wrong) -> Cell:
 
 def burst(rig: Rig, case: Case, proxy: Proxy) -> float:
     """Sends one round, and returns the proxy's µs of CPU per request."""
-    rig.send(Burst={"Kind": case.kind, "Size": case.size, "Hit": case.hit, "Plain": case.plain,
+    rig.send(Burst={"Kind": case.kind, "Size": case.size, "Hit": case.hit, "Plain": case.plain, "Query": case.query,
                     "Requests": case.requests, "Connections": case.connections, "Bare": case is TRICKLE,
                     "Addr": proxy.addr, "Pid": proxy.pid, "Nginx": proxy.is_nginx})
     return float(rig.receive())

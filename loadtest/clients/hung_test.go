@@ -2,13 +2,16 @@ package clients
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
 	"net"
 	"net/http"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
+	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/core/types"
 	"github.com/ethereum/go-ethereum/ethclient"
 	"github.com/ethereum/go-ethereum/rpc"
@@ -69,5 +72,50 @@ func TestEthereumNoticesAHungProvider(t *testing.T) {
 		}
 	case <-time.After(3 * time.Minute):
 		t.Error("the client still waits for events")
+	}
+}
+
+const guidesSpare = `plans: {spare: {windows: {day: {limit: 100k, per: day}}}}
+providers:
+  alchemy:
+    preset: alchemy-free
+    upstream: %q
+    order: [default]
+    accounts:
+      default: {keys: [{value_env: ALCHEMY_API_KEY}]}
+      spare: {plan: spare, upstream: %q, auth: {type: header, header: x-api-key, value_env: SPARE_RPC_KEY}}
+`
+
+func TestEthereumReadsFromTheSpareWhileTheProviderHangs(t *testing.T) {
+	t.Parallel()
+	hung := serve(t, http.HandlerFunc(func(http.ResponseWriter, *http.Request) { <-t.Context().Done() }))
+	spare := serve(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		var call struct{ ID json.RawMessage }
+		json.NewDecoder(r.Body).Decode(&call)
+		w.Header().Set("Content-Type", "application/json")
+		fmt.Fprintf(w, `{"jsonrpc":"2.0","id":%s,"result":"0x7"}`, call.ID)
+	}))
+	proxy := e2e.Start(t, 1, fmt.Sprintf(guidesSpare, hung, spare), func(o *cluster.Options) {
+		o.RealProviders = true
+		o.Lookup = func(name string) (string, bool) {
+			return providerKey + name, name == "ALCHEMY_API_KEY" || name == "SPARE_RPC_KEY"
+		}
+	})
+	client, err := ethclient.Dial(proxy.URL(0) + "/alchemy")
+	check(t, err)
+	defer client.Close()
+	var served atomic.Int32
+	// The node notices that the first callers have left while the second ones wait.
+	for round := range byte(3) {
+		e2e.Together(5, func(i int) {
+			ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
+			defer cancel()
+			if balance, err := client.BalanceAt(ctx, common.Address{round, byte(i)}, nil); err == nil && balance.Int64() == 7 {
+				served.Add(1)
+			}
+		})
+	}
+	if served.Load() < 5 {
+		t.Errorf("%d reads were served, want at least those of the last round", served.Load())
 	}
 }

@@ -230,8 +230,8 @@ func (u *upgrade) setLimit(rate int) {
 // newFeature is a change that the nodes of the previous release cannot read, once this source has a
 // higher schema level. Replace it with a setting of that level then.
 const (
-	newFeature      = `{"plans":{"listed":{"unit":"CU","windows":{"day":{"limit":100,"per":"day"}},"costs":[{"rpc_methods":["getSlot"],"cost":2}]}}}`
-	newFeatureField = "plans.listed.costs[0].rpc_methods"
+	newFeature      = `{"providers":{"paid":{"max_concurrent":4}}}`
+	newFeatureField = "providers.paid.max_concurrent"
 )
 
 func (u *upgrade) refusesNewFeature() {

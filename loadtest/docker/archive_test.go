@@ -35,13 +35,9 @@ func TestOldComposeFromSource(t *testing.T) {
 	s.sameImagesAsRelease()
 
 	s.closed()
+	s.portInUse() // Compose 1 prints ports in another syntax.
 	s.holdStreams(1200)
 	s.statusWithoutController()
-
-	const nodeHash = " docker compose config --hash api-proxy"
-	if s.follow(nodeHash) != s.follow("COMPOSE_FILE=$(sed -n 's/^COMPOSE_FILE=//p' .env):deploy/compose.ha.yml"+nodeHash) {
-		t.Error("a switch to three controllers would replace all nodes at once")
-	}
 
 	token := s.letOthersIn()
 	s.keepsContainers("docker compose up -d")

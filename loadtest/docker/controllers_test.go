@@ -37,7 +37,7 @@ func TestThreeControllers(t *testing.T) {
 	one := s.env
 	three := append(slices.Clone(one), "COMPOSE_FILE=docker-compose.yml:deploy/compose.demo.yml:deploy/compose.ha.yml")
 	s.env = three
-	s.compose("up", "-d")
+	s.run("make", "apply")
 	h.api = balancer
 	h.change("one has become three")
 	s.complete(balancer)

@@ -46,7 +46,7 @@ func TestScenario(t *testing.T) {
 	if !standalone() {
 		stage("an application with a fixed address", (*stack).fixedAddress)
 	}
-	stage("roll out and scale with the shipped limits", (*stack).shippedLimits)
+	stage("mistype, roll out and scale with the shipped limits", (*stack).shippedLimits)
 	stage("raise per_ip, and run three nodes", (*stack).prepareHeavyLoad)
 	stage("what the guide promises", (*stack).promises)
 	stage("rotation", (*stack).rotation)

@@ -18,6 +18,7 @@ func (s *stack) shippedLimits() {
 	const rate = 40
 	before := int64(rate * warmUp.Seconds())
 	l := startLoadAt(s.t, s.proxy, rate)
+	s.typos()
 	rig.Poll(s.t.Context(), *warmUp+time.Minute, 100*time.Millisecond, func() bool { return int64(l.Completed()) >= before })
 	out := s.run("make", "rollout", "BUILD=no")
 	if strings.Contains(out, outdatedController) {

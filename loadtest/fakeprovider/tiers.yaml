@@ -1,17 +1,18 @@
 # What the providers sell, by their own documentation (late 2026). These judge the
 # catalog: never copy a number from it. Only methods that the fake serves have a price.
 plans:
-  # developers.zerion.io, "Rate limits". Demo keys state their limits in the same headers.
+  # developers.zerion.io, "Rate limits": the headers count the current second until its reset.
+  # Demo keys state their limits in the same headers.
   fake-zerion-developer:
     unit: units
-    windows: {second: {limit: 3, per: 1s}, day: {limit: 2000, per: day}, month: {limit: 60000, per: month}}
+    windows: {second: {limit: 3, per: 1s, shape: period}, day: {limit: 2000, per: day}, month: {limit: 60000, per: month}}
     counters:
       - &second {window: second, limit: RateLimit-Org-Second-Limit, remaining: RateLimit-Org-Second-Remaining, reset: RateLimit-Org-Second-Reset, format: seconds}
       - &day {window: day, limit: RateLimit-Org-Day-Limit, remaining: RateLimit-Org-Day-Remaining, reset: RateLimit-Org-Day-Reset, format: seconds}
       - {window: month, limit: RateLimit-Org-Month-Limit, remaining: RateLimit-Org-Month-Remaining, reset: RateLimit-Org-Month-Reset, format: seconds}
   fake-zerion-demo:
     unit: units
-    windows: {second: {limit: 1, per: 1s}, day: {limit: 300, per: day}}
+    windows: {second: {limit: 1, per: 1s, shape: period}, day: {limit: 300, per: day}}
     counters: [*second, *day]
 
   # docs.coingecko.com: every response counts for the clock minute, only 200 costs a credit.
@@ -42,6 +43,7 @@ plans:
       - {rpc: eth_getBlockByHash, cost: 20}
       - {rpc: eth_getTransactionByHash, cost: 20}
       - {rpc: eth_getTransactionReceipt, cost: 20}
+      - {rpc: eth_getTransactionCount, cost: 20}
       - {rpc: alchemy_getTokenBalances, cost: 20}
       - {rpc: alchemy_getTokenMetadata, cost: 10}
       - {rpc: alchemy_getAssetTransfers, cost: 120}

@@ -3,11 +3,13 @@
 // configuration's, in seconds.
 import http from 'k6/http';
 import { sleep } from 'k6';
+import { Counter } from 'k6/metrics';
 import { get, ok, fault, noFaults, arrivals, proxies, guard, percentiles, summary } from './lib.js';
 
 const timeout = Number(__ENV.BREAKER_TIMEOUT || 30);
+const completed = new Counter('our_completed'); // k6 exits with 0 after an exception in an iteration.
 
-export const options = { vus: 1, iterations: 1, summaryTrendStats: percentiles, thresholds: { checks: ['rate==1'] } };
+export const options = { vus: 1, iterations: 1, summaryTrendStats: percentiles, thresholds: { checks: ['rate==1'], our_completed: ['count==1'] } };
 export const handleSummary = summary('breaker');
 export const setup = guard;
 
@@ -19,6 +21,7 @@ let n = 0;
 function ask(path) { n += 1; return get('/coingecko/' + (path || 'test') + '?n=' + n); }
 
 export default function () {
+  completed.add(0); // The threshold then has a sample, wherever the iteration ends.
   http.setResponseCallback(null);
   ok(ask(), 'before', { 'is 200': (r) => r.status === 200 });
   fault({ provider: 'coingecko', error_rate: 1, status: 503 });
@@ -34,5 +37,6 @@ export default function () {
   for (let i = 0; i < 100 && !all('closed'); i++) { ask(); sleep(0.05); }
   ok(null, 'afterwards', { 'every node is closed': () => all('closed') });
   ok(ask(), 'afterwards', { 'is 200': (r) => r.status === 200 });
+  completed.add(1);
 }
 export function teardown() { noFaults(); }

@@ -25,7 +25,11 @@ var rare = regexp.MustCompile(`\bapi_proxy_control_breaker_transitions_total\b`)
 // everything is a cluster that has all metrics.
 func everything(t *testing.T) *cluster.Cluster {
 	t.Helper()
-	return start(t, withPlan(t), func(i int, o *node.Options) {
+	doc := withPlan(t)
+	capped := doc.Providers["coingecko"]
+	capped.MaxConcurrent = 100
+	doc.Providers["coingecko"] = capped
+	return start(t, doc, func(i int, o *node.Options) {
 		if o.DrainDelay = 0; i == 0 {
 			o.Lookup = withRedis(o.Lookup)
 		}
@@ -109,7 +113,7 @@ func send(t *testing.T, method, url, body string) {
 // Every metric that a query names is one that a node or the controller has.
 func TestMetricsExist(t *testing.T) {
 	c := everything(t)
-	send(t, "PATCH", c.ControlURL()+"/api/v1/config?wait=5s", `{"providers":{"zerion":{"plan":"zerion-developer"}}}`)
+	send(t, "PATCH", c.ControlURL()+"/api/v1/config?wait=5s", `{"providers":{"zerion":{"plan":"zerion-developer","max_concurrent":4}}}`)
 	send(t, "PUT", c.ControlURL()+"/api/v1/accounts/zerion/default/windows/month/used?wait=5s", `{"used":60000}`) // a window that is spent has all metrics
 	get(t, c.URL(0)+"/zerion/test")                                                                               // some families come with the first request
 	get(t, c.ControlURL()+"/api/v1/limits")

@@ -73,6 +73,7 @@ func departNode(i int, grace int64) func(*World) {
 }
 
 func (w *World) withCluster(doc *config.Document) *config.Document {
+	w.setMaxConcurrent(doc)
 	if w.LostAfter > 0 {
 		doc.Cluster = &config.Cluster{LostAfter: config.Duration(w.LostAfter)}
 	}

@@ -17,7 +17,8 @@ type burst struct {
 	Kind                  string // coingecko, zerion, eth_call or ids
 	Size                  int    // of a document
 	Hit                   bool
-	Plain                 bool // the caller does not accept gzip
+	Plain                 bool   // the caller does not accept gzip
+	Query                 string // of a document, with its question mark
 	Requests, Connections int
 	Bare                  bool // without the requests that test the cache afterwards
 
@@ -91,7 +92,7 @@ func (b *burst) publish(n int) (documents []*document) {
 		if b.Kind == "zerion" {
 			path = "/v1/wallets/0x42b9df65b219b3dd36ff330a4dd8f327" + newName() + "/positions/"
 		}
-		documents = append(documents, b.provider.publish(path, b.Kind == "zerion", b.Size))
+		documents = append(documents, b.provider.publish(path, b.Query, b.Kind == "zerion", b.Size))
 	}
 	return documents
 }

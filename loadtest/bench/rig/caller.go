@@ -53,7 +53,7 @@ func (c caller) request(target, body string, check func([]byte) error, subjects 
 // get expects the document byte for byte, with links that begin with linkBase.
 func (c caller) get(prefix string, d *document, linkBase string) *request {
 	want := d.text(linkBase)
-	r := c.request(prefix+d.path, "", func(text []byte) error {
+	r := c.request(prefix+d.path+d.query, "", func(text []byte) error {
 		if !bytes.Equal(text, want) {
 			return fmt.Errorf("got %d bytes, want %d: %.120s", len(text), len(want), text)
 		}

@@ -39,7 +39,8 @@ func positions(seed string, size int) []byte {
 // A document is the response to one GET. No two have the same data.
 type document struct {
 	path   string // at the provider
-	linked bool   // it begins with its own URL, as Zerion's do
+	query  string
+	linked bool // it begins with its own URL, as Zerion's do
 	data   []byte
 	packed []byte // as the provider sends it
 }
@@ -47,7 +48,7 @@ type document struct {
 // text is the document for a caller who reaches the provider at base.
 func (d *document) text(base string) []byte {
 	if d.linked {
-		return fmt.Appendf(nil, `{"links":{"self":"%s%s"},"data":[%s]}`, base, d.path, d.data)
+		return fmt.Appendf(nil, `{"links":{"self":"%s%s"},"data":[%s]}`, base, d.path+d.query, d.data)
 	}
 	return fmt.Appendf(nil, `{"data":[%s]}`, d.data)
 }

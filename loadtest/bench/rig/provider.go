@@ -77,8 +77,8 @@ func newCertificate(file string) (tls.Certificate, error) {
 }
 
 // publish compresses a new document now, so that serving it costs no time during a measurement.
-func (p *provider) publish(path string, linked bool, size int) *document {
-	d := &document{path: path, linked: linked, data: positions(path, size)}
+func (p *provider) publish(path, query string, linked bool, size int) *document {
+	d := &document{path: path, query: query, linked: linked, data: positions(path, size)}
 	d.packed = pack(d.text(p.origin))
 	p.documents.Store(path, d.packed)
 	return d

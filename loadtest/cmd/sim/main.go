@@ -33,6 +33,7 @@ func main() {
 	broken += random(" of standby shares", *from, *seeds, sim.RandomStandby)
 	broken += random(" of standby shares of periods", *from, *seeds, sim.RandomStandbyPeriod)
 	broken += random(" of disposable nodes", *from, *seeds, sim.RandomDisposable)
+	broken += random(" of max_concurrent", *from, *seeds, sim.RandomConcurrent)
 	if broken += random(" of windows with units", *from, *seeds, sim.RandomWindow); broken > 0 {
 		os.Exit(1)
 	}

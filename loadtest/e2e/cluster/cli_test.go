@@ -25,13 +25,18 @@ func TestCommandLine(t *testing.T) {
 			e2e.Unavailable(t, tool+" is not installed")
 		}
 	}
+	for _, page := range []string{"../../../docs/reference/cli.md", "testdata/commands.md"} {
+		t.Run(filepath.Base(page), func(t *testing.T) { runExamples(t, page) })
+	}
+}
+
+func runExamples(t *testing.T, page string) {
 	c := start(t, 3, "{}", func(o *cluster.Options) { o.Version = "0.7.0" })
 	dir := t.TempDir()
 	bin, err := rig.CurrentBin("apiproxy.internal/controlplane/cmd/apiproxy")
 	if err != nil {
 		t.Fatal(err)
 	}
-	const page = "../../../docs/reference/cli.md"
 	text, err := os.ReadFile(page)
 	if err != nil {
 		t.Fatal(err)

@@ -87,6 +87,9 @@ var actions = []action{
 		text: "Change limits and totals", permitted: []party{operator, admin},
 		api: []string{
 			"PUT /api/v1/limits/global", "PUT /api/v1/limits/per_ip", "PUT /api/v1/limits/per_provider/{provider}",
+			"DELETE /api/v1/limits/global", "DELETE /api/v1/limits/per_ip", "DELETE /api/v1/limits/per_provider/{provider}",
+			"PUT /api/v1/limits/per_provider/{provider}/per_user", "DELETE /api/v1/limits/per_provider/{provider}/per_user",
+			"PUT /api/v1/limits/per_provider/{provider}/max_concurrent", "DELETE /api/v1/limits/per_provider/{provider}/max_concurrent",
 			"PUT /api/v1/limits/per_provider/{provider}/windows/{window}", "DELETE /api/v1/limits/per_provider/{provider}/windows/{window}",
 			"PUT /api/v1/accounts/{provider}/{account}/windows/{window}/used", "PUT /api/v1/budgets/{caller}/{provider}/windows/{window}/used",
 		},

@@ -62,22 +62,6 @@ func (s *scenario) drawManager() {
 	}
 }
 
-// hasRoomForManager reports that no ten seconds have over 60 calls, which take half of the short window.
-// In an overload, a manager's calls queue behind large batches and are refused.
-func (s *scenario) hasRoomForManager() bool {
-	calls := map[time.Duration]int{} // by the second at which a span ends
-	for _, op := range s.operations {
-		for n := range time.Duration(10) {
-			end := op.at/time.Second + n
-			calls[end] += len(op.parts)
-			if calls[end] > 60 {
-				return false
-			}
-		}
-	}
-	return true
-}
-
 func (p part) isManaged() bool { return p.tx.Sender != "" }
 
 // readManaged completes the outcome of a manager's call. A null receipt and "nonce too low" are

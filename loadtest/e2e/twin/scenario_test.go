@@ -121,9 +121,7 @@ func drawScenario(seed int) *scenario {
 	s.addWriteBatches(seeded.NewDice(seed, 6))
 	s.addReloads(seeded.NewDice(seed, 7))
 	s.addTokenViews(seeded.NewDice(seed, 31))
-	if s.hasRoomForManager() {
-		s.drawManager()
-	}
+	s.drawManager()
 	s.prolongRouteLimits(seeded.NewDice(seed, 32))
 	if s.provider == fakeprovider.Zerion && seeded.NewDice(seed, 33).OneIn(4) {
 		s.habits = append(s.habits, "provider's no-cache")
@@ -133,11 +131,15 @@ func drawScenario(seed int) *scenario {
 	s.omitsIDs = s.plan == alchemy && seeded.NewDice(seed, 8).OneIn(3)
 	s.accounts = seeded.Pick(seeded.NewDice(seed, 9), oneAccount, oneAccount, oneAccount, oneAccount, withSpareAccount, spentFirstAccount)
 	s.planless = !s.paced && s.accounts == oneAccount && seeded.NewDice(seed, 10).OneIn(4)
+	s.numberOperations()
+	return s
+}
+
+func (s *scenario) numberOperations() {
 	slices.SortStableFunc(s.operations, func(a, b *operation) int { return cmp.Compare(a.at, b.at) })
 	for i, op := range s.operations {
 		op.id = i
 	}
-	return s
 }
 
 // addTrouble aims at something that the application requests.
@@ -267,11 +269,13 @@ func (s *scenario) addTokenViews(r seeded.Dice) {
 	}
 }
 
+const routeResetsAt = 9 * time.Hour
+
 // prolongRouteLimits may make a route's limit last for hours. Zerion then states its reset.
 func (s *scenario) prolongRouteLimits(r seeded.Dice) {
 	for i, t := range s.troubles {
 		if t.Status == http.StatusTooManyRequests && r.OneIn(2) {
-			s.troubles[i].To = 9 * time.Hour
+			s.troubles[i].To = routeResetsAt
 			for _, op := range s.operations {
 				op.routeSpent = op.routeSpent || op.meets(t)
 			}

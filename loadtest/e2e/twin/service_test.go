@@ -2,7 +2,6 @@ package twin
 
 import (
 	"cmp"
-	"maps"
 	"net/http"
 	"path"
 	"slices"
@@ -14,14 +13,15 @@ import (
 
 // checkLost demands that each part which the direct run got is served through the proxy too. An
 // outdated degraded result does not count. The excuses are a failing provider, a spent day or
-// month, and a limit or timeout in a crowded span in which the provider was not left idle.
+// month, and a limit or timeout in a crowded span in which the provider was not left idle, or
+// only because callers have left the queue.
 func (j *judge) checkLost(i int) {
 	a, twin := j.last(i), j.direct.last(i)
 	k := j.firstLostPart(a, twin)
 	if k < 0 || j.wasFailing(a.op, a.op.at, a.end) || a.isRefusedUntilReset() {
 		return
 	}
-	if a.wasLimited(k) && (j.wasSpent(a) || (j.wasCrowded(a.op.at, a.end) && !j.wasIdle(a))) {
+	if a.wasLimited(k) && (j.wasSpent(a) || (j.wasCrowded(a.op.at, a.end) && (!j.wasIdle(a) || j.wasBehindAbandoned(a)))) {
 		return
 	}
 	j.add(finding{name: "lost/" + a.result(k), attempt: a}, "directly it was %v", twin)
@@ -285,10 +285,7 @@ func (j *judge) checkCopies() {
 		where := place{a.node, op.parts[0].Target}
 		stored := copies[where]
 		switch {
-		case op.isRPC():
-		case op.isRefresh(): // It ends the copies of all pages of its wallet.
-			wallet := path.Dir(path.Clean(where.page)) + "/"
-			maps.DeleteFunc(copies, func(p place, _ *attempt) bool { return strings.HasPrefix(p.page, wallet) })
+		case op.isRPC(), op.isRefresh():
 		case a.isComplete() && !a.isDegraded():
 			copies[where] = a
 		case a.status >= 500 && stored != nil && stored.end < op.at && !j.wasDown(j.oldestStamp(stored), a.end):
@@ -296,11 +293,19 @@ func (j *judge) checkCopies() {
 			if j.paced {
 				keptFor = max(keptFor, maxAge)
 			}
-			if age := a.end - j.oldestStamp(stored); age < keptFor-margin {
+			if age := a.end - j.oldestStamp(stored); age < keptFor-margin && !j.wasRefreshed(where.page, stored.sent, a.end) {
 				j.add(finding{name: "promise/no-copy-stands-in", attempt: a, previous: stored}, "the copy was %v old", age.Round(ms))
 			}
 		}
 	}
+}
+
+// wasRefreshed reports a refresh in a span, which ends the copies of all pages of its wallet.
+func (j *judge) wasRefreshed(page string, from, to time.Duration) bool {
+	return j.attemptsWhere(func(a *attempt) bool {
+		wallet := path.Dir(path.Clean(a.op.parts[0].Target)) + "/"
+		return a.op.isRefresh() && a.end >= from && a.sent < to && strings.HasPrefix(page, wallet)
+	}) != nil
 }
 
 // oldestStamp is when the oldest data of a complete page was read.

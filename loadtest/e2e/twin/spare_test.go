@@ -1,7 +1,6 @@
 package twin
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -52,6 +51,7 @@ type spareScenario struct {
 	*scenario
 	layout             string
 	stallFrom, stallTo time.Duration
+	impatient          sdk
 	limitsLogs         bool
 	spentAt            time.Duration // If set, another program spends the month then.
 }
@@ -107,10 +107,8 @@ func drawSpareScenario(seed int) *spareScenario {
 	if kind != "stall" { // A stalled upstream itself contradicts the spare's nonces.
 		s.drawManager()
 	}
-	slices.SortStableFunc(s.operations, func(a, b *operation) int { return cmp.Compare(a.at, b.at) })
-	for i, op := range s.operations {
-		op.id = i
-	}
+	s.addImpatientReader(seeded.NewDice(seed, impatientStream))
+	s.numberOperations()
 	return s
 }
 
@@ -169,7 +167,7 @@ func (s *spareScenario) check(r *run) (problems []string) {
 			lacksBlock := a.status == 200 && mayBeBehind && a.op.parts[k].resource == "" && o.code != -32600
 			switch {
 			case a.op.hasWrite():
-			case !o.served && !lacksBlock && !s.metHang(r, a):
+			case !o.served && !lacksBlock && (!s.metHang(r, a) || s.mustAvoidHang(r, a)):
 				problems = append(problems, fmt.Sprintf("spare/failed: %v at %v..%v got %s %s", a.op, a.sent, a.end, a.result(k), a.detail))
 			case o.served && a.op.parts[k].resource != "" && a.sent-o.stamp > s.staleBound():
 				problems = append(problems, fmt.Sprintf("spare/behind: %v at %v by %v", a.op, a.sent, a.sent-o.stamp))

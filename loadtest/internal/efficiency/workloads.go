@@ -174,7 +174,7 @@ func (e *Efficiency) large(ctx context.Context) error {
 	}
 	e.ratio("large: CPU of a 1 MB miss, passed on, against nginx", costs[1], costs[0], 1.5)
 	if e.Chain != "" {
-		e.ratio("large: CPU of a 1 MB miss, stored, against nginx", costs[2], costs[0], 20)
+		e.ratio("large: CPU of a 1 MB miss, stored, against nginx", costs[2], costs[0], 6.2)
 	}
 	return nil
 }

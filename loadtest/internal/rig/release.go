@@ -19,6 +19,7 @@ var Releases = []string{
 	"f67d8f16",
 	"eb5e78be",
 	"7fe239ef",
+	"73bee471",
 }
 
 // ErrNoHistory means that git cannot provide a commit.

@@ -40,9 +40,10 @@ func TestSlowControllerIsListed(t *testing.T) {
 		roundTrip time.Duration
 		kind      string
 	}{
-		"late responses":      {delayLinks, 1200 * time.Millisecond, "controller_slow"},
-		"discarded responses": {delayController, 2100 * time.Millisecond, "controller_slow"},
-		"writes":              {delayStore, 220 * time.Millisecond, "store_slow"},
+		"late responses":             {delayLinks, 1200 * time.Millisecond, "controller_slow"},
+		"just too late for a window": {delayLinks, 410 * time.Millisecond, "controller_slow"},
+		"discarded responses":        {delayController, 2100 * time.Millisecond, "controller_slow"},
+		"writes":                     {delayStore, 220 * time.Millisecond, "store_slow"},
 	} {
 		e2e.RunVirtual(t, name, func(t *testing.T) {
 			hook := &chat{}

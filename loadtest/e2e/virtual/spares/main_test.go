@@ -1,5 +1,5 @@
 // Package spares tests in virtual time what callers notice of a spare that lags, lacks methods or
-// has an expired key.
+// has an expired key, and how callers fare that give up.
 package spares
 
 import (

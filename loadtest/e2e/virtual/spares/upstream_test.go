@@ -10,12 +10,14 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/gorilla/websocket"
 
 	"apiproxy.internal/loadtest/e2e"
+	"apiproxy.internal/shared/host/hosttest"
 )
 
 const (
@@ -79,10 +81,16 @@ func number(hex string) int64 {
 // Set its fields before the first request.
 type upstream struct {
 	url       string
+	host      *hosttest.Host
 	genesis   time.Time
 	blockTime time.Duration
 	lag       int64                    // in blocks
 	delays    map[string]time.Duration // by method
+	// holds delays the response to a request's first call after its data was read. It may be nil.
+	holds func(call) time.Duration
+	// canceled counts the requests that the proxy has closed during that delay.
+	canceled atomic.Int64
+	ended    <-chan struct{} // with the test
 
 	mu    sync.Mutex
 	rules []rule
@@ -96,7 +104,9 @@ type rule struct {
 
 func newUpstream(t *testing.T) *upstream {
 	u := &upstream{genesis: time.Now(), blockTime: 12 * time.Second}
-	u.url = e2e.NewServer(t, u).URL
+	server := e2e.NewServer(t, u)
+	u.url, u.host = server.URL, server.Host
+	u.ended = t.Context().Done()
 	return u
 }
 
@@ -127,7 +137,7 @@ func (u *upstream) received(methods ...string) []call {
 }
 
 // admit records a call, and returns its failure if it has one.
-func (u *upstream) admit(c call) (failure, bool) {
+func (u *upstream) admit(c *call) (failure, bool) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	for _, earlier := range u.calls {
@@ -135,9 +145,9 @@ func (u *upstream) admit(c call) (failure, bool) {
 			c.repeats++
 		}
 	}
-	u.calls = append(u.calls, c)
+	u.calls = append(u.calls, *c)
 	for _, r := range u.rules {
-		if r.applies(c) {
+		if r.applies(*c) {
 			return r.failure, true
 		}
 	}
@@ -159,9 +169,12 @@ func (u *upstream) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	w.Header().Set("Content-Type", "application/json")
 	arrival := time.Now()
 	var responses []string
-	for _, c := range calls {
+	for i, c := range calls {
 		c.path, c.at = r.URL.Path, arrival
-		f, failed := u.admit(c)
+		f, failed := u.admit(&c)
+		if i == 0 && u.holds != nil {
+			defer u.hold(r, u.holds(c)) // The server buffers the response until the handler returns.
+		}
 		time.Sleep(time.Until(arrival.Add(latency + u.delays[c.Method]))) // virtual
 		if !failed {
 			responses = append(responses, fmt.Sprintf(`{"jsonrpc":"2.0","id":%s,"result":%s}`, c.ID, u.result(c)))
@@ -187,6 +200,15 @@ func (u *upstream) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	io.WriteString(w, responses[0])
+}
+
+func (u *upstream) hold(r *http.Request, d time.Duration) {
+	select {
+	case <-time.After(d):
+	case <-u.ended:
+	case <-r.Context().Done():
+		u.canceled.Add(1)
+	}
 }
 
 func (u *upstream) result(c call) string {

@@ -115,3 +115,31 @@ func TestRisingNoncesLeaveMostReadsCached(t *testing.T) {
 		}
 	})
 }
+
+// Two receipts are polled once a second, while new addresses read their nonces.
+func TestPollsForTheHeadPayForThemselves(t *testing.T) {
+	script := func(b *bench, nonceEvery int) (units int64) {
+		pending := []string{receipt(b.upstream.schedule(address(0), 100)), receipt(b.upstream.schedule(address(1), 101))}
+		e2e.Together(96, func(i int) {
+			time.Sleep(time.Duration(i) * 500 * ms) // virtual
+			b.post(pending[i%2])
+			if i%nonceEvery == 0 {
+				b.post(nonce(address(1000 + i)))
+			}
+		})
+		_, units = b.upstream.bill()
+		return units
+	}
+	for name, row := range map[string]struct {
+		nonceEvery int
+		saved      int64
+	}{"two nonces a second": {1, 0}, "one in 4 s": {8, 600}} {
+		e2e.RunVirtual(t, name, func(t *testing.T) {
+			directly, units := script(direct(t, 12*time.Second), row.nonceEvery), script(start(t, 1, 12*time.Second), row.nonceEvery)
+			t.Logf("%d units; directly %d", units, directly)
+			if units > directly-row.saved {
+				t.Errorf("want %d saved", row.saved)
+			}
+		})
+	}
+}

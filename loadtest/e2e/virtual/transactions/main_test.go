@@ -163,8 +163,11 @@ func receipt(tx timeline.Transaction) string {
 
 func balance(tx timeline.Transaction) string { return rpc("eth_getBalance", `%q,"latest"`, tx.Sender) }
 
-func batch(first, second string) string {
-	return "[" + first + "," + strings.Replace(second, `"id":1`, `"id":2`, 1) + "]"
+func batch(calls ...string) string {
+	for i, call := range calls {
+		calls[i] = strings.Replace(call, `"id":1`, fmt.Sprintf(`"id":%d`, i+1), 1)
+	}
+	return "[" + strings.Join(calls, ",") + "]"
 }
 
 // reads are the calls whose results a block with the transaction changes.

@@ -1,0 +1,146 @@
+//go:build docker
+
+package docker
+
+import (
+	"bufio"
+	"fmt"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"runtime"
+	"strings"
+	"testing"
+
+	"apiproxy.internal/loadtest/internal/rig"
+)
+
+const (
+	upgradePage = "operate/upgrade.md"
+	paidRate    = 8 // requests a second; CoinGecko's half fits into its smallest paid plan
+)
+
+// buildImages makes images of the source in the working directory, with the version $0, from those of
+// the version $1. The flags are those of make compat, so that both share the compiled packages.
+const buildImages = `
+go build -gcflags='apiproxy.internal/...=-N -l -dwarf=false' -ldflags=-s -o image/ ./controlplane/cmd/... ./dataplane/cmd/... ./deploy/cmd/ops
+for programs in dataplane 'controlplane apiproxy' ; do
+  name=api-proxy/${programs% *}
+  printf 'FROM %s\nCOPY %s ops /usr/local/bin/\n' "$name:$1" "$programs" >image/Dockerfile
+  docker build -q -t "$name:$0" image
+done
+docker tag "api-proxy/fakeprovider:$1" "api-proxy/fakeprovider:$0"`
+
+// twoHosts stands for CoinGecko's hosts, each of which refuses the other's key.
+const twoHosts = `services:
+  free: {image: "api-proxy/fakeprovider:%[1]s"}
+  paid: {image: "api-proxy/fakeprovider:%[1]s", command: --coingecko-key paid-key}
+`
+
+// A stack of the previous release with three controllers moves to this release, and to a paid plan.
+// The test runs alone, because it builds the same tags as TestScenario.
+func TestUpgrade(t *testing.T) {
+	s, previous := previousStack(t)
+	s.upgrade(previous)
+	s.buyPlan()
+}
+
+func TestThreeControllersRollBack(t *testing.T) {
+	s, previous := previousStack(t)
+	s.upgrade(previous)
+	s.apiproxy("config", "adopt", "--wait")
+	s.apiproxy("limits", "set", "global", "500")
+	s.moveTo(previous, s.blocks(upgradePage, "Compose")[2], `took over.*replacing control-plane`)
+}
+
+// previousStack starts the previous release from its own files, and returns its version.
+func previousStack(t *testing.T) (*stack, string) {
+	t.Helper()
+	source, home := &stack{t: t, dir: t.TempDir()}, t.TempDir()
+	if err := rig.Unpack(rig.Releases[len(rig.Releases)-1], source.dir); err != nil {
+		t.Fatal(err)
+	}
+	version, dir := strings.TrimSpace(source.read("shared/cli/VERSION")), filepath.Join(home, "api-proxy")
+	dist, images := release(t, "*_images_*.tar")
+	_, archive := release(t, "*_compose.tar.gz")
+	source.run("ln", "-s", dist+images, dist+archive, home)
+	source.run("docker", "load", "-i", dist+images)
+	source.try("docker", "rmi", "api-proxy/init:"+releaseVersion(t), "api-proxy/nginx-lb:"+releaseVersion(t))
+	source.run("sh", "-ec", buildImages, version, releaseVersion(t))
+	source.run("deploy/release/compose.sh", dir, version)
+
+	s := stackIn(t, dir, "apiproxy-test-upgrade", "docker compose")
+	s.env = append(s.env, "CONTROL_LB_PORT="+freePort(t))
+	s.write("compose.providers.yml", fmt.Sprintf(twoHosts, version))
+	s.setVariable("COMPOSE_FILE", "docker-compose.yml:deploy/compose.ha.yml:compose.providers.yml")
+	s.setVariable("COINGECKO_API_KEY", "demo-coingecko-key")
+	s.setVariable("ALCHEMY_API_KEY", "demo-alchemy-key")
+	s.setVariable("COINGECKO_PLAN", "coingecko-demo")
+	s.useUpstream("free")
+	s.write(configFile, s.read(configFile)+"plans: {coingecko-demo: {extends: coingecko-demo, windows: {minute: {limit: 1000}}}}\n")
+	s.compose("build", "-q", "init", "nginx-lb")
+	s.compose("up", "-d")
+	s.complete(s.control)
+	s.awaitPage(s.proxy+pingPath, "")
+	s.apiproxy("callers", "add", "my-app") // The file now differs from the published configuration.
+	return s, version
+}
+
+// upgrade follows the page, but for the backup, which other tests make.
+func (s *stack) upgrade(previous string) {
+	const repositoryRoot = "../.."
+	steps := (&stack{t: s.t, dir: repositoryRoot}).blocks(upgradePage, "Compose")
+	version := releaseVersion(s.t)
+	s.run("sh", "-ec", strings.NewReplacer("VERSION", version, "amd64", runtime.GOARCH, "make backup", "").Replace(steps[0]))
+	s.moveTo(version, steps[1], `replacing control-plane.*replacing control-2.*replacing control-3.*took over.*replacing control-lb`+
+		`.*free stays on api-proxy/fakeprovider:`+previous)
+}
+
+// moveTo runs commands whose output must match order. No request may fail before the balancer restarts.
+func (s *stack) moveTo(version, commands, order string) {
+	cmd := exec.CommandContext(s.t.Context(), "sh", "-ec", "exec 2>&1\n"+commands)
+	cmd.Dir, cmd.Env = s.dir, s.env
+	pipe, err := cmd.StdoutPipe()
+	if err != nil {
+		s.t.Fatal(err)
+	}
+	l := startLoadAt(s.t, s.proxy, paidRate)
+	if err = cmd.Start(); err != nil {
+		s.t.Fatal(err)
+	}
+	var out strings.Builder
+	for lines := bufio.NewScanner(pipe); lines.Scan(); {
+		fmt.Fprintln(&out, lines.Text())
+		if lines.Text() == "apply: replacing nginx-lb" {
+			l.endAllServed()
+		}
+	}
+	if err = cmd.Wait(); err != nil || !regexp.MustCompile("(?s)"+order).MatchString(out.String()) {
+		s.t.Fatalf("%v; want %s:\n%s", err, order, &out)
+	}
+	s.wantNoWarning(out.String())
+	images := s.compose("ps", "-a", "--format", "{{.Image}}", "init", "api-proxy", "control-plane", "control-2", "control-3", "control-lb", "nginx-lb")
+	if strings.Count(images, ":"+version+"\n") != 7 {
+		s.t.Errorf("want seven containers of %s:\n%s", version, images)
+	}
+	if code, body := get("http://" + s.proxy + pingPath); code != 200 {
+		s.t.Errorf("after done: %d %s", code, body)
+	}
+}
+
+// buyPlan changes key and plan at once, which is refused, and then follows the page.
+func (s *stack) buyPlan() {
+	l := startLoadAt(s.t, s.proxy, paidRate)
+	s.refusedApply(`(?s)^COINGECKO_API_KEY=\S+(.*)^COINGECKO_PLAN=\S+`, "COINGECKO_API_KEY=paid-key${1}COINGECKO_PLAN=coingecko-basic", "COINGECKO_API_KEY_PAID")
+
+	steps := s.blocks(composePage, "Move to a paid plan")
+	s.write(".env", s.read(".env")+"COINGECKO_API_KEY_PAID_HOSTS=http://paid:9100\n") // A preset's own hosts need no such line.
+	s.wantNoWarning(s.follow("exec 2>&1\n" + strings.Replace(steps[0], "your-new-key", "paid-key", 1)))
+	_, provider, _ := strings.Cut(steps[1], "providers:\n")
+	s.edit(configFile, `^  coingecko:\n.*\n.*\n`, provider+"    upstream: http://paid:9100/coingecko\n")
+	s.wantNoWarning(s.follow("make apply 2>&1"))
+	s.awaitPage(s.control+"/api/v1/accounts", `"plan":"coingecko-basic"`)
+	before := l.Completed()
+	s.eventually("requests on the paid plan", func() bool { return l.Completed() > before+paidRate })
+	l.endAllServed()
+}
