@@ -94,21 +94,13 @@ type Names struct {
 // NewNames makes Names of patterns in any case, in which "*" stands for any text. add
 // counts more than ignore.
 func NewNames(ignore, add []string) *Names {
-	n := &Names{ignore: lowered(ignore), add: lowered(add)}
+	n := &Names{ignore: http1.LowerPatterns(ignore), add: http1.LowerPatterns(add)}
 	for _, name := range n.add {
 		if !strings.Contains(name, "*") && n.kindOf([]byte(name)) == keyed {
 			n.asVary = append(n.asVary, http1.Field{Name: []byte("vary"), Value: []byte(name)})
 		}
 	}
 	return n
-}
-
-func lowered(patterns []string) []string {
-	list := make([]string, len(patterns))
-	for i, p := range patterns {
-		list[i] = strings.ToLower(p)
-	}
-	return list
 }
 
 // kindOf is what a field that the provider sees means to the key.

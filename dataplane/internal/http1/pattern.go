@@ -2,6 +2,15 @@ package http1
 
 import "strings"
 
+// LowerPatterns prepares patterns for MatchesAny.
+func LowerPatterns(patterns []string) []string {
+	list := make([]string, len(patterns))
+	for i, p := range patterns {
+		list[i] = strings.ToLower(p)
+	}
+	return list
+}
+
 // MatchesAny reports whether a field's name matches one of some patterns in lower case,
 // in which "*" stands for any text.
 func MatchesAny(patterns []string, name []byte) bool {

@@ -51,15 +51,7 @@ func RequestFilter(rules Rules, c *credential.Credential, idHeader string) *Filt
 
 // AnswerFilter lets through what a caller may see of a provider's answer.
 func AnswerFilter(rules Rules) *Filter {
-	return &Filter{table: answerTable, drop: lower(rules.Drop), pass: lower(rules.Pass)}
-}
-
-func lower(patterns []string) []string {
-	list := make([]string, len(patterns))
-	for i, p := range patterns {
-		list[i] = strings.ToLower(p)
-	}
-	return list
+	return &Filter{table: answerTable, drop: http1.LowerPatterns(rules.Drop), pass: http1.LowerPatterns(rules.Pass)}
 }
 
 // Passes decides by the name alone; what Connection names is for IsNamed.
