@@ -25,6 +25,7 @@ func testAbuse(t *testing.T, s *stage, id string) {
 		_, err := s.js.Stream(ctx, wire.Stream(wire.ClaimsBucket))
 		return err == nil
 	})
+	deleteListConsumers(t, s)
 	before := dump(t, s)
 	reports := make(chan string, 1<<16)
 	if err := s.OnReport(func(node string, _ []byte) { reports <- node }); err != nil {
@@ -58,6 +59,17 @@ func testAbuse(t *testing.T, s *stage, id string) {
 			t.Fatalf("a report of %s was forged", node)
 		}
 	}
+}
+
+// deleteListConsumers removes the consumers of earlier listings, which could expire between two dumps.
+func deleteListConsumers(t *testing.T, s *stage) {
+	t.Helper()
+	ctx := within(t)
+	members := must(s.js.Stream(ctx, wire.Stream(wire.MembersBucket)))
+	for name := range members.ConsumerNames(ctx).Name() {
+		_ = members.DeleteConsumer(ctx, name) // It may just have expired.
+	}
+	poll(t, "no consumer is left", func() bool { return must(members.Info(ctx)).State.Consumers == 0 })
 }
 
 // fill writes what a cluster has stored, each key twice.
