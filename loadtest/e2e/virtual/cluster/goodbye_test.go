@@ -205,3 +205,35 @@ func TestCleanStopAfterARestoreWithholdsNothing(t *testing.T) {
 		}
 	}
 }
+
+// The leader frees the standby share of a node whose port closes within a second of its last report.
+// Requests that wait at that node must not spend the same units.
+func TestStopJustAfterADisconnectKeepsTheMonth(t *testing.T) {
+	const limit, waiting = 160, 15
+	for _, delay := range []time.Duration{10 * time.Millisecond, 250 * time.Millisecond, 900 * time.Millisecond, 3 * time.Second} {
+		e2e.RunVirtual(t, delay.String(), func(t *testing.T) {
+			b := start(t, 2, clustertest.Plan("alchemy", "{limit: 160, per: month}", []int{1}))
+			b.AwaitPromises(limit / 4)
+			b.Link(0).Cut()
+			stopped := make(chan error)
+			time.AfterFunc(delay, func() { stopped <- b.Nodes[0].Stop(t.Context()) })
+			e2e.Together(waiting, func(int) {
+				if a := b.Get(b.URL(0) + "/alchemy/bytes/1"); a.Status != http.StatusOK {
+					t.Errorf("a waiting request got %d %s", a.Status, a.Body)
+				}
+			})
+			if err := <-stopped; err != nil {
+				t.Fatal(err)
+			}
+			served := waiting
+			for range limit {
+				if b.Get(b.URL(1)+"/alchemy/bytes/1").Status == http.StatusOK {
+					served++
+				}
+			}
+			if m := b.Month(); served > limit || served < limit-int(m.Unaccounted) {
+				t.Errorf("%d of %d were served: %+v", served, limit, m)
+			}
+		})
+	}
+}
