@@ -237,3 +237,22 @@ func TestStopJustAfterADisconnectKeepsTheMonth(t *testing.T) {
 		})
 	}
 }
+
+// With lost_after, the leader frees the share in any case, so each further request would exceed the month.
+func TestDisconnectedNodeClosesItsPortAtOnceWithLostAfter(t *testing.T) {
+	e2e.Virtual(t, func(t *testing.T) {
+		b := start(t, 2, clustertest.Plan("alchemy", "{limit: 160, per: month}", []int{1})+"cluster: {lost_after: 20s}")
+		b.AwaitResponses()
+		b.Link(0).Cut()
+		b.Transport.CloseIdleConnections()
+		stopped := make(chan error)
+		go func() { stopped <- b.Nodes[0].Stop(t.Context()) }()
+		time.Sleep(20 * time.Millisecond) // virtual
+		if _, err := b.Try("GET", b.URL(0)+"/health", ""); err == nil {
+			t.Error("the port is open")
+		}
+		if err := <-stopped; err != nil {
+			t.Error(err)
+		}
+	})
+}

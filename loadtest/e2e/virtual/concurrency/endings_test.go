@@ -88,6 +88,43 @@ func TestStoppingNodeKeepsItsOpenRequests(t *testing.T) {
 	}
 }
 
+func TestDrainingNodeThatLosesNATSKeepsItsOpenRequests(t *testing.T) {
+	for name, c := range map[string]struct {
+		rest           string
+		outage, within time.Duration
+	}{
+		"for a moment":    {"", 3 * time.Second, 13 * time.Second},
+		"for good":        {"", time.Hour, 61 * time.Second},
+		"with lost_after": {"cluster: {lost_after: 20s}", time.Hour, 21 * time.Second},
+	} {
+		e2e.RunVirtual(t, name, func(t *testing.T) {
+			s := start(t, 2, "max_concurrent: 1, max_wait: 1m, timeout: {read: 1m}", unlimited+c.rest)
+			var load sync.WaitGroup
+			defer load.Wait()
+			load.Go(func() { s.get(s.url(0, "first", 12*time.Second), time.Minute, "") })
+			time.Sleep(time.Second) // virtual
+			load.Go(func() { _ = s.Nodes[0].Stop(t.Context()) })
+			time.Sleep(time.Second) // virtual
+			s.Link(0).Cut()
+			defer time.AfterFunc(c.outage, s.Link(0).Heal).Stop()
+			time.Sleep(time.Second) // virtual
+			s.expect(1, map[int]int{s.get(s.url(1, "second", 0), c.within, ""): 1}, 1)
+		})
+	}
+}
+
+func TestCrashedNodeFreesItsOpenRequests(t *testing.T) {
+	e2e.Virtual(t, func(t *testing.T) {
+		s := start(t, 2, "max_concurrent: 1, max_wait: 2s", unlimited)
+		var load sync.WaitGroup
+		defer load.Wait()
+		load.Go(func() { s.get(s.url(0, "model/ok", 12*time.Second), time.Minute, "") })
+		time.Sleep(time.Second) // virtual
+		s.CrashNode(0)
+		s.expect(1, map[int]int{s.get(s.url(1, "second", 0), time.Minute, ""): 1}, 1)
+	})
+}
+
 func TestAbandonedRequestKeepsOthersOutForFiveToEightSeconds(t *testing.T) {
 	for _, method := range []string{http.MethodGet, http.MethodPost} {
 		for path, takes := range map[string]time.Duration{"model/ok": time.Minute, "model/stalled": 6500 * time.Millisecond} {
