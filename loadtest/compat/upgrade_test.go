@@ -128,6 +128,7 @@ func (u *upgrade) rollAndRollBack() {
 	}
 
 	u.replace(u.old, u.nodes...)
+	u.check("old nodes") // A node is ready a few reports before it has the standby share for the next step.
 	u.replace(u.old, u.controllers...)
 	u.check("rolled back")
 	u.setLimit(700)
@@ -138,6 +139,7 @@ func (u *upgrade) secureLink() {
 	env := slices.Concat(environment, []string{"APIPROXY_SECURE_LINK=true"})
 	u.servers.NodeEnv = env
 	u.replace(current, u.nodes...)
+	u.check("nodes with a secure link")
 	u.servers.ControllerEnv = env
 	u.replace(current, u.controllers...)
 	u.check("secure link")
