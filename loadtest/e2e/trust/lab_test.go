@@ -88,6 +88,7 @@ func startLab(t *testing.T, controllers int, switches bool) *lab {
 	l.recordLink()
 	l.must(l.Start())
 	l.must(l.AwaitNodes(t.Context(), len(l.Nodes)))
+	l.await("the first node's shares", func() bool { return l.client.Get("http://"+l.adminPort+"/ready").Status == http.StatusOK })
 	l.controller = l.Controllers[0]
 	l.useSecrets()
 	return l
