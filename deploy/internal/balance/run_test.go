@@ -36,6 +36,7 @@ type stand struct {
 	url   string
 	tls   string
 	port  int
+	dir   string
 	mu    sync.Mutex
 	names map[string][]netip.Addr // what the names resolve to
 	dead  atomic.Bool
@@ -56,13 +57,13 @@ func start(t *testing.T, method string, trusted ...netip.Prefix) *stand {
 		t.Skip("SKIP: the nodes need several loopback addresses")
 	}
 	nginx := findNginx(t)
-	s := &stand{t: t, port: porttest.Port(t), names: map[string][]netip.Addr{}}
+	s := &stand{t: t, port: porttest.Port(t), dir: shortDir(t), names: map[string][]netip.Addr{}}
 	cert, key := certificate(t)
 	front, frontTLS := porttest.Port(t), porttest.Port(t)
 	settings := Settings{
 		Nodes: fmt.Sprintf("nodes:%d", s.port), Control: fmt.Sprintf("control:%d", s.port), ByClient: method == "hash",
 		Listen: fmt.Sprintf("127.0.0.1:%d", front), ListenTLS: fmt.Sprintf("127.0.0.1:%d", frontTLS),
-		TLSCert: cert, TLSKey: key, Dir: shortDir(t), Nginx: nginx, Trusted: trusted,
+		TLSCert: cert, TLSKey: key, Dir: s.dir, Nginx: nginx, Trusted: trusted,
 		lookup: func(_ context.Context, _, host string) ([]netip.Addr, error) {
 			s.mu.Lock()
 			defer s.mu.Unlock()
@@ -182,7 +183,7 @@ func (s *stand) get(path string, header ...string) (int, string) {
 func (s *stand) eventually(what string, ok func() bool) {
 	s.t.Helper()
 	for deadline := time.Now().Add(30 * time.Second); time.Now().Before(deadline) && !s.dead.Load(); {
-		if ok() {
+		if ok() && !s.isReloading() {
 			return
 		}
 		<-time.After(20 * time.Millisecond)
@@ -233,11 +234,10 @@ func TestFollowsTheNodes(t *testing.T) {
 	if code != 200 || "http://"+host != s.url {
 		t.Errorf("/anthropic/host: %d, with Host %s", code, host)
 	}
-	// After a reload the previous workers, which send /status/ to a node, still serve for a moment.
-	s.eventually("the control plane gets its own name as Host", func() bool {
-		code, host := s.get("/status/host")
-		return code == 200 && host == control.Listener.Addr().String()
-	})
+	code, host = s.get("/status/host")
+	if code != 200 || host != control.Listener.Addr().String() {
+		t.Errorf("/status/host: %d, with Host %s", code, host)
+	}
 	control.Close()
 	s.eventually("/status falls back", func() bool { _, body := s.get("/status"); return strings.HasPrefix(body, "nodes-3 ") })
 
