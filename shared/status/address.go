@@ -3,10 +3,11 @@ package status
 import (
 	"net/url"
 	"regexp"
+	"sync"
 )
 
 // hostToken finds a label that is long enough to be a key, as in the hosts of some dedicated endpoints.
-var hostToken = regexp.MustCompile(`[0-9A-Za-z_]{20,}|[0-9A-Fa-f-]{32,}`)
+var hostToken = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`[0-9A-Za-z_]{20,}|[0-9A-Fa-f-]{32,}`) })
 
 // shownUpstream leaves out all that could be a secret, because the status needs no token.
 func shownUpstream(upstream string) string {
@@ -14,7 +15,7 @@ func shownUpstream(upstream string) string {
 	if err != nil || u.Host == "" {
 		return ""
 	}
-	shown := u.Scheme + "://" + hostToken.ReplaceAllString(u.Host, "…")
+	shown := u.Scheme + "://" + hostToken().ReplaceAllString(u.Host, "…")
 	if len(u.Path) > 1 || u.RawQuery != "" {
 		shown += "/…"
 	}

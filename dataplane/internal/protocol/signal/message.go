@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"regexp"
 	"strings"
+	"sync"
 	"unicode"
 
 	"apiproxy.internal/dataplane/internal/protocol/jsonrpc"
@@ -38,7 +39,7 @@ func Message(a *Answer, hide func([]byte) []byte) string {
 }
 
 // errorName is the form of a name such as insufficient_quota, in its quotes.
-var errorName = regexp.MustCompile(`^"[A-Za-z][\w.-]{0,63}"$`)
+var errorName = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`^"[A-Za-z][\w.-]{0,63}"$`) })
 
 // ErrorNames returns error.code and error.type of a refusal. Each is empty unless it is a short name
 // without a secret.
@@ -47,7 +48,7 @@ func ErrorNames(a *Answer, hide func([]byte) []byte) (code, kind string) {
 	b.open(a, nil)
 	name := func(member string) string {
 		value := jsonrpc.At(b.text, []string{"error", member})
-		if !errorName.Match(value) || !bytes.Equal(hide(bytes.Clone(value)), value) {
+		if !errorName().Match(value) || !bytes.Equal(hide(bytes.Clone(value)), value) {
 			return ""
 		}
 		return string(value[1 : len(value)-1])
