@@ -39,10 +39,10 @@ func (b *Backend) Breakers() (all map[string]status.Breaker) {
 
 // Ready is nil if the controller can do its work.
 func (b *Backend) Ready() error {
-	if !b.parts.Broker.Connected() {
+	if !b.broker.Connected() {
 		return errors.New("there is no connection to NATS")
 	}
-	if reason := b.parts.Trouble(); reason != nil {
+	if reason := b.trouble(); reason != nil {
 		return errors.New(*reason)
 	}
 	return nil
@@ -50,14 +50,14 @@ func (b *Backend) Ready() error {
 
 // Subscribe delivers events.
 func (b *Backend) Subscribe(after uint64) (<-chan events.Event, func()) {
-	return b.parts.Hub.Subscribe(after)
+	return b.hub.Subscribe(after)
 }
 
 // Gauges is what a scrape finds.
 func (b *Backend) Gauges() (s metrics.State) {
-	writable := b.parts.Trouble() == nil && b.parts.Broker.DiskError() == nil
+	writable := b.trouble() == nil && b.broker.DiskError() == nil
 	stores := map[string]int{}
-	if all := b.parts.Stores(); all != nil {
+	if all := b.stores(); all != nil {
 		for _, one := range *all {
 			stores[one.State]++
 		}

@@ -22,17 +22,17 @@ import (
 // that, the answer is a copy and says so.
 func (b *Backend) Current(ctx context.Context) (p document.Published, err error) {
 	if err = b.Ready(); err == nil {
-		err = b.parts.Confirm(ctx)
+		err = b.confirm(ctx)
 	}
 	if errors.Is(err, kv.ErrConflict) {
 		return p, httpapi.ErrDeposed
 	}
 	if err == nil {
-		if p, err = b.parts.Store.Current(ctx); !errors.Is(err, kv.ErrUnavailable) {
+		if p, err = b.store.Current(ctx); !errors.Is(err, kv.ErrUnavailable) {
 			return p, foreseen(err)
 		}
 	}
-	if held, ok := b.parts.Store.Copied(); ok {
+	if held, ok := b.store.Copied(); ok {
 		return held, nil
 	}
 	return p, fmt.Errorf("%w: %w", httpapi.ErrUnavailable, err)
@@ -50,7 +50,7 @@ func (b *Backend) Publish(ctx context.Context, change configstore.Change, edit f
 	refused := false
 	var warnings []config.Problem
 	err = b.leading(func() error {
-		p, err = b.parts.Store.Publish(ctx, change, func(now document.Published) (*config.Document, error) {
+		p, err = b.store.Publish(ctx, change, func(now document.Published) (*config.Document, error) {
 			doc, err := edit(now)
 			if err == nil {
 				doc, warnings, err = b.Admit(ctx, now.Config, doc)
@@ -65,15 +65,15 @@ func (b *Backend) Publish(ctx context.Context, change configstore.Change, edit f
 	})
 	switch {
 	case refused:
-		b.parts.Metrics.Publications.WithLabelValues("refused").Inc()
+		b.metrics.Publications.WithLabelValues("refused").Inc()
 		return p, err
 	case err != nil:
-		b.parts.Metrics.Publications.WithLabelValues("failed").Inc()
+		b.metrics.Publications.WithLabelValues("failed").Inc()
 		return p, err
 	}
-	b.parts.Metrics.Publications.WithLabelValues("published").Inc()
+	b.metrics.Publications.WithLabelValues("published").Inc()
 	for _, w := range warnings {
-		b.parts.Log.Warn("configuration", "path", w.Path, "problem", w.Message, "remedy", w.Remedy)
+		b.log.Warn("configuration", "path", w.Path, "problem", w.Message, "remedy", w.Remedy)
 	}
 	return p, nil
 }
@@ -106,14 +106,14 @@ func (b *Backend) InForce(p document.Published) {
 			return
 		}
 		for _, w := range l.Advise(p.Config) {
-			b.parts.Log.Warn("configuration", "path", w.Path, "problem", w.Message, "remedy", w.Remedy)
+			b.log.Warn("configuration", "path", w.Path, "problem", w.Message, "remedy", w.Remedy)
 		}
-		b.parts.Configure(l, now, p)
+		b.configure(l, now, p)
 	})
 	if !fresh {
 		return
 	}
-	b.parts.Event(events.ConfigPublished, events.ConfigPublishedData{Time: p.Time, Revision: p.Revision, Author: p.Author, Reason: p.Reason})
+	b.event(events.ConfigPublished, events.ConfigPublishedData{Time: p.Time, Revision: p.Revision, Author: p.Author, Reason: p.Reason})
 }
 
 // lookAgain is when a request that waits looks how far the nodes are although nothing
@@ -123,7 +123,7 @@ const lookAgain = time.Second
 // await looks at the leader, now and whenever there is progress, until look is done or
 // the controller stops; at the end of ctx it looks once more.
 func (b *Backend) await(ctx context.Context, look func(*leader.Leader, time.Time) (done bool)) {
-	loop := b.parts.Loop()
+	loop := b.loop()
 	if loop == nil {
 		return
 	}
@@ -141,7 +141,7 @@ func (b *Backend) await(ctx context.Context, look func(*leader.Leader, time.Time
 		case <-t.C:
 		case <-ctx.Done():
 			last = true
-		case <-b.parts.Running.Done():
+		case <-b.running.Done():
 			return
 		}
 	}
@@ -167,13 +167,13 @@ func (b *Backend) Applied(ctx context.Context, revision uint64) (a httpapi.Appli
 
 // Revisions are the last 64, newest first.
 func (b *Backend) Revisions(ctx context.Context) ([]document.Published, error) {
-	all, err := b.parts.Store.History(ctx)
+	all, err := b.store.History(ctx)
 	return all, foreseen(err)
 }
 
 // Revision is one of them.
 func (b *Backend) Revision(ctx context.Context, n uint64) (document.Published, error) {
-	p, err := b.parts.Store.Revision(ctx, n)
+	p, err := b.store.Revision(ctx, n)
 	return p, foreseen(err)
 }
 

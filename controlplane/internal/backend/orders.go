@@ -52,19 +52,19 @@ func (b *Backend) Trip(ctx context.Context, provider string, ttl time.Duration, 
 		hold.Until = time.Now().Add(ttl).UTC().Round(0)
 	}
 	return b.order(provider, leader.Order{Do: leader.Trip, Until: hold.Until, Author: author, Reason: reason},
-		func() error { return b.parts.Store.SetHold(ctx, provider, hold) })
+		func() error { return b.store.SetHold(ctx, provider, hold) })
 }
 
 // Reset closes a breaker.
 func (b *Backend) Reset(ctx context.Context, provider, author, reason string) (status.Breaker, error) {
 	return b.order(provider, leader.Order{Do: leader.Reset, Author: author, Reason: reason},
-		func() error { return b.parts.Store.DropHold(ctx, provider) })
+		func() error { return b.store.DropHold(ctx, provider) })
 }
 
 // Auto ends the hold on a breaker.
 func (b *Backend) Auto(ctx context.Context, provider, author, reason string) (status.Breaker, error) {
 	return b.order(provider, leader.Order{Do: leader.Auto, Author: author, Reason: reason},
-		func() error { return b.parts.Store.DropHold(ctx, provider) })
+		func() error { return b.store.DropHold(ctx, provider) })
 }
 
 // order stores what an order must leave behind, then carries it out.
@@ -95,7 +95,7 @@ func (b *Backend) Purge(ctx context.Context, p httpapi.Purge, author, reason str
 	b.orders.Lock()
 	defer b.orders.Unlock()
 	err = b.leading(func() error {
-		list, err := b.parts.Store.AddPurge(ctx, wire.Purge{Provider: p.Provider, Prefix: p.Prefix, Exact: p.Exact, Author: author, Reason: reason})
+		list, err := b.store.AddPurge(ctx, wire.Purge{Provider: p.Provider, Prefix: p.Prefix, Exact: p.Exact, Author: author, Reason: reason})
 		if err != nil {
 			return foreseen(err)
 		}
@@ -104,7 +104,7 @@ func (b *Backend) Purge(ctx context.Context, p httpapi.Purge, author, reason str
 		return nil
 	})
 	if err != nil {
-		b.parts.Metrics.Purges.WithLabelValues("failed").Inc()
+		b.metrics.Purges.WithLabelValues("failed").Inc()
 	}
 	return id, err
 }
@@ -131,14 +131,14 @@ func (b *Backend) Purged(ctx context.Context, id string) (p httpapi.Purged) {
 	if len(p.Pending) > 0 {
 		result = "incomplete"
 	}
-	b.parts.Metrics.Purges.WithLabelValues(result).Inc()
+	b.metrics.Purges.WithLabelValues(result).Inc()
 	return p
 }
 
 // leading does what an operator has ordered, if this controller surely leads before and
 // after it: what is stored while another one leads, that one may never read.
 func (b *Backend) leading(do func() error) error {
-	if err := b.parts.Confirm(b.parts.Running); errors.Is(err, kv.ErrConflict) {
+	if err := b.confirm(b.running); errors.Is(err, kv.ErrConflict) {
 		return httpapi.ErrDeposed
 	} else if err != nil {
 		return foreseen(err)
@@ -146,7 +146,7 @@ func (b *Backend) leading(do func() error) error {
 	if err := do(); err != nil {
 		return err
 	}
-	if err := b.parts.Confirm(b.parts.Running); err != nil {
+	if err := b.confirm(b.running); err != nil {
 		return fmt.Errorf("%w: another controller may have become the leader", httpapi.ErrUncertain)
 	}
 	return nil

@@ -10,16 +10,16 @@ import (
 // Usage sums up what was used of accounts from one date to another.
 func (b *Backend) Usage(ctx context.Context, q usage.Query) ([]usage.Row, error) {
 	q.Now = time.Now()
-	doc := b.parts.Usage.Document()
+	doc := b.usage.Document()
 	sums := usage.NewSums(q, doc)
 	if from, until := q.Earlier(doc); from < until {
-		total, err := b.parts.Store.Total(ctx, b.parts.Usage, from, until, q.Now)
+		total, err := b.store.Total(ctx, b.usage, from, until, q.Now)
 		if err != nil {
 			return nil, foreseen(err)
 		}
 		sums.Add(from, total)
 	}
-	if err := b.parts.Store.Days(ctx, b.parts.Usage, q.Needs, sums.Add); err != nil {
+	if err := b.store.Days(ctx, b.usage, q.Needs, sums.Add); err != nil {
 		return nil, foreseen(err)
 	}
 	return sums.Rows(), nil
