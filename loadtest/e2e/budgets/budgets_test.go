@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"apiproxy.internal/loadtest/e2e"
-	"apiproxy.internal/loadtest/e2e/internal/budgettest"
+	"apiproxy.internal/loadtest/internal/budgettest"
 	"apiproxy.internal/loadtest/internal/rig"
 	"apiproxy.internal/shared/porttest"
 )

@@ -11,7 +11,7 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"apiproxy.internal/loadtest/e2e"
-	"apiproxy.internal/loadtest/e2e/internal/clustertest"
+	"apiproxy.internal/loadtest/internal/clustertest"
 	"apiproxy.internal/shared/wire"
 	"apiproxy.internal/shared/wire/wiretest"
 )

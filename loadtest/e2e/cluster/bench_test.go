@@ -9,8 +9,8 @@ import (
 
 	"apiproxy.internal/loadtest/cluster"
 	"apiproxy.internal/loadtest/e2e"
-	"apiproxy.internal/loadtest/e2e/internal/clustertest"
 	"apiproxy.internal/loadtest/fakeprovider"
+	"apiproxy.internal/loadtest/internal/clustertest"
 	"apiproxy.internal/shared/config"
 	"apiproxy.internal/shared/status"
 )

@@ -9,7 +9,7 @@ import (
 
 	"apiproxy.internal/controlplane/controller"
 	"apiproxy.internal/loadtest/e2e"
-	"apiproxy.internal/loadtest/e2e/internal/clustertest"
+	"apiproxy.internal/loadtest/internal/clustertest"
 	"apiproxy.internal/shared/porttest"
 	"apiproxy.internal/shared/status"
 )

@@ -8,7 +8,7 @@ import (
 
 	"apiproxy.internal/controlplane/controller"
 	"apiproxy.internal/loadtest/cluster"
-	"apiproxy.internal/loadtest/e2e/internal/clustertest"
+	"apiproxy.internal/loadtest/internal/clustertest"
 	"apiproxy.internal/shared/status"
 )
 

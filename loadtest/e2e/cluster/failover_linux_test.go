@@ -15,8 +15,8 @@ import (
 	"apiproxy.internal/dataplane/node"
 	"apiproxy.internal/loadtest/cluster"
 	"apiproxy.internal/loadtest/e2e"
-	"apiproxy.internal/loadtest/e2e/internal/clustertest"
 	"apiproxy.internal/loadtest/fakeprovider"
+	"apiproxy.internal/loadtest/internal/clustertest"
 	"apiproxy.internal/loadtest/internal/rig"
 	"apiproxy.internal/shared/status"
 )

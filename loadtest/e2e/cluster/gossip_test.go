@@ -9,8 +9,8 @@ import (
 
 	"github.com/nats-io/nats.go"
 
-	"apiproxy.internal/loadtest/e2e/internal/clustertest"
 	"apiproxy.internal/loadtest/fakeprovider"
+	"apiproxy.internal/loadtest/internal/clustertest"
 	"apiproxy.internal/shared/status"
 	"apiproxy.internal/shared/wire"
 )

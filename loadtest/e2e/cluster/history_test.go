@@ -16,7 +16,7 @@ import (
 
 	"apiproxy.internal/controlplane/linearizability"
 	"apiproxy.internal/loadtest/e2e"
-	"apiproxy.internal/loadtest/e2e/internal/clustertest"
+	"apiproxy.internal/loadtest/internal/clustertest"
 	"apiproxy.internal/loadtest/process"
 	"apiproxy.internal/shared/status"
 )

@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"apiproxy.internal/controlplane/linearizability"
-	"apiproxy.internal/loadtest/e2e/internal/clustertest"
+	"apiproxy.internal/loadtest/internal/clustertest"
 )
 
 // kills is how often the controller is killed.

@@ -5,7 +5,7 @@ import (
 	"syscall"
 	"testing"
 
-	"apiproxy.internal/loadtest/e2e/internal/clustertest"
+	"apiproxy.internal/loadtest/internal/clustertest"
 	"apiproxy.internal/shared/status"
 )
 

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"apiproxy.internal/loadtest/e2e/internal/clustertest"
+	"apiproxy.internal/loadtest/internal/clustertest"
 	"apiproxy.internal/shared/config"
 )
 

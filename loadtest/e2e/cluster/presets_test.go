@@ -16,7 +16,7 @@ import (
 
 	"apiproxy.internal/loadtest/cluster"
 	"apiproxy.internal/loadtest/e2e"
-	"apiproxy.internal/loadtest/e2e/internal/clustertest"
+	"apiproxy.internal/loadtest/internal/clustertest"
 	"apiproxy.internal/loadtest/internal/rig"
 	"apiproxy.internal/shared/status"
 )

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"apiproxy.internal/loadtest/e2e/internal/clustertest"
+	"apiproxy.internal/loadtest/internal/clustertest"
 )
 
 func TestCommandsAndAPIAcceptTypedValues(t *testing.T) {

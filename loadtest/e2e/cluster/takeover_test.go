@@ -14,8 +14,8 @@ import (
 
 	"apiproxy.internal/controlplane/linearizability"
 	"apiproxy.internal/loadtest/e2e"
-	"apiproxy.internal/loadtest/e2e/internal/clustertest"
 	"apiproxy.internal/loadtest/fakeprovider"
+	"apiproxy.internal/loadtest/internal/clustertest"
 	"apiproxy.internal/loadtest/process"
 	"apiproxy.internal/shared/wire"
 )

@@ -1,0 +1,34 @@
+// Package cluster tests a controller, its NATS and nodes from outside, in virtual time.
+package cluster
+
+import (
+	"os"
+	"path/filepath"
+	"slices"
+	"testing"
+
+	"apiproxy.internal/loadtest/cluster"
+	"apiproxy.internal/loadtest/e2e"
+	"apiproxy.internal/loadtest/internal/clustertest"
+)
+
+func TestMain(m *testing.M) { e2e.Main(m) }
+
+// bench carries the helpers that only this package needs.
+type bench struct{ *clustertest.Bench }
+
+// start runs a controller and nodes with a configuration, and waits until all of them follow it.
+func start(t testing.TB, nodes int, yaml string, changes ...func(o *cluster.Options)) *bench {
+	t.Helper()
+	withToken := func(o *cluster.Options) { o.Token = clustertest.Token }
+	changes = slices.Insert(changes, 0, e2e.Controlled, withToken)
+	return &bench{clustertest.NewBench(e2e.Start(t, nodes, yaml, changes...))}
+}
+
+// forget removes all that the controller, which has been stopped, has on disk.
+func (b *bench) forget(t testing.TB) {
+	t.Helper()
+	if err := os.RemoveAll(filepath.Join(b.Dir, "controller")); err != nil {
+		t.Fatal(err)
+	}
+}

@@ -1,0 +1,53 @@
+package cluster
+
+import (
+	"context"
+	"testing"
+	"time"
+
+	"apiproxy.internal/loadtest/e2e"
+	"apiproxy.internal/loadtest/internal/clustertest"
+)
+
+// While NATS is away, whatever the reason, no request fails because of it; when
+// it is back all is as before, a change that was made meanwhile included.
+func TestOutages(t *testing.T) {
+	const length = 20 * time.Second
+	e2e.RunVirtual(t, "stopped", func(t *testing.T) {
+		start(t, 3, clustertest.HighLimits).SurvivesOutage(length, nil)
+	})
+	e2e.RunVirtual(t, "partitioned", func(t *testing.T) {
+		b := start(t, 3, clustertest.HighLimits)
+		b.SurvivesOutage(length, b.Hold)
+	})
+	e2e.RunVirtual(t, "cut", func(t *testing.T) {
+		b := start(t, 3, clustertest.HighLimits)
+		b.SurvivesOutage(length, b.Cut)
+	})
+}
+
+// The store is lost, file copy and all: the controller recovers what the nodes run, and
+// its seed does not replace that.
+func TestStoreLost(t *testing.T) { e2e.Virtual(t, testStoreLost) }
+
+func testStoreLost(t *testing.T) {
+	b := start(t, 2, clustertest.HighLimits)
+	var last uint64
+	for range 5 {
+		last = b.Change("PUT", "/api/v1/limits/global?wait=30s", `{"rate":900000}`, "If-Match", b.API("GET", "/api/v1/config", "").Header.Get("ETag")).Revision
+	}
+	if err := b.StopController(context.Background()); err != nil {
+		t.Fatal(err)
+	}
+	b.forget(t)
+	if err := b.StartController(); err != nil {
+		t.Fatal(err)
+	}
+	b.Converged(2)
+	for i, n := range b.Nodes {
+		doc := n.Status()
+		if doc.Config.Revision <= last || doc.Limits.Global.Rate != 900000 {
+			t.Errorf("node %d: revision %d with a limit of %v, want more than %d and the limit that was in force", i, doc.Config.Revision, doc.Limits.Global.Rate, last)
+		}
+	}
+}
