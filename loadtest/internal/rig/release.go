@@ -20,6 +20,7 @@ var Releases = []string{
 	"eb5e78be",
 	"7fe239ef",
 	"73bee471",
+	"cc7ff4cd",
 }
 
 // ErrNoHistory means that git cannot provide a commit.
