@@ -6,12 +6,12 @@ import (
 	"cmp"
 	"encoding/json"
 	"fmt"
-	"io"
-	"net/http"
 	"strconv"
 	"strings"
 	"sync/atomic"
 	"time"
+
+	"apiproxy.internal/loadtest/fakeprovider/evm"
 )
 
 const (
@@ -52,7 +52,7 @@ func (c *chain) blockNumber(v any) int64 {
 }
 
 // result of a read of state is the number of its block.
-func (c *chain) result(call rpcCall) string {
+func (c *chain) result(call evm.Call) string {
 	switch call.Method {
 	case "eth_chainId":
 		if c.blockTime == ethereumBlockTime {
@@ -60,7 +60,7 @@ func (c *chain) result(call rpcCall) string {
 		}
 		return `"0x2105"`
 	case "eth_call", "eth_getBalance":
-		return fmt.Sprintf(`"%#x"`, c.blockNumber(call.Params[1]))
+		return fmt.Sprintf(`"%#x"`, c.blockNumber(param(call, 1)))
 	case "eth_getFilterChanges":
 		n := c.head()
 		previous := c.filtered.Swap(n)
@@ -69,12 +69,12 @@ func (c *chain) result(call rpcCall) string {
 		}
 		return "[]"
 	case "eth_getBlockByNumber", "eth_getBlockByHash", "eth_getTransactionReceipt":
-		n := c.blockNumber(call.Params[0])
+		n := c.blockNumber(param(call, 0))
 		if n > c.head() {
 			return "null"
 		}
 		if call.Method == "eth_getTransactionReceipt" {
-			return fmt.Sprintf(`{"blockNumber":"%#x","blockHash":%q,"transactionHash":%q,"status":"0x1","logs":[]}`, n, hash(n, 0), call.Params[0])
+			return fmt.Sprintf(`{"blockNumber":"%#x","blockHash":%q,"transactionHash":%q,"status":"0x1","logs":[]}`, n, hash(n, 0), param(call, 0))
 		}
 		return c.header(n)
 	}
@@ -86,25 +86,9 @@ func (c *chain) header(n int64) string {
 	return fmt.Sprintf(`{"number":"%#x","hash":%q,"parentHash":%q,"timestamp":"%#x","transactions":[]}`, n, hash(n, 0), hash(n-1, 0), made)
 }
 
-type rpcCall struct {
-	ID     json.RawMessage
-	Method string
-	Params []any
-}
-
-func readCalls(q *http.Request) (calls []rpcCall, isBatch bool) {
-	body, _ := io.ReadAll(q.Body)
-	if err := json.Unmarshal(body, &calls); err == nil {
-		return calls, true
-	}
-	var single rpcCall
-	json.Unmarshal(body, &single)
-	return []rpcCall{single}, false
-}
-
-// response has the member "result" or "error".
-func (c rpcCall) response(member, value string) string {
-	return fmt.Sprintf(`{"jsonrpc":"2.0","id":%s,%q:%s}`, c.ID, member, value)
+func param(c evm.Call, i int) (value any) {
+	json.Unmarshal(c.Params[i], &value)
+	return value
 }
 
 func rpcRequest(id int, method, params string) string {

@@ -5,13 +5,14 @@ package scorecard
 import (
 	"cmp"
 	"fmt"
-	"io"
 	"net/http"
-	"strconv"
 	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"apiproxy.internal/loadtest/fakeprovider/evm"
+	"apiproxy.internal/loadtest/internal/scripted"
 )
 
 // handshake is added to the first request of a connection, for TCP and TLS.
@@ -32,14 +33,13 @@ func newProvider(w workload) *provider {
 	return &provider{workload: w, chain: chain{genesis: time.Now(), blockTime: cmp.Or(w.blockTime, ethereumBlockTime)}}
 }
 
-func (p *provider) ServeHTTP(w http.ResponseWriter, q *http.Request) {
+func (p *provider) respond(q scripted.Request) scripted.Response {
 	_, known := p.connections.LoadOrStore(q.RemoteAddr, true)
 	if !known {
 		time.Sleep(handshake) // virtual
 	}
 	oneWay := time.Duration(30+p.requests.Add(1)*17%41) * time.Millisecond
 	time.Sleep(oneWay) // virtual
-	w.Header().Set("Content-Type", "application/json")
 	status, body := int(p.failing.Load()), "{}"
 	switch path := q.URL.Path; {
 	case status != 0:
@@ -49,18 +49,18 @@ func (p *provider) ServeHTTP(w http.ResponseWriter, q *http.Request) {
 	case strings.HasSuffix(path, "/v3/key"):
 		status = 404
 	case strings.HasPrefix(path, "/coingecko"):
-		body = p.market(w.Header(), q)
+		body = p.market(q.ResponseHeader, q.Request)
 	case strings.HasPrefix(path, "/zerion"):
 		p.bill.Add(1)
 		version, _ := p.versions.LoadOrStore(path, 0)
 		body = fmt.Sprintf(`{"wallet":{"version":%d,"read":%d}}`, version, time.Now().UnixMilli())
 	default:
-		body = p.calls(q)
+		return q.Respond(oneWay, func(c evm.Call) scripted.Outcome {
+			p.bill.Add(computeUnits(c.Method))
+			return scripted.Result(p.result(c))
+		})
 	}
-	time.Sleep(oneWay) // virtual
-	w.Header().Set("Content-Length", strconv.Itoa(len(body)))
-	w.WriteHeader(cmp.Or(status, 200))
-	io.WriteString(w, body)
+	return scripted.Response{Status: status, Body: body, Delay: oneWay}
 }
 
 // market has an edge cache by URL. Each price changes once in a lifetime, at a moment of its own.
@@ -84,16 +84,6 @@ func (p *provider) market(h http.Header, q *http.Request) string {
 		items = append(items, fmt.Sprintf(`%q:{"version":%d,"read":%d}`, id, version, read.UnixMilli()))
 	}
 	return "{" + strings.Join(items, ",") + "}"
-}
-
-func (p *provider) calls(q *http.Request) string {
-	calls, isBatch := readCalls(q)
-	var responses []string
-	for _, c := range calls {
-		p.bill.Add(computeUnits(c.Method))
-		responses = append(responses, c.response("result", p.result(c)))
-	}
-	return rpcBody(responses, isBatch)
 }
 
 func computeUnits(method string) int64 {

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"apiproxy.internal/loadtest/e2e"
+	"apiproxy.internal/loadtest/internal/scripted"
 	"apiproxy.internal/loadtest/internal/seeded"
 )
 
@@ -35,7 +36,7 @@ type fleetRun struct {
 func playWorkload(t *testing.T, w workload, nodes int) figures {
 	// The nodes' shares come to rest before the traffic begins.
 	r := &fleetRun{workload: w, provider: newProvider(w), began: time.Now().Add(20 * time.Second)}
-	r.site = startSite(t, nodes, w.config(t, e2e.NewServer(t, r.provider).URL))
+	r.site = startSite(t, nodes, w.config(t, e2e.NewServer(t, scripted.Upstream(t, r.provider.respond)).URL))
 	time.Sleep(time.Until(r.began)) // virtual
 	w.play(r)
 	r.callers.Wait()

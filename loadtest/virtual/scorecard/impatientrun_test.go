@@ -16,6 +16,8 @@ import (
 	"time"
 
 	"apiproxy.internal/loadtest/e2e"
+	"apiproxy.internal/loadtest/fakeprovider/evm"
+	"apiproxy.internal/loadtest/internal/scripted"
 	"apiproxy.internal/shared/host/hosttest"
 )
 
@@ -220,19 +222,15 @@ func (u impatientUpstream) ServeHTTP(w http.ResponseWriter, q *http.Request) {
 	body, isHeavy := `{"result":1}`, strings.HasSuffix(q.URL.Path, "portfolio")
 	isRead := u.api == "zerion"
 	if u.api == "alchemy" {
-		calls, isBatch := readCalls(q)
 		ethereum := chain{genesis: u.start.Add(-time.Minute), blockTime: ethereumBlockTime}
-		var responses []string
-		for _, c := range calls {
+		body = scripted.Read(w, q).Respond(0, func(c evm.Call) scripted.Outcome {
 			isHeavy = c.Method == "eth_getLogs"
 			isRead = isHeavy || c.Method == "eth_getBalance"
-			result := "[]"
-			if !isHeavy {
-				result = ethereum.result(c)
+			if isHeavy {
+				return scripted.Result("[]")
 			}
-			responses = append(responses, c.response("result", result))
-		}
-		body = rpcBody(responses, isBatch)
+			return scripted.Result(ethereum.result(c))
+		}).Body
 	}
 	w.Header().Set("Content-Type", "application/json")
 	now := time.Since(u.start)

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"apiproxy.internal/loadtest/e2e"
+	"apiproxy.internal/loadtest/internal/scripted"
 )
 
 // numberField tells the upstream which request it has received.
@@ -94,7 +95,7 @@ func (r *outageRun) settings() string {
 		text += "    cache_mode: \"off\"\n"
 	}
 	if r.setup.spare {
-		text += fmt.Sprintf(spareAccounts, e2e.NewServer(r.t, outageUpstream{outageRun: r, healthy: true}).URL)
+		text += fmt.Sprintf(spareAccounts, e2e.NewServer(r.t, scripted.Upstream(r.t, outageUpstream{outageRun: r, healthy: true}.respond)).URL)
 	}
 	return text
 }

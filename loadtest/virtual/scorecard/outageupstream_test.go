@@ -4,23 +4,21 @@ package scorecard
 
 import (
 	"fmt"
-	"io"
 	"net"
 	"net/http"
 	"strconv"
 	"time"
 
+	"apiproxy.internal/loadtest/fakeprovider/evm"
+	"apiproxy.internal/loadtest/internal/scripted"
 	"apiproxy.internal/shared/host/hosttest"
 )
 
-// callErrors are Alchemy's errors, by the status that they have outside a batch.
-var callErrors = map[int]string{
-	429: `{"code":429,"message":"Your app has exceeded its compute units per second capacity."}`,
-	500: serverError,
-	503: serverError,
-}
-
-const serverError = `{"code":-32001,"message":"Unable to complete request at this time."}`
+// These are Alchemy's errors.
+var (
+	throttled   = evm.Error{Code: 429, Message: "Your app has exceeded its compute units per second capacity."}
+	serverError = evm.Error{Code: -32001, Message: "Unable to complete request at this time."}
+)
 
 // outageUpstream fails as its cell says, unless it is the healthy spare.
 type outageUpstream struct {
@@ -39,7 +37,7 @@ func (r *outageRun) provide(host *hosttest.Host) {
 }
 
 func (r *outageRun) listen(host *hosttest.Host) *http.Server {
-	server := &http.Server{Handler: outageUpstream{outageRun: r}}
+	server := &http.Server{Handler: scripted.Upstream(r.t, outageUpstream{outageRun: r}.respond)}
 	r.t.Cleanup(func() { server.Close() })
 	listener, err := host.Listen(r.t.Context(), net.ListenConfig{}, ":80")
 	if err != nil {
@@ -50,58 +48,56 @@ func (r *outageRun) listen(host *hosttest.Host) *http.Server {
 	return server
 }
 
-func (u outageUpstream) ServeHTTP(w http.ResponseWriter, q *http.Request) {
+func (u outageUpstream) respond(q scripted.Request) scripted.Response {
 	respond := u.respondToGet
 	if u.setup.calls > 0 {
 		respond = u.respondToCalls
 	}
-	status, body := respond(q)
-	if status == hangs || status == refuses {
-		<-q.Context().Done()
-		return
+	response := respond(q)
+	if response.Status == hangs || response.Status == refuses {
+		return scripted.Response{Delay: scripted.Hang}
 	}
-	time.Sleep(latency) // virtual
-	w.Header().Set("Content-Type", "application/json")
-	w.WriteHeader(status)
-	io.WriteString(w, body)
+	return response
 }
 
-func (u outageUpstream) respondToGet(q *http.Request) (status int, body string) {
+func (u outageUpstream) respondToGet(q scripted.Request) scripted.Response {
 	read, err := strconv.Atoi(q.Header.Get(numberField))
 	if err != nil {
 		u.t.Errorf("%s: no caller has sent %s", u.name, q.URL)
 	}
-	status = u.attempt(read)
+	status := u.attempt(read)
 	if status != http.StatusOK {
-		return status, "{}"
+		return scripted.Response{Status: status, Body: "{}", Delay: latency}
 	}
-	return status, `{"result":1}`
+	return scripted.Response{Status: status, Body: `{"result":1}`, Delay: latency}
 }
 
-func (u outageUpstream) respondToCalls(q *http.Request) (status int, body string) {
-	calls, isBatch := readCalls(q)
+func (u outageUpstream) respondToCalls(q scripted.Request) scripted.Response {
 	ethereum := chain{genesis: u.start.Add(-time.Minute), blockTime: ethereumBlockTime}
-	status = http.StatusOK
-	var responses []string
-	for _, c := range calls {
-		callStatus := u.attemptCall(c)
-		if callStatus == http.StatusOK {
-			responses = append(responses, c.response("result", ethereum.result(c)))
-			continue
+	statusOfAll := http.StatusOK // A failure other than 429 and 500 concerns the whole batch.
+	response := q.Respond(latency, func(c evm.Call) scripted.Outcome {
+		status := u.attemptCall(c)
+		switch {
+		case status == http.StatusOK:
+			return scripted.Result(ethereum.result(c))
+		case status == http.StatusTooManyRequests:
+			return scripted.Error(status, throttled.Code, throttled.Message)
+		case status != http.StatusInternalServerError:
+			statusOfAll = status
 		}
-		responses = append(responses, c.response("error", callErrors[callStatus]))
-		if !isBatch || (callStatus != http.StatusTooManyRequests && callStatus != http.StatusInternalServerError) {
-			status = callStatus
-		}
+		return scripted.Error(status, serverError.Code, serverError.Message)
+	})
+	if q.IsBatch {
+		response.Status = statusOfAll
 	}
-	return status, rpcBody(responses, isBatch)
+	return response
 }
 
 // attemptCall counts the node's own calls, such as polls for the head, as attempts of the first read.
-func (u outageUpstream) attemptCall(c rpcCall) (status int) {
+func (u outageUpstream) attemptCall(c evm.Call) (status int) {
 	var read int64
 	if c.Method == "eth_getBalance" {
-		read, _ = strconv.ParseInt(fmt.Sprint(c.Params[0]), 0, 64)
+		read, _ = strconv.ParseInt(fmt.Sprint(param(c, 0)), 0, 64)
 	}
 	return u.attempt(int(read))
 }

@@ -16,6 +16,8 @@ import (
 	"time"
 
 	"apiproxy.internal/loadtest/e2e"
+	"apiproxy.internal/loadtest/fakeprovider/evm"
+	"apiproxy.internal/loadtest/internal/scripted"
 )
 
 // These rows, named NODES/API/SCENE, send more than the plan's rate for three minutes. The same callers
@@ -130,7 +132,7 @@ func measureOverloads(t *testing.T, rows []string) table {
 		}
 		e2e.RunVirtual(t, s.name, func(t *testing.T) {
 			proxied, direct := &overloadRun{crowding: s}, &overloadRun{crowding: s}
-			config := outageConfig + fmt.Sprintf("  p: {preset: %s, upstream: %q}\n", overloadAPIs[s.api].preset, e2e.NewServer(t, proxied).URL)
+			config := outageConfig + fmt.Sprintf("  p: {preset: %s, upstream: %q}\n", overloadAPIs[s.api].preset, e2e.NewServer(t, scripted.Upstream(t, proxied.respond)).URL)
 			clients := []*e2e.Client{e2e.NewClient(t), e2e.NewClient(t)}
 			if len(s.flows) > 1 && s.flows[1].named {
 				host := e2e.NewHost(t, "job")
@@ -294,27 +296,18 @@ func (r *overloadRun) admit(read int) (takes time.Duration, ok bool) {
 	return takes, true
 }
 
-func (r *overloadRun) ServeHTTP(w http.ResponseWriter, q *http.Request) {
-	w.Header().Set("Content-Type", "application/json")
-	body := `{"result":1}`
-	if r.api == "alchemy" {
-		calls, isBatch := readCalls(q)
-		if calls[0].Method != "eth_getLogs" {
-			ethereum := chain{genesis: r.start.Add(-2 * time.Minute), blockTime: ethereumBlockTime}
-			io.WriteString(w, rpcBody([]string{calls[0].response("result", ethereum.result(calls[0]))}, isBatch))
-			return
-		}
-		body = rpcBody([]string{calls[0].response("result", "[]")}, isBatch)
+func (r *overloadRun) respond(q scripted.Request) scripted.Response {
+	if r.api == "alchemy" && q.Calls[0].Method != "eth_getLogs" {
+		ethereum := chain{genesis: r.start.Add(-2 * time.Minute), blockTime: ethereumBlockTime}
+		return q.Respond(0, func(c evm.Call) scripted.Outcome { return scripted.Result(ethereum.result(c)) })
 	}
 	read, _ := strconv.Atoi(q.Header.Get(numberField))
 	takes, ok := r.admit(read)
-	if !ok {
-		w.WriteHeader(http.StatusTooManyRequests)
-		return
+	switch {
+	case !ok:
+		return scripted.Response{Status: http.StatusTooManyRequests}
+	case r.api == "alchemy":
+		return q.Respond(takes, func(evm.Call) scripted.Outcome { return scripted.Result("[]") })
 	}
-	select {
-	case <-time.After(takes):
-		io.WriteString(w, body)
-	case <-q.Context().Done():
-	}
+	return scripted.Response{Body: `{"result":1}`, Delay: takes}
 }

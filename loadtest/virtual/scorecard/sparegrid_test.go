@@ -7,6 +7,8 @@ import (
 	"net/http"
 	"slices"
 	"time"
+
+	"apiproxy.internal/loadtest/fakeprovider/evm"
 )
 
 // spareGrid plays each kind of traffic under each trouble, alone and with each spare.
@@ -73,7 +75,7 @@ type trouble struct {
 	name string
 	// status is that of a single call. In a batch the call gets failure under status 200, unless isWhole.
 	status  int
-	failure string
+	failure evm.Error
 	isWhole bool
 	lasts   time.Duration // 0 = a third of the calls fail, each of them once
 	method  string        // empty = all
@@ -96,12 +98,12 @@ var troubles = []trouble{
 	{name: "brief-503", status: 503, failure: serverError, isWhole: true, lasts: 3 * time.Second},
 	{name: "outage", status: 502, isWhole: true, lasts: forGood},
 	{name: "lost-responses", status: 502, isWhole: true, executesWrites: true},
-	{name: "throttles", status: 429, failure: callErrors[429]},
+	{name: "throttles", status: 429, failure: throttled},
 	{name: "plain-429", status: 429, isWhole: true, hasNoSignals: true},
-	{name: "month-spent", status: 429, failure: `{"code":429,"message":"Monthly capacity limit exceeded."}`, isWhole: true, lasts: forGood},
+	{name: "month-spent", status: 429, failure: evm.Error{Code: 429, Message: "Monthly capacity limit exceeded."}, isWhole: true, lasts: forGood},
 	{name: "broken-logs", status: 500, failure: serverError, method: "eth_getLogs", lasts: forGood},
 	{name: "narrow-logs", status: 400, method: "eth_getLogs", lasts: forGood,
-		failure: `{"code":-32600,"message":"You can make eth_getLogs requests with up to a 10 block range."}`},
+		failure: evm.Error{Code: -32600, Message: "You can make eth_getLogs requests with up to a 10 block range."}},
 }
 
 // traffic is a number of steps. Each begins at its time, whether or not the earlier ones have ended.

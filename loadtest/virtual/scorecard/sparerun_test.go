@@ -16,6 +16,7 @@ import (
 
 	"apiproxy.internal/loadtest/cluster"
 	"apiproxy.internal/loadtest/e2e"
+	"apiproxy.internal/loadtest/internal/scripted"
 )
 
 // spareRun is a scene with one spare, or without any. It has its own provider and upstreams.
@@ -27,7 +28,6 @@ type spareRun struct {
 	client *e2e.Client
 	urls   []string
 	turn   atomic.Int64 // The nodes get the requests in turn.
-	ended  <-chan struct{}
 	named  atomic.Int64 // the highest block that a result has named
 
 	mu             sync.Mutex
@@ -47,17 +47,17 @@ func playScene(t *testing.T, s scene, chosen []spare) (runs []*spareRun) {
 	for i, other := range append([]spare{{name: "alone"}}, chosen...) {
 		// The offset keeps the events of the runs apart.
 		r := &spareRun{scene: s, spare: other, start: start.Add(time.Duration(checksum(other.name)) % e2e.LinkDelay),
-			ended: t.Context().Done(), figures: figures{}, sent: map[string]int{}, executed: map[string]int{}, longest: map[string]time.Duration{}}
+			figures: figures{}, sent: map[string]int{}, executed: map[string]int{}, longest: map[string]time.Duration{}}
 		r.chain = &chain{genesis: r.start.Add(-time.Minute - 700*ms), blockTime: s.blockTime}
 		runs = append(runs, r)
-		first := e2e.NewServer(t, &spareUpstream{run: r, isFirst: true, failed: map[string]bool{}})
+		first := e2e.NewServer(t, scripted.Upstream(t, (&spareUpstream{run: r, isFirst: true, failed: map[string]bool{}}).respond))
 		kind, account := s.firstAccount()
 		if s.hedges {
 			kind += "hedge: {after: 200ms}, "
 		}
 		fmt.Fprintf(&providers, "  p%d: {upstream: %q, order: [default], %saccounts: {default: {%s}", i, first.URL, kind, account)
 		if i > 0 {
-			second := e2e.NewServer(t, &spareUpstream{run: r, spare: other, failed: map[string]bool{}})
+			second := e2e.NewServer(t, scripted.Upstream(t, (&spareUpstream{run: r, spare: other, failed: map[string]bool{}}).respond))
 			fmt.Fprintf(&providers, ", spare: {plan: plan%d, upstream: %q, auth: {type: none}}", i, second.URL)
 		}
 		providers.WriteString("}}\n")

@@ -68,7 +68,7 @@ func TestBatchIgnoresALaterTransaction(t *testing.T) {
 			tx := b.cacheHeadBeforeTransaction()
 			b.postAt(0, read(tx))
 			request := batch(uncachedState, read(tx), blockAt(tx.Block-2), latestBlock)
-			_, want, _ := b.upstream.respond([]byte(request))
+			want := b.upstream.bodyFor(request)
 			if r := b.postBesideNonce(tx, request); r.Body != want {
 				t.Errorf("got %s\nwant %s", r.Body, want)
 			}
@@ -118,7 +118,7 @@ func TestNonceEndsCachedHeadOfItsBatch(t *testing.T) {
 func TestHigherBlockEndsCachedHeadOfItsBatch(t *testing.T) {
 	e2e.Virtual(t, func(t *testing.T) {
 		b := startWithResponses(t, func(u *upstream, request string) string {
-			_, body, _ := u.respond([]byte(strings.Replace(request, `["0x1",`, `["latest",`, 1)))
+			body := u.bodyFor(strings.Replace(request, `["0x1",`, `["latest",`, 1))
 			return body
 		})
 		tx := b.cacheHeadBeforeTransaction()
@@ -135,7 +135,7 @@ func TestReorgEndsCachedHeadOfABatch(t *testing.T) {
 	e2e.Virtual(t, func(t *testing.T) {
 		reorg := strings.NewReplacer()
 		b := startWithResponses(t, func(u *upstream, request string) string {
-			_, body, _ := u.respond([]byte(request))
+			body := u.bodyFor(request)
 			u.with(func() { body = reorg.Replace(body) })
 			return body
 		})
@@ -162,7 +162,7 @@ func TestReorgBeforeRetryEndsCachedBlockOfABatch(t *testing.T) {
 						panic(http.ErrAbortHandler) // This closes the connection.
 					})
 				}
-				_, body, _ := u.respond([]byte(request))
+				body := u.bodyFor(request)
 				u.with(func() { body = reorg.Replace(body) })
 				return body
 			})

@@ -1,10 +1,9 @@
 package transactions
 
 import (
-	"encoding/json"
-	"fmt"
-	"io"
 	"net/http"
+	"net/http/httptest"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -12,6 +11,7 @@ import (
 
 	"apiproxy.internal/loadtest/e2e"
 	"apiproxy.internal/loadtest/fakeprovider/evm"
+	"apiproxy.internal/loadtest/internal/scripted"
 	"apiproxy.internal/loadtest/internal/timeline"
 )
 
@@ -37,7 +37,7 @@ type upstream struct {
 
 func newUpstream(t *testing.T, blockTime time.Duration) *upstream {
 	u := &upstream{line: &timeline.Timeline{Start: time.Now(), BlockTime: blockTime}}
-	u.url = e2e.NewServer(t, u).URL
+	u.url = e2e.NewServer(t, scripted.Upstream(t, u.respond)).URL
 	return u
 }
 
@@ -73,45 +73,27 @@ func (u *upstream) until(tx timeline.Transaction) time.Duration {
 	return u.line.ReplacedAt(tx.Block-1) - u.line.Now()
 }
 
-func (u *upstream) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	request, _ := io.ReadAll(r.Body)
-	status, body, delay := u.respond(request)
-	time.Sleep(latency + delay) // virtual
-	w.Header().Set("Content-Type", "application/json")
-	w.WriteHeader(status)
-	io.WriteString(w, body)
-}
-
-func (u *upstream) respond(request []byte) (status int, body string, delay time.Duration) {
+func (u *upstream) respond(q scripted.Request) scripted.Response {
 	u.mu.Lock()
 	defer u.mu.Unlock()
-	var calls []evm.Call
-	isBatch := json.Unmarshal(request, &calls) == nil
-	if !isBatch {
-		calls = make([]evm.Call, 1)
-		json.Unmarshal(request, &calls[0])
+	if u.onlyNonces && slices.ContainsFunc(q.Calls, func(c evm.Call) bool { return c.Method != "eth_getTransactionCount" }) {
+		return scripted.Response{Status: http.StatusServiceUnavailable, Body: `{"message":"unavailable"}`, Delay: latency}
 	}
-	status = http.StatusOK
-	var responses []string
-	for _, c := range calls {
-		if u.onlyNonces && c.Method != "eth_getTransactionCount" {
-			return http.StatusServiceUnavailable, `{"message":"unavailable"}`, 0
-		}
+	return q.Respond(latency+u.delay, func(c evm.Call) scripted.Outcome {
 		u.calls++
 		u.units += c.Units()
-		member := "result"
 		value, failure := u.line.Result(c, u.line.Now())
-		if failure != nil {
-			if c.Method == "eth_sendRawTransaction" && u.refusal.status != 0 {
-				status, failure = u.refusal.status, &evm.Error{Code: u.refusal.code, Message: u.refusal.message}
-			}
-			member = "error"
-			value, _ = json.Marshal(failure)
+		switch {
+		case failure == nil:
+			return scripted.Result(string(value))
+		case c.Method == "eth_sendRawTransaction" && u.refusal.status != 0:
+			return scripted.Error(u.refusal.status, u.refusal.code, u.refusal.message)
 		}
-		responses = append(responses, fmt.Sprintf(`{"jsonrpc":"2.0","id":%s,%q:%s}`, c.ID, member, value))
-	}
-	if isBatch {
-		return http.StatusOK, "[" + strings.Join(responses, ",") + "]", u.delay
-	}
-	return status, responses[0], u.delay
+		return scripted.Error(http.StatusOK, failure.Code, failure.Message)
+	})
+}
+
+// bodyFor returns the body of the response to a direct request.
+func (u *upstream) bodyFor(request string) string {
+	return u.respond(scripted.Read(httptest.NewRecorder(), httptest.NewRequest("POST", "/", strings.NewReader(request)))).Body
 }
