@@ -146,13 +146,13 @@ func TestNothingIsLeftInEnglish(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	names := string(given) + " API Proxy UTC JSON JavaScript English admin per_ip global burst MiB KiB status?format=json NATS X-Proxy-Request-ID "
+	names := string(given) + " API Proxy UTC JSON JavaScript English admin per_ip global burst MiB KiB status?format=json NATS Compose X-Proxy-Request-ID "
 	for _, e := range page.Events {
 		names += string(e.Data)
 	}
 	page.Languages = "zh"
 	word := regexp.MustCompile(`[A-Za-z]{3,}`)
-	withoutCommands := regexp.MustCompile(`<code>[^<]*</code>|apiproxy (run|reload)|\.env`).ReplaceAllString(render(t, page), "")
+	withoutCommands := regexp.MustCompile(`<code>[^<]*</code>|apiproxy (run|reload)|make apply|\.env`).ReplaceAllString(render(t, page), "")
 	for _, m := range regexp.MustCompile(`>([^<>]+)<|(?:title|aria-label|placeholder|data-label)="([^"]*)"`).FindAllStringSubmatch(withoutCommands, -1) {
 		for _, w := range word.FindAllString(html.UnescapeString(m[1]+m[2]), -1) {
 			if !strings.Contains(names, w) {

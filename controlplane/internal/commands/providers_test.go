@@ -55,6 +55,19 @@ func TestJudge(t *testing.T) {
 	}
 }
 
+// make apply relies on the words "missing or disabled".
+func TestRejectedKeyIsNamed(t *testing.T) {
+	p := &config.Provider{Auth: config.Auth{Value: &config.SecretRef{Env: "ZERION_API_KEY"}}}
+	for detail, want := range map[string]string{
+		"the provider has rejected its key":     "has rejected ZERION_API_KEY",
+		"this node has no key for the provider": "missing or disabled",
+	} {
+		if _, advice := judgeRefusal(p, "credential_missing", detail); !strings.Contains(advice, want) {
+			t.Errorf("%s: %s", detail, advice)
+		}
+	}
+}
+
 func TestCloudflareProbe(t *testing.T) {
 	for _, row := range []struct {
 		status        int

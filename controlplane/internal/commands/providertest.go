@@ -182,7 +182,7 @@ func judge(p *config.Provider, cheap probe, r *http.Response, text []byte) verdi
 	case v.RequestID == "":
 		v.Problem, v.Advice = "proxy", "this response is not from a node; check --proxy"
 	case body.ErrorType != "" && strings.HasPrefix(r.Header.Get("Content-Type"), "application/problem+json"):
-		v.Problem, v.Advice = judgeRefusal(p, body.ErrorType)
+		v.Problem, v.Advice = judgeRefusal(p, body.ErrorType, body.Detail)
 		v.Advice += newKeyAdvice(body.Detail)
 		// The node knows more than the error type says. A loopback address may be intended, though.
 		if strings.Contains(body.Detail, "unless that is intended") {
@@ -230,10 +230,13 @@ func newKeyAdvice(detail string) string {
 	return ""
 }
 
-func judgeRefusal(p *config.Provider, errorType string) (problem, advice string) {
+func judgeRefusal(p *config.Provider, errorType, detail string) (problem, advice string) {
 	switch errorType {
 	case "credential_missing":
-		return "key", "the node's key is missing, disabled or rejected; see apiproxy keys, and set " + cmp.Or(keyPlace(p), "the accounts' keys") + " on the node"
+		if strings.Contains(detail, "the provider has rejected") {
+			return "key", "the provider has rejected " + cmp.Or(keyPlace(p), "the accounts' keys") + "; see apiproxy keys"
+		}
+		return "key", "the node's key is missing or disabled; see apiproxy keys, and set " + cmp.Or(keyPlace(p), "the accounts' keys") + " on the node"
 	case "timeout", "connection_refused", "connect_failure", "connection_broken", "ssl_error", "loop":
 		return "host", "the node gets no response from " + p.Upstream + "; check upstream, and run dataplane --diagnose on the node"
 	case "rate_limit", "over_plan":
