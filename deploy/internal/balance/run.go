@@ -3,6 +3,7 @@
 package balance
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -51,7 +52,9 @@ func Run(ctx context.Context, s Settings, hangups <-chan os.Signal, log *slog.Lo
 	if err != nil {
 		return err
 	}
-	defer back.stop(log)
+	// Both processes share one deadline, which begins when the first is stopped.
+	deadline := sync.OnceValue(func() time.Time { return time.Now().Add(cmp.Or(s.stopTimeout, stopTimeout)) })
+	defer func() { back.stop(deadline(), log) }()
 	if err := b.listens(ctx, back); err != nil {
 		return err
 	}
@@ -59,7 +62,7 @@ func Run(ctx context.Context, s Settings, hangups <-chan os.Signal, log *slog.Lo
 	if err != nil {
 		return err
 	}
-	defer front.stop(log) // first: no new requests
+	defer func() { front.stop(deadline(), log) }() // first: no new requests
 	log.Info("balancing", "nodes", state.Nodes, "control", state.Control)
 
 	ticker := time.NewTicker(interval)
@@ -220,16 +223,16 @@ func (b *balancer) start(conf string) (*process, error) {
 
 func (p *process) signal(s os.Signal) { _ = p.cmd.Process.Signal(s) } // fails only if it ended, which done tells
 
-// stop lets requests in flight finish.
-func (p *process) stop(log *slog.Logger) {
+// stop lets requests in flight finish until the deadline.
+func (p *process) stop(deadline time.Time, log *slog.Logger) {
 	p.signal(syscall.SIGQUIT)
-	timer := time.NewTimer(stopTimeout)
+	timer := time.NewTimer(time.Until(deadline))
 	defer timer.Stop()
 	select {
 	case <-p.done:
 	case <-timer.C:
 		log.Warn("drain timed out; aborting in-flight requests")
-		_ = p.cmd.Process.Kill()
+		_ = syscall.Kill(-p.cmd.Process.Pid, syscall.SIGKILL) // the whole group, because workers outlive their master
 		<-p.done
 	}
 }

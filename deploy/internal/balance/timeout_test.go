@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 )
 
 // A node that does not respond must not be reported as one that cannot be reached.
@@ -34,7 +35,7 @@ func TestTimeoutOfANodeIsA504(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer back.stop(slog.New(slog.DiscardHandler))
+	defer back.stop(time.Now().Add(stopTimeout), slog.New(slog.DiscardHandler))
 	if err := b.listens(t.Context(), back); err != nil {
 		t.Fatal(err)
 	}
