@@ -16,6 +16,7 @@ import (
 	"apiproxy.internal/controlplane/internal/leader"
 	"apiproxy.internal/controlplane/internal/store"
 	"apiproxy.internal/shared/status"
+	"apiproxy.internal/shared/waittest"
 	"apiproxy.internal/shared/wire"
 )
 
@@ -33,20 +34,6 @@ func get(t *testing.T, c *Controller, bucket, key string) string {
 		t.Fatal(bucket, key, err)
 	}
 	return string(e.Value)
-}
-
-// await waits until ok says so.
-func await(t *testing.T, what string, ok func() bool) {
-	t.Helper()
-	tick := time.NewTicker(time.Millisecond)
-	defer tick.Stop()
-	for deadline := time.After(time.Minute); !ok(); {
-		select {
-		case <-tick.C:
-		case <-deadline:
-			t.Fatalf("not yet: %s", what)
-		}
-	}
 }
 
 // told waits for an event about a key.
@@ -77,7 +64,7 @@ func TestLeadershipOverwritten(t *testing.T) {
 	} {
 		put(t, c, wire.ControlBucket, wire.LeaderKey, value)
 		told(t, listen, wire.LeaderKey)
-		await(t, fmt.Sprintf("after %q the leader writes its own", value), func() bool {
+		waittest.Until(t, fmt.Sprintf("after %q the leader writes its own", value), func() bool {
 			return strings.Contains(get(t, c, wire.ControlBucket, wire.LeaderKey), c.incarnation)
 		})
 	}
@@ -111,7 +98,7 @@ func TestDamagedMember(t *testing.T) {
 		})
 	}
 	for _, id := range []string{"a", "b"} {
-		await(t, id+" is a member", func() bool {
+		waittest.Until(t, id+" is a member", func() bool {
 			_, err := c.broker.Bucket(wire.MembersBucket).Get(ctx, id)
 			return err == nil
 		})

@@ -15,6 +15,7 @@ import (
 	"apiproxy.internal/shared/config"
 	"apiproxy.internal/shared/quota"
 	"apiproxy.internal/shared/status"
+	"apiproxy.internal/shared/waittest"
 	"apiproxy.internal/shared/wire"
 )
 
@@ -195,7 +196,7 @@ func TestSavedLeases(t *testing.T) {
 				o.Source = x.source
 			})
 			if row.mode == status.Holding { // after it has looked for a leader
-				eventually(t, "the lease is taken up", func() bool { return b.mode() == row.mode })
+				waittest.Until(t, "the lease is taken up", func() bool { return b.mode() == row.mode })
 			} else if got := b.mode(); got != row.mode {
 				t.Errorf("mode %s, want %s", got, row.mode)
 			}
@@ -207,7 +208,7 @@ func TestSavedLeases(t *testing.T) {
 					t.Errorf("without a lease: %d %s", resp.StatusCode, body)
 				}
 			} else {
-				eventually(t, "a token is earned", func() bool { resp, _ := b.get("/up/x"); return resp.StatusCode != 429 })
+				waittest.Until(t, "a token is earned", func() bool { resp, _ := b.get("/up/x"); return resp.StatusCode != 429 })
 			}
 			if err := b.Stop(context.Background()); err != nil {
 				t.Error(err)

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"apiproxy.internal/shared/config"
+	"apiproxy.internal/shared/waittest"
 )
 
 // Beyond the caps a connection is answered, counted and closed; a reload changes
@@ -38,7 +39,7 @@ func TestConnectionCaps(t *testing.T) {
 		}
 		open := func() int { return b.main.conns.count() }
 		first, second := dial(), dial()
-		eventually(t, "two connections", func() bool { return open() == 2 })
+		waittest.Until(t, "two connections", func() bool { return open() == 2 })
 
 		refused, _ := io.ReadAll(dial())
 		for _, want := range []string{"HTTP/1.1 503 ", problemType, "Connection: close", "Retry-After: 1", `"error_type":"overload"`} {
@@ -47,9 +48,9 @@ func TestConnectionCaps(t *testing.T) {
 			}
 		}
 		_ = first.Close()
-		eventually(t, "room for another", func() bool { return open() == 1 })
+		waittest.Until(t, "room for another", func() bool { return open() == 1 })
 		third := dial()
-		eventually(t, "the other", func() bool { return open() == 2 })
+		waittest.Until(t, "the other", func() bool { return open() == 2 })
 
 		b.yaml.set(document("3"))
 		if err := b.Reload(); err != nil {

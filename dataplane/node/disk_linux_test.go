@@ -5,6 +5,8 @@ import (
 	"path/filepath"
 	"syscall"
 	"testing"
+
+	"apiproxy.internal/shared/waittest"
 )
 
 func TestFullAndReadOnlyDisksAreNamed(t *testing.T) {
@@ -17,7 +19,7 @@ func TestFullAndReadOnlyDisksAreNamed(t *testing.T) {
 	}
 	t.Cleanup(func() { _ = syscall.Unmount(dir, syscall.MNT_DETACH) })
 	remount := func(flags uintptr) {
-		eventually(t, "the disk is mounted again", func() bool { // a file that is being written prevents it
+		waittest.Until(t, "the disk is mounted again", func() bool { // a file that is being written prevents it
 			return syscall.Mount("", dir, "", syscall.MS_REMOUNT|flags, "") == nil
 		})
 	}

@@ -13,6 +13,7 @@ import (
 
 	"apiproxy.internal/dataplane/internal/admission"
 	"apiproxy.internal/shared/config"
+	"apiproxy.internal/shared/waittest"
 )
 
 // Windows of 5 units. The period is long enough that no test meets its boundary by chance.
@@ -123,7 +124,7 @@ func TestLostTotalsRefuseAndSayHowToGoOn(t *testing.T) {
 	if err := os.Remove(b.dataFile("periods.json.damaged")); err != nil {
 		t.Fatal(err)
 	}
-	eventually(t, "a request is served", func() bool {
+	waittest.Until(t, "a request is served", func() bool {
 		resp, body := b.get("/up/x")
 		if resp.StatusCode == http.StatusTooManyRequests {
 			t.Fatalf("a refusal in between: %s", body)
@@ -137,7 +138,7 @@ func TestLostTotalsRefuseAndSayHowToGoOn(t *testing.T) {
 			late.Window = p.Accounts[0].Windows[0]
 		}
 	}
-	eventually(t, "the loss is accepted", func() bool { return !b.totals.HasLoss() })
+	waittest.Until(t, "the loss is accepted", func() bool { return !b.totals.HasLoss() })
 	if cause := b.diskRefusal(&late); cause.Detail == "" || cause.RetryAfter != time.Second {
 		t.Errorf("a refusal from before the deletion: %+v", cause)
 	}
@@ -194,7 +195,7 @@ func (b *bench) wantDiskRefusal(words, cause string) (served int) {
 // wantDiskProblem waits until the status lists the node's disk as that kind, or not at all.
 func (b *bench) wantDiskProblem(kind string) {
 	b.t.Helper()
-	eventually(b.t, "the disk's problem is "+kind, func() bool {
+	waittest.Until(b.t, "the disk's problem is "+kind, func() bool {
 		listed := ""
 		for _, p := range b.Status().Problems {
 			if strings.HasPrefix(p.Kind, "disk_") && p.Subjects[0] == b.ID() {
@@ -209,7 +210,7 @@ func TestAFailingWriteIsNamedAndCostsNothing(t *testing.T) {
 	b := startWithPlan(t, t.TempDir(), fivePerPeriod)
 	b.served(2)
 	obstacle := b.dataFile("periods.json.new")
-	eventually(t, "a folder has the name of the next file", func() bool {
+	waittest.Until(t, "a folder has the name of the next file", func() bool {
 		_ = os.Remove(obstacle)
 		return os.Mkdir(obstacle, 0o700) == nil
 	})

@@ -196,18 +196,6 @@ func (b *bench) inBackground(path string) <-chan int {
 	return status
 }
 
-// eventually polls until ok; what it waited for is in the failure.
-func eventually(t *testing.T, what string, ok func() bool) {
-	t.Helper()
-	for deadline := time.Now().Add(15 * time.Second); time.Now().Before(deadline); {
-		if ok() {
-			return
-		}
-		<-time.After(2 * time.Millisecond)
-	}
-	t.Fatalf("waited in vain for: %s", what)
-}
-
 // logFile reads a log file of the node, which is complete after Stop.
 func (b *bench) logFile(name string) string {
 	b.t.Helper()

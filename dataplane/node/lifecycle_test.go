@@ -17,6 +17,8 @@ import (
 	"apiproxy.internal/dataplane/internal/protocol/chain"
 
 	"go.uber.org/goleak"
+
+	"apiproxy.internal/shared/waittest"
 )
 
 // A New that fails says everything that is wrong, and leaves nothing behind.
@@ -147,7 +149,7 @@ func TestStopWaitsForRequests(t *testing.T) {
 	<-b.upstream.entered
 	stopped := make(chan error, 1)
 	go func() { stopped <- b.Stop(context.Background()) }()
-	eventually(t, "the port to close", func() bool {
+	waittest.Until(t, "the port to close", func() bool {
 		c, err := net.Dial("tcp", b.Addr().String())
 		if err == nil {
 			_ = c.Close()
@@ -277,7 +279,7 @@ func TestDrainDelay(t *testing.T) {
 	stopped := make(chan error, 1)
 	go func() { stopped <- b.Stop(ctx) }()
 	admin := "http://" + b.AdminAddr().String()
-	eventually(t, "/ready to turn 503", func() bool { resp, _ := b.do("GET", admin+"/ready"); return resp.StatusCode == 503 })
+	waittest.Until(t, "/ready to turn 503", func() bool { resp, _ := b.do("GET", admin+"/ready"); return resp.StatusCode == 503 })
 
 	for _, url := range []string{b.url("/up/x"), b.url("/nobody"), b.url("/health"), admin + "/metrics", admin + "/nobody"} {
 		resp, _ := b.do("GET", url)

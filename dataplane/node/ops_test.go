@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"apiproxy.internal/shared/waittest"
 )
 
 const (
@@ -165,8 +167,8 @@ circuit_breaker: {failure_threshold: 1}
 		t.Fatal(err)
 	}
 	b.get("/up/x")
-	eventually(t, "the request is recorded", func() bool { return b.proxy.InFlight() == 0 })
-	eventually(t, "a tick has counted it", func() bool { return b.Status().Providers["up"].LastHour.Served == 1 })
+	waittest.Until(t, "the request is recorded", func() bool { return b.proxy.InFlight() == 0 })
+	waittest.Until(t, "a tick has counted it", func() bool { return b.Status().Providers["up"].LastHour.Served == 1 })
 	_, body := b.get("/status")
 	var doc any
 	if err := json.Unmarshal([]byte(body), &doc); err != nil {

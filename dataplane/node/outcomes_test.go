@@ -13,6 +13,7 @@ import (
 	"apiproxy.internal/dataplane/internal/telemetry/metrics"
 	"apiproxy.internal/shared/config"
 	"apiproxy.internal/shared/status"
+	"apiproxy.internal/shared/waittest"
 	"apiproxy.internal/shared/wire"
 )
 
@@ -46,7 +47,7 @@ callers: {job: {addresses: [127.0.0.0/8], deny: {up: [{path: /secret/*}]}, budge
 	}
 	for _, row := range rows {
 		response, body := b.get(row.target)
-		eventually(t, "the request is recorded", func() bool { return b.proxy.InFlight() == 0 })
+		waittest.Until(t, "the request is recorded", func() bool { return b.proxy.InFlight() == 0 })
 		latest := b.Status().Unserved[0]
 		listed := latest.RequestID == response.Header.Get("X-Proxy-Request-ID")
 		if listed != (row.cause != "") || (listed && (latest.Class != row.class || latest.Cause != row.cause)) {

@@ -9,6 +9,7 @@ import (
 
 	"apiproxy.internal/dataplane/internal/cache"
 	"apiproxy.internal/dataplane/internal/member"
+	"apiproxy.internal/shared/waittest"
 	"apiproxy.internal/shared/wire"
 )
 
@@ -39,7 +40,7 @@ func TestPurgesAreCarriedOut(t *testing.T) {
 	}
 	done := func(want string) {
 		t.Helper()
-		eventually(t, want+" is done", func() bool { return slices.ContainsFunc(b.purged(), func(d wire.Purged) bool { return d.ID == want }) })
+		waittest.Until(t, want+" is done", func() bool { return slices.ContainsFunc(b.purged(), func(d wire.Purged) bool { return d.ID == want }) })
 	}
 	a, prefix, exact := wire.Purge{ID: "a"}, wire.Purge{ID: "b", Provider: "up", Prefix: "/up/x"}, wire.Purge{ID: "c", Exact: "/up/y?q=secret", Author: "ann"}
 

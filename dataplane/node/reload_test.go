@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"apiproxy.internal/shared/config"
+	"apiproxy.internal/shared/waittest"
 )
 
 // Eight clients do not notice a hundred reloads, refused ones and moves to
@@ -64,7 +65,7 @@ func TestReloadUnderLoad(t *testing.T) {
 			t.Errorf("reload %d: %v", i, err)
 		}
 		before := served.Load()
-		eventually(t, "a request between two reloads", func() bool { return t.Failed() || served.Load() > before })
+		waittest.Until(t, "a request between two reloads", func() bool { return t.Failed() || served.Load() > before })
 	}
 	close(done)
 	wg.Wait()

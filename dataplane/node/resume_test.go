@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"apiproxy.internal/shared/quota"
+	"apiproxy.internal/shared/waittest"
 )
 
 // leaving writes what a process leaves that was killed while it had a tenth of a
@@ -37,7 +38,7 @@ func TestResumesWithoutLeader(t *testing.T) {
 		o.NATSURL, o.Source = "nats://127.0.0.1:1", doc.source
 		leaving(t, o)
 	})
-	eventually(t, "the node to go on with its lease", func() bool {
+	waittest.Until(t, "the node to go on with its lease", func() bool {
 		resp, _ := b.get("/up/x")
 		return resp.StatusCode == http.StatusOK
 	})

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"apiproxy.internal/shared/config"
+	"apiproxy.internal/shared/waittest"
 )
 
 func TestStatsOmitUnusedProviders(t *testing.T) {
@@ -22,7 +23,7 @@ providers:
 		}
 	})
 	b.get("/used/")
-	eventually(t, "the request is recorded", func() bool { return b.proxy.InFlight() == 0 })
+	waittest.Until(t, "the request is recorded", func() bool { return b.proxy.InFlight() == 0 })
 	b.metrics.Tick(b.clock())
 
 	var reported []string

@@ -8,6 +8,8 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+
+	"apiproxy.internal/shared/waittest"
 )
 
 // Tracing is switched on, moved and off while the node runs; what was recorded arrives,
@@ -67,7 +69,7 @@ func TestTracingFollowsTheConfiguration(t *testing.T) {
 		if err := b.Reload(); err != nil { // what waits is sent
 			t.Fatal(err)
 		}
-		eventually(t, "the spans are exported", func() bool {
+		waittest.Until(t, "the spans are exported", func() bool {
 			_, page := b.get("/metrics")
 			return strings.Contains(page, `api_proxy_trace_spans_total{result="exported"} `+step.spans+"\n")
 		})
@@ -99,7 +101,7 @@ providers: {api: {upstream: "http://127.0.0.1:1", retry: {times: 0}}}`, address,
 		if err := b.Reload(); err != nil { // Waiting spans still take the previous route.
 			t.Fatal(err)
 		}
-		eventually(t, "the spans arrive", func() bool { return batches.Load() > int64(i) })
+		waittest.Until(t, "the spans arrive", func() bool { return batches.Load() > int64(i) })
 	}
 	if tunnels.Load() != 1 {
 		t.Errorf("%d tunnels, want one for the first batch only", tunnels.Load())

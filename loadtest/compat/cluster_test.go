@@ -64,6 +64,9 @@ func startCluster(t *testing.T, b *build, controllers, nodes int, document strin
 	for _, s := range c.nodes {
 		c.awaitStatus(s.URL()+"/ready", http.StatusOK)
 	}
+	if controllers > 0 && b.hasCallers() {
+		c.servers.AwaitShares(t)
+	}
 	return c
 }
 

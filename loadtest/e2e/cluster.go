@@ -12,6 +12,7 @@ import (
 	"apiproxy.internal/dataplane/node"
 	"apiproxy.internal/loadtest/cluster"
 	"apiproxy.internal/loadtest/fakeprovider"
+	"apiproxy.internal/loadtest/internal/rig"
 	"apiproxy.internal/shared/config"
 	"apiproxy.internal/shared/host"
 	"apiproxy.internal/shared/host/hosttest"
@@ -38,8 +39,12 @@ type hosts struct {
 func Start(t testing.TB, nodes int, yaml string, changes ...func(o *cluster.Options)) *Cluster {
 	t.Helper()
 	c := Launch(t, nodes, yaml, changes...)
-	if c.Controller != nil {
-		c.Converged(nodes)
+	if c.Controller == nil {
+		return c
+	}
+	c.Converged(nodes)
+	if bubbleOf(t) == nil { // In virtual time, the machine's load cannot delay the shares.
+		rig.AwaitShares(t, nodes, c.Controller.Status)
 	}
 	return c
 }

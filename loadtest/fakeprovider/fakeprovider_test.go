@@ -8,11 +8,11 @@ import (
 	"net"
 	"net/http"
 	"net/http/httptest"
-	"runtime"
 	"strings"
 	"sync"
 	"testing"
-	"time"
+
+	"apiproxy.internal/shared/waittest"
 )
 
 const demoBasic = "Basic ZGVtby16ZXJpb24ta2V5Og==" // demo-zerion-key:
@@ -61,16 +61,6 @@ func get(s *Server, path string) *httptest.ResponseRecorder {
 	return ask(s, httptest.NewRequest("GET", path, nil))
 }
 
-// eventually polls for a state that the other end of a connection brings about.
-func eventually(t *testing.T, what string, reached func() bool) {
-	t.Helper()
-	for deadline := time.Now().Add(30 * time.Second); !reached(); runtime.Gosched() {
-		if time.Now().After(deadline) {
-			t.Fatalf("never happened: %s", what)
-		}
-	}
-}
-
 func TestStartAndClose(t *testing.T) {
 	s := New(Options{})
 	if s.Addr() != "" {
@@ -115,7 +105,7 @@ func TestCloseEndsEverything(t *testing.T) {
 			}
 			defer response.Body.Close()
 			if strings.HasPrefix(path, "/bytes") {
-				eventually(t, "server closed", func() bool { return s.Stats(Zerion).InFlight == 0 })
+				waittest.Until(t, "server closed", func() bool { return s.Stats(Zerion).InFlight == 0 })
 			}
 			if _, err = io.Copy(io.Discard, response.Body); err == nil {
 				t.Errorf("%s ended as if it were whole", path)
@@ -127,7 +117,7 @@ func TestCloseEndsEverything(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer idle.Close()
-	eventually(t, "four requests in flight", func() bool {
+	waittest.Until(t, "four requests in flight", func() bool {
 		return s.Stats(Zerion).InFlight == 1 && s.Stats(Unknown).InFlight == 3
 	})
 	s.Close()
@@ -163,10 +153,10 @@ func TestClientGone(t *testing.T) {
 				_ = response.Body.Close()
 			}
 		}()
-		eventually(t, "arrival of "+tt.url, func() bool { return s.Stats(tt.provider).InFlight == 1 })
+		waittest.Until(t, "arrival of "+tt.url, func() bool { return s.Stats(tt.provider).InFlight == 1 })
 		leave()
 		<-done
-		eventually(t, "release of "+tt.url, func() bool { return s.Stats(tt.provider).InFlight == 0 })
+		waittest.Until(t, "release of "+tt.url, func() bool { return s.Stats(tt.provider).InFlight == 0 })
 	}
 }
 

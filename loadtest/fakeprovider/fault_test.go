@@ -12,6 +12,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"apiproxy.internal/shared/waittest"
 )
 
 // Statuses of consecutive requests under a fault.
@@ -202,7 +204,7 @@ func TestHang(t *testing.T) {
 		done <- err
 	}()
 	fault := s.faults[Unknown].Load()
-	eventually(t, "a hung request", func() bool {
+	waittest.Until(t, "a hung request", func() bool {
 		fault.mu.Lock()
 		defer fault.mu.Unlock()
 		return fault.remaining == 0

@@ -15,7 +15,8 @@ import (
 	"sync"
 	"syscall"
 	"testing"
-	"time"
+
+	"apiproxy.internal/shared/waittest"
 )
 
 // TestMain makes the test binary the program itself, for tests that signal it.
@@ -116,12 +117,7 @@ func (p *program) output() string { p.mu.Lock(); defer p.mu.Unlock(); return p.o
 
 func (p *program) eventually(what string, ok func() bool) {
 	p.t.Helper()
-	for deadline := time.Now().Add(time.Minute); time.Now().Before(deadline); <-time.After(5 * time.Millisecond) {
-		if ok() {
-			return
-		}
-	}
-	p.t.Fatalf("waited in vain for: %s\n%s", what, p.output())
+	waittest.Until(p.t, what, ok, p.output)
 }
 
 // launch runs a controller until the end of the test, where it must end well.

@@ -10,6 +10,7 @@ import (
 
 	"github.com/nats-io/nats.go"
 
+	"apiproxy.internal/shared/waittest"
 	"apiproxy.internal/shared/wire"
 	"apiproxy.internal/shared/wire/wiretest"
 )
@@ -21,7 +22,7 @@ func testAbuse(t *testing.T, s *stage, id string) {
 	keys := wiretest.Keys([]string{"zerion", "coingecko"}, []string{"node-1", "node-2"})
 	fill(t, s, keys)
 	s.SizeCache(1 << 20)
-	poll(t, "the nodes' shared cache is there", func() bool {
+	waittest.Until(t, "the nodes' shared cache is there", func() bool {
 		_, err := s.js.Stream(ctx, wire.Stream(wire.ClaimsBucket))
 		return err == nil
 	})
@@ -69,7 +70,7 @@ func deleteListConsumers(t *testing.T, s *stage) {
 	for name := range members.ConsumerNames(ctx).Name() {
 		_ = members.DeleteConsumer(ctx, name) // It may just have expired.
 	}
-	poll(t, "no consumer is left", func() bool { return must(members.Info(ctx)).State.Consumers == 0 })
+	waittest.Until(t, "no consumer is left", func() bool { return must(members.Info(ctx)).State.Consumers == 0 })
 }
 
 // fill writes what a cluster has stored, each key twice.

@@ -15,6 +15,7 @@ import (
 	"apiproxy.internal/controlplane/internal/kv"
 	"apiproxy.internal/controlplane/internal/kv/kvtest"
 	"apiproxy.internal/shared/porttest"
+	"apiproxy.internal/shared/waittest"
 	"apiproxy.internal/shared/wire"
 )
 
@@ -51,7 +52,7 @@ func testReports(t *testing.T, all []*Broker) {
 		if err := errors.Join(n.Flush(), s.OnReport(func(node string, data []byte) { _ = s.Answer(node, data) })); err != nil {
 			t.Fatal(err)
 		}
-		poll(t, "the report is answered", func() bool { // once the servers know of both
+		waittest.Until(t, "the report is answered", func() bool { // once the servers know of both
 			_ = n.Publish(wire.ReportSubject(id), []byte("report"))
 			m, err := answers.NextMsg(10 * time.Millisecond)
 			return err == nil && string(m.Data) == "report"
@@ -103,11 +104,11 @@ func TestNewClusterNeedsEachBucketEverywhere(t *testing.T) {
 	testOnlyOutdatedBucketsAreUpdated(t, all[0])
 	all[1].Close()
 	all[1].server.Stop()
-	poll(t, "a missing server is noticed", func() bool {
+	waittest.Until(t, "a missing server is noticed", func() bool {
 		_, err := all[2].formed(within(t))
 		return err != nil && strings.Contains(err.Error(), "2 of 3")
 	})
-	poll(t, "a cluster that has had a leader needs only a majority", func() bool {
+	waittest.Until(t, "a cluster that has had a leader needs only a majority", func() bool {
 		_, _ = all[2].Bucket(wire.ControlBucket).Put(within(t), "k", nil) // The result shows whether it has worked.
 		formed, _ := all[2].formed(within(t))
 		return formed
@@ -151,7 +152,7 @@ func TestCluster(t *testing.T) {
 		t.Fatal(err)
 	}
 	all[1] = member(t, at, 1, dirs[1])
-	poll(t, "the new disk has everything", func() bool {
+	waittest.Until(t, "the new disk has everything", func() bool {
 		return all[1].server.current().JetStreamIsStreamCurrent("$G", "KV_cfg")
 	})
 	end(all[2])
@@ -315,7 +316,7 @@ func TestClusterDiffers(t *testing.T) {
 		s := start(1, change)
 		b := must(attach(within(t), Options{Server: s}))
 		t.Cleanup(b.Close)
-		poll(t, "it says why the others cannot be reached", func() bool {
+		waittest.Until(t, "it says why the others cannot be reached", func() bool {
 			_, err := b.begins(within(t))
 			return errors.Is(err, kv.ErrUnavailable) && strings.Contains(err.Error(), want)
 		})

@@ -8,6 +8,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"apiproxy.internal/shared/waittest"
 )
 
 // TestDebian: the server that Debian packages does what the own one does.
@@ -70,7 +72,7 @@ func debian(t *testing.T, conf string) (url string) {
 		}
 	})
 	var ports struct{ Nats []string }
-	poll(t, "the server says where it listens", func() bool {
+	waittest.Until(t, "the server says where it listens", func() bool {
 		data, err := os.ReadFile(filepath.Join(dir, fmt.Sprintf("nats-server_%d.ports", cmd.Process.Pid)))
 		return err == nil && json.Unmarshal(data, &ports) == nil && len(ports.Nats) > 0
 	})

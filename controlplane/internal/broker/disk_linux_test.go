@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"apiproxy.internal/controlplane/internal/kv"
+	"apiproxy.internal/shared/waittest"
 	"apiproxy.internal/shared/wire"
 )
 
@@ -78,7 +79,7 @@ func TestDiskFillsUnderTheStore(t *testing.T) {
 	if err := os.Remove(ballast); err != nil {
 		t.Fatal(err)
 	}
-	poll(t, "writes work again", func() bool { _, err := cfg.Put(ctx, "k", []byte("w")); return err == nil })
+	waittest.Until(t, "writes work again", func() bool { _, err := cfg.Put(ctx, "k", []byte("w")); return err == nil })
 	history, err := cfg.History(ctx, "k")
 	if err != nil || len(history) != 2 || string(history[0].Value) != "v" || string(history[1].Value) != "w" {
 		t.Fatalf("%+v %v", history, err)

@@ -8,6 +8,7 @@ import (
 
 	"apiproxy.internal/controlplane/internal/kv"
 	"apiproxy.internal/shared/porttest"
+	"apiproxy.internal/shared/waittest"
 	"apiproxy.internal/shared/wire"
 )
 
@@ -27,7 +28,7 @@ func TestBrokenStore(t *testing.T) {
 	if _, err := cfg.Put(ctx, "k", []byte("x")); !errors.Is(err, kv.ErrFull) {
 		t.Fatalf("a write to a broken store: %v", err)
 	}
-	poll(t, "the server is another one and writes work", func() bool {
+	waittest.Until(t, "the server is another one and writes work", func() bool {
 		brief, cancel := context.WithTimeout(ctx, time.Second) // a server that ends may never answer
 		defer cancel()
 		_, err := cfg.Put(brief, "k", []byte("w"))

@@ -13,6 +13,7 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 
 	"apiproxy.internal/controlplane/internal/kv"
+	"apiproxy.internal/shared/waittest"
 	"apiproxy.internal/shared/wire"
 )
 
@@ -32,7 +33,7 @@ func TestListenWithoutSecret(t *testing.T) {
 	n := s.node("anyone")
 	_ = n.Publish("$KV.cfg.current", nil)
 	_ = n.Flush()
-	poll(t, "a refusal", func() bool {
+	waittest.Until(t, "a refusal", func() bool {
 		return slices.Contains(s.refusals(), Refused{"anyone", RefusedPublish, "$KV.cfg.current"})
 	})
 	if _, err := dial(s.url, "no.node", ""); !errors.Is(err, nats.ErrAuthorization) {
@@ -54,7 +55,7 @@ func TestSecretsStayOutOfTheLog(t *testing.T) {
 	_, _ = dial(s.url, "canary-user.9f3", "canary-password-9f3")
 	_, _ = dial(s.url, "node-1", "canary-password-9f3")
 	_, _ = nats.Connect(s.url, nats.Token("canary-token-9f3"))
-	poll(t, "three refusals", func() bool { return len(s.refusals()) >= 3 })
+	waittest.Until(t, "three refusals", func() bool { return len(s.refusals()) >= 3 })
 	s.Close()
 	for _, r := range s.refusals() {
 		if strings.Contains(fmt.Sprint(r), "canary") {
@@ -77,7 +78,7 @@ func TestForgedLogLine(t *testing.T) {
 	defer c.Close()
 	_ = c.Publish("$KV.brk.zerion", nil)
 	_ = c.Flush()
-	poll(t, "a refusal", func() bool { return len(s.refusals()) > 0 })
+	waittest.Until(t, "a refusal", func() bool { return len(s.refusals()) > 0 })
 	if r := s.refusals()[0]; r.Node != "forger" || r.Subject != "$KV.brk.zerion" {
 		t.Fatalf("%+v", r)
 	}

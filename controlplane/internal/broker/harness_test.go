@@ -79,18 +79,6 @@ func within(t *testing.T) context.Context {
 	return ctx
 }
 
-// poll waits until ok says so.
-func poll(t *testing.T, what string, ok func() bool) {
-	t.Helper()
-	tick := time.NewTicker(2 * time.Millisecond)
-	defer tick.Stop()
-	for end := time.Now().Add(deadline); !ok(); <-tick.C {
-		if time.Now().After(end) {
-			t.Fatalf("still not: %s", what)
-		}
-	}
-}
-
 // client is a node's connection, and what the server told it that it must not do.
 type client struct {
 	*nats.Conn

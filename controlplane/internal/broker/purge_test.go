@@ -8,6 +8,7 @@ import (
 
 	"github.com/nats-io/nats-server/v2/server"
 
+	"apiproxy.internal/shared/waittest"
 	"apiproxy.internal/shared/wire"
 )
 
@@ -35,7 +36,7 @@ func testFormerNodes(t *testing.T, b *Broker, replicas ...*Broker) {
 	last := must(members.Put(ctx, "pod-7", []byte("returned")))
 	// A scan may read any replica, and each entry that this lacks costs a request.
 	for _, replica := range replicas {
-		poll(t, "each replica has the marks", func() bool { return storedMembers(replica) >= last })
+		waittest.Until(t, "each replica has the marks", func() bool { return storedMembers(replica) >= last })
 	}
 
 	reads := must(b.conn.SubscribeSync("$JS.API.STREAM.MSG.GET." + wire.Stream(wire.MembersBucket)))

@@ -16,6 +16,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"apiproxy.internal/shared/waittest"
 )
 
 // build makes the real program. Unlike go build, go run keeps it in the build cache.
@@ -177,17 +179,6 @@ func (o *output) Write(p []byte) (int, error) {
 }
 func (o *output) String() string { o.mu.Lock(); defer o.mu.Unlock(); return o.text.String() }
 
-func eventually(t *testing.T, what string, ok func() bool) {
-	t.Helper()
-	for deadline := time.Now().Add(20 * time.Second); time.Now().Before(deadline); {
-		if ok() {
-			return
-		}
-		<-time.After(5 * time.Millisecond)
-	}
-	t.Fatalf("waited in vain for: %s", what)
-}
-
 // testSignals is a life: start, requests, SIGHUP, SIGUSR1, SIGTERM.
 func testSignals(t *testing.T, p program) {
 	upstream := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { _, _ = io.WriteString(w, "hello") }))
@@ -209,7 +200,7 @@ func testSignals(t *testing.T, p program) {
 	t.Cleanup(func() { _ = cmd.Process.Kill() })
 
 	var base string
-	eventually(t, "the node's address", func() bool {
+	waittest.Until(t, "the node's address", func() bool {
 		m := regexp.MustCompile(`msg="node started".* node=n-1 address=(\S+)`).FindStringSubmatch(stderr.String())
 		if m != nil {
 			base = "http://" + m[1]
@@ -241,10 +232,10 @@ func testSignals(t *testing.T, p program) {
 
 	p.file("config.yaml", document("second"))
 	send(syscall.SIGHUP)
-	eventually(t, "the reload", func() bool { return status("/second/x") == 200 })
+	waittest.Until(t, "the reload", func() bool { return status("/second/x") == 200 })
 	p.file("config.yaml", badConfig)
 	send(syscall.SIGHUP)
-	eventually(t, "the refusal", func() bool { return strings.Contains(stderr.String(), "configuration refused") })
+	waittest.Until(t, "the refusal", func() bool { return strings.Contains(stderr.String(), "configuration refused") })
 	if status("/second/x") != 200 {
 		t.Error("a refused document changed something")
 	}
@@ -254,7 +245,7 @@ func testSignals(t *testing.T, p program) {
 		t.Fatal(err)
 	}
 	send(syscall.SIGUSR1)
-	eventually(t, "a new log file", func() bool { _, err := os.Stat(log); return err == nil })
+	waittest.Until(t, "a new log file", func() bool { _, err := os.Stat(log); return err == nil })
 	status("/second/after")
 
 	send(syscall.SIGTERM)

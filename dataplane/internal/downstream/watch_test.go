@@ -4,6 +4,8 @@ import (
 	"net"
 	"testing"
 	"time"
+
+	"apiproxy.internal/shared/waittest"
 )
 
 type canceled chan struct{}
@@ -34,11 +36,7 @@ func TestSweepCancelsForClientsThatLeft(t *testing.T) {
 			Watch(c, gone)
 			row.leave(client)
 			left := row.want || row.unwatch
-			for deadline := time.Now().Add(10 * time.Second); left && !Gone(c); {
-				if time.Now().After(deadline) {
-					t.Fatal("the end of the connection is not seen")
-				}
-			}
+			waittest.Until(t, "the end of the connection is seen", func() bool { return !left || Gone(c) })
 			if row.unwatch {
 				Watch(c, nil)
 			}

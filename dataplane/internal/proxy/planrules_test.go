@@ -14,16 +14,13 @@ import (
 
 	"apiproxy.internal/dataplane/internal/admission/closure"
 	"apiproxy.internal/dataplane/internal/snapshot"
+	"apiproxy.internal/shared/waittest"
 )
 
 // awaitLeft waits until the longest window has so many units.
 func (b *bench) awaitLeft(name string, want int64) {
 	b.t.Helper()
-	for end := time.Now().Add(10 * time.Second); b.left()[0] != want; <-time.After(time.Millisecond) {
-		if time.Now().After(end) {
-			b.t.Fatalf("%s: %d units are left, want %d", name, b.left()[0], want)
-		}
-	}
+	waittest.Until(b.t, fmt.Sprintf("%s: %d units are left", name, want), func() bool { return b.left()[0] == want })
 }
 
 // skipping lets a test move the clock of requests ahead.
@@ -135,12 +132,10 @@ func TestSuspicionAndTrials(t *testing.T) {
 func TestNewPeriodReopens(t *testing.T) {
 	b := newBench(t, replies(nil, okReply), withPlan(t, `{windows: {w: {limit: 1M, per: 1s, shape: period}}}`))
 	b.snap.Plans[0].Accounts[0].Windows[0].Closure.CloseStated(b.proxy.Clock(), closure.Forever, time.Hour, "spent")
-	for end := time.Now().Add(10 * time.Second); time.Now().Before(end); <-time.After(20 * time.Millisecond) {
-		if resp, _ := b.get("/api/x"); resp.StatusCode == 200 {
-			return
-		}
-	}
-	t.Error("the window stays closed")
+	waittest.Until(t, "the window opens", func() bool {
+		resp, _ := b.get("/api/x")
+		return resp.StatusCode == 200
+	})
 }
 
 func TestOnePathHasOnePrice(t *testing.T) {

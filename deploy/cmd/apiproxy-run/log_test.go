@@ -8,7 +8,8 @@ import (
 	"os"
 	"strings"
 	"testing"
-	"time"
+
+	"apiproxy.internal/shared/waittest"
 )
 
 func TestOwnerSeesReplacedKeyAndNamedStatusPage(t *testing.T) {
@@ -43,12 +44,10 @@ func TestOwnerSeesReplacedKeyAndNamedStatusPage(t *testing.T) {
 
 	write(t, "weather.key", "secret-two")
 	var printed []byte
-	for deadline := time.Now().Add(time.Minute); !bytes.Contains(printed, []byte("secret files replaced")); <-time.After(50 * time.Millisecond) {
+	waittest.Until(t, "the replacement is confirmed", func() bool {
 		printed, _ = os.ReadFile("stderr")
-		if time.Now().After(deadline) {
-			t.Fatalf("no confirmation in %q", printed)
-		}
-	}
+		return bytes.Contains(printed, []byte("secret files replaced"))
+	})
 	if bytes.Count(printed, []byte("level=INFO")) != bytes.Count(printed, []byte(" replaced")) {
 		t.Errorf("other lines below the log level are printed: %s", printed)
 	}

@@ -49,10 +49,6 @@ func runExamples(t *testing.T, page string) {
 		out, _ := cmd.CombinedOutput() // an example may show a refusal
 		return string(out)
 	}
-	// Nodes report their mode once a second, so the first report can be from their start.
-	c.Cluster.Client.Eventually("all nodes report their leases", func() bool {
-		return strings.Count(run("apiproxy nodes -o json"), `"leased"`) == len(c.Nodes)
-	})
 	examples := regexp.MustCompile("(?s)```console\n(.*?)```")
 	got := examples.ReplaceAllStringFunc(string(text), func(example string) string {
 		var ran strings.Builder

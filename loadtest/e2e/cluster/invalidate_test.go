@@ -1,38 +1,12 @@
 package cluster
 
 import (
-	"fmt"
-	"strings"
 	"testing"
 
-	"apiproxy.internal/loadtest/cluster"
 	"apiproxy.internal/loadtest/e2e"
+	"apiproxy.internal/loadtest/internal/cachetest"
 	"apiproxy.internal/loadtest/internal/clustertest"
 )
-
-// A write at one node removes the copy in another node's own cache, and no other.
-func TestWriteInvalidatesOtherNodes(t *testing.T) {
-	t.Parallel()
-	test := func(t *testing.T, changes ...func(*cluster.Options)) {
-		yaml, _ := clustertest.EchoProvider(t)
-		b := start(t, 2, yaml, changes...)
-		b.SharesAt(0)
-		b.SharesAt(1)
-		b.Get(b.URL(1) + "/echo/other")
-		for i := range 50 {
-			if got := b.Get(b.URL(1) + "/echo/x").Body; !strings.HasSuffix(got, fmt.Sprint(" ", i)) {
-				t.Fatalf("after %d writes: %s", i, got)
-			}
-			b.Send("PUT", b.URL(0)+"/echo/x", "")
-		}
-		if got := b.Get(b.URL(1) + "/echo/other").Body; !strings.HasSuffix(got, " 0") {
-			t.Errorf("another resource was invalidated: %s", got)
-		}
-	}
-	each(t, func(t *testing.T, r *e2e.Redis) { test(t, clustertest.EchoKeys(r, "a", "a")) })
-	t.Run("different keys", func(t *testing.T) { test(t, clustertest.EchoKeys(nil, "a", "c")) })
-	t.Run("external nats", func(t *testing.T) { test(t, startNATS(t).use, clustertest.EchoKeys(nil, "a", "a")) })
-}
 
 // Standalone nodes on one Redis share if and only if their keys are equal.
 func TestStandaloneNodesShareByKey(t *testing.T) {
@@ -47,4 +21,17 @@ func TestStandaloneNodesShareByKey(t *testing.T) {
 		}
 		b.Send("PUT", b.URL(i)+"/echo/other", "") // so that a new response differs
 	}
+}
+
+func TestSharedCacheInRedis(t *testing.T) {
+	for name, test := range cachetest.Cases {
+		t.Run(name, func(t *testing.T) { test(t, e2e.StartRedis(t)) })
+	}
+}
+
+func TestWriteInvalidatesOtherNodes(t *testing.T) {
+	t.Run("redis", func(t *testing.T) { cachetest.WriteInvalidates(t, clustertest.EchoKeys(e2e.StartRedis(t), "a", "a")) })
+	t.Run("external nats", func(t *testing.T) {
+		cachetest.WriteInvalidates(t, startNATS(t).use, clustertest.EchoKeys(nil, "a", "a"))
+	})
 }

@@ -1,7 +1,6 @@
 package cluster
 
 import (
-	"context"
 	"fmt"
 	"slices"
 	"syscall"
@@ -10,6 +9,7 @@ import (
 
 	"apiproxy.internal/loadtest/e2e"
 	"apiproxy.internal/loadtest/internal/clustertest"
+	"apiproxy.internal/loadtest/internal/rig"
 	"apiproxy.internal/loadtest/process"
 	"apiproxy.internal/shared/status"
 )
@@ -60,40 +60,6 @@ func TestFrozenController(t *testing.T) {
 	requests.End(t, 100)
 }
 
-// A node that starts while the controller is away runs what it ran last, at
-// once: whether the address of NATS refuses or swallows everything.
-func TestStartWithoutController(t *testing.T) {
-	t.Parallel()
-	b := start(t, 1, clustertest.HighLimits, relays)
-	revision := b.Change("PUT", "/api/v1/limits/global?wait=30s", `{"rate":900000}`).Revision
-	for _, row := range []struct {
-		name  string
-		begin func()
-	}{{"refused", b.Cut}, {"swallowed", b.Hold}} {
-		if err := b.Nodes[0].Stop(context.Background()); err != nil {
-			t.Fatal(err)
-		}
-		row.begin()
-		if err := b.RestartNode(0); err != nil {
-			t.Fatal(err)
-		}
-		if got := b.Nodes[0].Status().Config.Revision; got != revision {
-			t.Errorf("%s: revision %d, want %d", row.name, got, revision)
-		}
-		// It handed its lease back when it stopped, so it knows better than to spend.
-		if a := b.Get(b.URL(0) + "/zerion/test"); a.Status != 429 {
-			t.Errorf("%s, without a lease: %d %s", row.name, a.Status, a.Body)
-		}
-		if a := b.Get(b.URL(0) + "/ready"); a.Status != 503 {
-			t.Errorf("%s, ready without a lease: %d %s", row.name, a.Status, a.Body)
-		}
-		b.Heal()
-		b.Converged(1)
-		b.Eventually(row.name+": ready", func() bool { return b.Get(b.URL(0)+"/ready").Status == 200 })
-		b.Eventually(row.name+": served with the controller", func() bool { return b.Get(b.URL(0)+"/zerion/test").Status == 200 })
-	}
-}
-
 // A node that was killed and comes back without a controller goes on with its
 // lease.
 func TestKilledNodeComesBackAlone(t *testing.T) {
@@ -133,7 +99,7 @@ func startFleet(t testing.TB, nodes int, yaml string) (*process.Fleet, *clustert
 			t.Error(err)
 		}
 	})
-	awaitFleet(c, f, nodes)
+	rig.AwaitShares(t, nodes, func() status.Document { return c.Status(f.ControlURL) })
 	return f, c
 }
 

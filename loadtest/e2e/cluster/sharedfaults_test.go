@@ -13,6 +13,7 @@ import (
 
 	"apiproxy.internal/loadtest/cluster"
 	"apiproxy.internal/loadtest/e2e"
+	"apiproxy.internal/loadtest/internal/clustertest"
 	"apiproxy.internal/loadtest/internal/rig"
 	"apiproxy.internal/shared/config"
 	"apiproxy.internal/shared/wire"
@@ -28,7 +29,7 @@ func TestSharedFaults(t *testing.T) {
 	}
 	test := func(t *testing.T, r *e2e.Redis, faults []fault, changes ...func(o *cluster.Options)) {
 		usualWait := func(o *cluster.Options) { o.Config.Proxy.SharedCacheWait = config.Default().Proxy.SharedCacheWait }
-		b := shares(t, 3, "proxy: {cache_ttl: 1s}", r, append(changes, usualWait)...)
+		b := &bench{clustertest.StartSharing(t, 3, "proxy: {cache_ttl: 1s}", r, append(changes, usualWait, fixedPorts(t))...)}
 		phase := time.Second
 		if long() {
 			phase = 10 * time.Second

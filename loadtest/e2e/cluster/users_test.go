@@ -22,9 +22,6 @@ func TestExcessWithThreeControllers(t *testing.T) {
 	yaml := fmt.Sprintf("providers: {api: {upstream: %q, per_user: {rate: 20/h, burst: 20}}}", upstream.URL)
 	c := rig.StartForTest(t, rig.Options{Seed: e2e.Document(t, yaml).JSON(), Token: clustertest.Token, Secret: "shared"}, 3, 3)
 	client := e2e.NewClient(t)
-	for _, n := range c.Nodes { // A node's first lease comes before its share of the global limit.
-		client.Eventually("the node is ready", func() bool { return client.Get(n.URL()+"/ready").Status == http.StatusOK })
-	}
 	scan := func(user string, count, least, most int) {
 		t.Helper()
 		if err := c.AwaitNodes(t.Context(), len(c.Nodes)); err != nil {

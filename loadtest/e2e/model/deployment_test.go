@@ -12,6 +12,7 @@ import (
 	"apiproxy.internal/loadtest/e2e"
 	"apiproxy.internal/loadtest/internal/rig"
 	"apiproxy.internal/shared/status"
+	"apiproxy.internal/shared/waittest"
 )
 
 func TestMain(m *testing.M) { e2e.Main(m) }
@@ -78,13 +79,10 @@ func (d *deployment) must(err error) {
 func (d *deployment) eventually(what string, check func() error) {
 	d.t.Helper()
 	var err error
-	passed := rig.Poll(d.t.Context(), rig.Patience, 50*time.Millisecond, func() bool {
+	waittest.Until(d.t, what, func() bool {
 		err = check()
 		return err == nil
-	})
-	if !passed {
-		d.t.Fatalf("waited in vain for: %s; the last state:\n%v", what, err)
-	}
+	}, func() string { return err.Error() })
 }
 
 // startControllers starts those in use that do not run.

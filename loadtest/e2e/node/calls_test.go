@@ -19,44 +19,6 @@ func (b *bench) post(body string) e2e.Answer {
 	return b.Send("POST", b.URL(0)+"/alchemy", body)
 }
 
-// crowd sends the same call n times at once under the ids 0 to n-1.
-func (b *bench) crowd(n int, method string) []e2e.Answer {
-	answers := make([]e2e.Answer, n)
-	e2e.Together(n, func(i int) { answers[i] = b.post(rpcCall(i, method, "")) })
-	return answers
-}
-
-// 500 clients make the same call under ids of their own at the same moment: the
-// provider is asked once, and everybody has the answer to his own.
-func TestEqualCallsAreAskedOnce(t *testing.T) {
-	b := start(t, 1, "rate_limit: {}\nproxy: {cache_ttl: 10m}\n")
-	var answers []e2e.Answer
-	b.gathered(500, fakeprovider.Fault{Provider: "alchemy"}, func() { answers = b.crowd(500, "eth_blockNumber") })
-	for i, a := range answers {
-		if want := fmt.Sprintf(`{"jsonrpc":"2.0","id":%d,"result":"0x134e82a"}`, i); a.Status != 200 || strings.TrimSpace(a.Body) != want {
-			t.Errorf("%d %s, want %s", a.Status, a.Body, want)
-		}
-	}
-	if arrived := b.Provider.Stats(fakeprovider.Alchemy).Arrivals; arrived != 1 {
-		t.Errorf("%d arrived, want 1", arrived)
-	}
-}
-
-// The same with a provider that fails: one more try, and everybody hears of it.
-func TestEqualFailingCallsAreAskedTwice(t *testing.T) {
-	b := start(t, 1, "rate_limit: {}\nproxy: {cache_ttl: 10m}\n")
-	var answers []e2e.Answer
-	b.gathered(500, fakeprovider.Fault{Provider: "alchemy", ErrorRate: 1, Status: 503}, func() { answers = b.crowd(500, "eth_blockNumber") })
-	for _, a := range answers {
-		if a.Status != 503 || strings.Contains(a.Body, `"id":1`) {
-			t.Errorf("%d %s", a.Status, a.Body)
-		}
-	}
-	if arrived := b.Provider.Stats(fakeprovider.Alchemy).Arrivals; arrived > 2 {
-		t.Errorf("%d arrived, want 2 at most", arrived)
-	}
-}
-
 // The operator's walk with the preset: a miss, a hit, a batch of which a part is
 // there, and copies while the provider fails and while its breaker is open.
 func TestOperatorsCallWalk(t *testing.T) {

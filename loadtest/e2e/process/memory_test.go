@@ -89,8 +89,8 @@ providers: {up: {upstream: "http://`+startSink(t)+`"}}
 	after := int(p.resources().Anonymous)
 	t.Logf("anonymous memory: %.1f MB at rest, %.1f MB with %d idle connections, %.1f KB each; RSS %.1f MB",
 		mb(before), mb(after), conns, float64(after-before)/1e3/conns, mb(p.rss()))
-	if before > 3.5e6 || after > 27e6 {
-		t.Error("want at most 3.5 MB at rest and 27 MB with the connections")
+	if after > 27e6 {
+		t.Error("want at most 27 MB with the connections")
 	}
 }
 

@@ -16,6 +16,7 @@ import (
 	"apiproxy.internal/loadtest/internal/relay"
 	"apiproxy.internal/loadtest/internal/rig"
 	"apiproxy.internal/shared/porttest"
+	"apiproxy.internal/shared/waittest"
 )
 
 const (
@@ -87,8 +88,8 @@ func startLab(t *testing.T, controllers int, switches bool) *lab {
 	l.Nodes[1].Flags = []string{"--tls-cert", l.path("certificate"), "--tls-key", l.path("private")}
 	l.recordLink()
 	l.must(l.Start())
-	l.must(l.AwaitNodes(t.Context(), len(l.Nodes)))
-	l.await("the first node's shares", func() bool { return l.client.Get("http://"+l.adminPort+"/ready").Status == http.StatusOK })
+	l.AwaitShares(t)
+	waittest.Until(l.t, "the first node's shares", func() bool { return l.client.Get("http://"+l.adminPort+"/ready").Status == http.StatusOK })
 	l.controller = l.Controllers[0]
 	l.useSecrets()
 	return l
@@ -119,7 +120,7 @@ func (l *lab) useSecrets() {
 		l.statusOf(caller, l.Nodes[0].URL(), "GET /"+provider+"/data")
 	}
 	l.call(http.MethodPost, "/api/v1/notify/test", "")
-	l.await("a trace", func() bool { return l.seen[atCollector].String() != "" })
+	waittest.Until(l.t, "a trace", func() bool { return l.seen[atCollector].String() != "" })
 }
 
 // startMock records all requests. Like some real providers, it repeats its credential in an error.
@@ -217,11 +218,6 @@ func (l *lab) call(method, path, yaml string) string {
 		l.t.Fatalf("%s %s\n%s\n%s", method, path, yaml, body)
 	}
 	return body
-}
-
-func (l *lab) await(event string, ok func() bool) {
-	l.t.Helper()
-	e2e.Eventually(l.t, event, ok, nil)
 }
 
 func (l *lab) must(err error) {

@@ -11,6 +11,7 @@ import (
 	"apiproxy.internal/loadtest/internal/clustertest"
 	"apiproxy.internal/loadtest/internal/rig"
 	"apiproxy.internal/shared/status"
+	"apiproxy.internal/shared/waittest"
 )
 
 // rotateSecrets follows the manual for each secret that has a file, without any signal or restart.
@@ -40,7 +41,7 @@ func (l *lab) nodeURLs() []string {
 func (l *lab) awaitAtNodes(event, token string, want int) {
 	l.t.Helper()
 	for _, url := range l.nodeURLs() {
-		l.await(event, func() bool {
+		waittest.Until(l.t, event, func() bool {
 			response, _ := l.client.Try(http.MethodGet, url+"/keyed/data", "", "X-Proxy-Token", token)
 			return response.Status == want
 		})
@@ -53,7 +54,7 @@ func (l *lab) rotateKey() {
 	l.replace(l.path("filekey"), key)
 	for i, url := range l.nodeURLs() {
 		path := "/keyed/node-" + string(rune('1'+i))
-		l.await("the new key", func() bool {
+		waittest.Until(l.t, "the new key", func() bool {
 			l.statusOf(caller, url, "GET "+path)
 			return slices.ContainsFunc(strings.Split(l.seen[atProvider].String(), requestSeparator), func(request string) bool {
 				return strings.Contains(request, path) && strings.Contains(request, key)
@@ -81,7 +82,7 @@ func (l *lab) rotateAPITokens() {
 	l.writeAPITokens()
 	for _, controller := range l.Controllers {
 		for token, want := range map[string]int{old[0]: 401, old[1]: 401, l.tokenOf(admin): 200, l.tokenOf(operator): 200} {
-			l.await("the new tokens of the API", func() bool {
+			waittest.Until(l.t, "the new tokens of the API", func() bool {
 				response, _ := l.client.Try(http.MethodGet, controller.URL()+"/api/v1/audit", "", "Authorization", "Bearer "+token)
 				return response.Status == want
 			})
@@ -97,7 +98,7 @@ func (l *lab) rotateNATSSecret() {
 	l.replace(l.path("controller-nats"), secret)
 	l.awaitLogin("the new secret", secret, true)
 	l.replace(l.path("nats"), secret)
-	l.await("all nodes to use the new secret", func() bool {
+	waittest.Until(l.t, "all nodes to use the new secret", func() bool {
 		doc, err := l.controller.Status(l.t.Context())
 		return err == nil && !slices.ContainsFunc(doc.Advice, func(p status.Problem) bool { return p.Kind == "node_previous_secret" })
 	})
@@ -110,7 +111,7 @@ func (l *lab) rotateNATSSecret() {
 func (l *lab) awaitLogin(event, secret string, want bool) {
 	l.t.Helper()
 	for _, url := range l.natsURLs {
-		l.await(event, func() bool {
+		waittest.Until(l.t, event, func() bool {
 			conn, err := l.logIn(url, secret)
 			conn.Close()
 			return (err == nil) == want
@@ -123,18 +124,18 @@ func (l *lab) rotateOtherFiles() {
 	l.replace(l.path("webhook"), l.urls[atChat]+"/"+hook)
 	l.replace(l.path("egress"), password)
 	serial := l.writeCertificate()
-	l.await("the new certificate", func() bool {
+	waittest.Until(l.t, "the new certificate", func() bool {
 		conn, err := tls.Dial("tcp", l.Nodes[1].Addr, l.client.Transport.TLSClientConfig)
 		l.must(err)
 		defer conn.Close()
 		return conn.ConnectionState().PeerCertificates[0].SerialNumber.Int64() == serial
 	})
-	l.await("the new password of the egress proxy", func() bool {
+	waittest.Until(l.t, "the new password of the egress proxy", func() bool {
 		l.call(http.MethodPost, "/api/v1/breakers/far/reset", "") // The mock connects to no host.
 		l.statusOf(caller, l.Nodes[0].URL(), "GET /far/data")
 		return strings.Contains(withDecoded(l.seen[atEgress].String()), password)
 	})
-	l.await("the new URL of the webhook", func() bool {
+	waittest.Until(l.t, "the new URL of the webhook", func() bool {
 		l.call(http.MethodPost, "/api/v1/notify/test", "")
 		return strings.Contains(l.seen[atChat].String(), hook)
 	})

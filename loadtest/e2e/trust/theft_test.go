@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"apiproxy.internal/loadtest/e2e"
+	"apiproxy.internal/shared/waittest"
 )
 
 // A theft is an admin's attempt to get a secret through the configuration.
@@ -137,7 +138,7 @@ func (l *lab) tryThefts() {
 	// Usage probes and traces leave later. The permitted ones show that their time has come.
 	l.call(http.MethodPatch, "/api/v1/config?wait=30s", fmt.Sprintf(
 		"providers: {last: {upstream: %s, accounts: {a: {plan: any, auth: {type: none}, usage: {url: %[1]s/last-probe, window: day, used: used, every: 1s}}}}}", l.urls[atProvider]))
-	l.await("the usage probes", func() bool { return strings.Count(l.seen[atProvider].String(), "/last-probe") >= 2 })
+	waittest.Until(l.t, "the usage probes", func() bool { return strings.Count(l.seen[atProvider].String(), "/last-probe") >= 2 })
 	for _, path := range []string{"/status", "/metrics", "/api/v1/config", "/api/v1/accounts", "/api/v1/callers", "/api/v1/nodes"} {
 		l.call(http.MethodGet, path, "")
 	}
@@ -149,7 +150,7 @@ func TestSearchFindsLeaks(t *testing.T) {
 	l := startLab(t, 1, false)
 	for _, theft := range thefts(l) {
 		l.commit(theft)
-		l.await(theft.name+" to succeed: "+theft.patch, func() bool {
+		waittest.Until(l.t, theft.name+" to succeed: "+theft.patch, func() bool {
 			l.provoke(theft)
 			return theft.harmless || theft.refused || slices.ContainsFunc(strings.Split(l.seen[atThief].String(), requestSeparator), func(request string) bool {
 				return strings.Contains(request, theft.name) && strings.Contains(withDecoded(request), markerInfix)

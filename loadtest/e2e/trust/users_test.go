@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"apiproxy.internal/loadtest/e2e"
+	"apiproxy.internal/shared/waittest"
 )
 
 const userLimits = `
@@ -32,12 +33,12 @@ func TestUserIDs(t *testing.T) {
 	l.call(http.MethodPatch, "/api/v1/config", userLimits)
 	const notText = `","forged":"\`
 	refused, passed := "refused"+rand.Text(), "passed"+rand.Text()
-	l.await("a refusal", func() bool { return l.asUser(refused+notText, "/keyed/data") == http.StatusTooManyRequests })
+	waittest.Until(l.t, "a refusal", func() bool { return l.asUser(refused+notText, "/keyed/data") == http.StatusTooManyRequests })
 	l.asUser(passed, "/second/data")
-	l.await("the refusal in the status", func() bool {
+	waittest.Until(l.t, "the refusal in the status", func() bool {
 		return strings.Contains(l.call(http.MethodGet, "/status", ""), `"cause":"per_user"`)
 	})
-	l.await("the refusal's trace", func() bool { return strings.Contains(l.seen[atCollector].String(), "per_user") })
+	waittest.Until(l.t, "the refusal's trace", func() bool { return strings.Contains(l.seen[atCollector].String(), "per_user") })
 	for _, path := range []string{"/metrics", "/api/v1/limits"} {
 		l.call(http.MethodGet, path, "")
 	}

@@ -5,8 +5,10 @@ import (
 	"encoding/json"
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"testing"
 
+	"apiproxy.internal/loadtest/cluster"
 	"apiproxy.internal/loadtest/e2e"
 	"apiproxy.internal/shared/explain"
 	"apiproxy.internal/shared/status"
@@ -16,7 +18,10 @@ import (
 func (b *Bench) Explained(id string) explain.Request {
 	b.T.Helper()
 	var answer struct{ Requests []explain.Request }
-	Decode(b.T, b.API("GET", "/api/v1/explain?request_id="+id, "").Body, &answer)
+	b.Eventually("a node has the record of "+id, func() bool {
+		a, err := b.Try("GET", b.BaseURL()+"/api/v1/explain?request_id="+id, "", "Authorization", "Bearer "+Token)
+		return err == nil && a.Status == 200 && json.Unmarshal([]byte(a.Body), &answer) == nil
+	})
 	if len(answer.Requests) != 1 {
 		b.T.Fatalf("%s: %+v", id, answer)
 	}
@@ -44,6 +49,13 @@ type Bench struct {
 // NewBench adds a client for the admin API to a cluster.
 func NewBench(c *e2e.Cluster) *Bench {
 	return &Bench{Cluster: c, Admin: &Admin{Client: c.Client, BaseURL: c.ControlURL}}
+}
+
+// Start runs a controller and nodes with a configuration, and waits until all of them follow it.
+func Start(t testing.TB, nodes int, yaml string, changes ...func(o *cluster.Options)) *Bench {
+	t.Helper()
+	withToken := func(o *cluster.Options) { o.Token = Token }
+	return NewBench(e2e.Start(t, nodes, yaml, slices.Insert(changes, 0, e2e.Controlled, withToken)...))
 }
 
 // Admin speaks with the controller's API too.

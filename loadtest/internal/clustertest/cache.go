@@ -4,9 +4,11 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"apiproxy.internal/dataplane/node"
 	"apiproxy.internal/loadtest/cluster"
@@ -114,4 +116,19 @@ func InRedis(r *e2e.Redis) func(o *cluster.Options) {
 func (b *Bench) SharesAt(i int) {
 	b.T.Helper()
 	b.Eventually("the shared cache answers", func() bool { return b.Metric(b.URL(i), "api_proxy_shared_cache_up") == 1 })
+}
+
+// StartSharing starts a cluster whose nodes share their cache in NATS or, if r is not nil, in Redis.
+// Unless a change says otherwise, they have time for it on a machine that is busy.
+func StartSharing(t testing.TB, nodes int, yaml string, r *e2e.Redis, changes ...func(o *cluster.Options)) *Bench {
+	t.Helper()
+	changes = slices.Insert(changes, 0, func(o *cluster.Options) { o.Config.Proxy.SharedCacheWait = config.Duration(time.Second) })
+	if r != nil {
+		changes = append(changes, InRedis(r))
+	}
+	b := Start(t, nodes, HighLimits+yaml, changes...)
+	for i := range nodes {
+		b.SharesAt(i)
+	}
+	return b
 }

@@ -3,6 +3,7 @@ package efficiency
 import (
 	"cmp"
 	"context"
+	"os"
 	"slices"
 	"time"
 
@@ -18,6 +19,9 @@ const (
 // idle watches clusters whose last call was at least ten seconds ago. Those of the last release run
 // at the same time, so that other work on the machine affects both builds alike.
 func (e *Efficiency) idle(ctx context.Context) error {
+	if err := e.memoryAtRest(ctx); err != nil {
+		return err
+	}
 	release, err := e.releaseBin(lastRelease, "idle: CPU")
 	if err != nil {
 		return err
@@ -50,4 +54,21 @@ func (e *Efficiency) idle(ctx context.Context) error {
 	e.timing("idle: CPU of three nodes and a controller, against "+lastRelease, percent[0]/percent[1], maxGrowth,
 		"%.2f %% of a core against %.2f %%", percent[0], percent[1])
 	return nil
+}
+
+// memoryAtRest bounds only anonymous memory, because the program's resident pages depend on the page cache.
+func (e *Efficiency) memoryAtRest(ctx context.Context) error {
+	const config = `{rate_limit: {per_ip: {rate: 1/h, burst: 10000}}, providers: {up: {upstream: "http://127.0.0.1:1"}}}`
+	dir, err := os.MkdirTemp("", "efficiency-")
+	if err != nil {
+		return err
+	}
+	r := &testbed{dir: dir, cleanup: []func(){func() { _ = os.RemoveAll(dir) }}}
+	defer r.stop()
+	if err := r.startCluster(ctx, e.Bin, 0, []byte(config), ""); err != nil {
+		return err
+	}
+	used, err := r.resources()
+	e.timing("idle: MB of a node at rest", float64(used.Anonymous)/1e6, 3.5, "anonymous memory")
+	return err
 }

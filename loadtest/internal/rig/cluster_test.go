@@ -6,9 +6,10 @@ import (
 	"net/http/httptest"
 	"os"
 	"testing"
-	"time"
 
 	"go.uber.org/goleak"
+
+	"apiproxy.internal/shared/waittest"
 )
 
 func TestMain(m *testing.M) {
@@ -22,13 +23,6 @@ func must(t *testing.T, err error) {
 	t.Helper()
 	if err != nil {
 		t.Fatal(err)
-	}
-}
-
-func eventually(t *testing.T, what string, ok func() bool) {
-	t.Helper()
-	if !Poll(t.Context(), Patience, 5*time.Millisecond, ok) {
-		t.Fatalf("waited in vain for: %s", what)
 	}
 }
 
@@ -48,7 +42,7 @@ func get(s *Server, target string) Response {
 
 func awaitServing(t *testing.T, s *Server) {
 	t.Helper()
-	eventually(t, s.Name+" serves", func() bool { return get(s, "/up/x").Status == http.StatusOK })
+	waittest.Until(t, s.Name+" serves", func() bool { return get(s, "/up/x").Status == http.StatusOK })
 }
 
 func TestServersKeepAddressAndData(t *testing.T) {

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"apiproxy.internal/shared/status"
+	"apiproxy.internal/shared/waittest"
 )
 
 func addPod(t *testing.T, c *Cluster) *Server {
@@ -101,7 +102,7 @@ func TestAddressOfAVanishedPodIsSilent(t *testing.T) {
 		t.Errorf("the address of a crashed pod does not refuse: %v", err)
 	}
 	nodes := map[string]status.Node{}
-	eventually(t, "the crashed pod is gone", func() bool {
+	waittest.Until(t, "the crashed pod is gone", func() bool {
 		doc, _ := c.Controllers[0].Status(t.Context())
 		for _, n := range doc.Nodes {
 			nodes[n.ID] = n
@@ -137,7 +138,7 @@ func TestProcessesDieWithTheirParent(t *testing.T) {
 	child, err := parent.Find(regexp.MustCompile(`child (\d+)\n`))
 	must(t, err)
 	parent.Kill()
-	eventually(t, "the child ends", func() bool {
+	waittest.Until(t, "the child ends", func() bool {
 		stat, err := os.ReadFile("/proc/" + child + "/stat")
 		return err != nil || strings.Contains(string(stat), ") Z ")
 	})

@@ -47,13 +47,7 @@ func (c *Cluster) AwaitNodes(ctx context.Context, count int) error {
 	var err error
 	reached := Poll(ctx, Patience, 20*time.Millisecond, func() bool {
 		doc, err = c.Controllers[i].Status(ctx)
-		following := 0
-		for _, n := range doc.Nodes {
-			if n.State == status.Live && n.Mode == status.Leased && n.Revision == doc.Config.Revision {
-				following++
-			}
-		}
-		return err == nil && following == count
+		return err == nil && len(followers(doc)) == count
 	})
 	if reached {
 		return nil

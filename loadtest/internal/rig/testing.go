@@ -5,6 +5,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"apiproxy.internal/shared/status"
 )
 
 // NewForTest is [New] in a directory of the test. At the end of the test all servers are killed,
@@ -31,14 +33,26 @@ func NewForTest(t testing.TB, o Options, controllers, nodes int) *Cluster {
 	return c
 }
 
-// StartForTest is [NewForTest] and [Cluster.Start].
+// StartForTest is [NewForTest] and [Cluster.Start]. The nodes of a controller then have their shares.
 func StartForTest(t testing.TB, o Options, controllers, nodes int) *Cluster {
 	t.Helper()
 	c := NewForTest(t, o, controllers, nodes)
 	if err := c.Start(); err != nil {
 		t.Fatal(err)
 	}
+	if controllers > 0 && nodes > 0 {
+		c.AwaitShares(t)
+	}
 	return c
+}
+
+// AwaitShares is the function [AwaitShares] for all nodes.
+func (c *Cluster) AwaitShares(t testing.TB) {
+	t.Helper()
+	AwaitShares(t, len(c.Nodes), func() status.Document {
+		doc, _ := c.Controllers[0].Status(t.Context()) // After an error it lists no node.
+		return doc
+	})
 }
 
 // AvoidMidnight waits for the next UTC day if that begins within a minute. Otherwise the daily and

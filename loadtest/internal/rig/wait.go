@@ -22,7 +22,7 @@ func Poll(ctx context.Context, timeout, interval time.Duration, ok func() bool) 
 	return false
 }
 
-// Sleep waits for d or for the end of ctx. It is for schedules; a test waits with [Poll].
+// Sleep waits for d or for the end of ctx. It is for schedules; a test waits with waittest.Until.
 func Sleep(ctx context.Context, d time.Duration) {
 	if d <= 0 {
 		return

@@ -4,7 +4,6 @@ package cluster
 import (
 	"os"
 	"path/filepath"
-	"slices"
 	"testing"
 
 	"apiproxy.internal/loadtest/cluster"
@@ -20,9 +19,7 @@ type bench struct{ *clustertest.Bench }
 // start runs a controller and nodes with a configuration, and waits until all of them follow it.
 func start(t testing.TB, nodes int, yaml string, changes ...func(o *cluster.Options)) *bench {
 	t.Helper()
-	withToken := func(o *cluster.Options) { o.Token = clustertest.Token }
-	changes = slices.Insert(changes, 0, e2e.Controlled, withToken)
-	return &bench{clustertest.NewBench(e2e.Start(t, nodes, yaml, changes...))}
+	return &bench{clustertest.Start(t, nodes, yaml, changes...)}
 }
 
 // forget removes all that the controller, which has been stopped, has on disk.

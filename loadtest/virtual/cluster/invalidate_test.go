@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"apiproxy.internal/loadtest/e2e"
+	"apiproxy.internal/loadtest/internal/cachetest"
 	"apiproxy.internal/loadtest/internal/clustertest"
 )
 
@@ -42,5 +43,17 @@ func testCacheFollowsProviderChanges(t *testing.T) {
 			t.Fatalf("after %s: %q (%s), want %q", step.patch, a.Body, how, step.want)
 		}
 		b.Eventually("the response is shared", func() bool { return step.hit || b.Metric(b.URL(0), written) > before })
+	}
+}
+
+func TestSharedCacheInNATS(t *testing.T) {
+	for name, test := range cachetest.Cases {
+		e2e.RunVirtual(t, name, func(t *testing.T) { test(t, nil) })
+	}
+}
+
+func TestWriteInvalidatesOtherNodes(t *testing.T) {
+	for name, key := range map[string]string{"nats": "a", "different keys": "c"} {
+		e2e.RunVirtual(t, name, func(t *testing.T) { cachetest.WriteInvalidates(t, clustertest.EchoKeys(nil, "a", key)) })
 	}
 }

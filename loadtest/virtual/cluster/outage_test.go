@@ -51,3 +51,38 @@ func testStoreLost(t *testing.T) {
 		}
 	}
 }
+
+// A node that starts while the controller is away runs what it ran last, at
+// once: whether the address of NATS refuses or swallows everything.
+func TestStartWithoutController(t *testing.T) { e2e.Virtual(t, testStartWithoutController) }
+
+func testStartWithoutController(t *testing.T) {
+	b := start(t, 1, clustertest.HighLimits)
+	revision := b.Change("PUT", "/api/v1/limits/global?wait=30s", `{"rate":900000}`).Revision
+	for _, row := range []struct {
+		name  string
+		begin func()
+	}{{"refused", b.Cut}, {"swallowed", b.Hold}} {
+		if err := b.Nodes[0].Stop(context.Background()); err != nil {
+			t.Fatal(err)
+		}
+		row.begin()
+		if err := b.RestartNode(0); err != nil {
+			t.Fatal(err)
+		}
+		if got := b.Nodes[0].Status().Config.Revision; got != revision {
+			t.Errorf("%s: revision %d, want %d", row.name, got, revision)
+		}
+		// It handed its lease back when it stopped, so it knows better than to spend.
+		if a := b.Get(b.URL(0) + "/zerion/test"); a.Status != 429 {
+			t.Errorf("%s, without a lease: %d %s", row.name, a.Status, a.Body)
+		}
+		if a := b.Get(b.URL(0) + "/ready"); a.Status != 503 {
+			t.Errorf("%s, ready without a lease: %d %s", row.name, a.Status, a.Body)
+		}
+		b.Heal()
+		b.Converged(1)
+		b.Eventually(row.name+": ready", func() bool { return b.Get(b.URL(0)+"/ready").Status == 200 })
+		b.Eventually(row.name+": served with the controller", func() bool { return b.Get(b.URL(0)+"/zerion/test").Status == 200 })
+	}
+}

@@ -17,8 +17,8 @@ import (
 
 	"apiproxy.internal/dataplane/node"
 	"apiproxy.internal/loadtest/e2e"
-	"apiproxy.internal/loadtest/internal/rig"
 	"apiproxy.internal/shared/config"
+	"apiproxy.internal/shared/waittest"
 )
 
 // bench is a running node.
@@ -108,14 +108,6 @@ func (b *bench) get(path string) answer {
 	return b.do("GET " + path + " HTTP/1.1\r\nHost: proxy\r\n\r\n")
 }
 
-// eventually polls until ok.
-func eventually(t *testing.T, what string, ok func() bool) {
-	t.Helper()
-	if !rig.Poll(context.Background(), 8*time.Second, 2*time.Millisecond, ok) {
-		t.Errorf("waited in vain for: %s", what)
-	}
-}
-
 // line is what these tests read of an access log line.
 type line struct {
 	Provider  string `json:"provider"`
@@ -129,7 +121,7 @@ type line struct {
 // after its last byte.
 func (b *bench) accessLog(n int) (lines []line) {
 	b.t.Helper()
-	eventually(b.t, fmt.Sprintf("%d access log lines", n), func() bool {
+	waittest.Until(b.t, fmt.Sprintf("%d access log lines", n), func() bool {
 		lines = nil
 		for text := range strings.Lines(b.file("access.log")) {
 			var l line
@@ -163,7 +155,7 @@ func (b *bench) series() map[string]float64 {
 // idle waits until nothing is in use any more: requests, connections, permits.
 func (b *bench) idle() {
 	b.t.Helper()
-	eventually(b.t, "an idle node", func() bool {
+	waittest.Until(b.t, "an idle node", func() bool {
 		for name, value := range b.series() {
 			if value != 0 && (name == "api_proxy_requests_in_flight" ||
 				strings.HasPrefix(name, "api_proxy_active_connections") ||

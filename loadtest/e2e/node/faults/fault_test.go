@@ -9,6 +9,8 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"apiproxy.internal/shared/waittest"
 )
 
 // outcome is what a fault comes to for one method.
@@ -194,7 +196,7 @@ func (f *fault) checkConnections(t *testing.T, b *bench, up *upstream) {
 				kept++
 			}
 		}
-		eventually(t, "the node closes its connections, and no other ones", func() bool { _, open := up.counts(); return open == kept })
+		waittest.Until(t, "the node closes its connections, and no other ones", func() bool { _, open := up.counts(); return open == kept })
 		return
 	}
 	before, _ := up.counts()

@@ -6,6 +6,8 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+
+	"apiproxy.internal/shared/waittest"
 )
 
 // faultyConn has a bug: it panics at the nth write or read.
@@ -70,7 +72,7 @@ func TestPanic(t *testing.T) {
 			b.accessLog(1)
 			b.idle()
 			if _, open := up.counts(); !row.dial {
-				eventually(t, "the node closes the connection", func() bool { _, open = up.counts(); return open == 0 })
+				waittest.Until(t, "the node closes the connection", func() bool { _, open = up.counts(); return open == 0 })
 			}
 			if !row.cut && !strings.Contains(b.Log.String(), "bug in the proxy") {
 				t.Error("there is no report of the panic")

@@ -11,6 +11,8 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"apiproxy.internal/shared/waittest"
 )
 
 // 200 MiB of unknown length go up in constant memory.
@@ -140,7 +142,7 @@ func TestUploadBreaksOff(t *testing.T) {
 				defer c.Close()
 				fmt.Fprintf(c, "POST /api/large HTTP/1.1\r\nHost: proxy\r\n%s", row.raw)
 				if row.attempts > 0 {
-					eventually(t, "the upstream is called", func() bool { n, _ := up.counts(); return n == 1 })
+					waittest.Until(t, "the upstream is called", func() bool { n, _ := up.counts(); return n == 1 })
 				}
 				end.do(c)
 				l := b.accessLog(1)[0]
@@ -148,7 +150,7 @@ func TestUploadBreaksOff(t *testing.T) {
 					t.Errorf("%+v, want 400 client_gone, %d attempts", l, row.attempts)
 				}
 				b.idle()
-				eventually(t, "the node closes its connection", func() bool { _, open := up.counts(); return open == 0 })
+				waittest.Until(t, "the node closes its connection", func() bool { _, open := up.counts(); return open == 0 })
 				series := b.series()
 				if series[`api_proxy_upstream_attempts_total{provider="api",outcome="canceled"}`] != float64(row.attempts) ||
 					series[`api_proxy_circuit_breaker_failures{provider="api"}`] != 0 {

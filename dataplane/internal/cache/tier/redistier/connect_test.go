@@ -13,6 +13,7 @@ import (
 	"apiproxy.internal/dataplane/internal/cache/tier"
 	"apiproxy.internal/dataplane/internal/cache/tier/tiertest"
 	"apiproxy.internal/shared/porttest"
+	"apiproxy.internal/shared/waittest"
 )
 
 // acl is the rule that docs/operate/redis.md gives.
@@ -24,7 +25,7 @@ func (r *redis) address() string { return fmt.Sprint("127.0.0.1:", r.port) }
 func (r *redis) do(words ...any) string {
 	r.t.Helper()
 	var c rueidis.Client
-	eventually(r.t, func() bool {
+	waittest.Until(r.t, "Redis has the expected state", func() bool {
 		var err error
 		c, err = rueidis.NewClient(rueidis.ClientOption{InitAddress: []string{r.address()}, ForceSingleClient: true, DisableCache: true})
 		return err == nil
@@ -56,7 +57,7 @@ func options(servers ...*redis) Options {
 func (o Options) opened(t *testing.T) tier.Store {
 	t.Helper()
 	s := Open(o)
-	eventually(t, func() bool { return ping(s) == nil })
+	waittest.Until(t, "Redis has the expected state", func() bool { return ping(s) == nil })
 	return s
 }
 
@@ -83,7 +84,7 @@ func (p *pair) works(t *testing.T, text string) {
 		keys = append(keys, tier.AnswerKey("", fmt.Append(nil, i)))
 		records = append(records, tier.Record{Key: keys[i], Value: []byte(text), Keep: time.Minute})
 	}
-	eventually(t, func() bool {
+	waittest.Until(t, "Redis has the expected state", func() bool {
 		ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 		defer cancel()
 		if p.from.Put(ctx, records) != nil || p.from.Send(ctx, tier.AllNodes, [][]byte{[]byte(text)}) != nil || ping(p.to) != nil {
@@ -122,7 +123,7 @@ func TestDemotedPrimary(t *testing.T) {
 	if err := p.from.Put(context.Background(), []tier.Record{{Key: key, Value: []byte("x"), Keep: time.Minute}}); err == nil {
 		t.Fatal("a replica took a write")
 	}
-	eventually(t, func() bool { // reads fail too, which is what gauges and log follow
+	waittest.Until(t, "Redis has the expected state", func() bool { // reads fail too, which is what gauges and log follow
 		_, err := p.from.Get(context.Background(), []tier.Key{key})
 		return err != nil && strings.Contains(err.Error(), "READONLY") && strings.Contains(err.Error(), "the primary")
 	})
@@ -138,17 +139,17 @@ func TestSentinel(t *testing.T) {
 	t.Parallel()
 	a := withUser(t)
 	b := withUser(t, "--replicaof", "127.0.0.1", fmt.Sprint(a.port))
-	eventually(t, func() bool { return strings.Contains(b.do("INFO replication"), "master_link_status:up") })
+	waittest.Until(t, "Redis has the expected state", func() bool { return strings.Contains(b.do("INFO replication"), "master_link_status:up") })
 	sentinel := startRedis(t, "--sentinel")
 	sentinel.do("ACL SETUSER watcher on >other allchannels +@all")
 	sentinel.do("SENTINEL MONITOR cache 127.0.0.1", a.port, 1)
 	sentinel.do("SENTINEL SET cache down-after-milliseconds 2000 failover-timeout 2000")
-	eventually(t, func() bool { return strings.Contains(sentinel.do("SENTINEL REPLICAS cache"), "master-link-status:ok") })
+	waittest.Until(t, "Redis has the expected state", func() bool { return strings.Contains(sentinel.do("SENTINEL REPLICAS cache"), "master-link-status:ok") })
 
 	o := options(&redis{port: porttest.Port(t)}, sentinel) // the first sentinel is down
 	o.Sentinel = Sentinel{Master: "unknown", Username: "watcher", Password: "other"}
 	wrong := Open(o)
-	eventually(t, func() bool { return strings.Contains(fmt.Sprint(ping(wrong)), "REDIS_SENTINEL_MASTER") })
+	waittest.Until(t, "Redis has the expected state", func() bool { return strings.Contains(fmt.Sprint(ping(wrong)), "REDIS_SENTINEL_MASTER") })
 	wrong.Close()
 
 	o.Sentinel.Master = "cache"
@@ -174,7 +175,7 @@ func TestCluster(t *testing.T) {
 		all[i].do("CLUSTER ADDSLOTSRANGE", slots)
 	}
 	await := func(r *redis, command, want string) {
-		eventually(t, func() bool { return strings.Contains(r.do(command), want) })
+		waittest.Until(t, "Redis has the expected state", func() bool { return strings.Contains(r.do(command), want) })
 	}
 	for _, r := range all {
 		await(r, "CLUSTER INFO", "cluster_state:ok")

@@ -17,6 +17,7 @@ import (
 	"apiproxy.internal/dataplane/internal/cache/tier"
 	"apiproxy.internal/dataplane/internal/cache/tier/tiertest"
 	"apiproxy.internal/shared/porttest"
+	"apiproxy.internal/shared/waittest"
 )
 
 func TestMain(m *testing.M) {
@@ -69,7 +70,7 @@ func (r *redis) stop() {
 
 func (r *redis) open(t *testing.T) tier.Store {
 	s := Open(Options{Host: "127.0.0.1", Port: r.port, DB: 1, Password: "s3cret", Timeout: time.Second, PoolSize: 100, Keepalive: time.Minute})
-	eventually(t, func() bool { return ping(s) == nil })
+	waittest.Until(t, "Redis has the expected state", func() bool { return ping(s) == nil })
 	return s
 }
 
@@ -78,15 +79,6 @@ func ping(s tier.Store) error {
 	defer cancel()
 	_, err := s.Get(ctx, nil)
 	return err
-}
-
-func eventually(t *testing.T, ok func() bool) {
-	t.Helper()
-	for end := time.Now().Add(patience); !ok(); <-time.After(5 * time.Millisecond) {
-		if time.Now().After(end) {
-			t.Fatal("waited in vain")
-		}
-	}
 }
 
 func TestContract(t *testing.T) {
@@ -105,9 +97,9 @@ func TestRedisThatComesAndGoes(t *testing.T) {
 	}
 	for range 2 {
 		r.start()
-		eventually(t, func() bool { return ping(s) == nil })
+		waittest.Until(t, "Redis has the expected state", func() bool { return ping(s) == nil })
 		r.stop()
-		eventually(t, func() bool { return ping(s) != nil })
+		waittest.Until(t, "Redis has the expected state", func() bool { return ping(s) != nil })
 	}
 	r.start()
 }
@@ -118,7 +110,7 @@ func TestRefusals(t *testing.T) {
 	s := Open(Options{Host: "127.0.0.1", Port: r.port, Password: "s3cret", Timeout: time.Second, PoolSize: 1, Keepalive: time.Minute})
 	defer s.Close()
 	var err error
-	eventually(t, func() bool { err = ping(s); return err != nil && strings.Contains(err.Error(), "WRONGPASS") })
+	waittest.Until(t, "Redis has the expected state", func() bool { err = ping(s); return err != nil && strings.Contains(err.Error(), "WRONGPASS") })
 	if strings.Contains(err.Error(), "s3cret") {
 		t.Error(err)
 	}
@@ -130,7 +122,7 @@ func TestCertificateIsVerified(t *testing.T) {
 	defer stranger.Close()
 	s := Open(Options{Host: "127.0.0.1", Port: stranger.Listener.Addr().(*net.TCPAddr).Port, TLS: true, Timeout: time.Second, PoolSize: 1, Keepalive: time.Minute})
 	defer s.Close()
-	eventually(t, func() bool {
+	waittest.Until(t, "Redis has the expected state", func() bool {
 		err := ping(s)
 		return err != nil && strings.Contains(err.Error(), "certificate signed by unknown authority")
 	})
@@ -141,7 +133,7 @@ func TestRedisWithoutTLS(t *testing.T) {
 	r := startRedis(t)
 	s := Open(Options{Host: "127.0.0.1", Port: r.port, TLS: true, Timeout: 50 * time.Millisecond, PoolSize: 1, Keepalive: time.Minute})
 	defer s.Close()
-	eventually(t, func() bool {
+	waittest.Until(t, "Redis has the expected state", func() bool {
 		err := ping(s)
 		return err != nil && strings.Contains(err.Error(), "REDIS_TLS")
 	})
@@ -171,7 +163,7 @@ func TestServerWithoutAuthDoesNotEchoThePassword(t *testing.T) {
 	s := Open(Options{Host: "127.0.0.1", Port: r.port, Password: "s3cret", Timeout: time.Second, PoolSize: 1, Keepalive: time.Minute})
 	defer s.Close()
 	var err error
-	eventually(t, func() bool { err = ping(s); return err != nil && strings.Contains(err.Error(), "unknown command") })
+	waittest.Until(t, "Redis has the expected state", func() bool { err = ping(s); return err != nil && strings.Contains(err.Error(), "unknown command") })
 	if strings.Contains(err.Error(), "s3cret") {
 		t.Error(err)
 	}

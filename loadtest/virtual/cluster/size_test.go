@@ -15,19 +15,19 @@ import (
 // is there after a restart of a node and of the controller.
 func TestLargestDocument(t *testing.T) {
 	e2e.Slow(t)
-	publishProviders(t, mostProviders)
+	e2e.Virtual(t, func(t *testing.T) { publishProviders(t, mostProviders) })
 }
 
 func TestLargeDocument(t *testing.T) {
 	e2e.Slow(t)
-	publishProviders(t, mostProviders/10)
+	e2e.Virtual(t, func(t *testing.T) { publishProviders(t, mostProviders/10) })
 }
 
 const mostProviders = 1210
 
 func publishProviders(t *testing.T, count int) {
 	const limits = "rate_limit: {global: {rate: 1000000}, per_ip: {rate: 1000000}}\n"
-	b := start(t, 2, limits, relays)
+	b := start(t, 2, limits)
 	var providers strings.Builder
 	for i := range count {
 		fmt.Fprintf(&providers, "  p%04d: {prefix: /provider/number/%04d, upstream: \"https://provider.of.that.number.example.org\", protocol: jsonrpc}\n", i, i)
@@ -37,7 +37,7 @@ func publishProviders(t *testing.T, count int) {
 		if o.Applied != o.Nodes {
 			t.Fatalf("%+v", o)
 		}
-		b.Converged(2) // the answer leaves out a node that a busy machine has kept from reporting
+		b.Converged(2)
 	}
 	everywhere(b.Change("PUT", "/api/v1/config?wait=60s", limits+"providers:\n"+providers.String(), "If-Match", "*", "Content-Type", "application/yaml"))
 	if size := len(b.API("GET", "/api/v1/config", "").Body); count == mostProviders && size < config.MaxSize*95/100 || size > config.MaxSize {
