@@ -1,0 +1,84 @@
+package transactions
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"apiproxy.internal/loadtest/e2e"
+	"apiproxy.internal/loadtest/fakeprovider/evm"
+)
+
+// TestHistories would pass a node that caches nothing and repeats nothing. These tests bound the price of its order.
+
+// Ten clients each send a batch a second. The bounds are 5 % above the bills of 0.10.0.
+func TestBillsOfBatches(t *testing.T) {
+	for calls, released := range map[string]int64{
+		"prices number":        1,
+		"prices pending":       1,
+		"prices nonce":         1,
+		"prices number rising": 1,
+		"prices number old":    1,
+		"number nonce pending": 1,
+	} {
+		e2e.RunVirtual(t, calls, func(t *testing.T) {
+			w := newWorld(scene{BlockTime: 12 * time.Second, Length: 24 * time.Second, Latency: 15 * ms, Slowest: ms, Preset: "alchemy-payg"}, 1)
+			b := w.connect(t, 1)
+			e2e.Together(10, func(client int) {
+				for i := client; i < 240; i += 10 {
+					time.Sleep(time.Duration(i)*100*ms - w.line.Now()) // virtual
+					if r := b.post(billedBatch(calls, client, i)); r.Status != 200 || strings.Contains(r.Body, `"error"`) {
+						t.Errorf("batch %d: %v", i, r)
+					}
+				}
+			})
+			w.mu.Lock()
+			defer w.mu.Unlock()
+			t.Logf("paid %d units", w.units)
+			if bound := released * 105 / 100; w.units > bound {
+				t.Errorf("want at most %d", bound)
+			}
+		})
+	}
+}
+
+func billedBatch(names string, client, i int) string {
+	choices := map[string][]string{
+		"number":  {rpc("eth_blockNumber", "")},
+		"pending": {rpc("eth_getTransactionReceipt", "%q", evm.TransactionHash(evm.FirstHead+1000+int64(client), 0))},
+		"nonce":   {nonce(address(100 + client))},
+		"rising":  {nonce(address(client))},
+		"old":     {rpc("eth_getBlockByNumber", `"%#x",false`, evm.FirstHead-1000+i)},
+	}
+	for price := range 8 {
+		choices["prices"] = append(choices["prices"], rpc("eth_call", `{"to":%q},"latest"`, address(1000+price)))
+	}
+	var calls []string
+	for name := range strings.FieldsSeq(names) {
+		calls = append(calls, choices[name]...)
+	}
+	return batch(calls...)
+}
+
+func TestThrottledProofIsRepeated(t *testing.T) {
+	for name, page := range map[string]func(i int) string{
+		"nonce beside a balance": func(i int) string {
+			return batch(rpc("eth_getBalance", `%q,"latest"`, address(100+i)), nonce(address(100+i)))
+		},
+		"head beside a null receipt": func(i int) string {
+			pending := evm.TransactionHash(evm.FirstHead+1000+int64(i), 0)
+			return batch(rpc("eth_getTransactionReceipt", "%q", pending), rpc("eth_blockNumber", ""))
+		},
+	} {
+		e2e.RunVirtual(t, name, func(t *testing.T) {
+			w := newWorld(scene{BlockTime: 12 * time.Second, Latency: 15 * ms, Slowest: ms, Preset: "alchemy-payg", Trouble: "throttles"}, 1)
+			b := w.connect(t, 1)
+			for i := range 60 {
+				if r := b.post(page(i)); r.Status != 200 || strings.Contains(r.Body, `"error"`) {
+					t.Errorf("page %d: %v", i, r)
+				}
+				time.Sleep(50 * ms) // virtual
+			}
+		})
+	}
+}
