@@ -14,12 +14,12 @@ import (
 // Ten clients each send a batch a second. The bounds are 5 % above the bills of 0.10.0.
 func TestBillsOfBatches(t *testing.T) {
 	for calls, released := range map[string]int64{
-		"prices number":        1,
-		"prices pending":       1,
-		"prices nonce":         1,
-		"prices number rising": 1,
-		"prices number old":    1,
-		"number nonce pending": 1,
+		"prices number":        4904,
+		"prices pending":       15564,
+		"prices nonce":         7296,
+		"prices number rising": 9714,
+		"prices number old":    6178,
+		"number nonce pending": 6250,
 	} {
 		e2e.RunVirtual(t, calls, func(t *testing.T) {
 			w := newWorld(scene{BlockTime: 12 * time.Second, Length: 24 * time.Second, Latency: 15 * ms, Slowest: ms, Preset: "alchemy-payg"}, 1)

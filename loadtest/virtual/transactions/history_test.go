@@ -76,7 +76,6 @@ func oldReceipts(d seeded.Dice) question {
 }
 
 const plans = `plans:
-  large: {windows: {day: {limit: 1M, per: day}}}
   small:
     windows: {rate: {limit: 1000, per: 1s}}
     costs: [{rpc: eth_getBlockReceipts, cost: 510}, {rpc: eth_getCode, cost: 510}]
@@ -136,15 +135,15 @@ func (w *world) connect(t *testing.T, nodes int) *bench {
 		return &bench{client: e2e.NewClient(t), urls: []string{url}}
 	}
 	provider := fmt.Sprintf("preset: %s, upstream: %q", w.Preset, url)
-	sparePlan := "large"
 	if w.Splits {
 		provider += ", plan: small, max_wait: 5s"
-		sparePlan = "small"
+	} else if w.HasSpare {
+		provider += ", plan: alchemy-payg"
 	}
 	if w.HasSpare {
 		const keys = "keys: [{value_env: ALCHEMY_API_KEY}]"
 		spare := e2e.NewServer(t, scripted.Upstream(t, w.serveSpare)).URL
-		provider += fmt.Sprintf(", order: [default], accounts: {default: {%s}, spare: {%s, plan: %s, upstream: %q}}", keys, keys, sparePlan, spare)
+		provider += fmt.Sprintf(", order: [default], accounts: {default: {%s}, spare: {%s, upstream: %q}}", keys, keys, spare)
 	}
 	yaml := fmt.Sprintf("%sproxy: {cache_size: 4MiB}\nproviders: {api: {%s}}", plans, provider)
 	var c *e2e.Cluster
