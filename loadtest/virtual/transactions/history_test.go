@@ -65,10 +65,10 @@ func drawScene(seed int) scene {
 	return s
 }
 
-// ballast is an uncached call that costs more than half of the small plan's window. One kind is sent
-// with the receipts, and the other with the state.
-func ballast(d seeded.Dice) question {
-	return seeded.Pick(d, oldReceipts(d), question{body: rpc("eth_getCode", `%q,"latest"`, address(d.IntN(1<<30))), topic: aBallast})
+// newCode and oldReceipts are uncached calls that cost more than half of the small plan's window. The
+// first is sent with the state, and the second with the receipts.
+func newCode(d seeded.Dice) question {
+	return question{body: rpc("eth_getCode", `%q,"latest"`, address(d.IntN(1<<30))), topic: aBallast}
 }
 
 func oldReceipts(d seeded.Dice) question {
@@ -171,7 +171,7 @@ func (w *world) play(b *bench, wallet int, d seeded.Dice) (history []*observatio
 		}
 		wanted := len(asked)
 		if w.Splits && wanted > 1 && d.OneIn(6) {
-			asked = append(asked, ballast(d), ballast(d))
+			asked = append(asked, seeded.Pick(d, oldReceipts(d), newCode(d)), seeded.Pick(d, oldReceipts(d), newCode(d)))
 			d.Shuffle(len(asked), func(i, j int) { asked[i], asked[j] = asked[j], asked[i] })
 		}
 		got := w.ask(b, observation{request: request, node: d.IntN(len(b.urls))}, asked)
