@@ -1,0 +1,67 @@
+package spares
+
+import (
+	"fmt"
+	"sync/atomic"
+	"testing"
+	"time"
+)
+
+func TestOneErrorOfTheSpareCostsOneRead(t *testing.T) {
+	for _, isEarlier := range []bool{false, true} {
+		run(t, fmt.Sprint("earlier=", isEarlier), 1, func(_ *testing.T, b *bench) {
+			var atFirst, atSpare atomic.Int64
+			b.first.failIf(unavailable, func(c call) bool { return isEarlier && c.Method == getBalance && atFirst.Add(1) == 1 })
+			b.spare.failIf(unavailable, func(c call) bool { return c.Method == getBalance && atSpare.Add(1) == 1 })
+			takes := b.first.takes(latency)
+			b.start(alchemyFree)
+			if isEarlier {
+				b.waiting(patient).balance(100)
+				pause(time.Minute)
+			}
+			takes(forever)
+			b.wantAtLeast(18, every(2*sec, 30, b.waiting(5*sec).balance))
+		})
+	}
+}
+
+func TestAnyUpstreamThatHangsComesLast(t *testing.T) {
+	run(t, "it has most left", 1, func(_ *testing.T, b *bench) {
+		b.spare.takes(forever)
+		b.start(zerion + ", pick: most_left")
+		b.wantAtLeast(30, every(sec, 45, b.waiting(5*sec).portfolio))
+	})
+	run(t, "the first account is spent", 1, func(_ *testing.T, b *bench) {
+		takes := b.spare.takes(latency)
+		b.start(alchemyFree)
+		b.spendMonth()
+		every(sec, 50, b.waiting(patient).balance)
+		takes(forever)
+		b.wantAtLeast(35, every(sec, 50, b.waiting(5*sec).balance))
+	})
+}
+
+func TestPatientReadsReturnToASlowUpstream(t *testing.T) {
+	run(t, "from the spare", 1, func(t *testing.T, b *bench) {
+		b.first.takes(7 * sec)
+		b.start(alchemyFree)
+		job := func(from, n int) []response {
+			return every(3*sec, n, func(i int) response { return b.waiting(patient).balance(from + i) })
+		}
+		every(sec, 12, b.waiting(5*sec).balance)
+		job(100, 10)
+		before := len(b.spare.received(getBalance))
+		b.wantServed(job(200, 10)...)
+		if n := len(b.spare.received(getBalance)) - before; n > 0 {
+			t.Errorf("the spare still got %d reads", n)
+		}
+	})
+	run(t, "from stale copies", 1, func(_ *testing.T, b *bench) {
+		takes := b.first.takes(latency)
+		b.startAlone(zerion)
+		every(3*sec, 20, b.waiting(patient).portfolio)
+		takes(7 * sec)
+		every(sec, 12, b.waiting(5*sec).positions)
+		b.wantFresh(every(3*sec, 20, b.waiting(patient).portfolio)[12:]...)
+	})
+}
