@@ -2,6 +2,7 @@ package spares
 
 import (
 	"fmt"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -63,5 +64,48 @@ func TestPatientReadsReturnToASlowUpstream(t *testing.T) {
 		takes(7 * sec)
 		every(sec, 12, b.waiting(5*sec).positions)
 		b.wantFresh(every(3*sec, 20, b.waiting(patient).portfolio)[12:]...)
+	})
+}
+
+// overload makes every fifth read fail at once, and the others take 8 s, after the first healthy ones.
+func (u *upstream) overload(healthy int64) {
+	var reads atomic.Int64
+	fails := func(n int64) bool { return n > healthy && n%5 == 0 }
+	isRead := func(c call) bool { return c.Method == getBalance || strings.HasSuffix(c.Method, "portfolio") }
+	u.failIf(unavailable, func(c call) bool { return isRead(c) && fails(reads.Add(1)) })
+	u.holds = func(c call) time.Duration {
+		if n := reads.Load(); !isRead(c) || n <= healthy || fails(n) {
+			return 0
+		}
+		return 8 * sec
+	}
+}
+
+func TestLateSuccessesKeepNobodyFromABackup(t *testing.T) {
+	onOneAndThree(t, "a spare", func(_ *testing.T, b *bench) {
+		b.first.overload(0)
+		b.start(alchemyFree)
+		b.wantAtLeast(110, every(sec/2, 160, b.waiting(5*sec).balance))
+	})
+	run(t, "stale copies", 1, func(_ *testing.T, b *bench) {
+		b.first.overload(120)
+		b.startAlone(zerion)
+		every(sec/2, 120, b.waiting(patient).portfolio)
+		pause(5 * sec)
+		b.wantAtLeast(70, every(sec/2, 120, b.waiting(5*sec).portfolio))
+	})
+}
+
+func TestAdviceForAnUpstreamThatIsSlowerThanItsCallersWait(t *testing.T) {
+	run(t, "the status gives it", 1, func(_ *testing.T, b *bench) {
+		b.first.takes(7 * sec)
+		b.start(alchemyFree)
+		every(sec, 60, b.waiting(5*sec).balance)
+		b.wantRemedy("Lower timeout.read")
+	})
+	run(t, "it helps", 1, func(_ *testing.T, b *bench) {
+		b.first.takes(7 * sec)
+		b.start(alchemyFree + ", timeout: {read: 2s}")
+		b.wantServed(every(sec, 60, b.waiting(5*sec).balance)...)
 	})
 }
