@@ -139,3 +139,17 @@ func TestJobLosesOnlyItsSlowReads(t *testing.T) {
 		b.wantAtLeast(118, withWorkers(12, 130, b.waiting(10*sec).portfolio))
 	})
 }
+
+func TestReadLeavesTheQueueOnlyForACopyThatItGets(t *testing.T) {
+	run(t, "", 1, func(t *testing.T, b *bench) {
+		b.first.takes(600 * ms)
+		b.Cluster = e2e.Start(t, 1, fmt.Sprintf(`proxy: {cache_size: 1MiB, serve_stale_when_limited: false}
+providers: {api: {%s, max_wait: 60s, upstream: %q}}`, zerion, b.first.url))
+		every(sec/2, 30, b.waiting(patient).positions)
+		pause(55 * sec)
+		together(func() { every(sec/5, 60, b.waiting(2*sec).portfolio) }, func() {
+			pause(12 * sec)
+			b.wantFresh(atOnce(30, b.waiting(patient).positions)...)
+		})
+	})
+}
