@@ -153,3 +153,32 @@ providers: {api: {%s, max_wait: 60s, upstream: %q}}`, zerion, b.first.url))
 		})
 	})
 }
+
+func TestTooManyRequestsForMaxConcurrent(t *testing.T) {
+	prompts := func(c caller) func(int) response {
+		return func(i int) response { return c.request("POST", "/v1/chat/completions", fmt.Sprintf(`{"seed":%d}`, i)) }
+	}
+	start := func(b *bench, lines ...string) {
+		b.first.takes(sec)
+		b.startAlone("auth: {type: none}, max_concurrent: 4", lines...)
+	}
+	run(t, "impatient POSTs", 1, func(_ *testing.T, b *bench) {
+		start(b)
+		b.wantAtLeast(200, every(sec/6, 360, prompts(b.waiting(5*sec))))
+	})
+	run(t, "patient POSTs beside lost reads", 1, func(_ *testing.T, b *bench) {
+		start(b)
+		together(func() { every(sec/6, 360, b.waiting(5*sec).portfolio) }, func() {
+			pause(25 * sec)
+			b.wantServed(every(1010*ms, 30, prompts(b.waiting(patient)))...)
+		})
+	})
+	run(t, "patient POSTs with a name of their own", 1, func(_ *testing.T, b *bench) {
+		machine := b.newMachine("job")
+		start(b, fmt.Sprintf("callers: {job: {addresses: [%s/32]}}", machine.Host.IP()))
+		together(func() { every(sec/6, 360, prompts(b.waiting(5*sec))) }, func() {
+			pause(25 * sec)
+			b.wantServed(every(1010*ms, 30, prompts(b.waiting(patient).from(machine)))...)
+		})
+	})
+}
