@@ -28,6 +28,8 @@ func (lang *language) health(p *status.Provider) (level, text string) {
 		return bad, lang.say("no working key")
 	case len(p.OpenOn) > 0:
 		return warn, lang.say("breaker open on %s", lang.plural(len(p.OpenOn), "node"))
+	case len(p.Unresponsive) > 0:
+		return warn, lang.say("upstream not responding")
 	case p.IsFailing():
 		return warn, lang.say("failing")
 	case p.MostlyWaits:
