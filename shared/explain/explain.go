@@ -71,6 +71,7 @@ type Request struct {
 	Chain    *Chain    `json:"chain,omitempty" doc:"The state of the blockchain that a JSON-RPC request targets."`
 	Accounts []Account `json:"accounts,omitempty" doc:"The accounts that could have served the request."`
 	Breaker  Breaker   `json:"breaker"`
+	Choices  []Said    `json:"choices,omitempty" doc:"The upstream of each attempt and the reason for it, if the provider has several or one is unresponsive."`
 
 	Cause string `json:"cause" doc:"A one-sentence explanation of the response."`
 	Said  []Said `json:"said" nullable:"false" doc:"The decision of each stage, in processing order."`

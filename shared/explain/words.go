@@ -31,6 +31,9 @@ func (r *Request) Words() {
 	}
 	r.say("queue", r.queue())
 	r.say("breaker", r.Breaker.words())
+	for _, c := range r.Choices {
+		r.say("upstream "+c.By, r.did("was tried: ", "would be tried: ")+c.Text)
+	}
 	r.say("provider", r.sent())
 }
 
