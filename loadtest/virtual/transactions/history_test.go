@@ -24,6 +24,8 @@ var (
 )
 
 // Random clients read and pay, directly and through nodes. With -v, each run logs its counts.
+// A seed fixes the scene but not the order of goroutines, so a failure may not repeat. After a change
+// of the cache, run -run Histories/./nodes=1 -seeds 400.
 func TestHistories(t *testing.T) {
 	seeds.Run(t, func(t *testing.T, seed int) {
 		for _, nodes := range []int{0, 1, 3} {
