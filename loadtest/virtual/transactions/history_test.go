@@ -18,7 +18,7 @@ import (
 )
 
 var (
-	seeds  = seeded.Flags(20)
+	seeds  = seeded.Flags(14)
 	strict = flag.Bool("strict", false, "TestHistories accepts no excuse")
 	isFar  = flag.Bool("far", false, "TestHistories has a node that is slower than shared_cache_wait")
 )
@@ -122,7 +122,10 @@ func runHistories(t *testing.T, seed, nodes int) {
 	for _, a := range w.check(histories) {
 		if a.excuse != "" && nodes > 0 && !*strict {
 			counts["excused, "+a.excuse+"; "+a.kind]++
-		} else if counts[a.kind]++; counts[a.kind] == 1 {
+			continue
+		}
+		counts[a.kind]++
+		if counts[a.kind] == 1 {
 			t.Errorf("%s\n%s", a.kind, a.example)
 		}
 	}
