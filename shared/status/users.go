@@ -14,8 +14,7 @@ func adviseOfUnnamedUsers(members []Member) []Problem {
 		}
 		for i := range m.Stats.Providers {
 			switch p := &m.Stats.Providers[i]; {
-			case p.UsersNamed == nil: // A node of 0.9.0 does not say whom it serves.
-				named[p.Name] = named[p.Name] || p.Requests > 0
+			case p.UsersNamed == nil: // The node has had no request yet.
 			case *p.UsersNamed:
 				named[p.Name] = true
 			case m.State != Gone:

@@ -15,7 +15,6 @@ func TestAdviceOfUnnamedUsers(t *testing.T) {
 		"has seen a user":        {wire.ProviderStats{Name: "api", UsersNamed: new(true)}, nil},
 		"has seen one elsewhere": {wire.ProviderStats{Name: "other", UsersNamed: new(true)}, []string{"api"}},
 		"is idle":                {wire.ProviderStats{Name: "api"}, []string{"api"}},
-		"is too old to say":      {wire.ProviderStats{Name: "api", Requests: 1}, nil},
 	} {
 		var got []string
 		for _, advice := range adviseOfUnnamedUsers([]Member{
