@@ -12,30 +12,61 @@ import (
 	"apiproxy.internal/dataplane/internal/limit"
 )
 
-// setGauge gives the requests their budget. The process is about to be killed at fatal resident bytes.
-func (n *Node) setGauge(heap, fatal int64) {
-	memory, usage := n.proxy.Memory(), newMemoryUsage()
-	// In a small container, leastBudget is only there until the cache fills.
-	budget := func() int64 { return min(memoryBudget(heap), max(fatal-n.state.Cache().Resident(), heap)) }
-	var schedule collectionSchedule
-	memory.SetGauge(limit.Gauge{Budget: budget, Clock: n.clock, Read: func() (int64, bool) {
-		if !n.options.OwnsProcess { // A measurement would include the heap of the host program.
-			return memory.Claimed() + n.proxy.InFlight()*usualRequest, false
-		}
-		cached := n.state.Cache().Resident()
-		inUse, garbage, resident := usage.read(cached)
-		// Go's figure includes buffers that were never touched, and the kernel's includes garbage.
-		used := min(inUse, resident-cached)
-		// Each connection and WebSocket has goroutines.
-		load := memory.Claimed() + (int64(runtime.NumGoroutine())+n.proxy.InFlight())*usualRequest/2
-		if schedule.isDue(time.Duration(n.clock()), budget(), used, load, memory.Denials.Load()) {
-			go n.collectGarbage()
-		}
-		if inUse > heap { // The collector has fallen behind, so garbage counts.
-			return used, resident > fatal
-		}
-		return min(used, inUse-garbage), false
-	}})
+// A node must refuse requests before the kernel kills it, but no single figure says how much memory it
+// needs. Go's figure includes buffers that were never touched, and both Go's and the kernel's include
+// garbage. So the gauge takes the lower figure, and subtracts garbage that will be collected in time.
+//
+// For example, a heap limit of 160 MiB gives a budget of 128 MiB. If Go has 140 MiB in use, of which 40
+// may be garbage, 100 count and requests are admitted. With 170 MiB in use, all 170 count.
+//
+// The gauge is in one of three states:
+//
+//   - Embedded: the node shares its process with another program, so it estimates from its requests.
+//   - Normal: the heap is within its limit, and garbage does not count.
+//   - Collector behind: the heap is beyond its limit. Garbage counts, and the process may be about to be killed.
+type memoryGauge struct {
+	node      *Node
+	heapLimit int64
+	fatal     int64 // resident bytes at which the process is about to be killed
+	usage     *memoryUsage
+	schedule  collectionSchedule
+}
+
+// setGauge gives the requests their budget.
+func (n *Node) setGauge(heapLimit, fatal int64) {
+	g := &memoryGauge{node: n, heapLimit: heapLimit, fatal: fatal, usage: newMemoryUsage()}
+	n.proxy.Memory().SetGauge(limit.Gauge{Budget: g.budget, Clock: n.clock, Read: g.read})
+}
+
+// budget shrinks in a small container, where leastBudget is available only until the cache fills.
+func (g *memoryGauge) budget() int64 {
+	return min(memoryBudget(g.heapLimit), max(g.fatal-g.node.state.Cache().Resident(), g.heapLimit))
+}
+
+func (g *memoryGauge) read() (used int64, isFull bool) {
+	n := g.node
+	isEmbedded := !n.options.OwnsProcess
+	if isEmbedded {
+		return n.proxy.Memory().Claimed() + n.proxy.InFlight()*usualRequest, false
+	}
+	cached := n.state.Cache().Resident()
+	inUse, garbage, resident := g.usage.read(cached)
+	used = min(inUse, resident-cached)
+	g.collectIfDue(used)
+	isCollectorBehind := inUse > g.heapLimit
+	if isCollectorBehind {
+		return used, resident > g.fatal
+	}
+	return min(used, inUse-garbage), false
+}
+
+func (g *memoryGauge) collectIfDue(used int64) {
+	n, memory := g.node, g.node.proxy.Memory()
+	// Each connection and WebSocket has goroutines.
+	load := memory.Claimed() + (int64(runtime.NumGoroutine())+n.proxy.InFlight())*usualRequest/2
+	if g.schedule.isDue(time.Duration(n.clock()), g.budget(), used, load, memory.Denials.Load()) {
+		go n.collectGarbage()
+	}
 }
 
 // collectionSchedule decides when to force a garbage collection. Freed memory counts as used until the next
