@@ -13,7 +13,7 @@ body:
     id: idea
     attributes:
       label: What could it look like?
-      description: The setting, metric, call or message, as its user would see it. CONTRIBUTING.md says where such a change belongs.
+      description: The setting, metric, call or message, as its user would see it. docs/internals/code-map.md says where such a change belongs.
   - type: textarea
     id: others
     attributes:

@@ -11,7 +11,7 @@ import (
 )
 
 // Tests whose name begins with TestRFC hold one requirement each;
-// CONTRIBUTING.md has the other requirements.
+// docs/internals/code-map.md has the other requirements.
 
 var clock = time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC) // when answers arrive
 
