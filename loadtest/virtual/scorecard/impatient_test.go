@@ -31,15 +31,16 @@ var patiences = []patience{
 
 // The troubles begin with the first read. Unless it says otherwise, each lasts for troubleLasts.
 const (
-	silence      = "silent"    // Requests are accepted and get no response.
-	blip         = "blip"      // The silence lasts for 3 s.
-	blackHole    = "hole"      // Open connections are silent, and new ones never open.
-	noHandshake  = "handshake" // TLS handshakes never get a response.
-	stalledBody  = "stall"     // The response stops in the middle of its body.
-	silentRoute  = "route"     // Only the heavy route is silent.
-	slowRoute    = "slow"      // The heavy route always takes 15 s at Zerion and 20 s at Alchemy, also at a spare.
-	lostRequests = "lost"      // Every tenth read gets no response to its first attempt.
-	crowd        = "crowd"     // Five reads a second meet Zerion's limit of three.
+	silence      = "silent"     // Requests are accepted and get no response.
+	blip         = "blip"       // The silence lasts for 3 s.
+	blackHole    = "hole"       // Open connections are silent, and new ones never open.
+	noHandshake  = "handshake"  // TLS handshakes never get a response.
+	stalledBody  = "stall"      // The response stops in the middle of its body.
+	silentRoute  = "route"      // Only the heavy route is silent.
+	slowRoute    = "slow"       // The heavy route always takes 15 s at Zerion and 20 s at Alchemy, also at a spare.
+	lostRequests = "lost"       // Every tenth read gets no response to its first attempt.
+	overloaded   = "overloaded" // Every fifth read gets 503 at once, and the others take 8 s.
+	crowd        = "crowd"      // Five reads a second meet Zerion's limit of three.
 
 	troubleLasts = 2 * time.Minute
 	readsLast    = troubleLasts + 30*time.Second
@@ -53,7 +54,7 @@ type impatientCell struct {
 }
 
 func impatientCells() (cells []impatientCell) {
-	troubles := []string{silence, blip, blackHole, noHandshake, stalledBody, silentRoute, slowRoute, lostRequests}
+	troubles := []string{silence, blip, blackHole, noHandshake, stalledBody, silentRoute, slowRoute, lostRequests, overloaded}
 	add := func(nodes int, callers []patience, api, trouble, backup string) {
 		if nodes > 1 && backup == "alone" { // Clusters take long to play.
 			return

@@ -249,6 +249,11 @@ func (u impatientUpstream) ServeHTTP(w http.ResponseWriter, q *http.Request) {
 	case u.trouble == slowRoute && isHeavy && now >= 0:
 		takes = map[string]time.Duration{"zerion": 15 * time.Second, "alchemy": 20 * time.Second}[u.api]
 	case !inTrouble:
+	case u.trouble == overloaded && isRead && read%5 == 1:
+		w.WriteHeader(http.StatusServiceUnavailable)
+		return
+	case u.trouble == overloaded && isRead:
+		takes = 8 * time.Second
 	case u.trouble == stalledBody:
 		io.WriteString(w, body[:5])
 		w.(http.Flusher).Flush()

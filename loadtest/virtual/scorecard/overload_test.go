@@ -50,11 +50,14 @@ type crowding struct {
 }
 
 var overloadAPIs = map[string]struct {
-	preset  string
-	rate    float64
-	latency time.Duration
+	settings string
+	rate     float64
+	latency  time.Duration
 }{
-	"zerion": {"zerion-developer", 3, 400 * ms}, "coingecko": {"coingecko-demo", 100.0 / 60, 200 * ms}, "alchemy": {"alchemy-free", 5, 100 * ms},
+	"zerion":    {"preset: zerion-developer", 3, 400 * ms},
+	"coingecko": {"preset: coingecko-demo", 100.0 / 60, 200 * ms},
+	"alchemy":   {"preset: alchemy-free", 5, 100 * ms},
+	"model":     {"auth: {type: none}, max_concurrent: 4", 4, sec}, // It takes four POSTs at a time.
 }
 
 func crowdings() (all []crowding) {
@@ -90,6 +93,13 @@ func crowdings() (all []crowding) {
 	zerion("job/beside-5s", crowding{}, callerFlow{rate: 1.5, patience: 5 * sec}, callerFlow{workers: 4, patience: patient})
 	zerion("job/afterwards", crowding{}, callerFlow{rate: 2, patience: 2 * sec, until: 30 * sec},
 		callerFlow{from: 30 * sec, every: 2500 * ms, burst: 7, patience: patient})
+	steady(1, "model", 1.5, 2*sec)
+	steady(1, "model", 1.5, 5*sec)
+	steady(1, "model", 1.5, 10*sec)
+	steady(3, "model", 1.5, 5*sec)
+	prompts := callerFlow{rate: 1.5, patience: 5 * sec}
+	add(1, "model", "job/anonymous", crowding{}, prompts, callerFlow{rate: 0.2, patience: patient})
+	add(1, "model", "job/named", crowding{}, prompts, callerFlow{rate: 0.2, patience: patient, named: true})
 	return all
 }
 
@@ -105,7 +115,10 @@ func overloadSuite() suite {
 	for _, c := range crowdings() {
 		r := row{name: c.name, group: c.name}
 		if c.nodes > 1 || len(c.flows) > 1 {
-			r.group, r.varies = "(3|1/zerion/job)/", true
+			r.group, r.varies = "(3/(alchemy|zerion)|1/zerion/job)/", true
+		}
+		if r.varies && c.api == "model" {
+			r.group = "(3/model|1/model/job)/"
 		}
 		s.rows = append(s.rows, r)
 	}
@@ -132,7 +145,7 @@ func measureOverloads(t *testing.T, rows []string) table {
 		}
 		e2e.RunVirtual(t, s.name, func(t *testing.T) {
 			proxied, direct := &overloadRun{crowding: s}, &overloadRun{crowding: s}
-			config := outageConfig + fmt.Sprintf("  p: {preset: %s, upstream: %q}\n", overloadAPIs[s.api].preset, e2e.NewServer(t, scripted.Upstream(t, proxied.respond)).URL)
+			config := outageConfig + fmt.Sprintf("  p: {%s, upstream: %q}\n", overloadAPIs[s.api].settings, e2e.NewServer(t, scripted.Upstream(t, proxied.respond)).URL)
 			clients := []*e2e.Client{e2e.NewClient(t), e2e.NewClient(t)}
 			if len(s.flows) > 1 && s.flows[1].named {
 				host := e2e.NewHost(t, "job")
@@ -239,6 +252,8 @@ func (r *overloadRun) send(c *e2e.Client, read, turn int, timeout time.Duration)
 	switch r.api {
 	case "coingecko":
 		path = fmt.Sprint("/api/v3/coins/coin", read)
+	case "model":
+		method, path, body = "POST", "/v1/chat/completions", fmt.Sprintf(`{"seed":%d}`, read)
 	case "alchemy": // 60 CU
 		method, path, body = "POST", "", rpcRequest(1, "eth_getLogs", fmt.Sprintf(`{"address":"0x%040x","fromBlock":"%#x","toBlock":"%#x"}`, read, firstBlock-20000, firstBlock-19995))
 	}
@@ -265,6 +280,8 @@ func (r *overloadRun) admit(read int) (takes time.Duration, ok bool) {
 	switch r.api {
 	case "zerion":
 		ok = n < 3 || now.Sub(r.admitted[n-3]) >= 990*ms
+	case "model":
+		ok = n < 4 || now.Sub(r.admitted[n-4]) >= sec
 	case "coingecko":
 		ok = n < 100 || r.admitted[n-100].Before(now.Truncate(time.Minute))
 	case "alchemy":
