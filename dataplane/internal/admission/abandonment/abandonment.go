@@ -1,11 +1,11 @@
-// Package overload keeps a queue from spending quota on requests whose callers are about to give up.
+// Package abandonment keeps a queue from spending quota on requests whose callers are about to give up.
 //
-// In a lasting overload, a queue grows until callers time out, and then sends each request just before
+// While demand stays above a limit, a queue grows until callers time out, and then sends each request just before
 // its caller leaves. For example, a page gives up after 2 s, and the provider takes 0.4 s. A read is sent
 // after 1.8 s, and its caller is gone when the response arrives. After a few such losses, that caller's
 // reads let others pass while they are 1 to 2.2 s old. The page's reads then leave the queue unpaid. A
 // patient job under the same name is still there after 2.2 s, and gets its place back.
-package overload
+package abandonment
 
 import (
 	"maps"
@@ -20,13 +20,13 @@ const (
 	// A closed page loses all its requests at once, so the losses must also last.
 	minLosses     = 3
 	minLossesLast = 2 * time.Second
-	// maxGap ends an overload, if none of the caller's requests has waited for so long.
+	// maxGap forgets the losses, if none of the caller's requests has waited for so long.
 	maxGap = 2 * time.Second
 	// A patient job can keep the queue long after the impatient callers are gone.
 	intervalLasts = time.Minute
 )
 
-// Key names the requests that share an overload.
+// Key names the requests whose losses count together.
 type Key struct {
 	Caller, Provider string
 	Writes           bool // Lost reads make no write yield.
@@ -35,7 +35,7 @@ type Key struct {
 // Interval has the ages at which a request would be sent in vain. The zero value is empty.
 type Interval struct{ From, Until time.Duration }
 
-// Table has the overloads of one node, at most one for each Key. Safe for concurrent use.
+// Table has the recent losses of one node, by Key. Safe for concurrent use.
 type Table struct {
 	mu  sync.Mutex
 	all map[Key]*state

@@ -1,4 +1,4 @@
-package overload
+package abandonment
 
 import (
 	"testing"
@@ -21,7 +21,7 @@ func TestInterval(t *testing.T) {
 		"served ones are not saved up":    {"lssssslll", learned},
 		"served ones do not end it":       {"lllsssss", learned},
 		"the queue has been empty":        {"lll..w", Interval{}},
-		"losses of an earlier overload":   {"ll..l", Interval{}},
+		"losses of an earlier queue":      {"ll..l", Interval{}},
 		"a patient job keeps the queue":   {"lllM", Interval{}},
 		"the overload outlasts that time": {"lllMlll", learned},
 	} {

@@ -3,12 +3,12 @@ package dispatch
 import (
 	"time"
 
-	"apiproxy.internal/dataplane/internal/admission/overload"
+	"apiproxy.internal/dataplane/internal/admission/abandonment"
 	"apiproxy.internal/dataplane/internal/cache/decision"
 	"apiproxy.internal/dataplane/internal/proxy/inbound"
 )
 
-// This file applies the rule of package overload to a request's first wait for quota.
+// This file applies the rule of package abandonment to a request's first wait for quota.
 
 // mayYield leaves out work that has begun, and writes, which no later request or stale copy replaces.
 // Under max_concurrent most POSTs are prompts for a model, so only JSON-RPC writes are left out.
@@ -21,8 +21,8 @@ func (x *Dispatcher) isCappedWrite() bool {
 	return x.in.Plan.Concurrency != nil && !x.in.Request.Calls && !x.isReplayableRead()
 }
 
-func (x *Dispatcher) overloadKey() overload.Key {
-	return overload.Key{Caller: x.in.CallerName(), Provider: x.in.Plan.Name, Writes: x.isCappedWrite()}
+func (x *Dispatcher) abandonmentKey() abandonment.Key {
+	return abandonment.Key{Caller: x.in.CallerName(), Provider: x.in.Plan.Name, Writes: x.isCappedWrite()}
 }
 
 // awaitOrYield is AwaitTicket, during which Wait calls reviewPlace.
@@ -39,8 +39,8 @@ func (x *Dispatcher) awaitOrYield() (proceeds bool) {
 // copy can serve the caller in time instead.
 func (x *Dispatcher) reviewPlace() (keepsWaiting bool) {
 	now := x.env.Clock()
-	inVain, age := x.room.overloads.NoteWaiting(x.overloadKey(), now), time.Duration(now-x.Ticket.Arrived)
-	yields, next := false, overload.MinWait
+	inVain, age := x.room.abandonments.NoteWaiting(x.abandonmentKey(), now), time.Duration(now-x.Ticket.Arrived)
+	yields, next := false, abandonment.MinWait
 	switch {
 	case age < inVain.From:
 		next = min(next, inVain.From-age)
@@ -57,21 +57,21 @@ func (x *Dispatcher) reviewPlace() (keepsWaiting bool) {
 	return true
 }
 
-// noteOverload follows the last attempt. It looks at the connection itself, because a sweep comes too late.
-func (x *Dispatcher) noteOverload() {
-	if x.Queue.forTurn < overload.MinWait {
+// noteAbandonment follows the last attempt. It looks at the connection itself, because a sweep comes too late.
+func (x *Dispatcher) noteAbandonment() {
+	if x.Queue.forTurn < abandonment.MinWait {
 		return
 	}
 	now := x.env.Clock()
 	latency := time.Duration(now - x.Queue.turnAt)
 	if x.in.Session.Gone() && x.Queue.forTurn > latency { // Otherwise the provider was too slow.
-		x.room.overloads.NoteLost(x.overloadKey(), now, time.Duration(x.Queue.turnAt-x.Ticket.Arrived), latency)
+		x.room.abandonments.NoteLost(x.abandonmentKey(), now, time.Duration(x.Queue.turnAt-x.Ticket.Arrived), latency)
 	} else {
-		x.room.overloads.NoteServed(x.overloadKey())
+		x.room.abandonments.NoteServed(x.abandonmentKey())
 	}
 }
 
 // HasMostlyQueued reports whether the wait for quota, rather than the provider, has kept the caller waiting.
 func (x *Dispatcher) HasMostlyQueued() bool {
-	return x.Queue.Spent-x.Queue.ForRecovery >= max(overload.MinWait, time.Duration(x.Upstream))
+	return x.Queue.Spent-x.Queue.ForRecovery >= max(abandonment.MinWait, time.Duration(x.Upstream))
 }
