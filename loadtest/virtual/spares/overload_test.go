@@ -40,7 +40,7 @@ func TestOverloadServesCallersThatGiveUp(t *testing.T) {
 	})
 }
 
-func TestRefusalAfterYieldingSaysWhy(t *testing.T) {
+func TestRefusalAfterDemotionSaysWhy(t *testing.T) {
 	run(t, "", 1, func(t *testing.T, b *bench) {
 		b.startQueue(400*ms, "")
 		var job []response

@@ -29,7 +29,7 @@ const (
 // Key names the requests whose losses count together.
 type Key struct {
 	Caller, Provider string
-	Writes           bool // Lost reads make no write yield.
+	Writes           bool // Lost reads demote no write.
 }
 
 // Interval has the ages at which a request would be sent in vain. The zero value is empty.

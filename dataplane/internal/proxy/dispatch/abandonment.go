@@ -10,9 +10,9 @@ import (
 
 // This file applies the rule of package abandonment to a request's first wait for quota.
 
-// mayYield leaves out work that has begun, and writes, which no later request or stale copy replaces.
+// mayDemote leaves out work that has begun, and writes, which no later request or stale copy replaces.
 // Under max_concurrent most POSTs are prompts for a model, so only JSON-RPC writes are left out.
-func (x *Dispatcher) mayYield() bool {
+func (x *Dispatcher) mayDemote() bool {
 	isFirstWait := x.Attempts == 0 && x.in.Mode == inbound.ForCaller && x.in.Socket == inbound.NoSocket
 	return isFirstWait && (x.isReplayableRead() || x.isCappedWrite())
 }
@@ -25,8 +25,8 @@ func (x *Dispatcher) abandonmentKey() abandonment.Key {
 	return abandonment.Key{Caller: x.in.CallerName(), Provider: x.in.Plan.Name, Writes: x.isCappedWrite()}
 }
 
-// awaitOrYield is AwaitTicket, during which Wait calls reviewPlace.
-func (x *Dispatcher) awaitOrYield() (proceeds bool) {
+// awaitWithReviews is AwaitTicket, during which Wait calls reviewPlace.
+func (x *Dispatcher) awaitWithReviews() (proceeds bool) {
 	began := x.env.Clock()
 	x.Queue.review = time.After(0)
 	proceeds = x.AwaitTicket()
@@ -40,19 +40,19 @@ func (x *Dispatcher) awaitOrYield() (proceeds bool) {
 func (x *Dispatcher) reviewPlace() (keepsWaiting bool) {
 	now := x.env.Clock()
 	inVain, age := x.room.abandonments.NoteWaiting(x.abandonmentKey(), now), time.Duration(now-x.Ticket.Arrived)
-	yields, next := false, abandonment.MinWait
+	isDemoted, next := false, abandonment.MinWait
 	switch {
 	case age < inVain.From:
 		next = min(next, inVain.From-age)
 	case age < inVain.Until:
-		yields, next = true, min(next, inVain.Until-age)
-		x.Queue.HasYielded = true
+		isDemoted, next = true, min(next, inVain.Until-age)
+		x.Queue.WasDemoted = true
 	}
-	if yields && x.hasStaleCopyFor(decision.NoQuota) {
+	if isDemoted && x.hasStaleCopyFor(decision.NoQuota) {
 		x.Queue.Denial = prefersCopy
 		return false
 	}
-	x.Ticket.Yield(yields)
+	x.Ticket.Demote(isDemoted)
 	x.Queue.review = time.After(next)
 	return true
 }
