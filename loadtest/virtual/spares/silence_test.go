@@ -100,7 +100,7 @@ func TestStatusSaysThatCallersWaitedForTheProvider(t *testing.T) {
 	})
 }
 
-func TestAbortedSlowReadsRaiseNoSuspicion(t *testing.T) {
+func TestAbortedSlowReadsAreNoHang(t *testing.T) {
 	for name, row := range map[string]struct {
 		aborted  int
 		before   time.Duration

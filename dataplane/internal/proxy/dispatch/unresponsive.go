@@ -10,14 +10,14 @@ import (
 	"apiproxy.internal/dataplane/internal/upstream"
 )
 
-// An upstream is suspect while orphans show that it responds to nothing; see upstream.Silence. A read
+// An upstream is unresponsive while orphans show that it responds to nothing; see upstream.Silence. A read
 // that has a spare or a stale copy waits there only briefly. chooseFirst handles the other requests.
 
-// mayLeaveSuspect reports whether a first attempt is at an upstream that seems silent, and a spare or a
+// mayLeaveSuspect reports whether a first attempt is at an upstream that is unresponsive, and a spare or a
 // stale copy could serve the read.
 func (x *Dispatcher) mayLeaveSuspect() bool {
 	silence := &x.Server.Health.Silence
-	if !silence.IsSuspected(x.Began) || x.Attempts > 1 || !x.isQuickRead() {
+	if !silence.IsUnresponsive(x.Began) || x.Attempts > 1 || !x.isQuickRead() {
 		return false
 	}
 	isSooner := silence.Timeout() < x.in.Plan.Timeouts.Read && x.hasTime(silence.Timeout())
@@ -34,13 +34,13 @@ func (x *Dispatcher) failAbandonedProbe() {
 	}
 }
 
-// awaitSuspect gives up early. That is no failure for the breaker, because the read may take as long anywhere.
-func (x *Dispatcher) awaitSuspect(conn *upstream.Conn) error {
+// awaitUnresponsive gives up early. That is no failure for the breaker, because the read may take as long anywhere.
+func (x *Dispatcher) awaitUnresponsive(conn *upstream.Conn) error {
 	conn.SetLimit(time.Now().Add(x.Server.Health.Silence.Timeout()))
 	defer conn.SetLimit(x.deadline)
 	err := x.awaitResponse(conn)
-	x.leftSuspect = errors.Is(err, os.ErrDeadlineExceeded)
-	if !x.leftSuspect {
+	x.leftUnresponsive = errors.Is(err, os.ErrDeadlineExceeded)
+	if !x.leftUnresponsive {
 		return err
 	}
 	now, ended := x.env.Clock(), outcome.AttemptCanceled
