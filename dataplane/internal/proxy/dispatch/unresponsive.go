@@ -29,7 +29,7 @@ func (x *Dispatcher) hasBackup() bool { return x.hasStaleCopy() || x.hasSpareFor
 // failAbandonedProbe follows an attempt without a response. Otherwise one caller after another would give
 // up as the probe of a silent upstream, and its breaker would never open again.
 func (x *Dispatcher) failAbandonedProbe() {
-	if x.permit.IsProbe() && x.in.Session.Gone() && x.Server.Health.Silence.HasLasted() && x.isQuickRead() && x.hasBackup() {
+	if x.permit.IsProbe() && x.in.Session.Gone() && x.Server.Health.Silence.IsUnresponsiveOrLapsed() && x.isQuickRead() && x.hasBackup() {
 		x.Conclude(x.Attempt, outcome.AttemptTimeout, x.env.Clock())
 	}
 }
