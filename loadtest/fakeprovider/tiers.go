@@ -22,10 +22,16 @@ var tierNames = []string{"zerion-developer", "zerion-demo", "coingecko-demo", "c
 // Subscribe is Enforce with the providers' own published tiers, one for each provider at most:
 // zerion-developer, zerion-demo, coingecko-demo, coingecko-basic, alchemy-free, etherscan-free.
 // Those providers then also send their CDN's headers and have the endpoints and errors of serveTier.
+//
+// Zerion does not say how it counts a second. Its tiers use a fixed window, or a token bucket if they
+// are named as in zerion-demo:bucket.
 func (s *Server) Subscribe(refuse bool, tiers ...string) error {
 	lines, keys := []string{tierPlans}, map[string]string{}
 	var chosen [numProviders]string
 	for _, tier := range tiers {
+		if plain, isBucket := strings.CutSuffix(tier, ":bucket"); isBucket && strings.HasPrefix(tier, "zerion-") {
+			tier, lines[0] = plain, strings.ReplaceAll(tierPlans, "per: 1s, shape: period", "per: 1s, shape: bucket")
+		}
 		name, level, _ := strings.Cut(tier, "-")
 		p, _ := ParseProvider(name)
 		if !slices.Contains(tierNames, tier) || chosen[p] != "" {

@@ -123,8 +123,11 @@ func (s *scenario) newProvider(t *testing.T, start time.Time, keys fakeprovider.
 		SendsNoCache: s.sendsNoCache, Transactions: s.transactions,
 		AtEdge: func(target string) bool { return atEdge[target] },
 	}
-	provider := fakeprovider.New(keys)
-	if err := errors.Join(provider.Subscribe(true, s.preset), provider.Follow(s.provider, line)); err != nil {
+	provider, tier := fakeprovider.New(keys), s.preset
+	if s.hasBucket {
+		tier += ":bucket"
+	}
+	if err := errors.Join(provider.Subscribe(true, tier), provider.Follow(s.provider, line)); err != nil {
 		t.Fatal(err)
 	}
 	return line, provider.Handler()

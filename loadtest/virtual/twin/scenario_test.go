@@ -47,6 +47,7 @@ type scenario struct {
 	killAt       time.Duration // If set, a standalone node is killed soon afterwards.
 	omitsIDs     bool          // The errors in a batch have no id.
 	sendsNoCache bool          // All pages have no-cache, which the proxy is told to ignore.
+	hasBucket    bool          // Zerion counts its second in a token bucket, not in a fixed window.
 	accounts     accounts
 	habits       []string
 	operations   []*operation
@@ -70,9 +71,9 @@ type neighbour struct {
 }
 
 func (s *scenario) String() string {
-	return fmt.Sprintf("%v, %d operations in %v, latency %v, blocks %v, warm edge %v, paced %v, left %d, omits ids %v, %v, kill %v, troubles %v, neighbours %v",
+	return fmt.Sprintf("%v, %d operations in %v, latency %v, blocks %v, warm edge %v, paced %v, left %d, omits ids %v, bucket %v, %v, kill %v, troubles %v, neighbours %v",
 		s.habits, len(s.operations), s.length.Round(time.Second), s.latency, s.blockTime, s.warmEdge, s.paced, s.left,
-		s.omitsIDs, s.accounts, s.killAt.Round(ms), s.troubles, s.neighbours)
+		s.omitsIDs, s.hasBucket, s.accounts, s.killAt.Round(ms), s.troubles, s.neighbours)
 }
 
 // proxyPreset is the preset in the proxy's configuration.
@@ -128,6 +129,7 @@ func drawScenario(seed int) *scenario {
 		s.sendsNoCache = true
 		s.setting = "    cache_ignore: [set-cookie, authorization, cookie, no-cache]\n"
 	}
+	s.hasBucket = s.provider == fakeprovider.Zerion && seeded.NewDice(seed, 61).OneIn(2)
 	s.omitsIDs = s.plan == alchemy && seeded.NewDice(seed, 8).OneIn(3)
 	s.accounts = seeded.Pick(seeded.NewDice(seed, 9), oneAccount, oneAccount, oneAccount, oneAccount, withSpareAccount, spentFirstAccount)
 	s.planless = !s.paced && s.accounts == oneAccount && seeded.NewDice(seed, 10).OneIn(4)

@@ -104,7 +104,8 @@ func (j *judge) checkNoFalseAlarm(s snapshot) {
 		return c.At < s.at && c.At > s.at-2*time.Minute && (c.Status != http.StatusOK || c.Throttled > 0)
 	})
 	all, _ := j.ended(s.at-time.Minute, s.at)
-	// A batch can have errors although its status is 200. A caller that has given up was not served either.
+	// A batch can have errors although its status is 200. A caller that has given up was not served either:
+	// if a job times out in the proxy's queue, the provider has no trouble, but the alarm is true.
 	unserved := slices.ContainsFunc(all, func(a *attempt) bool {
 		hasGivenUp := a.end-a.sent >= a.op.sdk.timeout
 		return (a.status != 0 && !a.isComplete()) || a.isDegraded() || hasGivenUp

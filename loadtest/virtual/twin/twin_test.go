@@ -87,6 +87,28 @@ func TestSeedsOfCorrectedFaults(t *testing.T) {
 	}
 }
 
+// Each of these seeds fails without the excuse that it names.
+func TestSeedsOfExcuses(t *testing.T) {
+	e2e.Slow(t)
+	for name, row := range map[string]struct {
+		seed      int
+		hasBucket bool
+	}{"leftOnlyBurst": {843, true}, "wasRefreshed": {160, true}, "hasGivenUp": {927, false}} {
+		t.Run(name, func(t *testing.T) {
+			s := drawWithAllClients(row.seed)
+			s.hasBucket = row.hasBucket
+			report(t, s, play(t, s, standalone, false))
+		})
+	}
+}
+
+func drawWithAllClients(seed int) *scenario {
+	s := drawScenario(seed)
+	s.addImpatientClient(seeded.NewDice(seed, impatientStream))
+	s.drawScanner(seeded.NewDice(seed, 34))
+	return s
+}
+
 // A second direct run, whose requests are up to 20 ms late, is as good as the first.
 func TestJudgeAcceptsDirectCalls(t *testing.T) {
 	e2e.Slow(t)
@@ -96,9 +118,7 @@ func TestJudgeAcceptsDirectCalls(t *testing.T) {
 func judgeSeeds(t *testing.T, layout string) {
 	seedsByFinding := map[string][]int{}
 	seeds.Run(t, func(t *testing.T, seed int) {
-		s := drawScenario(seed)
-		s.addImpatientClient(seeded.NewDice(seed, impatientStream))
-		s.drawScanner(seeded.NewDice(seed, 34))
+		s := drawWithAllClients(seed)
 		if *shrinkTo != "" {
 			shrink(t, s, layout)
 		}
