@@ -73,3 +73,17 @@ func TestPatchWithATypedPreset(t *testing.T) {
 		t.Error("the old preset's host and header would stay")
 	}
 }
+
+func TestAbbreviatedMinuteStaysABucketWithAWarning(t *testing.T) {
+	for typed, warns := range map[string]bool{"1 min": true, "1min": true, "1 Mins": true, "1minute": true, "1m": false, "60 sec": false} {
+		doc, warnings, err := Parse(fmt.Appendf(nil, "plans: {p: {windows: {w: {limit: 30, per: %s, on_disconnect: open}}}}", typed))
+		if err != nil {
+			t.Fatalf("%s: %v", typed, err)
+		}
+		text := fmt.Sprint(warnings)
+		namesBoth := strings.Contains(text, "per: minute") && strings.Contains(text, "per: 1m")
+		if kind := doc.Plans["p"].Windows["w"].Kind(); kind != ShapeBucket || namesBoth != warns {
+			t.Errorf("%s is a %s, with the warnings %s", typed, kind, text)
+		}
+	}
+}
