@@ -28,6 +28,20 @@ func (d *Document) WithStatements(stated map[string]Statement) *Document {
 // Configured is the limit of the window before a statement of the provider has lowered it.
 func (w *Window) Configured() Units { return w.Limit + w.Capped }
 
+// OverageCommand returns the command that stops the usage probe from capping a window, for an operator who
+// has bought more than the provider states. It is empty if no probe reads that window's limit.
+func (a *ResolvedAccount) OverageCommand(provider, window string) string {
+	if a.Usage == nil || a.Usage.Limit == "" || a.Usage.Window != window {
+		return ""
+	}
+	owner := a.path
+	if a.hasUsageOfPlan {
+		owner = child("plans", a.Plan)
+	}
+	// The second command ends a cap that is already in force.
+	return "apiproxy config set " + owner + ".usage.limit= --wait && apiproxy accounts resume " + provider + "/" + a.Label
+}
+
 // cappedPlan is the plan of an account as its provider has stated it.
 func (d *Document) cappedPlan(plan *Plan, account string) *Plan {
 	if len(d.stated) == 0 {

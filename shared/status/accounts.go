@@ -71,19 +71,22 @@ type Stated struct {
 	Configured float64 `json:"configured"`
 	Source     string  `json:"source" doc:"The source of the limit: a header name, or the text 'usage probe'."`
 	Adopt      string  `json:"adopt,omitempty" doc:"The command that raises the configured limit to the one that the provider reports."`
+	Overage    string  `json:"overage,omitempty" doc:"The command that makes the usage probe ignore this lower limit, for an account with paid overage."`
 }
 
 // IsHigher reports whether the provider allows more than is used of it.
 func (s *Stated) IsHigher() bool { return s != nil && s.Limit > s.Configured }
 
 // describeStated is nil unless the statement differs from the window's present configuration.
-func describeStated(c wire.StoredClosure, plan string, w config.Window) *Stated {
+func describeStated(c wire.StoredClosure, provider string, a *config.ResolvedAccount, w config.Window) *Stated {
 	if c.Stated == c.Configured || c.Configured != int64(w.Configured()) {
 		return nil
 	}
 	s := &Stated{Limit: units(c.Stated), Configured: units(c.Configured), Source: c.Reason}
 	if s.IsHigher() {
-		s.Adopt = RaiseCommand(plan, w, config.Units(c.Stated))
+		s.Adopt = RaiseCommand(a.Plan, w, config.Units(c.Stated))
+	} else {
+		s.Overage = a.OverageCommand(provider, w.Of)
 	}
 	return s
 }
@@ -154,7 +157,7 @@ func describeAccounts(c Cluster, provider string, unused map[string]bool, effect
 			window := c.describeWindow(w, known)
 			window.Tightest = slices.Contains(tightest, w.Name)
 			window.NoStandby = period.WithoutStandby(w, nodes)
-			window.Stated = describeStated(c.Closed[wire.LimitStatement(w.Name)], r.Plan, w)
+			window.Stated = describeStated(c.Closed[wire.LimitStatement(w.Name)], provider, &r, w)
 			window.describePacing(c.Document, provider, w, known)
 			window.describeEffect(effect, known)
 			if by, closed := c.Closed[w.Name]; closed {

@@ -17,7 +17,10 @@ func (f *finder) findSlowController() {
 	if ms := f.doc.WriteDelayMS; ms > 0 {
 		f.found = append(f.found, delayProblem("store_slow", nil, ms))
 	}
-	if len(f.found) > before { // Distant controllers that delay nothing may stay.
+	// Nodes take a leader that stalls for absent, and report no delay.
+	isDelayed := len(f.found) > before || slices.ContainsFunc(f.doc.Nodes, func(n Node) bool { return n.State != Gone && n.Mode == Holding })
+	hasSteppedDown := slices.ContainsFunc(f.doc.Controllers, func(c Controller) bool { return c.SteppedDown && c.DelayMS > 0 })
+	if isDelayed || hasSteppedDown { // Distant controllers that delay nothing may stay.
 		f.add("one_controller_slow", f.controllerToStop())
 	}
 }

@@ -51,3 +51,20 @@ func TestMissingShareIsNoReachedLimit(t *testing.T) {
 		}
 	}
 }
+
+func TestSlowControllerIsNamedWithoutSlowWrites(t *testing.T) {
+	leader, slow := Controller{Address: "a", Leads: true}, Controller{Address: "b", DelayMS: 1000}
+	for name, row := range map[string]struct {
+		doc  Document
+		want string
+	}{
+		"a stalling leader":  {Document{Controllers: []Controller{leader, slow, slow}, Nodes: []Node{{Mode: Holding}}}, "a"},
+		"a former node":      {Document{Controllers: []Controller{leader, slow, slow}, Nodes: []Node{{Mode: Holding, State: Gone}}}, ""},
+		"after the handover": {Document{Controllers: []Controller{leader, {}, {Address: "c", DelayMS: 1000, SteppedDown: true}}}, "c"},
+		"recovered":          {Document{Controllers: []Controller{leader, slow, {SteppedDown: true}}}, ""},
+	} {
+		if got := subjectsOfKind(&row.doc, "one_controller_slow"); got != row.want {
+			t.Errorf("%s: got %q, want %q", name, got, row.want)
+		}
+	}
+}

@@ -121,18 +121,27 @@ func runsOut(now time.Time, a *Account) bool {
 	})
 }
 
+const overageRemedy = "The lower limit is in force. Choose the plan that matches your contract. Run this command only if you have bought overage."
+
 // findStatedLimits finds the accounts that the provider holds to less than is configured, and the
 // commands that adopt higher limits.
 func (f *finder) findStatedLimits() {
 	var commands []string
+	var overage string
 	f.accounts("lower_limit_stated", func(a *Account) (lower bool) {
 		for _, w := range a.Windows {
 			if w.Stated.IsHigher() && !slices.Contains(commands, w.Stated.Adopt) {
 				commands = append(commands, w.Stated.Adopt)
 			}
-			lower = lower || (w.Stated != nil && !w.Stated.IsHigher())
+			if w.Stated != nil && !w.Stated.IsHigher() {
+				lower, overage = true, cmp.Or(overage, w.Stated.Overage)
+			}
 		}
 		return lower
 	})
+	if overage != "" {
+		p := &f.found[len(f.found)-1]
+		p.Remedy, p.Command = overageRemedy, overage
+	}
 	f.add("higher_limit_stated", commands)
 }

@@ -286,6 +286,9 @@ func drawStated(t *table, accounts []client.Account) {
 			if w.Stated.IsHigher() {
 				remedy = "To use it: " + w.Stated.Adopt
 			}
+			if w.Stated.Overage != "" {
+				remedy += " If you have bought overage: " + w.Stated.Overage
+			}
 			t.line("%s/%s, %s: the provider states %s (%s), and %s is configured. %s",
 				a.Provider, a.Name, w.Name, units(w.Stated.Limit), w.Stated.Source, units(w.Stated.Configured), remedy)
 		}

@@ -68,6 +68,14 @@ func (c Change) Apply(current *config.Document) (*config.Document, []config.Prob
 			Remedy:  fmt.Sprintf("enter the usage from the provider's dashboard: apiproxy accounts used %s/%s %s UNITS", c.Provider, account.Label, c.Window),
 		})
 	}
+	isRaised := c.To != nil && c.To.Limit > account.Rules.Windows[c.Window].Limit
+	if command := account.OverageCommand(c.Provider, c.Window); isRaised && command != "" {
+		warnings = append(warnings, config.Problem{
+			Path:    "plans." + account.Plan + ".windows." + c.Window,
+			Message: "the usage probe lowers it again if the provider states a lower limit",
+			Remedy:  "if you have bought overage, run as admin: " + command,
+		})
+	}
 	return doc, warnings, nil
 }
 
