@@ -60,7 +60,7 @@ var documentedRequests = []documented{
 		headers: coinGeckoHeaders, result: `{"id":"coin"}`, merged: true, price: 1,
 	},
 	{
-		presets: "zerion zerion-demo zerion-developer", url: "https://api.zerion.io/v1/wallets/0x#/portfolio",
+		presets: "zerion zerion-demo zerion-developer zerion-builder zerion-startup", url: "https://api.zerion.io/v1/wallets/0x#/portfolio",
 		headers: []string{botCookie}, result: `{"data":{}}`, merged: true, price: 1,
 	},
 	{

@@ -17,6 +17,7 @@ func TestCatalogPrices(t *testing.T) {
 		"alchemy-free": {
 			"alchemy_requestGasAndPaymasterAndData": {1250, 125}, "eth_estimateUserOperationGas": {500, 50}, "eth_chainId": {0, 0},
 			"eth_getBalance": {20, 20}, "arbtrace_callMany": {80, 80}, "trace_callMany": {80, 3000}, "wallet_getAssets": {200, 200},
+			"wallet_formatSign": {15, 15}, "wallet_prepareSign": {15, 15}, "eth_getUserOperationReceipt": {20, 15}, "eth_getUserOperationByHash": {20, 17},
 			"getBalance": {10, 10}, "getAccountInfo": {10, 10}, "getTokenAccountsByOwner": {10, 10}, "getSlot": {20, 20}, "/other": {20, 20},
 			"zks_L1ChainId": {10, 10}, "getAssetsByOwner": {480, 200}, "getAssetProof": {160, 200}, "getCompressedBalance": {120, 100},
 			"/nft/v3/getNFTsForContract": {600, 50}, "/nft/v3/getNFTMetadataBatch": {480, 100}, "/nft/v3/isSpamContract": {80, 10},
