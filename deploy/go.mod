@@ -6,6 +6,7 @@ require (
 	apiproxy.internal/controlplane v0.0.0
 	apiproxy.internal/dataplane v0.0.0
 	apiproxy.internal/shared v0.0.0
+	go.yaml.in/yaml/v4 v4.0.0
 )
 
 require (
@@ -45,7 +46,6 @@ require (
 	go.opentelemetry.io/otel/metric v1.48.0 // indirect
 	go.opentelemetry.io/otel/sdk v1.48.0 // indirect
 	go.opentelemetry.io/otel/trace v1.48.0 // indirect
-	go.yaml.in/yaml/v4 v4.0.0 // indirect
 	golang.org/x/crypto v0.59.0 // indirect
 	golang.org/x/sys v0.51.0 // indirect
 	golang.org/x/time v0.16.0 // indirect

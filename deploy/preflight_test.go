@@ -3,10 +3,12 @@ package deploy_test
 import (
 	"cmp"
 	"fmt"
-	"os/exec"
+	"os"
 	"regexp"
 	"strings"
 	"testing"
+
+	"apiproxy.internal/deploy/internal/apply"
 )
 
 // check plays the calls of preflight.sh, which leave the stack as it is. Any call fails that matches
@@ -26,8 +28,29 @@ func (f *fakeDocker) check() (played bool, err error) {
 		}
 		return true, nil
 	}
+	if strings.Contains(call, "--entrypoint ops") {
+		if strings.Contains(call, ":0.10.0") {
+			return true, fmt.Errorf("%s: this release lacks the command", call)
+		}
+		return true, apply.Run(f.args[len(f.args)-1], os.Stdin, os.Stdout)
+	}
+	if strings.Contains(call, ".Config.Env") {
+		f.printVariables(f.args[3:])
+		return true, nil
+	}
+	if _, address, found := strings.Cut(call, "--proxy http://"); found {
+		node, _, _ := strings.Cut(address, ":")
+		f.printTest(node)
+		return true, nil
+	}
+	if strings.Contains(call, "-f - config") {
+		for _, service := range f.list("same-with-env-file") {
+			fmt.Println(service, "old")
+		}
+		return true, nil
+	}
 	for part, output := range map[string]string{
-		"{{.Id}}": "an-id", ".Config.Env": "[]", "apiproxy config": "{}", "reload --dry-run": "{}",
+		"{{.Id}}": "an-id", "apiproxy config": "{}", "reload --dry-run": "{}",
 		"reload --wait":   "warning: the file has no new changes to apply, but the active configuration differs",
 		"port nginx-lb-1": "8080/tcp -> 127.0.0.1:8080\n8080/tcp -> 127.0.0.1:80",
 	} {
@@ -52,40 +75,17 @@ func (f *fakeDocker) printSettings() {
 	fmt.Printf("    ports:\n    - host_ip: 127.0.0.1\n      published: \"8080\"\n    - %s:8080/tcp\n", cmp.Or(f.read("port"), "127.0.0.1:80"))
 }
 
-func TestLostKeys(t *testing.T) {
-	t.Parallel()
-	if _, err := exec.LookPath("jq"); err != nil {
-		t.Skip("SKIP: jq is not installed")
+// printVariables gives the nodes of the image "new" another key.
+func (f *fakeDocker) printVariables(ids []string) {
+	for _, id := range ids {
+		fmt.Printf("%s [\"ZERION_API_KEY=key-%s\"]\n", id, f.read("containers", id))
 	}
-	const (
-		published = `{"providers": {"p": {"auth": {"value_env": "KEY"}}, "unused": {"auth": {"value_env": "UNSET"}}}}`
-		header    = `{"path": "providers.p.auth.header"}`
-		renamed   = header + `, {"path": "providers.p.auth.value_env", "old": "KEY", "new": "KEY_PAID"}`
-		bothKeys  = `"KEY=secret", "KEY_PAID=secret2"`
-	)
-	for name, row := range map[string]struct{ variables, edits, before, after, direction, want string }{
-		"a new key":                   {variables: `"KEY=secret2"`},
-		"a new plan":                  {variables: `"KEY=secret"`, after: header},
-		"a mistyped name":             {variables: `"KYE=secret"`, want: "KEY is in use"},
-		"an emptied key":              {variables: `"KEY="`, want: "KEY is in use"},
-		"key and plan in .env":        {variables: `"KEY=secret2"`, after: header, want: "KEY_PAID"},
-		"key, and plan in the file":   {variables: `"KEY=secret2"`, edits: header, before: header, after: header, want: "KEY_PAID"},
-		"key and host":                {variables: `"KEY=secret2"`, after: `{"path": "providers.p.upstream"}`, want: "KEY_PAID"},
-		"a plan that sends it alike":  {variables: `"KEY=secret2"`, after: `{"path": "providers.p.plan"}`},
-		"another provider's plan":     {variables: `"KEY=secret2"`, after: `{"path": "providers.unused.auth.header"}`},
-		"a header set by a command":   {variables: `"KEY=secret2"`, before: header, after: header},
-		"a second name":               {variables: bothKeys, edits: renamed},
-		"a mistyped second name":      {variables: `"KEY=secret", "KEY_PAYD=secret2"`, edits: renamed, want: "names KEY_PAID"},
-		"a second name in an upgrade": {variables: bothKeys, edits: renamed, direction: "upgrade", want: "Upgrade first"},
-	} {
-		cmd := exec.CommandContext(t.Context(), "jq", "-rs", "--arg", "direction", row.direction, "-f", "lostkeys.jq")
-		cmd.Stdin = strings.NewReader(fmt.Sprintf(`%s ["KEY=secret", "UNSET="] [%s] {"changes": [%s]} {"changes": [%s]} {"changes": [%s]}`,
-			published, row.variables, row.edits, row.before, row.after))
-		out, err := cmd.CombinedOutput()
-		if got := string(out); err != nil || (got == "") != (row.want == "") || !strings.Contains(got, row.want) || strings.Contains(got, "secret") {
-			t.Errorf("%s: %v: got %q, want %q", name, err, got, row.want)
-		}
-	}
+}
+
+// printTest plays "providers test". The file test/IMAGE has the status that its nodes get.
+func (f *fakeDocker) printTest(node string) {
+	status := cmp.Or(f.read("test", f.read("containers", node)), "200")
+	fmt.Printf(`{"status": %s, "problem": %q}`, status, map[string]string{"401": "key", "429": "plan"}[status])
 }
 
 func TestNoPortReplacesTheNodes(t *testing.T) {

@@ -7,7 +7,7 @@ set -eu
 to=$(cd "$1" && pwd) version=$2
 cd "$(dirname "$0")/../.."
 
-cp deploy/*.sh deploy/*.jq "$to/deploy/"
+cp deploy/*.sh "$to/deploy/"
 for file in docker-compose.yml deploy/compose.*.yml; do
   sed "s/{VERSION:-[^}]*}/{VERSION:-$version}/" "$file" >"$to/$file"
 done

@@ -3,14 +3,17 @@
 package docker
 
 import (
-	"bufio"
+	"context"
 	"fmt"
-	"os/exec"
+	"io"
+	"net/http"
 	"path/filepath"
 	"regexp"
 	"runtime"
+	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"apiproxy.internal/loadtest/internal/rig"
 )
@@ -42,6 +45,7 @@ const twoHosts = `services:
 func TestUpgrade(t *testing.T) {
 	s, previous := previousStack(t)
 	s.upgrade(previous)
+	s.truncateKey()
 	s.buyPlan()
 }
 
@@ -50,7 +54,7 @@ func TestThreeControllersRollBack(t *testing.T) {
 	s.upgrade(previous)
 	s.apiproxy("config", "adopt", "--wait")
 	s.apiproxy("limits", "set", "global", "500")
-	s.moveTo(previous, s.blocks(upgradePage, "Compose")[2], `took over.*replacing control-plane`)
+	s.moveTo(previous, s.blocks(upgradePage, "Compose")[2], `took over.*replacing control-plane.*Rolled back from`)
 }
 
 // previousStack starts the previous release from its own files, and returns its version.
@@ -93,38 +97,78 @@ func (s *stack) upgrade(previous string) {
 	version := releaseVersion(s.t)
 	s.run("sh", "-ec", strings.NewReplacer("VERSION", version, "amd64", runtime.GOARCH, "make backup", "").Replace(steps[0]))
 	s.moveTo(version, steps[1], `replacing control-plane.*replacing control-2.*replacing control-3.*took over.*replacing control-lb`+
-		`.*free stays on api-proxy/fakeprovider:`+previous)
+		`.*free stays on api-proxy/fakeprovider:`+previous+`.*Upgraded from `+previous+` to `+version)
 }
 
-// moveTo runs commands whose output must match order. No request may fail before the balancer restarts.
+// moveTo runs commands whose output must match order. They keep the other release's balancer, so no
+// request may fail. A second run replaces it.
 func (s *stack) moveTo(version, commands, order string) {
-	cmd := exec.CommandContext(s.t.Context(), "sh", "-ec", "exec 2>&1\n"+commands)
-	cmd.Dir, cmd.Env = s.dir, s.env
-	pipe, err := cmd.StdoutPipe()
-	if err != nil {
-		s.t.Fatal(err)
-	}
 	l := startLoadAt(s.t, s.proxy, paidRate)
-	if err = cmd.Start(); err != nil {
-		s.t.Fatal(err)
+	out := s.follow("exec 2>&1; export BALANCER=keep\n" + commands)
+	l.endAllServed()
+	s.t.Log(out)
+	if !regexp.MustCompile("(?s)" + order + ".*balancer is still to be replaced").MatchString(out) {
+		s.t.Fatalf("want %s", order)
 	}
-	var out strings.Builder
-	for lines := bufio.NewScanner(pipe); lines.Scan(); {
-		fmt.Fprintln(&out, lines.Text())
-		if lines.Text() == "apply: replacing nginx-lb" {
-			l.endAllServed()
-		}
-	}
-	if err = cmd.Wait(); err != nil || !regexp.MustCompile("(?s)"+order).MatchString(out.String()) {
-		s.t.Fatalf("%v; want %s:\n%s", err, order, &out)
-	}
-	s.wantNoWarning(out.String())
+	s.wantNoWarning(out)
+	s.replaceBalancer()
 	images := s.compose("ps", "-a", "--format", "{{.Image}}", "init", "api-proxy", "control-plane", "control-2", "control-3", "control-lb", "nginx-lb")
 	if strings.Count(images, ":"+version+"\n") != 7 {
 		s.t.Errorf("want seven containers of %s:\n%s", version, images)
 	}
 	if code, body := get("http://" + s.proxy + pingPath); code != 200 {
 		s.t.Errorf("after done: %d %s", code, body)
+	}
+}
+
+// replaceBalancer logs for how long the port is closed while a stream stays open.
+func (s *stack) replaceBalancer() {
+	ctx, cancel := context.WithCancel(s.t.Context())
+	defer cancel()
+	stream, err := openStream(ctx, "http://"+s.proxy+"/coingecko/stream/1000?sse=1&interval=1s")
+	if err != nil {
+		s.t.Fatal(err)
+	}
+	defer stream.Close()
+	go io.Copy(io.Discard, stream)
+	longestGap := make(chan time.Duration, 1)
+	go func() {
+		served, longest := time.Now(), time.Duration(0)
+		rig.Poll(ctx, time.Hour, 100*time.Millisecond, func() bool {
+			code, _ := get("http://" + s.proxy + "/ready")
+			longest = max(longest, time.Since(served))
+			if code == http.StatusOK {
+				served = time.Now()
+			}
+			return false
+		})
+		longestGap <- longest
+	}()
+	s.wantNoWarning(s.follow("make apply 2>&1"))
+	cancel()
+	closed := <-longestGap
+	s.t.Logf("the port was closed for %.1f s; the target is under 10 s", closed.Seconds())
+	if closed >= time.Minute { // A busy machine may miss the target, but not by this much.
+		s.t.Error("the old balancer has waited for the stream")
+	}
+}
+
+// truncateKey must leave the only node in place. Until the new node has gone, its requests to that provider fail.
+func (s *stack) truncateKey() {
+	defer s.write(".env", s.read(".env"))
+	before := s.containers()
+	s.setVariable("COINGECKO_API_KEY", "demo-coingecko-ke")
+	l := startLoadAt(s.t, s.proxy, paidRate)
+	out := s.follow("! make apply 2>&1")
+	sent := l.Stop()
+	l.kept.Close()
+	failed := sent.Without(http.StatusOK)
+	s.t.Logf("%s%d of %d requests have failed", out, len(failed), len(sent))
+	if !strings.Contains(out, "rejected the new COINGECKO_API_KEY") || !slices.Equal(s.containers(), before) || countPosts(failed) > 0 {
+		s.t.Fatal("want the variable's name, the same containers, and no failure at the other provider")
+	}
+	if code, body := get("http://" + s.proxy + "/coingecko/test?after-truncation"); code != http.StatusOK {
+		s.t.Errorf("after the run: %d %s", code, body)
 	}
 }
 

@@ -1,5 +1,6 @@
 // Command ops does in a container what a shell would be needed for: the images
-// have none. It reports health, prepares the first start and runs the balancer.
+// have none. It reports health, prepares the first start, runs the balancer and
+// decides for make apply.
 package main
 
 import (
@@ -12,6 +13,7 @@ import (
 	"os/signal"
 	"syscall"
 
+	"apiproxy.internal/deploy/internal/apply"
 	"apiproxy.internal/deploy/internal/balance"
 )
 
@@ -24,6 +26,7 @@ const usage = `ops runs maintenance tasks in containers that have no shell.
                            OPS_OWN=PATH:UID:GID[,...] lists directories to
                            create and chown
   ops print FILE           print a file, such as the admin token
+  ops apply DECISION       used by make apply, which pipes Docker's output into it
   ops balance              run nginx in front of the nodes; LB_NODES, LB_CONTROL,
                            LB_METHOD, LB_TRUSTED_PROXIES, LB_TLS_CERT, LB_TLS_KEY
                            configure it. With LB_CONTROL=none, LB_NODES lists controllers
@@ -46,6 +49,8 @@ func run(args []string, stdout, stderr io.Writer) int {
 			err = prepare(rest[0], os.Getenv("OPS_OWN"), stdout)
 		case args[0] == "print" && len(rest) == 1:
 			err = show(rest[0], stdout)
+		case args[0] == "apply" && len(rest) == 1:
+			err = apply.Run(rest[0], os.Stdin, stdout)
 		case args[0] == "balance" && len(rest) == 0:
 			err = runBalancer(stderr)
 		}

@@ -1,0 +1,86 @@
+package apply
+
+import (
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+)
+
+// changedKeys lists the keys with a new secret or destination, as KEY VARIABLES OLD_NODE.
+// OLD_NODE has another secret to compare with. It is left out if no node had one.
+func changedKeys(in input) (lines []string, err error) {
+	before, beforeErr := in.document("published-before")
+	after, afterErr := in.document("published")
+	oldNodes, oldErr := in.containers("old-nodes")
+	newNodes, newErr := in.containers("new-node")
+	if err = cmp.Or(beforeErr, afterErr, oldErr, newErr); err != nil {
+		return nil, err
+	}
+	oldKeys, next := keysOf(before), newNodes[0]
+	for _, k := range keysOf(after) {
+		// After an interrupted run, some old nodes have the new secret already.
+		i := slices.IndexFunc(oldNodes, func(old container) bool { return len(k.changedVariables(old, next)) > 0 })
+		switch {
+		case !k.isSetIn(next):
+		case i >= 0 && k.isSetIn(oldNodes[i]):
+			lines = append(lines, k.name+" "+strings.Join(k.changedVariables(oldNodes[i], next), ",")+" "+oldNodes[i].id)
+		case i >= 0, !slices.ContainsFunc(oldKeys, k.sentAlike):
+			lines = append(lines, k.name+" "+strings.Join(k.variables, ","))
+		}
+	}
+	return lines, nil
+}
+
+// testResult is the output of "apiproxy providers test -o json".
+type testResult struct {
+	Problem, Advice string
+	Status          int
+}
+
+// verdict judges the test of one key at one node. The line begins with one of these words, and a
+// reason follows the last three:
+//
+//	accepted
+//	rejected
+//	served    the test has passed, but perhaps with another key
+//	busy      a limit or the cache was in the way, so a later test may tell
+//	unknown
+//
+// If the section status is given, a rejection that it newly lists counts too, because a failover or
+// a stale response hides it from the test.
+func verdict(in input) ([]string, error) {
+	doc, err := in.document("published")
+	if err != nil {
+		return nil, err
+	}
+	name := in["key"]
+	provider, _, _ := strings.Cut(name, "/")
+	hasOtherKeys := slices.ContainsFunc(keysOf(doc), func(k key) bool { return k.provider == provider && k.name != name })
+	newlyRejected := in.status("status").listsRejection(name) && !in.status("status-before").listsRejection(name)
+	return []string{judge(in["test"], hasOtherKeys, newlyRejected)}, nil
+}
+
+func judge(output string, hasOtherKeys, newlyRejected bool) string {
+	var test testResult
+	_ = json.NewDecoder(strings.NewReader(output)).Decode(&test) // A test that could not be sent prints only an error.
+	passed := test.Status/100 == 2 && test.Problem == ""
+	keyOfAnotherHost := test.Problem == "host" && test.Status/100 == 4
+	switch {
+	case passed && !hasOtherKeys:
+		return "accepted"
+	case test.Problem == "key" && !strings.Contains(test.Advice, "missing or disabled"), keyOfAnotherHost, newlyRejected:
+		return "rejected"
+	case passed:
+		return "served the test request may have used another key; see apiproxy keys"
+	case test.Problem == "":
+		return "unknown " + strings.Join(strings.Fields(output), " ")
+	case test.Problem == "proxy" && test.Status/100 == 4:
+		return "unknown the node refuses the test request. Export a caller's token as APIPROXY_CALLER_TOKEN, and let proxy.allowed_ips admit the controller"
+	case test.Status == http.StatusTooManyRequests, test.Status/100 == 2:
+		return "busy " + test.Advice
+	}
+	return fmt.Sprintf("unknown status %d: %s", test.Status, test.Advice)
+}
