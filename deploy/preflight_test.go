@@ -28,7 +28,7 @@ func (f *fakeDocker) check() (played bool, err error) {
 		}
 		return true, nil
 	}
-	if strings.Contains(call, "--entrypoint ops") {
+	if strings.Contains(call, "--entrypoint ops") || strings.Contains(call, " ops apply ") {
 		if strings.Contains(call, ":0.10.0") {
 			return true, fmt.Errorf("%s: this release lacks the command", call)
 		}
