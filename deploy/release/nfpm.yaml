@@ -15,7 +15,7 @@ description: |
 depends: [adduser]
 recommends: [logrotate, ca-certificates]
 deb:
-  compression: xz
+  compression: gzip
 scripts:
   postinstall: debian/postinst
   preremove: debian/prerm
