@@ -44,9 +44,9 @@ func TestLoweredLimitEndsTheDivision(t *testing.T) {
 	want(0, 1)
 }
 
-// BenchmarkReportWithSockets adds a limit that is unused, as max_connections in CoinGecko's paid presets,
+// BenchmarkReportWithConcurrency adds a limit that is unused, as max_connections in CoinGecko's paid presets,
 // or whose use changes with each report.
-func BenchmarkReportWithSockets(b *testing.B) {
+func BenchmarkReportWithConcurrency(b *testing.B) {
 	for _, nodes := range []int{10, 100, 1000} {
 		for busy, use := range []string{"unused", "busy"} {
 			b.Run(fmt.Sprintf("nodes=%d/%s", nodes, use), func(b *testing.B) {

@@ -16,10 +16,10 @@ import (
 // requests. The leader divides both among the nodes in the same way.
 
 const (
-	// socketHold is how long a silent node keeps its share, unless its death is proven. Nodes never give up
+	// concurrencyHold is how long a silent node keeps its share, unless its death is proven. Nodes never give up
 	// shares for lack of a leader, so one that is cut off for longer may exceed the limit by its share.
 	// Nothing is stored: nodes report their shares.
-	socketHold = time.Minute
+	concurrencyHold = time.Minute
 	// demandLifetime is how long others make way for the waiting requests of a node that has fallen silent.
 	demandLifetime = time.Duration(4 * quota.Tick)
 	// timeSlice is how long a node with waiting requests keeps a share that it has just gained. Moving a
@@ -71,9 +71,9 @@ func (l *Leader) reportSockets(now time.Time, n *node, r *wire.Report) (shares m
 			was.share, was.most = reported.Share, reported.Share
 			n.sockets[name] = was
 		}
-		next, isCurrent := l.socketDivisions[name].repeat(now, n, reported, was)
+		next, isCurrent := l.concurrencyDivisions[name].repeat(now, n, reported, was)
 		if !isCurrent {
-			next = l.redivideSockets(now, n, name, limit)
+			next = l.redivideConcurrency(now, n, name, limit)
 		}
 		n.sockets[name] = was.after(now, r.Nonce, next)
 		isUnchanged := confirmed && next.Share == was.share && next.Yield == was.yields
@@ -88,16 +88,16 @@ func (l *Leader) reportSockets(now time.Time, n *node, r *wire.Report) (shares m
 	return shares
 }
 
-// socketDivision is the newest division of one limit. Making one visits every node, so one for each report
+// concurrencyDivision is the newest division of one limit. Making one visits every node, so one for each report
 // would cost the square of their number.
-type socketDivision struct {
+type concurrencyDivision struct {
 	at  time.Time
 	all []contender
 }
 
 // repeat returns a node's part of a division of this tick, if the node has that part already and reports
 // nothing new. So a share changes only by a new division.
-func (d socketDivision) repeat(now time.Time, n *node, reported quota.SocketReport, held socketShare) (quota.SocketShare, bool) {
+func (d concurrencyDivision) repeat(now time.Time, n *node, reported quota.SocketReport, held socketShare) (quota.SocketShare, bool) {
 	for i := range d.all { // An index would cost a busy limit more than this search costs an unused one.
 		if c := &d.all[i]; c.node == n {
 			reported.Stamp = c.Stamp // Each response changes it.
@@ -110,9 +110,9 @@ func (d socketDivision) repeat(now time.Time, n *node, reported quota.SocketRepo
 // mustAct reports whether the node's next response differs from its last.
 func (c *contender) mustAct() bool { return c.next.Share != c.share || c.next.Yield != c.yields }
 
-// redivideSockets makes a new division, and returns the part of n.
-func (l *Leader) redivideSockets(now time.Time, n *node, name string, limit int) (next quota.SocketShare) {
-	all := l.divideSockets(now, name, limit)
+// redivideConcurrency makes a new division, and returns the part of n.
+func (l *Leader) redivideConcurrency(now time.Time, n *node, name string, limit int) (next quota.SocketShare) {
+	all := l.divideConcurrency(now, name, limit)
 	anyWaits := slices.ContainsFunc(all, func(c contender) bool { return c.Want > 0 })
 	for i := range all {
 		c := &all[i]
@@ -123,7 +123,7 @@ func (l *Leader) redivideSockets(now time.Time, n *node, name string, limit int)
 			l.answer(now, c.node, limitAnswers{wake: true}, true)
 		}
 	}
-	l.socketDivisions[name] = socketDivision{now, all}
+	l.concurrencyDivisions[name] = concurrencyDivision{now, all}
 	return next
 }
 
@@ -139,15 +139,15 @@ func (s socketShare) after(now time.Time, nonce int64, next quota.SocketShare) s
 	return s
 }
 
-// divideSockets decides the next share of each responsive node. A share grows only by what no other node
+// divideConcurrency decides the next share of each responsive node. A share grows only by what no other node
 // can be using, so the sum never exceeds the limit.
-func (l *Leader) divideSockets(now time.Time, name string, limit int) []contender {
+func (l *Leader) divideConcurrency(now time.Time, name string, limit int) []contender {
 	all := make([]contender, 0, len(l.nodes))
 	unclaimed, available := limit, limit
 	mayLackShares := l.window != 0 // The member list may still be incomplete.
 	for _, n := range l.nodes {
 		silent := min(now.Sub(n.since), now.Sub(n.reported))
-		if silent > socketHold || (n.dead && !l.mayStillDrain(n, name, silent)) {
+		if silent > concurrencyHold || (n.dead && !l.mayStillDrain(n, name, silent)) {
 			continue
 		}
 		c := contender{SocketReport: n.last.Sockets[name].Sane(), socketShare: n.sockets[name], node: n}
@@ -184,7 +184,7 @@ func (l *Leader) mayStillDrain(n *node, name string, silent time.Duration) bool 
 	m, _ := l.members.Get(n.last.Node)
 	closedToDrain := n.last.State == status.Draining && m.Reason == membership.ReasonClosed
 	_, isWebSocketLimit := l.doc.Providers[name] // Only that limit has the provider's own name.
-	return closedToDrain && !isWebSocketLimit && silent < cmp.Or(l.doc.LostAfter(), socketHold)
+	return closedToDrain && !isWebSocketLimit && silent < cmp.Or(l.doc.LostAfter(), concurrencyHold)
 }
 
 // distribute leaves each node what it has open, and then serves the waiting requests: by priority, then the
@@ -262,7 +262,7 @@ func spread(all []contender, rest int) {
 }
 
 func (l *Leader) configureSockets() {
-	l.socketLimits, l.socketDivisions = map[string]int{}, map[string]socketDivision{}
+	l.socketLimits, l.concurrencyDivisions = map[string]int{}, map[string]concurrencyDivision{}
 	for name, p := range l.doc.Providers {
 		if p.WebSocket != nil && p.WebSocket.MaxConnections > 0 {
 			l.socketLimits[name] = p.WebSocket.MaxConnections

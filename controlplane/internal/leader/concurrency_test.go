@@ -100,7 +100,7 @@ func (w *socketWorld) advance(lossy bool) (open int) {
 
 // Through losses, delays, restarts, takeovers and a failing store the nodes can never open more than
 // max_connections, and afterwards any one of them gets all the room that is left.
-func TestSocketSharesKeepTheLimit(t *testing.T) {
+func TestConcurrencySharesKeepTheLimit(t *testing.T) {
 	t.Parallel()
 	for seed := range uint64(60) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
@@ -116,7 +116,7 @@ func TestSocketSharesKeepTheLimit(t *testing.T) {
 					n.Want = rng.IntN(w.limit + 1)
 				case action < 50:
 					n.Open = rng.IntN(n.Open + 1)
-				case action == 50 && w.step > n.cutUntil+50: // for less than socketHold
+				case action == 50 && w.step > n.cutUntil+50: // for less than concurrencyHold
 					n.cutUntil = w.step + rng.IntN(100)
 				case action == 51:
 					*n = socketNode{id: n.id, life: n.life + 1}
