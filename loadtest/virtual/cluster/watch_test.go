@@ -17,6 +17,7 @@ import (
 	"apiproxy.internal/controlplane/controller"
 	"apiproxy.internal/loadtest/e2e"
 	"apiproxy.internal/loadtest/internal/clustertest"
+	"apiproxy.internal/shared/host/hosttest"
 	"apiproxy.internal/shared/status"
 )
 
@@ -26,6 +27,7 @@ type watchers struct {
 	t       *testing.T
 	options []controller.Options
 	running []*controller.Supervisor
+	nats    *hosttest.Host
 }
 
 func startWatchers(t *testing.T, count int, watch bool) *watchers {
@@ -65,6 +67,7 @@ func (w *watchers) startNATS() string {
 	nats.Start()
 	w.t.Cleanup(nats.Shutdown)
 	machine := e2e.NewHost(w.t, "nats")
+	w.nats = machine
 	listener, err := machine.Listen(w.t.Context(), net.ListenConfig{}, ":4222")
 	w.must(err)
 	w.t.Cleanup(func() { _ = listener.Close() })
