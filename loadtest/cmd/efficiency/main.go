@@ -27,7 +27,7 @@ func run() error {
 	var e efficiency.Efficiency
 	flag.StringVar(&e.Bin, "bin", "bin", "`DIR` with the controlplane and dataplane binaries")
 	flag.StringVar(&e.Dir, "dir", "", "`DIR` for data and logs; default: a temporary one")
-	parts := flag.String("parts", strings.Join(efficiency.Parts, ","), "the workloads to run")
+	parts := flag.String("parts", strings.Join(efficiency.DefaultParts, ","), "the workloads to run; sizing, with up to 100 nodes, runs only if it is named")
 	flag.StringVar(&e.Chain, "chain", "evm", "the provider's jsonrpc.chain; empty leaves it unset")
 	flag.DurationVar(&e.Hedge, "hedge", 40*time.Millisecond, "tail: the provider's hedge.after; 0 disables hedging")
 	nodes := flag.String("nodes", "1,3", "bill, dapp, watchers, wallet: node counts")

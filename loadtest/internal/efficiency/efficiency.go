@@ -14,8 +14,11 @@ import (
 	"apiproxy.internal/loadtest/fakeprovider/evm"
 )
 
-// Parts are the workloads of Efficiency.
-var Parts = []string{"bill", "dapp", "watchers", "wallet", "merge", "flaky", "tail", "bursts", "cpu", "large", "idle", "sockets", "events", "history", "pods", "budgets", "providers", "memory"}
+// DefaultParts are the workloads that run unless others are chosen.
+var DefaultParts = []string{"bill", "dapp", "watchers", "wallet", "merge", "flaky", "tail", "bursts", "cpu", "large", "idle", "sockets", "events", "history", "pods", "budgets", "providers", "memory"}
+
+// Parts are all workloads. The hundred nodes of sizing need a quiet machine.
+var Parts = slices.Concat(DefaultParts, []string{"sizing"})
 
 // Efficiency measures what traffic costs in units, bytes, latency and CPU time.
 type Efficiency struct {
@@ -47,7 +50,7 @@ func (e *Efficiency) Run(ctx context.Context, out io.Writer) error {
 	parts := map[string]func(context.Context) error{
 		"bill": both, "dapp": both, "merge": e.merge, "flaky": e.flaky, "tail": e.tail, "bursts": e.bursts, "cpu": e.cpu, "large": e.large, "idle": e.idle,
 		"sockets": e.sockets, "events": e.events, "watchers": e.watchers, "wallet": e.wallet,
-		"history": e.history, "pods": e.pods, "budgets": e.budgets, "providers": e.providers, "memory": e.memory,
+		"history": e.history, "pods": e.pods, "budgets": e.budgets, "providers": e.providers, "memory": e.memory, "sizing": e.sizing,
 	}
 	if err := e.check(); err != nil {
 		return err

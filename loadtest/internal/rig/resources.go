@@ -16,6 +16,7 @@ type Resources struct {
 	Descriptors int
 	CPU         time.Duration
 	BytesRead   int64 // from files and sockets; 0 where the kernel does not count them
+	DiskWrites  int64 // bytes, in whole pages; 0 on a file system in memory
 }
 
 // ReadResources asks /proc about a process. It fails if the process has ended, or off Linux.
@@ -33,6 +34,7 @@ func ReadResources(pid int) (r Resources, err error) {
 	r.Resident <<= 10
 	r.Anonymous <<= 10
 	r.BytesRead, _ = readNumber(dir+"/io", "rchar:")
+	r.DiskWrites, _ = readNumber(dir+"/io", "write_bytes:")
 	threads, _ := filepath.Glob(dir + "/task/*/schedstat")
 	for _, file := range threads {
 		ns, _ := readNumber(file, "") // The thread may just have ended.
