@@ -15,6 +15,7 @@ import (
 	"apiproxy.internal/loadtest/internal/clustertest"
 	"apiproxy.internal/shared/host/hosttest"
 	"apiproxy.internal/shared/status"
+	"apiproxy.internal/shared/waittest"
 )
 
 const slowLink = 300 * time.Millisecond // in each direction
@@ -98,9 +99,13 @@ func TestSlowLeaderHandsOverOnce(t *testing.T) {
 			t.Errorf("%d requests were refused at first, and %d later", before, after)
 		}
 		successor, doc := f.leader()
-		if named := problemOfKind(doc, "one_controller_slow").Subjects; successor == 0 || !slices.Equal(named, []string{f.options[0].Listen}) {
-			t.Fatalf("the status names %q of %+v", named, doc.Controllers)
+		if successor == 0 {
+			t.Fatalf("the slow controller leads: %+v", doc.Controllers)
 		}
+		waittest.Until(t, "the status names the slow controller", func() bool {
+			_, doc := f.leader()
+			return slices.Equal(problemOfKind(doc, "one_controller_slow").Subjects, []string{f.options[0].Listen})
+		})
 
 		// It was the work of leading that made the controller slow.
 		f.delay(e2e.LinkDelay, f.controllers[0])
