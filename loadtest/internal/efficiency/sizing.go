@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"strings"
 	"time"
 
 	"apiproxy.internal/loadtest/internal/rig"
@@ -26,11 +27,12 @@ const sizingConfig = `providers:
 type fleetCost struct {
 	percent, megabytes, gigabytesADay float64
 	nodePercent, nodeMegabytes        float64
+	failed                            int // requests
 }
 
 func (c fleetCost) String() string {
-	return fmt.Sprintf("%.1f %% of a core, %.0f MB, writes of %.1f GB a day; each node %.2f %% and %.0f MB",
-		c.percent, c.megabytes, c.gigabytesADay, c.nodePercent, c.nodeMegabytes)
+	return fmt.Sprintf("%.1f %% of a core, %.0f MB, writes of %.1f GB a day; each node %.2f %% and %.0f MB; %d requests failed",
+		c.percent, c.megabytes, c.gigabytesADay, c.nodePercent, c.nodeMegabytes, c.failed)
 }
 
 // sizing measures fleets of real nodes under light traffic. The last release runs afterwards, because two
@@ -63,20 +65,27 @@ func (e *Efficiency) measureFleet(ctx context.Context, bin string, nodes int) (f
 		return fleetCost{}, err
 	}
 	defer r.stop()
-	send := func(length time.Duration) error {
-		return r.fire(ctx, sizingRate*int(length/time.Second), nodes, time.Second/sizingRate, r.unique).err
+	var urls []string
+	for _, url := range r.urls {
+		node := strings.TrimSuffix(url, "/alchemy/")
+		urls = append(urls, url, node+"/coingecko/", node+"/zerion/")
 	}
-	errWarmUp := send(sizingWarmUp)
+	r.urls = urls
+	send := func(length time.Duration) (failed int) {
+		return r.fire(ctx, sizingRate*int(length/time.Second), nodes, time.Second/sizingRate, r.unique).failed
+	}
+	send(sizingWarmUp)
 	began := time.Now()
 	before, errBefore := r.resourcesOfEach()
-	errLoad := send(sizingLength)
+	failed := send(sizingLength)
 	elapsed := float64(time.Since(began))
 	after, errAfter := r.resourcesOfEach()
-	if err := cmp.Or(errWarmUp, errBefore, errLoad, errAfter); err != nil {
+	if err := cmp.Or(ctx.Err(), errBefore, errAfter); err != nil {
 		return fleetCost{}, err
 	}
 	percent := func(i int) float64 { return 100 * float64(after[i].CPU-before[i].CPU) / elapsed }
 	cost := fleetCost{
+		failed:        failed,
 		percent:       percent(0),
 		megabytes:     float64(after[0].Resident) / 1e6,
 		gigabytesADay: float64(after[0].DiskWrites-before[0].DiskWrites) / 1e9 * float64(24*time.Hour) / elapsed,
