@@ -10,6 +10,7 @@ set -eu
 k6=$(command -v "${K6:-k6}" || true)
 if [ ! -f "$k6" ] || [ ! -x "$k6" ]; then
   echo "cannot run ${K6:-k6}: install k6 (https://grafana.com/docs/k6/latest/set-up/install-k6/), or set K6 to the path of the program" >&2
+  echo "To load a cluster with Go alone, run: make build && bin/accuracy --bin bin --short" >&2
   exit 1
 fi
 [ "${1:-}" != --find-k6 ] || exit 0

@@ -19,7 +19,7 @@ import (
 
 var (
 	update   = flag.Bool("update", false, "write the output that differs into the pages")
-	programs = flag.String("programs", "", "a folder with apiproxy, apiproxy-run and allinone; default: build them")
+	programs = flag.String("programs", "", "a folder with apiproxy, apiproxy-run, allinone and dataplane; default: build them")
 )
 
 func TestMain(m *testing.M) { e2e.Main(m) }
@@ -45,7 +45,7 @@ func TestPages(t *testing.T) {
 	bin := *programs
 	if bin == "" {
 		var err error
-		bin, err = rig.CurrentBin(rig.CommandPackage, rig.RunPackage, rig.AllInOnePackage)
+		bin, err = rig.CurrentBin(rig.CommandPackage, rig.RunPackage, rig.AllInOnePackage, rig.NodePackage)
 		must(t, err)
 	}
 	// Pages mostly wait, so more of them run at once than t.Parallel would allow.

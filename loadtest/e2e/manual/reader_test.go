@@ -22,6 +22,7 @@ type reader struct {
 	bin, dir string
 	internet internet
 
+	demo       *rig.Process
 	controller string
 	actual     []string // pairs of a text on the page and what it is in this run
 	exports    string
@@ -39,6 +40,9 @@ func newReader(t *testing.T, bin, setup string) *reader {
 	case "make run":
 		process, err := rig.LaunchDemo(bin, t.TempDir(), r.controller)
 		r.await(process, err, 3)
+		_, err = process.Find(regexp.MustCompile(`(API Proxy is running)`)) // The sample traffic has ended.
+		must(t, err)
+		r.demo = process
 	default:
 		process, err := r.launch(r.configuration(setup))
 		r.await(process, err, 1)
@@ -107,11 +111,15 @@ var (
 	callerToken = regexp.MustCompile(`apxc_[\w-]{16,}`)
 	// unsafe matches what could take the test's egress proxy out of the configuration, and an
 	// address that was not replaced.
-	unsafe = regexp.MustCompile(`config (apply|edit)|no_proxy|egress_proxy=|localhost|127\.0\.0\.1:80\d\d\b`)
+	unsafe = regexp.MustCompile(`config (apply|edit)|no_proxy|egress_proxy=|localhost|127\.0\.0\.1:(80\d\d|9100)\b`)
 )
 
 // run returns what a command prints, with the addresses of the page.
 func (r *reader) run(command string) string {
+	if strings.Contains(command, "/add-node.sh") {
+		r.addNode()
+		return ""
+	}
 	// Another spelling of the egress proxy makes it a change when a page sets it.
 	actual := append([]string{"http://proxy.example.com:3128", r.internet.url + "/"}, r.actual...)
 	command = strings.NewReplacer(actual...).Replace(command)

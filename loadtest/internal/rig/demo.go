@@ -10,6 +10,7 @@ func LaunchDemo(bin, dir, controllerAddr string) (*Process, error) {
 	if err != nil {
 		return nil, err
 	}
-	return Run(file, nil, "--nodes", "3", "--demo", "--data-dir", dir,
+	// A Process keeps only standard error, and the welcome goes to standard output.
+	return Run("/bin/sh", nil, "-c", `exec "$0" "$@" >&2`, file, "--nodes", "3", "--demo", "--data-dir", dir,
 		"--listen", "127.0.0.1:0", "--provider-listen", "127.0.0.1:0", "--control-listen", controllerAddr)
 }
