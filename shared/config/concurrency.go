@@ -31,5 +31,5 @@ func (r *report) maxConcurrent(path string, p *Provider) {
 			return
 		}
 	}
-	r.refuse(path, "limits only the provider's own upstream, and every account has another", "remove upstream from the account that has this limit")
+	r.refuse(path, "limits only the provider's own upstream, and every account has another", "remove max_concurrent, or let one account use the provider's upstream")
 }

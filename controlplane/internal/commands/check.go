@@ -1,6 +1,8 @@
 package commands
 
 import (
+	"cmp"
+
 	"github.com/spf13/cobra"
 
 	"apiproxy.internal/shared/cli"
@@ -9,13 +11,20 @@ import (
 
 func (a *app) check() *cobra.Command {
 	return &cobra.Command{
-		Use: "check FILE", Short: "Validate a configuration file offline and print all problems", Args: words(1, 1),
+		Use: "check [FILE]", Short: "Validate a configuration file offline and print all problems", Args: words(0, 1),
+		Long:       "Without FILE, check reads the same file as apiproxy run: the one in APIPROXY_CONFIG, or else apiproxy.yaml.",
+		SuggestFor: []string{"validate", "lint"},
 		RunE: func(_ *cobra.Command, args []string) error {
-			text, err := a.read(args[0])
+			file, _ := a.Lookup(cli.EnvName("config"))
+			file = cmp.Or(file, defaultConfigFile)
+			if len(args) > 0 {
+				file = args[0]
+			}
+			text, err := a.read(file)
 			if err != nil {
 				return err
 			}
-			doc, warnings, err := config.ParseFile(text, a.variablesOf(args[0]))
+			doc, warnings, err := config.ParseFile(text, a.variablesOf(file))
 			if code := cli.PrintCheck(a.Out, doc, warnings, err); code != 0 {
 				return end(code)
 			}

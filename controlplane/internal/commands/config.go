@@ -229,7 +229,8 @@ const timeLayout = "2006-01-02 15:04:05"
 func (a *app) restore() *cobra.Command {
 	var p publishing
 	cmd := &cobra.Command{
-		Use: "restore REVISION", Short: "Roll back to an earlier configuration, as a new revision", Args: words(1, 1),
+		Use: "restore REVISION", SuggestFor: []string{"rollback", "revert", "undo"},
+		Short: "Roll back to an earlier configuration, as a new revision", Args: words(1, 1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			n, err := number(args[0])
 			if err != nil {

@@ -13,8 +13,8 @@ type listedUserLimit struct {
 	Enforce *bool
 }
 
-func (l *listedUserLimit) draw(t *table, provider string) {
-	note := "each end user"
+func (l *listedUserLimit) draw(t *table, provider, unit string) {
+	note := unit + " of each end user"
 	if l.Enforce != nil && !*l.Enforce {
 		note += ", not enforced"
 	}

@@ -143,6 +143,9 @@ func (s *Server) route(c *call) *Problem {
 	if allow := unmatched.header.Get("Allow"); allow != "" {
 		return refuse(http.StatusMethodNotAllowed, "This path takes %s.", allow).with("Allow", allow)
 	}
+	if path.Dir(at) == "/api/v1/limits" {
+		return refuse(http.StatusNotFound, "Unknown path; a provider's limit is at /api/v1/limits/per_provider/PROVIDER, and /openapi.json lists the other endpoints.")
+	}
 	return notFound()
 }
 

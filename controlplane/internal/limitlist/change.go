@@ -36,6 +36,9 @@ var newWindows = map[string]string{"second": "1s", "minute": "1m", "hour": "hour
 // Apply returns the changed document, and warns of tighter limits. The provider must exist.
 func (c Change) Apply(current *config.Document) (*config.Document, []config.Problem, error) {
 	accounts := current.ProviderAccounts(c.Provider)
+	if meant := c.meantSetting(accounts); meant != "" {
+		return nil, nil, UnknownError{fmt.Errorf("%s has no limit of this name; did you mean %[1]s/%s?", c.Provider, meant)}
+	}
 	i, err := c.account(current, accounts)
 	if err != nil {
 		return nil, nil, UnknownError{err}
@@ -77,6 +80,19 @@ func (c Change) Apply(current *config.Document) (*config.Document, []config.Prob
 		})
 	}
 	return doc, warnings, nil
+}
+
+// meantSetting returns the provider's setting that the name of an unknown window resembles, if any.
+func (c Change) meantSetting(accounts []config.ResolvedAccount) string {
+	hasWindow := func(a config.ResolvedAccount) bool { return slices.Contains(a.Rules.WindowNames(), c.Window) }
+	switch {
+	case slices.ContainsFunc(accounts, hasWindow):
+	case strings.Contains(c.Window, "concurren"):
+		return "max_concurrent"
+	case strings.Contains(c.Window, "user"):
+		return "per_user"
+	}
+	return ""
 }
 
 // account returns the index of the account whose plan changes.

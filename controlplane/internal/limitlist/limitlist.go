@@ -3,6 +3,7 @@
 package limitlist
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"math"
@@ -113,14 +114,21 @@ func windowWarnings(doc *config.Document, provider string, windows []PlanWindow,
 		}
 	}
 	if own := ownRate(doc, provider); wanted.isShort && isBelow(own, wanted.rate) {
+		command := fmt.Sprintf("apiproxy limits set %s %.0f", provider, math.Ceil(wanted.rate))
+		// Without the flag, the command would cut a larger burst to one second's worth.
+		if burst := doc.RateLimit.PerProvider[provider].Burst; float64(burst) > math.Ceil(wanted.rate) {
+			command += fmt.Sprint(" --burst ", burst)
+		}
 		warnings = append(warnings, config.Problem{
 			Path:    "rate_limit.per_provider." + provider,
-			Message: fmt.Sprintf("is tighter: it allows only %.6g requests a second", own),
-			Remedy:  fmt.Sprintf("to raise it, run: apiproxy limits set %s %.0f", provider, math.Ceil(wanted.rate)),
+			Message: fmt.Sprintf("still allows only %.6g requests a second", own),
+			Remedy:  "to raise it, run: " + command,
 		})
 	}
 	return warnings
 }
+
+var spanWords = map[string]string{"1s": "second", "1m": "minute"}
 
 // warning has the command that lets the window allow a rate. It rounds down, to stay within a contract.
 func (w *PlanWindow) warning(rate float64) config.Problem {
@@ -135,7 +143,7 @@ func (w *PlanWindow) warning(rate float64) config.Problem {
 	}
 	return config.Problem{
 		Path:    "plans." + w.Plan + ".windows." + w.Window,
-		Message: fmt.Sprintf("is tighter: it allows only %s %s per %s", w.Limit, w.Unit, w.Per),
+		Message: fmt.Sprintf("the plan still allows only %s %s per %s", w.Limit, w.Unit, cmp.Or(spanWords[w.Per], w.Per)),
 		Remedy:  remedy,
 	}
 }

@@ -38,7 +38,7 @@ func checkKeys(envPath string, docs ...*config.Document) error {
 		return nil
 	}
 	slices.Sort(problems)
-	return fmt.Errorf("no provider has a key:\n  %s", strings.Join(slices.Compact(problems), "\n  "))
+	return fmt.Errorf("no provider has a key:\n  %s\nIf a provider needs no key, write auth: {type: none} in its settings", strings.Join(slices.Compact(problems), "\n  "))
 }
 
 // keyProblem is empty if the credential has its key, or needs none.

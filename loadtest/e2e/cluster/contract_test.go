@@ -23,9 +23,9 @@ func TestMessagesLeadToTheContract(t *testing.T) {
 	t.Cleanup(mock.Close)
 	b := start(t, 1, "providers: {zerion: {preset: zerion-developer, upstream: '"+mock.URL+"'}}", ownMocks)
 	for _, step := range [][2]string{
-		{"providers test zerion --proxy " + b.URL(0), `set zerion/month 1000000\n.*\n.*set zerion/second 50\n.*Check your contract first.*\n  apiproxy limits delete zerion/day\n$`},
+		{"providers test zerion --proxy " + b.URL(0), `set zerion/month 1000000\n.*\n.*set zerion/second 50\n.*Check your contract first.*\n  apiproxy limits delete zerion/day\nThe preset zerion-startup fits.*\n.*preset=zerion-startup.*\n$`},
 		{"limits set perip 5", `did you mean per_ip\?`},
-		{"limits set zerion 50 --burst 100 --wait=30s", `warning: .* only 3 requests per 1s .*apiproxy limits set zerion/second 50`},
+		{"limits set zerion 50 --burst 100 --wait=30s", `warning: .* only 3 requests per second .*apiproxy limits set zerion/second 50`},
 		{"limits", `zerion +50/s +100 .*\nzerion/second +3 requests/1s .*tightest rate\nzerion/day `},
 		{"limits set zerion/second 50", `^plans.zerion-developer.windows.second.limit: 3 -> 50\n`},
 		{"limits set zerion 1M/month", `apiproxy limits set zerion/month 1M`},

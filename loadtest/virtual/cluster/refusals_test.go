@@ -154,7 +154,7 @@ func testAlchemyRefusesInABatch(t *testing.T) {
 	batch := func(calls ...string) (answer string) {
 		a.Eventually("the leader has lent units in time", func() bool { // the window is thin: a request waits 20 ms for them
 			answer = a.Send("POST", a.URL(0)+"/alchemy", "["+strings.Join(calls, ",")+"]").Body
-			return !strings.Contains(answer, "3000 CU per 10s, is used up")
+			return !strings.Contains(answer, "3000 CU per 10s is used up")
 		})
 		return answer
 	}

@@ -139,7 +139,8 @@ func (j *judge) scannerDemand(from, to time.Duration) (sum int) {
 // That is an error like any other user's.
 func (j *judge) scannerMetQuota(from, to time.Duration) bool {
 	return slices.ContainsFunc(j.scans, func(a *attempt) bool {
-		return a.end > from && a.end <= to && a.status == http.StatusTooManyRequests && strings.HasPrefix(a.detail, "the window ")
+		isByPlan := strings.HasPrefix(a.detail, "the window ") || strings.HasPrefix(a.detail, "the plan's rate ")
+		return a.end > from && a.end <= to && a.status == http.StatusTooManyRequests && isByPlan
 	})
 }
 
