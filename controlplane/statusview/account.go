@@ -5,6 +5,7 @@ import (
 	"strconv"
 	"time"
 
+	"apiproxy.internal/controlplane/internal/glance"
 	"apiproxy.internal/shared/status"
 )
 
@@ -48,7 +49,11 @@ func (lang *language) newAccountViews(p *Page, provider string) (views []account
 			}
 		}
 		for _, w := range a.Windows {
-			v.Windows = append(v.Windows, lang.newWindowView(now, a.Unit, w))
+			window := lang.newWindowView(now, a.Unit, w)
+			if window.Level == ok && glance.IsRefusing(&p.Status, provider, w.Name) {
+				window.Level, window.Text = warn, lang.say("%s: refusing requests", window.Text)
+			}
+			v.Windows = append(v.Windows, window)
 		}
 		if len(a.Windows) > 0 {
 			v.Windows[0].Period = lang.newPeriodView(now, &a.Windows[0], p.monthOf(provider, a))

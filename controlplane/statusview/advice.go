@@ -4,8 +4,8 @@ import (
 	"net/url"
 	"slices"
 	"strings"
-	"time"
 
+	"apiproxy.internal/controlplane/internal/glance"
 	"apiproxy.internal/shared/status"
 )
 
@@ -46,17 +46,20 @@ func link(place, name string) string {
 }
 
 // effect is a sentence such as "alchemy: 50 % of requests refused by the proxy (429)".
-func (lang *language) effect(now time.Time, a *status.Attention) string {
+func (lang *language) effect(doc *status.Document, a *status.Attention) string {
 	class := lang.classText(a.Class, a.Status)
+	if glance.IsCoveredByCache(doc, a) {
+		class = lang.say("failed at the provider; callers got a stale response where the cache had one")
+	}
 	text := lang.say("%s of the requests to %s: %s.", lang.wholePercent(a.Ratio), a.Provider, class)
-	if a.Ratio == 0 {
+	if a.Ratio == 0 || glance.IsPast(doc, a) {
 		text = lang.say("Earlier requests to %s: %s.", a.Provider, class)
 	}
 	if a.Provider == status.NoProvider {
 		text = lang.say("Requests that reach no provider: %s.", class)
 	}
 	if !a.LastAt.IsZero() {
-		text += " " + lang.say("The last one was %s.", lang.ago(now, a.LastAt))
+		text += " " + lang.say("The last one was %s.", lang.ago(doc.GeneratedAt, a.LastAt))
 	}
 	if len(a.Callers) > 0 {
 		text += " " + lang.say("Affected callers: %s.", lang.list(a.Callers))

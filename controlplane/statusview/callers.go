@@ -81,7 +81,7 @@ func (lang *language) newCallerViews(p *Page) (views []callerView, count string)
 }
 
 func (lang *language) newCallerView(doc *status.Document, c *status.Caller, budgets []status.Budget) callerView {
-	outcomes := lang.newOutcomesView(&c.Outcomes)
+	outcomes := lang.newOutcomesView(&c.Outcomes, 0)
 	v := callerView{
 		Name: c.Name, Colour: callerColour(doc, c.Name), Disabled: c.Disabled, Level: ok, State: lang.say("ok"),
 		Requests: lang.perSecond(c.Outcomes.Total()), Served: outcomes.Classes[0].Percent, Causes: outcomes.Causes,

@@ -22,7 +22,7 @@ func TestEveryClosureIsVisible(t *testing.T) {
 		{status.Account{State: status.AccountOK, Windows: []status.Window{ending}}, "healthy", "Quota runs out early"},
 	} {
 		p := status.Provider{State: "closed", SuccessRatio: 1, Accounts: []status.Account{row.account}}
-		notes := english.notes(&status.Document{GeneratedAt: now, Providers: map[string]status.Provider{"p": p}})
+		notes := problemNotes(english, &status.Document{GeneratedAt: now, Providers: map[string]status.Provider{"p": p}})
 		if _, health := english.health(&p); health != row.health || !slices.ContainsFunc(notes, func(n note) bool { return n.What == row.note }) {
 			t.Errorf("%+v: %s, %v", row, health, notes)
 		}

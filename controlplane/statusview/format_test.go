@@ -103,8 +103,8 @@ func TestNotes(t *testing.T) {
 	}
 	meant := calm()
 	meant.Status.Nodes[0].State, meant.Status.Nodes[0].Left = status.Gone, true
-	if v := english.newView(meant); v.Level != ok || len(v.Notes) != 0 || v.Nodes[0].State != "left" {
-		t.Errorf("a node that has left: %s, %v, %s", v.Level, v.Notes, v.Nodes[0].State)
+	if v := english.newView(meant); v.Level != ok || len(v.Notes) != 0 || v.LeftNodes[0].State != "left" {
+		t.Errorf("a node that has left: %s, %v, %s", v.Level, v.Notes, v.LeftNodes[0].State)
 	}
 	many := calm()
 	for i := range many.Status.Nodes {

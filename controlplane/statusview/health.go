@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"apiproxy.internal/controlplane/internal/glance"
 	"apiproxy.internal/shared/status"
 )
 
@@ -20,6 +21,8 @@ func (lang *language) health(p *status.Provider) (level, text string) {
 		return bad, lang.accountState(&p.Accounts[0])
 	case p.Outcomes.MostlyUnserved() && cmp.Or(p.AttentionCause, p.UnresolvedCause) != "":
 		return bad, lang.say("mostly not served")
+	case p.StalePerSecond > 0 && p.Outcomes.Unserved() == 0:
+		return warn, lang.say("stale responses")
 	case p.UnresolvedCause != "":
 		return bad, lang.say("last requests not served")
 	case len(p.KeyRejectedOn) > 0 && p.KeyState() == status.KeyRejected:
@@ -32,10 +35,10 @@ func (lang *language) health(p *status.Provider) (level, text string) {
 		return warn, lang.say("upstream not responding")
 	case p.IsFailing():
 		return warn, lang.say("failing")
-	case p.MostlyWaits:
-		return warn, lang.say("requests wait")
 	case p.AttentionCause != "":
 		return warn, lang.say("partly not served")
+	case p.MostlyWaits && !glance.QueueServesAll(p):
+		return warn, lang.say("requests wait")
 	case slices.ContainsFunc(p.Accounts, func(a status.Account) bool { return a.IsLow() }):
 		return warn, lang.say("quota nearly spent")
 	case p.KeyState() == status.KeyUntried:

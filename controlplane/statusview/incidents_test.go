@@ -137,7 +137,7 @@ func TestIncidents(t *testing.T) {
 				}
 			}
 			page := render(t, Page{Status: doc})
-			for _, n := range english.notes(&doc) {
+			for _, n := range problemNotes(english, &doc) {
 				if !strings.Contains(page, `href="`+n.Link+`"`) || !strings.Contains(page, ` id="`+strings.TrimPrefix(n.Link, "#")+`"`) {
 					t.Errorf("the link %q leads nowhere", n.Link)
 				}
@@ -164,7 +164,7 @@ func TestNothingServedIsNotHealthy(t *testing.T) {
 
 // attentionTexts has the lines of each note.
 func attentionTexts(doc *status.Document) (entries [][]string) {
-	for _, n := range english.notes(doc) {
+	for _, n := range problemNotes(english, doc) {
 		lines := append([]string{strings.TrimSuffix(n.What+": "+n.Who, ": ")}, n.Effects...)
 		lines = slices.DeleteFunc(append(lines, n.Remedy, n.Command), func(line string) bool { return line == "" })
 		for i := range lines {

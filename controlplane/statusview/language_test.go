@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"apiproxy.internal/controlplane/internal/events"
+	"apiproxy.internal/controlplane/internal/glance"
 	"apiproxy.internal/shared/status"
 	"apiproxy.internal/shared/wire"
 )
@@ -49,7 +50,8 @@ func used(t *testing.T) map[string]bool {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, name := range names {
+	shared, _ := filepath.Glob("../internal/glance/*.go")
+	for _, name := range append(names, shared...) {
 		if name == "chinese.go" || strings.HasSuffix(name, "_test.go") {
 			continue
 		}
@@ -73,7 +75,7 @@ func used(t *testing.T) map[string]bool {
 				switch {
 				case f.Sel.Name == "plural" && isText:
 					texts["%s "+strings.Trim(last.Value, `"`)+"s"] = true
-				case f.Sel.Name == "say" && begins:
+				case strings.EqualFold(f.Sel.Name, "say") && begins:
 					text, _ := strconv.Unquote(first.Value)
 					texts[text] = true
 				}
@@ -88,7 +90,7 @@ func used(t *testing.T) map[string]bool {
 func said() (list []string) {
 	states := []string{
 		"open", "closed", "half_open", status.Live, status.Suspect, status.Gone, nodeLeft, status.Draining,
-		modeWords[status.Leased], modeWords[status.Holding], modeWords[status.ClosedMode], status.Standalone,
+		glance.ModeWords[status.Leased], glance.ModeWords[status.Holding], glance.ModeWords[status.ClosedMode], status.Standalone,
 		status.AccountPaused, status.AccountThrottled, status.AccountUnaccounted, status.AccountSpent, status.AccountNoKey, status.KeyMissing, status.KeyDisabled, status.KeyRejected, status.KeyNoneUsable, status.KeyUntried, "ok", "missing",
 	}
 	causes := []string{

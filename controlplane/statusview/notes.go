@@ -1,8 +1,10 @@
 package statusview
 
 import (
+	"slices"
 	"strings"
 
+	"apiproxy.internal/controlplane/internal/glance"
 	"apiproxy.internal/shared/status"
 )
 
@@ -27,28 +29,31 @@ type note struct {
 // maxNames is how many names a note spells out.
 const maxNames = 6
 
-// notes are the document's problems in the language; none is good news.
-func (lang *language) notes(doc *status.Document) (found []note) {
-	for _, p := range doc.FindProblems() {
-		found = append(found, lang.note(doc, &p))
+// notes are the document's problems and advice in the language. Advice does not count for the headline.
+func (lang *language) notes(doc *status.Document) (problems, advice []note) {
+	urgent, others := glance.Problems(doc, doc.FindProblems())
+	for _, p := range urgent {
+		problems = append(problems, lang.note(doc, &p))
 	}
-	return found
-}
-
-// advice is shown like the problems, but does not count for the headline.
-func (lang *language) advice(doc *status.Document) (found []note) {
-	for i := range doc.Advice {
-		n := lang.note(doc, &doc.Advice[i])
-		n.What = lang.say("Advice: %s", n.What)
-		found = append(found, n)
+	for _, p := range others {
+		n := lang.note(doc, &p)
+		if !glance.IsConditional(&p) {
+			n.What = lang.say("Advice: %s", n.What)
+		}
+		advice = append(advice, n)
 	}
-	return found
+	return problems, advice
 }
 
 func (lang *language) note(doc *status.Document, p *status.Problem) note {
 	n := note{Level: p.Level, What: lang.say(p.Text), Who: lang.who(doc, p), Link: problemLink(p), Remedy: lang.say(p.Remedy), Command: p.Command}
 	for _, a := range p.Effects[:min(len(p.Effects), maxNames)] {
-		n.Effects = append(n.Effects, lang.effect(doc.GeneratedAt, &a))
+		n.Effects = append(n.Effects, lang.effect(doc, &a))
+	}
+	for _, node := range p.Subjects[:min(len(p.Subjects), maxNames)] {
+		if p.Kind == "node_gone" && slices.ContainsFunc(doc.Withheld, func(w status.Withheld) bool { return w.Node == node }) {
+			n.Effects = append(n.Effects, lang.say("%s: %s", lang.say("Share withheld for a silent node"), lang.withheld(doc, node)))
+		}
 	}
 	if len(p.Nodes) > 0 {
 		n.Effects = append(n.Effects, lang.say("Affected nodes: %s.", lang.list(p.Nodes)))

@@ -7,7 +7,7 @@ import (
 	"apiproxy.internal/shared/status"
 )
 
-// outcomesView has the four classes of requests.
+// outcomesView has the four classes of requests, and the stale responses if there are any.
 type outcomesView struct {
 	Classes []classView
 	Causes  []string // "2.00/s refused by the proxy (429): Budget of a caller spent"
@@ -23,7 +23,8 @@ type classView struct {
 const maxCauses = 3
 
 var classNames = map[string]string{
-	"served": "served", status.ClassRefused: "refused by the proxy", status.ClassRejected: "rejected by the provider", status.ClassFailed: "failed",
+	"served": "served", "stale": "served stale",
+	status.ClassRefused: "refused by the proxy", status.ClassRejected: "rejected by the provider", status.ClassFailed: "failed",
 }
 
 func (lang *language) classText(class string, code int) string {
@@ -34,7 +35,7 @@ func (lang *language) classText(class string, code int) string {
 	return text
 }
 
-func (lang *language) newOutcomesView(o *status.Outcomes) (v outcomesView) {
+func (lang *language) newOutcomesView(o *status.Outcomes, stale float64) (v outcomesView) {
 	add := func(class string, rate float64) {
 		c := classView{Key: class, Name: lang.classText(class, 0), Percent: none, Rate: lang.perSecond(rate), Level: ok}
 		if o.Total() > 0 {
@@ -48,7 +49,10 @@ func (lang *language) newOutcomesView(o *status.Outcomes) (v outcomesView) {
 		}
 		v.Classes = append(v.Classes, c)
 	}
-	add("served", o.Served)
+	add("served", max(o.Served-stale, 0))
+	if stale > 0 {
+		add("stale", stale)
+	}
 	add(status.ClassRefused, o.Refused)
 	add(status.ClassRejected, o.Rejected)
 	add(status.ClassFailed, o.Failed)

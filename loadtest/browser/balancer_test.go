@@ -83,6 +83,8 @@ func TestBehindBalancer(t *testing.T) {
 			c := startController(t, page)
 			b := startBalancer(t, c.Config.Handler, test.node)
 			p := openElsewhere(t, b)
+			const unfold = `document.querySelectorAll("details").forEach((e) => e.open = true)`
+			must(t, p.Run(unfold))
 			if n := eval[int](t, p, offered); n != 0 {
 				t.Errorf("%d things are offered that cannot work", n)
 			}
@@ -99,6 +101,7 @@ func TestBehindBalancer(t *testing.T) {
 			}
 
 			own := open(t, c, Screen{})
+			must(t, own.Run(unfold))
 			if shown := eval[bool](t, own, `document.querySelector("#elsewhere").checkVisibility() || !(`+offered+` > 3)`); shown {
 				t.Error("at the controller's own address the page is not whole")
 			}

@@ -22,14 +22,14 @@ func (b *Browser) OpenStatus(base string, s Screen) (*Page, error) {
 
 // Nodes are the states of the nodes that the page shows, by id.
 func (p *Page) Nodes() (map[string]string, error) {
-	return Eval[map[string]string](p, `Object.fromEntries([...document.querySelectorAll("#nodes tr")].map((row) =>
+	return Eval[map[string]string](p, `Object.fromEntries([...document.querySelectorAll("#nodes tr, #left-nodes tr")].map((row) =>
 		[row.querySelector("[data-f=id]").textContent, row.querySelector("[data-f=state]").textContent]))`)
 }
 
 // WaitNode waits until the page shows a node in a state; "gone" also holds for a
 // node that is not listed any more.
 func (p *Page) WaitNode(id, state string) error {
-	row := `[...document.querySelectorAll("#nodes tr")].find((row) => row.querySelector("[data-f=id]").textContent === ` + quote(id) + `)`
+	row := `[...document.querySelectorAll("#nodes tr, #left-nodes tr")].find((row) => row.querySelector("[data-f=id]").textContent === ` + quote(id) + `)`
 	is := `(` + row + `?.querySelector("[data-f=state]").textContent ?? "gone") === ` + quote(state)
 	return p.Wait("node "+id+" is "+state, is)
 }

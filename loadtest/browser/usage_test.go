@@ -85,7 +85,7 @@ func TestPhoneFoldsAllButProblemsAndQuotas(t *testing.T) {
 	c := startController(t, withUsage(3))
 	p := open(t, c, Screen{Width: 360, Height: 740})
 	must(t, p.Wait("problems and quotas within three screens", `document.documentElement.scrollHeight < 3 * 740 &&
-		[...document.querySelectorAll("#notes, #providers .chart")].every((e) => e.checkVisibility())`))
+		[...document.querySelectorAll("#notes, #providers .glance")].every((e) => e.checkVisibility())`))
 	must(t, p.Run(`document.querySelector("nav [href='#h-nodes']").click()`))
 	c.change(func(page *statusview.Page) { page.Status.Nodes[0].State = status.Suspect })
 	must(t, p.WaitNode("node-1", "suspect"))

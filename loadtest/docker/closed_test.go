@@ -32,7 +32,7 @@ func (m machine) letOthersIn() {
 	for _, port := range []string{"8080", "8090", "4222"} {
 		m.sh("! (echo >/dev/tcp/127.0.0.2/" + port + ") 2>/dev/null")
 	}
-	if out := m.sh("apiproxy status"); strings.Contains(out, "Advice:") {
+	if out := m.sh("apiproxy status"); strings.Contains(out, "Advice:") || strings.Contains(out, "\nIf ") {
 		m.t.Errorf("a new installation has advice:\n%s", out)
 	}
 	token := callerToken.FindString(m.sh(stepsToLetOthersIn(m.t, "debian.md")))

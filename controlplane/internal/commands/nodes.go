@@ -1,9 +1,12 @@
 package commands
 
 import (
+	"slices"
+
 	"github.com/spf13/cobra"
 
 	"apiproxy.internal/controlplane/client"
+	"apiproxy.internal/controlplane/internal/glance"
 	"apiproxy.internal/shared/status"
 )
 
@@ -25,7 +28,7 @@ func (a *app) nodes() *cobra.Command {
 				for _, n := range answer.Value.Nodes {
 					nodes = append(nodes, n.Node)
 				}
-				drawNodes(t, nodes)
+				drawNodes(t, slices.Concat(glance.Nodes(nodes)))
 			})
 		},
 	}

@@ -184,7 +184,9 @@ func TestSlowIncidentsInACluster(t *testing.T) {
 	checkIncidents(t, &doc)
 	want := []string{"Share withheld for a silent node", "The last one was 3", "callers.job.allow_unpriced"}
 	for _, p := range doc.Problems {
-		want = append(want, p.Text, p.Remedy, p.Command)
+		if p.Kind != "node_silent" { // The displays merge it with the node's withheld share.
+			want = append(want, p.Text, p.Remedy, p.Command)
+		}
 	}
 	for name, text := range map[string]string{"page": html.UnescapeString(page), "command": statusCommand(t, document)} {
 		for _, part := range want {

@@ -41,7 +41,7 @@ func TestWaitsAndRefusalsNameTheSetting(t *testing.T) {
 		time.Sleep(15 * time.Second) // virtual
 		s.expectText(s.Client.Get(s.ControlURL()+"/status").Body, "needed_rate", "wait seconds for max_concurrent")
 		page, _ := s.Client.Try(http.MethodGet, s.ControlURL()+"/status", "", "Accept", "text/html")
-		s.expectText(page.Body, "for quota", "max_concurrent is 4", "Waiting for max_concurrent")
+		s.expectText(page.Body, "for quota", "of 4 open", "Waiting for max_concurrent")
 		preview, _ := s.Client.Try(http.MethodPost, s.ControlURL()+"/api/v1/explain", `{"method":"GET","target":"/api/x"}`, "Content-Type", "application/json")
 		s.expectText(preview.Body, "more in", "would wait up to 10s for max_concurrent")
 		refusal, _ := s.Client.Try(http.MethodGet, s.url(0, "x", 0), "", "X-Proxy-Max-Wait", "0")
