@@ -55,7 +55,8 @@ func (m machine) readme(what string) {
 		m.t.Fatal(err)
 	}
 	commands := 0
-	for line := range strings.Lines(string(text)) {
+	firstSteps, _, _ := strings.Cut(string(text), "### Add a node") // That step needs the demo.
+	for line := range strings.Lines(firstSteps) {
 		if command, ok := strings.CutPrefix(strings.TrimSpace(line), "curl "); ok && strings.Contains(command, "127.0.0.1") {
 			commands++
 			m.t.Logf("%s: curl %s\n%s", what, command, m.sh("curl -sS --fail-with-body --retry 20 --retry-delay 1 --retry-connrefused "+command))
