@@ -36,6 +36,19 @@ func TestBurstOfWritesWaitsForFirstUpstream(t *testing.T) {
 	})
 }
 
+func TestWritesAvoidASpareThatStaysBroken(t *testing.T) {
+	run(t, "", 1, func(_ *testing.T, b *bench) {
+		b.first.failOnce(unavailable, getLogs)
+		b.start(alchemyFree + ", max_wait: 60s")
+		b.first.failOnce(unavailable, getBalance)
+		b.wantServed(b.waiting(patient).balance(0)) // The spare shows its chain id.
+		b.spare.fail(unavailable)
+		b.wantServed(every(time.Minute, 2, b.waiting(patient).logs)...)
+		pause(6 * time.Minute)
+		b.wantServed(atOnce(40, b.waiting(patient).transaction)...)
+	})
+}
+
 func TestExecutedWriteGoesToNoSecondSpare(t *testing.T) {
 	tooLarge := failure{status: 200, code: -32600, message: "response too large", whole: true}
 	run(t, "", 1, func(t *testing.T, b *bench) {
