@@ -96,6 +96,18 @@ func TestLateSuccessesKeepNobodyFromABackup(t *testing.T) {
 	})
 }
 
+func TestLateSuccessesCountBesideABrokenSpare(t *testing.T) {
+	run(t, "", 1, func(_ *testing.T, b *bench) {
+		b.first.overload(0)
+		b.spare.fail(expiredKey, getBalance)
+		b.start(alchemyFree)
+		together(func() { every(sec/2, 160, b.waiting(5*sec).balance) }, func() {
+			pause(30 * sec)
+			b.wantServed(every(4100*ms, 12, func(i int) response { return b.waiting(patient).balance(1000 + i) })...)
+		})
+	})
+}
+
 func TestAdviceForAnUpstreamThatIsSlowerThanItsCallersWait(t *testing.T) {
 	run(t, "the status gives it", 1, func(_ *testing.T, b *bench) {
 		b.first.takes(7 * sec)

@@ -8,6 +8,7 @@ import (
 	"apiproxy.internal/dataplane/internal/cache/decision"
 	"apiproxy.internal/dataplane/internal/outcome"
 	"apiproxy.internal/dataplane/internal/upstream"
+	"apiproxy.internal/dataplane/internal/upstream/selection"
 )
 
 // An upstream is unresponsive while orphans show that it responds to nothing; see upstream.Silence. A read
@@ -25,6 +26,11 @@ func (x *Dispatcher) mayLeaveSuspect() bool {
 }
 
 func (x *Dispatcher) hasBackup() bool { return x.hasStaleCopy() || x.hasSpareForRead() }
+
+// hasWorkingBackup leaves out a doubtful spare, which is worth one attempt but not an open breaker.
+func (x *Dispatcher) hasWorkingBackup(now int64) bool {
+	return x.hasStaleCopy() || (x.hasSpareForRead() && x.canTakeOver(now, selection.Working, x.Server.Breaker))
+}
 
 // failAbandonedProbe follows an attempt without a response. Otherwise one caller after another would give
 // up as the probe of a silent upstream, and its breaker would never open again.
