@@ -2,6 +2,7 @@ package manual
 
 import (
 	"encoding/json"
+	"net/http"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -45,7 +46,8 @@ func (r *reader) checkZerionsRate(body string) {
 	must(r.t, json.Unmarshal([]byte(body), &seen))
 	var times []int64
 	for _, a := range seen.Arrivals {
-		if strings.Contains(a.Path, "/chains") && a.Authorized {
+		isOfPage := strings.Contains(a.Path, "/wallets/0xa") || strings.Contains(a.Path, "/wallets/0xb")
+		if isOfPage && a.Authorized && a.Status == http.StatusOK {
 			times = append(times, a.NS)
 		}
 	}
