@@ -110,6 +110,7 @@ func (w *Words) quota(p *status.Provider) Fact {
 		return cmp.Or(runsOutAt(a).Compare(runsOutAt(b)), cmp.Compare(fraction(b.Used, b.Limit), fraction(a.Used, a.Limit)))
 	})
 	f := Fact{Level: status.LevelWarn, Used: fraction(q.Used, q.Limit)}
+	left := w.Amount(max(q.Limit-q.Used-q.Unaccounted, 0))
 	var outlook string
 	switch reset := w.When(*q.ResetsAt); {
 	case q.Spent:
@@ -117,9 +118,9 @@ func (w *Words) quota(p *status.Provider) Fact {
 	case q.Forecast != nil:
 		outlook = w.Say("runs out early, by %s", w.When(*q.Forecast))
 	case q.Low:
-		outlook = w.Say("only %s %s left until %s", w.Amount(q.Limit-q.Used), account.Unit, reset)
-	default:
-		f.Level, outlook = levelOK, w.Say("should last until its reset (%s)", reset)
+		outlook = w.Say("only %s %s left until %s", left, account.Unit, reset)
+	default: // A forecast needs evidence, so its absence does not mean that the quota lasts.
+		f.Level, outlook = levelOK, w.Say("%s %s left until %s", left, account.Unit, reset)
 	}
 	f.Text = w.join(w.Say("%s: %s used", w.Say(q.Name), w.Percent(f.Used)), outlook)
 	if q.Pacing != nil && q.Pacing.Minutes() > 0 {

@@ -59,7 +59,8 @@ func TestFacts(t *testing.T) {
 			{"name":"day","limit":10,"resets_at":"2026-04-03T00:00:00Z"` + day + `},{"name":"second","limit":3}]}]`
 	}
 	for _, c := range []struct{ provider, want string }{
-		{plan(""), "{ok plan's 3 CU a second: 0 used 0} {ok month: 0.5 used, should last until its reset (May 1)"},
+		{plan(""), "{ok plan's 3 CU a second: 0 used 0} {ok month: 0.5 used, 50 CU left until May 1"},
+		{plan(`,"used":6,"unaccounted":1`), "{ok day: 0.6 used, 3 CU left until Apr 3"},
 		{plan("") + "," + refusing("plan_rate"), "{warn 0.75 served, 0.25 refused 0} {warn plan's 3 CU a second: refusing"},
 		{plan("") + "," + refusing("per_provider"), "{warn our limit of 300: refusing"},
 		{plan("") + "," + refusing("per_ip"), "{warn Rate limit of a client address reached: refusing"},
