@@ -35,6 +35,7 @@ func TestOneIncidentIsOneProblem(t *testing.T) {
 		"another cause":       {`"state":"open"`, `,"attention":[{"provider":"p","cause":"denied","level":"warn"}]`, "bad breaker_open 0;warn not_served 1;"},
 		"a lost node":         {`"waiting":0`, `,"nodes":[{"id":"n","state":"gone"}],"withheld":[{"node":"n"}]`, "bad node_gone 0;"},
 		"a queue that serves": {`"mostly_waits":true,"waits_at_cap":true`, "", "info waits_at_cap 0;"},
+		"a queue overflows":   {`"mostly_waits":true,"stale_per_second":1`, "", "warn long_waits 0;"},
 		"callers give up":     {`"mostly_waits":true,` + refusing("client_gone_queued"), "", "warn long_waits 0;"},
 	} {
 		doc := document(t, c.provider, c.more)

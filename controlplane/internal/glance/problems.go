@@ -29,8 +29,9 @@ func Problems(doc *status.Document, all []status.Problem) (problems, advice []st
 }
 
 // QueueServesAll reports whether no request is refused by a limit, or given up by its caller.
+// A stale response can stand in for a refusal.
 func QueueServesAll(p *status.Provider) bool {
-	return rateOf(p, "plan_rate", "per_provider", "max_concurrent", "no_share", "client_gone", "client_gone_queued") == 0
+	return p.StalePerSecond+rateOf(p, "plan_rate", "per_provider", "max_concurrent", "no_share", "client_gone", "client_gone_queued") == 0
 }
 
 // IsConditional reports whether a piece of advice is about a possible failure, and so needs no label.
