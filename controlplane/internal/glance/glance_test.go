@@ -85,3 +85,16 @@ func TestLiveNodesComeFirst(t *testing.T) {
 		t.Errorf("expected %+v, left %+v", expected, left)
 	}
 }
+
+func TestOutageIsNotPastWhileRequestsFail(t *testing.T) {
+	doc := document(t, `"outcomes_per_second":{"served":2}`, `,"generated_at":"2026-04-02T09:00:00Z"`)
+	for ago, want := range map[time.Duration]bool{time.Second: false, time.Minute: true} {
+		if got := IsPast(doc, &status.Attention{Provider: "p", LastAt: doc.GeneratedAt.Add(-ago)}); got != want {
+			t.Errorf("last failure %s ago: past is %v", ago, got)
+		}
+	}
+	doc.Providers["p"] = status.Provider{State: "open", Outcomes: status.Outcomes{Served: 2}}
+	if IsPast(doc, &status.Attention{Provider: "p"}) {
+		t.Error("an outage is past although the breaker is open")
+	}
+}

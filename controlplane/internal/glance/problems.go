@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 	"strings"
+	"time"
 
 	"apiproxy.internal/shared/status"
 )
@@ -104,5 +105,10 @@ func IsCoveredByCache(doc *status.Document, a *status.Attention) bool {
 // would then seem to contradict the present figures.
 func IsPast(doc *status.Document, a *status.Attention) bool {
 	p := doc.Providers[a.Provider]
+	// Nodes of 0.10.0 count stale responses as served, so their rates hide an outage that goes on.
+	const rateSpan = 10 * time.Second
+	if p.State == "open" || doc.GeneratedAt.Sub(a.LastAt) < rateSpan {
+		return false
+	}
 	return p.Outcomes.Served > 0 && p.Outcomes.Unserved()+p.StalePerSecond == 0
 }
