@@ -69,7 +69,7 @@ func (w *Words) callers(p *status.Provider) Fact {
 	case p.MostlyWaits:
 		f.Text = w.join(f.Text, w.Say("most wait in a queue"))
 	}
-	needsAttention := cmp.Or(p.AttentionCause, p.UnresolvedCause) != ""
+	needsAttention := cmp.Or(p.AttentionCause, p.UnresolvedCause) != "" || p.IsFailing()
 	switch {
 	case needsAttention && p.Outcomes.MostlyUnserved():
 		f.Level = status.LevelBad

@@ -69,6 +69,7 @@ func TestFacts(t *testing.T) {
 		{plan(`,"used":9,"low":true`), "{warn day: 0.9 used, only 1 CU left until Apr 3"},
 		{plan(`,"spent":true`), "{bad day: 0 used, spent until Apr 3"},
 		{`"stale_per_second":2,"outcomes_per_second":{"served":2}`, "{warn 1 stale responses"},
+		{`"attempts_per_second":8,"success_ratio":0.875,"outcomes_per_second":{"served":7,"failed":1}`, "{warn 0.875 served"},
 		{`"last_hour":{"served":2}`, "{ok idle; in the last hour 1 served"},
 		{`"max_concurrent":4,"concurrent":5,"waiting":4`, "{ok 4 of 4 open, 4 waiting"},
 	} {
