@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strconv"
 
+	"apiproxy.internal/controlplane/internal/glance"
 	"apiproxy.internal/shared/status"
 )
 
@@ -85,6 +86,9 @@ func (lang *language) newCallerView(doc *status.Document, c *status.Caller, budg
 	v := callerView{
 		Name: c.Name, Colour: callerColour(doc, c.Name), Disabled: c.Disabled, Level: ok, State: lang.say("ok"),
 		Requests: lang.perSecond(c.Outcomes.Total()), Served: outcomes.Classes[0].Percent, Causes: outcomes.Causes,
+	}
+	if c.Outcomes.Served > 0 && glance.StalePerSecond(doc) > 0 {
+		v.Served = lang.say("%s fresh or stale", v.Served)
 	}
 	switch {
 	case c.Disabled:

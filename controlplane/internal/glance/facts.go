@@ -79,6 +79,14 @@ func (w *Words) callers(p *status.Provider) Fact {
 	return f
 }
 
+// StalePerSecond is the rate of stale responses of all providers. Nodes do not count them by caller.
+func StalePerSecond(doc *status.Document) (rate float64) {
+	for name := range doc.Providers {
+		rate += doc.Providers[name].StalePerSecond
+	}
+	return rate
+}
+
 // accountInUse is the first account that serves, or else the first one. It is empty without a plan.
 func accountInUse(p *status.Provider) status.Account {
 	if len(p.Accounts) == 0 {

@@ -1,0 +1,21 @@
+package statusview
+
+import (
+	"strings"
+	"testing"
+
+	"apiproxy.internal/shared/status"
+)
+
+func TestPageNamesStaleResponsesAndDoubtfulSpares(t *testing.T) {
+	served := status.Outcomes{Served: 2}
+	got := plain(render(t, Page{Status: status.Document{
+		Providers: map[string]status.Provider{"rpc": {StalePerSecond: 1, Outcomes: served, DoubtfulSpares: []string{"rpc/<b>"}}},
+		Callers:   []status.Caller{{Name: "job", Outcomes: served}},
+	}}))
+	for _, want := range []string{"50 % stale responses", "100 % fresh or stale", "lagged recently: rpc/&lt;b&gt;"} {
+		if !strings.Contains(got, want) {
+			t.Errorf("the page lacks %q", want)
+		}
+	}
+}
