@@ -1,6 +1,8 @@
 package cluster
 
 import (
+	"net/http"
+	"os"
 	"regexp"
 	"slices"
 	"strings"
@@ -90,7 +92,7 @@ func TestRemediesChangeSettingsInTheirDirection(t *testing.T) {
 
 func TestRemediesEndTheirProblem(t *testing.T) {
 	e2e.Slow(t)
-	b := start(t, 1, generousSettings)
+	b := start(t, 1, generousSettings, relays)
 	account := b.firstAccount("zerion")
 	for _, c := range []struct{ cause, kind string }{
 		{"breaker trip zerion", "breaker_held_open"},
@@ -98,19 +100,44 @@ func TestRemediesEndTheirProblem(t *testing.T) {
 		{"accounts used zerion/default month 100", "quota_spent"},
 		{"nodes drain node-1", "node_draining"},
 	} {
-		var command string
-		isListed := func() bool {
-			doc := b.Controller.Status()
-			return slices.ContainsFunc(doc.FindProblems(), func(p status.Problem) bool {
-				command = p.Command
-				return p.Kind == c.kind
-			})
-		}
 		b.follow(c.cause)
-		waittest.Until(t, c.kind+" is listed", isListed)
-		b.follow(command)
-		waittest.Until(t, c.kind+" has ended", func() bool { return !isListed() })
+		b.remedy(c.kind)
 	}
+	b.Cut() // The goodbye is lost, as in a crash.
+	b.AbortNode(0)
+	b.remedy("node_gone")
+}
+
+// remedy waits for a problem, runs its command, and waits for its end.
+func (b *bench) remedy(kind string) {
+	b.T.Helper()
+	var command string
+	isListed := func() bool {
+		doc := b.Controller.Status()
+		return slices.ContainsFunc(doc.FindProblems(), func(p status.Problem) bool {
+			command = p.Command
+			return p.Kind == kind
+		})
+	}
+	waittest.Until(b.T, kind+" is listed", isListed)
+	b.follow(command)
+	waittest.Until(b.T, kind+" has ended", func() bool { return !isListed() })
+}
+
+func TestRemediesAdoptAPlanAndEnableACaller(t *testing.T) {
+	e2e.Slow(t)
+	oldPlans, err := os.ReadFile("../../../shared/config/testdata/plans-8555a26.yaml")
+	if err != nil {
+		t.Fatal(err)
+	}
+	b := start(t, 1, string(oldPlans)+"\ncallers: {job: {addresses: [127.0.0.1/32]}}")
+	b.remedy("plan_outdated")
+
+	isServed := func() bool { return b.Get(b.URL(0)+"/coingecko/api/v3/ping").Status == http.StatusOK }
+	b.follow("callers disable job")
+	waittest.Until(t, "the caller is refused", func() bool { return !isServed() })
+	b.follow(status.Describe("caller_disabled").CommandFor("coingecko", "job"))
+	waittest.Until(t, "the caller is served", isServed)
 }
 
 func TestLimitMessagesNameTheRightForm(t *testing.T) {
