@@ -110,7 +110,7 @@ func testSharedLifetimes(t *testing.T, r *e2e.Redis) {
 		at := make([][]time.Duration, keys) // when each was asked for
 		begin := time.Now()
 		e2e.Together(8, func(worker int) {
-			random := rand.New(rand.NewPCG(1, uint64(worker)))
+			random := rand.New(rand.NewPCG(1, uint64(worker))) //nolint:gosec // The traffic must repeat.
 			zipf := rand.NewZipf(random, 1.1, 1, keys-1)
 			for time.Since(begin) < duration {
 				key := zipf.Uint64()
@@ -134,7 +134,8 @@ func testSharedLifetimes(t *testing.T, r *e2e.Redis) {
 			slices.Sort(times)
 			end := time.Duration(-1)
 			for _, now := range times {
-				if requests++; now > end {
+				requests++
+				if now > end {
 					needed++
 					end = now + lifetime
 				}
