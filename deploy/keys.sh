@@ -27,10 +27,9 @@ test_key() {
   done
 }
 
-# is_rejected KEY VARIABLES NODE: tests a new node. An inconclusive test only warns.
-is_rejected() {
+# test_new_key KEY VARIABLES NODE: sets $verdict, and warns if the test is inconclusive.
+test_new_key() {
   echo "$me: testing $2 at ${1%%/*}"
   test_key "$1" "$3" new
   case $verdict in accepted | rejected) ;; *) echo "$me: warning: $2 is untested: $reason" >&2 ;; esac
-  [ "$verdict" = rejected ]
 }

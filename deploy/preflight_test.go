@@ -85,7 +85,7 @@ func (f *fakeDocker) printVariables(ids []string) {
 // printTest plays "providers test". The file test/IMAGE has the status that its nodes get.
 func (f *fakeDocker) printTest(node string) {
 	status := cmp.Or(f.read("test", f.read("containers", node)), "200")
-	fmt.Printf(`{"status": %s, "problem": %q}`, status, map[string]string{"401": "key", "429": "plan"}[status])
+	fmt.Printf(`{"status": %s, "problem": %q}`, status, map[string]string{"401": "key", "403": "key", "429": "plan"}[status])
 }
 
 func TestNoPortReplacesTheNodes(t *testing.T) {

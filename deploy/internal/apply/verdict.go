@@ -41,10 +41,11 @@ type testResult struct {
 }
 
 // verdict judges the test of one key at one node. The line begins with one of these words, and a
-// reason follows the last three:
+// reason follows the last four:
 //
 //	accepted
 //	rejected
+//	denied    a 403, which a CDN or a firewall also sends for a valid key
 //	served    the test has passed, but perhaps with another key
 //	busy      a limit or the cache was in the way, so a later test may tell
 //	unknown
@@ -71,6 +72,8 @@ func judge(output string, hasOtherKeys, newlyRejected bool) string {
 	switch {
 	case passed && !hasOtherKeys:
 		return "accepted"
+	case test.Problem == "key" && test.Status == http.StatusForbidden:
+		return "denied status 403: the provider rejects either the key or this machine; see apiproxy providers test"
 	case test.Problem == "key" && !strings.Contains(test.Advice, "missing or disabled"), keyOfAnotherHost, newlyRejected:
 		return "rejected"
 	case passed:
