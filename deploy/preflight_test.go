@@ -70,7 +70,7 @@ func (f *fakeDocker) printSettings() {
 		if service == f.read("pinned") {
 			version = "0.10.0"
 		}
-		fmt.Printf("  %s:\n    image: api-proxy/%s:%s\n", service, strings.Replace(service, "api-proxy", "dataplane", 1), version)
+		fmt.Printf("  %s:\n    image: %sapi-proxy/%s:%s\n", service, f.read("registry"), strings.Replace(service, "api-proxy", "dataplane", 1), version)
 	}
 	fmt.Printf("    ports:\n    - host_ip: 127.0.0.1\n      published: \"8080\"\n    - %s:8080/tcp\n", cmp.Or(f.read("port"), "127.0.0.1:80"))
 }
