@@ -15,11 +15,26 @@ changed_keys() {
     echo "$me: warning: cannot check the changed keys" >&2
 }
 
+# with_timeout COMMAND...: a provider that hangs must not hold up the repair of another's key. macOS lacks timeout(1).
+with_timeout() {
+  seconds=${ROLLOUT_TEST_TIMEOUT:-10}
+  deadline=$(($(date +%s) + seconds))
+  "$@" &
+  while kill -0 $! 2>/dev/null; do
+    if [ "$(date +%s)" -ge "$deadline" ]; then
+      kill -KILL $!
+      echo "no response within $seconds s"
+      return
+    fi
+    sleep 0.2
+  done
+}
+
 # test_key KEY NODE new|old: sends the provider's test request through that node, and sets $verdict and $reason.
 test_key() {
   for attempt in 1 2 3; do
     [ "$attempt" = 1 ] || sleep "${ROLLOUT_SETTLE:-1}" # for a rate limit, and for the node's next report
-    result=$(docker exec -e APIPROXY_CALLER_TOKEN "$control" apiproxy providers test "${1%%/*}" --proxy "http://$(echo "$2" | cut -c1-12):8080" -o json 2>&1) || true
+    result=$(with_timeout docker exec -e APIPROXY_CALLER_TOKEN "$control" apiproxy providers test "${1%%/*}" --proxy "http://$(echo "$2" | cut -c1-12):8080" -o json 2>&1) || true
     result=$(decide verdict key "$1" test "$result" published "$published" status-before "$status_before" status "$([ "$3" = old ] || read_status)") ||
       result='unknown see the error above'
     verdict=${result%% *} reason=${result#* }

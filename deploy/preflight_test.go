@@ -6,6 +6,7 @@ import (
 	"os"
 	"regexp"
 	"strings"
+	"syscall"
 	"testing"
 
 	"apiproxy.internal/deploy/internal/apply"
@@ -85,6 +86,10 @@ func (f *fakeDocker) printVariables(ids []string) {
 // printTest plays "providers test". The file test/IMAGE has the status that its nodes get.
 func (f *fakeDocker) printTest(node string) {
 	status := cmp.Or(f.read("test", f.read("containers", node)), "200")
+	if status == "none" {
+		_ = syscall.Kill(os.Getpid(), syscall.SIGSTOP) // until the script kills this call
+		return
+	}
 	fmt.Printf(`{"status": %s, "problem": %q}`, status, map[string]string{"401": "key", "403": "key", "429": "plan"}[status])
 }
 
