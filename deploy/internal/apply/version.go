@@ -77,12 +77,17 @@ func findDirection(services map[string]service, containers, release string) (dir
 
 var unknownField = regexp.MustCompile(`^line \d+: ([\w.-]+): unknown field`)
 
+var unknownPreset = regexp.MustCompile(`^line \d+: providers\.([\w-]+)\.preset: there is no such preset`)
+
 // unreadableSettings turns the output of an older release's "apiproxy check" into the commands to run.
 func unreadableSettings(in input) ([]string, error) {
 	var lines []string
 	for line := range strings.SplitSeq(in["check"], "\n") {
 		if match := unknownField.FindStringSubmatch(line); match != nil {
 			lines = append(lines, in["to"]+" lacks a setting. Run: apiproxy config unset "+match[1])
+		}
+		if match := unknownPreset.FindStringSubmatch(line); match != nil {
+			lines = append(lines, in["to"]+" lacks the preset of "+match[1]+". Empty VERSION, choose another plan, and run make apply. Then set VERSION again.")
 		}
 	}
 	if lines == nil {
