@@ -42,7 +42,7 @@ func (s *Server) deleteWindow(ctx context.Context, in *planWindowInput) (*publis
 }
 
 func (s *Server) changeWindow(ctx context.Context, in *planWindowInput, to *limitlist.WindowLimit) (*published, error) {
-	change := limitlist.Change{Provider: in.Provider, Account: in.Account, Window: in.Window, To: to, ForAll: in.All}
+	change := limitlist.Change{Provider: in.Provider, Account: in.Account, Window: in.Window, To: to, ForAll: in.All, Stated: s.statedLimits(in)}
 	return s.publish(ctx, func(current document.Published) (*config.Document, []config.Problem, error) {
 		if _, exists := current.Config.Providers[in.Provider]; !exists {
 			return nil, nil, unknownProvider(in.Provider, current.Config)
@@ -59,4 +59,17 @@ func (s *Server) changeWindow(ctx context.Context, in *planWindowInput, to *limi
 		}
 		return doc, withoutLines(warnings), err
 	})
+}
+
+// statedLimits are the provider's own figures for a window, by account.
+func (s *Server) statedLimits(in *planWindowInput) map[string]config.Units {
+	stated := map[string]config.Units{}
+	for _, a := range s.options.Backend.Status().Providers[in.Provider].Accounts {
+		for _, w := range a.Windows {
+			if w.Name == in.Window && w.Stated != nil {
+				stated[a.Name] = config.Units(w.Stated.Limit * float64(config.Unit))
+			}
+		}
+	}
+	return stated
 }

@@ -22,6 +22,8 @@ type Change struct {
 	Account          string       // may be empty if all accounts have one plan
 	To               *WindowLimit // nil removes the window
 	ForAll           bool         // confirms the change for other accounts with the plan
+
+	Stated map[string]config.Units // by account, the limit that the provider states, if it is not the configured one
 }
 
 // UnknownError says that an account, a plan or a window does not exist.
@@ -71,8 +73,8 @@ func (c Change) Apply(current *config.Document) (*config.Document, []config.Prob
 			Remedy:  fmt.Sprintf("enter the usage from the provider's dashboard: apiproxy accounts used %s/%s %s UNITS", c.Provider, account.Label, c.Window),
 		})
 	}
-	isRaised := c.To != nil && c.To.Limit > account.Rules.Windows[c.Window].Limit
-	if command := account.OverageCommand(c.Provider, c.Window); isRaised && command != "" {
+	mayExceedPlan := c.To != nil && c.To.Limit > max(account.Rules.Windows[c.Window].Limit, c.Stated[account.Label])
+	if command := account.OverageCommand(c.Provider, c.Window); mayExceedPlan && command != "" {
 		warnings = append(warnings, config.Problem{
 			Path:    "plans." + account.Plan + ".windows." + c.Window,
 			Message: "the usage probe lowers it again if the provider states a lower limit",
