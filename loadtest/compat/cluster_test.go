@@ -64,7 +64,7 @@ func startCluster(t *testing.T, b *build, controllers, nodes int, document strin
 	for _, s := range c.nodes {
 		c.awaitStatus(s.URL()+"/ready", http.StatusOK)
 	}
-	if controllers > 0 && b.hasCallers() {
+	if controllers > 0 && nodes > 0 && b.hasCallers() {
 		c.servers.AwaitShares(t)
 	}
 	return c
