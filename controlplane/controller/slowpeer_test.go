@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/nats-io/nats.go"
+	"github.com/nats-io/nats.go" //nolint:depguard // The test plays a node, which has its own client.
 
 	"apiproxy.internal/shared/waittest"
 )
