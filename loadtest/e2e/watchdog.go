@@ -9,8 +9,9 @@ import (
 )
 
 const (
-	// watchdogPatience is the real time that one virtual second may take.
-	watchdogPatience = 30 * time.Second
+	// watchdogPatience is the real time that one virtual second may take. Computing takes no virtual
+	// time, and the largest configuration needs 20 s of an idle processor.
+	watchdogPatience = 5 * time.Minute
 	// watchdogStep is the most that one look adds to that time. A process with a low priority looks
 	// rarely on a busy machine, so its wait for a processor does not count.
 	watchdogStep = 20 * time.Millisecond
