@@ -116,9 +116,12 @@ func TestChecksEnd(t *testing.T) {
 		h.script(".ci/stand-ins")
 		// Whatever this machine lacks, installing it does nothing.
 		h.writeExecutable(filepath.Join(h.root, ".ci", "install"), []byte("#!/bin/sh\n"))
+		h.writeExecutable(filepath.Join(h.root, ".ci", "bare"), []byte("#!/bin/sh\nexec make\n"))
+		// A background step lasts until its signal. It is no numbered call, because it has no place in their order.
+		h.writeExecutable(filepath.Join(filepath.Dir(h.dir), "bin", "nice"), []byte("#!/bin/sh\nexec allinone\n"))
 		reached, finished := h.broken(way, 2, "after", "../.ci/run")
-		if !reached || finished || h.alive("make") {
-			t.Errorf("%s: reached %v, finished %v, make is alive: %v", way, reached, finished, h.alive("make"))
+		if alive := h.alive("make") || h.alive("allinone"); !reached || finished || alive {
+			t.Errorf("%s: reached %v, finished %v, a step is alive: %v", way, reached, finished, alive)
 		}
 		if n := h.calls(); n > 2 {
 			t.Errorf("%s: it went on to call %d", way, n)
