@@ -31,6 +31,7 @@ func TestOneIncidentIsOneProblem(t *testing.T) {
 	for name, c := range map[string]struct{ provider, more, want string }{
 		"an outage":           {`"attempts_per_second":5,"failing_routes":["/a"]`, broken, "bad route_failing 1;"},
 		"a hang":              {`"unresponsive":["p"],"failing_routes":["/a"]`, broken, "bad upstream_unresponsive 1;"},
+		"a node is cut off":   {`"unresponsive":["p"],"open_on":["n"]`, broken, "bad breaker_open_on_nodes 1;"},
 		"a spare hangs too":   {`"unresponsive":["p/spare"],"state":"open"`, "", "bad breaker_open 0;warn upstream_unresponsive 0;"},
 		"another cause":       {`"state":"open"`, `,"attention":[{"provider":"p","cause":"denied","level":"warn"}]`, "bad breaker_open 0;warn not_served 1;"},
 		"a lost node":         {`"waiting":0`, `,"nodes":[{"id":"n","state":"gone"}],"withheld":[{"node":"n"}]`, "bad node_gone 0;"},

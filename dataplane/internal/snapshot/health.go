@@ -1,7 +1,6 @@
 package snapshot
 
 import (
-	"apiproxy.internal/dataplane/internal/outcome"
 	"apiproxy.internal/dataplane/internal/upstream"
 	"apiproxy.internal/dataplane/internal/upstream/selection"
 )
@@ -13,12 +12,11 @@ func (p *Plan) usedServers() []*upstream.Server {
 	return []*upstream.Server{p.Server}
 }
 
-// Unresponsive returns for how many milliseconds each upstream has been hanging. It leaves out those with
-// an open breaker, which is reported already.
+// Unresponsive returns for how many milliseconds each upstream has been hanging.
 func (p *Plan) Unresponsive(now int64) (byName map[string]int64) {
 	for _, s := range p.usedServers() {
 		lasted, hangs := s.Health.Silence.Hang(now)
-		if !hangs || s.Breaker.State(now) == outcome.Open {
+		if !hangs {
 			continue
 		}
 		if byName == nil {
