@@ -58,7 +58,10 @@ func (e *Efficiency) idle(ctx context.Context) error {
 
 // memoryAtRest bounds only anonymous memory, because the program's resident pages depend on the page cache.
 func (e *Efficiency) memoryAtRest(ctx context.Context) error {
-	const config = `{rate_limit: {per_ip: {rate: 1/h, burst: 10000}}, providers: {up: {upstream: "http://127.0.0.1:1"}}}`
+	const config = `
+rate_limit: {per_ip: {rate: 1/h, burst: 10000}}
+providers: {up: {upstream: "http://127.0.0.1:1"}}
+`
 	dir, err := os.MkdirTemp("", "efficiency-")
 	if err != nil {
 		return err
