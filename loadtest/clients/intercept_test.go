@@ -25,6 +25,7 @@ import (
 	"github.com/gorilla/websocket"
 
 	"apiproxy.internal/loadtest/e2e"
+	"apiproxy.internal/shared/waittest"
 )
 
 const (
@@ -72,15 +73,13 @@ func startInterceptor(t testing.TB, base, token string, providers ...string) *in
 // await returns the first match in the log.
 func (i *interceptor) await(t testing.TB, pattern string) string {
 	t.Helper()
-	for deadline := time.Now().Add(e2e.Patience); ; <-time.After(10 * time.Millisecond) {
+	log := func() string {
 		text, _ := os.ReadFile(i.Dir + "/log")
-		if match := regexp.MustCompile(pattern).Find(text); match != nil {
-			return string(match)
-		}
-		if time.Now().After(deadline) {
-			t.Fatalf("the log lacks %s: %s", pattern, text)
-		}
+		return string(text)
 	}
+	wanted := regexp.MustCompile(pattern)
+	waittest.Until(t, "the log has "+pattern, func() bool { return wanted.MatchString(log()) }, log)
+	return wanted.FindString(log())
 }
 
 func (i *interceptor) dial(context.Context, string, string) (net.Conn, error) {

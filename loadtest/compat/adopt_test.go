@@ -9,6 +9,7 @@ import (
 	"syscall"
 	"testing"
 
+	"apiproxy.internal/loadtest/internal/rig"
 	"apiproxy.internal/shared/config"
 	"apiproxy.internal/shared/status"
 )
@@ -75,19 +76,19 @@ func (c *cluster) apiproxy(line string) string {
 	c.t.Helper()
 	args := []string{"-i", "HOME=" + c.servers.Dir, "APIPROXY_SERVER=" + c.controllers[0].URL(), "APIPROXY_TOKEN=" + token, current.program("apiproxy")}
 	out, err := run(".", "env", append(args, strings.Fields(line)...)...)
-	must(c.t, err)
+	rig.Must(c.t, err)
 	return out
 }
 
 func (c *cluster) configuration() *config.Document {
 	doc, _, err := config.ParsePublished([]byte(c.api("GET", "/config", "")))
-	must(c.t, err)
+	rig.Must(c.t, err)
 	return doc
 }
 
 func (c *cluster) reload(file []byte) {
-	must(c.t, c.servers.SetSeed(file))
-	must(c.t, c.controllers[0].Signal(syscall.SIGHUP))
+	rig.Must(c.t, c.servers.SetSeed(file))
+	rig.Must(c.t, c.controllers[0].Signal(syscall.SIGHUP))
 }
 
 // editFile changes one setting in the file that the other build has read last, and expects no
@@ -138,7 +139,7 @@ func (c *cluster) awaitRevision() {
 func (c *cluster) expectTodaysPresets() {
 	c.t.Helper()
 	want, _, err := config.Parse(c.servers.Seed)
-	must(c.t, err)
+	rig.Must(c.t, err)
 	if got := c.configuration(); !got.Equal(want) {
 		c.t.Errorf("got  %s\nwant %s", got.JSON(), want.JSON())
 	}

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"apiproxy.internal/loadtest/internal/rig"
 )
 
 // removedPackages are those of the first release that exposed internal types. UPGRADING.md names their
@@ -55,7 +57,7 @@ func excusedChanges() []change {
 // internalAPI reads the compiler's export data, which the build cache shares with apidiff.
 func (b *build) internalAPI(t *testing.T) internalAPI {
 	listing, err := b.runTool(".", append([]string{"nice", "-n", "19"}, listCommand()...)...)
-	must(t, err)
+	rig.Must(t, err)
 	packages := publicPackages(t, listing)
 	if b == current {
 		return walk(packages, nil).api

@@ -58,7 +58,7 @@ func startCluster(t *testing.T, b *build, controllers, nodes int, document strin
 	}
 	for range nodes {
 		s, err := c.servers.AddNode()
-		must(t, err)
+		rig.Must(t, err)
 		c.nodes = append(c.nodes, &server{Server: s, program: "dataplane"})
 	}
 	for _, s := range c.nodes {
@@ -98,11 +98,11 @@ func (c *cluster) replace(b *build, servers ...*server) {
 // stopAndReplace stops all servers, the nodes first, and starts them with a build.
 func (c *cluster) stopAndReplace(b *build) {
 	c.Transport.CloseIdleConnections()
-	must(c.t, c.servers.Stop())
+	rig.Must(c.t, c.servers.Stop())
 	for _, group := range [][]*server{c.controllers, c.nodes} {
 		for _, s := range group {
 			s.Program = b.program(s.program)
-			must(c.t, s.Launch())
+			rig.Must(c.t, s.Launch())
 		}
 		for _, s := range group {
 			c.awaitStatus(s.URL()+"/ready", http.StatusOK)
@@ -114,10 +114,10 @@ func (c *cluster) restart(s *server, b *build, whileStopped func()) {
 	s.inRotation.Lock()
 	defer s.inRotation.Unlock()
 	c.Transport.CloseIdleConnections()
-	must(c.t, s.Stop())
+	rig.Must(c.t, s.Stop())
 	whileStopped()
 	s.Program = b.program(s.program)
-	must(c.t, s.Launch())
+	rig.Must(c.t, s.Launch())
 	c.awaitStatus(s.URL()+"/ready", http.StatusOK)
 }
 
@@ -136,7 +136,7 @@ func (c *cluster) call(method, path, body string) (response e2e.Answer) {
 	c.Eventually("a leader", func() bool {
 		var err error
 		response, err = c.Try(method, c.controllers[0].URL()+"/api/v1"+path, body, "Authorization", "Bearer "+token)
-		must(c.t, err)
+		rig.Must(c.t, err)
 		return response.Status != http.StatusServiceUnavailable
 	})
 	return response
@@ -154,6 +154,6 @@ func (c *cluster) api(method, path, body string) string {
 
 func decode[T any](t *testing.T, text string) (v T) {
 	t.Helper()
-	must(t, json.Unmarshal([]byte(text), &v))
+	rig.Must(t, json.Unmarshal([]byte(text), &v))
 	return v
 }

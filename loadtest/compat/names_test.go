@@ -11,6 +11,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"apiproxy.internal/loadtest/internal/rig"
 )
 
 const publicNamesFile = "public-names.txt"
@@ -29,14 +31,14 @@ func (all names) missingIn(now names) string {
 func TestPublicNames(t *testing.T) {
 	// Without cgo, a run under the race detector also finds the packages in the build cache.
 	listing, err := run("../..", "env", append([]string{"CGO_ENABLED=0"}, listCommand()...)...)
-	must(t, err)
+	rig.Must(t, err)
 	public := walk(publicPackages(t, listing), nil).public
 	if *update {
 		lines := strings.Join(slices.Sorted(maps.Keys(public)), "\n") + "\n"
-		must(t, os.WriteFile(publicNamesFile, []byte(lines), 0o644))
+		rig.Must(t, os.WriteFile(publicNamesFile, []byte(lines), 0o644))
 	}
 	text, err := os.ReadFile(publicNamesFile)
-	must(t, err)
+	rig.Must(t, err)
 	listed := names{}
 	for name := range strings.FieldsSeq(string(text)) {
 		listed[name] = true
@@ -73,9 +75,9 @@ func Function(*Window) {}`).public
 func walkAlias(t *testing.T, declarations string) typeWalker {
 	files := gotoken.NewFileSet()
 	file, err := parser.ParseFile(files, "core.go", "package core\n"+declarations, 0)
-	must(t, err)
+	rig.Must(t, err)
 	core, err := new(types.Config).Check(modulePrefix+"internal/core", files, []*ast.File{file}, nil)
-	must(t, err)
+	rig.Must(t, err)
 	public := types.NewPackage(modulePrefix+"simapi", "simapi")
 	alias := types.NewTypeName(gotoken.NoPos, public, "Window", nil)
 	types.NewAlias(alias, core.Scope().Lookup("Window").Type())

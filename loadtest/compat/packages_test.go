@@ -10,6 +10,8 @@ import (
 	"os/exec"
 	"strings"
 	"testing"
+
+	"apiproxy.internal/loadtest/internal/rig"
 )
 
 var modules = []string{"shared", "dataplane", "controlplane", "loadtest"}
@@ -40,7 +42,7 @@ func publicPackages(t *testing.T, listing string) []*types.Package {
 	var packages []*types.Package
 	for _, path := range public {
 		pkg, err := compiled.Import(path)
-		must(t, err)
+		rig.Must(t, err)
 		packages = append(packages, pkg)
 	}
 	return packages
@@ -54,11 +56,4 @@ func run(dir, program string, args ...string) (string, error) {
 		err = fmt.Errorf("%s: %w\n%s", cmd, err, out)
 	}
 	return string(out), err
-}
-
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
 }

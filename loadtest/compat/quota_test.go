@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"apiproxy.internal/loadtest/e2e"
+	"apiproxy.internal/loadtest/internal/rig"
 	"apiproxy.internal/shared/status"
 )
 
@@ -156,11 +157,11 @@ var formatVersion = regexp.MustCompile(`^\[?\{"format":\{"version":(\d+)\}`)
 
 func fileVersions(t *testing.T, dir string) map[string]string {
 	names, err := fs.Glob(os.DirFS(dir), "*.json")
-	must(t, err)
+	rig.Must(t, err)
 	versions := map[string]string{}
 	for _, name := range names {
 		text, err := os.ReadFile(filepath.Join(dir, name))
-		must(t, err)
+		rig.Must(t, err)
 		if m := formatVersion.FindSubmatch(text); m != nil {
 			versions[name] = string(m[1])
 		}

@@ -35,7 +35,7 @@ func TestOldNodeIsRefused(t *testing.T) {
 		c.restart(upgraded, current, func() { c.replace(current, c.controllers...) })
 
 		c.expectExit(outdated)
-		must(t, outdated.Launch())
+		rig.Must(t, outdated.Launch())
 		c.expectExit(outdated)
 		c.Eventually("the status names the node and both paths", func() bool { return c.showsAsTooOld(outdated) })
 		if !old.first() {

@@ -116,7 +116,7 @@ func (u *upgrade) rollAndRollBack() {
 	u.refusesNewFeature()
 	u.setLimit(900) // unchanged: a retry at a new leader confirms the nodes too
 	u.setLimit(800)
-	u.restart(u.nodes[2], u.old, func() { must(u.t, os.RemoveAll(u.nodes[2].Dir)) })
+	u.restart(u.nodes[2], u.old, func() { rig.Must(u.t, os.RemoveAll(u.nodes[2].Dir)) })
 	u.replace(current, u.nodes[0])
 	u.setLimit(1200)
 	u.check("mixed nodes")
@@ -308,6 +308,6 @@ func TestOldNodeJoinsNewCluster(t *testing.T) {
 	t.Parallel()
 	old := previousRelease(t)
 	c := startCluster(t, current, 1, 1, "providers: {zerion: {preset: zerion, upstream: UPSTREAM, auth: {username_env: KEY}}}")
-	c.restart(c.nodes[0], old, func() { must(t, os.RemoveAll(c.nodes[0].Dir)) })
+	c.restart(c.nodes[0], old, func() { rig.Must(t, os.RemoveAll(c.nodes[0].Dir)) })
 	c.awaitStatus(c.nodes[0].URL()+"/zerion/x", http.StatusOK)
 }

@@ -8,6 +8,8 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+
+	"apiproxy.internal/loadtest/internal/rig"
 )
 
 const pingPath = "/coingecko/api/v3/ping"
@@ -17,9 +19,7 @@ var callerToken = regexp.MustCompile(`apxc_\w+`)
 // stepsToLetOthersIn returns the commands that an installation page has for that.
 func stepsToLetOthersIn(t *testing.T, page string) string {
 	text, err := os.ReadFile("../../docs/install/" + page)
-	if err != nil {
-		t.Fatal(err)
-	}
+	rig.Must(t, err)
 	_, section, _ := strings.Cut(string(text), "## Let other machines in")
 	return "set -e" + strings.TrimPrefix(strings.Split(section, "```")[1], "bash")
 }

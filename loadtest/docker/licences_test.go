@@ -8,6 +8,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"apiproxy.internal/loadtest/internal/rig"
 )
 
 const installedDoc = "/usr/share/doc/api-proxy"
@@ -17,9 +19,7 @@ func wantLicences(t *testing.T, what, dir string) {
 	t.Helper()
 	for _, name := range []string{"LICENSE", "THIRD_PARTY_NOTICES"} {
 		want, err := os.ReadFile(filepath.Join("../..", name))
-		if err != nil {
-			t.Fatal(err)
-		}
+		rig.Must(t, err)
 		got, err := os.ReadFile(filepath.Join(dir, name))
 		if err != nil || string(got) != string(want) {
 			t.Errorf("%s lacks the source's %s: %v", what, name, err)

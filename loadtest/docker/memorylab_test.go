@@ -28,6 +28,8 @@ import (
 	"time"
 
 	"github.com/gorilla/websocket"
+
+	"apiproxy.internal/loadtest/internal/rig"
 )
 
 const memoryConfig = `rate_limit: {}
@@ -87,9 +89,7 @@ func startMemoryLab(t *testing.T, image string, mib int, isPlain bool) *memoryLa
 	} {
 		err = errors.Join(err, os.WriteFile(filepath.Join(dir, name), content, 0o600))
 	}
-	if err != nil {
-		t.Fatal(err)
-	}
+	rig.Must(t, err)
 	free := httptest.NewServer(http.NotFoundHandler())
 	free.Close()
 	addr, size := free.Listener.Addr().String(), fmt.Sprint(mib, "m")

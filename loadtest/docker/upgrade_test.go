@@ -61,9 +61,7 @@ func TestThreeControllersRollBack(t *testing.T) {
 func previousStack(t *testing.T) (*stack, string) {
 	t.Helper()
 	source, home := &stack{t: t, dir: t.TempDir()}, t.TempDir()
-	if err := rig.Unpack(rig.Releases[len(rig.Releases)-1], source.dir); err != nil {
-		t.Fatal(err)
-	}
+	rig.Must(t, rig.Unpack(rig.Releases[len(rig.Releases)-1], source.dir))
 	version, dir := strings.TrimSpace(source.read("shared/cli/VERSION")), filepath.Join(home, "api-proxy")
 	dist, images := release(t, "*_images_*.tar")
 	_, archive := release(t, "*_compose.tar.gz")
@@ -126,9 +124,7 @@ func (s *stack) replaceBalancer() {
 	ctx, cancel := context.WithCancel(s.t.Context())
 	defer cancel()
 	stream, err := openStream(ctx, "http://"+s.proxy+"/coingecko/stream/1000?sse=1&interval=1s")
-	if err != nil {
-		s.t.Fatal(err)
-	}
+	rig.Must(s.t, err)
 	defer stream.Close()
 	go io.Copy(io.Discard, stream)
 	longestGap := make(chan time.Duration, 1)

@@ -4,6 +4,8 @@ import (
 	"os"
 	"path/filepath"
 	"testing/synctest"
+
+	"apiproxy.internal/loadtest/internal/rig"
 )
 
 // CrashNode ends node i as kill -9 does: its connections end, its port refuses, and its directory
@@ -27,11 +29,11 @@ func (c *Cluster) VanishNode(i int) {
 func (c *Cluster) ReplaceNode(i int) {
 	c.Client.T.Helper()
 	c.VanishNode(i)
-	c.must(os.RemoveAll(filepath.Join(c.Dir, nodeName(i))))
+	rig.Must(c.Client.T, os.RemoveAll(filepath.Join(c.Dir, nodeName(i))))
 	c.hosts.mu.Lock()
 	delete(c.hosts.byName, nodeName(i))
 	c.hosts.mu.Unlock()
-	c.must(c.RestartNode(i))
+	rig.Must(c.Client.T, c.RestartNode(i))
 }
 
 // CrashController is CrashNode for the controller and its NATS. StartController starts it again.
@@ -53,21 +55,14 @@ func (c *Cluster) crash(name string, disconnect, abort func()) {
 	dir := filepath.Join(c.Dir, name)
 	saved := dir + ".crashed"
 	synctest.Wait() // No other goroutine runs during the copy.
-	c.must(os.CopyFS(saved, os.DirFS(dir)))
+	rig.Must(c.Client.T, os.CopyFS(saved, os.DirFS(dir)))
 	disconnect()
 	abort()
 	synctest.Wait()
 	// A controller knows a restored directory by a copy of this file, which only a start writes.
 	if origin := filepath.Join(dir, "origin.json"); name == "controller" {
-		c.must(os.Rename(origin, filepath.Join(saved, "origin.json")))
+		rig.Must(c.Client.T, os.Rename(origin, filepath.Join(saved, "origin.json")))
 	}
-	c.must(os.RemoveAll(dir))
-	c.must(os.Rename(saved, dir))
-}
-
-func (c *Cluster) must(err error) {
-	c.Client.T.Helper()
-	if err != nil {
-		c.Client.T.Fatal(err)
-	}
+	rig.Must(c.Client.T, os.RemoveAll(dir))
+	rig.Must(c.Client.T, os.Rename(saved, dir))
 }

@@ -109,9 +109,7 @@ func NewServer(t testing.TB, handler http.Handler) *Server {
 	} else {
 		s.Host = NewHost(t, "server")
 		listener, err := s.Host.Listen(t.Context(), net.ListenConfig{}, ":0")
-		if err != nil {
-			t.Fatal(err)
-		}
+		rig.Must(t, err)
 		s.Server = &httptest.Server{Listener: listener, Config: &http.Server{Handler: handler, ReadHeaderTimeout: time.Hour}}
 		s.Start()
 	}

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"apiproxy.internal/shared/config"
+	"apiproxy.internal/shared/waittest"
 )
 
 func parsedAs(t *testing.T, text string) func(*config.Document) {
@@ -63,9 +64,10 @@ providers: {api: {upstream: "UP", auth: {type: none}, plan: p, max_wait: 2m, cac
 		if leaves {
 			_ = c.Close()
 			want = `"attempts":0,`
-			for end := time.Now().Add(20 * time.Second); b.logged() < 2 && time.Now().Before(end); <-time.After(time.Millisecond) {
+			waittest.Until(t, "the request is logged", func() bool {
 				b.clients.Sweep()
-			}
+				return b.logged() >= 2
+			})
 		}
 		if line := b.lines(2)[1]; !strings.Contains(line, want) {
 			t.Errorf("leaves %v: no %s in %s", leaves, want, line)

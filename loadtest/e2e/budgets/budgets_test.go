@@ -31,15 +31,11 @@ func oneProcess(t *testing.T, yaml string, env map[string]string) *budgettest.De
 		Launch: func() {
 			var err error
 			program, err = c.LaunchRun(node, controller)
-			if err != nil {
-				t.Fatal(err)
-			}
+			rig.Must(t, err)
 			t.Cleanup(program.Kill)
 		},
 		Stop: func() {
-			if err := program.Stop(); err != nil {
-				t.Fatal(err)
-			}
+			rig.Must(t, program.Stop())
 		},
 		Kill: func() { program.Kill() },
 	}

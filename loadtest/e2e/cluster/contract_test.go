@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"apiproxy.internal/loadtest/e2e"
+	"apiproxy.internal/loadtest/internal/rig"
 )
 
 // A Zerion customer has bought 50 a second and 1M a month, and follows the messages of the commands.
@@ -48,9 +49,7 @@ func TestMessagesLeadToTheContract(t *testing.T) {
 		}
 	})
 	b.MustStopController()
-	if err := b.StartController(); err != nil {
-		t.Fatal(err)
-	}
+	rig.Must(t, b.StartController())
 	b.Converged(1)
 	if w := b.firstAccount("zerion").Windows; len(w) != 2 || w[0].Limit != 1e6 || w[1].Limit != 50 {
 		t.Errorf("after a restart the windows are %+v", w)

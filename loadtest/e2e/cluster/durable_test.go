@@ -13,6 +13,7 @@ import (
 	"apiproxy.internal/dataplane/node"
 	"apiproxy.internal/loadtest/e2e"
 	"apiproxy.internal/loadtest/internal/clustertest"
+	"apiproxy.internal/loadtest/internal/rig"
 	"apiproxy.internal/shared/porttest"
 )
 
@@ -34,9 +35,7 @@ func TestFollowerRecoversAlone(t *testing.T) {
 	})
 	all[last].Stop(context.Background())
 	e2e.Together(3, func(i int) { all[i].Stop(context.Background()) })
-	if err := os.RemoveAll(filepath.Join(dirs[last], "nats-cluster")); err != nil {
-		t.Fatal(err)
-	}
+	rig.Must(t, os.RemoveAll(filepath.Join(dirs[last], "nats-cluster")))
 	alone := supervise(t, func(o *controller.Options) { o.DataDir = dirs[last] })
 	alone.ready()
 	const reserved = 2000 // what the lost leader may have handed out
@@ -64,9 +63,7 @@ func TestLastControllerToStopLosesNothing(t *testing.T) {
 	if err == nil {
 		err = n.Start()
 	}
-	if err != nil {
-		t.Fatal(err)
-	}
+	rig.Must(t, err)
 	defer n.Stop(context.Background())
 	all[0].Eventually("units are reserved", func() bool { return all[0].Account().Windows[0].Reserved > 0 })
 	leader := slices.IndexFunc(all, (*supervised).leads)

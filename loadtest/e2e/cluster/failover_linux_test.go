@@ -49,15 +49,11 @@ func startReplicas(t *testing.T, yaml string, dataDir func() string) (*e2e.Clust
 			o.DrainDelay, o.Source, o.NATSURL = 0, nil, controllers.NATSURL()
 		}
 	})
-	if err := controllers.SetSeed(cluster.ToFake(e2e.Document(t, yaml), nodes.Provider.Addr()).JSON()); err != nil {
-		t.Fatal(err)
-	}
+	rig.Must(t, controllers.SetSeed(cluster.ToFake(e2e.Document(t, yaml), nodes.Provider.Addr()).JSON()))
 	var all []*replica
 	for _, s := range controllers.Controllers {
 		s.Dir = dataDir()
-		if err := s.Launch(); err != nil {
-			t.Fatal(err)
-		}
+		rig.Must(t, s.Launch())
 		all = append(all, &replica{s.Process, &clustertest.Admin{Client: e2e.NewClient(t), BaseURL: s.URL}, s.Dir})
 	}
 	for _, r := range all {

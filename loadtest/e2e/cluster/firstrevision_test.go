@@ -13,6 +13,7 @@ import (
 	"apiproxy.internal/dataplane/node"
 	"apiproxy.internal/loadtest/cluster"
 	"apiproxy.internal/loadtest/e2e"
+	"apiproxy.internal/loadtest/internal/rig"
 	"apiproxy.internal/shared/config"
 )
 
@@ -48,19 +49,13 @@ providers: {api: {upstream: %q, auth: {type: none}}}`, upstream.URL)
 	})
 	b.Change("PATCH", "/api/v1/config?wait=10s",
 		`{"proxy": {"unknown_callers": "refuse"}, "providers": {"api": {"auth": {"type": "bearer", "value_env": "API_KEY"}}}}`)
-	if err := b.Nodes[0].Stop(t.Context()); err != nil {
-		t.Fatal(err)
-	}
-	if err := os.RemoveAll(filepath.Join(b.Dir, "node-1")); err != nil {
-		t.Fatal(err)
-	}
+	rig.Must(t, b.Nodes[0].Stop(t.Context()))
+	rig.Must(t, os.RemoveAll(filepath.Join(b.Dir, "node-1")))
 
 	keyAccess.Lock()
 	resume := sync.OnceFunc(keyAccess.Unlock)
 	defer resume()
-	if err := b.RestartNode(0); err != nil {
-		t.Fatal(err)
-	}
+	rig.Must(t, b.RestartNode(0))
 	client := b.Cluster.Client
 	e2e.Eventually(t, "/ready names the missing configuration", func() bool {
 		got := client.Get(b.URL(0) + "/ready")

@@ -11,6 +11,7 @@ import (
 
 	"apiproxy.internal/loadtest/fakeprovider"
 	"apiproxy.internal/loadtest/internal/clustertest"
+	"apiproxy.internal/loadtest/internal/rig"
 	"apiproxy.internal/shared/status"
 	"apiproxy.internal/shared/wire"
 )
@@ -31,9 +32,7 @@ func TestGossipIsInTheBucket(t *testing.T) {
 	s := startNATS(t)
 	b := start(t, 2, clustertest.HighLimits, s.use)
 	connection, err := nats.Connect(s.forController)
-	if err != nil {
-		t.Fatal(err)
-	}
+	rig.Must(t, err)
 	defer connection.Close()
 	js, _ := connection.JetStream()
 	var entry wire.Gossip
@@ -87,12 +86,8 @@ func TestANewLeaderReadsAGoodbye(t *testing.T) {
 	for range 7 {
 		b.Eventually("the node serves", func() bool { return b.Get(b.URL(0)+"/alchemy/bytes/1").Status == http.StatusOK })
 	}
-	if err := b.Nodes[0].Stop(context.Background()); err != nil {
-		t.Fatal(err)
-	}
-	if err := b.StartController(); err != nil {
-		t.Fatal(err)
-	}
+	rig.Must(t, b.Nodes[0].Stop(context.Background()))
+	rig.Must(t, b.StartController())
 	b.Eventually("the leader knows that the node has left", func() bool { return b.Node("node-1").Left })
 	b.Eventually("its share is free, and its units are counted", func() bool { return b.Month().Used == 7 && b.Month().Unaccounted == 0 && b.Month().Standby >= 110 })
 	b.WantRequestsInUsage(7)

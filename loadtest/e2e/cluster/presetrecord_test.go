@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"apiproxy.internal/loadtest/internal/clustertest"
+	"apiproxy.internal/loadtest/internal/rig"
 	"apiproxy.internal/shared/config"
 )
 
@@ -23,9 +24,7 @@ func TestRecordFollowsEveryChange(t *testing.T) {
 	file := func(text string) string {
 		path := filepath.Join(t.TempDir(), "config.yaml")
 		err := os.WriteFile(path, []byte(text), 0o600)
-		if err != nil {
-			t.Fatal(err)
-		}
+		rig.Must(t, err)
 		return path
 	}
 	b := start(t, 1, withPreset("alchemy-free"), ownMocks)

@@ -10,6 +10,7 @@ import (
 
 	"apiproxy.internal/loadtest/e2e"
 	"apiproxy.internal/loadtest/internal/clustertest"
+	"apiproxy.internal/loadtest/internal/rig"
 	"apiproxy.internal/shared/config"
 	"apiproxy.internal/shared/status"
 	"apiproxy.internal/shared/waittest"
@@ -59,9 +60,7 @@ func TestRemediesChangeSettingsInTheirDirection(t *testing.T) {
 		"budget": `limit: 10 -> 20`, "unpriced": `allow_unpriced: .* -> true`, "unknown_caller": `callers.new`,
 	}
 	doc, _, err := config.Parse([]byte(generousSettings))
-	if err != nil {
-		t.Fatal(err)
-	}
+	rig.Must(t, err)
 	month := doc.ProviderAccounts("zerion")[0].Windows[0]
 	slowCache := status.Document{Nodes: []status.Node{{SharedCacheDelayMS: 100}}}
 	changes := map[string]string{
@@ -127,9 +126,7 @@ func (b *bench) remedy(kind string) {
 func TestRemediesAdoptAPlanAndEnableACaller(t *testing.T) {
 	e2e.Slow(t)
 	oldPlans, err := os.ReadFile("../../../shared/config/testdata/plans-8555a26.yaml")
-	if err != nil {
-		t.Fatal(err)
-	}
+	rig.Must(t, err)
 	b := start(t, 1, string(oldPlans)+"\ncallers: {job: {addresses: [127.0.0.1/32]}}")
 	b.remedy("plan_outdated")
 

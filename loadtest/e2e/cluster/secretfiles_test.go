@@ -15,6 +15,7 @@ import (
 	"apiproxy.internal/loadtest/cluster"
 	"apiproxy.internal/loadtest/e2e"
 	"apiproxy.internal/loadtest/internal/clustertest"
+	"apiproxy.internal/loadtest/internal/rig"
 	"apiproxy.internal/shared/porttest"
 )
 
@@ -65,9 +66,7 @@ func TestReplacedFilesOfThreeControllers(t *testing.T) {
 
 	files.Write("admin", replacement)
 	all[0].Eventually("all have the new token", func() bool { return logged("admin token replaced") == 3 })
-	if err := all[leader].Stop(context.Background()); err != nil {
-		t.Fatal(err)
-	}
+	rig.Must(t, all[leader].Stop(context.Background()))
 	for _, c := range followers {
 		c.Eventually("the new token works", func() bool { return change(c, replacement) == 200 })
 		if status := change(c, clustertest.Token); status != 401 {

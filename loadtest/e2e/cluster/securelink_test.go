@@ -35,7 +35,7 @@ func startLinked(t *testing.T, controllers int, secret string, env ...string) *l
 	dir := t.TempDir()
 	c := &linked{secretFile: filepath.Join(dir, "secret"), previousFile: filepath.Join(dir, "previous")}
 	c.Admin = &clustertest.Admin{Client: e2e.NewClient(t), BaseURL: func() string { return c.Controllers[0].URL() }}
-	c.must(os.WriteFile(c.secretFile, []byte(secret), 0o600))
+	rig.Must(c.T, os.WriteFile(c.secretFile, []byte(secret), 0o600))
 	env = append(env, "ZERION_API_KEY=a-test-key", "APIPROXY_NATS_SECRET_FILE="+c.secretFile)
 	c.Cluster = rig.StartForTest(t, rig.Options{
 		Seed: []byte(strings.Replace(clustertest.Monthly, "http://127.0.0.1:1", upstream.URL, 1) + "proxy: {cache_size: 0}\n"), Token: clustertest.Token,
@@ -45,13 +45,6 @@ func startLinked(t *testing.T, controllers int, secret string, env ...string) *l
 	c.awaitReady(slices.Concat(c.Controllers, c.Nodes)...)
 	c.Obeyed()
 	return c
-}
-
-func (c *linked) must(err error) {
-	c.T.Helper()
-	if err != nil {
-		c.T.Fatal(err)
-	}
 }
 
 func (c *linked) awaitReady(servers ...*rig.Server) {
@@ -72,7 +65,7 @@ func (c *linked) restart(whileStopped func(), servers ...*rig.Server) {
 	})
 	whileStopped()
 	for _, s := range servers {
-		c.must(s.Launch())
+		rig.Must(c.T, s.Launch())
 	}
 	c.awaitReady(servers...)
 }
@@ -135,18 +128,18 @@ func TestThreeControllersRotateTheSecretAndRecover(t *testing.T) {
 	c := startLinked(t, 3, firstSecret, secureLink, secureRoutes)
 	c.restartNodesWithOwnFile()
 	requests := c.StartTraffic(20, c.Nodes[0].URL()+"/zerion/x", c.Nodes[1].URL()+"/zerion/x")
-	c.must(os.WriteFile(c.previousFile, []byte(firstSecret), 0o600))
-	c.must(os.WriteFile(c.secretFile, []byte(secondSecret), 0o600))
+	rig.Must(c.T, os.WriteFile(c.previousFile, []byte(firstSecret), 0o600))
+	rig.Must(c.T, os.WriteFile(c.secretFile, []byte(secondSecret), 0o600))
 	c.awaitAdvice("node_previous_secret node-1 node-2")
-	c.must(os.WriteFile(c.secretFile+"-of-nodes", []byte(secondSecret), 0o600))
+	rig.Must(c.T, os.WriteFile(c.secretFile+"-of-nodes", []byte(secondSecret), 0o600))
 	c.awaitAdvice()
-	c.must(os.Remove(c.previousFile))
+	rig.Must(c.T, os.Remove(c.previousFile))
 	c.Change("PUT", "/api/v1/limits/global?wait=30s", `{"rate":777}`)
 	requests.End(t, 50)
 
 	c.restart(func() {
 		for _, s := range c.Controllers {
-			c.must(os.RemoveAll(s.Dir))
+			rig.Must(c.T, os.RemoveAll(s.Dir))
 		}
 	}, c.Controllers...)
 	c.Eventually("the recovery is in the audit", func() bool {
@@ -162,7 +155,7 @@ func TestThreeControllersRotateTheSecretAndRecover(t *testing.T) {
 
 // restartNodesWithOwnFile lets a test replace the controllers' secret before that of the nodes.
 func (c *linked) restartNodesWithOwnFile() {
-	c.must(os.WriteFile(c.secretFile+"-of-nodes", []byte(firstSecret), 0o600))
+	rig.Must(c.T, os.WriteFile(c.secretFile+"-of-nodes", []byte(firstSecret), 0o600))
 	c.NodeFlags = append(c.NodeFlags, "--nats-secret-file", c.secretFile+"-of-nodes")
 	c.restart(func() {}, c.Nodes...)
 	c.Obeyed()
@@ -180,24 +173,24 @@ func TestThreeControllersAndAnotherCluster(t *testing.T) {
 	// A node is led to the other cluster's controller.
 	misled := own.Nodes[1]
 	misled.Flags = []string{"--nats-url", other.NATSURL()}
-	own.must(misled.Stop())
-	own.must(misled.Start())
+	rig.Must(t, misled.Stop())
+	rig.Must(t, misled.Start())
 	own.Eventually("the node refuses the controller", func() bool { return strings.Contains(misled.Output(), "needs the same secret") })
 	if !isOwn(own.Status(misled.URL())) {
 		t.Error("the node runs the other cluster's configuration")
 	}
 
 	// The own cluster begins again from its seed, and that node has the other cluster's data.
-	own.must(other.Stop())
-	own.must(own.Stop())
+	rig.Must(t, other.Stop())
+	rig.Must(t, own.Stop())
 	for _, s := range slices.Concat(own.Controllers, own.Nodes) {
-		own.must(os.RemoveAll(s.Dir))
+		rig.Must(t, os.RemoveAll(s.Dir))
 	}
 	misled.Flags = nil
-	own.must(os.Rename(other.Nodes[1].Dir, misled.Dir))
-	own.must(own.Start())
+	rig.Must(t, os.Rename(other.Nodes[1].Dir, misled.Dir))
+	rig.Must(t, own.Start())
 	own.awaitReady(own.Controllers...)
-	own.must(own.AwaitNodes(t.Context(), 2))
+	rig.Must(t, own.AwaitNodes(t.Context(), 2))
 	own.Eventually("all run the own configuration", func() bool { return isOwn(own.Status(misled.URL())) })
 	if !isOwn(own.Status(own.BaseURL())) {
 		t.Error("the cluster runs the other cluster's configuration")

@@ -24,9 +24,7 @@ func TestExcessWithThreeControllers(t *testing.T) {
 	client := e2e.NewClient(t)
 	scan := func(user string, count, least, most int) {
 		t.Helper()
-		if err := c.AwaitNodes(t.Context(), len(c.Nodes)); err != nil {
-			t.Fatal(err)
-		}
+		rig.Must(t, c.AwaitNodes(t.Context(), len(c.Nodes)))
 		served := 0
 		for i := range count {
 			url := fmt.Sprintf("%s/api/%s/%d", c.Nodes[i%len(c.Nodes)].URL(), user, i)

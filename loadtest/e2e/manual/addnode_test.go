@@ -19,12 +19,12 @@ import (
 // addNode runs the command that the demo has printed. After the page, it checks the limit and presses Ctrl-C.
 func (r *reader) addNode() {
 	script, err := r.demo.Find(regexp.MustCompile(`Add a node.*: sh '(.*)'\n`))
-	must(r.t, err)
+	rig.Must(r.t, err)
 	provider, err := r.demo.Find(regexp.MustCompile(`respond at http://(\S+)\. `))
-	must(r.t, err)
+	rig.Must(r.t, err)
 	r.actual = append(r.actual, "127.0.0.1:9100", provider)
 	secret, err := os.Stat(filepath.Join(filepath.Dir(script), "nats-secret"))
-	must(r.t, err)
+	rig.Must(r.t, err)
 	if secret.Mode().Perm() != 0o600 {
 		r.t.Errorf("the secret has the mode %v", secret.Mode())
 	}
@@ -33,7 +33,7 @@ func (r *reader) addNode() {
 	client := e2e.NewClient(r.t)
 	r.t.Cleanup(func() {
 		r.checkZerionsRate(client.Get("http://" + provider + "/_control/arrivals?provider=zerion").Body)
-		must(r.t, node.Signal(syscall.SIGINT))
+		rig.Must(r.t, node.Signal(syscall.SIGINT))
 		waittest.Until(r.t, "the added node has left", func() bool {
 			return node.Ended() && strings.Contains(client.Get("http://"+r.controller+"/api/v1/nodes").Body, `"left":true`)
 		}, node.Output)
@@ -43,7 +43,7 @@ func (r *reader) addNode() {
 // checkZerionsRate requires that the page's twelve requests, sent one after another, were served at 3 a second.
 func (r *reader) checkZerionsRate(body string) {
 	var seen struct{ Arrivals []fakeprovider.Arrival }
-	must(r.t, json.Unmarshal([]byte(body), &seen))
+	rig.Must(r.t, json.Unmarshal([]byte(body), &seen))
 	var times []int64
 	for _, a := range seen.Arrivals {
 		isOfPage := strings.Contains(a.Path, "/wallets/0xa") || strings.Contains(a.Path, "/wallets/0xb")

@@ -35,15 +35,15 @@ type internet struct {
 
 func newInternet(t *testing.T) internet {
 	public, private, err := ed25519.GenerateKey(rand.Reader)
-	must(t, err)
+	rig.Must(t, err)
 	template := &x509.Certificate{
 		NotAfter: time.Now().Add(time.Hour),
 		DNSNames: []string{"*.g.alchemy.com", "api.coingecko.com", "api.openai.com", "api.zerion.io", "hooks.slack.com", "*.example.com"},
 	}
 	certificate, err := x509.CreateCertificate(rand.Reader, template, template, public, private)
-	must(t, err)
+	rig.Must(t, err)
 	trusted, err := rig.WriteTrusted(t.TempDir(), certificate)
-	must(t, err)
+	rig.Must(t, err)
 
 	hosts := httptest.NewUnstartedServer(http.HandlerFunc(respond))
 	hosts.TLS = &tls.Config{Certificates: []tls.Certificate{{Certificate: [][]byte{certificate}, PrivateKey: private}}}

@@ -46,7 +46,7 @@ func TestPages(t *testing.T) {
 	if bin == "" {
 		var err error
 		bin, err = rig.CurrentBin(rig.CommandPackage, rig.RunPackage, rig.AllInOnePackage, rig.NodePackage)
-		must(t, err)
+		rig.Must(t, err)
 	}
 	// Pages mostly wait, so more of them run at once than t.Parallel would allow.
 	running := make(chan struct{}, 6)
@@ -71,7 +71,7 @@ func pages(t *testing.T) []string {
 
 func read(t *testing.T, page string) (lines []string, steps []step) {
 	text, err := os.ReadFile(page)
-	must(t, err)
+	rig.Must(t, err)
 	lines = strings.Split(string(text), "\n")
 	steps, err = parse(lines)
 	if err != nil {
@@ -103,7 +103,7 @@ func follow(t *testing.T, bin, page string) {
 		differing = append(differing, s)
 	}
 	if len(differing) > 0 {
-		must(t, os.WriteFile(page, []byte(rewrite(lines, differing)), 0o644))
+		rig.Must(t, os.WriteFile(page, []byte(rewrite(lines, differing)), 0o644))
 	}
 }
 
@@ -132,11 +132,4 @@ func rewrite(lines []string, steps []step) string {
 		lines = slices.Replace(lines, s.from, s.to, output...)
 	}
 	return strings.Join(lines, "\n")
-}
-
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
 }

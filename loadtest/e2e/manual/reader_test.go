@@ -34,14 +34,14 @@ func newReader(t *testing.T, bin, setup string) *reader {
 	r := &reader{t: t, bin: bin, dir: t.TempDir(), internet: newInternet(t), controller: porttest.Addr(t)}
 	r.actual = []string{"127.0.0.1:8090", r.controller, "/home/ann", r.dir, "/usr/local/bin", bin}
 	// In a terminal, curl shows no progress beside a response.
-	must(t, os.WriteFile(filepath.Join(r.dir, ".curlrc"), []byte("no-progress-meter\n"), 0o600))
+	rig.Must(t, os.WriteFile(filepath.Join(r.dir, ".curlrc"), []byte("no-progress-meter\n"), 0o600))
 	switch setup {
 	case "":
 	case "make run":
 		process, err := rig.LaunchDemo(bin, t.TempDir(), r.controller)
 		r.await(process, err, 3)
 		_, err = process.Find(regexp.MustCompile(`(API Proxy is running)`)) // The sample traffic has ended.
-		must(t, err)
+		rig.Must(t, err)
 		r.demo = process
 	default:
 		process, err := r.launch(r.configuration(setup))
@@ -79,7 +79,7 @@ func (r *reader) launch(configuration string) (*rig.Process, error) {
 
 // await returns when all nodes have their shares, and notes their addresses.
 func (r *reader) await(process *rig.Process, err error, nodes int) {
-	must(r.t, err)
+	rig.Must(r.t, err)
 	r.t.Cleanup(process.Kill)
 	client := e2e.NewClient(r.t)
 	var status struct {
@@ -128,7 +128,7 @@ func (r *reader) run(command string) string {
 		r.t.Fatalf("this command might reach a server that is not the test's: %s", command)
 	}
 	if strings.Contains(command, "apiproxy-data/") { // The test's proxy has made its own in another folder.
-		must(r.t, os.MkdirAll(filepath.Join(r.dir, "apiproxy-data"), 0o700))
+		rig.Must(r.t, os.MkdirAll(filepath.Join(r.dir, "apiproxy-data"), 0o700))
 	}
 	ctx, cancel := context.WithTimeout(r.t.Context(), e2e.Patience)
 	defer cancel()

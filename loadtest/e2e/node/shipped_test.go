@@ -18,6 +18,7 @@ import (
 	"apiproxy.internal/loadtest/cluster"
 	"apiproxy.internal/loadtest/e2e"
 	"apiproxy.internal/loadtest/fakeprovider"
+	"apiproxy.internal/loadtest/internal/rig"
 	"apiproxy.internal/shared/config"
 )
 
@@ -64,14 +65,10 @@ func startShipped(t *testing.T, file []byte, plans bool) *shipped {
 	}
 	lookup := func(name string) (string, bool) { value, ok := env[name]; return value, ok }
 	doc, _, err := config.ParseFile(file, lookup)
-	if err != nil {
-		t.Fatal(err)
-	}
+	rig.Must(t, err)
 	s := &shipped{Client: e2e.NewClient(t), fake: fakeprovider.New(fakeprovider.Options{}), plans: plans}
 	// With plans the providers only count, so that any excess shows.
-	if err := s.fake.Subscribe(!plans, "zerion-developer", coinGecko, "alchemy-free"); err != nil {
-		t.Fatal(err)
-	}
+	rig.Must(t, s.fake.Subscribe(!plans, "zerion-developer", coinGecko, "alchemy-free"))
 	cdn := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if strings.HasPrefix(r.URL.Path, "/coingecko/") {
 			r.Host = strings.TrimPrefix(doc.Providers["coingecko"].Upstream, "https://")
@@ -217,9 +214,7 @@ func (s *shipped) pagination() {
 		var page struct {
 			Links map[string]string `json:"links"`
 		}
-		if err := json.Unmarshal([]byte(s.expect(http.StatusOK, path).Body), &page); err != nil {
-			s.T.Fatal(err)
-		}
+		rig.Must(s.T, json.Unmarshal([]byte(s.expect(http.StatusOK, path).Body), &page))
 		next = page.Links["next"]
 	}
 	if next != "" {

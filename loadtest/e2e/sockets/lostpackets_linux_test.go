@@ -13,6 +13,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"apiproxy.internal/loadtest/e2e"
+	"apiproxy.internal/loadtest/internal/rig"
 )
 
 // dropAllPackets makes one socket of the test ignore all that arrives, as if the network lost it.
@@ -48,14 +49,10 @@ func TestLostPingEndsTheSocket(t *testing.T) {
 	}))
 	c := e2e.Start(t, 1, fmt.Sprintf("providers: {api: {upstream: %q, websocket: {}}}", upstream.URL))
 	conn, _, err := websocket.DefaultDialer.DialContext(ctx, "ws"+strings.TrimPrefix(c.URL(0), "http")+"/api/", nil)
-	if err != nil {
-		t.Fatal(err)
-	}
+	rig.Must(t, err)
 	defer conn.Close()
 	context.AfterFunc(ctx, func() { conn.Close() })
-	if err := <-silent; err != nil {
-		t.Fatal(err)
-	}
+	rig.Must(t, <-silent)
 	conn.WriteMessage(websocket.PingMessage, nil)
 	if _, _, err := conn.ReadMessage(); !websocket.IsCloseError(err, websocket.CloseInternalServerErr) {
 		t.Errorf("got %v, want the close code 1011", err)

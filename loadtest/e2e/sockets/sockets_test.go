@@ -15,6 +15,7 @@ import (
 	"apiproxy.internal/loadtest/cluster"
 	"apiproxy.internal/loadtest/e2e"
 	fake "apiproxy.internal/loadtest/fakeprovider/sockets"
+	"apiproxy.internal/loadtest/internal/rig"
 )
 
 func TestMain(m *testing.M) { e2e.Main(m) }
@@ -66,9 +67,7 @@ func (s *stand) dial(node int, protocols ...string) *websocket.Conn {
 
 func (s *stand) check(err error) {
 	s.t.Helper()
-	if err != nil {
-		s.t.Fatal(err)
-	}
+	rig.Must(s.t, err)
 }
 
 func (s *stand) ask(c *websocket.Conn, message string) string {

@@ -24,7 +24,7 @@ func TestNewInstallation(t *testing.T) {
 			l.rotateSecrets()
 			l.tryThefts()
 			l.wantEachRevisionInTheAudit()
-			l.must(l.Stop())
+			rig.Must(l.t, l.Stop())
 			if leaks := l.search(); leaks != nil {
 				t.Errorf("these secrets have leaked: %v", leaks)
 			}
@@ -72,7 +72,7 @@ func (l *lab) isServed(who party, base, request string) bool {
 func (l *lab) statusOf(who party, base, request string) int {
 	method, path, _ := strings.Cut(request, " ")
 	r, err := http.NewRequestWithContext(l.t.Context(), method, base+path, nil)
-	l.must(err)
+	rig.Must(l.t, err)
 	isAPI := slices.ContainsFunc(l.Controllers, func(c *rig.Server) bool { return c.URL() == base })
 	// A wrong token costs a second at the API, so the rotation tries those.
 	if token := l.tokenOf(who); token != "" && (!isAPI || (who != caller && who != node)) {
@@ -100,7 +100,7 @@ func (l *lab) mayUse(who party, s subject) bool {
 	} else {
 		err = conn.Publish(s.text, nil)
 	}
-	l.must(errors.Join(err, conn.Flush()))
+	rig.Must(l.t, errors.Join(err, conn.Flush()))
 	return !errors.Is(conn.LastError(), nats.ErrPermissionViolation)
 }
 

@@ -9,6 +9,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"apiproxy.internal/loadtest/internal/rig"
 )
 
 const repository = "../../../"
@@ -38,9 +40,7 @@ func find(t *testing.T, pattern string, globs ...string) (found []string) {
 func read(t *testing.T, file string) string {
 	t.Helper()
 	text, err := os.ReadFile(file)
-	if err != nil {
-		t.Fatal(err)
-	}
+	rig.Must(t, err)
 	return string(text)
 }
 
@@ -117,9 +117,7 @@ func TestSecurityPage(t *testing.T) {
 		want = strings.Replace(want, old, table, 1)
 	}
 	if *update {
-		if err := os.WriteFile(repository+"SECURITY.md", []byte(want), 0o644); err != nil {
-			t.Fatal(err)
-		}
+		rig.Must(t, os.WriteFile(repository+"SECURITY.md", []byte(want), 0o644))
 	} else if page != want {
 		t.Error("the tables of SECURITY.md are outdated; run make docs")
 	}

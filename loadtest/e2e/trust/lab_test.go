@@ -87,7 +87,7 @@ func startLab(t *testing.T, controllers int, switches bool) *lab {
 	l.Nodes[0].Flags = []string{"--admin-listen", l.adminPort}
 	l.Nodes[1].Flags = []string{"--tls-cert", l.path("certificate"), "--tls-key", l.path("private")}
 	l.recordLink()
-	l.must(l.Start())
+	rig.Must(l.t, l.Start())
 	l.AwaitShares(t)
 	waittest.Until(l.t, "the first node's shares", func() bool { return l.client.Get("http://"+l.adminPort+"/ready").Status == http.StatusOK })
 	l.controller = l.Controllers[0]
@@ -149,7 +149,7 @@ func (l *lab) recordLink() {
 	var relayed []string
 	for _, url := range l.natsURLs {
 		r, err := relay.New("127.0.0.1:0", strings.TrimPrefix(url, "nats://"))
-		l.must(err)
+		rig.Must(l.t, err)
 		l.t.Cleanup(r.Close)
 		r.Record(l.seen[onLink])
 		relayed = append(relayed, "nats://"+r.Addr())
@@ -161,8 +161,8 @@ func (l *lab) path(name string) string { return filepath.Join(l.secretDir, name)
 
 // replace changes a file in one step, as a secret manager does.
 func (l *lab) replace(path, text string) {
-	l.must(os.WriteFile(path+".new", []byte(text), 0o600))
-	l.must(os.Rename(path+".new", path))
+	rig.Must(l.t, os.WriteFile(path+".new", []byte(text), 0o600))
+	rig.Must(l.t, os.Rename(path+".new", path))
 }
 
 func (l *lab) newValue(id string) string {
@@ -204,7 +204,7 @@ func (l *lab) do(r *http.Request) (status int, body string) {
 // try is a request of the admin.
 func (l *lab) try(method, path, yaml string) (status int, body string) {
 	r, err := http.NewRequestWithContext(l.t.Context(), method, l.controller.URL()+path, strings.NewReader(yaml))
-	l.must(err)
+	rig.Must(l.t, err)
 	r.Header.Set("Authorization", "Bearer "+l.tokenOf(admin))
 	r.Header.Set("Content-Type", "application/yaml")
 	return l.do(r)
@@ -218,11 +218,4 @@ func (l *lab) call(method, path, yaml string) string {
 		l.t.Fatalf("%s %s\n%s\n%s", method, path, yaml, body)
 	}
 	return body
-}
-
-func (l *lab) must(err error) {
-	l.t.Helper()
-	if err != nil {
-		l.t.Fatal(err)
-	}
 }

@@ -102,10 +102,10 @@ func (l *lab) rotateNATSSecret() {
 		doc, err := l.controller.Status(l.t.Context())
 		return err == nil && !slices.ContainsFunc(doc.Advice, func(p status.Problem) bool { return p.Kind == "node_previous_secret" })
 	})
-	l.must(os.Remove(l.path("previous-nats")))
+	rig.Must(l.t, os.Remove(l.path("previous-nats")))
 	l.awaitLogin("the end of the old secret", old, false)
 	l.call(http.MethodPut, "/api/v1/limits/global?wait=30s", `{"rate":1000,"burst":2000}`)
-	l.must(l.AwaitNodes(l.t.Context(), len(l.Nodes)))
+	rig.Must(l.t, l.AwaitNodes(l.t.Context(), len(l.Nodes)))
 }
 
 func (l *lab) awaitLogin(event, secret string, want bool) {
@@ -126,7 +126,7 @@ func (l *lab) rotateOtherFiles() {
 	serial := l.writeCertificate()
 	waittest.Until(l.t, "the new certificate", func() bool {
 		conn, err := tls.Dial("tcp", l.Nodes[1].Addr, l.client.Transport.TLSClientConfig)
-		l.must(err)
+		rig.Must(l.t, err)
 		defer conn.Close()
 		return conn.ConnectionState().PeerCertificates[0].SerialNumber.Int64() == serial
 	})

@@ -8,6 +8,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"apiproxy.internal/loadtest/internal/rig"
 )
 
 var base64Run = regexp.MustCompile(`[A-Za-z0-9+/]{24,}`)
@@ -52,7 +54,7 @@ func (l *lab) recordFiles() {
 	for _, s := range slices.Concat(l.Controllers, l.Nodes) {
 		l.seen[inFiles].Write([]byte(s.Output()))
 	}
-	l.must(filepath.WalkDir(l.Dir, func(path string, entry fs.DirEntry, err error) error {
+	rig.Must(l.t, filepath.WalkDir(l.Dir, func(path string, entry fs.DirEntry, err error) error {
 		if err != nil || !entry.Type().IsRegular() {
 			return err
 		}

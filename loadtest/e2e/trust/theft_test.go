@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"apiproxy.internal/loadtest/e2e"
+	"apiproxy.internal/loadtest/internal/rig"
 	"apiproxy.internal/shared/waittest"
 )
 
@@ -119,7 +120,7 @@ func (l *lab) commit(t theft) {
 // provoke causes the requests that could carry the secret.
 func (l *lab) provoke(t theft) {
 	r, err := http.NewRequestWithContext(l.t.Context(), http.MethodGet, l.Nodes[0].URL()+"/"+t.name+"/data", nil)
-	l.must(err)
+	rig.Must(l.t, err)
 	r.Header.Set("X-Proxy-Token", l.tokenOf(caller))
 	if strings.Contains(t.patch, "SOCKET") {
 		for name, value := range map[string]string{"Connection": "Upgrade", "Upgrade": "websocket", "Sec-WebSocket-Version": "13", "Sec-WebSocket-Key": "AAAAAAAAAAAAAAAAAAAAAA=="} {
@@ -157,7 +158,7 @@ func TestSearchFindsLeaks(t *testing.T) {
 			})
 		})
 	}
-	l.must(l.Stop())
+	rig.Must(l.t, l.Stop())
 	l.seen[inResponses].Write([]byte(l.tokenOf(caller)))
 	l.replace(l.Dir+"/planted", l.tokenOf(admin))
 	leaks := l.search()

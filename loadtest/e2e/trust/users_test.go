@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"apiproxy.internal/loadtest/e2e"
+	"apiproxy.internal/loadtest/internal/rig"
 	"apiproxy.internal/shared/waittest"
 )
 
@@ -20,7 +21,7 @@ providers:
 // asUser sends a request to the first node for an end user.
 func (l *lab) asUser(id, path string) (status int) {
 	r, err := http.NewRequestWithContext(l.t.Context(), http.MethodGet, l.Nodes[0].URL()+path, http.NoBody)
-	l.must(err)
+	rig.Must(l.t, err)
 	r.Header.Set("X-Proxy-Token", l.tokenOf(caller))
 	r.Header.Set("X-Forwarded-User", id)
 	status, _ = l.do(r)
@@ -45,7 +46,7 @@ func TestUserIDs(t *testing.T) {
 	if l.statusOf(caller, "http://"+l.adminPort, "GET /metrics") != http.StatusOK {
 		t.Error("the node's metrics were not read")
 	}
-	l.must(l.Stop())
+	rig.Must(l.t, l.Stop())
 	l.recordFiles()
 
 	for place, log := range l.seen {

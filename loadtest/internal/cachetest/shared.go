@@ -17,6 +17,7 @@ import (
 	"apiproxy.internal/loadtest/e2e"
 	"apiproxy.internal/loadtest/fakeprovider"
 	"apiproxy.internal/loadtest/internal/clustertest"
+	"apiproxy.internal/loadtest/internal/rig"
 )
 
 // Cases use NATS if their Redis is nil.
@@ -76,9 +77,7 @@ func testSharedWithNewNode(t *testing.T, r *e2e.Redis) {
 			b.Get(b.URL(i%2) + path(i))
 		}
 	})
-	if err := b.AddNode(); err != nil {
-		t.Fatal(err)
-	}
+	rig.Must(t, b.AddNode())
 	b.Converged(3)
 	b.SharesAt(2)
 	before := questions(b)

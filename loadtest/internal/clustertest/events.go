@@ -8,6 +8,8 @@ import (
 	"strings"
 	"sync"
 	"testing"
+
+	"apiproxy.internal/loadtest/internal/rig"
 )
 
 // Event is one of the stream of events.
@@ -28,13 +30,9 @@ func (c *Admin) ListenToEvents() *Stream {
 	c.T.Helper()
 	ctx, cancel := context.WithCancel(context.Background())
 	req, err := http.NewRequestWithContext(ctx, "GET", c.BaseURL()+"/api/v1/events", nil)
-	if err != nil {
-		c.T.Fatal(err)
-	}
+	rig.Must(c.T, err)
 	resp, err := (&http.Client{Transport: c.Transport}).Do(req)
-	if err != nil {
-		c.T.Fatal(err)
-	}
+	rig.Must(c.T, err)
 	s := &Stream{c: c}
 	done := make(chan struct{})
 	go func() {

@@ -7,6 +7,7 @@ import (
 
 	"apiproxy.internal/dataplane/node"
 	"apiproxy.internal/loadtest/cluster"
+	"apiproxy.internal/loadtest/internal/rig"
 	"apiproxy.internal/shared/status"
 )
 
@@ -29,9 +30,7 @@ func StopAlone(n *node.Node) error {
 // MustStopController stops the controller cleanly.
 func (b *Bench) MustStopController() {
 	b.T.Helper()
-	if err := b.StopController(context.Background()); err != nil {
-		b.T.Fatal(err)
-	}
+	rig.Must(b.T, b.StopController(context.Background()))
 }
 
 // SurvivesOutage requires that three nodes serve every request while NATS is unavailable, and apply

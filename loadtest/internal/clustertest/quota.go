@@ -9,6 +9,7 @@ import (
 	"apiproxy.internal/loadtest/cluster"
 	"apiproxy.internal/loadtest/e2e"
 	"apiproxy.internal/loadtest/fakeprovider"
+	"apiproxy.internal/loadtest/internal/rig"
 	"apiproxy.internal/shared/status"
 )
 
@@ -101,9 +102,7 @@ providers:
 func Judge(t testing.TB, s *fakeprovider.Server, yaml string) {
 	t.Helper()
 	doc := e2e.Document(t, yaml)
-	if err := s.Enforce(doc, func(string) (string, bool) { return fakeprovider.DemoAlchemyKey, true }, false); err != nil {
-		t.Fatal(err)
-	}
+	rig.Must(t, s.Enforce(doc, func(string) (string, bool) { return fakeprovider.DemoAlchemyKey, true }, false))
 }
 
 // TwoAccounts are used in the order of their names.

@@ -80,3 +80,11 @@ func lastLines(text string) string {
 	}
 	return strings.Join(lines, "\n")
 }
+
+// Must ends the test if one of its steps has failed.
+func Must(t testing.TB, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}

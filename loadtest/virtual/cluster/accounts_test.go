@@ -10,6 +10,7 @@ import (
 	"apiproxy.internal/loadtest/e2e"
 	"apiproxy.internal/loadtest/fakeprovider"
 	"apiproxy.internal/loadtest/internal/clustertest"
+	"apiproxy.internal/loadtest/internal/rig"
 	"apiproxy.internal/shared/explain"
 )
 
@@ -47,12 +48,8 @@ func testUseOfAccounts(t *testing.T) {
 	if a := b.Account(); a.State != "spent" || a.Windows[0].Used != 1e6 || a.Windows[0].Foreign != 1e6-300 {
 		t.Errorf("%+v", a)
 	}
-	if err := b.StopController(context.Background()); err != nil {
-		t.Fatal(err)
-	}
-	if err := b.StartController(); err != nil {
-		t.Fatal(err)
-	}
+	rig.Must(t, b.StopController(context.Background()))
+	rig.Must(t, b.StartController())
 	b.Converged(3)
 	b.Eventually("the new controller knows it", func() bool { return b.Account().Windows[0].Used >= 1e6 })
 	b.statuses("/zerion/test", 429)

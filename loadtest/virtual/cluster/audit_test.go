@@ -8,6 +8,7 @@ import (
 
 	"apiproxy.internal/loadtest/e2e"
 	"apiproxy.internal/loadtest/internal/clustertest"
+	"apiproxy.internal/loadtest/internal/rig"
 )
 
 // auditLines returns the audit, oldest first, with one line for each changed value.
@@ -56,9 +57,7 @@ func TestAuditHasOldAndNewValues(t *testing.T) {
 				t.Fatalf("the audit has:\n%s", got)
 			}
 			b.MustStopController()
-			if err := b.StartController(); err != nil {
-				t.Fatal(err)
-			}
+			rig.Must(t, b.StartController())
 			b.Converged(1)
 		}
 	})

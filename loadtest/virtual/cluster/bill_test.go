@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"apiproxy.internal/loadtest/e2e"
+	"apiproxy.internal/loadtest/internal/rig"
 )
 
 // The bill by caller has each request once, also those made while there was no controller.
@@ -42,13 +43,9 @@ callers:
 	}
 	use()
 	billed("anonymous,2,20,0,0,CU,USD,0.009,0,", "job,2,20,0,0,CU,USD,0.009,0,", "job,2,2,0,0,requests,,,,")
-	if err := b.StopController(context.Background()); err != nil {
-		t.Fatal(err)
-	}
+	rig.Must(t, b.StopController(context.Background()))
 	b.statuses("/coingecko/test?proxy_token="+secret, 200)
-	if err := b.StartController(); err != nil {
-		t.Fatal(err)
-	}
+	rig.Must(t, b.StartController())
 	b.Converged(2)
 	b.Eventually("the page shows the stored days", func() bool {
 		return strings.Contains(b.API("GET", "/status?format=html", "").Body, `<span class="what">job</span>`)

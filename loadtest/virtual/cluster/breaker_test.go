@@ -181,15 +181,11 @@ func testOrders(t *testing.T) {
 	b.Everywhere("zerion", "open")
 
 	for range 2 { // a stop, and a start from the disk alone
-		if err := b.StopController(context.Background()); err != nil {
-			t.Fatal(err)
-		}
+		rig.Must(t, b.StopController(context.Background()))
 		if a := b.Get(b.URL(0) + "/zerion/test"); a.Status != 503 {
 			t.Errorf("held, without a controller: %d", a.Status)
 		}
-		if err := b.StartController(); err != nil {
-			t.Fatal(err)
-		}
+		rig.Must(t, b.StartController())
 		b.Converged(2)
 		if v := b.Breaker("zerion"); v.State != "open" || v.Forced == nil || v.Forced.Reason != "maintenance" || v.Forced.Until == nil {
 			t.Errorf("after a restart: %+v", v)

@@ -6,6 +6,7 @@ import (
 
 	"apiproxy.internal/loadtest/e2e"
 	"apiproxy.internal/loadtest/internal/clustertest"
+	"apiproxy.internal/loadtest/internal/rig"
 	"apiproxy.internal/shared/status"
 )
 
@@ -51,12 +52,8 @@ func testBudgetInACluster(t *testing.T) {
 	spend(12, 12)
 	shows("job", 12)
 
-	if err := b.StopController(t.Context()); err != nil {
-		t.Fatal(err)
-	}
-	if err := b.StartController(); err != nil {
-		t.Fatal(err)
-	}
+	rig.Must(t, b.StopController(t.Context()))
+	rig.Must(t, b.StartController())
 	b.Converged(2)
 	b.Change("PATCH", "/api/v1/config?wait=5s",
 		`{"callers": {"job": null, "batch": {"addresses": ["127.0.0.0/8"], "budgets": {"zerion": {"month": {"limit": 20, "per": "month"}}}}}}`,

@@ -10,6 +10,7 @@ import (
 
 	"apiproxy.internal/loadtest/cluster"
 	"apiproxy.internal/loadtest/e2e"
+	"apiproxy.internal/loadtest/internal/rig"
 )
 
 // statedMonth is Zerion's preset before an upstream that states and enforces a month of its own.
@@ -111,9 +112,7 @@ func TestCapEndsWithItsKey(t *testing.T) {
 			for i := range m.Nodes {
 				m.CrashNode(i)
 				err := m.RestartNode(i)
-				if err != nil {
-					t.Fatal(err)
-				}
+				rig.Must(t, err)
 			}
 			time.Sleep(3 * time.Second) // virtual
 			if month := shownWindow(m.Client, m.URL(0), "zerion", "month"); month.Limit != want {

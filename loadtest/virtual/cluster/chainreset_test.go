@@ -74,9 +74,7 @@ func testRestartedChainLeavesEveryCache(t *testing.T) {
 	c.Client.Eventually("the operator is told", func() bool {
 		return strings.Contains(c.Log("node-1", "error.log")+c.Log("node-2", "error.log"), "another chain than before")
 	})
-	if err := c.AddNode(); err != nil {
-		t.Fatal(err)
-	}
+	rig.Must(t, c.AddNode())
 	c.Converged(3)
 	if got := balance(2, "0xc", "0x5").Body; !strings.Contains(got, `"0x2"`) {
 		t.Errorf("a new node has the old chain's state: %s", got)

@@ -13,6 +13,7 @@ import (
 	"apiproxy.internal/loadtest/cluster"
 	"apiproxy.internal/loadtest/e2e"
 	"apiproxy.internal/loadtest/internal/clustertest"
+	"apiproxy.internal/loadtest/internal/rig"
 )
 
 // Each file of a clustered node is damaged in turn. The node starts and serves every time, and the
@@ -33,9 +34,7 @@ func testDamagedFilesOfAClusteredNode(t *testing.T) {
 	dir := filepath.Join(b.Dir, "node-1")
 	serves := func() bool { return b.Get(b.URL(0)+"/alchemy/bytes/1").Status == http.StatusOK }
 	stop := func() {
-		if err := b.Nodes[0].Stop(context.Background()); err != nil {
-			t.Fatal(err)
-		}
+		rig.Must(t, b.Nodes[0].Stop(context.Background()))
 	}
 	b.Eventually("the node serves", serves)
 	stop()
@@ -46,18 +45,14 @@ func testDamagedFilesOfAClusteredNode(t *testing.T) {
 		}
 	}
 	for _, name := range append(names, "leases.json", "closures.json") {
-		if err := os.WriteFile(filepath.Join(dir, name), []byte(`{"format":{"ver`), 0o600); err != nil {
-			t.Fatal(err)
-		}
+		rig.Must(t, os.WriteFile(filepath.Join(dir, name), []byte(`{"format":{"ver`), 0o600))
 		if err := b.RestartNode(0); err != nil {
 			t.Fatalf("with a damaged %s: %v", name, err)
 		}
 		b.Eventually("the node serves with a damaged "+name, serves)
 		stop()
 	}
-	if err := b.RestartNode(0); err != nil {
-		t.Fatal(err)
-	}
+	rig.Must(t, b.RestartNode(0))
 	b.Eventually("the month is served", func() bool { return !serves() && counted(t, b.Provider).Used >= limit*1000 })
 	if used := counted(t, b.Provider).Used; used != limit*1000 {
 		t.Errorf("the provider counted %s of %d", used, limit)

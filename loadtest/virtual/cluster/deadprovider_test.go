@@ -12,6 +12,7 @@ import (
 	"github.com/gorilla/websocket"
 
 	"apiproxy.internal/loadtest/e2e"
+	"apiproxy.internal/loadtest/internal/rig"
 )
 
 // standaloneAndOnThree runs a test in virtual time on one node without a controller, and in a cluster.
@@ -91,9 +92,7 @@ func TestPongsShowWhetherTheProviderLives(t *testing.T) {
 			c := launch(fmt.Sprintf("providers: {api: {upstream: %q, websocket: {}}}", upstream.URL))
 			dialer := websocket.Dialer{NetDialContext: c.Client.Transport.DialContext}
 			conn, _, err := dialer.Dial("ws"+strings.TrimPrefix(c.URL(0), "http")+"/api/", nil)
-			if err != nil {
-				t.Fatal(err)
-			}
+			rig.Must(t, err)
 			defer conn.Close()
 			var pongs int64
 			conn.SetPongHandler(func(string) error { pongs++; return nil })

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"apiproxy.internal/loadtest/e2e"
+	"apiproxy.internal/loadtest/internal/rig"
 	"apiproxy.internal/shared/status"
 )
 
@@ -22,9 +23,7 @@ func testOperatorDrainsANode(t *testing.T) {
 			return b.Get(b.URL(0)+"/ready").Status == ready && b.Controller.Status().Nodes[0].State == state
 		})
 		resp, err := (&http.Client{Transport: b.Transport}).Get(b.URL(0) + "/zerion/test")
-		if err != nil {
-			t.Fatal(err)
-		}
+		rig.Must(t, err)
 		_ = resp.Body.Close()
 		if resp.StatusCode != 200 || resp.Close != leaves {
 			t.Errorf("%s: %d, the client is asked to leave: %t", state, resp.StatusCode, resp.Close)
@@ -38,12 +37,8 @@ func testOperatorDrainsANode(t *testing.T) {
 		t.Error(said)
 	}
 	is(status.Draining, 503, true)
-	if err := b.StopController(t.Context()); err != nil {
-		t.Fatal(err)
-	}
-	if err := b.StartController(); err != nil {
-		t.Fatal(err)
-	}
+	rig.Must(t, b.StopController(t.Context()))
+	rig.Must(t, b.StartController())
 	is(status.Draining, 503, true)
 	order("resume")
 	is(status.Live, 200, false)

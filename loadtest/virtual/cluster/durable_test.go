@@ -17,6 +17,7 @@ import (
 	"apiproxy.internal/loadtest/cluster"
 	"apiproxy.internal/loadtest/e2e"
 	"apiproxy.internal/loadtest/internal/clustertest"
+	"apiproxy.internal/loadtest/internal/rig"
 )
 
 func ownKey(variable string) (string, bool) {
@@ -106,9 +107,7 @@ func (k *keyed) shows(want string) {
 
 func (k *keyed) must(errs ...error) {
 	k.T.Helper()
-	if err := errors.Join(errs...); err != nil {
-		k.T.Fatal(err)
-	}
+	rig.Must(k.T, errors.Join(errs...))
 }
 
 func (k *keyed) restartNodes() {
@@ -280,9 +279,7 @@ func testReloadPublishesOnlyChangedFile(t *testing.T) {
 	write := func(variable string) error {
 		return os.WriteFile(file, []byte(k.yaml(strings.Replace(soleKey, "X", variable, 1))), 0o600)
 	}
-	if err := write("X"); err != nil {
-		t.Fatal(err)
-	}
+	rig.Must(t, write("X"))
 	k.bench = start(t, 2, k.yaml(soleKey), ownKeys, func(o *cluster.Options) { o.ConfigFile = file })
 	k.put("wait=20s", strings.Replace(soleKey, "X", "Y", 1))
 	k.must(k.Controller.Reload(), k.StopController(t.Context()), k.StartController())

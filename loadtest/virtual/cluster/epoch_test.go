@@ -7,6 +7,7 @@ import (
 
 	"apiproxy.internal/loadtest/e2e"
 	"apiproxy.internal/loadtest/internal/clustertest"
+	"apiproxy.internal/loadtest/internal/rig"
 )
 
 // The store is lost when the nodes have obeyed later leaders than a new one counts:
@@ -16,14 +17,10 @@ func TestStoreLostSomeEpochsLater(t *testing.T) { e2e.Virtual(t, testStoreLostSo
 func testStoreLostSomeEpochsLater(t *testing.T) {
 	b := start(t, 2, clustertest.HighLimits)
 	stop := func() {
-		if err := b.StopController(context.Background()); err != nil {
-			t.Fatal(err)
-		}
+		rig.Must(t, b.StopController(context.Background()))
 	}
 	again := func() {
-		if err := b.StartController(); err != nil {
-			t.Fatal(err)
-		}
+		rig.Must(t, b.StartController())
 		b.Converged(2)
 	}
 	for range 2 {

@@ -8,6 +8,7 @@ import (
 
 	"apiproxy.internal/loadtest/e2e"
 	"apiproxy.internal/loadtest/fakeprovider"
+	"apiproxy.internal/loadtest/internal/rig"
 )
 
 // manyWays is a configuration in which requests can fail in many ways.
@@ -33,9 +34,7 @@ func TestExplainNamesTheCause(t *testing.T) { e2e.Virtual(t, testExplainNamesThe
 
 func testExplainNamesTheCause(t *testing.T) {
 	silent, err := e2e.NewHost(t, "silent").Listen(t.Context(), net.ListenConfig{}, ":0") // the system accepts, and nobody answers
-	if err != nil {
-		t.Fatal(err)
-	}
+	rig.Must(t, err)
 	t.Cleanup(func() { _ = silent.Close() })
 	b := start(t, 2, fmt.Sprintf(manyWays, silent.Addr()))
 	fault := func(f fakeprovider.Fault) func() {

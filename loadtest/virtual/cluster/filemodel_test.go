@@ -12,6 +12,7 @@ import (
 
 	"apiproxy.internal/loadtest/e2e"
 	"apiproxy.internal/loadtest/internal/clustertest"
+	"apiproxy.internal/loadtest/internal/rig"
 	"apiproxy.internal/shared/config"
 	"apiproxy.internal/shared/status"
 )
@@ -104,7 +105,7 @@ type gitTeam struct {
 
 func (g *gitTeam) inForce() facts {
 	doc, _, err := config.Parse([]byte(g.API("GET", "/api/v1/config", "").Body))
-	g.must(err)
+	rig.Must(g.t, err)
 	found := facts{}
 	for name, c := range doc.Callers {
 		found[name+" wait"] = c.MaxWait != nil
@@ -124,7 +125,7 @@ func (g *gitTeam) inForce() facts {
 
 func (g *gitTeam) deliver(text string, refused bool) {
 	for _, o := range g.options {
-		g.must(os.WriteFile(o.SourceFiles[0], []byte(text), 0o600))
+		rig.Must(g.t, os.WriteFile(o.SourceFiles[0], []byte(text), 0o600))
 	}
 	<-time.After(noticed)
 	var doc status.Document

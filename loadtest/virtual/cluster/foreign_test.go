@@ -7,6 +7,7 @@ import (
 
 	"apiproxy.internal/loadtest/e2e"
 	"apiproxy.internal/loadtest/fakeprovider"
+	"apiproxy.internal/loadtest/internal/rig"
 )
 
 const countedPlan = `
@@ -27,9 +28,7 @@ func TestForeignUse(t *testing.T) { e2e.Virtual(t, testForeignUse) }
 
 func testForeignUse(t *testing.T) {
 	b := start(t, 3, countedPlan)
-	if err := b.Provider.Enforce(e2e.Document(t, countedPlan), func(string) (string, bool) { return fakeprovider.DemoZerionKey, true }, true); err != nil {
-		t.Fatal(err)
-	}
+	rig.Must(t, b.Provider.Enforce(e2e.Document(t, countedPlan), func(string) (string, bool) { return fakeprovider.DemoZerionKey, true }, true))
 	const clients = 9
 	var served, alien atomic.Int64
 	e2e.Together(clients+2, func(client int) {

@@ -11,6 +11,7 @@ import (
 
 	"apiproxy.internal/loadtest/e2e"
 	"apiproxy.internal/loadtest/internal/clustertest"
+	"apiproxy.internal/loadtest/internal/rig"
 	"apiproxy.internal/shared/status"
 )
 
@@ -34,9 +35,7 @@ func testACleanStopCostsNothing(t *testing.T) {
 			return err != nil
 		})
 	}
-	if err := b.StartController(); err != nil {
-		t.Fatal(err)
-	}
+	rig.Must(t, b.StartController())
 	for range b.Nodes {
 		if err := <-stopped; err != nil {
 			t.Error(err)
@@ -46,12 +45,8 @@ func testACleanStopCostsNothing(t *testing.T) {
 		if log := b.Log(n.ID(), "error.log"); strings.Contains(log, "no controller has confirmed") {
 			t.Errorf("the node gave up:\n%s", log)
 		}
-		if err := os.RemoveAll(filepath.Join(b.Dir, n.ID())); err != nil {
-			t.Fatal(err)
-		}
-		if err := b.RestartNode(i); err != nil {
-			t.Fatal(err)
-		}
+		rig.Must(t, os.RemoveAll(filepath.Join(b.Dir, n.ID())))
+		rig.Must(t, b.RestartNode(i))
 	}
 	b.WantRequestsInUsage(10)
 	served := 10
@@ -75,18 +70,10 @@ func testUnaccountedUnitsAreWithheldAndNamed(t *testing.T) {
 	b := start(t, 1, clustertest.Plan("alchemy", "{limit: 40, per: month}", []int{1}), clustertest.BriefGoodbye)
 	b.AwaitPromises(10)
 	b.MustStopController()
-	if err := b.Nodes[0].Stop(context.Background()); err != nil {
-		t.Fatal(err)
-	}
-	if err := os.RemoveAll(filepath.Join(b.Dir, "node-1")); err != nil {
-		t.Fatal(err)
-	}
-	if err := b.StartController(); err != nil {
-		t.Fatal(err)
-	}
-	if err := b.RestartNode(0); err != nil {
-		t.Fatal(err)
-	}
+	rig.Must(t, b.Nodes[0].Stop(context.Background()))
+	rig.Must(t, os.RemoveAll(filepath.Join(b.Dir, "node-1")))
+	rig.Must(t, b.StartController())
+	rig.Must(t, b.RestartNode(0))
 	url, served := b.URL(0)+"/alchemy/bytes/1", 0
 	b.Eventually("a refusal names the withheld units", func() bool {
 		a := b.Get(url)
@@ -122,9 +109,7 @@ func TestCleanStopWithLateReportsIsNoCrash(t *testing.T) {
 			b := start(t, 1, clustertest.HighLimits)
 			events := b.ListenToEvents()
 			b.Link(0).Delay(delay)
-			if err := b.Nodes[0].Stop(t.Context()); err != nil {
-				t.Fatal(err)
-			}
+			rig.Must(t, b.Nodes[0].Stop(t.Context()))
 			if e := events.Wait(t, "node_left", "node-1"); e.Reason != "left" {
 				t.Errorf("the node left with the reason %q", e.Reason)
 			}
@@ -167,18 +152,12 @@ func TestCleanStopAfterARestoreWithholdsNothing(t *testing.T) {
 	for _, store := range []string{"restored", "lost"} {
 		for _, after := range []time.Duration{0, 2 * time.Second, 14 * time.Second} {
 			e2e.RunVirtual(t, store+" "+after.String(), func(t *testing.T) {
-				must := func(err error) {
-					t.Helper()
-					if err != nil {
-						t.Fatal(err)
-					}
-				}
 				b := start(t, 2, clustertest.Plan("alchemy", "{limit: 480, per: month}", []int{1}))
 				data, backup := filepath.Join(b.Dir, "controller"), filepath.Join(b.Dir, "backup")
 				b.AwaitPromises(480 / 4)
 				b.MustStopController()
-				must(os.CopyFS(backup, os.DirFS(data)))
-				must(b.StartController())
+				rig.Must(t, os.CopyFS(backup, os.DirFS(data)))
+				rig.Must(t, b.StartController())
 				time.Sleep(5 * time.Second) // virtual
 				for i := range 10 {
 					b.Eventually("the node serves", func() bool { return b.Get(b.URL(i%2)+"/alchemy/bytes/1").Status == http.StatusOK })
@@ -186,14 +165,14 @@ func TestCleanStopAfterARestoreWithholdsNothing(t *testing.T) {
 				b.MustStopController()
 				b.forget(t)
 				if store == "restored" {
-					must(os.Rename(backup, data))
+					rig.Must(t, os.Rename(backup, data))
 				}
-				must(b.StartController())
+				rig.Must(t, b.StartController())
 				time.Sleep(after) // virtual
 
 				b.Transport.CloseIdleConnections()
 				began := time.Now()
-				must(b.Nodes[0].Stop(t.Context()))
+				rig.Must(t, b.Nodes[0].Stop(t.Context()))
 				if took := time.Since(began); took > 18*time.Second-after {
 					t.Errorf("the stop took %v:\n%s", took, b.Log("node-1", "error.log"))
 				}
@@ -222,9 +201,7 @@ func TestStopJustAfterADisconnectKeepsTheMonth(t *testing.T) {
 					t.Errorf("a waiting request got %d %s", a.Status, a.Body)
 				}
 			})
-			if err := <-stopped; err != nil {
-				t.Fatal(err)
-			}
+			rig.Must(t, <-stopped)
 			served := waiting
 			for range limit {
 				if b.Get(b.URL(1)+"/alchemy/bytes/1").Status == http.StatusOK {

@@ -14,6 +14,7 @@ import (
 	"apiproxy.internal/loadtest/cluster"
 	"apiproxy.internal/loadtest/e2e"
 	"apiproxy.internal/loadtest/internal/clustertest"
+	"apiproxy.internal/loadtest/internal/rig"
 	"apiproxy.internal/shared/host/hosttest"
 	"apiproxy.internal/shared/status"
 	"apiproxy.internal/shared/wire"
@@ -36,9 +37,7 @@ func testWrongSecret(t *testing.T) {
 			}
 		}
 	})
-	if err := b.AddNode(); err != nil {
-		t.Fatal(err)
-	}
+	rig.Must(t, b.AddNode())
 	b.Eventually("the refusal is counted", func() bool { return b.refusals("login") > 0 })
 	if got := len(b.Controller.Status().Nodes); got != 1 {
 		t.Errorf("%d nodes in the cluster", got)
@@ -69,18 +68,14 @@ func testNodeMayNotWrite(t *testing.T) {
 	refused := make(chan error, 100)
 	nc, err := nats.Connect("nats://"+b.Controller.NATSAddr(), nats.UserInfo("stranger", b.Secret()), nats.CustomInboxPrefix(wire.InboxPrefix("stranger")),
 		nats.SetCustomDialer(hostDialer{b.Host}), nats.ErrorHandler(func(_ *nats.Conn, _ *nats.Subscription, err error) { refused <- err }))
-	if err != nil {
-		t.Fatal(err)
-	}
+	rig.Must(t, err)
 	defer nc.Close()
 	before := b.refusals("permission")
 	garbage := []byte(`{"v":1,"revision":99,"config":{}}`)
 	subjects := []string{"$KV.cfg.current", "$KV.cfg.hold.zerion", "$KV.brk.zerion", "$KV.members.node-1", "$KV.ctl.leader",
 		wire.ReportSubject("node-1"), wire.AnswerSubject("node-1"), "$JS.API.STREAM.DELETE.KV_cfg", "$JS.API.STREAM.PURGE.KV_cfg"}
 	for _, subject := range subjects {
-		if err := nc.Publish(subject, garbage); err != nil {
-			t.Fatal(err)
-		}
+		rig.Must(t, nc.Publish(subject, garbage))
 	}
 	hear := []string{wire.AnswerSubject("node-1"), wire.ReportSubjects, "_INBOX.node-1.>", ">"}
 	for _, subject := range hear {
@@ -88,9 +83,7 @@ func testNodeMayNotWrite(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if err := nc.Flush(); err != nil {
-		t.Fatal(err)
-	}
+	rig.Must(t, nc.Flush())
 	for i := range len(subjects) + len(hear) {
 		select {
 		case err := <-refused:
@@ -106,9 +99,7 @@ func testNodeMayNotWrite(t *testing.T) {
 	// Its own report with another's name in it is not believed.
 	r := wire.Report{Head: wire.Now(), Node: "node-1", Incarnation: "x", Nonce: 1, State: status.Live}
 	for reason, data := range map[string][]byte{"foreign": wire.Encode(r), "unreadable": []byte("garbage")} {
-		if err := nc.Publish(wire.ReportSubject("stranger"), data); err != nil {
-			t.Fatal(err)
-		}
+		rig.Must(t, nc.Publish(wire.ReportSubject("stranger"), data))
 		b.Eventually(reason+" is counted", func() bool {
 			return b.Metric(b.ControlURL(), `api_proxy_control_reports_refused_total{reason="`+reason+`"}`) == 1
 		})

@@ -9,6 +9,7 @@ import (
 	"apiproxy.internal/loadtest/cluster"
 	"apiproxy.internal/loadtest/e2e"
 	"apiproxy.internal/loadtest/internal/clustertest"
+	"apiproxy.internal/loadtest/internal/rig"
 )
 
 func TestMain(m *testing.M) { e2e.Main(m) }
@@ -25,7 +26,5 @@ func start(t testing.TB, nodes int, yaml string, changes ...func(o *cluster.Opti
 // forget removes all that the controller, which has been stopped, has on disk.
 func (b *bench) forget(t testing.TB) {
 	t.Helper()
-	if err := os.RemoveAll(filepath.Join(b.Dir, "controller")); err != nil {
-		t.Fatal(err)
-	}
+	rig.Must(t, os.RemoveAll(filepath.Join(b.Dir, "controller")))
 }

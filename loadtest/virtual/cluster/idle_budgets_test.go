@@ -7,6 +7,7 @@ import (
 
 	"apiproxy.internal/loadtest/e2e"
 	"apiproxy.internal/loadtest/internal/clustertest"
+	"apiproxy.internal/loadtest/internal/rig"
 	"apiproxy.internal/shared/status"
 )
 
@@ -60,17 +61,13 @@ callers:
 	<-time.After(2 * time.Second) // The node saves its shares of rates once a second.
 	b.CrashNode(0)
 	b.Transport.CloseIdleConnections()
-	if err := b.RestartNode(0); err != nil {
-		t.Fatal(err)
-	}
+	rig.Must(t, b.RestartNode(0))
 	b.Eventually("the restarted node serves", func() bool { return send(0, 1) == 1 })
 	if more := 1 + send(0, share); more != share-first {
 		t.Errorf("the restarted node served %d requests of a share of %d", first+more, share)
 	}
 
-	if err := b.StartController(); err != nil {
-		t.Fatal(err)
-	}
+	rig.Must(t, b.StartController())
 	b.Converged(nodes)
 	const spent = 2*share + first
 	b.Eventually("the controller has counted all", func() bool {

@@ -22,13 +22,9 @@ providers: {zerion: {upstream: 'https://zerion.test', auth: {type: basic, userna
 		if a := c.Client.Get(c.URL(0) + "/zerion/test"); a.Status != 200 {
 			t.Fatalf("before the restart: %d %s", a.Status, a.Body)
 		}
-		if err := c.Nodes[0].Stop(t.Context()); err != nil {
-			t.Fatal(err)
-		}
+		rig.Must(t, c.Nodes[0].Stop(t.Context()))
 		c.Link(0).Delay(5 * time.Millisecond)
-		if err := c.RestartNode(0); err != nil {
-			t.Fatal(err)
-		}
+		rig.Must(t, c.RestartNode(0))
 		ready := func() bool { return c.Client.Get(c.URL(0)+"/ready").Status == 200 }
 		if !rig.Poll(t.Context(), e2e.Patience, time.Millisecond, ready) {
 			t.Fatal("the node does not become ready")

@@ -13,6 +13,7 @@ import (
 
 	"apiproxy.internal/loadtest/e2e"
 	"apiproxy.internal/loadtest/internal/clustertest"
+	"apiproxy.internal/loadtest/internal/rig"
 )
 
 // A node that may have missed purges, because there were too many or because the
@@ -35,14 +36,10 @@ func testMissedPurges(t *testing.T) {
 	b.Have(0, true, "/zerion/test")
 	b.Have(1, false, "/zerion/test")
 
-	if err := b.StopController(context.Background()); err != nil {
-		t.Fatal(err)
-	}
+	rig.Must(t, b.StopController(context.Background()))
 	b.Copies("/zerion/test")
 	b.forget(t)
-	if err := b.StartController(); err != nil {
-		t.Fatal(err)
-	}
+	rig.Must(t, b.StartController())
 	b.Converged(2)
 	if p := b.Purge(`{"exact":"/coingecko/x"}`, "?wait=60s"); p.Acknowledged != 2 {
 		t.Errorf("%+v", p)
@@ -58,15 +55,11 @@ func TestPurgeAndRestartedNodes(t *testing.T) { e2e.Virtual(t, testPurgeAndResta
 func testPurgeAndRestartedNodes(t *testing.T) {
 	b := start(t, 2, clustertest.Unlimited, clustertest.Cached)
 	b.Copies("/zerion/test")
-	if err := b.Nodes[1].Stop(context.Background()); err != nil {
-		t.Fatal(err)
-	}
+	rig.Must(t, b.Nodes[1].Stop(context.Background()))
 	if p := b.Purge(`{"provider":"zerion"}`, "?wait=60s"); p.Nodes != 1 || p.Acknowledged != 1 {
 		t.Errorf("%+v", p)
 	}
-	if err := b.RestartNode(1); err != nil {
-		t.Fatal(err)
-	}
+	rig.Must(t, b.RestartNode(1))
 	b.Converged(2)
 	if p := b.Purge(`{"provider":"coingecko"}`, "?wait=60s"); p.Nodes != 2 || p.Acknowledged != 2 || p.Entries != 0 {
 		t.Errorf("%+v", p)

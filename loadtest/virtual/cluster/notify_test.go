@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"apiproxy.internal/loadtest/e2e"
+	"apiproxy.internal/loadtest/internal/rig"
 	"apiproxy.internal/shared/wire"
 )
 
@@ -55,9 +56,7 @@ func testNotificationsAcrossLeaders(t *testing.T) {
 	hook := &chat{}
 	server := e2e.NewServer(t, hook)
 	file := filepath.Join(t.TempDir(), "url")
-	if err := os.WriteFile(file, []byte(server.URL+"/T0PSECRET\n"), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	rig.Must(t, os.WriteFile(file, []byte(server.URL+"/T0PSECRET\n"), 0o600))
 	b := start(t, 1, fmt.Sprintf(`
 rate_limit: {}
 notify: [{url_file: %q, events: [threshold, spent, breaker_open]}]
@@ -81,13 +80,9 @@ providers:
 	hook.setDown(true)
 	spend(3)
 	b.Cluster.Client.Eventually("a delivery fails", func() bool { failed, _ := hook.got(); return len(failed) > 0 })
-	if err := b.StopController(context.Background()); err != nil {
-		t.Fatal(err)
-	}
+	rig.Must(t, b.StopController(context.Background()))
 	hook.setDown(false)
-	if err := b.StartController(); err != nil {
-		t.Fatal(err)
-	}
+	rig.Must(t, b.StartController())
 	b.Converged(1)
 	spend(2)
 	confirmed(4)
@@ -142,9 +137,7 @@ func TestOutageAndItsEndArePostedAcrossLeaders(t *testing.T) {
 		}
 		changeLeader := func() {
 			b.CrashController()
-			if err := b.StartController(); err != nil {
-				t.Fatal(err)
-			}
+			rig.Must(t, b.StartController())
 			b.Converged(1)
 		}
 		const problem, end = "problem route_failing api", ", resolved route_failing api"
@@ -186,9 +179,7 @@ func testRefusedNotificationHoldsUpNoOther(t *testing.T, code string, retries in
 		fmt.Fprint(w, `{"errcode":0,"errmsg":"ok"}`)
 	}))
 	file := filepath.Join(t.TempDir(), "url")
-	if err := os.WriteFile(file, []byte(weCom.URL), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	rig.Must(t, os.WriteFile(file, []byte(weCom.URL), 0o600))
 	b := start(t, 1, fmt.Sprintf(`
 notify: [{url_file: %q, format: wecom, events: [threshold]}]
 plans: {small: {windows: {year: {limit: 10, per: 8000h, warn_at: [50%%, 80%%]}}}}

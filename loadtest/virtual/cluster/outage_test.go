@@ -7,6 +7,7 @@ import (
 
 	"apiproxy.internal/loadtest/e2e"
 	"apiproxy.internal/loadtest/internal/clustertest"
+	"apiproxy.internal/loadtest/internal/rig"
 )
 
 // While NATS is away, whatever the reason, no request fails because of it; when
@@ -36,13 +37,9 @@ func testStoreLost(t *testing.T) {
 	for range 5 {
 		last = b.Change("PUT", "/api/v1/limits/global?wait=30s", `{"rate":900000}`, "If-Match", b.API("GET", "/api/v1/config", "").Header.Get("ETag")).Revision
 	}
-	if err := b.StopController(context.Background()); err != nil {
-		t.Fatal(err)
-	}
+	rig.Must(t, b.StopController(context.Background()))
 	b.forget(t)
-	if err := b.StartController(); err != nil {
-		t.Fatal(err)
-	}
+	rig.Must(t, b.StartController())
 	b.Converged(2)
 	for i, n := range b.Nodes {
 		doc := n.Status()
@@ -63,13 +60,9 @@ func testStartWithoutController(t *testing.T) {
 		name  string
 		begin func()
 	}{{"refused", b.Cut}, {"swallowed", b.Hold}} {
-		if err := b.Nodes[0].Stop(context.Background()); err != nil {
-			t.Fatal(err)
-		}
+		rig.Must(t, b.Nodes[0].Stop(context.Background()))
 		row.begin()
-		if err := b.RestartNode(0); err != nil {
-			t.Fatal(err)
-		}
+		rig.Must(t, b.RestartNode(0))
 		if got := b.Nodes[0].Status().Config.Revision; got != revision {
 			t.Errorf("%s: revision %d, want %d", row.name, got, revision)
 		}

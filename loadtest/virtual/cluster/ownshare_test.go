@@ -10,6 +10,7 @@ import (
 
 	"apiproxy.internal/loadtest/e2e"
 	"apiproxy.internal/loadtest/internal/clustertest"
+	"apiproxy.internal/loadtest/internal/rig"
 )
 
 const (
@@ -81,9 +82,7 @@ func TestUsedUpShareStatesTheTrueWait(t *testing.T) {
 				const early = 2 * time.Second
 				time.Sleep(wait - early) // virtual
 				answer, err := b.Try(http.MethodPost, b.URL(0)+"/zerion/test", "", "X-Proxy-Max-Wait", "0")
-				if err != nil {
-					t.Fatal(err)
-				}
+				rig.Must(t, err)
 				wantShareRefusal(t, answer, ownShare, usedUp)
 				time.Sleep(early) // virtual
 				answer = b.uncached(0)
@@ -140,9 +139,7 @@ func TestRefusalThatOnlyTheControllerEnds(t *testing.T) {
 			if wait != row.wait || !strings.HasSuffix(detail, "wait until the controller is back") {
 				t.Errorf("%q with Retry-After %s, want %s", detail, wait, row.wait)
 			}
-			if err := b.StartController(); err != nil {
-				t.Fatal(err)
-			}
+			rig.Must(t, b.StartController())
 			b.Eventually("the node serves again", func() bool { return b.uncached(0).Status == http.StatusOK })
 		})
 	}
@@ -182,9 +179,7 @@ func TestBurstWhileTheControllerRestarts(t *testing.T) {
 				wantShareRefusal(t, answer, ownShare, "per_provider/zerion"+usedUp)
 			}
 
-			if err := b.StartController(); err != nil {
-				t.Fatal(err)
-			}
+			rig.Must(t, b.StartController())
 			for i := range 18 {
 				for _, answer := range burst(i % len(b.Nodes)) {
 					if !wantRefusals || !strings.Contains(answer.Body, "no_lease: ") {

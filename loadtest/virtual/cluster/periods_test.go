@@ -11,6 +11,7 @@ import (
 	"apiproxy.internal/loadtest/fakeprovider"
 	"apiproxy.internal/loadtest/fakeprovider/meter"
 	"apiproxy.internal/loadtest/internal/clustertest"
+	"apiproxy.internal/loadtest/internal/rig"
 	"apiproxy.internal/shared/config"
 )
 
@@ -127,9 +128,7 @@ func testLeaderKilledAtABoundary(t *testing.T) {
 		done <- b.StartController()
 	}()
 	trace := b.Spend(8, 5*time.Millisecond, boundary.Add(length-500*time.Millisecond), costs, b.URLs("/alchemy"))
-	if err := <-done; err != nil {
-		t.Fatal(err)
-	}
+	rig.Must(t, <-done)
 	u := counted(t, b.Provider)
 	for _, p := range u.Periods {
 		t.Logf("from %v: %s of %d", time.Unix(0, p.Begin).Sub(boundary), p.Used, limit)

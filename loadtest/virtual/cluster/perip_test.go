@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"apiproxy.internal/loadtest/e2e"
+	"apiproxy.internal/loadtest/internal/rig"
 )
 
 // perIPClient is one address. Its limit has no max_wait, so any false debt shows as a refusal.
@@ -49,9 +50,7 @@ func TestClientWithinPerIPIsNeverRefused(t *testing.T) {
 	}{
 		"a second node joins": {1, 100, 200, func(t *testing.T, c *perIPClient) {
 			c.send(1, 600, 25*ms)
-			if err := c.AddNode(); err != nil {
-				t.Fatal(err)
-			}
+			rig.Must(t, c.AddNode())
 			c.Converged(2)
 			c.send(2, 100, 25*ms)
 		}},

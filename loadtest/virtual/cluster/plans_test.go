@@ -11,6 +11,7 @@ import (
 	"apiproxy.internal/loadtest/cluster"
 	"apiproxy.internal/loadtest/e2e"
 	"apiproxy.internal/loadtest/fakeprovider"
+	"apiproxy.internal/loadtest/internal/rig"
 	"apiproxy.internal/shared/config"
 	"apiproxy.internal/shared/status"
 )
@@ -30,9 +31,7 @@ func (b *bench) enforce(yaml string, others map[string]config.PlanWindow) {
 		its.Windows[window] = w
 		doc.Plans[plan] = &its
 	}
-	if err := b.Provider.Enforce(doc, secretByName, true); err != nil {
-		b.T.Fatal(err)
-	}
+	rig.Must(b.T, b.Provider.Enforce(doc, secretByName, true))
 }
 
 // secretByName has a secret for each variable.

@@ -69,9 +69,7 @@ callers:
 func fileWith(t *testing.T, content string) string {
 	t.Helper()
 	file := filepath.Join(t.TempDir(), "secret")
-	if err := os.WriteFile(file, []byte(content), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	rig.Must(t, os.WriteFile(file, []byte(content), 0o600))
 	return file
 }
 
@@ -150,9 +148,7 @@ func TestSlowIncidentsAtAStandaloneNode(t *testing.T) {
 		b := &bench{clustertest.NewBench(e2e.Start(t, 1, withStatusProvider(t, incidentsConfig)))}
 		b.stageIncidents()
 		checkIncidents(t, new(b.Nodes[0].Status()))
-		if err := b.Reload(); err != nil {
-			t.Fatal(err)
-		}
+		rig.Must(t, b.Reload())
 		if p := b.Nodes[0].Status().Providers["oneurl"]; p.KeyState() != status.KeyRejected {
 			t.Errorf("after a reload the key is %s", p.KeyState())
 		}
@@ -219,14 +215,10 @@ func statusCommand(t *testing.T, document string) string {
 	}))
 	defer server.Close()
 	bin, err := rig.CurrentBin(rig.CommandPackage)
-	if err != nil {
-		t.Fatal(err)
-	}
+	rig.Must(t, err)
 	out, err := exec.CommandContext(t.Context(), filepath.Join(bin, "apiproxy"), "status", "--server", server.URL).CombinedOutput()
 	t.Logf("%s", out)
-	if err != nil {
-		t.Fatal(err)
-	}
+	rig.Must(t, err)
 	return string(out)
 }
 

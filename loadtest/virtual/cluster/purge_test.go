@@ -8,6 +8,7 @@ import (
 	"apiproxy.internal/loadtest/e2e"
 	"apiproxy.internal/loadtest/fakeprovider"
 	"apiproxy.internal/loadtest/internal/clustertest"
+	"apiproxy.internal/loadtest/internal/rig"
 )
 
 // words are the first words of Cache-Status for a path at each node.
@@ -95,12 +96,8 @@ func TestPurgeOfANodeThatIsCutOff(t *testing.T) {
 				t.Errorf("while node 2 is cut off: %s", got)
 			}
 			if restart {
-				if err := b.StopController(context.Background()); err != nil {
-					t.Fatal(err)
-				}
-				if err := b.StartController(); err != nil {
-					t.Fatal(err)
-				}
+				rig.Must(t, b.StopController(context.Background()))
+				rig.Must(t, b.StartController())
 			}
 			b.Link(2).Heal()
 			b.Converged(3)

@@ -15,6 +15,7 @@ import (
 	"apiproxy.internal/loadtest/cluster"
 	"apiproxy.internal/loadtest/e2e"
 	"apiproxy.internal/loadtest/internal/clustertest"
+	"apiproxy.internal/loadtest/internal/rig"
 	"apiproxy.internal/shared/status"
 )
 
@@ -177,9 +178,7 @@ func TestChatHearsOnlyOfLastingRouteFailures(t *testing.T) {
 	e2e.Virtual(t, func(t *testing.T) {
 		hook := &chat{}
 		file := filepath.Join(t.TempDir(), "url")
-		if err := os.WriteFile(file, []byte(e2e.NewServer(t, hook).URL), 0o600); err != nil {
-			t.Fatal(err)
-		}
+		rig.Must(t, os.WriteFile(file, []byte(e2e.NewServer(t, hook).URL), 0o600))
 		api := &brokenAPI{status: 503}
 		b := start(t, 3, api.document(t, "coingecko")+fmt.Sprintf("notify: [{url_file: %q, events: [breaker_open]}]", file))
 		for n := range 60 {
@@ -265,9 +264,7 @@ func TestAnotherUpstreamBeginsWithClosedBreakers(t *testing.T) {
 func startWithFile(t *testing.T, nodes int, yaml string) (*e2e.Cluster, func(yaml string)) {
 	file := filepath.Join(t.TempDir(), "config.yaml")
 	write := func(yaml string) {
-		if err := os.WriteFile(file, []byte(yaml), 0o600); err != nil {
-			t.Fatal(err)
-		}
+		rig.Must(t, os.WriteFile(file, []byte(yaml), 0o600))
 	}
 	write(yaml)
 	c := e2e.Start(t, nodes, yaml, func(o *cluster.Options) {
@@ -278,9 +275,7 @@ func startWithFile(t *testing.T, nodes int, yaml string) (*e2e.Cluster, func(yam
 	})
 	return c, func(yaml string) {
 		write(yaml)
-		if err := c.Reload(); err != nil {
-			t.Fatal(err)
-		}
+		rig.Must(t, c.Reload())
 		time.Sleep(time.Second) // virtual
 	}
 }

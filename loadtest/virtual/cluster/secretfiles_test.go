@@ -15,6 +15,7 @@ import (
 	"apiproxy.internal/loadtest/cluster"
 	"apiproxy.internal/loadtest/e2e"
 	"apiproxy.internal/loadtest/internal/clustertest"
+	"apiproxy.internal/loadtest/internal/rig"
 )
 
 // awaitPolls waits for the two polls after which a replaced file applies.
@@ -83,9 +84,7 @@ func TestReplacedKeyFile(t *testing.T) {
 				time.Sleep(time.Second) // virtual; the nodes get shares of the new limit
 				wantStatus(t, c.Client, "after a revision without the file", 200, urls)
 			}
-			if err := c.Nodes[0].Reload(); err != nil {
-				t.Fatal(err)
-			}
+			rig.Must(t, c.Nodes[0].Reload())
 			wantStatus(t, c.Client, "after a reload without the file", 503, urls[:1])
 			files.Write("key", "third-key\n")
 			awaitPolls()
@@ -181,9 +180,7 @@ func overTLS(t *testing.T, c *e2e.Client, url, token string) (status int, body s
 	request, _ := http.NewRequestWithContext(t.Context(), "GET", strings.Replace(url, "http:", "https:", 1), nil)
 	request.Header.Set("X-Proxy-Token", token)
 	response, err := transport.RoundTrip(request)
-	if err != nil {
-		t.Fatal(err)
-	}
+	rig.Must(t, err)
 	defer response.Body.Close()
 	text, _ := io.ReadAll(response.Body)
 	return response.StatusCode, string(text), response.TLS.PeerCertificates[0].SerialNumber.Int64()

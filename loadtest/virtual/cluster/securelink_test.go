@@ -17,6 +17,7 @@ import (
 	"apiproxy.internal/loadtest/cluster"
 	"apiproxy.internal/loadtest/e2e"
 	"apiproxy.internal/loadtest/internal/clustertest"
+	"apiproxy.internal/loadtest/internal/rig"
 	"apiproxy.internal/shared/host/hosttest"
 )
 
@@ -64,16 +65,7 @@ func startLinked(t *testing.T, nodes int, yaml string, c linked) *linked {
 var secure = linked{secureNodes: true, secureController: true}
 
 func (c *linked) write(t *testing.T, name, secret string) {
-	if err := os.WriteFile(filepath.Join(c.secrets, name), []byte(secret), 0o600); err != nil {
-		t.Fatal(err)
-	}
-}
-
-func (c *linked) must(err error) {
-	c.T.Helper()
-	if err != nil {
-		c.T.Fatal(err)
-	}
+	rig.Must(t, os.WriteFile(filepath.Join(c.secrets, name), []byte(secret), 0o600))
 }
 
 // wantAdvice lets replaced files apply, and then compares the advice.
@@ -113,7 +105,7 @@ func (c *linked) wantMark(mark float64) {
 func (c *linked) loseStore(t *testing.T) {
 	c.MustStopController()
 	c.forget(t)
-	c.must(c.StartController())
+	rig.Must(c.T, c.StartController())
 }
 
 func (c *linked) hasRecovered() bool {
@@ -171,17 +163,17 @@ func TestOnlyOwnNodesRestoreAConfiguration(t *testing.T) {
 			c := startLinked(t, 2, clustertest.HighLimits, earlier)
 			c.setMark(777)
 			for _, n := range c.Nodes {
-				c.must(n.Stop(context.Background()))
+				rig.Must(c.T, n.Stop(context.Background()))
 			}
-			c.must(os.RemoveAll(filepath.Join(c.Dir, "node-1")))
+			rig.Must(c.T, os.RemoveAll(filepath.Join(c.Dir, "node-1")))
 			for _, name := range []string{"controller", "node-1", "node-2"} {
 				c.write(t, name, secondSecret)
 			}
 			c.secureNodes, c.secureController = true, true
 			c.loseStore(t)
-			c.must(c.RestartNode(0))
+			rig.Must(c.T, c.RestartNode(0))
 			time.Sleep(20 * time.Second) // virtual
-			c.must(c.RestartNode(1))
+			rig.Must(c.T, c.RestartNode(1))
 			c.Converged(2)
 			c.wantMark(seeded)
 			if c.hasRecovered() {
@@ -192,15 +184,15 @@ func TestOnlyOwnNodesRestoreAConfiguration(t *testing.T) {
 	e2e.RunVirtual(t, "a foreign node connects before the own one", func(t *testing.T) {
 		c := startLinked(t, 2, clustertest.HighLimits, secure)
 		c.setMark(777)
-		c.must(c.Nodes[1].Stop(context.Background()))
+		rig.Must(c.T, c.Nodes[1].Stop(context.Background()))
 		applied := filepath.Join(c.Dir, "node-2", "applied.json")
 		text, err := os.ReadFile(applied)
-		c.must(err)
+		rig.Must(c.T, err)
 		text = bytes.Replace(text, []byte(`"stamp":"`), []byte(`"stamp":"other`), 1)
-		c.must(os.WriteFile(applied, bytes.ReplaceAll(text, []byte(`"rate":777`), []byte(`"rate":555`)), 0o600))
+		rig.Must(c.T, os.WriteFile(applied, bytes.ReplaceAll(text, []byte(`"rate":777`), []byte(`"rate":555`)), 0o600))
 		c.Link(0).Cut()
 		c.loseStore(t)
-		c.must(c.RestartNode(1))
+		rig.Must(c.T, c.RestartNode(1))
 		time.Sleep(2 * time.Second) // virtual
 		c.Link(0).Heal()
 		time.Sleep(10 * time.Second) // virtual
@@ -216,15 +208,15 @@ func TestSwitchingToSecureLinkRefusesNothing(t *testing.T) {
 		c.secureNodes = true
 		for i := range 2 {
 			requests := c.StartTraffic(20, c.URL(1-i)+"/zerion/test")
-			c.must(c.Nodes[i].Stop(context.Background()))
-			c.must(c.RestartNode(i))
+			rig.Must(c.T, c.Nodes[i].Stop(context.Background()))
+			rig.Must(c.T, c.RestartNode(i))
 			c.Converged(2)
 			requests.End(t, 50)
 		}
 		requests := c.StartTraffic(20, c.URLs("/zerion/test")...)
 		c.secureController = true
 		c.MustStopController()
-		c.must(c.StartController())
+		rig.Must(c.T, c.StartController())
 		c.wantAdvice()
 		requests.End(t, 50)
 
@@ -234,7 +226,7 @@ func TestSwitchingToSecureLinkRefusesNothing(t *testing.T) {
 		c.wantMark(777)
 
 		c.secureNodes = false
-		c.must(c.AddNode())
+		rig.Must(c.T, c.AddNode())
 		c.wantAdvice("node_unencrypted node-3")
 	})
 }
@@ -256,7 +248,7 @@ func TestRotatingTheNATSSecret(t *testing.T) {
 			c.write(t, "controller", "") // An empty file keeps the secret.
 			c.wantAdvice("node_previous_secret node-3")
 			c.write(t, "controller", secondSecret)
-			c.must(os.Remove(filepath.Join(c.secrets, "previous")))
+			rig.Must(c.T, os.Remove(filepath.Join(c.secrets, "previous")))
 			c.wantAdvice()
 			c.wantConnected(true, true, false)
 			c.write(t, "node-3", secondSecret)
@@ -282,7 +274,7 @@ func TestStartingSecretStaysWithoutAPreviousFile(t *testing.T) {
 		c.write(t, "node-1", secondSecret)
 		c.wantAdvice("node_previous_secret node-2")
 		c.MustStopController()
-		c.must(c.StartController())
+		rig.Must(c.T, c.StartController())
 		c.wantAdvice()
 		c.wantConnected(true, false)
 	})
@@ -297,7 +289,7 @@ func TestPerIPIsSharedAfterARotation(t *testing.T) {
 			c.write(t, name, secondSecret)
 		}
 		c.wantAdvice()
-		c.must(c.AddNode())
+		rig.Must(c.T, c.AddNode())
 		c.Converged(2)
 		client := &perIPClient{bench: c.bench}
 		client.send(2, offered*seconds, time.Second/offered)

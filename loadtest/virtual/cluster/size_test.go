@@ -8,6 +8,7 @@ import (
 
 	"apiproxy.internal/loadtest/e2e"
 	"apiproxy.internal/loadtest/internal/clustertest"
+	"apiproxy.internal/loadtest/internal/rig"
 	"apiproxy.internal/shared/config"
 )
 
@@ -44,18 +45,10 @@ func publishProviders(t *testing.T, count int) {
 		t.Errorf("it has %d bytes of %d", size, config.MaxSize)
 	}
 	everywhere(b.Change("PUT", "/api/v1/limits/per_ip?wait=60s", `{"rate":800000}`))
-	if err := b.Nodes[1].Stop(context.Background()); err != nil {
-		t.Fatal(err)
-	}
-	if err := b.StopController(context.Background()); err != nil {
-		t.Fatal(err)
-	}
-	if err := b.StartController(); err != nil {
-		t.Fatal(err)
-	}
-	if err := b.RestartNode(1); err != nil {
-		t.Fatal(err)
-	}
+	rig.Must(t, b.Nodes[1].Stop(context.Background()))
+	rig.Must(t, b.StopController(context.Background()))
+	rig.Must(t, b.StartController())
+	rig.Must(t, b.RestartNode(1))
 	b.Converged(2)
 	everywhere(b.Change("PUT", "/api/v1/limits/per_ip?wait=60s", `{"rate":700000}`))
 }

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"apiproxy.internal/loadtest/e2e"
+	"apiproxy.internal/loadtest/internal/rig"
 	"apiproxy.internal/shared/status"
 )
 
@@ -110,14 +111,10 @@ func TestSlotAdviceFollowsTheNumberOfNodes(t *testing.T) {
 			}
 		}
 		stays()
-		if err := b.AddNode(); err != nil {
-			t.Fatal(err)
-		}
+		rig.Must(t, b.AddNode())
 		b.Converged(4)
 		stays("node-4")
-		if err := b.Nodes[0].Stop(context.Background()); err != nil {
-			t.Fatal(err)
-		}
+		rig.Must(t, b.Nodes[0].Stop(context.Background()))
 		stays()
 	})
 }

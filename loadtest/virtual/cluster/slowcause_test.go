@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"apiproxy.internal/loadtest/e2e"
+	"apiproxy.internal/loadtest/internal/rig"
 	"apiproxy.internal/shared/host/hosttest"
 	"apiproxy.internal/shared/status"
 )
@@ -58,9 +59,7 @@ func TestSlowRestoreDoesNotUseUpALimit(t *testing.T) {
 		b := startWithGlobal(t, "{rate: 1000, burst: 2000}")
 		b.CrashController()
 		b.forget(t)
-		if err := b.StartController(); err != nil {
-			t.Fatal(err)
-		}
+		rig.Must(t, b.StartController())
 		b.StoreLink().Delay(100 * time.Millisecond)
 		b.ReplaceNode(0)
 		delayLinks(b, 600*time.Millisecond)
@@ -98,7 +97,7 @@ func TestStatusNamesTheControllerToStop(t *testing.T) {
 			w := startWatchers(t, 3, false)
 			statusAfter := func(wait time.Duration) (doc status.Document) {
 				time.Sleep(wait) // virtual
-				w.must(json.Unmarshal([]byte(w.API("GET", "/status", "").Body), &doc))
+				rig.Must(w.t, json.Unmarshal([]byte(w.API("GET", "/status", "").Body), &doc))
 				doc.WriteDelayMS = 500 // Only an embedded NATS would be slow too.
 				doc.Problems = doc.FindProblems()
 				return doc

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"apiproxy.internal/loadtest/e2e"
+	"apiproxy.internal/loadtest/internal/rig"
 	"apiproxy.internal/shared/status"
 )
 
@@ -114,9 +115,7 @@ func postCalls(t *testing.T, c *e2e.Cluster, turn int, body string) (int, string
 	request, _ := http.NewRequest(http.MethodPost, c.URL(turn%len(c.Nodes))+"/rpc", strings.NewReader(body))
 	request.Header.Set("Content-Type", "application/json")
 	response, err := c.Client.Do(request)
-	if err != nil {
-		t.Fatal(err)
-	}
+	rig.Must(t, err)
 	defer response.Body.Close()
 	text, _ := io.ReadAll(response.Body)
 	return response.StatusCode, string(text)
@@ -225,9 +224,7 @@ providers: {api: {upstream: %q, plan: p, signals: [{status: 403, means: not_in_p
 			method, path, _ := strings.Cut(request, " ")
 			r, _ := http.NewRequest(method, c.URL(0)+"/api"+path, nil)
 			response, err := c.Client.Do(r)
-			if err != nil {
-				t.Fatal(err)
-			}
+			rig.Must(t, err)
 			body, _ := io.ReadAll(response.Body)
 			response.Body.Close()
 			if got := fmt.Sprint(response.StatusCode, " ", string(body)); got != want {

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"apiproxy.internal/loadtest/e2e"
+	"apiproxy.internal/loadtest/internal/rig"
 )
 
 // A request costs 30 of 100 credits, so the fourth is refused while a tenth is left.
@@ -19,9 +20,7 @@ func testSpentFollowsRefusalsCorrectionsAndRenames(t *testing.T) {
 	hook := &chat{}
 	server := e2e.NewServer(t, hook)
 	file := filepath.Join(t.TempDir(), "url")
-	if err := os.WriteFile(file, []byte(server.URL), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	rig.Must(t, os.WriteFile(file, []byte(server.URL), 0o600))
 	const budget = `{"addresses":["127.0.0.0/8"],"budgets":{"coingecko":{"year":{"limit":100,"per":"8000h"}}}}`
 	b := start(t, 1, fmt.Sprintf(`
 rate_limit: {}

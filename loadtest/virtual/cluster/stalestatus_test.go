@@ -8,6 +8,7 @@ import (
 
 	"apiproxy.internal/loadtest/e2e"
 	"apiproxy.internal/loadtest/fakeprovider"
+	"apiproxy.internal/loadtest/internal/rig"
 )
 
 func TestStatusNamesStaleResponses(t *testing.T) {
@@ -20,9 +21,7 @@ func TestStatusNamesStaleResponses(t *testing.T) {
 		}
 		read()
 		time.Sleep(65 * time.Second) // virtual
-		if err := b.Provider.SetFault(fakeprovider.Fault{ErrorRate: 1, Status: 503}); err != nil {
-			t.Fatal(err)
-		}
+		rig.Must(t, b.Provider.SetFault(fakeprovider.Fault{ErrorRate: 1, Status: 503}))
 		read()
 		time.Sleep(3 * time.Second) // virtual
 		document = b.Get(b.ControlURL() + "/status").Body

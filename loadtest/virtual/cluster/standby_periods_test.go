@@ -7,6 +7,7 @@ import (
 
 	"apiproxy.internal/loadtest/e2e"
 	"apiproxy.internal/loadtest/internal/clustertest"
+	"apiproxy.internal/loadtest/internal/rig"
 	"apiproxy.internal/shared/status"
 )
 
@@ -42,17 +43,13 @@ func testMonthWithoutAController(t *testing.T) {
 	}
 	b.CrashNode(0)
 	b.Transport.CloseIdleConnections()
-	if err := b.RestartNode(0); err != nil {
-		t.Fatal(err)
-	}
+	rig.Must(t, b.RestartNode(0))
 	spend(0, share/2)
 	if serves(0) {
 		t.Error("the restarted node served more than its share")
 	}
 
-	if err := b.StartController(); err != nil {
-		t.Fatal(err)
-	}
+	rig.Must(t, b.StartController())
 	b.Converged(3)
 	spend(0, 1)
 	const spent = 3*stock + 2*share + 1

@@ -12,6 +12,7 @@ import (
 	"apiproxy.internal/loadtest/e2e"
 	"apiproxy.internal/loadtest/fakeprovider"
 	"apiproxy.internal/loadtest/internal/clustertest"
+	"apiproxy.internal/loadtest/internal/rig"
 	"apiproxy.internal/shared/status"
 )
 
@@ -39,9 +40,7 @@ providers: {zerion: {preset: zerion-developer, upstream: "http://127.0.0.1:1", m
 						o.ControlListen = "127.0.0.1:0"
 					}
 				})
-			if err := c.Provider.Subscribe(true, "zerion-demo"); err != nil {
-				t.Fatal(err)
-			}
+			rig.Must(t, c.Provider.Subscribe(true, "zerion-demo"))
 			base := c.URL(0)
 			if nodes > 1 {
 				base = c.ControlURL()
@@ -112,12 +111,8 @@ providers: {%s: {prefix: /api/, upstream: %q, auth: {type: none}, plan: p, cache
 	if published := b.API("GET", "/api/v1/config", "").Body; strings.Contains(published, `"limit":900`) {
 		t.Errorf("the cap is in the configuration: %s", published)
 	}
-	if err := b.StopController(context.Background()); err != nil {
-		t.Fatal(err)
-	}
-	if err := b.StartController(); err != nil {
-		t.Fatal(err)
-	}
+	rig.Must(t, b.StopController(context.Background()))
+	rig.Must(t, b.StartController())
 	b.Converged(2)
 	inForce("the next leader has the cap", 900)
 

@@ -13,6 +13,7 @@ import (
 	"apiproxy.internal/dataplane/node"
 	"apiproxy.internal/loadtest/e2e"
 	"apiproxy.internal/loadtest/internal/clustertest"
+	"apiproxy.internal/loadtest/internal/rig"
 	"apiproxy.internal/shared/host/hosttest"
 	"apiproxy.internal/shared/status"
 	"apiproxy.internal/shared/waittest"
@@ -50,8 +51,8 @@ func startSlowFleet(t *testing.T) *slowFleet {
 		o.Host, o.Listen, o.NATSURL = machine, machine.IP().String()+":8080", f.options[0].NATSURL
 		o.DataDir, o.LogDir = t.TempDir(), t.TempDir()
 		n, err := node.New(o)
-		f.must(err)
-		f.must(n.Start())
+		rig.Must(t, err)
+		rig.Must(t, n.Start())
 		t.Cleanup(func() { _ = n.Stop(context.Background()) })
 		f.nodes = append(f.nodes, machine)
 	}
@@ -113,6 +114,24 @@ func TestSlowLeaderHandsOverOnce(t *testing.T) {
 		f.refusals(time.Minute)
 		if now, doc := f.leader(); now != successor {
 			t.Errorf("the lead goes round: %+v", doc.Controllers)
+		}
+	})
+}
+
+// Some of this leader's responses are prompt, because it runs for 0.5 s in every 2 s.
+func TestStallingLeaderHandsOver(t *testing.T) {
+	e2e.Slow(t)
+	e2e.Virtual(t, func(t *testing.T) {
+		f := startSlowFleet(t)
+		for at := time.Duration(0); at < 80*time.Second; at += 2 * time.Second {
+			time.AfterFunc(at, f.controllers[0].Stall)
+			time.AfterFunc(at+1500*time.Millisecond, f.controllers[0].Resume)
+		}
+		f.refusals(55 * time.Second)
+		refused := f.refusals(25 * time.Second)
+		time.Sleep(5 * time.Second) // virtual: the last stall ends
+		if successor, doc := f.leader(); successor == 0 || refused > 0 {
+			t.Errorf("%d requests were refused after a minute, with %+v", refused, doc.Controllers)
 		}
 	})
 }

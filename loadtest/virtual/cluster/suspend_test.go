@@ -8,6 +8,7 @@ import (
 	"apiproxy.internal/loadtest/e2e"
 	"apiproxy.internal/loadtest/fakeprovider"
 	"apiproxy.internal/loadtest/internal/clustertest"
+	"apiproxy.internal/loadtest/internal/rig"
 )
 
 // served are the accounts that serve a request to each node.
@@ -37,9 +38,7 @@ func TestSuspendedAccounts(t *testing.T) { e2e.Virtual(t, testSuspendedAccounts)
 
 func testSuspendedAccounts(t *testing.T) {
 	b := start(t, 3, clustertest.TwoAccounts, ownKeys)
-	if err := b.Provider.Enforce(e2e.Document(t, clustertest.TwoAccounts), ownKey, true); err != nil {
-		t.Fatal(err)
-	}
+	rig.Must(t, b.Provider.Enforce(e2e.Document(t, clustertest.TwoAccounts), ownKey, true))
 	const main, spare = "main main main", "spare spare spare"
 	order := func(what string) {
 		t.Helper()
@@ -67,12 +66,8 @@ func testSuspendedAccounts(t *testing.T) {
 	expect("at first", main)
 	order("main/pause")
 	expect("paused", spare)
-	if err := b.StopController(context.Background()); err != nil {
-		t.Fatal(err)
-	}
-	if err := b.StartController(); err != nil {
-		t.Fatal(err)
-	}
+	rig.Must(t, b.StopController(context.Background()))
+	rig.Must(t, b.StartController())
 	b.Converged(3)
 	expect("with another controller", spare)
 	order("main/resume")
@@ -89,17 +84,13 @@ func TestBreakerOfAccount(t *testing.T) { e2e.Virtual(t, testBreakerOfAccount) }
 
 func testBreakerOfAccount(t *testing.T) {
 	own := fakeprovider.New(fakeprovider.Options{Host: e2e.NewHost(t, "own")})
-	if err := own.Start("127.0.0.1:0"); err != nil {
-		t.Fatal(err)
-	}
+	rig.Must(t, own.Start("127.0.0.1:0"))
 	t.Cleanup(own.Close)
 	yaml := strings.Replace(clustertest.TwoAccounts, "main: {", `main: {upstream: "http://`+own.Addr()+`/alchemy", `, 1)
 	b := start(t, 3, yaml+"circuit_breaker: {failure_threshold: 3, success_threshold: 1, timeout: 200ms}\n", clustertest.SpareKey)
 	const main, spare = "main main main", "spare spare spare"
 	b.Eventually("the main account serves", func() bool { return b.served() == main })
-	if err := own.SetFault(fakeprovider.Fault{ErrorRate: 1, Status: 503}); err != nil {
-		t.Fatal(err)
-	}
+	rig.Must(t, own.SetFault(fakeprovider.Fault{ErrorRate: 1, Status: 503}))
 	for i := range 20 {
 		if got := b.served(); got != spare {
 			t.Errorf("round %d: %s", i, got)

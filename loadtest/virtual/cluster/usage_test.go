@@ -13,6 +13,7 @@ import (
 	"apiproxy.internal/loadtest/e2e"
 	"apiproxy.internal/loadtest/fakeprovider"
 	"apiproxy.internal/loadtest/internal/clustertest"
+	"apiproxy.internal/loadtest/internal/rig"
 	"apiproxy.internal/shared/config"
 )
 
@@ -30,9 +31,7 @@ func (b *bench) usageTable(by string) map[string]usageRow {
 	for same := false; !same; { // nodes may have reported in between
 		text := b.API("GET", "/api/v1/usage?by="+by, "").Body
 		lines, err := csv.NewReader(strings.NewReader(b.API("GET", "/api/v1/usage?format=csv&by="+by, "").Body)).ReadAll()
-		if err != nil {
-			b.T.Fatal(err)
-		}
+		rig.Must(b.T, err)
 		clustertest.Decode(b.T, text, &table)
 		rows := [][]string{{"key", "requests", "charged", "refused", "saved", "unit", "currency", "money_spent", "money_saved", "money_forecast", "provider"}}
 		for _, r := range table.Rows {
@@ -61,9 +60,7 @@ func testPageNamesExpensivePaths(t *testing.T) {
 		})
 	}
 	b.Eventually("the page names the path", named)
-	if err := errors.Join(b.StopController(t.Context()), b.StartController()); err != nil {
-		t.Fatal(err)
-	}
+	rig.Must(t, errors.Join(b.StopController(t.Context()), b.StartController()))
 	b.Eventually("the next leader names it too", named)
 }
 

@@ -9,6 +9,7 @@ import (
 
 	"apiproxy.internal/loadtest/cluster"
 	"apiproxy.internal/loadtest/e2e"
+	"apiproxy.internal/loadtest/internal/rig"
 )
 
 // probedProvider states that 40,000 units of the month are used.
@@ -104,13 +105,9 @@ func TestFirstProbeAfterARestartInTheNextMonthCounts(t *testing.T) {
 		p := newProbedProvider(t)
 		c := e2e.Start(t, 1, p.withAccount(), realProviders)
 		p.wantCounted(t, c.Client, c.URL(0), 1)
-		if err := c.Nodes[0].Stop(t.Context()); err != nil {
-			t.Fatal(err)
-		}
+		rig.Must(t, c.Nodes[0].Stop(t.Context()))
 		time.Sleep(2 * time.Hour) // virtual
-		if err := c.RestartNode(0); err != nil {
-			t.Fatal(err)
-		}
+		rig.Must(t, c.RestartNode(0))
 		p.wantCounted(t, c.Client, c.URL(0), 2)
 	})
 }

@@ -17,6 +17,7 @@ import (
 	"apiproxy.internal/controlplane/controller"
 	"apiproxy.internal/loadtest/e2e"
 	"apiproxy.internal/loadtest/internal/clustertest"
+	"apiproxy.internal/loadtest/internal/rig"
 	"apiproxy.internal/shared/host/hosttest"
 	"apiproxy.internal/shared/status"
 )
@@ -53,23 +54,16 @@ func startWatchers(t *testing.T, count int, watch bool) *watchers {
 	return w
 }
 
-func (w *watchers) must(err error) {
-	w.t.Helper()
-	if err != nil {
-		w.t.Fatal(err)
-	}
-}
-
 // startNATS serves an external NATS on the virtual network, where embedded ones cannot form a cluster.
 func (w *watchers) startNATS() string {
 	nats, err := server.NewServer(&server.Options{DontListen: true, NoSigs: true, JetStream: true, StoreDir: w.t.TempDir(), MaxPayload: 3 << 20})
-	w.must(err)
+	rig.Must(w.t, err)
 	nats.Start()
 	w.t.Cleanup(nats.Shutdown)
 	machine := e2e.NewHost(w.t, "nats")
 	w.nats = machine
 	listener, err := machine.Listen(w.t.Context(), net.ListenConfig{}, ":4222")
-	w.must(err)
+	rig.Must(w.t, err)
 	w.t.Cleanup(func() { _ = listener.Close() })
 	carry := func(to, from net.Conn) {
 		_, _ = io.Copy(to, from)
@@ -104,21 +98,21 @@ func (w *watchers) url() string {
 // write swaps a link, as the kubelet does.
 func (w *watchers) write(i int, ttl string) {
 	dir, link := w.t.TempDir(), filepath.Dir(w.options[i].SourceFiles[0])
-	w.must(os.WriteFile(filepath.Join(dir, "config.yaml"), []byte("providers: {}\nproxy: {cache_ttl: "+ttl+"}"), 0o600))
-	w.must(os.Symlink(dir, link+".new"))
-	w.must(os.Rename(link+".new", link))
+	rig.Must(w.t, os.WriteFile(filepath.Join(dir, "config.yaml"), []byte("providers: {}\nproxy: {cache_ttl: "+ttl+"}"), 0o600))
+	rig.Must(w.t, os.Symlink(dir, link+".new"))
+	rig.Must(w.t, os.Rename(link+".new", link))
 }
 
 func (w *watchers) start(i int) {
 	c, err := controller.NewSupervisor(w.options[i])
-	w.must(err)
-	w.must(c.Start(w.t.Context()))
+	rig.Must(w.t, err)
+	rig.Must(w.t, c.Start(w.t.Context()))
 	w.t.Cleanup(func() { _ = c.Stop(context.Background()) })
 	w.running[i] = c
 }
 
 func (w *watchers) stop(i int) {
-	w.must(w.running[i].Stop(w.t.Context()))
+	rig.Must(w.t, w.running[i].Stop(w.t.Context()))
 	w.running[i] = nil
 	<-time.After(time.Second)
 }
@@ -128,7 +122,7 @@ func (w *watchers) expect(after time.Duration, revision uint64, ttl, problem str
 	w.t.Helper()
 	<-time.After(after)
 	var doc status.Document
-	w.must(json.Unmarshal([]byte(w.API("GET", "/status", "").Body), &doc))
+	rig.Must(w.t, json.Unmarshal([]byte(w.API("GET", "/status", "").Body), &doc))
 	got := doc.Config
 	inForce := strings.Contains(w.API("GET", "/api/v1/config", "").Body, `"cache_ttl":"`+ttl+`"`)
 	if got.Revision != revision || !inForce || !strings.Contains(got.FileProblem, problem) || (problem == "" && got.FileProblem != "") {
@@ -186,13 +180,13 @@ func TestRevertThenTakeover(t *testing.T) {
 			w := startWatchers(t, 2, watch)
 			w.write(0, "2s")
 			w.write(1, "2s")
-			w.must(w.running[0].Reload())
+			rig.Must(w.t, w.running[0].Reload())
 			w.expect(noticed, 2, "2s", "")
 			w.write(1, "1s")
 			w.stop(0)
 			if !watch {
 				w.expect(noticed, 2, "2s", "apiproxy reload")
-				w.must(w.running[1].Reload())
+				rig.Must(w.t, w.running[1].Reload())
 			}
 			w.expect(noticed, 3, "1s", "")
 		})

@@ -9,6 +9,7 @@ import (
 	"apiproxy.internal/dataplane/node"
 	"apiproxy.internal/loadtest/cluster"
 	"apiproxy.internal/loadtest/e2e"
+	"apiproxy.internal/loadtest/internal/rig"
 	"apiproxy.internal/shared/status"
 )
 
@@ -45,9 +46,7 @@ func TestRefuseWebPages(t *testing.T) {
 					request.Header.Set(row.header, row.value)
 				}
 				response, err := b.Cluster.Client.Do(request)
-				if err != nil {
-					t.Fatal(err)
-				}
+				rig.Must(t, err)
 				response.Body.Close()
 				want := http.StatusOK
 				if refuse && row.foreign {

@@ -7,6 +7,7 @@ import (
 
 	"apiproxy.internal/loadtest/e2e"
 	"apiproxy.internal/loadtest/internal/clustertest"
+	"apiproxy.internal/loadtest/internal/rig"
 )
 
 func TestCorrectionSaysWhichNameIsWrong(t *testing.T) {
@@ -24,9 +25,7 @@ callers: {anonymous: {budgets: {ai: {month: {limit: 100, per: month}}}}}`)
 			"accounts/ai/default/windows/typo":     "the account ai/default has no window",
 		} {
 			got, err := b.Try("PUT", b.ControlURL()+"/api/v1/"+path+"/used", `{"used":1}`, "Authorization", "Bearer "+clustertest.Token)
-			if err != nil {
-				t.Fatal(err)
-			}
+			rig.Must(t, err)
 			if got.Status != http.StatusNotFound || !strings.Contains(got.Body, want+` \"typo\"`) {
 				t.Errorf("%s: got %d %s, want %q", path, got.Status, got.Body, want)
 			}

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"apiproxy.internal/loadtest/e2e"
+	"apiproxy.internal/loadtest/internal/rig"
 )
 
 const noBreaker = "circuit_breaker: {failure_threshold: 1000}\n"
@@ -198,9 +199,7 @@ func TestLostAfterGivesEachNodeAPart(t *testing.T) {
 		s.takePeak()
 		s.expect(12, s.burst(30, "after", time.Second, time.Minute), 30)
 		s.CrashNode(1)
-		if err := s.RestartNode(1); err != nil {
-			t.Fatal(err)
-		}
+		rig.Must(t, s.RestartNode(1))
 		s.expect(1, s.steadily(6, time.Minute, func(i int) string { return s.url(1, fmt.Sprint(i), time.Millisecond) }), 6)
 	})
 }

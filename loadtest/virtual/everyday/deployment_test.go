@@ -90,9 +90,7 @@ func shippedNumber(t *testing.T, path, pattern string) int {
 		t.Fatalf("%s no longer matches %s", path, pattern)
 	}
 	number, err := strconv.Atoi(string(match[1]))
-	if err != nil {
-		t.Fatal(err)
-	}
+	rig.Must(t, err)
 	return number
 }
 
@@ -103,9 +101,7 @@ func shippedSeconds(t *testing.T, path, pattern string) time.Duration {
 // initialFile runs apiproxy init, and returns the configuration that it writes.
 func initialFile(t *testing.T, presets []string) []byte {
 	programs, err := rig.CurrentBin("apiproxy.internal/controlplane/cmd/apiproxy")
-	if err != nil {
-		t.Fatal(err)
-	}
+	rig.Must(t, err)
 	command := exec.CommandContext(t.Context(), filepath.Join(programs, "apiproxy"), append([]string{"init"}, presets...)...)
 	command.Dir = t.TempDir()
 	if out, err := command.CombinedOutput(); err != nil {
@@ -116,8 +112,6 @@ func initialFile(t *testing.T, presets []string) []byte {
 
 func read(t *testing.T, path string) []byte {
 	text, err := os.ReadFile(path)
-	if err != nil {
-		t.Fatal(err)
-	}
+	rig.Must(t, err)
 	return text
 }

@@ -16,6 +16,7 @@ import (
 	"strings"
 	"time"
 
+	"apiproxy.internal/loadtest/internal/rig"
 	"apiproxy.internal/shared/status"
 	"apiproxy.internal/shared/wire"
 )
@@ -160,7 +161,7 @@ type sample struct{ goroutines, heapKiB, storedKiB, listedNodes int }
 func (r *run) measure(doc status.Document) {
 	logs := filepath.Join(r.cluster.Dir, "logs")
 	var stored int64
-	r.must(filepath.WalkDir(r.cluster.Dir, func(path string, entry fs.DirEntry, err error) error {
+	rig.Must(r.t, filepath.WalkDir(r.cluster.Dir, func(path string, entry fs.DirEntry, err error) error {
 		if err != nil || entry.IsDir() {
 			return nil // A temporary file may be gone.
 		}
@@ -187,8 +188,8 @@ func (r *run) measure(doc status.Document) {
 func (r *run) writeProfiles() {
 	for _, name := range []string{"goroutine", "heap"} {
 		var text bytes.Buffer
-		r.must(pprof.Lookup(name).WriteTo(&text, 1))
-		r.must(os.WriteFile(filepath.Join(*profiles, fmt.Sprintf("%s-%d-%02d.txt", name, r.seed, len(r.samples))), text.Bytes(), 0o600))
+		rig.Must(r.t, pprof.Lookup(name).WriteTo(&text, 1))
+		rig.Must(r.t, os.WriteFile(filepath.Join(*profiles, fmt.Sprintf("%s-%d-%02d.txt", name, r.seed, len(r.samples))), text.Bytes(), 0o600))
 	}
 }
 

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"apiproxy.internal/loadtest/internal/clustertest"
+	"apiproxy.internal/loadtest/internal/rig"
 	"apiproxy.internal/loadtest/internal/seeded"
 )
 
@@ -61,7 +62,7 @@ func (r *run) act(name string, do func()) {
 func (r *run) scale(n int) {
 	first := len(r.pods)
 	for len(r.pods) < n {
-		r.must(r.cluster.AddNode())
+		rig.Must(r.t, r.cluster.AddNode())
 	}
 	for i := first; i < n; i++ {
 		r.admit(i)
@@ -83,23 +84,23 @@ func (r *run) rollOut() {
 func (r *run) restartController() {
 	r.beginOutage()
 	defer r.endOutage()
-	r.must(r.cluster.StopController(context.Background()))
+	rig.Must(r.t, r.cluster.StopController(context.Background()))
 	length := cmp.Or(*down, seeded.Pick(r.dice, time.Second, 3*time.Second, 15*time.Second))
 	time.Sleep(length) // virtual
 	ready := slices.DeleteFunc(slices.Clone(r.pods), func(p *pod) bool { return p.Unready() != "" })
 	r.Note("the controller was down for %v; %d nodes are ready", length, len(ready))
-	r.must(r.cluster.StartController())
+	rig.Must(r.t, r.cluster.StartController())
 }
 
 // rotateSecret follows docs/operate/security.md.
 func (r *run) rotateSecret() {
-	r.must(os.WriteFile(r.previousFile, read(r.t, r.secretFile), 0o600))
-	r.must(os.WriteFile(r.secretFile, []byte(rand.Text()), 0o600))
+	rig.Must(r.t, os.WriteFile(r.previousFile, read(r.t, r.secretFile), 0o600))
+	rig.Must(r.t, os.WriteFile(r.secretFile, []byte(rand.Text()), 0o600))
 	time.Sleep(10 * time.Second) // virtual
 	if advice := clustertest.LinkAdvice(r.cluster.Controller.Status()); len(advice) > 0 {
 		r.find("rotation", "the status still has the advice %q", advice)
 	}
-	r.must(os.Remove(r.previousFile))
+	rig.Must(r.t, os.Remove(r.previousFile))
 }
 
 // restartProcess restarts apiproxy run. Nothing listens meanwhile, so the clients pause.
@@ -107,11 +108,11 @@ func (r *run) restartProcess() {
 	p := r.pods[0]
 	r.withdraw(p)
 	time.Sleep(time.Second) // virtual
-	r.must(p.Stop(context.Background()))
-	r.must(r.cluster.StopController(context.Background()))
+	rig.Must(r.t, p.Stop(context.Background()))
+	rig.Must(r.t, r.cluster.StopController(context.Background()))
 	time.Sleep(time.Second) // virtual
-	r.must(r.cluster.StartController())
-	r.must(r.cluster.RestartNode(0))
+	rig.Must(r.t, r.cluster.StartController())
+	rig.Must(r.t, r.cluster.RestartNode(0))
 	r.cluster.Converged(1)
 	r.admit(0)
 }
@@ -145,7 +146,7 @@ func (r *run) reload() {
 	r.edits++
 	before, after, _ := strings.Cut(string(r.file), "\ncallers:\n")
 	edited := fmt.Sprintf("%s\ncallers:\n  from-file-%d: {addresses: [192.0.2.0/24]}\n%s", before, r.edits, after)
-	r.must(os.WriteFile(r.path, []byte(edited), 0o600))
+	rig.Must(r.t, os.WriteFile(r.path, []byte(edited), 0o600))
 	if r.kind != kubernetes {
 		r.call(http.MethodPost, "/config/reload", "")
 	}

@@ -21,6 +21,7 @@ import (
 	"apiproxy.internal/loadtest/cluster"
 	"apiproxy.internal/loadtest/e2e"
 	"apiproxy.internal/loadtest/fakeprovider"
+	"apiproxy.internal/loadtest/internal/rig"
 	"apiproxy.internal/loadtest/internal/seeded"
 	"apiproxy.internal/shared/config"
 	"apiproxy.internal/shared/host/hosttest"
@@ -116,7 +117,7 @@ func (r *run) begin() {
 	r.fake = fakeprovider.New(fakeprovider.Options{})
 	r.t.Cleanup(r.fake.Close)
 	if r.plans != nil {
-		r.must(r.fake.Subscribe(true, r.plans...))
+		rig.Must(r.t, r.fake.Subscribe(true, r.plans...))
 	}
 	r.upstream = e2e.NewServer(r.t, http.HandlerFunc(func(w http.ResponseWriter, req *http.Request) {
 		r.fake.Handler().ServeHTTP(w, req)
@@ -124,12 +125,12 @@ func (r *run) begin() {
 	}))
 	r.path = filepath.Join(r.t.TempDir(), "config.yaml")
 	tokenFile := filepath.Join(r.t.TempDir(), "app-token")
-	r.must(os.WriteFile(tokenFile, []byte(appToken), 0o600))
+	rig.Must(r.t, os.WriteFile(tokenFile, []byte(appToken), 0o600))
 	r.file = bytes.ReplaceAll(r.file, []byte("/secrets/app-token"), []byte(tokenFile))
 	r.addWebhook()
-	r.must(os.WriteFile(r.path, r.file, 0o600))
+	rig.Must(r.t, os.WriteFile(r.path, r.file, 0o600))
 	r.secretFile, r.previousFile = filepath.Join(r.t.TempDir(), "nats-secret"), filepath.Join(r.t.TempDir(), "nats-previous-secret")
-	r.must(os.WriteFile(r.secretFile, []byte(rand.Text()), 0o600))
+	rig.Must(r.t, os.WriteFile(r.secretFile, []byte(rand.Text()), 0o600))
 	r.readRates()
 	r.cluster = e2e.Start(r.t, r.usualNodes(), unused, e2e.Controlled, func(o *cluster.Options) {
 		o.RealProviders, o.Lookup, o.Token = true, r.lookup, adminToken
@@ -145,7 +146,7 @@ func (r *run) begin() {
 func (r *run) addWebhook() {
 	chat := e2e.NewServer(r.t, http.HandlerFunc(r.checkNotification))
 	urlFile := filepath.Join(r.t.TempDir(), "webhook")
-	r.must(os.WriteFile(urlFile, []byte(chat.URL), 0o600))
+	rig.Must(r.t, os.WriteFile(urlFile, []byte(chat.URL), 0o600))
 	r.file = fmt.Appendf(nil, "notify: [{url_file: %q}]\n%s", urlFile, r.file)
 }
 
@@ -179,7 +180,7 @@ func (r *run) readConfig() (*config.Document, []config.Problem, error) {
 
 func (r *run) readRates() {
 	doc, _, err := r.readConfig()
-	r.must(err)
+	rig.Must(r.t, err)
 	limits := map[string]*config.Limit{"global": doc.RateLimit.Global}
 	maps.Copy(limits, doc.RateLimit.PerProvider)
 	if perIP := doc.RateLimit.PerIP; perIP != nil {
@@ -253,18 +254,11 @@ func (r *run) remove(i int) {
 	}
 	noticed := time.AfterFunc(r.readyEvery, func() { r.withdraw(p) })
 	defer noticed.Stop()
-	r.must(p.Stop(context.Background()))
+	rig.Must(r.t, p.Stop(context.Background()))
 	// The end of the process closes its connections, and then the address is gone.
 	p.host.Kill()
 	time.Sleep(2 * e2e.LinkDelay) // virtual
 	p.host.Vanish()
 	r.pods, r.cluster.Nodes = slices.Delete(r.pods, i, i+1), slices.Delete(r.cluster.Nodes, i, i+1)
-	r.must(os.RemoveAll(filepath.Join(r.cluster.Dir, p.name)))
-}
-
-func (r *run) must(err error) {
-	r.t.Helper()
-	if err != nil {
-		r.t.Fatal(err)
-	}
+	rig.Must(r.t, os.RemoveAll(filepath.Join(r.cluster.Dir, p.name)))
 }

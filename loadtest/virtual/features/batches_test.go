@@ -10,15 +10,14 @@ import (
 
 	"apiproxy.internal/loadtest/e2e"
 	"apiproxy.internal/loadtest/fakeprovider"
+	"apiproxy.internal/loadtest/internal/rig"
 	"apiproxy.internal/loadtest/internal/timeline"
 )
 
 func startAlchemy(t *testing.T, nodes int) (*e2e.Cluster, *timeline.Timeline) {
 	c := e2e.Start(t, nodes, "proxy: {cache_ttl: 1m}\nproviders: {alchemy: {preset: alchemy-free}}", e2e.Controlled)
 	line := &timeline.Timeline{Start: time.Now(), Latency: 100 * time.Millisecond, BlockTime: 12 * time.Second}
-	if err := errors.Join(c.Provider.Subscribe(true, "alchemy-free"), c.Provider.Follow(fakeprovider.Alchemy, line)); err != nil {
-		t.Fatal(err)
-	}
+	rig.Must(t, errors.Join(c.Provider.Subscribe(true, "alchemy-free"), c.Provider.Follow(fakeprovider.Alchemy, line)))
 	time.Sleep(20 * time.Second) // virtual; the bucket fills
 	return c, line
 }

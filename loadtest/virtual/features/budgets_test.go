@@ -13,6 +13,7 @@ import (
 	"apiproxy.internal/loadtest/cluster"
 	"apiproxy.internal/loadtest/e2e"
 	"apiproxy.internal/loadtest/internal/budgettest"
+	"apiproxy.internal/loadtest/internal/rig"
 	"apiproxy.internal/shared/config"
 	"apiproxy.internal/shared/status"
 )
@@ -38,10 +39,10 @@ func (c *servers) start(t *testing.T, yaml string, env map[string]string) *budge
 	}
 	d.Stop = func() {
 		for _, n := range c.Nodes {
-			must(t, n.Stop(t.Context()))
+			rig.Must(t, n.Stop(t.Context()))
 		}
 		if clustered {
-			must(t, c.StopController(t.Context()))
+			rig.Must(t, c.StopController(t.Context()))
 		}
 	}
 	d.Kill = func() {
@@ -54,23 +55,16 @@ func (c *servers) start(t *testing.T, yaml string, env map[string]string) *budge
 	}
 	d.Launch = func() {
 		if clustered {
-			must(t, c.StartController())
+			rig.Must(t, c.StartController())
 		}
 		for i := range c.Nodes {
-			must(t, c.RestartNode(i))
+			rig.Must(t, c.RestartNode(i))
 		}
 		if clustered {
 			c.Converged(c.nodes)
 		}
 	}
 	return d
-}
-
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
 }
 
 func TestBudgets(t *testing.T) {
@@ -94,7 +88,7 @@ func testRefundsSurviveTheController(t *testing.T) {
 		t.Errorf("without a leader, an estimate above the rest got %d, Retry-After %q: %s", a.Status, a.Header.Get("Retry-After"), a.Body)
 	}
 
-	must(t, c.StartController())
+	rig.Must(t, c.StartController())
 	c.Converged(3)
 	tm.ShowsTheBill()
 	tm.Serve(budgettest.Order{MaxTokens: 1_990_000, Cost: 1_990_000})
@@ -109,11 +103,11 @@ func testUploadOutlastsTheController(t *testing.T) {
 	c := &servers{nodes: 3}
 	tm := budgettest.Deploy(t, c.start, budgettest.YearOf("50k"))[0]
 	body, err := json.Marshal(budgettest.Order{MaxTokens: 20_000_000, Cost: 1000, Input: strings.Repeat("word ", 200_000)})
-	must(t, err)
+	rig.Must(t, err)
 	reader, upload := io.Pipe()
 	defer upload.Close()
 	request, err := http.NewRequestWithContext(t.Context(), "POST", c.URL(0)+"/"+tm.Name+"/chat/completions", reader)
-	must(t, err)
+	rig.Must(t, err)
 	request.Header.Set("Authorization", "Bearer "+tm.Token())
 	request.Header.Set("Content-Type", "application/json")
 	result := make(chan string, 1)
@@ -129,14 +123,14 @@ func testUploadOutlastsTheController(t *testing.T) {
 	}()
 
 	_, err = upload.Write(body[:len(body)/2])
-	must(t, err)
+	rig.Must(t, err)
 	tm.Eventually("the provider is reading the request", func() bool { return tm.Begun.Load() == 1 })
 	c.CrashController()
 	tm.Eventually("the node has no leader", func() bool {
 		return c.Nodes[0].Status().Nodes[0].Mode == status.Holding
 	})
 	_, _ = upload.Write(body[len(body)/2:]) // The response says why this fails.
-	must(t, upload.Close())
+	rig.Must(t, upload.Close())
 	got := <-result
 	if !strings.HasPrefix(got, "200 ") {
 		t.Error(got)

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"apiproxy.internal/loadtest/e2e"
+	"apiproxy.internal/loadtest/internal/rig"
 )
 
 // startWithTokenBudget starts three nodes with smallBudget. Their provider responds after latency.
@@ -48,9 +49,7 @@ func TestRefusalNamesTheUnavailableController(t *testing.T) {
 		for _, maxTokens := range []int{20_000, 64_000} {
 			expectChat(t, c, 1, maxTokens, http.StatusTooManyRequests, "the controller is unavailable")
 		}
-		if err := c.StartController(); err != nil {
-			t.Fatal(err)
-		}
+		rig.Must(t, c.StartController())
 		time.Sleep(20 * time.Second) // virtual
 		expectChat(t, c, 1, 20_000, http.StatusOK, "")
 	})
@@ -58,23 +57,17 @@ func TestRefusalNamesTheUnavailableController(t *testing.T) {
 
 func TestRefusalNamesTheRestore(t *testing.T) {
 	e2e.Virtual(t, func(t *testing.T) {
-		must := func(err error) {
-			t.Helper()
-			if err != nil {
-				t.Fatal(err)
-			}
-		}
 		c := startWithTokenBudget(t, 0)
 		data := filepath.Join(c.Dir, "controller")
 		c.CrashController()
-		must(os.CopyFS(data+".backup", os.DirFS(data)))
-		must(c.StartController())
+		rig.Must(t, os.CopyFS(data+".backup", os.DirFS(data)))
+		rig.Must(t, c.StartController())
 		time.Sleep(20 * time.Second) // virtual
 		expectChat(t, c, 0, 100, http.StatusOK, "")
 		c.CrashController()
-		must(os.RemoveAll(data))
-		must(os.Rename(data+".backup", data))
-		must(c.StartController())
+		rig.Must(t, os.RemoveAll(data))
+		rig.Must(t, os.Rename(data+".backup", data))
+		rig.Must(t, c.StartController())
 		time.Sleep(8 * time.Second) // virtual
 		expectChat(t, c, 0, 30_000, http.StatusTooManyRequests, "restored or empty data, and waits for earlier nodes to report their use of budget/anonymous/ai/month; wait ")
 		time.Sleep(15 * time.Second) // virtual

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"apiproxy.internal/loadtest/e2e"
+	"apiproxy.internal/loadtest/internal/rig"
 )
 
 const thousandADay = `
@@ -23,9 +24,7 @@ providers:
 
 func mustStart(c *e2e.Cluster, err error) {
 	c.Client.T.Helper()
-	if err != nil {
-		c.Client.T.Fatal(err)
-	}
+	rig.Must(c.Client.T, err)
 }
 
 func TestPeriodHoldsThroughFault(t *testing.T) {

@@ -15,6 +15,7 @@ import (
 
 	"apiproxy.internal/loadtest/cluster"
 	"apiproxy.internal/loadtest/e2e"
+	"apiproxy.internal/loadtest/internal/rig"
 	"apiproxy.internal/shared/status"
 )
 
@@ -58,17 +59,10 @@ func watchLayout(t *testing.T, layout, yaml string, test func(w *watched)) {
 		}
 		webhook := e2e.NewServer(t, http.HandlerFunc(func(http.ResponseWriter, *http.Request) { w.posted.Add(1) }))
 		urlFile := filepath.Join(t.TempDir(), "url")
-		w.must(os.WriteFile(urlFile, []byte(webhook.URL), 0o600))
+		rig.Must(w.t, os.WriteFile(urlFile, []byte(webhook.URL), 0o600))
 		w.Cluster = e2e.Start(t, nodes, strings.NewReplacer("UPSTREAM", provider.URL, "WEBHOOK", urlFile).Replace(yaml), options...)
 		test(w)
 	})
-}
-
-func (w *watched) must(err error) {
-	w.t.Helper()
-	if err != nil {
-		w.t.Fatal(err)
-	}
 }
 
 func (w *watched) status() status.Document {
@@ -230,7 +224,7 @@ func TestMonthIsSpentAfterACrash(t *testing.T) {
 	watchEachLayout(t, fmt.Sprintf(ownPlan, "month: {limit: 40, per: month}")+"notify: [{url_file: WEBHOOK, events: [spent]}]", func(w *watched) {
 		w.misses(6, http.StatusOK)
 		w.CrashNode(0)
-		w.must(w.RestartNode(0))
+		rig.Must(w.t, w.RestartNode(0))
 		time.Sleep(10 * time.Second) // virtual
 		w.spendAll()
 		w.after(2*time.Minute, "quota_spent", "units_unaccounted")
@@ -292,9 +286,9 @@ func TestRefillAfterARestartIsNoUse(t *testing.T) {
 			}
 			w.CrashNode(0)
 			if controlled {
-				w.must(w.StartController())
+				rig.Must(w.t, w.StartController())
 			}
-			w.must(w.RestartNode(0))
+			rig.Must(w.t, w.RestartNode(0))
 			for range 20 {
 				time.Sleep(time.Second) // virtual
 				if used := w.window("rate").Used; used != 0 {
@@ -332,15 +326,15 @@ func TestRestoreIsListedUntilCorrected(t *testing.T) {
 	watchLayout(t, "run", fmt.Sprintf(ownPlan, largeMonth+`, day: {limit: 1k, per: day, at: "12:03"}`), func(w *watched) {
 		data := filepath.Join(w.Dir, "controller")
 		restart := func(meanwhile func() error) {
-			w.must(w.StopController(w.t.Context()))
-			w.must(meanwhile())
-			w.must(w.StartController())
+			rig.Must(w.t, w.StopController(w.t.Context()))
+			rig.Must(w.t, meanwhile())
+			rig.Must(w.t, w.StartController())
 		}
 		restart(func() error { return os.CopyFS(data+".backup", os.DirFS(data)) })
 		w.after(20 * time.Second)
 		w.misses(3, http.StatusOK)
 		restart(func() error {
-			w.must(os.RemoveAll(data))
+			rig.Must(w.t, os.RemoveAll(data))
 			return os.CopyFS(data, os.DirFS(data+".backup"))
 		})
 		if p := w.after(20*time.Second, "totals_restored")[0]; p.Command != "apiproxy accounts used api/default month UNITS" {
@@ -360,8 +354,8 @@ func TestRefusalDuringARestartIsNotUsedUp(t *testing.T) {
 	const yaml = `providers: {api: {preset: zerion-demo, upstream: UPSTREAM, cache_ttl: 1m}}`
 	for name, interrupt := range map[string]func(w *watched){
 		"controller": func(w *watched) {
-			w.must(w.StopController(w.t.Context()))
-			time.AfterFunc(5*time.Second, func() { w.must(w.StartController()) })
+			rig.Must(w.t, w.StopController(w.t.Context()))
+			time.AfterFunc(5*time.Second, func() { rig.Must(w.t, w.StartController()) })
 		},
 		"all nodes": func(w *watched) {
 			for i := range w.Nodes {
@@ -373,9 +367,9 @@ func TestRefusalDuringARestartIsNotUsedUp(t *testing.T) {
 			for i := range w.Nodes {
 				w.VanishNode(i)
 			}
-			w.must(w.StartController())
+			rig.Must(w.t, w.StartController())
 			for range 3 {
-				w.must(w.AddNode())
+				rig.Must(w.t, w.AddNode())
 			}
 		},
 	} {
@@ -402,15 +396,15 @@ func TestRefusalAfterARestartSaysWhenToRetry(t *testing.T) {
 		w.misses(2, http.StatusOK)
 		w.CrashController()
 		w.CrashNode(0)
-		w.must(w.StartController())
-		w.must(w.RestartNode(0))
+		rig.Must(w.t, w.StartController())
+		rig.Must(w.t, w.RestartNode(0))
 		time.Sleep(3 * time.Second) // virtual
 		got := w.miss()
 		if !strings.Contains(got.Body, "have just started") || !strings.Contains(got.Body, `"violated-policies":["api/default/minute"]`) {
 			w.t.Fatalf("%d %s", got.Status, got.Body)
 		}
 		wait, err := time.ParseDuration(got.Header.Get("Retry-After") + "s")
-		w.must(err)
+		rig.Must(w.t, err)
 		if wait > 31*time.Second {
 			w.t.Errorf("Retry-After is %v, but the bucket earns a request in 30 s", wait)
 		}

@@ -8,6 +8,7 @@ import (
 
 	"apiproxy.internal/loadtest/cluster"
 	"apiproxy.internal/loadtest/e2e"
+	"apiproxy.internal/loadtest/internal/rig"
 )
 
 func TestIdleCrashesDoNotAddUp(t *testing.T) {
@@ -41,9 +42,7 @@ func crashAndRestart(t *testing.T, c *e2e.Cluster) {
 		c.CrashController()
 		err = c.StartController()
 	}
-	if err := errors.Join(err, c.RestartNode(0)); err != nil {
-		t.Fatal(err)
-	}
+	rig.Must(t, errors.Join(err, c.RestartNode(0)))
 }
 
 // lostUnits lists what is used or unaccounted of each provider's periods.

@@ -9,6 +9,7 @@ import (
 
 	"apiproxy.internal/loadtest/cluster"
 	"apiproxy.internal/loadtest/e2e"
+	"apiproxy.internal/loadtest/internal/rig"
 )
 
 // startPreset runs a preset before a provider that counts its requests.
@@ -111,8 +112,6 @@ func TestOlderDataThatArrivesLaterReplacesNothing(t *testing.T) {
 func (m *market) getNoCache(t *testing.T, url string) (age string) {
 	t.Helper()
 	got, err := m.Client.Try(http.MethodGet, url, "", "Cache-Control", "no-cache")
-	if err != nil {
-		t.Fatal(err)
-	}
+	rig.Must(t, err)
 	return got.Header.Get("Age")
 }

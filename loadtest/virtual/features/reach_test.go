@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"apiproxy.internal/loadtest/e2e"
+	"apiproxy.internal/loadtest/internal/rig"
 )
 
 func TestStatusSaysWhatPacingCannotReach(t *testing.T) {
@@ -21,9 +22,7 @@ func TestStatusSaysWhatPacingCannotReach(t *testing.T) {
 			m.edgeAge.Store(1)
 			for i := range 30 {
 				_, err := m.Client.Try(http.MethodGet, m.URL(i%2)+chartPath, "", "Cache-Control", c.control)
-				if err != nil {
-					t.Fatal(err)
-				}
+				rig.Must(t, err)
 				time.Sleep(1100 * time.Millisecond) // virtual
 			}
 			m.expectAccounts(t, c.want, `"forecast_at":"`, `"served_age_seconds":0`)

@@ -48,13 +48,9 @@ func unpackRecording(t *testing.T, commit string) (dir string, recordedAt time.T
 	}
 	defer archive.Close()
 	dir = t.TempDir()
-	if err := os.CopyFS(dir, archive); err != nil {
-		t.Fatal(err)
-	}
+	rig.Must(t, os.CopyFS(dir, archive))
 	recordedAt, err = time.Parse(time.RFC3339Nano, archive.Comment)
-	if err != nil {
-		t.Fatal(err)
-	}
+	rig.Must(t, err)
 	return dir, recordedAt
 }
 
@@ -76,9 +72,7 @@ func expectValidDocuments(t *testing.T, dir string) {
 	}
 	for _, file := range files {
 		text, err := os.ReadFile(file)
-		if err != nil {
-			t.Fatal(err)
-		}
+		rig.Must(t, err)
 		_, _, asInput := config.Parse(text)
 		_, _, asStored := config.ParsePublished(text)
 		if asInput != nil || asStored != nil {

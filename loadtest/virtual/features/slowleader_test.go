@@ -10,6 +10,7 @@ import (
 
 	"apiproxy.internal/loadtest/cluster"
 	"apiproxy.internal/loadtest/e2e"
+	"apiproxy.internal/loadtest/internal/rig"
 )
 
 // startWithMock starts a cluster whose document has one %q for its upstream.
@@ -51,9 +52,7 @@ func TestSlowControllerRefusesNoMoreThanADeadOne(t *testing.T) {
 			time.Sleep(3 * time.Second) // virtual
 			delayLinks(c, test.nodes+1, test.roundTrip)
 			if test.joins {
-				if err := c.AddNode(); err != nil {
-					t.Fatal(err)
-				}
+				rig.Must(t, c.AddNode())
 			}
 			var refused atomic.Int64
 			e2e.Together(test.requests, func(i int) {
@@ -87,9 +86,7 @@ func TestNewNodeIsReadyOnlyWithAShare(t *testing.T) {
 			time.Sleep(5 * time.Second) // virtual
 			c.Link(1).Delay(max(test.link/2, e2e.LinkDelay))
 			c.StoreLink().Delay(max(test.store/2, e2e.LinkDelay))
-			if err := c.AddNode(); err != nil {
-				t.Fatal(err)
-			}
+			rig.Must(t, c.AddNode())
 			isReady := func() bool { return c.Client.Get(c.URL(1)+"/ready").Status == http.StatusOK }
 			for end := time.Now().Add(20 * time.Second); !isReady() && time.Now().Before(end); {
 				time.Sleep(250 * time.Millisecond) // virtual

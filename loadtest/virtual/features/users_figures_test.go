@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"apiproxy.internal/loadtest/e2e"
+	"apiproxy.internal/loadtest/internal/rig"
 )
 
 // figures has the most requests beyond the allowance, by the number of nodes.
@@ -69,8 +70,8 @@ func scanOverRestarts(s *site, nodes int) {
 	s.expect("at first", scan(40), userBurst, userBurst+atThreeASecond[nodes])
 	for i := range nodes {
 		s.Client.Transport.CloseIdleConnections()
-		s.must(s.Nodes[i].Stop(context.Background()))
-		s.must(s.RestartNode(i))
+		rig.Must(s.t, s.Nodes[i].Stop(context.Background()))
+		rig.Must(s.t, s.RestartNode(i))
 		s.Converged(nodes)
 	}
 	s.expect("after a rollout", scan(40), 0, afterRollout[nodes])
@@ -78,7 +79,7 @@ func scanOverRestarts(s *site, nodes int) {
 	s.CrashController()
 	s.expect("a spent user without a controller", scan(20), 0, 0)
 	s.expect("a new user without a controller", s.send("hourly", "new", 250, time.Second/50), userBurst, nodes*userBurst)
-	s.must(s.StartController())
+	rig.Must(s.t, s.StartController())
 	s.Converged(nodes)
 	s.expect("a spent user with a new controller", scan(20), 0, 0)
 }
@@ -92,7 +93,7 @@ func scanOverLeaderLoss(s *site, nodes int) {
 	begin := time.Now()
 	paid := scan("first", 15)
 	s.CrashController()
-	s.must(s.StartController())
+	rig.Must(s.t, s.StartController())
 	s.Converged(nodes)
 	paid += scan("first", 60)
 	s.expect("excess with a new leader", paid-allowedSince(begin), -2, withNewLeader[nodes])

@@ -78,13 +78,6 @@ func (s *site) expect(what string, got, least, most int) {
 	}
 }
 
-func (s *site) must(err error) {
-	s.t.Helper()
-	if err != nil {
-		s.t.Fatal(err)
-	}
-}
-
 // A refused request may lead the fetch at its node, and may hold the claim for all nodes.
 func TestSpentUserDelaysNobody(t *testing.T) {
 	e2e.Virtual(t, func(t *testing.T) {

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"apiproxy.internal/loadtest/e2e"
+	"apiproxy.internal/loadtest/internal/rig"
 	"apiproxy.internal/shared/config"
 )
 
@@ -178,9 +179,7 @@ func TestEveryPreset(t *testing.T) {
 
 func checkPreset(t *testing.T, preset string, row documented) {
 	address, err := url.Parse(strings.ReplaceAll(row.url, "#", firstID))
-	if err != nil {
-		t.Fatal(err)
-	}
+	rig.Must(t, err)
 	if got := upstreamOf(t, preset).Host; got != address.Host {
 		t.Errorf("the host is %s, want %s", got, address.Host)
 	}

@@ -15,6 +15,7 @@ import (
 
 	"apiproxy.internal/loadtest/cluster"
 	"apiproxy.internal/loadtest/e2e"
+	"apiproxy.internal/loadtest/internal/rig"
 )
 
 // vendorLatency is long enough for simultaneous requests to overlap at the vendor.
@@ -34,9 +35,7 @@ type respondFunc func(w http.ResponseWriter, r *http.Request, body string)
 func upstreamOf(t *testing.T, preset string) *url.URL {
 	t.Helper()
 	upstream, err := url.Parse(e2e.Document(t, "providers: {api: {preset: "+preset+"}}").Providers["api"].Upstream)
-	if err != nil {
-		t.Fatal(err)
-	}
+	rig.Must(t, err)
 	return upstream
 }
 

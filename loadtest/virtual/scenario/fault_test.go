@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"apiproxy.internal/loadtest/internal/rig"
 	"apiproxy.internal/loadtest/internal/seeded"
 )
 
@@ -143,13 +144,13 @@ func (r *run) begin(f fault) {
 	case stallController:
 		c.StallController()
 	case restartController:
-		r.must(c.StopController(context.Background()))
+		rig.Must(r.t, c.StopController(context.Background()))
 	case crashController:
 		r.noteCrash(controller)
 		c.CrashController()
 	case restartNode:
 		r.route(f.node, "")
-		r.must(c.Nodes[f.node].Stop(context.Background()))
+		rig.Must(r.t, c.Nodes[f.node].Stop(context.Background()))
 	case crashNode:
 		r.noteCrash(f.node)
 		c.CrashNode(f.node)
@@ -162,14 +163,14 @@ func (r *run) begin(f fault) {
 	case renameProvider, renameAccount, renameWindows, changeLimit:
 		r.edit(f)
 	case backUp:
-		r.must(c.StopController(context.Background()))
+		rig.Must(r.t, c.StopController(context.Background()))
 		r.backUp()
 	case restoreBackup:
-		r.must(c.StopController(context.Background()))
+		rig.Must(r.t, c.StopController(context.Background()))
 		r.restore()
 	case loseStore:
 		r.begin(fault{kind: crashController})
-		r.must(os.RemoveAll(r.storeDir()))
+		rig.Must(r.t, os.RemoveAll(r.storeDir()))
 	case failUnbilled, failBilled:
 		r.setFailure(f.kind)
 	case wakeAll:
@@ -195,9 +196,9 @@ func (r *run) repair(f fault) {
 	case failUnbilled, failBilled:
 		r.setFailure("")
 	case restartController, crashController, backUp, restoreBackup, loseStore:
-		r.must(c.StartController())
+		rig.Must(r.t, c.StartController())
 	case restartNode, crashNode, vanishNode:
-		r.must(c.RestartNode(f.node))
+		rig.Must(r.t, c.RestartNode(f.node))
 		r.attach(f.node)
 	case crashAll:
 		r.repair(fault{kind: crashController})

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"apiproxy.internal/loadtest/e2e"
+	"apiproxy.internal/loadtest/internal/rig"
 	"apiproxy.internal/loadtest/internal/seeded"
 	"apiproxy.internal/shared/config"
 )
@@ -84,7 +85,7 @@ func (r *run) edit(f fault) {
 	}
 	r.revisions = append(r.revisions, revision{next, time.Now()})
 	if r.nodes == 0 {
-		r.must(r.cluster.Reload())
+		rig.Must(r.t, r.cluster.Reload())
 		return
 	}
 	// A controller that has just started may not accept changes yet.
@@ -103,14 +104,14 @@ func (r *run) backupDir() string { return filepath.Join(r.cluster.Dir, "backup")
 
 // backUp copies the data of the stopped controller, as docs/operations.md says.
 func (r *run) backUp() {
-	r.must(os.CopyFS(r.backupDir(), os.DirFS(r.storeDir())))
+	rig.Must(r.t, os.CopyFS(r.backupDir(), os.DirFS(r.storeDir())))
 	r.backup = revision{r.setup(), time.Now()}
 }
 
 // restore also brings the backup's configuration into force.
 func (r *run) restore() {
-	r.must(os.RemoveAll(r.storeDir()))
-	r.must(os.CopyFS(r.storeDir(), os.DirFS(r.backupDir())))
+	rig.Must(r.t, os.RemoveAll(r.storeDir()))
+	rig.Must(r.t, os.CopyFS(r.storeDir(), os.DirFS(r.backupDir())))
 	r.restored = time.Now()
 	r.revisions = append(r.revisions, revision{r.backup.setup, r.restored})
 }
@@ -132,11 +133,11 @@ func (r *run) dropLostRevisions(loss fault) {
 // isInForce reports whether the controller's windows have the names and limits of a setup.
 func (r *run) isInForce(s setup) bool {
 	response, err := r.cluster.Client.Try(http.MethodGet, r.cluster.ControlURL()+"/api/v1/config", "", "Authorization", "Bearer "+adminToken)
-	r.must(err)
+	rig.Must(r.t, err)
 	got, _, err := config.Parse([]byte(response.Body))
-	r.must(err)
+	rig.Must(r.t, err)
 	want, _, err := config.Parse([]byte(r.plan.yaml(r.provider.URL, s)))
-	r.must(err)
+	rig.Must(r.t, err)
 	return slices.EqualFunc(got.Windows(), want.Windows(), func(a, b config.Window) bool { return a.Name == b.Name && a.Limit == b.Limit })
 }
 

@@ -267,10 +267,3 @@ func (r *run) printHistoryOnFailure() {
 		r.t.Log(r.Text())
 	}
 }
-
-func (r *run) must(err error) {
-	r.t.Helper()
-	if err != nil {
-		r.t.Fatal(err)
-	}
-}

@@ -13,6 +13,7 @@ import (
 
 	"apiproxy.internal/loadtest/cluster"
 	"apiproxy.internal/loadtest/e2e"
+	"apiproxy.internal/loadtest/internal/rig"
 )
 
 const shippedConfig = "../../../deploy/config/config.yaml"
@@ -50,7 +51,7 @@ func lookUpKey(variable string) (string, bool) {
 // config is the shipped Compose file, with the workload's plan and a mock for all upstreams.
 func (w workload) config(t *testing.T, upstream string) string {
 	text, err := os.ReadFile(shippedConfig)
-	must(t, err)
+	rig.Must(t, err)
 	if len(presetLine.FindAll(text, -1)) != strings.Count(string(text), "preset:") {
 		t.Fatalf("a provider of %s would keep its real upstream; adapt presetLine", shippedConfig)
 	}
@@ -78,22 +79,22 @@ func (s *site) nextURL() string {
 func (s *site) rollOut() {
 	c := s.cluster
 	for i := range len(s.urls) {
-		must(s.t, c.AddNode())
+		rig.Must(s.t, c.AddNode())
 		url := c.URL(len(c.Nodes) - 1)
 		c.Client.Eventually("a new node is ready", func() bool { return c.Client.Get(url+"/ready").Status == http.StatusOK })
 		s.mu.Lock()
 		s.urls[i] = url
 		s.mu.Unlock()
 		sleep(6)
-		must(s.t, c.Nodes[i].Stop(s.t.Context()))
+		rig.Must(s.t, c.Nodes[i].Stop(s.t.Context()))
 	}
 }
 
 func (s *site) restartController() {
 	if s.cluster.Controller != nil {
-		must(s.t, s.cluster.StopController(s.t.Context()))
+		rig.Must(s.t, s.cluster.StopController(s.t.Context()))
 		sleep(10)
-		must(s.t, s.cluster.StartController())
+		rig.Must(s.t, s.cluster.StartController())
 	}
 }
 

@@ -17,6 +17,7 @@ import (
 
 	"apiproxy.internal/loadtest/e2e"
 	"apiproxy.internal/loadtest/fakeprovider/evm"
+	"apiproxy.internal/loadtest/internal/rig"
 	"apiproxy.internal/loadtest/internal/scripted"
 	"apiproxy.internal/shared/host/hosttest"
 )
@@ -101,7 +102,7 @@ func playImpatience(t *testing.T, cells []impatientCell) table {
 func listenWithoutHandshake(t *testing.T) (url string) {
 	host := e2e.NewHost(t, "mute")
 	listener, err := host.Listen(t.Context(), net.ListenConfig{}, ":443")
-	must(t, err)
+	rig.Must(t, err)
 	t.Cleanup(func() { listener.Close() })
 	go func() {
 		for c, err := listener.Accept(); err == nil; c, err = listener.Accept() {

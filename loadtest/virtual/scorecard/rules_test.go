@@ -15,6 +15,8 @@ import (
 	"reflect"
 	"slices"
 	"testing"
+
+	"apiproxy.internal/loadtest/internal/rig"
 )
 
 func TestJudge(t *testing.T) {
@@ -43,16 +45,12 @@ func TestJudge(t *testing.T) {
 func TestTableFile(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "new", "table.tsv")
 	want := table{"a": {"lost": 1}, "b": {"lost": 0}}
-	if err := want.write(path, []column{{name: "lost"}}); err != nil {
-		t.Fatal(err)
-	}
+	rig.Must(t, want.write(path, []column{{name: "lost"}}))
 	if got, err := readTable(path); err != nil || !reflect.DeepEqual(got, want) {
 		t.Errorf("got %v, %v, want %v", got, err, want)
 	}
 	for _, damaged := range []string{"row\tlost\n=======\n", "row\tlost\na\tmany\n"} {
-		if err := os.WriteFile(path, []byte(damaged), 0o600); err != nil {
-			t.Fatal(err)
-		}
+		rig.Must(t, os.WriteFile(path, []byte(damaged), 0o600))
 		if _, err := readTable(path); err == nil {
 			t.Errorf("%q was accepted", damaged)
 		}

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"apiproxy.internal/loadtest/e2e"
+	"apiproxy.internal/loadtest/internal/rig"
 )
 
 const ms = time.Millisecond
@@ -71,7 +72,7 @@ func TestScorecard(t *testing.T) {
 func (s suite) run(t *testing.T, chosen []string) {
 	path := filepath.Join(*tables, fmt.Sprint("seed-", *seed), s.name+".tsv")
 	recorded, err := readTable(path)
-	must(t, err)
+	rig.Must(t, err)
 	missing := slices.IndexFunc(chosen, func(name string) bool { return recorded[name] == nil })
 	if missing >= 0 && !*update {
 		t.Fatalf("%s has no row %s; record it with -update", path, chosen[missing])
@@ -99,7 +100,7 @@ func (s suite) run(t *testing.T, chosen []string) {
 		}
 	}
 	if *update {
-		must(t, s.merge(recorded, measured).write(path, s.columns))
+		rig.Must(t, s.merge(recorded, measured).write(path, s.columns))
 	} else if worse > 0 {
 		t.Errorf("%d rows or groups are worse; if that is the price of a gain, record them with -update", worse)
 	}
@@ -130,11 +131,4 @@ func printAligned(text string) {
 	w := tabwriter.NewWriter(os.Stdout, 0, 0, 2, ' ', 0)
 	fmt.Fprint(w, text)
 	w.Flush()
-}
-
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
 }

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"apiproxy.internal/loadtest/e2e"
+	"apiproxy.internal/loadtest/internal/rig"
 )
 
 const (
@@ -56,7 +57,7 @@ func (c slowCell) play(t *testing.T) figures {
 // config is the shipped Kubernetes file, with the mix's plans and a mock for all upstreams.
 func (c slowCell) config(t *testing.T, upstream string) string {
 	text, err := os.ReadFile(slowConfig)
-	must(t, err)
+	rig.Must(t, err)
 	if len(presetLine.FindAll(text, -1)) != strings.Count(string(text), "preset:") {
 		t.Fatalf("a provider of %s would keep its real upstream; adapt presetLine", slowConfig)
 	}
@@ -149,7 +150,7 @@ func (r *slowRun) disturb(end time.Time) {
 
 func (r *slowRun) join(end time.Time) {
 	c := r.site.cluster
-	must(r.site.t, c.AddNode())
+	rig.Must(r.site.t, c.AddNode())
 	for url := c.URL(r.nodes); time.Now().Before(end); sleep(0.25) {
 		if c.Client.Get(url+"/ready").Status == http.StatusOK {
 			r.site.mu.Lock()

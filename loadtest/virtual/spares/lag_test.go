@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/gorilla/websocket"
+
+	"apiproxy.internal/loadtest/internal/rig"
 )
 
 func TestLogsWaitUntilSpareHasTheNamedBlock(t *testing.T) {
@@ -93,9 +95,7 @@ func TestSpareBehindPushedHeadsServesInAnOutage(t *testing.T) {
 		b.start("preset: alchemy-payg")
 		dialer := websocket.Dialer{NetDialContext: b.Client.Transport.DialContext}
 		conn, _, err := dialer.Dial("ws"+strings.TrimPrefix(b.URL(0), "http")+"/api", nil)
-		if err != nil {
-			t.Fatal(err)
-		}
+		rig.Must(t, err)
 		defer conn.Close()
 		conn.WriteMessage(websocket.TextMessage, []byte(rpc("eth_subscribe", `"newHeads"`)))
 		b.head()

@@ -14,6 +14,7 @@ import (
 	"apiproxy.internal/loadtest/cluster"
 	"apiproxy.internal/loadtest/e2e"
 	"apiproxy.internal/loadtest/fakeprovider"
+	"apiproxy.internal/loadtest/internal/rig"
 	"apiproxy.internal/loadtest/internal/seeded"
 	"apiproxy.internal/loadtest/internal/timeline"
 	"apiproxy.internal/shared/status"
@@ -127,9 +128,7 @@ func (s *scenario) newProvider(t *testing.T, start time.Time, keys fakeprovider.
 	if s.hasBucket {
 		tier += ":bucket"
 	}
-	if err := errors.Join(provider.Subscribe(true, tier), provider.Follow(s.provider, line)); err != nil {
-		t.Fatal(err)
-	}
+	rig.Must(t, errors.Join(provider.Subscribe(true, tier), provider.Follow(s.provider, line)))
 	return line, provider.Handler()
 }
 

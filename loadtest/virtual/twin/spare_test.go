@@ -11,6 +11,7 @@ import (
 
 	"apiproxy.internal/loadtest/e2e"
 	"apiproxy.internal/loadtest/fakeprovider"
+	"apiproxy.internal/loadtest/internal/rig"
 	"apiproxy.internal/loadtest/internal/seeded"
 	"apiproxy.internal/loadtest/internal/timeline"
 )
@@ -133,9 +134,7 @@ func judgeSpare(t *testing.T, seed int) {
 		spare := fakeprovider.New(fakeprovider.Options{})
 		line := &timeline.Timeline{Start: r.line.Start, Latency: s.latency, BlockTime: s.blockTime, Transactions: s.transactions}
 		// The spare refuses nothing, like a plan that is far larger than the traffic.
-		if err := errors.Join(spare.Subscribe(false, s.preset), spare.Follow(s.provider, line)); err != nil {
-			t.Fatal(err)
-		}
+		rig.Must(t, errors.Join(spare.Subscribe(false, s.preset), spare.Follow(s.provider, line)))
 		j := &judge{run: r, prices: map[string]timeline.Units{}}
 		s.setting = fmt.Sprintf(spareAccounts, e2e.NewServer(t, spare.Handler()).URL, j.spareThroughput())
 		c := r.startProxy(t, s.layout)

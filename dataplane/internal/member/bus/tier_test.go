@@ -16,6 +16,7 @@ import (
 	"apiproxy.internal/dataplane/internal/cache/tier"
 	"apiproxy.internal/dataplane/internal/cache/tier/tiertest"
 	"apiproxy.internal/shared/porttest"
+	"apiproxy.internal/shared/waittest"
 	"apiproxy.internal/shared/wire"
 )
 
@@ -77,17 +78,13 @@ func TestTierContract(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		for end := time.Now().Add(20 * time.Second); ; <-time.After(5 * time.Millisecond) {
+		waittest.Until(t, "the shared cache responds", func() bool {
 			ctx, cancel := context.WithTimeout(context.Background(), time.Second)
-			_, err := s.Get(ctx, nil)
-			cancel()
-			if err == nil {
-				return s
-			}
-			if time.Now().After(end) {
-				t.Fatal(err)
-			}
-		}
+			defer cancel()
+			_, err = s.Get(ctx, nil)
+			return err == nil
+		}, func() string { return err.Error() })
+		return s
 	})
 }
 
