@@ -123,9 +123,10 @@ func TestStallingLeaderHandsOver(t *testing.T) {
 	e2e.Slow(t)
 	e2e.Virtual(t, func(t *testing.T) {
 		f := startSlowFleet(t)
-		for at := time.Duration(0); at < 80*time.Second; at += 2 * time.Second {
-			time.AfterFunc(at, f.controllers[0].Stall)
-			time.AfterFunc(at+1500*time.Millisecond, f.controllers[0].Resume)
+		for at := time.Duration(0); at < 80*time.Second; at += 100 * time.Millisecond {
+			// Host.Stall would fail the leader's probes at once, instead of delaying them.
+			untilItRuns := max(1500*time.Millisecond-at%(2*time.Second), e2e.LinkDelay)
+			time.AfterFunc(at, func() { f.delay(untilItRuns, f.controllers[0]) })
 		}
 		f.refusals(55 * time.Second)
 		refused := f.refusals(25 * time.Second)
