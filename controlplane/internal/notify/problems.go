@@ -169,12 +169,14 @@ func list(doc *status.Document) (all []listed) {
 			}
 			add(one)
 		}
+		// The message about a hang may date from a time when a spare served all callers.
+		postsEffects := p.Kind == notServed || p.Kind == "upstream_unresponsive"
 		for _, a := range p.Effects {
 			id := wire.ProblemID{Kind: notServed, Subject: a.Provider, Cause: a.Cause}
 			if a.Cause == "global" || a.Cause == "per_ip" { // These limits belong to no provider.
 				id.Subject = a.Cause
 			}
-			add(listed{ProblemID: id, remedy: a.Remedy, command: status.Describe(a.Cause).CommandFor(a.Provider, ""), muted: p.Kind != notServed})
+			add(listed{ProblemID: id, remedy: a.Remedy, command: status.Describe(a.Cause).CommandFor(a.Provider, ""), muted: !postsEffects})
 		}
 	}
 	return all

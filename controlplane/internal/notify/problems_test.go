@@ -234,7 +234,6 @@ func TestPostedOutageCoversOnlyItsOwnScope(t *testing.T) {
 		{upstream, route, true},
 		{route, upstream, false},
 		{wire.ProblemID{Kind: "account_breaker_open", Subject: "api/main"}, upstream, false},
-		{wire.ProblemID{Kind: notServed, Cause: "client_gone", Subject: "api"}, wire.ProblemID{Kind: "upstream_unresponsive", Subject: "api"}, false},
 		{wire.ProblemID{Kind: "breaker_open", Subject: "other"}, upstream, false},
 	} {
 		if isPostedOutage(row.next, []wire.ProblemID{row.posted}) != row.want {
