@@ -25,7 +25,6 @@ import (
 	"github.com/gorilla/websocket"
 
 	"apiproxy.internal/loadtest/e2e"
-	"apiproxy.internal/shared/waittest"
 )
 
 const (
@@ -73,13 +72,15 @@ func startInterceptor(t testing.TB, base, token string, providers ...string) *in
 // await returns the first match in the log.
 func (i *interceptor) await(t testing.TB, pattern string) string {
 	t.Helper()
-	log := func() string {
+	for deadline := time.Now().Add(e2e.Patience); ; <-time.After(10 * time.Millisecond) {
 		text, _ := os.ReadFile(i.Dir + "/log")
-		return string(text)
+		if match := regexp.MustCompile(pattern).Find(text); match != nil {
+			return string(match)
+		}
+		if time.Now().After(deadline) {
+			t.Fatalf("the log lacks %s: %s", pattern, text)
+		}
 	}
-	wanted := regexp.MustCompile(pattern)
-	waittest.Until(t, "the log has "+pattern, func() bool { return wanted.MatchString(log()) }, log)
-	return wanted.FindString(log())
 }
 
 func (i *interceptor) dial(context.Context, string, string) (net.Conn, error) {
