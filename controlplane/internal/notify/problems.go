@@ -170,7 +170,7 @@ func list(doc *status.Document) (all []listed) {
 			add(one)
 		}
 		// The message about a hang may date from a time when a spare served all callers.
-		postsEffects := p.Kind == notServed || p.Kind == "upstream_unresponsive"
+		postsEffects := p.Kind == notServed || p.Kind == unresponsive
 		for _, a := range p.Effects {
 			id := wire.ProblemID{Kind: notServed, Subject: a.Provider, Cause: a.Cause}
 			if a.Cause == "global" || a.Cause == "per_ip" { // These limits belong to no provider.

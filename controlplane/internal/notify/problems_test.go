@@ -241,3 +241,24 @@ func TestPostedOutageCoversOnlyItsOwnScope(t *testing.T) {
 		}
 	}
 }
+
+// One node's requests hang, and later another node's fail.
+func TestHangHidesNoFailingRoute(t *testing.T) {
+	c := Cluster{Breakers: map[string]status.Breaker{"api": {State: wire.BreakerClosed}}, Unresponsive: map[string]time.Duration{"api": time.Minute}}
+	hangAlert := new(Watch).Alerts(c)
+	c.FailingRoutes = map[string][]wire.FailingRoute{"api": {{Name: "/prices", ForMS: 60_000}}}
+	bothAlerts := new(Watch).Alerts(c)
+	hang := problem(unresponsive, "api")
+	both := slices.Concat(hang, problem("route_failing", "api"))
+	got := posted(t, nil, phase{seconds: 60, problems: hang, alerts: hangAlert}, phase{seconds: 30, problems: both, alerts: hangAlert},
+		phase{seconds: 10, problems: both, alerts: bothAlerts}, phase{seconds: 400})
+	if want := "0 breaker_open, 90 breaker_open, 400 end upstream_unresponsive api, 400 end route_failing api"; got != want {
+		t.Errorf("posted %q, want %q", got, want)
+	}
+
+	// A hang that is too short for a message gets no end either.
+	got = posted(t, nil, phase{seconds: 10, problems: both, alerts: bothAlerts[1:]}, phase{seconds: 400})
+	if want := "0 breaker_open, 310 end route_failing api"; got != want {
+		t.Errorf("posted %q, want %q", got, want)
+	}
+}
