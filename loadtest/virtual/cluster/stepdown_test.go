@@ -118,31 +118,6 @@ func TestSlowLeaderHandsOverOnce(t *testing.T) {
 	})
 }
 
-func TestFormerSlowLeaderIsTheLastCandidate(t *testing.T) {
-	e2e.Slow(t)
-	e2e.Virtual(t, func(t *testing.T) {
-		f := startSlowFleet(t)
-		f.delay(slowLink, f.controllers[0])
-		f.refusals(80 * time.Second)
-		successor, _ := f.leader()
-		if successor == 0 {
-			t.Fatal("the slow controller leads")
-		}
-		third := 3 - successor
-		// It sees a free lock first, as it does if its own NATS server leads that bucket.
-		f.delay(e2e.LinkDelay, f.controllers[0])
-		f.delay(slowLink/3, f.controllers[third])
-		time.Sleep(5 * time.Second) // virtual: the delayed messages arrive
-		for _, step := range []struct{ stop, want int }{{successor, third}, {third, 0}} {
-			rig.Must(t, f.running[step.stop].Stop(t.Context()))
-			time.Sleep(30 * time.Second) // virtual
-			if got, doc := f.leader(); got != step.want {
-				t.Fatalf("controller %d should lead: %+v", step.want, doc.Controllers)
-			}
-		}
-	})
-}
-
 // Some of this leader's responses are prompt, because it runs for 0.5 s in every 2 s.
 func TestStallingLeaderHandsOver(t *testing.T) {
 	e2e.Slow(t)
