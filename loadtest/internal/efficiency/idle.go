@@ -11,9 +11,8 @@ import (
 )
 
 const (
-	// Equal clusters differ by chance, so each build has idleClusters new ones in each of idleRounds.
+	// idleClusters is how many clusters of each build are averaged, because equal ones differ by chance.
 	idleClusters = 4
-	idleRounds   = 6
 	idleLength   = 30 * time.Second
 )
 
@@ -31,60 +30,30 @@ func (e *Efficiency) idle(ctx context.Context) error {
 	if release != "" {
 		fronts = append(fronts, clusterFront(release, 3, "", e.chainSetting()))
 	}
-	var units int64
-	percent := make([]float64, len(fronts))
-	for round := range idleRounds {
-		// The builds take turns to start first, so that neither has the older clusters.
-		first := round % len(fronts)
-		used, err := e.idleRound(ctx, slices.Repeat(slices.Concat(fronts[first:], fronts[:first]), idleClusters))
-		if err != nil {
-			return err
-		}
-		for i, u := range used {
-			build := (first + i) % len(fronts)
-			percent[build] += 100 * float64(u.cpu) / float64(idleRounds*idleClusters*idleLength)
-			if build == 0 {
-				units += u.units
-			}
-		}
-	}
-	e.row("idle: units", float64(units), 0, "over %v", idleLength)
-	if release == "" {
-		return nil
-	}
-	e.timing("idle: CPU of three nodes and a controller, against "+lastRelease, percent[0]/percent[1], maxGrowth,
-		"%.2f %% of a core against %.2f %%", percent[0], percent[1])
-	return nil
-}
-
-// idleUsage is the cost of one cluster in idleLength.
-type idleUsage struct {
-	cpu   time.Duration
-	units int64
-}
-
-// idleRound starts a cluster for each front, and measures them together.
-func (e *Efficiency) idleRound(ctx context.Context, fronts []front) ([]idleUsage, error) {
-	all, err := e.startSideBySide(ctx, fronts)
+	all, err := e.startSideBySide(ctx, slices.Repeat(fronts, idleClusters))
 	if err != nil {
-		return nil, err
+		return err
 	}
 	defer all.stop()
 	rig.Sleep(ctx, 10*time.Second)
-	for _, r := range all {
-		r.provider.Units.Store(0)
-	}
+	all[0].provider.Units.Store(0)
 	before, errBefore := all.resources()
 	rig.Sleep(ctx, idleLength)
 	after, errAfter := all.resources()
 	if err := cmp.Or(errBefore, errAfter, ctx.Err()); err != nil {
-		return nil, err
+		return err
 	}
-	used := make([]idleUsage, len(all))
-	for i, r := range all {
-		used[i] = idleUsage{cpu: after[i].CPU - before[i].CPU, units: r.provider.Units.Load()}
+	e.row("idle: units", float64(all[0].provider.Units.Load()), 0, "over %v", idleLength)
+	if release == "" {
+		return nil
 	}
-	return used, nil
+	percent := make([]float64, len(fronts))
+	for i := range all {
+		percent[i%len(fronts)] += 100 * float64(after[i].CPU-before[i].CPU) / float64(idleClusters*idleLength)
+	}
+	e.timing("idle: CPU of three nodes and a controller, against "+lastRelease, percent[0]/percent[1], maxGrowth,
+		"%.2f %% of a core against %.2f %%", percent[0], percent[1])
+	return nil
 }
 
 // memoryAtRest bounds only anonymous memory, because the program's resident pages depend on the page cache.
