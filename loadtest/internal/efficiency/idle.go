@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"os"
+	"path/filepath"
 	"slices"
 	"time"
 
@@ -26,9 +27,9 @@ func (e *Efficiency) idle(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	fronts := []front{e.ours(3, "", e.chainSetting())}
+	fronts := []front{e.idleFront(e.Bin)}
 	if release != "" {
-		fronts = append(fronts, clusterFront(release, 3, "", e.chainSetting()))
+		fronts = append(fronts, e.idleFront(release))
 	}
 	all, err := e.startSideBySide(ctx, slices.Repeat(fronts, idleClusters))
 	if err != nil {
@@ -54,6 +55,27 @@ func (e *Efficiency) idle(ctx context.Context) error {
 	e.timing("idle: CPU of three nodes and a controller, against "+lastRelease, percent[0]/percent[1], maxGrowth,
 		"%.2f %% of a core against %.2f %%", percent[0], percent[1])
 	return nil
+}
+
+// idleFront starts a cluster from new copies of the programs in bin, so that both builds are cached alike.
+// A program's idle CPU can differ from that of its own copy by more than maxGrowth.
+func (e *Efficiency) idleFront(bin string) front {
+	return func(ctx context.Context, r *testbed) error {
+		copies, err := os.MkdirTemp(r.dir, "bin-")
+		if err != nil {
+			return err
+		}
+		for _, name := range []string{"dataplane", "controlplane"} {
+			program, err := os.ReadFile(filepath.Join(bin, name))
+			if err != nil {
+				return err
+			}
+			if err := os.WriteFile(filepath.Join(copies, name), program, 0o700); err != nil {
+				return err
+			}
+		}
+		return clusterFront(copies, 3, "", e.chainSetting())(ctx, r)
+	}
 }
 
 // memoryAtRest bounds only anonymous memory, because the program's resident pages depend on the page cache.
