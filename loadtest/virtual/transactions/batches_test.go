@@ -32,10 +32,8 @@ func TestBillsOfBatches(t *testing.T) {
 					}
 				}
 			})
-			w.mu.Lock()
-			defer w.mu.Unlock()
-			t.Logf("paid %d units", w.units)
-			if bound := released * 105 / 100; w.units > bound {
+			t.Logf("paid %d units", w.paid())
+			if bound := released * 105 / 100; w.paid() > bound {
 				t.Errorf("want at most %d", bound)
 			}
 		})
@@ -58,6 +56,37 @@ func billedBatch(names string, client, i int) string {
 		calls = append(calls, choices[name]...)
 	}
 	return batch(calls...)
+}
+
+// The nonce invalidates the cached call, whose second read names no new block.
+func TestNewNonceDoesNotDoubleTheBill(t *testing.T) {
+	for name, c := range map[string]struct{ cached, sender string }{
+		"number and risen nonce":  {rpc("eth_blockNumber", ""), address(1)},
+		"receipt and first nonce": {rpc("eth_getTransactionReceipt", "%q", evm.TransactionHash(evm.FirstHead+1000, 0)), address(2)},
+	} {
+		e2e.RunVirtual(t, name, func(t *testing.T) {
+			w := newWorld(scene{BlockTime: 7 * time.Second, Length: time.Minute, Latency: 15 * ms, Slowest: ms, Preset: "alchemy-payg"}, 1)
+			b := w.connect(t, 1)
+			b.post(nonce(address(1)))
+			for w.line.Now() < w.line.ReplacedAt(max(w.byWallet[1][0].Block, w.byWallet[2][0].Block)-1)+2*time.Second {
+				time.Sleep(300 * ms) // virtual
+				b.post(batch(rpc("eth_blockNumber", ""), c.cached))
+			}
+			calls := []string{c.cached, nonce(c.sender)}
+			for i := range 20 {
+				calls = append(calls, rpc("eth_getBalance", `%q,"latest"`, address(100+i)))
+			}
+			var direct int64
+			for _, call := range calls {
+				direct += parseCall(call).Units()
+			}
+			before := w.paid()
+			r := b.post(batch(calls...))
+			if paid := w.paid() - before; paid > direct || r.Status != 200 || strings.Contains(r.Body, `"error"`) {
+				t.Errorf("paid %d units, and a direct call %d: %v", paid, direct, r)
+			}
+		})
+	}
 }
 
 func TestThrottledProofIsRepeated(t *testing.T) {

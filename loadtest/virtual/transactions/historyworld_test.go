@@ -37,6 +37,7 @@ type scene struct {
 	Splits            bool // Some batches exceed the plan's window.
 	HasSpare          bool
 	SpareLag          time.Duration
+	SpareServesOnly   string // a method; the spare fails the other calls about a transaction
 }
 
 // A world has honest upstreams, which read all calls of a request at one head. Its transactions
@@ -174,11 +175,20 @@ func (w *world) serveSpare(q scripted.Request) scripted.Response {
 	now := w.line.Now()
 	head := w.line.Head(max(now-w.SpareLag, 0))
 	return q.Respond(delay, func(c evm.Call) scripted.Outcome {
+		if w.SpareServesOnly != "" && c.Method != w.SpareServesOnly && strings.HasPrefix(c.Method, "eth_getTransaction") {
+			return callErrors["failed calls"]
+		}
 		if head < w.line.Head(now) {
 			w.laggedAt[callName(c)] = now
 		}
 		return w.execute(c, head)
 	})
+}
+
+func (w *world) paid() int64 {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.units
 }
 
 func (w *world) plan(method string, i incident) {
