@@ -3,6 +3,7 @@ package apply
 import (
 	"cmp"
 	"slices"
+	"strings"
 
 	"apiproxy.internal/shared/config"
 )
@@ -25,7 +26,7 @@ func lostKeys(in input) (reasons []string, err error) {
 			reasons = append(reasons, name+" is in use, but the new nodes would not have it. Check its name in .env. To retire a key, apply the edit of the file first, and delete the key afterwards.")
 		}
 	}
-	before, after, state := keysOf(published), keysOf(reloaded), in.status("status")
+	before, after, state := allKeysOf(published), allKeysOf(reloaded), in.status("status")
 	for _, k := range before {
 		works := k.isSetIn(old) && !state.lists(k.name, "key_out", "key_rejected")
 		if !works || slices.ContainsFunc(after, k.sentAlike) {
@@ -43,6 +44,18 @@ func lostKeys(in input) (reasons []string, err error) {
 	}
 	slices.Sort(reasons)
 	return slices.Compact(reasons), nil
+}
+
+// allKeysOf adds the keys of WebSockets and usage probes to keysOf. No key of a request can replace one of
+// these, so each counts as a provider of its own.
+func allKeysOf(doc *config.Document) []key {
+	all := keysOf(doc)
+	for _, c := range doc.Credentials() {
+		if strings.HasSuffix(c.Path, ".websocket.auth") || strings.HasSuffix(c.Path, ".usage.auth") {
+			all = append(all, key{name: c.Path, provider: c.Path, variables: variablesOf(c.Auth.Username, c.Auth.Password, c.Auth.Value)})
+		}
+	}
+	return all
 }
 
 // movedKey checks a key that the reload sends to another host, or in another header.
