@@ -35,6 +35,7 @@ type testFlags struct{ proxy, path, data, tokenFile string }
 type verdict struct {
 	Problem   string `json:"problem"` // key, host, plan, provider, proxy or request; empty = none
 	Advice    string `json:"advice,omitempty"`
+	Caveat    string `json:"caveat,omitempty"` // why a good key may have been rejected
 	Status    int    `json:"status"`
 	Said      string `json:"said,omitempty"` // by the provider or the node
 	RequestID string `json:"request_id"`
@@ -204,6 +205,7 @@ func judge(p *config.Provider, cheap probe, r *http.Response, text []byte) verdi
 		v.Advice = cmp.Or(r.Header.Get("X-Proxy-Hint"), v.Advice)
 		if v.Problem == "key" && cheap.caveat != "" {
 			v.Advice += "; " + cheap.caveat
+			v.Caveat = cheap.caveat
 		}
 	}
 	v.Said = strings.ToValidUTF8(said[:min(len(said), maxQuoted)], "")

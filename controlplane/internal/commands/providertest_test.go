@@ -71,3 +71,24 @@ func TestAdviceNamesTheHostsEntry(t *testing.T) {
 		}
 	}
 }
+
+// make apply must not fail for a valid key that may not call the test's route.
+func TestRejectionHasItsCaveat(t *testing.T) {
+	for _, c := range []struct {
+		vendor    string
+		status    int
+		body      string
+		hasCaveat bool
+	}{
+		{"openai", 401, `{"error":{"message":"Missing scopes: api.model.read"}}`, true},
+		{"google-maps", 200, `{"error_message":"This API key is not authorized to use this service","status":"REQUEST_DENIED"}`, true},
+		{"cloudflare", 401, `{"success":false}`, true},
+		{"zerion", 401, `{"errors":[]}`, false},
+	} {
+		r := &http.Response{StatusCode: c.status, Header: http.Header{}}
+		r.Header.Set("X-Proxy-Request-ID", "1")
+		if v := judge(&config.Provider{}, probes[c.vendor], r, []byte(c.body)); v.Problem != "key" || (v.Caveat != "") != c.hasCaveat {
+			t.Errorf("%s: %+v", c.vendor, v)
+		}
+	}
+}

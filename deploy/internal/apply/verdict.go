@@ -36,8 +36,8 @@ func changedKeys(in input) (lines []string, err error) {
 
 // testResult is the output of "apiproxy providers test -o json".
 type testResult struct {
-	Problem, Advice string
-	Status          int
+	Problem, Advice, Caveat string
+	Status                  int
 }
 
 // verdict judges the test of one key at one node. The line begins with one of these words, and a
@@ -45,7 +45,7 @@ type testResult struct {
 //
 //	accepted
 //	rejected
-//	denied    a 403, which a CDN or a firewall also sends for a valid key
+//	denied    a response that a valid key can get too: from a CDN, or for a route beyond its permissions
 //	served    the test has passed, but perhaps with another key
 //	busy      a limit or the cache was in the way, so a later test may tell
 //	unknown
@@ -68,12 +68,14 @@ func judge(output string, hasOtherKeys, newlyRejected bool) string {
 	var test testResult
 	_ = json.NewDecoder(strings.NewReader(output)).Decode(&test) // A test that could not be sent prints only an error.
 	passed := test.Status/100 == 2 && test.Problem == ""
-	keyOfAnotherHost := test.Problem == "host" && test.Status/100 == 4
+	keyOfAnotherHost := test.Problem == "host" && test.Status/100 == 4 && test.Status != http.StatusNotFound
 	switch {
 	case passed && !hasOtherKeys:
 		return "accepted"
 	case test.Problem == "key" && test.Status == http.StatusForbidden:
 		return "denied status 403: the provider rejects either the key or this machine; see apiproxy providers test"
+	case test.Caveat != "" && !newlyRejected:
+		return "denied apiproxy providers test has failed, but " + test.Caveat
 	case test.Problem == "key" && !strings.Contains(test.Advice, "missing or disabled"), keyOfAnotherHost, newlyRejected:
 		return "rejected"
 	case passed:
