@@ -58,7 +58,7 @@ func billedBatch(names string, client, i int) string {
 	return batch(calls...)
 }
 
-// The nonce invalidates the cached call, whose second read names no new block.
+// The nonce would invalidate the cached call, and its second read would take all balances along.
 func TestNewNonceDoesNotDoubleTheBill(t *testing.T) {
 	for name, c := range map[string]struct{ cached, sender string }{
 		"number and risen nonce":  {rpc("eth_blockNumber", ""), address(1)},
@@ -72,10 +72,7 @@ func TestNewNonceDoesNotDoubleTheBill(t *testing.T) {
 				time.Sleep(300 * ms) // virtual
 				b.post(batch(rpc("eth_blockNumber", ""), c.cached))
 			}
-			calls := []string{c.cached, nonce(c.sender)}
-			for i := range 20 {
-				calls = append(calls, rpc("eth_getBalance", `%q,"latest"`, address(100+i)))
-			}
+			calls := append(balances(20), c.cached, nonce(c.sender))
 			var direct int64
 			for _, call := range calls {
 				direct += parseCall(call).Units()
@@ -87,6 +84,29 @@ func TestNewNonceDoesNotDoubleTheBill(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestLargeBatchUsesCachedCallsThatRiskNoSecondRead(t *testing.T) {
+	number, price := rpc("eth_blockNumber", ""), rpc("eth_call", `{"to":%q},"latest"`, address(1000))
+	for name, c := range map[string]struct{ cached, other string }{
+		"no nonce": {number, uncachedState},
+		"no block": {price, nonce(address(100))},
+	} {
+		e2e.RunVirtual(t, name, func(t *testing.T) {
+			b := newWorld(scene{BlockTime: 7 * time.Second, Latency: 15 * ms, Slowest: ms, Preset: "alchemy-payg"}, 1).connect(t, 1)
+			b.post(c.cached)
+			if r := b.post(batch(append(balances(20), c.cached, c.other)...)); !strings.Contains(r.Header.Get("Cache-Status"), "fwd=partial") {
+				t.Errorf("all calls were sent: %v", r.Header)
+			}
+		})
+	}
+}
+
+func balances(n int) (calls []string) {
+	for i := range n {
+		calls = append(calls, rpc("eth_getBalance", `%q,"latest"`, address(100+i)))
+	}
+	return calls
 }
 
 func TestThrottledProofIsRepeated(t *testing.T) {
