@@ -16,6 +16,7 @@ type probe struct {
 	header string // "Name: value"
 	want   string // in a good response, where errors have status 200 too
 	caveat string // why a good key may be rejected
+	badKey string // in a response to which the caveat does not apply
 
 	account string            // the target whose response states the account's limits
 	limits  map[string]string // their paths in its JSON, by window
@@ -31,11 +32,11 @@ var probes = map[string]probe{
 	"etherscan":     {target: "/v2/api?chainid=1&module=getapilimit&action=getapilimit", want: `"OK"`},
 	"gemini":        {target: "/v1beta/models"},
 	"github":        {target: "/rate_limit"},
-	"google-maps":   {target: "/maps/api/geocode/json?address=Paris", want: `"OK"`, caveat: "a key without the Geocoding API requires another --path"},
+	"google-maps":   {target: "/maps/api/geocode/json?address=Paris", want: `"OK"`, caveat: "a key without the Geocoding API requires another --path", badKey: "key is invalid"},
 	"helius":        {method: "getSlot"},
 	"infura":        {method: "eth_blockNumber"},
 	"moralis":       {target: "/api/v2.2/web3/version"},
-	"openai":        {target: "/v1/models", caveat: "a restricted key that may not list models requires another --path"},
+	"openai":        {target: "/v1/models", caveat: "a restricted key that may not list models requires another --path", badKey: "invalid_api_key"},
 	"quicknode":     {method: "eth_blockNumber"},
 	"stripe":        {target: "/v1/balance"},
 	"zerion":        {target: "/v1/wallets/0x42b9df65b219b3dd36ff330a4dd8f327a6ada990/portfolio"},

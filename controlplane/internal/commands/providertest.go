@@ -203,7 +203,8 @@ func judge(p *config.Provider, cheap probe, r *http.Response, text []byte) verdi
 	default:
 		v.Problem, v.Advice = judgeProvider(p, r.StatusCode, strings.ToLower(said))
 		v.Advice = cmp.Or(r.Header.Get("X-Proxy-Hint"), v.Advice)
-		if v.Problem == "key" && cheap.caveat != "" {
+		isInvalid := cheap.badKey != "" && strings.Contains(said, cheap.badKey)
+		if v.Problem == "key" && cheap.caveat != "" && !isInvalid {
 			v.Advice += "; " + cheap.caveat
 			v.Caveat = cheap.caveat
 		}

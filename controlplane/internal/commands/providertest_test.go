@@ -83,6 +83,8 @@ func TestRejectionHasItsCaveat(t *testing.T) {
 		{"openai", 401, `{"error":{"message":"Missing scopes: api.model.read"}}`, true},
 		{"google-maps", 200, `{"error_message":"This API key is not authorized to use this service","status":"REQUEST_DENIED"}`, true},
 		{"cloudflare", 401, `{"success":false}`, true},
+		{"openai", 401, `{"error":{"code":"invalid_api_key"}}`, false},
+		{"google-maps", 200, `{"error_message":"The provided API key is invalid.","status":"REQUEST_DENIED"}`, false},
 		{"zerion", 401, `{"errors":[]}`, false},
 	} {
 		r := &http.Response{StatusCode: c.status, Header: http.Header{}}
