@@ -86,15 +86,21 @@ func TestNewNonceDoesNotDoubleTheBill(t *testing.T) {
 	}
 }
 
-func TestLargeBatchUsesCachedCallsThatRiskNoSecondRead(t *testing.T) {
+func TestLargeBatchStillUsesTheCache(t *testing.T) {
 	number, price := rpc("eth_blockNumber", ""), rpc("eth_call", `{"to":%q},"latest"`, address(1000))
 	for name, c := range map[string]struct{ cached, other string }{
 		"no nonce": {number, uncachedState},
 		"no block": {price, nonce(address(100))},
+		"logs":     {rpc("eth_getLogs", `{"fromBlock":"latest"}`), nonce(address(100))},
 	} {
 		e2e.RunVirtual(t, name, func(t *testing.T) {
 			b := newWorld(scene{BlockTime: 7 * time.Second, Latency: 15 * ms, Slowest: ms, Preset: "alchemy-payg"}, 1).connect(t, 1)
-			b.post(c.cached)
+			for range 3 { // The node must first learn the head.
+				b.post(c.cached)
+			}
+			if r := b.post(c.cached); !strings.Contains(r.Header.Get("Cache-Status"), "hit") {
+				t.Fatal(r)
+			}
 			if r := b.post(batch(append(balances(20), c.cached, c.other)...)); !strings.Contains(r.Header.Get("Cache-Status"), "fwd=partial") {
 				t.Errorf("all calls were sent: %v", r.Header)
 			}
