@@ -18,7 +18,13 @@ const (
 // parameters are sorted by name, and needless escapes are resolved. Parameters of one name keep their
 // order. The capacity behind target is used as a buffer.
 func NormalizeTarget(target []byte) []byte {
-	target = normalizeEscapes(target)
+	if bytes.IndexByte(target, '%') >= 0 {
+		// Resolving its neighbours could complete a broken escape, and unresolved names cannot be sorted.
+		if hasBrokenEscape(target) {
+			return target
+		}
+		target = normalizeEscapes(target)
+	}
 	_, query, _ := bytes.Cut(target, []byte("?"))
 	// Some servers also split at a semicolon, so it may hide a second parameter of the same name.
 	if bytes.IndexByte(query, '&') < 0 || bytes.IndexByte(query, ';') >= 0 {
@@ -46,12 +52,8 @@ func compareParameters(a, b []byte) int {
 	return bytes.Compare(a, b)
 }
 
-// normalizeEscapes works in place. It leaves a target with a broken escape as it is, because resolving
-// its neighbours could complete that escape.
+// normalizeEscapes works in place.
 func normalizeEscapes(target []byte) []byte {
-	if bytes.IndexByte(target, '%') < 0 || hasBrokenEscape(target) {
-		return target
-	}
 	const digits = "0123456789ABCDEF"
 	plain := plainInPath
 	out := target[:0]
