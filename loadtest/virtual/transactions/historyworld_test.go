@@ -37,7 +37,7 @@ type scene struct {
 	Splits            bool // Some batches exceed the plan's window.
 	HasSpare          bool
 	SpareLag          time.Duration
-	SpareServesOnly   string // a method; the spare fails the other calls about a transaction
+	SpareServesOnly   string // methods; the spare fails the other calls about a transaction
 }
 
 // A world has honest upstreams, which read all calls of a request at one head. Its transactions
@@ -175,7 +175,7 @@ func (w *world) serveSpare(q scripted.Request) scripted.Response {
 	now := w.line.Now()
 	head := w.line.Head(max(now-w.SpareLag, 0))
 	return q.Respond(delay, func(c evm.Call) scripted.Outcome {
-		if w.SpareServesOnly != "" && c.Method != w.SpareServesOnly && strings.HasPrefix(c.Method, "eth_getTransaction") {
+		if w.SpareServesOnly != "" && !strings.Contains(w.SpareServesOnly, c.Method) && strings.HasPrefix(c.Method, "eth_getTransaction") {
 			return callErrors["failed calls"]
 		}
 		if head < w.line.Head(now) {
