@@ -49,6 +49,9 @@ func TestPollsWaitForABusyFirstUpstream(t *testing.T) {
 			if i%3 == 0 {
 				return b.post(about(getBalance, i%5))
 			}
+			if b.nodes == 1 && i%100 < 20 { // Transactions form a queue. A poll passes only that of its own node.
+				return b.post(about(sendRaw, i))
+			}
 			return b.post(about(tokenBalances, i))
 		})...)
 		if overflow := len(b.spare.received(tokenBalances)); overflow < 100 || polledHeads(b.spare) > 0 || polledHeads(b.first) < 10 {
@@ -73,7 +76,7 @@ func TestPollsLeaveAnUnavailableFirstUpstream(t *testing.T) {
 			before := len(b.first.received(getBalance))
 			b.watchBalances(time.Minute)
 			paid := len(b.first.received(getBalance)) - before + len(b.spare.received(getBalance))
-			if polledHeads(b.spare) < 25 || paid > 75 { // A minute has 38 polls, and 150 balances without them.
+			if polledHeads(b.spare) < 36 || paid > 50 { // A minute has 38 polls, and 150 balances without them.
 				t.Errorf("the spare got %d polls, and %d balances were requested", polledHeads(b.spare), paid)
 			}
 		})
