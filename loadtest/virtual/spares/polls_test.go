@@ -82,3 +82,28 @@ func TestPollsLeaveAnUnavailableFirstUpstream(t *testing.T) {
 		})
 	}
 }
+
+func TestPollFailsOverIfItsRetryWouldBeLate(t *testing.T) {
+	onOneAndThree(t, "", func(t *testing.T, b *bench) {
+		b.start("preset: alchemy-free")
+		b.watchBalances(15 * time.Second)
+		later := unavailable
+		later.retryAfter = "1"
+		b.first.failIf(later, func(c call) bool { return c.Method == getBlock && c.repeats%4 == 0 })
+		before := len(b.first.received(getBalance))
+		b.watchBalances(time.Minute)
+		if paid := len(b.first.received(getBalance)) - before; paid > 30 || polledHeads(b.spare) == 0 {
+			t.Errorf("five balances were requested %d times in five blocks, and the spare got %d polls", paid, polledHeads(b.spare))
+		}
+	})
+}
+
+func TestPollsFollowMostLeft(t *testing.T) {
+	run(t, "", 1, func(t *testing.T, b *bench) {
+		b.start("preset: alchemy-free, plan: daily, pick: most_left")
+		b.watchBalances(time.Minute)
+		if polledHeads(b.spare) < 10 {
+			t.Errorf("the second account got %d polls, and the first %d", polledHeads(b.spare), polledHeads(b.first))
+		}
+	})
+}
