@@ -55,6 +55,8 @@ type world struct {
 	planned  map[string]incident      // for the next call of a method
 	failedAt map[string]time.Duration // by callName
 	laggedAt map[string]time.Duration // by callName, when the spare last read an old head
+
+	oldHeadPolledAt time.Duration // when the spare last gave a poll an old head
 }
 
 // An incident delays a response, and may give the call one of callErrors.
@@ -180,9 +182,17 @@ func (w *world) serveSpare(q scripted.Request) scripted.Response {
 		}
 		if head < w.line.Head(now) {
 			w.laggedAt[callName(c)] = now
+			if isPoll(q) {
+				w.oldHeadPolledAt = now
+			}
 		}
 		return w.execute(c, head)
 	})
+}
+
+// isPoll tells a node's own request for the head from a client's, which has a user agent.
+func isPoll(q scripted.Request) bool {
+	return q.UserAgent() == "" && callName(q.Calls[0]) == `eth_getBlockByNumber"latest"`
 }
 
 func (w *world) paid() int64 {
@@ -205,6 +215,7 @@ func (w *world) addCauses(o *observation, asked []question) {
 	o.wasRepeated = hasFailed(o.question) || (w.HasSpare && slices.ContainsFunc(asked, hasFailed))
 	o.wasSplit = slices.ContainsFunc(asked, func(q question) bool { return q.topic == aBallast })
 	o.mayLag = w.laggedAt[callName(parseCall(o.body))] > max(o.sent-latestTTL, 0)
+	o.followsOldHead = w.oldHeadPolledAt > max(o.sent-latestTTL, 0)
 }
 
 func asArray(body string) []byte {
