@@ -42,20 +42,18 @@ func TestFailedPollConfirmsNoHeadAtALaggingSpare(t *testing.T) {
 	})
 }
 
-func TestPollsWaitForABusyFirstUpstream(t *testing.T) {
+// If polls waited, reads would wait too: the spare takes no read of a head that it lacks.
+func TestPollsDoNotWaitForABusyFirstUpstream(t *testing.T) {
 	onOneAndThree(t, "", func(t *testing.T, b *bench) {
 		b.start("preset: alchemy-free, plan: ten-a-second")
 		b.wantServed(every(30*time.Millisecond, 1000, func(i int) response {
 			if i%3 == 0 {
 				return b.post(about(getBalance, i%5))
 			}
-			if b.nodes == 1 && i%100 < 20 { // Transactions form a queue. A poll passes only that of its own node.
-				return b.post(about(sendRaw, i))
-			}
 			return b.post(about(tokenBalances, i))
 		})...)
-		if overflow := len(b.spare.received(tokenBalances)); overflow < 100 || polledHeads(b.spare) > 0 || polledHeads(b.first) < 10 {
-			t.Errorf("the spare got %d reads and %d polls, and the first upstream %d polls", overflow, polledHeads(b.spare), polledHeads(b.first))
+		if polledHeads(b.spare) < 8 {
+			t.Errorf("the spare got %d polls, and the first upstream %d", polledHeads(b.spare), polledHeads(b.first))
 		}
 	})
 }
