@@ -88,6 +88,7 @@ func stackIn(t *testing.T, dir, project, program string) *stack {
 	t.Helper()
 	s := &stack{t: t, dir: dir, project: project, program: program}
 	s.env = append(os.Environ(), "COMPOSE_PROJECT_NAME="+project, "DOCKER_CONFIG="+withPlugin(t))
+	s.env = append(s.env, "MAKEFLAGS=") // The flags of make release-check would make the operator's make warn.
 	for name, addr := range map[string]*string{
 		"PROXY_PORT": &s.proxy, "PROXY_PORT_80": &s.proxy80, "CONTROL_PORT": &s.control,
 		"PROMETHEUS_PORT": &s.prometheus, "GRAFANA_PORT": &s.grafana, "FAKEPROVIDER_PORT": &s.fake,
