@@ -21,6 +21,7 @@ var Releases = []string{
 	"7fe239ef",
 	"73bee471",
 	"cc7ff4cd",
+	"dc77866e",
 }
 
 // ErrNoHistory means that git cannot provide a commit.
