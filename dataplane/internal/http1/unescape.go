@@ -1,0 +1,17 @@
+package http1
+
+import "encoding/hex"
+
+// AppendUnescaped appends text without its percent-encoding. It leaves "+" and broken escapes as they are.
+func AppendUnescaped(dst, text []byte) []byte {
+	for i := 0; i < len(text); i++ {
+		c := [1]byte{text[i]}
+		if text[i] == '%' && i+2 < len(text) {
+			if _, err := hex.Decode(c[:], text[i+1:i+3]); err == nil {
+				i += 2
+			}
+		}
+		dst = append(dst, c[0])
+	}
+	return dst
+}
