@@ -39,6 +39,8 @@ type verdict struct {
 	Status    int    `json:"status"`
 	Said      string `json:"said,omitempty"` // by the provider or the node
 	RequestID string `json:"request_id"`
+
+	KeyMissing bool `json:"key_missing"` // The node had no key to send. Never omitted, so that make apply can tell an older program.
 	comparison
 }
 
@@ -184,6 +186,7 @@ func judge(p *config.Provider, cheap probe, r *http.Response, text []byte) verdi
 		v.Problem, v.Advice = "proxy", "this response is not from a node; check --proxy"
 	case body.ErrorType != "" && strings.HasPrefix(r.Header.Get("Content-Type"), "application/problem+json"):
 		v.Problem, v.Advice = judgeRefusal(p, body.ErrorType, body.Detail)
+		v.KeyMissing = lacksKey(body.ErrorType, body.Detail)
 		v.Advice += newKeyAdvice(body.Detail)
 		// The node knows more than the error type says. A loopback address may be intended, though.
 		if strings.Contains(body.Detail, "unless that is intended") {
@@ -233,10 +236,15 @@ func newKeyAdvice(detail string) string {
 	return ""
 }
 
+// lacksKey tells a missing or disabled key from a rejected one. Nodes report both with the same error type.
+func lacksKey(errorType, detail string) bool {
+	return errorType == "credential_missing" && !strings.Contains(detail, "the provider has rejected")
+}
+
 func judgeRefusal(p *config.Provider, errorType, detail string) (problem, advice string) {
 	switch errorType {
 	case "credential_missing":
-		if strings.Contains(detail, "the provider has rejected") {
+		if !lacksKey(errorType, detail) {
 			return "key", "the provider has rejected " + cmp.Or(keyPlace(p), "the accounts' keys") + "; see apiproxy keys"
 		}
 		return "key", "the node's key is missing or disabled; see apiproxy keys, and set " + cmp.Or(keyPlace(p), "the accounts' keys") + " on the node"

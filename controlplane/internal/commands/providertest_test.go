@@ -94,3 +94,16 @@ func TestRejectionHasItsCaveat(t *testing.T) {
 		}
 	}
 }
+
+func TestMissingKeyHasItsField(t *testing.T) {
+	response := &http.Response{Header: http.Header{"X-Proxy-Request-Id": {"1"}, "Content-Type": {"application/problem+json"}}}
+	for body, want := range map[string]bool{
+		`{"error_type":"credential_missing","detail":"disabled by an operator"}`:           true,
+		`{"error_type":"credential_missing","detail":"the provider has rejected its key"}`: false,
+		`{"error_type":"timeout"}`: false,
+	} {
+		if v := judge(&config.Provider{}, probe{}, response, []byte(body)); v.KeyMissing != want {
+			t.Errorf("%s: %+v", body, v)
+		}
+	}
+}

@@ -38,6 +38,14 @@ func changedKeys(in input) (lines []string, err error) {
 type testResult struct {
 	Problem, Advice, Caveat string
 	Status                  int
+	KeyMissing              *bool `json:"key_missing"`
+}
+
+func (t testResult) lacksKey() bool {
+	if t.KeyMissing == nil { // 0.11.0 lacks the field.
+		return strings.Contains(t.Advice, "missing or disabled")
+	}
+	return *t.KeyMissing
 }
 
 // verdict judges the test of one key at one node. The line begins with one of these words, and a
@@ -76,7 +84,7 @@ func judge(output string, hasOtherKeys, newlyRejected bool) string {
 		return "denied status 403: the provider rejects either the key or this machine; see apiproxy providers test"
 	case test.Caveat != "" && !newlyRejected:
 		return "denied apiproxy providers test has failed, but " + test.Caveat
-	case test.Problem == "key" && !strings.Contains(test.Advice, "missing or disabled"), keyOfAnotherHost, newlyRejected:
+	case test.Problem == "key" && !test.lacksKey(), keyOfAnotherHost, newlyRejected:
 		return "rejected"
 	case passed:
 		return "served the test request may have used another key; see apiproxy keys"
