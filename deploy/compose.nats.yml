@@ -1,7 +1,7 @@
 # An external NATS cluster of three in place of the server in the control plane:
 # the way beyond one machine. In .env: NATS_NODE_PASSWORD, NATS_CONTROLLER_PASSWORD
 # and NATS_ROUTE_PASSWORD, of letters and digits (p$(openssl rand -hex 24)). Then
-#   sed -i.bak 's#^COMPOSE_FILE=.*#&:deploy/compose.nats.yml#' .env; docker compose up -d
+#   sed -i.bak 's#^COMPOSE_FILE=.*#&:deploy/compose.nats.yml#' .env && rm .env.bak; docker compose up -d
 # On three machines the same files are used with their addresses in --routes.
 x-nats: &nats
   image: nats:2.15-alpine

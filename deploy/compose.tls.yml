@@ -1,6 +1,6 @@
 # HTTPS and HTTP/2 at the balancer: certs/tls.crt and certs/tls.key (PEM, readable
 # by user 65532), then
-#   sed -i.bak 's#^COMPOSE_FILE=.*#&:deploy/compose.tls.yml#' .env
+#   sed -i.bak 's#^COMPOSE_FILE=.*#&:deploy/compose.tls.yml#' .env && rm .env.bak
 #   make apply
 # A new certificate: replace the files, docker compose kill -s SIGHUP nginx-lb.
 services:

@@ -4,6 +4,7 @@ import (
 	"os"
 	"os/exec"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -65,5 +66,35 @@ func TestNoRegistryIsAskedForOurImages(t *testing.T) {
 func TestClonesKeepTheLineEndings(t *testing.T) {
 	if !strings.HasPrefix(readText(t, "../.gitattributes"), "* -text\n") {
 		t.Error("Git for Windows would convert the scripts")
+	}
+}
+
+func TestCommandsKeepTheKeysPrivate(t *testing.T) {
+	const command = `((?:cp|install|sed -i)\b.* \.env\b.*)`
+	all := slices.Concat(namesIn(t, "../docs", ".md", command), namesIn(t, ".", ".yml", command))
+	for _, file := range []string{"../README.md", "../UPGRADING.md", "../.env.example", "../docker-compose.yml"} {
+		all = append(all, regexp.MustCompile(command).FindAllString(readText(t, file), -1)...)
+	}
+	for _, line := range all {
+		if !strings.HasPrefix(line, "install -m 600 ") && !strings.Contains(line, "&& rm .env.bak") {
+			t.Errorf("this leaves a readable file or a copy: %s", line)
+		}
+	}
+}
+
+func TestApplicationsReachOnlyTheBalancer(t *testing.T) {
+	network := namesIn(t, "../docs/install", "compose.md", `network connect api-proxy_(\S+)`)[0]
+	members := regexp.MustCompile(`networks: .*`+network).FindAllString(readText(t, "../docker-compose.yml"), -1)
+	if network <= "default" || len(members) != 1 {
+		t.Errorf("%s must sort after default, and have one service: %q", network, members)
+	}
+}
+
+func TestApplicationMountsNoPrivateKey(t *testing.T) {
+	public := namesIn(t, "../docs/guides", "fixed-address.md", `sudo apiproxy intercept .*--trust-dir (\S+)`)[0]
+	for _, folder := range namesIn(t, "../docs/guides", "fixed-address.md", `-v "\$PWD/([\w-]+)`) {
+		if folder != public || folder == "apiproxy-trust" {
+			t.Errorf("the application mounts %s", folder)
+		}
 	}
 }
