@@ -30,6 +30,13 @@ check_options() {
   case $balancer_drain in [0-9] | [1-5][0-9] | 60) ;; *) refuse "BALANCER_DRAIN must be a number of seconds from 0 to 60." ;; esac
 }
 
+# The manual of earlier releases has left .env.bak behind.
+check_modes() {
+  find -L .env .env.bak -perm -004 2>/dev/null | while read -r file; do
+    echo "apply: warning: every user of this machine may read the keys in $file. Run: chmod o-rw $file" >&2
+  done
+}
+
 # planned WORD: the rest of the plan's lines that begin with it.
 planned() { printf '%s\n' "$plan" | sed -n "s/^$1 //p"; }
 

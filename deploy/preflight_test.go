@@ -29,6 +29,14 @@ func (f *fakeDocker) check() (played bool, err error) {
 		}
 		return true, nil
 	}
+	if strings.Contains(call, "--network container:") {
+		f.printStatus()
+		return true, nil
+	}
+	if strings.Contains(call, "range .Config.Env") {
+		fmt.Println("APIPROXY_CALLER_TOKEN=" + f.read("token"))
+		return true, nil
+	}
 	if strings.Contains(call, "--entrypoint ops") || strings.Contains(call, " ops apply ") {
 		if strings.Contains(call, ":0.11.0") {
 			return true, fmt.Errorf("%s: this release lacks the command", call)
@@ -51,7 +59,7 @@ func (f *fakeDocker) check() (played bool, err error) {
 		return true, nil
 	}
 	for part, output := range map[string]string{
-		"{{.Id}}": "an-id", "apiproxy config": "{}", "reload --dry-run": "{}",
+		"{{.Id}}": "an-id", "apiproxy config": cmp.Or(f.read("published"), "{}"), "reload --dry-run": "{}",
 		"reload --wait":   "warning: the file has no new changes to apply, but the active configuration differs",
 		"port nginx-lb-1": "8080/tcp -> 127.0.0.1:8080\n8080/tcp -> 127.0.0.1:80",
 	} {
@@ -86,6 +94,14 @@ func (f *fakeDocker) printVariables(ids []string) {
 // printTest plays "providers test". The file test/IMAGE has the status that its nodes get.
 func (f *fakeDocker) printTest(node string) {
 	status := cmp.Or(f.read("test", f.read("containers", node)), "200")
+	if os.Getenv("APIPROXY_CALLER_TOKEN") != f.read("token") {
+		fmt.Println(`{"status": 401, "problem": "proxy"}`)
+		return
+	}
+	if status == "no-preset" {
+		fmt.Println("zerion has no default test request; specify one with --path")
+		return
+	}
 	if status == "none" {
 		_ = syscall.Kill(os.Getpid(), syscall.SIGSTOP) // until the script kills this call
 		return

@@ -9,8 +9,9 @@ import (
 
 const (
 	// application is a container that does not belong to the stack.
-	application   = "apiproxy-test-application"
-	imageWithCurl = "debian-systemd:bookworm"
+	application    = "apiproxy-test-application"
+	oldApplication = application + "-old" // on the default network, as earlier releases advised
+	imageWithCurl  = "debian-systemd:bookworm"
 )
 
 // connectApplication attaches a container as the Compose page says, and gives it a token.
@@ -22,6 +23,23 @@ func (s *stack) connectApplication() {
 	stranger := s.run("docker", "exec", application, "curl", "-si", "-m", "10", "http://nginx-lb:8080"+pingPath)
 	if !standalone() && !strings.HasPrefix(stranger, "HTTP/1.1 401") {
 		s.t.Errorf("without its token, the application gets %s", stranger)
+	}
+	s.run("docker", "run", "-d", "--name", oldApplication, "--network", s.project+"_default", imageWithCurl, "sleep", "3600")
+	s.run("docker", "exec", oldApplication, "curl", "-fsS", "-m", "10", "-H", "X-Proxy-Token: "+token, "http://nginx-lb:8080"+pingPath)
+	s.wantHidden("api-proxy", "8080")
+	s.wantHidden("control-plane", "8090")
+}
+
+// wantHidden checks that a service responds on the default network only, by name and by address.
+func (s *stack) wantHidden(service, port string) {
+	id := strings.Fields(s.compose("ps", "-q", service))[0]
+	address := s.run("docker", "inspect", "-f", "{{range .NetworkSettings.Networks}}{{.IPAddress}}{{end}}", id)
+	for _, host := range []string{service, strings.TrimSpace(address)} {
+		url := "http://" + host + ":" + port + "/health"
+		s.run("docker", "exec", oldApplication, "curl", "-fsS", "-m", "10", url)
+		if s.command("docker", "exec", application, "curl", "-s", "-m", "2", url).Run() == nil {
+			s.t.Errorf("the application reaches %s", url)
+		}
 	}
 }
 

@@ -25,6 +25,7 @@ const fewFiles = `services:
 // its build would starve the balancer of TestScenario.
 func TestOldComposeFromSource(t *testing.T) {
 	s := sourceStack(t, "apiproxy-test-source")
+	s.run("chmod", "644", ".env") // as after a plain cp
 	s.write("docker-compose.override.yml", fewFiles)
 	s.edit(".env", "^COMPOSE_FILE=.*", "$0:docker-compose.override.yml")
 	s.compose("build", "-q")

@@ -71,6 +71,11 @@ func (s *stack) awaitPage(url, text string, header ...string) {
 	})
 }
 
+// hostAddress is the source of the test's own requests: the gateway of the default network.
+func (s *stack) hostAddress() string {
+	return strings.TrimSpace(s.run("docker", "inspect", "-f", "{{range .NetworkSettings.Networks}}{{.Gateway}}{{end}}", s.nodes()[0])) + "/32"
+}
+
 // standalone reports whether the scenario's nodes run without their controller.
 func standalone() bool { return os.Getenv("CLUSTER") == "no" }
 
@@ -106,9 +111,7 @@ func (s *stack) migrate() {
 		}
 		s.awaitPage(s.control+"/api/v1/nodes", `"leased"`)
 		s.follow(tryKey)
-		// The test's own requests come from the gateway.
-		gateway := s.run("docker", "inspect", "-f", "{{range .NetworkSettings.Networks}}{{.Gateway}}{{end}}", s.nodes()[0])
-		s.follow(strings.Replace(keepAccess, "10.2.0.0/16", strings.TrimSpace(gateway)+"/32", 1))
+		s.follow(strings.Replace(keepAccess, "10.2.0.0/16", s.hostAddress(), 1))
 	}
 	s.follow(startRest)
 	s.answering(3)

@@ -24,7 +24,7 @@ import (
 func TestScenario(t *testing.T) {
 	t.Parallel()
 	s := releaseStack(t, "apiproxy-test")
-	t.Cleanup(func() { s.try("docker", "rm", "-f", application) })
+	t.Cleanup(func() { s.try("docker", "rm", "-f", application, oldApplication) })
 	// The images of an earlier run would hide that these cannot be made.
 	s.try("docker", "rmi", "api-proxy/init:"+releaseVersion(t), "api-proxy/nginx-lb:"+releaseVersion(t))
 	if standalone() { // nodes on their own
@@ -285,7 +285,7 @@ func (s *stack) reload() {
 // redisConnected returns a check of the only node's gauge.
 func (s *stack) redisConnected(want string) func() bool {
 	return func() bool {
-		page := s.try("docker", "exec", application, "curl", "-s", "-m", "10", "http://api-proxy:8080/metrics")
+		page := s.try("docker", "exec", oldApplication, "curl", "-s", "-m", "10", "http://api-proxy:8080/metrics")
 		return strings.Contains(page, "\napi_proxy_redis_connected "+want+"\n")
 	}
 }
@@ -370,7 +370,7 @@ func (s *stack) https() {
 }
 
 func (s *stack) down() {
-	s.run("docker", "rm", "-f", application)
+	s.run("docker", "rm", "-f", application, oldApplication)
 	s.compose("--profile", "redis", "down", "-v")
 	for _, list := range [][]string{{"ps", "-aq"}, {"volume", "ls", "-q"}, {"network", "ls", "-q"}} {
 		cmd := exec.Command("docker", append(list, "--filter", "label=com.docker.compose.project=apiproxy-test")...)

@@ -98,7 +98,7 @@ func stackIn(t *testing.T, dir, project, program string) *stack {
 		s.env = append(s.env, name+"="+port)
 	}
 	s.edit(".env.example", "^COMPOSE_FILE=.*", "$0:deploy/compose.demo.yml")
-	s.run("cp", ".env.example", ".env")
+	s.run("install", "-m", "600", ".env.example", ".env")
 	t.Cleanup(func() {
 		if t.Failed() {
 			t.Logf("the last words of the services:\n%s", s.tryCompose("logs", "--tail", "40"))

@@ -40,7 +40,7 @@ func (s *stack) refusedApply(pattern, replacement, cause string) {
 
 func (s *stack) wantNoWarning(out string) {
 	s.t.Helper()
-	if strings.Contains(out, "warning: ") || strings.Contains(out, "discards") || strings.Contains(out, "cannot check") {
+	if strings.Contains(out, "warning: ") || strings.Contains(out, "discards") || strings.Contains(out, "cannot check") || strings.Contains(out, "NOT tested") {
 		s.t.Errorf("a good run has a warning:\n%s", out)
 	}
 }

@@ -7,11 +7,14 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"os"
+	"os/signal"
 	"path/filepath"
 	"regexp"
 	"runtime"
 	"slices"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -45,8 +48,10 @@ const twoHosts = `services:
 func TestUpgrade(t *testing.T) {
 	s, previous := previousStack(t)
 	s.upgrade(previous)
-	s.truncateKey()
+	s.truncateKey("COINGECKO_API_KEY")
 	s.buyPlan()
+	s.interruptBalancer()
+	s.truncateKeyWithoutToken()
 }
 
 func TestThreeControllersRollBack(t *testing.T) {
@@ -109,7 +114,7 @@ func (s *stack) moveTo(version, commands, order string) {
 		s.t.Fatalf("want %s", order)
 	}
 	s.wantNoWarning(out)
-	s.replaceBalancer()
+	s.replaceBalancer(func() { s.wantNoWarning(s.follow("make apply 2>&1")) })
 	images := s.compose("ps", "-a", "--format", "{{.Image}}", "init", "api-proxy", "control-plane", "control-2", "control-3", "control-lb", "nginx-lb")
 	if strings.Count(images, ":"+version+"\n") != 7 {
 		s.t.Errorf("want seven containers of %s:\n%s", version, images)
@@ -120,7 +125,7 @@ func (s *stack) moveTo(version, commands, order string) {
 }
 
 // replaceBalancer logs for how long the port is closed while a stream stays open.
-func (s *stack) replaceBalancer() {
+func (s *stack) replaceBalancer(apply func()) {
 	ctx, cancel := context.WithCancel(s.t.Context())
 	defer cancel()
 	stream, err := openStream(ctx, "http://"+s.proxy+"/coingecko/stream/1000?sse=1&interval=1s")
@@ -140,7 +145,7 @@ func (s *stack) replaceBalancer() {
 		})
 		longestGap <- longest
 	}()
-	s.wantNoWarning(s.follow("make apply 2>&1"))
+	apply()
 	cancel()
 	closed := <-longestGap
 	s.t.Logf("the port was closed for %.1f s; the target is under 10 s", closed.Seconds())
@@ -150,22 +155,57 @@ func (s *stack) replaceBalancer() {
 }
 
 // truncateKey must leave the only node in place. Until the new node has gone, its requests to that provider fail.
-func (s *stack) truncateKey() {
+func (s *stack) truncateKey(variable string) (out string) {
 	defer s.write(".env", s.read(".env"))
 	before := s.containers()
-	s.setVariable("COINGECKO_API_KEY", "demo-coingecko-ke")
+	s.edit(".env", "^("+variable+"=.*).$", "$1")
 	l := startLoadAt(s.t, s.proxy, paidRate)
-	out := s.follow("! make apply 2>&1")
+	out = s.follow("! make apply 2>&1")
 	sent := l.Stop()
 	l.kept.Close()
 	failed := sent.Without(http.StatusOK)
 	s.t.Logf("%s%d of %d requests have failed", out, len(failed), len(sent))
-	if !strings.Contains(out, "rejected the new COINGECKO_API_KEY") || !slices.Equal(s.containers(), before) || countPosts(failed) > 0 {
+	if !strings.Contains(out, "rejected the new "+variable) || !slices.Equal(s.containers(), before) || countPosts(failed) > 0 {
 		s.t.Fatal("want the variable's name, the same containers, and no failure at the other provider")
 	}
-	if code, body := get("http://" + s.proxy + "/coingecko/test?after-truncation"); code != http.StatusOK {
+	if code, body := get("http://" + s.proxy + "/coingecko/test?after-truncating-" + variable); code != http.StatusOK {
 		s.t.Errorf("after the run: %d %s", code, body)
 	}
+	return out
+}
+
+// truncateKeyWithoutToken leaves make apply no way to test. The load's caller is known by its address.
+func (s *stack) truncateKeyWithoutToken() {
+	s.apiproxy("callers", "add", "host", "--address", s.hostAddress(), "--wait")
+	s.apiproxy("config", "set", "proxy.unknown_callers", "refuse", "--wait")
+	out := s.truncateKey("COINGECKO_API_KEY_PAID") + s.apiproxy("status")
+	if strings.Contains(out, "previous") || strings.Contains(out, "Unknown caller") {
+		s.t.Errorf("the previous key or an application is blamed:\n%s", out)
+	}
+}
+
+// interruptBalancer presses Ctrl-C as soon as the old balancer has closed its port.
+func (s *stack) interruptBalancer() {
+	if signal.Ignored(syscall.SIGINT) { // as in a background job, whose children could not catch it
+		signal.Notify(make(chan os.Signal, 1), syscall.SIGINT)
+	}
+	s.setVariable("LB_METHOD", "hash")
+	l := startLoadAt(s.t, s.proxy, paidRate)
+	defer l.kept.Close()
+	defer l.Stop()
+	s.replaceBalancer(func() {
+		var out strings.Builder
+		run := s.command("make", "apply")
+		run.Stdout, run.Stderr, run.SysProcAttr = &out, &out, &syscall.SysProcAttr{Setsid: true}
+		rig.Must(s.t, run.Start())
+		s.eventually("the port closes", func() bool { code, _ := get("http://" + s.proxy + "/ready"); return code == 0 })
+		rig.Must(s.t, syscall.Kill(-run.Process.Pid, syscall.SIGINT))
+		if run.Wait() == nil || !strings.Contains(out.String(), "apply: interrupted") {
+			s.t.Error("the run does not report the interruption")
+		}
+		s.t.Log(out.String())
+		s.awaitPage(s.proxy+"/coingecko/test?after-interruption", "")
+	})
 }
 
 // buyPlan changes key and plan at once, which is refused, and then follows the page.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/tls"
 	"fmt"
+	"io"
 	"net"
 	"net/http"
 	"strings"
@@ -16,7 +17,17 @@ const patience = 3 * time.Second
 
 // health asks this container's own program. The address is the program's, from
 // its environment, because an operator may have changed it there.
-func health(args []string, getenv func(string) string) error {
+func health(args []string, getenv func(string) string) error { return fetch(args, getenv, io.Discard) }
+
+// printStatus prints the status of this container's node.
+func printStatus(getenv func(string) string, w io.Writer) error {
+	if admin := getenv("APIPROXY_ADMIN_LISTEN"); admin != "" { // The main port's variables do not apply to it.
+		return fetch([]string{"/status", admin}, func(string) string { return "" }, w)
+	}
+	return fetch([]string{"/status"}, getenv, w)
+}
+
+func fetch(args []string, getenv func(string) string, body io.Writer) error {
 	addr := "127.0.0.1:8080"
 	if len(args) == 2 {
 		addr = args[1]
@@ -45,7 +56,8 @@ func health(args []string, getenv func(string) string) error {
 	if resp.StatusCode != http.StatusOK {
 		return fmt.Errorf("%s returned %s", url, resp.Status)
 	}
-	return nil
+	_, err = io.Copy(body, resp.Body)
+	return err
 }
 
 // local is the URL of path at a listening address, which may have no host.

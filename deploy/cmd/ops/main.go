@@ -26,6 +26,7 @@ const usage = `ops runs maintenance tasks in containers that have no shell.
                            OPS_OWN=PATH:UID:GID[,...] lists directories to
                            create and chown
   ops print FILE           print a file, such as the admin token
+  ops status               print the status of this container's node
   ops apply DECISION       used by make apply, which pipes Docker's output into it
   ops balance              run nginx in front of the nodes; LB_NODES, LB_CONTROL,
                            LB_METHOD, LB_TRUSTED_PROXIES, LB_TLS_CERT, LB_TLS_KEY
@@ -49,6 +50,8 @@ func run(args []string, stdout, stderr io.Writer) int {
 			err = prepare(rest[0], os.Getenv("OPS_OWN"), stdout)
 		case args[0] == "print" && len(rest) == 1:
 			err = show(rest[0], stdout)
+		case args[0] == "status" && len(rest) == 0:
+			err = printStatus(os.Getenv, stdout)
 		case args[0] == "apply" && len(rest) == 1:
 			err = apply.Run(rest[0], os.Stdin, stdout)
 		case args[0] == "balance" && len(rest) == 0:

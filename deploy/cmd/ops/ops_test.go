@@ -39,6 +39,21 @@ func TestHealth(t *testing.T) {
 	}
 }
 
+func TestStatus(t *testing.T) {
+	node := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { w.Write([]byte(r.URL.Path)) }))
+	defer node.Close()
+	addr := node.Listener.Addr().String()
+	for _, env := range []map[string]string{
+		{"APIPROXY_LISTEN": addr},
+		{"APIPROXY_ADMIN_LISTEN": addr, "APIPROXY_LISTEN": "unused", "APIPROXY_TLS_CERT": "x"},
+	} {
+		var out bytes.Buffer
+		if err := printStatus(func(name string) string { return env[name] }, &out); err != nil || out.String() != "/status" {
+			t.Errorf("%v: %q, %v", env, out.String(), err)
+		}
+	}
+}
+
 func TestLocal(t *testing.T) {
 	for listen, want := range map[string]string{
 		":8080": "http://127.0.0.1:8080/x", "0.0.0.0:80": "http://127.0.0.1:80/x", "[::]:80": "http://127.0.0.1:80/x",

@@ -29,6 +29,9 @@ var decisions = map[string]func(input) (lines []string, err error){
 	"refused-keys": refusedKeys,
 	"changed-keys": changedKeys,
 	"verdict":      verdict,
+	"obstacle":     obstacle,
+	"watch":        watch,
+	"unfinished":   unfinished,
 	"summary":      summary,
 }
 

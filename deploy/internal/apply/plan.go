@@ -54,6 +54,7 @@ func cutLastColon(text string) (before, after string) {
 //	file PATH                  the controller's configuration file
 //	balancer IMAGE
 //	image SERVICE IMAGE BUILT  one of our images; BUILT is true if this service builds it
+//	pull SERVICE IMAGE         an image from a registry
 //	port SERVICE ADDRESS:PORT
 func plan(in input) ([]string, error) {
 	var settings struct{ Services map[string]service }
@@ -74,6 +75,8 @@ func plan(in input) ([]string, error) {
 		s := services[name]
 		if strings.HasPrefix(s.Image, "api-proxy/") {
 			lines = append(lines, fmt.Sprintf("image %s %s %t", name, s.Image, s.Build != nil))
+		} else if s.Image != "" && s.Build == nil {
+			lines = append(lines, "pull "+name+" "+s.Image)
 		}
 		for _, address := range s.fixedTCPPorts() {
 			if taken[address] {

@@ -4,6 +4,8 @@ import (
 	"encoding/json"
 	"maps"
 	"slices"
+	"strings"
+	"time"
 
 	"apiproxy.internal/shared/status"
 )
@@ -12,6 +14,8 @@ import (
 type clusterStatus struct {
 	Problems     []status.Problem
 	NotPermitted map[string]string `json:"not_permitted"`
+	GeneratedAt  time.Time         `json:"generated_at"`
+	Providers    map[string]status.Provider
 }
 
 // status is empty if the controller was unavailable.
@@ -29,6 +33,25 @@ func (s clusterStatus) lists(subject string, kinds ...string) bool {
 
 func (s clusterStatus) listsRejection(key string) bool {
 	return s.lists(key, "key_out", "key_rejected", "key_rejected_on_nodes")
+}
+
+func (s clusterStatus) verdictOn(key string) status.Verdict {
+	provider, _, _ := strings.Cut(key, "/")
+	for _, account := range s.Providers[provider].Accounts {
+		for _, k := range account.Keys {
+			if key == provider+"/"+account.Name+"/"+k.Name {
+				return k.Verdict
+			}
+		}
+	}
+	return s.Providers[key].KeyVerdict
+}
+
+// keepsDenying reports whether the key's provider has denied access to many requests, or to the last ones.
+func (s clusterStatus) keepsDenying(key string) bool {
+	provider, _, _ := strings.Cut(key, "/")
+	p := s.Providers[provider]
+	return p.AttentionCause == "credential" || p.UnresolvedCause == "credential"
 }
 
 // problemsSince returns the problems of a new kind or with new subjects, and only those subjects.

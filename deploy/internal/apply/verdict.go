@@ -5,8 +5,11 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/http"
+	"net/netip"
 	"slices"
 	"strings"
+
+	"apiproxy.internal/shared/config"
 )
 
 // changedKeys lists the keys with a new secret or destination, as KEY VARIABLES OLD_NODE.
@@ -34,6 +37,37 @@ func changedKeys(in input) (lines []string, err error) {
 	return lines, nil
 }
 
+const (
+	tokenAdvice = "Set APIPROXY_CALLER_TOKEN in .env to a caller's token"
+	testRefused = "the node refuses the test request. " + tokenAdvice + ", and let proxy.allowed_ips admit the controller"
+)
+
+// obstacle says why the nodes would refuse a test from the controller's addresses. Such a test is
+// not sent, because the status would report it as a stranger's request.
+func obstacle(in input) ([]string, error) {
+	doc, err := in.document("published")
+	if err != nil {
+		return nil, err
+	}
+	hasController := func(network netip.Prefix) bool {
+		return slices.ContainsFunc(strings.Fields(in["addresses"]), func(text string) bool {
+			address, _ := netip.ParseAddr(text) // No network contains the zero address.
+			return network.Contains(address)
+		})
+	}
+	if len(doc.Proxy.AllowedIPs) > 0 && !slices.ContainsFunc(doc.Proxy.AllowedIPs, hasController) {
+		return []string{"proxy.allowed_ips does not admit the controller, which sends the test"}, nil
+	}
+	isKnown := in["has-token"] != ""
+	for _, caller := range doc.Callers {
+		isKnown = isKnown || slices.ContainsFunc(caller.Addresses, hasController)
+	}
+	if doc.Proxy.UnknownCallers == config.UnknownRefuse && !isKnown {
+		return []string{"a test needs a token. " + tokenAdvice}, nil
+	}
+	return nil, nil
+}
+
 // testResult is the output of "apiproxy providers test -o json".
 type testResult struct {
 	Problem, Advice, Caveat string
@@ -58,8 +92,8 @@ func (t testResult) lacksKey() bool {
 //	busy      a limit or the cache was in the way, so a later test may tell
 //	unknown
 //
-// If the section status is given, a rejection that it newly lists counts too, because a failover or
-// a stale response hides it from the test.
+// If the section status is given, a rejection that it newly lists counts for a test that was served,
+// because a failover or a stale response hides it.
 func verdict(in input) ([]string, error) {
 	doc, err := in.document("published")
 	if err != nil {
@@ -76,6 +110,7 @@ func judge(output string, hasOtherKeys, newlyRejected bool) string {
 	var test testResult
 	_ = json.NewDecoder(strings.NewReader(output)).Decode(&test) // A test that could not be sent prints only an error.
 	passed := test.Status/100 == 2 && test.Problem == ""
+	hidesRejection := newlyRejected && test.Status/100 == 2
 	keyOfAnotherHost := test.Problem == "host" && test.Status/100 == 4 && test.Status != http.StatusNotFound
 	switch {
 	case passed && !hasOtherKeys:
@@ -84,16 +119,23 @@ func judge(output string, hasOtherKeys, newlyRejected bool) string {
 		return "denied status 403: the provider rejects either the key or this machine; see apiproxy providers test"
 	case test.Caveat != "" && !newlyRejected:
 		return "denied apiproxy providers test has failed, but " + test.Caveat
-	case test.Problem == "key" && !test.lacksKey(), keyOfAnotherHost, newlyRejected:
+	case test.Problem == "key" && !test.lacksKey(), keyOfAnotherHost, hidesRejection:
 		return "rejected"
 	case passed:
 		return "served the test request may have used another key; see apiproxy keys"
 	case test.Problem == "":
-		return "unknown " + strings.Join(strings.Fields(output), " ")
+		return "unknown " + withoutFlags(output)
 	case test.Problem == "proxy" && test.Status/100 == 4:
-		return "unknown the node refuses the test request. Export a caller's token as APIPROXY_CALLER_TOKEN, and let proxy.allowed_ips admit the controller"
+		return "unknown " + testRefused
+	case newlyRejected: // Callers may be failing, so watch them at once.
 	case test.Status == http.StatusTooManyRequests, test.Status/100 == 2:
-		return "busy " + test.Advice
+		return "busy " + withoutFlags(test.Advice)
 	}
-	return fmt.Sprintf("unknown status %d: %s", test.Status, test.Advice)
+	return fmt.Sprintf("unknown status %d: %s", test.Status, withoutFlags(test.Advice))
+}
+
+// withoutFlags drops the clauses that advise a flag, which make apply would not take.
+func withoutFlags(message string) string {
+	clauses := strings.Split(strings.Join(strings.Fields(message), " "), "; ")
+	return strings.Join(slices.DeleteFunc(clauses, func(clause string) bool { return strings.Contains(clause, " --") }), "; ")
 }

@@ -47,8 +47,18 @@ func step(from, to, release string) string {
 	return upgrade
 }
 
+// runningTags has the tag of each container of these services. A line of containers begins with the
+// service, and ends with the image.
+func runningTags(containers string, services ...string) (tags []string) {
+	for line := range strings.SplitSeq(containers, "\n") {
+		if service, _, _ := strings.Cut(line, " "); slices.Contains(services, service) {
+			tags = append(tags, tagOf(line[strings.LastIndexByte(line, ' ')+1:]))
+		}
+	}
+	return tags
+}
+
 // findDirection looks at every container, because an interrupted run leaves two versions.
-// A line of containers begins with the service, and ends with the image.
 func findDirection(services map[string]service, containers, release string) (direction, from, refusal string) {
 	nodes := tagOf(services["api-proxy"].Image)
 	for _, name := range []string{"control-plane", "control-2", "control-3", "api-proxy"} {
@@ -59,11 +69,7 @@ func findDirection(services map[string]service, containers, release string) (dir
 		if s := step(nodes, to, release); s == rollback || s == gap {
 			return "", "", fmt.Sprintf("a Compose file keeps %s on %s, which cannot lead nodes of %s. Give both the same version.", name, to, nodes)
 		}
-		for line := range strings.SplitSeq(containers, "\n") {
-			if !strings.HasPrefix(line, name+" ") {
-				continue
-			}
-			running := tagOf(line[strings.LastIndexByte(line, ' ')+1:])
+		for _, running := range runningTags(containers, name) {
 			switch s := step(running, to, release); {
 			case s == gap:
 				return "", "", fmt.Sprintf("%s runs %s, and the files name %s. A running cluster moves one release at a time; see docs/operate/upgrade.md.", name, running, to)
