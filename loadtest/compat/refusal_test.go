@@ -16,8 +16,12 @@ import (
 // That one learns both upgrade paths and exits, also after a restart, and the month is not exceeded.
 func TestOldNodeIsRefused(t *testing.T) {
 	eachRelease(t, func(t *testing.T, old *build) {
-		if i := slices.Index(rig.Releases, old.name); i >= 0 && old.canMix() != (i == len(rig.Releases)-1) {
-			t.Fatal("only the last release may mix: raise schemaPrevious, and previousSchema of the controller")
+		i := slices.Index(rig.Releases, old.name)
+		if i == len(rig.Releases)-1 && old.schema != schemaPrevious {
+			t.Fatal("only the last release's level may mix: raise schemaPrevious, newestRefused, and previousSchema of the controller")
+		}
+		if i >= 0 && old.canMix() != (i > slices.Index(rig.Releases, newestRefused)) {
+			t.Fatal("set newestRefused to the newest release below schemaPrevious")
 		}
 		if old.canMix() {
 			t.Skip("it may join")

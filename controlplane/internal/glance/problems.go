@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"slices"
 	"strings"
-	"time"
 
 	"apiproxy.internal/shared/status"
 )
@@ -105,9 +104,7 @@ func IsCoveredByCache(doc *status.Document, a *status.Attention) bool {
 // would then seem to contradict the present figures.
 func IsPast(doc *status.Document, a *status.Attention) bool {
 	p := doc.Providers[a.Provider]
-	// Nodes of 0.10.0 count stale responses as served, so their rates hide an outage that goes on.
-	const rateSpan = 10 * time.Second
-	if p.State == "open" || doc.GeneratedAt.Sub(a.LastAt) < rateSpan {
+	if p.State == "open" { // Only cache hits are served.
 		return false
 	}
 	return p.Outcomes.Served > 0 && p.Outcomes.Unserved()+p.StalePerSecond == 0

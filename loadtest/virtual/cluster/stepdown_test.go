@@ -146,7 +146,7 @@ func TestLeaderStaysWhereAHandoverWouldNotHelp(t *testing.T) {
 			f.delay(slowLink, f.controllers[0], f.nodes[0])
 			f.controllers[0].Link(f.nats).Delay(e2e.LinkDelay)
 		},
-		"a follower does not report that it is prompt, as in 0.10.0": func(f *slowFleet) { f.delay(slowLink, f.controllers[:2]...) },
+		"a follower is slow too": func(f *slowFleet) { f.delay(slowLink, f.controllers[:2]...) },
 	} {
 		e2e.RunVirtual(t, name, func(t *testing.T) {
 			f := startSlowFleet(t)
