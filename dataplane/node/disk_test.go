@@ -138,8 +138,8 @@ func TestLostTotalsRefuseAndSayHowToGoOn(t *testing.T) {
 			late.Window = p.Accounts[0].Windows[0]
 		}
 	}
-	waittest.Until(t, "the loss is accepted", func() bool { return !b.totals.HasLoss() })
-	if cause := b.diskRefusal(&late); cause.Detail == "" || cause.RetryAfter != time.Second {
+	waittest.Until(t, "the loss is accepted", func() bool { return b.gauges().UnknownTotals == 0 })
+	if cause := b.usage.Refusal(&late); cause.Detail == "" || cause.RetryAfter != time.Second {
 		t.Errorf("a refusal from before the deletion: %+v", cause)
 	}
 	if got := b.served(10); got != 4 {

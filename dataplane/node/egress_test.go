@@ -140,3 +140,11 @@ func TestFailedConnectionNamesTheEgressSetting(t *testing.T) {
 		})
 	}
 }
+
+// environment looks variables up in a table.
+func environment(of map[string]string) func(string) (string, bool) {
+	return func(name string) (string, bool) {
+		value, ok := of[name]
+		return value, ok
+	}
+}

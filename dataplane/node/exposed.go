@@ -5,10 +5,6 @@ import (
 	"net"
 	"net/netip"
 
-	"github.com/valyala/fasthttp"
-
-	"apiproxy.internal/dataplane/internal/downstream/cors"
-	"apiproxy.internal/dataplane/internal/http1"
 	"apiproxy.internal/shared/config"
 )
 
@@ -53,24 +49,4 @@ func isLoopback(address string) bool {
 	}
 	addr, _ := netip.ParseAddr(host)
 	return host == "localhost" || addr.IsLoopback()
-}
-
-// refusingWebPages keeps a page from reading an endpoint under a name that its owner has pointed at
-// this machine (DNS rebinding).
-func (n *Node) refusingWebPages(serve fasthttp.RequestHandler) fasthttp.RequestHandler {
-	if !n.options.RefuseWebPages {
-		return serve
-	}
-	return func(ctx *fasthttp.RequestCtx) {
-		policy := cors.New(nil)
-		if snap := n.snapshot(); snap != nil {
-			policy = snap.CORS
-		}
-		fields, _ := http1.ParseFields(nil, ctx.Request.Header.RawHeaders()) // A malformed head was refused before.
-		if reason := policy.HostRefusal(fields); reason != "" && !ctx.IsTLS() {
-			serveProblem(ctx, fasthttp.StatusForbidden, reason)
-			return
-		}
-		serve(ctx)
-	}
 }

@@ -11,6 +11,7 @@ import (
 	"apiproxy.internal/dataplane/internal/clock"
 	"apiproxy.internal/dataplane/internal/clock/clocktest"
 	"apiproxy.internal/dataplane/internal/datadir"
+	"apiproxy.internal/dataplane/internal/nodeparts/disk"
 	"apiproxy.internal/dataplane/internal/proxy"
 	"apiproxy.internal/dataplane/internal/snapshot"
 	"apiproxy.internal/dataplane/internal/telemetry/metrics"
@@ -37,6 +38,9 @@ func TestHousekeeping(t *testing.T) {
 		}
 		n.state = snapshot.NewState(n.metrics, dial, func(string) (string, bool) { return "", false }, n.clock)
 		n.proxy = proxy.New(proxy.Options{Metrics: n.metrics, Clock: n.clock})
+		n.memory = newMemory(n)
+		n.disks = &disk.Monitor{Dir: n.dir, Logs: n.logs, LogDir: dir}
+		n.usage, n.closures = new(disk.Usage), &disk.Closures{Inputs: disk.Inputs{State: n.state, Clock: n.clock}}
 		n.outOfUse = n.state.Closures().Get(wire.NodeClosure("a"))
 		doc, _, err := config.Parse([]byte(`providers: {up: {upstream: "http://127.0.0.1:1"}}`))
 		if err != nil {
@@ -73,25 +77,8 @@ func TestHousekeeping(t *testing.T) {
 		}
 		cancel()
 		wg.Wait()
-		if err := n.closeLogs(time.Second); err != nil {
+		if err := n.logs.Close(time.Second); err != nil {
 			t.Error(err)
 		}
 	})
-}
-
-// Dropped log lines are told of at once, then once a minute while it goes on.
-func TestLostLinesAreTold(t *testing.T) {
-	var l lostLines
-	told := 0
-	for second := range uint64(130) {
-		if lost := l.since(second * 10); lost > 0 { // ten a second, from the second one on
-			told++
-		}
-	}
-	if told != 3 {
-		t.Errorf("told %d times in 130 s, want 3", told)
-	}
-	if lost := l.since(1290); lost != 0 {
-		t.Errorf("%d lines lost although nothing was dropped since", lost)
-	}
 }

@@ -6,8 +6,6 @@ import (
 	"fmt"
 	"net"
 	"time"
-
-	"github.com/valyala/fasthttp"
 )
 
 // cutPatience is how long a stop waits for requests whose connections it has
@@ -42,9 +40,9 @@ func (n *Node) Start() error {
 		}
 	}
 	// Nothing below can fail.
-	n.main = n.serve(main, n.certificates.listenConfig(n.options.TLSMin), n.equipMain)
+	n.main = n.serve(main, n.certificates.ListenConfig(tlsVersions[n.options.TLSMin]), n.equipMain)
 	if admin != nil {
-		n.admin = n.serve(admin, nil, n.equipAdmin)
+		n.admin = n.serve(admin, nil, n.endpoints.EquipAdmin)
 	}
 	ctx, retire := context.WithCancel(context.Background())
 	n.retire = retire
@@ -53,11 +51,8 @@ func (n *Node) Start() error {
 	n.housekeeper.Go(func() { n.followChains(ctx) })
 	n.housekeeper.Go(func() { n.followStatements(ctx) })
 	n.housekeeper.Go(func() { n.followSecretFiles(ctx) })
-	n.housekeeper.Go(func() { n.followCertificate(ctx, "listen", n.certificates.listen) })
-	n.housekeeper.Go(func() { n.followCertificate(ctx, "nats", n.certificates.nats) })
-	if n.totals != nil {
-		n.housekeeper.Go(func() { n.totals.Run(ctx) })
-	}
+	n.housekeeper.Go(func() { n.followCertificates(ctx) })
+	n.housekeeper.Go(func() { n.usage.Run(ctx) })
 	n.log.Info("node started", "address", main.Addr().String(), "version", n.options.Version)
 	return nil
 }
@@ -108,16 +103,13 @@ func (n *Node) stop(ctx context.Context) error {
 	n.housekeeper.Wait()
 	n.reloading.Lock() // a configuration in force is also kept
 	defer n.reloading.Unlock()
-	n.saveClosures()
-	if n.totals != nil {
-		n.totals.Close()
-		n.saveSlots()
-	}
-	n.shared.close()
-	n.traces.close()
+	n.closures.Save()
+	n.usage.Close()
+	n.shared.Close()
+	n.traces.Close()
 	n.state.Close()
 	n.log.Info("stopped")
-	return errors.Join(err, n.closeLogs(logPatience))
+	return errors.Join(err, n.logs.Close(logPatience))
 }
 
 // drain closes the ports, the operator's last so that a drain can be watched.
@@ -155,27 +147,5 @@ func wait(ctx context.Context, d time.Duration) {
 	select {
 	case <-t.C:
 	case <-ctx.Done():
-	}
-}
-
-// equipMain gives a server the proxy and, on their paths, the endpoints.
-func (n *Node) equipMain(s *fasthttp.Server) {
-	s.Handler = n.handle
-	judge := s.ExpectHandler
-	s.ExpectHandler = func(ctx *fasthttp.RequestCtx) int {
-		if n.endpoint(ctx) == nil {
-			return judge(ctx)
-		}
-		n.handle(ctx) // an endpoint takes no body, so none is asked for
-		return ctx.Response.StatusCode()
-	}
-}
-
-// equipAdmin gives a server the endpoints and nothing of the proxy.
-func (n *Node) equipAdmin(s *fasthttp.Server) {
-	s.Handler = n.handleAdmin
-	s.ExpectHandler = func(ctx *fasthttp.RequestCtx) int {
-		n.handleAdmin(ctx)
-		return ctx.Response.StatusCode()
 	}
 }

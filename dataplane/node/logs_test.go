@@ -106,9 +106,9 @@ func TestCloseLogsGivesUp(t *testing.T) {
 	b := newBench(t, func(o *Options) { o.LogDir = dir })
 	line := strings.Repeat("x", 1<<16) // as much as a pipe holds
 	for range 4 {
-		_, _ = b.accessLog.Write([]byte(line))
+		_, _ = b.logs.Access.Write([]byte(line))
 	}
-	if err := b.closeLogs(time.Millisecond); err == nil || !strings.Contains(err.Error(), "--log-dir") {
+	if err := b.logs.Close(time.Millisecond); err == nil || !strings.Contains(err.Error(), "--log-dir") {
 		t.Errorf("error: %v", err)
 	}
 	// Somebody reads at last, so that the test ends.
@@ -122,7 +122,7 @@ func TestCloseLogsGivesUp(t *testing.T) {
 			}
 		}
 	}()
-	_ = b.accessLog.Close()
+	_ = b.logs.Access.Close()
 	_ = pipe.Close()
 	<-emptied
 }
@@ -141,9 +141,9 @@ func TestDroppedLinesNameTheFolderAndOnlyTheLogThatFails(t *testing.T) {
 			return file
 		}
 	})
-	_, _ = b.accessLog.Write([]byte("lost\n"))
-	b.accessLog.Flush()
-	b.tellLost(b.logDropped())
+	_, _ = b.logs.Access.Write([]byte("lost\n"))
+	b.logs.Access.Flush()
+	b.logs.ReportDropped()
 	_, said, _ := strings.Cut(b.stderr.get(), "log lines were dropped")
 	for part, want := range map[string]bool{b.options.LogDir: true, "no space left": true, "error_log": false, "--log-dir": false} {
 		if strings.Contains(said, part) != want {

@@ -18,7 +18,7 @@ const (
 	problemType = "application/problem+json"
 )
 
-var endpoints = map[string]struct{ contentType, has string }{
+var ownPaths = map[string]struct{ contentType, has string }{
 	"/health":                {jsonType, `{"status":"ok","node":"n1"`},
 	"/ready":                 {jsonType, `{"status":"ready","node":"n1"`},
 	"/metrics":               {metricsType, "\napi_proxy_config_revision 0\n"},
@@ -28,7 +28,7 @@ var endpoints = map[string]struct{ contentType, has string }{
 
 func TestEndpoints(t *testing.T) {
 	b := start(t, nil)
-	for path, want := range endpoints {
+	for path, want := range ownPaths {
 		resp, body := b.get(path + "?verbose=1")
 		if resp.StatusCode != 200 || resp.Header.Get("Content-Type") != want.contentType || !strings.Contains(body, want.has) {
 			t.Errorf("GET %s: %d %q\n%.300s", path, resp.StatusCode, resp.Header.Get("Content-Type"), body)
@@ -59,7 +59,7 @@ func TestEndpoints(t *testing.T) {
 func TestAdminListen(t *testing.T) {
 	b := start(t, func(o *Options) { o.AdminListen = "127.0.0.1:0" })
 	admin := "http://" + b.AdminAddr().String()
-	for path, want := range endpoints {
+	for path, want := range ownPaths {
 		resp, body := b.do("GET", admin+path)
 		if resp.StatusCode != 200 || resp.Header.Get("Content-Type") != want.contentType || !strings.Contains(body, want.has) {
 			t.Errorf("admin %s: %d %v", path, resp.StatusCode, resp.Header)

@@ -93,7 +93,7 @@ func TestStandaloneNodeIsPurged(t *testing.T) {
 		}
 	}
 	key := cache.AppendResource(nil, "up", []byte("/up/a"))
-	if known := b.knownPurges(); !known.Outdates(key, b.started.UnixNano()) || known.Outdates(key, time.Now().Add(time.Minute).UnixNano()) {
+	if known := b.shared.KnownPurges(); !known.Outdates(key, b.started.UnixNano()) || known.Outdates(key, time.Now().Add(time.Minute).UnixNano()) {
 		t.Error("the purge does not apply to what Redis had before it, and only to that")
 	}
 }

@@ -32,10 +32,15 @@ func TestRestartDoesNotRefillASlidingWindow(t *testing.T) {
 			if got := served(b, 5); got != 2 {
 				t.Errorf("%d more served after 3 of 5", got)
 			}
-			b.usesSlots = false // nothing is saved
 		}
+		whileRunning, _ := b.dir.Slots()
 		if err := b.Stop(t.Context()); err != nil {
 			t.Fatal(err)
+		}
+		if row.crash { // It saves nothing.
+			if err := b.dir.SaveSlots(whileRunning); err != nil {
+				t.Fatal(err)
+			}
 		}
 	}
 }

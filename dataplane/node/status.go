@@ -6,6 +6,7 @@ import (
 
 	"apiproxy.internal/dataplane/internal/admission"
 	"apiproxy.internal/dataplane/internal/breaker"
+	"apiproxy.internal/dataplane/internal/nodeparts/disk"
 	"apiproxy.internal/dataplane/internal/outcome"
 	"apiproxy.internal/dataplane/internal/snapshot"
 	"apiproxy.internal/shared/config"
@@ -44,7 +45,7 @@ func (n *Node) Status() status.Document {
 		NotPermitted: pub.NotPermitted(),
 	}
 	for _, closed := range n.state.Closures().All(now) {
-		c.Closed[closed.Name] = dated(closed, c.Now)
+		c.Closed[closed.Name] = disk.Dated(closed, c.Now)
 	}
 	for key, id := range pub.SecretIDs() {
 		if by, disabled := c.Closed[wire.SecretClosure(id)]; disabled {
@@ -52,8 +53,8 @@ func (n *Node) Status() status.Document {
 		}
 	}
 	windows := n.windows(pub.Snapshot, c.Now)
-	for _, name := range n.unknownTotals() {
-		c.Closed[name] = wire.StoredClosure{Closure: wire.Closure{Name: name, Reason: "total_unknown", Message: totalUnknown}, Until: windows[name].End}
+	for _, name := range n.usage.UnknownTotals(pub.Document) {
+		c.Closed[name] = wire.StoredClosure{Closure: wire.Closure{Name: name, Reason: "total_unknown", Message: disk.TotalUnknown}, Until: windows[name].End}
 	}
 	c.Window = func(w config.Window) (period.Status, bool) {
 		s, known := windows[w.Name]
@@ -79,16 +80,13 @@ func (n *Node) Status() status.Document {
 		doc.WriteDelayMS = n.cluster.writeDelayMS(now)
 	}
 	doc.Problems = doc.FindProblems()
-	doc.Advice = append(doc.Advice, status.CertificateAdvice(c.Now, n.id, n.certificateExpiry(pub))...)
+	doc.Advice = append(doc.Advice, status.CertificateAdvice(c.Now, n.id, n.certificates.Expiry(pub.clientCertificates))...)
 	return doc
 }
 
 // windows is what this node knows of the windows of accounts and budgets, by name.
 func (n *Node) windows(snap *snapshot.Snapshot, now time.Time) map[string]period.Status {
-	all := make(map[string]period.Status)
-	if n.totals != nil {
-		all = n.totals.Status()
-	}
+	all := n.usage.Periods()
 	add := func(windows []*admission.Window) {
 		for _, w := range windows {
 			if _, known := all[w.Name]; !known {

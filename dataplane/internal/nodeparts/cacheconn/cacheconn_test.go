@@ -1,4 +1,4 @@
-package node
+package cacheconn
 
 import (
 	"testing"
@@ -8,6 +8,7 @@ import (
 	"apiproxy.internal/dataplane/internal/cache/tier"
 	"apiproxy.internal/dataplane/internal/cache/tier/redistier"
 	"apiproxy.internal/dataplane/internal/cache/tier/tiertest"
+	"apiproxy.internal/dataplane/internal/member/bus"
 	"apiproxy.internal/shared/config"
 )
 
@@ -54,7 +55,7 @@ func TestRedisOptions(t *testing.T) {
 		"no number":  {environment: map[string]string{"REDIS_TIMEOUT_MS": "1s"}, want: usual, problem: "REDIS_TIMEOUT_MS"},
 		"no switch":  {environment: map[string]string{"REDIS_ENABLED": "perhaps"}, want: usual, problem: "REDIS_ENABLED"},
 	} {
-		got, enabled, problems := redisOptions(environment(tc.environment))
+		got, enabled, problems := RedisOptions(environment(tc.environment))
 		if got != tc.want || enabled != tc.enabled {
 			t.Errorf("%s: %+v, %v", name, got, enabled)
 		}
@@ -81,9 +82,9 @@ func TestWhereTheSharedCacheIs(t *testing.T) {
 		{config.SharedRedis, nil, true, config.SharedRedis},
 		{config.SharedOff, redis, true, config.SharedOff},
 	} {
-		n := &Node{options: Options{Lookup: environment(tc.environment)}}
+		n := &Conn{Lookup: environment(tc.environment)}
 		if tc.clustered {
-			n.options.NATSURL = "nats://127.0.0.1:1"
+			n.NATS.URL = "nats://127.0.0.1:1"
 		}
 		doc := config.Default()
 		doc.Proxy.SharedCache = tc.setting
@@ -98,7 +99,7 @@ func TestWhereTheSharedCacheIs(t *testing.T) {
 
 // A shared cache that answers is not shown as up while the node must not use it.
 func TestSharedCacheAwaitsPurges(t *testing.T) {
-	var s shared
+	var s Conn
 	c := sharedcache.New(new(tiertest.Memory), sharedcache.Options{
 		Purges: s.purges.Load, Wait: time.Second, Write: time.Second, Clock: func() int64 { return 1 }, Tell: func(bool, error) {},
 	})
@@ -106,7 +107,7 @@ func TestSharedCacheAwaitsPurges(t *testing.T) {
 	s.cache.Store(c)
 	for _, purges := range []*tier.Purges{nil, noPurges} {
 		s.purges.Store(purges)
-		if g := s.gauges(); g.AwaitsPurges != (purges == nil) {
+		if g := s.Gauges(); g.AwaitsPurges != (purges == nil) {
 			t.Errorf("purges %v: %+v", purges, g)
 		}
 	}
@@ -120,7 +121,7 @@ func TestLoneNodeStoresNoSecondCopyUnlessAsked(t *testing.T) {
 		{config.SharedNATS, "false", config.SharedNATS},
 	} {
 		lookup := environment(map[string]string{"REDIS_ENABLED": tc.redis})
-		n := &Node{options: Options{Alone: true, NATSURL: "nats://127.0.0.1:1", Lookup: lookup}}
+		n := &Conn{Alone: true, NATS: bus.Options{URL: "nats://127.0.0.1:1"}, Lookup: lookup}
 		doc := config.Default()
 		doc.Proxy.SharedCache = tc.setting
 		got := n.sharedIn(doc).kind

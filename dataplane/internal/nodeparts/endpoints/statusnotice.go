@@ -1,4 +1,4 @@
-package node
+package endpoints
 
 import (
 	"bytes"
@@ -27,11 +27,11 @@ func wantsPage(ctx *fasthttp.RequestCtx) bool {
 }
 
 // serveStatusNotice tells a browser why it does not get the status page, which only controllers have.
-func (n *Node) serveStatusNotice(ctx *fasthttp.RequestCtx) {
+func (h *Handler) serveStatusNotice(ctx *fasthttp.RequestCtx) {
 	title := "The controller is unavailable"
 	text := "The status page comes from the controller. Nodes keep serving with their last configuration and their own shares " +
 		"of the limits. Check that the controller runs. This page reloads every five seconds."
-	if n.cluster.member.Led(n.clock()) {
+	if h.IsLed() {
 		title = "This is a node, not the controller"
 		text = "The status page is at /status on the controller, by default on port 8090. If you came through a load balancer, " +
 			"that cannot reach the controller. This page reloads every five seconds."

@@ -1,7 +1,8 @@
-package node
+package disk
 
 import (
 	"slices"
+	"sync"
 	"time"
 
 	"apiproxy.internal/shared/wire"
@@ -13,10 +14,19 @@ import (
 // lastingClosure is how long a closure must last to be written down.
 const lastingClosure = time.Minute
 
-// restoreClosures closes what was closed when the process before ended.
-func (n *Node) restoreClosures() {
+// Closures are the stored closures. Save is safe for simultaneous use.
+type Closures struct {
+	Inputs
+	Standalone bool // No controller reports new closures, so they are logged.
+
+	saving sync.Mutex
+	closed []wire.Closure // as written down; guarded by saving
+}
+
+// Restore closes what was closed when the process before ended.
+func (s *Closures) Restore() {
 	var all []wire.Closure
-	for _, c := range n.dir.Closures() {
+	for _, c := range s.Dir.Closures() {
 		if !c.Until.IsZero() {
 			c.LeftMS = time.Until(c.Until).Milliseconds()
 		}
@@ -27,39 +37,39 @@ func (n *Node) restoreClosures() {
 			all = append(all, c.Closure)
 		}
 	}
-	n.state.Closures().Restore(n.clock(), all)
-	n.closed = all
+	s.State.Closures().Restore(s.Clock(), all)
+	s.closed = all
 }
 
-// saveClosures writes down what is closed, if something else is than the last time.
-func (n *Node) saveClosures() {
-	n.saving.Lock()
-	defer n.saving.Unlock()
+// Save writes down what is closed, if something else is than the last time.
+func (s *Closures) Save() {
+	s.saving.Lock()
+	defer s.saving.Unlock()
 	var all []wire.Closure
-	for _, c := range n.state.Closures().All(n.clock()) {
+	for _, c := range s.State.Closures().All(s.Clock()) {
 		if c.IsCommand() || c.LeftMS < 0 || c.LeftMS >= lastingClosure.Milliseconds() {
 			all = append(all, c)
 		}
 	}
-	if sameClosures(all, n.closed) {
+	if sameClosures(all, s.closed) {
 		return
 	}
 	for _, c := range all {
-		if !n.clustered() && c.Stated == 0 && !slices.ContainsFunc(n.closed, func(known wire.Closure) bool { return known.Name == c.Name }) {
-			n.log.Warn("temporarily out of use because of the provider's response", "what", c.Name, "reason", c.Reason, "seconds", max(c.LeftMS/1000, 0))
+		if s.Standalone && c.Stated == 0 && !slices.ContainsFunc(s.closed, func(known wire.Closure) bool { return known.Name == c.Name }) {
+			s.Log.Warn("temporarily out of use because of the provider's response", "what", c.Name, "reason", c.Reason, "seconds", max(c.LeftMS/1000, 0))
 		}
 	}
 	saved := make([]wire.StoredClosure, len(all))
 	for i, c := range all {
-		saved[i] = dated(c, time.Now())
+		saved[i] = Dated(c, time.Now())
 	}
-	if n.dir.SaveClosures(saved) == nil {
-		n.closed = all
+	if s.Dir.SaveClosures(saved) == nil {
+		s.closed = all
 	}
 }
 
-// dated gives a closure times of day for its durations.
-func dated(c wire.Closure, now time.Time) wire.StoredClosure {
+// Dated gives a closure times of day for its durations.
+func Dated(c wire.Closure, now time.Time) wire.StoredClosure {
 	after := func(ms int64) (at time.Time) {
 		if ms > 0 {
 			at = now.Add(time.Duration(ms) * time.Millisecond).UTC().Round(time.Millisecond)

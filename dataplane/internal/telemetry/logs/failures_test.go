@@ -1,4 +1,4 @@
-package node
+package logs
 
 import (
 	"testing"
@@ -6,9 +6,9 @@ import (
 )
 
 // A provider that fails all the time is told of every ten seconds, with the
-// number of failures between; another one is told of by itself.
+// number of Throttle between; another one is told of by itself.
 func TestFailuresAreThinnedOut(t *testing.T) {
-	var f failures
+	var f Throttle
 	for _, row := range []struct {
 		at       time.Duration
 		provider string
@@ -22,7 +22,7 @@ func TestFailuresAreThinnedOut(t *testing.T) {
 		{10 * time.Second, "a", 2, true},
 		{time.Hour, "a", 0, true},
 	} {
-		if skipped, tell := f.count(row.provider, int64(row.at)); skipped != row.skipped || tell != row.tell {
+		if skipped, tell := f.Count(row.provider, int64(row.at)); skipped != row.skipped || tell != row.tell {
 			t.Errorf("%s at %v: %d, %t, want %d, %t", row.provider, row.at, skipped, tell, row.skipped, row.tell)
 		}
 	}

@@ -1,4 +1,8 @@
-package node
+// Package endpoints serves a node's own paths, such as /ready and /metrics.
+//
+// The main port always has /health and /ready. It has /metrics, /status and /circuit-breaker-stats
+// unless there is an admin port. Only an admin port explains requests and purges the cache.
+package endpoints
 
 import (
 	"bytes"
@@ -8,71 +12,104 @@ import (
 
 	"github.com/valyala/fasthttp"
 
-	"apiproxy.internal/dataplane/internal/downstream/fast"
+	"apiproxy.internal/dataplane/internal/downstream/cors"
 	"apiproxy.internal/dataplane/internal/http1"
+	"apiproxy.internal/dataplane/internal/proxy"
 	"apiproxy.internal/dataplane/internal/route"
+	"apiproxy.internal/dataplane/internal/snapshot"
+	"apiproxy.internal/dataplane/internal/telemetry/metrics"
+	"apiproxy.internal/dataplane/internal/telemetry/tracing"
 	"apiproxy.internal/shared/explain"
+	"apiproxy.internal/shared/status"
+	"apiproxy.internal/shared/wire"
 )
 
-// handle serves the main port: the node's own endpoints, and everything else is
-// proxied.
-func (n *Node) handle(ctx *fasthttp.RequestCtx) {
-	if serve := n.endpoint(ctx); serve != nil {
-		n.answer(ctx, serve)
-		return
+// Handler serves the endpoints of both ports. Its fields must not change once it is in use.
+type Handler struct {
+	NodeID, Incarnation, Version string
+	Started                      time.Time // when Clock was 0
+	Clock                        func() int64
+
+	HasAdminPort, HidesCallers, RefusesWebPages bool
+
+	Proxy   *proxy.Proxy
+	Metrics *metrics.Node
+	Traces  *tracing.Output
+
+	Snapshot   func() *snapshot.Snapshot // returns nil before the first configuration of a cluster
+	Status     func() status.Document
+	Unready    func() (reason string)
+	IsStopping func() bool
+	IsLed      func() bool // nil for a standalone node
+	Purge      func(wire.Purge) (entries int)
+}
+
+func (h *Handler) clustered() bool { return h.IsLed != nil }
+
+// ServeMain serves a request to the main port, and reports false if it is for the proxy instead.
+func (h *Handler) ServeMain(ctx *fasthttp.RequestCtx) bool {
+	serve := h.endpoint(ctx)
+	if serve != nil {
+		h.answer(ctx, serve)
 	}
-	if n.cluster != nil {
-		n.cluster.member.Touch()
+	return serve != nil
+}
+
+// EquipAdmin gives a server the endpoints and nothing of the proxy.
+func (h *Handler) EquipAdmin(s *fasthttp.Server) {
+	s.Handler = h.handleAdmin
+	s.ExpectHandler = func(ctx *fasthttp.RequestCtx) int {
+		h.handleAdmin(ctx)
+		return ctx.Response.StatusCode()
 	}
-	fast.Serve(ctx, n.proxy)
 }
 
 // handleAdmin serves the admin port, which proxies nothing.
-func (n *Node) handleAdmin(ctx *fasthttp.RequestCtx) {
-	serve := n.endpoint(ctx)
+func (h *Handler) handleAdmin(ctx *fasthttp.RequestCtx) {
+	serve := h.endpoint(ctx)
 	if serve == nil {
-		serve = n.operatorEndpoint(path(ctx))
+		serve = h.operatorEndpoint(path(ctx))
 	}
 	if string(path(ctx)) == explain.Path {
-		serve = n.serveExplain
+		serve = h.serveExplain
 	}
 	if string(path(ctx)) == purgePath {
-		serve = n.servePurge
+		serve = h.servePurge
 	}
 	if serve == nil {
-		serve = n.serveNotFound
+		serve = h.serveNotFound
 	}
-	n.answer(ctx, serve)
+	h.answer(ctx, serve)
 }
 
 // endpoint finds what the main port serves itself; nil is none of it.
-func (n *Node) endpoint(ctx *fasthttp.RequestCtx) fasthttp.RequestHandler {
+func (h *Handler) endpoint(ctx *fasthttp.RequestCtx) fasthttp.RequestHandler {
 	path := path(ctx)
 	switch string(path) {
 	case "/health", "/health/":
-		return n.serveHealth
+		return h.serveHealth
 	case "/ready", "/ready/":
-		return n.serveReady
+		return h.serveReady
 	case "/":
 		if ctx.IsOptions() { // as HAProxy checks its servers, if it is told nothing else
-			return n.serveReady
+			return h.serveReady
 		}
 	}
-	if n.options.AdminListen != "" {
+	if h.HasAdminPort {
 		return nil
 	}
-	return n.operatorEndpoint(path)
+	return h.operatorEndpoint(path)
 }
 
 // operatorEndpoint finds what an admin port has for itself.
-func (n *Node) operatorEndpoint(path []byte) fasthttp.RequestHandler {
+func (h *Handler) operatorEndpoint(path []byte) fasthttp.RequestHandler {
 	switch string(path) {
 	case "/metrics":
-		return n.refusingWebPages(n.serveMetrics)
+		return h.refusingWebPages(h.serveMetrics)
 	case "/status":
-		return n.refusingWebPages(n.serveStatus)
+		return h.refusingWebPages(h.serveStatus)
 	case "/circuit-breaker-stats":
-		return n.refusingWebPages(n.serveBreakers)
+		return h.refusingWebPages(h.serveBreakers)
 	}
 	return nil
 }
@@ -98,7 +135,7 @@ func strict(h *fasthttp.RequestHeader) error {
 // answer lets an endpoint answer GET and HEAD, and nothing else but HAProxy's check and
 // questions about requests. After a body the connection ends, because where that ended is
 // fasthttp's word.
-func (n *Node) answer(ctx *fasthttp.RequestCtx, serve fasthttp.RequestHandler) {
+func (h *Handler) answer(ctx *fasthttp.RequestCtx, serve fasthttp.RequestHandler) {
 	ctx.Response.Reset() // the answer gets fasthttp's Date again, see fast.Configure
 	header := &ctx.Request.Header
 	if length := header.ContentLength(); length != 0 && length != -2 {
@@ -110,13 +147,13 @@ func (n *Node) answer(ctx *fasthttp.RequestCtx, serve fasthttp.RequestHandler) {
 		return
 	}
 	ctx.Response.Header.Set("Cache-Control", "no-store")
-	if at := string(path(ctx)); ctx.IsGet() || ctx.IsHead() || ctx.IsOptions() && at == "/" || ctx.IsPost() && (at == explain.Path || at == purgePath) {
+	if at := string(path(ctx)); ctx.IsGet() || ctx.IsHead() || (ctx.IsOptions() && at == "/") || (ctx.IsPost() && (at == explain.Path || at == purgePath)) {
 		serve(ctx)
 	} else {
 		ctx.Response.Header.Set("Allow", "GET, HEAD")
-		serveProblem(ctx, fasthttp.StatusMethodNotAllowed, n.withAPIAdvice(ctx, "use GET or HEAD"))
+		serveProblem(ctx, fasthttp.StatusMethodNotAllowed, h.withAPIAdvice(ctx, "use GET or HEAD"))
 	}
-	if n.draining.Load() {
+	if h.IsStopping() {
 		ctx.SetConnectionClose()
 	}
 }
@@ -129,60 +166,43 @@ type health struct {
 	Version     string `json:"version"`
 }
 
-func (n *Node) serveHealth(ctx *fasthttp.RequestCtx) {
-	serveJSON(ctx, health{"ok", n.id, n.incarnation, n.options.Version})
-}
-
-// isLeaving reports whether clients should go to other nodes: this one stops, or an operator
-// has taken it out of service.
-func (n *Node) isLeaving() bool {
-	return n.draining.Load() || !n.outOfUse.IsOpen() && n.outOfUse.Left(n.clock()) > 0
-}
-
-// Unready says why a balancer should not send requests; empty if it may.
-func (n *Node) Unready() string {
-	switch {
-	case n.isLeaving():
-		return "draining"
-	case n.snapshot() == nil:
-		return "waiting for a configuration from the controller"
-	}
-	return n.awaitedShares()
+func (h *Handler) serveHealth(ctx *fasthttp.RequestCtx) {
+	serveJSON(ctx, health{"ok", h.NodeID, h.Incarnation, h.Version})
 }
 
 // serveReady says whether a balancer may send requests.
-func (n *Node) serveReady(ctx *fasthttp.RequestCtx) {
-	state := health{"ready", n.id, n.incarnation, n.options.Version}
-	if why := n.Unready(); why != "" {
+func (h *Handler) serveReady(ctx *fasthttp.RequestCtx) {
+	state := health{"ready", h.NodeID, h.Incarnation, h.Version}
+	if why := h.Unready(); why != "" {
 		ctx.SetStatusCode(fasthttp.StatusServiceUnavailable)
 		state.Status = why
 	}
 	serveJSON(ctx, state)
 }
 
-func (n *Node) serveMetrics(ctx *fasthttp.RequestCtx) {
-	if n.traces.tracer.Load() != nil && bytes.Contains(ctx.Request.Header.Peek("Accept"), []byte("application/openmetrics-text")) {
+func (h *Handler) serveMetrics(ctx *fasthttp.RequestCtx) {
+	if h.Traces.Tracer() != nil && bytes.Contains(ctx.Request.Header.Peek("Accept"), []byte("application/openmetrics-text")) {
 		ctx.SetContentType("application/openmetrics-text; version=1.0.0; charset=utf-8")
-		n.metrics.WriteOpenMetrics(ctx)
+		h.Metrics.WriteOpenMetrics(ctx)
 		return
 	}
 	ctx.SetContentType("text/plain; version=0.0.4; charset=utf-8")
-	n.metrics.WritePrometheus(ctx)
+	h.Metrics.WritePrometheus(ctx)
 }
 
-func (n *Node) serveStatus(ctx *fasthttp.RequestCtx) {
-	if n.cluster != nil && wantsPage(ctx) {
-		n.serveStatusNotice(ctx)
+func (h *Handler) serveStatus(ctx *fasthttp.RequestCtx) {
+	if h.clustered() && wantsPage(ctx) {
+		h.serveStatusNotice(ctx)
 		return
 	}
-	doc := n.Status()
-	if n.options.hidesCallers() {
+	doc := h.Status()
+	if h.HidesCallers {
 		doc.HideCallers()
 	}
 	serveJSON(ctx, doc)
 }
 
-func (n *Node) serveBreakers(ctx *fasthttp.RequestCtx) {
+func (h *Handler) serveBreakers(ctx *fasthttp.RequestCtx) {
 	type stats struct {
 		State     string `json:"state"`
 		Failures  int    `json:"failures"`
@@ -193,30 +213,34 @@ func (n *Node) serveBreakers(ctx *fasthttp.RequestCtx) {
 		LastFailure int64 `json:"last_failure"` // unix seconds; 0 = none since the start
 	}
 	all := map[string]stats{}
-	now := n.clock()
-	for _, p := range n.inForce().Plans {
+	now := h.Clock()
+	var plans []*snapshot.Plan
+	if snap := h.Snapshot(); snap != nil {
+		plans = snap.Plans
+	}
+	for _, p := range plans {
 		b := p.Breaker.Stats(now)
 		s := stats{State: b.State.String(), Failures: b.Failures, Successes: b.Successes, SlotsUsed: b.SlotsInUse, Success: b.Successes}
 		if at := p.Breaker.LastFailure(); at != 0 {
-			s.LastFailure = n.started.Add(time.Duration(at)).Unix()
+			s.LastFailure = h.Started.Add(time.Duration(at)).Unix()
 		}
 		all[p.Name] = s
 	}
 	serveJSON(ctx, all)
 }
 
-func (n *Node) serveNotFound(ctx *fasthttp.RequestCtx) {
+func (h *Handler) serveNotFound(ctx *fasthttp.RequestCtx) {
 	detail := "this port serves /health /ready /metrics /status /circuit-breaker-stats /api/v1/explain /api/v1/cache/purge"
-	serveProblem(ctx, fasthttp.StatusNotFound, n.withAPIAdvice(ctx, detail))
+	serveProblem(ctx, fasthttp.StatusNotFound, h.withAPIAdvice(ctx, detail))
 }
 
 // withAPIAdvice replaces detail if the request was meant for a controller, as those of apiproxy are.
-func (n *Node) withAPIAdvice(ctx *fasthttp.RequestCtx, detail string) string {
+func (h *Handler) withAPIAdvice(ctx *fasthttp.RequestCtx, detail string) string {
 	at := string(path(ctx))
 	switch {
 	case !strings.HasPrefix(at, "/api/") || at == explain.Path || at == purgePath:
 		return detail
-	case n.clustered():
+	case h.clustered():
 		return "this is a node; use the API of its controller, which is at port 8090 by default"
 	}
 	return "this is a standalone node, which has no admin API and is configured through its file (--config); edit the file and send the node SIGHUP, or use apiproxy run, which has a controller"
@@ -239,4 +263,24 @@ func serveJSON(ctx *fasthttp.RequestCtx, v any) {
 	enc := json.NewEncoder(ctx)
 	enc.SetEscapeHTML(false)
 	_ = enc.Encode(v) // all types here can be encoded, and ctx takes every byte
+}
+
+// refusingWebPages keeps a page from reading an endpoint under a name that its owner has pointed at
+// this machine (DNS rebinding).
+func (h *Handler) refusingWebPages(serve fasthttp.RequestHandler) fasthttp.RequestHandler {
+	if !h.RefusesWebPages {
+		return serve
+	}
+	return func(ctx *fasthttp.RequestCtx) {
+		policy := cors.New(nil)
+		if snap := h.Snapshot(); snap != nil {
+			policy = snap.CORS
+		}
+		fields, _ := http1.ParseFields(nil, ctx.Request.Header.RawHeaders()) // A malformed head was refused before.
+		if reason := policy.HostRefusal(fields); reason != "" && !ctx.IsTLS() {
+			serveProblem(ctx, fasthttp.StatusForbidden, reason)
+			return
+		}
+		serve(ctx)
+	}
 }

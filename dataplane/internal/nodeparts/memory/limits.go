@@ -1,4 +1,4 @@
-package node
+package memory
 
 import (
 	"fmt"
@@ -32,27 +32,11 @@ const (
 // memoryLimits are in bytes.
 type memoryLimits struct{ goLimit, container, machine int64 }
 
-// processLimits are read once, before fitMemory has changed Go's limit.
+// processLimits are read once, before Fit has changed Go's limit.
 var processLimits = sync.OnceValue(func() memoryLimits {
 	root := os.DirFS("/")
 	return memoryLimits{debug.SetMemoryLimit(-1), containerLimit(root), machineMemory(root)}
 })
-
-// fitMemory gives the garbage collector and the requests the memory that a cache of that size leaves.
-func (n *Node) fitMemory(cacheSize int64) {
-	limits := processLimits()
-	heap := heapLimit(limits.goLimit, limits.container, cacheSize)
-	if isNew := n.heapLimit.Swap(heap) != heap; isNew && n.options.OwnsProcess {
-		limits.log(n.log, heap)
-	}
-	if min(heap, limits.goLimit) != noLimit { // Without any limit, a host program may set its own later.
-		debug.SetMemoryLimit(heap)
-	}
-	n.proxy.Memory().Machine.Store(limits.machine)
-	if heap != noLimit {
-		n.setGauge(heap, cacheSize+max(heap, min(memoryBudget(heap), limits.container-cacheSize-outsideHeap)))
-	}
-}
 
 // memoryBudget leaves a fifth of the heap's limit for garbage.
 func memoryBudget(heap int64) int64 { return max(heap-heap/5, leastBudget) }
@@ -75,19 +59,6 @@ func (l memoryLimits) log(log *slog.Logger, heap int64) {
 		return
 	}
 	log.Info("memory limit found")
-}
-
-// checkMemory lets an idle node find out that its memory is free again, and logs refusals.
-func (n *Node) checkMemory() {
-	memory := n.proxy.Memory()
-	budget, used := memory.State()
-	if memory.Refusals.Load() == 0 {
-		return
-	}
-	if _, isDue := n.failures.count("(refused for memory)", n.clock()); isDue {
-		n.log.Warn("requests got 503 for lack of memory; the budget follows from the container's limit, GOMEMLIMIT and proxy.cache_size",
-			"refused", memory.Refusals.Swap(0), "budget_mib", budget>>20, "used_mib", used>>20)
-	}
 }
 
 // heapLimit keeps the heap and the cache, which is outside of it, within the container.

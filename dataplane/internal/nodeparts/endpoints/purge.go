@@ -1,8 +1,7 @@
-package node
+package endpoints
 
 import (
 	"io"
-	"time"
 
 	"github.com/valyala/fasthttp"
 
@@ -31,7 +30,7 @@ type purgeResult struct {
 
 // servePurge purges the cache of a standalone node. A node knows no tokens, so only its own machine
 // may ask.
-func (n *Node) servePurge(ctx *fasthttp.RequestCtx) {
+func (h *Handler) servePurge(ctx *fasthttp.RequestCtx) {
 	switch {
 	case !ctx.IsPost():
 		ctx.Response.Header.Set("Allow", "POST")
@@ -40,24 +39,19 @@ func (n *Node) servePurge(ctx *fasthttp.RequestCtx) {
 	case !isLocal(ctx):
 		serveProblem(ctx, fasthttp.StatusForbidden, "a node accepts cache purges from its own host only")
 		return
-	case n.clustered():
+	case h.clustered():
 		serveProblem(ctx, fasthttp.StatusConflict, "this node is part of a cluster and would get the entries back; send the purge to the controller")
 		return
 	}
-	p, err := n.readPurge(ctx.RequestBodyStream())
+	p, err := h.readPurge(ctx.RequestBodyStream())
 	if err != nil {
 		serveProblem(ctx, fasthttp.StatusUnprocessableEntity, err.Error())
 		return
 	}
-	n.reloading.Lock() // Of two purges at once, neither may replace the other in the list.
-	defer n.reloading.Unlock()
-	n.shared.purges.Store(n.knownPurges().WithOwn(n.state.SharedPurges([]wire.Purge{p})[0].Selects, time.Now().UnixNano()))
-	entries := n.state.Purge(p)
-	n.log.Info("purged the cache", "entries", entries, "provider", p.Provider)
-	serveJSON(ctx, purgeResult{Nodes: 1, Acknowledged: 1, Entries: entries})
+	serveJSON(ctx, purgeResult{Nodes: 1, Acknowledged: 1, Entries: h.Purge(p)})
 }
 
-func (n *Node) readPurge(body io.Reader) (wire.Purge, error) {
+func (h *Handler) readPurge(body io.Reader) (wire.Purge, error) {
 	var r purgeRequest
 	if body != nil {
 		text, err := io.ReadAll(io.LimitReader(body, maxPurge))
@@ -68,7 +62,7 @@ func (n *Node) readPurge(body io.Reader) (wire.Purge, error) {
 			return wire.Purge{}, err
 		}
 	}
-	if problems := n.inForce().Document.CheckPurge(r.Provider, r.Prefix, r.Exact); len(problems) > 0 {
+	if problems := h.Snapshot().Document.CheckPurge(r.Provider, r.Prefix, r.Exact); len(problems) > 0 {
 		return wire.Purge{}, config.Problems(problems)
 	}
 	return wire.Purge{Provider: r.Provider, Prefix: r.Prefix, Exact: r.Exact}, nil

@@ -1,4 +1,4 @@
-package node
+package endpoints
 
 import (
 	"encoding/json"
@@ -9,42 +9,21 @@ import (
 	"github.com/valyala/fasthttp"
 
 	"apiproxy.internal/shared/explain"
-	"apiproxy.internal/shared/wire"
 )
-
-// explain answers a controller that asks about requests.
-func (n *Node) explain(q wire.Explain) wire.Explained {
-	a := wire.Explained{Head: wire.Now()}
-	if q.Running {
-		a.Running = n.running()
-		return a
-	}
-	if q.Preview == nil {
-		a.Requests = n.proxy.Explain(q.RequestID)
-		return a
-	}
-	r, err := n.proxy.Preview(q.Preview)
-	if err != nil {
-		a.Wrong = err.Error()
-		return a
-	}
-	a.Requests = []explain.Request{*r}
-	return a
-}
 
 // maxQuestion bounds the body of a question, in bytes.
 const maxQuestion = 1 << 20
 
 // serveExplain answers as the API of a controller does. A node knows no tokens, so only its own
 // machine may ask.
-func (n *Node) serveExplain(ctx *fasthttp.RequestCtx) {
+func (h *Handler) serveExplain(ctx *fasthttp.RequestCtx) {
 	if !isLocal(ctx) {
 		serveProblem(ctx, fasthttp.StatusForbidden, "this endpoint accepts local requests only; from other hosts, use the controller's API with a token")
 		return
 	}
 	if !ctx.IsPost() {
 		id := string(ctx.QueryArgs().Peek("request_id"))
-		a := explain.Answer{Requests: n.proxy.Explain(id), Silent: []string{}}
+		a := explain.Answer{Requests: h.Proxy.Explain(id), Silent: []string{}}
 		if len(a.Requests) == 0 {
 			serveProblem(ctx, fasthttp.StatusNotFound, explain.Forgotten(id, nil))
 			return
@@ -64,7 +43,7 @@ func (n *Node) serveExplain(ctx *fasthttp.RequestCtx) {
 		serveProblem(ctx, fasthttp.StatusBadRequest, "the body does not describe a request to explain: "+err.Error()+`; write {"target": "/zerion/v1/chains"}`)
 		return
 	}
-	r, err := n.proxy.Preview(&q)
+	r, err := h.Proxy.Preview(&q)
 	if err != nil {
 		serveProblem(ctx, fasthttp.StatusBadRequest, err.Error())
 		return

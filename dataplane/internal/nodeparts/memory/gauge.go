@@ -1,4 +1,4 @@
-package node
+package memory
 
 import (
 	"bytes"
@@ -24,8 +24,8 @@ import (
 //   - Embedded: the node shares its process with another program, so it estimates from its requests.
 //   - Normal: the heap is within its limit, and garbage does not count.
 //   - Collector behind: the heap is beyond its limit. Garbage counts, and the process may be about to be killed.
-type memoryGauge struct {
-	node      *Node
+type gauge struct {
+	manager   *Manager
 	heapLimit int64
 	fatal     int64 // resident bytes at which the process is about to be killed
 	usage     *memoryUsage
@@ -33,23 +33,23 @@ type memoryGauge struct {
 }
 
 // setGauge gives the requests their budget.
-func (n *Node) setGauge(heapLimit, fatal int64) {
-	g := &memoryGauge{node: n, heapLimit: heapLimit, fatal: fatal, usage: newMemoryUsage()}
-	n.proxy.Memory().SetGauge(limit.Gauge{Budget: g.budget, Clock: n.clock, Read: g.read})
+func (m *Manager) setGauge(heapLimit, fatal int64) {
+	g := &gauge{manager: m, heapLimit: heapLimit, fatal: fatal, usage: newMemoryUsage()}
+	m.Requests.SetGauge(limit.Gauge{Budget: g.budget, Clock: m.Clock, Read: g.read})
 }
 
 // budget shrinks in a small container, where leastBudget is available only until the cache fills.
-func (g *memoryGauge) budget() int64 {
-	return min(memoryBudget(g.heapLimit), max(g.fatal-g.node.state.Cache().Resident(), g.heapLimit))
+func (g *gauge) budget() int64 {
+	return min(memoryBudget(g.heapLimit), max(g.fatal-g.manager.CacheBytes(), g.heapLimit))
 }
 
-func (g *memoryGauge) read() (used int64, isFull bool) {
-	n := g.node
-	isEmbedded := !n.options.OwnsProcess
+func (g *gauge) read() (used int64, isFull bool) {
+	m := g.manager
+	isEmbedded := !m.OwnsProcess
 	if isEmbedded {
-		return n.proxy.Memory().Claimed() + n.proxy.InFlight()*usualRequest, false
+		return m.Requests.Claimed() + m.InFlight()*usualRequest, false
 	}
-	cached := n.state.Cache().Resident()
+	cached := m.CacheBytes()
 	inUse, garbage, resident := g.usage.read(cached)
 	used = min(inUse, resident-cached)
 	g.collectIfDue(used)
@@ -60,12 +60,12 @@ func (g *memoryGauge) read() (used int64, isFull bool) {
 	return min(used, inUse-garbage), false
 }
 
-func (g *memoryGauge) collectIfDue(used int64) {
-	n, memory := g.node, g.node.proxy.Memory()
+func (g *gauge) collectIfDue(used int64) {
+	m, memory := g.manager, g.manager.Requests
 	// Each connection and WebSocket has goroutines.
-	load := memory.Claimed() + (int64(runtime.NumGoroutine())+n.proxy.InFlight())*usualRequest/2
-	if g.schedule.isDue(time.Duration(n.clock()), g.budget(), used, load, memory.Denials.Load()) {
-		go n.collectGarbage()
+	load := memory.Claimed() + (int64(runtime.NumGoroutine())+m.InFlight())*usualRequest/2
+	if g.schedule.isDue(time.Duration(m.Clock()), g.budget(), used, load, memory.Denials.Load()) {
+		go m.collectGarbage()
 	}
 }
 
@@ -96,17 +96,6 @@ func (s *collectionSchedule) isDue(now time.Duration, budget, used, load, denial
 	}
 	s.pause, s.at, s.load, s.denials = next, now, load, denials
 	return true
-}
-
-func (n *Node) collectGarbage() {
-	runtime.GC()
-	budget, used := n.proxy.Memory().State()
-	if used <= budget/4*3 {
-		return
-	}
-	if _, isDue := n.failures.count("(memory)", n.clock()); isDue {
-		n.log.Warn("the memory budget is nearly used up", "budget_mib", budget>>20, "used_mib", used>>20, "in_flight", n.proxy.InFlight())
-	}
 }
 
 // memoryUsage reads the memory of the process, without allocating. It is not safe for simultaneous use.
