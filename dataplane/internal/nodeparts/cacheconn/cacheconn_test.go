@@ -59,7 +59,7 @@ func TestRedisOptions(t *testing.T) {
 		if got != tc.want || enabled != tc.enabled {
 			t.Errorf("%s: %+v, %v", name, got, enabled)
 		}
-		if len(problems) > 1 || (tc.problem == "") != (len(problems) == 0) || tc.problem != "" && problems[0].Path != tc.problem {
+		if len(problems) > 1 || (tc.problem == "") != (len(problems) == 0) || (tc.problem != "" && problems[0].Path != tc.problem) {
 			t.Errorf("%s: %v", name, problems)
 		}
 	}
@@ -91,7 +91,8 @@ func TestWhereTheSharedCacheIs(t *testing.T) {
 		if got := n.sharedIn(doc); got.kind != tc.want || (got.redis != redistier.Options{}) != (tc.want == config.SharedRedis) {
 			t.Errorf("%+v: %+v", tc, got)
 		}
-		if doc.Proxy.CacheSize = 0; n.sharedIn(doc).kind != config.SharedOff {
+		doc.Proxy.CacheSize = 0
+		if n.sharedIn(doc).kind != config.SharedOff {
 			t.Errorf("%+v: shared without a cache of the node's own", tc)
 		}
 	}
