@@ -22,7 +22,6 @@ func (m *Meter) beginGauge(q *Request) {
 	}
 	m.gauges = true
 	m.gauge.Begin(m.pricing, isMedium(q.Fields))
-	m.gaugeSent(q.Body)
 }
 
 // mediumTypes are the beginnings of the content types of bodies that are not text.
@@ -39,11 +38,12 @@ func isMedium(fields []http1.Field) bool {
 }
 
 // gaugeSent is Sent for a body that may change the rule, and so lower the price too.
-func (m *Meter) gaugeSent(piece []byte) (changed bool) {
-	before := m.Price
+func (m *Meter) gaugeSent(piece []byte) {
 	m.Price, m.Parts = price.Prices{}, price.Parts{}
 	m.add(m.gauge.Sent(piece))
-	return m.Price != before
+	if m.called != (price.Prices{}) { // Earlier pieces had calls.
+		m.raise(m.called, price.NoRule)
+	}
 }
 
 // Measures reports whether the cost depends on the whole response body.
@@ -52,7 +52,7 @@ func (m *Meter) Measures() bool { return m.gauges && m.gauge.Measures() }
 // Least is the part of the price in a window that is no estimate.
 func (m *Meter) Least(window int) config.Units {
 	if m.gauges {
-		return m.gauge.Fixed()[window]
+		return max(m.gauge.Fixed()[window], m.called[window])
 	}
 	return m.Price[window]
 }

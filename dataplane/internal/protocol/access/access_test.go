@@ -35,7 +35,7 @@ func decide(p Policy, head, body string, content Content) string {
 		q.Fields = append(q.Fields, http1.Field{Name: []byte(name), Value: []byte(value)})
 	}
 	pending, denial := p.Check(&q, content)
-	return cmp.Or(denial, pending.Body([]byte(body), q.Fields), p.Form(&q, content, []byte(body)), &Denial{}).Reason
+	return cmp.Or(denial, pending.Body([]byte(body), q.Fields, nil), p.Form(&q, content, []byte(body), nil), &Denial{}).Reason
 }
 
 const (
