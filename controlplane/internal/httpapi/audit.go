@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"cmp"
 	"context"
 	"log/slog"
 	"strings"
@@ -17,19 +18,24 @@ func (s *Server) audit(c *call) {
 			result = "failed"
 		}
 	}
+	claimed, path := s.hideTokens(c, c.claimedAuthor()), shorten(c.request.URL.Path)
+	author := cmp.Or(c.identity.Name, c.change.author, claimed) // A refusal can precede readChange.
+	if result == "refused" && c.identity.Role != Nobody {       // A token may stand in place of a name.
+		path = s.hideTokens(c, path)
+	}
 	if s.options.Audits != nil && !c.change.dryRun && c.identity.Role != Nobody {
 		s.options.Audits.Add(Audit{
-			Time: time.Now().UTC(), Author: c.author(), Method: method(c.request.Method), Path: shorten(c.request.URL.Path),
+			Time: time.Now().UTC(), Author: author, Method: method(c.request.Method), Path: path,
 			Result: result, Status: c.status, Revision: c.to, Reason: c.change.reason, Peer: c.peer,
-			Token: c.tokenName(), ClaimedAuthor: c.claimedAuthor(),
+			Token: c.tokenName(), ClaimedAuthor: claimed,
 		}.WithChanges(c.changes))
 	}
 	attrs := []slog.Attr{
 		slog.String("result", result),
 		slog.Int("status", c.status),
 		slog.String("method", method(c.request.Method)),
-		slog.String("path", shorten(c.request.URL.Path)),
-		slog.String("author", c.author()),
+		slog.String("path", path),
+		slog.String("author", author),
 		slog.String("token", c.tokenName()),
 		slog.String("peer", c.peer),
 		slog.Bool("dry_run", c.change.dryRun),
@@ -41,18 +47,6 @@ func (s *Server) audit(c *call) {
 		attrs = append(attrs, slog.String("refusal", c.problem.Title))
 	}
 	s.options.Log.LogAttrs(context.Background(), level, "audit: a change was asked for", attrs...)
-}
-
-// author is who the client says it is, also where the request did not come so far
-// that this was read.
-func (c *call) author() string {
-	if c.identity.Name != "" {
-		return c.identity.Name
-	}
-	if c.change.author != "" {
-		return c.change.author
-	}
-	return c.claimedAuthor()
 }
 
 // tokenName is empty if the request needed no token. A name of the tokens file has no space, so it

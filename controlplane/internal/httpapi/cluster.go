@@ -192,7 +192,7 @@ func (s *Server) readOrder(ctx context.Context, o *order) error {
 		return invalid(config.Problem{Path: "reason", Message: "is not one line of text", Remedy: "use at most 256 printable characters"})
 	}
 	if o.Reason != c.change.reason { // That of the header is masked already.
-		o.Reason = s.hideTokens(ctx, o.Reason)
+		o.Reason = s.hideTokens(c, o.Reason)
 		c.change.reason = o.Reason
 	}
 	return nil

@@ -3,6 +3,7 @@ package httpapi
 import (
 	"context"
 	"crypto/sha256"
+	"net/url"
 	"regexp"
 	"strings"
 	"time"
@@ -10,8 +11,8 @@ import (
 	"apiproxy.internal/shared/config"
 )
 
-// People paste a leaked token into the reason for which they disable it. Reasons are kept in the
-// audit, the history and the status, which others read.
+// People paste a leaked token into the reason for which they disable it, or purge a URL that has one.
+// Such text is kept in the audit, the history and the status, which others read.
 
 const redacted = "redacted"
 
@@ -20,20 +21,34 @@ const configPatience = time.Second
 
 var generatedToken = regexp.MustCompile(config.TokenPrefix + "[A-Z2-7]{26}")
 
+// hideTokens masks generated tokens, those of this API, and those of callers whose hash is in the
+// configuration. Only nodes know the tokens that come from a variable or a file.
+func (s *Server) hideTokens(c *call, text string) string {
+	if len(text) < config.MinSecret {
+		return text
+	}
+	if c.knownTokens == nil {
+		c.knownTokens = s.knownTokens(c)
+	}
+	words := strings.Split(hideGenerated(text), " ")
+	for i, word := range words {
+		words[i] = hideKnown(word, c.knownTokens)
+	}
+	return strings.Join(words, " ")
+}
+
 // hideGenerated masks the tokens that can be recognized by their form.
 func hideGenerated(text string) string { return generatedToken.ReplaceAllString(text, redacted) }
 
-// hideTokens masks generated tokens, those of this API, and those of callers whose hash is in the
-// configuration. Only nodes know the tokens that come from a variable or a file.
-func (s *Server) hideTokens(ctx context.Context, reason string) string {
-	if len(reason) < config.MinSecret {
-		return reason
-	}
+func (s *Server) knownTokens(c *call) map[[sha256.Size]byte]bool {
 	known := map[[sha256.Size]byte]bool{}
 	for hash := range s.access.Load().tokens {
 		known[hash] = true
 	}
-	ctx, cancel := context.WithTimeout(ctx, configPatience)
+	if c.identity.Role == Nobody { // A stranger's request must not load the store.
+		return known
+	}
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(c.request.Context()), configPatience)
 	defer cancel()
 	current, err := s.options.Backend.Current(ctx)
 	if err == nil && current.Config != nil {
@@ -44,11 +59,7 @@ func (s *Server) hideTokens(ctx context.Context, reason string) string {
 			}
 		}
 	}
-	words := strings.Split(hideGenerated(reason), " ")
-	for i, word := range words {
-		words[i] = hideKnown(word, known)
-	}
-	return strings.Join(words, " ")
+	return known
 }
 
 // hideKnown masks the tokens in a word, in which punctuation may surround them, as in token="T".
@@ -69,10 +80,17 @@ func hideKnown(word string, known map[[sha256.Size]byte]bool) string {
 	return masked.String()
 }
 
-// leadingToken is the length of the known token with which text begins, or 0.
+// maxToken bounds the search for a token's end, in bytes.
+const maxToken = 256
+
+// leadingToken is the length of the known token with which text begins, or 0. In a URL it may be escaped.
 func leadingToken(text string, known map[[sha256.Size]byte]bool) int {
-	for end := len(text); end >= config.MinSecret; end-- {
-		if (end == len(text) || !isAlphanumeric(text[end])) && known[sha256.Sum256([]byte(text[:end]))] {
+	for end := min(len(text), maxToken); end >= config.MinSecret; end-- {
+		if end < len(text) && isAlphanumeric(text[end]) {
+			continue
+		}
+		unescaped, _ := url.PathUnescape(text[:end])
+		if known[sha256.Sum256([]byte(text[:end]))] || (unescaped != "" && known[sha256.Sum256([]byte(unescaped))]) {
 			return end
 		}
 	}

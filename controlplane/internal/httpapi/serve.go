@@ -2,6 +2,7 @@ package httpapi
 
 import (
 	"context"
+	"crypto/sha256"
 	"errors"
 	"fmt"
 	"io"
@@ -37,6 +38,8 @@ type call struct {
 
 	identity Identity // zero = none was needed, or it was refused
 	hasToken bool     // A known token has given the identity.
+
+	knownTokens map[[sha256.Size]byte]bool // see hideTokens; nil until it is needed
 }
 
 type callKey struct{}
@@ -210,7 +213,8 @@ func (s *Server) readChange(c *call) *Problem {
 		}
 	}
 	problems = append(problems, c.change.read(c.request.Header, query)...)
-	c.change.reason = s.hideTokens(c.request.Context(), c.change.reason)
+	c.change.reason = s.hideTokens(c, c.change.reason)
+	c.change.author = s.hideTokens(c, c.change.author)
 	if c.identity.Name != "" {
 		c.change.author = c.identity.Name // whatever the header says
 	}
