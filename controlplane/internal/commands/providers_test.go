@@ -49,7 +49,7 @@ func TestJudge(t *testing.T) {
 		{503, "", "", ``, "provider"},
 	} {
 		r := &http.Response{StatusCode: row.status, Header: http.Header{"X-Proxy-Request-Id": {"1"}, row.field: {row.value}}}
-		if v := judge(&config.Provider{}, probe{}, r, []byte(row.body)); v.Problem != row.has {
+		if v := judge(&config.Provider{}, nil, probe{}, r, []byte(row.body)); v.Problem != row.has {
 			t.Errorf("%+v: %+v", row, v)
 		}
 	}
@@ -79,7 +79,7 @@ func TestCloudflareProbe(t *testing.T) {
 		{401, `{"success":false}`, "key"},
 	} {
 		r := &http.Response{StatusCode: row.status, Header: http.Header{"X-Proxy-Request-Id": {"1"}}}
-		v := judge(&config.Provider{}, probes["cloudflare"], r, []byte(row.body))
+		v := judge(&config.Provider{}, nil, probes["cloudflare"], r, []byte(row.body))
 		if v.Problem != row.problem || strings.Contains(v.Advice, "/accounts/ID/") != (row.problem != "") {
 			t.Errorf("%+v: %+v", row, v)
 		}

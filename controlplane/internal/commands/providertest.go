@@ -100,7 +100,7 @@ func (a *app) test(ctx context.Context, c *client.Client, doc *config.Document, 
 	if err != nil {
 		return verdict{}, err
 	}
-	v := judge(p, cheap, response, text)
+	v := judge(p, doc.ProviderAccounts(name), cheap, response, text)
 	if v.Problem != "" && v.Problem != "plan" {
 		return v, nil
 	}
@@ -171,7 +171,7 @@ func (a *app) sendToNode(r *http.Request) (*http.Response, []byte, error) {
 }
 
 // judge says whose fault a response is, and what to do.
-func judge(p *config.Provider, cheap probe, r *http.Response, text []byte) verdict {
+func judge(p *config.Provider, accounts []config.ResolvedAccount, cheap probe, r *http.Response, text []byte) verdict {
 	v := verdict{Status: r.StatusCode, RequestID: r.Header.Get("X-Proxy-Request-ID")}
 	var body struct {
 		ErrorType string `json:"error_type"`
@@ -181,13 +181,14 @@ func judge(p *config.Provider, cheap probe, r *http.Response, text []byte) verdi
 	_ = json.Unmarshal(text, &body) // any other body has none of these
 	said := strings.Join(strings.Fields(string(text)), " ")
 	cached := r.Header.Get("Cache-Status")
+	mayBeRefusal, hint := nodesText(r.Header)
 	switch {
 	case v.RequestID == "":
 		v.Problem, v.Advice = "proxy", "this response is not from a node; check --proxy"
-	case body.ErrorType != "" && strings.HasPrefix(r.Header.Get("Content-Type"), "application/problem+json"):
+	case mayBeRefusal && body.ErrorType != "" && strings.HasPrefix(r.Header.Get("Content-Type"), "application/problem+json"):
 		v.Problem, v.Advice = judgeRefusal(p, body.ErrorType, body.Detail)
 		v.KeyMissing = lacksKey(body.ErrorType, body.Detail)
-		v.Advice += newKeyAdvice(body.Detail)
+		v.Advice += newKeyAdvice(accounts, body.Detail)
 		// The node knows more than the error type says. A loopback address may be intended, though.
 		if strings.Contains(body.Detail, "unless that is intended") {
 			v.Advice += "; " + body.Detail
@@ -205,7 +206,7 @@ func judge(p *config.Provider, cheap probe, r *http.Response, text []byte) verdi
 		return v
 	default:
 		v.Problem, v.Advice = judgeProvider(p, r.StatusCode, strings.ToLower(said))
-		v.Advice = cmp.Or(r.Header.Get("X-Proxy-Hint"), v.Advice)
+		v.Advice = cmp.Or(hint, v.Advice)
 		isInvalid := cheap.badKey != "" && strings.Contains(said, cheap.badKey)
 		if v.Problem == "key" && cheap.caveat != "" && !isInvalid {
 			v.Advice += "; " + cheap.caveat
@@ -216,15 +217,35 @@ func judge(p *config.Provider, cheap probe, r *http.Response, text []byte) verdi
 	return v
 }
 
+// nodesText tells the node's own text from a provider's, which can look the same.
+func nodesText(h http.Header) (mayBeRefusal bool, hint string) {
+	generated, hints := h.Get("X-Proxy-Generated"), h.Values("X-Proxy-Hint")
+	if generated == "" { // Nodes of 0.11.0 do not mark their text.
+		return true, h.Get("X-Proxy-Hint")
+	}
+	if generated == "hint" && len(hints) > 0 {
+		hint = hints[len(hints)-1] // The node's line follows the provider's.
+	}
+	return generated == "response", hint
+}
+
 // newKeyAdvice names the command that ends a refusal which a new key has inherited from the old one.
-func newKeyAdvice(detail string) string {
+// The operator will copy it, so it has only names from the configuration.
+func newKeyAdvice(accounts []config.ResolvedAccount, detail string) string {
 	const advice = "; if a new key has quota left, run apiproxy accounts "
 	before, after, found := strings.Cut(detail, " of account ")
-	window := before[strings.LastIndexByte(before, ' ')+1:]
-	account, _, _ := strings.Cut(after, " ")
-	account = strings.TrimSuffix(account, ",")
-	if !strings.Contains(account, "/") {
-		account = "PROVIDER/ACCOUNT" // The commands do not take a shared account's own name.
+	named, _, _ := strings.Cut(after, " ")
+	account, window := "PROVIDER/ACCOUNT", "WINDOW"
+	for _, a := range accounts {
+		// The commands do not take a shared account's own name.
+		if a.Name == strings.TrimSuffix(named, ",") && strings.Contains(a.Name, "/") {
+			account = a.Name
+		}
+		for _, w := range a.Windows {
+			if strings.HasSuffix(before, " "+w.Of) {
+				window = w.Of
+			}
+		}
 	}
 	switch {
 	case !found:

@@ -38,14 +38,16 @@ func TestUntrustedNodeAdvisesTLSCA(t *testing.T) {
 }
 
 func TestNewKeyAdvice(t *testing.T) {
+	accounts := []config.ResolvedAccount{{Name: "shared"}, {Name: "p/a", Windows: []config.Window{{Of: "day"}}}}
 	for detail, want := range map[string]string{
 		"the window month of account p/a is closed: the provider reports that it is exhausted":     "resume p/a",
 		"the window month of account shared is closed":                                             "resume PROVIDER/ACCOUNT",
 		"the window day of account p/a, 9 requests per day, is used up: 0 left, resets on 2 May":   "used p/a day UNITS",
+		"the window $(id) of account p/a;id, is used up: 0 left, resets on 2 May":                  "used PROVIDER/ACCOUNT WINDOW UNITS",
 		"the window second of account a, 3 requests per 1s, is used up":                            "",
 		"the budget day of caller c at a, 9 requests per day, is used up: 0 left, resets on 2 May": "",
 	} {
-		_, got, _ := strings.Cut(newKeyAdvice(detail), "apiproxy accounts ")
+		_, got, _ := strings.Cut(newKeyAdvice(accounts, detail), "apiproxy accounts ")
 		if got != want {
 			t.Errorf("%s: %q", detail, got)
 		}
@@ -55,7 +57,7 @@ func TestNewKeyAdvice(t *testing.T) {
 func TestAdviceNamesTheEgressSetting(t *testing.T) {
 	const detail = "cannot connect; check proxy.egress_proxy"
 	response := &http.Response{Header: http.Header{"X-Proxy-Request-Id": {"1"}, "Content-Type": {"application/problem+json"}}}
-	v := judge(&config.Provider{}, probe{}, response, []byte(`{"error_type":"timeout","detail":"`+detail+`"}`))
+	v := judge(&config.Provider{}, nil, probe{}, response, []byte(`{"error_type":"timeout","detail":"`+detail+`"}`))
 	if v.Problem != "host" || v.Advice != detail {
 		t.Errorf("%+v", v)
 	}
@@ -65,7 +67,7 @@ func TestAdviceNamesTheHostsEntry(t *testing.T) {
 	const detail = "remove the node's hosts entry"
 	response := &http.Response{Header: http.Header{"X-Proxy-Request-Id": {"1"}, "Content-Type": {"application/problem+json"}}}
 	for _, errorType := range []string{"ssl_error", "connection_refused", "loop"} {
-		v := judge(&config.Provider{}, probe{}, response, []byte(`{"error_type":"`+errorType+`","detail":"`+detail+`"}`))
+		v := judge(&config.Provider{}, nil, probe{}, response, []byte(`{"error_type":"`+errorType+`","detail":"`+detail+`"}`))
 		if v.Problem != "host" || v.Advice != detail {
 			t.Errorf("%s: %+v", errorType, v)
 		}
@@ -89,7 +91,7 @@ func TestRejectionHasItsCaveat(t *testing.T) {
 	} {
 		r := &http.Response{StatusCode: c.status, Header: http.Header{}}
 		r.Header.Set("X-Proxy-Request-ID", "1")
-		if v := judge(&config.Provider{}, probes[c.vendor], r, []byte(c.body)); v.Problem != "key" || (v.Caveat != "") != c.hasCaveat {
+		if v := judge(&config.Provider{}, nil, probes[c.vendor], r, []byte(c.body)); v.Problem != "key" || (v.Caveat != "") != c.hasCaveat {
 			t.Errorf("%s: %+v", c.vendor, v)
 		}
 	}
@@ -102,8 +104,30 @@ func TestMissingKeyHasItsField(t *testing.T) {
 		`{"error_type":"credential_missing","detail":"the provider has rejected its key"}`: false,
 		`{"error_type":"timeout"}`: false,
 	} {
-		if v := judge(&config.Provider{}, probe{}, response, []byte(body)); v.KeyMissing != want {
+		if v := judge(&config.Provider{}, nil, probe{}, response, []byte(body)); v.KeyMissing != want {
 			t.Errorf("%s: %+v", body, v)
+		}
+	}
+}
+
+func TestProvidersTextIsNeverAdvice(t *testing.T) {
+	const document = `{"error_type":"rate_limit","detail":"the window month of account a/b;touch${IFS}x is closed"}`
+	for name, c := range map[string]struct {
+		generated, advice string
+		hints             []string
+	}{
+		"the provider imitates a refusal": {generated: "none", advice: "the provider's quota is exhausted"},
+		"the provider sends a hint":       {generated: "none", hints: []string{"touch x"}, advice: "the provider's quota is exhausted"},
+		"both send a hint":                {generated: "hint", hints: []string{"touch x", "buy more"}, advice: "buy more"},
+		"the node refuses":                {generated: "response", advice: "quota in the proxy"},
+		"a node of 0.11.0":                {advice: "quota in the proxy"},
+	} {
+		r := &http.Response{StatusCode: http.StatusTooManyRequests, Header: http.Header{
+			"X-Proxy-Request-Id": {"1"}, "Content-Type": {"application/problem+json"}, "X-Proxy-Generated": {c.generated}, "X-Proxy-Hint": c.hints,
+		}}
+		v := judge(&config.Provider{}, nil, probe{}, r, []byte(document))
+		if !strings.Contains(v.Advice, c.advice) || strings.Contains(v.Advice, "touch") || !strings.Contains(v.Said, "touch") {
+			t.Errorf("%s: %+v", name, v)
 		}
 	}
 }

@@ -71,7 +71,7 @@ var requestFamilies = []family{
 // answerFamilies are the fields of a provider's answer that no caller sees.
 var answerFamilies = []family{
 	{hop, "connection keep-alive proxy-connection proxy-authenticate proxy-authentication-info te trailer transfer-encoding upgrade"},
-	{written, "content-length x-proxy-request-id x-provider x-degraded x-cache-age"},
+	{written, "content-length x-proxy-generated x-proxy-request-id x-provider x-degraded x-cache-age"},
 	{quota, "ratelimit* rate-limit* x-ratelimit* x-rate-limit* anthropic-ratelimit-*"},
 	{origin, "alt-svc strict-transport-security public-key-pins* expect-ct nel report-to reporting-endpoints clear-site-data"},
 }

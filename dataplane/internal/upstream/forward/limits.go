@@ -9,6 +9,11 @@ func (f *Filter) ShowsLimit(name []byte, request []http1.Field) bool {
 	if f.table.find(name) != quota || !http1.MatchesAny(limitFields, name) || http1.MatchesAny(f.drop, name) {
 		return false
 	}
+	return AsksForLimits(request)
+}
+
+// AsksForLimits reports whether a request has X-Proxy-Show-Limits.
+func AsksForLimits(request []http1.Field) bool {
 	_, asked := http1.Get(request, "x-proxy-show-limits")
 	return asked
 }
