@@ -2,11 +2,20 @@ package proxy
 
 import (
 	"bytes"
+	"strings"
 	"testing"
 
 	"apiproxy.internal/dataplane/internal/protocol/websocket"
 	"apiproxy.internal/dataplane/internal/snapshot"
 )
+
+func TestRefusalRepeatsNoHugeID(t *testing.T) {
+	long := strings.Repeat("7", maxEchoed/2)
+	response := string(callError(`,"error":{"data":{`).response([][]byte{[]byte(long), []byte(long), []byte("1")}, true).Payload)
+	if got := strings.ReplaceAll(response, long, "LONG"); !strings.Contains(got, `"id":LONG`) || !strings.Contains(got, `"id":null`) || !strings.Contains(got, `"id":1`) {
+		t.Error(got)
+	}
+}
 
 // A peer's reply to the node's close frame can arrive before the node has written to the other peer.
 func TestReplyToOwnCloseIsNotPassed(t *testing.T) {
