@@ -10,6 +10,7 @@ func TestStatedWaitCountsInEveryForm(t *testing.T) {
 	for _, preset := range []string{"alchemy-free", "coingecko-demo", "coinmarketcap-basic", "helius-free", "infura-core", "quicknode", "zerion-developer"} {
 		for field, seconds := range map[string]float64{
 			"Retry-After: 3":   3,
+			"Retry-After: 03":  3,
 			"Retry-After: 2.5": 2.5,
 			"Retry-After: 3s":  3,
 			"Retry-After: Sat, 01 Jan 2000 00:00:03 GMT":                                 3,
@@ -69,6 +70,24 @@ func TestRefusalThatCostsQuotaIsNotRepeated(t *testing.T) {
 				t.Errorf("%d requests were sent, want %d", got, 4*row.sent)
 			}
 			q.start("/api/tokens").want(t, 200, 0)
+		})
+	}
+}
+
+// ethers 6 sleeps a value without a leading zero as milliseconds, in place of its backoff.
+func TestOwnRetryAfterAtJSONRPCBeginsWithZero(t *testing.T) {
+	const spent = `{"jsonrpc":"2.0","id":1,"error":{"code":429,"message":"Monthly capacity limit exceeded."}}`
+	for name, c := range map[string]struct{ preset, field, body, passed, refused string }{
+		"a spent month":             {"alchemy-free", "", spent, "", "Retry-After: 02678"},
+		"a wait in another header":  {"alchemy-free", "RateLimit-Reset: 40", "{}", "Retry-After: 040\r\n", "Retry-After: 04"},
+		"the provider's own header": {"helius-free", "Retry-After: 40", "{}", "Retry-After: 40\r\n", "Retry-After: 04"},
+		"a REST provider":           {"zerion-developer", "RateLimit-Reset: 40", "{}", "Retry-After: 40\r\n", "Retry-After: 4"},
+	} {
+		inBubble(t, name, func(t *testing.T) {
+			q := presetBench(t, c.preset+", retry: {times: 0}")
+			q.respondTo("/refused", says(429, c.field, c.body))
+			q.start("/api/refused").want(t, 429, 0, c.passed)
+			q.start("/api/next").want(t, 429, 0, c.refused)
 		})
 	}
 }
