@@ -1,6 +1,7 @@
 package transactions
 
 import (
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -58,7 +59,53 @@ func billedBatch(names string, client, i int) string {
 	return batch(calls...)
 }
 
-// The nonce would invalidate the cached call, and its second read would take all balances along.
+// A page of ethers on a fast chain. Directly it costs 55,000 units, and the bound is 5 % above 0.10.0.
+func TestPricesBesideANonceComeFromTheCache(t *testing.T) {
+	for _, preset := range []string{"alchemy-payg", "alchemy"} {
+		e2e.RunVirtual(t, preset, func(t *testing.T) {
+			w := newWorld(scene{BlockTime: 250 * ms, Latency: 15 * ms, Slowest: ms, Preset: preset}, 1)
+			b := w.connect(t, 1)
+			calls := []string{rpc("eth_blockNumber", ""), nonce(address(100))}
+			for price := range 20 {
+				calls = append(calls, rpc("eth_call", `{"to":%q},"latest"`, address(1000+price)))
+			}
+			page := batch(calls...)
+			for i := range 100 {
+				time.Sleep(time.Duration(i)*300*ms - w.line.Now()) // virtual
+				if r := b.post(page); r.Status != 200 || strings.Contains(r.Body, `"error"`) {
+					t.Fatalf("page %d: %v", i, r)
+				}
+			}
+			t.Logf("paid %d units", w.paid())
+			if bound := int64(17_230 * 105 / 100); w.paid() > bound {
+				t.Errorf("want at most %d", bound)
+			}
+		})
+	}
+}
+
+// The free plan's window holds each batch once, but not twice.
+func TestLargeBatchesWithARisenNonceFitTheFreePlan(t *testing.T) {
+	e2e.Virtual(t, func(t *testing.T) {
+		w := newWorld(scene{BlockTime: 13 * time.Second, Length: 2 * time.Minute, Latency: 15 * ms, Slowest: ms, Preset: "alchemy-free"}, 1)
+		b := w.connect(t, 1)
+		cached := []string{rpc("eth_blockNumber", ""), rpc("eth_getLogs", `{"fromBlock":"latest"}`)}
+		b.post(nonce(address(1)))
+		for _, tx := range w.byWallet[1][:3] {
+			time.Sleep(w.line.ReplacedAt(tx.Block-1) - 500*ms - w.line.Now()) // virtual
+			for range 3 {
+				b.post(batch(slices.Clone(cached)...))
+			}
+			time.Sleep(w.line.ReplacedAt(tx.Block-1) - w.line.Now()) // virtual
+			r := b.post(batch(slices.Concat(balances(130), cached, []string{nonce(tx.Sender)})...))
+			if served := strings.Count(r.Body, `"result"`); served != 133 {
+				t.Errorf("%d of 133 calls were served: %v", served, r)
+			}
+		}
+	})
+}
+
+// The nonce invalidates the cached call, whose second read must not take the balances along.
 func TestNewNonceDoesNotDoubleTheBill(t *testing.T) {
 	for name, c := range map[string]struct{ cached, sender string }{
 		"number and risen nonce":  {rpc("eth_blockNumber", ""), address(1)},
