@@ -78,10 +78,9 @@ func TestRefusalThatCostsQuotaIsNotRepeated(t *testing.T) {
 func TestOwnRetryAfterAtJSONRPCBeginsWithZero(t *testing.T) {
 	const spent = `{"jsonrpc":"2.0","id":1,"error":{"code":429,"message":"Monthly capacity limit exceeded."}}`
 	for name, c := range map[string]struct{ preset, field, body, passed, refused string }{
-		"a spent month":             {"alchemy-free", "", spent, "", "Retry-After: 02678"},
-		"a wait in another header":  {"alchemy-free", "RateLimit-Reset: 40", "{}", "Retry-After: 040\r\n", "Retry-After: 04"},
-		"the provider's own header": {"helius-free", "Retry-After: 40", "{}", "Retry-After: 40\r\n", "Retry-After: 04"},
-		"a REST provider":           {"zerion-developer", "RateLimit-Reset: 40", "{}", "Retry-After: 40\r\n", "Retry-After: 4"},
+		"a spent month":            {"alchemy-free", "", spent, "", "Retry-After: 02678"},
+		"a wait in another header": {"alchemy-free", "RateLimit-Reset: 40", "{}", "Retry-After: 040\r\n", "Retry-After: 04"},
+		"a REST provider":          {"zerion-developer", "RateLimit-Reset: 40", "{}", "Retry-After: 40\r\n", "Retry-After: 4"},
 	} {
 		inBubble(t, name, func(t *testing.T) {
 			q := presetBench(t, c.preset+", retry: {times: 0}")
@@ -90,4 +89,11 @@ func TestOwnRetryAfterAtJSONRPCBeginsWithZero(t *testing.T) {
 			q.start("/api/next").want(t, 429, 0, c.refused)
 		})
 	}
+	inBubble(t, "without a plan, the provider's refusal passes", func(t *testing.T) {
+		for field, want := range map[string]string{"Retry-After: 40": "Retry-After: 40\r\n", "RateLimit-Reset: 40": "Retry-After: 040\r\n"} {
+			q := presetBench(t, "alchemy")
+			q.respondTo("/refused", says(429, field, "slow down"))
+			q.start("/api/refused").want(t, 429, 0, want, "slow down")
+		}
+	})
 }
