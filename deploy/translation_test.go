@@ -45,7 +45,7 @@ func TestQuickStart(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		parts := strings.SplitN(string(text), "```", 5)
+		parts := strings.SplitN(yamlBlock.ReplaceAllString(string(text), ""), "```", 5)
 		if len(parts) < 5 {
 			t.Fatalf("%s has fewer than two blocks of commands", file)
 		}
@@ -61,8 +61,9 @@ func TestQuickStart(t *testing.T) {
 }
 
 var (
-	comment  = regexp.MustCompile(`(^|\s)# .*$`)
-	codeSpan = regexp.MustCompile("`[^`]+`")
+	comment   = regexp.MustCompile(`(^|\s)# .*$`)
+	yamlBlock = regexp.MustCompile("(?s)```yaml.*?```")
+	codeSpan  = regexp.MustCompile("`[^`]+`")
 )
 
 // skeleton is a line for each part of a page that every language has in common.

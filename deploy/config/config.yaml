@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=config.schema.json
 # What all nodes run. The control plane publishes it at its first start; after
 # that it is changed over the API, or here and by
-#   docker compose kill -s SIGHUP control-plane
+#   make apply
 # docs/reference/configuration.md describes every field.
 rate_limit:
   global:       {rate: 1000, burst: 2000}
