@@ -5,10 +5,13 @@ package main
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"flag"
 	"fmt"
 	"os"
 	"os/signal"
+	"runtime"
+	"slices"
 	"strconv"
 	"strings"
 	"syscall"
@@ -76,10 +79,14 @@ func run() error {
 	if err != nil {
 		return err
 	}
-	for _, r := range rows {
-		if r.Missed != "" {
-			return fmt.Errorf("targets were missed; see the table")
-		}
+	missed := slices.ContainsFunc(rows, func(r accuracy.Row) bool { return r.Missed != "" })
+	switch {
+	case *short && missed:
+		return errors.New(conclusion(rows, runtime.NumCPU()))
+	case *short:
+		fmt.Fprintln(os.Stderr, conclusion(rows, runtime.NumCPU()))
+	case missed:
+		return errors.New("targets were missed; see the table")
 	}
 	return nil
 }
