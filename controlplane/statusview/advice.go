@@ -51,12 +51,16 @@ func (lang *language) effect(doc *status.Document, a *status.Attention) string {
 	if glance.IsCoveredByCache(doc, a) {
 		class = lang.say("failed at the provider; callers got a stale response where the cache had one")
 	}
-	text := lang.say("%s of the requests to %s: %s.", lang.wholePercent(a.Ratio), a.Provider, class)
-	if a.Ratio == 0 || glance.IsPast(doc, a) {
-		text = lang.say("Earlier requests to %s: %s.", a.Provider, class)
-	}
-	if a.Provider == status.NoProvider {
+	var text string
+	switch {
+	case a.Provider == status.NoProvider:
 		text = lang.say("Requests that reach no provider: %s.", class)
+	case glance.IsPast(doc, a):
+		text = lang.say("Earlier requests to %s: %s.", a.Provider, class)
+	case a.Ratio > 0:
+		text = lang.say("%s of the requests to %s: %s.", lang.roundedPercent(a.Ratio), a.Provider, class)
+	default:
+		text = lang.say("Requests to %s: %s.", a.Provider, class)
 	}
 	if !a.LastAt.IsZero() {
 		text += " " + lang.say("The last one was %s.", lang.ago(doc.GeneratedAt, a.LastAt))

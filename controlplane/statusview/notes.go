@@ -35,6 +35,7 @@ func (lang *language) notes(doc *status.Document) (problems, advice []note) {
 	for _, p := range urgent {
 		problems = append(problems, lang.note(doc, &p))
 	}
+	slices.SortStableFunc(problems, func(a, b note) int { return strings.Compare(a.Level, b.Level) }) // bad, then warn
 	for _, p := range others {
 		n := lang.note(doc, &p)
 		if !glance.IsConditional(&p) {
@@ -46,7 +47,11 @@ func (lang *language) notes(doc *status.Document) (problems, advice []note) {
 }
 
 func (lang *language) note(doc *status.Document, p *status.Problem) note {
-	n := note{Level: p.Level, What: lang.say(p.Text), Who: lang.who(doc, p), Link: problemLink(p), Remedy: lang.say(p.Remedy), Command: p.Command}
+	n := note{Level: p.Level, What: lang.say(p.Text), Who: lang.who(doc, p), Link: problemLink(p), Remedy: lang.remedy(p), Command: p.Command}
+	if p.Kind == "node_gone" && liveNodesServeAll(doc) {
+		n.Level = warn
+		n.Effects = append(n.Effects, lang.say("No request is refused or fails at the other nodes."))
+	}
 	for _, a := range p.Effects[:min(len(p.Effects), maxNames)] {
 		n.Effects = append(n.Effects, lang.effect(doc, &a))
 	}
@@ -59,6 +64,22 @@ func (lang *language) note(doc *status.Document, p *status.Problem) note {
 		n.Effects = append(n.Effects, lang.say("Affected nodes: %s.", lang.list(p.Nodes)))
 	}
 	return n
+}
+
+// liveNodesServeAll reports whether a node is live, and no request is refused or fails. A stale
+// response can stand in for either.
+func liveNodesServeAll(doc *status.Document) bool {
+	hasLiveNode := slices.ContainsFunc(doc.Nodes, func(n status.Node) bool { return n.State == status.Live })
+	return hasLiveNode && doc.Outcomes.Refused+doc.Outcomes.Failed+glance.StalePerSecond(doc) == 0
+}
+
+// remedy translates a signal's hint separately, because one that the operator wrote has no translation.
+func (lang *language) remedy(p *status.Problem) string {
+	general := status.Describe("not_in_plan").Remedy
+	if hint, hasHint := strings.CutSuffix(p.Remedy, " "+general); hasHint {
+		return lang.say(hint) + " " + lang.say(general)
+	}
+	return lang.say(p.Remedy)
 }
 
 func (lang *language) who(doc *status.Document, p *status.Problem) string {

@@ -157,13 +157,13 @@ func notServed(now time.Time, a *Attention) Problem {
 	if len(a.Callers) > 0 {
 		caller = a.Callers[0]
 	}
-	return Problem{Kind: kindNotServed, Level: LevelWarn, Text: a.textAt(now), About: "requests", Remedy: d.Remedy, Command: d.CommandFor(a.Provider, caller)}
+	return Problem{Kind: kindNotServed, Level: LevelWarn, Text: a.textAt(now), About: "requests", Remedy: a.remedy(), Command: d.CommandFor(a.Provider, caller)}
 }
 
 // explains reports whether the problem is about the state that causes a.
 func (p *Problem) explains(a *Attention) bool {
 	if p.Kind == kindNotServed {
-		return p.Effects[0].Cause == a.Cause
+		return p.Effects[0].Cause == a.Cause && p.Remedy == a.remedy()
 	}
 	if !slices.Contains(advices[p.Kind].causes, a.Cause) {
 		return false

@@ -17,6 +17,10 @@ var (
 // Problems returns one problem for each incident, and the advice. all are the document's problems.
 func Problems(doc *status.Document, all []status.Problem) (problems, advice []status.Problem) {
 	for _, p := range merge(merge(all, outageKinds), lostNodeKinds) {
+		p.Effects = slices.Clone(p.Effects)
+		for i := range p.Effects {
+			p.Effects[i].Ratio = presentRatio(doc, &p.Effects[i])
+		}
 		isQueue := p.Kind == "long_waits" || p.Kind == "waits_at_cap"
 		if isQueue && len(p.Effects) == 0 && QueueServesAll(new(doc.Providers[p.Subjects[0]])) {
 			p.Level, p.Text = status.LevelInfo, "If this queue grows, requests may be refused; so far they only wait"
@@ -26,6 +30,16 @@ func Problems(doc *status.Document, all []status.Problem) (problems, advice []st
 		problems = append(problems, p)
 	}
 	return problems, append(advice, doc.Advice...)
+}
+
+// presentRatio is the share of a cause in the last ten seconds, which the provider's facts cover too.
+// It is 0 beside stale responses, because nodes do not count those by cause.
+func presentRatio(doc *status.Document, a *status.Attention) float64 {
+	p := new(doc.Providers[a.Provider])
+	if IsCoveredByCache(doc, a) {
+		return 0
+	}
+	return fraction(rateOf(p, a.Cause), p.Outcomes.Total())
 }
 
 // QueueServesAll reports whether no request is refused by a limit, or given up by its caller.
@@ -100,8 +114,7 @@ func IsCoveredByCache(doc *status.Document, a *status.Attention) bool {
 	return isProviderFailure(a) && (a.Status == 0 || doc.Providers[a.Provider].StalePerSecond > 0)
 }
 
-// IsPast reports whether the provider's callers get fresh responses again. The share of earlier requests
-// would then seem to contradict the present figures.
+// IsPast reports whether the provider's callers get fresh responses again.
 func IsPast(doc *status.Document, a *status.Attention) bool {
 	p := doc.Providers[a.Provider]
 	if p.State == "open" { // Only cache hits are served.

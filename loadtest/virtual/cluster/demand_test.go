@@ -93,6 +93,56 @@ func TestStatusTellsDemandFromBursts(t *testing.T) {
 	}
 }
 
+func TestEndedOverloadCausesNoNewProblem(t *testing.T) {
+	for _, maxWait := range []string{"0s", "5s"} {
+		standaloneAndOnThree(t, maxWait, func(t *testing.T, launch func(string) *e2e.Cluster) {
+			upstream := e2e.NewServer(t, http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
+			c := launch(fmt.Sprintf("providers: {api: {preset: zerion-developer, upstream: %q, max_wait: %s}}", upstream.URL, maxWait))
+			var traffic sync.WaitGroup
+			defer traffic.Wait()
+			send := func(n int, pause time.Duration) {
+				traffic.Go(func() { c.Client.Get(fmt.Sprintf("%s/api/v1/wallets/%d/portfolio", c.URL(n%len(c.Nodes)), n)) })
+				time.Sleep(pause) // virtual
+			}
+			for n := range 7 * 35 {
+				send(n, time.Second/7)
+			}
+			var texts []string
+			for n := range 70 {
+				for _, p := range statusOf(c).Problems {
+					if p.Kind != "quota_runs_out" {
+						texts = append(texts, p.Kind+": "+p.Text)
+					}
+				}
+				send(1000+n, 2*time.Second)
+			}
+			want := []string{"demand_above_limit: Demand stays above the plan's rate", "demand_above_limit: Demand was above the plan's rate"}
+			if got := slices.Compact(texts); !slices.Equal(got, want) {
+				t.Errorf("got %q, want %q", got, want)
+			}
+		})
+	}
+}
+
+func TestStatusHasTheHintForAKeyOfTheOtherHost(t *testing.T) {
+	standaloneAndOnThree(t, "coingecko", func(t *testing.T, launch func(string) *e2e.Cluster) {
+		upstream := e2e.NewServer(t, http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+			w.Header().Set("Content-Type", "application/json")
+			w.WriteHeader(http.StatusBadRequest)
+			fmt.Fprint(w, `{"error_code":10011}`)
+		}))
+		c := launch(fmt.Sprintf("providers: {api: {preset: coingecko-basic, upstream: %q}}", upstream.URL))
+		var hint string
+		for range 3 {
+			hint = c.Client.Get(c.URL(0) + "/api/api/v3/ping").Header.Get("X-Proxy-Hint")
+		}
+		time.Sleep(3 * time.Second) // virtual
+		if all := statusOf(c).Problems; hint == "" || len(all) != 1 || !strings.Contains(all[0].Remedy, hint) {
+			t.Errorf("the hint is %q, and the problems are %+v", hint, all)
+		}
+	})
+}
+
 func TestNetworkThatIsSwitchedOffIsNoWrongPath(t *testing.T) {
 	standaloneAndOnThree(t, "alchemy", func(t *testing.T, launch func(string) *e2e.Cluster) {
 		upstream := e2e.NewServer(t, http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
