@@ -29,7 +29,7 @@ func TestPrefetchCostsNothingWhenTheControllerCrashes(t *testing.T) {
 		"a busy minute":               {100, 90, 90, crashAt, 1},
 		"bursts in a busy minute":     {100, 90, 90, crashAt, 9},
 		"use rises before the crash":  {500, 120, 450, 55 * time.Second, 1},
-		"use rises a little after it": {100, 75, 90, crashAt, 1},
+		"use rises a little after it": {500, 390, 465, crashAt, 1},
 		"use of a large minute rises": {3000, 900, 2700, crashAt, 1},
 	} {
 		e2e.RunVirtual(t, name, func(t *testing.T) {
