@@ -182,3 +182,9 @@ func (b *Backend) Advise(doc *config.Document) (all []config.Problem) {
 	b.ask(func(l *leader.Leader, _ time.Time) { all = l.Advise(doc) })
 	return append(all, webhook.Advise(doc, os.LookupEnv)...)
 }
+
+// Cached implements httpapi.Backend.
+func (b *Backend) Cached() *config.Document {
+	held, _ := b.store.Copied()
+	return held.Config
+}

@@ -90,10 +90,9 @@ func TestLiveNodesComeFirst(t *testing.T) {
 
 func TestOutageIsNotPastWhileRequestsFail(t *testing.T) {
 	doc := document(t, `"outcomes_per_second":{"served":2}`, `,"generated_at":"2026-04-02T09:00:00Z"`)
-	for stale, want := range map[float64]bool{1: false, 0: true} {
-		doc.Providers["p"] = status.Provider{Outcomes: status.Outcomes{Served: 2}, StalePerSecond: stale}
-		if got := IsPast(doc, &status.Attention{Provider: "p"}); got != want {
-			t.Errorf("%v stale responses a second: past is %v", stale, got)
+	for ago, want := range map[time.Duration]bool{time.Second: false, time.Minute: true} {
+		if got := IsPast(doc, &status.Attention{Provider: "p", LastAt: doc.GeneratedAt.Add(-ago)}); got != want {
+			t.Errorf("last failure %s ago: past is %v", ago, got)
 		}
 	}
 	doc.Providers["p"] = status.Provider{State: "open", Outcomes: status.Outcomes{Served: 2}}

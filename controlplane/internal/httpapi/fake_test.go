@@ -71,6 +71,11 @@ func (f *fake) Current(context.Context) (document.Published, error) {
 	return f.revisions[len(f.revisions)-1], f.fail
 }
 
+func (f *fake) Cached() *config.Document {
+	p, _ := f.Current(context.Background())
+	return p.Config
+}
+
 func (f *fake) Update(ctx context.Context, author, reason string, next func(document.Published) (*config.Document, error)) (uint64, error) {
 	for {
 		current, err := f.Current(ctx)

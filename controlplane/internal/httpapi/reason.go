@@ -1,12 +1,10 @@
 package httpapi
 
 import (
-	"context"
 	"crypto/sha256"
 	"net/url"
 	"regexp"
 	"strings"
-	"time"
 
 	"apiproxy.internal/shared/config"
 )
@@ -15,9 +13,6 @@ import (
 // Such text is kept in the audit, the history and the status, which others read.
 
 const redacted = "redacted"
-
-// configPatience bounds the wait for the callers' tokens. An order must not hang on a failing store.
-const configPatience = time.Second
 
 var generatedToken = regexp.MustCompile(config.TokenPrefix + "[A-Z2-7]{26}")
 
@@ -45,14 +40,11 @@ func (s *Server) knownTokens(c *call) map[[sha256.Size]byte]bool {
 	for hash := range s.access.Load().tokens {
 		known[hash] = true
 	}
-	if c.identity.Role == Nobody { // A stranger's request must not load the store.
+	if c.identity.Role == Nobody { // A stranger's request must not cost a parse of the configuration.
 		return known
 	}
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(c.request.Context()), configPatience)
-	defer cancel()
-	current, err := s.options.Backend.Current(ctx)
-	if err == nil && current.Config != nil {
-		for _, caller := range current.Config.Callers {
+	if doc := s.options.Backend.Cached(); doc != nil {
+		for _, caller := range doc.Callers {
 			for _, token := range caller.Tokens {
 				hash, hashed := token.Hash()
 				known[hash] = known[hash] || hashed
