@@ -58,7 +58,7 @@ func (lang *language) effect(doc *status.Document, a *status.Attention) string {
 	case glance.IsPast(doc, a):
 		text = lang.say("Earlier requests to %s: %s.", a.Provider, class)
 	case a.Ratio > 0:
-		text = lang.say("%s of the requests to %s: %s.", lang.roundedPercent(a.Ratio), a.Provider, class)
+		text = lang.say("%s of the requests to %s in the last 10 s: %s.", lang.roundedPercent(a.Ratio), a.Provider, class)
 	default:
 		text = lang.say("Requests to %s: %s.", a.Provider, class)
 	}

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"time"
 
 	"apiproxy.internal/shared/config"
 	"apiproxy.internal/shared/status"
@@ -26,6 +27,9 @@ func TestProblemAndCardHaveOneFigure(t *testing.T) {
 		c.provider.Stale = row.stale
 		c.provider.History.Requests.Long, c.stats.Outcomes.Unresolved[0].Count.Long = 1000, 240
 		doc := status.Summarize(c.Cluster)
+		if row.rate == 0 {
+			doc.Attention[0].LastAt = doc.GeneratedAt.Add(-time.Minute)
+		}
 		effect := attentionTexts(&doc)[0][1]
 		card := strings.Join(strings.Fields(english.newFactViews(&doc, "api")[0].Text), " ")
 		if !strings.HasPrefix(effect, row.effect) || !strings.Contains(card, row.card) || doc.Attention[0].Ratio != 0.24 {

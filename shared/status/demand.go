@@ -115,7 +115,7 @@ func (d *Document) showsOverload(provider string, at time.Time) bool {
 	}
 	listed := slices.Concat(d.Attention, d.Unresolved)
 	i := indexOfCause(listed, provider, "plan_rate")
-	return i >= 0 && listed[i].LastAt.Sub(at) < wire.LongSpan
+	return i >= 0 && listed[i].LastAt.Sub(at) < time.Minute // Later refusals are a new burst.
 }
 
 // findDemand lists each provider that needs or needed a higher rate, or whose requests mostly wait.

@@ -22,7 +22,7 @@ func TestAftermathOfAnOverload(t *testing.T) {
 		"no trace":             {time.Minute, false, nil, ""},
 		"a later queue":        {3 * time.Minute, true, nil, "long_waits"},
 		"refusals and a queue": {3 * time.Minute, true, refusedAfter(0), "demand_above_limit long_waits"},
-		"a later burst":        {time.Hour, false, refusedAfter(time.Hour), "not_served"},
+		"a later burst":        {time.Hour, false, refusedAfter(2 * time.Minute), "not_served"},
 	} {
 		doc := Document{GeneratedAt: ended.Add(row.after), Nodes: []Node{{}}, Providers: map[string]Provider{"api": {MostlyWaits: row.waits}}, Unresolved: row.refusals}
 		doc.rememberOverloads(map[string]time.Time{"api": ended})

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 	"strings"
+	"time"
 
 	"apiproxy.internal/shared/status"
 )
@@ -117,7 +118,8 @@ func IsCoveredByCache(doc *status.Document, a *status.Attention) bool {
 // IsPast reports whether the provider's callers get fresh responses again.
 func IsPast(doc *status.Document, a *status.Attention) bool {
 	p := doc.Providers[a.Provider]
-	if p.State == "open" { // Only cache hits are served.
+	const rateSpan = 10 * time.Second // The rates can lack the requests of the last moment.
+	if p.State == "open" || doc.GeneratedAt.Sub(a.LastAt) < rateSpan {
 		return false
 	}
 	return p.Outcomes.Served > 0 && p.Outcomes.Unserved()+p.StalePerSecond == 0
