@@ -92,11 +92,29 @@ func (b *bench) send(r request) e2e.Answer {
 	if r.method == "WS" {
 		return b.talk("ws"+strings.TrimPrefix(url, "http"), r.body)
 	}
+	if r.method == unfinished {
+		b.sendUnfinished(r)
+		return e2e.Answer{}
+	}
 	response, err := b.Client.Try(r.method, url, r.body, append([]string{"X-Proxy-Token", token}, r.header...)...)
 	if err != nil && len(r.body) < 64<<10 { // A refusal can cut an upload.
 		b.t.Fatalf("%v: %v", r, err)
 	}
 	return response
+}
+
+// unfinished is in place of the method of a POST whose caller leaves before the last byte.
+const unfinished = "UNFINISHED"
+
+func (b *bench) sendUnfinished(r request) {
+	host := strings.TrimPrefix(b.URL(0), "http://")
+	c, err := b.Client.Host.DialContext(b.t.Context(), "tcp", host)
+	if err != nil {
+		b.t.Fatal(err)
+	}
+	defer c.Close()
+	fmt.Fprintf(c, "POST /api%s HTTP/1.1\r\nHost: %s\r\nX-Proxy-Token: %s\r\nContent-Length: %d\r\n\r\n%s", r.target, host, token, len(r.body)+1, r.body)
+	time.Sleep(time.Second) // virtual
 }
 
 func (b *bench) talk(url, messages string) e2e.Answer {

@@ -15,8 +15,11 @@ import (
 
 var seeds = seeded.Flags(200)
 
-// padding makes a body too large for the node's buffer.
-var padding = `"params":["` + strings.Repeat("x", 100<<10) + `"]`
+// These make a body too large for the node's buffer.
+var (
+	blanks  = strings.Repeat(" ", 100<<10)
+	padding = `"params":["` + blanks + `"]`
+)
 
 const (
 	units = 250
@@ -104,6 +107,10 @@ var gaps = map[string]gap{
 		func(request) bool { return false }, // It depends on the provider.
 		get("/x?a=1;action=write"), noWrites,
 	},
+	"Unfinished uploads": {
+		func(r request) bool { return r.method == unfinished },
+		req(unfinished, "/", call("1", "heavy")+blanks), noRules,
+	},
 	"Large ids": {
 		func(r request) bool { return r.method == "WS" && strings.Contains(r.body, "9007199254740993") },
 		socket("/", call("9007199254740992", "heavy"), call("9007199254740993", "no_such")), noRules,
@@ -172,7 +179,7 @@ func drawRequest(d seeded.Dice) request {
 	case 4, 5, 6:
 		return socket("/", seeded.Pick(d, calls, calls, []string{batch(calls...)}, []string{batch(calls[1:]...), calls[0]})...)
 	case 7:
-		return compressed(method, path, body)
+		return seeded.Pick(d, compressed(method, path, body), req(unfinished, path, body+blanks), req(method, path, blanks), req(method, path, blanks+body))
 	}
 	return req(method, path, body)
 }

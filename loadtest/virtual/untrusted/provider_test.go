@@ -48,7 +48,7 @@ func (p *provider) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	raw, err := io.ReadAll(r.Body)
-	if err != nil {
+	if err != nil && !json.Valid(raw) { // A decoder does not wait for the end of the body.
 		return
 	}
 	p.mu.Lock()
