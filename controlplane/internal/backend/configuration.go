@@ -152,7 +152,7 @@ func (b *Backend) await(ctx context.Context, look func(*leader.Leader, time.Time
 // than there is.
 func (b *Backend) Applied(ctx context.Context, revision uint64) (a httpapi.Applied) {
 	b.ask(func(l *leader.Leader, _ time.Time) { l.Expect(revision) })
-	b.await(ctx, func(l *leader.Leader, now time.Time) (done bool) {
+	b.await(ctx, func(l *leader.Leader, _ time.Time) (done bool) {
 		underway := l.Lowering()
 		nodes, pending := l.Progress(revision)
 		a = httpapi.Applied{Nodes: nodes, Applied: nodes - len(pending)}

@@ -144,7 +144,7 @@ func (s *Conn) sharedCacheChanged(kind string, isUp bool, err error) {
 		s.Log.Info("the shared cache is back", "in", kind)
 		return
 	}
-	s.Log.Warn("the shared cache does not respond; each node uses its own, and tries again", "in", kind, "error", fmt.Sprint(err)) //nolint:sloglint // the error may be nil
+	s.Log.Warn("the shared cache does not respond; each node uses its own, and tries again", "in", kind, "error", fmt.Sprint(err))
 }
 
 // KnownPurges are the operators' purges that the node has heard of. One that is on its own

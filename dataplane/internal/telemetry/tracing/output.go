@@ -81,5 +81,5 @@ func (t *Output) collectorChanged(isUp bool, err error) {
 		t.Log.Info("the trace collector accepts spans again")
 		return
 	}
-	t.Log.Warn("the trace collector does not accept spans; requests are served as before, and their spans are dropped", "error", fmt.Sprint(err)) //nolint:sloglint // the error may be nil
+	t.Log.Warn("the trace collector does not accept spans; requests are served as before, and their spans are dropped", "error", fmt.Sprint(err))
 }
