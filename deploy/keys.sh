@@ -59,15 +59,25 @@ test_key() {
   done
 }
 
+find_obstacle() { # TOKEN
+  decide obstacle published "$published" has-token "${1:+yes}" \
+    addresses "$(docker inspect -f '{{range .NetworkSettings.Networks}}{{.IPAddress}} {{.GlobalIPv6Address}} {{end}}' "$control")" || true
+}
+
 # test_keys KEYS NODE: prints KEY VARIABLES STATE REASON for each line of changed_keys; see internal/apply/watch.go.
+# The token of .env is sent only if a test needs one, because it may be outdated, or meant for other providers.
 test_keys() {
-  token=$(caller_token "$2")
-  obstacle=$(decide obstacle published "$published" has-token "${token:+yes}" \
-    addresses "$(docker inspect -f '{{range .NetworkSettings.Networks}}{{.IPAddress}} {{.GlobalIPv6Address}} {{end}}' "$control")") || true
+  first_token=${APIPROXY_CALLER_TOKEN:-} spare_token=$(caller_token "$2")
+  obstacle=$(find_obstacle "$first_token")
+  if [ -n "$obstacle" ]; then first_token=$spare_token obstacle=$(find_obstacle "$spare_token"); fi
   echo "$1" | while read -r key variables old_node; do
-    verdict=unknown reason=$obstacle
+    verdict=unknown reason=$obstacle token=$first_token
     if [ -z "$obstacle" ]; then
       echo "$me: testing $variables at ${key%%/*}" >&2
+      test_key "$key" "$2" new
+    fi
+    if [ "$verdict" = refused ] && [ "$token" != "$spare_token" ]; then
+      token=$spare_token
       test_key "$key" "$2" new
     fi
     case $verdict-$old_node in
@@ -93,8 +103,11 @@ compare_with() {
 # keys_in STATE: the lines of $keys with that state.
 keys_in() { printf '%s\n' "$keys" | grep "^[^ ]* [^ ]* $1" || true; }
 
-# watch_keys COMMAND...: lets the callers' requests decide the watched $keys. The command prints a status.
+# watch_keys OLD_NODE COMMAND...: lets the callers' requests decide the watched $keys. The command prints a status.
+# OLD_NODE has the previous secrets to compare with, and is empty if no such node is left.
 watch_keys() {
+  old_node=$1
+  shift
   [ -n "$(keys_in watched)" ] || return 0
   echo "$me: watching the callers' requests with $(keys_in watched | cut -d ' ' -f 2 | sort -u | xargs), for up to $test_timeout s"
   deadline=$(($(date +%s) + test_timeout))
@@ -102,7 +115,8 @@ watch_keys() {
   status_now=$status_first
   while :; do
     keys=$(decide watch keys "$keys" timed-out "$([ "$(date +%s)" -lt "$deadline" ] || echo yes)" published-before "$published_before" \
-      published "$published" status-before "$status_before" status-first "$status_first" status "$status_now")
+      published "$published" status-before "$status_before" status-first "$status_first" status "$status_now" \
+      status-old-node "$([ -z "$old_node" ] || node_status "$old_node")")
     [ -n "$(keys_in watched)" ] || return 0
     sleep 1
     status_now=$("$@")

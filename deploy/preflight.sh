@@ -3,7 +3,7 @@
 # of "compose config") and $containers. They must also work with the programs of the previous release.
 
 refuse() { fail "$*
-Nothing was changed."; }
+${started:+This run has started $started. }Nothing ${started:+else }was changed."; }
 
 containers_of() { echo "$containers" | grep "^$1 " | cut -d ' ' -f 2; }
 first_of() { containers_of "$1" | head -n 1; }
@@ -21,7 +21,7 @@ address_taken() {
 check_compose() {
   $COMPOSE version --short | grep -q '^1\.' || return 0
   engine=$(docker version -f '{{.Server.Version}}')
-  [ "${engine%%.*}" -lt 26 ] || fail "Compose 1 cannot replace a container on Docker $engine; nothing was changed.
+  [ "${engine%%.*}" -lt 26 ] || refuse "Compose 1 cannot replace a container on Docker $engine.
 Install the Compose plugin, and run: COMPOSE='docker compose' make apply"
 }
 
@@ -71,6 +71,13 @@ check_ports() {
       refuse "$service cannot listen on $port. Choose a free port, and an address of this machine, in .env."
     remove_trial
   done
+}
+
+check_network() {
+  reason=$(decide network settings "$settings" \
+    project "$(docker inspect -f '{{index .Config.Labels "com.docker.compose.project"}}' "$(first_of nginx-lb)")" \
+    networks "$(docker inspect -f '{{range $name, $_ := .NetworkSettings.Networks}}{{$name}} {{end}}' "$(first_of nginx-lb)")")
+  [ -z "$reason" ] || refuse "$reason"
 }
 
 check_balancer() {

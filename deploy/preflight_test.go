@@ -34,7 +34,7 @@ func (f *fakeDocker) check() (played bool, err error) {
 		return true, nil
 	}
 	if strings.Contains(call, "range .Config.Env") {
-		fmt.Println("APIPROXY_CALLER_TOKEN=" + f.read("token"))
+		fmt.Println("APIPROXY_CALLER_TOKEN=" + cmp.Or(f.read("refused-token"), f.read("token")))
 		return true, nil
 	}
 	if strings.Contains(call, "--entrypoint ops") || strings.Contains(call, " ops apply ") {
@@ -61,6 +61,8 @@ func (f *fakeDocker) check() (played bool, err error) {
 	for part, output := range map[string]string{
 		"{{.Id}}": "an-id", "apiproxy config": cmp.Or(f.read("published"), "{}"), "reload --dry-run": "{}",
 		"reload --wait":   "warning: the file has no new changes to apply, but the active configuration differs",
+		"compose.project": "api-proxy",
+		"range $name":     cmp.Or(f.read("network"), "api-proxy_default"),
 		"port nginx-lb-1": "8080/tcp -> 127.0.0.1:8080\n8080/tcp -> 127.0.0.1:80",
 	} {
 		if strings.Contains(call, part) {
@@ -81,6 +83,7 @@ func (f *fakeDocker) printSettings() {
 		}
 		fmt.Printf("  %s:\n    image: %sapi-proxy/%s:%s\n", service, f.read("registry"), strings.Replace(service, "api-proxy", "dataplane", 1), version)
 	}
+	fmt.Println("    networks: {default: {}, proxy-clients: {}}")
 	fmt.Printf("    ports:\n    - host_ip: 127.0.0.1\n      published: \"8080\"\n    - %s:8080/tcp\n", cmp.Or(f.read("port"), "127.0.0.1:80"))
 }
 

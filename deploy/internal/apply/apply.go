@@ -24,6 +24,7 @@ type input map[string]string
 
 var decisions = map[string]func(input) (lines []string, err error){
 	"plan":         plan,
+	"network":      networkOrder,
 	"unreadable":   unreadableSettings,
 	"lost-keys":    lostKeys,
 	"refused-keys": refusedKeys,

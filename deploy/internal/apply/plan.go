@@ -19,6 +19,19 @@ type service struct {
 	Build       any
 	Ports       []port
 	Environment map[string]string
+	Networks    map[string]any
+}
+
+type composeSettings struct {
+	Services map[string]service
+	Networks map[string]struct{ Name string }
+}
+
+func (in input) settings() (s composeSettings, _ error) {
+	if yaml.Unmarshal([]byte(in["settings"]), &s) != nil {
+		return s, errors.New("cannot read the output of compose config") // The cause may quote a secret.
+	}
+	return s, nil
 }
 
 type port struct {
@@ -57,9 +70,9 @@ func cutLastColon(text string) (before, after string) {
 //	pull SERVICE IMAGE         an image from a registry
 //	port SERVICE ADDRESS:PORT
 func plan(in input) ([]string, error) {
-	var settings struct{ Services map[string]service }
-	if yaml.Unmarshal([]byte(in["settings"]), &settings) != nil {
-		return nil, errors.New("cannot read the output of compose config") // The cause may quote a secret.
+	settings, err := in.settings()
+	if err != nil {
+		return nil, err
 	}
 	services := settings.Services
 	direction, from, refusal := findDirection(services, in["containers"], in["release"])

@@ -47,6 +47,19 @@ func (s clusterStatus) verdictOn(key string) status.Verdict {
 	return s.Providers[key].KeyVerdict
 }
 
+// stateSince is accepted, rejected or untested for a key at one node. It is empty without a status.
+func (s clusterStatus) stateSince(began time.Time, key string) string {
+	switch v := s.verdictOn(key); {
+	case s.Providers == nil:
+		return ""
+	case s.listsRejection(key):
+		return rejected
+	case v.State == status.VerdictAccepted && !v.At.Before(began):
+		return accepted
+	}
+	return untested
+}
+
 // keepsDenying reports whether the key's provider has denied access to many requests, or to the last ones.
 func (s clusterStatus) keepsDenying(key string) bool {
 	provider, _, _ := strings.Cut(key, "/")

@@ -37,10 +37,8 @@ func changedKeys(in input) (lines []string, err error) {
 	return lines, nil
 }
 
-const (
-	tokenAdvice = "Set APIPROXY_CALLER_TOKEN in .env to a caller's token"
-	testRefused = "the node refuses the test request. " + tokenAdvice + ", and let proxy.allowed_ips admit the controller"
-)
+const testRefused = "the node refuses the test request. APIPROXY_CALLER_TOKEN in .env must belong to an enabled caller " +
+	"that may use this provider, and proxy.allowed_ips must admit the controller"
 
 // obstacle says why the nodes would refuse a test from the controller's addresses. Such a test is
 // not sent, because the status would report it as a stranger's request.
@@ -63,7 +61,7 @@ func obstacle(in input) ([]string, error) {
 		isKnown = isKnown || slices.ContainsFunc(caller.Addresses, hasController)
 	}
 	if doc.Proxy.UnknownCallers == config.UnknownRefuse && !isKnown {
-		return []string{"a test needs a token. " + tokenAdvice}, nil
+		return []string{"a test needs a token. Set APIPROXY_CALLER_TOKEN in .env to a caller's token"}, nil
 	}
 	return nil, nil
 }
@@ -83,13 +81,14 @@ func (t testResult) lacksKey() bool {
 }
 
 // verdict judges the test of one key at one node. The line begins with one of these words, and a
-// reason follows the last four:
+// reason follows the last five:
 //
 //	accepted
 //	rejected
 //	denied    a response that a valid key can get too: from a CDN, or for a route beyond its permissions
 //	served    the test has passed, but perhaps with another key
 //	busy      a limit or the cache was in the way, so a later test may tell
+//	refused   by the node, so a test with a caller's token may tell
 //	unknown
 //
 // If the section status is given, a rejection that it newly lists counts for a test that was served,
@@ -126,7 +125,7 @@ func judge(output string, hasOtherKeys, newlyRejected bool) string {
 	case test.Problem == "":
 		return "unknown " + withoutFlags(output)
 	case test.Problem == "proxy" && test.Status/100 == 4:
-		return "unknown " + testRefused
+		return "refused " + testRefused
 	case newlyRejected: // Callers may be failing, so watch them at once.
 	case test.Status == http.StatusTooManyRequests, test.Status/100 == 2:
 		return "busy " + withoutFlags(test.Advice)

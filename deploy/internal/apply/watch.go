@@ -62,7 +62,7 @@ func watch(in input) (lines []string, err error) {
 		case v.State == status.VerdictAccepted && !isFromOldHost:
 			k.state = accepted
 		case now.listsRejection(k.name) && !before.listsRejection(k.name):
-			k.recordRejection(now, timedOut)
+			k.recordRejection(now, in.status("status-old-node").stateSince(began, k.name), timedOut)
 		}
 	}
 	// Callers fail while a node has a rejected key, so the run does not wait for the other keys.
@@ -78,10 +78,19 @@ func watch(in input) (lines []string, err error) {
 
 // recordRejection rejects the key if the rejection lasts. The status lists a new secret after a single
 // 401 or 403, which a valid key can get too. Two of them, or a burst, count only if no success follows.
-func (k *keyResult) recordRejection(now clusterStatus, timedOut bool) {
+// A route beyond the plan fails with any key, so previous is the state of the previous secret at an old node.
+func (k *keyResult) recordRejection(now clusterStatus, previous string, timedOut bool) {
 	k.rejections = slices.Compact(append(k.rejections, strconv.FormatInt(now.verdictOn(k.name).At.UnixMicro(), 10)))
-	isRepeated := len(k.rejections) > 1 || now.keepsDenying(k.name)
-	if now.lists(k.name, "key_out") || len(k.rejections) >= 3 || (timedOut && isRepeated) {
+	isFrequent, isBurst := len(k.rejections) >= 3, now.keepsDenying(k.name)
+	isLasting := isFrequent || (timedOut && (len(k.rejections) > 1 || isBurst))
+	switch previous {
+	case rejected:
+		k.reason = "the callers' requests fail with both the new and the previous key"
+		return
+	case untested: // The old node serves from its cache, or has not yet had the three rejections that it lists.
+		isLasting = timedOut && (isFrequent || isBurst)
+	}
+	if isLasting || now.lists(k.name, "key_out") {
 		k.state, k.reason = rejected, "in the callers' requests"
 	}
 }

@@ -19,6 +19,7 @@ func TestWatch(t *testing.T) {
 	for name, row := range map[string]struct {
 		reports             []string // The time is up at the last one.
 		before, edit, other string
+		oldNode             string
 		want                string // the state after each report
 	}{
 		"no traffic":                   {reports: []string{"{}", "{}"}, want: "watched untested"},
@@ -27,6 +28,10 @@ func TestWatch(t *testing.T) {
 		"two, and a success":           {reports: []string{denial(1), denial(2), success(3)}, want: "watched watched accepted"},
 		"two, and no success":          {reports: []string{denial(1), denial(2), denial(2)}, want: "watched watched rejected"},
 		"a truncated key":              {reports: []string{denial(1), denial(2), denial(3), ""}, want: "watched watched rejected rejected"},
+		"a route beyond the plan":      {reports: []string{denial(1), denial(2), denial(3)}, oldNode: denial(3), want: "watched watched untested"},
+		"two of them at each node":     {reports: []string{denial(1), denial(2)}, oldNode: success(0), want: "watched untested"},
+		"the old node is served":       {reports: []string{denial(1), denial(2), denial(3), ""}, oldNode: success(3), want: "watched watched rejected rejected"},
+		"the old node has a cache":     {reports: []string{denial(1), denial(2), denial(3), denial(4)}, oldNode: success(0), want: "watched watched watched rejected"},
 		"a burst":                      {reports: []string{burst, burst}, want: "watched rejected"},
 		"a burst beside another key":   {reports: []string{strings.Replace(burst, "unresolved", "attention", 1)}, want: "rejected"},
 		"the node has given it up":     {reports: []string{listing("key_out", keyName), ""}, want: "rejected rejected"},
@@ -36,7 +41,7 @@ func TestWatch(t *testing.T) {
 	} {
 		in := input{
 			"keys": keyName + " KEY watched no test\n" + row.other, "status-before": row.before, "status-first": row.reports[0],
-			"published-before": publish(t, file), "published": publish(t, file+row.edit),
+			"published-before": publish(t, file), "published": publish(t, file+row.edit), "status-old-node": row.oldNode,
 		}
 		var states []string
 		for i, text := range row.reports {
