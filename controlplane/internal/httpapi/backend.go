@@ -27,7 +27,7 @@ type Backend interface {
 type Configuration interface {
 	// Current is the configuration in force, or ErrUnavailable until there is one.
 	Current(ctx context.Context) (document.Published, error)
-	// Cached is the last configuration that this controller has seen, or nil. It does not wait for the store.
+	// Cached is the last configuration that this controller has seen, or nil. It does not read the store.
 	Cached() *config.Document
 	// Revisions are the last 64, newest first; their Config may be nil.
 	Revisions(ctx context.Context) ([]document.Published, error)
