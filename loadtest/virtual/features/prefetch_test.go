@@ -117,3 +117,21 @@ func TestMinuteStaysAvailableWithASlowController(t *testing.T) {
 		})
 	}
 }
+
+// While the prefetch lasts, no write tells the leader that the store has turned slow.
+func TestBurstMeetsASlowStore(t *testing.T) {
+	for _, from := range []time.Duration{12 * time.Second, 25 * time.Second} {
+		e2e.RunVirtual(t, fmt.Sprint("slow after ", from), func(t *testing.T) {
+			p := &countingProvider{}
+			c := startAtMinute(t, 1, minuteAndMonth, 500, p)
+			c.sendFor(from, 120, 1)
+			c.StoreLink().Delay(400 * time.Millisecond)
+			c.sendFor(5*time.Second, 120, 1)
+			c.sendFor(500*time.Millisecond, 12000, 1)
+			if p.billed() != c.sent {
+				t.Errorf("%d of %d requests were served", p.billed(), c.sent)
+			}
+			c.StoreLink().Delay(e2e.LinkDelay)
+		})
+	}
+}
