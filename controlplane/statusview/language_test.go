@@ -112,7 +112,7 @@ func said() (list []string) {
 		list = append(list, s.Text())
 	}
 	list = append(list, status.KeyNotPermitted)
-	list = append(list, presetHints()...)
+	list = append(list, presetHint(400, "coingecko-basic"))
 	list = append(list, status.ProblemTexts()...)
 	for _, cause := range status.Causes() {
 		list = append(list, status.Describe(cause).Text, status.Describe(cause).Remedy)

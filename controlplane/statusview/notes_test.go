@@ -83,12 +83,15 @@ func notInPlan(code int, presets ...string) status.Document {
 	return status.Summarize(status.Cluster{Now: at, Document: doc, Members: []status.Member{{Node: status.Node{State: status.Live}, Stats: stats}}})
 }
 
-// presetHints are the sentences that the signals of presets add to a remedy.
-func presetHints() (hints []string) {
-	for preset, code := range map[string]int{"coingecko-basic": 400, "alchemy-free": 403} {
-		hints = append(hints, strings.TrimSuffix(notInPlan(code, preset).Unresolved[0].Remedy, " "+status.Describe("not_in_plan").Remedy))
+// presetHint is the sentence that a preset's signal adds to the remedy.
+func presetHint(code int, preset string) string {
+	return strings.TrimSpace(strings.TrimSuffix(notInPlan(code, preset).Unresolved[0].Remedy, status.Describe("not_in_plan").Remedy))
+}
+
+func TestDisabledNetworkGetsNoHintAboutDomains(t *testing.T) {
+	if hint := presetHint(403, "alchemy-free"); hint != "" {
+		t.Error(hint)
 	}
-	return hints
 }
 
 func TestHintStaysWithItsProviderAndStatusCode(t *testing.T) {

@@ -1,6 +1,7 @@
 package status
 
 import (
+	"net/http"
 	"slices"
 	"strings"
 
@@ -8,11 +9,12 @@ import (
 )
 
 // addHints begins the remedy for not_in_plan with the hint of the provider's signal for that status code.
-// The cause is only a possible one, because nodes do not report which signal has matched.
+// The cause is only a possible one, because nodes do not report which signal has matched. A 403 has too
+// many causes for a guess: Alchemy also sends it for a network that is switched off.
 func (d *Document) addHints(doc *config.Document) {
 	for _, list := range [][]Attention{d.Attention, d.Unresolved} {
 		for i, a := range list {
-			if a.Cause != config.MeansNotInPlan {
+			if a.Cause != config.MeansNotInPlan || a.Status == http.StatusForbidden {
 				continue
 			}
 			signals := doc.Providers[a.Provider].Signals
