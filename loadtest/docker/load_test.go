@@ -45,7 +45,8 @@ func startLoadAt(t *testing.T, addr string, rate int) *load {
 	return l
 }
 
-func isPost(r rig.Request) bool { return r.Number%2 == 0 }
+// isPost alternates in pairs, because two nodes that take turns would otherwise each get only one kind.
+func isPost(r rig.Request) bool { return r.Number%4 < 2 }
 
 func countPosts(results rig.Results) (n int64) {
 	for _, r := range results {

@@ -189,7 +189,7 @@ func (s *stack) interruptBalancer() {
 	if signal.Ignored(syscall.SIGINT) { // as in a background job, whose children could not catch it
 		signal.Notify(make(chan os.Signal, 1), syscall.SIGINT)
 	}
-	s.setVariable("LB_METHOD", "hash")
+	s.setVariable("LB_TRUSTED_PROXIES", "192.0.2.1/32") // With LB_METHOD=hash, later new nodes might get none of the load.
 	l := startLoadAt(s.t, s.proxy, paidRate)
 	defer l.kept.Close()
 	defer l.Stop()
