@@ -134,6 +134,9 @@ func (s *stack) command(name string, args ...string) *exec.Cmd {
 // run runs a command in the copy; its output is returned.
 func (s *stack) run(name string, args ...string) string {
 	s.t.Helper()
+	if s.t.Failed() { // Later steps would bury the message, and replace the containers whose logs explain it.
+		s.t.FailNow()
+	}
 	began := time.Now()
 	out := must(s.t, s.command(name, args...))
 	s.t.Logf("%s %s (%.0f s)", name, strings.Join(args, " "), time.Since(began).Seconds())
