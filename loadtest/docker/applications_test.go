@@ -28,6 +28,16 @@ func (s *stack) connectApplication() {
 	s.run("docker", "exec", oldApplication, "curl", "-fsS", "-m", "10", "-H", "X-Proxy-Token: "+token, "http://nginx-lb:8080"+pingPath)
 	s.wantHidden("api-proxy", "8080")
 	s.wantHidden("control-plane", "8090")
+
+	s.moveOldApplication("default", "proxy-clients", token)
+	s.moveOldApplication("proxy-clients", "default", token) // Later stages read the nodes' metrics from there.
+}
+
+// moveOldApplication changes its network as UPGRADING.md says.
+func (s *stack) moveOldApplication(from, to, token string) {
+	s.run("docker", "network", "connect", s.project+"_"+to, oldApplication)
+	s.run("docker", "network", "disconnect", s.project+"_"+from, oldApplication)
+	s.run("docker", "exec", oldApplication, "curl", "-fsS", "-m", "10", "-H", "X-Proxy-Token: "+token, "http://nginx-lb:8080"+pingPath)
 }
 
 // wantHidden checks that a service responds on the default network only, by name and by address.
