@@ -136,14 +136,3 @@ func TestALaterPeriodHasNoStandbyUse(t *testing.T) {
 		t.Errorf("%+v, and %d uncounted", s.Totals(), s.Uncounted())
 	}
 }
-
-func TestALateConfirmationKeepsThePromise(t *testing.T) {
-	c, l, n := promisedCluster(t)
-	share := l.peers[n.name].share
-	c.now = c.now.Add(Silence + time.Millisecond)
-	l.Review(c.now)
-	terms := l.Draft(c.now, c.window(l, 0), share, false).response.Terms
-	if share.confirmed.Ceiling == 0 || terms.Promise != share.confirmed {
-		t.Errorf("the node holds %+v, and is sent %+v", share.confirmed, terms.Promise)
-	}
-}

@@ -42,8 +42,8 @@ func (c *countedCluster) sendFor(length time.Duration, perMinute, burst int) {
 	time.Sleep(time.Until(end)) // virtual
 }
 
-// The controller crashes five seconds into a minute. Nodes cannot spend its prefetch, and must not need it.
-func TestPrefetchCostsNothingWhenTheControllerCrashes(t *testing.T) {
+// The controller crashes five seconds into a minute. Nodes cannot spend its reserve, and must not need it.
+func TestMinuteStaysAvailableWhenTheControllerCrashes(t *testing.T) {
 	const crashAt = 65 * time.Second
 	for name, row := range map[string]struct {
 		limit         int
@@ -79,7 +79,7 @@ func TestPrefetchCostsNothingWhenTheControllerCrashes(t *testing.T) {
 	}
 }
 
-// Nodes bridge a slow or restarting controller with their standby shares, so no prefetch may shrink those
+// Nodes bridge a slow or restarting controller with their standby shares, so its reserve must not shrink those
 // of a minute. Each row sends 260 of 300 requests or fewer in a minute.
 func TestMinuteStaysAvailableWithASlowController(t *testing.T) {
 	for name, row := range map[string]struct {
@@ -118,7 +118,7 @@ func TestMinuteStaysAvailableWithASlowController(t *testing.T) {
 	}
 }
 
-// While the prefetch lasts, no write tells the leader that the store has turned slow.
+// Only a write tells the leader that the store has turned slow, so a reserve that lasts long would hide it.
 func TestBurstMeetsASlowStore(t *testing.T) {
 	for _, from := range []time.Duration{12 * time.Second, 25 * time.Second} {
 		e2e.RunVirtual(t, fmt.Sprint("slow after ", from), func(t *testing.T) {
