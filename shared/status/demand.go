@@ -123,17 +123,19 @@ func (f *finder) findDemand() {
 	for _, name := range f.names {
 		p := f.doc.Providers[name]
 		at, hadOverload := f.doc.Overloads[name]
-		if hadOverload && !p.isOverloaded() {
+		isRecent := hadOverload && f.doc.GeneratedAt.Sub(at) < waitsLinger
+		lasts := p.isOverloaded() || (isRecent && p.NeededRate > 0) // A queue can outlast the refusals.
+		if hadOverload && !lasts {
 			past := newProblem("demand_above_limit", name)
 			past.Text = pastOverloadText
 			f.found = append(f.found, past)
-			if f.doc.GeneratedAt.Sub(at) < waitsLinger {
+			if isRecent && p.Waiting == 0 { // The waits are those of the overload.
 				continue
 			}
 		}
 		var problem Problem
 		switch {
-		case p.isOverloaded():
+		case lasts:
 			problem = newProblem("demand_above_limit", name)
 		case p.MostlyWaits && p.WaitsAtCap:
 			problem = newProblem("waits_at_cap", name)

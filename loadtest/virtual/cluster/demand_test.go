@@ -94,7 +94,7 @@ func TestStatusTellsDemandFromBursts(t *testing.T) {
 }
 
 func TestEndedOverloadCausesNoNewProblem(t *testing.T) {
-	for _, maxWait := range []string{"0s", "5s"} {
+	for _, maxWait := range []string{"0s", "5s", "20s"} {
 		standaloneAndOnThree(t, maxWait, func(t *testing.T, launch func(string) *e2e.Cluster) {
 			upstream := e2e.NewServer(t, http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
 			c := launch(fmt.Sprintf("providers: {api: {preset: zerion-developer, upstream: %q, max_wait: %s}}", upstream.URL, maxWait))
@@ -122,6 +122,40 @@ func TestEndedOverloadCausesNoNewProblem(t *testing.T) {
 			}
 		})
 	}
+}
+
+// The job is corrected to use a pool of workers, so its requests wait and are no longer refused.
+func TestQueueAfterAnOverloadIsListedAsPresent(t *testing.T) {
+	standaloneAndOnThree(t, "zerion", func(t *testing.T, launch func(string) *e2e.Cluster) {
+		upstream := e2e.NewServer(t, http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
+		c := launch(fmt.Sprintf("providers: {api: {preset: zerion-developer, upstream: %q}}", upstream.URL))
+		var wallet atomic.Int64
+		get := func() {
+			n := int(wallet.Add(1))
+			c.Client.Get(fmt.Sprintf("%s/api/v1/wallets/%d/portfolio", c.URL(n%len(c.Nodes)), n))
+		}
+		e2e.Together(7*35, func(i int) {
+			time.Sleep(time.Duration(i) * time.Second / 7) // virtual
+			get()
+		})
+		end := time.Now().Add(150 * time.Second)
+		var workers sync.WaitGroup
+		defer workers.Wait()
+		for range 9 {
+			workers.Go(func() {
+				for time.Now().Before(end) {
+					get()
+				}
+			})
+		}
+		for time.Until(end) > 10*time.Second {
+			time.Sleep(10 * time.Second) // virtual
+			problems := statusOf(c).Problems
+			if !slices.ContainsFunc(problems, func(p status.Problem) bool { return strings.Contains(p.Detail, "would serve the demand") }) {
+				t.Fatalf("%v before the end, the problems are %+v", time.Until(end), problems)
+			}
+		}
+	})
 }
 
 func TestStatusHasTheHintForAKeyOfTheOtherHost(t *testing.T) {
