@@ -82,7 +82,7 @@ pages "$host" "$work/man"
 # Of the sample for Compose, without what is said of Compose: on a machine nobody's word
 # about a caller's address is believed.
 sed -e '/^# yaml-language-server/d' -e '/# Peers whose/,/trusted_proxies:/d' \
-  -e 's/docker compose kill -s SIGHUP control-plane/systemctl reload api-proxy-controlplane/' \
+  -e 's/make apply/systemctl reload api-proxy-controlplane/' \
   -e 's#docs/reference/configuration.md#/usr/share/doc/api-proxy/docs/reference/configuration.md#' deploy/config/config.yaml >"$work/config.yaml"
 deploy/release/manual.sh "$work/doc"
 cp -r deploy/release/{nfpm.yaml,debian,logrotate,*.service,*.env} "$work/"

@@ -159,6 +159,7 @@ func TestRelease(t *testing.T) {
 
 	began := time.Now()
 	m.sh("cd /dist && sha256sum --quiet -c SHA256SUMS && dpkg -i " + deb)
+	m.sh("grep 'systemctl reload' /etc/api-proxy/config.yaml && ! grep -E 'make |compose' /etc/api-proxy/config.yaml")
 	m.sh("systemd-run --unit try /usr/lib/api-proxy/allinone")
 	m.readme("package")
 	m.sh("systemctl stop try")
