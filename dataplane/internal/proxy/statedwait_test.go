@@ -75,12 +75,13 @@ func TestRefusalThatCostsQuotaIsNotRepeated(t *testing.T) {
 }
 
 // ethers 6 sleeps a value without a leading zero as milliseconds, in place of its backoff.
-func TestOwnRetryAfterAtJSONRPCBeginsWithZero(t *testing.T) {
+// ethers 5 obeys only such a value.
+func TestOwnLongRetryAfterAtJSONRPCBeginsWithZero(t *testing.T) {
 	const spent = `{"jsonrpc":"2.0","id":1,"error":{"code":429,"message":"Monthly capacity limit exceeded."}}`
 	for name, c := range map[string]struct{ preset, field, body, passed, refused string }{
-		"a spent month":            {"alchemy-free", "", spent, "", "Retry-After: 02678"},
-		"a wait in another header": {"alchemy-free", "RateLimit-Reset: 40", "{}", "Retry-After: 040\r\n", "Retry-After: 04"},
-		"a REST provider":          {"zerion-developer", "RateLimit-Reset: 40", "{}", "Retry-After: 40\r\n", "Retry-After: 4"},
+		"a spent month":   {"alchemy-free", "", spent, "", "Retry-After: 02678"},
+		"a short wait":    {"alchemy-free", "RateLimit-Reset: 40", "{}", "Retry-After: 40\r\n", "Retry-After: 4"},
+		"a REST provider": {"coingecko-demo", "", `{"status":{"error_code":10006}}`, "", "Retry-After: 2678"},
 	} {
 		inBubble(t, name, func(t *testing.T) {
 			q := presetBench(t, c.preset+", retry: {times: 0}")
@@ -90,7 +91,11 @@ func TestOwnRetryAfterAtJSONRPCBeginsWithZero(t *testing.T) {
 		})
 	}
 	inBubble(t, "without a plan, the provider's refusal passes", func(t *testing.T) {
-		for field, want := range map[string]string{"Retry-After: 40": "Retry-After: 40\r\n", "RateLimit-Reset: 40": "Retry-After: 040\r\n"} {
+		for field, want := range map[string]string{
+			"Retry-After: 7200":     "Retry-After: 7200\r\n",
+			"RateLimit-Reset: 7200": "Retry-After: 07200\r\n",
+			"RateLimit-Reset: 3600": "Retry-After: 3600\r\n",
+		} {
 			q := presetBench(t, "alchemy")
 			q.respondTo("/refused", says(429, field, "slow down"))
 			q.start("/api/refused").want(t, 429, 0, want, "slow down")
