@@ -76,7 +76,7 @@ func (s *Server) readPurge(ctx context.Context) (p Purge, err error) {
 	if problems := current.Config.CheckPurge(p.Provider, p.Prefix, p.Exact); len(problems) > 0 {
 		return p, invalid(problems...)
 	}
-	// No cache key has a token, so the masked target matches the same responses.
+	// Nodes take a token out of the cache key, so the masked target matches the same responses.
 	p.Prefix, p.Exact = s.hideTokens(callOf(ctx), p.Prefix), s.hideTokens(callOf(ctx), p.Exact)
 	return p, nil
 }
