@@ -69,11 +69,7 @@ func (n *Node) Status() status.Document {
 			c.Breakers[a.Server.Name] = n.breakerStatus(a.Server.Breaker.Stats(now))
 		}
 	}
-	if previous := n.overloads.Load(); previous != nil {
-		c.Overloads = *previous
-	}
 	doc := status.Summarize(c)
-	n.overloads.Store(new(doc.Overloads))
 	// This node comes first, where programs find it that know only lists of one node.
 	i := slices.IndexFunc(doc.Nodes, func(listed status.Node) bool { return listed.ID == self.ID })
 	doc.Nodes = slices.Concat(doc.Nodes[i:i+1], doc.Nodes[:i], doc.Nodes[i+1:])

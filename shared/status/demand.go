@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"math"
 	"slices"
-	"time"
 
 	"apiproxy.internal/shared/config"
 	"apiproxy.internal/shared/wire"
@@ -18,10 +17,6 @@ const (
 	longWaitMS = 1000
 	// leastLongWaits keeps the burst of one page from counting.
 	leastLongWaits = 20
-	// waitsLinger is how long an overload can show in the waits: its queue drains, and they cover a minute.
-	waitsLinger = 2 * time.Minute
-
-	pastOverloadText = "Demand was above the plan's rate"
 )
 
 // describeWaits says whether most requests of the last minute have waited long for quota.
@@ -89,53 +84,13 @@ func requestRate(accounts []config.ResolvedAccount) (sum float64) {
 	return sum
 }
 
-func (p *Provider) isOverloaded() bool { return p.NeededRate > 0 && p.refusedByPlanRate() > 0 }
-
-// rememberOverloads keeps an overload while its refusals or waits are listed. By themselves they would
-// look like a burst, which has the opposite remedy, or like a new queue.
-func (d *Document) rememberOverloads(previous map[string]time.Time) {
-	for name, p := range d.Providers {
-		at, hadOverload := previous[name]
-		if p.isOverloaded() {
-			at = d.GeneratedAt
-		} else if !hadOverload || !d.showsOverload(name, at) {
-			continue
-		}
-		if d.Overloads == nil {
-			d.Overloads = map[string]time.Time{}
-		}
-		d.Overloads[name] = at
-	}
-}
-
-// showsOverload reports whether a provider's waits or listed refusals may stem from an overload at that time.
-func (d *Document) showsOverload(provider string, at time.Time) bool {
-	if d.Providers[provider].MostlyWaits && d.GeneratedAt.Sub(at) < waitsLinger {
-		return true
-	}
-	listed := slices.Concat(d.Attention, d.Unresolved)
-	i := indexOfCause(listed, provider, "plan_rate")
-	return i >= 0 && listed[i].LastAt.Sub(at) < time.Minute // Later refusals are a new burst.
-}
-
-// findDemand lists each provider that needs or needed a higher rate, or whose requests mostly wait.
+// findDemand lists each provider that needs a higher rate, or whose requests mostly wait.
 func (f *finder) findDemand() {
 	for _, name := range f.names {
 		p := f.doc.Providers[name]
-		at, hadOverload := f.doc.Overloads[name]
-		isRecent := hadOverload && f.doc.GeneratedAt.Sub(at) < waitsLinger
-		lasts := p.isOverloaded() || (isRecent && p.NeededRate > 0) // A queue can outlast the refusals.
-		if hadOverload && !lasts {
-			past := newProblem("demand_above_limit", name)
-			past.Text = pastOverloadText
-			f.found = append(f.found, past)
-			if isRecent && p.Waiting == 0 { // The waits are those of the overload.
-				continue
-			}
-		}
 		var problem Problem
 		switch {
-		case lasts:
+		case p.NeededRate > 0 && p.refusedByPlanRate() > 0:
 			problem = newProblem("demand_above_limit", name)
 		case p.MostlyWaits && p.WaitsAtCap:
 			problem = newProblem("waits_at_cap", name)

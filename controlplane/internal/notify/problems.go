@@ -167,9 +167,6 @@ func list(doc *status.Document) (all []listed) {
 			if len(p.Subjects) == 1 {
 				one.detail = p.Detail
 			}
-			if isEndedOverload := p.Kind == "demand_above_limit" && p.Text != status.NewAdvice(p.Kind).Text; isEndedOverload {
-				one.detail, one.muted = "(it has ended)", len(p.Effects) == 0 // Past waits alone need no message.
-			}
 			add(one)
 		}
 		// The message about a hang may date from a time when a spare served all callers.

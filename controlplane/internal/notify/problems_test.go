@@ -262,13 +262,3 @@ func TestHangHidesNoFailingRoute(t *testing.T) {
 		t.Errorf("posted %q, want %q", got, want)
 	}
 }
-
-func TestEndedOverloadIsPostedOnlyForItsRefusals(t *testing.T) {
-	for _, refusals := range [][]status.Attention{nil, {{Provider: "api", Cause: "plan_rate"}}} {
-		doc := status.Document{Nodes: []status.Node{{}}, Providers: map[string]status.Provider{"api": {}}, Overloads: map[string]time.Time{"api": {}}, Attention: refusals}
-		doc.Problems = doc.FindProblems()
-		if got := list(&doc)[0]; got.muted != (refusals == nil) || got.detail != "(it has ended)" {
-			t.Errorf("with %d refusals: %+v", len(refusals), got)
-		}
-	}
-}

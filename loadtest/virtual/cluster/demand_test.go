@@ -56,6 +56,7 @@ func TestStatusTellsDemandFromBursts(t *testing.T) {
 		"a single worker":    {workers(1), 25 * time.Second, "", 0, 0},
 		"a steady excess":    {every(100*time.Millisecond, 300, 1), 25 * time.Second, "demand_above_limit", 9, 11},
 		"one burst":          {every(0, 1, 60), 8 * time.Second, "not_served", 0, 0},
+		"after a long burst": {every(80*time.Millisecond, 48, 1), 90 * time.Second, "not_served", 0, 0},
 		"one page at a time": {every(0, 1, 15), 8 * time.Second, "", 0, 0},
 	} {
 		standaloneAndOnThree(t, name, func(t *testing.T, launch func(string) *e2e.Cluster) {
@@ -91,71 +92,6 @@ func TestStatusTellsDemandFromBursts(t *testing.T) {
 			}
 		})
 	}
-}
-
-func TestEndedOverloadCausesNoNewProblem(t *testing.T) {
-	for _, maxWait := range []string{"0s", "5s", "20s"} {
-		standaloneAndOnThree(t, maxWait, func(t *testing.T, launch func(string) *e2e.Cluster) {
-			upstream := e2e.NewServer(t, http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
-			c := launch(fmt.Sprintf("providers: {api: {preset: zerion-developer, upstream: %q, max_wait: %s}}", upstream.URL, maxWait))
-			var traffic sync.WaitGroup
-			defer traffic.Wait()
-			send := func(n int, pause time.Duration) {
-				traffic.Go(func() { c.Client.Get(fmt.Sprintf("%s/api/v1/wallets/%d/portfolio", c.URL(n%len(c.Nodes)), n)) })
-				time.Sleep(pause) // virtual
-			}
-			for n := range 7 * 35 {
-				send(n, time.Second/7)
-			}
-			var texts []string
-			for n := range 70 {
-				for _, p := range statusOf(c).Problems {
-					if p.Kind != "quota_runs_out" {
-						texts = append(texts, p.Kind+": "+p.Text)
-					}
-				}
-				send(1000+n, 2*time.Second)
-			}
-			want := []string{"demand_above_limit: Demand stays above the plan's rate", "demand_above_limit: Demand was above the plan's rate"}
-			if got := slices.Compact(texts); !slices.Equal(got, want) {
-				t.Errorf("got %q, want %q", got, want)
-			}
-		})
-	}
-}
-
-// The job is corrected to use a pool of workers, so its requests wait and are no longer refused.
-func TestQueueAfterAnOverloadIsListedAsPresent(t *testing.T) {
-	standaloneAndOnThree(t, "zerion", func(t *testing.T, launch func(string) *e2e.Cluster) {
-		upstream := e2e.NewServer(t, http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
-		c := launch(fmt.Sprintf("providers: {api: {preset: zerion-developer, upstream: %q}}", upstream.URL))
-		var wallet atomic.Int64
-		get := func() {
-			n := int(wallet.Add(1))
-			c.Client.Get(fmt.Sprintf("%s/api/v1/wallets/%d/portfolio", c.URL(n%len(c.Nodes)), n))
-		}
-		e2e.Together(7*35, func(i int) {
-			time.Sleep(time.Duration(i) * time.Second / 7) // virtual
-			get()
-		})
-		end := time.Now().Add(150 * time.Second)
-		var workers sync.WaitGroup
-		defer workers.Wait()
-		for range 9 {
-			workers.Go(func() {
-				for time.Now().Before(end) {
-					get()
-				}
-			})
-		}
-		for time.Until(end) > 10*time.Second {
-			time.Sleep(10 * time.Second) // virtual
-			problems := statusOf(c).Problems
-			if !slices.ContainsFunc(problems, func(p status.Problem) bool { return strings.Contains(p.Detail, "would serve the demand") }) {
-				t.Fatalf("%v before the end, the problems are %+v", time.Until(end), problems)
-			}
-		}
-	})
 }
 
 func TestStatusHasTheHintForAKeyOfTheOtherHost(t *testing.T) {
