@@ -22,10 +22,12 @@ finish() {
   uninterrupted
   [ -z "$work" ] || rm -rf "$work"
   [ -z "$stopped" ] || start
+  unlock
   [ "$status" = 0 ] || echo "backup: aborted; no file was written" >&2
   exit "$status"
 }
 catch
+announce # make apply would start the controllers during the copy.
 workplace "$folder/.unfinished"
 umask 077
 

@@ -14,10 +14,15 @@ func (h *host) pausedApply(n int, changed ...string) (s *script, resume func()) 
 	for _, service := range changed {
 		h.must(h.write("", "changed", service))
 	}
+	return h.paused("apply.sh", n)
+}
+
+func (h *host) paused(name string, n int) (s *script, resume func()) {
+	h.t.Helper()
 	h.must(h.write(fmt.Sprint(n, " before"), "gate"))
 	reached, proceed := h.pipe("reached"), h.pipe("go")
 	h.t.Cleanup(func() { reached.Close(); proceed.Close() })
-	s = h.start("apply.sh")
+	s = h.start(name)
 	h.must(reached.SetReadDeadline(s.deadline))
 	_, err := reached.Read(make([]byte, 1))
 	h.must(err)
@@ -76,5 +81,20 @@ func TestOneRunAtATime(t *testing.T) {
 	_ = first.wait()
 	h.run("apply.sh")
 	h.replaced()
+	h.clean()
+}
+
+// A backup has stopped the controller on purpose.
+func TestApplyDoesNotDisturbABackup(t *testing.T) {
+	t.Parallel()
+	h := newHost(t)
+	backup, resume := h.paused("backup.sh", 2)
+	apply := h.start("apply.sh")
+	if apply.wait() == nil || !strings.Contains(apply.out.String(), "already running") || h.calls() != 2 {
+		t.Error(apply.out.String())
+	}
+	resume()
+	h.must(backup.wait())
+	h.runs()
 	h.clean()
 }

@@ -87,6 +87,7 @@ test_keys() {
       *) result="watched $reason" ;;
     esac
     printf '%s\n' "$key $variables $result"
+    case $result in 'rejected '*) break ;; esac # Callers fail until the rollout has removed this node.
   done
 }
 

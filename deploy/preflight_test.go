@@ -34,6 +34,7 @@ func (f *fakeDocker) check() (played bool, err error) {
 		return true, nil
 	}
 	if strings.Contains(call, "range .Config.Env") {
+		fmt.Println("LB_PUBLISHED_AT=" + cmp.Or(f.read("old-bind"), "127.0.0.1"))
 		fmt.Println("APIPROXY_CALLER_TOKEN=" + cmp.Or(f.read("refused-token"), f.read("token")))
 		return true, nil
 	}
@@ -83,6 +84,7 @@ func (f *fakeDocker) printSettings() {
 		}
 		fmt.Printf("  %s:\n    image: %sapi-proxy/%s:%s\n", service, f.read("registry"), strings.Replace(service, "api-proxy", "dataplane", 1), version)
 	}
+	fmt.Println("    environment:\n      LB_PUBLISHED_AT: '127.0.0.1'")
 	fmt.Println("    networks: {default: {}, proxy-clients: {}}")
 	fmt.Printf("    ports:\n    - host_ip: 127.0.0.1\n      published: \"8080\"\n    - %s:8080/tcp\n", cmp.Or(f.read("port"), "127.0.0.1:80"))
 }
@@ -90,7 +92,7 @@ func (f *fakeDocker) printSettings() {
 // printVariables gives the nodes of the image "new" another key.
 func (f *fakeDocker) printVariables(ids []string) {
 	for _, id := range ids {
-		fmt.Printf("%s [\"ZERION_API_KEY=key-%s\"]\n", id, f.read("containers", id))
+		fmt.Printf("%s [\"ZERION_API_KEY=key-%s\", \"%s=key-%[2]s\"]\n", id, f.read("containers", id), cmp.Or(f.read("second-key"), "UNUSED"))
 	}
 }
 

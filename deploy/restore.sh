@@ -16,6 +16,7 @@ finish() {
   status=$?
   uninterrupted
   [ -z "$work" ] || rm -rf "$work"
+  unlock
   if [ "$status" = 0 ]; then exit; fi
   if [ -z "$doing" ]; then
     echo "restore: aborted; nothing was changed" >&2
@@ -25,6 +26,7 @@ finish() {
   exit "$status"
 }
 catch
+announce # make apply would start the controllers on half of their data.
 workplace "$PWD/.restore"
 tar -C "$work" -xzf "$file" || fail "$file cannot be read; it is truncated or not a backup"
 format=1
