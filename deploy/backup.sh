@@ -27,7 +27,7 @@ finish() {
   exit "$status"
 }
 catch
-announce # make apply would start the controllers during the copy.
+announce 2>/dev/null # make apply would start the controllers during the copy.
 workplace "$folder/.unfinished"
 umask 077
 
@@ -51,6 +51,7 @@ save secrets "$secrets"
 for service in $controllers; do save "$service-data" "$(volume "$service" /data)"; done
 save prometheus-data "$metrics"
 start
+unlock # Compressing can take minutes.
 
 file=$folder/api-proxy-$(date -u +%Y%m%dT%H%M%SZ).tar.gz
 echo 1 >"$work/format" # the version that restore.sh checks

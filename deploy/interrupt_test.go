@@ -3,6 +3,7 @@ package deploy_test
 import (
 	"fmt"
 	"os"
+	"os/exec"
 	"strings"
 	"syscall"
 	"testing"
@@ -97,4 +98,16 @@ func TestApplyDoesNotDisturbABackup(t *testing.T) {
 	h.must(backup.wait())
 	h.runs()
 	h.clean()
+}
+
+func TestApplyRunsWhileABackupCompresses(t *testing.T) {
+	t.Parallel()
+	h := newHost(t)
+	gzip, err := exec.LookPath("gzip")
+	h.must(err)
+	h.writeExecutable(h.path("..", "bin", "gzip"), fmt.Appendf(nil, "#!/bin/sh\n'%s' </dev/null >&2 && exec '%s' \"$@\"\n", h.at("deploy/apply.sh"), gzip))
+	backup := h.start("backup.sh")
+	if err := backup.wait(); err != nil || !strings.Contains(backup.out.String(), "apply: done") {
+		t.Errorf("%v: %s", err, backup.out.String())
+	}
 }

@@ -34,7 +34,6 @@ func (f *fakeDocker) check() (played bool, err error) {
 		return true, nil
 	}
 	if strings.Contains(call, "range .Config.Env") {
-		fmt.Println("LB_PUBLISHED_AT=" + cmp.Or(f.read("old-bind"), "127.0.0.1"))
 		fmt.Println("APIPROXY_CALLER_TOKEN=" + cmp.Or(f.read("refused-token"), f.read("token")))
 		return true, nil
 	}
@@ -57,6 +56,14 @@ func (f *fakeDocker) check() (played bool, err error) {
 		for _, service := range f.list("same-with-env-file") {
 			fmt.Println(service, "old")
 		}
+		return true, nil
+	}
+	if strings.HasSuffix(call, "reload --dry-run") {
+		fmt.Println(cmp.Or(f.read("file-edit"), "Nothing changes; revision 1 is in force."))
+		return true, nil
+	}
+	if strings.HasSuffix(call, "reload --wait") && f.exists("file-edit") && !f.exists("running", "nginx-lb-1") {
+		fmt.Println("reloaded behind a closed port")
 		return true, nil
 	}
 	for part, output := range map[string]string{
@@ -84,7 +91,6 @@ func (f *fakeDocker) printSettings() {
 		}
 		fmt.Printf("  %s:\n    image: %sapi-proxy/%s:%s\n", service, f.read("registry"), strings.Replace(service, "api-proxy", "dataplane", 1), version)
 	}
-	fmt.Println("    environment:\n      LB_PUBLISHED_AT: '127.0.0.1'")
 	fmt.Println("    networks: {default: {}, proxy-clients: {}}")
 	fmt.Printf("    ports:\n    - host_ip: 127.0.0.1\n      published: \"8080\"\n    - %s:8080/tcp\n", cmp.Or(f.read("port"), "127.0.0.1:80"))
 }
