@@ -33,7 +33,8 @@ type oracle struct {
 
 	mu        sync.Mutex
 	admitted  map[string][]int64 // by key, and JOB for that caller
-	forbidden map[use]int64      // for requests that began after this
+	metered   []transit
+	forbidden map[use]int64 // for requests that began after this
 	budget    int
 	rates     []rateSince
 	violation error // the first
@@ -41,6 +42,41 @@ type oracle struct {
 
 // use is that of a key, or that by a guest.
 type use struct{ node, key string }
+
+// transit bounds the time at which a node wrote a request. A rolling window counts from that time. On a busy
+// machine, both bounds can be further from it than the window's margin.
+type transit struct{ admitted, arrived int64 }
+
+// mostInASecond is the largest number of requests that were certainly written within one second.
+func mostInASecond(all []transit) (most int) {
+	for _, first := range all {
+		within := 0
+		for _, r := range all {
+			if r.admitted >= first.admitted && r.arrived < first.admitted+int64(time.Second) {
+				within++
+			}
+		}
+		most = max(most, within)
+	}
+	return most
+}
+
+func TestMostInASecond(t *testing.T) {
+	const ms = int64(time.Millisecond)
+	for name, c := range map[string]struct {
+		all  []transit
+		want int
+	}{
+		"within a second":               {[]transit{{0, ms}, {500 * ms, 501 * ms}, {998 * ms, 999 * ms}}, 3},
+		"within a later second":         {[]transit{{0, ms}, {1500 * ms, 1501 * ms}, {1100 * ms, 1101 * ms}}, 2},
+		"delayed before taking a slot":  {[]transit{{0, ms}, {990 * ms, 1030 * ms}}, 1},
+		"delayed after the first write": {[]transit{{0, 60 * ms}, {1025 * ms, 1026 * ms}}, 1},
+	} {
+		if got := mostInASecond(c.all); got != c.want {
+			t.Errorf("%s: %d, want %d", name, got, c.want)
+		}
+	}
+}
 
 type rateSince struct {
 	rate  int
@@ -71,6 +107,9 @@ func (o *oracle) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	admitted, badHeader := strconv.ParseInt(r.Header.Get("X-Proxy-Admitted-At"), 10, 64)
 	o.mu.Lock()
 	o.admitted[u.key] = append(o.admitted[u.key], admitted)
+	if u.key == "METERED" {
+		o.metered = append(o.metered, transit{admitted, time.Now().UnixNano()})
+	}
 	caller := r.URL.Query().Get("caller")
 	if caller == job {
 		o.admitted["JOB"] = append(o.admitted["JOB"], admitted)
@@ -141,6 +180,9 @@ func (o *oracle) verdict() error {
 	defer o.mu.Unlock()
 	for _, u := range o.provider.Usage(true) {
 		for _, w := range u.Windows {
+			if w.Window == "second" && strings.HasPrefix(u.Account, metered) {
+				w.Most = config.Units(mostInASecond(o.metered)) * config.Unit
+			}
 			if w.Window == "second" && w.Over() > 0 {
 				return fmt.Errorf("%s used %v of %v in a second", u.Account, w.Most, w.Limit)
 			}
