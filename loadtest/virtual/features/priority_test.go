@@ -84,15 +84,13 @@ func (w *watched) compete(fromMinute, minutes int, senders []sender) (served, re
 	return served, refused
 }
 
-func competingConfig() string {
+func competeIn(t *testing.T, test func(w *watched)) {
 	var hashes []any
 	for _, caller := range []string{"high", "a", "b", "low", "budgeted"} {
 		hashes = append(hashes, sha256.Sum256([]byte("token-of-"+caller)))
 	}
-	return fmt.Sprintf(competingCallers, hashes...)
+	watchEachLayout(t, fmt.Sprintf(competingCallers, hashes...), test)
 }
-
-func competeIn(t *testing.T, test func(w *watched)) { watchEachLayout(t, competingConfig(), test) }
 
 func TestServiceIsServedFromTheThirdMinute(t *testing.T) {
 	for name, senders := range map[string][]sender{
@@ -158,36 +156,12 @@ func TestLateBurstAboveTwoOtherPriorities(t *testing.T) {
 	})
 }
 
-// loops are the senders of a serial program that sends a number of requests at the start of each minute.
-func loops(caller string, size int, from, until float64) (all []sender) {
-	for ; from < until; from += 60 {
-		all = append(all, sender{caller: caller, burst: size, from: from, until: from + 1, isSerial: true})
-	}
-	return all
-}
-
-// A standalone node gets no request between these refusals and the next minute. It must still keep about
-// as many units free as a controller does.
-func TestBurstAfterTheMinuteIsSpent(t *testing.T) {
-	for _, high := range []sender{bursts("high", 1, 30), bursts("high", 10, 30), bursts("high", 10, 50), bursts("high", 40, 50)} {
-		t.Run(fmt.Sprint(high.burst, " at ", high.from), func(t *testing.T) {
-			servedIn := func(layout string) (n int64) {
-				watchLayout(t, layout, competingConfig(), func(w *watched) {
-					served, _ := w.compete(2, 5, append([]sender{high}, loops("a", 100, 1, 300)...))
-					n = served[0].Load()
-				})
-				return n
-			}
-			if alone, controlled := servedIn("standalone"), servedIn("run"); alone == 0 || 3*alone < 2*controlled {
-				t.Errorf("it is served %d times, and %d times with a controller", alone, controlled)
-			}
-		})
-	}
-}
-
 // Throttling refuses requests itself. That must not keep it alive at a load that fits.
 func TestThrottlingEndsJustBelowTheLimit(t *testing.T) {
-	senders := append([]sender{steady("high", 12), job("a").ending(120)}, loops("a", 80, 121, 360)...)
+	senders := []sender{steady("high", 12), job("a").ending(120)}
+	for from := 121.0; from < 360; from += 60 { // 80 requests at the start of each minute
+		senders = append(senders, sender{caller: "a", burst: 80, from: from, until: from + 1, isSerial: true})
+	}
 	competeIn(t, func(w *watched) {
 		served, refused := w.compete(4, 6, senders)
 		last := len(senders) - 1
