@@ -5,8 +5,8 @@ import (
 	"testing"
 )
 
-// A reload can turn a minute into a longer period under the same name. The Divider then keeps the minute's
-// shape, but is told the rest of the long period. Pacing by that rest would starve the job until the reset.
+// A reload can turn a minute into a longer period under the same name. A node of 0.12.0 then goes on
+// reporting the minute's shape. Pacing by the rest of the long period would starve the job until the reset.
 func TestSpentMinutesDoNotPaceALongerPeriod(t *testing.T) {
 	const minute = 60 * Second
 	shape := Shape{Rate: 100 * Token / 60, Capacity: 100 * Token, Usual: Token, Window: minute, Resets: true}

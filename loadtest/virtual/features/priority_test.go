@@ -84,13 +84,15 @@ func (w *watched) compete(fromMinute, minutes int, senders []sender) (served, re
 	return served, refused
 }
 
-func competeIn(t *testing.T, test func(w *watched)) {
+func competingConfig() string {
 	var hashes []any
 	for _, caller := range []string{"high", "a", "b", "low", "budgeted"} {
 		hashes = append(hashes, sha256.Sum256([]byte("token-of-"+caller)))
 	}
-	watchEachLayout(t, fmt.Sprintf(competingCallers, hashes...), test)
+	return fmt.Sprintf(competingCallers, hashes...)
 }
+
+func competeIn(t *testing.T, test func(w *watched)) { watchEachLayout(t, competingConfig(), test) }
 
 func TestServiceIsServedFromTheThirdMinute(t *testing.T) {
 	for name, senders := range map[string][]sender{
