@@ -134,3 +134,18 @@ func TestLanesInParallel(t *testing.T) {
 		t.Errorf("%v served; %d wait", served, q.cost)
 	}
 }
+
+// Throttling outlasts the reload until the next division. A refusal in that gap still needs a usable Retry-After.
+func TestEstimateJustAfterCallersStopCompeting(t *testing.T) {
+	w := contestedWindow()
+	w.queue().callers.standalone.Store(false) // The test acts as the leader.
+	job := w.For(&Caller{"job", -1})
+	w.queue().applyDivision(1, quota.Division{Active: true, Rates: map[string]int64{"job": 0}})
+	if _, d := job.Take(1, 1000); job.Queue(1, 1000, d, Turn{Arrived: 1, Deadline: 60 * quota.Second}) == nil {
+		t.Fatal("the job's first request does not wait")
+	}
+	w.Compete(quota.Shape{})
+	if _, d := job.Take(2, 1000); d.RetryAfter > quota.Second {
+		t.Errorf("the job has to wait %d s", d.RetryAfter/quota.Second)
+	}
+}
