@@ -1,6 +1,7 @@
 package features
 
 import (
+	"errors"
 	"fmt"
 	"net/http"
 	"os"
@@ -27,8 +28,10 @@ func reloadable(t *testing.T, layout string) (w *watched, reload func(window str
 		}
 	})
 	return w, func(window string) {
-		rig.Must(t, os.WriteFile(file, []byte(strings.Replace(yaml, "limit: 100, per: minute", window, 1)), 0o600))
-		rig.Must(t, w.Reload())
+		changed := strings.Replace(yaml, "limit: 100, per: minute", window, 1)
+		if err := errors.Join(os.WriteFile(file, []byte(changed), 0o600), w.Reload()); err != nil {
+			t.Error(err)
+		}
 	}
 }
 
@@ -39,19 +42,11 @@ func TestThrottlingEndsWhenThePeriodBecomesLong(t *testing.T) {
 			t.Run(fmt.Sprint(window, "/", layout), func(t *testing.T) {
 				e2e.VirtualAt(t, time.Date(2026, time.December, 10, 12, 0, 0, 0, time.UTC), func(t *testing.T) {
 					w, reload := reloadable(t, layout)
-					senders := []sender{steady("high", 30), job("b")}
-					var served, refused int64
-					done := make(chan struct{})
-					go func() {
-						defer close(done)
-						allServed, allRefused := w.compete(4, 6, senders)
-						served, refused = allServed[1].Load(), allRefused[1].Load()
-					}()
-					time.Sleep(time.Until(time.Now().Truncate(time.Minute).Add(time.Minute + 200*time.Second))) // virtual
-					reload(window)
-					<-done
-					if refused > 0 || served < 500 {
-						t.Errorf("in two minutes the job is refused %d times, and served %d times", refused, served)
+					inFourthMinute := time.Now().Truncate(time.Minute).Add(time.Minute + 200*time.Second)
+					time.AfterFunc(time.Until(inFourthMinute), func() { reload(window) })
+					served, refused := w.compete(4, 6, []sender{steady("high", 30), job("b")})
+					if refused[1].Load() > 0 || served[1].Load() < 500 {
+						t.Errorf("in two minutes the job is refused %d times, and served %d times", refused[1].Load(), served[1].Load())
 					}
 				})
 			})
