@@ -23,6 +23,7 @@ var Releases = []string{
 	"cc7ff4cd",
 	"dc77866e",
 	"70687a13",
+	"c7f2b259",
 }
 
 // ErrNoHistory means that git cannot provide a commit.
