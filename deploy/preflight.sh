@@ -73,6 +73,12 @@ check_ports() {
   done
 }
 
+check_closing() {
+  reason=$(decide closing settings "$settings" exported "${PROXY_BIND:-}" kept "$kept" \
+    ports "$(docker inspect -f '{{range .HostConfig.PortBindings}}{{range .}}{{or .HostIp "0.0.0.0"}} {{end}}{{end}}' "$(first_of nginx-lb)" 2>/dev/null)")
+  [ -z "$reason" ] || refuse "$reason"
+}
+
 check_network() {
   reason=$(decide network settings "$settings" \
     project "$(docker inspect -f '{{index .Config.Labels "com.docker.compose.project"}}' "$(first_of nginx-lb)")" \

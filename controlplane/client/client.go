@@ -11,17 +11,20 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net"
 	"net/http"
 	"net/url"
 	"strconv"
 	"strings"
 	"time"
+
+	"apiproxy.internal/controlplane/internal/localtoken"
 )
 
 // Options say where a controller is and who calls it.
 type Options struct {
 	URL    string      // http or https, without user and password
-	Token  string      // for changes; empty = none
+	Token  string      // empty = the one that a controller of this machine at URL has generated, if any
 	Author string      // of changes, for the history; empty = the controller's default
 	TLS    *tls.Config // nil = the authorities of the system
 }
@@ -46,11 +49,26 @@ func New(o Options) (*Client, error) {
 	}
 	transport := http.DefaultTransport.(*http.Transport).Clone()
 	transport.TLSClientConfig, transport.ResponseHeaderTimeout = o.TLS, headerTimeout
+	if o.Token == "" {
+		o.Token = useLocalToken(u, transport)
+	}
 	return &Client{options: o, base: strings.TrimSuffix(u.String(), "/"), http: &http.Client{
 		Transport: transport,
 		// The API has no redirects, so whoever answers with one is not a controller.
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 	}}, nil
+}
+
+// useLocalToken returns the token that a controller of this machine at u has generated, if there is one.
+// The transport then connects only to that controller.
+func useLocalToken(u *url.URL, transport *http.Transport) string {
+	token, address := localtoken.Find(u)
+	if token != "" {
+		dial := transport.DialContext
+		transport.Proxy = nil
+		transport.DialContext = func(ctx context.Context, network, _ string) (net.Conn, error) { return dial(ctx, network, address) }
+	}
+	return token
 }
 
 // Close ends idle connections.

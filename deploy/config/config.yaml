@@ -22,7 +22,8 @@ proxy:
   # Peers whose X-Forwarded-For is believed. Compose's balancer is in one of these
   # and overwrites it; where another way leads to the nodes, narrow the list.
   trusted_proxies: [127.0.0.0/8, 10.0.0.0/8, 172.16.0.0/12, 192.168.0.0/16, "::1/128", "fc00::/7"]
-  # Who may use the proxy; empty is everyone: [10.0.0.0/8, 192.168.0.0/16]
+  # Who may use the proxy, such as [10.0.0.0/8]. Empty: the own machine, and callers with a token.
+  # Before other machines reach the proxy, fill this list or set unknown_callers.
   allowed_ips: []
 # A preset has the host, the key's variable, the protocol and the cache rules; those named
 # after a plan also have its quota. Any field beside it overrides it.

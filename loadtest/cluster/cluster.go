@@ -53,6 +53,9 @@ type Options struct {
 	Dir    string // each node keeps its data in Dir/<node id>
 	LogDir string // and its logs in LogDir/<node id>; "-" = standard output
 
+	// BindKeys is that of the nodes and the controller. Tests leave it off, because they add providers at their mocks.
+	BindKeys bool
+
 	// Node changes a node's options before it is made; may be nil.
 	Node func(i int, o *node.Options)
 
@@ -145,6 +148,7 @@ func (c *Cluster) startNode(i int) (*node.Node, error) {
 		no.LogDir = filepath.Join(o.LogDir, id)
 	}
 	no.Log = o.Log
+	no.BindKeys, no.OwnFile = o.BindKeys, o.ConfigFile
 	no.Host = o.Host(id)
 	if o.ControlListen == "" {
 		no.Source = o.source(c.Provider)
@@ -188,7 +192,11 @@ func (o *Options) read() (*config.Document, []config.Problem, string, error) {
 	case o.Config != nil:
 		return o.Config, nil, "program", nil
 	}
-	return config.Default(), nil, "presets", nil
+	if o.Lookup == nil {
+		return config.Default(), nil, "presets", nil
+	}
+	doc, warnings, err := config.DefaultFor(o.Lookup)
+	return doc, warnings, "presets", err
 }
 
 // ToFake returns a copy of doc whose presets go to the fake providers at addr.

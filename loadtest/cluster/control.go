@@ -30,6 +30,7 @@ func (c *Cluster) StartController() error {
 		co.LogDir = filepath.Join(o.LogDir, "controller")
 	}
 	co.Log = o.Log
+	co.BindKeys = o.BindKeys
 	co.Host = o.Host("controller")
 	if o.Version != "" {
 		co.Version = o.Version
@@ -83,6 +84,7 @@ func (c *Cluster) join(i int, no *node.Options) error {
 		at = c.Relays[i].Addr()
 	}
 	no.NATSURL, no.NATSSecret = "nats://"+at, c.secret
+	no.PlainLink = true // The link stays on this machine.
 	return nil
 }
 

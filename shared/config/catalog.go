@@ -2,6 +2,8 @@ package config
 
 import (
 	"embed"
+	"encoding/json"
+	"fmt"
 	"reflect"
 	"strings"
 	"sync"
@@ -86,10 +88,24 @@ func (r *report) defaultProviders(doc *Document) {
 	binder{r}.value("providers", providers, reflect.ValueOf(&doc.Providers).Elem(), "")
 }
 
-// DefaultFor is Default with the presets that ZERION_PLAN, COINGECKO_PLAN and ALCHEMY_PLAN choose.
+const allowedIPsVariable = "APIPROXY_ALLOWED_IPS"
+
+// DefaultFor is Default with the presets that ZERION_PLAN, COINGECKO_PLAN and ALCHEMY_PLAN choose, and with
+// the proxy.allowed_ips of APIPROXY_ALLOWED_IPS.
 func DefaultFor(lookup func(name string) (string, bool)) (*Document, []Problem, error) {
-	return ParseFile([]byte(`providers:
+	text := `providers:
   zerion: {preset: "${ZERION_PLAN:-zerion}"}
   coingecko: {preset: "${COINGECKO_PLAN:-coingecko}"}
-  alchemy: {preset: "${ALCHEMY_PLAN:-alchemy}"}`), lookup)
+  alchemy: {preset: "${ALCHEMY_PLAN:-alchemy}"}`
+	list, _ := lookup(allowedIPsVariable)
+	networks := strings.Fields(strings.ReplaceAll(list, ",", " "))
+	if len(networks) == 0 {
+		return ParseFile([]byte(text), lookup)
+	}
+	quoted, _ := json.Marshal(networks) // Strings can be encoded.
+	doc, warnings, err := ParseFile([]byte(text+"\nproxy: {allowed_ips: "+string(quoted)+"}"), lookup)
+	if err != nil {
+		err = fmt.Errorf("the built-in configuration, with %s:\n%w", allowedIPsVariable, err)
+	}
+	return doc, warnings, err
 }

@@ -159,13 +159,13 @@ type Proxy struct {
 	ServeStaleWhenLimited bool `json:"serve_stale_when_limited"`
 	// TrustedProxies are the peers whose X-Forwarded-For is believed.
 	TrustedProxies []netip.Prefix `json:"trusted_proxies"`
-	// AllowedIPs are the clients that may use the proxy; empty: all of them.
+	// AllowedIPs are the clients that may use the proxy; empty: see Document.StatesAdmission.
 	AllowedIPs []netip.Prefix `json:"allowed_ips"`
 	// EgressProxy is nil where providers are reached directly.
 	EgressProxy *EgressProxy `json:"egress_proxy,omitempty"`
-	// UnknownCallers is empty for UnknownAllow.
+	// UnknownCallers is empty if it is not stated; see Document.StatesAdmission.
 	UnknownCallers string `json:"unknown_callers,omitempty" oneof:"allow refuse"`
-	// CORS is nil where requests of web pages are treated like all others.
+	// CORS is nil where no web page is listed.
 	CORS *CORS `json:"cors,omitempty"`
 }
 

@@ -45,7 +45,7 @@ func (a *app) runCommand() *cobra.Command {
 	flags.String("data-dir", "", "`DIR` for quota usage and the active configuration; default: NAME-data next to NAME.yaml")
 	flags.String("log-dir", "", "`DIR` for logs; use - for standard output; default: logs in the data directory")
 	flags.String("log-level", "warn", "minimum `LEVEL` logged to standard error: debug, info, warn or error")
-	flags.String("admin-token-file", "", "`FILE` with the admin token; without a token, changes are accepted only from localhost")
+	flags.String("admin-token-file", "", "`FILE` with the admin token, read again when it changes; default: a generated one in the data directory, which apiproxy finds")
 	addNodeFlags(flags)
 	return cmd
 }
@@ -54,9 +54,9 @@ func addNodeFlags(flags *pflag.FlagSet) {
 	flags.String("admin-listen", "", "`ADDR` of a separate listener for the node's /metrics, /status and /circuit-breaker-stats")
 	flags.Bool("hide-caller-metrics", false, "omit per-caller usage from /metrics and /status on --listen")
 	flags.Bool("secure-link", false, "accepted and ignored: the node and the controller share a process and a random secret")
-	flags.Bool("bind-keys", false, "send a secret only to its preset's hosts, to where --config sends it, or to the hosts in NAME_HOSTS or FILE.hosts")
+	flags.Bool("bind-keys", true, "send a secret only to its preset's hosts, to where --config sends it, or to the hosts in NAME_HOSTS or FILE.hosts")
 	flags.String("allowed-hosts", "", "host `NAME`[,NAME] under which a browser may open the status page and the API")
-	flags.Bool("refuse-web-pages", false, "refuse requests that web pages of other sites cause, also for /status and /metrics; proxy.cors lists your own pages")
+	flags.Bool("refuse-web-pages", true, "refuse requests that web pages of other sites cause, also for /status and /metrics; proxy.cors lists your own pages")
 	flags.String("tls-cert", "", "PEM `FILE` with the TLS certificate chain for --listen")
 	flags.String("tls-key", "", "PEM `FILE` with the private key for --tls-cert; both are reloaded when they change")
 	flags.String("tls-min", "1.2", "minimum TLS `VERSION` accepted from clients: 1.2 or 1.3")

@@ -25,6 +25,7 @@ type input map[string]string
 var decisions = map[string]func(input) (lines []string, err error){
 	"plan":         plan,
 	"network":      networkOrder,
+	"closing":      closingRefusal,
 	"unreadable":   unreadableSettings,
 	"lost-keys":    lostKeys,
 	"refused-keys": refusedKeys,

@@ -76,7 +76,7 @@ func plan(in input) ([]string, error) {
 	}
 	services := settings.Services
 	direction, from, refusal := findDirection(services, in["containers"], in["release"])
-	if refusal != "" {
+	if refusal = cmp.Or(refusal, grafanaRefusal(services["grafana"])); refusal != "" {
 		return []string{"refuse " + refusal}, nil
 	}
 	lines := []string{

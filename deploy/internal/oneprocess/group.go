@@ -101,8 +101,8 @@ func (g Group) converged(doc status.Document) (count int) {
 	for _, n := range g.Nodes {
 		self := n.Status().Nodes[0]
 		s := seen[self.ID]
-		// A node that an operator has drained still serves, but never becomes ready.
-		serves := self.State == status.Draining || n.Unready() == ""
+		// A node that an operator has drained, or that lacks admission, still serves but never becomes ready.
+		serves := self.State == status.Draining || self.LacksAdmission || n.Unready() == ""
 		if s.State == self.State && s.Incarnation == self.Incarnation && s.Revision == doc.Config.Revision &&
 			self.Revision == s.Revision && self.Mode == status.Leased && serves && n.Settled() {
 			count++

@@ -18,7 +18,7 @@ export ZERION_API_KEY=%[1]s COINGECKO_API_KEY=%[2]s ALCHEMY_API_KEY=%[3]s
 export ZERION_API_KEY_HOSTS=%[4]s COINGECKO_API_KEY_HOSTS=%[4]s ALCHEMY_API_KEY_HOSTS=%[4]s
 exec %[5]s --node-id %[6]s --listen 127.0.0.1:%[7]d \
   --nats-url nats://%[8]s --nats-secret-file nats-secret \
-  --data-dir %[6]s --log-dir logs/%[6]s --bind-keys --refuse-web-pages \
+  --data-dir %[6]s --log-dir logs/%[6]s \
   --drain-delay 0s --drain-timeout 10s "$@"
 `
 

@@ -262,9 +262,9 @@ func plain(err error) error {
 	case errors.Is(err, nats.ErrAuthorization):
 		return errors.New("the server refused the node id or the secret; check --nats-secret-file")
 	case errors.Is(err, nats.ErrSecureConnWanted):
-		return errors.New("the server offers no TLS; give a controller the secret; for an external NATS, enable its TLS and set --nats-tls-ca, or remove --secure-link")
+		return errors.New("the server offers no TLS; give a controller the secret; for an external NATS, enable its TLS and set --nats-tls-ca, or set --secure-link=false")
 	case errors.Is(err, nats.ErrTLS):
-		return fmt.Errorf("%w; with --secure-link the controller needs the same secret, and a server with its own certificate needs --nats-tls-ca", err)
+		return fmt.Errorf("%w; the controller needs the same secret, and a server with its own certificate needs --nats-tls-ca", err)
 	case err == nil:
 		return errors.New("unknown")
 	}

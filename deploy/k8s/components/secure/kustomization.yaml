@@ -1,5 +1,5 @@
-# The switches of a new installation, a port of their own for /status and /metrics, and the token of
-# the first caller. The Secret api-proxy-secrets needs the key app-token.
+# A port of their own for /status and /metrics, and the token of the first caller. The Secret
+# api-proxy-secrets needs the key app-token. The switches keep a rollback to 0.13.0 protected.
 apiVersion: kustomize.config.k8s.io/v1alpha1
 kind: Component
 patches:

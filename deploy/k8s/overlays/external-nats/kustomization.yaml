@@ -3,6 +3,7 @@
 # of the one in the controller.
 # JetStream needs a memory store and sync_interval: always; see docs/operate/high-availability.md.
 # The URLs hold the passwords: Secret api-proxy-nats, keys node-url, controller-url.
+# Nodes connect with TLS and need APIPROXY_NATS_TLS_CA, or APIPROXY_SECURE_LINK=false for a NATS without it.
 # It has the load balancer of overlays/production; read the warning there.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
