@@ -18,7 +18,7 @@ import (
 	"strings"
 	"time"
 
-	"apiproxy.internal/controlplane/internal/localtoken"
+	"apiproxy.internal/shared/cli/localtoken"
 )
 
 // Options say where a controller is and who calls it.

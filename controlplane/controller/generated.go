@@ -9,7 +9,7 @@ import (
 	"os"
 	"path/filepath"
 
-	"apiproxy.internal/controlplane/internal/localtoken"
+	"apiproxy.internal/shared/cli/localtoken"
 	"apiproxy.internal/shared/durable"
 	"apiproxy.internal/shared/plain"
 	"apiproxy.internal/shared/secretfile"

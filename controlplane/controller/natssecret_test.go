@@ -38,6 +38,8 @@ func TestSwitchesNeedTheirSecrets(t *testing.T) {
 		{Options{SecureRoutes: true, ClusterPeers: "a:1,b:1,c:1"}, "--secure-routes needs"},
 		{Options{NATSPreviousSecret: "old"}, "no current one"},
 		{Options{SecureRoutes: true}, "<nil>"},
+		{Options{ClusterPeers: "a:1,b:1,c:1"}, "<nil>"},
+		{Options{SecureLink: true, GeneratesSecrets: true}, "<nil>"},
 		{Options{SecureLink: true, NATSURL: "nats://127.0.0.1:1"}, "<nil>"},
 	} {
 		if err := test.options.validateLink(); !strings.Contains(fmt.Sprint(err), test.want) {
@@ -57,9 +59,9 @@ func TestAdviceOnLinks(t *testing.T) {
 		"loopback":         {Options{NATSListen: "127.0.0.1:0"}, inClear, ""},
 		"exposed":          {Options{NATSListen: ":4222"}, inClear, "secure_link_off node_unencrypted"},
 		"nodes switched":   {Options{NATSListen: ":4222"}, broker.WeakLinks{}, "secure_link_off"},
-		"all switched":     {Options{NATSListen: ":4222", SecureLink: true, SecureRoutes: true, ClusterPeers: peers}, broker.WeakLinks{}, ""},
-		"three":            {Options{NATSListen: ":4222", SecureLink: true, ClusterPeers: peers}, broker.WeakLinks{}, "secure_routes_off"},
-		"own certificates": {Options{NATSListen: ":4222", SecureLink: true, ClusterPeers: peers, NATSCert: "file"}, broker.WeakLinks{}, ""},
+		"all switched":     {Options{NATSListen: ":4222", SecureLink: true, ClusterPeers: peers}, broker.WeakLinks{}, ""},
+		"three":            {Options{NATSListen: ":4222", SecureLink: true, PlainRoutes: true, ClusterPeers: peers}, broker.WeakLinks{}, "secure_routes_off"},
+		"own certificates": {Options{NATSListen: ":4222", SecureLink: true, PlainRoutes: true, ClusterPeers: peers, NATSCert: "file"}, broker.WeakLinks{}, ""},
 		"external":         {Options{NATSListen: ":4222", NATSURL: "nats://127.0.0.1:1"}, broker.WeakLinks{}, ""},
 	} {
 		var kinds []string

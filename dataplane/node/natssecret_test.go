@@ -16,6 +16,28 @@ func TestSecureLinkNeedsASecretOnlyInACluster(t *testing.T) {
 	}
 }
 
+func TestLinkIsSecureWheneverItCanBe(t *testing.T) {
+	for name, c := range map[string]struct {
+		options Options
+		want    bool
+	}{
+		"a secret":     {Options{NATSSecret: "s"}, true},
+		"certificates": {Options{NATSCA: "ca.pem"}, true},
+		"neither":      {Options{}, false},
+		"turned off":   {Options{NATSSecret: "s", PlainLink: true}, false},
+	} {
+		if got := c.options.hasSecureLink(); got != c.want {
+			t.Errorf("%s: %t", name, got)
+		}
+	}
+}
+
+func TestDefaultsAreSafe(t *testing.T) {
+	if o := DefaultOptions(); o.hasOpenPort() || !o.BindKeys || !o.RefuseWebPages || o.PlainLink || o.OpenReads {
+		t.Errorf("%+v", o)
+	}
+}
+
 func TestMaskHidesTheNewAndEarlierSecrets(t *testing.T) {
 	secrets := []string{"third-secret-0123456789", "first-secret-9876543210", "second-secret-5647382910"}
 	mask := newNATSSecret(secrets[0], secrets[1:]...).mask

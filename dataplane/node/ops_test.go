@@ -185,7 +185,6 @@ circuit_breaker: {failure_threshold: 1}
 	}
 	limit := []string{"rate", "burst", "available", "admitted_per_second", "rejected_per_second", "utilisation", "overshoot_bound"}
 	add(".nodes[].", "id", "incarnation", "state", "address", "version", "revision", "mode", "requests_per_second", "in_flight", "last_seen_ms")
-	add(".advice[].", "kind", "level", "text", "about", "nodes[]", "remedy")
 	add(".limits.global.", limit...)
 	add(".limits.per_ip.", limit...)
 	add(".providers.up.limit.", limit...)

@@ -4,6 +4,7 @@ import (
 	"net"
 	"net/http"
 	"net/http/httptest"
+	"net/netip"
 	"os"
 	"runtime"
 	"sync"
@@ -92,6 +93,14 @@ func NewHost(t testing.TB, name string) *hosttest.Host {
 		t.Fatal("hosts, links and crashes need virtual time; wrap the test in e2e.Virtual")
 	}
 	return b.network.NewHost(name)
+}
+
+// NewClientAt returns a client on another machine of a test in virtual time.
+func NewClientAt(t testing.TB, ip string) *Client {
+	c := NewClient(t)
+	c.Host = bubbleOf(t).network.NewHostAt(netip.MustParseAddr(ip))
+	c.Transport.DialContext = c.Host.DialContext
+	return c
 }
 
 // Server is a test's own HTTP server. Reach it with a [Client], not with its Client method.

@@ -99,12 +99,12 @@ server: {max_in_flight: 7}
 		t.Errorf("plan b: %+v", plan)
 	}
 	for addr, want := range map[string]bool{"10.1.2.3": true, "11.1.2.3": false} {
-		if got := snap.Allows(netip.MustParseAddr(addr)); got != want {
+		if got := snap.Allows(Client{Addr: netip.MustParseAddr(addr)}); got != want {
 			t.Errorf("Allows(%s) = %t", addr, got)
 		}
 	}
-	if open := b.apply(0, providers); !open.Allows(netip.MustParseAddr("11.1.2.3")) {
-		t.Error("an empty list lets nobody in")
+	if open := b.apply(0, providers); !open.Allows(Client{IsLocal: true}) || open.Allows(Client{Addr: netip.MustParseAddr("11.1.2.3")}) {
+		t.Error("an empty list does not admit just the own machine")
 	}
 }
 

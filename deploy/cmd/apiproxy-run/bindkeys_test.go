@@ -12,12 +12,11 @@ import (
 	"time"
 )
 
-// The admin API of apiproxy run needs no token, so the switch in .env is all that protects the keys.
 func TestAPICannotSendKeysElsewhere(t *testing.T) {
 	newFolder(t)
 	t.Setenv("APIPROXY_BIND_KEYS", "")
 	t.Setenv("WEATHER_KEY_HOSTS", "")
-	const env = "WEATHER_KEY=secret-one\nAPIPROXY_BIND_KEYS=true\n"
+	const env = "WEATHER_KEY=secret-one\n"
 	write(t, ".env", env)
 	write(t, "unrelated.txt", "secret-two")
 	var received atomic.Int64
@@ -35,6 +34,9 @@ func TestAPICannotSendKeysElsewhere(t *testing.T) {
 		request, err := http.NewRequestWithContext(ctx, method, url, strings.NewReader(body))
 		must(t, err)
 		request.Header.Set("Content-Type", "application/json")
+		if strings.Contains(url, "/api/") {
+			request.Header.Set("Authorization", "Bearer "+adminTokenOf(t, g))
+		}
 		response, err := http.DefaultClient.Do(request)
 		must(t, err)
 		defer response.Body.Close()

@@ -102,12 +102,14 @@ func (c *linked) measure(name string, step func()) {
 	c.T.Logf("%s: %d of %d requests refused, no change for %v\n%s", name, len(refused), len(all), longest.Round(100*time.Millisecond), refused.First())
 }
 
-// These are the manual's steps. The log has the figures that the manual states.
+// The log has the figure that the manual states.
 func TestThreeControllersSwitchToSecureLinks(t *testing.T) {
 	e2e.Slow(t)
-	c := startLinked(t, 3, firstSecret)
+	plain := []string{"APIPROXY_SECURE_LINK=false", "APIPROXY_SECURE_ROUTES=false"}
+	isPlain := func(variable string) bool { return slices.Contains(plain, variable) }
+	c := startLinked(t, 3, firstSecret, plain...)
 	c.awaitAdvice("secure_routes_off")
-	c.NodeEnv = append(c.NodeEnv, secureLink)
+	c.NodeEnv = slices.DeleteFunc(c.NodeEnv, isPlain)
 	for _, n := range c.Nodes {
 		c.restart(func() {}, n)
 	}
@@ -118,7 +120,7 @@ func TestThreeControllersSwitchToSecureLinks(t *testing.T) {
 			c.Obeyed()
 		}
 	})
-	c.ControllerEnv = append(c.ControllerEnv, secureRoutes)
+	c.ControllerEnv = slices.DeleteFunc(c.ControllerEnv, isPlain)
 	c.measure("--secure-routes, all at once", func() { c.restart(func() {}, c.Controllers...) })
 	c.awaitAdvice()
 }

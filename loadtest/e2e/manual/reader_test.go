@@ -76,7 +76,7 @@ func (r *reader) launch(configuration string) (*rig.Process, error) {
 	}
 	seed := fmt.Appendf(nil, "%s\nproxy:\n  egress_proxy: {url: %q}\n%s", before, r.internet.url, after)
 	// The switches are those of the .env that "apiproxy init" writes.
-	env := append([]string{"SSL_CERT_FILE=" + r.internet.trusted, "APIPROXY_BIND_KEYS=true", "APIPROXY_REFUSE_WEB_PAGES=true"}, secrets...)
+	env := append([]string{"SSL_CERT_FILE=" + r.internet.trusted}, secrets...)
 	c := rig.NewForTest(r.t, rig.Options{Bin: r.bin, Seed: seed, NodeEnv: env}, 0, 0)
 	return c.LaunchRun(porttest.Addr(r.t), r.controller)
 }

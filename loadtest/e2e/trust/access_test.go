@@ -15,7 +15,7 @@ import (
 	"apiproxy.internal/loadtest/internal/rig"
 )
 
-func TestNewInstallation(t *testing.T) {
+func TestDefaults(t *testing.T) {
 	for _, controllers := range []int{1, 3} {
 		t.Run(fmt.Sprint(controllers, " controllers"), func(t *testing.T) {
 			e2e.Slow(t)
@@ -77,6 +77,9 @@ func (l *lab) statusOf(who party, base, request string) int {
 	// A wrong token costs a second at the API, so the rotation tries those.
 	if token := l.tokenOf(who); token != "" && (!isAPI || (who != caller && who != node)) {
 		r.Header.Set("Authorization", "Bearer "+token)
+	}
+	if base == l.Nodes[0].URL() { // The node trusts this header, so the party is on another machine.
+		r.Header.Set("X-Forwarded-For", "192.0.2.1")
 	}
 	if who == webPage { // To the browser, a page after DNS rebinding is the server's own.
 		r.Host = "rebound.example.com"

@@ -155,7 +155,7 @@ func secretTable() string {
 }
 
 func portTable() string {
-	table := "| port | serves | reachable in a new installation |\n|---|---|---|\n"
+	table := "| port | serves | reachable by default |\n|---|---|---|\n"
 	for _, p := range ports {
 		table += "| " + strings.Join(p.numbers, ", ") + " | " + p.text + " | " + p.open + " |\n"
 	}

@@ -28,7 +28,7 @@ const configuration = `
 plans: {any: {windows: {day: {limit: 1M, per: day}}}}
 proxy:
   cache_size: 0
-  unknown_callers: refuse
+  trusted_proxies: [127.0.0.1/32]
   egress_proxy: {url: EGRESS, no_proxy: [127.0.0.1], username_file: DIR/user, password_file: DIR/egress}
 callers:
   app: {tokens: [{value_file: DIR/caller}, {value_file: DIR/second-caller}]}
@@ -46,7 +46,7 @@ type lab struct {
 	t          *testing.T
 	client     *e2e.Client
 	controller *rig.Server // It is the first one, which may forward to the leader.
-	adminPort  string      // It is the first node's. The second node has TLS.
+	adminPort  string      // It is the second node's, which has TLS too. The first has neither.
 	natsURLs   []string    // They bypass the recording of the link.
 	secretDir  string
 	urls       map[string]string   // by place
@@ -69,8 +69,8 @@ func startLab(t *testing.T, controllers int, switches bool) *lab {
 	}
 	l.writeSecrets()
 	common := []string{"ENV_KEY=" + l.newValue("envkey"), "OTEL_EXPORTER_OTLP_HEADERS=x-key=" + l.newValue("tracing")}
-	for _, name := range []string{"SECURE_LINK", "SECURE_ROUTES", "BIND_KEYS", "REFUSE_WEB_PAGES"} {
-		common = append(common, fmt.Sprint("APIPROXY_", name, "=", switches))
+	if !switches {
+		common = append(common, "APIPROXY_SECURE_LINK=false", "APIPROXY_SECURE_ROUTES=false", "APIPROXY_BIND_KEYS=false", "APIPROXY_REFUSE_WEB_PAGES=false")
 	}
 	seed := strings.NewReplacer("DIR", l.secretDir, "PROVIDER", l.urls[atProvider], "EGRESS", l.urls[atEgress], "COLLECTOR", l.urls[atCollector]).Replace(configuration)
 	l.Cluster = rig.NewForTest(t, rig.Options{
@@ -84,12 +84,13 @@ func startLab(t *testing.T, controllers int, switches bool) *lab {
 		}
 	}
 	l.adminPort = fmt.Sprint("127.0.0.1:", porttest.Port(t))
-	l.Nodes[0].Flags = []string{"--admin-listen", l.adminPort}
-	l.Nodes[1].Flags = []string{"--tls-cert", l.path("certificate"), "--tls-key", l.path("private")}
+	l.Nodes[1].Flags = []string{"--admin-listen", l.adminPort, "--tls-cert", l.path("certificate"), "--tls-key", l.path("private")}
 	l.recordLink()
 	rig.Must(l.t, l.Start())
 	l.AwaitShares(t)
-	waittest.Until(l.t, "the first node's shares", func() bool { return l.client.Get("http://"+l.adminPort+"/ready").Status == http.StatusOK })
+	for _, url := range []string{l.Nodes[0].URL(), "http://" + l.adminPort} {
+		waittest.Until(l.t, "the nodes' shares", func() bool { return l.client.Get(url+"/ready").Status == http.StatusOK })
+	}
 	l.controller = l.Controllers[0]
 	l.useSecrets()
 	return l

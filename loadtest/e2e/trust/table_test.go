@@ -1,5 +1,5 @@
 // Package trust judges the promise that a key goes only where its owner said. It runs real
-// processes with the switches of a new installation.
+// processes with their defaults.
 //
 //   - table_test.go says who may do what. SECURITY.md's tables are generated from it.
 //   - inventory_test.go fails for a part of the product that has no row.
@@ -64,8 +64,8 @@ var actions = []action{
 		api:   []string{"GET /health", "GET /ready", "GET /openapi.json"},
 		proxy: []string{"GET /health", "GET /health/", "GET /ready", "GET /ready/", "OPTIONS /"},
 	},
-	{text: "Spend a provider's key", permitted: []party{caller}, proxy: []string{"GET /keyed/data"}},
-	{text: "Read the status or metrics at the proxy's port", proxy: []string{"GET /status", "GET /metrics", "GET /circuit-breaker-stats"}},
+	{text: "Spend a provider's key from another machine", permitted: []party{caller}, proxy: []string{"GET /keyed/data"}},
+	{text: "Read the status or metrics at the proxy's port from another machine", proxy: []string{"GET /status", "GET /metrics", "GET /circuit-breaker-stats"}},
 	{
 		text: "Read a node's status or any metrics at an admin port", permitted: programs,
 		api:       []string{"GET /metrics"},
@@ -185,10 +185,10 @@ type port struct {
 }
 
 var ports = []port{
-	{[]string{"8080", "8443"}, "the proxy", "Compose and Debian: loopback. Kubernetes: the cluster, with a caller's token. Compose also publishes `PROXY_PORT_80` (8880, or 80 if unset), and 443 with TLS."},
+	{[]string{"8080", "8443"}, "the proxy", "Loopback. Kubernetes: the cluster, with a caller's token. Compose also publishes `PROXY_PORT_80` (8880, or 80 if unset), and 443 with TLS."},
 	{[]string{"443"}, "`apiproxy intercept`, as its caller", "Only if you run it: loopback, or the networks of its container."},
 	{[]string{"8081"}, "a node's status and metrics", "Kubernetes: the namespace `monitoring`."},
-	{[]string{"8090"}, "the controller's API and status", "Compose and Debian: loopback. Kubernetes: `monitoring` and labelled pods. With three controllers, Compose also publishes 8091."},
+	{[]string{"8090"}, "the controller's API and status", "Loopback. Kubernetes: `monitoring` and labelled pods. With three controllers, Compose also publishes 8091."},
 	{[]string{"4222", "6222"}, "NATS, for nodes and for controllers", "Only with the secret. Never published."},
 	{[]string{"6379"}, "Redis, if you use it", "Never published."},
 	{[]string{"9090", "3000", "9100"}, "Prometheus, Grafana and the fake providers", "Compose: loopback."},

@@ -83,7 +83,7 @@ func wantSlotAdvice(t *testing.T, all []status.Problem, subject string, nodes []
 	t.Helper()
 	var got, want []string
 	for _, a := range all {
-		if a.Kind != "too_few_slots" { // The test's cluster also lacks the security switches.
+		if a.Kind != "too_few_slots" { // The test's cluster also has unbound keys.
 			continue
 		}
 		got = append(got, fmt.Sprint(a.Kind, a.Subjects, a.Nodes))

@@ -15,11 +15,13 @@ import (
 
 // In virtual time the client is on another machine, as a load balancer is.
 func TestRefuseWebPages(t *testing.T) {
-	for name, refuse := range map[string]bool{"as released": false, "with the switch": true} {
+	for name, refuse := range map[string]bool{"turned off": false, "by default": true} {
 		e2e.RunVirtual(t, name, func(t *testing.T) {
 			b := start(t, 1, "{}", func(o *cluster.Options) {
-				o.Node = func(_ int, o *node.Options) { o.DrainDelay, o.RefuseWebPages = 0, refuse }
-				o.Control = func(o *controller.Options) { o.RefuseWebPages = refuse }
+				if !refuse {
+					o.Node = func(_ int, o *node.Options) { o.DrainDelay, o.RefuseWebPages = 0, false }
+					o.Control = func(o *controller.Options) { o.RefuseWebPages = false }
+				}
 			})
 			const browser, foreign = "Mozilla/5.0", "rebound.example.com"
 			for _, row := range []struct {

@@ -44,7 +44,19 @@ func (n *Network) NewHost(name string) *Host {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.last = n.last.Next()
-	h := &Host{network: n, ip: n.last, booted: time.Now().Add(-time.Hour), ports: map[uint16]*port{}}
+	return n.addHost(name, n.last)
+}
+
+// NewHostAt adds a machine that the others do not take for their own. Use it only as a client, so that
+// nothing connects to its address.
+func (n *Network) NewHostAt(ip netip.Addr) *Host {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return n.addHost(ip.String(), ip)
+}
+
+func (n *Network) addHost(name string, ip netip.Addr) *Host {
+	h := &Host{network: n, ip: ip, booted: time.Now().Add(-time.Hour), ports: map[uint16]*port{}}
 	n.hosts[name] = h
 	n.hosts[h.ip.String()] = h
 	return h

@@ -1,0 +1,33 @@
+package config
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+)
+
+func TestOneVariableStatesAdmission(t *testing.T) {
+	for value, want := range map[string]string{
+		"":                        "[] false",
+		" ":                       "[] false",
+		"10.0.0.0/8":              "[10.0.0.0/8] true",
+		"0.0.0.0/0,::/0":          "[0.0.0.0/0 ::/0] true",
+		"10.0.0.0/8, 10.1.0.0/16": "[10.0.0.0/8 10.1.0.0/16] true",
+		"everyone":                "APIPROXY_ALLOWED_IPS",
+		"10.0.0.0/8], x: [":       "APIPROXY_ALLOWED_IPS",
+	} {
+		doc, _, err := DefaultFor(func(name string) (string, bool) {
+			if name == "APIPROXY_ALLOWED_IPS" {
+				return value, true
+			}
+			return "", false
+		})
+		got := fmt.Sprint(err)
+		if err == nil {
+			got = fmt.Sprint(doc.Proxy.AllowedIPs, doc.StatesAdmission())
+		}
+		if !strings.Contains(got, want) {
+			t.Errorf("%q: %s, want %s", value, got, want)
+		}
+	}
+}
