@@ -14,38 +14,20 @@ import (
 	"apiproxy.internal/loadtest/internal/rig"
 )
 
-var modules = []string{"shared", "dataplane", "controlplane", "loadtest"}
-
-// listCommand compiles the modules, and prints the file with the export data of each package.
-func listCommand() []string {
-	command := []string{"go", "list", "-export", "-deps", "-f", "{{.ImportPath}} {{.Name}} {{.Export}}"}
-	for _, module := range modules {
-		command = append(command, "./"+module+"/...")
-	}
-	return command
-}
-
-// publicPackages loads the packages that other programs can import, from the output of listCommand.
-func publicPackages(t *testing.T, listing string) []*types.Package {
+// loadPackage compiles the package in a folder, and reads its export data.
+func loadPackage(t *testing.T, folder string) *types.Package {
+	// Without cgo, a run under the race detector also finds the packages in the build cache.
+	listing, err := run("../..", "env", "CGO_ENABLED=0", "go", "list", "-export", "-deps", "-f", "{{.ImportPath}} {{.Export}}", "./"+folder)
+	rig.Must(t, err)
 	files := map[string]string{}
-	var public []string
 	for line := range strings.Lines(listing) {
-		path, rest, _ := strings.Cut(strings.TrimSuffix(line, "\n"), " ")
-		name, file, _ := strings.Cut(rest, " ")
+		path, file, _ := strings.Cut(strings.TrimSuffix(line, "\n"), " ")
 		files[path] = file
-		isLibrary := name != "main" && file != ""
-		if isLibrary && strings.HasPrefix(path, modulePrefix) && !isInternal(path) {
-			public = append(public, path)
-		}
 	}
 	compiled := importer.ForCompiler(gotoken.NewFileSet(), "gc", func(path string) (io.ReadCloser, error) { return os.Open(files[path]) })
-	var packages []*types.Package
-	for _, path := range public {
-		pkg, err := compiled.Import(path)
-		rig.Must(t, err)
-		packages = append(packages, pkg)
-	}
-	return packages
+	pkg, err := compiled.Import("apiproxy.internal/" + folder)
+	rig.Must(t, err)
+	return pkg
 }
 
 func run(dir, program string, args ...string) (string, error) {
