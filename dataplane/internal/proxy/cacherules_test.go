@@ -25,12 +25,12 @@ func TestAnswerForOneAuthorization(t *testing.T) {
 	}
 }
 
-// With cache_mode rfc9111 nothing but Vary tells requests for one target apart, and what
-// it selects is stored side by side.
+// With cache_mode rfc9111 and no key, nothing but Vary tells requests for one target apart,
+// and what it selects is stored side by side.
 func TestVaryAloneSelects(t *testing.T) {
 	c := newCachedBench(t, func(doc *config.Document) {
 		api := doc.Providers["api"]
-		api.CacheMode = config.CacheRFC9111
+		api.CacheMode, api.Auth = config.CacheRFC9111, config.Auth{Type: config.AuthNone}
 		doc.Providers["api"] = api
 	})
 	c.answer(reply("200 OK", "any", "Cache-Control: max-age=60"))
@@ -287,9 +287,9 @@ func TestWhatAChangeNamesIsForgotten(t *testing.T) {
 }
 
 // A caller whose requests differ in fields that mean nothing to an API finds what is
-// stored; so does everybody where the provider says for how long its answer holds.
+// stored; so does everybody where the provider says that its answer is public, and for how long.
 func TestWhatTellsRequestsApart(t *testing.T) {
-	const own = "Cache-Control: max-age=60"
+	const own = "Cache-Control: public, max-age=60"
 	for name, tc := range map[string]struct {
 		answer, first, second string
 		hit                   bool
@@ -301,9 +301,10 @@ func TestWhatTellsRequestsApart(t *testing.T) {
 		"client hints":             {"", `Sec-CH-UA: "a"`, `Sec-CH-UA: "b"`, true, nil},
 		"of its own":               {"", "X-Own: 1", "X-Own: 2", false, nil},
 		"of its own, fresh":        {own, "X-Own: 1", "X-Own: 2", true, nil},
+		"of its own, not public":   {"Cache-Control: max-age=60", "X-Own: 1", "X-Own: 2", false, nil},
 		"named by Vary":            {own + "\r\nVary: X-Own", "X-Own: 1", "X-Own: 2", false, nil},
 		"named by Vary, the same":  {own + "\r\nVary: X-Own", "X-Own: 1", "X-Own: 1", true, nil},
-		"headers only":             {"ETag: \"a\"\r\nCache-Control: max-age=60", "X-Own: 1", "X-Own: 2", true, func(p *config.Provider) { p.CacheMode = config.CacheRFC9111 }},
+		"headers only":             {"ETag: \"a\"\r\n" + own, "X-Own: 1", "X-Own: 2", true, func(p *config.Provider) { p.CacheMode = config.CacheRFC9111 }},
 		"ignored by configuration": {"", "X-Own: 1", "X-Own: 2", true, func(p *config.Provider) { p.CacheKey = &config.KeyRules{Ignore: []string{"X-O*"}} }},
 		"added by configuration":   {"", "User-Agent: 1", "User-Agent: 2", false, func(p *config.Provider) { p.CacheKey = &config.KeyRules{Add: []string{"user-agent"}} }},
 	} {
