@@ -127,6 +127,17 @@ func TestFramesPass(t *testing.T) {
 	})
 }
 
+func TestKeyOfTheURLIsMaskedInMessages(t *testing.T) {
+	s := start(t, 1, "websocket: {}", "")
+	c := s.dial(0)
+	for _, padding := range []int{0, 200 << 10} {
+		text := strings.Repeat(" ", padding) + `{"url":"/?k=KEY"}`
+		if got := s.ask(c, strings.Replace(text, "KEY", key, 1)); got != strings.Replace(text, "KEY", "redacted", 1) {
+			t.Errorf("after %d bytes: %s", padding, strings.TrimSpace(got))
+		}
+	}
+}
+
 func TestRefusedHandshakes(t *testing.T) {
 	s := start(t, 1, `websocket: {origins: ["https://app.example"]}`, "")
 	for origin, want := range map[string]string{"https://app.example": "k=redacted", s.URL(0): "k=redacted", "https://other.example": "websocket.origins"} {

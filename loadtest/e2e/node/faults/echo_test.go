@@ -60,7 +60,7 @@ func isASCII(s string) bool {
 }
 
 // An upstream that tells everybody what it knows: the headers and the bodies of errors
-// lose the key. The body of a success passes unchanged.
+// lose the key. The body of a success passes unchanged, unless the key was in the URL.
 func TestEcho(t *testing.T) {
 	for _, status := range []int{200, 301, 302, 307, 308, 400, 401, 403, 404, 500, 503} {
 		t.Run(fmt.Sprint(status), func(t *testing.T) {
@@ -75,7 +75,8 @@ func TestEcho(t *testing.T) {
 					}
 					cleanAnswer(t, fmt.Sprintf("%s with %s", method, c.name), a)
 					kept, masked := strings.Contains(a.body, canaries[i].sent()), strings.Contains(a.body, "redacted")
-					if method == "GET" && (kept != (status == 200) || masked == kept) {
+					isInURL := strings.Contains(c.auth, "type: query") || strings.Contains(c.auth, "type: path")
+					if method == "GET" && (kept != (status == 200 && !isInURL) || masked == kept) {
 						t.Errorf("%s: the key is kept (%v) or masked (%v): %.200q", c.name, kept, masked, a.body)
 					}
 				}

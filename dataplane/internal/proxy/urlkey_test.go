@@ -1,0 +1,225 @@
+package proxy
+
+import (
+	"bufio"
+	"bytes"
+	"compress/gzip"
+	"compress/zlib"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"apiproxy.internal/dataplane/internal/protocol/signal"
+	"apiproxy.internal/shared/config"
+)
+
+func withKeyInQuery(doc *config.Document) {
+	api := doc.Providers["api"]
+	api.Auth = config.Auth{Type: config.AuthQuery, Param: "key", Value: api.Auth.Value}
+	doc.Providers["api"] = api
+}
+
+// decodedBody is a body as a client reads it.
+func decodedBody(response *http.Response, body string) string {
+	coding := response.Header.Get("Content-Encoding")
+	if coding == "" {
+		return body
+	}
+	return string(signal.Decode([]byte(coding), []byte(body), 64<<20))
+}
+
+// page has so many rows of about 100 bytes, and a link before and after them.
+func page(rows int, link string) string {
+	var text strings.Builder
+	fmt.Fprintf(&text, `{"self":"%s","rows":[`, link)
+	for i := range rows {
+		fmt.Fprintf(&text, `{"id":%d,"contract":"0x%040x","image":"https:\/\/cdn.example\/%d.png"},`, i, i%7, i)
+	}
+	fmt.Fprintf(&text, `{}],"next":"%s"}`, link)
+	return text.String()
+}
+
+func zlibText(text string) string {
+	var out bytes.Buffer
+	z := zlib.NewWriter(&out)
+	_, _ = z.Write([]byte(text))
+	_ = z.Close()
+	return out.String()
+}
+
+// allForms is a response in each coding and framing. The chunks are shorter than the key.
+func allForms(status int, contentType, text string) map[string]string {
+	forms := map[string]string{}
+	for coding, body := range map[string]string{"identity": text, "gzip": gzipText(text), "deflate": zlibText(text)} {
+		fields := "Content-Type: " + contentType
+		if coding != "identity" {
+			fields += "\r\nContent-Encoding: " + coding
+		}
+		head := fmt.Sprintf("HTTP/1.1 %d Status\r\n%s\r\nCache-Control: max-age=60\r\nTransfer-Encoding: chunked\r\n\r\n", status, fields)
+		var chunks strings.Builder
+		for chunk := range slices.Chunk([]byte(body[:min(len(body), 60)]), 7) {
+			fmt.Fprintf(&chunks, "%x\r\n%s\r\n", len(chunk), chunk)
+		}
+		middle, end := body[60:len(body)-9], body[len(body)-9:]
+		fmt.Fprintf(&chunks, "%x\r\n%s\r\n9\r\n%s\r\n0\r\n\r\n", len(middle), middle, end)
+		forms[coding+", length"], forms[coding+", chunked"] = says(status, fields, body), head+chunks.String()
+	}
+	return forms
+}
+
+func TestKeyOfTheURLShowsInNoForm(t *testing.T) {
+	const link = "https://api.example/x?key="
+	b := newCachedBench(t, withKeyInQuery)
+	path := 0
+	for _, scene := range []struct {
+		status      int
+		contentType string
+		rows        int
+	}{
+		{200, "application/json", 5}, {200, "application/json", 100}, {200, "application/json", 1000},
+		{200, "text/html", 5}, {200, "text/html", 1000}, {200, "text/event-stream", 100}, {404, "application/json", 12000},
+	} {
+		masked := []string{page(scene.rows, link+"redacted"), page(scene.rows, link+strings.Repeat("x", len(benchKey)))}
+		for name, response := range allForms(scene.status, scene.contentType, page(scene.rows, link+benchKey)) {
+			b.answer(response)
+			for _, accepted := range []string{"gzip, deflate", "identity"} {
+				path++
+				for range 2 { // The second response may be from the cache.
+					got, body := b.do(request(fmt.Sprint("GET /api/", path), "Accept-Encoding: "+accepted))
+					if text := decodedBody(got, body); got.StatusCode != scene.status || !slices.Contains(masked, text) {
+						t.Errorf("%v, %s, accepting %s: %d, %d bytes: %.60q", scene, name, accepted, got.StatusCode, len(text), text)
+					}
+				}
+			}
+		}
+	}
+}
+
+// The page fits the cache only while it is compressed.
+func TestSearchedPageStaysCompressedAndIsPaidOnce(t *testing.T) {
+	for _, key := range []string{"none", benchKey} {
+		text := page(3400, "/next?key="+key)
+		packed := gzipText(text)
+		for name, setup := range map[string]func(*config.Document){"preset": withPreset(t, "alchemy"), "own": withKeyInQuery} {
+			for _, form := range []string{"gzip, length", "gzip, chunked"} {
+				b := newCachedBench(t, setup)
+				b.answer(allForms(200, "application/json", text)[form])
+				for range 3 {
+					got, body := b.do(request("GET /api/nft/v3/getNFTsForOwner?owner=1", "Accept-Encoding: gzip"))
+					b.proxyIdle()
+					if decodedBody(got, body) != strings.ReplaceAll(text, benchKey, "redacted") || len(body) > 2*len(packed) {
+						t.Errorf("%s, %s, key %s: %d bytes in place of %d", name, form, key, len(body), len(packed))
+					}
+					if key != benchKey && form == "gzip, length" && body != packed {
+						t.Errorf("%s: the provider's bytes have changed", name)
+					}
+				}
+				if b.asked.Load() != 1 {
+					t.Errorf("%s, %s, key %s: %d were paid", name, form, key, b.asked.Load())
+				}
+			}
+		}
+	}
+}
+
+func TestBodyThatCannotBeSearchedIsNoSuccess(t *testing.T) {
+	packed := gzipText(page(100, "/next"))
+	for name, row := range map[string]struct {
+		response string
+		status   int
+	}{
+		"an unknown coding": {says(200, "Content-Encoding: compress", packed), 502},
+		"two codings":       {says(200, "Content-Encoding: gzip, gzip", gzipText(packed)), 502},
+		"two fields":        {says(200, "Content-Encoding: gzip\r\nContent-Encoding: gzip", gzipText(packed)), 502},
+		"damaged gzip":      {says(200, "Content-Encoding: gzip", packed[:len(packed)/2]), 502},
+		"an error":          {says(404, "Content-Encoding: compress", packed), 404},
+		"a character set":   {says(200, "Content-Encoding: UTF-8", "text"), 200},
+	} {
+		b := newCachedBench(t, withKeyInQuery)
+		b.answer(row.response)
+		for range 2 {
+			got, body := b.do(request("GET /api/x", "Accept-Encoding: gzip"))
+			if got.StatusCode != row.status || strings.Contains(body, packed[:20]) || (row.status == 502) != strings.Contains(body, "Content-Encoding") {
+				t.Errorf("%s: %d %.200q", name, got.StatusCode, body)
+			}
+		}
+	}
+}
+
+func TestCallErrorThatCannotBeMaskedIsNoSuccess(t *testing.T) {
+	packed := gzipText(`{"jsonrpc":"2.0","id":1,"error":{"code":1,"message":"` + benchKey + `"}}`)
+	b := newCachedBench(t, withPreset(t, "alchemy, cache_mode: 'off'"))
+	b.answer(says(200, "Content-Encoding: x-gzip", packed[:len(packed)-4]))
+	if status, body := b.post(postTo("/", call("1", "eth_chainId"))); status != 502 || strings.Contains(body, benchKey) {
+		t.Errorf("%d %q", status, body)
+	}
+}
+
+func TestRequestAsksOnlyForWhatCanBeSearched(t *testing.T) {
+	for _, row := range []struct{ field, sent string }{
+		{"Range: bytes=30-40", ""},
+		{"Range: Bytes=0-1,30-40", ""},
+		{"Range: items=0-24", "Range: items=0-24"},
+		{"Accept-Encoding: br, zstd;q=0.5", "Accept-Encoding: br, zstd;q=0.5"},
+		{"Accept-Encoding: compress, gzip", "Accept-Encoding: gzip"},
+		{"Accept-Encoding: *", "Accept-Encoding: identity"},
+	} {
+		name, _, _ := strings.Cut(row.field, ":")
+		for _, setup := range []func(*config.Document){withKeyInQuery, nil} {
+			b, want := newCachedBench(t, setup), row.sent
+			if setup == nil { // The key is in a header.
+				want = row.field
+			}
+			b.do(request("GET /api/x", row.field))
+			sent := strings.ToLower(*b.last.Load())
+			if strings.Contains(sent, strings.ToLower(name)) != (want != "") || !strings.Contains(sent, strings.ToLower(want)) {
+				t.Errorf("%s: want %q in %q", row.field, want, sent)
+			}
+		}
+	}
+}
+
+// The provider sends its second line only when the caller has the first.
+func TestSearchedStreamDoesNotWaitForItsEnd(t *testing.T) {
+	for _, contentType := range []string{"text/event-stream", "application/x-ndjson"} {
+		for _, coding := range []string{"identity", "gzip"} {
+			received := make(chan struct{})
+			b := newBench(t, func(conn net.Conn) {
+				_, _ = readRequest(bufio.NewReader(conn))
+				fmt.Fprintf(conn, "HTTP/1.1 200 OK\r\nContent-Type: %s\r\nContent-Encoding: %s\r\nTransfer-Encoding: chunked\r\n\r\n", contentType, coding)
+				var chunk bytes.Buffer
+				z := gzip.NewWriter(&chunk)
+				for i, text := range []string{"data: 1\ndata: " + benchKey[:8], benchKey[8:] + "\n"} {
+					if coding == "identity" {
+						chunk.WriteString(text)
+					} else {
+						_, _ = z.Write([]byte(text))
+						_ = []func() error{z.Flush, z.Close}[i]()
+					}
+					fmt.Fprintf(conn, "%x\r\n%s\r\n", chunk.Len(), chunk.Bytes())
+					chunk.Reset()
+					<-received
+				}
+				fmt.Fprint(conn, "0\r\n\r\n")
+			}, withKeyInQuery)
+			client := http.Client{Timeout: time.Minute, Transport: &http.Transport{DisableKeepAlives: true}}
+			response, err := client.Get("http://" + b.addr + "/api/x")
+			if err != nil {
+				t.Fatal(err)
+			}
+			lines := bufio.NewReader(response.Body)
+			first, _ := lines.ReadString('\n')
+			close(received)
+			rest, err := io.ReadAll(lines)
+			_ = response.Body.Close()
+			if first+string(rest) != "data: 1\ndata: redacted\n" || err != nil {
+				t.Errorf("%s, %s: %q, %q, %v", contentType, coding, first, rest, err)
+			}
+		}
+	}
+}
