@@ -57,6 +57,8 @@ type Suspension struct {
 	State   string     `json:"state"`
 	Until   *time.Time `json:"until"`   // nil = until another order
 	Pending []string   `json:"pending"` // live nodes that do not know it yet
+
+	Warnings []Problem `json:"warnings"` // why the order may not have the effect that was meant
 }
 
 // Suspend gives an order to an account (Pause, Resume), a key, caller or token (Disable, Enable)

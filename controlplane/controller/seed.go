@@ -117,6 +117,9 @@ func (c *Controller) seed(ctx context.Context) error {
 	for _, p := range v.warnings {
 		c.log.Warn("configuration", "path", p.Path, "problem", p.Message, "remedy", p.Remedy)
 	}
+	if err := c.checkFirstStart(ctx, v.doc); err != nil {
+		return err
+	}
 	seeded, differs, err := c.store.Seed(ctx, v.doc, configstore.Change{Author: wire.ControllerAuthor, Reason: seedReason})
 	if err != nil {
 		return err
@@ -130,6 +133,27 @@ func (c *Controller) seed(ctx context.Context) error {
 		c.log.Warn("the configuration file cannot be compared with the last one", "error", err.Error())
 	}
 	return nil
+}
+
+// checkFirstStart refuses a first configuration whose restrictions a caller can escape. An empty store
+// may also be a lost one. Its nodes then bring the configuration back, which needs a controller that leads.
+func (c *Controller) checkFirstStart(ctx context.Context, doc *config.Document) error {
+	refusal := config.EscapableRestrictions(nil, doc)
+	if refusal == nil {
+		return nil
+	}
+	if _, err := c.store.Current(ctx); !errors.Is(err, configstore.ErrNone) {
+		return err
+	}
+	if c.options.ApplyFileAtStart { // Its only node starts afterwards.
+		return refusal
+	}
+	waiting, cancel := context.WithTimeout(ctx, reconnectTime)
+	defer cancel()
+	if c.broker.AwaitConfiguredNode(waiting) {
+		return nil
+	}
+	return refusal
 }
 
 // leadWithoutFile returns the error of the source, unless the published configuration will do:

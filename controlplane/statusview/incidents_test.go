@@ -28,6 +28,7 @@ func newIncident(t *testing.T) *incident {
 rate_limit: {per_provider: {api: {rate: 5}}}
 plans: {small: {windows: {month: {limit: 1000, per: month}}}}
 providers: {api: {upstream: "http://127.0.0.1:1", plan: small, auth: {type: bearer}, accounts: {main: {keys: [{name: a, value_env: KEY}]}}}}
+proxy: {unknown_callers: allow}
 callers: {job: {addresses: [192.0.2.0/24], budgets: {api: {day: {limit: 100, per: day}}}}}`))
 	if err != nil {
 		t.Fatal(err)

@@ -18,6 +18,7 @@ func TestHideCallerMetrics(t *testing.T) {
 			o.Source = func() (*config.Document, []config.Problem, string, error) {
 				doc, warnings, err := config.Parse([]byte(`
 providers: {up: {upstream: "http://127.0.0.1:1", retry: {times: 0}}}
+proxy: {unknown_callers: allow}
 callers: {payroll: {addresses: [127.0.0.0/8], budgets: {up: {second: {limit: 100, per: 1s}}}}}`))
 				return doc, warnings, "test", err
 			}

@@ -29,6 +29,7 @@ func TestStatusHasEveryRequestInOneClass(t *testing.T) {
 rate_limit: {}
 plans: {small: {windows: {month: {limit: 1000, per: month}}, costs: [{path: /batch/*, unpriced: true}]}}
 providers: {up: {upstream: %q, retry: {times: 0}, plan: small}}
+proxy: {unknown_callers: allow}
 callers: {job: {addresses: [127.0.0.0/8], deny: {up: [{path: /secret/*}]}, budgets: {up: {month: {limit: 5, per: month}}}}}`, upstream.URL))
 			return doc, warnings, "test", err
 		}

@@ -15,6 +15,7 @@ func TestCallersOfARealCluster(t *testing.T) {
 	b := browser(t)
 	doc, _, err := config.Parse([]byte(`
 providers: {up: {upstream: "http://127.0.0.1:1"}}
+proxy: {unknown_callers: allow}
 callers: {job: {addresses: [127.0.0.0/8], budgets: {up: {month: {limit: 100, per: month}}}}}`))
 	must(t, err)
 	f, err := process.StartFleet(t.TempDir(), token, 1, doc)

@@ -73,6 +73,7 @@ plans:
 providers:
   sliding: {upstream: UPSTREAM, cache_mode: "off", plan: sliding}
   budgeted: {upstream: UPSTREAM, cache_mode: "off"}
+proxy: {unknown_callers: allow}
 callers:
   job: {tokens: [{value_env: JOB}], budgets: {budgeted: {month: {limit: 5, per: month}}}}`
 	eachDirection(t, func(t *testing.T, from, to *build) {

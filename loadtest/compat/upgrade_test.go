@@ -37,6 +37,7 @@ providers:
 plans:
   monthly: {windows: {month: {limit: 1000000, per: month}}}`
 	withCallers = withPlan + `
+proxy: {unknown_callers: allow}
 callers:
   job: {tokens: [{value_env: JOB}], budgets: {paid: {month: {limit: 5000, per: month}}}}
   barred: {tokens: [{value_env: BARRED}]}`

@@ -87,7 +87,8 @@ func Launch(t testing.TB, nodes int, yaml string, changes ...func(o *cluster.Opt
 }
 
 // Document parses a configuration. Unless it speaks of the cache there is none: what is
-// counted at the providers must get there.
+// counted at the providers must get there. If it restricts callers, requests without a token are
+// allowed unless it says otherwise.
 func Document(t testing.TB, yaml string) *config.Document {
 	t.Helper()
 	doc, _, err := config.Parse([]byte(yaml))
@@ -96,6 +97,9 @@ func Document(t testing.TB, yaml string) *config.Document {
 	}
 	if !strings.Contains(yaml, "cache_") {
 		doc.Proxy.CacheSize = 0
+	}
+	if len(doc.EscapableCallers()) > 0 {
+		doc.Proxy.UnknownCallers = config.UnknownAllow
 	}
 	return doc
 }

@@ -12,9 +12,10 @@ import (
 
 // Caller is a service that uses the proxy. Its budgets are in Document.Budgets.
 type Caller struct {
-	Name     string   `json:"name"`
-	Disabled bool     `json:"disabled,omitempty" doc:"Disabled by an operator."`
-	Outcomes Outcomes `json:"outcomes_per_second,omitzero" doc:"Requests per second by outcome; absent if no node has reported requests of this caller."`
+	Name      string   `json:"name"`
+	Disabled  bool     `json:"disabled,omitempty" doc:"Disabled by an operator."`
+	Escapable bool     `json:"escapable,omitempty" doc:"The caller can escape its budgets and rules by omitting its token, and the configuration does not say that this is wanted."`
+	Outcomes  Outcomes `json:"outcomes_per_second,omitzero" doc:"Requests per second by outcome; absent if no node has reported requests of this caller."`
 
 	AttentionCause  string `json:"attention_cause,omitempty" doc:"Why many recent requests of the caller were not served."`
 	UnresolvedCause string `json:"unresolved_cause,omitempty" doc:"Why the caller's most recent requests were not served."`
@@ -63,12 +64,24 @@ func describeCallers(c Cluster, nodes []*wire.Stats) (all []Caller, partial bool
 			}
 		}
 	}
+	escapable := c.Document.EscapableCallers()
 	for _, name := range slices.Sorted(maps.Keys(sums)) {
 		_, disabled := c.Closed[wire.CallerClosure(name)]
 		sums[name].finish()
-		all = append(all, Caller{Name: name, Disabled: disabled, Outcomes: *sums[name]})
+		_, isEscapable := slices.BinarySearch(escapable, name)
+		all = append(all, Caller{Name: name, Disabled: disabled, Escapable: isEscapable, Outcomes: *sums[name]})
 	}
 	return all, partial
+}
+
+func (f *finder) findEscapableCallers() {
+	var names []string
+	for _, c := range f.doc.Callers {
+		if c.Escapable {
+			names = append(names, c.Name)
+		}
+	}
+	f.add("caller_can_escape", names)
 }
 
 // latestUnserved merges the lists of the nodes, and keeps the newest request of each kind.

@@ -53,6 +53,7 @@ func (d *Document) FindProblems() []Problem {
 	f.findSlowController()
 	f.findSharedCache()
 	f.findTokensFile()
+	f.findEscapableCallers()
 	f.findAvoidableCosts()
 	f.add("plan_without_prices", d.PlansWithoutPrices)
 	f.findAdoptable()

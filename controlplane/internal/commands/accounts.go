@@ -142,6 +142,9 @@ func (a *app) suspend(order, what, short, long string, holder func(string) clien
 			if err != nil {
 				return err
 			}
+			for _, w := range answer.Value.Warnings {
+				a.warn("%s", w)
+			}
 			state := args[0] + " is " + answer.Value.State
 			if until := answer.Value.Until; until != nil {
 				state += " until " + until.Local().Format(timeLayout)

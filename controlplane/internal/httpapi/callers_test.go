@@ -8,12 +8,16 @@ import (
 	"apiproxy.internal/shared/config"
 )
 
-const checkout = callersPath + "/checkout"
+const (
+	checkout     = callersPath + "/checkout"
+	allowUnknown = `{"proxy":{"unknown_callers":"allow"}}`
+)
 
 func TestTokensAreShownOnce(t *testing.T) {
 	t.Parallel()
 	audits := &kept{}
 	s := start(t, func(o *Options) { o.Audits = audits })
+	s.do(t, "PATCH", "/api/v1/config", allowUnknown)
 	if got := s.do(t, "POST", checkout+"?dry_run=true", ""); got.status != 200 || strings.Contains(got.body, config.TokenPrefix) {
 		t.Errorf("a dry run: %d %s", got.status, got.body)
 	}
@@ -32,7 +36,7 @@ func TestTokensAreShownOnce(t *testing.T) {
 	if strings.Contains(stored, hashes[0]) || !strings.Contains(stored, hashes[1]) || !strings.Contains(list, `"priority":"low"`) || !strings.Contains(list, `"tokens":[{"name":"2","state":"ok"}]`) {
 		t.Errorf("%s\n%s", stored, list)
 	}
-	if all := fmt.Sprint(stored, list, s.log, audits.all); strings.Contains(all, config.TokenPrefix) || len(audits.all) != 3 {
+	if all := fmt.Sprint(stored, list, s.log, audits.all); strings.Contains(all, config.TokenPrefix) || len(audits.all) != 4 {
 		t.Errorf("a token is kept, or a change is not: %s", all)
 	}
 }
@@ -47,6 +51,9 @@ func TestChangesOfCallers(t *testing.T) {
 		says                   string
 	}{
 		{operator, "POST", checkout, "", 403, "needs admin"},
+		{token, "POST", checkout, `{"budgets":{"zerion":{"day":{"limit":5,"per":"day"}}}}`, 400, "first set proxy.unknown_callers"},
+		{token, "POST", checkout + "?dry_run=true", `{"providers":["zerion"]}`, 400, "first set proxy.unknown_callers"},
+		{token, "PATCH", "/api/v1/config", allowUnknown, 200, "revision"},
 		{token, "POST", checkout, `{"budgets":{"zerion":{"day":{"limit":5,"per":"day"}}}}`, 200, "is unrestricted"},
 		{token, "POST", checkout, "", 409, "already"},
 		{token, "POST", callersPath + "/Upper", "", 400, "not a valid caller name"},
@@ -57,6 +64,7 @@ func TestChangesOfCallers(t *testing.T) {
 		{operator, "POST", callersPath + "/disable", "", 403, "needs admin"},
 		{viewer, "POST", checkout + "/disable", "", 403, "needs operator"},
 		{operator, "POST", checkout + "/disable", "", 200, "disabled"},
+		{operator, "POST", checkout + "/tokens/1/disable", "", 200, "served as anonymous"},
 		{operator, "POST", checkout + "/tokens/1/enable", "", 200, "ok"},
 		{viewer, "GET", callersPath, "", 200, `"name":"anonymous"`},
 		{token, "DELETE", checkout + "/tokens/9", "", 404, "no token"},

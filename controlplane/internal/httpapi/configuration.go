@@ -219,7 +219,7 @@ func (s *Server) restore(ctx context.Context, in *restoreInput) (*published, err
 	if c := callOf(ctx); c.change.reason == "" {
 		c.change.reason = "restored revision " + strconv.FormatUint(old.Revision, 10)
 	}
-	return s.publish(ctx, func(current document.Published) (*config.Document, []config.Problem, error) {
+	return s.publishAsIs(ctx, func(current document.Published) (*config.Document, []config.Problem, error) {
 		return old.Config, revivedTokens(current.Config, old.Config), nil
 	})
 }

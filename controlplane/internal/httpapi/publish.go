@@ -43,13 +43,24 @@ var errUnchanged = errors.New("nothing changes")
 // edit makes a document out of the one in force. It may be called several times.
 type edit func(current document.Published) (*config.Document, []config.Problem, error)
 
-// publish brings a change into force, or shows what it would do.
+// publish is publishAsIs for new input, which must not add a restriction that its caller can escape.
+func (s *Server) publish(ctx context.Context, edit edit) (*published, error) {
+	return s.publishAsIs(ctx, func(current document.Published) (*config.Document, []config.Problem, error) {
+		doc, warnings, err := edit(current)
+		if err == nil {
+			err = config.EscapableRestrictions(current.Config, doc)
+		}
+		return doc, warnings, err
+	})
+}
+
+// publishAsIs brings a change into force, or shows what it would do.
 //
 // A change that names the revision it is based on always becomes a new one, even
 // if the documents are equal: of two writers who name the same revision exactly
 // one wins. Any other change that changes nothing publishes nothing, so that a
 // job which repeats a setting does not fill the history.
-func (s *Server) publish(ctx context.Context, edit edit) (*published, error) {
+func (s *Server) publishAsIs(ctx context.Context, edit edit) (*published, error) {
 	c := callOf(ctx)
 	match, problem := precondition(c.request.Header, false)
 	if problem != nil {

@@ -6,6 +6,7 @@ import (
 	"reflect"
 	"time"
 
+	"apiproxy.internal/shared/config"
 	"apiproxy.internal/shared/status"
 )
 
@@ -50,6 +51,8 @@ type suspendOutput struct {
 		Author  string     `json:"author"`
 		Until   *time.Time `json:"until" doc:"When the override expires; null if an operator must end it."`
 		Pending []string   `json:"pending" nullable:"false" doc:"Live nodes that have not applied the change yet."`
+
+		Warnings []config.Problem `json:"warnings,omitempty" doc:"Why the change may not have the effect that was meant."`
 	} `nameHint:"Suspension"`
 }
 
@@ -106,7 +109,15 @@ func (s *Server) suspend(ctx context.Context, h Holder, state string) (*suspendO
 		b.Until = &order.Until
 	}
 	b.Pending = append([]string{}, heard(waiting)...)
+	if state != "ok" && h.Caller != "" && s.servesAnonymous() {
+		b.Warnings = []config.Problem{config.ServedAsAnonymous(h.Caller)}
+	}
 	return out, nil
+}
+
+func (s *Server) servesAnonymous() bool {
+	doc := s.options.Backend.Cached()
+	return doc != nil && doc.ServesAnonymous() && s.callerState(config.Anonymous) == "ok"
 }
 
 func (s *Server) registerSuspensions(a *api) {

@@ -17,7 +17,7 @@ import (
 const (
 	copyFile      = "data/controller/config.json"
 	periodsBucket = "data/controller/nats/jetstream/$G/streams/KV_periods"
-	jobWithBudget = "\ncallers: {job: {addresses: [127.0.0.1], budgets: {weather: {month: {limit: 100, per: month}}}}}"
+	jobWithBudget = "\nproxy: {unknown_callers: allow}\ncallers: {job: {addresses: [127.0.0.1], budgets: {weather: {month: {limit: 100, per: month}}}}}"
 )
 
 // truncate empties all files at or below the paths.

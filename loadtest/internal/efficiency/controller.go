@@ -40,7 +40,7 @@ func callerToken(caller int) string { return fmt.Sprintf("efficiency-caller-toke
 // budgets measures the controller after each caller has used its budget at each node.
 func (e *Efficiency) budgets(ctx context.Context) error {
 	var callers strings.Builder
-	callers.WriteString("callers:\n")
+	callers.WriteString("proxy: {unknown_callers: allow}\ncallers:\n")
 	for i := range budgetCallers {
 		fmt.Fprintf(&callers, "  c%d: {tokens: [{sha256: \"%x\"}], budgets: {eth: {month: {limit: 100k, per: month}}}}\n", i, sha256.Sum256([]byte(callerToken(i))))
 	}
