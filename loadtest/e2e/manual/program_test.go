@@ -33,7 +33,7 @@ func TestProgramOfTheManual(t *testing.T) {
 
 	provider := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
 	defer provider.Close()
-	cluster := rig.StartForTest(t, rig.Options{}, 1, 1)
+	cluster := rig.StartForTest(t, rig.Options{Secret: "nats-secret-of-the-program-test"}, 1, 1)
 
 	checkout, err := filepath.Abs("../../..")
 	rig.Must(t, err)
