@@ -78,7 +78,7 @@ func TestFlags(t *testing.T) {
 		{"no such secret", []string{"--nats-secret-file", good + ".not"}, 2, []string{"--nats-secret-file"}},
 		{"an empty token", []string{"--admin-token-file", empty}, 2, []string{"--admin-token-file"}},
 		{"a bad document", run1("--config", bad), 1, []string{"line 1: proxi"}},
-		{"beyond loopback", run1("--nats-listen", "0.0.0.0:0"), 1, []string{"without a secret", "--nats-secret-file", "APIPROXY_NATS_SECRET"}},
+		{"beyond loopback", run1("--nats-listen", "0.0.0.0:0", "--cluster-listen", "127.0.0.1:1", "--cluster-peers", "127.0.0.1:1,127.0.0.1:2,127.0.0.1:3"), 1, []string{"without a secret", "--nats-secret-file", "APIPROXY_NATS_SECRET"}},
 		{"a port in use", run1("--listen", taken.Addr().String()), 1, []string{"--listen " + taken.Addr().String(), "choose another"}},
 		{"a port of NATS in use", run1("--nats-listen", taken.Addr().String()), 1, []string{"--nats-listen"}},
 		{"a file for a folder", run1("--log-dir", file), 1, []string{"--log-dir"}},

@@ -127,9 +127,20 @@ func TestFramesPass(t *testing.T) {
 	})
 }
 
+func TestKeyOfTheURLIsMaskedInMessages(t *testing.T) {
+	s := start(t, 1, "websocket: {}", "")
+	c := s.dial(0)
+	for _, padding := range []int{0, 200 << 10} {
+		text := strings.Repeat(" ", padding) + `{"url":"/?k=KEY"}`
+		if got := s.ask(c, strings.Replace(text, "KEY", key, 1)); got != strings.Replace(text, "KEY", "redacted", 1) {
+			t.Errorf("after %d bytes: %s", padding, strings.TrimSpace(got))
+		}
+	}
+}
+
 func TestRefusedHandshakes(t *testing.T) {
 	s := start(t, 1, `websocket: {origins: ["https://app.example"]}`, "")
-	for origin, want := range map[string]string{"https://app.example": "k=redacted", s.URL(0): "k=redacted", "https://other.example": "websocket.origins"} {
+	for origin, want := range map[string]string{"https://app.example": "k=redacted", s.URL(0): "k=redacted", "https://other.example": "proxy.cors.origins"} {
 		a, err := s.Client.Try("GET", s.URL(0)+"/api/?refuse", "", "Origin", origin, "Connection", "Upgrade", "Upgrade", "websocket",
 			"Sec-WebSocket-Version", "13", "Sec-WebSocket-Key", "AAAAAAAAAAAAAAAAAAAAAA==")
 		if err != nil || a.Status != 403 || !strings.Contains(a.Body, want) {
