@@ -198,7 +198,7 @@ func (r *run) readRates() {
 func (r *run) controllerOptions(o *controller.Options) {
 	o.Source, o.SourceFiles = r.readConfig, []string{r.path}
 	o.WatchConfig, o.ApplyFileAtStart = r.kind == kubernetes, r.kind == oneProcess
-	o.BindKeys, o.RefuseWebPages = true, true
+	o.BindKeys = true
 	if r.kind != oneProcess {
 		o.SecureLink, o.NATSSecret = true, string(read(r.t, r.secretFile))
 		o.NATSSecretFile, o.NATSPreviousSecretFile = r.secretFile, r.previousFile
@@ -215,7 +215,10 @@ func (r *run) nodeOptions(i int, o *node.Options) {
 	p := r.pods[i]
 	o.NodeID, o.Host = p.name, p.host
 	o.DataDir, o.LogDir = filepath.Join(filepath.Dir(o.DataDir), p.name), filepath.Join(filepath.Dir(o.DataDir), "logs", p.name)
-	o.BindKeys, o.RefuseWebPages = true, true
+	o.BindKeys = true
+	if r.kind == compose {
+		o.BalancerAddress = "127.0.0.1"
+	}
 	if r.kind != oneProcess {
 		o.SecureLink, o.NATSSecret, o.NATSSecretFile = true, string(read(r.t, r.secretFile)), r.secretFile
 		o.Source = func() (*config.Document, []config.Problem, string, error) {
