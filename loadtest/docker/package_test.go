@@ -154,6 +154,9 @@ func TestRelease(t *testing.T) {
 	m.sh("dpkg -i /dist/" + deb) // an upgrade starts what runs anew
 	m.sh("curl -sS --fail-with-body --retry 20 --retry-delay 1 --retry-all-errors http://127.0.0.1:8080/ready && apiproxy limits get | grep 7/s")
 	m.letOthersIn()
+	// Installations before 0.7.0 have no NATS secret.
+	m.sh("rm -r /etc/api-proxy/defaults /etc/api-proxy/nats-secret && dpkg -i /dist/" + deb)
+	m.sh("for i in $(seq 60); do apiproxy nodes | grep -q ' live .*leased' && exit; sleep 0.5; done; apiproxy nodes; exit 1")
 
 	m.sh("dpkg -P api-proxy")
 	if left := m.try("find / -xdev -name '*api-proxy*' -not -path '/proc/*' -not -path '/var/log/journal/*'; getent passwd api-proxy api-proxy-control; pgrep plane; pgrep apiproxy"); left != "" {
