@@ -125,7 +125,7 @@ func recovers(t *testing.T, preset string, entry *config.Document, script []stri
 		time.Sleep(2500 * time.Millisecond) // virtual; within every plan
 		sent++
 		var ctx fasthttp.RequestCtx
-		ctx.Init(&fasthttp.Request{}, nil, nil)
+		ctx.Init(&fasthttp.Request{}, loopback, nil)
 		ctx.Request.Read(bufio.NewReader(strings.NewReader(request(fmt.Sprint("GET /api/", sent)))))
 		fast.Serve(&ctx, b.proxy)
 		return ctx.Response.StatusCode() == 200, string(ctx.Response.Body())
