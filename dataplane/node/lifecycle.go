@@ -76,6 +76,7 @@ func (n *Node) Stop(ctx context.Context) error {
 }
 
 func (n *Node) stop(ctx context.Context) error {
+	defer n.unlock()
 	n.mu.Lock()
 	n.draining.Store(true) // and no Start comes after
 	n.mu.Unlock()

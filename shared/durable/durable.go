@@ -1,5 +1,5 @@
 // Package durable writes small files that after a crash or a loss of power are there
-// as a whole, or as they were before.
+// as a whole, or as they were before. It also locks the directory that holds them.
 package durable
 
 import (
@@ -28,7 +28,7 @@ func Write(path string, data []byte, mode fs.FileMode) error {
 // next Prepare.
 func Prepare(path string, data []byte, mode fs.FileMode) (unfinished string, err error) {
 	unfinished = path + ".new"
-	f, err := os.OpenFile(unfinished, os.O_CREATE|os.O_WRONLY|os.O_TRUNC, mode)
+	f, err := create(unfinished, mode)
 	if err != nil {
 		return "", err
 	}
@@ -43,6 +43,30 @@ func Prepare(path string, data []byte, mode fs.FileMode) (unfinished string, err
 		_ = os.Remove(unfinished)
 	}
 	return unfinished, err
+}
+
+// WriteUnflushed is Write without the wait for the disk, so a loss of power can damage the file.
+func WriteUnflushed(path string, data []byte, mode fs.FileMode) error {
+	f, err := create(path+".new", mode)
+	if err != nil {
+		return err
+	}
+	_, err = f.Write(data)
+	if err = errors.Join(err, f.Close()); err != nil {
+		return err
+	}
+	return os.Rename(f.Name(), path)
+}
+
+// create opens an empty file. It replaces one that this user may not write, such as one that a start as
+// root has left.
+func create(path string, mode fs.FileMode) (*os.File, error) {
+	const flags = os.O_CREATE | os.O_WRONLY | os.O_TRUNC
+	f, err := os.OpenFile(path, flags, mode)
+	if errors.Is(err, fs.ErrPermission) && os.Remove(path) == nil {
+		return os.OpenFile(path, flags, mode)
+	}
+	return f, err
 }
 
 // Commit gives a prepared file its name, and makes that last.

@@ -27,7 +27,6 @@ type Server struct {
 	token    string       // password of the controller's own connections, new at each start
 	dir      string       // of JetStream
 	bridge   net.Listener // the port on Options.Host; nil on the real machine
-	unlock   func()
 	start    func(context.Context) (*server.Server, error)
 
 	mu     sync.Mutex
@@ -45,7 +44,7 @@ type Server struct {
 const startTime = 30 * time.Second
 
 // StartServer starts a server that Options.Server names then. Of opts it takes what is
-// about the own server.
+// about the own server. The caller must hold the lock of the data directory: two servers would ruin a store.
 func StartServer(ctx context.Context, opts Options) (*Server, error) {
 	opts.setDefaults()
 	if opts.DataDir == "" {
@@ -70,9 +69,6 @@ func StartServer(ctx context.Context, opts Options) (*Server, error) {
 	if err := os.MkdirAll(opts.DataDir, 0o750); err != nil {
 		return nil, fmt.Errorf("broker: cannot create the data directory: %w; check --data-dir and its permissions", err)
 	}
-	if s.unlock, err = lock(config.StoreDir + ".lock"); err != nil {
-		return nil, err
-	}
 	s.start = func(ctx context.Context) (*server.Server, error) {
 		said := &serverLog{log: s.log.With("from", "nats"), refused: opts.OnRefused}
 		s.said.Store(said)
@@ -95,7 +91,6 @@ func StartServer(ctx context.Context, opts Options) (*Server, error) {
 		}
 	}
 	if err != nil {
-		s.unlock()
 		return nil, err
 	}
 	if addr, ok := s.server.Addr().(*net.TCPAddr); ok && addr != nil {
@@ -189,7 +184,6 @@ func (s *Server) Stop() {
 	}
 	s.tasks.Wait()
 	s.end()
-	s.unlock()
 }
 
 func (s *Server) end() {

@@ -89,9 +89,6 @@ func TestDataSurvivesRestart(t *testing.T) {
 	s := open(t, Options{DataDir: dir})
 	seq := must(s.Bucket(wire.ConfigBucket).Put(within(t), "k", []byte("v")))
 	must(s.Bucket(wire.BreakerBucket).Put(within(t), "k", []byte("v")))
-	if _, err := Open(within(t), Options{DataDir: dir}); err == nil || !strings.Contains(err.Error(), "another controller") {
-		t.Fatalf("two servers on one store: %v", err)
-	}
 	s.Close()
 	s = open(t, Options{DataDir: dir})
 	if e, err := s.Bucket(wire.ConfigBucket).Get(within(t), "k"); err != nil || string(e.Value) != "v" || e.Seq != seq {

@@ -3,34 +3,12 @@ package main
 import (
 	"context"
 	"errors"
-	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
-	"syscall"
 
 	"apiproxy.internal/deploy/internal/oneprocess"
 )
-
-// lockData makes the data directory and locks it until the file is closed. The controller has a
-// lock too, but a second run would fail before it, with a misleading error about the port.
-func lockData(dir string) (*os.File, error) {
-	err := os.MkdirAll(dir, 0o750)
-	if err != nil {
-		return nil, fmt.Errorf("cannot create the data directory: %w; choose another one with --data-dir", err)
-	}
-	folder, err := os.Open(dir)
-	if err != nil {
-		return nil, fmt.Errorf("cannot open the data directory: %w; give it to this user with chown -R", err)
-	}
-	// Other errors come from file systems that cannot lock a folder.
-	err = syscall.Flock(int(folder.Fd()), syscall.LOCK_EX|syscall.LOCK_NB)
-	if errors.Is(err, syscall.EWOULDBLOCK) {
-		_ = folder.Close()
-		return nil, fmt.Errorf("API Proxy is already running with the data directory %s; use that instance, or stop it first", dir)
-	}
-	return folder, nil
-}
 
 // retireOtherNodes starts and stops the further nodes that allinone has left in the data directory.
 // After a crash, only their folders know which part of their shares is unspent. The folders are

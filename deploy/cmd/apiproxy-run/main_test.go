@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"apiproxy.internal/deploy/internal/oneprocess"
+	"apiproxy.internal/shared/durable"
 )
 
 var anyPorts = []string{"--listen=127.0.0.1:0", "--control-listen=127.0.0.1:0"}
@@ -52,9 +53,9 @@ func TestErrorsSayWhatToDo(t *testing.T) {
 		"run: --listen 127.0.0.1:":         func(_ *testing.T, used string) []string { return []string{"--listen", used} },
 		"run: --control-listen 127.0.0.1:": func(_ *testing.T, used string) []string { return []string{"--control-listen", used} },
 		"already running with the data directory apiproxy-data": func(t *testing.T, used string) []string {
-			lock, err := lockData("apiproxy-data")
+			unlock, err := durable.Lock("apiproxy-data", "")
 			must(t, err)
-			t.Cleanup(func() { lock.Close() })
+			t.Cleanup(unlock)
 			return []string{"--control-listen", used}
 		},
 	} {
