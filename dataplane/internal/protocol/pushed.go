@@ -9,6 +9,8 @@ type Pushed struct {
 	config.Pushed
 	Rule    int                     // under which usage counts them
 	Windows [config.MaxWindows]bool // that they are charged to
+	// ForCallers is their price for budgets. It is set if Tariff.ForCallers is.
+	ForCallers *Pushed
 }
 
 const kilobyte = 1000
@@ -27,6 +29,9 @@ func (m *Meter) Push(t *Tariff, p *Pushed, size int) {
 		}
 	}
 	m.Parts.Add(cost, p.Rule)
+	if p.ForCallers != nil {
+		m.startSecond().Push(t.ForCallers, p.ForCallers, size)
+	}
 }
 
 // MakeFree makes an estimated attempt free: providers bill what passes on a socket, not its handshake.

@@ -52,6 +52,10 @@ func (s *State) applyWebSocket(plan *Plan, p *config.Provider, accounts []config
 	}
 	for i, a := range plan.Accounts {
 		a.Pushed = pushedOf(p, &accounts[i], a.Windows)
+		if first := plan.Accounts[0].Pushed; a.ForCallers != nil && (a.Pushed != nil || first != nil) {
+			a.Pushed = cmp.Or(a.Pushed, new(protocol.Pushed)) // The zero value makes them free.
+			a.Pushed.ForCallers = cmp.Or(first, new(protocol.Pushed))
+		}
 		for j, k := range a.Keys {
 			add(k, accounts[i].Keys[j].Auth)
 		}
