@@ -10,8 +10,9 @@ rate_limit:
     zerion:     {rate: 300, burst: 500}
     coingecko:  {rate: 300, burst: 500}
     alchemy:    {rate: 400, burst: 800}
-# A node that is silent and unreachable for so long is given up, and the others get its shares.
-# If it still serves, it exceeds the limits by its shares. Remove the line to rule that out.
+# A node that is silent and unreachable for so long is given up, and the others get its shares of
+# rates and minutes. If it still serves, it exceeds those. Remove the line to rule that out.
+# Its share of an hour, a day or a month stays withheld until you run: apiproxy nodes forget ID
 cluster: {lost_after: 20s}
 circuit_breaker: {failure_threshold: 5, success_threshold: 2, timeout: 30s, half_open_requests: 3}
 proxy:

@@ -3,6 +3,7 @@ package sim
 import (
 	"math/rand/v2"
 	"slices"
+	"time"
 
 	"apiproxy.internal/shared/config"
 	"apiproxy.internal/shared/quota"
@@ -19,6 +20,10 @@ func RandomDisposable(seed uint64) Config {
 	c.Gossips = r.IntN(4) > 0
 	if seed%2 == 1 {
 		c.LostAfter = 2*second + r.Int64N(3*second)
+	}
+	if x := c.Window; x != nil && x.Shape == config.ShapePeriod && seed%4 < 2 { // An hour is spent within the run.
+		c.Demand *= float64(time.Hour) / float64(x.Per)
+		x.Per = int64(time.Hour)
 	}
 	c.Faults = slices.Clip(c.Faults)
 	for range 1 + r.IntN(3) {
@@ -104,10 +109,13 @@ func (w *World) excuseLost(m wire.Member) {
 	}
 }
 
-// excuseReleased does the same for a period, which a node that is listed as dead can exceed by what
-// it was promised. next is about to replace the stored record.
+// excuseReleased does the same for a period of up to a minute, which a node that is listed as dead can
+// exceed by what it was promised. next is about to replace the stored record.
 func (w *World) excuseReleased(next quota.PeriodRecord) {
 	if w.LostAfter == 0 || w.total == nil {
+		return
+	}
+	if p := w.total.window.Calendar.Period(w.timeOfDay()); p.End.Sub(p.Begin) > time.Minute {
 		return
 	}
 	before := w.store.periods[w.total.window.Name].Record

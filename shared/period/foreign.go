@@ -12,12 +12,13 @@ import (
 //
 // Carried is the part of Foreign that was used under the window's other names. Counted is the part that counts have
 // added and that a later count may take back. The rest, such as an operator's figure, is safe from counts.
+// Assumed is the part that stands for the time since a restored backup (restore.go).
 type foreignUse struct {
-	Foreign, Carried, Counted, Corrected int64
+	Foreign, Carried, Counted, Assumed, Corrected int64
 }
 
 func foreignUseOf(r quota.PeriodRecord) foreignUse {
-	return foreignUse{Foreign: r.Foreign, Carried: r.Carried, Counted: r.Counted, Corrected: r.Corrected}
+	return foreignUse{Foreign: r.Foreign, Carried: r.Carried, Counted: r.Counted, Assumed: min(max(r.Assumed, 0), quota.MaxTotal), Corrected: r.Corrected}
 }
 
 // applyOperatorFigure adds the difference between an operator's figure and the total. No later count may take back
@@ -25,7 +26,7 @@ func foreignUseOf(r quota.PeriodRecord) foreignUse {
 // names.
 func (f *foreignUse) applyOperatorFigure(now time.Time, difference, countedElsewhere int64) {
 	f.Foreign += difference
-	f.Counted = -countedElsewhere
+	f.Counted, f.Assumed = -countedElsewhere, 0
 	f.Corrected = max(f.Corrected+1, now.UnixMilli())
 }
 
@@ -35,6 +36,12 @@ func (f *foreignUse) noteCorrection(at int64) { f.Corrected = max(f.Corrected, a
 
 // addFinal adds use that no provider's count can take back.
 func (f *foreignUse) addFinal(used int64) { f.Foreign += used }
+
+// assume changes the assumed use.
+func (f *foreignUse) assume(used int64) {
+	f.Foreign += used
+	f.Assumed += used
+}
 
 // raiseToCount raises Foreign to least, the foreign use that a provider's count proves.
 func (f *foreignUse) raiseToCount(least int64) { f.addCounted(max(least-f.Foreign, 0)) }
@@ -66,6 +73,7 @@ func (f *foreignUse) carryOver(used, known int64) {
 func (f *foreignUse) repair(r quota.PeriodReport) (added int64) {
 	added = r.Foreign - r.Carried - (f.Foreign - f.Carried)
 	f.Foreign += added
+	f.Assumed = 0
 	f.Corrected = max(f.Corrected, r.Corrected)
 	f.Counted = min(f.Counted, max(f.Foreign-f.Carried, 0))
 	return added

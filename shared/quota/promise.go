@@ -130,6 +130,10 @@ type IdleBudget struct {
 	Rate   IdleRate   `json:"r,omitzero"`
 }
 
+// IdleShare is one node's idle share of an amount, rounded down to a multiple of unit. Only half of the amount is
+// divided; the other half is a margin for spending that the node has not heard of.
+func IdleShare(amount, nodes, unit int64) int64 { return amount / (2 * max(nodes, 1)) / unit * unit }
+
 // IdlePeriod is the IdleBudget of a period.
 type IdlePeriod struct {
 	// Terms have the amounts for all nodes together. Their Ceiling is the units neither used nor

@@ -46,7 +46,7 @@ type Window struct {
 	Foreign     float64    `json:"foreign" doc:"The portion of used that an operator or the provider reported as consumed outside this cluster. Negative if the reported total is below the cluster's count."`
 	Reserved    float64    `json:"reserved" doc:"Unspent units that are allocated to nodes, or about to be. Not included in used."`
 	Standby     float64    `json:"standby,omitempty" doc:"Quota units that nodes may still spend in this period if no controller is reachable. Not included in used or reserved."`
-	Unaccounted float64    `json:"unaccounted,omitempty" doc:"Quota units that lost or crashed nodes may have spent in this period. Not included in used. They are not reallocated, except for standby shares if cluster.lost_after is set, and estimates above 10% of the limit."`
+	Unaccounted float64    `json:"unaccounted,omitempty" doc:"Quota units that lost or crashed nodes may have spent in this period, and the use assumed since a restored backup. Not included in used. They are not reallocated, except for the shares of forgotten nodes, those of a minute if cluster.lost_after is set, and estimates above 10% of the limit."`
 	NoStandby   int        `json:"nodes_without_standby,omitempty" doc:"The number of nodes that would refuse all requests during a controller outage, because the quota is too small to give each node a standby share."`
 	ResetsAt    *time.Time `json:"resets_at" doc:"When the window resets; null if it refills continuously."`
 	Forecast    *time.Time `json:"forecast_at" doc:"When the quota will run out at the usage rate of the last day (the last hour for windows of up to a day); null if it lasts until resets_at."`

@@ -64,7 +64,7 @@ func (a *app) nodes() *cobra.Command {
 			}
 			return a.show(response.Text, func(t *table) {
 				t.line("%d nodes are gone; their shares are free. Units that the backup shows as unaccounted remain so.", len(response.Value.Nodes))
-				t.line("What they spent after the backup is in no total. Enter the provider's figures with apiproxy accounts used.")
+				t.line("What they spent after the backup is only estimated. Enter the provider's figures with apiproxy accounts used.")
 			})
 		},
 	}

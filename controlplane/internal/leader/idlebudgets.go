@@ -6,7 +6,9 @@ import (
 	"time"
 
 	"apiproxy.internal/shared/config"
+	"apiproxy.internal/shared/period"
 	"apiproxy.internal/shared/quota"
+	"apiproxy.internal/shared/status"
 	"apiproxy.internal/shared/wire"
 )
 
@@ -81,6 +83,36 @@ func (l *Leader) reviewIdlePeriod(now time.Time, name string) {
 	idle.periodEnds[name] = left.End
 	if idle.log.get(name).Period.At(l.wall(now).UnixNano()) != left {
 		idle.log.set(name, quota.IdleBudget{Period: left})
+	}
+}
+
+// silentAfter is the silence from which a node's idle shares are kept back. It is just over the pause between the
+// reports of an idle cluster, because the other nodes can spend the budget meanwhile.
+const silentAfter = time.Duration(quota.IdleTick + 2*quota.Tick)
+
+// listSilent lists the nodes that may be spending idle shares of periods.
+func (l *Leader) listSilent(now time.Time) {
+	before := l.periods.silent
+	l.periods.silent = nil
+	if !l.periods.budgets {
+		return
+	}
+	for _, m := range l.members.MayServeUnheard(l.clock(now), silentAfter) {
+		node := period.SilentNode{ID: m.ID, Since: l.wall(now).Add(-time.Duration(l.clock(now) - m.Seen)), Nodes: l.present}
+		if i := slices.IndexFunc(before, func(s period.SilentNode) bool { return s.ID == m.ID }); i >= 0 {
+			node = before[i]
+		} else if m.State == status.Gone {
+			node.Nodes++
+		}
+		l.periods.silent = append(l.periods.silent, node)
+	}
+}
+
+// endSilence asks a node that reports again for the budgets of which a share is kept back for it.
+func (l *Leader) endSilence(node string) {
+	if i := slices.IndexFunc(l.periods.silent, func(s period.SilentNode) bool { return s.ID == node }); i >= 0 {
+		l.periods.silent = slices.Delete(l.periods.silent, i, i+1)
+		l.requestReports()
 	}
 }
 

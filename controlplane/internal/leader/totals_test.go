@@ -46,7 +46,7 @@ func TestTotalsAreStoredFirst(t *testing.T) {
 	if len(s.periods) != 1 || s.periods[0].window != month || s.periods[0].record.Reserved < 10_000 || s.granted("a") != 0 {
 		t.Fatalf("written: %+v; granted %d", s.periods, s.granted("a"))
 	}
-	s.PeriodStored(s.now, month, StoredPeriod{s.periods[0].record, 1})
+	s.PeriodStored(s.now, month, StoredPeriod{Record: s.periods[0].record, Seq: 1})
 	if s.granted("a") != 10_000 {
 		t.Errorf("granted %d after it was stored", s.granted("a"))
 	}
@@ -64,7 +64,7 @@ func TestLeavingNodeLosesNothing(t *testing.T) {
 	s.Configure(s.now, parse(t, planText), status.Config{Revision: 8})
 	s.asks("a", nil)
 	s.asks("a", nil)
-	s.PeriodStored(s.now, month, StoredPeriod{s.periods[0].record, 1})
+	s.PeriodStored(s.now, month, StoredPeriod{Record: s.periods[0].record, Seq: 1})
 	if s.granted("a") == 0 {
 		t.Fatal("it was given nothing")
 	}

@@ -47,6 +47,30 @@ func (l *Leader) withheld(now time.Time) (all []status.Withheld) {
 	return all
 }
 
+// withheldOfPeriods lists the nodes whose shares of a period only an operator can free, each with one such period.
+func (l *Leader) withheldOfPeriods(now time.Time) (all []status.Withheld) {
+	listed := map[string]bool{}
+	for _, name := range l.periods.book.Names() {
+		b := l.periods.book.Ledger(name)
+		units := b.Releasable()
+		for _, id := range slices.Sorted(maps.Keys(units)) {
+			// A node that is back with an empty disk cannot be forgotten.
+			if m, _ := l.members.Get(id); listed[id] || m.State == status.Live || m.State == status.Draining {
+				continue
+			}
+			listed[id] = true
+			s := b.Status(l.wall(now))
+			all = append(all, status.Withheld{
+				Node: id, Limit: name,
+				Units:         float64(units[id]) / float64(config.Unit),
+				Ratio:         float64(units[id]) / float64(max(s.Limit, units[id])),
+				EndsInSeconds: math.Ceil(s.End.Sub(l.wall(now)).Seconds()),
+			})
+		}
+	}
+	return all
+}
+
 // reviewWithheld prepares the responses' notices of withheld shares.
 func (l *Leader) reviewWithheld(now time.Time) {
 	if l.window != 0 {
@@ -64,9 +88,12 @@ func (l *Leader) reviewWithheld(now time.Time) {
 		all[i].LeftMS = min(all[i].LeftMS, 1000*int64(max(w.EndsInSeconds, 1)))
 	}
 	for _, name := range l.periods.active {
-		s := l.periods.book.Ledger(name).Status(l.wall(now))
-		if s.Withheld > 0 {
-			left := min(s.End.Sub(l.wall(now)), l.untilNextLoss(now))
+		b := l.periods.book.Ledger(name)
+		if s := b.Status(l.wall(now)); s.Withheld > 0 {
+			left := s.End.Sub(l.wall(now))
+			if b.ReleasesLost() {
+				left = min(left, l.untilNextLoss(now))
+			}
 			all = append(all, wire.Withheld{Name: name, Units: s.Withheld, LeftMS: max(left.Milliseconds(), 1000)})
 		}
 	}

@@ -42,6 +42,16 @@ func (m *Members) isLost(n *member, now int64) bool {
 	return applies && left == 0
 }
 
+// MayServeUnheard lists the nodes that have been silent for a time, and may still run. That includes lost ones.
+func (m *Members) MayServeUnheard(now int64, atLeast time.Duration) (all []Node) {
+	for _, n := range m.order {
+		if silence(n, now) >= atLeast && (!n.Dead() || n.Reason == ReasonLost) {
+			all = append(all, n.Node)
+		}
+	}
+	return all
+}
+
 // gonePause is the time between two probes of a node that is gone without proof.
 func (m *Members) gonePause() time.Duration {
 	if m.LostAfter > 0 {

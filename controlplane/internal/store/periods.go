@@ -26,7 +26,7 @@ func (s *Store) Periods(ctx context.Context) (map[string]leader.StoredPeriod, er
 		if err != nil {
 			return nil, err
 		}
-		all[e.Key] = leader.StoredPeriod{Record: m.PeriodRecord, Seq: e.Seq}
+		all[e.Key] = leader.StoredPeriod{Record: m.PeriodRecord, Seq: e.Seq, WrittenAt: e.Time}
 	}
 	return all, nil
 }

@@ -189,9 +189,12 @@ func TestCleanStopAfterARestoreWithholdsNothing(t *testing.T) {
 // Requests that wait at that node must not spend the same units.
 func TestStopJustAfterADisconnectKeepsTheMonth(t *testing.T) {
 	const limit, waiting = 160, 15
-	for _, delay := range []time.Duration{10 * time.Millisecond, 250 * time.Millisecond, 900 * time.Millisecond, 3 * time.Second} {
+	for delay, settings := range map[time.Duration]string{
+		10 * time.Millisecond: "", 250 * time.Millisecond: "", 900 * time.Millisecond: "", 3 * time.Second: "",
+		20 * time.Millisecond: shippedLostAfter, 800 * time.Millisecond: shippedLostAfter,
+	} {
 		e2e.RunVirtual(t, delay.String(), func(t *testing.T) {
-			b := start(t, 2, clustertest.Plan("alchemy", "{limit: 160, per: month}", []int{1}))
+			b := start(t, 2, clustertest.Plan("alchemy", "{limit: 160, per: month}", []int{1})+settings)
 			b.AwaitPromises(limit / 4)
 			b.Link(0).Cut()
 			stopped := make(chan error)
@@ -213,23 +216,4 @@ func TestStopJustAfterADisconnectKeepsTheMonth(t *testing.T) {
 			}
 		})
 	}
-}
-
-// With lost_after, the leader frees the share in any case, so each further request would exceed the month.
-func TestDisconnectedNodeClosesItsPortAtOnceWithLostAfter(t *testing.T) {
-	e2e.Virtual(t, func(t *testing.T) {
-		b := start(t, 2, clustertest.Plan("alchemy", "{limit: 160, per: month}", []int{1})+"cluster: {lost_after: 20s}")
-		b.AwaitResponses()
-		b.Link(0).Cut()
-		b.Transport.CloseIdleConnections()
-		stopped := make(chan error)
-		go func() { stopped <- b.Nodes[0].Stop(t.Context()) }()
-		time.Sleep(20 * time.Millisecond) // virtual
-		if _, err := b.Try("GET", b.URL(0)+"/health", ""); err == nil {
-			t.Error("the port is open")
-		}
-		if err := <-stopped; err != nil {
-			t.Error(err)
-		}
-	})
 }

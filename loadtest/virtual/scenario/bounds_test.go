@@ -34,7 +34,7 @@ func (r *run) allowedExcess(w window) (excess float64) {
 	if w.kind != meter.Periods && r.nodes > 1 && r.deadNodeRestartsWithoutNATS() {
 		excess += math.Ceil(limit / float64(r.nodes))
 	}
-	if r.lostAfter && w.kind == meter.Periods {
+	if r.lostAfter && w.kind == meter.Periods && w.isShort() {
 		excess += r.spentByReplaced(w)
 	}
 	if w.kind == meter.Periods {
@@ -82,6 +82,9 @@ func (r *run) lostWithStore(w window) (sum float64) {
 
 // spentByLost is what nodes have served that were silent for so long that their shares went to others.
 func (r *run) spentByLost(w window) float64 {
+	if w.kind == meter.Periods && !w.isShort() {
+		return 0
+	}
 	return r.sum(w, func(x *exchange) bool {
 		return r.lostAfter && !x.arrived.IsZero() && slices.ContainsFunc(r.faults, func(f fault) bool {
 			return f.silencesNode() && f.node == x.node && f.length >= lostAfter-time.Second && x.sent.Before(r.started.Add(f.end()))
