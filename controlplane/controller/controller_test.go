@@ -134,15 +134,8 @@ func TestRestart(t *testing.T) {
 func TestOneControllerPerDirectory(t *testing.T) {
 	dir := t.TempDir()
 	startController(t, options(t, dir))
-	second, err := New(options(t, dir))
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := second.Start(context.Background()); err == nil {
-		t.Error("a second one started")
-	}
-	if err := second.Stop(context.Background()); err != nil {
-		t.Error(err)
+	if _, err := New(options(t, dir)); err == nil || !strings.Contains(err.Error(), "already running with the data directory "+dir) {
+		t.Errorf("a second one: %v", err)
 	}
 }
 

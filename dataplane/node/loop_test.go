@@ -55,17 +55,25 @@ func TestLoops(t *testing.T) {
 func TestClusterID(t *testing.T) {
 	b := newBench(t, nil)
 	own := *b.via.Load()
-	if again := newBench(t, func(o *Options) { o.DataDir = b.options.DataDir }); *again.via.Load() != own {
-		t.Errorf("%q after a start with %q", *again.via.Load(), own)
+	restart := func(clusterID string) {
+		if err := b.Stop(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+		dir := b.options.DataDir
+		b = newBench(t, func(o *Options) { o.DataDir, o.ClusterID = dir, clusterID })
+	}
+	if restart(""); *b.via.Load() != own {
+		t.Errorf("%q after a start with %q", *b.via.Load(), own)
 	}
 	b.joinCluster("told")
-	if again := newBench(t, func(o *Options) { o.DataDir = b.options.DataDir }); *again.via.Load() != "1.1 api-proxy-told" {
-		t.Errorf("%q after the controller told another", *again.via.Load())
+	if restart(""); *b.via.Load() != "1.1 api-proxy-told" {
+		t.Errorf("%q after the controller told another", *b.via.Load())
 	}
-	set := newBench(t, func(o *Options) { o.DataDir, o.ClusterID = b.options.DataDir, "set" })
-	if set.joinCluster("other"); *set.via.Load() != "1.1 api-proxy-set" {
-		t.Errorf("%q, but --cluster-id is set", *set.via.Load())
+	restart("set")
+	if b.joinCluster("other"); *b.via.Load() != "1.1 api-proxy-set" {
+		t.Errorf("%q, but --cluster-id is set", *b.via.Load())
 	}
+	restart("")
 	if err := os.WriteFile(b.dataFile("cluster-id"), []byte("a b\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}

@@ -277,7 +277,7 @@ func TestIdleSharesBesideANodeThatUsesTheBudget(t *testing.T) {
 	}
 }
 
-// A budget is exceeded by the idle share of a node that is cut off while the others have a leader.
+// A node is cut off while the others have a leader. Its idle share is kept back of a period, and exceeds a rate.
 func TestIdleShareOfANodeThatIsCutOff(t *testing.T) {
 	skipUnderRace(t)
 	for _, x := range idleWindows {
@@ -285,7 +285,11 @@ func TestIdleShareOfANodeThatIsCutOff(t *testing.T) {
 		w.excuseIdleRates()
 		Cut(0, true)(w)
 		w.runTo(w.now + 2*second)
-		if served := w.offer(600); served <= 120 || served > 120+idleShare {
+		least, most := 121, 120+idleShare
+		if x.Shape == config.ShapePeriod {
+			least, most = 120, 120
+		}
+		if served := w.offer(600); served < least || served > most {
 			t.Errorf("%s: %d requests were served", x.Shape, served)
 		}
 		w.neverOver(t)
