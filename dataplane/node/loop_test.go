@@ -62,11 +62,13 @@ func TestClusterID(t *testing.T) {
 		dir := b.options.DataDir
 		b = newBench(t, func(o *Options) { o.DataDir, o.ClusterID = dir, clusterID })
 	}
-	if restart(""); *b.via.Load() != own {
+	restart("")
+	if *b.via.Load() != own {
 		t.Errorf("%q after a start with %q", *b.via.Load(), own)
 	}
 	b.joinCluster("told")
-	if restart(""); *b.via.Load() != "1.1 api-proxy-told" {
+	restart("")
+	if *b.via.Load() != "1.1 api-proxy-told" {
 		t.Errorf("%q after the controller told another", *b.via.Load())
 	}
 	restart("set")

@@ -77,7 +77,8 @@ func TestStreamedBatchStaysWithinTheUsersBurst(t *testing.T) {
 		inBubble(t, name, func(t *testing.T) {
 			b := newBucketBench(t, thirtyCalls)
 			c := b.postCalls(row.body, ann)
-			if <-c.done; c.status != row.status || (c.status == 422 && !strings.Contains(c.body, "per_user allows at once, which is 780 CU")) {
+			<-c.done
+			if c.status != row.status || (c.status == 422 && !strings.Contains(c.body, "per_user allows at once, which is 780 CU")) {
 				t.Fatalf("%d: %.300s", c.status, c.body)
 			}
 			want := map[int]int{200: 9, 422: 30}[row.status]

@@ -93,7 +93,8 @@ func TestForgetFreesTheMonth(t *testing.T) {
 				b.API("DELETE", "/api/v1/nodes/"+id, "")
 			}
 			time.Sleep(2 * time.Second) // virtual
-			if served += b.spend(2, limit); served < limit*95/100 || served > limit || b.suggests("apiproxy nodes forget node-1") {
+			served += b.spend(2, limit)
+			if served < limit*95/100 || served > limit || b.suggests("apiproxy nodes forget node-1") {
 				t.Errorf("%d of %d were served: %+v", served, limit, b.Month())
 			}
 		})
@@ -145,7 +146,8 @@ func TestCutOffNodeKeepsAnIdleBudget(t *testing.T) {
 			}
 			served += b.spend(1, limit)
 			alone := b.spend(0, limit)
-			if served += alone; served > limit || served < limit*9/10 || alone != limit/(2*row.nodes) {
+			served += alone
+			if served > limit || served < limit*9/10 || alone != limit/(2*row.nodes) {
 				t.Errorf("%d of %d were served, %d of them by the node that is cut off", served, limit, alone)
 			}
 		})
@@ -185,7 +187,8 @@ func TestKeptBackIdleShareReturns(t *testing.T) {
 			time.Sleep(12 * time.Second) // virtual
 			row.end(b)
 			time.Sleep(10 * time.Second) // virtual
-			if served += b.spend(1, limit); served != limit {
+			served += b.spend(1, limit)
+			if served != limit {
 				t.Errorf("%d of %d were served: %+v", served, limit, b.budget())
 			}
 		})
