@@ -180,6 +180,7 @@ func TestFileTooLarge(t *testing.T) {
 	if _, _, err := Check(o); !errors.Is(err, config.ErrTooLarge) || !strings.Contains(err.Error(), "with all defaults written out") {
 		t.Errorf("--check: %v", err)
 	}
+	o.DataDir = t.TempDir()
 	if _, err := New(o); !errors.Is(err, config.ErrTooLarge) {
 		t.Errorf("a start: %v", err)
 	}

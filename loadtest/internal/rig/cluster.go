@@ -18,7 +18,7 @@ type Options struct {
 	Bin  string // the directory with the programs; empty = those of this source
 	Seed []byte // the configuration file of controllers, pods and standalone nodes; nil = none
 
-	Token, Secret string // the admin token and the secret of the embedded NATS; empty = none
+	Token, Secret string // the admin token and the secret of the embedded NATS; empty = none, but see secret
 
 	ControllerEnv, NodeEnv []string // the servers inherit no variable
 	NodeFlags              []string
@@ -155,11 +155,19 @@ func (c *Cluster) NATSURL() string {
 }
 
 func (c *Cluster) nodeEnv() []string {
-	return slices.Concat(c.NodeEnv, variable("APIPROXY_NATS_SECRET", c.Secret))
+	return slices.Concat(c.NodeEnv, variable("APIPROXY_NATS_SECRET", c.secret()))
 }
 
 func (c *Cluster) controllerEnv() []string {
-	return slices.Concat(c.ControllerEnv, variable("APIPROXY_NATS_SECRET", c.Secret), variable("APIPROXY_ADMIN_TOKEN", c.Token))
+	return slices.Concat(c.ControllerEnv, variable("APIPROXY_NATS_SECRET", c.secret()), variable("APIPROXY_ADMIN_TOKEN", c.Token))
+}
+
+// secret is never empty for a single controller, which would generate one that its nodes lack.
+func (c *Cluster) secret() string {
+	if c.Secret == "" && c.ControllerNATS == "" && (len(c.Controllers) == 1 || (c.Alone && len(c.Controllers) > 0)) {
+		return "the-secret-of-the-test-cluster"
+	}
+	return c.Secret
 }
 
 func variable(name, value string) []string {
