@@ -18,7 +18,7 @@ type Chain struct {
 	PollUnits      float64  `json:"poll_units" doc:"Quota units used by those requests; 0 if the provider has no plan."`
 	WrongChain     []string `json:"wrong_chain,omitempty" doc:"Upstreams that are not used because their chain id differs from that of the first account."`
 	Stalled        []string `json:"stalled,omitempty" doc:"Upstreams whose head has stopped under traffic, and has not caught up."`
-	Behind         []string `json:"behind,omitempty" doc:"Spare upstreams that have served older state within the last minute."`
+	Behind         []string `json:"behind,omitempty" doc:"Spare upstreams for whose newest block a read has waited in vain within the last minute."`
 }
 
 // addChain combines the statistics of two nodes. Either may be nil.

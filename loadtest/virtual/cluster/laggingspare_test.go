@@ -3,73 +3,13 @@ package cluster
 import (
 	"fmt"
 	"math/rand/v2"
-	"net/http"
-	"slices"
 	"strings"
-	"sync/atomic"
 	"testing"
-	"time"
 
 	"apiproxy.internal/loadtest/e2e"
-	"apiproxy.internal/shared/status"
 )
 
 const monthSpent = `"error":{"code":429,"message":"Monthly capacity limit exceeded."}`
-
-func (n *rpcNode) failAll(failure string) {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	n.errors = map[string]string{getBalance: failure, getLogs: failure, "eth_blockNumber": failure, "eth_getBlockByNumber": failure}
-}
-
-func degradedHeader(t *testing.T, c *e2e.Cluster, body string) string {
-	response, err := c.Client.Try(http.MethodPost, c.URL(0)+"/rpc", body, "Content-Type", "application/json")
-	if err != nil || response.Status != http.StatusOK {
-		t.Errorf("%s: got %d %s, %v", body, response.Status, response.Body, err)
-	}
-	return strings.Join(response.Header.Values("X-Degraded"), ",")
-}
-
-func TestOlderStateOfASpareIsMarked(t *testing.T) {
-	standalone(t, "the first account is spent", func(t *testing.T, launch func(string) *e2e.Cluster) {
-		first, spare := newRPCNode("first"), newRPCNode("spare")
-		var height atomic.Int64
-		height.Store(998)
-		spare.height = func() int64 {
-			time.Sleep(time.Millisecond) // virtual: equal calls merge meanwhile
-			return height.Load()
-		}
-		c := launch(spareConfig(t, first, spare, 1000))
-		want := func(body, mark string) {
-			t.Helper()
-			if got := degradedHeader(t, c, body); got != mark {
-				t.Errorf("%s: X-Degraded is %q, want %q", body, got, mark)
-			}
-		}
-		isListed := func() bool {
-			return slices.ContainsFunc(c.Nodes[0].Status().Problems, func(p status.Problem) bool { return p.Kind == "spare_behind" })
-		}
-		head, latest := rpcCall(1, "eth_blockNumber", ""), rpcCall(2, getBalance, `"0xa","latest"`)
-		want(head, "")
-		first.failAll(monthSpent)
-		for range 3 { // The spare's head replaces the node's after 5 s, and is still the older one.
-			time.Sleep(4 * time.Second) // virtual
-			want(head, "spare")
-			want(latest, "spare")
-			want(batchOf(1, getBalance), "") // Block 1 is the same everywhere.
-		}
-		if !isListed() {
-			t.Error("the status does not say that the spare is behind")
-		}
-
-		height.Store(1000)
-		want("["+head+","+latest+"]", "")
-		time.Sleep(time.Minute + 2*time.Second) // virtual
-		if isListed() {
-			t.Error("the spare has caught up, and is still listed")
-		}
-	})
-}
 
 // Whatever the upstreams lack or refuse, a request ends, and each of its calls is sent at most once to
 // each account in each of its tries.

@@ -42,7 +42,7 @@ func spareColumns() (columns []column) {
 		columns = append(columns, column{name, 1, slack})
 	}
 	return append(columns, column{"unserved", 1.05, 3}, column{name: "gain"}, column{name: "writes_gained"},
-		column{"waited", 1.25, 10}, column{name: "waited_alone"}, column{"spare_calls", 1.25, 10}, column{name: "marked"}, column{name: "cells"})
+		column{"waited", 1.25, 10}, column{name: "waited_alone"}, column{"spare_calls", 1.25, 10}, column{name: "cells"})
 }
 
 func spareSuite() suite {
@@ -91,7 +91,7 @@ func spareFaults(measured table) (faults []string) {
 			{"twice", "writes were executed twice"},
 			{"over_limit", "calls exceeded a limit"},
 			{"wrong_at_level", "results are wrong, although the spare is neither behind nor ahead"},
-			{"falsely_marked", "responses have X-Degraded: spare, although the spare is not behind"},
+			{"wrong_behind", "results are wrong beside a spare that is behind"},
 		} {
 			if count := measured[name][fault.figure]; count > 0 {
 				faults = append(faults, fmt.Sprintf("%s: %.0f %s", name, count, fault.text))
@@ -109,14 +109,14 @@ func judgeSpare(alone, with *spareRun) figures {
 	f := figures{
 		"lost": fewer("served"), "wrong": more("wrong"), "final": min(more("final"), hardened), "partial": hardened - min(more("final"), hardened),
 		"writes_lost": fewer("written"), "twice": either("twice"), "over_limit": either("over_limit"),
-		"gain": more("served"), "writes_gained": more("written"), "marked": with.figures["marked"], "cells": 1,
+		"gain": more("served"), "writes_gained": more("written"), "cells": 1,
 		"unserved": with.figures["wrong"] + with.figures["final"] + with.figures["partial"] + with.figures["retryable"],
 		"waited":   with.figures["waited"], "waited_alone": alone.figures["waited"], "spare_calls": with.figures["spare_calls"],
 	}
-	if with.spare.behind <= 0 {
-		f["falsely_marked"] = either("marked")
+	if with.spare.behind > 0 {
+		f["wrong_behind"] = f["wrong"]
 	}
-	if with.spare.behind == 0 { // The slack of "wrong" is for the spares whose height differs.
+	if with.spare.behind == 0 && with.spare.overstates == 0 { // The slack of "wrong" is for the spares whose head is higher.
 		f["wrong_at_level"] = f["wrong"]
 	}
 	for request, took := range with.longest {

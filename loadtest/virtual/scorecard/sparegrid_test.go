@@ -46,11 +46,12 @@ func (t traffic) String() string { return t.name }
 
 // spare is a second account at another vendor. The zero value is healthy, level and has every method.
 type spare struct {
-	name      string
-	behind    int64 // blocks; negative = ahead
-	perSecond int   // the size and rate of its bucket; 0 = it has none
-	delay     time.Duration
-	refuses   int // the status with which it refuses every request
+	name       string
+	behind     int64 // blocks; negative = ahead
+	overstates int64 // blocks that it adds to its head, but does not have
+	perSecond  int   // the size and rate of its bucket; 0 = it has none
+	delay      time.Duration
+	refuses    int // the status with which it refuses every request
 
 	lacksVendorMethods, takesNoBatches, isSilent, sharesTrouble bool
 }
@@ -60,6 +61,7 @@ var spares = []spare{
 	{name: "behind-1", behind: 1},
 	{name: "behind-2", behind: 2},
 	{name: "ahead", behind: -1},
+	{name: "false-head", overstates: 50},
 	{name: "other-methods", lacksVendorMethods: true},
 	{name: "expired", refuses: http.StatusUnauthorized},
 	{name: "spent", refuses: http.StatusTooManyRequests},

@@ -174,11 +174,6 @@ func (r *spareRun) request(calls []spareCall) e2e.Answer {
 		}
 	}
 	response, _ := r.client.Try(method, url, body, "Content-Type", "application/json")
-	if response.Header.Get("X-Degraded") == "spare" {
-		r.mu.Lock()
-		defer r.mu.Unlock()
-		r.figures["marked"]++
-	}
 	return response
 }
 
@@ -206,7 +201,8 @@ func (r *spareRun) exchange(calls []spareCall) (status int, ends []string) {
 			blocks[result.ID] = 0
 		}
 	}
-	if calls[0] == headCall {
+	isFalse := func(block int64) bool { return r.spare.overstates != 0 && block > r.chain.head() }
+	if calls[0] == headCall && !isFalse(blocks[0]) {
 		named = max(named, blocks[0])
 		r.mu.Lock()
 		r.named.Store(max(r.named.Load(), named))
@@ -223,7 +219,7 @@ func (r *spareRun) exchange(calls []spareCall) (status int, ends []string) {
 			ends = append(ends, "final")
 		case c.method == writeMethod:
 			ends = append(ends, "write")
-		case block < c.block, c.isNewest && block < named:
+		case block < c.block, c.isNewest && block < named, isFalse(block):
 			ends = append(ends, "wrong")
 		default:
 			ends = append(ends, "served")

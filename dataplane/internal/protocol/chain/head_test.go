@@ -56,7 +56,7 @@ func TestResultAtLatestEndsWithAnySignOfANewBlock(t *testing.T) {
 		then   call
 		want   string
 	}{
-		"a filter returns a new hash":           {[]call{latestBlock(at(2000))}, blockFilter(at(2001)), ended},
+		"a filter returns a new hash":           {[]call{latestBlock(at(2000))}, blockFilter(at(2001)), replaced},
 		"a filter returns the head":             {[]call{latestBlock(at(2000))}, blockFilter(at(2000)), latestTTL},
 		"an old receipt":                        {[]call{blockNumber(2000)}, receipt(at(1990)), latestTTL},
 		"the first block of the chain":          {[]call{blockNumber(2000)}, blockByNumber(at(1)), latestTTL},

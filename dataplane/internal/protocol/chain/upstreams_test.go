@@ -81,21 +81,21 @@ func TestFailoverToASpareThatIsBehind(t *testing.T) {
 			equal(n, "the block that a spare must have", chain.HighestHead(n.Chain, n.now()), row.highest)
 		})
 	}
+	isCovered := func(n *node) bool {
+		return n.Covers(n.now(), "spare", jsonrpc.Subject{About: jsonrpc.Newest}, jsonrpc.Evidence{}, true)
+	}
 	alone(t, withSpare, "polls keep showing the lag", func(n *node) {
 		n.fetch(blockNumber(2000))
 		n.height, n.polledUpstream = 1990, "spare"
 		n.pollAfter(6*sec, 0)
 		n.pollAfter(6*sec, 0)
-		equal(n, "the spare lags", chain.IsLaggingSpare(n.Chain, n.now(), "spare"), true)
+		equal(n, "the spare is current", isCovered(n), false)
 	})
-	alone(t, withSpare, "the status names it for a minute after it has served older state", func(n *node) {
-		isLagging := func(name string) bool { return chain.IsLaggingSpare(n.Chain, n.now(), name) }
+	alone(t, withSpare, "the status names it for a minute after a read has waited in vain", func(n *node) {
 		n.fetch(blockNumber(2000))
-		equal(n, "an unused spare lags", isLagging("spare"), false)
-		n.fetch(fromSpare(blockNumber(1990)), blockNumber(1990))
-		equal(n, "the spare lags", isLagging("spare"), true)
-		equal(n, "the first upstream is a lagging spare", isLagging("main"), false)
-		chain.NoteOlderState(n.Chain, n.now(), "spare")
+		n.fetch(fromSpare(blockNumber(1990)))
+		equalNames(n, "spares that nobody needs", chain.SparesBehind(n.set, n.now(), "p"))
+		chain.NoteBehind(n.Chain, n.now(), "spare")
 		equalNames(n, "spares", chain.SparesBehind(n.set, n.now(), "p"), "spare")
 		equalNames(n, "spares of another provider", chain.SparesBehind(n.set, n.now(), "other"))
 		n.wait(time.Minute)

@@ -1,0 +1,34 @@
+package chaincheck
+
+import (
+	"slices"
+	"time"
+
+	"apiproxy.internal/dataplane/internal/protocol/chain"
+	"apiproxy.internal/dataplane/internal/protocol/jsonrpc"
+	"apiproxy.internal/dataplane/internal/upstream"
+	"apiproxy.internal/dataplane/internal/upstream/selection"
+)
+
+// A caller can have seen a block at a spare that the first upstream lacks. Reads at the head then prefer the spare.
+// That is only a preference, because the spare's head may be false, and must not cost a caller its result.
+
+// maxLead is the most blocks by which a spare's head is believed to be ahead. A spare that gets the reads keeps
+// naming its head, so a false one would otherwise keep them for ever.
+const maxLead = 4
+
+// yieldsToSpare reports whether the request's first attempt should go to a spare in place of s. It may wait for the
+// head of s.
+func (x *Checker) yieldsToSpare(s *upstream.Server, calls []jsonrpc.Call, await Await) (yields, waited bool) {
+	now := x.env.Clock()
+	seen := min(x.knownHead, chain.NamedElsewhere(x.Network, now, s.Name))
+	isFirstChoice := !x.in.Plan.IsSpare(s) && x.history.Attempts == 0 && !x.HasYielded
+	// On a fast chain nearly every read would otherwise wait for the next head check.
+	isLevel := chain.HasBlock(x.Network, s.Name, seen) || chain.WasJustLevel(x.Network, now, s.Name)
+	if !isFirstChoice || isLevel || !slices.ContainsFunc(calls, x.dependsOnHead) || !x.others.AnotherSpareCanServe(s, selection.Working) {
+		return false, false
+	}
+	waited = await(chain.CheckBlock(x.Network, x.env.Clock, time.Sleep, x.poll.source(0), s.Name, seen))
+	x.HasYielded = !chain.HasBlock(x.Network, s.Name, seen) && chain.HasBlock(x.Network, s.Name, seen-min(seen, maxLead))
+	return x.HasYielded, waited
+}
