@@ -1,8 +1,10 @@
 package proxy
 
 import (
-	"slices"
+	"cmp"
+	"fmt"
 
+	"apiproxy.internal/dataplane/internal/protocol/chain"
 	"apiproxy.internal/dataplane/internal/protocol/jsonrpc"
 	"apiproxy.internal/dataplane/internal/proxy/inbound"
 )
@@ -24,18 +26,46 @@ func (p *Proxy) sendWritesApart(x *exchange) bool {
 	b.phase, b.replacesResponse = resend, true
 	x.up.FailOverTo(x.in.Plan.Accounts)
 	send := func(wanted func(i int) bool) { b.sendAll(b.indexesOf(wanted), x.up.Waiter.Left(x.in.MaxWait())) }
+	isConstant := func(i int) bool {
+		return b.stage(i) == otherReads && calls.Calls[i].Subject().About == jsonrpc.Constant
+	}
 
-	// ethers takes a transaction for failed unless it gets the block number beside it, and its user may then pay
-	// twice. So the writes are sent only if a stored result, or the spare, has served such calls.
-	send(func(i int) bool { return b.stage(i) < writes })
-	if i := slices.IndexFunc(b.failed, func(s *part) bool { return s != nil }); i >= 0 {
-		s := b.failed[i]
-		x.out.RespondWithFailedPart(s.head, s.response, s.kind, s.cause, s.detail)
+	// A library may take the transaction for failed without the head or nonce beside it, and its user may then pay
+	// twice. So the writes are sent only after those calls have been served.
+	isDegraded := b.fillBlockNumbers()
+	send(func(i int) bool { return b.stage(i) < writes && b.responses[i].IsEmpty() })
+	failure := b.firstFailure()
+	if failure == nil {
+		send(func(i int) bool { return b.stage(i) == writes || isConstant(i) })
+		if b.head == nil {
+			failure = b.firstFailure()
+		}
+	}
+	if failure != nil {
+		x.out.RespondWithFailedPart(failure.head, failure.response, failure.kind, failure.cause, failure.detail)
 		return true
 	}
-	isConstant := func(i int) bool { return calls.Calls[i].Subject().About == jsonrpc.Constant }
-	send(func(i int) bool { return b.stage(i) == writes || (b.stage(i) == otherReads && isConstant(i)) })
 	send(func(i int) bool { return b.stage(i) == otherReads && !isConstant(i) })
+	if isDegraded && b.head != nil {
+		b.head.head.Add("X-Degraded", "cache")
+	}
 	b.respond()
 	return true
 }
+
+// fillBlockNumbers gives the known head to eth_blockNumber, which ethers sends with each transaction. No upstream
+// that is left has a newer one. It reports whether there was such a call.
+func (b *splitBatch) fillBlockNumbers() (filled bool) {
+	if !b.x.up.Chain.IsBehind {
+		return false
+	}
+	result := fmt.Appendf(nil, `"%#x"`, chain.HighestHead(b.x.up.Chain.Network, b.p.Clock()))
+	for _, i := range b.indexesOf(func(i int) bool { return string(b.calls.Calls[i].Method) == "eth_blockNumber" }) {
+		b.responses[i] = jsonrpc.Answer{Raw: fmt.Appendf(nil, `{"jsonrpc":"2.0","id":null,"result":%s}`, result), Result: result}
+		filled = true
+	}
+	return filled
+}
+
+// firstFailure is the first part that has not served a call; nil if there is none.
+func (b *splitBatch) firstFailure() *part { return cmp.Or(b.failed...) }
