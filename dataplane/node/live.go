@@ -55,6 +55,7 @@ func (n *Node) applyEntry(e wire.ConfigEntry) error {
 	if err := n.options.acceptable(doc); err != nil {
 		return err
 	}
+	doc = doc.WithPresets(config.DecodePresets(e.Presets))
 	doc.Revision = e.Revision
 	if n.keysAwaitRevision.Swap(false) {
 		n.state.Files().Reload()

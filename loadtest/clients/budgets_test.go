@@ -95,7 +95,7 @@ func newMixedRun(t *testing.T, controllers, nodes int) *mixedRun {
 	seed += "callers:\n"
 	for name, limit := range map[string]int{"tight": tightBudget, "ample": ampleBudget} {
 		r.tokens[name] = config.GenerateToken()
-		seed += fmt.Sprintf("  %s: {tokens: [{sha256: %q}], budgets: {openai: %[3]s, anthropic: %[3]s, gemini: %[3]s}}\n",
+		seed += fmt.Sprintf("  %s: {tokens: [{sha256: %q}], allow_unpriced: true, budgets: {openai: %[3]s, anthropic: %[3]s, gemini: %[3]s}}\n",
 			name, config.HashedToken("", r.tokens[name]).SHA256, fmt.Sprintf("{all: {limit: %d, per: 8000h}}", limit))
 	}
 	o.Seed = []byte(seed)

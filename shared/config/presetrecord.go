@@ -79,6 +79,14 @@ func (d *Document) Presets() []PresetRecord {
 	return records
 }
 
+// DecodePresets reads stored records. It ignores damaged ones, so that the document still applies.
+func DecodePresets(text []byte) (records []PresetRecord) {
+	if json.Unmarshal(text, &records) != nil {
+		return nil
+	}
+	return records
+}
+
 // WithPresets returns the document with these records in place of its own. It skips damaged ones.
 func (d *Document) WithPresets(records []PresetRecord) *Document {
 	doc := *d

@@ -106,7 +106,8 @@ func testUploadOutlastsTheController(t *testing.T) {
 	rig.Must(t, err)
 	reader, upload := io.Pipe()
 	defer upload.Close()
-	request, err := http.NewRequestWithContext(t.Context(), "POST", c.URL(0)+"/"+tm.Name+"/chat/completions", reader)
+	// No rule reads the body on this route, so the node does not hold it.
+	request, err := http.NewRequestWithContext(t.Context(), "POST", c.URL(0)+"/"+tm.Name+"/responses/compact", reader)
 	rig.Must(t, err)
 	request.Header.Set("Authorization", "Bearer "+tm.Token())
 	request.Header.Set("Content-Type", "application/json")

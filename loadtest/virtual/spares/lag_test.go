@@ -2,6 +2,7 @@ package spares
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -9,6 +10,7 @@ import (
 	"github.com/gorilla/websocket"
 
 	"apiproxy.internal/loadtest/internal/rig"
+	"apiproxy.internal/shared/status"
 )
 
 func TestLogsWaitUntilSpareHasTheNamedBlock(t *testing.T) {
@@ -109,13 +111,103 @@ func TestSpareBehindPushedHeadsServesInAnOutage(t *testing.T) {
 	})
 }
 
-func TestLaggingSpareServesWhenMonthIsSpent(t *testing.T) {
-	onOneAndThree(t, "", func(_ *testing.T, b *bench) {
+func TestReadsWaitForTheBlockOfAHealthySpare(t *testing.T) {
+	for blockTime, lags := range map[time.Duration][]time.Duration{
+		2 * time.Second:        {300 * time.Millisecond, time.Second},
+		250 * time.Millisecond: {500 * time.Millisecond},
+	} {
+		for _, lag := range lags {
+			onOneAndThree(t, fmt.Sprint(blockTime, "/", lag), func(t *testing.T, b *bench) {
+				b.setBlockTime(blockTime)
+				b.spare.genesis = b.first.genesis.Add(lag)
+				b.first.fail(unavailable, getBalance)
+				b.start("preset: alchemy-payg")
+				every(270*time.Millisecond, 50, func(i int) response {
+					head := b.head()
+					r := b.post(about(getBalance, i))
+					if !r.isServed() || number(string(r.results()[0])) < head {
+						t.Errorf("read %d: got %v, want block %#x", i, r, head)
+					}
+					return r
+				})
+			})
+		}
+	}
+}
+
+func TestStatusNamesASpareThatReadsHaveWaitedFor(t *testing.T) {
+	onOneAndThree(t, "", func(t *testing.T, b *bench) {
+		isListed := func() bool {
+			time.Sleep(3 * time.Second) // virtual
+			document := b.Nodes[0].Status()
+			if b.nodes > 1 {
+				document = b.Controller.Status()
+			}
+			return slices.ContainsFunc(document.Problems, func(p status.Problem) bool { return p.Kind == "spare_behind" })
+		}
 		b.spare.lag = 2
 		b.start("preset: alchemy-free")
 		b.head()
 		b.first.fail(monthSpent)
-		b.wantServed(every(500*time.Millisecond, 60, func(i int) response { return b.post(about(getBalance, i)) })...)
+		if r := b.post(about(getBalance, 0)); r.Status != 429 || r.Header.Get("Retry-After") != "1" || !isListed() {
+			t.Errorf("got %v, want 429 for a second, and the spare in the status", r)
+		}
+		time.Sleep(2 * b.first.blockTime) // virtual
+		b.wantServed(b.post(about(getBalance, 0)))
+		time.Sleep(time.Minute) // virtual
+		if isListed() {
+			t.Error("the spare has caught up, and is still listed")
+		}
+	})
+}
+
+func TestTransactionOfEthersPassesALaggingSpare(t *testing.T) {
+	onOneAndThree(t, "", func(t *testing.T, b *bench) {
+		b.spare.lag = 2
+		b.start("preset: alchemy-free")
+		head := b.head()
+		b.first.fail(monthSpent)
+		time.Sleep(3 * time.Second) // virtual; the cached head expires
+		r := b.post(batch(rpc(blockNumber, ""), about(sendRaw, 0), rpc("eth_chainId", "")))
+		if !r.isServed() || number(string(r.results()[0])) != head || r.Header.Get("X-Degraded") != "cache" || len(b.spare.received(sendRaw)) != 1 {
+			t.Errorf("got %v, want block %#x as a degraded result, and one transaction at the spare", r, head)
+		}
+	})
+}
+
+func TestReadsFollowASpareOnlyIfItsLeadIsPlausible(t *testing.T) {
+	for lead, isFollowed := range map[int64]bool{1: true, 50: false} {
+		onOneAndThree(t, fmt.Sprint(lead), func(t *testing.T, b *bench) {
+			b.spare.lag = -lead
+			b.start("preset: alchemy-free")
+			b.head()
+			time.Sleep(b.first.blockTime) // virtual
+			b.first.failIf(unavailable, func(c call) bool { return c.Method == blockNumber && c.repeats == 1 })
+			head := b.head()
+			for i := range 6 {
+				time.Sleep(time.Second) // virtual
+				r := b.post(about(getBalance, i))
+				if !r.isServed() || (number(string(r.results()[0])) >= head) != isFollowed {
+					t.Errorf("read %d after block %#x: got %v", i, head, r)
+				}
+			}
+		})
+	}
+}
+
+func TestLaggingSpareServesWhenMonthIsSpent(t *testing.T) {
+	onOneAndThree(t, "", func(t *testing.T, b *bench) {
+		b.spare.lag = 2
+		b.start("preset: alchemy-free")
+		head := b.head()
+		b.first.fail(monthSpent)
+		responses := every(time.Second, 40, func(i int) response { return b.post(about(getBalance, i)) })
+		for i, r := range responses {
+			if r.Status != 429 && number(string(r.results()[0])) < head {
+				t.Errorf("read %d: got %v, want block %#x or 429", i, r, head)
+			}
+		}
+		b.wantServed(responses[2*b.first.blockTime/time.Second:]...)
 	})
 }
 

@@ -43,7 +43,10 @@ func start(t *testing.T, nodes int, blockTime time.Duration, settings ...string)
 }
 
 func (b *bench) startNodes(nodes int, settings ...string) {
-	yaml := fmt.Sprintf("proxy: {cache_size: 1MiB, %s}\nproviders: {api: {preset: alchemy-payg, upstream: %q}}", strings.Join(settings, ", "), b.upstream.url)
+	b.launch(nodes, fmt.Sprintf("proxy: {cache_size: 1MiB, %s}\nproviders: {api: {preset: alchemy-payg, upstream: %q}}", strings.Join(settings, ", "), b.upstream.url))
+}
+
+func (b *bench) launch(nodes int, yaml string) {
 	if nodes == 1 {
 		b.Cluster = e2e.Start(b.t, 1, yaml)
 	} else {

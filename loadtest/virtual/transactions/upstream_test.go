@@ -32,6 +32,8 @@ type upstream struct {
 	refusal      refusal
 	delay        time.Duration // It adds to the latency.
 	onlyNonces   bool          // All other requests get 503.
+	failing      string        // A request with this method gets 503, or every request for "*".
+	lag          time.Duration // It sees each block so much later.
 	calls, units int64
 }
 
@@ -76,13 +78,16 @@ func (u *upstream) until(tx timeline.Transaction) time.Duration {
 func (u *upstream) respond(q scripted.Request) scripted.Response {
 	u.mu.Lock()
 	defer u.mu.Unlock()
-	if u.onlyNonces && slices.ContainsFunc(q.Calls, func(c evm.Call) bool { return c.Method != "eth_getTransactionCount" }) {
+	fails := func(c evm.Call) bool {
+		return (u.onlyNonces && c.Method != "eth_getTransactionCount") || u.failing == c.Method || u.failing == "*"
+	}
+	if slices.ContainsFunc(q.Calls, fails) {
 		return scripted.Response{Status: http.StatusServiceUnavailable, Body: `{"message":"unavailable"}`, Delay: latency}
 	}
 	return q.Respond(latency+u.delay, func(c evm.Call) scripted.Outcome {
 		u.calls++
 		u.units += c.Units()
-		value, failure := u.line.Result(c, u.line.Now())
+		value, failure := u.line.Result(c, max(u.line.Now()-u.lag, 0))
 		switch {
 		case failure == nil:
 			return scripted.Result(string(value))

@@ -226,7 +226,7 @@ func published(m wire.ConfigEntry) (document.Published, error) {
 	if m.Revision == 0 || m.Revision > config.MaxRevision {
 		return document.Published{}, errors.New("the configuration has an invalid revision number")
 	}
-	doc = doc.WithPresets(decodePresets(m)).WithCommands(decodeCommands(m))
+	doc = doc.WithPresets(config.DecodePresets(m.Presets)).WithCommands(decodeCommands(m))
 	doc.Revision = m.Revision
 	return document.Published{Revision: m.Revision, Time: m.Time, Author: m.Author, Reason: m.Reason, Config: doc}, nil
 }
