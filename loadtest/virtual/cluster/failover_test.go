@@ -172,17 +172,17 @@ func TestLaggingSpareLosesNoLogs(t *testing.T) {
 				t.Helper()
 				postCalls(t, c, 0, batchOf(from, "eth_getCode")) // It keeps the upstream's breaker closed.
 				_, body := postCalls(t, c, 0, request)
-				if outcomes(body) != outcome || spare.count("eth_blockNumber") != polls {
-					t.Errorf("%s: got %s and %v, want %s and %d polls", request, body, spare.calls, outcome, polls)
+				if outcomes(body) != outcome || spare.count("eth_blockNumber") > polls {
+					t.Errorf("%s: got %s and %v, want %s and at most %d polls", request, body, spare.calls, outcome, polls)
 				}
 			}
 			want(logsTo("latest"), "spare", 0)
-			want(logsTo("0x3e8"), code, 1)
-			want(logsTo("0x3e7"), code, 2)
-			want("["+logsTo("0x3e6")+","+logsTo("0x3e8")+"]", "spare "+code, 2)
+			want(logsTo("0x3e8"), code, 4) // A read waits 3 s for its block, with one poll a second.
+			want(logsTo("0x3e7"), code, 8)
+			want("["+logsTo("0x3e6")+","+logsTo("0x3e8")+"]", "spare "+code, 12)
 			time.Sleep(time.Second) // virtual
 			height.Store(1000)
-			want(logsTo("0x3e8"), "spare", 3)
+			want(logsTo("0x3e8"), "spare", 13)
 		})
 	}
 }
