@@ -39,7 +39,7 @@ func (p *process) generateSecrets() (err error) {
 	if o.generatesNATSSecret() {
 		o.NATSSecretFile = filepath.Join(o.DataDir, "nats-secret")
 		if o.NATSSecret, err = keepSecret(o.NATSSecretFile); err != nil {
-			return fmt.Errorf("cannot keep the nodes' secret in the data directory: %w; give the directory to this user with chown -R, or set --nats-secret-file", err)
+			return fmt.Errorf("cannot keep the nodes' secret in the data directory: %w; check --data-dir and its owner, or set --nats-secret-file", err)
 		}
 	}
 	if o.generatesAdminToken() {

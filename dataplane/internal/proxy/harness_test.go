@@ -90,6 +90,7 @@ func newProxyOn(t testing.TB, on network, serve func(net.Conn), change func(*con
 	b := &bench{t: t, network: on, upstream: newRawUpstream(t, on, serve)}
 	doc := new(*sharedDefaults())
 	doc.RateLimit = config.RateLimit{}
+	doc.Proxy.UnknownCallers = config.UnknownAllow // Some tests have clients on other machines.
 	doc.Providers = map[string]config.Provider{"api": {
 		Prefix:   "/api/",
 		Upstream: "http://" + b.upstream.addr,

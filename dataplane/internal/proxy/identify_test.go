@@ -94,7 +94,7 @@ func previewed(t *testing.T, b *bench, token, from string) string {
 
 func TestAddressesAndAnonymous(t *testing.T) {
 	t.Parallel()
-	b := newBench(t, fixedUpstream(jsonReply), func(doc *config.Document) { withCallers(doc); doc.Proxy.UnknownCallers = "" })
+	b := newBench(t, fixedUpstream(jsonReply), func(doc *config.Document) { withCallers(doc); doc.Proxy.UnknownCallers = config.UnknownAllow })
 	for _, c := range [][3]string{
 		{"", "10.2.3.4", "0 office"}, {"", "10.3.0.1", "0 anonymous"}, {shopToken, "10.2.3.4", "0 shop"}, {wrongToken, "10.2.3.4", "401 "},
 	} {

@@ -57,7 +57,7 @@ func TestOnlyTheOperatorChangesAnything(t *testing.T) {
 			for token, works := range map[string]bool{"": hasHome, adminTokenOf(t, g): true} {
 				c, err := client.New(client.Options{URL: server, Token: token})
 				must(t, err)
-				if _, err = c.Audit(ctx); (err == nil) != works {
+				if _, err = c.Audits(ctx); (err == nil) != works {
 					t.Errorf("with a token of %d characters: %v", len(token), err)
 				}
 				c.Close()
