@@ -42,7 +42,7 @@ func (p *Proxy) sendWritesApart(x *exchange) bool {
 		}
 	}
 	if failure != nil {
-		x.out.RespondWithFailedPart(failure.head, failure.response, failure.kind, failure.cause, failure.detail)
+		x.out.RespondWithFailedPart(failure.head, failure.response, failure.kind, failure.cause, failure.refusedBy, failure.detail)
 		return true
 	}
 	send(func(i int) bool { return b.stage(i) == otherReads && !isConstant(i) })
