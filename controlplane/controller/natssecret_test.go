@@ -39,7 +39,7 @@ func TestSwitchesNeedTheirSecrets(t *testing.T) {
 		{Options{NATSPreviousSecret: "old"}, "no current one"},
 		{Options{SecureRoutes: true}, "<nil>"},
 		{Options{ClusterPeers: "a:1,b:1,c:1"}, "<nil>"},
-		{Options{SecureLink: true, GeneratesSecrets: true}, "<nil>"},
+		{Options{SecureLink: true, GeneratesSecrets: true}, "--secure-link needs"},
 		{Options{SecureLink: true, NATSURL: "nats://127.0.0.1:1"}, "<nil>"},
 	} {
 		if err := test.options.validateLink(); !strings.Contains(fmt.Sprint(err), test.want) {

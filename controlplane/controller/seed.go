@@ -139,7 +139,7 @@ func (c *Controller) seed(ctx context.Context) error {
 // may also be a lost one. Its nodes then bring the configuration back, which needs a controller that leads.
 func (c *Controller) checkFirstStart(ctx context.Context, doc *config.Document) error {
 	refusal := config.EscapableRestrictions(nil, doc)
-	if refusal == nil {
+	if refusal == nil || c.options.HasRunBefore {
 		return nil
 	}
 	if _, err := c.store.Current(ctx); !errors.Is(err, configstore.ErrNone) {

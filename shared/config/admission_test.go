@@ -6,6 +6,19 @@ import (
 	"testing"
 )
 
+func TestWithdrawingAdmissionWarns(t *testing.T) {
+	texts := []string{"{}", "proxy: {unknown_callers: refuse}", "proxy: {unknown_callers: allow}", "proxy: {allowed_ips: [10.0.0.0/8]}", "callers: {anonymous: {}}"}
+	for i, from := range texts {
+		for j, to := range texts {
+			before, _, _ := Parse([]byte(from))
+			after, _, _ := Parse([]byte(to))
+			if got := WithdrawnAdmission(before, after); (got != nil) != (i > 0 && j == 0) {
+				t.Errorf("from %s to %s: %v", from, to, got)
+			}
+		}
+	}
+}
+
 func TestOneVariableStatesAdmission(t *testing.T) {
 	for value, want := range map[string]string{
 		"":                        "[] false",

@@ -103,10 +103,9 @@ func keepAll(wide, narrow []RequestRule) bool {
 	})
 }
 
-// escapeEffects warns of restrictions that new input may not have, unless a more exact warning does.
+// escapeEffects warns of restrictions that new input may not have.
 func (r *report) escapeEffects(doc *Document) {
-	isWarned := slices.ContainsFunc(r.warnings, func(p Problem) bool { return p.Path == child("callers", Anonymous) })
-	if names := doc.EscapableCallers(); len(names) > 0 && !isWarned {
+	if names := doc.EscapableCallers(); len(names) > 0 {
 		r.warn("proxy.unknown_callers", "is not set, so a first start or a change that adds the restrictions of these callers is refused: "+strings.Join(names, ", "), escapeRemedy)
 	}
 }

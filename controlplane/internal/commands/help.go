@@ -12,8 +12,8 @@ const about = `apiproxy runs and manages API Proxy. Begin with "apiproxy init" a
 const connectionAndExitCodes = `By default, commands connect to the controller at http://127.0.0.1:8090. For other
 clusters, use --server, or save their addresses and tokens with "apiproxy context add".
 Changes require a controller token, from APIPROXY_TOKEN, --token-file or the
-context. A controller with no token configured accepts changes only from
-localhost.
+context. The token that a controller of this machine has generated is found
+by itself, if you have started that controller.
 
 Exit codes: 0 success; 1 rejected or failed; 2 usage error; 3 controller
 unreachable; 4 token missing, invalid or not authorized; 5 conflict with a

@@ -46,7 +46,7 @@ func newAPI(s *Server) *api {
 		Components: &huma.Components{
 			Schemas: schemas,
 			SecuritySchemes: map[string]*huma.SecurityScheme{
-				bearerScheme: {Type: "http", Scheme: "bearer", Description: "The admin token or a personal token. If none is configured, writes from localhost need no token."},
+				bearerScheme: {Type: "http", Scheme: "bearer", Description: "The admin token or a personal token. A single controller generates an admin token if none is configured."},
 			},
 		},
 	}

@@ -3,6 +3,7 @@ package snapshot
 import (
 	"net/netip"
 	"slices"
+	"time"
 
 	"apiproxy.internal/dataplane/internal/downstream/clientaddr"
 	"apiproxy.internal/dataplane/internal/http1"
@@ -25,6 +26,19 @@ func (s *Snapshot) ClientOf(peer netip.Addr, fields []http1.Field) Client {
 // NeedsToken reports whether a client must be a known caller because the configuration does not say who
 // is admitted. Requests, the node's pages and its readiness all follow from it.
 func (s *Snapshot) NeedsToken(c Client) bool { return !s.statesAdmission && !c.IsLocal }
+
+// strangerMemory is how long a refusal by NeedsToken stays in the status.
+const strangerMemory = 15 * time.Minute
+
+// NoteStranger records a refusal by NeedsToken. Behind a proxy on its own machine, that is the node's
+// only sign that other machines reach it.
+func (s *Snapshot) NoteStranger(now int64) { s.strangerAt.Store(max(now, 1)) }
+
+// HasMetStranger reports whether NoteStranger was called lately.
+func (s *Snapshot) HasMetStranger(now int64) bool {
+	at := s.strangerAt.Load()
+	return at != 0 && now-at < int64(strangerMemory)
+}
 
 // Allows reports whether a client may use the proxy at all, if need be with a token.
 func (s *Snapshot) Allows(c Client) bool {

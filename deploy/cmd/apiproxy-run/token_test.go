@@ -66,6 +66,20 @@ func TestOnlyTheOperatorChangesAnything(t *testing.T) {
 	}
 }
 
+func TestLostControllerIsRecoveredWithAnEscapableRestriction(t *testing.T) {
+	newFolder(t)
+	text, err := os.ReadFile("apiproxy.yaml")
+	must(t, err)
+	restricted := string(text) + "\ncallers: {job: {addresses: [10.0.0.0/8], providers: [weather]}}\n"
+	write(t, "apiproxy.yaml", restricted+"proxy: {unknown_callers: allow}")
+	first, ctx := startWith(t)
+	must(t, first.Stop(ctx))
+	must(t, os.RemoveAll("apiproxy-data/controller"))
+	write(t, "apiproxy.yaml", restricted)
+	g, _ := startWith(t)
+	expectKey(t, g.Nodes[0].Addr().String(), "one")
+}
+
 // The balancer's address opens the node without a port that other machines reach.
 func TestStartDoesNotAwaitAdmission(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)

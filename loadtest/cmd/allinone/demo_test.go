@@ -20,7 +20,7 @@ func TestDemoSurvivesARestart(t *testing.T) {
 	const anyPort = "127.0.0.1:0"
 	o := cluster.Options{Nodes: 1, Config: doc, Listen: anyPort, ControlListen: anyPort, ProviderListen: anyPort, Dir: t.TempDir(), LogDir: t.TempDir()}
 	o.Node = func(_ int, no *node.Options) { no.DrainDelay = 0 }
-	secureDemo(&o)
+	o.BindKeys = true
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	for _, first := range []bool{true, false} {

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"apiproxy.internal/controlplane/controller"
 	"apiproxy.internal/dataplane/node"
@@ -120,6 +121,22 @@ func TestNobodyPosesAsTheOwnMachine(t *testing.T) {
 		}
 		if got := statusFor(t, visitor{client: own, header: []string{"X-Forwarded-For", "127.0.0.1"}}, b.URL(0)+"/zerion/test"); got != http.StatusOK {
 			t.Errorf("the own machine behind its proxy gets %d", got)
+		}
+	})
+}
+
+func TestStatusNamesRefusalsBehindALocalProxy(t *testing.T) {
+	e2e.Virtual(t, func(t *testing.T) {
+		b := e2e.Launch(t, 1, "proxy: {trusted_proxies: [127.0.0.0/8]}")
+		isListed := func() bool { return hasKind(b.Nodes[0].Status().Problems, status.AdmissionUnstated) }
+		before := isListed()
+		got := statusFor(t, visitors(t)[4], b.URL(0)+"/zerion/test")
+		if before || got != http.StatusForbidden || !isListed() || b.Nodes[0].Unready() != "" {
+			t.Errorf("listed before: %t; after a %d: %t", before, got, isListed())
+		}
+		time.Sleep(15 * time.Minute)
+		if isListed() {
+			t.Error("the problem does not end")
 		}
 	})
 }
