@@ -186,7 +186,7 @@ func TestRequestAsksOnlyForWhatCanBeSearched(t *testing.T) {
 
 // The provider sends its second line only when the caller has the first.
 func TestSearchedStreamDoesNotWaitForItsEnd(t *testing.T) {
-	for _, contentType := range []string{"text/event-stream", "application/x-ndjson"} {
+	for _, contentType := range []string{"text/event-stream", "application/x-ndjson", "application/json"} {
 		for _, coding := range []string{"identity", "gzip"} {
 			received := make(chan struct{})
 			b := newBench(t, func(conn net.Conn) {
@@ -221,5 +221,106 @@ func TestSearchedStreamDoesNotWaitForItsEnd(t *testing.T) {
 				t.Errorf("%s, %s: %q, %q, %v", contentType, coding, first, rest, err)
 			}
 		}
+	}
+}
+
+func TestSloppyCodingPassesIfItIsClean(t *testing.T) {
+	b := newCachedBench(t, withKeyInQuery)
+	path := 0
+	for name, row := range map[string]struct {
+		coding string
+		encode func(text string) string
+	}{
+		"a newline":         {"gzip", func(text string) string { return gzipText(text) + "\n" }},
+		"padding":           {"gzip", func(text string) string { return gzipText(text) + strings.Repeat("\x00", 16) }},
+		"padded members":    {"gzip", func(text string) string { return gzipText(text[:9]) + "\x00\x00" + gzipText(text[9:]) }},
+		"no trailer":        {"gzip", func(text string) string { packed := gzipText(text); return packed[:len(packed)-8] }},
+		"plain":             {"gzip", strings.Clone},
+		"aws-chunked":       {"aws-chunked", strings.Clone},
+		"gzip, aws-chunked": {"gzip,aws-chunked", gzipText},
+	} {
+		for _, key := range []string{"none", benchKey} {
+			path++
+			text := page(5, "/next?key="+key)
+			b.answer(says(200, "Content-Encoding: "+row.coding, row.encode(text)))
+			got, body := b.do(request(fmt.Sprint("GET /api/", path), "Accept-Encoding: gzip"))
+			want := row.encode(text)
+			if key == benchKey {
+				body, want = decodedBody(got, body), page(5, "/next?key=redacted")
+			}
+			if got.StatusCode != 200 || body != want {
+				t.Errorf("%s, key %s: %d %.80q", name, key, got.StatusCode, body)
+			}
+		}
+	}
+}
+
+func TestSuccessIsSearchedOnlyForItsProvidersKeys(t *testing.T) {
+	b := newCachedBench(t, func(doc *config.Document) {
+		withKeyInQuery(doc)
+		other := doc.Providers["api"]
+		other.Prefix, other.Auth.Value = "/other/", &config.SecretRef{Env: "KEY_WORD"}
+		doc.Providers["other"] = other
+	})
+	path := 0
+	for status, word := range map[int]string{200: "secret-word", 404: "redacted"} {
+		for name, response := range allForms(status, "application/json", page(5, "/secret-word?key="+benchKey)) {
+			path++
+			b.answer(response)
+			got, body := b.do(request(fmt.Sprint("GET /api/", path), "Accept-Encoding: gzip, deflate"))
+			if text := decodedBody(got, body); text != page(5, "/"+word+"?key=redacted") {
+				t.Errorf("%d, %s: %.60q", status, name, text)
+			}
+		}
+	}
+	b.answer(says(200, "Content-Type: application/json", `{"error":"secret-word"}`))
+	if _, body := b.do(request("GET /api/error")); body != `{"error":"redacted"}` {
+		t.Errorf("an error under 200: %q", body)
+	}
+}
+
+func TestLargeCleanBodyPassesAsItCame(t *testing.T) {
+	var packed bytes.Buffer
+	z, _ := gzip.NewWriterLevel(&packed, gzip.NoCompression)
+	_, _ = z.Write(bytes.Repeat([]byte("row\n"), 9<<18))
+	_ = z.Close()
+	b := newCachedBench(t, withKeyInQuery)
+	b.answer(says(200, "Content-Encoding: gzip", packed.String()))
+	if _, body := b.do(request("GET /api/x", "Accept-Encoding: gzip")); body != packed.String() {
+		t.Errorf("%d bytes in place of %d", len(body), packed.Len())
+	}
+}
+
+// The page fits the cache only while it is compressed, and its head arrives long before its body.
+func TestSlowPagePassesAsItCameAndIsPaidOnce(t *testing.T) {
+	text := page(3400, "/next")
+	forms := allForms(200, "application/json", text)
+	forms["CSV"] = allForms(200, "text/csv; charset=utf-8", text)["gzip, chunked"]
+	for name, response := range forms {
+		if strings.HasPrefix(name, "identity") {
+			continue
+		}
+		inBubble(t, name, func(t *testing.T) {
+			head, body, _ := strings.Cut(response, "\r\n\r\n")
+			q := new(queueBench)
+			q.open(t, newProviderHost(), func(c net.Conn) {
+				_, _ = readRequest(bufio.NewReader(c))
+				q.asked.Add(1)
+				fmt.Fprint(c, head, "\r\nConnection: close\r\n\r\n")
+				for piece := range slices.Chunk([]byte(body), len(body)/4+1) {
+					time.Sleep(3 * time.Second) // virtual
+					_, _ = c.Write(piece)
+				}
+			}, `providers: {api: {UP, cache_ttl: 60s, auth: {type: query, param: key, value_env: KEY}}}`)
+			for range 2 {
+				c := q.start("/api/x", "Accept-Encoding: gzip, deflate")
+				if <-c.done; c.body != gzipText(text) && c.body != zlibText(text) {
+					t.Errorf("%d: %d bytes that are not the provider's", c.status, len(c.body))
+				}
+			}
+			if q.asked.Load() != 1 {
+				t.Errorf("%d were paid", q.asked.Load())
+			}
+		})
 	}
 }

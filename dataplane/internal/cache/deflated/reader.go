@@ -8,11 +8,10 @@ import (
 	"github.com/klauspost/compress/gzip"
 )
 
-// Compressing is Compress for a stream. Each piece can be decoded as soon as it is read, and no
-// compressor's tables stay in memory between two pieces.
+// Compressing is Compress for a stream. Each piece can be decoded as soon as it is read.
 func Compressing(plain io.Reader) io.Reader {
 	r := &compressingReader{plain: plain}
-	r.writer, _ = gzip.NewWriterLevel(&r.packed, gzip.StatelessCompression) // The level is valid.
+	r.writer = gzip.NewWriter(&r.packed)
 	return r
 }
 
@@ -29,6 +28,7 @@ func (r *compressingReader) Read(p []byte) (int, error) {
 		n, r.err = r.plain.Read(p)
 		if n > 0 {
 			_, _ = r.writer.Write(p[:n])
+			_ = r.writer.Flush()
 		}
 		if errors.Is(r.err, io.EOF) {
 			_ = r.writer.Close()

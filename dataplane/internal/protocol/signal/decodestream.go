@@ -15,7 +15,11 @@ func CanDecode(coding []byte) bool { return decodersOf(coding) != nil }
 
 // Decoding undoes a coding as the body is read. CanDecode must accept the coding.
 func Decoding(coding []byte, body io.Reader) io.Reader {
-	return &decodingReader{pool: decodersOf(coding), body: body}
+	pool := decodersOf(coding)
+	if pool == decoders["gzip"] {
+		pool = &lenientGzips
+	}
+	return &decodingReader{pool: pool, body: body}
 }
 
 // decodingReader begins at the first Read, because a decoder waits for the header of its format.

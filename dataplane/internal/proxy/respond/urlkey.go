@@ -2,31 +2,35 @@ package respond
 
 import (
 	"bytes"
+	"encoding/json"
+	"errors"
 	"io"
 	"time"
+	"unicode/utf8"
 
 	"apiproxy.internal/dataplane/internal/cache"
 	"apiproxy.internal/dataplane/internal/cache/deflated"
 	"apiproxy.internal/dataplane/internal/http1"
 	"apiproxy.internal/dataplane/internal/protocol/signal"
 	"apiproxy.internal/dataplane/internal/proxy/inbound"
+	"apiproxy.internal/dataplane/internal/upstream/credential"
 )
 
 // A provider that gets its key in the URL may repeat that URL anywhere in any response, so all of the
-// body is searched. A compressed body is decoded only for the search if it arrives in time, and then
-// passes as it came. One that takes longer is decoded, masked and compressed again as it passes.
+// body is searched. A compressed body is decoded only for the search if the node can wait for its end,
+// and then passes as it came. A stream is decoded, masked and compressed again as it passes.
 
 const (
 	// maxAwaited is the largest compressed body that is searched before it is passed on, in bytes.
-	maxAwaited = 8 << 20
+	maxAwaited = 32 << 20
 	// documentPatience is how long the node waits for the end of a compressed body of known length.
-	documentPatience = 2 * time.Second
+	documentPatience = 10 * time.Second
 	// streamPatience is the same for an unknown length. It is short, because such a body may be a stream.
 	streamPatience = 250 * time.Millisecond
 )
 
 // noCodings are the values of Content-Encoding that servers send with a plain body.
-var noCodings = []string{"", "identity", "none", "binary", "utf-8", "utf8"}
+var noCodings = []string{"", "identity", "none", "binary", "utf-8", "utf8", "aws-chunked"}
 
 // maskURLKey hides the keys in the whole body. It reports false if the body cannot be decoded.
 func (x *Responder) maskURLKey() bool {
@@ -41,13 +45,19 @@ func (x *Responder) maskURLKey() bool {
 	case count > 1 || !signal.CanDecode(coding):
 		return false
 	}
-	if s.Whole || x.awaitCompressed() {
-		leaks, err := x.in.Snap.Secrets.LeaksFrom(signal.Decoding(coding, bytes.NewReader(s.Held)))
+	isComplete := s.Whole || x.awaitCompressed(coding)
+	if http1.EqualFold(coding, "gzip") && len(s.Held) > 1 && utf8.Valid(s.Held) { // The field is wrong: gzip begins with invalid UTF-8.
+		x.maskPlain()
+		return true
+	}
+	if isComplete {
+		// The bytes themselves are searched too, because a header of gzip has a name and a comment.
+		leaks, err := x.searchedSecrets().LeaksFrom(io.MultiReader(signal.Decoding(coding, bytes.NewReader(s.Held)), bytes.NewReader(s.Held)))
 		if !leaks {
 			return err == nil
 		}
 		if plain := signal.Decode(coding, s.Held, inbound.MaxBuffered); plain != nil {
-			x.replaceBody(x.in.Snap.Secrets.Hide(plain))
+			x.replaceBody(x.searchedSecrets().Hide(plain))
 			return true
 		}
 	}
@@ -55,18 +65,31 @@ func (x *Responder) maskURLKey() bool {
 	return true
 }
 
-// contentCoding returns the last field that names a coding, and how many there are.
+// searchedSecrets leaves out the secrets of others for a success, in which they would be ordinary words.
+func (x *Responder) searchedSecrets() *credential.Mask {
+	if x.up.Last.Stream.Head.Status >= 300 {
+		return x.in.Snap.Secrets
+	}
+	return x.in.Plan.OwnSecrets
+}
+
+// contentCoding returns the last coding that the fields name, and how many there are.
 func contentCoding(fields []http1.Field) (coding []byte, count int) {
 	for _, f := range fields {
-		if http1.EqualFold(f.Name, "content-encoding") && !http1.MatchesAny(noCodings, f.Value) {
-			coding, count = f.Value, count+1
+		if !http1.EqualFold(f.Name, "content-encoding") {
+			continue
+		}
+		for item := range bytes.SplitSeq(f.Value, []byte(",")) {
+			if item = bytes.TrimSpace(item); !http1.MatchesAny(noCodings, item) {
+				coding, count = item, count+1
+			}
 		}
 	}
 	return coding, count
 }
 
 func (x *Responder) maskPlain() {
-	s, secrets := &x.up.Last.Stream, x.in.Snap.Secrets
+	s, secrets := &x.up.Last.Stream, x.searchedSecrets()
 	switch {
 	case s.Whole:
 		if masked := secrets.Hide(s.Held); !bytes.Equal(masked, s.Held) {
@@ -80,7 +103,7 @@ func (x *Responder) maskPlain() {
 }
 
 // awaitCompressed reports whether all of the body has arrived in memory.
-func (x *Responder) awaitCompressed() bool {
+func (x *Responder) awaitCompressed(coding []byte) bool {
 	s, patience := &x.up.Last.Stream, streamPatience
 	switch {
 	case http1.IsEventStream(s.Head.Fields), s.Head.Length > maxAwaited:
@@ -88,13 +111,43 @@ func (x *Responder) awaitCompressed() bool {
 	case s.Head.Body == http1.Fixed:
 		patience = documentPatience
 	}
-	return s.PeekFor(patience, x.in.Session.Buffer(), maxAwaited, &x.turn.Memory)
+	return s.PeekFor(patience, x.in.Session.Buffer(), maxAwaited, &x.turn.Memory) || (x.turn.TakesPart() && x.awaitCacheable(coding))
+}
+
+// awaitCacheable waits for the end of a slow document as long as it fits the cache, which it might
+// not do if it were compressed again. Streams are labeled as JSON too, so the text decides: a
+// document is within its first value, and a stream has sent whole values or only white space.
+func (x *Responder) awaitCacheable(coding []byte) bool {
+	s, buf, most := &x.up.Last.Stream, x.in.Session.Buffer(), int(x.in.Plan.Cache.MaxBody)
+	if s.Head.Body == http1.Fixed || hasDocumentType(s.Head.Fields) {
+		return s.Head.Length <= int64(most) && s.Peek(buf, most, &x.turn.Memory)
+	}
+	for held := -1; x.up.Last.IsJSONDocument() && held < len(s.Held) && len(s.Held) <= most; {
+		if text, _ := signal.DecodeStart(nil, coding, s.Held, maxSearched); len(text) > 0 {
+			err := json.NewDecoder(bytes.NewReader(text)).Decode(new(json.RawMessage))
+			return errors.Is(err, io.ErrUnexpectedEOF) && s.Peek(buf, most, &x.turn.Memory)
+		}
+		held = len(s.Held)
+		if s.Peek(buf, held, &x.turn.Memory) || s.PeekFor(streamPatience, buf, most, &x.turn.Memory) {
+			return true
+		}
+	}
+	return false
+}
+
+// documentSubtypes are the media subtypes and suffixes that no stream has.
+var documentSubtypes = []string{"html", "xml", "csv"}
+
+func hasDocumentType(fields []http1.Field) bool {
+	media, _ := http1.Get(fields, "content-type")
+	media, _, _ = bytes.Cut(media, []byte(";"))
+	return http1.MatchesAny(documentSubtypes, bytes.TrimSpace(media[bytes.LastIndexAny(media, "/+")+1:]))
 }
 
 // maskCompressedStream keeps the body in gzip for a caller that accepts it, so that it still fits the cache.
 func (x *Responder) maskCompressedStream(coding []byte) {
 	s := &x.up.Last.Stream
-	s.Filter(func(body io.Reader) io.Reader { return x.in.Snap.Secrets.HidingReader(signal.Decoding(coding, body)) })
+	s.Filter(func(body io.Reader) io.Reader { return x.searchedSecrets().HidingReader(signal.Decoding(coding, body)) })
 	s.Head.Fields = cache.RewrittenFields(s.Head.Fields)
 	isReadByNode := x.up.Last.Measured || x.in.Mode == inbound.ForPart || http1.IsEventStream(s.Head.Fields)
 	if !isReadByNode && cache.AcceptsGzip(x.in.Request.Fields) {

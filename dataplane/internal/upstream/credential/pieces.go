@@ -4,6 +4,9 @@ import (
 	"bytes"
 	"errors"
 	"io"
+	"regexp"
+	"slices"
+	"strings"
 	"sync"
 )
 
@@ -49,7 +52,7 @@ func (m *Mask) LeaksFrom(text io.Reader) (bool, error) {
 		case err != nil:
 			return false, err
 		}
-		piece = append(piece[:0], piece[m.lastWord(piece):]...)
+		piece = append(piece[:0], piece[m.undecidedFrom(piece):]...)
 	}
 }
 
@@ -70,27 +73,57 @@ func (m *Mask) blank(text []byte) []byte {
 	return text
 }
 
-// lastWord is the offset from which the end of text may be the beginning of a secret.
-func (m *Mask) lastWord(text []byte) int {
-	start := len(text)
-	for m != nil && start > 0 && len(text)-start < maxGrowth*m.longest && m.inWords[text[start-1]] {
-		start--
+// unfinishedEscape matches the beginning of an escape, or of a surrogate pair, at the end of a text.
+var unfinishedEscape = regexp.MustCompile(
+	`(%[[:xdigit:]]?|\\x[[:xdigit:]]?|\\U[[:xdigit:]]{0,7}|\\u[dD][89abAB][[:xdigit:]]{2}(\\(u[[:xdigit:]]{0,3})?)?|\\(u[[:xdigit:]]{0,3})?)$`)
+
+// undecidedFrom is the offset from which the end of text may be the beginning of a secret.
+func (m *Mask) undecidedFrom(text []byte) int {
+	run := len(text)
+	for m != nil && run > 0 && len(text)-run < maxGrowth*m.longest && m.inWords[text[run-1]] {
+		run--
 	}
-	return start
+	if run == len(text) {
+		return run
+	}
+	plain, at := withOffsets(text[run:])
+	first := len(plain)
+	for range maxEscapes + 1 {
+		first = min(first, at[m.wordBegins(plain)])
+		if !isEscaped(plain) {
+			break
+		}
+		if escape := unfinishedEscape.FindIndex(plain); escape != nil {
+			plain = plain[:escape[0]]
+		}
+		plain, at = unescapeOnce(plain, at)
+	}
+	return run + first
 }
 
-// maskedReader holds back only an unfinished last word, so a complete line or event never waits.
+// wordBegins is the offset of the longest end of plain with which a word begins, or its length.
+func (m *Mask) wordBegins(plain []byte) int {
+	from := max(len(plain)-m.longest, 0)
+	for end := string(plain[from:]); end != ""; end = end[1:] {
+		if i, _ := slices.BinarySearch(m.words, end); i < len(m.words) && strings.HasPrefix(m.words[i], end) {
+			return len(plain) - len(end)
+		}
+	}
+	return len(plain)
+}
+
+// maskedReader holds back only what may be the beginning of a secret, so a complete line or event never waits.
 type maskedReader struct {
 	mask *Mask
 	from io.Reader
 	hide func([]byte) []byte
 
 	text  []byte // read, masked and not returned yet
-	ready int    // the bytes of text before its last word
+	ready int    // the bytes of text that cannot begin a secret
 	err   error  // of from
 }
 
-// Read implements io.Reader. The last word of a text that breaks off is dropped, since it may be most of a secret.
+// Read implements io.Reader. The undecided end of a text that breaks off is dropped, since it may be most of a secret.
 func (r *maskedReader) Read(p []byte) (int, error) {
 	for r.ready == 0 && r.err == nil && len(p) > 0 {
 		var n int
@@ -99,7 +132,7 @@ func (r *maskedReader) Read(p []byte) (int, error) {
 		if r.mask.Leaks(r.text) {
 			r.text = r.hide(r.text)
 		}
-		r.ready = r.mask.lastWord(r.text)
+		r.ready = r.mask.undecidedFrom(r.text)
 		if errors.Is(r.err, io.EOF) {
 			r.ready = len(r.text)
 		}

@@ -54,3 +54,17 @@ func TestLongTextIsHiddenInPieces(t *testing.T) {
 		t.Errorf("%d bytes, with %d secrets", len(got), strings.Count(string(got), pieceSecret))
 	}
 }
+
+func TestOnlyThePossibleBeginningOfASecretWaits(t *testing.T) {
+	m := NewMask(nil, pieceSecret, "two words", "😀 smile")
+	for _, row := range []struct{ passed, held string }{
+		{" ", ""}, {"12", ""}, {"345", ""}, {"face", ""}, {"\x00\x03key", ""}, {"canary/kex", ""}, {"%22", ""}, {`\/`, ""},
+		{"a", "c"}, {"can", "canary/"}, {"a ", "two "}, {"a", "Y2Fu"},
+		{"12", "%"}, {"a", `\u00`}, {"a", "canary%2"}, {"a", "canary%252"}, {"a", `%63anary\\\`}, {"a", `\ud83d`}, {"a", `\ud83d\ude`},
+	} {
+		got, _ := io.ReadAll(m.HidingReader(io.MultiReader(strings.NewReader(row.passed+row.held), iotest.ErrReader(io.ErrNoProgress))))
+		if string(got) != row.passed {
+			t.Errorf("of %q, %q has passed, want %q", row.passed+row.held, got, row.passed)
+		}
+	}
+}
