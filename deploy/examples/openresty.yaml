@@ -16,7 +16,7 @@ proxy:
   cache_max_body_size: 256KiB
   # The load balancer is in one of these networks, and reports the client's address.
   trusted_proxies: [127.0.0.0/8, 10.0.0.0/8, 172.16.0.0/12, 192.168.0.0/16, "::1/128", "fc00::/7"]
-  allowed_ips: [] # Empty is everyone. The steps make a caller of the networks of "geo $allowed_ip".
+  allowed_ips: [] # The steps make a caller of the networks of "geo $allowed_ip".
 
 server:
   max_connections: 32768 # worker_processes times worker_connections

@@ -126,7 +126,7 @@ func (m move) startStoppedStack() {
 
 func (m move) toProcesses() {
 	nats := "127.0.0.1:" + freePort(m.t)
-	m.env = append(m.env, "APIPROXY_NATS_LISTEN="+nats)
+	m.env = append(m.env, "APIPROXY_NATS_LISTEN="+nats, "APIPROXY_LISTEN="+m.control)
 	own := strings.NewReplacer("127.0.0.1:8080", m.proxy, "127.0.0.1:8090", m.control, "127.0.0.1:4222", nats)
 	steps := m.blocks("deploy.md", "Move to a cluster")
 	m.launch(own.Replace(steps[1]), "controlplane --")

@@ -31,7 +31,7 @@ func TestCommandLine(t *testing.T) {
 }
 
 func runExamples(t *testing.T, page string) {
-	c := start(t, 3, "{}", func(o *cluster.Options) { o.Version = "0.7.0" })
+	c := start(t, 3, "proxy: {unknown_callers: allow}", func(o *cluster.Options) { o.Version = "0.7.0" })
 	dir := t.TempDir()
 	bin, err := rig.CurrentBin("apiproxy.internal/controlplane/cmd/apiproxy")
 	if err != nil {

@@ -22,7 +22,7 @@ import (
 // Redis.
 func TestSharedContents(t *testing.T) {
 	test := func(t *testing.T, contents func() string, changes ...func(o *cluster.Options)) {
-		b := clustertest.StartSharing(t, 2, "proxy: {cache_ttl: 60s, trusted_proxies: [127.0.0.1/32]}", nil, changes...)
+		b := clustertest.StartSharing(t, 2, "proxy: {cache_ttl: 60s, trusted_proxies: [127.0.0.1/32], unknown_callers: allow}", nil, changes...)
 		plain := []string{"User-Agent", "canary-agent", "X-Forwarded-For", "203.0.113.77", "X-Request-ID", "canary-id"}
 		for _, header := range [][]string{append(plain, "Authorization", "Bearer canary-token", "Cookie", "canary=1"), plain} {
 			for _, path := range []string{"/coingecko/test", "/zerion/v1/test"} {

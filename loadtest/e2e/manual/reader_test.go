@@ -77,6 +77,7 @@ func (r *reader) launch(configuration string) (*rig.Process, error) {
 	seed := fmt.Appendf(nil, "%s\nproxy:\n  egress_proxy: {url: %q}\n%s", before, r.internet.url, after)
 	env := append([]string{"SSL_CERT_FILE=" + r.internet.trusted, "HOME=" + r.dir}, secrets...)
 	c := rig.NewForTest(r.t, rig.Options{Bin: r.bin, Seed: seed, NodeEnv: env}, 0, 0)
+	rig.Must(r.t, os.Symlink(c.Dir, filepath.Join(r.dir, "apiproxy-data")))
 	return c.LaunchRun(porttest.Addr(r.t), r.controller)
 }
 

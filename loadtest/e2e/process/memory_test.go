@@ -22,7 +22,7 @@ func TestVarietyOfClients(t *testing.T) {
 	const clients = 1_000_000
 	p := run(t, `
 rate_limit: {per_ip: {rate: 1/h, burst: 10}}
-proxy: {trusted_proxies: [127.0.0.1/32]}
+proxy: {trusted_proxies: [127.0.0.1/32], unknown_callers: allow}
 providers: {up: {upstream: "http://`+startSink(t)+`"}}
 `, "-")
 	heavy := func(dst []byte, _ int) []byte {

@@ -54,7 +54,7 @@ func TestThroughTheBalancer(t *testing.T) {
 	s.closes(c, 4000, "enough")
 
 	// Some libraries name the host that they connect to as their origin.
-	for origin, want := range map[string]string{"http://" + addr: "k=redacted", "https://other.example": "websocket.origins", "http://api-proxy": "websocket.origins"} {
+	for origin, want := range map[string]string{"http://" + addr: "k=redacted", "https://other.example": "proxy.cors.origins", "http://api-proxy": "proxy.cors.origins"} {
 		a, err := s.Client.Try("GET", "http://"+addr+"/api/?refuse", "", "Origin", origin, "Connection", "Upgrade", "Upgrade", "websocket",
 			"Sec-WebSocket-Version", "13", "Sec-WebSocket-Key", "AAAAAAAAAAAAAAAAAAAAAA==")
 		if err != nil || a.Status != 403 || !strings.Contains(a.Body, want) {

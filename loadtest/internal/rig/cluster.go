@@ -155,7 +155,11 @@ func (c *Cluster) NATSURL() string {
 }
 
 func (c *Cluster) nodeEnv() []string {
-	return slices.Concat(c.NodeEnv, variable("APIPROXY_NATS_SECRET", c.secret()))
+	var unbound []string
+	if len(c.Controllers) > 0 && !c.SeedNodes { // Only a node's own file would permit the keys for the mocks.
+		unbound = []string{"APIPROXY_BIND_KEYS=false"}
+	}
+	return slices.Concat(unbound, c.NodeEnv, variable("APIPROXY_NATS_SECRET", c.secret()))
 }
 
 func (c *Cluster) controllerEnv() []string {

@@ -17,7 +17,7 @@ rate_limit:
   global: {rate: 100000}
   per_ip: {rate: 1/h, burst: 2}
   per_provider: {coingecko: {rate: 100000}}
-proxy: {max_body_size: 1KiB, trusted_proxies: [127.0.0.0/8]}
+proxy: {max_body_size: 1KiB, trusted_proxies: [127.0.0.0/8], unknown_callers: allow}
 plans: {small: {unit: credits, windows: {day: {limit: 10, per: day}}, costs: [{path: /status/201, cost: 11}, {path: /status/202, cost: 7}]}}
 providers:
   zerion: {prefix: /zerion/, upstream: "http://127.0.0.1:1", cache_mode: "off", retry: {times: 0}, auth: {type: basic, username_env: ZERION_API_KEY}}

@@ -12,7 +12,7 @@ import (
 // within the test.
 func TestClientAddress(t *testing.T) {
 	const bucket = 5
-	trusting := "proxy: {trusted_proxies: [127.0.0.0/8, 10.0.0.0/8]}\n"
+	trusting := "proxy: {trusted_proxies: [127.0.0.0/8, 10.0.0.0/8], unknown_callers: allow}\n"
 	random := func(rnd *rand.Rand) string {
 		return netip.AddrFrom4([4]byte{203, byte(rnd.Uint32()), byte(rnd.Uint32()), byte(rnd.Uint32())}).String()
 	}

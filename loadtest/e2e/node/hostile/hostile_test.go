@@ -57,6 +57,7 @@ providers:
 `)
 	b.Node = e2e.StartNode(tb, doc, slog.LevelInfo, func(o *node.Options) {
 		o.DrainTimeout = time.Second
+		o.RefuseWebPages = false // The corpus shows that a foreign Origin is not forwarded.
 		o.Lookup = func(name string) (string, bool) { return credential, name == "KEY" }
 	})
 	tb.Cleanup(func() {
