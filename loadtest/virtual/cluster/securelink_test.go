@@ -114,7 +114,7 @@ func (c *linked) hasRecovered() bool {
 
 func TestSecureNodeObeysOnlyAControllerWithItsSecret(t *testing.T) {
 	for name, test := range map[string]struct{ secret, logged string }{
-		"no secret":      {"", "set --nats-tls-ca, or remove --secure-link"},
+		"no secret":      {"", "set --nats-tls-ca, or set --secure-link=false"},
 		"another secret": {secondSecret, "the controller needs the same secret"},
 	} {
 		e2e.RunVirtual(t, name, func(t *testing.T) {

@@ -90,6 +90,7 @@ func TestWhoIsAdmitted(t *testing.T) {
 					}
 				}
 			}
+			time.Sleep(2 * time.Second) // The log is written in the background.
 			ready, doc := all[3].client.Get(b.URL(0)+"/ready"), b.Nodes[0].Status()
 			logged := strings.Count(b.Log("node-1", "error.log"), "proxy.allowed_ips")
 			if (ready.Status != http.StatusOK) != c.unready || hasKind(doc.Problems, status.AdmissionUnstated) != c.unready || (logged == 1) != c.unready {
