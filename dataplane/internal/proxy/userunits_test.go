@@ -34,6 +34,27 @@ func TestBatchGetsOnlyTheUsersAllowance(t *testing.T) {
 	}
 }
 
+// These calls belong to an earlier stage than eth_call, so no part tries them once state has been read.
+func TestCallsBeyondTheAllowanceBlamePerUser(t *testing.T) {
+	for name, rest := range map[string][]string{
+		"logs":           many(10, someLogs),
+		"the head":       {`eth_blockNumber []`},
+		"a nonce":        many(1, `eth_getTransactionCount ["%#x","latest"]`),
+		"state and logs": append(many(2, `eth_getBalance ["%#x","latest"]`), many(2, someLogs)...),
+	} {
+		inBubble(t, name, func(t *testing.T) {
+			b := newBucketBench(t, thirtyCalls)
+			c := b.postCalls(batchOf(many(30, someState), rest), ann)
+			if _, served := c.codes(t); served != 30 || strings.Count(c.body, "per_user") != len(rest) {
+				t.Errorf("%d calls were served: %s", served, c.body[len(c.body)-300:])
+			}
+			if line := b.lines(1)[0]; !strings.Contains(line, namesPerUser) {
+				t.Errorf("the log has %s", line)
+			}
+		})
+	}
+}
+
 func TestOneCallMayCostMoreThanTheUsersBurst(t *testing.T) {
 	for _, calls := range []int{1, 5} {
 		inBubble(t, fmt.Sprint(calls), func(t *testing.T) {
