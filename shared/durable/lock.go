@@ -23,7 +23,7 @@ func Lock(dir, name string) (unlock func(), err error) {
 	}
 	if isHeldByAnother := tryLock(f); isHeldByAnother {
 		_ = f.Close()
-		return func() {}, fmt.Errorf("%w %s; stop that process first, or give each its own --data-dir", ErrInUse, dir)
+		return func() {}, fmt.Errorf("%w %s; stop that process first, or give each its own --data-dir; a stopping process holds the directory until it has finished draining", ErrInUse, dir)
 	}
 	return sync.OnceFunc(func() {
 		release(f)
