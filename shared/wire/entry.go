@@ -90,6 +90,8 @@ type Member struct {
 	Reason      string    `json:"reason,omitempty"` // how it is known, for Gone; ReasonSilent is no proof
 	Epoch       uint64    `json:"epoch,omitempty"`  // of the leader that wrote it; 0 = of the first release
 	Bounds      *Bounds   `json:"bounds,omitempty"` // nil = not known
+	// DiedUnheard says that a dead node may have served without a leader after its last report.
+	DiedUnheard bool `json:"died_unheard,omitempty"`
 }
 
 // Bounds are the most that a node can hold without a leader. Durations are in

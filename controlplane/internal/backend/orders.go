@@ -16,21 +16,24 @@ import (
 	"apiproxy.internal/shared/wire"
 )
 
-// ConfirmDeath takes an operator's word that a node is dead.
-func (b *Backend) ConfirmDeath(_ context.Context, node, _, _ string) (err error) {
+// ConfirmDeath takes an operator's word that a node is dead, and returns the node's state.
+func (b *Backend) ConfirmDeath(_ context.Context, node, _, _ string) (state string, err error) {
 	err = b.leading(func() (err error) {
-		b.ask(func(l *leader.Leader, now time.Time) { err = l.Confirm(now, node) })
+		b.ask(func(l *leader.Leader, now time.Time) {
+			err = l.Confirm(now, node)
+			state = l.NodeState(node)
+		})
 		return err
 	})
 	switch {
 	case errors.Is(err, httpapi.ErrDeposed), errors.Is(err, httpapi.ErrUnavailable), errors.Is(err, httpapi.ErrUncertain):
-		return err
+		return "", err
 	case errors.Is(err, leader.ErrUnknownNode):
-		return fmt.Errorf("%w: no node has the id %q", httpapi.ErrUnknown, node)
+		return "", fmt.Errorf("%w: no node has the id %q", httpapi.ErrUnknown, node)
 	case err != nil:
-		return fmt.Errorf("%w: %w", httpapi.ErrConflict, err)
+		return "", fmt.Errorf("%w: %w", httpapi.ErrConflict, err)
 	}
-	return nil
+	return state, nil
 }
 
 // ForgetRestored takes an operator's word that all listed nodes are those of a backup.

@@ -258,7 +258,7 @@ func drawAccounts(t *table, accounts []client.Account) {
 	drawPacing(t, accounts)
 }
 
-const unaccountedWords = "Unaccounted units may have been spent by a lost or crashed node, so LEFT does not include them."
+const unaccountedWords = "Unaccounted units may have been spent by a lost or crashed node, or since a restored copy was made, so LEFT does not include them."
 
 // drawUnaccounted explains the word if a row has it.
 func drawUnaccounted(t *table, accounts []client.Account) {

@@ -46,7 +46,13 @@ func (a *app) nodes() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return a.show(answer.Text, func(t *table) { t.line("%s is gone; the others get its share.", answer.Value.ID) })
+			return a.show(answer.Text, func(t *table) {
+				if answer.Value.State != status.Gone {
+					t.line("%s keeps running; the shares that were lost with its earlier disk are free.", answer.Value.ID)
+					return
+				}
+				t.line("%s is gone; the others get its share.", answer.Value.ID)
+			})
 		},
 	}
 	a.because(forget)

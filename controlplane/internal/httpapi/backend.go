@@ -81,7 +81,8 @@ type Cluster interface {
 type Orders interface {
 	// ConfirmDeath takes an operator's word that a node is dead, so that its share
 	// can be given away. ErrUnknown, or ErrConflict if it is heard of right now.
-	ConfirmDeath(ctx context.Context, node, author, reason string) error
+	// A node that is back with an empty disk loses only its earlier shares, and keeps its state.
+	ConfirmDeath(ctx context.Context, node, author, reason string) (state string, err error)
 	// ForgetRestored takes an operator's word that the store is from a backup, whose nodes
 	// are all dead. It returns their ids.
 	ForgetRestored(ctx context.Context) ([]string, error)

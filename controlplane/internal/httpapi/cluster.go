@@ -37,7 +37,7 @@ type nodeInput struct {
 type nodeOutput struct {
 	Body struct {
 		ID    string `json:"id"`
-		State string `json:"state" enum:"gone"`
+		State string `json:"state" enum:"gone,live,draining" doc:"A node that is back with an empty disk keeps its state, and loses only its earlier shares."`
 	} `nameHint:"DeadNode"`
 }
 
@@ -46,13 +46,14 @@ func (s *Server) deleteNode(ctx context.Context, in *nodeInput) (*nodeOutput, er
 	acting, cancel := act(ctx)
 	defer cancel()
 	before := s.nodeState(in.ID)
-	if err := s.options.Backend.ConfirmDeath(acting, in.ID, c.change.author, c.change.reason); err != nil {
+	state, err := s.options.Backend.ConfirmDeath(acting, in.ID, c.change.author, c.change.reason)
+	if err != nil {
 		return nil, s.fail(ctx, err)
 	}
 	c.result = "done"
-	c.changed(before, status.Gone, "nodes", in.ID, "state")
+	c.changed(before, state, "nodes", in.ID, "state")
 	out := &nodeOutput{}
-	out.Body.ID, out.Body.State = in.ID, status.Gone
+	out.Body.ID, out.Body.State = in.ID, state
 	return out, nil
 }
 

@@ -151,18 +151,18 @@ func (f *fake) ForgetRestored(context.Context) ([]string, error) {
 	return []string{"n2"}, nil
 }
 
-func (f *fake) ConfirmDeath(_ context.Context, node, _, _ string) error {
+func (f *fake) ConfirmDeath(_ context.Context, node, _, _ string) (string, error) {
 	i := slices.IndexFunc(f.nodes, func(n Node) bool { return n.ID == node })
 	switch {
 	case f.fail != nil:
-		return f.fail
+		return "", f.fail
 	case i < 0:
-		return fmt.Errorf("%w: no node %.64q; /api/v1/nodes lists them", ErrUnknown, node)
+		return "", fmt.Errorf("%w: no node %.64q; /api/v1/nodes lists them", ErrUnknown, node)
 	case f.nodes[i].State == status.Live:
-		return fmt.Errorf("%w: node %s is live; stop it first", ErrConflict, node)
+		return "", fmt.Errorf("%w: node %s is live; stop it first", ErrConflict, node)
 	}
 	f.write()
-	return nil
+	return status.Gone, nil
 }
 
 func (f *fake) write() {

@@ -90,7 +90,7 @@ func (l *Leader) reviewIdlePeriod(now time.Time, name string) {
 // reports of an idle cluster, because the other nodes can spend the budget meanwhile.
 const silentAfter = time.Duration(quota.IdleTick + 2*quota.Tick)
 
-// listSilent lists the nodes that may be spending idle shares of periods.
+// listSilent lists the nodes that may have spent idle shares of periods.
 func (l *Leader) listSilent(now time.Time) {
 	before := l.periods.silent
 	l.periods.silent = nil

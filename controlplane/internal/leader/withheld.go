@@ -54,8 +54,7 @@ func (l *Leader) withheldOfPeriods(now time.Time) (all []status.Withheld) {
 		b := l.periods.book.Ledger(name)
 		units := b.Releasable()
 		for _, id := range slices.Sorted(maps.Keys(units)) {
-			// A node that is back with an empty disk cannot be forgotten.
-			if m, _ := l.members.Get(id); listed[id] || m.State == status.Live || m.State == status.Draining {
+			if listed[id] {
 				continue
 			}
 			listed[id] = true
@@ -89,12 +88,12 @@ func (l *Leader) reviewWithheld(now time.Time) {
 	}
 	for _, name := range l.periods.active {
 		b := l.periods.book.Ledger(name)
-		if s := b.Status(l.wall(now)); s.Withheld > 0 {
+		if s := b.Status(l.wall(now)); s.Withheld+s.Assumed > 0 {
 			left := s.End.Sub(l.wall(now))
 			if b.ReleasesLost() {
 				left = min(left, l.untilNextLoss(now))
 			}
-			all = append(all, wire.Withheld{Name: name, Units: s.Withheld, LeftMS: max(left.Milliseconds(), 1000)})
+			all = append(all, wire.Withheld{Name: name, Units: s.Withheld + s.Assumed, LeftMS: max(left.Milliseconds(), 1000)})
 		}
 	}
 	l.withheldNotices = all

@@ -1,6 +1,11 @@
 package membership
 
-import "time"
+import (
+	"math"
+	"time"
+
+	"apiproxy.internal/shared/quota"
+)
 
 // With LostAfter, a node counts as dead without proof once it has sent no report and its address
 // has not responded for that long. Only time counts during which this leader could have heard it.
@@ -42,10 +47,24 @@ func (m *Members) isLost(n *member, now int64) bool {
 	return applies && left == 0
 }
 
-// MayServeUnheard lists the nodes that have been silent for a time, and may still run. That includes lost ones.
+// noReport is the nonce of a node that only an earlier leader has heard.
+const noReport = math.MinInt64
+
+// mayHaveServedAlone reports whether a node that is found dead had the time to use its standby shares.
+func (n *member) mayHaveServedAlone(now int64) bool {
+	needed := time.Duration(quota.StandbyAfter)
+	if n.draining { // Its first probe comes only once it is suspect.
+		needed += SuspectAfter
+	}
+	return n.nonce == noReport || time.Duration(now-n.reported) >= needed
+}
+
+// MayServeUnheard lists the nodes that may have served since their last report: those that have been silent for a
+// time, lost ones, and those that died unheard.
 func (m *Members) MayServeUnheard(now int64, atLeast time.Duration) (all []Node) {
 	for _, n := range m.order {
-		if silence(n, now) >= atLeast && (!n.Dead() || n.Reason == ReasonLost) {
+		isSilent := silence(n, now) >= atLeast && (!n.Dead() || n.Reason == ReasonLost)
+		if isSilent || (n.DiedUnheard && !n.Left()) {
 			all = append(all, n.Node)
 		}
 	}

@@ -65,6 +65,7 @@ type Node struct {
 	State       string // status.Live, Suspect, Draining or Gone
 	Seen        int64  // the last sign of life, in the caller's nanoseconds
 	Reason      string // for Gone
+	DiedUnheard bool   // It may have served without a leader between its last report and its death.
 }
 
 // Dead reports whether the node's death is proven.
@@ -222,7 +223,7 @@ func (n *member) wanted() string {
 }
 
 func (n *member) set(state string, now int64) {
-	n.State, n.changed, n.Reason = state, now, ""
+	n.State, n.changed, n.Reason, n.DiedUnheard = state, now, "", false
 }
 
 // heard takes a report of the process that is the node.
@@ -264,6 +265,7 @@ func (m *Members) markGone(n *member, reason string, now int64, out *Outcome) {
 	}
 	n.set(status.Gone, now)
 	n.Reason = reason
+	n.DiedUnheard = n.Dead() && !n.Left() && n.mayHaveServedAlone(now)
 	out.tell(n, Gone, reason)
 	out.write(n)
 }
@@ -340,13 +342,13 @@ func order(w wire.Member) int {
 
 // seeded is a node as it was written. How long it has been gone is known by the dates.
 func (m *Members) seeded(w wire.Member, now int64, date time.Time) *member {
-	n := &member{Node: Node{ID: w.Node, Incarnation: w.Incarnation, Address: w.Address, TLS: w.TLS, Version: w.Version}, nonce: -1 << 63}
+	n := &member{Node: Node{ID: w.Node, Incarnation: w.Incarnation, Address: w.Address, TLS: w.TLS, Version: w.Version}, nonce: noReport}
 	n.reached = now
 	n.Seen, n.draining = now, w.State == status.Draining
 	n.set(n.wanted(), now)
 	if w.State == status.Gone {
 		n.set(status.Gone, now-int64(min(max(date.Sub(w.Time), 0), m.keep())))
-		n.Reason = w.Reason
+		n.Reason, n.DiedUnheard = w.Reason, w.DiedUnheard
 	}
 	return n
 }

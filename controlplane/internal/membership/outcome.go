@@ -70,6 +70,6 @@ func (out *Outcome) write(n *member) { out.Writes = append(out.Writes, n.Entry()
 func (n Node) Entry() wire.Member {
 	return wire.Member{
 		Head: wire.Now(), Node: n.ID, Incarnation: n.Incarnation, Address: n.Address, TLS: n.TLS,
-		Version: n.Version, State: n.State, Reason: n.Reason,
+		Version: n.Version, State: n.State, Reason: n.Reason, DiedUnheard: n.DiedUnheard,
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -154,6 +155,112 @@ func TestCutOffNodeKeepsAnIdleBudget(t *testing.T) {
 	}
 }
 
+func TestNodeThatDiedUnheardKeepsAnIdleBudget(t *testing.T) {
+	const limit = 240
+	cutOff := func(b *bench) (served int) {
+		b.Link(0).Cut()
+		time.Sleep(4 * time.Second) // virtual
+		served = b.spend(0, limit)
+		b.CrashNode(0)
+		return served
+	}
+	for name, scene := range map[string]func(*bench) int{
+		"cut off": cutOff,
+		"cut off, and a new leader": func(b *bench) int {
+			served := cutOff(b)
+			time.Sleep(5 * time.Second) // virtual
+			b.CrashController()
+			rig.Must(b.T, b.StartController())
+			return served
+		},
+		"during an outage": func(b *bench) int {
+			b.MustStopController()
+			time.Sleep(3 * time.Second) // virtual
+			served := b.spend(0, limit)
+			b.CrashNode(0)
+			rig.Must(b.T, b.StartController())
+			return served
+		},
+	} {
+		for _, nodes := range []int{2, 3} {
+			e2e.RunVirtual(t, fmt.Sprint(name, ", ", nodes), func(t *testing.T) {
+				b := start(t, nodes, budgetOf("{limit: 240, per: month}")+shippedLostAfter)
+				time.Sleep(4 * time.Second) // virtual
+				alone := scene(b)
+				time.Sleep(15 * time.Second) // virtual
+				others := b.spend(1, limit)
+				if alone != limit/(2*nodes) || alone+others != limit {
+					t.Errorf("%d and %d of %d were served: %+v", alone, others, limit, b.budget())
+				}
+				time.Sleep(2 * time.Second) // virtual
+				if !b.suggests("apiproxy nodes forget node-1") {
+					t.Errorf("no command: %+v", b.Status(b.ControlURL()).Problems)
+				}
+				b.API("DELETE", "/api/v1/nodes/node-1", "")
+				time.Sleep(2 * time.Second) // virtual
+				if freed := b.spend(1, limit); freed != alone {
+					t.Errorf("%d were freed: %+v", freed, b.budget())
+				}
+			})
+		}
+	}
+}
+
+func TestOrdinaryEndOfANodeCostsNoIdleBudget(t *testing.T) {
+	for name, end := range map[string]func(*bench){
+		"a kill": func(b *bench) { b.CrashNode(0) },
+		"a stop": func(b *bench) { rig.Must(b.T, b.Nodes[0].Stop(b.T.Context())) },
+		"a kill, and a new leader": func(b *bench) {
+			b.CrashNode(0)
+			time.Sleep(3 * time.Second) // virtual
+			b.CrashController()
+			rig.Must(b.T, b.StartController())
+		},
+		"a restart during an outage": func(b *bench) {
+			b.CrashController()
+			b.CrashNode(0)
+			rig.Must(b.T, b.StartController())
+			time.Sleep(3 * time.Second) // virtual
+			rig.Must(b.T, b.RestartNode(0))
+		},
+	} {
+		e2e.RunVirtual(t, name, func(t *testing.T) {
+			b := start(t, 3, budgetOf("{limit: 240, per: month}")+shippedLostAfter)
+			time.Sleep(4 * time.Second) // virtual
+			end(b)
+			time.Sleep(25 * time.Second) // virtual
+			if served := b.spend(1, 300); served != 240 {
+				t.Errorf("%d of 240 were served: %+v", served, b.budget())
+			}
+		})
+	}
+}
+
+func TestForgetFreesTheSharesOfAnEarlierDisk(t *testing.T) {
+	const limit, path = 240, "/api/v1/nodes/node-1"
+	for _, nodes := range []int{1, 3} {
+		e2e.RunVirtual(t, fmt.Sprint(nodes), func(t *testing.T) {
+			b := start(t, nodes, clustertest.Plan("alchemy", "{limit: 240, per: month}", []int{1})+shippedLostAfter)
+			time.Sleep(3 * time.Second) // virtual
+			b.ReplaceNode(0)
+			time.Sleep(30 * time.Second) // virtual
+			if !b.suggests("apiproxy nodes forget node-1") {
+				t.Errorf("no command: %+v", b.Status(b.ControlURL()).Problems)
+			}
+			if a := b.API("DELETE", path, ""); !strings.Contains(string(a.Body), `"live"`) {
+				t.Errorf("the response is %s", a.Body)
+			}
+			time.Sleep(2 * time.Second) // virtual
+			if b.suggests("apiproxy nodes forget node-1") || b.Node("node-1").State != status.Live || b.Month().Standby == 0 {
+				t.Errorf("afterwards: %+v, %+v", b.Node("node-1"), b.Month())
+			}
+			if served := b.spend(0, 2*limit); served < limit*95/100 || served > limit {
+				t.Errorf("%d of %d were served: %+v", served, limit, b.Month())
+			}
+		})
+	}
+}
+
 func TestKeptBackIdleShareReturns(t *testing.T) {
 	const limit = 240
 	for name, row := range map[string]struct {
@@ -271,6 +378,11 @@ func TestRestoreChargesTheTimeSinceTheBackup(t *testing.T) {
 				if nodes == 1 {
 					if served := b.spend(0, 960); float64(served) != 960-row.used-row.assumed {
 						t.Errorf("%d were served: %+v", served, b.Month())
+					}
+					time.Sleep(2 * time.Second) // virtual
+					refusal := b.Get(b.URL(0) + "/alchemy/bytes/1")
+					if strings.Contains(string(refusal.Body), "apiproxy accounts used") != (row.assumed > 0) {
+						t.Errorf("the refusal is %s", refusal.Body)
 					}
 				}
 			})
