@@ -61,6 +61,12 @@ var changing = []string{
 }
 
 func (r *report) jsonrpc(path string, p *Provider) {
+	// A provider that was added as REST has this mode without anybody's choice.
+	if p.Protocol == ProtocolJSONRPC && p.CacheMode == CacheRFC9111 {
+		provider := strings.TrimSuffix(path, ".jsonrpc")
+		r.warn(child(provider, "cache_mode"), "is rfc9111, so JSON-RPC results are cached only if their headers allow it, which is rare",
+			"to cache them, write default, or run: apiproxy providers set "+strings.TrimPrefix(provider, "providers.")+" cache_mode=default")
+	}
 	if p.JSONRPC == nil {
 		return
 	}
