@@ -28,16 +28,18 @@ func onOneOrThreeNodes(t *testing.T, name string, test func(t *testing.T, start 
 func TestOnlyAPresetsGETOutlastsItsCaller(t *testing.T) {
 	for settings, outlasts := range map[string]bool{
 		"auth: {type: none}": false,
-		"auth: {type: none}, isolate_failures: {first_probe: 2s}": false,
-		"auth: {type: none}, finish_abandoned_gets: true":         true,
-		"preset: zerion-developer":                                true,
-		"preset: zerion-developer, finish_abandoned_gets: false":  false,
+		"auth: {type: none}, isolate_failures: {first_probe: 2s}":             false,
+		"auth: {type: none}, finish_abandoned_gets: true":                     true,
+		"preset: zerion-developer":                                            true,
+		"preset: zerion-developer, finish_abandoned_gets: false":              false,
+		"auth: {type: none}, max_concurrent: 4":                               true,
+		"auth: {type: none}, max_concurrent: 4, finish_abandoned_gets: false": false,
 	} {
 		onOneOrThreeNodes(t, settings, func(t *testing.T, start func(string) *e2e.Cluster) {
 			var taken atomic.Bool
 			queue := e2e.NewServer(t, http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
 				select {
-				case <-time.After(10 * time.Second):
+				case <-time.After(4 * time.Second):
 					taken.Store(true)
 				case <-r.Context().Done():
 				}
