@@ -2,26 +2,34 @@ package transactions
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"apiproxy.internal/loadtest/e2e"
+	"apiproxy.internal/loadtest/internal/rig"
 	"apiproxy.internal/loadtest/internal/timeline"
 )
 
 // startWithSpare returns a bench whose spare sees each block so much later, and one transaction that is yet to be mined.
 func startWithSpare(t *testing.T, nodes int, lag time.Duration) (*bench, timeline.Transaction) {
-	b, spare := direct(t, blockTime), newUpstream(t, blockTime)
-	const keys = "keys: [{value_env: ALCHEMY_API_KEY}]"
-	b.launch(nodes, fmt.Sprintf(`proxy: {cache_size: 1MiB}
-plans: {daily: {windows: {day: {limit: 100k, per: day}}}}
-providers: {api: {preset: alchemy-free, upstream: %q, order: [default], accounts: {default: {%s}, spare: {plan: daily, upstream: %q, %[2]s}}}}`,
-		b.upstream.url, keys, spare.url))
+	b, spare := startPair(t, nodes, blockTime, "preset: alchemy-free")
 	time.Sleep(lag) // virtual
 	tx := b.upstream.schedule(address(0), 2)
 	spare.with(func() { spare.lag, spare.line.Transactions = lag, []timeline.Transaction{tx} })
 	return b, tx
+}
+
+// startPair returns a bench with a level spare. The settings are those of the provider.
+func startPair(t *testing.T, nodes int, blockTime time.Duration, settings string) (*bench, *upstream) {
+	b, spare := direct(t, blockTime), newUpstream(t, blockTime)
+	const keys = "keys: [{value_env: ALCHEMY_API_KEY}]"
+	b.launch(nodes, fmt.Sprintf(`proxy: {cache_size: 1MiB}
+plans: {daily: {windows: {day: {limit: 100k, per: day}}}}
+providers: {api: {%[4]s, upstream: %[1]q, order: [default], accounts: {default: {%s}, spare: {plan: daily, upstream: %q, %[2]s}}}}`,
+		b.upstream.url, keys, spare.url, settings))
+	return b, spare
 }
 
 func TestLaggingSpareDeniesNoTransaction(t *testing.T) {
@@ -50,7 +58,7 @@ func TestLaggingSpareDeniesNoTransaction(t *testing.T) {
 						}
 					}
 				}
-				for _, r := range b.postAtAll(nonce(tx.Sender)) {
+				for _, r := range slices.Concat(b.postAtAll(pendingNonce(tx.Sender)), b.postAtAll(nonce(tx.Sender))) {
 					if name != "nonce too low" && r.result() != "" {
 						b.wantUsedNonce(tx, r)
 					}
@@ -76,6 +84,112 @@ func TestSpareServesPendingReceiptsOnceTheNonceHasABlock(t *testing.T) {
 			}
 		}
 	})
+}
+
+func pendingNonce(sender string) string {
+	return strings.Replace(nonce(sender), "latest", "pending", 1)
+}
+
+func TestLaggingSpareGivesNoUsedNonceForSigning(t *testing.T) {
+	onOneAndThree(t, "", func(t *testing.T, nodes int) {
+		b, tx := startWithSpare(t, nodes, 3*blockTime)
+		b.postAtAll(nonce(tx.Sender))
+		time.Sleep(b.upstream.until(tx)) // virtual
+		b.wantUsedNonce(tx, b.post(nonce(tx.Sender)))
+		b.upstream.with(func() { b.upstream.failing = "*" })
+		for _, r := range b.postAtAll(pendingNonce(tx.Sender)) {
+			if r.Status != 503 {
+				t.Errorf("got %v, want the first upstream's error", r)
+			}
+		}
+	})
+}
+
+// The first upstream reports no head after the nonces.
+func TestLevelSpareServesAWalletAfterANonce(t *testing.T) {
+	for _, blockTime := range []time.Duration{250 * ms, 2 * time.Second, 3 * time.Second} {
+		for _, failing := range []string{"*", "eth_getTransactionReceipt"} {
+			onOneAndThree(t, fmt.Sprint(blockTime, failing), func(t *testing.T, nodes int) {
+				b, spare := startPair(t, nodes, blockTime, "preset: alchemy-free")
+				time.Sleep(time.Minute) // virtual
+				b.post(nonce(address(0)))
+				b.upstream.with(func() { b.upstream.failing = failing })
+				for i := 1; i < 8; i++ {
+					b.post(nonce(address(i)))
+					tx := spare.schedule(address(i), 1000)
+					for _, r := range b.postAtAll(receipt(tx)) {
+						if r.result() != "null" {
+							t.Errorf("poll %d: got %v, want the spare's null", i, r)
+						}
+					}
+				}
+			})
+		}
+	}
+}
+
+func TestLevelSpareTakesATransactionBesideAReceipt(t *testing.T) {
+	onOneAndThree(t, "", func(t *testing.T, nodes int) {
+		b, spare := startPair(t, nodes, blockTime, "preset: alchemy-free")
+		b.postAtAll(rpc("eth_blockNumber", ""))
+		time.Sleep(time.Second) // virtual
+		b.post(nonce(address(0)))
+		time.Sleep(200 * ms) // virtual
+		b.upstream.with(func() { b.upstream.failing, b.upstream.failsWith = "*", 429 })
+		tx := spare.schedule(address(0), 1000)
+		for _, r := range b.postAtAll(batch(send(tx), receipt(tx))) {
+			if r.result() != "null" || !strings.Contains(r.Body, tx.Hash()) {
+				t.Errorf("got %v, want the hash and null", r)
+			}
+		}
+	})
+}
+
+func TestFirstUpstreamDeniesNoTransactionThatASpareHasShown(t *testing.T) {
+	onOneAndThree(t, "", func(t *testing.T, nodes int) {
+		b, spare := startPair(t, nodes, blockTime, "preset: alchemy-free")
+		time.Sleep(time.Minute) // virtual
+		tx := spare.schedule(address(0), 2)
+		b.upstream.with(func() { b.upstream.lag, b.upstream.line.Transactions = blockTime, []timeline.Transaction{tx} })
+		b.postAtAll(nonce(tx.Sender))
+		b.post(rpc("eth_blockNumber", ""))
+		time.Sleep(spare.until(tx)) // virtual
+		b.upstream.with(func() { b.upstream.failing = "eth_getTransactionCount" })
+		b.wantUsedNonce(tx, b.post(nonce(tx.Sender)))
+		b.upstream.with(func() { b.upstream.failing = "" })
+		b.wantIncluded(tx, b.postAtAll(receipt(tx))...)
+		for _, r := range b.postAtAll(pendingNonce(tx.Sender)) {
+			b.wantUsedNonce(tx, r)
+		}
+	})
+}
+
+func TestOlderStateIsMarkedWhereHeadsAreNotCompared(t *testing.T) {
+	for settings, header := range map[string][]string{
+		"protocol: jsonrpc, plan: daily, auth: {type: bearer}":                        nil,
+		"protocol: jsonrpc, plan: daily, auth: {type: bearer}, jsonrpc: {chain: evm}": {"X-Team", "a"},
+	} {
+		for _, lag := range []time.Duration{0, 4 * blockTime} {
+			onOneAndThree(t, fmt.Sprint(header, lag), func(t *testing.T, nodes int) {
+				b, spare := startPair(t, nodes, blockTime, settings)
+				time.Sleep(time.Minute) // virtual
+				spare.with(func() { spare.lag = lag })
+				post := func(body string) e2e.Answer {
+					answer, err := b.client.Try("POST", b.urls[0], body, header...)
+					rig.Must(t, err)
+					return answer
+				}
+				post(rpc("eth_blockNumber", ""))
+				b.upstream.with(func() { b.upstream.failing = "*" })
+				time.Sleep(blockTime) // virtual
+				post(rpc("eth_blockNumber", ""))
+				a := post(balance(timeline.Transaction{Sender: address(0)}))
+				if mark := a.Header.Get("X-Degraded"); a.Status != 200 || (mark == "spare") != (lag > 0) {
+					t.Errorf("got %d with the mark %q", a.Status, mark)
+				}
+			})
+		}
+	}
 }
 
 func TestStaleStateReplacesAnErrorOnlyAtTheKnownHead(t *testing.T) {

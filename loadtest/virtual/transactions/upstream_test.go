@@ -1,6 +1,7 @@
 package transactions
 
 import (
+	"cmp"
 	"net/http"
 	"net/http/httptest"
 	"slices"
@@ -33,6 +34,7 @@ type upstream struct {
 	delay        time.Duration // It adds to the latency.
 	onlyNonces   bool          // All other requests get 503.
 	failing      string        // A request with this method gets 503, or every request for "*".
+	failsWith    int           // It replaces that status, unless it is 0.
 	lag          time.Duration // It sees each block so much later.
 	calls, units int64
 }
@@ -82,7 +84,7 @@ func (u *upstream) respond(q scripted.Request) scripted.Response {
 		return (u.onlyNonces && c.Method != "eth_getTransactionCount") || u.failing == c.Method || u.failing == "*"
 	}
 	if slices.ContainsFunc(q.Calls, fails) {
-		return scripted.Response{Status: http.StatusServiceUnavailable, Body: `{"message":"unavailable"}`, Delay: latency}
+		return scripted.Response{Status: cmp.Or(u.failsWith, http.StatusServiceUnavailable), Body: `{"message":"unavailable"}`, Delay: latency}
 	}
 	return q.Respond(latency+u.delay, func(c evm.Call) scripted.Outcome {
 		u.calls++

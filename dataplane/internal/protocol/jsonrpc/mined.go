@@ -11,8 +11,13 @@ import (
 var usedNonceErrors = []string{"nonce too low", "nonce is too low", "nonce_too_low", "oldnonce", "nonce has already been used"}
 
 // NonceOf returns the digest of the address whose nonce at "latest" the call reads; 0 for other calls.
-func (c *Call) NonceOf() uint64 {
-	if string(c.Method) != "eth_getTransactionCount" || !bytes.Equal(parameter(c.Params, 2), latest) {
+func (c *Call) NonceOf() uint64 { return c.nonceAt(latest) }
+
+// NewestNonceOf is NonceOf, but also for the nonce at "pending", which is never below that at "latest".
+func (c *Call) NewestNonceOf() uint64 { return max(c.NonceOf(), c.nonceAt([]byte(`"pending"`))) }
+
+func (c *Call) nonceAt(tag []byte) uint64 {
+	if string(c.Method) != "eth_getTransactionCount" || !bytes.Equal(parameter(c.Params, 2), tag) {
 		return 0
 	}
 	return digest(parameter(c.Params, 1))

@@ -1,0 +1,39 @@
+package chaincheck
+
+import (
+	"slices"
+
+	"apiproxy.internal/dataplane/internal/protocol/chain"
+	"apiproxy.internal/dataplane/internal/protocol/jsonrpc"
+)
+
+// Where the node cannot request heads, it would never learn that a spare has caught up, and so cannot keep reads
+// from one that lags. The caller and the operator must then learn of its older state.
+
+// NoteOlderState reports whether the response has such state, and records that for the status page.
+func (x *Checker) NoteOlderState() bool {
+	if !x.in.Request.Calls || !x.in.Plan.HasServers() || x.comparesHeads() {
+		return false
+	}
+	isOlder := x.partHasOlderState
+	if x.history.Last.Answered && x.history.Last.Stream.Head.Status == 200 {
+		isOlder = x.noteOlderStateFrom(x.history.Last.Server.Name) || isOlder
+	}
+	return isOlder || slices.ContainsFunc(x.turn.SharedFrom, x.noteOlderStateFrom)
+}
+
+func (x *Checker) noteOlderStateFrom(upstream string) bool {
+	c, now := x.turn.Followed(), x.env.Clock()
+	lags := c != nil && chain.IsLaggingSpare(c, now, upstream)
+	var batch jsonrpc.Batch
+	if !lags || batch.Parse(x.in.Request.Body) != nil || !slices.ContainsFunc(batch.Calls, x.dependsOnHead) {
+		return false
+	}
+	chain.NoteBehind(c, now, upstream)
+	return true
+}
+
+// AddPart remembers whether a finished part of a batch has got older state.
+func (x *Checker) AddPart(part *Checker) {
+	x.partHasOlderState = part.NoteOlderState() || x.partHasOlderState
+}
