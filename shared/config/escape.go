@@ -103,10 +103,17 @@ func keepAll(wide, narrow []RequestRule) bool {
 	})
 }
 
-// escapeEffects warns of restrictions that new input may not have.
+// escapeEffects warns of restrictions that new input may not have. It extends a more exact warning, if there is one.
 func (r *report) escapeEffects(doc *Document) {
-	if names := doc.EscapableCallers(); len(names) > 0 {
-		r.warn("proxy.unknown_callers", "is not set, so a first start or a change that adds the restrictions of these callers is refused: "+strings.Join(names, ", "), escapeRemedy)
+	names := doc.EscapableCallers()
+	if len(names) == 0 {
+		return
+	}
+	refusal := "a first start, a standalone node's start or a change that adds the restrictions of these callers is refused: " + strings.Join(names, ", ")
+	if i := slices.IndexFunc(r.warnings, func(p Problem) bool { return p.Path == child("callers", Anonymous) }); i >= 0 {
+		r.warnings[i].Message += "; " + refusal
+	} else {
+		r.warn("proxy.unknown_callers", "is not set, so "+refusal, escapeRemedy)
 	}
 }
 
