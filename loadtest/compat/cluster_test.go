@@ -16,8 +16,11 @@ import (
 	"apiproxy.internal/loadtest/internal/rig"
 )
 
-// environment has the secrets that the documents name.
-var environment = []string{"KEY=key-in-use", "LEAKED=key-leaked", "PAUSED=key-paused", "JOB=" + jobToken, "BARRED=" + barredToken}
+// environment has the secrets that the documents name, and the switch without which three controllers of
+// 0.13.0 cannot be replaced one by one.
+var environment = []string{
+	"KEY=key-in-use", "LEAKED=key-leaked", "PAUSED=key-paused", "JOB=" + jobToken, "BARRED=" + barredToken, "APIPROXY_SECURE_ROUTES=true",
+}
 
 const (
 	token       = "token-of-the-compat-tests"

@@ -233,8 +233,8 @@ func (u *upgrade) setLimit(rate int) {
 // newFeature is a change that the nodes of the previous release cannot read, once this source has a
 // higher schema level. Replace it with a setting of that level then.
 const (
-	newFeature      = `{"providers":{"paid":{"max_concurrent":4}}}`
-	newFeatureField = "providers.paid.max_concurrent"
+	newFeature      = `{"providers":{"paid":{"finish_abandoned_gets":true}}}`
+	newFeatureField = "providers.paid.finish_abandoned_gets"
 )
 
 func (u *upgrade) refusesNewFeature() {

@@ -18,7 +18,7 @@ import (
 // reloadable starts competing callers from a file. reload replaces the limit and the period of their minute.
 func reloadable(t *testing.T, layout string) (w *watched, reload func(window string)) {
 	provider := e2e.NewServer(t, http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
-	yaml, file := strings.Replace(competingConfig(), "UPSTREAM", provider.URL, 1), filepath.Join(t.TempDir(), "config.yaml")
+	yaml, file := strings.Replace(competingConfig(), "UPSTREAM", provider.URL, 1)+"\nproxy: {unknown_callers: allow}", filepath.Join(t.TempDir(), "config.yaml")
 	rig.Must(t, os.WriteFile(file, []byte(yaml), 0o600))
 	w = &watched{t: t}
 	w.Cluster = e2e.Start(t, map[string]int{"standalone": 1, "run": 1, "fleet": 3}[layout], yaml, func(o *cluster.Options) {
