@@ -98,7 +98,7 @@ func (m machine) service(deb string) {
 	m.sh(price)
 
 	m.moveToCluster(&user{t: m.t, sh: m.sh, began: began, proxy: "127.0.0.1:8080", control: "127.0.0.1:8090", upstream: "http://127.0.0.1:9200", used: 2})
-	m.sh("apiproxy config unset proxy.unknown_callers --wait") // A later page must refuse strangers itself.
+	m.sh("apiproxy config set proxy.unknown_callers allow --wait") // A later page must refuse strangers itself.
 }
 
 // systemdInContainer returns the flag of "docker run" and the command that this host's cgroups need.
@@ -156,7 +156,7 @@ func TestRelease(t *testing.T) {
 	m.letOthersIn()
 	// Installations before 0.7.0 have no NATS secret.
 	m.sh("rm -r /etc/api-proxy/defaults /etc/api-proxy/nats-secret && dpkg -i /dist/" + deb)
-	m.sh("for i in $(seq 60); do apiproxy nodes | grep -q ' live .*leased' && exit; sleep 0.5; done; apiproxy nodes; exit 1")
+	m.sh("for i in $(seq 60); do apiproxy nodes | grep -q ' live  *connected ' && exit; sleep 0.5; done; apiproxy nodes; exit 1")
 
 	m.sh("dpkg -P api-proxy")
 	if left := m.try("find / -xdev -name '*api-proxy*' -not -path '/proc/*' -not -path '/var/log/journal/*'; getent passwd api-proxy api-proxy-control; pgrep plane; pgrep apiproxy"); left != "" {

@@ -32,7 +32,10 @@ func fetch(args []string, getenv func(string) string, body io.Writer) error {
 	if len(args) == 2 {
 		addr = args[1]
 	}
-	if listen := getenv("APIPROXY_LISTEN"); listen != "" {
+	// The images' own defaults say nothing about a container that runs another
+	// program, such as apiproxy intercept, or that has --listen.
+	listen := getenv("APIPROXY_LISTEN")
+	if ofImage := listen == ":8080" || listen == ":8090"; listen != "" && (len(args) == 1 || !ofImage) {
 		addr = listen
 	}
 	addr, secure := strings.CutPrefix(addr, "https://")

@@ -20,7 +20,7 @@ import (
 const usage = `ops runs maintenance tasks in containers that have no shell.
 
   ops health PATH [ADDR]   exit 0 if http://ADDR/PATH returns 200. ADDR is overridden by
-                           APIPROXY_LISTEN, if set; https if APIPROXY_TLS_CERT is set
+                           APIPROXY_LISTEN, if changed; https if APIPROXY_TLS_CERT is set
                            or ADDR begins with https://
   ops init DIR             generate missing node and controller secrets in DIR.
                            OPS_OWN=PATH:UID:GID[,...] lists directories to

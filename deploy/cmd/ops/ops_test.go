@@ -33,6 +33,14 @@ func TestHealth(t *testing.T) {
 	if err := health([]string{"/health", "127.0.0.1:1"}, func(name string) string { return env[name] }); err != nil {
 		t.Errorf("the program's own address and HTTPS: %v", err)
 	}
+	for _, ofImage := range []string{":8080", ":8090"} {
+		for _, given := range []string{addr, secure.URL} {
+			env := map[string]string{"APIPROXY_LISTEN": ofImage}
+			if err := health([]string{"/health", given}, func(name string) string { return env[name] }); err != nil {
+				t.Errorf("%s in an image with %s: %v", given, ofImage, err)
+			}
+		}
+	}
 	code = http.StatusServiceUnavailable
 	if err := health([]string{"/health", addr}, none); err == nil || !strings.Contains(err.Error(), "503") {
 		t.Errorf("a 503: %v", err)
