@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"apiproxy.internal/controlplane/internal/membership"
 	"apiproxy.internal/shared/config"
 	"apiproxy.internal/shared/period"
 	"apiproxy.internal/shared/quota"
@@ -97,15 +98,27 @@ func (l *Leader) listSilent(now time.Time) {
 	if !l.periods.budgets {
 		return
 	}
-	for _, m := range l.members.MayServeUnheard(l.clock(now), silentAfter) {
+	unheard := l.members.MayServeUnheard(l.clock(now), silentAfter)
+	for _, m := range unheard {
 		node := period.SilentNode{ID: m.ID, Since: l.wall(now).Add(-time.Duration(l.clock(now) - m.Seen)), Nodes: l.present}
 		if i := slices.IndexFunc(before, func(s period.SilentNode) bool { return s.ID == m.ID }); i >= 0 {
 			node = before[i]
-		} else if m.State == status.Gone {
-			node.Nodes++
+		} else {
+			node.Nodes += goneSince(unheard, m.Seen-int64(silentAfter))
 		}
 		l.periods.silent = append(l.periods.silent, node)
 	}
+}
+
+// goneSince counts the nodes that are gone but were heard after since. A node that fell silent with them had
+// divided its budgets by a count that included them.
+func goneSince(nodes []membership.Node, since int64) (count int) {
+	for _, n := range nodes {
+		if n.State == status.Gone && n.Seen >= since {
+			count++
+		}
+	}
+	return count
 }
 
 // endSilence asks a node that reports again for the budgets of which a share is kept back for it.

@@ -255,20 +255,22 @@ func TestSloppyCodingPassesIfItIsClean(t *testing.T) {
 	}
 }
 
-func TestSuccessIsSearchedOnlyForItsProvidersKeys(t *testing.T) {
+func TestSuccessIsNotSearchedForShortKeysOfOthers(t *testing.T) {
 	b := newCachedBench(t, func(doc *config.Document) {
 		withKeyInQuery(doc)
 		other := doc.Providers["api"]
 		other.Prefix, other.Auth.Value = "/other/", &config.SecretRef{Env: "KEY_WORD"}
 		doc.Providers["other"] = other
+		other.Prefix, other.Auth.Value = "/third/", &config.SecretRef{Env: "KEY_NOTAWORDATALL"}
+		doc.Providers["third"] = other
 	})
 	path := 0
 	for status, word := range map[int]string{200: "secret-word", 404: "redacted"} {
-		for name, response := range allForms(status, "application/json", page(5, "/secret-word?key="+benchKey)) {
+		for name, response := range allForms(status, "application/json", page(5, "/secret-word?key="+benchKey+"&b=secret-notawordatall")) {
 			path++
 			b.answer(response)
 			got, body := b.do(request(fmt.Sprint("GET /api/", path), "Accept-Encoding: gzip, deflate"))
-			if text := decodedBody(got, body); text != page(5, "/"+word+"?key=redacted") {
+			if text := decodedBody(got, body); text != page(5, "/"+word+"?key=redacted&b=redacted") {
 				t.Errorf("%d, %s: %.60q", status, name, text)
 			}
 		}

@@ -206,6 +206,25 @@ func TestNodeThatDiedUnheardKeepsAnIdleBudget(t *testing.T) {
 	}
 }
 
+func TestNodesThatDieUnheardTogetherKeepOnlyTheirIdleShares(t *testing.T) {
+	const limit = 240
+	for _, nodes := range []int{3, 4} {
+		e2e.RunVirtual(t, fmt.Sprint(nodes), func(t *testing.T) {
+			b := start(t, nodes, budgetOf("{limit: 240, per: month}")+shippedLostAfter)
+			time.Sleep(4 * time.Second) // virtual
+			b.MustStopController()
+			for i := 1; i < nodes; i++ {
+				b.CrashNode(i)
+			}
+			rig.Must(b.T, b.StartController())
+			time.Sleep(15 * time.Second) // virtual
+			if got, want := b.spend(0, limit), limit-(nodes-1)*limit/(2*nodes); got != want {
+				t.Errorf("%d were served, want %d: %+v", got, want, b.budget())
+			}
+		})
+	}
+}
+
 func TestOrdinaryEndOfANodeCostsNoIdleBudget(t *testing.T) {
 	for name, end := range map[string]func(*bench){
 		"a kill": func(b *bench) { b.CrashNode(0) },

@@ -145,21 +145,27 @@ func TestLevelSpareTakesATransactionBesideAReceipt(t *testing.T) {
 	})
 }
 
-func TestFirstUpstreamDeniesNoTransactionThatASpareHasShown(t *testing.T) {
+// Transactions go to the first upstream, so only it knows the pending nonce. The spare has stopped responding.
+func TestReadsReturnToTheFirstUpstreamAfterASpareHasShownANonce(t *testing.T) {
 	onOneAndThree(t, "", func(t *testing.T, nodes int) {
 		b, spare := startPair(t, nodes, blockTime, "preset: alchemy-free")
 		time.Sleep(time.Minute) // virtual
 		tx := spare.schedule(address(0), 2)
-		b.upstream.with(func() { b.upstream.lag, b.upstream.line.Transactions = blockTime, []timeline.Transaction{tx} })
+		b.upstream.with(func() { b.upstream.line.Transactions = []timeline.Transaction{tx} })
 		b.postAtAll(nonce(tx.Sender))
 		b.post(rpc("eth_blockNumber", ""))
 		time.Sleep(spare.until(tx)) // virtual
 		b.upstream.with(func() { b.upstream.failing = "eth_getTransactionCount" })
 		b.wantUsedNonce(tx, b.post(nonce(tx.Sender)))
 		b.upstream.with(func() { b.upstream.failing = "" })
-		b.wantIncluded(tx, b.postAtAll(receipt(tx))...)
+		spare.with(func() { spare.delay = time.Minute })
+		began := time.Now()
 		for _, r := range b.postAtAll(pendingNonce(tx.Sender)) {
 			b.wantUsedNonce(tx, r)
+		}
+		b.wantIncluded(tx, b.postAtAll(receipt(tx))...)
+		if took := time.Since(began); took > time.Second {
+			t.Errorf("the reads took %v", took)
 		}
 	})
 }

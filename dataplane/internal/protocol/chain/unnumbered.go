@@ -30,15 +30,6 @@ func (c *Chain) mayLackNonce(asOf int64, name string) bool {
 // isSame reports whether a key of unnumbered stands for the upstream with that name.
 func (c *Chain) isSame(key, name string) bool { return key == name || (key == "" && !c.isSpare(name)) }
 
-// MayLackSparesRise reports whether a spare has shown the last rise of a nonce, and the upstream may lack its block.
-func MayLackSparesRise(c *Chain, now int64, name string) bool {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	_, isUnnumbered := c.unnumbered[c.nonceUsedBy]
-	isRecent := now-c.nonceUsedAt < formerHeadTimeout && c.nonceUsedAt >= c.upstream(name).completeUntil
-	return isUnnumbered && isRecent && c.nonceUsedBy != "" && c.isSpare(c.nonceUsedBy)
-}
-
 // CheckBlockTime requests the newest block of an upstream, at most once in headCheckEvery. The channel is closed
 // when MayLackNonce is up to date.
 func CheckBlockTime(c *Chain, clock func() int64, sleep func(time.Duration), source Source, name string) <-chan struct{} {

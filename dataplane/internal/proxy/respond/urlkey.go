@@ -65,12 +65,12 @@ func (x *Responder) maskURLKey() bool {
 	return true
 }
 
-// searchedSecrets leaves out the secrets of others for a success, in which they would be ordinary words.
+// searchedSecrets leaves out tokens and the short keys of others for a success, in which they may be ordinary words.
 func (x *Responder) searchedSecrets() *credential.Mask {
 	if x.up.Last.Stream.Head.Status >= 300 {
 		return x.in.Snap.Secrets
 	}
-	return x.in.Plan.OwnSecrets
+	return x.in.Plan.SuccessSecrets
 }
 
 // contentCoding returns the last coding that the fields name, and how many there are.

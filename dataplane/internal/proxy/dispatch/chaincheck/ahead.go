@@ -23,10 +23,6 @@ func (x *Checker) yieldsToSpare(s *upstream.Server, calls []jsonrpc.Call, await 
 	now := x.env.Clock()
 	seen := min(x.knownHead, chain.NamedElsewhere(x.Network, now, s.Name))
 	isFirstChoice := !x.in.Plan.IsSpare(s) && x.history.Attempts == 0 && !x.HasYielded
-	if isFirstChoice && x.leavesNonceToSpare(s, calls) {
-		x.HasYielded = true
-		return true, false
-	}
 	// On a fast chain nearly every read would otherwise wait for the next head check.
 	isLevel := chain.HasBlock(x.Network, s.Name, seen) || chain.WasJustLevel(x.Network, now, s.Name)
 	if !isFirstChoice || isLevel || !slices.ContainsFunc(calls, x.dependsOnHead) || !x.others.AnotherSpareCanServe(s, selection.Working) {
