@@ -105,7 +105,7 @@ func TestReloadAndRestart(t *testing.T) {
 	first.Controller, err = oneprocess.StartController(ctx, p.controllerOptions(common))
 	must(t, err)
 	for i := range 2 {
-		n, err := startNode(common, first.Controller, i, p.listen)
+		n, err := oneprocess.StartNode(p.withNodeFlags(common.NodeOptions(i, p.listen, first.Controller.NATSAddr())))
 		must(t, err)
 		first.Nodes = append(first.Nodes, n)
 	}

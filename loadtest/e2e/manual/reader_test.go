@@ -1,9 +1,12 @@
 package manual
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
+	"io/fs"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -23,6 +26,7 @@ type reader struct {
 	internet internet
 
 	demo       *rig.Process
+	data       string // the data directory of "apiproxy run"
 	controller string
 	actual     []string // pairs of a text on the page and what it is in this run
 	exports    string
@@ -77,7 +81,7 @@ func (r *reader) launch(configuration string) (*rig.Process, error) {
 	seed := fmt.Appendf(nil, "%s\nproxy:\n  egress_proxy: {url: %q}\n%s", before, r.internet.url, after)
 	env := append([]string{"SSL_CERT_FILE=" + r.internet.trusted, "HOME=" + r.dir}, secrets...)
 	c := rig.NewForTest(r.t, rig.Options{Bin: r.bin, Seed: seed, NodeEnv: env}, 0, 0)
-	rig.Must(r.t, os.Symlink(c.Dir, filepath.Join(r.dir, "apiproxy-data")))
+	r.data = c.Dir
 	return c.LaunchRun(porttest.Addr(r.t), r.controller)
 }
 
@@ -132,7 +136,10 @@ func (r *reader) run(command string) string {
 		r.t.Fatalf("this command might reach a server that is not the test's: %s", command)
 	}
 	if strings.Contains(command, "apiproxy-data/") { // The test's proxy has made its own in another folder.
-		rig.Must(r.t, os.MkdirAll(filepath.Join(r.dir, "apiproxy-data"), 0o700))
+		err := os.Symlink(cmp.Or(r.data, r.t.TempDir()), filepath.Join(r.dir, "apiproxy-data"))
+		if !errors.Is(err, fs.ErrExist) {
+			rig.Must(r.t, err)
+		}
 	}
 	ctx, cancel := context.WithTimeout(r.t.Context(), e2e.Patience)
 	defer cancel()
@@ -144,7 +151,7 @@ func (r *reader) run(command string) string {
 		"http_proxy=" + r.internet.url, "https_proxy=" + r.internet.url, "no_proxy=127.0.0.1",
 	}
 	output, _ := shell.CombinedOutput() // A page may show a refusal.
-	if strings.HasPrefix(command, "export ") {
+	if strings.HasPrefix(command, "export ") || strings.HasPrefix(command, "token=") {
 		r.exports += command + "\n"
 	}
 	printed := string(output)

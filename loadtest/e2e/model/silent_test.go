@@ -64,11 +64,14 @@ providers:
 	doc, err := d.status(leader)
 	d.must(err)
 	w := doc.Withheld
-	if len(w) != 2 || w[0].Node != "node-1" || w[0].Limit != "global" || w[0].Rate > 90 || w[0].EndsInSeconds > 616 {
+	if len(w) != 3 || w[0].Node != "node-1" || w[0].Limit != "global" || w[0].Rate > 90 || w[0].EndsInSeconds > 616 {
 		t.Fatalf("withheld: %+v", w)
 	}
 	if w[1].Node != "node-1" || w[1].Limit != "window/zerion/default/second" || w[1].Ratio > 0.34 {
 		t.Errorf("its standby share: %+v", w[1])
+	}
+	if w[2].Node != "node-1" || w[2].Limit != "window/zerion/default/day" || w[2].Ratio > 0.17 {
+		t.Errorf("its share of the day: %+v", w[2])
 	}
 	page, err := d.http.Try("GET", "http://"+leader.Addr+"/status", "", "Accept", "text/html")
 	if err != nil || !strings.Contains(page.Body, "apiproxy nodes forget node-1") {
