@@ -4,8 +4,11 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"time"
 
+	"apiproxy.internal/controlplane/internal/membership"
 	"apiproxy.internal/shared/config"
+	"apiproxy.internal/shared/quota"
 	"apiproxy.internal/shared/status"
 )
 
@@ -80,5 +83,11 @@ func TestIdleBudgetsAreToldOnce(t *testing.T) {
 	c.Configure(c.now, &doc, status.Config{Revision: 9})
 	if changes := told(2); changes != 3*idleCallers {
 		t.Errorf("%d of the removed windows were withdrawn", changes)
+	}
+}
+
+func TestCoresAgreeOnWhenANodeServesAlone(t *testing.T) {
+	if membership.StandbyAfter != time.Duration(quota.StandbyAfter) {
+		t.Errorf("%v and %v", membership.StandbyAfter, time.Duration(quota.StandbyAfter))
 	}
 }

@@ -3,8 +3,6 @@ package membership
 import (
 	"math"
 	"time"
-
-	"apiproxy.internal/shared/quota"
 )
 
 // With LostAfter, a node counts as dead without proof once it has sent no report and its address
@@ -50,9 +48,12 @@ func (m *Members) isLost(n *member, now int64) bool {
 // noReport is the nonce of a node that only an earlier leader has heard.
 const noReport = math.MinInt64
 
+// StandbyAfter is the silence after which a node uses its standby shares. It equals quota.StandbyAfter.
+const StandbyAfter = time.Second
+
 // mayHaveServedAlone reports whether a node that is found dead had the time to use its standby shares.
 func (n *member) mayHaveServedAlone(now int64) bool {
-	needed := time.Duration(quota.StandbyAfter)
+	needed := StandbyAfter
 	if n.draining { // Its first probe comes only once it is suspect.
 		needed += SuspectAfter
 	}
