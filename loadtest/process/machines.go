@@ -63,7 +63,7 @@ func StartMachines(dir, deploy, token string, doc *config.Document, program stri
 	text := cluster.ToFake(doc, m.Provider.Addr()).PublishedJSON() // which older programs read too
 	m.servers, err = rig.New(rig.Options{
 		Dir: dir, Seed: text, Token: token, NodeEnv: rig.DemoKeys(), NodeFlags: nodeFlags,
-		ControllerEnv: []string{"APIPROXY_OPEN_READS=true"}, // The test reads from another machine.
+		ControllerEnv:  []string{"APIPROXY_OPEN_READS=true"}, // The test reads from another machine.
 		ControllerNATS: m.NATSURL(), NodeNATS: m.urls("nats", "node", m.ofNode, 4222),
 	}, len(n.Machines), 0)
 	if err != nil {
