@@ -45,7 +45,8 @@ func (p *process) generateSecrets() (err error) {
 	if o.generatesAdminToken() {
 		p.generated.hasToken = true
 		path := filepath.Join(o.DataDir, localtoken.File)
-		if o.AdminToken, p.generated.tokenError = keepSecret(path); p.generated.tokenError == nil {
+		o.AdminToken, p.generated.tokenError = keepSecret(path)
+		if p.generated.tokenError == nil {
 			o.AdminTokenFile = path
 		} else { // On a full disk the proxy still serves, with a token that nobody knows.
 			o.AdminToken = rand.Text()

@@ -316,7 +316,8 @@ func TestSlowPagePassesAsItCameAndIsPaidOnce(t *testing.T) {
 			}, `providers: {api: {UP, cache_ttl: 60s, auth: {type: query, param: key, value_env: KEY}}}`)
 			for range 2 {
 				c := q.start("/api/x", "Accept-Encoding: gzip, deflate")
-				if <-c.done; c.body != gzipText(text) && c.body != zlibText(text) {
+				<-c.done
+				if c.body != gzipText(text) && c.body != zlibText(text) {
 					t.Errorf("%d: %d bytes that are not the provider's", c.status, len(c.body))
 				}
 			}

@@ -76,7 +76,8 @@ func plan(in input) ([]string, error) {
 	}
 	services := settings.Services
 	direction, from, refusal := findDirection(services, in["containers"], in["release"])
-	if refusal = cmp.Or(refusal, grafanaRefusal(services["grafana"])); refusal != "" {
+	refusal = cmp.Or(refusal, grafanaRefusal(services["grafana"]))
+	if refusal != "" {
 		return []string{"refuse " + refusal}, nil
 	}
 	lines := []string{

@@ -90,7 +90,7 @@ func TestWhoIsAdmitted(t *testing.T) {
 					}
 				}
 			}
-			time.Sleep(2 * time.Second) // The log is written in the background.
+			time.Sleep(2 * time.Second) // virtual; the log is written in the background
 			ready, doc := all[3].client.Get(b.URL(0)+"/ready"), b.Nodes[0].Status()
 			logged := strings.Count(b.Log("node-1", "error.log"), "proxy.allowed_ips")
 			if (ready.Status != http.StatusOK) != c.unready || hasKind(doc.Problems, status.AdmissionUnstated) != c.unready || (logged == 1) != c.unready {
@@ -135,7 +135,7 @@ func TestStatusNamesRefusalsBehindALocalProxy(t *testing.T) {
 		if before || got != http.StatusForbidden || !isListed() || b.Nodes[0].Unready() != "" {
 			t.Errorf("listed before: %t; after a %d: %t", before, got, isListed())
 		}
-		time.Sleep(15 * time.Minute)
+		time.Sleep(15 * time.Minute) // virtual
 		if isListed() {
 			t.Error("the problem does not end")
 		}

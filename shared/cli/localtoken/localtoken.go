@@ -87,7 +87,8 @@ func Find(server *url.URL) (token, address string) {
 		if !matches || strconv.Itoa(int(n.Listen.Port())) != port || !isRunning(n.PID) {
 			continue
 		}
-		if token = readToken(n.DataDir); token != "" {
+		token = readToken(n.DataDir)
+		if token != "" {
 			return token, net.JoinHostPort(host.String(), port)
 		}
 	}

@@ -41,7 +41,8 @@ func (z *lenientGzip) Read(p []byte) (int, error) {
 	}
 	n, err := z.member.Read(p)
 	z.sum = crc32.Update(z.sum, crc32.IEEETable, p[:n])
-	if z.ended = errors.Is(err, io.EOF); z.ended {
+	z.ended = errors.Is(err, io.EOF)
+	if z.ended {
 		return n, nil
 	}
 	return n, err

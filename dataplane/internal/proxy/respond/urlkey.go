@@ -80,7 +80,8 @@ func contentCoding(fields []http1.Field) (coding []byte, count int) {
 			continue
 		}
 		for item := range bytes.SplitSeq(f.Value, []byte(",")) {
-			if item = bytes.TrimSpace(item); !http1.MatchesAny(noCodings, item) {
+			item = bytes.TrimSpace(item)
+			if !http1.MatchesAny(noCodings, item) {
 				coding, count = item, count+1
 			}
 		}
