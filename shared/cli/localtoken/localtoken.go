@@ -97,7 +97,7 @@ func Find(server *url.URL) (token, address string) {
 
 // readNote returns the zero note, which matches no server, after an error.
 func readNote(path string) (n note) {
-	text, err := os.ReadFile(path) //nolint:gosec // The path is this package's own.
+	text, err := os.ReadFile(path)
 	if err != nil || json.Unmarshal(text, &n) != nil {
 		return note{}
 	}
