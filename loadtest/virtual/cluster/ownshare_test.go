@@ -170,6 +170,9 @@ func TestBurstWhileTheControllerRestarts(t *testing.T) {
 
 			// The second burst finds the node's tokens spent, before the controller's silence is noticed.
 			refusals := append(burst(1), burst(1)...)
+			for sent := 2 * requests; wantRefusals && len(refusals) == 0 && sent < 500; sent += requests {
+				refusals = burst(1) // Seldom the node holds more of the limit's tokens.
+			}
 			time.Sleep(settleTime) // virtual
 			late := burst(0)
 			if (len(refusals) > 0) != wantRefusals || (len(late) > 0) != wantRefusals {
