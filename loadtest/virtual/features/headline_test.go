@@ -254,7 +254,7 @@ func TestMonthIsSpentWhileLostNodesHoldTheRest(t *testing.T) {
 		}
 		time.Sleep(15 * time.Second) // virtual
 		w.spendAll()
-		w.after(time.Minute, "quota_spent", "units_unaccounted")
+		w.after(time.Minute, "quota_spent", "share_withheld", "share_withheld", "share_withheld", "units_unaccounted")
 	})
 }
 
