@@ -55,7 +55,9 @@ func (w workload) config(t *testing.T, upstream string) string {
 	if len(presetLine.FindAll(text, -1)) != strings.Count(string(text), "preset:") {
 		t.Fatalf("a provider of %s would keep its real upstream; adapt presetLine", shippedConfig)
 	}
-	return presetLine.ReplaceAllStringFunc(string(text), func(line string) string {
+	// The addresses of clientAddress are those of other machines.
+	admitting := strings.Replace(string(text), "allowed_ips: []", "allowed_ips: [127.0.0.0/8, 192.0.2.0/24]", 1)
+	return presetLine.ReplaceAllStringFunc(admitting, func(line string) string {
 		name := presetLine.FindStringSubmatch(line)[1]
 		preset, settings := name, ""
 		if strings.HasPrefix(w.preset, name) {
