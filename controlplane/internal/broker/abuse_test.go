@@ -23,7 +23,7 @@ func testAbuse(t *testing.T, s *stage, id string) {
 	fill(t, s, keys)
 	s.SizeCache(1 << 20)
 	waittest.Until(t, "the nodes' shared cache is there", func() bool {
-		_, err := s.js.Stream(ctx, wire.Stream(wire.ClaimsBucket))
+		_, err := s.js().Stream(ctx, wire.Stream(wire.ClaimsBucket))
 		return err == nil
 	})
 	deleteListConsumers(t, s)
@@ -32,7 +32,7 @@ func testAbuse(t *testing.T, s *stage, id string) {
 	if err := s.OnReport(func(node string, _ []byte) { reports <- node }); err != nil {
 		t.Fatal(err)
 	}
-	if err := s.conn.FlushWithContext(ctx); err != nil {
+	if err := s.conn().FlushWithContext(ctx); err != nil {
 		t.Fatal(err)
 	}
 	n := s.node(id)
@@ -66,7 +66,7 @@ func testAbuse(t *testing.T, s *stage, id string) {
 func deleteListConsumers(t *testing.T, s *stage) {
 	t.Helper()
 	ctx := within(t)
-	members := must(s.js.Stream(ctx, wire.Stream(wire.MembersBucket)))
+	members := must(s.js().Stream(ctx, wire.Stream(wire.MembersBucket)))
 	for name := range members.ConsumerNames(ctx).Name() {
 		_ = members.DeleteConsumer(ctx, name) // It may just have expired.
 	}
@@ -113,7 +113,7 @@ func settled(t *testing.T, s *stage, n *client) {
 			t.Errorf("%s: %v", subject, err)
 		}
 	}
-	if err := s.conn.FlushWithContext(within(t)); err != nil {
+	if err := s.conn().FlushWithContext(within(t)); err != nil {
 		t.Fatal(err)
 	}
 }
@@ -124,7 +124,7 @@ func dump(t *testing.T, s *stage) map[string]string {
 	t.Helper()
 	ctx := within(t)
 	all := map[string]string{}
-	streams := s.js.ListStreams(ctx)
+	streams := s.js().ListStreams(ctx)
 	for info := range streams.Info() {
 		name := info.Config.Name
 		if name == wire.Stream(wire.AnswersBucket) || name == wire.Stream(wire.ClaimsBucket) || name == wire.Stream(wire.GossipBucket) {
@@ -134,7 +134,7 @@ func dump(t *testing.T, s *stage) map[string]string {
 		if info.Config.MaxAge > 0 {
 			continue // what is in it runs out
 		}
-		stream, err := s.js.Stream(ctx, name)
+		stream, err := s.js().Stream(ctx, name)
 		if err != nil {
 			t.Fatal(err)
 		}

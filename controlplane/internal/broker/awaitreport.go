@@ -8,7 +8,7 @@ import (
 
 // AwaitConfiguredNode reports whether a node that runs a published configuration reports before ctx ends.
 func (b *Broker) AwaitConfiguredNode(ctx context.Context) bool {
-	sub, err := b.conn.SubscribeSync(wire.ReportSubjects)
+	sub, err := b.conn().SubscribeSync(wire.ReportSubjects)
 	if err != nil {
 		return false
 	}

@@ -42,7 +42,7 @@ func BenchmarkReport(b *testing.B) {
 		b.Fatal(err)
 	}
 	_ = n.Flush()
-	_ = br.conn.FlushWithContext(b.Context())
+	_ = br.conn().FlushWithContext(b.Context())
 	report := make([]byte, 400)
 	var took []time.Duration
 	for b.Loop() {

@@ -24,7 +24,7 @@ func (b *Broker) buckets() []jetstream.KeyValueConfig {
 	switch {
 	case b.clustered():
 		replicas = len(b.server.opts.Cluster.Peers)
-	case b.conn.ConnectedClusterName() != "":
+	case b.conn().ConnectedClusterName() != "":
 		replicas = clusterReplicas
 	}
 	if replicas > 1 {
@@ -111,7 +111,7 @@ func (b *Broker) openBucket(ctx context.Context, c jetstream.KeyValueConfig, exi
 		}
 	}
 	name := c.Bucket
-	stream, err := b.js.Stream(ctx, wire.Stream(name))
+	stream, err := b.js().Stream(ctx, wire.Stream(name))
 	if errors.Is(err, jetstream.ErrStreamNotFound) {
 		err = kv.ErrUnavailable // again
 	}
@@ -150,7 +150,7 @@ func (b *Broker) ensureBucket(ctx context.Context, c jetstream.KeyValueConfig) e
 // counts those that are not there.
 func (b *Broker) makeBucket(ctx context.Context, c jetstream.KeyValueConfig) error {
 	if c.Replicas > 1 {
-		switch stream, err := b.js.Stream(ctx, wire.Stream(c.Bucket)); {
+		switch stream, err := b.js().Stream(ctx, wire.Stream(c.Bucket)); {
 		case err == nil:
 			is := stream.CachedInfo().Config
 			// Even an update that changes nothing is a replicated write. On a slow cluster it times
@@ -163,7 +163,7 @@ func (b *Broker) makeBucket(ctx context.Context, c jetstream.KeyValueConfig) err
 			return err
 		}
 	}
-	_, err := b.js.CreateOrUpdateKeyValue(ctx, c)
+	_, err := b.js().CreateOrUpdateKeyValue(ctx, c)
 	return err
 }
 

@@ -64,10 +64,10 @@ func testReports(t *testing.T, all []*Broker) {
 func testOnlyOutdatedBucketsAreUpdated(t *testing.T, b *Broker) {
 	outdated := b.buckets()[0]
 	outdated.History--
-	must(b.js.UpdateKeyValue(within(t), outdated))
-	updates := must(b.conn.SubscribeSync("$JS.API.STREAM.UPDATE.*"))
+	must(b.js().UpdateKeyValue(within(t), outdated))
+	updates := must(b.conn().SubscribeSync("$JS.API.STREAM.UPDATE.*"))
 	defer updates.Unsubscribe()
-	if err := errors.Join(b.ensureBuckets(within(t)), b.conn.Flush()); err != nil {
+	if err := errors.Join(b.ensureBuckets(within(t)), b.conn().Flush()); err != nil {
 		t.Fatal(err)
 	}
 	updated := map[string]bool{}

@@ -18,7 +18,7 @@ import (
 // connect waits for a connection until ctx ends. Afterwards the client reconnects
 // for ever. Its own patience is far too long for us: it would ping every two
 // minutes, and keep what was published meanwhile to send it late.
-func (b *Broker) connect(ctx context.Context) (*nats.Conn, error) {
+func (b *Broker) connect(ctx context.Context, closed func(*nats.Conn)) (*nats.Conn, error) {
 	opts := []nats.Option{
 		nats.Name("api-proxy-control"),
 		nats.PingInterval(time.Second), nats.MaxPingsOutstanding(2),
@@ -39,6 +39,7 @@ func (b *Broker) connect(ctx context.Context) (*nats.Conn, error) {
 			}
 		}),
 		nats.ReconnectHandler(func(*nats.Conn) { b.state(true) }),
+		nats.ClosedHandler(closed),
 	}
 	url := b.opts.URL
 	if b.server != nil {
@@ -63,7 +64,6 @@ func (b *Broker) connect(ctx context.Context) (*nats.Conn, error) {
 	for {
 		conn, err := nats.Connect(url, opts...)
 		if err == nil && starting.done() {
-			b.connected.Store(true)
 			return conn, nil
 		}
 		if err == nil {

@@ -65,7 +65,7 @@ func TestDiskFillsUnderTheStore(t *testing.T) {
 	_ = f.Close()
 	brief, cancel := context.WithTimeout(ctx, 200*time.Millisecond)
 	defer cancel()
-	if _, err := s.js.Publish(brief, cfg.subject("k"), make([]byte, 1<<20)); err == nil { // past the check of the space
+	if _, err := s.js().Publish(brief, cfg.subject("k"), make([]byte, 1<<20)); err == nil { // past the check of the space
 		t.Fatal("there was space")
 	}
 	if _, err := cfg.Put(ctx, "k", nil); !errors.Is(err, kv.ErrFull) {

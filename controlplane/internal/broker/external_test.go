@@ -164,7 +164,7 @@ func TestSharedAccount(t *testing.T) {
 		if err := s.OnReport(func(node string, _ []byte) { reports <- node }); err != nil {
 			t.Fatal(err)
 		}
-		_ = s.conn.FlushWithContext(within(t))
+		_ = s.conn().FlushWithContext(within(t))
 		n := s.node("node-1")
 		for range 3 {
 			_ = n.Publish(wire.ReportSubject("node-1"), []byte("x"))

@@ -18,6 +18,6 @@ func (b *Broker) lacksMemory(err error) bool {
 
 // lacksJetStream reports whether a request has failed because an external NATS runs without JetStream.
 func (b *Broker) lacksJetStream(err error) bool {
-	enabled, _ := b.conn.ConnectedServerJetStream()
+	enabled, _ := b.conn().ConnectedServerJetStream()
 	return b.server == nil && !enabled && (errors.Is(err, nats.ErrNoResponders) || errors.Is(err, jetstream.ErrJetStreamNotEnabled))
 }

@@ -111,7 +111,7 @@ func (b *Broker) keepCache() {
 func (b *Broker) unserved(bucket string) bool {
 	ctx, cancel := context.WithTimeout(b.closing, cacheCheckEvery/4)
 	defer cancel()
-	_, err := b.conn.RequestMsgWithContext(ctx, &nats.Msg{
+	_, err := b.conn().RequestMsgWithContext(ctx, &nats.Msg{
 		Subject: wire.KeySubject(bucket, "probe"), Header: nats.Header{jetstream.ExpectedStreamHeader: {"none"}},
 	})
 	return errors.Is(err, nats.ErrNoResponders)
@@ -121,7 +121,7 @@ func (b *Broker) unserved(bucket string) bool {
 func (b *Broker) currentCacheSize() int64 {
 	ctx, cancel := context.WithTimeout(b.closing, cacheCheckEvery)
 	defer cancel()
-	stream, err := b.js.Stream(ctx, wire.Stream(wire.AnswersBucket))
+	stream, err := b.js().Stream(ctx, wire.Stream(wire.AnswersBucket))
 	if err != nil {
 		return 0
 	}
@@ -131,7 +131,7 @@ func (b *Broker) currentCacheSize() int64 {
 func (b *Broker) deleteCache(bucket string) {
 	ctx, cancel := context.WithTimeout(b.closing, cacheCheckEvery/4)
 	defer cancel()
-	_ = b.js.DeleteStream(ctx, wire.Stream(bucket)) // takes effect although the lost server does not confirm it
+	_ = b.js().DeleteStream(ctx, wire.Stream(bucket)) // takes effect although the lost server does not confirm it
 }
 
 func (b *Broker) ensureCache(size int64) error {
@@ -139,10 +139,10 @@ func (b *Broker) ensureCache(size int64) error {
 		ctx, cancel := context.WithTimeout(b.closing, cacheCheckEvery)
 		defer cancel()
 		name := wire.Stream(bucket)
-		_, err := b.js.CreateOrUpdateStream(ctx, jetstream.StreamConfig{
+		_, err := b.js().CreateOrUpdateStream(ctx, jetstream.StreamConfig{
 			Name: name, Subjects: []string{wire.KeySubject(bucket, ">")}, Storage: jetstream.MemoryStorage,
 			MaxBytes: size, MaxAge: age, MaxMsgsPerSubject: 1, MaxMsgSize: wire.MaxMessage, Discard: jetstream.DiscardOld, Duplicates: min(age, time.Second),
-			AllowDirect: true, AllowMsgTTL: bucket == wire.AnswersBucket && !b.old() && !strings.HasPrefix(b.conn.ConnectedServerVersion(), "2.10."),
+			AllowDirect: true, AllowMsgTTL: bucket == wire.AnswersBucket && !b.old() && !strings.HasPrefix(b.conn().ConnectedServerVersion(), "2.10."),
 		})
 		return err
 	}

@@ -105,7 +105,7 @@ func (k *Bucket) scan(ctx context.Context, pattern string) ([]string, error) {
 	}
 	creating, cancel := context.WithTimeout(ctx, answerTimeout)
 	defer cancel()
-	consumer, err := k.b.js.CreateConsumer(creating, wire.Stream(k.name), jetstream.ConsumerConfig{
+	consumer, err := k.b.js().CreateConsumer(creating, wire.Stream(k.name), jetstream.ConsumerConfig{
 		FilterSubject: k.subject(pattern), DeliverPolicy: jetstream.DeliverLastPerSubjectPolicy, HeadersOnly: true,
 		AckPolicy: jetstream.AckNonePolicy, MemoryStorage: true, Replicas: 1, InactiveThreshold: answerTimeout,
 	})

@@ -30,16 +30,16 @@ func testFormerNodes(t *testing.T, b *Broker, replicas ...*Broker) {
 	ctx, members := within(t), b.Bucket(wire.MembersBucket)
 	must(members.Put(ctx, "oldest", []byte("1")))
 	for i := range manyMembers + 1 {
-		must(b.js.PublishMsgAsync(members.deletion(fmt.Sprint("pod-", i))))
+		must(b.js().PublishMsgAsync(members.deletion(fmt.Sprint("pod-", i))))
 	}
-	<-b.js.PublishAsyncComplete()
+	<-b.js().PublishAsyncComplete()
 	last := must(members.Put(ctx, "pod-7", []byte("returned")))
 	// A scan may read any replica, and each entry that this lacks costs a request.
 	for _, replica := range replicas {
 		waittest.Until(t, "each replica has the marks", func() bool { return storedMembers(replica) >= last })
 	}
 
-	reads := must(b.conn.SubscribeSync("$JS.API.STREAM.MSG.GET." + wire.Stream(wire.MembersBucket)))
+	reads := must(b.conn().SubscribeSync("$JS.API.STREAM.MSG.GET." + wire.Stream(wire.MembersBucket)))
 	list := must(members.List(ctx, ">"))
 	requests, _, err := reads.Pending()
 	if err != nil || len(list) != 2 || requests < 2 || requests > manyMembers/10 {
@@ -51,7 +51,7 @@ func testFormerNodes(t *testing.T, b *Broker, replicas ...*Broker) {
 
 	// This node returns between the listing and the removal.
 	returned := make(chan error, 1)
-	writes := must(b.conn.SubscribeSync(members.subject("oldest")))
+	writes := must(b.conn().SubscribeSync(members.subject("oldest")))
 	go func() {
 		_, err := writes.NextMsgWithContext(ctx)
 		if err == nil {

@@ -57,12 +57,13 @@ func testResend(t *testing.T, s *stage) {
 		t.Run(key, func(t *testing.T) {
 			ctx, value := within(t), []byte("ours")
 			defer func() { _ = direct.Delete(ctx, key) }() // Later tests list the bucket.
-			server := &slowServer{JetStream: s.js, stores: c.stores, meanwhile: func() {
+			server := &slowServer{JetStream: s.js(), stores: c.stores, meanwhile: func() {
 				if c.rival { // An equal value does not make the write ours.
 					must(direct.Put(ctx, key, value))
 				}
 			}}
-			b := &Broker{writeTimes: newWriteTimes(), js: server, conn: s.conn, streams: streams}
+			b := &Broker{writeTimes: newWriteTimes(), streams: streams}
+			b.current.Store(&connection{conn: s.conn(), js: server})
 			b.connected.Store(true)
 			slow := b.Bucket(wire.ConfigBucket)
 			var old, seq uint64

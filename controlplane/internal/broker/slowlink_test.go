@@ -43,7 +43,8 @@ func TestControlBucketIsLookedUpOverASlowLink(t *testing.T) {
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			began := time.Now()
-			b := &Broker{js: distantServers{electionEnds: began.Add(c.election), roundTrip: c.roundTrip}}
+			b := new(Broker)
+			b.current.Store(&connection{js: distantServers{electionEnds: began.Add(c.election), roundTrip: c.roundTrip}})
 			if err := b.findControlBucket(t.Context()); !errors.Is(err, c.want) || time.Since(began) != c.takes {
 				t.Errorf("%s: %v after %v, want %v after %v", name, err, time.Since(began), c.want, c.takes)
 			}

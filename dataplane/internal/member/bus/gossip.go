@@ -47,7 +47,7 @@ func (b *Bus) ListenToGossip(listen bool) {
 }
 
 func (b *Bus) publishGossip(entry []byte) {
-	_ = b.nc.Publish(wire.KeySubject(wire.GossipBucket, b.options.Node), entry) // the next one repeats it
+	_ = b.conn().Publish(wire.KeySubject(wire.GossipBucket, b.options.Node), entry) // the next one repeats it
 }
 
 // isGossipDenied handles the server's refusal of a subject of the bucket, with one warning.
@@ -70,8 +70,8 @@ func (b *Bus) followGossip(ctx context.Context) {
 		renewed := b.renewed
 		b.mu.Unlock()
 		listen := b.gossip.listen.Load() && b.up.Load() && !b.gossip.denied.Load()
-		if listen && subscription == nil {
-			subscription, _ = b.nc.Subscribe(wire.KeySubject(wire.GossipBucket, "*"), b.hearGossip) // fails only after Close
+		if listen && !subscription.IsValid() { // also after the connection was replaced
+			subscription, _ = b.conn().Subscribe(wire.KeySubject(wire.GossipBucket, "*"), b.hearGossip) // fails only on a closed connection
 		}
 		if listen {
 			b.readGossip(ctx)
@@ -98,7 +98,7 @@ func (b *Bus) hearGossip(m *nats.Msg) {
 func (b *Bus) readGossip(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, dialTimeout)
 	defer cancel()
-	stream, err := b.js.Stream(ctx, wire.Stream(wire.GossipBucket))
+	stream, err := b.conn().js.Stream(ctx, wire.Stream(wire.GossipBucket))
 	if err != nil {
 		return
 	}

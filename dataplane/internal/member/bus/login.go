@@ -46,7 +46,7 @@ func (b *Bus) loginOptions() []nats.Option {
 
 // followSecret reconnects with a replaced secret, until ctx ends. The server may get the secret
 // later than this node, so the connection is kept until a trial login has succeeded.
-func (b *Bus) followSecret(ctx context.Context, nc *nats.Conn) {
+func (b *Bus) followSecret(ctx context.Context) {
 	ticker := time.NewTicker(checkSecretEvery)
 	defer ticker.Stop()
 	outdated := func() bool { return b.up.Load() && b.key.Load() != b.options.Key() }
@@ -66,7 +66,7 @@ func (b *Bus) followSecret(ctx context.Context, nc *nats.Conn) {
 		case err != nil:
 			b.options.Trouble("the new NATS secret is not accepted yet; keeping the connection with the previous one", plain(err))
 		case outdated():
-			_ = nc.ForceReconnect() // It fails only if the connection has closed.
+			_ = b.conn().ForceReconnect() // It fails only if the connection has closed.
 		}
 	}
 }

@@ -2,6 +2,7 @@ package bus
 
 import (
 	"context"
+	"crypto/rand"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -21,7 +22,7 @@ import (
 // its own, so that large answers do not keep reports waiting. Requests go out together,
 // and their replies are told apart by the last token of their subjects.
 type Tier struct {
-	nc    *nats.Conn
+	bus   *Bus
 	inbox string // what the subjects of replies begin with
 	dial  func() // starts connecting; subscribing after it would wait for the attempt
 	abort func() // ends an attempt, which Close would wait for
@@ -43,7 +44,8 @@ type call struct {
 }
 
 // OpenTier returns at once; the connection is sought from the first use until Close. Of the
-// options it needs URL, Node, Key, Secure and TLS. Trouble, if set, is told of a missing permission.
+// options it needs URL, Node, Key, Secure and TLS. Trouble, if set, is told of a missing permission,
+// and of a connection that the server has closed.
 func OpenTier(o Options) (*Tier, error) {
 	t, trouble := &Tier{calls: map[uint64]*call{}}, o.Trouble
 	o.Connection = func(connected bool, _ string) {
@@ -51,27 +53,28 @@ func OpenTier(o Options) (*Tier, error) {
 			t.denied.Store(false)
 		}
 	}
-	o.Trouble = func(_ string, err error) { // of all else whoever uses it learns, and the other connection tells
+	o.Trouble = func(what string, err error) { // of all else whoever uses it learns, and the other connection tells
+		if what == closedByServer && trouble != nil {
+			trouble(what, err)
+		}
 		if strings.Contains(err.Error(), wire.InvalidateSubject("")) && !t.denied.Swap(true) && trouble != nil {
-			trouble("let nodes publish and subscribe to "+wire.InvalidateSubject("*")+" as in deploy/nats/users.conf, then restart them", err)
+			trouble("writes through other nodes do not invalidate this node's cache; let nodes publish and subscribe to "+wire.InvalidateSubject("*")+" as in deploy/nats/users.conf, then restart them", err)
 		}
 	}
+	o.name = "cache"
 	b := New(o)
-	nc, err := nats.Connect(o.URL, append(b.natsOptions(), nats.Name("cache "+o.Node))...)
-	if err != nil {
-		return nil, fmt.Errorf("--nats-url: %w", err)
+	t.bus, t.inbox = b, wire.InboxPrefix(o.Node)+"."+rand.Text()+"."
+	b.subscriptions = map[string]nats.MsgHandler{t.inbox + "*": t.reply}
+	if err := b.open(); err != nil {
+		return nil, err
 	}
 	t.dial = sync.OnceFunc(func() {
-		_ = nc.ForceReconnect() // now, and not after a pause
+		_ = b.conn().ForceReconnect() // now, and not after a pause
 		b.dialer.begun.Store(true)
 	})
-	t.nc, t.inbox = nc, nc.NewInbox()+"."
-	if _, err := nc.Subscribe(t.inbox+"*", t.reply); err != nil {
-		nc.Close()
-		return nil, fmt.Errorf("--nats-url: %w", err)
-	}
 	ctx, stop := context.WithCancel(context.Background())
-	b.tasks.Go(func() { b.followSecret(ctx, nc) })
+	b.tasks.Go(func() { b.followSecret(ctx) })
+	b.tasks.Go(func() { b.reopen(ctx) })
 	t.abort = func() {
 		stop()
 		b.abortAttempt()
@@ -83,7 +86,7 @@ func OpenTier(o Options) (*Tier, error) {
 // Close implements tier.Store.
 func (t *Tier) Close() {
 	t.abort()
-	t.nc.Close()
+	t.bus.conn().Close()
 }
 
 // reply takes the reply to request i of call n from the subject "...n-i".
@@ -107,7 +110,7 @@ var errNoConnection = errors.New("there is no connection to NATS")
 
 // ask sends requests together and waits for all replies.
 func (t *Tier) ask(ctx context.Context, requests []nats.Msg) ([]*nats.Msg, error) {
-	if t.dial(); !t.nc.IsConnected() {
+	if t.dial(); !t.bus.conn().IsConnected() {
 		return nil, errNoConnection
 	}
 	c := &call{replies: make([]*nats.Msg, len(requests)), missing: len(requests), done: make(chan struct{})}
@@ -125,7 +128,7 @@ func (t *Tier) ask(ctx context.Context, requests []nats.Msg) ([]*nats.Msg, error
 	for i := range requests {
 		m := &requests[i]
 		m.Reply = inbox + strconv.Itoa(i)
-		if err := t.nc.PublishMsg(m); err != nil {
+		if err := t.bus.conn().PublishMsg(m); err != nil {
 			return nil, err
 		}
 	}
@@ -209,14 +212,14 @@ const ownTime = "2.11"
 // Put implements tier.Store. The answers are there before the claims are written.
 func (t *Tier) Put(ctx context.Context, records []tier.Record) error {
 	var answers, claims []nats.Msg
-	runOut := atLeast(t.nc.ConnectedServerVersion(), ownTime)
+	runOut := atLeast(t.bus.conn().ConnectedServerVersion(), ownTime)
 	for _, r := range records {
 		m := nats.Msg{Subject: subject(r.Key), Data: r.Value}
 		switch {
 		case r.Key.IsClaim():
 			claims = append(claims, m)
 			continue
-		case int64(len(r.Value))+maxHead > t.nc.MaxPayload():
+		case int64(len(r.Value))+maxHead > t.bus.conn().MaxPayload():
 			continue
 		case runOut:
 			m.Header = nats.Header{"Nats-TTL": []string{strconv.FormatInt(int64(max(r.Keep, time.Second)/time.Second), 10) + "s"}}
@@ -229,8 +232,8 @@ func (t *Tier) Put(ctx context.Context, records []tier.Record) error {
 		}
 		// A stream stores in order, so one acknowledgement stands for all.
 		last := len(messages) - 1
-		for i := 0; i < last && t.nc.IsConnected(); i++ {
-			if err := t.nc.PublishMsg(&messages[i]); err != nil {
+		for i := 0; i < last && t.bus.conn().IsConnected(); i++ {
+			if err := t.bus.conn().PublishMsg(&messages[i]); err != nil {
 				return err
 			}
 		}
@@ -329,7 +332,7 @@ func claimMessage(key tier.Key, last string) nats.Msg {
 // Listen implements tier.Store.
 func (t *Tier) Listen(id string, receive func([]byte)) {
 	for _, to := range []string{id, tier.AllNodes} {
-		_, _ = t.nc.Subscribe(wire.InvalidateSubject(to), func(m *nats.Msg) { receive(m.Data) }) // fails only after Close
+		t.bus.subscribe(wire.InvalidateSubject(to), func(m *nats.Msg) { receive(m.Data) })
 	}
 	t.dial()
 }
@@ -340,7 +343,7 @@ func (t *Tier) Send(_ context.Context, to string, messages [][]byte) error {
 		return nil
 	}
 	for _, m := range messages {
-		if err := t.nc.Publish(wire.InvalidateSubject(to), m); err != nil {
+		if err := t.bus.conn().Publish(wire.InvalidateSubject(to), m); err != nil {
 			return err
 		}
 	}

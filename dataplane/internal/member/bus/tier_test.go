@@ -135,7 +135,7 @@ authorization {users: [{user: admin, password: x}, {user: n, password: x, permis
 	case <-time.After(20 * time.Second):
 		t.Fatal("the missing permission was not reported")
 	}
-	if err := s.Send(t.Context(), tier.AllNodes, [][]byte{{1}}); err != nil || s.nc.Stats().OutMsgs != 0 {
+	if err := s.Send(t.Context(), tier.AllNodes, [][]byte{{1}}); err != nil || s.bus.conn().Stats().OutMsgs != 0 {
 		t.Errorf("it publishes without permission: %v", err)
 	}
 	if _, err := s.Get(t.Context(), nil); err != nil {

@@ -97,9 +97,7 @@ func (s *Conn) Apply(doc *config.Document) {
 		store = redistier.Open(o)
 	case config.SharedNATS:
 		o := s.NATS
-		o.Trouble = func(remedy string, err error) {
-			s.Log.Warn("writes through other nodes do not invalidate this node's cache", "error", err.Error(), "remedy", remedy)
-		}
+		o.Trouble = func(what string, err error) { s.Log.Warn("the shared cache: "+what, "error", err.Error()) }
 		nats, err := bus.OpenTier(o)
 		if err != nil {
 			s.Log.Warn("the shared cache cannot be used", "error", err.Error())
