@@ -20,6 +20,7 @@ type Fault struct {
 	Status          int     `json:"status"`            // 200..599; default 500
 	RetryAfter      string  `json:"retry_after"`       // Retry-After of those answers
 	Body            string  `json:"body"`              // of those answers, as JSON; "" = an error in the provider's own form
+	Outage          Outage  `json:"outage"`            // in place of Status, RetryAfter and Body
 	Latency         string  `json:"latency"`           // wait before anything else, as in "50ms"; at most 60s
 	ResetRate       float64 `json:"reset_rate"`        // connection closed with RST before any byte
 	ResetAfterBytes int64   `json:"reset_after_bytes"` // > 0: longer answers are cut with RST after so many body bytes
@@ -51,6 +52,7 @@ type script struct {
 	status     int
 	retryAfter string
 	body       string
+	outage     Outage
 	latency    time.Duration
 	cutAfter   int64 // -1 = never
 	hold       <-chan struct{}
@@ -84,7 +86,7 @@ func (s *script) next() (outcome, bool) {
 }
 
 func (f Fault) compile() (*script, error) {
-	s := &script{status: f.Status, retryAfter: f.RetryAfter, body: f.Body, cutAfter: -1, remaining: -1, hold: f.Hold}
+	s := &script{status: f.Status, retryAfter: f.RetryAfter, body: f.Body, outage: f.Outage, cutAfter: -1, remaining: -1, hold: f.Hold}
 	if err := f.compileRates(s); err != nil {
 		return nil, err
 	}
@@ -99,6 +101,9 @@ func (f Fault) compile() (*script, error) {
 	}
 	if f.Body != "" && !json.Valid([]byte(f.Body)) {
 		return nil, errors.New("body is no JSON")
+	}
+	if f.Outage != "" && !f.Outage.isKnown() {
+		return nil, fmt.Errorf("outage is %q; use %s, %s, %s or %s", f.Outage, InternalError, MaintenancePage, UnavailablePage, BlockPage)
 	}
 	if f.Latency != "" {
 		var err error
@@ -190,6 +195,10 @@ func (s *Server) inflict(a *answer, r *http.Request, t target) bool {
 	}
 	switch what {
 	case respondError:
+		if fault.outage != "" {
+			fault.outage.ServeHTTP(a, r)
+			break
+		}
 		drain(r)
 		if fault.retryAfter != "" {
 			a.Header().Set("Retry-After", fault.retryAfter)

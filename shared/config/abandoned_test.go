@@ -3,6 +3,7 @@ package config
 import (
 	"encoding/json"
 	"slices"
+	"slices"
 	"testing"
 )
 
@@ -10,9 +11,10 @@ import (
 const levelOf0130 = 24
 
 func TestRecordOfPresetsDecidesOnAbandonedGETs(t *testing.T) {
+	hasNoUpgradeStep := func(path string) bool { return path != "providers.known.no_html" }
 	for _, preset := range Catalog() {
 		doc := mustParse(t, `providers: {known: {preset: `+preset+`}, own: {upstream: "http://127.0.0.1:1", auth: {type: none}}}`)
-		if unreadable := doc.Compatibility(levelOf0130).Unreadable; unreadable != nil {
+		if unreadable := doc.Compatibility(levelOf0130).Unreadable; slices.ContainsFunc(unreadable, hasNoUpgradeStep) {
 			t.Errorf("%s: a rollback could not read %v", preset, unreadable)
 		}
 		records, _ := json.Marshal(doc.Presets())

@@ -87,6 +87,8 @@ type Try struct {
 	Hedge   bool    `json:"hedge,omitempty" doc:"The attempt ran concurrently with the previous one."`
 
 	NotInPlan bool `json:"not_in_plan,omitempty" doc:"The account's plan could not serve the request, or calls of its batch."`
+
+	Meaning string `json:"meaning,omitempty" enum:"page,block_page,internal_error,server_error,unavailable" doc:"Set for an HTML page in place of a result, and for a doubtful error."`
 }
 
 // Said is what one part of the proxy has to say of a request.

@@ -105,6 +105,8 @@ func (r *Request) cause() string {
 		return "no limit or rule stops it: it would be sent to the provider"
 	case r.Cache.Answer == "merged":
 		return fmt.Sprintf("the provider returned %d to an identical concurrent request", r.Status)
+	case r.Attempts == 1 && len(r.Tries) == 1:
+		return fmt.Sprintf("the provider returned %d", r.Status) + r.Tries[0].meaning()
 	case r.Attempts > 0:
 		return fmt.Sprintf("the provider returned %d", r.Status) + r.times()
 	}
@@ -173,10 +175,26 @@ func (r *Request) sent() string {
 	return fmt.Sprintf("was sent the request %d times", r.Attempts) + how
 }
 
+var meanings = map[string]string{
+	"page":           "an HTML page in place of a result",
+	"block_page":     "a firewall's page, which says nothing of the key",
+	"internal_error": "an internal error for every call",
+	"server_error":   "a server error that is not retried",
+	"unavailable":    "pending, or an outage",
+}
+
+// meaning is a remark on the status; empty if the status says all.
+func (t *Try) meaning() string {
+	if text := meanings[t.Meaning]; text != "" {
+		return " (" + text + ")"
+	}
+	return ""
+}
+
 func (t *Try) words() string {
 	end := strings.ReplaceAll(t.Outcome, "_", " ")
 	if t.Status != 0 {
-		end = fmt.Sprint("status ", t.Status)
+		end = fmt.Sprint("status ", t.Status) + t.meaning()
 	}
 	if t.NotInPlan {
 		end += " (not in the plan of " + t.Account + ")"

@@ -40,6 +40,7 @@ As an upstream, use http://ADDR for every provider, or http://ADDR/zerion,
   curl 'ADDR/_control/arrivals?provider=zerion'    each request and its arrival time
   curl ADDR/_control/usage                         usage by account, with --config
   curl ADDR/_control/faults -d '{"provider":"zerion","error_rate":0.5,"status":503}'
+  curl ADDR/_control/faults -d '{"error_rate":1,"outage":"maintenance_page"}'
   curl ADDR/_control/faults -X DELETE
   curl ADDR/_control/reset -X POST                 zero the counters
 `

@@ -52,7 +52,7 @@ func TestScorecard(t *testing.T) {
 		t.Fatalf("-rows: %v", err)
 	}
 	matched := false
-	for _, s := range []suite{outageSuite(), fleetSuite(), spareSuite(), slowSuite(), impatientSuite(), overloadSuite()} {
+	for _, s := range []suite{outageSuite(), coverSuite(), fleetSuite(), spareSuite(), slowSuite(), impatientSuite(), overloadSuite()} {
 		var chosen []string
 		for _, r := range s.rows {
 			if choice.MatchString(s.name + "/" + r.name) {

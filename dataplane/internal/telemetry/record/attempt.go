@@ -12,6 +12,7 @@ type Attempt struct {
 	Account    string // empty = the provider has no plan
 	Key        string // of the account, by name
 	Status     int    // of the answer; 0 = none came
+	Meaning    string // of a response whose status does not tell it; see explain.Try
 	Outcome    outcome.AttemptOutcome
 	Hedge      bool // it ran beside the attempt before it
 	NotInPlan  bool // The account's plan could not serve it.

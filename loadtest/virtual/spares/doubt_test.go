@@ -1,0 +1,223 @@
+package spares
+
+import (
+	"fmt"
+	"io"
+	"net/http"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"apiproxy.internal/loadtest/e2e"
+	"apiproxy.internal/loadtest/fakeprovider"
+)
+
+// The scorecard's table "covers" has the outages that a second opinion hides. These tests have what it must not do.
+
+var doubtful = failure{status: 200, code: -32603, message: "Internal error"}
+
+// replaceWith lets a handler respond to all requests, and returns their count. Call it before the first one.
+func (u *upstream) replaceWith(h http.Handler) *atomic.Int64 {
+	var count atomic.Int64
+	u.Handler = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		count.Add(1)
+		h.ServeHTTP(w, r)
+	})
+	return &count
+}
+
+func fixed(status int, mediaType, body string) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		w.Header().Set("Content-Type", mediaType)
+		w.Header().Set("Location", "/elsewhere")
+		w.WriteHeader(status)
+		_, _ = io.WriteString(w, body)
+	})
+}
+
+func (b *bench) wantInternalErrors(responses ...response) {
+	b.t.Helper()
+	for i, r := range responses {
+		if !strings.Contains(r.Body, "-32603") {
+			b.t.Fatalf("request %d: got %v, want the first upstream's error", i, r)
+		}
+	}
+}
+
+func TestSecondOpinionNeverMisleads(t *testing.T) {
+	for name, read := range map[string]func(b *bench, head int64) string{
+		"a balance": func(*bench, int64) string { return about(getBalance, 0) },
+		"logs":      func(_ *bench, head int64) string { return logsUpTo(head, 5, 0) },
+		"a block":   func(_ *bench, head int64) string { return rpc(getBlock, fmt.Sprintf(`"%#x",false`, head)) },
+	} {
+		onOneAndThree(t, "a lagging spare, and "+name, func(_ *testing.T, b *bench) {
+			b.spare.lag = 3
+			b.start(alchemyPaid)
+			head := b.head()
+			pause(sec)
+			b.first.fail(doubtful, getBalance, getLogs, getBlock)
+			responses := every(sec, 3, func(int) response { return b.post(read(b, head)) })
+			b.wantInternalErrors(responses...)
+			b.wantWithin(sec, responses...)
+		})
+	}
+	run(t, "a spare whose head is not compared", 1, func(_ *testing.T, b *bench) {
+		b.spare.lag = 3
+		b.start("preset: alchemy, plan: alchemy-payg")
+		head := b.head()
+		b.first.fail(doubtful)
+		b.wantInternalErrors(b.post(logsUpTo(head, 5, 0)), b.post(rpc("eth_getTransactionCount", `"0x00000000000000000000000000000000000000aa","latest"`)))
+		pause(3 * sec)
+		b.post(rpc(blockNumber, "")) // It shows the lag.
+		b.wantInternalErrors(b.post(about(getBalance, 0)))
+	})
+	for name, spare := range map[string]http.Handler{
+		"null":       fixed(200, "application/json", `{"jsonrpc":"2.0","id":1,"result":null}`),
+		"nothing":    fixed(200, "application/json", ""),
+		"404":        fixed(404, "application/json", `{}`),
+		"400":        fixed(400, "application/json", `{"jsonrpc":"2.0","id":1,"error":{"code":-32602,"message":"invalid params"}}`),
+		"a redirect": fixed(302, "text/plain", ""),
+		"a page":     fakeprovider.MaintenancePage,
+		"a 403 page": fakeprovider.BlockPage,
+	} {
+		run(t, "the spare responds with "+name, 1, func(_ *testing.T, b *bench) {
+			b.first.fail(doubtful)
+			b.spare.replaceWith(spare)
+			b.start("preset: alchemy, plan: alchemy-payg")
+			b.wantInternalErrors(every(sec, 8, b.waiting(patient).balance)...)
+		})
+		run(t, "the spare of a REST route responds with "+name, 1, func(t *testing.T, b *bench) {
+			b.first.replaceWith(fixed(500, "application/json", `{}`))
+			b.spare.replaceWith(spare)
+			b.start("preset: coingecko-pro")
+			isResult := name == "null" || name == "nothing" // Both can be a document.
+			if r := b.send("/api/api/v3/coins/x", ""); (r.Status != 500) != isResult {
+				t.Errorf("got %v", r)
+			}
+		})
+	}
+	run(t, "a silent spare", 1, func(_ *testing.T, b *bench) {
+		b.first.fail(doubtful, getBalance)
+		b.spare.delays = map[string]time.Duration{getBalance: forever}
+		b.start(alchemyPaid)
+		responses := every(sec, 20, b.waiting(patient).balance)
+		b.wantInternalErrors(responses...)
+		b.wantWithin(8*sec, responses...)
+	})
+}
+
+func TestSecondOpinionSendsNoWrite(t *testing.T) {
+	for _, outage := range []fakeprovider.Outage{fakeprovider.InternalError, fakeprovider.BlockPage} {
+		onOneAndThree(t, string(outage), func(t *testing.T, b *bench) {
+			b.first.replaceWith(outage)
+			b.start(alchemyPaid)
+			every(sec, 10, b.waiting(patient).transaction)
+			b.post(batch(about(getBalance, 0), about(sendRaw, 99)))
+			if sent := len(b.spare.received(sendRaw)); sent > 0 {
+				t.Errorf("the spare got %d transactions that the first upstream may have executed", sent)
+			}
+		})
+	}
+}
+
+func TestErrorOfOneRequestStaysItsOwn(t *testing.T) {
+	run(t, "a revert with -32603 is a result", 1, func(t *testing.T, b *bench) {
+		b.first.fail(failure{status: 200, code: -32603, message: "VM Exception while processing transaction: reverted with reason string 'no'"}, "eth_call")
+		b.start(alchemyPaid)
+		b.wantInternalErrors(b.post(rpc("eth_call", `{"to":"0x1"},"latest"`)))
+		if sent := len(b.spare.received("eth_call")); sent > 0 {
+			t.Errorf("the spare got %d calls", sent)
+		}
+	})
+	run(t, "a polled call that fails at both", 1, func(t *testing.T, b *bench) {
+		for _, u := range []*upstream{b.first, b.spare} {
+			u.fail(failure{status: 500, code: -32603, message: "Internal error"}, "eth_call")
+		}
+		b.start(alchemyPaid)
+		together(func() { every(sec/4, 60, func(int) response { return b.post(rpc("eth_call", `{"to":"0x1"},"latest"`)) }) },
+			func() { b.wantServed(every(sec, 15, b.waiting(sec).balance)...) })
+		if polls, others := len(b.spare.received("eth_call")), len(b.spare.received(getBalance)); polls > 2 || others > 0 {
+			t.Errorf("the spare got %d of the polls, and %d other calls", polls, others)
+		}
+	})
+	for mediaType, body := range map[string]string{"image/svg+xml": "<svg/>", "text/csv": "a,b", "text/html": `{"mislabelled":true}`} {
+		run(t, "a response of type "+mediaType, 1, func(t *testing.T, b *bench) {
+			sent := b.first.replaceWith(fixed(200, mediaType, body))
+			b.start("preset: coingecko-pro")
+			for range 2 {
+				if r := b.send("/api/api/v3/coins/x", ""); r.Body != body || sent.Load() != 1 {
+					t.Errorf("got %v after %d requests", r, sent.Load())
+				}
+			}
+		})
+	}
+}
+
+func TestOperatorSeesDoubtfulErrors(t *testing.T) {
+	for _, outage := range []fakeprovider.Outage{fakeprovider.InternalError, fakeprovider.BlockPage} {
+		onOneAndThree(t, string(outage), func(t *testing.T, b *bench) {
+			b.first.replaceWith(outage)
+			b.start(alchemyPaid)
+			b.wantServed(every(sec/4, 60, b.waiting(patient).balance)...)
+			problems := b.Nodes[0].Status().Problems
+			if b.nodes > 1 {
+				problems = b.Controller.Status().Problems
+			}
+			if len(problems) != 1 || problems[0].Kind != "attempts_fail" {
+				t.Errorf("the status lists %+v", problems)
+			}
+			series := e2e.Series(t, b.Client.Get(b.URL(0)+"/metrics").Body)
+			const attempts = `api_proxy_upstream_attempts_total{provider="api",outcome="%s"}`
+			if series[fmt.Sprintf(attempts, "doubtful_error")] == 0 || series[fmt.Sprintf(attempts, "status_5xx")] > 0 {
+				t.Errorf("the attempts are not counted as doubtful")
+			}
+		})
+	}
+}
+
+func TestAlchemysRefusalsInPlainText(t *testing.T) {
+	for text, code := range map[string]int{
+		"Must be authenticated!": 401, "App is inactive. Please create a new app": 403, "Unspecified origin not on whitelist.": 403,
+		"BASE_MAINNET is not enabled for this app.": 403, "Monthly capacity limit exceeded.": 403,
+		"Your free app has exceeded its limit of 300 token_price requests per 1 hours.": 429,
+	} {
+		run(t, text, 1, func(_ *testing.T, b *bench) {
+			b.first.replaceWith(fixed(code, "application/json", text))
+			b.start(alchemyFree)
+			b.wantServed(every(sec, 5, func(i int) response { return b.send(fmt.Sprint("/api/nft/v3/getNFTsForOwner?owner=", i), "") })...)
+		})
+	}
+}
+
+func TestAlchemysTimeoutIsRetried(t *testing.T) {
+	run(t, "", 1, func(_ *testing.T, b *bench) {
+		b.first.failOnce(failure{status: 200, code: -32000, message: "Request timed out. Client should retry."}, getBalance)
+		b.startAlone(alchemyPaid)
+		b.wantServed(b.post(about(getBalance, 0)))
+	})
+}
+
+func TestStaleIfError(t *testing.T) {
+	const settings = alchemyPaid + ", stale_if_error: 1h"
+	for _, c := range []struct {
+		name, path, body string
+		after            time.Duration
+		isCovered        bool
+	}{
+		{"a document", "/api/nft/v3/getNFTsForOwner?owner=1", "", 59 * time.Minute, true},
+		{"a document, too late", "/api/nft/v3/getNFTsForOwner?owner=1", "", 62 * time.Minute, false},
+		{"a route with a lifetime of 1 s", "/api/v1/accounts/0x1", "", 5 * time.Minute, false},
+		{"a JSON-RPC result", "/api", about(getBalance, 0), 5 * time.Minute, false},
+	} {
+		run(t, c.name, 1, func(t *testing.T, b *bench) {
+			b.startAlone(settings)
+			b.wantServed(b.send(c.path, c.body))
+			b.first.fail(unavailable)
+			pause(c.after)
+			if r := b.send(c.path, c.body); r.isServed() != c.isCovered {
+				t.Errorf("got %v", r)
+			}
+		})
+	}
+}
