@@ -3,7 +3,6 @@ package config
 import (
 	"encoding/json"
 	"slices"
-	"slices"
 	"testing"
 )
 

@@ -119,6 +119,10 @@ func TestRetryable(t *testing.T) {
 		{end{outcome.AttemptSSLError, PhaseConnect, 0}, no, no, no},
 		{end{outcome.AttemptSSLError, PhaseSend, 0}, no, no, no},
 		{end{outcome.AttemptSSLError, PhaseRead, 0}, no, no, no},
+		// A doubtful error may be the request's own.
+		{end{outcome.AttemptDoubtful, PhaseConnect, 403}, no, no, no},
+		{end{outcome.AttemptDoubtful, PhaseSend, 403}, no, no, no},
+		{end{outcome.AttemptDoubtful, PhaseRead, 403}, no, no, no},
 		// The client has gone: nobody is left to retry for.
 		{end{outcome.AttemptCanceled, PhaseConnect, 0}, no, no, no},
 		{end{outcome.AttemptCanceled, PhaseSend, 0}, no, no, no},
