@@ -221,3 +221,75 @@ func TestStaleIfError(t *testing.T) {
 		})
 	}
 }
+
+func TestSignOfLifeIsNoResult(t *testing.T) {
+	for _, firstStatus := range []int{500, 503} {
+		for name, body := range map[string]string{"nothing": "", "OK": "OK", "an error": `{"jsonrpc":"2.0","id":null,"error":{"code":-32700,"message":"Parse error"}}`} {
+			run(t, fmt.Sprint(name, " after ", firstStatus), 1, func(t *testing.T, b *bench) {
+				b.first.replaceWith(fixed(firstStatus, "application/json", `{}`))
+				b.spare.replaceWith(fixed(200, "application/json", body))
+				b.start(alchemyFree)
+				for _, r := range every(sec, 20, func(int) response { return b.send("/api/nft/v3/getNFTsForOwner?owner=1", "") }) {
+					if r.Status < 400 {
+						t.Fatalf("got %v", r)
+					}
+				}
+			})
+		}
+	}
+}
+
+func TestSlowSpareDelaysFewErrors(t *testing.T) {
+	run(t, "", 1, func(_ *testing.T, b *bench) {
+		b.first.fail(failure{status: 200, code: -32603, message: "query returned more than 10000 results"}, getLogs)
+		b.spare.delays = map[string]time.Duration{getLogs: 12 * sec}
+		b.start(alchemyPaid)
+		b.head()
+		responses := every(6*sec, 8, b.waiting(patient).logs)
+		b.wantInternalErrors(responses...)
+		b.wantWithin(sec, responses[1:]...)
+	})
+}
+
+func TestSlowUpstreamAfterOneHang(t *testing.T) {
+	run(t, "", 1, func(t *testing.T, b *bench) {
+		takes := b.first.takes(forever)
+		b.start(zerion)
+		b.waiting(10 * sec).portfolio(100)
+		pause(25 * sec)
+		takes(1500 * ms)
+		b.wantServed(every(10*sec, 20, b.waiting(10*sec).portfolio)...)
+		if sent := len(b.spare.received()); sent > 0 {
+			t.Errorf("%d reads were paid at the spare too", sent)
+		}
+	})
+}
+
+func TestEqualRequestsGetAllOfAPendingResponse(t *testing.T) {
+	for _, c := range []struct {
+		status      int
+		name, value string
+		paid        int64
+	}{
+		{202, "X-Job", "7", 1}, {503, "X-Job", "7", 1}, {202, "Location", "/job/7", 6}, {503, "Location", "/job/7", 6}, {503, "Cache-Control", "no-store", 6},
+	} {
+		run(t, fmt.Sprint(c.status, " with ", c.name), 1, func(t *testing.T, b *bench) {
+			paid := b.first.replaceWith(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+				pause(300 * ms)
+				w.Header().Set("Retry-After", "5")
+				w.Header().Set(c.name, c.value)
+				w.WriteHeader(c.status)
+				_, _ = io.WriteString(w, `{"state":"preparing"}`)
+			}))
+			b.startAlone("preset: zerion")
+			for _, r := range atOnce(6, func(int) response { return b.waiting(patient).portfolio(0) }) {
+				if r.Status != c.status || !strings.HasSuffix(r.Header.Get(c.name), c.value) || !strings.Contains(r.Body, "preparing") {
+					t.Errorf("got %v with %v", r, r.Header)
+				}
+			}
+			if paid.Load() != c.paid {
+				t.Errorf("%d were paid, want %d", paid.Load(), c.paid)
+			}
+		})
+	}
+}
