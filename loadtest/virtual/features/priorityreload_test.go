@@ -15,8 +15,8 @@ import (
 	"apiproxy.internal/loadtest/internal/rig"
 )
 
-// reloadable starts competing callers from a file. reload replaces the limit and the period of their minute.
-func reloadable(t *testing.T, layout string) (w *watched, reload func(window string)) {
+// reloadable starts competing callers from a file. reload replaces a text in it.
+func reloadable(t *testing.T, layout string) (w *watched, reload func(old, replacement string)) {
 	provider := e2e.NewServer(t, http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
 	yaml, file := strings.Replace(competingConfig(), "UPSTREAM", provider.URL, 1)+"\nproxy: {unknown_callers: allow}", filepath.Join(t.TempDir(), "config.yaml")
 	rig.Must(t, os.WriteFile(file, []byte(yaml), 0o600))
@@ -27,8 +27,8 @@ func reloadable(t *testing.T, layout string) (w *watched, reload func(window str
 			e2e.Controlled(o)
 		}
 	})
-	return w, func(window string) {
-		changed := strings.Replace(yaml, "limit: 100, per: minute", window, 1)
+	return w, func(old, replacement string) {
+		changed := strings.Replace(yaml, old, replacement, 1)
 		if err := errors.Join(os.WriteFile(file, []byte(changed), 0o600), w.Reload()); err != nil {
 			t.Error(err)
 		}
@@ -43,7 +43,7 @@ func TestThrottlingEndsWhenThePeriodBecomesLong(t *testing.T) {
 				e2e.VirtualAt(t, time.Date(2026, time.December, 10, 12, 0, 0, 0, time.UTC), func(t *testing.T) {
 					w, reload := reloadable(t, layout)
 					inFourthMinute := time.Now().Truncate(time.Minute).Add(time.Minute + 200*time.Second)
-					time.AfterFunc(time.Until(inFourthMinute), func() { reload(window) })
+					time.AfterFunc(time.Until(inFourthMinute), func() { reload("limit: 100, per: minute", window) })
 					served, refused := w.compete(4, 6, []sender{steady("high", 30), job("b")})
 					if refused[1].Load() > 0 || served[1].Load() < 500 {
 						t.Errorf("in two minutes the job is refused %d times, and served %d times", refused[1].Load(), served[1].Load())
@@ -51,5 +51,22 @@ func TestThrottlingEndsWhenThePeriodBecomesLong(t *testing.T) {
 				})
 			})
 		}
+	}
+}
+
+func TestCallerDoesNotYieldToItsFormerPriority(t *testing.T) {
+	for _, layout := range []string{"standalone", "run", "fleet"} {
+		t.Run(layout, func(t *testing.T) {
+			e2e.VirtualAt(t, time.Date(2026, time.December, 10, 12, 0, 0, 0, time.UTC), func(t *testing.T) {
+				w, reload := reloadable(t, layout)
+				inFirstMinute := time.Now().Truncate(time.Minute).Add(time.Minute + 40*time.Second)
+				time.AfterFunc(time.Until(inFirstMinute), func() { reload("priority: high", "priority: low") })
+				// The second caller makes the first one compete.
+				served, refused := w.compete(0, 2, []sender{bursts("high", 80, 1), bursts("a", 1, 30)})
+				if refused[0].Load() > 0 {
+					t.Errorf("it is refused %d times, and served %d times", refused[0].Load(), served[0].Load())
+				}
+			})
+		})
 	}
 }
