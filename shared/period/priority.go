@@ -151,7 +151,7 @@ func (l *Ledger) competition(a *account) *quota.Competition {
 			continue
 		}
 		used := c.parts[reporter{a.node, a.incarnation, use.Rank}].Now.Used
-		x.Ceilings = append(x.Ceilings, quota.Ceiling{Caller: use.Caller, Granted: used + w.Used, Kept: l.kept(c)})
+		x.Ceilings = append(x.Ceilings, quota.CallerCeiling{Caller: use.Caller, Granted: used + w.Used, Kept: l.kept(c)})
 	}
 	return x
 }

@@ -115,7 +115,7 @@ func TestNewLeaderLearnsTheLastPeriodFromNodes(t *testing.T) {
 	c, service := newContest(100), callerUse("service", 1, 5, 5)
 	service.Last = quota.Tally{Asked: 30 * unit, Used: 30 * unit}
 	a := c.at(10).spend(service, callerUse("job", 0, 70, 70))
-	want := []quota.Ceiling{{Caller: quota.Caller{Name: "job"}, Granted: 70 * unit, Kept: quota.Kept{Expected: 25 * unit}}}
+	want := []quota.CallerCeiling{{Caller: quota.Caller{Name: "job"}, Granted: 70 * unit, Kept: quota.Kept{Expected: 25 * unit}}}
 	if !a.Competition.HasCeilings() || !slices.Equal(a.Competition.Ceilings, want) {
 		t.Errorf("the response has %+v, want %+v", a.Competition, want)
 	}

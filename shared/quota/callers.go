@@ -37,7 +37,7 @@ func (t Tally) Replace(was, is Tally) Tally {
 type Competition struct {
 	Remainder
 	// Ceilings has the callers that could exceed their part with the node's stock or their waiting requests.
-	Ceilings []Ceiling `json:"c,omitempty"`
+	Ceilings []CallerCeiling `json:"c,omitempty"`
 }
 
 // HasCeilings reports whether a caller is held back. c may be nil.
@@ -51,8 +51,8 @@ type Remainder struct {
 	Even int64 `json:"e,omitempty"`
 }
 
-// Ceiling bounds a caller's Tally.Used at one node: it may reach Granted, and beyond that it has to leave Kept.
-type Ceiling struct {
+// CallerCeiling bounds a caller's Tally.Used at one node: it may reach Granted, and beyond that it has to leave Kept.
+type CallerCeiling struct {
 	Caller
 	// Granted is the reported Tally.Used, plus the cost of the waiting requests that have got their units.
 	Granted int64 `json:"g,omitempty"`
