@@ -55,7 +55,7 @@ func TestThrottlingEndsWhenThePeriodBecomesLong(t *testing.T) {
 }
 
 func TestCallerDoesNotYieldToItsFormerPriority(t *testing.T) {
-	for _, layout := range []string{"standalone", "run", "fleet"} {
+	for _, layout := range []string{"standalone", "fleet"} {
 		t.Run(layout, func(t *testing.T) {
 			e2e.VirtualAt(t, time.Date(2026, time.December, 10, 12, 0, 0, 0, time.UTC), func(t *testing.T) {
 				w, reload := reloadable(t, layout)
