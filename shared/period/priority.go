@@ -1,6 +1,8 @@
 package period
 
 import (
+	"cmp"
+	"slices"
 	"time"
 
 	"apiproxy.internal/shared/quota"
@@ -143,7 +145,7 @@ func (l *Ledger) competition(a *account) *quota.Competition {
 		}
 		waits[r.caller] = w
 	}
-	x := &quota.Competition{Remainder: l.remainder()}
+	x := &quota.Competition{Remainder: l.remainder(), Greedy: l.greedy(a)}
 	for _, use := range a.callers {
 		c := l.callers.byName[use.Name]
 		w := waits[c]
@@ -154,4 +156,33 @@ func (l *Ledger) competition(a *account) *quota.Competition {
 		x.Ceilings = append(x.Ceilings, quota.CallerCeiling{Caller: use.Caller, Granted: used + w.Used, Kept: l.kept(c)})
 	}
 	return x
+}
+
+// greedy is quota.Competition.Greedy. It divides the limit by what the callers have asked for in this period: by
+// rank, and within a rank max-min.
+func (l *Ledger) greedy(a *account) (all []quota.Caller) {
+	if l.period.End.Sub(l.callers.at) > time.Second {
+		return nil
+	}
+	sorted, equals := l.callers.all, map[int]int64{}
+	slices.SortFunc(sorted, byRankAndDemand)
+	for _, c := range sorted {
+		equals[c.rank]++
+	}
+	left := l.params.Limit
+	for len(sorted) > 0 && sorted[0].now.Asked <= left/equals[sorted[0].rank] {
+		left -= sorted[0].now.Asked
+		equals[sorted[0].rank]--
+		sorted = sorted[1:]
+	}
+	for _, c := range sorted {
+		if _, isAtNode := c.parts[reporter{a.node, a.incarnation, c.rank}]; isAtNode {
+			all = append(all, quota.Caller{Name: c.name, Rank: c.rank})
+		}
+	}
+	return all
+}
+
+func byRankAndDemand(a, b *competitor) int {
+	return cmp.Or(cmp.Compare(b.rank, a.rank), cmp.Compare(a.now.Asked, b.now.Asked))
 }

@@ -116,7 +116,7 @@ func TestNewLeaderLearnsTheLastPeriodFromNodes(t *testing.T) {
 	service.Last = quota.Tally{Asked: 30 * unit, Used: 30 * unit}
 	a := c.at(10).spend(service, callerUse("job", 0, 70, 70))
 	want := []quota.CallerCeiling{{Caller: quota.Caller{Name: "job"}, Granted: 70 * unit, Kept: quota.Kept{Expected: 25 * unit}}}
-	if !a.Competition.HasCeilings() || !slices.Equal(a.Competition.Ceilings, want) {
+	if !a.Competition.ListsCallers() || !slices.Equal(a.Competition.Ceilings, want) {
 		t.Errorf("the response has %+v, want %+v", a.Competition, want)
 	}
 }
@@ -133,6 +133,15 @@ func TestKeptUnitsAreReleasedEvenly(t *testing.T) {
 		if !c.hasRoom(job, row.room*unit) || c.hasRoom(job, (row.room+1)*unit) {
 			t.Errorf("at second %d the job's room is not %d", row.second, row.room)
 		}
+	}
+}
+
+func TestGreedyCallersHaveAskedForMoreThanTheirPart(t *testing.T) {
+	c := newContest(100)
+	uses := []quota.CallerUse{callerUse("high", 1, 40, 0), callerUse("small", 0, 25, 0), callerUse("large", 0, 36, 0), callerUse("low", -1, 1, 0)}
+	want := []quota.Caller{uses[2].Caller, uses[3].Caller}
+	if got := c.at(59).report("n", uses...).Competition.Greedy; !slices.Equal(got, want) {
+		t.Errorf("%v are greedy, want %v", got, want)
 	}
 }
 
@@ -155,7 +164,8 @@ func TestNumberOfCompetitorsIsBounded(t *testing.T) {
 	for i := range uses {
 		uses[i] = quota.CallerUse{Caller: quota.Caller{Name: fmt.Sprint(i)}, Now: quota.Tally{Asked: quota.Forever, Used: -1}}
 	}
-	if c.report("n", uses...); len(c.callers.all) != quota.MaxFlows {
+	c.report("n", uses...)
+	if len(c.callers.all) != quota.MaxFlows {
 		t.Errorf("%d callers are kept", len(c.callers.all))
 	}
 }

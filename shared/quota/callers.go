@@ -38,10 +38,13 @@ type Competition struct {
 	Remainder
 	// Ceilings has the callers that could exceed their part with the node's stock or their waiting requests.
 	Ceilings []CallerCeiling `json:"c,omitempty"`
+	// Greedy has, in the period's last second, the callers that have asked for more than their fair part. Their
+	// requests do not wait for the reset without a deadline.
+	Greedy []Caller `json:"g,omitempty"`
 }
 
-// HasCeilings reports whether a caller is held back. c may be nil.
-func (c *Competition) HasCeilings() bool { return c != nil && len(c.Ceilings) > 0 }
+// ListsCallers reports whether any caller has a ceiling or is greedy. c may be nil.
+func (c *Competition) ListsCallers() bool { return c != nil && len(c.Ceilings)+len(c.Greedy) > 0 }
 
 // Remainder is what is left of a period in the whole cluster.
 type Remainder struct {

@@ -111,7 +111,7 @@ func TestHeldRequestIsRefusedWhenItsUnitsAreTaken(t *testing.T) {
 	}
 }
 
-func TestCallerWithoutCeilingAwaitsANearReset(t *testing.T) {
+func TestCallerWithinItsPartAwaitsANearReset(t *testing.T) {
 	r := newRivals(t)
 	r.expect(r.service, 30, 30)
 	r.runTo(19400 * quota.Second / 1000)
@@ -122,6 +122,10 @@ func TestCallerWithoutCeilingAwaitsANearReset(t *testing.T) {
 	a := r.queue(r.service, 0)
 	if a == nil {
 		t.Fatal("a request is refused 400 ms before the reset")
+	}
+	r.runTo(19950*quota.Second/1000, a) // Nothing is kept any more, so the job has no ceiling.
+	if r.job.IsPaced() || r.queue(r.job, 0) != nil {
+		t.Error("the job waits too, although it has asked for more than its part")
 	}
 	r.runTo(20*quota.Second+quota.Tick, a)
 	if !a.End().OK {
