@@ -1,0 +1,19 @@
+package lease
+
+// Save counts the cost of a request that pacing has kept from the provider. The leader adds it to the spending to
+// learn the demand. It does nothing unless the window is a period.
+func (w *Window) Save(cost int64) {
+	if w.period != nil {
+		w.period.piece.Load().saved.Add(cost)
+	}
+}
+
+// savedForReport returns quota.PeriodReport.Saved. Its extra 1 tells a node that has saved nothing from an older
+// release, which does not count.
+func (x *piece) savedForReport() int64 {
+	saved := x.saved.Load()
+	if saved == 0 && x.pressure.Load() == 0 {
+		return 0
+	}
+	return saved + 1
+}
