@@ -28,11 +28,11 @@ func (l *Ledger) AssumeUseSince(now, lastWrite time.Time, found quota.PeriodReco
 	left := l.params.Limit - l.used()
 	assumed := max(min(int64(pace*unknown.Seconds()), left-left/10), 0) / unit * unit
 	l.period.assume(assumed)
-	l.pace.correct(assumed)
+	l.correctPace(assumed)
 }
 
 // DropAssumedUse takes back the charge of AssumeUseSince, because the real total is known.
 func (l *Ledger) DropAssumedUse() {
-	l.pace.correct(-l.period.Assumed)
+	l.correctPace(-l.period.Assumed)
 	l.period.assume(-l.period.Assumed)
 }
