@@ -8,12 +8,24 @@ import "apiproxy.internal/shared/config"
 type Parts struct {
 	used  int
 	rules [8]uint8
+	calls [8]int32
 	costs [8]config.Units
 	total config.Units
 }
 
 // Add adds a price by a rule.
 func (p *Parts) Add(cost config.Units, rule int) {
+	p.costs[p.index(rule)] += cost
+	p.total += cost
+}
+
+// CountCall counts a JSON-RPC call under a rule.
+func (p *Parts) CountCall(rule int) { p.calls[p.index(rule)]++ }
+
+// Calls is how many calls the rule at an index has priced. A request without calls counts as one.
+func (p *Parts) Calls(i int) int { return max(int(p.calls[i]), 1) }
+
+func (p *Parts) index(rule int) int {
 	i := 0
 	for i < p.used && int(p.rules[i]) != rule {
 		i++
@@ -25,8 +37,7 @@ func (p *Parts) Add(cost config.Units, rule int) {
 		p.rules[i] = uint8(rule)
 		p.used++
 	}
-	p.costs[i] += cost
-	p.total += cost
+	return i
 }
 
 // Rules is how many rules there are.
