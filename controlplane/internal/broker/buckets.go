@@ -118,7 +118,9 @@ func (b *Broker) openBucket(ctx context.Context, c jetstream.KeyValueConfig, exi
 	if err != nil {
 		return failure("open the bucket "+name, err)
 	}
-	stream.CachedInfo().Config.AllowDirect = false // see Bucket
+	// See Bucket. A single server cannot be behind, and a direct read spares large entries their JSON envelope.
+	opened := &stream.CachedInfo().Config
+	opened.AllowDirect = opened.AllowDirect && opened.Replicas == 1 && (name == wire.DaysBucket || name == wire.ConfigBucket)
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.streams[name] = stream
