@@ -3,7 +3,7 @@
 import http from 'k6/http';
 import { sleep } from 'k6';
 import { Gauge } from 'k6/metrics';
-import { proxy, control, seen, expectLimits, reset, beyond, borrow, giveBack, change, guard, percentiles, summary } from './lib.js';
+import { proxy, control, seen, expectLimits, reset, beyond, borrow, giveBack, orUndo, change, guard, percentiles, summary } from './lib.js';
 
 const calls = 500, limit = { rate: 100, burst: 100 };
 const gauges = (name) => ({ served: new Gauge('our_served_' + name), seconds: new Gauge('our_seconds_' + name), excess: new Gauge('our_beyond_the_limit_' + name) });
@@ -37,7 +37,7 @@ export function setup() {
   guard();
   const config = http.get(control + '/api/v1/config', { headers: { Authorization: 'Bearer ' + (__ENV.TOKEN || '') } }).json();
   const before = { maxWait: config.providers.zerion.max_wait || '0s', limit: borrow('per_provider/zerion', limit) };
-  setMaxWait('10s');
+  orUndo(() => setMaxWait('10s'), () => giveBack(before.limit));
   return before;
 }
 export default function () {

@@ -142,6 +142,22 @@ function set(what) {
   if (res.status !== 200) throw new Error('the limit ' + what.limit + ' cannot be changed; TOKEN is the admin token? ' + res.status + ' ' + res.body);
 }
 
+/**
+ * Makes the second change of a setup, and undoes the first if that fails: k6 then calls no teardown.
+ * @template T
+ * @param {function(): T} second
+ * @param {function(): void} undoFirst
+ * @returns {T}
+ */
+export function orUndo(second, undoFirst) {
+  try {
+    return second();
+  } catch (error) {
+    undoFirst();
+    throw error;
+  }
+}
+
 export function ok(res, what, conditions) {
   return check(res, Object.fromEntries(Object.entries(conditions).map(([k, v]) => [what + ': ' + k, v])));
 }
@@ -152,10 +168,17 @@ export function arrival(defaultRate, defaultDuration) {
   return { executor: 'constant-arrival-rate', rate: r, timeUnit: '1s', duration: duration || defaultDuration, preAllocatedVUs: Math.min(200, 20 + Math.ceil(r / 10)), maxVUs: 500 };
 }
 
-// seconds of a duration such as 1h30m.
+/**
+ * Reads a duration as k6 does, and throws for anything else.
+ * @param {string} text such as 1h30m, 2d12h or 1500ms; a number alone is milliseconds
+ * @returns {number}
+ */
 export function seconds(text) {
-  const units = { h: 3600, m: 60, s: 1 };
-  return [...text.matchAll(/([\d.]+)([hms])/g)].reduce((sum, [, n, unit]) => sum + n * units[unit], 0);
+  const units = { d: 86400, h: 3600, m: 60, s: 1, ms: 1e-3, us: 1e-6, 'µs': 1e-6, ns: 1e-9 };
+  const parts = [...text.replace(/^[\d.]+$/, '$&ms').matchAll(/(\d+\.?\d*|\.\d+)([mnuµ]s|[dhms])|./g)];
+  const total = parts.reduce((sum, [, n, unit]) => sum + n * units[unit], 0);
+  if (!(total > 0)) throw new Error(`"${text}" is not a duration such as 30s, 1h30m or 2d`);
+  return total;
 }
 
 // ramp is a scenario of changing rates, [[part, duration], ...]: parts of top.

@@ -5,7 +5,7 @@ import crypto from 'k6/crypto';
 import http from 'k6/http';
 import exec from 'k6/execution';
 import { Counter, Gauge, Rate } from 'k6/metrics';
-import { proxy, proxies, rate, seen, expectLimits, reset, beyond, arrivals, borrow, giveBack, change, duration, seconds, guard, percentiles, summary } from './lib.js';
+import { proxy, proxies, rate, seen, expectLimits, reset, beyond, arrivals, borrow, giveBack, orUndo, change, duration, seconds, guard, percentiles, summary } from './lib.js';
 
 const limit = { rate: 100, burst: 100 }, length = duration || '20s', priority = __ENV.PRIORITY || 'high';
 const greedy = rate > limit.rate / 2, equalPart = (limit.rate / 2) * (seconds(length) - 1);
@@ -32,6 +32,8 @@ function setCallers(callers) {
   if (res.status !== 200) throw new Error('the callers cannot be changed: ' + res.status + ' ' + res.body);
 }
 
+const removeCallers = () => setCallers({ 'k6-batch': null, 'k6-interactive': null });
+
 /** @param {string} caller @returns {boolean} whether the request was served */
 function send(caller) {
   expectLimits();
@@ -45,7 +47,7 @@ export function setup() {
   /** @param {string} name @param {string} rank @returns {object} */
   const caller = (name, rank) => ({ tokens: [{ name: 'k6', sha256: crypto.sha256(token(name), 'hex') }], priority: rank });
   setCallers({ 'k6-batch': caller('batch', priority === 'high' ? 'low' : priority), 'k6-interactive': caller('interactive', priority) });
-  const before = borrow('per_provider/zerion', limit);
+  const before = orUndo(() => borrow('per_provider/zerion', limit), removeCallers);
   reset();
   return before;
 }
@@ -63,6 +65,6 @@ export function interactive() {
 export function teardown(before) {
   used.add(arrivals('zerion').arrivals / (limit.rate * seconds(length) + limit.burst));
   excess.add(beyond(limit));
-  setCallers({ 'k6-batch': null, 'k6-interactive': null });
+  removeCallers();
   giveBack(before);
 }

@@ -1,7 +1,8 @@
 // Calls the functions of k6 scripts a few times, and prints one line for each script:
 //   PROXY=... ORACLE=... CONTROL=... node --experimental-vm-modules standin.mjs SCRIPT...
 // This is not k6: it makes no load, skips sleeps and evaluates no threshold. It is stricter about
-// names: an unknown route, a missing JSON field or a metric without a value is a failure.
+// names: an unknown route, a missing JSON field or a threshold without samples is a failure.
+// Like k6, it drops a sample that is no number with a warning, and calls no teardown after a failed setup.
 import { createHash } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import path from 'node:path';
@@ -51,12 +52,13 @@ class Run {
   expected = expectedStatuses({ min: 200, max: 399 });
   inSetup = false;
   writes = 0;
+  slept = 0; // seconds, in the current scenario
 
   /** @param {string} file */
   constructor(file) {
     this.file = file;
-    const warn = (text) => console.log(`${path.basename(file)}: warning: ${text}`);
-    this.globals = vm.createContext({ __ENV: { ...process.env }, __VU: 0, __ITER: 0, console: { warn } });
+    this.warn = (text) => console.log(`${path.basename(file)}: warning: ${text}`);
+    this.globals = vm.createContext({ __ENV: { ...process.env }, __VU: 0, __ITER: 0, console: { warn: this.warn } });
   }
 
   /**
@@ -84,7 +86,7 @@ class Run {
 
   /** @returns {Object<string, Object<string, *>>} the exports of the k6 modules that the scripts use */
   modules() {
-    const samples = this.samples;
+    const { samples, warn } = this;
     class Metric {
       /** @param {string} name */
       constructor(name) {
@@ -93,8 +95,8 @@ class Run {
 
       /** @param {number|boolean} value @returns {void} */
       add(value) {
-        if (typeof value !== 'boolean' && !Number.isFinite(value)) throw new Error(`${this.name} gets the value ${value}`);
-        samples.set(this.name, Number(value));
+        if (value === null || Number.isNaN(Number(value))) warn(`${this.name} drops the value ${value}`);
+        else samples.set(this.name, Number(value));
       }
     }
     const http = {
@@ -114,6 +116,7 @@ class Run {
     // A wait in setup ends the run, as the user's Ctrl-C would.
     const sleep = (seconds) => {
       if (this.inSetup) throw new Error(`setup waits ${seconds} s after ${this.writes} writes`);
+      this.slept += seconds;
     };
     return {
       'k6': { check, sleep },
@@ -150,10 +153,12 @@ class Run {
     this.inSetup = false;
     for (const scenario of Object.values(script.options.scenarios ?? { default: script.options })) {
       this.globals.__VU++;
+      this.slept = 0;
       for (let i = 0; i < Math.min(iterations, scenario.iterations ?? iterations); i++) {
         this.globals.__ITER = i;
         script[scenario.exec ?? 'default'](data);
       }
+      if (scenario.maxDuration) console.log(`${path.basename(this.file)}: ${scenario.exec ?? 'default'} sleeps ${this.slept} s of at most ${scenario.maxDuration}`);
     }
     script.teardown?.(data);
     for (const threshold of Object.keys(script.options.thresholds)) {
