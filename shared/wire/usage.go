@@ -23,6 +23,8 @@ type Usage struct {
 const (
 	// OtherCallers stands for the callers that a bounded list has no room for.
 	OtherCallers = "(other)"
+	// ProxyCaller has the requests that a node sends for itself. No caller's name has brackets.
+	ProxyCaller = "(proxy)"
 	// RequestUnit is the unit of a provider without a plan, whose rows have an empty Plan.
 	RequestUnit = "requests"
 )
@@ -31,12 +33,16 @@ const (
 type Amounts struct {
 	Requests int64 `json:"n,omitempty"`
 	Charged  int64 `json:"c,omitempty"`
-	Refused  int64 `json:"d,omitempty"` // what requests would have cost that a window refused
+	Refused  int64 `json:"d,omitempty"` // what requests would have cost that a window or per_user refused
 	Saved    int64 `json:"s,omitempty"` // what they would have cost if the provider had been asked
 	Unpriced int64 `json:"u,omitempty"` // the requests that were sent under an unpriced rule
+	// MoreCalls are the JSON-RPC calls beyond Requests. A batch is one request, under the rule of its first call.
+	// Releases up to 0.13.0 do not count them.
+	MoreCalls int64 `json:"m,omitempty"`
 }
 
-// Day is what was used on a day (UTC), at its date in DaysBucket.
+// Day is what was used on a day (UTC), at its date in DaysBucket. Keep the order of its fields: a query
+// decodes only the first ones.
 type Day struct {
 	Head
 	Epoch uint64  `json:"epoch"` // of the leader that wrote it
@@ -54,10 +60,13 @@ type Day struct {
 
 // Plus is both together.
 func (a Amounts) Plus(b Amounts) Amounts {
-	return Amounts{a.Requests + b.Requests, a.Charged + b.Charged, a.Refused + b.Refused, a.Saved + b.Saved, a.Unpriced + b.Unpriced}
+	return Amounts{a.Requests + b.Requests, a.Charged + b.Charged, a.Refused + b.Refused, a.Saved + b.Saved, a.Unpriced + b.Unpriced, a.MoreCalls + b.MoreCalls}
 }
 
 // Beyond is what is more than in b, and nothing that is less.
 func (a Amounts) Beyond(b Amounts) Amounts {
-	return Amounts{max(a.Requests-b.Requests, 0), max(a.Charged-b.Charged, 0), max(a.Refused-b.Refused, 0), max(a.Saved-b.Saved, 0), max(a.Unpriced-b.Unpriced, 0)}
+	return Amounts{
+		max(a.Requests-b.Requests, 0), max(a.Charged-b.Charged, 0), max(a.Refused-b.Refused, 0), max(a.Saved-b.Saved, 0),
+		max(a.Unpriced-b.Unpriced, 0), max(a.MoreCalls-b.MoreCalls, 0),
+	}
 }

@@ -3,6 +3,7 @@ package admission
 import (
 	"apiproxy.internal/dataplane/internal/lease"
 	"apiproxy.internal/shared/config"
+	"apiproxy.internal/shared/wire"
 )
 
 // Caller is the client program that sends a request, with its priority and its budgets.
@@ -29,6 +30,9 @@ func (t *Ticket) Yields() bool {
 
 // callerName is empty where the configuration has no callers.
 func (t *Ticket) callerName() string {
+	if t.IsPoll {
+		return wire.ProxyCaller
+	}
 	if t.Caller == nil {
 		return ""
 	}

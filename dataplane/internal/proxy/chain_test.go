@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"apiproxy.internal/shared/config"
+	"apiproxy.internal/shared/wire"
 )
 
 // chainBench is an rpcBench in front of a block chain. The test runs the polls that are due.
@@ -299,7 +300,12 @@ func TestPinnedBatches(t *testing.T) {
 
 func TestPollsAreCharged(t *testing.T) {
 	b := newChainBench(t, config.ChainEVM, withPlan(t, `{windows: {throughput: {limit: 1M, per: 10s}}, costs: [{path: "*", cost: 20}]}`))
-	b.busy(10 * time.Second)
+	var ofCallers int64
+	b.pass(10*time.Second, func() {
+		if _, asked := b.read(readLatest); asked {
+			ofCallers++
+		}
+	})
 	b.proxyIdle()
 	var charged int64
 	for _, u := range b.state.Usage() {
@@ -307,6 +313,11 @@ func TestPollsAreCharged(t *testing.T) {
 	}
 	if want := b.asked.Load() * 20 * int64(config.Unit); b.polls == 0 || charged != want {
 		t.Errorf("%d polls; usage shows %d, want %d", b.polls, charged, want)
+	}
+	polls := b.asked.Load() - ofCallers
+	want := wire.Amounts{Requests: polls, Charged: polls * 20 * int64(config.Unit)}
+	if _, callers := b.state.ReportUsage(true); len(callers) != 1 || callers[0].Caller != "(proxy)" || callers[0].Amounts != want {
+		t.Errorf("the callers are %+v, want (proxy) with %+v", callers, want)
 	}
 }
 

@@ -25,7 +25,10 @@ type series struct {
 }
 
 func (c *counts) load() wire.Amounts {
-	return wire.Amounts{Requests: c.requests.Load(), Charged: c.charged.Load(), Refused: c.refused.Load(), Saved: c.saved.Load(), Unpriced: c.unpriced.Load()}
+	return wire.Amounts{
+		Requests: c.requests.Load(), Charged: c.charged.Load(), Refused: c.refused.Load(), Saved: c.saved.Load(),
+		Unpriced: c.unpriced.Load(), MoreCalls: c.moreCalls.Load(),
+	}
 }
 
 // Usage returns the counts since the start, by rule.

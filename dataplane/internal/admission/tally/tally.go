@@ -49,7 +49,7 @@ type Share struct {
 	sent series
 }
 
-type counts struct{ requests, charged, refused, saved, unpriced atomic.Int64 }
+type counts struct{ requests, charged, refused, saved, unpriced, moreCalls atomic.Int64 }
 
 // Of is the tally of an account, the same one for the same names for ever. A provider without
 // a plan has one with an empty plan.
@@ -99,8 +99,8 @@ func (s *Share) Charge(parts *price.Parts, cost config.Units) {
 	}
 }
 
-// Close counts a request that is over, at the first of its rules, and what it would have
-// cost: refused where a window was in the way, saved where the provider was not asked. One
+// Close counts a request that is over, at the first of its rules, and each of its calls at its own. It adds what
+// the request would have cost: refused where a quota was in the way, saved where the provider was not asked. One
 // that was refused before it had a price counts where no rule fits.
 func (s *Share) Close(parts *price.Parts, refused, saved config.Units) {
 	if parts.Rules() == 0 {
@@ -109,8 +109,13 @@ func (s *Share) Close(parts *price.Parts, refused, saved config.Units) {
 	for i := range parts.Rules() {
 		rule, part := parts.Part(i, refused+saved)
 		r := s.rule(rule)
+		calls := int64(parts.Calls(i))
 		if i == 0 {
 			r.requests.Add(1)
+			calls--
+		}
+		if calls > 0 {
+			r.moreCalls.Add(calls)
 		}
 		if refused > 0 {
 			r.refused.Add(int64(part))
