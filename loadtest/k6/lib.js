@@ -121,10 +121,12 @@ function reachesFake(node, provider) {
   }
 }
 
+const authorization = { Authorization: 'Bearer ' + (__ENV.TOKEN || '') };
+
 // change is a write at the control plane.
 export function change(method, path, body) {
   return http.request(method, control + path, JSON.stringify(body), {
-    headers: { Authorization: 'Bearer ' + (__ENV.TOKEN || ''), 'Content-Type': 'application/json' },
+    headers: { ...authorization, 'Content-Type': 'application/json' },
     tags: { name: 'control' }, responseCallback: null,
   });
 }
@@ -132,7 +134,7 @@ export function change(method, path, body) {
 // borrow changes a limit, such as 'global', for as long as a script runs; the value
 // is what giveBack puts in force again. Both need CONTROL and TOKEN.
 export function borrow(limit, to) {
-  const before = limit.split('/').reduce((all, name) => all[name], http.get(control + '/api/v1/limits', quiet).json());
+  const before = limit.split('/').reduce((all, name) => all[name], http.get(control + '/api/v1/limits', { ...quiet, headers: authorization }).json());
   set({ limit: limit, to: to });
   return { limit: limit, to: { rate: before.rate, burst: before.burst } };
 }

@@ -77,7 +77,7 @@ func TestK6Scripts(t *testing.T) {
 			before := publishedConfig(t, c.ControlURL(), token)
 			out := expect(t, []string{"../../k6/" + script}, []string{"ALLOW_REAL=1", "CONTROL=" + failing(t, c.ControlURL(), second)}, "")
 			if after := publishedConfig(t, c.ControlURL(), token); !strings.Contains(out, "cannot be changed") || !after.Equal(before) {
-				t.Errorf("%s has left\n%s\nin place of\n%s", out, after.JSON(), before.JSON())
+				t.Errorf("%s has left\n%s\nin place of\n%s", out, after.Short(), before.Short())
 			}
 		})
 	}
