@@ -10,8 +10,12 @@ import (
 // PrintCheck prints what --check has found, and returns the exit code. err is for what
 // is refused; doc may be nil.
 func PrintCheck(out io.Writer, doc *config.Document, warnings []config.Problem, err error) int {
-	for _, w := range warnings {
+	shown, more := config.Problems(warnings).Listed()
+	for _, w := range shown {
 		fmt.Fprintln(out, "warning:", Printable(w.Error()))
+	}
+	if more > 0 {
+		fmt.Fprintf(out, "warning: and %d more\n", more)
 	}
 	if err != nil {
 		fmt.Fprintln(out, Printable(err.Error()))

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 )
 
 // binder writes a tree into the structs of a document, guided by their tags, and
@@ -16,7 +17,7 @@ type binder struct{ *report }
 // value writes one node that is not null (an element of a list may be).
 func (b binder) value(path string, n *node, v reflect.Value, tag reflect.StructTag) {
 	b.lines[path] = n.line
-	if n.kind == kindString && placeholder().MatchString(n.text) {
+	if n.kind == kindString && strings.ContainsAny(n.text, "${<") && placeholder().MatchString(n.text) {
 		expanded, p := b.expand(path, n, v.Kind() == reflect.String)
 		if p != nil {
 			b.unreadable(path, p)
@@ -219,16 +220,13 @@ func (b binder) object(path string, n *node, v reflect.Value) {
 		b.unreadable(path, wrongType(n, "an object", "write `hedge: {after: 50ms}` with your delay, or leave it out"))
 		return
 	}
-	schema := schemaOf(v.Type())
-	rest, open := v.Type().FieldByNameFunc(func(name string) bool {
-		f, _ := v.Type().FieldByName(name)
-		return f.Tag.Get("bind") == "rest"
-	})
+	layout := layoutOf(v.Type())
+	schema, rest := layout.schema, layout.rest
 	for _, f := range b.fields(path, n) {
 		at := child(path, f.key)
 		i := slices.IndexFunc(schema, func(s schemaField) bool { return s.name == f.key })
 		switch {
-		case i < 0 && open:
+		case i < 0 && rest.Index != nil:
 			if v.FieldByIndex(rest.Index).IsNil() {
 				v.FieldByIndex(rest.Index).Set(reflect.MakeMap(rest.Type))
 			}
@@ -288,6 +286,29 @@ type schemaField struct {
 	name  string
 	index []int
 	tag   reflect.StructTag
+}
+
+// layout is what binder needs to know of a struct.
+type layout struct {
+	schema []schemaField
+	rest   reflect.StructField // It is the map for all other keys, or zero.
+}
+
+// layouts caches a *layout for each reflect.Type, because a document has thousands of objects of few types.
+var layouts sync.Map
+
+func layoutOf(t reflect.Type) *layout {
+	if known, ok := layouts.Load(t); ok {
+		return known.(*layout)
+	}
+	l := &layout{schema: schemaOf(t)}
+	for _, f := range reflect.VisibleFields(t) {
+		if f.Tag.Get("bind") == "rest" {
+			l.rest = f
+		}
+	}
+	layouts.Store(t, l)
+	return l
 }
 
 // schemaOf lists the fields of a struct, those of embedded structs among them. A

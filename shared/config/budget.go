@@ -3,6 +3,7 @@ package config
 import (
 	"cmp"
 	"encoding/json"
+	"slices"
 	"strconv"
 	"strings"
 )
@@ -57,6 +58,7 @@ func (d *Document) budgetTerms(provider string) budgetTerms {
 	}
 	first := &accounts[0]
 	t := budgetTerms{unit: first.Rules.Unit, renews: first.renews, estimated: first.Windows[0].Estimated}
+	t.costs = slices.Grow(t.costs, len(first.Rules.Costs))
 	for i := range first.Rules.Costs {
 		t.costs = append(t.costs, Cost{Cost: first.Rules.Costs[i].In(first.Windows[0].Of)})
 	}
@@ -150,7 +152,10 @@ func (r *report) uncountedRequests(path string, accounts []ResolvedAccount) {
 
 // budgetEffects warns of budgets that do not do what they seem to. The document has no problems.
 func (r *report) budgetEffects(doc *Document) {
-	bypassed := map[string]bool{}
+	bypassed, accounts := map[string]bool{}, map[string][]ResolvedAccount{}
+	for name := range doc.Providers {
+		accounts[name] = doc.ProviderAccounts(name)
+	}
 	for _, b := range doc.Budgets() {
 		path := child(child(child("callers", b.Caller), "budgets"), b.Provider)
 		if c := doc.Callers[b.Caller]; !c.MayUse(b.Provider) {
@@ -162,7 +167,7 @@ func (r *report) budgetEffects(doc *Document) {
 				r.warn(child(path, w.Of), "allows at most "+w.Most.String()+" at once, and some requests cost "+highest.String()+": those are always refused", "raise its limit or burst")
 			}
 		}
-		r.uncountedRequests(path, doc.ProviderAccounts(b.Provider))
+		r.uncountedRequests(path, accounts[b.Provider])
 		if a := doc.Callers[Anonymous]; doc.Proxy.UnknownCallers != UnknownRefuse && (a == nil || (a.MayUse(b.Provider) && a.Budgets[b.Provider] == nil)) {
 			bypassed[b.Provider] = true
 		}

@@ -86,9 +86,12 @@ func (r *report) allowedProviders(path string, names []string, doc *Document) {
 		if _, exists := doc.Providers[name]; exists {
 			continue
 		}
-		remedy := "use one of: " + strings.Join(doc.providerNames(), ", ")
-		if meant := Nearest(name, doc.providerNames()); meant != "" {
-			remedy = "did you mean " + meant + "?"
+		remedy := "correct the name"
+		if len(r.problems) < maxSuggested {
+			remedy = "use one of: " + strings.Join(doc.providerNames(), ", ")
+			if meant := Nearest(name, doc.providerNames()); meant != "" {
+				remedy = "did you mean " + meant + "?"
+			}
 		}
 		r.refuse(item(path, i), "there is no provider of this name", remedy)
 	}

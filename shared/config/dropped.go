@@ -1,6 +1,7 @@
 package config
 
 import (
+	"reflect"
 	"slices"
 	"strconv"
 	"strings"
@@ -53,14 +54,14 @@ func (r *report) planNamedAfterProvider(name, base string, doc *Document) {
 // droppedByCommand warns of the built-in list entries that before has and after lacks.
 func (r *report) droppedByCommand(before, after *Document) {
 	for _, name := range sortedKeys(after.Plans) {
-		if catalog().plans[name] != nil {
+		if catalog().plans[name] != nil && !reflect.DeepEqual(before.Plans[name], after.Plans[name]) {
 			original := builtInFor(name, after.Plans[name])
 			r.droppedEntries(child("plans", name), listPaths(original), original, treeOf(after.Plans[name]), entryTree(before.Plans, name))
 		}
 	}
 	for _, name := range after.providerNames() {
 		preset := catalog().presets[after.PresetOf(name)]
-		if preset == nil {
+		if preset == nil || reflect.DeepEqual(before.Providers[name], after.Providers[name]) {
 			continue
 		}
 		was, is := entryTree(before.Providers, name), treeOf(after.Providers[name])

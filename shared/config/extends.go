@@ -18,10 +18,19 @@ type planExpander struct {
 }
 
 // expandPlans runs at input, so a published document has no extends and every release reads it.
+// It returns nil if too many plans use extends.
 func (r *report) expandPlans(tree *node) *node {
 	written := tree.get("plans")
 	if written == nil {
 		return tree
+	}
+	extending := slices.DeleteFunc(slices.Clone(written.fields), func(f field) bool { return !f.value.has("extends") })
+	if len(extending) > maxExtending {
+		f := extending[maxExtending]
+		path := child(child("plans", f.key), "extends")
+		r.lines[path] = f.value.get("extends").line
+		r.refuse(path, "more than "+strconv.Itoa(maxExtending)+" plans use extends", "use fewer plans")
+		return nil
 	}
 	e := planExpander{report: r, written: written, expanded: map[string]*node{}}
 	plans := *written
@@ -84,8 +93,6 @@ func (e planExpander) base(name string, chain []string) *node {
 	binder{e.report}.value(path, given, reflect.ValueOf(&base).Elem(), "")
 	builtIn := catalog().plans[base]
 	switch {
-	case len(e.expanded) > maxExtending:
-		e.refuse(path, "more than "+strconv.Itoa(maxExtending)+" plans use extends", "use fewer plans")
 	case builtIn != nil && (base == name || !e.written.has(base)):
 		return builtIn.onLine(given.line)
 	case slices.Contains(chain, base):

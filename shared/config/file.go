@@ -74,7 +74,7 @@ func (d *Document) plainFile() File {
 		return d.file
 	}
 	if d.file != nil {
-		parsed, _, err := ParsePublished(d.file)
+		parsed, err := parseQuietly(d.file)
 		if err == nil && parsed.Equal(d) {
 			return d.file
 		}

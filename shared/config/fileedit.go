@@ -14,15 +14,17 @@ type FileEdit struct {
 	// edit sets the fields that After names and removes nothing.
 	Before File
 	After  File
-	// Published is the document that the file last led to, or nil. It stands in for a missing
-	// Before: fields that After has in common with it count as not edited.
-	Published *Document
+	// Published returns the document that the file last led to, or nil. It stands in for a missing
+	// Before: fields that After has in common with it count as not edited. It is called only then, and may be nil.
+	Published func() *Document
 }
 
 // MergedEdit is the result of a FileEdit.
 type MergedEdit struct {
 	Document *Document
 	Warnings []Problem
+	// WarningsBefore are those about the way in which the old file was written.
+	WarningsBefore []Problem
 	// Conflicts are the paths that had also been changed in the document. The file has won there.
 	Conflicts []string
 	// Removed are the paths of the providers, callers and other objects that the edit removes.
@@ -56,7 +58,9 @@ func (e FileEdit) Apply(current *Document) (MergedEdit, error) {
 		v.base = base.tree()
 		current = adoptBeforeSwitch(base, next, current)
 	case e.Published != nil:
-		v.base = e.Published.tree()
+		if published := e.Published(); published != nil {
+			v.base = published.tree()
+		}
 	}
 	v.current = current.tree()
 	m.revoked = revokedSecrets(record, v.base, v.current)
@@ -69,11 +73,14 @@ func (e FileEdit) Apply(current *Document) (MergedEdit, error) {
 		return MergedEdit{}, withoutLines(err)
 	}
 	doc.recordFilePresets(base, next)
-	file := newReport()
+	file, oldFile := newReport(), newReport()
 	file.droppedByFile(v.written, next)
+	if len(file.warnings) > 0 && base != nil {
+		oldFile.droppedByFile(v.wasWritten, base)
+	}
 	warnings = append(warnings, file.warnings...)
 	_ = withoutLines(Problems(warnings)) // It changes them in place.
-	return MergedEdit{Document: doc, Warnings: warnings, Conflicts: m.conflicts, Removed: m.removed, Withheld: m.withheld}, nil
+	return MergedEdit{Document: doc, Warnings: warnings, WarningsBefore: oldFile.warnings, Conflicts: m.conflicts, Removed: m.removed, Withheld: m.withheld}, nil
 }
 
 // asWritten returns the two files, unless the new one is refused whatever is in force.

@@ -82,7 +82,7 @@ func (d *Document) ExpandFile(file File) (*Document, error) {
 	if problem != nil {
 		return nil, Problems{*problem}
 	}
-	doc, _, err := ParsePublished(withoutUndefinedProviders(d.lendProviders(tree, nil, undefinedProviders(tree))).appendJSON(nil))
+	doc, err := parseQuietly(withoutUndefinedProviders(d.lendProviders(tree, nil, undefinedProviders(tree))).appendJSON(nil))
 	if err != nil {
 		return nil, err
 	}
@@ -99,7 +99,7 @@ func (d *Document) expandFiles(before, after *node) (base, next *Document, err e
 	borrowed := slices.DeleteFunc(slices.Concat(undefinedProviders(before), undefinedProviders(after)), func(name string) bool {
 		return before != nil && definesProvider(before, name)
 	})
-	next, _, err = ParsePublished(d.lendProviders(after, before, borrowed).appendJSON(nil))
+	next, err = parseQuietly(d.lendProviders(after, before, borrowed).appendJSON(nil))
 	if err != nil || before == nil {
 		return nil, next, err
 	}
@@ -116,7 +116,7 @@ func (d *Document) expandFiles(before, after *node) (base, next *Document, err e
 }
 
 func parseOrNil(tree *node) *Document {
-	doc, _, _ := ParsePublished(tree.appendJSON(nil))
+	doc, _ := parseQuietly(tree.appendJSON(nil))
 	return doc
 }
 

@@ -172,6 +172,7 @@ func (r *report) costs(path string, p *Plan) {
 		r.refuse(path, "has more than "+strconv.Itoa(MaxCosts)+" rules", "combine rules with * wildcards")
 		return
 	}
+	patterns := make([]Cost, len(p.Costs))
 	for i := range p.Costs {
 		c, at := &p.Costs[i], item(path, i)
 		for _, name := range sortedKeys(c.Windows) {
@@ -186,7 +187,8 @@ func (r *report) costs(path string, p *Plan) {
 		}
 		r.patterns(at, *c)
 		r.rpcMethods(child(at, "rpc_methods"), c.RPCMethods)
-		r.reachable(at, p.Costs[:i], c.Patterns())
+		patterns[i] = c.Patterns()
+		r.reachable(at, patterns[:i], patterns[i])
 		r.dear(at, c, p)
 	}
 }

@@ -17,9 +17,9 @@ func builtInPlan(name string) *Plan {
 // keepPlans writes out the built-in plans that the document uses: a newer program with
 // other numbers must not change what is in force.
 func (d *Document) keepPlans() {
-	keep := func(name string) {
-		if name == "" || d.Plans[name] != nil {
-			return
+	for _, name := range d.usedPlans() {
+		if d.Plans[name] != nil {
+			continue
 		}
 		if plan := builtInPlan(name); plan != nil {
 			if d.Plans == nil {
@@ -28,13 +28,18 @@ func (d *Document) keepPlans() {
 			d.Plans[name] = plan
 		}
 	}
+}
+
+// usedPlans returns the plan of each provider and account. It is empty for one that names none.
+func (d *Document) usedPlans() (names []string) {
 	for _, p := range d.Providers {
-		keep(p.Plan)
+		names = append(names, p.Plan)
 		for _, a := range p.Accounts {
-			keep(a.Plan)
+			names = append(names, a.Plan)
 		}
 	}
 	for _, a := range d.Accounts {
-		keep(a.Plan)
+		names = append(names, a.Plan)
 	}
+	return names
 }

@@ -38,16 +38,44 @@ func (p Problem) Error() string {
 	return s.String()
 }
 
+// withoutLine makes the problems of two texts of a document comparable.
+func (p Problem) withoutLine() Problem {
+	p.Line = 0
+	return p
+}
+
 // Problems is everything that is wrong with a document, in the order of its lines.
 type Problems []Problem
 
-// Error has one problem a line.
+// MaxListed is the length at which a list of problems or warnings ends for its reader.
+const MaxListed = 100
+
+// Listed returns the problems that are shown, and the number of the rest.
+func (ps Problems) Listed() (shown Problems, more int) {
+	shown = ps[:min(len(ps), MaxListed)]
+	return shown, len(ps) - len(shown)
+}
+
+// Error has one problem a line, as far as they are Listed.
 func (ps Problems) Error() string {
-	lines := make([]string, len(ps))
-	for i, p := range ps {
-		lines[i] = p.Error()
+	shown, more := ps.Listed()
+	var lines []string
+	for _, p := range shown {
+		lines = append(lines, p.Error())
+	}
+	if more > 0 {
+		lines = append(lines, "and "+strconv.Itoa(more)+" more")
 	}
 	return strings.Join(lines, "\n")
+}
+
+// Without returns the problems that are not among the older ones, on whatever line.
+func (ps Problems) Without(older []Problem) Problems {
+	known := make(map[Problem]bool, len(older))
+	for _, p := range older {
+		known[p.withoutLine()] = true
+	}
+	return slices.DeleteFunc(slices.Clone(ps), func(p Problem) bool { return known[p.withoutLine()] })
 }
 
 // Is makes errors.Is find ErrTooLarge.
@@ -80,6 +108,7 @@ type report struct {
 	plansBefore        map[string]*Plan                // of the document that is revised
 
 	stored  bool // It has been accepted before, with its warnings.
+	quiet   bool // Nobody reads the warnings, so the slow ones are skipped.
 	revised bool // It is an edited copy of a published document, so its lists are complete.
 }
 

@@ -81,8 +81,7 @@ func (n *node) appendJSON(out []byte) []byte {
 	case kindNull:
 		return append(out, "null"...)
 	case kindString:
-		text, _ := encode(n.text)
-		return append(out, text...)
+		return appendText(out, n.text)
 	case kindList:
 		out = append(out, '[')
 		for i, element := range n.items {
@@ -98,10 +97,17 @@ func (n *node) appendJSON(out []byte) []byte {
 			if i > 0 {
 				out = append(out, ',')
 			}
-			key, _ := encode(f.key)
-			out = f.value.appendJSON(append(append(out, key...), ':'))
+			out = f.value.appendJSON(append(appendText(out, f.key), ':'))
 		}
 		return append(out, '}')
 	}
 	return append(out, n.text...)
+}
+
+func appendText(out []byte, text string) []byte {
+	if isPlainText(text) {
+		return append(append(append(out, '"'), text...), '"')
+	}
+	quoted, _ := encode(text) // Any text can be encoded.
+	return append(out, quoted...)
 }

@@ -38,8 +38,11 @@ func (p *Plan) QuantityNames() []string { return sortedKeys(p.Quantities) }
 
 // IsMeasured reports whether the price in a window depends on quantities.
 func (c *Cost) IsMeasured(window string) bool {
+	if len(c.CostPer) == 0 {
+		return false
+	}
 	_, own := c.Windows[window]
-	return len(c.CostPer) > 0 && !own
+	return !own
 }
 
 func (r *report) quantities(path string, p *Plan) {

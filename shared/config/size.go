@@ -1,6 +1,7 @@
 package config
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 )
@@ -19,6 +20,8 @@ const MaxRevision = 1 << 52
 // text, in its canonical form, or by its number of values.
 var ErrTooLarge = errors.New("the document is too large")
 
+const sizeRemedy = "use fewer providers or limits, or shorter lists"
+
 // Fits reports, as Problems with ErrTooLarge, whether a document is larger than what
 // can be published: its canonical form under any revision must have at most MaxSize
 // bytes, and no more values than a reader takes. Parse returns only documents that
@@ -27,12 +30,15 @@ func (d *Document) Fits() error {
 	longest := *d
 	longest.Revision = MaxRevision
 	text := longest.JSON()
-	const remedy = "use fewer providers or limits, or shorter lists"
 	if len(text) > MaxSize {
-		return Problems{{Message: fmt.Sprintf("the document has %d bytes with all defaults written out, at most %d", len(text), MaxSize), Remedy: remedy, large: true}}
+		return Problems{{Message: fmt.Sprintf("the document has %d bytes with all defaults written out, at most %d", len(text), MaxSize), Remedy: sizeRemedy, large: true}}
+	}
+	// Every value but the first follows one of these bytes, so most documents need not be parsed to count theirs.
+	if bytes.Count(text, []byte(","))+bytes.Count(text, []byte("["))+bytes.Count(text, []byte("{")) < submitted.nodes {
+		return nil
 	}
 	if _, p := parseText(text, submitted); p != nil {
-		return Problems{{Message: "with all defaults written out, " + p.Message, Remedy: remedy, large: true}}
+		return Problems{{Message: "with all defaults written out, " + p.Message, Remedy: sizeRemedy, large: true}}
 	}
 	return nil
 }

@@ -1,6 +1,9 @@
 package config
 
-import "reflect"
+import (
+	"reflect"
+	"sync"
+)
 
 // What was accepted once is read for ever. A rule that rejects what a release has accepted
 // is therefore for new input only: it asks report.accepted first.
@@ -25,12 +28,15 @@ func (d *Document) ParseRevised(data []byte) (doc *Document, warnings []Problem,
 }
 
 func (d *Document) parseRevised(data []byte) (doc *Document, warnings []Problem, err error) {
-	kept := map[string]string{}
-	d.tree().collectTexts("", kept)
+	kept := sync.OnceValue(func() map[string]string { // Most documents have no value that needs it.
+		texts := map[string]string{}
+		d.tree().collectTexts("", texts)
+		return texts
+	})
 	r := newReport()
 	r.revised = true
 	r.plansBefore = d.Plans
-	r.accepted = func(path string, n *node) bool { return n.text != "" && kept[path] == n.text }
+	r.accepted = func(path string, n *node) bool { return n.text != "" && kept()[path] == n.text }
 	doc, warnings, err = r.parseFitting(data)
 	if err != nil {
 		return nil, warnings, err

@@ -46,6 +46,18 @@ func (n *node) has(key string) bool {
 	return false
 }
 
+// count is the number of values in a tree.
+func (n *node) count() int {
+	sum := 1
+	for _, element := range n.items {
+		sum += element.count()
+	}
+	for _, f := range n.fields {
+		sum += f.value.count()
+	}
+	return sum
+}
+
 // wrongType does not show what was found: it might be a misplaced secret.
 func wrongType(n *node, want, remedy string) *Problem {
 	return &Problem{Message: "expected " + want + ", found " + kindNames[n.kind], Remedy: remedy}

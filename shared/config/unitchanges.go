@@ -7,21 +7,28 @@ func UnitChanges(before, after *Document) (warnings []Problem) {
 	if before == nil {
 		return nil
 	}
-	type holder struct{ caller, provider string }
-	units := map[holder]string{}
-	for _, b := range before.Budgets() {
-		units[holder{b.Caller, b.Provider}] = b.Rules.Unit
-	}
-	for _, b := range after.Budgets() {
-		unit, existed := units[holder{b.Caller, b.Provider}]
-		if !existed || unit == b.Rules.Unit {
-			continue
+	was, is := before.budgetUnits(), after.budgetUnits()
+	for _, caller := range sortedKeys(after.Callers) {
+		for _, provider := range sortedKeys(after.Callers[caller].Budgets) {
+			old := before.Callers[caller]
+			if old == nil || old.Budgets[provider] == nil || was[provider] == is[provider] {
+				continue
+			}
+			warnings = append(warnings, Problem{
+				Path:    child(child(child("callers", caller), "budgets"), provider),
+				Message: "now counts " + is[provider] + " instead of " + was[provider] + ": neither its limits nor its recorded usage are converted",
+				Remedy:  "write its limits in " + is[provider] + ", and correct the recorded usage",
+			})
 		}
-		warnings = append(warnings, Problem{
-			Path:    child(child(child("callers", b.Caller), "budgets"), b.Provider),
-			Message: "now counts " + b.Rules.Unit + " instead of " + unit + ": neither its limits nor its recorded usage are converted",
-			Remedy:  "write its limits in " + b.Rules.Unit + ", and correct the recorded usage",
-		})
 	}
 	return warnings
+}
+
+// budgetUnits returns the unit of budgets, by provider.
+func (d *Document) budgetUnits() map[string]string {
+	units := map[string]string{}
+	for name := range d.Providers {
+		units[name] = d.budgetTerms(name).unit
+	}
+	return units
 }
