@@ -86,7 +86,9 @@ type Error struct {
 	Status   int       `json:"status"`
 	Detail   string    `json:"detail"`   // what is wrong and what to do about it
 	Revision uint64    `json:"revision"` // in force, where the request named another one; else 0
-	Problems []Problem `json:"problems"` // all that is wrong with the input
+	Problems []Problem `json:"problems"` // the first 100 things that are wrong with the input
+
+	MoreProblems int `json:"more_problems"` // beyond Problems
 }
 
 // Problem is one thing that is wrong with an input, or odd about it.
@@ -120,6 +122,9 @@ func (e *Error) Error() string {
 	lines := []string{e.Detail}
 	for _, p := range e.Problems {
 		lines = append(lines, "  "+p.String())
+	}
+	if e.MoreProblems > 0 {
+		lines = append(lines, fmt.Sprintf("  and %d more", e.MoreProblems))
 	}
 	return strings.Join(lines, "\n")
 }

@@ -45,6 +45,9 @@ type Outcome struct {
 	Warnings  []Problem    `json:"warnings"`
 	Token     *Token       `json:"token"` // of AddCaller and RotateToken
 
+	MoreWarnings  int `json:"more_warnings"`  // that the change causes, beyond Warnings
+	OlderWarnings int `json:"older_warnings"` // that the configuration had before the change
+
 	KeysReloaded bool `json:"keys_reloaded"` // by a Reload that published nothing
 }
 

@@ -30,6 +30,8 @@ type UsageRow struct {
 
 	// Unpriced is how many requests were sent whose cost Charged lacks.
 	Unpriced int64 `json:"unpriced,omitempty"`
+	// Calls counts each call of a batch, by cost. It is 0 from older controllers.
+	Calls int64 `json:"calls,omitempty"`
 	// Provider is whose units these are, by day and by caller.
 	Provider string `json:"provider,omitempty"`
 }

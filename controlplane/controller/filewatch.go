@@ -28,6 +28,7 @@ const (
 type fileVersion struct {
 	stamp    string // of the bytes on disk; empty if they changed while the source read them
 	doc      *config.Document
+	file     config.File // doc.File(), which takes as long as parsing
 	warnings []config.Problem
 	err      error
 	seed     seedFile // empty after an error
@@ -54,7 +55,8 @@ func (p *process) readFile() *fileVersion {
 		v.stamp = ""
 	}
 	if v.err == nil {
-		v.seed = p.describeSeed(v.doc)
+		v.file = v.doc.File()
+		v.seed = p.describeSeed(v)
 		p.binding.Trust(v.doc)
 	}
 	p.file.Store(v)

@@ -22,7 +22,7 @@ func TestStoredDaysGetRuleNames(t *testing.T) {
 	}
 	c.usage.Configure(&config.Document{Plans: map[string]*config.Plan{"p": {Costs: []config.Cost{{RPC: "eth_chainId"}, {RPC: "eth_call"}}}}})
 	rows, err := c.backend.Usage(t.Context(), usage.Query{By: usage.ByCost, From: date, To: date})
-	if err != nil || !slices.Equal(rows, []usage.Row{{Key: "p/1", Rule: "eth_call", Requests: 7}}) {
+	if err != nil || !slices.Equal(rows, []usage.Row{{Key: "p/1", Rule: "eth_call", Requests: 7, Calls: 7}}) {
 		t.Errorf("%+v, %v", rows, err)
 	}
 }

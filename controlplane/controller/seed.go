@@ -36,8 +36,8 @@ const seedFormat = 1
 
 func (p *process) seedPath() string { return filepath.Join(p.options.DataDir, "seed.json") }
 
-func (p *process) describeSeed(doc *config.Document) seedFile {
-	return seedFile{Digest: fingerprint(doc.PublishedJSON()), Release: p.options.Version, File: fingerprint(doc.File()), Watched: p.options.WatchConfig}
+func (p *process) describeSeed(v *fileVersion) seedFile {
+	return seedFile{Digest: fingerprint(v.doc.PublishedJSON()), Release: p.options.Version, File: fingerprint(v.file), Watched: p.options.WatchConfig}
 }
 
 // loadSeed finds what counts as read at the start. A file that was edited while the process
@@ -109,7 +109,7 @@ var errFileUnknown = errors.New("the file differs from the configuration in forc
 // Later an edited source is only reported.
 func (c *Controller) seed(ctx context.Context) error {
 	last, _ := c.store.LastFile(ctx) // After an error it is that of the file copy.
-	c.drift.setFile(last)
+	c.drift.setFile(last, nil)
 	v := c.readFile()
 	if v.err != nil {
 		return c.leadWithoutFile(ctx, v.err)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"apiproxy.internal/controlplane/internal/store"
 	"apiproxy.internal/controlplane/internal/usage"
 )
 
@@ -19,7 +20,11 @@ func (b *Backend) Usage(ctx context.Context, q usage.Query) ([]usage.Row, error)
 		}
 		sums.Add(from, total)
 	}
-	if err := b.store.Days(ctx, b.usage, q.Needs, sums.Add); err != nil {
+	detail := store.OnlyUsage
+	if q.NeedsCallers() {
+		detail = store.WithCallers
+	}
+	if err := b.store.Days(ctx, b.usage, detail, q.Needs, sums.Add); err != nil {
 		return nil, foreseen(err)
 	}
 	return sums.Rows(), nil

@@ -11,7 +11,7 @@ import (
 
 func (a *app) check() *cobra.Command {
 	return &cobra.Command{
-		Use: "check [FILE]", Short: "Validate a configuration file offline and print all problems", Args: words(0, 1),
+		Use: "check [FILE]", Short: "Validate a configuration file offline and print its problems", Args: words(0, 1),
 		Long:       "Without FILE, check reads the same file as apiproxy run: the one in APIPROXY_CONFIG, or else apiproxy.yaml.",
 		SuggestFor: []string{"validate", "lint"},
 		RunE: func(_ *cobra.Command, args []string) error {

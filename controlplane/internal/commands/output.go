@@ -8,8 +8,6 @@ import (
 	"strings"
 	"text/tabwriter"
 	"unicode"
-
-	"go.yaml.in/yaml/v4"
 )
 
 // show prints an answer, which is JSON, in the form that --output asks for; draw writes
@@ -32,32 +30,6 @@ func (a *app) show(text []byte, draw func(t *table)) error {
 		return err
 	}
 	return drawTo(a.Out, draw)
-}
-
-// toYAML writes JSON as YAML, with its order.
-func toYAML(text []byte) ([]byte, error) {
-	var root yaml.Node
-	if err := yaml.Unmarshal(text, &root); err != nil {
-		return nil, err
-	}
-	plainStyle(&root)
-	var out bytes.Buffer
-	encoder := yaml.NewEncoder(&out)
-	encoder.SetIndent(2)
-	if err := encoder.Encode(&root); err != nil {
-		return nil, err
-	}
-	return out.Bytes(), encoder.Close()
-}
-
-// plainStyle takes away the quotes and braces that JSON needs.
-func plainStyle(n *yaml.Node) {
-	if len(n.Content) > 0 || n.Kind == yaml.ScalarNode { // {} and [] stay
-		n.Style = 0
-	}
-	for _, inner := range n.Content {
-		plainStyle(inner)
-	}
 }
 
 // table writes columns that are aligned.

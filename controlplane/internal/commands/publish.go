@@ -80,6 +80,12 @@ func (a *app) showOutcome(answer client.Answer[client.Outcome], changes []client
 	for _, w := range o.Warnings {
 		a.warn("%s", w)
 	}
+	if o.MoreWarnings > 0 {
+		a.warn("and %d more", o.MoreWarnings)
+	}
+	if o.OlderWarnings > 0 {
+		a.warn("older warnings: %d; list them with apiproxy config get | apiproxy check -", o.OlderWarnings)
+	}
 	return a.show(answer.Text, func(t *table) {
 		for _, c := range changes {
 			rules := changedRules(c.Old, c.New)

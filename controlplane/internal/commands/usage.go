@@ -120,6 +120,9 @@ func usageTable(t *table, by string, rows []client.UsageRow) {
 	if by == "cost" {
 		head = append(head, "RULE")
 	}
+	if slices.ContainsFunc(rows, func(r client.UsageRow) bool { return r.Calls > 0 }) {
+		head = append(head, "CALLS")
+	}
 	if by == "caller" { // who spent most at each provider comes first
 		slices.SortStableFunc(rows, func(a, b client.UsageRow) int {
 			x, _ := a.Charged.Float64()
@@ -141,7 +144,7 @@ func usageTable(t *table, by string, rows []client.UsageRow) {
 		} else if priced {
 			line = append(line, "-", "-", "-")
 		}
-		t.row(append(line, r.Rule)[:len(head)]...)
+		t.row(append(line, r.Rule, strconv.FormatInt(r.Calls, 10))[:len(head)]...)
 	}
 }
 

@@ -38,6 +38,10 @@ func (d Difference) String() string {
 // gone as a whole, such as a provider, is one difference; so is a list. Revisions do
 // not count. A nil document is one that has nothing.
 func Diff(from, to *config.Document) []Difference {
+	if from != nil && to != nil {
+		a, b := from.WithoutCommon(to)
+		from, to = &a, &b
+	}
 	var all []Difference
 	diff(&all, "", tree(from), tree(to))
 	return all
@@ -49,11 +53,8 @@ func tree(doc *config.Document) any {
 	}
 	plain := *doc
 	plain.Revision = 0
-	v, err := readJSON(plain.JSON())
-	if err != nil {
-		return map[string]any{} // the canonical form is valid
-	}
-	return v
+	fields, _ := decode(plain.JSON()) // The canonical form is valid.
+	return fields
 }
 
 // absent is a value that is not there; nil would be JSON's null.

@@ -15,6 +15,8 @@ type Published struct {
 	Author   string
 	Reason   string
 	Config   *config.Document // has the number, too; shared: nobody changes it; nil in lists
+	// Warnings are those of parsing Config, if it was read from the store. They are shared too.
+	Warnings []config.Problem
 	// Copied: the store could not be asked, and this is a copy of what it had. There may be
 	// a newer one.
 	Copied bool

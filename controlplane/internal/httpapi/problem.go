@@ -24,7 +24,9 @@ type Problem struct {
 	Status   int              `json:"status" example:"400"`
 	Detail   string           `json:"detail" doc:"What is wrong and what to do about it."`
 	Revision uint64           `json:"revision,omitempty" doc:"The current revision, if the request specified a different one."`
-	Problems []config.Problem `json:"problems,omitempty" doc:"All validation errors, each with the path of its field."`
+	Problems []config.Problem `json:"problems,omitempty" doc:"The first 100 validation errors, each with the path of its field."`
+
+	MoreProblems int `json:"more_problems,omitempty" doc:"The number of validation errors beyond the first 100."`
 
 	header http.Header
 }
@@ -92,7 +94,7 @@ func invalid(problems ...config.Problem) *Problem {
 	if len(problems) == 1 {
 		p.Detail = "The input has a problem and nothing was changed: " + problems[0].Error()
 	}
-	p.Problems = problems
+	p.Problems, p.MoreProblems = config.Problems(problems).Listed()
 	return p
 }
 

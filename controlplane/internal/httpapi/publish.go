@@ -30,11 +30,21 @@ type outcome struct {
 	Pending   []Pending              `json:"pending,omitempty" doc:"With wait: the nodes that have not applied the revision."`
 	DryRun    bool                   `json:"dry_run,omitempty" doc:"True for a dry run, which publishes nothing."`
 	Changes   *[]document.Difference `json:"changes,omitempty" doc:"The configuration diff; returned for dry runs and reloads."`
-	Warnings  []config.Problem       `json:"warnings,omitempty" doc:"Settings that are valid, but may be mistakes."`
+	Warnings  []config.Problem       `json:"warnings,omitempty" doc:"Settings that are valid, but may be mistakes: the first 100 warnings that the change causes."`
+
+	MoreWarnings  int `json:"more_warnings,omitempty" doc:"The number of warnings that the change causes beyond the first 100."`
+	OlderWarnings int `json:"older_warnings,omitempty" doc:"The number of warnings that are left out because the configuration had them before the change."`
 
 	KeysReloaded bool `json:"keys_reloaded,omitempty" doc:"True if a reload published no revision, but reloaded the API keys under apiproxy run."`
 
 	Token *issuedToken `json:"token,omitempty" doc:"The caller's new token. It is shown only here."`
+}
+
+// warn lists the warnings that a change causes, and counts those that were there before.
+func (o *outcome) warn(all, before config.Problems) {
+	caused := all.Without(before)
+	o.Warnings, o.MoreWarnings = caused.Listed()
+	o.OlderWarnings = len(all) - len(caused)
 }
 
 // errUnchanged ends an update that would publish the document in force.
@@ -66,7 +76,7 @@ func (s *Server) publishAsIs(ctx context.Context, edit edit) (*published, error)
 	if problem != nil {
 		return nil, s.fail(ctx, problem)
 	}
-	var warnings []config.Problem
+	var warnings, warningsBefore []config.Problem
 	var before, after *config.Document
 	next := func(current document.Published) (doc *config.Document, err error) {
 		c.from = current.Revision
@@ -83,7 +93,11 @@ func (s *Server) publishAsIs(ctx context.Context, edit edit) (*published, error)
 		if err != nil {
 			return nil, err
 		}
-		warnings = slices.Concat(warnings, mixed, s.options.Backend.Advise(doc))
+		advice := s.options.Backend.Advise(doc)
+		warnings, warningsBefore = slices.Concat(warnings, mixed, advice), current.Warnings
+		if current.Config != nil && len(advice) > 0 {
+			warningsBefore = slices.Concat(warningsBefore, s.options.Backend.Advise(current.Config))
+		}
 		if current.Config != nil && current.Config.HasCallers() && !doc.HasCallers() {
 			warnings = append(warnings, config.Problem{Path: "callers", Message: "no callers are configured, so caller tokens are no longer removed from requests", Remedy: "remove them from the clients"})
 		}
@@ -97,7 +111,11 @@ func (s *Server) publishAsIs(ctx context.Context, edit edit) (*published, error)
 		return &fresh, nil
 	}
 	if c.change.dryRun {
-		return s.preview(ctx, next, &warnings)
+		out, ofKeys, err := s.preview(ctx, next)
+		if err == nil {
+			out.Body.warn(append(warnings, ofKeys...), warningsBefore)
+		}
+		return out, err
 	}
 	acting, cancel := act(ctx)
 	defer cancel()
@@ -114,7 +132,8 @@ func (s *Server) publishAsIs(ctx context.Context, edit edit) (*published, error)
 		c.result, revision = "unchanged", c.from
 	}
 	c.to = revision
-	out := &published{ETag: etag(revision), Body: outcome{Revision: revision, Unchanged: unchanged, Warnings: warnings}}
+	out := &published{ETag: etag(revision), Body: outcome{Revision: revision, Unchanged: unchanged}}
+	out.Body.warn(warnings, warningsBefore)
 	if c.change.wait > 0 {
 		s.await(ctx, &out.Body)
 	}
@@ -127,23 +146,24 @@ func act(ctx context.Context) (context.Context, context.CancelFunc) {
 	return context.WithTimeout(context.WithoutCancel(ctx), actTimeout)
 }
 
-func (s *Server) preview(ctx context.Context, next func(document.Published) (*config.Document, error), warnings *[]config.Problem) (*published, error) {
+// preview returns the outcome of a dry run, and its warnings about keys.
+func (s *Server) preview(ctx context.Context, next func(document.Published) (*config.Document, error)) (out *published, ofKeys []config.Problem, err error) {
 	current, err := s.options.Backend.Current(ctx)
 	if err != nil {
-		return nil, s.fail(ctx, err)
+		return nil, nil, s.fail(ctx, err)
 	}
 	doc, err := next(current)
 	if err != nil {
-		return nil, s.fail(ctx, err)
+		return nil, nil, s.fail(ctx, err)
 	}
 	changes := document.Changes(current.Config, doc)
 	if s.options.BindKeys {
-		*warnings = append(*warnings, newKeyDestinations(current.Config, doc)...)
+		ofKeys = newKeyDestinations(current.Config, doc)
 	}
 	callOf(ctx).result = "dry_run"
 	return &published{ETag: etag(current.Revision), Body: outcome{
-		Revision: current.Revision, DryRun: true, Unchanged: len(changes) == 0, Changes: &changes, Warnings: *warnings,
-	}}, nil
+		Revision: current.Revision, DryRun: true, Unchanged: len(changes) == 0, Changes: &changes,
+	}}, ofKeys, nil
 }
 
 // newKeyDestinations warns of secrets that a change sends to further hosts. It cannot be certain,

@@ -12,7 +12,8 @@ import (
 type Reloaded struct {
 	From, To uint64 // These revisions are equal if nothing was published.
 	Changes  []document.Difference
-	Warnings []config.Problem
+	// WarningsBefore are those of the revision From.
+	Warnings, WarningsBefore []config.Problem
 
 	KeysReloaded bool
 }
@@ -31,9 +32,9 @@ func (s *Server) reload(ctx context.Context, _ *PublishParams) (*published, erro
 	c.from, c.to = done.From, done.To
 	changes := append([]document.Difference{}, done.Changes...)
 	out := &published{ETag: etag(done.To), Body: outcome{
-		Revision: done.To, DryRun: c.change.dryRun, Unchanged: len(changes) == 0, Changes: &changes, Warnings: done.Warnings,
-		KeysReloaded: done.KeysReloaded,
+		Revision: done.To, DryRun: c.change.dryRun, Unchanged: len(changes) == 0, Changes: &changes, KeysReloaded: done.KeysReloaded,
 	}}
+	out.Body.warn(done.Warnings, done.WarningsBefore)
 	switch {
 	case c.change.dryRun:
 		c.result = "dry_run"

@@ -82,13 +82,7 @@ func (s *Server) serveUsage(w http.ResponseWriter, r *http.Request) {
 	var body bytes.Buffer
 	if asCSV {
 		w.Header().Set("Content-Type", "text/csv; charset=utf-8")
-		lines := csv.NewWriter(&body)
-		_ = lines.Write(usage.Columns()) // a buffer takes all
-		for _, row := range u.Rows {
-			amounts := []string{usage.Text(row.Key), strconv.FormatInt(row.Requests, 10), row.Charged.String(), row.Refused.String(), row.Saved.String(), usage.Text(row.Unit)}
-			_ = lines.Write(slices.Concat(amounts, row.Money.Cells(), []string{usage.Text(row.Provider)}))
-		}
-		lines.Flush()
+		_ = csv.NewWriter(&body).WriteAll(usage.CSV(u.By, u.Rows)) // a buffer takes all
 	} else {
 		w.Header().Set("Content-Type", "application/json")
 		_ = writeJSON(&body, u) // all of it can be encoded

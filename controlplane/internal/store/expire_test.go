@@ -40,7 +40,7 @@ func TestOnlyWantedDaysAreRead(t *testing.T) {
 	expect("days that have names", s.NameRules(ctx, rules), 2, 0)
 	expect("the clean-up", s.DropDays(ctx, now), 0, 0)
 	today := usage.Query{By: usage.ByCaller, From: usage.Date(now), To: usage.Date(now), Now: now}
-	expect("today's query", s.Days(ctx, ledger, today.Needs, func(string, wire.Day) {}), 1, 0)
+	expect("today's query", s.Days(ctx, ledger, WholeDay, today.Needs, func(string, wire.Day) {}), 1, 0)
 	if dates, err := days.Keys(ctx); err != nil || len(dates) != usage.Days {
 		t.Errorf("%d days are left, %v", len(dates), err)
 	}
@@ -50,7 +50,7 @@ func TestOnlyWantedDaysAreRead(t *testing.T) {
 		t.Fatal(err)
 	}
 	clear(calls)
-	err = s.Days(ctx, ledger, func(date string) bool { return date < today.From && !usage.IsExpired(date, now.AddDate(0, 0, 1)) }, func(date string, day wire.Day) {
+	err = s.Days(ctx, ledger, WholeDay, func(date string) bool { return date < today.From && !usage.IsExpired(date, now.AddDate(0, 0, 1)) }, func(date string, day wire.Day) {
 		if calls["get"] != 1 || day.Usage[0].Name != "eth_call" {
 			t.Errorf("%s: %+v after %d reads", date, day, calls["get"])
 		}

@@ -37,7 +37,7 @@ func (s *Store) Total(ctx context.Context, ledger *usage.Ledger, from, until str
 	}
 	total := usage.NewTotal()
 	total.Add(from, known.Day)
-	if err := s.Days(ctx, ledger, func(date string) bool { return date >= known.Until && date < until }, total.Add); err != nil {
+	if err := s.Days(ctx, ledger, WithCallers, func(date string) bool { return date >= known.Until && date < until }, total.Add); err != nil {
 		return wire.Day{}, err
 	}
 	known.Day, known.Until = total.Day(), until

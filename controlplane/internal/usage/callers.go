@@ -1,6 +1,7 @@
 package usage
 
 import (
+	"slices"
 	"time"
 
 	"apiproxy.internal/shared/config"
@@ -40,17 +41,23 @@ func (d *day) attribute(key row, more wire.Amounts) {
 // byCaller are the callers' rows of a day. What no caller has a part in, such as all that an
 // older release has counted, is config.Anonymous's.
 func byCaller(d wire.Day) []wire.Usage {
-	rest := map[row]wire.Amounts{}
+	type account struct{ provider, name, plan string }
+	var rows []wire.Usage
+	places := map[account]int{}
 	for _, u := range d.Usage {
-		key := row{provider: u.Provider, account: u.Account, plan: u.Plan, caller: config.Anonymous}
-		rest[key] = rest[key].Plus(u.Amounts)
+		key := account{u.Provider, u.Account, u.Plan}
+		if _, found := places[key]; !found {
+			places[key] = len(rows)
+			rows = append(rows, wire.Usage{Provider: u.Provider, Account: u.Account, Plan: u.Plan, Caller: config.Anonymous})
+		}
+		rest := &rows[places[key]]
+		rest.Amounts = rest.Plus(u.Amounts)
 	}
-	for _, u := range d.Callers {
-		key := row{provider: u.Provider, account: u.Account, plan: u.Plan, caller: config.Anonymous}
-		rest[key] = rest[key].Beyond(u.Amounts)
-		if rest[key] == (wire.Amounts{}) {
-			delete(rest, key)
+	for i := range d.Callers {
+		u := &d.Callers[i]
+		if place, found := places[account{u.Provider, u.Account, u.Plan}]; found {
+			rows[place].Amounts = rows[place].Beyond(u.Amounts)
 		}
 	}
-	return append(list(rest), d.Callers...)
+	return append(slices.DeleteFunc(rows, func(u wire.Usage) bool { return u.Amounts == wire.Amounts{} }), d.Callers...)
 }

@@ -4,10 +4,8 @@ import (
 	"cmp"
 	"maps"
 	"math/big"
-	"regexp"
 	"slices"
 	"strconv"
-	"strings"
 	"time"
 
 	"apiproxy.internal/shared/calendar"
@@ -26,14 +24,15 @@ const (
 
 // Row is a sum. Amounts are in units of the longest window of the accounts.
 type Row struct {
-	Key      string       `json:"key" doc:"The grouping key: a date, provider, account or caller. With by=cost, the plan and the current index of its cost rule, such as alchemy-free/3; alchemy-free/removed/RULE for a removed rule; or alchemy-free/none for requests that matched no rule or were refused before pricing."`
+	Key      string       `json:"key" doc:"The grouping key: a date, provider, account or caller. The caller (proxy) has the proxy's own requests. With by=cost, the plan and the current index of its cost rule, such as alchemy-free/3; alchemy-free/removed/RULE for a removed rule; or alchemy-free/none for requests that matched no rule or were refused before pricing."`
 	Provider string       `json:"provider,omitempty" doc:"The provider, when grouped by day or caller. Each day or caller has one row per provider."`
 	Requests int64        `json:"requests" doc:"Requests from callers, regardless of outcome. A JSON-RPC batch counts as one request."`
 	Charged  config.Units `json:"charged" doc:"Units that the provider has charged."`
-	Refused  config.Units `json:"refused" doc:"The cost of requests refused because a quota window was exhausted or blocked. For a provider without a plan, the number of all requests that the proxy refused."`
+	Refused  config.Units `json:"refused" doc:"The cost of requests refused because a quota window was exhausted or blocked, or by per_user. For a provider without a plan, the number of all requests that the proxy refused."`
 	Saved    config.Units `json:"saved" doc:"Quota units saved by cache hits and request coalescing."`
 	Unpriced int64        `json:"unpriced,omitempty" doc:"How many of the requests were sent under an unpriced rule. Their cost is not included in charged."`
 	Rule     string       `json:"rule,omitempty" doc:"When grouped by cost: what the rule matches, such as eth_call."`
+	Calls    int64        `json:"calls,omitempty" doc:"When grouped by cost: the JSON-RPC calls and other requests under the rule. Each call of a batch counts."`
 	Unit     string       `json:"unit" doc:"The unit of charged, refused and saved. A key has a row for each unit and currency."`
 	Money    *Money       `json:"money,omitempty" doc:"The amounts in the plan's currency; absent if the plan has no price."`
 }
@@ -62,6 +61,9 @@ func (q Query) forecasts() bool {
 func (q Query) includesPlanless() bool {
 	return q.By == ByProvider || q.By == ByCaller || q.By == ByDay && q.Provider+q.Caller != ""
 }
+
+// NeedsCallers reports whether the Sums use the callers' rows of a day.
+func (q Query) NeedsCallers() bool { return q.By == ByCaller || q.Caller != "" }
 
 // Needs reports whether a day has to be added to the Sums. For the days of Earlier, their Total will do.
 func (q Query) Needs(date string) bool {
@@ -126,6 +128,7 @@ type group struct {
 
 // sum is what a group has of one plan.
 type sum struct {
+	price         *config.Price
 	asked         wire.Amounts
 	month, lately int64 // charged
 }
@@ -135,13 +138,13 @@ type Sums struct {
 	query         Query
 	doc           *config.Document
 	rules         Rules
-	groups        map[group]map[*config.Price]sum
+	groups        map[group][]sum
 	usedYesterday bool
 }
 
 // NewSums returns the sums of no days.
 func NewSums(q Query, doc *config.Document) *Sums {
-	return &Sums{query: q, doc: doc, rules: RulesOf(doc), groups: map[group]map[*config.Price]sum{}}
+	return &Sums{query: q, doc: doc, rules: RulesOf(doc), groups: map[group][]sum{}}
 }
 
 // Add adds a day. The order of days does not matter.
@@ -149,7 +152,7 @@ func (t *Sums) Add(date string, d wire.Day) {
 	q, sums, yesterday := t.query, t.groups, t.query.yesterday()
 	t.usedYesterday = t.usedYesterday || (date == yesterday && len(d.Usage) > 0)
 	all, asked, thisMonth := d.Usage, date >= q.From && date <= q.To, date >= Date(calendar.Rule{}.Period(q.Now).Begin)
-	if q.By == ByCaller || q.Caller != "" {
+	if q.NeedsCallers() {
 		all = byCaller(d)
 	}
 	for _, u := range all {
@@ -160,10 +163,13 @@ func (t *Sums) Add(date string, d wire.Day) {
 			continue
 		}
 		g, price := groupOf(q.By, date, u, t.rules, t.doc)
-		if sums[g] == nil {
-			sums[g] = map[*config.Price]sum{}
+		parts := sums[g]
+		i := slices.IndexFunc(parts, func(s sum) bool { return s.price == price })
+		if i < 0 {
+			i, parts = len(parts), append(parts, sum{price: price})
+			sums[g] = parts
 		}
-		s := sums[g][price]
+		s := &parts[i]
 		if asked {
 			s.asked = s.asked.Plus(u.Amounts)
 		}
@@ -173,7 +179,6 @@ func (t *Sums) Add(date string, d wire.Day) {
 		if date >= yesterday {
 			s.lately += u.Charged
 		}
-		sums[g][price] = s
 	}
 }
 
@@ -185,7 +190,7 @@ func (t *Sums) Rows() []Row {
 	for _, g := range slices.SortedFunc(maps.Keys(sums), func(a, b group) int {
 		return cmp.Or(cmp.Compare(a.name, b.name), a.rule-b.rule, cmp.Compare(a.ruleName, b.ruleName), cmp.Compare(a.unit, b.unit), cmp.Compare(a.currency, b.currency), cmp.Compare(a.provider, b.provider))
 	}) {
-		if r := g.row(q, sums[g], factor); r.Requests > 0 || r.Charged > 0 || r.Refused > 0 || r.Saved > 0 || r.Unpriced > 0 {
+		if r := g.row(q, sums[g], factor); r.Requests > 0 || r.Charged > 0 || r.Refused > 0 || r.Saved > 0 || r.Unpriced > 0 || r.Calls > 0 {
 			rows = append(rows, r)
 		}
 	}
@@ -211,10 +216,11 @@ func groupOf(by, date string, u wire.Usage, rules Rules, doc *config.Document) (
 	return g, price
 }
 
-func (g group) row(q Query, sums map[*config.Price]sum, factor float64) Row {
+func (g group) row(q Query, sums []sum, factor float64) Row {
 	var all wire.Amounts
 	var spent, saved, forecast big.Rat
-	for price, s := range sums {
+	for _, s := range sums {
+		price := s.price
 		if all = all.Plus(s.asked); price != nil {
 			spent.Add(&spent, price.Of(config.Units(s.asked.Charged)))
 			saved.Add(&saved, price.Of(config.Units(s.asked.Saved)))
@@ -222,6 +228,9 @@ func (g group) row(q Query, sums map[*config.Price]sum, factor float64) Row {
 		}
 	}
 	r := Row{Key: g.name, Provider: g.provider, Requests: all.Requests, Charged: config.Units(all.Charged), Refused: config.Units(all.Refused), Saved: config.Units(all.Saved), Unpriced: all.Unpriced, Rule: g.ruleName, Unit: g.unit}
+	if q.By == ByCost {
+		r.Calls = all.Requests + all.MoreCalls
+	}
 	switch {
 	case q.By != ByCost:
 	case g.rule == config.MaxCosts && g.ruleName != config.PushedRule:
@@ -243,35 +252,4 @@ func (g group) row(q Query, sums map[*config.Price]sum, factor float64) Row {
 func rounded(x *big.Rat, decimals int) float64 {
 	f, _ := strconv.ParseFloat(x.FloatString(decimals), 64) // it is a number
 	return f
-}
-
-// Columns are those of the CSV.
-func Columns() []string {
-	return []string{"key", "requests", "charged", "refused", "saved", "unit", "currency", "money_spent", "money_saved", "money_forecast", "provider"}
-}
-
-// Cells are the four Columns about money; m may be nil.
-func (m *Money) Cells() []string {
-	cells := make([]string, 4)
-	if m == nil {
-		return cells
-	}
-	cells[0] = Text(m.Currency)
-	for i, amount := range []*float64{&m.Spent, &m.Saved, m.Forecast} {
-		if amount != nil {
-			cells[i+1] = strconv.FormatFloat(*amount, 'f', -1, 64)
-		}
-	}
-	return cells
-}
-
-var notText = regexp.MustCompile(`(?i)^([-=+@\s]|[0-9][-0-9e./:]*$|(true|false)$)`)
-
-// Text is a name as a cell of CSV: with an apostrophe where a spreadsheet would take it for a
-// formula or a value. A date stays one.
-func Text(name string) string {
-	if _, err := time.Parse(time.DateOnly, name); err != nil && notText.MatchString(name) {
-		name = "'" + name
-	}
-	return strings.ReplaceAll(name, ";", ",") // where semicolons separate cells, a formula could follow one
 }

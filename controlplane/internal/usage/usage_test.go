@@ -97,6 +97,11 @@ func TestTable(t *testing.T) {
 		ByAccount:  {row("main", 2, 52_000, 0, 0), row("spare", 2, 0, 500, 1)},
 		ByCost:     {row("free/2", 1, 26_000, 0, 0), row("free/10", 1, 26_000, 0, 0), row("free/none", 2, 0, 500, 1)},
 	} {
+		for i := range want {
+			if by == ByCost { // These days have no batches.
+				want[i].Calls = want[i].Requests
+			}
+		}
 		if got := Table(Query{By: by, To: "9"}, days, &config.Document{}); !reflect.DeepEqual(got, want) {
 			t.Errorf("by %s: %+v, want %+v", by, got, want)
 		}

@@ -19,9 +19,9 @@ import (
 
 // usageRow is one of the table of usage.
 type usageRow struct {
-	Key, Provider, Unit     string
-	Requests                int64
-	Charged, Refused, Saved float64
+	Key, Provider, Unit, Rule string
+	Requests, Calls           int64
+	Charged, Refused, Saved   float64
 }
 
 // usageTable is the table of today, which is the same as JSON and as CSV.
@@ -34,8 +34,11 @@ func (b *bench) usageTable(by string) map[string]usageRow {
 		rig.Must(b.T, err)
 		clustertest.Decode(b.T, text, &table)
 		rows := [][]string{{"key", "requests", "charged", "refused", "saved", "unit", "currency", "money_spent", "money_saved", "money_forecast", "provider"}}
+		if by == "cost" {
+			rows[0] = append(rows[0], "rule", "calls")
+		}
 		for _, r := range table.Rows {
-			rows = append(rows, []string{r.Key, fmt.Sprint(r.Requests), fmt.Sprint(r.Charged), fmt.Sprint(r.Refused), fmt.Sprint(r.Saved), r.Unit, "", "", "", "", r.Provider})
+			rows = append(rows, []string{r.Key, fmt.Sprint(r.Requests), fmt.Sprint(r.Charged), fmt.Sprint(r.Refused), fmt.Sprint(r.Saved), r.Unit, "", "", "", "", r.Provider, r.Rule, fmt.Sprint(r.Calls)}[:len(rows[0])])
 		}
 		same = reflect.DeepEqual(lines, rows)
 	}

@@ -68,7 +68,7 @@ func (s *Store) publish(ctx context.Context, now found, doc *config.Document, ch
 	record := nextCommands(now, doc, entry, change)
 	entry.Commands, _ = json.Marshal(record) // Lists of strings always encode.
 	value := wire.EncodeAt(wire.ConfigBucket, wire.ConfigKey, entry)
-	if _, err := published(entry); err != nil {
+	if _, err := s.publishedNewest(entry); err != nil {
 		return document.Published{}, fmt.Errorf("configstore: the new revision failed validation: %w", err)
 	}
 	err := s.write(func(c *copied) { c.ConfigEntry = entry }, func() error {
