@@ -15,7 +15,7 @@ import (
 )
 
 // DefaultParts are the workloads that run unless others are chosen.
-var DefaultParts = []string{"bill", "dapp", "watchers", "wallet", "merge", "flaky", "tail", "bursts", "cpu", "large", "idle", "sockets", "events", "history", "pods", "budgets", "providers", "memory"}
+var DefaultParts = []string{"bill", "dapp", "watchers", "wallet", "merge", "flaky", "tail", "bursts", "cpu", "large", "idle", "sockets", "events", "history", "pods", "budgets", "providers", "memory", "operations"}
 
 // Parts are all workloads. The hundred nodes of sizing need a quiet machine.
 var Parts = slices.Concat(DefaultParts, []string{"sizing"})
@@ -51,6 +51,7 @@ func (e *Efficiency) Run(ctx context.Context, out io.Writer) error {
 		"bill": both, "dapp": both, "merge": e.merge, "flaky": e.flaky, "tail": e.tail, "bursts": e.bursts, "cpu": e.cpu, "large": e.large, "idle": e.idle,
 		"sockets": e.sockets, "events": e.events, "watchers": e.watchers, "wallet": e.wallet,
 		"history": e.history, "pods": e.pods, "budgets": e.budgets, "providers": e.providers, "memory": e.memory, "sizing": e.sizing,
+		"operations": e.operations,
 	}
 	if err := e.check(); err != nil {
 		return err

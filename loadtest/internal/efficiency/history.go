@@ -34,13 +34,13 @@ providers:
 type storeFiller func(publish func(*nats.Msg))
 
 // agedController starts a controller once, and then fills its store as earlier leaders would have.
-func (e *Efficiency) agedController(fill storeFiller) (*rig.Cluster, error) {
+func (e *Efficiency) agedController(seed []byte, fill storeFiller) (*rig.Cluster, error) {
 	dir, err := os.MkdirTemp(e.Dir, "efficiency-")
 	if err != nil {
 		return nil, err
 	}
 	c, err := rig.New(rig.Options{
-		Dir: dir, Bin: e.Bin, Token: historyToken, Secret: "efficiency-nats-secret", Seed: []byte(historyConfig),
+		Dir: dir, Bin: e.Bin, Token: historyToken, Secret: "efficiency-nats-secret", Seed: seed,
 		ControllerEnv: []string{"GOMEMLIMIT=450MiB"}, // as in the Kubernetes files
 	}, 1, 0)
 	if err != nil {
@@ -129,7 +129,7 @@ func usageHistory(days int) storeFiller {
 			}
 		}
 		for age := days - 1; age >= 0; age-- {
-			date := time.Now().UTC().AddDate(0, 0, -age).Format(time.DateOnly)
+			date := daysAgo(age)
 			publish(&nats.Msg{Subject: wire.KeySubject(wire.DaysBucket, date), Data: wire.EncodeAt(wire.DaysBucket, date, day)})
 		}
 	}
@@ -152,10 +152,13 @@ func measureStart(ctx context.Context, c *rig.Cluster) (cost startCost, err erro
 	return cost, err
 }
 
-// measureQueries returns the CPU time of a query, averaged over count, and the peak of memory since the start.
 func measureQueries(ctx context.Context, s *rig.Server, daysBack, count int) (rig.Resources, error) {
-	today := time.Now().UTC()
-	url := fmt.Sprintf("%s/api/v1/usage?by=caller&from=%s&to=%s", s.URL(), today.AddDate(0, 0, -daysBack).Format(time.DateOnly), today.Format(time.DateOnly))
+	return measureReads(ctx, s, "/api/v1/usage?by=caller&from="+daysAgo(daysBack)+"&to="+daysAgo(0), 100_000, count)
+}
+
+// measureReads returns the CPU time of a request, averaged over count, and the peak of memory since the start.
+func measureReads(ctx context.Context, s *rig.Server, route string, leastBytes int64, count int) (rig.Resources, error) {
+	url := s.URL() + route
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
 	if err != nil {
 		return rig.Resources{}, err
@@ -168,7 +171,7 @@ func measureQueries(ctx context.Context, s *rig.Server, daysBack, count int) (ri
 			return before, err
 		}
 		size, err := io.Copy(io.Discard, response.Body)
-		if err = errors.Join(err, response.Body.Close()); err != nil || size < 100_000 {
+		if err = errors.Join(err, response.Body.Close()); err != nil || size < leastBytes {
 			return before, errors.Join(err, fmt.Errorf("%s: %s with %d bytes", url, response.Status, size))
 		}
 	}
@@ -187,7 +190,7 @@ func (e *Efficiency) compareCosts(name string, aged, young rig.Resources, most f
 type usageCosts struct{ start, today, year rig.Resources }
 
 func (e *Efficiency) measureUsage(ctx context.Context, days int) (costs usageCosts, err error) {
-	c, err := e.agedController(usageHistory(days))
+	c, err := e.agedController([]byte(historyConfig), usageHistory(days))
 	if err != nil {
 		return costs, err
 	}
@@ -225,12 +228,12 @@ func (e *Efficiency) history(ctx context.Context) error {
 
 // pods compares a controller whose cluster has had 80,000 pods with a new one.
 func (e *Efficiency) pods(ctx context.Context) error {
-	aged, err := e.agedController(formerPods(80_000))
+	aged, err := e.agedController([]byte(historyConfig), formerPods(80_000))
 	if err != nil {
 		return err
 	}
 	defer discard(aged)
-	young, err := e.agedController(formerPods(0))
+	young, err := e.agedController([]byte(historyConfig), formerPods(0))
 	if err != nil {
 		return err
 	}
