@@ -50,7 +50,8 @@ func shortByWholeDocuments(d *Document) []byte {
 		provider := f.value
 		if version := d.presets[f.key]; version.name != "" {
 			named := (&node{kind: kindObject}).with("preset", &node{kind: kindString, text: version.name})
-			if named.fields = append(named.fields, withoutPresetRules(provider, version.tree()).fields...); fits(named) {
+			named.fields = append(named.fields, withoutPresetRules(provider, version.tree()).fields...)
+			if fits(named) {
 				provider = named
 			}
 		}
