@@ -14,6 +14,8 @@ type FileEdit struct {
 	// edit sets the fields that After names and removes nothing.
 	Before File
 	After  File
+	// Parsed is the document whose File is After, or nil. It saves parsing that again.
+	Parsed *Document
 	// Published returns the document that the file last led to, or nil. It stands in for a missing
 	// Before: fields that After has in common with it count as not edited. It is called only then, and may be nil.
 	Published func() *Document
@@ -41,7 +43,7 @@ func (e FileEdit) Apply(current *Document) (MergedEdit, error) {
 	if err != nil {
 		return MergedEdit{}, withoutLines(err)
 	}
-	base, next, err := current.expandFiles(v.wasWritten, v.written)
+	base, next, err := current.expandFiles(v.wasWritten, v.written, e.Parsed)
 	if err != nil {
 		return MergedEdit{}, withoutLines(err)
 	}

@@ -93,13 +93,16 @@ func (d *Document) ExpandFile(file File) (*Document, error) {
 }
 
 // expandFiles parses the two files of an edit, with the providers that they borrow from d. base is
-// nil if the old file is unknown or unreadable.
-func (d *Document) expandFiles(before, after *node) (base, next *Document, err error) {
+// nil if the old file is unknown or unreadable. parsed is the document of the new file alone, or nil.
+func (d *Document) expandFiles(before, after *node, parsed *Document) (base, next *Document, err error) {
 	// A provider that the edit deletes is not borrowed, so a rule that still names it is an error.
 	borrowed := slices.DeleteFunc(slices.Concat(undefinedProviders(before), undefinedProviders(after)), func(name string) bool {
 		return before != nil && definesProvider(before, name)
 	})
-	next, err = parseQuietly(d.lendProviders(after, before, borrowed).appendJSON(nil))
+	next = parsed
+	if next == nil || next.missing != nil || len(borrowed) > 0 {
+		next, err = parseQuietly(d.lendProviders(after, before, borrowed).appendJSON(nil))
+	}
 	if err != nil || before == nil {
 		return nil, next, err
 	}

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"runtime/debug"
 	"strings"
 	"text/tabwriter"
 	"unicode"
@@ -22,6 +23,7 @@ func (a *app) show(text []byte, draw func(t *table)) error {
 		_, err := fmt.Fprintln(a.Out, out.String())
 		return err
 	case "yaml":
+		defer debug.SetGCPercent(debug.SetGCPercent(400)) // The encoder makes much garbage, and little stays.
 		out, err := toYAML(text)
 		if err != nil {
 			return err

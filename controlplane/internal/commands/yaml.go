@@ -9,8 +9,8 @@ import (
 	"go.yaml.in/yaml/v4"
 )
 
-// rowsAtOnce bounds what one encoder gets of a long list. An encoder keeps all that it has written, at about
-// 15 kB for a row of usage.
+// rowsAtOnce bounds what one encoder gets of a long list. An encoder keeps all that it has written, which
+// is hundreds of megabytes for 400 days of usage.
 const rowsAtOnce = 20
 
 // toYAML writes JSON as YAML, with its order.
