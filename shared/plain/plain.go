@@ -4,33 +4,25 @@ package plain
 
 import (
 	"bytes"
-	"encoding/binary"
+	"errors"
 	"strings"
 	"unicode"
-	"unicode/utf16"
+
+	encoding "golang.org/x/text/encoding/unicode"
+	"golang.org/x/text/transform"
 )
+
+// ErrCutShort is the error of a text that ends within a character.
+var ErrCutShort = errors.New("its text ends within a character; save it again")
 
 // Text is data as UTF-8 without a byte-order mark, if it begins with the mark of
 // UTF-8 or UTF-16; any other data is returned as it is.
-func Text(data []byte) []byte {
-	var order binary.ByteOrder
-	switch {
-	case bytes.HasPrefix(data, []byte("\xff\xfe")):
-		order = binary.LittleEndian
-	case bytes.HasPrefix(data, []byte("\xfe\xff")):
-		order = binary.BigEndian
-	default:
-		return bytes.TrimPrefix(data, []byte("\ufeff"))
+func Text(data []byte) ([]byte, error) {
+	text, _, err := transform.Bytes(encoding.BOMOverride(transform.Nop), data)
+	if bytes.HasSuffix(text, []byte(string(unicode.ReplacementChar))) {
+		return nil, ErrCutShort
 	}
-	data = data[2:]
-	if len(data)%2 != 0 {
-		return append([]byte{0}, data...) // cut short: not text
-	}
-	units := make([]uint16, len(data)/2)
-	for i := range units {
-		units[i] = order.Uint16(data[2*i:])
-	}
-	return []byte(string(utf16.Decode(units)))
+	return text, err
 }
 
 // Trim takes blanks, line ends and what is invisible away from both ends.

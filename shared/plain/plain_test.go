@@ -18,13 +18,18 @@ func inUTF16(order binary.ByteOrder, s string) string {
 func TestText(t *testing.T) {
 	const text = "kéy: 日本 🔑\r\n"
 	for _, saved := range []string{text, "\ufeff" + text, inUTF16(binary.LittleEndian, text), inUTF16(binary.BigEndian, text)} {
-		if got := string(Text([]byte(saved))); got != text {
+		if got, err := Text([]byte(saved)); string(got) != text || err != nil {
 			t.Errorf("%q: %q", saved, got)
 		}
 	}
-	for saved, want := range map[string]string{"": "", "\xff\xfe": "", "\xff\xfea": "\x00a", "a\x00b\x00": "a\x00b\x00", "\xff\xfe\x00\xd8": "\ufffd"} {
-		if got := string(Text([]byte(saved))); got != want {
+	for saved, want := range map[string]string{"": "", "\xff\xfe": "", "a\x00b\x00": "a\x00b\x00", "caf\xe9": "caf\xe9"} {
+		if got, err := Text([]byte(saved)); string(got) != want || err != nil {
 			t.Errorf("%q: %q, want %q", saved, got, want)
+		}
+	}
+	for _, saved := range []string{"\xff\xfea", "\xfe\xff\x00ab", "\xff\xfe\x00\xd8"} {
+		if got, err := Text([]byte(saved)); err == nil {
+			t.Errorf("%q is cut short, but gives %q", saved, got)
 		}
 	}
 }

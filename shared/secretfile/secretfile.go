@@ -58,7 +58,11 @@ func read(path string, limit int, timeout time.Duration) ([]byte, error) {
 		case err != nil:
 			return nil, err
 		default:
-			return plain.Text(data.Bytes()), nil
+			text, err := plain.Text(data.Bytes())
+			if err != nil {
+				return nil, &fs.PathError{Op: "read", Path: path, Err: err}
+			}
+			return text, nil
 		}
 	}
 }

@@ -97,7 +97,10 @@ With --token-stdin the token itself is stored.`,
 				if len(text) > secretfile.MaxSecret {
 					return misuse("standard input is larger than the limit of %d KiB; pass only the token", secretfile.MaxSecret>>10)
 				}
-				if c.Token = plain.Trim(string(plain.Text(text))); c.Token == "" {
+				if text, err = plain.Text(text); err != nil {
+					return misuse("standard input: %v", err)
+				}
+				if c.Token = plain.Trim(string(text)); c.Token == "" {
 					return misuse("no token was provided on standard input")
 				}
 			}

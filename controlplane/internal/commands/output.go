@@ -8,7 +8,8 @@ import (
 	"runtime/debug"
 	"strings"
 	"text/tabwriter"
-	"unicode"
+
+	"apiproxy.internal/shared/cli"
 )
 
 // show prints an answer, which is JSON, in the form that --output asks for; draw writes
@@ -65,16 +66,8 @@ func (t *table) line(format string, args ...any) {
 	_ = t.columns.Flush()
 }
 
-// printable keeps what others have written, such as the reason of a change, from
-// steering the terminal.
-func printable(text string) string {
-	return strings.Map(func(r rune) rune {
-		if unicode.IsPrint(r) {
-			return r
-		}
-		return '?'
-	}, text)
-}
+// printable is cli.Printable for what others have written and must stay on one line, such as the reason of a change.
+func printable(text string) string { return cli.Printable(strings.ReplaceAll(text, "\n", "?")) }
 
 func encode(v any) []byte {
 	text, _ := json.Marshal(v) // all that comes here can be encoded

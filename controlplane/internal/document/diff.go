@@ -53,7 +53,7 @@ func tree(doc *config.Document) any {
 	}
 	plain := *doc
 	plain.Revision = 0
-	fields, _ := decode(plain.JSON()) // The canonical form is valid.
+	fields, _ := readJSON(plain.JSON()) // The canonical form is valid.
 	return fields
 }
 

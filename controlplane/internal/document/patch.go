@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"strings"
 
 	"apiproxy.internal/shared/config"
@@ -30,10 +29,9 @@ func Merge(old *config.Document, patch []byte) (merged *config.Document, warning
 }
 
 // MergePatch applies a merge patch (RFC 7396) to a JSON object. It refuses a patch that
-// is not one JSON object or names a field twice, which encoding/json would let pass.
-// Numbers keep their digits.
+// is not one JSON object. Numbers keep their digits.
 func MergePatch(document, patch []byte) ([]byte, error) {
-	target, err := decode(document)
+	target, err := readJSON(document)
 	if err != nil {
 		return nil, fmt.Errorf("the document: %w", err)
 	}
@@ -68,67 +66,17 @@ func merge(target, patch any) any {
 	return object
 }
 
-// decode is quicker than readJSON, for a text that this program has written.
-func decode(data []byte) (value any, err error) {
+// readJSON reads exactly one value. Numbers keep their digits.
+func readJSON(data []byte) (value any, err error) {
 	decoder := json.NewDecoder(bytes.NewReader(data))
 	decoder.UseNumber()
-	err = decoder.Decode(&value)
-	return value, err
-}
-
-// readJSON reads exactly one value without duplicate names.
-func readJSON(data []byte) (any, error) {
-	if !json.Valid(data) {
-		var v any
-		return nil, fmt.Errorf("not valid JSON: %w", json.Unmarshal(data, &v))
+	if err := decoder.Decode(&value); err != nil {
+		return nil, fmt.Errorf("not valid JSON: %w", err)
 	}
-	dec := json.NewDecoder(bytes.NewReader(data))
-	dec.UseNumber()
-	v, err := readValue(dec, "")
-	if err == io.EOF {
-		err = io.ErrUnexpectedEOF
+	if len(bytes.TrimSpace(data[decoder.InputOffset():])) > 0 {
+		return nil, errors.New("not valid JSON: text follows the value")
 	}
-	return v, err
-}
-
-// readValue reads from text that is known to be valid.
-func readValue(dec *json.Decoder, path string) (any, error) {
-	token, err := dec.Token()
-	if err != nil {
-		return nil, err
-	}
-	switch token {
-	case json.Delim('{'):
-		object := map[string]any{}
-		for dec.More() {
-			name, err := dec.Token()
-			if err != nil {
-				return nil, err
-			}
-			key, _ := name.(string)
-			at := join(path, key)
-			if _, twice := object[key]; twice {
-				return nil, fmt.Errorf("%s: given twice", at)
-			}
-			if object[key], err = readValue(dec, at); err != nil {
-				return nil, err
-			}
-		}
-		_, err := dec.Token()
-		return object, err
-	case json.Delim('['):
-		list := []any{}
-		for dec.More() {
-			item, err := readValue(dec, path)
-			if err != nil {
-				return nil, err
-			}
-			list = append(list, item)
-		}
-		_, err := dec.Token()
-		return list, err
-	}
-	return token, nil
+	return value, nil
 }
 
 func join(path, name string) string {

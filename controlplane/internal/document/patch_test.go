@@ -51,11 +51,18 @@ func TestMergePatch(t *testing.T) {
 	}
 	for patch, says := range map[string]string{
 		``: "the patch", `null`: "object", `[]`: "object", `1`: "object", `{`: "the patch", `{} {}`: "the patch", `{"a":NaN}`: "the patch",
-		`{"a":1,"a":2}`: "a: given twice", `{"a":{"b":1,"b":null}}`: "a.b: given twice", `{"a":[{"c":1,"c":1}]}`: "a.c: given twice",
 		strings.Repeat(`{"a":`, 20000) + "1" + strings.Repeat(`}`, 20000): "the patch",
 	} {
 		if _, err := MergePatch([]byte(`{}`), []byte(patch)); err == nil || !strings.Contains(err.Error(), says) {
 			t.Errorf("%.40s: %v", patch, err)
+		}
+	}
+}
+
+func TestMergeRefusesAFieldGivenTwice(t *testing.T) {
+	for _, patch := range []string{`{"a":1,"a":2}`, `{"a":{"b":1,"b":null}}`, `{"a":[{"c":1,"c":1}]}`} {
+		if _, _, err := Merge(config.Default(), []byte(patch)); err == nil || !strings.Contains(err.Error(), "twice") {
+			t.Errorf("%s: %v", patch, err)
 		}
 	}
 }

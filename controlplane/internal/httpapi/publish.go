@@ -13,6 +13,7 @@ import (
 	"apiproxy.internal/controlplane/internal/document"
 	"apiproxy.internal/shared/config"
 	"apiproxy.internal/shared/keybinding"
+	"apiproxy.internal/shared/plain"
 )
 
 // published is the answer to a change of the configuration.
@@ -215,7 +216,8 @@ func (s *Server) fail(ctx context.Context, err error) error {
 // text is the body of a write as config reads it. What does not say that it is
 // YAML is JSON, so that a slip does not pass as something else.
 func (c *call) text() ([]byte, *Problem) {
-	body := bytes.TrimLeft(bytes.TrimPrefix(c.body, []byte("\ufeff")), " \t\r\n")
+	body, _ := plain.Text(c.body) // Package config names what is wrong with a text.
+	body = bytes.TrimLeft(body, " \t\r\n")
 	kind, _, _ := mime.ParseMediaType(c.request.Header.Get("Content-Type"))
 	if kind != "application/yaml" && !bytes.HasPrefix(body, []byte("{")) {
 		message := "is not a JSON object"
