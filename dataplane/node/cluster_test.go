@@ -13,6 +13,7 @@ import (
 
 	"apiproxy.internal/dataplane/internal/member"
 	"apiproxy.internal/shared/config"
+	"apiproxy.internal/shared/host"
 	"apiproxy.internal/shared/quota"
 	"apiproxy.internal/shared/status"
 	"apiproxy.internal/shared/waittest"
@@ -172,7 +173,7 @@ func TestSavedLeases(t *testing.T) {
 		}
 		return string(data)
 	}
-	later := bootClock() + int64(time.Hour)
+	later := host.BootClock() + int64(time.Hour)
 	for _, row := range []struct {
 		name, file string
 		mode       string

@@ -40,7 +40,7 @@ func (n *Node) Start() error {
 		}
 	}
 	// Nothing below can fail.
-	n.main = n.serve(main, n.certificates.ListenConfig(tlsVersions[n.options.TLSMin]), n.equipMain)
+	n.main = n.serve(main, n.certificates.ListenConfig(tlsVersions[n.options.TLSMin], "http/1.1"), n.equipMain)
 	if admin != nil {
 		n.admin = n.serve(admin, nil, n.endpoints.EquipAdmin)
 	}

@@ -8,6 +8,7 @@ import (
 	"os"
 	"testing"
 
+	"apiproxy.internal/shared/host"
 	"apiproxy.internal/shared/quota"
 	"apiproxy.internal/shared/waittest"
 )
@@ -20,7 +21,7 @@ func leaving(t *testing.T, o *Options) {
 	if boot == "" {
 		t.Skip("this system has no boot id, and keeps no leases")
 	}
-	saved := quota.Saved{Holding: quota.Holding{Rate: 100 * quota.PerSecond, Capacity: quota.Token}, Until: bootClock() + 600*quota.Second}
+	saved := quota.Saved{Holding: quota.Holding{Rate: 100 * quota.PerSecond, Capacity: quota.Token}, Until: host.BootClock() + 600*quota.Second}
 	text, err := json.Marshal(map[string]any{"boot": boot, "leases": map[string]quota.Saved{"global": saved}})
 	if err != nil {
 		t.Fatal(err)

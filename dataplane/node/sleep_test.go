@@ -8,6 +8,7 @@ import (
 
 	"apiproxy.internal/dataplane/internal/clock"
 	"apiproxy.internal/shared/config"
+	"apiproxy.internal/shared/host"
 	"apiproxy.internal/shared/quota"
 	"apiproxy.internal/shared/wire"
 )
@@ -22,7 +23,7 @@ func (m *machine) clocks() clock.Source {
 			wall, mono = readClocks()
 			return wall + m.slept.Load(), mono
 		},
-		Boot: func() int64 { return bootClock() + m.slept.Load() },
+		Boot: func() int64 { return host.BootClock() + m.slept.Load() },
 	}
 }
 

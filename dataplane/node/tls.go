@@ -5,13 +5,14 @@ import (
 	"crypto/tls"
 	"errors"
 	"fmt"
+	"time"
 
-	"apiproxy.internal/dataplane/internal/nodeparts/certs"
+	"apiproxy.internal/shared/config"
 	"apiproxy.internal/shared/secretfile"
 )
 
-func newCertificates(o *Options) certs.Files {
-	return certs.Files{
+func newCertificates(o *Options) secretfile.Certificates {
+	return secretfile.Certificates{
 		Listen: &secretfile.TLS{Cert: o.TLSCert, Key: o.TLSKey},
 		NATS:   &secretfile.TLS{CA: o.NATSCA, Cert: o.NATSCert, Key: o.NATSKey},
 	}
@@ -36,6 +37,33 @@ func (n *Node) reportCertificates() {
 	inventory.Certificates = n.certificates.Expiry(p.clientCertificates)
 	next.inventory = &inventory
 	n.current.Store(&next)
+}
+
+// natsConfig lacks the authorities, which the bus asks for at each connection.
+func natsConfig(c secretfile.Certificates) *tls.Config {
+	client := &tls.Config{MinVersion: tls.VersionTLS12}
+	if c.NATS.Cert != "" {
+		client.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return c.NATS.Certificate(), nil }
+	}
+	return client
+}
+
+// clientExpiry is when the certificates for providers expire, by name.
+func clientExpiry(doc *config.Document, files *secretfile.Watcher, before map[string]time.Time) map[string]time.Time {
+	expiry := map[string]time.Time{}
+	for name, p := range doc.Providers {
+		if p.TLS == nil || p.TLS.CertFile == "" {
+			continue
+		}
+		pair, err := files.KeyPair(p.TLS.CertFile, p.TLS.KeyFile)
+		name = "providers." + name
+		if err == nil {
+			expiry[name] = pair.Leaf.NotAfter
+		} else if previous, known := before[name]; known {
+			expiry[name] = previous // It stays in use during a renewal.
+		}
+	}
+	return expiry
 }
 
 var tlsVersions = map[string]uint16{"1.2": tls.VersionTLS12, "1.3": tls.VersionTLS13}

@@ -42,7 +42,7 @@ const backlog = 4096
 // Run starts the loop on h, or on the real machine if h is nil.
 func Run(h host.Host, l *Leader) *Loop {
 	if h == nil {
-		return run(l, slept)
+		return run(l, host.Slept)
 	}
 	began := time.Now()
 	return run(l, func() time.Duration { return time.Duration(h.BootClock()) - time.Since(began) })

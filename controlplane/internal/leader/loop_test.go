@@ -76,13 +76,3 @@ func TestLoopTellsOfSleep(t *testing.T) {
 		}
 	})
 }
-
-// On this machine the clocks can be read, and it does not sleep while they are.
-func TestSlept(t *testing.T) {
-	first := slept()
-	for range 1000 {
-		if d := slept() - first; first < -time.Second || d >= time.Minute {
-			t.Fatalf("%v at first, %v since then", first, d)
-		}
-	}
-}
