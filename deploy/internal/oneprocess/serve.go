@@ -3,17 +3,13 @@ package oneprocess
 import (
 	"context"
 	"errors"
-	"os"
-	"os/signal"
-	"syscall"
-	"time"
 
 	"apiproxy.internal/dataplane/node"
 	"apiproxy.internal/shared/cli"
 )
 
-// StartPatience is how long a start waits for the nodes' shares, and how long it may take to end.
-const StartPatience = 10 * time.Second
+// StartPatience is how long a start waits for the nodes' shares.
+const StartPatience = cli.StartPatience
 
 // Program is what [Serve] calls at each stage in the life of a [Group].
 type Program struct {
@@ -27,59 +23,22 @@ type Program struct {
 	Stopping func()
 }
 
-// Serve runs a program until it fails, or until SIGTERM or SIGINT. A second of these signals cuts
-// off the requests in flight. SIGUSR1 reopens the logs. Serve tells systemd about each state.
+// Serve is cli.Serve for a group. Requests that a stop cuts off are no failure; the nodes have logged them.
 func Serve(p Program) error {
-	stop, upkeep := make(chan os.Signal, 2), make(chan os.Signal, 4)
-	signal.Notify(stop, syscall.SIGTERM, syscall.SIGINT)
-	defer signal.Stop(stop)
-	signal.Notify(upkeep, syscall.SIGHUP, syscall.SIGUSR1)
-
 	var g Group
-	finished, err := cli.Start(stop, StartPatience, func(ctx context.Context) (err error) {
-		g, err = p.Start(ctx)
-		return err
+	return cli.Serve(cli.Program{
+		Start: func(ctx context.Context) (err error) {
+			g, err = p.Start(ctx)
+			return err
+		},
+		Stop:       func(ctx context.Context) error { return withoutCutOff(g.Stop(ctx)) },
+		Reload:     func() error { return p.Reload(g) },
+		ReopenLogs: func() error { return g.ReopenLogs() },
+		Alive:      func() { g.checkAlive() },
+		Failed:     func(ctx context.Context) error { return g.Failed(ctx) },
+		Ready:      func() { p.Ready(g) },
+		Stopping:   p.Stopping,
 	})
-	switch {
-	case !finished:
-		return err // The start is still at work on g.
-	case errors.Is(err, cli.ErrStopped):
-		return stopOnRequest(g, stop)
-	case err != nil:
-		return errors.Join(err, g.Stop(context.Background()))
-	}
-	p.Ready(g)
-	cli.Notify(cli.ServiceReady)
-	cli.Watchdog(g.checkAlive)
-
-	ctx, cancel := context.WithCancel(context.Background())
-	defer cancel()
-	go keepUp(ctx, p, g, upkeep) // A disk that hangs during a reload must not prevent a stop.
-	failed := make(chan error, 1)
-	go func() { failed <- g.Failed(ctx) }()
-	select {
-	case err := <-failed:
-		return errors.Join(err, g.Stop(context.Background()))
-	case <-stop:
-		cancel()
-		cli.Notify(cli.ServiceStopping)
-		p.Stopping()
-		return stopOnRequest(g, stop)
-	}
-}
-
-// stopOnRequest does not count requests that were cut off as a failure. The nodes have logged them.
-func stopOnRequest(g Group, hurry <-chan os.Signal) error {
-	ctx, cancel := context.WithCancel(context.Background())
-	defer cancel()
-	go func() {
-		select {
-		case <-hurry:
-			cancel()
-		case <-ctx.Done():
-		}
-	}()
-	return withoutCutOff(g.Stop(ctx))
 }
 
 // withoutCutOff keeps the other errors of those that were joined.
@@ -99,21 +58,6 @@ func withoutCutOff(err error) error {
 		others = append(others, withoutCutOff(part))
 	}
 	return errors.Join(others...)
-}
-
-func keepUp(ctx context.Context, p Program, g Group, signals <-chan os.Signal) {
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case s := <-signals:
-			if s == syscall.SIGUSR1 {
-				_ = g.ReopenLogs() // Each part logs its failure.
-				continue
-			}
-			cli.Reload(func() error { return p.Reload(g) })
-		}
-	}
 }
 
 // checkAlive returns when the controller and each node have responded.
