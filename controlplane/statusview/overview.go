@@ -29,11 +29,8 @@ var paidTexts = map[string]string{ //nolint:gosec // These are labels, not crede
 
 func (lang *language) newOverview(now time.Time, p *status.Provider, savings []status.Saving) overview {
 	v := overview{URL: p.URL, Upstream: p.Upstream, LastHour: lang.lastHour(p), LastSuccess: lang.say("none since the start"), Saved: lang.saved(savings)}
-	switch {
-	case !p.LastSuccess.IsZero():
+	if !p.LastSuccess.IsZero() {
 		v.LastSuccess = lang.ago(now, p.LastSuccess)
-	case lacksCounts(p):
-		v.LastSuccess = lang.say("unknown")
 	}
 	for _, paid := range p.Paid[:min(len(p.Paid), maxPaidReasons)] {
 		name := lang.say(cmp.Or(paidTexts[paid.Reason], paid.Reason))
@@ -45,13 +42,7 @@ func (lang *language) newOverview(now time.Time, p *status.Provider, savings []s
 	return v
 }
 
-// lacksCounts reports whether the requests come through nodes of an older release.
-func lacksCounts(p *status.Provider) bool { return p.LastHour.Total() == 0 && p.RequestsPerSecond > 0 }
-
 func (lang *language) lastHour(p *status.Provider) string {
-	if lacksCounts(p) {
-		return lang.say("unknown")
-	}
 	text := ""
 	add := func(class string, n int64) {
 		if n > 0 {

@@ -18,7 +18,7 @@ func TestOldNodeIsRefused(t *testing.T) {
 	eachRelease(t, func(t *testing.T, old *build) {
 		i := slices.Index(rig.Releases, old.name)
 		if i == len(rig.Releases)-1 && old.schema != schemaPrevious {
-			t.Fatal("only the last release's level may mix: raise schemaPrevious, newestRefused, and previousSchema of the controller")
+			t.Fatal("only the last release's level may mix: raise schemaPrevious, newestRefused, and config.SchemaPrevious of the controller")
 		}
 		if i >= 0 && old.canMix() != (i > slices.Index(rig.Releases, newestRefused)) {
 			t.Fatal("set newestRefused to the newest release below schemaPrevious")

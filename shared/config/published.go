@@ -57,8 +57,7 @@ func (s schema) omitDefaults(pattern string, n *node, omitted func(pattern strin
 }
 
 func (s schema) unreadable(path, pattern string, n *node, level int) (paths []string) {
-	// SchemaPlans alone takes text for a variable even in a published document.
-	if s.levelOf(pattern, n) > level || (level == SchemaPlans && placeholder().MatchString(n.text)) {
+	if s.levelOf(pattern, n) > level {
 		return []string{path}
 	}
 	for i, element := range n.items {

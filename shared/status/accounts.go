@@ -115,7 +115,7 @@ type Key struct {
 	Reason string     `json:"reason"`
 	Closed *Closed    `json:"closed,omitempty" doc:"Why the provider has rejected the key, and when it is tried again."`
 
-	Verdict Verdict `json:"verdict,omitzero" doc:"Whether the provider accepts the key. Absent if the key is not in use or has no secret, or the nodes run an older release."`
+	Verdict Verdict `json:"verdict,omitzero" doc:"Whether the provider accepts the key. Absent if the key is not in use or has no secret."`
 }
 
 // The states of a key.

@@ -13,8 +13,8 @@ import (
 // maxIdleChanges bounds the changes in one response. A new node gets the rest with later ones.
 const maxIdleChanges = 256
 
-// emptyVersion is the version before the first change. It is not 0, because that is what the nodes
-// of older releases report.
+// emptyVersion is the version before the first change. It is not 0, because that is what a node
+// reports that has heard no version.
 const emptyVersion = 1
 
 // idleLog has the newest quota.IdleBudget of each window, in the order of their changes.

@@ -10,7 +10,6 @@ import (
 
 // Copy is one controller's configuration file. Files are named by their digests.
 type Copy struct {
-	// File is empty for an older release, which does not tell.
 	File string `json:"file,omitempty"`
 	// Seen is the last file that the controller had while it was also the cluster's last file.
 	Seen string `json:"seen,omitempty"`
@@ -63,9 +62,6 @@ func (a *Agreement) Check(now time.Time, cause Cause, last string, own Copy, oth
 	}
 	all := []Copy{own}
 	for _, other := range others {
-		if other.File == "" && cause.Explicit() {
-			continue
-		}
 		if other.File != own.File {
 			*a = Agreement{}
 			return ErrDiffer

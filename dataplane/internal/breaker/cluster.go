@@ -47,8 +47,8 @@ func (b *Breaker) Join(notify func()) {
 // counters, an open one refuses all until a newer entry comes, a half-open one
 // asks for a permit for each attempt. Hearing an entry is hearing the leader.
 //
-// An entry whose state is unknown counts as open: an older node must not send
-// what a newer leader may have forbidden.
+// An entry whose state is unknown counts as open: a node must not send
+// what its leader may have forbidden.
 func (b *Breaker) Impose(now int64, e wire.BreakerEntry) Transition {
 	b.mu.Lock()
 	defer b.unlockAndTell()

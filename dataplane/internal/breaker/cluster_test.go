@@ -143,7 +143,7 @@ func TestFailedProbe(t *testing.T) {
 	if m.take(1) != 0 {
 		t.Error("a permit was used after a failure")
 	}
-	m.tells(wire.Evidence{Generation: gen(1), State: "half_open", Local: "open", Attempted: true, Failures: 1, Bad: 1, Granted: 3, Done: 2, Wants: 1})
+	m.tells(wire.Evidence{Generation: gen(1), State: "half_open", Attempted: true, Failures: 1, Bad: 1, Granted: 3, Done: 2, Wants: 1})
 	m.impose(2, wire.BreakerOpen)
 	m.impose(3, wire.BreakerHalfOpen)
 	m.end(Success) // of generation 1: says nothing of this one
@@ -220,12 +220,12 @@ func TestLocalBreakerInACluster(t *testing.T) {
 		m.end(Failure)
 	}
 	m.is(open)
-	m.tells(wire.Evidence{Generation: gen(1), Local: "open", Failures: 5, Attempted: true})
+	m.tells(wire.Evidence{Generation: gen(1), Failures: 5, Attempted: true})
 	m.now += 30 * s
 	if n := m.take(9); n != 3 {
 		t.Errorf("%d local probes", n)
 	}
-	m.tells(wire.Evidence{Generation: gen(1), Local: "half_open", Failures: 5, Attempted: true, Own: 3})
+	m.tells(wire.Evidence{Generation: gen(1), Failures: 5, Attempted: true, Own: 3})
 	m.end(Success)
 	m.end(Success)
 	m.is(closed)
@@ -271,7 +271,7 @@ func TestAlone(t *testing.T) {
 		if n := m.take(9); n != row.probes {
 			t.Errorf("%d nodes: %d probes, want %d", row.nodes, n, row.probes)
 		}
-		m.tells(wire.Evidence{Generation: gen(1), State: "open", Local: "half_open", Attempted: true, Own: row.probes})
+		m.tells(wire.Evidence{Generation: gen(1), State: "open", Attempted: true, Own: row.probes})
 		m.end(Success)
 		m.take(1)
 		m.end(Success)
@@ -291,7 +291,7 @@ func TestAlone(t *testing.T) {
 	m.is(closed)
 	m.Follow(true, 1)
 	m.is(closed)
-	m.tells(wire.Evidence{Generation: gen(1), State: "half_open", Local: "closed", Attempted: true, Closed: true, Granted: 2, Done: 2})
+	m.tells(wire.Evidence{Generation: gen(1), State: "half_open", Attempted: true, Closed: true, Granted: 2, Done: 2})
 	m.impose(2, wire.BreakerOpen)
 	m.is(open)
 

@@ -70,9 +70,6 @@ func (b *Breaker) Evidence(now int64) wire.Evidence {
 			e.RetryMS = (left-1)/int64(time.Millisecond) + 1
 		}
 	}
-	if local := b.stateLocked(now); local != c.state {
-		e.Local = local.String()
-	}
 	for _, leased := range b.probes {
 		if !leased {
 			e.Own++

@@ -51,7 +51,7 @@ func (s *Set) Join(incarnation string, hasLeader func(now int64) bool) {
 	s.incarnation, s.led = incarnation, hasLeader
 }
 
-// applyTrialSchedule applies the leader's schedule. A leader of an older release sends none.
+// applyTrialSchedule applies the leader's schedule. Without one, the node schedules its own trials.
 func (c *Closure) applyTrialSchedule(now int64, d wire.Closure, wasOpen bool) {
 	t := &c.trial
 	if wasOpen {
