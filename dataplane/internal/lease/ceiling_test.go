@@ -59,7 +59,7 @@ func (r *rivals) expect(w *Window, requests, want int) {
 		_, d := w.Take(r.now, 1000)
 		if d.OK {
 			served++
-		} else if a := w.Ask(r.now, 1000, d); a != nil {
+		} else if a := w.Queue(r.now, 1000, d, Turn{Arrived: r.now}); a != nil {
 			r.exchange(true)
 			r.exchange(true) // The first may only recall stock.
 			if a.End().OK {

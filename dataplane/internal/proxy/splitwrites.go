@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 
-	"apiproxy.internal/dataplane/internal/protocol/chain"
 	"apiproxy.internal/dataplane/internal/protocol/jsonrpc"
 	"apiproxy.internal/dataplane/internal/proxy/inbound"
 )
@@ -59,7 +58,7 @@ func (b *splitBatch) fillBlockNumbers() (filled bool) {
 	if !b.x.up.Chain.IsBehind {
 		return false
 	}
-	result := fmt.Appendf(nil, `"%#x"`, chain.HighestHead(b.x.up.Chain.Network, b.p.Clock()))
+	result := fmt.Appendf(nil, `"%#x"`, b.x.up.Chain.Network.HighestHead(b.p.Clock()))
 	for _, i := range b.indexesOf(func(i int) bool { return string(b.calls.Calls[i].Method) == "eth_blockNumber" }) {
 		b.responses[i] = jsonrpc.Answer{Raw: fmt.Appendf(nil, `{"jsonrpc":"2.0","id":null,"result":%s}`, result), Result: result}
 		filled = true

@@ -135,7 +135,9 @@ func TestErrorOfOneRequestStaysItsOwn(t *testing.T) {
 			u.fail(failure{status: 500, code: -32603, message: "Internal error"}, "eth_call")
 		}
 		b.start(alchemyPaid)
-		together(func() { every(sec/4, 60, func(int) response { return b.post(rpc("eth_call", `{"to":"0x1"},"latest"`)) }) },
+		together(func() {
+			every(sec/4, 60, func(int) response { return b.post(rpc("eth_call", `{"to":"0x1"},"latest"`)) })
+		},
 			func() { b.wantServed(every(sec, 15, b.waiting(sec).balance)...) })
 		if polls, others := len(b.spare.received("eth_call")), len(b.spare.received(getBalance)); polls > 2 || others > 0 {
 			t.Errorf("the spare got %d of the polls, and %d other calls", polls, others)

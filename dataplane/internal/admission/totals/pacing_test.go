@@ -71,7 +71,7 @@ func (n *pacedNode) pay() bool {
 	if decision.OK {
 		return true
 	}
-	ask := n.part.Ask(n.now(), int64(config.Unit), decision)
+	ask := n.part.Queue(n.now(), int64(config.Unit), decision, lease.Turn{Arrived: n.now()})
 	if ask == nil {
 		return false
 	}

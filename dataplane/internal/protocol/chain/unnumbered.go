@@ -12,7 +12,7 @@ import (
 
 // MayLackNonce reports whether an upstream may lack a mined transaction of which a caller knew, from another
 // upstream, at the instant asOf.
-func MayLackNonce(c *Chain, asOf int64, name string) bool {
+func (c *Chain) MayLackNonce(asOf int64, name string) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.mayLackNonce(asOf, name)
@@ -32,7 +32,7 @@ func (c *Chain) isSame(key, name string) bool { return key == name || (key == ""
 
 // CheckBlockTime requests the newest block of an upstream, at most once in headCheckEvery. The channel is closed
 // when MayLackNonce is up to date.
-func CheckBlockTime(c *Chain, clock func() int64, sleep func(time.Duration), source Source, name string) <-chan struct{} {
+func (c *Chain) CheckBlockTime(clock func() int64, sleep func(time.Duration), source Source, name string) <-chan struct{} {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	u := c.upstream(name)
@@ -57,7 +57,7 @@ func CheckBlockTime(c *Chain, clock func() int64, sleep func(time.Duration), sou
 }
 
 // FailsTimeChecks reports whether the last CheckBlockTime that has ended got no credible timestamp.
-func FailsTimeChecks(c *Chain, name string) bool {
+func (c *Chain) FailsTimeChecks(name string) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.upstream(name).timeCheck.failed

@@ -36,8 +36,8 @@ func TestBlockTimeEndsTheDoubtOfANonce(t *testing.T) {
 			block := fmt.Appendf(nil, `{"number":"%#x","hash":"0x%064x","parentHash":"0x%064x","timestamp":"%#x"}`, number, number, number-1, epoch+at)
 			return Response{OK: true, Result: block, Epoch: epoch * second}
 		}
-		<-CheckBlockTime(c, func() int64 { return now }, func(time.Duration) {}, source, "spare")
-		if got := MayLackNonce(c, now, "spare"); got != tc.mayLack {
+		<-c.CheckBlockTime(func() int64 { return now }, func(time.Duration) {}, source, "spare")
+		if got := c.MayLackNonce(now, "spare"); got != tc.mayLack {
 			t.Errorf("%s: the spare may lack the nonce: %v, want %v", name, got, tc.mayLack)
 		}
 	}

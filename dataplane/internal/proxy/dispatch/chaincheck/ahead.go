@@ -4,7 +4,6 @@ import (
 	"slices"
 	"time"
 
-	"apiproxy.internal/dataplane/internal/protocol/chain"
 	"apiproxy.internal/dataplane/internal/protocol/jsonrpc"
 	"apiproxy.internal/dataplane/internal/upstream"
 	"apiproxy.internal/dataplane/internal/upstream/selection"
@@ -21,14 +20,14 @@ const maxLead = 4
 // head of s.
 func (x *Checker) yieldsToSpare(s *upstream.Server, calls []jsonrpc.Call, await Await) (yields, waited bool) {
 	now := x.env.Clock()
-	seen := min(x.knownHead, chain.NamedElsewhere(x.Network, now, s.Name))
+	seen := min(x.knownHead, x.Network.NamedElsewhere(now, s.Name))
 	isFirstChoice := !x.in.Plan.IsSpare(s) && x.history.Attempts == 0 && !x.HasYielded
 	// On a fast chain nearly every read would otherwise wait for the next head check.
-	isLevel := chain.HasBlock(x.Network, s.Name, seen) || chain.WasJustLevel(x.Network, now, s.Name)
+	isLevel := x.Network.HasBlock(s.Name, seen) || x.Network.WasJustLevel(now, s.Name)
 	if !isFirstChoice || isLevel || !slices.ContainsFunc(calls, x.dependsOnHead) || !x.others.AnotherSpareCanServe(s, selection.Working) {
 		return false, false
 	}
-	waited = await(chain.CheckBlock(x.Network, x.env.Clock, time.Sleep, x.poll.source(0), s.Name, seen))
-	x.HasYielded = !chain.HasBlock(x.Network, s.Name, seen) && chain.HasBlock(x.Network, s.Name, seen-min(seen, maxLead))
+	waited = await(x.Network.CheckBlock(x.env.Clock, time.Sleep, x.poll.source(0), s.Name, seen))
+	x.HasYielded = !x.Network.HasBlock(s.Name, seen) && x.Network.HasBlock(s.Name, seen-min(seen, maxLead))
 	return x.HasYielded, waited
 }
