@@ -1,8 +1,8 @@
 package node
 
 import (
-	"apiproxy.internal/dataplane/internal/lease"
 	"apiproxy.internal/shared/quota"
+	"apiproxy.internal/shared/quota/lease"
 	"apiproxy.internal/shared/status"
 )
 

@@ -10,8 +10,8 @@ import (
 	"apiproxy.internal/dataplane/internal/outcome"
 	"apiproxy.internal/dataplane/internal/snapshot"
 	"apiproxy.internal/shared/config"
-	"apiproxy.internal/shared/period"
 	"apiproxy.internal/shared/quota"
+	"apiproxy.internal/shared/quota/period"
 	"apiproxy.internal/shared/status"
 	"apiproxy.internal/shared/wire"
 )

@@ -1,6 +1,6 @@
 package status
 
-import "apiproxy.internal/shared/period"
+import "apiproxy.internal/shared/quota/period"
 
 // Budget is what one caller may use of one provider.
 type Budget struct {

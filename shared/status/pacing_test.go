@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"apiproxy.internal/shared/config"
-	"apiproxy.internal/shared/period"
 	"apiproxy.internal/shared/quota"
+	"apiproxy.internal/shared/quota/period"
 )
 
 func pacedMonth(t *testing.T) (*config.Document, config.Window) {

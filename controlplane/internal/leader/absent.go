@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"apiproxy.internal/controlplane/internal/membership"
-	"apiproxy.internal/shared/period"
+	"apiproxy.internal/shared/quota/period"
 	"apiproxy.internal/shared/status"
 	"apiproxy.internal/shared/wire"
 )

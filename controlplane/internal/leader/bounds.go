@@ -4,9 +4,9 @@ import (
 	"maps"
 	"time"
 
-	"apiproxy.internal/controlplane/internal/ledger"
 	"apiproxy.internal/controlplane/internal/membership"
 	"apiproxy.internal/shared/quota"
+	"apiproxy.internal/shared/quota/ledger"
 	"apiproxy.internal/shared/status"
 	"apiproxy.internal/shared/wire"
 )

@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"apiproxy.internal/shared/config"
-	"apiproxy.internal/shared/period"
 	"apiproxy.internal/shared/quota"
+	"apiproxy.internal/shared/quota/period"
 	"apiproxy.internal/shared/wire"
 )
 

@@ -7,8 +7,8 @@ import (
 
 	"apiproxy.internal/controlplane/internal/membership"
 	"apiproxy.internal/shared/config"
-	"apiproxy.internal/shared/period"
 	"apiproxy.internal/shared/quota"
+	"apiproxy.internal/shared/quota/period"
 	"apiproxy.internal/shared/status"
 	"apiproxy.internal/shared/wire"
 )

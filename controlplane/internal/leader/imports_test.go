@@ -4,8 +4,8 @@ import (
 	"testing"
 	"time"
 
-	"apiproxy.internal/shared/period"
 	"apiproxy.internal/shared/quota"
+	"apiproxy.internal/shared/quota/period"
 	"apiproxy.internal/shared/status"
 	"apiproxy.internal/shared/wire"
 )

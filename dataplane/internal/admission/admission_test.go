@@ -7,13 +7,13 @@ import (
 	"time"
 
 	"apiproxy.internal/dataplane/internal/admission/closure"
-	"apiproxy.internal/dataplane/internal/lease"
-	"apiproxy.internal/dataplane/internal/limit"
 	"apiproxy.internal/dataplane/internal/outcome"
 	"apiproxy.internal/dataplane/internal/protocol"
 	"apiproxy.internal/dataplane/internal/protocol/price"
 	"apiproxy.internal/shared/config"
 	"apiproxy.internal/shared/quota"
+	"apiproxy.internal/shared/quota/lease"
+	"apiproxy.internal/shared/quota/limit"
 )
 
 // thinProvider has a limit of 5 requests, and two windows whose units stay with the leader until

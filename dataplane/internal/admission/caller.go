@@ -1,8 +1,8 @@
 package admission
 
 import (
-	"apiproxy.internal/dataplane/internal/lease"
 	"apiproxy.internal/shared/config"
+	"apiproxy.internal/shared/quota/lease"
 	"apiproxy.internal/shared/wire"
 )
 

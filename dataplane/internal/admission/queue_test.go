@@ -5,11 +5,11 @@ import (
 	"time"
 
 	"apiproxy.internal/dataplane/internal/breaker"
-	"apiproxy.internal/dataplane/internal/lease"
-	"apiproxy.internal/dataplane/internal/limit"
 	"apiproxy.internal/dataplane/internal/protocol"
 	"apiproxy.internal/dataplane/internal/upstream"
 	"apiproxy.internal/shared/config"
+	"apiproxy.internal/shared/quota/lease"
+	"apiproxy.internal/shared/quota/limit"
 )
 
 // A request that has waited for the leader in vain may find a queue ahead of it afterwards.

@@ -9,10 +9,10 @@ import (
 	"time"
 
 	"apiproxy.internal/dataplane/internal/admission/usageprobe"
-	"apiproxy.internal/dataplane/internal/lease"
 	"apiproxy.internal/dataplane/internal/protocol/signal"
 	"apiproxy.internal/dataplane/internal/upstream"
 	"apiproxy.internal/shared/config"
+	"apiproxy.internal/shared/quota/lease"
 )
 
 // Usage is where a provider tells what an account has used.

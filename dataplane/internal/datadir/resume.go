@@ -3,7 +3,7 @@ package datadir
 import (
 	"time"
 
-	"apiproxy.internal/dataplane/internal/lease"
+	"apiproxy.internal/shared/quota/lease"
 	"apiproxy.internal/shared/wire"
 )
 

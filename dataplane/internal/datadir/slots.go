@@ -5,7 +5,7 @@ import (
 	"io/fs"
 	"time"
 
-	"apiproxy.internal/dataplane/internal/lease"
+	"apiproxy.internal/shared/quota/lease"
 )
 
 // Slots has a standalone node's usage of sliding windows and buckets, so that a restart does not refill

@@ -1,8 +1,8 @@
 package datadir
 
 import (
-	"apiproxy.internal/dataplane/internal/lease"
 	"apiproxy.internal/dataplane/internal/member"
+	"apiproxy.internal/shared/quota/lease"
 )
 
 // standbyRecord has the units that the node has reserved without a leader, from its standby shares of

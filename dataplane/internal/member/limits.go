@@ -6,9 +6,9 @@ import (
 	"slices"
 	"sync"
 
-	"apiproxy.internal/dataplane/internal/lease"
 	"apiproxy.internal/shared/config"
 	"apiproxy.internal/shared/quota"
+	"apiproxy.internal/shared/quota/lease"
 	"apiproxy.internal/shared/wire"
 )
 

@@ -3,8 +3,8 @@ package member
 import (
 	"testing"
 
-	"apiproxy.internal/dataplane/internal/lease"
 	"apiproxy.internal/shared/quota"
+	"apiproxy.internal/shared/quota/lease"
 	"apiproxy.internal/shared/wire"
 )
 

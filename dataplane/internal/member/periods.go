@@ -7,9 +7,9 @@ import (
 	"slices"
 	"sync"
 
-	"apiproxy.internal/dataplane/internal/lease"
 	"apiproxy.internal/shared/config"
 	"apiproxy.internal/shared/quota"
+	"apiproxy.internal/shared/quota/lease"
 )
 
 // Periods are this node's parts of the totals that begin anew at each boundary, by the

@@ -4,8 +4,8 @@ import (
 	"maps"
 	"math"
 
-	"apiproxy.internal/dataplane/internal/lease"
 	"apiproxy.internal/shared/quota"
+	"apiproxy.internal/shared/quota/lease"
 	"apiproxy.internal/shared/wire"
 )
 

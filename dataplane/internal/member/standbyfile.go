@@ -3,9 +3,9 @@ package member
 import (
 	"cmp"
 
-	"apiproxy.internal/dataplane/internal/lease"
 	"apiproxy.internal/shared/config"
 	"apiproxy.internal/shared/quota"
+	"apiproxy.internal/shared/quota/lease"
 )
 
 // DrawFile is the content of the node's standby file: what the node has reserved ("drawn") from

@@ -13,8 +13,8 @@ import (
 	"time"
 
 	"apiproxy.internal/dataplane/internal/downstream"
-	"apiproxy.internal/dataplane/internal/lease"
 	"apiproxy.internal/shared/explain"
+	"apiproxy.internal/shared/quota/lease"
 )
 
 // situation is one request, the behaviour of the accounts, and the result for the caller.

@@ -4,8 +4,8 @@ import (
 	"bytes"
 	"sync"
 
-	"apiproxy.internal/dataplane/internal/limit"
 	"apiproxy.internal/dataplane/internal/protocol/websocket"
+	"apiproxy.internal/dataplane/internal/sys/memlimit"
 )
 
 // The bounds of a socket's queue. They do not count the message whose turn it is, and one message
@@ -20,10 +20,10 @@ const (
 type callQueue struct {
 	mu      sync.Mutex
 	changed sync.Cond
-	calls   []queuedCall // the first one is being served
-	bytes   int          // of all but the first
-	waiting bool         // the first one waits for quota
-	memory  limit.Claim  // for all of them
+	calls   []queuedCall   // the first one is being served
+	bytes   int            // of all but the first
+	waiting bool           // the first one waits for quota
+	memory  memlimit.Claim // for all of them
 
 	waitEnded int64 // the clock when a call last had waited for quota; of the goroutine
 }

@@ -5,9 +5,9 @@ import (
 	"time"
 
 	"apiproxy.internal/dataplane/internal/admission"
-	"apiproxy.internal/dataplane/internal/lease"
 	"apiproxy.internal/dataplane/internal/protocol/access"
 	"apiproxy.internal/shared/config"
+	"apiproxy.internal/shared/quota/lease"
 )
 
 // Caller is all that the requests of one caller need.

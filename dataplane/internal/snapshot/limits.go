@@ -7,10 +7,10 @@ import (
 	"time"
 
 	"apiproxy.internal/dataplane/internal/admission"
-	"apiproxy.internal/dataplane/internal/lease"
-	"apiproxy.internal/dataplane/internal/limit"
 	"apiproxy.internal/dataplane/internal/outcome"
 	"apiproxy.internal/shared/config"
+	"apiproxy.internal/shared/quota/lease"
+	"apiproxy.internal/shared/quota/limit"
 )
 
 // applyFairness brings the limit per client address into force.

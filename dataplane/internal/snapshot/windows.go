@@ -7,10 +7,10 @@ import (
 	"time"
 
 	"apiproxy.internal/dataplane/internal/admission/totals"
-	"apiproxy.internal/dataplane/internal/lease"
-	"apiproxy.internal/dataplane/internal/limit"
 	"apiproxy.internal/shared/config"
-	"apiproxy.internal/shared/period"
+	"apiproxy.internal/shared/quota/lease"
+	"apiproxy.internal/shared/quota/limit"
+	"apiproxy.internal/shared/quota/period"
 	"apiproxy.internal/shared/wire"
 )
 

@@ -13,7 +13,7 @@ import (
 
 	"apiproxy.internal/dataplane/internal/clock/clocktest"
 	"apiproxy.internal/dataplane/internal/http1"
-	"apiproxy.internal/dataplane/internal/limit"
+	"apiproxy.internal/dataplane/internal/sys/memlimit"
 )
 
 // fixedStream is a response that states a length, and whose body comes from r.
@@ -93,7 +93,7 @@ func TestInflateHoldsExactlyWhatFits(t *testing.T) {
 				want = bytes.Repeat([]byte("receipt!"), size/8)
 			}
 			s := fixedStream(len(packed), bytes.NewReader(packed))
-			err := s.Inflate(s.PlainHead(), nil, most, true, &Ratio{}, &limit.Claim{Of: &limit.Memory{Size: 1 << 30}})
+			err := s.Inflate(s.PlainHead(), nil, most, true, &Ratio{}, &memlimit.Claim{Of: &memlimit.Memory{Size: 1 << 30}})
 			if err != nil || !s.Whole || !bytes.Equal(s.Held, want) {
 				t.Errorf("holds %d bytes, want %d; error %v", len(s.Held), len(want), err)
 			}

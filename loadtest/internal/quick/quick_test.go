@@ -106,7 +106,7 @@ func testSource(t *testing.T, dir string) string {
 
 func TestAreaOf(t *testing.T) {
 	for file, want := range map[string]string{
-		"shared/period/period.go":             "quota",
+		"shared/quota/period/period.go":       "quota",
 		"shared/periodic/new.go":              "config",
 		"shared/internal/envfile/envfile.go":  "config",
 		"dataplane/internal/cache/turn/x.go":  "cache",

@@ -7,8 +7,8 @@ import (
 	"testing"
 	"time"
 
-	"apiproxy.internal/dataplane/internal/lease"
 	"apiproxy.internal/shared/config"
+	"apiproxy.internal/shared/quota/lease"
 )
 
 var allScenes = flag.Bool("all-scenes", false, "also play the fifth days of the pacing scenes, and restarts")

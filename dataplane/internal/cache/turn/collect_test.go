@@ -4,12 +4,12 @@ import (
 	"testing"
 
 	"apiproxy.internal/dataplane/internal/http1"
-	"apiproxy.internal/dataplane/internal/limit"
+	"apiproxy.internal/dataplane/internal/sys/memlimit"
 )
 
 func TestDroppedCopyReturnsItsMemory(t *testing.T) {
 	var turn Turn
-	memory := &limit.Memory{Size: 256 << 20}
+	memory := &memlimit.Memory{Size: 256 << 20}
 	turn.Memory.Of, turn.plan, turn.answer.Head = memory, new(Rules), &http1.Response{Body: http1.Chunked}
 	turn.plan.Cache.MaxBody, turn.entry.collecting = 200_000, true
 	for range 10 {

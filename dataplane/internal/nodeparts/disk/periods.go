@@ -10,8 +10,8 @@ import (
 	"apiproxy.internal/dataplane/internal/admission/totals"
 	"apiproxy.internal/dataplane/internal/datadir"
 	"apiproxy.internal/shared/config"
-	"apiproxy.internal/shared/period"
 	"apiproxy.internal/shared/quota"
+	"apiproxy.internal/shared/quota/period"
 )
 
 // Usage is the stored use of the accounts' windows. Calls of NoteSlots and Close must not overlap.

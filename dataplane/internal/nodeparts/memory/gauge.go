@@ -9,7 +9,7 @@ import (
 	"sync"
 	"time"
 
-	"apiproxy.internal/dataplane/internal/limit"
+	"apiproxy.internal/dataplane/internal/sys/memlimit"
 )
 
 // A node must refuse requests before the kernel kills it, but no single figure says how much memory it
@@ -35,7 +35,7 @@ type gauge struct {
 // setGauge gives the requests their budget.
 func (m *Manager) setGauge(heapLimit, fatal int64) {
 	g := &gauge{manager: m, heapLimit: heapLimit, fatal: fatal, usage: newMemoryUsage()}
-	m.Requests.SetGauge(limit.Gauge{Budget: g.budget, Clock: m.Clock, Read: g.read})
+	m.Requests.SetGauge(memlimit.Gauge{Budget: g.budget, Clock: m.Clock, Read: g.read})
 }
 
 // budget shrinks in a small container, where leastBudget is available only until the cache fills.

@@ -10,7 +10,7 @@ import (
 	"runtime/debug"
 	"sync/atomic"
 
-	"apiproxy.internal/dataplane/internal/limit"
+	"apiproxy.internal/dataplane/internal/sys/memlimit"
 	"apiproxy.internal/dataplane/internal/telemetry/logs"
 )
 
@@ -18,7 +18,7 @@ import (
 type Manager struct {
 	Log        *slog.Logger
 	Clock      func() int64
-	Requests   *limit.Memory
+	Requests   *memlimit.Memory
 	InFlight   func() int64
 	CacheBytes func() int64 // resident, outside the heap
 	// OwnsProcess is false for a node within another program, whose memory must not count.

@@ -7,7 +7,7 @@ import (
 	"testing/fstest"
 	"time"
 
-	"apiproxy.internal/dataplane/internal/limit"
+	"apiproxy.internal/dataplane/internal/sys/memlimit"
 )
 
 func TestHeapLimit(t *testing.T) {
@@ -105,7 +105,7 @@ func TestOnlyTheOwnerCountsTheProcess(t *testing.T) {
 	for _, owns := range []bool{false, true} {
 		none := func() int64 { return 0 }
 		clock := func() int64 { return int64(time.Second) }
-		m := Manager{Clock: clock, Requests: new(limit.Memory), InFlight: none, CacheBytes: none, OwnsProcess: owns}
+		m := Manager{Clock: clock, Requests: new(memlimit.Memory), InFlight: none, CacheBytes: none, OwnsProcess: owns}
 		m.setGauge(64<<30, noLimit)
 		if budget, used := m.Requests.State(); budget == 0 || (used > 0) != owns {
 			t.Errorf("OwnsProcess %v: an idle node uses %d of %d bytes", owns, used, budget)

@@ -3,7 +3,7 @@ package access
 import (
 	"errors"
 
-	"apiproxy.internal/dataplane/internal/limit"
+	"apiproxy.internal/dataplane/internal/sys/memlimit"
 )
 
 // A body counts in the node's memory while it is held. Its check copies the parts that have to be
@@ -18,7 +18,9 @@ var NoMemory = &Denial{Reason: errNoMemory.Error()}
 var errNoMemory = errors.New("the node has too little free memory")
 
 // claim reports whether there is room for a copy of that size.
-func claim(copies *limit.Claim, size int) bool { return size <= maxUnclaimed || copies.TakeCopy(size) }
+func claim(copies *memlimit.Claim, size int) bool {
+	return size <= maxUnclaimed || copies.TakeCopy(size)
+}
 
 // failed is the denial for an error in reading a body.
 func (l *List) failed(err error) *Denial {

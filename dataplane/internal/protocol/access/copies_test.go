@@ -4,8 +4,8 @@ import (
 	"strings"
 	"testing"
 
-	"apiproxy.internal/dataplane/internal/limit"
 	"apiproxy.internal/dataplane/internal/protocol"
+	"apiproxy.internal/dataplane/internal/sys/memlimit"
 )
 
 // The elements of a batch are checked one at a time, so only the largest needs room.
@@ -20,8 +20,8 @@ func TestCopiesOfABatchDoNotAddUp(t *testing.T) {
 		"a message batch": {"/v1/messages/batches", `{"requests":[` + strings.Repeat(`{"params":`+element+`},`, 50) + `{"params":{}}]}`, nil},
 		"one large value": {"/v1/messages", `{"system":"` + strings.Repeat("a", 50*60_000) + `"}`, NoMemory},
 	} {
-		memory := &limit.Memory{}
-		memory.SetGauge(limit.Gauge{
+		memory := &memlimit.Memory{}
+		memory.SetGauge(memlimit.Gauge{
 			Budget: func() int64 { return budget }, Clock: func() int64 { return 0 }, Read: func() (int64, bool) { return 0, false },
 		})
 		p := policyOf(t, `deny: {api: [{request_json: {at: system, matches: secret*}}]}`, "")

@@ -8,8 +8,8 @@ import (
 	"mime"
 	"mime/multipart"
 
-	"apiproxy.internal/dataplane/internal/limit"
 	"apiproxy.internal/dataplane/internal/protocol"
+	"apiproxy.internal/dataplane/internal/sys/memlimit"
 )
 
 var errMultipart = errors.New("it is not a valid multipart form")
@@ -19,7 +19,7 @@ var errMultipart = errors.New("it is not a valid multipart form")
 type formText struct{ alone, afterQuery, beforeQuery []byte }
 
 // readForm returns errMultipart together with the parameters before the fault.
-func readForm(q *protocol.Request, body []byte, copies *limit.Claim) (form formText, err error) {
+func readForm(q *protocol.Request, body []byte, copies *memlimit.Claim) (form formText, err error) {
 	var encoded []byte
 	// JSON without "=" has no parameters, because curl declares every body as a form.
 	if protocol.FormType(q.Fields, protocol.URLEncoded) != nil && (bytes.IndexByte(body, '=') >= 0 || !json.Valid(body)) {

@@ -4,7 +4,7 @@ import (
 	"encoding/binary"
 	"io"
 
-	"apiproxy.internal/dataplane/internal/limit"
+	"apiproxy.internal/dataplane/internal/sys/memlimit"
 )
 
 // Violation is why a socket cannot be read any further.
@@ -33,7 +33,7 @@ const (
 // Reader makes messages of the bytes of one direction.
 type Reader struct {
 	FromClient bool
-	Memory     limit.Claim
+	Memory     memlimit.Claim
 
 	buf     []byte // read so far
 	next    int    // where its first unparsed frame begins

@@ -6,9 +6,9 @@ import (
 	"sort"
 	"sync"
 
-	"apiproxy.internal/dataplane/internal/limit"
 	"apiproxy.internal/dataplane/internal/outcome"
 	"apiproxy.internal/shared/explain"
+	"apiproxy.internal/shared/quota/limit"
 )
 
 const (
