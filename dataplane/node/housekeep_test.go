@@ -8,14 +8,14 @@ import (
 	"testing/synctest"
 	"time"
 
-	"apiproxy.internal/dataplane/internal/clock"
-	"apiproxy.internal/dataplane/internal/clock/clocktest"
 	"apiproxy.internal/dataplane/internal/datadir"
-	"apiproxy.internal/dataplane/internal/nodeparts/disk"
 	"apiproxy.internal/dataplane/internal/proxy"
 	"apiproxy.internal/dataplane/internal/snapshot"
+	"apiproxy.internal/dataplane/internal/sys/clock"
+	"apiproxy.internal/dataplane/internal/sys/clock/clocktest"
 	"apiproxy.internal/dataplane/internal/telemetry/metrics"
 	"apiproxy.internal/dataplane/internal/upstream"
+	"apiproxy.internal/dataplane/node/internal/disk"
 	"apiproxy.internal/shared/config"
 	"apiproxy.internal/shared/wire"
 )

@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"apiproxy.internal/dataplane/internal/clock"
+	"apiproxy.internal/dataplane/internal/sys/clock"
 )
 
 // laptop is a node whose clocks move only when the test says so. Its provider refuses /refuse for an hour.

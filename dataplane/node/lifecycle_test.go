@@ -14,7 +14,7 @@ import (
 	"testing"
 	"time"
 
-	"apiproxy.internal/dataplane/internal/protocol/chain"
+	"apiproxy.internal/dataplane/internal/chain"
 
 	"go.uber.org/goleak"
 

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"apiproxy.internal/dataplane/internal/clock"
+	"apiproxy.internal/dataplane/internal/sys/clock"
 	"apiproxy.internal/shared/config"
 	"apiproxy.internal/shared/quota"
 	"apiproxy.internal/shared/status"

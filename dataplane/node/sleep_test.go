@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"apiproxy.internal/dataplane/internal/clock"
+	"apiproxy.internal/dataplane/internal/sys/clock"
 	"apiproxy.internal/shared/config"
 	"apiproxy.internal/shared/host"
 	"apiproxy.internal/shared/quota"

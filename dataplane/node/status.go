@@ -5,10 +5,10 @@ import (
 	"time"
 
 	"apiproxy.internal/dataplane/internal/admission"
-	"apiproxy.internal/dataplane/internal/breaker"
-	"apiproxy.internal/dataplane/internal/nodeparts/disk"
 	"apiproxy.internal/dataplane/internal/outcome"
 	"apiproxy.internal/dataplane/internal/snapshot"
+	"apiproxy.internal/dataplane/internal/upstream/breaker"
+	"apiproxy.internal/dataplane/node/internal/disk"
 	"apiproxy.internal/shared/config"
 	"apiproxy.internal/shared/quota"
 	"apiproxy.internal/shared/quota/period"

@@ -7,9 +7,9 @@ import (
 
 	"apiproxy.internal/dataplane/internal/admission/closure"
 	"apiproxy.internal/dataplane/internal/admission/tally"
-	"apiproxy.internal/dataplane/internal/protocol"
-	"apiproxy.internal/dataplane/internal/protocol/filter"
-	"apiproxy.internal/dataplane/internal/protocol/signal"
+	"apiproxy.internal/dataplane/internal/chain/filter"
+	"apiproxy.internal/dataplane/internal/metering"
+	"apiproxy.internal/dataplane/internal/metering/signal"
 	"apiproxy.internal/dataplane/internal/telemetry/metrics"
 	"apiproxy.internal/dataplane/internal/upstream"
 	"apiproxy.internal/shared/config"
@@ -28,9 +28,9 @@ type Account struct {
 	Keys []*Key
 	// Windows has the longest window first, in the same order as price.Prices.
 	Windows []*Window
-	protocol.Tariff
+	metering.Tariff
 	// Pushed prices the messages that the provider pushes on a WebSocket. It is nil if they are free.
-	Pushed *protocol.Pushed
+	Pushed *metering.Pushed
 	Units  *metrics.Units
 	Tally  *tally.Tally
 	// Usage is the probe that requests the account's usage from the provider. It is nil if the plan has

@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"apiproxy.internal/dataplane/internal/admission/closure"
+	"apiproxy.internal/dataplane/internal/metering"
+	"apiproxy.internal/dataplane/internal/metering/price"
 	"apiproxy.internal/dataplane/internal/outcome"
-	"apiproxy.internal/dataplane/internal/protocol"
-	"apiproxy.internal/dataplane/internal/protocol/price"
 	"apiproxy.internal/shared/config"
 	"apiproxy.internal/shared/quota"
 	"apiproxy.internal/shared/quota/lease"
@@ -26,7 +26,7 @@ func thinProvider(t *testing.T) (p *Provider, lend []func()) {
 	plan, closures := doc.Plans["p"], closure.NewSet(func() {})
 	key := NewKey("k", config.Auth{Type: config.AuthNone}, nil, closures)
 	key.Assign("main", closures)
-	a := &Account{Keys: []*Key{key}, Pause: closures.Get("main"), Tariff: protocol.Tariff{Prices: price.Compile(plan), Terms: price.NewTerms(plan)}}
+	a := &Account{Keys: []*Key{key}, Pause: closures.Get("main"), Tariff: metering.Tariff{Prices: price.Compile(plan), Terms: price.NewTerms(plan)}}
 	for name := range plan.Windows {
 		l := lease.New(1, make(chan struct{}, 1))
 		grant := quota.Answer{Term: 1, Nonce: 1, Lease: quota.Second, Wait: quota.Second}
@@ -82,7 +82,7 @@ func TestPendingReservation(t *testing.T) {
 		{nil, Refused, [3]int64{5, 0, 0}},
 	} {
 		p, lend := thinProvider(t)
-		ticket, r, q := Ticket{Options: Options{Clock: func() int64 { return 1 }}}, new(Reservation), new(protocol.Request)
+		ticket, r, q := Ticket{Options: Options{Clock: func() int64 { return 1 }}}, new(Reservation), new(metering.Request)
 		v := ticket.Reserve(1, r, p, q, false)
 		if v != Pending {
 			t.Fatalf("verdict %d before the leader has lent anything", v)
@@ -108,7 +108,7 @@ func TestExtendWaitsUntilItsDeadline(t *testing.T) {
 		p, lend := thinProvider(t)
 		ticket := Ticket{Options: Options{Clock: func() int64 { return 1 }}, KeepsPlace: true, round: 1, granted: 1}
 		r := new(Reservation)
-		r.Direct(Destination{Account: p.Accounts[0]}, new(protocol.Request))
+		r.Direct(Destination{Account: p.Accounts[0]}, new(metering.Request))
 		if ticket.Extend(1, deadline, r) != Pending {
 			t.Fatal("the request does not wait for the leader")
 		}

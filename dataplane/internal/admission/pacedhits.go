@@ -4,7 +4,7 @@ import (
 	"hash/crc32"
 	"sync/atomic"
 
-	"apiproxy.internal/dataplane/internal/protocol/price"
+	"apiproxy.internal/dataplane/internal/metering/price"
 )
 
 // PacedHits remembers which cache keys were recently served by pacing. Without pacing, a key would cost one request

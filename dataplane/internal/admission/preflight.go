@@ -1,10 +1,10 @@
 package admission
 
-import "apiproxy.internal/dataplane/internal/protocol"
+import "apiproxy.internal/dataplane/internal/metering"
 
 // routePreflight chooses the upstream of a CORS preflight, and the key for its URL. The reservation
 // gets no account, so no window is charged and the response changes nothing about one.
-func (t *Ticket) routePreflight(now int64, r *Reservation, p *Provider, q *protocol.Request) Verdict {
+func (t *Ticket) routePreflight(now int64, r *Reservation, p *Provider, q *metering.Request) Verdict {
 	r.Meter.Estimate(&p.Tariff, q)
 	if p.Accounts == nil {
 		return Granted

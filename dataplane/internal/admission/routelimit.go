@@ -3,8 +3,8 @@ package admission
 import (
 	"slices"
 
-	"apiproxy.internal/dataplane/internal/http1"
-	"apiproxy.internal/dataplane/internal/protocol/signal"
+	"apiproxy.internal/dataplane/internal/codec/http1"
+	"apiproxy.internal/dataplane/internal/metering/signal"
 )
 
 // A provider may throttle single routes. Such a 429 must not suspend the account's windows, which other

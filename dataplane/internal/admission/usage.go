@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"apiproxy.internal/dataplane/internal/admission/usageprobe"
-	"apiproxy.internal/dataplane/internal/protocol/signal"
+	"apiproxy.internal/dataplane/internal/metering/signal"
 	"apiproxy.internal/dataplane/internal/upstream"
 	"apiproxy.internal/shared/config"
 	"apiproxy.internal/shared/quota/lease"

@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"apiproxy.internal/dataplane/internal/http1"
+	"apiproxy.internal/dataplane/internal/codec/http1"
 )
 
 func TestAdopt(t *testing.T) {

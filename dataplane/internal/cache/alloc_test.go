@@ -5,7 +5,7 @@ package cache
 import (
 	"testing"
 
-	"apiproxy.internal/dataplane/internal/http1"
+	"apiproxy.internal/dataplane/internal/codec/http1"
 	"apiproxy.internal/dataplane/internal/outcome"
 )
 

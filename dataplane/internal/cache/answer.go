@@ -1,6 +1,6 @@
 package cache
 
-import "apiproxy.internal/dataplane/internal/http1"
+import "apiproxy.internal/dataplane/internal/codec/http1"
 
 // control is what the Cache-Control fields of an answer say (RFC 9111 §5.2.2,
 // RFC 5861, RFC 8246). Spans are seconds, absent if not given.

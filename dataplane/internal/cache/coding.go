@@ -4,7 +4,7 @@ import (
 	"bytes"
 	"slices"
 
-	"apiproxy.internal/dataplane/internal/http1"
+	"apiproxy.internal/dataplane/internal/codec/http1"
 )
 
 var acceptEncoding, gzip, identity = []byte("Accept-Encoding"), []byte("gzip"), []byte("identity")

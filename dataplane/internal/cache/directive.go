@@ -3,7 +3,7 @@ package cache
 import (
 	"bytes"
 
-	"apiproxy.internal/dataplane/internal/http1"
+	"apiproxy.internal/dataplane/internal/codec/http1"
 )
 
 // directive is one element of a Cache-Control field, with the quotes of its

@@ -1,7 +1,7 @@
 package cache
 
 import (
-	"apiproxy.internal/dataplane/internal/http1"
+	"apiproxy.internal/dataplane/internal/codec/http1"
 	"apiproxy.internal/dataplane/internal/outcome"
 )
 

@@ -1,6 +1,6 @@
 package cache
 
-import "apiproxy.internal/dataplane/internal/http1"
+import "apiproxy.internal/dataplane/internal/codec/http1"
 
 // Use says what a copy is good for.
 type Use uint8

@@ -4,7 +4,7 @@ import (
 	"bytes"
 	"slices"
 
-	"apiproxy.internal/dataplane/internal/http1"
+	"apiproxy.internal/dataplane/internal/codec/http1"
 )
 
 // ItemMark follows path and query in the key of an item. No target of a request has it.

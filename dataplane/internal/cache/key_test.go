@@ -8,7 +8,7 @@ import (
 
 	"pgregory.net/rapid"
 
-	"apiproxy.internal/dataplane/internal/http1"
+	"apiproxy.internal/dataplane/internal/codec/http1"
 	"apiproxy.internal/dataplane/internal/outcome"
 	"apiproxy.internal/dataplane/internal/upstream/credential"
 	"apiproxy.internal/dataplane/internal/upstream/forward"

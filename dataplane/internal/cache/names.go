@@ -3,7 +3,7 @@ package cache
 import (
 	"strings"
 
-	"apiproxy.internal/dataplane/internal/http1"
+	"apiproxy.internal/dataplane/internal/codec/http1"
 )
 
 // kind is what a field of a request means to the key.

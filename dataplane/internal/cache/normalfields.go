@@ -5,7 +5,7 @@ import (
 	"cmp"
 	"slices"
 
-	"apiproxy.internal/dataplane/internal/http1"
+	"apiproxy.internal/dataplane/internal/codec/http1"
 	"apiproxy.internal/dataplane/internal/outcome"
 )
 

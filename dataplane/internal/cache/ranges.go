@@ -4,7 +4,7 @@ import (
 	"bytes"
 	"strconv"
 
-	"apiproxy.internal/dataplane/internal/http1"
+	"apiproxy.internal/dataplane/internal/codec/http1"
 	"apiproxy.internal/dataplane/internal/outcome"
 )
 

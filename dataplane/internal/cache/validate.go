@@ -3,7 +3,7 @@ package cache
 import (
 	"bytes"
 
-	"apiproxy.internal/dataplane/internal/http1"
+	"apiproxy.internal/dataplane/internal/codec/http1"
 	"apiproxy.internal/dataplane/internal/outcome"
 )
 

@@ -7,7 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"apiproxy.internal/dataplane/internal/socket"
+	"apiproxy.internal/dataplane/internal/sys/socket"
 )
 
 // Listener hands out connections whose writes time out one by one, not the whole

@@ -7,8 +7,8 @@ import (
 	"testing"
 	"time"
 
-	"apiproxy.internal/dataplane/internal/clock/clocktest"
-	"apiproxy.internal/dataplane/internal/socket"
+	"apiproxy.internal/dataplane/internal/sys/clock/clocktest"
+	"apiproxy.internal/dataplane/internal/sys/socket"
 )
 
 // What a server asks for by SetReadDeadline comes true between then and an

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"apiproxy.internal/dataplane/internal/http1"
+	"apiproxy.internal/dataplane/internal/codec/http1"
 	"apiproxy.internal/shared/config"
 )
 

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	"apiproxy.internal/dataplane/internal/http1"
+	"apiproxy.internal/dataplane/internal/codec/http1"
 	"apiproxy.internal/shared/config"
 )
 

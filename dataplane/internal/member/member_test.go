@@ -4,8 +4,8 @@ import (
 	"slices"
 	"testing"
 
-	"apiproxy.internal/dataplane/internal/breaker"
 	"apiproxy.internal/dataplane/internal/outcome"
+	"apiproxy.internal/dataplane/internal/upstream/breaker"
 	"apiproxy.internal/shared/quota"
 	"apiproxy.internal/shared/status"
 	"apiproxy.internal/shared/wire"

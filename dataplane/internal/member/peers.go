@@ -7,7 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"apiproxy.internal/dataplane/internal/breaker"
+	"apiproxy.internal/dataplane/internal/upstream/breaker"
 	"apiproxy.internal/shared/status"
 	"apiproxy.internal/shared/wire"
 )

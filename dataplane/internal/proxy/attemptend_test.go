@@ -11,8 +11,8 @@ import (
 	"testing/iotest"
 	"time"
 
-	"apiproxy.internal/dataplane/internal/breaker"
 	"apiproxy.internal/dataplane/internal/outcome"
+	"apiproxy.internal/dataplane/internal/upstream/breaker"
 )
 
 // traced is the header of a request that explainedAs looks up.

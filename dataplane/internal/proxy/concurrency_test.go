@@ -5,8 +5,8 @@ import (
 	"testing"
 	"time"
 
-	"apiproxy.internal/dataplane/internal/clock/clocktest"
 	"apiproxy.internal/dataplane/internal/outcome"
+	"apiproxy.internal/dataplane/internal/sys/clock/clocktest"
 	"apiproxy.internal/shared/config"
 )
 

@@ -7,7 +7,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"apiproxy.internal/dataplane/internal/protocol/websocket"
+	"apiproxy.internal/dataplane/internal/codec/websocket"
 )
 
 const withSockets = "websocket: {}, "

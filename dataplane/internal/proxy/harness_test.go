@@ -17,15 +17,15 @@ import (
 	"github.com/valyala/fasthttp"
 
 	"apiproxy.internal/dataplane/internal/admission/totals"
-	"apiproxy.internal/dataplane/internal/breaker"
 	"apiproxy.internal/dataplane/internal/cache/sharedcache"
-	"apiproxy.internal/dataplane/internal/clock"
+	"apiproxy.internal/dataplane/internal/chain"
 	"apiproxy.internal/dataplane/internal/downstream"
 	"apiproxy.internal/dataplane/internal/downstream/fast"
 	"apiproxy.internal/dataplane/internal/outcome"
-	"apiproxy.internal/dataplane/internal/protocol/chain"
 	"apiproxy.internal/dataplane/internal/snapshot"
+	"apiproxy.internal/dataplane/internal/sys/clock"
 	"apiproxy.internal/dataplane/internal/telemetry/metrics"
+	"apiproxy.internal/dataplane/internal/upstream/breaker"
 	"apiproxy.internal/shared/config"
 )
 

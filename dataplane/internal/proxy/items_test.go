@@ -15,7 +15,7 @@ import (
 
 	"apiproxy.internal/dataplane/internal/cache/deflated"
 	"apiproxy.internal/dataplane/internal/cache/items"
-	"apiproxy.internal/dataplane/internal/protocol/signal"
+	"apiproxy.internal/dataplane/internal/metering/signal"
 	"apiproxy.internal/dataplane/internal/snapshot"
 	"apiproxy.internal/shared/config"
 	"apiproxy.internal/shared/explain"

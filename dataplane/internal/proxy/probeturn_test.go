@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"apiproxy.internal/dataplane/internal/breaker"
+	"apiproxy.internal/dataplane/internal/upstream/breaker"
 )
 
 func TestRefusedProbeFreesItsPlaceForASiblingAccount(t *testing.T) {

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"apiproxy.internal/dataplane/internal/protocol/websocket"
+	"apiproxy.internal/dataplane/internal/codec/websocket"
 	"apiproxy.internal/dataplane/internal/snapshot"
 )
 

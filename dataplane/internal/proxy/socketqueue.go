@@ -4,7 +4,7 @@ import (
 	"bytes"
 	"sync"
 
-	"apiproxy.internal/dataplane/internal/protocol/websocket"
+	"apiproxy.internal/dataplane/internal/codec/websocket"
 	"apiproxy.internal/dataplane/internal/sys/memlimit"
 )
 

@@ -7,7 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"apiproxy.internal/dataplane/internal/protocol/websocket"
+	"apiproxy.internal/dataplane/internal/codec/websocket"
 )
 
 // sockets are those that a node has open.

@@ -7,7 +7,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"apiproxy.internal/dataplane/internal/protocol/chain"
+	"apiproxy.internal/dataplane/internal/chain"
 	"apiproxy.internal/shared/explain"
 )
 

@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"fmt"
 
-	"apiproxy.internal/dataplane/internal/protocol/jsonrpc"
+	"apiproxy.internal/dataplane/internal/codec/jsonrpc"
 	"apiproxy.internal/dataplane/internal/proxy/inbound"
 )
 

@@ -14,7 +14,7 @@ import (
 	"testing"
 	"time"
 
-	"apiproxy.internal/dataplane/internal/protocol/signal"
+	"apiproxy.internal/dataplane/internal/metering/signal"
 	"apiproxy.internal/shared/config"
 )
 

@@ -10,8 +10,8 @@ import (
 	"testing"
 	"time"
 
-	"apiproxy.internal/dataplane/internal/clock/clocktest"
 	"apiproxy.internal/dataplane/internal/downstream/fast"
+	"apiproxy.internal/dataplane/internal/sys/clock/clocktest"
 )
 
 // idleUpstream loses connections that were idle for longer than its timeout. The loss shows

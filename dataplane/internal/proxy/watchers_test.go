@@ -8,8 +8,8 @@ import (
 	"testing"
 	"time"
 
-	"apiproxy.internal/dataplane/internal/clock/clocktest"
-	"apiproxy.internal/dataplane/internal/protocol/jsonrpc"
+	"apiproxy.internal/dataplane/internal/codec/jsonrpc"
+	"apiproxy.internal/dataplane/internal/sys/clock/clocktest"
 	"apiproxy.internal/shared/explain"
 )
 

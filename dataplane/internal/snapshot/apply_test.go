@@ -9,10 +9,10 @@ import (
 	"testing"
 	"time"
 
-	"apiproxy.internal/dataplane/internal/breaker"
 	"apiproxy.internal/dataplane/internal/outcome"
 	"apiproxy.internal/dataplane/internal/telemetry/metrics"
 	"apiproxy.internal/dataplane/internal/upstream"
+	"apiproxy.internal/dataplane/internal/upstream/breaker"
 	"apiproxy.internal/shared/config"
 )
 

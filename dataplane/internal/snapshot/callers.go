@@ -4,8 +4,8 @@ import (
 	"slices"
 	"time"
 
+	"apiproxy.internal/dataplane/internal/access"
 	"apiproxy.internal/dataplane/internal/admission"
-	"apiproxy.internal/dataplane/internal/protocol/access"
 	"apiproxy.internal/shared/config"
 	"apiproxy.internal/shared/quota/lease"
 )

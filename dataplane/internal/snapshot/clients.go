@@ -5,8 +5,8 @@ import (
 	"slices"
 	"time"
 
+	"apiproxy.internal/dataplane/internal/codec/http1"
 	"apiproxy.internal/dataplane/internal/downstream/clientaddr"
-	"apiproxy.internal/dataplane/internal/http1"
 )
 
 // Client is where a request comes from.

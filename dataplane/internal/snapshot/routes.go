@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"strings"
 
-	"apiproxy.internal/dataplane/internal/route"
+	"apiproxy.internal/dataplane/internal/downstream/route"
 	"apiproxy.internal/shared/config"
 )
 

@@ -4,8 +4,8 @@ import (
 	"time"
 
 	"apiproxy.internal/dataplane/internal/cache/turn"
-	"apiproxy.internal/dataplane/internal/protocol/chain"
-	"apiproxy.internal/dataplane/internal/protocol/jsonrpc"
+	"apiproxy.internal/dataplane/internal/chain"
+	"apiproxy.internal/dataplane/internal/codec/jsonrpc"
 	"apiproxy.internal/shared/config"
 )
 

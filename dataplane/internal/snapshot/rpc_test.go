@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"apiproxy.internal/dataplane/internal/protocol/jsonrpc"
+	"apiproxy.internal/dataplane/internal/codec/jsonrpc"
 )
 
 // The preset of Alchemy speaks JSON-RPC; a provider may have ways of its own.

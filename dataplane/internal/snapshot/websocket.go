@@ -4,7 +4,7 @@ import (
 	"cmp"
 
 	"apiproxy.internal/dataplane/internal/admission"
-	"apiproxy.internal/dataplane/internal/protocol"
+	"apiproxy.internal/dataplane/internal/metering"
 	"apiproxy.internal/dataplane/internal/upstream"
 	"apiproxy.internal/shared/config"
 )
@@ -53,8 +53,8 @@ func (s *State) applyWebSocket(plan *Plan, p *config.Provider, accounts []config
 	for i, a := range plan.Accounts {
 		a.Pushed = pushedOf(p, &accounts[i], a.Windows)
 		if first := plan.Accounts[0].Pushed; a.ForCallers != nil && (a.Pushed != nil || first != nil) {
-			a.Pushed = cmp.Or(a.Pushed, new(protocol.Pushed)) // The zero value makes them free.
-			a.Pushed.ForCallers = cmp.Or(first, new(protocol.Pushed))
+			a.Pushed = cmp.Or(a.Pushed, new(metering.Pushed)) // The zero value makes them free.
+			a.Pushed.ForCallers = cmp.Or(first, new(metering.Pushed))
 		}
 		for j, k := range a.Keys {
 			add(k, accounts[i].Keys[j].Auth)
@@ -71,12 +71,12 @@ func pushedPrice(p *config.Provider, account *config.ResolvedAccount) *config.Pu
 }
 
 // pushedOf charges the periods and the longest window. The others limit the rate of requests.
-func pushedOf(provider *config.Provider, account *config.ResolvedAccount, windows []*admission.Window) *protocol.Pushed {
+func pushedOf(provider *config.Provider, account *config.ResolvedAccount, windows []*admission.Window) *metering.Pushed {
 	price := pushedPrice(provider, account)
 	if price == nil {
 		return nil
 	}
-	p := &protocol.Pushed{Pushed: *price, Rule: len(account.Rules.Costs)}
+	p := &metering.Pushed{Pushed: *price, Rule: len(account.Rules.Costs)}
 	for i, w := range windows {
 		p.Windows[i] = i == 0 || w.Kind == config.Period
 	}

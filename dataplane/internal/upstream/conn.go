@@ -8,7 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"apiproxy.internal/dataplane/internal/socket"
+	"apiproxy.internal/dataplane/internal/sys/socket"
 )
 
 // maxPiece bounds what is handed to the network under one send timeout, in

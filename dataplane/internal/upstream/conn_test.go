@@ -8,8 +8,8 @@ import (
 	"testing"
 	"time"
 
-	"apiproxy.internal/dataplane/internal/clock/clocktest"
 	"apiproxy.internal/dataplane/internal/outcome"
+	"apiproxy.internal/dataplane/internal/sys/clock/clocktest"
 )
 
 // counting counts how often a read deadline is set.

@@ -8,8 +8,8 @@ import (
 	"testing"
 	"time"
 
-	"apiproxy.internal/dataplane/internal/clock/clocktest"
 	"apiproxy.internal/dataplane/internal/outcome"
+	"apiproxy.internal/dataplane/internal/sys/clock/clocktest"
 )
 
 // inBubble runs f on a pool of in-memory connections, in virtual time.

@@ -11,8 +11,8 @@ import (
 	"testing"
 	"time"
 
-	"apiproxy.internal/dataplane/internal/clock/clocktest"
-	"apiproxy.internal/dataplane/internal/http1"
+	"apiproxy.internal/dataplane/internal/codec/http1"
+	"apiproxy.internal/dataplane/internal/sys/clock/clocktest"
 	"apiproxy.internal/dataplane/internal/sys/memlimit"
 )
 

@@ -15,8 +15,8 @@ import (
 	"testing"
 	"time"
 
-	"apiproxy.internal/dataplane/internal/clock/clocktest"
 	"apiproxy.internal/dataplane/internal/outcome"
+	"apiproxy.internal/dataplane/internal/sys/clock/clocktest"
 )
 
 var secure = Target{Scheme: "https", Host: "api.test", Addr: "api.test:443"}

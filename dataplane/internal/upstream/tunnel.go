@@ -10,7 +10,7 @@ import (
 	"net"
 	"time"
 
-	"apiproxy.internal/dataplane/internal/http1"
+	"apiproxy.internal/dataplane/internal/codec/http1"
 )
 
 // FirstHop is the address that is dialled, and whether that is the egress proxy's.

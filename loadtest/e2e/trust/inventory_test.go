@@ -72,8 +72,8 @@ func TestEverythingHasARow(t *testing.T) {
 		"operation": {operations, find(t, "(?m)^\\| `([A-Z]+ /[^`]*)`", "docs/reference/admin-api.md")},
 		"setting":   {settings, find(t, `(?m)^(\S*\.(?:(?:value|username|password|url)_env|\w+_file|url|upstream|endpoint))(?: .*)?$`, "shared/config/schema.txt")},
 		"endpoint": {endpoints, slices.Concat(
-			find(t, `(?:case|",) "(/[\w/-]*)"`, "dataplane/internal/nodeparts/endpoints/endpoints.go"),
-			find(t, `(?m)^const \w*Path = "(/\S+)"`, "dataplane/internal/nodeparts/endpoints/*.go", "shared/explain/*.go"))},
+			find(t, `(?:case|",) "(/[\w/-]*)"`, "dataplane/node/internal/endpoints/endpoints.go"),
+			find(t, `(?m)^const \w*Path = "(/\S+)"`, "dataplane/node/internal/endpoints/*.go", "shared/explain/*.go"))},
 		"subject or bucket": {subjects, slices.Concat(
 			find(t, `(?m)^func (\w+Subject|InboxPrefix)\(`, "shared/wire/*.go"),
 			find(t, `(?m)^\s+(\w+Bucket) += "`, "shared/wire/*.go"))},

@@ -9,7 +9,7 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"apiproxy.internal/dataplane/internal/protocol/price"
+	"apiproxy.internal/dataplane/internal/metering/price"
 	"apiproxy.internal/shared/config"
 )
 

@@ -4,7 +4,7 @@ import (
 	"strconv"
 	"testing"
 
-	"apiproxy.internal/dataplane/internal/protocol/price"
+	"apiproxy.internal/dataplane/internal/metering/price"
 	"apiproxy.internal/shared/config"
 	"apiproxy.internal/shared/wire"
 )

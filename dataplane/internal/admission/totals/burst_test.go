@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"apiproxy.internal/dataplane/internal/clock/clocktest"
+	"apiproxy.internal/dataplane/internal/sys/clock/clocktest"
 	"apiproxy.internal/shared/config"
 )
 

@@ -8,8 +8,8 @@ import (
 	"strings"
 	"time"
 
-	"apiproxy.internal/dataplane/internal/http1"
-	"apiproxy.internal/dataplane/internal/protocol/jsonrpc"
+	"apiproxy.internal/dataplane/internal/codec/http1"
+	"apiproxy.internal/dataplane/internal/codec/jsonrpc"
 	"apiproxy.internal/dataplane/internal/upstream"
 	"apiproxy.internal/dataplane/internal/upstream/client"
 	"apiproxy.internal/dataplane/internal/upstream/credential"

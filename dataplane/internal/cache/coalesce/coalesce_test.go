@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"apiproxy.internal/dataplane/internal/clock/clocktest"
+	"apiproxy.internal/dataplane/internal/sys/clock/clocktest"
 )
 
 var question = []byte("question")

@@ -7,7 +7,7 @@ import (
 
 	"pgregory.net/rapid"
 
-	"apiproxy.internal/dataplane/internal/clock/clocktest"
+	"apiproxy.internal/dataplane/internal/sys/clock/clocktest"
 )
 
 // visit is one request of the model.

@@ -11,7 +11,7 @@ import (
 
 	"apiproxy.internal/dataplane/internal/cache/tier"
 	"apiproxy.internal/dataplane/internal/cache/tier/tiertest"
-	"apiproxy.internal/dataplane/internal/clock/clocktest"
+	"apiproxy.internal/dataplane/internal/sys/clock/clocktest"
 )
 
 // hold leaves a response of class 1 in the backlog.

@@ -9,7 +9,7 @@ import (
 
 	"apiproxy.internal/dataplane/internal/cache/tier"
 	"apiproxy.internal/dataplane/internal/cache/tier/tiertest"
-	"apiproxy.internal/dataplane/internal/clock/clocktest"
+	"apiproxy.internal/dataplane/internal/sys/clock/clocktest"
 )
 
 // stage is a Cache in virtual time.

@@ -3,7 +3,7 @@ package turn
 import (
 	"testing"
 
-	"apiproxy.internal/dataplane/internal/http1"
+	"apiproxy.internal/dataplane/internal/codec/http1"
 	"apiproxy.internal/dataplane/internal/sys/memlimit"
 )
 

@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"apiproxy.internal/dataplane/internal/cache"
-	"apiproxy.internal/dataplane/internal/http1"
+	"apiproxy.internal/dataplane/internal/codec/http1"
 	"apiproxy.internal/dataplane/internal/upstream"
 )
 

@@ -8,9 +8,9 @@ import (
 
 	"apiproxy.internal/dataplane/internal/cache"
 	"apiproxy.internal/dataplane/internal/cache/store"
-	"apiproxy.internal/dataplane/internal/http1"
+	"apiproxy.internal/dataplane/internal/codec/http1"
+	"apiproxy.internal/dataplane/internal/downstream/route"
 	"apiproxy.internal/dataplane/internal/outcome"
-	"apiproxy.internal/dataplane/internal/route"
 	"apiproxy.internal/dataplane/internal/upstream/forward"
 	"apiproxy.internal/shared/config"
 )

@@ -6,9 +6,9 @@ import (
 
 	"apiproxy.internal/dataplane/internal/cache"
 	"apiproxy.internal/dataplane/internal/cache/store"
+	"apiproxy.internal/dataplane/internal/chain"
+	"apiproxy.internal/dataplane/internal/codec/jsonrpc"
 	"apiproxy.internal/dataplane/internal/outcome"
-	"apiproxy.internal/dataplane/internal/protocol/chain"
-	"apiproxy.internal/dataplane/internal/protocol/jsonrpc"
 	"apiproxy.internal/dataplane/internal/upstream/credential"
 	"apiproxy.internal/dataplane/internal/upstream/forward"
 )

@@ -3,8 +3,8 @@ package turn
 import (
 	"slices"
 
-	"apiproxy.internal/dataplane/internal/http1"
-	"apiproxy.internal/dataplane/internal/protocol/jsonrpc"
+	"apiproxy.internal/dataplane/internal/codec/http1"
+	"apiproxy.internal/dataplane/internal/codec/jsonrpc"
 )
 
 // The node rewrites a JSON-RPC body when it pins calls, or sends only some calls under its own ids.

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"unsafe"
 
-	"apiproxy.internal/dataplane/internal/http1"
+	"apiproxy.internal/dataplane/internal/codec/http1"
 )
 
 // Trusted is the set of proxies whose forwarding headers are believed.

@@ -4,7 +4,7 @@ import (
 	"net/netip"
 	"testing"
 
-	"apiproxy.internal/dataplane/internal/http1"
+	"apiproxy.internal/dataplane/internal/codec/http1"
 )
 
 func trust(prefixes ...string) (t Trusted) {

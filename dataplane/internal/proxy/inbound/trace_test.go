@@ -3,7 +3,7 @@ package inbound
 import (
 	"testing"
 
-	"apiproxy.internal/dataplane/internal/http1"
+	"apiproxy.internal/dataplane/internal/codec/http1"
 	"apiproxy.internal/dataplane/internal/proxy/env"
 	"apiproxy.internal/dataplane/internal/telemetry/tracing"
 )

@@ -3,9 +3,9 @@ package respond
 import (
 	"net"
 
+	"apiproxy.internal/dataplane/internal/codec/http1"
+	"apiproxy.internal/dataplane/internal/codec/websocket"
 	"apiproxy.internal/dataplane/internal/downstream"
-	"apiproxy.internal/dataplane/internal/http1"
-	"apiproxy.internal/dataplane/internal/protocol/websocket"
 )
 
 // WriteUpgrade makes the head of the response to an accepted WebSocket handshake.

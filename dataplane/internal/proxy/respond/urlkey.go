@@ -10,8 +10,8 @@ import (
 
 	"apiproxy.internal/dataplane/internal/cache"
 	"apiproxy.internal/dataplane/internal/cache/deflated"
-	"apiproxy.internal/dataplane/internal/http1"
-	"apiproxy.internal/dataplane/internal/protocol/signal"
+	"apiproxy.internal/dataplane/internal/codec/http1"
+	"apiproxy.internal/dataplane/internal/metering/signal"
 	"apiproxy.internal/dataplane/internal/proxy/inbound"
 	"apiproxy.internal/dataplane/internal/upstream/credential"
 )

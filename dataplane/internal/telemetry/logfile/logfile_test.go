@@ -17,7 +17,7 @@ import (
 	"go.uber.org/goleak"
 	"pgregory.net/rapid"
 
-	"apiproxy.internal/dataplane/internal/clock/clocktest"
+	"apiproxy.internal/dataplane/internal/sys/clock/clocktest"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }

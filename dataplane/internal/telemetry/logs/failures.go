@@ -5,9 +5,9 @@ import (
 	"sync"
 	"time"
 
-	"apiproxy.internal/dataplane/internal/breaker"
 	"apiproxy.internal/dataplane/internal/outcome"
 	"apiproxy.internal/dataplane/internal/upstream"
+	"apiproxy.internal/dataplane/internal/upstream/breaker"
 )
 
 // failureEvery is how often error.log tells of failures of one kind.

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"unicode"
 
-	"apiproxy.internal/dataplane/internal/http1"
+	"apiproxy.internal/dataplane/internal/codec/http1"
 )
 
 // Headers are sent with every batch of spans. Their values are secrets.

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"apiproxy.internal/dataplane/internal/http1"
+	"apiproxy.internal/dataplane/internal/codec/http1"
 	"apiproxy.internal/dataplane/internal/identity"
 	"apiproxy.internal/dataplane/internal/upstream/credential"
 )

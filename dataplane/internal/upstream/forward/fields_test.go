@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"apiproxy.internal/dataplane/internal/http1"
+	"apiproxy.internal/dataplane/internal/codec/http1"
 )
 
 // spellings of a field name that all mean the same.

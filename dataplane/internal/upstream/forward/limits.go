@@ -1,6 +1,6 @@
 package forward
 
-import "apiproxy.internal/dataplane/internal/http1"
+import "apiproxy.internal/dataplane/internal/codec/http1"
 
 // ShowsLimit reports whether a response field that does not pass by itself goes to a caller who
 // has asked with X-Proxy-Show-Limits: it states the size of a quota, and no rule drops it.

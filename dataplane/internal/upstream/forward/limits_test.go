@@ -3,7 +3,7 @@ package forward
 import (
 	"testing"
 
-	"apiproxy.internal/dataplane/internal/http1"
+	"apiproxy.internal/dataplane/internal/codec/http1"
 )
 
 func TestOnlyLimitsAreShown(t *testing.T) {

@@ -9,8 +9,8 @@ import (
 	"strings"
 	"testing"
 
-	"apiproxy.internal/dataplane/internal/http1"
-	"apiproxy.internal/dataplane/internal/route"
+	"apiproxy.internal/dataplane/internal/codec/http1"
+	"apiproxy.internal/dataplane/internal/downstream/route"
 	"apiproxy.internal/dataplane/internal/upstream/credential"
 	"apiproxy.internal/shared/config"
 )

@@ -3,7 +3,7 @@ package forward
 import (
 	"strings"
 
-	"apiproxy.internal/dataplane/internal/http1"
+	"apiproxy.internal/dataplane/internal/codec/http1"
 )
 
 // table finds the family of a field's name. Its patterns are sorted by two letters

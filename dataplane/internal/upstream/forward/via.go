@@ -3,7 +3,7 @@ package forward
 import (
 	"bytes"
 
-	"apiproxy.internal/dataplane/internal/http1"
+	"apiproxy.internal/dataplane/internal/codec/http1"
 )
 
 // viaName begins the name by which a cluster calls itself in Via (RFC 9110 §7.6.3).

@@ -15,7 +15,7 @@ import (
 	"github.com/redis/rueidis"
 
 	"apiproxy.internal/dataplane/internal/cache/tier"
-	"apiproxy.internal/dataplane/internal/socket"
+	"apiproxy.internal/dataplane/internal/sys/socket"
 )
 
 // Options say where Redis is.

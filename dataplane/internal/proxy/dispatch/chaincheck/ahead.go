@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"apiproxy.internal/dataplane/internal/protocol/jsonrpc"
+	"apiproxy.internal/dataplane/internal/codec/jsonrpc"
 	"apiproxy.internal/dataplane/internal/upstream"
 	"apiproxy.internal/dataplane/internal/upstream/selection"
 )

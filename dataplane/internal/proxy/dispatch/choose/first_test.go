@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"apiproxy.internal/dataplane/internal/admission"
-	"apiproxy.internal/dataplane/internal/protocol/chain"
-	"apiproxy.internal/dataplane/internal/protocol/jsonrpc"
+	"apiproxy.internal/dataplane/internal/chain"
+	"apiproxy.internal/dataplane/internal/codec/jsonrpc"
 	"apiproxy.internal/dataplane/internal/proxy/dispatch/parttest"
 )
 

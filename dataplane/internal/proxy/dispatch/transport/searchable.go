@@ -5,8 +5,8 @@ import (
 	"slices"
 
 	"apiproxy.internal/dataplane/internal/cache"
-	"apiproxy.internal/dataplane/internal/http1"
-	"apiproxy.internal/dataplane/internal/protocol/signal"
+	"apiproxy.internal/dataplane/internal/codec/http1"
+	"apiproxy.internal/dataplane/internal/metering/signal"
 )
 
 // searchableFields returns the fields of a request whose response the node can search for a key. They
