@@ -7,8 +7,8 @@ import (
 	"strings"
 	"time"
 
+	"apiproxy.internal/controlplane/controller/internal/filesync"
 	"apiproxy.internal/controlplane/internal/kv"
-	"apiproxy.internal/controlplane/internal/rollout"
 	"apiproxy.internal/controlplane/internal/store/configstore"
 	"apiproxy.internal/shared/config"
 )
@@ -118,7 +118,7 @@ func (c *Controller) followFile(ctx context.Context, store *configstore.Store) {
 
 // checkFile applies a stable edit, and retries one that waits, for example for older nodes.
 // Without WatchConfig it only keeps the status true.
-func (c *Controller) checkFile(ctx context.Context, cause rollout.Cause) {
+func (c *Controller) checkFile(ctx context.Context, cause filesync.Cause) {
 	c.applyingFile.Lock()
 	defer c.applyingFile.Unlock()
 	v := c.stableFile()
@@ -157,7 +157,7 @@ func (c *Controller) isApplied(v *fileVersion) bool {
 
 // showEdit says in the status what a reload would find.
 func (c *Controller) showEdit(ctx context.Context, v *fileVersion) {
-	edit, result, err := c.previewEdit(ctx, v, rollout.Watch)
+	edit, result, err := c.previewEdit(ctx, v, filesync.Watch)
 	if errors.Is(err, kv.ErrUnavailable) {
 		return // That is reported elsewhere, and says nothing about the file.
 	}
@@ -176,22 +176,22 @@ func (c *Controller) showEdit(ctx context.Context, v *fileVersion) {
 // startFile applies the file at the start of a lead, and later, as far as the options ask for it.
 func (c *Controller) startFile(ctx context.Context) {
 	if c.options.ApplyFileAtStart {
-		_, _ = c.applyFile(ctx, rollout.Start) // The published configuration stays in force.
+		_, _ = c.applyFile(ctx, filesync.Start) // The published configuration stays in force.
 	}
 	if !c.options.WatchConfig && len(c.options.SourceFiles) == 0 {
 		return
 	}
 	// An edit may wait for the nodes' first reports, which must not delay a takeover.
 	c.begin(func() {
-		c.checkFile(c.running, rollout.Start)
-		pollFile(c.running, func() { c.checkFile(c.running, rollout.Watch) })
+		c.checkFile(c.running, filesync.Start)
+		pollFile(c.running, func() { c.checkFile(c.running, filesync.Watch) })
 	})
 }
 
 // ownCopy is what this controller tells the others of its file.
-func (p *process) ownCopy(v *fileVersion) rollout.Copy {
+func (p *process) ownCopy(v *fileVersion) filesync.Copy {
 	seen := p.lastSeed.Load()
-	own := rollout.Copy{File: v.seed.File, Seen: seen.File, Assumed: seen.Assumed}
+	own := filesync.Copy{File: v.seed.File, Seen: seen.File, Assumed: seen.Assumed}
 	if v.err != nil {
 		own.File = "invalid"
 	}
@@ -199,7 +199,7 @@ func (p *process) ownCopy(v *fileVersion) rollout.Copy {
 }
 
 // checkRollout keeps a leader whose file is behind the others' from undoing their edit.
-func (c *Controller) checkRollout(ctx context.Context, v *fileVersion, last config.File, cause rollout.Cause) error {
+func (c *Controller) checkRollout(ctx context.Context, v *fileVersion, last config.File, cause filesync.Cause) error {
 	if !c.options.several() {
 		return nil
 	}
@@ -207,7 +207,7 @@ func (c *Controller) checkRollout(ctx context.Context, v *fileVersion, last conf
 	if err != nil {
 		return err
 	}
-	var others []rollout.Copy
+	var others []filesync.Copy
 	for _, f := range followers {
 		others = append(others, f.File)
 	}

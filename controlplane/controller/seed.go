@@ -8,7 +8,7 @@ import (
 	"os"
 	"path/filepath"
 
-	"apiproxy.internal/controlplane/internal/rollout"
+	"apiproxy.internal/controlplane/controller/internal/filesync"
 	"apiproxy.internal/controlplane/internal/store/configstore"
 	"apiproxy.internal/shared/config"
 	"apiproxy.internal/shared/durable"
@@ -183,7 +183,7 @@ func (c *Controller) noteFile(ctx context.Context, v *fileVersion, inForce bool)
 		c.appliedFile = v
 		return c.markRead(ctx, v)
 	}
-	edit, err := c.pendingEdit(ctx, v, rollout.Start)
+	edit, err := c.pendingEdit(ctx, v, filesync.Start)
 	if fileWaits(err) {
 		c.setFileProblem(err)
 		return nil

@@ -7,7 +7,7 @@ import (
 	"os/signal"
 	"syscall"
 
-	"apiproxy.internal/controlplane/internal/commands"
+	"apiproxy.internal/controlplane/cmd/apiproxy/internal/commands"
 )
 
 func main() { os.Exit(run()) }

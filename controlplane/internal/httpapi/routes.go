@@ -9,7 +9,7 @@ import (
 	"github.com/danielgtaylor/huma/v2"
 
 	"apiproxy.internal/controlplane/internal/events"
-	"apiproxy.internal/controlplane/internal/limitlist"
+	"apiproxy.internal/controlplane/internal/httpapi/limitlist"
 	"apiproxy.internal/shared/config"
 	"apiproxy.internal/shared/status"
 )

@@ -6,7 +6,7 @@ import (
 	"net/http"
 
 	"apiproxy.internal/controlplane/internal/document"
-	"apiproxy.internal/controlplane/internal/limitlist"
+	"apiproxy.internal/controlplane/internal/httpapi/limitlist"
 	"apiproxy.internal/shared/config"
 )
 

@@ -36,22 +36,22 @@ var connections = map[string][]connection{
 	"dataplane/node/host.go": { // providers, their sockets and usage probes
 		{"", nodes, public, 443}, {"", nodes, private, 3128}, {"", nodes, "proxies/squid", 3128}, {"", nodes, "kube-system/dns", 53}, {"demo", nodes, "fakeprovider", 9100},
 	},
-	"dataplane/internal/telemetry/tracing/export.go":     {{"", nodes, "collector", 4318}, {"", nodes, "monitoring/collector", 4318}, {"", nodes, public, 443}},
-	"dataplane/internal/cache/tier/redistier/connect.go": {{"redis", nodes, "redis", 6379}},
-	"dataplane/internal/member/bus/dialer.go":            {{"", nodes, controllers, 4222}, {"external-nats", nodes, "nats/nats", 4222}},
-	"controlplane/internal/broker/connect.go":            {{"external-nats", controllers, "nats/nats", 4222}, {"three-controllers", controllers, controllers, 6222}},
-	"controlplane/controller/supervisor.go":              {{"three-controllers", controllers, controllers, 8090}},
-	"controlplane/internal/prober/prober.go":             {{"", controllers, nodes, 8080}},
-	"controlplane/internal/commands/providertest.go":     {{"", controllers, nodes, 8080}},
+	"dataplane/internal/telemetry/tracing/export.go":              {{"", nodes, "collector", 4318}, {"", nodes, "monitoring/collector", 4318}, {"", nodes, public, 443}},
+	"dataplane/internal/cache/tier/redistier/connect.go":          {{"redis", nodes, "redis", 6379}},
+	"dataplane/internal/member/bus/dialer.go":                     {{"", nodes, controllers, 4222}, {"external-nats", nodes, "nats/nats", 4222}},
+	"controlplane/internal/broker/connect.go":                     {{"external-nats", controllers, "nats/nats", 4222}, {"three-controllers", controllers, controllers, 6222}},
+	"controlplane/controller/supervisor.go":                       {{"three-controllers", controllers, controllers, 8090}},
+	"controlplane/controller/internal/prober/prober.go":           {{"", controllers, nodes, 8080}},
+	"controlplane/cmd/apiproxy/internal/commands/providertest.go": {{"", controllers, nodes, 8080}},
 	"controlplane/internal/notify/webhook/webhook.go": {
 		{"", controllers, public, 443}, {"", controllers, private, 3128}, {"", controllers, "proxies/squid", 3128}, {"", controllers, "kube-system/dns", 53},
 	},
-	"controlplane/client/client.go":              nil, // loopback
-	"shared/cli/notify.go":                       nil, // a Unix socket
-	"controlplane/internal/intercept/forward.go": nil, // runs in the pod of an application
-	"controlplane/internal/broker/embedded.go":   nil, // its own listener
-	"shared/host/host.go":                        nil, // dials for the files above
-	"shared/host/hosttest/dial.go":               nil, // in memory
+	"controlplane/client/client.go":                           nil, // loopback
+	"shared/cli/notify.go":                                    nil, // a Unix socket
+	"controlplane/cmd/apiproxy/internal/intercept/forward.go": nil, // runs in the pod of an application
+	"controlplane/internal/broker/embedded.go":                nil, // its own listener
+	"shared/host/host.go":                                     nil, // dials for the files above
+	"shared/host/hosttest/dial.go":                            nil, // in memory
 }
 
 func TestEveryClientIsListed(t *testing.T) {

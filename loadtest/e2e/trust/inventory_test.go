@@ -65,7 +65,7 @@ func TestEverythingHasARow(t *testing.T) {
 	for _, p := range ports {
 		numbers = append(numbers, p.numbers...)
 	}
-	const interceptSource = "controlplane/internal/commands/intercept.go"
+	const interceptSource = "controlplane/cmd/apiproxy/internal/commands/intercept.go"
 	composeFiles := []string{"docker-compose.yml", "deploy/compose.*.yml"}
 	for kind, lists := range map[string]struct{ rows, product []string }{
 		// Other tests keep this page and schema.txt equal to the code.

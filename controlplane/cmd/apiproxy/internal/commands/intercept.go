@@ -17,7 +17,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"apiproxy.internal/controlplane/internal/intercept"
+	"apiproxy.internal/controlplane/cmd/apiproxy/internal/intercept"
 	"apiproxy.internal/shared/cli"
 	"apiproxy.internal/shared/plain"
 	"apiproxy.internal/shared/secretfile"

@@ -40,7 +40,7 @@ func TestGuideCommandsMeanTheSameInAFile(t *testing.T) {
 	if testing.Short() {
 		t.Skip("too long for -short")
 	}
-	pages, err := filepath.Glob("../../../docs/guides/*.md")
+	pages, err := filepath.Glob("../../../../../docs/guides/*.md")
 	if err != nil {
 		t.Fatal(err)
 	}

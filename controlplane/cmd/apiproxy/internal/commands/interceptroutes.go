@@ -9,7 +9,7 @@ import (
 	"slices"
 	"strings"
 
-	"apiproxy.internal/controlplane/internal/intercept"
+	"apiproxy.internal/controlplane/cmd/apiproxy/internal/intercept"
 	"apiproxy.internal/shared/config"
 )
 

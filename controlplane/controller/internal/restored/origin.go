@@ -1,8 +1,8 @@
-// Package origin notices that a data directory is a copy, as after the restore of a backup.
+// Package restored notices that a data directory is a copy, as after the restore of a backup.
 //
 // Each start writes a new file that holds its own identity in the file system. A copy of that file has
 // another identity. A snapshot of the whole file system keeps it, and is not noticed.
-package origin
+package restored
 
 import (
 	"encoding/json"

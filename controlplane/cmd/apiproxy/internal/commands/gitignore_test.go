@@ -37,9 +37,9 @@ func TestGuidesWriteOnlyWhereGitIgnores(t *testing.T) {
 	if err != nil {
 		t.Skip("SKIP: ", err)
 	}
-	pages, _ := filepath.Glob("../../../docs/guides/*.md")
+	pages, _ := filepath.Glob("../../../../../docs/guides/*.md")
 	var manual strings.Builder
-	for _, page := range append(pages, "../../../README.md", "../../../docs/deploy.md", "../../../docs/operations.md") {
+	for _, page := range append(pages, "../../../../../README.md", "../../../../../docs/deploy.md", "../../../../../docs/operations.md") {
 		text, err := os.ReadFile(page)
 		if err != nil {
 			t.Fatal(err)

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"apiproxy.internal/controlplane/internal/intercept"
+	"apiproxy.internal/controlplane/cmd/apiproxy/internal/intercept"
 	"apiproxy.internal/shared/config"
 )
 

@@ -9,7 +9,7 @@ import (
 )
 
 func TestAdopt(t *testing.T) {
-	const file = "../../../shared/config/testdata/plans-8555a26.yaml"
+	const file = "../../../../../shared/config/testdata/plans-8555a26.yaml"
 	s := newShell(t)
 	if code, out, _ := s.run("check " + file); code != Done || !strings.Contains(out, "apiproxy config adopt alchemy-free") {
 		t.Errorf("check: %d %s", code, out)

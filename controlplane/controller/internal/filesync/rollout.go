@@ -1,6 +1,6 @@
-// Package rollout decides whether a leader's configuration file is an edit, or is only behind the
+// Package filesync decides whether a leader's configuration file is an edit, or is only behind the
 // file that another controller has applied. A new file reaches the controllers at different times.
-package rollout
+package filesync
 
 import (
 	"errors"

@@ -129,7 +129,7 @@ func TestContexts(t *testing.T) {
 
 // What config get prints is the same configuration.
 func TestYAML(t *testing.T) {
-	files, err := filepath.Glob("../../../shared/config/testdata/valid/*")
+	files, err := filepath.Glob("../../../../../shared/config/testdata/valid/*")
 	if err != nil || len(files) == 0 {
 		t.Fatal(files, err)
 	}

@@ -23,7 +23,7 @@ var (
 // TestReferencePage compares the tables of docs/reference/cli.md with the commands. Each command
 // needs its own row with exactly its flags, so a word elsewhere on the page is not enough.
 func TestReferencePage(t *testing.T) {
-	text, err := os.ReadFile("../../../docs/reference/cli.md")
+	text, err := os.ReadFile("../../../../../docs/reference/cli.md")
 	if err != nil {
 		t.Fatal(err)
 	}
