@@ -4,7 +4,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"apiproxy.internal/shared/durable"
+	"apiproxy.internal/shared/files/durable"
 	"apiproxy.internal/shared/status"
 )
 

@@ -10,9 +10,9 @@ import (
 	"path/filepath"
 
 	"apiproxy.internal/shared/cli/localtoken"
-	"apiproxy.internal/shared/durable"
-	"apiproxy.internal/shared/plain"
-	"apiproxy.internal/shared/secretfile"
+	"apiproxy.internal/shared/files/durable"
+	"apiproxy.internal/shared/files/plain"
+	"apiproxy.internal/shared/files/secretfile"
 )
 
 // Several controllers must share their secrets, so only a single one can generate them.

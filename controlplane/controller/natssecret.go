@@ -9,9 +9,9 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"apiproxy.internal/shared/link"
-	"apiproxy.internal/shared/plain"
-	"apiproxy.internal/shared/secretfile"
+	"apiproxy.internal/shared/files/plain"
+	"apiproxy.internal/shared/files/secretfile"
+	"apiproxy.internal/shared/security/link"
 )
 
 // natsSecrets are the secrets that nodes may log in with.

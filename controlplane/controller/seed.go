@@ -11,7 +11,7 @@ import (
 	"apiproxy.internal/controlplane/controller/internal/filesync"
 	"apiproxy.internal/controlplane/internal/store/configstore"
 	"apiproxy.internal/shared/config"
-	"apiproxy.internal/shared/durable"
+	"apiproxy.internal/shared/files/durable"
 	"apiproxy.internal/shared/wire"
 )
 

@@ -6,7 +6,7 @@ import (
 
 	"github.com/nats-io/nats.go" //nolint:depguard // The test plays a node, which has its own client.
 
-	"apiproxy.internal/shared/waittest"
+	"apiproxy.internal/shared/testkit/waittest"
 )
 
 func TestSlowLeaderDisconnectsItsNodes(t *testing.T) {

@@ -16,7 +16,7 @@ import (
 	"apiproxy.internal/controlplane/internal/leader"
 	"apiproxy.internal/controlplane/internal/store"
 	"apiproxy.internal/shared/status"
-	"apiproxy.internal/shared/waittest"
+	"apiproxy.internal/shared/testkit/waittest"
 	"apiproxy.internal/shared/wire"
 )
 

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"apiproxy.internal/controlplane/internal/kv"
-	"apiproxy.internal/shared/porttest"
+	"apiproxy.internal/shared/testkit/porttest"
 )
 
 func startSupervisor(t *testing.T, o Options) *Supervisor {

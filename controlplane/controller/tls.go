@@ -5,7 +5,7 @@ import (
 	"net"
 	"time"
 
-	"apiproxy.internal/shared/secretfile"
+	"apiproxy.internal/shared/files/secretfile"
 	"apiproxy.internal/shared/status"
 )
 

@@ -10,8 +10,8 @@ import (
 	"unicode/utf8"
 
 	"apiproxy.internal/controlplane/internal/httpapi"
-	"apiproxy.internal/shared/plain"
-	"apiproxy.internal/shared/secretfile"
+	"apiproxy.internal/shared/files/plain"
+	"apiproxy.internal/shared/files/secretfile"
 )
 
 // minSecret is the fewest characters of a secret that needs no warning.

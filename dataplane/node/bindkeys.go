@@ -5,8 +5,8 @@ import (
 	"slices"
 
 	"apiproxy.internal/shared/config"
-	"apiproxy.internal/shared/keybinding"
-	"apiproxy.internal/shared/secretfile"
+	"apiproxy.internal/shared/files/secretfile"
+	"apiproxy.internal/shared/security/keybinding"
 )
 
 // bindKeys turns Options.BindKeys on. A standalone node needs no policy, because it runs its own file.

@@ -16,7 +16,7 @@ import (
 	"apiproxy.internal/shared/host"
 	"apiproxy.internal/shared/quota"
 	"apiproxy.internal/shared/status"
-	"apiproxy.internal/shared/waittest"
+	"apiproxy.internal/shared/testkit/waittest"
 	"apiproxy.internal/shared/wire"
 )
 

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"apiproxy.internal/shared/config"
-	"apiproxy.internal/shared/waittest"
+	"apiproxy.internal/shared/testkit/waittest"
 )
 
 // Beyond the caps a connection is answered, counted and closed; a reload changes

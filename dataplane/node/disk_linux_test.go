@@ -6,7 +6,7 @@ import (
 	"syscall"
 	"testing"
 
-	"apiproxy.internal/shared/waittest"
+	"apiproxy.internal/shared/testkit/waittest"
 )
 
 func TestFullAndReadOnlyDisksAreNamed(t *testing.T) {

@@ -13,7 +13,7 @@ import (
 
 	"apiproxy.internal/dataplane/internal/admission"
 	"apiproxy.internal/shared/config"
-	"apiproxy.internal/shared/waittest"
+	"apiproxy.internal/shared/testkit/waittest"
 )
 
 // Windows of 5 units. The period is long enough that no test meets its boundary by chance.

@@ -18,7 +18,7 @@ import (
 
 	"go.uber.org/goleak"
 
-	"apiproxy.internal/shared/waittest"
+	"apiproxy.internal/shared/testkit/waittest"
 )
 
 // A New that fails says everything that is wrong, and leaves nothing behind.

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"apiproxy.internal/shared/waittest"
+	"apiproxy.internal/shared/testkit/waittest"
 )
 
 const (

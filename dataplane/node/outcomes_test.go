@@ -13,7 +13,7 @@ import (
 	"apiproxy.internal/dataplane/internal/telemetry/metrics"
 	"apiproxy.internal/shared/config"
 	"apiproxy.internal/shared/status"
-	"apiproxy.internal/shared/waittest"
+	"apiproxy.internal/shared/testkit/waittest"
 	"apiproxy.internal/shared/wire"
 )
 

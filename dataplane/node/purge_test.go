@@ -9,7 +9,7 @@ import (
 
 	"apiproxy.internal/dataplane/internal/cache"
 	"apiproxy.internal/dataplane/internal/member"
-	"apiproxy.internal/shared/waittest"
+	"apiproxy.internal/shared/testkit/waittest"
 	"apiproxy.internal/shared/wire"
 )
 

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"apiproxy.internal/shared/config"
-	"apiproxy.internal/shared/waittest"
+	"apiproxy.internal/shared/testkit/waittest"
 )
 
 // Eight clients do not notice a hundred reloads, refused ones and moves to

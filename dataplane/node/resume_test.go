@@ -10,7 +10,7 @@ import (
 
 	"apiproxy.internal/shared/host"
 	"apiproxy.internal/shared/quota"
-	"apiproxy.internal/shared/waittest"
+	"apiproxy.internal/shared/testkit/waittest"
 )
 
 // leaving writes what a process leaves that was killed while it had a tenth of a

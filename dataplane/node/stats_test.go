@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"apiproxy.internal/shared/config"
-	"apiproxy.internal/shared/waittest"
+	"apiproxy.internal/shared/testkit/waittest"
 )
 
 func TestStatsOmitUnusedProviders(t *testing.T) {

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"apiproxy.internal/shared/config"
-	"apiproxy.internal/shared/secretfile"
+	"apiproxy.internal/shared/files/secretfile"
 )
 
 func newCertificates(o *Options) secretfile.Certificates {

@@ -9,7 +9,7 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"apiproxy.internal/shared/waittest"
+	"apiproxy.internal/shared/testkit/waittest"
 )
 
 // Tracing is switched on, moved and off while the node runs; what was recorded arrives,

@@ -9,8 +9,8 @@ import (
 
 	"apiproxy.internal/loadtest/fakeprovider"
 	"apiproxy.internal/loadtest/internal/rig"
-	"apiproxy.internal/shared/porttest"
 	"apiproxy.internal/shared/status"
+	"apiproxy.internal/shared/testkit/porttest"
 )
 
 const (

@@ -18,8 +18,8 @@ import (
 	"apiproxy.internal/loadtest/e2e"
 	"apiproxy.internal/loadtest/internal/rig"
 	"apiproxy.internal/shared/config"
-	"apiproxy.internal/shared/porttest"
 	"apiproxy.internal/shared/status"
+	"apiproxy.internal/shared/testkit/porttest"
 )
 
 const (

@@ -27,7 +27,7 @@ import (
 
 	"apiproxy.internal/loadtest/cluster"
 	"apiproxy.internal/loadtest/e2e"
-	"apiproxy.internal/shared/porttest"
+	"apiproxy.internal/shared/testkit/porttest"
 )
 
 func next[T any](t *testing.T, events <-chan T) (event T) {

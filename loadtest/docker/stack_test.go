@@ -19,7 +19,7 @@ import (
 	"time"
 
 	"apiproxy.internal/loadtest/internal/rig"
-	"apiproxy.internal/shared/porttest"
+	"apiproxy.internal/shared/testkit/porttest"
 )
 
 // A stack is a copy of the project, started with ports and a name of its own.

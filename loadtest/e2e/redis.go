@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"apiproxy.internal/loadtest/internal/rig"
-	"apiproxy.internal/shared/porttest"
+	"apiproxy.internal/shared/testkit/porttest"
 )
 
 // Redis is the redis-server of this machine, as a process that a test may freeze, end and

@@ -12,7 +12,7 @@ import (
 	"sync"
 	"testing"
 
-	"apiproxy.internal/shared/waittest"
+	"apiproxy.internal/shared/testkit/waittest"
 )
 
 const demoBasic = "Basic ZGVtby16ZXJpb24ta2V5Og==" // demo-zerion-key:

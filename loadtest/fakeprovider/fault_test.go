@@ -13,7 +13,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"apiproxy.internal/shared/waittest"
+	"apiproxy.internal/shared/testkit/waittest"
 )
 
 // Statuses of consecutive requests under a fault.

@@ -18,7 +18,7 @@ import (
 
 	"apiproxy.internal/loadtest/cluster"
 	"apiproxy.internal/loadtest/internal/rig"
-	"apiproxy.internal/shared/porttest"
+	"apiproxy.internal/shared/testkit/porttest"
 )
 
 // A real Prometheus has an answer to every query while requests come. What an

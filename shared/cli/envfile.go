@@ -1,6 +1,6 @@
 package cli
 
-import "apiproxy.internal/shared/internal/envfile"
+import "apiproxy.internal/shared/cli/internal/envfile"
 
 // EnvFile is a .env file, which need not exist.
 type EnvFile = envfile.File

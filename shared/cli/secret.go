@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"io/fs"
 
-	"apiproxy.internal/shared/plain"
-	"apiproxy.internal/shared/secretfile"
+	"apiproxy.internal/shared/files/plain"
+	"apiproxy.internal/shared/files/secretfile"
 )
 
 // Secret reads a secret from the file that the flag --<name>-file names or, if

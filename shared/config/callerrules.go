@@ -6,7 +6,7 @@ import (
 	"net/netip"
 	"strings"
 
-	"apiproxy.internal/shared/secretfile"
+	"apiproxy.internal/shared/files/secretfile"
 )
 
 // maxTokens bounds the tokens of one caller: each is looked at when a request is checked.

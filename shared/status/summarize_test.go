@@ -6,9 +6,9 @@ import (
 	"time"
 
 	"apiproxy.internal/shared/config"
-	"apiproxy.internal/shared/latency"
 	"apiproxy.internal/shared/quota"
 	"apiproxy.internal/shared/wire"
+	"apiproxy.internal/shared/wire/latency"
 )
 
 func member(id, state string, s *wire.Stats) Member {

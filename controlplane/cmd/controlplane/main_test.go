@@ -16,7 +16,7 @@ import (
 	"syscall"
 	"testing"
 
-	"apiproxy.internal/shared/waittest"
+	"apiproxy.internal/shared/testkit/waittest"
 )
 
 // TestMain makes the test binary the program itself, for tests that signal it.

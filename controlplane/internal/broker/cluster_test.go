@@ -14,8 +14,8 @@ import (
 
 	"apiproxy.internal/controlplane/internal/kv"
 	"apiproxy.internal/controlplane/internal/kv/kvtest"
-	"apiproxy.internal/shared/porttest"
-	"apiproxy.internal/shared/waittest"
+	"apiproxy.internal/shared/testkit/porttest"
+	"apiproxy.internal/shared/testkit/waittest"
 	"apiproxy.internal/shared/wire"
 )
 

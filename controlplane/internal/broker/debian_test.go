@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"apiproxy.internal/shared/waittest"
+	"apiproxy.internal/shared/testkit/waittest"
 )
 
 // TestDebian: the server that Debian packages does what the own one does.

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"apiproxy.internal/shared/latency"
+	"apiproxy.internal/shared/wire/latency"
 )
 
 const (

@@ -3,7 +3,7 @@ package broker
 import (
 	"testing"
 
-	"apiproxy.internal/shared/waittest"
+	"apiproxy.internal/shared/testkit/waittest"
 )
 
 func TestDisconnectedNodesMayReturn(t *testing.T) {

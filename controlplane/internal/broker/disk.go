@@ -9,7 +9,7 @@ import (
 	"github.com/nats-io/nats-server/v2/server"
 
 	"apiproxy.internal/controlplane/internal/kv"
-	"apiproxy.internal/shared/durable"
+	"apiproxy.internal/shared/files/durable"
 )
 
 // The server's store does not survive a write that fails: from then on it answers

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"apiproxy.internal/controlplane/internal/kv"
-	"apiproxy.internal/shared/waittest"
+	"apiproxy.internal/shared/testkit/waittest"
 	"apiproxy.internal/shared/wire"
 )
 

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"apiproxy.internal/controlplane/internal/kv"
-	"apiproxy.internal/shared/porttest"
-	"apiproxy.internal/shared/waittest"
+	"apiproxy.internal/shared/testkit/porttest"
+	"apiproxy.internal/shared/testkit/waittest"
 	"apiproxy.internal/shared/wire"
 )
 

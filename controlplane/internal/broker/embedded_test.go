@@ -13,7 +13,7 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 
 	"apiproxy.internal/controlplane/internal/kv"
-	"apiproxy.internal/shared/waittest"
+	"apiproxy.internal/shared/testkit/waittest"
 	"apiproxy.internal/shared/wire"
 )
 

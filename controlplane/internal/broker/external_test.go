@@ -13,7 +13,7 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"apiproxy.internal/controlplane/internal/kv"
-	"apiproxy.internal/shared/porttest"
+	"apiproxy.internal/shared/testkit/porttest"
 	"apiproxy.internal/shared/wire"
 )
 

@@ -6,7 +6,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"apiproxy.internal/shared/durable"
+	"apiproxy.internal/shared/files/durable"
 )
 
 func TestNewerMemberFileIsRefused(t *testing.T) {

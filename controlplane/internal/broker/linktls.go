@@ -4,7 +4,7 @@ import (
 	"crypto/tls"
 	"errors"
 
-	"apiproxy.internal/shared/link"
+	"apiproxy.internal/shared/security/link"
 )
 
 var errOtherSecret = errors.New("the client has another secret")

@@ -5,7 +5,7 @@ import (
 	"net"
 	"testing"
 
-	"apiproxy.internal/shared/link"
+	"apiproxy.internal/shared/security/link"
 )
 
 // handshake reports whether both ends accept each other, and whether the client saw a certificate.

@@ -17,7 +17,7 @@ import (
 
 	"github.com/nats-io/nats.go"
 
-	"apiproxy.internal/shared/secretfile"
+	"apiproxy.internal/shared/files/secretfile"
 	"apiproxy.internal/shared/wire"
 )
 

@@ -12,8 +12,8 @@ import (
 
 	"apiproxy.internal/controlplane/internal/document"
 	"apiproxy.internal/shared/config"
-	"apiproxy.internal/shared/keybinding"
-	"apiproxy.internal/shared/plain"
+	"apiproxy.internal/shared/files/plain"
+	"apiproxy.internal/shared/security/keybinding"
 )
 
 // published is the answer to a change of the configuration.

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"time"
 
-	"apiproxy.internal/shared/calendar"
 	"apiproxy.internal/shared/config"
+	"apiproxy.internal/shared/config/calendar"
 	"apiproxy.internal/shared/status"
 	"apiproxy.internal/shared/wire"
 )

@@ -8,8 +8,8 @@ import (
 	"strconv"
 	"time"
 
-	"apiproxy.internal/shared/calendar"
 	"apiproxy.internal/shared/config"
+	"apiproxy.internal/shared/config/calendar"
 	"apiproxy.internal/shared/wire"
 )
 

@@ -17,7 +17,7 @@ import (
 	"testing"
 	"time"
 
-	"apiproxy.internal/shared/waittest"
+	"apiproxy.internal/shared/testkit/waittest"
 )
 
 // build makes the real program. Unlike go build, go run keeps it in the build cache.

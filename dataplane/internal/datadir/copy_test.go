@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"apiproxy.internal/dataplane/internal/admission/totals"
-	"apiproxy.internal/shared/durable"
+	"apiproxy.internal/shared/files/durable"
 )
 
 // open returns the directory as a new process finds it, and the problems that it reports.

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"apiproxy.internal/shared/waittest"
+	"apiproxy.internal/shared/testkit/waittest"
 )
 
 type canceled chan struct{}

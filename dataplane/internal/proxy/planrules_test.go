@@ -14,7 +14,7 @@ import (
 
 	"apiproxy.internal/dataplane/internal/admission/closure"
 	"apiproxy.internal/dataplane/internal/snapshot"
-	"apiproxy.internal/shared/waittest"
+	"apiproxy.internal/shared/testkit/waittest"
 )
 
 // awaitLeft waits until the longest window has so many units.

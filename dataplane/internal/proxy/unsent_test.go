@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"apiproxy.internal/shared/config"
-	"apiproxy.internal/shared/waittest"
+	"apiproxy.internal/shared/testkit/waittest"
 )
 
 func parsedAs(t *testing.T, text string) func(*config.Document) {

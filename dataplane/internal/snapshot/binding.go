@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"apiproxy.internal/dataplane/internal/admission"
-	"apiproxy.internal/shared/keybinding"
+	"apiproxy.internal/shared/security/keybinding"
 )
 
 // maxNotPermitted bounds the reasons in a node's reports.

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"apiproxy.internal/dataplane/internal/outcome"
-	"apiproxy.internal/shared/porttest"
+	"apiproxy.internal/shared/testkit/porttest"
 )
 
 // exchange sends a line and waits for one, and names how that ended.

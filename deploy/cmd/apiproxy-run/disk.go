@@ -7,7 +7,7 @@ import (
 	"path/filepath"
 
 	"apiproxy.internal/deploy/internal/rotation"
-	"apiproxy.internal/shared/durable"
+	"apiproxy.internal/shared/files/durable"
 	"apiproxy.internal/shared/status"
 )
 

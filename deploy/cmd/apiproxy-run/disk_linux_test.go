@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"apiproxy.internal/shared/durable"
+	"apiproxy.internal/shared/files/durable"
 	"apiproxy.internal/shared/status"
 )
 

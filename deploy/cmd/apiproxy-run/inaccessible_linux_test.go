@@ -17,9 +17,9 @@ import (
 
 	"apiproxy.internal/dataplane/node"
 	"apiproxy.internal/deploy/internal/oneprocess"
-	"apiproxy.internal/shared/durable"
+	"apiproxy.internal/shared/files/durable"
 	"apiproxy.internal/shared/status"
-	"apiproxy.internal/shared/waittest"
+	"apiproxy.internal/shared/testkit/waittest"
 )
 
 // installation is a program on the current folder's configuration, which has used some of the month.

@@ -13,7 +13,7 @@ import (
 	"apiproxy.internal/controlplane/controller"
 	"apiproxy.internal/dataplane/node"
 	"apiproxy.internal/deploy/internal/oneprocess"
-	"apiproxy.internal/shared/durable"
+	"apiproxy.internal/shared/files/durable"
 )
 
 func newNode(dir string) (*node.Node, error) {

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"apiproxy.internal/deploy/internal/oneprocess"
-	"apiproxy.internal/shared/durable"
+	"apiproxy.internal/shared/files/durable"
 )
 
 var anyPorts = []string{"--listen=127.0.0.1:0", "--control-listen=127.0.0.1:0"}

@@ -27,7 +27,7 @@ import (
 	"testing"
 	"time"
 
-	"apiproxy.internal/shared/porttest"
+	"apiproxy.internal/shared/testkit/porttest"
 )
 
 // A stand is a real nginx pair in front of stand-in nodes on 127.0.0.x.

@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"apiproxy.internal/shared/porttest"
+	"apiproxy.internal/shared/testkit/porttest"
 )
 
 // The stream passes a worker of each nginx, and ends only if they do.

@@ -17,7 +17,7 @@ import (
 	"apiproxy.internal/loadtest/e2e"
 	"apiproxy.internal/loadtest/fakeprovider"
 	"apiproxy.internal/shared/config"
-	"apiproxy.internal/shared/porttest"
+	"apiproxy.internal/shared/testkit/porttest"
 )
 
 // The project does not fetch k6, so testdata/standin.mjs calls the functions of its scripts. The

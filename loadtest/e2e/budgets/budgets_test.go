@@ -7,7 +7,7 @@ import (
 	"apiproxy.internal/loadtest/e2e"
 	"apiproxy.internal/loadtest/internal/budgettest"
 	"apiproxy.internal/loadtest/internal/rig"
-	"apiproxy.internal/shared/porttest"
+	"apiproxy.internal/shared/testkit/porttest"
 )
 
 func TestMain(m *testing.M) { e2e.Main(m) }

@@ -10,8 +10,8 @@ import (
 	"apiproxy.internal/controlplane/controller"
 	"apiproxy.internal/loadtest/e2e"
 	"apiproxy.internal/loadtest/internal/clustertest"
-	"apiproxy.internal/shared/porttest"
 	"apiproxy.internal/shared/status"
+	"apiproxy.internal/shared/testkit/porttest"
 )
 
 // supervised is one of several controllers, and a client for its API.

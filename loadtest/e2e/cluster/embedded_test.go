@@ -12,7 +12,7 @@ import (
 	"apiproxy.internal/loadtest/e2e"
 	"apiproxy.internal/loadtest/internal/clustertest"
 	"apiproxy.internal/shared/config"
-	"apiproxy.internal/shared/porttest"
+	"apiproxy.internal/shared/testkit/porttest"
 )
 
 // peer starts the controller at a position among three whose embedded NATS is one cluster.

@@ -13,7 +13,7 @@ import (
 	"apiproxy.internal/loadtest/internal/rig"
 	"apiproxy.internal/shared/config"
 	"apiproxy.internal/shared/status"
-	"apiproxy.internal/shared/waittest"
+	"apiproxy.internal/shared/testkit/waittest"
 )
 
 // generousSettings are above the defaults, so a command with a fixed or an omitted value would lower them.

@@ -16,7 +16,7 @@ import (
 	"apiproxy.internal/loadtest/e2e"
 	"apiproxy.internal/loadtest/internal/clustertest"
 	"apiproxy.internal/loadtest/internal/rig"
-	"apiproxy.internal/shared/porttest"
+	"apiproxy.internal/shared/testkit/porttest"
 )
 
 // Followers take a new token too, so the old one does not come back with a new leader. Their

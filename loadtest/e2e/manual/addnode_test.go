@@ -13,7 +13,7 @@ import (
 	"apiproxy.internal/loadtest/e2e"
 	"apiproxy.internal/loadtest/fakeprovider"
 	"apiproxy.internal/loadtest/internal/rig"
-	"apiproxy.internal/shared/waittest"
+	"apiproxy.internal/shared/testkit/waittest"
 )
 
 // addNode runs the command that the demo has printed. After the page, it checks the limit and presses Ctrl-C.

@@ -16,7 +16,7 @@ import (
 
 	"apiproxy.internal/loadtest/e2e"
 	"apiproxy.internal/loadtest/internal/rig"
-	"apiproxy.internal/shared/porttest"
+	"apiproxy.internal/shared/testkit/porttest"
 )
 
 // reader is somebody who follows a page: a folder, a shell and a running proxy.

@@ -12,7 +12,7 @@ import (
 	"apiproxy.internal/loadtest/e2e"
 	"apiproxy.internal/loadtest/internal/rig"
 	"apiproxy.internal/shared/status"
-	"apiproxy.internal/shared/waittest"
+	"apiproxy.internal/shared/testkit/waittest"
 )
 
 func TestMain(m *testing.M) { e2e.Main(m) }

@@ -17,7 +17,7 @@ import (
 	"apiproxy.internal/loadtest/cluster"
 	"apiproxy.internal/loadtest/fakeprovider"
 	"apiproxy.internal/loadtest/internal/rig"
-	"apiproxy.internal/shared/porttest"
+	"apiproxy.internal/shared/testkit/porttest"
 )
 
 // A rolling restart behind a balancer that looks at /ready every 50 ms: two nodes,

@@ -11,7 +11,7 @@ import (
 	"testing"
 
 	"apiproxy.internal/loadtest/e2e"
-	"apiproxy.internal/shared/porttest"
+	"apiproxy.internal/shared/testkit/porttest"
 )
 
 func withCoinGecko(t *testing.T, more string) string {

@@ -11,7 +11,7 @@ import (
 
 	"apiproxy.internal/loadtest/e2e"
 	"apiproxy.internal/loadtest/internal/rig"
-	"apiproxy.internal/shared/porttest"
+	"apiproxy.internal/shared/testkit/porttest"
 )
 
 // balance runs the shipped balancer before the first node, and returns its address.

@@ -15,8 +15,8 @@ import (
 	"apiproxy.internal/loadtest/e2e"
 	"apiproxy.internal/loadtest/internal/relay"
 	"apiproxy.internal/loadtest/internal/rig"
-	"apiproxy.internal/shared/porttest"
-	"apiproxy.internal/shared/waittest"
+	"apiproxy.internal/shared/testkit/porttest"
+	"apiproxy.internal/shared/testkit/waittest"
 )
 
 const (

@@ -11,7 +11,7 @@ import (
 	"apiproxy.internal/loadtest/internal/clustertest"
 	"apiproxy.internal/loadtest/internal/rig"
 	"apiproxy.internal/shared/status"
-	"apiproxy.internal/shared/waittest"
+	"apiproxy.internal/shared/testkit/waittest"
 )
 
 // rotateSecrets follows the manual for each secret that has a file, without any signal or restart.

@@ -9,7 +9,7 @@ import (
 
 	"apiproxy.internal/loadtest/e2e"
 	"apiproxy.internal/loadtest/internal/rig"
-	"apiproxy.internal/shared/waittest"
+	"apiproxy.internal/shared/testkit/waittest"
 )
 
 const userLimits = `

@@ -19,7 +19,7 @@ import (
 	"apiproxy.internal/loadtest/fakeprovider/evm"
 	"apiproxy.internal/loadtest/fakeprovider/sockets"
 	"apiproxy.internal/loadtest/internal/rig"
-	"apiproxy.internal/shared/porttest"
+	"apiproxy.internal/shared/testkit/porttest"
 )
 
 // testbed is a fake provider with a cluster or nginx in front of it.

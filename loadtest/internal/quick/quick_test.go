@@ -106,14 +106,14 @@ func testSource(t *testing.T, dir string) string {
 
 func TestAreaOf(t *testing.T) {
 	for file, want := range map[string]string{
-		"shared/quota/period/period.go":       "quota",
-		"shared/periodic/new.go":              "config",
-		"shared/internal/envfile/envfile.go":  "config",
-		"dataplane/internal/cache/turn/x.go":  "cache",
-		"README.md":                           docs,
-		"docs/img/status.png":                 docs,
-		"monitoring/runbooks/NodeIsDown.md":   docs,
-		"a-new-directory/dataplane/notes.txt": "",
+		"shared/quota/period/period.go":          "quota",
+		"shared/periodic/new.go":                 "config",
+		"shared/cli/internal/envfile/envfile.go": "config",
+		"dataplane/internal/cache/turn/x.go":     "cache",
+		"README.md":                              docs,
+		"docs/img/status.png":                    docs,
+		"monitoring/runbooks/NodeIsDown.md":      docs,
+		"a-new-directory/dataplane/notes.txt":    "",
 	} {
 		if got := areaOf(file); got != want {
 			t.Errorf("%s is in area %q, want %q", file, got, want)

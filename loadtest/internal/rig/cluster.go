@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"apiproxy.internal/loadtest/fakeprovider"
-	"apiproxy.internal/shared/porttest"
+	"apiproxy.internal/shared/testkit/porttest"
 )
 
 // Options describe a cluster. Servers read them each time they start.

@@ -9,7 +9,7 @@ import (
 
 	"go.uber.org/goleak"
 
-	"apiproxy.internal/shared/waittest"
+	"apiproxy.internal/shared/testkit/waittest"
 )
 
 func TestMain(m *testing.M) {

@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"apiproxy.internal/shared/status"
-	"apiproxy.internal/shared/waittest"
+	"apiproxy.internal/shared/testkit/waittest"
 )
 
 func addPod(t *testing.T, c *Cluster) *Server {

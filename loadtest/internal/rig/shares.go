@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"apiproxy.internal/shared/status"
-	"apiproxy.internal/shared/waittest"
+	"apiproxy.internal/shared/testkit/waittest"
 )
 
 // AwaitShares waits until the nodes of an idle cluster have their shares, standby shares included.

@@ -16,7 +16,7 @@ import (
 	"apiproxy.internal/loadtest/internal/rig"
 	"apiproxy.internal/shared/host/hosttest"
 	"apiproxy.internal/shared/status"
-	"apiproxy.internal/shared/waittest"
+	"apiproxy.internal/shared/testkit/waittest"
 )
 
 const slowLink = 300 * time.Millisecond // in each direction

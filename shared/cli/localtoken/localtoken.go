@@ -19,8 +19,8 @@ import (
 	"strings"
 	"syscall"
 
-	"apiproxy.internal/shared/durable"
-	"apiproxy.internal/shared/plain"
+	"apiproxy.internal/shared/files/durable"
+	"apiproxy.internal/shared/files/plain"
 )
 
 // File is the token's name in the data directory.

@@ -17,7 +17,7 @@ import (
 	"apiproxy.internal/controlplane/internal/store"
 	"apiproxy.internal/controlplane/internal/usage"
 	"apiproxy.internal/shared/host"
-	"apiproxy.internal/shared/keybinding"
+	"apiproxy.internal/shared/security/keybinding"
 	"apiproxy.internal/shared/status"
 )
 

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"apiproxy.internal/controlplane/internal/membership"
-	"apiproxy.internal/shared/porttest"
+	"apiproxy.internal/shared/testkit/porttest"
 )
 
 func TestProbe(t *testing.T) {

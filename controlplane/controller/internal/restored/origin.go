@@ -11,7 +11,7 @@ import (
 	"path/filepath"
 	"time"
 
-	"apiproxy.internal/shared/durable"
+	"apiproxy.internal/shared/files/durable"
 )
 
 const fileName = "origin.json"

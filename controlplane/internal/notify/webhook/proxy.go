@@ -10,7 +10,7 @@ import (
 	"net/url"
 
 	"apiproxy.internal/shared/config"
-	"apiproxy.internal/shared/egress"
+	"apiproxy.internal/shared/security/egress"
 )
 
 var defaultPorts = map[string]string{"http": "80", "https": "443"}

@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"apiproxy.internal/shared/config"
-	"apiproxy.internal/shared/porttest"
+	"apiproxy.internal/shared/testkit/porttest"
 	"apiproxy.internal/shared/wire"
 )
 

@@ -11,7 +11,7 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"apiproxy.internal/dataplane/internal/cache/tier"
-	"apiproxy.internal/shared/waittest"
+	"apiproxy.internal/shared/testkit/waittest"
 	"apiproxy.internal/shared/wire"
 )
 

@@ -15,8 +15,8 @@ import (
 
 	"apiproxy.internal/dataplane/internal/cache/tier"
 	"apiproxy.internal/dataplane/internal/cache/tier/tiertest"
-	"apiproxy.internal/shared/porttest"
-	"apiproxy.internal/shared/waittest"
+	"apiproxy.internal/shared/testkit/porttest"
+	"apiproxy.internal/shared/testkit/waittest"
 	"apiproxy.internal/shared/wire"
 )
 

@@ -9,7 +9,7 @@ import (
 	vm "github.com/VictoriaMetrics/metrics"
 
 	"apiproxy.internal/dataplane/internal/outcome"
-	"apiproxy.internal/shared/latency"
+	"apiproxy.internal/shared/wire/latency"
 )
 
 // NoProvider is the name under which requests to no provider are counted. It

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"apiproxy.internal/dataplane/internal/outcome"
-	"apiproxy.internal/shared/latency"
+	"apiproxy.internal/shared/wire/latency"
 )
 
 // Tick is called every second; these are counted in ticks.

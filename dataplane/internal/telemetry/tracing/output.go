@@ -9,9 +9,9 @@ import (
 
 	"apiproxy.internal/dataplane/internal/upstream"
 	"apiproxy.internal/shared/config"
+	"apiproxy.internal/shared/files/secretfile"
 	"apiproxy.internal/shared/host"
-	"apiproxy.internal/shared/keybinding"
-	"apiproxy.internal/shared/secretfile"
+	"apiproxy.internal/shared/security/keybinding"
 )
 
 // flushTime is how long a Tracer that is replaced or stopped may take to send its last spans.

@@ -18,7 +18,7 @@ import (
 	"apiproxy.internal/dataplane/node"
 	"apiproxy.internal/loadtest/e2e"
 	"apiproxy.internal/shared/config"
-	"apiproxy.internal/shared/waittest"
+	"apiproxy.internal/shared/testkit/waittest"
 )
 
 // bench is a running node.

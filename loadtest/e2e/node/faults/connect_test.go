@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"apiproxy.internal/loadtest/internal/rig"
-	"apiproxy.internal/shared/porttest"
+	"apiproxy.internal/shared/testkit/porttest"
 )
 
 // Certificates that nobody should trust and servers that do not get as far as

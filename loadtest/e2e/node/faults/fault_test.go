@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"apiproxy.internal/shared/waittest"
+	"apiproxy.internal/shared/testkit/waittest"
 )
 
 // outcome is what a fault comes to for one method.

@@ -7,7 +7,7 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"apiproxy.internal/shared/waittest"
+	"apiproxy.internal/shared/testkit/waittest"
 )
 
 // faultyConn has a bug: it panics at the nth write or read.

@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"apiproxy.internal/shared/waittest"
+	"apiproxy.internal/shared/testkit/waittest"
 )
 
 // 200 MiB of unknown length go up in constant memory.

@@ -10,8 +10,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"apiproxy.internal/controlplane/client"
-	"apiproxy.internal/shared/plain"
-	"apiproxy.internal/shared/secretfile"
+	"apiproxy.internal/shared/files/plain"
+	"apiproxy.internal/shared/files/secretfile"
 )
 
 func (a *app) contexts() *cobra.Command {

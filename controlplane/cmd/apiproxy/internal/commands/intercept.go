@@ -19,8 +19,8 @@ import (
 
 	"apiproxy.internal/controlplane/cmd/apiproxy/internal/intercept"
 	"apiproxy.internal/shared/cli"
-	"apiproxy.internal/shared/plain"
-	"apiproxy.internal/shared/secretfile"
+	"apiproxy.internal/shared/files/plain"
+	"apiproxy.internal/shared/files/secretfile"
 )
 
 type interceptFlags struct{ proxy, tokenFile, listen, dir, trustDir string }

@@ -12,7 +12,7 @@ import (
 	"slices"
 
 	"apiproxy.internal/shared/config"
-	"apiproxy.internal/shared/durable"
+	"apiproxy.internal/shared/files/durable"
 )
 
 // Context is how to reach the controller of one cluster.

@@ -5,7 +5,7 @@ import (
 	"os"
 	"testing"
 
-	"apiproxy.internal/shared/durable"
+	"apiproxy.internal/shared/files/durable"
 )
 
 func TestNewerContextsAreRefused(t *testing.T) {

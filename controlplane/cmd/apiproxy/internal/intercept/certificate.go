@@ -14,7 +14,7 @@ import (
 	"slices"
 	"time"
 
-	"apiproxy.internal/shared/durable"
+	"apiproxy.internal/shared/files/durable"
 )
 
 // newCertificate returns a certificate for exactly these hosts, followed by its new authority.

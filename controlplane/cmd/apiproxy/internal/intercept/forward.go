@@ -14,7 +14,7 @@ import (
 	"sync"
 	"time"
 
-	"apiproxy.internal/shared/origin"
+	"apiproxy.internal/shared/security/origin"
 )
 
 const (

@@ -12,7 +12,7 @@ import (
 	"slices"
 	"strconv"
 
-	"apiproxy.internal/shared/durable"
+	"apiproxy.internal/shared/files/durable"
 )
 
 // BundleVariables name a PEM file of authorities. All but Node's replace the system's.

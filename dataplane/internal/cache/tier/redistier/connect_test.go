@@ -12,8 +12,8 @@ import (
 
 	"apiproxy.internal/dataplane/internal/cache/tier"
 	"apiproxy.internal/dataplane/internal/cache/tier/tiertest"
-	"apiproxy.internal/shared/porttest"
-	"apiproxy.internal/shared/waittest"
+	"apiproxy.internal/shared/testkit/porttest"
+	"apiproxy.internal/shared/testkit/waittest"
 )
 
 // acl is the rule that docs/operate/redis.md gives.

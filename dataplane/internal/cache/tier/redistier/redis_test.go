@@ -16,8 +16,8 @@ import (
 
 	"apiproxy.internal/dataplane/internal/cache/tier"
 	"apiproxy.internal/dataplane/internal/cache/tier/tiertest"
-	"apiproxy.internal/shared/porttest"
-	"apiproxy.internal/shared/waittest"
+	"apiproxy.internal/shared/testkit/porttest"
+	"apiproxy.internal/shared/testkit/waittest"
 )
 
 func TestMain(m *testing.M) {

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"apiproxy.internal/dataplane/internal/cache/tier"
-	"apiproxy.internal/shared/waittest"
+	"apiproxy.internal/shared/testkit/waittest"
 )
 
 // logged collects the lines of a log.

@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"apiproxy.internal/shared/waittest"
+	"apiproxy.internal/shared/testkit/waittest"
 )
 
 // shortKeepalive keeps these tests short. With a minute, they would not end in time.

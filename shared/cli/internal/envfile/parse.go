@@ -7,7 +7,7 @@ import (
 	"regexp"
 	"strings"
 
-	"apiproxy.internal/shared/plain"
+	"apiproxy.internal/shared/files/plain"
 )
 
 var (

@@ -11,8 +11,8 @@ import (
 	"strings"
 
 	"apiproxy.internal/shared/config"
-	"apiproxy.internal/shared/plain"
-	"apiproxy.internal/shared/secretfile"
+	"apiproxy.internal/shared/files/plain"
+	"apiproxy.internal/shared/files/secretfile"
 )
 
 // Proxy is an HTTP proxy with its credentials. It can be compared with ==.

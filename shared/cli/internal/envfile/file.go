@@ -10,7 +10,7 @@ import (
 	"sync"
 	"syscall"
 
-	"apiproxy.internal/shared/secretfile"
+	"apiproxy.internal/shared/files/secretfile"
 )
 
 // File is a .env file, which need not exist.

@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"apiproxy.internal/shared/config"
-	"apiproxy.internal/shared/egress"
+	"apiproxy.internal/shared/security/egress"
 )
 
 // transfer is the unit of permission: a secret and a destination. A CA file counts as a secret,

@@ -13,7 +13,7 @@ import (
 	"syscall"
 	"time"
 
-	"apiproxy.internal/shared/plain"
+	"apiproxy.internal/shared/files/plain"
 )
 
 const (

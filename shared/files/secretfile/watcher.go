@@ -15,7 +15,7 @@ import (
 	"sync"
 	"time"
 
-	"apiproxy.internal/shared/plain"
+	"apiproxy.internal/shared/files/plain"
 )
 
 // watchEvery is the time between two polls, so a new value applies within twice that time.

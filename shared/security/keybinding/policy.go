@@ -17,7 +17,7 @@ import (
 	"sync"
 
 	"apiproxy.internal/shared/config"
-	"apiproxy.internal/shared/secretfile"
+	"apiproxy.internal/shared/files/secretfile"
 )
 
 // Policy has the permissions of one process. It is safe for concurrent use. A nil Policy permits
