@@ -25,8 +25,8 @@ import (
 	"github.com/ethereum/go-ethereum/node"
 	"github.com/gorilla/websocket"
 
-	"apiproxy.internal/loadtest/cluster"
 	"apiproxy.internal/loadtest/e2e"
+	"apiproxy.internal/loadtest/internal/cluster"
 	"apiproxy.internal/shared/testkit/porttest"
 )
 

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"apiproxy.internal/deploy/internal/oneprocess"
+	"apiproxy.internal/deploy/oneprocess"
 	"apiproxy.internal/shared/status"
 )
 

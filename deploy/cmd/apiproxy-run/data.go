@@ -7,7 +7,7 @@ import (
 	"path/filepath"
 	"slices"
 
-	"apiproxy.internal/deploy/internal/oneprocess"
+	"apiproxy.internal/deploy/oneprocess"
 )
 
 // retireOtherNodes starts and stops the further nodes that allinone has left in the data directory.

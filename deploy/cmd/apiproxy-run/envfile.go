@@ -6,7 +6,7 @@ import (
 	"strings"
 	"sync"
 
-	"apiproxy.internal/deploy/internal/oneprocess"
+	"apiproxy.internal/deploy/oneprocess"
 	"apiproxy.internal/shared/cli"
 	"apiproxy.internal/shared/config"
 )

@@ -16,7 +16,7 @@ import (
 	"time"
 
 	"apiproxy.internal/dataplane/node"
-	"apiproxy.internal/deploy/internal/oneprocess"
+	"apiproxy.internal/deploy/oneprocess"
 	"apiproxy.internal/shared/files/durable"
 	"apiproxy.internal/shared/status"
 	"apiproxy.internal/shared/testkit/waittest"

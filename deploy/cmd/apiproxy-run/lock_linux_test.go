@@ -12,7 +12,7 @@ import (
 
 	"apiproxy.internal/controlplane/controller"
 	"apiproxy.internal/dataplane/node"
-	"apiproxy.internal/deploy/internal/oneprocess"
+	"apiproxy.internal/deploy/oneprocess"
 	"apiproxy.internal/shared/files/durable"
 )
 

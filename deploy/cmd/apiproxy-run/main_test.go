@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"apiproxy.internal/deploy/internal/oneprocess"
+	"apiproxy.internal/deploy/oneprocess"
 	"apiproxy.internal/shared/files/durable"
 )
 

@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"apiproxy.internal/controlplane/client"
-	"apiproxy.internal/deploy/internal/oneprocess"
+	"apiproxy.internal/deploy/oneprocess"
 	"apiproxy.internal/shared/status"
 )
 

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"math"
 
-	"apiproxy.internal/loadtest/accuracy"
+	"apiproxy.internal/loadtest/internal/accuracy"
 )
 
 // conclusion sums up the runs in one sentence. A busy machine can explain unused capacity, but never an excess.

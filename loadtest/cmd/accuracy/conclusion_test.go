@@ -3,7 +3,7 @@ package main
 import (
 	"testing"
 
-	"apiproxy.internal/loadtest/accuracy"
+	"apiproxy.internal/loadtest/internal/accuracy"
 )
 
 func TestConclusion(t *testing.T) {

@@ -17,7 +17,7 @@ import (
 	"syscall"
 	"time"
 
-	"apiproxy.internal/loadtest/accuracy"
+	"apiproxy.internal/loadtest/internal/accuracy"
 )
 
 func main() {

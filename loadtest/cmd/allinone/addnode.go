@@ -7,8 +7,8 @@ import (
 	"path/filepath"
 	"strings"
 
-	"apiproxy.internal/loadtest/cluster"
 	"apiproxy.internal/loadtest/fakeprovider"
+	"apiproxy.internal/loadtest/internal/cluster"
 )
 
 const addNodeScript = `#!/bin/sh

@@ -13,9 +13,9 @@ import (
 	"strings"
 	"testing"
 
-	"apiproxy.internal/loadtest/cluster"
 	"apiproxy.internal/loadtest/e2e"
 	"apiproxy.internal/loadtest/fakeprovider"
+	"apiproxy.internal/loadtest/internal/cluster"
 	"apiproxy.internal/shared/config"
 	"apiproxy.internal/shared/testkit/porttest"
 )

@@ -11,7 +11,7 @@ import (
 	"syscall"
 	"testing"
 
-	"apiproxy.internal/loadtest/cluster"
+	"apiproxy.internal/loadtest/internal/cluster"
 )
 
 // Without --data-dir nothing is left behind, also if nothing can be started.

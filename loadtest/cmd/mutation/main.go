@@ -11,7 +11,7 @@ import (
 	"regexp"
 	"syscall"
 
-	"apiproxy.internal/loadtest/mutation"
+	"apiproxy.internal/loadtest/internal/mutation"
 )
 
 func main() {

@@ -10,7 +10,7 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"apiproxy.internal/loadtest/sim"
+	"apiproxy.internal/loadtest/virtual/sim"
 )
 
 func main() {

@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"apiproxy.internal/controlplane/controller"
-	"apiproxy.internal/loadtest/cluster"
+	"apiproxy.internal/loadtest/internal/cluster"
 	"apiproxy.internal/loadtest/internal/clustertest"
 	"apiproxy.internal/shared/status"
 )

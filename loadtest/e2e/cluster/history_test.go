@@ -17,7 +17,7 @@ import (
 	"apiproxy.internal/controlplane/linearizability"
 	"apiproxy.internal/loadtest/e2e"
 	"apiproxy.internal/loadtest/internal/clustertest"
-	"apiproxy.internal/loadtest/process"
+	"apiproxy.internal/loadtest/internal/process"
 	"apiproxy.internal/shared/status"
 )
 

@@ -9,8 +9,8 @@ import (
 
 	"apiproxy.internal/loadtest/e2e"
 	"apiproxy.internal/loadtest/internal/clustertest"
+	"apiproxy.internal/loadtest/internal/process"
 	"apiproxy.internal/loadtest/internal/rig"
-	"apiproxy.internal/loadtest/process"
 	"apiproxy.internal/shared/status"
 )
 

@@ -3,7 +3,7 @@ package cluster
 import (
 	"testing"
 
-	"apiproxy.internal/loadtest/cluster"
+	"apiproxy.internal/loadtest/internal/cluster"
 	"apiproxy.internal/loadtest/internal/rig"
 )
 

@@ -16,7 +16,7 @@ import (
 	"apiproxy.internal/loadtest/e2e"
 	"apiproxy.internal/loadtest/fakeprovider"
 	"apiproxy.internal/loadtest/internal/clustertest"
-	"apiproxy.internal/loadtest/process"
+	"apiproxy.internal/loadtest/internal/process"
 	"apiproxy.internal/shared/wire"
 )
 

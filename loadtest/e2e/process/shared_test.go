@@ -8,7 +8,7 @@ import (
 
 	"apiproxy.internal/loadtest/e2e"
 	"apiproxy.internal/loadtest/fakeprovider"
-	"apiproxy.internal/loadtest/process"
+	"apiproxy.internal/loadtest/internal/process"
 )
 
 // sharing runs a test with nodes that share their cache: in Redis, without a controller, and

@@ -12,9 +12,9 @@ import (
 
 	"github.com/valyala/fasthttp/websocket"
 
-	"apiproxy.internal/loadtest/cluster"
 	"apiproxy.internal/loadtest/e2e"
 	fake "apiproxy.internal/loadtest/fakeprovider/sockets"
+	"apiproxy.internal/loadtest/internal/cluster"
 	"apiproxy.internal/loadtest/internal/rig"
 )
 

@@ -8,8 +8,8 @@ import (
 	"slices"
 	"testing"
 
-	"apiproxy.internal/loadtest/cluster"
 	"apiproxy.internal/loadtest/e2e"
+	"apiproxy.internal/loadtest/internal/cluster"
 	"apiproxy.internal/shared/explain"
 	"apiproxy.internal/shared/status"
 )

@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"apiproxy.internal/dataplane/node"
-	"apiproxy.internal/loadtest/cluster"
 	"apiproxy.internal/loadtest/e2e"
+	"apiproxy.internal/loadtest/internal/cluster"
 	"apiproxy.internal/shared/config"
 )
 

@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"strings"
 
-	"apiproxy.internal/loadtest/mutation"
+	"apiproxy.internal/loadtest/internal/mutation"
 )
 
 func isBelow(file, dir string) bool { return file == dir || strings.HasPrefix(file, dir+"/") }

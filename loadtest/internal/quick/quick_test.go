@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"apiproxy.internal/loadtest/mutation"
+	"apiproxy.internal/loadtest/internal/mutation"
 )
 
 const root = "../../.."

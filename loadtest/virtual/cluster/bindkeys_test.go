@@ -13,8 +13,8 @@ import (
 
 	"apiproxy.internal/controlplane/controller"
 	"apiproxy.internal/dataplane/node"
-	"apiproxy.internal/loadtest/cluster"
 	"apiproxy.internal/loadtest/e2e"
+	"apiproxy.internal/loadtest/internal/cluster"
 	"apiproxy.internal/loadtest/internal/clustertest"
 	"apiproxy.internal/shared/status"
 )

@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"apiproxy.internal/controlplane/controller"
-	"apiproxy.internal/loadtest/cluster"
 	"apiproxy.internal/loadtest/e2e"
+	"apiproxy.internal/loadtest/internal/cluster"
 	"apiproxy.internal/loadtest/internal/clustertest"
 	"apiproxy.internal/shared/status"
 )

@@ -7,8 +7,8 @@ import (
 	"testing"
 	"time"
 
-	"apiproxy.internal/loadtest/cluster"
 	"apiproxy.internal/loadtest/e2e"
+	"apiproxy.internal/loadtest/internal/cluster"
 )
 
 func TestAdvisedCommandUnlocksOverage(t *testing.T) {

@@ -8,8 +8,8 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"apiproxy.internal/loadtest/cluster"
 	"apiproxy.internal/loadtest/e2e"
+	"apiproxy.internal/loadtest/internal/cluster"
 )
 
 const sharedCalls = `

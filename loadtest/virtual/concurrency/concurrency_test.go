@@ -14,8 +14,8 @@ import (
 	"testing"
 	"time"
 
-	"apiproxy.internal/loadtest/cluster"
 	"apiproxy.internal/loadtest/e2e"
+	"apiproxy.internal/loadtest/internal/cluster"
 )
 
 func TestMain(m *testing.M) { e2e.Main(m) }

@@ -18,9 +18,9 @@ import (
 
 	"apiproxy.internal/controlplane/controller"
 	"apiproxy.internal/dataplane/node"
-	"apiproxy.internal/loadtest/cluster"
 	"apiproxy.internal/loadtest/e2e"
 	"apiproxy.internal/loadtest/fakeprovider"
+	"apiproxy.internal/loadtest/internal/cluster"
 	"apiproxy.internal/loadtest/internal/rig"
 	"apiproxy.internal/loadtest/internal/seeded"
 	"apiproxy.internal/shared/config"

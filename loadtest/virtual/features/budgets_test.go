@@ -10,9 +10,9 @@ import (
 	"strings"
 	"testing"
 
-	"apiproxy.internal/loadtest/cluster"
 	"apiproxy.internal/loadtest/e2e"
 	"apiproxy.internal/loadtest/internal/budgettest"
+	"apiproxy.internal/loadtest/internal/cluster"
 	"apiproxy.internal/loadtest/internal/rig"
 	"apiproxy.internal/shared/config"
 	"apiproxy.internal/shared/status"

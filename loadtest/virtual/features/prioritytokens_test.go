@@ -8,8 +8,8 @@ import (
 	"testing"
 	"time"
 
-	"apiproxy.internal/loadtest/cluster"
 	"apiproxy.internal/loadtest/e2e"
+	"apiproxy.internal/loadtest/internal/cluster"
 )
 
 // Each request reserves 400 of a minute's 10,000 tokens for a second, and costs 100 in the end.

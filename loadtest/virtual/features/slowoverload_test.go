@@ -7,8 +7,8 @@ import (
 	"testing"
 	"time"
 
-	"apiproxy.internal/loadtest/cluster"
 	"apiproxy.internal/loadtest/e2e"
+	"apiproxy.internal/loadtest/internal/cluster"
 )
 
 // From a round trip of half a second, a loan expires before it reaches the node.

@@ -6,9 +6,9 @@ import (
 	"testing"
 
 	"apiproxy.internal/dataplane/node"
-	"apiproxy.internal/loadtest/cluster"
 	"apiproxy.internal/loadtest/e2e"
 	"apiproxy.internal/loadtest/fakeprovider"
+	"apiproxy.internal/loadtest/internal/cluster"
 )
 
 // With max_wait a whole batch is served, and the provider sees no more than the limit. A waiting

@@ -5,8 +5,8 @@ import (
 	"net/http"
 	"strings"
 
-	"apiproxy.internal/loadtest/cluster"
 	"apiproxy.internal/loadtest/fakeprovider"
+	"apiproxy.internal/loadtest/internal/cluster"
 )
 
 // accounts says which accounts the proxy has at the provider. The account "default" is always equal

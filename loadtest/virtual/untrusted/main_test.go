@@ -10,8 +10,8 @@ import (
 
 	"github.com/gorilla/websocket"
 
-	"apiproxy.internal/loadtest/cluster"
 	"apiproxy.internal/loadtest/e2e"
+	"apiproxy.internal/loadtest/internal/cluster"
 )
 
 func TestMain(m *testing.M) { e2e.Main(m) }

@@ -19,7 +19,7 @@ import (
 	"strings"
 	"time"
 
-	"apiproxy.internal/loadtest/sim"
+	"apiproxy.internal/loadtest/virtual/sim"
 	"apiproxy.internal/shared/quota"
 )
 

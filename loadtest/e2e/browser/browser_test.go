@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"apiproxy.internal/controlplane/statusview"
-	"apiproxy.internal/loadtest/process"
+	"apiproxy.internal/loadtest/internal/process"
 	"apiproxy.internal/shared/status"
 )
 

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"apiproxy.internal/loadtest/process"
+	"apiproxy.internal/loadtest/internal/process"
 	"apiproxy.internal/shared/config"
 )
 
@@ -15,7 +15,7 @@ import (
 // one, then both come back. Only "for" of the alerts is shortened.
 func TestControllerAlerts(t *testing.T) {
 	prometheus := tool(t, "prometheus")
-	m, err := process.StartMachines(t.TempDir(), "../../deploy", "open-sesame", config.Default(), "")
+	m, err := process.StartMachines(t.TempDir(), "../../../deploy", "open-sesame", config.Default(), "")
 	if errors.Is(err, process.ErrNoNetwork) {
 		t.Skip("SKIP: ", err)
 	}

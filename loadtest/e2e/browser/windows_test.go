@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"apiproxy.internal/loadtest/process"
+	"apiproxy.internal/loadtest/internal/process"
 	"apiproxy.internal/shared/config"
 )
 

@@ -16,7 +16,7 @@ import (
 	"testing"
 	"time"
 
-	"apiproxy.internal/loadtest/cluster"
+	"apiproxy.internal/loadtest/internal/cluster"
 	"apiproxy.internal/loadtest/internal/rig"
 	"apiproxy.internal/shared/testkit/porttest"
 )

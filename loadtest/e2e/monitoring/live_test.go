@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"apiproxy.internal/dataplane/node"
-	"apiproxy.internal/loadtest/cluster"
+	"apiproxy.internal/loadtest/internal/cluster"
 	"apiproxy.internal/loadtest/internal/rig"
 	"apiproxy.internal/shared/config"
 )

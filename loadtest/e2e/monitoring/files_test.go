@@ -13,7 +13,7 @@ import (
 	"go.yaml.in/yaml/v4"
 )
 
-const folder = "../../monitoring"
+const folder = "../../../monitoring"
 
 // query is an expression and where it is from.
 type query struct{ from, expr string }

@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-const root = "../.."
+const root = "../../.."
 
 // Each rule stands where the list says, and its test exists. Whether the test
 // guards it is for make mutation, which takes minutes.

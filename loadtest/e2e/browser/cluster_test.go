@@ -6,8 +6,8 @@ import (
 	"strings"
 	"testing"
 
+	"apiproxy.internal/loadtest/internal/process"
 	"apiproxy.internal/loadtest/internal/rig"
-	"apiproxy.internal/loadtest/process"
 	"apiproxy.internal/shared/config"
 )
 
