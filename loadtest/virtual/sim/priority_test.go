@@ -82,7 +82,7 @@ func (p *scenePlayer) send(from *caller, s client, respond func(served bool, ret
 	end := func(served bool, retryAfter int64) {
 		p.open--
 		if !served {
-			retryAfter = min(max(retryAfter, window.EstimateTurn(n.time(), units, turn), 1), p.period)
+			retryAfter = min(max(retryAfter, window.Estimate(n.time(), units, turn), 1), p.period)
 		}
 		respond(served, retryAfter)
 	}
@@ -102,7 +102,7 @@ func (p *scenePlayer) send(from *caller, s client, respond func(served bool, ret
 	}
 	queue(turn, d.RetryAfter, func(served bool, retryAfter int64) {
 		deadline := turn.Arrived + p.span(s.maxWait)
-		if served || s.maxWait == 0 || n.time()+window.EstimateTurn(n.time(), units, turn) > deadline {
+		if served || s.maxWait == 0 || n.time()+window.Estimate(n.time(), units, turn) > deadline {
 			end(served, retryAfter)
 			return
 		}
