@@ -10,6 +10,7 @@ import (
 
 	data "apiproxy.internal/dataplane/simapi"
 	"apiproxy.internal/shared/config"
+	"apiproxy.internal/shared/quota/lease"
 )
 
 var wholeGrid = flag.Bool("grid", false, "run all scenes of TestPriorityGrid")
@@ -78,7 +79,7 @@ func (p *scenePlayer) send(from *caller, s client, respond func(served bool, ret
 	n, units := p.nodes[p.sent*7/5%len(p.nodes)], s.cost*int64(config.Unit)
 	n.member.Touch()
 	defer p.signalled(n)
-	window, turn := from.view(n), data.Turn{Arrived: n.time()}
+	window, turn := from.view(n), lease.Turn{Arrived: n.time()}
 	end := func(served bool, retryAfter int64) {
 		p.open--
 		if !served {
@@ -93,7 +94,7 @@ func (p *scenePlayer) send(from *caller, s client, respond func(served bool, ret
 		end(true, 0)
 		return
 	}
-	queue := func(t data.Turn, retryAfter int64, then func(bool, int64)) {
+	queue := func(t lease.Turn, retryAfter int64, then func(bool, int64)) {
 		if ask := window.Queue(n.time(), units, d, t); ask != nil {
 			p.wait(n, &waiting{Ask: ask, cost: s.cost, respond: then})
 		} else {
@@ -107,7 +108,7 @@ func (p *scenePlayer) send(from *caller, s client, respond func(served bool, ret
 			return
 		}
 		p.after(1, func() {
-			queue(data.Turn{Arrived: turn.Arrived, Deadline: deadline}, retryAfter, end)
+			queue(lease.Turn{Arrived: turn.Arrived, Deadline: deadline}, retryAfter, end)
 			p.signalled(n)
 		})
 	})
