@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"apiproxy.internal/controlplane/statusview"
-	"apiproxy.internal/loadtest/internal/process"
+	"apiproxy.internal/loadtest/internal/rig"
 	"apiproxy.internal/shared/status"
 )
 
@@ -28,7 +28,7 @@ func TestMain(m *testing.M) {
 	if chromium != nil {
 		chromium.Stop()
 	}
-	process.Clean()
+	rig.Clean()
 	os.Exit(code)
 }
 

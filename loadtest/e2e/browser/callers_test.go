@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"apiproxy.internal/loadtest/internal/process"
+	"apiproxy.internal/loadtest/internal/rig"
 	"apiproxy.internal/shared/config"
 )
 
@@ -18,7 +18,7 @@ providers: {up: {upstream: "http://127.0.0.1:1"}}
 proxy: {unknown_callers: allow}
 callers: {job: {addresses: [127.0.0.0/8], budgets: {up: {month: {limit: 100, per: month}}}}}`))
 	must(t, err)
-	f, err := process.StartFleet(t.TempDir(), token, 1, doc)
+	f, err := rig.StartFleet(t.TempDir(), token, 1, doc)
 	must(t, err)
 	t.Cleanup(func() { must(t, f.Stop()) })
 	p, err := b.OpenStatus(f.ControlURL, Screen{Width: 360, Height: 740})

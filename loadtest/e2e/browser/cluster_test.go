@@ -6,7 +6,6 @@ import (
 	"strings"
 	"testing"
 
-	"apiproxy.internal/loadtest/internal/process"
 	"apiproxy.internal/loadtest/internal/rig"
 	"apiproxy.internal/shared/config"
 )
@@ -18,7 +17,7 @@ func TestRealCluster(t *testing.T) {
 	t.Parallel()
 	b := browser(t)
 	doc := config.Default()
-	f, err := process.StartFleet(t.TempDir(), token, 3, doc)
+	f, err := rig.StartFleet(t.TempDir(), token, 3, doc)
 	must(t, err)
 	t.Cleanup(func() {
 		if err := f.Stop(); err != nil {

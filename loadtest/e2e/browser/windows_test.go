@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"apiproxy.internal/loadtest/internal/process"
+	"apiproxy.internal/loadtest/internal/rig"
 	"apiproxy.internal/shared/config"
 )
 
@@ -16,7 +16,7 @@ func TestWindowsOfARealCluster(t *testing.T) {
 plans: {p: {windows: {second: {limit: 3, per: 1s}, day: {limit: 2000, per: day}}}}
 providers: {up: {upstream: "http://127.0.0.1:1", plan: p}, other: {upstream: "http://127.0.0.1:2", plan: p}}`))
 	must(t, err)
-	f, err := process.StartFleet(t.TempDir(), token, 1, doc)
+	f, err := rig.StartFleet(t.TempDir(), token, 1, doc)
 	must(t, err)
 	t.Cleanup(func() { must(t, f.Stop()) })
 	p, err := b.OpenStatus(f.ControlURL, Screen{Width: 360, Height: 740})

@@ -9,8 +9,10 @@ import (
 	"apiproxy.internal/controlplane/controller"
 	"apiproxy.internal/dataplane/node"
 	"apiproxy.internal/loadtest/e2e"
+	"apiproxy.internal/loadtest/fakeprovider"
 	"apiproxy.internal/loadtest/internal/cluster"
 	"apiproxy.internal/loadtest/internal/clustertest"
+	"apiproxy.internal/loadtest/internal/relay"
 	"apiproxy.internal/shared/config"
 	"apiproxy.internal/shared/testkit/porttest"
 )
@@ -29,7 +31,7 @@ func peer(t *testing.T, at []string, i int, change func(o *controller.Options)) 
 // of the first only.
 func TestEmbeddedCluster(t *testing.T) {
 	t.Parallel()
-	relay, err := cluster.NewRelay(porttest.Addr(t))
+	relay, err := relay.New("127.0.0.1:0", porttest.Addr(t))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -39,7 +41,7 @@ func TestEmbeddedCluster(t *testing.T) {
 	}, clustertest.BriefGoodbye)
 	at, forNodes, all := porttest.Addrs(t, 3), porttest.Addrs(t, 3), make([]*supervised, 3)
 	e2e.Together(3, func(i int) {
-		doc := cluster.ToFake(e2e.Document(t, clustertest.HighLimits), nodes.Provider.Addr())
+		doc := fakeprovider.Redirect(e2e.Document(t, clustertest.HighLimits), nodes.Provider.Addr())
 		all[i] = peer(t, at, i, func(o *controller.Options) {
 			o.NATSListen = forNodes[i]
 			o.Source = func() (*config.Document, []config.Problem, error) { return doc, nil, nil }

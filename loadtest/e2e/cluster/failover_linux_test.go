@@ -49,7 +49,7 @@ func startReplicas(t *testing.T, yaml string, dataDir func() string) (*e2e.Clust
 			o.DrainDelay, o.Source, o.NATSURL = 0, nil, controllers.NATSURL()
 		}
 	})
-	rig.Must(t, controllers.SetSeed(cluster.ToFake(e2e.Document(t, yaml), nodes.Provider.Addr()).JSON()))
+	rig.Must(t, controllers.SetSeed(fakeprovider.Redirect(e2e.Document(t, yaml), nodes.Provider.Addr()).JSON()))
 	var all []*replica
 	for _, s := range controllers.Controllers {
 		s.Dir = dataDir()

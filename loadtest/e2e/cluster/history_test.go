@@ -17,16 +17,16 @@ import (
 	"apiproxy.internal/controlplane/linearizability"
 	"apiproxy.internal/loadtest/e2e"
 	"apiproxy.internal/loadtest/internal/clustertest"
-	"apiproxy.internal/loadtest/internal/process"
+	"apiproxy.internal/loadtest/internal/rig"
 	"apiproxy.internal/shared/status"
 )
 
 // startMachines starts three machines with a controller and a server of NATS each. program is
 // the file of the controllers; empty = of this source.
-func startMachines(t *testing.T, yaml, program string) *process.Machines {
+func startMachines(t *testing.T, yaml, program string) *rig.Machines {
 	t.Helper()
-	m, err := process.StartMachines(t.TempDir(), "../../../deploy", clustertest.Token, e2e.Document(t, yaml), program)
-	if errors.Is(err, process.ErrNoNetwork) {
+	m, err := rig.StartMachines(t.TempDir(), "../../../deploy", clustertest.Token, e2e.Document(t, yaml), program)
+	if errors.Is(err, rig.ErrNoNetwork) {
 		e2e.Unavailable(t, err.Error())
 	}
 	if err != nil {
@@ -49,28 +49,28 @@ func startMachines(t *testing.T, yaml, program string) *process.Machines {
 // fault is what happens to the machines while clients change the configuration.
 type fault struct {
 	name string
-	do   func(m *process.Machines, i int) error
-	undo func(m *process.Machines, i int) error
+	do   func(m *rig.Machines, i int) error
+	undo func(m *rig.Machines, i int) error
 	last time.Duration
 }
 
 var faults = []fault{
-	{"controller %d is killed", func(m *process.Machines, i int) error { m.Controllers[i].Kill(); return nil },
-		func(m *process.Machines, i int) error { return m.StartController(i) }, 3 * time.Second},
-	{"controller %d is frozen", func(m *process.Machines, i int) error { return m.Controllers[i].Signal(syscall.SIGSTOP) },
-		func(m *process.Machines, i int) error { return m.Controllers[i].Signal(syscall.SIGCONT) }, 17 * time.Second},
-	{"machine %d is cut off from one", func(m *process.Machines, i int) error { return m.Cut(i, (i+1)%3) }, heal, 8 * time.Second},
-	{"machine %d is cut off from both", func(m *process.Machines, i int) error { return m.Isolate(i) }, heal, 17 * time.Second},
-	{"machine %d is frozen", func(m *process.Machines, i int) error {
+	{"controller %d is killed", func(m *rig.Machines, i int) error { m.Controllers[i].Kill(); return nil },
+		func(m *rig.Machines, i int) error { return m.StartController(i) }, 3 * time.Second},
+	{"controller %d is frozen", func(m *rig.Machines, i int) error { return m.Controllers[i].Signal(syscall.SIGSTOP) },
+		func(m *rig.Machines, i int) error { return m.Controllers[i].Signal(syscall.SIGCONT) }, 17 * time.Second},
+	{"machine %d is cut off from one", func(m *rig.Machines, i int) error { return m.Cut(i, (i+1)%3) }, heal, 8 * time.Second},
+	{"machine %d is cut off from both", func(m *rig.Machines, i int) error { return m.Isolate(i) }, heal, 17 * time.Second},
+	{"machine %d is frozen", func(m *rig.Machines, i int) error {
 		return errors.Join(m.NATS[i].Signal(syscall.SIGSTOP), m.Controllers[i].Signal(syscall.SIGSTOP))
-	}, func(m *process.Machines, i int) error {
+	}, func(m *rig.Machines, i int) error {
 		return errors.Join(m.Controllers[i].Signal(syscall.SIGCONT), m.NATS[i].Signal(syscall.SIGCONT))
 	}, 17 * time.Second},
-	{"machine %d is killed", func(m *process.Machines, i int) error { m.NATS[i].Kill(); m.Controllers[i].Kill(); return nil },
-		func(m *process.Machines, i int) error { return errors.Join(m.StartNATS(i), m.StartController(i)) }, 8 * time.Second},
+	{"machine %d is killed", func(m *rig.Machines, i int) error { m.NATS[i].Kill(); m.Controllers[i].Kill(); return nil },
+		func(m *rig.Machines, i int) error { return errors.Join(m.StartNATS(i), m.StartController(i)) }, 8 * time.Second},
 }
 
-func heal(m *process.Machines, _ int) error { return m.Heal() }
+func heal(m *rig.Machines, _ int) error { return m.Heal() }
 
 // past is every revision that there was, by the author that its change named. The API keeps
 // 64, so whoever writes looks in time.
@@ -259,7 +259,7 @@ func TestHistoryOfThree(t *testing.T) {
 }
 
 // leading is the controller that leads.
-func leading(c *clustertest.Admin, m *process.Machines) (leads int) {
+func leading(c *clustertest.Admin, m *rig.Machines) (leads int) {
 	c.Eventually("a controller says who leads", func() bool {
 		for i := range m.Controllers {
 			a, err := c.Try("GET", m.ControlURL(i)+"/status", "")
@@ -267,7 +267,7 @@ func leading(c *clustertest.Admin, m *process.Machines) (leads int) {
 			if err != nil || json.Unmarshal([]byte(a.Body), &doc) != nil || len(doc.Controllers) == 0 {
 				continue
 			}
-			leads = slices.IndexFunc(m.Machines, func(at *process.Machine) bool { return strings.HasPrefix(doc.Controllers[0].Address, at.Address+":") })
+			leads = slices.IndexFunc(m.Machines, func(at *rig.Machine) bool { return strings.HasPrefix(doc.Controllers[0].Address, at.Address+":") })
 			return leads >= 0
 		}
 		return false

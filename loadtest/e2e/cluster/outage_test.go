@@ -9,7 +9,6 @@ import (
 
 	"apiproxy.internal/loadtest/e2e"
 	"apiproxy.internal/loadtest/internal/clustertest"
-	"apiproxy.internal/loadtest/internal/process"
 	"apiproxy.internal/loadtest/internal/rig"
 	"apiproxy.internal/shared/status"
 )
@@ -82,9 +81,9 @@ func TestKilledNodeComesBackAlone(t *testing.T) {
 }
 
 // startFleet is start with processes.
-func startFleet(t testing.TB, nodes int, yaml string) (*process.Fleet, *clustertest.Admin) {
+func startFleet(t testing.TB, nodes int, yaml string) (*rig.Fleet, *clustertest.Admin) {
 	t.Helper()
-	f, err := process.StartFleet(t.TempDir(), clustertest.Token, nodes, e2e.Document(t, yaml))
+	f, err := rig.StartFleet(t.TempDir(), clustertest.Token, nodes, e2e.Document(t, yaml))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -105,7 +104,7 @@ func startFleet(t testing.TB, nodes int, yaml string) (*process.Fleet, *clustert
 
 // awaitFleet waits until that many live nodes follow the controller at its newest
 // revision.
-func awaitFleet(c *clustertest.Admin, f *process.Fleet, nodes int) {
+func awaitFleet(c *clustertest.Admin, f *rig.Fleet, nodes int) {
 	c.T.Helper()
 	c.Eventually("all nodes follow the controller", func() bool {
 		doc, n := c.Status(f.ControlURL), 0
@@ -121,7 +120,7 @@ func awaitFleet(c *clustertest.Admin, f *process.Fleet, nodes int) {
 // modeOf is the mode of a node as it sees itself.
 func modeOf(c *clustertest.Admin, url string) string { return c.Status(url).Nodes[0].Mode }
 
-func urls(f *process.Fleet, path string) (all []string) {
+func urls(f *rig.Fleet, path string) (all []string) {
 	for _, url := range f.NodeURLs {
 		all = append(all, url+path)
 	}

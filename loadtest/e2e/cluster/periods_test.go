@@ -7,7 +7,7 @@ import (
 
 	"apiproxy.internal/loadtest/e2e"
 	"apiproxy.internal/loadtest/internal/clustertest"
-	"apiproxy.internal/loadtest/internal/process"
+	"apiproxy.internal/loadtest/internal/rig"
 	"apiproxy.internal/shared/config"
 )
 
@@ -31,7 +31,7 @@ func TestAllKilledInAPeriod(t *testing.T) {
 			for used() < limit*(stop+1)/(stops+1) {
 				<-time.After(time.Millisecond)
 			}
-			all := append([]*process.Process{f.Controller}, f.Nodes...)
+			all := append([]*rig.Process{f.Controller}, f.Nodes...)
 			e2e.Together(len(all), func(i int) { all[i].Kill() })
 		}()
 		c.Transport.CloseIdleConnections()
@@ -55,7 +55,7 @@ func TestAllKilledInAPeriod(t *testing.T) {
 }
 
 // restart starts all processes again that were killed.
-func restart(c *clustertest.Admin, f *process.Fleet) {
+func restart(c *clustertest.Admin, f *rig.Fleet) {
 	c.T.Helper()
 	if err := f.StartController(); err != nil {
 		c.T.Fatal(err)

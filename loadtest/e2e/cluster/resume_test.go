@@ -11,6 +11,7 @@ import (
 	"apiproxy.internal/dataplane/node"
 	"apiproxy.internal/loadtest/internal/cluster"
 	"apiproxy.internal/loadtest/internal/clustertest"
+	"apiproxy.internal/loadtest/internal/relay"
 	"apiproxy.internal/shared/status"
 )
 
@@ -22,7 +23,7 @@ func TestResumesByTheListOfMembers(t *testing.T) {
 	t.Parallel()
 	s := startNATS(t)
 	login, address, _ := strings.Cut(s.forNodes, "@")
-	link, err := cluster.NewRelay(address)
+	link, err := relay.New("127.0.0.1:0", address)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -16,7 +16,7 @@ import (
 	"apiproxy.internal/loadtest/e2e"
 	"apiproxy.internal/loadtest/fakeprovider"
 	"apiproxy.internal/loadtest/internal/clustertest"
-	"apiproxy.internal/loadtest/internal/process"
+	"apiproxy.internal/loadtest/internal/rig"
 	"apiproxy.internal/shared/wire"
 )
 
@@ -32,7 +32,7 @@ type operator struct {
 
 // newOperator has a connection for each call, as curl does: what is written into an idle one
 // while the other end dies may or may not have arrived.
-func newOperator(t *testing.T, m *process.Machines) *operator {
+func newOperator(t *testing.T, m *rig.Machines) *operator {
 	c := &clustertest.Admin{Client: e2e.NewClient(t)}
 	c.Transport.DisableKeepAlives = true
 	o := &operator{past: &past{authors: map[string]uint64{}}, acknowledged: map[string]uint64{}}
@@ -227,7 +227,7 @@ func TestKilledLeaders(t *testing.T) {
 }
 
 // usedSince is how much of the limit was used in the 10 s after a moment, in per cent.
-func usedSince(m *process.Machines, at time.Time) float64 {
+func usedSince(m *rig.Machines, at time.Time) float64 {
 	n := 0
 	for _, a := range m.Provider.Arrivals(fakeprovider.Zerion) {
 		if since := a.AdmittedNS - at.UnixNano(); since >= 0 && since < 10e9 {
@@ -239,7 +239,7 @@ func usedSince(m *process.Machines, at time.Time) float64 {
 
 // writes reports whether the server of NATS on a machine writes one of the buckets, which the
 // next leader reads first: if it ends, the others elect another one before that.
-func writes(t *testing.T, m *process.Machines, i int) bool {
+func writes(t *testing.T, m *rig.Machines, i int) bool {
 	t.Helper()
 	conn, err := nats.Connect(m.NATSURL())
 	if err != nil {

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"apiproxy.internal/loadtest/internal/process"
+	"apiproxy.internal/loadtest/internal/rig"
 	"apiproxy.internal/shared/config"
 )
 
@@ -15,8 +15,8 @@ import (
 // one, then both come back. Only "for" of the alerts is shortened.
 func TestControllerAlerts(t *testing.T) {
 	prometheus := tool(t, "prometheus")
-	m, err := process.StartMachines(t.TempDir(), "../../../deploy", "open-sesame", config.Default(), "")
-	if errors.Is(err, process.ErrNoNetwork) {
+	m, err := rig.StartMachines(t.TempDir(), "../../../deploy", "open-sesame", config.Default(), "")
+	if errors.Is(err, rig.ErrNoNetwork) {
 		t.Skip("SKIP: ", err)
 	}
 	if err != nil {

@@ -48,7 +48,7 @@ func TestQuotaAlerts(t *testing.T) {
 	}
 	secrets := func(name string) (string, bool) { return "secret-of-" + name, true }
 	c := start(t, doc, func(_ int, o *node.Options) { o.DrainDelay, o.Lookup = 0, secrets })
-	if err := c.Provider.Enforce(cluster.ToFake(doc, c.Provider.Addr()), secrets, true); err != nil {
+	if err := c.Provider.Enforce(fakeprovider.Redirect(doc, c.Provider.Addr()), secrets, true); err != nil {
 		t.Fatal(err)
 	}
 

@@ -17,7 +17,6 @@ import (
 	"apiproxy.internal/dataplane/node"
 	"apiproxy.internal/loadtest/e2e"
 	"apiproxy.internal/loadtest/fakeprovider"
-	"apiproxy.internal/loadtest/internal/cluster"
 	"apiproxy.internal/loadtest/internal/rig"
 	"apiproxy.internal/shared/config"
 )
@@ -78,7 +77,7 @@ func startShipped(t *testing.T, file []byte, plans bool) *shipped {
 	}))
 	t.Cleanup(cdn.Close)
 	addr := cdn.Listener.Addr().String()
-	s.node = e2e.StartNode(t, cluster.ToFake(doc, addr), slog.LevelError, func(o *node.Options) {
+	s.node = e2e.StartNode(t, fakeprovider.Redirect(doc, addr), slog.LevelError, func(o *node.Options) {
 		o.Lookup, o.DebugAdmittedAt = lookup, true
 		o.Dial = func(ctx context.Context, network, _ string) (net.Conn, error) { // usage probes too
 			return new(net.Dialer).DialContext(ctx, network, addr)

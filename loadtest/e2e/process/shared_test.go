@@ -8,7 +8,7 @@ import (
 
 	"apiproxy.internal/loadtest/e2e"
 	"apiproxy.internal/loadtest/fakeprovider"
-	"apiproxy.internal/loadtest/internal/process"
+	"apiproxy.internal/loadtest/internal/rig"
 )
 
 // sharing runs a test with nodes that share their cache: in Redis, without a controller, and
@@ -38,13 +38,13 @@ providers: {coingecko: {upstream: "http://%s/coingecko", auth: {type: header, he
 		run(t, nodes, provider)
 	})
 	t.Run("nats", func(t *testing.T) {
-		f, err := process.StartFleet(t.TempDir(), "open-sesame", n, e2e.Document(t, configuration))
+		f, err := rig.StartFleet(t.TempDir(), "open-sesame", n, e2e.Document(t, configuration))
 		if err != nil {
 			t.Fatal(err)
 		}
 		nodes := make([]*program, n)
 		for i, p := range f.Nodes {
-			nodes[i] = &program{p.Process, e2e.NewClient(t), strings.TrimPrefix(f.NodeURLs[i], "http://")}
+			nodes[i] = &program{p, e2e.NewClient(t), strings.TrimPrefix(f.NodeURLs[i], "http://")}
 			nodes[i].State = p.Output
 		}
 		t.Cleanup(func() {

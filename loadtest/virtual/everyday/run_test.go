@@ -175,7 +175,7 @@ func (r *run) readConfig() (*config.Document, []config.Problem, error) {
 	if err != nil {
 		return nil, warnings, err
 	}
-	return cluster.ToFake(doc, r.upstream.Listener.Addr().String()), warnings, nil
+	return fakeprovider.Redirect(doc, r.upstream.Listener.Addr().String()), warnings, nil
 }
 
 func (r *run) readRates() {

@@ -1,4 +1,4 @@
-package process
+package rig
 
 import (
 	"errors"
@@ -129,3 +129,12 @@ func ip(format string, args ...any) error {
 	}
 	return nil
 }
+
+// run is [Run] on this machine of the network.
+func (m *Machine) run(path string, env []string, args ...string) (*Process, error) {
+	line := append(m.wrapper(), path)
+	return Run(line[0], env, append(line[1:], args...)...)
+}
+
+// wrapper is a command that becomes the program after it, on this machine.
+func (m *Machine) wrapper() []string { return []string{"ip", "netns", "exec", m.space} }

@@ -1,4 +1,4 @@
-package process
+package rig
 
 import (
 	"crypto/rand"
@@ -9,8 +9,6 @@ import (
 	"strings"
 
 	"apiproxy.internal/loadtest/fakeprovider"
-	"apiproxy.internal/loadtest/internal/cluster"
-	"apiproxy.internal/loadtest/internal/rig"
 	"apiproxy.internal/shared/config"
 )
 
@@ -26,14 +24,14 @@ type Machines struct {
 	Provider    *fakeprovider.Server
 	Program     string // of the controllers; empty = the one of this source
 
-	servers              *rig.Cluster
+	servers              *Cluster
 	dir, deploy          string
 	ofNode, ofController string // passwords of NATS
 }
 
 // natsServer is the release of NATS that is in the controller, as a program.
 func natsServer() (path string, err error) {
-	dir, err := rig.CurrentBin("github.com/nats-io/nats-server/v2")
+	dir, err := CurrentBin("github.com/nats-io/nats-server/v2")
 	return filepath.Join(dir, "nats-server"), err
 }
 
@@ -60,9 +58,9 @@ func StartMachines(dir, deploy, token string, doc *config.Document, program stri
 	if err := m.Provider.Start("127.0.0.1:0"); err != nil {
 		return nil, err
 	}
-	text := cluster.ToFake(doc, m.Provider.Addr()).PublishedJSON() // which older programs read too
-	m.servers, err = rig.New(rig.Options{
-		Dir: dir, Seed: text, Token: token, NodeEnv: rig.DemoKeys(), NodeFlags: nodeFlags,
+	text := fakeprovider.Redirect(doc, m.Provider.Addr()).PublishedJSON() // which older programs read too
+	m.servers, err = New(Options{
+		Dir: dir, Seed: text, Token: token, NodeEnv: DemoKeys(), NodeFlags: fleetNodeFlags,
 		ControllerEnv:  []string{"APIPROXY_OPEN_READS=true"}, // The test reads from another machine.
 		ControllerNATS: m.NATSURL(), NodeNATS: m.urls("nats", "node", m.ofNode, 4222),
 	}, len(n.Machines), 0)
@@ -102,7 +100,7 @@ func (m *Machines) StartNATS(i int) error {
 	if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
 		return err
 	}
-	m.NATS[i], err = m.Machines[i].RunFile(program, []string{
+	m.NATS[i], err = m.Machines[i].run(program, []string{
 		"NAME=nats-" + fmt.Sprint(i+1), "NATS_NODE_PASSWORD=" + m.ofNode, "NATS_CONTROLLER_PASSWORD=" + m.ofController, "NATS_ROUTE_PASSWORD=r" + m.ofController,
 	}, "-c", file, "--routes", m.urls("nats-route", "route", "r"+m.ofController, 6222))
 	return err
@@ -136,7 +134,7 @@ func (m *Machines) NATSURL() string { return m.urls("nats", "controller", m.ofCo
 func (m *Machines) AddNode() error {
 	s, err := m.servers.AddNode()
 	if err == nil {
-		m.Nodes, m.NodeURLs = append(m.Nodes, &Process{s.Process}), append(m.NodeURLs, s.URL())
+		m.Nodes, m.NodeURLs = append(m.Nodes, s.Process), append(m.NodeURLs, s.URL())
 	}
 	return err
 }

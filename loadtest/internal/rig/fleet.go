@@ -1,4 +1,4 @@
-package process
+package rig
 
 import (
 	"crypto/rand"
@@ -7,8 +7,7 @@ import (
 	"strings"
 
 	"apiproxy.internal/loadtest/fakeprovider"
-	"apiproxy.internal/loadtest/internal/cluster"
-	"apiproxy.internal/loadtest/internal/rig"
+	"apiproxy.internal/loadtest/internal/relay"
 	"apiproxy.internal/shared/config"
 )
 
@@ -19,14 +18,14 @@ type Fleet struct {
 	Controller *Process
 	Nodes      []*Process
 	Provider   *fakeprovider.Server
-	Relay      *cluster.Relay
+	Relay      *relay.Relay
 	ControlURL string
 	NodeURLs   []string
 
-	servers *rig.Cluster
+	servers *Cluster
 }
 
-var nodeFlags = []string{"--drain-timeout", "5s", "--debug-admitted-at"}
+var fleetNodeFlags = []string{"--drain-timeout", "5s", "--debug-admitted-at"}
 
 // StartFleet starts a controller with a document, whose presets it leads to the
 // fake providers, and nodes. dir keeps all data and logs. On an error nothing is
@@ -41,14 +40,14 @@ func StartFleet(dir, token string, nodes int, doc *config.Document) (_ *Fleet, e
 			err = errors.Join(err, f.Stop())
 		}
 	}()
-	f.servers, err = rig.New(rig.Options{
-		Dir: dir, Seed: cluster.ToFake(doc, f.Provider.Addr()).JSON(), Token: token, Secret: rand.Text(),
-		NodeEnv: rig.DemoKeys(), NodeFlags: nodeFlags,
+	f.servers, err = New(Options{
+		Dir: dir, Seed: fakeprovider.Redirect(doc, f.Provider.Addr()).JSON(), Token: token, Secret: rand.Text(),
+		NodeEnv: DemoKeys(), NodeFlags: fleetNodeFlags,
 	}, 1, 0)
 	if err != nil {
 		return nil, err
 	}
-	if f.Relay, err = cluster.NewRelay(strings.TrimPrefix(f.servers.NATSURL(), "nats://")); err != nil {
+	if f.Relay, err = relay.New("127.0.0.1:0", strings.TrimPrefix(f.servers.NATSURL(), "nats://")); err != nil {
 		return nil, err
 	}
 	f.servers.NodeNATS, f.ControlURL = "nats://"+f.Relay.Addr(), f.servers.Controllers[0].URL()
@@ -113,4 +112,12 @@ func (f *Fleet) Stop() error {
 	}
 	f.Provider.Close()
 	return errors.Join(errs...)
+}
+
+// startServer starts a server and returns its process.
+func startServer(s *Server) (*Process, error) {
+	if err := s.Start(); err != nil {
+		return nil, err
+	}
+	return s.Process, nil
 }
