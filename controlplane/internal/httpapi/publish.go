@@ -96,7 +96,7 @@ func (s *Server) publishAsIs(ctx context.Context, edit edit) (*published, error)
 		}
 		advice := s.options.Backend.Advise(doc)
 		warnings, warningsBefore = slices.Concat(warnings, mixed, advice), current.Warnings
-		if current.Config != nil && len(advice) > 0 {
+		if current.Config != nil && len(advice) > 0 && !c.change.dryRun { // Only the controller has this advice, so a dry run lists all of it.
 			warningsBefore = slices.Concat(warningsBefore, s.options.Backend.Advise(current.Config))
 		}
 		if current.Config != nil && current.Config.HasCallers() && !doc.HasCallers() {

@@ -295,3 +295,12 @@ func TestEqualRequestsGetAllOfAPendingResponse(t *testing.T) {
 		})
 	}
 }
+
+func TestSparesDocumentNeedNotBeJSON(t *testing.T) {
+	run(t, "", 1, func(_ *testing.T, b *bench) {
+		b.first.replaceWith(fixed(503, "application/json", `{}`))
+		b.spare.replaceWith(fixed(200, "text/csv", "block,gas\n1000,21000\n"))
+		b.start(alchemyFree)
+		b.wantServed(b.send("/api/data/v1/export", ""))
+	})
+}

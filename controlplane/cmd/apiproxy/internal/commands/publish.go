@@ -84,7 +84,7 @@ func (a *app) showOutcome(answer client.Answer[client.Outcome], changes []client
 		a.warn("and %d more", o.MoreWarnings)
 	}
 	if o.OlderWarnings > 0 {
-		a.warn("older warnings: %d; list them with apiproxy config get | apiproxy check -", o.OlderWarnings)
+		a.warn("older warnings: %d; list them with apiproxy config get | apiproxy check -, and with --dry-run", o.OlderWarnings)
 	}
 	return a.show(answer.Text, func(t *table) {
 		for _, c := range changes {
