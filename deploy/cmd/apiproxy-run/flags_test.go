@@ -27,3 +27,23 @@ func TestCommandKnowsEveryFlag(t *testing.T) {
 		}
 	}
 }
+
+// The command may not import this program, so it repeats the flags' descriptions.
+func TestCommandHasTheSameHelp(t *testing.T) {
+	source, err := os.ReadFile("../../../controlplane/cmd/apiproxy/internal/commands/run.go")
+	if err != nil {
+		t.Fatal(err)
+	}
+	var help strings.Builder
+	run([]string{"--help"}, &help, io.Discard)
+	own := strings.Join(strings.Fields(help.String()), " ")
+	flags := regexp.MustCompile(`flags\.\w+\("([a-z-]+)", .*"(.*)"\)`).FindAllStringSubmatch(string(source), -1)
+	if len(flags) == 0 {
+		t.Fatal("the command has no flags")
+	}
+	for _, match := range flags {
+		if !strings.Contains(own, strings.ReplaceAll(match[2], "`", "")) {
+			t.Errorf("apiproxy run describes --%s in other words", match[1])
+		}
+	}
+}

@@ -58,7 +58,7 @@ func addNodeFlags(flags *pflag.FlagSet) {
 	flags.String("allowed-hosts", "", "host `NAME`[,NAME] under which a browser may open the status page and the API")
 	flags.Bool("refuse-web-pages", true, "refuse requests that web pages of other sites cause, also for /status and /metrics; proxy.cors lists your own pages")
 	flags.String("tls-cert", "", "PEM `FILE` with the TLS certificate chain for --listen")
-	flags.String("tls-key", "", "PEM `FILE` with the private key for --tls-cert; both are reloaded when they change")
+	flags.String("tls-key", "", "PEM `FILE` with the private key for --tls-cert; both are read again when they change")
 	flags.String("tls-min", "1.2", "minimum TLS `VERSION` accepted from clients: 1.2 or 1.3")
 	flags.String("cluster-id", "", "`ID` that the node uses to detect request loops; default: a random one")
 	flags.Duration("drain-delay", 0, "`TIME` to keep accepting connections after /ready starts failing at shutdown, so that load balancers can react")
