@@ -2,6 +2,19 @@
 // plain values, the parameters of a limit, and the few rules that both sides
 // must compute alike. No I/O, no state, no clock.
 //
+// The packages below it are the quota system, with both sides of each limit. None of them does I/O. An arrow
+// points to what a package calls:
+//
+//	node:    admission ──▶ lease       holds the node's share of a limit, and its queue
+//	                       ▲   └─▶ limit   token buckets
+//	                       member      sends reports, and applies the responses
+//	                       ║ NATS
+//	leader:                leader ──▶ ledger   divides one rate among the nodes
+//	                              └─▶ period   divides one total, such as a month, and paces it
+//	both:    perclient     limits each client address and each end user
+//
+// On a standalone node, admission/totals calls period itself.
+//
 // A limit of rate R and burst B is one token bucket that is kept in pieces. A
 // piece is a Holding: it earns Rate, and holds at most Capacity of tokens. The
 // pieces of all nodes, the leader's pool and what is on its way between them
