@@ -146,3 +146,26 @@ func TestPacingEndsAfterBurstInCluster(t *testing.T) {
 		}
 	})
 }
+
+// The nodes spend at two thirds of the affordable rate. The returning leader learns of two minutes of that at once.
+func TestSpendingWithoutALeaderIsNoBurst(t *testing.T) {
+	e2e.Virtual(t, func(t *testing.T) {
+		m := startMarketPer(t, 2, 600, "10m", "stretch_ttl: {auto: true, max_age: 30s}")
+		spendFor := func(seconds int) {
+			for range seconds / 3 {
+				m.spend(2)
+			}
+		}
+		spendFor(90)
+		m.CrashController()
+		spendFor(120)
+		mustStart(m.Cluster, m.StartController())
+		m.Converged(2)
+		spendFor(3)
+		m.Client.Get(m.URL(0) + chartPath)
+		time.Sleep(2 * time.Second) // virtual
+		if got := m.Client.Get(m.URL(0) + chartPath); isPaced(got) {
+			t.Errorf("paced: %+v", got)
+		}
+	})
+}

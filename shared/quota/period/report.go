@@ -44,7 +44,7 @@ func (l *Ledger) applyReport(now time.Time, node string, incarnation uint64, fol
 	}
 	a := l.accountOf(node, incarnation, follows, r)
 	missedCorrection := l.corrected && !a.IsHeard() && r.Standby != nil && r.Corrected < l.period.Corrected
-	usedBefore := l.used()
+	usedBefore, wasHeard := l.used(), a.IsHeard()
 
 	l.markHeard(now, a)
 	l.setActive(a, !r.Idle)
@@ -59,6 +59,10 @@ func (l *Ledger) applyReport(now time.Time, node string, incarnation uint64, fol
 	// reports now must not lower it.
 	if missedCorrection {
 		l.period.addFinal(max(usedBefore-l.used(), 0))
+	}
+
+	if !wasHeard && l.used() != usedBefore { // What a silent node has spent is no burst of the present.
+		l.sinceStep.corrected = true
 	}
 
 	l.recovery.SettleDownTo(max(l.used(), 0)) // More unsettled units than the total would hide later use.
