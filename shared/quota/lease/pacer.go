@@ -175,11 +175,23 @@ func (p *pacer) count(c *Charge, wasPaced bool) {
 
 // settle corrects the caller's credit or counts by the thousandths of a unit that a charge has taken too much.
 func (p *pacer) settle(now int64, c *Charge, surplus int64) {
-	if !p.atPeriod() {
+	switch n := &p.counts; {
+	case !p.atPeriod():
 		p.refund(surplus * micro)
-	} else if !c.HasExpired(now) {
-		p.counts.asked.Add(-surplus)
-		p.counts.used.Add(-surplus)
+	case c.HasExpired(now): // Otherwise the estimate would be expected again in this period.
+		p.queue.mu.Lock()
+		defer p.queue.mu.Unlock()
+		n.last = quota.Tally{Asked: max(n.last.Asked-surplus, 0), Used: max(n.last.Used-surplus, 0)}
+	default:
+		n.asked.Add(-surplus)
+		n.used.Add(-surplus)
+	}
+}
+
+// Withdraw ends the wait of a request that another limit has refused, and takes it out of its caller's demand.
+func (a *Ask) Withdraw() {
+	if !a.End().OK && a.pacer != nil && a.pacer.atPeriod() {
+		a.pacer.counts.asked.Add(-a.Cost())
 	}
 }
 

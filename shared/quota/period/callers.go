@@ -56,6 +56,8 @@ type competition struct {
 	// previous is the number of the last period, and wasUsedUp says whether that had next to nothing left.
 	previous  int64
 	wasUsedUp bool
+	// wasUnderused says that it left more than estimates and the nodes' stock can explain.
+	wasUnderused bool
 	// claims caches claimsBefore. Each change of a competitor clears it.
 	claims map[standing]claims
 }
@@ -141,6 +143,7 @@ func (s *competition) serve(r *request) {
 func (l *Ledger) endPeriodOfCallers() {
 	s := &l.callers
 	s.previous, s.wasUsedUp = l.period.Number, l.unclaimed() <= max(l.usual(), l.params.Limit/100)
+	s.wasUnderused = l.unclaimed() > max(2*l.usual(), l.params.Limit/20)
 	s.recount(nil) // A waiting request loses its units with the period.
 	s.all = slices.DeleteFunc(s.all, func(c *competitor) bool {
 		isIdle := s.at.Sub(c.askedAt) > rememberCallers

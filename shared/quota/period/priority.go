@@ -45,6 +45,9 @@ func (l *Ledger) claimsBefore(at standing) claims {
 		if c.rank == at.rank {
 			expected = min(s.expectedOfEqual(c), at.got)
 		}
+		if s.wasUnderused { // Its refusals had another cause, and retries would keep them going.
+			expected = min(expected, c.last.Used)
+		}
 		// A caller that wanted everything must not shut out the others if it stays away.
 		expected = min(expected, l.params.Limit-l.params.Limit/10)
 		sum.units = min(sum.units+max(expected-c.got(), 0), l.params.Limit)
