@@ -1,5 +1,5 @@
-# For load tests in a project of their own, after compose.demo.yml; see "Load tests" in
-# docs/operations.md. Whatever .env says, it has no plans, and shares neither NATS, Redis nor logs
+# For load tests in a project of their own, after compose.demo.yml; see
+# docs/operate/load-tests.md. Whatever .env says, it has no plans, and shares neither NATS, Redis nor logs
 # with the real stack.
 x-no-plans: &no-plans
   ZERION_PLAN: ""
