@@ -60,9 +60,9 @@ func TestWhenABoundHasToBeWrittenAgain(t *testing.T) {
 	}{
 		{"nothing changes", large, edit(large), false},
 		{"nothing changes for a thin limit", thin, edit(thin), false},
-		{"the node's demand grows a little", large, func(_ *cluster, a *node) { a.load = 100 }, false},
-		{"it grows beyond the bound", large, func(_ *cluster, a *node) { a.load = 900 }, true},
-		{"a small limit leaves the same room", bucket(50, 100), func(_ *cluster, a *node) { a.load = 5 }, false},
+		{"the node's demand grows a little", large, func(_ *cluster, a *node) { a.fixDemand(100) }, false},
+		{"it grows beyond the bound", large, func(_ *cluster, a *node) { a.fixDemand(900) }, true},
+		{"a small limit leaves the same room", bucket(50, 100), func(_ *cluster, a *node) { a.fixDemand(5) }, false},
 		{"hold becomes longer", large, edit(withHold(large, 2*hold)), true},
 		{"requests become more expensive", large, edit(costing(large, 2)), true},
 		{"a thin burst grows", thin, edit(bucket(2, 10)), true},

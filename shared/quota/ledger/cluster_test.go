@@ -8,7 +8,7 @@ import (
 	"apiproxy.internal/shared/quota/ledger"
 )
 
-// These tests run a ledger with model nodes in virtual time. Messages arrive at once unless a test
+// These tests run a ledger with real leases in virtual time. Messages arrive at once unless a test
 // loses or delays them. A model provider fails any test in which the nodes exceed the limit.
 
 const (
@@ -108,7 +108,7 @@ func threeNodes(t *testing.T, p quota.Params) (cl *cluster, a, b, c *node) {
 // join adds a node, which has not reported yet.
 func (cl *cluster) join(id string) *node {
 	n := &node{cl: cl, ledger: cl.ledger, Member: ledger.Member{ID: id, Incarnation: 1}}
-	cl.ledger.Join(n.Member)
+	n.start()
 	cl.nodes = append(cl.nodes, n)
 	return n
 }

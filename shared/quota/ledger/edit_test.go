@@ -117,8 +117,10 @@ func TestBucketBecomesAWindow(t *testing.T) {
 	for name, before := range map[string]quota.Params{"ordinary": bucket(100, 100), "thin": bucket(100, 10)} {
 		t.Run(name, func(t *testing.T) {
 			cl, a, b := twoNodes(t, before)
-			a.burst(100)
-			b.burst(100)
+			for _, n := range cl.nodes {
+				n.fixDemand(0) // The pool lends nothing for the rate that this burst would imply.
+				n.burst(100)
+			}
 			cl.edit(window(100))
 			cl.run(second / 2)
 			equal(t, "the nodes' window", [2]int64{a.last.Window, b.last.Window}, [2]int64{second, second})

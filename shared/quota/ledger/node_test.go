@@ -4,15 +4,24 @@ import (
 	"slices"
 
 	"apiproxy.internal/shared/quota"
+	"apiproxy.internal/shared/quota/lease"
 	"apiproxy.internal/shared/quota/ledger"
 )
 
-// node is a small model of the data plane's package lease, which this module must not import.
-// Its fields are in micro-tokens; the methods that tests call take and return whole tokens.
+const (
+	// unit is a token in the thousandths that a lease.Window takes.
+	unit = 1000
+	// distant is a deadline after the end of any test.
+	distant = 3600 * second
+)
+
+// node connects a real lease to the cluster's ledger, clock and provider. Its methods take and return whole tokens.
 type node struct {
 	ledger.Member
 	cl     *cluster
 	ledger *ledger.Ledger
+	lease  *lease.Lease
+	window *lease.Window
 
 	// Tests set these.
 	load int64 // usual requests a second, which arrive evenly
@@ -22,26 +31,27 @@ type node struct {
 	// Tests read these.
 	admitted, refused int64 // requests
 	responses         int64
-	last              quota.Answer
+	last              quota.Answer // the newest response with figures
 
-	totals     quota.Report // the running totals of the next report
-	mustReport bool
-	heardAt    int64
-	onStandby  bool
+	fixedDemand *int64
+	mustReport  bool
+	waiting     []*lease.Ask
+	charge      lease.Charge // of the last admitted request
+	offered     int64        // load × time that has not become a request yet
+}
 
-	tokens, rest, earnedAt int64      // of a bucket
-	taken                  quota.Uses // of a sliding window
-
-	queue   []int64 // the costs of waiting requests
-	patient bool    // they have max_wait
-	offered int64   // load × time that has not become a request yet
+// start runs a process that has saved nothing.
+func (n *node) start() {
+	n.lease = lease.New(n.cl.now, nil)
+	n.window = lease.NewBucketWindow(nil, n.lease)
+	n.ledger.Join(n.Member)
 }
 
 // request reports whether a request without max_wait is admitted. It waits only for the leader.
 func (n *node) request(cost int64) bool {
 	before := n.admitted
 	n.arrive(cost)
-	if len(n.queue) > 0 && (n.last.Wait > 0 || n.last.Lends) {
+	if len(n.waiting) > 0 {
 		n.reportUrgently()
 	}
 	n.giveUp()
@@ -58,42 +68,95 @@ func (n *node) burst(count int64) (admitted int64) {
 	return admitted
 }
 
-// wait queues requests with max_wait, which are served in order.
+func (n *node) serveLoad() {
+	n.offered += n.load * tick
+	n.burst(n.offered / second)
+	n.offered %= second
+}
+
+// fixDemand overwrites the demand in later reports, in tokens a second. The lease's own estimate lags
+// behind a load, and takes a burst for a very high rate.
+func (n *node) fixDemand(perSecond int64) {
+	demand := perSecond * token
+	n.fixedDemand = &demand
+}
+
+// wait sends requests with max_wait, and reports them to the leader.
 func (n *node) wait(costs ...int64) {
-	n.patient = true
-	n.arrive(costs...)
+	n.arriveUntil(distant, costs...)
 	n.reportUrgently()
 }
 
-// arrive queues the requests that the node cannot pay for, without telling the leader.
-func (n *node) arrive(costs ...int64) {
-	n.catchUp()
+// arrive sends requests without max_wait, and does not report them yet.
+func (n *node) arrive(costs ...int64) { n.arriveUntil(0, costs...) }
+
+func (n *node) arriveUntil(deadline int64, costs ...int64) {
+	now := n.cl.now
 	for _, cost := range costs {
-		n.queue = append(n.queue, cost*token)
+		charge, d := n.window.Take(now, cost*unit)
+		if d.OK {
+			n.sendUpstream(charge)
+		} else if ask := n.window.Queue(now, cost*unit, d, lease.Turn{Arrived: now, Deadline: deadline}); ask != nil {
+			n.waiting = append(n.waiting, ask)
+		} else {
+			n.refused++
+		}
 	}
-	n.serveQueue(false)
+	n.poll()
 }
 
-// giveUp refuses all waiting requests.
+// poll ends the requests whose wait is over.
+func (n *node) poll() {
+	n.waiting = slices.DeleteFunc(n.waiting, func(ask *lease.Ask) bool {
+		isOver := ask.Poll(n.cl.now) == 0
+		if isOver {
+			n.end(ask)
+		}
+		return isOver
+	})
+}
+
+// giveUp ends all waiting requests.
 func (n *node) giveUp() {
-	n.refused += int64(len(n.queue))
-	n.totals.Refused += uint64(len(n.queue))
-	n.queue, n.patient = nil, false
+	for _, ask := range n.waiting {
+		n.end(ask)
+	}
+	n.waiting = nil
 }
 
-// overspend settles a request that has cost more than its estimate.
-func (n *node) overspend(tokens int64) { n.take(tokens * token) }
-
-// refund gives the pool micro-tokens that an admitted request has not needed.
-func (n *node) refund(amount int64) {
-	n.totals.Refunded += uint64(amount)
-	n.cl.provider.tokens += amount
+func (n *node) end(ask *lease.Ask) {
+	if ask.End().OK {
+		n.sendUpstream(ask.Charge())
+	} else {
+		n.refused++
+	}
 }
 
-// restart replaces the node's process by one that has saved nothing.
+func (n *node) sendUpstream(charge lease.Charge) {
+	n.admitted++
+	charge.Written(n.cl.now)
+	n.charge = charge
+	if p := n.cl.provider; p != nil && !p.accepts(n.cl.now, charge.Cost()*token/unit) {
+		n.cl.t.Fatalf("%s exceeds the limit at %d ms", n.ID, n.cl.now/ms)
+	}
+}
+
+// overspend settles a request that has cost that much more than its estimate.
+func (n *node) overspend(tokens int64) {
+	charge, _ := n.window.Take(n.cl.now, 0)
+	charge.Settle(n.cl.now, tokens*unit)
+}
+
+// refund settles the last admitted request, which has cost that much less than its estimate.
+func (n *node) refund(tokens int64) {
+	n.charge.Settle(n.cl.now, n.charge.Cost()-tokens*unit)
+	n.cl.provider.tokens += tokens * token
+}
+
+// restart replaces the node's process.
 func (n *node) restart() {
 	*n = node{cl: n.cl, ledger: n.ledger, Member: ledger.Member{ID: n.ID, Incarnation: n.Incarnation + 1}}
-	n.ledger.Join(n.Member)
+	n.start()
 }
 
 // crash stops the node, and gives the leader proof of its death.
@@ -109,18 +172,34 @@ func (n *node) leave() {
 	n.cut = true
 }
 
-func (n *node) goodbye() quota.Report {
-	n.drop()
-	r := n.nextReport()
-	r.Last = true
-	return r
+func (n *node) held() quota.Holding {
+	s := n.lease.Status(n.cl.now)
+	return s.Received.Minus(s.Returned).Holding
 }
 
 // share is the node's rate in tokens a second.
 func (n *node) share() float64 { return float64(n.held().Rate) / quota.PerSecond }
 
-// available is how many tokens or free slots the node has.
-func (n *node) available() int64 { return n.balance() / token }
+// available is how many tokens or free slots the node may use. It is 0 during a debt.
+func (n *node) available() int64 { return n.lease.Status(n.cl.now).Level / token }
+
+func (n *node) pooled() bool { return n.last.Stamp != 0 }
+
+func (n *node) goodbye() quota.Report { return n.lease.Return(n.cl.now) }
+
+func (n *node) nextReport() quota.Report { return n.buildReport(false) }
+
+func (n *node) urgentReport() quota.Report { return n.buildReport(true) }
+
+func (n *node) buildReport(urgent bool) quota.Report {
+	defer n.poll()
+	n.mustReport = false
+	r := n.lease.Report(n.cl.now, urgent)
+	if n.fixedDemand != nil {
+		r.Demand, r.Now = *n.fixedDemand, *n.fixedDemand
+	}
+	return r
+}
 
 // report sends the report of a tick, and reports whether the leader has responded.
 func (n *node) report() bool {
@@ -149,222 +228,19 @@ func (n *node) send(r quota.Report) (quota.Answer, bool) {
 	return n.ledger.Report(n.cl.now, n.ID, n.Incarnation, r)
 }
 
-func (n *node) nextReport() quota.Report { return n.buildReport(false) }
-
-func (n *node) urgentReport() quota.Report { return n.buildReport(true) }
-
-func (n *node) buildReport(urgent bool) quota.Report {
-	n.catchUp()
-	n.serveQueue(false)
-	n.returnSurplus(urgent)
-	n.mustReport = false
-	n.totals.Seq++
-	r := n.totals
-	r.Term, r.Stamp, r.Standby, r.Window = n.last.Term, n.last.Stamp, n.last.Standby, n.last.Window
-	r.Nonce, r.Urgent = n.cl.now, urgent
-	r.Level, r.Owed = max(n.balance(), 0), max(-n.balance(), 0)
-	r.Demand = n.load * n.cl.params.One()
-	r.Now = r.Demand
-	r.Waits, r.Patient = slices.Clone(n.queue), n.patient
-	for _, cost := range n.queue {
-		r.Backlog += cost
-	}
-	if n.taken.Total() > 0 {
-		r.Next = n.taken.When(1) - n.cl.now
-	}
-	return r
-}
-
 func (n *node) receive(a quota.Answer) {
-	if n.cut || n.deaf || a.Term < n.last.Term {
+	if n.cut || n.deaf {
 		return
 	}
-	n.catchUp()
 	n.responses++
-	switch {
-	case a.Term > n.last.Term:
-		n.last.Term, n.last.Seq, n.mustReport = a.Term, 0, true
-		if n.pooled() {
-			n.last.Stamp = -1
-		}
-		if a.Drop {
-			n.drop()
-		}
-	case a.Seq > n.last.Seq:
-		grant := a.Granted.Minus(n.totals.Received)
-		if !grant.Possible() {
-			n.cl.t.Fatalf("%s got the impossible grant %+v", n.ID, grant)
-		}
-		size, reclaimed := n.size(), n.size()-n.held().Capacity
-		n.last, n.totals.Received, n.mustReport = a, a.Granted, a.Now
-		n.heardAt, n.onStandby = n.cl.now, false
-		n.tokens = min(n.tokens+max(grant.Tokens-reclaimed, 0), n.size())
-		n.taken.Cut(size - n.size())
+	// The lease ignores an impossible grant, which would hide the leader's fault.
+	s := n.lease.Status(n.cl.now)
+	if grant := a.Granted.Minus(s.Received); a.Term == s.Term && a.Seq > 0 && !grant.Possible() {
+		n.cl.t.Fatalf("%s got the impossible grant %+v", n.ID, grant)
 	}
-	if a.Nonce >= n.last.Nonce {
-		n.last.Nonce, n.last.Lease = a.Nonce, a.Lease
+	if a.Seq > 0 {
+		n.last = a
 	}
-	n.serveQueue(true)
-}
-
-func (n *node) held() quota.Holding { return n.totals.Holding() }
-
-func (n *node) pooled() bool { return n.last.Stamp != 0 }
-
-// size is the capacity that the node uses.
-func (n *node) size() int64 {
-	if n.onStandby {
-		return max(n.held().Capacity, n.last.Standby)
-	}
-	return n.held().Capacity
-}
-
-// balance is below 0 for a debt.
-func (n *node) balance() int64 {
-	if n.last.Window > 0 {
-		return n.size() - n.taken.Total()
-	}
-	return n.tokens
-}
-
-// usable is the balance without loans that have expired. Borrowed slots serve only the requests
-// that are waiting when they arrive.
-func (n *node) usable(onResponse bool) int64 {
-	hasLoan := n.cl.now < n.last.Nonce+n.last.Life
-	switch {
-	case n.cl.now-n.last.Nonce >= n.last.Lease:
-		return 0
-	case !n.pooled(), n.onStandby, hasLoan && (onResponse || n.last.Window == 0):
-		return n.balance()
-	case n.last.Window > 0:
-		return min(n.size(), n.last.Reserve, n.last.Standby) - n.taken.Total()
-	case n.last.Reserve > 0 && n.size() <= n.last.Standby:
-		return n.balance()
-	}
-	return 0
-}
-
-func (n *node) serveLoad() {
-	n.offered += n.load * tick
-	n.burst(n.offered / second)
-	n.offered %= second
-}
-
-func (n *node) serveQueue(onResponse bool) {
-	blocked := false
-	n.queue = slices.DeleteFunc(n.queue, func(cost int64) bool {
-		if blocked || cost > n.usable(onResponse) {
-			blocked = n.patient
-			return false
-		}
-		n.take(cost)
-		n.admitted++
-		n.totals.Admitted += uint64(cost / token)
-		n.sendUpstream(cost)
-		return true
-	})
-	n.patient = n.patient && len(n.queue) > 0
-}
-
-func (n *node) sendUpstream(cost int64) {
-	if n.cl.provider == nil {
-		return
-	}
-	accepted := n.cl.provider.accepts(n.cl.now, cost)
-	if !accepted {
-		n.cl.t.Fatalf("%s exceeds the limit at %d ms", n.ID, n.cl.now/ms)
-	}
-}
-
-func (n *node) take(cost int64) {
-	if n.last.Window > 0 {
-		n.taken.Add(quota.FreeAt(n.cl.now, n.last.Window), cost)
-	} else {
-		n.tokens -= cost
-	}
-}
-
-// catchUp earns tokens, frees slots, and applies the effects of the leader's silence.
-func (n *node) catchUp() {
-	now := n.cl.now
-	n.taken.Expire(now)
-	if !n.pooled() || n.onStandby {
-		var earned int64
-		earned, n.rest = quota.Earned(n.held().Rate, now-n.earnedAt, n.rest)
-		n.tokens = min(n.tokens+earned, n.size())
-	}
-	n.earnedAt = now
-	switch silence := now - n.last.Nonce; {
-	case silence >= n.last.Lease:
-		n.drop()
-	case !n.pooled() && silence >= quota.Fresh:
-		n.shrink(n.held().Aged(n.last.Reserve, n.cl.params.One()))
-	case n.pooled() && !n.onStandby && now-n.heardAt >= quota.StandbyAfter:
-		n.shrink(quota.Holding{Rate: n.held().Rate, Capacity: min(n.held().Capacity, n.last.Standby)})
-		n.onStandby = true
-		if n.last.Window > 0 {
-			n.taken.Add(quota.FreeAt(now, n.last.Window), n.size()-n.held().Capacity)
-		}
-	}
-}
-
-// returnSurplus gives back the rate, capacity and tokens that the leader's last response does not leave it.
-func (n *node) returnSurplus(urgent bool) {
-	held, balance := n.held(), max(n.balance(), 0)
-	left := quota.Holding{Rate: min(held.Rate, n.last.TargetRate)}
-	var tokens int64
-	switch {
-	case n.onStandby:
-		return
-	case n.last.Window > 0:
-		tokens = max(held.Capacity-max(n.taken.Total(), min(n.last.Reserve, n.last.Standby)), 0)
-		left.Capacity = held.Capacity - tokens
-	case n.pooled():
-		if !urgent || n.last.Now {
-			tokens = max(balance-n.last.Reserve, 0)
-		}
-		left.Capacity = balance - tokens
-	default:
-		tokens = max(balance-n.tokensToKeep(urgent), 0)
-		beside := min(n.last.Reserve, quota.Beside(left.Rate))
-		left.Capacity = min(held.Capacity-tokens, max(balance-tokens+beside, n.last.Reserve))
-	}
-	n.giveBack(left, tokens)
-}
-
-// tokensToKeep applies to an ordinary share.
-func (n *node) tokensToKeep(urgent bool) int64 {
-	keep := int64(quota.MaxCapacity)
-	switch {
-	case n.cl.now-n.heardAt >= 4*tick:
-		return keep
-	case n.last.Wait > 0:
-		return 0
-	case n.last.Scarce && !urgent && !n.patient:
-		keep = (n.load*(tick+2*quota.Delay)/second + 1) * n.cl.params.One()
-	}
-	if n.last.Cap > 0 {
-		keep = min(keep, n.last.Cap)
-	}
-	return keep
-}
-
-func (n *node) drop() {
-	size := n.size()
-	n.last.Standby = 0
-	n.taken.Cut(size - n.size())
-	n.tokens = min(n.tokens, n.size())
-	n.shrink(quota.Holding{})
-}
-
-func (n *node) shrink(left quota.Holding) {
-	n.giveBack(left, max(min(n.balance(), n.size()-left.Capacity, n.balance()+n.taken.Total()-left.Capacity), 0))
-}
-
-func (n *node) giveBack(left quota.Holding, tokens int64) {
-	held := n.held()
-	part := quota.Part{Holding: quota.Holding{Rate: held.Rate - left.Rate, Capacity: held.Capacity - left.Capacity}, Tokens: tokens}
-	n.totals.Returned = n.totals.Returned.Plus(part)
-	n.tokens -= min(tokens, max(n.tokens, 0))
-	n.taken.Cut(part.Capacity - tokens)
+	n.mustReport = n.lease.Apply(n.cl.now, a)
+	n.poll()
 }

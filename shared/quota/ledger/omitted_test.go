@@ -16,7 +16,11 @@ func TestWhichLimitsMayBeOmitted(t *testing.T) {
 	}{
 		{"an unused limit", func(*cluster, *node, *node) {}, true},
 		{"a node has left", func(_ *cluster, _, b *node) { b.leave() }, true},
-		{"more than half is spent", func(_ *cluster, a, _ *node) { a.burst(1200); a.report() }, false},
+		{"more than half is spent", func(_ *cluster, a, _ *node) {
+			a.fixDemand(0) // The pool lends nothing for the rate that this burst would imply.
+			a.burst(1200)
+			a.report()
+		}, false},
 		{"a silent node withholds its share", func(cl *cluster, _, b *node) { b.cut = true; cl.run(4 * second) }, false},
 	} {
 		cl, a, b := twoNodes(t, large)

@@ -170,7 +170,7 @@ func TestNodeThatMayBeOnStandbyGetsNothingFromThePool(t *testing.T) {
 		cl.run(second)
 		before := cl.status().Accounts[1].Granted
 		c.leave()
-		b.queue = []int64{5 * token}
+		b.arriveUntil(distant, 5)
 		cl.run(2 * second)
 		b.giveUp()
 		cl.run(second)

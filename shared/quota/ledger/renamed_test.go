@@ -50,8 +50,10 @@ func TestBothNamesTogetherStayWithinTheLimit(t *testing.T) {
 			moved.admitted, b.admitted = 0, 0
 			cl.run(4 * second)
 			half := 4 * int64(p.Num) / 2
-			between(t, "admitted under the new name", moved.admitted, half*3/4, half+1)
-			between(t, "admitted under the former name", b.admitted, half*3/4, half+1)
+			// The shares may have been unequal at the rename, because the leader ignores a difference of 2%.
+			former := int64(4 * b.share())
+			between(t, "admitted under the new name", moved.admitted, half*3/4, 2*half-former+1)
+			between(t, "admitted under the former name", b.admitted, half*3/4, former+1)
 		})
 	}
 }

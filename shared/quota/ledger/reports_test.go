@@ -90,13 +90,15 @@ func TestNodeThatMissedItsTermGetsNoShare(t *testing.T) {
 // leader's grants and returns.
 func TestNodeThatFollowedAnotherLeaderOfTheSameEpochStartsAgain(t *testing.T) {
 	cl, a := oneNode(t, large)
-	a.last.Term += 5
-	foreignTerm := a.last.Term
-	foreign := quota.Part{Holding: quota.Holding{Rate: large.Rate() + 1}}
-	a.totals.Received, a.totals.Returned = a.totals.Received.Plus(foreign), a.totals.Returned.Plus(foreign)
+	foreign := a.last
+	foreign.Term += 5
+	a.receive(quota.Answer{Term: foreign.Term, Nonce: foreign.Nonce, Lease: foreign.Lease})
+	foreign.Granted.Rate += uint64(large.Rate() + 1)
+	a.receive(foreign)
+	a.nextReport() // It returns the added rate to the other leader.
 	a.load = 500
 	cl.run(second)
-	equal(t, "the node has a newer term", a.last.Term > foreignTerm, true)
+	equal(t, "the node has a newer term", a.last.Term > foreign.Term, true)
 	equal(t, "the leader's figure of its share", cl.status().Held, a.held())
 	equal(t, "refused", a.refused, 0)
 }
@@ -204,17 +206,17 @@ func TestNodeIsForgottenOnlyIfItCanHoldNothing(t *testing.T) {
 // The count of refusals raises the event limit_exhausted.
 func TestRequestThatWaitsAndIsServedIsNoRefusal(t *testing.T) {
 	cl, a := oneNode(t, large)
-	a.totals.Refused = 1 // The urgent report leaves before the request begins to wait.
-	a.reportUrgently()
+	send := func(r quota.Report, refused, waited uint64) {
+		r.Refused, r.Waited = refused, waited
+		a.exchange(r)
+	}
+	send(a.urgentReport(), 1, 0) // The urgent report leaves before the request begins to wait.
 	equal(t, "refusals after the urgent report", cl.ledger.Refused(), 0)
-	a.totals.Waited = 1
-	a.report()
+	send(a.nextReport(), 1, 1)
 	equal(t, "refusals once it is served", cl.ledger.Refused(), 0)
 
-	a.totals.Refused = 3
-	a.report()
+	send(a.nextReport(), 3, 1)
 	equal(t, "refusals after two real ones", cl.ledger.Refused(), 2)
-	a.totals.Waited = 2
-	a.report()
+	send(a.nextReport(), 3, 2)
 	equal(t, "refusals never fall", cl.ledger.Refused(), 2)
 }

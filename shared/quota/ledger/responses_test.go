@@ -57,18 +57,21 @@ func TestLostGrantIsSentAgainAfterARoundTrip(t *testing.T) {
 		params quota.Params
 		cost   int64
 	}{
-		{"ordinary", large, 500},
+		{"ordinary", costing(large, 1), 500},
 		{"thin", onDisconnect(thin, quota.Closed), 2},
 	} {
 		t.Run(row.name, func(t *testing.T) {
 			cl, _, _, c := threeNodes(t, row.params)
+			c.fixDemand(0)
 			c.arrive(row.cost)
 			c.send(c.urgentReport())
+			c.giveUp() // Without max_wait, a request may time out before the grant counts as lost.
 			cl.now += quota.Delay
 			equal(t, "a response while the grant may be on its way", c.report(), false)
 			cl.now += 4 * quota.Delay
-			c.report()
-			equal(t, "admitted", c.admitted, 1)
+			c.exchange(c.nextReport())
+			c.arrive(row.cost)
+			equal(t, "admitted from the grant", c.admitted, 1)
 		})
 	}
 }
@@ -140,8 +143,9 @@ func TestNewsReachesOnlyNodesThatCanUseIt(t *testing.T) {
 		{"the node has been silent for half a second", func(cl *cluster, _ *node) { cl.now += second / 2 }, false},
 		{"the node has restarted", func(_ *cluster, b *node) { b.restart() }, false},
 		{"the leader has been deposed", func(_ *cluster, b *node) {
-			b.last.Term += 1 << 32
-			b.send(b.nextReport())
+			r := b.nextReport()
+			r.Term += 1 << 32
+			b.send(r)
 		}, false},
 	} {
 		cl, a, b := twoNodes(t, thin)
@@ -168,7 +172,7 @@ func TestRateThatIsLeftForWaitingRequests(t *testing.T) {
 	} {
 		cl, a, b := twoNodes(t, row.params)
 		a.load, b.load = 10, 20
-		cl.run(second)
+		cl.run(10 * second) // The nodes average such low demand over 2 s, so less than 1% of it is missing by then.
 		equal(t, row.name, a.last.Pace/quota.PerSecond, row.want)
 	}
 }

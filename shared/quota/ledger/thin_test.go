@@ -136,11 +136,11 @@ func TestRefundGoesToARequestThatHasJustBeenRefused(t *testing.T) {
 		{"without them it has given up, and the tokens stay in the pool", thin, 0},
 	} {
 		_, a, b := twoNodes(t, row.params)
-		b.burst(8)
+		b.request(8)
 		b.report()
 		a.arrive(2)
 		a.reportUrgently()
-		b.refund(2 * token)
+		b.refund(2)
 		b.report()
 		equal(t, row.name, a.admitted, row.want)
 	}
@@ -206,22 +206,22 @@ func TestDebtIsPaidBeforeTheNodesNextRequest(t *testing.T) {
 	cl, a, _, _ := drained(t)
 	a.overspend(3)
 	cl.run(6 * tick)
-	equal(t, "balance after 0.3 s", a.balance(), 0)
+	equal(t, "balance after 0.3 s", a.lease.Bucket().Balance(cl.now), 0)
 	equal(t, "tokens in the pool", cl.poolTokens(), 0)
 }
 
 func TestGrantOnItsWayIsNotRepeated(t *testing.T) {
 	for _, row := range []struct {
-		name    string
-		patient bool
-		costs   []int64
+		name     string
+		deadline int64
+		costs    []int64
 	}{
-		{"a queued request", true, []int64{2}},
-		{"a cheap request behind one that cannot be paid", false, []int64{9, 2}},
+		{"a queued request", distant, []int64{2}},
+		{"a cheap request behind one that cannot be paid", 0, []int64{9, 2}},
 	} {
 		cl, a, _ := twoNodes(t, onDisconnect(thin, quota.Closed))
-		a.patient, a.deaf = row.patient, true
-		a.arrive(row.costs...)
+		a.deaf = true
+		a.arriveUntil(row.deadline, row.costs...)
 		for range 3 {
 			a.reportUrgently()
 		}

@@ -108,7 +108,8 @@ func TestDebtOfANodeWhoseQueueIsHeldBackIsPaid(t *testing.T) {
 	r.Patient = true // Its requests are still held back by a caller's pacer, so it names no costs.
 	a.exchange(r)
 	cl.deliver()
-	equal(t, "balances", [2]int64{a.available(), b.available()}, [2]int64{0, 3})
+	equal(t, "free slots", [2]int64{a.available(), b.available()}, [2]int64{0, 3})
+	equal(t, "debt", a.nextReport().Owed, 0)
 }
 
 func TestExpensiveQueuedRequestGetsSlotsBesideABusyNode(t *testing.T) {
@@ -199,6 +200,8 @@ func TestSharesOfAFastWindowFollowDemandAtOnce(t *testing.T) {
 	} {
 		cl, a, b := twoNodes(t, window(1000))
 		a.load, b.load = row.loads[0], row.loads[1]
+		a.fixDemand(a.load)
+		b.fixDemand(b.load)
 		cl.run(4 * tick)
 		between(t, row.name, a.last.Standby/token, row.least, row.most)
 	}
