@@ -68,7 +68,8 @@ func TestKeptUnits(t *testing.T) {
 		periods []period
 		want    quota.Kept
 	}{
-		"a higher caller's demand, less what it has got": {[]period{{service(1, 30, 20)}, {service(1, 10, 10), job(5, 5)}}, quota.Kept{Expected: 20}},
+		"a higher caller's demand, less what it has got": {[]period{{service(1, 30, 20), job(80, 80)}, {service(1, 10, 10), job(5, 5)}}, quota.Kept{Expected: 20}},
+		"only its use, if the period had room":           {[]period{{service(1, 30, 20)}, {service(1, 10, 10), job(5, 5)}}, quota.Kept{Expected: 10}},
 		"nothing for a lower caller":                     {[]period{{service(-1, 30, 30)}, {job(50, 50)}}, quota.Kept{}},
 		"nothing for the period before the last":         {[]period{{service(1, 30, 30)}, {}, {job(50, 50)}}, quota.Kept{}},
 		"at most nine tenths for one caller":             {[]period{{service(1, 500, 100)}, {job(1, 1)}}, quota.Kept{Expected: 90}},
