@@ -35,7 +35,7 @@ func (f *fakeDocker) check() (played bool, err error) {
 	}
 	if strings.Contains(call, "--entrypoint ops") || strings.Contains(call, " ops apply ") {
 		if strings.Contains(call, ":0.13.0") {
-			return true, fmt.Errorf("%s: this release lacks the command", call)
+			return true, fmt.Errorf("%s: the newer release must decide", call)
 		}
 		return true, apply.Run(f.args[len(f.args)-1], os.Stdin, os.Stdout)
 	}
