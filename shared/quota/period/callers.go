@@ -58,6 +58,8 @@ type competition struct {
 	wasUsedUp bool
 	// wasUnderused says that it left more than estimates and the nodes' stock can explain.
 	wasUnderused bool
+	// largest is the highest cost of a request that has waited in this period. Params.Usual knows no estimates.
+	largest int64
 	// claims caches claimsBefore. Each change of a competitor clears it.
 	claims map[standing]claims
 }
@@ -124,6 +126,7 @@ func (s *competition) recount(waiting []*request) {
 		clear(s.claims)
 	}
 	for _, r := range waiting {
+		s.largest = max(s.largest, r.cost)
 		if r.served {
 			s.serve(r)
 		}
@@ -143,7 +146,8 @@ func (s *competition) serve(r *request) {
 func (l *Ledger) endPeriodOfCallers() {
 	s := &l.callers
 	s.previous, s.wasUsedUp = l.period.Number, l.unclaimed() <= max(l.usual(), l.params.Limit/100)
-	s.wasUnderused = l.unclaimed() > max(2*l.usual(), l.params.Limit/20)
+	s.wasUnderused = l.unclaimed() > max(2*l.usual(), 2*s.largest, l.params.Limit/20)
+	s.largest = 0
 	s.recount(nil) // A waiting request loses its units with the period.
 	s.all = slices.DeleteFunc(s.all, func(c *competitor) bool {
 		isIdle := s.at.Sub(c.askedAt) > rememberCallers
