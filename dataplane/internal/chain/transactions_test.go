@@ -11,13 +11,13 @@ const wallet = 5
 
 // nonce shows the node a wallet's nonce, and reports whether the response waits for the other nodes.
 func (n *node) nonce(sender, nonce uint64) (isUrgent bool) {
-	_, isUrgent = n.Chain.ObserveNonce(n.now(), "", sender, nonce)
+	_, isUrgent = n.ObserveNonce(n.now(), "", sender, nonce)
 	return isUrgent
 }
 
 // nonceTooLow is nonce for the refusal of a transaction.
 func (n *node) nonceTooLow(digest uint64) (isUrgent bool) {
-	_, isUrgent = n.Chain.ObserveUsedNonce(n.now(), "", digest)
+	_, isUrgent = n.ObserveUsedNonce(n.now(), "", digest)
 	return isUrgent
 }
 
@@ -40,7 +40,7 @@ func TestNoResultContradictsAMinedTransaction(t *testing.T) {
 		"the first of a used wallet":   {func(n *node) { n.nonce(wallet+1, 3) }, fates{replaced, latestTTL, latestTTL, latestTTL}},
 		"the error nonce too low":      {func(n *node) { n.nonceTooLow(transaction) }, allGone},
 		"a new block":                  {func(n *node) { n.fetch(blockNumber(2001)) }, allGone},
-		"a receipt from the new block": {func(n *node) { n.fetch(receipt(at(2001))); n.Chain.ObserveReceipt(n.View(), "", at(2001).id()) }, allGone},
+		"a receipt from the new block": {func(n *node) { n.fetch(receipt(at(2001))); n.ObserveReceipt(n.View(), "", at(2001).id()) }, allGone},
 	} {
 		together(t, evm, name, func(a, b *node) {
 			a.nonce(wallet, 7)
@@ -64,7 +64,7 @@ func TestNoResultContradictsAMinedTransaction(t *testing.T) {
 	together(t, evm, "a nonce that arrives directly and through the leader counts once", func(a, b *node) {
 		a.nonce(wallet, 7)
 		a.report()
-		news, _ := a.Chain.ObserveNonce(a.now(), "", wallet, 8)
+		news, _ := a.ObserveNonce(a.now(), "", wallet, 8)
 		b.hear(news)
 		e := b.fetch(gasPrice)
 		a.report()
@@ -138,15 +138,15 @@ func TestWhichResponsesWaitForTheOtherNodes(t *testing.T) {
 		"a second unreadable transaction":  {func(n *node) bool { n.nonceTooLow(0); return n.nonceTooLow(0) }, true},
 	} {
 		together(t, evm, name, func(a, b *node) {
-			b.Chain.NoteReceiptRequest(b.now())
+			b.NoteReceiptRequest(b.now())
 			b.report()
 			equal(a, "waits", row.respond(a), row.waits)
 		})
 	}
 	together(t, evm, "repeated requests cause few messages", func(a, _ *node) {
 		a.traffic(sec, 30*sec, func(int) {
-			a.Chain.NoteReceiptRequest(a.now())
-			a.Chain.ObserveReceipt(a.View(), "", wire.Block{Number: 2000})
+			a.NoteReceiptRequest(a.now())
+			a.ObserveReceipt(a.View(), "", wire.Block{Number: 2000})
 			a.nonce(wallet, 0)
 		})
 		equal(a, "messages: three for the requests, one for the receipt and one for the nonce", a.messages, 5)

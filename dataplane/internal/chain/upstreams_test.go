@@ -78,7 +78,7 @@ func TestFailoverToASpareThatIsBehind(t *testing.T) {
 			n.expect(n.fetch(fromSpare(latestBlock(at(1990)))), notCached)
 			n.expectHead(1990)
 			row.then(n)
-			equal(n, "the block that a spare must have", n.Chain.HighestHead(n.now()), row.highest)
+			equal(n, "the block that a spare must have", n.HighestHead(n.now()), row.highest)
 		})
 	}
 	isCovered := func(n *node) bool {
@@ -95,7 +95,7 @@ func TestFailoverToASpareThatIsBehind(t *testing.T) {
 		n.fetch(blockNumber(2000))
 		n.fetch(fromSpare(blockNumber(1990)))
 		equalNames(n, "spares that nobody needs", n.set.SparesBehind(n.now(), "p"))
-		n.Chain.NoteBehind(n.now(), "spare")
+		n.NoteBehind(n.now(), "spare")
 		equalNames(n, "spares", n.set.SparesBehind(n.now(), "p"), "spare")
 		equalNames(n, "spares of another provider", n.set.SparesBehind(n.now(), "other"))
 		n.wait(time.Minute)
@@ -104,7 +104,7 @@ func TestFailoverToASpareThatIsBehind(t *testing.T) {
 }
 
 func TestBlockThatCallersHaveFromOtherUpstreams(t *testing.T) {
-	namedElsewhere := func(n *node, name string) uint64 { return n.Chain.NamedElsewhere(n.now(), name) }
+	namedElsewhere := func(n *node, name string) uint64 { return n.NamedElsewhere(n.now(), name) }
 	alone(t, withSpare, "a spare's height binds the first upstream for a minute", func(n *node) {
 		n.fetch(fromSpare(blockNumber(2000)), blockNumber(2005))
 		equal(n, "for the first upstream", namedElsewhere(n, "main"), 2000)
@@ -128,10 +128,10 @@ func TestBlockThatCallersHaveFromOtherUpstreams(t *testing.T) {
 func TestHeadOfASpareIsRequestedBeforeAFailover(t *testing.T) {
 	// hasBlock is a request that needs a block from the spare.
 	hasBlock := func(n *node, number uint64) bool {
-		if done, _ := n.Chain.CheckBlock(n.now, n.wait, n.serve, "spare", number); done != nil {
+		if done, _ := n.CheckBlock(n.now, n.wait, n.serve, "spare", number); done != nil {
 			<-done
 		}
-		return n.Chain.HasBlock("spare", number)
+		return n.HasBlock("spare", number)
 	}
 	// The spare is at 2000 for the first request, and at 2005 for the second.
 	for name, row := range map[string]struct {
@@ -158,7 +158,7 @@ func TestHeadOfASpareIsRequestedBeforeAFailover(t *testing.T) {
 	alone(t, withSpare, "requests share a check that is slow", func(n *node) {
 		release := make(chan struct{})
 		check := func() <-chan struct{} {
-			done, _ := n.Chain.CheckBlock(n.now, func(time.Duration) { <-release }, n.serve, "spare", 2000)
+			done, _ := n.CheckBlock(n.now, func(time.Duration) { <-release }, n.serve, "spare", 2000)
 			return done
 		}
 		first := check()
@@ -172,7 +172,7 @@ func TestHeadOfASpareIsRequestedBeforeAFailover(t *testing.T) {
 	alone(t, withSpare, "a failed check does not show a lag", func(n *node) {
 		n.isDown = true
 		equal(n, "the spare has the block", hasBlock(n, 2000), false)
-		equal(n, "it has reported a head", n.Chain.HasReportedHead("spare"), false)
+		equal(n, "it has reported a head", n.HasReportedHead("spare"), false)
 	})
 }
 

@@ -186,5 +186,3 @@ func (c *Semaphore) due(now, _ int64) int64 {
 	}
 	return limit.Never
 }
-
-func (c *Semaphore) spare(now int64) (amount, left int64) { return c.level(now), 0 }

@@ -97,7 +97,7 @@ func (s *Conn) Apply(doc *config.Document) {
 		store = redistier.Open(o)
 	case config.SharedNATS:
 		o := s.NATS
-		o.Trouble = func(what string, err error) { s.Log.Warn("the shared cache: "+what, "error", err.Error()) }
+		o.Trouble = func(what string, err error) { s.Log.Warn("the shared cache: "+what, "error", err.Error()) } //nolint:sloglint // what is one of a few constants
 		nats, err := bus.OpenTier(o)
 		if err != nil {
 			s.Log.Warn("the shared cache cannot be used", "error", err.Error())
