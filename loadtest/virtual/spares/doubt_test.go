@@ -304,3 +304,94 @@ func TestSparesDocumentNeedNotBeJSON(t *testing.T) {
 		b.wantServed(b.send("/api/data/v1/export", ""))
 	})
 }
+
+// Transactions stay at the first upstream, so the spare's count may lack the newest ones.
+func TestNoncesGetNoSecondOpinion(t *testing.T) {
+	const getNonce = "eth_getTransactionCount"
+	for _, tag := range []string{"latest", "pending"} {
+		onOneAndThree(t, tag, func(t *testing.T, b *bench) {
+			b.start(alchemyPaid)
+			b.head()
+			b.first.fail(doubtful, getNonce)
+			b.wantInternalErrors(every(sec, 4, func(i int) response { return b.post(rpc(getNonce, fmt.Sprintf(`"0x%040x",%q`, i+1, tag))) })...)
+			if sent := len(b.spare.received(getNonce)); sent > 0 {
+				t.Errorf("the spare got %d calls", sent)
+			}
+		})
+	}
+}
+
+func TestPendingNonceStaysWithTheTransactionsBesideASpareThatIsAhead(t *testing.T) {
+	const getNonce = "eth_getTransactionCount"
+	run(t, "", 1, func(t *testing.T, b *bench) {
+		b.first.lag = 2
+		b.start(alchemyPaid)
+		b.head()
+		pause(20 * sec)
+		recovery := time.Now().Add(sec)
+		b.first.failIf(doubtful, func(c call) bool { return c.at.Before(recovery) })
+		b.head()
+		pause(time.Until(recovery))
+		b.post(about(getBalance, 0))
+		b.post(rpc(getNonce, `"0x00000000000000000000000000000000000000aa","pending"`))
+		if balances, nonces := len(b.spare.received(getBalance)), len(b.spare.received(getNonce)); balances != 1 || nonces != 0 {
+			t.Errorf("the spare got %d balances and %d nonces, want 1 and 0", balances, nonces)
+		}
+	})
+}
+
+func TestSpareOfAChainGivesNoOpinionOnREST(t *testing.T) {
+	for _, first := range []http.Handler{fixed(500, "application/json", `{}`), fakeprovider.BlockPage} {
+		for _, body := range []string{`{"status":"ok"}`, "this node serves JSON-RPC"} {
+			run(t, body, 1, func(t *testing.T, b *bench) {
+				b.first.replaceWith(first)
+				b.spare.replaceWith(fixed(200, "application/json", body))
+				b.start(alchemyPaid)
+				if r := b.send("/api/nft/v3/getNFTsForOwner?owner=1", ""); r.Status < 400 {
+					t.Errorf("got %v", r)
+				}
+			})
+		}
+	}
+}
+
+func TestUpstreamThatTakesNoHashesCostsNothingAtTheSpare(t *testing.T) {
+	run(t, "", 1, func(t *testing.T, b *bench) {
+		var refused atomic.Int64
+		b.first.failIf(doubtful, func(c call) bool {
+			hasHash := len(c.Params) == 2 && strings.Contains(string(c.Params[1]), "blockHash")
+			if hasHash {
+				refused.Add(1)
+			}
+			return hasHash
+		})
+		b.start(alchemyPaid)
+		b.wantServed(every(sec/2, 60, func(i int) response { return b.post(about(getBalance, i%3)) })...)
+		if sent := len(b.spare.received(getBalance)); sent > 0 || refused.Load() == 0 {
+			t.Errorf("the spare got %d calls, and the first upstream %d hashes", sent, refused.Load())
+		}
+	})
+}
+
+func TestSilentSpareDelaysOneErrorOfCallersThatLeave(t *testing.T) {
+	run(t, "", 1, func(_ *testing.T, b *bench) {
+		b.first.fail(doubtful, getBalance)
+		b.spare.delays = map[string]time.Duration{getBalance: forever}
+		b.start(alchemyPaid)
+		b.head()
+		b.wantInternalErrors(every(6*sec, 8, b.waiting(3*sec).balance)[1:]...)
+	})
+}
+
+func TestCallerThatCancelsDoesNotEndSecondOpinions(t *testing.T) {
+	run(t, "", 1, func(_ *testing.T, b *bench) {
+		b.first.fail(doubtful, getBalance)
+		b.spare.delays = map[string]time.Duration{getBalance: 500 * ms}
+		b.start(alchemyPaid)
+		b.head()
+		b.post(about(getBalance, 100))
+		b.waiting(200 * ms).balance(101)
+		pause(sec)
+		b.wantServed(every(sec, 5, b.waiting(patient).balance)...)
+	})
+}

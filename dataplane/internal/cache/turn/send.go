@@ -37,6 +37,9 @@ func (t *Turn) Send(now int64) (body []byte) {
 	return t.request.Body
 }
 
+// HasPins reports whether a call was sent with a block's hash in place of latest.
+func (t *Turn) HasPins() bool { return t.kind == &t.batch && t.batch.hasPins() }
+
 // IsRewritten reports whether the provider got other calls than the caller's.
 func (t *Turn) IsRewritten() bool {
 	return t.kind == &t.batch && (t.batch.hasPins() || t.batch.calls.Own)

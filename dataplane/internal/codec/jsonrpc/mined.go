@@ -14,7 +14,10 @@ var usedNonceErrors = []string{"nonce too low", "nonce is too low", "nonce_too_l
 func (c *Call) NonceOf() uint64 { return c.nonceAt(latest) }
 
 // NewestNonceOf is NonceOf, but also for the nonce at "pending", which is never below that at "latest".
-func (c *Call) NewestNonceOf() uint64 { return max(c.NonceOf(), c.nonceAt([]byte(`"pending"`))) }
+func (c *Call) NewestNonceOf() uint64 { return max(c.NonceOf(), c.PendingNonceOf()) }
+
+// PendingNonceOf is NonceOf for the nonce at "pending".
+func (c *Call) PendingNonceOf() uint64 { return c.nonceAt([]byte(`"pending"`)) }
 
 func (c *Call) nonceAt(tag []byte) uint64 {
 	if string(c.Method) != "eth_getTransactionCount" || !bytes.Equal(parameter(c.Params, 2), tag) {

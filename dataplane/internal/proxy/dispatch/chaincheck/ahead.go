@@ -27,6 +27,10 @@ func (x *Checker) yieldsToSpare(s *upstream.Server, calls []jsonrpc.Call, await 
 	if !isFirstChoice || isLevel || !slices.ContainsFunc(calls, x.dependsOnHead) || !x.others.AnotherSpareCanServe(s, selection.Working) {
 		return false, false
 	}
+	// Transactions stay at s, and a spare hears of them seconds later.
+	if slices.ContainsFunc(calls, func(c jsonrpc.Call) bool { return c.PendingNonceOf() != 0 }) {
+		return false, false
+	}
 	waited = await(x.Network.CheckBlock(x.env.Clock, time.Sleep, x.poll.source(0), s.Name, seen))
 	x.HasYielded = !x.Network.HasBlock(s.Name, seen) && x.Network.HasBlock(s.Name, seen-min(seen, maxLead))
 	return x.HasYielded, waited
