@@ -216,7 +216,10 @@ func (s *Server) fail(ctx context.Context, err error) error {
 // text is the body of a write as config reads it. What does not say that it is
 // YAML is JSON, so that a slip does not pass as something else.
 func (c *call) text() ([]byte, *Problem) {
-	body, _ := plain.Text(c.body) // Package config names what is wrong with a text.
+	body, err := plain.Text(c.body)
+	if err != nil {
+		return nil, invalid(config.Problem{Path: "body", Message: err.Error()})
+	}
 	body = bytes.TrimLeft(body, " \t\r\n")
 	kind, _, _ := mime.ParseMediaType(c.request.Header.Get("Content-Type"))
 	if kind != "application/yaml" && !bytes.HasPrefix(body, []byte("{")) {
