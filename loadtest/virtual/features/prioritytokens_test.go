@@ -61,8 +61,7 @@ func TestNoUnitsAreKeptForDemandThatTheMinuteCannotServe(t *testing.T) {
 		latency time.Duration
 		senders []sender
 	}{
-		"estimates beyond the limit":        {competingForTokens, 3 * time.Second, []sender{bursts("a", 10, 2), bursts("high", 80, 30)}},
-		"estimates that outlast the minute": {competingForTokens, 10 * time.Second, []sender{bursts("a", 15, 10), bursts("high", 20, 55)}},
+		"estimates beyond the limit": {competingForTokens, 3 * time.Second, []sender{bursts("a", 10, 2), bursts("high", 80, 30)}},
 		"refusals of a rate limit": {withRate, 0, []sender{
 			steady("a", 240).beginning(60).ending(75), steady("a", 240).beginning(120).ending(135), bursts("high", 150, 40),
 		}},
@@ -84,6 +83,15 @@ func TestNoUnitsAreKeptForDemandThatTheMinuteCannotServe(t *testing.T) {
 func TestServiceIsServedFromTheSecondMinuteAtLargeEstimates(t *testing.T) {
 	competeWithPlan(t, strings.Replace(competingForTokens, "else: 400", "else: 800", 1), 2*time.Second, func(w *watched) {
 		if _, refused := w.compete(1, 3, []sender{steady("high", 30), steady("a", 120)}); refused[0].Load() > 0 {
+			w.t.Errorf("the service is refused %d times", refused[0].Load())
+		}
+	})
+}
+
+// Its estimates that are open at each reset use that minute up, so they must stay in its expected demand.
+func TestSlowServiceIsServedBesideAJob(t *testing.T) {
+	competeWithPlan(t, competingForTokens, 20*time.Second, func(w *watched) {
+		if _, refused := w.compete(1, 5, []sender{steady("high", 12), steady("a", 120).beginning(60)}); refused[0].Load() > 0 {
 			w.t.Errorf("the service is refused %d times", refused[0].Load())
 		}
 	})

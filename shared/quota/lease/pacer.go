@@ -175,16 +175,11 @@ func (p *pacer) count(c *Charge, wasPaced bool) {
 
 // settle corrects the caller's credit or counts by the thousandths of a unit that a charge has taken too much.
 func (p *pacer) settle(now int64, c *Charge, surplus int64) {
-	switch n := &p.counts; {
-	case !p.atPeriod():
+	if !p.atPeriod() {
 		p.refund(surplus * micro)
-	case c.HasExpired(now): // Otherwise the estimate would be expected again in this period.
-		p.queue.mu.Lock()
-		defer p.queue.mu.Unlock()
-		n.last = quota.Tally{Asked: max(n.last.Asked-surplus, 0), Used: max(n.last.Used-surplus, 0)}
-	default:
-		n.asked.Add(-surplus)
-		n.used.Add(-surplus)
+	} else if !c.HasExpired(now) { // An estimate that was open at the reset has used that period, and will again.
+		p.counts.asked.Add(-surplus)
+		p.counts.used.Add(-surplus)
 	}
 }
 

@@ -146,7 +146,7 @@ func (s *competition) serve(r *request) {
 func (l *Ledger) endPeriodOfCallers() {
 	s := &l.callers
 	s.previous, s.wasUsedUp = l.period.Number, l.unclaimed() <= max(l.usual(), l.params.Limit/100)
-	s.wasUnderused = l.unclaimed() > max(2*l.usual(), 2*s.largest, l.params.Limit/20)
+	s.wasUnderused = l.unclaimed() > max(2*l.usual(), s.largest, l.params.Limit/20)
 	s.largest = 0
 	s.recount(nil) // A waiting request loses its units with the period.
 	s.all = slices.DeleteFunc(s.all, func(c *competitor) bool {

@@ -99,6 +99,19 @@ func TestKeptUnits(t *testing.T) {
 	}
 }
 
+// The period leaves 30 units. The service's refusals count as demand unless its request would have fitted.
+func TestPeriodIsUnderusedOnlyWithRoomForItsLargestRequest(t *testing.T) {
+	for cost, want := range map[int64]int64{1: 20, 20: 20, 29: 20, 31: 60} {
+		c := newContest(100)
+		c.at(10).Report(c.now, "b", 1, true, quota.PeriodReport{Series: 1, Number: c.period.Number, Waits: []int64{cost * unit}})
+		c.at(55).spend(callerUse("service", 1, 60, 20), callerUse("job", 0, 50, 50))
+		c.at(90).spend(callerUse("job", 0, 1, 1))
+		if got := c.keptFrom("job").Expected; got != want {
+			t.Errorf("after a request for %d units, %d are kept, want %d", cost, got, want)
+		}
+	}
+}
+
 func TestCountsAreSummedOverNodes(t *testing.T) {
 	c := newContest(100)
 	c.report("a", callerUse("service", 1, 10, 10))
