@@ -373,13 +373,32 @@ func TestUpstreamThatTakesNoHashesCostsNothingAtTheSpare(t *testing.T) {
 	})
 }
 
-func TestSilentSpareDelaysOneErrorOfCallersThatLeave(t *testing.T) {
+func TestCallWithAHashIsCoveredWhenItIsSentAgain(t *testing.T) {
+	onOneAndThree(t, "", func(_ *testing.T, b *bench) {
+		b.start(alchemyPaid)
+		read := func(i int) response { return b.post(about(getBalance, i)) }
+		every(sec, 15, func(i int) response { return read(i % 3) })
+		b.first.fail(doubtful, getBalance)
+		for range 4 {
+			pause(6 * sec)
+			b.wantServed(withWorkers(10, 10, read)...)
+		}
+	})
+}
+
+func TestOneSlowCallDoesNotEndSecondOpinions(t *testing.T) {
 	run(t, "", 1, func(_ *testing.T, b *bench) {
 		b.first.fail(doubtful, getBalance)
-		b.spare.delays = map[string]time.Duration{getBalance: forever}
+		var wasSlow atomic.Bool
+		b.spare.holds = func(c call) time.Duration {
+			if c.Method == getBalance && !wasSlow.Swap(true) {
+				return 6 * sec
+			}
+			return 0
+		}
 		b.start(alchemyPaid)
 		b.head()
-		b.wantInternalErrors(every(6*sec, 8, b.waiting(3*sec).balance)[1:]...)
+		b.wantServed(every(sec, 10, b.waiting(patient).balance)[1:]...)
 	})
 }
 
