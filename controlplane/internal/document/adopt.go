@@ -21,13 +21,6 @@ func Adopt(old *config.Document, name, preset string) (*config.Document, []confi
 		return nil, nil, err
 	}
 	doc, warnings, err := doc.AdoptPresets(presets)
-	if err == nil && Narrows(old, doc) {
-		paths := doc.Compatibility(config.SchemaPrevious).Unreadable
-		warnings = append(warnings, config.Problem{
-			Message: "the previous release cannot read " + ShortList(paths, maxNamed),
-			Remedy:  "before a rollback, follow UPGRADING.md, or that release discards this and all later changes",
-		})
-	}
 	if err != nil || name != "" {
 		return doc, warnings, err
 	}
