@@ -217,7 +217,13 @@ func (s *stack) buyPlan() {
 	s.wantNoWarning(s.follow("exec 2>&1\n" + strings.Replace(steps[0], "your-new-key", "paid-key", 1)))
 	_, provider, _ := strings.Cut(steps[1], "providers:\n")
 	s.edit(configFile, `^  coingecko:\n.*\n.*\n`, provider+"    upstream: http://paid:9100/coingecko\n")
-	s.wantNoWarning(s.follow("make apply 2>&1"))
+	out := s.follow("make apply 2>&1")
+	// The new preset is the first that this upgraded stack takes from this release.
+	ofRollback := regexp.MustCompile(`warning: the previous release cannot read providers\.coingecko\.no_html .*\n`)
+	if !ofRollback.MatchString(out) {
+		s.t.Errorf("no warning about a rollback:\n%s", out)
+	}
+	s.wantNoWarning(ofRollback.ReplaceAllString(out, ""))
 	s.awaitPage(s.control+"/api/v1/accounts", `"plan":"coingecko-basic"`)
 	before := l.Completed()
 	s.eventually("requests on the paid plan", func() bool { return l.Completed() > before+paidRate })
