@@ -42,7 +42,7 @@ func (t *Turn) HasPins() bool { return t.kind == &t.batch && t.batch.hasPins() }
 
 // IsRewritten reports whether the provider got other calls than the caller's.
 func (t *Turn) IsRewritten() bool {
-	return t.kind == &t.batch && (t.batch.hasPins() || t.batch.calls.Own)
+	return t.HasPins() || (t.kind == &t.batch && t.batch.calls.Own)
 }
 
 // Resend returns the body for another attempt if the rewrite has cost the request all of its results,
