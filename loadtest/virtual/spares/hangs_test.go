@@ -42,6 +42,22 @@ func TestAnyUpstreamThatHangsComesLast(t *testing.T) {
 	})
 }
 
+// The spare names blocks that the hung upstream is not known to have.
+func TestReadsDoNotWaitForTheHeadOfAHungUpstream(t *testing.T) {
+	for _, blockTime := range []time.Duration{sec / 4, 2 * sec, 12 * sec} {
+		onOneAndThree(t, blockTime.String(), func(t *testing.T, b *bench) {
+			b.setBlockTime(blockTime)
+			takes := b.first.takes(latency)
+			b.start(alchemyPaid)
+			b.head()
+			takes(forever)
+			every(sec/4, 60, b.waiting(2*sec).balance)
+			b.head()
+			b.wantServed(every(sec/4, 40, func(i int) response { return b.waiting(2 * sec).balance(100 + i) })...)
+		})
+	}
+}
+
 func TestPatientReadsReturnToASlowUpstream(t *testing.T) {
 	run(t, "from the spare", 1, func(t *testing.T, b *bench) {
 		b.first.takes(7 * sec)

@@ -27,6 +27,9 @@ func (x *Checker) yieldsToSpare(s *upstream.Server, calls []jsonrpc.Call, await 
 	if !isFirstChoice || isLevel || !slices.ContainsFunc(calls, x.dependsOnHead) || !x.others.AnotherSpareCanServe(s, selection.Working) {
 		return false, false
 	}
+	if s.Health.Silence.IsUnresponsive(now) { // Its head would not come, and the read leaves it soon anyway.
+		return false, false
+	}
 	// Transactions stay at s, and a spare hears of them seconds later.
 	if slices.ContainsFunc(calls, func(c jsonrpc.Call) bool { return c.PendingNonceOf() != 0 }) {
 		return false, false
