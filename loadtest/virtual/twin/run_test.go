@@ -85,7 +85,7 @@ func play(t *testing.T, s *scenario, layout string, trace bool) (findings []find
 		}
 		findings = judgeRuns(direct, second)
 		if trace {
-			printTrace(direct, second)
+			printTrace(direct.attempts, second)
 		}
 	})
 	return findings

@@ -57,9 +57,10 @@ type spareScenario struct {
 	spentAt            time.Duration // If set, another program spends the month then.
 }
 
-// Seed 22 has a revoked key, and seed 57 has server errors for some calls of a batch.
+// Seed 22 has a revoked key, and seed 57 has server errors for some calls of a batch. During a hang, the spare
+// names a new block in seed 69, and a caller leaves its head check in seed 29. Seed 32 has a receipt after a nonce.
 func TestSpareSeeds(t *testing.T) {
-	for _, seed := range []int{1, 2, 3, 4, 22, 57} {
+	for _, seed := range []int{1, 2, 3, 4, 22, 29, 32, 57, 69} {
 		t.Run(strconv.Itoa(seed), func(t *testing.T) { judgeSpare(t, seed) })
 	}
 }
@@ -145,6 +146,9 @@ func judgeSpare(t *testing.T, seed int) {
 		r.collectCharges()
 		r.snapshots = append(r.snapshots, r.readStatus(c))
 		j.charges = append(j.charges, line.Charges()...)
+		if *trace {
+			printTrace(nil, r)
+		}
 		j.checkContent()
 		j.checkWrites()
 		j.checkMined()
@@ -165,7 +169,7 @@ func (s *spareScenario) check(r *run) (problems []string) {
 		for k, o := range a.parts {
 			lacksBlock := a.status == 200 && mayBeBehind && a.op.parts[k].resource == "" && o.code != -32600
 			switch {
-			case a.op.hasWrite():
+			case a.op.hasWrite(), s.awaitsBlockOfNonce(r, a, k):
 			case !o.served && !lacksBlock && (!s.metHang(r, a) || s.mustAvoidHang(r, a)):
 				problems = append(problems, fmt.Sprintf("spare/failed: %v at %v..%v got %s %s", a.op, a.sent, a.end, a.result(k), a.detail))
 			case o.served && a.op.parts[k].resource != "" && a.sent-o.stamp > s.staleBound():
@@ -174,6 +178,19 @@ func (s *spareScenario) check(r *run) (problems []string) {
 		}
 	}
 	return problems
+}
+
+// awaitsBlockOfNonce reports a receipt that the manual lets fail: its transaction is pending, and a nonce has shown
+// another one as mined in the block that is still the newest. On a chain without slots, no spare can prove that block.
+func (s *spareScenario) awaitsBlockOfNonce(r *run, a *attempt, k int) bool {
+	head, p := r.line.Head(a.end-time.Second-2*s.latency), a.op.parts[k] // The node checks the spare once a second.
+	if a.parts[k].served || p.Route != getReceipt || p.tx.Block <= head || a.end-a.sent < 4*time.Second {
+		return false
+	}
+	return slices.ContainsFunc(slices.Concat(r.attempts...), func(proof *attempt) bool {
+		shown := proof.op.parts[0]
+		return proof.parts[0].showsMined && shown.Route != getReceipt && shown.tx.Block == head && proof.end <= a.sent
+	})
 }
 
 // metHang reports whether the hung upstream got the attempt, or a simultaneous one with an equal call.

@@ -9,7 +9,7 @@ import (
 )
 
 // printTrace prints both runs in the order of time.
-func printTrace(direct, proxied *run) {
+func printTrace(directAttempts [][]*attempt, proxied *run) {
 	type event struct {
 		at   time.Duration
 		text string
@@ -18,10 +18,10 @@ func printTrace(direct, proxied *run) {
 	add := func(at time.Duration, format string, args ...any) {
 		events = append(events, event{at, fmt.Sprintf(format, args...)})
 	}
-	for i, op := range direct.operations {
-		for _, a := range direct.attempts[i] {
-			add(a.sent, "direct  %v", a)
-		}
+	for _, a := range slices.Concat(directAttempts...) {
+		add(a.sent, "direct  %v", a)
+	}
+	for i, op := range proxied.operations {
 		for _, a := range proxied.attempts[i] {
 			add(a.sent, "proxied %v stamp %v %v", a, a.parts[0].stamp, op)
 		}
