@@ -13,7 +13,7 @@ import (
 	"apiproxy.internal/loadtest/fakeprovider"
 )
 
-// The scorecard's table "covers" has the outages that a second opinion hides. These tests have what it must not do.
+// The scorecard's table "covers" has the outages that a second opinion hides. These tests mostly have what it must not do.
 
 var doubtful = failure{status: 200, code: -32603, message: "Internal error"}
 
@@ -42,6 +42,20 @@ func (b *bench) wantInternalErrors(responses ...response) {
 		if !strings.Contains(r.Body, "-32603") {
 			b.t.Fatalf("request %d: got %v, want the first upstream's error", i, r)
 		}
+	}
+}
+
+func TestSecondOpinionServesEveryShapeOfResult(t *testing.T) {
+	for name, read := range map[string]string{
+		"a number": about(getBalance, 0), "logs": logsUpTo(900, 2, 0), "a receipt": about(getReceipt, 0), "a block": rpc(getBlock, `"0x384",false`),
+		"tokens": about(tokenBalances, 0), "a batch": batch(about(getBalance, 0), about(getReceipt, 0), logsUpTo(900, 2, 0)),
+	} {
+		onOneAndThree(t, name, func(_ *testing.T, b *bench) {
+			b.start(alchemyPaid)
+			b.head()
+			b.first.fail(doubtful)
+			b.wantServed(every(3*sec, 5, func(int) response { return b.post(read) })...)
+		})
 	}
 }
 
