@@ -58,6 +58,26 @@ func TestReadsDoNotWaitForTheHeadOfAHungUpstream(t *testing.T) {
 	}
 }
 
+// Each hedge that wins with the head names a block that the slow upstream is not known to have.
+func TestHedgedReadsWaitBrieflyForTheHeadOfASlowUpstream(t *testing.T) {
+	for _, blockTime := range []time.Duration{sec / 4, 2 * sec} {
+		onOneAndThree(t, blockTime.String(), func(_ *testing.T, b *bench) {
+			b.setBlockTime(blockTime)
+			takes := b.first.takes(latency)
+			b.start(alchemyPaid + ", hedge: {after: 200ms}")
+			b.head()
+			takes(3 * sec)
+			responses := every(sec/2, 120, func(i int) response {
+				if i%4 == 0 {
+					return b.waiting(2 * sec).call(rpc(blockNumber, ""))
+				}
+				return b.waiting(2 * sec).balance(i)
+			})
+			b.wantServed(responses[60:]...) // At first the nodes lack the spare's head, and hedge at the same upstream.
+		})
+	}
+}
+
 func TestPatientReadsReturnToASlowUpstream(t *testing.T) {
 	run(t, "from the spare", 1, func(t *testing.T, b *bench) {
 		b.first.takes(7 * sec)

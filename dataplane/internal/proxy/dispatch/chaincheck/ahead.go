@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"apiproxy.internal/dataplane/internal/chain"
 	"apiproxy.internal/dataplane/internal/codec/jsonrpc"
 	"apiproxy.internal/dataplane/internal/upstream"
 	"apiproxy.internal/dataplane/internal/upstream/selection"
@@ -16,6 +17,10 @@ import (
 // naming its head, so a false one would otherwise keep them for ever.
 const maxLead = 4
 
+// firstHeadWait is how long after the start of a check reads wait for the first upstream's head. It covers a healthy
+// round trip. A slow upstream must not delay reads that a spare or a hedge can serve.
+const firstHeadWait = 250 * time.Millisecond
+
 // yieldsToSpare reports whether the request's first attempt should go to a spare in place of s. It may wait for the
 // head of s.
 func (x *Checker) yieldsToSpare(s *upstream.Server, calls []jsonrpc.Call, await Await) (yields, waited bool) {
@@ -27,14 +32,15 @@ func (x *Checker) yieldsToSpare(s *upstream.Server, calls []jsonrpc.Call, await 
 	if !isFirstChoice || isLevel || !slices.ContainsFunc(calls, x.dependsOnHead) || !x.others.AnotherSpareCanServe(s, selection.Working) {
 		return false, false
 	}
-	if s.Health.Silence.IsUnresponsive(now) { // Its head would not come, and the read leaves it soon anyway.
+	if s.Health.Silence.IsUnresponsive(now) { // Reads must go on confirming the hang, or transactions would return to s.
 		return false, false
 	}
 	// Transactions stay at s, and a spare hears of them seconds later.
 	if slices.ContainsFunc(calls, func(c jsonrpc.Call) bool { return c.PendingNonceOf() != 0 }) {
 		return false, false
 	}
-	waited = await(x.Network.CheckBlock(x.env.Clock, time.Sleep, x.poll.source(0), s.Name, seen))
+	done, deadline := x.Network.CheckBlock(x.env.Clock, time.Sleep, x.poll.source(0), s.Name, seen)
+	waited = await(done, deadline-int64(chain.HeadCheckTimeout-firstHeadWait))
 	x.HasYielded = !x.Network.HasBlock(s.Name, seen) && x.Network.HasBlock(s.Name, seen-min(seen, maxLead))
 	return x.HasYielded, waited
 }
