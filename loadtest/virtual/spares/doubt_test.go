@@ -45,16 +45,54 @@ func (b *bench) wantInternalErrors(responses ...response) {
 	}
 }
 
-func TestSecondOpinionServesEveryShapeOfResult(t *testing.T) {
-	for name, read := range map[string]string{
-		"a number": about(getBalance, 0), "logs": logsUpTo(900, 2, 0), "a receipt": about(getReceipt, 0), "a block": rpc(getBlock, `"0x384",false`),
-		"tokens": about(tokenBalances, 0), "a batch": batch(about(getBalance, 0), about(getReceipt, 0), logsUpTo(900, 2, 0)),
+func TestSecondOpinionServesOnlyResultsWithoutHiddenGaps(t *testing.T) {
+	for name, c := range map[string]struct {
+		method, read string
+		isServed     bool
+	}{
+		"a number":                {getBalance, about(getBalance, 0), true},
+		"a receipt":               {getReceipt, about(getReceipt, 0), true},
+		"a block":                 {getBlock, rpc(getBlock, `"0x384",false`), true},
+		"a batch":                 {getBalance, batch(about(getBalance, 0), about(getReceipt, 0)), true},
+		"logs":                    {getLogs, logsUpTo(900, 2, 0), false},
+		"an object with no block": {tokenBalances, about(tokenBalances, 0), false},
+		"a batch with logs":       {getLogs, batch(about(getBalance, 0), logsUpTo(900, 2, 0)), false},
 	} {
-		onOneAndThree(t, name, func(_ *testing.T, b *bench) {
+		onOneAndThree(t, name, func(t *testing.T, b *bench) {
 			b.start(alchemyPaid)
 			b.head()
 			b.first.fail(doubtful)
-			b.wantServed(every(3*sec, 5, func(int) response { return b.post(read) })...)
+			responses := every(3*sec, 15, func(int) response { return b.post(c.read) })
+			if c.isServed {
+				b.wantServed(responses...)
+				return
+			}
+			b.wantInternalErrors(responses...)
+			if paid := len(b.spare.received(c.method)); paid > b.nodes {
+				t.Errorf("the spare got %d calls in vain, want at most one from each node", paid)
+			}
+		})
+	}
+}
+
+// Neither the cache nor the spare's plan reads the response to this method.
+func TestChunkedSecondOpinionIsRead(t *testing.T) {
+	for _, result := range []string{`"0x5208"`, "null"} {
+		run(t, result, 1, func(_ *testing.T, b *bench) {
+			b.first.fail(doubtful)
+			b.spare.replaceWith(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+				w.Header().Set("Content-Type", "application/json")
+				_, _ = io.WriteString(w, `{"jsonrpc":"2.0","id":1,`)
+				_ = http.NewResponseController(w).Flush()
+				pause(latency)
+				_, _ = io.WriteString(w, `"result":`+result+"}")
+			}))
+			b.start("protocol: jsonrpc, plan: daily, auth: {type: bearer}")
+			if r := b.post(rpc("eth_estimateGas", `{"to":"0x1"}`)); result == "null" {
+				b.wantInternalErrors(r)
+			} else {
+				b.wantServed(r)
+			}
 		})
 	}
 }
