@@ -60,6 +60,10 @@ func TestThreeControllersRollBack(t *testing.T) {
 	s.apiproxy("config", "adopt", "--wait")
 	s.apiproxy("limits", "set", "global", "500")
 	s.moveTo(previous, s.blocks(upgradePage, "Compose")[2], `took over.*replacing control-plane.*Rolled back from`)
+	// The older release cannot read the adopted presets, but must keep the change that has followed them.
+	if limit := s.apiproxy("limits", "get", "global"); !strings.Contains(limit, "500") {
+		t.Errorf("the rollback has lost a limit:\n%s", limit)
+	}
 }
 
 // previousStack starts the previous release from its own files, and returns its version.
