@@ -78,6 +78,29 @@ func TestHedgedReadsWaitBrieflyForTheHeadOfASlowUpstream(t *testing.T) {
 	}
 }
 
+// Only that upstream knows a pending transaction, so a read of it must not move to the spare without a reason.
+func TestDistantUpstreamThatIsLevelKeepsItsReads(t *testing.T) {
+	for _, roundTrip := range []time.Duration{200 * ms, 280 * ms, 400 * ms, sec} {
+		for _, blockTime := range []time.Duration{2 * sec, 12 * sec} {
+			onOneAndThree(t, fmt.Sprint(roundTrip, " away, blocks of ", blockTime), func(t *testing.T, b *bench) {
+				b.setBlockTime(blockTime)
+				b.first.takes(roundTrip)
+				b.start(alchemyPaid)
+				b.head()
+				var heads atomic.Int64
+				b.first.failIf(unavailable, func(c call) bool { return c.Method == blockNumber && heads.Add(1)%10 == 0 })
+				b.wantServed(every(4100*ms, 30, func(i int) response {
+					b.post(rpc(blockNumber, ""))
+					return b.post(about(getReceipt, i))
+				})...)
+				if sent := len(b.spare.received(getReceipt)); sent > 0 {
+					t.Errorf("the spare got %d reads", sent)
+				}
+			})
+		}
+	}
+}
+
 func TestPatientReadsReturnToASlowUpstream(t *testing.T) {
 	run(t, "from the spare", 1, func(t *testing.T, b *bench) {
 		b.first.takes(7 * sec)

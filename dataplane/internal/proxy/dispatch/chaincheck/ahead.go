@@ -17,8 +17,8 @@ import (
 // naming its head, so a false one would otherwise keep them for ever.
 const maxLead = 4
 
-// firstHeadWait is how long after the start of a check reads wait for the first upstream's head. It covers a healthy
-// round trip. A slow upstream must not delay reads that a spare or a hedge can serve.
+// firstHeadWait is how long after the start of a check reads wait for the first upstream's head. It covers a usual
+// round trip. A slow upstream must not delay reads that a hedge or a failover can serve.
 const firstHeadWait = 250 * time.Millisecond
 
 // yieldsToSpare reports whether the request's first attempt should go to a spare in place of s. It may wait for the
@@ -41,6 +41,9 @@ func (x *Checker) yieldsToSpare(s *upstream.Server, calls []jsonrpc.Call, await 
 	}
 	done, deadline := x.Network.CheckBlock(x.env.Clock, time.Sleep, x.poll.source(0), s.Name, seen)
 	waited = await(done, deadline-int64(chain.HeadCheckTimeout-firstHeadWait))
+	if done != nil && !isClosed(done) { // A distant upstream is usually level, and alone knows the pending transactions.
+		return false, waited
+	}
 	x.HasYielded = !x.Network.HasBlock(s.Name, seen) && x.Network.HasBlock(s.Name, seen-min(seen, maxLead))
 	return x.HasYielded, waited
 }
