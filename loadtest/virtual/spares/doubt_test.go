@@ -293,16 +293,29 @@ func TestSignOfLifeIsNoResult(t *testing.T) {
 	}
 }
 
-func TestSlowSpareDelaysFewErrors(t *testing.T) {
-	run(t, "", 1, func(_ *testing.T, b *bench) {
-		b.first.fail(failure{status: 200, code: -32603, message: "query returned more than 10000 results"}, getLogs)
-		b.spare.delays = map[string]time.Duration{getLogs: 12 * sec}
-		b.start(alchemyPaid)
-		b.head()
-		responses := every(6*sec, 8, b.waiting(patient).logs)
-		b.wantInternalErrors(responses...)
-		b.wantWithin(sec, responses[1:]...)
-	})
+// The spare's list could not be used, and an indexer's ranges would spend the quota that other reads need.
+func TestLogsGetNoSecondOpinion(t *testing.T) {
+	tooMany := failure{status: 200, code: -32603, message: "query returned more than 10000 results"}
+	for _, settings := range []string{alchemyPaid, "preset: alchemy, plan: alchemy-payg"} {
+		for name, prepare := range map[string]func(spare *upstream){
+			"serves":  func(*upstream) {},
+			"refuses": func(spare *upstream) { spare.fail(tooMany, getLogs) },
+			"is slow": func(spare *upstream) { spare.delays = map[string]time.Duration{getLogs: 12 * sec} },
+		} {
+			run(t, settings+", the spare "+name, 1, func(t *testing.T, b *bench) {
+				b.first.fail(tooMany, getLogs)
+				prepare(b.spare)
+				b.start(settings)
+				b.head()
+				responses := every(6*sec, 8, b.waiting(patient).logs)
+				b.wantInternalErrors(responses...)
+				b.wantWithin(sec, responses...)
+				if sent := len(b.spare.received(getLogs)); sent > 0 {
+					t.Errorf("the spare got %d calls", sent)
+				}
+			})
+		}
+	}
 }
 
 func TestSlowUpstreamAfterOneHang(t *testing.T) {
