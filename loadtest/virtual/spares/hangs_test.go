@@ -80,12 +80,12 @@ func TestHedgedReadsWaitBrieflyForTheHeadOfASlowUpstream(t *testing.T) {
 
 // Only that upstream knows a pending transaction, so a read of it must not move to the spare without a reason.
 func TestDistantUpstreamThatIsLevelKeepsItsReads(t *testing.T) {
-	for _, roundTrip := range []time.Duration{200 * ms, 280 * ms, 400 * ms, sec} {
-		for _, blockTime := range []time.Duration{2 * sec, 12 * sec} {
-			onOneAndThree(t, fmt.Sprint(roundTrip, " away, blocks of ", blockTime), func(t *testing.T, b *bench) {
-				b.setBlockTime(blockTime)
+	for _, roundTrip := range []time.Duration{200 * ms, 280 * ms, sec} {
+		for _, settings := range []string{alchemyPaid, alchemyPaid + ", hedge: {after: 2s}"} {
+			onOneAndThree(t, fmt.Sprint(roundTrip, " away, ", settings), func(t *testing.T, b *bench) {
+				b.setBlockTime(2 * sec)
 				b.first.takes(roundTrip)
-				b.start(alchemyPaid)
+				b.start(settings)
 				b.head()
 				var heads atomic.Int64
 				b.first.failIf(unavailable, func(c call) bool { return c.Method == blockNumber && heads.Add(1)%10 == 0 })
@@ -98,6 +98,26 @@ func TestDistantUpstreamThatIsLevelKeepsItsReads(t *testing.T) {
 				}
 			})
 		}
+	}
+}
+
+func TestReadsWaitForTheHeadOfADistantUpstreamThatLags(t *testing.T) {
+	for _, roundTrip := range []time.Duration{200 * ms, 280 * ms, sec} {
+		run(t, roundTrip.String(), 1, func(t *testing.T, b *bench) {
+			b.first.lag = 2
+			b.first.takes(roundTrip)
+			b.start(alchemyPaid)
+			b.head()
+			pause(20 * sec)
+			recovery := time.Now().Add(2 * sec)
+			b.first.failIf(doubtful, func(c call) bool { return c.at.Before(recovery) })
+			b.head()
+			pause(time.Until(recovery))
+			b.wantServed(b.post(about(getBalance, 0)))
+			if sent := len(b.first.received(getBalance)); sent > 0 {
+				t.Errorf("the upstream that lacks the block got %d reads", sent)
+			}
+		})
 	}
 }
 

@@ -17,9 +17,9 @@ import (
 // naming its head, so a false one would otherwise keep them for ever.
 const maxLead = 4
 
-// firstHeadWait is how long after the start of a check reads wait for the first upstream's head. It covers a usual
-// round trip. A slow upstream must not delay reads that a hedge or a failover can serve.
-const firstHeadWait = 250 * time.Millisecond
+// hedgedHeadWait is how long after the start of a check hedged reads wait for the first upstream's head. It covers a
+// usual round trip. A longer wait would defeat hedging whenever that upstream is slow.
+const hedgedHeadWait = 250 * time.Millisecond
 
 // yieldsToSpare reports whether the request's first attempt should go to a spare in place of s. It may wait for the
 // head of s.
@@ -40,8 +40,12 @@ func (x *Checker) yieldsToSpare(s *upstream.Server, calls []jsonrpc.Call, await 
 		return false, false
 	}
 	done, deadline := x.Network.CheckBlock(x.env.Clock, time.Sleep, x.poll.source(0), s.Name, seen)
-	waited = await(done, deadline-int64(chain.HeadCheckTimeout-firstHeadWait))
-	if done != nil && !isClosed(done) { // A distant upstream is usually level, and alone knows the pending transactions.
+	isHedged := x.in.Plan.HedgeAfter > 0
+	if isHedged {
+		deadline -= int64(chain.HeadCheckTimeout - hedgedHeadWait)
+	}
+	waited = await(done, deadline)
+	if isHedged && done != nil && !isClosed(done) { // A distant upstream is usually level, and alone knows the pending transactions.
 		return false, waited
 	}
 	x.HasYielded = !x.Network.HasBlock(s.Name, seen) && x.Network.HasBlock(s.Name, seen-min(seen, maxLead))
