@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"os"
 	"os/signal"
+	"path/filepath"
 	"strconv"
 	"strings"
 	"syscall"
@@ -25,7 +26,7 @@ func main() {
 
 func run() error {
 	var e efficiency.Efficiency
-	flag.StringVar(&e.Bin, "bin", "bin", "`DIR` with the controlplane and dataplane binaries")
+	bin := flag.String("bin", "bin", "`DIR` with the controlplane and dataplane binaries")
 	flag.StringVar(&e.Dir, "dir", "", "`DIR` for data and logs; default: a temporary one")
 	parts := flag.String("parts", strings.Join(efficiency.DefaultParts, ","), "the workloads to run; sizing, with up to 100 nodes, runs only if it is named")
 	flag.StringVar(&e.Chain, "chain", "evm", "the provider's jsonrpc.chain; empty leaves it unset")
@@ -39,6 +40,11 @@ func run() error {
 	flag.StringVar(&e.Mix, "mix", "", "bill, dapp: changes to "+efficiency.DefaultMix+" and to "+efficiency.DappMix+" (calls per second, and the number of followers)")
 	flag.Uint64Var(&e.Seed, "seed", 1, "random seed for the calls in bill, dapp and wallet, and the latencies in tail")
 	flag.Parse()
+	// Some commands run in another directory.
+	var err error
+	if e.Bin, err = filepath.Abs(*bin); err != nil {
+		return err
+	}
 	e.Parts = strings.Split(*parts, ",")
 	for text := range strings.SplitSeq(*nodes, ",") {
 		n, err := strconv.Atoi(text)
