@@ -92,3 +92,16 @@ func TestShippedFilesFollowThePlanVariables(t *testing.T) {
 		}
 	}
 }
+
+// The parsed catalog doubles the memory of an idle node.
+func TestFileWithoutPresetsLeavesTheCatalogUnread(t *testing.T) {
+	read := catalog
+	defer func() { catalog = read }()
+	catalog = func() catalogTrees {
+		t.Error("the catalog was read")
+		return read()
+	}
+	if _, _, err := ParseOwnFile([]byte(`providers: {up: {upstream: "http://127.0.0.1:1"}}`), os.LookupEnv); err != nil {
+		t.Fatal(err)
+	}
+}

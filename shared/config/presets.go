@@ -18,7 +18,7 @@ func builtInPlan(name string) *Plan {
 // other numbers must not change what is in force.
 func (d *Document) keepPlans() {
 	for _, name := range d.usedPlans() {
-		if d.Plans[name] != nil {
+		if name == "" || d.Plans[name] != nil {
 			continue
 		}
 		if plan := builtInPlan(name); plan != nil {
