@@ -17,7 +17,7 @@ func (u *Usage) UnmarshalJSON(text []byte) error {
 	return json.Unmarshal(text, (*fields)(u))
 }
 
-// readPlain reads valid JSON that has the usual fields of a caller's row, without blanks or escapes. It reports
+// readPlain reads valid JSON that has the usual fields of a row, without blanks or escapes. It reports
 // false for anything else.
 func (u *Usage) readPlain(text string) bool {
 	members, ok := strings.CutPrefix(text, `{"`)
@@ -33,6 +33,8 @@ func (u *Usage) readPlain(text string) bool {
 			ok = readPlainText(&u.Account, value)
 		case "plan":
 			ok = readPlainText(&u.Plan, value)
+		case "name":
+			ok = readPlainText(&u.Name, value)
 		case "caller":
 			ok = readPlainText(&u.Caller, value)
 		case "r":
