@@ -27,7 +27,7 @@ jobs:
       # The newest patch release has the security fixes of the standard library.
       - uses: actions/setup-go@v7
         with:
-          go-version: "1.26"
+          go-version: "1.27"
           check-latest: true
           cache: false
       - run: make dist

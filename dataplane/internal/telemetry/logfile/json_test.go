@@ -3,6 +3,7 @@ package logfile
 import (
 	"bytes"
 	"encoding/json"
+	"strings"
 	"testing"
 )
 
@@ -45,7 +46,9 @@ func FuzzAppendString(f *testing.F) {
 			t.Fatal(err)
 		}
 		got := AppendString(nil, s)
-		if string(got)+"\n" != want.String() {
+		// encoding/json does not escape the replacement character.
+		escaped := strings.NewReplacer("\ufffd", `\ufffd`).Replace
+		if escaped(string(got))+"\n" != escaped(want.String()) {
 			t.Errorf("%q becomes %s, encoding/json says %s", s, got, want.Bytes())
 		}
 		if !json.Valid(got) {
