@@ -13,7 +13,7 @@ import (
 func TestStoredDaysGetRuleNames(t *testing.T) {
 	c := startController(t, options(t, t.TempDir()))
 	date := usage.Date(time.Now().AddDate(0, 0, -2))
-	old := wire.Day{Head: wire.Now(), Usage: []wire.Usage{{Plan: "p", Rule: 0, Amounts: wire.Amounts{Requests: 7}}}}
+	old := wire.Day{Head: wire.Now(), Usage: []wire.Usage{{Plan: "p", Rule: 0, Requests: 7}}}
 	if _, err := c.broker.Bucket(wire.DaysBucket).Put(t.Context(), date, wire.EncodeAt(wire.DaysBucket, date, old)); err != nil {
 		t.Fatal(err)
 	}

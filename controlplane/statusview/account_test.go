@@ -41,7 +41,7 @@ func TestNodesWithoutStandbyAreShownWithoutAWarning(t *testing.T) {
 	for nodes, want := range map[int]int{1: 0, 3: 1} {
 		c := status.Cluster{Document: doc, Window: func(config.Window) (period.Status, bool) { return period.Status{}, false }}
 		for range nodes {
-			c.Members = append(c.Members, status.Member{Node: status.Node{State: status.Live}})
+			c.Members = append(c.Members, status.Member{State: status.Live})
 		}
 		var html strings.Builder
 		err := Render(&html, Page{Status: status.Summarize(c)})

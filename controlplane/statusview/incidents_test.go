@@ -35,10 +35,9 @@ callers: {job: {addresses: [192.0.2.0/24], budgets: {api: {day: {limit: 100, per
 	}
 	provider := wire.ProviderStats{Name: "api", Requests: 10, Credential: true, History: wire.History{Requests: inTenSeconds(10)}}
 	stats := &wire.Stats{Mode: status.Leased, Outcomes: &wire.Outcomes{}, Providers: []wire.ProviderStats{provider}}
-	return &incident{stats: stats, provider: &stats.Providers[0], Cluster: status.Cluster{
+	return &incident{stats: stats, provider: &stats.Providers[0],
 		Now: at, Config: status.Config{Revision: 2}, Document: doc, Closed: map[string]wire.StoredClosure{},
-		Members: []status.Member{{Node: status.Node{ID: "n1", State: status.Live, Revision: 2}, Stats: stats}},
-	}}
+		Members: []status.Member{{ID: "n1", State: status.Live, Revision: 2, Stats: stats}}}
 }
 
 // inTenSeconds is the count of a node that has had a rate of requests for ten seconds.

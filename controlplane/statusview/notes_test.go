@@ -51,7 +51,7 @@ func TestLostNodeIsAmberWhileTheOthersServe(t *testing.T) {
 		"no node is left":  {func(c *incident) { c.Members[0].State = status.Gone }, bad},
 	} {
 		c := newIncident(t)
-		c.Members = append(c.Members, status.Member{Node: status.Node{ID: "n2", State: status.Gone}})
+		c.Members = append(c.Members, status.Member{ID: "n2", State: status.Gone})
 		row.stage(c)
 		doc := status.Summarize(c.Cluster)
 		if level, _ := english.headline(problemNotes(english, &doc)); level != row.want || doc.FindProblems()[0].Level != bad {
@@ -80,7 +80,7 @@ func notInPlan(code int, presets ...string) status.Document {
 	if err != nil {
 		panic(err)
 	}
-	return status.Summarize(status.Cluster{Now: at, Document: doc, Members: []status.Member{{Node: status.Node{State: status.Live}, Stats: stats}}})
+	return status.Summarize(status.Cluster{Now: at, Document: doc, Members: []status.Member{{State: status.Live, Stats: stats}}})
 }
 
 // presetHint is the sentence that a preset's signal adds to the remedy.

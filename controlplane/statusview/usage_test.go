@@ -17,7 +17,7 @@ func TestUsageView(t *testing.T) {
 	page := render(t, Page{
 		Status: status.Document{GeneratedAt: begin.Add(48 * time.Hour), Callers: []status.Caller{{Name: "job"}}, Providers: map[string]status.Provider{"p": {State: "closed", Accounts: []status.Account{
 			{Name: "main", State: status.AccountOK, Windows: []status.Window{{Name: "month", Limit: 16e6, Used: 4e6, BeganAt: begin, ResetsAt: &end, Forecast: &spent}}},
-		}}}, Budgets: []status.Budget{{Caller: "job", Provider: "p", Windows: []status.BudgetWindow{{Window: status.Window{Name: "day", Limit: 10, Used: 5}}}}}},
+		}}}, Budgets: []status.Budget{{Caller: "job", Provider: "p", Windows: []status.BudgetWindow{{Name: "day", Limit: 10, Used: 5}}}}},
 		Usage: []Month{{
 			Name: "p/main", Providers: []string{"p"}, Label: "main", Unit: "CU", Begin: begin, End: end, Limited: true, Charged: 4e6, Saved: 1e6,
 			Price: &config.Price{Amount: 450_000_000, Per: 1e6 * config.Unit, Currency: "USD"},

@@ -31,7 +31,7 @@ func TestWhenFailuresEnd(t *testing.T) {
 		history := wire.History{ServedAt: ago(1), SuccessAt: ago(row.succeeded), Requests: wire.Recent{Long: failures + row.served}}
 		failed := wire.Unresolved{Provider: "api", Class: Describe(row.cause).Class, Cause: row.cause, At: []int64{ago(row.failed)}, Count: wire.Recent{Long: failures}}
 		stats := &wire.Stats{Providers: []wire.ProviderStats{{Name: "api", History: history}}, Outcomes: &wire.Outcomes{Unresolved: []wire.Unresolved{failed}}}
-		summary := Summarize(Cluster{Now: now, Document: doc, Members: []Member{{Node: Node{State: Live}, Stats: stats}}})
+		summary := Summarize(Cluster{Now: now, Document: doc, Members: []Member{{State: Live, Stats: stats}}})
 		got := ""
 		for _, p := range summary.FindProblems() {
 			if p.Kind == kindNotServed {

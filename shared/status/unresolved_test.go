@@ -46,7 +46,7 @@ callers: {job: {addresses: [192.0.2.0/24]}}`))
 		})
 		for i, minutes := range row.missed {
 			missed := []wire.Unresolved{{Provider: "api", Caller: row.caller, Class: Describe(row.cause).Class, Cause: row.cause, At: []int64{ago(minutes)}}}
-			c.Members = append(c.Members, Member{Node: Node{State: []string{Live, Gone}[i%2], Left: i%2 == 1}, Stats: &wire.Stats{Outcomes: &wire.Outcomes{Unresolved: missed}}})
+			c.Members = append(c.Members, Member{State: []string{Live, Gone}[i%2], Left: i%2 == 1, Stats: &wire.Stats{Outcomes: &wire.Outcomes{Unresolved: missed}}})
 		}
 		got := Summarize(c)
 		got.Problems = got.FindProblems()

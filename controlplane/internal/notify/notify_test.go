@@ -167,7 +167,7 @@ func TestOutboxIsBounded(t *testing.T) {
 	}
 	var alerts []Alert
 	for i := range MaxSeen + 1 {
-		alerts = append(alerts, Alert{Notification: wire.Notification{Text: strings.Repeat("x", 800)}, Condition: strconv.Itoa(i), Until: reset})
+		alerts = append(alerts, Alert{Text: strings.Repeat("x", 800), Condition: strconv.Itoa(i), Until: reset})
 	}
 	o, delivered := NewOutbox(wire.Outbox{}), 0
 	for range MaxSeen/MaxPending - 1 {

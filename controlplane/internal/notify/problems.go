@@ -157,10 +157,10 @@ func list(doc *status.Document) (all []listed) {
 			if p.About == "config" { // Its detail may quote the configuration file.
 				p.Detail = ""
 			}
-			add(listed{ProblemID: wire.ProblemID{Kind: p.Kind}, detail: p.Detail, remedy: p.Remedy, command: p.Command})
+			add(listed{Kind: p.Kind, detail: p.Detail, remedy: p.Remedy, command: p.Command})
 		}
 		for i, subject := range p.Subjects {
-			one := listed{ProblemID: wire.ProblemID{Kind: p.Kind, Subject: subject}, remedy: p.Remedy, command: p.Command}
+			one := listed{Kind: p.Kind, Subject: subject, remedy: p.Remedy, command: p.Command}
 			if i > 0 { // The problem's command names its first subject.
 				one.command = status.NewAdvice(p.Kind, subject).Command
 			}

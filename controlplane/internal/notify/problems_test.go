@@ -99,8 +99,8 @@ func unserved(cause string) []status.Problem {
 
 func TestWhenProblemsArePosted(t *testing.T) {
 	stalled, open, spent := problem("head_stalled", "api"), problem("breaker_open", "api"), problem("quota_spent", "api/main")
-	breakerAlert := []Alert{{Notification: wire.Notification{Event: config.EventBreakerOpen, Provider: "api"}, Condition: "breaker/api"}}
-	spentAlert := []Alert{{Notification: wire.Notification{Event: config.EventSpent, Provider: "api", Account: "main"}, Condition: "month", Until: reset}}
+	breakerAlert := []Alert{{Event: config.EventBreakerOpen, Provider: "api", Condition: "breaker/api"}}
+	spentAlert := []Alert{{Event: config.EventSpent, Provider: "api", Account: "main", Condition: "month", Until: reset}}
 	keyAlert, rejected := []Alert{rejectedKeyAlert("api/")}, problem("key_rejected", "api")
 	unheard := []status.Node{{State: status.Gone, LastSeenMS: 1 << 40}}
 	oneUnheard := append([]status.Node{{Mode: "coordinated"}}, unheard...)

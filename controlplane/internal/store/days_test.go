@@ -11,7 +11,7 @@ import (
 
 func TestAPartOfADayHasTheSameRows(t *testing.T) {
 	rows := func(name string) []wire.Usage {
-		return []wire.Usage{{Plan: "p", Name: name, Amounts: wire.Amounts{Requests: 1}}}
+		return []wire.Usage{{Plan: "p", Name: name, Requests: 1}}
 	}
 	counted := map[string][]wire.Usage{"a": rows("c"), "callers": rows("c"), "counted_callers": rows("c")}
 	for name, day := range map[string]wire.Day{

@@ -17,8 +17,8 @@ func TestForecastReadsEachDayOnce(t *testing.T) {
 		date := fmt.Sprintf("2026-01-%02d", day)
 		s.put(t, wire.DaysBucket, date, wire.EncodeAt(wire.DaysBucket, date, wire.Day{
 			Head:    wire.Now(),
-			Usage:   []wire.Usage{{Plan: "p", Amounts: wire.Amounts{Charged: 3}}},
-			Callers: []wire.Usage{{Plan: "p", Caller: "web", Amounts: wire.Amounts{Charged: 1}}},
+			Usage:   []wire.Usage{{Plan: "p", Charged: 3}},
+			Callers: []wire.Usage{{Plan: "p", Caller: "web", Charged: 1}},
 		}))
 	}
 	reads := 0

@@ -17,7 +17,7 @@ import (
 var noon = time.Date(2026, 4, 11, 12, 0, 0, 0, time.UTC)
 
 func used(plan, caller string, units int64) wire.Usage {
-	return wire.Usage{Provider: plan, Account: plan + "/default", Plan: plan, Caller: caller, Amounts: wire.Amounts{Requests: 1, Charged: units * 1000, Saved: units * 100}}
+	return wire.Usage{Provider: plan, Account: plan + "/default", Plan: plan, Caller: caller, Requests: 1, Charged: units * 1000, Saved: units * 100}
 }
 
 // Each caller's sum is exact when reports are lost or late, series end, and leaders die with

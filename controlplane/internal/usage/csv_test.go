@@ -12,9 +12,9 @@ import (
 func TestCSVByCostHasRulesAndCalls(t *testing.T) {
 	const columns, date = "key,requests,charged,refused,saved,unit,currency,money_spent,money_saved,money_forecast,provider", "2026-01-01"
 	day := wire.Day{Usage: []wire.Usage{
-		{Provider: "a", Plan: "p", Rule: 0, Name: "eth_call", Amounts: wire.Amounts{Charged: 260_000, MoreCalls: 10}},
-		{Provider: "a", Plan: "p", Rule: 1, Name: "=1+1", Amounts: wire.Amounts{Requests: 5, Charged: 5000}},
-		{Provider: "a", Plan: "p", Rule: 2, Name: "free", Amounts: wire.Amounts{MoreCalls: 2}},
+		{Provider: "a", Plan: "p", Rule: 0, Name: "eth_call", Charged: 260_000, MoreCalls: 10},
+		{Provider: "a", Plan: "p", Rule: 1, Name: "=1+1", Requests: 5, Charged: 5000},
+		{Provider: "a", Plan: "p", Rule: 2, Name: "free", MoreCalls: 2},
 	}}
 	for by, want := range map[string]string{
 		ByCost:     columns + ",rule,calls\np/0,0,260,0,0,p units,,,,,,eth_call,10\np/1,5,5,0,0,p units,,,,,,'=1+1,5\np/2,0,0,0,0,p units,,,,,,free,2\n",

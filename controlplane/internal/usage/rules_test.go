@@ -12,7 +12,7 @@ func TestPushedStaysOneRowWhenRulesChange(t *testing.T) {
 	doc := &config.Document{Plans: map[string]*config.Plan{"p": {Costs: []config.Cost{{RPC: "a"}, {RPC: "b"}}}}}
 	var day wire.Day
 	for _, rule := range []int{1, 2, config.MaxCosts} {
-		day.Usage = append(day.Usage, wire.Usage{Plan: "p", Rule: rule, Name: config.PushedRule, Amounts: wire.Amounts{Charged: 5}})
+		day.Usage = append(day.Usage, wire.Usage{Plan: "p", Rule: rule, Name: config.PushedRule, Charged: 5})
 	}
 	const date = "2026-01-31"
 	rows := Table(Query{By: ByCost, From: date, To: date}, map[string]wire.Day{date: day}, doc)

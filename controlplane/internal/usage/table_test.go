@@ -9,7 +9,7 @@ import (
 
 func TestNamedProviderWithoutPlan(t *testing.T) {
 	const date = "2026-03-09"
-	used := wire.Usage{Amounts: wire.Amounts{Requests: 3}}
+	used := wire.Usage{Requests: 3}
 	used.Provider = "own"
 	days := map[string]wire.Day{date: {Usage: []wire.Usage{used}}}
 	for by, want := range map[string]int{ByDay: 1, ByProvider: 1, ByAccount: 0, ByCost: 0} {

@@ -18,7 +18,7 @@ plans: {p: {windows: {month: {limit: 100, per: month}}, costs: [{path: /batches,
 	now := time.Date(2026, 3, 10, 12, 0, 0, 0, time.UTC)
 	l := New(now, wire.Day{}, nil)
 	for _, n := range []int64{2, 3, 3} {
-		l.Report(now, "a", []wire.Usage{{Provider: "api", Account: "api/default", Plan: "p", Amounts: wire.Amounts{Requests: n + 1, Unpriced: n}}})
+		l.Report(now, "a", []wire.Usage{{Provider: "api", Account: "api/default", Plan: "p", Requests: n + 1, Unpriced: n}})
 	}
 	for _, by := range []string{ByDay, ByProvider, ByAccount, ByCost, ByCaller} {
 		rows := Table(Query{By: by, From: Date(now), To: Date(now), Now: now}, l.Recent(), doc)

@@ -26,7 +26,7 @@ func thinProvider(t *testing.T) (p *Provider, lend []func()) {
 	plan, closures := doc.Plans["p"], closure.NewSet(func() {})
 	key := NewKey("k", config.Auth{Type: config.AuthNone}, nil, closures)
 	key.Assign("main", closures)
-	a := &Account{Keys: []*Key{key}, Pause: closures.Get("main"), Tariff: metering.Tariff{Prices: price.Compile(plan), Terms: price.NewTerms(plan)}}
+	a := &Account{Keys: []*Key{key}, Pause: closures.Get("main"), Prices: price.Compile(plan), Terms: price.NewTerms(plan)}
 	for name := range plan.Windows {
 		l := lease.New(1, make(chan struct{}, 1))
 		grant := quota.Answer{Term: 1, Nonce: 1, Lease: quota.Second, Wait: quota.Second}
@@ -36,8 +36,8 @@ func thinProvider(t *testing.T) (p *Provider, lend []func()) {
 		grant.Granted = quota.Sum{Capacity: quota.Token, Tokens: quota.Token}
 		lend = append(lend, func() { l.Apply(1, grant) })
 		a.Windows = append(a.Windows, &Window{
-			Window: config.Window{Most: config.Unit}, Closure: closures.Get(name), Reassigned: new(atomic.Bool),
-			Quota: Quota{Scope: outcome.Window, Part: lease.NewBucketWindow(l.Bucket(), l)},
+			Most: config.Unit, Closure: closures.Get(name), Reassigned: new(atomic.Bool),
+			Scope: outcome.Window, Part: lease.NewBucketWindow(l.Bucket(), l),
 		})
 	}
 	bucket := limit.NewBucket(1, limit.Params{Num: 1, Den: 1, Burst: 5})
@@ -62,7 +62,7 @@ func TestRequestIsOvertakenTwice(t *testing.T) {
 			next = later
 			return now
 		}
-		ticket := Ticket{Options: Options{Clock: clock}}
+		ticket := Ticket{Clock: clock}
 		if got := ticket.Admit(earlier, limits, netip.Addr{}); got != want {
 			t.Errorf("request %d: verdict %d, want %d", i+1, got, want)
 		}
@@ -82,7 +82,7 @@ func TestPendingReservation(t *testing.T) {
 		{nil, Refused, [3]int64{5, 0, 0}},
 	} {
 		p, lend := thinProvider(t)
-		ticket, r, q := Ticket{Options: Options{Clock: func() int64 { return 1 }}}, new(Reservation), new(metering.Request)
+		ticket, r, q := Ticket{Clock: func() int64 { return 1 }}, new(Reservation), new(metering.Request)
 		v := ticket.Reserve(1, r, p, q, false)
 		if v != Pending {
 			t.Fatalf("verdict %d before the leader has lent anything", v)
@@ -106,7 +106,7 @@ func TestPendingReservation(t *testing.T) {
 func TestExtendWaitsUntilItsDeadline(t *testing.T) {
 	for deadline, want := range map[int64]time.Duration{0: time.Second, 1 + 3*quota.Second: 3 * time.Second} {
 		p, lend := thinProvider(t)
-		ticket := Ticket{Options: Options{Clock: func() int64 { return 1 }}, KeepsPlace: true, round: 1, granted: 1}
+		ticket := Ticket{Clock: func() int64 { return 1 }, KeepsPlace: true, round: 1, granted: 1}
 		r := new(Reservation)
 		r.Direct(Destination{Account: p.Accounts[0]}, new(metering.Request))
 		if ticket.Extend(1, deadline, r) != Pending {

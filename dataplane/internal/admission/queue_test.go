@@ -17,7 +17,7 @@ func TestRefusalIncludesALaterQueue(t *testing.T) {
 	const second = int64(time.Second)
 	part := lease.NewBucketWindow(limit.NewBucket(1, limit.Params{Num: 1, Den: 1, Burst: 1}), nil)
 	p := &Provider{Limit: &Limit{Quota: Quota{Part: part}}, Server: &upstream.Server{Breaker: breaker.New(breaker.Config{FailureThreshold: 1})}}
-	ticket, r, q := Ticket{Options: Options{Clock: func() int64 { return 2 }, Arrived: 2}}, new(Reservation), new(metering.Request)
+	ticket, r, q := Ticket{Clock: func() int64 { return 2 }, Arrived: 2}, new(Reservation), new(metering.Request)
 	part.Take(1, int64(config.Unit))
 	if v := ticket.Reserve(2, r, p, q, false); v != Refused || ticket.Refusal.RetryAfter > second {
 		t.Fatalf("verdict %d, %+v", v, ticket.Refusal)

@@ -8,7 +8,7 @@ import (
 )
 
 func TestRefusalOmitsTheNominalPrice(t *testing.T) {
-	w := Window{Window: config.Window{Kind: config.Period}, Quota: Quota{Exhausted: "spent"}}
+	w := Window{Kind: config.Period, Exhausted: "spent"}
 	for cost, want := range map[config.Units]string{1: "spent: 0 left", config.Unit: "spent: the request costs 1, 0 left"} {
 		if got := w.Refusal(cost, 0, time.Unix(0, 0)); got != want+", resets on 1 January at 00:00 UTC" {
 			t.Errorf("cost %s: %s", cost, got)

@@ -198,7 +198,7 @@ func TestOmittedPeriodBeginsStandbyOnTime(t *testing.T) {
 		var lastNamed int64
 		b.edit = func(a *wire.Answer) {
 			if entry, named := a.Periods[omittedPeriod]; named {
-				terms := &quota.PromiseTerms{Promise: quota.Promise{Ceiling: 1e6, Hold: 60 * second}}
+				terms := &quota.PromiseTerms{Ceiling: 1e6, Hold: 60 * second}
 				entry.Standby = &quota.PromiseAnswer{Stamp: b.now, Terms: terms}
 				a.Periods[omittedPeriod] = entry
 				lastNamed = b.now

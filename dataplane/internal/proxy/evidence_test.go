@@ -108,7 +108,7 @@ func TestRequestErrorsOpenNoBreaker(t *testing.T) {
 	} {
 		b := newRPCBench(t, func(doc *config.Document) {
 			p := doc.Providers["api"]
-			p.Signals = []config.Signal{{Status: 503, Means: config.MeansPending, Header: &config.JSONMatch{At: "x-preparing", TextMatch: config.TextMatch{Is: config.Words{{Text: "1"}}}}}}
+			p.Signals = []config.Signal{{Status: 503, Means: config.MeansPending, Header: &config.JSONMatch{At: "x-preparing", Is: config.Words{{Text: "1"}}}}}
 			doc.Providers["api"], doc.CircuitBreaker.FailureThreshold = p, 1
 		})
 		b.script.Store(new(func(string) string { return response }))

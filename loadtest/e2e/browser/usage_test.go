@@ -18,7 +18,7 @@ func withUsage(providers int) statusview.Page {
 	end, spent := begin.AddDate(0, 1, 0), begin.AddDate(0, 0, 23)
 	p.Status.GeneratedAt = begin.Add((17*24 + 15) * time.Hour)
 	p.Status.Budgets = []status.Budget{{Caller: "backfill", Provider: "alchemy", Unit: "CU", Windows: []status.BudgetWindow{
-		{Window: status.Window{Name: "month", Limit: 10e6, Used: 6.3e6, ResetsAt: &end, Forecast: &spent}, Enforced: true},
+		{Name: "month", Limit: 10e6, Used: 6.3e6, ResetsAt: &end, Forecast: &spent, Enforced: true},
 	}}}
 	for name, scale := range map[string]float64{"alchemy": 1e4, "coingecko": 20} {
 		m := statusview.Month{Name: name + "/main", Providers: []string{name}, Label: "main", Unit: "credits", Begin: begin, End: end, Limited: true}

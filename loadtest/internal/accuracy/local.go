@@ -69,7 +69,7 @@ func (o Options) presetCluster() *planCluster {
 	c := &planCluster{global: "{" + shippedGlobal + "}"}
 	for _, p := range shippedPlans {
 		if p.provider != fakeprovider.Etherscan {
-			c.runs = append(c.runs, &planRun{planRow: planRow{id: "local", wait: shippedMaxWait}, plan: p, options: o.Plans})
+			c.runs = append(c.runs, &planRun{id: "local", wait: shippedMaxWait, plan: p, options: o.Plans})
 		}
 	}
 	return c

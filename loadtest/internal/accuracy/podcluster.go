@@ -56,7 +56,7 @@ func startPodCluster(ctx context.Context, o Options, event podEvent) (*podCluste
 	}
 	for _, p := range event.chosenPlans(o.Plans.Names) {
 		run := &planRun{
-			planRow: planRow{id: event.id, wait: shippedMaxWait, hold: event.hold > 0},
+			id: event.id, wait: shippedMaxWait, hold: event.hold > 0,
 			plan:    p,
 			nodes:   event.pods,
 			options: PlanOptions{Hold: event.hold, Seed: o.Plans.Seed},

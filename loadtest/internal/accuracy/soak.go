@@ -47,7 +47,7 @@ type soakRun struct {
 // is killed and unavailable for five seconds.
 func (o Options) soak(ctx context.Context) (Row, error) {
 	row := Row{Part: "soak", Name: "plans, callers, waiting and sockets; the controller is killed five times", Mode: ModeLeases, Nodes: soakNodes}
-	r := &soakRun{budgetRun: budgetRun{server: fakeprovider.New(fakeprovider.Options{}), client: &http.Client{Timeout: 30 * sec, Transport: &http.Transport{MaxIdleConnsPerHost: 200}}}}
+	r := &soakRun{server: fakeprovider.New(fakeprovider.Options{}), client: &http.Client{Timeout: 30 * sec, Transport: &http.Transport{MaxIdleConnsPerHost: 200}}}
 	feed := new(sockets.Provider)
 	upstream := httptest.NewServer(feed)
 	defer upstream.Close()

@@ -121,7 +121,7 @@ func usageHistory(days int) storeFiller {
 	return func(publish func(*nats.Msg)) {
 		day := wire.Day{Head: wire.Now(), Epoch: 1}
 		for _, provider := range []string{"a", "b", "c"} {
-			u := wire.Usage{Provider: provider, Account: provider + "/default", Plan: "metered", Name: "*", Amounts: wire.Amounts{Requests: 1e5, Charged: 1e8}}
+			u := wire.Usage{Provider: provider, Account: provider + "/default", Plan: "metered", Name: "*", Requests: 1e5, Charged: 1e8}
 			day.Usage = append(day.Usage, u)
 			for i := range 1000 {
 				u.Name, u.Caller, u.Amounts = "", fmt.Sprint("caller-", i), wire.Amounts{Requests: 100, Charged: 1e5}

@@ -78,7 +78,7 @@ func (size installation) storeUsage(publish func(*nats.Msg)) {
 	row := func(provider int, requests int64) wire.Usage {
 		plan, _ := planOf(provider)
 		name := fmt.Sprint("p", provider)
-		return wire.Usage{Provider: name, Account: name + "/default", Plan: plan, Amounts: wire.Amounts{Requests: requests, Charged: requests * 1000}}
+		return wire.Usage{Provider: name, Account: name + "/default", Plan: plan, Requests: requests, Charged: requests * 1000}
 	}
 	day := wire.Day{Head: wire.Now(), Epoch: 1, CountedCallers: map[string][]wire.Usage{}}
 	for i := range size.providers() {

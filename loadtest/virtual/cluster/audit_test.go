@@ -3,6 +3,7 @@ package cluster
 import (
 	"encoding/json"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
@@ -24,8 +25,8 @@ func (b *bench) auditLines(t *testing.T) (lines []string) {
 		}
 	}
 	clustertest.Decode(t, b.API("GET", "/api/v1/audit", "").Body, &audit)
-	for i := len(audit.Entries) - 1; i >= 0; i-- {
-		entry := audit.Entries[i]
+	for _, entry := range slices.Backward(audit.Entries) {
+
 		for _, c := range entry.Changes {
 			lines = append(lines, fmt.Sprintf("%s|%s|%s: %s -> %s", entry.Token, entry.Claimed, c.Path, string(c.Old), string(c.New)))
 		}

@@ -91,7 +91,7 @@ func (r *run) inherit(before earlierRuns) {
 		}
 		for range use.calls {
 			r.bill.Take(use.at.UnixNano(), 0, "", costs, false)
-			r.charges = append(r.charges, charge{&exchange{request: request{call: usual}, sent: use.at}, use.at})
+			r.charges = append(r.charges, charge{&exchange{call: usual, sent: use.at}, use.at})
 		}
 	}
 }

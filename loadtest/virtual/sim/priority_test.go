@@ -115,7 +115,7 @@ func (p *scenePlayer) send(from *caller, s client, respond func(served bool, ret
 
 // start schedules a client's requests, and counts their units by the time of the response.
 func (p *scenePlayer) start(name string, s client, served, refused *byPeriod) {
-	from := &caller{Caller: lease.Caller{Name: name, Rank: s.rank}}
+	from := &caller{Name: name, Rank: s.rank}
 	count := func(isServed bool, _ int64) {
 		counts := refused
 		if isServed {

@@ -232,7 +232,7 @@ func TestFirstNonceHasABatchReadItsStateWithTheReceipt(t *testing.T) {
 				}
 				r := b.post(batch(calls...))
 				b.wantUsedNonce(tx, r)
-				if mined := b.upstream.bodyFor(balance(tx)); !strings.Contains(r.Body, tx.Hash()) || !strings.Contains(r.Body, (response{Answer: e2e.Answer{Body: mined}}).result()) {
+				if mined := b.upstream.bodyFor(balance(tx)); !strings.Contains(r.Body, tx.Hash()) || !strings.Contains(r.Body, (response{Body: mined}).result()) {
 					t.Errorf("got %s, want the receipt and %s", r.Body, mined)
 				}
 			}

@@ -90,11 +90,11 @@ func TestRules(t *testing.T) {
 		},
 	}
 	for _, preset := range []string{"alchemy-payg", "helius-free", "infura-core", "quicknode"} {
-		bodies := row{setup: setup{provider: "preset: " + preset}, served: []request{req("GET", "/", read), req("HEAD", "/", "")}}
+		bodies := row{provider: "preset: " + preset, served: []request{req("GET", "/", read), req("HEAD", "/", "")}}
 		for _, method := range []string{"PUT", "PATCH", "DELETE", "OPTIONS"} {
 			bodies.served = append(bodies.served, req(method, "/v0/webhooks/1", `{"webhookURL":"https://app.example"}`))
 		}
-		calls := row{setup: setup{provider: "preset: " + preset, caller: allow("{rpc: eth_call}")}}
+		calls := row{provider: "preset: " + preset, caller: allow("{rpc: eth_call}")}
 		for _, path := range []string{"", "/", "/starknet/version/rpc/v0_8", "/ext/bc/C/rpc"} {
 			calls.served = append(calls.served, req("POST", path, read), req("POST", path, call("1", "eth_call", extra)), req("GET", path, read))
 		}

@@ -13,7 +13,7 @@ func TestBorrowedTokensExpireBeforeTheirOwnerEarnsThemAgain(t *testing.T) {
 	owner, _ := thinLease(0)
 	borrower, loan := thinLease(0)
 	loan.Seq, loan.Stamp, loan.Nonce, loan.Life = 2, 2, lentAt, quota.StandbyAfter-lentAt
-	loan.Granted = loan.Granted.Plus(quota.Part{Holding: quota.Holding{Capacity: burst * quota.Token}, Tokens: burst * quota.Token})
+	loan.Granted = loan.Granted.Plus(quota.Part{Capacity: burst * quota.Token, Tokens: burst * quota.Token})
 	borrower.Apply(lentAt, loan)
 	if level := borrower.level(lentAt); level != burst*quota.Token {
 		t.Fatalf("the node has borrowed %d micro-tokens", level)

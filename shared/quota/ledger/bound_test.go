@@ -156,7 +156,7 @@ func TestBoundToStore(t *testing.T) {
 func TestStoredHoldEndsWithTheLease(t *testing.T) {
 	for _, silent := range []bool{true, false} {
 		left := 60 * second
-		b := ledger.Inherited{Bound: ledger.Bound{Rate: 1, Hold: ledger.HoldFor(left, silent)}, Silent: silent}
+		b := ledger.Inherited{Rate: 1, Hold: ledger.HoldFor(left, silent), Silent: silent}
 		between(t, fmt.Sprint("end of the lease if silent is ", silent), b.End(), left, left+ms)
 	}
 	endless := ledger.Inherited{Bound: ledger.Unbounded(quota.Forever)}

@@ -107,7 +107,7 @@ func threeNodes(t *testing.T, p quota.Params) (cl *cluster, a, b, c *node) {
 
 // join adds a node, which has not reported yet.
 func (cl *cluster) join(id string) *node {
-	n := &node{cl: cl, ledger: cl.ledger, Member: ledger.Member{ID: id, Incarnation: 1}}
+	n := &node{cl: cl, ledger: cl.ledger, ID: id, Incarnation: 1}
 	n.start()
 	cl.nodes = append(cl.nodes, n)
 	return n

@@ -155,7 +155,7 @@ func (n *node) refund(tokens int64) {
 
 // restart replaces the node's process.
 func (n *node) restart() {
-	*n = node{cl: n.cl, ledger: n.ledger, Member: ledger.Member{ID: n.ID, Incarnation: n.Incarnation + 1}}
+	*n = node{cl: n.cl, ledger: n.ledger, ID: n.ID, Incarnation: n.Incarnation + 1}
 	n.start()
 }
 

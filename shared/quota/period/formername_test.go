@@ -30,7 +30,7 @@ func TestAShareUnderANameThatItsNodeHasForgottenIsUnaccounted(t *testing.T) {
 	s := newShelf()
 	s.Configure(s.now, layout(t, "p/a=X"))
 	s.spend(former, 20)
-	record := quota.PeriodRecord{Promises: &[]quota.PromiseEntry{{Node: "replaced", Promise: quota.Promise{Ceiling: 3 * unit}}}}
+	record := quota.PeriodRecord{Promises: &[]quota.PromiseEntry{{Node: "replaced", Ceiling: 3 * unit}}}
 	s.Ledger(former).standby = standby.New(record, s.Ledger(former).process)
 	s.Configure(s.now, layout(t, "p/b=X"))
 	s.Ledger(current).Report(s.now, "replaced", 2, true, quota.PeriodReport{Series: 2, Idle: true})

@@ -23,7 +23,7 @@ func newContest(limit int64) *contest {
 }
 
 func callerUse(name string, rank int, asked, used int64) quota.CallerUse {
-	return quota.CallerUse{Caller: quota.Caller{Name: name, Rank: rank}, Asks: true, Now: quota.Tally{Asked: asked * unit, Used: used * unit}}
+	return quota.CallerUse{Name: name, Rank: rank, Asks: true, Now: quota.Tally{Asked: asked * unit, Used: used * unit}}
 }
 
 // at moves to a second since the first minute began.
@@ -129,7 +129,7 @@ func TestNewLeaderLearnsTheLastPeriodFromNodes(t *testing.T) {
 	c, service := newContest(100), callerUse("service", 1, 5, 5)
 	service.Last = quota.Tally{Asked: 30 * unit, Used: 30 * unit}
 	a := c.at(10).spend(service, callerUse("job", 0, 70, 70))
-	want := []quota.CallerCeiling{{Caller: quota.Caller{Name: "job"}, Granted: 70 * unit, Kept: quota.Kept{Expected: 25 * unit}}}
+	want := []quota.CallerCeiling{{Name: "job", Granted: 70 * unit, Expected: 25 * unit}}
 	if !a.Competition.ListsCallers() || !slices.Equal(a.Competition.Ceilings, want) {
 		t.Errorf("the response has %+v, want %+v", a.Competition, want)
 	}
@@ -176,7 +176,7 @@ func TestIdleCallersAreForgotten(t *testing.T) {
 func TestNumberOfCompetitorsIsBounded(t *testing.T) {
 	c, uses := newContest(100), make([]quota.CallerUse, quota.MaxFlows+5)
 	for i := range uses {
-		uses[i] = quota.CallerUse{Caller: quota.Caller{Name: fmt.Sprint(i)}, Now: quota.Tally{Asked: quota.Forever, Used: -1}}
+		uses[i] = quota.CallerUse{Name: fmt.Sprint(i), Now: quota.Tally{Asked: quota.Forever, Used: -1}}
 	}
 	c.report("n", uses...)
 	if len(c.callers.all) != quota.MaxFlows {

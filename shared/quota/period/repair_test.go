@@ -110,7 +110,7 @@ func TestImportCountsOnceAfterALostStore(t *testing.T) {
 	for _, importFirst := range []bool{true, false} {
 		s, doc := newShelf(), smallLayout(t, "p/a=X")
 		usage := func(node string, units int64) []quota.Import {
-			return []quota.Import{{Portion: quota.Portion{Owner: Owners(doc)[0], Used: units * unit, Source: node}, End: s.now.Add(time.Hour)}}
+			return []quota.Import{{Owner: Owners(doc)[0], Used: units * unit, Source: node, End: s.now.Add(time.Hour)}}
 		}
 		s.Configure(s.now, doc)
 		s.Import(s.now, usage("first", 10))

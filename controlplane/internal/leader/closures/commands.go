@@ -17,7 +17,7 @@ import (
 // Close proposes to close a name until a time; zero means indefinitely. It replaces any earlier decision,
 // even a longer one.
 func (s *Closures) Close(now time.Time, name string, until time.Time, author, reason string) {
-	s.propose(now, closed{Closure: wire.Closure{Name: name, Author: author, Reason: reason}, until: until})
+	s.propose(now, closed{Name: name, Author: author, Reason: reason, until: until})
 }
 
 // Open proposes to open a name. For a key, that includes its disabled secrets and those that a provider has
@@ -35,7 +35,7 @@ func (s *Closures) Open(now time.Time, name, author, reason string) {
 		}
 	}
 	for _, name := range names {
-		s.propose(now, closed{Closure: wire.Closure{Name: name, Author: author, Reason: reason}, opened: true})
+		s.propose(now, closed{Name: name, Author: author, Reason: reason, opened: true})
 	}
 }
 
@@ -116,7 +116,7 @@ func (s *Closures) Rename(now time.Time, names map[string]string) {
 	for _, from := range slices.Sorted(maps.Keys(names)) {
 		if c := s.latest(from); c.holds(now) {
 			moved = append(moved, c)
-			s.propose(now, closed{Closure: wire.Closure{Name: from, Author: c.Author, Reason: wire.ReasonRenamed}, opened: true})
+			s.propose(now, closed{Name: from, Author: c.Author, Reason: wire.ReasonRenamed, opened: true})
 		}
 	}
 	for _, c := range moved {

@@ -61,7 +61,7 @@ func TestNodesOnlyRestoreLostCommands(t *testing.T) {
 
 // A command that a release stored by name is bound, too.
 func TestBind(t *testing.T) {
-	s := New(noon, 2, wire.StoredClosures{Closures: []wire.StoredClosure{{Closure: wire.Closure{Name: "key/a/1", LeftMS: -1, Author: "ann"}}}})
+	s := New(noon, 2, wire.StoredClosures{Closures: []wire.StoredClosure{{Name: "key/a/1", LeftMS: -1, Author: "ann"}}})
 	s.Bind(noon, "key/a/1", []string{"leaked"})
 	s.Bind(noon, "key/a/1", []string{"new"})
 	s.Bind(noon, "key/a/2", []string{"leaked"})

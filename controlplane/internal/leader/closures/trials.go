@@ -34,7 +34,7 @@ func (s *Closures) Reopen(now time.Time, name string) bool {
 	if c, ok := s.all[name]; !ok || !c.halfOpen(now) {
 		return false
 	}
-	s.all[name] = closed{Closure: wire.Closure{Name: name, Generation: s.next(), Since: now.UTC().Round(0)}, opened: true}
+	s.all[name] = closed{Name: name, Generation: s.next(), Since: now.UTC().Round(0), opened: true}
 	s.applied = s.decided
 	return true
 }

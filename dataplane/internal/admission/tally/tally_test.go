@@ -40,7 +40,7 @@ func TestIdleCallersLeaveReports(t *testing.T) {
 		t.Errorf("%d callers, want 50; in all %+v", len(callers), usage)
 	}
 	use(tally, "caller-999")
-	want := wire.Usage{Provider: "p", Account: "p/main", Plan: "plan", Caller: "caller-999", Series: 1001, Amounts: wire.Amounts{Requests: 1, Charged: 26_000}}
+	want := wire.Usage{Provider: "p", Account: "p/main", Plan: "plan", Caller: "caller-999", Series: 1001, Requests: 1, Charged: 26_000}
 	if _, callers := b.Report(6*idleAfter, true); len(callers) != 1 || callers[0] != want {
 		t.Errorf("after idling: %+v, want %+v", callers, want)
 	}

@@ -55,7 +55,7 @@ func TestClosedConnectionIsReplaced(t *testing.T) {
 			closeByServer(t, b)
 		}
 		sendUntilHeard(t, url, wire.AnswerSubject("n1"), []byte(goodAnswer), &answers)
-		sendUntilHeard(t, url, wire.KeySubject(wire.GossipBucket, "n2"), wire.EncodeAt(wire.GossipBucket, "n2", wire.Gossip{Head: wire.Head{V: wire.Version}, Node: "n2"}), &gossip)
+		sendUntilHeard(t, url, wire.KeySubject(wire.GossipBucket, "n2"), wire.EncodeAt(wire.GossipBucket, "n2", wire.Gossip{V: wire.Version, Node: "n2"}), &gossip)
 	}
 	h.mu.Lock()
 	defer h.mu.Unlock()

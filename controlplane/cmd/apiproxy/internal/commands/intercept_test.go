@@ -19,7 +19,7 @@ func TestInterceptedURLs(t *testing.T) {
 		fmt.Fprint(w, strings.TrimSpace(r.RequestURI+" "+r.Header.Get("X-Proxy-Token")))
 	}))
 	defer node.Close()
-	a := &app{Process: Process{Err: io.Discard, Lookup: func(string) (string, bool) { return "", false }}}
+	a := &app{Err: io.Discard, Lookup: func(string) (string, bool) { return "", false }}
 	options, err := a.interceptOptions([]string{
 		"coingecko", "alchemy", "infura", "etherscan", "coinmarketcap", "base=https://base-mainnet.g.alchemy.com/v2/KEY",
 		"quicknode=https://a.base.quiknode.pro", "other=https://rpc.example.com/eth/{key}",
@@ -100,7 +100,7 @@ func TestInterceptNamesTheRemedy(t *testing.T) {
 
 func TestInterceptStepsCoverJavaAndPHP(t *testing.T) {
 	var output strings.Builder
-	a := &app{Process: Process{Out: &output}}
+	a := &app{Out: &output}
 	a.printInterceptSteps(intercept.Options{Routes: new(intercept.Routes)}, netip.MustParseAddrPort("127.0.0.1:443"), "/trust", false)
 	for _, want := range []string{"JAVA_TOOL_OPTIONS=-Djavax.net.ssl.trustStore=/trust/ca.jks\n", "PHP's curl and wget, mount ca.pem over"} {
 		if !strings.Contains(output.String(), want) {

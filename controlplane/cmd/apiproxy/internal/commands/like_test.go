@@ -46,7 +46,7 @@ func TestLikeSharesEveryKindOfAccount(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		a := &app{Process: Process{Err: io.Discard}}
+		a := &app{Err: io.Discard}
 		patch, err := a.likePatch(doc, "base", "my_rpc", "base-mainnet", object{"retry": object{"times": 7}})
 		if err != nil {
 			t.Fatal(err)
@@ -79,7 +79,7 @@ callers:
 		t.Fatal(err)
 	}
 	var said strings.Builder
-	a := &app{Process: Process{Err: &said}}
+	a := &app{Err: &said}
 	patch, err := a.likePatch(doc, "base", "eth", "base-mainnet", object{})
 	if err != nil {
 		t.Fatal(err)

@@ -21,7 +21,7 @@ func TestNetworkGetsItsPriceAndProbe(t *testing.T) {
 		{"stark", "alchemy", "starknet-mainnet", "null", "starknet_blockNumber/starknet/version/rpc/v0_10"},
 		{"data", "alchemy", "api", "null", "/prices/v1/tokens/by-symbol?symbols=ETH"},
 	} {
-		a := &app{Process: Process{Err: io.Discard}}
+		a := &app{Err: io.Discard}
 		patch, err := a.likePatch(doc, row.name, row.like, row.network, object{})
 		if err != nil {
 			t.Fatal(err)

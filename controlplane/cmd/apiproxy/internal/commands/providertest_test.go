@@ -15,7 +15,7 @@ import (
 func TestUntrustedNodeAdvisesTLSCA(t *testing.T) {
 	node := httptest.NewTLSServer(http.NotFoundHandler())
 	defer node.Close()
-	a := &app{Process: Process{Lookup: func(string) (string, bool) { return "", false }}}
+	a := &app{Lookup: func(string) (string, bool) { return "", false }}
 	send := func() error {
 		doc := &config.Document{Providers: map[string]config.Provider{"weather": {}}}
 		_, err := a.test(t.Context(), nil, doc, "weather", testFlags{proxy: node.URL, path: "/"})

@@ -31,7 +31,7 @@ func TestReferencePage(t *testing.T) {
 	for _, row := range commandRow.FindAllStringSubmatch(pageSection(string(text), "All commands"), -1) {
 		rows[row[1]] = append(rows[row[1]], flagName.FindAllString(row[2], -1)...)
 	}
-	root := (&app{Process: Process{Out: io.Discard, Err: io.Discard}}).root()
+	root := (&app{Out: io.Discard, Err: io.Discard}).root()
 	root.InitDefaultHelpCmd()
 	root.InitDefaultCompletionCmd()
 	commands := map[string][]string{}

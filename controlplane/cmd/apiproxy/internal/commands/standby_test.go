@@ -9,11 +9,10 @@ import (
 )
 
 func TestAccountsNoteWindowsWithoutStandbyShares(t *testing.T) {
-	accounts := []client.Account{{Provider: "zerion", Account: status.Account{
+	accounts := []client.Account{{Provider: "zerion",
 		Name:    "default",
 		State:   status.AccountOK,
-		Windows: []status.Window{{Name: "day", Limit: 300}, {Name: "second", Limit: 1, NoStandby: 2}},
-	}}}
+		Windows: []status.Window{{Name: "day", Limit: 300}, {Name: "second", Limit: 1, NoStandby: 2}}}}
 	var out strings.Builder
 	err := drawTo(&out, func(to *table) { drawAccounts(to, accounts) })
 	if err != nil {
@@ -29,7 +28,7 @@ func TestLostTotalIsNotBlamedOnTheProvider(t *testing.T) {
 	month := status.Window{Name: "month", Limit: 300, Closed: &status.Closed{Reason: "total_unknown"}}
 	var out strings.Builder
 	err := drawTo(&out, func(to *table) {
-		drawAccounts(to, []client.Account{{Provider: "zerion", Account: status.Account{Windows: []status.Window{month}}}})
+		drawAccounts(to, []client.Account{{Provider: "zerion", Windows: []status.Window{month}}})
 	})
 	if err != nil || !strings.Contains(out.String(), "the total was lost") || strings.Contains(out.String(), "provider") {
 		t.Errorf("%v:\n%s", err, &out)

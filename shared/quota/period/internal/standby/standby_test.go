@@ -127,7 +127,7 @@ func TestARivalsRecordEndsTheFence(t *testing.T) {
 }
 
 func TestALaterPeriodHasNoStandbyUse(t *testing.T) {
-	entries := []quota.PromiseEntry{{Node: "a", Promise: quota.Promise{Ceiling: 50, Next: 20, Hold: 1}, Drawn: 30, Released: 5}}
+	entries := []quota.PromiseEntry{{Node: "a", Ceiling: 50, Next: 20, Hold: 1, Drawn: 30, Released: 5}}
 	s := New(quota.PeriodRecord{Promises: &entries}, func(string) Process { return nil })
 	s.MarkAbsent(func(string) (gone, dead bool) { return true, false }, false)
 	s.BeginPeriod()
