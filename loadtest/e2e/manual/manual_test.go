@@ -32,7 +32,6 @@ func TestBlocks(t *testing.T) {
 }
 
 func TestPages(t *testing.T) {
-	rig.RequireCertFile(t)
 	if !*update {
 		e2e.Slow(t)
 	}

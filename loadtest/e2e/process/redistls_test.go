@@ -16,7 +16,6 @@ import (
 // With REDIS_TLS nodes share their cache in a Redis whose certificate the system trusts, and
 // in no other.
 func TestRedisWithTLS(t *testing.T) {
-	rig.RequireCertFile(t)
 	redis, provider, relay := e2e.StartRedis(t), startProvider(t), httptest.NewTLSServer(nil)
 	t.Cleanup(relay.Close)
 	trusted, err := rig.WriteTrusted(t.TempDir(), relay.Certificate().Raw)

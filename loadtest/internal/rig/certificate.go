@@ -4,8 +4,6 @@ import (
 	"encoding/pem"
 	"os"
 	"path/filepath"
-	"runtime"
-	"testing"
 )
 
 // WriteTrusted writes a certificate, given as DER, to a file in dir. A process trusts it if
@@ -13,12 +11,4 @@ import (
 func WriteTrusted(dir string, certificate []byte) (file string, err error) {
 	file = filepath.Join(dir, "trusted.pem")
 	return file, os.WriteFile(file, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: certificate}), 0o600)
-}
-
-// RequireCertFile skips a test that relies on SSL_CERT_FILE where Go ignores that variable.
-func RequireCertFile(t testing.TB) {
-	t.Helper()
-	if runtime.GOOS == "darwin" {
-		t.Skip("SKIP: Go ignores SSL_CERT_FILE on macOS")
-	}
 }

@@ -12,14 +12,12 @@ import (
 	"testing"
 	"time"
 
-	"apiproxy.internal/loadtest/internal/rig"
 	"apiproxy.internal/shared/testkit/porttest"
 )
 
 // Certificates that nobody should trust and servers that do not get as far as
 // one. A TLS failure is not retried: it would come again.
 func TestTLS(t *testing.T) {
-	rig.RequireCertFile(t)
 	config := func(c tls.Certificate, change func(*tls.Config)) *tls.Config {
 		conf := &tls.Config{Certificates: []tls.Certificate{c}, MinVersion: tls.VersionTLS10}
 		if change != nil {

@@ -7,17 +7,12 @@ import (
 	"strings"
 	"sync"
 	"testing"
-
-	"apiproxy.internal/loadtest/internal/rig"
 )
 
 // Bytes that come after an answer was complete are no answer to anybody.
 func TestLateBytes(t *testing.T) {
 	for _, secure := range []bool{false, true} {
 		t.Run(fmt.Sprintf("tls %v", secure), func(t *testing.T) {
-			if secure {
-				rig.RequireCertFile(t)
-			}
 			t.Parallel()
 			var mu sync.Mutex
 			var last *peer
