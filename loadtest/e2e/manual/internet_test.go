@@ -7,8 +7,6 @@ import (
 	"crypto/x509"
 	"encoding/json"
 	"fmt"
-	"io"
-	"net"
 	"net/http"
 	"net/http/httptest"
 	"strings"
@@ -17,6 +15,7 @@ import (
 
 	"github.com/gorilla/websocket"
 
+	"apiproxy.internal/loadtest/e2e"
 	"apiproxy.internal/loadtest/internal/rig"
 )
 
@@ -49,34 +48,9 @@ func newInternet(t *testing.T) internet {
 	hosts.TLS = &tls.Config{Certificates: []tls.Certificate{{Certificate: [][]byte{certificate}, PrivateKey: private}}}
 	hosts.StartTLS()
 	t.Cleanup(hosts.Close)
-	egress := httptest.NewServer(tunnelTo(hosts.Listener.Addr().String()))
+	egress := httptest.NewServer(e2e.TunnelTo(hosts.Listener.Addr().String()))
 	t.Cleanup(egress.Close)
 	return internet{url: egress.URL, trusted: trusted}
-}
-
-func tunnelTo(addr string) http.HandlerFunc {
-	return func(w http.ResponseWriter, r *http.Request) {
-		if r.Method != http.MethodConnect {
-			http.Error(w, "the test has no such host", http.StatusBadGateway)
-			return
-		}
-		far, err := net.Dial("tcp", addr)
-		if err != nil {
-			http.Error(w, err.Error(), http.StatusBadGateway)
-			return
-		}
-		defer far.Close()
-		near, _, err := http.NewResponseController(w).Hijack()
-		if err != nil {
-			return
-		}
-		fmt.Fprint(near, "HTTP/1.1 200 OK\r\n\r\n")
-		go func() {
-			io.Copy(near, far)
-			near.Close()
-		}()
-		io.Copy(far, near)
-	}
 }
 
 // respond stands in for all providers. It wants a key of the proxy, and no caller's token.

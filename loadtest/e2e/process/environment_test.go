@@ -91,13 +91,14 @@ func TestSpansNameTheirServiceAndServerButNoKey(t *testing.T) {
 		}
 	}))
 	t.Cleanup(server.Close)
-	// The server is also the egress proxy, so that no name is resolved.
+	egress := httptest.NewServer(e2e.TunnelTo(server.Listener.Addr().String()))
+	t.Cleanup(egress.Close)
 	configuration := fmt.Sprintf(`
 tracing: {endpoint: %[1]q, sample: 100%%}
-proxy: {egress_proxy: {url: %[1]q}}
+proxy: {egress_proxy: {url: %[3]q}}
 providers:
   shop: {upstream: "http://%[2]s.shop.test:8545", auth: {type: query, param: key, value_env: SHOP_KEY}}
-`, server.URL, key)
+`, server.URL, key, egress.URL)
 	p := runIn(t, map[string]string{"OTEL_SERVICE_NAME": "egress-staging", "SHOP_KEY": key}, configuration, "-")
 	if _, _, err := p.get("/shop/item"); err != nil {
 		t.Fatal(err)

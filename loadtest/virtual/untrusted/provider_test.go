@@ -149,7 +149,7 @@ const urlEncoded = "application/x-www-form-urlencoded"
 
 func compressed(method, target, body string) request {
 	var packed strings.Builder
-	w := gzip.NewWriter(&packed)
+	w, _ := gzip.NewWriterLevel(&packed, gzip.BestCompression) // The default level leaves a short text readable.
 	io.WriteString(w, body)
 	w.Close()
 	return req(method, target, packed.String(), "Content-Encoding", "gzip")
