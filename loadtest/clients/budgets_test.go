@@ -81,7 +81,7 @@ type mixedRun struct {
 
 func newMixedRun(t *testing.T, controllers, nodes int) *mixedRun {
 	r := &mixedRun{
-		billingMock: billingMock{calls: randomCalls(), bills: map[budgetKey]int{}}, t: t, tokens: map[string]string{},
+		calls: randomCalls(), bills: map[budgetKey]int{}, t: t, tokens: map[string]string{},
 		inputInFlight: map[budgetKey]int{}, mostInputInFlight: map[budgetKey]int{}, refusedForThePeriod: map[budgetKey]int{},
 	}
 	r.transport.MaxIdleConnsPerHost = parallelCalls

@@ -48,14 +48,14 @@ func TestPresetOverrides(t *testing.T) {
 
 func TestPresetProblems(t *testing.T) {
 	for own, want := range map[string]string{
-		"preset: free":                                                            "use one of: alchemy alchemy-free",
-		"preset: '${ALCHEMY_PLAN}'":                                               "ALCHEMY_PLAN does not name a preset",
-		"preset: [alchemy]":                                                       "expected text",
-		"preset: alchemy, auth: 5":                                                "expected an object",
-		"preset: gemini, auth: {bearer_paths: [x]}":                               "bearer_paths[0]",
-		"preset: alchemy, auth: {bearer_paths: [/x]}":                             "does not apply to auth type path",
-		"preset: alchemy, auth: {key_after: [x]}":                                 "key_after[0]",
-		"preset: alchemy, cache_bypass: [jobs]":                                   "cache_bypass[0]",
+		"preset: free":                                "use one of: alchemy alchemy-free",
+		"preset: '${ALCHEMY_PLAN}'":                   "ALCHEMY_PLAN does not name a preset",
+		"preset: [alchemy]":                           "expected text",
+		"preset: alchemy, auth: 5":                    "expected an object",
+		"preset: gemini, auth: {bearer_paths: [x]}":   "bearer_paths[0]",
+		"preset: alchemy, auth: {bearer_paths: [/x]}": "does not apply to auth type path",
+		"preset: alchemy, auth: {key_after: [x]}":     "key_after[0]",
+		"preset: alchemy, cache_bypass: [jobs]":       "cache_bypass[0]",
 		`preset: alchemy, signals: [{status: 400, means: pending, hint: "a\nb"}]`: "signals[0].hint",
 	} {
 		_, _, err := ParseFile([]byte("providers: {alchemy: {"+own+"}}"), func(string) (string, bool) { return "canary", true })

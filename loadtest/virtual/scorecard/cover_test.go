@@ -77,7 +77,7 @@ var covers = []cover{
 }
 
 func coverSuite() suite {
-	s := suite{card: card{name: "covers", columns: coverColumns, groupColumns: coverColumns}, summarize: func(_, _ table) {}}
+	s := suite{name: "covers", columns: coverColumns, groupColumns: coverColumns, summarize: func(_, _ table) {}}
 	each := func(do func(name string, c cover, nodes int)) {
 		for _, c := range covers {
 			for _, nodes := range []int{1, 3} {

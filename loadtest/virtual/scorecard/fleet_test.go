@@ -40,7 +40,7 @@ func (w workload) rowName(nodes int) string { return fmt.Sprint(w.name, "/", nod
 
 func fleetSuite() suite {
 	s := suite{
-		card:      card{name: "fleet", columns: fleetColumns, groupColumns: fleetGroupColumns},
+		name: "fleet", columns: fleetColumns, groupColumns: fleetGroupColumns,
 		measure:   measureFleet,
 		summarize: printBehindOneNode,
 		faults:    judgeBesideOneNode,

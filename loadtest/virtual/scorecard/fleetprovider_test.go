@@ -30,7 +30,7 @@ type provider struct {
 }
 
 func newProvider(w workload) *provider {
-	return &provider{workload: w, chain: chain{genesis: time.Now(), blockTime: cmp.Or(w.blockTime, ethereumBlockTime)}}
+	return &provider{workload: w, genesis: time.Now(), blockTime: cmp.Or(w.blockTime, ethereumBlockTime)}
 }
 
 func (p *provider) respond(q scripted.Request) scripted.Response {

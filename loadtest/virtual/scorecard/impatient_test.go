@@ -88,7 +88,7 @@ func impatientSuite() suite {
 		{name: "stale"}, {name: "direct_lost"}, {name: "direct_paid"}, {name: "direct_waited"}, {name: "reads"},
 	}
 	s := suite{
-		card:      card{name: "impatient", columns: columns, groupColumns: []column{{"lost", 1.05, 20}, {"paid", 1.1, 30}, {"waited", 1.25, 60}}},
+		name: "impatient", columns: columns, groupColumns: []column{{"lost", 1.05, 20}, {"paid", 1.1, 30}, {"waited", 1.25, 60}},
 		measure:   measureImpatience,
 		summarize: printImpatientTotals,
 	}

@@ -28,7 +28,7 @@ var outageGroupColumns = []column{{"lost", 1.05, 20}, {"attempts", 1.1, 30}, {"f
 
 func outageSuite() suite {
 	s := suite{
-		card:      card{name: "outages", columns: outageColumns, groupColumns: outageGroupColumns},
+		name: "outages", columns: outageColumns, groupColumns: outageGroupColumns,
 		measure:   measureOutages,
 		summarize: printOutageTotals,
 	}

@@ -111,7 +111,7 @@ func overloadSuite() suite {
 		{name: "served"}, {name: "job_served"}, {name: "paid"}, {name: "waited"},
 		{name: "direct_lost"}, {name: "direct_served"}, {name: "direct_job_served"}, {name: "direct_paid"}, {name: "direct_waited"},
 	}
-	s := suite{card: card{name: "overload", columns: columns, groupColumns: columns}, measure: measureOverloads, summarize: printImpatientTotals}
+	s := suite{name: "overload", columns: columns, groupColumns: columns, measure: measureOverloads, summarize: printImpatientTotals}
 	for _, c := range crowdings() {
 		r := row{name: c.name, group: c.name}
 		if c.nodes > 1 || len(c.flows) > 1 {

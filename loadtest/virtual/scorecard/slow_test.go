@@ -81,7 +81,7 @@ func slowCells() (cells []slowCell) {
 func refusals(provider string) column { return column{provider, 1.1, 5} }
 
 func slowSuite() suite {
-	s := suite{card: card{name: "slow"}, measure: measureSlow, summarize: func(_, _ table) {}, faults: slowFaults}
+	s := suite{name: "slow", measure: measureSlow, summarize: func(_, _ table) {}, faults: slowFaults}
 	for _, provider := range slowProviders {
 		s.columns = append(s.columns, refusals(provider), column{name: "dead_" + provider})
 		s.groupColumns = append(s.groupColumns, column{provider, 1.25, 30})
