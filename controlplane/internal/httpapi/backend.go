@@ -115,6 +115,7 @@ var (
 	ErrConflict    = errors.New("this cannot be done now")                  // 409
 	ErrUnavailable = errors.New("the configuration store is unavailable")   // 503; nothing was changed
 	ErrDeposed     = errors.New("another controller has become the leader") // 503; nothing was changed
+	ErrNoNode      = errors.New("no node has reported to this controller")  // 503; nothing was changed
 	ErrUncertain   = errors.New("the configuration store did not reply")    // 504; the change may have been made
 	ErrTooLarge    = errors.New("the message is too large for NATS")        // 413; nothing was changed
 	ErrFull        = errors.New("the disk of the control plane is full")    // 507; nothing was changed

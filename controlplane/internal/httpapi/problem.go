@@ -123,6 +123,8 @@ func answerTo(err error) (answer *Problem, logged bool) {
 			with("Retry-After", "1"), true
 	case errors.Is(err, ErrDeposed):
 		return refuse(http.StatusServiceUnavailable, "Nothing was changed: %v. Try again in a moment.", err).with("Retry-After", "1").with(passedOn, "1"), true
+	case errors.Is(err, ErrNoNode):
+		return refuse(http.StatusServiceUnavailable, "Nothing was changed: %v, and only nodes can read the disabled secret. Start a node, and repeat the command.", err), false
 	case errors.Is(err, ErrUncertain), errors.Is(err, context.DeadlineExceeded):
 		return refuse(http.StatusGatewayTimeout, "The change may or may not have been made: %v. Look at the current state before you repeat it.", err), true
 	case errors.Is(err, ErrTooLarge):

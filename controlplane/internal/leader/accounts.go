@@ -64,12 +64,11 @@ func (l *Leader) bindKeys(now time.Time) {
 		ids = slices.Collect(maps.Keys(l.nodes))
 	}
 	for _, id := range ids {
-		n := l.nodes[id]
-		if n == nil || n.inventory == nil || n.inventory.Revision != l.origin.Revision || l.Diverged(id) {
+		if !l.hasCurrentInventory(id) {
 			// The node's configuration is another or unknown, so its key names may mean other keys.
 			continue
 		}
-		for key, secret := range n.inventory.Secrets {
+		for key, secret := range l.nodes[id].inventory.Secrets {
 			if l.closable[key] && !slices.Contains(secrets[key], secret) {
 				secrets[key] = append(secrets[key], secret)
 			}

@@ -23,12 +23,17 @@ func (b *Backend) DisabledCallers() map[string]httpapi.Suspension {
 
 // commandOnCaller is what the leader has to do to disable or enable a caller or a token.
 func (b *Backend) commandOnCaller(h httpapi.Holder, out bool, s httpapi.Suspension) (func(*leader.Leader, time.Time) wire.Generation, error) {
-	shown, known := path.Join(h.Caller, h.Token), false
-	if !b.ask(func(l *leader.Leader, _ time.Time) { known = l.CallerClosures(h.Caller, h.Token) != nil }) {
+	shown, known, isPossible := path.Join(h.Caller, h.Token), false, false
+	if !b.ask(func(l *leader.Leader, now time.Time) {
+		known, isPossible = l.CallerClosures(h.Caller, h.Token) != nil, out || l.CanEnableCaller(now, h.Caller, h.Token)
+	}) {
 		return nil, httpapi.ErrDeposed
 	}
 	if !known {
 		return nil, fmt.Errorf("%w: no caller or token has this name; apiproxy callers list shows them", httpapi.ErrUnknown)
+	}
+	if !isPossible {
+		return nil, httpapi.ErrNoNode
 	}
 	return func(l *leader.Leader, now time.Time) wire.Generation {
 		names := l.CallerClosures(h.Caller, h.Token)

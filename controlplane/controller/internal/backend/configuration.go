@@ -81,12 +81,17 @@ func (b *Backend) Publish(ctx context.Context, change configstore.Change, edit f
 // awaitTotals lets a new leader hear the nodes before a change. After a lost store only they know the
 // totals, and under names that the change might end.
 func (b *Backend) awaitTotals(ctx context.Context) {
+	b.awaitNodes(ctx, func(l *leader.Leader, now time.Time) bool {
+		return !l.HasPeriods() || l.KnowsTotals(now) && l.Outranked() == 0
+	})
+}
+
+// awaitNodes waits up to 3 s until the leader has heard enough.
+func (b *Backend) awaitNodes(ctx context.Context, hasHeard func(*leader.Leader, time.Time) bool) {
 	const step, longest = 50 * time.Millisecond, 3 * time.Second
 	for range longest / step {
 		known := true
-		b.ask(func(l *leader.Leader, now time.Time) {
-			known = !l.HasPeriods() || l.KnowsTotals(now) && l.Outranked() == 0
-		})
+		b.ask(func(l *leader.Leader, now time.Time) { known = hasHeard(l, now) })
 		if known {
 			return
 		}

@@ -14,6 +14,9 @@ import (
 
 // Suspend takes an account, a key, a node, a caller or a token out of use, or brings it back.
 func (b *Backend) Suspend(ctx context.Context, h httpapi.Holder, out bool, s httpapi.Suspension) (heard func(context.Context) []string, err error) {
+	if h.Caller != "" || h.Key != "" {
+		b.awaitNodes(ctx, func(l *leader.Leader, now time.Time) bool { return !l.AwaitsSecrets(now) })
+	}
 	b.orders.Lock()
 	defer b.orders.Unlock()
 	command, err := b.commandOn(h, out, s)
@@ -48,6 +51,13 @@ func (b *Backend) commandOn(h httpapi.Holder, out bool, s httpapi.Suspension) (f
 		return b.commandOnCaller(h, out, s)
 	}
 	name, err := b.closureOf(h)
+	if err == nil && !out {
+		b.ask(func(l *leader.Leader, now time.Time) {
+			if !l.CanOpen(now, name) {
+				err = httpapi.ErrNoNode
+			}
+		})
+	}
 	return func(l *leader.Leader, now time.Time) wire.Generation {
 		if out {
 			return l.Close(now, name, s.Until, s.Author, s.Reason)

@@ -1,0 +1,138 @@
+package cluster
+
+import (
+	"fmt"
+	"net/http"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"apiproxy.internal/loadtest/e2e"
+	"apiproxy.internal/loadtest/internal/clustertest"
+	"apiproxy.internal/loadtest/internal/rig"
+)
+
+const (
+	fileToken = "the-token-of-the-web"
+	fileKey   = "the-key-of-the-provider"
+)
+
+// secretHolders are the paths of what has a secret that only nodes can read.
+var secretHolders = map[string]string{
+	"caller": "/api/v1/callers/web/",
+	"token":  "/api/v1/callers/web/tokens/1/",
+	"key":    "/api/v1/accounts/up/default/keys/1/",
+}
+
+type secretsBench struct {
+	*bench
+	files clustertest.Files
+}
+
+func startWithSecretFiles(t *testing.T) secretsBench {
+	files := clustertest.NewFiles(t)
+	upstream := e2e.NewServer(t, http.HandlerFunc(func(http.ResponseWriter, *http.Request) {})).URL
+	return secretsBench{start(t, 2, keyFileConfig(upstream, files.Write("key", fileKey))+fmt.Sprintf(
+		"proxy: {unknown_callers: refuse}\ncallers: {web: {tokens: [{value_file: %q}]}}", files.Write("token", fileToken))), files}
+}
+
+// wantServed lets the cluster settle, so that a command which is undone shows.
+func (b secretsBench) wantServed(want bool, token string) {
+	b.T.Helper()
+	time.Sleep(10 * time.Second) // virtual
+	for _, url := range b.URLs("/up/x") {
+		if a, err := b.Try("POST", url, "", "X-Proxy-Token", token); err != nil || (a.Status == 200) != want {
+			b.T.Errorf("%s gives %d %.200s %v, want served: %v", url, a.Status, a.Body, err, want)
+		}
+	}
+}
+
+func (b secretsBench) stopAll() {
+	for _, n := range b.Nodes {
+		rig.Must(b.T, n.Stop(b.T.Context()))
+	}
+	b.MustStopController()
+}
+
+func (b secretsBench) startNodes() {
+	for i := range b.Nodes {
+		rig.Must(b.T, b.RestartNode(i))
+	}
+}
+
+func TestEnablingJustAfterAControllersStartHolds(t *testing.T) {
+	for holder, path := range secretHolders {
+		for lost, folder := range map[string]string{"nothing": "none", "the store": "nats", "the disk": ""} {
+			for _, delay := range []time.Duration{0, 200 * time.Millisecond, 1500 * time.Millisecond} {
+				e2e.RunVirtual(t, fmt.Sprint(holder, ", ", lost, " is lost, nodes return after ", delay), func(t *testing.T) {
+					b := startWithSecretFiles(t)
+					b.API("POST", path+"disable?wait=10s", "")
+					b.wantServed(false, fileToken)
+					b.MustStopController()
+					rig.Must(t, os.RemoveAll(filepath.Join(b.Dir, "controller", folder)))
+					b.Cut()
+					rig.Must(t, b.StartController())
+					time.AfterFunc(delay, b.Heal)
+					b.API("POST", path+"enable", "")
+					b.wantServed(true, fileToken)
+				})
+			}
+		}
+	}
+}
+
+func TestEnablingWithoutNodesHoldsOrIsRefused(t *testing.T) {
+	for holder, path := range secretHolders {
+		for _, row := range []struct {
+			name                  string
+			before, after, isDone bool // It is disabled before and after the restart.
+		}{
+			{"never disabled", false, false, true},
+			{"disabled without nodes", false, true, true},
+			{"disabled beside nodes", true, false, holder == "key"}, // A key's command has recorded its secret.
+			{"disabled twice", true, true, false},
+		} {
+			e2e.RunVirtual(t, holder+", "+row.name, func(t *testing.T) {
+				b := startWithSecretFiles(t)
+				if row.before {
+					b.API("POST", path+"disable?wait=10s", "")
+				}
+				b.stopAll()
+				rig.Must(t, b.StartController())
+				if row.after {
+					b.API("POST", path+"disable", "")
+				}
+				a, err := b.Try("POST", b.ControlURL()+path+"enable", "", "Authorization", "Bearer "+clustertest.Token)
+				rig.Must(t, err)
+				isRefused := a.Status == 503 && strings.Contains(a.Body, "Start a node")
+				if (a.Status == 200) != row.isDone || isRefused == row.isDone {
+					t.Fatalf("%d %s", a.Status, a.Body)
+				}
+				b.startNodes()
+				b.wantServed(row.isDone, fileToken)
+				b.API("POST", path+"enable", "")
+				b.wantServed(true, fileToken)
+			})
+		}
+	}
+}
+
+func TestEarlyEnablingLeavesAReplacedTokenDisabled(t *testing.T) {
+	const replacement = "the-new-token-of-the-web"
+	for _, holder := range []string{"caller", "token"} {
+		e2e.RunVirtual(t, holder, func(t *testing.T) {
+			b := startWithSecretFiles(t)
+			b.API("POST", secretHolders[holder]+"disable?wait=10s", "")
+			b.files.Write("token", replacement)
+			b.wantServed(false, replacement)
+			b.MustStopController()
+			rig.Must(t, b.StartController())
+			b.API("POST", secretHolders[holder]+"enable", "")
+			b.wantServed(true, replacement)
+			b.files.Write("token", fileToken)
+			b.wantServed(false, fileToken)
+		})
+	}
+}
