@@ -12,11 +12,21 @@ import (
 	"apiproxy.internal/shared/config"
 )
 
+// withoutChain is Alchemy's preset as a provider that does not follow the chain.
+const withoutChain = "alchemy, jsonrpc: {chain: none, network_by_url: false}"
+
+// plainRPC has the methods of Alchemy's preset, and does not follow the chain.
+func plainRPC() *config.JSONRPC {
+	settings := *config.Default().Providers["alchemy"].JSONRPC
+	settings.Chain, settings.NetworkByURL = "", false
+	return &settings
+}
+
 // speaksRPC makes the bench's provider one that speaks JSON-RPC, with the preset's
 // methods.
 func speaksRPC(doc *config.Document) {
 	api := doc.Providers["api"]
-	preset := *config.Default().Providers["alchemy"].JSONRPC
+	preset := *plainRPC()
 	preset.MaxBatch = 20
 	api.Protocol, api.JSONRPC = config.ProtocolJSONRPC, &preset
 	doc.Providers["api"] = api

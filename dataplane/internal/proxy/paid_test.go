@@ -49,8 +49,7 @@ func TestWhyPaid(t *testing.T) {
 				api := doc.Providers["api"]
 				api.CacheKey = test.key
 				if test.isRPC {
-					alchemy := config.Default().Providers["alchemy"]
-					api.Protocol, api.JSONRPC = alchemy.Protocol, alchemy.JSONRPC
+					api.Protocol, api.JSONRPC = config.ProtocolJSONRPC, plainRPC()
 				}
 				doc.Providers["api"] = api
 			})

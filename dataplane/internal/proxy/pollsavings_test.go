@@ -79,7 +79,7 @@ func TestPollsThatSaveNothingStop(t *testing.T) {
 			return repeats(readLatest, receiptIn(uint64(1<<20+n)))(n)
 		}},
 	} {
-		with, without := billsOf(t, "alchemy-free", h, h), billsOf(t, "alchemy", h, h)
+		with, without := billsOf(t, "alchemy-free", h, h), billsOf(t, withoutChain, h, h)
 		if with[0] > without[0]+trial || with[1] > without[1] || (h.fields != nil && with[0] > without[0]) {
 			t.Errorf("%s: %d units with chain: evm, and %d without", name, with, without)
 		}
@@ -91,7 +91,7 @@ func TestPollsResumeWhenTheyWouldSave(t *testing.T) {
 		{every: 2100 * time.Millisecond, body: repeats(balances(1)...)},
 		{every: time.Second, body: repeats(balances(5)...)},
 	}
-	with, without := billsOf(t, "alchemy-free", habits...)[1], billsOf(t, "alchemy", habits...)[1]
+	with, without := billsOf(t, "alchemy-free", habits...)[1], billsOf(t, withoutChain, habits...)[1]
 	if with > without*6/10 {
 		t.Errorf("%d units with chain: evm, and %d without", with, without)
 	}

@@ -111,7 +111,7 @@ func TestFollowingTheChainDoesNotRaiseTheBill(t *testing.T) {
 		{blockTime: s, period: 4 * s, reads: 5, withReceipt: true},
 	} {
 		with := w.bill(t, "alchemy-free")
-		without := w.bill(t, "alchemy")
+		without := w.bill(t, withoutChain)
 		t.Logf("%+v: %d units with chain: evm, and %d without", w, with, without)
 		if with > without+without/10 {
 			t.Error("that is more than a tenth more")

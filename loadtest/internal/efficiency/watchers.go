@@ -33,7 +33,7 @@ func (e *Efficiency) watchers(ctx context.Context) error {
 		c := &all[i]
 		c.one = watchRun{preset: "alchemy-free", libraries: ethers}
 		c.mixed = watchRun{preset: "alchemy-free", libraries: libraries.All}
-		c.plain = watchRun{preset: "alchemy", libraries: ethers}
+		c.plain = watchRun{preset: "alchemy, jsonrpc: {chain: none, network_by_url: false}", libraries: ethers}
 		for _, w := range []*watchRun{&c.one, &c.mixed, &c.plain} {
 			running.Go(func() { w.err = e.watch(ctx, w, nodes) })
 		}

@@ -129,7 +129,7 @@ func TestNewestStateFailsOverWithTheHead(t *testing.T) {
 }
 
 func TestFailingBatchesAreListedAndServedStale(t *testing.T) {
-	for _, preset := range []string{"alchemy", "alchemy-free"} {
+	for _, preset := range []string{"alchemy", "alchemy\n    jsonrpc: {chain: none}", "alchemy-free"} {
 		standalone(t, preset, func(t *testing.T, launch func(string) *e2e.Cluster) {
 			first := newRPCNode("first")
 			c := launch(strings.Replace(spareConfig(t, first, nil, 0), "alchemy-free", preset, 1))

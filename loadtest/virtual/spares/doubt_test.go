@@ -13,6 +13,9 @@ import (
 	"apiproxy.internal/loadtest/fakeprovider"
 )
 
+// withoutChain is a provider whose upstreams' heads are not compared.
+const withoutChain = "preset: alchemy, plan: alchemy-payg, jsonrpc: {chain: none, network_by_url: false}"
+
 // The scorecard's table "covers" has the outages that a second opinion hides. These tests mostly have what it must not do.
 
 var doubtful = failure{status: 200, code: -32603, message: "Internal error"}
@@ -116,7 +119,7 @@ func TestSecondOpinionNeverMisleads(t *testing.T) {
 	}
 	run(t, "a spare whose head is not compared", 1, func(_ *testing.T, b *bench) {
 		b.spare.lag = 3
-		b.start("preset: alchemy, plan: alchemy-payg")
+		b.start(withoutChain)
 		head := b.head()
 		b.first.fail(doubtful)
 		b.wantInternalErrors(b.post(logsUpTo(head, 5, 0)), b.post(rpc("eth_getTransactionCount", `"0x00000000000000000000000000000000000000aa","latest"`)))
@@ -136,7 +139,7 @@ func TestSecondOpinionNeverMisleads(t *testing.T) {
 		run(t, "the spare responds with "+name, 1, func(_ *testing.T, b *bench) {
 			b.first.fail(doubtful)
 			b.spare.replaceWith(spare)
-			b.start("preset: alchemy, plan: alchemy-payg")
+			b.start(withoutChain)
 			b.wantInternalErrors(every(sec, 8, b.waiting(patient).balance)...)
 		})
 		run(t, "the spare of a REST route responds with "+name, 1, func(t *testing.T, b *bench) {
@@ -296,7 +299,7 @@ func TestSignOfLifeIsNoResult(t *testing.T) {
 // The spare's list could not be used, and an indexer's ranges would spend the quota that other reads need.
 func TestLogsGetNoSecondOpinion(t *testing.T) {
 	tooMany := failure{status: 200, code: -32603, message: "query returned more than 10000 results"}
-	for _, settings := range []string{alchemyPaid, "preset: alchemy, plan: alchemy-payg"} {
+	for _, settings := range []string{alchemyPaid, withoutChain} {
 		for name, prepare := range map[string]func(spare *upstream){
 			"serves":  func(*upstream) {},
 			"refuses": func(spare *upstream) { spare.fail(tooMany, getLogs) },

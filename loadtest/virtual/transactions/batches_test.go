@@ -61,7 +61,7 @@ func billedBatch(names string, client, i int) string {
 
 // A page of ethers on a fast chain. Directly it costs 55,000 units, and the bound is 5 % above 0.10.0.
 func TestPricesBesideANonceComeFromTheCache(t *testing.T) {
-	for _, preset := range []string{"alchemy-payg", "alchemy"} {
+	for _, preset := range []string{"alchemy-payg", "alchemy", withoutChain} {
 		e2e.RunVirtual(t, preset, func(t *testing.T) {
 			w := newWorld(scene{BlockTime: 250 * ms, Latency: 15 * ms, Slowest: ms, Preset: preset}, 1)
 			b := w.connect(t, 1)

@@ -45,7 +45,7 @@ func drawScene(seed int) scene {
 		LinkDelay:  seeded.Pick(d, e2e.LinkDelay, 3*ms),
 		Pause:      seeded.Pick(d, 400*ms, time.Second, 2*time.Second),
 		Trouble:    seeded.Pick(d, "", "", "", "503", "throttles"),
-		Preset:     seeded.Pick(d, "alchemy-payg", "alchemy-payg", "alchemy-payg", "alchemy"),
+		Preset:     seeded.Pick(d, "alchemy-payg", "alchemy-payg", "alchemy-payg", withoutChain),
 		BatchOneIn: seeded.Pick(d, 1, 2, 5),
 		Calls:      []string{"balance", "nonce", "receipt"},
 	}

@@ -170,6 +170,25 @@ func TestReadsReturnToTheFirstUpstreamAfterASpareHasShownANonce(t *testing.T) {
 	})
 }
 
+func TestEachEVMPresetComparesHeads(t *testing.T) {
+	for _, preset := range []string{"alchemy", "alchemy-free", "alchemy-payg", "infura-core", "quicknode"} {
+		for _, lag := range []time.Duration{0, 4 * blockTime} {
+			onOneAndThree(t, fmt.Sprint(preset, " ", lag), func(t *testing.T, nodes int) {
+				b, spare := startPair(t, nodes, blockTime, "plan: daily, preset: "+preset)
+				time.Sleep(time.Minute) // virtual
+				spare.with(func() { spare.lag = lag })
+				b.postAtAll(rpc("eth_blockNumber", ""))
+				b.upstream.with(func() { b.upstream.failing = "*" })
+				for _, r := range b.postAtAll(balance(timeline.Transaction{Sender: address(0)})) {
+					if isServed := r.result() != ""; isServed != (lag == 0) {
+						t.Errorf("got %v", r)
+					}
+				}
+			})
+		}
+	}
+}
+
 func TestOlderStateIsMarkedWhereHeadsAreNotCompared(t *testing.T) {
 	for settings, header := range map[string][]string{
 		"protocol: jsonrpc, plan: daily, auth: {type: bearer}":                        nil,
