@@ -136,3 +136,39 @@ func TestEarlyEnablingLeavesAReplacedTokenDisabled(t *testing.T) {
 		})
 	}
 }
+
+func TestWaitingEnableDoesNotUndoALaterDisable(t *testing.T) {
+	for holder, path := range secretHolders {
+		for _, gap := range []time.Duration{10, 30, 45, 70, 500} {
+			e2e.RunVirtual(t, fmt.Sprint(holder, " ", gap*time.Millisecond), func(t *testing.T) {
+				b := startWithSecretFiles(t)
+				b.MustStopController()
+				b.Cut()
+				rig.Must(t, b.StartController())
+				time.AfterFunc(time.Second, b.Heal)
+				e2e.Together(2, func(i int) {
+					time.Sleep(time.Duration(i) * gap * time.Millisecond) // virtual
+					b.API("POST", path+[]string{"enable", "disable"}[i], "")
+				})
+				b.wantServed(false, fileToken)
+			})
+		}
+	}
+}
+
+func TestDisablingWaitsForNoNode(t *testing.T) {
+	for holder, path := range secretHolders {
+		e2e.RunVirtual(t, holder, func(t *testing.T) {
+			b := startWithSecretFiles(t)
+			b.stopAll()
+			rig.Must(t, b.StartController())
+			began := time.Now()
+			b.API("POST", path+"disable", "")
+			if waited := time.Since(began); waited > time.Second { // virtual
+				t.Errorf("it took %v", waited)
+			}
+			b.startNodes()
+			b.wantServed(false, fileToken)
+		})
+	}
+}

@@ -14,11 +14,11 @@ import (
 
 // Suspend takes an account, a key, a node, a caller or a token out of use, or brings it back.
 func (b *Backend) Suspend(ctx context.Context, h httpapi.Holder, out bool, s httpapi.Suspension) (heard func(context.Context) []string, err error) {
-	if h.Caller != "" || h.Key != "" {
-		b.awaitNodes(ctx, func(l *leader.Leader, now time.Time) bool { return !l.AwaitsSecrets(now) })
-	}
 	b.orders.Lock()
 	defer b.orders.Unlock()
+	if !out && (h.Caller != "" || h.Key != "") { // It waits under the lock, or it could undo a later command.
+		b.awaitNodes(ctx, func(l *leader.Leader, now time.Time) bool { return !l.AwaitsSecrets(now) })
+	}
 	command, err := b.commandOn(h, out, s)
 	if err != nil {
 		return nil, err
@@ -78,8 +78,10 @@ func (b *Backend) closureOf(h httpapi.Holder) (string, error) {
 	}
 	var account config.ResolvedAccount
 	found := false
-	b.ask(func(l *leader.Leader, _ time.Time) { account, found = l.Account(h.Provider, h.Account) })
+	leads := b.ask(func(l *leader.Leader, _ time.Time) { account, found = l.Account(h.Provider, h.Account) })
 	switch {
+	case !leads:
+		return "", httpapi.ErrDeposed
 	case !found:
 		return "", fmt.Errorf("%w: no provider with a plan has the account %.80q; apiproxy accounts lists them", httpapi.ErrUnknown, h.Provider+"/"+h.Account)
 	case h.Key == "":
