@@ -89,7 +89,7 @@ func (l *Leader) bindCallers(now time.Time) {
 // DisabledCallers are the commands in force, by CALLER and CALLER/TOKEN.
 func (l *Leader) DisabledCallers(now time.Time) map[string]wire.StoredClosure {
 	closed, all := l.Closed(now), map[string]wire.StoredClosure{}
-	if l.doc == nil {
+	if l.doc == nil || len(closed) == 0 {
 		return all
 	}
 	note := func(caller, token string) {
