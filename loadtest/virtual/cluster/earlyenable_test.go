@@ -172,3 +172,43 @@ func TestDisablingWaitsForNoNode(t *testing.T) {
 		})
 	}
 }
+
+func TestWaitingCommandIsRefusedIfItsNameShifts(t *testing.T) {
+	const document = `
+plans: {p: {windows: {month: {limit: 1M, per: month}}}}
+providers: {up: {upstream: "http://127.0.0.1:1", auth: {type: bearer}, plan: p, accounts: {default: {keys: [%[1]s]}}}}
+callers: {web: {tokens: [%[1]s]}}`
+	for _, holder := range []string{"token", "key"} {
+		for rest, want := range map[string]int{"{value_env: B}": 409, "{value_env: A}": 200} {
+			e2e.RunVirtual(t, holder+" "+rest, func(t *testing.T) {
+				b := secretsBench{bench: start(t, 1, fmt.Sprintf(document, "{value_env: A}, {value_env: B}"))}
+				b.stopAll()
+				rig.Must(t, b.StartController())
+				e2e.Together(2, func(i int) {
+					if i == 1 {
+						time.Sleep(100 * time.Millisecond) // virtual
+						b.API("PUT", "/api/v1/config", fmt.Sprintf(document, rest), "Content-Type", "application/yaml", "If-Match", "*")
+						return
+					}
+					a, err := b.Try("POST", b.ControlURL()+secretHolders[holder]+"enable", "", "Authorization", "Bearer "+clustertest.Token)
+					if err != nil || a.Status != want {
+						t.Errorf("%d %s %v, want %d", a.Status, a.Body, err, want)
+					}
+				})
+			})
+		}
+	}
+}
+
+func TestCommandsOnAKeyWithBasicAuth(t *testing.T) {
+	e2e.Virtual(t, func(t *testing.T) {
+		b := start(t, 1, `
+plans: {p: {windows: {month: {limit: 1M, per: month}}}}
+providers: {up: {upstream: "http://127.0.0.1:1", auth: {type: basic, username_env: A}, plan: p}}`)
+		for command, want := range map[string]string{"disable": `"disabled"`, "enable": `"ok"`} {
+			if a := b.API("POST", secretHolders["key"]+command, ""); !strings.Contains(a.Body, want) {
+				t.Errorf("%s: %s", command, a.Body)
+			}
+		}
+	})
+}

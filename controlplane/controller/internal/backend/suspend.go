@@ -14,6 +14,7 @@ import (
 
 // Suspend takes an account, a key, a node, a caller or a token out of use, or brings it back.
 func (b *Backend) Suspend(ctx context.Context, h httpapi.Holder, out bool, s httpapi.Suspension) (heard func(context.Context) []string, err error) {
+	meant := b.sourceOf(h)
 	b.orders.Lock()
 	defer b.orders.Unlock()
 	if !out && (h.Caller != "" || h.Key != "") { // It waits under the lock, or it could undo a later command.
@@ -22,6 +23,9 @@ func (b *Backend) Suspend(ctx context.Context, h httpapi.Holder, out bool, s htt
 	command, err := b.commandOn(h, out, s)
 	if err != nil {
 		return nil, err
+	}
+	if meant != "" && b.sourceOf(h) != meant { // Unnamed keys and tokens are numbered, so a removal shifts their names.
+		return nil, fmt.Errorf("%w: the configuration has changed meanwhile, and this name means another secret; check it, and repeat the command", httpapi.ErrConflict)
 	}
 	var decided wire.Generation
 	err = b.leading(func() error {
@@ -43,6 +47,24 @@ func (b *Backend) Suspend(ctx context.Context, h httpapi.Holder, out bool, s htt
 		})
 		return pending
 	}, err
+}
+
+// sourceOf identifies the key or token that h names in the revision in force. It is empty for anything else.
+func (b *Backend) sourceOf(h httpapi.Holder) (source string) {
+	b.ask(func(l *leader.Leader, _ time.Time) {
+		if names := l.CallerClosures(h.Caller, h.Token); h.Token != "" && names != nil {
+			source = names[len(names)-1] // The others are those of its values.
+		}
+		account, _ := l.Account(h.Provider, h.Account)
+		for _, k := range account.Keys {
+			for _, ref := range []*config.SecretRef{k.Auth.Value, k.Auth.Username, k.Auth.Password} {
+				if k.Name == h.Key && ref != nil {
+					source += ref.Env + "\x00" + ref.File + "\x00"
+				}
+			}
+		}
+	})
+	return source
 }
 
 // commandOn is what the leader has to do for Suspend.
