@@ -16,7 +16,7 @@ import (
 // tokens or addresses. Nodes refuse a caller with any closed mark.
 
 // CallerClosures returns the names to close to disable a caller or, if token is not empty, only that
-// token. It is nil if either is unknown.
+// token. It is nil if either is unknown. For one token, the last name is that of its hash, variable or file.
 func (l *Leader) CallerClosures(caller, token string) (names []string) {
 	if l.doc == nil || l.doc.Caller(caller) == nil {
 		return nil

@@ -27,6 +27,7 @@ func (l *Leader) hasCurrentInventory(id string) bool {
 	return n != nil && n.inventory != nil && n.inventory.Revision == l.origin.Revision && !l.Diverged(id)
 }
 
+// hasInventory reports whether any node has reported its secrets, of whichever revision.
 func (l *Leader) hasInventory() bool {
 	for _, n := range l.nodes {
 		if n.inventory != nil {
@@ -60,7 +61,8 @@ func (l *Leader) CanEnableCaller(now time.Time, caller, token string) bool {
 	return !hasDisabledReference || len(closed) == 0
 }
 
-// CanOpen is CanEnableCaller for the name of a key. It is true for the names of accounts and nodes.
+// CanOpen reports false if a disabled secret may belong to the named key, and no node has said so. Accounts
+// and nodes can always be opened.
 func (l *Leader) CanOpen(now time.Time, name string) bool {
 	c, isClosed := l.Closed(now)[name]
 	isUnboundKey := isClosed && l.closable[name] && c.Secrets == ""
