@@ -117,8 +117,8 @@ func TestChecksEnd(t *testing.T) {
 		// Whatever this machine lacks, installing it does nothing.
 		h.writeExecutable(filepath.Join(h.root, ".ci", "install"), []byte("#!/bin/sh\n"))
 		h.writeExecutable(filepath.Join(h.root, ".ci", "bare"), []byte("#!/bin/sh\nexec make\n"))
-		// A background step lasts until its signal. It is no numbered call, because it has no place in their order.
-		h.writeExecutable(filepath.Join(filepath.Dir(h.dir), "bin", "nice"), []byte("#!/bin/sh\nexec allinone\n"))
+		// A background step after the build lasts until its signal. It is no numbered call, because it has no place in their order.
+		h.writeExecutable(filepath.Join(filepath.Dir(h.dir), "bin", "nice"), []byte("#!/bin/sh\n[ \"$4\" = build ] || exec allinone\n"))
 		reached, finished := h.broken(way, 2, "after", "../.ci/run")
 		if alive := h.alive("make") || h.alive("allinone"); !reached || finished || alive {
 			t.Errorf("%s: reached %v, finished %v, a step is alive: %v", way, reached, finished, alive)

@@ -68,6 +68,9 @@ func TestEveryImageHasAStandIn(t *testing.T) {
 		images = append(images, m[1])
 	}
 	for _, image := range images {
+		if strings.HasPrefix(image, "nats:") { // No test starts it.
+			continue
+		}
 		if !strings.HasPrefix(image, "api-proxy/") && (!slices.Contains(standIns, image) || !slices.Contains(imported, image)) {
 			t.Errorf(".ci/stand-ins does not make %s", image)
 		}

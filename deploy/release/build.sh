@@ -7,7 +7,7 @@
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 root=$PWD
-export CGO_ENABLED=0 GOFLAGS=-trimpath LC_ALL=C TZ=UTC
+export CGO_ENABLED=0 GOFLAGS='-trimpath -gcflags=all=-dwarf=false' LC_ALL=C TZ=UTC
 read -ra arches <<<"${ARCHES:-amd64 arm64}"
 
 VERSION=${VERSION:-$(cat shared/cli/VERSION)}

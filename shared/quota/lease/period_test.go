@@ -381,7 +381,11 @@ func runPeriods(t *testing.T, seed uint64, faults bool) (used []float64) {
 // In no order of crashes, lost writes, conflicts and messages more is spent in a period
 // than its total.
 func TestPeriodsWithFaults(t *testing.T) {
-	for seed := range uint64(300) {
+	seeds := uint64(300)
+	if testing.Short() {
+		seeds /= 8
+	}
+	for seed := range seeds {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) { runPeriods(t, seed, true) })
 	}
 }

@@ -172,6 +172,9 @@ func playScenes(t *testing.T, shapes []shape, restartEvery int) (first, fifth [h
 }
 
 func TestPacedDays(t *testing.T) {
+	if testing.Short() {
+		t.Skip("plays many whole days")
+	}
 	for _, c := range []struct {
 		name         string
 		shapes       []shape
@@ -183,10 +186,10 @@ func TestPacedDays(t *testing.T) {
 		{"hourly restarts", tunedShapes, 60, 22, 6},
 		{"other", otherShapes, 0, 27, 7},
 	} {
+		if c.restartEvery > 0 && !*allScenes { // A skipped subtest would make .ci/bare run the whole test again.
+			continue
+		}
 		t.Run(c.name, func(t *testing.T) {
-			if c.restartEvery > 0 && !*allScenes {
-				t.Skip("needs -all-scenes")
-			}
 			first, fifth := playScenes(t, c.shapes, c.restartEvery)
 			if first[fits].withRefusals+first[light].withRefusals+fifth[fits].withRefusals+fifth[light].withRefusals > 0 {
 				t.Error("refusals although max_age needs at most 55 % of the quota")
