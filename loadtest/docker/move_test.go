@@ -24,8 +24,9 @@ type move struct {
 }
 
 // One process moves to three nodes on Compose, back, and on to separate processes, by the commands of
-// the pages. The test runs alone, because it builds the same tags as TestScenario.
+// the pages.
 func TestMoves(t *testing.T) {
+	t.Parallel()
 	m := newMove(t)
 	m.follow("mkdir ~/my-proxy && cd ~/my-proxy && apiproxy init coingecko-demo")
 	m.user.writeFiles("~/my-proxy")
@@ -56,7 +57,6 @@ func TestMoves(t *testing.T) {
 
 func newMove(t *testing.T) move {
 	s := releaseStack(t, "apiproxy-test-move")
-	s.try("docker", "rmi", "api-proxy/init:"+releaseVersion(t), "api-proxy/nginx-lb:"+releaseVersion(t))
 	s.edit(".env.example", ":deploy/compose.demo.yml", "")
 	home := filepath.Dir(s.dir)
 	dist, archive := release(t, "*_linux_*.tar.gz")

@@ -25,8 +25,6 @@ func TestScenario(t *testing.T) {
 	t.Parallel()
 	s := releaseStack(t, "apiproxy-test")
 	t.Cleanup(func() { s.try("docker", "rm", "-f", application, oldApplication) })
-	// The images of an earlier run would hide that these cannot be made.
-	s.try("docker", "rmi", "api-proxy/init:"+releaseVersion(t), "api-proxy/nginx-lb:"+releaseVersion(t))
 	if standalone() { // nodes on their own
 		s.env = append(s.env, "NATS_URL=")
 	}

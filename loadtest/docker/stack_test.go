@@ -45,6 +45,12 @@ func releaseStack(t *testing.T, project string) *stack {
 	must(t, exec.CommandContext(t.Context(), "ln", "-s", "/bin/false", filepath.Join(home, "docker-compose")))
 	s := stackIn(t, filepath.Join(home, "api-proxy"), project, "docker compose")
 	s.env = append(s.env, "PATH="+home+":"+os.Getenv("PATH"))
+	// Compose builds these two. With names of their own, stacks that run at once do not replace each other's.
+	for _, name := range []string{"init", "nginx-lb"} {
+		image := "api-proxy/" + project + "-" + name + ":"
+		s.edit("docker-compose.yml", "api-proxy/"+name+":", image)
+		s.try("docker", "rmi", image+releaseVersion(t)) // That of an earlier run would hide that it cannot be made.
+	}
 	return s
 }
 
@@ -73,11 +79,16 @@ func sourceStack(t *testing.T, project string) *stack {
 }
 
 // withPlugin returns a DOCKER_CONFIG in which "docker compose" is the one that the Makefile builds.
+// An empty COMPOSE_PLUGIN leaves the machine's own.
 func withPlugin(t *testing.T) string {
 	t.Helper()
-	plugin, config := os.Getenv("COMPOSE_PLUGIN"), t.TempDir()
-	if plugin == "" {
+	config := t.TempDir()
+	plugin, isSet := os.LookupEnv("COMPOSE_PLUGIN")
+	if !isSet {
 		t.Fatal("COMPOSE_PLUGIN is not set; run make docker-test")
+	}
+	if plugin == "" {
+		return config
 	}
 	must(t, exec.CommandContext(t.Context(), "sh", "-c", `mkdir "$0" && ln -s "$1" "$0/docker-compose"`, filepath.Join(config, "cli-plugins"), plugin))
 	return config

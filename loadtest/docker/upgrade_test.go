@@ -44,9 +44,9 @@ const twoHosts = `services:
 `
 
 // A stack of the previous release with three controllers moves to this release, and to a paid plan.
-// The test runs alone, because it builds the same tags as TestScenario.
 func TestUpgrade(t *testing.T) {
 	s, previous := previousStack(t)
+	t.Parallel() // Only now, because the build would starve the balancer of TestScenario.
 	s.upgrade(previous)
 	s.truncateKey("COINGECKO_API_KEY")
 	s.buyPlan()
@@ -60,7 +60,6 @@ func TestThreeControllersRollBack(t *testing.T) {
 	s.apiproxy("config", "adopt", "--wait")
 	s.apiproxy("limits", "set", "global", "500")
 	s.moveTo(previous, s.blocks(upgradePage, "Compose")[2], `took over.*replacing control-plane.*Rolled back from`)
-	// The older release cannot read the adopted presets, but must keep the change that has followed them.
 	if limit := s.apiproxy("limits", "get", "global"); !strings.Contains(limit, "500") {
 		t.Errorf("the rollback has lost a limit:\n%s", limit)
 	}
@@ -222,12 +221,7 @@ func (s *stack) buyPlan() {
 	_, provider, _ := strings.Cut(steps[1], "providers:\n")
 	s.edit(configFile, `^  coingecko:\n.*\n.*\n`, provider+"    upstream: http://paid:9100/coingecko\n")
 	out := s.follow("make apply 2>&1")
-	// The new preset is the first that this upgraded stack takes from this release.
-	ofRollback := regexp.MustCompile(`warning: the previous release cannot read providers\.coingecko\.no_html .*\n`)
-	if !ofRollback.MatchString(out) {
-		s.t.Errorf("no warning about a rollback:\n%s", out)
-	}
-	s.wantNoWarning(ofRollback.ReplaceAllString(out, ""))
+	s.wantNoWarning(out)
 	s.awaitPage(s.control+"/api/v1/accounts", `"plan":"coingecko-basic"`)
 	before := l.Completed()
 	s.eventually("requests on the paid plan", func() bool { return l.Completed() > before+paidRate })
