@@ -87,6 +87,12 @@ func previousStack(t *testing.T) (*stack, string) {
 	s.setVariable("ALCHEMY_API_KEY", "demo-alchemy-key")
 	s.setVariable("COINGECKO_PLAN", "coingecko-demo")
 	s.useUpstream("free")
+	// The machine has only this release's monitoring images. Under another tag, the upgrade still replaces them.
+	for _, image := range []string{"prom/prometheus:", "grafana/grafana:"} {
+		s.run("docker", "tag", regexp.MustCompile(image+`\S+`).FindString((&stack{t: t, dir: "../.."}).read("docker-compose.yml")), image+"previous")
+		t.Cleanup(func() { s.try("docker", "rmi", "--force", image+"previous") })
+		s.edit("docker-compose.yml", image+`\S+`, image+"previous")
+	}
 	s.write(configFile, s.read(configFile)+"plans: {coingecko-demo: {extends: coingecko-demo, windows: {minute: {limit: 1000}}}}\n")
 	s.compose("build", "-q", "init", "nginx-lb")
 	s.compose("up", "-d")
