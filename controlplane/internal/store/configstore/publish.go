@@ -61,7 +61,7 @@ func (s *Store) publish(ctx context.Context, now found, doc *config.Document, ch
 	next := *doc
 	next.Revision = s.next()
 	entry := wire.ConfigEntry{
-		Head: wire.Now(), Revision: next.Revision, Time: s.opts.Now().UTC().Round(0),
+		Head: wire.Head{V: next.Format()}, Revision: next.Revision, Time: s.opts.Now().UTC().Round(0),
 		Author: clean(change.Author), Reason: clean(change.Reason), Config: next.PublishedJSON(),
 	}
 	entry.Presets = encodePresets(&next, len(entry.Config))

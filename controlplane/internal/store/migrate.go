@@ -6,14 +6,20 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
+	"slices"
+	"time"
 
 	"apiproxy.internal/controlplane/internal/kv"
 	"apiproxy.internal/controlplane/internal/store/stored"
+	"apiproxy.internal/controlplane/internal/usage"
 	"apiproxy.internal/shared/files/durable"
 	"apiproxy.internal/shared/quota"
 	"apiproxy.internal/shared/quota/period"
 	"apiproxy.internal/shared/wire"
 )
+
+// These steps for the data of older releases do not run with those of configstore.Open. Each controller has
+// its own credits.json, and may never lead. And rewriting a year of days must not delay a takeover.
 
 const creditsFormat = 1
 
@@ -56,4 +62,44 @@ func ReturnCredits(ctx context.Context, dataDir string, periods kv.Bucket, log *
 	}
 	_ = os.Remove(creditsPath(dataDir))
 	return nil
+}
+
+// NameRules adds names to days that identify cost rules by index only, before an edit reorders the rules.
+// Such days are the oldest or, after a rollback, the newest. So the days between are read only if one of
+// the two ends needs names.
+func (s *Store) NameRules(ctx context.Context, rules usage.Rules) error {
+	b := s.bucket(wire.DaysBucket)
+	dates, err := b.Keys(ctx)
+	dates = slices.DeleteFunc(dates, func(date string) bool { return usage.IsExpired(date, time.Now()) })
+	if err != nil || len(dates) == 0 {
+		return err
+	}
+	oldest, _, errOldest := withNames(ctx, b, dates[0], rules)
+	newest, _, errNewest := withNames(ctx, b, dates[len(dates)-1], rules)
+	if oldest == nil && newest == nil {
+		return errors.Join(errOldest, errNewest)
+	}
+	for _, date := range slices.Backward(dates) { // The oldest is last, so the next leader resumes.
+		value, seq, err := withNames(ctx, b, date, rules)
+		if value != nil {
+			_, err = b.Update(ctx, date, value, seq)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// withNames returns an encoded day with the names of its rules, and the sequence number that it replaces.
+// The value is nil if nothing changes.
+func withNames(ctx context.Context, b stored.Bucket, date string, rules usage.Rules) ([]byte, uint64, error) {
+	e, err := b.Get(ctx, date)
+	if err != nil && !errors.Is(err, kv.ErrNotFound) {
+		return nil, 0, err
+	}
+	if day, unreadable := stored.Decode[wire.Day](b, e); unreadable == nil && rules.Name(day.Usage) {
+		return wire.EncodeAt(b.Name, date, day), e.Seq, nil
+	}
+	return nil, 0, nil
 }
