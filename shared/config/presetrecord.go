@@ -13,7 +13,7 @@ import (
 type PresetRecord struct {
 	Preset    string          `json:"preset"`
 	Providers []string        `json:"providers"`
-	Values    json.RawMessage `json:"values" doc:"The preset, expanded to a provider configuration with all defaults. Excludes settings omitted for compatibility with older nodes."`
+	Values    json.RawMessage `json:"values" doc:"The preset, expanded to a provider configuration with all defaults."`
 }
 
 // presetVersion is the record of one provider. The zero value means that there is none.
