@@ -45,7 +45,7 @@ func TestAdoptPresets(t *testing.T) {
 			c.expectTodaysPresets()
 			return
 		}
-		c.adopt(old.schema >= config.SchemaLevel()) // The old node gets what it can read.
+		c.adopt(old.schema >= config.SchemaLevel()) // The old node reads every preset.
 		c.replace(current, c.nodes...)
 		c.adopt(true)
 		c.expectTodaysPresets()

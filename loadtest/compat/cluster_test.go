@@ -16,8 +16,8 @@ import (
 	"apiproxy.internal/loadtest/internal/rig"
 )
 
-// environment has the secrets that the documents name, and the switch without which three controllers of
-// 0.13.0 cannot be replaced one by one.
+// environment has the secrets that the documents name, and the switch that three controllers of 0.13.0
+// and older need for the routes that later releases have by default.
 var environment = []string{
 	"KEY=key-in-use", "LEAKED=key-leaked", "PAUSED=key-paused", "JOB=" + jobToken, "BARRED=" + barredToken, "APIPROXY_SECURE_ROUTES=true",
 }

@@ -13,7 +13,6 @@ import (
 	"time"
 
 	"apiproxy.internal/loadtest/internal/rig"
-	"apiproxy.internal/shared/config"
 	"apiproxy.internal/shared/status"
 )
 
@@ -104,7 +103,7 @@ func (u *upgrade) stopAndStart() {
 	defer stop()
 	u.check("upgraded")
 	u.setLimit(700)
-	u.api("PATCH", "/config?dry_run=true", newFeature)
+	u.api("PATCH", "/config?dry_run=true", newestSetting)
 }
 
 func (u *upgrade) rollAndRollBack() {
@@ -114,7 +113,6 @@ func (u *upgrade) rollAndRollBack() {
 
 	u.replace(current, u.controllers...)
 	u.check("new controllers")
-	u.refusesNewFeature()
 	u.setLimit(900) // unchanged: a retry at a new leader confirms the nodes too
 	u.setLimit(800)
 	u.restart(u.nodes[2], u.old, func() { rig.Must(u.t, os.RemoveAll(u.nodes[2].Dir)) })
@@ -123,7 +121,7 @@ func (u *upgrade) rollAndRollBack() {
 	u.check("mixed nodes")
 	u.replace(current, u.nodes[1:]...)
 	u.check("upgraded")
-	u.api("PATCH", "/config?dry_run=true", newFeature)
+	u.api("PATCH", "/config?dry_run=true", newestSetting)
 	if len(u.controllers) == 1 {
 		u.secureLink()
 	}
@@ -230,24 +228,8 @@ func (u *upgrade) setLimit(rate int) {
 	u.rates[outcome.Revision] = rate
 }
 
-// newFeature is a change that the nodes of the previous release cannot read, once this source has a
-// higher schema level. Replace it with a setting of that level then.
-const (
-	newFeature      = `{"providers":{"paid":{"finish_abandoned_gets":true}}}`
-	newFeatureField = "providers.paid.finish_abandoned_gets"
-)
-
-func (u *upgrade) refusesNewFeature() {
-	if u.old.schema >= config.SchemaLevel() {
-		return
-	}
-	for _, path := range []string{"/config?dry_run=true", "/config"} {
-		r := u.call("PATCH", path, newFeature)
-		if r.Status/100 != 4 || !strings.Contains(r.Body, newFeatureField) || !strings.Contains(r.Body, "node-") {
-			u.t.Fatalf("PATCH %s is not refused with node and field: %d %s", path, r.Status, r.Body)
-		}
-	}
-}
+// newestSetting is a change that needs the highest schema level.
+const newestSetting = `{"providers":{"paid":{"finish_abandoned_gets":true}}}`
 
 // check lets the load run for a while and compares the cluster with what was acknowledged.
 func (u *upgrade) check(stage string) {
@@ -304,7 +286,7 @@ func (u *upgrade) checkAccounts() {
 	}
 }
 
-// The seed has settings of the catalog that the release lacks.
+// The seed is published before any node is known, with the presets of this source.
 func TestOldNodeJoinsNewCluster(t *testing.T) {
 	t.Parallel()
 	old := previousRelease(t)

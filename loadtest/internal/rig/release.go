@@ -24,6 +24,7 @@ var Releases = []string{
 	"dc77866e",
 	"70687a13",
 	"c7f2b259",
+	"38bc99aa",
 }
 
 // ErrNoHistory means that git cannot provide a commit.
