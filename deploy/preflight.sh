@@ -115,7 +115,8 @@ check_configuration() {
   if checks_keys; then check_keys; fi
 }
 
-# check_published: the older release must also know the settings that commands have made.
+# check_published: the older release must also know the settings that commands have made, or its controller
+# does not start. The short form hides only the values of presets, which the previous release always reads.
 check_published() {
   published=$(docker exec "$control" apiproxy config get --short 2>/dev/null) || return 0 # A failed upgrade may leave no controller.
   result=$(printf '%s\n' "$published" | $COMPOSE run -T --name "$trial" --no-deps --entrypoint apiproxy control-plane check - 2>&1) ||

@@ -25,7 +25,7 @@ func (f *fakeDocker) check() (played bool, err error) {
 	if strings.Contains(call, "compose.service") {
 		for _, id := range f.args[3:] {
 			service := strings.TrimSuffix(strings.TrimRight(id, "0123456789"), "-")
-			fmt.Println(service, id, "old an-id", cmp.Or(f.read("runs", id), f.read("runs-all"), "image:0.14.0"))
+			fmt.Println(service, id, "old an-id", cmp.Or(f.read("runs", id), f.read("runs-all"), "image:0.15.0"))
 		}
 		return true, nil
 	}
@@ -34,7 +34,7 @@ func (f *fakeDocker) check() (played bool, err error) {
 		return true, nil
 	}
 	if strings.Contains(call, "--entrypoint ops") || strings.Contains(call, " ops apply ") {
-		if strings.Contains(call, ":0.13.0") {
+		if strings.Contains(call, ":0.14.0") {
 			return true, fmt.Errorf("%s: the newer release must decide", call)
 		}
 		return true, apply.Run(f.args[len(f.args)-1], os.Stdin, os.Stdout)
@@ -84,9 +84,9 @@ func (f *fakeDocker) check() (played bool, err error) {
 func (f *fakeDocker) printSettings() {
 	fmt.Println("services:")
 	for _, service := range []string{"api-proxy", "control-2", "control-3", "control-plane", "intercept", "nats-1", "nginx-lb"} {
-		version := cmp.Or(f.read("version"), "0.14.0")
+		version := cmp.Or(f.read("version"), "0.15.0")
 		if service == f.read("pinned") {
-			version = "0.13.0"
+			version = "0.14.0"
 		}
 		fmt.Printf("  %s:\n    image: %sapi-proxy/%s:%s\n", service, f.read("registry"), strings.Replace(service, "api-proxy", "dataplane", 1), version)
 	}

@@ -16,5 +16,5 @@ configMapGenerator:
 labels:
   - pairs: {app.kubernetes.io/part-of: api-proxy}
 images:
-  - {name: api-proxy/dataplane, newTag: 0.14.0}
-  - {name: api-proxy/controlplane, newTag: 0.14.0}
+  - {name: api-proxy/dataplane, newTag: 0.15.0}
+  - {name: api-proxy/controlplane, newTag: 0.15.0}

@@ -14,7 +14,7 @@ secretGenerator:
   - name: api-proxy-secrets
     literals: [nats-secret=demo-nats-secret, admin-token=demo-admin-token]
 images:
-  - {name: api-proxy/fakeprovider, newTag: 0.14.0}
+  - {name: api-proxy/fakeprovider, newTag: 0.15.0}
 patches:
   - target: {kind: NetworkPolicy, name: api-proxy}
     patch: |
