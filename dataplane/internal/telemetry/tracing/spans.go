@@ -5,6 +5,7 @@ import (
 	"context"
 	"net"
 	"strconv"
+	"strings"
 	"time"
 
 	"go.opentelemetry.io/otel/attribute"
@@ -92,7 +93,8 @@ func (r *Request) addEvents(span trace.Span) {
 func (r *Request) attributes(method string) []attribute.KeyValue {
 	list := append(make([]attribute.KeyValue, 0, 12),
 		attribute.String("http.request.method", method),
-		attribute.String("url.path", string(record.ShownPath(r.Path))),
+		// otlptrace would send a path that is not UTF-8 as bytes, where collectors expect a string.
+		attribute.String("url.path", strings.ToValidUTF8(string(record.ShownPath(r.Path)), "\ufffd")),
 		attribute.Int("http.response.status_code", r.Status),
 		attribute.String("api_proxy.request_id", string(r.RequestID)),
 		attribute.String("api_proxy.provider", r.Provider),
