@@ -111,7 +111,7 @@ func (b *Broker) openBucket(ctx context.Context, c jetstream.KeyValueConfig, exi
 		}
 	}
 	name := c.Bucket
-	stream, err := b.js().Stream(ctx, wire.Stream(name))
+	stream, err := b.stream(ctx, name)
 	if errors.Is(err, jetstream.ErrStreamNotFound) {
 		err = kv.ErrUnavailable // again
 	}
@@ -152,7 +152,7 @@ func (b *Broker) ensureBucket(ctx context.Context, c jetstream.KeyValueConfig) e
 // counts those that are not there.
 func (b *Broker) makeBucket(ctx context.Context, c jetstream.KeyValueConfig) error {
 	if c.Replicas > 1 {
-		switch stream, err := b.js().Stream(ctx, wire.Stream(c.Bucket)); {
+		switch stream, err := b.stream(ctx, c.Bucket); {
 		case err == nil:
 			is := stream.CachedInfo().Config
 			// Even an update that changes nothing is a replicated write. On a slow cluster it times
@@ -164,6 +164,9 @@ func (b *Broker) makeBucket(ctx context.Context, c jetstream.KeyValueConfig) err
 		case !errors.Is(err, jetstream.ErrStreamNotFound):
 			return err
 		}
+	}
+	if err := b.mayRequest(); err != nil {
+		return err
 	}
 	_, err := b.js().CreateOrUpdateKeyValue(ctx, c)
 	return err

@@ -32,7 +32,7 @@ func (b *Broker) formed(ctx context.Context) (bool, error) {
 func (b *Broker) streamInfo(ctx context.Context, bucket string) (*jetstream.StreamInfo, error) {
 	ctx, cancel := context.WithTimeout(ctx, askAgain)
 	defer cancel()
-	stream, err := b.js().Stream(ctx, wire.Stream(bucket))
+	stream, err := b.stream(ctx, bucket)
 	if err != nil {
 		return nil, failure("open the bucket "+bucket, err)
 	}

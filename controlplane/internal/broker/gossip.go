@@ -20,7 +20,7 @@ const (
 // Gossip is the entries of the nodes, as far as they can be read before ctx ends. They only add to
 // what nodes report, so a bucket that is missing is no error.
 func (b *Broker) Gossip(ctx context.Context) (all []wire.Gossip) {
-	stream, err := b.js().Stream(ctx, wire.Stream(wire.GossipBucket))
+	stream, err := b.stream(ctx, wire.GossipBucket)
 	if err != nil {
 		return nil
 	}

@@ -121,7 +121,7 @@ func (b *Broker) unserved(bucket string) bool {
 func (b *Broker) currentCacheSize() int64 {
 	ctx, cancel := context.WithTimeout(b.closing, cacheCheckEvery)
 	defer cancel()
-	stream, err := b.js().Stream(ctx, wire.Stream(wire.AnswersBucket))
+	stream, err := b.stream(ctx, wire.AnswersBucket)
 	if err != nil {
 		return 0
 	}

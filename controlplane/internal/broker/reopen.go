@@ -7,6 +7,8 @@ import (
 
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
+
+	"apiproxy.internal/shared/wire"
 )
 
 // The library reconnects by itself, except after a server error that it does not know, such as "Maximum
@@ -21,6 +23,23 @@ type connection struct {
 
 func (b *Broker) conn() *nats.Conn        { return b.current.Load().conn }
 func (b *Broker) js() jetstream.JetStream { return b.current.Load().js }
+
+// mayRequest fails without a connection. Whatever is repeated during an outage checks it first: nats.go
+// 1.56 keeps an entry for ever for each request that it fails to send (nats-io/nats.go#2310).
+func (b *Broker) mayRequest() error {
+	if !b.conn().IsConnected() {
+		return nats.ErrDisconnected
+	}
+	return nil
+}
+
+// stream asks for the current state of a bucket's stream.
+func (b *Broker) stream(ctx context.Context, bucket string) (jetstream.Stream, error) {
+	if err := b.mayRequest(); err != nil {
+		return nil, err
+	}
+	return b.js().Stream(ctx, wire.Stream(bucket))
+}
 
 // open waits for a connection until ctx ends, and makes it the current one with all subscriptions.
 func (b *Broker) open(ctx context.Context) error {

@@ -1,9 +1,13 @@
 package broker
 
 import (
+	"errors"
+	"reflect"
 	"strings"
 	"testing"
 
+	"apiproxy.internal/controlplane/internal/kv"
+	"apiproxy.internal/shared/testkit/waittest"
 	"apiproxy.internal/shared/wire"
 )
 
@@ -36,5 +40,44 @@ func TestClosedConnectionIsReplaced(t *testing.T) {
 				t.Errorf("the log lacks the reason:\n%s", s.logged())
 			}
 		})
+	}
+}
+
+func TestUnsentRequestsLeaveNothingBehind(t *testing.T) {
+	opts := exampleOptions(t)
+	opts.MaxPayload = 64 << 10
+	server := external(t, opts)
+	s := open(t, Options{URL: server.ClientURL(), Secret: controllerSecret})
+	ctx, k := within(t), s.Bucket(wire.ConfigBucket)
+	const rounds = 100
+	for range rounds {
+		if _, err := k.Put(ctx, "k", make([]byte, opts.MaxPayload+1)); !errors.Is(err, kv.ErrTooLarge) {
+			t.Fatalf("a value beyond max_payload: %v", err)
+		}
+	}
+	server.Shutdown()
+	waittest.Until(t, "the connection is lost", s.conn().IsReconnecting)
+	for name, request := range map[string]func() error{
+		"get":     func() error { _, err := k.Get(ctx, "k"); return err },
+		"put":     func() error { _, err := k.Put(ctx, "k", nil); return err },
+		"list":    func() error { _, err := k.List(ctx, ">"); return err },
+		"history": func() error { _, err := k.History(ctx, "k"); return err },
+		"changed": func() error { _, err := k.Changed(ctx); return err },
+		"stores":  func() error { _, err := s.Stores(ctx); return err },
+		"ask":     func() error { _, err := s.Ask(ctx, "node-1", nil); return err },
+		"buckets": func() error { return s.ensureBuckets(ctx) },
+	} {
+		for range rounds {
+			if err := request(); !errors.Is(err, kv.ErrUnavailable) {
+				t.Fatalf("%s: %v", name, err)
+			}
+			s.Gossip(ctx)
+		}
+	}
+	s.close()
+	s.tasks.Wait()
+	// The library has no accessor for its open requests. A probe of the shared cache may have met the shutdown.
+	if n := reflect.ValueOf(s.conn()).Elem().FieldByName("respMap").Len(); n >= rounds {
+		t.Errorf("the library keeps %d requests", n)
 	}
 }

@@ -25,7 +25,7 @@ func (b *Broker) Stores(ctx context.Context) ([]status.Store, error) {
 		if name == wire.ControlBucket {
 			continue // it changes all the time, and lasts for seconds
 		}
-		stream, err := b.js().Stream(ctx, wire.Stream(name)) // asked for news, the handle of Bucket would read anywhere
+		stream, err := b.stream(ctx, name) // asked for news, the handle of Bucket would read anywhere
 		if err != nil {
 			return nil, failure("read the state of the bucket "+name, err)
 		}

@@ -7,6 +7,8 @@ import (
 
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
+
+	"apiproxy.internal/shared/wire"
 )
 
 // The library reconnects by itself, except after a server error that it does not know, such as "Maximum
@@ -17,6 +19,23 @@ type connection struct {
 	*nats.Conn
 	js     jetstream.JetStream
 	closed chan struct{}
+}
+
+// Each read begins with stream or bucket, which make no request without a connection: nats.go 1.56
+// keeps an entry for ever for each request that it fails to send (nats-io/nats.go#2310).
+
+func (c *connection) stream(ctx context.Context, bucket string) (jetstream.Stream, error) {
+	if !c.IsConnected() {
+		return nil, errNoConnection
+	}
+	return c.js.Stream(ctx, wire.Stream(bucket))
+}
+
+func (c *connection) bucket(ctx context.Context, name string) (jetstream.KeyValue, error) {
+	if !c.IsConnected() {
+		return nil, errNoConnection
+	}
+	return c.js.KeyValue(ctx, name)
 }
 
 // open replaces the connection with one that has all subscriptions. It does not dial yet, because

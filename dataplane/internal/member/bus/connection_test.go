@@ -3,6 +3,7 @@ package bus
 import (
 	"context"
 	"fmt"
+	"reflect"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -11,6 +12,7 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"apiproxy.internal/dataplane/internal/cache/tier"
+	"apiproxy.internal/shared/testkit/porttest"
 	"apiproxy.internal/shared/testkit/waittest"
 	"apiproxy.internal/shared/wire"
 )
@@ -84,5 +86,21 @@ func TestClosedCacheConnectionIsReplaced(t *testing.T) {
 			return err == nil
 		}, func() string { return err.Error() })
 		sendUntilHeard(t, url, wire.InvalidateSubject(tier.AllNodes), []byte{1}, &invalidations)
+	}
+}
+
+func TestReadsWithoutConnectionLeaveNothingBehind(t *testing.T) {
+	b := New(new(heard).options(fmt.Sprint("nats://127.0.0.1:", porttest.Port(t))))
+	if err := b.Connect(); err != nil {
+		t.Fatal(err)
+	}
+	defer b.Close()
+	b.readGossip(t.Context())
+	if _, err := b.Member(t.Context()); err == nil || b.Fetch(t.Context()) == nil || b.fetchBreakers(t.Context()) == nil {
+		t.Error("a read succeeded without a server")
+	}
+	// The library has no accessor for its open requests.
+	if n := reflect.ValueOf(b.conn().Conn).Elem().FieldByName("respMap").Len(); n > 0 {
+		t.Errorf("the library keeps %d requests", n)
 	}
 }

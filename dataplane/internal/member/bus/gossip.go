@@ -98,7 +98,7 @@ func (b *Bus) hearGossip(m *nats.Msg) {
 func (b *Bus) readGossip(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, dialTimeout)
 	defer cancel()
-	stream, err := b.conn().js.Stream(ctx, wire.Stream(wire.GossipBucket))
+	stream, err := b.conn().stream(ctx, wire.GossipBucket)
 	if err != nil {
 		return
 	}
