@@ -1,8 +1,6 @@
 package access
 
 import (
-	"bytes"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"iter"
@@ -113,7 +111,7 @@ func find(text []byte, path string, copies *memlimit.Claim) value {
 		return value{err: errNoMemory}
 	}
 	if text[0] == '"' {
-		plain := unescape(text[1 : len(text)-1])
+		plain := string(jsonrpc.Unescape(text[1 : len(text)-1]))
 		if strings.IndexByte(plain, 0) >= 0 { // Upstreams in C end the text there.
 			return value{err: fmt.Errorf("%s has a NUL character", path)}
 		}
@@ -136,7 +134,7 @@ func onlyMember(object []byte, name string) (found []byte, ok bool) {
 		if len(written) > maxUnclaimed { // No API has such a name, and decoding would copy it.
 			return nil, false
 		}
-		plain := unescape(written)
+		plain := string(jsonrpc.Unescape(written))
 		beforeNUL, _, _ := strings.Cut(plain, "\x00")
 		if !strings.EqualFold(strings.ReplaceAll(beforeNUL, "_", ""), loose) {
 			continue
@@ -147,13 +145,4 @@ func onlyMember(object []byte, name string) (found []byte, ok bool) {
 		found = v
 	}
 	return found, true
-}
-
-// unescape decodes the inside of a valid JSON string.
-func unescape(written []byte) string {
-	plain := string(written)
-	if bytes.IndexByte(written, '\\') >= 0 {
-		_ = json.Unmarshal([]byte(`"`+plain+`"`), &plain) // The string is valid.
-	}
-	return plain
 }

@@ -4,9 +4,10 @@ package jsonpath
 
 import (
 	"bytes"
-	"encoding/json"
 	"slices"
 	"strings"
+
+	"apiproxy.internal/dataplane/internal/codec/jsonrpc"
 )
 
 // Bounds of paths. MaxText holds a name of 64 bytes that is escaped throughout.
@@ -232,12 +233,8 @@ func (s *Scanner) keep(text []byte) {
 func (s *Scanner) kept() []byte { return s.text[:min(s.length, MaxText)] }
 
 func (s *Scanner) unescaped() []byte {
-	if text := s.kept(); s.length > MaxText || bytes.IndexByte(text, '\\') < 0 {
-		return text
-	}
-	var plain string
-	if json.Unmarshal([]byte(`"`+string(s.kept())+`"`), &plain) != nil {
+	if s.length > MaxText {
 		return s.kept()
 	}
-	return []byte(plain)
+	return jsonrpc.Unescape(s.kept())
 }

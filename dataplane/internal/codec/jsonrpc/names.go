@@ -2,7 +2,6 @@ package jsonrpc
 
 import (
 	"bytes"
-	"encoding/json"
 	"slices"
 )
 
@@ -63,7 +62,7 @@ func (n *Names) Next(piece []byte) (method, rest []byte, found bool) {
 		if i += n.read(piece[i:]); n.quoted || !n.kept {
 			continue
 		}
-		text := n.plain()
+		text := Unescape(n.text)
 		switch {
 		case n.isName: // as lenient readers compare names
 			n.isMethod = bytes.EqualFold(text, methodName)
@@ -132,16 +131,4 @@ func (n *Names) read(piece []byte) int {
 		}
 	}
 	return len(piece) - 1
-}
-
-// plain is the text without escapes.
-func (n *Names) plain() []byte {
-	if bytes.IndexByte(n.text, '\\') < 0 {
-		return n.text
-	}
-	var text string
-	if json.Unmarshal(append(append([]byte{'"'}, n.text...), '"'), &text) != nil {
-		return n.text
-	}
-	return []byte(text)
 }

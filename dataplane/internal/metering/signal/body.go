@@ -34,7 +34,7 @@ func (b *body) open(a *Answer, marks [][]byte) {
 	}
 	b.text = a.Body
 	if coding, coded := http1.Get(a.Fields, "content-encoding"); coded {
-		if StatedSize(coding, a.Body) > maxPlain {
+		if http1.StatedSize(coding, a.Body) > maxPlain {
 			b.text = nil
 			return
 		}
@@ -116,23 +116,7 @@ func DecodeStart(buf, coding, body []byte, limit int) (text []byte, whole bool) 
 		return nil, false
 	}
 	plain := bytes.NewBuffer(buf[:0])
-	plain.Grow(min(StatedSize(coding, body), limit) + bytes.MinRead)
+	plain.Grow(min(http1.StatedSize(coding, body), limit) + bytes.MinRead)
 	_, err := plain.ReadFrom(io.LimitReader(d, int64(limit)+1))
 	return plain.Bytes(), err == nil && plain.Len() <= limit
-}
-
-// maxDeflateRatio is how many times deflate can shrink a text.
-const maxDeflateRatio = 1032
-
-// StatedSize is the least size of a whole gzip body when it is decoded (RFC 1952). It is 0 for other
-// codings, and if the body does not end in a possible size.
-func StatedSize(coding, body []byte) int {
-	if !http1.EqualFold(coding, "gzip") || len(body) < 4 || body[0] != 0x1f || body[1] != 0x8b {
-		return 0
-	}
-	size := int64(binary.LittleEndian.Uint32(body[len(body)-4:]))
-	if size > maxDeflateRatio*int64(len(body)) {
-		return 0
-	}
-	return int(size)
 }

@@ -25,7 +25,7 @@ func TestStatedSize(t *testing.T) {
 		"plain":            {"gzip", []byte("{}\x00\x00"), 0},
 		"empty":            {"gzip", nil, 0},
 	} {
-		got := StatedSize([]byte(c.coding), c.body)
+		got := http1.StatedSize([]byte(c.coding), c.body)
 		if got != c.want {
 			t.Errorf("%s: %d, want %d", name, got, c.want)
 		}

@@ -21,11 +21,11 @@ func TestWriteAllocatesNothing(t *testing.T) {
 }
 
 func TestAppendStringAllocatesNothing(t *testing.T) {
-	in := []byte("钱包 \"\xff\"\n")
+	in := []byte("钱包 \"longer than a buffer on the stack\"\n")
 	dst := make([]byte, 0, 128)
 	if n := testing.AllocsPerRun(1000, func() {
 		dst = AppendString(dst[:0], in)
-		dst = AppendString(dst[:0], "钱包 \"\xff\"\n")
+		dst = AppendString(dst[:0], "钱包 \"longer than a buffer on the stack\"\n")
 	}); n != 0 {
 		t.Errorf("a string allocates %v times, want 0", n)
 	}
