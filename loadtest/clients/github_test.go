@@ -4,14 +4,13 @@ import (
 	"fmt"
 	"io"
 	"net/http"
-	"net/url"
 	"strconv"
 	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
 
-	"github.com/google/go-github/v75/github"
+	"github.com/google/go-github/v93/github"
 )
 
 // gitHubQuota sends the counters of a resource. All resources use the same field names.
@@ -48,13 +47,11 @@ func gitHubClients(t *testing.T) pair[*github.Client] {
 		_, _ = io.WriteString(w, `{"total_count":1,"items":[{"id":1}]}`)
 	})))
 	upstream := serve(t, withBearer(mux))
-	p := pair[*github.Client]{github.NewClient(nil).WithAuthToken(providerKey), github.NewClient(nil)}
-	var err error
-	p.direct.BaseURL, err = url.Parse(upstream + "/")
+	direct, err := github.NewClient(github.WithURLs(new(upstream+"/"), nil), github.WithAuthToken(providerKey))
 	check(t, err)
-	p.proxied.BaseURL, err = url.Parse(startNode(t, "github-token", upstream))
+	proxied, err := github.NewClient(github.WithURLs(new(startNode(t, "github-token", upstream)), nil))
 	check(t, err)
-	return p
+	return pair[*github.Client]{direct, proxied}
 }
 
 func TestGitHubPagination(t *testing.T) {
@@ -66,8 +63,8 @@ func TestGitHubPagination(t *testing.T) {
 				return nil, err
 			}
 			all, page = append(all, tags...), resp.NextPage
-			if link := resp.Header.Get("Link"); page != 0 && strings.Count(link, "<"+c.BaseURL.String()+"repos/") != 2 {
-				t.Errorf("Link %s leaves %s", link, c.BaseURL)
+			if link := resp.Header.Get("Link"); page != 0 && strings.Count(link, "<"+c.BaseURL()+"repos/") != 2 {
+				t.Errorf("Link %s leaves %s", link, c.BaseURL())
 			}
 		}
 		return all, nil
