@@ -1,23 +1,18 @@
 package broker
 
 import (
-	"crypto/ecdsa"
-	"crypto/elliptic"
-	"crypto/rand"
+	"crypto/tls"
 	"crypto/x509"
 	"crypto/x509/pkix"
-	"encoding/pem"
-	"math/big"
-	"net"
-	"os"
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/nats-io/nats.go"
 
 	"apiproxy.internal/shared/files/secretfile"
+	"apiproxy.internal/shared/testkit"
+	"apiproxy.internal/shared/testkit/certtest"
 	"apiproxy.internal/shared/wire"
 )
 
@@ -25,41 +20,23 @@ import (
 type authority struct {
 	t    *testing.T
 	dir  string
-	cert *x509.Certificate
-	key  *ecdsa.PrivateKey
+	cert *tls.Certificate
 }
 
 func newAuthority(t *testing.T) *authority {
-	a := &authority{t: t, dir: t.TempDir()}
-	a.cert, a.key = a.issue("ca", nil)
+	a := &authority{t: t, dir: t.TempDir(), cert: certtest.Authority()}
+	a.write("ca", *a.cert)
 	return a
 }
 
 func (a *authority) path(name string) string { return filepath.Join(a.dir, name) }
 
-func (a *authority) issue(name string, parent *authority) (*x509.Certificate, *ecdsa.PrivateKey) {
-	key := must(ecdsa.GenerateKey(elliptic.P256(), rand.Reader))
-	template := &x509.Certificate{
-		SerialNumber: must(rand.Int(rand.Reader, big.NewInt(1<<62))), Subject: pkix.Name{CommonName: name},
-		NotBefore: time.Now().Add(-time.Hour), NotAfter: time.Now().Add(time.Hour),
-		IPAddresses: []net.IP{net.IPv4(127, 0, 0, 1)}, BasicConstraintsValid: true, IsCA: parent == nil,
-		KeyUsage:    x509.KeyUsageDigitalSignature | x509.KeyUsageCertSign,
-		ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth},
-	}
-	signer, signKey := template, key
-	if parent != nil {
-		signer, signKey = parent.cert, parent.key
-	}
-	der := must(x509.CreateCertificate(rand.Reader, template, signer, &key.PublicKey, signKey))
-	a.write(name+".pem", "CERTIFICATE", der)
-	a.write(name+".key", "PRIVATE KEY", must(x509.MarshalPKCS8PrivateKey(key)))
-	return must(x509.ParseCertificate(der)), key
+func (a *authority) issue(name string) {
+	a.write(name, certtest.Issue(x509.Certificate{Subject: pkix.Name{CommonName: name}, IPAddresses: certtest.Loopback}, a.cert))
 }
 
-func (a *authority) write(name, kind string, der []byte) {
-	if err := os.WriteFile(a.path(name), pem.EncodeToMemory(&pem.Block{Type: kind, Bytes: der}), 0o600); err != nil {
-		a.t.Fatal(err)
-	}
+func (a *authority) write(name string, c tls.Certificate) {
+	testkit.Must(a.t, certtest.Write(c, a.path(name+".pem"), a.path(name+".key")))
 }
 
 // load reads the files of the certificate "server".
@@ -73,8 +50,8 @@ func (a *authority) load(caFile string) *secretfile.TLS {
 
 func TestTLS(t *testing.T) {
 	ca := newAuthority(t)
-	ca.issue("server", ca)
-	ca.issue("node", ca)
+	ca.issue("server")
+	ca.issue("node")
 	server := ca.load("")
 	trust, show := nats.RootCAs(ca.path("ca.pem")), nats.ClientCert(ca.path("node.pem"), ca.path("node.key"))
 

@@ -13,6 +13,7 @@ import (
 
 	"apiproxy.internal/dataplane/internal/admission/totals"
 	"apiproxy.internal/shared/files/durable"
+	"apiproxy.internal/shared/testkit"
 )
 
 // open returns the directory as a new process finds it, and the problems that it reports.
@@ -29,13 +30,6 @@ func open(t *testing.T, path string) (*Dir, *[]Problem) {
 
 func reserved(units int64) totals.Records { return totals.Records{"w": {Number: 7, Reserved: units}} }
 
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
-
 // variants are the ways in which the tests damage a file: every shorter length, every single
 // byte changed, and content that is valid JSON.
 func variants(data []byte) (all [][]byte) {
@@ -51,14 +45,14 @@ func TestDamageToOneOfTwoLosesNothing(t *testing.T) {
 	for _, name := range []string{"periods.json", "periods.json.new"} {
 		dir := t.TempDir()
 		d, _ := open(t, dir)
-		must(t, d.SavePeriods(reserved(1000)))
-		must(t, d.SavePeriods(reserved(5000)))
+		testkit.Must(t, d.SavePeriods(reserved(1000)))
+		testkit.Must(t, d.SavePeriods(reserved(5000)))
 		path := filepath.Join(dir, name)
 		intact, err := os.ReadFile(path)
-		must(t, err)
+		testkit.Must(t, err)
 		// The variants are tried without a disk's delays, and one of them with the repair.
 		for _, damaged := range variants(intact) {
-			must(t, os.WriteFile(path, damaged, 0o600))
+			testkit.Must(t, os.WriteFile(path, damaged, 0o600))
 			second, err := readCopy[totals.Records](d, periodsFile)
 			ok := err == nil
 			if (ok && second["w"].Reserved != 5000) || (!ok && name == "periods.json") {
@@ -66,7 +60,7 @@ func TestDamageToOneOfTwoLosesNothing(t *testing.T) {
 			}
 		}
 		for _, damaged := range [][]byte{nil, intact[:len(intact)/2], bytes.Replace(intact, []byte("5000"), []byte("4000"), 1), []byte("{}")} {
-			must(t, os.WriteFile(path, damaged, 0o600))
+			testkit.Must(t, os.WriteFile(path, damaged, 0o600))
 			next, _ := open(t, dir)
 			got, err := next.Periods()
 			if err != nil || got["w"].Reserved != 5000 || !next.PeriodsLostAt().IsZero() {
@@ -84,9 +78,9 @@ func TestAWriteOfAnOlderReleaseEndsTheCopy(t *testing.T) {
 	dir := t.TempDir()
 	path := filepath.Join(dir, "periods.json")
 	d, _ := open(t, dir)
-	must(t, d.SavePeriods(reserved(1000)))
-	must(t, durable.Write(path, []byte(`{"w":{"period":7,"reserved":5000}}`), 0o640))
-	must(t, os.Truncate(path, 10))
+	testkit.Must(t, d.SavePeriods(reserved(1000)))
+	testkit.Must(t, durable.Write(path, []byte(`{"w":{"period":7,"reserved":5000}}`), 0o640))
+	testkit.Must(t, os.Truncate(path, 10))
 	d, _ = open(t, dir)
 	if got, err := d.Periods(); err == nil || got != nil {
 		t.Errorf("continued from %+v", got)
@@ -96,20 +90,20 @@ func TestAWriteOfAnOlderReleaseEndsTheCopy(t *testing.T) {
 func TestAFileOfAnOlderReleaseGetsACopy(t *testing.T) {
 	dir := t.TempDir()
 	path := filepath.Join(dir, "periods.json")
-	must(t, os.WriteFile(path, []byte(`{"w":{"period":7,"reserved":5000}}`), 0o600))
+	testkit.Must(t, os.WriteFile(path, []byte(`{"w":{"period":7,"reserved":5000}}`), 0o600))
 	for range 2 {
 		d, _ := open(t, dir)
 		if got, err := d.Periods(); err != nil || got["w"].Reserved != 5000 {
 			t.Errorf("%+v, %v", got, err)
 		}
-		must(t, os.Remove(path))
+		testkit.Must(t, os.Remove(path))
 	}
 }
 
 // A crash during the first write leaves only an unfinished file, and nothing was spent.
 func TestAnUnfinishedFirstWriteIsNoDamage(t *testing.T) {
 	dir := t.TempDir()
-	must(t, os.WriteFile(filepath.Join(dir, "periods.json.first.new"), []byte(`{"w":{"per`), 0o600))
+	testkit.Must(t, os.WriteFile(filepath.Join(dir, "periods.json.first.new"), []byte(`{"w":{"per`), 0o600))
 	d, problems := open(t, dir)
 	if got, err := d.Periods(); got != nil || err != nil || len(*problems) > 0 {
 		t.Errorf("%+v, %v, %+v", got, err, *problems)
@@ -119,9 +113,9 @@ func TestAnUnfinishedFirstWriteIsNoDamage(t *testing.T) {
 func TestADamagedCopyOfAMissingFileIsALoss(t *testing.T) {
 	dir := t.TempDir()
 	d, _ := open(t, dir)
-	must(t, d.SavePeriods(reserved(1000)))
-	must(t, os.Remove(filepath.Join(dir, "periods.json")))
-	must(t, os.Truncate(filepath.Join(dir, "periods.json.new"), 0))
+	testkit.Must(t, d.SavePeriods(reserved(1000)))
+	testkit.Must(t, os.Remove(filepath.Join(dir, "periods.json")))
+	testkit.Must(t, os.Truncate(filepath.Join(dir, "periods.json.new"), 0))
 	d, problems := open(t, dir)
 	if _, err := d.Periods(); err == nil || len(*problems) != 1 {
 		t.Errorf("%v, %+v", err, *problems)
@@ -135,13 +129,13 @@ func TestADamagedCopyOfAMissingFileIsALoss(t *testing.T) {
 func TestLostTotalsAreRememberedUntilTheFileIsDeleted(t *testing.T) {
 	for _, damaged := range []string{"", `{"w":{"per`, "{}", "null"} {
 		dir := t.TempDir()
-		must(t, os.WriteFile(filepath.Join(dir, "periods.json"), []byte(damaged), 0o600))
+		testkit.Must(t, os.WriteFile(filepath.Join(dir, "periods.json"), []byte(damaged), 0o600))
 		before := time.Now().Add(-time.Second) // file times may be coarse
 		d, problems := open(t, dir)
 		if _, err := d.Periods(); err == nil || len(*problems) != 1 || !strings.Contains((*problems)[0].Consequence, damagedPeriods) {
 			t.Errorf("%q: %v, %+v", damaged, err, *problems)
 		}
-		must(t, d.SavePeriods(reserved(1000)))
+		testkit.Must(t, d.SavePeriods(reserved(1000)))
 		d, _ = open(t, dir)
 		if _, err := d.Periods(); err != nil || d.PeriodsLostAt().Before(before) {
 			t.Errorf("%q: after a restart lost at %v, %v", damaged, d.PeriodsLostAt(), err)
@@ -150,7 +144,7 @@ func TestLostTotalsAreRememberedUntilTheFileIsDeleted(t *testing.T) {
 		if text, _ := os.ReadFile(kept); string(text) != damaged {
 			t.Errorf("%q is kept as %q", damaged, text)
 		}
-		must(t, os.Remove(kept))
+		testkit.Must(t, os.Remove(kept))
 		if at := d.PeriodsLostAt(); !at.IsZero() {
 			t.Errorf("%q: still lost at %v", damaged, at)
 		}
@@ -166,8 +160,8 @@ func TestEveryCopiedFileSurvivesDamage(t *testing.T) {
 		if _, err := load[[]string](d, f); !errors.Is(err, fs.ErrNotExist) || len(*problems) > 0 {
 			t.Errorf("%s before the first write: %v, %+v", f.name, err, *problems)
 		}
-		must(t, save(d, f, []string{"<kept>"}))
-		must(t, os.Truncate(d.pathOf(f), 5))
+		testkit.Must(t, save(d, f, []string{"<kept>"}))
+		testkit.Must(t, os.Truncate(d.pathOf(f), 5))
 		got, err := load[[]string](d, f)
 		if err != nil || !slices.Equal(got, []string{"<kept>"}) || len(*problems) != 1 || d.ProblemCounts()["damaged"] != 1 {
 			t.Errorf("%s: %q, %v, %+v", f.name, got, err, *problems)

@@ -5,11 +5,13 @@ import (
 	"os"
 	"strings"
 	"testing"
+
+	"apiproxy.internal/shared/testkit"
 )
 
 func TestTheManualHasTheTable(t *testing.T) {
 	page, err := os.ReadFile("../../../docs/reference/data-directory.md")
-	must(t, err)
+	testkit.Must(t, err)
 	plain := strings.ReplaceAll(string(page), "`", "")
 	for _, f := range files {
 		hasCopy := map[bool]string{true: "yes", false: "no"}[f.safety == copied]

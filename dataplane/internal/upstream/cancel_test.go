@@ -12,8 +12,8 @@ import (
 // An exchange that is cancelled ends at once, in words that hold nothing against
 // the upstream.
 func TestCancel(t *testing.T) {
-	ca := newAuthority(t)
-	config := &tls.Config{Certificates: []tls.Certificate{ca.issue(t, &x509.Certificate{DNSNames: []string{"api.test"}}, newKey(t))}}
+	ca := newAuthority()
+	config := &tls.Config{Certificates: []tls.Certificate{ca.issue(x509.Certificate{DNSNames: []string{"api.test"}})}}
 	silent := func(c net.Conn) { _, _ = c.Read(make([]byte, 1)) }
 	for name, p := range map[string]*Pool{
 		"plain": newPool(plain, dialTo(listen(t, silent))),

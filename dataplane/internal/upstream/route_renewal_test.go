@@ -1,27 +1,17 @@
 package upstream
 
 import (
-	"crypto/ed25519"
-	"crypto/rand"
 	"crypto/x509"
-	"encoding/pem"
-	"math/big"
 	"os"
 	"path/filepath"
 	"testing"
 
 	"apiproxy.internal/shared/config"
+	"apiproxy.internal/shared/testkit/certtest"
 )
 
 func TestRouteKeepsItsCertificateDuringARenewal(t *testing.T) {
 	dir := t.TempDir()
-	issue := func() (cert, key []byte) {
-		public, private, _ := ed25519.GenerateKey(rand.Reader)
-		template := &x509.Certificate{SerialNumber: big.NewInt(1)}
-		certDER, _ := x509.CreateCertificate(rand.Reader, template, template, public, private)
-		keyDER, _ := x509.MarshalPKCS8PrivateKey(private)
-		return pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: certDER}), pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: keyDER})
-	}
 	route := func(name string, cert, key []byte) Route {
 		files := &config.UpstreamTLS{CertFile: filepath.Join(dir, name+".crt"), KeyFile: filepath.Join(dir, name+".key")}
 		for path, text := range map[string][]byte{files.CertFile: cert, files.KeyFile: key} {
@@ -31,8 +21,8 @@ func TestRouteKeepsItsCertificateDuringARenewal(t *testing.T) {
 		}
 		return NewRoute(&config.Document{Providers: map[string]config.Provider{"p": {TLS: files}}}, "p", os.LookupEnv, nil)
 	}
-	oldCert, oldKey := issue()
-	newCert, newKey := issue()
+	oldCert, oldKey := certtest.PEM(certtest.Issue(x509.Certificate{}, nil))
+	newCert, newKey := certtest.PEM(certtest.Issue(x509.Certificate{}, nil))
 	old := route("client", oldCert, oldKey)
 	for name, c := range map[string]struct {
 		route       Route

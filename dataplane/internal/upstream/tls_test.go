@@ -2,74 +2,32 @@ package upstream
 
 import (
 	"context"
-	"crypto/ecdsa"
-	"crypto/elliptic"
-	"crypto/rand"
 	"crypto/tls"
 	"crypto/x509"
-	"crypto/x509/pkix"
 	"errors"
 	"io"
-	"math/big"
 	"net"
 	"testing"
 	"time"
 
 	"apiproxy.internal/dataplane/internal/outcome"
 	"apiproxy.internal/dataplane/internal/sys/clock/clocktest"
+	"apiproxy.internal/shared/testkit/certtest"
 )
 
 var secure = Target{Scheme: "https", Host: "api.test", Addr: "api.test:443"}
 
 // authority issues certificates.
-type authority struct {
-	cert *x509.Certificate
-	key  *ecdsa.PrivateKey
-}
+type authority struct{ cert *tls.Certificate }
 
-func newAuthority(t *testing.T) *authority {
-	a := &authority{}
-	a.cert, a.key = nil, newKey(t)
-	a.cert = a.issue(t, &x509.Certificate{
-		Subject: pkix.Name{CommonName: "test authority"}, IsCA: true, BasicConstraintsValid: true,
-	}, a.key).Leaf
-	return a
-}
+func newAuthority() *authority { return &authority{certtest.Authority()} }
 
-func newKey(t *testing.T) *ecdsa.PrivateKey {
-	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return key
-}
-
-// issue signs what, by itself if a has no certificate yet.
-func (a *authority) issue(t *testing.T, what *x509.Certificate, key *ecdsa.PrivateKey) tls.Certificate {
-	what.SerialNumber = big.NewInt(1)
-	what.NotBefore = time.Now().Add(-48 * time.Hour)
-	if what.NotAfter.IsZero() {
-		what.NotAfter = time.Now().Add(time.Hour)
-	}
-	parent, signer := a.cert, a.key
-	if parent == nil {
-		parent, signer = what, key
-	}
-	der, err := x509.CreateCertificate(rand.Reader, what, parent, key.Public(), signer)
-	if err != nil {
-		t.Fatal(err)
-	}
-	leaf, err := x509.ParseCertificate(der)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return tls.Certificate{Certificate: [][]byte{der}, PrivateKey: key, Leaf: leaf}
-}
+func (a *authority) issue(what x509.Certificate) tls.Certificate { return certtest.Issue(what, a.cert) }
 
 func (a *authority) pool(addr string) *Pool {
 	p := newPool(secure, dialTo(addr))
 	p.tls.RootCAs = x509.NewCertPool()
-	p.tls.RootCAs.AddCert(a.cert)
+	p.tls.RootCAs.AddCert(a.cert.Leaf)
 	return p
 }
 
@@ -85,9 +43,9 @@ func handshake(config *tls.Config) func(net.Conn) {
 }
 
 func TestOutcomesOfTLS(t *testing.T) {
-	ca := newAuthority(t)
+	ca := newAuthority()
 	leaf := func(signer *authority, name string, notAfter time.Time) *tls.Config {
-		cert := signer.issue(t, &x509.Certificate{DNSNames: []string{name}, NotAfter: notAfter}, newKey(t))
+		cert := signer.issue(x509.Certificate{DNSNames: []string{name}, NotAfter: notAfter})
 		return &tls.Config{Certificates: []tls.Certificate{cert}}
 	}
 	good := leaf(ca, "api.test", time.Time{})
@@ -105,7 +63,7 @@ func TestOutcomesOfTLS(t *testing.T) {
 		"a valid certificate":        {handshake(good), outcome.AttemptSuccess},
 		"for another name":           {handshake(leaf(ca, "other.test", time.Time{})), outcome.AttemptSSLError},
 		"signed by itself":           {handshake(leaf(&authority{}, "api.test", time.Time{})), outcome.AttemptSSLError},
-		"by an unknown authority":    {handshake(leaf(newAuthority(t), "api.test", time.Time{})), outcome.AttemptSSLError},
+		"by an unknown authority":    {handshake(leaf(newAuthority(), "api.test", time.Time{})), outcome.AttemptSSLError},
 		"expired":                    {handshake(leaf(ca, "api.test", time.Now().Add(-time.Hour))), outcome.AttemptSSLError},
 		"TLS 1.1":                    {handshake(old), outcome.AttemptSSLError},
 		"no common protocol":         {handshake(other), outcome.AttemptSSLError},
@@ -133,9 +91,9 @@ func TestOutcomesOfTLS(t *testing.T) {
 }
 
 func TestAliveOnTLS(t *testing.T) {
-	ca := newAuthority(t)
+	ca := newAuthority()
 	config := &tls.Config{
-		Certificates:                []tls.Certificate{ca.issue(t, &x509.Certificate{DNSNames: []string{"api.test"}}, newKey(t))},
+		Certificates:                []tls.Certificate{ca.issue(x509.Certificate{DNSNames: []string{"api.test"}})},
 		DynamicRecordSizingDisabled: true, // one write, one record
 	}
 	for name, row := range map[string]struct {
@@ -205,8 +163,8 @@ func (c *atOnce) Write(p []byte) (int, error) {
 // Each read that is passed on costs a system call, so records that came together are read
 // together.
 func TestRecordsAreReadTogether(t *testing.T) {
-	ca := newAuthority(t)
-	config := &tls.Config{Certificates: []tls.Certificate{ca.issue(t, &x509.Certificate{DNSNames: []string{"api.test"}}, newKey(t))}}
+	ca := newAuthority()
+	config := &tls.Config{Certificates: []tls.Certificate{ca.issue(x509.Certificate{DNSNames: []string{"api.test"}})}}
 	p := ca.pool(listen(t, func(c net.Conn) {
 		below := &atOnce{Conn: c}
 		s := tls.Server(below, config)
@@ -231,8 +189,8 @@ func TestRecordsAreReadTogether(t *testing.T) {
 // A body that ends with its connection is complete only if the upstream says so
 // (RFC 9112 §9.8); anybody on the way can end the connection.
 func TestEndOfTLS(t *testing.T) {
-	ca := newAuthority(t)
-	config := &tls.Config{Certificates: []tls.Certificate{ca.issue(t, &x509.Certificate{DNSNames: []string{"api.test"}}, newKey(t))}}
+	ca := newAuthority()
+	config := &tls.Config{Certificates: []tls.Certificate{ca.issue(x509.Certificate{DNSNames: []string{"api.test"}})}}
 	for name, row := range map[string]struct {
 		end  func(*tls.Conn) error
 		want error
@@ -259,8 +217,8 @@ func TestEndOfTLS(t *testing.T) {
 // the old one has reached its age, and that resumes the session.
 func TestHandshakesAreRare(t *testing.T) {
 	clocktest.Virtual(t, func(t *testing.T) {
-		ca := newAuthority(t)
-		config := &tls.Config{Certificates: []tls.Certificate{ca.issue(t, &x509.Certificate{DNSNames: []string{"api.test"}}, newKey(t))}}
+		ca := newAuthority()
+		config := &tls.Config{Certificates: []tls.Certificate{ca.issue(x509.Certificate{DNSNames: []string{"api.test"}})}}
 		var full, resumed int
 		p := ca.pool("")
 		provider := newMemoryUpstream(t)
@@ -309,9 +267,9 @@ func TestHandshakesAreRare(t *testing.T) {
 
 // A second connection resumes the session of the first.
 func TestSessionsAreResumed(t *testing.T) {
-	ca := newAuthority(t)
+	ca := newAuthority()
 	config := &tls.Config{Certificates: []tls.Certificate{
-		ca.issue(t, &x509.Certificate{DNSNames: []string{"api.test"}}, newKey(t)),
+		ca.issue(x509.Certificate{DNSNames: []string{"api.test"}}),
 	}}
 	p := ca.pool(listen(t, handshake(config)))
 	defer p.Close()

@@ -7,19 +7,14 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-)
 
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
+	"apiproxy.internal/shared/testkit"
+)
 
 func openPlain(t *testing.T) *os.File {
 	t.Helper()
 	file, err := os.OpenFile("log", os.O_APPEND|os.O_CREATE|os.O_WRONLY, 0o600)
-	must(t, err)
+	testkit.Must(t, err)
 	t.Cleanup(func() { _ = file.Close() })
 	return file
 }
@@ -28,11 +23,11 @@ func openPlain(t *testing.T) *os.File {
 func logs(t *testing.T) map[string]string {
 	t.Helper()
 	names, err := filepath.Glob("log*")
-	must(t, err)
+	testkit.Must(t, err)
 	all := map[string]string{}
 	for _, name := range names {
 		text, err := os.ReadFile(name)
-		must(t, err)
+		testkit.Must(t, err)
 		if strings.HasPrefix(name, "log.kept-") {
 			name = "kept"
 		}
@@ -76,13 +71,13 @@ func TestRotation(t *testing.T) {
 				case "start": // Without a stop before it, this follows a crash.
 					w = limits.Bound(openPlain(t))
 				case "stop":
-					must(t, w.Close())
+					testkit.Must(t, w.Close())
 				case "reopen":
 					next := limits.Bound(openPlain(t))
-					must(t, w.Close())
+					testkit.Must(t, w.Close())
 					w = next
 				case "rename":
-					must(t, os.Rename("log", "log.1"))
+					testkit.Must(t, os.Rename("log", "log.1"))
 				case "tight":
 					room = 5
 				case "full":
@@ -91,7 +86,7 @@ func TestRotation(t *testing.T) {
 					room = 100
 				case strings.ToUpper(step):
 					_, err := io.WriteString(openPlain(t), step)
-					must(t, err)
+					testkit.Must(t, err)
 				default:
 					if _, err := io.WriteString(w, step); (err != nil) != (room == 0) {
 						t.Errorf("writing %s with room for %d: %v", step, room, err)
@@ -107,7 +102,7 @@ func TestRotation(t *testing.T) {
 
 func TestLinksAreLeftAlone(t *testing.T) {
 	t.Chdir(t.TempDir())
-	must(t, os.Symlink("elsewhere", "log"))
+	testkit.Must(t, os.Symlink("elsewhere", "log"))
 	if file := openPlain(t); (Limits{}).Bound(file) != io.WriteCloser(file) {
 		t.Error("a symbolic link would be rotated")
 	}

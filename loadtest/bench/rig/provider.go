@@ -4,13 +4,10 @@ package main
 
 import (
 	"context"
-	"crypto/ecdsa"
-	"crypto/elliptic"
-	"crypto/rand"
 	"crypto/tls"
 	"crypto/x509"
+	"crypto/x509/pkix"
 	"encoding/json"
-	"encoding/pem"
 	"fmt"
 	"io"
 	"log"
@@ -21,6 +18,8 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"apiproxy.internal/shared/testkit/certtest"
 )
 
 // A provider responds like CoinGecko, Zerion and Alchemy, over TLS 1.3. It never closes an idle connection.
@@ -59,21 +58,11 @@ func newProvider(addr string, cert tls.Certificate) (*provider, error) {
 }
 
 func newCertificate(file string) (tls.Certificate, error) {
-	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
-	if err != nil {
-		return tls.Certificate{}, err
-	}
-	template := &x509.Certificate{
-		NotBefore: time.Now().Add(-time.Hour), NotAfter: time.Now().Add(time.Hour),
-		DNSNames: []string{"localhost"}, IPAddresses: []net.IP{net.IPv4(127, 0, 0, 1)},
-		IsCA: true, BasicConstraintsValid: true}
-	template.Subject.CommonName = "localhost"
-	der, err := x509.CreateCertificate(rand.Reader, template, template, key.Public(), key)
-	if err != nil {
-		return tls.Certificate{}, err
-	}
-	text := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der})
-	return tls.Certificate{Certificate: [][]byte{der}, PrivateKey: key}, os.WriteFile(file, text, 0o600)
+	cert := certtest.Issue(x509.Certificate{
+		Subject: pkix.Name{CommonName: "localhost"}, DNSNames: []string{"localhost"}, IPAddresses: certtest.Loopback,
+		IsCA: true, BasicConstraintsValid: true}, nil)
+	text, _ := certtest.PEM(cert)
+	return cert, os.WriteFile(file, text, 0o600)
 }
 
 // publish compresses a new document now, so that serving it costs no time during a measurement.

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"apiproxy.internal/controlplane/statusview"
+	"apiproxy.internal/shared/testkit"
 )
 
 // balancer is a stand-in for the one in front of the nodes: it passes on the
@@ -44,7 +45,7 @@ func startBalancer(t *testing.T, control, node http.Handler) *balancer {
 func proxyTo(t *testing.T, base string) http.Handler {
 	t.Helper()
 	u, err := url.Parse(base)
-	must(t, err)
+	testkit.Must(t, err)
 	return &httputil.ReverseProxy{Rewrite: func(r *httputil.ProxyRequest) { r.SetURL(u) }}
 }
 
@@ -52,9 +53,9 @@ func proxyTo(t *testing.T, base string) http.Handler {
 func openElsewhere(t *testing.T, b *balancer) *Page {
 	t.Helper()
 	p, err := browser(t).Open(b.URL+"/status", Screen{})
-	must(t, err)
+	testkit.Must(t, err)
 	t.Cleanup(p.Close)
-	must(t, p.Wait("the line", `document.querySelector("#elsewhere").checkVisibility()`))
+	testkit.Must(t, p.Wait("the line", `document.querySelector("#elsewhere").checkVisibility()`))
 	return p
 }
 
@@ -84,12 +85,12 @@ func TestBehindBalancer(t *testing.T) {
 			b := startBalancer(t, c.Config.Handler, test.node)
 			p := openElsewhere(t, b)
 			const unfold = `document.querySelectorAll("details").forEach((e) => e.open = true)`
-			must(t, p.Run(unfold))
+			testkit.Must(t, p.Run(unfold))
 			if n := eval[int](t, p, offered); n != 0 {
 				t.Errorf("%d things are offered that cannot work", n)
 			}
 			c.change(func(p *statusview.Page) { p.Status.Config.Author = "kim" })
-			must(t, p.Wait("the page is live", `document.querySelector("#summary [data-f=author]").textContent === "kim"`))
+			testkit.Must(t, p.Wait("the page is live", `document.querySelector("#summary [data-f=author]").textContent === "kim"`))
 			<-time.After(6 * time.Second) // the page would try again after 5
 			if n := b.calls.Load(); n != test.want {
 				t.Errorf("the page asked %d times for the API, want %d", n, test.want)
@@ -101,7 +102,7 @@ func TestBehindBalancer(t *testing.T) {
 			}
 
 			own := open(t, c, Screen{})
-			must(t, own.Run(unfold))
+			testkit.Must(t, own.Run(unfold))
 			if shown := eval[bool](t, own, `document.querySelector("#elsewhere").checkVisibility() || !(`+offered+` > 3)`); shown {
 				t.Error("at the controller's own address the page is not whole")
 			}
@@ -122,10 +123,10 @@ func TestLateAPI(t *testing.T) {
 		c.Config.Handler.ServeHTTP(w, r)
 	}))
 	p, err := browser(t).Open(b.URL+"/status", Screen{}) // its console will complain, rightly
-	must(t, err)
+	testkit.Must(t, err)
 	defer p.Close()
-	must(t, p.Wait("a first attempt", `performance.getEntriesByType("resource").some((e) => e.name.endsWith("/api/v1/limits"))`))
+	testkit.Must(t, p.Wait("a first attempt", `performance.getEntriesByType("resource").some((e) => e.name.endsWith("/api/v1/limits"))`))
 	late.Store(true)
-	must(t, p.Wait("the answer", `performance.getEntriesByType("resource").some((e) => e.name.endsWith("/api/v1/limits") && e.responseStatus === 200)`))
-	must(t, p.Wait("the forms", `document.querySelector("main [data-do]").checkVisibility()`))
+	testkit.Must(t, p.Wait("the answer", `performance.getEntriesByType("resource").some((e) => e.name.endsWith("/api/v1/limits") && e.responseStatus === 200)`))
+	testkit.Must(t, p.Wait("the forms", `document.querySelector("main [data-do]").checkVisibility()`))
 }

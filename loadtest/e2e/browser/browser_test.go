@@ -12,6 +12,7 @@ import (
 	"apiproxy.internal/controlplane/statusview"
 	"apiproxy.internal/loadtest/internal/rig"
 	"apiproxy.internal/shared/status"
+	"apiproxy.internal/shared/testkit"
 )
 
 // chromium is shared by the tests: a browser takes a second to start. It is nil
@@ -44,17 +45,10 @@ func browser(t *testing.T) *Browser {
 	return chromium
 }
 
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
-
 func eval[T any](t *testing.T, p *Page, expression string) T {
 	t.Helper()
 	value, err := Eval[T](p, expression)
-	must(t, err)
+	testkit.Must(t, err)
 	return value
 }
 
@@ -62,7 +56,7 @@ func eval[T any](t *testing.T, p *Page, expression string) T {
 func open(t *testing.T, c *controller, s Screen) *Page {
 	t.Helper()
 	p, err := browser(t).OpenStatus(c.URL, s)
-	must(t, err)
+	testkit.Must(t, err)
 	t.Cleanup(func() {
 		for _, complaint := range p.Complaints() {
 			t.Errorf("the browser complains: %s", complaint)
@@ -79,14 +73,14 @@ func TestOperator(t *testing.T) {
 	by := Change{Token: token, Author: "kim", Reason: "busier today"}
 
 	nodes, err := p.Nodes()
-	must(t, err)
+	testkit.Must(t, err)
 	if want := map[string]string{"node-1": "live", "node-2": "live", "node-3": "live"}; !maps.Equal(nodes, want) {
 		t.Errorf("the page shows %v, want %v", nodes, want)
 	}
 
 	t.Run("a limit is changed", func(t *testing.T) {
 		result, err := p.ChangeLimit("zerion", "5/m", "7", by)
-		must(t, err)
+		testkit.Must(t, err)
 		if result != "Applied on 3 of 3 nodes, revision 8." {
 			t.Errorf("the form says %q", result)
 		}
@@ -94,15 +88,15 @@ func TestOperator(t *testing.T) {
 		if got := c.lastCall(t); got != want {
 			t.Errorf("sent %q, want %q", got, want)
 		}
-		must(t, p.WaitLimit("zerion", "of 5/min"))
-		must(t, p.Wait("the new revision", `document.querySelector("#summary [data-f=revision]").textContent === "8"`))
+		testkit.Must(t, p.WaitLimit("zerion", "of 5/min"))
+		testkit.Must(t, p.Wait("the new revision", `document.querySelector("#summary [data-f=revision]").textContent === "8"`))
 
 		_, err = p.ChangeLimit("per_ip", "12.5", "", by)
-		must(t, err)
+		testkit.Must(t, err)
 		if got := c.lastCall(t); got.line != "PUT /api/v1/limits/per_ip?wait=2s" || got.body != `{"rate":12.5}` {
 			t.Errorf("sent %q", got)
 		}
-		must(t, p.WaitLimit("per_ip", "at most 12.5/s"))
+		testkit.Must(t, p.WaitLimit("per_ip", "at most 12.5/s"))
 	})
 
 	t.Run("an account is paused, and a key disabled", func(t *testing.T) {
@@ -112,7 +106,7 @@ func TestOperator(t *testing.T) {
 			page.Status.Providers = maps.Clone(page.Status.Providers)
 			page.Status.Providers["alchemy"] = alchemy
 		})
-		must(t, p.Wait("the account", card("alchemy")+`.querySelector("[data-do=account]")`))
+		testkit.Must(t, p.Wait("the account", card("alchemy")+`.querySelector("[data-do=account]")`))
 		for _, step := range []struct{ action, ttl, body, change string }{
 			{"pause", "10m", `{"ttl":"10m"}`, "the account: ok → paused"},
 			{"resume", "", `{}`, "the account: paused → in use"},
@@ -120,7 +114,7 @@ func TestOperator(t *testing.T) {
 			{"keys/a/enable", "", `{}`, "key a: disabled (busier today) → in use"},
 		} {
 			preview, result, err := p.ChangeAccount("alchemy", "main", step.action, step.ttl, by)
-			must(t, err)
+			testkit.Must(t, err)
 			want := call{"POST /api/v1/accounts/alchemy/main/" + step.action + "?wait=2s", step.body, "kim", "busier today"}
 			if got := c.lastCall(t); got != want || !strings.HasSuffix(preview, step.change) || result != "Done on all nodes.\n\n"+step.change {
 				t.Errorf("sent %q, want %q; the preview says %q, the form %q", got, want, preview, result)
@@ -130,35 +124,35 @@ func TestOperator(t *testing.T) {
 
 	t.Run("a breaker is tripped and freed", func(t *testing.T) {
 		result, err := p.ChangeBreaker("coingecko", "trip", "10m", by)
-		must(t, err)
+		testkit.Must(t, err)
 		want := call{"POST /api/v1/breakers/coingecko/trip", `{"reason":"busier today","ttl":"10m"}`, "kim", ""}
 		if got := c.lastCall(t); got != want || result != "Tripped: nothing is sent to it." {
 			t.Errorf("sent %q, want %q; the form says %q", got, want, result)
 		}
-		must(t, p.WaitBreaker("coingecko", "open"))
-		must(t, p.Wait("the hold is explained", card("coingecko")+`.querySelector("[data-f=hold]").textContent.includes("Held open by kim, ends in")`))
-		must(t, p.Wait("the headline knows", `document.querySelector("#headline").textContent === "1 thing needs attention" && document.title.startsWith("1 thing")`))
+		testkit.Must(t, p.WaitBreaker("coingecko", "open"))
+		testkit.Must(t, p.Wait("the hold is explained", card("coingecko")+`.querySelector("[data-f=hold]").textContent.includes("Held open by kim, ends in")`))
+		testkit.Must(t, p.Wait("the headline knows", `document.querySelector("#headline").textContent === "1 thing needs attention" && document.title.startsWith("1 thing")`))
 
 		_, err = p.ChangeBreaker("coingecko", "auto", "", by)
-		must(t, err)
-		must(t, p.WaitBreaker("coingecko", "half open"))
+		testkit.Must(t, err)
+		testkit.Must(t, p.WaitBreaker("coingecko", "half open"))
 		_, err = p.ChangeBreaker("coingecko", "reset", "1m", Change{Token: token})
-		must(t, err)
+		testkit.Must(t, err)
 		if got := c.lastCall(t); got.body != `{}` || got.author != "" {
 			t.Errorf("sent %q", got)
 		}
-		must(t, p.WaitBreaker("coingecko", "closed"))
+		testkit.Must(t, p.WaitBreaker("coingecko", "closed"))
 	})
 
 	t.Run("a node is killed", func(t *testing.T) {
 		c.change(func(p *statusview.Page) { p.Status.Nodes[1].State = status.Suspect })
-		must(t, p.WaitNode("node-2", "suspect"))
+		testkit.Must(t, p.WaitNode("node-2", "suspect"))
 		c.change(func(p *statusview.Page) { p.Status.Nodes[1].State = status.Gone })
 		c.tell("node_left", `{"time":"2026-01-02T03:04:05Z","node":"node-2","reason":"silent"}`)
-		must(t, p.WaitNode("node-2", "gone"))
-		must(t, p.WaitEvent("node-2, reason silent"))
+		testkit.Must(t, p.WaitNode("node-2", "gone"))
+		testkit.Must(t, p.WaitEvent("node-2, reason silent"))
 		c.change(func(p *statusview.Page) { p.Status.Nodes = slices.Delete(p.Status.Nodes, 1, 2) })
-		must(t, p.Wait("two rows", `document.querySelectorAll("#nodes tr").length === 2`))
+		testkit.Must(t, p.Wait("two rows", `document.querySelectorAll("#nodes tr").length === 2`))
 	})
 
 	t.Run("a node and a provider come", func(t *testing.T) {
@@ -167,11 +161,11 @@ func TestOperator(t *testing.T) {
 			p.Status.Providers = maps.Clone(p.Status.Providers)
 			p.Status.Providers["another"] = p.Status.Providers["zerion"]
 		})
-		must(t, p.WaitNode("node-9", "live"))
-		must(t, p.WaitBreaker("another", "closed"))
-		must(t, p.Wait("in order", `[...document.querySelectorAll("#providers h3")].map((e) => e.textContent).join() === "alchemy,another,coingecko,zerion"`))
+		testkit.Must(t, p.WaitNode("node-9", "live"))
+		testkit.Must(t, p.WaitBreaker("another", "closed"))
+		testkit.Must(t, p.Wait("in order", `[...document.querySelectorAll("#providers h3")].map((e) => e.textContent).join() === "alchemy,another,coingecko,zerion"`))
 		_, err := p.ChangeLimit("another", "9", "", by)
-		must(t, err)
+		testkit.Must(t, err)
 		if got := c.lastCall(t); got.line != "PUT /api/v1/limits/per_provider/another?wait=2s" {
 			t.Errorf("sent %q", got)
 		}
@@ -182,7 +176,7 @@ func TestRefusals(t *testing.T) {
 	t.Parallel()
 	c := startController(t, clusterOf(3, 3))
 	p, err := browser(t).OpenStatus(c.URL, Screen{})
-	must(t, err)
+	testkit.Must(t, err)
 	defer p.Close()
 	for _, test := range []struct {
 		rate, burst string
@@ -196,7 +190,7 @@ func TestRefusals(t *testing.T) {
 		{"5", "", Change{Token: token, Author: "金", Reason: "für Zoë"}, "Applied on 3 of 3 nodes, revision 8."},
 	} {
 		got, err := p.ChangeLimit("global", test.rate, test.burst, test.by)
-		must(t, err)
+		testkit.Must(t, err)
 		if strings.ReplaceAll(got, "\n\n", "\n") != strings.ReplaceAll(test.want, "\n\n", "\n") {
 			t.Errorf("%q, %q as %v: the form says %q, want %q", test.rate, test.burst, test.by, got, test.want)
 		}
@@ -216,11 +210,11 @@ func TestFormRemembers(t *testing.T) {
 	c := startController(t, clusterOf(1, 3))
 	p := open(t, c, Screen{})
 	_, err := p.ChangeBreaker("zerion", "reset", "", Change{Token: token, Author: "kim"})
-	must(t, err)
-	must(t, p.Run(card("alchemy")+`.querySelector("[data-do=limit]").click()`))
-	must(t, p.Wait("the rate as it was written", `document.querySelector("#limit-dialog [name=rate]").value === "5/m"`))
-	must(t, p.Wait("token and name again", `document.querySelector("#limit-dialog [name=token]").value === "`+token+`" && document.querySelector("#limit-dialog [name=author]").value === "kim"`))
-	must(t, p.Wait("the keyboard is in the form", `document.activeElement.name === "rate"`))
+	testkit.Must(t, err)
+	testkit.Must(t, p.Run(card("alchemy")+`.querySelector("[data-do=limit]").click()`))
+	testkit.Must(t, p.Wait("the rate as it was written", `document.querySelector("#limit-dialog [name=rate]").value === "5/m"`))
+	testkit.Must(t, p.Wait("token and name again", `document.querySelector("#limit-dialog [name=token]").value === "`+token+`" && document.querySelector("#limit-dialog [name=author]").value === "kim"`))
+	testkit.Must(t, p.Wait("the keyboard is in the form", `document.activeElement.name === "rate"`))
 }
 
 // A page that was brought up to date from one document to the next shows what a
@@ -235,19 +229,19 @@ func TestUpdatedPageIsAsLoaded(t *testing.T) {
 	}
 	updated := func(p *Page, page statusview.Page) {
 		want := page.Status.GeneratedAt.Format("2006-01-02T15:04:05Z")
-		must(t, p.Wait("the page of "+want, `document.querySelector("#updated").dateTime === "`+want+`"`))
-		must(t, p.Wait("no banner", `document.querySelector("#banner").hidden`))
+		testkit.Must(t, p.Wait("the page of "+want, `document.querySelector("#updated").dateTime === "`+want+`"`))
+		testkit.Must(t, p.Wait("no banner", `document.querySelector("#banner").hidden`))
 	}
 	c := startController(t, pages[0])
 	kept, err := browser(t).OpenStatus(c.URL, Screen{})
-	must(t, err)
+	testkit.Must(t, err)
 	defer kept.Close()
 	for _, page := range pages {
 		c.change(func(p *statusview.Page) { *p = page })
 		updated(kept, page)
 		got := eval[string](t, kept, shown) // at once: figures that do not change are old after a while
 		loaded, err := browser(t).OpenStatus(c.URL, Screen{})
-		must(t, err)
+		testkit.Must(t, err)
 		updated(loaded, page)
 		if want := eval[string](t, loaded, shown); got != want {
 			t.Errorf("the updated page shows\n%s\nthe loaded one\n%s", got, want)
@@ -262,30 +256,30 @@ func TestLanguage(t *testing.T) {
 	c := startController(t, clusterOf(1, 1))
 	p := open(t, c, Screen{})
 	const choose = `document.querySelector("header a[hreflang]").click()`
-	must(t, p.Run(choose))
-	must(t, p.Wait("Chinese", `document.documentElement.lang === "zh-CN" && document.querySelector("#pulse")?.textContent === "在线"`))
+	testkit.Must(t, p.Run(choose))
+	testkit.Must(t, p.Wait("Chinese", `document.documentElement.lang === "zh-CN" && document.querySelector("#pulse")?.textContent === "在线"`))
 	c.change(func(page *statusview.Page) { page.Status.Nodes[0].State = status.Suspect })
-	must(t, p.Wait("a note in Chinese", `document.querySelector("#notes").textContent.includes("节点没有响应")`))
+	testkit.Must(t, p.Wait("a note in Chinese", `document.querySelector("#notes").textContent.includes("节点没有响应")`))
 	result, err := p.ChangeLimit("per_ip", "", "", Change{})
-	must(t, err)
+	testkit.Must(t, err)
 	if result != "请填写速率。" {
 		t.Errorf("the form says %q", result)
 	}
-	must(t, p.Run(choose))
-	must(t, p.Wait("English", `document.documentElement.lang === "en" && document.querySelector("#notes")?.textContent.includes("Node silent")`))
+	testkit.Must(t, p.Run(choose))
+	testkit.Must(t, p.Wait("English", `document.documentElement.lang === "en" && document.querySelector("#notes")?.textContent.includes("Node silent")`))
 }
 
 // The browser itself enforces the policy, and Complaints would tell.
 func TestPolicy(t *testing.T) {
 	t.Parallel()
 	p, err := browser(t).OpenStatus(startController(t, clusterOf(1, 1)).URL, Screen{})
-	must(t, err)
+	testkit.Must(t, err)
 	defer p.Close()
-	must(t, p.Run(`document.body.setAttribute("style", "color: red")`))
+	testkit.Must(t, p.Run(`document.body.setAttribute("style", "color: red")`))
 	if err := p.Run(`document.body.innerHTML = "<b>markup</b>"`); err == nil {
 		t.Error("the page may be built from text")
 	}
-	must(t, p.Wait("no effect", `getComputedStyle(document.body).color !== "rgb(255, 0, 0)" && document.querySelector("main")`))
+	testkit.Must(t, p.Wait("no effect", `getComputedStyle(document.body).color !== "rgb(255, 0, 0)" && document.querySelector("main")`))
 	if len(p.Complaints()) == 0 {
 		t.Error("the browser did not complain")
 	}
@@ -296,12 +290,12 @@ func TestOtherVersion(t *testing.T) {
 	t.Parallel()
 	c := startController(t, clusterOf(1, 1))
 	p, err := browser(t).OpenStatus(c.URL, Screen{})
-	must(t, err)
+	testkit.Must(t, err)
 	defer p.Close()
 	c.mu.Lock()
 	c.broken = true
 	c.mu.Unlock()
-	must(t, p.Wait("the banner", `document.querySelector("#trouble").textContent.includes("reload it") && document.querySelector("#pulse").textContent === "not live"`))
+	testkit.Must(t, p.Wait("the banner", `document.querySelector("#trouble").textContent.includes("reload it") && document.querySelector("#pulse").textContent === "not live"`))
 }
 
 func TestStrangersNames(t *testing.T) {
@@ -316,19 +310,19 @@ func TestStrangersNames(t *testing.T) {
 	c := startController(t, page)
 	tab := open(t, c, Screen{})
 	c.tell("breaker", `{"time":`+quote(evil)+`,"provider":`+quote(evil)+`,`+quote(evil)+`:`+quote(evil)+`}`)
-	must(t, tab.WaitEvent("<img"))
+	testkit.Must(t, tab.WaitEvent("<img"))
 	c.change(func(p *statusview.Page) { // rows that come later
 		p.Status.Nodes = append(p.Status.Nodes, status.Node{ID: evil + "2", State: evil, Mode: evil})
 	})
-	must(t, tab.WaitNode(evil+"2", evil))
-	must(t, tab.WaitBreaker(evil, "closed"))
-	must(t, tab.WaitBreaker("__proto__", "closed"))
+	testkit.Must(t, tab.WaitNode(evil+"2", evil))
+	testkit.Must(t, tab.WaitBreaker(evil, "closed"))
+	testkit.Must(t, tab.WaitBreaker("__proto__", "closed"))
 	markup := eval[int](t, tab, `document.querySelectorAll("img, main b:not(#notes b)").length`)
 	if title, _ := tab.Text("title"); markup != 0 || strings.Contains(title, "owned") {
 		t.Errorf("a name became %d elements", markup)
 	}
 	_, err := tab.ChangeLimit("a/b?c#d", "5", "", Change{Token: token})
-	must(t, err)
+	testkit.Must(t, err)
 	if got := c.lastCall(t).line; got != "PUT /api/v1/limits/per_provider/a%2Fb%3Fc%23d?wait=2s" {
 		t.Errorf("sent %s", got)
 	}
@@ -346,8 +340,8 @@ func TestPhone(t *testing.T) {
 	if width != 360 {
 		t.Errorf("the page is %d pixels wide on a screen of 360", width)
 	}
-	must(t, p.Run(`document.querySelectorAll("details").forEach((e) => e.open = true)`))
-	must(t, p.Run(card("zerion")+`.querySelector("[data-do=breaker]").click()`))
+	testkit.Must(t, p.Run(`document.querySelectorAll("details").forEach((e) => e.open = true)`))
+	testkit.Must(t, p.Run(card("zerion")+`.querySelector("[data-do=breaker]").click()`))
 	width = eval[int](t, p, `Math.max(document.documentElement.scrollWidth, document.querySelector("#breaker-dialog").scrollWidth + 24)`)
 	if width > 360 {
 		t.Errorf("with the form it is %d pixels wide", width)
@@ -360,7 +354,7 @@ func TestWithoutScript(t *testing.T) {
 	page.Events = events()
 	p := open(t, startController(t, page), Screen{NoScript: true})
 	text, err := p.Text("body")
-	must(t, err)
+	testkit.Must(t, err)
 	for _, want := range []string{"Everything works", "node-3", "zerion", "400.0/s", "95 % are faster", "reloads every 5 seconds", "192.0.2.3:8080", "Node left"} {
 		if !strings.Contains(text, want) {
 			t.Errorf("the page does not show %q", want)
@@ -375,16 +369,16 @@ func TestDisconnected(t *testing.T) {
 	t.Parallel()
 	c := startController(t, clusterOf(3, 3))
 	p, err := browser(t).OpenStatus(c.URL, Screen{}) // its console will complain, rightly
-	must(t, err)
+	testkit.Must(t, err)
 	defer p.Close()
 	release := c.holdPage()
-	must(t, p.Wait("the banner", `!document.querySelector("#banner").hidden && document.querySelector("#banner").textContent.trim().startsWith("The controller does not respond. What you see is from ")`))
-	must(t, p.Wait("the word", `document.querySelector("#pulse").textContent === "not live"`))
+	testkit.Must(t, p.Wait("the banner", `!document.querySelector("#banner").hidden && document.querySelector("#banner").textContent.trim().startsWith("The controller does not respond. What you see is from ")`))
+	testkit.Must(t, p.Wait("the word", `document.querySelector("#pulse").textContent === "not live"`))
 	release()
-	must(t, p.Wait("the banner goes", `document.querySelector("#banner").hidden && document.querySelector("#pulse").textContent === "live"`))
+	testkit.Must(t, p.Wait("the banner goes", `document.querySelector("#banner").hidden && document.querySelector("#pulse").textContent === "live"`))
 
 	c.change(func(p *statusview.Page) { p.Status.GeneratedAt = time.Now() }) // and no later
-	must(t, p.Wait("old figures are told", `document.querySelector("#banner").textContent.startsWith("The controller returns old figures")`))
+	testkit.Must(t, p.Wait("old figures are told", `document.querySelector("#banner").textContent.startsWith("The controller returns old figures")`))
 }
 
 // A second of a large cluster must cost the browser little, and it keeps its
@@ -393,14 +387,14 @@ func TestLargeCluster(t *testing.T) {
 	t.Parallel()
 	c := startController(t, clusterOf(100, 30))
 	p := open(t, c, Screen{})
-	must(t, p.Run(`window.first = document.querySelector("#nodes tr"), window.added = 0,
+	testkit.Must(t, p.Run(`window.first = document.querySelector("#nodes tr"), window.added = 0,
 		new MutationObserver((all) => { for (const m of all) added += [...m.addedNodes].filter((n) => n.nodeType === 1).length; }).observe(document.body, { childList: true, subtree: true }), 0`))
 	c.change(func(p *statusview.Page) {
 		for i := range p.Status.Nodes {
 			p.Status.Nodes[i].RequestsPerSecond += 1000
 		}
 	})
-	must(t, p.Wait("new figures", `document.querySelector("#nodes [data-f=requests]").textContent.startsWith("1\u202f1")`))
+	testkit.Must(t, p.Wait("new figures", `document.querySelector("#nodes [data-f=requests]").textContent.startsWith("1\u202f1")`))
 	kept := eval[bool](t, p, `added === 0 && first === document.querySelector("#nodes tr")`)
 	if !kept {
 		t.Error("elements were made anew")
@@ -414,16 +408,16 @@ func TestEvents(t *testing.T) {
 	page.Events = events()
 	c := startController(t, page)
 	p := open(t, c, Screen{})
-	must(t, p.Run(`window.first = document.querySelector("#events li"), 0`))
+	testkit.Must(t, p.Run(`window.first = document.querySelector("#events li"), 0`))
 	c.tell("breaker", `{"time":"2026-01-02T03:04:06Z","provider":"zerion","from":"closed","to":"open"}`)
-	must(t, p.WaitEvent("zerion, closed → open"))
+	testkit.Must(t, p.WaitEvent("zerion, closed → open"))
 	if kept := eval[bool](t, p, `first === document.querySelectorAll("#events li")[1]`); !kept {
 		t.Error("the elements of older events were made anew")
 	}
 	for range 60 {
 		c.tell("config_applied", `{"time":"2026-01-02T03:04:05Z","revision":8}`)
 	}
-	must(t, p.Wait("the newest", `document.querySelector("#events li").dataset.key === "161"`))
+	testkit.Must(t, p.Wait("the newest", `document.querySelector("#events li").dataset.key === "161"`))
 	n := eval[int](t, p, `document.querySelectorAll("#events li").length`)
 	if n != statusview.MaxEvents {
 		t.Errorf("%d events, want %d", n, statusview.MaxEvents)

@@ -7,6 +7,7 @@ import (
 
 	"apiproxy.internal/loadtest/internal/rig"
 	"apiproxy.internal/shared/config"
+	"apiproxy.internal/shared/testkit"
 )
 
 // An operator changes a budget, disables the caller, and has the resulting refusal explained.
@@ -17,14 +18,14 @@ func TestCallersOfARealCluster(t *testing.T) {
 providers: {up: {upstream: "http://127.0.0.1:1"}}
 proxy: {unknown_callers: allow}
 callers: {job: {addresses: [127.0.0.0/8], budgets: {up: {month: {limit: 100, per: month}}}}}`))
-	must(t, err)
+	testkit.Must(t, err)
 	f, err := rig.StartFleet(t.TempDir(), token, 1, doc)
-	must(t, err)
-	t.Cleanup(func() { must(t, f.Stop()) })
+	testkit.Must(t, err)
+	t.Cleanup(func() { testkit.Must(t, f.Stop()) })
 	p, err := b.OpenStatus(f.ControlURL, Screen{Width: 360, Height: 740})
-	must(t, err)
+	testkit.Must(t, err)
 	t.Cleanup(p.Close)
-	must(t, p.WaitNode("node-1", "live"))
+	testkit.Must(t, p.WaitNode("node-1", "live"))
 
 	const row = `document.getElementById("caller-job")`
 	for _, step := range []struct {
@@ -36,23 +37,23 @@ callers: {job: {addresses: [127.0.0.0/8], budgets: {up: {month: {limit: 100, per
 		{".c-do [data-do=budget]", "budget", map[string]string{"provider": "up", "per": "day", "limit": "70"}, "of 70 requests"},
 		{"[data-do=disable]", "caller", map[string]string{}, "disabled"},
 	} {
-		must(t, p.Run(row+`.querySelector(`+quote(step.button)+`).click()`))
+		testkit.Must(t, p.Run(row+`.querySelector(`+quote(step.button)+`).click()`))
 		result, err := p.fill(step.form, Change{Token: token}, step.values)
-		must(t, err)
+		testkit.Must(t, err)
 		if strings.HasPrefix(result, "Refused") {
 			t.Fatalf("%s: %s", step.button, result)
 		}
-		must(t, p.Wait(step.shown, row+`.textContent.includes(`+quote(step.shown)+`)`))
+		testkit.Must(t, p.Wait(step.shown, row+`.textContent.includes(`+quote(step.shown)+`)`))
 	}
 
 	request, err := http.NewRequestWithContext(t.Context(), http.MethodGet, f.NodeURLs[0]+"/up/x", nil)
-	must(t, err)
+	testkit.Must(t, err)
 	response, err := http.DefaultClient.Do(request)
-	must(t, err)
-	must(t, response.Body.Close())
-	must(t, p.Wait("the refusal is listed", `document.querySelector("#unserved [data-do=explain]")`))
-	must(t, p.Run(`document.querySelector("#unserved [data-do=explain]").click()`))
-	must(t, p.Wait("it is explained", `document.querySelector("#explain .result").textContent.includes("has disabled this caller")`))
+	testkit.Must(t, err)
+	testkit.Must(t, response.Body.Close())
+	testkit.Must(t, p.Wait("the refusal is listed", `document.querySelector("#unserved [data-do=explain]")`))
+	testkit.Must(t, p.Run(`document.querySelector("#unserved [data-do=explain]").click()`))
+	testkit.Must(t, p.Wait("it is explained", `document.querySelector("#explain .result").textContent.includes("has disabled this caller")`))
 	if eval[bool](t, p, `document.documentElement.scrollWidth > document.documentElement.clientWidth`) {
 		t.Error("the page scrolls sideways")
 	}

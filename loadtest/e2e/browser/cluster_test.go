@@ -8,6 +8,7 @@ import (
 
 	"apiproxy.internal/loadtest/internal/rig"
 	"apiproxy.internal/shared/config"
+	"apiproxy.internal/shared/testkit"
 )
 
 // What an operator does with a real cluster: three nodes are seen, a limit is
@@ -18,14 +19,14 @@ func TestRealCluster(t *testing.T) {
 	b := browser(t)
 	doc := config.Default()
 	f, err := rig.StartFleet(t.TempDir(), token, 3, doc)
-	must(t, err)
+	testkit.Must(t, err)
 	t.Cleanup(func() {
 		if err := f.Stop(); err != nil {
 			t.Error(err)
 		}
 	})
 	p, err := b.OpenStatus(f.ControlURL, Screen{})
-	must(t, err)
+	testkit.Must(t, err)
 	t.Cleanup(func() {
 		for _, complaint := range p.Complaints() {
 			t.Errorf("the browser complains: %s", complaint)
@@ -33,17 +34,17 @@ func TestRealCluster(t *testing.T) {
 		p.Close()
 	})
 	for _, id := range []string{"node-1", "node-2", "node-3"} {
-		must(t, p.WaitNode(id, "live"))
+		testkit.Must(t, p.WaitNode(id, "live"))
 	}
 	nodes, err := p.Nodes()
-	must(t, err)
+	testkit.Must(t, err)
 	if want := map[string]string{"node-1": "live", "node-2": "live", "node-3": "live"}; !maps.Equal(nodes, want) {
 		t.Errorf("the page shows %v, want %v", nodes, want)
 	}
 
 	balanced := startBalancer(t, proxyTo(t, f.ControlURL), proxyTo(t, f.NodeURLs[0]))
 	tab := openElsewhere(t, balanced)
-	must(t, tab.WaitNode("node-3", "live"))
+	testkit.Must(t, tab.WaitNode("node-3", "live"))
 	if n := balanced.calls.Load(); n != 0 {
 		t.Errorf("through a balancer the page asked a node %d times for the API", n)
 	}
@@ -54,48 +55,48 @@ func TestRealCluster(t *testing.T) {
 	result := ""
 	rig.Poll(t.Context(), Patience, 0, func() bool {
 		result, err = p.ChangeLimit("zerion", "250", "400", by)
-		must(t, err)
+		testkit.Must(t, err)
 		return result == "Applied on 3 of 3 nodes, revision 2."
 	})
 	if result != "Applied on 3 of 3 nodes, revision 2." {
 		t.Errorf("the form says %q", result)
 	}
-	must(t, p.WaitLimit("zerion", "of 250/s"))
-	must(t, p.WaitEvent("revision 2"))
+	testkit.Must(t, p.WaitLimit("zerion", "of 250/s"))
+	testkit.Must(t, p.WaitEvent("revision 2"))
 
 	result, err = p.ChangeBreaker("coingecko", "trip", "10m", by)
-	must(t, err)
+	testkit.Must(t, err)
 	if result != "Tripped: nothing is sent to it." {
 		t.Errorf("the form says %q", result)
 	}
-	must(t, p.WaitBreaker("coingecko", "open"))
+	testkit.Must(t, p.WaitBreaker("coingecko", "open"))
 
 	result, err = p.Purge("zerion", "/zerion/v1/", by)
-	must(t, err)
+	testkit.Must(t, err)
 	if result != "0 cached responses were removed, on 3 of 3 nodes." {
 		t.Errorf("the form says %q", result)
 	}
 
 	changed, err := p.History("2")
-	must(t, err)
+	testkit.Must(t, err)
 	if !strings.Contains(changed, "rate_limit.per_provider.zerion.rate: 300 → 250") {
 		t.Errorf("revision 2 is said to have changed %q", changed)
 	}
 	_, err = p.History("1")
-	must(t, err)
+	testkit.Must(t, err)
 	const dialog = `document.querySelector("#history-dialog")`
-	must(t, p.Run(dialog+`.querySelector("[data-preview]").click()`))
-	must(t, p.Wait("the preview", dialog+`.querySelector(".result").innerText.includes("zerion.rate: 250 → 300")`))
-	must(t, p.Run(dialog+`.querySelector(".primary").click()`))
-	must(t, p.WaitLimit("zerion", "of 300/s"))
-	must(t, p.Run(dialog+`.querySelector("[data-do=close]").click()`))
+	testkit.Must(t, p.Run(dialog+`.querySelector("[data-preview]").click()`))
+	testkit.Must(t, p.Wait("the preview", dialog+`.querySelector(".result").innerText.includes("zerion.rate: 250 → 300")`))
+	testkit.Must(t, p.Run(dialog+`.querySelector(".primary").click()`))
+	testkit.Must(t, p.WaitLimit("zerion", "of 300/s"))
+	testkit.Must(t, p.Run(dialog+`.querySelector("[data-do=close]").click()`))
 
 	f.Nodes[1].Kill()
-	must(t, p.WaitNode("node-2", "gone"))
-	must(t, p.WaitEvent("connection refused"))
+	testkit.Must(t, p.WaitNode("node-2", "gone"))
+	testkit.Must(t, p.WaitEvent("connection refused"))
 	if file := os.Getenv("APIPROXY_SCREENSHOT"); file != "" {
 		picture, err := p.Screenshot()
-		must(t, err)
-		must(t, os.WriteFile(file, picture, 0o600))
+		testkit.Must(t, err)
+		testkit.Must(t, os.WriteFile(file, picture, 0o600))
 	}
 }

@@ -11,6 +11,7 @@ import (
 
 	"apiproxy.internal/dataplane/node"
 	"apiproxy.internal/loadtest/e2e"
+	"apiproxy.internal/shared/testkit"
 )
 
 // callingPage calls the proxy in all ways that a page has, and shows what it could read.
@@ -57,8 +58,8 @@ providers: {api: {preset: coingecko-demo, auth: {type: none}, upstream: "`+serve
 		{listed, "200 7 false, 200 7 false, 429 rate_limit true", 2},
 	} {
 		p, err := b.Open(row.page+"/#http://"+n.Addr().String()+"/api/price", Screen{})
-		must(t, err)
-		must(t, p.Wait(row.seen, `window.seen === "`+row.seen+`"`))
+		testkit.Must(t, err)
+		testkit.Must(t, p.Wait(row.seen, `window.seen === "`+row.seen+`"`))
 		p.Close()
 		if paid.Load() != row.paid {
 			t.Errorf("%s: the provider got %d requests, want %d", row.page, paid.Load(), row.paid)

@@ -15,6 +15,7 @@ import (
 
 	"apiproxy.internal/dataplane/node"
 	"apiproxy.internal/loadtest/e2e"
+	"apiproxy.internal/shared/testkit"
 )
 
 // requestingPage causes a request in each way that needs no click. It sends no Referer.
@@ -61,8 +62,8 @@ func TestOtherSitesSpendNothingAtAnyLocalAddress(t *testing.T) {
 
 	for i, host := range []string{"127.0.0.1", "localhost", "a.localhost", "0.0.0.0", "[::ffff:127.0.0.1]"} {
 		p, err := b.Open(fmt.Sprint(site.URL, "/#", strings.Replace(front.URL, "127.0.0.1", host, 1), "/api/", i), Screen{})
-		must(t, err)
-		must(t, p.Wait("the page has loaded", "window.done === true"))
+		testkit.Must(t, err)
+		testkit.Must(t, p.Wait("the page has loaded", "window.done === true"))
 		p.Close()
 	}
 	var paths []string

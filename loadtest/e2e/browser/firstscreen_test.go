@@ -5,6 +5,7 @@ import (
 
 	"apiproxy.internal/controlplane/statusview"
 	"apiproxy.internal/shared/status"
+	"apiproxy.internal/shared/testkit"
 )
 
 func TestFirstScreen(t *testing.T) {
@@ -13,11 +14,11 @@ func TestFirstScreen(t *testing.T) {
 	page.Status.Attention = []status.Attention{{Provider: "zerion", Class: status.ClassRefused, Cause: "plan_rate", Ratio: 0.23}}
 	c := startController(t, page)
 	p := open(t, c, Screen{Width: 1360, Height: 900})
-	must(t, p.Wait("two problems and three folded cards fit", `document.querySelectorAll("#notes li").length === 2 &&
+	testkit.Must(t, p.Wait("two problems and three folded cards fit", `document.querySelectorAll("#notes li").length === 2 &&
 		document.querySelector("#providers").getBoundingClientRect().bottom <= 900 && !document.querySelector("#providers details[open]")`))
-	must(t, p.Run(card("zerion")+`.querySelector("summary").click()`))
+	testkit.Must(t, p.Run(card("zerion")+`.querySelector("summary").click()`))
 	c.change(func(page *statusview.Page) { page.Status.Nodes[0].State, page.Status.Nodes[0].Left = status.Gone, true })
-	must(t, p.WaitNode("node-1", "left"))
-	must(t, p.Wait("the card stays open, and the node is folded away",
+	testkit.Must(t, p.WaitNode("node-1", "left"))
+	testkit.Must(t, p.Wait("the card stays open, and the node is folded away",
 		card("zerion")+`.querySelector("details").open && !document.querySelector("#left-nodes").checkVisibility()`))
 }

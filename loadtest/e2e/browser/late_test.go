@@ -6,6 +6,7 @@ import (
 
 	"apiproxy.internal/controlplane/statusview"
 	"apiproxy.internal/shared/status"
+	"apiproxy.internal/shared/testkit"
 )
 
 // A form is opened, closed and opened again, and something is chosen in it. The answer to
@@ -22,7 +23,7 @@ func TestLateAnswerLeavesTheChoice(t *testing.T) {
 	})
 	p := open(t, c, Screen{})
 	// The test answers the questions for lists, in the order that it likes.
-	must(t, p.Run(`{
+	testkit.Must(t, p.Run(`{
 		const real = fetch, lists = {
 			accounts: [{ provider: document.querySelector("#providers > li").dataset.key, name: "main", state: "ok", keys: [] }],
 			revisions: [{ revision: 1, time: "", author: "" }],
@@ -34,13 +35,13 @@ func TestLateAnswerLeavesTheChoice(t *testing.T) {
 	for _, form := range []string{"account", "history"} {
 		button, dialog := `document.querySelector("[data-do=`+form+`]")`, `document.querySelector("#`+form+`-dialog")`
 		choice := dialog + `.querySelector("[type=radio]")`
-		must(t, p.Wait("the button", button))
-		must(t, p.Run(button+`.click(); `+dialog+`.close(); `+button+`.click(); answers.pop()()`))
-		must(t, p.Wait("the list", choice))
-		must(t, p.Run(choice+`.checked = true; answers.pop()()`))
+		testkit.Must(t, p.Wait("the button", button))
+		testkit.Must(t, p.Run(button+`.click(); `+dialog+`.close(); `+button+`.click(); answers.pop()()`))
+		testkit.Must(t, p.Wait("the list", choice))
+		testkit.Must(t, p.Run(choice+`.checked = true; answers.pop()()`))
 		if chosen, err := Eval[bool](p, choice+`.checked`); err != nil || !chosen {
 			t.Errorf("%s: the choice is lost: %v", form, err)
 		}
-		must(t, p.Run(dialog+`.close()`))
+		testkit.Must(t, p.Run(dialog+`.close()`))
 	}
 }

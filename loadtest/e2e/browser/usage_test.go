@@ -9,6 +9,7 @@ import (
 	"apiproxy.internal/controlplane/statusview"
 	"apiproxy.internal/shared/config"
 	"apiproxy.internal/shared/status"
+	"apiproxy.internal/shared/testkit"
 )
 
 // withUsage is a cluster on the 18th of a month in which a batch job has begun.
@@ -58,13 +59,13 @@ func TestUsageFitsTheScreen(t *testing.T) {
 		screen Screen
 	}{"wide": {"en", Screen{}}, "narrow": {"en", Screen{Width: 360, Height: 740}}, "dark": {"zh", Screen{Dark: true}}} {
 		p, err := browser(t).Open(c.URL+"/status?lang="+view.lang, view.screen)
-		must(t, err)
-		must(t, p.Wait(name+" has the charts and does not scroll sideways",
+		testkit.Must(t, err)
+		testkit.Must(t, p.Wait(name+" has the charts and does not scroll sideways",
 			`document.querySelectorAll("#providers .chart, #usage .chart").length === 4 && document.documentElement.scrollWidth <= document.documentElement.clientWidth`))
 		if dir := os.Getenv("APIPROXY_SCREENSHOTS"); dir != "" {
 			picture, err := p.Screenshot()
-			must(t, err)
-			must(t, os.WriteFile(filepath.Join(dir, "usage-"+name+".png"), picture, 0o600))
+			testkit.Must(t, err)
+			testkit.Must(t, os.WriteFile(filepath.Join(dir, "usage-"+name+".png"), picture, 0o600))
 		}
 		p.Close()
 	}
@@ -73,8 +74,8 @@ func TestUsageFitsTheScreen(t *testing.T) {
 func TestFilter(t *testing.T) {
 	t.Parallel()
 	p := open(t, startController(t, withUsage(100)), Screen{})
-	must(t, p.Run(`{ const f = document.getElementById("filter"); f.focus(); f.value = "gecko"; f.dispatchEvent(new Event("input", { bubbles: true })); }`))
-	must(t, p.Wait("one provider and its account are left", `[...document.querySelectorAll("#providers h3, #usage h3")].map((e) => e.textContent).join() === "coingecko,coingecko/main"`))
+	testkit.Must(t, p.Run(`{ const f = document.getElementById("filter"); f.focus(); f.value = "gecko"; f.dispatchEvent(new Event("input", { bubbles: true })); }`))
+	testkit.Must(t, p.Wait("one provider and its account are left", `[...document.querySelectorAll("#providers h3, #usage h3")].map((e) => e.textContent).join() === "coingecko,coingecko/main"`))
 	if !eval[bool](t, p, `document.activeElement.value === "gecko" && location.search === "?filter=gecko"`) {
 		t.Error("the filter has lost its focus or text, or is not in the address")
 	}
@@ -84,10 +85,10 @@ func TestPhoneFoldsAllButProblemsAndQuotas(t *testing.T) {
 	t.Parallel()
 	c := startController(t, withUsage(3))
 	p := open(t, c, Screen{Width: 360, Height: 740})
-	must(t, p.Wait("problems and quotas within three screens", `document.documentElement.scrollHeight < 3 * 740 &&
+	testkit.Must(t, p.Wait("problems and quotas within three screens", `document.documentElement.scrollHeight < 3 * 740 &&
 		[...document.querySelectorAll("#notes, #providers .glance")].every((e) => e.checkVisibility())`))
-	must(t, p.Run(`document.querySelector("nav [href='#h-nodes']").click()`))
+	testkit.Must(t, p.Run(`document.querySelector("nav [href='#h-nodes']").click()`))
 	c.change(func(page *statusview.Page) { page.Status.Nodes[0].State = status.Suspect })
-	must(t, p.WaitNode("node-1", "suspect"))
-	must(t, p.Wait("only the nodes stay unfolded", `document.querySelectorAll("details[open]").length === 1 && document.querySelector("#nodes").checkVisibility()`))
+	testkit.Must(t, p.WaitNode("node-1", "suspect"))
+	testkit.Must(t, p.Wait("only the nodes stay unfolded", `document.querySelectorAll("details[open]").length === 1 && document.querySelector("#nodes").checkVisibility()`))
 }

@@ -6,6 +6,7 @@ import (
 
 	"apiproxy.internal/loadtest/internal/rig"
 	"apiproxy.internal/shared/config"
+	"apiproxy.internal/shared/testkit"
 )
 
 // An operator enters a contract of 50 a second and 1M a month, for a plan that two accounts have.
@@ -15,14 +16,14 @@ func TestWindowsOfARealCluster(t *testing.T) {
 	doc, _, err := config.Parse([]byte(`
 plans: {p: {windows: {second: {limit: 3, per: 1s}, day: {limit: 2000, per: day}}}}
 providers: {up: {upstream: "http://127.0.0.1:1", plan: p}, other: {upstream: "http://127.0.0.1:2", plan: p}}`))
-	must(t, err)
+	testkit.Must(t, err)
 	f, err := rig.StartFleet(t.TempDir(), token, 1, doc)
-	must(t, err)
-	t.Cleanup(func() { must(t, f.Stop()) })
+	testkit.Must(t, err)
+	t.Cleanup(func() { testkit.Must(t, f.Stop()) })
 	p, err := b.OpenStatus(f.ControlURL, Screen{Width: 360, Height: 740})
-	must(t, err)
+	testkit.Must(t, err)
 	t.Cleanup(p.Close)
-	must(t, p.WaitNode("node-1", "live"))
+	testkit.Must(t, p.WaitNode("node-1", "live"))
 
 	for _, step := range []struct {
 		which, field, value string
@@ -36,19 +37,19 @@ providers: {up: {upstream: "http://127.0.0.1:1", plan: p}, other: {upstream: "ht
 		{"up/day", "amount", "", []string{"all", "removal"}, "Applied on 1 of 1", `/^(?![^]*Limit per day)/`},
 	} {
 		const form = `document.querySelector("#limit-dialog form")`
-		must(t, p.Run(card("up")+`.querySelector("[data-do=limit]").click()`))
-		must(t, p.Wait("the windows are offered", form+`.elements.which.length > 1`))
-		must(t, p.Run(form+`.elements.which.value = `+quote(step.which)))
-		must(t, p.Run(form+`.elements.which.dispatchEvent(new Event("change", {bubbles: true}))`))
-		must(t, p.Wait("the field is shown", form+`.elements.`+step.field+`.checkVisibility()`))
+		testkit.Must(t, p.Run(card("up")+`.querySelector("[data-do=limit]").click()`))
+		testkit.Must(t, p.Wait("the windows are offered", form+`.elements.which.length > 1`))
+		testkit.Must(t, p.Run(form+`.elements.which.value = `+quote(step.which)))
+		testkit.Must(t, p.Run(form+`.elements.which.dispatchEvent(new Event("change", {bubbles: true}))`))
+		testkit.Must(t, p.Wait("the field is shown", form+`.elements.`+step.field+`.checkVisibility()`))
 		for _, box := range step.boxes {
-			must(t, p.Run(form+`.elements.`+box+`.click()`))
+			testkit.Must(t, p.Run(form+`.elements.`+box+`.click()`))
 		}
 		result, err := p.fill("limit", Change{Token: token}, map[string]string{step.field: step.value})
-		must(t, err)
+		testkit.Must(t, err)
 		if !strings.Contains(result, step.said) {
 			t.Fatalf("%s: %s", step.which, result)
 		}
-		must(t, p.Wait(step.shown, step.shown+`.test(`+card("up")+`.textContent)`))
+		testkit.Must(t, p.Wait(step.shown, step.shown+`.test(`+card("up")+`.textContent)`))
 	}
 }

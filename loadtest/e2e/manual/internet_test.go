@@ -1,8 +1,6 @@
 package manual
 
 import (
-	"crypto/ed25519"
-	"crypto/rand"
 	"crypto/tls"
 	"crypto/x509"
 	"encoding/json"
@@ -11,12 +9,12 @@ import (
 	"net/http/httptest"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/gorilla/websocket"
 
 	"apiproxy.internal/loadtest/e2e"
 	"apiproxy.internal/loadtest/internal/rig"
+	"apiproxy.internal/shared/testkit/certtest"
 )
 
 // secrets are the variables that the pages tell the reader to give the proxy.
@@ -33,19 +31,14 @@ type internet struct {
 }
 
 func newInternet(t *testing.T) internet {
-	public, private, err := ed25519.GenerateKey(rand.Reader)
-	rig.Must(t, err)
-	template := &x509.Certificate{
-		NotAfter: time.Now().Add(time.Hour),
+	certificate := certtest.Issue(x509.Certificate{
 		DNSNames: []string{"*.g.alchemy.com", "api.coingecko.com", "api.openai.com", "api.zerion.io", "hooks.slack.com", "*.example.com"},
-	}
-	certificate, err := x509.CreateCertificate(rand.Reader, template, template, public, private)
-	rig.Must(t, err)
-	trusted, err := rig.WriteTrusted(t.TempDir(), certificate)
+	}, nil)
+	trusted, err := rig.WriteTrusted(t.TempDir(), certificate.Leaf.Raw)
 	rig.Must(t, err)
 
 	hosts := httptest.NewUnstartedServer(http.HandlerFunc(respond))
-	hosts.TLS = &tls.Config{Certificates: []tls.Certificate{{Certificate: [][]byte{certificate}, PrivateKey: private}}}
+	hosts.TLS = &tls.Config{Certificates: []tls.Certificate{certificate}}
 	hosts.StartTLS()
 	t.Cleanup(hosts.Close)
 	egress := httptest.NewServer(e2e.TunnelTo(hosts.Listener.Addr().String()))

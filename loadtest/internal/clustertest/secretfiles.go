@@ -1,18 +1,15 @@
 package clustertest
 
 import (
-	"crypto/ed25519"
-	"crypto/rand"
 	"crypto/x509"
-	"encoding/pem"
 	"math/big"
-	"net"
 	"os"
 	"path/filepath"
 	"testing"
 	"time"
 
 	"apiproxy.internal/loadtest/internal/rig"
+	"apiproxy.internal/shared/testkit/certtest"
 )
 
 // Files is a directory of secrets.
@@ -42,18 +39,9 @@ func (f Files) Remove(name string) {
 
 // Certificate returns a new self-signed certificate for 127.0.0.1 and its key, both as PEM.
 func (f Files) Certificate(serial int64, life time.Duration) (cert, key string) {
-	f.t.Helper()
-	public, private, err := ed25519.GenerateKey(rand.Reader)
-	rig.Must(f.t, err)
-	template := &x509.Certificate{SerialNumber: big.NewInt(serial), NotAfter: time.Now().Add(life), IPAddresses: []net.IP{net.IPv4(127, 0, 0, 1)}}
-	certDER, err := x509.CreateCertificate(rand.Reader, template, template, public, private)
-	rig.Must(f.t, err)
-	keyDER, err := x509.MarshalPKCS8PrivateKey(private)
-	rig.Must(f.t, err)
-	encode := func(kind string, der []byte) string {
-		return string(pem.EncodeToMemory(&pem.Block{Type: kind, Bytes: der}))
-	}
-	return encode("CERTIFICATE", certDER), encode("PRIVATE KEY", keyDER)
+	template := x509.Certificate{SerialNumber: big.NewInt(serial), NotAfter: time.Now().Add(life), IPAddresses: certtest.Loopback}
+	certPEM, keyPEM := certtest.PEM(certtest.Issue(template, nil))
+	return string(certPEM), string(keyPEM)
 }
 
 // Renew writes a new certificate to NAME.crt and NAME.key, and returns their paths.

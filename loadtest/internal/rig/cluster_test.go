@@ -9,6 +9,7 @@ import (
 
 	"go.uber.org/goleak"
 
+	"apiproxy.internal/shared/testkit"
 	"apiproxy.internal/shared/testkit/waittest"
 )
 
@@ -17,13 +18,6 @@ func TestMain(m *testing.M) {
 		Clean()
 		os.Exit(code)
 	}))
-}
-
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
 }
 
 // withUpstream has a seed whose provider "up" responds with 200.
@@ -53,14 +47,14 @@ func TestServersKeepAddressAndData(t *testing.T) {
 			c := NewForTest(t, withUpstream(t), controllers, 1)
 			n := c.Nodes[0]
 			n.OwnID = true
-			must(t, c.Start())
+			testkit.Must(t, c.Start())
 			awaitServing(t, n)
 			if controllers > 0 {
-				must(t, c.AwaitNodes(t.Context(), 1))
+				testkit.Must(t, c.AwaitNodes(t.Context(), 1))
 			}
 			id := n.ID()
 			n.Kill()
-			must(t, n.Start())
+			testkit.Must(t, n.Start())
 			awaitServing(t, n)
 			if n.ID() != id {
 				t.Errorf("the node was %s, and is %s now", id, n.ID())

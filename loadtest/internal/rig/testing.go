@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"apiproxy.internal/shared/status"
+	"apiproxy.internal/shared/testkit"
 )
 
 // NewForTest is [New] in a directory of the test. At the end of the test all servers are killed,
@@ -82,9 +83,4 @@ func lastLines(text string) string {
 }
 
 // Must ends the test if one of its steps has failed.
-func Must(t testing.TB, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
+var Must = testkit.Must

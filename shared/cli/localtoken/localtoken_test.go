@@ -8,14 +8,9 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
-)
 
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
+	"apiproxy.internal/shared/testkit"
+)
 
 func setHome(t *testing.T, home string) {
 	t.Setenv("HOME", home)
@@ -24,16 +19,16 @@ func setHome(t *testing.T, home string) {
 
 func start(t *testing.T, listen string) (dir string, withdraw func()) {
 	dir = t.TempDir()
-	must(t, os.WriteFile(filepath.Join(dir, File), []byte("the-token\n"), 0o600))
+	testkit.Must(t, os.WriteFile(filepath.Join(dir, File), []byte("the-token\n"), 0o600))
 	withdraw, err := Announce(dir, netip.MustParseAddrPort(listen))
-	must(t, err)
+	testkit.Must(t, err)
 	return dir, withdraw
 }
 
 // find returns the address that gets the token.
 func find(t *testing.T, server string) string {
 	u, err := url.Parse(server)
-	must(t, err)
+	testkit.Must(t, err)
 	token, address := Find(u)
 	if (token == "the-token") != (address != "") {
 		t.Errorf("%s: the token %q goes to %q", server, token, address)
@@ -71,7 +66,7 @@ func TestNextOwnerOfThePortGetsNoToken(t *testing.T) {
 		t.Error("the token is sent after a stop")
 	}
 	text, _ := json.Marshal(note{Listen: netip.MustParseAddrPort("127.0.0.1:18090"), PID: math.MaxInt32, DataDir: dir})
-	must(t, os.WriteFile(userNote("18090"), text, 0o600))
+	testkit.Must(t, os.WriteFile(userNote("18090"), text, 0o600))
 	if find(t, "http://localhost:18090") != "" {
 		t.Error("the token is sent after a crash")
 	}
@@ -86,8 +81,8 @@ func TestServiceNeedsNoHome(t *testing.T) {
 		t.Error("the token does not go to just the service's port")
 	}
 	outside := filepath.Join(t.TempDir(), "private")
-	must(t, os.Rename(filepath.Join(dir, File), outside))
-	must(t, os.Symlink(outside, filepath.Join(dir, File)))
+	testkit.Must(t, os.Rename(filepath.Join(dir, File), outside))
+	testkit.Must(t, os.Symlink(outside, filepath.Join(dir, File)))
 	if find(t, "http://localhost:18090") != "" {
 		t.Error("a link leads out of the data directory")
 	}

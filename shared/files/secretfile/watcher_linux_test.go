@@ -6,14 +6,9 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
-)
 
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
+	"apiproxy.internal/shared/testkit"
+)
 
 func TestWatcher(t *testing.T) {
 	const removed, same, reload, prune = "<removed>", "<same>", "<reload>", "<prune>"
@@ -38,24 +33,24 @@ func TestWatcher(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			path := filepath.Join(t.TempDir(), "secret")
-			must(t, os.WriteFile(path, []byte("old"), 0o600))
+			testkit.Must(t, os.WriteFile(path, []byte("old"), 0o600))
 			synctest.Test(t, func(t *testing.T) {
 				w, changes := &Watcher{Optional: c.optional}, 0
 				_, err := w.Read(path, MaxSecret)
-				must(t, err)
+				testkit.Must(t, err)
 				go w.Run(t.Context(), func([]string) { changes++ })
 				for i, s := range c.steps {
 					switch s.do {
 					case same:
 					case removed:
-						must(t, os.Remove(path))
+						testkit.Must(t, os.Remove(path))
 					case reload:
 						w.Reload()
 					case prune:
 						w.Prune()
 						w.Prune()
 					default:
-						must(t, os.WriteFile(path, []byte(s.do), 0o600))
+						testkit.Must(t, os.WriteFile(path, []byte(s.do), 0o600))
 					}
 					time.Sleep(watchEvery) // virtual
 					synctest.Wait()
@@ -75,13 +70,13 @@ func TestWatcher(t *testing.T) {
 func TestWatcherFollowsSwappedLinks(t *testing.T) {
 	dir := t.TempDir()
 	mount := func(value string) {
-		must(t, os.Mkdir(filepath.Join(dir, value), 0o700))
-		must(t, os.WriteFile(filepath.Join(dir, value, "key"), []byte(value), 0o600))
-		must(t, os.Symlink(value, filepath.Join(dir, "..tmp")))
-		must(t, os.Rename(filepath.Join(dir, "..tmp"), filepath.Join(dir, "..data")))
+		testkit.Must(t, os.Mkdir(filepath.Join(dir, value), 0o700))
+		testkit.Must(t, os.WriteFile(filepath.Join(dir, value, "key"), []byte(value), 0o600))
+		testkit.Must(t, os.Symlink(value, filepath.Join(dir, "..tmp")))
+		testkit.Must(t, os.Rename(filepath.Join(dir, "..tmp"), filepath.Join(dir, "..data")))
 	}
 	path := filepath.Join(dir, "key")
-	must(t, os.Symlink("..data/key", path))
+	testkit.Must(t, os.Symlink("..data/key", path))
 	var w Watcher
 	for _, value := range []string{"old", "new"} {
 		mount(value)
@@ -112,7 +107,7 @@ func TestWatcherReportsAFileThatReadFound(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "late")
 	var w Watcher
 	w.Read(path, MaxSecret)
-	must(t, os.WriteFile(path, []byte("secret"), 0o600))
+	testkit.Must(t, os.WriteFile(path, []byte("secret"), 0o600))
 	w.Read(path, MaxSecret)
 	if first, second := w.poll(), w.poll(); len(first) != 1 || len(second) != 0 {
 		t.Errorf("the polls report %q and %q", first, second)

@@ -1,28 +1,20 @@
 package faults
 
 import (
-	"crypto/ecdsa"
-	"crypto/elliptic"
-	"crypto/rand"
 	"crypto/tls"
 	"crypto/x509"
 	"crypto/x509/pkix"
 	"fmt"
-	"math/big"
-	"net"
 	"os"
-	"time"
 
 	"apiproxy.internal/loadtest/internal/rig"
+	"apiproxy.internal/shared/testkit/certtest"
 )
 
 // authority signs the certificates that a node trusts here.
-var authority struct {
-	cert *x509.Certificate
-	key  *ecdsa.PrivateKey
-}
+var authority = certtest.Authority()
 
-// withAuthority makes the authority and the roots of the system one.
+// withAuthority makes the authority the only root of the system.
 func withAuthority(run func() int) int {
 	dir, err := os.MkdirTemp("", "roots")
 	if err != nil {
@@ -30,12 +22,7 @@ func withAuthority(run func() int) int {
 		return 1
 	}
 	defer os.RemoveAll(dir)
-	der, key := sign(func(c *x509.Certificate) {
-		c.IsCA, c.BasicConstraintsValid, c.KeyUsage = true, true, x509.KeyUsageCertSign
-	}, true)
-	authority.key = key
-	authority.cert, _ = x509.ParseCertificate(der)
-	file, err := rig.WriteTrusted(dir, der)
+	file, err := rig.WriteTrusted(dir, authority.Leaf.Raw)
 	if err != nil {
 		fmt.Fprintln(os.Stderr, err)
 		return 1
@@ -48,34 +35,14 @@ func withAuthority(run func() int) int {
 // certificate is valid for 127.0.0.1 unless change spoils it; one that is
 // selfSigned nobody vouches for.
 func certificate(change func(*x509.Certificate), selfSigned bool) tls.Certificate {
-	der, key := sign(change, selfSigned)
-	return tls.Certificate{Certificate: [][]byte{der}, PrivateKey: key}
-}
-
-func sign(change func(*x509.Certificate), selfSigned bool) ([]byte, *ecdsa.PrivateKey) {
-	template := &x509.Certificate{
-		SerialNumber: big.NewInt(time.Now().UnixNano()),
-		Subject:      pkix.Name{CommonName: "faults"},
-		NotBefore:    time.Now().Add(-time.Hour),
-		NotAfter:     time.Now().Add(time.Hour),
-		IPAddresses:  []net.IP{net.IPv4(127, 0, 0, 1)},
-	}
+	template := x509.Certificate{Subject: pkix.Name{CommonName: "faults"}, IPAddresses: certtest.Loopback}
 	if change != nil {
-		change(template)
+		change(&template)
 	}
-	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
-	if err != nil {
-		panic(err)
-	}
-	parent, signer := authority.cert, authority.key
 	if selfSigned {
-		parent, signer = template, key
+		return certtest.Issue(template, nil)
 	}
-	der, err := x509.CreateCertificate(rand.Reader, template, parent, &key.PublicKey, signer)
-	if err != nil {
-		panic(err)
-	}
-	return der, key
+	return certtest.Issue(template, authority)
 }
 
 // serverTLS is what a good upstream uses; nil if it is not secure.
