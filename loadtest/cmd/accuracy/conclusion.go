@@ -11,7 +11,7 @@ import (
 func conclusion(rows []accuracy.Row, cores int) string {
 	var runs, exceeded, missed, missedWhileBusy, admitted, allowed int
 	for _, r := range rows {
-		if r.Mode != accuracy.ModeLeases { // The other modes are comparisons.
+		if r.Mode != accuracy.ModeLeases { // A static split is a comparison.
 			continue
 		}
 		runs++

@@ -9,7 +9,7 @@ import (
 func TestConclusion(t *testing.T) {
 	const used = ", and 99.9 % of the limit was used under overload; "
 	const kept = "No limit was exceeded" + used
-	others := []accuracy.Row{{Mode: accuracy.ModeGossipSim, Over: 9}, {Mode: accuracy.ModeLeases, Demand: 0.5, Ideal: 500}}
+	others := []accuracy.Row{{Mode: accuracy.ModeStatic, Over: 9}, {Mode: accuracy.ModeLeases, Demand: 0.5, Ideal: 500}}
 	for _, row := range []struct {
 		over, load   float64
 		missed, want string

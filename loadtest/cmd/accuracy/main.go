@@ -32,18 +32,12 @@ func run() error {
 	o := accuracy.Full()
 	bin := flag.String("bin", o.Bin, "`DIR` with the controlplane and dataplane binaries")
 	dir := flag.String("dir", "", "`DIR` for data and logs; default: a temporary one")
-	parts := flag.String("parts", "", "comma-separated subset of "+strings.Join(accuracy.Parts, ",")+"; default: all but cpu")
-	nodes := flag.String("nodes", "", "node counts for the load and plan tests; default: 3,10, and 1,3,10 for plans")
+	parts := flag.String("parts", "", "comma-separated subset of "+strings.Join(accuracy.Parts, ",")+"; default: all")
+	nodes := flag.String("nodes", "", "node counts for the load tests; default: 3,10")
 	loads := flag.String("loads", "", "comma-separated subset of "+strings.Join(accuracy.Loads, ",")+"; default: all")
 	demands := flag.String("demands", "", "offered loads, as multiples of the rate limit; default: 0.5,1,2,10")
-	faults := flag.String("faults", "", "run only the fault, budget, pod, local and cpu cases whose name contains `TEXT`")
-	length := flag.Duration("length", 0, "duration of each load test (a third of it below 2x demand); default 15s. For plans: duration of each load (half of it for an outage); default 2m")
-	plans := flag.String("plans", "", "comma-separated subset of "+strings.Join(accuracy.PlanNames(), ",")+"; default: all")
-	planRows := flag.String("rows", "", "plan scenarios to run: "+strings.Join(accuracy.PlanRows(), ",")+"; default: all")
-	hold := flag.Duration("hold", o.Plans.Hold, "hold setting of the windows in the killed-hold scenario, and that scenario's duration")
-	seed := flag.Uint64("seed", o.Plans.Seed, "random seed for request arrivals in the plan tests")
-	upgradeTo := flag.String("upgrade-to", "", "controller binary `FILE` for the upgrade scenario; default: the same binary")
-	soak := flag.Duration("soak", 0, "run only a soak test of this duration, such as 30m")
+	faults := flag.String("faults", "", "run only the faults whose name contains `TEXT`")
+	length := flag.Duration("length", 0, "duration of each load test (a third of it below 2x demand); default 15s")
 	jsonTo := flag.String("json", "", "`FILE` for the results as JSON")
 	markdownTo := flag.String("markdown", "", "`FILE` for the tables; default: standard output")
 	flag.Parse()
@@ -51,19 +45,13 @@ func run() error {
 		o = accuracy.Shortest()
 	}
 	o.Bin, o.Dir, o.Only, o.Progress = *bin, *dir, *faults, os.Stderr
-	if o.Soak = *soak; *length > 0 {
-		o.Length, o.Static, o.Plans.Length = *length, *length, *length
+	if *length > 0 {
+		o.Length, o.Static = *length, *length
 	}
-	o.Plans.Hold, o.Plans.Seed, o.Plans.UpgradeTo = *hold, *seed, *upgradeTo
-	list(*plans, &o.Plans.Names)
-	list(*planRows, &o.Plans.Rows)
 	list(*parts, &o.Parts)
 	list(*loads, &o.Loads)
 	if err := numbers(*nodes, &o.Nodes, strconv.Atoi); err != nil {
 		return fmt.Errorf("--nodes: %w", err)
-	}
-	if *nodes != "" {
-		o.Plans.Nodes = o.Nodes
 	}
 	if err := numbers(*demands, &o.Demands, func(s string) (float64, error) { return strconv.ParseFloat(s, 64) }); err != nil {
 		return fmt.Errorf("--demands: %w", err)

@@ -7,7 +7,7 @@
 // are one machine's). Utilisation is in per cent of what one central bucket
 // without delay would have admitted of the same requests. The figures of a static
 // split come from the same load on nodes without a controller, each of which has
-// rate/N and burst/N; those of counter gossip from the simulation.
+// rate/N and burst/N.
 package accuracy
 
 import (
@@ -18,9 +18,6 @@ import (
 	"slices"
 	"strings"
 	"time"
-
-	"apiproxy.internal/loadtest/virtual/sim"
-	"apiproxy.internal/shared/quota"
 )
 
 // Options choose what is measured.
@@ -35,22 +32,18 @@ type Options struct {
 	Length    time.Duration // at 2x and more; a third of it below, where nothing is short
 	Static    time.Duration // length with a static split
 	FleetTime time.Duration
-	Soak      time.Duration // its length; 0 = there is none
-	Short     bool          // a few loads, and of the faults the short ones, all with Nodes[0]
-	Only      string        // faults, budgets, events of pods and cases of local and cpu whose name contains it
-	Plans     PlanOptions
+	Short     bool   // a few loads, and of the faults the short ones, all with Nodes[0]
+	Only      string // faults whose name contains it
 	Progress  io.Writer
 }
 
 // Parts are what can be measured.
-var Parts = []string{"loads", "static", "gossip", "faults", "windows", "fleet", "budgets", "plans", "pods", "local", "cpu"}
+var Parts = []string{"loads", "static", "faults", "fleet"}
 
-// Full is everything but the part cpu, whose 200 processes need the machine to themselves.
+// Full is everything.
 func Full() Options {
-	parts := slices.DeleteFunc(slices.Clone(Parts), func(part string) bool { return part == "cpu" })
-	return Options{Bin: "bin", Parts: parts, Nodes: []int{3, 10}, Loads: Loads, Demands: []float64{0.5, 1, 2, 10},
-		Limit: Limit{300, 600}, Length: 15 * time.Second, Static: 3 * time.Second, FleetTime: 10 * time.Second, Progress: io.Discard,
-		Plans: PlanOptions{Nodes: []int{1, 3, 10}, Length: 2 * time.Minute, Hold: 10 * time.Minute, Seed: 1}}
+	return Options{Bin: "bin", Parts: Parts, Nodes: []int{3, 10}, Loads: Loads, Demands: []float64{0.5, 1, 2, 10},
+		Limit: Limit{300, 600}, Length: 15 * time.Second, Static: 3 * time.Second, FleetTime: 10 * time.Second, Progress: io.Discard}
 }
 
 // Shortest is a run of half a minute: three nodes, a few loads and faults.
@@ -67,18 +60,12 @@ func Run(ctx context.Context, o Options) (rows []Row, err error) {
 		rows = append(rows, r)
 		fmt.Fprintln(o.Progress, r.line())
 	}
-	if o.Soak > 0 {
-		r, err := o.soak(ctx)
-		add(r)
-		return rows, err
-	}
-	has := func(part string) bool { return slices.Contains(o.Parts, part) }
-	var planned []*planRun
-	if has("plans") { // chosen first, so that a bad filter is reported at once
-		if planned, err = o.Plans.choose(); err != nil {
-			return nil, err
+	for _, part := range o.Parts {
+		if !slices.Contains(Parts, part) {
+			return nil, fmt.Errorf("--parts: unknown part %q; choose from %s", part, strings.Join(Parts, ","))
 		}
 	}
+	has := func(part string) bool { return slices.Contains(o.Parts, part) }
 	for _, nodes := range o.Nodes {
 		if has("loads") {
 			if err := o.loads(ctx, nodes, false, add); err != nil {
@@ -90,22 +77,10 @@ func Run(ctx context.Context, o Options) (rows []Row, err error) {
 				return rows, err
 			}
 		}
-		if has("gossip") {
-			o.gossip(nodes, add)
-		}
 	}
 	if has("faults") {
 		if err := o.faults(ctx, add); err != nil {
 			return rows, err
-		}
-	}
-	if has("windows") {
-		for _, u := range windows {
-			r, err := u.measure(ctx, o)
-			if err != nil {
-				return rows, fmt.Errorf("%s: %w", u.name, err)
-			}
-			add(r)
 		}
 	}
 	if has("fleet") {
@@ -118,27 +93,7 @@ func Run(ctx context.Context, o Options) (rows []Row, err error) {
 			add(r)
 		}
 	}
-	if has("budgets") {
-		if err := o.budgets(ctx, add); err != nil {
-			return rows, err
-		}
-	}
-	// One size at a time: all clusters together are too much for two cores.
-	for len(planned) > 0 && err == nil {
-		size := planned[0].nodes
-		err = o.plans(ctx, slices.DeleteFunc(slices.Clone(planned), func(r *planRun) bool { return r.nodes != size }), add)
-		planned = slices.DeleteFunc(planned, func(r *planRun) bool { return r.nodes == size })
-	}
-	if has("pods") && err == nil {
-		err = o.pods(ctx, add)
-	}
-	if has("local") && err == nil {
-		err = o.local(ctx, add)
-	}
-	if has("cpu") && err == nil {
-		err = o.controllerCPU(ctx, add)
-	}
-	return rows, err
+	return rows, nil
 }
 
 // loads runs all loads on one cluster.
@@ -198,36 +153,6 @@ func simName(load string) string {
 	return load
 }
 
-func (l Limit) params() quota.Params {
-	return quota.Params{Num: uint64(l.Rate), Den: 1, Burst: int64(l.Burst)}
-}
-
-// gossip is what nodes that tell each other their counters would have done.
-func (o Options) gossip(nodes int, add func(Row)) {
-	for _, load := range o.Loads {
-		for _, demand := range o.Demands {
-			c := sim.Base()
-			c.Kind, c.Nodes, c.Params, c.Load, c.Demand, c.Length = sim.Gossip, nodes, o.Limit.params(), simName(load), demand, int64(o.length(demand, false))
-			add(simulated(c, Row{Part: "loads", Name: load, Limit: o.Limit}))
-		}
-	}
-}
-
-// simulated runs the simulation and puts its figures into a row.
-func simulated(c sim.Config, row Row) Row {
-	r := sim.Run(c)
-	row.Mode, row.Nodes, row.Demand, row.Seconds = ModeGossipSim, c.Nodes, c.Demand, float64(c.Length)/1e9
-	if c.Kind == sim.Static {
-		row.Mode = ModeStaticSim
-	}
-	row.Offered, row.Ideal, row.Admitted = r.Offered, r.Ideal, r.Admitted
-	row.Over, row.Utilisation, row.FalseRejects, row.Messages = r.Excess, r.Utilisation, r.FalseRejects, r.Messages
-	if c.To > 0 {
-		row.During, row.Back = r.During, r.Back
-	}
-	return row
-}
-
 // faults runs each fault on a cluster of its own.
 func (o Options) faults(ctx context.Context, add func(Row)) error {
 	for _, f := range slices.Concat(Faults(), smallBurst()) {
@@ -244,18 +169,6 @@ func (o Options) faults(ctx context.Context, add func(Row)) error {
 			return fmt.Errorf("%s: %w", f.Name, err)
 		}
 		add(row)
-		if f.Sim != "" && slices.Contains(o.Parts, "gossip") {
-			for _, s := range sim.Scenarios() {
-				if s.Name != f.Sim {
-					continue
-				}
-				for _, kind := range []sim.Kind{sim.Static, sim.Gossip} {
-					c := s.Config()
-					c.Kind = kind
-					add(simulated(c, Row{Part: "faults", Name: s.Name, Limit: faultLimit}))
-				}
-			}
-		}
 	}
 	return nil
 }

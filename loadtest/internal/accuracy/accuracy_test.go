@@ -145,7 +145,7 @@ func TestLoadsArriveAsDescribed(t *testing.T) {
 func TestTablesShowWhatWasMissed(t *testing.T) {
 	good := Row{Part: "loads", Name: "uniform", Mode: ModeLeases, Demand: 2, Utilisation: 99.9}
 	bad := Row{Part: "loads", Name: "zipf", Mode: ModeLeases, Demand: 10, Utilisation: 90, Over: 3}
-	other := Row{Part: "loads", Name: "zipf", Mode: ModeGossipSim, Demand: 10, Over: 300}
+	other := Row{Part: "loads", Name: "zipf", Mode: ModeStatic, Demand: 10, Over: 300}
 	for _, r := range []*Row{&good, &bad, &other} {
 		r.check()
 	}
@@ -156,7 +156,7 @@ func TestTablesShowWhatWasMissed(t *testing.T) {
 	if err := WriteMarkdown(&out, []Row{good, bad, other}); err != nil {
 		t.Fatal(err)
 	}
-	for _, want := range []string{"kept", "**missed**", "simulated", "per_ip"} {
+	for _, want := range []string{"kept", "**missed**", ModeStatic, "per_ip"} {
 		if !strings.Contains(out.String(), want) {
 			t.Errorf("no %q in\n%s", want, out.String())
 		}
@@ -183,5 +183,24 @@ func TestPeakComesAfterThePause(t *testing.T) {
 	}
 	if n < 540 || n > 660 {
 		t.Errorf("the peak has %d requests, want about 600", n)
+	}
+}
+
+func TestFrozenNodeIsNotInTheIdeal(t *testing.T) {
+	const ms = int64(time.Millisecond)
+	requests := make([]request, 9000)
+	for i := range requests {
+		requests[i].at = int64(i) * ms
+	}
+	limit := Limit{300, 300}
+	all, others := ideal(requests, []limitAt{{limit, 0}}), ideal(requests, withoutOne(limit, 3, 3000*ms, 5000*ms))
+	if lost := len(all) - len(others); lost < 199 || lost > 201 {
+		t.Errorf("%d fewer, want a third of the rate for 2 s", lost)
+	}
+}
+
+func TestUnknownPartIsRefused(t *testing.T) {
+	if _, err := Run(t.Context(), Options{Parts: []string{"plans"}}); err == nil || !strings.Contains(err.Error(), "loads,static") {
+		t.Errorf("got %v, want the list of parts", err)
 	}
 }

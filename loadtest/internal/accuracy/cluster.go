@@ -42,10 +42,8 @@ type settings struct {
 	global   bool  // it is the limit of all requests instead
 	static   bool  // no controller: each node has its part of the limit for ever
 	extra    string
-	plan     string // that the providers count by; "" = they have none
 
-	text string   // the whole configuration; "" = made of the fields above
-	env  []string // further variables of the nodes
+	text string // the whole configuration; "" = made of the fields above
 }
 
 const (
@@ -93,7 +91,7 @@ func (c *cluster) start(ctx context.Context) (err error) {
 	}
 	c.servers, err = rig.New(rig.Options{
 		Dir: c.dir, Bin: c.bin, Seed: []byte(cmp.Or(c.text, c.document())), SeedNodes: true, Token: adminToken, Secret: natsSecret,
-		ControllerEnv: os.Environ(), NodeEnv: slices.Concat(os.Environ(), rig.DemoKeys(), c.env),
+		ControllerEnv: os.Environ(), NodeEnv: slices.Concat(os.Environ(), rig.DemoKeys()),
 		NodeFlags: []string{"--drain-delay", "200ms", "--debug-admitted-at"},
 	}, controllers, c.size)
 	if err != nil {
@@ -125,11 +123,6 @@ func (c *cluster) document() string {
 	for _, p := range providers {
 		line("    %s: %s", p, strings.TrimSuffix(third.yaml(), "}")+c.extra+"}")
 	}
-	plan := ""
-	if c.plan != "" {
-		line("plans: {measured: %s}", c.plan)
-		plan = ", plan: measured"
-	}
 	line("circuit_breaker: {failure_threshold: 1000000}")
 	line("providers:")
 	auth := [...]string{
@@ -138,8 +131,8 @@ func (c *cluster) document() string {
 		`{type: path, template: "/v2/{key}", value_env: ALCHEMY_API_KEY}`,
 	}
 	for i, p := range providers {
-		line("  %s: {prefix: /%[1]s/, upstream: \"http://%[2]s/%[1]s\", cache_mode: off, retry: {times: 2, delay: 10ms}, auth: %[3]s%[4]s}",
-			p, c.provider.Addr(), auth[i], plan)
+		line("  %s: {prefix: /%[1]s/, upstream: \"http://%[2]s/%[1]s\", cache_mode: off, retry: {times: 2, delay: 10ms}, auth: %[3]s}",
+			p, c.provider.Addr(), auth[i])
 	}
 	return b.String()
 }

@@ -25,9 +25,6 @@ type Fault struct {
 	Global   bool          // measure the limit of all requests
 	Extra    string        // further settings of the limit
 	Steps    []step
-
-	// Sim names the same fault in the simulation, for the figures of others.
-	Sim string
 }
 
 // faultLimit is that of the simulation, so that the figures compare.
@@ -39,29 +36,29 @@ const sec = time.Second
 // load begins at 0 with a full bucket, which at 2x is empty after 2 s.
 func Faults() []Fault {
 	return []Fault{
-		{Name: "all load moves to the other nodes, 2x", Load: "shift", Length: 10 * sec, From: 5 * sec, To: 6 * sec, Within: 200, Sim: "all load moves to the other nodes, 2x"},
-		{Name: "all load moves to the other nodes, 0.9x", Load: "shift", Demand: 0.9, Length: 10 * sec, From: 5 * sec, To: 6 * sec, Within: 200, Sim: "all load moves to the other nodes, 0.9x"},
-		{Name: "node kill -9", Length: 11 * sec, From: 4 * sec, To: 10 * sec, Within: 3000, Short: true, Sim: "node killed, proof of death",
+		{Name: "all load moves to the other nodes, 2x", Load: "shift", Length: 10 * sec, From: 5 * sec, To: 6 * sec, Within: 200},
+		{Name: "all load moves to the other nodes, 0.9x", Load: "shift", Demand: 0.9, Length: 10 * sec, From: 5 * sec, To: 6 * sec, Within: 200},
+		{Name: "node kill -9", Length: 11 * sec, From: 4 * sec, To: 10 * sec, Within: 3000, Short: true,
 			Steps: []step{{4 * sec, killNode(2)}}},
-		{Name: "node kill -9, started again after 0.5 s", Length: 8 * sec, From: 4 * sec, To: 8 * sec, Within: 3000, Sim: "node killed and started again after 0.5 s",
+		{Name: "node kill -9, started again after 0.5 s", Length: 8 * sec, From: 4 * sec, To: 8 * sec, Within: 3000,
 			Steps: []step{{4 * sec, killNode(2)}, {4*sec + sec/2, restartNode(2)}}},
 		{Name: "node kill -9, started again after its share was given away", Length: 12 * sec, From: 4 * sec, To: 9 * sec, Within: 3000,
 			Steps: []step{{4 * sec, killNode(2)}, {9 * sec, restartNode(2)}}},
-		{Name: "node SIGSTOP 2 s, its clients stay", Length: 10 * sec, From: 4 * sec, To: 10 * sec, Short: true, Sim: "node stopped 5 s",
+		{Name: "node SIGSTOP 2 s, its clients stay", Length: 10 * sec, From: 4 * sec, To: 10 * sec, Short: true,
 			Steps: []step{{4 * sec, signalNode(2, syscall.SIGSTOP)}, {6 * sec, signalNode(2, syscall.SIGCONT)}}},
-		{Name: "NATS and controller SIGSTOP 10 s", Length: 17 * sec, From: 4 * sec, To: 14 * sec, Least: 98, Sim: "NATS down 10 s",
+		{Name: "NATS and controller SIGSTOP 10 s", Length: 17 * sec, From: 4 * sec, To: 14 * sec, Least: 98,
 			Steps: []step{{4 * sec, signalController(syscall.SIGSTOP)}, {14 * sec, signalController(syscall.SIGCONT)}}},
 		{Name: "the same, on_disconnect closed", Length: 17 * sec, From: 4 * sec, To: 14 * sec, Extra: ", on_disconnect: closed",
 			Steps: []step{{4 * sec, signalController(syscall.SIGSTOP)}, {14 * sec, signalController(syscall.SIGCONT)}}},
-		{Name: "controller kill -9, restarted after 5 s", Length: 12 * sec, From: 4 * sec, To: 9 * sec, Least: 98, Short: true, Sim: "leader away 5 s",
+		{Name: "controller kill -9, restarted after 5 s", Length: 12 * sec, From: 4 * sec, To: 9 * sec, Least: 98, Short: true,
 			Steps: []step{{4 * sec, killController}, {9 * sec, restartController}}},
-		{Name: "controller kill -9, restarted after 5 s, Zipf", Load: "zipf", Length: 12 * sec, From: 4 * sec, To: 9 * sec, Least: 98, Sim: "leader away 5 s, Zipf",
+		{Name: "controller kill -9, restarted after 5 s, Zipf", Load: "zipf", Length: 12 * sec, From: 4 * sec, To: 9 * sec, Least: 98,
 			Steps: []step{{4 * sec, killController}, {9 * sec, restartController}}},
 		{Name: "controller kill -9, a node too, both restarted", Length: 14 * sec, From: 4 * sec, To: 14 * sec,
 			Steps: []step{{4 * sec, killController}, {5 * sec, killNode(2)}, {6 * sec, restartNode(2)}, {9 * sec, restartController}}},
 		{Name: "scale 1 to 10 to 3", Nodes: 1, Length: 16 * sec, From: 4 * sec, To: 16 * sec,
 			Steps: []step{{4 * sec, scale(10)}, {10 * sec, scale(3)}}},
-		{Name: "limit halved, then doubled and more", Length: 13 * sec, From: 4 * sec, To: 13 * sec, Short: true, Sim: "limit halved",
+		{Name: "limit halved, then doubled and more", Length: 13 * sec, From: 4 * sec, To: 13 * sec, Short: true,
 			Steps: []step{{4 * sec, change(0.5)}, {8 * sec, change(1.3)}}},
 		{Name: "a third of the answers are 503 and retried", Length: 8 * sec, From: 4 * sec, To: 8 * sec, Steps: []step{{sec / 2, failing(1.0 / 3)}}},
 		{Name: "global limit, 2x", Global: true, Length: 8 * sec, From: 4 * sec, To: 8 * sec, Least: 99.5},

@@ -6,7 +6,6 @@ import (
 	"math/rand/v2"
 	"slices"
 	"strconv"
-	"strings"
 	"sync"
 	"time"
 
@@ -42,7 +41,6 @@ type load struct {
 	rate   float64 // requests per second
 	length time.Duration
 	pause  time.Duration // without requests after leadIn; 0 = none
-	calls  int           // so many at once, instead of a rate
 	random *rand.Rand
 }
 
@@ -53,14 +51,6 @@ func newLoad(kind string, rate float64, length time.Duration, seed uint64) *load
 // schedule spreads the requests over as many nodes as there are at each of them.
 func (l *load) schedule(nodes func() int) rig.Schedule {
 	return func(yield func(rig.Request) bool) {
-		if l.rate == 0 {
-			for range l.calls {
-				if !yield(rig.Request{Node: int(l.random.Float64() * float64(nodes()))}) {
-					return
-				}
-			}
-			return
-		}
 		arrivals := arrival.New(arrival.Pattern{
 			Load: simName(l.kind), Rate: l.rate, Demand: 1, Peak: peakFactor, Length: int64(l.length), Pause: int64(l.pause),
 		}, l.random, nodes)
@@ -135,11 +125,8 @@ func (b *balancer) choose(node int) *client {
 
 // request is one that was sent.
 type request struct {
-	n      int   // its number
 	at     int64 // unix nanoseconds
 	status int   // 0 = no answer
-	node   int
-	took   time.Duration
 }
 
 // trace is what the clients saw.
@@ -151,10 +138,10 @@ type trace struct {
 var errNoNode = errors.New("the balancer has no node")
 
 // drive sends a load and waits for all answers.
-func drive(ctx context.Context, b *balancer, l *load, what call) (t trace) {
+func drive(ctx context.Context, b *balancer, l *load, p fakeprovider.Provider) (t trace) {
 	results := rig.Load{Schedule: l.schedule(b.size), MaxOpen: maxOpen, Send: func(r rig.Request) rig.Response {
 		if to := b.choose(r.Node); to != nil {
-			return to.send(what, r.Number)
+			return to.send(p, r.Number)
 		}
 		return rig.Response{Err: errNoNode}
 	}}.Run(ctx)
@@ -166,40 +153,17 @@ func drive(ctx context.Context, b *balancer, l *load, what call) (t trace) {
 		if r.Queued {
 			t.late++
 		}
-		t.requests = append(t.requests, request{n: r.Number, at: r.Sent.UnixNano(), status: r.Status, node: r.Node, took: r.Took})
+		t.requests = append(t.requests, request{at: r.Sent.UnixNano(), status: r.Status})
 	}
 	return t
 }
 
-// call is a kind of request. Its number replaces {n}, so that no two are equal.
-type call struct {
-	target  string
-	body    string   // JSON that is posted; "" = a GET
-	maxWait string   // X-Proxy-Max-Wait; "" = none
-	tokens  []string // of the callers, which take turns
-}
-
-// testCall is the request that every fake provider serves.
-func testCall(p fakeprovider.Provider) call { return call{target: "/" + p.String() + "/test?n={n}"} }
-
-// send asks a node once.
-func (c *client) send(what call, n int) rig.Response {
+// send asks a node once. The number n makes each request differ from the others.
+func (c *client) send(p fakeprovider.Provider, n int) rig.Response {
 	req, resp := fasthttp.AcquireRequest(), fasthttp.AcquireResponse()
 	defer fasthttp.ReleaseRequest(req)
 	defer fasthttp.ReleaseResponse(resp)
-	number := strconv.Itoa(n)
-	req.SetRequestURI("http://" + c.process.Addr + strings.ReplaceAll(what.target, "{n}", number))
-	if what.body != "" {
-		req.Header.SetMethod(fasthttp.MethodPost)
-		req.Header.SetContentType("application/json")
-		req.SetBodyString(strings.ReplaceAll(what.body, "{n}", number))
-	}
-	if what.maxWait != "" {
-		req.Header.Set("X-Proxy-Max-Wait", what.maxWait)
-	}
-	if len(what.tokens) > 0 {
-		req.Header.Set("X-Proxy-Token", what.tokens[n%len(what.tokens)])
-	}
+	req.SetRequestURI("http://" + c.process.Addr + "/" + p.String() + "/test?n=" + strconv.Itoa(n))
 	if err := c.http.Do(req, resp); err != nil {
 		return rig.Response{Err: err}
 	}

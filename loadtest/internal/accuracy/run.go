@@ -10,7 +10,7 @@ import (
 
 // Row is one run and what it showed. A figure that does not apply is absent.
 type Row struct {
-	Part     string  `json:"part"` // loads, faults, windows, fleet, plans
+	Part     string  `json:"part"` // loads, faults, fleet
 	Name     string  `json:"name"`
 	Mode     string  `json:"mode"` // see the Mode constants
 	Nodes    int     `json:"nodes"`
@@ -19,7 +19,6 @@ type Row struct {
 	Seconds  float64 `json:"seconds"`
 	LoadMean float64 `json:"load_average"` // of the machine, when the run ended
 
-	// Of windows, Ideal and Admitted are units, and so is Over.
 	Offered  int `json:"offered"`
 	Ideal    int `json:"ideal"` // that one central bucket would admit
 	Admitted int `json:"admitted"`
@@ -39,25 +38,12 @@ type Row struct {
 	Targets      string  `json:"targets,omitempty"`     // what is promised
 	Missed       string  `json:"missed,omitempty"`      // what was not kept
 	Note         string  `json:"note,omitempty"`
-
-	// Of plans, Ideal and Admitted are requests that were served, and Over is requests too.
-	ID           string  `json:"id,omitempty"` // of PlanRows
-	Plan         string  `json:"plan,omitempty"`
-	Split        int     `json:"ideal_split,omitempty"`       // that a fixed split over the nodes would serve
-	Slowest      float64 `json:"slowest_seconds,omitempty"`   // of one request; of calls at once, until the last response
-	WaitingBytes float64 `json:"bytes_per_request,omitempty"` // resident, with its connection
-	WaitingCPU   float64 `json:"waiting_cpu,omitempty"`       // cores of the node while requests only wait
-	IdleCPU      float64 `json:"idle_cpu,omitempty"`          // the same without requests
 }
 
 // How the limit was kept in a row.
 const (
 	ModeLeases = "leases"
 	ModeStatic = "static split"
-	// Simulated: nobody's product runs here, and the fault has no meaning for nodes
-	// that do not talk.
-	ModeStaticSim = "static split (simulated)"
-	ModeGossipSim = "counter gossip (simulated)"
 )
 
 // step is something that happens in a run.
@@ -106,7 +92,7 @@ func (r *run) measure(ctx context.Context) (row Row, err error) {
 	go func() { happened <- r.happen(ctx) }()
 	l := newLoad(r.load, r.demand*r.limit.Rate, r.length, uint64(r.runs))
 	l.pause = r.pause
-	seen := drive(ctx, &r.balancer, l, testCall(r.provider))
+	seen := drive(ctx, &r.balancer, l, r.provider)
 	if err := <-happened; err != nil {
 		return row, err
 	}

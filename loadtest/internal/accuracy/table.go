@@ -12,7 +12,6 @@ const (
 	leastUsed    = 99.5 // % at 2x and 10x, uniform and Zipf, up to ten nodes
 	leastFlap    = 99.0 // the same, flapping
 	mostFalse    = 0.01 // % at 0.5x, with a burst of at least three for each node
-	leastUnits   = 99.0 // % of a window of an account
 	mostFleetCPU = 0.25 // cores of the controller
 )
 
@@ -38,7 +37,7 @@ func (r *Row) check() {
 	if r.Mode != ModeLeases {
 		return
 	}
-	if r.Over > 0 && r.ID != cutOffEvent { // That event has a bound of its own.
+	if r.Over > 0 {
 		r.miss("over by %.2f", r.Over)
 	}
 	if r.Unsent > 0 {
@@ -51,11 +50,6 @@ func (r *Row) check() {
 	case r.Part == "fleet":
 		if r.ControlCPU > mostFleetCPU {
 			r.miss("%.2f core", r.ControlCPU)
-		}
-	case r.Part == "windows":
-		r.Targets = fmt.Sprintf("over 0, utilisation >= %g %%", leastUnits)
-		if r.Utilisation < leastUnits {
-			r.miss("utilisation %.2f %%", r.Utilisation)
 		}
 	case r.Part != "loads":
 	case r.Demand == 0.5 && r.Name != "bursty":
@@ -86,15 +80,6 @@ func (r *Row) miss(format string, args ...any) {
 
 // line is a row for those who watch.
 func (r *Row) line() string {
-	if r.Part == "plans" || r.Part == "pods" {
-		return r.planLine()
-	}
-	if r.isCase() {
-		return strings.Join(r.caseCells(), " | ")
-	}
-	if r.Part == "budgets" || r.Part == "soak" {
-		return r.budgetLine()
-	}
 	s := fmt.Sprintf("N=%-3d %-60s %-26s over %.2f (by arrival %.1f, bound %.1f) used %.2f %%, false %.3f %%",
 		r.Nodes, r.title(), r.Mode, r.Over, r.OverArrival, r.ArrivalBound, r.Utilisation, r.FalseRejects)
 	if r.Part == "faults" {
@@ -115,7 +100,7 @@ func (r *Row) title() string {
 func WriteMarkdown(out io.Writer, rows []Row) error {
 	var b strings.Builder
 	fmt.Fprintf(&b, "Beside the limit that is measured: per_ip %v, and global %v (%v for each provider where global is measured).\n", openIP, openGlobal, openThird)
-	for _, part := range []string{"loads", "faults", "windows", "fleet"} {
+	for _, part := range []string{"loads", "faults", "fleet"} {
 		these := slices.DeleteFunc(slices.Clone(rows), func(r Row) bool { return r.Part != part })
 		if len(these) == 0 {
 			continue
@@ -127,29 +112,8 @@ func WriteMarkdown(out io.Writer, rows []Row) error {
 			columns(&b, r.cells()...)
 		}
 	}
-	writeBudgets(&b, rows)
-	writePlans(&b, rows)
-	writeCases(&b, rows)
 	_, err := io.WriteString(out, b.String())
 	return err
-}
-
-// isCase reports whether the row states its result in Note.
-func (r *Row) isCase() bool { return r.Part == "local" || r.Part == "cpu" }
-
-func (r *Row) caseCells() []string {
-	return []string{r.Name, r.Plan, r.Note, r.verdict(), fmt.Sprintf("%.1f", r.LoadMean)}
-}
-
-func writeCases(b *strings.Builder, rows []Row) {
-	cases := slices.DeleteFunc(slices.Clone(rows), func(r Row) bool { return !r.isCase() })
-	if len(cases) == 0 {
-		return
-	}
-	b.WriteString("\n| case | plan | result | target | load average |\n|---|---|---|---|---|\n")
-	for _, r := range cases {
-		columns(b, r.caseCells()...)
-	}
 }
 
 // verdict is the target, and whether it was kept.
@@ -164,10 +128,6 @@ func (r *Row) verdict() string {
 }
 
 func (r *Row) cells() []string {
-	if strings.HasSuffix(r.Mode, "(simulated)") {
-		return []string{r.title(), fmt.Sprint(r.Nodes), r.Limit.String(), r.Mode, fmt.Sprintf("%.0f", r.Over), "", fmt.Sprintf("%.2f %%", r.Utilisation),
-			fmt.Sprintf("%.3f %%", r.FalseRejects), r.during(), r.back(), fmt.Sprintf("%.0f", r.Messages), "", "", ""}
-	}
 	return []string{r.title(), fmt.Sprint(r.Nodes), r.Limit.String(), r.Mode, fmt.Sprintf("**%.3g**", r.Over), fmt.Sprintf("%.1f (%.1f)", r.OverArrival, r.ArrivalBound),
 		fmt.Sprintf("%.2f %%", r.Utilisation), fmt.Sprintf("%.3f %%", r.FalseRejects), r.during(), r.back(),
 		number("%.0f", r.Messages), number("%.3f", r.ControlCPU), r.verdict(), fmt.Sprintf("%.1f", r.LoadMean)}

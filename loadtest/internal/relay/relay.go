@@ -2,11 +2,9 @@
 package relay
 
 import (
-	"context"
 	"io"
 	"net"
 	"sync"
-	"time"
 )
 
 // Relay carries TCP connections to another address until it is told to break
@@ -17,7 +15,6 @@ type Relay struct {
 	target    string
 
 	mu    sync.Mutex
-	delay time.Duration         // in each direction
 	cut   bool                  // new connections are closed at once
 	held  chan struct{}         // closed when bytes may pass; nil = they pass
 	conns map[net.Conn]struct{} // of both sides
@@ -27,9 +24,7 @@ type Relay struct {
 
 // New listens on addr and connects to target.
 func New(addr, target string) (*Relay, error) {
-	var config net.ListenConfig
-	config.SetMultipathTCP(false) // Silence must be able to resize the queue.
-	l, err := config.Listen(context.Background(), "tcp", addr)
+	l, err := net.Listen("tcp", addr)
 	if err != nil {
 		return nil, err
 	}
@@ -120,7 +115,6 @@ func (r *Relay) serve(from net.Conn) {
 	defer func() { _ = from.Close() }()
 	r.mu.Lock()
 	target := r.target
-	delay := r.delay
 	r.mu.Unlock()
 	if !r.enter(from) {
 		return
@@ -136,8 +130,8 @@ func (r *Relay) serve(from net.Conn) {
 	}
 	defer r.leave(to)
 	var both sync.WaitGroup
-	both.Go(func() { r.pass(delayWrites(to, delay), from) })
-	both.Go(func() { r.pass(delayWrites(from, delay), to) })
+	both.Go(func() { r.pass(to, from) })
+	both.Go(func() { r.pass(from, to) })
 	both.Wait()
 }
 

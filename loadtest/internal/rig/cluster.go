@@ -198,9 +198,6 @@ func (c *Cluster) Close() {
 		if s.Running() {
 			s.Kill()
 		}
-		if s.front != nil {
-			s.front.Close()
-		}
 	}
 	for _, release := range c.releasePorts {
 		release()

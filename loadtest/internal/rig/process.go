@@ -41,11 +41,10 @@ func (o *output) String() string {
 
 // Run starts a program, whose environment is env alone. On Linux it ends with this process.
 func Run(path string, env []string, args ...string) (*Process, error) {
-	return start(env, append([]string{path}, args...), func() {})
+	return start(env, append([]string{path}, args...))
 }
 
-// start calls atExit when the program has ended, before anybody else learns of it.
-func start(env, line []string, atExit func()) (*Process, error) {
+func start(env, line []string) (*Process, error) {
 	p := &Process{cmd: exec.Command(line[0], line[1:]...), ended: make(chan struct{})}
 	p.cmd.Env = append([]string{}, env...)
 	p.cmd.Stderr = &p.output // standard output has the access log, if anything
@@ -59,7 +58,6 @@ func start(env, line []string, atExit func()) (*Process, error) {
 		started <- err
 		if err == nil {
 			_ = p.cmd.Wait() // the exit code says it
-			atExit()
 			close(p.ended)
 		}
 	}()

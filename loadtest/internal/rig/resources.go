@@ -10,13 +10,11 @@ import (
 
 // Resources are what a process holds, and what it has used since it started.
 type Resources struct {
-	Resident    int64 // bytes of memory, with the pages of the program
-	Anonymous   int64 // bytes of Resident that no file backs
-	Peak        int64 // the most that Resident has been
-	Descriptors int
-	CPU         time.Duration
-	BytesRead   int64 // from files and sockets; 0 where the kernel does not count them
-	DiskWrites  int64 // bytes, in whole pages; 0 on a file system in memory
+	Resident   int64 // bytes of memory, with the pages of the program
+	Anonymous  int64 // bytes of Resident that no file backs
+	Peak       int64 // the most that Resident has been
+	CPU        time.Duration
+	DiskWrites int64 // bytes, in whole pages; 0 on a file system in memory
 }
 
 // ReadResources asks /proc about a process. It fails if the process has ended, or off Linux.
@@ -33,16 +31,13 @@ func ReadResources(pid int) (r Resources, err error) {
 	r.Peak <<= 10
 	r.Resident <<= 10
 	r.Anonymous <<= 10
-	r.BytesRead, _ = readNumber(dir+"/io", "rchar:")
 	r.DiskWrites, _ = readNumber(dir+"/io", "write_bytes:")
 	threads, _ := filepath.Glob(dir + "/task/*/schedstat")
 	for _, file := range threads {
 		ns, _ := readNumber(file, "") // The thread may just have ended.
 		r.CPU += time.Duration(ns)
 	}
-	descriptors, err := os.ReadDir(dir + "/fd")
-	r.Descriptors = len(descriptors)
-	return r, err
+	return r, nil
 }
 
 // readNumber returns the number that follows a label in a file.

@@ -1,15 +1,11 @@
 package rig
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"regexp"
 	"slices"
 	"strings"
-	"sync/atomic"
-
-	"apiproxy.internal/loadtest/internal/relay"
 )
 
 // Server is a controller or a node. It keeps its address and data across restarts, and its
@@ -25,14 +21,9 @@ type Server struct {
 	Wrapper []string // a command that becomes the program, such as ip netns exec
 	OwnID   bool     // the node makes up its id and keeps it in Dir, instead of taking Name
 
-	// Direct is where the process of a pod listens. Addr is then a relay to it.
-	Direct string
-
 	cluster     *Cluster
 	nats, route string // only a controller has these addresses
 	processes   []*Process
-	front       *relay.Relay // listens at Addr of a pod
-	deleted     atomic.Bool
 }
 
 // URL is the base URL of the server.
@@ -75,8 +66,8 @@ func (s *Server) awaitStart() error {
 
 // Launch is [Server.Start] without the wait, for controllers that need each other to start.
 func (s *Server) Launch() (err error) {
-	if s.Running() || s.deleted.Load() {
-		return errors.New(s.Name + " is running, or was deleted")
+	if s.Running() {
+		return errors.New(s.Name + " is running")
 	}
 	pkg, env, flags := NodePackage, s.cluster.nodeEnv(), s.nodeFlags()
 	if s.isController() {
@@ -86,16 +77,12 @@ func (s *Server) Launch() (err error) {
 	if file == "" {
 		file, err = program(s.cluster.Bin, pkg)
 	}
-	if err == nil {
-		err = s.openFront()
-	}
 	if err != nil {
 		return err
 	}
-	common := []string{file, "--listen", cmp.Or(s.Direct, s.Addr), "--data-dir", s.Dir, "--log-dir", s.Dir + "-logs"}
-	p, err := start(env, slices.Concat(s.Wrapper, common, flags, s.Flags), s.closeFront)
+	common := []string{file, "--listen", s.Addr, "--data-dir", s.Dir, "--log-dir", s.Dir + "-logs"}
+	p, err := start(env, slices.Concat(s.Wrapper, common, flags, s.Flags))
 	if err != nil {
-		s.closeFront()
 		return fmt.Errorf("%s: %w", s.Name, err)
 	}
 	s.Process = p
@@ -121,11 +108,8 @@ func (s *Server) nodeFlags() []string {
 	if url != "" {
 		flags = append(flags, "--nats-url", url)
 	}
-	if c.Seed != nil && (url == "" || c.SeedNodes || s.isPod()) {
+	if c.Seed != nil && (url == "" || c.SeedNodes) {
 		flags = append(flags, "--config", c.seedFile())
-	}
-	if s.isPod() {
-		flags = append(flags, "--advertise", s.Addr)
 	}
 	return append(flags, c.NodeFlags...)
 }
