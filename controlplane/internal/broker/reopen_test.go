@@ -56,7 +56,7 @@ func TestUnsentRequestsLeaveNothingBehind(t *testing.T) {
 		}
 	}
 	server.Shutdown()
-	waittest.Until(t, "the connection is lost", s.conn().IsReconnecting)
+	waittest.Until(t, "the connection is lost", func() bool { return !s.Connected() })
 	for name, request := range map[string]func() error{
 		"get":     func() error { _, err := k.Get(ctx, "k"); return err },
 		"put":     func() error { _, err := k.Put(ctx, "k", nil); return err },
@@ -74,8 +74,6 @@ func TestUnsentRequestsLeaveNothingBehind(t *testing.T) {
 			s.Gossip(ctx)
 		}
 	}
-	s.close()
-	s.tasks.Wait()
 	// The library has no accessor for its open requests. A probe of the shared cache may have met the shutdown.
 	if n := reflect.ValueOf(s.conn()).Elem().FieldByName("respMap").Len(); n >= rounds {
 		t.Errorf("the library keeps %d requests", n)
