@@ -7,6 +7,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
 	"apiproxy.internal/controlplane/internal/kv"
@@ -16,6 +17,7 @@ import (
 // says so until the end, the store is unavailable: a controller waits, and does not exit.
 func TestNotYet(t *testing.T) {
 	b := &Broker{streams: map[string]jetstream.Stream{"b": struct{ jetstream.Stream }{}}}
+	b.current.Store(&connection{conn: new(nats.Conn)})
 	b.connected.Store(true)
 	for _, notYet := range []error{
 		jetstream.ErrNoStreamResponse,

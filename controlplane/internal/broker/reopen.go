@@ -27,7 +27,7 @@ func (b *Broker) js() jetstream.JetStream { return b.current.Load().js }
 // mayRequest fails without a connection. Whatever is repeated during an outage checks it first: nats.go
 // 1.56 keeps an entry for ever for each request that it fails to send (nats-io/nats.go#2310).
 func (b *Broker) mayRequest() error {
-	if !b.conn().IsConnected() {
+	if conn := b.conn(); conn.IsReconnecting() || conn.IsClosed() {
 		return nats.ErrDisconnected
 	}
 	return nil

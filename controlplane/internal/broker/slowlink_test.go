@@ -7,6 +7,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 )
 
@@ -44,7 +45,7 @@ func TestControlBucketIsLookedUpOverASlowLink(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			began := time.Now()
 			b := new(Broker)
-			b.current.Store(&connection{js: distantServers{electionEnds: began.Add(c.election), roundTrip: c.roundTrip}})
+			b.current.Store(&connection{conn: new(nats.Conn), js: distantServers{electionEnds: began.Add(c.election), roundTrip: c.roundTrip}})
 			if err := b.findControlBucket(t.Context()); !errors.Is(err, c.want) || time.Since(began) != c.takes {
 				t.Errorf("%s: %v after %v, want %v after %v", name, err, time.Since(began), c.want, c.takes)
 			}
