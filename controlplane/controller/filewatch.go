@@ -56,7 +56,7 @@ func (p *process) readFile() *fileVersion {
 	}
 	if v.err == nil {
 		v.file = v.doc.File()
-		v.seed = p.describeSeed(v)
+		v.seed = seedFile{File: fingerprint(v.file), Watched: p.options.WatchConfig}
 		p.binding.Trust(v.doc)
 	}
 	p.file.Store(v)
@@ -162,6 +162,10 @@ func (c *Controller) showEdit(ctx context.Context, v *fileVersion) {
 		return // That is reported elsewhere, and says nothing about the file.
 	}
 	c.appliedFile = nil
+	if errors.Is(err, errFileUnknown) {
+		_ = c.skipUnknownEdit(ctx, v) // After an error, a later poll tries again.
+		return
+	}
 	if err != nil || len(result.Changes) > 0 {
 		c.setFileProblem(cmp.Or(err, errFileWaits))
 		return
@@ -175,7 +179,7 @@ func (c *Controller) showEdit(ctx context.Context, v *fileVersion) {
 
 // startFile applies the file at the start of a lead, and later, as far as the options ask for it.
 func (c *Controller) startFile(ctx context.Context) {
-	if c.options.ApplyFileAtStart {
+	if c.options.ApplyFileAtStart && c.appliedFile == nil { // Applying it would end the notice of skipUnknownEdit.
 		_, _ = c.applyFile(ctx, filesync.Start) // The published configuration stays in force.
 	}
 	if !c.options.WatchConfig && len(c.options.SourceFiles) == 0 {

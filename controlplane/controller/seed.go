@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
 
@@ -19,12 +20,9 @@ import (
 const fileAuthor = configstore.FileAuthor
 
 // seedFile remembers this controller's own file as it was last taken into account. It tells an
-// edit from a file that is only behind those of other controllers, or that an older release has read.
+// edit from a file that is only behind those of other controllers.
 type seedFile struct {
-	Digest string `json:"digest"`
-	// Release is the program's version: another one may have other defaults and built-in plans.
-	Release string `json:"release"`
-	// File is the digest of the config.File, which no release changes. Older ones leave it empty.
+	// File is the digest of the config.File, which no release changes. Releases up to 0.4.0 left it empty.
 	File string `json:"file,omitempty"`
 	// Assumed says that nothing was stored, so the file was taken as it was found.
 	Assumed bool `json:"assumed,omitempty"`
@@ -35,10 +33,6 @@ type seedFile struct {
 const seedFormat = 1
 
 func (p *process) seedPath() string { return filepath.Join(p.options.DataDir, "seed.json") }
-
-func (p *process) describeSeed(v *fileVersion) seedFile {
-	return seedFile{Digest: fingerprint(v.doc.PublishedJSON()), Release: p.options.Version, File: fingerprint(v.file), Watched: p.options.WatchConfig}
-}
 
 // loadSeed finds what counts as read at the start. A file that was edited while the process
 // was stopped does not.
@@ -51,9 +45,6 @@ func (p *process) loadSeed(found *fileVersion) error {
 	if err != nil {
 		last = found.seed
 		last.Assumed = true
-	}
-	if last.File == "" && last.Digest == found.seed.Digest {
-		last.File = found.seed.File
 	}
 	last.Watched = last.Watched && err == nil && p.options.WatchConfig
 	p.lastSeed.Store(&last)
@@ -100,10 +91,10 @@ const fileUnchanged = "the configuration file has not changed since it was last 
 // errFileWaits is the status of an edit that nobody has asked to apply yet.
 var errFileWaits = errors.New("the file was edited since it was last read; check the edit with apiproxy reload --dry-run, and apply it with apiproxy reload")
 
-// errFileUnknown is the status after a lost store. Applying the whole file instead would undo
+// errFileUnknown is the status when the last file is lost or unreadable. Applying the whole file instead would undo
 // changes made through the API, and bring back removed tokens.
-var errFileUnknown = errors.New("the file differs from the configuration in force, and the file that was last read is lost, so earlier edits " +
-	"cannot be found; compare with apiproxy config diff -f FILE, and repeat them as commands. apiproxy reload ends this notice")
+var errFileUnknown = fmt.Errorf("the file differs from the configuration in force, and %w, so earlier edits "+
+	"cannot be found; compare with apiproxy config diff -f FILE, and repeat them as commands. apiproxy reload ends this notice", config.ErrUnknownBefore)
 
 // seed publishes the configuration of the source if nothing has been published.
 // Later an edited source is only reported.
@@ -178,10 +169,7 @@ func (c *Controller) noteFile(ctx context.Context, v *fileVersion, inForce bool)
 		return err
 	}
 	if last == nil && c.lastSeed.Load().Assumed && !inForce {
-		c.setFileProblem(errFileUnknown)
-		c.log.Warn("the configuration file cannot be compared with the last one", "error", errFileUnknown.Error())
-		c.appliedFile = v
-		return c.markRead(ctx, v)
+		return c.skipUnknownEdit(ctx, v)
 	}
 	edit, err := c.pendingEdit(ctx, v, filesync.Start)
 	if fileWaits(err) {
@@ -202,6 +190,9 @@ func (c *Controller) noteFile(ctx context.Context, v *fileVersion, inForce bool)
 	merged, err := edit.Apply(current.Config)
 	if inForce || (err == nil && merged.Document.Equal(current.Config)) {
 		return c.markRead(ctx, v)
+	}
+	if errors.Is(err, config.ErrUnknownBefore) {
+		return c.skipUnknownEdit(ctx, v)
 	}
 	if !c.options.appliesUnasked() {
 		c.setFileProblem(cmp.Or(err, errFileWaits))

@@ -10,16 +10,14 @@ import (
 
 // FileEdit is an edit of a configuration file.
 type FileEdit struct {
-	// Before is the file as it was last read. If it is nil, or this release cannot read it, the
-	// edit sets the fields that After names and removes nothing.
-	Before File
+	Before File // as it was last read
 	After  File
 	// Parsed is the document whose File is After, or nil. It saves parsing that again.
 	Parsed *Document
-	// Published returns the document that the file last led to, or nil. It stands in for a missing
-	// Before: fields that After has in common with it count as not edited. It is called only then, and may be nil.
-	Published func() *Document
 }
+
+// ErrUnknownBefore says that an edit cannot be found, because the old file is missing or this release cannot read it.
+var ErrUnknownBefore = errors.New("the file that was last read is unknown")
 
 // MergedEdit is the result of a FileEdit.
 type MergedEdit struct {
@@ -37,7 +35,7 @@ type MergedEdit struct {
 
 // Apply makes the same edit in the document in force, as a three-way merge. Both files are
 // expanded by this release, so a newer catalog or default is not mistaken for an edit. The error
-// is Problems.
+// is Problems or ErrUnknownBefore.
 func (e FileEdit) Apply(current *Document) (MergedEdit, error) {
 	v, err := e.asWritten()
 	if err != nil {
@@ -47,23 +45,19 @@ func (e FileEdit) Apply(current *Document) (MergedEdit, error) {
 	if err != nil {
 		return MergedEdit{}, withoutLines(err)
 	}
+	if base == nil && next.Equal(current) { // Whatever the edit was, it is in force.
+		return MergedEdit{Document: current}, nil
+	}
+	if base == nil {
+		return MergedEdit{}, ErrUnknownBefore
+	}
 	v.next = next.tree()
 	record := current.commands
-	m := &merger{additive: base == nil, addedCallers: record.AddedCallers}
-	if m.additive {
-		v.wasWritten = nil
-	}
-	switch {
-	case !m.additive:
-		keepOwnBursts(base, next, current, v.written)
-		keepOwnPlans(base, next, current, v.wasWritten)
-		v.base = base.tree()
-		current = adoptBeforeSwitch(base, next, current)
-	case e.Published != nil:
-		if published := e.Published(); published != nil {
-			v.base = published.tree()
-		}
-	}
+	m := &merger{addedCallers: record.AddedCallers}
+	keepOwnBursts(base, next, current, v.written)
+	keepOwnPlans(base, next, current, v.wasWritten)
+	v.base = base.tree()
+	current = adoptBeforeSwitch(base, next, current)
 	v.current = current.tree()
 	m.revoked = revokedSecrets(record, v.base, v.current)
 	tree := m.document(v)
@@ -77,7 +71,7 @@ func (e FileEdit) Apply(current *Document) (MergedEdit, error) {
 	doc.recordFilePresets(base, next)
 	file, oldFile := newReport(), newReport()
 	file.droppedByFile(v.written, next)
-	if len(file.warnings) > 0 && base != nil {
+	if len(file.warnings) > 0 {
 		oldFile.droppedByFile(v.wasWritten, base)
 	}
 	warnings = append(warnings, file.warnings...)
@@ -159,7 +153,6 @@ func same(a, b *node) bool { return a == b || (a != nil && a.equal(b)) }
 
 // merger is the state of one Apply.
 type merger struct {
-	additive           bool // there is no old file
 	revoked            map[string]bool
 	addedCallers       []string // see CommandRecord
 	conflicts, removed []string
@@ -168,12 +161,10 @@ type merger struct {
 
 // document returns the merged document, and collects the reasons to refuse it.
 func (m *merger) document(v versions) *node {
-	v.written = m.withChosenPresets(v)
+	v.written = withChosenPresets(v)
 	merged := m.object("", reflect.TypeFor[Document](), v, false)
-	if !m.additive {
-		m.refuseCutSections(v, merged)
-		m.refuseRenames(v, merged)
-	}
+	m.refuseCutSections(v, merged)
+	m.refuseRenames(v, merged)
 	m.refuseRemovedKeys(merged)
 	return merged
 }
@@ -181,7 +172,7 @@ func (m *merger) document(v versions) *node {
 // withChosenPresets returns the new file with the fields of a newly chosen preset written out,
 // where the document is on yet another plan. Otherwise the host of one preset could be combined
 // with the plan of another. The key stays where it is.
-func (m *merger) withChosenPresets(v versions) *node {
+func withChosenPresets(v versions) *node {
 	providers := v.written.get("providers")
 	if providers == nil {
 		return v.written
@@ -193,7 +184,7 @@ func (m *merger) withChosenPresets(v versions) *node {
 			continue
 		}
 		chosen := !same(plan.base, plan.next)
-		if p.base == nil || (chosen && (m.additive || !same(plan.base, plan.current))) {
+		if p.base == nil || (chosen && !same(plan.base, plan.current)) {
 			preset := catalog().presets[name.text]
 			if auth := preset.get("auth"); auth != nil {
 				preset = preset.with("auth", auth.without("value_env", "username_env"))
@@ -204,18 +195,15 @@ func (m *merger) withChosenPresets(v versions) *node {
 	return v.written.with("providers", providers)
 }
 
-// edited reports whether the file has changed a value. Writing out a default is a change too.
-func (m *merger) edited(v versions) bool {
-	changed := !same(v.base, v.next)
+// isEdited reports whether the file has changed a value. Writing out a default is a change too.
+func isEdited(v versions) bool {
 	switch {
-	case changed && !m.additive:
+	case !same(v.base, v.next):
 		return true
 	case v.written == nil:
 		return false
 	case v.written.kind == kindObject && v.base != nil:
-		return slices.ContainsFunc(v.written.fields, func(f field) bool { return m.edited(v.field(f.key)) })
-	case m.additive:
-		return changed
+		return slices.ContainsFunc(v.written.fields, func(f field) bool { return isEdited(v.field(f.key)) })
 	}
 	return v.wasWritten == nil
 }
@@ -224,7 +212,7 @@ func (m *merger) edited(v versions) bool {
 // an object that the document lacks, so the file supplies it whether it was edited or not.
 func (m *merger) value(path string, t reflect.Type, v versions, restore bool) *node {
 	implied := v.base == nil && v.written == nil && v.current != nil
-	if !restore && (implied || !m.edited(v)) {
+	if !restore && (implied || !isEdited(v)) {
 		return v.current
 	}
 	switch {
@@ -241,8 +229,6 @@ func (m *merger) value(path string, t reflect.Type, v versions, restore bool) *n
 			m.conflicts = append(m.conflicts, path)
 		}
 		return m.object(path, t, v, v.current == nil)
-	case v.next == nil && m.additive:
-		return v.current
 	case t == reflect.TypeFor[Caller]() && m.onlyAmended(path, v):
 		m.withheld = append(m.withheld, Problem{Path: path, Message: "is kept without the file's settings, because a command has added it", Remedy: "to remove it, run apiproxy callers remove"})
 		return m.object(path, t, v, false)

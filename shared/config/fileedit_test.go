@@ -1,6 +1,7 @@
 package config
 
 import (
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"path/filepath"
@@ -28,7 +29,6 @@ func TestFileEdit(t *testing.T) {
 		a, b, x = "{name: a, value_env: A}", "{name: b, value_env: B}", "{name: x, value_env: X}"
 		job     = "job: {addresses: [10.1.0.0/16]}"
 		ttl     = ", proxy: {cache_ttl: 5s}"
-		none    = "(none)"
 	)
 	for name, row := range map[string]struct{ before, after, current, want, conflicts, refused string }{
 		"added providers and callers stay": {
@@ -92,16 +92,9 @@ func TestFileEdit(t *testing.T) {
 			current: keys("{value_env: X}"), want: keys("{value_env: B}"), conflicts: "providers.g.accounts.default.keys.1",
 		},
 		"the file removes a key": {before: keys(a + "," + b), after: keys(b), current: keys(a + "," + b + "," + x), want: keys(b + "," + x)},
-		"no old file": {
-			before: none, after: "providers: {p: {UP}}" + ttl, current: "providers: {p: {UP, retry: {times: 7}}, q: {UP}}, rate_limit: {}, " + tokens(x),
-			want: "providers: {p: {UP, retry: {times: 7}}, q: {UP}}, rate_limit: {}, " + tokens(x) + ttl, conflicts: "proxy.cache_ttl",
-		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			edit := FileEdit{After: editedDocument(t, row.after).File()}
-			if row.before != none {
-				edit.Before = editedDocument(t, row.before).File()
-			}
+			edit := FileEdit{Before: editedDocument(t, row.before).File(), After: editedDocument(t, row.after).File()}
 			merged, err := edit.Apply(editedDocument(t, row.current))
 			if err != nil || row.refused != "" {
 				if row.refused == "" || !strings.Contains(fmt.Sprint(err), row.refused) {
@@ -116,6 +109,19 @@ func TestFileEdit(t *testing.T) {
 				t.Errorf("conflicts %q, want %q", got, row.conflicts)
 			}
 		})
+	}
+}
+
+func TestFileEditWithoutAnOldFile(t *testing.T) {
+	after := editedDocument(t, "proxy: {cache_ttl: 5s}")
+	for name, before := range map[string]File{"missing": nil, "damaged": File("{"), "of a newer release": File(`{"proxy":{"unheard_of":1}}`)} {
+		edit := FileEdit{Before: before, After: after.File()}
+		if _, err := edit.Apply(editedDocument(t, "")); !errors.Is(err, ErrUnknownBefore) {
+			t.Errorf("%s: %v", name, err)
+		}
+		if merged, err := edit.Apply(after); err != nil || !merged.Document.Equal(after) {
+			t.Errorf("%s, with the new file in force: %v", name, err)
+		}
 	}
 }
 
@@ -170,10 +176,6 @@ func TestFileEditProperties(t *testing.T) {
 		again, err := edit.Apply(merged.Document)
 		if err != nil || !again.Document.Equal(merged.Document) {
 			t.Fatalf("%v to %v in %v: the same edit again changes something: %v", before, after, current, err)
-		}
-		first, err := FileEdit{After: edit.After}.Apply(document(current))
-		if err != nil || len(first.Removed) > 0 {
-			t.Fatalf("%v in %v without an old file: %v, removed %v", after, current, err, first.Removed)
 		}
 	}
 }

@@ -28,7 +28,7 @@ func adoptBeforeSwitch(base, next, current *Document) *Document {
 // the old file is unknown.
 func (d *Document) recordFilePresets(base, next *Document) {
 	for name, p := range d.Providers {
-		switched := base != nil && base.PresetOf(name) != next.PresetOf(name)
+		switched := base.PresetOf(name) != next.PresetOf(name)
 		asInFile := next.PresetOf(name) != "" && reflect.DeepEqual(p, next.Providers[name])
 		if switched || asInFile {
 			d.record(name, next.presets[name])

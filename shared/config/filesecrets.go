@@ -72,12 +72,12 @@ func (m *merger) reportRevoked(path string, base, next, current, merged secretLi
 func (m *merger) secrets(path string, v versions) *node {
 	base, next, current := listSecrets(v.base, v.wasWritten), listSecrets(v.next, v.written), listSecrets(v.current, nil)
 	hasRevoked := slices.ContainsFunc(next, func(s listedSecret) bool { return m.revoked[secretMark(s.entry)] })
-	if !m.additive && !hasRevoked && same(v.base, v.current) {
+	if !hasRevoked && same(v.base, v.current) {
 		return v.next
 	}
 	merged := slices.Clone(current)
 	for _, old := range base {
-		if m.additive || next.indexOfID(old.id) >= 0 {
+		if next.indexOfID(old.id) >= 0 {
 			continue
 		}
 		nameIsGone := old.named && next.indexOfName(old.name) < 0
