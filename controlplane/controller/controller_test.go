@@ -33,9 +33,27 @@ func options(t *testing.T, dir string) Options {
 	return o
 }
 
-func startController(t *testing.T, o Options) *Controller {
+// supervised is the one controller of a Supervisor with LeadsOnce. Start and Stop are the supervisor's.
+type supervised struct {
+	*Controller
+	supervisor *Supervisor
+}
+
+func (c *supervised) Start(ctx context.Context) error { return c.supervisor.Start(ctx) }
+func (c *supervised) Stop(ctx context.Context) error  { return c.supervisor.Stop(ctx) }
+
+func newSupervised(o Options) (*supervised, error) {
+	o.LeadsOnce = true
+	s, err := NewSupervisor(o)
+	if err != nil {
+		return nil, err
+	}
+	return &supervised{s.newest.Load(), s}, nil
+}
+
+func startController(t *testing.T, o Options) *supervised {
 	t.Helper()
-	c, err := New(o)
+	c, err := newSupervised(o)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -50,7 +68,7 @@ func startController(t *testing.T, o Options) *Controller {
 	return c
 }
 
-func call(t *testing.T, c *Controller, method, path, body string, header ...string) (code int, text string) {
+func call(t *testing.T, c *supervised, method, path, body string, header ...string) (code int, text string) {
 	t.Helper()
 	req, err := http.NewRequest(method, "http://"+c.Addr().String()+path, strings.NewReader(body))
 	if err != nil {
@@ -134,7 +152,7 @@ func TestRestart(t *testing.T) {
 func TestOneControllerPerDirectory(t *testing.T) {
 	dir := t.TempDir()
 	startController(t, options(t, dir))
-	if _, err := New(options(t, dir)); err == nil || !strings.Contains(err.Error(), "already running with the data directory "+dir) {
+	if _, err := newSupervised(options(t, dir)); err == nil || !strings.Contains(err.Error(), "already running with the data directory "+dir) {
 		t.Errorf("a second one: %v", err)
 	}
 }
@@ -181,7 +199,7 @@ func TestFileTooLarge(t *testing.T) {
 		t.Errorf("--check: %v", err)
 	}
 	o.DataDir = t.TempDir()
-	if _, err := New(o); !errors.Is(err, config.ErrTooLarge) {
+	if _, err := newSupervised(o); !errors.Is(err, config.ErrTooLarge) {
 		t.Errorf("a start: %v", err)
 	}
 	if got := c.Status().Config.Revision; got != 1 {
@@ -189,7 +207,7 @@ func TestFileTooLarge(t *testing.T) {
 	}
 }
 
-// What New refuses leaves nothing behind.
+// What NewSupervisor refuses leaves nothing behind.
 func TestNewErrors(t *testing.T) {
 	dir := t.TempDir()
 	file := filepath.Join(dir, "file")
@@ -211,7 +229,7 @@ func TestNewErrors(t *testing.T) {
 	} {
 		o := options(t, dir)
 		change(&o)
-		if _, err := New(o); err == nil || !strings.Contains(err.Error(), want) {
+		if _, err := newSupervised(o); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: %v", want, err)
 		}
 	}

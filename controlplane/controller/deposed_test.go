@@ -90,7 +90,7 @@ func TestUnansweredRenewal(t *testing.T) {
 		}
 	}
 	select {
-	case err := <-c.Failed():
+	case err := <-c.failed:
 		t.Error(err)
 	default:
 	}

@@ -150,8 +150,7 @@ func (c *Controller) checkFirstStart(ctx context.Context, doc *config.Document) 
 // leadWithoutFile returns the error of the source, unless the published configuration will do:
 // where edits apply unasked, and at a takeover, which a half-written file must not prevent.
 func (c *Controller) leadWithoutFile(ctx context.Context, problem error) error {
-	supervised := c.waiting.Load() != nil
-	if !supervised && !c.options.appliesUnasked() {
+	if c.options.LeadsOnce && !c.options.appliesUnasked() {
 		return problem
 	}
 	_, err := c.store.Current(ctx)

@@ -13,7 +13,7 @@ func TestSlowLeaderDisconnectsItsNodes(t *testing.T) {
 	o := options(t, t.TempDir())
 	o.NATSSecret = "a-secret-for-the-nodes"
 	c := startController(t, o)
-	node, err := nats.Connect(c.NATSAddr(), nats.UserInfo("a", o.NATSSecret), nats.NoReconnect())
+	node, err := nats.Connect(c.supervisor.NATSAddr(), nats.UserInfo("a", o.NATSSecret), nats.NoReconnect())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -21,7 +21,7 @@ func TestSlowLeaderDisconnectsItsNodes(t *testing.T) {
 
 	c.isSlow.Store(true)
 	waittest.Until(t, "the node is disconnected", node.IsClosed)
-	if reason := <-c.Failed(); !strings.Contains(reason.Error(), "this controller is slow") {
+	if reason := <-c.failed; !strings.Contains(reason.Error(), "this controller is slow") {
 		t.Errorf("the term has ended with: %v", reason)
 	}
 }

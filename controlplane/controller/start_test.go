@@ -79,13 +79,13 @@ func TestFailedStartLeavesNothing(t *testing.T) {
 				t.Fatal(err)
 			}
 			running := goleak.IgnoreCurrent()
-			var c *Controller
+			var c *supervised
 			o := options(t, dir)
 			if row.change != nil {
 				row.change(&o)
 			}
 			o.Log = onLine{message: row.closeAt, do: func() { c.broker.Close() }}
-			if c, err = New(o); err != nil {
+			if c, err = newSupervised(o); err != nil {
 				t.Fatal(err)
 			}
 			if err = c.Start(t.Context()); err == nil || !strings.Contains(err.Error(), row.says) {

@@ -20,14 +20,14 @@ import (
 	"apiproxy.internal/shared/wire"
 )
 
-func put(t *testing.T, c *Controller, bucket, key, value string) {
+func put(t *testing.T, c *supervised, bucket, key, value string) {
 	t.Helper()
 	if _, err := c.broker.Bucket(bucket).Put(context.Background(), key, []byte(value)); err != nil {
 		t.Fatal(err)
 	}
 }
 
-func get(t *testing.T, c *Controller, bucket, key string) string {
+func get(t *testing.T, c *supervised, bucket, key string) string {
 	t.Helper()
 	e, err := c.broker.Bucket(bucket).Get(context.Background(), key)
 	if err != nil {
@@ -74,7 +74,7 @@ func TestLeadershipOverwritten(t *testing.T) {
 		t.Error(err)
 	}
 	select {
-	case err := <-c.Failed():
+	case err := <-c.failed:
 		t.Fatal(err)
 	default:
 	}
@@ -164,7 +164,7 @@ func TestLostStore(t *testing.T) {
 	if err := os.RemoveAll(filepath.Join(dir, "nats")); err != nil {
 		t.Fatal(err)
 	}
-	c, err := New(options(t, dir))
+	c, err := newSupervised(options(t, dir))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -36,7 +36,7 @@ func startSupervisor(t *testing.T, o Options) *Supervisor {
 // ask sends a request to a supervisor.
 func ask(t *testing.T, s *Supervisor, path string) (code int, text string) {
 	t.Helper()
-	return call(t, &Controller{process: s.process}, "GET", path, "")
+	return call(t, &supervised{s.newest.Load(), s}, "GET", path, "")
 }
 
 // A NATS that is away ends no controller: it says what it waits for.
@@ -123,6 +123,20 @@ func TestSupervisorRefuses(t *testing.T) {
 		if err := s.Start(t.Context()); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: %v", want, err)
 		}
+	}
+}
+
+// With LeadsOnce, even an error that passes ends the start.
+func TestLeadsOnceReturnsTheFirstError(t *testing.T) {
+	o := options(t, t.TempDir())
+	o.NATSURL = "nats://" + porttest.Addr(t)
+	c, err := newSupervised(o)
+	if err != nil {
+		t.Fatal(err)
+	}
+	c.patience = 100 * time.Millisecond
+	if err := c.Start(t.Context()); !passes(err) || !strings.Contains(err.Error(), "cannot connect to NATS") {
+		t.Errorf("Start: %v", err)
 	}
 }
 

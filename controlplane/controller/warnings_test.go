@@ -21,7 +21,7 @@ type lists struct {
 func (b *fileBench) lists(request, body string) (l lists) {
 	b.t.Helper()
 	method, path, _ := strings.Cut(request, " ")
-	_, text := call(b.t, b.Controller, method, path, body)
+	_, text := call(b.t, b.supervised, method, path, body)
 	b.must(json.Unmarshal([]byte(text), &l))
 	return l
 }

@@ -23,11 +23,11 @@ func newNode(dir string) (*node.Node, error) {
 	return node.New(o)
 }
 
-func newController(dir string) (*controller.Controller, error) {
+func newController(dir string) (*controller.Supervisor, error) {
 	o := controller.DefaultOptions()
 	o.Listen, o.NATSListen, o.DataDir, o.LogDir = "127.0.0.1:0", "127.0.0.1:0", dir, dir
 	o.Source = controller.FileSource("apiproxy.yaml")
-	return controller.New(o)
+	return controller.NewSupervisor(o)
 }
 
 // versions has the size and time of each file, and of each folder.

@@ -36,10 +36,10 @@ func (b *Backend) SetUsed(ctx context.Context, name httpapi.WindowName, used con
 		if !stored {
 			return fmt.Errorf("%w: the nodes have the change, but the next leader may not", httpapi.ErrUncertain)
 		}
-		if err := b.store.MirrorPeriods(ctx); err != nil {
+		if err := b.Store.MirrorPeriods(ctx); err != nil {
 			return fmt.Errorf("%w: the change was saved in the store, but not in config.json: %w", httpapi.ErrUncertain, err)
 		}
-		b.log.Info("the usage of a window was set", "window", w.Name, "used", used.String(), "author", author)
+		b.Log.Info("the usage of a window was set", "window", w.Name, "used", used.String(), "author", author)
 		return nil
 	})
 	return func(ctx context.Context) (pending []string) {

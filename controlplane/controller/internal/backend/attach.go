@@ -25,23 +25,7 @@ import (
 // follows, so it may be given the zero value; Attach must come before the first call. After
 // that, all methods are safe for concurrent use.
 type Backend struct {
-	// These are the fields of Parts, and never change after Attach.
-	running   context.Context
-	host      host.Host
-	binding   *keybinding.Policy
-	broker    *broker.Broker
-	store     *store.Store
-	usage     *usage.Ledger
-	hub       *events.Hub
-	metrics   *metrics.Metrics
-	log       *slog.Logger
-	loop      func() *leader.Loop
-	confirm   func(context.Context) error
-	configure func(*leader.Leader, time.Time, document.Published)
-	event     func(name string, data any)
-	status    func() status.Document
-	trouble   func() *string
-	stores    func() *[]status.Store
+	Parts // They never change after Attach.
 
 	// orders lets one command run at a time, so that the store and the leader see commands in
 	// the same order. Publishing does not take it, because it uses compare-and-set.
@@ -83,20 +67,14 @@ type Parts struct {
 }
 
 // Attach connects the backend to a controller that has begun to lead.
-func (b *Backend) Attach(p Parts) {
-	*b = Backend{
-		running: p.Running, broker: p.Broker, store: p.Store, usage: p.Usage, hub: p.Hub, metrics: p.Metrics, log: p.Log,
-		loop: p.Loop, confirm: p.Confirm, configure: p.Configure, event: p.Event,
-		status: p.Status, trouble: p.Trouble, stores: p.Stores, host: p.Host, binding: p.Binding,
-	}
-}
+func (b *Backend) Attach(p Parts) { b.Parts = p }
 
 // Status is the view of the whole cluster.
-func (b *Backend) Status() status.Document { return b.status() }
+func (b *Backend) Status() status.Document { return b.Parts.Status() }
 
 // ask runs f in the leader's loop and waits for it. It reports false if the loop does not run.
 func (b *Backend) ask(f func(*leader.Leader, time.Time)) bool {
-	loop := b.loop()
+	loop := b.Loop()
 	return loop != nil && loop.Do(context.Background(), f)
 }
 

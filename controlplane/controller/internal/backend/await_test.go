@@ -36,7 +36,7 @@ func TestAwait(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		loop := leader.Run(nil, leader.New(time.Now(), leader.Restored{Epoch: 1}, idle{}))
 		defer loop.Stop()
-		c := &Backend{running: t.Context(), loop: func() *leader.Loop { return loop }}
+		c := &Backend{Parts: Parts{Running: t.Context(), Loop: func() *leader.Loop { return loop }}}
 		var nonce int64
 		says := func(change func(r *wire.Report)) {
 			nonce++

@@ -39,10 +39,10 @@ func (b *Backend) Breakers() (all map[string]status.Breaker) {
 
 // Ready is nil if the controller can do its work.
 func (b *Backend) Ready() error {
-	if !b.broker.Connected() {
+	if !b.Broker.Connected() {
 		return errors.New("there is no connection to NATS")
 	}
-	if reason := b.trouble(); reason != nil {
+	if reason := b.Trouble(); reason != nil {
 		return errors.New(*reason)
 	}
 	return nil
@@ -50,14 +50,14 @@ func (b *Backend) Ready() error {
 
 // Subscribe delivers events.
 func (b *Backend) Subscribe(after uint64) (<-chan events.Event, func()) {
-	return b.hub.Subscribe(after)
+	return b.Hub.Subscribe(after)
 }
 
 // Gauges is what a scrape finds.
 func (b *Backend) Gauges() (s metrics.State) {
-	writable := b.trouble() == nil && b.broker.DiskError() == nil
+	writable := b.Trouble() == nil && b.Broker.DiskError() == nil
 	stores := map[string]int{}
-	if all := b.stores(); all != nil {
+	if all := b.Stores(); all != nil {
 		for _, one := range *all {
 			stores[one.State]++
 		}

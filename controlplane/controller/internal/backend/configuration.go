@@ -22,17 +22,17 @@ import (
 // that, the answer is a copy and says so.
 func (b *Backend) Current(ctx context.Context) (p document.Published, err error) {
 	if err = b.Ready(); err == nil {
-		err = b.confirm(ctx)
+		err = b.Confirm(ctx)
 	}
 	if errors.Is(err, kv.ErrConflict) {
 		return p, httpapi.ErrDeposed
 	}
 	if err == nil {
-		if p, err = b.store.Current(ctx); !errors.Is(err, kv.ErrUnavailable) {
+		if p, err = b.Store.Current(ctx); !errors.Is(err, kv.ErrUnavailable) {
 			return p, foreseen(err)
 		}
 	}
-	if held, ok := b.store.Copied(); ok {
+	if held, ok := b.Store.Copied(); ok {
 		return held, nil
 	}
 	return p, fmt.Errorf("%w: %w", httpapi.ErrUnavailable, err)
@@ -50,7 +50,7 @@ func (b *Backend) Publish(ctx context.Context, change configstore.Change, edit f
 	refused := false
 	var warnings []config.Problem
 	err = b.leading(func() error {
-		p, err = b.store.Publish(ctx, change, func(now document.Published) (*config.Document, error) {
+		p, err = b.Store.Publish(ctx, change, func(now document.Published) (*config.Document, error) {
 			doc, err := edit(now)
 			if err == nil {
 				doc, warnings, err = b.Admit(ctx, now.Config, doc)
@@ -65,15 +65,15 @@ func (b *Backend) Publish(ctx context.Context, change configstore.Change, edit f
 	})
 	switch {
 	case refused:
-		b.metrics.Publications.WithLabelValues("refused").Inc()
+		b.Metrics.Publications.WithLabelValues("refused").Inc()
 		return p, err
 	case err != nil:
-		b.metrics.Publications.WithLabelValues("failed").Inc()
+		b.Metrics.Publications.WithLabelValues("failed").Inc()
 		return p, err
 	}
-	b.metrics.Publications.WithLabelValues("published").Inc()
+	b.Metrics.Publications.WithLabelValues("published").Inc()
 	for _, w := range warnings {
-		b.log.Warn("configuration", "path", w.Path, "problem", w.Message, "remedy", w.Remedy)
+		b.Log.Warn("configuration", "path", w.Path, "problem", w.Message, "remedy", w.Remedy)
 	}
 	return p, nil
 }
@@ -86,21 +86,12 @@ func (b *Backend) awaitTotals(ctx context.Context) {
 	})
 }
 
-// awaitNodes waits up to 3 s until the leader has heard enough.
+// awaitNodes waits up to 3 s until the leader has heard enough. It looks often, because the leader
+// signals no progress when it merely hears a node, or stops waiting for one.
 func (b *Backend) awaitNodes(ctx context.Context, hasHeard func(*leader.Leader, time.Time) bool) {
-	const step, longest = 50 * time.Millisecond, 3 * time.Second
-	for range longest / step {
-		known := true
-		b.ask(func(l *leader.Leader, now time.Time) { known = hasHeard(l, now) })
-		if known {
-			return
-		}
-		select {
-		case <-ctx.Done():
-			return
-		case <-time.After(step):
-		}
-	}
+	ctx, cancel := context.WithTimeout(ctx, 3*time.Second)
+	defer cancel()
+	b.awaitEvery(ctx, 50*time.Millisecond, hasHeard)
 }
 
 // InForce tells the leader and the listeners of a revision, unless they know it.
@@ -111,14 +102,14 @@ func (b *Backend) InForce(p document.Published) {
 			return
 		}
 		for _, w := range l.Advise(p.Config) {
-			b.log.Warn("configuration", "path", w.Path, "problem", w.Message, "remedy", w.Remedy)
+			b.Log.Warn("configuration", "path", w.Path, "problem", w.Message, "remedy", w.Remedy)
 		}
-		b.configure(l, now, p)
+		b.Configure(l, now, p)
 	})
 	if !fresh {
 		return
 	}
-	b.event(events.ConfigPublished, events.ConfigPublishedData{Time: p.Time, Revision: p.Revision, Author: p.Author, Reason: p.Reason})
+	b.Event(events.ConfigPublished, events.ConfigPublishedData{Time: p.Time, Revision: p.Revision, Author: p.Author, Reason: p.Reason})
 }
 
 // lookAgain is when a request that waits looks how far the nodes are although nothing
@@ -128,11 +119,16 @@ const lookAgain = time.Second
 // await looks at the leader, now and whenever there is progress, until look is done or
 // the controller stops; at the end of ctx it looks once more.
 func (b *Backend) await(ctx context.Context, look func(*leader.Leader, time.Time) (done bool)) {
-	loop := b.loop()
+	b.awaitEvery(ctx, lookAgain, look)
+}
+
+// awaitEvery is await with another interval than lookAgain.
+func (b *Backend) awaitEvery(ctx context.Context, interval time.Duration, look func(*leader.Leader, time.Time) (done bool)) {
+	loop := b.Loop()
 	if loop == nil {
 		return
 	}
-	t := time.NewTicker(lookAgain)
+	t := time.NewTicker(interval)
 	defer t.Stop()
 	for last := false; ; {
 		progress := loop.Progress() // before the look, so that none is missed
@@ -146,7 +142,7 @@ func (b *Backend) await(ctx context.Context, look func(*leader.Leader, time.Time
 		case <-t.C:
 		case <-ctx.Done():
 			last = true
-		case <-b.running.Done():
+		case <-b.Running.Done():
 			return
 		}
 	}
@@ -172,13 +168,13 @@ func (b *Backend) Applied(ctx context.Context, revision uint64) (a httpapi.Appli
 
 // Revisions are the last 64, newest first.
 func (b *Backend) Revisions(ctx context.Context) ([]document.Published, error) {
-	all, err := b.store.History(ctx)
+	all, err := b.Store.History(ctx)
 	return all, foreseen(err)
 }
 
 // Revision is one of them.
 func (b *Backend) Revision(ctx context.Context, n uint64) (document.Published, error) {
-	p, err := b.store.Revision(ctx, n)
+	p, err := b.Store.Revision(ctx, n)
 	return p, foreseen(err)
 }
 
@@ -190,6 +186,6 @@ func (b *Backend) Advise(doc *config.Document) (all []config.Problem) {
 
 // Cached implements httpapi.Backend.
 func (b *Backend) Cached() *config.Document {
-	held, _ := b.store.Copied()
+	held, _ := b.Store.Copied()
 	return held.Config
 }

@@ -80,7 +80,7 @@ func (b *Backend) Listening() (ids []string) {
 func (b *Backend) AskNode(ctx context.Context, node string, question wire.Explain) (answer wire.Explained, err error) {
 	ctx, cancel := context.WithTimeout(ctx, askTime)
 	defer cancel()
-	data, err := b.broker.Ask(ctx, node, wire.Encode(question))
+	data, err := b.Broker.Ask(ctx, node, wire.Encode(question))
 	if err != nil {
 		return answer, err
 	}

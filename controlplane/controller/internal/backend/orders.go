@@ -55,19 +55,19 @@ func (b *Backend) Trip(ctx context.Context, provider string, ttl time.Duration, 
 		hold.Until = time.Now().Add(ttl).UTC().Round(0)
 	}
 	return b.order(provider, leader.Order{Do: leader.Trip, Until: hold.Until, Author: author, Reason: reason},
-		func() error { return b.store.SetHold(ctx, provider, hold) })
+		func() error { return b.Store.SetHold(ctx, provider, hold) })
 }
 
 // Reset closes a breaker.
 func (b *Backend) Reset(ctx context.Context, provider, author, reason string) (status.Breaker, error) {
 	return b.order(provider, leader.Order{Do: leader.Reset, Author: author, Reason: reason},
-		func() error { return b.store.DropHold(ctx, provider) })
+		func() error { return b.Store.DropHold(ctx, provider) })
 }
 
 // Auto ends the hold on a breaker.
 func (b *Backend) Auto(ctx context.Context, provider, author, reason string) (status.Breaker, error) {
 	return b.order(provider, leader.Order{Do: leader.Auto, Author: author, Reason: reason},
-		func() error { return b.store.DropHold(ctx, provider) })
+		func() error { return b.Store.DropHold(ctx, provider) })
 }
 
 // order stores what an order must leave behind, then carries it out.
@@ -98,7 +98,7 @@ func (b *Backend) Purge(ctx context.Context, p httpapi.Purge, author, reason str
 	b.orders.Lock()
 	defer b.orders.Unlock()
 	err = b.leading(func() error {
-		list, err := b.store.AddPurge(ctx, wire.Purge{Provider: p.Provider, Prefix: p.Prefix, Exact: p.Exact, Author: author, Reason: reason})
+		list, err := b.Store.AddPurge(ctx, wire.Purge{Provider: p.Provider, Prefix: p.Prefix, Exact: p.Exact, Author: author, Reason: reason})
 		if err != nil {
 			return foreseen(err)
 		}
@@ -107,7 +107,7 @@ func (b *Backend) Purge(ctx context.Context, p httpapi.Purge, author, reason str
 		return nil
 	})
 	if err != nil {
-		b.metrics.Purges.WithLabelValues("failed").Inc()
+		b.Metrics.Purges.WithLabelValues("failed").Inc()
 	}
 	return id, err
 }
@@ -134,14 +134,14 @@ func (b *Backend) Purged(ctx context.Context, id string) (p httpapi.Purged) {
 	if len(p.Pending) > 0 {
 		result = "incomplete"
 	}
-	b.metrics.Purges.WithLabelValues(result).Inc()
+	b.Metrics.Purges.WithLabelValues(result).Inc()
 	return p
 }
 
 // leading does what an operator has ordered, if this controller surely leads before and
 // after it: what is stored while another one leads, that one may never read.
 func (b *Backend) leading(do func() error) error {
-	if err := b.confirm(b.running); errors.Is(err, kv.ErrConflict) {
+	if err := b.Confirm(b.Running); errors.Is(err, kv.ErrConflict) {
 		return httpapi.ErrDeposed
 	} else if err != nil {
 		return foreseen(err)
@@ -149,7 +149,7 @@ func (b *Backend) leading(do func() error) error {
 	if err := do(); err != nil {
 		return err
 	}
-	if err := b.confirm(b.running); err != nil {
+	if err := b.Confirm(b.Running); err != nil {
 		return fmt.Errorf("%w: another controller may have become the leader", httpapi.ErrUncertain)
 	}
 	return nil

@@ -11,10 +11,10 @@ import (
 // Usage sums up what was used of accounts from one date to another.
 func (b *Backend) Usage(ctx context.Context, q usage.Query) ([]usage.Row, error) {
 	q.Now = time.Now()
-	doc := b.usage.Document()
+	doc := b.Parts.Usage.Document()
 	sums := usage.NewSums(q, doc)
 	if from, until := q.Earlier(doc); from < until {
-		total, err := b.store.Total(ctx, b.usage, from, until, q.Now)
+		total, err := b.Store.Total(ctx, b.Parts.Usage, from, until, q.Now)
 		if err != nil {
 			return nil, foreseen(err)
 		}
@@ -24,7 +24,7 @@ func (b *Backend) Usage(ctx context.Context, q usage.Query) ([]usage.Row, error)
 	if q.NeedsCallers() {
 		detail = store.WithCallers
 	}
-	if err := b.store.Days(ctx, b.usage, detail, q.Needs, sums.Add); err != nil {
+	if err := b.Store.Days(ctx, b.Parts.Usage, detail, q.Needs, sums.Add); err != nil {
 		return nil, foreseen(err)
 	}
 	return sums.Rows(), nil

@@ -18,7 +18,7 @@ func (b *Backend) TestWebhooks(ctx context.Context, doc *config.Document) []http
 	all := make([]httpapi.Delivery, len(doc.Notify))
 	message := wire.Notification{ID: rand.Text(), Event: "test", Time: time.Now().UTC().Truncate(time.Second), Text: "API Proxy can post to this webhook."}
 	var posts sync.WaitGroup
-	sender := webhook.Sender{Lookup: os.LookupEnv, Host: b.host, Binding: b.binding}
+	sender := webhook.Sender{Lookup: os.LookupEnv, Host: b.Host, Binding: b.Binding}
 	for i, hook := range doc.Notify {
 		posts.Go(func() {
 			result := sender.Post(ctx, hook, doc.Proxy.EgressProxy, message)
