@@ -24,13 +24,13 @@ type UsageRow struct {
 	Charged  json.Number `json:"charged"`
 	Refused  json.Number `json:"refused"`
 	Saved    json.Number `json:"saved"`
-	Rule     string      `json:"rule,omitempty"`  // by cost: what the rule matches
-	Unit     string      `json:"unit"`            // empty from older controllers
+	Rule     string      `json:"rule,omitempty"` // by cost: what the rule matches
+	Unit     string      `json:"unit"`
 	Money    *UsageMoney `json:"money,omitempty"` // nil = the plan has no price
 
 	// Unpriced is how many requests were sent whose cost Charged lacks.
 	Unpriced int64 `json:"unpriced,omitempty"`
-	// Calls counts each call of a batch, by cost. It is 0 from older controllers.
+	// Calls counts each call of a batch, by cost.
 	Calls int64 `json:"calls,omitempty"`
 	// Provider is whose units these are, by day and by caller.
 	Provider string `json:"provider,omitempty"`

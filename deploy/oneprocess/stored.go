@@ -2,13 +2,10 @@ package oneprocess
 
 import (
 	"encoding/json"
-	"fmt"
-	"io"
 	"os"
 	"path/filepath"
 	"regexp"
 	"slices"
-	"strings"
 
 	"apiproxy.internal/shared/config"
 	"apiproxy.internal/shared/wire"
@@ -57,18 +54,4 @@ func FakeProviders(doc *config.Document) (names []string) {
 	}
 	slices.Sort(names)
 	return names
-}
-
-// WarnOfStoredFakes names the fake upstreams that are in force in dir although the user's own
-// configuration does not ask for them. Earlier releases of allinone have stored such upstreams.
-func WarnOfStoredFakes(w io.Writer, dir string, own *config.Document) {
-	stored := Stored(dir)
-	for _, name := range FakeProviders(stored) {
-		upstream := stored.Providers[name].Upstream
-		// Any other port than allinone's default is more likely the user's own server.
-		if own.Providers[name].Upstream != upstream && strings.HasSuffix(upstream, ":9100/"+name) {
-			fmt.Fprintf(w, "warning: requests for %s go to %s, the address of allinone's fake provider, as stored in %s. "+
-				"Unless that server is your own, replace the stored configuration with yours: apiproxy config apply -f FILE\n", name, upstream, dir)
-		}
-	}
 }

@@ -55,8 +55,7 @@ type PromiseReport struct {
 	Unsettled int64 `json:"u,omitempty"`
 }
 
-// PromiseAnswer is the leader's response to a PromiseReport. Leaders of releases without standby
-// shares send none.
+// PromiseAnswer is the leader's response to a PromiseReport.
 type PromiseAnswer struct {
 	// Stamp is a number that grows with each response of a leader. A new stamp keeps the node
 	// from using its share for another StandbyAfter. It is 0 while the leader cannot reserve

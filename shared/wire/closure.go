@@ -24,10 +24,10 @@ type Closure struct {
 	Author string    `json:"by,omitempty"`   // the operator who ordered it; empty = an answer of the provider
 	Since  time.Time `json:"since,omitzero"` // orders the commands on one name
 	// Secrets are the ids, separated by commas, of the disabled secrets that have this key's
-	// name at present. The closure then only mirrors theirs, for /status and older nodes.
+	// name at present. The closure then only mirrors theirs, for /status.
 	Secrets string `json:"secrets,omitempty"`
-	// TrialMS is the time until the next trial, at least 1; 0 = there is none, or the sender's
-	// release has no trials. Trier is the incarnation that may send one now.
+	// TrialMS is the time until the next trial, at least 1; 0 = there is none.
+	// Trier is the incarnation that may send one now.
 	TrialMS int64  `json:"trial,omitempty"`
 	Trier   string `json:"trier,omitempty"`
 	Message string `json:"says,omitempty"` // the provider's own words, without secrets

@@ -17,16 +17,6 @@ func (m *Mutex) slot() chan struct{} {
 // Lock waits for the lock.
 func (m *Mutex) Lock() { m.slot() <- struct{}{} }
 
-// TryLock takes the lock if it is free, and reports whether it did.
-func (m *Mutex) TryLock() bool {
-	select {
-	case m.slot() <- struct{}{}:
-		return true
-	default:
-		return false
-	}
-}
-
 // Unlock releases the lock, which must be held.
 func (m *Mutex) Unlock() {
 	select {

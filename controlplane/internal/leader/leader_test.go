@@ -173,13 +173,6 @@ func TestReportsAreAnswered(t *testing.T) {
 	if !slices.Equal(s.refused, []string{"foreign"}) || len(s.Status(s.now).Nodes) != 1 {
 		t.Errorf("%v", s.refused)
 	}
-	// A report is answered in its own form.
-	for _, binary := range []bool{true, false} {
-		s.pass(time.Second, func() { s.report("a", "1", func(r *wire.Report) { r.Binary = binary }) })
-		if a := s.last("a"); a.Binary != binary {
-			t.Errorf("a report whose form is binary=%v is answered %+v", binary, a)
-		}
-	}
 	// A node that refuses a revision is behind, and its reason is known.
 	s.Configure(s.now, document(t), status.Config{Revision: 8})
 	s.pass(20*time.Millisecond, func() {

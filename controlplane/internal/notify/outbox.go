@@ -108,11 +108,6 @@ func (o *Outbox) observe(now time.Time, q *wire.WebhookQueue, a Alert) {
 		n.ID, until = digest(a.Condition+" "+n.Time.String()), now.Truncate(time.Minute) // not a write each second
 	}
 	before, seen := q.Seen[key]
-	if !seen && a.Former != "" {
-		former := digest(a.Former)
-		_, seen = q.Seen[former]
-		delete(q.Seen, former) // The name may go to another window.
-	}
 	if !seen && (!hasRoom(q) || isPostedOutage(a.outage, q.Open)) {
 		return
 	}

@@ -21,10 +21,9 @@ callers: {%s: {addresses: [10.0.0.0/8], budgets: {api: {month: {limit: 1000, per
 		history               period.History
 		used, refusedAt, want int64
 	}{
-		{"room is left", "job", period.History{}, 800, 0, 0},
-		{"a request for 300 is refused", "job", period.History{}, 800, 1, 1},
-		{"all is used", "job", period.History{}, 1000, 1, 0},
-		{"an upgrade", "job", period.History{Lineage: "a"}, 1000, 1, 0},
+		{"room is left", "job", period.History{Lineage: "a"}, 800, 0, 0},
+		{"a request for 300 is refused", "job", period.History{Lineage: "a"}, 800, 1, 1},
+		{"all is used", "job", period.History{Lineage: "a"}, 1000, 1, 0},
 		{"a rename", "batch", period.History{Lineage: "a"}, 1000, 1, 0},
 		{"a correction after the refusal", "batch", period.History{Lineage: "a", Corrected: 2}, 750, 1, 0},
 		{"a refusal by a node that has not heard of it", "batch", period.History{Lineage: "a", Corrected: 2}, 100, 3, 0},

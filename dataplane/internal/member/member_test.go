@@ -100,14 +100,6 @@ func (b *bench) expect(what string, did ...string) {
 	b.did = nil
 }
 
-func TestReportsAreBinaryFromTheStart(t *testing.T) {
-	b := newBench(t, Saved{})
-	b.after(quota.Tick)
-	if !b.reports[0].Binary {
-		t.Error("the first report is JSON")
-	}
-}
-
 // A report goes every 50 ms, and in between when something is urgent, but never two
 // within 2 ms. Figures go with one a second, and again if a report was lost.
 func TestWhenToReport(t *testing.T) {

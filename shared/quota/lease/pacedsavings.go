@@ -8,8 +8,8 @@ func (w *Window) Save(cost int64) {
 	}
 }
 
-// savedForReport returns quota.PeriodReport.Saved. Its extra 1 tells a node that has saved nothing from an older
-// release, which does not count.
+// savedForReport returns quota.PeriodReport.Saved. The leader counts savings only from the first sum above 0,
+// which the extra 1 provides before anything is saved. A leader of 0.14.0 also holds quota back while it hears a 0.
 func (x *piece) savedForReport() int64 {
 	saved := x.saved.Load()
 	if saved == 0 && x.pressure.Load() == 0 {

@@ -33,7 +33,7 @@ func (l *Ledger) updatePressure(now time.Time) {
 	timeLeft := float64(untilReset) / float64(length)
 	step := pacing.Step{
 		Limit: l.params.Limit, Left: l.params.Limit - used, TimeLeft: timeLeft, TrafficLeft: timeLeft, UntilReset: untilReset,
-		Saved: since.saved, Unreported: l.hasUnreportedSavings(), Corrected: since.corrected,
+		Saved: since.saved, Corrected: since.corrected,
 	}
 	if length <= longestProfiled {
 		l.noteDemand(now, length, used, since.saved)
@@ -51,16 +51,6 @@ func (l *Ledger) noteSaved(a *account, r quota.PeriodReport) {
 		l.sinceStep.saved = min(l.sinceStep.saved+max(r.Saved-a.saved, 0), quota.MaxTotal)
 	}
 	a.saved = r.Saved
-}
-
-// hasUnreportedSavings reports whether a node may serve paced responses without reporting them, as older releases do.
-func (l *Ledger) hasUnreportedSavings() bool {
-	for _, a := range l.accounts {
-		if a.IsHeard() && a.saved == 0 {
-			return true
-		}
-	}
-	return false
 }
 
 // correctPace says that the total has changed by use at an unknown time.

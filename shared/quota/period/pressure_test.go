@@ -122,7 +122,7 @@ func TestQuotaIsHeldBackUnlessTheDemandFits(t *testing.T) {
 	}{
 		"pacing saves little":  {func(minutes int64) int64 { return 1 + minutes*unit/10 }, false},
 		"pacing saves much":    {func(minutes int64) int64 { return 1 + minutes*5*unit }, true},
-		"an older release":     {func(int64) int64 { return 0 }, true},
+		"nothing is reported":  {func(int64) int64 { return 0 }, false},
 		"an earlier large sum": {func(int64) int64 { return 1_000_000 * unit }, false},
 	} {
 		l := afterBurst(t)

@@ -151,9 +151,3 @@ func (s *Snapshot) Below(le time.Duration) uint64 {
 	}
 	return below
 }
-
-// IsBound reports whether le is the upper bound of a bucket.
-func IsBound(le time.Duration) bool {
-	_, found := slices.BinarySearch(bounds, le)
-	return found
-}

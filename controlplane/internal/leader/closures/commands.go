@@ -84,7 +84,7 @@ func (s *Closures) Commit(stored wire.Generation) (changed bool) {
 func (s *Closures) Applied() wire.Generation { return s.applied }
 
 // Bind copies a command on a key's name to the key's secrets, so that it survives a rename. From then on the name's
-// closure only mirrors theirs, for /status and older nodes, and lists them in Secrets.
+// closure only mirrors theirs, for /status, and lists them in Secrets.
 func (s *Closures) Bind(now time.Time, key string, secrets []string) {
 	named := s.latest(key)
 	mirror := closed{Closure: named.Closure, opened: true}

@@ -40,9 +40,8 @@ type Step struct {
 	// TimeLeft and TrafficLeft are the fractions of the period and of its expected traffic that are still to come.
 	TimeLeft, TrafficLeft float64
 	UntilReset            time.Duration
-	// Saved is what paced responses would have cost since the last step. Unreported says that some may be missing.
-	Saved      int64
-	Unreported bool
+	// Saved is what paced responses would have cost since the last step.
+	Saved int64
 	// Corrected says that Left has changed for another reason than recent traffic.
 	Corrected bool
 }
@@ -68,7 +67,7 @@ func Next(last quota.PacingState, s Step) (next quota.PacingState, pressure floa
 		// A correction or a later reset says nothing about the rate of spending. It counts only as far as it puts
 		// the spending ahead of the period.
 		growth = min(growth, max(math.Log(burden(next, s.Limit))-last.Excess, 0))
-	case s.Unreported || next.Demand*s.TimeLeft > float64(s.Left):
+	case next.Demand*s.TimeLeft > float64(s.Left):
 		// A demand that fits needs no reserve. Holding back would only let requests that do not repeat keep the
 		// excess of one burst from draining.
 		growth += passed * risk * heldBack * pressureOf(last, s.Limit)

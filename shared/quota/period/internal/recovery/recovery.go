@@ -154,9 +154,9 @@ func (b *Balances) Reconcile(reported quota.NodeBalance, estimated bool, total i
 		b.Settle(reported.Unspent)
 	case entry.Series != 0 && entry.Series == reported.Series: // Grants since the record came out of the free units.
 		b.inherited += entry.Net - reported.Net
-	// An older release reports no net. Its units count as used, unless it still holds them.
+	// The record of an older release has no net. The node's units count as used, unless it still holds them.
 	case entry.Series == 0 && !estimated:
-	default: // The node has restarted, or its release reports no net.
+	default: // The node has restarted, or the record has no net.
 		b.inherited += entry.Unspent - reported.Unspent
 		b.doubtful = true
 	}
