@@ -22,6 +22,9 @@ func afterReload(published *config.Document, in input) (*config.Document, error)
 	if edit.After == nil { // The old controller does not see the file.
 		return edited, nil
 	}
+	if edit.Before == nil { // The file needs the new variables, so all that it names may change.
+		edit.Before = config.File(`{"providers":{}}`)
+	}
 	merged, err := edit.Apply(edited)
 	if err != nil { // The reload will refuse the edit, and say why.
 		return published, nil

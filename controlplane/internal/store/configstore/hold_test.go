@@ -3,6 +3,7 @@ package configstore
 import (
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"apiproxy.internal/controlplane/internal/kv/kvtest"
@@ -16,45 +17,43 @@ func TestRepairBesideOrders(t *testing.T) {
 		"":     func(h *harness) error { return h.DropHold(ctx, "zerion") },
 		"held": func(h *harness) error { return h.SetHold(ctx, "zerion", wire.Hold{State: "open", Reason: "held"}) },
 	} {
-		h := newHarness(t)
-		h.must("1")
-		if err := h.SetHold(ctx, "zerion", wire.Hold{State: "open", Reason: "before"}); err != nil {
-			t.Fatal(err)
-		}
-		h.bucket = &kvtest.Memory{}
-		h.opts.Bucket = h.bucket
-		// The order comes at the worst moment, unless the repair makes it wait.
-		late, done := false, make(chan error, 1)
-		h.bucket.Fail = func(operation, key string) error {
-			if strings.HasPrefix(key, "hold.") && (operation == "create" || operation == "update") && !late {
-				late = true
-				if h.writing.TryLock() {
-					h.writing.Unlock()
-					done <- order(h)
-				} else {
+		synctest.Test(t, func(t *testing.T) {
+			h := newHarness(t)
+			h.must("1")
+			if err := h.SetHold(ctx, "zerion", wire.Hold{State: "open", Reason: "before"}); err != nil {
+				t.Fatal(err)
+			}
+			h.bucket = &kvtest.Memory{}
+			h.opts.Bucket = h.bucket
+			// The order comes at the worst moment, unless the repair makes it wait.
+			late, done := false, make(chan error, 1)
+			h.bucket.Fail = func(operation, key string) error {
+				if strings.HasPrefix(key, "hold.") && (operation == "create" || operation == "update") && !late {
+					late = true
 					go func() { done <- order(h) }()
+					synctest.Wait()
+				}
+				return nil
+			}
+			if err := h.Reconcile(ctx); err != nil {
+				t.Fatal(err)
+			}
+			if err := <-done; err != nil {
+				t.Fatal(err)
+			}
+			for _, when := range []string{"at once", "after a restart", "after the store was lost again"} {
+				holds, err := h.Holds(ctx)
+				if err != nil || holds["zerion"].Reason != name || (name == "") != (len(holds) == 0) {
+					t.Errorf("%s: %+v %v, want %q", when, holds, err, name)
+				}
+				if when == "at once" {
+					h.restart()
+				} else {
+					h.bucket = &kvtest.Memory{}
+					h.restart()
 				}
 			}
-			return nil
-		}
-		if err := h.Reconcile(ctx); err != nil {
-			t.Fatal(err)
-		}
-		if err := <-done; err != nil {
-			t.Fatal(err)
-		}
-		for _, when := range []string{"at once", "after a restart", "after the store was lost again"} {
-			holds, err := h.Holds(ctx)
-			if err != nil || holds["zerion"].Reason != name || (name == "") != (len(holds) == 0) {
-				t.Errorf("%s: %+v %v, want %q", when, holds, err, name)
-			}
-			if when == "at once" {
-				h.restart()
-			} else {
-				h.bucket = &kvtest.Memory{}
-				h.restart()
-			}
-		}
+		})
 	}
 }
 
