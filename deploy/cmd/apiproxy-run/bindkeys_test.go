@@ -10,6 +10,8 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"apiproxy.internal/shared/testkit"
 )
 
 func TestAPICannotSendKeysElsewhere(t *testing.T) {
@@ -24,24 +26,24 @@ func TestAPICannotSendKeysElsewhere(t *testing.T) {
 	defer other.Close()
 	p := &proxy{stdout: io.Discard, stderr: io.Discard}
 	_, err := p.readSettings(anyPorts)
-	must(t, err)
+	testkit.Must(t, err)
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	g, err := p.start(ctx)
-	must(t, err)
-	defer func() { must(t, g.Stop(ctx)) }()
+	testkit.Must(t, err)
+	defer func() { testkit.Must(t, g.Stop(ctx)) }()
 	send := func(method, url, body string) (int, string) {
 		request, err := http.NewRequestWithContext(ctx, method, url, strings.NewReader(body))
-		must(t, err)
+		testkit.Must(t, err)
 		request.Header.Set("Content-Type", "application/json")
 		if strings.Contains(url, "/api/") {
 			request.Header.Set("Authorization", "Bearer "+adminTokenOf(t, g))
 		}
 		response, err := http.DefaultClient.Do(request)
-		must(t, err)
+		testkit.Must(t, err)
 		defer response.Body.Close()
 		text, err := io.ReadAll(response.Body)
-		must(t, err)
+		testkit.Must(t, err)
 		return response.StatusCode, string(text)
 	}
 
@@ -62,7 +64,7 @@ func TestAPICannotSendKeysElsewhere(t *testing.T) {
 	expectKey(t, node, "one")
 
 	write(t, ".env", env+line)
-	must(t, p.reload(g))
+	testkit.Must(t, p.reload(g))
 	code, text = send(http.MethodGet, "http://"+node+"/variable/x", "")
 	if code != http.StatusOK {
 		t.Errorf("with the line: %d %s", code, text)

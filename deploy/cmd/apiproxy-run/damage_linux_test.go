@@ -12,6 +12,7 @@ import (
 
 	"apiproxy.internal/deploy/oneprocess"
 	"apiproxy.internal/shared/status"
+	"apiproxy.internal/shared/testkit"
 )
 
 const (
@@ -24,7 +25,7 @@ const (
 func truncate(t *testing.T, paths ...string) {
 	t.Helper()
 	for _, root := range paths {
-		must(t, filepath.WalkDir(root, func(path string, e fs.DirEntry, err error) error {
+		testkit.Must(t, filepath.WalkDir(root, func(path string, e fs.DirEntry, err error) error {
 			if err != nil || e.IsDir() {
 				return err
 			}
@@ -43,10 +44,10 @@ func kinds(doc status.Document) (all []string) {
 func countsDamage(t *testing.T, g oneprocess.Group) bool {
 	t.Helper()
 	response, err := http.Get("http://" + g.Controller.Addr().String() + "/metrics")
-	must(t, err)
+	testkit.Must(t, err)
 	defer response.Body.Close()
 	text, err := io.ReadAll(response.Body)
-	must(t, err)
+	testkit.Must(t, err)
 	return !strings.Contains(string(text), `api_proxy_control_events_total{event="store_damaged"} 0`)
 }
 
@@ -59,14 +60,14 @@ func TestLostTotalsAreReported(t *testing.T) {
 		"the controller's files":      {func(t *testing.T) { truncate(t, "data/controller") }, true},
 		"the bucket and the copy":     {func(t *testing.T) { truncate(t, periodsBucket, copyFile) }, true},
 		"the bucket's blocks":         {func(t *testing.T) { truncate(t, periodsBucket+"/msgs", copyFile) }, true},
-		"the store, without its copy": {func(t *testing.T) { truncate(t, "data/controller/nats"); must(t, os.Remove(copyFile)) }, true},
+		"the store, without its copy": {func(t *testing.T) { truncate(t, "data/controller/nats"); testkit.Must(t, os.Remove(copyFile)) }, true},
 		"found by a failed start": {func(t *testing.T) {
 			truncate(t, "data")
-			must(t, os.Rename(copyFile, copyFile+".damaged-20270101T000000.000000000Z"))
+			testkit.Must(t, os.Rename(copyFile, copyFile+".damaged-20270101T000000.000000000Z"))
 		}, true},
 		"only the bucket":      {func(t *testing.T) { truncate(t, periodsBucket) }, false},
 		"only the copy":        {func(t *testing.T) { truncate(t, copyFile) }, false},
-		"the copy is a folder": {func(t *testing.T) { must(t, os.Remove(copyFile)); must(t, os.Mkdir(copyFile, 0o700)) }, false},
+		"the copy is a folder": {func(t *testing.T) { testkit.Must(t, os.Remove(copyFile)); testkit.Must(t, os.Mkdir(copyFile, 0o700)) }, false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			newFolder(t)
@@ -78,7 +79,7 @@ func TestLostTotalsAreReported(t *testing.T) {
 						t.Errorf("store_damaged is wrong; first start: %v", isFirst)
 					}
 				})
-				must(t, err)
+				testkit.Must(t, err)
 				if slices.Contains(kinds(doc), "totals_restored") != row.isLost || (!row.isLost && monthOf(doc).Used != in.used) {
 					t.Errorf("problems %v, %+v; first start: %v", kinds(doc), monthOf(doc), isFirst)
 				}
@@ -90,7 +91,7 @@ func TestLostTotalsAreReported(t *testing.T) {
 func TestDamageWithoutTotalsIsNoLoss(t *testing.T) {
 	newFolder(t)
 	withQuota, err := os.ReadFile("apiproxy.yaml")
-	must(t, err)
+	testkit.Must(t, err)
 	write(t, "apiproxy.yaml", strings.Replace(string(withQuota), "plan: small", "", 1))
 	in := install(t, "data", false)
 	truncate(t, copyFile)
@@ -112,12 +113,12 @@ func TestDamageWithoutTotalsIsNoLoss(t *testing.T) {
 func TestStandaloneNodeNamesItsLostTotal(t *testing.T) {
 	newFolder(t)
 	text, err := os.ReadFile("apiproxy.yaml")
-	must(t, err)
+	testkit.Must(t, err)
 	write(t, "apiproxy.yaml", string(text)+jobWithBudget)
 	in := install(t, "data", true)
 	truncate(t, "data/periods.json", "data/periods.json.new")
 	doc, err := in.run(0, nil)
-	must(t, err)
+	testkit.Must(t, err)
 	if !slices.Equal(kinds(doc), []string{"total_unknown"}) || !slices.Equal(doc.Problems[0].Subjects, []string{"weather/default", "job/weather"}) ||
 		!strings.Contains(doc.Problems[0].Remedy, "delete periods.json.damaged") {
 		t.Errorf("%+v", doc.Problems)
@@ -128,7 +129,7 @@ func TestStartSaysWhetherTheDataIsNew(t *testing.T) {
 	newFolder(t)
 	install(t, "backup/data", false)
 	install(t, "standalone/node-1", true)
-	must(t, os.MkdirAll("failed/controller", 0o700))
+	testkit.Must(t, os.MkdirAll("failed/controller", 0o700))
 	write(t, "failed/controller/origin.json", "{}")
 	for dir, isNew := range map[string]bool{
 		"missing": true, "failed": true, "backup": true, "backup/data/controller": true, "backup/data": false, "standalone": false,
@@ -145,18 +146,18 @@ func TestStartSaysWhetherTheDataIsNew(t *testing.T) {
 			t.Error(said.String())
 		}
 	})
-	must(t, err)
+	testkit.Must(t, err)
 }
 
 func TestLostBudgetIsReportedWithoutAPlan(t *testing.T) {
 	newFolder(t)
 	text, err := os.ReadFile("apiproxy.yaml")
-	must(t, err)
+	testkit.Must(t, err)
 	write(t, "apiproxy.yaml", strings.Replace(string(text), "plan: small", "", 1)+jobWithBudget)
 	in := install(t, "data", false)
 	truncate(t, "data")
 	doc, err := in.run(0, nil)
-	must(t, err)
+	testkit.Must(t, err)
 	if !slices.ContainsFunc(doc.Problems, func(p status.Problem) bool { return p.Command == "apiproxy budgets used job/weather month UNITS" }) {
 		t.Errorf("%+v", doc.Problems)
 	}

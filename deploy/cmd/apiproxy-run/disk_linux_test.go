@@ -15,6 +15,7 @@ import (
 
 	"apiproxy.internal/shared/files/durable"
 	"apiproxy.internal/shared/status"
+	"apiproxy.internal/shared/testkit"
 )
 
 func mountDisk(t *testing.T, size string) string {
@@ -33,15 +34,15 @@ func mountDisk(t *testing.T, size string) string {
 func TestLogsLeaveRoomAndTheStatusNamesTheDisk(t *testing.T) {
 	newFolder(t)
 	dir := mountDisk(t, "4m")
-	resize := func(size string) { must(t, syscall.Mount("", dir, "", syscall.MS_REMOUNT, "size="+size)) }
+	resize := func(size string) { testkit.Must(t, syscall.Mount("", dir, "", syscall.MS_REMOUNT, "size="+size)) }
 	p := &proxy{stdout: io.Discard, stderr: io.Discard}
 	_, err := p.readSettings(append([]string{"--data-dir", dir}, anyPorts...))
-	must(t, err)
+	testkit.Must(t, err)
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	g, err := p.start(ctx)
-	must(t, err)
-	defer func() { must(t, g.Stop(ctx)) }()
+	testkit.Must(t, err)
+	defer func() { testkit.Must(t, g.Stop(ctx)) }()
 	addr := g.Nodes[0].Addr().String()
 	await := func(what string, holds func() bool) {
 		t.Helper()
@@ -55,10 +56,10 @@ func TestLogsLeaveRoomAndTheStatusNamesTheDisk(t *testing.T) {
 	}
 	get := func(path string) string {
 		response, err := http.Get("http://" + addr + path)
-		must(t, err)
+		testkit.Must(t, err)
 		body, err := io.ReadAll(response.Body)
-		must(t, err)
-		must(t, response.Body.Close())
+		testkit.Must(t, err)
+		testkit.Must(t, response.Body.Close())
 		return string(body)
 	}
 	isListed := func(kind, subject string) bool {
@@ -68,7 +69,7 @@ func TestLogsLeaveRoomAndTheStatusNamesTheDisk(t *testing.T) {
 	}
 	logSize := func() int64 {
 		info, err := os.Stat(filepath.Join(dir, "logs", "node-1", "access.log"))
-		must(t, err)
+		testkit.Must(t, err)
 		return info.Size()
 	}
 	controller := fmt.Sprint("controller ", g.Controller.Addr())

@@ -19,6 +19,7 @@ import (
 	"apiproxy.internal/deploy/oneprocess"
 	"apiproxy.internal/shared/files/durable"
 	"apiproxy.internal/shared/status"
+	"apiproxy.internal/shared/testkit"
 	"apiproxy.internal/shared/testkit/waittest"
 )
 
@@ -56,7 +57,7 @@ func (in *installation) run(requests int, inspect func(oneprocess.Group)) (doc s
 func (in *installation) start(ctx context.Context) (oneprocess.Group, error) {
 	p := &proxy{stdout: io.Discard, stderr: io.Discard}
 	_, err := p.readSettings(append([]string{"--data-dir", in.dir, "--log-dir", "logs"}, anyPorts...))
-	must(in.t, err)
+	testkit.Must(in.t, err)
 	if !in.isStandalone {
 		g, err := p.start(ctx)
 		return g, nameFullDisk(err, in.dir)
@@ -78,7 +79,7 @@ func install(t *testing.T, dir string, isStandalone bool) *installation {
 	}
 	in := &installation{t: t, dir: dir, isStandalone: isStandalone}
 	_, err := in.run(3, nil)
-	must(t, err)
+	testkit.Must(t, err)
 	return in
 }
 
@@ -88,7 +89,7 @@ func monthOf(doc status.Document) status.Window {
 
 // paths lists the data directory. The buckets are alike, so one stands for all.
 func (in *installation) paths() (all []string) {
-	must(in.t, filepath.WalkDir(in.dir, func(path string, _ fs.DirEntry, err error) error {
+	testkit.Must(in.t, filepath.WalkDir(in.dir, func(path string, _ fs.DirEntry, err error) error {
 		if !strings.Contains(path, "KV_") || strings.Contains(path, "KV_periods") {
 			all = append(all, path)
 		}
@@ -129,10 +130,10 @@ func becomeOrdinaryUser(t *testing.T) string {
 	if os.Geteuid() == 0 {
 		const nobody = 65534
 		for _, path := range []string{"..", ".", "apiproxy.yaml", ".env"} {
-			must(t, os.Chown(path, nobody, nobody))
+			testkit.Must(t, os.Chown(path, nobody, nobody))
 		}
-		must(t, syscall.Seteuid(nobody))
-		t.Cleanup(func() { must(t, syscall.Seteuid(0)) })
+		testkit.Must(t, syscall.Seteuid(nobody))
+		t.Cleanup(func() { testkit.Must(t, syscall.Seteuid(0)) })
 	}
 	return "data"
 }
@@ -143,13 +144,13 @@ func withoutModeBits(t *testing.T, bits fs.FileMode, paths ...string) func() fun
 		modes := map[string]fs.FileMode{}
 		for _, path := range paths {
 			info, err := os.Stat(path)
-			must(t, err)
+			testkit.Must(t, err)
 			modes[path] = info.Mode()
-			must(t, os.Chmod(path, info.Mode()&^bits))
+			testkit.Must(t, os.Chmod(path, info.Mode()&^bits))
 		}
 		return func() {
 			for path, mode := range modes {
-				must(t, os.Chmod(path, mode))
+				testkit.Must(t, os.Chmod(path, mode))
 			}
 		}
 	}
@@ -161,16 +162,16 @@ func withReadError(t *testing.T, paths ...string) func() func() {
 		intact := map[string][]byte{}
 		for _, path := range paths {
 			data, err := os.ReadFile(path)
-			must(t, err)
+			testkit.Must(t, err)
 			intact[path] = data
-			must(t, os.Remove(path))
-			must(t, os.Symlink("/proc/self/mem", path))
+			testkit.Must(t, os.Remove(path))
+			testkit.Must(t, os.Symlink("/proc/self/mem", path))
 		}
 		return func() {
 			for path, data := range intact {
 				if _, err := os.Readlink(path); err == nil { // Otherwise the program has replaced the file.
-					must(t, os.Remove(path))
-					must(t, os.WriteFile(path, data, 0o600))
+					testkit.Must(t, os.Remove(path))
+					testkit.Must(t, os.WriteFile(path, data, 0o600))
 				}
 			}
 		}
@@ -235,14 +236,17 @@ func TestStandaloneNodeNeedsOneOfTwoFiles(t *testing.T) {
 	const file, second = "data/periods.json", "data/periods.json.new"
 	for _, pair := range [][2]string{{file, second}, {second, file}} {
 		for scene, spoil := range map[string]func(string){
-			"failing": func(path string) { must(t, os.Remove(path)); must(t, os.Symlink("/proc/self/mem", path)) },
-			"missing": func(path string) { must(t, os.Remove(path)) },
+			"failing": func(path string) {
+				testkit.Must(t, os.Remove(path))
+				testkit.Must(t, os.Symlink("/proc/self/mem", path))
+			},
+			"missing": func(path string) { testkit.Must(t, os.Remove(path)) },
 			"damaged": func(path string) { write(t, path, "{") },
 		} {
 			err := in.endure(scene+" "+pair[1], func() func() {
 				spoil(pair[1])
 				end := withReadError(t, pair[0])()
-				return func() { end(); must(t, os.RemoveAll(pair[1])) }
+				return func() { end(); testkit.Must(t, os.RemoveAll(pair[1])) }
 			})
 			if err == nil || !strings.Contains(err.Error(), "put an empty file in its place") {
 				t.Errorf("%s fails, and %s is %s: %v", pair[0], pair[1], scene, err)
@@ -263,23 +267,23 @@ func TestClusterNodeKeepsInaccessibleTotals(t *testing.T) {
 	in.dir, in.isStandalone = "data", false
 	end := withReadError(t, "data/node-1/periods.json", "data/node-1/periods.json.new")()
 	_, err := in.run(0, nil)
-	must(t, err)
+	testkit.Must(t, err)
 	end()
 	_, err = in.run(0, func(g oneprocess.Group) {
 		waittest.Until(t, "the total has arrived", func() bool { return monthOf(g.Controller.Status()).Used == in.used })
 	})
-	must(t, err)
+	testkit.Must(t, err)
 }
 
 func TestOtherPeoplesFilesAreIgnored(t *testing.T) {
 	newFolder(t)
 	in := install(t, becomeOrdinaryUser(t), false)
 	for _, folder := range []string{"data", "data/controller", "data/node-1"} {
-		must(t, os.Mkdir(folder+"/lost+found", 0))
-		t.Cleanup(func() { must(t, os.Remove(folder+"/lost+found")) })
+		testkit.Must(t, os.Mkdir(folder+"/lost+found", 0))
+		t.Cleanup(func() { testkit.Must(t, os.Remove(folder+"/lost+found")) })
 	}
 	for _, folder := range []string{"data", "data/controller", "data/controller/nats", "data/controller/nats/jetstream", "data/node-1"} {
-		must(t, os.WriteFile(folder+"/notes.txt", nil, 0))
+		testkit.Must(t, os.WriteFile(folder+"/notes.txt", nil, 0))
 	}
 	doc, err := in.run(0, nil)
 	if err != nil || monthOf(doc).Used != in.used {
@@ -292,13 +296,13 @@ func TestExhaustedDiskKeepsTheTotal(t *testing.T) {
 		dir := mountDisk(t, "8m,nr_inodes=200")
 		in := install(t, dir, isStandalone)
 		ballast := filepath.Join(dir, "ballast")
-		empty := func() { must(t, os.RemoveAll(ballast)) }
-		remount := func(flags uintptr) { must(t, syscall.Mount("", dir, "", syscall.MS_REMOUNT|flags, "")) }
+		empty := func() { testkit.Must(t, os.RemoveAll(ballast)) }
+		remount := func(flags uintptr) { testkit.Must(t, syscall.Mount("", dir, "", syscall.MS_REMOUNT|flags, "")) }
 		faults := map[string]func() func(){
 			"no space":  func() func() { write(t, ballast, strings.Repeat("x", int(durable.Free(dir)))); return empty },
 			"read-only": func() func() { remount(syscall.MS_RDONLY); return func() { remount(0) } },
 			"no inodes": func() func() {
-				must(t, os.Mkdir(ballast, 0o700))
+				testkit.Must(t, os.Mkdir(ballast, 0o700))
 				for i := 0; os.WriteFile(fmt.Sprint(ballast, "/", i), nil, 0o600) == nil; {
 					i++
 				}
@@ -318,11 +322,11 @@ func TestFewDescriptorsKeepTheTotal(t *testing.T) {
 	eachProgram(t, func(t *testing.T, isStandalone bool) {
 		in := install(t, "data", isStandalone)
 		var usual syscall.Rlimit
-		must(t, syscall.Getrlimit(syscall.RLIMIT_NOFILE, &usual))
+		testkit.Must(t, syscall.Getrlimit(syscall.RLIMIT_NOFILE, &usual))
 		for free := range 8 {
 			_ = in.endure(fmt.Sprint(free, " free descriptors"), func() func() {
-				must(t, syscall.Setrlimit(syscall.RLIMIT_NOFILE, &syscall.Rlimit{Cur: descriptorLimit(t, free+1), Max: usual.Max}))
-				return func() { must(t, syscall.Setrlimit(syscall.RLIMIT_NOFILE, &usual)) }
+				testkit.Must(t, syscall.Setrlimit(syscall.RLIMIT_NOFILE, &syscall.Rlimit{Cur: descriptorLimit(t, free+1), Max: usual.Max}))
+				return func() { testkit.Must(t, syscall.Setrlimit(syscall.RLIMIT_NOFILE, &usual)) }
 			})
 		}
 	})
@@ -333,7 +337,7 @@ func descriptorLimit(t *testing.T, free int) (limit uint64) {
 	t.Helper()
 	for range free {
 		file, err := os.Open(os.DevNull)
-		must(t, err)
+		testkit.Must(t, err)
 		defer file.Close()
 		limit = uint64(file.Fd()) + 1
 	}

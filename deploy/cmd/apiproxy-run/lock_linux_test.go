@@ -14,6 +14,7 @@ import (
 	"apiproxy.internal/dataplane/node"
 	"apiproxy.internal/deploy/oneprocess"
 	"apiproxy.internal/shared/files/durable"
+	"apiproxy.internal/shared/testkit"
 )
 
 func newNode(dir string) (*node.Node, error) {
@@ -34,7 +35,7 @@ func newController(dir string) (*controller.Supervisor, error) {
 func versions(t *testing.T, dir string) map[string]string {
 	t.Helper()
 	all := map[string]string{}
-	must(t, filepath.WalkDir(dir, func(path string, _ fs.DirEntry, _ error) error {
+	testkit.Must(t, filepath.WalkDir(dir, func(path string, _ fs.DirEntry, _ error) error {
 		info, err := os.Stat(path)
 		if err == nil {
 			all[path] = fmt.Sprint(info.Size(), info.ModTime())
@@ -62,7 +63,7 @@ func TestSecondStartTouchesNoFile(t *testing.T) {
 			newFolder(t)
 			install(t, "data", false)
 			unlock, err := durable.Lock(row.dir, row.lock)
-			must(t, err)
+			testkit.Must(t, err)
 			defer unlock()
 			before := versions(t, "data")
 			if err := row.start(row.dir); !errors.Is(err, durable.ErrInUse) || !strings.Contains(err.Error(), row.dir) {
@@ -90,7 +91,7 @@ func TestRunningProgramKeepsItsDirectory(t *testing.T) {
 				t.Errorf("a second node: %v", err)
 			}
 		})
-		must(t, err)
+		testkit.Must(t, err)
 		doc, err := in.run(0, nil)
 		if err != nil || monthOf(doc).Used != in.used {
 			t.Errorf("want %v used: %v %+v", in.used, err, doc.Providers)
@@ -102,18 +103,18 @@ func TestRunningProgramKeepsItsDirectory(t *testing.T) {
 func TestNodeAndControllerShareADirectory(t *testing.T) {
 	newFolder(t)
 	install(t, "other", false) // It loads the key.
-	must(t, os.Rename("apiproxy.yaml", "moved"))
+	testkit.Must(t, os.Rename("apiproxy.yaml", "moved"))
 	_, nodeErr := newNode("data")
 	_, controllerErr := newController("data")
 	if nodeErr == nil || controllerErr == nil {
 		t.Fatalf("without a configuration: %v, %v", nodeErr, controllerErr)
 	}
-	must(t, os.Rename("moved", "apiproxy.yaml"))
+	testkit.Must(t, os.Rename("moved", "apiproxy.yaml"))
 	n, err := newNode("data")
-	must(t, err)
+	testkit.Must(t, err)
 	c, err := newController("data")
-	must(t, err)
-	must(t, errors.Join(n.Stop(t.Context()), c.Stop(t.Context())))
+	testkit.Must(t, err)
+	testkit.Must(t, errors.Join(n.Stop(t.Context()), c.Stop(t.Context())))
 }
 
 func TestFilesLeftByRootStopNoWrite(t *testing.T) {
@@ -122,14 +123,14 @@ func TestFilesLeftByRootStopNoWrite(t *testing.T) {
 		for _, path := range in.paths() {
 			switch {
 			case strings.HasSuffix(path, ".lock"):
-				must(t, os.Chmod(path, 0o444))
+				testkit.Must(t, os.Chmod(path, 0o444))
 			case strings.HasSuffix(path, ".json"):
-				must(t, os.WriteFile(path+".new", nil, 0o600))
-				must(t, os.Chmod(path+".new", 0))
+				testkit.Must(t, os.WriteFile(path+".new", nil, 0o600))
+				testkit.Must(t, os.Chmod(path+".new", 0))
 			}
 		}
 		_, err := in.run(30, nil)
-		must(t, err)
+		testkit.Must(t, err)
 		doc, err := in.run(0, nil)
 		if err != nil || monthOf(doc).Used != in.used || !doc.RestoredAt.IsZero() {
 			t.Errorf("want %v used: %v %+v", in.used, err, doc.Providers)

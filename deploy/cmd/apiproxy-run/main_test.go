@@ -13,6 +13,7 @@ import (
 
 	"apiproxy.internal/deploy/oneprocess"
 	"apiproxy.internal/shared/files/durable"
+	"apiproxy.internal/shared/testkit"
 )
 
 var anyPorts = []string{"--listen=127.0.0.1:0", "--control-listen=127.0.0.1:0"}
@@ -40,7 +41,7 @@ providers:
 func TestErrorsSayWhatToDo(t *testing.T) {
 	for want, spoil := range map[string]func(t *testing.T, usedAddr string) (args []string){
 		"apiproxy.yaml does not exist; create it with apiproxy init": func(t *testing.T, _ string) []string {
-			must(t, os.Remove("apiproxy.yaml"))
+			testkit.Must(t, os.Remove("apiproxy.yaml"))
 			return nil
 		},
 		"add WEATHER_KEY=YOUR_KEY to .env": withEnvFile("OTHER="),
@@ -54,7 +55,7 @@ func TestErrorsSayWhatToDo(t *testing.T) {
 		"run: --control-listen 127.0.0.1:": func(_ *testing.T, used string) []string { return []string{"--control-listen", used} },
 		"already running with the data directory apiproxy-data": func(t *testing.T, used string) []string {
 			unlock, err := durable.Lock("apiproxy-data", "")
-			must(t, err)
+			testkit.Must(t, err)
 			t.Cleanup(unlock)
 			return []string{"--control-listen", used}
 		},
@@ -96,20 +97,20 @@ func TestReloadAndRestart(t *testing.T) {
 	began := time.Now().UTC()
 	p := &proxy{stdout: io.Discard, stderr: io.Discard}
 	_, err := p.readSettings(anyPorts)
-	must(t, err)
+	testkit.Must(t, err)
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 
 	var first oneprocess.Group
 	common := oneprocess.Common{Dir: p.dataDir, LogDir: p.logDir, Secret: "secret-of-the-nodes"}
 	first.Controller, err = oneprocess.StartController(ctx, p.controllerOptions(common))
-	must(t, err)
+	testkit.Must(t, err)
 	for i := range 2 {
 		n, err := oneprocess.StartNode(p.withNodeFlags(common.NodeOptions(i, p.listen, first.Controller.NATSAddr())))
-		must(t, err)
+		testkit.Must(t, err)
 		first.Nodes = append(first.Nodes, n)
 	}
-	must(t, first.WaitConverged(ctx, 2))
+	testkit.Must(t, first.WaitConverged(ctx, 2))
 	expectKey(t, first.Nodes[1].Addr().String(), "one")
 	write(t, ".env", "WEATHER_KEY=${OTHER}")
 	if p.reload(first) == nil || os.Getenv("WEATHER_KEY") != "secret-one" {
@@ -118,11 +119,11 @@ func TestReloadAndRestart(t *testing.T) {
 	write(t, ".env", "WEATHER_KEY=secret-two\nURL=${OTHER}")
 	p.reload(first)
 	expectKey(t, first.Nodes[0].Addr().String(), "two")
-	must(t, first.Stop(ctx))
+	testkit.Must(t, first.Stop(ctx))
 
 	g, err := p.start(ctx)
-	must(t, err)
-	defer func() { must(t, g.Stop(ctx)) }()
+	testkit.Must(t, err)
+	defer func() { testkit.Must(t, g.Stop(ctx)) }()
 	month := g.Controller.Status().Providers["weather"].Accounts[0].Windows[0]
 	if time.Now().UTC().Month() == began.Month() && (int(month.Used) != 2 || month.Unaccounted != 0) {
 		t.Errorf("want 2 used: %+v", month)
@@ -138,25 +139,25 @@ func TestStartWithDrainedNode(t *testing.T) {
 	newFolder(t)
 	p := &proxy{stdout: io.Discard, stderr: io.Discard}
 	_, err := p.readSettings(anyPorts)
-	must(t, err)
+	testkit.Must(t, err)
 	p.adminToken = "token-of-the-operator"
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	first, err := p.start(ctx)
-	must(t, err)
+	testkit.Must(t, err)
 	url := fmt.Sprintf("http://%s/api/v1/nodes/%s/drain?wait=30s", first.Controller.Addr(), first.Nodes[0].ID())
 	drain, err := http.NewRequestWithContext(ctx, http.MethodPost, url, nil)
-	must(t, err)
+	testkit.Must(t, err)
 	drain.Header.Set("Authorization", "Bearer "+p.adminToken)
 	response, err := http.DefaultClient.Do(drain)
-	must(t, err)
-	must(t, response.Body.Close())
-	must(t, first.Stop(ctx))
+	testkit.Must(t, err)
+	testkit.Must(t, response.Body.Close())
+	testkit.Must(t, first.Stop(ctx))
 
 	g, err := p.start(ctx)
-	must(t, err)
-	defer func() { must(t, g.Stop(ctx)) }()
-	must(t, g.WaitConverged(ctx, 1))
+	testkit.Must(t, err)
+	defer func() { testkit.Must(t, g.Stop(ctx)) }()
+	testkit.Must(t, g.WaitConverged(ctx, 1))
 	if why := g.Nodes[0].Unready(); why != "draining" {
 		t.Errorf("the drain returned %s, and after the restart the node is %q", response.Status, why)
 	}
@@ -166,7 +167,7 @@ func TestStartWithDrainedNode(t *testing.T) {
 func expectKey(t *testing.T, addr, want string) {
 	t.Helper()
 	response, err := http.Get("http://" + addr + "/weather/today")
-	must(t, err)
+	testkit.Must(t, err)
 	defer response.Body.Close()
 	body, err := io.ReadAll(response.Body)
 	if err != nil || string(body) != want {
@@ -176,12 +177,5 @@ func expectKey(t *testing.T, addr, want string) {
 
 func write(t *testing.T, path, text string) {
 	t.Helper()
-	must(t, os.WriteFile(path, []byte(text), 0o600))
-}
-
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, os.WriteFile(path, []byte(text), 0o600))
 }

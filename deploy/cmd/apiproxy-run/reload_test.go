@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"apiproxy.internal/controlplane/client"
+	"apiproxy.internal/shared/testkit"
 )
 
 // startProxy returns the node's address and a client of the controller.
@@ -17,14 +18,14 @@ func startProxy(t *testing.T, flags ...string) (string, *client.Client) {
 	newFolder(t)
 	p := &proxy{stdout: io.Discard, stderr: io.Discard}
 	_, err := p.readSettings(append(flags, anyPorts...))
-	must(t, err)
+	testkit.Must(t, err)
 	p.adminToken = "token-of-the-operator"
 	g, err := p.start(t.Context())
-	must(t, err)
-	t.Cleanup(func() { must(t, g.Stop(context.Background())) })
-	must(t, g.WaitConverged(t.Context(), 1))
+	testkit.Must(t, err)
+	t.Cleanup(func() { testkit.Must(t, g.Stop(context.Background())) })
+	testkit.Must(t, g.WaitConverged(t.Context(), 1))
 	c, err := client.New(client.Options{URL: "http://" + g.Controller.Addr().String(), Token: p.adminToken})
-	must(t, err)
+	testkit.Must(t, err)
 	t.Cleanup(c.Close)
 	return g.Nodes[0].Addr().String(), c
 }
@@ -33,7 +34,7 @@ func TestReloadCommandLoadsKeys(t *testing.T) {
 	t.Setenv("NEW_KEY", "")
 	addr, c := startProxy(t)
 	file, err := os.ReadFile("apiproxy.yaml")
-	must(t, err)
+	testkit.Must(t, err)
 	for _, step := range []struct {
 		variable, env, want       string
 		dryRun, reloaded, refused bool
@@ -61,7 +62,7 @@ func TestDryRunAndRefusedReloadLeaveTheKeys(t *testing.T) {
 	t.Setenv("LIMIT", "")
 	_, c := startProxy(t)
 	file, err := os.ReadFile("apiproxy.yaml")
-	must(t, err)
+	testkit.Must(t, err)
 	write(t, "apiproxy.yaml", strings.Replace(string(file), "100000", `"${LIMIT}"`, 1))
 	write(t, ".env", "WEATHER_KEY=secret-two\nLIMIT=777")
 	done, err := c.Reload(t.Context(), client.Change{DryRun: true})
@@ -81,10 +82,10 @@ func TestWatchConfigLoadsKeys(t *testing.T) {
 	deadline := time.Now().Add(time.Minute)
 	for now := range time.Tick(100 * time.Millisecond) {
 		response, err := http.Get("http://" + addr + "/weather/today")
-		must(t, err)
+		testkit.Must(t, err)
 		body, err := io.ReadAll(response.Body)
-		must(t, err)
-		must(t, response.Body.Close())
+		testkit.Must(t, err)
+		testkit.Must(t, response.Body.Close())
 		if string(body) == "two" {
 			return
 		}

@@ -4,12 +4,14 @@ import (
 	"os"
 	"strings"
 	"testing"
+
+	"apiproxy.internal/shared/testkit"
 )
 
 func TestRevisionOfANewerReleaseStopsTheStart(t *testing.T) {
 	const file, newer = "apiproxy-data/controller/config.json", `{"v":99,"revision":9,"config":{"later":true}}`
 	newFolder(t)
-	must(t, os.MkdirAll("apiproxy-data/controller", 0o700))
+	testkit.Must(t, os.MkdirAll("apiproxy-data/controller", 0o700))
 	write(t, file, newer)
 	var printed, said strings.Builder
 	code := run(anyPorts, &printed, &said)

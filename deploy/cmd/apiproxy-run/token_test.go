@@ -15,23 +15,24 @@ import (
 	"apiproxy.internal/controlplane/client"
 	"apiproxy.internal/deploy/oneprocess"
 	"apiproxy.internal/shared/status"
+	"apiproxy.internal/shared/testkit"
 )
 
 func adminTokenOf(t *testing.T, g oneprocess.Group) string {
 	text, err := os.ReadFile(g.Controller.AdminTokenFile())
-	must(t, err)
+	testkit.Must(t, err)
 	return strings.TrimSpace(string(text))
 }
 
 func startWith(t *testing.T, args ...string) (oneprocess.Group, context.Context) {
 	p := &proxy{stdout: io.Discard, stderr: io.Discard}
 	_, err := p.readSettings(slices.Concat(anyPorts, args))
-	must(t, err)
+	testkit.Must(t, err)
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	t.Cleanup(cancel)
 	g, err := p.start(ctx)
-	must(t, err)
-	t.Cleanup(func() { must(t, g.Stop(ctx)) })
+	testkit.Must(t, err)
+	t.Cleanup(func() { testkit.Must(t, g.Stop(ctx)) })
 	return g, ctx
 }
 
@@ -46,17 +47,17 @@ func TestOnlyTheOperatorChangesAnything(t *testing.T) {
 			server := "http://localhost:" + port
 
 			request, err := http.NewRequestWithContext(ctx, http.MethodPut, server+"/api/v1/limits/global", strings.NewReader(`{"rate": 900}`))
-			must(t, err)
+			testkit.Must(t, err)
 			response, err := http.DefaultClient.Do(request)
-			must(t, err)
-			must(t, response.Body.Close())
+			testkit.Must(t, err)
+			testkit.Must(t, response.Body.Close())
 			if response.StatusCode != http.StatusUnauthorized {
 				t.Errorf("a local program gets %s", response.Status)
 			}
 
 			for token, works := range map[string]bool{"": hasHome, adminTokenOf(t, g): true} {
 				c, err := client.New(client.Options{URL: server, Token: token})
-				must(t, err)
+				testkit.Must(t, err)
 				if _, err = c.Audits(ctx); (err == nil) != works {
 					t.Errorf("with a token of %d characters: %v", len(token), err)
 				}
@@ -69,12 +70,12 @@ func TestOnlyTheOperatorChangesAnything(t *testing.T) {
 func TestLostControllerIsRecoveredWithAnEscapableRestriction(t *testing.T) {
 	newFolder(t)
 	text, err := os.ReadFile("apiproxy.yaml")
-	must(t, err)
+	testkit.Must(t, err)
 	restricted := string(text) + "\ncallers: {job: {addresses: [10.0.0.0/8], providers: [weather]}}\n"
 	write(t, "apiproxy.yaml", restricted+"proxy: {unknown_callers: allow}")
 	first, ctx := startWith(t)
-	must(t, first.Stop(ctx))
-	must(t, os.RemoveAll("apiproxy-data/controller"))
+	testkit.Must(t, first.Stop(ctx))
+	testkit.Must(t, os.RemoveAll("apiproxy-data/controller"))
 	write(t, "apiproxy.yaml", restricted)
 	g, _ := startWith(t)
 	expectKey(t, g.Nodes[0].Addr().String(), "one")
@@ -88,14 +89,14 @@ func TestStartDoesNotAwaitAdmission(t *testing.T) {
 	var g oneprocess.Group
 	var err error
 	g.Controller, err = oneprocess.StartController(ctx, common.ControllerOptions("127.0.0.1:0"))
-	must(t, err)
-	defer func() { must(t, g.Stop(ctx)) }()
+	testkit.Must(t, err)
+	defer func() { testkit.Must(t, g.Stop(ctx)) }()
 	o := common.NodeOptions(0, "127.0.0.1:0", g.Controller.NATSAddr())
 	o.BalancerAddress, o.DrainDelay = "0.0.0.0", 0
 	n, err := oneprocess.StartNode(o)
-	must(t, err)
+	testkit.Must(t, err)
 	g.Nodes = append(g.Nodes, n)
-	must(t, g.WaitConverged(ctx, 1))
+	testkit.Must(t, g.WaitConverged(ctx, 1))
 	if why := n.Unready(); !strings.Contains(why, status.StateAdmission) {
 		t.Errorf("the node is %q", why)
 	}

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"apiproxy.internal/shared/cli"
+	"apiproxy.internal/shared/testkit"
 )
 
 func TestExecReloadFailsIfTheReloadIsRefused(t *testing.T) {
@@ -25,7 +26,7 @@ func TestExecReloadFailsIfTheReloadIsRefused(t *testing.T) {
 	defer cancel()
 	for _, name := range []string{"api-proxy", "api-proxy-controlplane", "api-proxy-dataplane"} {
 		unit, err := os.ReadFile("../../release/" + name + ".service")
-		must(t, err)
+		testkit.Must(t, err)
 		command := regexp.MustCompile(`\nRuntimeDirectory=` + name + `\nExecReload=(.*)`).FindSubmatch(unit)
 		if command == nil {
 			t.Fatalf("%s lacks RuntimeDirectory or ExecReload", name)

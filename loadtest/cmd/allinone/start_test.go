@@ -10,6 +10,7 @@ import (
 
 	"apiproxy.internal/dataplane/node"
 	"apiproxy.internal/loadtest/internal/cluster"
+	"apiproxy.internal/shared/testkit"
 )
 
 func TestEmptyControlListenIsRefused(t *testing.T) {
@@ -28,18 +29,18 @@ func TestStartDoesNotWaitForADrainedNode(t *testing.T) {
 	defer cancel()
 	for _, drains := range []bool{true, false} {
 		c, err := cluster.Start(o)
-		must(t, err)
+		testkit.Must(t, err)
 		if err := c.WaitConverged(ctx, 2); err != nil {
 			t.Error(err)
 		}
 		if drains {
 			response, err := http.Post(c.ControlURL()+"/api/v1/nodes/node-2/drain?wait=30s", "application/json", strings.NewReader("{}"))
-			must(t, err)
-			must(t, response.Body.Close())
+			testkit.Must(t, err)
+			testkit.Must(t, response.Body.Close())
 			if response.StatusCode != http.StatusOK {
 				t.Errorf("the drain got %s", response.Status)
 			}
 		}
-		must(t, c.Stop(ctx))
+		testkit.Must(t, c.Stop(ctx))
 	}
 }
