@@ -1,6 +1,10 @@
 package status
 
-import "apiproxy.internal/shared/quota/period"
+import (
+	"slices"
+
+	"apiproxy.internal/shared/quota/period"
+)
 
 // Budget is what one caller may use of one provider.
 type Budget struct {
@@ -33,10 +37,5 @@ func describeBudgets(c Cluster) (all []Budget) {
 
 // IsSpent reports whether a period of the budget refuses requests until it resets.
 func (b Budget) IsSpent() bool {
-	for _, w := range b.Windows {
-		if w.Enforced && (w.Spent || (w.ResetsAt != nil && w.Used >= w.Limit)) {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(b.Windows, func(w BudgetWindow) bool { return w.Enforced && (w.Spent || (w.ResetsAt != nil && w.Used >= w.Limit)) })
 }

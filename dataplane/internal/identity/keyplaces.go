@@ -14,12 +14,7 @@ type KeyPlaces struct{ Headers, Params []string }
 
 // HasHeader reports whether a field of that name, in any case, is one of the places.
 func (p *KeyPlaces) HasHeader(name []byte) bool {
-	for _, header := range p.Headers {
-		if http1.EqualFold(name, header) {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(p.Headers, func(header string) bool { return http1.EqualFold(name, header) })
 }
 
 // HasParam reports whether a parameter of that name, without escapes, is one of the places.

@@ -1,6 +1,8 @@
 package metering
 
 import (
+	"slices"
+
 	"apiproxy.internal/dataplane/internal/codec/http1"
 	"apiproxy.internal/dataplane/internal/metering/price"
 	"apiproxy.internal/shared/config"
@@ -29,12 +31,9 @@ var mediumTypes = []string{"multipart/", "image/", "audio/", "video/", "applicat
 
 func isMedium(fields []http1.Field) bool {
 	contentType, _ := http1.Get(fields, "content-type")
-	for _, prefix := range mediumTypes {
-		if len(contentType) >= len(prefix) && http1.EqualFold(contentType[:len(prefix)], prefix) {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(mediumTypes, func(prefix string) bool {
+		return len(contentType) >= len(prefix) && http1.EqualFold(contentType[:len(prefix)], prefix)
+	})
 }
 
 // gaugeSent is Sent for a body that may change the rule, and so lower the price too.

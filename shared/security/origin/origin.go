@@ -5,6 +5,7 @@ import (
 	"bytes"
 	"net/netip"
 	"net/url"
+	"slices"
 	"strings"
 )
 
@@ -29,12 +30,9 @@ func IsPrivateHost(host string) bool {
 	if err == nil || !strings.Contains(host, ".") {
 		return true
 	}
-	for _, private := range []string{".localhost", ".local", ".internal", ".svc"} {
-		if strings.HasSuffix(host, private) {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc([]string{".localhost", ".local", ".internal", ".svc"}, func(private string) bool {
+		return strings.HasSuffix(host, private)
+	})
 }
 
 // IsBrowser goes by the headers that a page cannot keep its browser from sending. has reports whether
