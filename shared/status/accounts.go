@@ -100,9 +100,9 @@ type Closed struct {
 }
 
 func describeClosed(c wire.StoredClosure) *Closed {
-	d := &Closed{Reason: c.Reason, Message: c.Message, Until: moment(c.Until)}
+	d := &Closed{Reason: c.Reason, Message: c.Message, Until: Moment(c.Until)}
 	if c.Until.IsZero() || c.TrialAt.Before(c.Until) {
-		d.TrialAt = moment(c.TrialAt)
+		d.TrialAt = Moment(c.TrialAt)
 	}
 	return d
 }
@@ -188,14 +188,14 @@ func describeAccounts(c Cluster, provider string, unused map[string]bool, effect
 // whether that is still the present one is what the nodes know.
 func describeKey(c Cluster, name string, unused bool) Key {
 	if by, disabled := c.Closed[name]; disabled {
-		return Key{State: KeyDisabled, Since: moment(by.Since), Reason: by.Reason}
+		return Key{State: KeyDisabled, Since: Moment(by.Since), Reason: by.Reason}
 	}
 	if !unused {
 		return Key{State: KeyOK}
 	}
 	for of, by := range c.Closed {
 		if by.Name = of; by.RejectedKey() == name {
-			return Key{State: KeyRejected, Since: moment(by.Since), Reason: by.Reason, Closed: describeClosed(by)}
+			return Key{State: KeyRejected, Since: Moment(by.Since), Reason: by.Reason, Closed: describeClosed(by)}
 		}
 	}
 	return Key{State: KeyMissing}
@@ -204,7 +204,8 @@ func describeKey(c Cluster, name string, unused bool) Key {
 // units are thousandths as people write them.
 func units(thousandths int64) float64 { return float64(thousandths) / float64(config.Unit) }
 
-func moment(t time.Time) *time.Time {
+// Moment is a time as the status shows it: in UTC, or nil if it is zero.
+func Moment(t time.Time) *time.Time {
 	if t.IsZero() {
 		return nil
 	}

@@ -62,7 +62,7 @@ func (w *Window) describeEffect(effect *wire.Pacing, s period.Status) {
 	if s.Trend.IsZero() || unreached == 0 || 3*unreached < effect.Paid {
 		return
 	}
-	w.Forecast = moment(s.Trend)
+	w.Forecast = Moment(s.Trend)
 	p.Insufficient = true
 	switch max(effect.NoCache, effect.MustRevalidate, effect.Uncached) {
 	case effect.NoCache:

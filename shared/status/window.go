@@ -42,7 +42,7 @@ func (c *Cluster) describeWindow(w config.Window, s period.Status) Window {
 func describeWindow(w config.Window, s period.Status) Window {
 	out := Window{
 		Name: w.Of, Limit: units(int64(w.Limit)), Used: units(s.Used), Foreign: units(s.Foreign),
-		ResetsAt: moment(s.End), Forecast: moment(s.Forecast),
+		ResetsAt: Moment(s.End), Forecast: Moment(s.Forecast),
 	}
 	if w.Kind != config.Period {
 		return out

@@ -168,19 +168,11 @@ func (l *Leader) Breakers(now time.Time) map[string]status.Breaker {
 func view(v breaker.View) status.Breaker {
 	b := status.Breaker{State: v.State, Failures: v.Failures}
 	if v.State != wire.BreakerClosed {
-		b.OpenedAt = date(v.OpenedAt)
+		b.OpenedAt = status.Moment(v.OpenedAt)
 	}
-	b.RetryAt = date(v.RetryAt)
+	b.RetryAt = status.Moment(v.RetryAt)
 	if f := v.Forced; f != nil {
 		b.Forced = &status.Forced{State: f.State, Reason: f.Reason, Author: f.Author, Until: f.Until}
 	}
 	return b
-}
-
-func date(t time.Time) *time.Time {
-	if t.IsZero() {
-		return nil
-	}
-	t = t.UTC().Round(0)
-	return &t
 }

@@ -86,15 +86,16 @@ func (d directive) seconds() (int64, bool) {
 	if !d.hasArgument {
 		return 0, false
 	}
-	return parseSeconds(d.argument)
+	return parseDigits(d.argument, maxDelta)
 }
 
-func parseSeconds(b []byte) (n int64, ok bool) {
+// parseDigits reads 1*DIGIT; a number above most counts as most.
+func parseDigits(b []byte, most int64) (n int64, ok bool) {
 	for _, c := range b {
 		if c < '0' || '9' < c {
 			return 0, false
 		}
-		n = min(10*n+int64(c-'0'), maxDelta)
+		n = min(10*n+int64(c-'0'), most)
 	}
 	return n, len(b) > 0
 }

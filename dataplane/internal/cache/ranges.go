@@ -69,16 +69,7 @@ func parseRange(spec []byte, size int64) (Part, int64, int64) {
 }
 
 // parseOffset reads 1*DIGIT; what exceeds any size is as good as the largest.
-func parseOffset(b []byte) (n int64, ok bool) {
-	const most = 1 << 58
-	for _, c := range b {
-		if c < '0' || '9' < c {
-			return 0, false
-		}
-		n = min(10*n+int64(c-'0'), most)
-	}
-	return n, len(b) > 0
-}
+func parseOffset(b []byte) (n int64, ok bool) { return parseDigits(b, 1<<58) }
 
 func (w *Directives) rangeHolds(stored []http1.Field) bool {
 	if w.ifRange == nil {

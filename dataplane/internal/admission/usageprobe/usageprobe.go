@@ -4,12 +4,12 @@ package usageprobe
 import (
 	"bytes"
 	"context"
-	"strconv"
 	"strings"
 	"time"
 
 	"apiproxy.internal/dataplane/internal/codec/http1"
 	"apiproxy.internal/dataplane/internal/codec/jsonrpc"
+	"apiproxy.internal/dataplane/internal/metering/signal"
 	"apiproxy.internal/dataplane/internal/upstream"
 	"apiproxy.internal/dataplane/internal/upstream/client"
 	"apiproxy.internal/dataplane/internal/upstream/credential"
@@ -61,21 +61,11 @@ func Read(body []byte, u *config.Usage) (r Reading, ok bool) {
 		}
 		return string(bytes.Trim(jsonrpc.At(body, strings.Split(path, ".")), `"`))
 	}
-	if r.Used, ok = units(at(u.Used)); !ok {
+	used := signal.ParseUnits(at(u.Used))
+	if used < 0 {
 		return r, false
 	}
-	r.Limit, _ = units(at(u.Limit))
+	r.Used, r.Limit = used, max(signal.ParseUnits(at(u.Limit)), 0)
 	r.AsOf, _ = time.Parse(time.RFC3339, at(u.AsOf))
 	return r, true
-}
-
-// maxUnits is the highest total that a window can have.
-const maxUnits = 1e12
-
-func units(text string) (config.Units, bool) {
-	n, err := strconv.ParseFloat(text, 64)
-	if err != nil || !(n >= 0 && n <= maxUnits) {
-		return 0, false
-	}
-	return config.Units(n * float64(config.Unit)), true
 }

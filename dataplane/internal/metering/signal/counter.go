@@ -107,7 +107,7 @@ func (c *Counter) HasLimit(fields []http1.Field) bool {
 		return false
 	}
 	value, stated := http1.Get(fields, c.limit)
-	return stated && units(string(value)) >= 0
+	return stated && ParseUnits(string(value)) >= 0
 }
 
 // StatedLimit is the limit that a response states for the window; 0 if it states none.
@@ -119,7 +119,7 @@ func (c *Counter) StatedLimit(fields []http1.Field) config.Units {
 	if !stated || !c.isMeant(fields) {
 		return 0
 	}
-	return max(units(string(value)), 0)
+	return max(ParseUnits(string(value)), 0)
 }
 
 // Read reads all that an answer tells. received is when it came, for one that has no date.
@@ -134,12 +134,12 @@ func (c *Counter) Read(fields []http1.Field, received time.Time) Reading {
 	}
 	if c.format == "ietf" {
 		if p, ok := tightest(value(c.remaining), c.name); ok {
-			r.Remaining, r.Reset = units(strconv.FormatInt(p.left, 10)), p.reset
+			r.Remaining, r.Reset = ParseUnits(strconv.FormatInt(p.left, 10)), p.reset
 		}
 		r.Unreadable = r.Remaining < 0
 		return r
 	}
-	r.Limit, r.Remaining = units(value(c.limit)), units(value(c.remaining))
+	r.Limit, r.Remaining = ParseUnits(value(c.limit)), ParseUnits(value(c.remaining))
 	r.Unreadable = r.Remaining < 0 && value(c.remaining) != "" || r.Limit < 0 && value(c.limit) != ""
 	if text := value(c.reset); text != "" {
 		now := http1.Date(fields, received)
@@ -152,8 +152,8 @@ func (c *Counter) Read(fields []http1.Field, received time.Time) Reading {
 
 const maxUnits = 1e12
 
-// units reads an amount; -1 if it is none.
-func units(text string) config.Units {
+// ParseUnits reads an amount; -1 if it is none.
+func ParseUnits(text string) config.Units {
 	n, err := strconv.ParseFloat(text, 64)
 	if err != nil || !(n >= 0 && n <= maxUnits) {
 		return -1

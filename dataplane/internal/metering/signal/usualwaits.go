@@ -122,7 +122,7 @@ func (f resetField) wait(fields []http1.Field, now time.Time) time.Duration {
 	}
 	remaining, _ := http1.Get(fields, f.remaining)
 	policy, _ := tightest(string(value), "")
-	if units(string(remaining)) > 0 || policy.left > 0 {
+	if ParseUnits(string(remaining)) > 0 || policy.left > 0 {
 		return 0
 	}
 	wait, _ := Left(f.format, string(value), now)

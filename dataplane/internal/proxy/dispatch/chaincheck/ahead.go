@@ -6,6 +6,7 @@ import (
 
 	"apiproxy.internal/dataplane/internal/chain"
 	"apiproxy.internal/dataplane/internal/codec/jsonrpc"
+	"apiproxy.internal/dataplane/internal/proxy/env"
 	"apiproxy.internal/dataplane/internal/upstream"
 	"apiproxy.internal/dataplane/internal/upstream/selection"
 )
@@ -45,7 +46,7 @@ func (x *Checker) yieldsToSpare(s *upstream.Server, calls []jsonrpc.Call, await 
 		deadline -= int64(chain.HeadCheckTimeout - hedgedHeadWait)
 	}
 	waited = await(done, deadline)
-	if isHedged && done != nil && !isClosed(done) { // A distant upstream is usually level, and alone knows the pending transactions.
+	if isHedged && done != nil && !env.IsClosed(done) { // A distant upstream is usually level, and alone knows the pending transactions.
 		return false, waited
 	}
 	x.HasYielded = !x.Network.HasBlock(s.Name, seen) && x.Network.HasBlock(s.Name, seen-min(seen, maxLead))
