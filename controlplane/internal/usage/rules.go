@@ -19,7 +19,7 @@ func RulesOf(doc *config.Document) Rules {
 	return rules
 }
 
-// name is that of a row's rule. Older releases stored and report only its index.
+// name is that of a row's rule. Older releases stored only its index.
 func (r Rules) name(u wire.Usage) string {
 	if names := r[u.Plan]; u.Name == "" && u.Rule >= 0 && u.Rule < len(names) {
 		return names[u.Rule]

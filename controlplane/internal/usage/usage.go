@@ -113,11 +113,6 @@ func (l *Ledger) Report(now time.Time, incarnation string, usage []wire.Usage) {
 	c.at = now
 	for _, u := range usage {
 		key := rowOf(u)
-		unnamed := row{u.Provider, u.Account, u.Plan, u.Rule, "", "", ""}
-		if before, ok := c.rows[unnamed]; ok && u.Name != "" { // as an older leader stored it
-			c.rows[key] = before
-			delete(c.rows, unnamed)
-		}
 		more := u.Amounts.Beyond(c.rows[key])
 		if more == (wire.Amounts{}) {
 			continue

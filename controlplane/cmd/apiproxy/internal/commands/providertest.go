@@ -40,7 +40,7 @@ type verdict struct {
 	Said      string `json:"said,omitempty"` // by the provider or the node
 	RequestID string `json:"request_id"`
 
-	KeyMissing bool `json:"key_missing"` // The node had no key to send. Never omitted, so that make apply can tell an older program.
+	KeyMissing bool `json:"key_missing"` // The node had no key to send.
 	comparison
 }
 
