@@ -4,7 +4,6 @@ import (
 	"encoding/json"
 	"os"
 	"path/filepath"
-	"regexp"
 	"slices"
 
 	"apiproxy.internal/shared/config"
@@ -36,22 +35,4 @@ func HasData(dir string) bool {
 		_, err := os.Stat(filepath.Join(dir, name))
 		return err == nil
 	})
-}
-
-// fakeUpstream matches the upstreams that allinone gives to the providers that it fakes.
-var fakeUpstream = regexp.MustCompile(`^http://[^/]+:\d+/(alchemy|coingecko|zerion)$`)
-
-// FakeProviders returns the providers whose upstream is a fake provider of allinone. doc may be nil.
-func FakeProviders(doc *config.Document) (names []string) {
-	if doc == nil {
-		return nil
-	}
-	for name, p := range doc.Providers {
-		match := fakeUpstream.FindStringSubmatch(p.Upstream)
-		if match != nil && match[1] == name {
-			names = append(names, name)
-		}
-	}
-	slices.Sort(names)
-	return names
 }

@@ -115,6 +115,8 @@ func Thin(p Params, nodes int) (thin bool, why string) {
 // ThinBurst is how many tokens of the burst there must be for each node. With fewer
 // a node would have no room for its rate that is worth having, beside what the pool
 // needs to lend: while the leader is away it would use less than 95 % of its rate.
+// Requests do not come evenly: at 0.8 of its rate a bucket for one token refuses 44 % of them,
+// one for three 10 %, one for six 2 %.
 const ThinBurst = 6
 
 // inFlight is what a rate earns while a report and its answer are under way.

@@ -92,11 +92,11 @@ type Holding struct {
 }
 
 // Aged is what is left of a holding without an answer for Fresh: room to earn
-// into for a third of a second, or as much as the leader said to keep, up to Few,
+// into for a third of a second, or as much as the leader said to keep, up to ThinBurst requests,
 // and no more tokens than that. The rest was for a burst, and a burst is over by
-// then; the leader may use it elsewhere. A node passes the newest Answer.Reserve: a
-// leader of a version before Few counts on no more. The leader, who cannot know
-// which answer was the newest to arrive, passes Few. one is the usual cost of a request;
+// then; the leader may use it elsewhere. A node passes the newest Answer.Reserve. The leader, who cannot know
+// which answer was the newest to arrive, passes the most. one is the usual cost of a request;
+// the leader passes the highest that it has told.
 // the leader passes the highest that it has told.
 func (h Holding) Aged(keep, one int64) Holding {
 	if h.Rate == 0 {
@@ -104,11 +104,6 @@ func (h Holding) Aged(keep, one int64) Holding {
 	}
 	return Holding{h.Rate, min(h.Capacity, max(Refill(h.Rate), min(keep, ThinBurst*one), one))}
 }
-
-// Few is the room that goes with any rate, however small, where there is enough
-// (see ThinBurst), in micro-tokens, if a request costs a token. Requests do not come evenly: at 0.8 of its rate
-// a bucket for one token refuses 44 % of them, one for three 10 %, one for six 2 %.
-const Few = 6 * Token
 
 // Refill is the room that a rate needs in order to lose nothing between two
 // reports: 0.3 s of it, rounded up.

@@ -190,11 +190,11 @@ func TestAged(t *testing.T) {
 		keep, want int64 // micro-tokens
 	}{
 		{"a large rate", 1000, 2000, 300 * Token, 300 * Token},
-		{"a small one", 2, 50, Few, Few},
-		{"more than few", 2, 50, 20 * Token, Few},
+		{"a small one", 2, 50, few, few},
+		{"more than few", 2, 50, 20 * Token, few},
 		{"of an earlier leader", 2, 50, Refill(2 * PerSecond), Token},
-		{"no more than there is", 2, 3, Few, 3 * Token},
-		{"no rate", 0, 50, Few, 0},
+		{"no more than there is", 2, 3, few, 3 * Token},
+		{"no rate", 0, 50, few, 0},
 	} {
 		h := Holding{tt.rate * PerSecond, tt.room * Token}
 		want := Holding{h.Rate, tt.want}
@@ -204,7 +204,7 @@ func TestAged(t *testing.T) {
 		if got := h.Aged(tt.keep, Token); got != want {
 			t.Errorf("%s: %+v, want %+v", tt.name, got, want)
 		}
-		if leader := h.Aged(Few, Token); leader.Capacity < want.Capacity {
+		if leader := h.Aged(few, Token); leader.Capacity < want.Capacity {
 			t.Errorf("%s: the leader counts on %+v", tt.name, leader)
 		}
 	}
@@ -237,7 +237,7 @@ func FuzzSane(f *testing.F) {
 			if s.Level < 0 || s.Level > MaxCapacity || s.Owed < 0 || s.Owed > MaxCapacity || len(s.Waits) > MaxWaits || s.Demand < 0 || s.Demand > MaxDemand || s.Now < 0 || s.Now > MaxDemand {
 				t.Errorf("%+v", s)
 			}
-			if h := s.Holding(); h.Possible() && h.Aged(Few, Token).Capacity > h.Capacity {
+			if h := s.Holding(); h.Possible() && h.Aged(few, Token).Capacity > h.Capacity {
 				t.Errorf("%+v", h)
 			}
 		}
@@ -250,3 +250,6 @@ func FuzzSane(f *testing.F) {
 		}
 	})
 }
+
+// few is the most room that Aged keeps for a small rate, if a request costs a token.
+const few = ThinBurst * Token

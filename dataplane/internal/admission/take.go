@@ -110,7 +110,6 @@ func (t *Ticket) take(now int64, h *hold, q *Quota, w *Window, cost config.Units
 		return Pending
 	}
 	h.charge.ReduceEstimate(now, int64(cost))
-	h.waived = !d.OK && q.Unenforced
 	h.capped = d.OK && w != nil && config.Units(h.charge.Cost()) < t.price.estimate
 	return t.conclude(q, w, d, cost)
 }

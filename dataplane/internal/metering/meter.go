@@ -31,10 +31,9 @@ type Request struct {
 	Query    []byte
 	Fields   []http1.Field
 	Body     []byte
-	Length   int64 // of the whole body; below 0 = unknown
-	Streamed bool  // Body is only the beginning, so the request cannot be sent twice
-	Calls    bool  // the body holds JSON-RPC calls
-	NoHTML   bool  // the API never responds with a page
+	Streamed bool // Body is only the beginning, so the request cannot be sent twice
+	Calls    bool // the body holds JSON-RPC calls
+	NoHTML   bool // the API never responds with a page
 	// MayCall marks a body that does not come by POST to a JSON-RPC provider, which may execute calls in it.
 	MayCall bool
 	// MayBeREST marks a body for a path of a JSON-RPC provider that has a price of its own. It counts as

@@ -34,7 +34,7 @@ func Run(ctx context.Context, s Settings, hangups <-chan os.Signal, log *slog.Lo
 	if s.lookup == nil {
 		s.lookup = net.DefaultResolver.LookupNetIP
 	}
-	b := &balancer{settings: s, log: log, client: &http.Client{Timeout: probeTimeout, Transport: &http.Transport{DisableKeepAlives: true}}}
+	b := &balancer{settings: s, client: &http.Client{Timeout: probeTimeout, Transport: &http.Transport{DisableKeepAlives: true}}}
 	if err := os.MkdirAll(s.Dir, 0o700); err != nil {
 		return err
 	}
@@ -116,7 +116,6 @@ type balancer struct {
 	members  Members
 	last     State // kept while the names cannot be looked up
 	client   *http.Client
-	log      *slog.Logger
 }
 
 // look does one round: look the names up, ask every node.

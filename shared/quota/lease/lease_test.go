@@ -253,15 +253,15 @@ func TestSmallShareKeepsItsRoom(t *testing.T) {
 	for now := 50 * ms; now < 1500*ms; now += 50 * ms {
 		r := tick(now)
 		a := f.give(r, rate, capacity, min(capacity, rate/1000))
-		a.TargetRate, a.Reserve, a.Scarce = 2*quota.PerSecond, quota.Few, true
+		a.TargetRate, a.Reserve, a.Scarce = 2*quota.PerSecond, few, true
 		l.Apply(now, a)
-		rate, capacity = 0, max(quota.Few-r.Holding().Capacity, 0)
+		rate, capacity = 0, max(few-r.Holding().Capacity, 0)
 	}
 	for now := 1500 * ms; now < 60*second; now += 50 * ms { // nobody hears it
 		tick(now)
 	}
-	if s := l.Status(60 * second); s.Mode != Holding || s.Held.Capacity < quota.Few/2 {
-		t.Errorf("after a minute alone: %+v, want capacity for %d micro-tokens", s, quota.Few/2)
+	if s := l.Status(60 * second); s.Mode != Holding || s.Held.Capacity < few/2 {
+		t.Errorf("after a minute alone: %+v, want capacity for %d micro-tokens", s, few/2)
 	}
 }
 
@@ -436,3 +436,6 @@ func TestScarcityLeavesCapacity(t *testing.T) {
 		}
 	}
 }
+
+// few is the most room that goes with a small rate.
+const few = quota.ThinBurst * quota.Token

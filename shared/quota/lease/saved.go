@@ -70,9 +70,7 @@ type Status struct {
 	Mode     Mode
 	Held     quota.Holding // what the node may use from now on
 	Level    int64         // micro-tokens of it in hand
-	Demand   int64         // micro-tokens per second
 	Admitted int64         // micro-tokens taken and not refunded so far
-	Refused  uint64        // requests so far
 	Silent   int64         // nanoseconds since the newest report that was answered; limit.Never
 	Left     int64         // nanoseconds until the lease ends; limit.Never
 	Open     bool          // it goes on without end and may exceed the limit
@@ -89,10 +87,10 @@ func (l *Lease) Status(now int64) Status {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	s := Status{
-		Demand: whole(l.demand.slow), Silent: limit.Never,
-		Thin: l.last.Wait > 0, Term: l.last.Term, Received: l.received, Returned: l.returned,
+		Silent: limit.Never,
+		Thin:   l.last.Wait > 0, Term: l.last.Term, Received: l.received, Returned: l.returned,
 	}
-	s.Admitted, s.Refused = l.counts(now)
+	s.Admitted, _ = l.counts(now)
 	if !l.leased {
 		return s
 	}

@@ -13,31 +13,23 @@ type Status struct {
 	Unknown   quota.Holding // reserved after a takeover
 	InHand    int64         // micro-tokens at the nodes by their last reports
 	MostUsed  int64         // micro-tokens; the bucket lacks more after a restart, but no request took that
-	Admitted  uint64        // sum over nodes, each in its incarnation
-	Refused   uint64
-	Demand    int64 // micro-tokens per second
-	Live      int   // nodes that have an account
-	Unheard   int   // members that have not been heard since the takeover
-	Thin      bool  // see quota.Thin
-	Waits     bool  // gives nothing until the lead is confirmed
-	Overshoot int64 // tokens beyond rate×T + burst at present, at most
+	Demand    int64         // micro-tokens per second
+	Unheard   int           // members that have not been heard since the takeover
+	Thin      bool          // see quota.Thin
+	Waits     bool          // gives nothing until the lead is confirmed
+	Overshoot int64         // tokens beyond rate×T + burst at present, at most
 	Accounts  []Account
 }
 
 // Account is what is known of one node.
 type Account struct {
 	ID                string
-	Incarnation       uint64
 	Live              bool
 	Held              quota.Holding
 	Standby           int64 // capacity
 	Sublet            bool  // its rate earns in the pool
 	Granted, Returned quota.Sum
 	Term              uint64
-	Level             int64 // micro-tokens, by its last report
-	Demand            int64 // micro-tokens per second
-	Admitted, Refused uint64
-	Silent            int64 // nanoseconds since the last answer
 }
 
 // Status is the accounts at now.
@@ -48,7 +40,7 @@ func (l *Ledger) Status(now int64) Status {
 	s := Status{
 		Capacity: l.capacity, Window: l.params.Window,
 		Pool: l.free(), Level: l.level, Held: l.held, Unknown: l.unknown,
-		MostUsed: l.mostUsed(now), Demand: l.demand, Live: l.live, Unheard: l.unheard,
+		MostUsed: l.mostUsed(now), Demand: l.demand, Unheard: l.unheard,
 		Accounts: make([]Account, 0, len(l.order)),
 	}
 	s.Waits = l.raised > l.confirmed
@@ -57,12 +49,9 @@ func (l *Ledger) Status(now int64) Status {
 	}
 	for _, m := range l.order {
 		s.InHand += m.level
-		s.Admitted += m.admitted
-		s.Refused += m.refused
 		s.Accounts = append(s.Accounts, Account{
-			ID: m.id, Incarnation: m.incarnation, Live: m.live, Held: m.held, Granted: m.granted, Returned: m.returned,
-			Term: m.term, Level: m.level, Demand: m.demand, Admitted: m.admitted, Refused: m.refused,
-			Silent: now - m.said, Standby: m.reclaimable, Sublet: m.lentUntil != 0,
+			ID: m.id, Live: m.live, Held: m.held, Granted: m.granted, Returned: m.returned,
+			Term: m.term, Standby: m.reclaimable, Sublet: m.lentUntil != 0,
 		})
 	}
 	s.Overshoot = (max(l.guaranteed+l.unknown.Capacity-l.capacity, 0) + l.overAdmission(now) + quota.Token - 1) / quota.Token

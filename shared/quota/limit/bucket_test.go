@@ -239,3 +239,5 @@ func TestConfigureRace(t *testing.T) {
 
 // whole is n tokens in micro-tokens.
 func whole(n int64) int64 { return min(max(n, 0), MaxBurst+1) * finestUnit }
+
+const day = 86400 // seconds

@@ -18,10 +18,7 @@ const (
 	MaxBurst = 1e9   // tokens
 )
 
-const (
-	second = 1e9   // nanoseconds
-	day    = 86400 // seconds
-)
+const second = 1e9 // nanoseconds
 
 // Never is the wait, in nanoseconds, for something that does not come.
 const Never int64 = math.MaxInt64
