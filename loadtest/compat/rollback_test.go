@@ -95,7 +95,7 @@ func nextRelease(t *testing.T) *build {
 	next := &build{name: "next", source: current.source, bin: filepath.Join(current.bin, "..", "next"), schema: current.schema + 1}
 	history = fmt.Sprintf("%s\nlevel %d\n%s", strings.Replace(history, newSchemaLine, "", 1), next.schema, newSchemaLine)
 	_, err = current.runTool(".", "go", "build", "-ldflags=-s -X 'apiproxy.internal/shared/config.schemaHistory="+history+"'",
-		"-o", next.bin+"/", "./controlplane/cmd/controlplane", "./dataplane/cmd/dataplane")
+		"-o", next.bin+"/", rig.ControllerPackage, rig.NodePackage)
 	rig.Must(t, err)
 	return next
 }
@@ -105,8 +105,8 @@ func (c *cluster) expectRefusedStart(s *server, builds ...*build) {
 	for _, b := range builds {
 		s.Program = b.program(s.program)
 		rig.Must(c.t, s.Launch())
-		if code, err := s.Wait(); err != nil || code == 0 || !strings.Contains(s.Process.Output(), "of a newer version") {
-			c.t.Fatalf("%s does not stop at the newer version: exit code %d, %v\n%s", b.name, code, err, s.Process.Output())
+		if code, err := s.Wait(); err != nil || code == 0 || !strings.Contains(s.Output(), "of a newer version") {
+			c.t.Fatalf("%s does not stop at the newer version: exit code %d, %v\n%s", b.name, code, err, s.Output())
 		}
 	}
 }

@@ -269,6 +269,9 @@ func (b binder) duplicate(path string, line, first int) {
 	})
 }
 
+// UnknownField is the Message of a Problem with a setting that this release lacks.
+const UnknownField = "unknown field"
+
 func unknownField(key string, schema []schemaField) *Problem {
 	names := make([]string, len(schema))
 	for i, s := range schema {
@@ -278,7 +281,7 @@ func unknownField(key string, schema []schemaField) *Problem {
 	if name := Nearest(key, names); name != "" {
 		remedy = "did you mean " + name + "?"
 	}
-	return &Problem{Message: "unknown field", Remedy: remedy}
+	return &Problem{Message: UnknownField, Remedy: remedy}
 }
 
 // schemaField is a name that an object may use and where its value goes.

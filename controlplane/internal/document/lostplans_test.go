@@ -33,7 +33,7 @@ func TestLostPlanWarns(t *testing.T) {
 		{free, "p: {preset: alchemy-payg}", false},
 		{free, "other: {preset: zerion}", false},
 	} {
-		_, warnings, err := Admit(read(row.before), read(row.after), nil)
+		warnings, err := Admit(read(row.before), read(row.after), nil)
 		if err != nil || strings.Contains(fmt.Sprint(warnings), "no longer enforced") != row.warns {
 			t.Errorf("%s to %s: %v, %v", row.before, row.after, warnings, err)
 		}

@@ -44,9 +44,9 @@ type Configuration interface {
 	// runs the revision, or until ctx ends, and says how far they are. A node that runs a
 	// newer revision, or that has gone since, does not hold it up.
 	Applied(ctx context.Context, revision uint64) Applied
-	// Admit checks a change against the releases of the live nodes. It returns the document
-	// to publish and warnings, or config.Problems if a node could not read it.
-	Admit(ctx context.Context, current, next *config.Document) (*config.Document, []config.Problem, error)
+	// Admit checks a change against the releases of the live nodes. It returns
+	// warnings, or config.Problems if a node could not read it.
+	Admit(ctx context.Context, current, next *config.Document) ([]config.Problem, error)
 	// Advise says what is odd about a document in the cluster as it is now.
 	Advise(doc *config.Document) []config.Problem
 }

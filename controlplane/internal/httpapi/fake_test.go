@@ -130,8 +130,8 @@ func (f *fake) Revision(_ context.Context, n uint64) (document.Published, error)
 	return document.Published{}, fmt.Errorf("%w: revision %d", ErrUnknown, n)
 }
 
-func (f *fake) Admit(_ context.Context, _, next *config.Document) (*config.Document, []config.Problem, error) {
-	return next, nil, nil
+func (f *fake) Admit(_ context.Context, _, _ *config.Document) ([]config.Problem, error) {
+	return nil, nil
 }
 
 func (f *fake) Advise(doc *config.Document) []config.Problem {

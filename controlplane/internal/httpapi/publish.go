@@ -90,7 +90,7 @@ func (s *Server) publishAsIs(ctx context.Context, edit edit) (*published, error)
 		if err := doc.Fits(); err != nil {
 			return nil, err
 		}
-		doc, mixed, err := s.options.Backend.Admit(ctx, current.Config, doc)
+		mixed, err := s.options.Backend.Admit(ctx, current.Config, doc)
 		if err != nil {
 			return nil, err
 		}

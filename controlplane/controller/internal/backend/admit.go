@@ -10,9 +10,9 @@ import (
 )
 
 // Admit checks a change against the releases of the live nodes.
-func (b *Backend) Admit(ctx context.Context, current, next *config.Document) (*config.Document, []config.Problem, error) {
+func (b *Backend) Admit(ctx context.Context, current, next *config.Document) ([]config.Problem, error) {
 	if current != nil && current.Equal(next) {
-		return next, nil, nil
+		return nil, nil
 	}
 	var nodes map[int][]string
 	settled := true

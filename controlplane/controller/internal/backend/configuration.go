@@ -53,7 +53,7 @@ func (b *Backend) Publish(ctx context.Context, change configstore.Change, edit f
 		p, err = b.Store.Publish(ctx, change, func(now document.Published) (*config.Document, error) {
 			doc, err := edit(now)
 			if err == nil {
-				doc, warnings, err = b.Admit(ctx, now.Config, doc)
+				warnings, err = b.Admit(ctx, now.Config, doc)
 			}
 			refused = err != nil
 			return doc, err

@@ -10,10 +10,6 @@ import (
 	"apiproxy.internal/shared/wire"
 )
 
-// errInvalid is an entry in order whose document this program does not accept: that
-// of a program with more settings, before this one was put back in its place.
-var errInvalid = errors.New("not a valid configuration")
-
 // parsed is the result of parsing the text of an entry. It never changes.
 type parsed struct {
 	text     []byte
@@ -45,7 +41,7 @@ func (s *Store) publishedNewest(m wire.ConfigEntry) (document.Published, error) 
 // published adds the rest of the entry to a shallow copy of the document.
 func (p *parsed) published(m wire.ConfigEntry) (document.Published, error) {
 	if p.err != nil {
-		return document.Published{}, fmt.Errorf("revision %d: %w: %w", m.Revision, errInvalid, p.err)
+		return document.Published{}, fmt.Errorf("revision %d: not a valid configuration: %w", m.Revision, p.err)
 	}
 	if m.Revision == 0 || m.Revision > config.MaxRevision {
 		return document.Published{}, errors.New("the configuration has an invalid revision number")
