@@ -97,15 +97,15 @@ providers: {up: {upstream: "http://`+startSink(t)+`"}}
 // The pages of the program are most of an idle node's resident memory.
 func TestSizeOfTheNode(t *testing.T) {
 	needProc(t)
-	const released = 15_605_922 // bytes of f43711ad for linux/amd64, built as here with Go 1.26
+	const released = 19_185_824 // bytes of 0.14.0 for linux/amd64, built as here; otlptrace adds 8 %
 	p := run(t, `providers: {up: {upstream: "http://127.0.0.1:1"}}`, "-")
 	file, err := os.Stat(fmt.Sprintf("/proc/%d/exe", p.PID()))
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Logf("the program has %d bytes", file.Size())
-	if file.Size() > released*5/4 {
-		t.Errorf("want at most a quarter more than %d", released)
+	if file.Size() > released*11/10 {
+		t.Errorf("want at most a tenth more than %d", released)
 	}
 }
 
