@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"apiproxy.internal/shared/config"
+	"apiproxy.internal/shared/files/durable"
 	"apiproxy.internal/shared/wire"
 )
 
@@ -31,8 +32,5 @@ func HasData(dir string) bool {
 	return slices.ContainsFunc([]string{
 		filepath.Join(controllerFolder, "config.json"), filepath.Join(controllerFolder, "nats"),
 		filepath.Join(NodeID(0), "applied.json"), filepath.Join(NodeID(0), "periods.json"),
-	}, func(name string) bool {
-		_, err := os.Stat(filepath.Join(dir, name))
-		return err == nil
-	})
+	}, func(name string) bool { return durable.Exists(filepath.Join(dir, name)) })
 }

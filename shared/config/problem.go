@@ -186,3 +186,11 @@ func quote(text string) string {
 	}
 	return strconv.QuoteToASCII(text)
 }
+
+// ShortList joins the first names, and counts the rest.
+func ShortList(names []string, shown int) string {
+	if len(names) > shown {
+		return ShortList(names[:shown], shown) + " and " + strconv.Itoa(len(names)-shown) + " more"
+	}
+	return strings.Join(names, ", ")
+}

@@ -31,16 +31,6 @@ var (
 
 const rateRemedy = `write a number per second such as 300 or 0.5, or text such as "5/m" or "100/h"`
 
-// ParseRate reads a number per second ("300", "0.5") or a count with a unit
-// ("10/s", "5/m", "100/h", "1000/d"). It refuses whatever Parse refuses.
-func ParseRate(text string) (Rate, error) {
-	r, p := parseRate(cleanRate(text))
-	if p != nil {
-		return Rate{}, p
-	}
-	return r, nil
-}
-
 func parseRate(text string) (Rate, *Problem) {
 	count, unit, err := cutUnit(text)
 	if err == nil {

@@ -58,14 +58,14 @@ func FuzzRate(f *testing.F) {
 		f.Add(seed)
 	}
 	f.Fuzz(func(t *testing.T, text string) {
-		r, err := ParseRate(text)
+		r, err := readRate(text)
 		if err != nil {
 			return
 		}
 		if num, den := r.PerSecond(); den == 0 || num/den > 1e9 {
 			t.Fatalf("%q: %d/%d", text, num, den)
 		}
-		if again, err := ParseRate(r.String()); err != nil || again != r {
+		if again, err := readRate(r.String()); err != nil || again != r {
 			t.Fatalf("%q: %s does not round-trip: %v", text, r, err)
 		}
 	})

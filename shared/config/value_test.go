@@ -27,7 +27,7 @@ func TestRate(t *testing.T) {
 		{"0.1/m", 1, 600, "0.1/m"}, {"0.000001/d", 1, 86400e6, "0.000001/d"}, {"90/m", 3, 2, "90/m"},
 		{"5/min", 1, 12, "5/m"}, {"5 /m", 1, 12, "5/m"}, {"5/ m", 1, 12, "5/m"},
 	} {
-		r, err := ParseRate(row.text)
+		r, err := readRate(row.text)
 		if err != nil {
 			t.Errorf("%s: %v", row.text, err)
 			continue
@@ -41,7 +41,7 @@ func TestRate(t *testing.T) {
 		"1000000001", "1e10", "0.0000001", "1e-7", "1_000", "0x10", "1,5", " 1", "1 ", "1.2.3", "1e1e1", "99999999999999999999", "18446744073709551616",
 		"/m", "5/", "5/M", "5/w", "5/m/h", "-5/m", "NaN/m", "1/\x00", "５",
 	} {
-		if r, err := ParseRate(text); err == nil {
+		if r, err := readRate(text); err == nil {
 			t.Errorf("%q accepted as %s", text, r)
 		}
 	}
@@ -77,7 +77,7 @@ func TestRateIsExact(t *testing.T) {
 		seconds := map[string]int64{"": 1, "/s": 1, "/m": 60, "/h": 3600, "/d": 86400}[unit]
 		want.Quo(want, big.NewRat(seconds, 1))
 
-		r, err := ParseRate(text + unit)
+		r, err := readRate(text + unit)
 		// All digits together are a number of 64 bits.
 		if legal := millionths.IsInt() && digits.Num().IsUint64() && want.Cmp(big.NewRat(1e9, 1)) <= 0; legal != (err == nil) {
 			t.Fatalf("%s%s: legal %v, error %v", text, unit, legal, err)
@@ -90,7 +90,7 @@ func TestRateIsExact(t *testing.T) {
 		if got.Cmp(want) != 0 || got.Denom().Uint64() != den {
 			t.Fatalf("%s%s: %d/%d, want %s", text, unit, num, den, want)
 		}
-		if again, err := ParseRate(r.String()); err != nil || again != r {
+		if again, err := readRate(r.String()); err != nil || again != r {
 			t.Fatalf("%s%s does not round-trip: %s", text, unit, r)
 		}
 	})
@@ -154,4 +154,13 @@ func TestPrefixLists(t *testing.T) {
 			t.Errorf("%q: %v", text, problems)
 		}
 	}
+}
+
+// readRate reads a rate as it may be spelled in a file.
+func readRate(text string) (Rate, error) {
+	r, p := parseRate(cleanRate(text))
+	if p != nil {
+		return Rate{}, p
+	}
+	return r, nil
 }

@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"apiproxy.internal/deploy/oneprocess"
+	"apiproxy.internal/shared/files/durable"
 )
 
 // retireOtherNodes starts and stops the further nodes that allinone has left in the data directory.
@@ -16,7 +17,7 @@ import (
 func retireOtherNodes(ctx context.Context, common oneprocess.Common, g oneprocess.Group) error {
 	var others oneprocess.Group
 	var err error
-	for i := 1; err == nil && exists(filepath.Join(common.Dir, oneprocess.NodeID(i))); i++ {
+	for i := 1; err == nil && durable.Exists(filepath.Join(common.Dir, oneprocess.NodeID(i))); i++ {
 		n, startErr := startNode(common, g.Controller, i, "127.0.0.1:0")
 		if startErr == nil {
 			others.Nodes = append(others.Nodes, n)
@@ -44,9 +45,4 @@ func retireOtherNodes(ctx context.Context, common oneprocess.Common, g oneproces
 		}
 	}
 	return nil
-}
-
-func exists(path string) bool {
-	_, err := os.Stat(path)
-	return err == nil
 }

@@ -193,7 +193,7 @@ func TestDeniedFilesKeepTheTotal(t *testing.T) {
 		in := install(t, becomeOrdinaryUser(t), isStandalone)
 		for _, path := range in.paths() {
 			for scene, bits := range map[string]fs.FileMode{"unreadable ": 0o777, "read-only ": 0o222} {
-				if !exists(path) { // A start has removed it.
+				if !durable.Exists(path) { // A start has removed it.
 					continue
 				}
 				err := in.endure(scene+path, withoutModeBits(t, bits, path))

@@ -128,7 +128,7 @@ func TestReloadAndRestart(t *testing.T) {
 	if time.Now().UTC().Month() == began.Month() && (int(month.Used) != 2 || month.Unaccounted != 0) {
 		t.Errorf("want 2 used: %+v", month)
 	}
-	if exists("apiproxy-data/node-2") || !exists("apiproxy-data/node-2.retired") {
+	if durable.Exists("apiproxy-data/node-2") || !durable.Exists("apiproxy-data/node-2.retired") {
 		t.Error("the second node is not retired")
 	}
 	expectKey(t, g.Nodes[0].Addr().String(), "two")

@@ -2,12 +2,12 @@ package keybinding
 
 import (
 	"fmt"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
 
 	"apiproxy.internal/shared/config"
+	"apiproxy.internal/shared/files/durable"
 )
 
 // Refusal is a secret that a setting must not use.
@@ -80,7 +80,7 @@ func (p *Policy) explain(secret config.SecretRef, missing origins) string {
 // printableName hides a name that may be the secret itself, written into the wrong field.
 func (p *Policy) printableName(secret config.SecretRef) string {
 	if secret.File != "" {
-		isPath := filepath.IsAbs(secret.File) || filepath.Ext(secret.File) != "" || exists(secret.File)
+		isPath := filepath.IsAbs(secret.File) || filepath.Ext(secret.File) != "" || durable.Exists(secret.File)
 		if !isPath || config.LooksLikeKey(secret.File) {
 			return "FILE"
 		}
@@ -92,9 +92,4 @@ func (p *Policy) printableName(secret config.SecretRef) string {
 		return "NAME"
 	}
 	return secret.Env
-}
-
-func exists(path string) bool {
-	_, err := os.Stat(path)
-	return err == nil
 }

@@ -13,6 +13,7 @@ import (
 
 	"apiproxy.internal/shared/cli"
 	"apiproxy.internal/shared/config"
+	"apiproxy.internal/shared/files/durable"
 )
 
 const defaultConfigFile = "apiproxy.yaml"
@@ -165,7 +166,7 @@ var serviceFile, serviceUnit = "/etc/api-proxy/apiproxy.yaml", "/usr/lib/systemd
 
 // advisedStart prefers the service for its own file: "apiproxy run" would count in another data directory.
 func advisedStart(file string) string {
-	if file == serviceFile && exists(serviceUnit) {
+	if file == serviceFile && durable.Exists(serviceUnit) {
 		return "systemctl enable --now api-proxy"
 	}
 	return startCommand(file)
@@ -188,9 +189,4 @@ func shellWord(s string) string {
 		return s
 	}
 	return "'" + strings.ReplaceAll(s, "'", `'\''`) + "'"
-}
-
-func exists(path string) bool {
-	_, err := os.Stat(path)
-	return err == nil
 }

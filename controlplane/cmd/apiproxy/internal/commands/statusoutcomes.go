@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"apiproxy.internal/controlplane/internal/glance"
+	"apiproxy.internal/shared/config"
 	"apiproxy.internal/shared/status"
 )
 
@@ -84,13 +85,7 @@ func drawProblem(t *table, doc *status.Document, mark string, p *status.Problem)
 }
 
 // shortList has as many names as the status page; -o json has all.
-func shortList(names []string) string {
-	const shown = 6
-	if len(names) > shown {
-		return shortList(names[:shown]) + " and " + strconv.Itoa(len(names)-shown) + " more"
-	}
-	return strings.Join(names, ", ")
-}
+func shortList(names []string) string { return config.ShortList(names, 6) }
 
 func drawEffect(t *table, doc *status.Document, a *status.Attention) {
 	provider, class := a.Provider, a.Class
