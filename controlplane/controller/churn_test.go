@@ -112,7 +112,7 @@ func (c *churn) report(id, state string, i int) {
 		Revision: c.epoch, Stats: &wire.Stats{Address: "127.0.0.1:1", Providers: []wire.ProviderStats{{Name: "up", Requests: 1}}},
 		Breakers:     []wire.Evidence{{Provider: "up", Failures: 1, Attempted: true}},
 		HeavyHitters: []quota.HeavyHitter{{Hash: uint64(c.now.UnixNano()) + uint64(i), Taken: 1}},
-		Limits:       wire.LimitReports{}}
+		Limits:       map[string]quota.Report{}}
 	if c.terms[id] == nil {
 		c.terms[id] = map[string]quota.Answer{}
 	}

@@ -97,7 +97,6 @@ type Holding struct {
 // then; the leader may use it elsewhere. A node passes the newest Answer.Reserve. The leader, who cannot know
 // which answer was the newest to arrive, passes the most. one is the usual cost of a request;
 // the leader passes the highest that it has told.
-// the leader passes the highest that it has told.
 func (h Holding) Aged(keep, one int64) Holding {
 	if h.Rate == 0 {
 		return Holding{}

@@ -81,7 +81,7 @@ func newCrowd(tb testing.TB, nodes int) *crowd {
 	c.Configure(c.now, doc, status.Config{Revision: 7})
 	c.Confirmed(c.Moment(c.now), c.now)
 	for i := range nodes {
-		r := wire.Report{Head: wire.Now(), Node: fmt.Sprintf("node-%d", i), Incarnation: "1", State: status.Live, Revision: 7, Limits: make(wire.LimitReports)}
+		r := wire.Report{Head: wire.Now(), Node: fmt.Sprintf("node-%d", i), Incarnation: "1", State: status.Live, Revision: 7, Limits: make(map[string]quota.Report)}
 		for name := range limitsOf(doc) {
 			r.Limits[name] = quota.Report{}
 		}

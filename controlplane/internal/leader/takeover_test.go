@@ -164,7 +164,7 @@ func TestForgottenByAllLimitsOrNone(t *testing.T) {
 		limits := []*quotaNode{{}, {name: "per_provider/up"}}
 		report := func() {
 			s.report("a", "1", func(r *wire.Report) {
-				r.Revision, r.Limits = 8, wire.LimitReports{}
+				r.Revision, r.Limits = 8, map[string]quota.Report{}
 				for _, n := range limits {
 					r.Limits[n.limit()] = n.report(s, r.Nonce)[n.limit()]
 				}

@@ -9,7 +9,6 @@ import (
 	"apiproxy.internal/shared/config"
 	"apiproxy.internal/shared/quota"
 	"apiproxy.internal/shared/quota/lease"
-	"apiproxy.internal/shared/wire"
 )
 
 // Limits are the leases of the cluster's limits that this node has or had, by their
@@ -124,9 +123,9 @@ func (l *Limits) urgentAt(nodes int) int64 {
 
 // report is what the next report says of the limits; urgent is false at a heartbeat.
 // What it hands back is out of the buckets.
-func (l *Limits) report(now int64, urgent bool) wire.LimitReports {
+func (l *Limits) report(now int64, urgent bool) map[string]quota.Report {
 	all := l.awake()
-	reports := make(wire.LimitReports, len(all))
+	reports := make(map[string]quota.Report, len(all))
 	for _, n := range all {
 		reports[n.name] = n.x.Report(now, urgent)
 	}
@@ -134,9 +133,9 @@ func (l *Limits) report(now int64, urgent bool) wire.LimitReports {
 }
 
 // giveBack is the last report: everything unspent goes back.
-func (l *Limits) giveBack(now int64) wire.LimitReports {
+func (l *Limits) giveBack(now int64) map[string]quota.Report {
 	all := l.awake()
-	reports := make(wire.LimitReports, len(all))
+	reports := make(map[string]quota.Report, len(all))
 	for _, n := range all {
 		reports[n.name] = n.x.Return(now)
 	}

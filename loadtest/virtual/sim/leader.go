@@ -90,7 +90,7 @@ func (w *World) receive(l *leader, n *node, r wire.Report) {
 }
 
 // forged makes the leader believe that its cuts have been obeyed already.
-func (w *World) forged(n *node, limits wire.LimitReports) wire.LimitReports {
+func (w *World) forged(n *node, limits map[string]quota.Report) map[string]quota.Report {
 	r, named := limits[mainLimit]
 	if !named {
 		return limits

@@ -46,3 +46,9 @@ func IsBrowser(has func(name string) bool, userAgent []byte) bool {
 	}
 	return has("accept-language") || bytes.HasPrefix(userAgent, []byte("Mozilla/"))
 }
+
+// Hostname returns a host in lower case, without its port and its final dot.
+func Hostname(hostAndPort string) string {
+	u := url.URL{Host: strings.ToLower(hostAndPort)}
+	return strings.TrimSuffix(u.Hostname(), ".")
+}

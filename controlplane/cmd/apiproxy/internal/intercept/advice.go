@@ -13,6 +13,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"apiproxy.internal/shared/security/origin"
 )
 
 const (
@@ -116,7 +118,7 @@ func (f *Forwarder) watchConnection(conn net.Conn, state http.ConnState) {
 	if !wasSilent || !isTLS || state != http.StateClosed {
 		return
 	}
-	switch host := hostname(secure.ConnectionState().ServerName); {
+	switch host := origin.Hostname(secure.ConnectionState().ServerName); {
 	case slices.Contains(f.Routes.Hosts(), host):
 		f.warnf("a client of %s left without a request, and may not trust the certificate; restart it with ca.pem in %s; "+
 			"for Java, set %s/PATH/ca.jks; for %s; if the client is a node, remove its hosts entry instead",

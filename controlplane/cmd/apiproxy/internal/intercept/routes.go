@@ -13,6 +13,7 @@ import (
 	"sync/atomic"
 
 	"apiproxy.internal/shared/config"
+	"apiproxy.internal/shared/security/origin"
 )
 
 const keySegment = "{key}"
@@ -47,14 +48,14 @@ type route struct {
 // Add sends the requests below upstream to a node's prefix. auth says where the key is.
 func (t *Routes) Add(prefix, upstream string, auth config.Auth) error {
 	u, err := url.Parse(upstream)
-	if err != nil || (u.Scheme != "https" && u.Scheme != "wss") || !hostName.MatchString(hostname(u.Host)) {
+	if err != nil || (u.Scheme != "https" && u.Scheme != "wss") || !hostName.MatchString(origin.Hostname(u.Host)) {
 		return fmt.Errorf("the URL of %s must have the form https://HOST[/PATH], with a name as its host", prefix)
 	}
 	p := t.provider(prefix)
 	if name := cmp.Or(auth.Header, auth.Param); name != "" && foldName(name) != "authorization" { // A node passes that on only if told to.
 		p.keyNames = append(p.keyNames, foldName(name))
 	}
-	host := hostname(u.Host)
+	host := origin.Hostname(u.Host)
 	base := strings.TrimSuffix(u.Path, "/")
 	whole := segments(base)
 	if auth.Type == config.AuthPath {
@@ -107,7 +108,7 @@ func (t *Routes) resolve(request *http.Request) (p *provider, path, key string) 
 	if !strings.HasPrefix(request.URL.Path, "/") || slices.Contains(segments(request.URL.Path), "..") {
 		return nil, "", ""
 	}
-	host := hostname(request.Host)
+	host := origin.Hostname(request.Host)
 	parts := segments(request.URL.EscapedPath())
 	for _, r := range t.routes {
 		if r.host == host && r.matches(parts) {
@@ -149,9 +150,3 @@ func (r *route) rewrite(parts []string) (path, key string) {
 }
 
 func segments(path string) []string { return strings.Split(path, "/")[1:] }
-
-// hostname returns a host in lower case, without its port and its final dot.
-func hostname(hostAndPort string) string {
-	u := url.URL{Host: strings.ToLower(hostAndPort)}
-	return strings.TrimSuffix(u.Hostname(), ".")
-}
