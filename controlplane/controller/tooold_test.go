@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"apiproxy.internal/shared/config"
+	"apiproxy.internal/shared/quota"
 	"apiproxy.internal/shared/status"
 	"apiproxy.internal/shared/testkit/waittest"
 	"apiproxy.internal/shared/wire"
@@ -16,6 +17,7 @@ func TestOnlyNodesSinceThePreviousReleaseJoin(t *testing.T) {
 	}
 	report("a", 0) // The first two releases report no level.
 	report("b", config.SchemaPrevious-1)
+	c.report("c", wire.Encode(wire.Report{Head: wire.Now(), Node: "c", Incarnation: "1", Nonce: 1, State: status.Live, Periods: map[string]quota.PeriodReport{"without series": {}}}))
 	report("previous", config.SchemaPrevious)
 	waittest.Until(t, "the previous release has joined", func() bool { return len(c.Status().Nodes) > 0 })
 	if nodes := c.Status().Nodes; len(nodes) != 1 || nodes[0].ID != "previous" {
