@@ -38,7 +38,7 @@ var servedAssets = sync.OnceValue(func() map[string]asset {
 	return assets
 })
 
-// assetURL is relative to PagePath.
+// assetURL is relative to the page.
 func assetURL(name string) string {
 	return strings.TrimPrefix(AssetsPath, "/") + name + "?v=" + servedAssets()[name].version
 }

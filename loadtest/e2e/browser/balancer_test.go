@@ -26,8 +26,8 @@ func startBalancer(t *testing.T, control, node http.Handler) *balancer {
 	t.Helper()
 	b := &balancer{}
 	mux := http.NewServeMux()
-	mux.Handle(statusview.PagePath, control)
-	mux.Handle(statusview.PagePath+"/", control)
+	mux.Handle("/status", control)
+	mux.Handle("/status/", control)
 	mux.HandleFunc("/", func(w http.ResponseWriter, r *http.Request) {
 		if strings.HasPrefix(r.URL.Path, "/api/") {
 			b.calls.Add(1)

@@ -40,7 +40,7 @@ func startController(t *testing.T, page statusview.Page) *controller {
 	t.Helper()
 	c := &controller{page: page}
 	mux := http.NewServeMux()
-	mux.HandleFunc("GET "+statusview.PagePath, c.show)
+	mux.HandleFunc("GET /status", c.show)
 	mux.Handle("GET "+statusview.AssetsPath, statusview.Assets())
 	mux.HandleFunc("GET /health", c.health)
 	mux.HandleFunc("GET /api/v1/limits", c.limits)
