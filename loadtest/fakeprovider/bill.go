@@ -72,6 +72,15 @@ func (s *Server) charge(a *answer, r *http.Request, t target, key string, admitt
 	return true
 }
 
+// Charge bills the longest window of an account for what came without a request, such as a pushed message.
+func (s *Server) Charge(account string, cost config.Units) {
+	for _, a := range s.accounts.Load().all {
+		if a.name == account {
+			a.meter.Take(s.now(), 0, "", meter.Costs{cost}, false)
+		}
+	}
+}
+
 // actualParam lets a request cost another price than that of the list.
 const actualParam = "actual_cost"
 

@@ -6,7 +6,7 @@ type Usage struct {
 	Provider string `json:"p"`
 	Account  string `json:"a"` // as in config.ResolvedAccount.Name
 	Plan     string `json:"plan"`
-	Rule     int    `json:"r"` // its index in the plan's costs; config.MaxCosts = none
+	Rule     int    `json:"r"` // its index in the plan's costs, NoRule or PushedRule
 	Amounts
 	// Name is that of the rule, by config.Plan.RuleNames; empty for none, and from older releases.
 	Name string `json:"name,omitempty"`
@@ -19,6 +19,12 @@ type Usage struct {
 	// JSON-RPC call, or the shape of a path.
 	Method string `json:"method,omitempty"`
 }
+
+// The values of Usage.Rule that no cost rule can have, because a plan has at most 100.
+const (
+	NoRule     = 100
+	PushedRule = 101 // Earlier releases used the index after the plan's last rule, so readers go by the name.
+)
 
 const (
 	// OtherCallers stands for the callers that a bounded list has no room for.

@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"slices"
 
-	"apiproxy.internal/shared/config"
 	"apiproxy.internal/shared/wire"
 )
 
@@ -27,11 +26,11 @@ func fit(d wire.Day) wire.Day {
 	for _, shorten := range []func(){
 		func() { d.CountedCallers = nil },
 		func() { d.Counted = nil },
-		func() { d.Usage = fold(d.Usage, 500, func(u *wire.Usage) { u.Rule, u.Name = config.MaxCosts, "" }) },
+		func() { d.Usage = fold(d.Usage, 500, func(u *wire.Usage) { u.Rule, u.Name = wire.NoRule, "" }) },
 		func() { d.Callers = nil },
 		func() {
 			d.Usage = fold(d.Usage, 500, func(u *wire.Usage) {
-				*u = wire.Usage{Provider: wire.OtherCallers, Account: wire.OtherCallers, Plan: u.Plan, Rule: config.MaxCosts, Amounts: u.Amounts}
+				*u = wire.Usage{Provider: wire.OtherCallers, Account: wire.OtherCallers, Plan: u.Plan, Rule: wire.NoRule, Amounts: u.Amounts}
 			})
 		},
 	} {

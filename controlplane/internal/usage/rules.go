@@ -1,6 +1,7 @@
 package usage
 
 import (
+	"math"
 	"slices"
 
 	"apiproxy.internal/shared/config"
@@ -36,8 +37,11 @@ func (r Rules) Name(all []wire.Usage) (changed bool) {
 	return changed
 }
 
-// removed is the index of a rule whose place another one has.
-const removed = config.MaxCosts + 1
+// These stand in place of an index, and sort after all indexes.
+const (
+	unmatched = math.MaxInt - 1
+	removed   = math.MaxInt
+)
 
 // index is where a row's rule is now.
 func (r Rules) index(u wire.Usage) int {
@@ -45,10 +49,12 @@ func (r Rules) index(u wire.Usage) int {
 	if i := slices.Index(names, name); i >= 0 {
 		return i
 	}
-	if name == config.PushedRule {
+	switch {
+	case name == config.PushedRule:
 		return len(names) // after the rules, however many there were
-	}
-	if name != "" && u.Rule < len(names) {
+	case name == "" && u.Rule == wire.NoRule:
+		return unmatched
+	case name != "" && names != nil:
 		return removed
 	}
 	return u.Rule

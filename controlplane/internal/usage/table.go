@@ -233,7 +233,7 @@ func (g group) row(q Query, sums []sum, factor float64) Row {
 	}
 	switch {
 	case q.By != ByCost:
-	case g.rule == config.MaxCosts && g.ruleName != config.PushedRule:
+	case g.rule == unmatched:
 		r.Key += "/none"
 	case g.rule == removed:
 		r.Key += "/removed/" + g.ruleName

@@ -126,7 +126,7 @@ func (l *Ledger) Report(now time.Time, incarnation string, usage []wire.Usage) {
 
 func (d *day) add(key row, more wire.Amounts) {
 	if _, found := d.rows[key]; !found && len(d.rows) >= maxRows {
-		key.rule, key.name = config.MaxCosts, ""
+		key.rule, key.name = wire.NoRule, ""
 	}
 	d.rows[key] = d.rows[key].Plus(more)
 	d.changes++

@@ -24,7 +24,7 @@ import (
 // The rules:
 //  1. Every request is served, and waits no longer than the manual says.
 //  2. After each calm, the status lists no problem. The chat gets no message.
-//  3. The totals of days and months equal the provider's, and no unit is unaccounted.
+//  3. The totals of days and months and each usage report equal the provider's, and no unit is unaccounted.
 //  4. Goroutines, the heap and the stored bytes do not grow from night to night.
 const (
 	// usualWait covers the provider's latency for a head and for the request, and some messages.
@@ -125,6 +125,7 @@ func (r *run) checkNotification(_ http.ResponseWriter, request *http.Request) {
 // inspect pauses the traffic, so that both sides have counted everything.
 func (r *run) inspect() {
 	r.enter(paused)
+	r.subscribe()
 	time.Sleep(15 * time.Second) // virtual
 	doc := r.checkStatus()
 	for _, usage := range r.fake.Usage(false) {
@@ -152,6 +153,7 @@ func (r *run) inspect() {
 			}
 		}
 	}
+	r.checkUsage()
 	r.measure(doc)
 }
 

@@ -20,6 +20,7 @@ import (
 	"apiproxy.internal/dataplane/node"
 	"apiproxy.internal/loadtest/e2e"
 	"apiproxy.internal/loadtest/fakeprovider"
+	"apiproxy.internal/loadtest/fakeprovider/sockets"
 	"apiproxy.internal/loadtest/internal/cluster"
 	"apiproxy.internal/loadtest/internal/rig"
 	"apiproxy.internal/loadtest/internal/seeded"
@@ -119,10 +120,11 @@ func (r *run) begin() {
 	if r.plans != nil {
 		rig.Must(r.t, r.fake.Subscribe(true, r.plans...))
 	}
-	r.upstream = e2e.NewServer(r.t, http.HandlerFunc(func(w http.ResponseWriter, req *http.Request) {
+	feed := sockets.Feed(func(cost int) { r.fake.Charge("alchemy/default", config.Units(cost)*config.Unit) })
+	r.upstream = e2e.NewServer(r.t, feed.Beside(http.HandlerFunc(func(w http.ResponseWriter, req *http.Request) {
 		r.fake.Handler().ServeHTTP(w, req)
 		time.Sleep(latency) // virtual; the response is still in the server's buffer
-	}))
+	})))
 	r.path = filepath.Join(r.t.TempDir(), "config.yaml")
 	tokenFile := filepath.Join(r.t.TempDir(), "app-token")
 	rig.Must(r.t, os.WriteFile(tokenFile, []byte(appToken), 0o600))

@@ -18,6 +18,7 @@ func (r *run) judge() {
 	r.judgeBill()
 	r.judgeChangedLimits()
 	r.judgeOverhead()
+	r.judgeUsage()
 }
 
 // judgeBill is the first rule: the provider's bill stays within the manual's bound.

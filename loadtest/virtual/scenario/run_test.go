@@ -15,6 +15,7 @@ import (
 	"apiproxy.internal/dataplane/node"
 	"apiproxy.internal/loadtest/e2e"
 	"apiproxy.internal/loadtest/fakeprovider/meter"
+	"apiproxy.internal/loadtest/fakeprovider/sockets"
 	"apiproxy.internal/loadtest/internal/cluster"
 	"apiproxy.internal/loadtest/internal/seeded"
 	"apiproxy.internal/shared/host/hosttest"
@@ -57,6 +58,8 @@ type run struct {
 	failure   faultKind     // The provider has this fault now.
 	writes    map[int64]int // These went to the store, by the second.
 	messages  map[int64]int // These came from nodes, by the second.
+
+	billedOnSockets int // It is not in bill, because it follows all other traffic.
 }
 
 // exchange is a request with its result.
@@ -114,7 +117,7 @@ func newRun(t *testing.T, s scenario, started time.Time, dir string) *run {
 }
 
 func (r *run) start() {
-	r.provider = e2e.NewServer(r.t, http.HandlerFunc(r.provide))
+	r.provider = e2e.NewServer(r.t, sockets.Feed(r.billSocket).Beside(http.HandlerFunc(r.provide)))
 	yaml := r.yaml()
 	r.Note("%d nodes, connect %v, latency %v, delay to NATS %v, counters %v late\n%s", r.nodes, r.connect, r.latency, r.natsDelay, r.plan.countsLate, yaml)
 	if r.nodes == 0 {

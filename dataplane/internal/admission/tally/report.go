@@ -72,9 +72,12 @@ func (b *Book) read(each func(s *Share, total wire.Amounts)) (all []wire.Usage) 
 			if amounts == (wire.Amounts{}) {
 				continue
 			}
-			u := wire.Usage{Provider: t.provider, Account: t.account, Plan: t.plan, Rule: config.MaxCosts}
+			u := wire.Usage{Provider: t.provider, Account: t.account, Plan: t.plan, Rule: wire.NoRule}
 			if rule < len(t.names) {
 				u.Rule, u.Name = rule, t.names[rule]
+			}
+			if u.Name == config.PushedRule {
+				u.Rule = wire.PushedRule
 			}
 			place, listed := places[u]
 			if !listed {
