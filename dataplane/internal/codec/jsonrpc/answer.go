@@ -85,6 +85,11 @@ func (b *Batch) ParseAnswer(body []byte, answers []Answer) (refused bool, err er
 		if refusal := lookup(v, "error"); len(refusal) > 0 && refusal[0] == '{' && Anonymous(v) {
 			return true, nil
 		}
+		// Some providers answer a batch of one without the array.
+		if a, place, ok := b.identify(v, 0); ok && expected == 1 {
+			answers[place] = a
+			return false, nil
+		}
 		return false, ErrAnswer
 	case v[0] != '[' || !b.IsArray:
 		return false, ErrAnswer
