@@ -1,6 +1,7 @@
 package clients
 
 import (
+	"bytes"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -52,7 +53,7 @@ func (c *modelCall) text() string {
 // input is the input tokens, with those of the message's framing.
 func (c *modelCall) input() int { return 11 + len(c.prompt) + c.pixelTokens }
 
-func (c *modelCall) statesUsage() bool { return c.ending == plain || c.ending == streamed }
+func (c *modelCall) statesUsage() bool { return c.ending != stopped && c.ending != errorEvent }
 
 // vocabularies have the tokens of prose, of technical prose, of code and of Chinese, from under
 // three to over five bytes a token.
@@ -91,6 +92,9 @@ func (m *billingMock) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	number, _ := strconv.Atoi(string(match[1]))
 	c := m.calls[number]
 	format := formatOf(c)
+	if c.ending == noUsage && !bytes.Contains(body, []byte(`"include_usage":true`)) {
+		format.end = slices.Delete(format.end, 1, 2)
+	}
 	if c.ending != errorEvent {
 		m.mu.Lock()
 		c.billed += c.input() + len(c.output)
@@ -162,10 +166,7 @@ func chatFormat(c *modelCall) responseFormat {
 	const chunk = `{"id":"chatcmpl-B9MHDbslfkBeAs8l4bebGdFOJ6PeG","object":"chat.completion.chunk","created":1741570283,"model":"gpt-4o-2024-08-06",` +
 		`"system_fingerprint":"fp_44709d6fcb","choices":[%s],"usage":%s,"obfuscation":"r4N7vQ2m"}`
 	usage := fmt.Sprintf(`{"prompt_tokens":%d,"completion_tokens":%d,"total_tokens":%d}`, c.input(), len(c.output), c.input()+len(c.output))
-	end := []string{fmt.Sprintf(chunk, `{"index":0,"delta":{},"finish_reason":"stop"}`, "null")}
-	if c.ending != noUsage {
-		end = append(end, fmt.Sprintf(chunk, "", usage))
-	}
+	end := []string{fmt.Sprintf(chunk, `{"index":0,"delta":{},"finish_reason":"stop"}`, "null"), fmt.Sprintf(chunk, "", usage)}
 	return responseFormat{
 		whole:          `{"id":"chatcmpl-1","object":"chat.completion","choices":[{"index":0,"message":{"role":"assistant","content":` + quoted(c.output) + `}}],"usage":` + usage + `}`,
 		failure:        `{"error":{"message":"The server had an error while processing your request.","type":"server_error","param":null,"code":null}}`,

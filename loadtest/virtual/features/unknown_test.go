@@ -4,14 +4,12 @@ import (
 	"context"
 	"fmt"
 	"net/http"
-	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
 
 	"apiproxy.internal/loadtest/e2e"
 	"apiproxy.internal/loadtest/internal/rig"
-	"apiproxy.internal/shared/config"
 )
 
 // onOneOrThreeNodes runs a test on a standalone node, and on three nodes with a controller.
@@ -79,46 +77,4 @@ func TestEachGETWithoutALifetimeReachesTheProvider(t *testing.T) {
 			t.Errorf("six polls have taken %d jobs", jobs.Load())
 		}
 	})
-}
-
-func TestBudgetRefusesAChatStreamWithoutUsage(t *testing.T) {
-	const token = "the-token-of-the-team-with-a-budget"
-	for preset, path := range map[string]string{
-		"openai": "/chat/completions", "anthropic": "/v1/chat/completions", "gemini": "/v1beta/openai/chat/completions",
-	} {
-		onOneOrThreeNodes(t, preset, func(t *testing.T, start func(string) *e2e.Cluster) {
-			var billed atomic.Int64
-			model := e2e.NewServer(t, http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-				billed.Add(2020)
-				w.Header().Set("Content-Type", "text/event-stream")
-				fmt.Fprint(w, "data: {\"usage\":{\"prompt_tokens\":10,\"completion_tokens\":2010,\"total_tokens\":2020}}\n\ndata: [DONE]\n\n")
-			}))
-			c := start(fmt.Sprintf(`proxy: {unknown_callers: allow}
-providers: {api: {preset: %s, upstream: %q, auth: {value_env: ALCHEMY_API_KEY}}}
-callers: {team: {tokens: [{sha256: %q}], budgets: {api: {all: {limit: 20k, per: 8000h}}}}}`, preset, model.URL, config.HashedToken("", token).SHA256))
-			urls := c.URLs("/api" + path)
-			chat := func(i int, members string, header ...string) e2e.Answer {
-				header = append(header, "Content-Type", "application/json")
-				answer, err := c.Client.Try(http.MethodPost, urls[i%len(urls)], `{"max_tokens":100,`+members+`}`, header...)
-				rig.Must(t, err)
-				return answer
-			}
-			asTeam, long := []string{"Authorization", "Bearer " + token}, `"messages":"`+strings.Repeat("word ", 20_000)+`",`
-			for i, members := range []string{`"stream":true`, `"stream":true,"stream_options":{"include_usage":false}`, long + `"stream":true`} {
-				if a := chat(i, members, asTeam...); a.Status != http.StatusForbidden || !strings.Contains(a.Body, "set stream_options.include_usage to true") {
-					t.Errorf("%.80s: got %d %s", members, a.Status, a.Body)
-				}
-			}
-			for i := range 15 {
-				chat(i, `"stream":true,"stream_options":{"include_usage":true}`, asTeam...)
-				time.Sleep(2 * time.Second) // virtual
-			}
-			if got := billed.Load(); got != 20_200 {
-				t.Errorf("%d tokens are billed, want the budget and the rest of one request", got)
-			}
-			if a := chat(0, `"stream":true`); a.Status != http.StatusOK {
-				t.Errorf("a caller without a budget got %d %s", a.Status, a.Body)
-			}
-		})
-	}
 }

@@ -20,6 +20,7 @@ type bodies struct {
 	rates             []rates // by rule
 	errors            []int   // paths in the response that only an error has
 	eventType         int     // the path in the response that may say "error"
+	readsChatUsage    bool    // a quantity is in the usage of OpenAI's completions
 }
 
 type quantity struct {
@@ -46,6 +47,7 @@ func compileBodies(plan *config.Plan) *bodies {
 	b, names := &bodies{rates: make([]rates, NoRule+1)}, plan.QuantityNames()
 	for _, name := range names {
 		c, q := plan.Quantities[name], quantity{}
+		b.readsChatUsage = b.readsChatUsage || slices.ContainsFunc(slices.Concat(c.At, c.Sum), isChatUsage)
 		for _, path := range c.At {
 			q.stated = append(q.stated, b.response.Add(path))
 		}
@@ -100,6 +102,13 @@ func isGenerated(plan *config.Plan, stated, asked []string) bool {
 
 // ReadsBodies reports whether any price depends on a body.
 func (m *Matcher) ReadsBodies() bool { return m != nil && m.bodies != nil }
+
+// ReadsChatUsage reports whether a price depends on what a chat stream states only on request.
+func (m *Matcher) ReadsChatUsage() bool { return m.ReadsBodies() && m.bodies.readsChatUsage }
+
+func isChatUsage(path string) bool {
+	return path == "usage.prompt_tokens" || path == "usage.completion_tokens" || path == "usage.total_tokens"
+}
 
 // ReadsBody reports whether the price of this request may depend on one.
 func (r Request) ReadsBody() bool {
