@@ -35,6 +35,7 @@ func TestStoredPlanWithoutTheRulesOnStreamsIsOutdated(t *testing.T) {
 	for _, name := range []string{"openai", "anthropic", "gemini"} {
 		doc := mustParse(t, "providers: {api: {preset: "+name+"}}")
 		doc.Plans[name].Costs = slices.DeleteFunc(slices.Clone(doc.Plans[name].Costs), isOnStreams)
+		doc.Plans[name].Signals = nil // They are newer than that version.
 		if got := doc.OutdatedPlans(); !slices.Equal(got, []string{name}) {
 			t.Fatalf("%s: outdated are %v", name, got)
 		}

@@ -52,7 +52,11 @@ func (d *Document) AdoptPresets(presets map[string]string) (doc *Document, warni
 			warnings = append(warnings, w)
 		}
 	}
-	doc, _, err = d.ParseRevised(tree.with("providers", providers).appendJSON(nil))
+	tree = tree.with("providers", providers)
+	for name, version := range versions {
+		tree = withPresetZone(tree, name, version.name)
+	}
+	doc, _, err = d.ParseRevised(tree.appendJSON(nil))
 	if err != nil {
 		return nil, nil, withoutLines(err)
 	}

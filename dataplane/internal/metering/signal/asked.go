@@ -19,9 +19,9 @@ type Asked struct {
 var nothing = &Asked{}
 
 // has reports whether the words of a pattern may have come from the request: all of them
-// stand in it, whichever way it is encoded.
+// stand in it, whichever way it is encoded. The pattern "*" has no words to echo.
 func (a *Asked) has(words glob.Pattern) bool {
-	if a == nothing {
+	if a == nothing || words == nil {
 		return false
 	}
 	for _, w := range words {

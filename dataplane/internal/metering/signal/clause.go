@@ -35,7 +35,7 @@ func (m *Matcher) compile(conditions []config.Condition) (all []clause) {
 
 func (m *Matcher) holds(s *Signal, a *Answer, b *body) bool {
 	for _, c := range s.all {
-		if !m.fits(c, a, b, &a.Asked) || (c.json != nil && isExecutionError(b.text)) {
+		if !m.fits(c, a, b, &a.Asked) {
 			return false
 		}
 	}
@@ -44,7 +44,7 @@ func (m *Matcher) holds(s *Signal, a *Answer, b *body) bool {
 			return false
 		}
 	}
-	return true
+	return !slices.ContainsFunc(s.all, func(c clause) bool { return c.json != nil }) || !isExecutionError(b.text)
 }
 
 func (m *Matcher) fits(c clause, a *Answer, b *body, asked *Asked) bool {

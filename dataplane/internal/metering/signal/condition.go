@@ -62,14 +62,12 @@ func (c *condition) fitsJSON(text []byte, asked *Asked) bool {
 	switch {
 	case v == nil:
 		return false
+	case string(v) == "null", string(v) == `""`: // Successes have these where errors have a message, so "*" must not fit.
+		return slices.ContainsFunc(c.patterns, func(p glob.Pattern) bool { return p != nil && p.Matches(bytes.Trim(v, `"`)) })
 	case v[0] != '"':
 		return c.fits(v, nothing)
 	}
 	v = v[1 : len(v)-1]
-	isCode := len(v) > 0 && len(bytes.Trim(v, "0123456789")) == 0
-	if isCode && slices.ContainsFunc(c.patterns, func(p glob.Pattern) bool { return p == nil }) {
-		return true // The pattern "*" fits a number also in quotes.
-	}
 	if bytes.IndexByte(v, '\\') >= 0 {
 		v = unescape(nil, v)
 	}

@@ -76,9 +76,18 @@ type Matcher struct {
 	marks [][]byte
 }
 
-// Compile prepares the signals of a plan, behind those of its provider; nil if there are none.
-func Compile(plan *config.Plan, first ...config.Signal) *Matcher {
-	signals := slices.Concat(first, plan.Signals)
+// Compile prepares the signals of a plan, behind those of its provider; nil if there are none. A provider's
+// pending for status 200 comes last: it describes the form of any error, and the plan may know which one it is.
+func Compile(plan *config.Plan, ofProvider ...config.Signal) *Matcher {
+	var first, last []config.Signal
+	for _, s := range ofProvider {
+		if s.Status == 200 && s.Means == config.MeansPending {
+			last = append(last, s)
+		} else {
+			first = append(first, s)
+		}
+	}
+	signals := slices.Concat(first, plan.Signals, last)
 	if len(signals) == 0 {
 		return nil
 	}
