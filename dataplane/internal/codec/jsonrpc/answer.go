@@ -85,8 +85,8 @@ func (b *Batch) ParseAnswer(body []byte, answers []Answer) (refused bool, err er
 		if refusal := lookup(v, "error"); len(refusal) > 0 && refusal[0] == '{' && Anonymous(v) {
 			return true, nil
 		}
-		// Some providers answer a batch of one without the array.
-		if a, place, ok := b.identify(v, 0); ok && expected == 1 {
+		// Some providers answer a batch of one without the array. If the caller wrote it, that passes as it is.
+		if a, place, ok := b.identify(v, 0); ok && expected == 1 && b.Own {
 			answers[place] = a
 			return false, nil
 		}

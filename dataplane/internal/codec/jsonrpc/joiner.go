@@ -13,6 +13,9 @@ type Joiner struct {
 	ids    [][]byte // the caller's, by place; nil if no response is expected, or no further one
 	stored []byte   // the responses to the calls that were not sent, each behind a comma
 
+	mayBeBare bool // One response is expected, which some providers send without the array.
+	isBare    bool
+
 	depth             int
 	inString, escaped bool
 	ended             bool
@@ -35,7 +38,7 @@ const maxOwnID = 64
 
 // NewJoiner is for the response to AppendRequest. answers has the results of the calls that are not Asked.
 func (b *Batch) NewJoiner(answers []Answer) *Joiner {
-	j := &Joiner{ids: make([][]byte, len(b.Calls))}
+	j := &Joiner{ids: make([][]byte, len(b.Calls)), mayBeBare: b.Expected() == 1}
 	for i := range b.Calls {
 		if c := &b.Calls[i]; c.Asked {
 			j.ids[i] = c.ID
@@ -49,6 +52,9 @@ func (b *Batch) NewJoiner(answers []Answer) *Joiner {
 // Append appends the next piece of the provider's response in the caller's form.
 func (j *Joiner) Append(dst, piece []byte) (_ []byte, err error) {
 	for _, c := range piece {
+		if j.depth == 0 && c == '{' && j.mayBeBare && !j.ended {
+			dst, j.depth, j.isBare = append(dst, '['), inArray, true
+		}
 		if j.depth > inArray && len(j.element) < maxLooseError {
 			j.element = append(j.element, c)
 		}
@@ -67,6 +73,12 @@ func (j *Joiner) Append(dst, piece []byte) (_ []byte, err error) {
 			}
 		}
 		dst = append(dst, c)
+		if j.isBare && j.depth == inArray {
+			j.isBare = false
+			if dst, err = j.Append(dst, []byte{']'}); err != nil {
+				return dst, err
+			}
+		}
 	}
 	return dst, nil
 }
