@@ -86,7 +86,7 @@ func (b *Batch) ParseAnswer(body []byte, answers []Answer) (refused bool, err er
 			return true, nil
 		}
 		// Some providers answer a batch of one without the array. If the caller wrote it, that passes as it is.
-		if a, place, ok := b.identify(v, 0); ok && expected == 1 && b.Own {
+		if a, place, ok := b.identify(v, 0); ok && expected == 1 && (b.Own || len(b.Calls) > 1) {
 			answers[place] = a
 			return false, nil
 		}

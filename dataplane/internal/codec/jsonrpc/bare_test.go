@@ -21,6 +21,11 @@ func TestBareResponseToABatchOfOneIsJoined(t *testing.T) {
 		if err != nil || string(streamed) != "["+own+","+stored+"]" {
 			t.Errorf("streamed: %s, %v", streamed, err)
 		}
+		b.Own = false // The part of a split batch has the caller's ids.
+		if _, err = b.ParseAnswer([]byte(own), make([]Answer, 2)); err != nil {
+			t.Errorf("as a part: %v", err)
+		}
+		b.Own = true
 		_, err = b.ParseAnswer([]byte(response), answers)
 		if held := b.AppendAnswers(nil, answers); err != nil || string(held) != "["+stored+","+own+"]" {
 			t.Errorf("held: %s, %v", held, err)
