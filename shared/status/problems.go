@@ -55,7 +55,7 @@ func (d *Document) FindProblems() []Problem {
 	f.findTokensFile()
 	f.findEscapableCallers()
 	f.findAvoidableCosts()
-	f.add("plan_without_prices", d.PlansWithoutPrices)
+	f.providers("plan_not_set", func(p *Provider) bool { return p.LacksPlan && p.Credential == KeyOK })
 	f.findAdoptable()
 	for i := range f.found {
 		if f.found[i].stopsProvider(d) {
