@@ -2,6 +2,8 @@ package httpapi
 
 import (
 	"context"
+	"regexp"
+	"strings"
 	"time"
 
 	"apiproxy.internal/shared/config"
@@ -76,7 +78,26 @@ func (s *Server) readPurge(ctx context.Context) (p Purge, err error) {
 	if problems := current.Config.CheckPurge(p.Provider, p.Prefix, p.Exact); len(problems) > 0 {
 		return p, invalid(problems...)
 	}
-	// Nodes take a token out of the cache key, so the masked target matches the same responses.
-	p.Prefix, p.Exact = s.hideTokens(callOf(ctx), p.Prefix), s.hideTokens(callOf(ctx), p.Exact)
+	p.Prefix, p.Exact = s.withoutTokens(callOf(ctx), p.Prefix), s.withoutTokens(callOf(ctx), p.Exact)
 	return p, nil
+}
+
+// queryParameter matches a parameter with the separator before it.
+var queryParameter = regexp.MustCompile(`[&;][^&;]*`)
+
+// withoutTokens removes the parameters that have a token, as nodes do for the cache key. A purge is
+// stored and logged, so it must not keep them.
+func (s *Server) withoutTokens(c *call, target string) string {
+	path, query, hasQuery := strings.Cut(target, "?")
+	path = s.hideTokens(c, path)
+	kept := queryParameter.ReplaceAllStringFunc("&"+query, func(parameter string) string {
+		if strings.HasPrefix(parameter[1:], "proxy_token=") || s.hideTokens(c, parameter) != parameter {
+			return ""
+		}
+		return parameter
+	})
+	if !hasQuery || kept == "" {
+		return path
+	}
+	return path + "?" + kept[1:]
 }

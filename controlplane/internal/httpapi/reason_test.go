@@ -53,7 +53,7 @@ func TestTokensInOtherTextAreMasked(t *testing.T) {
 		exact := s.purge
 		s.do(t, "POST", "/api/v1/cache/purge", `{"prefix":"/zerion/`+token+`/"}`)
 		stored := fmt.Sprint(s.do(t, "GET", "/api/v1/config/revisions", "").body, s.log.String(), exact, s.purge)
-		for _, want := range []string{"ci redacted", "/callers/redacted/disable", "/zerion/a?proxy_token=redacted&b=1", "/zerion/redacted/"} {
+		for _, want := range []string{"ci redacted", "/callers/redacted/disable", "/zerion/a?b=1", "/zerion/redacted/"} {
 			if !strings.Contains(stored, want) || strings.Contains(stored, token) {
 				t.Fatalf("want %q and no token in %s", want, stored)
 			}

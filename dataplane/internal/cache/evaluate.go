@@ -43,6 +43,9 @@ func (r *Rules) Evaluate(m *Meta, w *Directives, now int64) Evaluation {
 	j := Evaluation{Kept: max(0, now-m.Stored) + r.Jumps.Since(m.Stored)}
 	j.Age = m.InitialAge + j.Kept
 	j.TTL = m.Lifetime - j.Age
+	if m.Outdated {
+		j.TTL = min(j.TTL, -1)
+	}
 	if !r.mayReuse(m, w) {
 		j.Use = Questioned
 		return j
@@ -58,14 +61,21 @@ func (r *Rules) mayReuse(m *Meta, w *Directives) bool {
 	return r.Mode != Off && (!r.KnowsCaller(w) || m.ForEveryone)
 }
 
-func use(m *Meta, w *Directives, j *Evaluation) Use {
+// demandsNewer reports whether the request's directives rule the copy out.
+func demandsNewer(m *Meta, w *Directives, j *Evaluation) bool {
 	switch {
-	case m.NoCache, w.NoCache: // §5.2.2.4, §5.2.1.4
-		return Questioned
+	case w.NoCache: // §5.2.1.4
+		return true
 	case w.maxAge != absent && j.Age > second*w.maxAge && !(m.Immutable && w.maxAge == 0 && j.TTL > 0):
 		// §5.2.1.1. A plain reload asks with max-age=0, which immutable answers (RFC 8246 §2).
-		return Questioned
-	case w.minFresh != absent && j.TTL < second*w.minFresh: // §5.2.1.3
+		return true
+	}
+	return w.minFresh != absent && j.TTL < second*w.minFresh // §5.2.1.3
+}
+
+func use(m *Meta, w *Directives, j *Evaluation) Use {
+	switch {
+	case m.NoCache, m.Outdated, demandsNewer(m, w, j): // §5.2.2.4
 		return Questioned
 	case j.TTL > 0: // §4.2
 		return Fresh
@@ -86,10 +96,10 @@ func use(m *Meta, w *Directives, j *Evaluation) Use {
 // fallback: no directive of the answer forbids it, and the copy is fresh, or no
 // older than twice the configured freshness, or within that freshness after its
 // last ordinary use, or no staler than stale-if-error allows
-// (§4.2.4, RFC 5861 §4). What the request would have liked does not
-// matter then: a labelled copy is better than none.
+// (§4.2.4, RFC 5861 §4). A request that demands newer data gets no copy, unless
+// its own stale-if-error allows one.
 func (r *Rules) fallback(m *Meta, w *Directives, j *Evaluation) bool {
-	if m.NoCache {
+	if m.NoCache || (w.ifError <= 0 && demandsNewer(m, w, j)) {
 		return false
 	}
 	if j.TTL > 0 {
@@ -98,13 +108,16 @@ func (r *Rules) fallback(m *Meta, w *Directives, j *Evaluation) bool {
 	if m.MustRevalidate {
 		return false
 	}
+	if w.ifError != absent {
+		return -j.TTL <= second*w.ifError
+	}
 	if j.Kept <= 2*int64(r.TTL) {
 		return true
 	}
 	if !w.IsCall && j.Age <= r.servedAge(m, w)+int64(r.TTL) {
 		return true
 	}
-	return -j.TTL <= max(m.IfError, second*w.ifError)
+	return -j.TTL <= m.IfError
 }
 
 // HasValidator reports whether a 304 can be asked for with these stored fields.

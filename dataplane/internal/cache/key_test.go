@@ -400,7 +400,7 @@ func TestHeadRoundTrip(t *testing.T) {
 		n := rapid.Int64()
 		flag := rapid.Bool()
 		m := Meta{rapid.IntRange(100, 999).Draw(t, "status"), n.Draw(t, "stored"), n.Draw(t, "age"), n.Draw(t, "lifetime"), n.Draw(t, "swr"), n.Draw(t, "sie"),
-			flag.Draw(t, "no-cache"), flag.Draw(t, "must"), flag.Draw(t, "immutable"), flag.Draw(t, "all"), Stamp{rapid.Uint64Range(0, 1).Draw(t, "stamp")}}
+			flag.Draw(t, "no-cache"), flag.Draw(t, "must"), flag.Draw(t, "immutable"), flag.Draw(t, "all"), flag.Draw(t, "outdated"), Stamp{rapid.Uint64Range(0, 1).Draw(t, "stamp")}}
 		fields := []http1.Field{{Name: []byte("A"), Value: []byte("1")}, {Name: []byte("b"), Value: []byte("")}}
 		head := AppendHead(nil, &m, fields)
 		got, block, ok := ParseHead(head)

@@ -23,6 +23,9 @@ type Meta struct {
 	// ForEveryone says that requests with an Authorization that the provider
 	// sees may be answered too (§3.5).
 	ForEveryone bool
+	// Outdated says that the node may have missed a write to the resource. The copy then only
+	// stands in for the provider, as a stale one does.
+	Outdated bool
 
 	Stamp Stamp
 }
@@ -50,6 +53,7 @@ const (
 	flagImmutable
 	flagForEveryone
 	flagStamp
+	flagOutdated
 )
 
 // AppendHead appends what is stored before the body: the meta data and the fields as
@@ -65,6 +69,7 @@ func AppendHead(dst []byte, m *Meta, fields []http1.Field) []byte {
 	set(flagMustRevalidate, m.MustRevalidate)
 	set(flagImmutable, m.Immutable)
 	set(flagForEveryone, m.ForEveryone)
+	set(flagOutdated, m.Outdated)
 	set(flagStamp, m.Stamp != Stamp{})
 	little := binary.LittleEndian
 	dst = little.AppendUint16(dst, uint16(m.Status))
@@ -119,6 +124,7 @@ func ParseHead(head []byte) (m Meta, block []byte, ok bool) {
 		MustRevalidate: flags&flagMustRevalidate != 0,
 		Immutable:      flags&flagImmutable != 0,
 		ForEveryone:    flags&flagForEveryone != 0,
+		Outdated:       flags&flagOutdated != 0,
 	}
 	if block = head[metaSize:]; flags&flagStamp == 0 {
 		return m, block, true
@@ -130,6 +136,12 @@ func ParseHead(head []byte) (m Meta, block []byte, ok bool) {
 		m.Stamp[i] = little.Uint64(block[len(stampMark)+8*i:])
 	}
 	return m, block[stampSize:], true
+}
+
+// Outdate sets Meta.Outdated in a head of AppendHead.
+func Outdate(head []byte) {
+	little := binary.LittleEndian
+	little.PutUint16(head[2:], little.Uint16(head[2:])|flagOutdated)
 }
 
 // ReadAt is when the provider has read the data, at the earliest.

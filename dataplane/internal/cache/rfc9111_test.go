@@ -235,7 +235,7 @@ func TestRFC9111_3_5_Authorization(t *testing.T) {
 			"Cache-Control: public":             Stored,
 			"Cache-Control: s-maxage=60":        Stored,
 			"Cache-Control: s-maxage=0":         Useless,
-			"Cache-Control: must-revalidate":    Stored,
+			"Cache-Control: must-revalidate":    NotShared,
 			"Cache-Control: public, private":    Private,
 			"Cache-Control: public, no-store":   NoStore,
 			"Cache-Control: public, max-age=60": Stored,
@@ -262,7 +262,7 @@ func TestRFC9111_3_5_Authorization(t *testing.T) {
 		"Cache-Control: max-age=60":  Questioned,
 		"Cache-Control: public":      Fresh,
 		"Cache-Control: s-maxage=60": Fresh,
-		"Cache-Control: max-age=60, must-revalidate":              Fresh,
+		"Cache-Control: max-age=60, must-revalidate":              Questioned,
 		"Cache-Control: public, max-age=60|Vary: Authorization":   Questioned,
 		"Cache-Control: public, max-age=60|Vary: a,authorization": Questioned,
 	} {
@@ -569,9 +569,11 @@ func TestRFC5861_4_StaleIfError(t *testing.T) {
 		{"Cache-Control: max-age=500", "", 560},
 		{"Cache-Control: max-age=500|Age: 100", "", 460},
 		{"Cache-Control: max-age=100, stale-while-revalidate=50", "", 210},
-		// Whatever the request would have liked better.
-		{"", "Cache-Control: no-cache", 120},
-		{"", "Cache-Control: max-age=1, min-fresh=500", 120},
+		// No longer than the request allows.
+		{"", "Cache-Control: max-age=90", 90},
+		{"", "Cache-Control: min-fresh=20", 40},
+		{"Cache-Control: max-age=100, stale-if-error=70", "Cache-Control: stale-if-error=5", 105},
+		{"", "Cache-Control: no-cache, stale-if-error=10", 70},
 	} {
 		m := stored(t, &byDefault, tc.stored)
 		for after, want := range map[int64]bool{0: true, tc.until: true, tc.until + 1: false} {

@@ -25,7 +25,7 @@ func TestAnswerForOneAuthorization(t *testing.T) {
 	}
 }
 
-// With cache_mode rfc9111 and no key, nothing but Vary tells requests for one target apart,
+// For a public response, nothing but Vary tells requests for one target apart,
 // and what it selects is stored side by side.
 func TestVaryAloneSelects(t *testing.T) {
 	c := newCachedBench(t, func(doc *config.Document) {
@@ -33,13 +33,13 @@ func TestVaryAloneSelects(t *testing.T) {
 		api.CacheMode, api.Auth = config.CacheRFC9111, config.Auth{Type: config.AuthNone}
 		doc.Providers["api"] = api
 	})
-	c.answer(reply("200 OK", "any", "Cache-Control: max-age=60"))
+	c.answer(reply("200 OK", "any", "Cache-Control: public, max-age=60"))
 	c.want(request("GET /api/x", "X-Correlation-Id: 1"), 200, "any", miss, 1)
 	c.want(request("GET /api/x", "X-Correlation-Id: 2", "Accept: b"), 200, "any", hit, 1)
 	c.want(request("HEAD /api/x", "X-Correlation-Id: 3"), 200, "", hit, 1)
 
 	for i, language := range []string{"en", "de"} {
-		c.answer(reply("200 OK", language, "Cache-Control: max-age=60", "Vary: Accept-Language", `ETag: "`+language+`"`))
+		c.answer(reply("200 OK", language, "Cache-Control: public, max-age=60", "Vary: Accept-Language", `ETag: "`+language+`"`))
 		why := miss
 		if i > 0 {
 			why = "api-proxy; fwd=vary-miss; stored"
@@ -51,7 +51,7 @@ func TestVaryAloneSelects(t *testing.T) {
 
 	// One that is confirmed stays where it is found.
 	c.skip(61 * time.Second)
-	c.answer("HTTP/1.1 304 Not Modified\r\nCache-Control: max-age=100\r\n\r\n")
+	c.answer("HTTP/1.1 304 Not Modified\r\nCache-Control: public, max-age=100\r\n\r\n")
 	c.want(request("GET /api/y", "Accept-Language: en"), 200, "en", "api-proxy; fwd=stale; fwd-status=304; stored", 4)
 	c.want(request("GET /api/y", "Accept-Language: en"), 200, "en", hit, 4)
 
@@ -216,7 +216,7 @@ func TestCopyThatNeedsNoQuestionWhileHalfOpen(t *testing.T) {
 		"the caller takes a stale one":  {"max-age=60", "Cache-Control: max-stale", 10 * time.Minute, 200},
 		"refreshed in the background":   {"max-age=60, stale-while-revalidate=3600", "User-Agent: x", 10 * time.Minute, 200},
 		"stale":                         {"max-age=60, stale-if-error=3600", "User-Agent: x", 10 * time.Minute, 0},
-		"fresh, but the caller doubts":  {"max-age=3600", "Cache-Control: no-cache", time.Minute, 0},
+		"fresh, but the caller doubts":  {"max-age=3600", "Cache-Control: no-cache", time.Minute, 429},
 		"too old for the caller's wish": {"max-age=60", "Cache-Control: max-stale=9", 10 * time.Minute, 0},
 	} {
 		for _, serve := range []bool{true, false} {

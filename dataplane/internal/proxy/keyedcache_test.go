@@ -10,7 +10,7 @@ import (
 
 func TestKeyedResponseStaysWithItsHeaders(t *testing.T) {
 	for control, wantPaid := range map[string]int{
-		"max-age=60": 2, "public, max-age=60": 1, "s-maxage=60": 1, "max-age=60, must-revalidate": 1,
+		"max-age=60": 2, "public, max-age=60": 1, "s-maxage=60": 1, "max-age=60, must-revalidate": 2,
 	} {
 		for _, mode := range []string{config.CacheDefault, config.CacheRFC9111} {
 			b := newCachedBench(t, func(doc *config.Document) {

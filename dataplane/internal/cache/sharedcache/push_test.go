@@ -84,7 +84,7 @@ func TestReplaceBesideASilentNode(t *testing.T) {
 			if m[0] == 'n' && (string(m[1+idLength:]) != "x" || s.counts.written.Load() != entries) {
 				t.Errorf("notice %q after %d writes", m, s.counts.written.Load())
 			}
-		})
+		}, func() {})
 		s.Push(key("x"), entry("items"))
 		for range entries {
 			s.Share(key("x"), entry("new"))

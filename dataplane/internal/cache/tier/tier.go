@@ -37,8 +37,9 @@ type Store interface {
 	// include this one. A node that is not connected misses them.
 	Send(ctx context.Context, to string, messages [][]byte) error
 	// Listen receives what is sent to id or to AllNodes. It is called once, before the other
-	// methods; receive must return soon.
-	Listen(id string, receive func(message []byte))
+	// methods; receive must return soon. subscribed is called whenever the subscription begins or
+	// returns, because messages may have been missed until then.
+	Listen(id string, receive func(message []byte), subscribed func())
 	// Close ends the connection. What is under way ends with an error.
 	Close()
 }

@@ -48,6 +48,9 @@ func (t *Turn) wasRequestedAfter(held *cache.Meta) bool {
 // prefersOwn reports whether this node's copy stays in place of another node's.
 func (t *Turn) prefersOwn(own *cache.Meta, head []byte, now int64) bool {
 	other, _, _ := cache.ParseHead(head)
+	if own.Outdated { // The shared cache has recorded the writes that this node has missed, so its copy is valid.
+		return own.ReadAt() > other.ReadAt()+sameResponse
+	}
 	if t.kind != &t.batch && other.ReadAt() > own.ReadAt() {
 		return !t.keeps(&other, own, now)
 	}

@@ -74,7 +74,7 @@ func TestClosedCacheConnectionIsReplaced(t *testing.T) {
 	}
 	defer s.Close()
 	var invalidations atomic.Int64
-	s.Listen("id", func([]byte) { invalidations.Add(1) })
+	s.Listen("id", func([]byte) { invalidations.Add(1) }, func() {})
 	for round := range 3 {
 		if round > 0 {
 			closeByServer(t, s.bus)

@@ -29,6 +29,8 @@ type Tier struct {
 
 	denied atomic.Bool // this server does not permit Send; it would log each attempt
 
+	subscribed atomic.Pointer[func()] // see Listen
+
 	mu    sync.Mutex
 	calls map[uint64]*call
 	last  uint64 // number of the newest call
@@ -51,6 +53,8 @@ func OpenTier(o Options) (*Tier, error) {
 	o.Connection = func(connected bool, _ string) {
 		if !connected {
 			t.denied.Store(false)
+		} else if subscribed := t.subscribed.Load(); subscribed != nil { // The library has renewed the subscriptions.
+			(*subscribed)()
 		}
 	}
 	o.Trouble = func(what string, err error) { // of all else whoever uses it learns, and the other connection tells
@@ -330,7 +334,8 @@ func claimMessage(key tier.Key, last string) nats.Msg {
 }
 
 // Listen implements tier.Store.
-func (t *Tier) Listen(id string, receive func([]byte)) {
+func (t *Tier) Listen(id string, receive func([]byte), subscribed func()) {
+	t.subscribed.Store(&subscribed)
 	for _, to := range []string{id, tier.AllNodes} {
 		t.bus.subscribe(wire.InvalidateSubject(to), func(m *nats.Msg) { receive(m.Data) })
 	}

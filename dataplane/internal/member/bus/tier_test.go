@@ -97,7 +97,7 @@ func TestOpenTierDoesNotWait(t *testing.T) {
 			t.Fatal(err)
 		}
 		runtime.Gosched() // lets the library begin an attempt, if it may
-		s.Listen("id", func([]byte) {})
+		s.Listen("id", func([]byte) {}, func() {})
 		greet()
 		s.Close()
 	}
@@ -126,7 +126,7 @@ authorization {users: [{user: admin, password: x}, {user: n, password: x, permis
 		t.Fatal(err)
 	}
 	defer s.Close()
-	s.Listen("id", func([]byte) {})
+	s.Listen("id", func([]byte) {}, func() {})
 	select {
 	case what := <-told:
 		if !strings.Contains(what, "cache.invalidate.*") {

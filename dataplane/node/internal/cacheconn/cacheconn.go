@@ -12,6 +12,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"apiproxy.internal/dataplane/internal/cache"
 	"apiproxy.internal/dataplane/internal/cache/sharedcache"
 	"apiproxy.internal/dataplane/internal/cache/tier"
 	"apiproxy.internal/dataplane/internal/cache/tier/redistier"
@@ -110,7 +111,7 @@ func (s *Conn) Apply(doc *config.Document) {
 	s.cache.Store(sharedcache.New(store, sharedcache.Options{
 		Kind: want.kind,
 		Wait: want.wait, Write: max(want.wait, want.redis.Timeout, time.Second), Clock: s.Clock,
-		Purges: s.KnownPurges, Invalidate: s.State.Invalidate, HearChain: s.hearChain, Backlog: s.clustered(),
+		Purges: s.KnownPurges, Invalidate: s.State.Invalidate, Missed: s.outdate, HearChain: s.hearChain, Backlog: s.clustered(),
 		Leaks: s.Leaks,
 		Tell:  func(isUp bool, err error) { s.sharedCacheChanged(want.kind, isUp, err) },
 	}))
@@ -145,6 +146,13 @@ func (s *Conn) sharedCacheChanged(kind string, isUp bool, err error) {
 		return
 	}
 	s.Log.Warn("the shared cache does not respond; each node uses its own, and tries again", "in", kind, "error", fmt.Sprint(err))
+}
+
+// outdate makes the node's copies stale, because it may have missed writes through other nodes.
+func (s *Conn) outdate() {
+	if entries := s.State.Cache().MarkAll(cache.Outdate); entries > 0 {
+		s.Log.Info("cached responses count as stale, because this node may have missed writes while it was disconnected from the shared cache", "entries", entries)
+	}
 }
 
 // KnownPurges are the operators' purges that the node has heard of. One that is on its own

@@ -71,7 +71,7 @@ func newPair(t *testing.T, o Options) *pair {
 	p := &pair{from: Open(o), to: Open(o)}
 	t.Cleanup(p.from.Close)
 	t.Cleanup(p.to.Close)
-	p.to.Listen("to", func(m []byte) { p.heard.Store(string(m)) })
+	p.to.Listen("to", func(m []byte) { p.heard.Store(string(m)) }, func() {})
 	return p
 }
 

@@ -229,9 +229,14 @@ func (s *Store) Claim(ctx context.Context, key tier.Key) (before tier.Claim, fai
 
 // Listen implements tier.Store. The store counts as unreachable until Redis has confirmed or
 // refused the subscription, so that no invalidation of the first responses is missed.
-func (s *Store) Listen(id string, receive func([]byte)) {
+func (s *Store) Listen(id string, receive func([]byte), subscribed func()) {
 	s.subscribing.Store(true)
-	ctx := rueidis.WithOnSubscriptionHook(s.running, func(rueidis.PubSubSubscription) { s.subscribing.Store(false) })
+	ctx := rueidis.WithOnSubscriptionHook(s.running, func(event rueidis.PubSubSubscription) {
+		if event.Kind == "subscribe" && event.Channel == s.channels+tier.AllNodes {
+			subscribed()
+			s.subscribing.Store(false)
+		}
+	})
 	s.tasks.Go(func() {
 		for ctx.Err() == nil {
 			if c := s.client.Load(); c != nil {

@@ -49,7 +49,7 @@ func TestRefusalIsLoggedOnce(t *testing.T) {
 			o := options(r)
 			o.Log = slog.New(slog.NewTextHandler(&log, nil))
 			s := Open(o)
-			s.Listen("node", func([]byte) {})
+			s.Listen("node", func([]byte) {}, func() {})
 			waittest.Until(t, "Redis counts as available", func() bool { return ping(s) == nil })
 			ctx, cancel := context.WithTimeout(t.Context(), patience)
 			defer cancel()

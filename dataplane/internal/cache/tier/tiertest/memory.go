@@ -183,8 +183,8 @@ func (m *Memory) Send(ctx context.Context, to string, messages [][]byte) error {
 	return nil
 }
 
-// Listen implements tier.Store.
-func (m *Memory) Listen(id string, receive func([]byte)) {
+// Listen implements tier.Store. Its subscription has no gaps.
+func (m *Memory) Listen(id string, receive func([]byte), _ func()) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.listeners = append(m.listeners, func(to string, message []byte) {
