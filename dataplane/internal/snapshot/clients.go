@@ -19,7 +19,7 @@ type Client struct {
 func (s *Snapshot) ClientOf(peer netip.Addr, fields []http1.Field) Client {
 	return Client{
 		Addr:    clientaddr.Derive(peer, s.Trusted, fields),
-		IsLocal: s.AllLocal || clientaddr.IsLocal(peer, s.Trusted, fields),
+		IsLocal: s.AllLocal || clientaddr.IsLocal(peer, fields),
 	}
 }
 

@@ -190,3 +190,25 @@ func TestOtherMachinesNeedATokenToRead(t *testing.T) {
 		})
 	}
 }
+
+func TestForwardedRequestIsNotLocal(t *testing.T) {
+	standaloneAndOnThree(t, "defaults", func(t *testing.T, launch func(string) *e2e.Cluster) {
+		c := launch("rate_limit: {}")
+		for field, want := range map[string]int{
+			"X-Forwarded-For: 192.0.2.7": 403, "X-Forwarded-For: 192.0.2.7, 127.0.0.1": 403, "X-Forwarded-For: 127.0.0.1, 10.0.0.5": 403,
+			"X-Forwarded-For: unknown": 403, "X-Real-IP: 2001:db8::1": 403, "CF-Connecting-IP: 192.0.2.7": 403,
+			"Forwarded: for=192.0.2.7": 403, `Forwarded: for=127.0.0.1, proto=https; For="[2001:db8::1]:80"`: 403, "Forwarded: for=_hidden": 403,
+			"X-Forwarded-For: 127.0.0.1, ::1": 200, "X-Real-IP: ::ffff:127.0.0.1": 200, "X-Forwarded-For: ": 200,
+			`Forwarded: for="[::1]:80";by=192.0.2.7`: 200, "Forwarded: proto=https": 200, "X-Forwarded-Host: example.org": 200,
+		} {
+			for _, url := range slices.Concat(c.URLs("/zerion/test"), c.URLs("/status"), c.URLs("/metrics")) {
+				if got := ask(t, c, url, strings.SplitN(field, ": ", 2)...).Status; got != want {
+					t.Errorf("%s gets %d at %s, want %d", field, got, url, want)
+				}
+			}
+		}
+		if !hasKind(c.Nodes[0].Status().Problems, status.AdmissionUnstated) {
+			t.Error("the status does not name the refusals")
+		}
+	})
+}

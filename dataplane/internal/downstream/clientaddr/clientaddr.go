@@ -1,5 +1,5 @@
 // Package clientaddr derives the address whose limit a request counts against.
-// Only what a trusted peer says is believed. Pure; no allocation unless an
+// Only what a trusted peer says is believed for that. Pure; no allocation unless an
 // address is malformed.
 package clientaddr
 
@@ -61,17 +61,6 @@ func Derive(peer netip.Addr, trusted Trusted, fields []http1.Field) netip.Addr {
 		return client
 	}
 	return realIP(peer, fields)
-}
-
-// Loopback has the addresses of the own machine.
-var Loopback = Trusted{netip.MustParsePrefix("127.0.0.0/8"), netip.MustParsePrefix("::1/128")}
-
-// IsLocal reports whether a request comes from this machine: the peer is on loopback and, if it is
-// trusted, so is each hop that it names. The result of Derive would not do, because a neighbour in a
-// trusted network can put 127.0.0.1 in front of its own address.
-func IsLocal(peer netip.Addr, trusted Trusted, fields []http1.Field) bool {
-	peer = normal(peer)
-	return peer.IsLoopback() && (!trusted.Contains(peer) || Derive(peer, Loopback, fields).IsLoopback())
 }
 
 // realIP believes one X-Real-IP; of two, one was there before the trusted peer.

@@ -31,8 +31,8 @@ func (h *Handler) showsPages(ctx *fasthttp.RequestCtx) bool {
 	peer, _ := netip.AddrFromSlice(ctx.RemoteIP())
 	fields, _ := http1.ParseFields(nil, ctx.Request.Header.RawHeaders()) // A malformed head was refused before.
 	snap := h.Snapshot()
-	if snap == nil { // The trusted proxies are not known yet, so any local peer may be one.
-		return clientaddr.IsLocal(peer, clientaddr.Loopback, fields)
+	if snap == nil {
+		return clientaddr.IsLocal(peer, fields)
 	}
 	return snap.ShowsPages(snap.ClientOf(peer, fields), h.Clock())
 }
