@@ -99,9 +99,6 @@ func (s *Server) publishAsIs(ctx context.Context, edit edit) (*published, error)
 		if current.Config != nil && len(advice) > 0 && !c.change.dryRun { // Only the controller has this advice, so a dry run lists all of it.
 			warningsBefore = slices.Concat(warningsBefore, s.options.Backend.Advise(current.Config))
 		}
-		if current.Config != nil && current.Config.HasCallers() && !doc.HasCallers() {
-			warnings = append(warnings, config.Problem{Path: "callers", Message: "no callers are configured, so caller tokens are no longer removed from requests", Remedy: "remove them from the clients"})
-		}
 		conditional := match.given && !match.any
 		if !c.change.dryRun && !conditional && document.Same(doc, current.Config) {
 			return nil, errUnchanged

@@ -14,26 +14,49 @@ import (
 // A disabled caller must stay disabled through a rename, in whichever order a node receives the revision
 // and the command. So a command closes (suspends) each of the caller's marks: its name, and hashes of its
 // tokens or addresses. Nodes refuse a caller with any closed mark.
+//
+// The mark of a token in a variable or file is that of its place. So the command also closes the values that
+// nodes have read there. A closed value refuses only itself, and stays closed once it is replaced.
 
 // CallerClosures returns the names to close to disable a caller or, if token is not empty, only that
 // token. It is nil if either is unknown. For one token, the last name is that of its hash, variable or file.
-func (l *Leader) CallerClosures(caller, token string) (names []string) {
+func (l *Leader) CallerClosures(caller, token string) []string {
+	return l.callerClosures(caller, token, func([]string) bool { return true })
+}
+
+// ClosuresInUse is CallerClosures without the values of a token that was replaced after it was disabled.
+// Such a token has an open value at some node. Other nodes may still have the old one, which must stay closed.
+func (l *Leader) ClosuresInUse(now time.Time, caller, token string) []string {
+	return l.callerClosures(caller, token, func(values []string) bool {
+		return !slices.ContainsFunc(values, func(name string) bool { return !l.closures.IsCommanded(now, name) })
+	})
+}
+
+// callerClosures has the names of each token's values only if includes accepts them.
+func (l *Leader) callerClosures(caller, token string, includes func(values []string) bool) (names []string) {
 	if l.doc == nil || l.doc.Caller(caller) == nil {
 		return nil
 	}
 	c := l.doc.Caller(caller)
-	if token == "" {
-		marks := c.Marks(caller)
-		for _, t := range c.Tokens {
-			marks = append(marks, l.valueIDs(t)...)
+	nameOf, tokens, marks := wire.CallerClosure, c.Tokens, c.Marks(caller)
+	if token != "" {
+		i := c.TokenIndex(token)
+		if i < 0 {
+			return nil
 		}
-		for _, mark := range marks {
-			names = append(names, wire.CallerClosure(mark))
+		nameOf, tokens, marks = wire.TokenClosure, c.Tokens[i:i+1], []string{c.Tokens[i].ID()}
+	}
+	for _, t := range tokens {
+		if values := namesOf(nameOf, l.valueIDs(t)); includes(values) {
+			names = append(names, values...)
 		}
-	} else if i := c.TokenIndex(token); i >= 0 {
-		for _, id := range append(l.valueIDs(c.Tokens[i]), c.Tokens[i].ID()) {
-			names = append(names, wire.TokenClosure(id))
-		}
+	}
+	return append(names, namesOf(nameOf, marks)...)
+}
+
+func namesOf(nameOf func(string) string, marks []string) (names []string) {
+	for _, mark := range marks {
+		names = append(names, nameOf(mark))
 	}
 	return names
 }
@@ -61,7 +84,7 @@ func (l *Leader) DisableCaller(now time.Time, shown string, names []string, unti
 	return l.ordered(now, events.AccountClosed, events.AccountData{Name: wire.CallerClosure(shown), Until: until.UTC(), Author: author, Reason: reason})
 }
 
-// EnableCaller is the opposite of DisableCaller.
+// EnableCaller opens the names from ClosuresInUse.
 func (l *Leader) EnableCaller(now time.Time, shown string, names []string, author, reason string) wire.Generation {
 	for _, name := range names {
 		l.closures.Open(now, name, author, reason)
@@ -77,7 +100,7 @@ func (l *Leader) bindCallers(now time.Time) {
 		return
 	}
 	for _, caller := range slices.Sorted(maps.Keys(l.doc.Callers)) {
-		l.closures.Spread(now, l.CallerClosures(caller, ""))
+		l.closures.Spread(now, namesOf(wire.CallerClosure, l.doc.Caller(caller).Marks(caller)))
 	}
 	for _, mark := range closed {
 		if !config.IsHashedMark(mark) && l.doc.Caller(mark) == nil {
@@ -93,7 +116,7 @@ func (l *Leader) DisabledCallers(now time.Time) map[string]wire.StoredClosure {
 		return all
 	}
 	note := func(caller, token string) {
-		for _, name := range l.CallerClosures(caller, token) {
+		for _, name := range l.ClosuresInUse(now, caller, token) {
 			if c, ok := closed[name]; ok {
 				all[strings.TrimSuffix(caller+"/"+token, "/")] = c
 			}

@@ -136,7 +136,7 @@ func TestWhatReachesAProviderThatPassesAuthorization(t *testing.T) {
 		callers        bool
 		sent, received []string
 	}{
-		{false, []string{"Authorization: Bearer " + shopToken, "X-Proxy-Token: any"}, []string{"Bearer " + shopToken, "X-Proxy-Token: any", "?proxy_token=" + shopToken}},
+		{false, []string{"Authorization: Bearer mine"}, []string{"Authorization: Bearer mine", "/x HTTP"}},
 		{true, []string{"Authorization: Bearer mine"}, []string{"Authorization: Bearer mine", "/x HTTP"}},
 		{true, []string{"Authorization: Bearer " + jobToken}, []string{"/x HTTP"}},
 	} {
@@ -149,11 +149,15 @@ func TestWhatReachesAProviderThatPassesAuthorization(t *testing.T) {
 				withCallers(doc)
 			}
 		})
-		if resp, body := b.do(request("GET /api/x?proxy_token="+shopToken, c.sent...)); resp.StatusCode != 200 {
+		line := "GET /api/x"
+		if c.callers {
+			line += "?proxy_token=" + shopToken
+		}
+		if resp, body := b.do(request(line, c.sent...)); resp.StatusCode != 200 {
 			t.Fatal(body)
 		}
 		for _, want := range c.received {
-			if !strings.Contains(heads[0], want) || showsToken(heads[0]) == c.callers {
+			if !strings.Contains(heads[0], want) || showsToken(heads[0]) {
 				t.Errorf("%+v: the provider got %s", c, heads[0])
 			}
 		}

@@ -36,10 +36,9 @@ func (b *Backend) commandOnCaller(h httpapi.Holder, out bool, s httpapi.Suspensi
 		return nil, httpapi.ErrNoNode
 	}
 	return func(l *leader.Leader, now time.Time) wire.Generation {
-		names := l.CallerClosures(h.Caller, h.Token)
 		if out {
-			return l.DisableCaller(now, shown, names, s.Until, s.Author, s.Reason)
+			return l.DisableCaller(now, shown, l.CallerClosures(h.Caller, h.Token), s.Until, s.Author, s.Reason)
 		}
-		return l.EnableCaller(now, shown, names, s.Author, s.Reason)
+		return l.EnableCaller(now, shown, l.ClosuresInUse(now, h.Caller, h.Token), s.Author, s.Reason)
 	}, nil
 }

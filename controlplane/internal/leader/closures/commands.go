@@ -146,12 +146,15 @@ func (s *Closures) Commanded(now time.Time, prefix string) (names []string) {
 	return slices.Compact(names)
 }
 
+// IsCommanded reports whether a name is closed once all commands are stored.
+func (s *Closures) IsCommanded(now time.Time, name string) bool {
+	c := s.latest(name)
+	return c.holds(now)
+}
+
 // Spread proposes to close all the names if one is closed, until the same time.
 func (s *Closures) Spread(now time.Time, names []string) {
-	holds := func(name string) bool {
-		c := s.latest(name)
-		return c.holds(now)
-	}
+	holds := func(name string) bool { return s.IsCommanded(now, name) }
 	first := slices.IndexFunc(names, holds)
 	if first < 0 {
 		return
