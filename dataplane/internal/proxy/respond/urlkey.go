@@ -40,14 +40,14 @@ func (x *Responder) maskURLKey() bool {
 	case s.Whole && len(s.Held) == 0:
 		return true
 	case count == 0:
-		x.maskPlain()
+		x.maskPlain(x.searchedSecrets())
 		return true
 	case count > 1 || !signal.CanDecode(coding):
 		return false
 	}
 	isComplete := s.Whole || x.awaitCompressed(coding)
 	if http1.EqualFold(coding, "gzip") && len(s.Held) > 1 && utf8.Valid(s.Held) { // The field is wrong: gzip begins with invalid UTF-8.
-		x.maskPlain()
+		x.maskPlain(x.searchedSecrets())
 		return true
 	}
 	if isComplete {
@@ -89,8 +89,8 @@ func contentCoding(fields []http1.Field) (coding []byte, count int) {
 	return coding, count
 }
 
-func (x *Responder) maskPlain() {
-	s, secrets := &x.up.Last.Stream, x.searchedSecrets()
+func (x *Responder) maskPlain(secrets *credential.Mask) {
+	s := &x.up.Last.Stream
 	switch {
 	case s.Whole:
 		if masked := secrets.Hide(s.Held); !bytes.Equal(masked, s.Held) {
