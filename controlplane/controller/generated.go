@@ -18,7 +18,16 @@ import (
 // Several controllers must share their secrets, so only a single one can generate them.
 
 func (o *Options) generatesAdminToken() bool {
-	return o.GeneratesSecrets && !o.several() && o.AdminToken == "" && o.AdminTokenFile == "" && o.TokensFile == ""
+	return o.GeneratesSecrets && o.AdminToken == "" && o.AdminTokenFile == "" && o.TokensFile == ""
+}
+
+// validateAdminToken refuses a controller that may be one of several and has no token, because every local
+// program would be its admin.
+func (o *Options) validateAdminToken() error {
+	if o.several() && o.generatesAdminToken() {
+		return errors.New("with --cluster-peers or --nats-url, a controller needs an admin token; give all controllers the same one, by --admin-token-file or APIPROXY_ADMIN_TOKEN")
+	}
+	return nil
 }
 
 // generatesNATSSecret is false with NATSCA, because nodes then log in by their certificates.

@@ -78,7 +78,11 @@ func TestFlags(t *testing.T) {
 		{"no such secret", []string{"--nats-secret-file", good + ".not"}, 2, []string{"--nats-secret-file"}},
 		{"an empty token", []string{"--admin-token-file", empty}, 2, []string{"--admin-token-file"}},
 		{"a bad document", run1("--config", bad), 1, []string{"line 1: proxi"}},
-		{"beyond loopback", run1("--nats-listen", "0.0.0.0:0", "--cluster-listen", "127.0.0.1:1", "--cluster-peers", "127.0.0.1:1,127.0.0.1:2,127.0.0.1:3"), 1, []string{"without a secret", "--nats-secret-file", "APIPROXY_NATS_SECRET"}},
+		{"three without a token", run1("--cluster-peers", "127.0.0.1:1,127.0.0.1:2,127.0.0.1:3"), 1, []string{"needs an admin token", "--admin-token-file"}},
+		{"an external NATS without a token", run1("--nats-url", "nats://127.0.0.1:1"), 1, []string{"needs an admin token"}},
+		{"check of three without a token", []string{"--check", "--cluster-peers", "127.0.0.1:1,127.0.0.1:2,127.0.0.1:3"}, 1, []string{"needs an admin token"}},
+		{"check of three with named tokens", []string{"--check", "--cluster-peers", "127.0.0.1:1,127.0.0.1:2,127.0.0.1:3", "--tokens-file", write(t, "tokens", "ann admin the-long-token-of-ann\n")}, 0, []string{"configuration ok"}},
+		{"beyond loopback", run1("--admin-token-file", write(t, "token", "open-sesame"), "--nats-listen", "0.0.0.0:0", "--cluster-listen", "127.0.0.1:1", "--cluster-peers", "127.0.0.1:1,127.0.0.1:2,127.0.0.1:3"), 1, []string{"without a secret", "--nats-secret-file", "APIPROXY_NATS_SECRET"}},
 		{"a port in use", run1("--listen", taken.Addr().String()), 1, []string{"--listen " + taken.Addr().String(), "choose another"}},
 		{"a port of NATS in use", run1("--nats-listen", taken.Addr().String()), 1, []string{"--nats-listen"}},
 		{"a file for a folder", run1("--log-dir", file), 1, []string{"--log-dir"}},
@@ -172,7 +176,7 @@ func TestSignalWhileStarting(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			dir := t.TempDir()
 			p := &program{t: t, cmd: exec.Command(os.Args[0], append(row.args, "--listen", "127.0.0.1:0", "--data-dir", dir, "--log-dir", dir)...)}
-			p.cmd.Env = []string{"CONTROLPLANE_TEST_RUN=1"}
+			p.cmd.Env = []string{"CONTROLPLANE_TEST_RUN=1", "APIPROXY_ADMIN_TOKEN=open-sesame"}
 			p.cmd.Stdout, p.cmd.Stderr = p, p
 			if err := p.cmd.Start(); err != nil {
 				t.Fatal(err)

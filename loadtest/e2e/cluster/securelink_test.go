@@ -165,7 +165,7 @@ func (c *linked) restartNodesWithOwnFile() {
 
 func TestThreeControllersAndAnotherCluster(t *testing.T) {
 	e2e.Slow(t)
-	own := startLinked(t, 3, firstSecret, secureLink, secureRoutes)
+	own := startLinked(t, 3, firstSecret) // A secret turns --secure-link on.
 	other := startLinked(t, 1, secondSecret, secureLink)
 	for rate := range 3 {
 		other.Change("PUT", "/api/v1/limits/per_ip?wait=30s", fmt.Sprintf(`{"rate":%d}`, 700+rate))
