@@ -48,10 +48,13 @@ func (f *File) Read() (map[string]string, error) {
 	return variables, err
 }
 
-// Check returns warnings for the lines that Read leaves out, or an error if one of them sets a
-// needed variable. needed may be nil.
+// Check returns warnings for a file that everybody may read and for the lines that Read leaves out, or an
+// error if one of them sets a needed variable. needed may be nil.
 func (f *File) Check(needed func(name string) bool) (warnings []string, err error) {
 	_, skipped, err := f.read(needed)
+	if info, statErr := os.Stat(f.Path); statErr == nil && info.Mode().IsRegular() && info.Mode()&0o004 != 0 {
+		warnings = append(warnings, fmt.Sprintf("every user of this machine may read the keys in %s. Run: chmod o-rw %[1]s", f.Path))
+	}
 	for i, line := range skipped {
 		if i == maxWarnings {
 			return append(warnings, fmt.Sprintf("%s: more lines are ignored, %d in all", f.Path, len(skipped))), nil
@@ -63,6 +66,9 @@ func (f *File) Check(needed func(name string) bool) (warnings []string, err erro
 
 func (f *File) read(needed func(name string) bool) (map[string]string, []unreadable, error) {
 	text, err := secretfile.Read(f.Path, secretfile.MaxBundle)
+	if errors.Is(err, fs.ErrPermission) {
+		return nil, nil, fmt.Errorf("%w; let this user or its group read the file, for the Debian service with: chgrp api-proxy .env && chmod 640 .env", err)
+	}
 	// A folder named .env is usually a virtual environment of Python.
 	if err != nil && !errors.Is(err, fs.ErrNotExist) && !errors.Is(err, syscall.EISDIR) {
 		return nil, nil, err

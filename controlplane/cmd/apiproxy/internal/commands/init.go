@@ -40,7 +40,7 @@ func (a *app) initialize() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "init PRESET...", Short: "Create a starter configuration and print the command that runs it", Args: words(0, maxFields),
 		Long: "init works offline and never overwrites a file. Without PRESET it lists the presets.\n" +
-			"It adds .env and the data directory to .gitignore.\n" +
+			"It adds .env and the data directory to .gitignore, and takes away other users' rights to .env.\n" +
 			"For a provider without a preset, use NAME=URL.",
 		Example:   "  apiproxy init zerion-demo coingecko-demo alchemy-free\n  apiproxy init weather=https://api.example.com",
 		ValidArgs: config.Catalog(),
@@ -87,6 +87,7 @@ func (a *app) writeFirstFiles(providers []firstProvider, file string) error {
 	if err != nil && !errors.Is(err, fs.ErrExist) {
 		return errors.Join(err, os.Remove(file))
 	}
+	a.protectKeys(env, isServiceFile(file))
 	data := strings.TrimSuffix(file, filepath.Ext(file)) + "-data"
 	err = errors.Join(ignoreInGit(env, ""), ignoreInGit(data, "/"))
 	if err != nil {
@@ -164,9 +165,11 @@ func writeNew(file, text string, mode fs.FileMode) error {
 // for the tests.
 var serviceFile, serviceUnit = "/etc/api-proxy/apiproxy.yaml", "/usr/lib/systemd/system/api-proxy.service"
 
+func isServiceFile(file string) bool { return file == serviceFile && durable.Exists(serviceUnit) }
+
 // advisedStart prefers the service for its own file: "apiproxy run" would count in another data directory.
 func advisedStart(file string) string {
-	if file == serviceFile && durable.Exists(serviceUnit) {
+	if isServiceFile(file) {
 		return "systemctl enable --now api-proxy"
 	}
 	return startCommand(file)
