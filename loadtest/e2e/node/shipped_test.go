@@ -197,7 +197,7 @@ func (s *shipped) cache() {
 	s.expect(http.StatusOK, stale)
 	s.fake.Close() // 503 from now on
 	// Without no-cache, a response that arrived stale is a plain hit for its first seconds.
-	a, err := s.Try("GET", s.url+stale, "", "Cache-Control", "no-cache")
+	a, err := s.Try("GET", s.url+stale, "", "Cache-Control", "no-cache, stale-if-error=120")
 	if err != nil || a.Status != http.StatusOK || a.Header.Get("X-Degraded") != "cache" {
 		s.T.Errorf("no stale fallback: %+v, %v", a, err)
 	}

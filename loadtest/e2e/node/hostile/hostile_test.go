@@ -46,6 +46,9 @@ func start(tb testing.TB, more string) *bench {
 	if !strings.Contains(more, "rate_limit:") {
 		more += "\nrate_limit: {}"
 	}
+	if !strings.Contains(more, "proxy:") { // A request that names another client is not local.
+		more += "\nproxy: {unknown_callers: allow}"
+	}
 	doc := e2e.Document(tb, more+`
 circuit_breaker: {failure_threshold: 1000000}
 providers:

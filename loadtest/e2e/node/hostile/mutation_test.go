@@ -61,7 +61,7 @@ func TestMutations(t *testing.T) {
 }
 
 // shortened are limits that a test which provokes them can wait for.
-const shortened = "proxy: {max_body_size: 1MiB}\nserver: {header_timeout: 1s, body_timeout: 2s}"
+const shortened = "proxy: {max_body_size: 1MiB, unknown_callers: allow}\nserver: {header_timeout: 1s, body_timeout: 2s}"
 
 // mutate changes raw in one to four places.
 func mutate(rnd *rand.Rand, raw []byte, corpus []input) []byte {
