@@ -126,10 +126,10 @@ func (c *Controller) seed(ctx context.Context) error {
 	return nil
 }
 
-// checkFirstStart refuses a first configuration whose restrictions a caller can escape. An empty store
-// may also be a lost one. Its nodes then bring the configuration back, which needs a controller that leads.
+// checkFirstStart refuses a first configuration with a key in a URL, or whose restrictions a caller can escape.
+// An empty store may also be a lost one. Its nodes then bring the configuration back, which needs a controller that leads.
 func (c *Controller) checkFirstStart(ctx context.Context, doc *config.Document) error {
-	refusal := config.EscapableRestrictions(nil, doc)
+	refusal := cmp.Or(config.KeysInURLs(nil, doc), config.EscapableRestrictions(nil, doc))
 	if refusal == nil || c.options.HasRunBefore {
 		return nil
 	}

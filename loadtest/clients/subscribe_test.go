@@ -103,7 +103,7 @@ func TestEthereumSubscriptions(t *testing.T) {
 	bill := &billing{node: addr}
 	nodes := e2e.Start(t, 3, fmt.Sprintf(`
 providers: {api: {preset: alchemy-free, prefix: /api/, upstream: %q}}
-plans: {alchemy-free: {windows: {month: {limit: 1M, per: month}}, costs: [{rpc: "*", cost: %d}], pushed: {per_message: %d, per_byte: %d}}}`,
+plans: {alchemy-free: {unit: units, windows: {month: {limit: 1M, per: month}}, costs: [{rpc: "*", cost: %d}], pushed: {per_message: %d, per_byte: %d}}}`,
 		serve(t, bill), perCall, perEvent, perByte), func(o *cluster.Options) {
 		o.ControlListen, o.Token, o.RealProviders = "127.0.0.1:0", "admin-token-0123456789abcdef", true
 		o.Lookup = func(name string) (string, bool) { return providerKey, name == "ALCHEMY_API_KEY" }

@@ -1,6 +1,6 @@
 package config
 
-// FinishesAbandonedGETs reports whether a provider's cacheable GET goes on after its caller has left. That is known
+// FinishesAbandonedGETs reports whether a provider's GET may go on after its caller has left. That is known
 // to be harmless only at the vendors of the presets. Elsewhere a GET may be a long poll, which would consume a message.
 //
 // The record of presets supplies this default, because a value in each preset would make the stored document

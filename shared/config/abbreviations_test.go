@@ -74,16 +74,14 @@ func TestPatchWithATypedPreset(t *testing.T) {
 	}
 }
 
-func TestAbbreviatedMinuteStaysABucketWithAWarning(t *testing.T) {
-	for typed, warns := range map[string]bool{"1 min": true, "1min": true, "1 Mins": true, "1minute": true, "1m": false, "60 sec": false} {
-		doc, warnings, err := Parse(fmt.Appendf(nil, "plans: {p: {windows: {w: {limit: 30, per: %s, on_disconnect: open}}}}", typed))
+func TestAbbreviatedMinuteIsARollingWindow(t *testing.T) {
+	for _, typed := range []string{"1 min", "1min", "1 Mins", "1minute", "1m", "60 sec"} {
+		doc, _, err := Parse(fmt.Appendf(nil, "plans: {p: {windows: {w: {limit: 30, per: %s, on_disconnect: open}}}}", typed))
 		if err != nil {
 			t.Fatalf("%s: %v", typed, err)
 		}
-		text := fmt.Sprint(warnings)
-		namesBoth := strings.Contains(text, "per: minute") && strings.Contains(text, "per: 1m")
-		if kind := doc.Plans["p"].Windows["w"].Kind(); kind != ShapeBucket || namesBoth != warns {
-			t.Errorf("%s is a %s, with the warnings %s", typed, kind, text)
+		if w := doc.Plans["p"].Windows["w"]; w.Kind() != ShapeRolling || w.Per.String() != "1m" {
+			t.Errorf("%s is a %s of %s", typed, w.Kind(), w.Per)
 		}
 	}
 }

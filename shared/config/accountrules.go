@@ -278,7 +278,6 @@ func (r *report) usage(path string, u *Usage, plan *Plan) {
 		r.refuse(child(path, "url"), problem.Message, problem.Remedy)
 	} else {
 		r.usageQuery(child(path, "url"), query)
-		r.keyInURL(child(path, "url"), u.URL)
 	}
 	if u.Auth != nil {
 		r.auth(child(path, "auth"), u.Auth, true)

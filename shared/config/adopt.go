@@ -21,13 +21,21 @@ type planVersion map[string]string
 
 func versionOf(plan *node) planVersion {
 	v := planVersion{}
-	for prefix, object := range map[string]*node{"": plan.without("unit", "windows"), windowPart: plan.get("windows")} {
+	if saysNone(plan, "costs") {
+		plan = plan.without("costs")
+	}
+	windows := mapFields(plan.get("windows"), func(f field) *node { return storedWindow(f.value) })
+	for prefix, object := range map[string]*node{"": plan.without("unit", "windows"), windowPart: windows} {
 		for _, f := range object.fields {
-			sum := sha256.Sum256(f.value.appendJSON(nil))
-			v[prefix+f.key] = hex.EncodeToString(sum[:4])
+			v[prefix+f.key] = digestOf(f.value)
 		}
 	}
 	return v
+}
+
+func digestOf(part *node) string {
+	sum := sha256.Sum256(part.appendJSON(nil))
+	return hex.EncodeToString(sum[:4])
 }
 
 func (v planVersion) common(other planVersion) (parts int) {

@@ -70,7 +70,7 @@ func setDefaults(target any) {
 	case *JSONRPC:
 		*t = *defaultJSONRPC()
 	case *Plan:
-		*t = Plan{Unit: "units"}
+		*t = Plan{Unit: defaultUnit}
 	case *Cost:
 		*t = Cost{Cost: Unit}
 	case *Renews:

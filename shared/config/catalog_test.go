@@ -36,8 +36,7 @@ func TestPresetOverrides(t *testing.T) {
 		"accounts: {a: {keys: [{value_env: KEY}]}}": `"auth":{"type":"path","template"`,
 	} {
 		doc, warnings, err := Parse([]byte("providers: {alchemy: {preset: alchemy-free, " + own + "}}"))
-		replacesList := strings.Contains(own, "key_after")
-		if err != nil || (len(warnings) > 0) != replacesList {
+		if err != nil || len(warnings) > 0 {
 			t.Fatal(own, warnings, err)
 		}
 		if got, _ := encode(doc.Providers); !strings.Contains(string(got), want) {

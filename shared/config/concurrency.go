@@ -9,19 +9,6 @@ const concurrentMaxWait = Duration(5 * time.Second)
 // ConcurrencyLimit is the name of a provider's max_concurrent, in reports and for operators.
 func ConcurrencyLimit(provider string) string { return provider + "/max_concurrent" }
 
-// MarshalJSON writes a max_wait of 0 where that is not the default.
-func (p Provider) MarshalJSON() ([]byte, error) {
-	type fields Provider
-	if p.MaxConcurrent == 0 || p.MaxWait != 0 {
-		return encode(fields(p))
-	}
-	return encode(struct {
-		fields
-
-		MaxWait Duration `json:"max_wait"`
-	}{fields: fields(p)})
-}
-
 func (r *report) maxConcurrent(path string, p *Provider) {
 	if p.MaxConcurrent == 0 || len(p.Accounts) == 0 {
 		return

@@ -15,6 +15,7 @@ type planExpander struct {
 	*report
 	written  *node
 	expanded map[string]*node // nil for a plan whose base is unknown
+	scratch  *report          // for values that are needed before the document is read
 }
 
 // expandPlans runs at input, so a published document has no extends and every release reads it.
@@ -32,17 +33,24 @@ func (r *report) expandPlans(tree *node) *node {
 		r.refuse(path, "more than "+strconv.Itoa(maxExtending)+" plans use extends", "use fewer plans")
 		return nil
 	}
-	e := planExpander{report: r, written: written, expanded: map[string]*node{}}
+	e := planExpander{report: r, written: written, expanded: map[string]*node{}, scratch: newReport()}
+	e.scratch.lookup = r.lookup
 	plans := *written
 	plans.fields = slices.Clone(written.fields)
+	room := published.size
 	for i, f := range written.fields {
-		if !f.value.has("extends") {
+		if !isObject(f.value) || (!f.value.has("extends") && catalog().plans[f.key] == nil && r.patch.at("plans", f.key) == nil) {
 			continue
 		}
 		if plan := e.plan(f.key, nil); plan != nil {
 			plans.fields[i].value = plan
+			room -= plan.textSize()
 		} else {
 			r.broken[child("plans", f.key)] = true // Otherwise all that it inherits would be reported as missing.
+		}
+		if room < 0 {
+			r.problems = Problems{*submitted.tooLarge("with its plans written out, ", f.line)}
+			return nil
 		}
 	}
 	return tree.with("plans", &plans)
@@ -50,40 +58,59 @@ func (r *report) expandPlans(tree *node) *node {
 
 // plan returns an entry of the document, written out. chain names the entries that wait for it.
 func (e planExpander) plan(name string, chain []string) *node {
-	own := e.written.get(name)
-	if !own.has("extends") {
-		return own
-	}
 	plan, isKnown := e.expanded[name]
 	if isKnown {
 		return plan
 	}
+	own := e.written.get(name)
 	e.expanded[name] = nil
-	if base := e.base(name, append(chain, name)); base != nil {
-		e.expanded[name] = patched(withoutMethodWindows(base, own), own.without("extends"))
+	if own.get("extends") == nil {
+		e.expanded[name] = e.planWithoutExtends(name, own)
+	} else if base := e.base(name, append(chain, name)); base != nil {
+		e.expanded[name] = e.extended(base, own.without("extends"))
 	}
 	return e.expanded[name]
 }
 
-// withoutMethodWindows removes the windows that limit only some methods from the base of a plan that
-// replaces the prices and does not name these windows. Every request would be charged to them.
-func withoutMethodWindows(base, own *node) *node {
-	rules := itemsOf(base.get("costs"))
-	if len(rules) == 0 || len(itemsOf(own.get("costs"))) == 0 || !base.has("windows") {
-		return base
+// planWithoutExtends lets a new plan with a built-in name extend that plan. One that states its unit, as each
+// copy of a published plan does, gets only the prices, or a window that was removed would come back.
+func (e planExpander) planWithoutExtends(name string, own *node) *node {
+	builtIn, before := catalog().plans[name], e.plansBefore[name]
+	switch {
+	case e.published || !isObject(own):
+		return own
+	case before != nil:
+		return e.patchedPlan(name, own)
+	case builtIn == nil:
+		return own
 	}
-	for _, window := range methodWindows {
-		isNamed := func(rule *node) bool { return rule.has(window) }
-		isKept := own.at("windows", window) != nil || slices.ContainsFunc(own.get("costs").items, isNamed)
-		if !isKept && isNamed(rules[len(rules)-1]) {
-			base = base.with("windows", base.get("windows").without(window))
+	e.builtInBases[name] = name
+	if own.has("unit") {
+		return e.withPricesOf(builtIn.onLine(own.line), own)
+	}
+	for _, f := range fieldsOf(own.get("windows")) { // A whole window takes no shape or burst that might not fit it.
+		if f.value.has("limit") && f.value.has("per") {
+			builtIn = builtIn.with("windows", builtIn.get("windows").without(f.key))
 		}
 	}
-	return base
+	return e.extended(builtIn.onLine(own.line), own)
 }
 
-// methodWindows are those of helius-free, which release 0.6.0 did not have.
-var methodWindows = []string{"das", "programs", "sends"}
+// patchedPlan completes the lists that a command has written in a stored plan.
+func (e planExpander) patchedPlan(name string, plan *node) *node {
+	hasCosts, hasSignals := e.patch.at("plans", name, "costs") != nil, e.patch.at("plans", name, "signals") != nil
+	if !hasCosts && !hasSignals {
+		return plan
+	}
+	origin := builtInOrigin(name, e.plansBefore[name])
+	if origin != nil && hasCosts {
+		plan = e.withPricesOf(origin, plan)
+	}
+	if origin != nil && hasSignals {
+		plan = e.withSignalsOf(origin, plan)
+	}
+	return plan
+}
 
 // base returns the plan that an entry extends, or reports why there is none.
 func (e planExpander) base(name string, chain []string) *node {
@@ -94,6 +121,7 @@ func (e planExpander) base(name string, chain []string) *node {
 	builtIn := catalog().plans[base]
 	switch {
 	case builtIn != nil && (base == name || !e.written.has(base)):
+		e.builtInBases[name] = base
 		return builtIn.onLine(given.line)
 	case slices.Contains(chain, base):
 		var loop []string
@@ -102,11 +130,28 @@ func (e planExpander) base(name string, chain []string) *node {
 		}
 		e.refuse(path, "forms a loop: "+strings.Join(loop, " extends "), "extend a built-in plan, or one that is written out")
 	case e.written.has(base):
-		return e.plan(base, chain)
+		plan := e.plan(base, chain)
+		e.builtInBases[name] = e.builtInBases[base]
+		return plan
 	default:
 		e.unknown(path, "plan", base, func() []string { return append(builtInNames(), keysOf(e.written.without(name), nil)...) })
 	}
 	return nil
+}
+
+// adviseOnPlans gives the advice that needs the plans as a file has written them. doc is the document that it has led to.
+func (r *report) adviseOnPlans(written *node, doc *Document) {
+	for _, f := range fieldsOf(written.get("plans")) {
+		path, base := child("plans", f.key), textOf(f.value.get("extends"))
+		if doc.Plans[f.key] != nil && (base != "" || catalog().plans[f.key] != nil) {
+			r.suggestInheritedWindows(path, f.value, doc.Plans[f.key])
+		}
+		p, isProvider := doc.Providers[f.key]
+		if isProvider && catalog().plans[base] != nil && p.Plan == base && base != f.key && len(p.Accounts) == 0 {
+			r.warn(path, "does not apply to the provider "+f.key+", which has the plan "+base,
+				"name it "+base+", or give the provider `plan: "+f.key+"`")
+		}
+	}
 }
 
 // suggestInheritedWindows corrects the advice for an incomplete window whose name is close to an
@@ -155,6 +200,12 @@ func shortPlan(name string, plan *node) *node {
 		original := treeOf(builtInPlan(base))
 		entry := (&node{kind: kindObject}).with("extends", &node{kind: kindString, text: base})
 		entry.fields = append(entry.fields, ownFields(replacingPatch(original, plan), original).fields...)
+		for _, key := range []string{"costs", "signals"} {
+			isBuiltIn := func(n *node) bool { return slices.ContainsFunc(itemsOf(original.get(key)), n.equal) }
+			if own := slices.DeleteFunc(slices.Clone(itemsOf(entry.get(key))), isBuiltIn); len(own) > 0 {
+				entry = entry.with(key, &node{kind: kindList, items: own})
+			}
+		}
 		return entry
 	}
 	if catalog().plans[name] != nil {

@@ -23,8 +23,6 @@ var ErrUnknownBefore = errors.New("the file that was last read is unknown")
 type MergedEdit struct {
 	Document *Document
 	Warnings []Problem
-	// WarningsBefore are those about the way in which the old file was written.
-	WarningsBefore []Problem
 	// Conflicts are the paths that had also been changed in the document. The file has won there.
 	Conflicts []string
 	// Removed are the paths of the providers, callers and other objects that the edit removes.
@@ -59,24 +57,23 @@ func (e FileEdit) Apply(current *Document) (MergedEdit, error) {
 	v.base = base.tree()
 	current = adoptBeforeSwitch(base, next, current)
 	v.current = current.tree()
+	m.builtIn = current.builtInEntries(base)
 	m.revoked = revokedSecrets(record, v.base, v.current)
 	tree := m.document(v)
 	if len(m.problems) > 0 {
 		return MergedEdit{}, m.problems
 	}
-	doc, warnings, err := current.parseRevised(tree.appendJSON(nil))
+	doc, warnings, err := current.ParseRevised(tree.appendJSON(nil))
 	if err != nil {
 		return MergedEdit{}, withoutLines(err)
 	}
 	doc.recordFilePresets(base, next)
-	file, oldFile := newReport(), newReport()
-	file.droppedByFile(v.written, next)
-	if len(file.warnings) > 0 {
-		oldFile.droppedByFile(v.wasWritten, base)
-	}
+	doc.keylessURLs = next.keylessURLs
+	file := newReport()
+	file.adviseOnPlans(v.written, next)
 	warnings = append(warnings, file.warnings...)
 	_ = withoutLines(Problems(warnings)) // It changes them in place.
-	return MergedEdit{Document: doc, Warnings: warnings, WarningsBefore: oldFile.warnings, Conflicts: m.conflicts, Removed: m.removed, Withheld: m.withheld}, nil
+	return MergedEdit{Document: doc, Warnings: warnings, Conflicts: m.conflicts, Removed: m.removed, Withheld: m.withheld}, nil
 }
 
 // asWritten returns the two files, unless the new one is refused whatever is in force.
@@ -154,7 +151,8 @@ func same(a, b *node) bool { return a == b || (a != nil && a.equal(b)) }
 // merger is the state of one Apply.
 type merger struct {
 	revoked            map[string]bool
-	addedCallers       []string // see CommandRecord
+	builtIn            func(path string) []*node // see Document.builtInEntries
+	addedCallers       []string                  // see CommandRecord
 	conflicts, removed []string
 	withheld, problems Problems
 }
@@ -237,6 +235,9 @@ func (m *merger) value(path string, t reflect.Type, v versions, restore bool) *n
 	asWritten := v.current != nil && v.current.kind == kindList && same(v.current, v.wasWritten)
 	if !restore && !asWritten && !same(v.current, v.base) && !same(v.current, v.next) {
 		m.conflicts = append(m.conflicts, path)
+		if !slices.Contains(namedObjects, t) {
+			m.refuseDroppedEntries(path, v)
+		}
 	}
 	builtIn := t == reflect.TypeFor[Plan]() && v.wasWritten == nil // It comes back while it is in use.
 	if v.next == nil && v.current != nil && v.current.kind == kindObject && !builtIn {
@@ -261,8 +262,10 @@ func (m *merger) object(path string, t reflect.Type, v versions, restore bool) *
 		seen[f.key] = true
 		inner := v.field(f.key)
 		value := inner.current
-		// Where both sides have added the object, the file's defaults do not replace anything.
-		if v.base != nil || v.current == nil || inner.written != nil {
+		// Where both sides have added the object, the file's defaults replace only a default that no longer fits.
+		if v.base == nil && f.key == "cache_mode" && v.written != nil && outgrowsCacheMode(v.current, v.written) {
+			value = inner.next
+		} else if v.base != nil || v.current == nil || inner.written != nil {
 			value = m.value(child(path, f.key), fieldType(t, f.key), inner, restore)
 		}
 		if value != nil {

@@ -50,7 +50,7 @@ func TestFileEdit(t *testing.T) {
 		},
 		"a list is one field": {
 			before: "proxy: {allowed_ips: [10.0.0.0/8]}", after: "proxy: {allowed_ips: [11.0.0.0/8]}",
-			current: "proxy: {allowed_ips: [10.0.0.0/8, 12.0.0.0/8]}", want: "proxy: {allowed_ips: [11.0.0.0/8]}", conflicts: "proxy.allowed_ips",
+			current: "proxy: {allowed_ips: [10.0.0.0/8, 12.0.0.0/8]}", refused: "proxy.allowed_ips: the edit would drop",
 		},
 		"another preset": {
 			before: "providers: {g: {preset: coingecko-demo}}", after: "providers: {g: {preset: coingecko-basic}}",
@@ -157,7 +157,7 @@ func TestFileEditProperties(t *testing.T) {
 	random := rand.New(rand.NewPCG(43, 1))
 	for range 100 {
 		var before, after, current, want [6]int
-		conflicts := 0
+		conflicts, dropsEntry := 0, false
 		for i := range before {
 			before[i], after[i], current[i] = random.IntN(3), random.IntN(3), random.IntN(3)
 			want[i] = current[i]
@@ -166,10 +166,18 @@ func TestFileEditProperties(t *testing.T) {
 			}
 			if want[i] != current[i] && current[i] != before[i] {
 				conflicts++
+				isOfList := i == 1 || (i >= 4 && want[i] != 0) // A caller may go as a whole.
+				dropsEntry = dropsEntry || (isOfList && current[i] != 0)
 			}
 		}
 		edit := FileEdit{Before: document(before).File(), After: document(after).File()}
 		merged, err := edit.Apply(document(current))
+		if dropsEntry {
+			if !strings.Contains(fmt.Sprint(err), "would drop") {
+				t.Fatalf("%v to %v in %v: %v, want a refusal", before, after, current, err)
+			}
+			continue
+		}
 		if err != nil || !merged.Document.Equal(document(want)) || len(merged.Conflicts) != conflicts {
 			t.Fatalf("%v to %v in %v: %v, conflicts %v", before, after, current, err, merged.Conflicts)
 		}

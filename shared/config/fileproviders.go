@@ -143,6 +143,9 @@ func (d *Document) lendProviders(file, oldFile *node, names []string) *node {
 			preset = d.presets[name].tree()
 		}
 		plain := resetFields(treeOf(p), oldFile.at("providers", name), preset)
+		if own := file.at("providers", name); own != nil && outgrowsCacheMode(plain, own) {
+			plain = plain.without("cache_mode")
+		}
 		file = file.withAt(overlay(plain, file.at("providers", name)), "providers", name)
 		lend("plans", p.Plan, treeOf(d.Plans[p.Plan]))
 		for _, account := range d.ProviderAccounts(name) {

@@ -1,27 +1,9 @@
 package config
 
 import (
-	"slices"
 	"strings"
 	"unicode"
 )
-
-// keyInURL warns of a key that was pasted with the URL from a provider's dashboard.
-func (r *report) keyInURL(path, url string) {
-	if URLHasKey(url) {
-		r.warn(path, "the URL seems to contain a key, which everyone who reads the configuration can see",
-			"if so, remove it from the URL, and put it into the variable or file that auth names")
-	}
-}
-
-// URLHasKey reports whether a part of the path or query looks like a key. It ignores the host, which
-// may be random without being secret, and parts with a dot or a colon, such as file names.
-func URLHasKey(url string) bool {
-	_, afterScheme, _ := strings.Cut(url, "://")
-	_, afterHost, _ := strings.Cut(afterScheme, "/")
-	parts := strings.FieldsFunc(afterHost, func(c rune) bool { return strings.ContainsRune("/?&=", c) })
-	return slices.ContainsFunc(parts, func(part string) bool { return !strings.ContainsAny(part, ".:") && LooksLikeKey(part) })
-}
 
 // LooksLikeKey tells random text from a name or a path. Names consist of words, within which
 // digits, capitals and small letters seldom alternate.

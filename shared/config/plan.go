@@ -13,7 +13,7 @@ type Plan struct {
 	Windows map[string]PlanWindow `json:"windows"`
 	// Costs are the prices of requests; the first rule that matches holds, and a request
 	// that none matches costs 1.
-	Costs []Cost `json:"costs,omitempty"`
+	Costs []Cost `json:"costs,omitzero"`
 	// BatchExtra is what a JSON-RPC batch costs beside its calls.
 	BatchExtra Units `json:"batch_extra,omitempty" range:"0..1G"`
 	// Charge says, by window, which answers are charged; all are where it says nothing.
@@ -33,6 +33,8 @@ type Plan struct {
 	Usage *PlanUsage `json:"usage,omitempty"`
 }
 
+const defaultUnit = "units"
+
 // How a window gives its units.
 const (
 	ShapeBucket  = "bucket"  // earns all the time, up to the limit: the limit and what it earns
@@ -44,7 +46,7 @@ const (
 type PlanWindow struct {
 	Limit Units `json:"limit" range:"1..1000G"`
 	Per   Per   `json:"per"`
-	// Shape is empty for what follows from Per; see Kind.
+	// Shape is empty where only one shape can be meant; see Kind and fillShapes.
 	Shape string `json:"shape,omitempty" oneof:"bucket rolling period"`
 	// Burst is how much of a rolling window's limit may be used at once; 0 = all of it.
 	Burst Units `json:"burst,omitempty" range:"1..1000G"`

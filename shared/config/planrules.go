@@ -169,7 +169,8 @@ func (r *report) period(path string, w PlanWindow) {
 
 func (r *report) costs(path string, p *Plan) {
 	if len(p.Costs) > MaxCosts {
-		r.refuse(path, "has more than "+strconv.Itoa(MaxCosts)+" rules", "combine rules with * wildcards")
+		r.refuse(path, "has more than "+strconv.Itoa(MaxCosts)+" rules, with those that it inherits",
+			`combine rules with * or rpc_methods; to inherit none, end the list with a rule for path: "*"`)
 		return
 	}
 	patterns := make([]Cost, len(p.Costs))

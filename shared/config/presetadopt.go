@@ -101,12 +101,13 @@ func adoptPreset(provider, base *node, preset string) (merged *node, kept []Prob
 	latest := presetValues(catalog().presets[preset])
 	fit := func(values *node) *node { return fitAuth(fitWebSocket(values, own), own) }
 	var m presetMerger
-	for _, key := range addedLists {
-		if ownEntries(provider.get(key), base.get(key)) != nil { // withRulesOf merges this list.
-			provider = provider.withFieldOf(withRulesOf(provider, base, latest), key)
-			base = base.withFieldOf(latest, key)
+	exchanged := withRulesOf(provider, base, latest)
+	for _, list := range addedLists {
+		if ownEntries(provider.at(list...), base.at(list...)) != nil && latest.at(list...) != nil { // It is merged already.
+			base = base.withAt(latest.at(list...), list...)
 		}
 	}
+	provider = exchanged
 	merged = m.merge("", provider, fit(base), fit(latest))
 	return merged, m.kept
 }

@@ -1,40 +1,45 @@
 package config
 
 import (
+	"reflect"
 	"slices"
 )
 
-// addedLists are the lists in which a file's entries come before the preset's. The preset's entries
-// say what must be fresh, so a rule for one more route must not remove them.
-var addedLists = []string{"cache_bypass", "cache_lifetimes"}
+// addedLists are the paths of the lists in which an operator's entries come before the preset's. The preset's
+// entries say what must be fresh or kept apart, so a rule for one more route must not remove them. A list that
+// permits something, such as cache_ignore, is replaced.
+var addedLists = [][]string{
+	{"cache_bypass"}, {"cache_lifetimes"}, {"cache_refreshes"}, {"cache_items"}, {"cache_key", "add"}, {"request_fields", "drop"}, {"signals"},
+}
 
-// addPresetRules completes the addedLists that a file has written beside a preset.
+// addPresetRules completes the addedLists that a file or a patch has written at a provider with a preset.
 func (d *Document) addPresetRules(written *node) {
 	for _, f := range fieldsOf(written.get("providers")) {
-		if d.PresetOf(f.key) == "" || !slices.ContainsFunc(addedLists, f.value.has) {
+		p, exists := d.Providers[f.key]
+		isWritten := func(list []string) bool { return len(itemsOf(f.value.at(list...))) > 0 }
+		if !exists || d.PresetOf(f.key) == "" || !slices.ContainsFunc(addedLists, isWritten) {
 			continue
 		}
-		p := d.Providers[f.key]
-		preset := presetProvider(d.PresetOf(f.key))
-		p.CacheBypass = ownFirst(p.CacheBypass, preset.CacheBypass)
-		p.CacheLifetimes = ownFirst(p.CacheLifetimes, preset.CacheLifetimes)
+		provider, preset := treeOf(p), d.presets[f.key].tree()
+		for _, list := range addedLists {
+			if isWritten(list) && preset.at(list...) != nil {
+				provider = provider.withAt(ownFirst(itemsOf(provider.at(list...)), preset.at(list...).items), list...)
+			}
+		}
+		binder{storedReport()}.value("", provider, reflect.ValueOf(&p).Elem(), "")
 		d.Providers[f.key] = p
 	}
 }
 
-// ownFirst joins two lists without repeating an entry. An empty own list means none.
-func ownFirst[T any](own, preset []T) []T {
-	if len(own) == 0 {
-		return own
-	}
-	var all []T
-	seen := map[string]bool{}
+// ownFirst joins two lists without repeating an entry.
+func ownFirst(own, preset []*node) *node {
+	all, seen := &node{kind: kindList}, map[string]bool{}
 	for _, entry := range slices.Concat(own, preset) {
-		text, _ := encode(entry) // No type of a document can fail to encode.
-		if !seen[string(text)] {
-			all = append(all, entry)
+		text := string(entry.appendJSON(nil))
+		if !seen[text] {
+			all.items = append(all.items, entry)
 		}
-		seen[string(text)] = true
+		seen[text] = true
 	}
 	return all
 }
@@ -51,25 +56,24 @@ func ownEntries(list, preset *node) []*node {
 
 // withoutPresetRules is the reverse of addPresetRules, as far as that is possible.
 func withoutPresetRules(provider, preset *node) *node {
-	for _, key := range addedLists {
-		items := ownEntries(provider.get(key), preset.get(key))
+	for _, list := range addedLists {
+		items := ownEntries(provider.at(list...), preset.at(list...))
 		if items == nil {
-			items = itemsOf(provider.get(key))
+			items = itemsOf(provider.at(list...))
 		}
-		provider = provider.with(key, &node{kind: kindList, items: items})
+		if preset.at(list...) != nil {
+			provider = provider.withAt(&node{kind: kindList, items: items}, list...)
+		}
 	}
 	return provider
 }
 
 // withRulesOf exchanges the entries of an old preset for those of the next, where own entries precede them.
 func withRulesOf(provider, old, next *node) *node {
-	for _, key := range addedLists {
-		own := ownEntries(provider.get(key), old.get(key))
-		if own == nil {
-			continue
+	for _, list := range addedLists {
+		if own := ownEntries(provider.at(list...), old.at(list...)); own != nil {
+			provider = provider.withAt(ownFirst(own, itemsOf(next.at(list...))), list...)
 		}
-		added := slices.DeleteFunc(slices.Clone(itemsOf(next.get(key))), func(n *node) bool { return slices.ContainsFunc(own, n.equal) })
-		provider = provider.with(key, &node{kind: kindList, items: slices.Concat(own, added)})
 	}
 	return provider
 }

@@ -11,6 +11,7 @@ func builtInPlan(name string) *Plan {
 	}
 	var plan *Plan
 	binder{newReport()}.value("", text, reflect.ValueOf(&plan).Elem(), "")
+	fillShapes(plan.Windows, nil, ShapeBucket)
 	return plan
 }
 

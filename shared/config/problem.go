@@ -106,14 +106,19 @@ type report struct {
 	accepted           func(path string, n *node) bool // whether a value has been published before
 	values             map[string]*node                // of the variables, by path; nil = the File is not kept
 	plansBefore        map[string]*Plan                // of the document that is revised
+	patch              *node                           // of the command that revises it; nil = there is none
+	variableBytes      int                             // that variables have added so far
+	oversized          *Problem                        // nil until they would exceed the size of a document
+	builtInBases       map[string]string               // the built-in plan that a plan extends, also through others
 
-	stored  bool // It has been accepted before, with its warnings.
-	quiet   bool // Nobody reads the warnings, so the slow ones are skipped.
-	revised bool // It is an edited copy of a published document, so its lists are complete.
+	published bool // It is a stored revision, in which the defaults of new input do not hold.
+	stored    bool // It has been accepted before, with its warnings.
+	quiet     bool // Nobody reads the warnings, so the slow ones are skipped.
+	revised   bool // It is an edited copy of a published document, so its lists are complete.
 }
 
 func newReport() *report {
-	return &report{lines: map[string]int{}, broken: map[string]bool{}, accepted: func(string, *node) bool { return false }}
+	return &report{lines: map[string]int{}, broken: map[string]bool{}, builtInBases: map[string]string{}, accepted: func(string, *node) bool { return false }}
 }
 
 // unreadable records a value that has not become part of the document, so that

@@ -2,6 +2,7 @@ package config
 
 import (
 	"math"
+	"reflect"
 	"slices"
 )
 
@@ -39,12 +40,15 @@ func (s schema) compatibility(tree *node, level int) (c Compatibility) {
 }
 
 func (s schema) omitDefaults(pattern string, n *node, omitted func(pattern string)) {
+	if at := s[pattern]; at != nil && at.typ == reflect.TypeFor[PlanWindow]() {
+		*n = *storedWindow(n)
+	}
 	for _, element := range n.items {
 		s.omitDefaults(pattern, element, omitted)
 	}
 	n.fields = slices.DeleteFunc(n.fields, func(f field) bool {
 		at := s.below(pattern, f.key)
-		if at == "providers.*.max_wait" { // Its default varies; see Provider.MarshalJSON.
+		if at == "providers.*.max_wait" || at == "providers.*.plan" { // Their zero values are no defaults; see Provider.MarshalJSON.
 			return false
 		}
 		if s[at] != nil && s.since(at) > s.since(pattern) && string(f.value.appendJSON(nil)) == s[at].fallback {

@@ -64,12 +64,3 @@ func (p *Plan) periods() (count int) {
 	}
 	return count
 }
-
-// builtInFor is the tree of a built-in plan without the windows that its edited version has removed.
-func builtInFor(name string, edited *Plan) *node {
-	plan := builtInPlan(name)
-	for _, window := range plan.windowsBeyond(edited) {
-		plan.forgetWindow(window)
-	}
-	return treeOf(plan)
-}

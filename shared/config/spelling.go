@@ -19,7 +19,6 @@ var (
 	decimalComma  = lazyRegexp(`^[0-9][0-9.]*(?:, ?[0-9.]+)+[kKMG]?$`)
 	thousandsDot  = lazyRegexp(`^[1-9][0-9]{0,2}\.[0-9]{3}$`)
 	spelledTime   = lazyRegexp(`^([0-9]{1,5}) ?(?:(d)|(second|minute|hour|day|week)s?)$`)
-	shortMinute   = lazyRegexp(`(?i)^\s*1[\s\pZ]*min(?:ute)?s?\s*$`)
 	ungroup       = strings.NewReplacer(",", "", "_", "")
 )
 
@@ -89,10 +88,6 @@ func (b binder) respellForm(path string, n *node, target any) *node {
 		word := strings.TrimPrefix(strings.ToLower(n.text), "1 ")
 		if _, known := perWords[word]; known {
 			return text(word)
-		}
-		if shortMinute().MatchString(n.text) {
-			b.warn(path, quote(n.text)+" is read as 1m: by default a token bucket, which can admit twice its limit in one minute",
-				"write per: minute for a period that resets each minute, or per: 1m for the bucket")
 		}
 		return text(cmp.Or(map[string]string{"second": "1s", "1d": "day"}[word], respellDuration(n.text)))
 	}

@@ -18,16 +18,25 @@ func storedReport() *report {
 
 // ParseRevised is Parse for an edited copy of d: the values that it keeps are not new input.
 func (d *Document) ParseRevised(data []byte) (doc *Document, warnings []Problem, err error) {
-	doc, warnings, err = d.parseRevised(data)
+	return d.parseRevised(data, nil)
+}
+
+// ParsePatched is ParseRevised for the outcome of a merge patch. The lists that the patch has written get
+// the built-in entries after their own, as in a file.
+func (d *Document) ParsePatched(outcome, patch []byte) (doc *Document, warnings []Problem, err error) {
+	changes, problem := parseText(patch, submitted)
+	if problem != nil {
+		return nil, nil, Problems{*problem}
+	}
+	doc, warnings, err = d.parseRevised(outcome, changes)
 	if err != nil {
 		return nil, warnings, err
 	}
-	r := newReport()
-	r.droppedByCommand(d, doc)
-	return doc, append(warnings, r.warnings...), nil
+	doc.addPresetRules(changes)
+	return doc, warnings, nil
 }
 
-func (d *Document) parseRevised(data []byte) (doc *Document, warnings []Problem, err error) {
+func (d *Document) parseRevised(data []byte, patch *node) (doc *Document, warnings []Problem, err error) {
 	kept := sync.OnceValue(func() map[string]string { // Most documents have no value that needs it.
 		texts := map[string]string{}
 		d.tree().collectTexts("", texts)
@@ -35,7 +44,7 @@ func (d *Document) parseRevised(data []byte) (doc *Document, warnings []Problem,
 	})
 	r := newReport()
 	r.revised = true
-	r.plansBefore = d.Plans
+	r.plansBefore, r.patch = d.Plans, patch
 	r.accepted = func(path string, n *node) bool { return n.text != "" && kept()[path] == n.text }
 	doc, warnings, err = r.parseFitting(data)
 	if err != nil {

@@ -58,21 +58,47 @@ func (n *node) count() int {
 	return sum
 }
 
+// textSize is the number of bytes in the names and values of a tree.
+func (n *node) textSize() int {
+	sum := len(n.text)
+	for _, element := range n.items {
+		sum += element.textSize()
+	}
+	for _, f := range n.fields {
+		sum += len(f.key) + f.value.textSize()
+	}
+	return sum
+}
+
 // wrongType does not show what was found: it might be a misplaced secret.
 func wrongType(n *node, want, remedy string) *Problem {
 	return &Problem{Message: "expected " + want + ", found " + kindNames[n.kind], Remedy: remedy}
 }
 
-// budget is how many values may still come.
+// budget is how many values, and how much text, may still come.
 type budget struct {
 	bounds
-	spent int
+	spent     int
+	textSpent int // in bytes
 }
 
 func (b bounds) budget() budget { return budget{bounds: b} }
 
 func (b bounds) exceeded(line int) *Problem {
 	return &Problem{Message: "the document has too many values", Remedy: fmt.Sprintf("at most %d, each use of an alias counted", b.nodes), Line: line, large: true}
+}
+
+// tooLarge is the problem of a document that exceeds its size. circumstance is empty, or ends with a comma and a space.
+func (b bounds) tooLarge(circumstance string, line int) *Problem {
+	return &Problem{Message: fmt.Sprintf("%sthe document is larger than %d MiB", circumstance, b.size>>20), Remedy: "shorten it", Line: line, large: true}
+}
+
+// spendText counts a name or a value of YAML, where each use of an alias repeats them.
+func (b *budget) spendText(text string, line int) *Problem {
+	if b.textSpent += len(text); b.textSpent > b.size {
+		return b.tooLarge("with each use of an alias counted, ", line)
+	}
+	return nil
 }
 
 func (b *budget) spend(depth, line int) *Problem {

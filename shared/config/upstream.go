@@ -22,7 +22,6 @@ func (r *report) upstream(path, text string, auth Auth) {
 		r.refuse(path, problem.Message, problem.Remedy)
 		return
 	}
-	r.keyInURL(path, text)
 	carries := auth.Type != AuthNone || auth.PassAuthorization
 	if origin.Scheme == "http" && carries && !isPrivateHost(origin.Hostname()) {
 		r.warn(path, "the credential is sent unencrypted", "use https")

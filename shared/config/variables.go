@@ -1,6 +1,7 @@
 package config
 
 import (
+	"cmp"
 	"strings"
 )
 
@@ -51,7 +52,11 @@ func (r *report) expand(path string, n *node, asText bool) (*node, *Problem) {
 		switch {
 		case forSecrets().MatchString(name):
 			wrong = &Problem{Message: "the variable " + name + " looks like a key, which must not be written into a document", Remedy: "write its name, without $ and braces, in *_env"}
+		case r.variableBytes+len(value) > submitted.size:
+			wrong = submitted.tooLarge("with the values of its variables, ", n.line)
+			r.oversized = cmp.Or(r.oversized, wrong)
 		case value != "":
+			r.variableBytes += len(value)
 			return value
 		case parts[2] == "":
 			wrong = &Problem{Message: "the variable " + name + " is not set", Remedy: "set it, or write ${" + name + ":-default}"}

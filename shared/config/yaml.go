@@ -97,6 +97,9 @@ func (r *yamlReader) value(y *yaml.Node, depth int) (*node, *Problem) {
 	case yaml.MappingNode:
 		return n, r.object(n, y, depth)
 	}
+	if p := r.spendText(y.Value, y.Line); p != nil {
+		return nil, p
+	}
 	n.kind, n.text = kindString, y.Value
 	if y.Style&(yaml.SingleQuotedStyle|yaml.DoubleQuotedStyle|yaml.LiteralStyle|yaml.FoldedStyle) == 0 {
 		n.kind, n.text = resolve(y.Value)
@@ -123,6 +126,9 @@ func (r *yamlReader) object(n *node, y *yaml.Node, depth int) *Problem {
 		key := y.Content[i]
 		if key.Kind != yaml.ScalarNode {
 			return &Problem{Message: "the name of a field is not plain text", Remedy: "write `name: value`", Line: key.Line}
+		}
+		if p := r.spendText(key.Value, key.Line); p != nil {
+			return p
 		}
 		value, p := r.value(y.Content[i+1], depth+1)
 		if p != nil {

@@ -21,7 +21,7 @@ func Merge(old *config.Document, patch []byte) (merged *config.Document, warning
 	if err != nil {
 		return nil, nil, config.Problems{{Message: strings.TrimPrefix(err.Error(), "the patch: ")}}
 	}
-	merged, warnings, err = old.ParseRevised(outcome)
+	merged, warnings, err = old.ParsePatched(outcome, patch)
 	if err != nil {
 		return nil, warnings, err
 	}

@@ -83,7 +83,7 @@ func (s *Server) putConfig(ctx context.Context, _ *PutInput) (*published, error)
 		if current.Config != nil {
 			revived = current.Config.Commands().Revived(doc)
 		}
-		return doc.InheritPresets(current.Config), append(revived, warnings...), nil
+		return doc.InheritPresets(current.Config), append(revived, warnings...), config.KeysInURLs(current.Config, doc)
 	})
 }
 
@@ -103,6 +103,9 @@ func (s *Server) patchConfig(ctx context.Context, _ *patchInput) (*published, er
 	}
 	return s.publish(ctx, func(current document.Published) (*config.Document, []config.Problem, error) {
 		doc, warnings, err := document.Merge(current.Config, patch)
+		if err == nil {
+			err = config.KeysInURLs(current.Config, doc)
+		}
 		if problems, ok := errors.AsType[config.Problems](err); ok {
 			err = withoutLines(problems)
 		}
@@ -220,6 +223,9 @@ func (s *Server) restore(ctx context.Context, in *restoreInput) (*published, err
 		c.change.reason = "restored revision " + strconv.FormatUint(old.Revision, 10)
 	}
 	return s.publishAsIs(ctx, func(current document.Published) (*config.Document, []config.Problem, error) {
-		return old.Config, revivedTokens(current.Config, old.Config), nil
+		if current.Config == nil {
+			return old.Config, nil, nil
+		}
+		return current.Config.Restored(old.Config)
 	})
 }

@@ -44,7 +44,7 @@ var failoverPlans = map[string]string{
 	"bare":     "windows: {second: {limit: 1M, per: 1s}, day: {limit: 1M, per: day}}",
 	"hourly":   "windows: {second: {limit: 1, per: 1h}, day: {limit: 1M, per: day}}, " + failoverSignals,
 	"paced":    "windows: {second: {limit: 1, per: 1s}, day: {limit: 1M, per: day}}, " + failoverSignals,
-	"small":    "windows: {second: {limit: 2, per: 1s}, day: {limit: 1M, per: day}}, " + failoverSignals,
+	"small":    "windows: {second: {limit: 2, per: 1s, shape: bucket}, day: {limit: 1M, per: day}}, " + failoverSignals,
 	"lenient":  "windows: {second: {limit: 1M, per: 1s}, day: {limit: 1M, per: day}}, charge: {day: {except: [429]}}, " + strings.Replace(failoverSignals, "else: 1s", "else: 100ms", 1),
 	"terse":    "windows: {second: {limit: 1M, per: 1s}, day: {limit: 1M, per: day}}, signals: [{status: 429, means: slow_down, else: 1s}, {status: 402, means: not_in_plan}]",
 	"unpriced": `windows: {day: {limit: 1M, per: day}}, costs: [{path: "*", unpriced: true, cost: 3}]`,

@@ -14,7 +14,7 @@ func TestWindowsOfARealCluster(t *testing.T) {
 	t.Parallel()
 	b := browser(t)
 	doc, _, err := config.Parse([]byte(`
-plans: {p: {windows: {second: {limit: 3, per: 1s}, day: {limit: 2000, per: day}}}}
+plans: {p: {windows: {second: {limit: 3, per: 1s, shape: bucket}, day: {limit: 2000, per: day}}}}
 providers: {up: {upstream: "http://127.0.0.1:1", plan: p}, other: {upstream: "http://127.0.0.1:2", plan: p}}`))
 	testkit.Must(t, err)
 	f, err := rig.StartFleet(t.TempDir(), token, 1, doc)

@@ -22,7 +22,7 @@ rate_limit:
   global: {rate: 10/m, burst: 10}
   per_ip: {rate: 10/m, burst: 10}
   per_provider: {zerion: {rate: 10/m, burst: 10}}
-plans: {own: {unit: credits, windows: {month: {limit: 100, per: month}, second: {limit: 3, per: 1s}}}}
+plans: {own: {unit: credits, windows: {month: {limit: 100, per: month}, second: {limit: 3, per: 1s, shape: bucket}}}}
 providers:
   zerion: {preset: zerion, plan: own, max_concurrent: 4, max_wait: 60s, per_user: {rate: 10/m, burst: 10}}
   coingecko: {preset: coingecko-basic}

@@ -33,7 +33,7 @@ rate_limit: {global: {rate: 1000000, burst: 1000000}, per_ip: {rate: 1000000, bu
 proxy: {cache_size: %d, cache_ttl: 1h}
 providers:
   plain: {upstream: %[2]q, cache_mode: "off"}
-  up: {upstream: %[2]q}
+  up: {upstream: %[2]q, cache_mode: default}
 `, cacheSize, upstream.URL), "-")
 	// Sizes from 0.5 to 64 KiB, small ones far more often: 10 KiB on average.
 	sizes := []int{512, 700, 1 << 10, 1500, 2 << 10, 3000, 5 << 10, 9000, 16 << 10, 65000}

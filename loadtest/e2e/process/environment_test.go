@@ -17,7 +17,7 @@ import (
 func withCoinGecko(t *testing.T, more string) string {
 	t.Helper()
 	return more + fmt.Sprintf(`
-providers: {coingecko: {upstream: "http://%s/coingecko", auth: {type: header, header: x-cg-pro-api-key, value_env: COINGECKO_API_KEY}}}
+providers: {coingecko: {upstream: "http://%s/coingecko", cache_mode: default, auth: {type: header, header: x-cg-pro-api-key, value_env: COINGECKO_API_KEY}}}
 `, startProvider(t).Addr())
 }
 

@@ -41,7 +41,7 @@ func TestRedisWithTLS(t *testing.T) {
 	_, environment["REDIS_PORT"], _ = net.SplitHostPort(l.Addr().String())
 	configuration := fmt.Sprintf(`
 proxy: {shared_cache_wait: 1s, cache_ttl: 10m}
-providers: {coingecko: {upstream: "http://%s/coingecko", auth: {type: header, header: x-cg-pro-api-key, value_env: COINGECKO_API_KEY}}}
+providers: {coingecko: {upstream: "http://%s/coingecko", cache_mode: default, auth: {type: header, header: x-cg-pro-api-key, value_env: COINGECKO_API_KEY}}}
 `, provider.Addr())
 	stranger := runIn(t, environment, configuration, "-")
 	environment["SSL_CERT_FILE"] = trusted

@@ -32,7 +32,7 @@ proxy: {shared_cache_wait: 1s, cache_ttl: 60s, cache_size: 1MiB}
 		redis, provider, nodes := e2e.StartRedis(t), startProvider(t), make([]*program, n)
 		for i := range nodes {
 			nodes[i] = runIn(t, redis.Environment(), configuration+fmt.Sprintf(`
-providers: {coingecko: {upstream: "http://%s/coingecko", auth: {type: header, header: x-cg-pro-api-key, value_env: COINGECKO_API_KEY}}}
+providers: {coingecko: {upstream: "http://%s/coingecko", cache_mode: default, auth: {type: header, header: x-cg-pro-api-key, value_env: COINGECKO_API_KEY}}}
 `, provider.Addr()), "-")
 		}
 		run(t, nodes, provider)

@@ -78,7 +78,7 @@ func TestQueueIsBoundedAndGetsErrorsAtAClose(t *testing.T) {
 // Each call is next in line for only 200 ms, but the last one would wait for 11 s in all.
 func TestMaxWaitCountsFromArrival(t *testing.T) {
 	const calls = 60
-	s := start(t, 1, rpcSocket+", max_wait: 500ms", "plans: {p: {windows: {second: {limit: 5, per: 1s}}}}")
+	s := start(t, 1, rpcSocket+", max_wait: 500ms", "plans: {p: {windows: {second: {limit: 5, per: 1s, shape: bucket}}}}")
 	c := s.dial(0)
 	for id := range calls {
 		s.send(c, result(id))

@@ -33,7 +33,7 @@ proxy:
 callers:
   app: {tokens: [{value_file: DIR/caller}, {value_file: DIR/second-caller}]}
 providers:
-  keyed: {upstream: PROVIDER/keyed, plan: any, auth: {type: bearer, value_file: DIR/filekey}}
+  keyed: {upstream: PROVIDER/keyed, cache_mode: default, plan: any, auth: {type: bearer, value_file: DIR/filekey}}
   second: {upstream: PROVIDER/second, auth: {type: query, param: key, value_env: ENV_KEY}}
   far: {upstream: "https://far.test"}
 notify: [{url_file: DIR/webhook}]

@@ -19,7 +19,7 @@ type budgetCase struct {
 // YearOf is a budget for 8,000 hours, a period that does not end during the test.
 func YearOf(limit string) string { return "{year: {limit: " + limit + ", per: 8000h}}" }
 
-const perMinute = "{minute: {limit: 100k, per: 1m}}"
+const perMinute = "{minute: {limit: 100k, per: 1m, shape: bucket}}"
 
 var cases = []budgetCase{
 	{name: "estimates are refunded", budget: YearOf("200k"), before: func(tm *Team) {
@@ -66,7 +66,7 @@ var cases = []budgetCase{
 		tm.ShowsTheBill()
 	}},
 
-	{name: "a picture is not text", budget: "{year: {limit: 700k, per: 8000h}, minute: {limit: 100k, per: 1m}}", before: func(tm *Team) {
+	{name: "a picture is not text", budget: "{year: {limit: 700k, per: 8000h}, minute: {limit: 100k, per: 1m, shape: bucket}}", before: func(tm *Team) {
 		picture := "data:image/png;base64," + strings.Repeat("iVBORw0KGgoAAAANSUhEUgAA", 100_000)
 		e2e.Together(3, func(int) { tm.Serve(Order{MaxTokens: 100, Cost: 1108, Input: picture}) })
 		tm.ShowsTheBill()

@@ -31,7 +31,7 @@ rate_limit: {}
 proxy: {cache_ttl: 10m, shared_cache_wait: 1s}
 plans: {big: {windows: {second: {limit: 100000, per: 1s}}}}
 providers:
-  echo: {prefix: /echo/, upstream: '%s', auth: {type: header, header: X-Key, value_env: ECHO_A}}
+  echo: {prefix: /echo/, upstream: '%s', cache_mode: default, auth: {type: header, header: X-Key, value_env: ECHO_A}}
 `, s.URL), s.URL
 }
 

@@ -17,7 +17,7 @@ import (
 const Monthly = `
 rate_limit: {}
 plans:
-  units: {unit: CU, windows: {month: {limit: 1M, per: month}, throughput: {limit: 5000, per: 10s}}, costs: [{path: "*", cost: 10}]}
+  units: {unit: CU, windows: {month: {limit: 1M, per: month}, throughput: {limit: 5000, per: 10s, shape: bucket}}, costs: [{path: "*", cost: 10}]}
 providers:
   zerion: {prefix: /zerion/, upstream: "http://127.0.0.1:1", plan: units, auth: {type: basic, username_env: ZERION_API_KEY}}
 `

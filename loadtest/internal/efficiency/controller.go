@@ -30,7 +30,7 @@ const (
 
 const controllerConfig = `rate_limit: {per_ip: {rate: 10000, burst: 10000}, global: {rate: 10000, burst: 10000}}
 plans:
-  metered: {windows: {second: {limit: 10k, per: 1s}, month: {limit: 10M, per: month}}}
+  metered: {windows: {second: {limit: 10k, per: 1s, shape: bucket}, month: {limit: 10M, per: month}}}
 providers:
   eth: {upstream: %q, auth: {type: none}, plan: metered}
 `

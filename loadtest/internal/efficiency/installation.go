@@ -57,7 +57,7 @@ func (size installation) file(rate int) []byte {
 			continue
 		}
 		fmt.Fprintf(&providers, "  p%d:\n    upstream: %s\n    plan: %s\n", i, unreachable, plan)
-		fmt.Fprintf(&plans, "  %s:\n    windows: {second: {limit: 10k, per: 1s}, month: {limit: 1G, per: month}}\n    costs:\n", plan)
+		fmt.Fprintf(&plans, "  %s:\n    windows: {second: {limit: 10k, per: 1s, shape: bucket}, month: {limit: 1G, per: month}}\n    costs:\n", plan)
 		for rule := range rulesPerPlan - 1 {
 			fmt.Fprintf(&plans, "      - {path: /r%d/*, cost: %d}\n", rule, 1+rule%7)
 		}

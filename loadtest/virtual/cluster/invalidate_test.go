@@ -26,7 +26,7 @@ func testCacheFollowsProviderChanges(t *testing.T) {
 		{`{"retry":{"times":4}}`, "/v1/x a 0", false},
 		{`{"retry":{"times":3}}`, "/v1/x a 0", true},
 		{`null`, "", false},
-		{`{"prefix":"/echo/","upstream":"` + upstream + `","auth":{"type":"header","header":"X-Key","value_env":"ECHO_B"}}`, "/v1/x b 0", false},
+		{`{"prefix":"/echo/","upstream":"` + upstream + `","cache_mode":"default","auth":{"type":"header","header":"X-Key","value_env":"ECHO_B"}}`, "/v1/x b 0", false},
 		{`{"prefix":"/echo/v1/"}`, "/x b 0", false},
 		{account("/one"), "/one/x b 0", false},
 		{account("/two"), "/two/x b 0", false},

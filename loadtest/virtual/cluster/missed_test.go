@@ -78,7 +78,7 @@ func testPurgeUnderLoad(t *testing.T) {
 		<-time.After(time.Millisecond) // so that answers are on their way all the time
 		_, _ = io.WriteString(w, strconv.FormatInt(now, 10))
 	}))
-	b := start(t, 3, clustertest.Unlimited+"providers: {up: {upstream: \""+provider.URL+"\"}}\n", clustertest.Cached)
+	b := start(t, 3, clustertest.Unlimited+"providers: {up: {upstream: \""+provider.URL+"\", cache_mode: default}}\n", clustertest.Cached)
 	stop := make(chan struct{})
 	var clients sync.WaitGroup
 	for c := range 6 {

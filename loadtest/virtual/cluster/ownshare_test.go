@@ -67,7 +67,7 @@ func TestUsedUpShareStatesTheTrueWait(t *testing.T) {
 		"a minute":                zerionWindow("{limit: 100, per: minute}"),
 		"a minute, with max_wait": strings.Replace(zerionWindow("{limit: 100, per: minute}"), "plan: small", "plan: small, max_wait: 5s", 1),
 		"a rolling window":        zerionWindow("{limit: 9, per: 30s, shape: rolling}"),
-		"a plan's bucket":         zerionWindow("{limit: 9, per: 60s}"),
+		"a plan's bucket":         zerionWindow("{limit: 9, per: 60s, shape: bucket}"),
 		"a provider's rate limit": zerionWith("zerion", "per_provider: {zerion: {rate: 6/m, burst: 60}}"),
 		"a thin global limit":     zerionWith("zerion", "global: {rate: 6/m, burst: 6}"),
 		"a budget":                zerionWindow("{limit: 1M, per: minute}") + budget,
@@ -129,7 +129,7 @@ func TestRefusalThatOnlyTheControllerEnds(t *testing.T) {
 	}{
 		"the share of a month is used up":  {zerionWindow("{limit: 120, per: month}"), ownShare, usedUp, 15 * time.Second},
 		"above the share of a minute":      {expensive("{limit: 100, per: minute}"), ownShare, tooSmall, time.Second},
-		"above the share of a bucket":      {expensive("{limit: 100, per: 10s}"), ownShare, tooSmall, time.Second},
+		"above the share of a bucket":      {expensive("{limit: 100, per: 10s, shape: bucket}"), ownShare, tooSmall, time.Second},
 		"above the share of a rolling one": {expensive("{limit: 100, per: 10s, shape: rolling}"), ownShare, tooSmall, time.Second},
 		"on_disconnect: closed":            {zerionWith("zerion", "global: {rate: 100, burst: 200, on_disconnect: closed}"), "this node has no share of ", "global", time.Second},
 	} {

@@ -34,7 +34,7 @@ func TestNoCacheEndsCopiesDuringAScan(t *testing.T) {
 proxy: {cache_ttl: 1m}
 rate_limit: {}
 providers:
-  api: {upstream: %q}
+  api: {upstream: %q, cache_mode: default}
   rpc: {upstream: %[1]q, protocol: jsonrpc, jsonrpc: {cache_methods: [getBalance]}}`, upstream.URL), e2e.Controlled)
 		for i := range 900 {
 			c.Client.Get(fmt.Sprint(c.URL(i%3), "/api/wallets/", i))
@@ -78,7 +78,7 @@ func TestStreamedBatchWaitsForQuota(t *testing.T) {
 				fmt.Fprint(w, "[]")
 			}))
 			c := launch(fmt.Sprintf(`
-plans: {p: {windows: {short: {limit: 1000, per: 10s}}}}
+plans: {p: {windows: {short: {limit: 1000, per: 10s, shape: bucket}}}}
 providers: {rpc: {upstream: %q, protocol: jsonrpc, jsonrpc: {max_batch: 1000}, plan: p, max_wait: %s}}`, upstream.URL, maxWait))
 			time.Sleep(15 * time.Second) // virtual
 			batch := "[" + numberedCalls(900, "eth_getTransactionReceipt", `"0x%064x"`) + "]"

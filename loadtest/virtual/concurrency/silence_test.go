@@ -15,7 +15,7 @@ import (
 const (
 	withSpare = `plan: p, auth: {type: bearer}, order: [first],
   accounts: {first: {keys: [{value_env: A}]}, spare: {upstream: %q, keys: [{value_env: B}]}}`
-	fiveASecond = unlimited + "plans: {p: {windows: {second: {limit: 5, per: 1s}}}}\n"
+	fiveASecond = unlimited + "plans: {p: {windows: {second: {limit: 5, per: 1s, shape: bucket}}}}\n"
 )
 
 func startWithSpare(t *testing.T, nodes int, provider string) *site {

@@ -278,7 +278,7 @@ func TestResetClearsASpentDay(t *testing.T) {
 }
 
 func TestRefillAfterARestartIsNoUse(t *testing.T) {
-	for _, window := range []string{"{limit: 600, per: 1m}", "{limit: 600, per: 1m, shape: rolling}"} {
+	for _, window := range []string{"{limit: 600, per: 1m, shape: bucket}", "{limit: 600, per: 1m, shape: rolling}"} {
 		watchEachLayout(t, fmt.Sprintf(ownPlan, "rate: "+window), func(w *watched) {
 			controlled := w.Controller != nil
 			if controlled {
@@ -301,7 +301,7 @@ func TestRefillAfterARestartIsNoUse(t *testing.T) {
 
 func TestSaturatedRateWindowHasAMetric(t *testing.T) {
 	e2e.Slow(t)
-	for _, window := range []string{"{limit: 100, per: 10s}", "{limit: 10, per: 1s, shape: rolling}", "{limit: 600, per: 1m, shape: period}"} {
+	for _, window := range []string{"{limit: 100, per: 10s, shape: bucket}", "{limit: 10, per: 1s, shape: rolling}", "{limit: 600, per: 1m, shape: period}"} {
 		for pause, want := range map[time.Duration][2]float64{52 * time.Millisecond: {0.9, 1}, 450 * time.Millisecond: {0.1, 0.4}} {
 			watchLayout(t, "run", fmt.Sprintf(ownPlan, "rate: "+window), func(w *watched) {
 				var sum, samples float64

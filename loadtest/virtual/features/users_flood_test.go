@@ -16,7 +16,7 @@ func startWithSpentUser(t *testing.T, perIP string, maxAge int) (served func(use
 	upstream := e2e.NewServer(t, http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set("Cache-Control", fmt.Sprintf("max-age=%d, stale-if-error=600", maxAge))
 	}))
-	c := e2e.Start(t, 3, fmt.Sprintf("rate_limit: {per_ip: %s}\nproxy: {cache_size: 16MiB}\nproviders: {api: {upstream: %q, per_user: {rate: 1/h, burst: 1}}}", perIP, upstream.URL), e2e.Controlled)
+	c := e2e.Start(t, 3, fmt.Sprintf("rate_limit: {per_ip: %s}\nproxy: {cache_size: 16MiB}\nproviders: {api: {upstream: %q, cache_mode: default, per_user: {rate: 1/h, burst: 1}}}", perIP, upstream.URL), e2e.Controlled)
 	served = func(user string, count int, gap time.Duration) int {
 		var open sync.WaitGroup
 		var n atomic.Int64

@@ -21,7 +21,7 @@ func TestMergedRequestsAreNoBurst(t *testing.T) {
 						time.Sleep(stall) // virtual
 						w.Header().Set("Cache-Control", "max-age=600")
 					}))
-					c := e2e.Start(t, 3, fmt.Sprintf("rate_limit: {per_ip: {rate: 100, burst: 200, max_wait: 5s}}\nproxy: {cache_size: 16MiB}\nproviders: {api: {upstream: %q%s}}", upstream.URL, setting), e2e.Controlled)
+					c := e2e.Start(t, 3, fmt.Sprintf("rate_limit: {per_ip: {rate: 100, burst: 200, max_wait: 5s}}\nproxy: {cache_size: 16MiB}\nproviders: {api: {upstream: %q, cache_mode: default%s}}", upstream.URL, setting), e2e.Controlled)
 					time.Sleep(2 * time.Second) // virtual
 					var open sync.WaitGroup
 					var refused, late atomic.Int64

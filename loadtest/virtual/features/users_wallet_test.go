@@ -15,7 +15,7 @@ import (
 const walletConfig = `
 proxy: {cache_ttl: 10m}
 rate_limit: {}
-plans: {zerion-developer: {windows: {second: {limit: 10, per: 1s}, day: {limit: 100, per: day}}}}
+plans: {zerion-developer: {unit: units, windows: {second: {limit: 10, per: 1s, shape: bucket}, day: {limit: 100, per: day}}}}
 providers:
   api: {preset: zerion-developer, upstream: %q, %s}
 `

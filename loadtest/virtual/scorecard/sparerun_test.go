@@ -63,11 +63,11 @@ func playScene(t *testing.T, s scene, chosen []spare) (runs []*spareRun) {
 		providers.WriteString("}}\n")
 		bucket := ""
 		if other.perSecond > 0 {
-			bucket = fmt.Sprintf(", second: {limit: %d, per: 1s}", other.perSecond)
+			bucket = fmt.Sprintf(", second: {limit: %d, per: 1s, shape: bucket}", other.perSecond)
 		}
 		fmt.Fprintf(&plans, "  plan%d: {windows: {day: {limit: 100k, per: day}%s}}\n", i, bucket)
 	}
-	fmt.Fprintf(&plans, "  rest: {windows: {second: {limit: %d, per: 1s}}}\n", restPerSecond)
+	fmt.Fprintf(&plans, "  rest: {windows: {second: {limit: %d, per: 1s, shape: bucket}}}\n", restPerSecond)
 	nodes := e2e.Start(t, s.grid.nodes, outageConfig+providers.String()+"plans:\n"+plans.String(), options...)
 	e2e.Together(len(runs), func(i int) {
 		runs[i].client, runs[i].urls = e2e.NewClient(t), nodes.URLs(fmt.Sprint("/p", i))

@@ -22,7 +22,7 @@ const (
 	common = `proxy: {cache_size: 1MiB}
 plans:
   daily: {windows: {day: {limit: 100k, per: day}}}
-  ten-a-second: {windows: {second: {limit: 10, per: 1s}}}
+  ten-a-second: {windows: {second: {limit: 10, per: 1s, shape: bucket}}}
 `
 )
 

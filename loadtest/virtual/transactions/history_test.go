@@ -79,7 +79,7 @@ func oldReceipts(d seeded.Dice) question {
 
 const plans = `plans:
   small:
-    windows: {rate: {limit: 1000, per: 1s}}
+    windows: {rate: {limit: 1000, per: 1s, shape: bucket}}
     costs: [{rpc: eth_getBlockReceipts, cost: 510}, {rpc: eth_getCode, cost: 510}]
 `
 

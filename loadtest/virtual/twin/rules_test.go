@@ -64,5 +64,5 @@ func TestSpentDayExcusesNothingEarlier(t *testing.T) {
 }
 
 func oneRequestPer(length string) string {
-	return "plans: {zerion-developer: {windows: {second: {limit: 1, per: " + length + "}, day: {limit: 2000, per: day}}}}"
+	return "plans: {zerion-developer: {unit: units, windows: {second: {limit: 1, per: " + length + "}, day: {limit: 2000, per: day}}}}"
 }

@@ -46,7 +46,7 @@ func start(t *testing.T, s setup) *bench {
 rate_limit: {}
 proxy: {cache_size: 1MiB}
 plans: {p: {windows: {month: {limit: 1G, per: month}}, charge: {month: {except: [429, -32601]}}, costs: [%s]}}
-providers: {api: {upstream: %q, %s}}
+providers: {api: {upstream: %q, cache_mode: default, %s}}
 callers: {app: {tokens: [{value_env: TOKEN}], %s}}`, s.costs, e2e.NewServer(t, b.provider).URL, s.provider, s.caller)
 	b.Cluster = e2e.Start(t, 1, yaml, func(o *cluster.Options) {
 		o.Lookup = func(name string) (string, bool) {

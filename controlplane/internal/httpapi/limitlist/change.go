@@ -129,9 +129,6 @@ func (c Change) firstPlanCommand(doc *config.Document) string {
 		name += "-own"
 	}
 	fields := fmt.Sprintf("limit: %v, per: %s", c.To.Limit, newWindows[c.Window])
-	if (c.Window == "second" || c.Window == "minute") && c.To.Limit >= 2*config.Unit { // as in plan
-		fields += ", shape: " + config.ShapeRolling
-	}
 	return fmt.Sprintf("apiproxy config set 'plans.%s.windows.%s={%s}' providers.%s.plan=%[1]s", name, c.Window, fields, c.Provider)
 }
 
@@ -154,20 +151,14 @@ func (c Change) plan(old *config.Plan) (*config.Plan, error) {
 		delete(plan.Windows, c.Window)
 		return &plan, nil
 	}
-	// A bucket would allow twice its limit within its length. Only a window of one unit has to be one.
-	switch {
-	case c.To.Limit < 2*config.Unit && w.Shape == config.ShapeRolling:
+	// One unit cannot be divided. Reading the document makes a larger window without a shape rolling.
+	if c.To.Limit < 2*config.Unit && w.Shape == config.ShapeRolling {
 		w.Shape = ""
-	case c.To.Limit >= 2*config.Unit && w.Limit < 2*config.Unit && exists && w.Kind() == config.ShapeBucket:
-		w.Shape = config.ShapeRolling
 	}
 	if !exists || (c.To.Limit > w.Limit && hasMargin(c.Window, w.Limit)) {
 		err := config.Decode([]byte("per: "+newWindows[c.Window]), "", &w)
 		if err != nil {
 			return nil, err
-		}
-		if c.To.Limit >= 2*config.Unit && w.Kind() == config.ShapeBucket {
-			w.Shape = config.ShapeRolling
 		}
 	}
 	w.Limit = c.To.Limit

@@ -22,7 +22,7 @@ plans:
       c: {limit: 5, per: 2m, shape: bucket}
       d: {limit: 5, per: month, shape: rolling}
       e: {limit: 5, per: 1500ms, shape: period}
-      f: {limit: 5, per: 1s, burst: 2}
+      f: {limit: 5, per: 1s, shape: bucket, burst: 2}
       g: {limit: 5, per: 1s, shape: rolling, burst: 5}
       h: {limit: 5, per: 1s, shape: slding}
   times:

@@ -4,7 +4,7 @@ plans:
   everything:
     unit: CU
     windows:
-      throughput: {limit: 5k, per: 10s, on_disconnect: closed}
+      throughput: {limit: 5k, per: 10s, on_disconnect: closed, shape: bucket}
       rolling: {limit: 500.5, per: 1m, shape: rolling, burst: 100, hold: 5m}
       minute: {limit: 0.6G, per: minute}
       day: {limit: 2000, per: day, at: "06:00", warn: 75%}

@@ -7,7 +7,6 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
-	"sync/atomic"
 	"testing"
 
 	"apiproxy.internal/shared/config"
@@ -37,19 +36,6 @@ func TestInitWritesSeveralProvidersAndAnEnvFile(t *testing.T) {
 	}
 }
 
-func TestInitWarnsOfAKeyInTheURL(t *testing.T) {
-	for url, want := range map[string]bool{
-		"https://a.example/v2/aB3dE5fG7hI9jK1lM3nO5": true,
-		"https://a1b2c3d4e5f6a7b8.example/v2":        false,
-	} {
-		t.Chdir(t.TempDir())
-		code, _, problems := newShell(t).run("init alchemy-free=" + url)
-		if code != Done || strings.Contains(problems, "contain a key") != want {
-			t.Errorf("%s: exit code %d: %s", url, code, problems)
-		}
-	}
-}
-
 func TestAddProviderSaysThatItsKeyIsMissing(t *testing.T) {
 	controller := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		body := `{"revision":2}`
@@ -74,28 +60,16 @@ func TestNothingIsAssumedOfAnUnknownProvidersGETs(t *testing.T) {
 	if doc, _, err := config.Parse(text); err != nil || doc.Providers["api"].CacheMode != config.CacheRFC9111 {
 		t.Errorf("%v:\n%s", err, text)
 	}
-	for words, want := range map[string]bool{
-		"api upstream=http://127.0.0.1:1":                    true,
-		"api upstream=http://127.0.0.1:1 protocol=http":      true,
-		"api upstream=http://127.0.0.1:1 protocol=jsonrpc":   false,
-		"api upstream=http://127.0.0.1:1 cache_mode=default": false,
-		"api upstream=http://127.0.0.1:1 cache_ttl=5m":       false,
-		"api upstream=http://127.0.0.1:1 preset=zerion":      false,
-		"zerion upstream=http://127.0.0.1:1":                 false,
-	} {
-		var isSet atomic.Bool
-		controller := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-			if patch, _ := io.ReadAll(r.Body); strings.Contains(string(patch), config.CacheRFC9111) {
-				isSet.Store(true)
-			}
-			_, _ = io.WriteString(w, `{"revision":2,"providers":{}}`)
-		}))
-		s := newShell(t)
-		s.env["APIPROXY_SERVER"] = controller.URL
-		code, _, problems := s.run("providers add " + words)
-		controller.Close()
-		if code != Done || isSet.Load() != want {
-			t.Errorf("%s: exit code %d, rfc9111 %v: %s", words, code, isSet.Load(), problems)
+}
+
+func TestInitRefusesAKeyInAURL(t *testing.T) {
+	t.Chdir(t.TempDir())
+	const key = "aB3dE5fG7hI9jK1lM3nO5"
+	for _, words := range []string{"api=https://a.example/v2/", "alchemy-free --upstream https://a.example/"} {
+		code, _, problems := newShell(t).run("init " + words + key)
+		files, _ := os.ReadDir(".")
+		if code != Misused || len(files) > 0 || strings.Contains(problems, key) || !strings.Contains(problems, "url_has_no_key") {
+			t.Errorf("%s: exit code %d, files %v: %s", words, code, files, problems)
 		}
 	}
 }

@@ -6,6 +6,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"apiproxy.internal/shared/config"
 )
 
 const presetEntry = `  %[1]s: # served at http://127.0.0.1:8080/%[1]s/
@@ -29,9 +31,8 @@ const ownEntry = `  %[1]s: # served at http://127.0.0.1:8080/%[1]s/
     #   {type: query, param: apikey, value_env: %[3]s}
     #   {type: none}
     auth: {type: bearer, value_env: %[3]s}
-    # Cache only what the provider's headers allow. Remove this line for JSON-RPC, or if no GET
-    # changes anything and its response may be reused for 60 s.
-    cache_mode: rfc9111
+    # Only responses that state a lifetime are cached. If no GET changes anything, reuse the others too:
+    # cache_ttl: 60s
 `
 
 // firstProvider is a provider in the file that init writes.
@@ -59,6 +60,10 @@ func firstProviders(args []string, upstreamFlag string) (all []firstProvider, er
 		}
 		if hostAndPort.MatchString(p.upstream) {
 			return nil, misuse("the upstream URL needs a scheme; write %s=http://%s or %[1]s=https://%[2]s", word, p.upstream)
+		}
+		if config.URLHasKey(p.upstream) {
+			return nil, misuse("the URL of %s seems to contain a key; end it before that part, and repeat this command. In the file, a key in the path needs "+
+				`auth: {type: path, template: "/{key}", value_env: %s}. If the part is no secret, add it to upstream there, with url_has_no_key: true`, p.name, p.key)
 		}
 		if slices.ContainsFunc(all, func(other firstProvider) bool { return other.name == p.name }) {
 			return nil, misuse("%s is specified twice; choose one preset for each provider", p.name)

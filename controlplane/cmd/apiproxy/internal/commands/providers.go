@@ -125,8 +125,6 @@ func (a *app) addProvider() *cobra.Command {
 					fields["preset"], name = name, vendorOf(name)
 				} else if fields["upstream"] == nil {
 					return misuse("specify preset=NAME or upstream=URL, or use a preset as the name: %w", err)
-				} else {
-					assumeNoLifetime(fields)
 				}
 			}
 			return a.withConfig(cmd.Context(), func(c *client.Client, doc *config.Document, revision uint64) error {
@@ -155,15 +153,6 @@ func (a *app) addProvider() *cobra.Command {
 	}) // it fails only for an unknown flag
 	p.flags(a, cmd)
 	return cmd
-}
-
-// assumeNoLifetime caches only what the headers of a REST provider without a preset allow, unless the operator has
-// chosen otherwise. Its GETs may send a message or take a job, and the schema's default would reuse their responses.
-func assumeNoLifetime(fields object) {
-	_, hasMode := fields["cache_mode"]
-	if !hasMode && fields["cache_ttl"] == nil && asObject(fields)["protocol"] != config.ProtocolJSONRPC {
-		fields["cache_mode"] = config.CacheRFC9111
-	}
 }
 
 func (a *app) setProvider() *cobra.Command {
