@@ -26,12 +26,12 @@ func onOneOrThreeNodes(t *testing.T, name string, test func(t *testing.T, start 
 func TestOnlyAPresetsGETOutlastsItsCaller(t *testing.T) {
 	for settings, outlasts := range map[string]bool{
 		"auth: {type: none}": false,
-		"auth: {type: none}, isolate_failures: {first_probe: 2s}":             false,
-		"auth: {type: none}, finish_abandoned_gets: true":                     true,
-		"preset: zerion-developer":                                            true,
-		"preset: zerion-developer, finish_abandoned_gets: false":              false,
-		"auth: {type: none}, max_concurrent: 4":                               true,
-		"auth: {type: none}, max_concurrent: 4, finish_abandoned_gets: false": false,
+		"auth: {type: none}, isolate_failures: {first_probe: 2s}":            false,
+		"auth: {type: none}, finish_abandoned_gets: true":                    true,
+		"preset: zerion-developer":                                           true,
+		"preset: zerion-developer, finish_abandoned_gets: false":             false,
+		"auth: {type: none}, max_concurrent: 4":                              false,
+		"auth: {type: none}, max_concurrent: 4, finish_abandoned_gets: true": true,
 	} {
 		onOneOrThreeNodes(t, settings, func(t *testing.T, start func(string) *e2e.Cluster) {
 			var taken atomic.Bool
@@ -59,7 +59,6 @@ func TestOnlyAPresetsGETOutlastsItsCaller(t *testing.T) {
 	}
 }
 
-// The mode is the one that init and providers add write.
 func TestEachGETWithoutALifetimeReachesTheProvider(t *testing.T) {
 	onOneOrThreeNodes(t, "", func(t *testing.T, start func(string) *e2e.Cluster) {
 		var jobs atomic.Int64
@@ -68,7 +67,7 @@ func TestEachGETWithoutALifetimeReachesTheProvider(t *testing.T) {
 			time.Sleep(100 * time.Millisecond) // virtual
 			fmt.Fprint(w, job)
 		}))
-		c := start(fmt.Sprintf("proxy: {cache_size: 1MiB}\nproviders: {api: {upstream: %q, auth: {type: none}, cache_mode: rfc9111}}", queue.URL))
+		c := start(fmt.Sprintf("proxy: {cache_size: 1MiB}\nproviders: {api: {upstream: %q, auth: {type: none}}}", queue.URL))
 		urls := c.URLs("/api/jobs/next")
 		for range 2 {
 			e2e.Together(3, func(i int) { c.Client.Send(http.MethodGet, urls[i%len(urls)], "") })

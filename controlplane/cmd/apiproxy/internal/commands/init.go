@@ -114,9 +114,6 @@ func (a *app) showFirstSteps(doc *config.Document, providers []firstProvider, fi
 		if p.warning != "" {
 			a.warn("%s", p.warning)
 		}
-		if config.URLHasKey(p.upstream) {
-			a.warn("the URL of %s seems to contain a key; if so, remove it from %s before you start the proxy or commit the file, and set %s instead", p.name, file, p.key)
-		}
 		value, _ := lookup(p.key)
 		if value == "" {
 			missing = append(missing, p.key)
