@@ -19,7 +19,8 @@ providers:
   rpc: {upstream: %q, protocol: jsonrpc, auth: {type: header, header: X-Key, value_env: RPC_KEY}}
 `
 
-const sharedCallsKey = "the-key-of-the-provider"
+// sharedCallsKey is too short to be masked in a result.
+const sharedCallsKey = "a-short-key"
 
 // startCalls runs two nodes in front of a JSON-RPC provider.
 func startCalls(t *testing.T, respond func(request string) string) *bench {

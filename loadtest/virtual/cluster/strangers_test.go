@@ -71,12 +71,12 @@ func TestWhoIsAdmitted(t *testing.T) {
 		"only a caller":       {callers: app, requests: "200 401 200 401 401", pages: "200 403 403 403 403", unready: true},
 		"a caller by address": {callers: "app: {addresses: [10.0.0.0/8]}", requests: "200 200 401 401 401", pages: "200 200 200 403 403", unready: true},
 		"allow":               {proxy: "unknown_callers: allow", callers: app, requests: "200 200 200 200 200", pages: "200 200 200 200 200", advice: true},
-		"allow, no callers":   {proxy: "unknown_callers: allow", requests: "200 200 200 200 200", pages: "200 200 200 200 200", advice: true},
+		"allow, no callers":   {proxy: "unknown_callers: allow", requests: "200 200 401 200 200", pages: "200 200 200 200 200", advice: true},
 		"anonymous":           {callers: app + ", anonymous: {}", requests: "200 200 200 200 200", pages: "200 200 200 200 200", advice: true},
 		"refuse":              {proxy: "unknown_callers: refuse", callers: app, requests: "401 401 200 401 401", pages: "200 403 403 403 403"},
-		"a list":              {proxy: "allowed_ips: [10.0.0.0/8]", requests: "403 200 200 403 403", pages: "200 200 200 403 403"},
+		"a list":              {proxy: "allowed_ips: [10.0.0.0/8]", requests: "403 200 401 403 403", pages: "200 200 200 403 403"},
 		"a list and a caller": {proxy: "allowed_ips: [10.0.0.0/8]", callers: app, requests: "403 200 200 403 403", pages: "200 200 200 403 403"},
-		"a closed balancer":   {balancer: "127.0.0.1", requests: "200 200 200 200 200", pages: "200 200 200 200 200"},
+		"a closed balancer":   {balancer: "127.0.0.1", requests: "200 200 401 200 200", pages: "200 200 200 200 200"},
 		"an open balancer":    {balancer: "0.0.0.0", requests: "200 403 403 403 403", pages: "200 403 403 403 403", unready: true},
 	} {
 		e2e.RunVirtual(t, name, func(t *testing.T) {

@@ -69,10 +69,10 @@ func (j *judge) isOld(a *attempt, k int) bool {
 }
 
 // checkOld demands that data is within its lifetime when it is requested, and with no-cache as new
-// as a direct response. Degraded responses are left to checkLost.
+// as a direct response. Other degraded responses are left to checkLost.
 func (j *judge) checkOld() {
 	for _, r := range j.readings() {
-		if !r.isDegraded() && j.isOld(r.attempt, r.k) {
+		if (!r.isDegraded() || r.op.noCache) && j.isOld(r.attempt, r.k) {
 			j.add(finding{name: "old/" + r.source(), attempt: r.attempt}, "%.80s was %v old", r.resource(), (r.sent - r.stamp()).Round(ms))
 		}
 	}
