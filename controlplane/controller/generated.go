@@ -17,14 +17,16 @@ import (
 
 // Several controllers must share their secrets, so only a single one can generate them.
 
-func (o *Options) generatesAdminToken() bool {
+func (o *Options) generatesAdminToken() bool { return o.lacksAdminToken() && !o.several() }
+
+func (o *Options) lacksAdminToken() bool {
 	return o.GeneratesSecrets && o.AdminToken == "" && o.AdminTokenFile == "" && o.TokensFile == ""
 }
 
 // validateAdminToken refuses a controller that may be one of several and has no token, because every local
 // program would be its admin.
 func (o *Options) validateAdminToken() error {
-	if o.several() && o.generatesAdminToken() {
+	if o.several() && o.lacksAdminToken() {
 		return errors.New("with --cluster-peers or --nats-url, a controller needs an admin token; give all controllers the same one, by --admin-token-file or APIPROXY_ADMIN_TOKEN")
 	}
 	return nil
