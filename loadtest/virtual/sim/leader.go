@@ -188,7 +188,7 @@ func (l *leader) DropMember(id string, _ uint64) {
 // can be reached.
 func (l *leader) WritePeriod(window string, r quota.PeriodRecord, seq uint64) {
 	w := l.w
-	w.after(w.delay(), func() {
+	w.after(w.delay()+w.store.flushTime, func() {
 		if !l.cut && !w.store.down && w.store.periods[window].Seq == seq {
 			w.excuseReleased(r)
 			w.store.periods[window] = control.StoredPeriod{Record: r, Seq: seq + 1}

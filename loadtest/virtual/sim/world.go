@@ -103,6 +103,7 @@ type store struct {
 	ordered   map[string]int64 // when each purge was
 	truncated bool             // the history no longer begins with the first revision
 	down      bool             // NATS is there, and what is stored is out of reach
+	flushTime int64            // of each write of a period
 }
 
 func (w *World) at(t int64, do func()) {
