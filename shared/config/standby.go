@@ -9,6 +9,7 @@ import (
 // planStandby sets how much of each period all nodes together may be promised for an outage of
 // the leader. A node that vanishes with its disk forfeits its part, so a long period offers only
 // what the account's other windows could admit during hold, and a quarter of its limit at most.
+// The ledger of a day or a longer period bounds it further.
 func planStandby(p *Plan, windows []Window) {
 	length := func(w *Window) float64 {
 		return float64(cmp.Or(p.Windows[w.Of].Per.Length(), 28*24*time.Hour))

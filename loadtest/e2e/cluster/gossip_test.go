@@ -80,7 +80,7 @@ func TestANewLeaderReadsAGoodbye(t *testing.T) {
 	t.Parallel()
 	yaml := clustertest.Plan("alchemy", "{limit: 480, per: month}", []int{1}) + "cluster: {lost_after: 1h}\n"
 	b := start(t, 2, yaml, startNATS(t).use, clustertest.BriefGoodbye)
-	b.AwaitPromises(480 / 4)
+	b.AwaitPromises(480 / 8)
 	b.MustStopController()
 	b.hearEachOther()
 	for range 7 {

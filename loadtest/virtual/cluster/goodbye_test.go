@@ -21,7 +21,7 @@ func TestACleanStopCostsNothing(t *testing.T) { e2e.Virtual(t, testACleanStopCos
 
 func testACleanStopCostsNothing(t *testing.T) {
 	b := start(t, 2, clustertest.Plan("alchemy", "{limit: 480, per: month}", []int{1}))
-	b.AwaitPromises(480 / 4)
+	b.AwaitPromises(480 / 8)
 	b.MustStopController()
 	for i := range 10 {
 		b.Eventually("the node serves", func() bool { return b.Get(b.URL(i%2)+"/alchemy/bytes/1").Status == http.StatusOK })
@@ -67,7 +67,7 @@ func TestUnaccountedUnitsAreWithheldAndNamed(t *testing.T) {
 }
 
 func testUnaccountedUnitsAreWithheldAndNamed(t *testing.T) {
-	b := start(t, 1, clustertest.Plan("alchemy", "{limit: 40, per: month}", []int{1}), clustertest.BriefGoodbye)
+	b := start(t, 1, clustertest.Plan("alchemy", "{limit: 80, per: month}", []int{1}), clustertest.BriefGoodbye)
 	b.AwaitPromises(10)
 	b.MustStopController()
 	rig.Must(t, b.Nodes[0].Stop(context.Background()))
@@ -80,22 +80,22 @@ func testUnaccountedUnitsAreWithheldAndNamed(t *testing.T) {
 		if a.Status == http.StatusOK {
 			served++
 		}
-		return served == 27 && strings.Contains(a.Body, `"withheld: the last 10 units`) &&
+		return served == 67 && strings.Contains(a.Body, `"withheld: the last 10 units`) &&
 			strings.Contains(a.Body, "apiproxy accounts used") && !strings.Contains(a.Body, "used up")
 	})
 	b.Eventually("they are shown", func() bool {
 		account := b.Status(b.ControlURL()).Providers["alchemy"].Accounts[0]
-		return account.State == status.AccountSpent && account.Windows[0].Unaccounted == 13 && account.Windows[0].Used == 27
+		return account.State == status.AccountSpent && account.Windows[0].Unaccounted == 13 && account.Windows[0].Used == 67
 	})
 	if got := b.Metric(b.ControlURL(), `api_proxy_quota_unaccounted{account="default",provider="alchemy",window="units"}`); got != 13 { // These are the promise of 10 and the stock of 3.
 		t.Errorf("the metric is %v", got)
 	}
-	b.API("PUT", "/api/v1/accounts/alchemy/default/windows/units/used?wait=30s", `{"used":27}`)
+	b.API("PUT", "/api/v1/accounts/alchemy/default/windows/units/used?wait=30s", `{"used":67}`)
 	b.Eventually("the corrected total frees them", func() bool {
 		if b.Get(url).Status == http.StatusOK {
 			served++
 		}
-		return served == 40
+		return served == 80
 	})
 	if a, m := b.Get(url), b.Month(); a.Status != http.StatusTooManyRequests || m.Unaccounted != 0 {
 		t.Errorf("after the whole month: %d, %+v", a.Status, m)
@@ -154,7 +154,7 @@ func TestCleanStopAfterARestoreWithholdsNothing(t *testing.T) {
 			e2e.RunVirtual(t, store+" "+after.String(), func(t *testing.T) {
 				b := start(t, 2, clustertest.Plan("alchemy", "{limit: 480, per: month}", []int{1}))
 				data, backup := filepath.Join(b.Dir, "controller"), filepath.Join(b.Dir, "backup")
-				b.AwaitPromises(480 / 4)
+				b.AwaitPromises(480 / 8)
 				b.MustStopController()
 				rig.Must(t, os.CopyFS(backup, os.DirFS(data)))
 				rig.Must(t, b.StartController())
@@ -188,14 +188,14 @@ func TestCleanStopAfterARestoreWithholdsNothing(t *testing.T) {
 // The leader frees the standby share of a node whose port closes within a second of its last report.
 // Requests that wait at that node must not spend the same units.
 func TestStopJustAfterADisconnectKeepsTheMonth(t *testing.T) {
-	const limit, waiting = 160, 15
+	const limit, waiting = 320, 15
 	for delay, settings := range map[time.Duration]string{
 		10 * time.Millisecond: "", 250 * time.Millisecond: "", 900 * time.Millisecond: "", 3 * time.Second: "",
 		20 * time.Millisecond: shippedLostAfter, 800 * time.Millisecond: shippedLostAfter,
 	} {
 		e2e.RunVirtual(t, delay.String(), func(t *testing.T) {
-			b := start(t, 2, clustertest.Plan("alchemy", "{limit: 160, per: month}", []int{1})+settings)
-			b.AwaitPromises(limit / 4)
+			b := start(t, 2, clustertest.Plan("alchemy", "{limit: 320, per: month}", []int{1})+settings)
+			b.AwaitPromises(limit / 8)
 			b.Link(0).Cut()
 			stopped := make(chan error)
 			time.AfterFunc(delay, func() { stopped <- b.Nodes[0].Stop(t.Context()) })

@@ -17,15 +17,15 @@ func TestIdleCallerWithoutAController(t *testing.T) { e2e.Virtual(t, testIdleCal
 
 func testIdleCallerWithoutAController(t *testing.T) {
 	// 0.2 % of the month is less than a unit, so nothing is reserved ahead that a crash could lose.
-	const nodes, limit = 3, 120
-	const share = limit / (2 * nodes)
+	const nodes, limit = 3, 480
+	const share = limit / (8 * nodes)
 	yaml := clustertest.Plan("alchemy", "{limit: 100000, per: month}", []int{1}) + `
 callers:
   job:
     addresses: [127.0.0.0/8]
     budgets:
       alchemy:
-        month: {limit: 120, per: month}
+        month: {limit: 480, per: month}
         second: {limit: 6000, per: 1s, shape: bucket}
         rolling: {limit: 6000, per: 1s, shape: rolling}
 `

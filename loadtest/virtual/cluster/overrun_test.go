@@ -84,7 +84,7 @@ func TestForgetFreesTheMonth(t *testing.T) {
 				}
 			}
 			served := b.spend(2, limit)
-			if served > limit*5/6 {
+			if served > limit*11/12 {
 				t.Errorf("%d were served before the operator's word", served)
 			}
 			for _, id := range []string{"node-1", "node-2"} {
@@ -148,7 +148,7 @@ func TestCutOffNodeKeepsAnIdleBudget(t *testing.T) {
 			served += b.spend(1, limit)
 			alone := b.spend(0, limit)
 			served += alone
-			if served > limit || served < limit*9/10 || alone != limit/(2*row.nodes) {
+			if served > limit || served < limit*9/10 || alone != limit/(8*row.nodes) {
 				t.Errorf("%d of %d were served, %d of them by the node that is cut off", served, limit, alone)
 			}
 		})
@@ -189,7 +189,7 @@ func TestNodeThatDiedUnheardKeepsAnIdleBudget(t *testing.T) {
 				alone := scene(b)
 				time.Sleep(15 * time.Second) // virtual
 				others := b.spend(1, limit)
-				if alone != limit/(2*nodes) || alone+others != limit {
+				if alone != limit/(8*nodes) || alone+others != limit {
 					t.Errorf("%d and %d of %d were served: %+v", alone, others, limit, b.budget())
 				}
 				time.Sleep(2 * time.Second) // virtual
@@ -218,7 +218,7 @@ func TestNodesThatDieUnheardTogetherKeepOnlyTheirIdleShares(t *testing.T) {
 			}
 			rig.Must(b.T, b.StartController())
 			time.Sleep(15 * time.Second) // virtual
-			if got, want := b.spend(0, limit), limit-(nodes-1)*limit/(2*nodes); got != want {
+			if got, want := b.spend(0, limit), limit-(nodes-1)*(limit/(8*nodes)); got != want {
 				t.Errorf("%d were served, want %d: %+v", got, want, b.budget())
 			}
 		})

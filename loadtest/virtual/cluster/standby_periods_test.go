@@ -20,7 +20,7 @@ func testMonthWithoutAController(t *testing.T) {
 	yaml := clustertest.Plan("alchemy", "{limit: 480, per: month}", []int{1})
 	b := start(t, 3, yaml, admittedAt)
 	clustertest.Judge(t, b.Provider, yaml)
-	const share, stock = 480 / 4 / 3, 3
+	const share, stock = 480 / 8 / 3, 3
 	month := func() status.Window { return b.Status(b.ControlURL()).Providers["alchemy"].Accounts[0].Windows[0] }
 	serves := func(node int) bool {
 		return b.Get(b.URLs("/alchemy")[node]+"/bytes/1").Status == http.StatusOK

@@ -56,8 +56,8 @@ func (l *Ledger) UnreportedNodes(incarnation func(node string) uint64) (nodes []
 	return nodes
 }
 
-// Unpromised returns the units that are neither used nor promised, from which a node without a leader takes its
-// idle share. It is zero for a former name, and if the window must not be served without a leader.
+// Unpromised returns the units that are neither used nor promised, as far as Params.StandbyBound allows. A node without
+// a leader takes its idle share from them. It is zero for a former name, and if the window must not be served without one.
 // The ledger remembers the result for KeepBack.
 func (l *Ledger) Unpromised(now time.Time) quota.IdlePeriod {
 	if l.retired || l.params.Standby == 0 {
@@ -65,9 +65,10 @@ func (l *Ledger) Unpromised(now time.Time) quota.IdlePeriod {
 	}
 	l.advance(now)
 	promised := l.promised()
+	most, mostNext := l.standby.IdleOffer(new(l.standbyWindow()))
 	terms := l.terms(quota.Promise{
-		Ceiling: max(l.rest()+l.units.Spare()-promised.Withheld, 0),
-		Next:    max(l.params.Limit-promised.WithheldNext, 0),
+		Ceiling: max(min(l.rest()+l.units.Spare()-promised.Withheld, most), 0),
+		Next:    max(min(l.params.Limit-promised.WithheldNext, mostNext), 0),
 		Hold:    l.promiseHold(),
 	})
 	terms.Step = min(l.batch(1), maxGrant)

@@ -71,6 +71,7 @@ func (l *Ledger) KeepBack(now time.Time, silent []SilentNode) {
 			continue
 		}
 		share := quota.IdleShare(l.offers.largestSince(node.Since.Add(-offerDelay)), int64(node.Nodes), unit)
+		share = l.standby.FitIdleShare(new(l.standbyWindow()), share) / unit * unit
 		if share > 0 {
 			l.standby.AssumeIdleShare(node.ID, node.Since, quota.Promise{Ceiling: share, Hold: l.promiseHold()})
 		}

@@ -50,6 +50,8 @@ type Params struct {
 	Rule   Rule
 	// Standby is the most that all nodes together are promised, each for Hold nanoseconds.
 	Standby, Hold int64
+	// StandbyBound is the most that the standby shares of live and absent nodes withhold together; 0 = no bound.
+	StandbyBound int64
 	// Sparse says that nodes leave the window out of their reports while it is idle.
 	Sparse bool
 	// LostAfter says that cluster.lost_after is set. Promises then outlast Hold. See also Ledger.ReleasesLost.
@@ -62,7 +64,7 @@ type Params struct {
 
 // Of are the parameters of a window of an account.
 func Of(w config.Window) Params {
-	return Params{Limit: int64(w.Limit), Capped: int64(w.Capped), Usual: int64(w.Usual), Standby: int64(w.Standby), Hold: int64(w.Hold), Sparse: w.Caller != "", Estimated: w.Estimated, Paced: w.Paced, Rule: func(now time.Time) (int64, time.Time) {
+	return Params{Limit: int64(w.Limit), Capped: int64(w.Capped), Usual: int64(w.Usual), Standby: int64(w.Standby), StandbyBound: standbyBound(w), Hold: int64(w.Hold), Sparse: w.Caller != "", Estimated: w.Estimated, Paced: w.Paced, Rule: func(now time.Time) (int64, time.Time) {
 		p := w.Calendar.Period(now)
 		return p.Number, p.End
 	}}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"apiproxy.internal/shared/config"
+	"apiproxy.internal/shared/config/calendar"
 )
 
 // servedOf is the part of random arrivals, so many on average, that a share of requests serves.
@@ -20,9 +21,10 @@ func servedOf(mean float64, share int64) float64 {
 }
 
 // The shares of the built-in free plans carry a minute at half their short window's rate, and
-// days and months carry twice their even pace for all of hold.
+// days and months carry twice their even pace for all of hold. A minute at half of Zerion's rate would be 15 % of its
+// day, which leaves nothing for the successor of a vanished node.
 func TestSharesOfFreePlans(t *testing.T) {
-	for plan, perMinute := range map[string]float64{"alchemy-free": 15_000, "coingecko-demo": 50, "zerion-developer": 300, "etherscan-free": 90} {
+	for plan, perMinute := range map[string]float64{"alchemy-free": 15_000, "coingecko-demo": 50, "zerion-developer": 200, "etherscan-free": 90} {
 		doc, _, err := config.Parse(fmt.Appendf(nil, "providers: {p: {prefix: /p/, upstream: 'http://127.0.0.1:1', plan: %s}}", plan))
 		if err != nil {
 			t.Fatal(err)
@@ -60,8 +62,23 @@ func TestStandbyShare(t *testing.T) {
 		{100 * unit, 26 * unit, 4, 0},
 		{0, unit, 1, 0},
 	} {
-		if got := StandbyShare(config.Window{Limit: 100 * unit, Standby: row.standby, Usual: row.usual}, row.nodes); got != row.want {
+		if got := StandbyShare(config.Window{Limit: 100 * unit, Standby: row.standby, Usual: row.usual, Calendar: calendar.Rule{Length: time.Hour}}, row.nodes); got != row.want {
 			t.Errorf("%+v: got %d", row, got)
+		}
+	}
+}
+
+func TestStandbySharesOfADayOrLongerAreBounded(t *testing.T) {
+	for _, length := range []time.Duration{24 * time.Hour, 7 * 24 * time.Hour, 0} {
+		for _, row := range []struct {
+			limit config.Units
+			nodes int
+			want  int64
+		}{{2400, 1, 300}, {2400, 3, 100}, {20, 3, 1}, {19, 3, 0}} {
+			w := config.Window{Limit: row.limit * unit, Standby: row.limit * unit, Usual: unit, Calendar: calendar.Rule{Length: length}}
+			if got := StandbyShare(w, row.nodes); got != row.want*unit {
+				t.Errorf("%v, %+v: got %d", length, row, got)
+			}
 		}
 	}
 }

@@ -15,11 +15,19 @@ import (
 // Lead is how long a deposed leader may still lead, and make promises, after a takeover.
 const Lead = standby.Lead
 
+// standbyBound is 15 % of a day or a longer period. A shorter one soon gives a vanished node's share back by itself.
+func standbyBound(w config.Window) int64 {
+	if length := w.Calendar.Length; length > 0 && length < 24*time.Hour {
+		return 0
+	}
+	return int64(w.Limit) * 15 / 100
+}
+
 // StandbyShare is each node's share at the beginning of a period, in thousandths of a unit, if that many
 // nodes have even traffic. It is 0 if that would not pay for one usual request.
 func StandbyShare(w config.Window, nodes int) int64 {
 	p := Of(w)
-	return (&standby.Window{Limit: p.Limit, Usual: p.usual(), Most: p.Standby}).EvenShare(nodes)
+	return (&standby.Window{Limit: p.Limit, Usual: p.usual(), Most: p.Standby, Bound: p.StandbyBound}).EvenShare(nodes)
 }
 
 // WithoutStandby counts the nodes that get no standby share because the window, of any kind, is too small
@@ -46,7 +54,7 @@ func (l *Ledger) NodesWithoutStandby(now time.Time) []string {
 func (l *Ledger) standbyWindow() standby.Window {
 	lackingStock := max(l.allStocks()-l.units.Free()-l.held, 0)
 	return standby.Window{
-		Limit: l.params.Limit, Usual: l.usual(), Most: l.params.Standby,
+		Limit: l.params.Limit, Usual: l.usual(), Most: l.params.Standby, Bound: l.params.StandbyBound,
 		Hold: time.Duration(l.params.Hold), Valid: time.Duration(l.promiseHold()),
 		Number: l.period.Number, End: l.period.End, Length: l.usualLength,
 		Rest: l.rest(), KeptBack: l.shortfall + l.carried.shortfall + lackingStock + 2*l.reserve(),

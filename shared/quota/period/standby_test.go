@@ -142,7 +142,7 @@ func TestPromiseUnderAFormerName(t *testing.T) {
 		s.write(-1)
 	}
 	s.Configure(s.now, after)
-	if name := after.Windows()[0].Name; !s.spend(name, 750-stockRequests) || s.spend(name, 1) {
+	if name := after.Windows()[0].Name; !s.spend(name, 875-stockRequests) || s.spend(name, 1) {
 		t.Errorf("want the units served that are neither promised nor in stock, and no more: %+v", s.Ledger(name).Status(s.now))
 	}
 }

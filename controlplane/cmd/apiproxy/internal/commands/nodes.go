@@ -34,28 +34,6 @@ func (a *app) nodes() *cobra.Command {
 		},
 	}
 	group(cmd)
-	forget := &cobra.Command{
-		Use: "forget ID", Short: "Confirm that an unresponsive node is dead and release its share of the limits", Args: words(1, 1),
-		RunE: func(cmd *cobra.Command, args []string) error {
-			c, err := a.connect()
-			if err != nil {
-				return err
-			}
-			defer c.Close()
-			answer, err := c.Forget(cmd.Context(), args[0], a.reason)
-			if err != nil {
-				return err
-			}
-			return a.show(answer.Text, func(t *table) {
-				if answer.Value.State != status.Gone {
-					t.line("%s keeps running; the shares that were lost with its earlier disk are free.", answer.Value.ID)
-					return
-				}
-				t.line("%s is gone; the others get its share.", answer.Value.ID)
-			})
-		},
-	}
-	a.because(forget)
 	restored := &cobra.Command{
 		Use: "forget-restored", Short: "After a restore, confirm that the backup's nodes are dead and its usage totals are complete", Args: words(0, 0),
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -76,7 +54,7 @@ func (a *app) nodes() *cobra.Command {
 	}
 	a.because(restored)
 	node := func(id string) client.Holder { return client.Holder{Node: id} }
-	cmd.AddCommand(forget, restored,
+	cmd.AddCommand(a.forgetNodes(), restored,
 		a.suspend(client.Drain, "ID", "Drain a node, so that load balancers stop sending it requests",
 			"drain makes the node's /ready return 503, so that load balancers stop sending it requests.\nIt still serves requests that reach it. It stays drained until you resume it, even after a restart.", node),
 		a.suspend(client.Resume, "ID", "Bring a node back into service", "", node))

@@ -38,8 +38,9 @@ const (
 type Window struct {
 	// Limit is the total of each period, and Usual the cost of a typical request.
 	Limit, Usual int64
-	// Most bounds the targets of all live nodes together. The promises of silent nodes come on top.
-	Most int64
+	// Most bounds the targets of all live nodes together. Bound, unless it is 0, includes the shares of silent
+	// nodes too; see bound.go.
+	Most, Bound int64
 	// Hold is the length of outage that promises should cover, and Valid the lifetime of each promise.
 	Hold, Valid time.Duration
 	// Number and End describe the current period. Length is that of a period by the calendar.

@@ -14,12 +14,15 @@ import (
 const maxShares = 256
 
 // EvenShare is each node's promise at the beginning of a period, if that many nodes have even traffic. It
-// needs only Limit, Usual and Most.
-func (w *Window) EvenShare(nodes int) int64 { return w.split(w.promisable(w.Limit), nodes) }
+// needs only Limit, Usual, Most and Bound.
+func (w *Window) EvenShare(nodes int) int64 { return w.split(w.promisable(w.Limit, 0, nodes), nodes) }
 
 // promisable is the part of a remainder that may be promised. A sixteenth is kept back, so that requests
-// can be served without recalling a promise.
-func (w *Window) promisable(left int64) int64 { return max(min(w.Most, left-left/16), 0) }
+// can be served without recalling a promise. taken is the units that other shares withhold.
+func (w *Window) promisable(remainder, taken int64, nodes int) int64 {
+	left := remainder - taken
+	return max(min(w.Most, left-left/16, w.allowance(taken, nodes)), 0)
+}
 
 // split is one node's equal part of a total, rounded down to whole usual requests.
 func (w *Window) split(total int64, nodes int) int64 {
@@ -33,11 +36,11 @@ func (s *Shares) targetTotals(now time.Time, w *Window) (current, next int64) {
 	if w.Retired {
 		return 0, 0
 	}
-	current = w.promisable(w.Rest - s.totals.Silent - w.OtherNames.Withheld - w.KeptBack)
+	current = w.promisable(w.Rest-w.KeptBack, s.totals.Silent+w.OtherNames.Withheld, s.live)
 	// If a node falls silent, its promise for a later period is withheld from the other nodes in that
 	// period, although it may be dead. So it is made only when the boundary falls within Hold, plus a margin.
 	if w.End.Sub(now) <= w.Hold+time.Minute {
-		next = w.promisable(w.Limit - s.totals.SilentNext - w.OtherNames.WithheldNext)
+		next = w.promisable(w.Limit, s.totals.SilentNext+w.OtherNames.WithheldNext, s.live)
 	}
 	return current, next
 }
@@ -58,7 +61,7 @@ func (s *Shares) NodesWithoutShare(now time.Time, w *Window) (nodes []string) {
 		return nil
 	}
 	for _, share := range s.all {
-		if share.isLive() && s.partOf(now, w, share, w.promisable(w.Limit)) == 0 {
+		if share.isLive() && s.partOf(now, w, share, w.promisable(w.Limit, 0, s.live)) == 0 {
 			nodes = append(nodes, share.node)
 		}
 	}
@@ -135,7 +138,7 @@ func (s *Shares) divide(now time.Time, w *Window) {
 	// A promise has to last until the period or the hold ends. DivideByUsage needs the number of requests that all
 	// promises can serve in usageTime at that pace.
 	lasts := max(min(w.Hold, w.Length), time.Second)
-	size := w.promisable(w.Limit) / w.Usual
+	size := w.promisable(w.Limit, 0, s.live) / w.Usual
 	parts, total := quota.DivideByUsage(requests, float64(size)*usageTime.Seconds()/lasts.Seconds(), size)
 	for i, share := range live {
 		usage := d.shares[share]
