@@ -1,5 +1,7 @@
 package quota
 
+import "time"
+
 // These messages let callers compete for a period of up to a minute. The rule is in priority.go of package period.
 // Amounts are thousandths of a unit.
 
@@ -31,6 +33,24 @@ func (t Tally) Sane() Tally { return Tally{clamp(t.Asked, MaxTotal), clamp(t.Use
 // Replace returns a sum after one of its parts has changed.
 func (t Tally) Replace(was, is Tally) Tally {
 	return Tally{t.Asked - was.Asked + is.Asked, t.Used - was.Used + is.Used}
+}
+
+// StoredCallers is what a stopping leader knows of the callers and no running node can tell the next one.
+type StoredCallers struct {
+	// UsedUp and Underused say whether the last period had next to nothing left, or much.
+	UsedUp    bool           `json:"used_up,omitempty"`
+	Underused bool           `json:"underused,omitempty"`
+	All       []StoredCaller `json:"all"`
+}
+
+// StoredCaller has a caller's counts at the nodes that have stopped, and its history.
+type StoredCaller struct {
+	CallerUse
+	// AskedEarlier is what it asked for in the period before the last.
+	AskedEarlier int64 `json:"earlier,omitempty"`
+	// Persisted is the number of periods in a row that were used up, and at whose end it still asked.
+	Persisted int       `json:"persisted,omitempty"`
+	AskedAt   time.Time `json:"asked_at"`
 }
 
 // Competition tells a node which of its callers have to leave units to others.

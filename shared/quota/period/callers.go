@@ -7,8 +7,9 @@ import (
 	"apiproxy.internal/shared/quota"
 )
 
-// This file sums the callers' counts that nodes report for a short period. priority.go decides by them. Nothing is
-// stored: a new leader gets the counts of this period and the last from the nodes.
+// This file sums the callers' counts that nodes report for a short period. priority.go decides by them. A new
+// leader gets the counts of this period and the last from the nodes, and those of stopped nodes from the record
+// (storedcallers.go).
 
 // rememberCallers is how long after its last request a caller still counts as a competitor.
 const rememberCallers = time.Hour
@@ -62,6 +63,8 @@ type competition struct {
 	largest int64
 	// claims caches claimsBefore. Each change of a competitor clears it.
 	claims map[standing]claims
+	// isStored says that a closed ledger has begun to write the counts.
+	isStored bool
 }
 
 // report applies a node's counts. number is that of the current period.
@@ -142,9 +145,11 @@ func (s *competition) serve(r *request) {
 	}
 }
 
-// endPeriodOfCallers makes the counts those of the last period, and forgets the callers that have long been idle.
-func (l *Ledger) endPeriodOfCallers() {
+// endPeriodOfCallers makes the counts those of the last period, and forgets the callers that have long been idle. next
+// is the number of the period that begins.
+func (l *Ledger) endPeriodOfCallers(next int64) {
 	s := &l.callers
+	skipsPeriods := !l.period.End.IsZero() && next > l.period.End.Unix()
 	s.previous, s.wasUsedUp = l.period.Number, l.unclaimed() <= max(l.usual(), l.params.Limit/100)
 	s.wasUnderused = l.unclaimed() > max(2*l.usual(), s.largest, l.params.Limit/20)
 	s.largest = 0
@@ -164,6 +169,9 @@ func (l *Ledger) endPeriodOfCallers() {
 		}
 		c.askedEarlier = c.last.Asked
 		for from, use := range c.parts {
+			if skipsPeriods { // Nothing ran in the last period, so nobody asked in it.
+				use.Now = quota.Tally{}
+			}
 			s.set(c, from, quota.Tally{}, use.Now)
 			if use.Now == (quota.Tally{}) {
 				delete(c.parts, from)

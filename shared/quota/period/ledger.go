@@ -116,6 +116,7 @@ func New(p Params, writer string, found quota.PeriodRecord, seq uint64) *Ledger 
 		accounts: make(map[string]*account),
 	}
 	l.standby = standby.New(found, l.process)
+	l.callers.load(found.Callers)
 	return l
 }
 
@@ -146,7 +147,7 @@ func (l *Ledger) Configure(p Params) {
 // begin begins a period of which nobody has anything yet. What waits now is served from it:
 // what it was given just before the boundary may have come too late.
 func (l *Ledger) begin(number int64) {
-	l.endPeriodOfCallers()
+	l.endPeriodOfCallers(number)
 	l.pace.past += l.used()
 	l.sinceStep, l.noted = sinceStep{}, point{}
 	l.period = current{Number: number, Ownership: l.period.Ownership, CountedLate: l.period.CountedLate, Profile: l.period.Profile}

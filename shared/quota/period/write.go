@@ -28,7 +28,7 @@ func (l *Ledger) Write(now time.Time) (r quota.PeriodRecord, seq uint64, ok bool
 	l.units.Release(surplus)
 
 	// These are the reasons to write even if nothing is reserved.
-	due := surplus > 0 || l.unitsDue() || l.ownerDue() || l.correctionDue(now) || l.balancesDue(now)
+	due := surplus > 0 || l.unitsDue() || l.ownerDue() || l.correctionDue(now) || l.balancesDue(now) || l.callersDue()
 
 	claim, reserve := l.sources(need)
 	if !due && claim+reserve+l.overdrawn == 0 && l.units.TryingSince().IsZero() && !l.standby.NeedsPlan(now) {
@@ -109,6 +109,7 @@ func (l *Ledger) beginWrite(now time.Time, change reservation.Change, plan stand
 	r.Unsettled = l.recovery.Unsettled()
 	r.Orphaned = l.recovery.Orphaned()
 	r.Held = l.heldForRecord()
+	r.Callers, l.callers.isStored = l.callersForRecord(), l.closed
 	r.KnownPrices = !l.params.Estimated
 	l.stored.triedAt, l.stored.triedOwnership = now, r.Ownership
 	return r, seq
