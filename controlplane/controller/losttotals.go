@@ -7,7 +7,6 @@ import (
 	"strings"
 	"time"
 
-	"apiproxy.internal/controlplane/controller/internal/restored"
 	"apiproxy.internal/controlplane/internal/store/configstore"
 	"apiproxy.internal/shared/config"
 	"apiproxy.internal/shared/wire"
@@ -34,7 +33,7 @@ func (c *Controller) noteLostTotals(storedTotals int, doc *config.Document) {
 	c.store.ReportDamage(wire.PeriodsBucket, "*", errors.New("after damage, neither the store nor config.json has the totals"),
 		"the totals that the nodes know, or 0; enter the provider's figures with apiproxy accounts used")
 	c.restoredAt = time.Now().UTC().Truncate(time.Millisecond)
-	if err := restored.Mark(c.options.DataDir, c.restoredAt); err != nil {
+	if err := c.origin.Mark(c.restoredAt); err != nil {
 		c.log.Warn("cannot write to the data directory, so a restart ends the warning of lost totals", "error", err.Error())
 	}
 }

@@ -79,6 +79,7 @@ func (n *Node) Status() status.Document {
 	if n.cluster != nil {
 		doc.WriteDelayMS = n.cluster.writeDelayMS(now)
 	}
+	doc.RestoredAt = n.usage.RestoredAt()
 	doc.Problems = doc.FindProblems()
 	doc.Advice = append(doc.Advice, status.CertificateAdvice(c.Now, n.id, n.certificates.Expiry(pub.clientCertificates))...)
 	return doc

@@ -1,6 +1,8 @@
 package e2e
 
 import (
+	"errors"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"testing/synctest"
@@ -59,9 +61,11 @@ func (c *Cluster) crash(name string, disconnect, abort func()) {
 	disconnect()
 	abort()
 	synctest.Wait()
-	// A controller knows a restored directory by a copy of this file, which only a start writes.
-	if origin := filepath.Join(dir, "origin.json"); name == "controller" {
-		rig.Must(c.Client.T, os.Rename(origin, filepath.Join(saved, "origin.json")))
+	// A copy of these files would look like a restored backup.
+	for _, origin := range []string{"origin.json", "node-origin.json"} {
+		if err := os.Rename(filepath.Join(dir, origin), filepath.Join(saved, origin)); !errors.Is(err, fs.ErrNotExist) {
+			rig.Must(c.Client.T, err)
+		}
 	}
 	rig.Must(c.Client.T, os.RemoveAll(dir))
 	rig.Must(c.Client.T, os.Rename(saved, dir))

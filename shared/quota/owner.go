@@ -21,6 +21,8 @@ type Owner struct {
 	Keys      []string `json:"keys"`
 	Providers []string `json:"providers"`
 	Upstreams []string `json:"upstreams"`
+	// Secrets has hashes of the keys themselves, or of a budget's tokens. It is empty until a node has reported them.
+	Secrets []string `json:"secrets,omitempty"`
 }
 
 // Ownership says which account the usage in a PeriodRecord counts for. All of it counts for the

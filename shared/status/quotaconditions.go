@@ -117,15 +117,16 @@ func (f *finder) mayBeOff(w Window) bool {
 	return w.isLong() && w.BeganAt.Before(f.doc.RestoredAt) && w.CorrectedAt.Before(f.doc.RestoredAt)
 }
 
-// findRestoredBudgets lists the budgets at providers without a period. For the others, the remedy of
-// the account's problem names the budgets.
+// findRestoredBudgets lists the budgets that are charged an estimate, and those at providers without a period. For
+// the others, the remedy of the account's problem names the budgets.
 func (f *finder) findRestoredBudgets() {
 	hasPeriod := func(a Account) bool { return slices.ContainsFunc(a.Windows, func(w Window) bool { return w.isLong() }) }
 	var subjects []string
 	command := ""
 	for _, b := range f.doc.Budgets {
-		i := slices.IndexFunc(b.Windows, func(w BudgetWindow) bool { return f.mayBeOff(w.Window) })
-		if i >= 0 && !slices.ContainsFunc(f.doc.Providers[b.Provider].Accounts, hasPeriod) {
+		isAlone := !slices.ContainsFunc(f.doc.Providers[b.Provider].Accounts, hasPeriod)
+		i := slices.IndexFunc(b.Windows, func(w BudgetWindow) bool { return f.mayBeOff(w.Window) && (isAlone || w.Unaccounted > 0) })
+		if i >= 0 {
 			subjects = append(subjects, b.Caller+"/"+b.Provider)
 			command = cmp.Or(command, "apiproxy budgets used "+subjects[0]+" "+b.Windows[i].Name+" UNITS")
 		}

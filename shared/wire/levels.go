@@ -1,5 +1,7 @@
 package wire
 
+import "apiproxy.internal/shared/quota"
+
 // LevelsKey is that of the Levels in ConfigBucket.
 const LevelsKey = "levels"
 
@@ -10,4 +12,6 @@ type Levels struct {
 	Epoch uint64 `json:"epoch"`
 	// Tokens are micro-tokens, by the name of the limit.
 	Tokens map[string]int64 `json:"tokens"`
+	// Owners let the next leader recognize the windows of accounts that are renamed while no leader runs.
+	Owners []quota.Owner `json:"owners,omitempty"`
 }

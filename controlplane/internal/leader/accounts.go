@@ -119,6 +119,7 @@ func (l *Leader) followAccounts(now time.Time, earlier *config.Document) {
 	for name, tokens := range spent {
 		l.limits[name].Spend(l.clock(now), tokens)
 	}
+	l.followSecrets(now)
 	lastDecision := l.closures.Decided()
 	l.closures.Rename(now, names)
 	l.bindKeys(now)

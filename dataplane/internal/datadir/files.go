@@ -85,7 +85,14 @@ var (
 		ifDamaged:      "each of these windows counts as just used up, as after a crash",
 		ifWriteFailure: "a restart refills these windows",
 	}
+	// Package restored writes it. A controller in the same folder has origin.json.
+	originFile = &file{
+		name: "node-origin.json", safety: atomic,
+		holds:          "the mark by which a standalone node notices a restored backup",
+		ifDamaged:      "a restore before this start goes unnoticed",
+		ifWriteFailure: "a restore may go unnoticed",
+	}
 )
 
 // files is the table, in the order of the manual.
-var files = []*file{nodeIDFile, clusterIDFile, appliedFile, leasesFile, standbyFile, resumeFile, closuresFile, periodsFile, slotsFile}
+var files = []*file{nodeIDFile, clusterIDFile, appliedFile, leasesFile, standbyFile, resumeFile, closuresFile, periodsFile, slotsFile, originFile}

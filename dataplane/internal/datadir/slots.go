@@ -5,6 +5,7 @@ import (
 	"io/fs"
 	"time"
 
+	"apiproxy.internal/shared/quota"
 	"apiproxy.internal/shared/quota/lease"
 )
 
@@ -15,6 +16,8 @@ type Slots struct {
 	// unit may just have been used.
 	Stopped time.Time              `json:"stopped,omitzero"`
 	Taken   map[string]lease.Taken `json:"taken,omitempty"`
+	// Owners let the next process recognize the windows that were renamed meanwhile.
+	Owners []quota.Owner `json:"owners,omitempty"`
 }
 
 // Slots returns the usage that the previous process saved, or false if it had no such window. A damaged

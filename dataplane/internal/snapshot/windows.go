@@ -123,6 +123,27 @@ func (s *State) TakenSlots(now int64) map[string]lease.Taken {
 	return all
 }
 
+// ResumeRenamed gives a standalone node's window what the process before had taken under its former name. Call it only
+// while Apply publishes.
+func (s *State) ResumeRenamed(now int64, former string, w config.Window) {
+	s.occupy(now, &s.past, former, w)
+}
+
+// CarryRenamed is ResumeRenamed for what this process has taken.
+func (s *State) CarryRenamed(now int64, former string, w config.Window) {
+	if b := s.buckets[former]; b != nil {
+		s.occupy(now, &PastSlots{At: now, Taken: map[string]lease.Taken{former: b.Taken(now)}}, former, w)
+	}
+}
+
+func (s *State) occupy(now int64, past *PastSlots, former string, w config.Window) {
+	part := s.buckets[w.Name]
+	w.Name = former
+	if taken := past.remainder(now, w); part != nil && taken.Left > 0 {
+		part.Occupy(now, taken)
+	}
+}
+
 // bridgePauses keeps renamed accounts paused until the leader has moved their pauses.
 func (s *State) bridgePauses(doc *config.Document, moves []period.Move) {
 	accounts := map[string][]string{}

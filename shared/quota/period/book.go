@@ -163,6 +163,11 @@ func (b *Book) reassign(now time.Time) {
 		o := &b.owners[j]
 		o.Lineage = o.Window + "/" + o.Keys[0]
 		for i, from := range owners {
+			if next[i] == j && o.Secrets == nil { // They stay until Identify has newer ones.
+				o.Secrets = from.Secrets
+			}
+		}
+		for i, from := range owners {
 			if next[i] == j && from.Lineage != "" { // A lost record that was rebuilt from a node's report has none.
 				o.Lineage = from.Lineage
 				break
@@ -300,11 +305,16 @@ func Export(now time.Time, node string, records map[string]quota.PeriodRecord) (
 type Gap struct {
 	Move
 	Used config.Units
+	// MayContinue says that the total still follows if the nodes find the same secret; see Identify.
+	MayContinue bool
 }
 
 // Message describes the gap to an operator.
 func (g Gap) Message() string {
-	return fmt.Sprintf("%s begins at 0: nothing shows whether it continues %s, of which %s units are used", describe(g.To), describe(g.From), g.Used)
+	if !g.MayContinue {
+		return fmt.Sprintf("%s begins at 0: nothing shows whether it continues %s, of which %s units are used", describe(g.To), describe(g.From), g.Used)
+	}
+	return fmt.Sprintf("%s begins at 0, unless it has the same key or token as %s, of which %s units are used", describe(g.To), describe(g.From), g.Used)
 }
 
 func describe(o quota.Owner) string {
@@ -339,7 +349,7 @@ func (b *Book) Gaps(now time.Time, doc *config.Document) (gaps []Gap) {
 			firstKey := path.Base(from.Lineage) // A lineage ends with the owner's original key, which from.Keys may lack.
 			split := sameKindAndLength(from, to) && (overlap(from.Keys, to.Keys) || slices.Contains(to.Keys, firstKey))
 			if (abandoned || split) && (best.Used == 0 || similarity(from, to) > similarity(best.From, to)) {
-				best = Gap{Move{from, to}, config.Units(l.used())}
+				best = Gap{Move{from, to}, config.Units(l.used()), !kept[from.Window] && sameKindAndLength(from, to) && from.Secrets != nil}
 			}
 		}
 		if best.Used > 0 {

@@ -163,6 +163,11 @@ func Successors(before, after []quota.Owner) []int {
 	s.linkBest(func(o quota.Owner, j int) bool {
 		return o.Window != "" && o.Account == after[j].Account && s.from[j] == nil
 	})
+	// 5. The same secret in another variable or file. An account that had the secret before has a quota of its own.
+	s.linkBest(func(o quota.Owner, j int) bool {
+		hasSecret := func(x quota.Owner) bool { return overlap(o.Secrets, x.Secrets) }
+		return hasSecret(after[j]) && !slices.ContainsFunc(s.from[j], hasSecret)
+	})
 	return s.next
 }
 
@@ -215,11 +220,15 @@ func similarity(a, b quota.Owner) (score int) {
 type Move struct{ From, To quota.Owner }
 
 // Moves lists the windows that a change renames or merges. before may be nil.
-func Moves(before, after *config.Document) (moves []Move) {
+func Moves(before, after *config.Document) []Move {
 	if before == nil {
 		return nil
 	}
-	from, to := Owners(before), Owners(after)
+	return MovesBetween(Owners(before), Owners(after))
+}
+
+// MovesBetween is Moves for two lists of owners.
+func MovesBetween(from, to []quota.Owner) (moves []Move) {
 	for i, j := range Successors(from, to) {
 		if j >= 0 && from[i].Window != to[j].Window {
 			moves = append(moves, Move{from[i], to[j]})

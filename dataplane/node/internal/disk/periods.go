@@ -10,6 +10,7 @@ import (
 	"apiproxy.internal/dataplane/internal/admission/totals"
 	"apiproxy.internal/dataplane/internal/datadir"
 	"apiproxy.internal/shared/config"
+	"apiproxy.internal/shared/files/restored"
 	"apiproxy.internal/shared/quota"
 	"apiproxy.internal/shared/quota/period"
 )
@@ -20,8 +21,10 @@ type Usage struct {
 
 	// These are for a standalone node.
 	totals    *totals.Totals // of periods; nil in a cluster
-	usesSlots bool           // slots.json says that the node runs.
-	lossGrace atomic.Int64   // Until then, a refusal may predate the acceptance of lost totals.
+	origin    *restored.Origin
+	rates     rateOwners
+	usesSlots bool         // slots.json says that the node runs.
+	lossGrace atomic.Int64 // Until then, a refusal may predate the acceptance of lost totals.
 
 	// These are for a node of a cluster.
 	leader  Leader
@@ -42,8 +45,9 @@ func KeepUsage(in Inputs, incarnation string) (*Usage, error) {
 	if errors.Is(err, datadir.ErrInaccessible) {
 		return nil, err
 	}
+	u.origin = u.Dir.Origin()
 	u.totals = totals.New(totals.Options{
-		Clock: u.Clock, Time: time.Now, Process: incarnation, Saved: saved, Save: u.Dir.SavePeriods,
+		Clock: u.Clock, Time: time.Now, Process: incarnation, Saved: saved, Save: u.savePeriods,
 	})
 	u.totals.SetLostAt(u.Dir.PeriodsLostAt())
 	u.State.KeepPeriods(u.totals)
@@ -79,6 +83,7 @@ func (u *Usage) Close() {
 	if u.totals != nil {
 		u.totals.Close()
 		u.saveSlots()
+		u.origin.Renew(time.Now())
 	}
 }
 
@@ -95,7 +100,7 @@ func (u *Usage) Problems(doc *config.Document) (all []config.Problem) {
 	if u.totals != nil {
 		for _, g := range u.totals.Gaps(doc) {
 			all = append(all, config.Problem{Path: "providers", Message: g.Message(),
-				Remedy: "if it is the same quota, revert the change, then change the names and the variable or file of the key in separate reloads"})
+				Remedy: "if it is the same quota with another key, revert the change, then change the names and the key in separate reloads"})
 		}
 	}
 	if len(u.imports) == 0 {

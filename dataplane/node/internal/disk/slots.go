@@ -15,8 +15,10 @@ func (u *Usage) resumeSlots() {
 	if !found {
 		return
 	}
-	past := snapshot.PastSlots{At: u.Clock(), Unknown: saved.Stopped.IsZero(), Taken: saved.Taken}
+	_, isRestored := u.origin.BackupTime()
+	past := snapshot.PastSlots{At: u.Clock(), Unknown: saved.Stopped.IsZero() || isRestored, Taken: saved.Taken}
 	if !past.Unknown {
+		u.rates.owners = saved.Owners
 		past.At -= int64(min(max(time.Since(saved.Stopped), 0), time.Hour))
 	}
 	u.State.ResumeSlots(past)
@@ -36,6 +38,6 @@ func (u *Usage) markSlotsInUse() { u.usesSlots = u.Dir.SaveSlots(datadir.Slots{}
 // saveSlots comes after the last request.
 func (u *Usage) saveSlots() {
 	if u.usesSlots {
-		_ = u.Dir.SaveSlots(datadir.Slots{Stopped: time.Now().UTC(), Taken: u.State.TakenSlots(u.Clock())})
+		_ = u.Dir.SaveSlots(datadir.Slots{Stopped: time.Now().UTC(), Taken: u.State.TakenSlots(u.Clock()), Owners: u.rates.owners})
 	}
 }

@@ -19,6 +19,7 @@ import (
 	"apiproxy.internal/dataplane/internal/snapshot"
 	"apiproxy.internal/dataplane/internal/telemetry/metrics"
 	"apiproxy.internal/dataplane/internal/telemetry/tracing"
+	"apiproxy.internal/shared/config"
 	"apiproxy.internal/shared/explain"
 	"apiproxy.internal/shared/status"
 	"apiproxy.internal/shared/wire"
@@ -42,6 +43,7 @@ type Handler struct {
 	IsStopping func() bool
 	IsLed      func() bool // nil for a standalone node
 	Purge      func(wire.Purge) (entries int)
+	SetUsed    func(config.Window, config.Units) error
 }
 
 func (h *Handler) clustered() bool { return h.IsLed != nil }
@@ -75,6 +77,9 @@ func (h *Handler) handleAdmin(ctx *fasthttp.RequestCtx) {
 	}
 	if string(path(ctx)) == purgePath {
 		serve = h.servePurge
+	}
+	if usedPath.Match(path(ctx)) {
+		serve = h.serveUsed
 	}
 	if serve == nil {
 		serve = h.serveNotFound
@@ -147,7 +152,7 @@ func (h *Handler) answer(ctx *fasthttp.RequestCtx, serve fasthttp.RequestHandler
 		return
 	}
 	ctx.Response.Header.Set("Cache-Control", "no-store")
-	if at := string(path(ctx)); ctx.IsGet() || ctx.IsHead() || (ctx.IsOptions() && at == "/") || (ctx.IsPost() && (at == explain.Path || at == purgePath)) {
+	if at := string(path(ctx)); ctx.IsGet() || ctx.IsHead() || (ctx.IsOptions() && at == "/") || (ctx.IsPost() && (at == explain.Path || at == purgePath)) || (ctx.IsPut() && usedPath.MatchString(at)) {
 		serve(ctx)
 	} else {
 		ctx.Response.Header.Set("Allow", "GET, HEAD")

@@ -2,8 +2,10 @@ package commands
 
 import (
 	"encoding/json"
+	"errors"
 	"maps"
 	"math"
+	"net/http"
 	"slices"
 	"strconv"
 	"strings"
@@ -37,7 +39,7 @@ func (a *app) accounts() *cobra.Command {
 		}
 		defer c.Close()
 		before, err := c.Accounts(cmd.Context())
-		if err != nil {
+		if err != nil && !isNotFound(err) { // A standalone node takes a total, but has no such list.
 			return err
 		}
 		answer, err := c.SetUsed(cmd.Context(), accountOf(args[0]), args[1], numberOrText(args[2]), a.reason, wait)
@@ -54,6 +56,11 @@ func (a *app) accounts() *cobra.Command {
 		correct,
 	)
 	return cmd
+}
+
+func isNotFound(err error) bool {
+	refusal, ok := errors.AsType[*client.Error](err)
+	return ok && refusal.Status == http.StatusNotFound
 }
 
 // correctionWords says what a correction has changed. The earlier figures are exact, so that it can be

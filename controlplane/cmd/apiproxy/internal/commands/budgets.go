@@ -48,7 +48,7 @@ func (a *app) correctBudget() *cobra.Command {
 			}
 			defer c.Close()
 			before, err := c.Budgets(cmd.Context())
-			if err != nil {
+			if err != nil && !isNotFound(err) { // A standalone node takes a total, but has no such list.
 				return err
 			}
 			response, err := c.SetBudgetUsed(cmd.Context(), caller, provider, args[1], numberOrText(args[2]), client.Change{Reason: a.reason, Wait: wait})

@@ -7,6 +7,8 @@ import (
 	"time"
 )
 
+const fileName = "origin.json"
+
 func writtenAt(t *testing.T, dir string) time.Time {
 	t.Helper()
 	info, err := os.Stat(filepath.Join(dir, fileName))
@@ -43,11 +45,11 @@ func TestOnlyACopyIsARestore(t *testing.T) {
 			dir, now := filepath.Join(t.TempDir(), "data"), time.Date(2026, time.March, 9, 10, 0, 0, 0, time.UTC)
 			start := func() time.Time {
 				now = now.Add(time.Hour)
-				restoredAt, err := Check(dir, now)
+				origin, err := Check(filepath.Join(dir, fileName), now)
 				if err != nil {
 					t.Fatal(err)
 				}
-				return restoredAt
+				return origin.RestoredAt()
 			}
 			start()
 			backup, err := os.ReadFile(filepath.Join(dir, fileName))
@@ -65,5 +67,38 @@ func TestOnlyACopyIsARestore(t *testing.T) {
 				t.Errorf("restored at %v", first)
 			}
 		})
+	}
+}
+
+// rsync leaves a file alone that has not changed since the backup.
+func TestRenewChangesTheFileAndIsNoRestore(t *testing.T) {
+	path, now := filepath.Join(t.TempDir(), fileName), time.Date(2026, time.March, 9, 10, 0, 0, 0, time.UTC)
+	origin, _ := Check(path, now)
+	backup, _ := os.ReadFile(path)
+	origin.Renew(now.Add(time.Minute))
+	if renewed, _ := os.ReadFile(path); string(renewed) == string(backup) {
+		t.Errorf("the file is still %s", backup)
+	}
+	if next, err := Check(path, now.Add(time.Hour)); err != nil || !next.RestoredAt().IsZero() {
+		t.Errorf("restored at %v: %v", next.RestoredAt(), err)
+	}
+}
+
+func TestBackupTimeLastsUntilTheTotalsAreWritten(t *testing.T) {
+	dir, written := t.TempDir(), time.Date(2026, time.March, 9, 10, 0, 0, 0, time.UTC)
+	origin, _ := Check(filepath.Join(dir, "data", fileName), written)
+	origin.Renew(written)
+	if err := os.CopyFS(filepath.Join(dir, "copy"), os.DirFS(filepath.Join(dir, "data"))); err != nil {
+		t.Fatal(err)
+	}
+	for start, want := range []bool{true, true, false} {
+		now := written.Add(time.Duration(start+1) * time.Hour)
+		origin, _ := Check(filepath.Join(dir, "copy", fileName), now)
+		if at, isRestored := origin.BackupTime(); isRestored != want || (want && !at.Equal(written)) {
+			t.Errorf("start %d: %v, %v", start, at, isRestored)
+		}
+		if start == 1 {
+			origin.Renew(now)
+		}
 	}
 }
