@@ -102,6 +102,9 @@ func (r *run) checkStatus() status.Document {
 		if p.Kind == "quota_runs_out" || r.followsFromOutage(p) {
 			continue
 		}
+		if p.Kind == "plan_not_set" && r.plans == nil {
+			continue
+		}
 		text, _ := json.Marshal(p)
 		r.find("problem/"+p.Kind, "%.500s", text)
 	}
