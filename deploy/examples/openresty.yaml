@@ -21,7 +21,7 @@ proxy:
 server:
   max_connections: 32768 # worker_processes times worker_connections
 
-# A preset has the host and the key's variable. Without a plan, no daily or monthly quota is enforced.
+# A preset has the host and the key's variable. The status lists each provider that has a key and no plan.
 providers:
   zerion:
     preset: ${ZERION_PLAN:-zerion}

@@ -182,7 +182,7 @@ func withChosenPresets(v versions) *node {
 			continue
 		}
 		chosen := !same(plan.base, plan.next)
-		if p.base == nil || (chosen && !same(plan.base, plan.current)) {
+		if p.base == nil || (chosen && textOf(plan.base) != textOf(plan.current)) {
 			preset := catalog().presets[name.text]
 			if auth := preset.get("auth"); auth != nil {
 				preset = preset.with("auth", auth.without("value_env", "username_env"))

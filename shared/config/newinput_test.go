@@ -125,6 +125,14 @@ func TestEditKeepsTheDefaultsOfAStoredRevision(t *testing.T) {
 	}
 }
 
+func TestPlanFromTheFileEndsTheStatementOfNoPlan(t *testing.T) {
+	before, after := additionsFile(t, "providers: {p: {preset: zerion}}"), additionsFile(t, "providers: {p: {preset: zerion-demo}}")
+	merged, err := FileEdit{Before: before.File(), After: after.File()}.Apply(parsed(t, "providers: {p: {preset: zerion, plan: '', cache_bypass: [/mine]}}"))
+	if err != nil || !merged.Document.Equal(parsed(t, "providers: {p: {preset: zerion-demo, cache_bypass: [/mine]}}")) {
+		t.Error(err, merged)
+	}
+}
+
 func TestStatementOfNoPlanIsStored(t *testing.T) {
 	for settings, lacks := range map[string]bool{
 		"preset: zerion":                true,

@@ -64,6 +64,10 @@ func TestNothingIsAssumedOfAnUnknownProvidersGETs(t *testing.T) {
 
 func TestInitRefusesAKeyInAURL(t *testing.T) {
 	t.Chdir(t.TempDir())
+	if code, _, problems := newShell(t).run("init alchemy-free=https://a1b2c3d4e5f6a7b8.example/v2"); code != Done {
+		t.Errorf("a random host: exit code %d: %s", code, problems)
+	}
+	t.Chdir(t.TempDir())
 	const key = "aB3dE5fG7hI9jK1lM3nO5"
 	for _, words := range []string{"api=https://a.example/v2/", "alchemy-free --upstream https://a.example/"} {
 		code, _, problems := newShell(t).run("init " + words + key)

@@ -33,6 +33,8 @@ const ownEntry = `  %[1]s: # served at http://127.0.0.1:8080/%[1]s/
     auth: {type: bearer, value_env: %[3]s}
     # Only responses that state a lifetime are cached. If no GET changes anything, reuse the others too:
     # cache_ttl: 60s
+    # Name its plan, as docs/guides/plans.md shows. If it has no daily or monthly quota:
+    # plan: ""
 `
 
 // firstProvider is a provider in the file that init writes.
