@@ -37,12 +37,16 @@ func startSite(t *testing.T, nodes int, settings string) *site {
 		s.mu.Unlock()
 		time.Sleep(siteLatency) // virtual
 	}))
+	caching := ""
+	if strings.Contains(settings, "cache_size") {
+		caching = "cache_mode: default,"
+	}
 	s.Cluster = e2e.Start(t, nodes, settings+fmt.Sprintf(`
 providers:
-  hourly: {upstream: %[1]q, per_user: {rate: 20/h, burst: 20}}
+  hourly: {upstream: %[1]q, %[2]s per_user: {rate: 20/h, burst: 20}}
   minutely: {upstream: %[1]q, per_user: {rate: 20/m, burst: 20}}
   tight: {upstream: %[1]q, per_user: {rate: 2/d, burst: 2}}
-`, upstream.URL), e2e.Controlled)
+`, upstream.URL, caching), e2e.Controlled)
 	time.Sleep(2 * time.Second) // virtual
 	return s
 }
