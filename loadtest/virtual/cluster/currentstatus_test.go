@@ -135,7 +135,7 @@ func TestUnusableTokensFileIsListed(t *testing.T) {
 		const token = "the-token-of-the-viewer"
 		files := clustertest.NewFiles(t)
 		restore := func() string { return files.Write("tokens", "reader viewer "+token) }
-		b := start(t, 1, clustertest.HighLimits, func(o *cluster.Options) {
+		b := start(t, 1, "providers: {zerion: {preset: zerion-developer}}", func(o *cluster.Options) {
 			o.Control = func(o *controller.Options) { o.TokensFile = restore() }
 		})
 		for name, spoil := range map[string]func(){

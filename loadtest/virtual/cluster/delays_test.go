@@ -115,7 +115,7 @@ func TestAdvisedCacheWaitRestoresTheBill(t *testing.T) {
 				time.Sleep(50 * time.Millisecond) // virtual
 				fmt.Fprint(w, "price")
 			}))
-			b := start(t, nodes, fmt.Sprintf("rate_limit: {}\nproxy: {cache_ttl: 10m}\nproviders: {api: {upstream: %q, auth: {type: none}}}", upstream.URL))
+			b := start(t, nodes, fmt.Sprintf("rate_limit: {}\nproxy: {cache_ttl: 10m}\nproviders: {api: {upstream: %q, cache_mode: default, auth: {type: none}}}", upstream.URL))
 			bill := func(path string) int64 {
 				for item := range items {
 					e2e.Together(nodes, func(node int) { b.Cluster.Client.Get(fmt.Sprint(b.URL(node), path, item)) })

@@ -21,7 +21,7 @@ func TestNoCacheGetsItsOwnResponse(t *testing.T) {
 				w.Header().Set("Date", time.Now().Add(skews[int(n)%len(skews)]).UTC().Format(http.TimeFormat))
 				fmt.Fprint(w, n)
 			}))
-			c := launch(fmt.Sprintf("proxy: {cache_ttl: 1m}\nproviders: {api: {upstream: %q}}", upstream.URL))
+			c := launch(fmt.Sprintf("proxy: {cache_ttl: 1m}\nproviders: {api: {upstream: %q, cache_mode: default}}", upstream.URL))
 			for range 10 {
 				time.Sleep(170 * time.Millisecond) // virtual
 				paid, _ := c.Client.Try(http.MethodGet, c.URL(0)+"/api/data", "", "Cache-Control", "no-cache")

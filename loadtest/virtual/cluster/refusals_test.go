@@ -204,7 +204,7 @@ func testZerionCountsDown(t *testing.T) {
 rate_limit: {}
 proxy: {cache_ttl: 1h}
 providers:
-  zerion: {prefix: /zerion/, upstream: "http://127.0.0.1:1", plan: zerion-developer, retry: {times: 0}, auth: {type: basic, username_env: KEY}}
+  zerion: {prefix: /zerion/, upstream: "http://127.0.0.1:1", plan: zerion-developer, cache_mode: default, retry: {times: 0}, auth: {type: basic, username_env: KEY}}
 `
 	b := start(t, 3, yaml, ownSecrets)
 	inAnHour := time.Now().UTC().Add(time.Hour)
@@ -244,7 +244,7 @@ func testEtherscanSays200(t *testing.T) {
 rate_limit: {}
 proxy: {cache_ttl: 1h}
 providers:
-  etherscan: {prefix: /etherscan/, upstream: "http://127.0.0.1:1", plan: etherscan-free, auth: {type: query, param: apikey, value_env: KEY}}
+  etherscan: {prefix: /etherscan/, upstream: "http://127.0.0.1:1", plan: etherscan-free, cache_mode: default, auth: {type: query, param: apikey, value_env: KEY}}
 `
 	b := start(t, 3, yaml, ownSecrets)
 	b.enforce(yaml, nil)

@@ -47,9 +47,9 @@ func TestAdviceNamesTheNodesWithoutASlot(t *testing.T) {
 		"one busy node of three":     {zerionWith("zerion-developer", ""), 3, true, "zerion/default/second", []string{"node-2"}},
 		"zerion-demo on three nodes": {zerionWith("zerion-demo", ""), 3, false, "zerion/default/second", []string{"node-2", "node-3"}},
 		"zerion-demo on one node":    {zerionWith("zerion-demo", ""), 1, false, "", nil},
-		"a provider's rate limit":    {zerionWith("zerion", "per_provider: {zerion: {rate: 2, burst: 2}}"), 3, false, "zerion", []string{"node-3"}},
-		"the global rate limit":      {zerionWith("zerion", "global: {rate: 2, burst: 2}"), 3, false, "global", []string{"node-3"}},
-		"a large rate limit":         {zerionWith("zerion", "global: {rate: 1000, burst: 2000}"), 3, false, "", nil},
+		"a provider's rate limit":    {zerionWith("zerion, plan: ''", "per_provider: {zerion: {rate: 2, burst: 2}}"), 3, false, "zerion", []string{"node-3"}},
+		"the global rate limit":      {zerionWith("zerion, plan: ''", "global: {rate: 2, burst: 2}"), 3, false, "global", []string{"node-3"}},
+		"a large rate limit":         {zerionWith("zerion, plan: ''", "global: {rate: 1000, burst: 2000}"), 3, false, "", nil},
 		"a period":                   {zerionWindow("{limit: 2, per: minute}"), 2, false, "zerion/default/units", []string{"node-1", "node-2"}},
 	} {
 		e2e.RunVirtual(t, name, func(t *testing.T) {
