@@ -68,6 +68,7 @@ func (e FileEdit) Apply(current *Document) (MergedEdit, error) {
 		return MergedEdit{}, withoutLines(err)
 	}
 	doc.recordFilePresets(base, next)
+	doc.keepAbandonedGETs(current)
 	doc.keylessURLs = next.keylessURLs
 	file := newReport()
 	file.adviseOnPlans(v.written, next)

@@ -19,12 +19,12 @@ func TestPreviousReleaseReadsEveryPreset(t *testing.T) {
 func TestFormatIsThatOfTheLowestLevelThatReads(t *testing.T) {
 	const first = 23 // Level 24 has max_concurrent, and 25 has no_html.
 	for fields, want := range map[string]int{
-		"":                                 1,
-		"no_html: false":                   1,
-		"per_user: {rate: 5, burst: 5}":    1,
-		"max_concurrent: 4":                2,
-		"no_html: true":                    3,
-		"max_concurrent: 4, no_html: true": 3,
+		"":                                     1,
+		"no_html: false":                       1,
+		"per_user: {rate: 5, burst: 5}":        1,
+		"max_concurrent: 4, protocol: jsonrpc": 2,
+		"no_html: true":                        3,
+		"max_concurrent: 4, no_html: true":     3,
 	} {
 		doc := parsed(t, "providers: {p: {upstream: 'http://127.0.0.1:1', "+fields+"}}")
 		if got := doc.formatSince(first); got != want || doc.Format() != 1 {

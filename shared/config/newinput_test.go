@@ -125,6 +125,42 @@ func TestEditKeepsTheDefaultsOfAStoredRevision(t *testing.T) {
 	}
 }
 
+func TestOnlyNewInputEndsAbandonedGETsUnderMaxConcurrent(t *testing.T) {
+	const up, capped = "upstream: 'http://127.0.0.1:1'", ", max_concurrent: 4"
+	text := func(settings string) string { return "providers: {p: {" + settings + "}}" }
+	ends := func(doc *Document) bool {
+		stated := stored(t, string(doc.PublishedJSON())).Providers["p"].FinishAbandonedGETs
+		return stated != nil && !*stated
+	}
+	for settings, want := range map[string]bool{
+		up + capped: true, up + capped + ", cache_ttl: 5s": true,
+		up + capped + ", finish_abandoned_gets: true": false, up + capped + ", protocol: jsonrpc": false, "preset: zerion" + capped: false,
+	} {
+		empty, file := additionsFile(t, "providers: {}"), additionsFile(t, text(settings))
+		merged, err := FileEdit{Before: empty.File(), After: file.File()}.Apply(empty)
+		if err != nil || ends(file) != want || ends(merged.Document) != want {
+			t.Errorf("{%s}: want %v in a file and in an edit; %v", settings, want, err)
+		}
+	}
+	for before, want := range map[*Document]bool{
+		parsed(t, text(up)): true, stored(t, text(up)): true, stored(t, text(up+capped)): false, parsed(t, text("preset: zerion")): false,
+	} {
+		edited := before.tree().withAt(&node{kind: kindNumber, text: "5"}, "providers", "p", "max_concurrent").appendJSON(nil)
+		revised, _, err := before.ParseRevised(edited)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if applied := parsed(t, string(edited)).InheritPresets(before); ends(revised) != want || ends(applied) != want {
+			t.Errorf("%s: %v by a command and %v as a whole, want %v", treeOf(before.Providers).appendJSON(nil), ends(revised), ends(applied), want)
+		}
+	}
+	before, after := additionsFile(t, text(up+capped)), additionsFile(t, text(up+", max_concurrent: 5"))
+	merged, err := FileEdit{Before: before.File(), After: after.File()}.Apply(stored(t, text(up+capped)))
+	if err != nil || ends(merged.Document) {
+		t.Errorf("an edit has changed the stored provider: %v", err)
+	}
+}
+
 func TestPlanFromTheFileEndsTheStatementOfNoPlan(t *testing.T) {
 	before, after := additionsFile(t, "providers: {p: {preset: zerion}}"), additionsFile(t, "providers: {p: {preset: zerion-demo}}")
 	merged, err := FileEdit{Before: before.File(), After: after.File()}.Apply(parsed(t, "providers: {p: {preset: zerion, plan: '', cache_bypass: [/mine]}}"))

@@ -117,7 +117,7 @@ func (d *Document) ChangedPresets(before *Document) []string {
 // InheritPresets returns d with the records of the document that it replaces, which may be nil.
 // A published document is expanded, so an edited copy of it names no presets.
 func (d *Document) InheritPresets(before *Document) *Document {
-	if before == nil || len(before.presets) == 0 {
+	if before == nil || len(before.presets)+len(d.endedGETs) == 0 {
 		return d
 	}
 	doc := *d
@@ -138,6 +138,7 @@ func (d *Document) InheritPresets(before *Document) *Document {
 			doc.record(name, before.presets[name])
 		}
 	}
+	doc.keepAbandonedGETs(before)
 	return &doc
 }
 

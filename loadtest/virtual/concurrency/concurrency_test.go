@@ -40,6 +40,9 @@ func start(t *testing.T, nodes int, provider, rest string) *site {
 
 func (s *site) start(handler http.Handler, nodes int, provider, rest string) {
 	upstream := e2e.NewServer(s.t, handler)
+	if !strings.Contains(provider, "finish_abandoned_gets") { // The upstream goes on with a cancelled GET, and has no long polls.
+		provider = "finish_abandoned_gets: true, " + provider
+	}
 	s.Cluster = e2e.Start(s.t, max(nodes, 1), fmt.Sprintf("providers: {api: {upstream: %q, %s}}\n%s", upstream.URL, provider, rest), func(o *cluster.Options) {
 		if nodes > 0 {
 			e2e.Controlled(o)
