@@ -37,7 +37,7 @@ func unlimited(prefix string, count int) string {
 
 func TestChangeListsOnlyItsOwnWarnings(t *testing.T) {
 	file := func(more string) string {
-		return `{"plans":{"zerion-demo":{"windows":{"day":{"limit":5,"per":"day"}}}},"providers":{` + unlimited("old", 2) + more + `}}`
+		return `{"providers":{` + unlimited("old", 2) + more + `}}`
 	}
 	b := newFileBench(t, file(""))
 	expect := func(request, body string, listed, more, older int) {
@@ -50,9 +50,9 @@ func TestChangeListsOnlyItsOwnWarnings(t *testing.T) {
 	expect("PATCH /api/v1/config", `{"proxy":{"cache_ttl":"9s"}}`, 0, 0, 2)
 	expect("PATCH /api/v1/config?dry_run=true", `{"providers":{`+unlimited("a", 1)+`}}`, 1, 0, 2)
 	expect("PATCH /api/v1/config", `{"providers":{`+unlimited("a", 1)+`}}`, 1, 0, 2)
-	b.write(file("," + unlimited("b", 1))) // The old file has replaced the built-in plan too.
-	expect("POST /api/v1/config/reload?dry_run=true", "", 1, 0, 4)
-	expect("POST /api/v1/config/reload", "", 1, 0, 4)
+	b.write(file("," + unlimited("b", 1)))
+	expect("POST /api/v1/config/reload?dry_run=true", "", 1, 0, 3)
+	expect("POST /api/v1/config/reload", "", 1, 0, 3)
 	expect("PATCH /api/v1/config?dry_run=true", `{"providers":{`+unlimited("c", 103)+`}}`, 100, 3, 4)
 }
 

@@ -92,7 +92,7 @@ const unlimited = "rate_limit: {}\n"
 
 // provider is the providers section for u.
 func (u *upstreamServer) provider() string {
-	return `providers: {up: {upstream: "` + u.URL + `", retry: {times: 0}}}` + "\n"
+	return `providers: {up: {upstream: "` + u.URL + `", cache_mode: default, retry: {times: 0}}}` + "\n"
 }
 
 // newBench wires a node; change may edit its options.

@@ -210,7 +210,8 @@ func isEdited(v versions) bool {
 // value returns the merged value of type t, or nil for none. With restore, the value is part of
 // an object that the document lacks, so the file supplies it whether it was edited or not.
 func (m *merger) value(path string, t reflect.Type, v versions, restore bool) *node {
-	implied := v.base == nil && v.written == nil && v.current != nil
+	getsPlan := v.next != nil && v.current != nil && v.current.kind == kindString && v.current.text == "" // See Provider.HasNoPlan.
+	implied := v.base == nil && v.written == nil && v.current != nil && !getsPlan
 	if !restore && (implied || !isEdited(v)) {
 		return v.current
 	}
