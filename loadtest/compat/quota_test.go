@@ -98,7 +98,6 @@ callers:
 // A node is replaced while it lives on its standby share. It serves the rest of the share and no
 // more, and the next controller counts exactly what the upstream did.
 func TestStandbyShares(t *testing.T) {
-	const share = smallMonthLimit / 4
 	eachDirection(t, func(t *testing.T, from, to *build) {
 		if from == current && !to.canMix() {
 			t.Skip("a cluster rolls back only to the previous release")
@@ -106,7 +105,11 @@ func TestStandbyShares(t *testing.T) {
 		c := startCluster(t, from, 1, 1, smallMonth)
 		controller, n := c.controllers[0], c.nodes[0]
 		url := n.URL() + "/paid/paid"
-		c.Eventually("the share is stored", func() bool { return c.month().Standby == share })
+		var share int
+		c.Eventually("the share is stored", func() bool {
+			share = int(c.month().Standby)
+			return share == smallMonthLimit/8 || (from != current && share == smallMonthLimit/4) // It was a quarter up to 0.14.0.
+		})
 		responses := func() float64 {
 			return e2e.Series(t, c.Get(controller.URL()+"/metrics").Body)["api_proxy_control_answers_total"]
 		}

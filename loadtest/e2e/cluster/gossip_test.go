@@ -89,7 +89,7 @@ func TestANewLeaderReadsAGoodbye(t *testing.T) {
 	rig.Must(t, b.Nodes[0].Stop(context.Background()))
 	rig.Must(t, b.StartController())
 	b.Eventually("the leader knows that the node has left", func() bool { return b.Node("node-1").Left })
-	b.Eventually("its share is free, and its units are counted", func() bool { return b.Month().Used == 7 && b.Month().Unaccounted == 0 && b.Month().Standby >= 110 })
+	b.Eventually("its share is free, and its units are counted", func() bool { return b.Month().Used == 7 && b.Month().Unaccounted == 0 && b.Month().Standby >= 55 })
 	b.WantRequestsInUsage(7)
 }
 

@@ -38,6 +38,7 @@ func TestNothingOutlivesTheMonth(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := scenario{plan: smallMonth, nodes: test.nodes, untilMonthEnd: 20 * time.Second, faults: test.faults}
+			s.plan.windows = []window{period("long", 96, 0)} // Each of three standby shares pays for a burst.
 			for _, second := range test.requests {
 				s.requests = append(s.requests, burst(fixed(1), 1, 4, second*time.Second)...)
 			}

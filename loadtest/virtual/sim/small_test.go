@@ -143,8 +143,8 @@ func TestSilentBusiestNodeLeavesASlot(t *testing.T) {
 	atLeast(t, served/60, 0.95)
 }
 
-// outages have requests at four fifths of the short window's rate. Zerion's day promises a
-// quarter of its limit, which lasts for a minute at that rate.
+// outages have requests at four fifths of the short window's rate. Zerion's day promises an
+// eighth of its limit, which lasts for half a minute at that rate.
 var outages = []struct {
 	name           string
 	window         Window
@@ -152,7 +152,7 @@ var outages = []struct {
 	before, length int64
 }{
 	{"Zerion's second", zerionSecond, 8, 20 * second, 60 * second},
-	{"Zerion's day", zerionDay, 8, 20 * second, 50 * second},
+	{"Zerion's day", zerionDay, 8, 20 * second, 25 * second},
 	{"Alchemy", alchemyBucket, 0.8 * 300 / 26, 20 * second, 60 * second},
 	{"CoinGecko's minute", coinGeckoMinute, 0.8 * 100 / 60, 85 * second, 180 * second},
 }

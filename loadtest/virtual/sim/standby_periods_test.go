@@ -80,7 +80,7 @@ func TestPeriodsWithoutALeader(t *testing.T) {
 		nodes     []int
 	}{
 		{"half a minute's limit", Window{Limit: 100, Per: minute}, 50.0 / 60, 10*minute - 3*second, []int{3, 10}},
-		{"a day at five a second", Window{Limit: 2000, Per: 24 * hour}, 5, minute, []int{1, 10}},
+		{"a day at five a second", Window{Limit: 2000, Per: 24 * hour}, 5, minute / 2, []int{1, 10}},
 		{"twice an hour's pace", Window{Limit: 3000, Per: hour}, 2 * 3000.0 / 3600, 10*minute - 3*second, []int{10}},
 		{"a long period that resets", Window{Limit: 100_000, Per: 90 * second, Hold: 20 * second}, 200, 17 * second, []int{3}},
 	} {
@@ -118,7 +118,7 @@ func TestClosedPeriodHasNoStandbyShare(t *testing.T) {
 func TestPromisesAreRecalled(t *testing.T) {
 	for _, x := range []Window{{Limit: 100, Per: minute}, {Limit: 1000, Per: 24 * hour}} {
 		w := periodWorld(10, x)
-		if _, standby := w.books(); standby < int(x.Limit/5) {
+		if _, standby := w.books(); standby < int(x.Limit/9) {
 			t.Errorf("only %d of %d are promised", standby, x.Limit)
 		}
 		for range x.Limit + 20 {
@@ -135,10 +135,10 @@ func TestPromisesAreRecalled(t *testing.T) {
 	}
 }
 
-// What becomes of a node's share of a day, 1000 of 12,000 units, by how it ends.
+// What becomes of a node's share of a day, 1000 of 24,000 units, by how it ends.
 func TestStandbyShareAtTheEndOfANode(t *testing.T) {
 	skipUnderRace(t)
-	const limit, share, crash = 12_000, 1000, 12_000 / 500
+	const limit, share, crash = 24_000, 1000, 24_000 / 500
 	wait := func(d int64) func(*World) { return func(w *World) { w.runTo(w.now + d) } }
 	load := func(w *World) {
 		w.runTo(w.now + second)
