@@ -73,7 +73,8 @@ func TestFilterRemovesOnlyTheUsageEvent(t *testing.T) {
 			if !strings.HasPrefix(string(got), strings.TrimSuffix(want, last)) {
 				t.Errorf("%.80q in pieces of %d: a complete event is held back", event, size)
 			}
-			if got = append(got, f.Next(nil, true)...); string(got) != want {
+			got = append(got, f.Next(nil, true)...)
+			if string(got) != want {
 				t.Errorf("%.80q in pieces of %d: got %.200q", event, size, got)
 			}
 		}

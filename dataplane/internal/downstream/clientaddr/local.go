@@ -3,6 +3,7 @@ package clientaddr
 import (
 	"bytes"
 	"net/netip"
+	"slices"
 
 	"apiproxy.internal/dataplane/internal/codec/http1"
 )
@@ -13,15 +14,7 @@ var clientFields = [...]string{"x-forwarded-for", "x-real-ip", "cf-connecting-ip
 // IsLocal reports whether a request comes from this machine: the peer is on loopback, and so is each
 // client that it names. Any peer is believed here, because a named client can only take rights away.
 func IsLocal(peer netip.Addr, fields []http1.Field) bool {
-	if !normal(peer).IsLoopback() {
-		return false
-	}
-	for _, f := range fields {
-		if namesOtherMachine(f) {
-			return false
-		}
-	}
-	return true
+	return normal(peer).IsLoopback() && !slices.ContainsFunc(fields, namesOtherMachine)
 }
 
 func namesOtherMachine(f http1.Field) bool {
@@ -39,7 +32,8 @@ func namesOtherMachine(f http1.Field) bool {
 		}
 		for list := f.Value; list != nil; {
 			var client []byte
-			if client, list = lastItem(list); isOtherMachine(client) {
+			client, list = lastItem(list)
+			if isOtherMachine(client) {
 				return true
 			}
 		}
