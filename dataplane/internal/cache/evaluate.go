@@ -97,9 +97,10 @@ func use(m *Meta, w *Directives, j *Evaluation) Use {
 // older than twice the configured freshness, or within that freshness after its
 // last ordinary use, or no staler than stale-if-error allows
 // (§4.2.4, RFC 5861 §4). A request that demands newer data gets no copy, unless
-// its own stale-if-error allows one.
+// its own stale-if-error or max-stale allows one.
 func (r *Rules) fallback(m *Meta, w *Directives, j *Evaluation) bool {
-	if m.NoCache || (w.ifError <= 0 && demandsNewer(m, w, j)) {
+	allowsOlder := w.ifError > 0 || (w.maxStale != absent && !w.NoCache)
+	if m.NoCache || (!allowsOlder && demandsNewer(m, w, j)) {
 		return false
 	}
 	if j.TTL > 0 {

@@ -2,6 +2,7 @@ package sockets
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net"
 	"net/http"
@@ -31,9 +32,10 @@ func (bill Feed) Beside(other http.Handler) http.Handler {
 		if err != nil {
 			return
 		}
-		defer c.Close()
-		for bill.serve(c) == nil {
+		for err == nil {
+			err = bill.serve(c)
 		}
+		_ = c.Close()
 	})
 }
 
@@ -60,11 +62,9 @@ func Subscribe(dial func(context.Context, string, string) (net.Conn, error), url
 	if err != nil {
 		return err
 	}
-	defer response.Body.Close()
-	defer c.Close()
 	err = c.WriteMessage(websocket.TextMessage, []byte(`{"jsonrpc":"2.0","id":1,"method":"eth_subscribe","params":["newHeads"]}`))
 	for read := 0; read <= heads && err == nil; read++ {
 		_, _, err = c.ReadMessage()
 	}
-	return err
+	return errors.Join(err, c.Close(), response.Body.Close())
 }

@@ -8,9 +8,11 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+	"time"
 
 	"apiproxy.internal/loadtest/e2e"
 	"apiproxy.internal/loadtest/internal/clustertest"
+	"apiproxy.internal/loadtest/internal/rig"
 )
 
 // echoRequest quotes the request in a JSON-RPC result. The last segment of the path says how that is sent.
@@ -73,4 +75,38 @@ func TestNoResponseInMemoryShowsTheKey(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestSearchForKeysLeavesResultsUsable(t *testing.T) {
+	const key, address = "a-key-of-16bytes", "operations@example.com"
+	standaloneAndOnThree(t, "", func(t *testing.T, launch func(string) *e2e.Cluster) {
+		upstream := e2e.NewServer(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			if r.URL.Path != "/frames" {
+				http.ServeContent(w, r, "file.txt", time.Time{}, strings.NewReader(address+" "+key+" end"))
+				return
+			}
+			_, _ = io.WriteString(w, "frame "+key[:1])
+			_ = http.NewResponseController(w).Flush()
+			time.Sleep(time.Minute) // virtual
+		}))
+		files := clustertest.NewFiles(t)
+		c := launch(fmt.Sprintf(`proxy: {cache_ttl: 1m}
+providers:
+  api: {upstream: %[1]q, auth: {type: bearer, value_file: %[2]q}}
+  login: {upstream: %[1]q, auth: {type: basic, username_file: %[3]q, password_file: %[4]q}}`,
+			upstream.URL, files.Write("key", key), files.Write("user", address), files.Write("password", "short-secret")))
+		if a := ask(t, c, c.URL(0)+"/api/file", "Range", "bytes=0-40"); a.Body != address+" "+strings.Repeat("x", len(key))+" e" {
+			t.Errorf("a range is %d %q", a.Status, a.Body)
+		}
+		request, err := http.NewRequestWithContext(t.Context(), http.MethodGet, c.URL(0)+"/api/frames", http.NoBody)
+		rig.Must(t, err)
+		began := time.Now()
+		response, err := c.Client.Transport.RoundTrip(request)
+		rig.Must(t, err)
+		defer response.Body.Close()
+		_, err = io.ReadFull(response.Body, make([]byte, len("frame a")))
+		if took := time.Since(began); err != nil || took > time.Second {
+			t.Errorf("the first frame took %v: %v", took, err)
+		}
+	})
 }

@@ -50,6 +50,9 @@ func TestTokenOfTheLastCallerIsRefusedOnceItIsRemoved(t *testing.T) {
 			expect(http.StatusOK)
 			b.Change("DELETE", "/api/v1/callers/app?wait=10s", "")
 			expect(http.StatusUnauthorized)
+			if a := ask(t, b.Cluster, b.URL(0)+"/api/x?proxy_token=", "X-Proxy-Token", ""); a.Status != http.StatusOK {
+				t.Errorf("an empty token gets %d", a.Status)
+			}
 			if a := b.Get(b.URL(0) + "/api/" + token); a.Status != http.StatusUnauthorized || leaks.Load() != 0 {
 				t.Errorf("in the path it gets %d, and the provider saw it %d times", a.Status, leaks.Load())
 			}

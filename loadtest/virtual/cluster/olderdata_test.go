@@ -59,7 +59,7 @@ func TestDemandForNewDataGetsNoOlderCopy(t *testing.T) {
 			})
 			time.Sleep(20 * time.Second) // virtual
 			expect("stale", map[string]bool{
-				"": true, "max-age=55": true, "max-age=0, stale-if-error=60": true,
+				"": true, "max-age=55": true, "max-age=0, stale-if-error=60": true, "max-age=1, max-stale=600": true, "no-cache, max-stale": false,
 				"no-cache": false, "max-age=20": false, "stale-if-error=0": false, "stale-if-error=2": false,
 			})
 		})

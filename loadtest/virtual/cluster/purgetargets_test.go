@@ -24,6 +24,7 @@ callers: {app: {tokens: [{sha256: %q}, {sha256: %q}, {value_file: %q}]}}`, upstr
 			const other = "/maps/other?id=1"
 			for _, target := range []string{
 				"/maps/place?id=1",
+				"/maps?module=account",
 				"/maps/place?proxy_token=" + generated,
 				"/maps/place?id=1&proxy_token=" + appToken + "&a=2",
 				"/maps/place?proxy_token=" + inFile + "&id=1",

@@ -198,7 +198,7 @@ func TestForwardedRequestIsNotLocal(t *testing.T) {
 			"X-Forwarded-For: 192.0.2.7": 403, "X-Forwarded-For: 192.0.2.7, 127.0.0.1": 403, "X-Forwarded-For: 127.0.0.1, 10.0.0.5": 403,
 			"X-Forwarded-For: unknown": 403, "X-Real-IP: 2001:db8::1": 403, "CF-Connecting-IP: 192.0.2.7": 403,
 			"Forwarded: for=192.0.2.7": 403, `Forwarded: for=127.0.0.1, proto=https; For="[2001:db8::1]:80"`: 403, "Forwarded: for=_hidden": 403,
-			"X-Forwarded-For: 127.0.0.1, ::1": 200, "X-Real-IP: ::ffff:127.0.0.1": 200, "X-Forwarded-For: ": 200,
+			"X-Forwarded-For: 127.0.0.1, ::1": 200, "X-Real-IP: ::ffff:127.0.0.1": 200, "X-Forwarded-For: ": 200, "X-Real-IP: unix:": 200,
 			`Forwarded: for="[::1]:80";by=192.0.2.7`: 200, "Forwarded: proto=https": 200, "X-Forwarded-Host: example.org": 200,
 		} {
 			for _, url := range slices.Concat(c.URLs("/zerion/test"), c.URLs("/status"), c.URLs("/metrics")) {

@@ -41,7 +41,7 @@ func (m *reasoningModel) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	if err != nil || (m.isStrict && request.Options != nil) {
 		w.WriteHeader(http.StatusUnprocessableEntity)
-		send(`{"detail":[{"loc":["body","stream_options"],"msg":"Extra inputs are not permitted"}]}`)
+		send(`{"message":"Extra inputs are not permitted"}`)
 		return
 	}
 	m.billed.Add(2020)
@@ -110,4 +110,18 @@ func TestChatStreamIsSentAsWrittenIfTheOptionIsRejected(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestBudgetIsNotEscapedAtAServerThatRejectsTheOption(t *testing.T) {
+	const yaml = "providers: {api: {preset: openai, upstream: UPSTREAM}}\ncallers: {job: {addresses: [127.0.0.0/8], budgets: {api: {month: {limit: 20k, per: month}}}}}"
+	model := &reasoningModel{isStrict: true}
+	onOneAndThreeNodes(t, model.ServeHTTP, yaml, func(t *testing.T, b *clustertest.Bench) {
+		for _, members := range []string{``, longPrompt} {
+			a, err := b.Try("POST", b.URL(0)+"/api/chat/completions", `{`+members+`"stream":true}`, "Content-Type", "application/json")
+			rig.Must(t, err)
+			if a.Status != http.StatusUnprocessableEntity || model.billed.Load() > 0 {
+				t.Errorf("got %d, and %d tokens are billed", a.Status, model.billed.Load())
+			}
+		}
+	})
 }

@@ -122,7 +122,6 @@ func TestRefusalOfAKeyOrAnAccountMovesTheRequestsOn(t *testing.T) {
 		{"anthropic", accounts, 429, `{"error":{"details":{"error_code":"contract_spend_limit_reached"}}}`},
 		{"anthropic", accounts, 400, `{"error":{"details":{"error_code":"organization_on_hold"}}}`},
 		{"anthropic-tier-1", accounts, 400, `{"error":{"details":{"error_code":"organization_on_hold"}}}`},
-		{"google-maps", accounts, 200, `{"status":"OVER_QUERY_LIMIT","error_message":"You have exceeded your daily request quota for this API."}`},
 	} {
 		t.Run(fmt.Sprint(c.preset, " ", i), func(t *testing.T) {
 			var refused atomic.Int64
@@ -146,4 +145,31 @@ func TestRefusalOfAKeyOrAnAccountMovesTheRequestsOn(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestSpentDayOfOneAPILeavesTheOthersOpen(t *testing.T) {
+	const refusal = `{"status":"OVER_QUERY_LIMIT","error_message":"You have exceeded your daily request quota for this API."}`
+	var attempts atomic.Int64
+	provider := func(w http.ResponseWriter, r *http.Request) {
+		w.Header().Set("Content-Type", "application/json")
+		if strings.HasPrefix(r.URL.Path, "/place") {
+			attempts.Add(1)
+			fmt.Fprint(w, refusal)
+			return
+		}
+		fmt.Fprint(w, `{"status":"OK"}`)
+	}
+	onOneAndThreeNodes(t, provider, "providers: {api: {preset: google-maps, upstream: UPSTREAM}}", func(t *testing.T, b *clustertest.Bench) {
+		attempts.Store(0)
+		began := time.Now()
+		for i := range 8 {
+			url := b.URL(i % len(b.Nodes))
+			if place, geocode := b.Get(url+"/api/place/details/json"), b.Get(url+"/api/geocode/json"); place.Body != refusal || geocode.Status != http.StatusOK {
+				t.Errorf("got %s and %d", place.Body, geocode.Status)
+			}
+		}
+		if took := time.Since(began); attempts.Load() != 8 || took > time.Second {
+			t.Errorf("8 requests took %d attempts and %v", attempts.Load(), took)
+		}
+	})
 }

@@ -19,6 +19,9 @@ func IsRoute(path []byte) bool {
 	return bytes.HasSuffix(bytes.TrimRight(path, "/"), []byte("/completions"))
 }
 
+// MaxGrowth is more than an Edit adds to a body, in bytes.
+const MaxGrowth = 64
+
 // Edit replaces a part of a request body.
 type Edit struct {
 	at       int
@@ -55,11 +58,6 @@ func AskForUsage(body []byte) (Edit, bool) {
 		return Edit{offset(asked), string(asked), "true"}, true
 	}
 	return Edit{}, false
-}
-
-// NamesOption reports whether the body of an error is about what AskForUsage adds.
-func NamesOption(body []byte) bool {
-	return bytes.Contains(body, []byte(options)) || bytes.Contains(body, []byte(option))
 }
 
 // lastMember is a value in valid JSON, or nil. Of repeated members the last one counts, as for providers.

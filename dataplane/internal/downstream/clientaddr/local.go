@@ -43,7 +43,7 @@ func namesOtherMachine(f http1.Field) bool {
 
 // isOtherMachine is also true for a client whose address is withheld, such as "unknown".
 func isOtherMachine(client []byte) bool {
-	if len(client) == 0 || http1.EqualFold(client, "localhost") {
+	if len(client) == 0 || http1.EqualFold(client, "localhost") || string(client) == "unix:" { // nginx names a local socket so.
 		return false
 	}
 	addr, ok := parse(client)

@@ -126,7 +126,7 @@ func TestExamples(t *testing.T) {
 			{200, "", `{"error_message":"This API project is not authorized to use this API.","status":"REQUEST_DENIED"}`, "not_in_plan"},
 			{200, "", `{"results":[],"status":"OK"}`, "-"},
 			{200, "", `{"results":[],"status":"OVER_QUERY_LIMIT"}`, "slow_down minute 1s"},
-			{200, "", `{"error_message":"You have exceeded your daily request quota for this API.","status":"OVER_QUERY_LIMIT"}`, "spent day"},
+			{200, "", `{"error_message":"You have exceeded your daily request quota for this API.","status":"OVER_QUERY_LIMIT"}`, "busy"},
 			{200, "", `{"results":[],"status":"OVER_DAILY_LIMIT"}`, "spent day"},
 			{200, "", `{"error_message":"The provided API key is invalid.","results":[],"status":"REQUEST_DENIED"}`, "bad_key"},
 		},

@@ -92,6 +92,10 @@ func contentCoding(fields []http1.Field) (coding []byte, count int) {
 func (x *Responder) maskPlain(secrets *credential.Mask) {
 	s := &x.up.Last.Stream
 	switch {
+	case s.Whole && s.Head.Status == 206: // Its Content-Range must stay true.
+		if secrets.Leaks(s.Held) {
+			s.Held, _ = io.ReadAll(secrets.BlankingReader(bytes.NewReader(s.Held))) // Memory cannot fail.
+		}
 	case s.Whole:
 		if masked := secrets.Hide(s.Held); !bytes.Equal(masked, s.Held) {
 			x.replaceBody(masked)

@@ -1,16 +1,12 @@
 package attempt
 
-import (
-	"apiproxy.internal/dataplane/internal/codec/chatstream"
-	"apiproxy.internal/dataplane/internal/proxy/inbound"
-)
+import "apiproxy.internal/dataplane/internal/metering/signal"
 
-// RejectsAddedUsage reports whether a compatible server does not know the option that the node has added to
-// a chat stream. It has then executed nothing.
-func (a *Attempt) RejectsAddedUsage() bool {
-	if !a.in.HasAddedUsage() || !a.Answered {
+// MayRejectAddedUsage reports whether a compatible server may have refused a chat stream for the option that the
+// node has added. It has then executed nothing.
+func (a *Attempt) MayRejectAddedUsage() bool {
+	if !a.in.HasAddedUsage() || !a.Answered || a.Meter.Means != signal.None {
 		return false
 	}
-	status := a.Stream.Head.Status
-	return (status == 400 || status == 422) && chatstream.NamesOption(a.PlainBody(inbound.MaxBuffered))
+	return a.Stream.Head.Status == 400 || a.Stream.Head.Status == 422
 }
