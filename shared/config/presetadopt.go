@@ -52,11 +52,7 @@ func (d *Document) AdoptPresets(presets map[string]string) (doc *Document, warni
 			warnings = append(warnings, w)
 		}
 	}
-	tree = tree.with("providers", providers)
-	for name, version := range versions {
-		tree = withPresetZone(tree, name, version.name)
-	}
-	doc, _, err = d.ParseRevised(tree.appendJSON(nil))
+	doc, _, err = d.ParseRevised(tree.with("providers", providers).appendJSON(nil))
 	if err != nil {
 		return nil, nil, withoutLines(err)
 	}

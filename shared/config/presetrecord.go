@@ -20,17 +20,18 @@ type PresetRecord struct {
 type presetVersion struct {
 	name   string
 	values string // JSON
+	zone   string // see zoneField
 }
 
 func newPresetVersion(name string, values *node) presetVersion {
-	return presetVersion{name: name, values: string(values.appendJSON(nil))}
+	return presetVersion{name: name, values: string(values.appendJSON(nil)), zone: textOf(values.get(zoneField))}
 }
 
 // latestPresets expands each preset of the catalog once, when it is first used.
 var latestPresets = sync.OnceValue(func() map[string]func() presetVersion {
 	versions := map[string]func() presetVersion{}
 	for name, preset := range catalog().presets {
-		versions[name] = sync.OnceValue(func() presetVersion { return newPresetVersion(name, presetValues(preset)) })
+		versions[name] = sync.OnceValue(func() presetVersion { return newPresetVersion(name, withZone(presetValues(preset), name)) })
 	}
 	return versions
 })

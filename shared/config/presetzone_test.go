@@ -10,17 +10,18 @@ func TestDayEndsWhenTheVendorsDoes(t *testing.T) {
 	for yaml, want := range map[string]string{
 		"providers: {maps: {preset: google-maps}}":                                                                     pacific,
 		"providers: {maps: {preset: google-maps, plan: own}}\nplans: {own: {extends: google-maps}}":                    pacific,
-		"providers: {maps: {preset: google-maps, accounts: {a: {" + key + ", renews: {day: 5}}}}}":                     pacific,
+		"providers: {maps: {preset: google-maps, accounts: {a: {" + key + "}}}}":                                       pacific,
 		"providers: {maps: {preset: google-maps, accounts: {a: {use: all}}}}\naccounts: {all: {" + key + "}}":          pacific,
 		"providers: {maps: {preset: google-maps, accounts: {default: {renews: {zone: Europe/Berlin}}}}}":               "Europe/Berlin",
 		"providers: {maps: {preset: google-maps, accounts: {default: {renews: {zone: UTC}}}}}":                         "UTC",
 		`providers: {maps: {upstream: "https://maps.googleapis.com/maps/api", auth: {type: none}, plan: google-maps}}`: "UTC",
 	} {
-		stored, _, err := ParsePublished(mustParse(t, yaml).PublishedJSON())
+		doc := mustParse(t, yaml)
+		stored, _, err := ParsePublished(doc.PublishedJSON())
 		if err != nil {
 			t.Fatal(err)
 		}
-		if got := fmt.Sprint(stored.ProviderAccounts("maps")[0].Windows[0].Calendar.Zone); got != want {
+		if got := zoneOfMaps(stored.WithPresets(doc.Presets())); got != want {
 			t.Errorf("%s: the day is in %s, want %s", yaml, got, want)
 		}
 	}
@@ -34,5 +35,19 @@ func TestEachBuiltInPlanCanGetAnotherPeriod(t *testing.T) {
 				t.Errorf("%s with a %s: %v", name, per, err)
 			}
 		}
+	}
+}
+
+func zoneOfMaps(doc *Document) string {
+	return fmt.Sprint(doc.ProviderAccounts("maps")[0].Windows[0].Calendar.Zone)
+}
+
+func TestStoredDayStaysUntilThePresetIsAdopted(t *testing.T) {
+	released := readCatalog(presetsOfF43711ad).presets["google-maps"]
+	doc := parsed(t, fmt.Sprintf(`{"providers": {"maps": %s}}`, released.appendJSON(nil)))
+	doc.record("maps", newPresetVersion("google-maps", presetValues(released)))
+	adopted, _, err := doc.AdoptPresets(map[string]string{"maps": ""})
+	if err != nil || zoneOfMaps(doc) != "UTC" || zoneOfMaps(adopted) != "America/Los_Angeles" {
+		t.Errorf("the day is in %s before, and the adoption gives %v", zoneOfMaps(doc), err)
 	}
 }
