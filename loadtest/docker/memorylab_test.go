@@ -81,7 +81,7 @@ func startMemoryLab(t *testing.T, image string, mib int, isPlain bool) *memoryLa
 		l.provider, trust, scheme, flags = httptest.NewServer(l), "", "http://", nil
 		t.Cleanup(l.provider.Close)
 	}
-	up := fmt.Sprintf("upstream: %q%s, cache_max_body_size: 16MiB, timeout: {read: 2m, connect: 1m}", l.provider.URL, trust)
+	up := fmt.Sprintf("upstream: %q%s, cache_mode: default, cache_max_body_size: 16MiB, timeout: {read: 2m, connect: 1m}", l.provider.URL, trust)
 	for name, content := range map[string][]byte{
 		"cert":   pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: certificate}),
 		"key":    pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: key}),

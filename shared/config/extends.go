@@ -86,6 +86,9 @@ func (e planExpander) planWithoutExtends(name string, own *node) *node {
 	}
 	e.builtInBases[name] = name
 	if own.has("unit") {
+		if e.keepsCosts(name, own) {
+			return own
+		}
 		return e.withPricesOf(builtIn.onLine(own.line), own)
 	}
 	for _, f := range fieldsOf(own.get("windows")) { // A whole window takes no shape or burst that might not fit it.
@@ -94,6 +97,12 @@ func (e planExpander) planWithoutExtends(name string, own *node) *node {
 		}
 	}
 	return e.extended(builtIn.onLine(own.line), own)
+}
+
+// keepsCosts reports whether a plan has the cost rules of the one that it replaces.
+func (e planExpander) keepsCosts(name string, plan *node) bool {
+	replaced := e.plansReplaced[name]
+	return replaced != nil && plan.has("costs") && treeOf(replaced.Costs).equal(treeOf(storedValue[[]Cost](plan.get("costs"))))
 }
 
 // patchedPlan completes the lists that a command has written in a stored plan.

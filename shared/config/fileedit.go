@@ -239,6 +239,7 @@ func (m *merger) value(path string, t reflect.Type, v versions, restore bool) *n
 		m.conflicts = append(m.conflicts, path)
 		if !slices.Contains(namedObjects, t) {
 			m.refuseDroppedEntries(path, v)
+			m.refuseRevivedGrants(path, v)
 		}
 	}
 	builtIn := t == reflect.TypeFor[Plan]() && v.wasWritten == nil // It comes back while it is in use.
@@ -273,6 +274,9 @@ func (m *merger) object(path string, t reflect.Type, v versions, restore bool) *
 		if value != nil {
 			merged.fields = append(merged.fields, field{key: f.key, value: value})
 		}
+	}
+	if t == reflect.TypeFor[Plan]() {
+		return withFittingLists(merged, v)
 	}
 	return merged
 }

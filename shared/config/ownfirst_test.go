@@ -167,6 +167,94 @@ func TestEditThatDropsACommandsEntryIsRefused(t *testing.T) {
 	}
 }
 
+func TestEditThatRevivesAGrantIsRefused(t *testing.T) {
+	for _, row := range []struct {
+		document, a, b, c string
+		isGrant           bool
+	}{
+		{"callers: {x: {addresses: [10.0.0.0/8], providers: [%s]}}", "zerion", "coingecko", "alchemy", true},
+		{"callers: {x: {addresses: [10.0.0.0/8], allow: {zerion: [%s]}}}", "{path: /a*}", "{path: /b*}", "{path: /c*}", true},
+		{"callers: {x: {addresses: [%s]}}", "10.1.0.0/16", "10.2.0.0/16", "10.3.0.0/16", true},
+		{"proxy: {cors: {origins: [%s]}}", "https://a.example", "https://b.example", "https://c.example", true},
+		{"callers: {x: {addresses: [10.0.0.0/8], deny: {zerion: [%s]}}}", "{path: /a*}", "{path: /b*}", "{path: /c*}", false},
+	} {
+		with := func(entries ...string) *Document {
+			return additionsFile(t, fmt.Sprintf(row.document, strings.Join(entries, ", ")))
+		}
+		before, current := with(row.a, row.b).File(), with(row.a)
+		_, err := FileEdit{Before: before, After: with(row.a, row.b, row.c).File()}.Apply(current)
+		if strings.Contains(fmt.Sprint(err), "would bring back") != row.isGrant {
+			t.Errorf("%s: %v", row.document, err)
+		}
+		_, err = FileEdit{Before: before, After: with(row.a, row.c).File()}.Apply(current)
+		if err != nil {
+			t.Errorf("%s, without the removed entry: %v", row.document, err)
+		}
+	}
+}
+
+// The revisions are those of a release in which own rules replaced the built-in ones.
+func TestOwnPriceOfAStoredPlanCanBeEdited(t *testing.T) {
+	const month = "windows: {month: {limit: 1M, per: month}}"
+	for _, row := range []struct{ name, file, stored, rule string }{
+		{"alchemy-free", month, month, "rpc: mine"},
+		{"openai", "unit: tokens, " + month, "unit: tokens, " + month, "path: /mine"},
+		{"p", "extends: helius-free", "unit: credits, " + month, "rpc: mine"},
+	} {
+		text := func(fields string, cost int) string {
+			return fmt.Sprintf("plans: {%s: {%s, costs: [{%s, cost: %d}]}}", row.name, fields, row.rule, cost)
+		}
+		edit := FileEdit{Before: additionsFile(t, text(row.file, 5)).File(), After: additionsFile(t, text(row.file, 6)).File()}
+		merged, err := edit.Apply(stored(t, text(row.stored, 5)))
+		if err != nil {
+			t.Errorf("%s: %v", row.name, err)
+			continue
+		}
+		if plan := merged.Document.Plans[row.name]; plan.Costs[0].Cost != 6*Unit || len(plan.Costs) < 2 || len(plan.Windows) != 1 {
+			t.Errorf("%s: %s", row.name, treeOf(plan).appendJSON(nil))
+		}
+	}
+}
+
+func TestChangedWindowsAddNoEntries(t *testing.T) {
+	const file = "plans: {p: {extends: alchemy-free%s}}"
+	before := additionsFile(t, fmt.Sprintf(file, "")).File()
+	after := additionsFile(t, fmt.Sprintf(file, ", costs: [{rpc: mine, cost: 7}], signals: [{status: 418, means: busy}]")).File()
+	for name, row := range map[string]struct {
+		change    func(*Plan)
+		isRefused bool
+	}{
+		"a removed window": {change: func(p *Plan) { p.forgetWindow("throughput") }},
+		"a removed period": {change: func(p *Plan) { p.forgetWindow("month") }},
+		"a named period": {change: func(p *Plan) {
+			p.Signals[slices.IndexFunc(p.Signals, func(s Signal) bool { return s.Means == MeansSpent })].Window = "month"
+		}},
+		"rules of another release": {change: func(p *Plan) {
+			p.Costs = slices.Insert(p.Costs, 0, Cost{RPC: "net_version"}, Cost{RPC: "getIndexer*", Cost: 120 * Unit})
+		}},
+		"another price":           {change: func(p *Plan) { p.Costs[0].Cost++ }, isRefused: true},
+		"a rule for all requests": {change: func(p *Plan) { p.Costs = []Cost{{Path: "*", Cost: 10 * Unit}} }, isRefused: true},
+	} {
+		current := additionsFile(t, fmt.Sprintf(file, ""))
+		row.change(current.Plans["p"])
+		merged, err := FileEdit{Before: before, After: after}.Apply(current)
+		if (err != nil) != row.isRefused || (err == nil && priceOf(merged.Document.Plans["p"], "mine") != 7) {
+			t.Errorf("%s: %v", name, err)
+		}
+	}
+}
+
+func TestReplacementKeepsStoredCosts(t *testing.T) {
+	const text = "plans: {infura-core: {unit: credits, windows: {day: {limit: 400, per: day}}, costs: [{cost: %d, rpc: mine}]}}"
+	current := stored(t, fmt.Sprintf(text, 7))
+	for input, isKept := range map[string]bool{string(current.JSON()): true, string(current.Short()): true, fmt.Sprintf(text, 7): true, fmt.Sprintf(text, 8): false} {
+		doc, _, err := current.ParseReplacement([]byte(input))
+		if err != nil || (len(doc.Plans["infura-core"].Costs) == 1) != isKept || doc.Equal(current) != isKept {
+			t.Errorf("%s: %v", input, err)
+		}
+	}
+}
+
 func TestOlderBuiltInEntriesAreNoCommands(t *testing.T) {
 	const file = "providers: {p: {preset: alchemy-free%s}}\nplans: {alchemy-free: {extends: alchemy-free%s}}"
 	text, err := ReadFile("testdata/plans-8555a26.yaml")
@@ -179,8 +267,13 @@ func TestOlderBuiltInEntriesAreNoCommands(t *testing.T) {
 	p.CacheBypass = []string{"/old"}
 	current.Providers["p"] = p
 	current.record("p", newPresetVersion("alchemy-free", treeOf(p).without("prefix")))
+	for i, signal := range current.Plans["alchemy-free"].Signals {
+		if signal.Means == MeansSpent {
+			current.Plans["alchemy-free"].Signals[i].Window = "month"
+		}
+	}
 
-	after := additionsFile(t, fmt.Sprintf(file, ", cache_bypass: [/mine]", ", costs: [{rpc: mine, cost: 7}]"))
+	after := additionsFile(t, fmt.Sprintf(file, ", cache_bypass: [/mine]", ", costs: [{rpc: mine, cost: 7}], signals: [{status: 418, means: busy}]"))
 	merged, err := FileEdit{Before: additionsFile(t, fmt.Sprintf(file, "", "")).File(), After: after.File()}.Apply(current)
 	if err != nil || priceOf(merged.Document.Plans["alchemy-free"], "mine") != 7 {
 		t.Error(err)

@@ -106,6 +106,7 @@ type report struct {
 	accepted           func(path string, n *node) bool // whether a value has been published before
 	values             map[string]*node                // of the variables, by path; nil = the File is not kept
 	plansBefore        map[string]*Plan                // of the document that is revised
+	plansReplaced      map[string]*Plan                // of the document that a whole one replaces
 	patch              *node                           // of the command that revises it; nil = there is none
 	variableBytes      int                             // that variables have added so far
 	oversized          *Problem                        // nil until they would exceed the size of a document

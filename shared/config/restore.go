@@ -2,7 +2,9 @@ package config
 
 import (
 	"cmp"
+	"net/url"
 	"slices"
+	"strings"
 )
 
 // A restore undoes changes of settings. It must not undo a rotation, because the old token or key may have leaked.
@@ -18,8 +20,12 @@ func (d *Document) Restored(old *Document) (doc *Document, warnings []Problem, e
 	r.keepTokens()
 	for _, name := range doc.providerNames() {
 		r.keepKeys(name)
+		r.keepSocketKey(name)
 	}
 	r.dropUnusedAccounts()
+	for _, p := range keysInURLs(d, doc) {
+		r.refuse(p.Path, p.Message, "print the revision with apiproxy config get REVISION, move the key into auth or add url_has_no_key: true, and run apiproxy config apply")
+	}
 	if r.problems != nil {
 		return nil, nil, r.problems
 	}
@@ -78,18 +84,50 @@ func (d *Document) keysOfAccounts(provider string) map[string][]AccountKey {
 // mark is the secretMark of the key; empty where none is sent.
 func (k AccountKey) mark() string { return secretMark(treeOf(k.Auth)) }
 
+// upstreamOf returns the URL to which an account of a provider sends its keys.
+func (d *Document) upstreamOf(provider, label string) string {
+	p := d.Providers[provider]
+	if a := p.Accounts[label]; a != nil {
+		return cmp.Or(cmp.Or(d.Accounts[a.Use], a).Upstream, p.Upstream)
+	}
+	return p.Upstream
+}
+
+// sameOrigin reports whether two URLs have one scheme, host and port. Otherwise they may be of two vendors,
+// and neither may get the key of the other.
+func sameOrigin(a, b string) bool {
+	first, firstErr := url.Parse(a)
+	second, secondErr := url.Parse(b)
+	return firstErr == nil && secondErr == nil && first.Scheme == second.Scheme && strings.EqualFold(first.Host, second.Host)
+}
+
+// keepSocketKey is keepKeys for sockets that have a key of their own in both revisions.
+func (r restorer) keepSocketKey(provider string) {
+	old, now := r.doc.Providers[provider], r.present.Providers[provider]
+	had, has := old.WebSocket, now.WebSocket
+	if !had.HasSecret() || !has.HasSecret() || had.Auth.Type != has.Auth.Type {
+		return
+	}
+	key := AccountKey{Auth: *has.Auth}
+	if key.mark() != secretMark(treeOf(had.Auth)) && sameOrigin(cmp.Or(had.HTTPUpstream(), old.Upstream), cmp.Or(has.HTTPUpstream(), now.Upstream)) {
+		had.Auth = new(key.key().auth(*had.Auth))
+		r.warn(child(child(child("providers", provider), "websocket"), "auth"), "a restore keeps the key as it is now", "to change it, use apiproxy providers set")
+	}
+}
+
 // keepKeys gives each account of a provider the keys that it has now. One that does not exist now, or sends
-// its keys in another way, keeps those of its own that no command has removed.
+// its keys in another way or to another origin, keeps those of its own that no command has removed.
 func (r restorer) keepKeys(provider string) {
 	path := child("providers", provider)
 	had, has := r.doc.keysOfAccounts(provider), r.present.keysOfAccounts(provider)
 	isRemoved := func(k AccountKey) bool { return slices.Contains(r.present.commands.RemovedSecrets, k.mark()) }
 	for _, label := range sortedKeys(had) {
-		keys := has[label]
-		if keys == nil && len(had) == 1 && len(has) == 1 { // The only account has another name now.
-			keys = has[sortedKeys(has)[0]]
+		now := label
+		if len(had) == 1 && len(has) == 1 { // The only account may have another name now.
+			now = sortedKeys(has)[0]
 		}
-		if keys == nil || keys[0].Auth.Type != had[label][0].Auth.Type {
+		keys := has[now]
+		if keys == nil || keys[0].Auth.Type != had[label][0].Auth.Type || !sameOrigin(r.doc.upstreamOf(provider, label), r.present.upstreamOf(provider, now)) {
 			keys = slices.DeleteFunc(slices.Clone(had[label]), isRemoved)
 		}
 		switch {

@@ -6,6 +6,15 @@ import (
 	"testing"
 )
 
+func TestRestoreSendsNoKeyToAnotherVendor(t *testing.T) {
+	const file = "providers: {p: {upstream: 'https://%s.example', auth: {type: bearer, value_env: KEY_%[1]s}}}"
+	old := parsed(t, fmt.Sprintf(file, "A"))
+	got, _, err := parsed(t, fmt.Sprintf(file, "B")).Restored(old)
+	if err != nil || !got.Equal(old) {
+		t.Error(got, err)
+	}
+}
+
 func TestRestoreKeepsTokensAndKeys(t *testing.T) {
 	const a, b, x = "{name: a, value_env: A}", "{name: b, value_env: B}", "{name: x, value_env: X}"
 	caller := func(name, tokens string) string { return "callers: {" + name + ": {tokens: [" + tokens + "]}}" }
@@ -18,6 +27,10 @@ func TestRestoreKeepsTokensAndKeys(t *testing.T) {
 		return provider("order: [spare], accounts: {default: {keys: [" + a + "]}, spare: {" + account + "}}")
 	}
 	const inAuth, otherInAuth = "auth: {value_env: A}", "auth: {value_env: X}"
+	const elsewhere, keyInURL = ", upstream: 'https://b.example'", "upstream: 'https://b.example/aB3dE5fG7hI9jK1lM3nO5'"
+	socket := func(variable, host string) string {
+		return provider("websocket: {upstream: 'wss://" + host + "', auth: {type: query, param: k, value_env: " + variable + "}}")
+	}
 	for name, row := range map[string]struct{ old, present, want, refused string }{
 		"nothing was rotated":           {old: caller("c", a), present: caller("c", a), want: caller("c", a)},
 		"a rotated token":               {old: caller("c", a), present: caller("c", x), want: caller("c", x)},
@@ -44,7 +57,14 @@ func TestRestoreKeepsTokensAndKeys(t *testing.T) {
 			old: keys(a), present: provider("accounts: {default: {order: [x, b], keys: [" + b + "," + x + "]}}"),
 			want: provider("accounts: {default: {order: [x, b], keys: [" + x + "," + b + "]}}"),
 		},
-		"another way to send the key": {old: provider(inAuth), present: provider("auth: {type: query, param: k, value_env: X}"), refused: "config apply"},
+		"another vendor":               {old: provider(inAuth), present: provider(otherInAuth + elsewhere), refused: "config apply"},
+		"a spare at another vendor":    {old: spare("keys: [" + b + "]"), present: spare("keys: [" + x + "]" + elsewhere), want: keys(a)},
+		"another path":                 {old: provider(inAuth + elsewhere), present: provider(otherInAuth + ", upstream: 'https://b.example/v2'"), want: provider(otherInAuth + elsewhere)},
+		"a key in a URL":               {old: provider(keyInURL), present: provider(inAuth), refused: "seems to contain a key"},
+		"a key that is still in a URL": {old: provider(keyInURL), present: provider(keyInURL), want: provider(keyInURL)},
+		"the key of sockets":           {old: socket("A", "a.example"), present: socket("X", "a.example"), want: socket("X", "a.example")},
+		"sockets at another vendor":    {old: socket("A", "a.example"), present: socket("X", "b.example"), want: socket("A", "a.example")},
+		"another way to send the key":  {old: provider(inAuth), present: provider("auth: {type: query, param: k, value_env: X}"), refused: "config apply"},
 	} {
 		old, present := parsed(t, row.old+"\nproxy: {cache_ttl: 5s}"), parsed(t, row.present)
 		present = present.WithCommands(CommandRecord{}.Next(old.JSON(), present.JSON(), true))

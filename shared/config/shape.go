@@ -1,7 +1,5 @@
 package config
 
-import "reflect"
-
 // A short window without a shape is rolling in new input, because a bucket lets twice its limit pass in
 // one span of its length. In a stored revision and in the catalog it is a bucket. Reading writes either
 // shape out, so that a copy of a document keeps its meaning when it becomes input.
@@ -44,16 +42,10 @@ func (r *report) completeShapes(doc *Document) {
 	}
 }
 
-// windowOf returns the window of a tree, without the values that cannot be read.
-func windowOf(n *node) (w PlanWindow) {
-	binder{storedReport()}.value("", n, reflect.ValueOf(&w).Elem(), "")
-	return w
-}
-
 // storedWindow leaves out the shape that a stored revision implies. The built-in plans are thus stored
 // as earlier releases wrote them, and those releases still recognize them after a rollback.
 func storedWindow(n *node) *node {
-	if textOf(n.get("shape")) == ShapeBucket && windowOf(n).mayRoll() {
+	if textOf(n.get("shape")) == ShapeBucket && storedValue[PlanWindow](n).mayRoll() {
 		return n.without("shape")
 	}
 	return n
@@ -78,7 +70,7 @@ func windowPaths(tree *node) (paths [][]string) {
 
 // outgrowsShape reports whether a patch gives a window a limit or a length that a default shape does not fit.
 func outgrowsShape(window, patch *node) bool {
-	before, after := windowOf(window), windowOf(overlay(window, patch))
+	before, after := storedValue[PlanWindow](window), storedValue[PlanWindow](overlay(window, patch))
 	isRollingMinute := before.Shape == ShapeRolling && after.Per.word == "minute" && after.Limit >= 2*Unit
 	return before.Shape != ShapePeriod && before.mayRoll() && !after.mayRoll() && !isRollingMinute
 }

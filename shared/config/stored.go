@@ -21,6 +21,16 @@ func (d *Document) ParseRevised(data []byte) (doc *Document, warnings []Problem,
 	return d.parseRevised(data, nil)
 }
 
+// ParseReplacement is Parse for a whole document that replaces d, which may be nil. Cost rules that are as in d
+// get no built-in ones, so that printing and applying a revision of an earlier release changes no price.
+func (d *Document) ParseReplacement(data []byte) (doc *Document, warnings []Problem, err error) {
+	r := newReport()
+	if d != nil {
+		r.plansReplaced = d.Plans
+	}
+	return r.parseFitting(data)
+}
+
 // ParsePatched is ParseRevised for the outcome of a merge patch. The lists that the patch has written get
 // the built-in entries after their own, as in a file.
 func (d *Document) ParsePatched(outcome, patch []byte) (doc *Document, warnings []Problem, err error) {
@@ -61,6 +71,12 @@ func (n *node) collectTexts(path string, texts map[string]string) {
 	for _, f := range n.fields {
 		f.value.collectTexts(child(path, f.key), texts)
 	}
+}
+
+// storedValue reads a tree, without the values that cannot be read.
+func storedValue[T any](n *node) (value T) {
+	binder{storedReport()}.value("", n, reflect.ValueOf(&value).Elem(), "")
+	return value
 }
 
 // decodeStored is Decode for a part of a published document.

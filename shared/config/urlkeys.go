@@ -34,12 +34,14 @@ func (d *Document) urls() (all []providerURL) {
 }
 
 // keyLikeParts returns the parts of the path or query that look like a key. It ignores the host, which
-// may be random without being secret, and parts with a dot or a colon, such as file names.
+// may be random without being secret, and long names, which have no digit except that of a version.
 func keyLikeParts(url string) []string {
 	_, afterScheme, _ := strings.Cut(url, "://")
 	_, afterHost, _ := strings.Cut(afterScheme, "/")
-	parts := strings.FieldsFunc(afterHost, func(c rune) bool { return strings.ContainsRune("/?&=", c) })
-	return slices.DeleteFunc(parts, func(part string) bool { return strings.ContainsAny(part, ".:") || !LooksLikeKey(part) })
+	parts := strings.FieldsFunc(afterHost, func(c rune) bool { return strings.ContainsRune("/?&=:.", c) })
+	return slices.DeleteFunc(parts, func(part string) bool {
+		return !strings.ContainsAny(part[:len(part)-1], "0123456789") || !LooksLikeKey(part)
+	})
 }
 
 // URLHasKey reports whether a part of the path or query looks like a key.
@@ -73,6 +75,16 @@ func keysInURLs(before, after *Document) (problems Problems) {
 		}
 	}
 	return problems
+}
+
+// withKeylessURLs adds url_has_no_key to a tree of d wherever a first start would refuse a URL.
+func (d *Document) withKeylessURLs(tree *node) *node {
+	for _, u := range d.urls() {
+		if URLHasKey(u.text) {
+			tree = tree.withAt(&node{kind: kindBool, text: "true"}, "providers", u.provider, "url_has_no_key")
+		}
+	}
+	return tree
 }
 
 // noteKeylessURLs reads url_has_no_key, which is input only, from the providers as they are written.

@@ -6,6 +6,21 @@ import (
 	"testing"
 )
 
+func TestWhichPathsLookLikeKeys(t *testing.T) {
+	for path, want := range map[string]bool{
+		"services/ProductCatalogServiceV2":                false,
+		"rest/GetCustomerOrderByIdList":                   false,
+		"v1/internationalizationservice":                  false,
+		"v1/models/gemini-2.5-flash:generateContent":      false,
+		"bot123456789:AAHdqTcvCH1vGWJxfSeofSAs0K5PALDsaw": true,
+		"v2/sk.eyJ1IjoiYWJjZGVmZzEyMzQ1Njc4OSJ9":          true,
+	} {
+		if URLHasKey("https://a.example/"+path) != want {
+			t.Errorf("%s: want %v", path, want)
+		}
+	}
+}
+
 func TestChangeThatAddsAKeyToAURLIsRefused(t *testing.T) {
 	const key = "aB3dE5fG7hI9jK1lM3nO5"
 	for settings, path := range map[string]string{
@@ -31,6 +46,9 @@ func TestChangeThatAddsAKeyToAURLIsRefused(t *testing.T) {
 		renamed := parsed(t, strings.Replace(fmt.Sprintf(text, ""), "{p:", "{q:", 1))
 		if err := KeysInURLs(inForce, renamed); err != nil || warnings != nil {
 			t.Errorf("%s, once it is stored: %v, %v", settings, warnings, err)
+		}
+		if err := KeysInURLs(nil, parsed(t, string(inForce.Short()))); err != nil {
+			t.Errorf("%s, printed for a file: %v", settings, err)
 		}
 		other := parsed(t, strings.ReplaceAll(fmt.Sprintf(text, ""), key, "z9Y"+key))
 		if err := KeysInURLs(inForce, other); (err != nil) != (path != "") {

@@ -74,11 +74,11 @@ func (s *Server) putConfig(ctx context.Context, _ *PutInput) (*published, error)
 	if problem != nil {
 		return nil, s.fail(ctx, problem)
 	}
-	doc, warnings, err := config.Parse(text)
-	if err != nil {
-		return nil, s.fail(ctx, err)
-	}
 	return s.publish(ctx, func(current document.Published) (*config.Document, []config.Problem, error) {
+		doc, warnings, err := current.Config.ParseReplacement(text)
+		if err != nil {
+			return nil, nil, err
+		}
 		var revived []config.Problem
 		if current.Config != nil {
 			revived = current.Config.Commands().Revived(doc)

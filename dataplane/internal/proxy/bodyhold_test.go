@@ -72,7 +72,7 @@ func playSlowBodies(t *testing.T, rows map[string]slowBody) {
 
 func TestStreamsAreNotHeldBack(t *testing.T) {
 	json, events := inChunks(200, jsonType, time.Second, firstHalf, secondHalf), inChunks(200, eventStream, time.Second, firstHalf, secondHalf)
-	const normalized = "cache_key: {normalize: true}, "
+	const normalized = "cache_mode: default, cache_key: {normalize: true}, "
 	playSlowBodies(t, map[string]slowBody{
 		"events of known length":           {situation{}, ofKnownLength(200, eventStream, firstHalf, secondHalf), 0},
 		"JSON without a key to mask":       {situation{accounts: "none"}, json, 0},

@@ -35,7 +35,7 @@ const (
 
 	crowdConfig = `rate_limit: {global: %[1]s, per_ip: %[1]s, per_provider: {api: %[1]s}}
 providers:
-  api: {upstream: "%[2]s", auth: {type: none}, cache_key: {normalize: true}, cache_max_body_size: 8MiB}
+  api: {upstream: "%[2]s", auth: {type: none}, cache_mode: default, cache_key: {normalize: true}, cache_max_body_size: 8MiB}
 `
 )
 

@@ -18,7 +18,7 @@ func TestPurgeRemovesWhatTheSameRequestWouldHit(t *testing.T) {
 			upstream := e2e.NewServer(t, http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.Header().Set("Cache-Control", "max-age=600") }))
 			b := start(t, 3, clustertest.Unlimited+fmt.Sprintf(`
 providers:
-  maps: {upstream: %q, repeatable_path: /maps/api, auth: {type: query, param: key, value_env: ZERION_API_KEY}, cache_key: {normalize: %v}}
+  maps: {upstream: %q, repeatable_path: /maps/api, auth: {type: query, param: key, value_env: ZERION_API_KEY}, cache_mode: default, cache_key: {normalize: %v}}
 callers: {app: {tokens: [{sha256: %q}, {sha256: %q}, {value_file: %q}]}}`, upstream.URL+"/maps/api", normalize,
 				config.HashedToken("", generated).SHA256, config.HashedToken("", appToken).SHA256, clustertest.NewFiles(t).Write("token", inFile)), clustertest.Cached)
 			const other = "/maps/other?id=1"

@@ -151,9 +151,12 @@ func (c Change) plan(old *config.Plan) (*config.Plan, error) {
 		delete(plan.Windows, c.Window)
 		return &plan, nil
 	}
-	// One unit cannot be divided. Reading the document makes a larger window without a shape rolling.
-	if c.To.Limit < 2*config.Unit && w.Shape == config.ShapeRolling {
+	// One unit cannot be divided, so such a window is a bucket. It need not stay one when it grows.
+	switch {
+	case c.To.Limit < 2*config.Unit && w.Shape == config.ShapeRolling:
 		w.Shape = ""
+	case c.To.Limit >= 2*config.Unit && w.Limit < 2*config.Unit && exists && w.Kind() == config.ShapeBucket:
+		w.Shape = config.ShapeRolling
 	}
 	if !exists || (c.To.Limit > w.Limit && hasMargin(c.Window, w.Limit)) {
 		err := config.Decode([]byte("per: "+newWindows[c.Window]), "", &w)

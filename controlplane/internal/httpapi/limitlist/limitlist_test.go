@@ -72,6 +72,7 @@ func TestChange(t *testing.T) {
 		{developer, Change{Window: "mnth", To: to(5)}, "only month, day, second", 0},
 		{developer, Change{Window: "week"}, "no such window, only month, day, second []", 0},
 		{developer + "rate_limit: {per_provider: {z: {rate: 9}}}", Change{Window: "second", To: to(50)}, "apiproxy limits set z 50", 1},
+		{"providers: {z: {preset: zerion, plan: p}}\nplans: {p: {windows: {w: {limit: 1, per: 1s, shape: bucket}}}}", Change{Window: "w", To: to(5)}, `shape "rolling"`, 0},
 		{"providers: {z: {preset: zerion-demo}}", Change{Window: "second", To: to(50)}, `second.per "1s"; plans.zerion-demo.windows.second.shape "rolling"`, 0},
 		{"providers: {z: {preset: zerion-demo}}", Change{Window: "month", To: to(1e6)}, "apiproxy limits delete z/day", 2},
 		{developer, Change{Window: "hour", To: to(50)}, "apiproxy accounts used z/default hour UNITS", 1},

@@ -46,6 +46,7 @@ providers:
     response_fields: {pass: [x-ratelimit-*]}
     request_id_header: X-Request-ID
   query:
+    cache_mode: default
     cache_key: {ignore: [x-per-request, x-team-*], add: [User-Agent]}
     upstream: http://127.0.0.1:9100
     auth: {type: query, param: api_key, value_file: /run/secrets/query}
