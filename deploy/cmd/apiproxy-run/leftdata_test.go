@@ -12,12 +12,12 @@ import (
 
 func TestRenamedFileKeepsItsData(t *testing.T) {
 	for name, row := range map[string]struct{ files, data, want, refusal string }{
-		"the default file is renamed": {files: "prod.yaml", data: "apiproxy-data", want: "apiproxy-data"},
-		"a first start":               {files: "prod.yaml", want: "apiproxy-data"},
-		"a folder of its own":         {files: "prod.yaml", data: "apiproxy-data prod-data", want: "prod-data"},
-		"beside another proxy":        {files: "prod.yaml test.yml", data: "test-data", want: "apiproxy-data"},
-		"its folder has another name": {files: "prod.yaml", data: "test-data", refusal: "--data-dir test-data"},
-		"an old folder is left":       {files: "prod.yaml", data: "apiproxy-data test-data", want: "apiproxy-data"},
+		"the default file is renamed":  {files: "prod.yaml", data: "apiproxy-data", refusal: "--data-dir apiproxy-data"},
+		"a first start":                {files: "prod.yaml", want: "prod-data"},
+		"a folder of its own":          {files: "prod.yaml", data: "apiproxy-data prod-data", want: "prod-data"},
+		"beside other proxies":         {files: "prod.yaml apiproxy.yaml a.yml b.json", data: "apiproxy-data a-data b-data", want: "prod-data"},
+		"its folder has another name":  {files: "prod.yaml", data: "test-data", refusal: "--data-dir test-data"},
+		"only its keys have that name": {files: "prod.yaml test.env", data: "test-data", refusal: "--data-dir test-data"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Chdir(t.TempDir())

@@ -86,7 +86,7 @@ func TestFlagsWinOverTheEnvironmentAndThatOverTheFile(t *testing.T) {
 	write(t, ".env", "APIPROXY_LISTEN=:3\nAPIPROXY_CONTROL_LISTEN=:3\nAPIPROXY_LOG_DIR=-")
 	var p proxy
 	_, err := p.readSettings([]string{"--listen=:1", "--config=a/b.yml"})
-	if err != nil || p.listen != ":1" || p.controlListen != ":2" || p.logDir != "-" || p.dataDir != "a/apiproxy-data" || p.boundsLogs {
+	if err != nil || p.listen != ":1" || p.controlListen != ":2" || p.logDir != "-" || p.dataDir != "a/b-data" || p.boundsLogs {
 		t.Errorf("%+v, %v", &p, err)
 	}
 }

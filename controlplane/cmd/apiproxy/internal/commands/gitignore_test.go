@@ -14,13 +14,10 @@ func TestInitKeepsKeysAndDataOutOfGit(t *testing.T) {
 		{"apiproxy.yaml", "", ".env\napiproxy-data/\n"},
 		{"apiproxy.yaml", "node_modules", "node_modules\n.env\napiproxy-data/\n"},
 		{"apiproxy.yaml", "/.env\r\n", "/.env\r\napiproxy-data/\n"},
-		{"prod.yaml", "", ".env\napiproxy-data/\n"},
+		{"prod.yaml", "", ".env\nprod-data/\n"},
 		{"#a[1].yaml", "# .env\n", "# .env\n.env\n\\#a\\[1]-data/\n"},
 	} {
 		t.Chdir(t.TempDir())
-		if err := os.Mkdir("#a[1]-data", 0o700); err != nil {
-			t.Fatal(err)
-		}
 		if row.before != "" {
 			err := os.WriteFile(".gitignore", []byte(row.before), 0o600)
 			if err != nil {

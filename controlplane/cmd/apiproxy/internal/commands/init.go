@@ -88,7 +88,7 @@ func (a *app) writeFirstFiles(providers []firstProvider, file string) error {
 		return errors.Join(err, os.Remove(file))
 	}
 	a.protectKeys(env, isServiceFile(file))
-	data := cli.DefaultDataDir(file)
+	data := strings.TrimSuffix(file, filepath.Ext(file)) + "-data"
 	err = errors.Join(ignoreInGit(env, ""), ignoreInGit(data, "/"))
 	if err != nil {
 		a.warn("keep %s and %s out of version control yourself: %v", env, data, err)

@@ -42,7 +42,7 @@ func (a *app) runCommand() *cobra.Command {
 	flags.Bool("watch-config", false, "reload automatically when the configuration file or .env changes")
 	flags.String("listen", "127.0.0.1:8080", "`ADDR` to listen on for proxied requests")
 	flags.String("control-listen", "127.0.0.1:8090", "`ADDR` to listen on for the status page and the admin API")
-	flags.String("data-dir", "", "`DIR` for quota usage and the active configuration; default: apiproxy-data next to --config, or NAME-data if that exists next to NAME.yaml")
+	flags.String("data-dir", "", "`DIR` for quota usage and the active configuration; default: NAME-data next to NAME.yaml")
 	flags.String("log-dir", "", "`DIR` for logs; use - for standard output; default: logs in the data directory")
 	flags.String("log-level", "warn", "minimum `LEVEL` logged to standard error: debug, info, warn or error")
 	flags.String("admin-token-file", "", "`FILE` with the admin token, read again when it changes; default: a generated one in the data directory, which apiproxy finds")
