@@ -163,10 +163,11 @@ func Successors(before, after []quota.Owner) []int {
 	s.linkBest(func(o quota.Owner, j int) bool {
 		return o.Window != "" && o.Account == after[j].Account && s.from[j] == nil
 	})
-	// 5. The same secret in another variable or file. An account that had the secret before has a quota of its own.
+	// 5. The same secret in another variable or file. One key may have a quota at each API. An account whose secret
+	// was known before has a total of its own; a new one has none until Identify.
 	s.linkBest(func(o quota.Owner, j int) bool {
-		hasSecret := func(x quota.Owner) bool { return overlap(o.Secrets, x.Secrets) }
-		return hasSecret(after[j]) && !slices.ContainsFunc(s.from[j], hasSecret)
+		isNew := !slices.ContainsFunc(s.from[j], func(x quota.Owner) bool { return len(x.Secrets) > 0 })
+		return isNew && overlap(o.Secrets, after[j].Secrets) && overlap(o.Upstreams, after[j].Upstreams)
 	})
 	return s.next
 }
