@@ -246,8 +246,18 @@ func TestRestoreOfChangedFilesIsChargedAndListed(t *testing.T) {
 				}
 
 				for _, owner := range []string{"accounts/api/default", "budgets/job/api"} {
-					if a := k.enterTotal(owner, `{"used":170}`); a.Status != http.StatusOK {
-						k.t.Errorf("%s: %d %s", owner, a.Status, a.Body)
+					expect := func(body string, want int) {
+						if a := k.enterTotal(owner, body); a.Status != want {
+							k.t.Errorf("%s, %s: %d %s", owner, body, a.Status, a.Body)
+						}
+					}
+					// In the backup of the large window, the 120 are among the units that were reserved ahead.
+					if k.Controller == nil && isBudget == strings.HasPrefix(owner, "budgets") {
+						expect(`{"used":119}`, http.StatusConflict)
+					}
+					expect(`{"used":170}`, http.StatusOK)
+					if k.Controller == nil {
+						expect(`{"used":171}`, http.StatusConflict)
 					}
 				}
 				k.restart(func() {})

@@ -2,6 +2,7 @@ package disk
 
 import (
 	"errors"
+	"fmt"
 	"time"
 
 	"apiproxy.internal/dataplane/internal/admission/totals"
@@ -38,12 +39,18 @@ func (u *Usage) RestoredAt() time.Time {
 	return u.origin.RestoredAt()
 }
 
-// SetUsed applies an operator's total of a period that began before a restore. A node knows no admin token, so it
-// accepts no other correction: any program on its machine could refill its own budget.
+// SetUsed applies an operator's total of a period that began before a restore. A node knows no admin token, so any
+// program on its machine could refill its own budget. So it accepts one total, which can only replace the estimate.
 func (u *Usage) SetUsed(w config.Window, used config.Units) error {
 	status, isPeriod := u.Periods()[w.Name]
 	if !isPeriod || !time.Unix(status.Number, 0).Before(u.RestoredAt()) {
 		return errors.New("a standalone node accepts a total only for a period in which its data directory was restored")
+	}
+	if status.Corrected >= u.RestoredAt().UnixMilli() {
+		return errors.New("a standalone node accepts only one total for each window after a restore, and this window has got it")
+	}
+	if counted := config.Units(status.Used); used < counted {
+		return fmt.Errorf("a standalone node accepts no total below the %s units that it has counted as used", counted)
 	}
 	if !u.totals.SetUsed(w.Name, int64(used)) {
 		return errors.New("the total is in force but not stored yet: " + u.Dir.PeriodsFailure())
