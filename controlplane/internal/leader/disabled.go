@@ -32,6 +32,21 @@ func (l *Leader) ClosuresInUse(now time.Time, caller, token string) []string {
 	})
 }
 
+// NodesLeftClosed lists the live nodes whose value of a token would stay closed after EnableCaller.
+func (l *Leader) NodesLeftClosed(now time.Time, caller, token string) []string {
+	opened := l.ClosuresInUse(now, caller, token)
+	left := slices.DeleteFunc(l.CallerClosures(caller, token), func(name string) bool {
+		return slices.Contains(opened, name) || !l.closures.IsCommanded(now, name)
+	})
+	isLeft := func(value string) bool {
+		return slices.Contains(left, wire.CallerClosure(value)) || slices.Contains(left, wire.TokenClosure(value))
+	}
+	return slices.DeleteFunc(l.live(), func(id string) bool {
+		n := l.nodes[id]
+		return n == nil || n.inventory == nil || !slices.ContainsFunc(slices.Collect(maps.Values(n.inventory.Secrets)), isLeft)
+	})
+}
+
 // callerClosures has the names of each token's values only if includes accepts them.
 func (l *Leader) callerClosures(caller, token string, includes func(values []string) bool) (names []string) {
 	if l.doc == nil || l.doc.Caller(caller) == nil {

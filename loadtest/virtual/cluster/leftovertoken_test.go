@@ -83,6 +83,19 @@ func TestEnablingDoesNotDependOnTheNodeWithTheOldToken(t *testing.T) {
 						rig.Must(t, b.StartController())
 					}
 					time.Sleep(5 * time.Second) // virtual
+					if !isDown {
+						a, err := b.Try("POST", b.ControlURL()+path+"enable", "", "Authorization", "Bearer "+clustertest.Token)
+						if err != nil || a.Status != http.StatusConflict || !strings.Contains(a.Body, "refused at node-3;") {
+							t.Errorf("while a node has the old token: %d %s %v", a.Status, a.Body, err)
+						}
+						if a, err := b.Try("POST", b.URL(0)+"/echo/x", "", "X-Proxy-Token", newToken); err != nil || a.Status != http.StatusUnauthorized {
+							t.Errorf("after the refusal: %d %v", a.Status, err)
+						}
+						values[2] = newToken
+						rig.Must(t, b.Nodes[2].Stop(t.Context()))
+						rig.Must(t, b.RestartNode(2))
+						time.Sleep(5 * time.Second) // virtual
+					}
 					b.API("POST", path+"enable", "")
 					if isDown {
 						rig.Must(t, b.RestartNode(2))
@@ -90,7 +103,7 @@ func TestEnablingDoesNotDependOnTheNodeWithTheOldToken(t *testing.T) {
 					for range 2 {
 						time.Sleep(10 * time.Second) // virtual
 						for i, url := range b.URLs("/echo/x") {
-							for token, want := range map[string]bool{oldToken: false, newToken: i < 2, secondToken: true} {
+							for token, want := range map[string]bool{oldToken: false, newToken: values[i] == newToken, secondToken: true} {
 								if a, err := b.Try("POST", url, "", "X-Proxy-Token", token); err != nil || (a.Status == http.StatusOK) != want {
 									t.Errorf("node %d, %s: %d %v, want served: %v", i, token, a.Status, err, want)
 								}

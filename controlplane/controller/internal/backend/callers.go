@@ -3,6 +3,7 @@ package backend
 import (
 	"fmt"
 	"path"
+	"strings"
 	"time"
 
 	"apiproxy.internal/controlplane/internal/httpapi"
@@ -24,8 +25,12 @@ func (b *Backend) DisabledCallers() map[string]httpapi.Suspension {
 // commandOnCaller is what the leader has to do to disable or enable a caller or a token.
 func (b *Backend) commandOnCaller(h httpapi.Holder, out bool, s httpapi.Suspension) (func(*leader.Leader, time.Time) wire.Generation, error) {
 	shown, known, isPossible := path.Join(h.Caller, h.Token), false, false
+	var leftClosed []string
 	if !b.ask(func(l *leader.Leader, now time.Time) {
 		known, isPossible = l.CallerClosures(h.Caller, h.Token) != nil, out || l.CanEnableCaller(now, h.Caller, h.Token)
+		if !out {
+			leftClosed = l.NodesLeftClosed(now, h.Caller, h.Token)
+		}
 	}) {
 		return nil, httpapi.ErrDeposed
 	}
@@ -34,6 +39,10 @@ func (b *Backend) commandOnCaller(h httpapi.Holder, out bool, s httpapi.Suspensi
 	}
 	if !isPossible {
 		return nil, httpapi.ErrNoNode
+	}
+	if len(leftClosed) > 0 {
+		return nil, fmt.Errorf("%w: the nodes have different values of a token, and the disabled one would still be refused at %s; "+
+			"finish or undo the rotation, so that all nodes have the same value, and try again", httpapi.ErrConflict, strings.Join(leftClosed, ", "))
 	}
 	return func(l *leader.Leader, now time.Time) wire.Generation {
 		if out {
