@@ -61,6 +61,9 @@ func (l *Leader) configureIdleBudgets(now time.Time) {
 // node has used since the last call. Call it once a second. Other changes of a period follow its writes.
 func (l *Leader) reviewIdleBudgets(now time.Time) {
 	idle, timeOfDay := &l.idle, l.wall(now).UnixNano()
+	if l.periods.book.SetClusterSize(l.present) {
+		clear(idle.periodEnds) // The remainder of a small budget has one request for each node.
+	}
 	for _, name := range idle.periods {
 		if timeOfDay >= idle.periodEnds[name] {
 			l.reviewIdlePeriod(now, name)

@@ -12,6 +12,28 @@ import (
 	"apiproxy.internal/shared/status"
 )
 
+// An eighth of the budget is divided among all three nodes, whether or not one of them has used it.
+func TestSmallBudgetIsServedThroughARestartOfTheController(t *testing.T) {
+	for limit, share := range map[int]int{20: 1, 50: 2} {
+		for before := range 2 {
+			e2e.RunVirtual(t, fmt.Sprintf("%d of %d used", before, limit), func(t *testing.T) {
+				b := start(t, 3, clustertest.Plan("alchemy", "{limit: 10000, per: month}", []int{1})+
+					fmt.Sprintf("callers: {job: {addresses: [127.0.0.0/8], budgets: {alchemy: {units: {limit: %d, per: day}}}}}\n", limit))
+				time.Sleep(5 * time.Second) // virtual
+				b.spend(0, before)
+				time.Sleep(4 * time.Second) // virtual
+				b.MustStopController()
+				for i := range 3 * share {
+					time.Sleep(500 * time.Millisecond) // virtual
+					if a := b.Get(b.URL(i%3) + "/alchemy/bytes/1"); a.Status != http.StatusOK {
+						t.Errorf("request %d during the restart: %d %s", i, a.Status, a.Body)
+					}
+				}
+			})
+		}
+	}
+}
+
 // Twenty nodes with empty disks come and vanish beside the steady ones.
 func TestVanishedNodesWithholdABoundedPart(t *testing.T) {
 	const vanishing, month, budget = 20, 10000, 2000

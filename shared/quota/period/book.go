@@ -29,6 +29,8 @@ type Book struct {
 	// lostAfter is true if the configuration in force sets cluster.lost_after. See Params.LostAfter.
 	lostAfter  bool
 	standalone bool
+	// clusterSize is that of SetClusterSize.
+	clusterSize int
 }
 
 // NewBook makes an empty book; see New for writer.
@@ -38,10 +40,22 @@ func NewBook(writer string) *Book { return &Book{writer: writer, ledgers: map[st
 // Configure.
 func (b *Book) SetStandalone() { b.standalone = true }
 
+// SetClusterSize says among how many nodes the standby shares of budgets are divided, and reports whether that is new.
+func (b *Book) SetClusterSize(nodes int) (changed bool) {
+	if nodes == b.clusterSize {
+		return false
+	}
+	b.clusterSize = nodes
+	for _, l := range b.ledgers {
+		l.clusterSize = nodes
+	}
+	return true
+}
+
 // Restore adds a stored record. Call Configure after it.
 func (b *Book) Restore(window string, found quota.PeriodRecord, seq uint64) {
 	b.ledgers[window] = New(Params{}, b.writer, found, seq)
-	b.ledgers[window].open = b.open
+	b.ledgers[window].open, b.ledgers[window].clusterSize = b.open, b.clusterSize
 }
 
 // Ledger returns the ledger of a window, or nil if Names does not list it.
@@ -349,7 +363,7 @@ func (b *Book) Gaps(now time.Time, doc *config.Document) (gaps []Gap) {
 			firstKey := path.Base(from.Lineage) // A lineage ends with the owner's original key, which from.Keys may lack.
 			split := sameKindAndLength(from, to) && (overlap(from.Keys, to.Keys) || slices.Contains(to.Keys, firstKey))
 			if (abandoned || split) && (best.Used == 0 || similarity(from, to) > similarity(best.From, to)) {
-				best = Gap{Move{from, to}, config.Units(l.used()), !kept[from.Window] && sameKindAndLength(from, to) && from.Secrets != nil}
+				best = Gap{Move{from, to}, config.Units(l.used()), !kept[from.Window] && sameKindAndLength(from, to) && from.Secrets != nil && overlap(from.Upstreams, to.Upstreams)}
 			}
 		}
 		if best.Used > 0 {

@@ -68,6 +68,8 @@ type Ledger struct {
 	lastCost  int64      // of a request that had to wait
 	users     int        // how many nodes are active
 	news      []string   // see News
+	// clusterSize is that of Book.SetClusterSize.
+	clusterSize int
 }
 
 // current is the part of the record that is the ledger's own. See quota.PeriodRecord for the fields.

@@ -53,8 +53,12 @@ func (l *Ledger) NodesWithoutStandby(now time.Time) []string {
 // standbyWindow is the snapshot of the ledger that package standby reads.
 func (l *Ledger) standbyWindow() standby.Window {
 	lackingStock := max(l.allStocks()-l.units.Free()-l.held, 0)
+	nodes := 0
+	if l.params.Sparse {
+		nodes = l.clusterSize
+	}
 	return standby.Window{
-		Limit: l.params.Limit, Usual: l.usual(), Most: l.params.Standby, Bound: l.params.StandbyBound,
+		Limit: l.params.Limit, Usual: l.usual(), Most: l.params.Standby, Bound: l.params.StandbyBound, Nodes: nodes,
 		Hold: time.Duration(l.params.Hold), Valid: time.Duration(l.promiseHold()),
 		Number: l.period.Number, End: l.period.End, Length: l.usualLength,
 		Rest: l.rest(), KeptBack: l.shortfall + l.carried.shortfall + lackingStock + 2*l.reserve(),

@@ -8,26 +8,28 @@ import "apiproxy.internal/shared/quota"
 
 // allowance is what that many live nodes may be promised together, if other shares withhold taken units already.
 //
-// It is five sixths of the bound at first, and shrinks with the square of the room that is left. A fixed fraction of
-// the room would be gone after a few nodes have vanished. Each node gets one usual request while there is room.
+// For the whole cluster it is five sixths of the bound at first, and shrinks with the square of the room that is left.
+// A fixed fraction of the room would be gone after a few nodes have vanished. The nodes that do not use a budget keep
+// their equal parts for idle shares. Each node gets one usual request however much is taken, so that a restart of the
+// leader does not stop it.
 func (w *Window) allowance(taken int64, nodes int) int64 {
 	if w.Bound == 0 {
 		return quota.MaxTotal
 	}
 	room := max(w.Bound-taken, 0)
 	shrunk := int64(float64(room-room/6) * (float64(room) / float64(w.Bound)))
-	return max(shrunk, min(int64(max(nodes, 1))*w.Usual, room))
+	these, all := int64(max(nodes, 1)), int64(max(nodes, w.Nodes, 1))
+	return max(shrunk-shrunk/all*(all-these), min(these*w.Usual, w.Bound))
 }
 
 // IdleOffer is the most that nodes may be told is left of a budget, in the current and in each later period. Each of N
-// nodes takes 1/(2N) of that as its idle share (idle.go), so together they take half.
+// nodes takes 1/(2N) of that as its idle share (idle.go), which is its equal part of the allowance.
 func (s *Shares) IdleOffer(w *Window) (current, next int64) {
 	if w.Bound == 0 {
 		return quota.MaxTotal, quota.MaxTotal
 	}
 	t := s.totals.Plus(w.OtherNames)
-	offer := func(silent, all int64) int64 { return 2 * min(w.allowance(silent, s.live), max(w.Bound-all, 0)) }
-	return offer(t.Silent, t.Withheld), offer(t.SilentNext, t.WithheldNext)
+	return 2 * w.allowance(t.Silent, w.Nodes), 2 * w.allowance(t.SilentNext, w.Nodes)
 }
 
 // FitIdleShare returns how much of a silent node's idle share may be withheld. While a budget is idle, nothing is
@@ -35,8 +37,8 @@ func (s *Shares) IdleOffer(w *Window) (current, next int64) {
 // get only what the nodes of one moment can take.
 func (s *Shares) FitIdleShare(w *Window, share int64) int64 {
 	taken := s.totals.Silent + w.OtherNames.Silent
-	if share <= w.allowance(taken, 1) {
+	if share <= min(w.allowance(taken, w.Nodes), w.Bound-taken) {
 		return share
 	}
-	return min(share, w.allowance(0, 1)-taken)
+	return min(share, w.allowance(0, w.Nodes)-taken)
 }

@@ -41,6 +41,8 @@ type Window struct {
 	// Most bounds the targets of all live nodes together. Bound, unless it is 0, includes the shares of silent
 	// nodes too; see bound.go.
 	Most, Bound int64
+	// Nodes is the size of the cluster if the window is a budget, and otherwise 0.
+	Nodes int
 	// Hold is the length of outage that promises should cover, and Valid the lifetime of each promise.
 	Hold, Valid time.Duration
 	// Number and End describe the current period. Length is that of a period by the calendar.

@@ -103,7 +103,8 @@ func (s *Shares) partOf(now time.Time, w *Window, share *Share, total int64) int
 		s.divide(now, w)
 	}
 	usage, found := d.shares[share]
-	if !found || s.live > maxShares || w.EvenShare(s.live) == 0 {
+	isOneEach := total/w.Usual == int64(s.live) // Unequal parts would leave a node without a request.
+	if !found || isOneEach || s.live > maxShares || w.EvenShare(s.live) == 0 {
 		return w.split(total, s.live)
 	}
 	part := total/d.total*usage.parts + total%d.total*usage.parts/d.total // total*parts/d.total, without overflow.
