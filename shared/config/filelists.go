@@ -64,13 +64,24 @@ func entryTest(path string, known []*node) func(*node) bool {
 func ruleTest(entries []*node) func(*node) bool {
 	known := singleRules(entries...)
 	isNew := func(c Cost) bool {
-		return !slices.ContainsFunc(known, func(k Cost) bool {
-			return c.Cost == k.Cost && c.covers(k) && (c.RPC != "" || k.covers(c)) && maps.Equal(c.CostPer, k.CostPer)
-		})
+		isSame := func(k Cost) bool { return c.covers(k) && k.covers(c) && haveSamePrices(c, k) }
+		covered := slices.DeleteFunc(slices.Clone(known), func(k Cost) bool { return c.RPC == "" || !c.covers(k) })
+		changesPrice := func(k Cost) bool { return !haveSamePrices(c, k) }
+		return !slices.ContainsFunc(known, isSame) && (len(covered) == 0 || slices.ContainsFunc(covered, changesPrice))
 	}
 	return func(entry *node) bool {
 		return slices.ContainsFunc(entries, entry.equal) || !slices.ContainsFunc(singleRules(entry), isNew)
 	}
+}
+
+// haveSamePrices leaves out a window that only one of the rules names, because the other's plan may lack it.
+func haveSamePrices(a, b Cost) bool {
+	for window, price := range a.Windows {
+		if other, isNamed := b.Windows[window]; isNamed && other != price {
+			return false
+		}
+	}
+	return a.Cost == b.Cost && a.Unpriced == b.Unpriced && maps.Equal(a.CostPer, b.CostPer)
 }
 
 // singleRules returns the Patterns of cost rules, with a rule for each of their rpc_methods.

@@ -135,6 +135,8 @@ func TestEditThatDropsACommandsEntryIsRefused(t *testing.T) {
 		{"callers.c.allow.zerion", "callers: {c: {addresses: [10.0.0.0/8], allow: {zerion: %s}}}", "{path: /a*}", "{path: /b*}", "{path: /x*}"},
 		{"providers.p.cache_bypass", "providers: {p: {preset: zerion, cache_bypass: %s}}", "/a", "/b", "/x"},
 		{"plans.p.costs", "plans: {p: {extends: alchemy-free, costs: %s}}", "{rpc: a, cost: 1}", "{rpc: b, cost: 1}", "{rpc: x, cost: 1}"},
+		{"plans.p.costs", "plans: {p: {extends: alchemy-free, costs: %s}}", "{rpc: a, cost: 1}", "{rpc: b, cost: 1}", "{rpc: 'alchemy_*', cost: 120}"},
+		{"plans.p.costs", "plans: {p: {extends: alchemy-free, costs: %s}}", "{rpc: a, cost: 1}", "{rpc: b, cost: 1}", "{rpc: 'debug_*', cost: 40, throughput: 2000}"},
 		{"proxy.cors.origins", "proxy: {cors: {origins: %s}}", "https://a.example", "https://b.example", "https://x.example"},
 	} {
 		with := func(entries ...string) *Document {

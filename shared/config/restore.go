@@ -18,7 +18,11 @@ func (d *Document) Restored(old *Document) (doc *Document, warnings []Problem, e
 	}
 	r := restorer{report: newReport(), present: d, doc: doc}
 	r.keepTokens()
+	doc.keylessURLs = map[string]bool{}
 	for _, name := range doc.providerNames() {
+		// The URL was accepted once. Its part is taken for a key only if auth has changed since.
+		now, exists := d.Providers[name]
+		doc.keylessURLs[name] = !exists || same(treeOf(now.Auth), treeOf(doc.Providers[name].Auth))
 		r.keepKeys(name)
 		r.keepSocketKey(name)
 	}

@@ -61,6 +61,7 @@ func TestRestoreKeepsTokensAndKeys(t *testing.T) {
 		"a spare at another vendor":    {old: spare("keys: [" + b + "]"), present: spare("keys: [" + x + "]" + elsewhere), want: keys(a)},
 		"another path":                 {old: provider(inAuth + elsewhere), present: provider(otherInAuth + ", upstream: 'https://b.example/v2'"), want: provider(otherInAuth + elsewhere)},
 		"a key in a URL":               {old: provider(keyInURL), present: provider(inAuth), refused: "seems to contain a key"},
+		"a typo in a URL with an id":   {old: provider(keyInURL), present: provider(elsewhere[2:]), want: provider(keyInURL)},
 		"a key that is still in a URL": {old: provider(keyInURL), present: provider(keyInURL), want: provider(keyInURL)},
 		"the key of sockets":           {old: socket("A", "a.example"), present: socket("X", "a.example"), want: socket("X", "a.example")},
 		"sockets at another vendor":    {old: socket("A", "a.example"), present: socket("X", "b.example"), want: socket("A", "a.example")},

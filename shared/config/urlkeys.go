@@ -4,6 +4,7 @@ import (
 	"reflect"
 	"slices"
 	"strings"
+	"unicode"
 )
 
 // A URL that is pasted from a provider's dashboard often contains the key. The configuration is stored and
@@ -34,13 +35,15 @@ func (d *Document) urls() (all []providerURL) {
 }
 
 // keyLikeParts returns the parts of the path or query that look like a key. It ignores the host, which
-// may be random without being secret, and long names, which have no digit except that of a version.
+// may be random without being secret, and long names, which have few capitals and no digit except that of a version.
 func keyLikeParts(url string) []string {
 	_, afterScheme, _ := strings.Cut(url, "://")
 	_, afterHost, _ := strings.Cut(afterScheme, "/")
 	parts := strings.FieldsFunc(afterHost, func(c rune) bool { return strings.ContainsRune("/?&=:.", c) })
 	return slices.DeleteFunc(parts, func(part string) bool {
-		return !strings.ContainsAny(part[:len(part)-1], "0123456789") || !LooksLikeKey(part)
+		capitals := len(part) - len(strings.Join(strings.FieldsFunc(part, unicode.IsUpper), ""))
+		isName := !strings.ContainsAny(part[:len(part)-1], "0123456789") && 3*capitals < len(part)
+		return isName || !LooksLikeKey(part)
 	})
 }
 

@@ -10,6 +10,7 @@ func TestWhichPathsLookLikeKeys(t *testing.T) {
 	for path, want := range map[string]bool{
 		"services/ProductCatalogServiceV2":                false,
 		"rest/GetCustomerOrderByIdList":                   false,
+		"v2/aB-cDeFgHiJkLmNoPqRs7":                        true,
 		"v1/internationalizationservice":                  false,
 		"v1/models/gemini-2.5-flash:generateContent":      false,
 		"bot123456789:AAHdqTcvCH1vGWJxfSeofSAs0K5PALDsaw": true,

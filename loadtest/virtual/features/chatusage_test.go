@@ -125,3 +125,27 @@ func TestBudgetIsNotEscapedAtAServerThatRejectsTheOption(t *testing.T) {
 		}
 	})
 }
+
+func TestOrdinaryErrorOfAChatStreamIsNotSentTwice(t *testing.T) {
+	model := new(reasoningModel)
+	provider := func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.RawQuery == "" {
+			model.ServeHTTP(w, r)
+			return
+		}
+		model.requests.Add(1)
+		http.Error(w, r.URL.RawQuery, http.StatusBadRequest)
+	}
+	onOneAndThreeNodes(t, provider, "providers: {api: {preset: openai, upstream: UPSTREAM}}", func(t *testing.T, b *clustertest.Bench) {
+		for _, step := range []struct {
+			query    string
+			attempts int64
+		}{{"", 1}, {"?context_length_exceeded", 1}, {"?stream_options", 2}} {
+			model.requests.Store(0)
+			_, err := b.Try("POST", b.URL(0)+"/api/chat/completions"+step.query, `{"stream":true}`, "Content-Type", "application/json")
+			if got := model.requests.Load(); err != nil || got != step.attempts {
+				t.Errorf("%q: %d attempts, want %d: %v", step.query, got, step.attempts, err)
+			}
+		}
+	})
+}

@@ -27,7 +27,7 @@ func (l *Ledger) callersForRecord() *quota.StoredCallers {
 	}
 	stored := &quota.StoredCallers{UsedUp: l.callers.wasUsedUp, Underused: l.callers.wasUnderused}
 	for _, c := range l.callers.all {
-		use := quota.CallerUse{Caller: quota.Caller{Name: c.name, Rank: c.rank}}
+		use := quota.CallerUse{Name: c.name, Rank: c.rank}
 		for from, part := range c.parts {
 			if a := l.accounts[from.node]; a == nil || a.left || a.incarnation != from.incarnation {
 				use.Now, use.Last = use.Now.Replace(quota.Tally{}, part.Now), use.Last.Replace(quota.Tally{}, part.Last)

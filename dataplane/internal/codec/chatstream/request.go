@@ -60,6 +60,11 @@ func AskForUsage(body []byte) (Edit, bool) {
 	return Edit{}, false
 }
 
+// NamesOption reports whether the body of an error is about what AskForUsage adds.
+func NamesOption(body []byte) bool {
+	return bytes.Contains(body, []byte(options)) || bytes.Contains(body, []byte(option))
+}
+
 // lastMember is a value in valid JSON, or nil. Of repeated members the last one counts, as for providers.
 func lastMember(object []byte, name string) (value []byte) {
 	if len(object) == 0 || object[0] != '{' {
