@@ -59,8 +59,7 @@ func isASCII(s string) bool {
 	return strings.IndexFunc(s, func(r rune) bool { return r > 0x7e || r < '!' }) < 0
 }
 
-// An upstream that tells everybody what it knows: the headers and the bodies of errors
-// lose the key. The body of a success passes unchanged, unless the key was in the URL.
+// An upstream that tells everybody what it knows: the headers and the bodies lose the key.
 func TestEcho(t *testing.T) {
 	for _, status := range []int{200, 301, 302, 307, 308, 400, 401, 403, 404, 500, 503} {
 		t.Run(fmt.Sprint(status), func(t *testing.T) {
@@ -75,8 +74,7 @@ func TestEcho(t *testing.T) {
 					}
 					cleanAnswer(t, fmt.Sprintf("%s with %s", method, c.name), a)
 					kept, masked := strings.Contains(a.body, canaries[i].sent()), strings.Contains(a.body, "redacted")
-					isInURL := strings.Contains(c.auth, "type: query") || strings.Contains(c.auth, "type: path")
-					if method == "GET" && (kept != (status == 200 && !isInURL) || masked == kept) {
+					if method == "GET" && (kept || !masked) {
 						t.Errorf("%s: the key is kept (%v) or masked (%v): %.200q", c.name, kept, masked, a.body)
 					}
 				}
