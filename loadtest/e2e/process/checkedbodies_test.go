@@ -37,7 +37,7 @@ func TestCheckedBodiesStayWithinTheMemory(t *testing.T) {
 rate_limit: {}
 providers:
   rpc: {upstream: %q, protocol: jsonrpc, websocket: {}}
-  rest: {upstream: %[1]q, max_body_size: 64MiB}
+  rest: {upstream: %[1]q, max_body_size: 64MiB, cache_mode: default}
 callers: {anonymous: {deny: {rpc: [{rpc: write}], rest: [{query: action=delete}]}}}`, upstream), "-")
 			empty := p.rss()
 			for i := range 1500 {
