@@ -30,7 +30,7 @@ type differential struct {
 // The breaker stays closed, so that the spare serves only hedges and requests that have failed.
 const differentialConfig = `rate_limit: {}
 circuit_breaker: {failure_threshold: 1000}
-plans: {ample: {windows: {second: {limit: 1M, per: 1s}}}}
+plans: {ample: {windows: {second: {limit: 1M, per: 1s, shape: bucket}}}}
 providers:
   api: {prefix: /api/, upstream: %q, auth: {type: none}, protocol: jsonrpc, websocket: {}, cache_ttl: %v, jsonrpc: {%s}, %s}
 `
