@@ -39,12 +39,10 @@ func (x *Request) AskForUsage() error {
 // HasAddedUsage reports whether the provider is asked for a usage that the caller does not expect.
 func (x *Request) HasAddedUsage() bool { return x.usageEdit != nil }
 
-// UndoAskForUsage restores the caller's body, and reports whether that may be sent: without its usage, a
-// stream could escape a budget. It needs HasAddedUsage.
-func (x *Request) UndoAskForUsage() bool {
+// UndoAskForUsage restores the caller's body. It needs HasAddedUsage.
+func (x *Request) UndoAskForUsage() {
 	x.replaceWholeBody(x.usageEdit.Undo(x.wholeBody))
 	x.usageEdit = nil
-	return x.CheckBodyRules() == nil
 }
 
 func (x *Request) replaceWholeBody(body []byte) {
