@@ -2,6 +2,7 @@ package jsonrpc
 
 import (
 	"bytes"
+	"fmt"
 	"hash/fnv"
 	"slices"
 )
@@ -18,6 +19,9 @@ func (c *Call) NewestNonceOf() uint64 { return max(c.NonceOf(), c.PendingNonceOf
 
 // PendingNonceOf is NonceOf for the nonce at "pending".
 func (c *Call) PendingNonceOf() uint64 { return c.nonceAt([]byte(`"pending"`)) }
+
+// SenderOf returns the digest by which PendingNonceOf names an address; 0 for nil.
+func SenderOf(address []byte) uint64 { return digest(fmt.Appendf(nil, `"0x%x"`, address)) }
 
 func (c *Call) nonceAt(tag []byte) uint64 {
 	if string(c.Method) != "eth_getTransactionCount" || !bytes.Equal(parameter(c.Params, 2), tag) {
