@@ -133,12 +133,19 @@ func TestNewNonceDoesNotDoubleTheBill(t *testing.T) {
 	}
 }
 
+// The cached calls go along only if the batch sends four times as many, and a nonce could have it read twice.
 func TestLargeBatchStillUsesTheCache(t *testing.T) {
 	number, price := rpc("eth_blockNumber", ""), rpc("eth_call", `{"to":%q},"latest"`, address(1000))
-	for name, c := range map[string]struct{ cached, other string }{
-		"no nonce": {number, uncachedState},
-		"no block": {price, nonce(address(100))},
-		"logs":     {rpc("eth_getLogs", `{"fromBlock":"latest"}`), nonce(address(100))},
+	logs := rpc("eth_getLogs", `{"fromBlock":"latest"}`)
+	for name, c := range map[string]struct {
+		cached, other string
+		balances      int
+		goesAlong     bool
+	}{
+		"no nonce":             {number, uncachedState, 20, false},
+		"no block":             {price, nonce(address(100)), 20, false},
+		"logs and three calls": {logs, nonce(address(100)), 2, false},
+		"logs and four calls":  {logs, nonce(address(100)), 3, true},
 	} {
 		e2e.RunVirtual(t, name, func(t *testing.T) {
 			b := newWorld(scene{BlockTime: 7 * time.Second, Latency: 15 * ms, Slowest: ms, Preset: "alchemy-payg"}, 1).connect(t, 1)
@@ -148,8 +155,8 @@ func TestLargeBatchStillUsesTheCache(t *testing.T) {
 			if r := b.post(c.cached); !strings.Contains(r.Header.Get("Cache-Status"), "hit") {
 				t.Fatal(r)
 			}
-			if r := b.post(batch(append(balances(20), c.cached, c.other)...)); !strings.Contains(r.Header.Get("Cache-Status"), "fwd=partial") {
-				t.Errorf("all calls were sent: %v", r.Header)
+			if r := b.post(batch(append(balances(c.balances), c.cached, c.other)...)); strings.Contains(r.Header.Get("Cache-Status"), "fwd=partial") == c.goesAlong {
+				t.Errorf("got %v, want the cached call sent: %t", r.Header, c.goesAlong)
 			}
 		})
 	}
