@@ -23,6 +23,9 @@ func (c *Chain) words() string {
 	if c.PollRequests != 0 {
 		parts = append(parts, fmt.Sprintf("this node's polls have cost %d requests and %s units", c.PollRequests, strconv.FormatFloat(c.PollUnits, 'f', -1, 64)))
 	}
+	if c.Development {
+		parts = append(parts, "the upstream is a development chain, whose state can change without a block, so only constants are cached")
+	}
 	if c.OwnFields {
 		parts = append(parts, "it is not polled for this request, whose header fields could choose the network; name those that do not in cache_key.ignore")
 	}

@@ -135,6 +135,7 @@ type Chain struct {
 	PollRequests uint64   `json:"poll_requests" doc:"Requests that this node has sent since startup to track the provider's chain heads."`
 	PollUnits    float64  `json:"poll_units" doc:"Quota units used by those requests."`
 	OwnFields    bool     `json:"own_fields,omitempty" doc:"True if the request has headers that could select a different network, so chain: evm does not apply."`
+	Development  bool     `json:"development,omitempty" doc:"True if the upstream has shown itself as a development chain, so only constants are cached."`
 	WrongChain   []string `json:"wrong_chain,omitempty" doc:"Upstreams that are not used because they serve another chain."`
 	Stalled      []string `json:"stalled,omitempty" doc:"Upstreams whose head has stopped under traffic, and has not caught up."`
 	Ahead        []string `json:"ahead,omitempty" doc:"Upstreams that serve reads in place of a stalled one."`

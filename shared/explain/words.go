@@ -253,6 +253,9 @@ func (c *Cache) words(r *Request) string {
 	case "merged":
 		return "merged it with an identical request"
 	}
+	if c.Why == "method" && r.Chain != nil && r.Chain.Development {
+		return "is not used for a development chain"
+	}
 	if c.NoCache {
 		return misses[c.Why] + "; the provider sends Cache-Control: no-cache; to reuse its responses, add no-cache to cache_ignore"
 	}

@@ -37,6 +37,8 @@ type upstream struct {
 	failsWith    int           // It replaces that status, unless it is 0.
 	lag          time.Duration // It sees each block so much later.
 	calls, units int64
+
+	override func(evm.Call) (_ scripted.Outcome, isHandled bool) // It may be nil.
 }
 
 func newUpstream(t *testing.T, blockTime time.Duration) *upstream {
@@ -89,6 +91,11 @@ func (u *upstream) respond(q scripted.Request) scripted.Response {
 	return q.Respond(latency+u.delay, func(c evm.Call) scripted.Outcome {
 		u.calls++
 		u.units += c.Units()
+		if u.override != nil {
+			if outcome, isHandled := u.override(c); isHandled {
+				return outcome
+			}
+		}
 		value, failure := u.line.Result(c, max(u.line.Now()-u.lag, 0))
 		switch {
 		case failure == nil:

@@ -41,12 +41,12 @@ func (a *app) initialize() *cobra.Command {
 		Use: "init PRESET...", Short: "Create a starter configuration and print the command that runs it", Args: words(0, maxFields),
 		Long: "init works offline and never overwrites a file. Without PRESET it lists the presets.\n" +
 			"It adds .env and the data directory to .gitignore, and takes away other users' rights to .env.\n" +
-			"For a provider without a preset, use NAME=URL.",
+			"For a provider without a preset, use NAME=URL. For a development chain, use anvil, hardhat or ganache.",
 		Example:   "  apiproxy init zerion-demo coingecko-demo alchemy-free\n  apiproxy init weather=https://api.example.com",
 		ValidArgs: config.Catalog(),
 		RunE: func(_ *cobra.Command, args []string) error {
 			if len(args) == 0 {
-				return errors.Join(a.showCatalog(), misuse("choose a preset from the list: apiproxy init PRESET...; for another provider, use NAME=URL"))
+				return errors.Join(a.showCatalog(), misuse("choose a preset from the list: apiproxy init PRESET...; for another provider, use NAME=URL; for a development chain, use anvil, hardhat or ganache"))
 			}
 			providers, err := firstProviders(args, upstream)
 			if err != nil {
@@ -68,7 +68,9 @@ func (a *app) writeFirstFiles(providers []firstProvider, file string) error {
 	var entries, variables string
 	for _, p := range providers {
 		entries += p.entry
-		variables += p.key + "=\n"
+		if p.key != "" {
+			variables += p.key + "=\n"
+		}
 	}
 	text := fmt.Sprintf(firstConfig, entries)
 	doc, warnings, err := config.Parse([]byte(text))
@@ -115,7 +117,7 @@ func (a *app) showFirstSteps(doc *config.Document, providers []firstProvider, fi
 			a.warn("%s", p.warning)
 		}
 		value, _ := lookup(p.key)
-		if value == "" {
+		if value == "" && p.key != "" {
 			missing = append(missing, p.key)
 			assignments.WriteString(p.key + "=YOUR_KEY ")
 		}
@@ -136,6 +138,9 @@ func (a *app) showFirstSteps(doc *config.Document, providers []firstProvider, fi
 		t.line("")
 		for _, p := range providers {
 			t.line("Then use http://127.0.0.1:8080/%s in place of %s.", p.name, p.upstream)
+		}
+		if providers[0].key == "" {
+			return
 		}
 		name := providers[0].name
 		if _, hasDefault := probeFor(name, new(doc.Providers[name])); hasDefault {

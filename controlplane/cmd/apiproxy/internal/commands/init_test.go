@@ -112,3 +112,20 @@ func TestInitAdvisesTheServiceForItsFile(t *testing.T) {
 		}
 	}
 }
+
+func TestInitSetsUpADevelopmentChainWithoutKeyOrCache(t *testing.T) {
+	for word, upstream := range map[string]string{"anvil": "http://127.0.0.1:8545", "Hardhat": "http://127.0.0.1:8545", "ganache=http://127.0.0.1:7545": "http://127.0.0.1:7545"} {
+		t.Chdir(t.TempDir())
+		code, out, problems := newShell(t).run("init " + word)
+		text, _ := os.ReadFile("apiproxy.yaml")
+		env, _ := os.ReadFile(".env")
+		doc, _, err := config.Parse(text)
+		if code != Done || err != nil || strings.Contains(out, "YOUR_KEY") || strings.Contains(string(env), "=") {
+			t.Fatalf("%s: exit code %d, %v\n%s%s%s", word, code, err, out, problems, env)
+		}
+		name, _, _ := strings.Cut(strings.ToLower(word), "=")
+		if p := doc.Providers[name]; p.Upstream != upstream || p.CacheMode != config.CacheOff {
+			t.Errorf("%s:\n%s", word, text)
+		}
+	}
+}

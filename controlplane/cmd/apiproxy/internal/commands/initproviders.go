@@ -37,10 +37,21 @@ const ownEntry = `  %[1]s: # served at http://127.0.0.1:8080/%[1]s/
     # plan: ""
 `
 
+// developmentChains are no presets, because a configuration that names a new preset could not be rolled back.
+var developmentChains = []string{"anvil", "hardhat", "ganache"}
+
+const developmentEntry = `  %[1]s: # served at http://127.0.0.1:8080/%[1]s/
+    upstream: %[2]q
+    protocol: jsonrpc
+    auth: {type: none}
+    # The state of a development chain can change without a block.
+    cache_mode: "off"
+`
+
 // firstProvider is a provider in the file that init writes.
 type firstProvider struct {
 	name, upstream string
-	key            string // The name of its variable.
+	key            string // The name of its variable; empty if it needs no key.
 	entry          string // Its YAML.
 	warning        string
 	isSmall        bool // see smallPresets
@@ -65,7 +76,7 @@ func firstProviders(args []string, upstreamFlag string) (all []firstProvider, er
 		}
 		if config.URLHasKey(p.upstream) {
 			return nil, misuse("the URL of %s seems to contain a key; end it before that part, and repeat this command. In the file, a key in the path needs "+
-				`auth: {type: path, template: "/{key}", value_env: %s}. If the part is no secret, add it to upstream there, with url_has_no_key: true`, p.name, p.key)
+				`auth: {type: path, template: "/{key}", value_env: %s}. If the part is no secret, add it to upstream there, with url_has_no_key: true`, p.name, cmp.Or(p.key, "RPC_KEY"))
 		}
 		if slices.ContainsFunc(all, func(other firstProvider) bool { return other.name == p.name }) {
 			return nil, misuse("%s is specified twice; choose one preset for each provider", p.name)
@@ -78,6 +89,10 @@ func firstProviders(args []string, upstreamFlag string) (all []firstProvider, er
 func newFirstProvider(word, upstream string) (firstProvider, error) {
 	if upstream == "" || word != strings.ToLower(word) { // With a URL, coingecko_demo is a valid name of the user's own.
 		word = cleanPreset(word)
+	}
+	if name := strings.ToLower(word); slices.Contains(developmentChains, name) {
+		upstream = cmp.Or(upstream, "http://127.0.0.1:8545")
+		return firstProvider{name: name, upstream: upstream, entry: fmt.Sprintf(developmentEntry, name, upstream)}, nil
 	}
 	err := checkPreset(word)
 	switch {
