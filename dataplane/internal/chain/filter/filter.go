@@ -48,6 +48,11 @@ func Creates(c *jsonrpc.Call) bool {
 	return false
 }
 
+// Continues reports whether a call takes the changes of a filter or ends it, which needs no particular block.
+func Continues(c *jsonrpc.Call) bool {
+	return string(c.Method) == "eth_getFilterChanges" || string(c.Method) == "eth_uninstallFilter"
+}
+
 var firstParam = []string{"0"}
 
 // digits is the rest of a JSON string from where the tag belongs; nil for any other value.

@@ -1,0 +1,100 @@
+package serving
+
+import (
+	"math"
+	"slices"
+)
+
+// unknown is the block of a bound that no report has settled yet. No upstream has it.
+const unknown = math.MaxUint64
+
+// maxQuiet is how far back a node without peers dates what callers have seen, if it has given them nothing since.
+// They may know of later blocks from elsewhere, or from before the node's start.
+const maxQuiet = 5 * second
+
+// A bound is a block that is at least as new as all that an upstream had at an instant. The zero value demands nothing.
+type bound struct {
+	at    int64
+	block uint64
+}
+
+// floor is what callers can have seen at an upstream, and the serving one may lack.
+type floor struct {
+	bound        // of its last term
+	named uint64 // see NoteShown
+}
+
+func (f *floor) raise(at int64) { f.bound = bound{at: at, block: unknown} }
+
+// shownUntil is the last instant, up to a limit, at which a caller can have got a response from the serving upstream.
+func (s *State) shownUntil(now, limit int64) int64 {
+	if s.newsDelay > 0 { // The responses of other nodes are unknown.
+		return limit
+	}
+	return min(max(s.shownAt, now-maxQuiet), limit)
+}
+
+// settle lowers a bound of an upstream as far as the reports allow, so that later blocks never prolong a wait.
+//
+// The upstream's own report since the instant is a bound. So is any report whose block no other can have followed
+// by then. That rests on the node's clock, so it counts only if the upstream fails, or on a chain with slots.
+func (s *State) settle(of *upstream, b *bound) {
+	if of.report.SentAt >= b.at {
+		b.block = min(b.block, of.height)
+	}
+	if !of.report.hasFailed() && s.slot == 0 {
+		return
+	}
+	for _, u := range s.known {
+		if u.report.nextAt > b.at && slices.Contains(s.usable, u.name) {
+			b.block = min(b.block, u.report.Height)
+		}
+	}
+}
+
+// reaches reports whether u has a bound of another upstream. One without a head cannot be compared.
+func (s *State) reaches(now int64, u, of *upstream, b *bound) bool {
+	if u == of || u.height >= b.block || of.isHeadless(now) {
+		return true
+	}
+	s.settle(of, b)
+	return u.height >= b.block
+}
+
+// requestFor asks for the reports that may let u reach a bound of another upstream. While that is unknown, u is
+// not asked if it has the other's last block, because that is often still the newest.
+func requestFor(now int64, u, of *upstream, b *bound) {
+	if b.block == unknown {
+		of.report.request(b.at)
+	}
+	if b.block != unknown || of.report.hasFailed() || u.height < max(of.height, 1) {
+		u.report.request(now)
+	}
+}
+
+// floors calls f for each usable upstream that does not serve.
+func (s *State) floors(f func(of *upstream)) {
+	serving := s.Serving()
+	for _, of := range s.known {
+		if of.name != serving && slices.Contains(s.usable, of.name) {
+			f(of)
+		}
+	}
+}
+
+// namedFloor is the highest block that callers have got from such an upstream without a wait.
+func (s *State) namedFloor() (block uint64) {
+	s.floors(func(of *upstream) { block = max(block, of.floor.named) })
+	return block
+}
+
+// hasFormerTerms reports whether u has all that callers can have seen in them.
+func (s *State) hasFormerTerms(now int64, u *upstream) (has bool) {
+	has = true
+	s.floors(func(of *upstream) { has = s.reaches(now, u, of, &of.floor.bound) && has })
+	return has
+}
+
+func (s *State) hasFloor(now int64, u *upstream) bool {
+	return s.hasFormerTerms(now, u) && u.height >= s.namedFloor()
+}

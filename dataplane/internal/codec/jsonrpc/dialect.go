@@ -1,0 +1,40 @@
+package jsonrpc
+
+import "bytes"
+
+// A Dialect is a family of blockchains whose nodes have the same methods.
+type Dialect uint8
+
+// These are the dialects whose heads the proxy can request.
+const (
+	NoDialect Dialect = iota
+	Ethereum
+	Solana
+)
+
+// Dialect is NoDialect for a method that is not known to belong to one.
+func (c *Call) Dialect() Dialect {
+	switch {
+	case c.IsEthereum():
+		return Ethereum
+	case bytes.IndexByte(c.Method, '_') < 0 && isRead(c.Method): // Of the known reads, only Solana's have no namespace.
+		return Solana
+	}
+	return NoDialect
+}
+
+// FirstBlock is where the logs, receipts or traces of a call begin, if it names that block.
+func (c *Call) FirstBlock() (number uint64, ok bool) {
+	from := parameter(c.Params, 1)
+	switch string(c.Method) {
+	case "eth_getBlockReceipts":
+	case "eth_getLogs", "trace_filter":
+		from = present(from, "fromBlock")
+	default:
+		return 0, false
+	}
+	if string(from) == `"earliest"` {
+		return 0, true
+	}
+	return quantity(from)
+}
