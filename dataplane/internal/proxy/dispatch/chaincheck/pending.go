@@ -17,7 +17,7 @@ func (x *Checker) FindNonces() bool {
 	}
 	x.Nonces.Chain, x.Nonces.Sent = x.Network, x.env.Clock()
 	if x.Network == nil { // A socket's calls have none.
-		x.Nonces.Chain = x.turn.PlainChain(x.in.Now)
+		x.Nonces.Chain = x.turn.Chain(x.in.Now)
 	}
 	return true
 }
