@@ -56,6 +56,7 @@ type callers struct {
 	all    history
 	byNode [3]history // Each judges a node only by its own responses.
 	took   []time.Duration
+	paid   int64 // how many nonces are used, as far as responses have shown
 }
 
 // inTurn is HTTP to one node after the other.
@@ -108,6 +109,32 @@ func (c *callers) pay(first, second route) {
 	if c.ask(first, payment(nonce))[0] != "" {
 		c.judgeNonce(c.ask(second, readPending)[0], nonce)
 	}
+}
+
+// payInBatch is pay as ethers does it, which batches the calls of one moment. The calls of a batch
+// have no order, so its pending nonce is judged only by earlier transactions.
+func (c *callers) payInBatch(first, second route) {
+	nonce := c.chain.nextNonce()
+	c.mu.Lock()
+	paid := c.paid
+	c.mu.Unlock()
+	results := c.ask(first, payment(nonce), readPending, readHead, readBalance)
+	c.judgeNonce(results[1], paid-1)
+	if results[0] == "" {
+		return
+	}
+	c.mu.Lock()
+	c.paid = max(c.paid, nonce+1)
+	c.mu.Unlock()
+	c.judgeNonce(c.ask(second, readHead, readPending, readBalance)[1], nonce)
+}
+
+// notice takes note of a block that a node has pushed.
+func (c *callers) notice(node int, block int64) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.all.newest = max(c.all.newest, block)
+	c.byNode[node].newest = max(c.byNode[node].newest, block)
 }
 
 func (c *callers) judgeNonce(pending result, used int64) {

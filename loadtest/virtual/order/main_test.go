@@ -27,6 +27,19 @@ var (
 
 const ms = time.Millisecond
 
+// These are settings of a provider.
+const (
+	withPreset   = "preset: alchemy-free"
+	withoutChain = "protocol: jsonrpc, plan: large, auth: {type: bearer}"
+	withChain    = withoutChain + ", jsonrpc: {chain: evm}"
+)
+
+const plans = `plans:
+  large: {windows: {day: {limit: 10M, per: day}}}
+  small: {windows: {day: {limit: 300, per: day}}}
+  tiny: {windows: {day: {limit: 12, per: day}}}
+`
+
 func TestMain(m *testing.M) {
 	if os.Getenv("GOGC") == "" {
 		debug.SetGCPercent(400)
@@ -34,10 +47,10 @@ func TestMain(m *testing.M) {
 	e2e.Main(m)
 }
 
-// startCluster starts a standalone node, or several with a controller. Spares can use the plan "large".
+// startCluster starts a standalone node, or several with a controller.
 func startCluster(t *testing.T, nodes int, yaml string) *e2e.Cluster {
 	t.Helper()
-	yaml = "plans: {large: {windows: {day: {limit: 10M, per: day}}}}\n" + yaml
+	yaml = plans + yaml
 	if nodes == 1 {
 		return e2e.Start(t, 1, yaml)
 	}

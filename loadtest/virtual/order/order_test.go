@@ -3,14 +3,17 @@ package order
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"regexp"
+	"slices"
+	"strings"
 	"testing"
 
 	"apiproxy.internal/loadtest/e2e"
 )
 
 func TestOrder(t *testing.T) {
-	pattern, err := regexp.Compile(cmp.Or(*choice, sample))
+	pattern, err := regexp.Compile(cmp.Or(*choice, "^("+strings.Join(sample, "|")+")$"))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -21,6 +24,9 @@ func TestOrder(t *testing.T) {
 			continue
 		}
 		name := fmt.Sprintf("%d-%s", s.nodes, s.trouble)
+		if s.event != "" {
+			name += "-" + string(s.event)
+		}
 		if clusters[name] == nil {
 			names = append(names, name)
 		}
@@ -38,7 +44,8 @@ func TestOrder(t *testing.T) {
 		e2e.RunVirtual(t, name, func(t *testing.T) {
 			for _, r := range play(t, clusters[name]) {
 				if figures != nil {
-					figures.add(r, "basic", "basic/"+r.trouble)
+					group := cmp.Or(r.variant.name, "basic")
+					figures.add(r, group, group+"/"+r.trouble)
 				}
 				r.check(t)
 			}
@@ -46,12 +53,34 @@ func TestOrder(t *testing.T) {
 	}
 }
 
+// check judges a scene. The invariant assumes right clocks, and nodes that hear each other. So a scene
+// with a wrong clock has only figures, and a cut-off node is judged by its own responses.
 func (r *run) check(t *testing.T) {
-	if r.all.back+r.all.usedNonces > 0 {
-		t.Errorf("%v: %d results went back, and %d nonces were used", r.scene, r.all.back, r.all.usedNonces)
+	name, judged := r.String(), r.all.figures
+	if r.skew != 0 || r.event == cutOff {
+		t.Logf("%s: %+v", name, judged)
 	}
-	if least := r.leastServed(); r.all.served*100 < r.all.sent*least {
-		t.Errorf("%v: %d of %d calls were served, want at least %d %%", r.scene, r.all.served, r.all.sent, least)
+	if r.skew != 0 {
+		return
+	}
+	if r.event == cutOff {
+		name, judged = name+", the cut-off node", r.byNode[r.lastNode()].figures
+	}
+	judged.wantOrder(t, name)
+	judged.wantServed(t, name, r.leastServed())
+}
+
+func (f figures) wantOrder(t *testing.T, name string) {
+	t.Helper()
+	if f.back+f.usedNonces > 0 {
+		t.Errorf("%s: %d results went back, and %d pending nonces were used", name, f.back, f.usedNonces)
+	}
+}
+
+func (f figures) wantServed(t *testing.T, name string, percent int) {
+	t.Helper()
+	if f.sent == 0 || f.served*100 < f.sent*percent {
+		t.Errorf("%s: %d of %d calls were served, want at least %d %%", name, f.served, f.sent, percent)
 	}
 }
 
@@ -60,10 +89,28 @@ func (s scene) leastServed() int {
 	switch {
 	case s.trouble == "none":
 		return 100
-	case s.trouble == "overflow":
+	case s.trouble == "overflow" && s.traffic == "busy": // The callers send three times what can be served.
 		return 15
+	case s.trouble == "flaky", s.trouble == "blip", s.trouble == "slow", s.trouble == "stall":
+		return 75
 	case s.spare == "far-behind":
 		return 40
 	}
-	return 65
+	return 60
+}
+
+func TestSampleHasEveryValue(t *testing.T) {
+	missing, unknown := map[string]bool{}, slices.Clone(sample)
+	for _, s := range allScenes() {
+		for value := range strings.SplitSeq(s.String(), "/") {
+			missing[value] = true
+		}
+		unknown = slices.DeleteFunc(unknown, func(name string) bool { return name == s.String() })
+	}
+	for value := range strings.SplitSeq(strings.Join(sample, "/"), "/") {
+		delete(missing, value)
+	}
+	if len(missing)+len(unknown) > 0 {
+		t.Errorf("the sample lacks %v, and has the unknown scenes %v", slices.Sorted(maps.Keys(missing)), unknown)
+	}
 }

@@ -57,8 +57,13 @@ func encode(calls []call) string {
 // A result is JSON. It is empty if the call has failed.
 type result string
 
-// number reads a hexadecimal quantity, or a JSON number.
+// number reads Ethereum's quantity, or Solana's number, which may come with a context.
 func (r result) number() (n int64, isServed bool) {
+	if strings.HasPrefix(string(r), `{"context"`) {
+		var solana struct{ Value int64 }
+		err := json.Unmarshal([]byte(r), &solana)
+		return solana.Value, err == nil
+	}
 	n, err := strconv.ParseInt(strings.Trim(string(r), `"`), 0, 64)
 	return n, err == nil
 }

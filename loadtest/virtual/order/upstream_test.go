@@ -20,6 +20,7 @@ const (
 	works fault = iota
 	unavailable
 	hangs
+	isSlow
 )
 
 var unknownMethod = scripted.Error(http.StatusOK, -32601, "the method does not exist")
@@ -35,15 +36,18 @@ type upstream struct {
 	fault   func(scripted.Request) fault            // may be nil
 	special func(evm.Call) (scripted.Outcome, bool) // It may replace the outcome of a call, and may be nil.
 
-	bill int
+	socketsLast bool // Its faults spare the sockets that are open.
+
+	bill     int
+	executed map[string]int // by method
 }
 
 // newUpstreams starts an upstream for each lag.
 func newUpstreams(t *testing.T, c *chain, lags ...time.Duration) []*upstream {
 	upstreams := make([]*upstream, len(lags))
 	for i, lag := range lags {
-		u := &upstream{chain: c, index: i, lag: func() time.Duration { return lag }}
-		u.Server = e2e.NewServer(t, scripted.Upstream(t, u.respond))
+		u := &upstream{chain: c, index: i, executed: map[string]int{}, lag: func() time.Duration { return lag }}
+		u.Server = e2e.NewServer(t, u.withSockets(scripted.Upstream(t, u.respond)))
 		upstreams[i] = u
 	}
 	return upstreams
@@ -51,16 +55,55 @@ func newUpstreams(t *testing.T, c *chain, lags ...time.Duration) []*upstream {
 
 func (u *upstream) head() int64 { return u.chain.headAt(time.Now().Add(-u.lag())) }
 
+func (u *upstream) latency() time.Duration {
+	return 30*ms + time.Duration(u.chain.dice.Int64N(int64(30*ms)))
+}
+
+func (u *upstream) faultFor(q scripted.Request) fault {
+	if u.fault == nil {
+		return works
+	}
+	return u.fault(q)
+}
+
+// setFault replaces the fault while requests may arrive.
+func (u *upstream) setFault(f func(scripted.Request) fault) {
+	u.chain.mu.Lock()
+	defer u.chain.mu.Unlock()
+	u.fault = f
+}
+
+func outage(scripted.Request) fault { return unavailable }
+
+// failing makes each n-th request with this method get 503.
+func failing(method string, n int) func(scripted.Request) fault {
+	count := 0
+	return func(q scripted.Request) fault {
+		if q.Calls[0].Method != method {
+			return works
+		}
+		if count++; count%n == 0 {
+			return unavailable
+		}
+		return works
+	}
+}
+
+func (u *upstream) count(method string) int {
+	u.chain.mu.Lock()
+	defer u.chain.mu.Unlock()
+	return u.executed[method]
+}
+
 func (u *upstream) respond(q scripted.Request) (response scripted.Response) {
 	u.chain.mu.Lock()
 	defer u.chain.mu.Unlock()
-	delay, f := 30*ms+time.Duration(u.chain.dice.Int64N(int64(30*ms))), works
-	if u.fault != nil {
-		f = u.fault(q)
-	}
-	switch f {
+	delay := u.latency()
+	switch u.faultFor(q) {
 	case works:
 		response = q.Respond(delay, u.execute)
+	case isSlow:
+		response = q.Respond(delay+1500*ms, u.execute)
 	case unavailable:
 		response = scripted.Response{Status: http.StatusServiceUnavailable, Body: `{"message":"unavailable"}`, Delay: delay}
 	case hangs:
@@ -78,6 +121,7 @@ func (u *upstream) execute(call evm.Call) scripted.Outcome {
 		cost = 20
 	}
 	u.bill += cost
+	u.executed[call.Method]++
 	if u.special != nil {
 		if outcome, isSpecial := u.special(call); isSpecial {
 			return outcome
