@@ -92,8 +92,8 @@ func TestSolanaSpareOnAnotherNetworkNeverServes(t *testing.T) {
 
 // ERC-4337 bundlers have no head to compare, so each read simply fails over.
 func TestBundlersFailOver(t *testing.T) {
+	const operation = `{"sender":"0x01"},"0x02"`
 	reads := []call{
-		{"eth_estimateUserOperationGas", `{"sender":"0x01"},"0x02"`},
 		{"eth_getUserOperationReceipt", fmt.Sprintf(`"0x%064x"`, 1)},
 		{"eth_supportedEntryPoints", ""},
 	}
@@ -111,9 +111,12 @@ func TestBundlersFailOver(t *testing.T) {
 						}
 						tr.first.setFault(outage)
 						for _, read := range reads {
-							tr.wantAllServed(read.method, tr.repeat(6, 200*ms, read))
+							tr.wantAllServed(read.method, tr.repeat(9, 200*ms, read))
 						}
-						tr.wantAllServed("operations", tr.repeat(3, 200*ms, call{"eth_sendUserOperation", reads[0].params}))
+						// These are never sent twice, so they move only now that the breaker is open.
+						for _, method := range []string{"eth_estimateUserOperationGas", "eth_sendUserOperation"} {
+							tr.wantAllServed(method, tr.repeat(3, 200*ms, call{method, operation}))
+						}
 						if slowest := slices.Max(tr.took); slowest > time.Second {
 							tr.errorf("a request took %v, although there is no block to wait for", slowest)
 						}

@@ -38,8 +38,8 @@ func TestPendingNonceIsNeverAUsedOne(t *testing.T) {
 					}
 					time.Sleep(tr.chain.gossip) // virtual
 					sent := tr.chain.nextNonce()
-					if got, _ := tr.ask(tr.next(), readPending)[0].number(); got != sent {
-						tr.errorf("both upstreams know all %d transactions, but the pending nonce is %d or an error", sent, got)
+					if got, _ := tr.ask(tr.next(), readPending)[0].number(); sent == 0 || got != sent {
+						tr.errorf("got the pending nonce %d after %d transactions that both upstreams know, want as many and at least 1", got, sent)
 					}
 					tr.wantOrder()
 				}
