@@ -57,6 +57,11 @@ func startCluster(t *testing.T, nodes int, yaml string) *e2e.Cluster {
 	return e2e.Start(t, nodes, yaml, e2e.Controlled)
 }
 
+// newClient returns the i-th client. Each has its own address, so that the limit per_ip does not tie scenes together.
+func newClient(t *testing.T, i int) *e2e.Client {
+	return e2e.NewClientAt(t, fmt.Sprintf("192.0.2.%d", i+1))
+}
+
 // provider is a provider in YAML, with an account at each upstream. They are used in this order.
 func provider(settings string, upstreams []*upstream) string {
 	order, accounts := "default", "default: {keys: [{value_env: ALCHEMY_API_KEY}]}"

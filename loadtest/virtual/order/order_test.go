@@ -89,7 +89,7 @@ func (s scene) leastServed() int {
 	switch {
 	case s.trouble == "none":
 		return 100
-	case s.trouble == "overflow" && s.traffic == "busy": // The callers send three times what can be served.
+	case s.trouble == "overflow" && s.traffic == "busy" && s.name == "": // The limit per_ip can refuse three of four calls.
 		return 15
 	case s.trouble == "flaky", s.trouble == "blip", s.trouble == "slow", s.trouble == "stall":
 		return 75

@@ -36,6 +36,11 @@ func play(t *testing.T, scenes []scene) []*run {
 	yaml, start := "providers:\n", time.Now().Add(20*time.Second)
 	for i, s := range scenes {
 		runs[i] = newRun(t, s, start.Add(time.Duration(i)*1013*time.Microsecond))
+		if s.name == "" {
+			runs[i].client = e2e.NewClient(t)
+		} else {
+			runs[i].client = newClient(t, i)
+		}
 		yaml += fmt.Sprintf("  p%d: %s\n", i, provider(cmp.Or(s.settings, withPreset), runs[i].upstreams))
 	}
 	cluster := startCluster(t, scenes[0].nodes, yaml)
@@ -72,7 +77,7 @@ func (r *run) cutDuringTrouble(link *hosttest.Link) {
 
 func newRun(t *testing.T, s scene, start time.Time) *run {
 	r := &run{scene: s}
-	r.chain, r.client = newChain(s.String(), start, s.blockTime), e2e.NewClient(t)
+	r.chain = newChain(s.String(), start, s.blockTime)
 	r.upstreams = newUpstreams(t, r.chain, lags[s.spare]...)
 	r.upstreams[0].fault, r.upstreams[0].lag = r.firstFault, r.firstLag
 	r.chain.skew, r.upstreams[0].socketsLast = s.skew, s.socketsLast

@@ -88,8 +88,10 @@ var usualMethods = []string{getBalance, getBalance, getBalance, getNonce, "alche
 
 var variants = []variant{
 	// These are the 480 basic scenes. Their figures are compared between releases, so keep their traffic and mocks.
+	// Their callers share one address. When all scenes of an overflow run together, per_ip refuses most of their requests.
 	{troubles: "none flaky blip outage hang method overflow stall", traffics: "busy light", spares: "level behind ahead far-behind no-vendor"},
 
+	{name: "own-address", troubles: "overflow", spares: "behind ahead"},
 	{name: "sockets", troubles: "none outage hang stall", spares: "behind ahead", hasSockets: true},
 	{name: "lasting-sockets", troubles: "outage", spares: "behind ahead far-behind", hasSockets: true, socketsLast: true},
 	{name: "two-spares", troubles: "outage method cascade", spares: "far-then-near ahead-then-behind"},
@@ -151,7 +153,7 @@ var sample = []string{
 	"1/2s/outage/busy/ahead/stamps-20s-late",
 	"1/2s/hang/busy/ahead",
 	"1/250ms/method/busy/behind",
-	"1/2s/overflow/busy/ahead",
+	"1/2s/overflow/busy/ahead/own-address",
 	"1/2s/stall/light/level",
 	"1/250ms/slow/busy/ahead/hedges",
 	"1/250ms/cascade/busy/ahead-then-behind/two-spares",

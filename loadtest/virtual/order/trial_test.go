@@ -28,6 +28,7 @@ type grid struct {
 	start    time.Time
 	hasCache bool
 	trials   []*trial
+	clients  int
 }
 
 // onOneAndThree plays the trials that fill adds to a grid.
@@ -52,7 +53,8 @@ func (g *grid) add(name, settings string, blockTime, firstLag, spareLag time.Dur
 func (g *grid) newTrial(name string, blockTime, firstLag, spareLag time.Duration) *trial {
 	tr := &trial{t: g.t}
 	name = fmt.Sprintf("%s, blocks of %v, lags of %v and %v", name, blockTime, firstLag, spareLag)
-	tr.chain, tr.client = newChain(name, g.start, blockTime), e2e.NewClient(g.t)
+	tr.chain, tr.client = newChain(name, g.start, blockTime), newClient(g.t, g.clients)
+	g.clients++
 	tr.upstreams = newUpstreams(g.t, tr.chain, firstLag, spareLag)
 	tr.first, tr.spare = tr.upstreams[0], tr.upstreams[1]
 	return tr
