@@ -59,7 +59,7 @@ func startCluster(t *testing.T, nodes int, yaml string) *e2e.Cluster {
 
 // newClient returns the i-th client. Each has its own address, so that the limit per_ip does not tie scenes together.
 func newClient(t *testing.T, i int) *e2e.Client {
-	return e2e.NewClientAt(t, fmt.Sprintf("192.0.2.%d", i+1))
+	return e2e.NewClientAt(t, fmt.Sprintf("127.1.0.%d", i+1))
 }
 
 // provider is a provider in YAML, with an account at each upstream. They are used in this order.
