@@ -90,12 +90,14 @@ func TestSolanaSpareOnAnotherNetworkNeverServes(t *testing.T) {
 	})
 }
 
-// ERC-4337 bundlers have no head to compare, so each read simply fails over.
+// ERC-4337 bundlers have no head to compare, so the spare serves as soon as the breaker is open.
 func TestBundlersFailOver(t *testing.T) {
 	const operation = `{"sender":"0x01"},"0x02"`
-	reads := []call{
+	calls := []call{
 		{"eth_getUserOperationReceipt", fmt.Sprintf(`"0x%064x"`, 1)},
 		{"eth_supportedEntryPoints", ""},
+		{"eth_estimateUserOperationGas", operation},
+		{"eth_sendUserOperation", operation},
 	}
 	onOneAndThree(t, func(g *grid) {
 		for name, settings := range map[string]string{"no chain": withoutChain, "chain: evm": withChain} {
@@ -107,15 +109,14 @@ func TestBundlersFailOver(t *testing.T) {
 					}
 					tr.script = func() {
 						for range readsBefore {
-							tr.wantAllServed("before the outage", tr.repeat(1, time.Second, reads[0]))
+							tr.wantAllServed("before the outage", tr.repeat(1, time.Second, calls[0]))
 						}
 						tr.first.setFault(outage)
-						for _, read := range reads {
-							tr.wantAllServed(read.method, tr.repeat(9, 200*ms, read))
+						if f := tr.repeat(9, 200*ms, calls[0]); f.sent-f.served > 5 {
+							tr.errorf("%d calls have failed, want at most the five that open the breaker", f.sent-f.served)
 						}
-						// These are never sent twice, so they move only now that the breaker is open.
-						for _, method := range []string{"eth_estimateUserOperationGas", "eth_sendUserOperation"} {
-							tr.wantAllServed(method, tr.repeat(3, 200*ms, call{method, operation}))
+						for _, c := range calls {
+							tr.wantAllServed(c.method, tr.repeat(3, 200*ms, c))
 						}
 						if slowest := slices.Max(tr.took); slowest > time.Second {
 							tr.errorf("a request took %v, although there is no block to wait for", slowest)
