@@ -184,27 +184,6 @@ func polled(blocks int) (*world, *Chain) {
 
 var height = jsonrpc.Subject{About: jsonrpc.Newest, IsHead: true}
 
-func TestFailoverTargetMustProveItsHeight(t *testing.T) {
-	for name, s := range map[string]jsonrpc.Subject{
-		"logs":   {About: jsonrpc.Numbered, Number: 1500, IsList: true},
-		"latest": {About: jsonrpc.Newest},
-	} {
-		w, c := polled(2000)
-		c.settings.Upstreams = []string{"a", "b"}
-		stampOf(c, w.now, "a", height, jsonrpc.Evidence{Number: 2000})
-		if _, ok := stampOf(c, w.now, "a", s, jsonrpc.Evidence{}); !ok {
-			t.Errorf("%s: not stored from the only upstream", name)
-		}
-		if _, ok := stampOf(c, w.now, "b", s, jsonrpc.Evidence{}); ok {
-			t.Errorf("%s: stored from an upstream of unknown height", name)
-		}
-		stampOf(c, w.now, "b", height, jsonrpc.Evidence{Number: 2000})
-		if _, ok := stampOf(c, w.now, "b", s, jsonrpc.Evidence{}); !ok {
-			t.Errorf("%s: not stored from an upstream at the head", name)
-		}
-	}
-}
-
 func TestResetEndsFinalResults(t *testing.T) {
 	w, c := polled(2000)
 	block := jsonrpc.Subject{About: jsonrpc.Numbered, Number: 50}

@@ -122,6 +122,7 @@ func TestSpareWhoseChainIDCannotBeCompared(t *testing.T) {
 			n.override["id@main"] = row.main
 			n.attempt("spare")
 			n.expect(n.fetch(fromSpare(receipt(at(100)))), row.want)
+			n.hear(spareServes)
 			price := n.fetch(fromSpare(gasPrice))
 			n.fetch(fromSpare(blockNumber(2001)))
 			n.expect(price, replaced)

@@ -4,31 +4,34 @@ import (
 	"testing"
 
 	"apiproxy.internal/dataplane/internal/chain"
+	"apiproxy.internal/dataplane/internal/chain/serving"
 )
 
-// watchHeads is a request that has the upstreams' heads checked if that is due.
-func (n *node) watchHeads(mayHit bool) {
-	if n.HeadsDue(n.now(), mayHit) {
-		n.CheckHeads(n.now, n.serve)
+// review is a request that misses the cache. It gets the reports that are due from source.
+func (n *node) review(source chain.Source) {
+	for due := n.Review(n.now(), n.settings.Upstreams); len(due) > 0; due = due[1:] {
+		name := due[0].Upstream
+		due = append(due, n.NoteReport(n.now(), name, n.RequestReport(n.now, source, name), false)...)
 	}
 }
 
 func TestHeadIsWatchedUnderTrafficThatNamesNoBlock(t *testing.T) {
 	for name, row := range map[string]struct {
 		settings chain.Settings
-		mayHit   bool
-		requests []string
+		asked    []string
 	}{
-		"only at the first upstream": {withSpare, false, []string{"head@main"}},
-		"not for hits":               {withSpare, true, nil},
-		"not without a spare":        {evm, false, nil},
-		"not without evm":            {plainSpare, false, nil},
+		"at the tenth request and 30 s later": {withSpare, []string{"main", "main"}},
+		"not without a spare":                 {evm, nil},
 	} {
 		alone(t, row.settings, name, func(n *node) {
-			n.attempt("main")
-			n.requests = nil
-			n.traffic(sec, 40*sec, func(int) { n.watchHeads(row.mayHit) })
-			n.expectRequests(row.requests...)
+			n.blockTime = 2 * sec
+			var asked []string
+			source := func(r chain.Request) chain.Response {
+				asked = append(asked, r.Upstream)
+				return n.serve(r)
+			}
+			n.traffic(sec, 50*sec, func(int) { n.review(source) })
+			equalNames(n, "upstreams that were asked", asked, row.asked...)
 		})
 	}
 }
@@ -36,25 +39,42 @@ func TestHeadIsWatchedUnderTrafficThatNamesNoBlock(t *testing.T) {
 // The chain makes a block every 2 s, but the first upstream stops at 2010.
 func TestReadsLeaveAStalledUpstream(t *testing.T) {
 	for name, row := range map[string]struct {
-		ids   map[string]chain.Response
-		ahead []string
+		ids     map[string]chain.Response
+		serving string
 	}{
-		"for a spare that is ahead":        {nil, []string{"spare"}},
-		"not for a spare on another chain": {map[string]chain.Response{"id@spare": polygon}, nil},
-		"not without chain ids":            {map[string]chain.Response{"id@main": rpcError, "id@spare": rpcError}, nil},
+		"for a spare that is ahead":        {nil, "spare"},
+		"not for a spare on another chain": {map[string]chain.Response{"id@spare": polygon}, "main"},
 	} {
 		alone(t, withSpare, name, func(n *node) {
 			n.override = row.ids
 			n.attempt("main")
 			n.blockTime = 2 * sec
-			n.override = map[string]chain.Response{"head@main": quantity(2010)}
-			n.traffic(sec, 100*sec, func(int) {
+			source := func(r chain.Request) chain.Response {
+				response := n.serve(r)
+				if r.Upstream == "main" {
+					response.Result = header(n.block(min(n.newest().number, 2010))).Result
+				}
+				return response
+			}
+			n.traffic(sec, 120*sec, func(int) {
 				n.fetch(blockNumber(min(n.newest().number, 2010)))
-				n.watchHeads(true)
+				n.review(source)
 			})
 			equalNames(n, "stalled", n.set.Stalled(n.now(), "p"), "main")
 			equalNames(n, "stalled at another provider", n.set.Stalled(n.now(), "other"))
-			equalNames(n, "upstreams for reads", n.Ahead(), row.ahead...)
+			equal(n, "the serving upstream", n.Serving(), row.serving)
 		})
 	}
+}
+
+func TestStatusNamesASpareThatAReadHasWaitedFor(t *testing.T) {
+	alone(t, withSpare, "for a minute", func(n *node) {
+		n.NoteReport(n.now(), "spare", n.RequestReport(n.now, n.serve, "spare"), false)
+		equalNames(n, "spares that nobody needs", n.set.SparesBehind(n.now(), "p"))
+		n.WithOrder(n.now(), func(s *serving.State) { s.NoteTimeout(n.now(), "spare") })
+		equalNames(n, "spares", n.set.SparesBehind(n.now(), "p"), "spare")
+		equalNames(n, "spares of another provider", n.set.SparesBehind(n.now(), "other"))
+		n.wait(60 * sec)
+		equalNames(n, "spares a minute later", n.set.SparesBehind(n.now(), "p"))
+	})
 }

@@ -11,13 +11,13 @@ const wallet = 5
 
 // nonce shows the node a wallet's nonce, and reports whether the response waits for the other nodes.
 func (n *node) nonce(sender, nonce uint64) (isUrgent bool) {
-	_, isUrgent = n.ObserveNonce(n.now(), "", sender, nonce)
+	_, isUrgent = n.ObserveNonce(n.now(), sender, nonce)
 	return isUrgent
 }
 
 // nonceTooLow is nonce for the refusal of a transaction.
 func (n *node) nonceTooLow(digest uint64) (isUrgent bool) {
-	_, isUrgent = n.ObserveUsedNonce(n.now(), "", digest)
+	_, isUrgent = n.ObserveUsedNonce(n.now(), digest)
 	return isUrgent
 }
 
@@ -64,7 +64,7 @@ func TestNoResultContradictsAMinedTransaction(t *testing.T) {
 	together(t, evm, "a nonce that arrives directly and through the leader counts once", func(a, b *node) {
 		a.nonce(wallet, 7)
 		a.report()
-		news, _ := a.ObserveNonce(a.now(), "", wallet, 8)
+		news, _ := a.ObserveNonce(a.now(), wallet, 8)
 		b.hear(news)
 		e := b.fetch(gasPrice)
 		a.report()

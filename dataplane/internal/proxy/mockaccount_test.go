@@ -213,13 +213,15 @@ func (b *failoverBench) nextStep(r *mockRequest) mockStep {
 	defer b.mu.Unlock()
 	a := b.accounts[r.account]
 	r.head = a.head
-	if len(r.calls) == 1 && r.body[0] != '[' && (r.calls[0].Method == "eth_chainId" || r.calls[0].Method == "eth_blockNumber") {
+	if r.isCheck() {
 		b.checks = append(b.checks, r.account+" "+r.calls[0].Method)
 		switch {
 		case r.calls[0].Method == "eth_chainId":
 			return slowly(a.checkTakes.Seconds(), resultIs(fmt.Sprintf(`"%#x"`, a.chainID)))
 		case a.head == 0:
 			return plainStatus(404)
+		case r.calls[0].Method == "eth_getBlockByNumber":
+			return slowly(a.checkTakes.Seconds(), resultIs(newestBlock(a.head)))
 		}
 		return slowly(a.checkTakes.Seconds(), succeeds)
 	}
@@ -232,4 +234,22 @@ func (b *failoverBench) nextStep(r *mockRequest) mockStep {
 		a.steps = a.steps[1:]
 	}
 	return step
+}
+
+func (r *mockRequest) isCheck() bool {
+	if len(r.calls) != 1 || r.body[0] == '[' {
+		return false
+	}
+	method := r.calls[0].Method
+	return method == "eth_chainId" || method == "eth_blockNumber" || isReport(r.body)
+}
+
+// isReport reports whether a body is the node's request for an upstream's newest block.
+func isReport(body string) bool {
+	return strings.Contains(body, `"eth_getBlockByNumber","params":["latest",false]`)
+}
+
+// newestBlock has no timestamp, so only its number compares it.
+func newestBlock(number uint64) string {
+	return fmt.Sprintf(`{"number":"%#x","hash":"0x%064x","parentHash":"0x%064x"}`, number, number, number-1)
 }

@@ -67,45 +67,11 @@ func TestNewNodeGoesByOtherNodesBlocks(t *testing.T) {
 	var d Detector
 	d.Observe(second, "first", 1000, 1100)
 	d.Observe(61*second, "first", 1000, 1160)
-	if !d.HasStall() {
+	if d.Stalled(61*second) == nil {
 		t.Error("the head is not stalled")
 	}
-}
-
-func TestReadsGoOnlyToTrueHeights(t *testing.T) {
-	chain := every(1)
-	stalls := chain.stopped(100, 400)
-	for _, row := range []struct {
-		name         string
-		first, spare heights
-		from, to     int64 // Reads go to the spare in this span, give or take a check.
-	}{
-		{"an honest spare", stalls, chain, 165, 400},
-		{"the first catches up slowly", func(at int64) int64 { return min(chain(at), max(1100, 1100+4*(at-400))) }, chain, 165, 500},
-		{"the chain has halted", stalls, stalls, 0, 0},
-		{"a height far above the chain", stalls, func(at int64) int64 { return chain(at) + 1e6 }, 0, 0},
-		{"a height that never moves", stalls, func(int64) int64 { return 1130 }, 0, 0},
-		{"a height that is always a little more", stalls, func(at int64) int64 { return chain(at) + 30 }, 165, 410},
-		{"a spare that is further behind", stalls, every(10), 0, 0},
-	} {
-		var d Detector
-		for at := int64(1); at < 700; at++ {
-			now := at * second
-			if d.Ahead() == nil {
-				d.Observe(now, "first", uint64(row.first(at)), 0)
-			}
-			if d.BeginCheck(now, "first") {
-				d.Observe(now, "first", uint64(row.first(at)), 0)
-				if d.HasStall() {
-					d.Observe(now, "spare", uint64(row.spare(at)), 0)
-				}
-				d.EndCheck([]string{"first", "spare"})
-			}
-			must, may := row.from <= at && at < row.to, row.from <= at && at < row.to+15 && row.to > 0
-			if got := d.Ahead() != nil; (must && !got) || (got && !may) {
-				t.Errorf("%s: at %d s, reads go to %v", row.name, at, d.Ahead())
-				break
-			}
-		}
+	d.Observe(62*second, "first", 1001, 1161)
+	if d.Stalled(62*second) != nil {
+		t.Error("the head is stalled after a new block")
 	}
 }

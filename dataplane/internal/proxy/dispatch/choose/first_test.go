@@ -14,7 +14,7 @@ import (
 // spareServes has the chain ids compared. The first upstream serves chain 1.
 func spareServes(chainID string) event {
 	return func(s *scene) {
-		c := s.request.Turn.PlainChain(s.Env.Clock())
+		c := s.request.Turn.Chain(s.Env.Clock())
 		if !c.CheckDue(s.Env.Clock(), s.Spare.Name) {
 			s.t.Fatal("no check is due")
 		}
@@ -30,7 +30,7 @@ func spareServes(chainID string) event {
 // headsAre lets the first upstream and the spare name their heads.
 func headsAre(first, spare uint64) event {
 	return func(s *scene) {
-		c := s.request.Turn.PlainChain(s.Env.Clock())
+		c := s.request.Turn.Chain(s.Env.Clock())
 		c.Observe(s.Env.Clock(), c.View(), s.First.Name, jsonrpc.Subject{IsHead: true}, jsonrpc.Evidence{Number: first})
 		c.Observe(s.Env.Clock(), c.View(), s.Spare.Name, jsonrpc.Subject{IsHead: true}, jsonrpc.Evidence{Number: spare})
 	}
@@ -91,10 +91,11 @@ func TestWhereAHedgeGoes(t *testing.T) {
 		"a REST request":                 {"", nil, true},
 		"a doubtful spare is enough":     {"", []event{spareFails}, true},
 		"the spare is down":              {"", []event{spareIsDown}, false},
-		"the spare has the head":         {parttest.Read, []event{sameChain, headsAre(100, 100)}, true},
-		"the spare lags":                 {parttest.Read, []event{sameChain, headsAre(100, 98)}, false},
-		"the spare's chain is unchecked": {parttest.Read, []event{headsAre(100, 100)}, false},
-		"the spare serves another chain": {parttest.Read, []event{otherChain, headsAre(100, 100)}, false},
+		"a read at the head":             {parttest.Read, []event{sameChain, headsAre(100, 100)}, false},
+		"the spare has the block":        {parttest.LogsUpTo100, []event{sameChain, headsAre(100, 100)}, true},
+		"the spare lags":                 {parttest.LogsUpTo100, []event{sameChain, headsAre(100, 98)}, false},
+		"the spare's chain is unchecked": {parttest.LogsUpTo100, []event{headsAre(100, 100)}, false},
+		"the spare serves another chain": {parttest.LogsUpTo100, []event{otherChain, headsAre(100, 100)}, false},
 	}, func(t *testing.T, row row) {
 		s := newScene(t, row.calls, row.events)
 		s.chooser.ChooseFirst(s.Env.Clock())
