@@ -30,6 +30,13 @@ func (c *Chain) Serving() string {
 	return c.order.Serving()
 }
 
+// IsAheadOfOthers is that of serving.State.
+func (c *Chain) IsAheadOfOthers(now int64, block uint64) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.order.IsAheadOfOthers(now, block)
+}
+
 // Review counts a request, and returns the requests for reports that are due. See serving.State.Review.
 func (c *Chain) Review(now int64, order []string) []serving.Request {
 	c.mu.Lock()

@@ -47,6 +47,7 @@ type Request struct {
 	Peer                     netip.Addr
 	Local                    net.Addr // that the peer has connected to; nil without a connection
 	TLS                      bool
+	IsMessage                bool // It has come on a WebSocket, whose origin was admitted with the handshake.
 }
 
 // Body is a streamed response body. The session closes it however it ends, with its own error.

@@ -5,16 +5,16 @@ import (
 	"apiproxy.internal/dataplane/internal/proxy/inbound"
 )
 
-// noncesOf returns the transactions and nonce reads of the message that a response is for, or nil.
-func (u *pendingCalls) noncesOf(ids [][]byte) *pending.Calls {
+// callOf returns the message that a response is for. One that is not listed may have been a read.
+func (u *pendingCalls) callOf(ids [][]byte) sentCall {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	for _, id := range ids {
 		if calls := u.byID[string(id)]; calls != nil {
-			return calls[0].nonces
+			return *calls[0]
 		}
 	}
-	return nil
+	return sentCall{reads: true}
 }
 
 // reviewNonces announces the accepted transactions. It returns the response with errors in place of used nonces,

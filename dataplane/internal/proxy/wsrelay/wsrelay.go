@@ -37,6 +37,8 @@ type Exchange struct {
 
 // Stages are those of the request path that a message passes too.
 type Stages interface {
+	// Serve runs the whole path, with End.
+	Serve()
 	TakeFairness() bool
 	QueuePerIP(arrived int64) bool
 	QueueFirst() bool
