@@ -1,6 +1,7 @@
 package spares
 
 import (
+	"crypto/sha256"
 	"fmt"
 	"net/http"
 	"strings"
@@ -119,14 +120,14 @@ func TestSocketAtTheSpareReadsFromTheServingUpstream(t *testing.T) {
 		if t.Logf("%d reads cost %d calls", reads, bill); bill > reads+8 {
 			t.Errorf("want %d calls at most", reads+8)
 		}
-		for _, stays := range []string{rpc("eth_subscribe", `"newHeads"`), rpc("eth_newBlockFilter", ""), about("eth_getFilterChanges", 0), about(sendRaw, 0)} {
+		for _, stays := range []string{rpc("eth_subscribe", `"newHeads"`), rpc("eth_newBlockFilter", ""), about("eth_getFilterChanges", 0)} {
 			before := spare.calls.Load()
 			if r := s.call(stays); !r.isServed() || spare.calls.Load() != before+1 {
 				t.Errorf("%s has not stayed on the socket: got %v", stays, r)
 			}
 		}
 		// The spare lags, so it cannot serve a read that needs its filter.
-		if r := s.call(about("eth_getFilterLogs", 0)); r.isServed() || spare.calls.Load() != 4 {
+		if r := s.call(about("eth_getFilterLogs", 0)); r.isServed() || spare.calls.Load() != 3 {
 			t.Errorf("the logs of a filter: got %v", r)
 		}
 	})
@@ -154,6 +155,16 @@ func TestPostsOfASocket(t *testing.T) {
 			t.Errorf("got %d logs in %v", r.logs(), r)
 		}
 	})
+	run(t, "transaction just before a close", 1, func(t *testing.T, b *bench) {
+		s, _ := b.socketAtSpare()
+		b.wantServed(s.call(about(getBalance, 0)))
+		s.send(about(sendRaw, 0))
+		s.Close()
+		pause(5 * sec)
+		if got := len(b.first.received(sendRaw)); got != 1 {
+			t.Errorf("the serving upstream got %d transactions", got)
+		}
+	})
 	run(t, "error without an id", 1, func(t *testing.T, b *bench) {
 		s, _ := b.socketAtSpare()
 		b.first.fail(failure{status: 400, code: -32600, message: "no", whole: true}, getBalance)
@@ -170,8 +181,8 @@ func TestPostsOfASocketObeyItsCaller(t *testing.T) {
 		first.refuses.Store(true)
 		b.Cluster = e2e.Start(t, 1, fmt.Sprintf(`proxy: {unknown_callers: refuse}
 providers: {api: {preset: alchemy-payg, upstream: %q, order: [default], accounts: {default: {%s}, %s}}}
-callers: {app: {tokens: [{value: %s}], deny: {api: [{rpc: eth_gasPrice}]}, budgets: {api: {day: {limit: 70, per: day}}}}}
-plans: {daily: {windows: {day: {limit: 100k, per: day}}}}`, b.first.url, keys, account("spare", "daily", b.spare), token))
+callers: {app: {tokens: [{sha256: "%x"}], deny: {api: [{rpc: eth_gasPrice}]}, budgets: {api: {day: {limit: 70, per: day}}}}}
+plans: {daily: {windows: {day: {limit: 100k, per: day}}}}`, b.first.url, keys, account("spare", "daily", b.spare), sha256.Sum256([]byte(token))))
 		dialer := websocket.Dialer{NetDialContext: b.Client.Transport.DialContext, Subprotocols: []string{"rpc", token}}
 		conn, _, err := dialer.Dial("ws"+strings.TrimPrefix(b.URL(0), "http")+"/api", nil)
 		rig.Must(t, err)
@@ -214,7 +225,7 @@ func TestHeadOnASocketPrecedesReadsAtOtherNodes(t *testing.T) {
 			pause(2 * sec)
 			pushed := b.spare.head()
 			s.call(`{"jsonrpc":"2.0","method":"test_subscribeToOneHead"}`)
-			r := response{Answer: b.Client.Send(http.MethodPost, b.URL(2)+"/api", about(getBalance, i))}
+			r := response{Answer: b.Client.Send(http.MethodPost, b.URL(2)+"/api", about("test_uncachedRead", i))}
 			if !r.isServed() || number(string(r.results()[0])) < pushed {
 				t.Errorf("after block %#x: got %v", pushed, r)
 			}

@@ -11,8 +11,8 @@ import (
 	"apiproxy.internal/dataplane/internal/sys/memlimit"
 )
 
-// A socket keeps its upstream when another one takes over the chain; see package serving. Its reads are then served
-// as POSTs (socketpost.go), and the responses to those that were already sent are held.
+// A socket keeps its upstream when another one takes over the chain; see package serving. Its calls are then served
+// as POSTs (socketpost.go), and the responses to reads that were already sent are held.
 
 // maxAside bounds a socket's POSTs and held responses. Further messages wait for their turn.
 const maxAside = 256

@@ -26,7 +26,7 @@ func (x *Checker) RouteMessage(s *upstream.Server, await Await) Route {
 	x.AvoidWrongChains()
 	reads, needsSocket := classify(x.in.Request.Body)
 	switch {
-	case x.Network == nil, !reads:
+	case x.Network == nil, !reads && (needsSocket || x.IsServing(s)): // A stalled upstream would keep a transaction to itself.
 		return Unordered
 	case x.IsServing(s) && x.IsReady(s), !x.awaitOrder(await):
 		return OnSocket
