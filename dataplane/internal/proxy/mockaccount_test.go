@@ -221,7 +221,7 @@ func (b *failoverBench) nextStep(r *mockRequest) mockStep {
 		case a.head == 0:
 			return plainStatus(404)
 		case r.calls[0].Method == "eth_getBlockByNumber":
-			return slowly(a.checkTakes.Seconds(), resultIs(newestBlock(a.head)))
+			return slowly(a.checkTakes.Seconds(), resultIs(newestBlock(a.head, b.tip())))
 		}
 		return slowly(a.checkTakes.Seconds(), succeeds)
 	}
@@ -249,7 +249,16 @@ func isReport(body string) bool {
 	return strings.Contains(body, `"eth_getBlockByNumber","params":["latest",false]`)
 }
 
-// newestBlock has no timestamp, so only its number compares it.
-func newestBlock(number uint64) string {
-	return fmt.Sprintf(`{"number":"%#x","hash":"0x%064x","parentHash":"0x%064x"}`, number, number, number-1)
+// newestBlock is the head of an upstream on Ethereum, where the slot of block tip has just begun.
+func newestBlock(number, tip uint64) string {
+	const form = `{"number":"%#x","hash":"0x%064x","parentHash":"0x%064x","timestamp":"%#x"}`
+	return fmt.Sprintf(form, number, number, number-1, time.Now().Unix()-12*int64(tip-number))
+}
+
+// tip is the newest block of the chain.
+func (b *failoverBench) tip() (number uint64) {
+	for _, a := range b.accounts {
+		number = max(number, a.head)
+	}
+	return number
 }
