@@ -181,7 +181,7 @@ func TestOperatorLearnsOfFailures(t *testing.T) {
 		b := newFailoverBench(t, situation{provider: asRPC + mayQueue})
 		outOfQuota("main", time.Second)(b)
 		b.set("spare", plainStatus(401))
-		b.check(t, b.send(rpcBody(getBalance)), "spare main", "200 main", 1)
+		b.check(t, b.send("GET /x"), "spare main", "200 main", 1)
 		if counted := b.snap.Plans[0].Metrics.Stats().Total.Attempts; counted != 2 {
 			t.Errorf("%d attempts are counted", counted)
 		}

@@ -117,7 +117,7 @@ func TestCompressionThatTheNodeHasNotAskedForPasses(t *testing.T) {
 	}
 	all := map[string]situation{
 		"a REST response":         {},
-		"the response to a write": {provider: asRPC, request: rpcBody(otherWrite)},
+		"the response to a write": {provider: asRPC, request: rpcBody("wallet_lock []")},
 	}
 	for name, s := range all {
 		s.accounts, s.fields, s.main = "main:bare", []string{"Accept-Encoding: gzip"}, inTurn(func(r *mockRequest) { r.reply(200, packed, jsonType, gzipCoding) })

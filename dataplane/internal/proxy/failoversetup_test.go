@@ -29,6 +29,9 @@ func outOfQuota(account string, d time.Duration) preparation {
 	return func(b *failoverBench) {
 		now := b.proxy.Clock()
 		b.state.Closures().Get("window/api/"+account+"/second").Close(now, now+int64(d), "a test")
+		b.mu.Lock()
+		defer b.mu.Unlock()
+		b.accounts[account].refusesUntil = time.Now().Add(d)
 	}
 }
 

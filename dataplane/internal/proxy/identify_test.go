@@ -213,7 +213,7 @@ func TestPartsAndHedgesKeepTheirCaller(t *testing.T) {
 			return c
 		}
 		sent := func(t *testing.T, q *queueBench, want int) {
-			if all := q.sent(); len(all) != want || showsToken(fmt.Sprint(all)) {
+			if all := q.sent(); q.callsSentTo("") != want || showsToken(fmt.Sprint(all)) {
 				t.Errorf("the provider got %v, want %d requests without a token", all, want)
 			}
 		}

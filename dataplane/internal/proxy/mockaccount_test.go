@@ -20,8 +20,13 @@ type mockAccount struct {
 	head         uint64     // 0 = requests for the head fail
 	chainID      uint64
 	checkTakes   time.Duration // the latency of eth_chainId and eth_blockNumber
+	refusesUntil time.Time     // It throttles requests until then.
 	connectTakes time.Duration
 	dialError    error
+}
+
+func (a *mockAccount) refusal() mockStep {
+	return wholeError(429, -32000, "throttled", fmt.Sprint("Retry-After: ", int(time.Until(a.refusesUntil).Seconds())))
 }
 
 // mockStep responds to one request.
@@ -218,6 +223,8 @@ func (b *failoverBench) nextStep(r *mockRequest) mockStep {
 		switch {
 		case r.calls[0].Method == "eth_chainId":
 			return slowly(a.checkTakes.Seconds(), resultIs(fmt.Sprintf(`"%#x"`, a.chainID)))
+		case time.Now().Before(a.refusesUntil):
+			return a.refusal()
 		case a.head == 0:
 			return plainStatus(404)
 		case r.calls[0].Method == "eth_getBlockByNumber":
@@ -226,6 +233,9 @@ func (b *failoverBench) nextStep(r *mockRequest) mockStep {
 		return slowly(a.checkTakes.Seconds(), succeeds)
 	}
 	b.received = append(b.received, r)
+	if time.Now().Before(a.refusesUntil) {
+		return a.refusal()
+	}
 	if len(a.steps) == 0 {
 		return succeeds
 	}
@@ -261,4 +271,15 @@ func (b *failoverBench) tip() (number uint64) {
 		number = max(number, a.head)
 	}
 	return number
+}
+
+// checkReply is the response of an upstream on Ethereum to the node's own checks. It is empty for other requests.
+func checkReply(request string) string {
+	switch {
+	case strings.Contains(request, "eth_chainId"):
+		return rpcReply(`"result":"0x1"`)
+	case isReport(request):
+		return rpcReply(`"result":` + newestBlock(1000, 1000))
+	}
+	return ""
 }

@@ -8,15 +8,17 @@ import (
 	"time"
 
 	"apiproxy.internal/dataplane/internal/chain"
+	"apiproxy.internal/dataplane/internal/codec/jsonrpc"
 	"apiproxy.internal/shared/explain"
 )
 
 // backend is what one of two upstreams responds with.
 type backend struct {
 	down    bool
-	seconds float64
 	results map[string]string // by method
 }
+
+func (b *backend) head() uint64 { return jsonrpc.Quantity([]byte(b.results["eth_blockNumber"])) }
 
 // spareBench has a main account and a spare with an upstream of its own.
 type spareBench struct {
@@ -38,16 +40,15 @@ plans: {p: {windows: {day: {limit: 1M, per: day}}}}`)}
 			at = b.spare
 		}
 		response := errorReply
+		if !at.down && isReport(request) {
+			response = rpcReply(`"result":` + newestBlock(at.head(), max(b.main.head(), b.spare.head())))
+		}
 		for method, result := range at.results {
 			if !at.down && strings.Contains(request, `"`+method+`"`) {
 				response = rpcReply(`"result":` + result)
 			}
 		}
 		b.backends.Unlock()
-		select {
-		case <-time.After(time.Duration(at.seconds * float64(time.Second))):
-		case <-t.Context().Done():
-		}
 		return response
 	})
 	return b
@@ -127,33 +128,4 @@ func TestSpareNeverMakesAResultFinal(t *testing.T) {
 		time.Sleep(time.Hour) // virtual
 		b.post(old).want(t, 200, 0, "main", "hit")
 	})
-}
-
-func TestHedgeWinsOnlyWithTheBlocks(t *testing.T) {
-	logs := call("1", logsTo(1000))
-	for name, tc := range map[string]struct {
-		height, body string // no height: the spare has not named one
-		seconds      float64
-		text         string
-	}{
-		"logs, height unknown":  {"", logs, 5, "main"},
-		"logs, lagging":         {`"0x3e3"`, logs, 5, "main"},
-		"logs, at the head":     {`"0x3e8"`, logs, 1, "[]"},
-		"state, height unknown": {"", balanceOf("0x1"), 5, "main"},
-		"state, lagging":        {`"0x3e3"`, balanceOf("0x1"), 5, "main"},
-		"state, at the head":    {`"0x3e8"`, balanceOf("0x1"), 1, "spare"},
-		"state by number":       {"", call("1", `eth_getBalance ["0x1","0x3e8"]`), 1, "spare"},
-	} {
-		inBubble(t, name, func(t *testing.T) {
-			b := newSpareBench(t, "hedge: {after: 1s}")
-			b.post(call("1", "eth_blockNumber")).want(t, 200, 0)
-			if tc.height != "" {
-				b.change(func() { b.main.down, b.spare.results["eth_blockNumber"] = true, tc.height })
-				time.Sleep(2 * time.Second) // virtual
-				b.post(call("1", "eth_blockNumber")).want(t, 200, 0, tc.height)
-			}
-			b.change(func() { b.main.down, b.main.seconds = false, 5 })
-			b.post(tc.body).want(t, 200, tc.seconds, tc.text)
-		})
-	}
 }

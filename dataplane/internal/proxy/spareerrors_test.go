@@ -157,7 +157,7 @@ func TestOverflowToASpareThatLacksAFeature(t *testing.T) {
 			}),
 		},
 	}
-	playSituations(t, with(all, asRPC+mayQueue, outOfQuota("main", time.Second)))
+	playSituations(t, with(all, asRPC+mayQueue, inOrder(headIsKnown, outOfQuota("main", time.Second))))
 }
 
 func TestMissingMethodStandsOnlyIfNobodyElseCanServe(t *testing.T) {
@@ -167,7 +167,7 @@ func TestMissingMethodStandsOnlyIfNobodyElseCanServe(t *testing.T) {
 		"the first account is spent":  {request: rpcBody(ethCall), main: inTurn(isSpent), spare: unknown, tried: "main spare", got: "200 spare: unknown"},
 		"a batch keeps other results": {request: reads, main: inTurn(isSpent), spare: oneUnknown, tried: "main spare", got: "200 spare, spare: unknown"},
 		"a retry can serve the batch": {
-			provider: oneRetry, request: reads, main: inTurn(isDown, succeeds), spare: oneUnknown, tried: "main spare main",
+			provider: "retry: {times: 2, delay: 1ms}, ", request: reads, main: inTurn(isDown, isDown, succeeds), spare: oneUnknown, tried: "main main spare main",
 			got: "200 main, main",
 		},
 		"another spare has it": {

@@ -146,7 +146,7 @@ func TestOversizedBatchGoesToTheAccountThatCanPay(t *testing.T) {
 				if !strings.Contains(request, "127.0.0.1:2") {
 					return reply("429 Too Many Requests", row.refusal, jsonType, "Retry-After: 60")
 				}
-				return b.serve(bodyOf(request), n)
+				return b.serveChain(request, n)
 			})
 			if row.known {
 				b.wantWhole(t, batchOf(many(2, `eth_getTransactionReceipt ["0xf%x"]`)), 0)
@@ -155,11 +155,13 @@ func TestOversizedBatchGoesToTheAccountThatCanPay(t *testing.T) {
 			if _, served := c.codes(t); served != 180 || b.throttled != 0 || strings.Contains(c.fields, "Retry-After") {
 				t.Errorf("%d calls are served and %d throttled, with the fields %s", served, b.throttled, c.fields)
 			}
+			time.Sleep(time.Minute) // virtual; the node's own requests end
 		})
 	}
 }
 
-// A refusal without ids would cost the write, because it must not be sent again.
+// A refusal without ids would cost the write, because it must not be sent again. While the spare serves,
+// reports try the spent account.
 func TestBatchWithAWriteIsNoTrialBesideASpare(t *testing.T) {
 	const spent = `{"jsonrpc":"2.0","id":null,"error":{"code":429,"message":"Monthly capacity limit exceeded"}}`
 	for name, row := range map[string]struct {
@@ -169,8 +171,8 @@ func TestBatchWithAWriteIsNoTrialBesideASpare(t *testing.T) {
 	}{
 		"a batch with a write":    {batchOf(many(1, someWrite), []string{readLatest}), false, 0},
 		"one that is split":       {batchOf(many(1, someWrite), many(160, someReceipt)), false, 0},
-		"a batch of reads":        {batchOf(many(2, someReceipt)), false, 1},
-		"a single write":          {call("1", many(1, someWrite)[0]), false, 1},
+		"a batch of reads":        {batchOf(many(2, someReceipt)), false, 0},
+		"a single write":          {call("1", many(1, someWrite)[0]), false, 0},
 		"the spare is spent, too": {batchOf(many(1, someWrite), []string{readLatest}), true, 1},
 	} {
 		inBubble(t, name, func(t *testing.T) {
@@ -180,6 +182,8 @@ func TestBatchWithAWriteIsNoTrialBesideASpare(t *testing.T) {
 				switch {
 				case strings.Contains(body, "eth_chainId"):
 					return reply("200 OK", `{"jsonrpc":"2.0","id":1,"result":"0x1"}`, jsonType)
+				case !row.spareIsSpent && !strings.Contains(request, "127.0.0.1:2") && isReport(body):
+					return checkReply(body)
 				case !row.spareIsSpent && !strings.Contains(request, "127.0.0.1:2"):
 					return b.serve(body, n)
 				case body[0] != '[':
@@ -189,10 +193,10 @@ func TestBatchWithAWriteIsNoTrialBesideASpare(t *testing.T) {
 			})
 			<-b.postCalls(call("1", readLatest)).done
 			time.Sleep(time.Minute) // virtual
-			before := b.timesSent("127.0.0.1:2")
+			before := b.callsSentTo("127.0.0.1:2")
 			c := b.postCalls(row.body)
 			<-c.done
-			if trials := b.timesSent("127.0.0.1:2") - before; trials != row.trials {
+			if trials := b.callsSentTo("127.0.0.1:2") - before; trials != row.trials {
 				t.Errorf("the spent account got %d requests, want %d", trials, row.trials)
 			}
 			if refused := strings.Contains(c.body, `"error"`); refused != row.spareIsSpent {
@@ -219,11 +223,11 @@ func TestOversizedBatchAfterARefusal(t *testing.T) {
 			case strings.Contains(request, "eth_chainId"):
 				return reply("200 OK", `{"jsonrpc":"2.0","id":1,"result":"0x1"}`, jsonType)
 			case strings.Contains(request, "127.0.0.1:2"):
-				return b.serve(bodyOf(request), n)
+				return b.serveChain(request, n)
 			}
 			return reply("429 Too Many Requests", `{"error":{"code":429,"message":"Monthly capacity limit exceeded"}}`, jsonType)
 		})
-		b.wantWhole(t, batchOf(many(150, `eth_getTransactionReceipt ["0xf%x"]`)), 0)
+		b.wantWhole(t, batchOf(many(150, `eth_getTransactionReceipt ["0xf%x"]`)), 0.07) // The report takes quota.
 		queued := b.postCalls(batchOf(many(74, `eth_getTransactionReceipt ["0xe%x"]`)))
 		time.Sleep(time.Millisecond) // virtual
 		c := b.postCalls(batchOf(many(20, someLogs), many(180, someReceipt)))
@@ -303,4 +307,21 @@ func TestPresetsRecogniseAThrottleWithoutAnID(t *testing.T) {
 			}
 		})
 	}
+}
+
+// callsSentTo counts the requests at a host, apart from the node's own checks.
+func (q *queueBench) callsSentTo(host string) (n int) {
+	for _, request := range q.sent() {
+		if strings.Contains(request.text, host) && checkReply(request.text) == "" && !strings.Contains(request.text, "eth_blockNumber") {
+			n++
+		}
+	}
+	return n
+}
+
+func (b *bucketBench) serveChain(request string, n int) string {
+	if isReport(request) {
+		return checkReply(request)
+	}
+	return b.serve(bodyOf(request), n)
 }

@@ -9,7 +9,7 @@ import (
 	"apiproxy.internal/shared/explain"
 )
 
-func TestStalledUpstreamServesOnlyIfSpareFails(t *testing.T) {
+func TestStalledUpstreamServesNoOlderState(t *testing.T) {
 	inBubble(t, "", func(t *testing.T) {
 		b := newSpareBench(t, "jsonrpc: {chain: evm}")
 		for second := range 100 {
@@ -26,6 +26,6 @@ func TestStalledUpstreamServesOnlyIfSpareFails(t *testing.T) {
 		}
 		b.post(balanceOf("0x1")).want(t, 200, 0, "spare")
 		b.change(func() { b.spare.down = true })
-		b.post(balanceOf("0x2")).want(t, 200, 0, "main")
+		b.post(balanceOf("0x2")).want(t, 503, 0)
 	})
 }

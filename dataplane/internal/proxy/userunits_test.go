@@ -117,6 +117,9 @@ func TestUserPaysOnceForCallsThatAreSentAgain(t *testing.T) {
   accounts: {a: {plan: p}, b: {plan: p, upstream: "http://127.0.0.1:2"}}`,
 			"plans: {p: {windows: {day: {limit: 1000, per: day}}, signals: [{json: {at: error.message, has: internal}, means: failure}]}}")
 		q.script(func(request string, _ int) string {
+			if check := checkReply(request); check != "" {
+				return check
+			}
 			body := echoRPC(bodyOf(request))
 			if strings.Contains(request, `"id":1000`) && strings.Contains(request, `"id":1001`) {
 				body = `[{"jsonrpc":"2.0","id":1000,"result":"0x1"},{"jsonrpc":"2.0","id":1001,"error":{"code":-32603,"message":"internal error"}}]`
