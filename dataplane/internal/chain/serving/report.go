@@ -135,10 +135,10 @@ func (s *State) accept(now int64, u *upstream, got Report) {
 	}
 }
 
-// HasHead reports whether any upstream's last report has a block.
+// HasHead reports whether any upstream has named a block.
 func (s *State) HasHead() bool {
 	for _, u := range s.known {
-		if u.report.Height != 0 {
+		if u.height != 0 {
 			return true
 		}
 	}
