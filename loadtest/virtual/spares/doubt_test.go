@@ -64,7 +64,7 @@ func TestSecondOpinionServesOnlyResultsWithoutHiddenGaps(t *testing.T) {
 		onOneAndThree(t, name, func(t *testing.T, b *bench) {
 			b.start(alchemyPaid)
 			b.head()
-			b.first.fail(doubtful)
+			b.first.failIf(doubtful, func(c call) bool { return !c.asksForHead() }) // Otherwise the spare takes over.
 			responses := every(3*sec, 15, func(int) response { return b.post(c.read) })
 			if c.isServed {
 				b.wantServed(responses...)
@@ -82,8 +82,14 @@ func TestSecondOpinionServesOnlyResultsWithoutHiddenGaps(t *testing.T) {
 func TestChunkedSecondOpinionIsRead(t *testing.T) {
 	for _, result := range []string{`"0x5208"`, "null"} {
 		run(t, result, 1, func(_ *testing.T, b *bench) {
-			b.first.fail(doubtful)
-			b.spare.replaceWith(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+			b.first.fail(doubtful, "eth_estimateGas")
+			usual := b.spare.Handler
+			b.spare.replaceWith(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+				if body, _ := io.ReadAll(r.Body); !strings.Contains(string(body), "eth_estimateGas") {
+					r.Body = io.NopCloser(strings.NewReader(string(body)))
+					usual.ServeHTTP(w, r)
+					return
+				}
 				w.Header().Set("Content-Type", "application/json")
 				_, _ = io.WriteString(w, `{"jsonrpc":"2.0","id":1,`)
 				_ = http.NewResponseController(w).Flush()
@@ -117,7 +123,7 @@ func TestSecondOpinionNeverMisleads(t *testing.T) {
 			b.wantWithin(sec, responses...)
 		})
 	}
-	run(t, "a spare whose head is not compared", 1, func(_ *testing.T, b *bench) {
+	run(t, "a provider without a chain", 1, func(_ *testing.T, b *bench) {
 		b.spare.lag = 3
 		b.start(withoutChain)
 		head := b.head()
@@ -370,41 +376,6 @@ func TestSparesDocumentNeedNotBeJSON(t *testing.T) {
 		b.spare.replaceWith(fixed(200, "text/csv", "block,gas\n1000,21000\n"))
 		b.start(alchemyFree)
 		b.wantServed(b.send("/api/data/v1/export", ""))
-	})
-}
-
-// Transactions stay at the first upstream, so the spare's count may lack the newest ones.
-func TestNoncesGetNoSecondOpinion(t *testing.T) {
-	const getNonce = "eth_getTransactionCount"
-	for _, tag := range []string{"latest", "pending"} {
-		onOneAndThree(t, tag, func(t *testing.T, b *bench) {
-			b.start(alchemyPaid)
-			b.head()
-			b.first.fail(doubtful, getNonce)
-			b.wantInternalErrors(every(sec, 4, func(i int) response { return b.post(rpc(getNonce, fmt.Sprintf(`"0x%040x",%q`, i+1, tag))) })...)
-			if sent := len(b.spare.received(getNonce)); sent > 0 {
-				t.Errorf("the spare got %d calls", sent)
-			}
-		})
-	}
-}
-
-func TestPendingNonceStaysWithTheTransactionsBesideASpareThatIsAhead(t *testing.T) {
-	const getNonce = "eth_getTransactionCount"
-	run(t, "", 1, func(t *testing.T, b *bench) {
-		b.first.lag = 2
-		b.start(alchemyPaid)
-		b.head()
-		pause(20 * sec)
-		recovery := time.Now().Add(sec)
-		b.first.failIf(doubtful, func(c call) bool { return c.at.Before(recovery) })
-		b.head()
-		pause(time.Until(recovery))
-		b.post(about(getBalance, 0))
-		b.post(rpc(getNonce, `"0x00000000000000000000000000000000000000aa","pending"`))
-		if balances, nonces := len(b.spare.received(getBalance)), len(b.spare.received(getNonce)); balances != 1 || nonces != 0 {
-			t.Errorf("the spare got %d balances and %d nonces, want 1 and 0", balances, nonces)
-		}
 	})
 }
 

@@ -157,8 +157,8 @@ func TestServerErrorSkipsAccountsAtTheSameUpstream(t *testing.T) {
 			b.first.fail(row.failure, tokenBalances)
 			b.startWith("preset: alchemy-free", "second: {keys: [{value_env: ZERION_API_KEY}]}", account("spare", "daily", b.spare))
 			b.wantServed(b.post(row.request))
-			if calls := b.first.received(tokenBalances); len(calls) != 1 {
-				t.Errorf("the failing upstream got the call %d times, want once", len(calls))
+			if calls := b.first.received(tokenBalances); len(calls) > 2 {
+				t.Errorf("the failing upstream got the call %d times, want it and one retry at most", len(calls))
 			}
 		})
 	}

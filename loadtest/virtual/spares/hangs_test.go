@@ -124,15 +124,15 @@ func TestReadsWaitForTheHeadOfADistantUpstreamThatLags(t *testing.T) {
 func TestPatientReadsReturnToASlowUpstream(t *testing.T) {
 	run(t, "from the spare", 1, func(t *testing.T, b *bench) {
 		b.first.takes(7 * sec)
-		b.start(alchemyFree)
+		b.start(zerion)
 		job := func(from, n int) []response {
-			return every(3*sec, n, func(i int) response { return b.waiting(patient).balance(from + i) })
+			return every(3*sec, n, func(i int) response { return b.waiting(patient).portfolio(from + i) })
 		}
-		every(sec, 12, b.waiting(5*sec).balance)
+		every(sec, 12, b.waiting(5*sec).portfolio)
 		job(100, 10)
-		before := len(b.spare.received(getBalance))
+		before := len(b.spare.received())
 		b.wantServed(job(200, 10)...)
-		if n := len(b.spare.received(getBalance)) - before; n > 0 {
+		if n := len(b.spare.received()) - before; n > 0 {
 			t.Errorf("the spare still got %d reads", n)
 		}
 	})
@@ -190,9 +190,14 @@ func TestLateSuccessesCountBesideABrokenSpare(t *testing.T) {
 func TestAdviceForAnUpstreamThatIsSlowerThanItsCallersWait(t *testing.T) {
 	run(t, "the status gives it", 1, func(_ *testing.T, b *bench) {
 		b.first.takes(7 * sec)
-		b.start(alchemyFree)
-		every(sec, 60, b.waiting(5*sec).balance)
+		b.start(zerion)
+		every(sec, 60, b.waiting(5*sec).portfolio)
 		b.wantRemedy("Lower timeout.read")
+	})
+	run(t, "a chain's spare takes over without it", 1, func(_ *testing.T, b *bench) {
+		b.first.takes(7 * sec)
+		b.start(alchemyFree)
+		b.wantServed(every(sec, 60, b.waiting(5*sec).balance)[5:]...)
 	})
 	run(t, "it helps", 1, func(_ *testing.T, b *bench) {
 		b.first.takes(7 * sec)

@@ -161,22 +161,23 @@ func TestStatusNamesASpareThatReadsHaveWaitedFor(t *testing.T) {
 	})
 }
 
-func TestTransactionOfEthersPassesALaggingSpare(t *testing.T) {
+func TestOnlyATransactionWithoutReadsPassesALaggingSpare(t *testing.T) {
 	onOneAndThree(t, "", func(t *testing.T, b *bench) {
 		b.spare.lag = 2
 		b.start("preset: alchemy-free")
-		head := b.head()
+		b.head()
 		b.first.fail(monthSpent)
 		time.Sleep(3 * time.Second) // virtual; the cached head expires
 		r := b.post(batch(rpc(blockNumber, ""), about(sendRaw, 0), rpc("eth_chainId", "")))
-		if !r.isServed() || number(string(r.results()[0])) != head || r.Header.Get("X-Degraded") != "cache" || len(b.spare.received(sendRaw)) != 1 {
-			t.Errorf("got %v, want block %#x as a degraded result, and one transaction at the spare", r, head)
+		if (r.Status != 429 && r.Status != 503) || len(b.spare.received(sendRaw)) != 0 {
+			t.Errorf("got %v, want an error that callers retry, and no transaction at the spare", r)
 		}
+		b.wantServed(b.post(about(sendRaw, 0)))
 	})
 }
 
-func TestReadsFollowASpareOnlyIfItsLeadIsPlausible(t *testing.T) {
-	for lead, isFollowed := range map[int64]bool{1: true, 50: false} {
+func TestReadsKeepUpWithASpareThatIsAhead(t *testing.T) {
+	for _, lead := range []int64{1, 50} { // The timestamp of the second shows that it is false.
 		onOneAndThree(t, fmt.Sprint(lead), func(t *testing.T, b *bench) {
 			b.spare.lag = -lead
 			b.start("preset: alchemy-free")
@@ -187,7 +188,7 @@ func TestReadsFollowASpareOnlyIfItsLeadIsPlausible(t *testing.T) {
 			for i := range 6 {
 				time.Sleep(time.Second) // virtual
 				r := b.post(about(getBalance, i))
-				if !r.isServed() || (number(string(r.results()[0])) >= head) != isFollowed {
+				if !r.isServed() || number(string(r.results()[0])) < head || head > b.first.head()+1 {
 					t.Errorf("read %d after block %#x: got %v", i, head, r)
 				}
 			}
@@ -216,13 +217,15 @@ func TestSparesOwnReceiptsCauseNoHeadChecks(t *testing.T) {
 		b.setBlockTime(250 * time.Millisecond)
 		b.start("preset: alchemy-free")
 		b.spendMonth()
+		b.wantServed(every(sec, 3, b.waiting(patient).balance)...) // Each node learns that the spare has the floor.
+		before := len(b.spare.received(blockNumber, getBlock))
 		b.wantServed(every(125*time.Millisecond, 96, func(i int) response {
 			if i%4 == 0 {
 				return b.post(about(getReceipt, i))
 			}
 			return b.post(about(getBalance, i))
 		})...)
-		if checks := len(b.spare.received(blockNumber, getBlock)); checks > 0 {
+		if checks := len(b.spare.received(blockNumber, getBlock)) - before; checks > 0 {
 			t.Errorf("the spare's head was requested %d times", checks)
 		}
 	})

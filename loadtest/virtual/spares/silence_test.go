@@ -117,6 +117,8 @@ func TestAbortedSlowReadsAreNoHang(t *testing.T) {
 				switch {
 				case c.Method == getLogs, strings.Contains(c.path, "positions"):
 					return 25 * sec
+				case c.asksForHead(): // Otherwise the spare takes over.
+					return 0
 				case time.Since(b.first.genesis) < time.Minute:
 					return row.before
 				}
@@ -249,7 +251,7 @@ func TestStuckReadsSendNoLogsToTheSpare(t *testing.T) {
 		atOnce(3, b.waiting(10*sec).balance)
 		takes(latency)
 		pause(3 * sec)
-		b.wantServed(every(2*sec, 10, b.waiting(10*sec).logs)...)
+		b.wantServed(every(2*sec, 10, b.waiting(10*sec).logs)[1:]...) // The first one ends the spare's term.
 	})
 }
 

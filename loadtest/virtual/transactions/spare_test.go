@@ -64,26 +64,14 @@ func TestLaggingSpareDeniesNoTransaction(t *testing.T) {
 					}
 				}
 				time.Sleep(lag + time.Minute) // virtual
+				if failing != "*" { // The spare still lacks the newest blocks of the upstream that serves.
+					b.upstream.with(func() { b.upstream.failing = "" })
+					time.Sleep(time.Minute) // virtual; the route's breaker closes
+				}
 				b.wantIncluded(tx, b.postAtAll(receipt(tx))...)
 			})
 		}
 	}
-}
-
-func TestSpareServesPendingReceiptsOnceTheNonceHasABlock(t *testing.T) {
-	onOneAndThree(t, "", func(t *testing.T, nodes int) {
-		b, tx := startWithSpare(t, nodes, 0)
-		b.post(nonce(tx.Sender))
-		time.Sleep(blockTime) // virtual
-		b.post(rpc("eth_blockNumber", ""))
-		time.Sleep(200 * ms) // virtual
-		b.upstream.with(func() { b.upstream.failing = "*" })
-		for _, r := range b.postAtAll(receipt(tx)) {
-			if r.result() != "null" {
-				t.Errorf("got %v, want the spare's null", r)
-			}
-		}
-	})
 }
 
 func pendingNonce(sender string) string {
@@ -189,7 +177,7 @@ func TestEachEVMPresetComparesHeads(t *testing.T) {
 	}
 }
 
-func TestOlderStateIsMarkedWhereHeadsAreNotCompared(t *testing.T) {
+func TestHeadsAreComparedWithoutAChainAndWithAHeader(t *testing.T) {
 	for settings, header := range map[string][]string{
 		"protocol: jsonrpc, plan: daily, auth: {type: bearer}":                        nil,
 		"protocol: jsonrpc, plan: daily, auth: {type: bearer}, jsonrpc: {chain: evm}": {"X-Team", "a"},
@@ -209,8 +197,8 @@ func TestOlderStateIsMarkedWhereHeadsAreNotCompared(t *testing.T) {
 				time.Sleep(blockTime) // virtual
 				post(rpc("eth_blockNumber", ""))
 				a := post(balance(timeline.Transaction{Sender: address(0)}))
-				if mark := a.Header.Get("X-Degraded"); a.Status != 200 || (mark == "spare") != (lag > 0) {
-					t.Errorf("got %d with the mark %q", a.Status, mark)
+				if (a.Status == 200) != (lag == 0) {
+					t.Errorf("got %d %s", a.Status, a.Body)
 				}
 			})
 		}

@@ -10,7 +10,8 @@ import (
 
 // need reads what the calls demand of an upstream. A body that cannot be read may have any call.
 func (x *Checker) need() serving.Need {
-	n := serving.Need{Arrived: x.in.Now, Since: x.env.Clock()}
+	now := x.env.Clock() // not the arrival, because the other results of a batch may have come since
+	n := serving.Need{Arrived: now, Since: now}
 	var batch jsonrpc.Batch
 	if x.in.Request.Streamed || batch.Parse(x.in.Request.Body) != nil {
 		n.AtHead = true
