@@ -150,7 +150,9 @@ func TestPatientReadsReturnToASlowUpstream(t *testing.T) {
 func (u *upstream) overload(healthy int64) {
 	var reads atomic.Int64
 	fails := func(n int64) bool { return n > healthy && n%5 == 0 }
-	isRead := func(c call) bool { return c.Method == getBalance || strings.HasSuffix(c.Method, "portfolio") }
+	isRead := func(c call) bool {
+		return c.Method == getBalance || c.asksForHead() || strings.HasSuffix(c.Method, "portfolio")
+	}
 	u.failIf(unavailable, func(c call) bool { return isRead(c) && fails(reads.Add(1)) })
 	u.holds = func(c call) time.Duration {
 		if n := reads.Load(); !isRead(c) || n <= healthy || fails(n) {

@@ -90,9 +90,8 @@ func TestPollFailsOverIfItsRetryWouldBeLate(t *testing.T) {
 		b.first.failIf(later, func(c call) bool { return c.Method == getBlock && c.repeats%4 == 0 })
 		before := len(b.first.received(getBalance))
 		b.watchBalances(time.Minute)
-		if paid := len(b.first.received(getBalance)) - before; paid > 30 || polledHeads(b.spare) == 0 {
+		if paid := len(b.first.received(getBalance)) - before; paid > 50 || polledHeads(b.spare) == 0 { // as without failures
 			t.Errorf("five balances were requested %d times in five blocks, and the spare got %d polls", paid, polledHeads(b.spare))
 		}
 	})
 }
-

@@ -134,6 +134,8 @@ func judgeSpare(t *testing.T, seed int) {
 		r.line.LimitsLogs = s.limitsLogs
 		spare := fakeprovider.New(fakeprovider.Options{})
 		line := &timeline.Timeline{Start: r.line.Start, Latency: s.latency, BlockTime: s.blockTime, Transactions: s.transactions}
+		line.IsEthereum = s.blockTime == 12*time.Second
+		r.line.IsEthereum = line.IsEthereum
 		// The spare refuses nothing, like a plan that is far larger than the traffic.
 		rig.Must(t, errors.Join(spare.Subscribe(false, s.preset), spare.Follow(s.provider, line)))
 		j := &judge{run: r, prices: map[string]timeline.Units{}}
@@ -169,7 +171,7 @@ func (s *spareScenario) check(r *run) (problems []string) {
 		for k, o := range a.parts {
 			lacksBlock := a.status == 200 && mayBeBehind && a.op.parts[k].resource == "" && o.code != -32600
 			switch {
-			case a.op.hasWrite(), s.awaitsBlockOfNonce(r, a, k):
+			case a.op.hasWrite():
 			case !o.served && !lacksBlock && (!s.metHang(r, a) || s.mustAvoidHang(r, a)):
 				problems = append(problems, fmt.Sprintf("spare/failed: %v at %v..%v got %s %s", a.op, a.sent, a.end, a.result(k), a.detail))
 			case o.served && a.op.parts[k].resource != "" && a.sent-o.stamp > s.staleBound():
@@ -178,19 +180,6 @@ func (s *spareScenario) check(r *run) (problems []string) {
 		}
 	}
 	return problems
-}
-
-// awaitsBlockOfNonce reports a receipt that the manual lets fail: its transaction is pending, and a nonce has shown
-// another one as mined in the block that is still the newest. On a chain without slots, no spare can prove that block.
-func (s *spareScenario) awaitsBlockOfNonce(r *run, a *attempt, k int) bool {
-	head, p := r.line.Head(a.end-time.Second-2*s.latency), a.op.parts[k] // The node checks the spare once a second.
-	if a.parts[k].served || p.Route != getReceipt || p.tx.Block <= head || a.end-a.sent < 4*time.Second {
-		return false
-	}
-	return slices.ContainsFunc(slices.Concat(r.attempts...), func(proof *attempt) bool {
-		shown := proof.op.parts[0]
-		return proof.parts[0].showsMined && shown.Route != getReceipt && shown.tx.Block == head && proof.end <= a.sent
-	})
 }
 
 // metHang reports whether the hung upstream got the attempt, or a simultaneous one with an equal call.
