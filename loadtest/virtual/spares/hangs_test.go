@@ -2,6 +2,7 @@ package spares
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -146,8 +147,9 @@ func TestPatientReadsReturnToASlowUpstream(t *testing.T) {
 	})
 }
 
-// overload makes every fifth read fail at once, and the others take 8 s, after the first healthy ones.
-func (u *upstream) overload(healthy int64) {
+// overload makes every fifth read fail at once, and the others take 8 s, after the first healthy ones. Reads are
+// balances, portfolios and these methods.
+func (u *upstream) overload(healthy int64, methods ...string) {
 	var reads atomic.Int64
 	fails := func(n int64) bool { return n > healthy && n%5 == 0 }
 	isRead := func(c call) bool {
