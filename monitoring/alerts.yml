@@ -50,6 +50,13 @@ groups:
         annotations:
           summary: "The circuit breaker for {{ $labels.provider }} is open"
           runbook: monitoring/runbooks/CircuitBreakerOpen.md
+      - alert: UpstreamReplaced
+        expr: max by (provider) (api_proxy_chain_failover) == 1
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "An upstream of {{ $labels.provider }} has failed or is behind, and another one serves"
+          runbook: monitoring/runbooks/UpstreamReplaced.md
       - alert: DegradedAnswers
         expr: sum by (provider, reason) (rate(api_proxy_degraded_responses_total[5m])) > 0
         for: 2m

@@ -97,6 +97,17 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, provider: zerion, reason: upstream_error}
             exp_annotations: {runbook: monitoring/runbooks/DegradedAnswers.md, summary: "Cached responses are being served as a fallback for zerion (upstream_error)"}
+  - name: a spare that replaces a failed upstream, one that is preferred
+    interval: 30s
+    input_series:
+      - {series: 'api_proxy_chain_failover{provider="alchemy", upstream="alchemy/spare", instance="a"}', values: '1x40'}
+      - {series: 'api_proxy_chain_failover{provider="infura", upstream="infura/spare", instance="a"}', values: '0x40'}
+    alert_rule_test:
+      - eval_time: 5m
+        alertname: UpstreamReplaced
+        exp_alerts:
+          - exp_labels: {severity: warning, provider: alchemy}
+            exp_annotations: {runbook: monitoring/runbooks/UpstreamReplaced.md, summary: "An upstream of alchemy has failed or is behind, and another one serves"}
   - name: a limit that is nearly used up, one that is not
     interval: 30s
     input_series:
@@ -549,6 +560,9 @@ tests:
         alertname: CircuitBreakerOpen
         exp_alerts: []
       - eval_time: 15m
+        alertname: UpstreamReplaced
+        exp_alerts: []
+      - eval_time: 15m
         alertname: DegradedAnswers
         exp_alerts: []
       - eval_time: 15m
@@ -654,6 +668,7 @@ tests:
       - {series: 'api_proxy_circuit_breaker_state{provider="zerion", state="open", instance="a"}', values: '0x60'}
       - {series: 'api_proxy_provider_health{provider="zerion", instance="a"}', values: '1x60'}
       - {series: 'api_proxy_degraded_responses_total{provider="zerion", reason="circuit_breaker", instance="a"}', values: '0x60'}
+      - {series: 'api_proxy_chain_failover{provider="alchemy", upstream="alchemy", instance="a"}', values: '0x60'}
       - {series: 'api_proxy_requests_error_total{provider="zerion", error_type="credential_missing", instance="a"}', values: '0x60'}
       - {series: 'api_proxy_requests_error_total{provider="zerion", error_type="overload", instance="a"}', values: '0x60'}
       - {series: 'api_proxy_nats_connected{instance="a"}', values: '1x60'}
@@ -671,6 +686,7 @@ tests:
       - {series: 'api_proxy_latency_avg_ms{provider="zerion", instance="b"}', values: '0x60'}
       - {series: 'api_proxy_circuit_breaker_state{provider="zerion", state="open", instance="b"}', values: '0x60'}
       - {series: 'api_proxy_degraded_responses_total{provider="zerion", reason="circuit_breaker", instance="b"}', values: '0x60'}
+      - {series: 'api_proxy_chain_failover{provider="alchemy", upstream="alchemy", instance="b"}', values: '0x60'}
       - {series: 'api_proxy_requests_error_total{provider="zerion", error_type="credential_missing", instance="b"}', values: '0x60'}
       - {series: 'api_proxy_requests_error_total{provider="zerion", error_type="overload", instance="b"}', values: '0x60'}
       - {series: 'api_proxy_nats_connected{instance="b"}', values: '1x60'}
@@ -710,6 +726,9 @@ tests:
         exp_alerts: []
       - eval_time: 15m
         alertname: CircuitBreakerOpen
+        exp_alerts: []
+      - eval_time: 15m
+        alertname: UpstreamReplaced
         exp_alerts: []
       - eval_time: 15m
         alertname: DegradedAnswers

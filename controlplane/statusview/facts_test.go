@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"apiproxy.internal/shared/status"
+	"apiproxy.internal/shared/wire"
 )
 
 func TestPageNamesStaleResponsesAndDoubtfulSpares(t *testing.T) {
@@ -17,5 +18,15 @@ func TestPageNamesStaleResponsesAndDoubtfulSpares(t *testing.T) {
 		if !strings.Contains(got, want) {
 			t.Errorf("the page lacks %q", want)
 		}
+	}
+}
+
+func TestPageSaysWhichUpstreamServes(t *testing.T) {
+	chain := &status.Chain{Serving: wire.Serving{Upstream: "rpc/spare", Reason: "failed"}}
+	got := plain(render(t, Page{Status: status.Document{
+		Providers: map[string]status.Provider{"rpc": {Outcomes: status.Outcomes{Served: 2}, Chain: chain}},
+	}}))
+	if want := "rpc/spare serves (reason: failed)"; !strings.Contains(got, want) {
+		t.Errorf("the page lacks %q", want)
 	}
 }

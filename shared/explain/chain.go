@@ -35,8 +35,8 @@ func (c *Chain) words() string {
 	if len(c.Stalled) > 0 {
 		parts = append(parts, "the head has stalled at "+strings.Join(c.Stalled, ", "))
 	}
-	if len(c.Ahead) > 0 {
-		parts = append(parts, "reads go to "+strings.Join(c.Ahead, ", "))
+	if c.Serving != "" {
+		parts = append(parts, "reads go to "+c.Serving+" (reason: "+c.Reason+")")
 	}
 	return strings.Join(parts, "; ")
 }

@@ -138,7 +138,9 @@ type Chain struct {
 	Development  bool     `json:"development,omitempty" doc:"True if the upstream has shown itself as a development chain, so only constants are cached."`
 	WrongChain   []string `json:"wrong_chain,omitempty" doc:"Upstreams that are not used because they serve another chain."`
 	Stalled      []string `json:"stalled,omitempty" doc:"Upstreams whose head has stopped under traffic, and has not caught up."`
-	Ahead        []string `json:"ahead,omitempty" doc:"Upstreams that serve reads in place of a stalled one."`
+	Ahead        []string `json:"ahead,omitempty" doc:"The serving upstream, if it is a spare."`
+	Serving      string   `json:"serving,omitempty" doc:"The upstream that gets the reads at the head; absent without a spare."`
+	Reason       string   `json:"reason,omitempty" doc:"Why it serves: first, preferred, or the former upstream has failed or was behind."`
 }
 
 // Account is an account of the provider when the request ended.

@@ -11,7 +11,7 @@ import (
 
 // Each list has the kinds of problems that one incident causes together, the most informative first.
 var (
-	outageKinds   = []string{"breaker_open", "breaker_half_open", "breaker_open_on_nodes", "upstream_unresponsive", "route_failing", "attempts_fail"}
+	outageKinds   = []string{"breaker_open", "breaker_half_open", "breaker_open_on_nodes", "upstream_unresponsive", "upstream_replaced", "route_failing", "attempts_fail"}
 	lostNodeKinds = []string{"node_gone", "share_withheld", "node_silent"}
 )
 

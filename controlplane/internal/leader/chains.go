@@ -2,8 +2,10 @@ package leader
 
 import (
 	"maps"
+	"slices"
 	"time"
 
+	"apiproxy.internal/controlplane/internal/membership"
 	"apiproxy.internal/shared/wire"
 )
 
@@ -34,4 +36,21 @@ func (l *Leader) choosePollers(now time.Time, r *wire.Report) (assigned []wire.P
 		assigned = append(assigned, wire.Poller{Chain: id, You: isPoller})
 	}
 	return assigned
+}
+
+// exchangeTerms remembers which upstream serves each chain, and returns that for a node that starts or rejoins. Nodes
+// repeat a spare's term. A return to the first upstream expires, or each new node would wait for the former one's head.
+func (l *Leader) exchangeTerms(now time.Time, before, r *wire.Report) (news []wire.ChainNews) {
+	maps.DeleteFunc(l.terms, func(_ uint64, n wire.ChainNews) bool { return l.clock(now)-n.Age >= int64(time.Minute) })
+	if r.Epoch != l.epoch || r.Incarnation != before.Incarnation || r.Nonce-before.Nonce > int64(membership.SuspectAfter) {
+		for _, id := range slices.Sorted(maps.Keys(l.terms)) {
+			news = append(news, wire.ChainNews{Chain: id, Term: l.terms[id].Term})
+		}
+	}
+	for _, n := range r.Chains {
+		if known, isKnown := l.terms[n.Chain]; n.Term.Began >= max(known.Term.Began, 1) && (isKnown || len(l.terms) < wire.MaxChains) {
+			l.terms[n.Chain] = wire.ChainNews{Term: n.Term, Age: l.clock(now)}
+		}
+	}
+	return news
 }

@@ -47,3 +47,48 @@ func TestChainsAreRelayedToANodeThatHasJustJoined(t *testing.T) {
 		t.Errorf("b hears %v", got)
 	}
 }
+
+func TestTermsAreToldToANodeThatMayHaveMissedThem(t *testing.T) {
+	spare := wire.ChainNews{Chain: 9, Term: wire.Term{Began: 20, Serving: "api/spare", Former: "api", Reason: "failed"}}
+	older := wire.ChainNews{Chain: 9, Term: wire.Term{Began: 10, Serving: "api"}}
+	for name, c := range map[string]struct {
+		node, incarnation string
+		silence, age      time.Duration
+		want              []wire.ChainNews
+	}{
+		"it starts":           {node: "c", incarnation: "c1", want: []wire.ChainNews{spare}},
+		"it rejoins":          {node: "b", incarnation: "b1", silence: 2 * time.Second, want: []wire.ChainNews{spare}},
+		"it has heard them":   {node: "b", incarnation: "b1"},
+		"nobody repeats them": {node: "c", incarnation: "c1", age: time.Minute},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := lead(t, Restored{})
+			onlyA := func() { s.report("a", "a1", nil) }
+			both := func() { onlyA(); s.report("b", "b1", nil) }
+			s.pass(time.Second, both)
+			s.pass(time.Millisecond, nil)
+			s.report("a", "a1", func(r *wire.Report) { r.Chains = []wire.ChainNews{spare, older, {Chain: 7, Hint: 5}} })
+			s.pass(time.Second+c.age, both)
+			s.pass(c.silence, onlyA)
+			s.pass(time.Millisecond, nil)
+			s.report(c.node, c.incarnation, func(r *wire.Report) { r.Polls = []uint64{9} }) // It gets a response in any case.
+			if got := s.last(c.node).Chains; !reflect.DeepEqual(got, c.want) {
+				t.Errorf("it hears %v, want %v", got, c.want)
+			}
+		})
+	}
+}
+
+func TestRememberedTermsAreBounded(t *testing.T) {
+	s := lead(t, Restored{})
+	for id := range uint64(wire.MaxChains + 10) {
+		s.pass(time.Millisecond, nil)
+		s.report("a", "a1", func(r *wire.Report) {
+			r.Chains = []wire.ChainNews{{Chain: id, Term: wire.Term{Began: 1, Serving: "api/spare"}}}
+		})
+	}
+	s.report("b", "b1", nil)
+	if got := len(s.last("b").Chains); got != wire.MaxChains {
+		t.Errorf("a new node hears %d terms", got)
+	}
+}

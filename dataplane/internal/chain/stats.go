@@ -1,6 +1,11 @@
 package chain
 
-import "slices"
+import (
+	"cmp"
+	"slices"
+
+	"apiproxy.internal/shared/wire"
+)
 
 // Polls counts what this node has requested for itself from a provider.
 type Polls struct {
@@ -20,6 +25,7 @@ type Stats struct {
 	ConfirmedUntil int64
 	// WrongChain names the upstreams that are not used, for any target.
 	WrongChain []string
+	Serving    wire.Serving // empty without a spare, or if no upstream has shown a head
 	Polls
 
 	requests uint64
@@ -29,6 +35,9 @@ func (c *Chain) stats() Stats {
 	s := Stats{Head: c.head.Number, Final: c.final, HeadSince: c.headRoseAt, ConfirmedUntil: never, requests: c.requests}
 	if c.head == c.polledHead() {
 		s.ConfirmedUntil = c.confirmedUntil()
+	}
+	if t, name := c.order.Term(), c.order.Serving(); name != "" && (t.Began != 0 || s.Head != 0 || c.order.HasHead()) {
+		s.Serving = wire.Serving{Upstream: name, Place: slices.Index(c.settings.Upstreams, name) + 1, Reason: cmp.Or(string(t.Reason), "first"), Former: t.Former, Since: t.Began / 1e6}
 	}
 	for _, wrong := range c.wrongChains() {
 		s.WrongChain = append(s.WrongChain, wrong.Upstream)
@@ -70,6 +79,21 @@ func (s *Set) Stats() map[string]Stats {
 		all[provider] = stats
 	}
 	return all
+}
+
+// Serving is about the provider's chain that matters most. Only requests end a term, so idle chains are left out.
+func (s *Set) Serving(now int64, provider string, order func(now int64, all []string, serving string) []string, picksMostLeft bool) (most wire.Serving) {
+	s.each(func(c *Chain) {
+		if own := c.stats().Serving; c.settings.Provider == provider && own.Place != 0 && now-c.requestedAt < 300*second {
+			// A spent upstream fails its reports too, but is not preferred. A move between spares ends no failover.
+			preferred := order(now, c.settings.Upstreams, own.Upstream)[0]
+			if isPlanned := own.Reason == "preferred" && (picksMostLeft || own.Former == preferred); own.Since != 0 && preferred != own.Upstream && !isPlanned {
+				own.Replaces = preferred
+			}
+			most = most.Or(own)
+		}
+	})
+	return most
 }
 
 // send passes a request to the source, and counts its cost.

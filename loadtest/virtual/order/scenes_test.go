@@ -101,7 +101,7 @@ var variants = []variant{
 	{name: "most-left", troubles: "none outage", spares: "behind ahead", settings: withPreset + ", pick: most_left"},
 	{name: "hedges", troubles: "slow hang", spares: "behind ahead", settings: withPreset + ", hedge: {after: 200ms}"},
 	{name: "one-node", troubles: "unreachable", spares: "behind ahead far-behind", needsCluster: true},
-	{name: "restart", troubles: "stall", spares: "level", traffics: "busy light", event: restart},
+	{name: "restart", troubles: "stall", spares: "level", traffics: "busy light", event: restart, needsCluster: true},
 	{name: "cut-off", troubles: "flaky outage", spares: "behind ahead", event: cutOff, needsCluster: true},
 	{name: "stamps-20s-early", troubles: "outage", spares: "behind ahead", skew: -20 * time.Second},
 	{name: "stamps-3s-early", troubles: "outage", spares: "behind ahead", skew: -3 * time.Second},

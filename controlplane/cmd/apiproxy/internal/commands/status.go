@@ -145,7 +145,7 @@ func drawSocketsAndQueues(t *table, all map[string]status.Provider) {
 // drawChains lists the providers whose block chain a node knows of.
 func drawChains(t *table, all map[string]status.Provider) {
 	hasChain := func(p status.Provider) bool { return p.Chain != nil }
-	for _, name := range beginProviders(t, all, hasChain, "PROVIDER", "HEAD", "AGE", "FINALIZED", "POLL REQUESTS", "POLL UNITS") {
+	for _, name := range beginProviders(t, all, hasChain, "PROVIDER", "HEAD", "AGE", "FINALIZED", "POLL REQUESTS", "POLL UNITS", "SERVING", "REASON") {
 		c := all[name].Chain
 		head, known, final := "-", "-", "-"
 		if c.Head != 0 {
@@ -154,7 +154,7 @@ func drawChains(t *table, all map[string]status.Provider) {
 		if c.Finalized != 0 {
 			final = strconv.FormatUint(c.Finalized, 10)
 		}
-		t.row(name, head, known, final, strconv.FormatUint(c.PollRequests, 10), strconv.FormatFloat(c.PollUnits, 'f', -1, 64))
+		t.row(name, head, known, final, strconv.FormatUint(c.PollRequests, 10), strconv.FormatFloat(c.PollUnits, 'f', -1, 64), cmp.Or(c.Serving.Upstream, "-"), cmp.Or(c.Serving.Reason, "-"))
 	}
 }
 
