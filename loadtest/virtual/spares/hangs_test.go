@@ -153,7 +153,7 @@ func (u *upstream) overload(healthy int64, methods ...string) {
 	var reads atomic.Int64
 	fails := func(n int64) bool { return n > healthy && n%5 == 0 }
 	isRead := func(c call) bool {
-		return c.Method == getBalance || c.asksForHead() || strings.HasSuffix(c.Method, "portfolio")
+		return c.Method == getBalance || slices.Contains(methods, c.Method) || strings.HasSuffix(c.Method, "portfolio")
 	}
 	u.failIf(unavailable, func(c call) bool { return isRead(c) && fails(reads.Add(1)) })
 	u.holds = func(c call) time.Duration {
@@ -166,7 +166,7 @@ func (u *upstream) overload(healthy int64, methods ...string) {
 
 func TestLateSuccessesKeepNobodyFromABackup(t *testing.T) {
 	onOneAndThree(t, "a spare", func(_ *testing.T, b *bench) {
-		b.first.overload(0)
+		b.first.overload(0, getBlock, blockNumber)
 		b.start(alchemyFree)
 		b.wantAtLeast(110, every(sec/2, 160, b.waiting(5*sec).balance))
 	})
