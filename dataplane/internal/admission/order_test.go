@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"apiproxy.internal/dataplane/internal/admission"
@@ -48,39 +47,46 @@ func standaloneProvider(t *testing.T, yaml string, clock func() int64) (p *admis
 	if err := state.Apply(doc, 0, func(s *snapshot.Snapshot) { p = &s.Plans[0].Provider }); err != nil {
 		t.Fatal(err)
 	}
-	synctest.Wait() // The periods get their units.
+	time.Sleep(2 * time.Second) // virtual; the periods get their units
 	return p
 }
 
 func TestUpstreamOrder(t *testing.T) {
 	const first, spare = "api", "api/spare"
+	const rejected, spent = -1, -2
 	type row struct {
 		pick          string
-		used          [3]int // by main, spare and sibling; -1 = its key is rejected
+		used          [3]int // by main, spare and sibling
 		serving, want string
 	}
 	parttest.Run(t, map[string]row{
-		"as configured":                {"in_order", [3]int{999, 0, 0}, spare, first},
-		"the first account is spent":   {"in_order", [3]int{1000, 0, 0}, first, spare},
-		"its key is rejected":          {"in_order", [3]int{-1, 0, 0}, first, spare},
-		"only its sibling is left":     {"in_order", [3]int{1000, -1, 0}, spare, first},
-		"no account is left":           {"in_order", [3]int{-1, -1, -1}, spare, first},
+		"as configured":                {"in_order", [3]int{995, 0, 0}, spare, first},
+		"the first account is spent":   {"in_order", [3]int{spent, 0, 0}, first, spare},
+		"its key is rejected":          {"in_order", [3]int{rejected, 0, 0}, first, spare},
+		"only its sibling is left":     {"in_order", [3]int{spent, rejected, 0}, spare, first},
+		"no account is left":           {"in_order", [3]int{rejected, rejected, rejected}, spare, first},
 		"the spare has more":           {"most_left", [3]int{20, 0, 20}, first, spare},
 		"less than a hundredth more":   {"most_left", [3]int{5, 0, 5}, first, first},
 		"a serving spare stays too":    {"most_left", [3]int{0, 5, 0}, spare, spare},
 		"the best account counts":      {"most_left", [3]int{500, 100, 0}, spare, first},
-		"the last units are preferred": {"most_left", [3]int{999, 1000, 1000}, spare, first},
+		"the last units are preferred": {"most_left", [3]int{995, spent, spent}, spare, first},
 	}, func(t *testing.T, row row) {
 		start := time.Now().Add(-time.Hour) // A real clock is never at 0.
 		clock := func() int64 { return int64(time.Since(start)) }
 		p := standaloneProvider(t, fmt.Sprintf(orderDocument, row.pick), clock)
 		for i, used := range row.used {
 			account := p.Accounts[i]
-			if used < 0 {
+			switch used {
+			case rejected:
 				account.Keys[0].Reject(clock())
+			case spent:
+				account.Windows[0].Closure.Close(clock(), clock()+int64(time.Hour), "a test")
 			}
-			if _, d := account.Windows[0].Part.Take(clock(), int64(used)*int64(config.Unit)); !d.OK {
-				t.Fatalf("%s has no quota: %+v", account.Name, d)
+			for range used {
+				if _, d := account.Windows[0].Part.Take(clock(), int64(config.Unit)); !d.OK {
+					t.Fatalf("%s has no quota: %+v", account.Name, d)
+				}
+				time.Sleep(100 * time.Millisecond) // virtual; the node gets further units
 			}
 		}
 		if got := p.UpstreamOrder(clock(), []string{first, spare}, row.serving); len(got) != 2 || got[0] != row.want {
