@@ -86,7 +86,7 @@ func TestUpstreamOrder(t *testing.T) {
 				if _, d := account.Windows[0].Part.Take(clock(), int64(config.Unit)); !d.OK {
 					t.Fatalf("%s has no quota: %+v", account.Name, d)
 				}
-				time.Sleep(100 * time.Millisecond) // virtual; the node gets further units
+				time.Sleep(time.Second) // virtual; the node gets further units
 			}
 		}
 		if got := p.UpstreamOrder(clock(), []string{first, spare}, row.serving); len(got) != 2 || got[0] != row.want {
