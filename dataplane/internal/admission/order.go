@@ -44,3 +44,6 @@ func (a *Account) periodsLeft(now int64) int64 {
 func (p *Provider) AccountsBeside(s *upstream.Server) selection.Set {
 	return p.AccountsWhere(func(a *Account) bool { return a.Server != s })
 }
+
+// IsReport reports whether the node asks one particular upstream about its chain.
+func (t *Ticket) IsReport() bool { return t.IsPoll && t.IsPinned() }

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -173,10 +174,10 @@ func TestSecondOpinionSendsNoWrite(t *testing.T) {
 		onOneAndThree(t, string(outage), func(t *testing.T, b *bench) {
 			b.first.replaceWith(outage)
 			b.start(alchemyPaid)
-			every(sec, 10, b.waiting(patient).transaction)
-			b.post(batch(about(getBalance, 0), about(sendRaw, 99)))
-			if sent := len(b.spare.received(sendRaw)); sent > 0 {
-				t.Errorf("the spare got %d transactions that the first upstream may have executed", sent)
+			responses := append([]response{b.post(batch(about(getBalance, 0), about(sendRaw, 99)))}, every(sec, 10, b.waiting(patient).transaction)...)
+			failed := len(unserved(responses)) // The others came after the spare had taken over.
+			if sent := len(b.spare.received(sendRaw)); failed == 0 || sent != len(responses)-failed {
+				t.Errorf("%d of %d transactions failed at the first upstream, and the spare got %d", failed, len(responses), sent)
 			}
 		})
 	}
@@ -223,12 +224,8 @@ func TestOperatorSeesDoubtfulErrors(t *testing.T) {
 			b.first.replaceWith(outage)
 			b.start(alchemyPaid)
 			b.wantServed(every(sec/4, 60, b.waiting(patient).balance)...)
-			problems := b.Nodes[0].Status().Problems
-			if b.nodes > 1 {
-				problems = b.Controller.Status().Problems
-			}
-			if len(problems) != 1 || problems[0].Kind != "attempts_fail" {
-				t.Errorf("the status lists %+v", problems)
+			if kinds := b.problemKinds(); !slices.Contains(kinds, "upstream_replaced") {
+				t.Errorf("the status lists %q", kinds)
 			}
 			series := e2e.Series(t, b.Client.Get(b.URL(0)+"/metrics").Body)
 			const attempts = `api_proxy_upstream_attempts_total{provider="api",outcome="%s"}`

@@ -100,7 +100,7 @@ func (s *State) begin(now int64, term Term) {
 // reconsider follows each report. With Overtake, it is the only rule for which upstream serves.
 func (s *State) reconsider(now int64) {
 	serving := s.upstream(s.Serving())
-	own, isPreferred := &serving.report, true
+	own, isPreferred, awaitsEarlier := &serving.report, true, false
 	for _, name := range s.candidates() {
 		u := s.upstream(name)
 		isPreferred = isPreferred && u != serving
@@ -110,6 +110,8 @@ func (s *State) reconsider(now int64) {
 			if own.failedAt == now {
 				r.request(now)
 			}
+			awaitsEarlier = awaitsEarlier || ((r.isWanted || r.isRunning) && !r.hasFailed())
+		case own.fails(now) && awaitsEarlier: // That one would take over again a second later.
 		case own.fails(now):
 			s.takeOver(now, name, Failed)
 			return
