@@ -55,7 +55,7 @@ func (c *Chain) wake() {
 }
 
 // useUpstreams follows a change of the settings or of a chain id.
-func (c *Chain) useUpstreams() {
+func (c *Chain) useUpstreams(now int64) {
 	usable, slot := c.settings.Upstreams, int64(0)
 	if slices.ContainsFunc(usable, c.isWrongChain) {
 		usable = slices.DeleteFunc(slices.Clone(usable), c.isWrongChain)
@@ -63,7 +63,7 @@ func (c *Chain) useUpstreams() {
 	for _, name := range usable {
 		slot = max(slot, slotSeconds[c.upstream(name).chainID]*second)
 	}
-	c.order.Use(usable, slot)
+	c.order.Use(now, usable, slot)
 }
 
 func (c *Chain) publishTerm(now int64) {

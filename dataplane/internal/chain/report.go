@@ -14,7 +14,7 @@ const historyTries = 4
 
 // Speaks takes the dialect of a request, and reports whether the upstreams' heads can be compared. A chain keeps its
 // dialect once a report has worked, so that a stray method changes nothing.
-func (c *Chain) Speaks(d jsonrpc.Dialect, isEVM bool) bool {
+func (c *Chain) Speaks(now int64, d jsonrpc.Dialect, isEVM bool) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if d == jsonrpc.NoDialect && c.dialect == jsonrpc.NoDialect && isEVM {
@@ -22,7 +22,7 @@ func (c *Chain) Speaks(d jsonrpc.Dialect, isEVM bool) bool {
 	}
 	if d != jsonrpc.NoDialect && d != c.dialect && (c.dialect == jsonrpc.NoDialect || !c.order.HasHead()) {
 		if c.dialect != jsonrpc.NoDialect {
-			c.forgetUpstreams()
+			c.forgetUpstreams(now)
 		}
 		c.dialect = d
 	}
@@ -75,7 +75,7 @@ const maxTimestamp = 1 << 33
 
 // NoteReport takes in a report, and tells the other nodes. See serving.State.NoteReport.
 func (c *Chain) NoteReport(now int64, name string, got serving.Report, isLate bool) []serving.Request {
-	return c.note(now, func() {
+	return c.note(now, name, func() {
 		if c.order.NoteReport(now, name, got, isLate) {
 			c.stalls.Observe(now, name, got.Height, c.head.Number)
 			c.noteHeight(now, name, got.Height, false)
@@ -86,7 +86,7 @@ func (c *Chain) NoteReport(now int64, name string, got serving.Report, isLate bo
 
 // NoteOverdue follows a request for a report that has taken serving.ReportTimeout.
 func (c *Chain) NoteOverdue(now int64, name string) []serving.Request {
-	return c.note(now, func() { c.order.NoteOverdue(now, name) })
+	return c.note(now, name, func() { c.order.NoteOverdue(now, name) })
 }
 
 // RequestHistory asks a spare for the receipts of an old block, and waits for the source.
@@ -106,10 +106,13 @@ func (c *Chain) RequestHistory(clock func() int64, source Source, r serving.Requ
 	c.wake()
 }
 
-func (c *Chain) note(now int64, apply func()) []serving.Request {
+func (c *Chain) note(now int64, name string, apply func()) []serving.Request {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	apply()
+	if c.order.KeepsFromServing(now, name) {
+		c.set.publishIfRoom(wire.ChainNews{Chain: c.id, Upstream: name, HasFailed: true})
+	}
 	c.publishTerm(now)
 	c.wake()
 	return c.order.TakeRequests(now)

@@ -56,7 +56,7 @@ func TestReadsLeaveAStalledUpstream(t *testing.T) {
 				}
 				return response
 			}
-			n.traffic(sec, 120*sec, func(int) {
+			n.traffic(sec, 90*sec, func(int) {
 				n.fetch(blockNumber(min(n.newest().number, 2010)))
 				n.review(source)
 			})

@@ -29,7 +29,7 @@ func TestWriteThatWaitedInVainGoesToTheSpare(t *testing.T) {
 func TestSpareIsRetriedWhileTheFirstAccountRefuses(t *testing.T) {
 	for name, refusal := range map[string]failure{"throttled": throttled, "spent": monthSpent} {
 		run(t, name, 1, func(t *testing.T, b *bench) {
-			b.first.fail(refusal, getBalance)
+			b.first.failIf(refusal, func(c call) bool { return c.Method != "eth_chainId" })
 			b.spare.failOnce(unavailable, getBalance)
 			b.start("preset: alchemy-free")
 			b.wantServed(every(3*time.Second, 4, func(i int) response { return b.post(about(getBalance, i)) })...)

@@ -16,15 +16,16 @@ const maxQuiet = 5 * second
 type bound struct {
 	at    int64
 	block uint64
+	named uint64 // the upstream's height when the bound was made
 }
+
+func (u *upstream) boundAt(at int64) bound { return bound{at: at, block: unknown, named: u.height} }
 
 // floor is what callers can have seen at an upstream, and the serving one may lack.
 type floor struct {
 	bound        // of its last term
-	named uint64 // see NoteShown
+	shown uint64 // see NoteShown
 }
-
-func (f *floor) raise(at int64) { f.bound = bound{at: at, block: unknown} }
 
 // shownUntil is the last instant, up to a limit, at which a caller can have got a response from the serving upstream.
 func (s *State) shownUntil(now, limit int64) int64 {
@@ -46,7 +47,9 @@ func (s *State) settle(of *upstream, b *bound) {
 		return
 	}
 	for _, u := range s.known {
-		if u.report.nextAt > b.at && slices.Contains(s.usable, u.name) {
+		// A slightly higher block that was named shows that a clock is wrong. A far higher one is false.
+		isRefuted := u.report.Height < b.named && b.named <= u.report.Height+maxSetback
+		if u.report.nextAt > b.at && !isRefuted && slices.Contains(s.usable, u.name) {
 			b.block = min(b.block, u.report.Height)
 		}
 	}
@@ -84,7 +87,7 @@ func (s *State) floors(f func(of *upstream)) {
 
 // namedFloor is the highest block that callers have got from such an upstream without a wait.
 func (s *State) namedFloor() (block uint64) {
-	s.floors(func(of *upstream) { block = max(block, of.floor.named) })
+	s.floors(func(of *upstream) { block = max(block, of.floor.shown) })
 	return block
 }
 

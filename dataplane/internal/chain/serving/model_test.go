@@ -41,7 +41,7 @@ func newModel(seed uint64) *model {
 	count, slot := 1+m.IntN(3), pick(m, 0, m.blockTime/second*second)
 	for range count {
 		s := New(count > 1)
-		s.Use(modelNames, slot)
+		s.Use(0, modelNames, slot)
 		m.nodes = append(m.nodes, &s)
 	}
 	for _, name := range modelNames {

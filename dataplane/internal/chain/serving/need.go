@@ -22,7 +22,7 @@ type Need struct {
 	HasFrom  bool
 	// Report demands a report that has just worked.
 	Report bool
-	// Arrived is when the request did, or for Release its response. Since is when the wait began.
+	// Arrived is when the request or its response was first judged. Since is when the present wait began.
 	Arrived, Since int64
 	// HasChoice says that the request would rather go elsewhere than wait for an upstream that lags or fails.
 	HasChoice bool
@@ -93,7 +93,7 @@ func (s *State) hasBlocks(now int64, u *upstream, n *Need) bool {
 	}
 	serving := s.upstream(s.Serving())
 	if n.peer != serving {
-		n.named, n.peer, n.bound = s.namedFloor(), serving, bound{at: s.shownUntil(now, n.Arrived), block: unknown}
+		n.named, n.peer, n.bound = s.namedFloor(), serving, serving.boundAt(s.shownUntil(now, n.Arrived))
 		if n.Block > serving.height { // The caller knows that block from elsewhere.
 			n.bound.at = n.Arrived
 		}
@@ -123,7 +123,7 @@ func (s *State) requestMissing(now int64, u *upstream, n *Need) {
 	if s.lackingSince == Never {
 		s.lackingSince = now
 	}
-	if now-s.lackingSince >= int64(CatchUpTimeout)-second { // One of the others may have to take over.
+	if s.hasLacked(now, levelLag) { // One of the others may have to take over.
 		s.floors(func(of *upstream) { of.report.request(now) })
 	}
 }
@@ -140,7 +140,7 @@ func (s *State) Release(now int64, name string, n *Need) (isFree bool, retryAt i
 	case serving.isHeadless(now), !n.AtHead && n.Block <= serving.height:
 	default:
 		if n.peer != guest {
-			n.peer, n.bound = guest, bound{at: n.Arrived, block: unknown}
+			n.peer, n.bound = guest, guest.boundAt(n.Arrived)
 		}
 		if !s.reaches(now, serving, guest, &n.bound) {
 			requestFor(now, serving, guest, &n.bound)

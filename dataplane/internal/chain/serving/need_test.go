@@ -20,8 +20,8 @@ func TestFloor(t *testing.T) {
 			n.reports("c", 105, 0)
 			n.NoteHeight("b", 101)
 		}, Ready},
-		"the slot of b's block goes on": {func(n *node) { n.Use(n.usable, 12*second); n.reports("b", 100, 11*second) }, Ready},
-		"it had ended":                  {func(n *node) { n.Use(n.usable, 12*second); n.reports("b", 100, 13*second) }, Pending},
+		"the slot of b's block goes on": {func(n *node) { n.Use(n.now, n.usable, 12*second); n.reports("b", 100, 11*second) }, Ready},
+		"it had ended":                  {func(n *node) { n.Use(n.now, n.usable, 12*second); n.reports("b", 100, 13*second) }, Pending},
 		"a socket has shown more":       {func(n *node) { n.reports("b", 101, 0); n.NoteShown(n.now, "c", 102) }, Pending},
 		"the keys have changed":         {func(n *node) { n.Forget() }, Pending},
 		"a false block is forgotten": {func(n *node) {
@@ -172,4 +172,24 @@ func TestHistory(t *testing.T) {
 			scene(n)
 		})
 	}
+}
+
+func TestNewOrderKeepsTheFloor(t *testing.T) {
+	n := newNode(t, false)
+	n.reports("a", 100, 0)
+	n.reports("b", 90, 20*second)
+	n.serves()
+	n.Use(n.now, []string{"b", "a"}, 0)
+	if n.IsOpen(n.now, "b") {
+		t.Error("b serves block 90 after block 100")
+	}
+}
+
+func TestSlotDoesNotUndercutAKnownBlock(t *testing.T) {
+	n := newNode(t, false)
+	n.Use(n.now, n.usable, 12*second)
+	n.reports("b", 100, second)
+	n.NoteHeight("a", 102)
+	n.serves()
+	n.expectVerdict("b", n.atHead(), Pending)
 }

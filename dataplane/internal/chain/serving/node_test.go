@@ -21,7 +21,7 @@ type node struct {
 
 func newNode(t *testing.T, isClustered bool) *node {
 	n := &node{State: New(isClustered), t: t, now: start}
-	n.Use([]string{"a", "b", "c"}, 0)
+	n.Use(n.now, []string{"a", "b", "c"}, 0)
 	n.Review(n.now, n.usable, false)
 	return n
 }

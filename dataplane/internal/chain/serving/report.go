@@ -125,7 +125,7 @@ func (s *State) accept(now int64, u *upstream, got Report) {
 	}
 	u.height = max(u.height, got.Height)
 	// Without this, a false height could be a floor that no upstream ever reaches.
-	for _, block := range []*uint64{&u.height, &u.floor.named, &u.floor.block} {
+	for _, block := range []*uint64{&u.height, &u.floor.shown, &u.floor.block} {
 		if *block != unknown && got.Height+maxSetback < *block {
 			*block = got.Height
 		}

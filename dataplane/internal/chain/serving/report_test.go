@@ -51,7 +51,7 @@ func TestWhenReportsAreRequested(t *testing.T) {
 			n.expectRequests("")
 		},
 		"never without a spare": func(n *node) {
-			n.Use([]string{"a"}, 0)
+			n.Use(n.now, []string{"a"}, 0)
 			review(n, requestsPerCheck)
 			n.Check(n.now)
 			n.expectVerdict("a", n.atHead(), Ready)

@@ -16,6 +16,8 @@ type review struct {
 	order                            []string // the upstreams, the preferred ones first
 	troubleSince, reviewAt, returnAt int64
 
+	wasStalled bool
+
 	unchecked int // requests since checkedAt
 	checkedAt int64
 
@@ -31,6 +33,10 @@ func (s *State) Review(now int64, order []string, isStalled bool) {
 	}
 	s.order = order
 	s.unchecked++
+	if isStalled && !s.wasStalled {
+		s.troubleSince = now
+	}
+	s.wasStalled = isStalled
 	serving, isDue := s.Serving(), now >= s.reviewAt
 	if (isDue && isStalled) || (s.unchecked >= requestsPerCheck && now-s.checkedAt >= checkEvery) {
 		s.NoteChecked(now, serving)

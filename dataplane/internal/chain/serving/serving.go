@@ -64,7 +64,13 @@ func New(isClustered bool) State {
 }
 
 // Use sets the upstreams that are not known to be on another chain, and the interval of its blocks if that is fixed.
-func (s *State) Use(usable []string, slot int64) { s.usable, s.slot = usable, slot }
+func (s *State) Use(now int64, usable []string, slot int64) {
+	former := s.Serving()
+	s.usable, s.slot = usable, slot
+	if former != "" && former != s.Serving() { // Another first account is a takeover too.
+		s.endTerm(now, former)
+	}
+}
 
 // Forget follows a change of addresses or keys, or a purge. The term and the floors stay, because callers have seen
 // those blocks all the same.
@@ -118,9 +124,9 @@ func (s *State) NoteHeight(name string, number uint64) {
 func (s *State) NoteShown(now int64, name string, number uint64) (hasRisen bool) {
 	s.shownAt = now
 	u := s.upstream(name)
-	if name == s.Serving() || number <= u.floor.named {
+	if name == s.Serving() || number <= u.floor.shown {
 		return false
 	}
-	u.floor.named = number
+	u.floor.shown = number
 	return !s.isAlone()
 }

@@ -68,16 +68,40 @@ func (s *State) HearTerm(now int64, heard Term) {
 	case 0:
 		s.repeatAt = now + repeatEvery + s.newsDelay // The sender goes on repeating it.
 	case -1: // That node was cut off, or has decided at the same time. Its callers have seen its upstream's blocks.
-		s.upstream(heard.Serving).floor.raise(now + s.newsDelay)
+		s.endTerm(now, heard.Serving)
 		s.isNews = true
 	case 1:
 		s.upstream(heard.Serving).report.failedAt = Never
-		if r := &s.upstream(heard.Former).report; heard.Reason == Failed { // Its report might hang here too.
-			r.failedAt, r.isOverdue = now, true
-		}
 		s.begin(now, heard)
+		if heard.Reason == Failed {
+			s.HearFailure(now, heard.Former)
+		}
 		s.repeatAt = now + repeatEvery + s.newsDelay
 	}
+}
+
+// KeepsFromServing reports whether a preferred upstream has just failed its report, which the other nodes must hear.
+func (s *State) KeepsFromServing(now int64, name string) bool {
+	place := slices.Index(s.order, name)
+	return s.upstream(name).report.failedAt == now && place >= 0 && place < slices.Index(s.order, s.Serving())
+}
+
+// HearFailure follows a report that has failed at another node. That node alone may be unable to reach the upstream,
+// and would take over again after each return. So the return is left to it for as long as it goes on asking.
+func (s *State) HearFailure(now int64, name string) {
+	if name == s.Serving() {
+		return
+	}
+	r := &s.upstream(name).report
+	r.failedAt, r.isOverdue = now, true // Its report might hang here too.
+	s.returnAt = now + s.reviewPause(now) + 2*int64(ReportTimeout)
+	s.reviewAt = s.returnAt
+}
+
+// endTerm raises the floor to all that callers can have seen at an upstream.
+func (s *State) endTerm(now int64, name string) {
+	u := s.upstream(name)
+	u.floor.bound = u.boundAt(s.shownUntil(now, now+s.newsDelay))
 }
 
 func (s *State) takeOver(now int64, name string, reason Reason) {
@@ -90,7 +114,7 @@ func (s *State) begin(now int64, term Term) {
 		s.troubleSince = now
 	}
 	for _, former := range []string{cmp.Or(s.Serving(), s.term.Serving), term.Former} {
-		s.upstream(former).floor.raise(s.shownUntil(now, now+s.newsDelay))
+		s.endTerm(now, former)
 	}
 	s.term, s.takenAt, s.knownAt, s.lackingSince = term, now, now+s.newsDelay, Never
 	s.returnAt = now + s.reviewPause(now)
@@ -137,14 +161,18 @@ func (r *report) isAheadOf(other *report, span int64) bool {
 	return r.Height > other.Height && other.MadeAt != Never && r.MadeAt > other.MadeAt+span
 }
 
+func (s *State) hasLacked(now, span int64) bool {
+	return s.lackingSince != Never && now-s.lackingSince >= span
+}
+
 // lacksFloor reports whether the serving upstream has had its time to catch up.
 func (s *State) lacksFloor(now int64) bool {
-	return s.lackingSince != Never && now-s.lackingSince >= int64(CatchUpTimeout) && !s.hasFloor(now, s.upstream(s.Serving()))
+	return s.hasLacked(now, int64(CatchUpTimeout)) && !s.hasFloor(now, s.upstream(s.Serving()))
 }
 
 // mayReturn reports whether a preferred upstream has reported in time, and is level with the serving one. It need
 // not wait for returnAt if that one serves no reads anyway.
 func (s *State) mayReturn(now int64, r, own *report) bool {
 	isLevel := r.Height >= own.Height || (r.MadeAt != Never && own.MadeAt != Never && !own.isAheadOf(r, levelLag))
-	return r.failedAt < r.SentAt && isLevel && (now >= s.returnAt || s.lackingSince != Never)
+	return r.failedAt < r.SentAt && isLevel && (now >= s.returnAt || s.hasLacked(now, levelLag))
 }

@@ -52,7 +52,7 @@ func TestTakeover(t *testing.T) {
 		"a held guest works":           {func(n *node) { n.reports("b", 101, 0); n.Overtake(n.now, "b", false) }, "b", Lagged},
 		"a held guest fails":           {func(n *node) { n.fails("b"); n.Overtake(n.now, "b", false) }, "a", ""},
 		"it has executed a write":      {func(n *node) { n.fails("b"); n.Overtake(n.now, "b", true) }, "b", Lagged},
-		"the spare is removed":         {func(n *node) { n.failsOver(); n.Use([]string{"a", "c"}, 0) }, "a", ""},
+		"the spare is removed":         {func(n *node) { n.failsOver(); n.Use(n.now, []string{"a", "c"}, 0) }, "a", ""},
 		"the keys change":              {func(n *node) { n.failsOver(); n.Forget() }, "b", Failed},
 	} {
 		t.Run(name, func(t *testing.T) {

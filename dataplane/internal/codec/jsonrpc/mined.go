@@ -14,9 +14,6 @@ var usedNonceErrors = []string{"nonce too low", "nonce is too low", "nonce_too_l
 // NonceOf returns the digest of the address whose nonce at "latest" the call reads; 0 for other calls.
 func (c *Call) NonceOf() uint64 { return c.nonceAt(latest) }
 
-// NewestNonceOf is NonceOf, but also for the nonce at "pending", which is never below that at "latest".
-func (c *Call) NewestNonceOf() uint64 { return max(c.NonceOf(), c.PendingNonceOf()) }
-
 // PendingNonceOf is NonceOf for the nonce at "pending".
 func (c *Call) PendingNonceOf() uint64 { return c.nonceAt([]byte(`"pending"`)) }
 
