@@ -10,12 +10,13 @@ import (
 // A call that is sent again may name a block that is newer than the results which its batch already has. Either
 // those results are read again with it, or the call keeps its error.
 
-// sendMissing sends the calls whose results were throttled or dropped. If a dropped one may name a block, all results
+// sendMissing sends the calls whose results were throttled or dropped. If one may name a block, all results
 // at the head are read with it. Those that the second read fails to serve keep their first result.
 func (b *splitBatch) sendMissing(indexes []int, maxWait time.Duration) {
 	first := b.beginResend()
 	var along []int
-	if slices.ContainsFunc(indexes, func(i int) bool { return first[i].IsEmpty() && b.stage(i) < writes }) {
+	mayBeNewer := func(i int) bool { return b.stage(i) == namesAnyBlock || (first[i].IsEmpty() && b.stage(i) < writes) }
+	if slices.ContainsFunc(indexes, mayBeNewer) {
 		along = b.indexesOf(func(i int) bool { return b.isNewestState(i) || b.isUnmined(i) })
 	}
 	for _, i := range along {

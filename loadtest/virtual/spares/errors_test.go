@@ -163,3 +163,29 @@ func TestServerErrorSkipsAccountsAtTheSameUpstream(t *testing.T) {
 		})
 	}
 }
+
+// The call's result may name a block that the node does not know, so the balance is read again with it.
+func TestCallThatNamesABlockIsServedBesideState(t *testing.T) {
+	for _, settings := range []string{alchemyPaid, alchemyPaid + `, cache_mode: "off"`, alchemyPaid + ", jsonrpc: {chain: none}"} {
+		for _, method := range []string{getLogs, getReceipt} {
+			read := func(b *bench) []response {
+				return every(5*sec, 8, func(i int) response {
+					call := map[string]string{getLogs: logsUpTo(b.first.head()-1, 2, i), getReceipt: about(getReceipt, i)}[method]
+					return b.post(batch(about(getBalance, i), call))
+				})
+			}
+			run(t, "throttled "+method+" "+settings, 1, func(_ *testing.T, b *bench) {
+				b.setBlockTime(2 * sec)
+				b.startAlone(settings)
+				b.first.failOnce(throttled, method)
+				b.wantServed(read(b)...)
+			})
+			run(t, "failed "+method+" "+settings, 1, func(_ *testing.T, b *bench) {
+				b.setBlockTime(2 * sec)
+				b.start(settings)
+				b.first.fail(serverError, method)
+				b.wantServed(read(b)...)
+			})
+		}
+	}
+}

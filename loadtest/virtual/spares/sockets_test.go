@@ -4,6 +4,7 @@ import (
 	"crypto/sha256"
 	"fmt"
 	"net/http"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -120,15 +121,51 @@ func TestSocketAtTheSpareReadsFromTheServingUpstream(t *testing.T) {
 		if t.Logf("%d reads cost %d calls", reads, bill); bill > reads+8 {
 			t.Errorf("want %d calls at most", reads+8)
 		}
-		for _, stays := range []string{rpc("eth_subscribe", `"newHeads"`), rpc("eth_newBlockFilter", ""), about("eth_getFilterChanges", 0)} {
+		for _, stays := range []string{rpc("eth_subscribe", `"newHeads"`), rpc("eth_newBlockFilter", ""), about("eth_getFilterChanges", 0), about(sendRaw, 0)} {
 			before := spare.calls.Load()
 			if r := s.call(stays); !r.isServed() || spare.calls.Load() != before+1 {
 				t.Errorf("%s has not stayed on the socket: got %v", stays, r)
 			}
 		}
 		// The spare lags, so it cannot serve a read that needs its filter.
-		if r := s.call(about("eth_getFilterLogs", 0)); r.isServed() || spare.calls.Load() != 3 {
+		if r := s.call(about("eth_getFilterLogs", 0)); r.isServed() || spare.calls.Load() != 4 {
 			t.Errorf("the logs of a filter: got %v", r)
+		}
+	})
+}
+
+func TestSocketsAloneBeginAndEndATerm(t *testing.T) {
+	run(t, "", 1, func(t *testing.T, b *bench) {
+		first, _ := b.startWithSockets()
+		recovery := time.Now().Add(30 * sec)
+		b.first.failIf(unavailable, func(c call) bool { return c.at.Before(recovery) })
+		first.refuses.Store(true)
+		s := b.openSocket()
+		pause(10 * sec)
+		b.wantWithin(100*ms, s.call(about(getBalance, 0)))
+		if kinds := b.problemKinds(); !slices.Contains(kinds, "upstream_replaced") {
+			t.Errorf("in the outage: got the problems %q", kinds)
+		}
+		for i := range 10 {
+			pause(10 * sec)
+			b.wantServed(s.call(about(getBalance, i)))
+		}
+		if kinds := b.problemKinds(); slices.Contains(kinds, "upstream_replaced") {
+			t.Errorf("after the recovery: got the problems %q", kinds)
+		}
+	})
+}
+
+func TestHandshakesHaveNoUpstreamChecked(t *testing.T) {
+	run(t, "", 1, func(t *testing.T, b *bench) {
+		b.first.fail(unavailable) // It takes only sockets.
+		_, spare := b.startWithSockets()
+		for i := range 30 {
+			b.wantServed(b.openSocket().call(about(getBalance, i)))
+			pause(2 * sec)
+		}
+		if calls := len(b.spare.received(getBalance)) + int(spare.calls.Load()); calls > 0 {
+			t.Errorf("the spare got %d reads", calls)
 		}
 	})
 }
@@ -153,16 +190,6 @@ func TestPostsOfASocket(t *testing.T) {
 		r := s.call(batch(logsUpTo(900, 900, 0), logsUpTo(900, 900, 1)))
 		if !r.isServed() || r.logs() != 1800 || len(r.results()) != 2 {
 			t.Errorf("got %d logs in %v", r.logs(), r)
-		}
-	})
-	run(t, "transaction just before a close", 1, func(t *testing.T, b *bench) {
-		s, _ := b.socketAtSpare()
-		b.wantServed(s.call(about(getBalance, 0)))
-		s.send(about(sendRaw, 0))
-		s.Close()
-		pause(5 * sec)
-		if got := len(b.first.received(sendRaw)); got != 1 {
-			t.Errorf("the serving upstream got %d transactions", got)
 		}
 	})
 	run(t, "error without an id", 1, func(t *testing.T, b *bench) {

@@ -64,7 +64,7 @@ func TestLaggingSpareDeniesNoTransaction(t *testing.T) {
 					}
 				}
 				time.Sleep(lag + time.Minute) // virtual
-				if failing != "*" { // The spare still lacks the newest blocks of the upstream that serves.
+				if failing != "*" {           // The spare still lacks the newest blocks of the upstream that serves.
 					b.upstream.with(func() { b.upstream.failing = "" })
 					time.Sleep(time.Minute) // virtual; the route's breaker closes
 				}

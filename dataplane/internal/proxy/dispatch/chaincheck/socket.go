@@ -24,9 +24,12 @@ const (
 // RouteMessage finds the route of a message whose socket leads to s.
 func (x *Checker) RouteMessage(s *upstream.Server, await Await) Route {
 	x.AvoidWrongChains()
+	if x.IsServing(s) && x.in.Plan.IsSpare(s) { // Otherwise only HTTP requests could end its term.
+		x.Review()
+	}
 	reads, needsSocket := classify(x.in.Request.Body)
 	switch {
-	case x.Network == nil, !reads && (needsSocket || x.IsServing(s)): // A stalled upstream would keep a transaction to itself.
+	case x.Network == nil, !reads: // Transactions stay too, because POSTs could overtake each other.
 		return Unordered
 	case x.IsServing(s) && x.IsReady(s), !x.awaitOrder(await):
 		return OnSocket
