@@ -9,8 +9,9 @@ import (
 	"apiproxy.internal/shared/wire"
 )
 
-// historyTries is how many blocks are requested for a proof of history, because an empty one proves nothing.
-const historyTries = 4
+// historyTries is how many blocks are requested for a proof of history, because an empty one proves nothing. They
+// are ever further apart, because empty blocks come in runs.
+const historyTries = 8
 
 // Speaks takes the dialect of a request, and reports whether the upstreams' heads can be compared. A chain keeps its
 // dialect once a report has worked, so that a stray method changes nothing.
@@ -63,7 +64,9 @@ func (c *Chain) RequestReport(clock func() int64, source Source, name string) se
 			got.Height, got.IsHeadless = jsonrpc.Quantity(number.Result), response.LacksMethod && number.LacksMethod
 		}
 	}
-	// Some chains count milliseconds, which would look like the far future.
+	if timestamp >= maxTimestamp { // Some chains count milliseconds.
+		timestamp /= 1000
+	}
 	if got.Epoch = response.Epoch; timestamp > 0 && timestamp < maxTimestamp {
 		got.MadeAt = timestamp*second - got.Epoch
 	}
@@ -93,8 +96,11 @@ func (c *Chain) NoteOverdue(now int64, name string) []serving.Request {
 func (c *Chain) RequestHistory(clock func() int64, source Source, r serving.Request) {
 	call, _ := c.caller(source, r.Upstream)
 	var response Response
-	for i := range min(historyTries, r.Block) {
-		response = call("eth_getBlockReceipts", fmt.Sprintf(`["%#x"]`, r.Block-i))
+	for i := uint64(0); i < historyTries && i*i < r.Block; i++ {
+		response = call("eth_getBlockReceipts", fmt.Sprintf(`["%#x"]`, r.Block-i*i))
+		if response.LacksMethod { // Logs are kept with the receipts.
+			response = call("eth_getLogs", fmt.Sprintf(`[{"fromBlock":"%#x","toBlock":"%#[1]x"}]`, r.Block-i*i))
+		}
 		if string(response.Result) != "[]" {
 			break
 		}

@@ -10,6 +10,8 @@ const (
 	firstCheck       = 10
 	requestsPerCheck = 100
 	checkEvery       = minute
+	// slowSilence replaces ReportTimeout for checkEvery after a silence that was no hang.
+	slowSilence = 10 * second
 )
 
 type review struct {
@@ -22,6 +24,7 @@ type review struct {
 	checkedAt int64
 
 	unservedSince int64 // when the oldest request was sent that no response has followed
+	silentAt      int64 // when CheckSilence has last checked
 	isWatched     bool  // CheckSilence will be called.
 }
 
@@ -107,11 +110,15 @@ func (s *State) NoteSent(now int64) (startsWatch bool) {
 // CheckSilence checks the serving upstream if it has served nothing for ReportTimeout since such a request. It
 // returns when to call it again, or Never.
 func (s *State) CheckSilence(now int64) (again int64) {
-	if due := s.unservedSince + int64(ReportTimeout); s.servedAt <= s.unservedSince {
+	due := s.unservedSince + int64(ReportTimeout)
+	if s.silentAt > s.takenAt && now-s.silentAt < checkEvery { // It has passed that check, so these reads are just slow.
+		due = s.unservedSince + slowSilence
+	}
+	if s.servedAt <= s.unservedSince {
 		if now < due {
 			return due
 		}
-		s.unservedSince = Never
+		s.unservedSince, s.silentAt = Never, now
 		s.Check(now)
 	}
 	s.isWatched = false

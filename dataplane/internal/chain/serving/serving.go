@@ -55,7 +55,7 @@ type upstream struct {
 func New(isClustered bool) State {
 	s := State{
 		takenAt: Never, knownAt: Never, repeatAt: Never, lackingSince: Never,
-		checkedAt: Never, unservedSince: Never, unchecked: requestsPerCheck - firstCheck,
+		checkedAt: Never, unservedSince: Never, silentAt: Never, unchecked: requestsPerCheck - firstCheck,
 	}
 	if isClustered {
 		s.newsDelay = second / 4

@@ -1,6 +1,9 @@
 package jsonrpc
 
-import "bytes"
+import (
+	"bytes"
+	"regexp"
+)
 
 // A Dialect is a family of blockchains whose nodes have the same methods.
 type Dialect uint8
@@ -37,4 +40,12 @@ func (c *Call) FirstBlock() (number uint64, ok bool) {
 		return 0, true
 	}
 	return quantity(from)
+}
+
+// unknownMethod matches the messages with which servers refuse a method under another code than -32601.
+var unknownMethod = regexp.MustCompile(`(?i)method.*\b(not (found|supported|available)|does not exist)|(unsupported|unknown|invalid).*method`)
+
+// LacksMethod reports whether the response to a call says that the server does not have its method.
+func LacksMethod(response []byte) bool {
+	return Code(response) == -32601 || unknownMethod.Match(At(response, []string{"error", "message"}))
 }

@@ -40,3 +40,20 @@ func TestFirstBlock(t *testing.T) {
 		}
 	}
 }
+
+func TestLacksMethod(t *testing.T) {
+	for failure, want := range map[string]bool{
+		`{"code":-32601,"message":"no"}`:                                                true,
+		`{"code":-32600,"message":"Unsupported method: eth_blockNumber"}`:               true,
+		`{"code":-32000,"message":"Method eth_blockNumber is not supported"}`:           true,
+		`{"code":-32602,"message":"Invalid discriminator value at \"method\""}`:         true,
+		`{"code":-32600,"message":"Must be authenticated!"}`:                            false,
+		`{"code":-32000,"message":"header not found"}`:                                  false,
+		`{"code":-32005,"message":"the limit of this method is exceeded"}`:              false,
+		`{"code":-32000,"message":"method eth_blockNumber is temporarily unavailable"}`: false,
+	} {
+		if got := LacksMethod([]byte(`{"jsonrpc":"2.0","id":1,"error":` + failure + `}`)); got != want {
+			t.Errorf("%s: got %v", failure, got)
+		}
+	}
+}
