@@ -67,7 +67,8 @@ func (c *Chain) RequestReport(clock func() int64, source Source, name string) se
 	if timestamp >= maxTimestamp { // Some chains count milliseconds.
 		timestamp /= 1000
 	}
-	if got.Epoch = response.Epoch; timestamp > 0 && timestamp < maxTimestamp {
+	got.Epoch = response.Epoch
+	if timestamp > 0 && timestamp < maxTimestamp {
 		got.MadeAt = timestamp*second - got.Epoch
 	}
 	return got

@@ -44,7 +44,7 @@ func TestOrder(t *testing.T) {
 		e2e.RunVirtual(t, name, func(t *testing.T) {
 			for _, r := range play(t, clusters[name]) {
 				if figures != nil {
-					group := cmp.Or(r.variant.name, "basic")
+					group := cmp.Or(r.name, "basic")
 					figures.add(r, group, group+"/"+r.trouble)
 				}
 				r.check(t)

@@ -105,7 +105,7 @@ func (c *callers) subscribe(node int) *socket {
 	if err != nil {
 		return nil
 	}
-	s := &socket{connection: connection{Conn: conn}, callers: c, node: node, closed: make(chan struct{})}
+	s := &socket{Conn: conn, callers: c, node: node, closed: make(chan struct{})}
 	go s.receive()
 	if s.send([]call{subscribeToHeads})[0] == "" {
 		s.close()

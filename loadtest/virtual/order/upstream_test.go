@@ -82,7 +82,8 @@ func failing(method string, n int) func(scripted.Request) fault {
 		if q.Calls[0].Method != method {
 			return works
 		}
-		if count++; count%n == 0 {
+		count++
+		if count%n == 0 {
 			return unavailable
 		}
 		return works

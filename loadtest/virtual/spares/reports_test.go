@@ -90,7 +90,8 @@ func TestTimestampsMayCountMilliseconds(t *testing.T) {
 		usual := b.spare.Handler
 		b.spare.replaceWith(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			body, _ := io.ReadAll(r.Body)
-			if r.Body = io.NopCloser(strings.NewReader(string(body))); !strings.Contains(string(body), getBlock) {
+			r.Body = io.NopCloser(strings.NewReader(string(body)))
+			if !strings.Contains(string(body), getBlock) {
 				usual.ServeHTTP(w, r)
 				return
 			}

@@ -118,7 +118,8 @@ func TestSocketAtTheSpareReadsFromTheServingUpstream(t *testing.T) {
 			pause(200 * ms)
 		}
 		bill := len(b.first.received()) + len(b.spare.received()) + int(spare.calls.Load())
-		if t.Logf("%d reads cost %d calls", reads, bill); bill > reads+8 {
+		t.Logf("%d reads cost %d calls", reads, bill)
+		if bill > reads+8 {
 			t.Errorf("want %d calls at most", reads+8)
 		}
 		for _, stays := range []string{rpc("eth_subscribe", `"newHeads"`), rpc("eth_newBlockFilter", ""), about("eth_getFilterChanges", 0), about(sendRaw, 0)} {

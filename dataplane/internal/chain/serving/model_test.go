@@ -99,7 +99,8 @@ func (m *model) flush(s *State) {
 func (m *model) report(s *State, name string) {
 	sentAt, hasEnded, isLate := m.now, false, false
 	m.after(int64(ReportTimeout), func() {
-		if isLate = !hasEnded; isLate {
+		isLate = !hasEnded
+		if isLate {
 			s.NoteOverdue(m.now, name)
 			m.flush(s)
 		}

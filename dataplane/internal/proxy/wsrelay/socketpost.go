@@ -24,7 +24,7 @@ func (s *socket) post(b *binding, m websocket.Message) {
 	ids, batch := s.expect(m.Payload)
 	s.pending.list(&sentCall{sent: s.p.Clock(), batch: batch}, ids)
 	s.aside(m, func(m websocket.Message) {
-		c := &postSession{callSession: callSession{Memory: s.postOf(m.Payload), until: s.open}, memory: memlimit.Claim{Of: s.p.memory}}
+		c := &postSession{Memory: s.postOf(m.Payload), until: s.open, memory: memlimit.Claim{Of: s.p.memory}}
 		defer c.memory.Release()
 		c.x = s.p.begin(c, inbound.ForCaller)
 		c.x.Serve()
@@ -33,7 +33,8 @@ func (s *socket) post(b *binding, m websocket.Message) {
 			return
 		}
 		ids, _ := metering.IDs(m.Payload, math.MaxInt)
-		if m.Payload = c.response; !slices.ContainsFunc(metering.ResponseIDs(c.response), isID) {
+		m.Payload = c.response
+		if !slices.ContainsFunc(metering.ResponseIDs(c.response), isID) {
 			m = c.failure.response(ids, batch)
 		}
 		if len(ids) > 0 || c.status >= 300 {
