@@ -64,15 +64,12 @@ func (s *State) reaches(now int64, u, of *upstream, b *bound) bool {
 	return u.height >= b.block
 }
 
-// requestFor asks for the reports that may let u reach a bound of another upstream. While that is unknown, u is
-// not asked if it has the other's last block, because that is often still the newest.
-func requestFor(now int64, u, of *upstream, b *bound) {
+// requestFor asks for the reports that may let u reach a bound of another upstream, both at once to save a round trip.
+func requestFor(u, of *upstream, b *bound) {
 	if b.block == unknown {
-		of.report.request(b.at)
+		of.report.requestSince(b.at)
 	}
-	if b.block != unknown || of.report.hasFailed() || u.height < max(of.height, 1) {
-		u.report.request(now)
-	}
+	u.report.requestSince(b.at)
 }
 
 // floors calls f for each usable upstream that does not serve.

@@ -107,7 +107,7 @@ func (s *State) requestMissing(now int64, u *upstream, n *Need) {
 	request := func(of *upstream, b *bound) {
 		if !s.reaches(now, u, of, b) {
 			isMissing = true
-			requestFor(now, u, of, b)
+			requestFor(u, of, b)
 		}
 	}
 	if n.peer != nil && (n.AtHead || n.Block > serving.height) {
@@ -143,7 +143,7 @@ func (s *State) Release(now int64, name string, n *Need) (isFree bool, retryAt i
 			n.peer, n.bound = guest, guest.boundAt(n.Arrived)
 		}
 		if !s.reaches(now, serving, guest, &n.bound) {
-			requestFor(now, serving, guest, &n.bound)
+			requestFor(serving, guest, &n.bound)
 			return false, Never
 		}
 	}

@@ -38,8 +38,9 @@ type report struct {
 	isOverdue     bool // The request that has failed may still succeed.
 	headlessUntil int64
 
-	isWanted, isRunning bool
-	startAt, notBefore  int64
+	isWanted           bool
+	running            int
+	startAt, notBefore int64
 }
 
 func (r *report) forget() {
@@ -51,12 +52,25 @@ func (r *report) hasFailed() bool      { return r.failedAt > r.receivedAt }
 func (r *report) fails(now int64) bool { return r.hasFailed() && now-r.failedAt < reportLasts }
 func (r *report) works(now int64) bool { return !r.hasFailed() && now-r.receivedAt < reportLasts }
 
-// request asks for a report that is sent at an instant or later. All who wait share one request.
-func (r *report) request(at int64) {
-	if r.isWanted || r.isRunning {
-		return
+// request asks for a report, unless one is on its way. All who wait share it.
+func (r *report) request(now int64) {
+	if r.running == 0 {
+		r.want(now)
 	}
-	r.isWanted, r.startAt = true, max(at, r.notBefore-(reportBurst-1)*reportEvery)
+}
+
+// requestSince is request for a report that is sent at an instant or later. An earlier one does not delay it,
+// unless the upstream fails.
+func (r *report) requestSince(at int64) {
+	if r.running == 0 || (r.startAt < at && !r.hasFailed()) {
+		r.want(at)
+	}
+}
+
+func (r *report) want(at int64) {
+	if !r.isWanted {
+		r.isWanted, r.startAt = true, max(at, r.notBefore-(reportBurst-1)*reportEvery)
+	}
 }
 
 // A Request is for a report or, if it names a block, for the receipts of that block or of one just below.
@@ -70,9 +84,9 @@ type Request struct {
 func (s *State) TakeRequests(now int64) (all []Request) {
 	for _, u := range s.known {
 		if r := &u.report; r.isWanted {
-			at := max(r.startAt, now)
-			r.isWanted, r.isRunning, r.notBefore = false, true, max(r.notBefore, at)+reportEvery
-			all = append(all, Request{Upstream: u.name, At: at})
+			r.startAt = max(r.startAt, now)
+			r.isWanted, r.running, r.notBefore = false, r.running+1, max(r.notBefore, r.startAt)+reportEvery
+			all = append(all, Request{Upstream: u.name, At: r.startAt})
 		}
 		if h := &u.history; h.wanted != 0 {
 			all = append(all, Request{Upstream: u.name, At: now, Block: h.wanted})
@@ -84,7 +98,7 @@ func (s *State) TakeRequests(now int64) (all []Request) {
 
 // NoteOverdue follows a request that has taken ReportTimeout.
 func (s *State) NoteOverdue(now int64, name string) {
-	s.upstream(name).report.isRunning = false
+	s.upstream(name).report.running = max(s.upstream(name).report.running-1, 0)
 	s.fail(now, name, now-int64(ReportTimeout), true)
 	s.reconsider(now)
 }
@@ -100,7 +114,10 @@ func (s *State) fail(now int64, name string, sentAt int64, isOverdue bool) {
 func (s *State) NoteReport(now int64, name string, got Report, isLate bool) (works bool) {
 	u := s.upstream(name)
 	r := &u.report
-	r.isRunning, s.epoch = r.isRunning && isLate, got.Epoch
+	if !isLate {
+		r.running = max(r.running-1, 0)
+	}
+	s.epoch = got.Epoch
 	works = got.Height != 0 && got.MadeAt <= now+maxFuture
 	switch {
 	case got.SentAt < r.SentAt, isLate && !works: // There is newer knowledge.

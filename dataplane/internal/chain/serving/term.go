@@ -134,7 +134,7 @@ func (s *State) reconsider(now int64) {
 			if own.failedAt == now {
 				r.request(now)
 			}
-			awaitsEarlier = awaitsEarlier || ((r.isWanted || r.isRunning) && !r.hasFailed())
+			awaitsEarlier = awaitsEarlier || ((r.isWanted || r.running > 0) && !r.hasFailed())
 		case own.fails(now) && awaitsEarlier: // That one would take over again a second later.
 		case own.fails(now):
 			s.takeOver(now, name, Failed)
