@@ -14,12 +14,15 @@ const maxQuiet = 5 * second
 
 // A bound is a block that is at least as new as all that an upstream had at an instant. The zero value demands nothing.
 type bound struct {
+	of    *upstream
 	at    int64
 	block uint64
 	named uint64 // the upstream's height when the bound was made
 }
 
-func (u *upstream) boundAt(at int64) bound { return bound{at: at, block: unknown, named: u.height} }
+func (u *upstream) boundAt(at int64) bound {
+	return bound{of: u, at: at, block: unknown, named: u.height}
+}
 
 // floor is what callers can have seen at an upstream, and the serving one may lack.
 type floor struct {
@@ -39,7 +42,11 @@ func (s *State) shownUntil(now, limit int64) int64 {
 //
 // The upstream's own report since the instant is a bound. So is any report whose block no other can have followed
 // by then. That rests on the node's clock, so it counts only if the upstream fails, or on a chain with slots.
-func (s *State) settle(of *upstream, b *bound) {
+func (s *State) settle(b *bound) {
+	of := b.of
+	if of == nil {
+		return
+	}
 	if of.report.SentAt >= b.at {
 		b.block = min(b.block, of.height)
 	}
@@ -55,21 +62,42 @@ func (s *State) settle(of *upstream, b *bound) {
 	}
 }
 
-// reaches reports whether u has a bound of another upstream. One without a head cannot be compared.
-func (s *State) reaches(now int64, u, of *upstream, b *bound) bool {
-	if u == of || u.height >= b.block || of.isHeadless(now) {
+// reaches reports whether u has a bound. An upstream without a head cannot be compared.
+func (s *State) reaches(now int64, u *upstream, b *bound) bool {
+	if u == b.of || u.height >= b.block || b.of.isHeadless(now) {
 		return true
 	}
-	s.settle(of, b)
+	s.settle(b)
 	return u.height >= b.block
 }
 
-// requestFor asks for the reports that may let u reach a bound of another upstream, both at once to save a round trip.
-func requestFor(u, of *upstream, b *bound) {
-	if b.block == unknown {
-		of.report.requestSince(b.at)
+func (s *State) reachesAll(now int64, u *upstream, bounds []bound) (all bool) {
+	all = true
+	for i := range bounds {
+		all = s.reaches(now, u, &bounds[i]) && all
 	}
-	u.report.requestSince(b.at)
+	return all
+}
+
+// requestBounds asks for the reports that may let u reach the bounds, and reports whether any is missing. Both
+// upstreams are asked at once, which saves a round trip.
+func (s *State) requestBounds(now int64, u *upstream, bounds []bound) (isMissing bool) {
+	for i := range bounds {
+		b := &bounds[i]
+		if s.reaches(now, u, b) {
+			continue
+		}
+		isMissing = true
+		at := b.at
+		if b.block == unknown {
+			b.of.report.requestSince(at)
+		}
+		if b.block == unknown && b.of.report.hasFailed() && s.slot == 0 { // Timestamps count whole seconds.
+			at += second - (s.epoch+at)%second
+		}
+		u.report.requestSince(at)
+	}
+	return isMissing
 }
 
 // floors calls f for each usable upstream that does not serve.
@@ -88,13 +116,9 @@ func (s *State) namedFloor() (block uint64) {
 	return block
 }
 
-// hasFormerTerms reports whether u has all that callers can have seen in them.
-func (s *State) hasFormerTerms(now int64, u *upstream) (has bool) {
+// hasFloor reports whether u has all that callers can have seen at those upstreams.
+func (s *State) hasFloor(now int64, u *upstream) (has bool) {
 	has = true
-	s.floors(func(of *upstream) { has = s.reaches(now, u, of, &of.floor.bound) && has })
+	s.floors(func(of *upstream) { has = s.reaches(now, u, &of.floor.bound) && u.height >= of.floor.shown && has })
 	return has
-}
-
-func (s *State) hasFloor(now int64, u *upstream) bool {
-	return s.hasFormerTerms(now, u) && u.height >= s.namedFloor()
 }

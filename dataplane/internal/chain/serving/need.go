@@ -22,14 +22,13 @@ type Need struct {
 	HasFrom  bool
 	// Report demands a report that has just worked.
 	Report bool
-	// Arrived is when the request or its response was first judged. Since is when the present wait began.
+	// Arrived is when the request or its response did. Since is when the present wait began.
 	Arrived, Since int64
 	// HasChoice says that the request would rather go elsewhere than wait for an upstream that lags or fails.
 	HasChoice bool
 
-	named uint64 // namedFloor at the start of the wait
-	peer  *upstream
-	bound bound // of peer
+	named  uint64  // namedFloor at the start of the wait
+	bounds []bound // nil until they are needed
 }
 
 // A Verdict says whether an upstream may get a request.
@@ -92,29 +91,30 @@ func (s *State) hasBlocks(now int64, u *upstream, n *Need) bool {
 		return true
 	}
 	serving := s.upstream(s.Serving())
-	if n.peer != serving {
-		n.named, n.peer, n.bound = s.namedFloor(), serving, serving.boundAt(s.shownUntil(now, n.Arrived))
-		if n.Block > serving.height { // The caller knows that block from elsewhere.
-			n.bound.at = n.Arrived
-		}
+	if n.bounds == nil {
+		s.setBounds(now, serving, n)
 	}
-	hasServing := s.reaches(now, u, serving, &n.bound) && (n.Block <= u.height || n.Block > serving.height)
-	return s.hasFormerTerms(now, u) && hasServing && u.height >= n.named
+	return s.reachesAll(now, u, n.bounds) && u.height >= n.named && (n.Block <= u.height || n.Block > serving.height)
+}
+
+// setBounds fixes what callers can have seen when the request arrived. Later takeovers add nothing to that.
+func (s *State) setBounds(now int64, serving *upstream, n *Need) {
+	at := s.shownUntil(now, n.Arrived)
+	if n.Block > serving.height { // The caller knows that block from elsewhere.
+		at = n.Arrived
+	}
+	n.named, n.bounds = s.namedFloor(), []bound{serving.boundAt(at)}
+	s.floors(func(of *upstream) {
+		s.settle(&of.floor.bound)
+		b := of.floor.bound
+		b.at = min(b.at, n.Arrived)
+		n.bounds = append(n.bounds, b)
+	})
 }
 
 func (s *State) requestMissing(now int64, u *upstream, n *Need) {
-	serving, isMissing := s.upstream(s.Serving()), false
-	request := func(of *upstream, b *bound) {
-		if !s.reaches(now, u, of, b) {
-			isMissing = true
-			requestFor(u, of, b)
-		}
-	}
-	if n.peer != nil && (n.AtHead || n.Block > serving.height) {
-		request(serving, &n.bound)
-		s.floors(func(of *upstream) { request(of, &of.floor.bound) })
-	}
-	if !isMissing {
+	serving := s.upstream(s.Serving())
+	if (!n.AtHead && n.Block <= serving.height) || !s.requestBounds(now, u, n.bounds) {
 		u.report.request(now)
 	}
 	if u != serving || s.hasFloor(now, u) {
@@ -139,11 +139,10 @@ func (s *State) Release(now int64, name string, n *Need) (isFree bool, retryAt i
 		return false, Never
 	case serving.isHeadless(now), !n.AtHead && n.Block <= serving.height:
 	default:
-		if n.peer != guest {
-			n.peer, n.bound = guest, guest.boundAt(n.Arrived)
+		if n.bounds == nil {
+			n.bounds = []bound{guest.boundAt(n.Arrived)}
 		}
-		if !s.reaches(now, serving, guest, &n.bound) {
-			requestFor(serving, guest, &n.bound)
+		if s.requestBounds(now, serving, n.bounds) {
 			return false, Never
 		}
 	}

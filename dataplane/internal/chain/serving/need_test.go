@@ -54,7 +54,7 @@ func TestGuest(t *testing.T) {
 		requests string
 	}{
 		"nothing is known":                {Need{AtHead: true}, func(*node) {}, Pending, "a b"},
-		"it has the last known block":     {Need{AtHead: true}, func(n *node) { n.reports("b", 100, second) }, Pending, "a"},
+		"it has the last known block":     {Need{AtHead: true}, func(n *node) { n.reports("b", 100, second) }, Pending, "a b"},
 		"it is level":                     {Need{AtHead: true}, both(100, 0), Ready, ""},
 		"it lags":                         {Need{AtHead: true}, both(99, 3*second), Pending, "b"},
 		"it lags, and there is a choice":  {Need{AtHead: true, HasChoice: true}, both(99, 3*second), Behind, ""},
@@ -91,10 +91,9 @@ func TestResponseOfAGuestIsHeld(t *testing.T) {
 			need := n.atHead()
 			n.expectRelease("b", nil, false)
 			n.expectRelease("b", need, false)
-			n.expectRequests("b")
+			n.expectRequests("a b")
 			n.reports("b", 101, 0)
 			n.expectRelease("b", need, false)
-			n.expectRequests("a")
 			n.reports("a", 101, 0)
 			n.expectRelease("b", need, true)
 		},

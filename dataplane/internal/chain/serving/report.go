@@ -37,6 +37,7 @@ type report struct {
 	failedAt      int64
 	isOverdue     bool // The request that has failed may still succeed.
 	headlessUntil int64
+	heldUntil     int64 // see HearFailure
 
 	isWanted           bool
 	running            int
@@ -45,7 +46,7 @@ type report struct {
 
 func (r *report) forget() {
 	r.Report = Report{SentAt: Never, MadeAt: Never}
-	r.receivedAt, r.nextAt, r.failedAt, r.headlessUntil = Never, Never, Never, Never
+	r.receivedAt, r.nextAt, r.failedAt, r.headlessUntil, r.heldUntil = Never, Never, Never, Never, Never
 }
 
 func (r *report) hasFailed() bool      { return r.failedAt > r.receivedAt }
@@ -124,7 +125,7 @@ func (s *State) NoteReport(now int64, name string, got Report, isLate bool) (wor
 		return false
 	case works:
 		s.accept(now, u, got)
-	case got.IsHeadless && u.height == 0:
+	case got.IsHeadless && r.Height == 0:
 		r.headlessUntil, r.failedAt = now+minute, Never
 	default:
 		s.fail(now, name, got.SentAt, false)

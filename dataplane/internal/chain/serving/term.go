@@ -94,8 +94,8 @@ func (s *State) HearFailure(now int64, name string) {
 	}
 	r := &s.upstream(name).report
 	r.failedAt, r.isOverdue = now, true // Its report might hang here too.
-	s.returnAt = now + s.reviewPause(now) + 2*int64(ReportTimeout)
-	s.reviewAt = s.returnAt
+	r.heldUntil = now + s.reviewPause(now) + 2*int64(ReportTimeout)
+	s.reviewAt = r.heldUntil
 }
 
 // endTerm raises the floor to all that callers can have seen at an upstream.
@@ -116,6 +116,7 @@ func (s *State) begin(now int64, term Term) {
 	for _, former := range []string{cmp.Or(s.Serving(), s.term.Serving), term.Former} {
 		s.endTerm(now, former)
 	}
+	s.upstream(term.Serving).report.heldUntil = Never
 	s.term, s.takenAt, s.knownAt, s.lackingSince = term, now, now+s.newsDelay, Never
 	s.returnAt = now + s.reviewPause(now)
 	s.reviewAt = s.returnAt
@@ -174,5 +175,5 @@ func (s *State) lacksFloor(now int64) bool {
 // not wait for returnAt if that one serves no reads anyway.
 func (s *State) mayReturn(now int64, r, own *report) bool {
 	isLevel := r.Height >= own.Height || (r.MadeAt != Never && own.MadeAt != Never && !own.isAheadOf(r, levelLag))
-	return r.failedAt < r.SentAt && isLevel && (now >= s.returnAt || s.hasLacked(now, levelLag))
+	return r.failedAt < r.SentAt && isLevel && (now >= max(s.returnAt, r.heldUntil) || s.hasLacked(now, levelLag))
 }

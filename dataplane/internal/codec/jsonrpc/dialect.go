@@ -47,5 +47,6 @@ var unknownMethod = regexp.MustCompile(`(?i)method.*\b(not (found|supported|avai
 
 // LacksMethod reports whether the response to a call says that the server does not have its method.
 func LacksMethod(response []byte) bool {
-	return Code(response) == -32601 || unknownMethod.Match(At(response, []string{"error", "message"}))
+	code := Code(response)
+	return code == -32601 || code == -32602 || code == -32004 || unknownMethod.Match(At(response, []string{"error", "message"}))
 }

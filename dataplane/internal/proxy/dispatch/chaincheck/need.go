@@ -10,7 +10,7 @@ import (
 
 // need reads what the calls demand of an upstream. A body that cannot be read may have any call.
 func (x *Checker) need() serving.Need {
-	now := x.env.Clock() // not the arrival, because the other results of a batch may have come since
+	now := x.env.Clock()
 	n := serving.Need{Arrived: now, Since: now}
 	var batch jsonrpc.Batch
 	if x.in.Request.Streamed || batch.Parse(x.in.Request.Body) != nil {
