@@ -43,7 +43,7 @@ func (c *Call) FirstBlock() (number uint64, ok bool) {
 }
 
 // unknownMethod matches the messages with which servers refuse a method under another code than -32601.
-var unknownMethod = regexp.MustCompile(`(?i)method.*\b(not (found|supported|available)|does not exist)|(unsupported|unknown|invalid).*method`)
+var unknownMethod = regexp.MustCompile(`(?i)method.*\b(not (found|supported|available|allowed)|does not exist)|(unsupported|unknown|invalid).*method`)
 
 // LacksMethod reports whether the response to a call says that the server does not have its method.
 func LacksMethod(response []byte) bool {
