@@ -5,12 +5,13 @@ import (
 	"fmt"
 	"strconv"
 	"strings"
+	"time"
 )
 
 // tierHead is the result of eth_blockNumber: the chain stands still.
 const tierHead = 0x134e82a
 
-// tierBlock serves eth_getBlockByNumber with empty blocks.
+// tierBlock serves eth_getBlockByNumber with empty blocks. The head has always just been made.
 func tierBlock(call rpcRequest) *rpcResponse {
 	var params []any
 	tag := ""
@@ -30,5 +31,6 @@ func tierBlock(call rpcRequest) *rpcResponse {
 	}
 	return &rpcResponse{ID: call.ID, Result: object{
 		"number": fmt.Sprintf("%#x", n), "hash": fmt.Sprintf("0x%064x", n+1), "parentHash": fmt.Sprintf("0x%064x", n), "transactions": []string{},
+		"timestamp": fmt.Sprintf("%#x", time.Now().Unix()-12*int64(tierHead-n)),
 	}}
 }

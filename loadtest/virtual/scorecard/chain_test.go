@@ -61,6 +61,8 @@ func (c *chain) result(call evm.Call) string {
 		return `"0x2105"`
 	case "eth_call", "eth_getBalance":
 		return fmt.Sprintf(`"%#x"`, c.blockNumber(param(call, 1)))
+	case "eth_getBlockReceipts":
+		return fmt.Sprintf(`[{"blockNumber":"%#x","logs":[]}]`, c.blockNumber(param(call, 0)))
 	case "eth_getFilterChanges":
 		n := c.head()
 		previous := c.filtered.Swap(n)

@@ -115,6 +115,9 @@ func (c cover) start(t *testing.T, nodes int) (first, spare *fakeprovider.Server
 	vendor, _, _ := strings.Cut(c.preset, "-")
 	newUpstream := func() (*fakeprovider.Server, string) {
 		s := fakeprovider.New(fakeprovider.Options{})
+		if vendor == "alchemy" { // Only a tier has blocks.
+			rig.Must(t, s.Subscribe(false, "alchemy-free"))
+		}
 		url := e2e.NewServer(t, s.Handler()).URL + "/" + vendor
 		t.Cleanup(s.Close)
 		return s, url

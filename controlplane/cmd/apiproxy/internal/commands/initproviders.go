@@ -76,7 +76,7 @@ func firstProviders(args []string, upstreamFlag string) (all []firstProvider, er
 		}
 		if config.URLHasKey(p.upstream) {
 			return nil, misuse("the URL of %s seems to contain a key; end it before that part, and repeat this command. In the file, a key in the path needs "+
-				`auth: {type: path, template: "/{key}", value_env: %s}. If the part is no secret, add it to upstream there, with url_has_no_key: true`, p.name, cmp.Or(p.key, "RPC_KEY"))
+				`auth: {type: path, template: "/{key}", value_env: %s}. If the part is no secret, add it to upstream there, with url_has_no_key: true`, p.name, cmp.Or(p.key, "VARIABLE"))
 		}
 		if slices.ContainsFunc(all, func(other firstProvider) bool { return other.name == p.name }) {
 			return nil, misuse("%s is specified twice; choose one preset for each provider", p.name)
