@@ -18,15 +18,16 @@ var errReset = errors.New("connection reset by a fault")
 // before the client can see it, and cuts the body where a fault says so.
 type answer struct {
 	http.ResponseWriter
-	book     *ledger
-	seq      int64
-	cutAfter int64 // body bytes until the cut; -1 = never
-	begun    bool  // the final status is decided
-	doomed   bool  // the connection ends with RST when the handler returns
-	idle     bool  // the connection had been idle: it served a request before
-	bill     bill
-	tier     string // of the provider, see Subscribe
-	now      func() int64
+	book      *ledger
+	seq       int64
+	cutAfter  int64 // body bytes until the cut; -1 = never
+	begun     bool  // the final status is decided
+	doomed    bool  // the connection ends with RST when the handler returns
+	idle      bool  // the connection had been idle: it served a request before
+	bill      bill
+	tier      string // of the provider, see Subscribe
+	hasBlocks bool
+	now       func() int64
 
 	// These are nil unless the provider follows a timeline.
 	timed        *timedRequest

@@ -49,6 +49,9 @@ type Options struct {
 	AlchemyKey   string // path segment /v2/{key}; default DemoAlchemyKey
 	EtherscanKey string // query parameter apikey; default DemoEtherscanKey
 
+	// Blocks makes Alchemy serve eth_getBlockByNumber without a tier too, which failover needs.
+	Blocks bool
+
 	// Host is where Start listens. Default: the real machine.
 	Host host.Host
 
@@ -61,6 +64,7 @@ type Options struct {
 type Server struct {
 	credentials atomic.Pointer[credentials]
 	accounts    atomic.Pointer[accounts]
+	hasBlocks   bool
 	host        host.Host
 	logf        func(format string, args ...any)
 	epoch       time.Time // origin of arrival stamps
@@ -84,10 +88,11 @@ type Server struct {
 // [Server.Handler] in a server of your own.
 func New(o Options) *Server {
 	s := &Server{
-		host:    o.Host,
-		logf:    o.Logf,
-		epoch:   time.Now(),
-		closing: make(chan struct{}),
+		hasBlocks: o.Blocks,
+		host:      o.Host,
+		logf:      o.Logf,
+		epoch:     time.Now(),
+		closing:   make(chan struct{}),
 	}
 	s.accounts.Store(new(accounts))
 	s.credentials.Store(newCredentials([Unknown][]string{
@@ -196,6 +201,7 @@ func (s *Server) serve(w http.ResponseWriter, r *http.Request) {
 
 	a := &answer{ResponseWriter: w, book: book, seq: seq, cutAfter: -1, now: s.now, idle: conn.requests.Add(1) > 1}
 	a.tier = s.accounts.Load().tiers[t.provider]
+	a.hasBlocks = s.hasBlocks || a.tier != ""
 	tierHeaders(a.Header(), t.provider, a.tier)
 	switch {
 	case authorized && s.joinTimeline(a, r, t):

@@ -71,7 +71,7 @@ func serveRPC(a *answer, r *http.Request) {
 	}
 	var batch []json.RawMessage
 	if bytes.TrimLeft(body, " \t\r\n")[0] != '[' {
-		writeRPC(a, callRPC(body, a.tier))
+		writeRPC(a, callRPC(body, a.tier, a.hasBlocks))
 		return
 	}
 	if err := json.Unmarshal(body, &batch); err != nil || len(batch) == 0 {
@@ -80,7 +80,7 @@ func serveRPC(a *answer, r *http.Request) {
 	}
 	var responses []*rpcResponse
 	for i, call := range batch {
-		response := callRPC(call, a.tier)
+		response := callRPC(call, a.tier, a.hasBlocks)
 		if full := a.bill.refusedCall(i); full != nil && response != nil {
 			response.Result, response.Error = nil, rpcTooMany(*full)
 		}
@@ -106,7 +106,7 @@ func writeRPC(a *answer, response *rpcResponse) {
 }
 
 // callRPC answers one call; nil for a notification.
-func callRPC(raw json.RawMessage, tier string) *rpcResponse {
+func callRPC(raw json.RawMessage, tier string, hasBlocks bool) *rpcResponse {
 	var call rpcRequest
 	if err := json.Unmarshal(raw, &call); err != nil || call.Method == "" {
 		return rpcFailure(call.ID, rpcInvalidRequest, "Invalid request: an object with a method is needed")
@@ -117,7 +117,7 @@ func callRPC(raw json.RawMessage, tier string) *rpcResponse {
 	if result, ok := tierResults[call.Method]; ok && tier != "" {
 		return &rpcResponse{ID: call.ID, Result: result}
 	}
-	if call.Method == "eth_getBlockByNumber" && tier != "" {
+	if call.Method == "eth_getBlockByNumber" && hasBlocks {
 		return tierBlock(call)
 	}
 	switch call.Method {

@@ -15,7 +15,7 @@ func TestTierBlocks(t *testing.T) {
 		`["newest",false]`:    `"code":-32602`,
 		`[]`:                  `"code":-32602`,
 	} {
-		got, err := json.Marshal(callRPC([]byte(`{"id":1,"method":"eth_getBlockByNumber","params":`+params+`}`), "free"))
+		got, err := json.Marshal(callRPC([]byte(`{"id":1,"method":"eth_getBlockByNumber","params":`+params+`}`), "free", true))
 		if err != nil || !strings.Contains(string(got), want) {
 			t.Errorf("%s: %s, %v; want %s", params, got, err, want)
 		}

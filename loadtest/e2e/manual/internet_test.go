@@ -9,6 +9,7 @@ import (
 	"net/http/httptest"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/gorilla/websocket"
 
@@ -90,6 +91,9 @@ type call struct {
 }
 
 func (c call) response() string {
+	if c.Method == "eth_getBlockByNumber" {
+		return fmt.Sprintf(`{"jsonrpc":"2.0","id":%s,"result":{"number":"0x134e82a","hash":"0x%064x","timestamp":"%#x"}}`, c.ID, 1, time.Now().Unix())
+	}
 	result, known := map[string]string{"eth_chainId": "0x1", "eth_blockNumber": "0x134e82a", "eth_gasPrice": "0x3b9aca00"}[c.Method]
 	if !known {
 		return fmt.Sprintf(`{"jsonrpc":"2.0","id":%s,"error":{"code":-32601,"message":"no such method"}}`, c.ID)

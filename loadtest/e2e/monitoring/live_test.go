@@ -19,8 +19,8 @@ import (
 // ours are the names of metrics in an expression.
 var ours = regexp.MustCompile(`\b(?:api_proxy|process|go)_[a-z0-9_]+`)
 
-// rare are metrics that are there from their first event on.
-var rare = regexp.MustCompile(`\bapi_proxy_control_breaker_transitions_total\b`)
+// rare are metrics that are there from their first event on, or only for a chain with a spare.
+var rare = regexp.MustCompile(`\bapi_proxy_(control_breaker_transitions_total|chain_failover)\b`)
 
 // everything is a cluster that has all metrics.
 func everything(t *testing.T) *cluster.Cluster {

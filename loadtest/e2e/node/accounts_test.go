@@ -40,7 +40,7 @@ func keysByName(name string) (string, bool) { return "secret-of-" + name, true }
 // newProvider is a fake provider of its own that counts by the plans of a document.
 func newProvider(t *testing.T) *fakeprovider.Server {
 	t.Helper()
-	p := fakeprovider.New(fakeprovider.Options{})
+	p := fakeprovider.New(fakeprovider.Options{Blocks: true})
 	if err := p.Start("127.0.0.1:0"); err != nil {
 		t.Fatal(err)
 	}
@@ -96,7 +96,8 @@ func TestFailoverBetweenAccounts(t *testing.T) {
 	} {
 		t.Run(row.name, func(t *testing.T) {
 			before := served(main)
-			if n := load(100, row.method); n != 0 || served(main)-before != 100 {
+			const own = 4 // The node may ask for the chain's id and head.
+			if n := load(100, row.method); n != 0 || served(main)-before < 100 || served(main)-before > 100+own {
 				t.Errorf("%d of 100 failed, %d reached the main account, before anything has happened", n, served(main)-before)
 			}
 			if err := main.SetFault(row.fault); err != nil {
@@ -118,11 +119,11 @@ func TestFailoverBetweenAccounts(t *testing.T) {
 			b.Eventually("nothing in flight", func() bool {
 				return main.Stats(fakeprovider.Alchemy).InFlight+spare.Stats(fakeprovider.Alchemy).InFlight == 0
 			})
-			for account, usage := range map[string]fakeprovider.Usage{"main": main.Usage(true)[0], "spare": spare.Usage(true)[1]} {
-				charged := b.series()[`api_proxy_units_total{provider="rpc",account="`+account+`",result="charged"}`]
-				if counted := float64(usage.Windows[0].Used) / 1000; charged != counted {
-					t.Errorf("%s: charged %v, the provider counted %v", account, charged, counted)
-				}
+			for i, account := range []string{"main", "spare"} {
+				b.Eventually(account+" is charged what its provider has counted", func() bool { // A request for the head may be on its way.
+					charged := b.series()[`api_proxy_units_total{provider="rpc",account="`+account+`",result="charged"}`]
+					return charged == float64([]*fakeprovider.Server{main, spare}[i].Usage(true)[i].Windows[0].Used)/1000
+				})
 			}
 		})
 	}

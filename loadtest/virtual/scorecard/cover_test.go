@@ -114,10 +114,7 @@ func coverSuite() suite {
 func (c cover) start(t *testing.T, nodes int) (first, spare *fakeprovider.Server, urls []string) {
 	vendor, _, _ := strings.Cut(c.preset, "-")
 	newUpstream := func() (*fakeprovider.Server, string) {
-		s := fakeprovider.New(fakeprovider.Options{})
-		if vendor == "alchemy" { // Only a tier has blocks.
-			rig.Must(t, s.Subscribe(false, "alchemy-free"))
-		}
+		s := fakeprovider.New(fakeprovider.Options{Blocks: c.hasSpare})
 		url := e2e.NewServer(t, s.Handler()).URL + "/" + vendor
 		t.Cleanup(s.Close)
 		return s, url
