@@ -23,6 +23,7 @@ func TestLargeBatchGoesToSpareOfSpentAccount(t *testing.T) {
 	standaloneAndOnThree(t, "180 receipts", func(t *testing.T, launch func(string) *e2e.Cluster) {
 		first, spare := newRPCNode("first"), newRPCNode("spare")
 		first.errors = map[string]string{receipt: `"error":{"code":429,"message":"Monthly capacity limit exceeded"}`}
+		spare.madeAt = func(int64) time.Time { return time.Now() }
 		c := launch(strings.Replace(spareConfig(t, first, spare, 1), "plan: spare,", "plan: alchemy-free,", 1))
 		time.Sleep(15 * time.Second) // virtual
 		for _, n := range []int{2, 180} {

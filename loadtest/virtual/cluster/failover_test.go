@@ -172,17 +172,22 @@ func TestLaggingSpareLosesNoLogs(t *testing.T) {
 				t.Helper()
 				postCalls(t, c, 0, batchOf(from, "eth_getCode")) // It keeps the upstream's breaker closed.
 				_, body := postCalls(t, c, 0, request)
-				if outcomes(body) != outcome || spare.count("eth_blockNumber") > polls {
+				if outcomes(body) != outcome || spare.count("eth_getBlockByNumber") > polls {
 					t.Errorf("%s: got %s and %v, want %s and at most %d polls", request, body, spare.calls, outcome, polls)
 				}
 			}
-			want(logsTo("latest"), "spare", 0)
-			want(logsTo("0x3e8"), code, 4) // A read waits 3 s for its block, with one poll a second.
-			want(logsTo("0x3e7"), code, 8)
-			want("["+logsTo("0x3e6")+","+logsTo("0x3e8")+"]", "spare "+code, 12)
+			refusal := code
+			if failure == rangeError { // That error looks permanent, so the node sends its own.
+				refusal = ""
+			}
+			want(logsTo("latest"), refusal, 11) // A read waits 4 s for its block, with two polls a second.
+			want(logsTo("0x3e8"), refusal, 20)
+			want(logsTo("0x3e7"), refusal, 29)
+			want(logsTo("0x3e6"), "spare", 29)
+			want("["+logsTo("0x3e6")+","+logsTo("0x3e8")+"]", code+" "+code, 38)
 			time.Sleep(time.Second) // virtual
 			height.Store(1000)
-			want(logsTo("0x3e8"), "spare", 13)
+			want(logsTo("0x3e8"), "spare", 40)
 		})
 	}
 }
@@ -238,6 +243,8 @@ func TestLightTrafficPaysLittleForHeadPolls(t *testing.T) {
 		start := time.Now()
 		spare.height = func() int64 { return 1000 + int64(time.Since(start)/(15*time.Second)) }
 		first.height = func() int64 { return min(spare.height(), 1000+requests) }
+		first.madeAt = func(height int64) time.Time { return start.Add(time.Duration(height-1000) * 15 * time.Second) }
+		spare.madeAt = first.madeAt
 		c := launch(spareConfig(t, first, spare, 1000))
 		read := func(times int) (body string) {
 			for range times {
@@ -247,7 +254,7 @@ func TestLightTrafficPaysLittleForHeadPolls(t *testing.T) {
 			return outcomes(body)
 		}
 		read(requests)
-		if polls := first.count("eth_blockNumber") + spare.count("eth_blockNumber"); polls > requests/10 {
+		if polls := first.count("eth_blockNumber") + spare.count("eth_blockNumber") + spare.count("eth_getBlockByNumber"); polls > requests/10 {
 			t.Errorf("%d polls for %d requests", polls, requests)
 		}
 		if from := read(40); from != "spare" {

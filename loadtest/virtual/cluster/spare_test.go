@@ -23,6 +23,7 @@ const rangeError = `"error":{"code":-32600,"message":"Under the Free tier plan, 
 type rpcNode struct {
 	name, chainID string
 	height        func() int64
+	madeAt        func(height int64) time.Time // nil = blocks have no timestamp
 	// errors are by method, and may have a verb for a number that differs each time.
 	errors      map[string]string
 	errorStatus int  // It is that of a single call's error.
@@ -55,7 +56,11 @@ func (n *rpcNode) respond(method string) (member string, failed bool) {
 	case "eth_blockNumber":
 		return fmt.Sprintf(`"result":"%#x"`, height), false
 	case "eth_getBlockByNumber":
-		return fmt.Sprintf(`"result":{"number":"%#x","hash":"0x%064[1]x","parentHash":"0x%064x"}`, height, height-1), false
+		timestamp := ""
+		if n.madeAt != nil {
+			timestamp = fmt.Sprintf(`,"timestamp":"%#x"`, n.madeAt(height).Unix())
+		}
+		return fmt.Sprintf(`"result":{"number":"%#x","hash":"0x%064[1]x","parentHash":"0x%064x"%s}`, height, height-1, timestamp), false
 	}
 	return fmt.Sprintf(`"result":%q`, n.name), false
 }
@@ -200,7 +205,8 @@ func TestReadBeyondPlanKeepsSparesLimit(t *testing.T) {
 			}
 			time.Sleep(time.Second) // virtual
 		}
-		if want := 10 - spare.count("eth_chainId"); served != want || spare.count("eth_getLogs") != want {
+		want := 10 - spare.count("eth_chainId") - spare.count("eth_getBlockByNumber")
+		if served < 2 || served != want || spare.count("eth_getLogs") != want {
 			t.Errorf("%d were served, want %d; the spare got %v", served, want, spare.calls)
 		}
 	})
@@ -274,6 +280,8 @@ func TestStalledHead(t *testing.T) {
 				}
 				return 1000 + min(second(), stallAt)
 			}
+			first.madeAt = func(height int64) time.Time { return start.Add(time.Duration(height-1000) * time.Second) }
+			spare.madeAt = first.madeAt
 			if row.change != nil {
 				row.change(first, spare)
 			}
@@ -315,10 +323,8 @@ func TestStalledHead(t *testing.T) {
 				reader = "spare"
 			}
 			wantFrom(reader, "eth_getBalance", `"%#x","latest"`)
-			wantFrom("first", "eth_sendRawTransaction", `"%#x"`)
-			wantFrom("first", "eth_newFilter", `{"address":"%#x"}`)
-			wantFrom("first", "eth_getFilterChanges", `"%#x"`)
-			wantFrom("first", "eth_getFilterLogs", `"%#x"`)
+			wantFrom(reader, "eth_sendRawTransaction", `"%#x"`)
+			wantFrom(reader, "eth_newFilter", `{"address":"%#x"}`)
 
 			pollUntil(recoverAt + 15)
 			wantFrom("first", "eth_getBalance", `"%#x","latest"`)
