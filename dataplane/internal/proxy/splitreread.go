@@ -10,37 +10,26 @@ import (
 // A call that is sent again may name a block that is newer than the results which its batch already has. Either
 // those results are read again with it, or the call keeps its error.
 
-// sendMissing sends the calls whose results were throttled or dropped.
+// sendMissing sends the calls whose results were throttled or dropped. If one may name a block, all results
+// at the head are read with it. Those that the second read fails to serve keep their first result.
 func (b *splitBatch) sendMissing(indexes []int, maxWait time.Duration) {
 	first := b.beginResend()
-	isWhole := slices.ContainsFunc(indexes, func(i int) bool { return first[i].IsEmpty() && b.stage(i) < writes })
-	b.withholdNewBlocks(first, b.resend(first, indexes, isWhole, maxWait))
-}
-
-// resend sends calls again, and returns all that it has sent. The results at the head are read again too: at once if
-// isWhole, and otherwise only after a new block, because they would take the calls' quota. Those that the second read
-// fails to serve keep their first result.
-func (b *splitBatch) resend(first []jsonrpc.Answer, indexes []int, isWhole bool, maxWait time.Duration) (sent []int) {
-	until := b.p.Clock() + int64(maxWait)
-	if !isWhole {
-		b.sendAll(indexes, maxWait)
-		if b.highestBlock(b.responses) <= b.highestBlock(first) {
-			return indexes
-		}
-		sent, indexes = indexes, nil
+	var along []int
+	mayBeNewer := func(i int) bool { return b.stage(i) == namesAnyBlock || (first[i].IsEmpty() && b.stage(i) < writes) }
+	if slices.ContainsFunc(indexes, mayBeNewer) {
+		along = b.indexesOf(func(i int) bool { return b.isNewestState(i) || b.isUnmined(i) })
 	}
-	along := b.indexesOf(func(i int) bool { return !b.renewed[i] && (b.isNewestState(i) || b.isUnmined(i)) })
 	for _, i := range along {
 		b.responses[i] = jsonrpc.Answer{}
 	}
 	indexes = slices.Sorted(slices.Values(slices.Concat(indexes, along)))
-	b.sendAll(indexes, time.Duration(max(until-b.p.Clock(), 0)))
+	b.sendAll(indexes, maxWait)
 	for _, i := range along {
 		if !b.isServed(i) {
 			b.restore(i, first)
 		}
 	}
-	return slices.Concat(sent, indexes)
+	b.withholdNewBlocks(first, indexes)
 }
 
 // beginResend returns the responses from before calls are sent again.

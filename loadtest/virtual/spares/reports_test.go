@@ -59,8 +59,9 @@ func TestHeaderWithAnIDSelectsNoNetwork(t *testing.T) {
 					})
 				}
 				b.wantServed(read(0)...)
+				b.wantServed(read(30)...)
 				b.first.fail(unavailable)
-				served := 30 - len(unserved(read(30)))
+				served := 30 - len(unserved(read(60)))
 				if want := map[bool]int{false: 30, true: 0}[isWrongChain]; served != want {
 					t.Errorf("%d reads were served, want %d", served, want)
 				}
