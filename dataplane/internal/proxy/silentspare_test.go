@@ -44,7 +44,7 @@ func TestSlowUpstreamIsAwaitedIfThereIsNoBetterChoice(t *testing.T) {
 		},
 		"failed logs beside results": {
 			request: rpcBody(getBalance, logsTo(5)), main: inTurn(errorOfCalls(200, "Logs", -32000, "failed")), spare: slowSuccess,
-			tried: "main spare", got: "200 main, spare", seconds: 20,
+			tried: "main spare", got: "200 spare, spare", seconds: 20, // Logs may name a newer block than the balance.
 		},
 	}, asRPC, nil))
 }

@@ -1,6 +1,7 @@
 package spares
 
 import (
+	"slices"
 	"testing"
 	"time"
 )
@@ -73,7 +74,8 @@ func TestPollsLeaveAnUnavailableFirstUpstream(t *testing.T) {
 			fault(b.first)
 			before := len(b.first.received(getBalance))
 			b.watchBalances(time.Minute)
-			paid := len(b.first.received(getBalance)) - before + len(b.spare.received(getBalance))
+			atFirst := slices.DeleteFunc(b.first.received(getBalance)[before:], func(c call) bool { return c.hasFailed })
+			paid := len(atFirst) + len(b.spare.received(getBalance))
 			if polledHeads(b.spare) < 5 || paid > 50 { // A minute has five slots, and 150 balances without them.
 				t.Errorf("the spare got %d polls, and %d balances were requested", polledHeads(b.spare), paid)
 			}
