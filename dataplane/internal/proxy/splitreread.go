@@ -10,26 +10,38 @@ import (
 // A call that is sent again may name a block that is newer than the results which its batch already has. Either
 // those results are read again with it, or the call keeps its error.
 
-// sendMissing sends the calls whose results were throttled or dropped. If one may name a block, all results
-// at the head are read with it. Those that the second read fails to serve keep their first result.
+// sendMissing sends the calls whose results were throttled or dropped. The results at the head are read again too:
+// at once beside a dropped result, and otherwise only after a new block, because they would take the calls' quota.
+// Those that the second read fails to serve keep their first result.
 func (b *splitBatch) sendMissing(indexes []int, maxWait time.Duration) {
-	first := b.beginResend()
-	var along []int
-	mayBeNewer := func(i int) bool { return b.stage(i) == namesAnyBlock || (first[i].IsEmpty() && b.stage(i) < writes) }
-	if slices.ContainsFunc(indexes, mayBeNewer) {
-		along = b.indexesOf(func(i int) bool { return b.isNewestState(i) || b.isUnmined(i) })
+	first, until := b.beginResend(), b.p.Clock()+int64(maxWait)
+	pending, head := indexes, b.highestBlock(first)
+	if !slices.ContainsFunc(indexes, func(i int) bool { return first[i].IsEmpty() && b.stage(i) < writes }) {
+		b.sendAll(indexes, maxWait)
+		if b.highestBlock(b.responses) <= head {
+			return
+		}
+		pending = nil
 	}
+	along := b.indexesOf(func(i int) bool {
+		return !slices.Contains(pending, i) && (b.isNewestState(i) || b.isUnmined(i) || b.mayLackBlock(i, head))
+	})
 	for _, i := range along {
 		b.responses[i] = jsonrpc.Answer{}
 	}
-	indexes = slices.Sorted(slices.Values(slices.Concat(indexes, along)))
-	b.sendAll(indexes, maxWait)
+	b.sendAll(slices.Sorted(slices.Values(slices.Concat(pending, along))), time.Duration(max(until-b.p.Clock(), 0)))
 	for _, i := range along {
 		if !b.isServed(i) {
 			b.restore(i, first)
 		}
 	}
-	b.withholdNewBlocks(first, indexes)
+	b.withholdNewBlocks(first, slices.Concat(indexes, along))
+}
+
+// mayLackBlock reports whether the call at index i is about a block above head, and has got null or an error.
+func (b *splitBatch) mayLackBlock(i int, head uint64) bool {
+	s := b.calls.Calls[i].Subject()
+	return s.About == jsonrpc.Numbered && s.Number > head && (string(b.responses[i].Result) == "null" || !b.isServed(i))
 }
 
 // beginResend returns the responses from before calls are sent again.

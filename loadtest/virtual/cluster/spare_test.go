@@ -200,13 +200,13 @@ func TestReadBeyondPlanKeepsSparesLimit(t *testing.T) {
 			code, body := postCalls(t, c, round, rpcCall(1, "eth_getLogs", fmt.Sprintf(`{"address":"%#x"}`, round)))
 			if code == 200 {
 				served++
-			} else if code != 400 || !strings.Contains(body, "10 block range") {
+			} else if code != 503 && (code != 400 || !strings.Contains(body, "10 block range")) { // The last report may lack quota.
 				t.Errorf("got %d %s, want the first error", code, body)
 			}
 			time.Sleep(time.Second) // virtual
 		}
 		want := 10 - spare.count("eth_chainId") - spare.count("eth_getBlockByNumber")
-		if served < 2 || served != want || spare.count("eth_getLogs") != want {
+		if served < max(want-1, 1) || served > want || spare.count("eth_getLogs") != want {
 			t.Errorf("%d were served, want %d; the spare got %v", served, want, spare.calls)
 		}
 	})
