@@ -44,6 +44,12 @@ func TestResultsOfAnUpstreamThatMayBeBehind(t *testing.T) {
 		n.hear(spareServes)
 		n.expect(n.fetch(fromSpare(gasPrice)), latestTTL)
 	})
+	alone(t, plainSpare, "a guest takes over before its response", func(n *node) {
+		n.fetch(blockNumber(2000))
+		receive := n.send(fromSpare(gasPrice))
+		n.hear(spareServes)
+		n.expect(receive(), notCached)
+	})
 	alone(t, plain, "a slow response is no sign of lag", func(n *node) {
 		receive := n.send(blockNumber(2000))
 		n.fetch(blockNumber(2001))

@@ -94,10 +94,15 @@ func (s *State) hasBlocks(now int64, u *upstream, n *Need) bool {
 	if n.bounds == nil {
 		s.setBounds(now, serving, n)
 	}
+	if u == serving && !s.hasFloor(now, u) { // Its result may be cached for later requests.
+		n.Arrived = max(n.Arrived, s.knownAt)
+		s.setBounds(now, serving, n)
+		return false
+	}
 	return s.reachesAll(now, u, n.bounds) && u.height >= n.named && (n.Block <= u.height || n.Block > serving.height)
 }
 
-// setBounds fixes what callers can have seen when the request arrived. Later takeovers add nothing to that.
+// setBounds fixes what callers can have seen when the request arrived. A later takeover adds nothing for a guest.
 func (s *State) setBounds(now int64, serving *upstream, n *Need) {
 	at := s.shownUntil(now, n.Arrived)
 	if n.Block > serving.height { // The caller knows that block from elsewhere.
