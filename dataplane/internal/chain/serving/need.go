@@ -91,13 +91,11 @@ func (s *State) hasBlocks(now int64, u *upstream, n *Need) bool {
 		return true
 	}
 	serving := s.upstream(s.Serving())
+	if u == serving && n.Arrived < s.knownAt { // It has taken over since, and its result may be cached for later requests.
+		n.Arrived, n.bounds = s.knownAt, nil
+	}
 	if n.bounds == nil {
 		s.setBounds(now, serving, n)
-	}
-	if u == serving && !s.hasFloor(now, u) { // Its result may be cached for later requests.
-		n.Arrived = max(n.Arrived, s.knownAt)
-		s.setBounds(now, serving, n)
-		return false
 	}
 	return s.reachesAll(now, u, n.bounds) && u.height >= n.named && (n.Block <= u.height || n.Block > serving.height)
 }
