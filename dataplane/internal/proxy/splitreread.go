@@ -15,21 +15,21 @@ import (
 // Those that the second read fails to serve keep their first result.
 func (b *splitBatch) sendMissing(indexes []int, maxWait time.Duration) {
 	first, until := b.beginResend(), b.p.Clock()+int64(maxWait)
-	pending, head := indexes, b.highestBlock(first)
+	unsent, head := indexes, b.highestBlock(first)
 	if !slices.ContainsFunc(indexes, func(i int) bool { return first[i].IsEmpty() && b.stage(i) < writes }) {
 		b.sendAll(indexes, maxWait)
 		if b.highestBlock(b.responses) <= head {
 			return
 		}
-		pending = nil
+		unsent = nil
 	}
 	along := b.indexesOf(func(i int) bool {
-		return !slices.Contains(pending, i) && (b.isNewestState(i) || b.isUnmined(i) || b.mayLackBlock(i, head))
+		return !slices.Contains(unsent, i) && (b.isNewestState(i) || b.isUnmined(i) || b.mayLackBlock(i, head))
 	})
 	for _, i := range along {
 		b.responses[i] = jsonrpc.Answer{}
 	}
-	b.sendAll(slices.Sorted(slices.Values(slices.Concat(pending, along))), time.Duration(max(until-b.p.Clock(), 0)))
+	b.sendAll(slices.Sorted(slices.Values(slices.Concat(unsent, along))), time.Duration(max(until-b.p.Clock(), 0)))
 	for _, i := range along {
 		if !b.isServed(i) {
 			b.restore(i, first)
